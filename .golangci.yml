@@ -120,7 +120,7 @@ linters:
             - {pkg: github.com/holdfast-dev/holdfast/transport$, desc: the server is above its parts}
             - {pkg: github.com/holdfast-dev/holdfast/transport/forward, desc: whoever finds the owner is above the rest}
         transport-link:
-          files: ["**/transport/problem/*.go", "**/transport/guard/*.go", "**/transport/httpcall/*.go", "**/transport/link/*.go", "!$test"]
+          files: ["**/transport/problem/*.go", "**/transport/internal/connlimit/*.go", "**/transport/internal/httpcall/*.go", "**/transport/link/*.go", "!$test"]
           deny:
             - {pkg: github.com/holdfast-dev/holdfast/transport/admin, desc: a link knows nothing of what it carries}
             - {pkg: github.com/holdfast-dev/holdfast/transport/gateway, desc: a link knows nothing of what it carries}

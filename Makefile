@@ -81,7 +81,7 @@ deploys: ## deploy JavaScript under load to a cluster with SOCKETS hibernating s
 
 .PHONY: wpt
 wpt: ## run web-platform-tests on the web API of JavaScript, and compare with the known results
-	$(GO) test -count=1 -run=TestPlatformFiles ./objects/js/web -wpt
+	$(GO) test -count=1 -run=TestPlatformFiles ./objects/js/internal/web -wpt
 
 .PHONY: suite-js
 suite-js: ## run the suite of the classes on their JavaScript, deployed to three nodes in virtual time
@@ -128,11 +128,11 @@ scale-table: ## measure how what a cluster does grows with its nodes
 
 .PHONY: spec
 spec: ## visit every state of the model of ownership, and see that each rule is needed
-	$(GO) test -count=1 -run=. ./cluster/spec -exhaustive -v
+	$(GO) test -count=1 -run=. ./cluster/internal/spec -exhaustive -v
 
 .PHONY: tla
 tla: ## have TLC visit the same states, and miss the same rules; needs Java, and TLA_JAR=path of tla2tools.jar
-	$(GO) test -count=1 -timeout=30m -run='TestTLA$$' ./cluster/spec -tla='$(abspath $(TLA_JAR))' -v
+	$(GO) test -count=1 -timeout=30m -run='TestTLA$$' ./cluster/internal/spec -tla='$(abspath $(TLA_JAR))' -v
 
 .PHONY: chaos
 chaos: ## break a cluster of real processes in every way that this machine allows, and check every promise

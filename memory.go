@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 const (
@@ -56,10 +56,12 @@ func (n *Node) HeapLimit() int64 { return n.ledger.Limit() / 2 }
 
 // CountHeap notes that an interpreter has taken so many bytes outside of Go's heap, or has given them back. They count
 // against [Limits.MemoryBytes] and [Limits.ProcessBytes].
-func (n *Node) CountHeap(bytes int64) { n.ledger.Add(ledger.Heaps, bytes) }
+func (n *Node) CountHeap(bytes int64) { n.ledger.Add(membudget.Heaps, bytes) }
 
 // memoryUse returns the bytes that the process needs, with the heaps of interpreters.
-func (n *Node) memoryUse() uint64 { return memoryUse() + uint64(max(0, n.ledger.Held(ledger.Heaps))) }
+func (n *Node) memoryUse() uint64 {
+	return memoryUse() + uint64(max(0, n.ledger.Held(membudget.Heaps)))
+}
 
 // memoryWatch tells when the process comes near its memory limit.
 type memoryWatch struct {

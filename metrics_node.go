@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-dev/holdfast/actor/events"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/group"
@@ -168,7 +168,7 @@ func (c *nodeCollector) ofRuntime() {
 
 func (c *nodeCollector) ofMemory() {
 	held := make(map[string]func(p *snapshot) float64)
-	for _, kind := range ledger.Kinds() {
+	for _, kind := range membudget.Kinds() {
 		held[kind.String()] = func(*snapshot) float64 { return float64(c.node.ledger.Held(kind)) }
 	}
 	c.labelled("held_bytes", "Bytes that clients, peers and calls under way make the node hold, by what for.", "kind", held)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/transport"
@@ -26,7 +26,7 @@ import (
 type Node struct {
 	log    *slog.Logger
 	build  Build
-	ledger *ledger.Ledger // of all that others make this node hold
+	ledger *membudget.Ledger // of all that others make this node hold
 
 	// Fixed after Start, in the order of start; Close goes the other way. Those that a
 	// failed start did not get to are nil.
@@ -71,7 +71,7 @@ func Start(ctx context.Context, config Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		log: cfg.Log, build: cfg.Build, servers: newServers(open), ledger: ledger.New(cfg.Limits.MemoryBytes), calls: newCalls(),
+		log: cfg.Log, build: cfg.Build, servers: newServers(open), ledger: membudget.New(cfg.Limits.MemoryBytes), calls: newCalls(),
 		stopTimeout: cfg.Limits.StopTimeout,
 	}
 	n.health.ailing.log = n.log

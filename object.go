@@ -8,9 +8,9 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/compute"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/turns"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
@@ -22,7 +22,7 @@ type Object struct {
 	target record.Target
 	err    error // there is no such object; every call returns it
 
-	sequence *turns.Sequence // of the calls by Start
+	sequence *callorder.Sequence // of the calls by Start
 }
 
 // Object returns the object of a class with that name.
@@ -93,7 +93,7 @@ func (o *Object) Start(ctx context.Context, r *http.Request, done func(*http.Res
 }
 
 // start starts a call that has a place in the sequence; nil: it has none.
-func (o *Object) start(ctx context.Context, r *http.Request, sequence *turns.Sequence, done func(*http.Response, error)) (err error) {
+func (o *Object) start(ctx context.Context, r *http.Request, sequence *callorder.Sequence, done func(*http.Response, error)) (err error) {
 	w := &reply{header: make(http.Header), done: done, calls: o.node.calls, settle: func() {}}
 	ctx, w.cancel = o.node.calls.context(ctx)
 	w.ctx = ctx
@@ -115,7 +115,7 @@ func (o *Object) start(ctx context.Context, r *http.Request, sequence *turns.Seq
 			return err
 		}
 		w.settle = func() { sequence.Settle(number) }
-		ctx = turns.WithPlace(ctx, func() turns.Place { return sequence.Place(number) })
+		ctx = callorder.WithPlace(ctx, func() callorder.Place { return sequence.Place(number) })
 	}
 	inner := received(ctx, r)
 	socket, err := o.socketFor(inner)

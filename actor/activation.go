@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-dev/holdfast/actor/fault"
-	"github.com/holdfast-dev/holdfast/actor/pending"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -44,7 +44,7 @@ type activation struct {
 	name      string
 	life      life
 	gate      gate
-	writes    pending.Writes
+	writes    writebuffer.Writes
 	outputs   outputGate
 	sockets   socketTable
 	suspicion suspicion
@@ -54,7 +54,7 @@ type activation struct {
 }
 
 func newActivation(h *Host, t record.Target, class *hostClass, ownership uint64) *activation {
-	act := &activation{host: h, target: t, class: class, ownership: ownership, name: t.Name, life: newLife(), writes: pending.New(h.ledger)}
+	act := &activation{host: h, target: t, class: class, ownership: ownership, name: t.Name, life: newLife(), writes: writebuffer.New(h.ledger)}
 	act.state.act = act
 	act.lru.act = act
 	act.gate.watch.look = act.overrun

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -23,7 +23,7 @@ func TestALookThatComesTooLateStoresNothing(t *testing.T) {
 	commits := new(countingCommitter)
 	h := &Host{
 		runners:   &runners{began: time.Now()},
-		residents: newResidents(ledger.New(1)),
+		residents: newResidents(membudget.New(1)),
 		committer: &committer{commits, func() int { return levelPages }},
 	}
 	act := newActivation(h, record.Target{}, &hostClass{}, 1)

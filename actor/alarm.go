@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor/events"
-	"github.com/holdfast-dev/holdfast/actor/pending"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -93,7 +93,7 @@ func runAlarm(ctx context.Context, ev *event, done func(err error)) {
 
 // endAlarm writes the end of a run into the event's last batch, so that the
 // alarm is gone exactly if the run's writes are there.
-func endAlarm(ev *event, run *pending.AlarmRun, err error, done func(err error)) {
+func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err error)) {
 	act := ev.act
 	act.mu.Lock()
 	defer act.pumpAndUnlock()

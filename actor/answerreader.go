@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 // answerReader is the client who takes an answer, with what waits for it. Short
@@ -13,16 +13,16 @@ import (
 // client has them. Its methods are called with answer.mu held.
 type answerReader struct {
 	// Fixed.
-	ledger *ledger.Ledger
+	ledger *membudget.Ledger
 	client netip.Addr
 	w      http.ResponseWriter
 	cut    func()
 
-	account *ledger.Account // nil: nothing long has come yet
+	account *membudget.Account // nil: nothing long has come yet
 }
 
 // newClientAnswer returns the answer to a call that came over a network.
-func newClientAnswer(l *ledger.Ledger, w http.ResponseWriter, r *http.Request) *answer {
+func newClientAnswer(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) *answer {
 	a := newAnswer()
 	a.reader = &answerReader{ledger: l, client: ClientOf(r.Context()), w: w, cut: a.cut}
 	return a
@@ -34,7 +34,7 @@ func (r *answerReader) hold(n int) {
 		return
 	}
 	if r.account == nil {
-		r.account = r.ledger.Open(ledger.Answers, r.client, r.cut)
+		r.account = r.ledger.Open(membudget.Answers, r.client, r.cut)
 	}
 	r.account.Add(int64(n))
 }

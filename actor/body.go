@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -23,7 +23,7 @@ import (
 // prepareBody reads the body as far as the rules go. The caller releases what is
 // returned if no event does. The pump, if not nil, must be stopped by the caller
 // before it returns from its own handler.
-func prepareBody(l *ledger.Ledger, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
+func prepareBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
 	keyed := idempotency.HasKey(r, record.SocketID{})
 	switch {
 	case r.Body == nil || r.Body == http.NoBody || r.ContentLength == 0:
@@ -49,13 +49,13 @@ func prepareBody(l *ledger.Ledger, w http.ResponseWriter, r *http.Request) (whol
 	return whole, nil, nil
 }
 
-func newHeldBody(l *ledger.Ledger, w http.ResponseWriter, r *http.Request) *heldBody {
+func newHeldBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) *heldBody {
 	return &heldBody{ledger: l, client: ClientOf(r.Context()), conn: http.NewResponseController(w)}
 }
 
 // prepareCallBody is prepareBody for the call of a stub: it is ready at once, or
 // streamed, since the next calls of the stub wait for this one to be admitted. Only one with a key is waited for, which needs it whole.
-func prepareCallBody(l *ledger.Ledger, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
+func prepareCallBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
 	if r.Body != nil && r.Body != http.NoBody && (r.ContentLength < 0 || r.ContentLength > bodyBytes) &&
 		!idempotency.HasKey(r, record.SocketID{}) {
 		return nil, startClientPump(l, w, r), nil
@@ -85,7 +85,7 @@ type bodyPump struct {
 	over chan struct{}            // closed when the goroutine has ended
 	// account has what a client's pump has read; nil for a body that an object made.
 	// When it has to give way the reading fails.
-	account *ledger.Account
+	account *membudget.Account
 
 	mu     sync.Mutex // guards the following fields
 	data   []byte     // read and not taken
@@ -101,9 +101,9 @@ func startPump(body io.ReadCloser, conn *http.ResponseController) *bodyPump {
 }
 
 // startClientPump reads the body of a call that came over a network.
-func startClientPump(l *ledger.Ledger, w http.ResponseWriter, r *http.Request) *bodyPump {
+func startClientPump(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) *bodyPump {
 	p := &bodyPump{body: r.Body, conn: http.NewResponseController(w), over: make(chan struct{})}
-	p.account = l.Open(ledger.Bodies, ClientOf(r.Context()), func() { _ = p.conn.SetReadDeadline(time.Now()) })
+	p.account = l.Open(membudget.Bodies, ClientOf(r.Context()), func() { _ = p.conn.SetReadDeadline(time.Now()) })
 	go p.run()
 	return p
 }

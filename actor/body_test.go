@@ -18,7 +18,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -397,7 +397,7 @@ func TestAHoardersBodiesGiveWay(t *testing.T) {
 		}
 		ran++
 	}}.class()
-	cfg := actor.Config{Classes: map[string]actor.Class{"Thing": class}, Ledger: ledger.New(2 << 20)}
+	cfg := actor.Config{Classes: map[string]actor.Class{"Thing": class}, Ledger: membudget.New(2 << 20)}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		send := func(from string, length int64, body io.Reader) *actortest.Call {
 			r := httptest.NewRequest(http.MethodPost, "/", body).WithContext(actor.WithClient(context.Background(), netip.MustParseAddr(from)))
@@ -440,7 +440,7 @@ func TestAHoardersAnswersGiveWay(t *testing.T) {
 	class := behavior{serve: func(_ *actor.State, w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write(make([]byte, size))
 	}}.class()
-	cfg := actor.Config{Classes: map[string]actor.Class{"Thing": class}, Ledger: ledger.New(4 << 20)}
+	cfg := actor.Config{Classes: map[string]actor.Class{"Thing": class}, Ledger: membudget.New(4 << 20)}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		s := serve(b)
 		var conns []net.Conn

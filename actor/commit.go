@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor/events"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -65,13 +65,13 @@ func (act *activation) seal(ev *event) {
 	for i := range b.Pages {
 		host.events.PageSealed(len(b.Pages[i].Patch))
 	}
-	host.ledger.Add(ledger.Objects, held)
+	host.ledger.Add(membudget.Objects, held)
 	if len(data) >= bulkBytes {
 		host.bulk.add(int64(len(data)))
 	}
 	began := time.Now()
 	host.committer.Commit(act.target.ID, act.ownership, data, func(err error) {
-		host.ledger.Add(ledger.Objects, -held)
+		host.ledger.Add(membudget.Objects, -held)
 		took := time.Since(began)
 		if len(data) >= bulkBytes {
 			host.bulk.committed(int64(len(data)), took)

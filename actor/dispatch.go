@@ -5,10 +5,10 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/turns"
 )
 
 // Dispatch runs one HTTP-shaped call on an object and writes its answer to w, on
@@ -25,7 +25,7 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 	if h.work.isClosing() {
 		return h.refused(ErrClosing)
 	}
-	_, fromObject := turns.PlaceOf(r.Context())
+	_, fromObject := callorder.PlaceOf(r.Context())
 	if err := h.shards.enter(r.Context(), target.ID, !fromObject, h.work.closing); err != nil {
 		if errors.Is(err, record.ErrCallerLeft) {
 			return err
@@ -83,7 +83,7 @@ type posting struct {
 
 // arrive delivers a call that came over the network, in its turn if it has a place.
 func (c *posting) arrive(h *Host, w http.ResponseWriter, ownership uint64) (err error) {
-	place, ordered := turns.PlaceOf(c.request.Context())
+	place, ordered := callorder.PlaceOf(c.request.Context())
 	prepare := prepareBody
 	if ordered {
 		turn, refusal := h.turns.Take(c.request.Context(), place, ownership)

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor/events"
-	"github.com/holdfast-dev/holdfast/actor/pending"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -25,7 +25,7 @@ func (ev *event) faultBatchLocked(cause error, unstarted []*event) *record.Batch
 	if socket != nil && socket.bound {
 		return nil // it ends with the activation
 	}
-	alarm := func(run *pending.AlarmRun) *record.Batch {
+	alarm := func(run *writebuffer.AlarmRun) *record.Batch {
 		change := run.Failure()
 		act.host.events.AlarmRun(run.Late, run.Retry, run.Failed(change))
 		return &record.Batch{Alarm: change}
@@ -36,7 +36,7 @@ func (ev *event) faultBatchLocked(cause error, unstarted []*event) *record.Batch
 			return nil
 		}
 		if stored, ok, err := act.host.store.Alarm(act.target.ID); err == nil && ok {
-			return alarm(pending.NewAlarmRun(stored))
+			return alarm(writebuffer.NewAlarmRun(stored))
 		}
 	case ev.kind == events.Alarm && act.writes.Alarm.Running() != nil:
 		return alarm(act.writes.Alarm.Running())

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/holdfast-dev/holdfast/actor/events"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -16,9 +16,9 @@ func (act *activation) frameLocked(ev *event, gateway uint64, frame record.Frame
 		act.writes.Frames.Keep(gateway, &frame)
 	}
 	size := int64(len(frame.Data))
-	act.host.ledger.Add(ledger.Objects, size)
+	act.host.ledger.Add(membudget.Objects, size)
 	act.emitLocked(output{ev: ev, acts: !ack, send: func(err error) {
-		act.host.ledger.Add(ledger.Objects, -size)
+		act.host.ledger.Add(membudget.Objects, -size)
 		switch {
 		case err == nil:
 			act.host.events.Frames(frame.Kind)

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -42,26 +42,26 @@ var errCutShort = fmt.Errorf(
 // waits for its turn the call is refused, later its answer is cut.
 type heldBody struct {
 	// Fixed.
-	ledger *ledger.Ledger
+	ledger *membudget.Ledger
 	client netip.Addr
 	conn   *http.ResponseController // nil: an object made the call
 
 	mu      sync.Mutex // guards the following fields
 	data    []byte
-	account *ledger.Account // nil: the body is small, or over
-	answer  *answer         // nil while the body arrives
-	runs    bool            // the event has begun
-	gone    bool            // it had to give way before that
-	own     int64           // bytes that are counted as the objects'
+	account *membudget.Account // nil: the body is small, or over
+	answer  *answer            // nil while the body arrives
+	runs    bool               // the event has begun
+	gone    bool               // it had to give way before that
+	own     int64              // bytes that are counted as the objects'
 }
 
 // objectBody is the body of a call that an object makes; nil if it is empty.
-func objectBody(l *ledger.Ledger, whole []byte) *heldBody {
+func objectBody(l *membudget.Ledger, whole []byte) *heldBody {
 	if len(whole) == 0 {
 		return nil
 	}
 	b := &heldBody{ledger: l, data: whole, own: int64(len(whole))}
-	l.Add(ledger.Objects, b.own)
+	l.Add(membudget.Objects, b.own)
 	return b
 }
 
@@ -88,7 +88,7 @@ func (b *heldBody) end() {
 func (b *heldBody) keep(data []byte) {
 	b.data = data
 	if len(data) > firstBodyBytes {
-		b.account = b.ledger.Open(ledger.Bodies, b.client, b.end)
+		b.account = b.ledger.Open(membudget.Bodies, b.client, b.end)
 		b.account.Add(int64(cap(data)))
 	}
 }
@@ -105,7 +105,7 @@ func (b *heldBody) release() {
 
 func (b *heldBody) releaseLocked() {
 	b.data = nil
-	b.ledger.Add(ledger.Objects, -b.own)
+	b.ledger.Add(membudget.Objects, -b.own)
 	b.own = 0
 	if b.account != nil {
 		b.account.Close()
@@ -207,7 +207,7 @@ func (b *heldBody) grow(ctx context.Context, from, size int) int {
 	to := min(from*bodyGrowth, size)
 	b.mu.Lock()
 	if b.account == nil {
-		b.account = b.ledger.Open(ledger.Bodies, b.client, b.end)
+		b.account = b.ledger.Open(membudget.Bodies, b.client, b.end)
 		from = 0
 	}
 	account := b.account

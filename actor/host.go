@@ -7,13 +7,13 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
-	"github.com/holdfast-dev/holdfast/actor/turns"
 )
 
 // Config says what a host runs and how much of it.
@@ -34,10 +34,10 @@ type Config struct {
 	FeatureLevel func() int
 	Log          *slog.Logger
 
-	IdleTimeout    time.Duration  // idle objects leave memory after it; 0 = DefaultIdleTimeout
-	MaxActivations int            // beyond it the least recently used one leaves, else ErrOverloaded; 0 = DefaultMaxActivations
-	KeyTTL         time.Duration  // for which the answers to calls with a key are kept; 0 = DefaultTTL
-	Ledger         *ledger.Ledger // of the node; nil: one of the host's own
+	IdleTimeout    time.Duration     // idle objects leave memory after it; 0 = DefaultIdleTimeout
+	MaxActivations int               // beyond it the least recently used one leaves, else ErrOverloaded; 0 = DefaultMaxActivations
+	KeyTTL         time.Duration     // for which the answers to calls with a key are kept; 0 = DefaultTTL
+	Ledger         *membudget.Ledger // of the node; nil: one of the host's own
 	Events         events.Hooks
 	// Ailing is called once, when the node should be given nothing more and be
 	// restarted; it must not block. nil: nothing is called.
@@ -60,7 +60,7 @@ type Host struct {
 	store     *store.Store
 	committer *committer
 	log       *slog.Logger
-	ledger    *ledger.Ledger
+	ledger    *membudget.Ledger
 	events    events.Hooks
 	network   record.Network
 	fault     fault.Set // empty, but for tests
@@ -74,7 +74,7 @@ type Host struct {
 	quarantines *quarantines
 	runners     *runners
 	residents   *residents
-	turns       *turns.Table
+	turns       *callorder.Table
 	bulk        *bulk
 	work        *work
 }
@@ -94,7 +94,7 @@ func (c *Config) fill() {
 		c.FeatureLevel = func() int { return levelPages }
 	}
 	if c.Ledger == nil {
-		c.Ledger = ledger.New(ledger.DefaultLimit)
+		c.Ledger = membudget.New(membudget.DefaultLimit)
 	}
 }
 
@@ -122,7 +122,7 @@ func NewHost(cfg Config) (*Host, error) {
 		quarantines: newQuarantines(cfg.Store, committer, alarms.owned),
 		runners:     &runners{began: time.Now(), ailing: cfg.Ailing},
 		residents:   newResidents(cfg.Ledger),
-		turns:       turns.New(cfg.Start),
+		turns:       callorder.New(cfg.Start),
 		bulk:        newBulk(),
 		work:        newWork(),
 	}
@@ -167,7 +167,7 @@ func (h *Host) IDsFrom(idName string) record.IDSource { return h.classes.IDsFrom
 
 // NewSequence returns the order of the calls of a stub that belongs to no object: they reach objects by way of
 // the network, with places of it.
-func (h *Host) NewSequence() *turns.Sequence { return h.turns.NewSequence() }
+func (h *Host) NewSequence() *callorder.Sequence { return h.turns.NewSequence() }
 
 // Shards returns what is to be told of the shards of the node.
 func (h *Host) Shards() *Shards { return h.shards }

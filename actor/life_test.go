@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -297,7 +297,7 @@ func TestTheBytesOfANodeAreBounded(t *testing.T) {
 		_, err := stub(t, s, "b").Do(r.Context(), request("GET", "/", nil))
 		wantErr(t, "Do", err, record.ErrOverloaded)
 	}}.class()
-	cfg := actor.Config{Classes: map[string]actor.Class{"Thing": class, "Asker": asker}, Ledger: ledger.New(1 << 20)}
+	cfg := actor.Config{Classes: map[string]actor.Class{"Thing": class, "Asker": asker}, Ledger: membudget.New(1 << 20)}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		s := b.NewGateway().Dial(b.thing, "/socket")
 		b.Committer.Hold()

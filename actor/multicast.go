@@ -3,7 +3,7 @@ package actor
 import (
 	"slices"
 
-	"github.com/holdfast-dev/holdfast/actor/pending"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -37,7 +37,7 @@ func (act *activation) multicastLocked(ev *event, message *record.Frame, opt Bro
 	growth := 0
 	add := func(frame record.Frame) {
 		frames = append(frames, frame)
-		growth += pending.FrameGrowth(&frame, 1)
+		growth += writebuffer.FrameGrowth(&frame, 1)
 		if len(frames) > 1 {
 			growth -= len(frame.Data) // a batch has them once
 		}

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-dev/holdfast/actor/compute"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 // Resident is what an activation keeps in memory that costs so much that only the objects
@@ -25,7 +25,7 @@ const residentsPart = 4
 type residents struct {
 	// Fixed.
 	limit  int64
-	ledger *ledger.Ledger
+	ledger *membudget.Ledger
 	pool   *compute.Pool // for residents at work
 
 	mu    sync.Mutex // guards the following fields; a leaf
@@ -40,7 +40,7 @@ type residence struct {
 	at       *list.Element // in order; nil: it takes nothing
 }
 
-func newResidents(l *ledger.Ledger) *residents {
+func newResidents(l *membudget.Ledger) *residents {
 	pool := compute.NewPool(max(1, runtime.GOMAXPROCS(0)-1), l)
 	return &residents{limit: l.Limit() / residentsPart, ledger: l, pool: pool, of: make(map[*activation]*residence)}
 }
@@ -80,7 +80,7 @@ func (r *residents) use(act *activation, bytes int64) {
 
 func (r *residents) addLocked(bytes int64) {
 	r.bytes += bytes
-	r.ledger.Add(ledger.Databases, bytes)
+	r.ledger.Add(membudget.Databases, bytes)
 }
 
 func (r *residents) emptyLocked(home *residence) {

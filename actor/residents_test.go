@@ -3,7 +3,7 @@ package actor
 import (
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 // lodger notes how it was freed.
@@ -13,7 +13,7 @@ func (l *lodger) Free(wait bool) { l.freed = append(l.freed, wait) }
 
 func TestResidentsThatWereUsedLongestAgoAreFreed(t *testing.T) {
 	const limit, size = 100, 10
-	l := ledger.New(limit)
+	l := membudget.New(limit)
 	r := newResidents(l) // has room for two of that size
 	acts, lodgers := make([]*activation, 3), make([]*lodger, 3)
 	for i := range acts {
@@ -28,7 +28,7 @@ func TestResidentsThatWereUsedLongestAgoAreFreed(t *testing.T) {
 			t.Errorf("resident %d was freed %d times, want %d", i, got, want)
 		}
 	}
-	if held := l.Held(ledger.Databases); held != 2*size {
+	if held := l.Held(membudget.Databases); held != 2*size {
 		t.Errorf("the ledger has %d bytes, want %d", held, 2*size)
 	}
 	if r.admit(acts[2], new(lodger)) != lodgers[2] {
@@ -39,7 +39,7 @@ func TestResidentsThatWereUsedLongestAgoAreFreed(t *testing.T) {
 			t.Errorf("activation %d does not have one resident at its end", i)
 		}
 	}
-	if held := l.Held(ledger.Databases); held != 0 {
+	if held := l.Held(membudget.Databases); held != 0 {
 		t.Errorf("the ledger has %d bytes after all have left", held)
 	}
 }

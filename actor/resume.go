@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor/fault"
-	"github.com/holdfast-dev/holdfast/actor/outbox"
+	"github.com/holdfast-dev/holdfast/actor/internal/outbox"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 

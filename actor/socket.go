@@ -7,7 +7,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/holdfast-dev/holdfast/actor/pending"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -177,7 +177,7 @@ func (s *State) Broadcast(ctx context.Context, message Message, opt BroadcastOpt
 		}
 	}
 	gateways := act.sockets.gateways()
-	if act.writes.Unsealed() && !act.roomLocked(pending.FrameGrowth(&frame, len(gateways))) {
+	if act.writes.Unsealed() && !act.roomLocked(writebuffer.FrameGrowth(&frame, len(gateways))) {
 		return ErrBatchTooLarge
 	}
 	for _, gateway := range gateways {
@@ -253,7 +253,7 @@ func (s *Socket) Send(ctx context.Context, message Message) error {
 			return record.ErrOverloaded
 		}
 		frame := record.Frame{Kind: record.FrameMessage, Socket: s.conn, Message: message.Kind, Data: bytes.Clone(message.Data)}
-		if s.act.writes.Unsealed() && !s.act.roomLocked(pending.FrameGrowth(&frame, 1)) {
+		if s.act.writes.Unsealed() && !s.act.roomLocked(writebuffer.FrameGrowth(&frame, 1)) {
 			return ErrBatchTooLarge
 		}
 		s.act.frameLocked(ev, s.conn.Gateway(), frame)

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/holdfast-dev/holdfast/actor/events"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -89,7 +89,7 @@ func (s *Sockets) Take(ctx context.Context, a record.Arrival) error {
 	}
 	hold := a.Hold
 	if hold == nil && a.Socket.Gateway() == s.loop.start { // the gateways of clients count theirs
-		hold = func(n int64) { h.ledger.Add(ledger.Objects, n) }
+		hold = func(n int64) { h.ledger.Add(membudget.Objects, n) }
 	}
 	ev := &event{
 		kind: events.Message, size: int64(len(a.Message.Data)), hold: hold, caller: caller{fail: a.Lost},

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/holdfast-dev/holdfast/actor/pending"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
@@ -104,7 +104,7 @@ func (s *Storage) PutMany(ctx context.Context, values map[string][]byte) error {
 			return err
 		}
 	}
-	return s.write(ctx, func(w *pending.Writes) error {
+	return s.write(ctx, func(w *writebuffer.Writes) error {
 		growth := 0
 		for key, value := range values {
 			growth += w.Growth(key, value) + 1 // the tag
@@ -141,7 +141,7 @@ func (s *Storage) DeleteMany(ctx context.Context, keys []string) (int, error) {
 			there = append(there, key)
 		}
 	}
-	err := s.write(ctx, func(w *pending.Writes) error {
+	err := s.write(ctx, func(w *writebuffer.Writes) error {
 		growth := 0
 		for _, key := range there {
 			growth += w.Growth(key, nil)
@@ -235,7 +235,7 @@ func (s *Storage) putTagged(ctx context.Context, tag byte, key string, value []b
 		return err
 	}
 	stored := tagged(tag, value)
-	return s.write(ctx, func(w *pending.Writes) error {
+	return s.write(ctx, func(w *writebuffer.Writes) error {
 		if !s.act.roomLocked(w.Growth(key, stored)) {
 			return ErrBatchTooLarge
 		}
@@ -244,7 +244,7 @@ func (s *Storage) putTagged(ctx context.Context, tag byte, key string, value []b
 	})
 }
 
-func (s *Storage) write(ctx context.Context, f func(w *pending.Writes) error) error {
+func (s *Storage) write(ctx context.Context, f func(w *writebuffer.Writes) error) error {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
 	if _, err := s.act.enterLocked(ctx); err != nil {

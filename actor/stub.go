@@ -6,8 +6,8 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/turns"
 )
 
 // Namespace holds the objects of one class, as another object reaches them.
@@ -58,7 +58,7 @@ func (n *Namespace) stub(target record.Target) *Stub {
 type Stub struct {
 	act      *activation
 	target   record.Target
-	sequence *turns.Sequence
+	sequence *callorder.Sequence
 }
 
 // ID returns the ID of the object.

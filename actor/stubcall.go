@@ -8,10 +8,10 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/fault"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/turns"
 )
 
 // Call is a call under way.
@@ -19,8 +19,8 @@ type Call struct {
 	// Fixed.
 	act      *activation
 	target   record.Target
-	sequence *turns.Sequence // of its stub
-	socket   record.SocketID // that it asks for; zero = none
+	sequence *callorder.Sequence // of its stub
+	socket   record.SocketID     // that it asks for; zero = none
 	request  *http.Request
 	whole    []byte    // the body, if it was read before
 	pump     *bodyPump // the body, if it is read while it is sent; else nil
@@ -97,13 +97,13 @@ func (c *Call) sendAgain(next *answer) {
 // activation that made the call, or when no caller takes the answer any more.
 func (c *Call) route(a *answer) {
 	h := c.act.host
-	h.ledger.Add(ledger.Objects, int64(len(c.whole)))
-	defer h.ledger.Add(ledger.Objects, -int64(len(c.whole)))
+	h.ledger.Add(membudget.Objects, int64(len(c.whole)))
+	defer h.ledger.Add(membudget.Objects, -int64(len(c.whole)))
 	ctx, cancel := context.WithCancel(&eventContext{done: c.act.life.done})
 	defer cancel()
 	a.onLeave(cancel)
 	if !h.fault.Has(fault.Unordered) {
-		ctx = turns.WithPlace(ctx, func() turns.Place { return c.sequence.Place(c.number) })
+		ctx = callorder.WithPlace(ctx, func() callorder.Place { return c.sequence.Place(c.number) })
 	}
 	r := c.request.WithContext(ctx)
 	r.Body, r.ContentLength = wholeBody(c.whole), int64(len(c.whole))

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/pending"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 )
 
 // Transaction is the storage between Storage.Begin, or the start of the function given to
@@ -17,7 +17,7 @@ type Transaction struct {
 	// Fixed.
 	ev     *event
 	outer  *Transaction // nil: there is none
-	begun  pending.Savepoint
+	begun  writebuffer.Savepoint
 	checks bool // Commit checks deferred constraints: it is the outermost, and none were deferred before it
 
 	// Guarded by act.mu.

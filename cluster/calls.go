@@ -6,8 +6,8 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/control"
 	"github.com/holdfast-dev/holdfast/cluster/group"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
 )
 
 // calls is what this node answers others. Their questions come as soon as it gossips, so

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/cluster/group"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
 // TestCallsOfAStartingNode: a node that has no cluster yet is asked, and says so.

@@ -17,8 +17,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-dev/holdfast/cluster/control"
-	"github.com/holdfast-dev/holdfast/cluster/disk"
 	"github.com/holdfast-dev/holdfast/cluster/group"
+	"github.com/holdfast-dev/holdfast/cluster/internal/disk"
 	"github.com/holdfast-dev/holdfast/cluster/internal/testdisk"
 )
 

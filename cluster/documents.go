@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-dev/holdfast/cluster/control"
-	"github.com/holdfast-dev/holdfast/cluster/table"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
 // Document is a small text on which all nodes agree.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/control"
 	"github.com/holdfast-dev/holdfast/cluster/gossip"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
-	"github.com/holdfast-dev/holdfast/cluster/table"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
 // knownPause is the time between two questions of a node that waits for the

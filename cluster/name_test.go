@@ -8,8 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-dev/holdfast/cluster/datadir"
 	"github.com/holdfast-dev/holdfast/cluster/gossip"
+	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 )
 
 // A node whose name another one has does not start, or waits if it is told to, until

@@ -9,15 +9,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
 	"github.com/holdfast-dev/holdfast/cluster/control"
-	"github.com/holdfast-dev/holdfast/cluster/datadir"
-	"github.com/holdfast-dev/holdfast/cluster/disk"
 	"github.com/holdfast-dev/holdfast/cluster/gossip"
 	"github.com/holdfast-dev/holdfast/cluster/group"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
+	"github.com/holdfast-dev/holdfast/cluster/internal/disk"
+	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/cluster/raftlog"
-	"github.com/holdfast-dev/holdfast/cluster/spool"
-	"github.com/holdfast-dev/holdfast/cluster/table"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

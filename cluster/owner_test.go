@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/gossip"
-	"github.com/holdfast-dev/holdfast/cluster/table"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
 // TestOthersBelongToTheCluster: a node that gossips and waits to join is not one of the others.

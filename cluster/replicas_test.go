@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
 	"github.com/holdfast-dev/holdfast/cluster/group"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
 // TestReplicas: of the replicas that could not be opened only those are lost whose

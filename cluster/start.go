@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cluster/table"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
 const (

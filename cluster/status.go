@@ -6,7 +6,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/control"
 	"github.com/holdfast-dev/holdfast/cluster/group"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

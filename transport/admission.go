@@ -4,9 +4,9 @@ import (
 	"net/netip"
 	"sync"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
-	"github.com/holdfast-dev/holdfast/transport/guard"
-	"github.com/holdfast-dev/holdfast/transport/httpcall"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
+	"github.com/holdfast-dev/holdfast/transport/internal/httpcall"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -17,20 +17,20 @@ const bodiesPart = 4
 // admission bounds the requests under way, and knows when the last one has ended.
 type admission struct {
 	// Fixed after newAdmission.
-	ledger   *ledger.Ledger
+	ledger   *membudget.Ledger
 	events   *Events
-	requests *guard.Shares
-	bodies   *guard.Shares // those requests whose body has not come yet
+	requests *connlimit.Shares
+	bodies   *connlimit.Shares // those requests whose body has not come yet
 
 	mu      sync.Mutex // guards stopped, and Add of running against Wait
 	stopped bool
 	running sync.WaitGroup
 }
 
-func newAdmission(requests int, l *ledger.Ledger, events *Events) *admission {
+func newAdmission(requests int, l *membudget.Ledger, events *Events) *admission {
 	return &admission{
 		ledger: l, events: events,
-		requests: guard.NewShares(requests), bodies: guard.NewShares(max(requests/bodiesPart, 1)),
+		requests: connlimit.NewShares(requests), bodies: connlimit.NewShares(max(requests/bodiesPart, 1)),
 	}
 }
 
@@ -58,14 +58,14 @@ func (a *admission) begin() error {
 		return problem.ErrClosed
 	}
 	a.running.Add(1)
-	a.ledger.Add(ledger.Heads, RequestBytes)
+	a.ledger.Add(membudget.Heads, RequestBytes)
 	a.events.Requests(1)
 	return nil
 }
 
 func (a *admission) leave(from netip.Addr) {
 	a.requests.Give(from)
-	a.ledger.Add(ledger.Heads, -RequestBytes)
+	a.ledger.Add(membudget.Heads, -RequestBytes)
 	a.events.Requests(-1)
 	a.running.Done()
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/transport/httpcall"
+	"github.com/holdfast-dev/holdfast/transport/internal/httpcall"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
 // proxies are the addresses of those whose word on the client counts.
@@ -47,7 +47,7 @@ func (p proxies) include(ip netip.Addr) bool {
 // Of X-Forwarded-For and Forwarded the first counts if it is there. Most proxies
 // write it, and pass on a Forwarded that the client sent.
 func (p proxies) client(h http.Header) netip.Addr {
-	hops, read := h["X-Forwarded-For"], guard.ParseAddress
+	hops, read := h["X-Forwarded-For"], connlimit.ParseAddress
 	if len(hops) == 0 {
 		hops, read = h["Forwarded"], parseForwarded
 	}
@@ -72,7 +72,7 @@ func parseForwarded(hop string) netip.Addr {
 	for pair := range strings.SplitSeq(hop, ";") {
 		name, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
 		if strings.EqualFold(name, "for") {
-			return guard.ParseAddress(strings.Trim(value, `"`))
+			return connlimit.ParseAddress(strings.Trim(value, `"`))
 		}
 	}
 	return netip.Addr{}
@@ -81,14 +81,14 @@ func parseForwarded(hop string) netip.Addr {
 // named returns the request as one of the client for which a trusted proxy has sent
 // it, or as it is.
 func (p proxies) named(r *http.Request) *http.Request {
-	if len(p) == 0 || !p.include(guard.ParseAddress(r.RemoteAddr)) {
+	if len(p) == 0 || !p.include(connlimit.ParseAddress(r.RemoteAddr)) {
 		return r
 	}
 	ip := p.client(r.Header)
 	if !ip.IsValid() {
 		return r
 	}
-	r = r.WithContext(actor.WithClient(r.Context(), guard.ClientAddress(ip)))
+	r = r.WithContext(actor.WithClient(r.Context(), connlimit.ClientAddress(ip)))
 	r.RemoteAddr = netip.AddrPortFrom(ip, 0).String() // nobody tells the port
 	return r
 }

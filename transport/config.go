@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
 // ServerConfig bounds what clients may cost. A zero field means its default.
@@ -65,7 +65,7 @@ type ServerConfig struct {
 	Events Events
 
 	// Ledger counts what clients make the server hold. nil: one of its own.
-	Ledger *ledger.Ledger
+	Ledger *membudget.Ledger
 }
 
 // ClassFinder finds classes that this node does not have; Classes is one.
@@ -78,19 +78,19 @@ type ClassFinder interface {
 // Validate fills in defaults and reports every mistake.
 func (c *ServerConfig) Validate() error {
 	c.Events = c.Events.orNothing()
-	guard.OwnLedger(&c.Ledger)
+	connlimit.OwnLedger(&c.Ledger)
 	_, proxies := newProxies(c.TrustedProxies)
 	_, doorman := newDoorman(c)
 	return errors.Join(
 		proxies, doorman,
-		guard.Default(&c.HeaderBytes, 64<<10, "HeaderBytes"),
-		guard.Default(&c.BodyBytes, 1<<30, "BodyBytes"),
-		guard.Default(&c.Connections, 65536, "Connections"),
-		guard.Default(&c.Requests, 16384, "Requests"),
-		guard.Default(&c.HeaderTimeout, 10*time.Second, "HeaderTimeout"),
-		guard.Default(&c.IdleTimeout, 2*time.Minute, "IdleTimeout"),
-		guard.Default(&c.BodyStall, 30*time.Second, "BodyStall"),
-		guard.Default(&c.WriteStall, 30*time.Second, "WriteStall"),
-		guard.Default(&c.FarewellWait, 2*time.Second, "FarewellWait"),
+		connlimit.Default(&c.HeaderBytes, 64<<10, "HeaderBytes"),
+		connlimit.Default(&c.BodyBytes, 1<<30, "BodyBytes"),
+		connlimit.Default(&c.Connections, 65536, "Connections"),
+		connlimit.Default(&c.Requests, 16384, "Requests"),
+		connlimit.Default(&c.HeaderTimeout, 10*time.Second, "HeaderTimeout"),
+		connlimit.Default(&c.IdleTimeout, 2*time.Minute, "IdleTimeout"),
+		connlimit.Default(&c.BodyStall, 30*time.Second, "BodyStall"),
+		connlimit.Default(&c.WriteStall, 30*time.Second, "WriteStall"),
+		connlimit.Default(&c.FarewellWait, 2*time.Second, "FarewellWait"),
 	)
 }

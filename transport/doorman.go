@@ -10,7 +10,7 @@ import (
 	"github.com/rs/cors"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -74,7 +74,7 @@ func (d *doorman) admit(r *http.Request) error {
 	case http.MethodConnect, http.MethodTrace, "TRACK":
 		return problem.ErrTunnel
 	}
-	listener := guard.ListenerOf(r.Context())
+	listener := connlimit.ListenerOf(r.Context())
 	if !d.hosts.serve(r.Host, listener) {
 		return problem.ErrHost
 	}

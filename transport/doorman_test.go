@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
 // asked is a request as a browser would send it, or somebody who plays one.
@@ -51,17 +51,17 @@ func TestPagesOfOthers(t *testing.T) {
 		{"own page behind a proxy that changes Host", "POST", same + evil + fetched, 200},
 		{"own page of an old browser", "POST", own, 200},
 		{"address typed", "GET", "Sec-Fetch-Site: none\n" + followed, 200},
-		{"link of a guard.Stranger", "GET", cross + followed, 200},
-		{"image of a guard.Stranger", "GET", cross + image, 403},
-		{"image of a guard.Stranger with a referrer", "GET", cross + image + "Referer: https://evil.example/\n", 403},
-		{"frame of a guard.Stranger", "GET", cross + framed, 403},
-		{"guard.Stranger reads", "GET", cross + evil + fetched, 403},
-		{"guard.Stranger reads with an old browser", "GET", evil, 403},
-		{"guard.Stranger writes", "POST", cross + evil + fetched, 403},
-		{"guard.Stranger writes by a form", "POST", cross + evil + followed, 403},
-		{"guard.Stranger writes with an old browser", "POST", evil, 403},
-		{"guard.Stranger without an origin writes", "POST", cross + "Origin: null\n", 403},
-		{"guard.Stranger without an origin reads", "GET", "Origin: null\n", 403},
+		{"link of a connlimit.Stranger", "GET", cross + followed, 200},
+		{"image of a connlimit.Stranger", "GET", cross + image, 403},
+		{"image of a connlimit.Stranger with a referrer", "GET", cross + image + "Referer: https://evil.example/\n", 403},
+		{"frame of a connlimit.Stranger", "GET", cross + framed, 403},
+		{"connlimit.Stranger reads", "GET", cross + evil + fetched, 403},
+		{"connlimit.Stranger reads with an old browser", "GET", evil, 403},
+		{"connlimit.Stranger writes", "POST", cross + evil + fetched, 403},
+		{"connlimit.Stranger writes by a form", "POST", cross + evil + followed, 403},
+		{"connlimit.Stranger writes with an old browser", "POST", evil, 403},
+		{"connlimit.Stranger without an origin writes", "POST", cross + "Origin: null\n", 403},
+		{"connlimit.Stranger without an origin reads", "GET", "Origin: null\n", 403},
 		{"image of a sibling", "GET", sibling + image, 200},
 		{"sibling writes", "POST", sibling + "Origin: http://other\n" + fetched, 403},
 		{"sibling reads", "GET", sibling + "Origin: http://other\n" + fetched, 403},
@@ -134,7 +134,7 @@ func TestPreflight(t *testing.T) {
 		body  string
 	}{
 		{asked{"preflight", "OPTIONS", trusted + asks, 204}, x, "/", "https://app.example.com", ""},
-		{asked{"preflight of a guard.Stranger", "OPTIONS", evil + asks, 403}, x, "/", "", "origin_not_allowed"},
+		{asked{"preflight of a connlimit.Stranger", "OPTIONS", evil + asks, 403}, x, "/", "", "origin_not_allowed"},
 		{asked{"any preflight", "OPTIONS", evil + asks, 204}, anybody, "/", "*", ""},
 		{asked{"no preflight", "OPTIONS", trusted, 200}, x, "/", "https://app.example.com", "OPTIONS"},
 		{asked{"the object's own", "OPTIONS", "", 200}, x, "/", "", "OPTIONS"},
@@ -294,7 +294,7 @@ func FuzzDoorman(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	ctx := guard.WithListener(f.Context(), &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8080})
+	ctx := connlimit.WithListener(f.Context(), &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8080})
 	f.Add("localhost:8080", "http://localhost:8080", "", "http")
 	f.Add("evil.example", "http://evil.example", "same-origin", "")
 	f.Add("[::1", "https://app.example.com", "cross-site", "https,http")
@@ -308,7 +308,7 @@ func FuzzDoorman(f *testing.F) {
 		if d.admit(r) != nil {
 			return
 		}
-		if name := canonicalHost(host); host != "" && !guard.IsLocalHost(host) && !strings.HasSuffix(name, ".example.com") {
+		if name := canonicalHost(host); host != "" && !connlimit.IsLocalHost(host) && !strings.HasSuffix(name, ".example.com") {
 			t.Errorf("Host %q is served", host)
 		}
 		if d.admitPage(r) != nil {

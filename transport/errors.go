@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -16,7 +16,7 @@ import (
 // client does not see, under the same ID. Nothing may have been written before. A client
 // can cause very many of those that are not about its object's code: refused has them in
 // few lines; nil: each has its line.
-func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, refused *guard.Refusals, err error) problem.Problem {
+func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, refused *connlimit.Refusals, err error) problem.Problem {
 	p := problem.Of(err)
 	id := problem.NewID()
 	if fault, ok := errors.AsType[*actor.FaultError](err); ok {

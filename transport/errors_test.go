@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -78,14 +78,14 @@ func TestFaultKeepsItsID(t *testing.T) {
 func TestRefusalsOfOneClientAreOneLine(t *testing.T) {
 	var logs bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&logs, nil))
-	refused := guard.NewRefusals(log, slog.LevelWarn, "request refused or failed", nil)
+	refused := connlimit.NewRefusals(log, slog.LevelWarn, "request refused or failed", nil)
 	for _, err := range []error{actor.ErrStorageFull, actor.ErrMailboxFull, actor.ErrOutcomeUnknown} {
 		for range 100 {
 			writeError(httptest.NewRecorder(), httptest.NewRequest("POST", "/", nil), log, refused, err)
 		}
 	}
 	if lines := strings.Count(logs.String(), "\n"); lines != 1 {
-		t.Errorf("300 guard.Refusals have %d lines, want 1\n%s", lines, &logs)
+		t.Errorf("300 connlimit.Refusals have %d lines, want 1\n%s", lines, &logs)
 	}
 	logs.Reset()
 	for range 3 {

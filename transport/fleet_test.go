@@ -24,7 +24,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/transport/forward"
@@ -141,7 +141,7 @@ type fleetNode struct {
 	lists  *link.Link
 	inside *pipeListener
 	frames frameCount
-	ledger *ledger.Ledger
+	ledger *membudget.Ledger
 	wg     sync.WaitGroup
 
 	mu      sync.Mutex // guards the following fields
@@ -200,7 +200,7 @@ func inFleet(t *testing.T, cfg relay.Config, gateway gateway.Config, names strin
 }
 
 func (f *fleet) newNode(name string, start uint64, cfg relay.Config, sockets gateway.Config) *fleetNode {
-	n := &fleetNode{fleet: f, name: name, start: start, ledger: ledger.New(ledger.DefaultLimit)}
+	n := &fleetNode{fleet: f, name: name, start: start, ledger: membudget.New(membudget.DefaultLimit)}
 	cfg.Ledger = n.ledger
 	log := slog.New(slog.DiscardHandler)
 	if os.Getenv("FLEET_LOG") != "" {

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 // freeHeadBytes is how much of a head is part of what every connection costs: the
@@ -20,7 +20,7 @@ type headCount struct {
 
 	mu      sync.Mutex // guards the following fields
 	bytes   int64
-	account *ledger.Account // nil: the head is short
+	account *membudget.Account // nil: the head is short
 	closed  bool
 }
 
@@ -36,7 +36,7 @@ func (h *headCount) read(c *edgeConn, n int) {
 		return
 	}
 	if h.account == nil {
-		h.account = c.listener.ledger.Open(ledger.Heads, c.from, func() { _ = c.Conn.Close() })
+		h.account = c.listener.ledger.Open(membudget.Heads, c.from, func() { _ = c.Conn.Close() })
 		n = int(h.bytes)
 	}
 	h.account.Add(int64(n))

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
 // hostNames are the names under which a server serves clients. A page can make its
@@ -49,7 +49,7 @@ func newHostNames(names []string) (h hostNames, _ error) {
 // host comes from no browser, and a listener that is not TCP is of this process.
 func (h *hostNames) serve(hostPort string, listener net.Addr) bool {
 	tcp, network := listener.(*net.TCPAddr)
-	if h.any || !network || hostPort == "" || guard.IsLocalHost(hostPort) {
+	if h.any || !network || hostPort == "" || connlimit.IsLocalHost(hostPort) {
 		return true
 	}
 	host := canonicalHost(hostPort)

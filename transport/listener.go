@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
 // What each connection costs about, be it a socket or silent, and what a request under
@@ -29,18 +29,18 @@ const writeChunkBytes = 64 << 10
 type boundedListener struct {
 	net.Listener
 
-	open    *guard.Shares
+	open    *connlimit.Shares
 	proxies proxies // whose connections are many clients'
 	stall   time.Duration
 	events  Events
 	refuser *refuser
-	ledger  *ledger.Ledger
+	ledger  *membudget.Ledger
 }
 
 func newBoundedListener(l net.Listener, cfg ServerConfig, trusted proxies) *boundedListener {
 	return &boundedListener{
 		Listener: l,
-		open:     guard.NewShares(cfg.Connections),
+		open:     connlimit.NewShares(cfg.Connections),
 		proxies:  trusted,
 		stall:    cfg.WriteStall,
 		events:   cfg.Events,
@@ -56,18 +56,18 @@ func (l *boundedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		from := guard.AddressOf(c.RemoteAddr())
+		from := connlimit.AddressOf(c.RemoteAddr())
 		if l.proxies.include(from) {
 			from = netip.Addr{}
 		}
-		from = guard.ClientAddress(from)
+		from = connlimit.ClientAddress(from)
 		if l.open.Take(from) != nil {
 			l.events.ConnRefused()
 			l.refuser.refuse(c)
 			continue
 		}
 		boundUnsent(c)
-		l.ledger.Add(ledger.Heads, ConnectionBytes)
+		l.ledger.Add(membudget.Heads, ConnectionBytes)
 		l.events.ConnOpened()
 		return &edgeConn{Conn: c, listener: l, from: from}, nil
 	}
@@ -153,7 +153,7 @@ func (c *edgeConn) Close() error {
 	err := c.Conn.Close()
 	c.once.Do(func() {
 		c.head.close()
-		c.listener.ledger.Add(ledger.Heads, -ConnectionBytes)
+		c.listener.ledger.Add(membudget.Heads, -ConnectionBytes)
 		c.listener.open.Give(c.from)
 		c.listener.events.ConnClosed()
 	})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
 // Server is the public HTTP server of a node.
@@ -21,7 +21,7 @@ type Server struct {
 	dispatcher Dispatcher
 	gateway    *gateway.Gateway
 	log        *slog.Logger
-	refused    *guard.Refusals
+	refused    *connlimit.Refusals
 	http       *http.Server
 	doorman    *doorman
 	home       *homePage
@@ -50,7 +50,7 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 	s := &Server{
 		cfg: cfg, dispatcher: dispatcher, gateway: gateway, log: log,
 		doorman: doorman, home: newHomePage(cfg.Home), farewell: &farewell{wait: cfg.FarewellWait}, cancel: cancel,
-		proxies: trusted, refused: guard.NewRefusals(log, slog.LevelWarn, "request refused or failed", nil),
+		proxies: trusted, refused: connlimit.NewRefusals(log, slog.LevelWarn, "request refused or failed", nil),
 	}
 	s.admission = newAdmission(cfg.Requests, cfg.Ledger, &s.cfg.Events)
 	s.http = &http.Server{
@@ -60,7 +60,7 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 		MaxHeaderBytes:               cfg.HeaderBytes,
 		DisableGeneralOptionsHandler: true,
 		ErrorLog:                     slog.NewLogLogger(log.Handler(), slog.LevelWarn),
-		BaseContext:                  func(l net.Listener) context.Context { return guard.WithListener(ctx, l.Addr()) },
+		BaseContext:                  func(l net.Listener) context.Context { return connlimit.WithListener(ctx, l.Addr()) },
 		ConnContext:                  connContext,
 		ConnState:                    s.farewell.connState,
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
-	"github.com/holdfast-dev/holdfast/transport/httpcall"
+	"github.com/holdfast-dev/holdfast/transport/internal/httpcall"
 )
 
 // echoCall tells what the object saw.

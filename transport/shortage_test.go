@@ -15,7 +15,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/relay"
@@ -34,23 +34,23 @@ func beginMessage(t *testing.T, conn net.Conn, size int, part string) {
 // What clients make the gateway hold is in the ledger for as long as it is held, and not longer.
 func TestSocketsAreInTheLedger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := ledger.New(64 << 20)
+		l := membudget.New(64 << 20)
 		s := &script{receive: func(context.Context, incoming) error { return nil }} // acknowledged below
 		x := newSite(t, s, memory, ServerConfig{}, gateway.Config{Ledger: l}, Events{})
 		defer x.stop()
 		want := func(what string, messages, frames int64) {
 			t.Helper()
 			synctest.Wait()
-			if l.Held(ledger.Messages) != messages || l.Held(ledger.Frames) != frames {
-				t.Errorf("%s: %d bytes of messages and %d of frames, want %d and %d", what, l.Held(ledger.Messages),
-					l.Held(ledger.Frames), messages, frames)
+			if l.Held(membudget.Messages) != messages || l.Held(membudget.Frames) != frames {
+				t.Errorf("%s: %d bytes of messages and %d of frames, want %d and %d", what, l.Held(membudget.Messages),
+					l.Held(membudget.Frames), messages, frames)
 			}
 		}
 		one, two := x.open(t, lobbyPath, nil), x.open(t, lobbyPath, nil)
 		want("idle", 0, 0)
 		beginMessage(t, one.NetConn(), 1<<20, strings.Repeat("a", 300<<10))
 		synctest.Wait()
-		if held := l.Held(ledger.Messages); held < 300<<10 || held > 600<<10 {
+		if held := l.Held(membudget.Messages); held < 300<<10 || held > 600<<10 {
 			t.Errorf("%d bytes are counted for 300 KiB of an unfinished message, want no more than twice as many", held)
 		}
 		if _, err := one.NetConn().Write(make([]byte, 724<<10)); err != nil {
@@ -83,7 +83,7 @@ func TestSocketsAreInTheLedger(t *testing.T) {
 func TestShortageEndsTheGreedy(t *testing.T) {
 	for _, what := range []string{"messages", "frames"} {
 		t.Run(what, func(t *testing.T) {
-			l := ledger.New(4 << 20)
+			l := membudget.New(4 << 20)
 			s := &script{}
 			x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{Ledger: l, QueueBytes: 1 << 30, CloseWait: 100 * time.Millisecond}, Events{})
 			defer x.stop()

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
-	"github.com/holdfast-dev/holdfast/actor/turns"
 )
 
 // Object is one object in a test of its class: on a node that has no other and no
@@ -63,8 +63,8 @@ func (o *Object) call(r *http.Request) (status int, answer string, err error) {
 
 // CallAsObject is Call as another object makes it, which may call what is for objects only.
 func (o *Object) CallAsObject(method, path, body string) (status int, answer string, err error) {
-	place := turns.Place{Start: callerStart, Stub: o.callers.Add(1), Number: 1, Base: 1}
-	ctx := turns.WithPlace(context.Background(), func() turns.Place { return place })
+	place := callorder.Place{Start: callerStart, Stub: o.callers.Add(1), Number: 1, Base: 1}
+	ctx := callorder.WithPlace(context.Background(), func() callorder.Place { return place })
 	return o.call(httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body)))
 }
 

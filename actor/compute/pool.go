@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 const (
@@ -23,12 +23,12 @@ var ErrMemory = errors.New("compute: other large statements use the node's memor
 // Pool is what the jobs of one node share.
 type Pool struct {
 	processors chan struct{} // one element for each long job that runs; waiters are served in order
-	ledger     *ledger.Ledger
+	ledger     *membudget.Ledger
 	bytes      atomic.Int64
 }
 
 // NewPool returns a pool in which that many long jobs run at a time.
-func NewPool(processors int, l *ledger.Ledger) *Pool {
+func NewPool(processors int, l *membudget.Ledger) *Pool {
 	return &Pool{processors: make(chan struct{}, processors), ledger: l}
 }
 
@@ -92,6 +92,6 @@ func (p *Pool) free() { <-p.processors }
 func (j *Job) count(bytes int64) int64 {
 	more := bytes - j.bytes
 	j.bytes = bytes
-	j.pool.ledger.Add(ledger.Databases, more)
+	j.pool.ledger.Add(membudget.Databases, more)
 	return j.pool.bytes.Add(more)
 }

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 // work computes for so many slices, or until ctx ends, and returns how many slices that took.
@@ -24,7 +24,7 @@ func work(ctx context.Context, p *Pool, slices int) int {
 func TestLongJobsTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const hogs = 3
-		p := NewPool(1, ledger.New(ledger.DefaultLimit))
+		p := NewPool(1, membudget.New(membudget.DefaultLimit))
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		for range hogs {
@@ -47,7 +47,7 @@ func TestLongJobsTakeTurns(t *testing.T) {
 
 func TestLargeJobsShareAPartOfTheLedger(t *testing.T) {
 	const share = 4 * smallBytes
-	l := ledger.New(ledgerPart * share)
+	l := membudget.New(ledgerPart * share)
 	p := NewPool(1, l)
 	first, second := p.Begin(), p.Begin()
 	if err := first.Grow(share + 1); err != nil || l.Total() != share+1 {

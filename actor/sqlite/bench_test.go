@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/events"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
@@ -130,7 +130,7 @@ func BenchmarkColdReads(b *testing.B) {
 
 // BenchmarkOpen calls two objects in turns on a node that has room for one connection.
 func BenchmarkOpen(b *testing.B) {
-	node := actortest.New(b, actor.Config{Classes: map[string]actor.Class{"Rows": rowsClass()}, Ledger: ledger.New(2 << 20)})
+	node := actortest.New(b, actor.Config{Classes: map[string]actor.Class{"Rows": rowsClass()}, Ledger: membudget.New(2 << 20)})
 	objects := []record.Target{node.Target("Rows", "a"), node.Target("Rows", "b")}
 	for _, object := range objects {
 		node.Must(object, http.MethodPost, "/create", "")

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
@@ -72,16 +72,16 @@ func TestACommittedStatementIsNotInterrupted(t *testing.T) {
 }
 
 func TestTheMemoryOfAStatementIsInTheLedger(t *testing.T) {
-	l, most := ledger.New(ledger.DefaultLimit), int64(0)
+	l, most := membudget.New(membudget.DefaultLimit), int64(0)
 	h := handlers{"/small": running(`SELECT 1`), "/sort": func(ctx context.Context, s *actor.State, db *sqlite.DB) (string, error) {
-		ctx = sqlite.WithYield(ctx, func() error { most = max(most, l.Held(ledger.Databases)); return nil })
+		ctx = sqlite.WithYield(ctx, func() error { most = max(most, l.Held(membudget.Databases)); return nil })
 		return running(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 120) SELECT i FROM n ORDER BY zeroblob(100000+i)`)(ctx, s, db)
 	}}
 	node := actortest.New(t, actor.Config{Classes: map[string]actor.Class{"C": h.class()}, Ledger: l})
 	for _, path := range []string{"/sort", "/small"} {
 		node.Must(node.Target("C", "a"), http.MethodPost, path, "")
 	}
-	if after := l.Held(ledger.Databases); most < 12e6 || after < 100<<10 || after > 1<<20 {
+	if after := l.Held(membudget.Databases); most < 12e6 || after < 100<<10 || after > 1<<20 {
 		t.Errorf("the ledger had %d bytes during a sort of 12 MB and %d after it, want that of a new connection", most, after)
 	}
 }

@@ -5,8 +5,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
-	"github.com/holdfast-dev/holdfast/cluster/table"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
 // readThrough reads everything of the control group that its replica will read,

@@ -13,12 +13,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
-	"github.com/holdfast-dev/holdfast/cluster/datadir"
-	"github.com/holdfast-dev/holdfast/cluster/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
-	"github.com/holdfast-dev/holdfast/cluster/table"
 )
 
 // leaderRetry is the pause before the control group is asked again while it has

@@ -1,7 +1,7 @@
 package control
 
 import (
-	"github.com/holdfast-dev/holdfast/cluster/table"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
 // FeatureLevel returns the level of the forms that every node of the cluster can read.

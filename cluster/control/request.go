@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
-	"github.com/holdfast-dev/holdfast/cluster/table"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

@@ -12,9 +12,9 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
-	"github.com/holdfast-dev/holdfast/cluster/datadir"
-	"github.com/holdfast-dev/holdfast/cluster/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
 // Store keeps the log, the votes and the snapshots of the control group.

@@ -3,7 +3,7 @@ package gossip
 import (
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/cluster/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
 // FuzzGossipName: a member has one name, which others read as it meant it.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/holdfast-dev/holdfast/cluster/datadir"
+	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 )
 
 // gossipFile is where a node keeps the addresses at which others gossiped last.

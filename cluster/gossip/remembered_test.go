@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-dev/holdfast/cluster/datadir"
+	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 )
 
 func TestRemembered(t *testing.T) {

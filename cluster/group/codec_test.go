@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
 // encode is the obvious way to encode an entry that launchLocked takes apart.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
 // entryVersion is the newest form of a shard's log entries. A replica that meets

@@ -9,13 +9,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
 	"github.com/holdfast-dev/holdfast/cluster/fault"
-	"github.com/holdfast-dev/holdfast/cluster/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
 	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
-	"github.com/holdfast-dev/holdfast/cluster/spool"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 )
 

@@ -3,7 +3,7 @@ package group
 import (
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 )
 

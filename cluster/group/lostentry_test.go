@@ -11,9 +11,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
 func TestClassify(t *testing.T) {

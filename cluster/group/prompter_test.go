@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
 // quietFollower is a replica that has heard of its leader at a moment.

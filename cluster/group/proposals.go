@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
 // watchPeriod is how long an entry may be in flight before its future is waited for.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
-	"github.com/holdfast-dev/holdfast/cluster/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 )

@@ -12,16 +12,16 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/datadir"
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
+	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 	"github.com/holdfast-dev/holdfast/cluster/internal/memnet"
-	"github.com/holdfast-dev/holdfast/cluster/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet/wire"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
-	"github.com/holdfast-dev/holdfast/cluster/spool"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

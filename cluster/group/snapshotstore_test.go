@@ -8,10 +8,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
 	"github.com/holdfast-dev/holdfast/cluster/fault"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
 	"github.com/holdfast-dev/holdfast/cluster/raftlog"
-	"github.com/holdfast-dev/holdfast/cluster/spool"
 )
 
 // testSnapshots is the snapshot store of a replica on fs with a state at position.

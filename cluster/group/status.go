@@ -1,7 +1,7 @@
 package group
 
 import (
-	"github.com/holdfast-dev/holdfast/cluster/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
-	"github.com/holdfast-dev/holdfast/cluster/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
 // TestStoppedLeaderGivesUp: an owner whose replica stops hands over at once, and

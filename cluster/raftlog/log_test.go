@@ -12,8 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
 func testLogDB(tb testing.TB, fs vfs.FS) *DB {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
 // recordVersion is the newest form of an entry in the log database.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
 func FuzzRecord(f *testing.F) {

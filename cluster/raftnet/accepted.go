@@ -4,7 +4,7 @@ import (
 	"net"
 	"sync"
 
-	"github.com/holdfast-dev/holdfast/cluster/raftnet/wire"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
 // maxInbound bounds the accepted connections.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/raftlib"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet/wire"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

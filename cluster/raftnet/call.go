@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/raftnet/wire"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
 const (

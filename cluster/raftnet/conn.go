@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cluster/raftnet/wire"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
 // writeTimeout bounds one write to a peer that does not read.

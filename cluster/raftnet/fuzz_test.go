@@ -12,9 +12,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/raftlib"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet/wire"
-	"github.com/holdfast-dev/holdfast/cluster/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
 // FuzzMuxConn throws bytes at an accepting node: it refuses or ignores them and

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/raftnet/wire"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
 // heldTicket is a ticket that another replica gave to this leader.

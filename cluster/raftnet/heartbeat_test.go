@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/memnet"
-	"github.com/holdfast-dev/holdfast/cluster/raftlib"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet/wire"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
 // TestMuxHeartbeatPassesBy: a heartbeat passes the main loop by only if that

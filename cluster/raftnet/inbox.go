@@ -4,7 +4,7 @@ import (
 	"io"
 	"sync"
 
-	"github.com/holdfast-dev/holdfast/cluster/raftnet/wire"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
 // Bounds of what waits for one replica. Beyond them requests are refused.

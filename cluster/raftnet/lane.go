@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cluster/raftnet/wire"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
 // lane is one of the two connections to a peer over which this node's groups

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cluster/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
 // Polls share a connection, and get another when the peer has closed it. A call, which must not be repeated, has its own.

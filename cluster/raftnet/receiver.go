@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet/wire"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
 // receiver hands what other replicas ask of this one to the library, and keeps the rules

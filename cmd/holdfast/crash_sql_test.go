@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/objects/history"
+	"github.com/holdfast-dev/holdfast/internal/history"
 )
 
 // A power loss at any sync leaves a sound database, with every acknowledged row once and the key of the last.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/objects/history"
+	"github.com/holdfast-dev/holdfast/internal/history"
 )
 
 // crashDisk is a memory disk that notes, at syncs, what a power loss just before

@@ -38,16 +38,16 @@ func importRules() []importRule {
 			reason: "the state database knows no runtime",
 		},
 		{
-			folder: "actor/outbox", forbidden: []string{module}, allowed: []string{"actor/outbox", "actor/record"},
+			folder: "actor/internal/outbox", forbidden: []string{module}, allowed: []string{"actor/internal/outbox", "actor/record"},
 			reason: "an outbox is bookkeeping",
 		},
 		{
-			folder: "actor/pending", forbidden: []string{module},
+			folder: "actor/internal/writebuffer", forbidden: []string{module},
 			allowed: []string{
-				"actor/pending", "actor/record", "actor/store", "actor/outbox", "actor/ledger", "actor/idempotency", "actor/events",
+				"actor/internal/writebuffer", "actor/record", "actor/store", "actor/internal/outbox", "actor/membudget", "actor/idempotency", "actor/events",
 			}, reason: "what is pending runs nothing",
 		},
-		{folder: "actor/turns", forbidden: []string{module}, allowed: []string{"actor/turns", "actor/record"}, reason: "turns know no objects"},
+		{folder: "actor/callorder", forbidden: []string{module}, allowed: []string{"actor/callorder", "actor/record"}, reason: "turns know no objects"},
 		{
 			folder: "actor/idempotency", forbidden: []string{module}, allowed: []string{"actor/idempotency", "actor/record"},
 			reason: "the rules for request keys run nothing",
@@ -67,7 +67,7 @@ func importRules() []importRule {
 			reason: "what is deployed is kept without running it",
 		},
 		{
-			folder: "objects/js/assets", forbidden: []string{module}, allowed: []string{"objects/js/assets", "objects/js/bundle"},
+			folder: "objects/js/internal/assets", forbidden: []string{module}, allowed: []string{"objects/js/internal/assets", "objects/js/bundle"},
 			reason: "static files know no JavaScript",
 		},
 		{
@@ -76,19 +76,19 @@ func importRules() []importRule {
 		},
 		{folder: "cmd/chaos", forbidden: []string{"modernc.org", "github.com/evanw"}, reason: "only cmd/script brings JavaScript into a program"},
 		{
-			folder: "objects/js/engine", forbidden: []string{module}, allowed: []string{"objects/js/engine"},
+			folder: "objects/js/internal/engine", forbidden: []string{module}, allowed: []string{"objects/js/internal/engine"},
 			reason: "the engine runs JavaScript and knows no objects",
 		},
 		{
-			folder: "objects/js/web", forbidden: []string{module},
-			allowed: []string{"objects/js/web", "objects/js/webcrypto", "objects/js/engine"}, reason: "the web API knows no objects",
+			folder: "objects/js/internal/web", forbidden: []string{module},
+			allowed: []string{"objects/js/internal/web", "objects/js/internal/webcrypto", "objects/js/internal/engine"}, reason: "the web API knows no objects",
 		},
-		{folder: "objects/js/webcrypto", forbidden: []string{module}, reason: "keys and ciphers know no JavaScript"},
+		{folder: "objects/js/internal/webcrypto", forbidden: []string{module}, reason: "keys and ciphers know no JavaScript"},
 		{folder: "objects/js/outbound", forbidden: []string{module}, reason: "the way out knows no JavaScript"},
-		{folder: "objects/history", forbidden: []string{module}, allowed: []string{"objects/history"}, reason: "a history is what clients saw"},
+		{folder: "internal/history", forbidden: []string{module}, allowed: []string{"internal/history"}, reason: "a history is what clients saw"},
 		{
 			folder: "cmd/holdfast-load", forbidden: []string{module}, reason: "the load is a client, and runs no node",
-			allowed: []string{"actor", "placement", "objects/history", "cmd/chaos", "cmd/internal"},
+			allowed: []string{"actor", "placement", "internal/history", "cmd/chaos", "cmd/internal"},
 		},
 		{folder: "docs", but: "docs/examples/auction", forbidden: []string{module}, allowed: []string{"actor"}, reason: "an example is a class"},
 		{
@@ -105,32 +105,32 @@ func importRules() []importRule {
 			allowed: []string{"actor", "transport/problem"}, reason: "the table of errors is below all of transport",
 		},
 		{
-			folder: "transport/guard", forbidden: []string{module},
-			allowed: []string{"actor", "transport/guard", "transport/problem"}, reason: "guard counts and knows no protocol",
+			folder: "transport/internal/connlimit", forbidden: []string{module},
+			allowed: []string{"actor", "transport/internal/connlimit", "transport/problem"}, reason: "guard counts and knows no protocol",
 		},
 		{
-			folder: "transport/httpcall", forbidden: []string{module},
-			allowed: []string{"actor", "transport/httpcall", "transport/guard", "transport/problem"}, reason: "a call knows no server",
+			folder: "transport/internal/httpcall", forbidden: []string{module},
+			allowed: []string{"actor", "transport/internal/httpcall", "transport/internal/connlimit", "transport/problem"}, reason: "a call knows no server",
 		},
 		{
 			folder: "transport/link", forbidden: []string{module},
-			allowed: []string{"actor", "transport/link", "transport/guard", "transport/problem"}, reason: "a link knows nothing of what it carries",
+			allowed: []string{"actor", "transport/link", "transport/internal/connlimit", "transport/problem"}, reason: "a link knows nothing of what it carries",
 		},
 		{
 			folder: "transport/admin", forbidden: []string{module},
-			allowed: []string{"actor", "transport/admin", "transport/guard", "transport/problem"},
+			allowed: []string{"actor", "transport/admin", "transport/internal/connlimit", "transport/problem"},
 			reason:  "the operators' address does what it is given",
 		},
 		{
 			folder: "transport/gateway", forbidden: []string{module},
 			allowed: []string{
-				"actor", "transport/gateway", "transport/link", "transport/httpcall", "transport/guard",
+				"actor", "transport/gateway", "transport/link", "transport/internal/httpcall", "transport/internal/connlimit",
 				"transport/problem",
 			}, reason: "a gateway does not know where objects are",
 		},
 		{
 			folder: "transport/relay", forbidden: []string{module},
-			allowed: []string{"actor", "transport/relay", "transport/link", "transport/guard", "transport/problem"},
+			allowed: []string{"actor", "transport/relay", "transport/link", "transport/internal/connlimit", "transport/problem"},
 			reason:  "a relay sees gateways and owners, not clients",
 		},
 	}
@@ -224,16 +224,16 @@ func (r importRule) forbids(dependency string) bool {
 func hallFloors() map[string][][]string {
 	return map[string][][]string{
 		"actor": {
-			{"actor/record", "actor/ledger", "actor/fault"},
-			{"actor/compute", "actor/events", "actor/idempotency", "actor/outbox", "actor/store", "actor/turns"},
-			{"actor/pending"},
+			{"actor/record", "actor/membudget", "actor/fault"},
+			{"actor/compute", "actor/events", "actor/idempotency", "actor/internal/outbox", "actor/store", "actor/callorder"},
+			{"actor/internal/writebuffer"},
 			{"actor"},
 			{"actor/actortest", "actor/sqlite"},
 		},
 		"cluster": {
-			{"cluster/codec", "cluster/disk", "cluster/fault", "cluster/replica", "cluster/spec"},
-			{"cluster/datadir", "cluster/raftlib", "cluster/raftnet/wire"},
-			{"cluster/gossip", "cluster/raftlog", "cluster/raftnet", "cluster/spool", "cluster/table"},
+			{"cluster/internal/codec", "cluster/internal/disk", "cluster/fault", "cluster/internal/replica", "cluster/internal/spec"},
+			{"cluster/internal/datadir", "cluster/internal/raftlib", "cluster/internal/wire"},
+			{"cluster/gossip", "cluster/raftlog", "cluster/raftnet", "cluster/internal/spool", "cluster/internal/table"},
 			{"cluster/group"},
 			{"cluster/control"},
 			{"cluster"},
@@ -241,9 +241,9 @@ func hallFloors() map[string][][]string {
 		},
 		"transport": {
 			{"transport/problem"},
-			{"transport/guard"},
-			{"transport/admin", "transport/httpcall", "transport/link"},
-			{"transport/relay/wire"},
+			{"transport/internal/connlimit"},
+			{"transport/admin", "transport/internal/httpcall", "transport/link"},
+			{"transport/internal/wire"},
 			{"transport/gateway", "transport/peers", "transport/relay"},
 			{"transport/forward", "transport/inspect"},
 			{"transport"},
@@ -317,8 +317,8 @@ func TestImportDiagramCatches(t *testing.T) {
 		{ImportPath: module + "/actor", Deps: []string{"github.com/hashicorp/raft"}},
 		{ImportPath: module + "/objects", Deps: []string{module + "/actor", module + "/transport"}},
 		{ImportPath: module + "/objects/suite", Deps: []string{module + "/actor"}},
-		{ImportPath: module + "/objects/history", Deps: []string{module + "/actor"}},
-		{ImportPath: module + "/cmd/holdfast-load", Deps: []string{module + "/objects/history", module + "/objects"}},
+		{ImportPath: module + "/internal/history", Deps: []string{module + "/actor"}},
+		{ImportPath: module + "/cmd/holdfast-load", Deps: []string{module + "/internal/history", module + "/objects"}},
 		{ImportPath: module + "/cluster", Deps: []string{module + "/placement", module + "/actor"}},
 		{ImportPath: module + "/transport", Deps: []string{module + "/cluster"}},
 		{ImportPath: module + "/transport", Deps: []string{module + "/cmd/holdfast"}},
@@ -343,7 +343,7 @@ func TestPackageDocs(t *testing.T) {
 
 // A new folder at the top is a decision about the shape of the project.
 func TestTopLevelFolders(t *testing.T) {
-	want := []string{"actor", "cluster", "cmd", "deploy", "docs", "helm", "objects", "placement", "transport"}
+	want := []string{"actor", "cluster", "cmd", "deploy", "docs", "helm", "internal", "objects", "placement", "transport"}
 	cmd := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}")
 	out, err := cmd.Output()
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/objects/history"
+	"github.com/holdfast-dev/holdfast/internal/history"
 )
 
 // The real binary is killed in the middle of a load, again and again on the same

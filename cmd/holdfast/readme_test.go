@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/docs/transcript"
+	"github.com/holdfast-dev/holdfast/internal/doctest"
 )
 
 // readmeBlocks returns the README's code blocks in that language.
 func readmeBlocks(t *testing.T, language string) []string {
 	t.Helper()
-	return transcript.Blocks(t, "../../README.md", language)
+	return doctest.Blocks(t, "../../README.md", language)
 }
 
 // What the README says that commands print is what they print, also when the
@@ -35,7 +35,7 @@ func TestReadmeTour(t *testing.T) {
 				t.Errorf("the node says\n%s\nREADME has\n%s", got, want)
 			}
 		} else {
-			transcript.Check(t, client, addresses, block)
+			doctest.Check(t, client, addresses, block)
 		}
 		p.kill(t)
 	}
@@ -48,7 +48,7 @@ func TestReadmeCluster(t *testing.T) {
 	seen := 0
 	for _, block := range readmeBlocks(t, "console") {
 		if strings.Contains(block, ":8180") {
-			transcript.Check(t, newClient(t, nil), c.addresses(), block)
+			doctest.Check(t, newClient(t, nil), c.addresses(), block)
 			seen++
 		}
 	}
@@ -81,7 +81,7 @@ func TestReadmeClass(t *testing.T) {
 	seen := 0
 	for _, block := range readmeBlocks(t, "console") {
 		if strings.Contains(block, "/objects/Visits/") {
-			transcript.Check(t, newClient(t, nil), strings.NewReplacer("http://127.0.0.1:8080", p.clients), block)
+			doctest.Check(t, newClient(t, nil), strings.NewReplacer("http://127.0.0.1:8080", p.clients), block)
 			seen++
 		}
 	}
@@ -96,12 +96,12 @@ func TestRequestsPage(t *testing.T) {
 	m.start()
 	addresses := strings.NewReplacer("http://127.0.0.1:8080", m.url)
 	for before := range 3 {
-		transcript.Check(t, client, addresses,
+		doctest.Check(t, client, addresses,
 			fmt.Sprintf("$ curl -X POST http://127.0.0.1:8080/objects/Counter/clicks/increment\n{\"value\":%d}\n", before+1))
 	}
-	blocks := transcript.Blocks(t, "../../docs/requests.md", "console")
+	blocks := doctest.Blocks(t, "../../docs/requests.md", "console")
 	for _, block := range blocks {
-		transcript.Check(t, client, addresses, block)
+		doctest.Check(t, client, addresses, block)
 	}
 	if len(blocks) == 0 {
 		t.Error("the page has no commands")

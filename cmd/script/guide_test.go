@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/docs/transcript"
+	"github.com/holdfast-dev/holdfast/internal/doctest"
 )
 
 // What the page for newcomers shows is what happens.
@@ -15,12 +15,12 @@ func TestGuide(t *testing.T) {
 	const page = "../../docs/javascript.md"
 	dir := t.TempDir()
 	for name, language := range map[string]string{"wrangler.toml": "toml", "index.js": "js"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(transcript.Blocks(t, page, language)[0]), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(doctest.Blocks(t, page, language)[0]), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 	address, output := startDev(t, dir)
 	expect(t, output, "clicks runs")
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	transcript.Check(t, client, strings.NewReplacer("http://localhost:8787", address), transcript.Blocks(t, page, "console")[0])
+	doctest.Check(t, client, strings.NewReplacer("http://localhost:8787", address), doctest.Blocks(t, page, "console")[0])
 }

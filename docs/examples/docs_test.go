@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/docs/transcript"
+	"github.com/holdfast-dev/holdfast/internal/doctest"
 )
 
 // pages returns the files of the documentation, from here.
@@ -42,7 +42,7 @@ func TestCodeInPagesIsCompiled(t *testing.T) {
 	}
 	blocks := 0
 	for _, page := range pages(t) {
-		for _, block := range transcript.Blocks(t, page, "go") {
+		for _, block := range doctest.Blocks(t, page, "go") {
 			blocks++
 			if !slices.ContainsFunc(programs, func(program string) bool { return strings.Contains(program, block) }) {
 				t.Errorf("this code in %s is in no program:\n%s", page, block)

@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
-	"github.com/holdfast-dev/holdfast/objects/js/web"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
 // headerResult says what the answer to a stub has in its body; without it that is the body of a response. The runtime takes it

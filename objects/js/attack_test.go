@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/holdfast-dev/holdfast/objects/js/web"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
 // listener is a server that tells what has arrived of a request's body.

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // Close codes of RFC 6455.

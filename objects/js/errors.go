@@ -3,7 +3,7 @@ package js
 import (
 	"errors"
 
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // maxCauses bounds how far the causes of an error are followed: they may form a circle.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"net/http"
 
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
-	"github.com/holdfast-dev/holdfast/objects/js/web"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
 // file answers a request of the program by the static files, which are in memory.

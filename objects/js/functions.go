@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // foreign is thrown when an object uses what belongs to another one, which it can only have

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 func gateFunctions() map[string]objectFunction {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // socketFunctions are the methods of ctx for sockets that hibernate.

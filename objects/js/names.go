@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // Objects is how a Worker reaches objects.

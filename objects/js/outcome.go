@@ -4,7 +4,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // settled is told once what a handler has returned or thrown, or its promise has come to, in the turn in which that

@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
-	"github.com/holdfast-dev/holdfast/objects/js/web"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
 // maxRPC bounds the arguments of a call by name, and its result, in bytes. A stream does not count.

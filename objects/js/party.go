@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/holdfast-dev/holdfast/objects/js/web"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
 // party is on whose behalf JavaScript runs: an object, or a call of the Worker.

@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
-	"github.com/holdfast-dev/holdfast/objects/js/web"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
 // errEnded is what becomes of work whose party has ended.

@@ -7,7 +7,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // methodHost stands in the URL of a call by name. The standard reserves its domain, so no fetch means it.

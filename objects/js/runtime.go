@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
-	"github.com/holdfast-dev/holdfast/objects/js/web"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
 // Defaults of a Config.

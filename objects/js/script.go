@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/assets"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/assets"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // LoadOptions say how a node knows the classes of a script.

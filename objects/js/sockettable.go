@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // socketTable has the WebSockets of an object, and keeps their JavaScript objects alive.

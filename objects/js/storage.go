@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // storageFunctions answer within the turn: a promise of the storage is settled when

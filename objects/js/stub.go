@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // workCall names a call among the kinds of work.

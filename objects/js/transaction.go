@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // transactions are those of one object. Storage answers at once and pending work is refused

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/objects/js/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
 // Typed methods of Go and methods of JavaScript call each other in the form of the former: one argument and one result, as JSON.

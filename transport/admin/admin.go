@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
 // Limits of the operator's server. Its answers are small and its clients few.
@@ -75,7 +75,7 @@ func New(cfg Config, log *slog.Logger) *Server {
 	return &Server{http: &http.Server{
 		Handler:           bounded(door.sameOrigin(explainMisses(mux, door))),
 		ConnContext:       withConn,
-		BaseContext:       func(l net.Listener) context.Context { return guard.WithListener(context.Background(), l.Addr()) },
+		BaseContext:       func(l net.Listener) context.Context { return connlimit.WithListener(context.Background(), l.Addr()) },
 		ReadHeaderTimeout: readTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
@@ -88,7 +88,7 @@ func New(cfg Config, log *slog.Logger) *Server {
 // Serve accepts connections from l until Shutdown, which makes it return nil. It
 // closes l.
 func (a *Server) Serve(l net.Listener) error {
-	err := a.http.Serve(&listener{Listener: l, quiet: guard.NewStrangers(maxConnections, maxPerAddress, &guard.Known{})})
+	err := a.http.Serve(&listener{Listener: l, quiet: connlimit.NewStrangers(maxConnections, maxPerAddress, &connlimit.Known{})})
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}

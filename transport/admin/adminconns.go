@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 type listener struct {
 	net.Listener
 
-	quiet *guard.Strangers
+	quiet *connlimit.Strangers
 }
 
 // Accept implements net.Listener.
@@ -46,10 +46,10 @@ func (l *listener) Accept() (net.Conn, error) {
 type operatorConn struct {
 	net.Conn
 
-	quiet *guard.Strangers
+	quiet *connlimit.Strangers
 
-	mu     sync.Mutex      // guards the following fields
-	guest  *guard.Stranger // nil while a request is being answered
+	mu     sync.Mutex          // guards the following fields
+	guest  *connlimit.Stranger // nil while a request is being answered
 	closed bool
 }
 

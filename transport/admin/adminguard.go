@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -37,13 +37,13 @@ func ParseToken(content []byte) (string, error) {
 type tokenGuard struct {
 	token   string
 	origin  *http.CrossOriginProtection
-	refused *guard.Refusals
+	refused *connlimit.Refusals
 }
 
 func newTokenGuard(token string, log *slog.Logger, count func()) *tokenGuard {
 	g := &tokenGuard{
 		token: token, origin: http.NewCrossOriginProtection(),
-		refused: guard.NewRefusals(log, slog.LevelInfo, "a stranger's request to the operators' address was refused", count),
+		refused: connlimit.NewRefusals(log, slog.LevelInfo, "a stranger's request to the operators' address was refused", count),
 	}
 	g.origin.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		g.turnAway(w, r, &Error{
@@ -108,7 +108,7 @@ func (g *tokenGuard) admit(r *http.Request) *Error {
 // admitLocal lets in who is on this machine. The host must be this machine, too:
 // otherwise a page whose name was made to mean 127.0.0.1 would be of the same origin.
 func (g *tokenGuard) admitLocal(r *http.Request) *Error {
-	address := guard.ListenerOf(r.Context())
+	address := connlimit.ListenerOf(r.Context())
 	tcp, ok := address.(*net.TCPAddr)
 	if !ok {
 		return nil // a network of this process
@@ -120,7 +120,7 @@ func (g *tokenGuard) admitLocal(r *http.Request) *Error {
 				"--admin on 127.0.0.1.",
 		}
 	}
-	if !guard.IsLocalHost(r.Host) {
+	if !connlimit.IsLocalHost(r.Host) {
 		return &Error{
 			Status: http.StatusForbidden, Code: "host_not_allowed",
 			Message: "Without a token this is served under the names 127.0.0.1 and localhost only: use one of them, or start the " +

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/turns"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
@@ -113,7 +113,7 @@ func (out *outgoing) appendOwnFields(buf []byte) []byte {
 	buf = appendField(buf, link.HeaderClass, out.target.Class)
 	buf = appendField(buf, link.HeaderObject, out.target.ID.String())
 	buf = appendField(buf, headerClient, out.request.RemoteAddr)
-	if place, ok := turns.PlaceOf(out.request.Context()); ok {
+	if place, ok := callorder.PlaceOf(out.request.Context()); ok {
 		buf = appendField(buf, headerPlace, formatPlace(place))
 	}
 	if out.target.Name != "" {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/turns"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
@@ -23,23 +23,23 @@ const (
 var errHeader = fmt.Errorf("%w: transport: a header between nodes that this version does not know", actor.ErrRefused)
 
 // formatPlace returns start number, stub, number and base, in decimal.
-func formatPlace(p turns.Place) string {
+func formatPlace(p callorder.Place) string {
 	return fmt.Sprintf("%d %d %d %d", p.Start, p.Stub, p.Number, p.Base)
 }
 
-func parsePlace(text string) (p turns.Place, err error) {
+func parsePlace(text string) (p callorder.Place, err error) {
 	fields := strings.Split(text, " ")
 	into := []*uint64{&p.Start, &p.Stub, &p.Number, &p.Base}
 	if len(fields) != len(into) {
-		return turns.Place{}, errHeader
+		return callorder.Place{}, errHeader
 	}
 	for i, field := range fields {
 		if *into[i], err = strconv.ParseUint(field, 10, 64); err != nil {
-			return turns.Place{}, errHeader
+			return callorder.Place{}, errHeader
 		}
 	}
 	if p.Base == 0 || p.Base > p.Number {
-		return turns.Place{}, errHeader
+		return callorder.Place{}, errHeader
 	}
 	return p, nil
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/turns"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -97,7 +97,7 @@ func TestNoOwnerIsAnswered503(t *testing.T) {
 }
 
 func FuzzPeerHeaders(f *testing.F) {
-	f.Add(formatPlace(turns.Place{Start: 1, Stub: 2, Number: 4, Base: 3}))
+	f.Add(formatPlace(callorder.Place{Start: 1, Stub: 2, Number: 4, Base: 3}))
 	f.Add(formatHint(link.Hint{Node: "node-1", Ownership: 9}))
 	f.Add("1 2 3 4 5")
 	f.Fuzz(func(t *testing.T, text string) {

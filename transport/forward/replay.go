@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 // replayBytes bounds what is kept of a body so that a refused call can be sent
@@ -21,7 +21,7 @@ var errReplayed = errors.New("transport: the call is being sent again")
 type replayBody struct {
 	src     io.ReadCloser
 	reading chan struct{} // one slot: taken while src is read
-	account *ledger.Account
+	account *membudget.Account
 
 	mu      sync.Mutex // guards the following fields
 	kept    []byte
@@ -30,12 +30,12 @@ type replayBody struct {
 	closed  bool // nobody sends the call any more
 }
 
-func newReplayBody(r *http.Request, l *ledger.Ledger) *replayBody {
+func newReplayBody(r *http.Request, l *membudget.Ledger) *replayBody {
 	if r.Body == nil || r.Body == http.NoBody {
 		return nil
 	}
 	b := &replayBody{src: r.Body, reading: make(chan struct{}, 1)}
-	b.account = l.Open(ledger.Bodies, actor.ClientOf(r.Context()), b.drop)
+	b.account = l.Open(membudget.Bodies, actor.ClientOf(r.Context()), b.drop)
 	return b
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/relay"
@@ -44,10 +44,10 @@ type Host interface {
 type Config struct {
 	Local    Host // of this node's own objects
 	Resolver link.Resolver
-	Client   *Client        // nil: there are none, and all objects are this node's
-	Hints    link.Hints     // in refusals, which the router follows; nil: none
-	Relay    *relay.Relay   // the way of sockets; nil: they reach objects of this node only
-	Ledger   *ledger.Ledger // of the bodies that are kept to be sent again; nil: one of its own
+	Client   *Client           // nil: there are none, and all objects are this node's
+	Hints    link.Hints        // in refusals, which the router follows; nil: none
+	Relay    *relay.Relay      // the way of sockets; nil: they reach objects of this node only
+	Ledger   *membudget.Ledger // of the bodies that are kept to be sent again; nil: one of its own
 	Events   Events
 }
 
@@ -56,7 +56,7 @@ type Config struct {
 func NewRouter(cfg Config) *Router {
 	cfg.Events = cfg.Events.orNothing()
 	if cfg.Ledger == nil {
-		cfg.Ledger = ledger.New(ledger.DefaultLimit)
+		cfg.Ledger = membudget.New(membudget.DefaultLimit)
 	}
 	return &Router{Config: cfg, overtaken: overtaken{resolver: cfg.Resolver, hints: cfg.Hints, peers: cfg.Client}}
 }

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/actor/turns"
-	"github.com/holdfast-dev/holdfast/transport/guard"
-	"github.com/holdfast-dev/holdfast/transport/httpcall"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
+	"github.com/holdfast-dev/holdfast/transport/internal/httpcall"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -92,10 +92,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			s.refuse(a, target.ID, err)
 			return
 		}
-		r = r.WithContext(turns.WithPlace(r.Context(), func() turns.Place { return place }))
+		r = r.WithContext(callorder.WithPlace(r.Context(), func() callorder.Place { return place }))
 		r.Header.Del(headerPlace)
-	} else if from := guard.ParseAddress(r.RemoteAddr); from.IsValid() {
-		r = r.WithContext(actor.WithClient(r.Context(), guard.ClientAddress(from)))
+	} else if from := connlimit.ParseAddress(r.RemoteAddr); from.IsValid() {
+		r = r.WithContext(actor.WithClient(r.Context(), connlimit.ClientAddress(from)))
 	}
 	err = s.local.Dispatch(a, r, target, socket)
 	if errors.Is(err, actor.ErrCallerLeft) {

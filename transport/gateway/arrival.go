@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -35,7 +35,7 @@ func newArrivals(ctx context.Context, most int) *arrivals {
 
 // read reads r to its end into memory of its own, no more than the bound. The client's
 // account has what has come, and keeps it when the message is whole.
-func (a *arrivals) read(r io.Reader, account *ledger.Account, p *pulse) ([]byte, error) {
+func (a *arrivals) read(r io.Reader, account *membudget.Account, p *pulse) ([]byte, error) {
 	p.moves()
 	defer p.ends()
 	scratch, _ := a.scratch.Get().(*[]byte)
@@ -56,7 +56,7 @@ func (a *arrivals) read(r io.Reader, account *ledger.Account, p *pulse) ([]byte,
 
 // readParts reads the rest of a message in parts, each no larger than what has come
 // before it: nobody gets memory for what it only announces.
-func (a *arrivals) readParts(r io.Reader, first []byte, account *ledger.Account, p *pulse) ([]byte, error) {
+func (a *arrivals) readParts(r io.Reader, first []byte, account *membudget.Account, p *pulse) ([]byte, error) {
 	parts := [][]byte{first}
 	size := len(first)
 	seen := 0 // of size, when p last heard of it

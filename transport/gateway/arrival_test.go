@@ -7,15 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
 // A message arrives whole, and the account has it and nothing else.
 func TestArrivals(t *testing.T) {
 	const most = 1 << 20
-	l := ledger.New(ledger.DefaultLimit)
-	account := l.Open(ledger.Messages, netip.Addr{}, func() {})
+	l := membudget.New(membudget.DefaultLimit)
+	account := l.Open(membudget.Messages, netip.Addr{}, func() {})
 	a := newArrivals(t.Context(), most)
 	var p pulse
 	for _, size := range []int{0, 1, scratchBytes - 1, scratchBytes, scratchBytes + 1, maxPartSize, most} {

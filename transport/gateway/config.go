@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
@@ -40,22 +40,22 @@ type Config struct {
 	Events Events
 
 	// Ledger counts what clients make the gateway hold. nil: one of its own.
-	Ledger *ledger.Ledger
+	Ledger *membudget.Ledger
 }
 
 // Validate fills in defaults and reports every mistake.
 func (c *Config) Validate() error {
 	c.Events = c.Events.orNothing()
-	guard.OwnLedger(&c.Ledger)
+	connlimit.OwnLedger(&c.Ledger)
 	errs := []error{
-		guard.Default(&c.MessageBytes, 8<<20, "MessageBytes"),
-		guard.Default(&c.WindowMessages, 128, "WindowMessages"),
-		guard.Default(&c.WindowBytes, 256<<10, "WindowBytes"),
-		guard.Default(&c.QueueFrames, 1024, "QueueFrames"),
-		guard.Default(&c.QueueBytes, 4<<20, "QueueBytes"),
-		guard.Default(&c.PingInterval, 30*time.Second, "PingInterval"),
-		guard.Default(&c.CloseWait, 5*time.Second, "CloseWait"),
-		guard.Default(&c.CloseSpread, time.Second, "CloseSpread"),
+		connlimit.Default(&c.MessageBytes, 8<<20, "MessageBytes"),
+		connlimit.Default(&c.WindowMessages, 128, "WindowMessages"),
+		connlimit.Default(&c.WindowBytes, 256<<10, "WindowBytes"),
+		connlimit.Default(&c.QueueFrames, 1024, "QueueFrames"),
+		connlimit.Default(&c.QueueBytes, 4<<20, "QueueBytes"),
+		connlimit.Default(&c.PingInterval, 30*time.Second, "PingInterval"),
+		connlimit.Default(&c.CloseWait, 5*time.Second, "CloseWait"),
+		connlimit.Default(&c.CloseSpread, time.Second, "CloseSpread"),
 	}
 	if c.MessageBytes > link.MaxMessageBytes {
 		errs = append(errs, fmt.Errorf("transport: MessageBytes %d: want at most %d", c.MessageBytes, link.MaxMessageBytes))

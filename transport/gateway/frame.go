@@ -3,7 +3,7 @@ package gateway
 import (
 	"sync/atomic"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 // frame is the bytes of one or more WebSocket frames that leave together. A
@@ -15,22 +15,22 @@ type frame struct {
 
 // broadcast is what the ledger counts once for all sockets for which it waits.
 type broadcast struct {
-	ledger  *ledger.Ledger
+	ledger  *membudget.Ledger
 	bytes   int64
 	waiting atomic.Int32 // queues that it is in, and one for the part that hands it out
 }
 
 // newBroadcast returns a frame for many sockets. Its maker lets it go when all have it.
-func newBroadcast(l *ledger.Ledger, bytes []byte) frame {
+func newBroadcast(l *membudget.Ledger, bytes []byte) frame {
 	b := &broadcast{ledger: l, bytes: int64(len(bytes))}
 	b.waiting.Store(1)
-	l.Add(ledger.Frames, b.bytes)
+	l.Add(membudget.Frames, b.bytes)
 	return frame{bytes, b}
 }
 
 // letGo is called once by each who had the frame.
 func (b *broadcast) letGo() {
 	if b.waiting.Add(-1) == 0 {
-		b.ledger.Add(ledger.Frames, -b.bytes)
+		b.ledger.Add(membudget.Frames, -b.bytes)
 	}
 }

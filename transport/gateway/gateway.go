@@ -10,7 +10,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -144,7 +144,7 @@ func (g *Gateway) register(target record.Target, class string, session bool, fro
 	g.mu.Unlock()
 	id := record.NewSocketID(g.start, g.sockets.number())
 	s := &socket{gateway: g, id: id, object: target.ID, class: class, session: session}
-	s.account = g.cfg.Ledger.Open(ledger.Messages, from, s.giveWay)
+	s.account = g.cfg.Ledger.Open(membudget.Messages, from, s.giveWay)
 	s.out = sender{writers: g.writers, hears: s, frames: g.cfg.QueueFrames, bytes: g.cfg.QueueBytes, out: outgoing{account: s.account}}
 	if session { // it may get at once all that a client may miss and come back
 		s.out.frames += link.MaxUnconfirmedFrames

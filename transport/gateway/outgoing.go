@@ -3,7 +3,7 @@ package gateway
 import (
 	"github.com/gorilla/websocket"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 // idleQueueFrames is the capacity that an empty queue may keep.
@@ -12,7 +12,7 @@ const idleQueueFrames = 4
 // outgoing is what waits to be written to one client, and what of it the ledger knows. It
 // is guarded by sender.mu; what it has given to the writer counts until letGo.
 type outgoing struct {
-	account *ledger.Account // of the socket
+	account *membudget.Account // of the socket
 
 	frames  []frame
 	bytes   int    // of frames and of what the writer has in hand
@@ -95,7 +95,7 @@ func (o *outgoing) drop() {
 func (o *outgoing) hold(f frame) {
 	o.bytes += len(f.bytes)
 	if f.all == nil {
-		o.account.AddOther(ledger.Frames, int64(len(f.bytes)))
+		o.account.AddOther(membudget.Frames, int64(len(f.bytes)))
 		return
 	}
 	f.all.waiting.Add(1)
@@ -116,7 +116,7 @@ func (o *outgoing) letGo(frames []frame) {
 		o.shared -= len(f.bytes)
 	}
 	if own > 0 {
-		o.account.AddOther(ledger.Frames, -int64(own))
+		o.account.AddOther(membudget.Frames, -int64(own))
 	}
 	o.weigh()
 	clear(frames)

@@ -4,14 +4,14 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 // What waits for a client leaves in order, control frames first and our Close frame
 // last, and the ledger has each byte until it has left.
 func TestOutgoingOrder(t *testing.T) {
-	l := ledger.New(ledger.DefaultLimit)
-	account := l.Open(ledger.Messages, netip.Addr{}, func() {})
+	l := membudget.New(membudget.DefaultLimit)
+	account := l.Open(membudget.Messages, netip.Addr{}, func() {})
 	defer account.Close()
 	o := outgoing{account: account, ping: true, pong: []byte("pong"), last: []byte("close")}
 	for _, text := range []string{"a", "b", "c"} {

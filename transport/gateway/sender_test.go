@@ -11,7 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
 // toldEnds is what a sender has told.
@@ -29,9 +29,9 @@ func withSender(t *testing.T, f func(s *sender, told *toldEnds)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var running sync.WaitGroup
-		l, told := ledger.New(ledger.DefaultLimit), new(toldEnds)
+		l, told := membudget.New(membudget.DefaultLimit), new(toldEnds)
 		s := &sender{writers: newWriters(&running, func(int, int) {}), hears: told, frames: 3, bytes: 1000}
-		s.out.account = l.Open(ledger.Messages, netip.Addr{}, func() {})
+		s.out.account = l.Open(membudget.Messages, netip.Addr{}, func() {})
 		f(s, told)
 		s.release()
 		running.Wait()

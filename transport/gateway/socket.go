@@ -10,7 +10,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -30,7 +30,7 @@ type socket struct {
 	object  actor.ID
 	class   string
 	session bool // the client may come back to it by another connection
-	account *ledger.Account
+	account *membudget.Account
 
 	member *member // nil until open, which comes before everything that reads it
 	pulse  pulse   // whether the client lives; has no lock
@@ -195,7 +195,7 @@ func (s *socket) closeByGateway(code int, reason string, cause error) {
 const shortageWait = time.Second
 
 // giveWay ends the socket because the node has no more memory for its clients, and
-// the socket's address holds most of it. See ledger.Open.
+// the socket's address holds most of it. See membudget.Open.
 func (s *socket) giveWay() {
 	const reason = "the node is short of memory"
 	s.mu.Lock()

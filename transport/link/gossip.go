@@ -7,7 +7,7 @@ import (
 	"net"
 	"sync"
 
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
 const (
@@ -27,15 +27,15 @@ var errGossipStream = fmt.Errorf("transport: more than %d bytes in one stream of
 // the sender has the cluster key, up to 20 MB for each, and takes as many as come.
 // What is sent stays the same, so nodes of earlier versions notice nothing.
 type GossipGuard struct {
-	strangers *guard.Strangers
-	refused   *guard.Refusals
+	strangers *connlimit.Strangers
+	refused   *connlimit.Refusals
 }
 
 // GuardGossip makes the guard. Peers that have used the link before have places of their own.
 func (l *Link) GuardGossip() *GossipGuard {
 	return &GossipGuard{
-		strangers: guard.NewStrangers(gossipStreams, streamsPerStranger, l.known),
-		refused:   guard.NewRefusals(l.log, slog.LevelWarn, "cut off a stream of gossip", func() { l.count("gossip") }),
+		strangers: connlimit.NewStrangers(gossipStreams, streamsPerStranger, l.known),
+		refused:   connlimit.NewRefusals(l.log, slog.LevelWarn, "cut off a stream of gossip", func() { l.count("gossip") }),
 	}
 }
 
@@ -49,9 +49,9 @@ func (g *GossipGuard) Accepted(conn net.Conn) (net.Conn, bool) {
 	stream.closed = func() {
 		switch dropped := g.strangers.Release(guest, false); {
 		case dropped:
-			g.refused.Note(guard.PeerOf(conn), "error", guard.ErrCrowded)
+			g.refused.Note(connlimit.PeerOf(conn), "error", connlimit.ErrCrowded)
 		case stream.left <= 0:
-			g.refused.Note(guard.PeerOf(conn), "error", errGossipStream)
+			g.refused.Note(connlimit.PeerOf(conn), "error", errGossipStream)
 		}
 	}
 	return stream, true

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
 // Use says what a connection between two nodes carries. The dialling end
@@ -65,9 +65,9 @@ type Link struct {
 	key       *Key
 	dial      func(ctx context.Context, address string) (net.Conn, error)
 	log       *slog.Logger
-	known     *guard.Known
-	strangers *guard.Strangers // in their handshake
-	refused   *guard.Refusals
+	known     *connlimit.Known
+	strangers *connlimit.Strangers // in their handshake
+	refused   *connlimit.Refusals
 	stop      chan struct{} // closed by Close
 
 	count func(port string) // see CountRefusals
@@ -88,12 +88,12 @@ func New(key *Key, dial func(ctx context.Context, address string) (net.Conn, err
 			return d.DialContext(ctx, "tcp", address)
 		}
 	}
-	known := &guard.Known{}
+	known := &connlimit.Known{}
 	l := &Link{
-		key: key, dial: dial, log: log, known: known, strangers: guard.NewStrangers(strangerPlaces, strangersPerAddress, known),
+		key: key, dial: dial, log: log, known: known, strangers: connlimit.NewStrangers(strangerPlaces, strangersPerAddress, known),
 		stop: make(chan struct{}), handlers: make(map[Use]func(net.Conn)), count: func(string) {},
 	}
-	l.refused = guard.NewRefusals(log, slog.LevelWarn, "refused a connection on the internal port", func() { l.count("internal") })
+	l.refused = connlimit.NewRefusals(log, slog.LevelWarn, "refused a connection on the internal port", func() { l.count("internal") })
 	l.Follow(key)
 	return l
 }
@@ -184,7 +184,7 @@ func temporary(err error) bool {
 }
 
 // welcome finds out what an accepted connection is for and hands it over.
-func (l *Link) welcome(guest *guard.Stranger) {
+func (l *Link) welcome(guest *connlimit.Stranger) {
 	conn, serve, err := l.receive(guest.Conn)
 	dropped := l.strangers.Release(guest, err == nil)
 	if err == nil {
@@ -196,11 +196,11 @@ func (l *Link) welcome(guest *guard.Stranger) {
 	case errors.Is(err, errEarly):
 		return
 	case dropped:
-		err = guard.ErrCrowded
+		err = connlimit.ErrCrowded
 	case errors.Is(err, net.ErrClosed):
 		return // the link is closing
 	}
-	l.refused.Note(guard.PeerOf(guest.Conn), "error", err)
+	l.refused.Note(connlimit.PeerOf(guest.Conn), "error", err)
 }
 
 // receive does the accepting end's part of the handshake.
@@ -261,7 +261,7 @@ func (l *Link) Dial(ctx context.Context, address string, use Use) (net.Conn, err
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("transport: dial peer %s: %w", address, err), raw.Close())
 	}
-	l.known.Add(guard.ClientAddress(guard.ParseAddress(guard.PeerOf(raw))))
+	l.known.Add(connlimit.ClientAddress(connlimit.ParseAddress(connlimit.PeerOf(raw))))
 	return conn, nil
 }
 

@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
 // A backlog keeps its order, and each byte is counted until it is handed over or dropped.
 func TestBacklogs(t *testing.T) {
-	l := ledger.New(ledger.DefaultLimit)
+	l := membudget.New(membudget.DefaultLimit)
 	b := newBacklogs(100, newGuests(l))
 	id, socket := wire.StreamID{Gateway: 2, Object: actor.ID{1}}, record.NewSocketID(2, 1)
 	for number := range uint64(3) {
@@ -20,8 +20,8 @@ func TestBacklogs(t *testing.T) {
 			t.Errorf("message %d is the first: %t", number, first)
 		}
 	}
-	if !b.full(11) || b.full(10) || l.Held(ledger.Links) != 90 {
-		t.Errorf("with 90 bytes of 100: full(11) = %t, full(10) = %t, counted %d", b.full(11), b.full(10), l.Held(ledger.Links))
+	if !b.full(11) || b.full(10) || l.Held(membudget.Links) != 90 {
+		t.Errorf("with 90 bytes of 100: full(11) = %t, full(10) = %t, counted %d", b.full(11), b.full(10), l.Held(membudget.Links))
 	}
 	b.empty(id.Object, func(a arrival) bool { return a.number == 1 })
 	for number := range uint64(3) {
@@ -39,7 +39,7 @@ func TestBacklogs(t *testing.T) {
 	}
 	b.keep(arrival{id: id, socket: socket, m: actor.Message{Data: make([]byte, 30)}})
 	b.drop(id.Object)
-	if b.bytes != 0 || l.Held(ledger.Links) != 0 || b.has(id.Object) {
-		t.Errorf("%d bytes are left, %d in the ledger", b.bytes, l.Held(ledger.Links))
+	if b.bytes != 0 || l.Held(membudget.Links) != 0 || b.has(id.Object) {
+		t.Errorf("%d bytes are left, %d in the ledger", b.bytes, l.Held(membudget.Links))
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"os"
 
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/problem"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
 )
 
 // Events are optional functions that a Relay calls as things happen: the seam for

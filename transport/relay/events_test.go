@@ -7,8 +7,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/problem"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
 )
 
 func TestLinkEnds(t *testing.T) {

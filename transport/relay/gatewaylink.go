@@ -7,8 +7,8 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/problem"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
 )
 
 // gatewayLink is the owner's end of a socket link: the gateways of another node,

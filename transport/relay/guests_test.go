@@ -8,9 +8,9 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
 // What another node's sockets say is in the ledger until their objects are done with
@@ -18,7 +18,7 @@ import (
 func TestMessagesFromOtherNodesAreInTheLedger(t *testing.T) {
 	inRoom(t, func(c *roomCase) {
 		const mib = 1 << 20
-		l := ledger.New(10 * mib)
+		l := membudget.New(10 * mib)
 		defer l.Close()
 		refused, free := false, make(chan struct{})
 		var held []func(int64) // by the runtime
@@ -46,7 +46,7 @@ func TestMessagesFromOtherNodesAreInTheLedger(t *testing.T) {
 		want := func(what string, bytes int64) {
 			t.Helper()
 			synctest.Wait()
-			if got := l.Held(ledger.Links); got != bytes {
+			if got := l.Held(membudget.Links); got != bytes {
 				t.Errorf("%s: %d bytes are counted, want %d", what, got, bytes)
 			}
 		}
@@ -76,7 +76,7 @@ func TestMessagesFromOtherNodesAreInTheLedger(t *testing.T) {
 // again what it says. That is heard whole, or not at all.
 func TestASocketThatGivesWayIsHeardWhole(t *testing.T) {
 	inRoom(t, func(c *roomCase) {
-		l := ledger.New(1 << 20)
+		l := membudget.New(1 << 20)
 		defer l.Close()
 		refused, free, heard := false, make(chan struct{}), 0
 		c.host.take = func(a record.Arrival) error {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
 // busyHost has no room for the first message, and keeps those that follow waiting.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
 )
 
 // openWait bounds how long FrameOpen may take after the answer 101: they come on

@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
 // outgoing is what a room has to send to the owner of its object. One goroutine at a time

@@ -12,8 +12,8 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/link"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
 )
 
 // helloWait bounds the hello of a link and its answer.

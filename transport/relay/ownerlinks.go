@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/problem"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
 )
 
 // ownerLinks are the links from this node's gateways to owners on other nodes: one to each,

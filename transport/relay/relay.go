@@ -11,12 +11,12 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/fault"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/transport/guard"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
 )
 
 // Host is what a relay needs of its node's runtime, which is an *actor.Sockets.
@@ -65,7 +65,7 @@ type Config struct {
 	Events Events
 
 	// Ledger counts what waits for other nodes or came from them. nil: one of its own.
-	Ledger *ledger.Ledger
+	Ledger *membudget.Ledger
 
 	fault fault.Set // of a broken variant that only tests build
 }
@@ -81,13 +81,13 @@ const (
 // Validate fills in defaults, also for missing events.
 func (c *Config) Validate() error {
 	c.Events = c.Events.orNothing()
-	guard.OwnLedger(&c.Ledger)
+	connlimit.OwnLedger(&c.Ledger)
 	for _, err := range []error{
-		guard.Default(&c.Beat, time.Second, "Beat"),
-		guard.Default(&c.QueueBytes, min(64<<20, max(minQueueBytes, int(c.Ledger.Limit())/queuePart)), "QueueBytes"),
-		guard.Default(&c.BacklogBytes, 64<<20, "BacklogBytes"),
-		guard.Default(&c.Idle, time.Minute, "Idle"),
-		guard.Default(&c.Patience, 30*time.Second, "Patience"),
+		connlimit.Default(&c.Beat, time.Second, "Beat"),
+		connlimit.Default(&c.QueueBytes, min(64<<20, max(minQueueBytes, int(c.Ledger.Limit())/queuePart)), "QueueBytes"),
+		connlimit.Default(&c.BacklogBytes, 64<<20, "BacklogBytes"),
+		connlimit.Default(&c.Idle, time.Minute, "Idle"),
+		connlimit.Default(&c.Patience, 30*time.Second, "Patience"),
 	} {
 		if err != nil {
 			return err

@@ -16,8 +16,8 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/link"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
 )
 
 // scriptedHost is a runtime that owns everything and takes messages as told.

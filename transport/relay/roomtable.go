@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
 // roomSlots is how many parts a roomTable has, each with a lock of its own.

@@ -7,8 +7,8 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/link"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
 )
 
 const (

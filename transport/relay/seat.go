@@ -4,8 +4,8 @@ import (
 	"net/netip"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/ledger"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
 // Bounds of what is kept of one socket until it is acknowledged. Windows of
@@ -34,7 +34,7 @@ type seat struct {
 
 	// account has the messages of a socket that nobody else answers for: its client
 	// has gone, or is an object. nil: the gateway's socket has them.
-	account *ledger.Account
+	account *membudget.Account
 }
 
 // pending is a message that may have to be sent again.
@@ -94,9 +94,9 @@ func (s *seat) forget() (arrived int) {
 }
 
 // answer makes the seat answer for the messages of its socket; forgo has to let them go.
-func (s *seat) answer(l *ledger.Ledger, forgo func()) {
+func (s *seat) answer(l *membudget.Ledger, forgo func()) {
 	if s.account == nil {
-		s.account = l.Open(ledger.Messages, netip.Addr{}, forgo)
+		s.account = l.Open(membudget.Messages, netip.Addr{}, forgo)
 		s.account.Add(int64(s.bytes))
 	}
 }

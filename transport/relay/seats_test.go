@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
 // Only clients with sessions that are there, or may come back, have to confirm what they got.

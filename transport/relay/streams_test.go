@@ -5,7 +5,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
 // After a loss nothing of a stream counts until its gateway has attached it, but what is said

@@ -3,8 +3,8 @@ package relay
 import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 	"github.com/holdfast-dev/holdfast/transport/link"
-	"github.com/holdfast-dev/holdfast/transport/relay/wire"
 )
 
 // way leads to the owner of objects. Its methods do not block, and are called

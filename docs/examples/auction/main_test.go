@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/cmd"
-	"github.com/holdfast-dev/holdfast/docs/transcript"
+	"github.com/holdfast-dev/holdfast/internal/doctest"
 )
 
 // What docs/classes.md says that this program answers is what it answers.
@@ -35,11 +35,11 @@ func TestTranscript(t *testing.T) {
 	}
 	go func() { _, _ = io.Copy(io.Discard, output) }()
 
-	blocks := transcript.Blocks(t, "../../classes.md", "console")
+	blocks := doctest.Blocks(t, "../../classes.md", "console")
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, block := range blocks {
 		if strings.HasPrefix(block, "$ curl") {
-			transcript.Check(t, client, strings.NewReplacer("http://127.0.0.1:8080", url), block)
+			doctest.Check(t, client, strings.NewReplacer("http://127.0.0.1:8080", url), block)
 		}
 	}
 	if len(blocks) == 0 {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/objects/history"
+	"github.com/holdfast-dev/holdfast/internal/history"
 )
 
 // Workloads returns all of them.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/objects/history"
+	"github.com/holdfast-dev/holdfast/internal/history"
 )
 
 // counters is how many objects each workload spreads its clients over, so that many shards have some.

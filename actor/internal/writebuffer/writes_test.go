@@ -1,0 +1,151 @@
+package writebuffer
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/internal/outbox"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+func TestWritesMakeABatchOfAllThatTheyGathered(t *testing.T) {
+	w := New(membudget.New(1))
+	if w.Unsealed() {
+		t.Error("there is something to seal before the first write")
+	}
+	w.Set("b", []byte("2"))
+	w.Set("a", []byte("1"))
+	w.ChangeAlarm(record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: 5}})
+	w.ChangeAuto(&record.AutoReply{Request: "ping"})
+	w.CloseSocket(record.NewSocketID(1, 1))
+	w.Frames.Keep(7, &record.Frame{Kind: record.FrameMessage, Data: []byte("hello")})
+	if !w.Unsealed() || !w.changesObject() {
+		t.Error("there is nothing to seal")
+	}
+	if behind := w.Frames.Post(); len(behind) > 0 {
+		t.Errorf("gateways %v are behind", behind)
+	}
+	b := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
+	if keys := []string{b.Writes[0].Key, b.Writes[1].Key}; !slices.Equal(keys, []string{"a", "b"}) {
+		t.Errorf("the batch writes %q, want both keys in order", keys)
+	}
+	if b.Alarm.Record.Due != 5 || b.Auto == nil || len(b.Sockets) != 1 || b.Frame != 1 || b.Outbox.Number != 1 || len(b.Outbox.Part) == 0 {
+		t.Errorf("the batch lacks something: %+v", b)
+	}
+	if w.Unsealed() || w.Current() != 2 {
+		t.Errorf("after that there is something to seal: %v; the batch is number %d, want 2", w.Unsealed(), w.Current())
+	}
+	if value, known := w.Get("a"); !known || string(value) != "1" {
+		t.Errorf("get = %q, %v before the commit, want what was written", value, known)
+	}
+	w.Confirm(1)
+	if _, known := w.Get("a"); known {
+		t.Error("the view still answers for the Store, which has the batch")
+	}
+	if gone := w.Frames.outbox.Unacknowledged(7); len(gone) != 1 || gone[0].Number != 1 {
+		t.Errorf("the outbox has %d frames, want the one", len(gone))
+	}
+}
+
+func TestATransactionIsUndoneWithItsAlarm(t *testing.T) {
+	w := New(membudget.New(1))
+	w.Set("k", []byte("before"))
+	w.ChangeAlarm(record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: 5}})
+	w.Alarm.run = &AlarmRun{}
+	outer := w.BeginTransaction()
+	w.Set("k", []byte("within"))
+	w.ChangeAlarm(record.AlarmChange{Op: record.AlarmDelete})
+	w.EndTransaction(outer, false)
+	if value, _ := w.Get("k"); string(value) != "before" {
+		t.Errorf("get = %q, want what was there before", value)
+	}
+	if w.Alarm.record.Due != 5 || w.changes.alarm.Op != record.AlarmSet || w.Alarm.run.Touched {
+		t.Errorf("the alarm is %+v, want the one before", w.Alarm)
+	}
+	kept := w.BeginTransaction()
+	w.Set("k", []byte("within"))
+	w.EndTransaction(kept, true)
+	if value, _ := w.Get("k"); string(value) != "within" {
+		t.Errorf("get = %q, want what was written", value)
+	}
+}
+
+// A frame that was made after writes which are rolled back is not kept: its batch is never sealed.
+func TestWhatIsLeftOfARolledBackBatchIsForgotten(t *testing.T) {
+	w := New(membudget.New(1))
+	begun := w.BeginTransaction()
+	w.Set("k", []byte("v"))
+	w.Frames.Keep(7, &record.Frame{Kind: record.FrameMessage})
+	w.EndTransaction(begun, false)
+	if w.Unsealed() {
+		t.Error("there is something to seal")
+	}
+	w.Reset()
+	w.Set("k", []byte("v"))
+	if behind := w.Frames.Post(); len(behind) > 0 || w.Seal(record.Target{Class: "C"}, 0, time.Hour, true).Frame != 0 {
+		t.Error("the next batch keeps the frame")
+	}
+}
+
+func TestABatchKnowsItsSize(t *testing.T) {
+	w := New(membudget.New(1))
+	if size := w.Size(); size != batchOverhead {
+		t.Errorf("an empty batch has %d bytes, want %d", size, batchOverhead)
+	}
+	frame := &record.Frame{Kind: record.FrameMessage, Data: make([]byte, 1000)}
+	w.Frames.Keep(1, frame)
+	w.Frames.Keep(2, frame) // shares its data
+	if taken := w.Size() - batchOverhead; taken < 1000 || taken > 1000+2*(record.FrameBytes(frame)+outbox.MinKeptBytes) {
+		t.Errorf("two frames with the same data take %d bytes", taken)
+	}
+}
+
+func TestARequestKeyIsKnownUntilTheStoreHasItsAnswer(t *testing.T) {
+	w := New(membudget.New(1))
+	key := &idempotency.Key{Text: "k", Spent: []record.KeyedChange{{Op: record.KeyedExpired, Key: "old"}}}
+	w.StartCall(key)
+	if !w.Unsealed() || w.changesObject() {
+		t.Error("a call that has started is nothing to seal, or changes the object")
+	}
+	started := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
+	if len(started.Keyed) != 2 || started.Keyed[1].Op != record.KeyedStarted || started.Keyed[1].Expires == 0 {
+		t.Errorf("the first batch says %+v, want that one record goes for the start of the call", started.Keyed)
+	}
+	w.Confirm(1)
+	w.AnswerCall("k", []byte("answer"))
+	answered := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
+	if len(answered.Keyed) != 1 || answered.Keyed[0].Op != record.KeyedAnswered || string(answered.Keyed[0].Answer) != "answer" {
+		t.Errorf("the last batch says %+v, want the answer", answered.Keyed)
+	}
+	records := func() []record.KeyedChange { return []record.KeyedChange{{Key: "k"}, {Key: "old"}} }
+	if all, own := w.Keyed.Count(record.ClientID{1}); all != 1 || own != 0 || len(w.Keyed.Without(records())) != 1 {
+		t.Errorf("%d calls are known, %d of another client, want 1 and 0", all, own)
+	}
+	w.Confirm(2)
+	if all, _ := w.Keyed.Count(record.ClientID{}); all != 0 || len(w.Keyed.Without(records())) != 2 {
+		t.Errorf("%d calls are known after the commit, want none", all)
+	}
+}
+
+func TestARecordIsWrittenWhenItLacksSomething(t *testing.T) {
+	var s storedObject
+	var b record.Batch
+	s.complete(&b, "C", "n", 2)
+	if b.Class != "C" || b.Name != "n" || b.Version == nil || *b.Version != 2 {
+		t.Errorf("the first batch says %+v, want class, name and version", b)
+	}
+	b = record.Batch{}
+	s.complete(&b, "C", "n", 2)
+	if b.Class != "" || b.Name != "" || b.Version != nil {
+		t.Errorf("the next batch says %+v, want nothing of what the record has", b)
+	}
+	if s.migrates(2) || !s.migrates(3) {
+		t.Errorf("migrates to version 2: %v, to 3: %v, want false and true", s.migrates(2), s.migrates(3))
+	}
+	if s.emptied = true; s.migrates(3) {
+		t.Error("an object that stores nothing is migrated")
+	}
+}

@@ -1,0 +1,227 @@
+package membudget
+
+import (
+	"context"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/goleak"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func address(n byte) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, n}) }
+
+// hold opens an account with bytes and counts its end.
+func hold(l *Ledger, from netip.Addr, bytes int64, ends *atomic.Int32) *Account {
+	var a *Account
+	a = l.Open(Messages, from, func() { ends.Add(1); a.Close() })
+	a.Add(bytes)
+	return a
+}
+
+func TestTheDearestOfTheGreediestAddressGoesFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(10 << 20)
+		var honest, attacker, later atomic.Int32
+		hold(l, address(1), 4<<20, &honest) // the largest holder of all
+		for range 6 {
+			hold(l, address(2), 1<<20, &attacker)
+		}
+		synctest.Wait()
+		if honest.Load()+attacker.Load() != 0 {
+			t.Fatalf("at the limit %d and %d holders were ended, want none", honest.Load(), attacker.Load())
+		}
+		hold(l, address(3), 1<<20, &later)
+		synctest.Wait()
+		if honest.Load() != 0 || later.Load() != 0 || attacker.Load() != 2 {
+			t.Errorf("ended: %d large honest, %d new, %d of the greedy address; want 0, 0, 2", honest.Load(), later.Load(), attacker.Load())
+		}
+		if got, want := l.Total(), int64(9<<20); got != want {
+			t.Errorf("Total() = %d after the relief, want %d", got, want)
+		}
+		if l.dying.Load() != 0 {
+			t.Errorf("%d bytes are counted as dying after all have gone", l.dying.Load())
+		}
+	})
+}
+
+func TestWhoIsEndedIsNotCountedTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(10 << 20)
+		var ends, other atomic.Int32
+		slow := l.Open(Messages, address(1), func() { ends.Add(1) }) // gives back later
+		slow.Add(9 << 20)
+		hold(l, address(2), 2<<20, &other)
+		synctest.Wait()
+		hold(l, address(2), 2<<20, &other)
+		synctest.Wait()
+		if ends.Load() != 1 || other.Load() != 0 {
+			t.Errorf("ended %d greedy and %d others, want 1 and 0", ends.Load(), other.Load())
+		}
+		slow.Close()
+		if got, want := l.Total(), int64(4<<20); got != want || l.dying.Load() != 0 {
+			t.Errorf("Total() = %d with %d dying, want %d and 0", got, l.dying.Load(), want)
+		}
+	})
+}
+
+func TestSmallHoldersNeverWaitAndNeverGo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(1 << 20)
+		var ends atomic.Int32
+		for range 200 {
+			hold(l, address(1), smallBytes, &ends)
+		}
+		small := hold(l, address(1), 1, &ends)
+		began := time.Now()
+		small.Wait(t.Context())
+		synctest.Wait()
+		if waited := time.Since(began); ends.Load() != 0 || waited != 0 {
+			t.Errorf("%d small holders ended, a wait of %v; want none", ends.Load(), waited)
+		}
+	})
+}
+
+func TestLargeHoldersWaitWhileTheNodeIsTight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(10 << 20)
+		large := l.Open(Bodies, address(1), func() { t.Error("ended below the limit") })
+		large.Add(1 << 20)
+		wait := func() time.Duration {
+			began := time.Now()
+			large.Wait(t.Context())
+			return time.Since(began)
+		}
+		if d := wait(); d != 0 {
+			t.Errorf("waited %v with room", d)
+		}
+		l.Add(Objects, 8<<20)
+		if d := wait(); d != patience {
+			t.Errorf("waited %v without room, want %v", d, patience)
+		}
+		time.AfterFunc(patience/4, func() { l.Add(Objects, -(4 << 20)) })
+		if d := wait(); d != patience/4 {
+			t.Errorf("waited %v until there was room, want %v", d, patience/4)
+		}
+		l.Add(Objects, 4<<20)
+		ctx, cancel := context.WithTimeout(t.Context(), patience/8)
+		defer cancel()
+		began := time.Now()
+		large.Wait(ctx)
+		if d := time.Since(began); d != patience/8 {
+			t.Errorf("waited %v for a context that ended after %v", d, patience/8)
+		}
+		large.Close()
+	})
+}
+
+// A holder that is ended while it waits gives its memory back at once.
+func TestWaitEndsWithItsHolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(10 << 20)
+		large := l.Open(Bodies, address(1), func() {})
+		large.Add(9 << 20)
+		var waited time.Duration
+		go func() {
+			began := time.Now()
+			large.Wait(t.Context())
+			waited = time.Since(began)
+			large.Close()
+		}()
+		time.Sleep(patience / 2)
+		l.Add(Objects, 2<<20)
+		synctest.Wait()
+		if waited != patience/2 || l.Total() != 2<<20 {
+			t.Errorf("waited %v, %d bytes are held, want %v and %d", waited, l.Total(), patience/2, 2<<20)
+		}
+	})
+}
+
+// The end of one who shares a thing with others frees nothing, and must not count
+// as if it did.
+func TestSharedBytesDoNotCountAsDying(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(10 << 20)
+		var ends atomic.Int32
+		l.Add(Frames, 8<<20)
+		for range 5 {
+			l.Open(Messages, address(1), func() { ends.Add(1) }).Share(8 << 20)
+		}
+		own := l.Open(Messages, address(2), func() { ends.Add(1) })
+		own.AddOther(Frames, 3<<20)
+		synctest.Wait()
+		if ends.Load() == 0 || l.dying.Load() != 0 {
+			t.Errorf("%d ended, %d bytes dying; want some and 0", ends.Load(), l.dying.Load())
+		}
+		own.AddOther(Frames, -3<<20)
+		if l.Held(Frames) != 8<<20 || own.Held() != 0 {
+			t.Errorf("Held(Frames) = %d, Held() = %d at the end, want %d and 0", l.Held(Frames), own.Held(), 8<<20)
+		}
+	})
+}
+
+func TestSharedBytesWeighAndCountOnce(t *testing.T) {
+	l := New(10 << 20)
+	l.Add(Frames, 1<<20)
+	accounts := make([]*Account, 5)
+	for i := range accounts {
+		accounts[i] = l.Open(Frames, address(byte(i)), func() {})
+		accounts[i].Share(1 << 20)
+	}
+	if got := l.Held(Frames); got != 1<<20 {
+		t.Errorf("Held(Frames) = %d for one frame that five wait for, want %d", got, 1<<20)
+	}
+	if got := accounts[0].Held(); got != 1<<20 {
+		t.Errorf("Held() = %d, want %d", got, 1<<20)
+	}
+	for _, a := range accounts {
+		a.Close()
+	}
+	l.Add(Frames, -(1 << 20))
+	if l.Total() != 0 || len(l.listed) != 0 {
+		t.Errorf("Total() = %d and %d accounts listed at the end, want 0", l.Total(), len(l.listed))
+	}
+}
+
+func TestNothingIsLostOrLeftWhenAllComeAtOnce(t *testing.T) {
+	l := New(1 << 20)
+	var running sync.WaitGroup
+	for i := range 16 {
+		running.Go(func() {
+			for round := range 500 {
+				a := l.Open(Kinds()[round%int(kinds)], address(byte(i%3)), func() {})
+				a.Add(int64(round) * 100)
+				a.Share(int64(round) * 50)
+				a.Add(int64(-round) * 40)
+				a.Close()
+			}
+		})
+	}
+	running.Wait()
+	l.Close()
+	if l.Total() != 0 || l.dying.Load() != 0 || len(l.listed) != 0 {
+		t.Errorf("total %d, dying %d, %d listed at the end, want 0", l.Total(), l.dying.Load(), len(l.listed))
+	}
+	for _, k := range Kinds() {
+		if l.Held(k) != 0 {
+			t.Errorf("%s: %d at the end, want 0", k, l.Held(k))
+		}
+	}
+}
+
+func BenchmarkAdd(b *testing.B) {
+	l := New(1 << 30)
+	b.RunParallel(func(pb *testing.PB) {
+		a := l.Open(Heads, netip.Addr{}, func() {})
+		for pb.Next() {
+			a.Add(200)
+			a.Add(-200)
+		}
+		a.Close()
+	})
+}

@@ -1,4 +1,0 @@
-// Package turns keeps the calls of one object to another in order. The caller's side numbers
-// them ([Sequence]), the number travels with the call ([Place]), and the callee's side admits
-// them in that order ([Table]), whichever way they came.
-package turns

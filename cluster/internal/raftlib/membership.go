@@ -1,0 +1,114 @@
+package raftlib
+
+import (
+	"errors"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/placement"
+)
+
+// Membership is what a replica's Raft configuration means to it.
+type Membership struct {
+	Index     uint64 // of the configuration, which is committed
+	Servers   []raft.Server
+	Alone     bool // this replica is the only voter
+	Followers bool // there are other replicas
+	Peers     bool // there are other voters
+}
+
+// NewMembership returns what a replica has to know of its group's configuration.
+func NewMembership(c raft.Configuration, index uint64, me raft.ServerID) *Membership {
+	m := &Membership{Index: index, Servers: c.Servers}
+	voters := 0
+	for _, server := range c.Servers {
+		if server.ID != me {
+			m.Followers = true
+		}
+		if server.Suffrage == raft.Voter {
+			voters++
+			m.Peers = m.Peers || server.ID != me
+			m.Alone = m.Alone || server.ID == me
+		}
+	}
+	m.Alone = m.Alone && voters == 1
+	return m
+}
+
+// StoredServer is a member of a group as it stands in JSON on disk.
+type StoredServer struct {
+	ID       string `json:"id"`
+	Address  string `json:"address"`
+	Suffrage int    `json:"suffrage"`
+}
+
+// StoredServers returns the members of a configuration in their stored form.
+func StoredServers(c raft.Configuration) (servers []StoredServer) {
+	for _, server := range c.Servers {
+		servers = append(servers, StoredServer{ID: string(server.ID), Address: string(server.Address), Suffrage: int(server.Suffrage)})
+	}
+	return servers
+}
+
+// ConfigurationOf returns the configuration of which those are the members.
+func ConfigurationOf(servers []StoredServer) (c raft.Configuration) {
+	for _, server := range servers {
+		c.Servers = append(c.Servers, raft.Server{
+			ID: raft.ServerID(server.ID), Address: raft.ServerAddress(server.Address), Suffrage: raft.ServerSuffrage(server.Suffrage),
+		})
+	}
+	return c
+}
+
+// errUnknownChange refuses a step that this version does not know.
+var errUnknownChange = errors.New("cluster: change replicas: a step that this version does not know")
+
+// Change asks the library for one change of a group. previous is the index of
+// the configuration for which it was chosen.
+func (r *Raft) Change(kind placement.StepKind, id raft.ServerID, previous uint64) (raft.IndexFuture, error) {
+	replica, err := replica.Parse(id)
+	if err != nil {
+		return nil, err
+	}
+	switch kind {
+	case placement.StepAddNonvoter:
+		return r.AddNonvoter(id, replica.Address(), previous, 0), nil
+	case placement.StepPromote:
+		return r.AddVoter(id, replica.Address(), previous, 0), nil
+	case placement.StepDemote:
+		return r.DemoteVoter(id, previous, 0), nil
+	case placement.StepRemove:
+		return r.RemoveServer(id, previous, 0), nil
+	default:
+		return nil, errUnknownChange
+	}
+}
+
+// ReplicaReport is one replica of a group, as its leader sees it.
+type ReplicaReport struct {
+	ID       raft.ServerID `json:"id"`
+	Voter    bool          `json:"voter"`
+	Healthy  bool          `json:"healthy"`
+	CaughtUp bool          `json:"caught_up"`
+}
+
+// caughtUpEntries is how far behind its leader a replica that has caught up may
+// be: what is on the way, and then some, so that it does not flicker under load.
+const caughtUpEntries = 1024
+
+// Replicas returns the replicas of a group that this replica leads. progress reports
+// whether a follower answers, and the last entry that it is known to have.
+func (r *Raft) Replicas(me raft.ServerID, progress func(raft.ServerID) (healthy bool, last uint64)) (replicas []ReplicaReport) {
+	last := r.LastIndex()
+	for _, server := range r.GetConfiguration().Configuration().Servers {
+		report := ReplicaReport{ID: server.ID, Voter: server.Suffrage == raft.Voter, Healthy: true, CaughtUp: true}
+		if server.ID != me {
+			var at uint64
+			report.Healthy, at = progress(server.ID)
+			report.CaughtUp = report.Healthy && at+caughtUpEntries >= last
+		}
+		replicas = append(replicas, report)
+	}
+	return replicas
+}

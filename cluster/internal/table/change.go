@@ -1,0 +1,224 @@
+package table
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/placement"
+)
+
+// Join makes a node a member of the cluster. A known name with another
+// directory ID is a node that lost its disk: it joins as new, and what the table
+// says of its old replicas stays until their groups are rid of them.
+type Join struct {
+	Node        string `json:"node"`
+	DirectoryID string `json:"directory_id"`
+	Zone        string `json:"zone,omitempty"`
+	// FeatureLevel is the newest that the node can read; 0 is the first.
+	FeatureLevel int `json:"feature_level,omitempty"`
+}
+
+// Mark says what shall become of a node. The directory ID keeps a late
+// command from meaning the one that came back.
+type Mark struct {
+	Node        string `json:"node"`
+	DirectoryID string `json:"directory_id"`
+	State       State  `json:"state"`
+}
+
+// Forget takes a node that has left out of the table.
+type Forget struct {
+	Node        string `json:"node"`
+	DirectoryID string `json:"directory_id"`
+}
+
+// Place changes the wanted nodes of shards.
+type Place struct {
+	Shards []PlacedShard `json:"shards"`
+}
+
+// PlacedShard is a shard with the nodes that shall hold it, its home first.
+type PlacedShard struct {
+	Shard  placement.ShardID `json:"shard"`
+	Wanted []string          `json:"wanted"`
+}
+
+// Add gives a number to a new replica of the shard. It is of the version
+// for which it was chosen.
+type Add struct {
+	Shard   placement.ShardID `json:"shard"`
+	Version uint64            `json:"version"`
+	Node    string            `json:"node"`
+}
+
+// Drop says that a replica is out of its group for good.
+type Drop struct {
+	Shard  placement.ShardID `json:"shard"`
+	Number uint64            `json:"number"`
+}
+
+// Methods below change the table in place but for its maps and slices, which
+// others are reading: they put new ones in their place.
+
+func (c *Join) apply(t *Table) (reason string) {
+	node := Node{DirectoryID: c.DirectoryID, Zone: c.Zone, Control: t.NextReplica}
+	if _, err := node.Replica(c.Node); err != nil {
+		return err.Error()
+	}
+	if err := t.Readable(c.Node, c.FeatureLevel); err != nil {
+		return err.Error()
+	}
+	old, known := t.Nodes[c.Node]
+	if known && old.DirectoryID == c.DirectoryID {
+		if old.State == Left {
+			return fmt.Sprintf("node %q was decommissioned: it comes back with an empty data directory", c.Node)
+		}
+		node = old
+		node.Zone = c.Zone
+		if node.State == Gone {
+			node.State = In
+		}
+	} else {
+		t.NextReplica++
+	}
+	t.setNode(c.Node, node)
+	return ""
+}
+
+func (c *Mark) apply(t *Table) (reason string) {
+	node, ok := t.Nodes[c.Node]
+	if !ok || node.DirectoryID != c.DirectoryID {
+		return fmt.Sprintf("the cluster has no node %q with directory %q", c.Node, c.DirectoryID)
+	}
+	switch c.State {
+	case In, Gone, Leaving, Left:
+	default:
+		return fmt.Sprintf("node state %q is not known", c.State)
+	}
+	node.State = c.State
+	t.setNode(c.Node, node)
+	return ""
+}
+
+func (c *Forget) apply(t *Table) (reason string) {
+	node, ok := t.Nodes[c.Node]
+	if !ok || node.DirectoryID != c.DirectoryID {
+		return ""
+	}
+	if node.State != Left {
+		return fmt.Sprintf("node %q has not left", c.Node)
+	}
+	t.Nodes = maps.Clone(t.Nodes)
+	delete(t.Nodes, c.Node)
+	return ""
+}
+
+func (c *Place) apply(t *Table) (reason string) {
+	for _, p := range c.Shards {
+		if int64(p.Shard) >= int64(len(t.Shards)) || len(p.Wanted) == 0 {
+			return fmt.Sprintf("shard %d with %d wanted nodes", p.Shard, len(p.Wanted))
+		}
+		for _, name := range p.Wanted {
+			if _, ok := t.Nodes[name]; !ok {
+				return fmt.Sprintf("shard %d is given to %q, which is no node of the cluster", p.Shard, name)
+			}
+		}
+	}
+	for _, p := range c.Shards {
+		shard := t.Shards[p.Shard]
+		shard.Wanted = p.Wanted
+		t.setShard(p.Shard, shard)
+	}
+	return ""
+}
+
+func (c *Add) apply(t *Table) (reason string) {
+	node, ok := t.Nodes[c.Node]
+	if !ok {
+		return fmt.Sprintf("%q is no node of the cluster", c.Node)
+	}
+	if int64(c.Shard) >= int64(len(t.Shards)) || t.Shards[c.Shard].Version != c.Version {
+		return fmt.Sprintf("shard %d is not at version %d", c.Shard, c.Version)
+	}
+	shard := t.Shards[c.Shard]
+	if slices.ContainsFunc(shard.Replicas, func(r Replica) bool { return r.Node == c.Node && r.DirectoryID == node.DirectoryID }) {
+		return fmt.Sprintf("node %q has a replica of shard %d", c.Node, c.Shard)
+	}
+	added := Replica{Node: c.Node, DirectoryID: node.DirectoryID, Number: t.NextReplica}
+	shard.Replicas = append(slices.Clone(shard.Replicas), added)
+	t.NextReplica++
+	t.setShard(c.Shard, shard)
+	return ""
+}
+
+func (c *Drop) apply(t *Table) (reason string) {
+	if int64(c.Shard) >= int64(len(t.Shards)) {
+		return fmt.Sprintf("there is no shard %d", c.Shard)
+	}
+	shard := t.Shards[c.Shard]
+	rest := slices.DeleteFunc(slices.Clone(shard.Replicas), func(r Replica) bool { return r.Number == c.Number })
+	if len(rest) == 0 {
+		return fmt.Sprintf("shard %d would have no replica", c.Shard)
+	}
+	if len(rest) < len(shard.Replicas) {
+		shard.Replicas = rest
+		t.setShard(c.Shard, shard)
+	}
+	return ""
+}
+
+func (t *Table) setNode(name string, node Node) {
+	t.Nodes = maps.Clone(t.Nodes)
+	t.Nodes[name] = node
+}
+
+func (t *Table) setShard(id placement.ShardID, shard Shard) {
+	shard.Version++
+	t.Shards = slices.Clone(t.Shards)
+	t.Shards[id] = shard
+}
+
+// Replica returns the node's replica of the control group.
+func (n Node) Replica(name string) (replica.ID, error) {
+	return Replica{Node: name, DirectoryID: n.DirectoryID, Number: n.Control}.ID()
+}
+
+// Of returns the replica of the shard that a node holds, or is to make.
+func (s Shard) Of(node, directory string) (Replica, bool) {
+	for _, r := range s.Replicas {
+		if r.Node == node && r.DirectoryID == directory {
+			return r, true
+		}
+	}
+	return Replica{}, false
+}
+
+// Members returns the nodes that shall hold shards.
+func (t *Table) Members() []placement.Member {
+	var members []placement.Member
+	for name, node := range t.Nodes {
+		if node.State == In {
+			members = append(members, placement.Member{ID: placement.NodeID(name), Zone: node.Zone})
+		}
+	}
+	slices.SortFunc(members, func(a, b placement.Member) int {
+		if a.ID < b.ID {
+			return -1
+		}
+		return 1
+	})
+	return members
+}
+
+// Wanted returns the nodes that shall hold each shard.
+func (t *Table) Wanted() [][]placement.NodeID {
+	wanted := make([][]placement.NodeID, len(t.Shards))
+	for i, shard := range t.Shards {
+		for _, name := range shard.Wanted {
+			wanted[i] = append(wanted[i], placement.NodeID(name))
+		}
+	}
+	return wanted
+}

@@ -1,0 +1,243 @@
+package wire
+
+import (
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+)
+
+// MaxAppendBytes bounds the entries of one append, unless a single entry is
+// larger. The library bounds only their number.
+const MaxAppendBytes = 4 << 20
+
+// MessageKind says what a message asks for. It is on the wire.
+type MessageKind byte
+
+// Kinds of messages.
+const (
+	MessageHeartbeat  MessageKind = 0 // has a frame of its own
+	MessageAppend     MessageKind = 1
+	MessageVote       MessageKind = 2
+	MessagePreVote    MessageKind = 3
+	MessageTicket     MessageKind = 4
+	MessageTimeoutNow MessageKind = 5
+	MessageSnapshot   MessageKind = 6
+)
+
+// Message is a request of one replica to another. Which fields count depends on
+// its kind. The library's headers are not in it: the receiver makes them from
+// the sender that the connection and the frame's address name, so that no
+// replica can speak for another.
+type Message struct {
+	Kind  MessageKind
+	Term  uint64
+	Index uint64 // before the entries of an append; else last of the sender's log, or of the snapshot
+	At    uint64 // the term of the entry at index
+
+	Commit  uint64      // append
+	Entries []*raft.Log // append
+
+	Transfer bool   // vote: the leader asked for this election
+	Ticket   uint64 // timeout-now
+
+	Snapshot SnapshotHead
+}
+
+// SnapshotHead is what only the message of a snapshot has.
+type SnapshotHead struct {
+	Version       raft.SnapshotVersion
+	Configuration []byte
+	ConfiguredAt  uint64 // index
+	Size          int64  // bytes that follow the frame
+}
+
+// Size bounds the bytes of the encoded message.
+func (m *Message) Size() int {
+	n := 2 + 8*binary.MaxVarintLen64 + len(m.Snapshot.Configuration)
+	for _, entry := range m.Entries {
+		n += entrySize(entry)
+	}
+	return n
+}
+
+func entrySize(entry *raft.Log) int {
+	return 1 + 5*binary.MaxVarintLen64 + len(entry.Extensions) + len(entry.Data)
+}
+
+// AppendMessage adds a message to dst.
+func AppendMessage(dst []byte, m *Message) []byte {
+	dst = append(dst, byte(m.Kind))
+	dst = binary.AppendUvarint(dst, m.Term)
+	dst = binary.AppendUvarint(dst, m.Index)
+	dst = binary.AppendUvarint(dst, m.At)
+	switch m.Kind {
+	case MessageAppend:
+		dst = binary.AppendUvarint(dst, m.Commit)
+		dst = binary.AppendUvarint(dst, uint64(len(m.Entries)))
+		for _, entry := range m.Entries {
+			dst = appendEntry(dst, entry)
+		}
+	case MessageVote:
+		var transfer byte
+		if m.Transfer {
+			transfer = 1
+		}
+		dst = append(dst, transfer)
+	case MessageTimeoutNow:
+		dst = binary.AppendUvarint(dst, m.Ticket)
+	case MessageSnapshot:
+		dst = binary.AppendUvarint(dst, uint64(m.Snapshot.Version))
+		dst = binary.AppendUvarint(dst, m.Snapshot.ConfiguredAt)
+		dst = binary.AppendUvarint(dst, uint64(m.Snapshot.Size))
+		dst = append(dst, m.Snapshot.Configuration...)
+	default: // nothing more
+	}
+	return dst
+}
+
+func appendEntry(dst []byte, entry *raft.Log) []byte {
+	dst = append(dst, byte(entry.Type))
+	dst = binary.AppendUvarint(dst, entry.Index)
+	dst = binary.AppendUvarint(dst, entry.Term)
+	var at int64
+	if !entry.AppendedAt.IsZero() {
+		at = entry.AppendedAt.UnixNano()
+	}
+	dst = binary.AppendUvarint(dst, uint64(at))
+	dst = binary.AppendUvarint(dst, uint64(len(entry.Extensions)))
+	dst = append(dst, entry.Extensions...)
+	dst = binary.AppendUvarint(dst, uint64(len(entry.Data)))
+	return append(dst, entry.Data...)
+}
+
+// DecodeMessage reads a message, whose byte slices alias data.
+func DecodeMessage(data []byte) (*Message, error) {
+	r := codec.NewReader(data)
+	m := &Message{Kind: MessageKind(r.Octet()), Term: r.Uvarint(), Index: r.Uvarint(), At: r.Uvarint()}
+	switch m.Kind {
+	case MessageAppend:
+		m.Commit = r.Uvarint()
+		m.Entries = readEntries(&r)
+	case MessageVote:
+		transfer := r.Octet()
+		m.Transfer = transfer == 1
+		if transfer > 1 {
+			r.Fail()
+		}
+	case MessagePreVote, MessageTicket: // nothing more
+	case MessageTimeoutNow:
+		m.Ticket = r.Uvarint()
+	case MessageSnapshot:
+		m.Snapshot.Version = raft.SnapshotVersion(r.Uvarint())
+		m.Snapshot.ConfiguredAt = r.Uvarint()
+		m.Snapshot.Size = int64(r.Uvarint())
+		m.Snapshot.Configuration = r.Rest()
+		if m.Snapshot.Size < 0 || m.Snapshot.Version < raft.SnapshotVersionMin || m.Snapshot.Version > raft.SnapshotVersionMax {
+			r.Fail()
+		}
+	default:
+		r.Fail()
+	}
+	if !r.Done() {
+		return nil, fmt.Errorf("%w: message of kind %d with %d bytes", ErrFrame, m.Kind, len(data))
+	}
+	return m, nil
+}
+
+func readEntries(r *codec.Reader) []*raft.Log {
+	count := r.Uvarint()
+	// An entry takes six bytes at least: a count beyond the rest is a lie, and
+	// believing it would allocate without bound.
+	if count > uint64(r.Len())/6 {
+		r.Fail()
+		return nil
+	}
+	if count == 0 {
+		return nil
+	}
+	logs := make([]raft.Log, count)
+	entries := make([]*raft.Log, count)
+	for i := range logs {
+		l := &logs[i]
+		l.Type = raft.LogType(r.Octet())
+		l.Index, l.Term = r.Uvarint(), r.Uvarint()
+		if at := r.Uvarint(); at != 0 {
+			l.AppendedAt = time.Unix(0, int64(at))
+		}
+		if extensions := r.Bytes(); len(extensions) > 0 {
+			l.Extensions = extensions
+		}
+		if data := r.Bytes(); len(data) > 0 {
+			l.Data = data
+		}
+		if r.Failed() || l.Type > raft.LogConfiguration {
+			r.Fail()
+			return nil
+		}
+		entries[i] = l
+	}
+	return entries
+}
+
+// Request is the message as the library takes it. peer is the sender as
+// EncodePeer writes it.
+func (m *Message) Request(peer []byte) any {
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: peer, Addr: peer}
+	switch m.Kind {
+	case MessageHeartbeat, MessageAppend:
+		return &raft.AppendEntriesRequest{
+			RPCHeader: header, Term: m.Term,
+			PrevLogEntry: m.Index, PrevLogTerm: m.At, Entries: m.Entries, LeaderCommitIndex: m.Commit,
+		}
+	case MessageVote:
+		return &raft.RequestVoteRequest{
+			RPCHeader: header, Term: m.Term,
+			LastLogIndex: m.Index, LastLogTerm: m.At, LeadershipTransfer: m.Transfer,
+		}
+	case MessagePreVote:
+		return &raft.RequestPreVoteRequest{RPCHeader: header, Term: m.Term, LastLogIndex: m.Index, LastLogTerm: m.At}
+	case MessageTimeoutNow:
+		return &raft.TimeoutNowRequest{RPCHeader: header}
+	case MessageSnapshot:
+		return &raft.InstallSnapshotRequest{
+			RPCHeader: header, SnapshotVersion: m.Snapshot.Version, Term: m.Term,
+			LastLogIndex: m.Index, LastLogTerm: m.At,
+			Configuration: m.Snapshot.Configuration, ConfigurationIndex: m.Snapshot.ConfiguredAt, Size: m.Snapshot.Size,
+		}
+	default: // MessageTicket: the transport answers it
+		return nil
+	}
+}
+
+// IsHeartbeat reports whether an append is one of the library's heartbeats, which
+// say nothing but the term.
+func IsHeartbeat(r *raft.AppendEntriesRequest) bool {
+	return r.Term != 0 && r.PrevLogEntry == 0 && r.PrevLogTerm == 0 && len(r.Entries) == 0 && r.LeaderCommitIndex == 0
+}
+
+// MessageOfAppend returns the message for an append of the library, or for a heartbeat.
+func MessageOfAppend(r *raft.AppendEntriesRequest) Message {
+	if IsHeartbeat(r) {
+		return Message{Kind: MessageHeartbeat, Term: r.Term}
+	}
+	return Message{
+		Kind: MessageAppend, Term: r.Term, Index: r.PrevLogEntry, At: r.PrevLogTerm,
+		Commit: r.LeaderCommitIndex, Entries: r.Entries,
+	}
+}
+
+// FirstEntries returns as many entries as fit into one append, at least one.
+func FirstEntries(entries []*raft.Log) []*raft.Log {
+	total := 0
+	for i, entry := range entries {
+		total += entrySize(entry)
+		if i > 0 && total > MaxAppendBytes {
+			return entries[:i]
+		}
+	}
+	return entries
+}

@@ -1,0 +1,185 @@
+package web
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// maxWhole bounds the bodies that are being read as a whole for one VM, together, in bytes. chunkSize is how much of a stream a
+// program gets at once at most.
+const (
+	maxWhole  = 128 << 20
+	chunkSize = 64 << 10
+)
+
+// Body is what a request or response carries. The zero Body is none.
+type Body struct {
+	// Bytes, if not nil, is the whole body. Programs get it within their turn.
+	Bytes []byte
+	// Stream is read by goroutines of the API. If a program makes the body, any goroutine may read and close it; reading has the
+	// program go on, in turns of its own.
+	Stream io.ReadCloser
+}
+
+// What the prelude asks a body for; see body.js.
+const (
+	wantText = iota
+	wantBytes
+	wantChunk
+	wantEnd
+	wantCopy
+)
+
+func (a *API) bodyFunctions() map[string]engine.HostFunction {
+	return map[string]engine.HostFunction{"pipe": a.newBody, "parseBody": a.parseBody}
+}
+
+// bodyValue returns the function that stands for a body in JavaScript; undefined for none.
+func (a *API) bodyValue(b Body) engine.Value {
+	if b.Bytes == nil && b.Stream == nil {
+		return engine.Undefined()
+	}
+	read := 0 // of Bytes, chunk by chunk
+	return a.vm.Handle(&b, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+		want := arg(args, 0).Int()
+		if b.Bytes == nil {
+			return a.readStream(b.Stream, want)
+		}
+		switch want {
+		case wantText:
+			return a.vm.String(bodyText(b.Bytes)), nil
+		case wantBytes:
+			return a.vm.Bytes(b.Bytes), nil
+		case wantCopy:
+			return a.bodyValue(b), nil
+		case wantChunk:
+			chunk := b.Bytes[read:min(read+chunkSize, len(b.Bytes))]
+			read += len(chunk)
+			if len(chunk) > 0 {
+				return a.vm.Bytes(chunk), nil
+			}
+		}
+		return engine.Undefined(), nil
+	})
+}
+
+func bodyText(b []byte) string { return decodeUTF8(bytes.TrimPrefix(b, []byte("\xEF\xBB\xBF"))) }
+
+func (a *API) readStream(stream io.ReadCloser, want int64) (engine.Value, error) {
+	abandon := func() { _ = stream.Close() } // nobody wants the rest, nor its errors
+	switch want {
+	case wantText, wantBytes:
+		return a.outside(WorkBody, func(ctx context.Context) (func() (engine.Value, error), error) {
+			defer context.AfterFunc(ctx, abandon)()
+			data, err := a.readWhole(stream)
+			if err != nil {
+				return nil, err
+			}
+			return func() (engine.Value, error) {
+				if want == wantText {
+					return a.vm.String(bodyText(data)), nil
+				}
+				return a.vm.Bytes(data), nil
+			}, nil
+		})
+	case wantChunk:
+		return a.outside(WorkBody, func(ctx context.Context) (func() (engine.Value, error), error) {
+			defer context.AfterFunc(ctx, abandon)()
+			chunk, err := readChunk(stream)
+			if err != nil {
+				return nil, lost(err)
+			}
+			return func() (engine.Value, error) {
+				if chunk == nil {
+					return engine.Undefined(), nil
+				}
+				return a.vm.Bytes(chunk), nil
+			}, nil
+		})
+	case wantEnd:
+		a.background.Go(abandon)
+	}
+	return engine.Undefined(), nil
+}
+
+// readWhole reads a stream to its end and closes it.
+func (a *API) readWhole(stream io.ReadCloser) ([]byte, error) {
+	defer stream.Close()
+	var data bytes.Buffer
+	defer func() { a.gathered.Add(-int64(data.Len())) }()
+	for {
+		n, err := data.ReadFrom(io.LimitReader(stream, chunkSize))
+		switch all := a.gathered.Add(n); {
+		case err != nil:
+			return nil, lost(err)
+		case n < chunkSize:
+			return data.Bytes(), nil
+		case all > maxWhole:
+			return nil, engine.RangeError("The bodies that are being read have more than %d bytes. Read them as streams.", maxWhole)
+		}
+	}
+}
+
+// readChunk returns nil at the end of the stream, which it closes then.
+func readChunk(stream io.ReadCloser) ([]byte, error) {
+	buffer := make([]byte, chunkSize)
+	for {
+		n, err := stream.Read(buffer)
+		if n > 0 {
+			return bytes.Clone(buffer[:n]), nil
+		}
+		if errors.Is(err, io.EOF) {
+			return nil, stream.Close()
+		}
+		if err != nil {
+			return nil, errors.Join(err, stream.Close())
+		}
+	}
+}
+
+// lost is the error of a body whose rest did not come.
+func lost(err error) error {
+	if known, ok := errors.AsType[*engine.Error](err); ok {
+		return known
+	}
+	return &engine.Error{Name: "Error", Message: "Network connection lost: " + err.Error()}
+}
+
+// bodyOf returns what a body that left JavaScript has: a string, an ArrayBuffer or a function of bodyValue.
+func (a *API) bodyOf(source engine.Value) (Body, error) {
+	switch source.Type() {
+	case engine.TypeUndefined:
+		return Body{}, nil
+	case engine.TypeString:
+		return Body{Bytes: []byte(source.Text())}, nil
+	case engine.TypeFunction:
+		body, ok := source.Handled().(*Body)
+		if !ok {
+			return Body{}, engine.TypeError("The body is not readable.")
+		}
+		return *body, nil
+	default:
+	}
+	data, _ := source.Data()
+	if data == nil {
+		data = []byte{}
+	}
+	return Body{Bytes: data}, nil
+}
+
+// NewStream returns a ReadableStream with the bytes of a body.
+func (a *API) NewStream(b Body) (engine.Value, error) { return a.call("streamOf", a.bodyValue(b)) }
+
+// ReadStream returns what a ReadableStream of bytes will have. The stream is locked from then on.
+func (a *API) ReadStream(v engine.Value) (Body, error) {
+	source, err := a.call("readStream", v.Dup())
+	if err != nil {
+		return Body{}, err
+	}
+	defer source.Free()
+	return a.bodyOf(source)
+}

@@ -1,0 +1,208 @@
+package web
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"errors"
+
+	"github.com/google/uuid"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/webcrypto"
+)
+
+// maxAtOnce is up to how many bytes crypto.subtle works within the call. More, and what takes long by nature, is done outside.
+const maxAtOnce = 64 << 10
+
+// cryptoAPI is behind crypto and crypto.subtle.
+type cryptoAPI struct {
+	vm      *engine.VM
+	outside func(what string, work job) (engine.Value, error) // see API.outside
+}
+
+func (a cryptoAPI) functions() map[string]engine.HostFunction {
+	return map[string]engine.HostFunction{
+		"random": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			b := make([]byte, arg(args, 0).Int()) // the prelude has checked the length
+			_, _ = rand.Read(b)                   // it never fails
+			return a.vm.Bytes(b), nil
+		},
+		"uuid": func(engine.Value, []engine.Value) (engine.Value, error) { return a.vm.String(uuid.NewString()), nil },
+		"digest": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			name, data := arg(args, 0).Text(), dataOf(arg(args, 1))
+			return a.compute(len(data) > maxAtOnce, func() ([]byte, error) { return webcrypto.Digest(name, data) })
+		},
+		"sign":        a.withKey(webcrypto.Sign),
+		"encrypt":     a.withKey(webcrypto.Encrypt),
+		"decrypt":     a.withKey(webcrypto.Decrypt),
+		"verify":      a.verify,
+		"derive":      a.derive,
+		"generateKey": a.generateKey,
+		"importKey": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			algorithm, err := a.algorithm(arg(args, 1))
+			if err != nil {
+				return engine.Undefined(), err
+			}
+			key, err := webcrypto.Import(arg(args, 0).Text(), algorithm, dataOf(arg(args, 2)))
+			if err != nil {
+				return engine.Undefined(), cryptoError(err)
+			}
+			return a.keyValue(key), nil
+		},
+		"exportKey": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			algorithm, err := a.algorithm(arg(args, 1))
+			if err != nil {
+				return engine.Undefined(), err
+			}
+			data, err := webcrypto.Export(arg(args, 0).Text(), algorithm, a.keyOf(arg(args, 2)))
+			if err != nil {
+				return engine.Undefined(), cryptoError(err)
+			}
+			return a.vm.Bytes(data), nil
+		},
+		"sameBytes": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			return engine.Bool(subtle.ConstantTimeCompare(dataOf(arg(args, 0)), dataOf(arg(args, 1))) == 1), nil
+		},
+	}
+}
+
+func dataOf(v engine.Value) []byte {
+	data, _ := v.Data()
+	return data
+}
+
+// compute returns bytes, or a promise for them if they take long.
+func (a cryptoAPI) compute(long bool, work func() ([]byte, error)) (engine.Value, error) {
+	return a.computeValue(long, func() (func() engine.Value, error) {
+		data, err := work()
+		return func() engine.Value { return a.vm.Bytes(data) }, err
+	})
+}
+
+func (a cryptoAPI) computeValue(long bool, work func() (func() engine.Value, error)) (engine.Value, error) {
+	if !long {
+		result, err := work()
+		if err != nil {
+			return engine.Undefined(), cryptoError(err)
+		}
+		return result(), nil
+	}
+	return a.outside(WorkCrypto, func(context.Context) (func() (engine.Value, error), error) {
+		result, err := work()
+		if err != nil {
+			return nil, cryptoError(err)
+		}
+		return func() (engine.Value, error) { return result(), nil }, nil
+	})
+}
+
+func cryptoError(err error) error {
+	if known, ok := errors.AsType[*webcrypto.Error](err); ok {
+		return &engine.Error{Name: known.Name, Message: known.Message}
+	}
+	return err
+}
+
+// withKey returns the function for what takes an algorithm, a key and data.
+func (a cryptoAPI) withKey(f func(webcrypto.Algorithm, *webcrypto.Key, []byte) ([]byte, error)) engine.HostFunction {
+	return func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+		algorithm, err := a.algorithm(arg(args, 0))
+		if err != nil {
+			return engine.Undefined(), err
+		}
+		key, data := a.keyOf(arg(args, 1)), dataOf(arg(args, 2))
+		return a.compute(len(data) > maxAtOnce, func() ([]byte, error) { return f(algorithm, key, data) })
+	}
+}
+
+func (a cryptoAPI) verify(_ engine.Value, args []engine.Value) (engine.Value, error) {
+	algorithm, err := a.algorithm(arg(args, 0))
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	key, data, signature := a.keyOf(arg(args, 1)), dataOf(arg(args, 2)), dataOf(arg(args, 3))
+	return a.computeValue(len(data) > maxAtOnce, func() (func() engine.Value, error) {
+		ok, err := webcrypto.Verify(algorithm, key, signature, data)
+		return func() engine.Value { return engine.Bool(ok) }, err
+	})
+}
+
+// maxIterations is up to how many iterations PBKDF2 runs within the call: about 0.2 ms.
+const maxIterations = 1000
+
+func (a cryptoAPI) derive(_ engine.Value, args []engine.Value) (engine.Value, error) {
+	algorithm, err := a.algorithm(arg(args, 0))
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	if algorithm.Iterations > 10_000_000 {
+		return engine.Undefined(), &engine.Error{
+			Name: "NotSupportedError", Message: "PBKDF2 with more than 10,000,000 iterations is not supported.",
+		}
+	}
+	key, length := a.keyOf(arg(args, 1)), int(arg(args, 2).Int())
+	return a.compute(algorithm.Iterations > maxIterations || length > 8*maxAtOnce, func() ([]byte, error) {
+		return webcrypto.DeriveBits(algorithm, key, length)
+	})
+}
+
+func (a cryptoAPI) generateKey(_ engine.Value, args []engine.Value) (engine.Value, error) {
+	algorithm, err := a.algorithm(arg(args, 0))
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	isRSA := len(algorithm.Name) > 3 && algorithm.Name[:3] == "RSA"
+	return a.computeValue(isRSA, func() (func() engine.Value, error) {
+		key, public, err := webcrypto.Generate(algorithm)
+		return func() engine.Value {
+			if public == nil {
+				return a.vm.Array(a.keyValue(key))
+			}
+			return a.vm.Array(a.keyValue(key), a.keyValue(public))
+		}, err
+	})
+}
+
+// keyValue returns what the prelude makes a CryptoKey of: a function that stands for the key, its kind and its length in bits.
+func (a cryptoAPI) keyValue(key *webcrypto.Key) engine.Value {
+	handle := a.vm.Handle(key, func(engine.Value, []engine.Value) (engine.Value, error) {
+		return engine.Undefined(), nil
+	})
+	return a.vm.Array(handle, a.vm.String(key.Kind), engine.Number(float64(key.Bits)))
+}
+
+func (a cryptoAPI) keyOf(handle engine.Value) *webcrypto.Key {
+	key, _ := handle.Handled().(*webcrypto.Key)
+	if key == nil {
+		return &webcrypto.Key{} // fits no algorithm
+	}
+	return key
+}
+
+// algorithm reads what the prelude made of a program's algorithm: an object without getters.
+func (a cryptoAPI) algorithm(v engine.Value) (webcrypto.Algorithm, error) {
+	var result webcrypto.Algorithm
+	for name, set := range map[string]func(engine.Value){
+		"name":       func(v engine.Value) { result.Name = v.Text() },
+		"hash":       func(v engine.Value) { result.Hash = v.Text() },
+		"curve":      func(v engine.Value) { result.Curve = v.Text() },
+		"iv":         func(v engine.Value) { result.IV = dataOf(v) },
+		"data":       func(v engine.Value) { result.Data = dataOf(v) },
+		"salt":       func(v engine.Value) { result.Salt = dataOf(v) },
+		"length":     func(v engine.Value) { result.Length = int(v.Int()) },
+		"iterations": func(v engine.Value) { result.Iterations = int(v.Int()) },
+		"saltLength": func(v engine.Value) { result.SaltLength = int(v.Int()) },
+		"public":     func(v engine.Value) { result.Public = a.keyOf(v) },
+	} {
+		value, err := v.Get(name)
+		if err != nil {
+			return result, err
+		}
+		if !value.IsUndefined() {
+			set(value)
+		}
+		value.Free()
+	}
+	return result, nil
+}

@@ -1,0 +1,125 @@
+package web
+
+import (
+	"bytes"
+	"compress/flate"
+	"compress/gzip"
+	"compress/zlib"
+	"errors"
+	"io"
+	"iter"
+	"runtime"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// inflater turns the pull of Go's decoders into the push of streams: the decoder runs in a coroutine, which yields what it has and
+// what it lacks.
+type inflater struct {
+	next func() ([]byte, bool) // goes on until there is output, or nil if the input is used up; false at the end
+	stop func()
+	feed *feed
+}
+
+// feed is the input of the coroutine.
+type feed struct {
+	data  []byte
+	ended bool
+	lack  func() bool // yields until there is more; false: stop
+	err   error       // of the decoder
+}
+
+func (f *feed) Read(b []byte) (int, error) {
+	for len(f.data) == 0 {
+		if f.ended {
+			return 0, io.ErrUnexpectedEOF
+		}
+		if !f.lack() {
+			return 0, io.ErrClosedPipe
+		}
+	}
+	n := copy(b, f.data)
+	f.data = f.data[n:]
+	return n, nil
+}
+
+// ReadByte keeps decoders from reading ahead of what they need.
+func (f *feed) ReadByte() (byte, error) {
+	var b [1]byte
+	_, err := f.Read(b[:])
+	return b[0], err
+}
+
+func newInflater(format string) (*inflater, error) {
+	open := map[string]func(io.Reader) (io.Reader, error){
+		"gzip": func(r io.Reader) (io.Reader, error) {
+			z, err := gzip.NewReader(r)
+			if err == nil {
+				z.Multistream(false) // what follows the first member is an error
+			}
+			return z, err
+		},
+		"deflate":     func(r io.Reader) (io.Reader, error) { return zlib.NewReader(r) },
+		"deflate-raw": func(r io.Reader) (io.Reader, error) { return flate.NewReader(r), nil },
+	}[format]
+	if open == nil {
+		return nil, errFormat()
+	}
+	in := &feed{}
+	next, stop := iter.Pull(func(yield func([]byte) bool) {
+		in.lack = func() bool { return yield(nil) }
+		decoder, err := open(in)
+		buffer := make([]byte, chunkSize)
+		for err == nil {
+			var n int
+			if n, err = decoder.Read(buffer); n > 0 && !yield(buffer[:n]) {
+				return
+			}
+		}
+		if !errors.Is(err, io.EOF) {
+			in.err = err
+		}
+	})
+	z := &inflater{next: next, stop: stop, feed: in}
+	// A program may leave a stream in the middle. The coroutine does not know z, so the collector finds out.
+	runtime.AddCleanup(z, func(stop func()) { stop() }, stop)
+	return z, nil
+}
+
+// write returns what follows from data. With ended there must be nothing missing.
+func (z *inflater) write(data []byte, ended bool) ([]byte, error) {
+	z.feed.data, z.feed.ended = data, ended
+	var out bytes.Buffer
+	for {
+		piece, more := z.next()
+		switch {
+		case !more && z.feed.err != nil:
+			return nil, engine.TypeError("The compressed data was not valid: %s.", z.feed.err)
+		case !more && len(z.feed.data) > 0:
+			return nil, engine.TypeError("Trailing bytes after end of compressed data.")
+		case !more || piece == nil:
+			return out.Bytes(), nil
+		case out.Len() > maxWhole:
+			return nil, engine.RangeError("A chunk decompresses to more than %d bytes.", maxWhole)
+		}
+		out.Write(piece)
+	}
+}
+
+func (a codecAPI) decompressor(format string) (engine.Value, error) {
+	z, err := newInflater(format)
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	return a.vm.Function("decompress", 1, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+		data, more := arg(args, 0).Data()
+		out, err := z.write(data, !more)
+		if err != nil || !more {
+			z.stop()
+		}
+		if err != nil {
+			return engine.Undefined(), err
+		}
+		return a.vm.Bytes(out), nil
+	}), nil
+}

@@ -1,0 +1,212 @@
+package web
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/andybalholm/brotli"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+const (
+	maxRedirects = 20
+	bodyIdle     = time.Minute // without a byte, a response has failed
+)
+
+// fetch takes a method, URL, headers, body and redirect mode. It returns a promise for the fields of a response and a function
+// that ends the request, also while its body is read.
+func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
+	body, err := a.bodyOf(arg(args, 3))
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	request, err := outgoing(arg(args, 0).Text(), arg(args, 1).Text(), headerOf(arg(args, 2).Text()), body)
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	work, err := a.host.Begin(WorkFetch)
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	ctx, cancel := context.WithCancel(work.Context())
+	released := make(chan error, 1)
+	work.Emit(func(err error) { released <- err })
+	promise, settle := a.promise()
+	client := &http.Client{Transport: a.host.Fetch(), CheckRedirect: redirects(arg(args, 4).Text(), request.Header.Get("Referer"))}
+	a.background.Go(func() {
+		response, err := send(client, request.WithContext(ctx), released)
+		if err != nil {
+			cancel()
+		}
+		work.Resume(func(ended error) {
+			if ended != nil {
+				cancel()
+				if response != nil {
+					_ = response.Body.Close() // nobody is left for its errors
+				}
+				settle.drop()
+				return
+			}
+			a.settle(settle, func() (engine.Value, error) { return a.answer(request, response, cancel) }, err)
+		})
+	})
+	stop := a.vm.Function("cancel", 0, func(engine.Value, []engine.Value) (engine.Value, error) {
+		cancel()
+		return engine.Undefined(), nil
+	})
+	return a.vm.Array(promise, stop), nil
+}
+
+// outgoing returns the request as it leaves. Headers that belong to a connection are the transport's.
+func outgoing(method, address string, header http.Header, body Body) (*http.Request, error) {
+	var reader io.Reader
+	switch {
+	case body.Bytes != nil:
+		reader = bytes.NewReader(body.Bytes)
+	case body.Stream != nil:
+		reader = body.Stream
+	}
+	request, err := http.NewRequestWithContext(context.Background(), method, address, reader)
+	if err != nil || request.URL.Scheme != "http" && request.URL.Scheme != "https" {
+		return nil, engine.TypeError("Fetch API cannot load: %s", address)
+	}
+	if strings.EqualFold(header.Get("Upgrade"), "websocket") {
+		return nil, &engine.Error{Name: "Error", Message: "fetch with Upgrade: websocket is not available in Holdfast. See docs/javascript.md."}
+	}
+	for _, name := range []string{
+		"Host", "Connection", "Keep-Alive", "Proxy-Connection", "Te", "Transfer-Encoding", "Upgrade", "Content-Length",
+	} {
+		header.Del(name)
+	}
+	if header.Get("Accept-Encoding") == "" {
+		header.Set("Accept-Encoding", "gzip, br")
+	}
+	if header.Get("User-Agent") == "" {
+		header["User-Agent"] = nil // none, and not Go's
+	}
+	request.Header = header
+	return request, nil
+}
+
+// redirects returns what a client asks before it follows. It sends no Referer of its own.
+func redirects(mode, referer string) func(next *http.Request, via []*http.Request) error {
+	return func(next *http.Request, via []*http.Request) error {
+		switch {
+		case mode == "manual":
+			return http.ErrUseLastResponse
+		case mode == "error":
+			return engine.TypeError("fetch failed: the server redirects to %s, and redirect is \"error\".", next.URL)
+		case len(via) > maxRedirects:
+			return engine.TypeError("Too many redirects.")
+		}
+		next.Header.Del("Referer")
+		if referer != "" {
+			next.Header.Set("Referer", referer)
+		}
+		return nil
+	}
+}
+
+// send sends the request once everything that it could reveal is durable.
+func send(client *http.Client, request *http.Request, released <-chan error) (*http.Response, error) {
+	select {
+	case err := <-released:
+		if err != nil {
+			return nil, err
+		}
+	case <-request.Context().Done():
+		return nil, request.Context().Err()
+	}
+	response, err := client.Do(request)
+	if known := (*engine.Error)(nil); errors.As(err, &known) {
+		return nil, known
+	}
+	if err != nil {
+		return nil, engine.TypeError("fetch failed: %s", err)
+	}
+	return response, nil
+}
+
+// answer returns the fields of a response for responseOf of the prelude.
+func (a *API) answer(request *http.Request, response *http.Response, cancel func()) (engine.Value, error) {
+	body := Body{}
+	if response.Body != http.NoBody && request.Method != http.MethodHead && !nullBody(response.StatusCode) {
+		body.Stream = decoded(response, &watched{body: response.Body, cancel: cancel})
+	} else {
+		cancel()
+	}
+	_, text, _ := strings.Cut(response.Status, " ")
+	final := response.Request.URL.String()
+	return a.vm.Array(
+		engine.Number(float64(response.StatusCode)), a.vm.String(text), a.vm.String(final), a.vm.String(headerText(response.Header)),
+		a.bodyValue(body), engine.Bool(response.Request.Response != nil)), nil
+}
+
+func nullBody(status int) bool {
+	return status == http.StatusSwitchingProtocols || status == http.StatusNoContent || status == http.StatusResetContent ||
+		status == http.StatusNotModified
+}
+
+// watched ends a response of which nothing comes for too long, and what belongs to it when it is closed.
+type watched struct {
+	body   io.ReadCloser
+	cancel func()
+}
+
+func (w *watched) Read(b []byte) (int, error) {
+	idle := time.AfterFunc(bodyIdle, w.cancel)
+	n, err := w.body.Read(b)
+	if !idle.Stop() && err != nil && !errors.Is(err, io.EOF) {
+		err = fmt.Errorf("no data for %s: %w", bodyIdle, err)
+	}
+	return n, err
+}
+
+func (w *watched) Close() error {
+	w.cancel()
+	return w.body.Close()
+}
+
+// decoded returns the body without its Content-Encoding, and takes that from the header.
+func decoded(response *http.Response, body io.ReadCloser) io.ReadCloser {
+	var decoder io.Reader
+	switch strings.ToLower(response.Header.Get("Content-Encoding")) {
+	case "gzip":
+		decoder = &lazyGzip{source: body}
+	case "br":
+		decoder = brotli.NewReader(body)
+	default:
+		return body
+	}
+	response.Header.Del("Content-Encoding")
+	response.Header.Del("Content-Length")
+	return struct {
+		io.Reader
+		io.Closer
+	}{decoder, body}
+}
+
+// lazyGzip reads the head of a gzip stream at the first Read, since that waits for the network.
+type lazyGzip struct {
+	source io.Reader
+	reader *gzip.Reader
+}
+
+func (l *lazyGzip) Read(b []byte) (int, error) {
+	if l.reader == nil {
+		reader, err := gzip.NewReader(l.source)
+		if err != nil {
+			return 0, err
+		}
+		l.reader = reader
+	}
+	return l.reader.Read(b)
+}

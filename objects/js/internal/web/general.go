@@ -1,0 +1,83 @@
+package web
+
+import (
+	"log/slog"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// maxLine bounds what the console logs at once, in bytes.
+const maxLine = 16 << 10
+
+func (a *API) generalFunctions() map[string]engine.HostFunction {
+	started := a.host.Now()
+	return map[string]engine.HostFunction{
+		"part": func(_ engine.Value, args []engine.Value) (engine.Value, error) { return a.part(arg(args, 0).Text()) },
+		"now": func(engine.Value, []engine.Value) (engine.Value, error) {
+			return engine.Number(float64(a.host.Now().Sub(started)) / float64(time.Millisecond)), nil
+		},
+		"log": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			a.host.Log(levelOf(arg(args, 0).Text()), cut(arg(args, 1).Text()))
+			return engine.Undefined(), nil
+		},
+		"clone": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			copied, err := arg(args, 0).Clone()
+			if err != nil {
+				return engine.Undefined(), err
+			}
+			return copied, nil
+		},
+		"opaque": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			a.vm.Opaque(arg(args, 0), arg(args, 1).Text())
+			return engine.Undefined(), nil
+		},
+		"flag": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			return engine.Bool(a.host.Flag(arg(args, 0).Text())), nil
+		},
+		"setTimer":   a.timers.set,
+		"clearTimer": a.timers.clear,
+		"socketPair": a.socketPair,
+		"fetch":      a.fetch,
+	}
+}
+
+// part returns the function that makes a part's globals.
+func (a *API) part(name string) (engine.Value, error) {
+	code, err := a.prelude.part(name)
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	exports, err := a.load(code)
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	defer exports.Free()
+	return exports.Get("default")
+}
+
+func levelOf(name string) slog.Level {
+	switch name {
+	case "debug":
+		return slog.LevelDebug
+	case "warn":
+		return slog.LevelWarn
+	case "error":
+		return slog.LevelError
+	}
+	return slog.LevelInfo
+}
+
+func cut(text string) string {
+	const note = " … (cut at 16 KiB)"
+	if len(text) > maxLine {
+		end := maxLine - len(note)
+		for !utf8.RuneStart(text[end]) {
+			end--
+		}
+		text = text[:end] + note
+	}
+	return strings.ToValidUTF8(text, "\uFFFD")
+}

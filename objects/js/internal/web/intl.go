@@ -1,0 +1,107 @@
+package web
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/text/collate"
+	"golang.org/x/text/language"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// intlAPI is behind Intl.
+type intlAPI struct {
+	vm        *engine.VM
+	collators map[string]*collate.Collator
+}
+
+func (a intlAPI) functions() map[string]engine.HostFunction {
+	return map[string]engine.HostFunction{
+		"timeZone": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			zone, err := zoneOf(arg(args, 0).Text())
+			if err != nil {
+				return engine.Undefined(), err
+			}
+			return a.vm.String(zone.String()), nil
+		},
+		"zoneAt": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			zone, err := zoneOf(arg(args, 0).Text())
+			if err != nil {
+				return engine.Undefined(), err
+			}
+			name, offset := time.UnixMilli(arg(args, 1).Int()).In(zone).Zone()
+			if strings.HasPrefix(name, "+") || strings.HasPrefix(name, "-") {
+				name = "GMT" + strings.TrimSuffix(strings.Replace(name, "0", "", 1), "00")
+			}
+			return a.vm.Array(engine.Number(float64(offset)), a.vm.String(name)), nil
+		},
+		"fixed": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			return a.vm.String(fixed(arg(args, 0).Float(), int(arg(args, 1).Int()))), nil
+		},
+		"collate": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			order := a.collator(arg(args, 2).Text(), arg(args, 3).Truth()).CompareString(arg(args, 0).Text(), arg(args, 1).Text())
+			return engine.Number(float64(order)), nil
+		},
+	}
+}
+
+// zoneOf finds a time zone whatever the case of its name.
+func zoneOf(name string) (*time.Location, error) {
+	if strings.EqualFold(name, "UTC") || strings.EqualFold(name, "GMT") || name == "" {
+		return time.UTC, nil
+	}
+	zone, err := time.LoadLocation(name)
+	if err != nil || name == "Local" {
+		return nil, engine.RangeError("Invalid time zone specified: %s", name)
+	}
+	return zone, nil
+}
+
+// fixed returns the number with so many digits behind the point, and rounds half up as its shortest decimal form says: 1.005 is 1.01.
+func fixed(f float64, digits int) string {
+	text := strconv.FormatFloat(f, 'f', -1, 64)
+	whole, fraction, _ := strings.Cut(text, ".")
+	if len(fraction) <= digits {
+		return strconv.FormatFloat(f, 'f', digits, 64)
+	}
+	up := fraction[digits] >= '5'
+	number := []byte(whole + fraction[:digits])
+	for i := len(number) - 1; up && i >= 0; i-- {
+		if up = number[i] == '9'; up {
+			number[i] = '0'
+			continue
+		}
+		number[i]++
+	}
+	if up {
+		number = append([]byte{'1'}, number...)
+	}
+	if digits == 0 {
+		return string(number)
+	}
+	return string(number[:len(number)-digits]) + "." + string(number[len(number)-digits:])
+}
+
+// collator returns what orders as English dictionaries do. To make one takes longer than to sort a list.
+func (a intlAPI) collator(sensitivity string, numeric bool) *collate.Collator {
+	key := sensitivity + strconv.FormatBool(numeric)
+	if c := a.collators[key]; c != nil {
+		return c
+	}
+	var options []collate.Option
+	switch sensitivity {
+	case "base":
+		options = append(options, collate.Loose)
+	case "accent":
+		options = append(options, collate.IgnoreCase)
+	case "case":
+		options = append(options, collate.IgnoreDiacritics)
+	}
+	if numeric {
+		options = append(options, collate.Numeric)
+	}
+	a.collators[key] = collate.New(language.English, options...)
+	return a.collators[key]
+}

@@ -1,0 +1,168 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// Request is a request on its way into or out of JavaScript.
+type Request struct {
+	Method string
+	URL    string
+	Header http.Header // shared with JavaScript in both directions: nobody may change it
+	Body   Body
+	// Context aborts request.signal when it is canceled, unless the cause is ErrAnswered. It may be nil. On the way out it is canceled
+	// when the program aborts the signal that it gave.
+	Context context.Context
+}
+
+// ErrAnswered is the cause with which the context of a request ends whose answer is complete.
+var ErrAnswered = errors.New("web: the request was answered")
+
+// NewRequest returns a Request object, such as a handler's fetch gets. Its headers cannot be changed. An empty body is none, as in HTTP.
+func (a *API) NewRequest(r *Request) (engine.Value, error) {
+	body := r.Body
+	if len(body.Bytes) == 0 {
+		body.Bytes = nil
+	}
+	origin := a.vm.Handle(r.Header, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+		switch {
+		case len(args) == 0:
+			return a.vm.String(headerText(r.Header)), nil
+		case r.Context == nil:
+			return engine.Undefined(), nil
+		}
+		return engine.Undefined(), a.watch(r.Context, args[0].Dup())
+	})
+	return a.request.New(a.bodyValue(body), origin.Dup(), a.vm.String(r.Method), a.vm.String(r.URL), origin)
+}
+
+// watch has abort, which it takes over, called when ctx is canceled before the answer.
+func (a *API) watch(ctx context.Context, abort engine.Value) error {
+	work, err := a.host.Begin(WorkSignal)
+	if err != nil {
+		abort.Free()
+		return err
+	}
+	context.AfterFunc(ctx, func() {
+		work.Resume(func(ended error) {
+			defer abort.Free()
+			if ended == nil && !errors.Is(context.Cause(ctx), ErrAnswered) {
+				result, _ := abort.Call(engine.Undefined()) // the prelude's: it reports what listeners throw
+				result.Free()
+			}
+		})
+	})
+	return nil
+}
+
+// ReadRequest makes a Request as its constructor does, of an object or URL and of options, and takes it apart. The body of an
+// object is used from then on.
+func (a *API) ReadRequest(input, init engine.Value) (*Request, error) {
+	if init.IsUndefined() {
+		if r := a.plainRequest(input); r != nil {
+			return r, nil
+		}
+	}
+	fields, err := a.fields("readRequest", 5, input.Dup(), init.Dup())
+	if err != nil {
+		return nil, err
+	}
+	defer free(fields...)
+	body, err := a.bodyOf(fields[3])
+	if err != nil {
+		return nil, err
+	}
+	ctx, err := a.contextOf(context.Background(), fields[4])
+	if err != nil {
+		return nil, err
+	}
+	return &Request{
+		Method: fields[0].Text(), URL: fields[1].Text(), Header: headerOf(fields[2].Text()), Body: body, Context: ctx,
+	}, nil
+}
+
+// contextOf returns a context that is canceled with an AbortSignal. Without one it is parent.
+func (a *API) contextOf(parent context.Context, signal engine.Value) (context.Context, error) {
+	if signal.IsUndefined() {
+		return parent, nil
+	}
+	ctx, cancel := context.WithCancelCause(parent)
+	action := a.vm.Function("abort", 0, func(engine.Value, []engine.Value) (engine.Value, error) {
+		cancel(&engine.Error{Name: "AbortError", Message: "The operation was aborted"})
+		return engine.Undefined(), nil
+	})
+	forget, err := a.call("onAbort", signal.Dup(), action)
+	forget.Free()
+	return ctx, err
+}
+
+// Response is a response on its way into or out of JavaScript.
+type Response struct {
+	Status     int
+	StatusText string
+	URL        string
+	Header     http.Header
+	Body       Body
+	Redirected bool
+	// Socket is a WebSocket object or undefined. It is borrowed on the way in; on the way out the receiver owns it.
+	Socket engine.Value
+	// Encoded says that the program has encoded the body as its Content-Encoding tells: nobody may do it again.
+	Encoded bool
+}
+
+// NewResponse returns a Response object, such as a fetch results in. Its headers cannot be changed.
+func (a *API) NewResponse(r *Response) (engine.Value, error) {
+	if r.StatusText == "" && r.URL == "" && !r.Redirected && !r.Encoded && r.Socket.IsUndefined() {
+		headers := a.vm.Handle(r.Header, func(engine.Value, []engine.Value) (engine.Value, error) {
+			return a.vm.String(headerText(r.Header)), nil
+		})
+		return a.response.New(a.bodyValue(r.Body), headers, engine.Number(float64(r.Status)))
+	}
+	return a.call("responseOf", a.vm.Array(
+		engine.Number(float64(r.Status)), a.vm.String(r.StatusText), a.vm.String(r.URL), a.vm.String(headerText(r.Header)), a.bodyValue(r.Body),
+		engine.Bool(r.Redirected), r.Socket.Dup(), engine.Bool(r.Encoded)))
+}
+
+// ReadResponse takes a Response object apart, whose body is used from then on. An error is a TypeError for the program to see.
+func (a *API) ReadResponse(v engine.Value) (*Response, error) {
+	if r := a.plainResponse(v); r != nil {
+		return r, nil
+	}
+	fields, err := a.fields("readResponse", 6, v.Dup())
+	if err != nil {
+		return nil, err
+	}
+	defer free(fields...)
+	body, err := a.bodyOf(fields[3])
+	if err != nil {
+		return nil, err
+	}
+	return &Response{
+		Status: int(fields[0].Int()), StatusText: fields[1].Text(), Header: headerOf(fields[2].Text()), Body: body, Socket: fields[4].Dup(),
+		Encoded: !fields[5].Truth(),
+	}, nil
+}
+
+// fields calls a function of the prelude and returns the n items of its result.
+func (a *API) fields(name string, n int, args ...engine.Value) ([]engine.Value, error) {
+	result, err := a.call(name, args...)
+	if err != nil {
+		return nil, err
+	}
+	defer result.Free()
+	if result.IsUndefined() {
+		return nil, engine.TypeError("Incorrect type for Promise: the Promise did not resolve to 'Response'.")
+	}
+	fields := make([]engine.Value, n)
+	for i := range fields {
+		if fields[i], err = result.Index(i); err != nil {
+			free(fields...)
+			return nil, err
+		}
+	}
+	return fields, nil
+}

@@ -1,0 +1,135 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// Most requests and responses are only passed on, or are made of a string and a few headers. Go makes and reads those directly
+// in their private fields, see http.js. All others take the way through the prelude, with the same result.
+
+// The fields that Request and Response both have, and then those of each.
+const (
+	fieldPayload = iota
+	fieldHeaders
+
+	fieldMethod = 2
+	fieldURL    = 3
+	fieldOrigin = 4
+	fieldSignal = 5
+
+	fieldStatus = 2
+	fieldMore   = 3
+)
+
+func (a *API) makeMolds() (err error) {
+	if a.request, err = a.mold("Request", "#payload", "#headers", "#method", "#url", "#origin", "#signal"); err != nil {
+		return err
+	}
+	a.response, err = a.mold("Response", "#payload", "#headers", "#status", "#more")
+	return err
+}
+
+func (a *API) mold(class string, fields ...string) (*engine.Mold, error) {
+	sample, err := a.call("sample", a.vm.String(class))
+	if err != nil {
+		return nil, fmt.Errorf("web: make a %s: %w", class, err)
+	}
+	return a.vm.Mold(sample, fields...)
+}
+
+func (a *API) messageFunctions() map[string]engine.HostFunction {
+	return map[string]engine.HostFunction{
+		"plainResponse": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			return a.response.New(arg(args, 0).Dup(), arg(args, 1).Dup(), engine.Number(http.StatusOK))
+		},
+		"plainHeaders": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			pairs, ok := arg(args, 0).Record()
+			if !ok && !arg(args, 0).IsUndefined() {
+				return engine.Undefined(), nil
+			}
+			if text, ok := plainHeaderText(pairs, arg(args, 1).Text()); ok {
+				return a.vm.String(text), nil
+			}
+			return engine.Undefined(), nil
+		},
+	}
+}
+
+// plainHeaderText returns names and values as headerText does, with a content type unless they have one or it is "". It
+// reports false if they need to be checked, trimmed or combined.
+func plainHeaderText(pairs []string, contentType string) (string, bool) {
+	const most = 32 // more are rare, and the search for repeated names is quadratic
+	if len(pairs) > 2*most {
+		return "", false
+	}
+	for i := 0; i < len(pairs); i += 2 {
+		name, value := strings.ToLower(pairs[i]), pairs[i+1]
+		if name == "" || !consistsOf(pairs[i], "-_") || slices.Contains(pairs[:i], name) ||
+			strings.TrimSpace(value) != value || strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r > '~' }) {
+			return "", false
+		}
+		if pairs[i] = name; name == "content-type" {
+			contentType = ""
+		}
+	}
+	if contentType != "" {
+		pairs = append(pairs, "content-type", contentType)
+	}
+	return strings.Join(pairs, "\n"), true
+}
+
+// plainRequest takes a request that came from Go apart. It returns nil, and changes nothing, for any other value.
+func (a *API) plainRequest(v engine.Value) *Request {
+	m := a.request
+	if !m.Fits(v) || !m.Field(v, fieldSignal).IsUndefined() {
+		return nil
+	}
+	header, ok := m.Field(v, fieldOrigin).Handled().(http.Header)
+	if !ok {
+		return nil
+	}
+	body, ok := a.takePlainBody(m, v)
+	if !ok {
+		return nil
+	}
+	return &Request{
+		Method: m.Field(v, fieldMethod).Text(), URL: m.Field(v, fieldURL).Text(), Header: header, Body: body, Context: context.Background(),
+	}
+}
+
+// plainResponse is plainRequest for a response at whose headers no program has looked.
+func (a *API) plainResponse(v engine.Value) *Response {
+	m := a.response
+	if !m.Fits(v) || !m.Field(v, fieldMore).IsUndefined() {
+		return nil
+	}
+	headers := m.Field(v, fieldHeaders)
+	header, ok := headers.Handled().(http.Header)
+	if headers.Type() == engine.TypeString {
+		header = headerOf(headers.Text())
+	} else if !ok {
+		return nil
+	}
+	body, ok := a.takePlainBody(m, v)
+	if !ok {
+		return nil
+	}
+	return &Response{Status: int(m.Field(v, fieldStatus).Int()), Header: header, Body: body}
+}
+
+// takePlainBody takes out a body that no program has touched, and marks it as used.
+func (a *API) takePlainBody(m *engine.Mold, v engine.Value) (Body, bool) {
+	source := m.Field(v, fieldPayload)
+	if source.Type() != engine.TypeString && source.Handled() == nil {
+		return Body{}, source.IsUndefined()
+	}
+	body, err := a.bodyOf(source)
+	m.SetField(v, fieldPayload, engine.Null())
+	return body, err == nil
+}

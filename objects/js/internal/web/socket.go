@@ -1,0 +1,91 @@
+package web
+
+import (
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// What the prelude asks a socket for; see socket.js.
+const (
+	socketState = iota
+	socketAccept
+	socketSend
+	socketClose
+	socketAttach
+	socketAttachment
+	socketProtocol
+)
+
+func (a *API) socketPair(engine.Value, []engine.Value) (engine.Value, error) {
+	client, server, err := a.host.SocketPair()
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	return a.vm.Array(a.link(client), a.link(server)), nil
+}
+
+// link returns the function that stands for a socket in JavaScript.
+func (a *API) link(s Socket) engine.Value {
+	return a.vm.Handle(s, func(this engine.Value, args []engine.Value) (engine.Value, error) {
+		switch arg(args, 0).Int() {
+		case socketState:
+			return engine.Number(float64(s.ReadyState())), nil
+		case socketAccept:
+			return engine.Undefined(), s.Accept(this)
+		case socketSend:
+			if data, ok := arg(args, 1).Data(); ok {
+				return engine.Undefined(), s.Send("", data, true)
+			}
+			return engine.Undefined(), s.Send(arg(args, 1).Text(), nil, false)
+		case socketClose:
+			return engine.Undefined(), s.Close(int(arg(args, 1).Int()), arg(args, 2).Text())
+		case socketAttach:
+			return engine.Undefined(), s.Attach(arg(args, 1))
+		case socketAttachment:
+			return s.Attachment()
+		case socketProtocol:
+			return a.vm.String(s.Protocol()), nil
+		}
+		return engine.Undefined(), nil
+	})
+}
+
+// NewSocket returns a WebSocket object with s behind it, such as a handler gets. A program may compare it: keep the value to give the
+// same object each time.
+func (a *API) NewSocket(s Socket) (engine.Value, error) { return a.call("newSocket", a.link(s)) }
+
+// SocketOf returns what is behind a WebSocket object, and false for anything else.
+func (a *API) SocketOf(v engine.Value) (Socket, bool) {
+	link, err := a.call("linkOf", v.Dup())
+	defer link.Free()
+	if err != nil || link.IsUndefined() {
+		return nil, false
+	}
+	socket, ok := link.Handled().(Socket)
+	return socket, ok
+}
+
+// DispatchMessage has the listeners of an accepted socket get text, or data if binary is true. They run in this turn; what they throw
+// is logged.
+func (a *API) DispatchMessage(socket engine.Value, text string, data []byte, binary bool) error {
+	message := a.vm.String(text)
+	if binary {
+		message = a.vm.Bytes(data)
+	}
+	return a.dispatch(socket, "message", message)
+}
+
+// DispatchClose has the listeners learn that the socket is closed.
+func (a *API) DispatchClose(socket engine.Value, code int, reason string, wasClean bool) error {
+	return a.dispatch(socket, "close", engine.Number(float64(code)), a.vm.String(reason), engine.Bool(wasClean))
+}
+
+// DispatchError has the listeners learn that the socket failed.
+func (a *API) DispatchError(socket engine.Value, message string) error {
+	return a.dispatch(socket, "error", a.vm.String(message))
+}
+
+func (a *API) dispatch(socket engine.Value, kind string, values ...engine.Value) error {
+	result, err := a.call("dispatchSocket", append([]engine.Value{socket.Dup(), a.vm.String(kind)}, values...)...)
+	result.Free()
+	return err
+}

@@ -1,0 +1,272 @@
+package web
+
+import (
+	"encoding/base64"
+	"errors"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/transform"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// textAPI is behind the encodings of text.
+type textAPI struct{ vm *engine.VM }
+
+func (a textAPI) functions() map[string]engine.HostFunction {
+	return map[string]engine.HostFunction{
+		"encode": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			return a.vm.Bytes([]byte(arg(args, 0).Text())), nil // the prelude has made the text well-formed
+		},
+		"decode": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			d, err := newDecoder(arg(args, 1).Text(), arg(args, 2).Truth(), arg(args, 3).Truth())
+			if err != nil {
+				return engine.Undefined(), err
+			}
+			return a.decode(d, arg(args, 0), false)
+		},
+		"decoder": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			d, err := newDecoder(arg(args, 0).Text(), arg(args, 1).Truth(), arg(args, 2).Truth())
+			if err != nil {
+				return engine.Undefined(), err
+			}
+			return a.vm.Function("decode", 2, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+				return a.decode(d, arg(args, 0), arg(args, 1).Truth())
+			}), nil
+		},
+		"encodingOf": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			name := encodingOf(arg(args, 0).Text())
+			if name == "" {
+				return engine.Undefined(), nil
+			}
+			return a.vm.String(name), nil
+		},
+		"atob": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			data, ok := atob(arg(args, 0).Text())
+			if !ok {
+				return engine.Undefined(), nil
+			}
+			return a.vm.String(fromLatin1(data)), nil
+		},
+		"btoa": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			data, ok := toLatin1(arg(args, 0).Text())
+			if !ok {
+				return engine.Undefined(), nil
+			}
+			return a.vm.String(base64.StdEncoding.EncodeToString(data)), nil
+		},
+	}
+}
+
+func (a textAPI) decode(d *decoder, input engine.Value, more bool) (engine.Value, error) {
+	data, _ := input.View()
+	text, err := d.decode(data, more)
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	return a.vm.String(text), nil
+}
+
+// decoder turns bytes into text as the Encoding Standard says. The zero coding is UTF-8.
+type decoder struct {
+	coding  *encoding.Decoder
+	bytes   *charmap.Charmap // of an encoding with one byte for each character
+	utf8    bool
+	keepBOM bool
+	fatal   bool
+	begun   bool   // something was returned: a BOM is a character from here on
+	failed  bool   // the input had what is no character
+	rest    []byte // the beginning of a character whose end is to come
+}
+
+func newDecoder(name string, keepBOM, fatal bool) (*decoder, error) {
+	d := &decoder{utf8: name == "utf-8", keepBOM: keepBOM, fatal: fatal}
+	if d.utf8 {
+		return d, nil
+	}
+	coding, err := htmlindex.Get(name)
+	if err != nil {
+		return nil, engine.RangeError("%q is not a valid encoding.", name)
+	}
+	d.bytes, _ = coding.(*charmap.Charmap)
+	if name == "iso-8859-8-i" { // the same characters in another order of writing
+		d.bytes = charmap.ISO8859_8
+	}
+	d.coding = coding.NewDecoder()
+	return d, nil
+}
+
+// decode returns the text of data and of what was left before. With more, an incomplete character at the end is left for the next
+// call.
+func (d *decoder) decode(data []byte, more bool) (string, error) {
+	if len(d.rest) > 0 {
+		data = append(d.rest, data...)
+		d.rest = nil
+	}
+	var text string
+	switch {
+	case d.utf8:
+		text = d.decodeUTF8(data, more)
+	case d.bytes != nil:
+		text = d.decodeBytes(data)
+	default:
+		text = d.decodeOther(data, more)
+	}
+	if d.fatal && d.failed {
+		d.failed = false
+		return "", engine.TypeError("Failed to decode input.")
+	}
+	if !d.begun && text != "" {
+		d.begun = true
+		if !d.keepBOM {
+			text = strings.TrimPrefix(text, "\uFEFF")
+		}
+	}
+	if !more {
+		d.begun = false
+	}
+	return text, nil
+}
+
+func (d *decoder) decodeUTF8(data []byte, more bool) string {
+	if more {
+		n := len(data) - incomplete(data)
+		d.rest = append(d.rest, data[n:]...)
+		data = data[:n]
+	}
+	d.failed = !utf8.Valid(data)
+	return decodeUTF8(data)
+}
+
+// decodeBytes knows what the library does not: where an encoding has no character from 0x80 to 0x9F, the standard has the control
+// character of that number.
+func (d *decoder) decodeBytes(data []byte) string {
+	var text strings.Builder
+	for _, b := range data {
+		r := d.bytes.DecodeByte(b)
+		if r == utf8.RuneError && b < 0xA0 {
+			r = rune(b)
+		}
+		d.failed = d.failed || r == utf8.RuneError
+		text.WriteRune(r)
+	}
+	return text.String()
+}
+
+func (d *decoder) decodeOther(data []byte, more bool) string {
+	var text strings.Builder
+	buffer := make([]byte, 4096)
+	for {
+		n, read, err := d.coding.Transform(buffer, data, !more)
+		text.Write(buffer[:n])
+		data = data[read:]
+		if errors.Is(err, transform.ErrShortDst) {
+			continue
+		}
+		if errors.Is(err, transform.ErrShortSrc) {
+			d.rest = append(d.rest, data...)
+		}
+		break
+	}
+	if !more {
+		d.coding.Reset()
+	}
+	d.failed = strings.ContainsRune(text.String(), utf8.RuneError)
+	return text.String()
+}
+
+// incomplete returns how many bytes at the end begin a character that may go on.
+func incomplete(b []byte) int {
+	for n := 1; n <= min(3, len(b)); n++ {
+		if tail := b[len(b)-n:]; utf8.RuneStart(tail[0]) {
+			if tail[0] >= 0xC2 && !utf8.FullRune(tail) {
+				return n
+			}
+			return 0
+		}
+	}
+	return 0
+}
+
+// decodeUTF8 returns the text with one U+FFFD for each part of an impossible sequence that the Encoding Standard counts as one.
+func decodeUTF8(b []byte) string {
+	if utf8.Valid(b) {
+		return string(b)
+	}
+	var text strings.Builder
+	for len(b) > 0 {
+		r, n := utf8.DecodeRune(b)
+		if r == utf8.RuneError && n == 1 {
+			n = max(1, subpart(b))
+		}
+		text.WriteRune(r)
+		b = b[n:]
+	}
+	return text.String()
+}
+
+// subpart returns the length of the longest beginning of b that could have become a character.
+func subpart(b []byte) int {
+	for n := min(3, len(b)); n > 1; n-- {
+		if !utf8.FullRune(b[:n]) {
+			return n
+		}
+	}
+	return 1
+}
+
+// encodingOf returns the name in lower case of the encoding that the label means, and "" if there is none.
+func encodingOf(label string) string {
+	label = strings.ToLower(strings.Trim(label, "\t\n\f\r "))
+	coding, err := htmlindex.Get(label)
+	if err != nil || strings.TrimSpace(label) != label { // it would forgive other white space, too
+		return ""
+	}
+	name, err := htmlindex.Name(coding)
+	if err != nil || name == "replacement" {
+		return ""
+	}
+	return name
+}
+
+// atob decodes base64 as the Infra Standard does: white space is skipped, padding may be left out.
+func atob(s string) ([]byte, bool) {
+	s = strings.NewReplacer("\t", "", "\n", "", "\f", "", "\r", "", " ", "").Replace(s)
+	if len(s)%4 == 0 {
+		s = strings.TrimSuffix(strings.TrimSuffix(s, "="), "=")
+	}
+	data, err := base64.RawStdEncoding.DecodeString(s)
+	return data, err == nil
+}
+
+// fromLatin1 returns the text whose characters have the values of the bytes.
+func fromLatin1(b []byte) string {
+	ascii := true
+	for _, c := range b {
+		ascii = ascii && c < utf8.RuneSelf
+	}
+	if ascii {
+		return string(b)
+	}
+	var s strings.Builder
+	for _, c := range b {
+		s.WriteRune(rune(c))
+	}
+	return s.String()
+}
+
+// toLatin1 is the reverse of fromLatin1. It reports whether each character is a byte.
+func toLatin1(s string) ([]byte, bool) {
+	b := make([]byte, 0, len(s))
+	for _, r := range s {
+		if r > 0xFF {
+			return nil, false
+		}
+		b = append(b, byte(r))
+	}
+	return b, true
+}

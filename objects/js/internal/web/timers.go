@@ -1,0 +1,192 @@
+package web
+
+import (
+	"container/heap"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// timers has a VM's timers fire in the order of their times, and of their calls if those are equal: a goroutine for each would not.
+type timers struct {
+	host Host
+
+	waiting map[int64]*timer // by number; only the VM's goroutine uses it
+	last    int64
+
+	mu     sync.Mutex
+	queue  timerQueue
+	order  int64
+	alarm  *time.Timer
+	firing bool // a call of fire is under way, and looks at the queue again before it ends
+	closed bool
+}
+
+type timer struct {
+	id       int64
+	work     Work
+	callback engine.Value
+	forget   func() bool // stops waiting for the end of the activation
+
+	at    time.Time
+	order int64
+	index int // in the queue; −1: not there any more
+}
+
+func (ts *timers) set(_ engine.Value, args []engine.Value) (engine.Value, error) {
+	delay := time.Duration(max(0, arg(args, 0).Float()) * float64(time.Millisecond))
+	work, err := ts.host.Begin(WorkTimer)
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	t := &timer{id: arg(args, 2).Int(), work: work, callback: arg(args, 1).Dup(), at: time.Now().Add(delay)}
+	if t.id == 0 {
+		ts.last++
+		t.id = ts.last
+	}
+	if ts.waiting == nil {
+		ts.waiting = map[int64]*timer{}
+	}
+	ts.waiting[t.id] = t
+	ts.add(t)
+	t.forget = context.AfterFunc(work.Context(), func() {
+		if ts.remove(t) {
+			ts.ring(t)
+		}
+	})
+	return engine.Number(float64(t.id)), nil
+}
+
+func (ts *timers) clear(_ engine.Value, args []engine.Value) (engine.Value, error) {
+	t := ts.waiting[arg(args, 0).Int()]
+	if t == nil {
+		return engine.Undefined(), nil
+	}
+	delete(ts.waiting, t.id)
+	if ts.remove(t) {
+		t.forget()
+		t.work.Drop()
+		t.callback.Free()
+	}
+	return engine.Undefined(), nil
+}
+
+// ring is called when a timer's time has come or its activation has ended.
+func (ts *timers) ring(t *timer) {
+	t.work.Resume(func(ended error) {
+		defer t.callback.Free()
+		t.forget()
+		cleared := ts.waiting[t.id] != t
+		if !cleared {
+			delete(ts.waiting, t.id)
+		}
+		if ended != nil || cleared {
+			return
+		}
+		result, _ := t.callback.Call(engine.Undefined()) // the prelude's: it reports what the program throws
+		result.Free()
+	})
+}
+
+// add has ring called at the timer's time.
+func (ts *timers) add(t *timer) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	ts.order++
+	t.order = ts.order
+	heap.Push(&ts.queue, t)
+	if t.index > 0 || ts.firing || ts.closed {
+		return
+	}
+	if ts.alarm == nil {
+		ts.alarm = time.AfterFunc(time.Until(t.at), ts.fire)
+		return
+	}
+	ts.alarm.Reset(time.Until(t.at))
+}
+
+// remove reports whether the timer was still waiting.
+func (ts *timers) remove(t *timer) bool {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	if t.index < 0 {
+		return false
+	}
+	heap.Remove(&ts.queue, t.index)
+	return true
+}
+
+// fire is what the alarm calls. If one was set while another rang, a single call goes on, so that the order is kept.
+func (ts *timers) fire() {
+	ts.mu.Lock()
+	busy := ts.firing
+	ts.firing = true
+	ts.mu.Unlock()
+	if busy {
+		return
+	}
+	for due := ts.due(); due != nil; due = ts.due() {
+		for _, t := range due {
+			ts.ring(t)
+		}
+	}
+}
+
+// due takes out the timers whose time has come. If there is none it sets the alarm for the next.
+func (ts *timers) due() []*timer {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	var due []*timer
+	now := time.Now()
+	for len(ts.queue) > 0 && !ts.queue[0].at.After(now) && !ts.closed {
+		due = append(due, heap.Pop(&ts.queue).(*timer)) //nolint:errcheck // the queue has nothing else
+	}
+	ts.firing = due != nil
+	if due == nil && len(ts.queue) > 0 && !ts.closed {
+		ts.alarm.Reset(ts.queue[0].at.Sub(now))
+	}
+	return due
+}
+
+func (ts *timers) close() {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	ts.closed = true
+	if ts.alarm != nil {
+		ts.alarm.Stop()
+	}
+}
+
+// timerQueue is a heap of timers; each knows its place in it.
+type timerQueue []*timer
+
+func (q timerQueue) Len() int { return len(q) }
+
+func (q timerQueue) Less(i, j int) bool {
+	if q[i].at.Equal(q[j].at) {
+		return q[i].order < q[j].order
+	}
+	return q[i].at.Before(q[j].at)
+}
+
+func (q timerQueue) Swap(i, j int) {
+	q[i], q[j] = q[j], q[i]
+	q[i].index, q[j].index = i, j
+}
+
+func (q *timerQueue) Push(x any) {
+	t := x.(*timer) //nolint:errcheck // the queue has nothing else
+	t.index = len(*q)
+	*q = append(*q, t)
+}
+
+func (q *timerQueue) Pop() any {
+	old := *q
+	t := old[len(old)-1]
+	old[len(old)-1] = nil
+	*q = old[:len(old)-1]
+	t.index = -1
+	return t
+}

@@ -1,0 +1,174 @@
+package web
+
+import (
+	"strings"
+
+	"github.com/nlnwa/whatwg-url/url"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// urlAPI is behind URL and URLSearchParams.
+type urlAPI struct{ vm *engine.VM }
+
+func (a urlAPI) functions() map[string]engine.HostFunction {
+	return map[string]engine.HostFunction{
+		"parseURL": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			text, base := arg(args, 0).Text(), arg(args, 1)
+			if parts, ok := plainURL(text); ok && base.IsUndefined() {
+				return a.partsValue(&parts), nil
+			}
+			return a.urlValue(parseURL(text, base.Text(), !base.IsUndefined())), nil
+		},
+		"changeURL": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			return a.urlValue(changeURL(arg(args, 0).Text(), arg(args, 1).Text(), arg(args, 2).Text())), nil
+		},
+		"parseForm": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			list, err := parseForm(arg(args, 0).Text())
+			if err != nil {
+				return engine.Undefined(), err
+			}
+			var items []engine.Value
+			for _, item := range list {
+				items = append(items, a.vm.String(item))
+			}
+			return a.vm.Array(items...), nil
+		},
+		"encodeForm": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			return a.vm.String(encodeForm(arg(args, 0).Text())), nil
+		},
+	}
+}
+
+// parseURL returns nil if the text is no URL.
+func parseURL(text, base string, hasBase bool) *url.Url {
+	var u *url.Url
+	var err error
+	if hasBase {
+		u, err = url.ParseRef(base, text)
+	} else {
+		u, err = url.Parse(text)
+	}
+	if err != nil {
+		return nil
+	}
+	return u
+}
+
+// urlParts are href, protocol, username, password, host, hostname, port, pathname, search, hash and origin.
+type urlParts [11]string
+
+func partsOf(u *url.Url) urlParts {
+	return urlParts{
+		u.Href(false), u.Protocol(), u.Username(), u.Password(), u.Host(), u.Hostname(), u.Port(), u.Pathname(), u.Search(), u.Hash(), origin(u),
+	}
+}
+
+// urlValue returns the parts of a URL as an array, and undefined for nil.
+func (a urlAPI) urlValue(u *url.Url) engine.Value {
+	if u == nil {
+		return engine.Undefined()
+	}
+	parts := partsOf(u)
+	return a.partsValue(&parts)
+}
+
+func (a urlAPI) partsValue(parts *urlParts) engine.Value {
+	var items [len(parts)]engine.Value
+	for i, part := range parts {
+		items[i] = a.vm.String(part)
+	}
+	return a.vm.Array(items[:]...)
+}
+
+func origin(u *url.Url) string {
+	switch u.Scheme() {
+	case "http", "https", "ws", "wss", "ftp":
+		return u.Protocol() + "//" + u.Host()
+	case "blob":
+		if inner := parseURL(u.Pathname(), "", false); inner != nil && (inner.Scheme() == "http" || inner.Scheme() == "https") {
+			return origin(inner)
+		}
+	}
+	return "null"
+}
+
+// changeURL returns nil if the text is to be the whole URL, and is none. A part that cannot be as wanted stays as it was.
+func changeURL(href, part, value string) *url.Url {
+	if part == "href" {
+		return parseURL(value, "", false)
+	}
+	u := parseURL(href, "", false)
+	if u == nil {
+		return nil
+	}
+	set := map[string]func(string){
+		"protocol": u.SetProtocol, "username": u.SetUsername, "password": u.SetPassword, "host": u.SetHost, "hostname": u.SetHostname,
+		"port": u.SetPort, "pathname": u.SetPathname, "search": u.SetSearch, "hash": u.SetHash,
+	}[part]
+	if set != nil {
+		set(value)
+	}
+	return u
+}
+
+// parseForm returns names and values in turn of what is encoded as application/x-www-form-urlencoded.
+func parseForm(query string) ([]string, error) {
+	var list []string
+	for pair := range strings.SplitSeq(query, "&") {
+		if pair == "" {
+			continue
+		}
+		if len(list) == 2*maxFields {
+			return nil, errFields()
+		}
+		name, value, _ := strings.Cut(pair, "=")
+		list = append(list, decodeForm(name), decodeForm(value))
+	}
+	return list, nil
+}
+
+func decodeForm(s string) string {
+	if !strings.ContainsAny(s, "%+") {
+		return s
+	}
+	b := make([]byte, 0, len(s))
+	for i := 0; i < len(s); i++ {
+		switch {
+		case s[i] == '+':
+			b = append(b, ' ')
+		case s[i] == '%' && i+2 < len(s) && unhex(s[i+1]) >= 0 && unhex(s[i+2]) >= 0:
+			b = append(b, byte(unhex(s[i+1])<<4|unhex(s[i+2])))
+			i += 2
+		default:
+			b = append(b, s[i])
+		}
+	}
+	return decodeUTF8(b)
+}
+
+func unhex(c byte) int {
+	switch {
+	case '0' <= c && c <= '9':
+		return int(c - '0')
+	case 'a' <= c|0x20 && c|0x20 <= 'f':
+		return int(c|0x20-'a') + 10
+	}
+	return -1
+}
+
+func encodeForm(s string) string {
+	const hex = "0123456789ABCDEF"
+	var b strings.Builder
+	for i := range len(s) {
+		switch c := s[i]; {
+		case c == ' ':
+			b.WriteByte('+')
+		case 'a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9' || strings.IndexByte("*-._", c) >= 0:
+			b.WriteByte(c)
+		default:
+			b.Write([]byte{'%', hex[c>>4], hex[c&15]})
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,124 @@
+package web
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/text/collate"
+
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// API is the web API of one VM. As the VM, it belongs to one goroutine at a time.
+type API struct {
+	vm      *engine.VM
+	host    Host
+	prelude *Prelude
+
+	functions         map[string]engine.Value // what the prelude lets Go call
+	timers            timers
+	request, response *engine.Mold
+
+	background sync.WaitGroup // goroutines of work outside
+	gathered   atomic.Int64   // bytes that those have read of whole bodies
+}
+
+// Install gives the VM the web API. It must come before any program of the user: what those change later does not matter then.
+// The API must be closed before the VM.
+func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
+	a := &API{vm: vm, host: host, prelude: p, functions: map[string]engine.Value{}, timers: timers{host: host}}
+	exports, err := a.load(p.core)
+	if err != nil {
+		return nil, err
+	}
+	defer exports.Free()
+	install, err := exports.Get("install")
+	if err != nil {
+		return nil, fmt.Errorf("web: install: %w", err)
+	}
+	defer install.Free()
+	host0 := a.hostObject()
+	defer host0.Free()
+	functions, err := install.Call(engine.Undefined(), host0)
+	if err != nil {
+		return nil, fmt.Errorf("web: install: %w", err)
+	}
+	defer functions.Free()
+	for _, name := range functionNames() {
+		if a.functions[name], err = functions.Get(name); err != nil {
+			return nil, fmt.Errorf("web: install: %w", err)
+		}
+	}
+	vm.NewErrors(a.functions["newError"])
+	return a, a.makeMolds()
+}
+
+// functionNames are those of the prelude's functions that Go calls.
+func functionNames() []string {
+	return []string{
+		"sample", "responseOf", "streamOf", "readStream", "headersOf", "headerText", "readRequest", "readResponse", "onAbort",
+		"newSocket", "linkOf", "dispatchSocket", "newError", "inspect",
+	}
+}
+
+// load runs a module of this package and returns its exports.
+func (a *API) load(code engine.Code) (engine.Value, error) {
+	exports, done, err := a.vm.Load(code)
+	if err != nil {
+		return exports, fmt.Errorf("web: load %s: %w", code.Name, err)
+	}
+	defer done.Free()
+	state, reason := done.State()
+	defer reason.Free()
+	if state == engine.Rejected {
+		err := fmt.Errorf("web: load %s: %w", code.Name, a.thrown(reason))
+		exports.Free()
+		return engine.Undefined(), err
+	}
+	return exports, nil
+}
+
+// Close waits until no goroutine of the API is left: the contexts of all its Work must be done by then. Timers are forgotten.
+func (a *API) Close() {
+	a.timers.close()
+	a.background.Wait()
+	for _, function := range a.functions {
+		function.Free()
+	}
+}
+
+// call calls a function of the prelude, and frees the arguments.
+func (a *API) call(name string, args ...engine.Value) (engine.Value, error) {
+	defer free(args...)
+	return a.functions[name].Call(engine.Undefined(), args...)
+}
+
+func free(values ...engine.Value) {
+	for _, v := range values {
+		v.Free()
+	}
+}
+
+// hostObject has the functions by which the prelude reaches Go.
+func (a *API) hostObject() engine.Value {
+	object := a.vm.Object()
+	for _, group := range []map[string]engine.HostFunction{
+		a.generalFunctions(), a.bodyFunctions(), a.messageFunctions(),
+		urlAPI{a.vm}.functions(), textAPI{a.vm}.functions(), codecAPI{a.vm}.functions(), cryptoAPI{a.vm, a.outside}.functions(),
+		intlAPI{a.vm, map[string]*collate.Collator{}}.functions(),
+	} {
+		for name, f := range group {
+			object.Set(name, a.vm.Function(name, 0, f))
+		}
+	}
+	return object
+}
+
+// arg returns an argument, or undefined if there are fewer.
+func arg(args []engine.Value, i int) engine.Value {
+	if i < len(args) {
+		return args[i]
+	}
+	return engine.Undefined()
+}

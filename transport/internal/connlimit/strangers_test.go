@@ -1,0 +1,98 @@
+package connlimit
+
+import (
+	"fmt"
+	"net"
+	"testing"
+)
+
+// caller is a connection from an address, open until somebody closes it.
+type caller struct {
+	net.Conn
+	address net.Addr
+	closed  bool
+}
+
+func callFrom(ip string) *caller { return &caller{address: &net.TCPAddr{IP: net.ParseIP(ip), Port: 1}} }
+
+func (c *caller) RemoteAddr() net.Addr { return c.address }
+func (c *caller) Close() error {
+	c.closed = true
+	return nil
+}
+
+func TestStrangersMakeRoom(t *testing.T) {
+	known := &Known{}
+	known.Add(ClientAddress(ParseAddress("10.0.0.1:1")))
+	s := NewStrangers(4, 2, known)
+	var calls []*caller
+	admit := func(ip string) *Stranger {
+		t.Helper()
+		calls = append(calls, callFrom(ip))
+		guest, ok := s.Admit(calls[len(calls)-1])
+		if !ok {
+			t.Fatalf("Admit(%s) = false, want a place", ip)
+		}
+		return guest
+	}
+	gone := func() (all string) {
+		for i, c := range calls {
+			if c.closed {
+				all += fmt.Sprint(i, " ")
+			}
+		}
+		return all
+	}
+	for _, step := range []struct {
+		ip   string
+		gone string // the calls that are closed by then
+	}{
+		{"10.0.0.1", ""}, // has proved itself
+		{"10.9.0.1", ""},
+		{"10.9.0.1", ""},
+		{"10.9.0.1", "1 "}, // an address has two places
+		{"10.9.0.2", "1 "},
+		{"10.9.0.3", "1 "},
+		{"10.9.0.4", "1 2 "}, // strangers have four
+		{"10.0.0.1", "1 2 "}, // those who are known have their own
+		{"10.0.0.1", "1 2 "},
+		{"10.0.0.1", "1 2 "},
+		{"10.0.0.1", "0 1 2 "},
+		{"2001:db8::1", "0 1 2 3 "},
+		{"2001:db8::2", "0 1 2 3 4 "},
+		{"2001:db8::3", "0 1 2 3 4 11 "}, // of one network
+	} {
+		admit(step.ip)
+		if got := gone(); got != step.gone {
+			t.Fatalf("after call %d, from %s, closed are %q, want %q", len(calls)-1, step.ip, got, step.gone)
+		}
+	}
+	guest := admit("10.9.0.9")
+	if s.Release(guest, true) {
+		t.Error("Release = true, want false: it was not dropped")
+	}
+	if !known.has(guest.address) {
+		t.Error("the address that proved itself is not known")
+	}
+	s.Close()
+	for i, c := range calls[:len(calls)-1] {
+		if !c.closed {
+			t.Errorf("call %d is open after Close", i)
+		}
+	}
+	if _, ok := s.Admit(callFrom("10.9.0.1")); ok {
+		t.Error("Admit after Close = true, want false")
+	}
+}
+
+func TestKnownAddressesAreBounded(t *testing.T) {
+	known := &Known{}
+	address := func(i int) string { return fmt.Sprintf("10.0.%d.%d:1", i>>8, i&255) }
+	for i := range maxKnown + 1 {
+		known.Add(ClientAddress(ParseAddress(address(i))))
+	}
+	if known.has(ClientAddress(ParseAddress(address(0)))) || !known.has(ClientAddress(ParseAddress(address(1)))) ||
+		len(known.addresses) != maxKnown {
+		t.Errorf("%d addresses are known, want the last %d", len(known.addresses), maxKnown)
+	}
+}

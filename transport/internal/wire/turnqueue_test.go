@@ -1,0 +1,107 @@
+package wire
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+)
+
+func testStream(n byte) StreamID { return StreamID{Gateway: uint64(n), Object: actor.ID{n}} }
+
+// Whatever is pushed comes out whole and in the order of its stream.
+func TestTurnQueueKeepsStreams(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	q := newTurnQueue(1<<30, membudget.New(1<<30))
+	var wire bytes.Buffer
+	sent, got := make(map[StreamID][]string), make(map[StreamID][]string)
+	for i := range 300 {
+		id := testStream(byte(random.IntN(5)))
+		message := fmt.Sprint(i, " ", strings.Repeat("x", random.IntN(3*pieceBytes)))
+		sent[id] = append(sent[id], message)
+		if q.push(id, []byte(message)) > 0 {
+			t.Fatal("the queue is full")
+		}
+		if random.IntN(10) == 0 {
+			wire.Write(q.take(nil))
+		}
+	}
+	for !q.Empty() {
+		wire.Write(q.take(nil))
+	}
+	parts := newParts(membudget.New(1 << 30))
+	for wire.Len() > 0 {
+		id, message, err := parts.next(&wire)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if message != nil {
+			got[id] = append(got[id], string(message))
+		}
+	}
+	for id := range sent {
+		if !slices.Equal(got[id], sent[id]) {
+			t.Errorf("stream %d came out as %d messages, want the %d that went in, in order", id.Gateway, len(got[id]), len(sent[id]))
+		}
+	}
+	if q.bytes != 0 || parts.bytes != 0 {
+		t.Errorf("%d bytes are still counted in the queue, %d in parts", q.bytes, parts.bytes)
+	}
+}
+
+// A large message does not keep a small one of another object waiting.
+func TestTurnQueueIsFair(t *testing.T) {
+	q := newTurnQueue(64<<20, membudget.New(1<<30))
+	q.push(testStream(1), make([]byte, 32<<20))
+	q.take(nil)
+	q.push(testStream(2), []byte("small"))
+	if buf := q.take(nil); !bytes.Contains(buf, []byte("small")) {
+		t.Errorf("the small message is not among the next %d bytes", len(buf))
+	}
+}
+
+// Beyond the bound those give way of whom most waits, and hear so; others lose nothing.
+func TestTurnQueueIsBounded(t *testing.T) {
+	l := membudget.New(1 << 30)
+	q := newTurnQueue(300_000, l)
+	if cut := q.push(testStream(1), make([]byte, 400_000)); cut > 0 {
+		t.Error("a message that is alone does not pass")
+	}
+	var wire bytes.Buffer
+	wire.Write(q.take(nil)) // it has begun to leave
+	cut := 0
+	for range 100 {
+		cut += q.push(testStream(2), make([]byte, 10))
+		cut += q.push(testStream(3), make([]byte, 10_000))
+	}
+	if held := l.Held(membudget.Links); cut == 0 || held > 600_000 {
+		t.Errorf("%d streams were cut, and %d bytes are held", cut, held)
+	}
+	for !q.Empty() {
+		wire.Write(q.take(nil))
+	}
+	parts, got := newParts(l), make(map[StreamID][][]byte)
+	for wire.Len() > 0 {
+		id, message, err := parts.next(&wire)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if message != nil {
+			got[id] = append(got[id], message)
+		}
+	}
+	if len(got[testStream(1)]) != 1 || len(got[testStream(2)]) != 100 {
+		t.Errorf("%d and %d messages of the others came, want 1 and 100", len(got[testStream(1)]), len(got[testStream(2)]))
+	}
+	if !slices.ContainsFunc(got[testStream(3)], func(m []byte) bool { return string(m) == string([]byte{KindMoved}) }) {
+		t.Errorf("the gateway of the cut stream got %d messages, and not that it has to attach again", len(got[testStream(3)]))
+	}
+	if l.Held(membudget.Links) != 0 {
+		t.Errorf("%d bytes are counted for an empty queue", l.Held(membudget.Links))
+	}
+}
