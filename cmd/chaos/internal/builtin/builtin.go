@@ -16,7 +16,7 @@ import (
 // Workloads returns all of them.
 func Workloads() []workload.Workload {
 	return []workload.Workload{
-		counter{counters}, events{logs}, register{}, transfers{}, steps{}, locks{}, chat{rooms}, documents{}, alarms{},
+		counter{counters}, events{logs}, register{}, transfers{}, steps{}, awaits{}, locks{}, chat{rooms}, documents{}, alarms{},
 	}
 }
 
@@ -31,7 +31,7 @@ func Chat(rooms int) workload.Workload { return chat{rooms} }
 
 // Classes returns what the workloads need besides the classes that every node has.
 func Classes() map[string]actor.Class {
-	return map[string]actor.Class{classAlarms: {New: newAlarmClock}, classSteps: {New: newWalker}}
+	return map[string]actor.Class{classAlarms: {New: newAlarmClock}, classSteps: {New: newWalker}, classAwaits: {New: newDelayedCounters}}
 }
 
 // byObject returns the calls of each object, and the objects in order.

@@ -80,6 +80,9 @@ func TestChecks(t *testing.T) {
 	rang := func(late string) line {
 		return line{90, 91, 9, done, 200, "GET /rung", "", `{"waiting":0,"late":{` + late + `}}`, true}
 	}
+	awaited := func(outcome workload.Outcome, counts string) []line {
+		return []line{{1, 2, 0, outcome, 0, "increment", "a", "", false}, {90, 91, 9, done, 200, "GET /counts", "", counts, true}}
+	}
 	tests := []struct {
 		name     string
 		workload workload.Workload
@@ -95,6 +98,10 @@ func TestChecks(t *testing.T) {
 			[]line{event(1, done, `"a"`, `{"version":1}`), event(3, unknown, `"b"`, ""), log(`{"events":[{"data":"a","version":1}],"currentVersion":1}`)},
 			"",
 		},
+		{"a message counted once", awaits{}, awaited(done, `{"a":1}`), ""},
+		{"a message with an unknown outcome", awaits{}, awaited(unknown, `{}`), ""},
+		{"a message counted twice", awaits{}, awaited(done, `{"a":2}`), "2 times"},
+		{"a lost message", awaits{}, awaited(done, `{}`), "lost"},
 		{"a lost event", events{}, []line{event(1, done, `"a"`, `{"version":1}`), log(`{"events":[],"currentVersion":0}`)}, "lost"},
 		{
 			"compares and sets",

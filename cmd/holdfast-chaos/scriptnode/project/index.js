@@ -109,6 +109,32 @@ export class ChatRoom extends DurableObject {
   }
 }
 
+// Handlers that await a timer before their first write.
+export class ChaosAwaits extends DurableObject {
+  async fetch(request) {
+    const { pathname, searchParams } = new URL(request.url);
+    if (pathname === "/socket") {
+      const [client, server] = Object.values(new WebSocketPair());
+      this.ctx.acceptWebSocket(server);
+      return new Response(null, { status: 101, webSocket: client });
+    }
+    if (pathname !== "/increment") return Response.json(Object.fromEntries(await this.ctx.storage.list()));
+    await this.increment(searchParams.get("name"));
+    return new Response();
+  }
+
+  async webSocketMessage(socket, name) {
+    await this.increment(name);
+    socket.send(name);
+    await scheduler.wait(200); // a failover now redelivers a message that has taken effect
+  }
+
+  async increment(name) {
+    await scheduler.wait(1);
+    await this.ctx.storage.put(name, (await this.ctx.storage.get(name) ?? 0) + 1);
+  }
+}
+
 // As the nodes do for classes in Go: POST /ids/Class makes an object, /ids/Class/ID/path reaches it.
 export default {
   async fetch(request, env) {

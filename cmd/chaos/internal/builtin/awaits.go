@@ -1,0 +1,219 @@
+package builtin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
+	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+)
+
+const (
+	classAwaits  = "ChaosAwaits"
+	awaitObjects = 4
+
+	awaitBeforeWrite = time.Millisecond
+	// awaitAfterReply keeps a message unacknowledged after its write, so that most failovers
+	// redeliver a message that has already taken effect.
+	awaitAfterReply = 200 * time.Millisecond
+)
+
+// awaits exercises handlers that wait for a timer before their first write, so that the write
+// happens in a continuation. Clients with an even number send WebSocket messages; the others send
+// requests with an idempotency key. Each message or request increments a counter of its own.
+type awaits struct{}
+
+func (awaits) Name() string { return "awaits" }
+
+// Promise implements workload.Promiser.
+func (awaits) Promise() string {
+	return "A message or keyed request takes effect once, even if its handler waits before writing."
+}
+
+func (awaits) Run(ctx context.Context, c *workload.Client) {
+	sent := 0
+	nextName := func() string {
+		sent++
+		return fmt.Sprintf("%d-%d", c.Number(), sent)
+	}
+	for c.Rest(ctx) {
+		object, err := c.Object(ctx, classAwaits, c.Random().IntN(awaitObjects))
+		if err != nil {
+			return
+		}
+		if c.Number()%2 == 1 {
+			name := nextName()
+			c.Once(ctx, "chaos-awaits-"+name, object, post, "/increment?name="+name, name)
+		} else if err := sendIncrements(ctx, c, object, nextName); err != nil {
+			c.Leave()
+		}
+	}
+}
+
+// sendIncrements sends counter names over one WebSocket until it fails or ctx ends.
+func sendIncrements(ctx context.Context, c *workload.Client, object string, nextName func() string) error {
+	dialer := websocket.Dialer{HandshakeTimeout: c.Timeout()}
+	url := "ws" + strings.TrimPrefix(c.Door().URL, "http") + "/ids/" + object + "/socket"
+	socket, _, err := dialer.DialContext(ctx, url, nil) //nolint:bodyclose // closed by the library
+	if err != nil {
+		return err
+	}
+	defer socket.Close() //nolint:errcheck // nothing is left to send
+	for err == nil && c.Rest(ctx) {
+		o := workload.Op{Object: object, Socket: true, Call: "increment", Body: nextName(), Begun: c.Now(), Outcome: workload.Done}
+		deadline := time.Now().Add(c.Timeout())
+		err = errors.Join(socket.SetWriteDeadline(deadline), socket.SetReadDeadline(deadline),
+			socket.WriteMessage(websocket.TextMessage, []byte(o.Body)))
+		for reply := []byte(nil); err == nil && string(reply) != o.Body; {
+			_, reply, err = socket.ReadMessage()
+		}
+		if err != nil {
+			o.Outcome, o.Cause = workload.Unknown, causeOfEnd(err)
+		}
+		c.Record(o)
+	}
+	return err
+}
+
+func (awaits) Read(ctx context.Context, c *workload.Client) error {
+	for _, object := range c.Objects() {
+		if err := failed(c.Persist(ctx, object, get, "/counts", "")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (awaits) Check(calls []workload.Op) (found []workload.Anomaly) {
+	objects, of := byObject(calls)
+	for _, object := range objects {
+		var counts map[string]int
+		attempts := make(map[string][]int)
+		acknowledged := make(map[string]bool)
+		for _, o := range of[object] {
+			if o.Final {
+				counts = answer[map[string]int](o)
+				continue
+			}
+			attempts[o.Body] = append(attempts[o.Body], o.Number)
+			acknowledged[o.Body] = acknowledged[o.Body] || o.OK()
+		}
+		if counts == nil {
+			found = append(found, unreadable(object))
+			continue
+		}
+		for _, name := range slices.Sorted(maps.Keys(attempts)) {
+			a := workload.Anomaly{Object: object, Ops: attempts[name]}
+			switch n := counts[name]; {
+			case n > 1:
+				a.Text = fmt.Sprintf("increment %s took effect %d times", name, n)
+			case n == 0 && acknowledged[name]:
+				a.Text = fmt.Sprintf("increment %s was acknowledged and is lost", name)
+			default:
+				continue
+			}
+			found = append(found, a)
+		}
+	}
+	return found
+}
+
+// delayedCounters is the object of the workload awaits. It stores each counter under its name.
+//
+//	POST /increment?name=…  increments a counter
+//	GET  /socket            a WebSocket: each message names a counter to increment, and is echoed
+//	GET  /counts            {name: count}
+type delayedCounters struct{ state *actor.State }
+
+func newDelayedCounters(_ context.Context, state *actor.State) (http.Handler, error) {
+	return &delayedCounters{state}, nil
+}
+
+// ServeHTTP implements http.Handler.
+func (d *delayedCounters) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var err error
+	switch r.URL.Path {
+	case "/socket":
+		_, err = d.state.AcceptSocket(w, r, actor.SocketOptions{})
+	case "/increment":
+		name := r.URL.Query().Get("name")
+		err = d.after(r.Context(), awaitBeforeWrite, func(ctx context.Context) error { return d.increment(ctx, name) })
+	default:
+		err = d.writeCounts(r.Context(), w)
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+	}
+}
+
+// SocketMessage implements actor.SocketMessenger.
+func (d *delayedCounters) SocketMessage(ctx context.Context, socket *actor.Socket, message actor.Message) error {
+	err := d.after(ctx, awaitBeforeWrite, func(ctx context.Context) error {
+		if err := d.increment(ctx, string(message.Data)); err != nil {
+			return err
+		}
+		return socket.Send(ctx, message)
+	})
+	if err != nil {
+		return err
+	}
+	return d.state.Outside(ctx, func(ctx context.Context) error {
+		caller.Pause(ctx, awaitAfterReply)
+		return nil
+	})
+}
+
+// after runs f as a separate event after the delay, like the code that follows an await in
+// JavaScript, and waits for its result.
+func (d *delayedCounters) after(ctx context.Context, delay time.Duration, f func(context.Context) error) error {
+	timer, err := d.state.Pending(ctx)
+	if err != nil {
+		return err
+	}
+	finished, err := d.state.Pending(ctx)
+	if err != nil {
+		timer.Resume(nil)
+		return err
+	}
+	var result error
+	time.AfterFunc(delay, func() {
+		timer.Resume(func(ctx context.Context) {
+			result = f(ctx)
+			finished.Resume(nil)
+		})
+	})
+	if err := finished.Await(ctx); err != nil {
+		return err
+	}
+	return result
+}
+
+func (d *delayedCounters) increment(ctx context.Context, name string) error {
+	count, _, err := actor.Get[int](ctx, d.state.Storage(), name)
+	if err != nil {
+		return err
+	}
+	return actor.Put(ctx, d.state.Storage(), name, count+1)
+}
+
+func (d *delayedCounters) writeCounts(ctx context.Context, w http.ResponseWriter) error {
+	entries, err := actor.List[int](ctx, d.state.Storage(), actor.ListOptions{})
+	if err != nil {
+		return err
+	}
+	counts := make(map[string]int, len(entries))
+	for _, e := range entries {
+		counts[e.Key] = e.Value
+	}
+	return json.NewEncoder(w).Encode(counts)
+}
