@@ -6,8 +6,8 @@ import (
 	"runtime/debug"
 )
 
-// Build says which code runs. Its JSON form is stable.
-type Build struct {
+// BuildInfo says which code runs. Its JSON form is stable.
+type BuildInfo struct {
 	Version  string `json:"version"`  // of the release, else as Go has recorded it: a tag, a pseudo-version or "(devel)"
 	Revision string `json:"revision"` // of the checkout, "-dirty" if it had changes; "" if unknown
 	Go       string `json:"go"`
@@ -15,16 +15,16 @@ type Build struct {
 	Arch     string `json:"arch"`
 }
 
-// ReadBuild returns what Go has recorded of the running program.
-func ReadBuild() Build {
-	b := Build{Version: "(devel)", Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
+// ReadBuildInfo returns what Go has recorded of the running program.
+func ReadBuildInfo() BuildInfo {
+	b := BuildInfo{Version: "(devel)", Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		b.read(info)
 	}
 	return b
 }
 
-func (b *Build) read(info *debug.BuildInfo) {
+func (b *BuildInfo) read(info *debug.BuildInfo) {
 	if info.Main.Version != "" {
 		b.Version = info.Main.Version
 	}
@@ -45,7 +45,7 @@ func (b *Build) read(info *debug.BuildInfo) {
 }
 
 // String returns all of it on one line.
-func (b Build) String() string {
+func (b BuildInfo) String() string {
 	s := b.Version
 	if b.Revision != "" {
 		s += " (" + b.Revision + ")"

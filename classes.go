@@ -22,11 +22,11 @@ func (n *Node) Classes(ctx context.Context) (peers.ClassList, error) { return n.
 // does not have yet is tried again for a while, since it certainly did not run.
 func (n *Node) SetClasses(classes map[string]actor.Class) error { return n.host.Classes().Set(classes) }
 
-// Renew has the objects of a class that are in memory on this node, and for whose IDs of returns true, go on with the
+// Reload has the objects of a class that are in memory on this node, and for whose IDs of returns true, go on with the
 // newest code: each when nothing of it is under way, and at the latest when ctx ends. What they store, their
 // alarms and their sockets stay, but for sockets that are bound to a life in memory. Renew
 // returns when all are; the error is [actor.ErrClosing] if the node stops first.
-func (n *Node) Renew(ctx context.Context, class string, of func(actor.ID) bool) error {
+func (n *Node) Reload(ctx context.Context, class string, of func(actor.ID) bool) error {
 	return n.host.Renew(ctx, class, of)
 }
 

@@ -36,22 +36,22 @@ type Config struct {
 	// gets all its classes by [Node.SetClasses] has an empty map.
 	Classes map[string]actor.Class
 
-	// Clients is the address where clients are served, HTTP and WebSockets, as
+	// HTTPAddr is the address where clients are served, HTTP and WebSockets, as
 	// 127.0.0.1:8080. "": nowhere; serve [Node.Handler] yourself.
-	Clients string
-	// Operators is the address of health, metrics, and what the operators' commands ask. "": nowhere.
-	Operators string
+	HTTPAddr string
+	// AdminAddr is the address of health, metrics, and what the operators' commands ask. "": nowhere.
+	AdminAddr string
 	// OperatorToken, at least 16 bytes long, has to come with every request of operators
 	// but for health and metrics. "": those are served on loopback only.
-	OperatorToken string
-	// Operations are what operators can ask of the program besides, served at Operators under the same
+	AdminToken string
+	// AdminHandlers are what operators can ask of the program besides, served at Operators under the same
 	// token: functions by their pattern for [http.ServeMux], as "POST /projects/{name}/deploy".
-	Operations map[string]admin.Operation
+	AdminHandlers map[string]admin.Operation
 
 	// Cluster says how the node finds and trusts others. nil: it is alone and stays it.
-	Cluster *Cluster
-	// Web says whose browsers may call objects.
-	Web Web
+	Cluster *ClusterConfig
+	// HTTP says whose browsers may call objects.
+	HTTP HTTPConfig
 	// Limits bound what clients may cost, and how long things take.
 	Limits Limits
 
@@ -63,7 +63,7 @@ type Config struct {
 	FeatureLevel int
 
 	// Build says which program this is, to operators. The zero value: see [ReadBuild].
-	Build Build
+	Build BuildInfo
 	// Log gets what operators should know. nil: slog.Default().
 	Log *slog.Logger
 	// Metrics gets the node's metrics, besides Operators. nil: nobody else.
@@ -72,8 +72,8 @@ type Config struct {
 	Platform Platform
 }
 
-// Cluster says how a node finds and trusts others.
-type Cluster struct {
+// ClusterConfig says how a node finds and trusts others.
+type ClusterConfig struct {
 	// Key is what nodes trust each other by, the same on all of them; see [NewKey].
 	Key *Key
 	// Certificates take the place of those that are derived from Key, which then
@@ -86,21 +86,21 @@ type Cluster struct {
 	// Join are addresses or DNS names of other nodes' gossip. They are tried for ever,
 	// and a node that has any never forms a cluster alone.
 	Join []string
-	// Expect is how many nodes form a new cluster together. It has no effect once Dir
+	// BootstrapExpect is how many nodes form a new cluster together. It has no effect once Dir
 	// belongs to a cluster. 0: this one joins a cluster, or forms one alone if Join is empty.
-	Expect int
+	BootstrapExpect int
 
 	// WaitForName has a node without a cluster whose name another one has wait until that
 	// one is gone. Otherwise its start fails.
 	WaitForName bool
 
-	// Internal is the address for other nodes: replication, forwarded calls and sockets. "": 127.0.0.1:7000.
-	Internal string
-	// Gossip is the address for membership, UDP and TCP. "": 127.0.0.1:7946.
-	Gossip string
-	// Advertise is the host or IP at which others reach both. "": as they listen, or
+	// PeerAddr is the address for other nodes: replication, forwarded calls and sockets. "": 127.0.0.1:7000.
+	PeerAddr string
+	// GossipAddr is the address for membership, UDP and TCP. "": 127.0.0.1:7946.
+	GossipAddr string
+	// AdvertiseHost is the host or IP at which others reach both. "": as they listen, or
 	// else the machine's first private address.
-	Advertise string
+	AdvertiseHost string
 
 	// Zone is what may fail at once with this node: replicas are spread over zones.
 	Zone string
@@ -108,8 +108,8 @@ type Cluster struct {
 	GracePeriod time.Duration
 }
 
-// Web says whose browsers may call objects, and who speaks for clients.
-type Web struct {
+// HTTPConfig says whose browsers may call objects, and who speaks for clients.
+type HTTPConfig struct {
 	// Hosts are names under which clients are served, besides those that no stranger can
 	// have, such as localhost: example.com, *.example.com, or * for any.
 	Hosts []string
@@ -119,11 +119,11 @@ type Web struct {
 	// TrustedProxies are networks, as 10.0.0.0/8, of proxies in front of the node whose
 	// X-Forwarded-For or Forwarded says who the client is.
 	TrustedProxies []string
-	// Front returns the program that answers a client's request in place of an object; nil: the path says
+	// Middleware returns the program that answers a client's request in place of an object; nil: the path says
 	// which object does. It reaches objects by [Object.Start]; a WebSocket passes through it as [Object.Do]
 	// says. Pages of all origins may call the program: it answers preflights, and says who may read its
 	// answers. Without Front there is no such program.
-	Front func(r *http.Request) http.Handler
+	Middleware func(r *http.Request) http.Handler
 }
 
 // Limits bound what clients may cost, and how long things take.
@@ -157,7 +157,7 @@ type Limits struct {
 // package clustertest.
 type Platform struct {
 	// Listeners in place of the addresses of Config and Cluster. The node closes them.
-	Clients, Operators, Internal net.Listener
+	HTTPListener, AdminListener, PeerListener net.Listener
 	// Dial connects to the internal address of another node.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// Gossip takes the place of UDP and TCP at Cluster.Gossip.
@@ -172,7 +172,7 @@ type Platform struct {
 	// It must not return. nil: panic.
 	Fatal func(error)
 	// Hooks are for the tests of Holdfast itself.
-	Hooks Hooks
+	Hooks TestHooks
 }
 
 const (
@@ -191,8 +191,8 @@ func (c Config) WithDefaults() Config {
 	c.Dir = cmp.Or(c.Dir, defaultDir)
 	c.Shards = cmp.Or(c.Shards, placement.DefaultShards)
 	c.FeatureLevel = cmp.Or(c.FeatureLevel, cluster.NewestFeatureLevel)
-	if c.Build == (Build{}) {
-		c.Build = ReadBuild()
+	if c.Build == (BuildInfo{}) {
+		c.Build = ReadBuildInfo()
 	}
 	if c.Log == nil {
 		c.Log = slog.Default()
@@ -207,8 +207,8 @@ func (c Config) WithDefaults() Config {
 	l.CloseSpread = cmp.Or(l.CloseSpread, time.Second)
 	if c.Cluster != nil {
 		own := *c.Cluster
-		own.Internal = cmp.Or(own.Internal, defaultInternal)
-		own.Gossip = cmp.Or(own.Gossip, defaultGossip)
+		own.PeerAddr = cmp.Or(own.PeerAddr, defaultInternal)
+		own.GossipAddr = cmp.Or(own.GossipAddr, defaultGossip)
 		own.GracePeriod = cmp.Or(own.GracePeriod, cluster.DefaultGracePeriod)
 		c.Cluster = &own
 	}

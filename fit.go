@@ -85,7 +85,7 @@ func (c *settings) fit(files int) error {
 // server returns the part of the settings that is about clients' requests.
 func (c *settings) server() transport.ServerConfig {
 	return transport.ServerConfig{
-		BodyBytes: c.Limits.BodyBytes, TrustedProxies: c.Web.TrustedProxies, Hosts: c.Web.Hosts, Origins: c.Web.Origins, Front: c.Web.Front,
+		BodyBytes: c.Limits.BodyBytes, TrustedProxies: c.HTTP.TrustedProxies, Hosts: c.HTTP.Hosts, Origins: c.HTTP.Origins, Front: c.HTTP.Middleware,
 		Connections: c.share.connections, Requests: c.share.requests,
 	}
 }

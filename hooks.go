@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// Hooks are for the tests of Holdfast itself, which look inside a node and break its
+// TestHooks are for the tests of Holdfast itself, which look inside a node and break its
 // promises on purpose, to see that they would notice. No program needs them.
-type Hooks struct {
+type TestHooks struct {
 	// Cluster, Host and Relay change the configurations of a node's parts.
 	Cluster func(*cluster.Config)
 	Host    func(*actor.Config)

@@ -54,9 +54,9 @@ func memoryUse() uint64 {
 // HeapLimit returns how many bytes the heaps of interpreters may take on this node: half of [Limits.MemoryBytes].
 func (n *Node) HeapLimit() int64 { return n.ledger.Limit() / 2 }
 
-// CountHeap notes that an interpreter has taken so many bytes outside of Go's heap, or has given them back. They count
+// AddHeapBytes notes that an interpreter has taken so many bytes outside of Go's heap, or has given them back. They count
 // against [Limits.MemoryBytes] and [Limits.ProcessBytes].
-func (n *Node) CountHeap(bytes int64) { n.ledger.Add(membudget.Heaps, bytes) }
+func (n *Node) AddHeapBytes(bytes int64) { n.ledger.Add(membudget.Heaps, bytes) }
 
 // memoryUse returns the bytes that the process needs, with the heaps of interpreters.
 func (n *Node) memoryUse() uint64 {

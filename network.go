@@ -18,25 +18,25 @@ import (
 
 // clusterNetwork says in cluster's words how the node reaches its peers. link
 // must be serving when cluster.Open is called.
-func clusterNetwork(cfg *Cluster, peerLink *link.Link, address net.Addr, members memberlist.Transport,
+func clusterNetwork(cfg *ClusterConfig, peerLink *link.Link, address net.Addr, members memberlist.Transport,
 	keys *gossip.Keys,
 ) (*cluster.Network, error) {
 	internal, gossip := address.String(), ""
 	if tcp, ok := address.(*net.TCPAddr); ok {
 		var err error
-		if gossip, err = advertisedHost(cfg.Advertise, tcp); err != nil {
+		if gossip, err = advertisedHost(cfg.AdvertiseHost, tcp); err != nil {
 			return nil, err
 		}
 		internal = net.JoinHostPort(gossip, strconv.Itoa(tcp.Port))
 	}
 	return &cluster.Network{
 		Join:            cfg.Join,
-		BootstrapExpect: cfg.Expect,
+		BootstrapExpect: cfg.BootstrapExpect,
 		WaitForName:     cfg.WaitForName,
 		Zone:            cfg.Zone,
 		GracePeriod:     cfg.GracePeriod,
 		Internal:        internal,
-		GossipBind:      cfg.Gossip,
+		GossipBind:      cfg.GossipAddr,
 		GossipAdvertise: gossip,
 		GossipKeys:      keys,
 		GossipTransport: members,
@@ -58,10 +58,10 @@ func advertisedHost(advertise string, listening *net.TCPAddr) (string, error) {
 	}
 	private, err := sockaddr.GetPrivateIP()
 	if err != nil {
-		return "", wrong("Cluster.Advertise", "is not set, and the machine's addresses cannot be read: %w", err)
+		return "", wrong("Cluster.AdvertiseHost", "is not set, and the machine's addresses cannot be read: %w", err)
 	}
 	if private == "" {
-		return "", wrong("Cluster.Advertise",
+		return "", wrong("Cluster.AdvertiseHost",
 			"is not set, the internal port listens on all addresses, and none of the machine's is private: say which one other nodes can reach")
 	}
 	return private, nil
@@ -69,7 +69,7 @@ func advertisedHost(advertise string, listening *net.TCPAddr) (string, error) {
 
 // gossipKeys are derived of the cluster's key, and follow it. They have to be made before
 // a link follows the key.
-func (c *Cluster) gossipKeys() (*gossip.Keys, error) {
+func (c *ClusterConfig) gossipKeys() (*gossip.Keys, error) {
 	if c.Key == nil {
 		return nil, nil
 	}

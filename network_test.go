@@ -23,7 +23,7 @@ func TestAdvertisedHost(t *testing.T) {
 	// On all addresses it is one that others can dial, or a mistake that says what to do.
 	got, err := advertisedHost("", &net.TCPAddr{IP: net.IPv4zero})
 	if err == nil && (net.ParseIP(got) == nil || net.ParseIP(got).IsUnspecified()) ||
-		err != nil && !strings.Contains(err.Error(), "Cluster.Advertise") {
+		err != nil && !strings.Contains(err.Error(), "Cluster.AdvertiseHost") {
 		t.Errorf("advertisedHost of all addresses = %q, %v", got, err)
 	}
 }

@@ -25,7 +25,7 @@ import (
 // Node is a node, from Start to Close. All methods may be called from any goroutine.
 type Node struct {
 	log    *slog.Logger
-	build  Build
+	build  BuildInfo
 	ledger *membudget.Ledger // of all that others make this node hold
 
 	// Fixed after Start, in the order of start; Close goes the other way. Those that a

@@ -198,7 +198,7 @@ func TestMounted(t *testing.T) {
 		t.Error(err) // and the test's end closes it once more
 	}
 	startEcho(t, func(c *Config) { c.Metrics = registry }) // there is room for the next one
-	if node.ClientsAddr() != nil || node.OperatorsAddr() != nil {
+	if node.HTTPAddr() != nil || node.AdminAddr() != nil {
 		t.Error("a node that was told no address listens")
 	}
 }
@@ -210,10 +210,10 @@ func TestMistakes(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = Start(t.Context(), Config{
-		Clients: "nowhere", Shards: 33, Limits: Limits{Objects: -1}, Cluster: &Cluster{}, OperatorToken: "short",
-		Platform: Platform{Operators: l},
+		HTTPAddr: "nowhere", Shards: 33, Limits: Limits{Objects: -1}, Cluster: &ClusterConfig{}, AdminToken: "short",
+		Platform: Platform{AdminListener: l},
 	})
-	for _, field := range []string{"Classes", "Clients", "Shards", "Limits.Objects", "Cluster.Key", "OperatorToken"} {
+	for _, field := range []string{"Classes", "HTTPAddr", "Shards", "Limits.Objects", "Cluster.Key", "AdminToken"} {
 		if err == nil || !strings.Contains(err.Error(), "Config."+field+" ") {
 			t.Errorf("Start() = %v, want a mistake in %s", err, field)
 		}
@@ -282,7 +282,7 @@ func TestASocketPassesThroughAProgram(t *testing.T) {
 		c.Classes = map[string]actor.Class{"Parrot": {New: func(_ context.Context, s *actor.State) (http.Handler, error) {
 			return &parrot{s}, nil
 		}}}
-		c.Web.Front = func(r *http.Request) http.Handler {
+		c.HTTP.Middleware = func(r *http.Request) http.Handler {
 			if r.URL.Path != "/chat" {
 				return nil
 			}

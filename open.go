@@ -36,7 +36,7 @@ func (n *opening) run(ctx context.Context) error {
 	// Operators come first: a node may have to wait long for its peers.
 	n.admin = admin.New(admin.Config{
 		Health:  admin.Health{Live: n.Live, Ready: n.Ready, Started: func(context.Context) error { return n.health.hasStarted() }},
-		Metrics: m.registry, Operations: operations(n.Node, cfg.Operations), Token: cfg.OperatorToken,
+		Metrics: m.registry, Operations: operations(n.Node, cfg.AdminHandlers), Token: cfg.AdminToken,
 		Refused: func() { m.strangers("admin") },
 	}, n.log)
 	n.servers.serve(n.servers.ports.operators, n.admin.Serve)
@@ -60,7 +60,7 @@ func (n *opening) run(ctx context.Context) error {
 	if err := n.cluster.Start(ctx, n.store); err != nil {
 		return err
 	}
-	if cfg.Cluster != nil && cfg.Cluster.Expect > 1 && n.cluster.Status().StartNumber == 1 {
+	if cfg.Cluster != nil && cfg.Cluster.BootstrapExpect > 1 && n.cluster.Status().StartNumber == 1 {
 		if err := awaitCopies(ctx, n.cluster.Overview, n.log); err != nil {
 			return err
 		}
@@ -137,8 +137,8 @@ func (n *opening) openLink() (*cluster.Network, error) {
 	n.servers.serve(n.servers.ports.internal, n.peers.link.Serve)
 	members := cfg.Platform.Gossip
 	if members == nil {
-		if n.peers.gossip, err = gossip.Listen(cfg.Cluster.Gossip, peerLink.GuardGossip()); err != nil {
-			return nil, cannotListen("Cluster.Gossip", err)
+		if n.peers.gossip, err = gossip.Listen(cfg.Cluster.GossipAddr, peerLink.GuardGossip()); err != nil {
+			return nil, cannotListen("Cluster.GossipAddr", err)
 		}
 		members = n.peers.gossip
 	}

@@ -23,7 +23,7 @@ func operations(n *Node, program map[string]admin.Operation) map[string]admin.Op
 		"POST /nodes/{name}/recommission": func(r *http.Request) (any, error) { return n.Recommission(r.Context(), r.PathValue("name")) },
 		"POST /drain": func(r *http.Request) (any, error) {
 			// Once begun it goes on, whether or not somebody waits for it.
-			return Drained{Draining: true}, n.Drain(context.WithoutCancel(r.Context()))
+			return DrainStatus{Draining: true}, n.Drain(context.WithoutCancel(r.Context()))
 		},
 		"GET /quarantine":              func(*http.Request) (any, error) { return n.Quarantine() },
 		"GET /classes":                 func(r *http.Request) (any, error) { return n.Classes(r.Context()) },
@@ -95,8 +95,8 @@ func decommission(n *Node, r *http.Request) (any, error) {
 // Overview returns the cluster as this node sees it. It asks the others, for a second at most.
 func (n *Node) Overview(ctx context.Context) cluster.Overview { return n.cluster.Overview(ctx) }
 
-// Departure is how far a node is with leaving the cluster. Its JSON form is stable.
-type Departure struct {
+// DecommissionStatus is how far a node is with leaving the cluster. Its JSON form is stable.
+type DecommissionStatus struct {
 	Node placement.NodeID `json:"node"`
 	// State is as in an overview; "left" also when the cluster does not know it any more.
 	State    string `json:"state"`
@@ -106,34 +106,34 @@ type Departure struct {
 // Decommission has all replicas of a node moved away, which then leaves the cluster for
 // good. It is refused where fewer than three nodes would be left, unless it is forced, and
 // does not wait for the end. The error is a [*admin.Error].
-func (n *Node) Decommission(ctx context.Context, node string, force bool) (Departure, error) {
+func (n *Node) Decommission(ctx context.Context, node string, force bool) (DecommissionStatus, error) {
 	return changeNode(n.cluster, placement.NodeID(node), func(name placement.NodeID) error { return n.cluster.Decommission(ctx, name, force) })
 }
 
 // Recommission takes a decommission back that is not over yet. The error is a
 // [*admin.Error].
-func (n *Node) Recommission(ctx context.Context, node string) (Departure, error) {
+func (n *Node) Recommission(ctx context.Context, node string) (DecommissionStatus, error) {
 	return changeNode(n.cluster, placement.NodeID(node), func(name placement.NodeID) error { return n.cluster.Recommission(ctx, name) })
 }
 
 // changeNode does something with a node and returns how that node is then.
-func changeNode(c *cluster.Node, name placement.NodeID, change func(placement.NodeID) error) (Departure, error) {
+func changeNode(c *cluster.Node, name placement.NodeID, change func(placement.NodeID) error) (DecommissionStatus, error) {
 	nodes := c.Status().Nodes
 	if !slices.ContainsFunc(nodes, func(s cluster.NodeStatus) bool { return s.Node == name }) {
-		return Departure{}, &admin.Error{
+		return DecommissionStatus{}, &admin.Error{
 			Status: http.StatusNotFound, Code: "unknown_node",
 			Message: fmt.Sprintf("The cluster has no node %q. 'holdfast members' lists those that it has.", name),
 		}
 	}
 	err := change(name)
 	if refused, ok := errors.AsType[*cluster.DecommissionError](err); ok {
-		return Departure{}, &admin.Error{
+		return DecommissionStatus{}, &admin.Error{
 			Status: http.StatusConflict, Code: "refused",
 			Message: "Refused: " + refused.Reason + ".", Err: err,
 		}
 	}
 	if err != nil {
-		return Departure{}, &admin.Error{
+		return DecommissionStatus{}, &admin.Error{
 			Status: http.StatusServiceUnavailable, Code: "no_control_leader",
 			Message: "Nobody who could do it answered in time: a majority of the nodes that vote in the control group has to be " +
 				"up. It may have been done; doing it twice does no harm.", Err: err,
@@ -143,17 +143,17 @@ func changeNode(c *cluster.Node, name placement.NodeID, change func(placement.No
 }
 
 // departure returns what this node's table says of a node. It may be a little behind.
-func departure(c *cluster.Node, name placement.NodeID) Departure {
+func departure(c *cluster.Node, name placement.NodeID) DecommissionStatus {
 	for _, s := range c.Status().Nodes {
 		if s.Node == name {
-			return Departure{Node: name, State: cmp.Or(s.State, "in"), Replicas: s.Replicas}
+			return DecommissionStatus{Node: name, State: cmp.Or(s.State, "in"), Replicas: s.Replicas}
 		}
 	}
-	return Departure{Node: name, State: "left"}
+	return DecommissionStatus{Node: name, State: "left"}
 }
 
-// Drained is what operators are told of a drain that succeeded. Its JSON form is stable.
-type Drained struct {
+// DrainStatus is what operators are told of a drain that succeeded. Its JSON form is stable.
+type DrainStatus struct {
 	Draining bool `json:"draining"`
 	Owned    int  `json:"owned"` // shards that the node still owns
 }

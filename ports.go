@@ -14,7 +14,7 @@ type ports struct {
 
 // listen opens the ports, or takes those that were handed in. After an error none is open.
 func listen(ctx context.Context, cfg *settings) (ports, error) {
-	p := ports{cfg.Platform.Clients, cfg.Platform.Operators, cfg.Platform.Internal}
+	p := ports{cfg.Platform.HTTPListener, cfg.Platform.AdminListener, cfg.Platform.PeerListener}
 	open := func(l *net.Listener, field, address string) error {
 		if *l != nil || address == "" {
 			return nil
@@ -27,12 +27,12 @@ func listen(ctx context.Context, cfg *settings) (ports, error) {
 		*l = opened
 		return nil
 	}
-	err := open(&p.clients, "Clients", cfg.Clients)
+	err := open(&p.clients, "HTTPAddr", cfg.HTTPAddr)
 	if err == nil {
-		err = open(&p.operators, "Operators", cfg.Operators)
+		err = open(&p.operators, "AdminAddr", cfg.AdminAddr)
 	}
 	if err == nil && cfg.Cluster != nil {
-		err = open(&p.internal, "Cluster.Internal", cfg.Cluster.Internal)
+		err = open(&p.internal, "Cluster.PeerAddr", cfg.Cluster.PeerAddr)
 	}
 	if err != nil {
 		return ports{}, errors.Join(err, p.close())
@@ -58,7 +58,9 @@ func (p ports) close() error {
 }
 
 // close closes the listeners that were handed in.
-func (p *Platform) close() error { return ports{p.Clients, p.Operators, p.Internal}.close() }
+func (p *Platform) close() error {
+	return ports{p.HTTPListener, p.AdminListener, p.PeerListener}.close()
+}
 
 func (p *Platform) fatal(err error) {
 	if p.Fatal != nil {
@@ -67,11 +69,11 @@ func (p *Platform) fatal(err error) {
 	panic(err)
 }
 
-// ClientsAddr returns where clients are served; nil: nowhere but by Handler.
-func (n *Node) ClientsAddr() net.Addr { return addressOf(n.servers.ports.clients) }
+// HTTPAddr returns where clients are served; nil: nowhere but by Handler.
+func (n *Node) HTTPAddr() net.Addr { return addressOf(n.servers.ports.clients) }
 
-// OperatorsAddr returns where operators are served; nil: nowhere.
-func (n *Node) OperatorsAddr() net.Addr { return addressOf(n.servers.ports.operators) }
+// AdminAddr returns where operators are served; nil: nowhere.
+func (n *Node) AdminAddr() net.Addr { return addressOf(n.servers.ports.operators) }
 
 func addressOf(l net.Listener) net.Addr {
 	if l == nil {

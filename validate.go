@@ -42,8 +42,8 @@ func (c Config) Validate() error {
 	l := c.Limits
 	errs := []error{
 		checkName(c.Name),
-		checkAddress("Clients", c.Clients),
-		checkAddress("Operators", c.Operators),
+		checkAddress("HTTPAddr", c.HTTPAddr),
+		checkAddress("AdminAddr", c.AdminAddr),
 		checkRange("Limits.IdleTimeout", l.IdleTimeout, 100*time.Millisecond, 24*time.Hour),
 		checkRange("Limits.IdempotencyTTL", l.IdempotencyTTL, time.Minute, 7*24*time.Hour),
 		checkRange("Limits.StopTimeout", max(l.StopTimeout, 0), 0, time.Hour),
@@ -61,32 +61,32 @@ func (c Config) Validate() error {
 	if l.MemoryBytes != 0 {
 		errs = append(errs, checkRange("Limits.MemoryBytes", l.MemoryBytes, minMemoryBytes, 1<<50))
 	}
-	if c.Clients != "" && c.Clients == c.Operators && !strings.HasSuffix(c.Clients, ":0") {
-		errs = append(errs, wrong("Operators", "is %q, as the clients' address is: they need one each", c.Operators))
+	if c.HTTPAddr != "" && c.HTTPAddr == c.AdminAddr && !strings.HasSuffix(c.HTTPAddr, ":0") {
+		errs = append(errs, wrong("AdminAddr", "is %q, as the clients' address is: they need one each", c.AdminAddr))
 	}
 	if err := placement.ValidateShards(c.Shards); err != nil {
 		errs = append(errs, wrong("Shards", "is %d: %w", c.Shards, err))
 	}
-	if c.OperatorToken != "" {
-		if _, err := admin.ParseToken([]byte(c.OperatorToken)); err != nil {
-			errs = append(errs, wrong("OperatorToken", "cannot be used: %w", err))
+	if c.AdminToken != "" {
+		if _, err := admin.ParseToken([]byte(c.AdminToken)); err != nil {
+			errs = append(errs, wrong("AdminToken", "cannot be used: %w", err))
 		}
 	}
-	web := transport.ServerConfig{TrustedProxies: c.Web.TrustedProxies, Hosts: c.Web.Hosts, Origins: c.Web.Origins}
+	web := transport.ServerConfig{TrustedProxies: c.HTTP.TrustedProxies, Hosts: c.HTTP.Hosts, Origins: c.HTTP.Origins}
 	if err := web.Validate(); err != nil {
-		errs = append(errs, wrong("Web", "cannot be used: %w", err))
+		errs = append(errs, wrong("HTTP", "cannot be used: %w", err))
 	}
 	return errors.Join(errs...)
 }
 
-func (c *Cluster) validate() error {
+func (c *ClusterConfig) validate() error {
 	if c == nil {
 		return nil
 	}
 	errs := []error{
-		checkAddress("Cluster.Internal", c.Internal),
-		checkAddress("Cluster.Gossip", c.Gossip),
-		checkRange("Cluster.Expect", c.Expect, 0, 255),
+		checkAddress("Cluster.PeerAddr", c.PeerAddr),
+		checkAddress("Cluster.GossipAddr", c.GossipAddr),
+		checkRange("Cluster.BootstrapExpect", c.BootstrapExpect, 0, 255),
 		checkRange("Cluster.GracePeriod", c.GracePeriod, time.Second, 30*24*time.Hour),
 	}
 	switch keys := c.Key != nil || c.Certificates != nil; {
@@ -133,7 +133,7 @@ func checkName(name string) error {
 }
 
 // certificate returns what the node shows to others; nil: nothing.
-func (c *Cluster) certificate() *Key {
+func (c *ClusterConfig) certificate() *Key {
 	if c == nil {
 		return nil
 	}

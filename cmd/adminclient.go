@@ -17,7 +17,7 @@ const defaultAddress = "127.0.0.1:8081"
 
 // operatorCommand completes a command that asks a node: run gets the one that the flags
 // name. It should print by the client's print or printf, which know for whom.
-func operatorCommand(s Surroundings, cmd *cobra.Command,
+func operatorCommand(s IOStreams, cmd *cobra.Command,
 	run func(ctx context.Context, node *adminClient, args []string) error,
 ) *cobra.Command {
 	flags := addAdminFlags(cmd)
@@ -51,7 +51,7 @@ func addAdminFlags(cmd *cobra.Command) *adminFlags {
 // open checks the flags and returns the node to ask. A flag that the command line
 // left alone is as the environment says, which is that of the node: address and
 // token only, since nothing else of a command should come from afar.
-func (f *adminFlags) open(cmd *cobra.Command, s Surroundings) (*adminClient, error) {
+func (f *adminFlags) open(cmd *cobra.Command, s IOStreams) (*adminClient, error) {
 	for name, value := range map[string]*string{"admin": &f.address, "admin-token-file": &f.tokenFile} {
 		if text, ok := s.LookupEnv(command.EnvironmentName(name)); ok && !cmd.Flags().Changed(name) {
 			*value = text

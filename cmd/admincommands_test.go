@@ -165,20 +165,20 @@ func TestDecommissionCommands(t *testing.T) {
 	}{
 		{
 			[]string{"decommission", "n2"},
-			holdfast.Departure{Node: "n2", State: "leaving", Replicas: 21},
+			holdfast.DecommissionStatus{Node: "n2", State: "leaving", Replicas: 21},
 			"POST /nodes/n2/decommission?force=false", "21 replicas are left",
 		},
 		{
 			[]string{"decommission", "n2", "--force"},
-			holdfast.Departure{Node: "n2", State: "leaving", Replicas: 21},
+			holdfast.DecommissionStatus{Node: "n2", State: "leaving", Replicas: 21},
 			"POST /nodes/n2/decommission?force=true", "21 replicas",
 		},
 		{
 			[]string{"recommission", "n2", "-o", "json"},
-			holdfast.Departure{Node: "n2", State: "in", Replicas: 21},
+			holdfast.DecommissionStatus{Node: "n2", State: "in", Replicas: 21},
 			"POST /nodes/n2/recommission", `"state": "in"`,
 		},
-		{[]string{"drain"}, holdfast.Drained{Draining: true}, "POST /drain", "drained"},
+		{[]string{"drain"}, holdfast.DrainStatus{Draining: true}, "POST /drain", "drained"},
 	} {
 		node := newFakeNode(t, http.StatusOK, tc.answer)
 		environment := map[string]string{"HOLDFAST_ADMIN_TOKEN_FILE": file, "HOLDFAST_FORCE": "true", "HOLDFAST_OUTPUT": "json"}

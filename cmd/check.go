@@ -26,7 +26,7 @@ const (
 	maxCheckAnswerBytes = 64 << 10
 )
 
-func newCheckCommand(s Surroundings) *cobra.Command {
+func newCheckCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check URL...",
 		Short: "Make an object through one node and read it through others",

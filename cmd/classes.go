@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/peers"
 )
 
-func newClassesCommand(s Surroundings) *cobra.Command {
+func newClassesCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "classes",
 		Short: "List the classes with their objects",
@@ -63,7 +63,7 @@ func writeClasses(list peers.ClassList, w, notes io.Writer) error {
 	return nil
 }
 
-func newDeleteClassCommand(s Surroundings) *cobra.Command {
+func newDeleteClassCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete CLASS --objects N",
 		Short: "Delete the data of a class that no node has",

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 )
 
-func newClearKeysCommand(s Surroundings) *cobra.Command {
+func newClearKeysCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "clear-idempotency-keys CLASS NAME",
 		Short: "Let an object take new Idempotency-Keys, whatever clients have used up",

@@ -16,7 +16,7 @@ import (
 func runCommand(t *testing.T, environment map[string]string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	code = Run(t.Context(), Program{Classes: objects.Classes()}, args, Surroundings{
+	code = Run(t.Context(), Program{Classes: objects.Classes()}, args, IOStreams{
 		LookupEnv: func(name string) (string, bool) { value, ok := environment[name]; return value, ok },
 		Stdout:    &out,
 		Stderr:    &errs,
@@ -94,7 +94,7 @@ func TestEnvironmentAndFlags(t *testing.T) {
 		"HOLDFAST_HTTP": "127.0.0.1:1", "HOLDFAST_NAME": "from-environment", "HOLDFAST_ORIGIN": "https://a.example,https://b.example",
 		"HOLDFAST_HELP": "true", "HOLDFAST_JOIN": "x:1",
 	}
-	cmd := newServeCommand(Surroundings{}, Program{Classes: objects.Classes()})
+	cmd := newServeCommand(IOStreams{}, Program{Classes: objects.Classes()})
 	if err := cmd.ParseFlags([]string{"--http", "127.0.0.1:2"}); err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +133,7 @@ func TestHelpTeaches(t *testing.T) {
 // The help of another program calls a class that it has.
 func TestHelpKnowsTheClasses(t *testing.T) {
 	classes := map[string]actor.Class{"Lobby": {Intro: &actor.Intro{Method: "GET", Path: "main/"}}}
-	if help := newServeCommand(Surroundings{}, Program{Classes: classes}).Long; !strings.Contains(help,
+	if help := newServeCommand(IOStreams{}, Program{Classes: classes}).Long; !strings.Contains(help,
 		"curl -X GET http://127.0.0.1:8080/objects/Lobby/main/\n") {
 		t.Errorf("help = %q, want a call to a lobby", help)
 	}
@@ -144,9 +144,9 @@ func TestVersion(t *testing.T) {
 	if code != 0 || !strings.HasPrefix(stdout, "holdfast ") || stderr != "" {
 		t.Errorf("version = %d, %q, %q, want 0 and a line that begins with holdfast", code, stdout, stderr)
 	}
-	var b holdfast.Build
+	var b holdfast.BuildInfo
 	code, stdout, _ = runCommand(t, nil, "version", "-o", "json")
-	if err := json.Unmarshal([]byte(stdout), &b); code != 0 || err != nil || b != holdfast.ReadBuild() || b.Version == "" || b.Arch == "" {
+	if err := json.Unmarshal([]byte(stdout), &b); code != 0 || err != nil || b != holdfast.ReadBuildInfo() || b.Version == "" || b.Arch == "" {
 		t.Errorf("version -o json = %d, %q, want what is known", code, stdout)
 	}
 }

@@ -5,7 +5,7 @@ import (
 )
 
 // operatorCommands returns the commands that ask a node or a cluster.
-func operatorCommands(s Surroundings) []*cobra.Command {
+func operatorCommands(s IOStreams) []*cobra.Command {
 	return []*cobra.Command{
 		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newDrainCommand(s),
 		newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s),

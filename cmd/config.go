@@ -16,7 +16,7 @@ import (
 // the process has of it.
 type config struct {
 	node    holdfast.Config
-	cluster holdfast.Cluster // of node, if it has others
+	cluster holdfast.ClusterConfig // of node, if it has others
 
 	adminTokenFile string
 	logLevel       string // debug, info, warn or error
@@ -32,7 +32,7 @@ type config struct {
 }
 
 func defaultConfig() *config {
-	node := holdfast.Config{Clients: "127.0.0.1:8080", Operators: defaultAddress, Cluster: &holdfast.Cluster{}}.WithDefaults()
+	node := holdfast.Config{HTTPAddr: "127.0.0.1:8080", AdminAddr: defaultAddress, Cluster: &holdfast.ClusterConfig{}}.WithDefaults()
 	c := &config{node: node, cluster: *node.Cluster, logLevel: "info", logFormat: "text"}
 	c.node.Dir, c.node.Cluster = "./"+node.Dir, nil
 	return c
@@ -73,7 +73,7 @@ func (c *config) complete() (holdfast.Config, error) {
 // readSecrets reads by what nodes trust each other, and whom they take for operators.
 func (c *config) readSecrets(node *holdfast.Config) error {
 	token, err := loadAdminToken(c.adminTokenFile)
-	node.OperatorToken = token
+	node.AdminToken = token
 	if node.Cluster == nil {
 		return err
 	}
@@ -84,11 +84,11 @@ func (c *config) readSecrets(node *holdfast.Config) error {
 func (c *config) validate() error {
 	l := c.node.Limits
 	errs := []error{ // for the node they would mean its defaults
-		notZero("http", c.node.Clients), notZero("admin", c.node.Operators), notZero("data", c.node.Dir),
+		notZero("http", c.node.HTTPAddr), notZero("admin", c.node.AdminAddr), notZero("data", c.node.Dir),
 		notZero("shards", c.node.Shards), notZero("feature-level", c.node.FeatureLevel), notZero("max-objects", l.Objects),
 		notZero("max-body-bytes", l.BodyBytes), notZero("max-message-bytes", l.MessageBytes),
 		notZero("idle-timeout", l.IdleTimeout), notZero("idempotency-ttl", l.IdempotencyTTL),
-		notZero("internal", c.cluster.Internal), notZero("gossip", c.cluster.Gossip), notZero("grace-period", c.cluster.GracePeriod),
+		notZero("internal", c.cluster.PeerAddr), notZero("gossip", c.cluster.GossipAddr), notZero("grace-period", c.cluster.GracePeriod),
 	}
 	if _, err := parseLevel(c.logLevel); err != nil {
 		errs = append(errs, err)
@@ -96,7 +96,7 @@ func (c *config) validate() error {
 	if c.logFormat != "text" && c.logFormat != "json" {
 		errs = append(errs, fmt.Errorf("--log-format is %q: want text or json", c.logFormat))
 	}
-	if !c.clustered() && (len(c.cluster.Join) > 0 || c.cluster.Expect > 1) {
+	if !c.clustered() && (len(c.cluster.Join) > 0 || c.cluster.BootstrapExpect > 1) {
 		errs = append(errs, errors.New("--join and --bootstrap-expect need what nodes trust each other by: "+
 			"--cluster-key-file (make one with: head -c 32 /dev/urandom | base64 > cluster.key) or --internal-cert; or, on a "+
 			"network where nobody else is, --insecure-internal"))
@@ -113,7 +113,7 @@ func (c *config) validate() error {
 }
 
 // loadKeys reads the files by which nodes trust each other. The keys follow them.
-func (c *config) loadKeys(cluster *holdfast.Cluster) (err error) {
+func (c *config) loadKeys(cluster *holdfast.ClusterConfig) (err error) {
 	if c.clusterKeyFile != "" {
 		if cluster.Key, err = link.LoadKey(link.Files{ClusterKey: c.clusterKeyFile}); err != nil {
 			return fmt.Errorf("--cluster-key-file: %w; make a key once, for all nodes, with: head -c 32 /dev/urandom | base64 > cluster.key", err)

@@ -24,7 +24,7 @@ func TestLoadKeys(t *testing.T) {
 		}
 		return path
 	}
-	load := func(c config) (cluster holdfast.Cluster, err error) { return cluster, c.loadKeys(&cluster) }
+	load := func(c config) (cluster holdfast.ClusterConfig, err error) { return cluster, c.loadKeys(&cluster) }
 	if c, err := load(config{clusterKeyFile: file(strings.Repeat("k", 32) + "\n")}); err != nil || c.Key == nil || c.Certificates != nil {
 		t.Errorf("loadKeys(32 bytes) = %+v, %v, want the cluster's key", c, err)
 	}
@@ -76,7 +76,7 @@ func TestLoadKeysFromCertificate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var cluster holdfast.Cluster
+	var cluster holdfast.ClusterConfig
 	if err := cfg.loadKeys(&cluster); err != nil || cluster.Key != nil {
 		t.Fatalf("loadKeys(certificate) = %+v, %v, want no key of gossip", cluster, err)
 	}
@@ -92,7 +92,7 @@ func TestLoadKeysFromCertificate(t *testing.T) {
 func TestValidateClustering(t *testing.T) {
 	for want, change := range map[string]func(*config){
 		"--cluster-key-file":  func(c *config) { c.cluster.Join = []string{"a"} },
-		"--bootstrap-expect":  func(c *config) { c.cluster.Expect = 1000; c.cluster.Insecure = true },
+		"--bootstrap-expect":  func(c *config) { c.cluster.BootstrapExpect = 1000; c.cluster.Insecure = true },
 		"--internal-ca":       func(c *config) { c.internalCert = "a" },
 		"--internal-host":     func(c *config) { c.internalCert, c.internalKey, c.internalCA = "a", "b", "c" },
 		"--insecure-internal": func(c *config) { c.cluster.Insecure = true; c.clusterKeyFile = "a" },

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-func newDecommissionCommand(s Surroundings) *cobra.Command {
+func newDecommissionCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "decommission NODE",
 		Short: "Move all data away from a node, which then leaves the cluster",
@@ -50,7 +50,7 @@ back with an empty data directory only.`,
 	})
 }
 
-func newRecommissionCommand(s Surroundings) *cobra.Command {
+func newRecommissionCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recommission NODE",
 		Short: "Take a decommission back that is not over yet",
@@ -65,12 +65,12 @@ func newRecommissionCommand(s Surroundings) *cobra.Command {
 	})
 }
 
-func (c *adminClient) decommission(ctx context.Context, node placement.NodeID, force bool) (d holdfast.Departure, err error) {
+func (c *adminClient) decommission(ctx context.Context, node placement.NodeID, force bool) (d holdfast.DecommissionStatus, err error) {
 	path := fmt.Sprintf("/nodes/%s/decommission?force=%t", url.PathEscape(string(node)), force)
 	return d, c.Call(ctx, http.MethodPost, path, &d)
 }
 
-func (c *adminClient) recommission(ctx context.Context, node placement.NodeID) (d holdfast.Departure, err error) {
+func (c *adminClient) recommission(ctx context.Context, node placement.NodeID) (d holdfast.DecommissionStatus, err error) {
 	return d, c.Call(ctx, http.MethodPost, "/nodes/"+url.PathEscape(string(node))+"/recommission", &d)
 }
 
@@ -88,7 +88,7 @@ func oneNode(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-func writeDeparture(node *adminClient, d holdfast.Departure) error {
+func writeDeparture(node *adminClient, d holdfast.DecommissionStatus) error {
 	switch d.State {
 	case "left":
 		return node.Printf(d, "%s has left the cluster. It may be stopped, and its data deleted.\n", d.Node)

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 )
 
-func newDrainCommand(s Surroundings) *cobra.Command {
+func newDrainCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain",
 		Short: "Hand a node's shards over, before it is stopped",
@@ -29,7 +29,7 @@ SIGTERM does the same by itself; this is for who wants to look before the stop.`
 		},
 	}
 	return operatorCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
-		var d holdfast.Drained
+		var d holdfast.DrainStatus
 		if err := node.Call(ctx, http.MethodPost, "/drain", &d); err != nil {
 			return err
 		}

@@ -11,6 +11,6 @@ type Operator = adminClient
 
 // OperatorCommand completes a command of an extension that asks a node: it gets the flags by which
 // all such commands know the node and its token, and run gets that node.
-func OperatorCommand(s Surroundings, c *cobra.Command, run func(ctx context.Context, node *Operator, args []string) error) *cobra.Command {
+func OperatorCommand(s IOStreams, c *cobra.Command, run func(ctx context.Context, node *Operator, args []string) error) *cobra.Command {
 	return operatorCommand(s, c, run)
 }

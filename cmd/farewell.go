@@ -27,7 +27,7 @@ var (
 
 // leaver is a node that is waited for.
 type leaver struct {
-	holdfast.Departure
+	holdfast.DecommissionStatus
 
 	stays time.Time // since when all who answer say that it stays; zero: they do not
 }
@@ -35,10 +35,10 @@ type leaver struct {
 // wait returns when the cluster does not know the nodes any more, or says that they
 // have left. Where nobody but nodes that are out of the cluster answer, each is
 // believed what it says of itself.
-func (f farewell) wait(ctx context.Context, nodes []placement.NodeID) ([]holdfast.Departure, error) {
+func (f farewell) wait(ctx context.Context, nodes []placement.NodeID) ([]holdfast.DecommissionStatus, error) {
 	all := make([]leaver, len(nodes))
 	for i, node := range nodes {
-		all[i].Departure = holdfast.Departure{Node: node, Replicas: -1} // nothing is told of it yet
+		all[i].DecommissionStatus = holdfast.DecommissionStatus{Node: node, Replicas: -1} // nothing is told of it yet
 	}
 	for {
 		o, err := f.look(ctx)
@@ -71,8 +71,8 @@ func (f farewell) wait(ctx context.Context, nodes []placement.NodeID) ([]holdfas
 
 // follow notes what is new of a node, and tells it.
 func (f farewell) follow(l *leaver, o cluster.Overview) error {
-	before := l.Departure
-	l.Departure = departureOf(o, l.Node)
+	before := l.DecommissionStatus
+	l.DecommissionStatus = departureOf(o, l.Node)
 	if l.Node == o.SeenBy && outside(o) != nil {
 		l.State = "left"
 	}
@@ -97,19 +97,19 @@ func (f farewell) follow(l *leaver, o cluster.Overview) error {
 	return err
 }
 
-func departures(all []leaver) []holdfast.Departure {
-	list := make([]holdfast.Departure, len(all))
+func departures(all []leaver) []holdfast.DecommissionStatus {
+	list := make([]holdfast.DecommissionStatus, len(all))
 	for i, l := range all {
-		list[i] = l.Departure
+		list[i] = l.DecommissionStatus
 	}
 	return list
 }
 
-func departureOf(o cluster.Overview, name placement.NodeID) holdfast.Departure {
+func departureOf(o cluster.Overview, name placement.NodeID) holdfast.DecommissionStatus {
 	for _, n := range o.Nodes {
 		if n.Name == name {
-			return holdfast.Departure{Node: name, State: n.State, Replicas: n.Replicas}
+			return holdfast.DecommissionStatus{Node: name, State: n.State, Replicas: n.Replicas}
 		}
 	}
-	return holdfast.Departure{Node: name, State: "left"}
+	return holdfast.DecommissionStatus{Node: name, State: "left"}
 }

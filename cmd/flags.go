@@ -32,7 +32,7 @@ const serveExamples = `  holdfast                                     # a node o
   HOLDFAST_LOG_FORMAT=json holdfast serve`
 
 // newServeCommand makes the command that runs a node until its context ends.
-func newServeCommand(s Surroundings, p Program) *cobra.Command {
+func newServeCommand(s IOStreams, p Program) *cobra.Command {
 	cfg := defaultConfig()
 	cfg.node.Classes, cfg.node.Build = p.Classes, p.build()
 	var extension Extension
@@ -42,7 +42,7 @@ func newServeCommand(s Surroundings, p Program) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "serve",
 		Short:   "Run a node (what holdfast does without a command)",
-		Long:    fmt.Sprintf(serveHelp, firstCall(cfg.node, "http://"+cfg.node.Clients)),
+		Long:    fmt.Sprintf(serveHelp, firstCall(cfg.node, "http://"+cfg.node.HTTPAddr)),
 		Example: serveExamples,
 		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -61,8 +61,8 @@ func newServeCommand(s Surroundings, p Program) *cobra.Command {
 
 func addFlags(flags *pflag.FlagSet, cfg *config) {
 	flags.SortFlags = false
-	flags.StringVar(&cfg.node.Clients, "http", cfg.node.Clients, "address for clients: HTTP and WebSockets")
-	flags.StringVar(&cfg.node.Operators, "admin", cfg.node.Operators,
+	flags.StringVar(&cfg.node.HTTPAddr, "http", cfg.node.HTTPAddr, "address for clients: HTTP and WebSockets")
+	flags.StringVar(&cfg.node.AdminAddr, "admin", cfg.node.AdminAddr,
 		"address for operators: health, metrics, and what 'holdfast status' and its like ask")
 	flags.StringVar(&cfg.adminTokenFile, "admin-token-file", cfg.adminTokenFile,
 		"file with a secret of at least 16 bytes that operators have to give, but for health and metrics; without it only loopback is served")
@@ -86,12 +86,12 @@ func addFlags(flags *pflag.FlagSet, cfg *config) {
 	flags.Int64Var(&cfg.node.Limits.BodyBytes, "max-body-bytes", cfg.node.Limits.BodyBytes, "largest body of a request; larger ones get 413")
 	flags.IntVar(&cfg.node.Limits.MessageBytes, "max-message-bytes", cfg.node.Limits.MessageBytes,
 		"largest message that a socket may send; a larger one closes it with 1009")
-	flags.StringSliceVar(&cfg.node.Web.Hosts, "public-host", cfg.node.Web.Hosts,
+	flags.StringSliceVar(&cfg.node.HTTP.Hosts, "public-host", cfg.node.HTTP.Hosts,
 		"name under which clients reach this node, as example.com or *.example.com; without it only names that no stranger "+
 			"can have, such as localhost; * = any")
-	flags.StringSliceVar(&cfg.node.Web.Origins, "origin", cfg.node.Web.Origins,
+	flags.StringSliceVar(&cfg.node.HTTP.Origins, "origin", cfg.node.HTTP.Origins,
 		"origin of web pages, besides this node's own, that may call objects and open sockets, as https://example.com; * = all")
-	flags.StringSliceVar(&cfg.node.Web.TrustedProxies, "trusted-proxies", cfg.node.Web.TrustedProxies,
+	flags.StringSliceVar(&cfg.node.HTTP.TrustedProxies, "trusted-proxies", cfg.node.HTTP.TrustedProxies,
 		"networks, as 10.0.0.0/8, of proxies in front of this node whose X-Forwarded-For or Forwarded says who the client is")
 	flags.DurationVar(&cfg.node.Limits.StopTimeout, "stop-timeout", cfg.node.Limits.StopTimeout,
 		"how long a graceful stop may wait for calls that are running")
@@ -103,14 +103,14 @@ func addFlags(flags *pflag.FlagSet, cfg *config) {
 
 	flags.StringSliceVar(&cfg.cluster.Join, "join", cfg.cluster.Join,
 		"addresses or DNS names of other nodes' gossip; tried for ever; a node that has them never forms a cluster alone")
-	flags.IntVar(&cfg.cluster.Expect, "bootstrap-expect", cfg.cluster.Expect,
+	flags.IntVar(&cfg.cluster.BootstrapExpect, "bootstrap-expect", cfg.cluster.BootstrapExpect,
 		"nodes that form a new cluster together; of no effect once the data directory belongs to a cluster")
 	flags.BoolVar(&cfg.cluster.WaitForName, "wait-for-name", cfg.cluster.WaitForName,
 		"if a living node has this one's name, wait until it is gone, and do not end; for a node that takes another's place")
-	flags.StringVar(&cfg.cluster.Internal, "internal", cfg.cluster.Internal,
+	flags.StringVar(&cfg.cluster.PeerAddr, "internal", cfg.cluster.PeerAddr,
 		"address for other nodes: replication, forwarded calls and sockets")
-	flags.StringVar(&cfg.cluster.Gossip, "gossip", cfg.cluster.Gossip, "address for membership, UDP and TCP")
-	flags.StringVar(&cfg.cluster.Advertise, "advertise", cfg.cluster.Advertise,
+	flags.StringVar(&cfg.cluster.GossipAddr, "gossip", cfg.cluster.GossipAddr, "address for membership, UDP and TCP")
+	flags.StringVar(&cfg.cluster.AdvertiseHost, "advertise", cfg.cluster.AdvertiseHost,
 		"host or IP at which other nodes reach --internal and --gossip; default: as they listen, else the first private address")
 	flags.StringVar(&cfg.cluster.Zone, "zone", cfg.cluster.Zone, "what may fail at once with this node; replicas are spread over zones")
 	flags.DurationVar(&cfg.cluster.GracePeriod, "grace-period", cfg.cluster.GracePeriod,
@@ -152,31 +152,31 @@ func setFromEnvironment(flags *pflag.FlagSet, lookupEnv func(string) (string, bo
 // flagOf returns the flag that sets a field of a node's configuration.
 func flagOf() map[string]string {
 	return map[string]string{
-		"Clients":               "http",
-		"Operators":             "admin",
-		"Name":                  "name",
-		"Dir":                   "data",
-		"Shards":                "shards",
-		"FeatureLevel":          "feature-level",
-		"Limits.IdleTimeout":    "idle-timeout",
-		"Limits.IdempotencyTTL": "idempotency-ttl",
-		"Limits.Objects":        "max-objects",
-		"Limits.MemoryBytes":    "max-memory-bytes",
-		"Limits.BodyBytes":      "max-body-bytes",
-		"Limits.MessageBytes":   "max-message-bytes",
-		"Web.Hosts":             "public-host",
-		"Web.Origins":           "origin",
-		"Web.TrustedProxies":    "trusted-proxies",
-		"Limits.StopTimeout":    "stop-timeout",
-		"Limits.CloseSpread":    "close-spread",
-		"Cluster.Join":          "join",
-		"Cluster.Expect":        "bootstrap-expect",
-		"Cluster.WaitForName":   "wait-for-name",
-		"Cluster.Internal":      "internal",
-		"Cluster.Gossip":        "gossip",
-		"Cluster.Advertise":     "advertise",
-		"Cluster.Zone":          "zone",
-		"Cluster.GracePeriod":   "grace-period",
-		"Cluster.Insecure":      "insecure-internal",
+		"HTTPAddr":                "http",
+		"AdminAddr":               "admin",
+		"Name":                    "name",
+		"Dir":                     "data",
+		"Shards":                  "shards",
+		"FeatureLevel":            "feature-level",
+		"Limits.IdleTimeout":      "idle-timeout",
+		"Limits.IdempotencyTTL":   "idempotency-ttl",
+		"Limits.Objects":          "max-objects",
+		"Limits.MemoryBytes":      "max-memory-bytes",
+		"Limits.BodyBytes":        "max-body-bytes",
+		"Limits.MessageBytes":     "max-message-bytes",
+		"Web.Hosts":               "public-host",
+		"Web.Origins":             "origin",
+		"Web.TrustedProxies":      "trusted-proxies",
+		"Limits.StopTimeout":      "stop-timeout",
+		"Limits.CloseSpread":      "close-spread",
+		"Cluster.Join":            "join",
+		"Cluster.BootstrapExpect": "bootstrap-expect",
+		"Cluster.WaitForName":     "wait-for-name",
+		"Cluster.PeerAddr":        "internal",
+		"Cluster.GossipAddr":      "gossip",
+		"Cluster.AdvertiseHost":   "advertise",
+		"Cluster.Zone":            "zone",
+		"Cluster.GracePeriod":     "grace-period",
+		"Cluster.Insecure":        "insecure-internal",
 	}
 }

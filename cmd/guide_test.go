@@ -14,7 +14,7 @@ import (
 )
 
 // silent is a process that says nothing.
-func silent() cmd.Surroundings { return cmd.Surroundings{Stdout: io.Discard, Stderr: io.Discard} }
+func silent() cmd.IOStreams { return cmd.IOStreams{Stdout: io.Discard, Stderr: io.Discard} }
 
 // The operators' guide has every command and state that there is.
 func TestOperatingGuide(t *testing.T) {

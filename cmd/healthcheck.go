@@ -28,7 +28,7 @@ func healthQuestions() map[string]string {
 	return map[string]string{"live": "/livez", "ready": "/readyz", "started": "/startupz"}
 }
 
-func newHealthCommand(s Surroundings) *cobra.Command {
+func newHealthCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "health [QUESTION]",
 		Short: "Ask one node whether it is well, as a health check of a container does",

@@ -34,7 +34,7 @@ type Program struct {
 	Version string // of the release; "": what Go has recorded
 	// Extend adds what not every program carries, as JavaScript by package cmd/script. It is
 	// called for each command line. nil: nothing.
-	Extend func(Program, Surroundings) Extension
+	Extend func(Program, IOStreams) Extension
 }
 
 // Extension is a part of a program that has commands and flags of its own.
@@ -71,7 +71,7 @@ func Main(p Program) {
 		signal.Stop(signals)
 		cancel(errors.New("told to stop"))
 	}()
-	os.Exit(Run(ctx, p, os.Args[1:], Surroundings{
+	os.Exit(Run(ctx, p, os.Args[1:], IOStreams{
 		LookupEnv: os.LookupEnv,
 		Stdin:     os.Stdin,
 		Stdout:    os.Stdout,
@@ -80,18 +80,18 @@ func Main(p Program) {
 	}))
 }
 
-func (p Program) build() holdfast.Build {
-	b := holdfast.ReadBuild()
+func (p Program) build() holdfast.BuildInfo {
+	b := holdfast.ReadBuildInfo()
 	b.Version = cmp.Or(p.Version, b.Version)
 	return b
 }
 
-// Surroundings are what a command has of its process.
-type Surroundings = command.Surroundings
+// IOStreams are what a command has of its process.
+type IOStreams = command.IOStreams
 
 // Run runs one command line and returns the exit code, see Main. A node that it starts
 // stops gracefully when ctx ends.
-func Run(ctx context.Context, p Program, args []string, s Surroundings) int {
+func Run(ctx context.Context, p Program, args []string, s IOStreams) int {
 	p.Name = cmp.Or(p.Name, ownName)
 	root := newRootCommand(s, p)
 	root.SetArgs(args)
@@ -112,7 +112,7 @@ func Run(ctx context.Context, p Program, args []string, s Surroundings) int {
 	return exitFailure
 }
 
-func newRootCommand(s Surroundings, p Program) *cobra.Command {
+func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	root := newServeCommand(s, p)
 	root.Use = ownName
 	root.Short = "Serve durable objects"

@@ -34,7 +34,7 @@ const (
 	secretAdminToken = "admin.token"
 )
 
-func newMakeSecretCommand(s Surroundings) *cobra.Command {
+func newMakeSecretCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "make-secret",
 		Short: "Make the Kubernetes Secret with cluster key and admin token, once",

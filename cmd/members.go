@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-func newMembersCommand(s Surroundings) *cobra.Command {
+func newMembersCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "members",
 		Short: "List the nodes of the cluster",

@@ -21,7 +21,7 @@ import (
 const MistakeVariable = "HOLDFAST_MISTAKE"
 
 // makeMistakes has the node do wrong what the environment says, so that it can be tested whether that is noticed.
-func makeMistakes(cfg *holdfast.Config, s Surroundings) error {
+func makeMistakes(cfg *holdfast.Config, s IOStreams) error {
 	name, ok := s.LookupEnv(MistakeVariable)
 	if !ok {
 		return nil

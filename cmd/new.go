@@ -33,7 +33,7 @@ const (
 
 var modulePath = regexp.MustCompile(modulePathText)
 
-func newNewCommand(s Surroundings, p Program) *cobra.Command {
+func newNewCommand(s IOStreams, p Program) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "new MODULE",
 		Short: "Write a module with a class of your own",
@@ -113,7 +113,7 @@ func (m module) write() error {
 }
 
 // tidy has Go fill in what the module needs.
-func (m module) tidy(cmd *cobra.Command, s Surroundings) error {
+func (m module) tidy(cmd *cobra.Command, s IOStreams) error {
 	steps := [][]string{{"mod", "tidy"}}
 	if m.version != "" && m.replace == "" {
 		steps = [][]string{{"get", ownModule + "@" + m.version}, {"mod", "tidy"}}

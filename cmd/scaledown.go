@@ -16,7 +16,7 @@ import (
 // maxReplicas bounds --replicas; it is far more than a cluster has nodes.
 const maxReplicas = 1 << 20
 
-func newScaleDownCommand(s Surroundings) *cobra.Command {
+func newScaleDownCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "scale-down",
 		Short: "Decommission the members beyond a number, before their machines are taken away",
@@ -68,7 +68,7 @@ that was begun goes on by itself.
 
 // scaledDown is what a scale-down has come to. Its JSON form is stable.
 type scaledDown struct {
-	Nodes []holdfast.Departure `json:"nodes"` // that have left, the highest number first
+	Nodes []holdfast.DecommissionStatus `json:"nodes"` // that have left, the highest number first
 }
 
 func validatePrefix(prefix string) error {

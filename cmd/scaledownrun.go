@@ -26,13 +26,13 @@ type scaleDown struct {
 	force    bool
 	tell     io.Writer
 
-	decommission func(ctx context.Context, node placement.NodeID, force bool) (holdfast.Departure, error)
-	recommission func(ctx context.Context, node placement.NodeID) (holdfast.Departure, error)
+	decommission func(ctx context.Context, node placement.NodeID, force bool) (holdfast.DecommissionStatus, error)
+	recommission func(ctx context.Context, node placement.NodeID) (holdfast.DecommissionStatus, error)
 }
 
 // run returns when all members beyond the number have left. The order is: look,
 // refuse what would be refused half way, mark all, wait for all.
-func (s scaleDown) run(ctx context.Context) ([]holdfast.Departure, error) {
+func (s scaleDown) run(ctx context.Context) ([]holdfast.DecommissionStatus, error) {
 	o, err := s.look(ctx)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (s scaleDown) run(ctx context.Context) ([]holdfast.Departure, error) {
 	}
 	if len(beyond) == 0 {
 		_, err := fmt.Fprintf(s.tell, "No member is called %s%d or higher: there is nothing to do.\n", s.prefix, s.replicas)
-		return []holdfast.Departure{}, err
+		return []holdfast.DecommissionStatus{}, err
 	}
 	if err := s.admissible(o, beyond); err != nil {
 		return nil, err

@@ -18,7 +18,7 @@ import (
 
 // serve runs a node on this machine's network and disk until ctx ends or the
 // node fails, and stops it gracefully.
-func serve(ctx context.Context, flags *config, extension Extension, s Surroundings) error {
+func serve(ctx context.Context, flags *config, extension Extension, s IOStreams) error {
 	cfg, err := flags.complete()
 	if err != nil {
 		return err
@@ -56,9 +56,9 @@ func serve(ctx context.Context, flags *config, extension Extension, s Surroundin
 		return errors.Join(err, node.Close())
 	}
 	log.Info("node is up", "name", node.Name(), "cluster", node.ClusterID(), "took", time.Since(started).Round(time.Millisecond))
-	warnOfOpenDoors(log, "http", node.ClientsAddr())
-	if cfg.OperatorToken == "" {
-		warnOfOpenDoors(log, "admin", node.OperatorsAddr())
+	warnOfOpenDoors(log, "http", node.HTTPAddr())
+	if cfg.AdminToken == "" {
+		warnOfOpenDoors(log, "admin", node.AdminAddr())
 	}
 	if flags.cluster.Insecure {
 		log.Warn("nodes talk without encryption, and without proof of who they are", "flag", "insecure-internal")
@@ -103,13 +103,13 @@ func greet(w io.Writer, cfg holdfast.Config, node *holdfast.Node) error {
 	if err != nil {
 		data = cfg.Dir
 	}
-	clients := "http://" + reachable(node.ClientsAddr())
+	clients := "http://" + reachable(node.HTTPAddr())
 	_, err = fmt.Fprintf(w, `Holdfast node %s is up. Stop it with Ctrl-C.
   operators  http://%s
   clients    %s
   data       %s
   try        curl %s
-`, node.Name(), reachable(node.OperatorsAddr()), clients, data, firstCall(cfg, clients))
+`, node.Name(), reachable(node.AdminAddr()), clients, data, firstCall(cfg, clients))
 	return err
 }
 

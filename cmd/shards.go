@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-func newShardsCommand(s Surroundings) *cobra.Command {
+func newShardsCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "shards",
 		Short: "List the shards with owners, replicas and moves under way",

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/inspect"
 )
 
-func newSQLCommand(s Surroundings) *cobra.Command {
+func newSQLCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sql",
 		Short: "Read, export, import and check the SQL databases of objects",
@@ -38,7 +38,7 @@ nor makes it wait.`,
 
 // databaseCommand completes a command whose Use is its name, CLASS, NAME and further arguments. run gets
 // the path of the object's database, and those arguments.
-func databaseCommand(s Surroundings, cmd *cobra.Command,
+func databaseCommand(s IOStreams, cmd *cobra.Command,
 	run func(ctx context.Context, node *adminClient, database string, args []string) error,
 ) *cobra.Command {
 	id := cmd.Flags().String("id", "", "the object's ID, instead of its name")
@@ -54,7 +54,7 @@ func databaseCommand(s Surroundings, cmd *cobra.Command,
 	})
 }
 
-func newSQLTablesCommand(s Surroundings) *cobra.Command {
+func newSQLTablesCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "tables CLASS NAME",
 		Short:   "List the tables, indexes, views and triggers of an object",
@@ -80,7 +80,7 @@ func newSQLTablesCommand(s Surroundings) *cobra.Command {
 	})
 }
 
-func newSQLQueryCommand(s Surroundings) *cobra.Command {
+func newSQLQueryCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "query CLASS NAME SQL",
 		Short:   "Run a read-only statement on an object's database, for at most 10 s",
@@ -106,7 +106,7 @@ func newSQLQueryCommand(s Surroundings) *cobra.Command {
 	})
 }
 
-func newSQLPlanCommand(s Surroundings) *cobra.Command {
+func newSQLPlanCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "plan CLASS NAME SQL",
 		Short:   "Show how SQLite would run a statement, and by which indexes",

@@ -31,7 +31,7 @@ func startSQLNode(t *testing.T) sqlNode {
 		}))
 	club.PrivateTables = []string{"secrets"}
 	node, err := holdfast.Start(t.Context(), holdfast.Config{
-		Dir: t.TempDir(), Operators: "127.0.0.1:0", Shards: 2, Classes: map[string]actor.Class{"Club": club}, Log: slog.New(slog.DiscardHandler),
+		Dir: t.TempDir(), AdminAddr: "127.0.0.1:0", Shards: 2, Classes: map[string]actor.Class{"Club": club}, Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func (n sqlNode) exec(name, query string) {
 // want runs a command of sql, and demands its exit code and a part of its output, whatever the spacing.
 func (n sqlNode) want(code int, text string, args ...string) {
 	n.t.Helper()
-	got, stdout, stderr := runCommand(n.t, map[string]string{"HOLDFAST_ADMIN": n.OperatorsAddr().String()}, append([]string{"sql"}, args...)...)
+	got, stdout, stderr := runCommand(n.t, map[string]string{"HOLDFAST_ADMIN": n.AdminAddr().String()}, append([]string{"sql"}, args...)...)
 	if output := stdout + stderr; got != code || !strings.Contains(strings.Join(strings.Fields(output), " "), text) {
 		n.t.Errorf("sql %q = %d, want %d and %q in:\n%s", args, got, code, text, output)
 	}

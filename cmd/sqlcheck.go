@@ -25,7 +25,7 @@ type sqlCheck struct {
 	Problems  []inspect.Checked `json:"problems"`
 }
 
-func newSQLCheckCommand(s Surroundings) *cobra.Command {
+func newSQLCheckCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Run PRAGMA integrity_check on every database of a node",

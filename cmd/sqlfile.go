@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/inspect"
 )
 
-func newSQLExportCommand(s Surroundings) *cobra.Command {
+func newSQLExportCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export CLASS NAME FILE",
 		Short: "Write an object's database to a new, ordinary SQLite file",
@@ -41,7 +41,7 @@ The object goes on meanwhile. Its keys and its alarm are not in the file.`,
 	})
 }
 
-func newSQLImportCommand(s Surroundings) *cobra.Command {
+func newSQLImportCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import CLASS NAME FILE",
 		Short: "Make a SQLite file the database of an object",

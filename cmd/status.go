@@ -33,7 +33,7 @@ type clusterSummary struct {
 	Problems  []string                  `json:"problems"`
 }
 
-func newStatusCommand(s Surroundings) *cobra.Command {
+func newStatusCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Say how the cluster is",

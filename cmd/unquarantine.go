@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-func newUnquarantineCommand(s Surroundings) *cobra.Command {
+func newUnquarantineCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "unquarantine [CLASS NAME]",
 		Short: "Let a quarantined object run again, or list those of a node",

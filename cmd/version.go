@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 )
 
-func newVersionCommand(s Surroundings, p Program) *cobra.Command {
+func newVersionCommand(s IOStreams, p Program) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Say which version this is",

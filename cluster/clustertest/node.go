@@ -78,10 +78,10 @@ func (n *Node) Begin() {
 	n.life, n.away = now, false
 	config := holdfast.Config{
 		Dir: "/data", Name: n.name, Shards: c.Shards,
-		Cluster: &holdfast.Cluster{Insecure: true, Expect: n.expect, GracePeriod: time.Hour},
+		Cluster: &holdfast.ClusterConfig{Insecure: true, BootstrapExpect: n.expect, GracePeriod: time.Hour},
 		Limits:  holdfast.Limits{IdleTimeout: 2 * time.Second},
 		Platform: holdfast.Platform{
-			Clients: now.host.Listen(n.name + ":80"), Operators: now.host.Listen(n.name + ":81"), Internal: now.host.Listen(n.name + ":7000"),
+			HTTPListener: now.host.Listen(n.name + ":80"), AdminListener: now.host.Listen(n.name + ":81"), PeerListener: now.host.Listen(n.name + ":7000"),
 			Dial: now.host.DialLink, Gossip: now.host.Gossip(), FS: n.Disk, Control: n.control,
 			Clock: func() time.Duration { return time.Since(c.begun) },
 		},

@@ -49,7 +49,7 @@ func runNode(ctx context.Context, p Program) (code int) {
 		proxy := wire.Proxy(m.Link)
 		platform.Dial, platform.Gossip = proxy.Dial, proxy.Gossip(gossip)
 	}
-	surroundings := cmd.Surroundings{LookupEnv: os.LookupEnv, Stdout: os.Stdout, Stderr: os.Stderr, Die: func() { os.Exit(1) }}
+	surroundings := cmd.IOStreams{LookupEnv: os.LookupEnv, Stdout: os.Stdout, Stderr: os.Stderr, Die: func() { os.Exit(1) }}
 	return cmd.Run(ctx, p.Program, os.Args[2:], command.OnPlatform(surroundings, platform))
 }
 

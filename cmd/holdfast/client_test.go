@@ -90,7 +90,7 @@ const (
 func command(t *testing.T, environment map[string]string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	code = cmd.Run(t.Context(), cmd.Program{Classes: objects.Classes()}, args, cmd.Surroundings{
+	code = cmd.Run(t.Context(), cmd.Program{Classes: objects.Classes()}, args, cmd.IOStreams{
 		LookupEnv: func(name string) (string, bool) { value, ok := environment[name]; return value, ok },
 		Stdout:    &out,
 		Stderr:    &errs,

@@ -68,7 +68,7 @@ func (l *large) configure(node string, c *holdfast.Config) {
 	number, _ := strconv.Atoi(strings.TrimPrefix(node, "n"))
 	c.Cluster.Zone = fmt.Sprint("zone-", number%scaleZones)
 	c.Cluster.GracePeriod = scaleGrace
-	c.Platform.Hooks = holdfast.Hooks{
+	c.Platform.Hooks = holdfast.TestHooks{
 		Cluster: l.count,
 		Host:    func(c *actor.Config) { c.Committer = batchKeeper{c.Committer, &l.first} },
 	}

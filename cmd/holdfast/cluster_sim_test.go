@@ -86,7 +86,7 @@ func (s *simulation) configure(node string, c *holdfast.Config) {
 	if s.classes != nil {
 		s.classes(node, c.Classes)
 	}
-	c.Platform.Hooks = holdfast.Hooks{
+	c.Platform.Hooks = holdfast.TestHooks{
 		Cluster: func(c *cluster.Config) {
 			s.flaws.breakCluster(c)
 			s.coverage.watch(node, &c.Events)

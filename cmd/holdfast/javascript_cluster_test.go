@@ -48,7 +48,7 @@ func withScripted(t *testing.T, level int, test func(c *scripted)) {
 			config.Log, config.Limits.IdleTimeout = slog.New(slog.DiscardHandler), time.Minute
 			config.Classes = map[string]actor.Class{}
 			config.FeatureLevel = c.level
-			attachment, err := script.Extend(cmd.Program{}, cmd.Surroundings{}).Configure(config)
+			attachment, err := script.Extend(cmd.Program{}, cmd.IOStreams{}).Configure(config)
 			c.check(err)
 			t.Cleanup(attachment.Close)
 			c.attached[node] = attachment

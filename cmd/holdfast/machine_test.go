@@ -56,7 +56,7 @@ func newMemMachine(t *testing.T) *machine {
 	m.cfg.Platform = holdfast.Platform{
 		FS: vfs.NewMem(), Control: control.NewMemoryStore(),
 		// In virtual time, in which days pass, every timer costs.
-		Hooks: holdfast.Hooks{Cluster: func(c *cluster.Config) { c.New.HeartbeatTimeout = time.Hour }},
+		Hooks: holdfast.TestHooks{Cluster: func(c *cluster.Config) { c.New.HeartbeatTimeout = time.Hour }},
 	}
 	return m
 }
@@ -73,15 +73,15 @@ func (m *machine) tryStart() error {
 	cfg := m.cfg
 	on := &cfg.Platform
 	if m.network != nil {
-		on.Clients, on.Operators = m.network.Listen("node:80"), m.network.Listen("node:81")
+		on.HTTPListener, on.AdminListener = m.network.Listen("node:80"), m.network.Listen("node:81")
 	} else {
-		on.Clients, on.Operators = loopback(m.t), loopback(m.t)
+		on.HTTPListener, on.AdminListener = loopback(m.t), loopback(m.t)
 	}
 	node, err := holdfast.Start(context.WithoutCancel(m.t.Context()), cfg)
 	if err != nil {
 		return err
 	}
-	m.node, m.url, m.operators = node, "http://"+node.ClientsAddr().String(), "http://"+node.OperatorsAddr().String()
+	m.node, m.url, m.operators = node, "http://"+node.HTTPAddr().String(), "http://"+node.AdminAddr().String()
 	return nil
 }
 

@@ -67,7 +67,7 @@ func waits(t *testing.T, args []string, reason string) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	log, done := &safeBuffer{}, make(chan int, 1)
 	go func() {
-		done <- cmd.Run(ctx, cmd.Program{Classes: objects.Classes()}, args, cmd.Surroundings{
+		done <- cmd.Run(ctx, cmd.Program{Classes: objects.Classes()}, args, cmd.IOStreams{
 			LookupEnv: func(string) (string, bool) { return "", false }, Stdout: io.Discard, Stderr: log,
 			Die: func() { t.Error("the node ended at once") },
 		})

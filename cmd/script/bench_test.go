@@ -23,14 +23,14 @@ func BenchmarkIncrement(b *testing.B) {
 	if err := build(b.Context(), io.Discard, dir, file, project.Options{}); err != nil {
 		b.Fatal(err)
 	}
-	e := Extend(cmd.Program{}, cmd.Surroundings{})
+	e := Extend(cmd.Program{}, cmd.IOStreams{})
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	e.AddFlags(flags)
 	if err := flags.Parse([]string{"--script", file}); err != nil {
 		b.Fatal(err)
 	}
 	config := holdfast.Config{
-		Dir: filepath.Join(dir, "node"), Classes: objects.Classes(), Clients: "127.0.0.1:0", Shards: 4, Log: slog.New(slog.DiscardHandler),
+		Dir: filepath.Join(dir, "node"), Classes: objects.Classes(), HTTPAddr: "127.0.0.1:0", Shards: 4, Log: slog.New(slog.DiscardHandler),
 	}
 	script, err := e.Configure(&config)
 	if err != nil {
@@ -53,7 +53,7 @@ func BenchmarkIncrement(b *testing.B) {
 			defer transport.CloseIdleConnections()
 			b.RunParallel(func(pb *testing.PB) {
 				for pb.Next() {
-					resp, err := (&http.Client{Transport: transport}).Post("http://"+node.ClientsAddr().String()+path, "", nil)
+					resp, err := (&http.Client{Transport: transport}).Post("http://"+node.HTTPAddr().String()+path, "", nil)
 					if err != nil {
 						b.Error(err)
 						return

@@ -27,7 +27,7 @@ main module, for a project file that names none. The bundle is evaluated before 
 A node follows the file. What is built into it again takes the place of what runs, without
 a restart: objects keep their data, alarms and hibernating sockets.`
 
-func newBuildCommand(s cmd.Surroundings) *cobra.Command {
+func newBuildCommand(s cmd.IOStreams) *cobra.Command {
 	var options project.Options
 	var output string
 	c := &cobra.Command{

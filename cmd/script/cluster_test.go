@@ -117,8 +117,8 @@ func (c *testCluster) must(args ...string) string {
 
 func testProgram() cmd.Program { return cmd.Program{Classes: objects.Classes(), Extend: Extend} }
 
-func surroundings(out, errs io.Writer) cmd.Surroundings {
-	return cmd.Surroundings{
+func surroundings(out, errs io.Writer) cmd.IOStreams {
+	return cmd.IOStreams{
 		LookupEnv: func(string) (string, bool) { return "", false }, Stdout: out, Stderr: errs, Die: func() { panic("a node ends at once") },
 	}
 }

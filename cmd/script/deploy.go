@@ -33,7 +33,7 @@ back, have the version from the cluster. They run without --script.`
 
 // deploying is the command deploy.
 type deploying struct {
-	surroundings cmd.Surroundings
+	surroundings cmd.IOStreams
 	options      project.Options
 
 	message     string
@@ -42,7 +42,7 @@ type deploying struct {
 	dryRun      bool
 }
 
-func newDeployCommand(s cmd.Surroundings) *cobra.Command {
+func newDeployCommand(s cmd.IOStreams) *cobra.Command {
 	d := &deploying{surroundings: s, options: project.Options{Output: s.Stderr}}
 	c := &cobra.Command{
 		Use:     "deploy [DIR|FILE]",

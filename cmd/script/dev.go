@@ -46,7 +46,7 @@ type development struct {
 	options project.Options
 }
 
-func newDevCommand(p cmd.Program, s cmd.Surroundings) *cobra.Command {
+func newDevCommand(p cmd.Program, s cmd.IOStreams) *cobra.Command {
 	d := &development{program: p, out: s.Stdout, log: s.Stderr, options: project.Options{Development: true, Output: s.Stderr}}
 	c := &cobra.Command{
 		Use:   "dev [DIR|FILE]",
@@ -129,15 +129,15 @@ func (d *development) start(ctx context.Context, data string, allow []netip.Pref
 	log := newDevLog(d.log)
 	s := newSite(newRuntime(js.Config{Log: log, ShowErrors: true}, outbound.Config{Allow: allow}), d.program.Classes, log)
 	node, err := holdfast.Start(ctx, holdfast.Config{
-		Dir: filepath.Join(data, "node"), Name: "dev", Classes: d.program.Classes, Clients: d.address, Shards: devShards,
-		Web: holdfast.Web{Front: s.front}, Log: quiet(log),
+		Dir: filepath.Join(data, "node"), Name: "dev", Classes: d.program.Classes, HTTPAddr: d.address, Shards: devShards,
+		HTTP: holdfast.HTTPConfig{Middleware: s.front}, Log: quiet(log),
 	})
 	if err != nil {
 		s.close()
 		return nil, nil, err
 	}
 	s.attach(node)
-	say(d.out, "http://%s  (Ctrl-C ends it)\n", node.ClientsAddr())
+	say(d.out, "http://%s  (Ctrl-C ends it)\n", node.HTTPAddr())
 	return s, func() error {
 		err := node.Close()
 		s.close()

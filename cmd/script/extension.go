@@ -22,13 +22,13 @@ import (
 )
 
 // Extend adds JavaScript to a program, as cmd.Program.Extend.
-func Extend(p cmd.Program, s cmd.Surroundings) cmd.Extension {
+func Extend(p cmd.Program, s cmd.IOStreams) cmd.Extension {
 	return &extension{program: p, surroundings: s, renewWithin: defaultRenewWithin}
 }
 
 type extension struct {
 	program      cmd.Program
-	surroundings cmd.Surroundings
+	surroundings cmd.IOStreams
 
 	file        string   // that has the bundle; "": the node runs what is deployed
 	allow       []string // networks that fetch reaches although they are not public
@@ -78,8 +78,8 @@ func (e *extension) Configure(config *holdfast.Config) (cmd.Attachment, error) {
 		listening := new(tap)
 		config.Log = listening.on(cmp.Or(config.Log, slog.Default()))
 		d := newDesk(e.newSite(config, allow), keys, listening)
-		config.Web.Front, config.Operations = d.site.front, d.operations()
-		maps.Copy(config.Operations, d.site.inspections(d.registry.stored))
+		config.HTTP.Middleware, config.AdminHandlers = d.site.front, d.operations()
+		maps.Copy(config.AdminHandlers, d.site.inspections(d.registry.stored))
 		return d, nil
 	}
 	f := &fileFollower{file: e.file}
@@ -88,7 +88,7 @@ func (e *extension) Configure(config *holdfast.Config) (cmd.Attachment, error) {
 		return nil, err
 	}
 	f.site = e.newSite(config, allow)
-	config.Web.Front, config.Operations = f.site.front, f.site.inspections(nil)
+	config.HTTP.Middleware, config.AdminHandlers = f.site.front, f.site.inspections(nil)
 	return f, nil
 }
 

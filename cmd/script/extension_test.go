@@ -27,14 +27,14 @@ func TestNodeFollowsItsFile(t *testing.T) {
 		}
 	}
 	write("first ")
-	e := Extend(cmd.Program{}, cmd.Surroundings{})
+	e := Extend(cmd.Program{}, cmd.IOStreams{})
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	e.AddFlags(flags)
 	if err := flags.Parse([]string{"--script", file}); err != nil {
 		t.Fatal(err)
 	}
 	config := holdfast.Config{
-		Dir: filepath.Join(dir, "node"), Classes: objects.Classes(), Clients: "127.0.0.1:0", Shards: 4, Log: slog.New(slog.DiscardHandler),
+		Dir: filepath.Join(dir, "node"), Classes: objects.Classes(), HTTPAddr: "127.0.0.1:0", Shards: 4, Log: slog.New(slog.DiscardHandler),
 	}
 	script, err := e.Configure(&config)
 	if err != nil {
@@ -49,7 +49,7 @@ func TestNodeFollowsItsFile(t *testing.T) {
 	if err := script.Attach(t.Context(), node); err != nil {
 		t.Fatal(err)
 	}
-	address := "http://" + node.ClientsAddr().String()
+	address := "http://" + node.HTTPAddr().String()
 	if got := get(t, address+"/?id=a"); got != "first 1" {
 		t.Errorf("the first answer is %q", got)
 	}
@@ -63,7 +63,7 @@ func TestConfigureRefuses(t *testing.T) {
 		"want a network as":       {"--script", "x", "--js-fetch-allow", "localhost"},
 		"make one by 'holdfast b": {"--script", "doc.go"},
 	} {
-		e := Extend(cmd.Program{}, cmd.Surroundings{})
+		e := Extend(cmd.Program{}, cmd.IOStreams{})
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 		e.AddFlags(flags)
 		if err := flags.Parse(args); err != nil {

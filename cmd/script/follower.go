@@ -46,7 +46,7 @@ const (
 func (f *follower) follow(ctx context.Context) {
 	retry := again
 	for ctx.Err() == nil {
-		documents, changed := f.site.node.Documents()
+		documents, changed := f.site.node.Metadata()
 		f.tap.listen(listeners(documents))
 		pause := idleLook
 		if err := f.look(ctx, documents); err == nil {
@@ -66,7 +66,7 @@ func (f *follower) follow(ctx context.Context) {
 }
 
 // look does what the documents say.
-func (f *follower) look(ctx context.Context, documents map[string]holdfast.Document) error {
+func (f *follower) look(ctx context.Context, documents map[string]holdfast.Metadata) error {
 	projects := make(map[string]*deployment.Project)
 	var errs []error
 	for name, document := range documents {

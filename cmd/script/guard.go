@@ -13,9 +13,9 @@ import (
 // ownAddresses returns what tells whether an address is the node's own, which fetch must not reach: on this machine its ports,
 // and any other port of an interface whose network is not allowed, since that may be a public one.
 func ownAddresses(config *holdfast.Config, allow []netip.Prefix) func(netip.AddrPort) bool {
-	listening := []string{config.Clients, config.Operators}
+	listening := []string{config.HTTPAddr, config.AdminAddr}
 	if c := config.Cluster; c != nil {
-		listening = append(listening, c.Internal, c.Gossip)
+		listening = append(listening, c.PeerAddr, c.GossipAddr)
 	}
 	return func(target netip.AddrPort) bool {
 		port := ":" + strconv.Itoa(int(target.Port()))

@@ -81,7 +81,7 @@ func explain(err error) error {
 		{deployment.ErrOvertaken, http.StatusConflict, "overtaken"},
 		{deployment.ErrPercent, http.StatusConflict, "percent"},
 		{deployment.ErrNoBundle, http.StatusNotFound, "no_bundle"},
-		{holdfast.ErrDocumentRefused, http.StatusConflict, "refused"},
+		{holdfast.ErrMetadataRejected, http.StatusConflict, "refused"},
 		{actor.ErrNotOwner, http.StatusServiceUnavailable, "later"},
 		{actor.ErrOutcomeUnknown, http.StatusServiceUnavailable, "unknown"},
 		{context.DeadlineExceeded, http.StatusServiceUnavailable, "unknown"},

@@ -26,14 +26,14 @@ const documentPrefix = "project/"
 
 // project returns what the cluster knows of a project.
 func (r registry) project(name string) (*deployment.Project, error) {
-	documents, _ := r.site.node.Documents()
+	documents, _ := r.site.node.Metadata()
 	return deployment.Decode(documents[documentPrefix+name].Body)
 }
 
 // names returns the projects of which the cluster knows, sorted.
 func (r registry) names() []string {
 	names := []string{}
-	documents, _ := r.site.node.Documents()
+	documents, _ := r.site.node.Metadata()
 	for name := range documents {
 		if project, ok := strings.CutPrefix(name, documentPrefix); ok {
 			names = append(names, project)
@@ -48,7 +48,7 @@ func (r registry) names() []string {
 // whoever asks it next meets that.
 func (r registry) change(ctx context.Context, name string, change func(p *deployment.Project) error) (*deployment.Project, error) {
 	for {
-		documents, _ := r.site.node.Documents()
+		documents, _ := r.site.node.Metadata()
 		document := documents[documentPrefix+name]
 		p, err := deployment.Decode(document.Body)
 		if err != nil {
@@ -64,8 +64,8 @@ func (r registry) change(ctx context.Context, name string, change func(p *deploy
 		if bytes.Equal(body, document.Body) {
 			return p, nil
 		}
-		err = r.site.node.WriteDocument(ctx, documentPrefix+name, document.Revision, body)
-		if err != nil && !errors.Is(err, holdfast.ErrDocumentChanged) {
+		err = r.site.node.PutMetadata(ctx, documentPrefix+name, document.Revision, body)
+		if err != nil && !errors.Is(err, holdfast.ErrMetadataConflict) {
 			return nil, err
 		}
 		if heard := r.hear(ctx, name, document.Revision); err == nil || heard != nil {
@@ -82,7 +82,7 @@ func (r registry) hear(ctx context.Context, name string, revision uint64) error 
 	ctx, cancel := context.WithTimeout(ctx, hearWithin)
 	defer cancel()
 	for {
-		documents, changed := r.site.node.Documents()
+		documents, changed := r.site.node.Metadata()
 		if documents[documentPrefix+name].Revision != revision {
 			return nil
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/deployment"
 )
 
-func newSecretCommand(s cmd.Surroundings) *cobra.Command {
+func newSecretCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "secret",
 		Short: "Change the secrets of a project that is deployed",
@@ -28,7 +28,7 @@ cluster keeps them encrypted by a key that is derived from its own.`,
 	return c
 }
 
-func newSecretPutCommand(s cmd.Surroundings) *cobra.Command {
+func newSecretPutCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "put NAME",
 		Short: "Set a secret to what comes from standard input",
@@ -46,14 +46,14 @@ and Workers have it in env from then on; they are renewed as by a deployment.`,
 	})
 }
 
-func newSecretDeleteCommand(s cmd.Surroundings) *cobra.Command {
+func newSecretDeleteCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{Use: "delete NAME", Short: "Delete a secret", Args: oneSecret}
 	return projectCommand(s, c, func(ctx context.Context, p *projectClient, args []string) error {
 		return p.changeSecret(ctx, http.MethodDelete, args[0], nil, "is gone")
 	})
 }
 
-func newSecretListCommand(s cmd.Surroundings) *cobra.Command {
+func newSecretListCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List the names of the secrets", Args: command.NoArgs}
 	return projectCommand(s, c, func(ctx context.Context, p *projectClient, _ []string) error {
 		var names []string

@@ -73,7 +73,7 @@ func (s *session) Read(_ context.Context, from int) (heard, error) {
 }
 
 // listeners returns those of the documents that still count.
-func listeners(documents map[string]holdfast.Document) map[string]listener {
+func listeners(documents map[string]holdfast.Metadata) map[string]listener {
 	all := make(map[string]listener)
 	for name, document := range documents {
 		var l listener
@@ -128,12 +128,12 @@ func (s sessions) listen(r *http.Request) (any, error) {
 		}
 		l.Object = object.ID().String()
 	}
-	documents, _ := s.site.node.Documents()
+	documents, _ := s.site.node.Metadata()
 	now := listeners(documents)
 	for name, document := range documents { // those whose listeners have gone without a word
 		if id, ok := strings.CutPrefix(name, listenerPrefix); ok && now[id] == (listener{}) {
-			err := s.site.node.WriteDocument(r.Context(), name, document.Revision, nil)
-			if err != nil && !errors.Is(err, holdfast.ErrDocumentChanged) {
+			err := s.site.node.PutMetadata(r.Context(), name, document.Revision, nil)
+			if err != nil && !errors.Is(err, holdfast.ErrMetadataConflict) {
 				return nil, err
 			}
 		}
@@ -148,7 +148,7 @@ func (s sessions) keepListening(ctx context.Context, id string, l listener, revi
 	if err != nil {
 		return err
 	}
-	return s.site.node.WriteDocument(ctx, listenerPrefix+id, revision, body)
+	return s.site.node.PutMetadata(ctx, listenerPrefix+id, revision, body)
 }
 
 // hearMore returns what the session has from a number on.
@@ -158,10 +158,10 @@ func (s sessions) hearMore(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, refused(http.StatusBadRequest, "bad_number", "from is the number that the last answer has as next.")
 	}
-	documents, _ := s.site.node.Documents()
+	documents, _ := s.site.node.Metadata()
 	if l, ok := listeners(documents)[id]; ok && time.Until(l.Until) < listenFor/2 {
 		err := s.keepListening(r.Context(), id, l, documents[listenerPrefix+id].Revision)
-		if err != nil && !errors.Is(err, holdfast.ErrDocumentChanged) {
+		if err != nil && !errors.Is(err, holdfast.ErrMetadataConflict) {
 			return nil, err
 		}
 	}
@@ -171,6 +171,6 @@ func (s sessions) hearMore(r *http.Request) (any, error) {
 // hangUp ends a session.
 func (s sessions) hangUp(r *http.Request) (any, error) {
 	name := listenerPrefix + r.PathValue("session")
-	documents, _ := s.site.node.Documents()
-	return struct{}{}, s.site.node.WriteDocument(r.Context(), name, documents[name].Revision, nil)
+	documents, _ := s.site.node.Metadata()
+	return struct{}{}, s.site.node.PutMetadata(r.Context(), name, documents[name].Revision, nil)
 }

@@ -73,7 +73,7 @@ func newSite(runtime *js.Runtime, native map[string]actor.Class, log *slog.Logge
 // attach gives the site its node, which has just started.
 func (s *site) attach(node *holdfast.Node) {
 	s.node = node
-	s.runtime.BoundHeaps(node.HeapLimit(), node.CountHeap)
+	s.runtime.BoundHeaps(node.HeapLimit(), node.AddHeapBytes)
 }
 
 // opened lets clients in: it is known what runs, if only that nothing does.
@@ -179,7 +179,7 @@ func (s *site) renew(last, next []running) {
 			is := now[class]
 			renewing.Go(func() {
 				// An error means that the node stops.
-				_ = s.node.Renew(ctx, class, func(id actor.ID) bool { return was.of(id[:]) != is.of(id[:]) })
+				_ = s.node.Reload(ctx, class, func(id actor.ID) bool { return was.of(id[:]) != is.of(id[:]) })
 			})
 		}
 	}

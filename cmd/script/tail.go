@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 )
 
-func newTailCommand(s cmd.Surroundings) *cobra.Command {
+func newTailCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "tail",
 		Short: "Show what the objects and Workers of a project say now",
@@ -50,7 +50,7 @@ level the nodes log. Ctrl-C ends it.`,
 var objectID = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // tail prints what is heard until ctx ends.
-func (u *projectClient) tail(ctx context.Context, s cmd.Surroundings, query url.Values) error {
+func (u *projectClient) tail(ctx context.Context, s cmd.IOStreams, query url.Values) error {
 	var id string
 	if err := u.call(ctx, http.MethodPost, "/log", query, &id); err != nil {
 		return err
@@ -87,7 +87,7 @@ func (u *projectClient) tail(ctx context.Context, s cmd.Surroundings, query url.
 }
 
 // print prints an entry: a line for people, or for programs.
-func (u *projectClient) print(ctx context.Context, s cmd.Surroundings, printer slog.Handler, e entry) error {
+func (u *projectClient) print(ctx context.Context, s cmd.IOStreams, printer slog.Handler, e entry) error {
 	if u.node.JSON {
 		line, err := json.Marshal(e)
 		if err != nil {

@@ -21,7 +21,7 @@ import (
 
 // projectCommand completes a command about a project that was deployed.
 func projectCommand(
-	s cmd.Surroundings, c *cobra.Command, run func(ctx context.Context, p *projectClient, args []string) error,
+	s cmd.IOStreams, c *cobra.Command, run func(ctx context.Context, p *projectClient, args []string) error,
 ) *cobra.Command {
 	name := c.Flags().String("project", "", "name of the project; may be left out while the cluster has only one")
 	return cmd.OperatorCommand(s, c, func(ctx context.Context, node *cmd.Operator, args []string) error {
@@ -44,7 +44,7 @@ func projectCommand(
 	})
 }
 
-func newVersionsCommand(s cmd.Surroundings) *cobra.Command {
+func newVersionsCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "versions",
 		Short: "List the versions of a project that was deployed",
@@ -76,7 +76,7 @@ func versionTable(p *deployment.Project) (t texttable.Table) {
 	return t
 }
 
-func newRollbackCommand(s cmd.Surroundings) *cobra.Command {
+func newRollbackCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rollback [VERSION]",
 		Short: "Run an earlier version of a project",

@@ -87,7 +87,7 @@ export default { fetch: (request, env) => env.COUNTER.getByName("x").fetch(reque
 }
 
 func TestOwnAddresses(t *testing.T) {
-	own := ownAddresses(&holdfast.Config{Operators: ":8081"}, []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")})
+	own := ownAddresses(&holdfast.Config{AdminAddr: ":8081"}, []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")})
 	for address, want := range map[string]bool{"127.0.0.9:8081": true, "0.0.0.0:8081": true, "127.0.0.1:81": false, "8.8.8.8:8081": false} {
 		if got := own(netip.MustParseAddrPort(address)); got != want {
 			t.Errorf("own(%s) = %v, want %v", address, got, want)

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-dev/holdfast"
 )
 
-// Surroundings are what a command has of its process.
-type Surroundings struct {
+// IOStreams are what a command has of its process.
+type IOStreams struct {
 	LookupEnv func(name string) (string, bool)
 	Stdin     io.Reader // what a command is given; nil: nothing
 	Stdout    io.Writer // what was asked for
@@ -26,13 +26,13 @@ type Surroundings struct {
 
 // OnPlatform returns surroundings in which parts of a node's machine are replaced. Only the module's own commands can
 // say so: it is how chaos has disks, clocks and networks fail.
-func OnPlatform(s Surroundings, platform holdfast.Platform) Surroundings {
+func OnPlatform(s IOStreams, platform holdfast.Platform) IOStreams {
 	s.platform = platform
 	return s
 }
 
 // PlatformOf returns the platform of OnPlatform; the zero value is the real machine.
-func PlatformOf(s Surroundings) holdfast.Platform { return s.platform }
+func PlatformOf(s IOStreams) holdfast.Platform { return s.platform }
 
 // UsageError is a mistake in how the command was called.
 type UsageError struct{ err error }

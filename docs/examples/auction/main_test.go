@@ -20,7 +20,7 @@ func TestTranscript(t *testing.T) {
 	go func() {
 		code := cmd.Run(ctx, cmd.Program{Name: "auction", Classes: classes()},
 			[]string{"--http", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", t.TempDir(), "--log-level", "error"},
-			cmd.Surroundings{
+			cmd.IOStreams{
 				LookupEnv: func(string) (string, bool) { return "", false }, Stdout: stdout, Stderr: t.Output(),
 				Die: func() { panic("the node has lost its disk") },
 			})

@@ -17,13 +17,13 @@ func TestWorkloads(t *testing.T) {
 	classes := objects.Classes()
 	maps.Copy(classes, Classes())
 	node, err := holdfast.Start(t.Context(), holdfast.Config{
-		Dir: t.TempDir(), Clients: "127.0.0.1:0", Operators: "127.0.0.1:0", Classes: classes, Log: slog.New(slog.DiscardHandler),
+		Dir: t.TempDir(), HTTPAddr: "127.0.0.1:0", AdminAddr: "127.0.0.1:0", Classes: classes, Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer node.Close()
-	door := workload.Door{Node: "node", URL: "http://" + node.ClientsAddr().String()}
+	door := workload.Door{Node: "node", URL: "http://" + node.HTTPAddr().String()}
 	run := workload.Begin(workload.Config{
 		Workloads: Workloads(), Clients: 2, Every: 5 * time.Millisecond, Timeout: 10 * time.Second, Seed: 1,
 		Doors: func() []workload.Door { return []workload.Door{door} },
@@ -54,7 +54,7 @@ func TestWorkloads(t *testing.T) {
 // Nodes without a class leave out the workloads that need it, and no other.
 func TestMissingClass(t *testing.T) {
 	node, err := holdfast.Start(t.Context(), holdfast.Config{
-		Dir: t.TempDir(), Clients: "127.0.0.1:0", Operators: "127.0.0.1:0", Classes: objects.Classes(), Log: slog.New(slog.DiscardHandler),
+		Dir: t.TempDir(), HTTPAddr: "127.0.0.1:0", AdminAddr: "127.0.0.1:0", Classes: objects.Classes(), Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -63,7 +63,7 @@ func TestMissingClass(t *testing.T) {
 	run := workload.Begin(workload.Config{
 		Workloads: []workload.Workload{alarms{}, counter{counters}}, Clients: 1, Every: time.Millisecond, Timeout: 10 * time.Second,
 		Doors: func() []workload.Door {
-			return []workload.Door{{Node: "node", URL: "http://" + node.ClientsAddr().String()}}
+			return []workload.Door{{Node: "node", URL: "http://" + node.HTTPAddr().String()}}
 		},
 	})
 	using, stop := context.WithTimeout(t.Context(), 200*time.Millisecond)
