@@ -56,8 +56,15 @@ func perform(t *testing.T, seed uint64, f flaws, play func(*plot) error) error {
 // stage plays a plot by the dice of a plan.
 func stage(t *testing.T, by plan, f flaws, play func(*plot) error) (r played) {
 	t.Helper()
+	logs := &trace{}
+	w := newWatchdog(func() string {
+		return fmt.Sprintf("%s, seed %d, plan %s (node logs: %s)", t.Name(), by.seed, by, (&playError{trace: logs}).keep(t))
+	})
+	defer w.watchOutside()()
 	clustertest.Bubble(t, func(t *testing.T) {
+		t.Cleanup(w.watchInside())
 		s := newSimulation(t, by.seed, f)
+		s.trace = logs
 		defer s.Close()
 		p := &plot{sim: s, plan: by}
 		err := play(p)
