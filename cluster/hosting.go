@@ -177,9 +177,7 @@ func (h *hosting) turn(shard placement.ShardID, g *group.Group, want table.Repli
 	if g != nil {
 		h.closing(shard, g)
 		h.replicas.groups[shard].Store(nil)
-		if err := g.Close(); err != nil {
-			return err
-		}
+		g.Close()
 		h.log.Debug("replica closed, its data goes", "shard", shard, "replica", g.ID().ServerID())
 	}
 	if err := h.sweep(shard, want.Number); err != nil {

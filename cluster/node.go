@@ -330,6 +330,7 @@ func (n *Node) Close() error {
 		return ErrClosed
 	}
 	n.phase = phaseClosed
+	defer time.AfterFunc(group.CloseTimeout, n.abortReplicas).Stop()
 	if d := n.duties.Load(); d != nil {
 		d.close()
 	}
@@ -337,7 +338,7 @@ func (n *Node) Close() error {
 	if n.host != nil {
 		n.host.Prompter.Close()
 		n.host.Snapshots.Close()
-		errs = append(errs, n.replicas.close())
+		n.replicas.close()
 	}
 	if n.control != nil {
 		errs = append(errs, n.control.Close())
@@ -352,4 +353,16 @@ func (n *Node) Close() error {
 		n.space.Close()
 	}
 	return errors.Join(append(errs, n.dir.Close())...)
+}
+
+// abortReplicas interrupts every wait for a Raft group, so that Close never depends on a quorum.
+func (n *Node) abortReplicas() {
+	if n.control != nil {
+		n.control.Abort()
+	}
+	if n.host != nil {
+		for _, g := range n.replicas.all() {
+			g.Abort()
+		}
+	}
 }

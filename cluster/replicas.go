@@ -134,7 +134,13 @@ func (r *replicas) giveAway(ctx context.Context) error {
 }
 
 // close stops all replicas.
-func (r *replicas) close() error { return r.each((*group.Group).Close) }
+func (r *replicas) close() {
+	var closing sync.WaitGroup
+	for _, g := range r.all() {
+		closing.Go(g.Close)
+	}
+	closing.Wait()
+}
 
 // each does something with all replicas at the same time.
 func (r *replicas) each(do func(*group.Group) error) error {

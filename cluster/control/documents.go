@@ -26,7 +26,7 @@ func (g *Group) Write(q table.Write) Answer {
 		}
 		return Answer{Leader: leader}
 	}
-	if err := g.raft.Barrier(0).Error(); err != nil {
+	if err := g.barrier(); err != nil {
 		return Answer{Refused: err.Error(), Later: true}
 	}
 	t := g.Table()

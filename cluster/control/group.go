@@ -153,12 +153,13 @@ func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 		g.port = port
 		port.Attach(g.raft.Raft)
 	} else if len(configuration.Servers) > 1 {
-		return errors.Join(errors.New("cluster: start control group: the cluster has other nodes: a network is needed"),
-			g.raft.Shutdown().Error())
+		g.raft.Close()
+		return errors.New("cluster: start control group: the cluster has other nodes: a network is needed")
 	}
 	if raftlib.NewMembership(configuration, 0, cfg.Me.ServerID()).Alone {
 		if err := g.raft.Campaign(); err != nil {
-			return errors.Join(fmt.Errorf("cluster: start control group: %w", err), g.raft.Shutdown().Error())
+			g.raft.Close()
+			return fmt.Errorf("cluster: start control group: %w", err)
 		}
 	}
 	return nil
@@ -222,7 +223,7 @@ func (g *Group) settle(ctx context.Context, cfg Config) (alone bool, err error) 
 	deadline, met := time.Now().Add(lonelyPatience*usual), false
 	report := time.Now().Add(max(firstReport, 2*cfg.Timeout))
 	for {
-		err := g.raft.Barrier(0).Error()
+		err := g.raft.WaitContext(ctx, g.raft.Barrier(0))
 		if err == nil || g.follows(dir) {
 			return false, nil
 		}
@@ -283,6 +284,9 @@ func (g *Group) form(cfg Config) error {
 	return nil
 }
 
+// barrier waits until all earlier entries are applied. It fails unless this replica is the leader.
+func (g *Group) barrier() error { return g.raft.Wait(g.raft.Barrier(0)) }
+
 // propose puts a command into the group's log and returns when the table has it.
 func (g *Group) propose(cmd table.Command) error {
 	data, err := table.EncodeCommand(cmd)
@@ -290,7 +294,7 @@ func (g *Group) propose(cmd table.Command) error {
 		return err
 	}
 	future := g.raft.Apply(data, 0)
-	if err := future.Error(); err != nil {
+	if err := g.raft.Wait(future); err != nil {
 		return fmt.Errorf("cluster: change the table: %w", err)
 	}
 	if reason, ok := future.Response().(string); !ok || reason != "" {
@@ -325,10 +329,13 @@ func (g *Group) configuration() (index uint64, committed bool) {
 	return now.Index, slices.Equal(now.Servers, raftlib.StoredServers(g.raft.GetConfiguration().Configuration()))
 }
 
+// Abort interrupts every call that is waiting for the replica. Close must still be called.
+func (g *Group) Abort() { g.raft.Abort() }
+
 // Close stops the replica.
 func (g *Group) Close() error {
-	err := g.raft.Shutdown().Error()
-	if err := errors.Join(err, g.close()); err != nil {
+	g.raft.Close()
+	if err := g.close(); err != nil {
 		return fmt.Errorf("cluster: close control group: %w", err)
 	}
 	return nil

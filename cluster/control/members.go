@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,7 +15,7 @@ import (
 )
 
 // stepControl brings the control group's configuration one step on.
-func (s *Steward) stepControl() (placement.StepKind, error) {
+func (s *Steward) stepControl(ctx context.Context) (placement.StepKind, error) {
 	r := s.group.raft
 	replicas := r.Replicas(s.group.me.ServerID(), s.group.port.Follower)
 	index, committed := s.group.configuration()
@@ -30,12 +31,8 @@ func (s *Steward) stepControl() (placement.StepKind, error) {
 	case placement.StepNone, placement.StepWait:
 		return kind, s.forget(nodes)
 	case placement.StepTransfer:
-		to, err := replica.Parse(id)
-		if err != nil {
-			return kind, err
-		}
 		s.log.Info("control group: hand over", "to", id)
-		return kind, r.LeadershipTransferToServer(id, to.Address()).Error()
+		return kind, s.group.handOver(ctx, id)
 	default:
 	}
 	s.log.Info("control group: change", "step", kind, "replica", id)
@@ -43,7 +40,7 @@ func (s *Steward) stepControl() (placement.StepKind, error) {
 	if err != nil {
 		return kind, err
 	}
-	if err := future.Error(); err != nil {
+	if err := r.Wait(future); err != nil {
 		return kind, fmt.Errorf("cluster: control group: %s %s: %w", kind, id, err)
 	}
 	return kind, nil

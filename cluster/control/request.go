@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
@@ -49,7 +51,7 @@ func (g *Group) Accept(q *table.Join, living func(replica.DirectoryID) bool) Ans
 		return Answer{Leader: leader}
 	}
 	// What the table says is only sure once everything before is applied.
-	if err := g.raft.Barrier(0).Error(); err != nil {
+	if err := g.barrier(); err != nil {
 		return Answer{Refused: err.Error()}
 	}
 	t := g.Table()
@@ -95,7 +97,7 @@ func (g *Group) Knows(q KnownRequest) Answer {
 	if !mine {
 		return Answer{Leader: leader}
 	}
-	if err := g.raft.Barrier(0).Error(); err != nil {
+	if err := g.barrier(); err != nil {
 		return Answer{Refused: err.Error(), Later: true}
 	}
 	t := g.Table()
@@ -112,7 +114,7 @@ func (g *Group) LetGo(q LeaveRequest) Answer {
 		}
 		return Answer{Leader: leader}
 	}
-	if err := g.raft.Barrier(0).Error(); err != nil {
+	if err := g.barrier(); err != nil {
 		return Answer{Refused: err.Error(), Later: true}
 	}
 	t := g.Table()
@@ -155,23 +157,15 @@ func (g *Group) GiveAway(ctx context.Context) error {
 	if _, mine := g.Leader(); !mine || len(g.raft.GetConfiguration().Configuration().Servers) < 2 {
 		return nil
 	}
-	return g.handOver(ctx)
+	return g.handOver(ctx, "")
 }
 
-// handOver gives the leadership of the control group to another voter. It does not
-// wait for the library's answer beyond ctx: see handovers.await in package group.
-func (g *Group) handOver(ctx context.Context) error {
+// handOver transfers the leadership of the control group to the given voter, or to any if to is empty.
+func (g *Group) handOver(ctx context.Context, to raft.ServerID) error {
 	timeout := time.Duration(g.Table().HeartbeatMS) * time.Millisecond
-	next, err := raftnet.Succession{Raft: g.raft.Raft, Port: g.port, Me: g.me.ServerID(), Timeout: timeout}.Find(ctx, "")
+	next, err := raftnet.Succession{Raft: g.raft.Raft, Port: g.port, Me: g.me.ServerID(), Timeout: timeout}.Find(ctx, to)
 	if err == nil {
-		answer := make(chan error, 1)
-		transfer := g.raft.LeadershipTransferToServer(next.ID, next.Address)
-		go func() { answer <- transfer.Error() }()
-		select {
-		case err = <-answer:
-		case <-ctx.Done():
-			err = context.Cause(ctx)
-		}
+		err = g.raft.WaitContext(ctx, g.raft.LeadershipTransferToServer(next.ID, next.Address))
 	}
 	if _, mine := g.Leader(); err == nil || !mine {
 		return nil // the next leader's election may come before the answer

@@ -113,7 +113,7 @@ func (s *Steward) run(ctx context.Context) {
 		}
 		// Everything that an earlier leader has decided comes first.
 		term := s.group.raft.CurrentTerm()
-		if err := s.group.raft.Barrier(0).Error(); err != nil {
+		if err := s.group.barrier(); err != nil {
 			s.pause(ctx, stewardPause)
 			continue
 		}
@@ -151,7 +151,7 @@ func (s *Steward) leads() bool {
 // prove proves that this node led the control group, in the term of its looks, at
 // a moment after the call began.
 func (s *Steward) prove() error {
-	if err := s.group.raft.Barrier(0).Error(); err != nil {
+	if err := s.group.barrier(); err != nil {
 		return fmt.Errorf("cluster: prove leadership of the control group: %w", err)
 	}
 	if !s.leads() {
@@ -184,7 +184,7 @@ func (s *Steward) look(ctx context.Context) (Moves, error) {
 	if err := s.markNodes(); err != nil {
 		return Moves{}, err
 	}
-	kind, err := s.stepControl()
+	kind, err := s.stepControl(ctx)
 	if err != nil {
 		return Moves{}, err
 	}

@@ -168,7 +168,7 @@ func (g *Group) Change(ctx context.Context, c Change) error {
 	if err != nil {
 		return err
 	}
-	if err := future.Error(); err != nil {
+	if err := g.raft.Wait(future); err != nil {
 		return fmt.Errorf("cluster: shard %d: %s %s: %w", g.shard, c.Kind, c.Replica, err)
 	}
 	return nil

@@ -59,7 +59,7 @@ func (c *checkpoints) take() {
 	index := c.snapshots.fsm.position.Load()
 	err := c.leaveTrail(entries, logBytes)
 	if err == nil {
-		err = c.raft.Snapshot().Error()
+		err = c.raft.Wait(c.raft.Snapshot())
 	}
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return

@@ -2,7 +2,6 @@ package group
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -172,7 +171,8 @@ func (g *Group) start(h *Host, cfg Config) error {
 	}
 	if g.members.now().Alone {
 		if err := g.raft.Campaign(); err != nil {
-			return errors.Join(fmt.Errorf("cluster: start shard %d: %w", g.shard, err), g.raft.Shutdown().Error())
+			g.raft.Close()
+			return fmt.Errorf("cluster: start shard %d: %w", g.shard, err)
 		}
 	}
 	if cfg.Opened != nil {
@@ -214,16 +214,21 @@ func (g *Group) stopped(index uint64, err error) {
 	g.proposals.signal()
 }
 
-// Close takes no more proposals, waits until those in flight have their answers,
-// and stops the replica.
-func (g *Group) Close() error {
+// CloseTimeout is how long a closing replica waits for proposals in flight. A leader whose
+// followers acknowledge heartbeats but store no entries would otherwise wait forever.
+const CloseTimeout = 2 * time.Second
+
+// Close rejects new proposals, waits up to CloseTimeout for those in flight, and stops the
+// replica. Proposals still in flight by then fail with ErrUnknown.
+func (g *Group) Close() {
+	defer time.AfterFunc(CloseTimeout, g.Abort).Stop()
 	g.keeper.close()
 	g.proposals.watch.Stop()
-	if err := g.raft.Shutdown().Error(); err != nil {
-		return fmt.Errorf("cluster: stop shard %d: %w", g.shard, err)
-	}
-	return nil
+	g.raft.Close()
 }
+
+// Abort interrupts every call that is waiting for the replica. Close must still be called.
+func (g *Group) Abort() { g.raft.Abort() }
 
 // ID names the replica.
 func (g *Group) ID() replica.ID { return g.me }

@@ -200,21 +200,11 @@ func (h *handovers) transfer(next *handover) {
 // errTransferSilent ends the wait for a transfer that the library does not answer.
 var errTransferSilent = errors.New("cluster: the transfer was not answered")
 
-// await returns the answer of a transfer. A leader of raft v1.8.0 that is deposed
-// while it hands over to a follower that is behind never answers, and the keeper has to go
-// on: the next ownership begins with it. Its own limit for a transfer is the
-// election time-out. The waiting goroutine ends with the replica at the latest.
+// await waits for a leadership transfer, for a limited time: the main loop may be blocked on the disk.
 func (h *handovers) await(transfer raft.Future) error {
-	answer := make(chan error, 1)
-	go func() { answer <- transfer.Error() }()
-	limit := time.NewTimer(transferTimeouts * h.timeout)
-	defer limit.Stop()
-	select {
-	case err := <-answer:
-		return err
-	case <-limit.C:
-		return errTransferSilent
-	}
+	ctx, cancel := context.WithTimeoutCause(context.Background(), transferTimeouts*h.timeout, errTransferSilent)
+	defer cancel()
+	return h.raft.WaitContext(ctx, transfer)
 }
 
 // transferTimeouts is for how many heartbeat time-outs a transfer is waited for.

@@ -198,9 +198,7 @@ func (r *installRun) survive(t *testing.T, fs vfs.FS, done bool) error {
 		return err
 	}
 	defer func() {
-		if err := g.Close(); err != nil {
-			t.Error(err)
-		}
+		g.Close()
 	}()
 	list, err := n.state.List(0)
 	if err != nil {

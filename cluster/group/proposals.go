@@ -20,6 +20,7 @@ const watchPeriod = time.Second
 // *raft.Raft but for the tests that lose entries on purpose.
 type proposer interface {
 	Apply(entry []byte, timeout time.Duration) raft.ApplyFuture
+	Wait(future raft.Future) error
 }
 
 // proposals are the batches of a shard that have no answer yet, and the ownership under
@@ -55,7 +56,7 @@ func newProposals(budget *Budget, room Room, alone func() bool, answered func(in
 // when the ownership becomes known.
 func (p *proposals) open(term uint64) (ownership uint64, ok bool) {
 	future := p.raft.Apply(appendOpen(nil, term), 0)
-	if future.Error() != nil || future.Response() != any(outcomeApplied) {
+	if p.raft.Wait(future) != nil || future.Response() != any(outcomeApplied) {
 		return 0, false
 	}
 	p.begin(future.Index(), term)
@@ -204,7 +205,7 @@ func (p *proposals) checkOldest() bool {
 	if oldest == nil || time.Since(oldest.start) < watchPeriod {
 		return true
 	}
-	return oldest.future.Error() == nil
+	return p.raft.Wait(oldest.future) == nil
 }
 
 // end ends the ownership and returns its number, or 0 if there was none: nothing more is
@@ -222,7 +223,7 @@ func (p *proposals) end(drain bool, failure func() error) (ownership uint64) {
 	flights := append([]*flight{}, p.queue.flights...)
 	p.mu.Unlock()
 	for _, f := range flights {
-		err := f.future.Error()
+		err := p.raft.Wait(f.future)
 		if err == nil { // the library calls it applied, and the state machine has not answered
 			err = errStopped
 			if cause := failure(); cause != nil {
@@ -260,7 +261,7 @@ func (p *proposals) drain(failure func() error) {
 			newest = p.queue.flights[n-1]
 		}
 		p.mu.Unlock()
-		if newest == nil || newest == waited || newest.future.Error() != nil || failure() != nil {
+		if newest == nil || newest == waited || p.raft.Wait(newest.future) != nil || failure() != nil {
 			return
 		}
 		waited = newest

@@ -17,6 +17,8 @@ type paperLog struct {
 	err     error
 }
 
+func (l *paperLog) Wait(future raft.Future) error { return future.Error() }
+
 func (l *paperLog) Apply(data []byte, _ time.Duration) raft.ApplyFuture {
 	e, err := decodeEntry(data)
 	if err != nil {

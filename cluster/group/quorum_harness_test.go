@@ -180,7 +180,7 @@ func (q *quorum) stop(i int) {
 	n.snapshots.Close()
 	errs := []error{n.mux.Close()}
 	if g := n.group.Load(); g != nil {
-		errs = append(errs, g.Close())
+		g.Close()
 	}
 	if err := errors.Join(append(errs, n.db.Close())...); err != nil {
 		q.t.Error(err)

@@ -92,7 +92,8 @@ func (tr *trio) open(id replica.ID, all raft.Configuration, f fault.Set) {
 
 func (tr *trio) close() {
 	for i := range tr.groups {
-		if err := errors.Join(tr.groups[i].Close(), tr.dbs[i].Close()); err != nil {
+		tr.groups[i].Close()
+		if err := tr.dbs[i].Close(); err != nil {
 			tr.t.Error(err)
 		}
 		tr.states[i].Close(tr.t)

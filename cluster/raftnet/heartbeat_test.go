@@ -68,7 +68,7 @@ func TestMuxHeartbeatPassesBy(t *testing.T) {
 		}
 		b.onHeartbeat = nil
 
-		// Busy with an append of the same leader, however long.
+		// Busy with an append of the same leader, for many heartbeat timeouts.
 		done := make(chan error, 1)
 		go func() {
 			done <- a.AppendEntries(b.me.ServerID(), "", &raft.AppendEntriesRequest{Term: 5, PrevLogEntry: 1, PrevLogTerm: 1},
@@ -76,7 +76,7 @@ func TestMuxHeartbeatPassesBy(t *testing.T) {
 		}()
 		rpc := b.next(t)
 		for range 5 {
-			time.Sleep(time.Second)
+			time.Sleep(time.Second / 2)
 			if !beat() {
 				t.Error("a heartbeat did not pass by an append that takes long")
 			}

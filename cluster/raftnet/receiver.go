@@ -168,6 +168,9 @@ func (r *receiver) deliver(in *inbound, late <-chan time.Time, passable bool) wi
 		return wire.Answer{Refused: wire.RefusedReplica}
 	}
 	work := &processing{ask: make(chan chan bool), over: make(chan struct{})}
+	if in.message.Kind == wire.MessageAppend {
+		work.stalledAt = time.Now().Add(stalledAppendTimeouts * r.cfg.Timeout)
+	}
 	defer close(work.over)
 	if passable {
 		r.inside.Store(work)
@@ -213,6 +216,9 @@ func (r *receiver) passHeartbeat(request *raft.AppendEntriesRequest, response ch
 	half := r.cfg.Timeout / 2
 	quiet := start.Sub(hooks.lastContact()) < half
 	inside := r.inside.Load()
+	if inside != nil && !inside.stalledAt.IsZero() && start.After(inside.stalledAt) {
+		return wire.Answer{Refused: wire.RefusedSilent}, true
+	}
 	busy := !quiet && inside != nil && inside.goesOn()
 	if !quiet && !busy || !r.follows(raft.ServerID(request.ID), request.Term) {
 		return wire.Answer{}, false
@@ -229,10 +235,17 @@ func (r *receiver) passHeartbeat(request *raft.AppendEntriesRequest, response ch
 	}
 }
 
+// stalledAppendTimeouts is how many heartbeat timeouts a follower may spend on one append before it
+// rejects heartbeats. A leader that needs this follower for its quorum then steps down, instead of
+// leading indefinitely without being able to commit.
+const stalledAppendTimeouts = 20
+
 // processing is a request that the library's main loop has taken.
 type processing struct {
 	ask  chan chan bool // the worker answers with whether the main loop is still at it
 	over chan struct{}  // closed when it is not
+
+	stalledAt time.Time // zero for a snapshot, whose duration depends on its size
 }
 
 // goesOn reports whether the main loop was at the request during the whole time up

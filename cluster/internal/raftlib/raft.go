@@ -1,6 +1,9 @@
 package raftlib
 
 import (
+	"context"
+	"errors"
+	"reflect"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -12,6 +15,9 @@ type Raft struct {
 	*raft.Raft
 
 	reloading sync.Mutex // held while the configuration is changed
+
+	aborted  context.Context //nolint:containedctx // canceled by Abort
+	shutdown func() raft.Future
 }
 
 // Start starts a replica.
@@ -22,7 +28,44 @@ func Start(conf *raft.Config, fsm raft.FSM, logs raft.LogStore, stable raft.Stab
 	if err != nil {
 		return nil, err
 	}
-	return &Raft{Raft: r}, nil
+	aborted, cancel := context.WithCancel(context.Background())
+	return &Raft{Raft: r, aborted: aborted, shutdown: sync.OnceValue(func() raft.Future {
+		defer cancel()
+		return r.Shutdown()
+	})}, nil
+}
+
+// Abort starts shutting the replica down and interrupts every Wait. It does not block.
+func (r *Raft) Abort() { r.shutdown() }
+
+// Close shuts the replica down, waits for its goroutines and closes its transport. It depends on
+// the local disk, but not on any peer.
+func (r *Raft) Close() {
+	r.shutdown().Error() //nolint:errcheck // always nil
+}
+
+// Wait returns the result of a future, or raft.ErrRaftShutdown once the replica is aborted, in
+// which case the outcome is unknown. Always use it instead of Future.Error: hashicorp/raft never
+// resolves the futures that are in its queues at shutdown. Only one goroutine may wait for a future.
+func (r *Raft) Wait(future raft.Future) error { return r.WaitContext(context.Background(), future) }
+
+// WaitContext is like Wait, but also gives up when ctx is done.
+func (r *Raft) WaitContext(ctx context.Context, future raft.Future) error {
+	interrupt := make(chan struct{})
+	giveUp := sync.OnceFunc(func() { close(interrupt) })
+	defer context.AfterFunc(ctx, giveUp)()
+	defer context.AfterFunc(r.aborted, giveUp)()
+	// Future.Error also selects on ShutdownCh, an exported field of an unexported type that nothing
+	// else reads. Calling Error on a helper goroutine instead would leak that goroutine. Futures
+	// without the field are already resolved.
+	if field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh"); field.CanSet() {
+		field.Set(reflect.ValueOf(interrupt))
+	}
+	err := future.Error()
+	if errors.Is(err, raft.ErrRaftShutdown) && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
 }
 
 // Campaign makes a replica that is the only voter stand for election at once,

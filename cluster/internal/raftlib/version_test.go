@@ -30,6 +30,7 @@ func TestVersionWasRead(t *testing.T) {
 		{"raft.go runFollower, ReloadConfig", "a shorter time-out makes a follower look at its last contact at once", "Campaign, the prompter"},
 		{"raft.go leaderLoop, leadershipTransfer", "a leader deposed during a transfer may never answer", "group: handover.go"},
 		{"raft.go dispatchLogs, api.go Apply", "which errors prove that an entry entered no log", "group: classify in proposals.go"},
+		{"future.go deferError", "Error, and nothing else, reads ShutdownCh", "Raft.WaitContext"},
 		{"api.go applyCh", "has room for MaxAppendEntries proposals", "group: launchLocked in proposals.go"},
 		{"api.go BootstrapCluster", "stores the term before the entry", "Bootstrap"},
 		{"api.go GetConfiguration", "leaves the index of the configuration 0", "group: membership.go, control: the table"},
