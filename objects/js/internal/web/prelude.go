@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-//go:embed prelude vendored
+//go:embed prelude
 var sources embed.FS
 
 // Prelude is the JavaScript half of this package, compiled. Any number of VMs of the process can use one at once.
@@ -29,11 +29,15 @@ func coreFiles() []string {
 	}
 }
 
-// partFiles returns the files of a part that is loaded at first use. Vendored ones see an object exports, as in Node.
+// partFiles returns the files of a part that is loaded at first use.
 func partFiles(name string) []string {
 	switch name {
 	case "streams":
-		return []string{"prelude/commonjs.js", "vendored/web-streams-polyfill/ponyfill.js", "prelude/streams.js"}
+		return []string{
+			"prelude/streams/support.js", "prelude/streams/readable.js", "prelude/streams/bytes.js", "prelude/streams/writable.js",
+			"prelude/streams/transform.js", "prelude/streams/pipe.js", "prelude/streams/body.js", "prelude/streams/codecs.js",
+			"prelude/streams/module.js",
+		}
 	case "form":
 		return []string{"prelude/form.js"}
 	case "subtle":
@@ -41,7 +45,7 @@ func partFiles(name string) []string {
 	case "intl":
 		return []string{"prelude/intl.js"}
 	case "urlpattern":
-		return []string{"prelude/commonjs.js", "vendored/urlpattern-polyfill/urlpattern.js", "prelude/urlpattern.js"}
+		return []string{"prelude/urlpattern.js"}
 	}
 	return nil
 }

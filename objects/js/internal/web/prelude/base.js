@@ -43,8 +43,8 @@ const text = (value) => `${value}`.toWellFormed();
 // sealed marks instances that the prelude makes without the checks of a public constructor.
 const internal = Symbol('internal');
 
-// finish makes a class look as WebIDL wants it: members enumerable, with a tag.
-function finish(Class, ...constants) {
+// applyWebIDL makes a class look as WebIDL wants it: members enumerable, with a tag.
+function applyWebIDL(Class, ...constants) {
 	const { prototype, name } = Class;
 	for (const key of Reflect.ownKeys(prototype)) {
 		if (key === 'constructor' || typeof key === 'symbol') continue;
@@ -58,8 +58,13 @@ function finish(Class, ...constants) {
 			Object.defineProperty(prototype, key, constant);
 		}
 	}
-	hide(globalThis, name, Class);
 	if (name !== 'DOMException') opaque(Class);
+}
+
+// finish calls applyWebIDL and defines the class as a global.
+function finish(Class, ...constants) {
+	applyWebIDL(Class, ...constants);
+	hide(globalThis, Class.name, Class);
 	return Class;
 }
 

@@ -17,7 +17,7 @@ class Payload {
 	constructor(source) { this.source = source; }
 
 	get stream() { return typeof this.source === 'object' && !(this.source instanceof ArrayBuffer) ? this.source : undefined; }
-	get disturbed() { return this.used || (this.stream !== undefined && this.stream._disturbed); }
+	get disturbed() { return this.used || (this.stream !== undefined && part('streams').isDisturbed(this.stream)); }
 	get locked() { return this.stream?.locked ?? false; }
 
 	// take returns the source for somebody who will use it up.
@@ -26,7 +26,7 @@ class Payload {
 		if (this.signal?.aborted) throw this.signal.reason;
 		if (this.used) throw new TypeError(usedText);
 		if (typeof source === 'object' && !(source instanceof ArrayBuffer)) {
-			if (source._disturbed) throw new TypeError(usedText);
+			if (part('streams').isDisturbed(source)) throw new TypeError(usedText);
 			if (source.locked) throw new TypeError('This ReadableStream is currently locked to a reader.');
 		}
 		this.used = true;
@@ -95,7 +95,7 @@ function payloadOf(value) {
 		return { __proto__: null, payload: new Payload(value.toString()), type: 'application/x-www-form-urlencoded;charset=UTF-8' };
 	}
 	if (parts.has('streams') && part('streams').isReadable(value)) {
-		if (value._disturbed) throw new TypeError('This ReadableStream is disturbed (has already been read from), and cannot be used as a body.');
+		if (part('streams').isDisturbed(value)) throw new TypeError('This ReadableStream is disturbed (has already been read from), and cannot be used as a body.');
 		if (value.locked) throw new TypeError('This ReadableStream is currently locked to a reader.');
 		return { __proto__: null, payload: new Payload(value) };
 	}

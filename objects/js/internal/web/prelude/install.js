@@ -15,7 +15,7 @@ for (const name of ['HTMLRewriter', 'EventSource']) {
 }
 
 Object.assign(shared, {
-	DOMException, Event, EventTarget, Headers, Payload, demand, finish, hide, ignore, internal, isBytes, isObject, missing, options, pairIterable, part,
+	DOMException, Event, EventTarget, Headers, Payload, URL, applyWebIDL, demand, finish, hide, ignore, internal, isBytes, isObject, missing, options, pairIterable, part,
 	rejected, resolved, text, timeOrigin, wantBytes, wantChunk, wantCopy, wantEnd, wantText,
 });
 

@@ -1,3 +1,0 @@
-// What the vendored file below takes for Node's way of exporting.
-const exports = {};
-const module = { exports };
