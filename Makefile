@@ -80,8 +80,12 @@ deploys: ## deploy JavaScript under load to a cluster with SOCKETS hibernating s
 	$(GO) test -count=1 -timeout=20m -run=TestDeployKeepsSockets ./cmd/script -sockets=$(SOCKETS) -v
 
 .PHONY: wpt
-wpt: ## run web-platform-tests on the web API of JavaScript, and compare with the known results
-	$(GO) test -count=1 -run=TestPlatformFiles ./objects/js/internal/web -wpt
+wpt: ## run web-platform-tests and compare with the expected results; WPT=their directory
+	$(GO) test -count=1 -run=TestPlatformFiles ./objects/js/internal/web -wpt='$(abspath $(or $(WPT),wpt))'
+
+.PHONY: npm-packages
+npm-packages: ## install the pinned npm packages that the JavaScript test programs import
+	cd cmd/script/testdata/programs && npm ci --no-audit --no-fund
 
 .PHONY: suite-js
 suite-js: ## run the suite of the classes on their JavaScript, deployed to three nodes in virtual time

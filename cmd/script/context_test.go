@@ -40,6 +40,7 @@ export default {
 
 func TestNodeCompat(t *testing.T) {
 	dir := t.TempDir()
+	linkPackages(t, dir)
 	writeProject(t, dir, `import { EventEmitter } from "node:events"
 import { Buffer as Imported } from "node:buffer"
 export class Counter {}

@@ -16,12 +16,29 @@ func program(t *testing.T, name string) string {
 	t.Helper()
 	// Nothing is written into the sources.
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/programs")); err != nil {
+	if err := os.CopyFS(filepath.Join(dir, name), os.DirFS("testdata/programs/"+name)); err != nil {
 		t.Fatal(err)
 	}
+	linkPackages(t, dir)
 	address, output := startDev(t, filepath.Join(dir, name))
 	expect(t, output, name+" runs")
 	return address
+}
+
+// linkPackages makes the npm packages of testdata/programs available to projects in dir. It skips
+// the test if they are not installed.
+func linkPackages(t *testing.T, dir string) {
+	t.Helper()
+	packages, err := filepath.Abs("testdata/programs/node_modules")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(packages); err != nil || testing.Short() {
+		t.Skip("needs npm packages: run make test-all")
+	}
+	if err := os.Symlink(packages, filepath.Join(dir, "node_modules")); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // asks demands the answer to a request. body is "" for none.

@@ -107,13 +107,16 @@ func platformScripts(root, file string) ([]string, error) {
 	return append(scripts, string(source)), nil
 }
 
-var wpt = flag.Bool("wpt", false, "run the web-platform-tests in testdata/wpt")
+var wpt = flag.String("wpt", "", "run the web-platform-tests in this `directory`")
 
 // TestPlatformFiles runs the files of web-platform-tests that testdata/platform.txt lists, in virtual time, and compares how many
 // tests of each pass and fail. A test that passes unexpectedly is a difference, too.
 func TestPlatformFiles(t *testing.T) {
-	if !*wpt {
+	if *wpt == "" {
 		t.Skip("make wpt runs it")
+	}
+	if _, err := os.Stat(filepath.Join(*wpt, "resources/testharness.js")); err != nil {
+		t.Fatalf("%v: run make wpt WPT=DIR; testdata/README.md describes the directory", err)
 	}
 	prelude, err := Compile()
 	if err != nil {
@@ -134,7 +137,7 @@ func TestPlatformFiles(t *testing.T) {
 		}
 		t.Run(file, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				passed, failed := countPlatform(t, prelude, "testdata/wpt", file)
+				passed, failed := countPlatform(t, prelude, *wpt, file)
 				if passed != wantPassed || len(failed) != wantFailed {
 					t.Errorf("%d pass and %d fail, want %d and %d:\n\t%s", passed, len(failed), wantPassed, wantFailed, strings.Join(failed, "\n\t"))
 				}
