@@ -122,17 +122,33 @@ func (p *Project) bundle(built *Built) error {
 		}
 		built.Bundle.Modules = append(built.Bundle.Modules, bundle.Module{Name: mainModule, Kind: bundle.ModuleJS, Body: file.Contents})
 	}
-	var inputs struct{ Inputs map[string]json.RawMessage }
-	if err := json.Unmarshal([]byte(result.Metafile), &inputs); err != nil {
+	var meta metafile
+	if err := json.Unmarshal([]byte(result.Metafile), &meta); err != nil {
 		return fmt.Errorf("project: what esbuild says of its inputs: %w", err)
 	}
-	for name := range inputs.Inputs {
+	for name := range meta.Inputs {
 		if !strings.Contains(name, ":") { // not of a plugin
 			built.Files = append(built.Files, filepath.Join(p.dir, filepath.FromSlash(name)))
 		}
 	}
 	slices.SortFunc(built.Bundle.Modules, func(a, b bundle.Module) int { return strings.Compare(a.Name, b.Name) })
-	return nil
+	return meta.checkBuffer()
+}
+
+// metafile is esbuild's report of the files that a build has read and written.
+type metafile struct {
+	Inputs  map[string]json.RawMessage
+	Outputs map[string]struct {
+		Inputs map[string]struct{ BytesInOutput int }
+	}
+}
+
+// checkBuffer returns an error if the output uses the global Buffer without its polyfill.
+func (m *metafile) checkBuffer() error {
+	if m.Outputs[mainModule].Inputs[missing+":"+bufferPlaceholder].BytesInOutput == 0 {
+		return nil
+	}
+	return buildError([]api.Message{polyfillNotInstalled("The global Buffer", "buffer")})
 }
 
 func (p *Project) buildOptions(imports *imports) api.BuildOptions {

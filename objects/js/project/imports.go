@@ -71,9 +71,11 @@ type imports struct {
 func (i *imports) plugin() api.Plugin {
 	return api.Plugin{Name: "holdfast", Setup: func(build api.PluginBuild) {
 		build.OnResolve(api.OnResolveOptions{Filter: `^cloudflare:`}, i.platform)
-		build.OnResolve(api.OnResolveOptions{Filter: "^" + nodeGlobals + "$"}, resolveProvided)
-		build.OnResolve(api.OnResolveOptions{Filter: `.*`, Namespace: provided}, resolveProvided)
-		build.OnResolve(api.OnResolveOptions{Filter: `^node:|^[a-z_]+(/promises)?$`}, i.node)
+		build.OnResolve(api.OnResolveOptions{Filter: "^" + nodeGlobals + "$"}, resolveGlobals)
+		builtins := api.OnResolveOptions{Filter: `^node:|^[a-z_]+(/promises)?$`}
+		build.OnResolve(builtins, func(args api.OnResolveArgs) (api.OnResolveResult, error) {
+			return i.node(build, args), nil
+		})
 		files := api.OnResolveOptions{Filter: `\.[A-Za-z0-9]+(\?module|\?raw)?$`}
 		build.OnResolve(files, func(args api.OnResolveArgs) (api.OnResolveResult, error) {
 			return i.file(build, args)
@@ -92,18 +94,21 @@ func (i *imports) platform(args api.OnResolveArgs) (api.OnResolveResult, error) 
 }
 
 // node replaces what only Node.js has. A package of the same name comes first.
-func (i *imports) node(args api.OnResolveArgs) (api.OnResolveResult, error) {
+func (i *imports) node(build api.PluginBuild, args api.OnResolveArgs) api.OnResolveResult {
 	name := strings.TrimPrefix(args.Path, "node:")
 	if !slices.Contains(nodeModules(), name) || (name == args.Path && i.installed(args.ResolveDir, name)) {
-		return api.OnResolveResult{}, nil
+		return api.OnResolveResult{}
+	}
+	if hasPolyfill(name) {
+		return i.resolvePolyfill(build, args, name)
 	}
 	if _, ok := nodeSource(name); ok {
 		i.mu.Lock()
 		defer i.mu.Unlock()
 		i.hooks = i.hooks || name == "async_hooks"
-		return api.OnResolveResult{Path: "node:" + name, Namespace: provided}, nil
+		return api.OnResolveResult{Path: "node:" + name, Namespace: provided}
 	}
-	return i.missing(args), nil
+	return i.missing(args)
 }
 
 func (i *imports) installed(from, name string) bool {

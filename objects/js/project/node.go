@@ -2,40 +2,62 @@ package project
 
 import (
 	"embed"
+	"fmt"
 	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
 )
 
-// nodeFiles are the modules of Node.js that a node has.
+// nodeFiles holds the Node.js modules that Holdfast implements itself.
 //
 //go:embed node
 var nodeFiles embed.FS
 
-// provided is the namespace of those modules in esbuild.
-const provided = "node"
+const (
+	// provided is the esbuild namespace of the modules in nodeFiles.
+	provided = "node"
+	// nodeGlobals is the injected module that defines the globals of nodejs_compat.
+	nodeGlobals = "holdfast:globals"
+	// bufferPlaceholder replaces the global Buffer if its npm package is not installed. Whether the
+	// sources use the global is known only after tree shaking; see metafile.checkBuffer.
+	bufferPlaceholder = "buffer-placeholder"
+)
 
-// nodeSource returns the source of a module of Node.js, by its name without node:.
+// nodeSource returns the source of a module in nodeFiles. The name has no "node:" prefix.
 func nodeSource(name string) (string, bool) {
 	source, err := nodeFiles.ReadFile("node/" + name + ".js")
-	if err != nil {
-		source, err = nodeFiles.ReadFile("node/vendored/" + name + "/index.js")
-	}
 	return string(source), err == nil
 }
 
-// nodeGlobals is the module that has the globals of nodejs_compat.
-const nodeGlobals = "holdfast:globals"
-
-// resolveProvided resolves that module, and the packages that the provided modules import.
-func resolveProvided(args api.OnResolveArgs) (api.OnResolveResult, error) {
-	name := args.Path[strings.IndexByte(args.Path, ':')+1:]
-	return api.OnResolveResult{Path: "node:" + name, Namespace: provided, SideEffects: api.SideEffectsFalse}, nil
+func resolveGlobals(api.OnResolveArgs) (api.OnResolveResult, error) {
+	return api.OnResolveResult{Path: "node:globals", Namespace: provided, SideEffects: api.SideEffectsFalse}, nil
 }
 
 func loadProvided(args api.OnLoadArgs) (api.OnLoadResult, error) {
-	source, _ := nodeSource(strings.TrimPrefix(args.Path, "node:")) // resolved, so it is there
+	source, _ := nodeSource(strings.TrimPrefix(args.Path, "node:")) // only existing modules are resolved
 	return api.OnLoadResult{Contents: &source, Loader: api.LoaderJS}, nil
+}
+
+// hasPolyfill reports whether a Node.js module is provided by the npm package of the same name.
+func hasPolyfill(name string) bool { return name == "buffer" || name == "events" }
+
+// resolvePolyfill resolves a Node.js module to its npm package. The search starts in the project's
+// directory, not the importer's, so that all importers share one copy.
+func (i *imports) resolvePolyfill(build api.PluginBuild, args api.OnResolveArgs, name string) api.OnResolveResult {
+	// The trailing slash selects the package instead of the built-in module.
+	found := build.Resolve(name+"/", api.ResolveOptions{ResolveDir: i.project.dir, Kind: args.Kind})
+	switch {
+	case len(found.Errors) == 0:
+		return api.OnResolveResult{Path: found.Path, SideEffects: api.SideEffectsFalse}
+	case args.Namespace == provided:
+		return api.OnResolveResult{Path: bufferPlaceholder, Namespace: missing, SideEffects: api.SideEffectsFalse}
+	default:
+		return api.OnResolveResult{Errors: []api.Message{polyfillNotInstalled("The module "+args.Path, name)}}
+	}
+}
+
+func polyfillNotInstalled(feature, name string) api.Message {
+	return api.Message{Text: fmt.Sprintf(`%s needs a polyfill that is not installed: run "npm install %s" in the project`, feature, name)}
 }
 
 // lowered has await call then(), which the engine otherwise does by itself. So node:async_hooks can see it. It makes an
