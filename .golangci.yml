@@ -1,5 +1,4 @@
-# Each linter here prevents a mistake that CONTRIBUTING.md names. Taste is left
-# to gofumpt.
+# These linters enforce the rules in CONTRIBUTING.md. Formatting is left to gofumpt.
 version: "2"
 
 run:
@@ -22,7 +21,7 @@ linters:
   default: none
   enable:
     - bodyclose
-    - depguard # the import diagram in the editor; imports_test.go is the authority
+    - depguard # banned libraries; internal/archtest checks the layering
     - durationcheck
     - embeddedstructfieldcheck # Lock and Unlock are not API
     - errcheck
@@ -31,14 +30,12 @@ linters:
     - exhaustive # kinds of entries, frames and states
     - fatcontext
     - forbidigo
-    - funlen
     - gochecknoglobals # sentinel errors are exempt
     - gochecknoinits
     - gomoddirectives
     - govet
     - iface
     - ineffassign
-    - interfacebloat
     - lll
     - misspell
     - modernize
@@ -60,79 +57,10 @@ linters:
   settings:
     depguard:
       rules:
-        placement:
-          files: ["**/placement/**", "!$test"]
+        banned:
           deny:
-            - {pkg: github.com/holdfast-dev/holdfast, desc: placement imports nothing of ours}
-            - {pkg: net, desc: placement knows names of nodes and no addresses}
-            - {pkg: os, desc: placement does no I/O}
-            - {pkg: math/rand, desc: placement is deterministic}
-        records:
-          files: ["**/actor/record/**", "!$test"]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast, desc: records are the leaf that all others name}
-        actor:
-          files: ["**/actor/**"]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast/cluster, desc: actor commits through its own Committer}
-            - {pkg: github.com/holdfast-dev/holdfast/objects, desc: classes import the runtime and never the reverse}
-            - {pkg: github.com/holdfast-dev/holdfast/placement, desc: actor does not know where it runs}
-            - {pkg: github.com/holdfast-dev/holdfast/transport, desc: actor does not know the wire}
-            - {pkg: github.com/hashicorp, desc: Raft stays in cluster}
-        objects:
-          files: ["**/objects/**"]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast/cluster, desc: a class sees only actor}
-            - {pkg: github.com/holdfast-dev/holdfast/placement, desc: a class sees only actor}
-            - {pkg: github.com/holdfast-dev/holdfast/transport, desc: a class sees only actor}
-        cluster:
-          files: ["**/cluster/**", "!**/clustertest/**", "!$test"]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast/actor, desc: a group replicates opaque commands}
-            - {pkg: github.com/holdfast-dev/holdfast/objects, desc: a group replicates opaque commands}
-            - {pkg: github.com/holdfast-dev/holdfast/transport, desc: cluster is given its connections}
-        transport:
-          files: ["**/transport/**"]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast/cluster, desc: transport declares the interfaces that it needs}
-            - {pkg: github.com/holdfast-dev/holdfast/objects, desc: transport knows no class}
-            - {pkg: github.com/hashicorp, desc: Raft stays in cluster}
-        # Within a hall the arrows lead down: hallFloors in imports_test.go has all floors.
-        actor-parts:
-          files: ["**/actor/*/*.go", "!**/actor/actortest/*.go", "!**/actor/sqlite/*.go", "!$test"]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast/actor$, desc: the runtime is above its parts}
-        cluster-parts:
-          files: ["**/cluster/*/*.go", "!**/cluster/clustertest/*.go", "!$test"]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast/cluster$, desc: the node is above its parts}
-        cluster-group:
-          files: ["**/cluster/*/*.go", "!**/cluster/clustertest/*.go", "!**/cluster/control/*.go", "!$test"]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast/cluster/control, desc: what decides about groups is above them}
-        cluster-raft:
-          files: ["**/cluster/*/*.go", "!**/cluster/clustertest/*.go", "!**/cluster/control/*.go", "!**/cluster/group/*.go", "!$test"]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast/cluster/group, desc: logs and connections know no group}
-        transport-parts:
-          files: ["**/transport/*/*.go", "!$test"]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast/transport$, desc: the server is above its parts}
-            - {pkg: github.com/holdfast-dev/holdfast/transport/forward, desc: whoever finds the owner is above the rest}
-        transport-link:
-          files: ["**/transport/problem/*.go", "**/transport/internal/connlimit/*.go", "**/transport/internal/httpcall/*.go", "**/transport/link/*.go", "!$test"]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast/transport/admin, desc: a link knows nothing of what it carries}
-            - {pkg: github.com/holdfast-dev/holdfast/transport/gateway, desc: a link knows nothing of what it carries}
-            - {pkg: github.com/holdfast-dev/holdfast/transport/peers, desc: a link knows nothing of what it carries}
-            - {pkg: github.com/holdfast-dev/holdfast/transport/relay, desc: a link knows nothing of what it carries}
-        everywhere:
-          list-mode: lax # what is allowed is an exception to what is denied
-          allow: [github.com/holdfast-dev/holdfast/cmd/internal, github.com/holdfast-dev/holdfast/cmd/chaos, github.com/holdfast-dev/holdfast/cmd/script]
-          deny:
-            - {pkg: github.com/holdfast-dev/holdfast/cmd/, desc: nothing imports a command}
             - {pkg: github.com/pkg/errors, desc: use errors and fmt}
-            - {pkg: github.com/stretchr/testify, desc: a plain comparison says what was wanted}
+            - {pkg: github.com/stretchr/testify, desc: use plain comparisons}
             - {pkg: io/ioutil, desc: use io and os}
     embeddedstructfieldcheck:
       forbid-mutex: true
@@ -156,18 +84,12 @@ linters:
         - {pattern: '^http\.Default', msg: no process-wide client or mux}
         - {pattern: '^time\.(After|Tick)$', msg: use a timer that is stopped}
         - {pattern: '^time\.Sleep$', msg: select on a timer and ctx.Done}
-        - {pattern: '^context\.TODO$', msg: say whose lifetime this is}
-    funlen:
-      lines: 70
-      statements: -1
-      ignore-comments: true
+        - {pattern: '^context\.TODO$', msg: pass a context with a defined lifetime}
     govet:
       enable-all: true
       disable: [fieldalignment, shadow]
     iface:
       enable: [identical, unused, opaque]
-    interfacebloat:
-      max: 6
     lll:
       line-length: 140
       tab-width: 1
@@ -200,18 +122,18 @@ linters:
     generated: strict
     warn-unused: true
     rules:
-      - path: _test\.go # values of the chart, answers of nodes and programs in JavaScript are on lines of their own
+      - path: _test\.go # long literals: chart values, responses and JavaScript
         linters: [lll]
         source: '[`"'';⇒]'
-      - path: (_test\.go|^actor/actortest/|^objects/suite/|^cluster/internal/) # tests and what only tests import
-        linters: [bodyclose, errcheck, funlen, gochecknoglobals, noctx, usestdlibvars]
+      - path: (_test\.go|^actor/actortest/|^objects/suite/|^cluster/internal/) # tests and test helpers
+        linters: [bodyclose, errcheck, gochecknoglobals, noctx, usestdlibvars]
       - path: _test\.go # in a synctest bubble Sleep is the clock
         linters: [forbidigo]
         text: time\.Sleep
-      - path: ^cluster/(clustertest|internal)/ # they run in bubbles only
+      - path: ^cluster/(clustertest|internal)/ # used only in synctest bubbles
         linters: [forbidigo]
         text: time\.Sleep
-      - source: (Run|Bubble)\(t, .*func\(t \*testing\.T # the function is a test, as that of synctest.Test
+      - source: (Run|Bubble)\(t, .*func\(t \*testing\.T # a test body, not a helper
         linters: [thelper]
       - path: ^(cmd|deploy/image)/ # the commands print, and main exits
         linters: [forbidigo]

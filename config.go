@@ -3,10 +3,13 @@ package holdfast
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,161 +21,171 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/control"
+	"github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/placement"
+	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// Config says what a node is. Only Classes must be given: the zero value of every
-// other field is a safe default. It is complete when [Start] gets it, and not
-// changed afterwards.
+// Config configures a node. Only Classes is required; the zero value of every other field is a safe
+// default. It must not be modified after it is passed to [Start].
 type Config struct {
-	// Dir is the directory of all that the node keeps. It is made if it is missing, and
-	// one node at a time uses it. "": holdfast-data.
+	// Dir is the data directory. It is created if necessary, and locked while the node runs.
+	// Default: "holdfast-data".
 	Dir string
-	// Name of the node, different for each node of a cluster. "": the one that Dir
-	// records, or else the host's.
+	// Name identifies the node and must be unique in the cluster. Default: the name recorded in
+	// Dir, or else the host name.
 	Name string
-	// Classes are what the objects run, by the name that their addresses have. nil is an error; a node that
-	// gets all its classes by [Node.SetClasses] has an empty map.
+	// Classes maps the class names used in object URLs to their implementations. It must not be
+	// nil; use an empty map if all classes come from [Node.SetClasses].
 	Classes map[string]actor.Class
 
-	// HTTPAddr is the address where clients are served, HTTP and WebSockets, as
-	// 127.0.0.1:8080. "": nowhere; serve [Node.Handler] yourself.
+	// HTTPAddr is the address of the public listener for HTTP and WebSocket clients, such as
+	// "127.0.0.1:8080". If it is empty, there is no listener and you can serve [Node.Handler]
+	// yourself.
 	HTTPAddr string
-	// AdminAddr is the address of health, metrics, and what the operators' commands ask. "": nowhere.
+	// AdminAddr is the address of the admin listener, which serves health probes, metrics and the
+	// admin API. If it is empty, there is no listener.
 	AdminAddr string
-	// OperatorToken, at least 16 bytes long, has to come with every request of operators
-	// but for health and metrics. "": those are served on loopback only.
+	// AdminToken is the bearer token for the admin API, at least 16 bytes long. Health probes and
+	// metrics do not require it. If it is empty, the admin API is available on loopback only.
 	AdminToken string
-	// AdminHandlers are what operators can ask of the program besides, served at Operators under the same
-	// token: functions by their pattern for [http.ServeMux], as "POST /projects/{name}/deploy".
+	// AdminHandlers adds endpoints to the admin API, keyed by [http.ServeMux] pattern, such as
+	// "POST /projects/{name}/deploy". They are protected by AdminToken.
 	AdminHandlers map[string]admin.Operation
 
-	// Cluster says how the node finds and trusts others. nil: it is alone and stays it.
+	// Cluster configures peer discovery and authentication. If it is nil, the node is standalone.
 	Cluster *ClusterConfig
-	// HTTP says whose browsers may call objects.
+	// HTTP configures host and origin checks, reverse proxies and middleware.
 	HTTP HTTPConfig
-	// Limits bound what clients may cost, and how long things take.
+	// Limits sets resource limits and timeouts.
 	Limits Limits
 
-	// Shards are the slices of the object space, a power of two. It is fixed when Dir is
-	// first used. 0: 32.
+	// Shards is the number of shards, a power of two. It cannot be changed after the cluster is
+	// created. Default: 32.
 	Shards int
-	// FeatureLevel is the newest whose forms of data the cluster may write. The level
-	// before, on one node, keeps an upgrade from becoming final. 0: the newest.
+	// FeatureLevel is the highest data format version that the cluster may write. Pin one node to
+	// the previous level during an upgrade to keep a downgrade possible. Default: the newest.
 	FeatureLevel int
 
-	// Build says which program this is, to operators. The zero value: see [ReadBuild].
+	// Build identifies the binary in status output and metrics. Default: [ReadBuildInfo].
 	Build BuildInfo
-	// Log gets what operators should know. nil: slog.Default().
+	// Log receives the node's log. Default: [slog.Default].
 	Log *slog.Logger
-	// Metrics gets the node's metrics, besides Operators. nil: nobody else.
+	// Metrics, if set, receives the node's metrics in addition to the admin listener.
 	Metrics prometheus.Registerer
-	// Platform takes the place of parts of the machine. The zero value: of none.
+	// Platform replaces the network, disk and clock, mainly for tests.
 	Platform Platform
 }
 
-// ClusterConfig says how a node finds and trusts others.
+// ClusterConfig configures how a node discovers and authenticates its peers.
 type ClusterConfig struct {
-	// Key is what nodes trust each other by, the same on all of them; see [NewKey].
+	// Key authenticates and encrypts peer traffic. All nodes must share it; see [NewKey].
 	Key *Key
-	// Certificates take the place of those that are derived from Key, which then
-	// encrypts gossip only. nil: Key does both.
+	// Certificates, if set, replaces the TLS certificates derived from Key. Key then encrypts only
+	// gossip.
 	Certificates *Key
-	// Insecure lets nodes talk without encryption and without proof of who they are. It is for
-	// tests, and for networks where nobody else is. Key and Certificates are nil then.
+	// Insecure disables peer authentication and encryption. Use it only in tests and on isolated
+	// networks. Key and Certificates must be nil.
 	Insecure bool
 
-	// Join are addresses or DNS names of other nodes' gossip. They are tried for ever,
-	// and a node that has any never forms a cluster alone.
+	// Join lists gossip addresses or DNS names of other nodes. They are retried indefinitely. A
+	// node with a non-empty Join never bootstraps a cluster alone.
 	Join []string
-	// BootstrapExpect is how many nodes form a new cluster together. It has no effect once Dir
-	// belongs to a cluster. 0: this one joins a cluster, or forms one alone if Join is empty.
+	// BootstrapExpect is the number of nodes that bootstrap a new cluster together. If it is 0, the
+	// node joins an existing cluster, or bootstraps alone if Join is empty. It is ignored once Dir
+	// belongs to a cluster.
 	BootstrapExpect int
 
-	// WaitForName has a node without a cluster whose name another one has wait until that
-	// one is gone. Otherwise its start fails.
+	// WaitForName makes a new node whose name is in use wait until the other node is gone, instead
+	// of failing to start.
 	WaitForName bool
 
-	// PeerAddr is the address for other nodes: replication, forwarded calls and sockets. "": 127.0.0.1:7000.
+	// PeerAddr is the address of the peer listener, which carries Raft, forwarded requests and
+	// relayed WebSockets. Default: "127.0.0.1:7000".
 	PeerAddr string
-	// GossipAddr is the address for membership, UDP and TCP. "": 127.0.0.1:7946.
+	// GossipAddr is the UDP and TCP address for membership gossip. Default: "127.0.0.1:7946".
 	GossipAddr string
-	// AdvertiseHost is the host or IP at which others reach both. "": as they listen, or
-	// else the machine's first private address.
+	// AdvertiseHost is the host name or IP at which peers reach both addresses. Default: the IP of
+	// PeerAddr, or the machine's first private IP if that is a wildcard.
 	AdvertiseHost string
 
-	// Zone is what may fail at once with this node: replicas are spread over zones.
+	// Zone is the node's failure domain. Replicas are spread across zones.
 	Zone string
-	// GracePeriod is how long a node must be gone until others take its replicas. 0: 10 minutes.
+	// GracePeriod is how long a node may be down before its replicas are rebuilt elsewhere.
+	// Default: 10 minutes.
 	GracePeriod time.Duration
 }
 
-// HTTPConfig says whose browsers may call objects, and who speaks for clients.
+// HTTPConfig configures how client requests are accepted and routed.
 type HTTPConfig struct {
-	// Hosts are names under which clients are served, besides those that no stranger can
-	// have, such as localhost: example.com, *.example.com, or * for any.
+	// Hosts lists the accepted Host headers, such as "example.com", "*.example.com" or "*". Names
+	// that are safe from DNS rebinding, such as localhost, are always accepted.
 	Hosts []string
-	// Origins are those of web pages, besides the node's own, that may call objects and
-	// open sockets, as https://example.com; * for all.
+	// Origins lists the origins that may send cross-origin requests and open WebSockets, such as
+	// "https://example.com" or "*".
 	Origins []string
-	// TrustedProxies are networks, as 10.0.0.0/8, of proxies in front of the node whose
-	// X-Forwarded-For or Forwarded says who the client is.
+	// TrustedProxies lists the networks of reverse proxies, such as "10.0.0.0/8", whose
+	// X-Forwarded-For or Forwarded header determines the client IP.
 	TrustedProxies []string
-	// Middleware returns the program that answers a client's request in place of an object; nil: the path says
-	// which object does. It reaches objects by [Object.Start]; a WebSocket passes through it as [Object.Do]
-	// says. Pages of all origins may call the program: it answers preflights, and says who may read its
-	// answers. Without Front there is no such program.
+	// Middleware, if set, can intercept client requests. It returns the handler for r, or nil to
+	// route r to an object by its path. The handler reaches objects with [Object.Do] or
+	// [Object.Start]. Origins does not apply to it: it must handle CORS itself, including preflight
+	// requests.
 	Middleware func(r *http.Request) http.Handler
 }
 
-// Limits bound what clients may cost, and how long things take.
+// Limits sets resource limits and timeouts. A zero field selects the default.
 type Limits struct {
-	// MemoryBytes is what clients, other nodes and calls under way may make the node hold.
-	// At the bound the client or call that holds most is ended. 0: half of ProcessBytes, or else 1 GiB.
+	// MemoryBytes is the memory budget for connections, requests, messages and responses. When it
+	// is exhausted, the largest consumer is dropped. Default: half of ProcessBytes, or else 1 GiB.
 	MemoryBytes int64
-	// ProcessBytes is how much memory the process may take. Near it the node hands its
-	// shards over and wants a restart. 0: what GOMEMLIMIT says, if it says anything.
+	// ProcessBytes is the memory limit of the process. At 90% of it the node drains itself and must
+	// be restarted. Default: GOMEMLIMIT, if set.
 	ProcessBytes uint64
-	// Objects in memory at a time. Beyond it the idle ones leave, then calls get 503. 0: 100,000.
+	// Objects is the maximum number of objects in memory. At the limit, idle objects are evicted,
+	// then requests get 503. Default: 100,000.
 	Objects int
-	// BodyBytes of a request; larger ones get 413. 0: 1 GiB.
+	// BodyBytes is the maximum size of a request body. Larger requests get 413. Default: 1 GiB.
 	BodyBytes int64
-	// MessageBytes of a message from a socket; a larger one closes it with 1009. 0: 8 MiB.
+	// MessageBytes is the maximum size of an incoming WebSocket message. A larger one closes the
+	// socket with code 1009. Default: 8 MiB.
 	MessageBytes int
 
-	// IdleTimeout is after which an object without events leaves memory; its state stays. 0: a minute.
+	// IdleTimeout is how long an idle object stays in memory. Default: 1 minute.
 	IdleTimeout time.Duration
-	// IdempotencyTTL is for which the answer to a call with an Idempotency-Key is kept. 0: 24 hours.
+	// IdempotencyTTL is how long the response to a request with an Idempotency-Key is stored.
+	// Default: 24 hours.
 	IdempotencyTTL time.Duration
-	// StopTimeout is how long Close waits for calls that run. 0: 20 s; negative: not at all.
+	// StopTimeout is how long shutdown waits for requests in flight. A negative value disables the
+	// wait. Default: 20 s.
 	StopTimeout time.Duration
-	// CloseSpread is the time over which Close closes the clients' sockets, so that they
-	// do not all come back at once. 0: a second; negative: none.
+	// CloseSpread is the period over which shutdown closes WebSockets, so that clients do not all
+	// reconnect at once. A negative value closes them together. Default: 1 s.
 	CloseSpread time.Duration
 }
 
-// Platform is what takes the place of parts of the machine: of its network, its disk,
-// its clock. What is nil or 0 is the real thing. Tests run whole clusters on it, see
-// package clustertest.
+// Platform replaces the operating system's network, disk and clock. A nil field selects the real
+// one. Package clustertest uses it to run whole clusters in memory.
 type Platform struct {
-	// Listeners in place of the addresses of Config and Cluster. The node closes them.
+	// These listeners replace HTTPAddr, AdminAddr and PeerAddr. The node closes them.
 	HTTPListener, AdminListener, PeerListener net.Listener
-	// Dial connects to the internal address of another node.
+	// Dial connects to another node's peer listener.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
-	// Gossip takes the place of UDP and TCP at Cluster.Gossip.
+	// Gossip replaces the UDP and TCP sockets at GossipAddr.
 	Gossip memberlist.Transport
-	// FS holds Dir, but for the control group.
+	// FS holds the data directory, except for the control group.
 	FS vfs.FS
-	// Control keeps the control group, and outlives the node.
+	// Control stores the control group's state. It must outlive the node.
 	Control control.Store
-	// Clock counts on while the machine sleeps; leases rest on it.
+	// Clock is the monotonic clock for leases. It must keep running while the machine is suspended.
 	Clock func() time.Duration
-	// Fatal ends the process at once, because nobody can say any more what the disk holds.
-	// It must not return. nil: panic.
+	// Fatal is called when an I/O error leaves the disk contents unknown. It must end the process
+	// and not return. Default: panic.
 	Fatal func(error)
-	// Hooks are for the tests of Holdfast itself.
-	Hooks TestHooks
+	// Hooks is reserved for Holdfast's own tests.
+	Hooks node.TestHooks
 }
 
 const (
@@ -185,8 +198,8 @@ const (
 	defaultGossip    = "127.0.0.1:7946"
 )
 
-// WithDefaults returns the configuration with what its zero values mean, but for those
-// that depend on the machine.
+// WithDefaults returns a copy of c with the defaults filled in, except for those that depend on the
+// machine.
 func (c Config) WithDefaults() Config {
 	c.Dir = cmp.Or(c.Dir, defaultDir)
 	c.Shards = cmp.Or(c.Shards, placement.DefaultShards)
@@ -216,11 +229,11 @@ func (c Config) WithDefaults() Config {
 }
 
 const (
-	maxNodeNameBytes = 64 // as cluster has it
+	maxNodeNameBytes = 64 // matches the limit in package cluster
 	nameCharacters   = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
 )
 
-// hostNodeName makes a node's name of the host's.
+// hostNodeName derives a valid node name from the host name.
 func hostNodeName() string {
 	host, err := os.Hostname()
 	if err != nil {
@@ -237,4 +250,138 @@ func hostNodeName() string {
 		name = name[:maxNodeNameBytes]
 	}
 	return cmp.Or(name, "node")
+}
+
+// Key is the credential with which nodes authenticate each other and encrypt their traffic. Create
+// one with [NewKey], or with [link.LoadKey] to reload it from a file.
+type Key = link.Key
+
+// NewKey derives a key from a shared secret of at least 32 bytes. For key rotation, secret may hold
+// two secrets on separate lines: the first is used and both are accepted.
+func NewKey(secret []byte) (*Key, error) { return link.NewKey(secret) }
+
+// FieldError reports an invalid [Config] field.
+type FieldError struct {
+	Field string // for example "Limits.Objects"
+	Err   error  // completes a sentence about the field: "is -1: want 1 to 100000000"
+}
+
+// Error implements error.
+func (e *FieldError) Error() string { return "holdfast: Config." + e.Field + " " + e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *FieldError) Unwrap() error { return e.Err }
+
+func fieldError(field, format string, args ...any) error {
+	return &FieldError{Field: field, Err: fmt.Errorf(format, args...)}
+}
+
+// Validate returns a [FieldError] for each invalid field, joined by [errors.Join]. [Start] calls
+// it.
+func (c Config) Validate() error {
+	c = c.WithDefaults()
+	l := c.Limits
+	errs := []error{
+		checkName(c.Name),
+		checkAddress("HTTPAddr", c.HTTPAddr),
+		checkAddress("AdminAddr", c.AdminAddr),
+		checkRange("Limits.IdleTimeout", l.IdleTimeout, 100*time.Millisecond, 24*time.Hour),
+		checkRange("Limits.IdempotencyTTL", l.IdempotencyTTL, time.Minute, 7*24*time.Hour),
+		checkRange("Limits.StopTimeout", max(l.StopTimeout, 0), 0, time.Hour),
+		checkRange("Limits.CloseSpread", max(l.CloseSpread, 0), 0, 5*time.Minute),
+		checkRange("Limits.Objects", l.Objects, 1, 100_000_000),
+		checkRange("Limits.BodyBytes", l.BodyBytes, 1, 1<<50),
+		checkRange("Limits.MessageBytes", l.MessageBytes, 1, link.MaxMessageBytes),
+		checkRange("FeatureLevel", c.FeatureLevel, 1, cluster.NewestFeatureLevel),
+		c.Cluster.validate(),
+	}
+	if c.Classes == nil {
+		errs = append(errs, fieldError("Classes",
+			"is nil: want a map of classes by name, which may be empty if you use Node.SetClasses"))
+	}
+	if l.MemoryBytes != 0 {
+		errs = append(errs, checkRange("Limits.MemoryBytes", l.MemoryBytes, node.MinMemoryBytes, 1<<50))
+	}
+	if c.HTTPAddr != "" && c.HTTPAddr == c.AdminAddr && !strings.HasSuffix(c.HTTPAddr, ":0") {
+		errs = append(errs, fieldError("AdminAddr", "is %q, the address of the public listener: want a different one", c.AdminAddr))
+	}
+	if err := placement.ValidateShards(c.Shards); err != nil {
+		errs = append(errs, fieldError("Shards", "is %d: %w", c.Shards, err))
+	}
+	if c.AdminToken != "" {
+		if _, err := admin.ParseToken([]byte(c.AdminToken)); err != nil {
+			errs = append(errs, fieldError("AdminToken", "cannot be used: %w", err))
+		}
+	}
+	server := c.HTTP.serverConfig()
+	if err := server.Validate(); err != nil {
+		errs = append(errs, fieldError("HTTP", "cannot be used: %w", err))
+	}
+	return errors.Join(errs...)
+}
+
+func (c *ClusterConfig) validate() error {
+	if c == nil {
+		return nil
+	}
+	errs := []error{
+		checkAddress("Cluster.PeerAddr", c.PeerAddr),
+		checkAddress("Cluster.GossipAddr", c.GossipAddr),
+		checkRange("Cluster.BootstrapExpect", c.BootstrapExpect, 0, 255),
+		checkRange("Cluster.GracePeriod", c.GracePeriod, time.Second, 30*24*time.Hour),
+	}
+	switch keys := c.Key != nil || c.Certificates != nil; {
+	case keys && c.Insecure:
+		errs = append(errs, fieldError("Cluster.Insecure", "is true, but a key is configured: want one or the other"))
+	case !keys && !c.Insecure:
+		errs = append(errs, fieldError("Cluster.Key",
+			"is nil: peers need a key to authenticate each other; call NewKey with the same 32 random bytes on every node"))
+	}
+	return errors.Join(errs...)
+}
+
+func checkAddress(field, address string) error {
+	if address == "" {
+		return nil
+	}
+	_, port, err := net.SplitHostPort(address)
+	if err == nil {
+		_, err = strconv.ParseUint(port, 10, 16)
+	}
+	if err != nil {
+		return fieldError(field, "is %q: want HOST:PORT, such as 127.0.0.1:8080: %w", address, err)
+	}
+	return nil
+}
+
+func checkRange[T int | int64 | time.Duration](field string, value, least, most T) error {
+	if value < least || value > most {
+		return fieldError(field, "is %v: want %v to %v", value, least, most)
+	}
+	return nil
+}
+
+// checkName keeps names printable and free of the characters that separate the parts
+// of a replica ID.
+func checkName(name string) error {
+	if name == "" {
+		return nil
+	}
+	if len(name) > maxNodeNameBytes || strings.Trim(name, nameCharacters) != "" || strings.ContainsAny(name[:1], ".-_") {
+		return fieldError("Name", "is %q: want 1 to %d letters, digits, '.', '-' or '_', beginning with a letter or digit", name, maxNodeNameBytes)
+	}
+	return nil
+}
+
+func (c Config) nodeConfig() *node.Config {
+	return &node.Config{
+		Dir: c.Dir, Name: c.Name, DefaultName: hostNodeName(), Classes: c.Classes, Shards: c.Shards, FeatureLevel: c.FeatureLevel,
+		HTTPAddr: c.HTTPAddr, HTTP: c.HTTP.serverConfig(), AdminAddr: c.AdminAddr, AdminToken: c.AdminToken, AdminHandlers: c.AdminHandlers,
+		Cluster: (*node.ClusterConfig)(c.Cluster), Limits: node.Limits(c.Limits), Platform: node.Platform(c.Platform),
+		Version: c.Build.Version, Revision: c.Build.Revision, GoVersion: c.Build.Go, Log: c.Log, Metrics: c.Metrics,
+	}
+}
+
+func (c HTTPConfig) serverConfig() transport.ServerConfig {
+	return transport.ServerConfig{TrustedProxies: c.TrustedProxies, Hosts: c.Hosts, Origins: c.Origins, Front: c.Middleware}
 }

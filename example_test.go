@@ -26,7 +26,7 @@ type Answer struct {
 	Points int
 }
 
-// Score adds points and returns the sum. The reply leaves when it is durable.
+// Score adds points and returns the total. The response is sent once the write is durable.
 func (q *Quiz) Score(ctx context.Context, in Answer) (int, error) {
 	total, _, err := actor.Get[int](ctx, q.storage, in.Player)
 	if err != nil {
@@ -36,7 +36,7 @@ func (q *Quiz) Score(ctx context.Context, in Answer) (int, error) {
 	return total, actor.Put(ctx, q.storage, in.Player, total)
 }
 
-// A node alone, and calls from the program around it.
+// This example starts a standalone node and calls an object from the same program.
 func Example() {
 	dir, err := os.MkdirTemp("", "quiz-")
 	if err != nil {
@@ -65,7 +65,7 @@ func Example() {
 	// 7 <nil>
 }
 
-// Objects as a part of a server that has pages of its own.
+// This example mounts the node in an existing HTTP server.
 func ExampleNode_Handler() {
 	dir, err := os.MkdirTemp("", "quiz-")
 	if err != nil {
@@ -87,7 +87,7 @@ func ExampleNode_Handler() {
 	mux.Handle("/live/", http.StripPrefix("/live", node.Handler()))
 	server := httptest.NewServer(mux)
 	defer server.Close()
-	defer node.Close() // before the server, which does not know of sockets
+	defer node.Close() // before the server, which does not track WebSockets
 
 	resp, err := http.Post(server.URL+"/live/objects/Quiz/friday/score", "application/json", strings.NewReader(`{"Player":"ada","Points":3}`))
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 // overviewOf returns a cluster of three nodes of which the third is down, and three
@@ -165,20 +165,20 @@ func TestDecommissionCommands(t *testing.T) {
 	}{
 		{
 			[]string{"decommission", "n2"},
-			holdfast.DecommissionStatus{Node: "n2", State: "leaving", Replicas: 21},
+			admin.DecommissionStatus{Node: "n2", State: "leaving", Replicas: 21},
 			"POST /nodes/n2/decommission?force=false", "21 replicas are left",
 		},
 		{
 			[]string{"decommission", "n2", "--force"},
-			holdfast.DecommissionStatus{Node: "n2", State: "leaving", Replicas: 21},
+			admin.DecommissionStatus{Node: "n2", State: "leaving", Replicas: 21},
 			"POST /nodes/n2/decommission?force=true", "21 replicas",
 		},
 		{
 			[]string{"recommission", "n2", "-o", "json"},
-			holdfast.DecommissionStatus{Node: "n2", State: "in", Replicas: 21},
+			admin.DecommissionStatus{Node: "n2", State: "in", Replicas: 21},
 			"POST /nodes/n2/recommission", `"state": "in"`,
 		},
-		{[]string{"drain"}, holdfast.DrainStatus{Draining: true}, "POST /drain", "drained"},
+		{[]string{"drain"}, admin.DrainStatus{Draining: true}, "POST /drain", "drained"},
 	} {
 		node := newFakeNode(t, http.StatusOK, tc.answer)
 		environment := map[string]string{"HOLDFAST_ADMIN_TOKEN_FILE": file, "HOLDFAST_FORCE": "true", "HOLDFAST_OUTPUT": "json"}

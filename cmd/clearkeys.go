@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 func newClearKeysCommand(s IOStreams) *cobra.Command {
@@ -34,7 +34,7 @@ by themselves after --idempotency-ttl.`,
 		return command.Usage(errors.New("clear-idempotency-keys wants CLASS and NAME, or CLASS and --id"))
 	}
 	return operatorCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
-		var done holdfast.ObjectRef
+		var done admin.ObjectRef
 		if err := node.Call(ctx, http.MethodPost, objectPath(args, *id, "clear-idempotency-keys"), &done); err != nil {
 			return err
 		}

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 func TestClearIdempotencyKeys(t *testing.T) {
-	done := holdfast.ObjectRef{Class: "Counter", Name: "a/b", ID: "c0ffee"}
+	done := admin.ObjectRef{Class: "Counter", Name: "a/b", ID: "c0ffee"}
 	for args, path := range map[string]string{
 		"Counter a/b":         "POST /objects/Counter/a%2Fb/clear-idempotency-keys",
 		"Counter --id c0ffee": "POST /ids/Counter/c0ffee/clear-idempotency-keys",

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/placement"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 func newDecommissionCommand(s IOStreams) *cobra.Command {
@@ -65,12 +65,12 @@ func newRecommissionCommand(s IOStreams) *cobra.Command {
 	})
 }
 
-func (c *adminClient) decommission(ctx context.Context, node placement.NodeID, force bool) (d holdfast.DecommissionStatus, err error) {
+func (c *adminClient) decommission(ctx context.Context, node placement.NodeID, force bool) (d admin.DecommissionStatus, err error) {
 	path := fmt.Sprintf("/nodes/%s/decommission?force=%t", url.PathEscape(string(node)), force)
 	return d, c.Call(ctx, http.MethodPost, path, &d)
 }
 
-func (c *adminClient) recommission(ctx context.Context, node placement.NodeID) (d holdfast.DecommissionStatus, err error) {
+func (c *adminClient) recommission(ctx context.Context, node placement.NodeID) (d admin.DecommissionStatus, err error) {
 	return d, c.Call(ctx, http.MethodPost, "/nodes/"+url.PathEscape(string(node))+"/recommission", &d)
 }
 
@@ -88,7 +88,7 @@ func oneNode(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-func writeDeparture(node *adminClient, d holdfast.DecommissionStatus) error {
+func writeDeparture(node *adminClient, d admin.DecommissionStatus) error {
 	switch d.State {
 	case "left":
 		return node.Printf(d, "%s has left the cluster. It may be stopped, and its data deleted.\n", d.Node)

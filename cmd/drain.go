@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 func newDrainCommand(s IOStreams) *cobra.Command {
@@ -29,7 +29,7 @@ SIGTERM does the same by itself; this is for who wants to look before the stop.`
 		},
 	}
 	return operatorCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
-		var d holdfast.DrainStatus
+		var d admin.DrainStatus
 		if err := node.Call(ctx, http.MethodPost, "/drain", &d); err != nil {
 			return err
 		}

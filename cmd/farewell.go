@@ -7,9 +7,9 @@ import (
 	"io"
 	"time"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/placement"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 // farewell waits until nodes that are being decommissioned have left.
@@ -27,7 +27,7 @@ var (
 
 // leaver is a node that is waited for.
 type leaver struct {
-	holdfast.DecommissionStatus
+	admin.DecommissionStatus
 
 	stays time.Time // since when all who answer say that it stays; zero: they do not
 }
@@ -35,10 +35,10 @@ type leaver struct {
 // wait returns when the cluster does not know the nodes any more, or says that they
 // have left. Where nobody but nodes that are out of the cluster answer, each is
 // believed what it says of itself.
-func (f farewell) wait(ctx context.Context, nodes []placement.NodeID) ([]holdfast.DecommissionStatus, error) {
+func (f farewell) wait(ctx context.Context, nodes []placement.NodeID) ([]admin.DecommissionStatus, error) {
 	all := make([]leaver, len(nodes))
 	for i, node := range nodes {
-		all[i].DecommissionStatus = holdfast.DecommissionStatus{Node: node, Replicas: -1} // nothing is told of it yet
+		all[i].DecommissionStatus = admin.DecommissionStatus{Node: node, Replicas: -1} // nothing is told of it yet
 	}
 	for {
 		o, err := f.look(ctx)
@@ -97,19 +97,19 @@ func (f farewell) follow(l *leaver, o cluster.Overview) error {
 	return err
 }
 
-func departures(all []leaver) []holdfast.DecommissionStatus {
-	list := make([]holdfast.DecommissionStatus, len(all))
+func departures(all []leaver) []admin.DecommissionStatus {
+	list := make([]admin.DecommissionStatus, len(all))
 	for i, l := range all {
 		list[i] = l.DecommissionStatus
 	}
 	return list
 }
 
-func departureOf(o cluster.Overview, name placement.NodeID) holdfast.DecommissionStatus {
+func departureOf(o cluster.Overview, name placement.NodeID) admin.DecommissionStatus {
 	for _, n := range o.Nodes {
 		if n.Name == name {
-			return holdfast.DecommissionStatus{Node: name, State: n.State, Replicas: n.Replicas}
+			return admin.DecommissionStatus{Node: name, State: n.State, Replicas: n.Replicas}
 		}
 	}
-	return holdfast.DecommissionStatus{Node: name, State: "left"}
+	return admin.DecommissionStatus{Node: name, State: "left"}
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 // maxReplicas bounds --replicas; it is far more than a cluster has nodes.
@@ -68,7 +68,7 @@ that was begun goes on by itself.
 
 // scaledDown is what a scale-down has come to. Its JSON form is stable.
 type scaledDown struct {
-	Nodes []holdfast.DecommissionStatus `json:"nodes"` // that have left, the highest number first
+	Nodes []admin.DecommissionStatus `json:"nodes"` // that have left, the highest number first
 }
 
 func validatePrefix(prefix string) error {

@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
 	"github.com/holdfast-dev/holdfast/placement"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 // row is a cluster of members in a row, of which the address of all reaches now one
@@ -72,32 +72,32 @@ func (r *row) overview(context.Context) (cluster.Overview, error) {
 	return o, nil
 }
 
-func (r *row) set(name placement.NodeID, verb, state string) (holdfast.DecommissionStatus, error) {
+func (r *row) set(name placement.NodeID, verb, state string) (admin.DecommissionStatus, error) {
 	for i := range r.nodes {
 		if n := &r.nodes[i]; n.Name == name && n.State != "left" {
 			if string(name) == r.refuse && state == "leaving" {
-				return holdfast.DecommissionStatus{}, &operator.AnswerError{Status: http.StatusConflict, Code: "refused", Message: "Refused: not this one."}
+				return admin.DecommissionStatus{}, &operator.AnswerError{Status: http.StatusConflict, Code: "refused", Message: "Refused: not this one."}
 			}
 			r.log = append(r.log, verb+" "+string(name))
 			n.State = state
-			return holdfast.DecommissionStatus{Node: name, State: state, Replicas: n.Replicas}, nil
+			return admin.DecommissionStatus{Node: name, State: state, Replicas: n.Replicas}, nil
 		}
 	}
-	return holdfast.DecommissionStatus{}, &operator.AnswerError{Status: http.StatusNotFound, Code: "unknown_node"}
+	return admin.DecommissionStatus{}, &operator.AnswerError{Status: http.StatusNotFound, Code: "unknown_node"}
 }
 
 func (r *row) scaleDown(replicas int, force bool) (scaleDown, *bytes.Buffer) {
 	out := new(bytes.Buffer)
 	return scaleDown{
 		drainWatcher: testWatcher(r.overview), prefix: "h-", replicas: replicas, force: force, tell: out,
-		decommission: func(_ context.Context, node placement.NodeID, _ bool) (holdfast.DecommissionStatus, error) {
+		decommission: func(_ context.Context, node placement.NodeID, _ bool) (admin.DecommissionStatus, error) {
 			if r.deaf > 0 {
 				r.deaf--
-				return holdfast.DecommissionStatus{}, errAway
+				return admin.DecommissionStatus{}, errAway
 			}
 			return r.set(node, "let go", "leaving")
 		},
-		recommission: func(_ context.Context, node placement.NodeID) (holdfast.DecommissionStatus, error) {
+		recommission: func(_ context.Context, node placement.NodeID) (admin.DecommissionStatus, error) {
 			return r.set(node, "take back", "in")
 		},
 	}, out

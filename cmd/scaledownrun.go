@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/placement"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 // scaleDown takes the members of a row (holdfast-0, holdfast-1, …) from a number on
@@ -26,13 +26,13 @@ type scaleDown struct {
 	force    bool
 	tell     io.Writer
 
-	decommission func(ctx context.Context, node placement.NodeID, force bool) (holdfast.DecommissionStatus, error)
-	recommission func(ctx context.Context, node placement.NodeID) (holdfast.DecommissionStatus, error)
+	decommission func(ctx context.Context, node placement.NodeID, force bool) (admin.DecommissionStatus, error)
+	recommission func(ctx context.Context, node placement.NodeID) (admin.DecommissionStatus, error)
 }
 
 // run returns when all members beyond the number have left. The order is: look,
 // refuse what would be refused half way, mark all, wait for all.
-func (s scaleDown) run(ctx context.Context) ([]holdfast.DecommissionStatus, error) {
+func (s scaleDown) run(ctx context.Context) ([]admin.DecommissionStatus, error) {
 	o, err := s.look(ctx)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (s scaleDown) run(ctx context.Context) ([]holdfast.DecommissionStatus, erro
 	}
 	if len(beyond) == 0 {
 		_, err := fmt.Fprintf(s.tell, "No member is called %s%d or higher: there is nothing to do.\n", s.prefix, s.replicas)
-		return []holdfast.DecommissionStatus{}, err
+		return []admin.DecommissionStatus{}, err
 	}
 	if err := s.admissible(o, beyond); err != nil {
 		return nil, err

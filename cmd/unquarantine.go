@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 func newUnquarantineCommand(s IOStreams) *cobra.Command {
@@ -38,13 +38,13 @@ Without an object, list those that are quarantined in the shards that the node o
 	}
 	return operatorCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
 		if len(args) == 0 {
-			var q holdfast.Quarantine
+			var q admin.QuarantineList
 			if err := node.Call(ctx, http.MethodGet, "/quarantine", &q); err != nil {
 				return err
 			}
 			return node.Print(q, quarantineTable(q).Write)
 		}
-		var done holdfast.ObjectRef
+		var done admin.ObjectRef
 		if err := node.Call(ctx, http.MethodPost, objectPath(args, *id, "clear-quarantine"), &done); err != nil {
 			return err
 		}
@@ -52,9 +52,9 @@ Without an object, list those that are quarantined in the shards that the node o
 	})
 }
 
-func label(o holdfast.ObjectRef) string { return cmp.Or(o.Name, o.ID) }
+func label(o admin.ObjectRef) string { return cmp.Or(o.Name, o.ID) }
 
-func quarantineTable(q holdfast.Quarantine) (t texttable.Table) {
+func quarantineTable(q admin.QuarantineList) (t texttable.Table) {
 	t.Add("CLASS", "NAME", "ID", "STRIKES", "UNTIL")
 	for _, o := range q.Objects {
 		t.Add(o.Class, o.Name, o.ID, o.Strikes, o.Until.Format(time.RFC3339))

@@ -6,16 +6,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 func TestUnquarantine(t *testing.T) {
-	view := holdfast.Quarantine{Objects: []holdfast.Quarantined{{
+	view := admin.QuarantineList{Objects: []admin.QuarantinedObject{{
 		Class: "ChatRoom", Name: "a/b", ID: "c0ffee", Strikes: 2,
 		Until: time.Unix(0, 0).UTC(),
 	}}}
-	done := holdfast.ObjectRef{Class: "ChatRoom", Name: "a/b", ID: "c0ffee"}
+	done := admin.ObjectRef{Class: "ChatRoom", Name: "a/b", ID: "c0ffee"}
 	for args, tc := range map[string]struct {
 		answer     any
 		path, want string
@@ -24,7 +24,7 @@ func TestUnquarantine(t *testing.T) {
 		" -o json":      {view, "GET /quarantine", `"until": "1970-01-01T00:00:00Z"`},
 		" ChatRoom a/b": {done, "POST /objects/ChatRoom/a%2Fb/clear-quarantine", "ChatRoom a/b has no strikes any more"},
 		" ChatRoom --id c0ffee": {
-			holdfast.ObjectRef{Class: "ChatRoom", ID: "c0ffee"},
+			admin.ObjectRef{Class: "ChatRoom", ID: "c0ffee"},
 			"POST /ids/ChatRoom/c0ffee/clear-quarantine", "ChatRoom c0ffee has no strikes",
 		},
 		" ChatRoom a/b -o json":    {done, "POST /objects/ChatRoom/a%2Fb/clear-quarantine", `"id": "c0ffee"`},

@@ -15,10 +15,10 @@ import (
 
 	actorfault "github.com/holdfast-dev/holdfast/actor/fault"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/placement"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 // Times of the bomb: it runs for long, and the crash is in the middle.
@@ -113,14 +113,14 @@ func (b *bombing) run() error {
 	if err := b.refused(other); err != nil {
 		return err
 	}
-	var view holdfast.Quarantine
+	var view admin.QuarantineList
 	if err := b.admin(http.MethodGet, owner, "/quarantine", &view); err != nil {
 		return err
 	}
 	if len(view.Objects) != 1 || view.Objects[0].Class != "Bomb" || view.Objects[0].Name != "x" || view.Objects[0].Strikes != 2 {
 		return fmt.Errorf("the owner lists %+v, want Bomb x with 2 strikes", view.Objects)
 	}
-	var done holdfast.ObjectRef
+	var done admin.ObjectRef
 	if err := b.admin(http.MethodPost, other, "/objects/Bomb/x/clear-quarantine", &done); err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects"
 	"github.com/holdfast-dev/holdfast/placement"
 )
@@ -68,7 +69,7 @@ func (l *large) configure(node string, c *holdfast.Config) {
 	number, _ := strconv.Atoi(strings.TrimPrefix(node, "n"))
 	c.Cluster.Zone = fmt.Sprint("zone-", number%scaleZones)
 	c.Cluster.GracePeriod = scaleGrace
-	c.Platform.Hooks = holdfast.TestHooks{
+	c.Platform.Hooks = internalnode.TestHooks{
 		Cluster: l.count,
 		Host:    func(c *actor.Config) { c.Committer = batchKeeper{c.Committer, &l.first} },
 	}

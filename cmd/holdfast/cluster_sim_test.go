@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
@@ -86,7 +87,7 @@ func (s *simulation) configure(node string, c *holdfast.Config) {
 	if s.classes != nil {
 		s.classes(node, c.Classes)
 	}
-	c.Platform.Hooks = holdfast.TestHooks{
+	c.Platform.Hooks = internalnode.TestHooks{
 		Cluster: func(c *cluster.Config) {
 			s.flaws.breakCluster(c)
 			s.coverage.watch(node, &c.Events)

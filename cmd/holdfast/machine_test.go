@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 	"github.com/holdfast-dev/holdfast/cluster/control"
+	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
@@ -56,7 +57,7 @@ func newMemMachine(t *testing.T) *machine {
 	m.cfg.Platform = holdfast.Platform{
 		FS: vfs.NewMem(), Control: control.NewMemoryStore(),
 		// In virtual time, in which days pass, every timer costs.
-		Hooks: holdfast.TestHooks{Cluster: func(c *cluster.Config) { c.New.HeartbeatTimeout = time.Hour }},
+		Hooks: internalnode.TestHooks{Cluster: func(c *cluster.Config) { c.New.HeartbeatTimeout = time.Hour }},
 	}
 	return m
 }

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
 // await tries until f returns nil.
@@ -146,7 +146,7 @@ func TestOperateAlone(t *testing.T) {
 	}
 	client := newClient(t, nil)
 	post(t, client, p.clients+"/objects/Counter/a/increment")
-	var v holdfast.Status
+	var v admin.NodeStatus
 	if err := json.Unmarshal([]byte(get(t, client, p.operators+"/node")),
 		&v); err != nil || v.Name != "solo" || v.Ready != "ok" || v.Live != "ok" || v.Objects != 1 || len(v.Replicas) != 32 ||
 		v.Replicas[31].Ownership == 0 {

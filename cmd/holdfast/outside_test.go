@@ -16,6 +16,8 @@ import (
 	"golang.org/x/mod/zip"
 )
 
+const module = "github.com/holdfast-dev/holdfast"
+
 var outside = flag.Bool("outside", false, "run TestModuleOfAUser, which compiles everything anew")
 
 // A module that depends on ours by its version only has a class of its own, tests it

@@ -1,0 +1,226 @@
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"runtime"
+	"runtime/debug"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/node"
+	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/peers"
+)
+
+// Node is a running node, either standalone or part of a cluster. Its methods are safe for
+// concurrent use.
+type Node struct{ node *node.Node }
+
+// Start opens or creates the data directory, joins or bootstraps the cluster, and returns once the
+// node serves clients. It waits indefinitely for missing peers. Canceling ctx aborts the start, but
+// has no effect after Start has returned.
+//
+// Invalid settings are reported as [FieldError]. After any error no goroutine is left running and
+// all listeners are closed.
+func Start(ctx context.Context, config Config) (*Node, error) {
+	cfg := config.WithDefaults().nodeConfig()
+	if err := config.Validate(); err != nil {
+		return nil, errors.Join(err, cfg.Platform.CloseListeners())
+	}
+	n, err := node.Start(ctx, cfg)
+	if unusable, ok := errors.AsType[*node.ConfigError](err); ok {
+		return nil, (*FieldError)(unusable)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &Node{n}, nil
+}
+
+// Shutdown stops the node gracefully. It hands the shards over, stops accepting requests, waits for
+// those in flight, closes WebSockets with code 1012, and commits pending writes. Work that exceeds
+// the timeout of its phase, or is still running when ctx is done, is aborted. The admin listener
+// closes last, and no goroutine is left running.
+//
+// Further calls wait for the first one and return its result.
+func (n *Node) Shutdown(ctx context.Context) error { return n.node.Shutdown(ctx) }
+
+// Close is [Node.Shutdown] without a deadline. Unless the disk hangs, it takes at most
+// Limits.StopTimeout + Limits.CloseSpread + 20 s.
+func (n *Node) Close() error { return n.Shutdown(context.Background()) }
+
+// Failed returns a channel that receives an error if one of the node's listeners stops
+// unexpectedly. The caller should then close the node.
+func (n *Node) Failed() <-chan error { return n.node.Failed() }
+
+// Name returns the node name recorded in the data directory.
+func (n *Node) Name() string { return n.node.Cluster().Name() }
+
+// ClusterID returns the ID of the node's cluster.
+func (n *Node) ClusterID() string { return n.node.Cluster().ClusterID() }
+
+// HTTPAddr returns the address of the public listener, or nil if there is none.
+func (n *Node) HTTPAddr() net.Addr { return n.node.HTTPAddr() }
+
+// AdminAddr returns the address of the admin listener, or nil if there is none.
+func (n *Node) AdminAddr() net.Addr { return n.node.AdminAddr() }
+
+// Handler returns the public listener's handler, for use in your own [http.Server]. Request limits
+// and host and origin checks apply; connection limits are up to that server.
+//
+// Mount it at /objects/ and /ids/, or under a prefix with [http.StripPrefix]. Close the node before
+// the server, because an http.Server does not track WebSockets.
+func (n *Node) Handler() http.Handler { return n.node.Handler() }
+
+// Live returns an error if one of the node's main loops hangs. Problems that a restart cannot fix,
+// such as a full disk, a stopped replica or a lost quorum, do not fail it.
+func (n *Node) Live(ctx context.Context) error { return n.node.Health().Live(ctx) }
+
+// Ready returns nil if the node should receive client traffic: its replicas have caught up since
+// it started, and it is not draining, decommissioned or stopping. A shard without an owner returns
+// 503 for its own objects but does not make the node unready.
+func (n *Node) Ready(context.Context) error { return n.node.Health().Ready() }
+
+// Status describes this node and its replicas.
+func (n *Node) Status(ctx context.Context) admin.NodeStatus { return n.node.Admin().Status(ctx) }
+
+// Overview describes the cluster as seen from this node. It waits up to a second for peers.
+func (n *Node) Overview(ctx context.Context) cluster.Overview { return n.node.Cluster().Overview(ctx) }
+
+// Drain hands the node's shards over to its peers. The node keeps forwarding requests, but it is
+// unready and receives no shards until it restarts. If shards remain after 10 s, Drain returns an
+// [*admin.Error]. [Node.Shutdown] drains automatically.
+func (n *Node) Drain(ctx context.Context) error { return n.node.Admin().Drain(ctx) }
+
+// Decommission starts moving all replicas off the named node, which then leaves the cluster
+// permanently. It does not wait for completion. Unless force is set, it is rejected if fewer than
+// three nodes would remain. Errors have type [*admin.Error].
+func (n *Node) Decommission(ctx context.Context, name string, force bool) (admin.DecommissionStatus, error) {
+	return n.node.Admin().Decommission(ctx, name, force)
+}
+
+// Recommission cancels a decommission in progress. Errors have type [*admin.Error].
+func (n *Node) Recommission(ctx context.Context, name string) (admin.DecommissionStatus, error) {
+	return n.node.Admin().Recommission(ctx, name)
+}
+
+// Quarantine lists the quarantined objects in the shards that this node owns.
+func (n *Node) Quarantine() (admin.QuarantineList, error) { return n.node.Admin().Quarantine() }
+
+// Classes lists the classes that are registered on any node or have stored objects, with their
+// object counts. It queries every running node and scans every object's record.
+func (n *Node) Classes(ctx context.Context) (peers.ClassList, error) {
+	return n.node.Admin().Classes.List(ctx)
+}
+
+// SetClasses atomically replaces the classes that the node has in addition to Config.Classes. If
+// any class is invalid, nothing changes. Active objects keep their old code; see [Node.Reload].
+// A class whose name contains a slash, such as "shop/Cart", can be called by objects and by the
+// embedding program, but not by clients.
+//
+// Nodes need not switch at the same time. A request that reaches an owner without the class is
+// rejected and retried for a short while.
+func (n *Node) SetClasses(classes map[string]actor.Class) error {
+	return n.node.Host().Classes().Set(classes)
+}
+
+// Reload switches the active objects of a class on this node to the current code, if match returns
+// true for their ID. Each object switches when it is idle, or at the latest when ctx is done.
+// Storage, alarms and hibernatable WebSockets are preserved. Reload returns when all objects have
+// switched, or with [actor.ErrClosing] if the node stops first.
+func (n *Node) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
+	return n.node.Host().Renew(ctx, class, match)
+}
+
+// HeapLimit returns the bytes available to interpreter heaps: half of Limits.MemoryBytes.
+func (n *Node) HeapLimit() int64 { return n.node.Budget().Limit() / 2 }
+
+// AddHeapBytes records memory that an interpreter allocated outside the Go heap, or freed if delta
+// is negative. It counts against Limits.MemoryBytes and Limits.ProcessBytes.
+func (n *Node) AddHeapBytes(delta int64) { n.node.Budget().Add(membudget.Heaps, delta) }
+
+// Metadata is a small value, defined by the embedding program, that is replicated to every node.
+type Metadata struct {
+	// Revision increases with every write to any entry.
+	Revision uint64
+	// Body is the value. It is shared and must not be modified.
+	Body []byte
+}
+
+// Errors returned by [Node.PutMetadata]. In both cases nothing was written.
+var (
+	ErrMetadataConflict = cluster.ErrDocumentChanged // the entry has a different revision
+	ErrMetadataRejected = cluster.ErrDocumentRefused // the write is invalid, and retrying cannot help
+)
+
+// Metadata returns this node's copy of the cluster metadata by name, and a channel that is closed
+// at the next change. The copy may briefly lag behind writes.
+func (n *Node) Metadata() (entries map[string]Metadata, changed <-chan struct{}) {
+	stored, changed := n.node.Cluster().Documents()
+	entries = make(map[string]Metadata, len(stored))
+	for name, entry := range stored {
+		entries[name] = Metadata(entry)
+	}
+	return entries, changed
+}
+
+// PutMetadata replaces an entry if it has the given revision. Revision 0 creates the entry, and an
+// empty body deletes it. A cluster holds at most 64 entries of up to 256 KiB each.
+//
+// After an error other than [ErrMetadataConflict] or [ErrMetadataRejected] the outcome is unknown;
+// repeat the same call to find out.
+func (n *Node) PutMetadata(ctx context.Context, name string, revision uint64, body []byte) error {
+	return n.node.Cluster().WriteDocument(ctx, name, revision, body)
+}
+
+// BuildInfo identifies a binary. Its JSON encoding is stable.
+type BuildInfo struct {
+	Version  string `json:"version"`  // release version, module version or "(devel)"
+	Revision string `json:"revision"` // VCS revision, with "-dirty" if modified; empty if unknown
+	Go       string `json:"go"`
+	OS       string `json:"os"`
+	Arch     string `json:"arch"`
+}
+
+// ReadBuildInfo returns the build information that the Go toolchain embedded in the running binary.
+func ReadBuildInfo() BuildInfo {
+	b := BuildInfo{Version: "(devel)", Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		b.read(info)
+	}
+	return b
+}
+
+func (b *BuildInfo) read(info *debug.BuildInfo) {
+	if info.Main.Version != "" {
+		b.Version = info.Main.Version
+	}
+	dirty := ""
+	for _, s := range info.Settings {
+		switch s.Key {
+		case "vcs.revision":
+			b.Revision = s.Value
+		case "vcs.modified":
+			if s.Value == "true" {
+				dirty = "-dirty"
+			}
+		}
+	}
+	if b.Revision != "" {
+		b.Revision += dirty
+	}
+}
+
+// String formats b on one line.
+func (b BuildInfo) String() string {
+	s := b.Version
+	if b.Revision != "" {
+		s += " (" + b.Revision + ")"
+	}
+	return fmt.Sprintf("%s %s %s/%s", s, b.Go, b.OS, b.Arch)
+}

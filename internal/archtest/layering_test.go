@@ -1,0 +1,201 @@
+package archtest
+
+import (
+	"errors"
+	"fmt"
+	"go/build"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const (
+	module     = "github.com/holdfast-dev/holdfast"
+	moduleRoot = "../.."
+)
+
+// A rule restricts the dependencies of non-test code. Each field is a space-separated list of
+// patterns. A pattern matches a package and its subdirectories, or with a trailing "$" only the
+// package. Our packages are relative to the module root, which is ".".
+type rule struct {
+	packages string
+	except   string
+	// only lists the packages of this module that may be reached, besides the matched subtree.
+	only string
+	// never lists packages that must not be imported, directly or through our own packages.
+	never string
+}
+
+const nothing = "-"
+
+var rules = []rule{
+	// The top-level layers, from the bottom up.
+	{packages: "placement", only: nothing, never: "net os time math/rand log"},
+	{packages: "actor", only: nothing, never: "github.com/hashicorp github.com/gorilla"},
+	{packages: "cluster", except: "cluster/clustertest", only: "placement"},
+	{packages: "transport", only: "actor placement", never: "github.com/hashicorp"},
+	{packages: "objects", only: "actor"},
+	{packages: ". internal", never: "cmd github.com/spf13"},
+	{packages: "docs", except: "docs/examples/auction", only: "actor"},
+
+	// A program links the built-in classes or the JavaScript engine only if it asks for them.
+	{packages: ". cmd$", never: "objects"},
+	{packages: "cmd/chaos", never: "objects/js github.com/evanw"},
+
+	// Black-box checks do not depend on the code that they check.
+	{packages: "objects/suite internal/history", only: nothing},
+	{packages: "cmd/holdfast-load", only: "actor placement internal/history cmd/chaos cmd/internal"},
+
+	// Within a layer, the compiler's ban on import cycles enforces most of the order. These rules
+	// cover the rest.
+	{packages: "actor/record", only: nothing},
+	{packages: "actor/store actor/callorder actor/idempotency actor/internal/outbox", only: "actor/record"},
+	{packages: "cluster/gossip cluster/raftlog cluster/raftnet cluster/internal", never: "cluster/group cluster/control"},
+	{packages: "transport/problem", only: "actor"},
+	{packages: "transport/admin transport/link", only: "actor placement transport/problem transport/internal"},
+	{packages: "transport/gateway transport/relay", only: "actor transport/problem transport/internal transport/link"},
+	{packages: "objects/js", only: "actor"},
+	{packages: "objects/js/bundle objects/js/outbound objects/js/internal/engine objects/js/internal/webcrypto", only: nothing},
+	{packages: "objects/js/project objects/js/internal/assets", only: "objects/js/bundle"},
+	{packages: "objects/js/internal/web", only: "objects/js/internal"},
+	{packages: "objects/js/deployment", only: "actor objects/js/bundle"},
+}
+
+func matches(pkg, patterns string) bool {
+	return slices.ContainsFunc(strings.Fields(patterns), func(pattern string) bool {
+		return pkg == strings.TrimSuffix(pattern, "$") || strings.HasPrefix(pkg, pattern+"/")
+	})
+}
+
+// An importGraph holds the module's packages by directory.
+type importGraph map[string]*build.Package
+
+func loadGraph(t *testing.T) importGraph {
+	t.Helper()
+	graph := importGraph{}
+	err := fs.WalkDir(os.DirFS(moduleRoot), ".", func(dir string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() {
+			return err
+		}
+		_, err = os.Stat(filepath.Join(moduleRoot, dir, "go.mod"))
+		if isModule := err == nil; dir != "." && (isModule || ignored(entry.Name())) {
+			return fs.SkipDir
+		}
+		pkg, err := build.ImportDir(filepath.Join(moduleRoot, dir), 0)
+		if _, empty := errors.AsType[*build.NoGoError](err); empty {
+			return nil
+		}
+		graph[dir] = pkg
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return graph
+}
+
+func ignored(name string) bool {
+	return strings.HasPrefix(name, ".") || matches(name, "testdata node_modules bin holdfast-data")
+}
+
+// collect adds to deps everything that pkg imports directly or through our own packages.
+func (g importGraph) collect(pkg string, deps map[string]bool) {
+	for _, dep := range g[pkg].Imports {
+		if rest, ours := strings.CutPrefix(dep, module); ours {
+			dep = path.Join(".", rest)
+		}
+		if !deps[dep] {
+			deps[dep] = true
+			if g[dep] != nil {
+				g.collect(dep, deps)
+			}
+		}
+	}
+}
+
+func (g importGraph) violations() (found []string) {
+	for _, r := range rules {
+		for pattern := range strings.FieldsSeq(r.packages) {
+			used := false
+			for pkg := range g {
+				if !matches(pkg, pattern) || matches(pkg, r.except) {
+					continue
+				}
+				used = true
+				deps := map[string]bool{}
+				g.collect(pkg, deps)
+				for dep := range deps {
+					if matches(dep, r.never) || r.only != "" && g[dep] != nil && !matches(dep, pattern+" "+r.only) {
+						found = append(found, fmt.Sprintf("%s must not depend on %s", pkg, dep))
+					}
+				}
+			}
+			if !used {
+				found = append(found, fmt.Sprintf("the rule for %s matches no package", pattern))
+			}
+		}
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
+}
+
+func TestLayering(t *testing.T) {
+	for _, violation := range loadGraph(t).violations() {
+		t.Error(violation)
+	}
+}
+
+func TestLayeringDetectsViolations(t *testing.T) {
+	graph := loadGraph(t)
+	for _, tc := range []struct{ pkg, newImport, want string }{
+		{"placement", module + "/actor", "actor"},
+		{"placement", "math/rand/v2", "math/rand/v2"},
+		{"actor", module + "/cluster", "github.com/hashicorp/raft"}, // indirect
+		{"cluster", module, "."},
+		{"cluster/gossip", module + "/cluster/group", "cluster/group"},
+		{"transport", module + "/cluster", "cluster"},
+		{"transport/relay", module + "/transport/gateway", "transport/gateway"},
+		{"objects", module + "/transport", "transport"},
+		{"objects/suite", module + "/actor", "actor"},
+		{"cmd/holdfast-load", module + "/objects", "objects"},
+		{"cmd", module + "/objects/js", "objects/js"},
+		{".", "github.com/spf13/cobra", "github.com/spf13/cobra"},
+	} {
+		original := graph[tc.pkg]
+		graph[tc.pkg] = &build.Package{Imports: []string{tc.newImport}}
+		if want := tc.pkg + " must not depend on " + tc.want; !slices.Contains(graph.violations(), want) {
+			t.Errorf("importing %s does not report %q", tc.newImport, want)
+		}
+		graph[tc.pkg] = original
+	}
+}
+
+func TestPackageDocs(t *testing.T) {
+	for dir, pkg := range loadGraph(t) {
+		want := "Package " + pkg.Name + " "
+		if pkg.IsCommand() {
+			want = "Command " + path.Base(dir) + " "
+		}
+		if !strings.HasPrefix(pkg.Doc, want) {
+			t.Errorf("doc of %s = %q, want prefix %q", dir, pkg.Doc, want)
+		}
+	}
+}
+
+// A new top-level directory needs a place in the layering.
+func TestTopLevelDirectories(t *testing.T) {
+	const want = "actor cluster cmd deploy docs helm internal objects placement transport"
+	entries, err := os.ReadDir(moduleRoot)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, entry := range entries {
+		if entry.IsDir() && !ignored(entry.Name()) && !matches(entry.Name(), want) {
+			t.Errorf("top-level directory %s is not one of: %s", entry.Name(), want)
+		}
+	}
+}

@@ -1,0 +1,215 @@
+package metrics
+
+import (
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// ActorEvents returns hooks that record the metrics of the actor runtime.
+func (m *Registry) ActorEvents() events.Hooks {
+	e := events.Hooks{}
+	m.addActivations(&e)
+	m.addEvents(&e)
+	m.addAlarms(&e)
+	m.addFrames(&e)
+	m.addHandlers(&e)
+	m.addPages(&e)
+	return e
+}
+
+func (m *Registry) addActivations(e *events.Hooks) {
+	started := m.counters("activations_started_total", "Objects activated.", "class", m.classes)
+	evicted := m.counters2("activations_evicted_total", "Idle objects evicted from memory. Hibernated objects still have open WebSockets.",
+		"class", m.classes, "hibernated", booleans())
+	ended := m.counters2("activations_ended_total", "Activations that ended for a reason other than idleness, by cause.", "class",
+		m.classes, "cause", endCauses())
+
+	migrations := m.counters2("migrations_total",
+		"Migrations of an object's storage to the current class version, by outcome.", "class", m.classes, "outcome", outcomes())
+	migration := m.histogram("migration_duration_seconds", "Duration of Class.Migrate.", latencyBuckets())
+
+	e.Migrated = func(class string, took time.Duration, err error) {
+		migrations.of(class).of(okOrError(err)).Inc()
+		migration.Observe(took.Seconds())
+	}
+	e.Activated = func(class string) { started.of(class).Inc() }
+	e.Evicted = func(class string, hibernated bool) { evicted.of(class).of(strconv.FormatBool(hibernated)).Inc() }
+	e.Ended = func(class string, cause error) { ended.of(class).of(endCause(cause)).Inc() }
+}
+
+func (m *Registry) addEvents(e *events.Hooks) {
+	kinds := labelValues(events.Kinds())
+	waited := m.histograms("event_wait_seconds", "Time that events waited for the input gate.", latencyBuckets(), "kind", kinds)
+	ran := m.histograms("event_duration_seconds", "Duration of events, including time spent at yield points.", latencyBuckets(), "kind", kinds)
+	rejected := m.counters("events_refused_total", "Events rejected before they ran, by reason.", "reason", rejectReasons())
+	keyed := m.counters("idempotent_requests_total", "Requests with an Idempotency-Key, by outcome.", "outcome",
+		labelValues(events.KeyedVerdicts()))
+	batchBytes := m.histogram("batch_bytes", "Encoded size of write batches.", sizeBuckets())
+	commit := m.histograms("commit_duration_seconds", "Time from sealing a write batch to learning its outcome.", latencyBuckets(),
+		"outcome", commitOutcomes())
+
+	e.EventDone = func(kind events.Kind, inQueue, running time.Duration) {
+		waited.of(kind.String()).Observe(inQueue.Seconds())
+		ran.of(kind.String()).Observe(running.Seconds())
+	}
+	e.Refused = func(err error) { rejected.of(rejectReason(err)).Inc() }
+	e.Keyed = func(result events.KeyedVerdict) { keyed.of(result.String()).Inc() }
+	e.BatchDone = func(bytes int, took time.Duration, err error) {
+		batchBytes.Observe(float64(bytes))
+		commit.of(commitOutcome(err)).Observe(took.Seconds())
+	}
+}
+
+func (m *Registry) addAlarms(e *events.Hooks) {
+	runs := m.counters2("alarm_runs_total", "Alarm handler runs, by retry status and outcome.", "retry",
+		booleans(), "outcome", labelValues(events.AlarmEnds()))
+	late := m.histogram("alarm_late_seconds", "Delay between an alarm's due time and the start of its handler.", delayBuckets())
+	deferred := m.counter("alarms_deferred_total", "Alarm runs that the runtime rejected or interrupted and will retry.")
+
+	e.AlarmRun = func(after time.Duration, retry bool, end events.AlarmEnd) {
+		runs.of(strconv.FormatBool(retry)).of(end.String()).Inc()
+		late.Observe(after.Seconds())
+	}
+	e.AlarmDeferred = deferred.Inc
+}
+
+func (m *Registry) addFrames(e *events.Hooks) {
+	frames := m.counters("frames_total", "Frames sent from objects to gateways. A broadcast counts once per gateway.", "kind", frameNames())
+	broadcasts := m.counters("broadcasts_total", "Broadcasts sent by objects.", "class", m.classes)
+	overruns := m.counters("outbox_overruns_total",
+		"Times that a gateway fell too far behind an object and its WebSockets to that object were closed.", "class", m.classes)
+	resumed := m.counters("sockets_resumed_total",
+		"WebSocket sessions resumed after a reconnect.", "class", m.classes)
+
+	e.Frames = func(kind record.FrameKind) { frames.of(frameName(kind)).Inc() }
+	e.Broadcast = func(class string) { broadcasts.of(class).Inc() }
+	e.OutboxOverrun = func(class string, _ int) { overruns.of(class).Inc() }
+	e.Resumed = func(class string) { resumed.of(class).Inc() }
+}
+
+func (m *Registry) addHandlers(e *events.Hooks) {
+	timeouts := m.counters("handler_timeouts_total", "Handlers that held the input gate for longer than their class allows.", "class", m.classes)
+	marked := m.counters("handlers_marked_total",
+		"Handlers that ran for 250 ms, after which a node crash counts as a strike against their object.", "class", m.classes)
+	reported := m.counters("handlers_reported_total", "Slow handlers whose stacks were logged.",
+		"class", m.classes)
+	struck := m.counters2("strikes_total",
+		"Strikes against objects, by whether the strike caused a quarantine.", "class", m.classes, "quarantined", booleans())
+
+	e.GateTimeout = func(class string) { timeouts.of(class).Inc() }
+	e.Marked = func(class string) { marked.of(class).Inc() }
+	e.Reported = func(class string) { reported.of(class).Inc() }
+	e.Struck = func(class string, quarantined bool) { struck.of(class).of(strconv.FormatBool(quarantined)).Inc() }
+}
+
+func (m *Registry) addPages(e *events.Hooks) {
+	read := m.counter("sql_pages_read_total", "SQL database pages read from the state store.")
+	written := m.counter("sql_pages_written_total", "Modified SQL database pages included in write batches.")
+	patches := m.counter("sql_patch_bytes_total", "Bytes of SQL page patches written to the Raft log.")
+
+	e.PageRead = read.Inc
+	e.PageSealed = func(patchBytes int) {
+		written.Inc()
+		patches.Add(float64(patchBytes))
+	}
+}
+
+func commitOutcomes() []string { return []string{"committed", "refused", "unknown"} }
+
+func commitOutcome(err error) string {
+	switch {
+	case err == nil:
+		return "committed"
+	case rejectReason(err) != "other":
+		return "refused"
+	default:
+		return "unknown"
+	}
+}
+
+// rejectReasons lists the results of rejectReason.
+func rejectReasons() []string {
+	return []string{
+		"quarantined", "class_outdated", "mailbox_full", "stuck", "class_missing", "not_owner", "overloaded",
+		"storage_full", "closing", "refused", "other",
+	}
+}
+
+// rejectReason returns the label for a rejection. "other" usually means an invalid request.
+func rejectReason(err error) string {
+	if _, ok := errors.AsType[*actor.QuarantineError](err); ok {
+		return "quarantined"
+	}
+	if _, ok := errors.AsType[*actor.VersionError](err); ok {
+		return "class_outdated"
+	}
+	for _, r := range [...]struct {
+		is   error
+		name string
+	}{
+		{actor.ErrMailboxFull, "mailbox_full"},
+		{actor.ErrStuck, "stuck"},
+		{actor.ErrClassMissing, "class_missing"},
+		{actor.ErrNotOwner, "not_owner"},
+		{actor.ErrOverloaded, "overloaded"},
+		{actor.ErrStorageFull, "storage_full"},
+		{actor.ErrClosing, "closing"},
+		{actor.ErrRefused, "refused"},
+	} {
+		if errors.Is(err, r.is) {
+			return r.name
+		}
+	}
+	return "other"
+}
+
+// endCauses lists the results of endCause.
+func endCauses() []string {
+	return []string{
+		"fault", "handler_timeout", "aborted", "answer_too_large", "outcome_unknown",
+		"quarantined", "class_outdated", "not_owner", "overloaded", "storage_full", "closing", "refused", "other",
+	}
+}
+
+func endCause(err error) string {
+	_, fault := errors.AsType[*actor.FaultError](err)
+	switch {
+	case fault:
+		return "fault"
+	case errors.Is(err, actor.ErrHandlerTimeout):
+		return "handler_timeout"
+	case errors.Is(err, actor.ErrAborted):
+		return "aborted"
+	case errors.Is(err, actor.ErrAnswerTooLarge):
+		return "answer_too_large"
+	case errors.Is(err, actor.ErrOutcomeUnknown):
+		return "outcome_unknown"
+	default:
+		return rejectReason(err)
+	}
+}
+
+// frameNames lists the results of frameName.
+func frameNames() []string { return []string{"open", "message", "close", "auto_reply", "ack", "other"} }
+
+func frameName(kind record.FrameKind) string {
+	switch kind {
+	case record.FrameOpen:
+		return "open"
+	case record.FrameMessage:
+		return "message"
+	case record.FrameClose:
+		return "close"
+	case record.FrameAutoReply:
+		return "auto_reply"
+	case record.FrameAck:
+		return "ack"
+	default:
+		return "other"
+	}
+}

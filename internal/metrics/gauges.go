@@ -1,0 +1,294 @@
+package metrics
+
+import (
+	"math"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/cluster/group"
+	"github.com/holdfast-dev/holdfast/internal/health"
+	"github.com/holdfast-dev/holdfast/placement"
+	"github.com/holdfast-dev/holdfast/transport/link"
+	"github.com/holdfast-dev/holdfast/transport/relay"
+)
+
+func (m *Registry) addHealth(cfg Config) {
+	gauge := func(name, help string, value func() float64) {
+		m.factory.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value)
+	}
+	gauge("started", "1 once the node has joined its cluster and opened its replicas (/startupz).", func() float64 {
+		return boolValue(cfg.Health.Startup() == nil)
+	})
+	gauge("ready", "1 while the node is ready for client traffic (/readyz).", func() float64 { return boolValue(cfg.Health.Ready() == nil) })
+	gauge("ailing", "1 if the node is unhealthy and drained itself. It needs a restart.",
+		func() float64 { return boolValue(cfg.Health.SelfDrainReason() != "") })
+	gauge("memory_needed_bytes", "Memory used by the Go runtime, excluding reclaimable garbage.",
+		func() float64 { return float64(health.MemoryUsage()) })
+	gauge("memory_limit_bytes", "Process memory limit, or 0 if there is none. The node drains itself at 90%.",
+		func() float64 { return float64(cfg.MemoryLimit) })
+	certificate := cfg.Certificate
+	gauge("internal_certificate_expiry_timestamp_seconds",
+		"Unix time at which the node's peer certificate expires, or +Inf if there is none.",
+		func() float64 { return certificateExpiry(certificate) })
+	gauge("internal_certificate_issue_timestamp_seconds",
+		"Unix time from which the node's peer certificate is valid, or 0 if there is none.", func() float64 {
+			if certificate == nil {
+				return 0
+			}
+			return float64(certificate.Issued().Unix())
+		})
+	gauge("internal_certificate_refused",
+		"1 while the peer certificate files are invalid and the previous certificate remains in use.",
+		func() float64 {
+			return boolValue(certificate != nil && certificate.Refused())
+		})
+}
+
+// certificateExpiry is +Inf for a node that has no certificate.
+func certificateExpiry(certificate *link.Key) float64 {
+	if certificate == nil {
+		return math.Inf(1)
+	}
+	return float64(certificate.Expires().Unix())
+}
+
+// Sample is the state of a node at the time of one scrape.
+type Sample struct {
+	MaxActivations, MaxConnections, MaxRequests int
+
+	Cluster    cluster.Status
+	Disk       cluster.Disk
+	LogBytes   uint64
+	Standalone bool
+	Draining   bool
+	Host       events.Stats
+	Store      store.Metrics
+	Relay      relay.Stats
+}
+
+// sampledGauge is a gauge computed from a Sample.
+type sampledGauge struct {
+	desc   *prometheus.Desc
+	values []string // label values
+	value  func(p *Sample) float64
+}
+
+// nodeCollector computes all gauges of a scrape from a single Sample.
+type nodeCollector struct {
+	budget *membudget.Ledger
+	sample func() *Sample
+	gauges []sampledGauge
+}
+
+// RegisterGauges adds the gauges that describe an open node. sample is called once per scrape.
+func (m *Registry) RegisterGauges(budget *membudget.Ledger, sample func() *Sample) {
+	c := &nodeCollector{budget: budget, sample: sample}
+	c.addRuntime()
+	c.addMemory()
+	m.factory.NewCounterFunc(prometheus.CounterOpts{
+		Name: "holders_ended_total",
+		Help: "WebSockets and requests dropped because their client was the largest consumer of an exhausted memory budget.",
+	}, func() float64 {
+		return float64(budget.Ended())
+	})
+	c.addSockets()
+	c.addReplicas()
+	c.addDisks()
+	c.addCluster()
+	m.registerer.MustRegister(c)
+}
+
+func (c *nodeCollector) gauge(name, help string, value func(p *Sample) float64) {
+	c.gauges = append(c.gauges, sampledGauge{desc: prometheus.NewDesc(name, help, nil, nil), value: value})
+}
+
+func (c *nodeCollector) labelled(name, help, label string, values map[string]func(p *Sample) float64) {
+	desc := prometheus.NewDesc(name, help, []string{label}, nil)
+	for v, value := range values {
+		c.gauges = append(c.gauges, sampledGauge{desc: desc, values: []string{v}, value: value})
+	}
+}
+
+// Describe implements prometheus.Collector.
+func (c *nodeCollector) Describe(descs chan<- *prometheus.Desc) {
+	for _, g := range c.gauges {
+		descs <- g.desc
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c *nodeCollector) Collect(all chan<- prometheus.Metric) {
+	p := c.sample()
+	for _, g := range c.gauges {
+		all <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, g.value(p), g.values...)
+	}
+}
+
+func (c *nodeCollector) addRuntime() {
+	c.gauge("activations", "Objects in memory.", func(p *Sample) float64 { return float64(p.Host.Activations) })
+	c.gauge("activations_limit", "Maximum number of objects in memory. At the limit, idle objects are evicted, then requests are rejected.",
+		func(p *Sample) float64 { return float64(p.MaxActivations) })
+	c.gauge("hibernated_objects",
+		"Objects that were evicted from memory and have open WebSockets. After a shard moves, its objects "+
+			"are counted only once they have been activated on this node.", func(p *Sample) float64 { return float64(p.Host.Hibernated) })
+	c.gauge("quarantined_objects", "Quarantined objects on this node.",
+		func(p *Sample) float64 { return float64(p.Host.Quarantined) })
+	c.gauge("stuck_handlers", "Handlers that timed out and have not returned.",
+		func(p *Sample) float64 { return float64(p.Host.Stuck) })
+	c.gauge("events_waiting", "Events waiting for an input gate.", func(p *Sample) float64 { return float64(p.Host.Waiting) })
+	c.gauge("events_running", "Events in progress, excluding tasks.",
+		func(p *Sample) float64 { return float64(p.Host.Running) })
+	c.gauge("alarms_running", "Alarm handlers running. The limit is 256.", func(p *Sample) float64 { return float64(p.Host.AlarmRuns) })
+	c.gauge("alarms_resting", "Objects waiting to retry an alarm that the runtime rejected or interrupted.",
+		func(p *Sample) float64 { return float64(p.Host.AlarmRests) })
+	c.gauge("connections_limit", "Maximum number of client connections.",
+		func(p *Sample) float64 { return float64(p.MaxConnections) })
+	c.gauge("requests_under_way_limit", "Maximum number of client requests in flight.",
+		func(p *Sample) float64 { return float64(p.MaxRequests) })
+}
+
+func (c *nodeCollector) addMemory() {
+	held := make(map[string]func(p *Sample) float64)
+	for _, kind := range membudget.Kinds() {
+		held[kind.String()] = func(*Sample) float64 { return float64(c.budget.Held(kind)) }
+	}
+	c.labelled("held_bytes", "Bytes charged to the memory budget, by kind.", "kind", held)
+	c.gauge("held_limit_bytes",
+		"Size of the memory budget. Backpressure starts at 80%; at the limit, the largest consumers are dropped.",
+		func(*Sample) float64 { return float64(c.budget.Limit()) })
+}
+
+func (c *nodeCollector) addSockets() {
+	c.gauge("sockets_parked", "Client WebSockets waiting for their object's shard to have an owner.",
+		func(p *Sample) float64 { return float64(p.Relay.ParkedSockets) })
+	c.labelled("socket_links", "Open socket links to other nodes, by the role of the remote node.", "to",
+		map[string]func(p *Sample) float64{
+			"owner":   func(p *Sample) float64 { return float64(p.Relay.OwnerLinks) },
+			"gateway": func(p *Sample) float64 { return float64(p.Relay.GatewayLinks) },
+		})
+	c.gauge("socket_link_queued_bytes", "Bytes queued on this node's socket links.",
+		func(p *Sample) float64 { return float64(p.Relay.QueuedBytes) })
+}
+
+func (c *nodeCollector) addReplicas() {
+	count := func(name, help string, is func(s group.Status) bool) {
+		c.gauge(name, help, func(p *Sample) float64 { return float64(p.count(is)) })
+	}
+	c.gauge("shards", "Shards in the cluster.", func(p *Sample) float64 { return float64(p.Cluster.Total) })
+	count("shards_owned", "Shards owned by this node.", func(s group.Status) bool { return s.Ownership != 0 })
+	count("shards_reduced", "Shards owned by this node that have fewer reachable replicas than desired.",
+		func(s group.Status) bool { return s.Healthy < s.Wanted })
+	count("replicas", "Shard replicas on this node.", func(group.Status) bool { return true })
+	count("replicas_stopped",
+		"Replicas that stopped because they could not be opened or could not apply a log entry.",
+		func(s group.Status) bool { return s.Stopped != nil })
+	count("replicas_stalled", "Replicas that are not applying their committed entries.",
+		func(s group.Status) bool { return s.Stalled })
+	c.gauge("replica_lag_entries",
+		"Largest lag, in log entries, of a reachable follower in the shards owned by this node.",
+		func(p *Sample) (lag float64) {
+			for _, s := range p.Cluster.Shards {
+				lag = max(lag, float64(s.Lag))
+			}
+			return lag
+		})
+	c.gauge("in_flight_bytes", "Bytes of proposed write batches awaiting an outcome.",
+		func(p *Sample) float64 { return float64(p.Cluster.InFlightBytes) })
+}
+
+func (p *Sample) count(is func(s group.Status) bool) (n int) {
+	for _, shard := range p.Cluster.Shards {
+		if is(shard) {
+			n++
+		}
+	}
+	return n
+}
+
+func (c *nodeCollector) addDisks() {
+	c.gauge("log_stalled", "1 while the Raft log's disk is unresponsive. The node's shards fail over.",
+		func(p *Sample) float64 { return boolValue(p.Cluster.LogStalled) })
+	c.gauge("storage_full", "1 while writes are rejected for lack of disk space.",
+		func(p *Sample) float64 { return boolValue(p.Cluster.StorageFull) })
+	c.gauge("data_disk_free_bytes", "Free space on the data directory's file system, or NaN if unknown.",
+		func(p *Sample) float64 { return p.diskValue(p.Disk.FreeBytes) })
+	c.gauge("data_disk_size_bytes", "Size of the data directory's file system, or NaN if unknown.",
+		func(p *Sample) float64 { return p.diskValue(p.Disk.SizeBytes) })
+	c.gauge("data_disk_reserve_bytes", "Free space below which writes are rejected.",
+		func(p *Sample) float64 { return float64(p.Disk.ReserveBytes) })
+	c.gauge("log_disk_bytes", "Disk space used by the Raft log.", func(p *Sample) float64 { return float64(p.LogBytes) })
+	c.gauge("state_disk_bytes", "Disk space used by the state store.", func(p *Sample) float64 { return float64(p.Store.DiskBytes) })
+	c.gauge("state_compaction_debt_bytes", "Estimated compaction backlog of the state store.",
+		func(p *Sample) float64 { return float64(p.Store.CompactionDebt) })
+}
+
+func (p *Sample) diskValue(bytes uint64) float64 {
+	if p.Disk.SizeBytes == 0 {
+		return math.NaN()
+	}
+	return float64(bytes)
+}
+
+func (c *nodeCollector) addCluster() {
+	c.gauge("draining", "1 once the node has started draining.", func(p *Sample) float64 { return boolValue(p.Draining) })
+	c.gauge("control_has_leader", "1 while this node knows the leader of the control group.",
+		func(p *Sample) float64 { return boolValue(p.Cluster.ControlLeader != "") })
+	c.gauge("control_leader", "1 while this node leads the control group.", func(p *Sample) float64 { return boolValue(p.Cluster.LeadsControl) })
+	c.gauge("shards_without_owner", "Shards without a confirmed owner. Reported by the control leader; 0 on other nodes.",
+		func(p *Sample) float64 { return float64(p.ownerless()) })
+	c.gauge("shards_moving",
+		"Shards with a rebalance step pending. Reported by the control leader; 0 on other nodes.",
+		func(p *Sample) float64 { return float64(len(p.Cluster.Moves.Steps) - p.lost()) })
+	c.gauge("shards_lost", "Shards for which a majority of replicas lost their data. Reported by the control leader; 0 on other nodes.",
+		func(p *Sample) float64 { return float64(p.lost()) })
+	state := func(state string) func(p *Sample) float64 {
+		return func(p *Sample) float64 {
+			return float64(p.nodes(func(n cluster.NodeStatus) bool { return n.State == state }))
+		}
+	}
+	c.labelled("nodes", "Cluster members, by state.", "state", map[string]func(p *Sample) float64{
+		"in": state(""), "leaving": state("leaving"), "left": state("left"), "gone": state("gone"),
+	})
+	c.gauge("nodes_up", "Cluster members that gossip reports as alive, excluding decommissioned nodes.",
+		func(p *Sample) float64 {
+			return float64(p.nodes(func(n cluster.NodeStatus) bool { return n.Alive && n.State != "left" }))
+		})
+}
+
+func (p *Sample) nodes(is func(n cluster.NodeStatus) bool) (count int) {
+	for _, node := range p.Cluster.Nodes {
+		if is(node) {
+			count++
+		}
+	}
+	return count
+}
+
+// ownerless counts the shards without an owner. A standalone node has no rebalancer to report the
+// number.
+func (p *Sample) ownerless() int {
+	if p.Standalone {
+		return p.Cluster.Total - p.count(func(s group.Status) bool { return s.Ownership != 0 })
+	}
+	return p.Cluster.Moves.Ownerless
+}
+
+func (p *Sample) lost() (n int) {
+	for _, move := range p.Cluster.Moves.Steps {
+		if move.Step == placement.StepLost {
+			n++
+		}
+	}
+	return n
+}
+
+func boolValue(is bool) float64 {
+	if is {
+		return 1
+	}
+	return 0
+}

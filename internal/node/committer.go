@@ -1,0 +1,64 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/cluster/group"
+	"github.com/holdfast-dev/holdfast/placement"
+)
+
+// replicator is the subset of cluster.Node that committer uses.
+type replicator interface {
+	Ownership(shard placement.ShardID) (uint64, error)
+	Propose(shard placement.ShardID, ownership uint64, batch []byte, done func(error))
+	Confirm(shard placement.ShardID, ownership uint64) error
+	Prove(shard placement.ShardID, ownership uint64, done func(error))
+}
+
+// committer connects the actor runtime to the Raft group of each object's shard.
+type committer struct {
+	node   replicator
+	shards int
+}
+
+func (c committer) Ownership(object actor.ID) (uint64, error) {
+	ownership, err := c.node.Ownership(placement.ShardOf(object, c.shards))
+	return ownership, toActorError(err)
+}
+
+func (c committer) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
+	c.node.Propose(placement.ShardOf(object, c.shards), ownership, batch, func(err error) { done(toActorError(err)) })
+}
+
+// Prove confirms ownership. With a valid lease it completes immediately and does not allocate;
+// otherwise it may have to commit a log entry.
+func (c committer) Prove(object actor.ID, ownership uint64, done func(error)) {
+	shard := placement.ShardOf(object, c.shards)
+	if c.node.Confirm(shard, ownership) == nil {
+		done(nil)
+		return
+	}
+	c.node.Prove(shard, ownership, func(err error) { done(toActorError(err)) })
+}
+
+// toActorError wraps a cluster error in the matching actor error. Any error that is not a certain
+// rejection is an unknown outcome.
+func toActorError(err error) error {
+	if err == nil {
+		return nil
+	}
+	sentinel := actor.ErrOutcomeUnknown
+	switch {
+	case errors.Is(err, group.ErrNotOwner):
+		sentinel = actor.ErrNotOwner
+	case errors.Is(err, group.ErrOverloaded):
+		sentinel = actor.ErrOverloaded
+	case errors.Is(err, group.ErrStorageFull):
+		sentinel = actor.ErrStorageFull
+	case errors.Is(err, group.ErrRefused):
+		sentinel = actor.ErrRefused
+	}
+	return fmt.Errorf("%w: %w", sentinel, err)
+}

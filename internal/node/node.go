@@ -1,0 +1,133 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/internal/adminapi"
+	"github.com/holdfast-dev/holdfast/internal/health"
+	"github.com/holdfast-dev/holdfast/internal/metrics"
+	"github.com/holdfast-dev/holdfast/internal/objectclient"
+	"github.com/holdfast-dev/holdfast/transport"
+	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/forward"
+	"github.com/holdfast-dev/holdfast/transport/gateway"
+	"github.com/holdfast-dev/holdfast/transport/relay"
+)
+
+// Node is a running node.
+type Node struct {
+	log         *slog.Logger
+	budget      *membudget.Ledger
+	health      *health.Monitor
+	metrics     *metrics.Registry
+	api         *adminapi.API
+	stopTimeout time.Duration
+
+	// Components, in start order. They are immutable after Start; those that a failed start did not
+	// reach are nil.
+	servers *serverGroup
+	admin   *admin.Server
+	peers   *peerNetwork // nil on a standalone node
+	cluster *cluster.Node
+	store   *store.Store
+	host    *actor.Host
+	gateway *gateway.Gateway
+	relay   *relay.Relay
+	router  *forward.Router
+	objects *objectclient.Client
+	server  *transport.Server
+
+	closeOnce sync.Once
+	closeErr  error
+}
+
+// Start starts a node and returns once it serves clients. On error it releases everything,
+// including the listeners in cfg.Platform.
+func Start(ctx context.Context, cfg *Config) (*Node, error) {
+	cfg.Limits.ProcessBytes = cmp.Or(cfg.Limits.ProcessBytes, health.RuntimeMemoryLimit())
+	if err := cfg.allocateResources(openFileLimit()); err != nil {
+		return nil, errors.Join(err, cfg.Platform.CloseListeners())
+	}
+	// Listen first, so that a port conflict is detected before anything is written to disk.
+	bound, err := listen(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{
+		log: cfg.Log, servers: newServerGroup(bound), budget: membudget.New(cfg.Limits.MemoryBytes), stopTimeout: cfg.Limits.StopTimeout,
+	}
+	var drain func(context.Context) error
+	if cfg.Cluster != nil {
+		drain = n.handOver
+	}
+	n.health = health.NewMonitor(drain, n.log)
+	n.api = &adminapi.API{Version: cfg.Version, Health: n.health, HandOver: n.handOver}
+	n.metrics = metrics.New(metrics.Config{
+		Version: cfg.Version, Revision: cfg.Revision, GoVersion: cfg.GoVersion, Classes: slices.Sorted(maps.Keys(cfg.Classes)),
+		External: cfg.Metrics, Health: n.health, MemoryLimit: cfg.Limits.ProcessBytes, Certificate: cfg.Cluster.certificate(),
+	})
+	if err := (&builder{Node: n, cfg: cfg}).run(ctx); err != nil {
+		err = errors.Join(err, n.Shutdown(context.WithoutCancel(ctx)))
+		_ = bound.close() // closes the listeners that no server took over; the others report an error
+		return nil, err
+	}
+	return n, nil
+}
+
+// Cluster returns the node's replication layer.
+func (n *Node) Cluster() *cluster.Node { return n.cluster }
+
+// Host returns the node's actor runtime.
+func (n *Node) Host() *actor.Host { return n.host }
+
+// Objects returns the in-process object client.
+func (n *Node) Objects() *objectclient.Client { return n.objects }
+
+// Admin returns the admin API.
+func (n *Node) Admin() *adminapi.API { return n.api }
+
+// Health returns the health monitor.
+func (n *Node) Health() *health.Monitor { return n.health }
+
+// Budget returns the memory budget.
+func (n *Node) Budget() *membudget.Ledger { return n.budget }
+
+// Handler returns the handler of the public listener.
+func (n *Node) Handler() http.Handler { return n.server }
+
+// Failed returns a channel that receives the errors of servers that stop unexpectedly.
+func (n *Node) Failed() <-chan error { return n.servers.failed }
+
+// HTTPAddr returns the address of the public listener, or nil.
+func (n *Node) HTTPAddr() net.Addr { return addressOf(n.servers.listeners.public) }
+
+// AdminAddr returns the address of the admin listener, or nil.
+func (n *Node) AdminAddr() net.Addr { return addressOf(n.servers.listeners.admin) }
+
+// memoryUsage returns the bytes used by the process, including JavaScript heaps.
+func (n *Node) memoryUsage() uint64 {
+	return health.MemoryUsage() + uint64(max(0, n.budget.Held(membudget.Heaps)))
+}
+
+func (n *Node) sample(cfg *Config) *metrics.Sample {
+	s := &metrics.Sample{
+		MaxActivations: cfg.Limits.Objects, MaxConnections: cfg.resources.connections, MaxRequests: cfg.resources.requests,
+		Cluster: n.cluster.Status(), Disk: n.cluster.Disk(), LogBytes: n.cluster.LogDiskBytes(),
+		Standalone: n.peers == nil, Draining: n.cluster.Draining(), Host: n.host.Stats(), Relay: n.relay.Stats(),
+	}
+	s.Store, _ = n.store.Metrics() // fails only once the store is closed
+	return s
+}

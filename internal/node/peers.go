@@ -1,0 +1,165 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"strconv"
+
+	"github.com/hashicorp/go-sockaddr"
+	"github.com/hashicorp/memberlist"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/cluster/gossip"
+	"github.com/holdfast-dev/holdfast/transport/forward"
+	"github.com/holdfast-dev/holdfast/transport/link"
+	"github.com/holdfast-dev/holdfast/transport/peers"
+	"github.com/holdfast-dev/holdfast/transport/relay"
+)
+
+// peerNetwork holds the clients and servers through which a clustered node talks to its peers.
+type peerNetwork struct {
+	link    *link.Link
+	gossip  *gossip.Port                     // nil if Platform.Gossip is set
+	address func(node string) (string, bool) // looks up a peer in gossip; set once the cluster is open
+
+	// Set by open.
+	forwardClient *forward.Client // sends requests to the owners of objects
+	forwardServer *forward.Server // serves requests forwarded by peers
+	rpc           *peers.Link     // administrative RPCs
+	objects       *peers.Objects
+}
+
+// open starts accepting forwarded requests and socket links.
+func (p *peerNetwork) open(host *actor.Host, sockets *relay.Relay, owners ownerResolver, log *slog.Logger) {
+	p.link.Handle(link.UseSockets, sockets.Accept)
+	p.forwardClient = forward.NewClient(p.dial(link.UseHTTP))
+	p.forwardServer = forward.NewServer(host, owners, log)
+	p.link.Handle(link.UseHTTP, p.forwardServer.Accept)
+	p.rpc = peers.NewLink(p.dial(link.UseOperators), log)
+	p.objects = peers.NewObjects(p.rpc, host, owners)
+}
+
+// dial returns a function that connects to a peer by name. On a standalone node p is nil and the
+// function always fails.
+func (p *peerNetwork) dial(use link.Use) func(ctx context.Context, node string) (net.Conn, error) {
+	return func(ctx context.Context, node string) (net.Conn, error) {
+		if p == nil {
+			return nil, errors.New("the node is not part of a cluster")
+		}
+		address, ok := p.address(node)
+		if !ok {
+			return nil, fmt.Errorf("the address of node %s is unknown", node)
+		}
+		return p.link.Dial(ctx, address, use)
+	}
+}
+
+// finishRequests stops accepting requests from peers and waits for those in flight.
+func (p *peerNetwork) finishRequests(ctx context.Context) error {
+	if p.forwardServer == nil {
+		return nil
+	}
+	p.link.Handle(link.UseHTTP, nil)
+	err := errors.Join(p.forwardServer.Shutdown(ctx), p.rpc.Shutdown(ctx))
+	p.forwardClient.Close()
+	return err
+}
+
+// close closes all peer connections.
+func (p *peerNetwork) close() error {
+	var err error
+	if p.gossip != nil {
+		err = p.gossip.Shutdown() // needed if cluster.Open failed or never ran
+	}
+	return errors.Join(err, p.link.Close())
+}
+
+// clusterNetwork builds the network configuration for cluster.Open. peerLink must already be
+// serving.
+func clusterNetwork(cfg *ClusterConfig, peerLink *link.Link, address net.Addr, members memberlist.Transport,
+	keys *gossip.Keys,
+) (*cluster.Network, error) {
+	internal, gossip := address.String(), ""
+	if tcp, ok := address.(*net.TCPAddr); ok {
+		var err error
+		if gossip, err = advertisedHost(cfg.AdvertiseHost, tcp); err != nil {
+			return nil, err
+		}
+		internal = net.JoinHostPort(gossip, strconv.Itoa(tcp.Port))
+	}
+	return &cluster.Network{
+		Join:            cfg.Join,
+		BootstrapExpect: cfg.BootstrapExpect,
+		WaitForName:     cfg.WaitForName,
+		Zone:            cfg.Zone,
+		GracePeriod:     cfg.GracePeriod,
+		Internal:        internal,
+		GossipBind:      cfg.GossipAddr,
+		GossipAdvertise: gossip,
+		GossipKeys:      keys,
+		GossipTransport: members,
+		Dial: func(ctx context.Context, address string) (net.Conn, error) {
+			return peerLink.Dial(ctx, address, link.UseRaft)
+		},
+		Handle: func(accept func(net.Conn)) { peerLink.Handle(link.UseRaft, accept) },
+	}, nil
+}
+
+// advertisedHost returns the host at which peers reach this node: the configured one, or else the
+// listener's IP, or else the machine's first private IP.
+func advertisedHost(advertise string, listening *net.TCPAddr) (string, error) {
+	switch {
+	case advertise != "":
+		return advertise, nil
+	case !listening.IP.IsUnspecified():
+		return listening.IP.String(), nil
+	}
+	private, err := sockaddr.GetPrivateIP()
+	if err != nil {
+		return "", configError("Cluster.AdvertiseHost", "is not set, and listing the machine's addresses failed: %w", err)
+	}
+	if private == "" {
+		return "", configError("Cluster.AdvertiseHost",
+			"is not set, the peer listener is bound to all interfaces, and none has a private IP: set it to a host that peers can reach")
+	}
+	return private, nil
+}
+
+// gossipKeys derives the gossip keys from the cluster key and updates them on key rotation. It must
+// be called before a link starts watching the key.
+func (c *ClusterConfig) gossipKeys() (*gossip.Keys, error) {
+	if c.Key == nil {
+		return nil, nil
+	}
+	keys, err := gossip.NewKeys(c.Key.GossipKeys())
+	if err != nil {
+		return nil, configError("Cluster.Key", "cannot be used for gossip: %w", err)
+	}
+	c.Key.OnGossipKeys(keys.Replace)
+	return keys, nil
+}
+
+// clusterMembers adapts cluster.Node to the membership view of package peers.
+func clusterMembers(node *cluster.Node) peers.Cluster {
+	return peers.Cluster{Node: node.Name(), Shards: node.Shards(), Others: func() []peers.Member {
+		var all []peers.Member
+		for _, m := range node.Others() {
+			all = append(all, peers.Member{Node: string(m.Node), Directory: m.Directory.String(), Start: m.Start})
+		}
+		return all
+	}, Absent: func() []string { return downNodes(node.Status().Nodes) }}
+}
+
+// downNodes returns the nodes that are down but not decommissioned.
+func downNodes(nodes []cluster.NodeStatus) (names []string) {
+	for _, node := range nodes {
+		if !node.Alive && node.State != "left" {
+			names = append(names, string(node.Node))
+		}
+	}
+	return names
+}

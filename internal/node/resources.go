@@ -1,0 +1,90 @@
+package node
+
+import (
+	"fmt"
+
+	"github.com/holdfast-dev/holdfast/transport"
+	"github.com/holdfast-dev/holdfast/transport/gateway"
+)
+
+// MinMemoryBytes is the smallest usable memory budget.
+const MinMemoryBytes = 16 << 20
+
+const (
+	// defaultMemoryBytes is the memory budget of a process without a memory limit.
+	defaultMemoryBytes = 1 << 30
+
+	maxConnections = 65536
+	maxRequests    = 16384
+	maxInFlight    = 256 << 20 // bytes of uncommitted batches
+	minInFlight    = 32 << 20  // two batches of maximum size
+
+	// minFiles is the lowest file descriptor limit at which a node starts.
+	minFiles = 1024
+	// Each database gets an eighth of the file descriptors, up to these limits.
+	maxStateFiles = 512
+	maxLogFiles   = 256
+	databasePart  = 8
+	// A quarter, up to maxOtherFiles, is reserved for peers, admin clients and connections that are
+	// being rejected.
+	maxOtherFiles = 2048
+	otherPart     = 4
+)
+
+// resourceLimits divides memory and file descriptors among a node's components. The division is
+// static, so clients cannot starve the databases or peer connections.
+type resourceLimits struct {
+	connections int // on the public listener
+	requests    int // on the public listener
+	inFlight    int64
+	stateFiles  int
+	logFiles    int
+}
+
+// allocateResources sets c.resources and the default of Limits.MemoryBytes. files is the file
+// descriptor limit, or 0 if there is none.
+func (c *Config) allocateResources(files int) error {
+	limit := int64(c.Limits.ProcessBytes)
+	memory := &c.Limits.MemoryBytes
+	if *memory == 0 {
+		*memory = defaultMemoryBytes
+		if limit > 0 {
+			*memory = max(limit/2, MinMemoryBytes)
+		}
+	}
+	if most := limit / 4 * 3; limit > 0 && *memory > most {
+		return configError("Limits.MemoryBytes",
+			"is %d, but a quarter of the process memory limit of %d (GOMEMLIMIT or the container limit) is reserved for "+
+				"databases and replication: want at most %d, or leave it unset", *memory, limit, most)
+	}
+	if files == 0 {
+		files = maxConnections + maxStateFiles + maxLogFiles + maxOtherFiles
+	}
+	if files < minFiles {
+		return fmt.Errorf("holdfast: the open file limit is %d, but at least %d is required: raise it (ulimit -n, "+
+			"LimitNOFILE= in systemd, --ulimit nofile= in Docker)", files, minFiles)
+	}
+	s := &c.resources
+	s.stateFiles, s.logFiles = min(files/databasePart, maxStateFiles), min(files/databasePart, maxLogFiles)
+	free := files - s.stateFiles - s.logFiles - min(files/otherPart, maxOtherFiles)
+	s.connections = min(maxConnections, free, int(*memory/2/transport.ConnectionBytes))
+	s.requests = min(maxRequests, int(*memory/4/transport.RequestBytes))
+	s.inFlight = maxInFlight
+	if limit > 0 {
+		s.inFlight = min(max(limit/16, minInFlight), maxInFlight)
+	}
+	return nil
+}
+
+func (c *Config) serverConfig() transport.ServerConfig {
+	server := c.HTTP
+	server.BodyBytes, server.Connections, server.Requests = c.Limits.BodyBytes, c.resources.connections, c.resources.requests
+	return server
+}
+
+func (c *Config) gatewayConfig() gateway.Config {
+	return gateway.Config{
+		MessageBytes: c.Limits.MessageBytes, CloseWait: socketCloseTimeout,
+		CloseSpread: max(c.Limits.CloseSpread, 1), // 0 would select the gateway's default
+	}
+}

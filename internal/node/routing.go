@@ -1,0 +1,76 @@
+package node
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/cluster/gossip"
+	"github.com/holdfast-dev/holdfast/placement"
+	"github.com/holdfast-dev/holdfast/transport/link"
+)
+
+// ownerResolver maps objects to the nodes that own their shards.
+type ownerResolver struct {
+	node   *cluster.Node
+	owners *cluster.Owners
+}
+
+func newOwnerResolver(n *cluster.Node) ownerResolver {
+	return ownerResolver{node: n, owners: n.Owners()}
+}
+
+// Owner implements link.Resolver.
+func (r ownerResolver) Owner(object actor.ID) (link.Owner, bool, <-chan struct{}) {
+	owner := r.owners.Of(placement.ShardOf(object, r.node.Shards()))
+	return link.Owner{Node: owner.Node, Local: owner.Local}, owner.Node != "", owner.Changed
+}
+
+// Holders implements link.Resolver.
+func (r ownerResolver) Holders(object actor.ID) []string {
+	return r.owners.Holders(placement.ShardOf(object, r.node.Shards()))
+}
+
+// Hint implements link.Hints.
+func (r ownerResolver) Hint(object actor.ID) (link.Hint, bool) {
+	hint, ok := r.owners.Hint(placement.ShardOf(object, r.node.Shards()))
+	return link.Hint{Node: string(hint.Node), Ownership: hint.Ownership}, ok
+}
+
+// Learn implements link.Hints.
+func (r ownerResolver) Learn(object actor.ID, hint link.Hint) (link.Owner, bool) {
+	r.owners.Learn(gossip.Hint{
+		Shard: placement.ShardOf(object, r.node.Shards()), Node: placement.NodeID(hint.Node), Ownership: hint.Ownership,
+	})
+	if hint.Node == r.node.Name() {
+		return link.Owner{Node: hint.Node, Local: true}, true
+	}
+	_, ok := r.node.Address(hint.Node)
+	return link.Owner{Node: hint.Node}, ok
+}
+
+// remoteRouter gives the actor runtime access to objects on other nodes. It reads node.router
+// lazily: the router is created after the host, but before any shard has an owner.
+type remoteRouter struct{ node *Node }
+
+// Dispatch implements record.Router.
+func (o remoteRouter) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
+	return o.node.router.Dispatch(w, r, target, socket)
+}
+
+// Message implements record.Router.
+func (o remoteRouter) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, m actor.Message) error {
+	return o.node.router.Message(ctx, object, socket, number, m)
+}
+
+// SocketClosed implements record.Router.
+func (o remoteRouter) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
+	o.node.router.SocketClosed(object, socket, info, cause)
+}
+
+// GatewayOver implements record.Network.
+func (o remoteRouter) GatewayOver(start uint64) bool {
+	return o.node.cluster.StartOver(record.StartOf(start))
+}

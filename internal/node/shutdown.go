@@ -1,0 +1,122 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// A graceful shutdown runs in phases. Each has its own timeout, so operators can compute a
+// termination grace period (see docs/operating.md):
+//
+//	drainTimeout    shards are handed over
+//	StopTimeout     requests in flight finish
+//	CloseSpread     WebSockets are closed with code 1012
+//	cleanupTimeout  close handshakes finish; objects and peers are notified
+const (
+	// drainTimeout limits shard handover. Any remaining shards fail over once the node is gone.
+	drainTimeout = 10 * time.Second
+	// socketCloseTimeout is how long a client has to complete the WebSocket close handshake.
+	socketCloseTimeout = 5 * time.Second
+	// minCloseTimeout is the time that components get to close even if requests used up
+	// StopTimeout.
+	minCloseTimeout = 5 * time.Second
+
+	cleanupTimeout = socketCloseTimeout + minCloseTimeout
+)
+
+// Shutdown stops the node gracefully. It is idempotent; see holdfast.Node.Shutdown for the
+// contract.
+func (n *Node) Shutdown(ctx context.Context) error {
+	n.closeOnce.Do(func() {
+		n.closeErr = n.shutdown(ctx)
+		n.metrics.Close()
+	})
+	return n.closeErr
+}
+
+func (n *Node) shutdown(ctx context.Context) error {
+	n.health.Stopping()
+	if n.server != nil && n.peers != nil { // clients of a standalone node have no other node to reconnect to
+		n.server.SayFarewell()
+	}
+	if n.health.Startup() == nil {
+		if err := n.handOver(ctx); err != nil {
+			n.log.Warn("stopping before all shards were handed over", "error", err)
+		}
+	}
+	left, err := n.finishRequests(ctx)
+	if n.gateway != nil {
+		n.gateway.Close()
+	}
+	ctx, cancel := context.WithTimeout(ctx, max(left, minCloseTimeout))
+	defer cancel()
+	return errors.Join(err, n.closeComponents(ctx))
+}
+
+// finishRequests stops accepting client requests, waits for those in flight, and returns the unused
+// part of StopTimeout.
+func (n *Node) finishRequests(ctx context.Context) (left time.Duration, err error) {
+	began := time.Now()
+	if n.server != nil {
+		ctx, cancel := context.WithTimeout(ctx, n.stopTimeout)
+		defer cancel()
+		err = n.server.FinishRequests(ctx)
+		n.objects.Close(ctx)
+	}
+	return n.stopTimeout - time.Since(began), err
+}
+
+// closeComponents closes the components in reverse start order.
+func (n *Node) closeComponents(ctx context.Context) error {
+	var errs []error
+	if n.relay != nil {
+		n.relay.Close(ctx)
+	}
+	if n.host != nil {
+		errs = append(errs, n.host.Close(ctx))
+	}
+	if n.peers != nil {
+		if n.health.Startup() == nil {
+			n.linger(ctx)
+		}
+		errs = append(errs, n.peers.finishRequests(ctx))
+	}
+	if n.cluster != nil {
+		errs = append(errs, n.cluster.Close())
+	}
+	if n.peers != nil {
+		errs = append(errs, n.peers.close())
+	}
+	if n.store != nil {
+		errs = append(errs, n.store.Close())
+	}
+	if n.admin != nil {
+		errs = append(errs, n.admin.Shutdown(ctx))
+	}
+	n.health.Close()
+	n.servers.wait()
+	n.budget.Close()
+	return errors.Join(errs...)
+}
+
+// lingerTime is how long a node keeps redirecting peers after leaving gossip. Without it, a request
+// from a peer with stale routing would hit a closing connection and have an unknown outcome.
+const lingerTime = 500 * time.Millisecond
+
+func (n *Node) linger(ctx context.Context) {
+	n.cluster.Leave()
+	timer := time.NewTimer(lingerTime)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}
+
+// handOver transfers the node's shards to its peers.
+func (n *Node) handOver(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	defer cancel()
+	return n.cluster.Drain(ctx)
+}

@@ -1,0 +1,268 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/store"
+	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/cluster/gossip"
+	"github.com/holdfast-dev/holdfast/internal/health"
+	"github.com/holdfast-dev/holdfast/internal/metrics"
+	"github.com/holdfast-dev/holdfast/internal/objectclient"
+	"github.com/holdfast-dev/holdfast/placement"
+	"github.com/holdfast-dev/holdfast/transport"
+	"github.com/holdfast-dev/holdfast/transport/admin"
+	"github.com/holdfast-dev/holdfast/transport/forward"
+	"github.com/holdfast-dev/holdfast/transport/gateway"
+	"github.com/holdfast-dev/holdfast/transport/inspect"
+	"github.com/holdfast-dev/holdfast/transport/link"
+	"github.com/holdfast-dev/holdfast/transport/peers"
+	"github.com/holdfast-dev/holdfast/transport/relay"
+)
+
+// builder creates a node's components in dependency order. After an error, Shutdown closes the
+// components that exist.
+type builder struct {
+	*Node
+
+	cfg *Config
+}
+
+func (n *builder) run(ctx context.Context) error {
+	cfg, m := n.cfg, n.metrics
+	// The admin listener starts first, because waiting for peers can take a long time.
+	n.admin = admin.New(admin.Config{
+		Health: admin.Health{
+			Live:    n.health.Live,
+			Ready:   func(context.Context) error { return n.health.Ready() },
+			Started: func(context.Context) error { return n.health.Startup() },
+		},
+		Metrics: m.Gatherer(), Operations: n.api.Handlers(cfg.AdminHandlers), Token: cfg.AdminToken,
+		Refused: func() { m.CountUnauthenticated("admin") },
+	}, n.log)
+	n.servers.serve(n.servers.listeners.admin, n.admin.Serve)
+	if err := n.openCluster(ctx); err != nil {
+		return err
+	}
+	if err := n.openStore(); err != nil {
+		return err
+	}
+	if err := n.openHost(); err != nil {
+		return err
+	}
+	if err := n.openServer(); err != nil {
+		return err
+	}
+	m.RegisterGauges(n.budget, func() *metrics.Sample { return n.sample(cfg) })
+	n.health.Opened(n.cluster, func(ctx context.Context) error { return errors.Join(n.host.Pulse(ctx), n.cluster.Pulse(ctx)) })
+	if opened := cfg.Platform.Hooks.Opened; opened != nil {
+		opened(n.cluster, n.host, n.store)
+	}
+	if err := n.cluster.Start(ctx, n.store); err != nil {
+		return err
+	}
+	if cfg.Cluster != nil && cfg.Cluster.BootstrapExpect > 1 && n.cluster.Status().StartNumber == 1 {
+		if err := health.WaitForReplication(ctx, n.cluster.Overview, n.log); err != nil {
+			return err
+		}
+	}
+	n.health.Started(cfg.Limits.ProcessBytes, n.memoryUsage)
+	n.log.Info("client limits", "connections", cfg.resources.connections, "requests", cfg.resources.requests, "memory_mib",
+		cfg.Limits.MemoryBytes>>20)
+	n.servers.serve(n.servers.listeners.public, n.server.Serve)
+	return nil
+}
+
+func (n *builder) openCluster(ctx context.Context) (err error) {
+	cfg := n.cfg
+	events := n.metrics.ClusterEvents()
+	// n.host is set before the first shard starts, and hence before these callbacks run.
+	count := events.OwnershipChanged
+	events.OwnershipChanged = func(shard placement.ShardID, ownership uint64) {
+		count(shard, ownership)
+		n.host.Shards().SetOwnership(uint32(shard), ownership)
+	}
+	events.Leaving = func(ctx context.Context, shard placement.ShardID) { n.host.Shards().Leave(ctx, uint32(shard)) }
+	events.LeavingOver = func(shard placement.ShardID) { n.host.Shards().Stay(uint32(shard)) }
+	events.HandingOver = func(shard placement.ShardID) { n.host.Shards().Yield(uint32(shard)) }
+	network, err := n.openLink()
+	if err != nil {
+		return err
+	}
+	platform := &cfg.Platform
+	clusterConfig := applyHook(cluster.Config{
+		Dir:          cfg.Dir,
+		Name:         cfg.Name,
+		DefaultName:  cfg.DefaultName,
+		New:          cluster.NewCluster{Shards: cfg.Shards},
+		FeatureLevel: cfg.FeatureLevel,
+		Network:      network,
+		Clock:        platform.Clock,
+		Limits:       cluster.Limits{InFlightBytes: cfg.resources.inFlight, LogFiles: cfg.resources.logFiles},
+		Log:          n.log,
+		FS:           platform.FS,
+		Control:      platform.Control,
+		Events:       events,
+		Fatal:        platform.Fatal,
+	}, platform.Hooks.Cluster)
+	n.cluster, err = cluster.Open(ctx, clusterConfig)
+	if err != nil {
+		return err
+	}
+	if n.peers != nil {
+		n.peers.address = n.cluster.Address
+	}
+	if shards := n.cluster.Shards(); shards != cfg.Shards {
+		n.log.Warn("ignoring the configured shard count: it was fixed when the cluster was created", "wanted", cfg.Shards, "shards", shards)
+	}
+	return nil
+}
+
+// openLink starts the peer listener, which is needed to bootstrap or join a cluster.
+func (n *builder) openLink() (*cluster.Network, error) {
+	cfg := n.cfg
+	if cfg.Cluster == nil {
+		return nil, nil
+	}
+	gossipKeys, err := cfg.Cluster.gossipKeys()
+	if err != nil {
+		return nil, err
+	}
+	key := cfg.Cluster.certificate()
+	peerLink := link.New(key, cfg.Platform.Dial, n.log)
+	n.peers = &peerNetwork{link: peerLink}
+	peerLink.CountRefusals(n.metrics.CountUnauthenticated)
+	if cfg.Cluster.Key != key {
+		peerLink.Follow(cfg.Cluster.Key)
+	}
+	n.servers.serve(n.servers.listeners.peer, n.peers.link.Serve)
+	members := cfg.Platform.Gossip
+	if members == nil {
+		if n.peers.gossip, err = gossip.Listen(cfg.Cluster.GossipAddr, peerLink.GuardGossip()); err != nil {
+			return nil, bindError("Cluster.GossipAddr", err)
+		}
+		members = n.peers.gossip
+	}
+	return clusterNetwork(cfg.Cluster, peerLink, n.servers.listeners.peer.Addr(), members, gossipKeys)
+}
+
+func (n *builder) openStore() (err error) {
+	cfg := n.cfg
+	n.store, err = store.Open(store.Config{
+		Dir:      n.cluster.StateDir(),
+		FS:       cfg.Platform.FS,
+		Files:    cfg.resources.stateFiles,
+		ShardOf:  n.shardOf,
+		AlarmSet: func(shard uint32, due int64) { n.host.Shards().AlarmSet(shard, due) },
+		Log:      n.log,
+		Fatal:    func(message string) { cfg.Platform.fatal(errors.New(message)) },
+	})
+	return err
+}
+
+func (n *builder) openHost() (err error) {
+	cfg := n.cfg
+	var network record.Network
+	if n.peers != nil {
+		network = remoteRouter{n.Node}
+	}
+	n.host, err = actor.NewHost(applyHook(actor.Config{
+		Classes:        cfg.Classes,
+		Secret:         n.cluster.IDSecret(),
+		Store:          n.store,
+		Committer:      committer{node: n.cluster, shards: n.cluster.Shards()},
+		ShardOf:        n.shardOf,
+		Start:          n.cluster.StartID(),
+		Network:        network,
+		FeatureLevel:   n.cluster.FeatureLevel,
+		Log:            n.log,
+		IdleTimeout:    cfg.Limits.IdleTimeout,
+		KeyTTL:         cfg.Limits.IdempotencyTTL,
+		MaxActivations: cfg.Limits.Objects,
+		Ledger:         n.budget,
+		Events:         n.metrics.ActorEvents(),
+		Ailing:         n.health.SelfDrain,
+	}, cfg.Platform.Hooks.Host))
+	return err
+}
+
+func (n *builder) openServer() (err error) {
+	cfg, m := n.cfg, n.metrics
+	start := record.ClientGateway(n.cluster.StartID())
+	sockets, public := cfg.gatewayConfig(), cfg.serverConfig()
+	sockets.Ledger, public.Ledger = n.budget, n.budget
+	sockets.Events, public.Events = m.GatewayEvents(), m.ServerEvents()
+	n.gateway, err = gateway.New(start, sockets, n.log)
+	if err != nil {
+		return err
+	}
+	owners := newOwnerResolver(n.cluster)
+	gateways := map[uint64]record.Gateway{start: n.gateway}
+	if cfg.Cluster != nil {
+		loop, dialled := n.host.Sockets().Loop()
+		gateways[loop] = dialled
+	}
+	relaying := applyHook(relay.Config{Gateways: gateways, Events: m.RelayEvents(), Ledger: n.budget}, cfg.Platform.Hooks.Relay)
+	n.relay, err = relay.New(relaying, n.host.Sockets(), owners, n.peers.dial(link.UseSockets), n.log)
+	if err != nil {
+		return err
+	}
+	router := forward.Config{Local: n.host, Resolver: owners, Relay: n.relay, Ledger: n.budget, Events: m.ForwardEvents()}
+	var rpc *peers.Link
+	if n.peers != nil {
+		n.peers.open(n.host, n.relay, owners, n.log)
+		router.Client, router.Hints, rpc = n.peers.forwardClient, owners, n.peers.rpc
+	}
+	n.router = forward.NewRouter(router)
+	n.objects = objectclient.New(n.host, n.router)
+	n.api.Cluster, n.api.Host, n.api.Objects, n.api.Owners = n.cluster, n.host, n.objects, n.host
+	if n.peers != nil {
+		n.api.Owners = n.peers.objects
+	}
+	n.api.Classes = peers.NewClasses(rpc, n.host.Classes(), clusterMembers(n.cluster))
+	n.api.SQL = inspect.New(inspect.Config{
+		Host: n.host, Store: n.store, Shards: n.cluster.Shards(), Owners: owners, Peers: rpc, Log: n.log, Context: n.objects.Context,
+	})
+	if n.peers != nil { // all RPC handlers are registered by now
+		n.servers.run(n.peers.forwardServer.Serve)
+		n.servers.run(rpc.Serve)
+		n.peers.link.Handle(link.UseOperators, rpc.Accept)
+	}
+	public.Home, public.Classes = homePage(cfg, n.servers.listeners.admin), n.api.Classes
+	n.server, err = transport.NewServer(public, n.router, n.gateway, n.log)
+	return err
+}
+
+func (n *builder) shardOf(id actor.ID) uint32 {
+	return uint32(placement.ShardOf(id, n.cluster.Shards()))
+}
+
+const documentation = "https://github.com/holdfast-dev/holdfast#readme"
+
+// homePage returns the content of the page served at the root of the public listener.
+func homePage(cfg *Config, adminListener net.Listener) transport.Home {
+	home := transport.Home{Docs: documentation}
+	if adminListener != nil {
+		if tcp, ok := adminListener.Addr().(*net.TCPAddr); ok && tcp.IP.IsLoopback() {
+			home.Operators = "http://" + tcp.String() // only a loopback address is safe to disclose
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(cfg.Classes)) {
+		if cfg.Classes[name].ObjectsOnly {
+			continue
+		}
+		class := transport.ClassIntro{Name: name}
+		if intro := cfg.Classes[name].Intro; intro != nil {
+			class.About = intro.About
+			class.Try = &transport.FirstCall{Method: intro.Method, Path: "/objects/" + name + "/" + intro.Path, Body: intro.Body}
+		}
+		home.Classes = append(home.Classes, class)
+	}
+	return home
+}
