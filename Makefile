@@ -88,8 +88,8 @@ npm-packages: ## install the pinned npm packages that the JavaScript test progra
 	cd cmd/script/testdata/programs && npm ci --no-audit --no-fund
 
 .PHONY: suite-js
-suite-js: ## run the suite of the classes on their JavaScript, deployed to three nodes in virtual time
-	$(GO) test -count=1 -run=TestJavaScriptSuiteOnCluster ./cmd/holdfast -deployed
+suite-js: ## run the conformance suite on the TypeScript classes (or on UPSTREAM=DIR), on three simulated nodes
+	$(GO) test -count=1 -run=TestJavaScriptSuiteOnCluster ./cmd/holdfast -deployed -upstream=$(abspath $(UPSTREAM))
 
 .PHONY: hogs
 hogs: ## have all VMs of three real nodes loop without end: no shard may change hands, and a class in Go is timed

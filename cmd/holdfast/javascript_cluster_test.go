@@ -27,7 +27,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/suite"
 )
 
-var deployed = flag.Bool("deployed", false, "run the suite on the seed's classes, deployed to a cluster for each case")
+var deployed = flag.Bool("deployed", false, "run the suite on the TypeScript classes, deployed to a cluster for each case")
 
 // scripted is three nodes in a bubble that run what is deployed to them.
 type scripted struct {
@@ -42,6 +42,12 @@ type scripted struct {
 func withScripted(t *testing.T, level int, test func(c *scripted)) {
 	t.Helper()
 	t.Parallel()
+	runScripted(t, level, 0, test)
+}
+
+// runScripted is withScripted for a serial test, with a Raft heartbeat timeout; 0 selects the default.
+func runScripted(t *testing.T, level int, heartbeat time.Duration, test func(c *scripted)) {
+	t.Helper()
 	clustertest.Bubble(t, func(t *testing.T) {
 		c := &scripted{t: t, level: level, attached: make(map[string]cmd.Attachment)}
 		c.Cluster = clustertest.New(t, 0, func(node string, config *holdfast.Config) {
@@ -54,6 +60,7 @@ func withScripted(t *testing.T, level int, test func(c *scripted)) {
 			c.attached[node] = attachment
 		})
 		c.Network.Usual = clustertest.Weather{} // cases of the suite compare times
+		c.Heartbeat = heartbeat
 		defer c.Close()
 		c.check(c.Form("a", "b", "c"))
 		for _, node := range c.Up() {
@@ -113,7 +120,12 @@ func (c *scripted) deploy(b *bundle.Bundle, after int) error {
 
 func example(t *testing.T, name string) *bundle.Bundle {
 	t.Helper()
-	p, err := project.Read("../../deploy/examples/"+name, project.Options{})
+	return buildProject(t, "../../deploy/examples/"+name)
+}
+
+func buildProject(t *testing.T, dir string) *bundle.Bundle {
+	t.Helper()
+	p, err := project.Read(dir, project.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,50 +136,63 @@ func example(t *testing.T, name string) *bundle.Bundle {
 	return built.Bundle
 }
 
-// The seed's project as it is, with its own router, loses the owner of its counter.
-func TestJavaScriptSeedSurvivesItsOwner(t *testing.T) {
-	seed := example(t, "seed")
+// The example's counter keeps its value when its owner is killed.
+func TestJavaScriptCounterSurvivesFailover(t *testing.T) {
+	b := example(t, "typescript")
 	withScripted(t, 0, func(c *scripted) {
-		c.check(c.deploy(seed, 0))
+		c.check(c.deploy(b, 0))
 		for _, node := range c.Up() {
-			_, err := c.ask("POST", c.Node(node).URL()+"/increment?id=x", nil)
+			_, err := c.ask("POST", c.Node(node).URL()+"/api/objects/Counter/x/increment", nil)
 			c.check(err)
 		}
-		c.Owner(seed.Script+"/Counter", "x").Kill()
-		if got, err := c.ask("GET", c.Node(c.Up()[0]).URL()+"/get?id=x", nil); got != `{"value":3}` {
+		c.Owner(b.Script+"/Counter", "x").Kill()
+		if got, err := c.ask("GET", c.Node(c.Up()[0]).URL()+"/api/objects/Counter/x/get", nil); got != `{"value":3}` {
 			c.t.Errorf("after the death of its owner the counter has %s, %v, want 3", got, err)
 		}
 	})
 }
 
-// The suite reaches the seed's classes on three nodes through a Worker that routes to all seven. Where a case asks for a restart,
-// each node in turn is killed.
+// Runs the conformance suite on three nodes, through the project's Worker. A restart kills each node
+// in turn.
 func TestJavaScriptSuiteOnCluster(t *testing.T) {
 	if !*deployed {
 		t.Skip("make suite-js runs it")
 	}
-	b := seedBundle(t)
-	b.Main = "router.js"
-	b.Modules = append(b.Modules, bundle.Module{Name: b.Main, Kind: bundle.ModuleJS, Body: []byte(`export * from "./index.js";
-		export default { fetch(request, env) {
-			const [, origin, binding, name, rest] = request.url.match(/^(.*?)\/objects\/(\w+)\/([^/?]+)(.*)$/);
-			return env[binding].getByName(name).fetch(origin + rest, request);
-		} }`)})
+	b := suiteBundle(t)
 	for _, test := range suite.Cases() {
 		t.Run(test.Name, func(t *testing.T) {
-			skipWhereSeedDiffers(t, test.Name)
-			withScripted(t, 0, func(c *scripted) {
-				c.check(c.deploy(b, 0))
-				var turn atomic.Int64
-				test.Run(c.t, suite.Target{URL: func() string { return c.Node(c.Names()[turn.Add(1)%3]).URL() }, Dial: c.Dial, Restart: func() {
+			skipUpstreamFailure(t, test.Name)
+			t.Parallel()
+			if skipped := runDeployed(t, b, test, 0, nil); skipped {
+				// The case waits for hours, which take too long to simulate with normal heartbeats.
+				runDeployed(t, b, test, 10*time.Minute, time.Sleep)
+			}
+		})
+	}
+}
+
+// runDeployed runs a case on a new cluster and reports whether it was skipped.
+func runDeployed(t *testing.T, b *bundle.Bundle, test suite.Case, heartbeat time.Duration, elapse func(time.Duration)) (skipped bool) {
+	t.Helper()
+	t.Run(fmt.Sprint("elapse=", elapse != nil), func(t *testing.T) {
+		runScripted(t, 0, heartbeat, func(c *scripted) {
+			defer func() { skipped = c.t.Skipped() }()
+			c.check(c.deploy(b, 0))
+			var turn atomic.Int64
+			test.Run(c.t, suite.Target{
+				URL:    func() string { return c.Node(c.Names()[turn.Add(1)%3]).URL() + "/api" },
+				Dial:   c.Dial,
+				Elapse: elapse,
+				Restart: func() {
 					for _, name := range c.Names() {
 						c.Node(name).Kill()
 						c.revive(c.Node(name))
 					}
-				}})
+				},
 			})
 		})
-	}
+	})
+	return skipped
 }
 
 // Members of the example chat talk while owners are killed and cut off, and a new version is deployed. Each hears every message
@@ -237,16 +262,16 @@ func hearChat(t *testing.T, socket *websocket.Conn, count int) (senders []string
 
 // While a node of an older version is in the cluster nothing is deployed, and the operator is told why. After the upgrade it is.
 func TestJavaScriptBesideAnOlderNode(t *testing.T) {
-	seed := example(t, "seed")
+	b := example(t, "typescript")
 	withScripted(t, 4, func(c *scripted) {
 		c.level = 0
 		for _, name := range c.Names() {
-			if err := c.deploy(seed, 0); err == nil || !strings.Contains(err.Error(), "level") {
+			if err := c.deploy(b, 0); err == nil || !strings.Contains(err.Error(), "level") {
 				c.t.Errorf("deploy before the upgrade of %s = %v, want an error about the feature level", name, err)
 			}
 			c.Node(name).Kill()
 			c.revive(c.Node(name))
 		}
-		c.check(c.Eventually("a deployment", time.Minute, func() error { return c.deploy(seed, 0) }))
+		c.check(c.Eventually("a deployment", time.Minute, func() error { return c.deploy(b, 0) }))
 	})
 }

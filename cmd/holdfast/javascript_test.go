@@ -1,7 +1,8 @@
 package main
 
 import (
-	"os"
+	"flag"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -9,80 +10,90 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/objects"
 	"github.com/holdfast-dev/holdfast/objects/js"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/objects/suite"
 )
 
-// seedBundle has the classes of deploy/examples/seed, which are JavaScript as it was
-// written for Cloudflare.
-func seedBundle(t *testing.T) *bundle.Bundle {
+var upstream = flag.String("upstream", "",
+	"directory of the third-party project that defined the built-in classes' protocol; the suite runs on it in place of our TypeScript")
+
+// suiteBundle builds the project that the conformance suite runs on. Its Worker serves all seven
+// classes under /api/objects.
+func suiteBundle(t *testing.T) *bundle.Bundle {
 	t.Helper()
-	source, err := os.ReadFile("../../deploy/examples/seed/src/index.js")
-	if err != nil {
-		t.Fatal(err)
+	if *upstream == "" {
+		return example(t, "typescript")
 	}
-	b := &bundle.Bundle{
-		Script: "seed", Main: "index.js", CompatibilityDate: "2026-12-01",
-		Modules: []bundle.Module{{Name: "index.js", Kind: bundle.ModuleJS, Body: source}},
-	}
-	for _, class := range []string{
-		"Counter", "UserSession", "ChatRoom", "DocumentEditor", "GameSession", "CoordinationService", "EventStore",
-	} {
+	// The upstream project binds and routes only three of its classes.
+	b := buildProject(t, *upstream)
+	b.Objects, b.Migrations, b.SourceMap = nil, nil, nil
+	for _, class := range slices.Sorted(maps.Keys(objects.Classes())) {
 		b.Objects = append(b.Objects, bundle.Binding{Name: class, Class: class})
 	}
+	b.Modules = append(b.Modules, bundle.Module{Name: "router.js", Kind: bundle.ModuleJS, Body: []byte(`export * from "./` + b.Main + `";
+		export default { fetch(request, env) {
+			const [, origin, binding, name, rest] = request.url.match(/^(.*?)\/api\/objects\/(\w+)\/([^/?]+)(.*)$/);
+			return env[binding].getByName(name).fetch(origin + rest, request);
+		} }`)})
+	b.Main = "router.js"
 	return b
 }
 
-func seedClasses(t *testing.T) map[string]actor.Class {
+func loadClasses(t *testing.T, b *bundle.Bundle) map[string]actor.Class {
 	t.Helper()
 	runtime := js.New(js.Config{VMs: 1})
 	t.Cleanup(runtime.Close)
-	script, err := runtime.Load(t.Context(), seedBundle(t), js.LoadOptions{})
+	script, err := runtime.Load(t.Context(), b, js.LoadOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return script.Classes()
 }
 
-// seedAnswersOtherwise lists the cases in which the classes as they were written answer otherwise than
-// those in Go, wherever they run: in workerd, too.
-func seedAnswersOtherwise() map[string][]string {
+// upstreamFailures lists, by cause, the cases that the project of -upstream fails on any runtime.
+func upstreamFailures() map[string][]string {
 	return map[string][]string{
-		"they take what is no JSON, or no sensible value, for an exception or as it is": {
+		"input is not validated": {
 			"UserSession/refusals", "ChatRoom/refusals", "GameSession/moves that are refused", "CoordinationService/lock requests that are refused",
 			"CoordinationService/queue requests that are refused", "EventStore/events that a projection cannot take", "EventStore/snapshots",
 			"EventStore/expected version",
 		},
-		"JavaScript has one form for each number and text": {
+		"client JSON is re-encoded": {
 			"UserSession/data comes back as given", "ChatRoom/sockets", "ChatRoom/text comes back as given", "GameSession/chat",
 			"EventStore/events come back as given",
 		},
-		"they count from zero, or forget, when they come into memory": {
+		"state is not reloaded on activation": {
 			"Counter/restart", "Counter/eviction", "ChatRoom/messages expire", "CoordinationService/queues after a restart",
 			"EventStore/projections after a restart",
 		},
-		"nothing expires by itself":             {"UserSession/expiry", "UserSession/reading is activity", "CoordinationService/locks expire"},
-		"all messages are one value of 2 MiB":   {"ChatRoom/huge messages", "ChatRoom/large messages"},
-		"nobody is told that somebody has left": {"ChatRoom/leaving", "ChatRoom/hibernation"},
-		"who comes back gets another turn":      {"GameSession/a player leaves and another comes", "GameSession/X comes back", "GameSession/restart", "GameSession/hibernation"},
-		"a finished game lets others in":        {"GameSession/a finished game is full"},
-		"keys are compared as the URL has them": {"CoordinationService/keys of locks", "CoordinationService/names of queues"},
-		"0 and null are no items":               {"CoordinationService/items come back as given", "CoordinationService/long queue"},
-		"there is no such thing":                {"CoordinationService/fencing tokens"},
-		"its fetch calls a method it has not":   {"DocumentEditor/"},
+		"nothing expires":                     {"UserSession/expiry", "UserSession/reading is activity", "CoordinationService/locks expire"},
+		"the history is limited to 2 MiB":     {"ChatRoom/huge messages", "ChatRoom/large messages"},
+		"disconnects are not broadcast":       {"ChatRoom/leaving", "ChatRoom/hibernation"},
+		"a reconnect changes the turn":        {"GameSession/a player leaves and another comes", "GameSession/X comes back", "GameSession/restart", "GameSession/hibernation"},
+		"a finished game admits more players": {"GameSession/a finished game is full"},
+		"names are not percent-decoded":       {"CoordinationService/keys of locks", "CoordinationService/names of queues"},
+		"falsy items are rejected":            {"CoordinationService/items come back as given", "CoordinationService/long queue"},
+		"fencing is not implemented":          {"CoordinationService/fencing tokens"},
+		"fetch calls an undefined method":     {"DocumentEditor/"},
 	}
 }
 
-// The classes in JavaScript, a node and a bubble for each case.
+// Runs the conformance suite on the TypeScript classes, on a single node in virtual time.
 func TestJavaScriptSuiteInBubble(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts a node and a VM for each case")
+	}
+	b := suiteBundle(t)
 	for _, c := range suite.Cases() {
 		t.Run(c.Name, func(t *testing.T) {
-			skipWhereSeedDiffers(t, c.Name)
+			skipUpstreamFailure(t, c.Name)
 			synctest.Test(t, func(t *testing.T) {
+				classes := loadClasses(t, b) // first, so that the VMs are closed after the node
 				m := newMemMachine(t)
-				m.cfg.Classes = seedClasses(t)
+				m.cfg.Classes = classes
 				m.start()
 				c.Run(t, suite.Target{
 					URL:     func() string { return m.url },
@@ -95,9 +106,12 @@ func TestJavaScriptSuiteInBubble(t *testing.T) {
 	}
 }
 
-func skipWhereSeedDiffers(t *testing.T, test string) {
+func skipUpstreamFailure(t *testing.T, test string) {
 	t.Helper()
-	for reason, names := range seedAnswersOtherwise() {
+	if *upstream == "" {
+		return
+	}
+	for reason, names := range upstreamFailures() {
 		if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(test, name) }) {
 			t.Skip(reason)
 		}

@@ -55,7 +55,7 @@ func TestDeploy(t *testing.T) {
 			t.Errorf("deploy of %q ends with %d and says %q, want %q", broken.text, code, errs, broken.want)
 		}
 	}
-	if code, _, errs := c.holdfast("deploy", "../../deploy/examples/seed"); code != 1 || !strings.Contains(errs, "gets all requests") {
+	if code, _, errs := c.holdfast("deploy", "../../deploy/examples/typescript"); code != 1 || !strings.Contains(errs, "gets all requests") {
 		t.Errorf("deploy of a second project for all requests ends with %d and says %q", code, errs)
 	}
 	if got := get(t, c.url(0)+"/?id=c"); got != "second 1" {
@@ -69,10 +69,10 @@ func TestDeploy(t *testing.T) {
 }
 
 // The examples of the repository are deployed as they are.
-func TestDeploySeed(t *testing.T) {
+func TestDeployExample(t *testing.T) {
 	c := startCluster(t, 1)
-	c.must("deploy", "../../deploy/examples/seed")
-	if got := get(t, c.url(0)+"/increment?id=a"); got != `{"value":1}` {
+	c.must("deploy", "../../deploy/examples/typescript")
+	if got := get(t, c.url(0)+"/api/objects/Counter/a/increment"); got != `{"value":1}` {
 		t.Errorf("the counter answers %q", got)
 	}
 }
@@ -233,9 +233,9 @@ func TestRoutesOfAProjectThatDoesNotLoad(t *testing.T) {
 	c.must("deploy", dir)
 	c.stdin = "hunter2\n"
 	c.must("secret", "put", "TOKEN")
-	c.must("deploy", "../../deploy/examples/seed")
+	c.must("deploy", "../../deploy/examples/typescript")
 	restartWithKey("b")
-	for path, want := range map[string]string{"/bank/?id=a": "has not loaded", "/increment": `{"value":1}`} {
+	for path, want := range map[string]string{"/bank/?id=a": "has not loaded", "/api/objects/Counter/a/increment": `{"value":1}`} {
 		if got := get(t, c.url(0)+path); !strings.Contains(got, want) {
 			t.Errorf("%s = %q, want %q", path, got, want)
 		}
@@ -257,11 +257,11 @@ func TestDeployRepeatsWhatIsUnknown(t *testing.T) {
 		http.Error(w, `{"error":{"code":"unknown","message":"The owner was lost."}}`, http.StatusServiceUnavailable)
 	}))
 	defer lossy.Close()
-	args := []string{"deploy", "../../deploy/examples/seed", "--admin", lossy.Listener.Addr().String()}
+	args := []string{"deploy", "../../deploy/examples/typescript", "--admin", lossy.Listener.Addr().String()}
 	if code := cmd.Run(t.Context(), testProgram(), args, surroundings(t.Output(), t.Output())); code != 0 {
 		t.Fatalf("deploy ends with %d", code)
 	}
-	if got := get(t, c.url(0)+"/increment"); got != `{"value":1}` {
+	if got := get(t, c.url(0)+"/api/objects/Counter/a/increment"); got != `{"value":1}` {
 		t.Errorf("the counter answers %q", got)
 	}
 }

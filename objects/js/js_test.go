@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"log/slog"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -83,17 +83,22 @@ func result(t *testing.T, program, want string) {
 	answers(t, o, "/", want)
 }
 
-func seed(tb testing.TB) string {
+// exampleObject starts an object of a class from the TypeScript example.
+func exampleObject(tb testing.TB, class string) *actortest.Object {
 	tb.Helper()
-	source, err := os.ReadFile("../../deploy/examples/seed/src/index.js")
+	p, err := project.Read("../../deploy/examples/typescript", project.Options{})
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return string(source)
+	built, err := p.Build(tb.Context())
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return actortest.Alone(tb, loadBundle(tb, Config{}, built.Bundle).Classes()[class], nil)
 }
 
 func TestCounter(t *testing.T) {
-	counter := actortest.Alone(t, load(t, Config{}, seed(t), "Counter").Classes()["Counter"], nil)
+	counter := exampleObject(t, "Counter")
 	answers(t, counter, "/increment", `{"value":1}`)
 	answers(t, counter, "/increment", `{"value":2}`)
 	counter.Crash()

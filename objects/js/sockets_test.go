@@ -69,10 +69,10 @@ func TestHibernation(t *testing.T) {
 	})
 }
 
-// The editor as it was written: what one changes the other one is told.
+// One client's edit is broadcast to the other.
 func TestDocumentEditor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		editor := actortest.Alone(t, load(t, Config{}, seed(t), "DocumentEditor").Classes()["DocumentEditor"], nil)
+		editor := exampleObject(t, "DocumentEditor")
 		ada, bob := editor.Dial("/"), editor.Dial("/")
 		synctest.Wait()
 		operation := `{"type":"operation","operation":{"type":"insert","position":0,"content":"hi","version":0}}`
