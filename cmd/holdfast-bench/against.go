@@ -8,27 +8,27 @@ import (
 	"time"
 )
 
-// maxUnavailable bounds the answers 503 and 504 of a connection in a turn. More is
-// no state in which to measure.
+// maxUnavailable limits the 503 and 504 responses per connection and sample. Beyond it the cluster
+// is too unstable to measure.
 const maxUnavailable = 100
 
-// warmUpPuts are enough for a first guess of etcd's rate.
+// warmUpPuts is enough for a first estimate of etcd's rate.
 const warmUpPuts = 2000
 
-// turn is one side's part of a round.
-type turn struct {
-	rate      float64 // writes a second
+// sample is the result of one system in one round.
+type sample struct {
+	rate      float64 // writes per second
 	p50, p99  time.Duration
-	serverCPU time.Duration // per write, of all three
+	serverCPU time.Duration // per write, summed over the servers
 	clientCPU time.Duration // per write
 
-	unavailable int // writes that were answered 503 or 504; of ours
+	unavailable int // 503 and 504 responses; Holdfast only
 }
 
-// turns are those of all rounds. Each figure is the median of its own.
-type turns []turn
+// samples holds the results of one system in all rounds.
+type samples []sample
 
-func of[T float64 | time.Duration](ts turns, field func(turn) T) T {
+func medianOf[T float64 | time.Duration](ts samples, field func(sample) T) T {
 	var values []T
 	for _, t := range ts {
 		values = append(values, field(t))
@@ -36,9 +36,9 @@ func of[T float64 | time.Duration](ts turns, field func(turn) T) T {
 	return median(values)
 }
 
-// measureAgainst compares a cluster of nodes with one of etcd, both with every
-// write on the disks of a majority before it is answered.
-func measureAgainst(ctx context.Context, o options, dir string, t *table) (err error) {
+// measureAgainstEtcd compares a Holdfast cluster with an etcd cluster. Both sync each write on a
+// quorum before responding.
+func measureAgainstEtcd(ctx context.Context, o options, dir string, t *resultTable) (err error) {
 	t.other = "etcd"
 	theirs, err := startEtcd(ctx, o, dir)
 	if err != nil {
@@ -50,7 +50,7 @@ func measureAgainst(ctx context.Context, o options, dir string, t *table) (err e
 		return err
 	}
 	defer func() { err = errors.Join(err, ours.stop()) }()
-	a := against{options: o, ours: ours, theirs: theirs, rate: 1}
+	a := etcdComparison{options: o, ours: ours, theirs: theirs, rate: 1}
 	before, err := ours.written(ctx)
 	if err != nil {
 		return err
@@ -65,27 +65,26 @@ func measureAgainst(ctx context.Context, o options, dir string, t *table) (err e
 	return ours.checkReplicated(ctx, before)
 }
 
-// against is the comparison of two clusters.
-type against struct {
+type etcdComparison struct {
 	options
 
 	ours   nodes
-	theirs *etcd
+	theirs *etcdCluster
 
-	rate float64 // of etcd, in its last turn
+	rate float64 // etcd's rate in its last sample
 }
 
-// oneIncrement has all clients increment the same object.
+// oneIncrement sends all requests to the same object.
 func oneIncrement(int, int) string { return "/objects/Counter/one/increment" }
 
-// throughput has increments of many objects, increments of one, the same with
-// all clients at its owner, and puts in turns. Otherwise the clients are spread
-// over the nodes, so that two thirds of the requests are passed on.
-func (a *against) throughput(ctx context.Context, t *table, owner int) error {
-	many := load{addresses: a.ours.addresses(), clients: a.clients, path: manyIncrements(a.clients)}
-	one := load{addresses: a.ours.addresses(), clients: a.clients, path: oneIncrement}
-	direct := load{addresses: a.ours.addresses()[owner : owner+1], clients: a.clients, path: oneIncrement}
-	p := puts{endpoints: a.theirs.endpoints, conns: a.etcdConns, clients: a.clients, keys: manyObjects}
+// throughput alternates four loads: increments of many objects, increments of one object, the same
+// sent directly to its owner, and etcd puts. The first two are spread over the nodes, so two thirds
+// of their requests are forwarded.
+func (a *etcdComparison) throughput(ctx context.Context, t *resultTable, owner int) error {
+	many := httpLoad{addresses: a.ours.addresses(), clients: a.clients, path: manyIncrements(a.clients)}
+	one := httpLoad{addresses: a.ours.addresses(), clients: a.clients, path: oneIncrement}
+	direct := httpLoad{addresses: a.ours.addresses()[owner : owner+1], clients: a.clients, path: oneIncrement}
+	p := etcdLoad{endpoints: a.theirs.endpoints, conns: a.etcdConns, clients: a.clients, keys: manyObjects}
 
 	warm := p
 	warm.total = warmUpPuts
@@ -94,18 +93,18 @@ func (a *against) throughput(ctx context.Context, t *table, owner int) error {
 		return err
 	}
 	a.rate = first.rate
-	if _, err := many.run(ctx, a.slice); err != nil { // warms up: the objects come to life
+	if _, err := many.run(ctx, a.slice); err != nil { // warm up
 		return err
 	}
-	var results [4]turns
+	var results [4]samples
 	for range a.rounds {
-		for i, play := range []func() (turn, error){
-			func() (turn, error) { return a.increments(ctx, many) },
-			func() (turn, error) { return a.increments(ctx, one) },
-			func() (turn, error) { return a.increments(ctx, direct) },
-			func() (turn, error) { return a.puts(ctx, p) },
+		for i, take := range []func() (sample, error){
+			func() (sample, error) { return a.increments(ctx, many) },
+			func() (sample, error) { return a.increments(ctx, one) },
+			func() (sample, error) { return a.increments(ctx, direct) },
+			func() (sample, error) { return a.puts(ctx, p) },
 		} {
-			result, err := play()
+			result, err := take()
 			if err != nil {
 				return err
 			}
@@ -117,7 +116,7 @@ func (a *against) throughput(ctx context.Context, t *table, owner int) error {
 		fmt.Sprintf("1 object, %d connections", a.clients),
 		fmt.Sprintf("1 object, %d connections to its owner", a.clients),
 	} {
-		addTurns(t, what, results[i], results[3], []string{">= 2.00", ">= 2.00", "-"}[i])
+		addSamples(t, what, results[i], results[3], []string{">= 2.00", ">= 2.00", "-"}[i])
 	}
 	return nil
 }
@@ -129,115 +128,115 @@ func manyIncrements(clients int) func(client, request int) string {
 	}
 }
 
-func addTurns(t *table, what string, ours, theirs turns, aim string) {
+func addSamples(t *resultTable, what string, ours, theirs samples, goal string) {
 	var ratios []float64
 	for i := range ours {
 		ratios = append(ratios, ours[i].rate/theirs[i].rate)
 	}
-	rate := func(t turn) float64 { return t.rate }
-	t.add(row{
-		what:     "durable writes/s, " + what,
-		holdfast: fmt.Sprintf("%.0f", of(ours, rate)),
-		other:    fmt.Sprintf("%.0f", of(theirs, rate)),
+	rate := func(t sample) float64 { return t.rate }
+	t.add(resultRow{
+		name:     "durable writes/s, " + what,
+		holdfast: fmt.Sprintf("%.0f", medianOf(ours, rate)),
+		other:    fmt.Sprintf("%.0f", medianOf(theirs, rate)),
 		ratio:    fmt.Sprintf("%.2f", median(ratios)),
-		aim:      aim,
+		goal:     goal,
 	})
 	for _, figure := range []struct {
 		what  string
-		field func(turn) time.Duration
+		field func(sample) time.Duration
 	}{
-		{"  p50 of them", func(t turn) time.Duration { return t.p50 }},
-		{"  p99 of them", func(t turn) time.Duration { return t.p99 }},
-		{"  CPU of the servers, per write", func(t turn) time.Duration { return t.serverCPU }},
-		{"  CPU of the client, per write", func(t turn) time.Duration { return t.clientCPU }},
+		{"  p50 latency", func(t sample) time.Duration { return t.p50 }},
+		{"  p99 latency", func(t sample) time.Duration { return t.p99 }},
+		{"  CPU of the servers, per write", func(t sample) time.Duration { return t.serverCPU }},
+		{"  CPU of the client, per write", func(t sample) time.Duration { return t.clientCPU }},
 	} {
-		t.add(durations(figure.what, of(ours, figure.field), of(theirs, figure.field), "-"))
+		t.add(durations(figure.what, medianOf(ours, figure.field), medianOf(theirs, figure.field), "-"))
 	}
 	unavailable := 0
 	for _, t := range ours {
 		unavailable += t.unavailable
 	}
 	if unavailable > 0 {
-		t.add(row{what: "  answers 503 and 504 in all rounds", holdfast: strconv.Itoa(unavailable), other: "-", ratio: "-", aim: "0"})
+		t.add(resultRow{name: "  503 and 504 responses in all rounds", holdfast: strconv.Itoa(unavailable), other: "-", ratio: "-", goal: "0"})
 	}
 }
 
-func durations(what string, ours, theirs time.Duration, aim string) row {
-	return row{
-		what:     what,
+func durations(what string, ours, theirs time.Duration, goal string) resultRow {
+	return resultRow{
+		name:     what,
 		holdfast: ours.Round(time.Microsecond).String(),
 		other:    theirs.Round(time.Microsecond).String(),
 		ratio:    fmt.Sprintf("%.2f", ours.Seconds()/theirs.Seconds()),
-		aim:      aim,
+		goal:     goal,
 	}
 }
 
-// increments plays a turn of ours.
-func (a *against) increments(ctx context.Context, l load) (turn, error) {
+// increments takes a sample of Holdfast.
+func (a *etcdComparison) increments(ctx context.Context, l httpLoad) (sample, error) {
 	before, err := usageOf(a.ours.pids()...)
 	if err != nil {
-		return turn{}, err
+		return sample{}, err
 	}
 	own, err := ownCPU()
 	if err != nil {
-		return turn{}, err
+		return sample{}, err
 	}
 	l.unavailable = maxUnavailable
 	result, err := l.run(ctx, a.slice)
 	if err != nil {
-		return turn{}, err
+		return sample{}, err
 	}
 	if len(result.latencies) == 0 {
-		return turn{}, fmt.Errorf("no write of %v was done", a.slice)
+		return sample{}, fmt.Errorf("no write succeeded in %v", a.slice)
 	}
 	ownAfter, err := ownCPU()
 	if err != nil {
-		return turn{}, err
+		return sample{}, err
 	}
 	after, err := usageOf(a.ours.pids()...)
 	writes := time.Duration(len(result.latencies))
-	return turn{
+	return sample{
 		rate: result.rate, p50: quantile(result.latencies, 0.5), p99: quantile(result.latencies, 0.99),
 		serverCPU: (after.cpu - before.cpu) / writes, clientCPU: (ownAfter - own) / writes,
 		unavailable: result.unavailable,
 	}, err
 }
 
-// puts plays a turn of etcd's. The tool wants a number, not a time.
-func (a *against) puts(ctx context.Context, p puts) (turn, error) {
+// puts takes a sample of etcd. Its load generator takes a count, which is estimated from the last
+// rate.
+func (a *etcdComparison) puts(ctx context.Context, p etcdLoad) (sample, error) {
 	p.total = max(p.clients, int(a.rate*a.slice.Seconds()))
 	before, err := usageOf(a.theirs.pids()...)
 	if err != nil {
-		return turn{}, err
+		return sample{}, err
 	}
 	result, err := a.theirs.put(ctx, p)
 	if err != nil {
-		return turn{}, err
+		return sample{}, err
 	}
 	a.rate = result.rate
 	after, err := usageOf(a.theirs.pids()...)
 	writes := time.Duration(p.total)
-	return turn{
+	return sample{
 		rate: result.rate, p50: result.p50, p99: result.p99,
 		serverCPU: (after.cpu - before.cpu) / writes, clientCPU: result.cpu / writes,
 	}, err
 }
 
-// latency has one client that waits for each answer, at every node in turn. The
-// node that answers soonest is the owner of the object, or etcd's leader; a
-// write at any other is passed on. It returns the owner.
-func (a *against) latency(ctx context.Context, t *table) (owner int, err error) {
-	var ours, theirs [members]turns
-	rate := 1.0 / time.Millisecond.Seconds() // a guess for the length of etcd's first turn
+// latency measures sequential writes at each node. The fastest node is the object's owner or etcd's
+// leader; the others forward. It returns the index of the owner.
+func (a *etcdComparison) latency(ctx context.Context, t *resultTable) (owner int, err error) {
+	var ours, theirs [members]samples
+	rate := 1.0 / time.Millisecond.Seconds() // sizes etcd's first sample
 	for range a.rounds {
 		for i := range members {
-			result, err := a.increments(ctx, load{addresses: a.ours.addresses()[i : i+1], clients: 1, path: oneIncrement})
+			result, err := a.increments(ctx, httpLoad{addresses: a.ours.addresses()[i : i+1], clients: 1, path: oneIncrement})
 			if err != nil {
 				return 0, err
 			}
 			ours[i] = append(ours[i], result)
 			a.rate = rate
-			if result, err = a.puts(ctx, puts{endpoints: a.theirs.endpoints[i : i+1], conns: 1, clients: 1, keys: 1}); err != nil {
+			if result, err = a.puts(ctx, etcdLoad{endpoints: a.theirs.endpoints[i : i+1], conns: 1, clients: 1, keys: 1}); err != nil {
 				return 0, err
 			}
 			rate = result.rate
@@ -251,10 +250,10 @@ func (a *against) latency(ctx context.Context, t *table) (owner int, err error) 
 	return owner, nil
 }
 
-// spread returns the node with the smallest p50, and the smallest and largest.
-func spread(by [members]turns) (nearest int, least, most time.Duration) {
+// spread returns the index of the fastest node, and the lowest and highest p50 latency.
+func spread(by [members]samples) (nearest int, least, most time.Duration) {
 	for i, ts := range by {
-		p50 := of(ts, func(t turn) time.Duration { return t.p50 })
+		p50 := medianOf(ts, func(t sample) time.Duration { return t.p50 })
 		if i == 0 || p50 < least {
 			nearest, least = i, p50
 		}

@@ -13,8 +13,7 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// Roles in which this program starts itself: the bare servers that a node is
-// compared with.
+// Subcommands with which this program starts itself as a baseline server.
 const (
 	roleEmpty  = "serve-empty"
 	roleFanOut = "serve-fanout"
@@ -22,15 +21,14 @@ const (
 
 const headerTimeout = 10 * time.Second
 
-// serveEmpty answers every request with an empty handler.
+// serveEmpty serves an empty handler.
 func serveEmpty(ctx context.Context, out io.Writer) error {
 	return serveUntil(ctx, out, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 }
 
-// serveFanOut writes each message of a socket to all sockets, in a plain loop:
-// one prepared frame, one write for each.
+// serveFanOut broadcasts each message with one prepared frame and one write per socket.
 func serveFanOut(ctx context.Context, out io.Writer) error {
-	room := &bareRoom{}
+	room := &baselineRoom{}
 	return serveUntil(ctx, out, room)
 }
 
@@ -52,17 +50,17 @@ func serveUntil(ctx context.Context, out io.Writer, handler http.Handler) error 
 	return nil
 }
 
-// bareRoom is the least that a chat room can be.
-type bareRoom struct {
+// baselineRoom is a minimal chat room.
+type baselineRoom struct {
 	mu      sync.Mutex // guards the following field, and writes to the sockets
 	sockets []*websocket.Conn
 }
 
-func (room *bareRoom) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (room *baselineRoom) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	upgrader := websocket.Upgrader{}
 	socket, err := upgrader.Upgrade(w, r, nil)
 	if err != nil {
-		return // Upgrade has answered
+		return // Upgrade has sent the error
 	}
 	defer socket.Close() //nolint:errcheck // the client is gone
 	room.mu.Lock()
@@ -79,7 +77,7 @@ func (room *bareRoom) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (room *bareRoom) broadcast(kind int, data []byte) error {
+func (room *baselineRoom) broadcast(kind int, data []byte) error {
 	frame, err := websocket.NewPreparedMessage(kind, data)
 	if err != nil {
 		return err

@@ -15,37 +15,33 @@ import (
 	"time"
 )
 
-// load is a closed loop of requests over several connections, which are spread
-// evenly over the addresses.
-type load struct {
+// httpLoad is a closed-loop load whose connections are spread evenly over the addresses.
+type httpLoad struct {
 	addresses []string
 	clients   int
 	path      func(client, request int) string
 
-	// unavailable is how many answers may say that the write is not done, or that
-	// nobody knows: on a machine that is short of CPU time leaders change.
+	// unavailable is the number of 503 and 504 responses tolerated per connection. They occur when
+	// leaders change on an overloaded machine.
 	unavailable int
 }
 
-// outcome is what a turn of a load brought.
-type outcome struct {
-	rate        float64 // requests a second that were done
+type loadResult struct {
+	rate        float64 // successful requests per second
 	latencies   []time.Duration
-	unavailable int // answers 503 and 504
+	unavailable int // 503 and 504 responses
 }
 
-// errUnavailable is an answer 503 or 504.
+// errUnavailable reports a 503 or 504 response.
 var errUnavailable = errors.New("unavailable")
 
-// run sends requests, each connection one at a time and at least one, until the
-// time is over. The client does as little as HTTP allows: what it costs is the
-// same for all that is compared, and dilutes the ratio.
-func (l load) run(ctx context.Context, length time.Duration) (outcome, error) {
+// run sends requests for the given duration, at least one per connection.
+func (l httpLoad) run(ctx context.Context, length time.Duration) (loadResult, error) {
 	var (
 		group   sync.WaitGroup
 		mu      sync.Mutex // guards errs and result while clients run
 		errs    []error
-		result  outcome
+		result  loadResult
 		started = time.Now()
 	)
 	for client := range l.clients {
@@ -63,12 +59,12 @@ func (l load) run(ctx context.Context, length time.Duration) (outcome, error) {
 	return result, errors.Join(errs...)
 }
 
-func (l load) client(ctx context.Context, client int, end time.Time) (result outcome, err error) {
+func (l httpLoad) client(ctx context.Context, client int, end time.Time) (result loadResult, err error) {
 	connection, err := dial(ctx, l.addresses[client%len(l.addresses)])
 	if err != nil {
-		return outcome{}, err
+		return loadResult{}, err
 	}
-	defer connection.Close() //nolint:errcheck // the turn is over
+	defer connection.Close() //nolint:errcheck // the sample is complete
 	for request := 0; ; request++ {
 		begin := time.Now()
 		err := connection.post(l.path(client, request))
@@ -79,7 +75,7 @@ func (l load) client(ctx context.Context, client int, end time.Time) (result out
 		case errors.Is(err, errUnavailable) && result.unavailable < l.unavailable:
 			result.unavailable++
 		default:
-			return outcome{}, err
+			return loadResult{}, err
 		}
 		if now.After(end) {
 			return result, nil
@@ -87,42 +83,43 @@ func (l load) client(ctx context.Context, client int, end time.Time) (result out
 	}
 }
 
-// connection speaks the least of HTTP/1.1 that a server answers.
-type connection struct {
+// httpConn is a minimal HTTP/1.1 client. A more expensive client would add the same cost to both
+// systems and dilute their ratio.
+type httpConn struct {
 	net.Conn
 
-	address string
-	answers *bufio.Reader
-	request bytes.Buffer
+	address   string
+	responses *bufio.Reader
+	request   bytes.Buffer
 }
 
-func dial(ctx context.Context, address string) (*connection, error) {
+func dial(ctx context.Context, address string) (*httpConn, error) {
 	var dialer net.Dialer
 	c, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
-	return &connection{Conn: c, address: address, answers: bufio.NewReader(c)}, nil
+	return &httpConn{Conn: c, address: address, responses: bufio.NewReader(c)}, nil
 }
 
-// post sends a request without a body and waits for its answer, which must be 200.
-func (c *connection) post(path string) error {
+// post sends a request without a body and expects status 200.
+func (c *httpConn) post(path string) error {
 	return c.do(http.MethodPost, path)
 }
 
-func (c *connection) do(method, path string) error {
+func (c *httpConn) do(method, path string) error {
 	c.request.Reset()
 	fmt.Fprintf(&c.request, "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 0\r\n\r\n", method, path, c.address)
 	if _, err := c.Write(c.request.Bytes()); err != nil {
 		return fmt.Errorf("%s %s: %w", method, path, err)
 	}
-	line, err := c.answers.ReadSlice('\n')
+	line, err := c.responses.ReadSlice('\n')
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", method, path, err)
 	}
 	status := string(bytes.TrimSpace(line))
-	if strings.HasPrefix(status, "HTTP/1.1 500 ") { // only the rest says why
-		rest, _ := c.answers.Peek(c.answers.Buffered())
+	if strings.HasPrefix(status, "HTTP/1.1 500 ") { // include the body, which has the cause
+		rest, _ := c.responses.Peek(c.responses.Buffered())
 		status += "\n" + string(rest)
 	}
 	if err := c.skipRest(); err != nil {
@@ -132,17 +129,17 @@ func (c *connection) do(method, path string) error {
 	case strings.HasPrefix(status, "HTTP/1.1 200 "):
 		return nil
 	case strings.HasPrefix(status, "HTTP/1.1 503 "), strings.HasPrefix(status, "HTTP/1.1 504 "):
-		return fmt.Errorf("%s %s: %w: answered %q", method, path, errUnavailable, status)
+		return fmt.Errorf("%s %s: %w: status %q", method, path, errUnavailable, status)
 	default:
-		return fmt.Errorf("%s %s: answered %q", method, path, status)
+		return fmt.Errorf("%s %s: status %q", method, path, status)
 	}
 }
 
-// skipRest reads an answer to its end, from behind its first line.
-func (c *connection) skipRest() error {
+// skipRest discards the headers and body of a response.
+func (c *httpConn) skipRest() error {
 	length := 0
 	for {
-		line, err := c.answers.ReadSlice('\n')
+		line, err := c.responses.ReadSlice('\n')
 		if err != nil {
 			return err
 		}
@@ -156,6 +153,6 @@ func (c *connection) skipRest() error {
 			}
 		}
 	}
-	_, err := io.CopyN(io.Discard, c.answers, int64(length))
+	_, err := io.CopyN(io.Discard, c.responses, int64(length))
 	return err
 }

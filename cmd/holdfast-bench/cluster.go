@@ -14,21 +14,18 @@ import (
 	"time"
 )
 
-// formTimeout bounds the time until every node has its replicas and its share
-// of the shards.
+// formTimeout limits the wait for a new cluster to balance its shards.
 const formTimeout = 2 * time.Minute
 
-// Metrics of a node that tell where the shards are.
 const (
 	metricOwned   = "holdfast_shards_owned"
 	metricWritten = "holdfast_log_written_bytes_total"
 )
 
-// nodes is a cluster of nodes in processes of their own.
+// nodes is a cluster of node processes.
 type nodes []*process
 
-// startNodes forms a cluster of members nodes with new data directories below
-// dir and returns when the shards are where they belong.
+// startNodes starts a cluster with new data directories under dir and waits until it has settled.
 func startNodes(ctx context.Context, o options, dir string, shards int, flags ...string) (nodes, error) {
 	key := filepath.Join(dir, "cluster-key")
 	if err := os.WriteFile(key, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
@@ -45,7 +42,7 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 		errs    [members]error
 	)
 	for i := range members {
-		group.Go(func() { // a node is up only when it has met the others
+		group.Go(func() { // a node is ready only after it has found its peers
 			started[i], errs[i] = startHoldfast(ctx, o, dir, append([]string{
 				"--name", "n" + strconv.Itoa(i+1), "--shards", strconv.Itoa(shards),
 				"--internal", internal[i], "--gossip", gossip[i], "--join", strings.Join(gossip, ","),
@@ -63,15 +60,15 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, errors.Join(err, up.stop())
 	}
-	if err := up.waitAtRest(ctx, shards, o.rest); err != nil {
+	if err := up.waitSettled(ctx, shards, o.quiet); err != nil {
 		return nil, errors.Join(err, up.stop())
 	}
 	return up, nil
 }
 
-// waitAtRest returns when every shard has an owner, every node owns some, and
-// for a while no shard changed hands and nothing was written to any log.
-func (n nodes) waitAtRest(ctx context.Context, shards int, rest time.Duration) error {
+// waitSettled waits until every shard has an owner, every node owns a shard, and neither ownership
+// nor any log has changed for the quiet period.
+func (n nodes) waitSettled(ctx context.Context, shards int, quiet time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, formTimeout)
 	defer cancel()
 	var last string
@@ -79,7 +76,7 @@ func (n nodes) waitAtRest(ctx context.Context, shards int, rest time.Duration) e
 	ticker := time.NewTicker(scrapePause)
 	defer ticker.Stop()
 	for {
-		owned, picture, shared := 0, "", true
+		owned, state, shared := 0, "", true
 		for _, node := range n {
 			metrics, err := node.scrape(ctx)
 			if err != nil {
@@ -87,18 +84,18 @@ func (n nodes) waitAtRest(ctx context.Context, shards int, rest time.Duration) e
 			}
 			owned += int(metrics[metricOwned])
 			shared = shared && metrics[metricOwned] > 0
-			picture += fmt.Sprintf("%v shards, %v bytes; ", metrics[metricOwned], metrics[metricWritten])
+			state += fmt.Sprintf("%v shards, %v bytes; ", metrics[metricOwned], metrics[metricWritten])
 		}
-		if picture != last {
-			last, since = picture, time.Now()
+		if state != last {
+			last, since = state, time.Now()
 		}
-		if owned == shards && shared && time.Since(since) > rest {
+		if owned == shards && shared && time.Since(since) > quiet {
 			return nil
 		}
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			return fmt.Errorf("the cluster does not come to rest: %s%w", last, context.Cause(ctx))
+			return fmt.Errorf("the cluster did not settle: %s%w", last, context.Cause(ctx))
 		}
 	}
 }
@@ -114,12 +111,12 @@ func (n nodes) pids() []int {
 func (n nodes) addresses() []string {
 	var addresses []string
 	for _, node := range n {
-		addresses = append(addresses, node.clients)
+		addresses = append(addresses, node.httpAddr)
 	}
 	return addresses
 }
 
-// written returns the bytes of entries that each node's log has taken.
+// written returns the bytes appended to each node's Raft log.
 func (n nodes) written(ctx context.Context) ([]float64, error) {
 	var bytes []float64
 	for _, node := range n {
@@ -132,8 +129,8 @@ func (n nodes) written(ctx context.Context) ([]float64, error) {
 	return bytes, nil
 }
 
-// checkReplicated makes sure that what was measured was replication: since
-// before, each node's log has taken about the same number of bytes.
+// checkReplicated verifies that writes were replicated: each node's log must have grown by about
+// the same amount.
 func (n nodes) checkReplicated(ctx context.Context, before []float64) error {
 	after, err := n.written(ctx)
 	if err != nil {
@@ -144,12 +141,12 @@ func (n nodes) checkReplicated(ctx context.Context, before []float64) error {
 		taken[i] = after[i] - before[i]
 	}
 	if least, most := slices.Min(taken), slices.Max(taken); least <= 0 || least < 0.9*most {
-		return fmt.Errorf("the logs of the nodes took %.0f bytes: not every write was replicated", taken)
+		return fmt.Errorf("the nodes' logs grew by %.0f bytes: not every write was replicated", taken)
 	}
 	return nil
 }
 
-// stop ends the nodes at once: nobody needs their data any more.
+// stop kills the nodes.
 func (n nodes) stop() error {
 	var errs []error
 	for _, node := range n {

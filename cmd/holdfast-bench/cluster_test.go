@@ -10,17 +10,16 @@ import (
 	"time"
 )
 
-// Three real nodes come up, are counted while idle, and what is written reaches all.
 func TestIdleUsage(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes long")
+		t.Skip("starts processes")
 	}
 	dir := t.TempDir()
 	binary, err := buildHoldfast(t.Context(), dir, "cmd/holdfast")
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := options{holdfast: binary, idle: 50 * time.Millisecond, rest: 200 * time.Millisecond}
+	o := options{holdfast: binary, idle: 50 * time.Millisecond, quiet: 200 * time.Millisecond}
 	_, resident, err := idleUsage(t.Context(), o, dir, 4)
 	if err != nil {
 		t.Fatal(err)
@@ -51,13 +50,13 @@ func TestFreeAddresses(t *testing.T) {
 	}
 }
 
-// The figures of /proc are those of the right process and in the right unit.
+// usageOf reads the right process and converts the units of /proc.
 func TestUsageOf(t *testing.T) {
 	want, err := ownCPU()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for end := want + 50*time.Millisecond; want < end; { // some CPU time to count
+	for end := want + 50*time.Millisecond; want < end; { // use some CPU time
 		if want, err = ownCPU(); err != nil {
 			t.Fatal(err)
 		}
@@ -73,7 +72,7 @@ func TestUsageOf(t *testing.T) {
 		t.Errorf("usageOf gives %d resident bytes, want more", got.residentBytes)
 	}
 	if _, err := usageOf(0); err == nil {
-		t.Error("usageOf a process that is not there is no error")
+		t.Error("usageOf succeeded for a nonexistent process")
 	}
 }
 
@@ -92,7 +91,7 @@ Latency distribution:
 
 func TestParsePuts(t *testing.T) {
 	got, err := parsePuts(fmt.Appendf(nil, putsReport, ""))
-	want := putsOutcome{rate: 9959.826425095096, p50: 22359485 * time.Nanosecond, p99: 90421572 * time.Nanosecond}
+	want := etcdResult{rate: 9959.826425095096, p50: 22359485 * time.Nanosecond, p99: 90421572 * time.Nanosecond}
 	if err != nil || got != want {
 		t.Errorf("parsePuts = %+v, %v, want %+v", got, err, want)
 	}
@@ -107,14 +106,13 @@ func TestParsePuts(t *testing.T) {
 	}
 }
 
-// Ratios are those of rounds, not of medians: both sides of one round had the
-// same machine.
-func TestAddTurns(t *testing.T) {
-	var table table
-	addTurns(&table, "3 rounds", turns{{rate: 10, p50: 3}, {rate: 30, p50: 1}, {rate: 80, p50: 2}},
-		turns{{rate: 10, p50: 4}, {rate: 10, p50: 4}, {rate: 20, p50: 4}}, ">= 2")
+// The ratio is the median of the per-round ratios, because both systems share the noise of a round.
+func TestAddSamples(t *testing.T) {
+	var table resultTable
+	addSamples(&table, "3 rounds", samples{{rate: 10, p50: 3}, {rate: 30, p50: 1}, {rate: 80, p50: 2}},
+		samples{{rate: 10, p50: 4}, {rate: 10, p50: 4}, {rate: 20, p50: 4}}, ">= 2")
 	got := table.rows[0]
-	want := row{"durable writes/s, 3 rounds", "30", "10", "3.00", ">= 2"}
+	want := resultRow{"durable writes/s, 3 rounds", "30", "10", "3.00", ">= 2"}
 	if got != want {
 		t.Errorf("the first row is %+v, want %+v", got, want)
 	}
@@ -124,13 +122,13 @@ func TestAddTurns(t *testing.T) {
 }
 
 func TestSpread(t *testing.T) {
-	nearest, least, most := spread([members]turns{{{p50: 5}}, {{p50: 2}, {p50: 3}, {p50: 9}}, {{p50: 7}}})
+	nearest, least, most := spread([members]samples{{{p50: 5}}, {{p50: 2}, {p50: 3}, {p50: 9}}, {{p50: 7}}})
 	if nearest != 1 || least != 3 || most != 7 {
 		t.Errorf("spread = %d, %d, %d, want 1, 3, 7", nearest, least, most)
 	}
 }
 
-func TestRunRefuses(t *testing.T) {
+func TestRunRejectsBadArguments(t *testing.T) {
 	for _, args := range [][]string{{"clusters"}, {"idle", "-sockets", "3"}, {"-idle", "3s"}} {
 		if err := run(t.Context(), args, &strings.Builder{}); err == nil {
 			t.Errorf("run(%q) = nil, want an error", args)

@@ -1,22 +1,18 @@
-// Command holdfast-bench measures nodes from outside.
+// Command holdfast-bench benchmarks Holdfast processes over the network.
 //
-//	holdfast-bench           one node against the bare machine
-//	holdfast-bench cluster   three nodes against three members of etcd
-//	holdfast-bench idle      what three nodes cost that nobody uses
-//	holdfast-bench sql       databases of objects against keys, plain SQLite and workerd
-//	holdfast-bench sql-many  three nodes with 100,000 databases
-//	holdfast-bench sql-large a database of more than 1 GiB
-//	holdfast-bench js        classes in JavaScript against the same in Go, and against workerd
-//	holdfast-bench hogs      a class in Go on three nodes whose JavaScript loops without end
+//	holdfast-bench            one node against minimal baseline servers
+//	holdfast-bench cluster    three nodes against three etcd members
+//	holdfast-bench idle       CPU and memory of an idle cluster
+//	holdfast-bench sql        SQL storage against key-value storage, plain SQLite and workerd
+//	holdfast-bench sql-many   three nodes with 100,000 databases
+//	holdfast-bench sql-large  one database of more than 1 GiB
+//	holdfast-bench js         JavaScript classes against Go classes and workerd
+//	holdfast-bench hogs       latency of a Go class while JavaScript objects loop forever
 //
-// The first compares durable increments with an empty net/http handler, one
-// increment with one fdatasync of the same disk, and the fan-out of a chat
-// message with a bare loop of socket writes, and returns the memory of objects
-// and sockets. The second compares durable increments over HTTP with etcd's
-// puts, made by etcd's own benchmark tool. What is compared runs in turns, so
-// that a noisy machine disturbs both sides alike; the figures to read are the
-// ratios.
+// The default benchmark compares throughput with an empty net/http handler, latency with one
+// fdatasync, and broadcast with a plain loop of socket writes. It also reports the memory per
+// object and per socket.
 //
-// It is a black box: it builds and starts the real binary, and what that is
-// compared with are processes of their own too.
+// The compared systems run in alternation, so noise affects them equally. The ratios are therefore
+// more reliable than the absolute numbers.
 package main

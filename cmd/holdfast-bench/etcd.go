@@ -13,27 +13,26 @@ import (
 	"time"
 )
 
-// etcdTool is etcd's own load generator. It is built in a module of its own:
-// this project takes no dependency on etcd.
+// etcdTool is etcd's load generator. It is built in a temporary module, so that Holdfast does not
+// depend on etcd.
 const etcdTool = "go.etcd.io/etcd/v3/tools/benchmark@v3.6.8"
 
 const members = 3
 
-// etcd is a cluster of members in processes of their own, each with its data
-// below one directory, and every put on the disks of two before it is answered.
-type etcd struct {
+// etcdCluster is a cluster of etcd processes.
+type etcdCluster struct {
 	tool      string // path of the load generator
 	endpoints []string
 	members   []*exec.Cmd
 }
 
-// startEtcd starts the members and returns when they answer.
-func startEtcd(ctx context.Context, o options, dir string) (*etcd, error) {
+// startEtcd starts the members and waits until they are healthy.
+func startEtcd(ctx context.Context, o options, dir string) (*etcdCluster, error) {
 	path, err := exec.LookPath(o.etcd)
 	if err != nil {
 		return nil, fmt.Errorf("etcd: %w (on Debian: apt-get install etcd-server)", err)
 	}
-	e := &etcd{tool: o.etcdTool}
+	e := &etcdCluster{tool: o.etcdTool}
 	if e.tool == "" {
 		if e.tool, err = buildEtcdTool(ctx, dir); err != nil {
 			return nil, err
@@ -67,7 +66,7 @@ func startEtcd(ctx context.Context, o options, dir string) (*etcd, error) {
 	return e, nil
 }
 
-// buildEtcdTool builds the load generator from the module that the Go proxy has.
+// buildEtcdTool downloads and builds the load generator.
 func buildEtcdTool(ctx context.Context, dir string) (string, error) {
 	module := filepath.Join(dir, "etcd-tool")
 	if err := os.Mkdir(module, 0o750); err != nil {
@@ -89,8 +88,8 @@ func buildEtcdTool(ctx context.Context, dir string) (string, error) {
 	return binary, nil
 }
 
-// waitUp returns when each member says that it sees a leader.
-func (e *etcd) waitUp(ctx context.Context) error {
+// waitUp waits until every member has a leader.
+func (e *etcdCluster) waitUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	ticker := time.NewTicker(scrapePause)
@@ -104,14 +103,14 @@ func (e *etcd) waitUp(ctx context.Context) error {
 			select {
 			case <-ticker.C:
 			case <-ctx.Done():
-				return fmt.Errorf("etcd: the members do not come up: %w", err)
+				return fmt.Errorf("etcd: the members did not become healthy: %w", err)
 			}
 		}
 	}
 	return nil
 }
 
-// healthy asks a member how it is; without a leader it answers 503.
+// healthy queries a member's health endpoint, which returns 503 without a leader.
 func healthy(ctx context.Context, endpoint string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+endpoint+"/health", nil)
 	if err != nil {
@@ -130,7 +129,7 @@ func healthy(ctx context.Context, endpoint string) error {
 	return nil
 }
 
-func (e *etcd) pids() []int {
+func (e *etcdCluster) pids() []int {
 	var pids []int
 	for _, member := range e.members {
 		pids = append(pids, member.Process.Pid)
@@ -138,8 +137,8 @@ func (e *etcd) pids() []int {
 	return pids
 }
 
-// stop ends the members and waits for them. Etcd ends by the signal that it was sent.
-func (e *etcd) stop() error {
+// stop terminates the members and waits for them. etcd re-raises SIGTERM, which is not an error.
+func (e *etcdCluster) stop() error {
 	var errs []error
 	for _, member := range e.members {
 		errs = append(errs, member.Process.Signal(syscall.SIGTERM))

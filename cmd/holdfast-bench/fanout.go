@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	fanOutMessages = 20               // in one turn
-	arrivalTimeout = 30 * time.Second // for one message to reach everybody
+	fanOutMessages = 20               // per round
+	arrivalTimeout = 30 * time.Second // for one message to reach all sockets
 )
 
 const chatMessage = `{"type":"chat","username":"bench","text":"The quick brown fox jumps over the lazy dog."}`
 
-// measureFanOut compares how long a chat message takes to all members of a room
-// with how long a bare loop takes to write the same frame to as many sockets.
-func measureFanOut(ctx context.Context, o options, dir string, t *table) (err error) {
+// measureFanOut compares a chat broadcast with a plain loop that writes the same frame to the same
+// number of sockets.
+func measureFanOut(ctx context.Context, o options, dir string, t *resultTable) (err error) {
 	node, err := startHoldfast(ctx, o, dir)
 	if err != nil {
 		return err
@@ -34,18 +34,18 @@ func measureFanOut(ctx context.Context, o options, dir string, t *table) (err er
 	}
 	defer func() { err = errors.Join(err, bare.stop()) }()
 
-	room, err := newAudience(ctx, "ws://"+node.clients+"/objects/ChatRoom/fanout", o.sockets)
+	room, err := dialGroup(ctx, "ws://"+node.httpAddr+"/objects/ChatRoom/fanout", o.sockets)
 	if err != nil {
 		return err
 	}
 	defer room.close()
-	loop, err := newAudience(ctx, "ws://"+bare.clients+"/", o.sockets)
+	loop, err := dialGroup(ctx, "ws://"+bare.httpAddr+"/", o.sockets)
 	if err != nil {
 		return err
 	}
 	defer loop.close()
 
-	if _, err := room.broadcast(ctx, []byte(chatMessage)); err != nil { // warms up, and returns the frame to compare with
+	if _, err := room.broadcast(ctx, []byte(chatMessage)); err != nil { // warm up, and capture the frame
 		return err
 	}
 	frame := *room.last.Load()
@@ -55,7 +55,7 @@ func measureFanOut(ctx context.Context, o options, dir string, t *table) (err er
 		var sum [2]time.Duration
 		for range fanOutMessages {
 			for i, side := range []struct {
-				audience *audience
+				audience *socketGroup
 				message  []byte
 			}{{room, []byte(chatMessage)}, {loop, frame}} {
 				took, err := side.audience.broadcast(ctx, side.message)
@@ -69,21 +69,21 @@ func measureFanOut(ctx context.Context, o options, dir string, t *table) (err er
 		loopTimes = append(loopTimes, sum[1]/fanOutMessages)
 		ratios = append(ratios, float64(sum[1])/float64(sum[0]))
 	}
-	t.add(row{
-		what:     fmt.Sprintf("one chat message to %d sockets; bare: a loop of writes", o.sockets),
+	t.add(resultRow{
+		name:     fmt.Sprintf("one chat message to %d sockets; bare: a loop of writes", o.sockets),
 		holdfast: median(roomTimes).Round(10 * time.Microsecond).String(),
 		other:    median(loopTimes).Round(10 * time.Microsecond).String(),
 		ratio:    fmt.Sprintf("%.2f", median(ratios)),
-		aim:      ">= 0.80",
+		goal:     ">= 0.80",
 	})
 	return nil
 }
 
-// audience is many sockets that all get the messages that the first one sends.
-type audience struct {
-	// Fixed after newAudience.
+// socketGroup is a set of sockets in one room. The first sends, and all receive.
+type socketGroup struct {
+	// Immutable after dialGroup.
 	sockets []*websocket.Conn
-	arrived chan struct{} // when the last socket has the message
+	arrived chan struct{} // signaled when the last socket has the message
 	failed  chan error    // the first error of any socket
 	readers sync.WaitGroup
 
@@ -91,8 +91,8 @@ type audience struct {
 	last    atomic.Pointer[[]byte]
 }
 
-func newAudience(ctx context.Context, url string, size int) (*audience, error) {
-	a := &audience{arrived: make(chan struct{}, 1), failed: make(chan error, 1)}
+func dialGroup(ctx context.Context, url string, size int) (*socketGroup, error) {
+	a := &socketGroup{arrived: make(chan struct{}, 1), failed: make(chan error, 1)}
 	for range size {
 		socket, response, err := websocket.DefaultDialer.DialContext(ctx, url, http.Header{})
 		if err != nil {
@@ -106,14 +106,14 @@ func newAudience(ctx context.Context, url string, size int) (*audience, error) {
 	return a, nil
 }
 
-// read counts chat messages and skips whatever else the room says.
-func (a *audience) read(socket *websocket.Conn) {
+// read counts chat messages and ignores all others.
+func (a *socketGroup) read(socket *websocket.Conn) {
 	for {
 		_, data, err := socket.ReadMessage()
 		if err != nil {
 			select {
 			case a.failed <- err:
-			default: // an earlier error, or close, is known already
+			default: // only the first error matters
 			}
 			return
 		}
@@ -127,8 +127,8 @@ func (a *audience) read(socket *websocket.Conn) {
 	}
 }
 
-// broadcast sends a message and returns the time until everybody has it.
-func (a *audience) broadcast(ctx context.Context, message []byte) (time.Duration, error) {
+// broadcast sends a message and returns the time until all sockets have received it.
+func (a *socketGroup) broadcast(ctx context.Context, message []byte) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, arrivalTimeout)
 	defer cancel()
 	a.missing.Store(int64(len(a.sockets)))
@@ -146,7 +146,7 @@ func (a *audience) broadcast(ctx context.Context, message []byte) (time.Duration
 	}
 }
 
-func (a *audience) close() {
+func (a *socketGroup) close() {
 	for _, socket := range a.sockets {
 		socket.Close() //nolint:errcheck // the measurement is over
 	}

@@ -10,27 +10,27 @@ import (
 )
 
 const (
-	hogs         = 192 // objects that never end what they do, for all nodes together: eight for each VM on two processors
+	hogs         = 192 // looping objects in the cluster: eight per VM with two CPUs
 	hogClients   = 8
 	metricLosses = "holdfast_leaderships_lost_total"
 )
 
-// measureHogs has objects in JavaScript loop without end on every node of a cluster, and measures what an object in Go
-// feels of it. A node that loses a shard meanwhile is an error.
-func measureHogs(ctx context.Context, o options, dir string, t *table) error {
+// measureHogs measures the latency of a Go class while JavaScript objects loop forever on every
+// node. It fails if any shard changes its leader.
+func measureHogs(ctx context.Context, o options, dir string, t *resultTable) error {
 	t.other = "other"
 	script, err := packProject(ctx, dir, "")
 	if err != nil {
 		return err
 	}
 	const shards = 32
-	n, err := startNodes(ctx, o, dir, shards, "--script", script, "--log-level=error") // each hog is warned of
+	n, err := startNodes(ctx, o, dir, shards, "--script", script, "--log-level=error") // each looping object logs a warning
 	if err != nil {
 		return err
 	}
-	defer n.stop() //nolint:errcheck // they are killed, and nobody needs their data
-	l := load{addresses: n.addresses(), clients: hogClients, path: manyIncrements(hogClients)}
-	if _, err := l.run(ctx, o.slice); err != nil { // warms up
+	defer n.stop() //nolint:errcheck // the data is discarded
+	l := httpLoad{addresses: n.addresses(), clients: hogClients, path: manyIncrements(hogClients)}
+	if _, err := l.run(ctx, o.slice); err != nil { // warm up
 		return err
 	}
 	alone, err := l.run(ctx, o.slice)
@@ -45,9 +45,9 @@ func measureHogs(ctx context.Context, o options, dir string, t *table) error {
 	defer stop()
 	var calls sync.WaitGroup
 	for i := range hogs {
-		calls.Go(func() { loop(looping, n.addresses()[i%len(n)], i) })
+		calls.Go(func() { startHog(looping, n.addresses()[i%len(n)], i) })
 	}
-	if _, err := l.run(ctx, o.slice); err != nil { // until all of them loop
+	if _, err := l.run(ctx, o.slice); err != nil { // let all loops start
 		return err
 	}
 	beside, err := l.run(ctx, time.Duration(o.rounds)*o.slice)
@@ -61,16 +61,16 @@ func measureHogs(ctx context.Context, o options, dir string, t *table) error {
 	stop()
 	calls.Wait()
 	if after != before {
-		return fmt.Errorf("%v shards have changed hands while objects in JavaScript looped", after-before)
+		return fmt.Errorf("%v leaderships were lost while JavaScript objects looped", after-before)
 	}
-	p99 := func(r outcome) time.Duration { return quantile(r.latencies, 0.99) }
+	p99 := func(r loadResult) time.Duration { return quantile(r.latencies, 0.99) }
 	t.add(durations(fmt.Sprintf("p99 of an increment in Go, 3 nodes, while %d objects in JavaScript loop; other: without", hogs),
 		p99(beside), p99(alone), "<= 50 ms"))
 	return nil
 }
 
-// loop calls an object that does not answer.
-func loop(ctx context.Context, address string, number int) {
+// startHog sends a request to an object that loops forever, and waits until ctx ends.
+func startHog(ctx context.Context, address string, number int) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/Hog/"+strconv.Itoa(number), nil)
 	if err != nil {
 		return
@@ -81,7 +81,7 @@ func loop(ctx context.Context, address string, number int) {
 	}
 }
 
-// losses returns how often nodes have lost a shard, or given it away.
+// losses returns the number of leaderships that the nodes have lost or transferred.
 func (n nodes) losses(ctx context.Context) (sum float64, err error) {
 	for _, node := range n {
 		metrics, err := node.scrape(ctx)

@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// measureIdle returns what a node of a cluster costs that nobody uses, by the
-// number of shards.
-func measureIdle(ctx context.Context, o options, dir string, t *table) error {
+// measureIdle measures the CPU and memory of an idle node for several shard counts.
+func measureIdle(ctx context.Context, o options, dir string, t *resultTable) error {
 	t.other = ""
 	for _, part := range []struct {
 		shards         int
@@ -29,21 +28,21 @@ func measureIdle(ctx context.Context, o options, dir string, t *table) error {
 			return err
 		}
 		shards := fmt.Sprintf("per node, %d nodes, %d shards, idle", members, part.shards)
-		t.add(row{what: "CPU " + shards, holdfast: fmt.Sprintf("%.1f %% of a core", 100*cpu), aim: part.cpuAim})
-		t.add(row{what: "memory (resident) " + shards, holdfast: fmt.Sprintf("%.0f MB", resident/1e6), aim: part.memAim})
+		t.add(resultRow{name: "CPU " + shards, holdfast: fmt.Sprintf("%.1f %% of a core", 100*cpu), goal: part.cpuAim})
+		t.add(resultRow{name: "memory (resident) " + shards, holdfast: fmt.Sprintf("%.0f MB", resident/1e6), goal: part.memAim})
 	}
 	return nil
 }
 
-// idleUsage returns the share of a core and the resident memory of the node of a
-// new cluster that uses most.
+// idleUsage returns the highest CPU use, in cores, and the highest resident memory among the nodes
+// of a new cluster.
 func idleUsage(ctx context.Context, o options, dir string, shards int) (cpu, resident float64, err error) {
 	n, err := startNodes(ctx, o, dir, shards)
 	if err != nil {
 		return 0, 0, err
 	}
 	defer func() { err = errors.Join(err, n.stop()) }()
-	var before, after [members]Usage
+	var before, after [members]resourceUsage
 	for i, pid := range n.pids() {
 		if before[i], err = usageOf(pid); err != nil {
 			return 0, 0, err
@@ -68,15 +67,14 @@ func idleUsage(ctx context.Context, o options, dir string, shards int) (cpu, res
 	return cpu, resident, n.checkReplicas(ctx)
 }
 
-// checkReplicas makes sure that the idle nodes were a cluster: what is written
-// now reaches all of them.
+// checkReplicas verifies that the idle nodes still replicate writes.
 func (n nodes) checkReplicas(ctx context.Context) error {
 	before, err := n.written(ctx)
 	if err != nil {
 		return err
 	}
 	const clients = 8
-	if _, err := (load{addresses: n.addresses(), clients: clients, path: manyIncrements(clients)}).run(ctx, time.Second); err != nil {
+	if _, err := (httpLoad{addresses: n.addresses(), clients: clients, path: manyIncrements(clients)}).run(ctx, time.Second); err != nil {
 		return err
 	}
 	return n.checkReplicated(ctx, before)

@@ -19,61 +19,62 @@ import (
 //go:embed jsproject
 var jsProject embed.FS
 
-// side is a server with counters and chat rooms, below a path.
-type side struct {
+// classServer is a server under test that has the classes Counter and ChatRoom.
+type classServer struct {
 	*process
 
 	name string
-	root string // what stands before the name of a class
+	root string // path prefix of the class name
 }
 
-func (s side) increments(clients, objects int) load {
-	return load{addresses: []string{s.clients}, clients: clients, path: func(client, request int) string {
+func (s classServer) increments(clients, objects int) httpLoad {
+	return httpLoad{addresses: []string{s.httpAddr}, clients: clients, path: func(client, request int) string {
 		return s.root + "Counter/js-" + strconv.Itoa((client+request*clients)%objects) + "/increment"
 	}}
 }
 
-// The sides, in the order in which startSides returns them.
+// Indexes into the result of startServers.
 const (
-	sideDoor = iota
-	sideWorker
-	sideGo
-	sideWorkerd
+	serverDirect = iota
+	serverWorker
+	serverGo
+	serverWorkerd
 )
 
-// withSides returns a part that measures sides of its own. environment is for those that are Holdfast.
-func withSides(measure func(context.Context, options, *table, []side) error, environment ...string) part {
-	return func(ctx context.Context, o options, dir string, t *table) error {
+// withServers returns a benchmark that runs measure on new servers. environment applies to the
+// Holdfast processes.
+func withServers(measure func(context.Context, options, *resultTable, []classServer) error, environment ...string) benchmark {
+	return func(ctx context.Context, o options, dir string, t *resultTable) error {
 		t.other = "other"
-		sides, err := startSides(ctx, o, dir, environment)
+		servers, err := startServers(ctx, o, dir, environment)
 		if err == nil {
-			err = measure(ctx, o, t, sides)
+			err = measure(ctx, o, t, servers)
 		}
-		for _, s := range sides {
+		for _, s := range servers {
 			err = errors.Join(err, s.kill())
 		}
 		return err
 	}
 }
 
-// measureJSSpeed compares classes in JavaScript with the same in Go, and with the same project in workerd.
-func measureJSSpeed(ctx context.Context, o options, t *table, sides []side) error {
+// measureJSSpeed compares JavaScript classes with their Go equivalents and with workerd.
+func measureJSSpeed(ctx context.Context, o options, t *resultTable, servers []classServer) error {
 	for _, objects := range []int{1, manyObjects} {
-		rates, err := inTurns(ctx, o, sides, func(ctx context.Context, s side) (float64, error) {
+		rates, err := medianRates(ctx, o, servers, func(ctx context.Context, s classServer) (float64, error) {
 			result, err := s.increments(o.clients, objects).run(ctx, o.slice)
 			return result.rate, err
 		})
 		if err != nil {
 			return err
 		}
-		aim := map[int]string{1: ">= 4.00", manyObjects: ">= 3.00"}[objects]
-		addRates(t, fmt.Sprintf("increments/s, %d objects, %d connections", objects, o.clients), sides, rates, aim)
+		goal := map[int]string{1: ">= 4.00", manyObjects: ">= 3.00"}[objects]
+		addRates(t, fmt.Sprintf("increments/s, %d objects, %d connections", objects, o.clients), servers, rates, goal)
 	}
-	if err := measureJSFanOut(ctx, o, t, sides); err != nil {
+	if err := measureJSFanOut(ctx, o, t, servers); err != nil {
 		return err
 	}
-	rates, err := inTurns(ctx, o, []side{sides[sideWorker], sides[sideWorkerd]}, func(ctx context.Context, s side) (float64, error) {
-		words := load{addresses: []string{s.clients}, clients: 1, path: func(int, int) string { return "/Words/count" }}
+	rates, err := medianRates(ctx, o, []classServer{servers[serverWorker], servers[serverWorkerd]}, func(ctx context.Context, s classServer) (float64, error) {
+		words := httpLoad{addresses: []string{s.httpAddr}, clients: 1, path: func(int, int) string { return "/Words/count" }}
 		result, err := words.run(ctx, o.slice/4)
 		return result.rate, err
 	})
@@ -83,9 +84,10 @@ func measureJSSpeed(ctx context.Context, o options, t *table, sides []side) erro
 	return err
 }
 
-// startSides starts what is compared. What it returns is to be ended also after an error.
-func startSides(ctx context.Context, o options, dir string, environment []string) (sides []side, err error) {
-	door, err := packProject(ctx, dir, "door")
+// startServers starts the compared servers. The caller must kill those returned, even after an
+// error.
+func startServers(ctx context.Context, o options, dir string, environment []string) (servers []classServer, err error) {
+	direct, err := packProject(ctx, dir, "direct")
 	if err != nil {
 		return nil, err
 	}
@@ -94,26 +96,26 @@ func startSides(ctx context.Context, o options, dir string, environment []string
 		return nil, err
 	}
 	for _, s := range []struct{ name, root, script string }{
-		{"JS at the door", "/objects/JS", door}, {"JS behind a Worker", "/", worker}, {"Go at the door", "/objects/", ""},
+		{"JS without a Worker", "/objects/JS", direct}, {"JS behind a Worker", "/", worker}, {"Go", "/objects/", ""},
 	} {
-		p, err := startHoldfastIn(ctx, environment, o, dir, "--idle-timeout=1h", "--script="+s.script)
+		p, err := startHoldfastEnv(ctx, environment, o, dir, "--idle-timeout=1h", "--script="+s.script)
 		if err != nil {
-			return sides, err
+			return servers, err
 		}
-		sides = append(sides, side{p, s.name, s.root})
+		servers = append(servers, classServer{p, s.name, s.root})
 	}
 	module, err := jsProject.ReadFile("jsproject/index.js")
 	if err != nil {
-		return sides, err
+		return servers, err
 	}
-	p, err := startWorkerd(ctx, o, dir, module)
+	p, err := startWorkerd(ctx, o, dir, workerdConfig, module)
 	if err != nil {
-		return sides, err
+		return servers, err
 	}
-	return append(sides, side{p, "workerd", "/"}), nil
+	return append(servers, classServer{p, "workerd", "/"}), nil
 }
 
-// packProject builds an environment of the project below dir, and returns the file that has the bundle.
+// packProject builds one environment of the project under dir and returns the path of the bundle.
 func packProject(ctx context.Context, dir, environment string) (string, error) {
 	home, err := os.MkdirTemp(dir, "project-")
 	if err != nil {
@@ -138,63 +140,64 @@ func packProject(ctx context.Context, dir, environment string) (string, error) {
 	return file, os.WriteFile(file, data, 0o600)
 }
 
-// inTurns has the sides work in turns, and returns the median of each one's rates.
-func inTurns(ctx context.Context, o options, sides []side, work func(context.Context, side) (float64, error)) ([]float64, error) {
-	rates := make([][]float64, len(sides))
+// medianRates runs work on the servers in alternation and returns the median rate of each.
+func medianRates(ctx context.Context, o options, servers []classServer, work func(context.Context, classServer) (float64, error)) ([]float64, error) {
+	rates := make([][]float64, len(servers))
 	for round := range o.rounds + 1 {
-		for i, s := range sides {
+		for i, s := range servers {
 			rate, err := work(ctx, s)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", s.name, err)
 			}
-			if round > 0 { // the first one warms up: objects come to life
+			if round > 0 { // round 0 warms up
 				rates[i] = append(rates[i], rate)
 			}
 		}
 	}
-	medians := make([]float64, len(sides))
-	for i := range sides {
+	medians := make([]float64, len(servers))
+	for i := range servers {
 		medians[i] = median(rates[i])
 	}
 	return medians, nil
 }
 
-// addRates compares both ways to JavaScript with Go, and with workerd, which always has a Worker in front.
-func addRates(t *table, what string, sides []side, rates []float64, workerdAim string) {
+// addRates compares JavaScript, with and without a Worker, against Go and workerd. workerd always
+// uses a Worker.
+func addRates(t *resultTable, what string, servers []classServer, rates []float64, workerdAim string) {
 	for _, pair := range []struct {
 		ours, other int
 		aim         string
 	}{
-		{sideDoor, sideGo, ">= 0.60"},
-		{sideDoor, sideWorkerd, workerdAim},
-		{sideWorker, sideGo, ">= 0.60"},
-		{sideWorker, sideWorkerd, workerdAim},
+		{serverDirect, serverGo, ">= 0.60"},
+		{serverDirect, serverWorkerd, workerdAim},
+		{serverWorker, serverGo, ">= 0.60"},
+		{serverWorker, serverWorkerd, workerdAim},
 	} {
-		t.add(ratioRow(what+": "+sides[pair.ours].name+"; other: "+sides[pair.other].name, rates[pair.ours], rates[pair.other], pair.aim))
+		t.add(ratioRow(what+": "+servers[pair.ours].name+"; other: "+servers[pair.other].name, rates[pair.ours], rates[pair.other], pair.aim))
 	}
 }
 
-func ratioRow(what string, ours, other float64, aim string) row {
-	return row{
-		what: what, holdfast: fmt.Sprintf("%.0f", ours), other: fmt.Sprintf("%.0f", other), ratio: fmt.Sprintf("%.2f", ours/other), aim: aim,
+func ratioRow(what string, ours, other float64, goal string) resultRow {
+	return resultRow{
+		name: what, holdfast: fmt.Sprintf("%.0f", ours), other: fmt.Sprintf("%.0f", other), ratio: fmt.Sprintf("%.2f", ours/other), goal: goal,
 	}
 }
 
-// measureJSFanOut compares how many sockets a second get a chat message.
-func measureJSFanOut(ctx context.Context, o options, t *table, sides []side) error {
-	audiences := map[string]*audience{}
-	for _, s := range sides {
-		a, err := newAudience(ctx, "ws://"+s.clients+s.root+"ChatRoom/fanout", o.sockets)
+// measureJSFanOut compares the rate of broadcast deliveries.
+func measureJSFanOut(ctx context.Context, o options, t *resultTable, servers []classServer) error {
+	groups := map[string]*socketGroup{}
+	for _, s := range servers {
+		a, err := dialGroup(ctx, "ws://"+s.httpAddr+s.root+"ChatRoom/fanout", o.sockets)
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 		defer a.close()
-		audiences[s.name] = a
+		groups[s.name] = a
 	}
-	rates, err := inTurns(ctx, o, sides, func(ctx context.Context, s side) (float64, error) {
+	rates, err := medianRates(ctx, o, servers, func(ctx context.Context, s classServer) (float64, error) {
 		var took time.Duration
 		for range fanOutMessages {
-			one, err := audiences[s.name].broadcast(ctx, []byte(chatMessage))
+			one, err := groups[s.name].broadcast(ctx, []byte(chatMessage))
 			if err != nil {
 				return 0, err
 			}
@@ -203,18 +206,18 @@ func measureJSFanOut(ctx context.Context, o options, t *table, sides []side) err
 		return fanOutMessages * float64(o.sockets) / took.Seconds(), nil
 	})
 	if err == nil {
-		addRates(t, fmt.Sprintf("deliveries/s to %d sockets", o.sockets), sides, rates, "-")
+		addRates(t, fmt.Sprintf("deliveries/s to %d sockets", o.sockets), servers, rates, "-")
 	}
 	return err
 }
 
-// measureJSMemory adds what an object costs that was used once and is in memory, as the system counts
-// the memory of a process: the heaps of JavaScript are not among Go's. The nodes should keep little garbage.
-func measureJSMemory(ctx context.Context, o options, t *table, sides []side) error {
-	sides = sides[sideWorker:]
-	grown := make([]float64, len(sides))
-	for i, s := range sides {
-		if err := s.wake(ctx, "first", o.objects/5); err != nil { // the VMs come to life
+// measureJSMemory measures the memory of an idle active object. It uses resident memory because
+// JavaScript heaps are outside the Go heap, so the nodes should run with a low GOGC.
+func measureJSMemory(ctx context.Context, o options, t *resultTable, servers []classServer) error {
+	servers = servers[serverWorker:]
+	grown := make([]float64, len(servers))
+	for i, s := range servers {
+		if err := s.wake(ctx, "first", o.objects/5); err != nil { // start the VMs
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 		before, err := usageOf(s.cmd.Process.Pid)
@@ -230,18 +233,18 @@ func measureJSMemory(ctx context.Context, o options, t *table, sides []side) err
 		}
 		grown[i] = float64(after.residentBytes-before.residentBytes) / float64(o.objects)
 	}
-	for i, s := range sides[1:] {
+	for i, s := range servers[1:] {
 		t.add(ratioRow("resident bytes per object in memory; other: "+s.name, grown[0], grown[i+1], []string{"<= 7168 bytes", "-"}[i]))
 	}
 	return nil
 }
 
-func (s side) wake(ctx context.Context, prefix string, objects int) error {
-	connection, err := dial(ctx, s.clients)
+func (s classServer) wake(ctx context.Context, prefix string, objects int) error {
+	connection, err := dial(ctx, s.httpAddr)
 	if err != nil {
 		return err
 	}
-	defer connection.Close() //nolint:errcheck // all answers are read
+	defer connection.Close() //nolint:errcheck // all responses were read
 	for object := range objects {
 		if err := connection.do(http.MethodGet, s.root+"Counter/"+prefix+"-"+strconv.Itoa(object)+"/get"); err != nil {
 			return err

@@ -9,12 +9,11 @@ import (
 	"time"
 )
 
-// syncBytes is about what one increment appends to the log.
+// syncBytes approximates the size of the log entry of an increment.
 const syncBytes = 256
 
-// measureLatency compares one increment at a time with one synced append at a
-// time to a file on the same disk.
-func measureLatency(ctx context.Context, o options, dir string, t *table) (err error) {
+// measureLatency compares sequential increments with synced appends to a file on the same disk.
+func measureLatency(ctx context.Context, o options, dir string, t *resultTable) (err error) {
 	node, err := startHoldfast(ctx, o, dir)
 	if err != nil {
 		return err
@@ -26,11 +25,11 @@ func measureLatency(ctx context.Context, o options, dir string, t *table) (err e
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 
-	increments := load{
-		addresses: []string{node.clients}, clients: 1,
+	increments := httpLoad{
+		addresses: []string{node.httpAddr}, clients: 1,
 		path: func(int, int) string { return "/objects/Counter/latency/increment" },
 	}
-	if _, err := increments.run(ctx, o.slice/4); err != nil { // warms up
+	if _, err := increments.run(ctx, o.slice/4); err != nil { // warm up
 		return err
 	}
 	var node50, disk50 []time.Duration
@@ -48,12 +47,12 @@ func measureLatency(ctx context.Context, o options, dir string, t *table) (err e
 		disk50, node50 = append(disk50, d), append(node50, n)
 		ratios = append(ratios, float64(n)/float64(d))
 	}
-	t.add(row{
-		what:     "p50 of a durable increment, 1 connection; bare: one fdatasync",
+	t.add(resultRow{
+		name:     "p50 of a durable increment, 1 connection; bare: one fdatasync",
 		holdfast: median(node50).Round(time.Microsecond).String(),
 		other:    median(disk50).Round(time.Microsecond).String(),
 		ratio:    fmt.Sprintf("%.2f", median(ratios)),
-		aim:      "<= 2",
+		goal:     "<= 2",
 	})
 	return nil
 }

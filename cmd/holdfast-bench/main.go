@@ -16,34 +16,34 @@ import (
 	"time"
 )
 
-// options are what a run can be told.
+// options holds the flags, which are described in run.
 type options struct {
-	holdfast string        // path of the binary; "" = build it
-	program  string        // the package to build; "" = cmd/holdfast
-	dir      string        // below which the data lies: the disk that is measured
-	rounds   int           // turns of each comparison; the median counts
-	slice    time.Duration // of one turn
-	clients  int           // connections of the throughput comparison
+	holdfast string
+	program  string // package to build; the default is cmd/holdfast
+	dir      string
+	rounds   int
+	slice    time.Duration
+	clients  int
 
-	sockets int // of the fan-out
-	objects int // of the memory measurement
+	sockets int
+	objects int
 
-	shards    int    // of the cluster that is compared with etcd
-	etcd      string // path of etcd's server
-	etcdTool  string // path of etcd's load generator; "" = build it
-	etcdConns int    // gRPC connections that its clients share
+	shards    int
+	etcd      string
+	etcdTool  string
+	etcdConns int
 
-	workerd string // Cloudflare's runtime, that JavaScript is compared with
+	workerd string
 
-	idle time.Duration // over which idle CPU is counted
-	rest time.Duration // a cluster in which nothing moved for that long is at rest
+	idle  time.Duration
+	quiet time.Duration // time without changes after which a cluster has settled
 }
 
-// restTime is longer than any pause between two moves of a cluster that forms.
-const restTime = 5 * time.Second
+// quietPeriod is longer than any pause between two rebalancing steps of a new cluster.
+const quietPeriod = 5 * time.Second
 
-// part measures one thing below a directory of its own and adds rows to the table.
-type part func(ctx context.Context, o options, dir string, t *table) error
+// A benchmark adds its results to the table. It keeps its files under dir.
+type benchmark func(ctx context.Context, o options, dir string, t *resultTable) error
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
@@ -64,59 +64,59 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	var o options
 	flags := flag.NewFlagSet("holdfast-bench", flag.ContinueOnError)
 	flags.StringVar(&o.holdfast, "holdfast", "", "the binary to measure; built from this module if empty")
-	flags.StringVar(&o.dir, "dir", ".", "where the data lies: the disk that is measured")
-	flags.IntVar(&o.rounds, "rounds", 5, "turns of each comparison; the median counts")
-	flags.DurationVar(&o.slice, "slice", 2*time.Second, "length of one turn")
+	flags.StringVar(&o.dir, "dir", ".", "directory for data, on the disk to measure")
+	flags.IntVar(&o.rounds, "rounds", 5, "rounds per comparison; the median is reported")
+	flags.DurationVar(&o.slice, "slice", 2*time.Second, "time per system and round")
 	clients := 64
 	if name == "cluster" {
 		clients = 256
 	}
-	flags.IntVar(&o.clients, "clients", clients, "connections of the throughput comparison")
-	o.rest = restTime
-	var parts []part
+	flags.IntVar(&o.clients, "clients", clients, "connections in the throughput benchmark")
+	o.quiet = quietPeriod
+	var benchmarks []benchmark
 	switch name {
 	case roleEmpty:
 		return serveEmpty(ctx, out)
 	case roleFanOut:
 		return serveFanOut(ctx, out)
 	case "":
-		flags.IntVar(&o.sockets, "sockets", 2000, "sockets of the fan-out and of the memory measurement")
-		flags.IntVar(&o.objects, "objects", 20_000, "objects of the memory measurement")
-		parts = []part{measureThroughput, measureLatency, measureFanOut, measureMemory}
+		flags.IntVar(&o.sockets, "sockets", 2000, "sockets in the broadcast and memory benchmarks")
+		flags.IntVar(&o.objects, "objects", 20_000, "objects in the memory benchmark")
+		benchmarks = []benchmark{measureThroughput, measureLatency, measureFanOut, measureMemory}
 	case "cluster":
-		flags.IntVar(&o.shards, "shards", 32, "of the cluster")
-		flags.StringVar(&o.etcd, "etcd", "etcd", "etcd's server")
+		flags.IntVar(&o.shards, "shards", 32, "number of shards")
+		flags.StringVar(&o.etcd, "etcd", "etcd", "path of the etcd server")
 		flags.StringVar(&o.etcdTool, "etcd-tool", "", "etcd's load generator; built as "+etcdTool+" if empty")
 		flags.IntVar(&o.etcdConns, "etcd-conns", 16, "gRPC connections that etcd's clients share")
-		parts = []part{measureAgainst}
+		benchmarks = []benchmark{measureAgainstEtcd}
 	case "idle":
 		flags.DurationVar(&o.idle, "idle", 30*time.Second, "how long to count CPU time")
-		parts = []part{measureIdle}
+		benchmarks = []benchmark{measureIdle}
 	case "sql":
-		flags.StringVar(&o.workerd, "workerd", "workerd", "Cloudflare's runtime")
-		o.program, parts = sqlNode, []part{measureSQL, measureIdleSQL, measureClusterSQL}
+		flags.StringVar(&o.workerd, "workerd", "workerd", "path of workerd, Cloudflare's runtime")
+		o.program, benchmarks = sqlNode, []benchmark{measureSQL, measureIdleSQL, measureClusterSQL}
 	case "sql-many":
 		flags.IntVar(&o.objects, "objects", 100_000, "objects with a database")
-		o.program, parts = sqlNode, []part{measureManyDatabases}
+		o.program, benchmarks = sqlNode, []benchmark{measureManyDatabases}
 	case "sql-large":
-		o.program, parts = sqlNode, []part{measureLargeDatabase}
+		o.program, benchmarks = sqlNode, []benchmark{measureLargeDatabase}
 	case "js":
-		flags.StringVar(&o.workerd, "workerd", "workerd", "Cloudflare's runtime")
-		flags.IntVar(&o.sockets, "sockets", 500, "sockets of the fan-out")
-		flags.IntVar(&o.objects, "objects", 5000, "objects of the memory measurement")
-		parts = []part{withSides(measureJSMemory, "GOGC=20"), withSides(measureJSSpeed), measureHogs}
+		flags.StringVar(&o.workerd, "workerd", "workerd", "path of workerd, Cloudflare's runtime")
+		flags.IntVar(&o.sockets, "sockets", 500, "sockets in the broadcast benchmark")
+		flags.IntVar(&o.objects, "objects", 5000, "objects in the memory benchmark")
+		benchmarks = []benchmark{withServers(measureJSMemory, "GOGC=20"), withServers(measureJSSpeed), measureHogs}
 	case "hogs":
-		parts = []part{measureHogs}
+		benchmarks = []benchmark{measureHogs}
 	default:
-		return fmt.Errorf("%q is not what this measures: want nothing, cluster, idle, sql, sql-many, sql-large, js or hogs", name)
+		return fmt.Errorf("unknown benchmark %q: use cluster, idle, sql, sql-many, sql-large, js or hogs, or omit the name", name)
 	}
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	return measure(ctx, o, parts, out)
+	return measure(ctx, o, benchmarks, out)
 }
 
-func measure(ctx context.Context, o options, parts []part, out io.Writer) (err error) {
+func measure(ctx context.Context, o options, benchmarks []benchmark, out io.Writer) (err error) {
 	dir, err := os.MkdirTemp(o.dir, "holdfast-bench-")
 	if err != nil {
 		return err
@@ -130,10 +130,10 @@ func measure(ctx context.Context, o options, parts []part, out io.Writer) (err e
 			return err
 		}
 	}
-	t := table{other: "bare"}
-	for _, p := range parts {
+	t := resultTable{other: "bare"}
+	for _, p := range benchmarks {
 		if err = p(ctx, o, dir, &t); err != nil {
-			break // what was measured before is worth showing
+			break // still print the earlier results
 		}
 	}
 	return errors.Join(err, t.write(out))

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// The measurement starts its own program as a bare server; here that is the test.
+// The benchmark starts its own executable as a baseline server, so the test binary must act as one.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 2 && (os.Args[1] == roleEmpty || os.Args[1] == roleFanOut) {
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -26,10 +26,10 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// A measurement too short to mean anything comes to its end and fills the table.
+// A very short run completes and fills the table.
 func TestMeasure(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes long")
+		t.Skip("starts processes")
 	}
 	var out bytes.Buffer
 	err := run(t.Context(), []string{
@@ -48,7 +48,7 @@ func TestMeasure(t *testing.T) {
 	}
 }
 
-// A load counts what was answered, and an answer that is not a 200 ends it.
+// A load counts successful responses and fails on any other status, beyond its tolerance.
 func TestLoad(t *testing.T) {
 	answered := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -62,7 +62,7 @@ func TestLoad(t *testing.T) {
 	defer server.Close()
 	address := server.Listener.Addr().String()
 
-	good := load{addresses: []string{address}, clients: 1, path: func(int, int) string { return "/good" }}
+	good := httpLoad{addresses: []string{address}, clients: 1, path: func(int, int) string { return "/good" }}
 	result, err := good.run(t.Context(), 20*time.Millisecond)
 	if err != nil {
 		t.Fatal(err)
@@ -70,13 +70,13 @@ func TestLoad(t *testing.T) {
 	if len(result.latencies) == 0 || len(result.latencies) != answered || result.rate <= 0 {
 		t.Errorf("%d latencies at %v/s, want %d", len(result.latencies), result.rate, answered)
 	}
-	bad := load{addresses: []string{address}, clients: 1, path: func(int, int) string { return "/bad" }}
+	bad := httpLoad{addresses: []string{address}, clients: 1, path: func(int, int) string { return "/bad" }}
 	if _, err := bad.run(t.Context(), time.Minute); err == nil || !strings.Contains(err.Error(), "503") {
 		t.Errorf("load that is refused = %v, want an error with the status", err)
 	}
 	bad.unavailable = 3
 	if _, err := bad.run(t.Context(), time.Minute); err == nil {
-		t.Error("load that is refused more often than it may be is no error")
+		t.Error("the load succeeded with more 503 responses than it tolerates")
 	}
 	bad.unavailable = 1 << 30
 	if result, err := bad.run(t.Context(), 20*time.Millisecond); err != nil || result.unavailable == 0 || len(result.latencies) != 0 {

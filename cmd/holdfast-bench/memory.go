@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strconv"
 	"time"
 )
@@ -16,7 +15,6 @@ const (
 	socketsPerRoom    = 100
 )
 
-// Metrics of the node that the measurement reads.
 const (
 	metricLive    = "go_gc_heap_live_bytes"
 	metricStacks  = "go_memstats_stack_inuse_bytes"
@@ -24,9 +22,8 @@ const (
 	metricObjects = "holdfast_activations"
 )
 
-// measureMemory returns what an object costs while it is in memory and idle, what
-// is left of it after eviction, and what an idle socket costs.
-func measureMemory(ctx context.Context, o options, dir string, t *table) (err error) {
+// measureMemory measures the memory of an idle object, an evicted object and an idle socket.
+func measureMemory(ctx context.Context, o options, dir string, t *resultTable) (err error) {
 	active, err := startMemoryNode(ctx, o, dir, time.Hour)
 	if err != nil {
 		return err
@@ -36,7 +33,7 @@ func measureMemory(ctx context.Context, o options, dir string, t *table) (err er
 	if err != nil {
 		return err
 	}
-	if err := active.wake(ctx, o, "active"); err != nil {
+	if err := active.wake(ctx, "active", o.objects); err != nil {
 		return err
 	}
 	after, err := active.heldBytes(ctx)
@@ -53,7 +50,7 @@ func measureMemory(ctx context.Context, o options, dir string, t *table) (err er
 	// The first generation leaves tables and caches behind that the next reuses.
 	var held [2]float64
 	for generation := range held {
-		if err := idle.wake(ctx, o, "generation-"+strconv.Itoa(generation)); err != nil {
+		if err := idle.wake(ctx, "generation-"+strconv.Itoa(generation), o.objects); err != nil {
 			return err
 		}
 		if err := idle.waitEvicted(ctx); err != nil {
@@ -73,31 +70,16 @@ func measureMemory(ctx context.Context, o options, dir string, t *table) (err er
 	return nil
 }
 
-func memoryRow(what string, bytes float64, count int, aim string) row {
-	return row{what: "bytes per " + what, holdfast: fmt.Sprintf("%.0f", bytes/float64(count)), other: "-", ratio: "-", aim: aim}
+func memoryRow(what string, bytes float64, count int, goal string) resultRow {
+	return resultRow{name: "bytes per " + what, holdfast: fmt.Sprintf("%.0f", bytes/float64(count)), other: "-", ratio: "-", goal: goal}
 }
 
-// memoryNode is a node that collects garbage often, so that what is live can be read.
-type memoryNode struct{ *process }
+// memoryNode is a node that collects garbage often, so that its live heap metric is current.
+type memoryNode struct{ classServer }
 
 func startMemoryNode(ctx context.Context, o options, dir string, idle time.Duration) (memoryNode, error) {
-	p, err := startHoldfastIn(ctx, []string{"GOGC=5"}, o, dir, "--idle-timeout", idle.String(), "--max-objects", strconv.Itoa(2*o.objects))
-	return memoryNode{p}, err
-}
-
-// wake reads a counter of each of the objects, over a few connections.
-func (n memoryNode) wake(ctx context.Context, o options, prefix string) error {
-	connection, err := dial(ctx, n.clients)
-	if err != nil {
-		return err
-	}
-	defer connection.Close() //nolint:errcheck // all answers are read
-	for object := range o.objects {
-		if err := connection.do(http.MethodGet, "/objects/Counter/"+prefix+"-"+strconv.Itoa(object)+"/get"); err != nil {
-			return err
-		}
-	}
-	return nil
+	p, err := startHoldfastEnv(ctx, []string{"GOGC=5"}, o, dir, "--idle-timeout", idle.String(), "--max-objects", strconv.Itoa(2*o.objects))
+	return memoryNode{classServer{process: p, root: "/objects/"}}, err
 }
 
 func (n memoryNode) socketBytes(ctx context.Context, o options) (float64, error) {
@@ -107,7 +89,7 @@ func (n memoryNode) socketBytes(ctx context.Context, o options) (float64, error)
 	}
 	for room := range (o.sockets + socketsPerRoom - 1) / socketsPerRoom {
 		size := min(socketsPerRoom, o.sockets-room*socketsPerRoom)
-		a, err := newAudience(ctx, "ws://"+n.clients+"/objects/ChatRoom/idle-"+strconv.Itoa(room), size)
+		a, err := dialGroup(ctx, "ws://"+n.httpAddr+"/objects/ChatRoom/idle-"+strconv.Itoa(room), size)
 		if err != nil {
 			return 0, err
 		}
@@ -126,8 +108,8 @@ func (n memoryNode) waitEvicted(ctx context.Context) error {
 	return err
 }
 
-// heldBytes returns the live heap and the stacks. Scraping makes garbage until two
-// whole cycles of the collector have passed.
+// heldBytes returns the size of the live heap and stacks after two more GC cycles. Scraping
+// produces the garbage that triggers them.
 func (n memoryNode) heldBytes(ctx context.Context) (float64, error) {
 	start, err := n.scrape(ctx)
 	if err != nil {
@@ -152,7 +134,7 @@ func (n memoryNode) scrapeUntil(ctx context.Context, enough func(map[string]floa
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("memory: the node does not come to rest: %w", ctx.Err())
+			return nil, fmt.Errorf("memory: the node did not settle: %w", ctx.Err())
 		}
 	}
 }

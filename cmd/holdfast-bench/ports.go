@@ -7,10 +7,9 @@ import (
 	"net"
 )
 
-// freeAddresses finds addresses on loopback that nothing listens on, neither
-// with TCP nor with UDP. Members of a cluster must know each other's before the
-// first of them starts, so they cannot choose their own. A program that takes one in
-// between makes the start fail, not the measurement wrong.
+// freeAddresses returns loopback addresses that are free for TCP and UDP. Cluster members need each
+// other's addresses before they start, so they cannot use port 0. If another program takes a port
+// first, the start fails.
 func freeAddresses(ctx context.Context, count int) (addresses []string, err error) {
 	var listen net.ListenConfig
 	var open []interface{ Close() error }
@@ -30,7 +29,7 @@ func freeAddresses(ctx context.Context, count int) (addresses []string, err erro
 		open = append(open, stream)
 		packets, err := listen.ListenPacket(ctx, "udp", stream.Addr().String())
 		if err != nil {
-			continue // somebody has that port for UDP
+			continue // the UDP port is in use
 		}
 		open = append(open, packets)
 		addresses = append(addresses, stream.Addr().String())

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// How a server that was started says where it listens, one address a line.
+// Labels of the lines in which a server prints its addresses.
 const (
 	clientsLine   = "clients"
 	operatorsLine = "operators"
@@ -20,14 +20,14 @@ const (
 
 const startTimeout = 30 * time.Second
 
-// process is a server in a process of its own.
+// process is a running server.
 type process struct {
 	cmd       *exec.Cmd
-	clients   string // HOST:PORT
-	operators string // HOST:PORT; "" where there is none
+	httpAddr  string // HOST:PORT
+	adminAddr string // HOST:PORT; "" where there is none
 }
 
-// launch runs a command, and returns the lines that it prints.
+// launch starts a command and returns a scanner of its standard output.
 func launch(ctx context.Context, environment []string, path string, args ...string) (*process, *bufio.Scanner, error) {
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Env = append(os.Environ(), environment...)
@@ -44,37 +44,37 @@ func launch(ctx context.Context, environment []string, path string, args ...stri
 	return &process{cmd: cmd}, bufio.NewScanner(stdout), nil
 }
 
-// start runs a command and waits until it has said where it listens.
+// start starts a server and waits until it has printed its addresses.
 func start(ctx context.Context, environment []string, path string, args ...string) (*process, error) {
 	p, lines, err := launch(ctx, environment, path, args...)
 	if err != nil {
 		return nil, err
 	}
-	for p.clients == "" && lines.Scan() {
+	for p.httpAddr == "" && lines.Scan() {
 		fields := strings.Fields(lines.Text())
 		if len(fields) != 2 {
 			continue
 		}
 		switch address := strings.TrimPrefix(fields[1], "http://"); fields[0] {
 		case operatorsLine:
-			p.operators = address
+			p.adminAddr = address
 		case clientsLine:
-			p.clients = address
+			p.httpAddr = address
 		}
 	}
-	if p.clients == "" {
-		return nil, fmt.Errorf("%s did not say where it listens: %w", filepath.Base(path), p.cmd.Wait())
+	if p.httpAddr == "" {
+		return nil, fmt.Errorf("%s exited without printing its address: %w", filepath.Base(path), p.cmd.Wait())
 	}
 	return p, nil
 }
 
 // startHoldfast runs a node with its data in a new directory below dir.
 func startHoldfast(ctx context.Context, o options, dir string, flags ...string) (*process, error) {
-	return startHoldfastIn(ctx, nil, o, dir, flags...)
+	return startHoldfastEnv(ctx, nil, o, dir, flags...)
 }
 
-// startHoldfastIn does so with more environment variables.
-func startHoldfastIn(ctx context.Context, environment []string, o options, dir string, flags ...string) (*process, error) {
+// startHoldfastEnv is startHoldfast with additional environment variables.
+func startHoldfastEnv(ctx context.Context, environment []string, o options, dir string, flags ...string) (*process, error) {
 	data, err := os.MkdirTemp(dir, "data-")
 	if err != nil {
 		return nil, err
@@ -83,7 +83,7 @@ func startHoldfastIn(ctx context.Context, environment []string, o options, dir s
 	return start(ctx, environment, o.holdfast, append(args, flags...)...)
 }
 
-// startSelf runs one of this program's own bare servers.
+// startSelf starts a baseline server.
 func startSelf(ctx context.Context, role string) (*process, error) {
 	path, err := os.Executable()
 	if err != nil {

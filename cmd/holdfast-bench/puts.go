@@ -11,34 +11,30 @@ import (
 	"time"
 )
 
-// putValueBytes is about what an increment stores.
+// putValueBytes approximates the size of the value that an increment stores.
 const putValueBytes = 16
 
-// puts is a closed loop of puts over several clients.
-type puts struct {
+// etcdLoad is a closed-loop load of puts.
+type etcdLoad struct {
 	endpoints []string
-	leader    bool // all clients at the leader
-	conns     int  // gRPC connections, which the clients share
+	conns     int // gRPC connections, which the clients share
 	clients   int
 	keys      int
-	total     int // puts after which it ends
+	total     int // number of puts
 }
 
-// putsOutcome is what the tool says of a turn.
-type putsOutcome struct {
-	rate     float64 // puts a second
+// etcdResult is the report of etcd's load generator.
+type etcdResult struct {
+	rate     float64 // puts per second
 	p50, p99 time.Duration
-	cpu      time.Duration // of the tool
+	cpu      time.Duration // used by the load generator
 }
 
 // put runs etcd's load generator once.
-func (e *etcd) put(ctx context.Context, p puts) (putsOutcome, error) {
+func (e *etcdCluster) put(ctx context.Context, p etcdLoad) (etcdResult, error) {
 	args := []string{
 		"--endpoints", strings.Join(p.endpoints, ","), "--precise",
 		"--conns", strconv.Itoa(p.conns), "--clients", strconv.Itoa(p.clients),
-	}
-	if p.leader {
-		args = append(args, "--target-leader")
 	}
 	args = append(args, "put", "--total", strconv.Itoa(p.total),
 		"--key-space-size", strconv.Itoa(p.keys), "--val-size", strconv.Itoa(putValueBytes))
@@ -47,15 +43,15 @@ func (e *etcd) put(ctx context.Context, p puts) (putsOutcome, error) {
 	cmd.Stderr = &progress
 	report, err := cmd.Output()
 	if err != nil {
-		return putsOutcome{}, fmt.Errorf("etcd's benchmark: %w\n%s", err, &progress)
+		return etcdResult{}, fmt.Errorf("etcd's benchmark: %w\n%s", err, &progress)
 	}
 	o, err := parsePuts(report)
 	o.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	return o, err
 }
 
-// parsePuts reads the tool's report. A report that counts an error is no outcome.
-func parsePuts(report []byte) (o putsOutcome, err error) {
+// parsePuts parses the load generator's report. It returns an error if any put failed.
+func parsePuts(report []byte) (o etcdResult, err error) {
 	lines := bufio.NewScanner(bytes.NewReader(report))
 	for lines.Scan() {
 		fields := strings.Fields(lines.Text())
@@ -70,11 +66,11 @@ func parsePuts(report []byte) (o putsOutcome, err error) {
 			err = fmt.Errorf("puts failed:\n%s", report)
 		}
 		if err != nil {
-			return putsOutcome{}, fmt.Errorf("etcd's benchmark: %w", err)
+			return etcdResult{}, fmt.Errorf("etcd's benchmark: %w", err)
 		}
 	}
 	if o.rate <= 0 || o.p50 <= 0 || o.p99 <= 0 {
-		return putsOutcome{}, fmt.Errorf("etcd's benchmark: no figures in its report:\n%s", report)
+		return etcdResult{}, fmt.Errorf("etcd's benchmark: no figures in its report:\n%s", report)
 	}
 	return o, nil
 }

@@ -13,7 +13,7 @@ import (
 
 // scrape reads the metrics of a node that have no labels.
 func (p *process) scrape(ctx context.Context) (map[string]float64, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.operators+"/metrics", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.adminAddr+"/metrics", nil)
 	if err != nil {
 		return nil, err
 	}

@@ -14,10 +14,10 @@ import (
 //go:embed sqlproject
 var sqlProject embed.FS
 
-// sqlNode is the program that the measurements of SQL run.
+// sqlNode is the program that the SQL benchmarks run.
 const sqlNode = "cmd/holdfast-bench/sqlnode"
 
-const shelvesWorkerdConfig = `using Workerd = import "/workerd/workerd.capnp";
+const sqlWorkerdConfig = `using Workerd = import "/workerd/workerd.capnp";
 const config :Workerd.Config = (
   services = [(name = "main", worker = .main), (name = "disk", disk = (path = %q, writable = true))],
   sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")],
@@ -25,41 +25,41 @@ const config :Workerd.Config = (
 const main :Workerd.Worker = (
   modules = [(name = "index.js", esModule = embed "index.js")],
   compatibilityDate = "2026-12-01",
-  durableObjectNamespaces = [(className = "Shelf", uniqueKey = "shelf", enableSql = true, preventEviction = true)],
+  durableObjectNamespaces = [(className = "RowStore", uniqueKey = "rows", enableSql = true, preventEviction = true)],
   durableObjectStorage = (localDisk = "disk"),
-  bindings = [(name = "Shelf", durableObjectNamespace = "Shelf")],
+  bindings = [(name = "RowStore", durableObjectNamespace = "RowStore")],
 );
 `
 
-// tries is how often a shelf may be unavailable in a row.
-const tries = 20
+// maxAttempts limits the retries of unavailable objects.
+const maxAttempts = 20
 
-// shelves are numbered objects with a table each, on a node, a cluster or workerd.
-type shelves struct {
+// sqlTarget is a node, cluster or workerd that serves numbered objects with one table each.
+type sqlTarget struct {
 	nodes
 
-	root string // of their paths
+	root string // path prefix of the object number
 }
 
-func goShelves(n ...*process) shelves { return shelves{n, "/objects/GoShelf/"} }
+func goTarget(n ...*process) sqlTarget { return sqlTarget{n, "/objects/GoRowStore/"} }
 
-// load calls a method of the first so many shelves.
-func (s shelves) load(method string, clients, objects int) load {
-	return load{addresses: s.addresses(), clients: clients, unavailable: tries, path: func(client, request int) string {
+// load returns a load that calls a method on the given number of objects.
+func (s sqlTarget) load(method string, clients, objects int) httpLoad {
+	return httpLoad{addresses: s.addresses(), clients: clients, unavailable: maxAttempts, path: func(client, request int) string {
 		return s.root + strconv.Itoa((client+request*clients)%objects) + "/" + method
 	}}
 }
 
-// each calls a method of each shelf in a range of numbers.
-func (s shelves) each(ctx context.Context, method string, clients, from, to int) error {
+// each calls a method once on each object in [from, to).
+func (s sqlTarget) each(ctx context.Context, method string, clients, from, to int) error {
 	_, err := perSecond(ctx, clients, 0, func(client int) error {
-		connection, err := dial(ctx, s.nodes[client%len(s.nodes)].clients)
+		connection, err := dial(ctx, s.nodes[client%len(s.nodes)].httpAddr)
 		if err != nil {
 			return err
 		}
-		defer connection.Close() //nolint:errcheck // all answers are read
+		defer connection.Close() //nolint:errcheck // all responses were read
 		for object := from + client; object < to && err == nil; object += clients {
-			for range tries {
+			for range maxAttempts {
 				if err = connection.post(s.root + strconv.Itoa(object) + "/" + method); !errors.Is(err, errUnavailable) {
 					break
 				}
@@ -71,7 +71,7 @@ func (s shelves) each(ctx context.Context, method string, clients, from, to int)
 }
 
 // sum returns a metric, added up over the nodes.
-func (s shelves) sum(ctx context.Context, metric string) (total float64, err error) {
+func (s sqlTarget) sum(ctx context.Context, metric string) (total float64, err error) {
 	for _, node := range s.nodes {
 		metrics, err := node.scrape(ctx)
 		if err != nil {
@@ -86,8 +86,8 @@ func (s shelves) sum(ctx context.Context, metric string) (total float64, err err
 	return total, nil
 }
 
-// growth returns by how much a metric grows during some work.
-func (s shelves) growth(ctx context.Context, metric string, work func() error) (float64, error) {
+// growth returns the increase of a metric during work.
+func (s sqlTarget) growth(ctx context.Context, metric string, work func() error) (float64, error) {
 	before, err := s.sum(ctx, metric)
 	if err == nil {
 		err = work()
@@ -99,14 +99,14 @@ func (s shelves) growth(ctx context.Context, metric string, work func() error) (
 	return after - before, err
 }
 
-// startShelves starts three servers: the class in Go, in JavaScript, and that in workerd. What it returns is to be
-// stopped also after an error.
-func startShelves(ctx context.Context, o options, dir string) (started nodes, err error) {
+// startSQLServers starts three servers: Go on Holdfast, JavaScript on Holdfast, and JavaScript on
+// workerd. The caller must stop those returned, even after an error.
+func startSQLServers(ctx context.Context, o options, dir string) (started nodes, err error) {
 	module, err := sqlProject.ReadFile("sqlproject/index.js")
 	if err := errors.Join(err, os.CopyFS(dir, sqlProject)); err != nil {
 		return nil, err
 	}
-	bundle := filepath.Join(dir, "shelves.bundle")
+	bundle := filepath.Join(dir, "sql.bundle")
 	if err := runHoldfast(ctx, o, "build", filepath.Join(dir, "sqlproject"), "--output", bundle); err != nil {
 		return nil, err
 	}
@@ -117,14 +117,14 @@ func startShelves(ctx context.Context, o options, dir string) (started nodes, er
 		}
 		started = append(started, p)
 	}
-	p, err := startWorkerdWith(ctx, o, dir, shelvesWorkerdConfig, module)
+	p, err := startWorkerd(ctx, o, dir, sqlWorkerdConfig, module)
 	if err != nil {
 		return started, err
 	}
 	return append(started, p), nil
 }
 
-// runHoldfast runs a command of the program that is measured.
+// runHoldfast runs a subcommand of the binary under test.
 func runHoldfast(ctx context.Context, o options, args ...string) error {
 	if output, err := exec.CommandContext(ctx, o.holdfast, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%q: %w\n%s", args, err, output)

@@ -12,7 +12,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// What the shelves do. A row has 100 bytes besides its number.
+// The same statements as in sqlnode, with 100 bytes of text per row.
 const (
 	rowText    = "0123456789012345678901234567890123456789012345678901234567890123456789012345678901234567890123456789"
 	createRows = `CREATE TABLE IF NOT EXISTS rows (id INTEGER PRIMARY KEY, text TEXT)`
@@ -20,7 +20,8 @@ const (
 	selectRow  = `SELECT text FROM rows WHERE id = 1`
 )
 
-// perSecond has each worker repeat its work for a while, at least once, and returns how often all did.
+// perSecond repeats work on each worker for the given duration, at least once, and returns the
+// total rate.
 func perSecond(ctx context.Context, workers int, length time.Duration, work func(worker int) error) (float64, error) {
 	var done atomic.Int64
 	var running sync.WaitGroup
@@ -38,7 +39,7 @@ func perSecond(ctx context.Context, workers int, length time.Duration, work func
 	return float64(done.Load()) / time.Since(began).Seconds(), errors.Join(append(failures, ctx.Err())...)
 }
 
-// plainDatabases are files of SQLite, one for each worker.
+// plainDatabases holds one SQLite file per worker.
 type plainDatabases []*plainDatabase
 
 type plainDatabase struct {

@@ -12,19 +12,19 @@ import (
 )
 
 const (
-	hotShelves = 1000
-	// largeSteps of 4 MiB take a database past 1 GiB, where SQLite leaves out a page.
+	hotDatabases = 1000
+	// largeSteps steps of 4 MiB grow a database past SQLite's lock-byte page at 1 GiB.
 	largeSteps = 260
 )
 
-// stage is a step of a measurement. It returns what there is to say besides its time.
-type stage struct {
+// timedStep is a step of a benchmark. run returns a note to print beside its duration.
+type timedStep struct {
 	what string
 	run  func() (string, error)
 }
 
-// runStages adds a row for each stage, with the memory of the largest node after it.
-func (s shelves) runStages(t *table, stages []stage) error {
+// runSteps adds a row for each step, with the highest resident memory of any node afterwards.
+func (s sqlTarget) runSteps(t *resultTable, stages []timedStep) error {
 	t.other = ""
 	for _, stage := range stages {
 		began := time.Now()
@@ -40,7 +40,7 @@ func (s shelves) runStages(t *table, stages []stage) error {
 			}
 			most = max(most, resident)
 		}
-		t.add(row{what: stage.what, holdfast: fmt.Sprintf("%-10v %4d MiB  %s", took, most>>20, result)})
+		t.add(resultRow{name: stage.what, holdfast: fmt.Sprintf("%-10v %4d MiB  %s", took, most>>20, result)})
 	}
 	return nil
 }
@@ -60,13 +60,13 @@ func (n nodes) restart(ctx context.Context) error {
 	return err
 }
 
-// measureManyDatabases gives three nodes many objects with databases, of which a few are in use.
-func measureManyDatabases(ctx context.Context, o options, dir string, t *table) error {
+// measureManyDatabases measures three nodes that hold many databases, of which few are in use.
+func measureManyDatabases(ctx context.Context, o options, dir string, t *resultTable) error {
 	cluster, err := startNodes(ctx, o, dir, placement.DefaultShards, "--log-level=error")
 	if err != nil {
 		return err
 	}
-	s, hot := goShelves(cluster...), min(hotShelves, o.objects)
+	s, hot := goTarget(cluster...), min(hotDatabases, o.objects)
 	each := func(method string, from, to int) func() (string, error) {
 		return func() (string, error) { return "", s.each(ctx, method, o.clients, from, to) }
 	}
@@ -76,7 +76,7 @@ func measureManyDatabases(ctx context.Context, o options, dir string, t *table) 
 			return result.String(), err
 		}
 	}
-	return errors.Join(s.runStages(t, []stage{
+	return errors.Join(s.runSteps(t, []timedStep{
 		{fmt.Sprintf("create %d databases", o.objects/2), each("create", 0, o.objects/2)},
 		{"and as many again", each("create", o.objects/2, o.objects)},
 		{fmt.Sprintf("inserts into %d of them", hot), busy("insert", hot)},
@@ -88,15 +88,16 @@ func measureManyDatabases(ctx context.Context, o options, dir string, t *table) 
 	}), cluster.stop())
 }
 
-// measureLargeDatabase takes a database of more than 1 GiB through a crash and the operators' commands.
-func measureLargeDatabase(ctx context.Context, o options, dir string, t *table) error {
+// measureLargeDatabase times crash recovery and the admin commands on a database of more than 1
+// GiB.
+func measureLargeDatabase(ctx context.Context, o options, dir string, t *resultTable) error {
 	node, err := startHoldfast(ctx, o, dir)
 	if err != nil {
 		return err
 	}
-	s, file := goShelves(node), filepath.Join(dir, "large.sqlite")
+	s, file := goTarget(node), filepath.Join(dir, "large.sqlite")
 	sql := func(args ...string) error {
-		return runHoldfast(ctx, o, append(append([]string{"sql"}, args...), "--admin", s.nodes[0].operators)...)
+		return runHoldfast(ctx, o, append(append([]string{"sql"}, args...), "--admin", s.nodes[0].adminAddr)...)
 	}
 	cold := func(method string) func() (string, error) {
 		return func() (string, error) {
@@ -104,7 +105,7 @@ func measureLargeDatabase(ctx context.Context, o options, dir string, t *table) 
 			return fmt.Sprintf("%.0f pages read", pages), err
 		}
 	}
-	return errors.Join(s.runStages(t, []stage{
+	return errors.Join(s.runSteps(t, []timedStep{
 		{"fill a database", func() (string, error) {
 			err := s.each(ctx, "create", 1, 0, 1)
 			for i := 0; i < largeSteps && err == nil; i++ {
@@ -115,7 +116,7 @@ func measureLargeDatabase(ctx context.Context, o options, dir string, t *table) 
 		{"kill the node, until it serves again", func() (string, error) { return "", s.restart(ctx) }},
 		{"the first select", cold("select")},
 		{"export", func() (string, error) {
-			if err := sql("export", "GoShelf", "0", file); err != nil {
+			if err := sql("export", "GoRowStore", "0", file); err != nil {
 				return "", err
 			}
 			info, err := os.Stat(file)
@@ -124,7 +125,7 @@ func measureLargeDatabase(ctx context.Context, o options, dir string, t *table) 
 			}
 			return fmt.Sprintf("%d bytes", info.Size()), nil
 		}},
-		{"import in its place", func() (string, error) { return "", sql("import", "GoShelf", "0", file, "--replace") }},
+		{"import in its place", func() (string, error) { return "", sql("import", "GoRowStore", "0", file, "--replace") }},
 		{"the first insert", cold("insert")},
 		{"check", func() (string, error) { return "", sql("check") }},
 	}), s.stop())

@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-// syncData makes the file's data durable, without times that nobody needs.
+// syncData makes the file's data durable without syncing its timestamps.
 func syncData(file *os.File) error {
 	if err := syscall.Fdatasync(int(file.Fd())); err != nil {
 		return fmt.Errorf("fdatasync: %w", err)

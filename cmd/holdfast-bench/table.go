@@ -8,30 +8,29 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-// row is one result: what holdfast does, what the other does, how they compare.
-type row struct {
-	what     string
+// resultRow compares one result of Holdfast with its baseline.
+type resultRow struct {
+	name     string
 	holdfast string
 	other    string
 	ratio    string
-	aim      string
+	goal     string
 }
 
-// table collects results in the order in which they come.
-type table struct {
-	other string // what holdfast is compared with; "" = with nothing
-	rows  []row
+type resultTable struct {
+	other string // name of the baseline, if any
+	rows  []resultRow
 }
 
-func (t *table) add(r row) { t.rows = append(t.rows, r) }
+func (t *resultTable) add(r resultRow) { t.rows = append(t.rows, r) }
 
-func (t *table) write(out io.Writer) error {
+func (t *resultTable) write(out io.Writer) error {
 	var columns texttable.Table
-	for _, r := range append([]row{{"what", "holdfast", t.other, "ratio", "aim"}}, t.rows...) {
+	for _, r := range append([]resultRow{{"benchmark", "holdfast", t.other, "ratio", "goal"}}, t.rows...) {
 		if t.other == "" { // nothing to compare with
-			columns.Add(r.what, r.holdfast, r.aim)
+			columns.Add(r.name, r.holdfast, r.goal)
 		} else {
-			columns.Add(r.what, r.holdfast, r.other, r.ratio, r.aim)
+			columns.Add(r.name, r.holdfast, r.other, r.ratio, r.goal)
 		}
 	}
 	return columns.Write(out)
@@ -40,7 +39,7 @@ func (t *table) write(out io.Writer) error {
 // median returns the middle value, and 0 for none.
 func median[T float64 | time.Duration](values []T) T { return quantile(values, 0.5) }
 
-// quantile returns the value below which that share of the values lies, and 0 for none.
+// quantile returns the given quantile of values, or 0 if there are none.
 func quantile[T float64 | time.Duration](values []T, share float64) T {
 	if len(values) == 0 {
 		return 0

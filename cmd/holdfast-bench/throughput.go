@@ -11,7 +11,7 @@ const manyObjects = 1000
 
 // measureThroughput compares durable increments, on many objects and on one,
 // with an empty handler of net/http.
-func measureThroughput(ctx context.Context, o options, dir string, t *table) (err error) {
+func measureThroughput(ctx context.Context, o options, dir string, t *resultTable) (err error) {
 	node, err := startHoldfast(ctx, o, dir)
 	if err != nil {
 		return err
@@ -23,21 +23,21 @@ func measureThroughput(ctx context.Context, o options, dir string, t *table) (er
 	}
 	defer func() { err = errors.Join(err, bare.stop()) }()
 
-	many := load{addresses: []string{node.clients}, clients: o.clients, path: manyIncrements(o.clients)}
-	one := load{addresses: []string{node.clients}, clients: o.clients, path: func(int, int) string { return "/objects/Counter/one/increment" }}
-	empty := load{
-		addresses: []string{bare.clients}, clients: o.clients,
-		path: func(int, int) string { return "/objects/Counter/one/increment" },
+	many := httpLoad{addresses: []string{node.httpAddr}, clients: o.clients, path: manyIncrements(o.clients)}
+	one := httpLoad{addresses: []string{node.httpAddr}, clients: o.clients, path: oneIncrement}
+	empty := httpLoad{
+		addresses: []string{bare.httpAddr}, clients: o.clients,
+		path: oneIncrement,
 	}
 
-	if _, err := many.run(ctx, o.slice); err != nil { // warms up: the objects come to life
+	if _, err := many.run(ctx, o.slice); err != nil { // warm up
 		return err
 	}
 	var rates [3][]float64
 	var shares [2][]float64
 	for range o.rounds {
 		var turn [3]float64
-		for i, l := range []load{many, one, empty} {
+		for i, l := range []httpLoad{many, one, empty} {
 			result, err := l.run(ctx, o.slice)
 			if err != nil {
 				return err
@@ -49,12 +49,12 @@ func measureThroughput(ctx context.Context, o options, dir string, t *table) (er
 		shares[1] = append(shares[1], turn[1]/turn[2])
 	}
 	for i, what := range []string{fmt.Sprintf("%d objects", manyObjects), "1 object"} {
-		t.add(row{
-			what:     fmt.Sprintf("durable increments/s, %s, %d connections", what, o.clients),
+		t.add(resultRow{
+			name:     fmt.Sprintf("durable increments/s, %s, %d connections", what, o.clients),
 			holdfast: fmt.Sprintf("%.0f", median(rates[i])),
 			other:    fmt.Sprintf("%.0f", median(rates[2])),
 			ratio:    fmt.Sprintf("%.2f", median(shares[i])),
-			aim:      []string{">= 0.50", ">= 0.33"}[i],
+			goal:     []string{">= 0.50", ">= 0.33"}[i],
 		})
 	}
 	return nil

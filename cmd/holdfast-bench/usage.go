@@ -11,29 +11,28 @@ import (
 )
 
 const (
-	// tick is the unit of CPU time in /proc, which Linux has fixed for programs.
+	// tick is the unit of CPU time in /proc (USER_HZ).
 	tick = time.Second / 100
-	// statFields of /proc/PID/stat after the name: state is the first.
+	// Indexes of utime and stime among the fields of /proc/PID/stat that follow the name.
 	statUser, statSystem = 11, 12
 )
 
-// Usage is what processes have used since they started, summed up.
-type Usage struct {
+type resourceUsage struct {
 	cpu           time.Duration
-	residentBytes int64 // now
+	residentBytes int64
 }
 
-// usageOf asks Linux for the usage of processes.
-func usageOf(pids ...int) (Usage, error) {
-	var sum Usage
+// usageOf returns the total CPU time and current resident memory of processes. It needs Linux.
+func usageOf(pids ...int) (resourceUsage, error) {
+	var sum resourceUsage
 	for _, pid := range pids {
 		cpu, err := cpuTime(pid)
 		if err != nil {
-			return Usage{}, err
+			return resourceUsage{}, err
 		}
 		resident, err := residentBytes(pid)
 		if err != nil {
-			return Usage{}, err
+			return resourceUsage{}, err
 		}
 		sum.cpu += cpu
 		sum.residentBytes += resident
@@ -46,10 +45,10 @@ func cpuTime(pid int) (time.Duration, error) {
 	if err != nil {
 		return 0, fmt.Errorf("cpu time: %w", err)
 	}
-	// The name is in brackets and may hold anything, brackets too.
+	// The name is in parentheses and may itself contain them.
 	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
 	if len(fields) <= statSystem {
-		return 0, fmt.Errorf("cpu time: %q is not what /proc/PID/stat is like", text)
+		return 0, fmt.Errorf("cpu time: malformed /proc/PID/stat: %q", text)
 	}
 	var ticks int64
 	for _, field := range []string{fields[statUser], fields[statSystem]} {
@@ -69,7 +68,7 @@ func residentBytes(pid int) (int64, error) {
 	}
 	fields := strings.Fields(string(text))
 	if len(fields) < 2 {
-		return 0, fmt.Errorf("resident memory: %q is not what /proc/PID/statm is like", text)
+		return 0, fmt.Errorf("resident memory: malformed /proc/PID/statm: %q", text)
 	}
 	pages, err := strconv.ParseInt(fields[1], 10, 64)
 	if err != nil {

@@ -28,16 +28,12 @@ const main :Workerd.Worker = (
 );
 `
 
-// startWorkerd has Cloudflare's runtime serve a module, with its data in a new directory below dir.
-func startWorkerd(ctx context.Context, o options, dir string, module []byte) (*process, error) {
-	return startWorkerdWith(ctx, o, dir, workerdConfig, module)
-}
-
-// startWorkerdWith does so with another configuration.
-func startWorkerdWith(ctx context.Context, o options, dir, template string, module []byte) (*process, error) {
+// startWorkerd serves a module with Cloudflare's runtime. template is its configuration, with %q
+// for the data directory.
+func startWorkerd(ctx context.Context, o options, dir, template string, module []byte) (*process, error) {
 	path, err := exec.LookPath(o.workerd)
 	if err != nil {
-		return nil, fmt.Errorf("workerd: %w (npm install workerd, and name node_modules/.bin/workerd by -workerd)", err)
+		return nil, fmt.Errorf("workerd: %w (run npm install workerd, and pass -workerd node_modules/.bin/workerd)", err)
 	}
 	home, err := os.MkdirTemp(dir, "workerd-")
 	if err != nil {
@@ -63,9 +59,9 @@ func startWorkerdWith(ctx context.Context, o options, dir, template string, modu
 			Port  int    `json:"port"`
 		}
 		if json.Unmarshal(lines.Bytes(), &said) == nil && said.Event == "listen" {
-			p.clients = net.JoinHostPort("127.0.0.1", strconv.Itoa(said.Port))
+			p.httpAddr = net.JoinHostPort("127.0.0.1", strconv.Itoa(said.Port))
 			return p, nil
 		}
 	}
-	return nil, fmt.Errorf("workerd did not say where it listens: %w", p.cmd.Wait())
+	return nil, fmt.Errorf("workerd exited without printing its address: %w", p.cmd.Wait())
 }

@@ -1,4 +1,4 @@
-// What the classes Counter and ChatRoom do that are compiled into Holdfast, as far as it is measured.
+// The benchmarked parts of the built-in classes Counter and ChatRoom.
 import { DurableObject } from "cloudflare:workers";
 
 export class Counter extends DurableObject {
@@ -24,7 +24,7 @@ export class ChatRoom extends DurableObject {
   }
 }
 
-// Words only computes: with numbers, strings, a Map and a sort.
+// Words is CPU-bound: arithmetic, strings, a Map and a sort.
 export class Words extends DurableObject {
   fetch() {
     const counts = new Map();

@@ -1,4 +1,5 @@
-// Command sqlnode is the node that `holdfast-bench sql` measures: it has a class with SQL in Go, and runs JavaScript.
+// Command sqlnode is the node that `holdfast-bench sql` measures. It has a Go class that uses SQL,
+// and can run JavaScript.
 package main
 
 import (
@@ -14,32 +15,32 @@ import (
 )
 
 func main() {
-	cmd.Main(cmd.Program{Name: "sqlnode", Classes: map[string]actor.Class{"GoShelf": {New: newShelf}}, Extend: script.Extend})
+	cmd.Main(cmd.Program{Name: "sqlnode", Classes: map[string]actor.Class{"GoRowStore": {New: newRowStore}}, Extend: script.Extend})
 }
 
 const numbers = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) `
 
-// shelf keeps texts of 100 bytes, in a table or under a key.
-type shelf struct {
+// rowStore stores 100-byte values in a table or under a key.
+type rowStore struct {
 	storage *actor.Storage
 	db      *sqlite.DB
 }
 
-func newShelf(_ context.Context, state *actor.State) (http.Handler, error) {
-	return &shelf{state.Storage(), sqlite.Open(state)}, nil
+func newRowStore(_ context.Context, state *actor.State) (http.Handler, error) {
+	return &rowStore{state.Storage(), sqlite.Open(state)}, nil
 }
 
 // ServeHTTP implements http.Handler.
-func (s *shelf) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	answer, err := s.do(r.Context(), r.URL.Path)
+func (s *rowStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body, err := s.do(r.Context(), r.URL.Path)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	w.Write(answer)
+	w.Write(body)
 }
 
-func (s *shelf) do(ctx context.Context, path string) (answer []byte, err error) {
+func (s *rowStore) do(ctx context.Context, path string) (body []byte, err error) {
 	text, found := strings.Repeat("0123456789", 10), true
 	switch path {
 	case "/create":
@@ -47,11 +48,11 @@ func (s *shelf) do(ctx context.Context, path string) (answer []byte, err error) 
 	case "/insert":
 		_, err = s.db.Exec(ctx, `INSERT INTO rows (text) VALUES (?)`, text)
 	case "/select":
-		answer, found, err = sqlite.First[[]byte](ctx, s.db, `SELECT text FROM rows WHERE id = 1`)
+		body, found, err = sqlite.First[[]byte](ctx, s.db, `SELECT text FROM rows WHERE id = 1`)
 	case "/put":
 		err = s.storage.Put(ctx, "text", []byte(text))
 	case "/get":
-		answer, found, err = s.storage.Get(ctx, "text")
+		body, found, err = s.storage.Get(ctx, "text")
 	case "/open":
 		_, err = s.db.Exec(ctx, `SELECT 1`)
 	case "/grow": // by 4 MiB: four rows fill a page
@@ -66,5 +67,5 @@ func (s *shelf) do(ctx context.Context, path string) (answer []byte, err error) 
 	if err == nil && !found {
 		err = errors.New("not found")
 	}
-	return answer, err
+	return body, err
 }

@@ -1,9 +1,9 @@
-// What the class of sqlnode does in Go, as far as it is compared.
+// The benchmarked parts of sqlnode's Go class.
 import { DurableObject } from "cloudflare:workers";
 
 const text = "0123456789".repeat(10);
 
-export class Shelf extends DurableObject {
+export class RowStore extends DurableObject {
   fetch({ url }) {
     const { sql } = this.ctx.storage;
     if (url.endsWith("/select")) return new Response(sql.exec("SELECT text FROM rows WHERE id = 1").one().text);
@@ -14,5 +14,5 @@ export class Shelf extends DurableObject {
 }
 
 export default {
-  fetch: (request, env) => env.Shelf.getByName(request.url.split("/").at(-2)).fetch(request),
+  fetch: (request, env) => env.RowStore.getByName(request.url.split("/").at(-2)).fetch(request),
 };
