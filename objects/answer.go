@@ -12,24 +12,22 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// refusal is an error that the client is told as it stands: as a plain text
-// answer, or as an error message on its socket. Nothing has changed.
-type refusal struct {
+// clientError is reported to the client, as a plain-text response or as an error message on its
+// socket. A handler that returns one has changed nothing.
+type clientError struct {
 	status int
 	text   string
 }
 
 // Error implements error.
-func (r *refusal) Error() string { return "objects: refused: " + r.text }
+func (r *clientError) Error() string { return "objects: rejected: " + r.text }
 
-// Refusals that several classes share.
 var (
-	errNotFound = &refusal{http.StatusNotFound, "Not found"}
-	errInvalid  = &refusal{http.StatusBadRequest, "Invalid request"}
+	errNotFound = &clientError{http.StatusNotFound, "Not found"}
+	errInvalid  = &clientError{http.StatusBadRequest, "Invalid request"}
 )
 
-// bodyError is a request body that cannot be used, whatever the class. It is
-// answered in the shape of the runtime's own errors.
+// bodyError reports an unusable request body. It is sent in the format of the runtime's own errors.
 type bodyError struct {
 	status  int
 	code    string
@@ -39,25 +37,25 @@ type bodyError struct {
 // Error implements error.
 func (e *bodyError) Error() string { return "objects: request body: " + e.message }
 
-// respond answers a request with what route returns: a value as JSON, or an error.
+// respond calls route and sends its result as JSON, or its error.
 func respond(w http.ResponseWriter, r *http.Request, route func(*http.Request) (any, error)) {
 	value, err := route(r)
 	if err != nil {
 		respondError(w, err)
 		return
 	}
-	writeAnswer(w, http.StatusOK, "application/json", encode(value))
+	writeResponse(w, http.StatusOK, "application/json", encode(value))
 }
 
-// respondError answers with a refusal. Any other error is one of the runtime,
-// and what the event has written so far may be half of what it meant: the panic
-// drops it, ends the activation and gives the caller an ID that the log has too.
+// respondError sends a clientError or bodyError. Any other error comes from the runtime and may
+// have interrupted related writes, so respondError panics. The panic discards the event's writes,
+// ends the activation, and gives the client an error ID that also appears in the log.
 func respondError(w http.ResponseWriter, err error) {
-	var refused *refusal
+	var rejection *clientError
 	var body *bodyError
 	switch {
-	case errors.As(err, &refused):
-		writeAnswer(w, refused.status, "text/plain;charset=UTF-8", []byte(refused.text))
+	case errors.As(err, &rejection):
+		writeResponse(w, rejection.status, "text/plain;charset=UTF-8", []byte(rejection.text))
 	case errors.As(err, &body):
 		var id [8]byte
 		rand.Read(id[:])
@@ -66,7 +64,7 @@ func respondError(w http.ResponseWriter, err error) {
 			Message string `json:"message"`
 			ID      string `json:"id"`
 		}
-		writeAnswer(w, body.status, "application/json", encode(struct {
+		writeResponse(w, body.status, "application/json", encode(struct {
 			Error detail `json:"error"`
 		}{detail{body.code, body.message, hex.EncodeToString(id[:])}}))
 	default:
@@ -74,15 +72,14 @@ func respondError(w http.ResponseWriter, err error) {
 	}
 }
 
-func writeAnswer(w http.ResponseWriter, status int, contentType string, body []byte) {
+func writeResponse(w http.ResponseWriter, status int, contentType string, body []byte) {
 	w.Header().Set("Content-Type", contentType)
 	w.WriteHeader(status)
-	_, _ = w.Write(body) // an error means that the client is gone: nobody is left to be told
+	_, _ = w.Write(body) // fails only if the client has disconnected
 }
 
-// encode returns a value as JSON without changing what users wrote: no escapes for
-// HTML, and json.RawMessage as it is. Only values that always encode come here,
-// so an error is a bug.
+// encode marshals a value without HTML escaping, so client JSON is preserved. It panics if the
+// value cannot be marshaled, which is a bug in the caller.
 func encode(value any) []byte {
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)
@@ -93,14 +90,13 @@ func encode(value any) []byte {
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n"))
 }
 
-// asRefusal turns the error of a limit of storage or sockets into a refusal: it
-// is the client that asked for too much.
-func asRefusal(err error, refused *refusal) error {
+// limitAs returns rejection if err reports an exceeded storage or socket limit, and err otherwise.
+func limitAs(err error, rejection *clientError) error {
 	for _, limit := range []error{
 		actor.ErrKey, actor.ErrValueTooLarge, actor.ErrBatchTooLarge, actor.ErrAttachmentTooLarge, actor.ErrFrameTooLarge,
 	} {
 		if errors.Is(err, limit) {
-			return refused
+			return rejection
 		}
 	}
 	return err

@@ -13,40 +13,41 @@ import (
 
 const (
 	maxMessages  = 1000
-	messageLife  = int64(7 * 24 * time.Hour / time.Millisecond)
-	recentLength = 50 // of GET /messages
-	joinLength   = 10 // of the history that a new socket gets
-	// maxPageBytes and maxJoinBytes bound both. A message that is larger goes alone. What
-	// a new socket gets is replicated, and kept until its gateway has it.
+	messageTTL   = int64(7 * 24 * time.Hour / time.Millisecond)
+	recentLength = 50 // messages returned by GET /messages
+	joinLength   = 10 // messages sent to a new socket
+	// Size limits of the same two pages. A larger message gets a page of its own. The join limit is
+	// small because those frames are replicated and retained until the gateway has them.
 	maxPageBytes = 1 << 20
 	maxJoinBytes = 64 << 10
 )
 
-// chatRoom is a room whose members talk over sockets. It keeps its last 1,000
-// messages, none for longer than 7 days.
+// chatRoom is a WebSocket chat room. It keeps its last 1,000 messages for up to 7 days.
 //
-//	GET  /messages  {"messages":[the last 50],"total":n}; with "before":m if they are fewer because of their
-//	                size: GET /messages?before=m has those before them
+//	GET  /messages  {"messages":[the last 50],"total":n}
 //	POST /messages  {"username":…,"text":…}  {"success":true}
 //
-// A socket gets history (the last 10 messages, or as many as fit into 64 KiB),
-// user_count, chat and typing, and sends chat, typing and ping.
+// A page cut short by the size limit has a cursor, "before":m. GET /messages?before=m returns the
+// preceding page.
 //
-// Storage: "message/<number, 16 digits>" one message each, numbered without gaps.
+// A socket sends chat, typing and ping. It receives history (the last 10 messages, up to 64 KiB),
+// user_count, chat, typing and pong.
+//
+// Storage: "message/<sequence number, 16 digits>" holds one message. The numbers have no gaps.
 type chatRoom struct {
 	state   *actor.State
 	storage *actor.Storage
-	first   int64 // number of the oldest message
-	next    int64 // number that the next message gets
+	first   int64 // sequence number of the oldest message
+	next    int64 // sequence number of the next message
 }
 
-// chatMessage is a message as it is stored and as everybody gets it.
+// chatMessage is the stored and the broadcast format of a message.
 type chatMessage struct {
-	ID        string `json:"id"`
-	Username  value  `json:"username"`
-	Text      value  `json:"text"`
-	Timestamp int64  `json:"timestamp"`
-	Type      string `json:"type"`
+	ID        string  `json:"id"`
+	Username  rawJSON `json:"username"`
+	Text      rawJSON `json:"text"`
+	Timestamp int64   `json:"timestamp"`
+	Type      string  `json:"type"`
 }
 
 func newChatRoom(ctx context.Context, state *actor.State) (http.Handler, error) {
@@ -71,7 +72,7 @@ func messageKey(number int64) string { return fmt.Sprintf("message/%016d", numbe
 
 // ServeHTTP implements http.Handler.
 func (c *chatRoom) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !asksForSocket(r) {
+	if !isUpgrade(r) {
 		respond(w, r, c.route)
 	} else if err := c.join(w, r); err != nil {
 		respondError(w, err)
@@ -101,9 +102,9 @@ func (c *chatRoom) recent(r *http.Request) (any, error) {
 	}
 	messages, err := c.page(r.Context(), before, recentLength, maxPageBytes)
 	page := struct {
-		Messages []value `json:"messages"`
-		Total    int64   `json:"total"`
-		Before   int64   `json:"before,omitempty"`
+		Messages []rawJSON `json:"messages"`
+		Total    int64     `json:"total"`
+		Before   int64     `json:"before,omitempty"`
 	}{messages, c.next - c.first, 0}
 	if oldest := before - int64(len(messages)); oldest > c.first && (older != "" || len(messages) < recentLength) {
 		page.Before = oldest
@@ -116,44 +117,44 @@ func (c *chatRoom) post(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	refused := &refusal{http.StatusBadRequest, "Username and text required"}
+	rejection := &clientError{http.StatusBadRequest, "Username and text required"}
 	return struct {
 		Success bool `json:"success"`
-	}{true}, c.say(r.Context(), in, refused)
+	}{true}, c.publish(r.Context(), in, rejection)
 }
 
-// say stores a message and tells everybody. A message without username or text
-// is refused as given.
-func (c *chatRoom) say(ctx context.Context, in object, refused *refusal) error {
+// publish stores and broadcasts a message. It returns rejection if the message lacks a username or
+// text, or is too large.
+func (c *chatRoom) publish(ctx context.Context, in jsonObject, rejection *clientError) error {
 	username, named := in.text("username")
 	text, written := in.text("text")
 	if !named || !written || username == "" || text == "" {
-		return refused
+		return rejection
 	}
 	m := chatMessage{newUUID(), in.get("username"), in.get("text"), now(), "chat"}
 	if err := actor.Put(ctx, c.storage, messageKey(c.next), m); err != nil {
-		return asRefusal(err, refused)
+		return limitAs(err, rejection)
 	}
 	c.next++
 	if c.next-c.first > maxMessages {
-		if err := c.drop(ctx); err != nil {
+		if err := c.deleteOldest(ctx); err != nil {
 			return err
 		}
 	}
 	if c.next-c.first == 1 {
-		if err := c.storage.SetAlarm(ctx, time.UnixMilli(m.Timestamp+messageLife)); err != nil {
+		if err := c.storage.SetAlarm(ctx, time.UnixMilli(m.Timestamp+messageTTL)); err != nil {
 			return err
 		}
 	}
 	return broadcast(ctx, c.state, m)
 }
 
-// page returns the last messages before a number, oldest first, at most limit, and as
-// many as fit into maxBytes; one at least.
-func (c *chatRoom) page(ctx context.Context, before int64, limit, maxBytes int) ([]value, error) {
-	messages, size := []value{}, 0
+// page returns the last messages before a sequence number, oldest first, up to limit and maxBytes.
+// The newest of them is returned even if it exceeds maxBytes.
+func (c *chatRoom) page(ctx context.Context, before int64, limit, maxBytes int) ([]rawJSON, error) {
+	messages, size := []rawJSON{}, 0
 	for number := before - 1; number >= c.first && len(messages) < limit; number-- {
-		m, _, err := actor.Get[value](ctx, c.storage, messageKey(number))
+		m, _, err := actor.Get[rawJSON](ctx, c.storage, messageKey(number))
 		if err != nil {
 			return nil, err
 		}
@@ -166,8 +167,7 @@ func (c *chatRoom) page(ctx context.Context, before int64, limit, maxBytes int) 
 	return messages, nil
 }
 
-// drop deletes the oldest message.
-func (c *chatRoom) drop(ctx context.Context) error {
+func (c *chatRoom) deleteOldest(ctx context.Context) error {
 	_, err := c.storage.Delete(ctx, messageKey(c.first))
 	c.first++
 	return err
@@ -185,18 +185,17 @@ func (c *chatRoom) join(w http.ResponseWriter, r *http.Request) error {
 	}
 	if len(messages) > 0 {
 		err := send(ctx, socket, struct {
-			Type     string  `json:"type"`
-			Messages []value `json:"messages"`
+			Type     string    `json:"type"`
+			Messages []rawJSON `json:"messages"`
 		}{"history", messages})
 		if err != nil {
 			return err
 		}
 	}
-	return c.count(ctx)
+	return c.broadcastUserCount(ctx)
 }
 
-// count tells everybody how many are there.
-func (c *chatRoom) count(ctx context.Context) error {
+func (c *chatRoom) broadcastUserCount(ctx context.Context) error {
 	sockets, err := c.state.Sockets(ctx, "")
 	if err != nil {
 		return err
@@ -220,12 +219,12 @@ func (c *chatRoom) handle(ctx context.Context, socket *actor.Socket, message act
 	kind, _ := in.text("type")
 	switch kind {
 	case "chat":
-		return c.say(ctx, in, errFormat)
+		return c.publish(ctx, in, errFormat)
 	case "typing":
 		return broadcast(ctx, c.state, struct {
-			Type     string `json:"type"`
-			Username value  `json:"username,omitempty"`
-			IsTyping value  `json:"isTyping,omitempty"`
+			Type     string  `json:"type"`
+			Username rawJSON `json:"username,omitempty"`
+			IsTyping rawJSON `json:"isTyping,omitempty"`
 		}{"typing", in.get("username"), in.get("isTyping")}, socket)
 	case "ping":
 		return send(ctx, socket, struct {
@@ -238,21 +237,21 @@ func (c *chatRoom) handle(ctx context.Context, socket *actor.Socket, message act
 
 // SocketClose implements actor.SocketCloser.
 func (c *chatRoom) SocketClose(ctx context.Context, _ *actor.Socket, _ actor.CloseInfo) error {
-	return c.count(ctx)
+	return c.broadcastUserCount(ctx)
 }
 
-// Alarm implements actor.Alarmer: it drops what is too old. There is an alarm
-// for as long as there are messages, never later than the oldest one expires.
+// Alarm deletes expired messages. While the room has messages, an alarm is set for no later than
+// the expiry of the oldest.
 func (c *chatRoom) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	for c.first < c.next {
 		oldest, _, err := actor.Get[chatMessage](ctx, c.storage, messageKey(c.first))
 		if err != nil {
 			return err
 		}
-		if expires := oldest.Timestamp + messageLife; now() < expires {
+		if expires := oldest.Timestamp + messageTTL; now() < expires {
 			return c.storage.SetAlarm(ctx, time.UnixMilli(expires))
 		}
-		if err := c.drop(ctx); err != nil {
+		if err := c.deleteOldest(ctx); err != nil {
 			return err
 		}
 	}

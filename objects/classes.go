@@ -6,18 +6,18 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Classes returns the classes by the names under which clients reach them.
+// Classes returns the built-in classes, keyed by the names used in URLs.
 func Classes() map[string]actor.Class {
 	return map[string]actor.Class{
 		"Counter": {New: newCounter, Intro: &actor.Intro{
-			About: "One number, for votes, clicks and limits.", Method: http.MethodPost, Path: "clicks/increment",
+			About: "A counter for votes, clicks and rate limits.", Method: http.MethodPost, Path: "clicks/increment",
 		}},
 		"UserSession": {New: newUserSession, Intro: &actor.Intro{
-			About: "The sessions of a user, which expire.", Method: http.MethodPost, Path: "ada/session",
+			About: "User sessions that expire.", Method: http.MethodPost, Path: "ada/session",
 			Body: `{"userId":"ada","data":{"theme":"dark"}}`,
 		}},
 		"ChatRoom": {New: newChatRoom, Intro: &actor.Intro{
-			About: "A room with history and WebSockets.", Method: http.MethodPost, Path: "lobby/messages", Body: `{"username":"ada","text":"hello"}`,
+			About: "A WebSocket chat room with history.", Method: http.MethodPost, Path: "lobby/messages", Body: `{"username":"ada","text":"hello"}`,
 		}},
 		"DocumentEditor": {New: newDocumentEditor, Intro: &actor.Intro{
 			About: "A text that several people edit at the same time.", Method: http.MethodGet, Path: "notes/document",

@@ -13,42 +13,40 @@ import (
 )
 
 const (
-	defaultLockLife = 30_000.0                                   // milliseconds
-	maxLockLife     = float64(24 * time.Hour / time.Millisecond) // milliseconds
+	defaultLockTTL = 30_000.0                                   // milliseconds
+	maxLockTTL     = float64(24 * time.Hour / time.Millisecond) // milliseconds
 )
 
-// coordinationService gives out locks that expire by themselves, and keeps
-// queues in which items with a higher priority come first.
+// coordinationService provides locks that expire, and priority queues.
 //
 //	POST   /lock         {"key":…,"ownerId":…,"ttl":milliseconds}  {"acquired":…}
 //	                     with "fencing":true also {"fencingToken":number}
 //	DELETE /lock/{key}   {"ownerId":…}  {"released":true}
 //	GET    /locks        {"locks":[…]}
 //	POST   /queue        {"queueName":…,"item":…,"priority":number}  {"itemId":…}
-//	GET    /queue/{name} takes the first item
+//	GET    /queue/{name} removes the oldest item of the highest priority
 //
-// A fencing token is larger than those of all locks that the object has given out before. Whoever writes somewhere
-// under a lock sends it along; what is written to refuses a smaller one than it has seen, and so an owner that does not know yet
-// that its lock has expired.
+// The fencing token grows with every new lock. A resource that rejects tokens below the highest it
+// has seen is safe from an owner whose lock has expired.
 //
-// Storage: "lock/<key>" and its entry in the deadlines; an item and the number of
-// items as keys of queue.go; "number" counts locks and items, for their order.
+// Storage: "lock/<key>" holds a lock, which also has an entry in the deadline index. "number" holds
+// the last sequence number. See queueItem for the keys of queues.
 type coordinationService struct {
 	storage   *actor.Storage
-	deadlines deadlines
-	number    int64 // of the newest lock or item
+	deadlines deadlineIndex
+	lastSeq   int64 // sequence number of the newest lock or item
 }
 
 type lock struct {
-	LockID     string `json:"lockId"`
-	Key        string `json:"key"`
-	OwnerID    value  `json:"ownerId"`
-	AcquiredAt int64  `json:"acquiredAt"`
-	ExpiresAt  int64  `json:"expiresAt"`
-	Number     int64  `json:"number"` // locks are listed in this order; it is the fencing token
+	LockID     string  `json:"lockId"`
+	Key        string  `json:"key"`
+	OwnerID    rawJSON `json:"ownerId"`
+	AcquiredAt int64   `json:"acquiredAt"`
+	ExpiresAt  int64   `json:"expiresAt"`
+	Number     int64   `json:"number"` // fencing token and sort key
 }
 
-// held reports whether the lock has an owner now.
+// held reports whether the lock has not expired.
 func (l lock) held() bool { return now() < l.ExpiresAt }
 
 func (l lock) ownedBy(owner string) bool {
@@ -59,15 +57,15 @@ func (l lock) ownedBy(owner string) bool {
 func (l lock) deadline() deadline { return deadline{l.ExpiresAt, l.Key} }
 
 var (
-	errLockRequest = &refusal{http.StatusBadRequest, "Key and ownerId required"}
-	errNoLock      = &refusal{http.StatusNotFound, "Lock not found"}
-	errNotOwner    = &refusal{http.StatusForbidden, "Not lock owner"}
+	errLockRequest = &clientError{http.StatusBadRequest, "Key and ownerId required"}
+	errNoLock      = &clientError{http.StatusNotFound, "Lock not found"}
+	errNotOwner    = &clientError{http.StatusForbidden, "Not lock owner"}
 )
 
 func newCoordinationService(ctx context.Context, state *actor.State) (http.Handler, error) {
 	storage := state.Storage()
 	number, _, err := actor.Get[int64](ctx, storage, "number")
-	return &coordinationService{storage, deadlines{storage}, number}, err
+	return &coordinationService{storage, deadlineIndex{storage}, number}, err
 }
 
 // ServeHTTP implements http.Handler.
@@ -77,8 +75,8 @@ func (c *coordinationService) ServeHTTP(w http.ResponseWriter, r *http.Request) 
 
 func (c *coordinationService) route(r *http.Request) (any, error) {
 	path := r.URL.EscapedPath()
-	lockKey, isLock := pathItem(path, "/lock/")
-	queueName, isQueue := pathItem(path, "/queue/")
+	lockKey, isLock := pathParam(path, "/lock/")
+	queueName, isQueue := pathParam(path, "/queue/")
 	switch {
 	case r.Method == http.MethodPost && path == "/lock":
 		return c.acquire(r)
@@ -94,19 +92,19 @@ func (c *coordinationService) route(r *http.Request) (any, error) {
 	return nil, errNotFound
 }
 
-// newNumber returns the next number of a lock or item.
-func (c *coordinationService) newNumber(ctx context.Context) (int64, error) {
-	c.number++
-	return c.number, actor.Put(ctx, c.storage, "number", c.number)
+// nextSeq allocates the sequence number of a lock or item.
+func (c *coordinationService) nextSeq(ctx context.Context) (int64, error) {
+	c.lastSeq++
+	return c.lastSeq, actor.Put(ctx, c.storage, "number", c.lastSeq)
 }
 
-type acquireAnswer struct {
-	Acquired  bool   `json:"acquired"`
-	LockID    string `json:"lockId,omitempty"`
-	HeldBy    value  `json:"heldBy,omitempty"`
-	ExpiresAt int64  `json:"expiresAt"`
-	Extended  bool   `json:"extended,omitempty"`
-	Token     int64  `json:"fencingToken,omitempty"`
+type acquireResponse struct {
+	Acquired  bool    `json:"acquired"`
+	LockID    string  `json:"lockId,omitempty"`
+	HeldBy    rawJSON `json:"heldBy,omitempty"`
+	ExpiresAt int64   `json:"expiresAt"`
+	Extended  bool    `json:"extended,omitempty"`
+	Token     int64   `json:"fencingToken,omitempty"`
 }
 
 func (c *coordinationService) acquire(r *http.Request) (any, error) {
@@ -116,40 +114,40 @@ func (c *coordinationService) acquire(r *http.Request) (any, error) {
 	}
 	key, keyed := in.text("key")
 	owner, owned := in.text("ownerId")
-	life, timed := in.number("ttl")
+	ttl, timed := in.number("ttl")
 	if in.get("ttl") == nil {
-		life, timed = defaultLockLife, true
+		ttl, timed = defaultLockTTL, true
 	}
-	if !keyed || !owned || key == "" || owner == "" || !timed || life <= 0 || life > maxLockLife {
+	if !keyed || !owned || key == "" || owner == "" || !timed || ttl <= 0 || ttl > maxLockTTL {
 		return nil, errLockRequest
 	}
 	ctx := r.Context()
-	old, there, err := actor.Get[lock](ctx, c.storage, "lock/"+key)
+	old, exists, err := actor.Get[lock](ctx, c.storage, "lock/"+key)
 	if err != nil {
-		return nil, asRefusal(err, errLockRequest)
+		return nil, limitAs(err, errLockRequest)
 	}
 	at := now()
 	l := old
-	l.ExpiresAt = at + int64(math.Ceil(life))
+	l.ExpiresAt = at + int64(math.Ceil(ttl))
 	switch {
-	case !there || !old.held():
+	case !exists || !old.held():
 		l = lock{newUUID(), key, in.get("ownerId"), at, l.ExpiresAt, 0}
 	case !old.ownedBy(owner):
-		return acquireAnswer{HeldBy: old.OwnerID, ExpiresAt: old.ExpiresAt}, nil
+		return acquireResponse{HeldBy: old.OwnerID, ExpiresAt: old.ExpiresAt}, nil
 	}
-	answer := acquireAnswer{Acquired: true, LockID: l.LockID, ExpiresAt: l.ExpiresAt, Extended: l.LockID == old.LockID}
-	l, err = c.keep(ctx, l, old)
+	response := acquireResponse{Acquired: true, LockID: l.LockID, ExpiresAt: l.ExpiresAt, Extended: l.LockID == old.LockID}
+	l, err = c.storeLock(ctx, l, old)
 	if string(in.get("fencing")) == "true" {
-		answer.Token = l.Number
+		response.Token = l.Number
 	}
-	return answer, err
+	return response, err
 }
 
-// keep stores a lock in place of an old one, if there was one, and returns it with its number.
-func (c *coordinationService) keep(ctx context.Context, l, old lock) (kept lock, err error) {
-	// The longest of the keys comes first: if it is too long nothing is written.
+// storeLock replaces old, which may be zero, with l. It returns l with its fencing token set.
+func (c *coordinationService) storeLock(ctx context.Context, l, old lock) (kept lock, err error) {
+	// Write the longest key first, so that nothing is written if it exceeds the limit.
 	if err := c.deadlines.add(ctx, l.deadline()); err != nil {
-		return l, asRefusal(err, errLockRequest)
+		return l, limitAs(err, errLockRequest)
 	}
 	if old.LockID != "" && old.ExpiresAt != l.ExpiresAt {
 		if err := c.deadlines.remove(ctx, old.deadline()); err != nil {
@@ -157,7 +155,7 @@ func (c *coordinationService) keep(ctx context.Context, l, old lock) (kept lock,
 		}
 	}
 	if l.Number == 0 {
-		if l.Number, err = c.newNumber(ctx); err != nil {
+		if l.Number, err = c.nextSeq(ctx); err != nil {
 			return l, err
 		}
 	}
@@ -179,7 +177,7 @@ func (c *coordinationService) release(r *http.Request, escapedKey string) (any, 
 	ctx := r.Context()
 	l, ok, err := actor.Get[lock](ctx, c.storage, "lock/"+key)
 	if err != nil {
-		return nil, asRefusal(err, errNoLock)
+		return nil, limitAs(err, errNoLock)
 	}
 	if !ok || !l.held() {
 		return nil, errNoLock
@@ -187,7 +185,7 @@ func (c *coordinationService) release(r *http.Request, escapedKey string) (any, 
 	if owner, ok := in.text("ownerId"); !ok || !l.ownedBy(owner) {
 		return nil, errNotOwner
 	}
-	if err := c.forget(ctx, l.deadline()); err != nil {
+	if err := c.deleteLock(ctx, l.deadline()); err != nil {
 		return nil, err
 	}
 	return struct {
@@ -195,8 +193,8 @@ func (c *coordinationService) release(r *http.Request, escapedKey string) (any, 
 	}{true}, c.deadlines.arm(ctx)
 }
 
-// forget deletes a lock and its deadline.
-func (c *coordinationService) forget(ctx context.Context, d deadline) error {
+// deleteLock deletes a lock and its deadline.
+func (c *coordinationService) deleteLock(ctx context.Context, d deadline) error {
 	if _, err := c.storage.Delete(ctx, "lock/"+d.name); err != nil {
 		return err
 	}
@@ -204,11 +202,11 @@ func (c *coordinationService) forget(ctx context.Context, d deadline) error {
 }
 
 type lockEntry struct {
-	Key          string `json:"key"`
-	OwnerID      value  `json:"ownerId"`
-	AcquiredAt   int64  `json:"acquiredAt"`
-	ExpiresAt    int64  `json:"expiresAt"`
-	RemainingTTL int64  `json:"remainingTtl"`
+	Key          string  `json:"key"`
+	OwnerID      rawJSON `json:"ownerId"`
+	AcquiredAt   int64   `json:"acquiredAt"`
+	ExpiresAt    int64   `json:"expiresAt"`
+	RemainingTTL int64   `json:"remainingTtl"`
 }
 
 func (c *coordinationService) list(ctx context.Context) (any, error) {
@@ -231,7 +229,7 @@ func (c *coordinationService) list(ctx context.Context) (any, error) {
 	}{entries}, nil
 }
 
-// Alarm implements actor.Alarmer: it deletes locks that have expired.
+// Alarm deletes expired locks.
 func (c *coordinationService) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	due, err := c.deadlines.first(ctx, maxDeadlinesPerRun)
 	if err != nil {
@@ -241,7 +239,7 @@ func (c *coordinationService) Alarm(ctx context.Context, _ actor.AlarmInfo) erro
 		if d.at > now() {
 			break
 		}
-		if err := c.forget(ctx, d); err != nil {
+		if err := c.deleteLock(ctx, d); err != nil {
 			return err
 		}
 	}

@@ -7,13 +7,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// counter is one number.
+// counter is a durable counter, stored under the key "value".
 //
 //	any method  /increment  {"value":n+1}
 //	any method  /get        {"value":n}
 //	any method  /reset      {"value":0}
-//
-// Storage: "value".
 type counter struct {
 	storage *actor.Storage
 	value   int64
@@ -35,14 +33,14 @@ func (c *counter) route(r *http.Request) (any, error) {
 	case "/increment":
 		return c.set(r.Context(), c.value+1)
 	case "/get":
-		return counterAnswer{c.value}, nil
+		return counterResponse{c.value}, nil
 	case "/reset":
 		return c.set(r.Context(), 0)
 	}
 	return nil, errNotFound
 }
 
-type counterAnswer struct {
+type counterResponse struct {
 	Value int64 `json:"value"`
 }
 
@@ -51,5 +49,5 @@ func (c *counter) set(ctx context.Context, value int64) (any, error) {
 		return nil, err
 	}
 	c.value = value
-	return counterAnswer{value}, nil
+	return counterResponse{value}, nil
 }

@@ -9,18 +9,16 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// deadlines is an index in storage of what is due when, with the object's alarm
-// at the earliest of it. An entry is a key without a value:
+// deadlineIndex multiplexes many deadlines onto the object's single alarm. Each deadline is stored
+// as a key without a value:
 //
-//	due/<milliseconds, 15 digits>/<name>
-//
-// Times are milliseconds of the Unix epoch.
-type deadlines struct {
+//	due/<Unix milliseconds, 15 digits>/<name>
+type deadlineIndex struct {
 	storage *actor.Storage
 }
 
-// maxDeadlinesPerRun bounds the work of one run of an alarm. If more is due the
-// alarm fires again at once, and other events get their turn in between.
+// maxDeadlinesPerRun limits the work of one alarm. If more deadlines are due, the alarm fires again
+// immediately, and other events can run in between.
 const maxDeadlinesPerRun = 100
 
 type deadline struct {
@@ -30,17 +28,17 @@ type deadline struct {
 
 func (d deadline) key() string { return fmt.Sprintf("due/%015d/%s", d.at, d.name) }
 
-func (d deadlines) add(ctx context.Context, entry deadline) error {
+func (d deadlineIndex) add(ctx context.Context, entry deadline) error {
 	return d.storage.Put(ctx, entry.key(), nil)
 }
 
-func (d deadlines) remove(ctx context.Context, entry deadline) error {
+func (d deadlineIndex) remove(ctx context.Context, entry deadline) error {
 	_, err := d.storage.Delete(ctx, entry.key())
 	return err
 }
 
-// first returns the earliest entries, at most limit.
-func (d deadlines) first(ctx context.Context, limit int) ([]deadline, error) {
+// first returns up to limit of the earliest deadlines.
+func (d deadlineIndex) first(ctx context.Context, limit int) ([]deadline, error) {
 	entries, err := d.storage.List(ctx, actor.ListOptions{Prefix: "due/", Limit: limit})
 	if err != nil {
 		return nil, err
@@ -56,9 +54,9 @@ func (d deadlines) first(ctx context.Context, limit int) ([]deadline, error) {
 	return found, nil
 }
 
-// arm sets the alarm to the earliest entry. It belongs at the end of every event
-// that adds or removes one, and of every run of the alarm.
-func (d deadlines) arm(ctx context.Context) error {
+// arm sets the alarm to the earliest deadline. Call it after adding or removing a deadline, and at
+// the end of the alarm handler.
+func (d deadlineIndex) arm(ctx context.Context) error {
 	first, err := d.first(ctx, 1)
 	if err != nil {
 		return err
@@ -75,5 +73,5 @@ func (d deadlines) arm(ctx context.Context) error {
 	return nil
 }
 
-// now returns the time in milliseconds of the Unix epoch.
+// now returns the time in Unix milliseconds.
 func now() int64 { return time.Now().UnixMilli() }

@@ -12,34 +12,34 @@ import (
 )
 
 const (
-	maxDocumentUnits = 512 << 10 // UTF-16 code units of the text; at most 1.5 MiB of UTF-8
-	keptOperations   = 1000      // older ones are forgotten
-	// The text is stored again after so many operations, or so many code units
-	// inserted by them. A start reads the text and what came after.
-	operationsPerText = 100
-	unitsPerText      = 256 << 10
+	maxDocumentUnits   = 512 << 10 // UTF-16 code units of the text; at most 1.5 MiB of UTF-8
+	retainedOperations = 1000      // older operations are deleted
+	// The whole text is stored after this many operations or inserted code units. An activation
+	// loads that checkpoint and replays the later operations.
+	operationsPerCheckpoint = 100
+	unitsPerCheckpoint      = 256 << 10
 )
 
-var errTooOld = &refusal{http.StatusBadRequest, "Operation is too old, reload the document"}
+var errTooOld = &clientError{http.StatusBadRequest, "Operation is too old, reload the document"}
 
-// document is a text and the operations that made it.
+// document is a text and its recent edit history.
 //
-// Storage: "operation/<version, 16 digits>" the edit that made that version;
-// "text" the text of some version, in UTF-8, and "text/version" which one.
+// Storage: "operation/<version, 16 digits>" holds the edit that produced a version. "text" holds
+// the last checkpoint in UTF-8, and "text/version" its version.
 type document struct {
 	storage *actor.Storage
 	text    []uint16
 	version int
 
-	// What came after the stored text.
+	// Counted since the last checkpoint.
 	operations int
 	units      int
 }
 
-// record is an edit as it is stored. Length is that of the text before it.
-type record struct {
-	Length int    `json:"length"`
-	Parts  []part `json:"parts"`
+// revision is a stored edit. Length is the length of the text before the edit.
+type revision struct {
+	Length int          `json:"length"`
+	Parts  []jsonSplice `json:"parts"`
 }
 
 func loadDocument(ctx context.Context, storage *actor.Storage) (*document, error) {
@@ -57,55 +57,53 @@ func loadDocument(ctx context.Context, storage *actor.Storage) (*document, error
 		if err != nil {
 			return nil, err
 		}
-		d.change(editOf(r.Value.Parts))
+		d.advance(editOf(r.Value.Parts))
 	}
 	return d, nil
 }
 
-// content returns the text.
 func (d *document) content() string { return string(utf16.Decode(d.text)) }
 
 func operationKey(version int) string { return fmt.Sprintf("operation/%016d", version) }
 
 // since returns the edits that came after a version.
-func (d *document) since(ctx context.Context, version int) iter.Seq2[actor.TypedEntry[record], error] {
-	return scan[record](ctx, d.storage, actor.ListOptions{Prefix: "operation/", Start: operationKey(version + 1)})
+func (d *document) since(ctx context.Context, version int) iter.Seq2[actor.TypedEntry[revision], error] {
+	return scan[revision](ctx, d.storage, actor.ListOptions{Prefix: "operation/", Start: operationKey(version + 1)})
 }
 
-// apply takes an operation that was made for some version, gives it the form
-// that fits the text as it is, and makes the next version. It returns the operation
-// in that form. A refusal changes nothing.
-func (d *document) apply(ctx context.Context, op operation) (object, error) {
+// apply transforms an operation to fit the current text and stores it as the next version. It
+// returns the transformed operation. A rejected operation changes nothing.
+func (d *document) apply(ctx context.Context, op operation) (jsonObject, error) {
 	e, err := d.rebase(ctx, op)
 	if err != nil {
 		return nil, err
 	}
-	if d.cutsPair(e) || len(d.text)+e.Growth() > maxDocumentUnits {
+	if d.splitsSurrogatePair(e) || len(d.text)+e.Growth() > maxDocumentUnits {
 		return nil, errInvalid
 	}
-	err = actor.Put(ctx, d.storage, operationKey(d.version+1), record{len(d.text), partsOf(e)})
+	err = actor.Put(ctx, d.storage, operationKey(d.version+1), revision{len(d.text), partsOf(e)})
 	if err != nil {
-		return nil, asRefusal(err, errInvalid)
+		return nil, limitAs(err, errInvalid)
 	}
-	if d.version >= keptOperations {
-		if _, err := d.storage.Delete(ctx, operationKey(d.version+1-keptOperations)); err != nil {
+	if d.version >= retainedOperations {
+		if _, err := d.storage.Delete(ctx, operationKey(d.version+1-retainedOperations)); err != nil {
 			return nil, err
 		}
 	}
-	applied := op.as(e, d.text)
-	d.change(e)
-	return applied, d.store(ctx)
+	applied := op.withEdit(e, d.text)
+	d.advance(e)
+	return applied, d.maybeCheckpoint(ctx)
 }
 
-// rebase transforms an operation against all that came after its version.
+// rebase transforms an operation against all edits after its version.
 func (d *document) rebase(ctx context.Context, op operation) (Edit, error) {
 	switch {
 	case op.version > d.version:
 		return nil, errInvalid
-	case op.version < d.version-keptOperations:
+	case op.version < d.version-retainedOperations:
 		return nil, errTooOld
 	}
-	e, length := Edit{op.splice}, -1 // length of the text for which op was made
+	e, length := Edit{op.splice}, -1 // length of the text at op.version
 	for past, err := range d.since(ctx, op.version) {
 		if err != nil {
 			return nil, err
@@ -124,8 +122,8 @@ func (d *document) rebase(ctx context.Context, op operation) (Edit, error) {
 	return e, nil
 }
 
-// cutsPair reports whether an edit begins or ends inside a surrogate pair.
-func (d *document) cutsPair(e Edit) bool {
+// splitsSurrogatePair reports whether a splice begins or ends inside a surrogate pair.
+func (d *document) splitsSurrogatePair(e Edit) bool {
 	inside := func(at int) bool {
 		return at > 0 && at < len(d.text) && utf16.DecodeRune(rune(d.text[at-1]), rune(d.text[at])) != '\uFFFD'
 	}
@@ -137,8 +135,8 @@ func (d *document) cutsPair(e Edit) bool {
 	return false
 }
 
-// change makes the next version in memory.
-func (d *document) change(e Edit) {
+// advance applies an edit in memory.
+func (d *document) advance(e Edit) {
 	d.text = e.Apply(d.text)
 	d.version++
 	d.operations++
@@ -147,9 +145,9 @@ func (d *document) change(e Edit) {
 	}
 }
 
-// store stores the text if a start would have too much to read after the last one.
-func (d *document) store(ctx context.Context) error {
-	if d.operations < operationsPerText && d.units < unitsPerText {
+// maybeCheckpoint stores the text if enough has changed since the last checkpoint.
+func (d *document) maybeCheckpoint(ctx context.Context) error {
+	if d.operations < operationsPerCheckpoint && d.units < unitsPerCheckpoint {
 		return nil
 	}
 	d.operations, d.units = 0, 0

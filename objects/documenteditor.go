@@ -9,34 +9,30 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// The list of collaborators is one frame, so both are bounded: all together
-// stay below actor.MaxFrameBytes.
+// The list of collaborators is sent in one frame. These limits keep it below actor.MaxFrameBytes.
 const (
 	maxCollaborators     = 2000
 	maxCollaboratorBytes = 4000
 )
 
-// documentEditor is a text that several people edit at the same time. See
-// document.go for the text, operation.go for what clients send and ot.go for
-// how edits made at the same time become one text.
+// documentEditor is a collaborative text editor. See document for storage, operation for the wire
+// format, and [Transform] for concurrent edits.
 //
 //	GET  /document    {"content":…,"version":n}
-//	POST /operations  an operation  {"operation":as it was applied,"version":n}
+//	POST /operations  an operation  {"operation":as applied,"version":n}
 //
-// A socket gets document_state, collaborators, operation, cursor_update and ack,
-// and sends operation, cursor and ping. An operation with an "id" is answered by
-// an ack that tells what became of it; the others get it as operation.
-//
-// Storage: see document. Who is there is kept with the sockets, as attachment.
+// A socket sends operation, cursor and ping. It receives document_state, collaborators, operation,
+// cursor_update, pong, and an ack for each of its own operations that has an "id". Each
+// collaborator is stored in the attachment of its socket.
 type documentEditor struct {
 	state    *actor.State
 	document *document
 }
 
 type collaborator struct {
-	ID        string `json:"id"`
-	Cursor    value  `json:"cursor,omitempty"`
-	Selection value  `json:"selection,omitempty"`
+	ID        string  `json:"id"`
+	Cursor    rawJSON `json:"cursor,omitempty"`
+	Selection rawJSON `json:"selection,omitempty"`
 }
 
 type documentState struct {
@@ -44,7 +40,7 @@ type documentState struct {
 	Version int    `json:"version"`
 }
 
-var errTooMany = &refusal{http.StatusServiceUnavailable, "Too many collaborators"}
+var errTooMany = &clientError{http.StatusServiceUnavailable, "Too many collaborators"}
 
 func newDocumentEditor(ctx context.Context, state *actor.State) (http.Handler, error) {
 	document, err := loadDocument(ctx, state.Storage())
@@ -53,7 +49,7 @@ func newDocumentEditor(ctx context.Context, state *actor.State) (http.Handler, e
 
 // ServeHTTP implements http.Handler.
 func (d *documentEditor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !asksForSocket(r) {
+	if !isUpgrade(r) {
 		respond(w, r, d.route)
 	} else if err := d.join(w, r); err != nil {
 		respondError(w, err)
@@ -71,8 +67,8 @@ func (d *documentEditor) route(r *http.Request) (any, error) {
 		}
 		applied, err := d.edit(r.Context(), in, nil)
 		return struct {
-			Operation object `json:"operation"`
-			Version   int    `json:"version"`
+			Operation jsonObject `json:"operation"`
+			Version   int        `json:"version"`
 		}{applied, d.document.version}, err
 	}
 	return nil, errNotFound
@@ -84,14 +80,14 @@ func (d *documentEditor) current() documentState {
 
 func (d *documentEditor) join(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
-	there, err := d.state.Sockets(ctx, "")
+	sockets, err := d.state.Sockets(ctx, "")
 	if err != nil {
 		return err
 	}
-	if len(there) >= maxCollaborators {
+	if len(sockets) >= maxCollaborators {
 		return errTooMany
 	}
-	c := collaborator{newUUID(), value(`{"line":0,"column":0}`), value("null")}
+	c := collaborator{newUUID(), rawJSON(`{"line":0,"column":0}`), rawJSON("null")}
 	socket, err := accept(d.state, w, r, actor.SocketOptions{Attachment: encode(c)})
 	if err != nil {
 		return err
@@ -104,16 +100,16 @@ func (d *documentEditor) join(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return d.list(ctx)
+	return d.broadcastCollaborators(ctx)
 }
 
-// list tells everybody who is there, in the order in which they came.
-func (d *documentEditor) list(ctx context.Context) error {
+// broadcastCollaborators sends the list of collaborators, in the order in which they joined.
+func (d *documentEditor) broadcastCollaborators(ctx context.Context) error {
 	sockets, err := d.state.Sockets(ctx, "")
 	if err != nil {
 		return err
 	}
-	collaborators := make([]value, 0, len(sockets))
+	collaborators := make([]rawJSON, 0, len(sockets))
 	for _, socket := range slices.Backward(sockets) {
 		attachment, err := socket.Attachment(ctx)
 		if err != nil {
@@ -122,8 +118,8 @@ func (d *documentEditor) list(ctx context.Context) error {
 		collaborators = append(collaborators, attachment)
 	}
 	return broadcast(ctx, d.state, struct {
-		Type          string  `json:"type"`
-		Collaborators []value `json:"collaborators"`
+		Type          string    `json:"type"`
+		Collaborators []rawJSON `json:"collaborators"`
 	}{"collaborators", collaborators})
 }
 
@@ -133,7 +129,7 @@ func (d *documentEditor) SocketMessage(ctx context.Context, socket *actor.Socket
 }
 
 func (d *documentEditor) handle(ctx context.Context, socket *actor.Socket, message actor.Message) error {
-	if len(message.Data) > maxBodyBytes { // what it leads to must fit into frames
+	if len(message.Data) > maxBodyBytes { // the resulting broadcast must fit in a frame
 		return errFormat
 	}
 	in, err := readMessage(message)
@@ -143,16 +139,16 @@ func (d *documentEditor) handle(ctx context.Context, socket *actor.Socket, messa
 	kind, _ := in.text("type")
 	switch kind {
 	case "operation":
-		return d.operate(ctx, socket, in)
+		return d.handleOperation(ctx, socket, in)
 	case "cursor":
-		return d.point(ctx, socket, in)
+		return d.moveCursor(ctx, socket, in)
 	case "ping":
-		return send(ctx, socket, bareMessage{"pong"})
+		return send(ctx, socket, emptyMessage{"pong"})
 	}
 	return nil
 }
 
-func (d *documentEditor) operate(ctx context.Context, socket *actor.Socket, in object) error {
+func (d *documentEditor) handleOperation(ctx context.Context, socket *actor.Socket, in jsonObject) error {
 	operation, err := parseObject(in.get("operation"))
 	if err != nil {
 		return err
@@ -162,15 +158,15 @@ func (d *documentEditor) operate(ctx context.Context, socket *actor.Socket, in o
 		return err
 	}
 	return send(ctx, socket, struct {
-		Type      string `json:"type"`
-		ID        value  `json:"id"`
-		Version   int    `json:"version"`
-		Operation object `json:"operation"`
+		Type      string     `json:"type"`
+		ID        rawJSON    `json:"id"`
+		Version   int        `json:"version"`
+		Operation jsonObject `json:"operation"`
 	}{"ack", in.get("id"), d.document.version, applied})
 }
 
-// edit applies an operation and tells everybody but its author.
-func (d *documentEditor) edit(ctx context.Context, in object, author *actor.Socket) (object, error) {
+// edit applies an operation and broadcasts it to everyone but its author.
+func (d *documentEditor) edit(ctx context.Context, in jsonObject, author *actor.Socket) (jsonObject, error) {
 	op, err := parseOperation(in)
 	if err != nil {
 		return nil, err
@@ -180,14 +176,14 @@ func (d *documentEditor) edit(ctx context.Context, in object, author *actor.Sock
 		return nil, err
 	}
 	return applied, broadcast(ctx, d.state, struct {
-		Type      string `json:"type"`
-		Operation object `json:"operation"`
-		Version   int    `json:"version"`
+		Type      string     `json:"type"`
+		Operation jsonObject `json:"operation"`
+		Version   int        `json:"version"`
 	}{"operation", applied, d.document.version}, author)
 }
 
-// point moves a collaborator's cursor and selection.
-func (d *documentEditor) point(ctx context.Context, socket *actor.Socket, in object) error {
+// moveCursor updates a collaborator's cursor and selection.
+func (d *documentEditor) moveCursor(ctx context.Context, socket *actor.Socket, in jsonObject) error {
 	attachment, err := socket.Attachment(ctx)
 	if err != nil {
 		return err
@@ -205,14 +201,14 @@ func (d *documentEditor) point(ctx context.Context, socket *actor.Socket, in obj
 		return err
 	}
 	return broadcast(ctx, d.state, struct {
-		Type           string `json:"type"`
-		CollaboratorID string `json:"collaboratorId"`
-		Cursor         value  `json:"cursor,omitempty"`
-		Selection      value  `json:"selection,omitempty"`
+		Type           string  `json:"type"`
+		CollaboratorID string  `json:"collaboratorId"`
+		Cursor         rawJSON `json:"cursor,omitempty"`
+		Selection      rawJSON `json:"selection,omitempty"`
 	}{"cursor_update", c.ID, c.Cursor, c.Selection}, socket)
 }
 
 // SocketClose implements actor.SocketCloser.
 func (d *documentEditor) SocketClose(ctx context.Context, _ *actor.Socket, _ actor.CloseInfo) error {
-	return d.list(ctx)
+	return d.broadcastCollaborators(ctx)
 }

@@ -20,10 +20,9 @@ import (
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
-// door lets clients reach the objects of a node over connections in memory. It
-// has no limits: what a gateway does with clients that are slow or hostile is
-// tested where the real one lives.
-type door struct {
+// testGateway serves the objects of a node over in-memory connections. It has no limits; package
+// transport tests those on the real gateway.
+type testGateway struct {
 	node   *actortest.Node
 	server *http.Server
 	dialed chan net.Conn
@@ -48,9 +47,9 @@ type clientSocket struct {
 	over  bool
 }
 
-func newDoor(t *testing.T) *door {
+func newTestGateway(t *testing.T) *testGateway {
 	t.Helper()
-	d := &door{
+	d := &testGateway{
 		node:   actortest.New(t, actor.Config{Classes: objects.Classes()}),
 		dialed: make(chan net.Conn), closed: make(chan struct{}), sockets: make(map[actor.SocketID]*clientSocket),
 	}
@@ -71,23 +70,23 @@ func newDoor(t *testing.T) *door {
 	return d
 }
 
-// open makes the door known to the host as a gateway.
-func (d *door) open() {
+// open registers the gateway with the host.
+func (d *testGateway) open() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.start++
 	d.node.Host.Sockets().AddGateway(d.start<<1, d)
 }
 
-// restart cuts all clients off, restarts the node and opens the door again.
-func (d *door) restart() {
+// restart disconnects all clients and restarts the node.
+func (d *testGateway) restart() {
 	d.dropAll()
 	d.node.Restart()
 	d.open()
 }
 
-// dropAll forgets all sockets without telling the objects, as a crash does.
-func (d *door) dropAll() {
+// dropAll closes all sockets without notifying the objects, like a crash.
+func (d *testGateway) dropAll() {
 	d.mu.Lock()
 	dropped := d.sockets
 	d.sockets = make(map[actor.SocketID]*clientSocket)
@@ -98,7 +97,7 @@ func (d *door) dropAll() {
 }
 
 // Accept implements net.Listener.
-func (d *door) Accept() (net.Conn, error) {
+func (d *testGateway) Accept() (net.Conn, error) {
 	select {
 	case conn := <-d.dialed:
 		return conn, nil
@@ -108,12 +107,12 @@ func (d *door) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener.
-func (d *door) Close() error { close(d.closed); return nil }
+func (d *testGateway) Close() error { close(d.closed); return nil }
 
 // Addr implements net.Listener.
-func (d *door) Addr() net.Addr { return &net.UnixAddr{Name: "door", Net: "memory"} }
+func (d *testGateway) Addr() net.Addr { return &net.UnixAddr{Name: "gateway", Net: "memory"} }
 
-func (d *door) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+func (d *testGateway) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	client, server := net.Pipe()
 	select {
 	case d.dialed <- server:
@@ -126,7 +125,7 @@ func (d *door) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 }
 
 // ServeHTTP implements http.Handler.
-func (d *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (d *testGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	parts := strings.SplitN(r.URL.EscapedPath(), "/", 5) // "", objects, class, name, rest
 	ids, ok := d.node.Host.IDs(parts[2])
 	id, err := ids.Named(parts[3])
@@ -146,15 +145,15 @@ func (d *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// switching keeps a 101 back: gorilla writes the handshake.
-type switching struct {
+// upgradeWriter suppresses status 101, because gorilla/websocket writes the handshake.
+type upgradeWriter struct {
 	http.ResponseWriter
 
 	switched bool
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (s *switching) WriteHeader(status int) {
+func (s *upgradeWriter) WriteHeader(status int) {
 	if status == http.StatusSwitchingProtocols {
 		s.switched = true
 		return
@@ -162,12 +161,12 @@ func (s *switching) WriteHeader(status int) {
 	s.ResponseWriter.WriteHeader(status)
 }
 
-func (d *door) serveSocket(w http.ResponseWriter, r *http.Request, target record.Target) {
+func (d *testGateway) serveSocket(w http.ResponseWriter, r *http.Request, target record.Target) {
 	d.mu.Lock()
 	d.last++
 	id := record.NewSocketID(d.start<<1, d.last)
 	d.mu.Unlock()
-	sw := &switching{ResponseWriter: w}
+	sw := &upgradeWriter{ResponseWriter: w}
 	if err := d.node.Host.Dispatch(sw, r, target, id); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
@@ -192,7 +191,7 @@ func (d *door) serveSocket(w http.ResponseWriter, r *http.Request, target record
 }
 
 // read hands messages to the object until the connection ends.
-func (d *door) read(conn *websocket.Conn, object actor.ID, s *clientSocket) {
+func (d *testGateway) read(conn *websocket.Conn, object actor.ID, s *clientSocket) {
 	for number := uint64(1); ; number++ {
 		kind, data, err := conn.ReadMessage()
 		if err != nil {
@@ -218,7 +217,7 @@ func (d *door) read(conn *websocket.Conn, object actor.ID, s *clientSocket) {
 }
 
 // Deliver implements record.Gateway.
-func (d *door) Deliver(object actor.ID, frame record.Frame) {
+func (d *testGateway) Deliver(object actor.ID, frame record.Frame) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if frame.Kind == record.FrameOpen {

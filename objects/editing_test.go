@@ -19,8 +19,8 @@ import (
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
-// editingClient shows its user's edits at once and sends them one by one, each
-// when the one before is acknowledged.
+// editingClient applies its own edits immediately, and sends each after the previous one is
+// acknowledged.
 type editingClient struct {
 	conn     *websocket.Conn
 	messages chan []byte
@@ -28,10 +28,9 @@ type editingClient struct {
 
 	text    []uint16
 	version int
-	pending []objects.Edit // own edits that are not acknowledged; the first is on its way
+	pending []objects.Edit // unacknowledged edits; the first is in flight
 }
 
-// wireOperation is an operation as clients send and get it.
 type wireOperation struct {
 	Type     string     `json:"type"`
 	Position int        `json:"position"`
@@ -69,10 +68,10 @@ type serverMessage struct {
 	} `json:"document"`
 }
 
-func newEditingClient(t *testing.T, d *door, seed uint64) *editingClient {
+func newEditingClient(t *testing.T, d *testGateway, seed uint64) *editingClient {
 	t.Helper()
 	dialer := websocket.Dialer{NetDialContext: d.dial}
-	conn, resp, err := dialer.DialContext(t.Context(), "ws://door/objects/DocumentEditor/page/", nil)
+	conn, resp, err := dialer.DialContext(t.Context(), "ws://gateway/objects/DocumentEditor/page/", nil)
 	if err != nil {
 		t.Fatalf("open a socket: %v, %v", err, resp)
 	}
@@ -91,8 +90,8 @@ func newEditingClient(t *testing.T, d *door, seed uint64) *editingClient {
 	return c
 }
 
-// hear takes a message of the server.
-func (c *editingClient) hear(data []byte) error {
+// receive handles a message from the server.
+func (c *editingClient) receive(data []byte) error {
 	var m serverMessage
 	if err := json.Unmarshal(data, &m); err != nil {
 		return err
@@ -142,7 +141,7 @@ func (c *editingClient) send() error {
 	return c.conn.WriteJSON(map[string]any{"type": "operation", "id": c.version, "operation": operation})
 }
 
-// edit changes the text as a user does.
+// edit makes a random edit.
 func (c *editingClient) edit(content string) error {
 	boundary := func(limit int) int { // a place that is not inside a surrogate pair
 		at := c.random.IntN(limit + 1)
@@ -166,15 +165,15 @@ func (c *editingClient) edit(content string) error {
 	return nil
 }
 
-// work edits and hears until all own edits are acknowledged.
-func (c *editingClient) work(name rune, edits int) error {
+// run edits and receives until all of the client's edits are acknowledged.
+func (c *editingClient) run(name rune, edits int) error {
 	typing := time.NewTimer(0)
 	defer typing.Stop()
 	for edits > 0 || len(c.pending) > 0 {
 		var err error
 		select {
 		case data := <-c.messages:
-			err = c.hear(data)
+			err = c.receive(data)
 		case <-typing.C:
 			err = c.edit(fmt.Sprintf("%c😀", name))
 			if edits--; edits > 0 {
@@ -188,37 +187,36 @@ func (c *editingClient) work(name rune, edits int) error {
 	return nil
 }
 
-// catchUp hears until the client has a version.
+// catchUp receives until the client reaches a version.
 func (c *editingClient) catchUp(version int) error {
 	for c.version < version {
-		if err := c.hear(<-c.messages); err != nil {
+		if err := c.receive(<-c.messages); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// TestEditorsConvergeOverSockets lets clients that show their own edits at once
-// type into one document, through the real class.
+// Clients that edit optimistically converge through the real class.
 func TestEditorsConvergeOverSockets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDoor(t)
+		d := newTestGateway(t)
 		clients := make([]*editingClient, 4)
 		errs := make([]error, len(clients))
 		var wg sync.WaitGroup
 		for i := range clients {
 			clients[i] = newEditingClient(t, d, uint64(i))
-			if err := clients[i].hear(<-clients[i].messages); err != nil {
+			if err := clients[i].receive(<-clients[i].messages); err != nil {
 				t.Fatal(err)
 			}
 		}
 		for i, c := range clients {
-			wg.Go(func() { errs[i] = c.work(rune('a'+i), 60) })
+			wg.Go(func() { errs[i] = c.run(rune('a'+i), 60) })
 		}
 		wg.Wait()
 
 		client := http.Client{Transport: &http.Transport{DialContext: d.dial, DisableKeepAlives: true}}
-		r, err := http.NewRequestWithContext(context.Background(), http.MethodGet, "http://door/objects/DocumentEditor/page/document", nil)
+		r, err := http.NewRequestWithContext(context.Background(), http.MethodGet, "http://gateway/objects/DocumentEditor/page/document", nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,39 +11,39 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// eventStore keeps events for ever, in order, and projections of them.
+// eventStore is an append-only event log with projections.
 //
 //	POST /events             {"eventType":…,"data":…,"expectedVersion":n}  {"eventId":…,"version":n,…}
 //	GET  /events             ?from=version&to=version&type=…  {"events":[…],…}
 //	GET  /projection/{name}  user_summary, order_totals or activity_log
 //	POST /snapshot           {"projectionName":…}  {"snapshotCreated":true,"version":n}
 //
-// Storage: "event/<version, 16 digits>" one event each; see projection for the rest.
+// Storage: "event/<version, 16 digits>" holds one event. See projection for the other keys.
 type eventStore struct {
 	storage     *actor.Storage
 	projections []*projection
-	version     int64 // of the newest event
-	updatedAt   int64 // when it came, or the object started
+	version     int64 // version of the newest event
+	updatedAt   int64 // time of the newest event, or of activation if there is none
 }
 
-// event is an event as it is stored and given out.
+// event is the stored and the wire format of an event.
 type event struct {
-	ID        string   `json:"id"`
-	Type      value    `json:"type,omitempty"`
-	Data      value    `json:"data,omitempty"`
-	Version   int64    `json:"version"`
-	Timestamp int64    `json:"timestamp"`
-	Metadata  metadata `json:"metadata"`
+	ID        string        `json:"id"`
+	Type      rawJSON       `json:"type,omitempty"`
+	Data      rawJSON       `json:"data,omitempty"`
+	Version   int64         `json:"version"`
+	Timestamp int64         `json:"timestamp"`
+	Metadata  eventMetadata `json:"metadata"`
 }
 
-type metadata struct {
+type eventMetadata struct {
 	CorrelationID string  `json:"correlationId"`
 	CausationID   *string `json:"causationId"`
 }
 
 var (
-	errConflict     = &refusal{http.StatusConflict, "Concurrency conflict"}
-	errNoProjection = &refusal{http.StatusNotFound, "Projection not found"}
+	errConflict     = &clientError{http.StatusConflict, "Concurrency conflict"}
+	errNoProjection = &clientError{http.StatusNotFound, "Projection not found"}
 )
 
 func newEventStore(ctx context.Context, state *actor.State) (http.Handler, error) {
@@ -59,7 +59,7 @@ func newEventStore(ctx context.Context, state *actor.State) (http.Handler, error
 	return s, err
 }
 
-// eventsFrom returns the events with at least that version.
+// eventsFrom selects the events from a version on.
 func eventsFrom(version int64) actor.ListOptions {
 	return actor.ListOptions{Prefix: "event/", Start: eventKey(version)}
 }
@@ -77,7 +77,7 @@ func (s *eventStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (s *eventStore) route(r *http.Request) (any, error) {
 	path := r.URL.EscapedPath()
-	name, named := pathItem(path, "/projection/")
+	name, named := pathParam(path, "/projection/")
 	switch {
 	case r.Method == http.MethodPost && path == "/events":
 		return s.append(r)
@@ -102,8 +102,8 @@ func (s *eventStore) append(r *http.Request) (any, error) {
 			return nil, errConflict
 		}
 	}
-	e := event{newUUID(), in.get("eventType"), in.get("data"), s.version + 1, now(), metadata{CorrelationID: newUUID()}}
-	if err := s.take(r.Context(), e); err != nil {
+	e := event{newUUID(), in.get("eventType"), in.get("data"), s.version + 1, now(), eventMetadata{CorrelationID: newUUID()}}
+	if err := s.commit(r.Context(), e); err != nil {
 		return nil, err
 	}
 	return struct {
@@ -113,25 +113,25 @@ func (s *eventStore) append(r *http.Request) (any, error) {
 	}{e.ID, e.Version, e.Timestamp}, nil
 }
 
-// take stores an event if every projection can take it.
-func (s *eventStore) take(ctx context.Context, e event) error {
-	f, err := factsOf(e)
+// commit stores an event and updates the projections, unless a projection rejects the event.
+func (s *eventStore) commit(ctx context.Context, e event) error {
+	f, err := parseEvent(e)
 	if err != nil {
 		return err
 	}
-	changes := make([]rows, len(s.projections))
+	changes := make([]rowChanges, len(s.projections))
 	for i, p := range s.projections {
-		if changes[i], err = p.fold(ctx, f); err != nil {
+		if changes[i], err = p.reducer(ctx, p, f); err != nil {
 			return err
 		}
 	}
 	if err := actor.Put(ctx, s.storage, eventKey(e.Version), e); err != nil {
-		return asRefusal(err, errInvalid)
+		return limitAs(err, errInvalid)
 	}
 	s.version, s.updatedAt = e.Version, e.Timestamp
 	for i, p := range s.projections {
-		p.take(changes[i])
-		if p.large() {
+		p.apply(changes[i])
+		if p.snapshotDue() {
 			if err := p.save(ctx, e.Version); err != nil {
 				return err
 			}
@@ -140,20 +140,20 @@ func (s *eventStore) take(ctx context.Context, e event) error {
 	return nil
 }
 
-// list writes events as it reads them: there may be more than fit into memory.
+// list streams events, because the log may not fit in memory.
 func (s *eventStore) list(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
-	current := s.version // events that come while this waits for the client are not given
+	current := s.version // exclude events appended while the response is being sent
 	from, fromOK := parseInt(query.Get("from"), 0)
 	to, toOK := parseInt(query.Get("to"), current)
 	kind := query.Get("type")
 	w.Header().Set("Content-Type", "application/json")
-	out := bufio.NewWriterSize(w, 32<<10) // it remembers an error: that the client is gone
+	out := bufio.NewWriterSize(w, 32<<10) // write errors are sticky, so one check suffices
 	count := 0
 	separator := `{"events":[`
 	for e, err := range scan[event](r.Context(), s.storage, eventsFrom(max(from, 1))) {
 		if err != nil {
-			panic(err) // half an answer may be out: it must not look like a whole one
+			panic(err) // abort the response, so that it cannot look complete
 		}
 		if !fromOK || !toOK || e.Value.Version > min(to, current) {
 			break
@@ -195,7 +195,7 @@ func (s *eventStore) project(ctx context.Context, name string) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		data = p.shape(all)
+		data = p.render(all)
 	}
 	return struct {
 		Projection       string `json:"projection"`
@@ -221,8 +221,8 @@ func (s *eventStore) snapshot(r *http.Request) (any, error) {
 	}{true, s.version}, p.save(r.Context(), s.version)
 }
 
-// parseInt reads a number as JavaScript's parseInt does: what follows the digits
-// is ignored. An empty text is the default. ok is false where there is no number.
+// parseInt parses a decimal prefix like JavaScript's parseInt. ok is false if s is not empty and
+// does not start with a number.
 func parseInt(s string, whenEmpty int64) (n int64, ok bool) {
 	if s == "" {
 		return whenEmpty, true

@@ -1,21 +1,21 @@
 package objects
 
-// facts is what the projections read of an event.
-type facts struct {
+// parsedEvent is an event with the fields that the projections use.
+type parsedEvent struct {
 	event
 
-	kind string  // the event's type, "undefined" if it has none
-	user string  // of UserCreated, OrderCompleted and UserDeleted: data.userId as text
-	data object  // of those three
-	sum  float64 // of OrderCompleted: data.total
+	kind string     // the event's type, "undefined" if it has none
+	user string     // data.userId as text, for UserCreated, OrderCompleted and UserDeleted
+	data jsonObject // set for the same three types
+	sum  float64    // data.total, for OrderCompleted
 }
 
-// maxUserBytes bounds data.userId, which is part of a key.
+// maxUserBytes limits data.userId, which becomes part of a storage key.
 const maxUserBytes = 1024
 
-// factsOf reads an event. One that a projection could not take is refused.
-func factsOf(e event) (facts, error) {
-	f := facts{event: e, kind: "undefined"}
+// parseEvent returns errInvalid for an event that a projection could not process.
+func parseEvent(e event) (parsedEvent, error) {
+	f := parsedEvent{event: e, kind: "undefined"}
 	var ok bool
 	if e.Type != nil {
 		if f.kind, ok = textOf(e.Type); !ok {
@@ -34,12 +34,12 @@ func factsOf(e event) (facts, error) {
 	if f.data, err = parseObject(e.Data); err != nil {
 		return f, errInvalid
 	}
-	if f.user, ok = display(f.data.get("userId")); !ok || len(f.user) > maxUserBytes {
+	if f.user, ok = scalarString(f.data.get("userId")); !ok || len(f.user) > maxUserBytes {
 		return f, errInvalid
 	}
 	switch f.kind {
 	case "UserCreated":
-		_, ok = display(f.data.get("email"))
+		_, ok = scalarString(f.data.get("email"))
 	case "OrderCompleted":
 		f.sum, ok = f.data.number("total")
 	}
@@ -49,11 +49,11 @@ func factsOf(e event) (facts, error) {
 	return f, nil
 }
 
-// summary says what happened in a sentence.
-func (f facts) summary() string {
+// summary describes the event for the activity log.
+func (f parsedEvent) summary() string {
 	switch f.kind {
 	case "UserCreated":
-		email, _ := display(f.data.get("email"))
+		email, _ := scalarString(f.data.get("email"))
 		return "User " + email + " created"
 	case "OrderCompleted":
 		return "Order completed for $" + string(encode(f.sum))
@@ -63,9 +63,9 @@ func (f facts) summary() string {
 	return f.kind + " event occurred"
 }
 
-// display returns a value as JavaScript shows it in a text. It has no answer for
-// objects and arrays.
-func display(v value) (string, bool) {
+// scalarString converts a value to text like JavaScript's String. It returns false for objects and
+// arrays.
+func scalarString(v rawJSON) (string, bool) {
 	if v == nil {
 		return "undefined", true
 	}

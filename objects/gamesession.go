@@ -12,17 +12,16 @@ import (
 
 const maxPlayers = 2
 
-// gameSession is a game of tic-tac-toe for two. It goes on while both players
-// are connected and waits while one is not.
+// gameSession is a game of tic-tac-toe that pauses while a player is disconnected.
 //
 //	GET  /state  {"gameState":…,"playerCount":n}
 //	POST /reset  {"success":true}
 //
-// A socket is a player. It gets game_state, player_joined, game_started, move,
-// chat, game_reset, player_left and game_paused, and sends move, chat and ping.
+// Each socket is a player. It sends move, chat and ping. It receives game_state, player_joined,
+// game_started, move, chat, game_reset, player_left, game_paused and pong.
 //
-// Storage: "gameState". Who plays is kept with the sockets: the player as
-// attachment, the symbol as tag.
+// Storage: "gameState" holds the game. Each socket has its player as attachment and its symbol as
+// tag.
 type gameSession struct {
 	state   *actor.State
 	storage *actor.Storage
@@ -30,29 +29,29 @@ type gameSession struct {
 }
 
 type game struct {
-	Status        status    `json:"status"`
-	Board         [9]symbol `json:"board"`
-	CurrentPlayer symbol    `json:"currentPlayer"`
-	Winner        symbol    `json:"winner"`
-	Moves         []move    `json:"moves"`
+	Status        gameStatus `json:"status"`
+	Board         [9]symbol  `json:"board"`
+	CurrentPlayer symbol     `json:"currentPlayer"`
+	Winner        symbol     `json:"winner"`
+	Moves         []move     `json:"moves"`
 }
 
-type status string
+type gameStatus string
 
 const (
-	waiting  status = "waiting"
-	playing  status = "playing"
-	finished status = "finished"
+	waiting  gameStatus = "waiting"
+	playing  gameStatus = "playing"
+	finished gameStatus = "finished"
 )
 
-// symbol is what stands in a field of the board, and who has won.
+// symbol is the content of a cell, or the result of a game.
 type symbol string
 
 const (
 	empty   symbol = "" // null in JSON
 	playerX symbol = "X"
 	playerO symbol = "O"
-	draw    symbol = "draw" // nobody has won
+	draw    symbol = "draw" // only as a result
 )
 
 // MarshalJSON implements json.Marshaler.
@@ -76,17 +75,17 @@ type player struct {
 	Name   string `json:"name"`
 }
 
-// gameMessage tells the state of the game.
+// gameMessage is a socket message that carries the game state.
 type gameMessage struct {
 	Type string `json:"type"`
 	Game game   `json:"gameState"`
 }
 
 var (
-	errGameFull      = &refusal{http.StatusBadRequest, "Game is full"}
-	errNotInProgress = &refusal{http.StatusBadRequest, "Game is not in progress"}
-	errNotYourTurn   = &refusal{http.StatusBadRequest, "Not your turn"}
-	errInvalidMove   = &refusal{http.StatusBadRequest, "Invalid move"}
+	errGameFull      = &clientError{http.StatusBadRequest, "Game is full"}
+	errNotInProgress = &clientError{http.StatusBadRequest, "Game is not in progress"}
+	errNotYourTurn   = &clientError{http.StatusBadRequest, "Not your turn"}
+	errInvalidMove   = &clientError{http.StatusBadRequest, "Invalid move"}
 )
 
 func newGame() game { return game{Status: waiting, CurrentPlayer: playerX, Moves: []move{}} }
@@ -99,7 +98,7 @@ func newGameSession(ctx context.Context, state *actor.State) (http.Handler, erro
 	}
 	g.game = saved
 	players, err := state.Sockets(ctx, "")
-	if g.game.Status == playing && len(players) < maxPlayers { // their node has died
+	if g.game.Status == playing && len(players) < maxPlayers { // a player's gateway failed
 		g.game.Status = waiting
 	}
 	return g, err
@@ -107,7 +106,7 @@ func newGameSession(ctx context.Context, state *actor.State) (http.Handler, erro
 
 // ServeHTTP implements http.Handler.
 func (g *gameSession) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !asksForSocket(r) {
+	if !isUpgrade(r) {
 		respond(w, r, g.route)
 	} else if err := g.join(w, r); err != nil {
 		respondError(w, err)
@@ -168,7 +167,7 @@ func (g *gameSession) join(w http.ResponseWriter, r *http.Request) error {
 	return g.save(ctx, "game_started")
 }
 
-// save stores the game and tells everybody.
+// save stores and broadcasts the game state.
 func (g *gameSession) save(ctx context.Context, event string) error {
 	if err := actor.Put(ctx, g.storage, "gameState", g.game); err != nil {
 		return err
@@ -210,14 +209,14 @@ func (g *gameSession) handle(ctx context.Context, socket *actor.Socket, message 
 		return g.play(ctx, p, in)
 	case "chat":
 		return broadcast(ctx, g.state, struct {
-			Type       string `json:"type"`
-			PlayerID   string `json:"playerId"`
-			PlayerName string `json:"playerName"`
-			Message    value  `json:"message,omitempty"`
-			Timestamp  int64  `json:"timestamp"`
+			Type       string  `json:"type"`
+			PlayerID   string  `json:"playerId"`
+			PlayerName string  `json:"playerName"`
+			Message    rawJSON `json:"message,omitempty"`
+			Timestamp  int64   `json:"timestamp"`
 		}{"chat", p.ID, p.Name, in.get("message"), now()})
 	case "ping":
-		return send(ctx, socket, bareMessage{"pong"})
+		return send(ctx, socket, emptyMessage{"pong"})
 	}
 	return nil
 }
@@ -230,7 +229,7 @@ func playerOf(ctx context.Context, socket *actor.Socket) (p player, err error) {
 	return p, json.Unmarshal(attachment, &p)
 }
 
-func (g *gameSession) play(ctx context.Context, p player, in object) error {
+func (g *gameSession) play(ctx context.Context, p player, in jsonObject) error {
 	position, ok := in.integer("position")
 	switch {
 	case g.game.Status != playing:
@@ -240,7 +239,7 @@ func (g *gameSession) play(ctx context.Context, p player, in object) error {
 	case !ok || position < 0 || position > 8 || g.game.Board[position] != empty:
 		return errInvalidMove
 	}
-	g.game.put(p, position)
+	g.game.applyMove(p, position)
 	if err := actor.Put(ctx, g.storage, "gameState", g.game); err != nil {
 		return err
 	}
@@ -253,8 +252,8 @@ func (g *gameSession) play(ctx context.Context, p player, in object) error {
 	}{"move", p.ID, position, p.Symbol, g.game})
 }
 
-// put makes a move that is allowed.
-func (g *game) put(p player, position int) {
+// applyMove applies a valid move.
+func (g *game) applyMove(p player, position int) {
 	g.Board[position] = p.Symbol
 	g.Moves = append(g.Moves, move{p.ID, p.Symbol, position, now()})
 	switch {
@@ -288,7 +287,7 @@ func (g *game) won(s symbol) bool {
 	return false
 }
 
-// SocketClose implements actor.SocketCloser: the game waits for the player who left.
+// SocketClose pauses the game.
 func (g *gameSession) SocketClose(ctx context.Context, socket *actor.Socket, _ actor.CloseInfo) error {
 	p, err := playerOf(ctx, socket)
 	if err != nil {

@@ -14,41 +14,39 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// maxBodyBytes bounds a request body, so that what is made of it and a few fields
-// more fits into one value.
+// maxBodyBytes limits a request body, so that it fits in one stored value with some metadata.
 const maxBodyBytes = actor.MaxValueBytes - 16<<10
 
-// value is a JSON value as its author wrote it: key order and the text of
-// numbers and strings stay as they are. nil is a value that is not there.
-type value = json.RawMessage
+// rawJSON is a JSON value exactly as the client sent it. nil means absent.
+type rawJSON = json.RawMessage
 
-// object is a JSON object as its author wrote it.
-type object []member
+// jsonObject is a JSON object that preserves member order and the text of values.
+type jsonObject []jsonMember
 
-type member struct {
+type jsonMember struct {
 	name  string
-	value value
+	value rawJSON
 }
 
-// readObject reads a request body. It comes first in a handler: a large body may
-// have to wait for the client, and other events run meanwhile.
-func readObject(r *http.Request) (object, error) {
+// readObject reads a request body. Call it before reading storage: waiting for a large body is a
+// yield point.
+func readObject(r *http.Request) (jsonObject, error) {
 	data, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &tooLarge):
-		// A client that is cut off while it sends may never see the answer.
+		// Drain the body: a client that is cut off while sending may miss the response.
 		_, _ = io.CopyN(io.Discard, r.Body, maxBodyBytes)
-		return nil, &bodyError{http.StatusRequestEntityTooLarge, "body_too_large", "The request body is larger than this class takes."}
+		return nil, &bodyError{http.StatusRequestEntityTooLarge, "body_too_large", "The request body exceeds this class's size limit."}
 	case err != nil:
 		return nil, &bodyError{http.StatusBadRequest, "bad_body", "The request body could not be read."}
 	}
 	return parseObject(data)
 }
 
-// parseObject parses JSON. A value that has no members, like a number, is an
-// object without members; null is as bad as text that is no JSON.
-func parseObject(data []byte) (object, error) {
+// parseObject returns an error for invalid JSON and for null. Any other non-object is treated as an
+// empty object.
+func parseObject(data []byte) (jsonObject, error) {
 	data = bytes.ToValidUTF8(data, []byte("\uFFFD"))
 	if !json.Valid(data) || string(bytes.TrimSpace(data)) == "null" {
 		return nil, &bodyError{http.StatusBadRequest, "bad_json", "The request body must be a JSON object."}
@@ -57,14 +55,14 @@ func parseObject(data []byte) (object, error) {
 	if first, err := decoder.Token(); err != nil || first != json.Delim('{') {
 		return nil, err
 	}
-	var o object
+	var o jsonObject
 	for decoder.More() {
 		token, err := decoder.Token()
 		if err != nil {
 			return nil, err
 		}
-		name, _ := token.(string) // valid JSON has strings there
-		m := member{name: name}
+		name, _ := token.(string) // keys in valid JSON are strings
+		m := jsonMember{name: name}
 		if err := decoder.Decode(&m.value); err != nil {
 			return nil, err
 		}
@@ -73,9 +71,8 @@ func parseObject(data []byte) (object, error) {
 	return o, nil
 }
 
-// get returns the value of a member, or nil. Of several with the same name the
-// last counts.
-func (o object) get(name string) value {
+// get returns the value of the last member with the given name, or nil.
+func (o jsonObject) get(name string) rawJSON {
 	for _, m := range slices.Backward(o) {
 		if m.name == name {
 			return m.value
@@ -85,24 +82,24 @@ func (o object) get(name string) value {
 }
 
 // set changes the last member of that name in place, or adds one.
-func (o *object) set(name string, v value) {
+func (o *jsonObject) set(name string, v rawJSON) {
 	for i := len(*o) - 1; i >= 0; i-- {
 		if (*o)[i].name == name {
 			(*o)[i].value = v
 			return
 		}
 	}
-	*o = append(*o, member{name, v})
+	*o = append(*o, jsonMember{name, v})
 }
 
-// text returns the value of a member that is a string of proper Unicode.
-func (o object) text(name string) (string, bool) { return textOf(o.get(name)) }
+// text returns a member that is a string without lone surrogates.
+func (o jsonObject) text(name string) (string, bool) { return textOf(o.get(name)) }
 
 // number returns the value of a member that is a finite number.
-func (o object) number(name string) (float64, bool) { return numberOf(o.get(name)) }
+func (o jsonObject) number(name string) (float64, bool) { return numberOf(o.get(name)) }
 
-// integer returns the value of a member that is a whole number of at most 53 bits.
-func (o object) integer(name string) (int, bool) {
+// integer returns a member that is an integer of at most 53 bits.
+func (o jsonObject) integer(name string) (int, bool) {
 	n, ok := o.number(name)
 	if !ok || n != math.Trunc(n) || math.Abs(n) > 1<<53-1 {
 		return 0, false
@@ -111,7 +108,7 @@ func (o object) integer(name string) (int, bool) {
 }
 
 // MarshalJSON implements json.Marshaler.
-func (o object) MarshalJSON() ([]byte, error) {
+func (o jsonObject) MarshalJSON() ([]byte, error) {
 	var out bytes.Buffer
 	out.WriteByte('{')
 	for i, m := range o {
@@ -126,7 +123,7 @@ func (o object) MarshalJSON() ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-func textOf(v value) (string, bool) {
+func textOf(v rawJSON) (string, bool) {
 	var s string
 	if len(v) == 0 || v[0] != '"' || hasLoneSurrogate(v) || json.Unmarshal(v, &s) != nil {
 		return "", false
@@ -134,7 +131,7 @@ func textOf(v value) (string, bool) {
 	return s, true
 }
 
-func numberOf(v value) (float64, bool) {
+func numberOf(v rawJSON) (float64, bool) {
 	if len(v) == 0 || v[0] != '-' && (v[0] < '0' || v[0] > '9') {
 		return 0, false
 	}
@@ -142,8 +139,8 @@ func numberOf(v value) (float64, bool) {
 	return n, err == nil
 }
 
-// truthy says what JavaScript's `if (v)` would.
-func truthy(v value) bool {
+// truthy reports whether v is truthy in JavaScript.
+func truthy(v rawJSON) bool {
 	if n, ok := numberOf(v); ok {
 		return n != 0
 	}
@@ -154,9 +151,9 @@ func truthy(v value) bool {
 	return true
 }
 
-// hasLoneSurrogate reports whether a JSON string has an escape for half of a
-// surrogate pair, which no UTF-8 text can hold.
-func hasLoneSurrogate(v value) bool {
+// hasLoneSurrogate reports whether a JSON string escapes half of a surrogate pair, which UTF-8
+// cannot represent.
+func hasLoneSurrogate(v rawJSON) bool {
 	for i := 0; i < len(v); i++ {
 		if v[i] != '\\' {
 			continue

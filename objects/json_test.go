@@ -8,7 +8,7 @@ import (
 	"unicode/utf16"
 )
 
-func TestObjectKeepsWhatWasWritten(t *testing.T) {
+func TestParseObjectPreservesInput(t *testing.T) {
 	tests := []struct{ given, want string }{
 		{`{}`, `{}`},
 		{`{"b":1.50,"a":1e3}`, `{"b":1.50,"a":1e3}`},
@@ -38,8 +38,8 @@ func TestObjectSetKeepsOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	copied := slices.Clone(o)
-	o.set("b", value("4"))
-	o.set("c", value("5"))
+	o.set("b", rawJSON("4"))
+	o.set("c", rawJSON("5"))
 	if got, want := string(encode(o)), `{"b":1,"a":2,"b":4,"c":5}`; got != want {
 		t.Errorf("set() made %s, want %s", got, want)
 	}
@@ -53,7 +53,7 @@ func TestValues(t *testing.T) {
 		`null`: false, `false`: false, `0`: false, `-0.0`: false, `0e9`: false, `""`: false, ``: false,
 		`true`: true, `1`: true, `"0"`: true, `{}`: true, `[]`: true, `1e-400`: false, `-1`: true,
 	} {
-		if got := truthy(value(v)); got != want {
+		if got := truthy(rawJSON(v)); got != want {
 			t.Errorf("truthy(%s) = %v, want %v", v, got, want)
 		}
 	}
@@ -62,11 +62,11 @@ func TestValues(t *testing.T) {
 		`"\ud83d"`: false, `"\ude00\ud83d"`: false, `"\ud83dx\ude00"`: false, `"\ud83d\ud83d\ude00"`: false, `"\ud83d\n"`: false,
 		`1`: false, `null`: false, ``: false, `["a"]`: false,
 	} {
-		if _, got := textOf(value(v)); got != want {
+		if _, got := textOf(rawJSON(v)); got != want {
 			t.Errorf("textOf(%s) = %v, want %v", v, got, want)
 		}
 	}
-	o := object{{"a", value("1.0")}, {"b", value("1.5")}, {"c", value("9007199254740992")}, {"d", value(`"1"`)}, {"e", value("-2e1")}}
+	o := jsonObject{{"a", rawJSON("1.0")}, {"b", rawJSON("1.5")}, {"c", rawJSON("9007199254740992")}, {"d", rawJSON(`"1"`)}, {"e", rawJSON("-2e1")}}
 	for name, want := range map[string]int{"a": 1, "e": -20} {
 		if got, ok := o.integer(name); got != want || !ok {
 			t.Errorf("integer(%s) = %d, %v, want %d", name, got, ok, want)
@@ -139,13 +139,13 @@ func FuzzParseOperation(f *testing.F) {
 		past := insert(5, "!")
 		_, e := Transform(past, Edit{op.splice})
 		text = past.Apply(text)
-		applied, err := parseOperation(op.as(e, text))
+		applied, err := parseOperation(op.withEdit(e, text))
 		if err != nil {
-			t.Fatalf("parseOperation(%s) = %v, want no error: it was made here", encode(op.as(e, text)), err)
+			t.Fatalf("parseOperation(%s) = %v, want no error: it was made here", encode(op.withEdit(e, text)), err)
 		}
 		want := e.Apply(slices.Clone(text))
 		if got := (Edit{applied.splice}).Apply(slices.Clone(text)); !slices.Equal(got, want) {
-			t.Fatalf("%s makes %q, want %q", encode(applied.given), chars(got), chars(want))
+			t.Fatalf("%s makes %q, want %q", encode(applied.fields), chars(got), chars(want))
 		}
 	})
 }

@@ -12,15 +12,15 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// TestClasses runs the suite on one node in memory, with time that jumps.
+// TestClasses runs the conformance suite on one in-memory node in virtual time.
 func TestClasses(t *testing.T) {
 	for _, c := range suite.Cases() {
 		t.Run(c.Name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				t.Cleanup(func() { time.Sleep(time.Second) }) // net/http lingers after a body that it did not read
-				d := newDoor(t)
+				d := newTestGateway(t)
 				c.Run(t, suite.Target{
-					URL:  func() string { return "http://door" },
+					URL:  func() string { return "http://gateway" },
 					Dial: d.dial,
 					Elapse: func(elapsed time.Duration) {
 						time.Sleep(elapsed)

@@ -5,21 +5,20 @@ import (
 	"unicode/utf16"
 )
 
-// operation is an edit as a client wrote it: one splice of the document's text
-// at a version.
+// operation is an edit sent by a client: one splice of the text at a given version.
 //
 //	{"type":"insert","position":n,"content":"…","version":n}
 //	{"type":"delete","position":n,"length":n,"version":n}
 //	{"type":"replace","position":n,"length":n,"content":"…","version":n}
 type operation struct {
-	given   object // with whatever else the client wrote
+	fields  jsonObject // as sent, including unknown fields
 	version int
 	splice  Splice
 }
 
-// parseOperation checks what can be checked without the document.
-func parseOperation(in object) (operation, error) {
-	op := operation{given: in}
+// parseOperation validates the fields of an operation. Ranges are checked by document.rebase.
+func parseOperation(in jsonObject) (operation, error) {
+	op := operation{fields: in}
 	kind, _ := in.text("type")
 	deletes, inserts := kind == "delete" || kind == "replace", kind == "insert" || kind == "replace"
 	var ok [4]bool
@@ -40,22 +39,22 @@ func parseOperation(in object) (operation, error) {
 	return op, nil
 }
 
-// part is a splice in JSON.
-type part struct {
+// jsonSplice is the stored and the wire format of a Splice.
+type jsonSplice struct {
 	Position int    `json:"position"`
 	Length   int    `json:"length"`
 	Content  string `json:"content"`
 }
 
-func partsOf(e Edit) []part {
-	parts := make([]part, len(e))
+func partsOf(e Edit) []jsonSplice {
+	parts := make([]jsonSplice, len(e))
 	for i, s := range e {
-		parts[i] = part{s.At, s.Delete, string(utf16.Decode(s.Insert))}
+		parts[i] = jsonSplice{s.At, s.Delete, string(utf16.Decode(s.Insert))}
 	}
 	return parts
 }
 
-func editOf(parts []part) Edit {
+func editOf(parts []jsonSplice) Edit {
 	e := make(Edit, len(parts))
 	for i, p := range parts {
 		e[i] = Splice{p.Position, p.Length, utf16.Encode([]rune(p.Content))}
@@ -63,15 +62,13 @@ func editOf(parts []part) Edit {
 	return e
 }
 
-// as returns the operation with the edit that it has become, for the text to which
-// that is about to be applied.
+// withEdit returns the client's JSON, updated to describe the transformed edit e of text.
 //
-// An edit of several splices is a delete or replace around text that others have
-// inserted meanwhile. It is given as the replacement of the whole range, which
-// is right for a client that only applies it, with the splices as "parts" for
-// one that transforms edits of its own against it.
-func (op operation) as(e Edit, text []uint16) object {
-	out := slices.Clone(op.given)
+// An edit has several splices if it deletes around concurrently inserted text. It is then described
+// twice: as one replacement, for clients that only apply operations, and as "parts", for clients
+// that transform their own pending edits.
+func (op operation) withEdit(e Edit, text []uint16) jsonObject {
+	out := slices.Clone(op.fields)
 	if len(e) == 1 {
 		if e[0].At != op.splice.At {
 			out.set("position", encode(e[0].At))

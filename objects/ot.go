@@ -9,23 +9,21 @@ type Splice struct {
 	Insert []uint16
 }
 
-// Edit is one change of a text: one or more splices, ascending, not overlapping.
-// Positions count UTF-16 code units of the text before the edit. What a splice
-// inserts stands before what it deletes; of two splices at the same place the
-// first comes first.
+// Edit is one or more ascending, disjoint splices. Positions count UTF-16 code units in the text
+// before the edit. A splice inserts before the range that it deletes. Splices at the same position
+// apply in order.
 type Edit []Splice
 
-// Apply changes text, whose memory it may use, and returns the result. The edit
-// must lie within the text.
+// Apply returns the edited text. It may overwrite text. The edit must be within range.
 func (e Edit) Apply(text []uint16) []uint16 {
-	// From the end, so that the positions of those not yet done stay right.
+	// Working from the end keeps the remaining positions valid.
 	for _, s := range slices.Backward(e) {
 		text = slices.Replace(text, s.At, s.At+s.Delete, s.Insert...)
 	}
 	return text
 }
 
-// Growth is the number of code units by which the edit makes a text longer.
+// Growth returns the change in the length of the text, in code units.
 func (e Edit) Growth() int {
 	growth := 0
 	for _, s := range e {
@@ -34,9 +32,8 @@ func (e Edit) Growth() int {
 	return growth
 }
 
-// Steps returns edits of one splice each that make the same change one after the
-// other. A client's own edit may have come to more than one splice by the time
-// at which it is sent.
+// Steps splits e into single-splice edits that have the same effect when applied in order. Clients
+// need it because an operation carries one splice, and Transform can split a pending edit.
 func (e Edit) Steps() []Edit {
 	steps := make([]Edit, len(e))
 	shift := 0
@@ -47,52 +44,50 @@ func (e Edit) Steps() []Edit {
 	return steps
 }
 
-// Transform takes two edits of the same text and returns the forms in which each
-// can follow the other: earlier then later2 makes the same text as later then
-// earlier2. Where both insert at the same place the later one gives way: its
-// text comes second. Text that one inserts into what the other deletes is kept,
-// and what both delete is deleted once.
+// Transform transforms two concurrent edits against each other: applying earlier and then later2
+// gives the same text as applying later and then earlier2. If both insert at the same position, the
+// text of earlier comes first. Text inserted into a range that the other edit deletes is kept.
 func Transform(earlier, later Edit) (earlier2, later2 Edit) {
 	return earlier.rebase(later, true), later.rebase(earlier, false)
 }
 
-// rebase returns the form of e that can follow over. first says whose text comes
-// first where both insert at the same place.
+// rebase transforms e to apply after over. If both insert at the same position, first puts the text
+// of e first.
 func (e Edit) rebase(over Edit, first bool) Edit {
 	var out Edit
 	for _, s := range e {
 		if len(s.Insert) > 0 {
-			out = append(out, Splice{At: over.move(s.At, !first), Insert: s.Insert})
+			out = append(out, Splice{At: over.shift(s.At, !first), Insert: s.Insert})
 		}
-		out = over.leave(s.At, s.At+s.Delete, out)
+		out = over.deleteRemaining(s.At, s.At+s.Delete, out)
 	}
-	if len(out) == 0 { // nothing is left to do, but it is still done somewhere
-		out = Edit{{At: over.move(e[0].At, true)}}
+	if len(out) == 0 { // an edit always has a splice, even if it has no effect
+		out = Edit{{At: over.shift(e[0].At, true)}}
 	}
 	return out
 }
 
-// leave appends to out the deletion of what over has left of the range from
-// start to end: without what it deleted itself, and around what it inserted.
-func (e Edit) leave(start, end int, out Edit) Edit {
+// deleteRemaining appends splices that delete the range [start, end) after e has been applied. They
+// skip the text that e deleted or inserted.
+func (e Edit) deleteRemaining(start, end int, out Edit) Edit {
 	for _, s := range e {
 		if s.At >= end {
 			break
 		}
 		if s.At > start {
-			out = appendDelete(out, e.move(start, true), s.At-start)
+			out = appendDelete(out, e.shift(start, true), s.At-start)
 		}
 		start = max(start, s.At+s.Delete)
 	}
 	if start < end {
-		out = appendDelete(out, e.move(start, true), end-start)
+		out = appendDelete(out, e.shift(start, true), end-start)
 	}
 	return out
 }
 
-// move says where a position of the text is after e. past reports whether what e
-// inserts at this very position comes before it.
-func (e Edit) move(at int, past bool) int {
+// shift maps a position in the text before e to the text after e. If e inserts at exactly that
+// position, past selects the end of the inserted text.
+func (e Edit) shift(at int, past bool) int {
 	moved := at
 	for _, s := range e {
 		if s.At > at || s.At == at && !past {
@@ -103,7 +98,7 @@ func (e Edit) move(at int, past bool) int {
 	return moved
 }
 
-// appendDelete adds a deletion, to the last splice if that ends where it begins.
+// appendDelete appends a deletion, merging it into the last splice if they are adjacent.
 func appendDelete(e Edit, at, count int) Edit {
 	if n := len(e); n > 0 && e[n-1].At+e[n-1].Delete == at {
 		e[n-1].Delete += count

@@ -20,7 +20,7 @@ func replace(at, count int, text string) Edit {
 	return Edit{{At: at, Delete: count, Insert: units(text)}}
 }
 
-func TestTransformKeepsWhatBothMeant(t *testing.T) {
+func TestTransformPreservesIntent(t *testing.T) {
 	tests := []struct {
 		name           string
 		text           string
@@ -57,8 +57,8 @@ func TestTransformKeepsWhatBothMeant(t *testing.T) {
 	}
 }
 
-// randomEdit makes an edit with up to most splices of a text of that length;
-// what it inserts is marked, so that no two inserts are equal.
+// randomEdit returns an edit of up to most splices. Inserted characters start at mark, which
+// distinguishes them from those of other edits.
 func randomEdit(r *rand.Rand, length, most int, mark rune) Edit {
 	var e Edit
 	at := 0
@@ -84,20 +84,20 @@ func randomText(r *rand.Rand, length int) []uint16 {
 	return text
 }
 
-func TestTransformMeets(t *testing.T) {
+func TestTransformConverges(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 50_000 {
 		text := randomText(r, r.IntN(12))
 		a, b := randomEdit(r, len(text), 3, 0x100), randomEdit(r, len(text), 3, 0x200)
-		if err := checkMeet(text, a, b); err != nil {
+		if err := checkConvergence(text, a, b); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// checkMeet reports whether both orders of two edits give the same text, with all
-// that either inserts and nothing that either deletes.
-func checkMeet(text []uint16, a, b Edit) error {
+// checkConvergence checks that two edits give the same text in either order, with all inserts and
+// deletes applied.
+func checkConvergence(text []uint16, a, b Edit) error {
 	a2, b2 := Transform(a, b)
 	ab := b2.Apply(a.Apply(slices.Clone(text)))
 	ba := a2.Apply(b.Apply(slices.Clone(text)))
@@ -126,7 +126,7 @@ func checkMeet(text []uint16, a, b Edit) error {
 	return nil
 }
 
-// ordered reports whether no splice begins before the end of the one before.
+// ordered reports whether the splices are ascending and disjoint.
 func ordered(e Edit) bool {
 	for i := 1; i < len(e); i++ {
 		if e[i].At < e[i-1].At+e[i-1].Delete {
@@ -157,22 +157,21 @@ func FuzzTransform(f *testing.F) {
 	f.Fuzz(func(t *testing.T, seed1, seed2 uint64, length uint8) {
 		r := rand.New(rand.NewPCG(seed1, seed2))
 		text := randomText(r, int(length))
-		if err := checkMeet(text, randomEdit(r, len(text), 4, 0x100), randomEdit(r, len(text), 4, 0x200)); err != nil {
+		if err := checkConvergence(text, randomEdit(r, len(text), 4, 0x100), randomEdit(r, len(text), 4, 0x200)); err != nil {
 			t.Fatal(err)
 		}
 	})
 }
 
-// shared is what an editing client and the server agree on, without any network:
-// the server's order of edits and who made them.
-type shared struct {
+// modelServer is the server side of the editing protocol, without a network.
+type modelServer struct {
 	text    []uint16
 	history []Edit // history[i] made version i+1
 	authors []int
 }
 
-// take transforms an edit of a version, applies it and makes a version of it.
-func (s *shared) take(author int, e Edit, version int) {
+// commit transforms an edit and applies it as the next version.
+func (s *modelServer) commit(author int, e Edit, version int) {
 	for _, past := range s.history[version:] {
 		_, e = Transform(past, e)
 	}
@@ -181,19 +180,18 @@ func (s *shared) take(author int, e Edit, version int) {
 	s.authors = append(s.authors, author)
 }
 
-// editor is a client by the protocol: it shows its own edits at once and has
-// one of them unacknowledged; the others wait.
-type editor struct {
+// modelClient is the client side of the editing protocol. It has at most one edit in flight.
+type modelClient struct {
 	id      int
 	text    []uint16
 	version int
-	sent    Edit   // as it went to the server; nil if none is on its way
+	sent    Edit   // the edit in flight, or nil
 	base    int    // version to which sent belongs
-	pending []Edit // sent and those that wait, each in the form that follows the ones before
-	arrived bool   // the server has taken sent
+	pending []Edit // unacknowledged edits, in order
+	arrived bool   // the server has committed sent
 }
 
-func (c *editor) edit(e Edit) {
+func (c *modelClient) edit(e Edit) {
 	c.text = e.Apply(c.text)
 	c.pending = append(c.pending, e)
 	if len(c.pending) == 1 {
@@ -201,9 +199,9 @@ func (c *editor) edit(e Edit) {
 	}
 }
 
-// hear takes the next version from the server. With naive set it does not
-// transform what waits behind the edit on its way: a variant that must fail.
-func (c *editor) hear(s *shared, naive bool) {
+// receive applies the server's next version. naive injects a bug: only the first pending edit is
+// transformed.
+func (c *modelClient) receive(s *modelServer, naive bool) {
 	incoming, author := s.history[c.version], s.authors[c.version]
 	c.version++
 	if author == c.id {
@@ -225,16 +223,16 @@ func (c *editor) hear(s *shared, naive bool) {
 
 func converge(seed uint64, naive bool) (err error) {
 	defer func() {
-		if p := recover(); p != nil { // an edit that lies outside of its text
+		if p := recover(); p != nil { // an edit was out of range
 			err = fmt.Errorf("seed %d: %v", seed, p)
 		}
 	}()
 	r := rand.New(rand.NewPCG(seed, 3))
 	start := randomText(r, 20)
-	s := &shared{text: slices.Clone(start)}
-	editors := make([]*editor, 4)
+	s := &modelServer{text: slices.Clone(start)}
+	editors := make([]*modelClient, 4)
 	for i := range editors {
-		editors[i] = &editor{id: i, text: slices.Clone(start)}
+		editors[i] = &modelClient{id: i, text: slices.Clone(start)}
 	}
 	for step := range 400 {
 		c := editors[r.IntN(len(editors))]
@@ -243,9 +241,9 @@ func converge(seed uint64, naive bool) (err error) {
 			c.edit(randomEdit(r, len(c.text), 1, rune(0x1000+0x100*c.id)))
 		case action == 2 && c.sent != nil && !c.arrived:
 			c.arrived = true
-			s.take(c.id, c.sent, c.base)
+			s.commit(c.id, c.sent, c.base)
 		case c.version < len(s.history):
-			c.hear(s, naive)
+			c.receive(s, naive)
 		}
 	}
 	for busy := true; busy; {
@@ -253,11 +251,11 @@ func converge(seed uint64, naive bool) (err error) {
 		for _, c := range editors {
 			if c.sent != nil && !c.arrived {
 				c.arrived, busy = true, true
-				s.take(c.id, c.sent, c.base)
+				s.commit(c.id, c.sent, c.base)
 			}
 			for c.version < len(s.history) {
 				busy = true
-				c.hear(s, naive)
+				c.receive(s, naive)
 			}
 		}
 	}
@@ -283,7 +281,7 @@ func TestEditorsConvergeFindsABrokenClient(t *testing.T) {
 			return
 		}
 	}
-	t.Error("converge found nothing wrong with clients that do not transform what waits")
+	t.Error("converge accepted clients that do not transform their pending edits")
 }
 
 func BenchmarkApplyToLargeDocument(b *testing.B) {

@@ -12,27 +12,27 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// projection is what the events add up to: rows of JSON under names. Storage has
-// the rows as of a snapshot, memory those that later events have changed. A start
-// reads only the events after the snapshot, so a snapshot is made by itself when
-// these become many.
+// projection is a view derived from the events, as named rows of JSON. Storage holds the rows as of
+// the last snapshot, and memory holds the rows changed since. An activation replays the events
+// after the snapshot; automatic snapshots limit their number.
 //
-// Storage: "row/<projection>/<row>", and "snapshot/<projection>" about the snapshot.
+// Storage: "row/<projection>/<row>" holds a row, and "snapshot/<projection>" the snapshot's
+// version.
 type projection struct {
-	// Fixed.
+	// Immutable. The reducer returns the rows that an event changes, without changing them.
 	name    string
 	storage *actor.Storage
-	rules   func(ctx context.Context, p *projection, f facts) (rows, error)
-	shape   func(all object) any // of the rows, in order of their names
+	reducer func(ctx context.Context, p *projection, f parsedEvent) (rowChanges, error)
+	render  func(all jsonObject) any // builds the response from the rows, sorted by name
 
-	// What came after the snapshot.
-	changed rows
+	// Changes since the last snapshot.
+	changed rowChanges
 	events  int
 	bytes   int
 }
 
-// rows are changes: nil deletes a row.
-type rows map[string]value
+// rowChanges maps row names to new values. A nil value deletes the row.
+type rowChanges map[string]rawJSON
 
 type snapshot struct {
 	Version   int64 `json:"version"`
@@ -46,12 +46,12 @@ const (
 
 func loadProjections(ctx context.Context, storage *actor.Storage) ([]*projection, error) {
 	projections := []*projection{
-		{name: "user_summary", rules: userSummary, shape: func(all object) any { return all }},
-		{name: "order_totals", rules: orderTotals, shape: shapeTotals},
-		{name: "activity_log", rules: activityLog, shape: shapeActivities},
+		{name: "user_summary", reducer: userSummary, render: func(all jsonObject) any { return all }},
+		{name: "order_totals", reducer: orderTotals, render: renderTotals},
+		{name: "activity_log", reducer: activityLog, render: renderActivities},
 	}
 	for _, p := range projections {
-		p.storage, p.changed = storage, rows{}
+		p.storage, p.changed = storage, rowChanges{}
 		last, _, err := actor.Get[snapshot](ctx, storage, "snapshot/"+p.name)
 		if err != nil {
 			return nil, err
@@ -60,24 +60,21 @@ func loadProjections(ctx context.Context, storage *actor.Storage) ([]*projection
 			if err != nil {
 				return nil, err
 			}
-			f, err := factsOf(e.Value)
+			f, err := parseEvent(e.Value)
 			if err != nil {
 				return nil, fmt.Errorf("objects: read event %d: %w", e.Value.Version, err)
 			}
-			change, err := p.fold(ctx, f)
+			change, err := p.reducer(ctx, p, f)
 			if err != nil {
 				return nil, fmt.Errorf("objects: project event %d: %w", e.Value.Version, err)
 			}
-			p.take(change)
+			p.apply(change)
 		}
 	}
 	return projections, nil
 }
 
-// fold returns what an event changes, and changes nothing itself.
-func (p *projection) fold(ctx context.Context, f facts) (rows, error) { return p.rules(ctx, p, f) }
-
-// row reads a row as it is now. ok is false if there is none.
+// row returns the current value of a row. ok is false if it does not exist.
 func row[T any](ctx context.Context, p *projection, name string) (r T, ok bool, err error) {
 	data, changed := p.changed[name]
 	switch {
@@ -89,8 +86,8 @@ func row[T any](ctx context.Context, p *projection, name string) (r T, ok bool, 
 	return r, true, json.Unmarshal(data, &r)
 }
 
-// take makes the changes that an event has led to.
-func (p *projection) take(change rows) {
+// apply records the changes of one event in memory.
+func (p *projection) apply(change rowChanges) {
 	maps.Copy(p.changed, change)
 	p.events++
 	for _, r := range change {
@@ -98,12 +95,11 @@ func (p *projection) take(change rows) {
 	}
 }
 
-// large reports whether a snapshot is due.
-func (p *projection) large() bool {
+func (p *projection) snapshotDue() bool {
 	return p.events >= eventsPerSnapshot || p.bytes >= bytesPerSnapshot
 }
 
-// save makes a snapshot.
+// save writes a snapshot.
 func (p *projection) save(ctx context.Context, version int64) error {
 	for name, r := range p.changed {
 		key := "row/" + p.name + "/" + name
@@ -117,28 +113,28 @@ func (p *projection) save(ctx context.Context, version int64) error {
 			return err
 		}
 	}
-	p.changed, p.events, p.bytes = rows{}, 0, 0
+	p.changed, p.events, p.bytes = rowChanges{}, 0, 0
 	return actor.Put(ctx, p.storage, "snapshot/"+p.name, snapshot{version, now()})
 }
 
-// all returns all rows in order of their names.
-func (p *projection) all(ctx context.Context) (object, error) {
-	var all object
+// all returns all rows, sorted by name.
+func (p *projection) all(ctx context.Context) (jsonObject, error) {
+	var all jsonObject
 	prefix := "row/" + p.name + "/"
-	for e, err := range scan[value](ctx, p.storage, actor.ListOptions{Prefix: prefix}) {
+	for e, err := range scan[rawJSON](ctx, p.storage, actor.ListOptions{Prefix: prefix}) {
 		if err != nil {
 			return nil, err
 		}
 		name := strings.TrimPrefix(e.Key, prefix)
 		if _, changed := p.changed[name]; !changed {
-			all = append(all, member{name, e.Value})
+			all = append(all, jsonMember{name, e.Value})
 		}
 	}
 	for name, r := range p.changed {
 		if r != nil {
-			all = append(all, member{name, r})
+			all = append(all, jsonMember{name, r})
 		}
 	}
-	slices.SortFunc(all, func(a, b member) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(all, func(a, b jsonMember) int { return cmp.Compare(a.name, b.name) })
 	return all, nil
 }

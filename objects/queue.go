@@ -10,23 +10,22 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// The queues of a coordinationService. Per queue there are two ranges of keys,
-// with the name percent-encoded so that no name contains another's range:
+// Each queue uses two key ranges. Its name is percent-encoded, so ranges cannot overlap.
 //
-//	item/<queue>/<rank>/<number>  an item: the first key is the first to be taken
-//	count/<queue>/<rank>          how many items have that rank
+//	item/<queue>/<rank>/<sequence number>  an item; key order is dequeue order
+//	count/<queue>/<rank>                   the number of items of that rank
 //
-// The counts tell an item's place without reading the items before it.
+// The counts give an item's position without reading the items before it.
 
 type queueItem struct {
-	ID         string `json:"id"`
-	Item       value  `json:"item"`
-	EnqueuedAt int64  `json:"enqueuedAt"`
+	ID         string  `json:"id"`
+	Item       rawJSON `json:"item"`
+	EnqueuedAt int64   `json:"enqueuedAt"`
 }
 
-var errQueueRequest = &refusal{http.StatusBadRequest, "Queue name and item required"}
+var errQueueRequest = &clientError{http.StatusBadRequest, "Queue name and item required"}
 
-// rank turns a priority into 16 digits whose order is that of the queue.
+// rank encodes a priority as 16 hex digits that sort higher priorities first.
 func rank(priority float64) string {
 	bits := math.Float64bits(priority + 0) // -0 is 0
 	if bits>>63 == 0 {
@@ -51,13 +50,13 @@ func (c *coordinationService) enqueue(r *http.Request) (any, error) {
 	ctx := r.Context()
 	name, place := url.PathEscape(name), rank(priority)
 	item := queueItem{newUUID(), in.get("item"), now()}
-	if err := actor.Put(ctx, c.storage, fmt.Sprintf("item/%s/%s/%016d", name, place, c.number+1), item); err != nil {
-		return nil, asRefusal(err, errQueueRequest)
+	if err := actor.Put(ctx, c.storage, fmt.Sprintf("item/%s/%s/%016d", name, place, c.lastSeq+1), item); err != nil {
+		return nil, limitAs(err, errQueueRequest)
 	}
-	if _, err := c.newNumber(ctx); err != nil {
+	if _, err := c.nextSeq(ctx); err != nil {
 		return nil, err
 	}
-	upTo, length, err := c.count(ctx, name, place, 1)
+	upTo, length, err := c.adjustCount(ctx, name, place, 1)
 	return struct {
 		ItemID      string `json:"itemId"`
 		Position    int64  `json:"position"`
@@ -78,8 +77,8 @@ func (c *coordinationService) dequeue(ctx context.Context, escapedName string) (
 	}
 	if len(first) == 0 {
 		return struct {
-			Item  value `json:"item"`
-			Empty bool  `json:"empty"`
+			Item  rawJSON `json:"item"`
+			Empty bool    `json:"empty"`
 		}{nil, true}, nil
 	}
 	item := first[0].Value
@@ -87,18 +86,18 @@ func (c *coordinationService) dequeue(ctx context.Context, escapedName string) (
 		return nil, err
 	}
 	place := first[0].Key[len(prefix):][:16]
-	_, length, err := c.count(ctx, name, place, -1)
+	_, length, err := c.adjustCount(ctx, name, place, -1)
 	return struct {
-		Item           value  `json:"item"`
-		ItemID         string `json:"itemId"`
-		WaitTime       int64  `json:"waitTime"`
-		RemainingItems int64  `json:"remainingItems"`
+		Item           rawJSON `json:"item"`
+		ItemID         string  `json:"itemId"`
+		WaitTime       int64   `json:"waitTime"`
+		RemainingItems int64   `json:"remainingItems"`
 	}{item.Item, item.ID, now() - item.EnqueuedAt, length}, err
 }
 
-// count changes the number of items of a rank. It tells how many items there are
-// up to the end of that rank, and in the whole queue.
-func (c *coordinationService) count(ctx context.Context, name, place string, change int64) (upTo, length int64, err error) {
+// adjustCount adds change to the item count of a rank. It returns the number of items up to and
+// including that rank, and the length of the queue.
+func (c *coordinationService) adjustCount(ctx context.Context, name, place string, change int64) (upTo, length int64, err error) {
 	key := "count/" + name + "/" + place
 	n, _, err := actor.Get[int64](ctx, c.storage, key)
 	if err != nil {

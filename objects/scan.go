@@ -7,12 +7,12 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// scanEntries bounds how many entries scan holds at a time. Sixteen of the
-// largest values are within actor.MaxListBytes.
+// scanEntries is the page size of scan. Sixteen values of the maximum size fit in
+// actor.MaxListBytes.
 const scanEntries = 16
 
-// scan returns the JSON values of a range of keys, in their order. It reads a few
-// at a time, since the range may be larger than memory.
+// scan iterates over the JSON values of a key range in key order. It reads in pages, because the
+// range may not fit in memory.
 func scan[T any](ctx context.Context, storage *actor.Storage, opt actor.ListOptions) iter.Seq2[actor.TypedEntry[T], error] {
 	return func(yield func(actor.TypedEntry[T], error) bool) {
 		opt.Limit = scanEntries

@@ -16,18 +16,18 @@ import (
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
-// ledger notes what is written.
-type ledger struct {
+// writeRecorder records the keys that a node commits.
+type writeRecorder struct {
 	node   *actortest.Node
-	random *regexp.Regexp // what differs from run to run in keys
+	random *regexp.Regexp // matches the random parts of keys
 
 	mu     sync.Mutex // guards writes
 	writes []string
 }
 
-func newLedger(t *testing.T) *ledger {
+func newWriteRecorder(t *testing.T) *writeRecorder {
 	t.Helper()
-	l := &ledger{
+	l := &writeRecorder{
 		node:   actortest.New(t, actor.Config{Classes: objects.Classes()}),
 		random: regexp.MustCompile(`/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|/\d{15}\b`),
 	}
@@ -53,8 +53,8 @@ func newLedger(t *testing.T) *ledger {
 	return l
 }
 
-// take returns what was written since the last call.
-func (l *ledger) take() string {
+// drain returns the keys written since the last call.
+func (l *writeRecorder) drain() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	writes := l.writes
@@ -63,9 +63,8 @@ func (l *ledger) take() string {
 	return strings.Join(writes, " ")
 }
 
-// TestWhatIsWritten pins down which keys each call writes: that a class does
-// not write more than what changed, and that a refused call writes nothing.
-func TestWhatIsWritten(t *testing.T) {
+// A request writes only the keys that it changes, and a rejected request writes none.
+func TestKeysWrittenPerRequest(t *testing.T) {
 	const number, next = "0000000000000001", "0000000000000002"
 	tests := []struct{ class, method, path, body, writes string }{
 		{"Counter", "GET", "/get", "", ""},
@@ -104,7 +103,7 @@ func TestWhatIsWritten(t *testing.T) {
 		{"EventStore", "GET", "/projection/user_summary", "", ""},
 	}
 	synctest.Test(t, func(t *testing.T) {
-		l := newLedger(t)
+		l := newWriteRecorder(t)
 		id := ""
 		for _, test := range tests {
 			target := l.node.Target(test.class, "a")
@@ -112,24 +111,23 @@ func TestWhatIsWritten(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s %s: %v", test.method, test.path, err)
 			}
-			var answer [60]byte
-			n, _ := resp.Body.Read(answer[:])
-			if found := regexp.MustCompile(`^\{"id":"([^"]+)"`).FindSubmatch(answer[:n]); found != nil {
+			var response [60]byte
+			n, _ := resp.Body.Read(response[:])
+			if found := regexp.MustCompile(`^\{"id":"([^"]+)"`).FindSubmatch(response[:n]); found != nil {
 				id = string(found[1])
 			}
 			synctest.Wait()
-			if got := l.take(); got != test.writes {
+			if got := l.drain(); got != test.writes {
 				t.Errorf("%s %s %s %s writes %q, want %q", test.class, test.method, test.path, test.body, got, test.writes)
 			}
 		}
 	})
 }
 
-// TestAlarmsEnd checks that an object with nothing left to wait for has no alarm,
-// and that one which holds nothing leaves no trace.
-func TestAlarmsEnd(t *testing.T) {
+// After its last entry expires, an object has no alarm and no leftover data.
+func TestAlarmClearedAfterExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLedger(t)
+		l := newWriteRecorder(t)
 		const day = 24 * time.Hour
 		tests := []struct {
 			class, path, body string
@@ -159,19 +157,19 @@ func TestAlarmsEnd(t *testing.T) {
 	})
 }
 
-// TestManyExpireAtOnce checks that an alarm goes on where one run ended.
+// The alarm fires again if more entries expire than one run handles.
 func TestManyExpireAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLedger(t)
+		l := newWriteRecorder(t)
 		target := l.node.Target("CoordinationService", "many")
 		const locks = 250
 		for i := range locks {
 			l.node.Must(target, "POST", "/lock", fmt.Sprintf(`{"key":"%d","ownerId":"o","ttl":1000}`, i))
 		}
-		l.take()
+		l.drain()
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
-		if got := strings.Count(l.take(), "-lock/"); got != locks {
+		if got := strings.Count(l.drain(), "-lock/"); got != locks {
 			t.Errorf("%d locks were deleted after they had expired, want %d", got, locks)
 		}
 		if got, want := l.node.Must(target, "GET", "/locks", ""), `{"locks":[]}`; got != want {

@@ -9,41 +9,39 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// sessionLife is how long a session lives after its last activity.
-const sessionLife = int64(24 * time.Hour / time.Millisecond)
+// sessionTTL is the time from a session's last activity to its expiry, in milliseconds.
+const sessionTTL = int64(24 * time.Hour / time.Millisecond)
 
-// userSession keeps sessions. Reading one is activity; 24 hours after its last
-// activity a session is gone.
+// userSession stores sessions that expire 24 hours after they were created or last read.
 //
 //	POST   /session       {"userId":…,"data":…}  the new session
 //	GET    /session/{id}  the session
 //	DELETE /session/{id}  {"deleted":true}
 //
-// Storage: "session/<id>" the session as it was created, "active/<id>" its last
-// activity, which is all that a read writes, and an entry in the deadlines. The
-// deadline does not move at each activity: when it comes, the alarm moves it.
+// Storage: "session/<id>" holds the session as created, and "active/<id>" its last activity. A read
+// writes only the latter. The session's entry in the deadline index is moved lazily, by the alarm.
 type userSession struct {
 	storage   *actor.Storage
-	deadlines deadlines
+	deadlines deadlineIndex
 }
 
 type session struct {
-	ID           string `json:"id"`
-	UserID       value  `json:"userId,omitempty"`
-	Data         value  `json:"data"`
-	CreatedAt    int64  `json:"createdAt"`
-	LastActivity int64  `json:"lastActivity"`
+	ID           string  `json:"id"`
+	UserID       rawJSON `json:"userId,omitempty"`
+	Data         rawJSON `json:"data"`
+	CreatedAt    int64   `json:"createdAt"`
+	LastActivity int64   `json:"lastActivity"`
 }
 
-type activity struct {
+type sessionActivity struct {
 	Last int64 `json:"last"`
-	Due  int64 `json:"due"` // deadline under which the session stands in the index
+	Due  int64 `json:"due"` // the session's entry in the deadline index
 }
 
-var errNoSession = &refusal{http.StatusNotFound, "Session not found"}
+var errNoSession = &clientError{http.StatusNotFound, "Session not found"}
 
 func newUserSession(_ context.Context, state *actor.State) (http.Handler, error) {
-	return &userSession{state.Storage(), deadlines{state.Storage()}}, nil
+	return &userSession{state.Storage(), deadlineIndex{state.Storage()}}, nil
 }
 
 // ServeHTTP implements http.Handler.
@@ -51,7 +49,7 @@ func (u *userSession) ServeHTTP(w http.ResponseWriter, r *http.Request) { respon
 
 func (u *userSession) route(r *http.Request) (any, error) {
 	path := r.URL.EscapedPath()
-	id, named := pathItem(path, "/session/")
+	id, named := pathParam(path, "/session/")
 	switch {
 	case r.Method == http.MethodPost && path == "/session":
 		return u.create(r)
@@ -71,22 +69,22 @@ func (u *userSession) create(r *http.Request) (any, error) {
 	s := session{ID: newUUID(), UserID: in.get("userId"), Data: in.get("data"), CreatedAt: now()}
 	s.LastActivity = s.CreatedAt
 	if !truthy(s.Data) {
-		s.Data = value("{}")
+		s.Data = rawJSON("{}")
 	}
 	ctx := r.Context()
 	if err := actor.Put(ctx, u.storage, "session/"+s.ID, s); err != nil {
-		return nil, asRefusal(err, errInvalid)
+		return nil, limitAs(err, errInvalid)
 	}
-	if err := u.touch(ctx, s.ID, activity{s.LastActivity, s.LastActivity + sessionLife}); err != nil {
+	if err := u.touch(ctx, s.ID, sessionActivity{s.LastActivity, s.LastActivity + sessionTTL}); err != nil {
 		return nil, err
 	}
-	if err := u.deadlines.add(ctx, deadline{s.LastActivity + sessionLife, s.ID}); err != nil {
+	if err := u.deadlines.add(ctx, deadline{s.LastActivity + sessionTTL, s.ID}); err != nil {
 		return nil, err
 	}
 	return s, u.deadlines.arm(ctx)
 }
 
-func (u *userSession) touch(ctx context.Context, id string, a activity) error {
+func (u *userSession) touch(ctx context.Context, id string, a sessionActivity) error {
 	return actor.Put(ctx, u.storage, "active/"+id, a)
 }
 
@@ -109,7 +107,7 @@ func (u *userSession) delete(ctx context.Context, id string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := u.forget(ctx, deadline{a.Due, id}); err != nil {
+	if err := u.remove(ctx, deadline{a.Due, id}); err != nil {
 		return nil, err
 	}
 	return struct {
@@ -118,26 +116,26 @@ func (u *userSession) delete(ctx context.Context, id string) (any, error) {
 }
 
 // find returns the last activity of a session that has not expired.
-func (u *userSession) find(ctx context.Context, id string) (activity, error) {
-	a, ok, err := actor.Get[activity](ctx, u.storage, "active/"+id)
+func (u *userSession) find(ctx context.Context, id string) (sessionActivity, error) {
+	a, ok, err := actor.Get[sessionActivity](ctx, u.storage, "active/"+id)
 	if err != nil {
-		return a, asRefusal(err, errNoSession)
+		return a, limitAs(err, errNoSession)
 	}
-	if !ok || now() >= a.Last+sessionLife {
+	if !ok || now() >= a.Last+sessionTTL {
 		return a, errNoSession
 	}
 	return a, nil
 }
 
-// forget deletes a session and its deadline.
-func (u *userSession) forget(ctx context.Context, due deadline) error {
+// remove deletes a session and its deadline.
+func (u *userSession) remove(ctx context.Context, due deadline) error {
 	if _, err := u.storage.DeleteMany(ctx, []string{"session/" + due.name, "active/" + due.name}); err != nil {
 		return err
 	}
 	return u.deadlines.remove(ctx, due)
 }
 
-// Alarm implements actor.Alarmer: it deletes sessions that have expired.
+// Alarm deletes expired sessions.
 func (u *userSession) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	due, err := u.deadlines.first(ctx, maxDeadlinesPerRun)
 	if err != nil {
@@ -154,16 +152,16 @@ func (u *userSession) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	return u.deadlines.arm(ctx)
 }
 
-// expire deletes a session whose deadline has come, or gives it a new deadline
-// if there was activity since the deadline was set.
+// expire deletes a session whose deadline has passed, or moves the deadline if the session was used
+// in the meantime.
 func (u *userSession) expire(ctx context.Context, due deadline) error {
-	a, _, err := actor.Get[activity](ctx, u.storage, "active/"+due.name)
+	a, _, err := actor.Get[sessionActivity](ctx, u.storage, "active/"+due.name)
 	if err != nil {
 		return err
 	}
-	a.Due = a.Last + sessionLife
+	a.Due = a.Last + sessionTTL
 	if a.Due <= due.at {
-		return u.forget(ctx, due)
+		return u.remove(ctx, due)
 	}
 	if err := u.deadlines.remove(ctx, due); err != nil {
 		return err
@@ -174,8 +172,8 @@ func (u *userSession) expire(ctx context.Context, due deadline) error {
 	return u.touch(ctx, due.name, a)
 }
 
-// pathItem returns the part of a path that follows prefix, up to the next slash.
-func pathItem(path, prefix string) (string, bool) {
+// pathParam returns the path segment that follows prefix.
+func pathParam(path, prefix string) (string, bool) {
 	rest, ok := strings.CutPrefix(path, prefix)
 	item, _, _ := strings.Cut(rest, "/")
 	return item, ok

@@ -56,13 +56,13 @@ func loadClasses(t *testing.T, b *bundle.Bundle) map[string]actor.Class {
 func upstreamFailures() map[string][]string {
 	return map[string][]string{
 		"input is not validated": {
-			"UserSession/refusals", "ChatRoom/refusals", "GameSession/moves that are refused", "CoordinationService/lock requests that are refused",
-			"CoordinationService/queue requests that are refused", "EventStore/events that a projection cannot take", "EventStore/snapshots",
+			"UserSession/invalid input", "ChatRoom/invalid input", "GameSession/invalid moves", "CoordinationService/invalid lock requests",
+			"CoordinationService/invalid queue requests", "EventStore/invalid events", "EventStore/snapshots",
 			"EventStore/expected version",
 		},
 		"client JSON is re-encoded": {
-			"UserSession/data comes back as given", "ChatRoom/sockets", "ChatRoom/text comes back as given", "GameSession/chat",
-			"EventStore/events come back as given",
+			"UserSession/data is preserved", "ChatRoom/sockets", "ChatRoom/text is preserved", "GameSession/chat",
+			"EventStore/events are preserved",
 		},
 		"state is not reloaded on activation": {
 			"Counter/restart", "Counter/eviction", "ChatRoom/messages expire", "CoordinationService/queues after a restart",
@@ -71,10 +71,10 @@ func upstreamFailures() map[string][]string {
 		"nothing expires":                     {"UserSession/expiry", "UserSession/reading is activity", "CoordinationService/locks expire"},
 		"the history is limited to 2 MiB":     {"ChatRoom/huge messages", "ChatRoom/large messages"},
 		"disconnects are not broadcast":       {"ChatRoom/leaving", "ChatRoom/hibernation"},
-		"a reconnect changes the turn":        {"GameSession/a player leaves and another comes", "GameSession/X comes back", "GameSession/restart", "GameSession/hibernation"},
+		"a reconnect changes the turn":        {"GameSession/a player leaves and another comes", "GameSession/X reconnects", "GameSession/restart", "GameSession/hibernation"},
 		"a finished game admits more players": {"GameSession/a finished game is full"},
 		"names are not percent-decoded":       {"CoordinationService/keys of locks", "CoordinationService/names of queues"},
-		"falsy items are rejected":            {"CoordinationService/items come back as given", "CoordinationService/long queue"},
+		"falsy items are rejected":            {"CoordinationService/items are preserved", "CoordinationService/long queue"},
 		"fencing is not implemented":          {"CoordinationService/fencing tokens"},
 		"fetch calls an undefined method":     {"DocumentEditor/"},
 	}

@@ -1,5 +1,5 @@
-// Package doctest has tests run the commands that pages show, and compare what they
-// print. It knows curl as the pages use it, for machines that have none.
+// Package doctest runs the curl commands shown in the documentation and checks their output. It
+// emulates curl, which need not be installed.
 package doctest
 
 import (
@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// Blocks returns the code blocks of a page in that language.
+// Blocks returns the code blocks of the given language in a Markdown file.
 func Blocks(tb testing.TB, page, language string) []string {
 	tb.Helper()
 	data, err := os.ReadFile(page)
@@ -26,8 +26,8 @@ func Blocks(tb testing.TB, page, language string) []string {
 	return blocks
 }
 
-// Check runs the commands of a block and compares what they print. The replacer puts the
-// addresses of the test in place of those in the page.
+// Check runs the commands of a console block and compares their output with the block. addresses
+// maps the documented addresses to those of the test.
 func Check(tb testing.TB, client *http.Client, addresses *strings.Replacer, block string) {
 	tb.Helper()
 	for step := range strings.SplitSeq(strings.TrimPrefix(block, "$ "), "\n$ ") {
@@ -37,26 +37,25 @@ func Check(tb testing.TB, client *http.Client, addresses *strings.Replacer, bloc
 			tb.Errorf("%s: %v", command, err)
 			continue
 		}
-		if withoutChance(got) != withoutChance(want) {
+		if normalize(got) != normalize(want) {
 			tb.Errorf("%s prints\n%s\nthe page has\n%s", command, got, want)
 		}
 	}
 }
 
-// withoutChance replaces what differs from run to run, and the newline that a
-// terminal would show.
-func withoutChance(text string) string {
-	for _, chance := range []struct{ pattern, name string }{
+// normalize masks IDs and timestamps and removes the trailing newline.
+func normalize(text string) string {
+	for _, mask := range []struct{ pattern, name string }{
 		{`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`, "<uuid>"},
 		{`\b[0-9a-f]{64}\b`, "<id>"},
 		{`\b1[0-9]{12}\b`, "<milliseconds>"},
 	} {
-		text = regexp.MustCompile(chance.pattern).ReplaceAllString(text, chance.name)
+		text = regexp.MustCompile(mask.pattern).ReplaceAllString(text, mask.name)
 	}
 	return strings.TrimSuffix(text, "\n")
 }
 
-// curl does what the command does with these flags: -X, -d, -H and -i.
+// curl emulates a curl command. It supports -X, -d, -H and -i.
 func curl(tb testing.TB, client *http.Client, command string) (string, error) {
 	tb.Helper()
 	method, url, body, head := http.MethodGet, "", "", false
@@ -82,7 +81,7 @@ func curl(tb testing.TB, client *http.Client, command string) (string, error) {
 		case strings.HasPrefix(word, "http://"):
 			url = word
 		default:
-			return "", fmt.Errorf("nobody knows what %q means", word)
+			return "", fmt.Errorf("unsupported curl argument %q", word)
 		}
 	}
 	request, err := http.NewRequestWithContext(tb.Context(), method, url, strings.NewReader(body))
@@ -95,16 +94,15 @@ func curl(tb testing.TB, client *http.Client, command string) (string, error) {
 		return "", err
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(response.Body)
+	output, err := io.ReadAll(response.Body)
 	if head {
-		return headOf(response) + string(answer), err
+		return formatHeaders(response) + string(output), err
 	}
-	return string(answer), err
+	return string(output), err
 }
 
-// headOf returns the head of an answer as pages show it: with those fields only that
-// Holdfast returns a meaning to.
-func headOf(response *http.Response) string {
+// formatHeaders returns the status line and the headers that the documentation shows.
+func formatHeaders(response *http.Response) string {
 	lines := []string{response.Proto + " " + response.Status}
 	for _, name := range []string{"Idempotency-Replayed", "Holdfast-Session", "Retry-After"} {
 		if value := response.Header.Get(name); value != "" {

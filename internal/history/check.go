@@ -7,33 +7,33 @@ import (
 	"slices"
 )
 
-// Kind is what is wrong with a history.
+// Kind classifies a violation.
 type Kind int
 
 // Kinds of violations.
 const (
-	Lost    Kind = iota // a write was acknowledged, and is not there
-	Twice               // a number was given twice, or a write took effect twice
-	Stale               // a read did not see what had been acknowledged, or seen, before it began
-	Order               // a write took effect before another that had been acknowledged when it began
-	Invalid             // an answer that no object can have given
+	Lost    Kind = iota // an acknowledged write is missing
+	Twice               // a number was returned twice, or a write took effect twice
+	Stale               // a read missed a write that was acknowledged or read before it began
+	Order               // two writes took effect against their real-time order
+	Invalid             // a response is impossible for another reason
 )
 
-// ViolationError is one thing that no object which keeps its promises can have answered.
+// ViolationError describes a result that a linearizable object cannot produce.
 type ViolationError struct {
 	Kind  Kind
-	Op    Op // the call that shows it; the zero Op where it is none of the client's
-	Other Op // the call that it contradicts; the zero Op where that is what is stored
+	Op    Op // the operation that shows the violation, if any
+	Other Op // the operation that Op contradicts; zero if it contradicts the final state
 	text  string
 }
 
 // Error implements error.
 func (v ViolationError) Error() string { return v.text }
 
-// Violations are all that is wrong with the history of one object.
+// Violations lists the violations in the history of one object.
 type Violations []ViolationError
 
-// Err returns them as one error, or nil.
+// Err joins the violations into one error. It returns nil if there are none.
 func (v Violations) Err() error {
 	errs := make([]error, len(v))
 	for i := range v {
@@ -46,12 +46,11 @@ func (v *Violations) add(kind Kind, o Op, format string, args ...any) {
 	*v = append(*v, ViolationError{Kind: kind, Op: o, text: fmt.Sprintf(format, args...)})
 }
 
-// against names the call that the last violation contradicts.
+// against sets Other of the last violation.
 func (v Violations) against(other Op) { v[len(v)-1].Other = other }
 
-// CheckCounter reports whether a counter that was 0 and now stands at value can have
-// answered those calls: no number twice, none lost, and a call that began after
-// another was acknowledged saw what that one did.
+// CheckCounter checks the history of a counter that went from 0 to value. No number may be returned
+// twice or lost, and every operation must see those acknowledged before it began.
 func CheckCounter(ops []Op, value int64) Violations {
 	var found Violations
 	sent := 0
@@ -86,8 +85,7 @@ func CheckCounter(ops []Op, value int64) Violations {
 	return append(found, checkOrder(inOrder(done))...)
 }
 
-// inOrder sorts calls as a counter must have done them: by number, and what reads
-// a number after what gave it.
+// inOrder sorts operations into their only possible linearization: by number, writes before reads.
 func inOrder(done []Op) []Op {
 	slices.SortStableFunc(done, func(a, b Op) int {
 		return cmp.Or(cmp.Compare(a.Number, b.Number), cmp.Compare(readsLast(a), readsLast(b)), a.Begun.Compare(b.Begun))
@@ -102,16 +100,15 @@ func readsLast(o Op) int {
 	return 0
 }
 
-// Entry is one thing that a log holds.
+// Entry is an entry of a log.
 type Entry struct {
 	Token  string
-	Number int64 // 0 if the log does not number
+	Number int64 // 0 if the log does not number its entries
 }
 
-// CheckLog reports whether a log can have answered those calls: every write that was
-// acknowledged is there, under its number, none is there twice, none stands before
-// one that was acknowledged before it began, and no read was stale. Reads give the
-// number of the newest entry.
+// CheckLog checks the history of an append-only log against its final entries. Every acknowledged
+// write must appear exactly once, under its number and in real-time order, and no read may be
+// stale. The Number of a read is that of the newest entry it saw.
 func CheckLog(ops []Op, log []Entry) Violations {
 	var found Violations
 	byToken := make(map[string]Op, len(ops))
@@ -141,7 +138,7 @@ func CheckLog(ops []Op, log []Entry) Violations {
 			found.add(Lost, o, "%s: %q was acknowledged as %d and is number %d", o.Object, e.Token, o.Number, e.Number)
 		}
 		seen[e.Token] = true
-		o.Number = int64(i + 1) // where it is: also if nobody was told, or told wrong
+		o.Number = int64(i + 1) // the actual position, whatever the client was told
 		done = append(done, o)
 	}
 	for _, o := range ops {
@@ -163,11 +160,10 @@ func CheckLog(ops []Op, log []Entry) Violations {
 	return append(found, checkOrder(inOrder(append(done, reads...)))...)
 }
 
-// checkOrder takes calls in the order in which the object did them and finds those
-// that began when another, done later, had ended already.
+// checkOrder finds operations whose linearization order, given by done, contradicts real time.
 func checkOrder(done []Op) Violations {
 	var found Violations
-	var earliestEnd *Op // among those done after the one that is looked at
+	var earliestEnd *Op // among the operations after done[i]
 	for i := len(done) - 1; i >= 0; i-- {
 		o := &done[i]
 		if earliestEnd != nil && earliestEnd.Ended.Before(o.Begun) {

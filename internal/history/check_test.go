@@ -6,7 +6,6 @@ import (
 	"time"
 )
 
-// at makes times of a few seconds for the tests of the checkers.
 func at(second int) time.Time { return time.Unix(1_000_000+int64(second), 0) }
 
 func TestCheckCounter(t *testing.T) {
@@ -81,8 +80,7 @@ func TestCheckLog(t *testing.T) {
 	}
 }
 
-// Reads of a counter see what was acknowledged, or seen, before they began, and
-// nothing that was not asked for yet.
+// A read sees everything acknowledged or read before it began, and no write sent after it ended.
 func TestCheckCounterReads(t *testing.T) {
 	first := Op{Object: "c", Begun: at(1), Ended: at(2), Number: 1}
 	second := Op{Object: "c", Begun: at(5), Ended: at(6), Number: 2}
@@ -97,7 +95,7 @@ func TestCheckCounterReads(t *testing.T) {
 		{"in turn", []Op{read(0, 1, 0), first, read(3, 4, 1), second, read(7, 8, 2)}, ""},
 		{"at the same time", []Op{first, second, read(5, 7, 1), read(5, 7, 2)}, ""},
 		{"after an unknown write", []Op{first, {Object: "c", Begun: at(3)}, read(4, 5, 1)}, ""},
-		{"that nobody was answered", []Op{first, second, {Object: "c", Read: true, Begun: at(7)}}, ""},
+		{"read with unknown outcome", []Op{first, second, {Object: "c", Read: true, Begun: at(7)}}, ""},
 		{"stale", []Op{first, second, read(7, 8, 1)}, "a read saw 1 when 2"},
 		{"back behind another read", []Op{first, second, read(5, 6, 2), read(7, 8, 1)}, "a read saw 1 when 2"},
 		{"back behind a read of an unknown write", []Op{first, {Object: "c", Begun: at(3)}, read(4, 5, 2), read(6, 7, 1)}, "a read saw 1 when 2"},
@@ -116,7 +114,7 @@ func TestCheckCounterReads(t *testing.T) {
 
 func TestCheckLogReads(t *testing.T) {
 	a := Op{Object: "l", Token: "a", Begun: at(1), Ended: at(2), Number: 1}
-	b := Op{Object: "l", Token: "b", Begun: at(3)} // its client was not told
+	b := Op{Object: "l", Token: "b", Begun: at(3)} // unknown outcome
 	read := func(begun, ended int, saw int64) Op {
 		return Op{Object: "l", Read: true, Begun: at(begun), Ended: at(ended), Number: saw}
 	}
@@ -137,7 +135,7 @@ func TestCheckLogReads(t *testing.T) {
 	}
 }
 
-// Each violation says which call shows it, so that whoever counts by time can.
+// A violation names its operation, so that reports can place it in time.
 func TestViolations(t *testing.T) {
 	first := Op{Object: "c", Begun: at(1), Ended: at(2), Number: 1}
 	second := Op{Object: "c", Begun: at(3), Ended: at(4), Number: 1}
@@ -151,8 +149,7 @@ func TestViolations(t *testing.T) {
 	}
 }
 
-// A history that is written by many keeps all, and forgets what was refused only
-// when it is sorted.
+// Copy includes rejected operations, and ByObject omits them.
 func TestHistory(t *testing.T) {
 	var h History
 	done, refused := h.Begin("c", ""), h.Begin("c", "")

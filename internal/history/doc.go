@@ -1,9 +1,7 @@
-// Package history reports whether counters and logs can have answered what clients
-// were told: nothing that was acknowledged is lost, nothing took effect twice, no
-// number was given twice, and no read was stale. What nobody knows the outcome of
-// may have taken effect, once, or not.
+// Package history checks client histories of counters and append-only logs for linearizability. It
+// detects lost writes, duplicates, reordering and stale reads. A write with an unknown outcome may
+// take effect once or not at all.
 //
-// It knows objects by what clients see of them, and nothing else of the project:
-// a program that loads a node from inside a test or a cluster from outside writes a
-// [History], and checks it in the end against what the objects hold.
+// Clients record their operations in a [History]. [CheckCounter] and [CheckLog] then compare it
+// with the final state of each object.
 package history

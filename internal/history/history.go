@@ -6,35 +6,33 @@ import (
 	"time"
 )
 
-// Op is one call as its client saw it: a numbered write (an increment of a
-// counter, an event appended to a log, a message said in a room) or a read.
+// Op is a read or write as its client observed it.
 type Op struct {
 	Object  string
-	Token   string // of the client's own, unlike any other; "" for increments and reads
+	Token   string // identifies a write; empty for increments and reads
 	Begun   time.Time
 	Ended   time.Time // zero if the outcome is unknown
-	Number  int64     // that the object gave the write, or the newest that the read saw; 0 if it returns none or the outcome is unknown
-	Read    bool      // it changes nothing
-	Refused bool      // it certainly has no effect
+	Number  int64     // assigned to the write, or the newest seen by the read; 0 if unknown
+	Read    bool
+	Refused bool // the operation was certainly not applied
 }
 
-// Acknowledged reports whether the client knows that the call was done.
+// Acknowledged reports whether the client received a successful response.
 func (o Op) Acknowledged() bool { return !o.Ended.IsZero() }
 
-// History is what the clients of a run did and were told. The zero value is empty
-// and ready for use, by many clients at once.
+// History records operations. The zero value is ready to use, and is safe for concurrent use.
 type History struct {
 	mu  sync.Mutex // guards the following field
 	ops []Op
 }
 
-// Begin notes that a write with that token is sent from now on and returns its
-// index. Its outcome is unknown until End or Refuse.
+// Begin records the start of a write and returns its index. The outcome is unknown until End or
+// Reject is called.
 func (h *History) Begin(object, token string) int {
 	return h.begin(Op{Object: object, Token: token})
 }
 
-// BeginRead notes that a read is sent from now on.
+// BeginRead records the start of a read and returns its index.
 func (h *History) BeginRead(object string) int {
 	return h.begin(Op{Object: object, Read: true})
 }
@@ -47,28 +45,28 @@ func (h *History) begin(o Op) int {
 	return len(h.ops) - 1
 }
 
-// End notes that a call was acknowledged, with that number.
+// End records that operation i was acknowledged with the given number.
 func (h *History) End(i int, number int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ops[i].Number, h.ops[i].Ended = number, time.Now()
 }
 
-// Refuse notes that a call certainly has no effect.
+// Reject records that operation i was certainly not applied.
 func (h *History) Refuse(i int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ops[i].Refused = true
 }
 
-// Copy returns the history as it is now.
+// Copy returns the operations recorded so far.
 func (h *History) Copy() []Op {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.ops)
 }
 
-// ByObject sorts calls by object and leaves out those that were refused.
+// ByObject groups operations by object and omits rejected ones.
 func ByObject(ops []Op) map[string][]Op {
 	objects := make(map[string][]Op)
 	for _, o := range ops {

@@ -11,42 +11,42 @@ import (
 	"time"
 )
 
-// patience is how long anything may take before the case fails.
-const patience = 30 * time.Second
+// stepTimeout limits the wait for each response or message.
+const stepTimeout = 30 * time.Second
 
-// tooLarge is the length of a body that no class takes. It is only a little more
-// than they take: a client that goes on for long is cut off, and may then miss the answer.
+// tooLarge is a body size just above the limit of all classes. With a much larger body, the client
+// would be cut off and might miss the response.
 const tooLarge = 2<<20 + 100<<10
 
-// object is an object as a client sees it.
-type object struct {
+// objectClient sends requests to one object and fails the test on errors.
+type objectClient struct {
 	t      *testing.T
 	target Target
 	client *http.Client
 	path   string // /objects/{class}/{name}
 }
 
-func newObject(t *testing.T, target Target, class string) *object {
+func newObjectClient(t *testing.T, target Target, class string) *objectClient {
 	t.Helper()
 	transport := &http.Transport{DialContext: target.Dial, DisableCompression: true}
 	t.Cleanup(transport.CloseIdleConnections)
-	return &object{
+	return &objectClient{
 		t: t, target: target, client: &http.Client{Transport: transport},
 		path: "/objects/" + class + "/suite-" + rand.Text(),
 	}
 }
 
-// elapse lets time pass, or skips the case.
-func (o *object) elapse(d time.Duration) {
+// elapse advances time, or skips the case if the target cannot.
+func (o *objectClient) elapse(d time.Duration) {
 	o.t.Helper()
 	if o.target.Elapse == nil {
-		o.t.Skip("the target cannot let time pass")
+		o.t.Skip("the target cannot advance time")
 	}
 	o.target.Elapse(d)
 }
 
-// restart restarts all nodes, or skips the case.
-func (o *object) restart() {
+// restart restarts all nodes, or skips the case if the target cannot.
+func (o *objectClient) restart() {
 	o.t.Helper()
 	if o.target.Restart == nil {
 		o.t.Skip("the target cannot be restarted")
@@ -55,18 +55,18 @@ func (o *object) restart() {
 	o.target.Restart()
 }
 
-// answer is an answer to a call.
-type answer struct {
-	o           *object
+// response is an HTTP response with assertion methods.
+type response struct {
+	o           *objectClient
 	call        string
 	status      int
 	contentType string
 	body        string
 }
 
-// try makes a call, from any goroutine.
-func (o *object) try(method, path, body string) (answer, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+// try sends a request. It is safe to call from any goroutine.
+func (o *objectClient) try(method, path, body string) (response, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	for {
 		a, err := o.tryOnce(ctx, method, path, body)
@@ -76,86 +76,86 @@ func (o *object) try(method, path, body string) (answer, error) {
 	}
 }
 
-func (o *object) tryOnce(ctx context.Context, method, path, body string) (answer, error) {
+func (o *objectClient) tryOnce(ctx context.Context, method, path, body string) (response, error) {
 	var reader io.Reader
 	if body != "" {
 		reader = strings.NewReader(body)
 	}
 	r, err := http.NewRequestWithContext(ctx, method, o.target.URL()+o.path+path, reader)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	resp, err := o.client.Do(r)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	defer resp.Body.Close()
 	data, err := io.ReadAll(resp.Body)
-	return answer{o, method + " " + path + " " + short(body), resp.StatusCode, resp.Header.Get("Content-Type"), string(data)}, err
+	return response{o, method + " " + path + " " + abbreviate(body), resp.StatusCode, resp.Header.Get("Content-Type"), string(data)}, err
 }
 
-// unowned reports whether a call was refused because no node owned the object. The
-// nodes do so only after they have looked for an owner themselves, or when the body
-// is too long for them to send it to another.
-func (a answer) unowned() bool {
-	return a.status == http.StatusServiceUnavailable && strings.Contains(a.body, `"not_owner"`)
+// unowned reports whether the request was rejected because the object had no owner. A node does so
+// only after waiting for an owner, or if the body is too large to send again.
+func (r response) unowned() bool {
+	return r.status == http.StatusServiceUnavailable && strings.Contains(r.body, `"not_owner"`)
 }
 
-// call makes a call.
-func (o *object) call(method, path, body string) answer {
+func (o *objectClient) call(method, path, body string) response {
 	o.t.Helper()
 	a, err := o.try(method, path, body)
 	if err != nil {
-		o.t.Fatalf("%s %s %s: %v", method, path, short(body), err)
+		o.t.Fatalf("%s %s %s: %v", method, path, abbreviate(body), err)
 	}
 	return a
 }
 
-func (o *object) get(path string) answer { o.t.Helper(); return o.call(http.MethodGet, path, "") }
+func (o *objectClient) get(path string) response {
+	o.t.Helper()
+	return o.call(http.MethodGet, path, "")
+}
 
-func (o *object) post(path, body string) answer {
+func (o *objectClient) post(path, body string) response {
 	o.t.Helper()
 	return o.call(http.MethodPost, path, body)
 }
 
-func (o *object) delete(path, body string) answer {
+func (o *objectClient) delete(path, body string) response {
 	o.t.Helper()
 	return o.call(http.MethodDelete, path, body)
 }
 
-// json demands a JSON answer that matches a pattern, and returns what stands at
-// the pattern's places.
-func (a answer) json(pattern string) []string {
-	a.o.t.Helper()
-	a.is(http.StatusOK, "application/json")
-	return match(a.o.t, a.call, a.body, pattern)
+// json expects a JSON body that matches pattern, and returns the values of the placeholders.
+func (r response) json(pattern string) []string {
+	r.o.t.Helper()
+	r.is(http.StatusOK, "application/json")
+	return match(r.o.t, r.call, r.body, pattern)
 }
 
-// text demands a plain text answer.
-func (a answer) text(status int, body string) {
-	a.o.t.Helper()
-	a.is(status, "text/plain;charset=UTF-8")
-	if a.body != body {
-		a.o.t.Fatalf("%s = %q, want %q", a.call, short(a.body), body)
+// text expects a plain-text body.
+func (r response) text(status int, body string) {
+	r.o.t.Helper()
+	r.is(status, "text/plain;charset=UTF-8")
+	if r.body != body {
+		r.o.t.Fatalf("%s = %q, want %q", r.call, abbreviate(r.body), body)
 	}
 }
 
-// failure demands an error of the runtime.
-func (a answer) failure(status int, code string) {
-	a.o.t.Helper()
-	a.is(status, "application/json")
-	match(a.o.t, a.call, strings.TrimSuffix(a.body, "\n"), `{"error":{"code":"`+code+`","message":"$text","id":"$hex"}}`)
+// failure expects an error in the runtime's format.
+func (r response) failure(status int, code string) {
+	r.o.t.Helper()
+	r.is(status, "application/json")
+	match(r.o.t, r.call, strings.TrimSuffix(r.body, "\n"), `{"error":{"code":"`+code+`","message":"$text","id":"$hex"}}`)
 }
 
-func (a answer) is(status int, contentType string) {
-	a.o.t.Helper()
-	if a.status != status || a.contentType != contentType {
-		a.o.t.Fatalf("%s = %d %s %s, want %d %s", a.call, a.status, a.contentType, short(a.body), status, contentType)
+func (r response) is(status int, contentType string) {
+	r.o.t.Helper()
+	if r.status != status || r.contentType != contentType {
+		r.o.t.Fatalf("%s = %d %s %s, want %d %s", r.call, r.status, r.contentType, abbreviate(r.body), status, contentType)
 	}
 }
 
-// notFound demands that calls are answered as paths that the class does not have.
-func (o *object) notFound(calls ...string) {
+// notFound expects 404 for each request, given as "METHOD /path".
+func (o *objectClient) notFound(calls ...string) {
 	o.t.Helper()
 	for _, call := range calls {
 		method, path, _ := strings.Cut(call, " ")
@@ -163,21 +163,21 @@ func (o *object) notFound(calls ...string) {
 	}
 }
 
-// refusesBadJSON demands that a body which is no JSON object is an error of the runtime.
-func (o *object) refusesBadJSON(method, path string) {
+// rejectsBadJSON expects the error bad_json for malformed bodies.
+func (o *objectClient) rejectsBadJSON(method, path string) {
 	o.t.Helper()
 	for _, body := range []string{"", "{", `{"a":1}x`, "null", "\xff", `{'a':1}`} {
 		o.call(method, path, body).failure(http.StatusBadRequest, "bad_json")
 	}
 }
 
-// short cuts what stands in a message about a failure.
-func short(s string) string {
+// abbreviate shortens s for a failure message.
+func abbreviate(s string) string {
 	if len(s) > 1200 {
 		return s[:800] + "…" + s[len(s)-300:]
 	}
 	return s
 }
 
-// repeat makes a JSON string of n characters.
-func repeat(n int) string { return `"` + string(bytes.Repeat([]byte("x"), n)) + `"` }
+// jsonString returns a JSON string of n characters.
+func jsonString(n int) string { return `"` + string(bytes.Repeat([]byte("x"), n)) + `"` }

@@ -7,27 +7,28 @@ import (
 	"time"
 )
 
-func coordinationCases() []script {
-	return []script{
-		{"life of a lock", lockLife},
+func coordinationCases() []classCase {
+	return []classCase{
+		{"lock lifecycle", lockLifecycle},
 		{"fencing tokens", lockTokens},
 		{"list of locks", lockList},
 		{"keys of locks", lockKeys},
-		{"lock requests that are refused", lockRefusals},
+		{"invalid lock requests", lockInvalidInput},
 		{"locks expire", lockExpiry},
 		{"locks after a restart", lockRestart},
 		{"queue", queueOrder},
-		{"items come back as given", queueItems},
+		{"items are preserved", queueItems},
 		{"names of queues", queueNames},
-		{"queue requests that are refused", queueRefusals},
+		{"invalid queue requests", queueInvalidInput},
 		{"long queue", queueLong},
 		{"queues after a restart", queueRestart},
 		{"waiting time", queueWaiting},
 	}
 }
 
-// lockTokens grow with each lock that is given out, whoever gets it, and stay while it is extended.
-func lockTokens(o *object) {
+// lockTokens checks that the fencing token grows with each new lock and is unchanged by an
+// extension.
+func lockTokens(o *objectClient) {
 	last := int64(0)
 	for _, key := range []string{"a", "b", "a"} {
 		fields := o.post("/lock", `{"key":"`+key+`","ownerId":"ann","fencing":true}`).json(
@@ -48,7 +49,7 @@ func lockTokens(o *object) {
 
 const acquired = `{"acquired":true,"lockId":"$uuid","expiresAt":$ms}`
 
-func lockLife(o *object) {
+func lockLifecycle(o *objectClient) {
 	s := o.post("/lock", `{"key":"k","ownerId":"ann"}`).json(acquired)
 	o.post("/lock", `{"key":"k","ownerId":"bob","ttl":1000}`).json(`{"acquired":false,"heldBy":"ann","expiresAt":` + s[1] + `}`)
 	longer := o.post("/lock", `{"key":"k","ownerId":"ann","ttl":60000}`).json(
@@ -63,11 +64,11 @@ func lockLife(o *object) {
 	o.delete("/lock/k", `{"ownerId":"ann"}`).text(http.StatusNotFound, "Lock not found")
 	again := o.post("/lock", `{"key":"k","ownerId":"bob"}`).json(acquired)
 	if again[0] == s[0] {
-		o.t.Errorf("a new lock has the id %s of the one before", s[0])
+		o.t.Errorf("a new lock reuses the id %s", s[0])
 	}
 }
 
-func lockList(o *object) {
+func lockList(o *objectClient) {
 	o.get("/locks").json(`{"locks":[]}`)
 	var entries []string
 	for _, key := range []string{"c", "a", "10", "b", "2"} {
@@ -86,7 +87,7 @@ func lockList(o *object) {
 	o.get("/locks").json(`{"locks":[` + strings.Join(moved, ",") + `]}`)
 }
 
-func lockKeys(o *object) {
+func lockKeys(o *objectClient) {
 	keys := map[string]string{"a b": "a%20b", "a/b": "a%2Fb", "ü": "%C3%BC", "%": "%25", "..": "..", "x?y": "x%3Fy", "<>&": "%3C%3E&"}
 	for key, escaped := range keys {
 		o.post("/lock", fmt.Sprintf(`{"key":%q,"ownerId":"<o>"}`, key)).json(acquired)
@@ -95,15 +96,15 @@ func lockKeys(o *object) {
 		o.delete("/lock/"+escaped, `{"ownerId":"<o>"}`).json(`{"released":true}`)
 	}
 	o.get("/locks").json(`{"locks":[]}`)
-	o.post("/lock", `{"key":`+repeat(1900)+`,"ownerId":`+repeat(2<<20-40<<10)+`}`).json(acquired)
-	o.post("/lock", `{"key":`+repeat(3000)+`,"ownerId":"ann"}`).text(http.StatusBadRequest, "Key and ownerId required")
+	o.post("/lock", `{"key":`+jsonString(1900)+`,"ownerId":`+jsonString(2<<20-40<<10)+`}`).json(acquired)
+	o.post("/lock", `{"key":`+jsonString(3000)+`,"ownerId":"ann"}`).text(http.StatusBadRequest, "Key and ownerId required")
 	o.delete("/lock/"+strings.Repeat("x", 3000), `{"ownerId":"ann"}`).text(http.StatusNotFound, "Lock not found")
 	o.delete("/lock/", `{"ownerId":"ann"}`).text(http.StatusNotFound, "Lock not found")
 }
 
-func lockRefusals(o *object) {
-	o.refusesBadJSON(http.MethodPost, "/lock")
-	o.refusesBadJSON(http.MethodDelete, "/lock/k")
+func lockInvalidInput(o *objectClient) {
+	o.rejectsBadJSON(http.MethodPost, "/lock")
+	o.rejectsBadJSON(http.MethodDelete, "/lock/k")
 	for _, body := range []string{
 		`{}`, `[]`, `7`, `{"key":"k"}`, `{"ownerId":"o"}`, `{"key":"","ownerId":"o"}`, `{"key":"k","ownerId":""}`,
 		`{"key":1,"ownerId":"o"}`, `{"key":"k","ownerId":{}}`, `{"key":null,"ownerId":"o"}`, `{"key":"\ud800","ownerId":"o"}`,
@@ -118,7 +119,7 @@ func lockRefusals(o *object) {
 	o.notFound("GET /", "GET /lock", "GET /lock/k", "POST /locks", "DELETE /lock", "PUT /lock", "POST /lock/k", "DELETE /locks")
 }
 
-func lockExpiry(o *object) {
+func lockExpiry(o *objectClient) {
 	old := o.post("/lock", `{"key":"short","ownerId":"ann","ttl":5000}`).json(acquired)
 	o.post("/lock", `{"key":"long","ownerId":"ann","ttl":3600000}`).json(acquired)
 	o.post("/lock", `{"key":"default","ownerId":"ann"}`).json(acquired)
@@ -128,7 +129,7 @@ func lockExpiry(o *object) {
 	o.delete("/lock/short", `{"ownerId":"ann"}`).text(http.StatusNotFound, "Lock not found")
 	taken := o.post("/lock", `{"key":"short","ownerId":"bob","ttl":5000}`).json(acquired)
 	if taken[0] == old[0] {
-		o.t.Errorf("the next owner has the lock id %s of the one before", old[0])
+		o.t.Errorf("the next owner's lock reuses the id %s", old[0])
 	}
 	o.elapse(3 * time.Second)
 	o.post("/lock", `{"key":"short","ownerId":"bob","ttl":60000}`).json(`{"acquired":true,"lockId":"` + taken[0] +
@@ -144,15 +145,15 @@ func lockExpiry(o *object) {
 	o.get("/locks").json(`{"locks":[]}`)
 }
 
-func lockRestart(o *object) {
+func lockRestart(o *objectClient) {
 	s := o.post("/lock", `{"key":"k","ownerId":"ann","ttl":3600000}`).json(acquired)
 	o.restart()
 	o.post("/lock", `{"key":"k","ownerId":"bob"}`).json(`{"acquired":false,"heldBy":"ann","expiresAt":` + s[1] + `}`)
 	o.delete("/lock/k", `{"ownerId":"ann"}`).json(`{"released":true}`)
 }
 
-// enqueue queues an item and demands its place.
-func (o *object) enqueue(queue, item, priority string, position, length int) string {
+// enqueue adds an item and checks its position.
+func (o *objectClient) enqueue(queue, item, priority string, position, length int) string {
 	o.t.Helper()
 	body := fmt.Sprintf(`{"queueName":%q,"item":%s}`, queue, item)
 	if priority != "" {
@@ -161,8 +162,8 @@ func (o *object) enqueue(queue, item, priority string, position, length int) str
 	return o.post("/queue", body).json(fmt.Sprintf(`{"itemId":"$uuid","position":%d,"queueLength":%d}`, position, length))[0]
 }
 
-// dequeue takes an item and demands which it is.
-func (o *object) dequeue(path, item string, remaining int) (id, waited string) {
+// dequeue removes the first item and checks its value.
+func (o *objectClient) dequeue(path, item string, remaining int) (id, waited string) {
 	o.t.Helper()
 	s := o.get("/queue/" + path).json(fmt.Sprintf(`{"item":%s,"itemId":"$uuid","waitTime":$n,"remainingItems":%d}`, item, remaining))
 	return s[0], s[1]
@@ -170,7 +171,7 @@ func (o *object) dequeue(path, item string, remaining int) (id, waited string) {
 
 const emptyQueue = `{"item":null,"empty":true}`
 
-func queueOrder(o *object) {
+func queueOrder(o *objectClient) {
 	o.get("/queue/q").json(emptyQueue)
 	id := o.enqueue("q", `"a"`, "", 0, 1)
 	o.enqueue("q", `"b"`, "0", 1, 2)
@@ -196,7 +197,7 @@ func queueOrder(o *object) {
 	o.dequeue("other", `"x"`, 0)
 }
 
-func queueItems(o *object) {
+func queueItems(o *objectClient) {
 	items := []string{`null`, `0`, `false`, `""`, `{}`, `[]`, `{"b":1.50,"a":12345678901234567890}`, `"<\u0041\ud800>"`, `-0`}
 	for i, item := range items {
 		o.enqueue("q", item, "", i, i+1)
@@ -206,7 +207,7 @@ func queueItems(o *object) {
 	}
 }
 
-func queueNames(o *object) {
+func queueNames(o *objectClient) {
 	names := map[string]string{"a": "a", "a/b": "a%2Fb", "a b": "a%20b", "ü": "%C3%BC", "%": "%25", "..": ".."}
 	for name := range names {
 		o.enqueue(name, fmt.Sprintf("%q", name), "", 0, 1)
@@ -216,12 +217,12 @@ func queueNames(o *object) {
 		o.get("/queue/" + escaped).json(emptyQueue)
 	}
 	o.get("/queue/").json(emptyQueue)
-	o.post("/queue", `{"queueName":`+repeat(3000)+`,"item":1}`).text(http.StatusBadRequest, "Queue name and item required")
+	o.post("/queue", `{"queueName":`+jsonString(3000)+`,"item":1}`).text(http.StatusBadRequest, "Queue name and item required")
 	o.get("/queue/" + strings.Repeat("x", 3000)).json(emptyQueue)
 }
 
-func queueRefusals(o *object) {
-	o.refusesBadJSON(http.MethodPost, "/queue")
+func queueInvalidInput(o *objectClient) {
+	o.rejectsBadJSON(http.MethodPost, "/queue")
 	for _, body := range []string{
 		`{}`, `[]`, `{"queueName":"q"}`, `{"item":1}`, `{"queueName":"","item":1}`, `{"queueName":1,"item":1}`, `{"queueName":null,"item":1}`,
 		`{"queueName":"q","item":1,"priority":null}`, `{"queueName":"q","item":1,"priority":"1"}`, `{"queueName":"q","item":1,"priority":1e400}`,
@@ -233,7 +234,7 @@ func queueRefusals(o *object) {
 	o.notFound("GET /queue", "DELETE /queue/q", "POST /queue/q", "GET /queues/q")
 }
 
-func queueLong(o *object) {
+func queueLong(o *objectClient) {
 	const items = 60
 	for i := range items {
 		ahead := 0
@@ -250,7 +251,7 @@ func queueLong(o *object) {
 	o.get("/queue/q").json(emptyQueue)
 }
 
-func queueRestart(o *object) {
+func queueRestart(o *objectClient) {
 	o.enqueue("q", `"a"`, "", 0, 1)
 	o.enqueue("q", `"b"`, "2", 0, 2)
 	o.restart()
@@ -262,7 +263,7 @@ func queueRestart(o *object) {
 	o.get("/queue/q").json(emptyQueue)
 }
 
-func queueWaiting(o *object) {
+func queueWaiting(o *objectClient) {
 	o.enqueue("q", `"a"`, "", 0, 1)
 	o.elapse(90 * time.Minute)
 	_, waited := o.dequeue("q", `"a"`, 0)

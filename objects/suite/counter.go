@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-func counterCases() []script {
-	return []script{
+func counterCases() []classCase {
+	return []classCase{
 		{"counts", counterCounts},
 		{"any method", counterMethods},
 		{"parallel increments", counterParallel},
@@ -17,7 +17,7 @@ func counterCases() []script {
 	}
 }
 
-func counterCounts(o *object) {
+func counterCounts(o *objectClient) {
 	o.get("/get").json(`{"value":0}`)
 	o.post("/increment", "").json(`{"value":1}`)
 	o.post("/increment", "").json(`{"value":2}`)
@@ -25,10 +25,10 @@ func counterCounts(o *object) {
 	o.post("/reset", "").json(`{"value":0}`)
 	o.get("/get").json(`{"value":0}`)
 	o.post("/increment?by=5", "").json(`{"value":1}`)
-	o.post("/increment", "a body that nobody reads").json(`{"value":2}`)
+	o.post("/increment", "an unread body").json(`{"value":2}`)
 }
 
-func counterMethods(o *object) {
+func counterMethods(o *objectClient) {
 	for i, method := range []string{"GET", "POST", "PUT", "PATCH", "DELETE"} {
 		o.call(method, "/increment", "").json(fmt.Sprintf(`{"value":%d}`, i+1))
 		o.call(method, "/get", "").json(fmt.Sprintf(`{"value":%d}`, i+1))
@@ -37,7 +37,7 @@ func counterMethods(o *object) {
 	o.notFound("GET /", "GET /Get", "POST /increment/", "GET /get/x", "GET //get", "GET /%67et", "PUT /value")
 }
 
-func counterParallel(o *object) {
+func counterParallel(o *objectClient) {
 	const calls = 100
 	var mu sync.Mutex
 	seen := make(map[string]int)
@@ -56,20 +56,20 @@ func counterParallel(o *object) {
 	wg.Wait()
 	for n := 1; n <= calls; n++ {
 		if got := seen[fmt.Sprintf(`{"value":%d}`, n)]; got != 1 {
-			o.t.Errorf("value %d was given %d times, want once", n, got)
+			o.t.Errorf("value %d was returned %d times, want once", n, got)
 		}
 	}
 	o.get("/get").json(fmt.Sprintf(`{"value":%d}`, calls))
 }
 
-func counterRestart(o *object) {
+func counterRestart(o *objectClient) {
 	o.post("/increment", "").json(`{"value":1}`)
 	o.restart()
 	o.post("/increment", "").json(`{"value":2}`)
 	o.get("/get").json(`{"value":2}`)
 }
 
-func counterEviction(o *object) {
+func counterEviction(o *objectClient) {
 	o.post("/increment", "").json(`{"value":1}`)
 	o.elapse(time.Hour)
 	o.post("/increment", "").json(`{"value":2}`)

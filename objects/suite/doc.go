@@ -1,11 +1,11 @@
-// Package suite tests the seven classes from outside, over HTTP and WebSockets,
-// as any client meets them: every route, status, content type, body, message and
-// order of messages, and the timers. It knows no package of the project, so it
-// can be pointed at one node in a test, at a cluster in a synctest bubble, or at
-// real processes: a [Target] says where.
+// Package suite is the conformance suite of the built-in classes. It is not a stable API.
+//
+// The suite checks routes, responses, socket messages and expiry over HTTP and WebSockets. It
+// imports no other package of this module, so a [Target] can be a single node, a simulated cluster
+// or real processes, with classes in Go or TypeScript.
 //
 //	suite.Run(t, suite.Target{URL: func() string { return server.URL }})
 //
-// A bubble admits no subtests. There a harness runs each of [Cases] in a bubble
-// of its own.
+// A synctest bubble does not allow subtests. To use virtual time, run each of [Cases] in its own
+// bubble.
 package suite

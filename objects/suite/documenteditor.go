@@ -11,16 +11,16 @@ import (
 	"unicode/utf16"
 )
 
-func documentEditorCases() []script {
-	return []script{
+func documentEditorCases() []classCase {
+	return []classCase{
 		{"operations over HTTP", documentHTTP},
 		{"sockets", documentSockets},
 		{"collaborators", documentCollaborators},
 		{"acknowledgement", documentAck},
-		{"operations made at the same time", documentConcurrent},
-		{"an operation around what others wrote", documentParts},
+		{"concurrent operations", documentConcurrent},
+		{"delete around a concurrent insert", documentParts},
 		{"UTF-16", documentUTF16},
-		{"operations that are refused", documentRefusals},
+		{"invalid operations", documentInvalidInput},
 		{"operations that are too old", documentTooOld},
 		{"all clients converge", documentConverge},
 		{"size", documentSize},
@@ -41,27 +41,27 @@ func replaceOp(position, length int, content string, version int) string {
 	return fmt.Sprintf(`{"type":"replace","position":%d,"length":%d,"content":%q,"version":%d}`, position, length, content, version)
 }
 
-// document demands text and version.
-func (o *object) document(content string, version int) {
+// document checks the text and version.
+func (o *objectClient) document(content string, version int) {
 	o.t.Helper()
 	o.get("/document").json(fmt.Sprintf(`{"content":%q,"version":%d}`, content, version))
 }
 
-// operate posts an operation and demands what was applied.
-func (o *object) operate(operation, applied string, version int) {
+// operate posts an operation and checks how it was transformed.
+func (o *objectClient) operate(operation, applied string, version int) {
 	o.t.Helper()
 	o.post("/operations", operation).json(fmt.Sprintf(`{"operation":%s,"version":%d}`, applied, version))
 }
 
 const caret = `"cursor":{"line":0,"column":0},"selection":null`
 
-// enter opens a socket and demands what a new collaborator gets; others are the
-// members of the list for those who were there before.
-func (o *object) enter(content string, version int, others ...string) (*socket, string) {
+// joinDocument opens a socket and checks its first messages. others are the expected list entries
+// of the existing collaborators.
+func (o *objectClient) joinDocument(content string, version int, others ...string) (*socket, string) {
 	o.t.Helper()
 	s := o.dial()
-	id := s.gets(fmt.Sprintf(`{"type":"document_state","document":{"content":%q,"version":%d},"collaboratorId":"$uuid"}`, content, version))[0]
-	s.gets(present(append(others, member(id, caret))...))
+	id := s.expect(fmt.Sprintf(`{"type":"document_state","document":{"content":%q,"version":%d},"collaboratorId":"$uuid"}`, content, version))[0]
+	s.expect(collaboratorList(append(others, member(id, caret))...))
 	return s, id
 }
 
@@ -72,17 +72,17 @@ func member(id, rest string) string {
 	return fmt.Sprintf(`{"id":%q,%s}`, id, rest)
 }
 
-func present(members ...string) string {
+func collaboratorList(members ...string) string {
 	return `{"type":"collaborators","collaborators":[` + strings.Join(members, ",") + `]}`
 }
 
-func told(operation string, version int) string {
+func operationBroadcast(operation string, version int) string {
 	return fmt.Sprintf(`{"type":"operation","operation":%s,"version":%d}`, operation, version)
 }
 
 func send(operation string) string { return `{"type":"operation","operation":` + operation + `}` }
 
-func documentHTTP(o *object) {
+func documentHTTP(o *objectClient) {
 	o.document("", 0)
 	o.operate(insertOp(0, "hello <world>", 0), insertOp(0, "hello <world>", 0), 1)
 	o.operate(replaceOp(0, 5, "bye", 1), replaceOp(0, 5, "bye", 1), 2)
@@ -93,60 +93,60 @@ func documentHTTP(o *object) {
 	o.notFound("GET /", "POST /document", "GET /operations", "PUT /operations", "GET /document/")
 }
 
-func documentSockets(o *object) {
-	ann, a := o.enter("", 0)
-	bob, b := o.enter("", 0, member(a, caret))
-	ann.gets(present(member(a, caret), member(b, caret)))
+func documentSockets(o *objectClient) {
+	ann, a := o.joinDocument("", 0)
+	bob, b := o.joinDocument("", 0, member(a, caret))
+	ann.expect(collaboratorList(member(a, caret), member(b, caret)))
 	ann.send(send(insertOp(0, "hi", 0)))
-	bob.gets(told(insertOp(0, "hi", 0), 1))
+	bob.expect(operationBroadcast(insertOp(0, "hi", 0), 1))
 	bob.send(send(`{"version":1,"by":"bob", "content":"!","position":2,"type":"insert","n":1.0}`))
-	ann.gets(told(`{"version":1,"by":"bob","content":"!","position":2,"type":"insert","n":1.0}`, 2))
-	ann.idle()
-	bob.idle()
+	ann.expect(operationBroadcast(`{"version":1,"by":"bob","content":"!","position":2,"type":"insert","n":1.0}`, 2))
+	ann.expectIdle()
+	bob.expectIdle()
 	o.operate(deleteOp(0, 1, 2), deleteOp(0, 1, 2), 3)
-	ann.gets(told(deleteOp(0, 1, 2), 3))
-	bob.gets(told(deleteOp(0, 1, 2), 3))
+	ann.expect(operationBroadcast(deleteOp(0, 1, 2), 3))
+	bob.expect(operationBroadcast(deleteOp(0, 1, 2), 3))
 	o.document("i!", 3)
 }
 
-func documentCollaborators(o *object) {
-	ann, a := o.enter("", 0)
-	bob, b := o.enter("", 0, member(a, caret))
-	ann.gets(present(member(a, caret), member(b, caret)))
+func documentCollaborators(o *objectClient) {
+	ann, a := o.joinDocument("", 0)
+	bob, b := o.joinDocument("", 0, member(a, caret))
+	ann.expect(collaboratorList(member(a, caret), member(b, caret)))
 	ann.send(`{"type":"cursor","cursor":{"line":3,"column":1.0},"selection":[1,2]}`)
 	moved := `"cursor":{"line":3,"column":1.0},"selection":[1,2]`
-	bob.gets(`{"type":"cursor_update","collaboratorId":"` + a + `",` + moved + `}`)
+	bob.expect(`{"type":"cursor_update","collaboratorId":"` + a + `",` + moved + `}`)
 	bob.send(`{"type":"cursor"}`)
-	ann.gets(`{"type":"cursor_update","collaboratorId":"` + b + `"}`)
-	ann.refuses("Invalid message format", `{"type":"cursor","cursor":`+repeat(20_000)+`}`)
-	bob.idle()
+	ann.expect(`{"type":"cursor_update","collaboratorId":"` + b + `"}`)
+	ann.rejects("Invalid message format", `{"type":"cursor","cursor":`+jsonString(20_000)+`}`)
+	bob.expectIdle()
 
-	eve, e := o.enter("", 0, member(a, moved), member(b, ""))
+	eve, e := o.joinDocument("", 0, member(a, moved), member(b, ""))
 	for _, s := range []*socket{ann, bob} {
-		s.gets(present(member(a, moved), member(b, ""), member(e, caret)))
+		s.expect(collaboratorList(member(a, moved), member(b, ""), member(e, caret)))
 	}
 	bob.close()
-	ann.gets(present(member(a, moved), member(e, caret)))
-	eve.gets(present(member(a, moved), member(e, caret)))
+	ann.expect(collaboratorList(member(a, moved), member(e, caret)))
+	eve.expect(collaboratorList(member(a, moved), member(e, caret)))
 	ann.drop()
-	eve.gets(present(member(e, caret)))
-	eve.refusesNonsense()
+	eve.expect(collaboratorList(member(e, caret)))
+	eve.rejectsMalformed()
 }
 
-func documentAck(o *object) {
-	ann, _ := o.enter("", 0)
+func documentAck(o *objectClient) {
+	ann, _ := o.joinDocument("", 0)
 	ann.send(`{"type":"operation","id":"x<1>","operation":` + insertOp(0, "abc", 0) + `}`)
-	ann.gets(`{"type":"ack","id":"x<1>","version":1,"operation":` + insertOp(0, "abc", 0) + `}`)
+	ann.expect(`{"type":"ack","id":"x<1>","version":1,"operation":` + insertOp(0, "abc", 0) + `}`)
 	o.operate(insertOp(0, "__", 1), insertOp(0, "__", 1), 2)
-	ann.gets(told(insertOp(0, "__", 1), 2))
+	ann.expect(operationBroadcast(insertOp(0, "__", 1), 2))
 	ann.send(`{"operation":` + deleteOp(1, 1, 1) + `,"id":7.0,"type":"operation"}`)
-	ann.gets(`{"type":"ack","id":7.0,"version":3,"operation":` + deleteOp(3, 1, 1) + `}`)
+	ann.expect(`{"type":"ack","id":7.0,"version":3,"operation":` + deleteOp(3, 1, 1) + `}`)
 	o.document("__ac", 3)
 }
 
-func documentConcurrent(o *object) {
+func documentConcurrent(o *objectClient) {
 	tests := []struct {
-		text, earlier, later, applied, want string // operations of version %d
+		text, earlier, later, applied, want string // version -1 stands for the current version
 	}{
 		{"ab", insertOp(1, "X", -1), insertOp(1, "Y", -1), insertOp(2, "Y", -1), "aXYb"},
 		{"abc", insertOp(0, "X", -1), deleteOp(1, 1, -1), deleteOp(2, 1, -1), "Xac"},
@@ -174,19 +174,19 @@ func documentConcurrent(o *object) {
 	}
 }
 
-func documentParts(o *object) {
+func documentParts(o *objectClient) {
 	o.operate(insertOp(0, "abcdef", 0), insertOp(0, "abcdef", 0), 1)
 	o.operate(insertOp(3, "XY", 1), insertOp(3, "XY", 1), 2)
 	o.operate(deleteOp(1, 4, 1), `{"type":"replace","position":1,"length":6,"version":1,"content":"XY",`+
 		`"parts":[{"position":1,"length":2,"content":""},{"position":5,"length":2,"content":""}]}`, 3)
 	o.document("aXYf", 3)
-	// Another that was made at version 1 sees what is left.
+	// A third operation on version 1 is transformed against both.
 	o.operate(replaceOp(2, 4, "Z", 1), `{"type":"replace","position":1,"length":3,"content":"ZXY","version":1,`+
 		`"parts":[{"position":1,"length":0,"content":"Z"},{"position":3,"length":1,"content":""}]}`, 4)
 	o.document("aZXY", 4)
 }
 
-func documentUTF16(o *object) {
+func documentUTF16(o *objectClient) {
 	o.operate(insertOp(0, "a😀b", 0), insertOp(0, "a😀b", 0), 1)
 	o.operate(insertOp(3, "é", 1), insertOp(3, "é", 1), 2)
 	for _, bad := range []string{
@@ -205,9 +205,9 @@ func documentUTF16(o *object) {
 	o.document("aéb", 5)
 }
 
-func documentRefusals(o *object) {
-	o.refusesBadJSON(http.MethodPost, "/operations")
-	ann, _ := o.enter("", 0)
+func documentInvalidInput(o *objectClient) {
+	o.rejectsBadJSON(http.MethodPost, "/operations")
+	ann, _ := o.joinDocument("", 0)
 	ann.send(send(insertOp(0, "abc", 0)))
 	bad := []string{
 		`{}`, `[]`, `5`, `{"type":"insert"}`, `{"type":"insert","position":0,"content":"x"}`, `{"type":"insert","content":"x","version":1}`,
@@ -223,30 +223,30 @@ func documentRefusals(o *object) {
 	}
 	for _, operation := range bad {
 		o.post("/operations", operation).text(http.StatusBadRequest, "Invalid request")
-		ann.refuses("Invalid message format", send(operation))
-		ann.refuses("Invalid message format", `{"type":"operation","id":1,"operation":`+operation+`}`)
+		ann.rejects("Invalid message format", send(operation))
+		ann.rejects("Invalid message format", `{"type":"operation","id":1,"operation":`+operation+`}`)
 	}
-	ann.refuses("Invalid message format", `{"type":"operation"}`, `{"type":"operation","operation":null}`)
+	ann.rejects("Invalid message format", `{"type":"operation"}`, `{"type":"operation","operation":null}`)
 	o.document("abc", 1)
 }
 
-func documentTooOld(o *object) {
+func documentTooOld(o *objectClient) {
 	const versions = 1002
-	ann, _ := o.enter("", 0)
+	ann, _ := o.joinDocument("", 0)
 	for version := range versions {
 		ann.send(`{"type":"operation","id":1,"operation":` + insertOp(0, "x", version) + `}`)
-		ann.gets(fmt.Sprintf(`{"type":"ack","id":1,"version":%d,$any}`, version+1))
+		ann.expect(fmt.Sprintf(`{"type":"ack","id":1,"version":%d,$any}`, version+1))
 	}
 	text := "Operation is too old, reload the document"
 	o.post("/operations", insertOp(0, "y", 1)).text(http.StatusBadRequest, text)
-	ann.refuses(text, send(insertOp(0, "y", 0)))
+	ann.rejects(text, send(insertOp(0, "y", 0)))
 	o.operate(insertOp(2, "y", 2), insertOp(1002, "y", 2), versions+1)
 	o.post("/operations", insertOp(0, "y", 2)).text(http.StatusBadRequest, text)
 	o.document(strings.Repeat("x", versions)+"y", versions+1)
 }
 
-// follower is a client that shows only what the server has applied.
-type follower struct {
+// passiveEditor is a client that shows only edits that the server has applied.
+type passiveEditor struct {
 	*socket
 
 	text    []uint16
@@ -254,8 +254,8 @@ type follower struct {
 	waits   bool // for an ack
 }
 
-// hear takes the next message and makes the version that it tells of.
-func (f *follower) hear() {
+// receive applies the next message.
+func (f *passiveEditor) receive() {
 	f.t.Helper()
 	var m struct {
 		Type      string
@@ -287,8 +287,8 @@ func (f *follower) hear() {
 	f.text = slices.Replace(f.text, op.Position, op.Position+op.Length, utf16.Encode([]rune(op.Content))...)
 }
 
-// edit sends an operation for the text that the follower shows.
-func (f *follower) edit(r *rand.Rand, mark string) {
+// edit sends a random operation on the client's current text.
+func (f *passiveEditor) edit(r *rand.Rand, mark string) {
 	f.t.Helper()
 	position := r.IntN(len(f.text) + 1)
 	length := r.IntN(min(len(f.text)-position, 6) + 1)
@@ -303,20 +303,20 @@ func (f *follower) edit(r *rand.Rand, mark string) {
 	f.waits = true
 }
 
-func documentConverge(o *object) {
+func documentConverge(o *objectClient) {
 	r := rand.New(rand.NewPCG(7, 9))
 	o.operate(insertOp(0, "0123456789", 0), insertOp(0, "0123456789", 0), 1)
-	followers := make([]*follower, 4)
+	followers := make([]*passiveEditor, 4)
 	for i := range followers {
 		s := o.dial()
-		s.gets(`{"type":"document_state","document":{"content":"0123456789","version":1},"collaboratorId":"$uuid"}`)
-		followers[i] = &follower{socket: s, text: utf16.Encode([]rune("0123456789")), version: 1}
+		s.expect(`{"type":"document_state","document":{"content":"0123456789","version":1},"collaboratorId":"$uuid"}`)
+		followers[i] = &passiveEditor{socket: s, text: utf16.Encode([]rune("0123456789")), version: 1}
 	}
 	version := 1
 	for round := range 60 {
 		for i, f := range followers {
-			for n := r.IntN(4); n > 0 && f.version < version; n-- { // some know less than others
-				f.hear()
+			for n := r.IntN(4); n > 0 && f.version < version; n-- { // clients lag by different amounts
+				f.receive()
 			}
 			if !f.waits {
 				f.edit(r, fmt.Sprintf("%c%d", 'a'+i, round%10))
@@ -324,7 +324,7 @@ func documentConverge(o *object) {
 		}
 		for _, f := range followers {
 			for f.waits {
-				f.hear()
+				f.receive()
 			}
 			version = max(version, f.version)
 		}
@@ -332,7 +332,7 @@ func documentConverge(o *object) {
 	last := o.get("/document").json(`{"content":"$any","version":$n}`)
 	for i, f := range followers {
 		for f.version < int(number(o.t, last[1])) {
-			f.hear()
+			f.receive()
 		}
 		if got := string(utf16.Decode(f.text)); got != last[0] {
 			o.t.Errorf("client %d has %q, the document is %q", i, got, last[0])
@@ -343,19 +343,19 @@ func documentConverge(o *object) {
 	}
 }
 
-func documentSize(o *object) {
+func documentSize(o *objectClient) {
 	half := strings.Repeat("x", 256<<10)
 	o.post("/operations", insertOp(0, half, 0)).json(`{"operation":$any,"version":1}`)
 	o.post("/operations", insertOp(0, half, 1)).json(`{"operation":$any,"version":2}`)
 	o.post("/operations", insertOp(0, "x", 2)).text(http.StatusBadRequest, "Invalid request")
 	o.operate(replaceOp(0, 1, "y", 2), replaceOp(0, 1, "y", 2), 3)
 	ann := o.dial()
-	ann.gets(`{"type":"document_state","document":{"content":"$text","version":3},"collaboratorId":"$uuid"}`)
-	ann.gets(`{"type":"collaborators",$any}`)
-	ann.refuses("Invalid message format", send(insertOp(0, strings.Repeat("x", 3<<20), 3)))
+	ann.expect(`{"type":"document_state","document":{"content":"$text","version":3},"collaboratorId":"$uuid"}`)
+	ann.expect(`{"type":"collaborators",$any}`)
+	ann.rejects("Invalid message format", send(insertOp(0, strings.Repeat("x", 3<<20), 3)))
 }
 
-func documentRestart(o *object) {
+func documentRestart(o *objectClient) {
 	for version := range 130 {
 		o.post("/operations", insertOp(version, "é", version)).json(`{"operation":$any,"version":$n}`)
 	}
@@ -368,19 +368,19 @@ func documentRestart(o *object) {
 	o.document("x"+text[:250]+"y"+text[250:], 132)
 }
 
-func documentHibernation(o *object) {
-	ann, a := o.enter("", 0)
-	bob, b := o.enter("", 0, member(a, caret))
-	ann.gets(present(member(a, caret), member(b, caret)))
+func documentHibernation(o *objectClient) {
+	ann, a := o.joinDocument("", 0)
+	bob, b := o.joinDocument("", 0, member(a, caret))
+	ann.expect(collaboratorList(member(a, caret), member(b, caret)))
 	ann.send(`{"type":"cursor","cursor":5}`)
-	bob.gets(`{"type":"cursor_update","collaboratorId":"` + a + `","cursor":5}`)
+	bob.expect(`{"type":"cursor_update","collaboratorId":"` + a + `","cursor":5}`)
 	ann.send(send(insertOp(0, "hi", 0)))
-	bob.gets(told(insertOp(0, "hi", 0), 1))
+	bob.expect(operationBroadcast(insertOp(0, "hi", 0), 1))
 	o.elapse(3 * time.Hour)
 	bob.send(send(insertOp(0, "x", 1)))
-	ann.gets(told(insertOp(0, "x", 1), 2))
+	ann.expect(operationBroadcast(insertOp(0, "x", 1), 2))
 	o.elapse(3 * time.Hour)
 	bob.close()
-	ann.gets(present(member(a, `"cursor":5`)))
+	ann.expect(collaboratorList(member(a, `"cursor":5`)))
 	o.document("xhi", 2)
 }

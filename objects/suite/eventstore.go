@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-func eventStoreCases() []script {
-	return []script{
+func eventStoreCases() []classCase {
+	return []classCase{
 		{"appending", eventAppend},
 		{"expected version", eventConcurrency},
-		{"events come back as given", eventData},
+		{"events are preserved", eventData},
 		{"reading a range", eventRange},
 		{"projections", eventProjections},
-		{"events that a projection cannot take", eventRefusals},
+		{"invalid events", eventInvalidInput},
 		{"paths", eventPaths},
 		{"activity log", eventActivities},
 		{"snapshots", eventSnapshots},
@@ -24,14 +24,14 @@ func eventStoreCases() []script {
 	}
 }
 
-// emit appends an event and demands its version.
-func (o *object) emit(kind, data string, version int) []string {
+// appendEvent appends an event and checks its version.
+func (o *objectClient) appendEvent(kind, data string, version int) []string {
 	o.t.Helper()
 	return o.post("/events", fmt.Sprintf(`{"eventType":%q,"data":%s}`, kind, data)).json(
 		fmt.Sprintf(`{"eventId":"$uuid","version":%d,"timestamp":$ms}`, version))
 }
 
-// stored is an event in a list; fields is what was given, in the order of the list.
+// stored returns the pattern of a listed event. fields holds its type and data.
 func stored(fields string, version int) string {
 	return fmt.Sprintf(`{"id":"$uuid",%s"version":%d,"timestamp":$ms,"metadata":{"correlationId":"$uuid","causationId":null}}`, fields,
 		version)
@@ -45,10 +45,10 @@ func projected(name, data string, version int) string {
 	return fmt.Sprintf(`{"projection":%q,"data":%s,"lastEventVersion":%d,"updatedAt":$ms}`, name, data, version)
 }
 
-func eventAppend(o *object) {
+func eventAppend(o *objectClient) {
 	o.get("/events").json(listed(0))
-	made := o.emit("Noted", `{"a":1}`, 1)
-	o.emit("Noted", `{"a":2}`, 2)
+	made := o.appendEvent("Noted", `{"a":1}`, 1)
+	o.appendEvent("Noted", `{"a":2}`, 2)
 	got := o.get("/events").json(listed(2, stored(`"type":"Noted","data":{"a":1},`, 1), stored(`"type":"Noted","data":{"a":2},`, 2)))
 	if got[0] != made[0] || got[1] != made[1] {
 		o.t.Errorf("event 1 has id and time %v, want %v", got[:2], made)
@@ -58,7 +58,7 @@ func eventAppend(o *object) {
 	}
 }
 
-func eventConcurrency(o *object) {
+func eventConcurrency(o *objectClient) {
 	appended := `{"eventId":"$uuid","version":%d,"timestamp":$ms}`
 	for _, body := range []string{`{"expectedVersion":1}`, `{"expectedVersion":-1}`, `{"expectedVersion":0.5}`} {
 		o.post("/events", body).text(http.StatusConflict, "Concurrency conflict")
@@ -74,7 +74,7 @@ func eventConcurrency(o *object) {
 	o.get("/events").json(listed(4, stored("", 1), stored("", 2), stored("", 3), stored("", 4)))
 }
 
-func eventData(o *object) {
+func eventData(o *objectClient) {
 	tests := []struct{ given, want string }{
 		{`{"eventType":"A","data":{"b":1.50,"a":12345678901234567890}}`, `"type":"A","data":{"b":1.50,"a":12345678901234567890},`},
 		{`{"data":"<x>\u0041\ud800","eventType":"\u0041<"}`, `"type":"\u0041<","data":"<x>\u0041\ud800",`},
@@ -90,16 +90,16 @@ func eventData(o *object) {
 	}
 }
 
-func eventRange(o *object) {
+func eventRange(o *objectClient) {
 	var all []string
 	for i := range 70 {
 		kind := []string{"A", "B"}[i%2]
-		o.emit(kind, fmt.Sprint(i), i+1)
+		o.appendEvent(kind, fmt.Sprint(i), i+1)
 		all = append(all, stored(fmt.Sprintf(`"type":%q,"data":%d,`, kind, i), i+1))
 	}
 	tests := []struct {
 		query    string
-		from, to int // of all
+		from, to int // indexes into all
 	}{
 		{"", 0, 70},
 		{"?from=", 0, 70},
@@ -126,20 +126,20 @@ func eventRange(o *object) {
 	o.get("/events?type=a").json(listed(70))
 }
 
-func eventProjections(o *object) {
+func eventProjections(o *objectClient) {
 	names := []string{"user_summary", "order_totals", "activity_log"}
 	for _, name := range names {
 		o.get("/projection/" + name).json(projected(name, `{}`, 0))
 	}
-	o.emit("Noted", `1`, 1)
+	o.appendEvent("Noted", `1`, 1)
 	o.get("/projection/user_summary").json(projected("user_summary", `{}`, 1))
 	o.get("/projection/order_totals").json(projected("order_totals", `{"daily":{},"monthly":{}}`, 1))
-	made := o.emit("UserCreated", `{"userId":"u1","email":"<a@b>","name":"ignored"}`, 2)
-	o.emit("UserCreated", `{"userId":2,"email":"c@d"}`, 3)
-	o.emit("OrderCompleted", `{"userId":"u1","total":0.1}`, 4)
-	o.emit("OrderCompleted", `{"userId":"u1","total":0.2}`, 5)
-	o.emit("OrderCompleted", `{"userId":"2","total":-1e2}`, 6)
-	last := o.emit("OrderCompleted", `{"userId":"nobody","total":1e21}`, 7)
+	made := o.appendEvent("UserCreated", `{"userId":"u1","email":"<a@b>","name":"ignored"}`, 2)
+	o.appendEvent("UserCreated", `{"userId":2,"email":"c@d"}`, 3)
+	o.appendEvent("OrderCompleted", `{"userId":"u1","total":0.1}`, 4)
+	o.appendEvent("OrderCompleted", `{"userId":"u1","total":0.2}`, 5)
+	o.appendEvent("OrderCompleted", `{"userId":"2","total":-1e2}`, 6)
+	last := o.appendEvent("OrderCompleted", `{"userId":"nobody","total":1e21}`, 7)
 	user := `{"userId":"u1","email":"<a@b>","createdAt":` + made[1] + `,"orderCount":2,"totalSpent":0.30000000000000004}`
 	second := `{"userId":2,"email":"c@d","createdAt":$ms,"orderCount":1,"totalSpent":-100}`
 	got := o.get("/projection/user_summary").json(projected("user_summary", `{"2":`+second+`,"u1":`+user+`}`, 7))
@@ -150,20 +150,20 @@ func eventProjections(o *object) {
 	totals := `{"count":4,"total":1e+21}`
 	o.get("/projection/order_totals").json(projected("order_totals",
 		`{"daily":{"`+day.Format(time.DateOnly)+`":`+totals+`},"monthly":{"`+day.Format("2006-01")+`":`+totals+`}}`, 7))
-	o.emit("UserDeleted", `{"userId":"u1"}`, 8)
-	o.emit("OrderCompleted", `{"userId":"u1","total":5}`, 9)
+	o.appendEvent("UserDeleted", `{"userId":"u1"}`, 8)
+	o.appendEvent("OrderCompleted", `{"userId":"u1","total":5}`, 9)
 	o.get("/projection/user_summary/more").json(projected("user_summary", `{"2":`+second+`}`, 9))
 }
 
-func eventRefusals(o *object) {
-	o.refusesBadJSON(http.MethodPost, "/events")
-	o.emit("UserCreated", `{"userId":"u1","email":"a@b"}`, 1)
-	o.emit("OrderCompleted", `{"userId":"u1","total":1e308}`, 2)
+func eventInvalidInput(o *objectClient) {
+	o.rejectsBadJSON(http.MethodPost, "/events")
+	o.appendEvent("UserCreated", `{"userId":"u1","email":"a@b"}`, 1)
+	o.appendEvent("OrderCompleted", `{"userId":"u1","total":1e308}`, 2)
 	for _, body := range []string{
 		`{"eventType":1}`, `{"eventType":null}`, `{"eventType":["UserCreated"]}`,
 		`{"eventType":"UserCreated"}`, `{"eventType":"UserCreated","data":null}`, `{"eventType":"UserCreated","data":"u1"}`,
 		`{"eventType":"UserCreated","data":{"userId":{},"email":"a"}}`, `{"eventType":"UserCreated","data":{"userId":"u","email":[]}}`,
-		`{"eventType":"UserCreated","data":{"userId":` + repeat(3000) + `}}`,
+		`{"eventType":"UserCreated","data":{"userId":` + jsonString(3000) + `}}`,
 		`{"eventType":"OrderCompleted","data":{"userId":"u1"}}`, `{"eventType":"OrderCompleted","data":{"userId":"u1","total":"5"}}`,
 		`{"eventType":"OrderCompleted","data":{"userId":"u1","total":null}}`,
 		`{"eventType":"OrderCompleted","data":{"userId":"u1","total":1e308}}`,
@@ -173,12 +173,12 @@ func eventRefusals(o *object) {
 		o.post("/events", body).text(http.StatusBadRequest, "Invalid request")
 	}
 	o.get("/events").json(`{"events":[$any],"totalEvents":2,"currentVersion":2}`)
-	o.emit("OrderCompleted", `{"total":1}`, 3)
+	o.appendEvent("OrderCompleted", `{"total":1}`, 3)
 	o.get("/projection/user_summary").json(projected("user_summary",
 		`{"u1":{"userId":"u1","email":"a@b","createdAt":$ms,"orderCount":1,"totalSpent":1e+308}}`, 3))
 }
 
-func eventPaths(o *object) {
+func eventPaths(o *objectClient) {
 	o.notFound("GET /", "PUT /events", "DELETE /events", "GET /events/", "GET /events/1", "POST /projection/user_summary",
 		"GET /snapshot", "GET /projection")
 	for _, name := range []string{"", "users", "user%5Fsummary"} {
@@ -186,7 +186,7 @@ func eventPaths(o *object) {
 	}
 }
 
-func eventActivities(o *object) {
+func eventActivities(o *objectClient) {
 	tests := []struct{ kind, data, summary string }{
 		{"UserCreated", `{"userId":"u1","email":"a@b"}`, "User a@b created"},
 		{"UserCreated", `{"userId":"u2"}`, "User undefined created"},
@@ -199,7 +199,7 @@ func eventActivities(o *object) {
 	}
 	var entries []string
 	for i, test := range tests {
-		made := o.emit(test.kind, test.data, i+1)
+		made := o.appendEvent(test.kind, test.data, i+1)
 		entries = append(entries, fmt.Sprintf(`{"eventId":%q,"type":%q,"timestamp":%s,"summary":%q}`, made[0], test.kind, made[1], test.summary))
 	}
 	o.post("/events", `{}`).json(`{"eventId":"$uuid","version":9,"timestamp":$ms}`)
@@ -207,49 +207,49 @@ func eventActivities(o *object) {
 	o.get("/projection/activity_log").json(projected("activity_log", `{"activities":[`+strings.Join(entries, ",")+`]}`, 9))
 
 	for i := len(entries); i < 1003; i++ {
-		o.emit("More", `1`, i+1)
+		o.appendEvent("More", `1`, i+1)
 	}
 	o.get("/events").json(`{"events":[$any],"totalEvents":1003,"currentVersion":1003}`)
 	log := o.get("/projection/activity_log").body
 	if got := strings.Count(log, `"eventId"`); got != 1000 || strings.Contains(log, "a@b") || !strings.Contains(log, `"User 7 deleted"`) {
-		o.t.Errorf("after 1,003 events the activity log has %d entries and begins %s", got, short(log))
+		o.t.Errorf("after 1,003 events the activity log has %d entries and begins %s", got, abbreviate(log))
 	}
 }
 
-func eventSnapshots(o *object) {
-	o.refusesBadJSON(http.MethodPost, "/snapshot")
+func eventSnapshots(o *objectClient) {
+	o.rejectsBadJSON(http.MethodPost, "/snapshot")
 	for _, body := range []string{`{}`, `{"projectionName":"users"}`, `{"projectionName":5}`} {
 		o.post("/snapshot", body).text(http.StatusNotFound, "Projection not found")
 	}
 	o.post("/snapshot", `{"projectionName":"user_summary"}`).json(`{"snapshotCreated":true,"version":0}`)
-	o.emit("Noted", `1`, 1)
+	o.appendEvent("Noted", `1`, 1)
 	for _, name := range []string{"user_summary", "order_totals", "activity_log"} {
 		o.post("/snapshot", fmt.Sprintf(`{"projectionName":%q}`, name)).json(`{"snapshotCreated":true,"version":1}`)
 	}
-	o.emit("Noted", `1`, 2)
+	o.appendEvent("Noted", `1`, 2)
 	o.get("/events").json(`{"events":[$any],"totalEvents":2,"currentVersion":2}`)
 }
 
-func eventRestart(o *object) {
-	made := o.emit("Noted", `{"a":1}`, 1)
+func eventRestart(o *objectClient) {
+	made := o.appendEvent("Noted", `{"a":1}`, 1)
 	o.restart()
 	o.get("/events").json(listed(1, strings.Replace(stored(`"type":"Noted","data":{"a":1},`, 1), "$uuid", made[0], 1)))
-	o.emit("Noted", `{"a":2}`, 2)
+	o.appendEvent("Noted", `{"a":2}`, 2)
 	o.post("/events", `{"expectedVersion":1}`).text(http.StatusConflict, "Concurrency conflict")
 }
 
-// eventTotals makes snapshots at different versions and demands that a restart
-// counts nothing twice and forgets nothing.
-func eventTotals(o *object) {
+// eventTotals takes snapshots at different versions and checks that each event is counted exactly
+// once after a restart.
+func eventTotals(o *objectClient) {
 	version := 0
 	emit := func(kind, data string) string {
 		version++
-		return o.emit(kind, data, version)[1]
+		return o.appendEvent(kind, data, version)[1]
 	}
 	emit("UserCreated", `{"userId":"u1","email":"a@b"}`)
 	emit("UserCreated", `{"userId":"u2","email":"c@d"}`)
 	orders := 0
-	for i := range 120 { // more than fit into one snapshot
+	for i := range 120 { // enough to trigger an automatic snapshot
 		orders++
 		emit("OrderCompleted", `{"userId":"u1","total":2}`)
 		switch i {
@@ -281,12 +281,12 @@ func eventTotals(o *object) {
 	check()
 }
 
-func eventEviction(o *object) {
-	o.emit("UserCreated", `{"userId":"u1","email":"a@b"}`, 1)
+func eventEviction(o *objectClient) {
+	o.appendEvent("UserCreated", `{"userId":"u1","email":"a@b"}`, 1)
 	o.elapse(time.Hour)
-	o.emit("OrderCompleted", `{"userId":"u1","total":3}`, 2)
+	o.appendEvent("OrderCompleted", `{"userId":"u1","total":3}`, 2)
 	o.elapse(25 * time.Hour) // another day, perhaps another month
-	o.emit("OrderCompleted", `{"userId":"u1","total":4}`, 3)
+	o.appendEvent("OrderCompleted", `{"userId":"u1","total":4}`, 3)
 	totals := o.get("/projection/order_totals").json(projected("order_totals",
 		`{"daily":{"$text":{"count":1,"total":3},"$text":{"count":1,"total":4}},"monthly":{"$text":{$any}}}`, 3))
 	if months := totals[3]; months != `"count":2,"total":7` && !strings.Contains(months, `:{"count":1,"total":4`) {

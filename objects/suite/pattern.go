@@ -7,16 +7,16 @@ import (
 	"testing"
 )
 
-// match demands that a text is the pattern, byte by byte. In a pattern stand
+// match fails the test unless got equals pattern byte for byte, apart from these placeholders:
 //
 //	$uuid  a random UUID
-//	$ms    a time in milliseconds
-//	$n     a number that is not negative
-//	$text  any characters but quotes
+//	$ms    a time in Unix milliseconds
+//	$n     a non-negative integer
+//	$text  any characters except quotes
 //	$hex   hexadecimal digits
 //	$any   anything
 //
-// The values at these places are the result, in their order.
+// It returns the values of the placeholders in order.
 func match(t *testing.T, what, got, pattern string) []string {
 	t.Helper()
 	expression := strings.NewReplacer(
@@ -29,12 +29,12 @@ func match(t *testing.T, what, got, pattern string) []string {
 	).Replace(regexp.QuoteMeta(pattern))
 	found := regexp.MustCompile(`(?s)\A` + expression + `\z`).FindStringSubmatch(got)
 	if found == nil {
-		t.Fatalf("%s\n got %s\nwant %s", what, short(got), short(pattern))
+		t.Fatalf("%s\n got %s\nwant %s", what, abbreviate(got), abbreviate(pattern))
 	}
 	return found[1:]
 }
 
-// number returns a matched number.
+// number parses the value of a placeholder.
 func number(t *testing.T, text string) int64 {
 	t.Helper()
 	n, err := strconv.ParseInt(text, 10, 64)

@@ -12,9 +12,8 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// maxUnread is how many messages a case may leave unread. Without that room the
-// server would take a case that looks at one socket after the other for a slow
-// reader.
+// maxUnread is the number of messages buffered per socket. Without a buffer, the server would treat
+// a case that reads its sockets one at a time as a slow consumer.
 const maxUnread = 4096
 
 // socket is the client's end of a WebSocket.
@@ -22,16 +21,15 @@ type socket struct {
 	t        *testing.T
 	conn     *websocket.Conn
 	messages chan string   // closed when the connection ends
-	end      chan struct{} // closed to let the reader go
+	end      chan struct{} // closed to stop the reader
 	once     sync.Once
 	wg       sync.WaitGroup
 }
 
-// upgrade asks for a WebSocket. If the answer is another the socket is nil, and
-// status and body tell which.
-func (o *object) upgrade() (s *socket, status int, body string) {
+// upgrade opens a WebSocket. If the server rejects the handshake, s is nil.
+func (o *objectClient) upgrade() (s *socket, status int, body string) {
 	o.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
 	dialer := websocket.Dialer{NetDialContext: o.target.Dial}
 	conn, resp, err := dialer.DialContext(ctx, "ws"+strings.TrimPrefix(o.target.URL(), "http")+o.path+"/", nil)
@@ -42,7 +40,7 @@ func (o *object) upgrade() (s *socket, status int, body string) {
 	if err != nil {
 		data, err := io.ReadAll(resp.Body)
 		if err != nil {
-			o.t.Fatalf("read the answer to a handshake: %v", err)
+			o.t.Fatalf("read the handshake response: %v", err)
 		}
 		return nil, resp.StatusCode, string(data)
 	}
@@ -53,16 +51,16 @@ func (o *object) upgrade() (s *socket, status int, body string) {
 }
 
 // dial opens a WebSocket.
-func (o *object) dial() *socket {
+func (o *objectClient) dial() *socket {
 	o.t.Helper()
 	s, status, body := o.upgrade()
 	if s == nil {
-		o.t.Fatalf("open a socket = %d %s, want 101", status, short(body))
+		o.t.Fatalf("open a socket = %d %s, want 101", status, abbreviate(body))
 	}
 	return s
 }
 
-// read passes messages on. It also makes the connection answer pings.
+// read buffers incoming messages. Reading also makes the connection respond to pings.
 func (s *socket) read() {
 	defer close(s.messages)
 	for {
@@ -91,19 +89,18 @@ func (s *socket) drop() {
 	s.wg.Wait()
 }
 
-// close ends the connection by the protocol.
+// close performs the closing handshake.
 func (s *socket) close() {
 	s.t.Helper()
 	message := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "bye")
-	if err := s.conn.WriteControl(websocket.CloseMessage, message, time.Now().Add(patience)); err != nil {
+	if err := s.conn.WriteControl(websocket.CloseMessage, message, time.Now().Add(stepTimeout)); err != nil {
 		s.t.Fatalf("close a socket: %v", err)
 	}
-	for range s.messages { // until the server has answered the Close frame
+	for range s.messages { // wait for the server's Close frame
 	}
 	s.drop()
 }
 
-// send sends a text message.
 func (s *socket) send(message string) {
 	s.t.Helper()
 	s.sendKind(websocket.TextMessage, message)
@@ -112,14 +109,13 @@ func (s *socket) send(message string) {
 func (s *socket) sendKind(kind int, message string) {
 	s.t.Helper()
 	if err := s.conn.WriteMessage(kind, []byte(message)); err != nil {
-		s.t.Fatalf("send %s: %v", short(message), err)
+		s.t.Fatalf("send %s: %v", abbreviate(message), err)
 	}
 }
 
-// next returns the next message.
 func (s *socket) next() string {
 	s.t.Helper()
-	late := time.NewTimer(patience)
+	late := time.NewTimer(stepTimeout)
 	defer late.Stop()
 	select {
 	case message, ok := <-s.messages:
@@ -128,57 +124,56 @@ func (s *socket) next() string {
 		}
 		return message
 	case <-late.C:
-		s.t.Fatal("no message came")
+		s.t.Fatal("timed out waiting for a message")
 	}
 	return ""
 }
 
-// gets demands that the next message matches a pattern.
-func (s *socket) gets(pattern string) []string {
+// expect checks that the next message matches pattern.
+func (s *socket) expect(pattern string) []string {
 	s.t.Helper()
 	return match(s.t, "message", s.next(), pattern)
 }
 
-// idle demands that no message is on its way: the answer to a ping comes next,
-// and messages keep their order.
-func (s *socket) idle() {
+// expectIdle checks that no message is pending. Messages are ordered, so the reply to a ping must
+// come next.
+func (s *socket) expectIdle() {
 	s.t.Helper()
 	s.send(`{"type":"ping"}`)
-	s.gets(`{"type":"pong"$any}`)
+	s.expect(`{"type":"pong"$any}`)
 }
 
-// refuses demands that messages are answered by an error, and by nothing else.
-func (s *socket) refuses(text string, messages ...string) {
+// rejects checks that each message gets an error reply and nothing else.
+func (s *socket) rejects(text string, messages ...string) {
 	s.t.Helper()
 	for _, message := range messages {
 		s.send(message)
 		if got, want := s.next(), `{"type":"error","message":"`+text+`"}`; got != want {
-			s.t.Fatalf("answer to %s\n got %s\nwant %s", short(message), short(got), want)
+			s.t.Fatalf("reply to %s\n got %s\nwant %s", abbreviate(message), abbreviate(got), want)
 		}
 	}
-	s.idle()
+	s.expectIdle()
 }
 
-// ignores demands that messages are answered by nothing.
+// ignores checks that the messages get no reply.
 func (s *socket) ignores(messages ...string) {
 	s.t.Helper()
 	for _, message := range messages {
 		s.send(message)
 	}
-	s.idle()
+	s.expectIdle()
 }
 
-// notJSON are messages that no class with sockets can use.
+// notJSON returns malformed messages.
 func notJSON() []string {
 	return []string{"", "hello", "{", `{"type":"ping"}x`, "null"}
 }
 
-// refusesNonsense demands that messages which are no JSON are refused, and that
-// unknown types are ignored.
-func (s *socket) refusesNonsense() {
+// rejectsMalformed checks that malformed messages are rejected and unknown types are ignored.
+func (s *socket) rejectsMalformed() {
 	s.t.Helper()
-	s.refuses("Invalid message format", notJSON()...)
+	s.rejects("Invalid message format", notJSON()...)
 	s.sendKind(websocket.BinaryMessage, `{"type":"ping"}`)
-	s.gets(`{"type":"error","message":"Invalid message format"}`)
+	s.expect(`{"type":"error","message":"Invalid message format"}`)
 	s.ignores(`{}`, `{"type":"unknown"}`, `{"type":1}`, `{"type":null}`, `5`, `"ping"`, `[]`, `{"Type":"ping"}`)
 }

@@ -8,27 +8,25 @@ import (
 	"time"
 )
 
-// Target is what is tested. Every case uses objects of its own, with random
-// names, so a target may be used again, and by several at the same time.
+// Target is the system under test. Each case uses an object with a random name, so cases can share
+// a target, even concurrently.
 type Target struct {
-	// URL returns the base URL of a node, such as http://127.0.0.1:8080. It may give
-	// another node each time it is called.
+	// URL returns the base URL of a node, such as http://127.0.0.1:8080. Each call may return a
+	// different node.
 	URL func() string
 
-	// Dial connects to the host of a URL. nil is the machine's own network.
+	// Dial connects to a node. If it is nil, the real network is used.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	// Elapse lets time pass; in a bubble it sleeps. With nil the cases that wait
-	// for hours are skipped.
+	// Elapse advances time. If it is nil, cases that depend on time are skipped.
 	Elapse func(d time.Duration)
 
-	// Restart stops all nodes and starts them again on their data, and returns
-	// when they answer. With nil the cases that need it are skipped.
+	// Restart restarts all nodes with their data and waits until they are ready. If it is nil,
+	// cases that need a restart are skipped.
 	Restart func()
 
-	// Unsteady says that owners may change while the cases run, as they do on a
-	// machine whose processes do not get their turn in time. A call that was refused
-	// because no node owned the object is then made again, as clients should.
+	// RetryNotOwner retries requests that are rejected with not_owner. Set it if ownership may
+	// change during the run, as it can on an overloaded machine.
 	Unsteady bool
 }
 
@@ -59,18 +57,18 @@ func Cases() []Case {
 	)
 }
 
-// script is what a case does with an object that nobody has used before.
-type script struct {
+// classCase is a case that runs on a new object.
+type classCase struct {
 	name string
-	run  func(o *object)
+	run  func(o *objectClient)
 }
 
-func class(name string, scripts []script) []Case {
+func class(name string, scripts []classCase) []Case {
 	cases := make([]Case, len(scripts))
 	for i, s := range scripts {
 		cases[i] = Case{name + "/" + s.name, func(t *testing.T, target Target) {
 			t.Helper()
-			s.run(newObject(t, target, name))
+			s.run(newObjectClient(t, target, name))
 		}}
 	}
 	return cases

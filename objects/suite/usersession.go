@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-func userSessionCases() []script {
-	return []script{
-		{"life of a session", sessionLife},
-		{"data comes back as given", sessionData},
-		{"refusals", sessionRefusals},
+func userSessionCases() []classCase {
+	return []classCase{
+		{"session lifecycle", sessionLifecycle},
+		{"data is preserved", sessionData},
+		{"invalid input", sessionInvalidInput},
 		{"restart", sessionRestart},
 		{"expiry", sessionExpiry},
 		{"reading is activity", sessionActivity},
@@ -18,7 +18,7 @@ func userSessionCases() []script {
 
 const newSession = `{"id":"$uuid","userId":"u1","data":{},"createdAt":$ms,"lastActivity":$ms}`
 
-func sessionLife(o *object) {
+func sessionLifecycle(o *objectClient) {
 	s := o.post("/session", `{"userId":"u1"}`).json(newSession)
 	id, created := s[0], number(o.t, s[1])
 	if s[2] != s[1] {
@@ -37,7 +37,7 @@ func sessionLife(o *object) {
 	o.delete("/session/"+id, "").text(http.StatusNotFound, "Session not found")
 }
 
-func sessionData(o *object) {
+func sessionData(o *objectClient) {
 	tests := []struct{ given, want string }{
 		{`{}`, `"data":{}`},
 		{`{"userId":"u"}`, `"userId":"u","data":{}`},
@@ -62,18 +62,18 @@ func sessionData(o *object) {
 	}
 }
 
-func sessionRefusals(o *object) {
-	o.refusesBadJSON(http.MethodPost, "/session")
+func sessionInvalidInput(o *objectClient) {
+	o.rejectsBadJSON(http.MethodPost, "/session")
 	o.notFound("GET /", "GET /session", "PUT /session", "POST /session/", "POST /session/x", "PATCH /session/x", "GET /sessions")
-	for _, id := range []string{"", "x", "00000000-0000-4000-8000-000000000000", "%2e", repeat(3000)[1:2990]} {
+	for _, id := range []string{"", "x", "00000000-0000-4000-8000-000000000000", "%2e", jsonString(3000)[1:2990]} {
 		o.get("/session/"+id).text(http.StatusNotFound, "Session not found")
 		o.delete("/session/"+id, "").text(http.StatusNotFound, "Session not found")
 	}
-	o.post("/session", `{"data":`+repeat(tooLarge)+`}`).failure(http.StatusRequestEntityTooLarge, "body_too_large")
-	o.post("/session", `{"data":`+repeat(1<<20)+`}`).json(`{"id":"$uuid","data":"$text","createdAt":$ms,"lastActivity":$ms}`)
+	o.post("/session", `{"data":`+jsonString(tooLarge)+`}`).failure(http.StatusRequestEntityTooLarge, "body_too_large")
+	o.post("/session", `{"data":`+jsonString(1<<20)+`}`).json(`{"id":"$uuid","data":"$text","createdAt":$ms,"lastActivity":$ms}`)
 }
 
-func sessionRestart(o *object) {
+func sessionRestart(o *objectClient) {
 	s := o.post("/session", `{"userId":"u1"}`).json(newSession)
 	gone := o.post("/session", `{"userId":"u1"}`).json(newSession)[0]
 	o.delete("/session/"+gone, "").json(`{"deleted":true}`)
@@ -84,7 +84,7 @@ func sessionRestart(o *object) {
 	o.get("/session/"+gone).text(http.StatusNotFound, "Session not found")
 }
 
-func sessionExpiry(o *object) {
+func sessionExpiry(o *objectClient) {
 	first := o.post("/session", `{"userId":"u1"}`).json(newSession)[0]
 	o.elapse(time.Hour)
 	second := o.post("/session", `{"userId":"u1"}`).json(newSession)[0]
@@ -98,7 +98,7 @@ func sessionExpiry(o *object) {
 	o.get("/session/"+second).text(http.StatusNotFound, "Session not found")
 }
 
-func sessionActivity(o *object) {
+func sessionActivity(o *objectClient) {
 	read := o.post("/session", `{"userId":"u1"}`).json(newSession)[0]
 	left := o.post("/session", `{"userId":"u1"}`).json(newSession)[0]
 	for range 2 {
