@@ -11,22 +11,19 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-// appliedPath, in the data directory, has the newest table by which
-// this node has acted.
+// savedTablePath holds the newest table that this node has acted on.
 //
-// After a start the library applies nothing before a leader says how much is
-// committed, and then everything since the last snapshot once more. Acting on what
-// there is by then could found a shard's group a second time, whose first replica
-// this node has long thrown away. So a table is written down before the node acts on
-// it, and the node never acts on an older one; and it can start while the
-// control group has no leader at all.
+// After a restart, raft applies nothing until a leader reports the commit index, and then replays
+// the log from the last snapshot. Acting on an intermediate table could bootstrap a shard a second
+// time, after its founding replica was deleted. A node therefore saves each table before acting on
+// it and never acts on an older one. The saved table also lets it start without a control leader.
 const appliedPath = datadir.ControlDir + "/table.json"
 
-// documentsPath, in the data directory, has the documents of that table or a later one. They
-// are apart because the table may change hundreds of times a second.
+// savedMetadataPath holds the metadata of the saved table or of a later one. It is a separate file
+// because the table can change hundreds of times per second.
 const documentsPath = datadir.ControlDir + "/documents.json"
 
-// recall returns the table by which an earlier start has acted, or nil.
+// loadTable returns the saved table, or nil.
 func recall(d *datadir.Dir) (*table.Table, error) {
 	data, err := d.Read(appliedPath)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -62,7 +59,7 @@ func recallDocuments(d *datadir.Dir) (documents table.Documents, err error) {
 	return documents, nil
 }
 
-// StoreTable writes down, durably, by which table this node is about to act.
+// SaveTable durably saves t without its metadata. Call it before acting on t.
 func StoreTable(d *datadir.Dir, t *table.Table) error {
 	placed := *t
 	placed.Documents = table.Documents{}
@@ -71,19 +68,19 @@ func StoreTable(d *datadir.Dir, t *table.Table) error {
 		return err
 	}
 	if err := d.Replace(appliedPath, data); err != nil {
-		return fmt.Errorf("cluster: store the table: %w", err)
+		return fmt.Errorf("cluster: save cluster table: %w", err)
 	}
 	return nil
 }
 
-// StoreDocuments writes down the documents of a table by which this node is about to act.
+// SaveMetadata durably saves a table's metadata. Call it before SaveTable.
 func StoreDocuments(d *datadir.Dir, documents table.Documents) error {
 	data, err := json.Marshal(documents)
 	if err == nil {
 		err = d.Replace(documentsPath, data)
 	}
 	if err != nil {
-		return fmt.Errorf("cluster: store the documents: %w", err)
+		return fmt.Errorf("cluster: save metadata: %w", err)
 	}
 	return nil
 }

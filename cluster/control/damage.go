@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-// readThrough reads everything of the control group that its replica will read,
-// so that damage shows here and not on a goroutine of the library's.
+// verifyLog decodes the whole log, so that corruption surfaces here instead of as a panic on one of
+// raft's goroutines.
 func readThrough(store Store) error {
 	first, err := store.FirstIndex()
 	if err != nil {
@@ -26,7 +26,7 @@ func readThrough(store Store) error {
 			return fmt.Errorf("cluster: read entry %d of the control group: %w: %w", i, codec.ErrCorrupt, err)
 		}
 		if l.Index != i {
-			return fmt.Errorf("cluster: read entry %d of the control group: it says %d: %w", i, l.Index, codec.ErrCorrupt)
+			return fmt.Errorf("cluster: read entry %d of the control group: found index %d: %w", i, l.Index, codec.ErrCorrupt)
 		}
 		switch l.Type {
 		case raft.LogCommand:
@@ -34,7 +34,7 @@ func readThrough(store Store) error {
 				return fmt.Errorf("cluster: read entry %d of the control group: %w", i, err)
 			}
 		case raft.LogConfiguration:
-			raft.DecodeConfiguration(l.Data) // panics on damage
+			raft.DecodeConfiguration(l.Data) // panics on corruption
 		default:
 		}
 	}

@@ -11,9 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// marks returns the nodes whose state in the table has to change: those that are gone for
-// too long, if others can take their replicas; those that are back; and those that have
-// nothing left to leave.
+// planNodeStates returns the due state changes: to Gone after the grace period if enough nodes
+// remain, back to In on return, and to Left once a leaving node holds nothing.
 func marks(t *table.Table, alive map[string]bool, gone map[string]time.Time, now time.Time, grace time.Duration) (all []table.Mark) {
 	in := len(t.Members())
 	for _, name := range slices.Sorted(maps.Keys(t.Nodes)) {
@@ -35,7 +34,7 @@ func marks(t *table.Table, alive map[string]bool, gone map[string]time.Time, now
 	return all
 }
 
-// spread returns the shards that other nodes than now shall hold.
+// planPlacement returns the shards whose wanted nodes should change.
 func spread(t *table.Table) *table.Place {
 	now := t.Wanted()
 	c := &table.Place{}
@@ -52,8 +51,8 @@ func spread(t *table.Table) *table.Place {
 	return c
 }
 
-// raised returns the command that raises the feature level to what every node of the table
-// has said that it reads, or nil if that is no more than now.
+// planFeatureLevel returns a command that raises the feature level to the highest that all members
+// support, or nil if the cluster is already there.
 func raised(t *table.Table, levels map[string]int) *table.Raise {
 	c := &table.Raise{Level: table.NewestFeatureLevel}
 	for name, node := range t.Nodes {
@@ -67,9 +66,9 @@ func raised(t *table.Table, levels map[string]int) *table.Raise {
 	return c
 }
 
-// tidy compares the replicas that the table has of a shard with those of its group, before
-// its next step. drops are the numbers of those that are out of the group for good; waiting
-// is that of the one that the step is to add, if it has one already.
+// diffReplicas compares a shard's replicas in the table with its Raft configuration. drops lists
+// the replica numbers to delete from the table. waiting is the number already assigned to the
+// replica that step adds, or 0.
 func (k *knowledge) tidy(shard table.Shard, r group.Report, step placement.Step, gone func(table.Replica) bool) (drops []uint64,
 	waiting uint64, err error,
 ) {
@@ -81,7 +80,7 @@ func (k *knowledge) tidy(shard table.Shard, r group.Report, step placement.Step,
 		present := slices.ContainsFunc(r.Replicas, func(have raftlib.ReplicaReport) bool { return have.ID == id.ServerID() })
 		switch {
 		case present && k.lost[replica.Number] && step.Kind != placement.StepLost:
-			drops = append(drops, replica.Number) // its node shall make room for the next one
+			drops = append(drops, replica.Number) // frees its node for a replacement
 		case present:
 		case k.fresh[replica.Number] && step.Kind == placement.StepAddNonvoter && string(step.Node) == replica.Node && !gone(replica):
 			waiting = replica.Number

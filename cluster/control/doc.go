@@ -1,7 +1,7 @@
-// Package control is the control group of a cluster: the Raft group of all nodes that keeps
-// the table of what they must agree on (package table), and the Steward, which its leader
-// runs to bring nodes, replicas and shards to what the table wants.
+// Package control is the cluster's control plane. [Group] is the Raft group of all nodes that
+// replicates the cluster table (package table). [Rebalancer] runs on its leader and moves replicas
+// and shard ownership toward the wanted placement.
 //
-// Nothing here grants ownership: if every guess were wrong, shards would be in the wrong
-// places and slow to move, and no acknowledged write would be lost. DESIGN.md tells why.
+// The control plane never grants ownership. Wrong information about liveness or placement can
+// misplace a shard but cannot lose an acknowledged write. See DESIGN.md.
 package control

@@ -7,8 +7,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-// Documents returns what this node knows of the cluster's documents, and a channel that is
-// closed when they change.
+// Metadata returns the local copy of the metadata and a channel that is closed at the next change.
 func (g *Group) Documents() (documents table.Documents, changed <-chan struct{}) {
 	g.fsm.mu.Lock()
 	changed = g.fsm.news
@@ -16,8 +15,7 @@ func (g *Group) Documents() (documents table.Documents, changed <-chan struct{})
 	return g.Table().Documents, changed
 }
 
-// Write changes a document, if this node leads the control group. It may be asked again
-// if nobody knows whether it was done.
+// WriteMetadata writes a metadata entry or redirects to the leader. It is idempotent.
 func (g *Group) Write(q table.Write) Answer {
 	leader, mine := g.Leader()
 	if !mine {
@@ -31,7 +29,7 @@ func (g *Group) Write(q table.Write) Answer {
 	}
 	t := g.Table()
 	if t.FeatureLevel < table.DocumentLevel {
-		return Answer{Refused: fmt.Sprintf("the cluster writes feature level %d, and documents need %d: upgrade all nodes first",
+		return Answer{Refused: fmt.Sprintf("the cluster is at feature level %d, and metadata needs level %d: upgrade all nodes first",
 			t.FeatureLevel, table.DocumentLevel)}
 	}
 	if reason := q.Refusal(t); reason != "" {

@@ -15,25 +15,23 @@ import (
 
 var _ raft.ConfigurationStore = (*fsm)(nil)
 
-// fsm is the raft.FSM of the control group: a thin shell around the table,
-// in which it also notes the group's own configuration.
+// fsm applies the control group's commands and configuration changes to the table.
 type fsm struct {
-	// fatal does not return. A node that does not understand the table cannot
-	// say which replicas it should hold, so it ends.
+	// fatal does not return. A node that cannot read the table does not know which replicas to
+	// hold.
 	fatal func(error)
 	node  string
-	level int // the newest feature level that this node can read
-	// opened makes failures fatal; until then Open asks for them.
+	level int // highest feature level that this node supports
+	// opened makes errors fatal. Earlier errors are returned by Open.
 	opened  atomic.Bool
 	changed func() // called after each change of the table; must not block
 
 	mu     sync.Mutex // guards the following fields
 	table  *table.Table
-	reason error         // why an entry before opened could not be applied
-	news   chan struct{} // closed when the documents are others
+	reason error         // errors from before opened was set
+	news   chan struct{} // closed and replaced when the metadata changes
 }
 
-// failed returns the reason why the table is not known.
 func (f *fsm) failed() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -49,7 +47,7 @@ func (f *fsm) fail(err error) {
 	f.reason = errors.Join(f.reason, err)
 }
 
-// Apply implements raft.FSM. It answers why the command changed nothing.
+// Apply implements raft.FSM. It returns the reason for a rejection, or "".
 func (f *fsm) Apply(l *raft.Log) any {
 	f.mu.Lock()
 	next := *f.table
@@ -65,8 +63,7 @@ func (f *fsm) Apply(l *raft.Log) any {
 	return reason
 }
 
-// take makes a table the present one. A node that cannot read what the others write
-// from then on must not go on.
+// publish makes t the current table. It fails the node if t's feature level is unsupported.
 func (f *fsm) take(t *table.Table) {
 	f.mu.Lock()
 	if t.Documents.Revision != f.table.Documents.Revision {
@@ -94,7 +91,7 @@ func (f *fsm) StoreConfiguration(index uint64, c raft.Configuration) {
 	f.mu.Unlock()
 }
 
-// current returns the table, which nobody changes any more.
+// current returns the current table, which is immutable.
 func (f *fsm) current() *table.Table {
 	f.mu.Lock()
 	defer f.mu.Unlock()

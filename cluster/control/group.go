@@ -21,73 +21,68 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 )
 
-// leaderRetry is the pause before the control group is asked again while it has
-// no leader.
 const leaderRetry = 10 * time.Millisecond
 
-// trailing is how many entries stay behind a snapshot, for followers that
-// are a little behind.
+// trailingLogs is the number of entries retained after a snapshot for lagging followers.
 const trailing = 1024
 
-// patience is for how many heartbeat time-outs a starting node waits for a
-// leader of the control group, if it can do without.
+// leaderWaitHeartbeats is how many heartbeat timeouts a restarting node waits for a control leader
+// before it starts from its saved table.
 const patience = 10
 
-// lonelyPatience is how many times as long it waits while it meets nobody.
+// isolatedWaitFactor extends that wait while the node sees no peer.
 const lonelyPatience = 4
 
-// commitTime is how soon an idle follower learns that the table has changed.
+// commitTimeout is how soon an idle follower learns of a commit.
 const commitTime = 200 * time.Millisecond
 
-// A node that waits for its cluster says so after firstReport, since most wait for no more than
-// a moment, and then every reportPeriod.
+// A waiting node logs the reason after waitLogDelay and then every waitLogInterval.
 const (
 	firstReport  = time.Second
 	reportPeriod = 5 * time.Second
 )
 
-// ErrDecommissioned means that the cluster has let this node go for good.
+// ErrDecommissioned means that this node was permanently removed from the cluster.
 var ErrDecommissioned = errors.New("cluster: the node was decommissioned")
 
-// errTableRefused means that a command changed nothing, and says why.
-var errTableRefused = errors.New("cluster: change the table: refused")
+var errTableRefused = errors.New("cluster: table update rejected")
 
 // Group is this node's replica of the control group.
 type Group struct {
 	raft  *raftlib.Raft
 	fsm   *fsm
 	me    replica.ID
-	acted *table.Table  // the newest table by which an earlier start has acted; may be nil
-	port  *raftnet.Port // nil: the node is alone
-	close func() error  // of the store, if it is the node's own
+	acted *table.Table  // table saved by an earlier run, or nil
+	port  *raftnet.Port // nil on a standalone node
+	close func() error  // closes the store if Open created it
 
-	newest atomic.Bool // the cluster's feature level is this node's
+	newest atomic.Bool // the cluster has reached this node's feature level
 }
 
-// Config says which replica of the control group to open, and in which directory.
+// Config configures the local replica of the control group.
 type Config struct {
 	Dir       *datadir.Dir
 	FS        vfs.FS
-	Store     Store // outlives the replica; nil: files in Dir
+	Store     Store // not closed by the group; defaults to files in Dir
 	Me        replica.ID
 	Transport raft.Transport
-	Timeout   time.Duration // of heartbeats
-	// Founds says that this replica begins the group, if the directory is new. The cluster
-	// gets so many shards then, and the node is in that zone.
+	Timeout   time.Duration // heartbeat timeout
+	// Bootstrap makes a new replica form a cluster with the given number of Shards and this node in
+	// Zone.
 	Founds bool
 	Shards int
 	Zone   string
 
-	FeatureLevel int                       // the newest that this node can read
+	FeatureLevel int                       // highest level that this node supports
 	Changed      func()                    // called when the table has changed; must not block
-	Met          func() bool               // reports whether gossip has found another living node of the cluster; nil: there are none
-	Missing      func(*table.Table) string // what the node waits for, in words; nil with Met
+	Met          func() bool               // nil on a standalone node
+	Missing      func(*table.Table) string // explains a wait in the log; may be nil
 	Log          *slog.Logger
 	Fatal        func(error) // see cluster.Config
 }
 
-// Open starts the replica and returns when it knows the table. A
-// directory that has a cluster never forms one.
+// Open starts the replica and returns once the table is known. A directory that already belongs to
+// a cluster never forms a new one.
 func Open(ctx context.Context, cfg Config) (*Group, error) {
 	dir := cfg.Dir
 	log := cfg.Log.With("group", "control")
@@ -126,11 +121,11 @@ func Open(ctx context.Context, cfg Config) (*Group, error) {
 
 func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 	conf := raftlib.Config(cfg.Me.ServerID(), cfg.Timeout, 0, log)
-	conf.NoSnapshotRestoreOnStart = false // the table lives nowhere else
+	conf.NoSnapshotRestoreOnStart = false // the FSM is in memory
 	conf.SnapshotInterval = raft.DefaultConfig().SnapshotInterval
 	conf.SnapshotThreshold = raft.DefaultConfig().SnapshotThreshold
 	conf.TrailingLogs = trailing
-	conf.CommitTimeout = max(commitTime, cfg.Timeout/4) // a quarter only in virtual time
+	conf.CommitTimeout = max(commitTime, cfg.Timeout/4) // larger only in tests
 	empty, err := raftlib.IsNew(store, store)
 	if err != nil {
 		return fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
@@ -165,8 +160,8 @@ func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 	return nil
 }
 
-// known waits until there is a table to act by, forms the cluster if there is none
-// yet, and checks that table and directory agree.
+// initTable waits for a usable table, forms the cluster if necessary, and checks the table against
+// the directory's identity.
 func (g *Group) known(ctx context.Context, cfg Config) error {
 	dir := cfg.Dir
 	alone, err := g.settle(ctx, cfg)
@@ -177,7 +172,7 @@ func (g *Group) known(ctx context.Context, cfg Config) error {
 		return err
 	}
 	if alone {
-		cfg.Log.Warn("the control group has no leader: this node starts with what it knew before", "table_index", g.acted.Index)
+		cfg.Log.Warn("control group has no leader; starting from the saved cluster table", "table_index", g.acted.Index)
 	}
 	if !g.Table().Formed() {
 		if err := g.form(cfg); err != nil {
@@ -191,16 +186,16 @@ func (g *Group) known(ctx context.Context, cfg Config) error {
 	node, ok := t.Nodes[dir.Name()]
 	switch {
 	case !ok || node.State == table.Left:
-		return fmt.Errorf("%w: node %q: to let it join again, empty its data directory", ErrDecommissioned, dir.Name())
+		return fmt.Errorf("%w: node %q: to rejoin, empty its data directory", ErrDecommissioned, dir.Name())
 	case node.DirectoryID != dir.Identity().DirectoryID:
-		return fmt.Errorf("cluster: the table knows node %q with directory %q, not %q: %w", dir.Name(), node.DirectoryID,
+		return fmt.Errorf("cluster: the table lists node %q with directory %q, not %q: %w", dir.Name(), node.DirectoryID,
 			dir.Identity().DirectoryID, codec.ErrCorrupt)
 	}
 	g.fsm.opened.Store(true)
-	// Crash window: between the first command and this the directory has a control
-	// group and no cluster ID. The next start finds the table formed and comes here.
+	// A crash after the first command leaves a formed table and no cluster ID in the directory. The
+	// next start resumes here.
 	if dir.Identity().ClusterID == "" {
-		return nil // Open records the ID once the log database exists, too
+		return nil // cluster.Open records the ID
 	}
 	if dir.Identity().ClusterID != t.ClusterID {
 		return fmt.Errorf("cluster: directory of cluster %s has the control group of %s: %w", dir.Identity().ClusterID,
@@ -209,14 +204,12 @@ func (g *Group) known(ctx context.Context, cfg Config) error {
 	return nil
 }
 
-// settle waits until this node leads the group and has applied its log, or
-// follows a leader and knows a table in which it stands. Shards go on without a
-// control leader: a node that has a table of an earlier start does not wait for
-// ever, and alone says that this is the case.
+// awaitLeader waits until this node either leads and has applied its log, or follows a leader and
+// appears in the table. Shards work without a control leader, so a node with a saved table
+// eventually gives up and returns leaderless.
 //
-// While gossip has not found a living node of the cluster it waits longer: a node that
-// is found is asked whether this node still belongs to them. If what it knew last is
-// that it was let go, it never starts by that: it waits until somebody is found.
+// The wait is longer while no peer is visible, because a peer could report that this node was
+// removed. If the saved table shows the node as decommissioned, it never gives up.
 func (g *Group) settle(ctx context.Context, cfg Config) (alone bool, err error) {
 	dir := cfg.Dir
 	usual := patience * cfg.Timeout
@@ -236,7 +229,7 @@ func (g *Group) settle(ctx context.Context, cfg Config) (alone bool, err error) 
 		}
 		if cfg.Missing != nil && !now.Before(report) {
 			report = now.Add(max(reportPeriod, cfg.Timeout))
-			cfg.Log.Warn("this node waits for its cluster", "waits_for", cfg.Missing(g.Table()))
+			cfg.Log.Warn("waiting for the cluster", "waits_for", cfg.Missing(g.Table()))
 		}
 		timer := time.NewTimer(leaderRetry)
 		select {
@@ -250,8 +243,8 @@ func (g *Group) settle(ctx context.Context, cfg Config) (alone bool, err error) 
 	}
 }
 
-// follows reports whether a leader has told what this replica needs to begin. What
-// is newer will come; until then the node does what was right a moment ago.
+// isReadyFollower reports whether this replica has heard from a leader and has a table that lists
+// this node. The table may be slightly stale.
 func (g *Group) follows(dir *datadir.Dir) bool {
 	if _, leader := g.raft.LeaderWithID(); leader == "" || g.raft.CommitIndex() == 0 {
 		return false
@@ -287,7 +280,7 @@ func (g *Group) form(cfg Config) error {
 // barrier waits until all earlier entries are applied. It fails unless this replica is the leader.
 func (g *Group) barrier() error { return g.raft.Wait(g.raft.Barrier(0)) }
 
-// propose puts a command into the group's log and returns when the table has it.
+// propose commits cmd and waits until it is applied locally.
 func (g *Group) propose(cmd table.Command) error {
 	data, err := table.EncodeCommand(cmd)
 	if err != nil {
@@ -295,7 +288,7 @@ func (g *Group) propose(cmd table.Command) error {
 	}
 	future := g.raft.Apply(data, 0)
 	if err := g.raft.Wait(future); err != nil {
-		return fmt.Errorf("cluster: change the table: %w", err)
+		return fmt.Errorf("cluster: update table: %w", err)
 	}
 	if reason, ok := future.Response().(string); !ok || reason != "" {
 		return fmt.Errorf("%w: %v", errTableRefused, future.Response())
@@ -303,7 +296,7 @@ func (g *Group) propose(cmd table.Command) error {
 	return nil
 }
 
-// Leader returns the node that leads the control group, as far as this one knows.
+// Leader returns the known control leader, or "", and whether it is this node.
 func (g *Group) Leader() (node string, mine bool) {
 	_, id := g.raft.LeaderWithID()
 	leader, err := replica.Parse(id)
@@ -322,8 +315,8 @@ func (g *Group) Table() *table.Table {
 	return t
 }
 
-// configuration returns the index of the group's newest committed configuration, and
-// whether there is no newer one on its way.
+// configuration returns the index of the latest committed configuration. committed is false while a
+// change is in flight.
 func (g *Group) configuration() (index uint64, committed bool) {
 	now := g.Table().Configuration
 	return now.Index, slices.Equal(now.Servers, raftlib.StoredServers(g.raft.GetConfiguration().Configuration()))

@@ -9,26 +9,23 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// knowledge is what a control leader has found out beyond the table. The next leader
-// finds it out again.
+// leaderState is the rebalancer's in-memory state for one term. A new leader rebuilds it.
 type knowledge struct {
-	reports // of this look
+	reports // of the current round
 
-	at     group.Look           // the present one
-	alive  map[string]bool      // nodes that gossip sees at this look
-	gone   map[string]time.Time // nodes that are not alive, since when
-	fresh  map[uint64]bool      // numbers of replicas of which no owner has been told yet
-	placed string               // the nodes over which the shards were spread last
+	at     group.Look      // the current round
+	alive  map[string]bool // gossip state in this round
+	gone   map[string]time.Time
+	fresh  map[uint64]bool // numbers of new replicas that no owner has reported yet
+	placed string          // the member list of the last placement
 }
 
-// newKnowledge returns that of a leader who has just been elected in that term.
 func newKnowledge(term uint64) knowledge {
 	return knowledge{
 		at: group.Look{Term: term, Number: 1}, gone: make(map[string]time.Time), fresh: make(map[uint64]bool), reports: newReports(),
 	}
 }
 
-// see notes which nodes of the table are alive now.
 func (k *knowledge) see(t *table.Table, living func(name string, node table.Node) bool, now time.Time) {
 	k.alive = make(map[string]bool, len(t.Nodes))
 	for name, node := range t.Nodes {
@@ -46,29 +43,27 @@ func (k *knowledge) see(t *table.Table, living func(name string, node table.Node
 	}
 }
 
-// Report is what a node says at a look.
+// Report is a node's response in a rebalancer round.
 type Report struct {
-	// Owned are the shards that the node owns, and those that it holds and of which it
-	// knows no leader.
+	// Owned describes the node's replicas that own their shard or know no leader.
 	Owned []group.Report
-	// Lost are the numbers of its replicas that are no good any more, Stopped of those that
-	// wait for an operator and shall get neither vote nor leadership.
+	// Lost lists the numbers of replicas that lost data. Stopped lists replicas that need an
+	// operator and must not be promoted or made leader.
 	Lost    []uint64
 	Stopped []uint64
-	// Draining says that it shall get no leadership any more.
+	// Draining means that the node must not receive leadership.
 	Draining     bool
-	FeatureLevel int // the newest that it can read
+	FeatureLevel int // highest level that the node supports
 }
 
-// Owned is the report of a shard with the node that it is from.
+// ShardReport is the report of one shard together with its sender.
 type Owned struct {
 	Node   string
 	Report group.Report
 }
 
-// Newer reports whether o says more than another report of the same shard: of two who say
-// that they own it the later ownership counts, and of those who know no owner the newest
-// configuration.
+// Newer reports whether o supersedes another report of the same shard. The higher ownership epoch
+// wins, then the higher configuration index.
 func (o Owned) Newer(than Owned) bool {
 	if o.Report.Ownership != than.Report.Ownership {
 		return o.Report.Ownership > than.Report.Ownership
@@ -76,13 +71,13 @@ func (o Owned) Newer(than Owned) bool {
 	return o.Report.Configuration > than.Report.Configuration
 }
 
-// reports is what the nodes have said at one look.
+// roundReports aggregates the reports of one round.
 type reports struct {
 	owned   map[placement.ShardID]Owned
-	lost    map[uint64]bool // numbers of replicas that are no good any more
-	stopped map[uint64]bool // numbers of replicas that take part no more, but are whole
-	willing map[string]bool // nodes that say that they may get a leadership
-	levels  map[string]int  // the newest feature level that each node reads, of those that have said it
+	lost    map[uint64]bool // by replica number
+	stopped map[uint64]bool // by replica number
+	willing map[string]bool // nodes that responded and are not draining
+	levels  map[string]int  // supported feature level by node
 }
 
 func newReports() reports {
@@ -92,7 +87,6 @@ func newReports() reports {
 	}
 }
 
-// add takes what a node has said.
 func (r *reports) add(node string, said Report) {
 	for _, report := range said.Owned {
 		next := Owned{Node: node, Report: report}
@@ -110,16 +104,15 @@ func (r *reports) add(node string, said Report) {
 	}
 }
 
-// group puts the owner's report into the terms of placement. What is on a node that
-// drains, or does not say whether it does, does not count as ready for anything: one
-// that stops is not asked any more once it has left the gossip, and its replicas
-// answer until the end.
+// placementGroup converts a report for placement.Next. A replica does not count as caught up if its
+// node is draining or did not report: a stopping node is not polled once it has left gossip,
+// although its replicas still respond.
 func (r *reports) group(t *table.Table, report group.Report) placement.Group {
 	g := placement.Group{Leader: placement.ReplicaID(report.Leader), Busy: report.Busy}
 	for _, have := range report.Replicas {
 		id, err := replica.Parse(have.ID)
 		if err != nil {
-			continue // no replica of ours
+			continue
 		}
 		g.Replicas = append(g.Replicas, placement.Replica{
 			ID: placement.ReplicaID(have.ID), Node: placement.NodeID(id.Node), Voter: have.Voter,

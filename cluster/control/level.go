@@ -4,20 +4,19 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-// FeatureLevel returns the level of the forms that every node of the cluster can read.
-// It never falls.
+// FeatureLevel returns the highest data format version that all nodes can read. It never decreases.
 func (g *Group) FeatureLevel() int {
 	if g.newest.Load() {
 		return g.fsm.level
 	}
 	level := g.Table().FeatureLevel
 	if level >= g.fsm.level {
-		g.newest.Store(true) // so that it costs nothing but in the middle of an upgrade
+		g.newest.Store(true) // avoids the lock from now on
 	}
 	return level
 }
 
-// RaiseAlone raises it for a node which is a cluster by itself, and has no steward.
+// RaiseLevelStandalone raises the feature level on a standalone node, which has no rebalancer.
 func (g *Group) RaiseAlone(node string, level int) error {
 	t := g.Table()
 	if t.FeatureLevel >= level {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// stepControl brings the control group's configuration one step on.
+// stepControl makes at most one change to the control group's configuration.
 func (s *Steward) stepControl(ctx context.Context) (placement.StepKind, error) {
 	r := s.group.raft
 	replicas := r.Replicas(s.group.me.ServerID(), s.group.port.Follower)
@@ -31,11 +31,11 @@ func (s *Steward) stepControl(ctx context.Context) (placement.StepKind, error) {
 	case placement.StepNone, placement.StepWait:
 		return kind, s.forget(nodes)
 	case placement.StepTransfer:
-		s.log.Info("control group: hand over", "to", id)
+		s.log.Info("transferring control group leadership", "to", id)
 		return kind, s.group.handOver(ctx, id)
 	default:
 	}
-	s.log.Info("control group: change", "step", kind, "replica", id)
+	s.log.Info("changing control group membership", "step", kind, "replica", id)
 	future, err := r.Change(kind, id, index)
 	if err != nil {
 		return kind, err
@@ -46,15 +46,14 @@ func (s *Steward) stepControl(ctx context.Context) (placement.StepKind, error) {
 	return kind, nil
 }
 
-// forget takes nodes out of the table that have left and are out of the control
-// group, too.
+// removeLeftNodes deletes nodes from the table that have left and are out of the control group.
 func (s *Steward) forget(nodes []member) error {
 	for name, node := range s.group.Table().Nodes {
 		present := slices.ContainsFunc(nodes, func(n member) bool { return n.name == name && n.present })
 		if node.State != table.Left || present {
 			continue
 		}
-		s.log.Info("a node has left for good", "node", name)
+		s.log.Info("node decommissioned", "node", name)
 		if err := s.group.propose(table.Command{Forget: &table.Forget{Node: name, DirectoryID: node.DirectoryID}}); err != nil {
 			return err
 		}
@@ -62,7 +61,7 @@ func (s *Steward) forget(nodes []member) error {
 	return nil
 }
 
-// members joins what the table wants with what the group has.
+// members merges the table's nodes with the control group's configuration.
 func members(t *table.Table, replicas []raftlib.ReplicaReport) ([]member, error) {
 	byID := make(map[raft.ServerID]member)
 	for name, node := range t.Nodes {

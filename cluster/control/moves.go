@@ -2,34 +2,33 @@ package control
 
 import "github.com/holdfast-dev/holdfast/placement"
 
-// Moves is what the control leader is doing to bring all shards where they
-// belong. It is empty on other nodes.
+// Progress is the result of the rebalancer's last round. It is zero except on the control leader.
 type Moves struct {
-	// Leading says that this node leads the control group.
+	// Leading reports whether this node is the control leader.
 	Leading bool
-	// Steps are those of the last look, by shard.
+	// Steps lists the current steps in shard order.
 	Steps []Move
-	// Ownerless is how many shards nobody proved to own at the last look.
+	// Ownerless is the number of shards without a proven owner.
 	Ownerless int
-	// Settled says that nothing is to be done.
+	// Settled reports that no work remains.
 	Settled bool
 }
 
-// Move is the step that a shard is at.
+// ShardStep is the current rebalancing step of a shard.
 type Move struct {
 	Shard placement.ShardID
 	Step  placement.StepKind
 	Node  placement.NodeID
 }
 
-// movesOf returns the moves that those steps are, by shard.
+// progressOf summarizes steps, which is indexed by shard.
 func movesOf(steps []placement.Step) Moves {
 	m := Moves{Settled: true}
 	for i, step := range steps {
 		if step.Kind == placement.StepNone {
 			continue
 		}
-		if step.Kind != placement.StepLost { // nothing that this node does will change it
+		if step.Kind != placement.StepLost { // the rebalancer cannot repair a lost shard
 			m.Settled = false
 		}
 		m.Steps = append(m.Steps, Move{Shard: placement.ShardID(i), Step: step.Kind, Node: step.Node})

@@ -14,43 +14,43 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Answer is that of a node to a request for the leader of the control group. Without Refused
-// and Leader the request was carried out.
+// Response is the result of a request for the control leader. The request succeeded if Rejected and
+// Leader are empty.
 type Answer struct {
 	Refused string `json:"refused,omitempty"`
-	// Later says that the refusal is of this moment: it is worth asking again.
+	// Retryable marks the failure as temporary.
 	Later bool `json:"later,omitempty"`
-	// Conflict says that a document has another revision than its writer has seen.
+	// Conflict reports a metadata revision mismatch.
 	Conflict bool `json:"conflict,omitempty"`
-	// Leader is whom to ask instead.
+	// Leader redirects the request to another node.
 	Leader string `json:"leader,omitempty"`
 
 	Joined *Joined `json:"join,omitempty"`
 	Known  *Known  `json:"known,omitempty"`
-	// FeatureLevel is the newest that this node can read, 0 the first; to one that may
-	// not join it is what the cluster writes.
+	// FeatureLevel is the highest level that the responder supports (0 means the first). In a
+	// rejected join it is the cluster's level.
 	FeatureLevel int `json:"feature_level,omitempty"`
 }
 
-// Joined says that the cluster has accepted a node, and what it needs to begin.
+// JoinResponse holds the settings that an accepted node needs to start.
 type Joined struct {
 	ClusterID   string `json:"cluster_id"`
 	HeartbeatMS int64  `json:"heartbeat_ms"`
-	// Control is the number of the node's replica of the control group.
+	// Control is the node's replica number in the control group.
 	Control uint64 `json:"control"`
 }
 
-// Accept makes a node a member of the cluster, or refers it to the leader. It may
-// be asked again and again: the answer to one directory is always the same.
+// Join adds a node to the cluster or redirects to the leader. It is idempotent for each data
+// directory.
 func (g *Group) Accept(q *table.Join, living func(replica.DirectoryID) bool) Answer {
 	leader, mine := g.Leader()
 	if !mine {
 		if leader == "" {
-			return Answer{Refused: "the control group has no leader now"}
+			return Answer{Refused: "the control group has no leader"}
 		}
 		return Answer{Leader: leader}
 	}
-	// What the table says is only sure once everything before is applied.
+	// The table is authoritative only after all earlier entries are applied.
 	if err := g.barrier(); err != nil {
 		return Answer{Refused: err.Error()}
 	}
@@ -65,7 +65,7 @@ func (g *Group) Accept(q *table.Join, living func(replica.DirectoryID) bool) Ans
 	if ok && known.DirectoryID != q.DirectoryID {
 		directory, err := replica.ParseDirectoryID(known.DirectoryID)
 		if err == nil && living(directory) {
-			return Answer{Refused: fmt.Sprintf("a node %q is in the cluster and alive, with directory %s", q.Node, known.DirectoryID)}
+			return Answer{Refused: fmt.Sprintf("a live node named %q is already in the cluster, with directory %s", q.Node, known.DirectoryID)}
 		}
 	}
 	if !ok || known.DirectoryID != q.DirectoryID || known.Zone != q.Zone || known.State != table.In {
@@ -77,21 +77,20 @@ func (g *Group) Accept(q *table.Join, living func(replica.DirectoryID) bool) Ans
 	return Answer{Joined: &Joined{ClusterID: t.ClusterID, HeartbeatMS: t.HeartbeatMS, Control: t.Nodes[q.Node].Control}}
 }
 
-// KnownRequest asks whether the cluster has a node with that directory. A node
-// that was let go gets no word from the control group any more.
+// MembershipRequest asks whether a node is still a member. A removed node has to ask, because the
+// control group no longer replicates to it.
 type KnownRequest struct {
 	Node      string `json:"node"`
 	Directory string `json:"directory"`
 }
 
-// Known is the answer to a KnownRequest.
+// MembershipResponse is the response to a MembershipRequest.
 type Known struct {
 	ClusterID string `json:"cluster_id"`
 	Known     bool   `json:"known"`
 }
 
-// Knows answers whether a node belongs to the cluster, if this node leads the
-// control group.
+// CheckMembership serves a MembershipRequest or redirects to the leader.
 func (g *Group) Knows(q KnownRequest) Answer {
 	leader, mine := g.Leader()
 	if !mine {
@@ -105,7 +104,7 @@ func (g *Group) Knows(q KnownRequest) Answer {
 	return Answer{Known: &Known{ClusterID: t.ClusterID, Known: ok && node.DirectoryID == q.Directory && node.State != table.Left}}
 }
 
-// LetGo marks a node as leaving, or in again, if this node leads the control group.
+// Decommission starts or cancels a node's decommission, or redirects to the leader.
 func (g *Group) LetGo(q LeaveRequest) Answer {
 	leader, mine := g.Leader()
 	if !mine {
@@ -137,7 +136,7 @@ func (g *Group) LetGo(q LeaveRequest) Answer {
 		return Answer{Refused: "no node would be left"}
 	case left < placement.Copies && len(t.Nodes) >= placement.Copies && !q.Force:
 		return Answer{Refused: "with two nodes each shard has one voter, and the loss of one node can stop or lose it: " +
-			"force it if that is meant"}
+			"use force to proceed anyway"}
 	}
 	if err := g.propose(table.Command{Mark: &table.Mark{Node: string(q.Node), DirectoryID: node.DirectoryID, State: state}}); err != nil {
 		return Answer{Refused: err.Error(), Later: !errors.Is(err, errTableRefused)}
@@ -145,14 +144,14 @@ func (g *Group) LetGo(q LeaveRequest) Answer {
 	return Answer{}
 }
 
-// LeaveRequest asks the control leader to decommission a node.
+// DecommissionRequest starts a node's decommission, or cancels it if Undo is set.
 type LeaveRequest struct {
 	Node  placement.NodeID `json:"node"`
 	Force bool             `json:"force,omitempty"`
 	Undo  bool             `json:"undo,omitempty"`
 }
 
-// GiveAway hands the leadership over, if this replica has it and there are others.
+// Resign transfers leadership if this replica is the leader and has peers.
 func (g *Group) GiveAway(ctx context.Context) error {
 	if _, mine := g.Leader(); !mine || len(g.raft.GetConfiguration().Configuration().Servers) < 2 {
 		return nil
@@ -160,7 +159,7 @@ func (g *Group) GiveAway(ctx context.Context) error {
 	return g.handOver(ctx, "")
 }
 
-// handOver transfers the leadership of the control group to the given voter, or to any if to is empty.
+// handOver transfers leadership to the given voter, or to any voter if to is empty.
 func (g *Group) handOver(ctx context.Context, to raft.ServerID) error {
 	timeout := time.Duration(g.Table().HeartbeatMS) * time.Millisecond
 	next, err := raftnet.Succession{Raft: g.raft.Raft, Port: g.port, Me: g.me.ServerID(), Timeout: timeout}.Find(ctx, to)
@@ -168,7 +167,7 @@ func (g *Group) handOver(ctx context.Context, to raft.ServerID) error {
 		err = g.raft.WaitContext(ctx, g.raft.LeadershipTransferToServer(next.ID, next.Address))
 	}
 	if _, mine := g.Leader(); err == nil || !mine {
-		return nil // the next leader's election may come before the answer
+		return nil // the new leader can be elected before the transfer returns
 	}
-	return fmt.Errorf("cluster: hand over the control group: %w", err)
+	return fmt.Errorf("cluster: transfer control group leadership: %w", err)
 }

@@ -16,12 +16,11 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// stepShards brings each shard one step on. The steps of different shards are
-// made at the same time; of one shard the next is chosen only when this one is over.
+// stepShards executes at most one step per shard and waits for all of them.
 func (s *Steward) stepShards(ctx context.Context) (Moves, error) {
 	t := s.group.Table()
 	steps := make([]placement.Step, len(t.Shards))
-	numbers := make(map[placement.ShardID]uint64) // of replicas, for the shards of which a step is to be made
+	numbers := make(map[placement.ShardID]uint64) // shards to step, with the number of a replica to add
 	errs := make([]error, len(t.Shards))
 	ownerless := 0
 	for i := range t.Shards {
@@ -41,7 +40,7 @@ func (s *Steward) stepShards(ctx context.Context) (Moves, error) {
 		}
 		steps[i] = placement.Next(s.known.reports.group(t, o.Report), t.Wanted()[id])
 		if o.Report.Ownership == 0 {
-			continue // nobody is there who could make a step
+			continue // only an owner can execute a step
 		}
 		number, err := s.prepare(t, o.Report, &steps[i])
 		if errs[i] = err; err == nil && steps[i].Kind >= placement.StepAddNonvoter {
@@ -57,8 +56,8 @@ func (s *Steward) stepShards(ctx context.Context) (Moves, error) {
 	return moves, errors.Join(errs...)
 }
 
-// stepAll makes the steps of those shards at the same time. Only who was not deposed
-// when the reports were made may send a step.
+// executeSteps runs the steps concurrently. It first verifies leadership, because a leader that was
+// deposed before it collected the reports must not send steps.
 func (s *Steward) stepAll(ctx context.Context, steps []placement.Step, numbers map[placement.ShardID]uint64, errs []error) error {
 	if len(numbers) == 0 {
 		return nil
@@ -80,9 +79,9 @@ func (s *Steward) stepAll(ctx context.Context, steps []placement.Step, numbers m
 	return nil
 }
 
-// prepare brings the table in step with a group before its next step: replicas
-// that are out of the group are dropped, and one that is to be added gets a number.
-// That replica's node opens it while the owner is told of it.
+// prepareStep updates the table before a step: it drops replicas that have left the group, and
+// assigns a number to a replica that the step adds. That replica's node opens it while the owner
+// adds it.
 func (s *Steward) prepare(t *table.Table, r group.Report, step *placement.Step) (number uint64, err error) {
 	if r.Busy {
 		return 0, nil
@@ -112,8 +111,8 @@ func (s *Steward) prepare(t *table.Table, r group.Report, step *placement.Step) 
 	return s.number(t, r.Shard, step)
 }
 
-// number returns that of a new replica, which the table gives. If the node has left
-// meanwhile the step is to wait.
+// allocateReplica adds a replica to the table and returns its number. If the node is no longer
+// eligible, it changes step to StepWait.
 func (s *Steward) number(t *table.Table, shard placement.ShardID, step *placement.Step) (uint64, error) {
 	node := string(step.Node)
 	if t.Nodes[node].State != table.In {
@@ -134,7 +133,7 @@ func (s *Steward) number(t *table.Table, shard placement.ShardID, step *placemen
 	return added.Number, nil
 }
 
-// step makes one step of a shard through its owner.
+// executeStep asks the shard's owner to execute a step.
 func (s *Steward) step(ctx context.Context, shard placement.ShardID, o Owned, step placement.Step, number uint64) error {
 	t := s.group.Table()
 	c := group.Change{
@@ -148,6 +147,6 @@ func (s *Steward) step(ctx context.Context, shard placement.ShardID, o Owned, st
 		}
 		c.Replica = id.ServerID()
 	}
-	s.log.Debug("shard moves", "shard", shard, "step", step.Kind, "replica", c.Replica, "owner", o.Node)
+	s.log.Debug("rebalance step", "shard", shard, "step", step.Kind, "replica", c.Replica, "owner", o.Node)
 	return s.cfg.Nodes.Change(ctx, o.Node, c)
 }

@@ -10,19 +10,18 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Voters of the control group: so many as can be of this list.
+// The control group has 5, 3 or 1 voters: the most that the number of nodes allows.
 const (
-	manyVoters = 5 // from so many nodes on
+	manyVoters = 5
 	someVoters = 3
 )
 
-// member is what the control leader knows about a node and its replica of
-// the control group.
+// member describes a node and its replica of the control group.
 type member struct {
-	id   raft.ServerID // as the table has it, or as the configuration has one that the table has not
+	id   raft.ServerID
 	name string
 	zone string
-	// state of the node; Left for a replica that the table does not have.
+	// state is Left for a replica that is not in the table.
 	state table.State
 
 	present  bool // in the configuration
@@ -33,11 +32,10 @@ type member struct {
 
 func (n member) ready() bool { return n.present && n.healthy && n.caughtUp }
 
-// nextStep returns the next change of the control group's configuration: every
-// node is a member, 3 of them voters, 5 from 5 nodes on. StepNone: it is as it
-// should be, or nothing can be done now. leader is this node's replica. No step
-// leaves the healthy voters without a majority; from one voter the group goes to
-// three only when both newcomers have caught up.
+// nextStep returns the next change to the control group's configuration, or StepNone if none is
+// needed or possible. Every node becomes a member, and chooseVoters selects the voters. No step
+// leaves the group without a healthy quorum, and a single voter grows to three only once both new
+// replicas have caught up.
 func nextStep(nodes []member, leader raft.ServerID) (placement.StepKind, raft.ServerID) {
 	nodes = slices.SortedFunc(slices.Values(nodes), func(a, b member) int { return cmp.Compare(a.id, b.id) })
 	target := chooseVoters(nodes, leader)
@@ -74,8 +72,8 @@ func nextStep(nodes []member, leader raft.ServerID) (placement.StepKind, raft.Se
 	return retire(nodes, target, leader)
 }
 
-// retire takes the vote from a voter that shall have none, those first
-// that are of least use. The leader hands over before.
+// retireVoter demotes or removes one surplus voter, preferring departed and then unhealthy ones. A
+// surplus leader transfers leadership first.
 func retire(nodes []member, target []raft.ServerID, leader raft.ServerID) (placement.StepKind, raft.ServerID) {
 	var surplus []member
 	for _, n := range nodes {
@@ -113,8 +111,8 @@ func retire(nodes []member, target []raft.ServerID, leader raft.ServerID) (place
 	return placement.StepNone, ""
 }
 
-// chooseVoters chooses who shall vote: a node that votes stays a voter, unless it is gone;
-// newcomers come from zones of which there are fewest.
+// chooseVoters selects the target voters. It prefers the leader, then healthy voters, then healthy
+// nodes, then the least represented zone.
 func chooseVoters(nodes []member, leader raft.ServerID) []raft.ServerID {
 	var fit []member
 	for _, n := range nodes {
@@ -147,7 +145,7 @@ func chooseVoters(nodes []member, leader raft.ServerID) []raft.ServerID {
 	return target
 }
 
-// preference orders candidates for a vote; the first difference decides.
+// voterRank orders candidate voters lexicographically.
 type preference [4]int
 
 func (p preference) above(other preference) bool {

@@ -19,46 +19,45 @@ import (
 )
 
 const (
-	// stewardPause is the time between two looks while something moves, stewardRest
-	// while all is as wanted.
+	// Intervals between rounds during a rebalance and when settled.
 	stewardPause = 250 * time.Millisecond
 	stewardRest  = 5 * time.Second
-	// MaxCalls bounds the calls to other nodes that are on their way.
+	// MaxConcurrentRPCs limits the fan-out of requests to other nodes.
 	MaxCalls = 16
 )
 
-// Nodes is how the steward meets the nodes of the cluster, its own among them.
+// Nodes gives the rebalancer access to all nodes, including the local one.
 type Nodes interface {
-	// Living reports whether gossip sees a node with that data directory.
+	// IsAlive reports whether gossip sees a node with the given data directory.
 	Living(directory replica.DirectoryID) bool
-	// Report asks a node what it knows at that look.
+	// Report fetches a node's report for a round.
 	Report(ctx context.Context, node string, at group.Look) (Report, error)
-	// Change has the owner of a shard make a step. After an error it may still happen.
+	// Change asks a shard's owner to execute a step. After an error the outcome is unknown.
 	Change(ctx context.Context, owner string, c group.Change) error
 }
 
-// StewardConfig is what a steward needs.
+// RebalancerConfig configures a Rebalancer.
 type StewardConfig struct {
 	Group       *Group
 	Nodes       Nodes
-	Node        string        // the steward's own
-	GracePeriod time.Duration // for which a node must be gone until others take its replicas
-	// Stepped reports a step that an owner was to make.
+	Node        string        // name of the local node
+	GracePeriod time.Duration // how long a node must be down before it is replaced
+	// Stepped is called with the result of each shard step.
 	Stepped func(shard placement.ShardID, step placement.StepKind, err error)
 	Log     *slog.Logger
 	Faults  fault.Set
 }
 
-// Steward brings the control group and the shards to what the table wants, one
-// step at a time for each group, while this node leads the control group. What
-// it knows beyond the table it finds out again; so it may be replaced at any moment.
+// Rebalancer reconciles the control group and the shards with the table, one step per group and
+// round, while this node is the control leader. The table is its only durable state, so leadership
+// may change at any time.
 type Steward struct {
-	// Fixed after StartSteward.
+	// Immutable.
 	cfg     StewardConfig
 	group   *Group
 	log     *slog.Logger
-	rest    time.Duration // stewardRest, or the heartbeat time-out if that is longer, as in virtual time
-	wake    chan struct{} // one slot: something may have to be done
+	rest    time.Duration // at least the heartbeat timeout
+	wake    chan struct{} // capacity 1
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
@@ -66,10 +65,10 @@ type Steward struct {
 	known knowledge
 	told  *moveLog
 
-	progress atomic.Pointer[Moves] // as of the last look
+	progress atomic.Pointer[Moves] // as of the last round
 }
 
-// StartSteward starts one.
+// StartRebalancer starts a Rebalancer, which runs until Close.
 func StartSteward(cfg StewardConfig) *Steward {
 	heartbeat := time.Duration(cfg.Group.Table().HeartbeatMS) * time.Millisecond
 	s := &Steward{cfg: cfg, group: cfg.Group, log: cfg.Log, rest: max(stewardRest, heartbeat), wake: make(chan struct{}, 1)}
@@ -79,13 +78,13 @@ func StartSteward(cfg StewardConfig) *Steward {
 	return s
 }
 
-// Close returns when the steward does nothing any more.
+// Close stops the rebalancer and waits for it to exit.
 func (s *Steward) Close() {
 	s.cancel()
 	s.running.Wait()
 }
 
-// Wake makes the steward look again. It does not block.
+// Wake triggers a round. It does not block.
 func (s *Steward) Wake() {
 	select {
 	case s.wake <- struct{}{}:
@@ -93,7 +92,7 @@ func (s *Steward) Wake() {
 	}
 }
 
-// Moves returns the progress as of the last look.
+// Progress returns the result of the last round.
 func (s *Steward) Moves() Moves {
 	if m := s.progress.Load(); m != nil {
 		return *m
@@ -111,7 +110,7 @@ func (s *Steward) run(ctx context.Context) {
 			}
 			continue
 		}
-		// Everything that an earlier leader has decided comes first.
+		// Apply the commands of earlier leaders first.
 		term := s.group.raft.CurrentTerm()
 		if err := s.group.barrier(); err != nil {
 			s.pause(ctx, stewardPause)
@@ -121,7 +120,7 @@ func (s *Steward) run(ctx context.Context) {
 	}
 }
 
-// lead looks and acts until this node does not lead any more in that term.
+// lead runs rounds as long as this node is the leader of term.
 func (s *Steward) lead(ctx context.Context, term uint64) {
 	s.known = newKnowledge(term)
 	s.told = newMoveLog(s.log)
@@ -143,16 +142,15 @@ func (s *Steward) lead(ctx context.Context, term uint64) {
 	}
 }
 
-// leads reports whether this node still leads in the term of its looks.
+// isLeader reports whether this node still leads in the term of the current round.
 func (s *Steward) leads() bool {
 	return s.group.raft.State() == raft.Leader && s.group.raft.CurrentTerm() == s.known.at.Term
 }
 
-// prove proves that this node led the control group, in the term of its looks, at
-// a moment after the call began.
+// verifyLeader proves that this node led in the current round's term at some point during the call.
 func (s *Steward) prove() error {
 	if err := s.group.barrier(); err != nil {
-		return fmt.Errorf("cluster: prove leadership of the control group: %w", err)
+		return fmt.Errorf("cluster: verify control group leadership: %w", err)
 	}
 	if !s.leads() {
 		return ErrNoLeader
@@ -160,8 +158,8 @@ func (s *Steward) prove() error {
 	return nil
 }
 
-// ErrNoLeader means that the control group has no leader now, or none that is known here.
-var ErrNoLeader = errors.New("cluster: the control group has no leader that this node knows")
+// ErrNoLeader means that this node knows no control leader.
+var ErrNoLeader = errors.New("cluster: control group leader unknown")
 
 func (s *Steward) pause(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
@@ -173,10 +171,9 @@ func (s *Steward) pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// look does what is to be done now: marks, the control group, the wish, the feature level,
-// and a step of each shard.
+// reconcile runs one round.
 func (s *Steward) look(ctx context.Context) (Moves, error) {
-	// A node lives if gossip sees the very directory that the table has.
+	// A node is alive only if gossip shows the same directory as the table.
 	s.known.see(s.group.Table(), func(name string, node table.Node) bool {
 		directory, err := replica.ParseDirectoryID(node.DirectoryID)
 		return name == s.cfg.Node || err == nil && s.cfg.Nodes.Living(directory)
@@ -203,7 +200,7 @@ func (s *Steward) look(ctx context.Context) (Moves, error) {
 func (s *Steward) markNodes() error {
 	t := s.group.Table()
 	for _, m := range marks(t, s.known.alive, s.known.gone, time.Now(), s.cfg.GracePeriod) {
-		s.log.Info("a node changes its state", "node", m.Node, "from", t.Nodes[m.Node].State, "to", m.State)
+		s.log.Info("node state changed", "node", m.Node, "from", t.Nodes[m.Node].State, "to", m.State)
 		if err := s.group.propose(table.Command{Mark: &m}); err != nil {
 			return err
 		}
@@ -211,7 +208,7 @@ func (s *Steward) markNodes() error {
 	return nil
 }
 
-// place spreads the shards again when the nodes have changed.
+// updatePlacement recomputes the wanted placement if the members have changed.
 func (s *Steward) place() error {
 	t := s.group.Table()
 	members := t.Members()
@@ -220,22 +217,22 @@ func (s *Steward) place() error {
 		return nil
 	}
 	if c := spread(t); len(c.Shards) > 0 {
-		s.log.Info("shards are to be spread again", "nodes", len(members), "shards", len(c.Shards))
+		s.log.Info("rebalance started", "nodes", len(members), "shards", len(c.Shards))
 		if err := s.group.propose(table.Command{Place: c}); err != nil {
 			return err
 		}
 	}
 	s.known.placed = over
 	if gateways := placement.Gateways(members, s.group.Table().Wanted()); len(gateways) > 0 {
-		s.log.Warn("there are more nodes than shards: some only pass requests on", "nodes", fmt.Sprint(gateways))
+		s.log.Warn("more nodes than shards: some nodes only forward requests", "nodes", fmt.Sprint(gateways))
 	}
 	if len(members) == 2 {
-		s.log.Warn("with two nodes each shard has one voter: the loss of that node stops the shard until it is back")
+		s.log.Warn("two-node cluster is not fault tolerant: each shard has one voter and is unavailable while that node is down")
 	}
 	return nil
 }
 
-// raise raises the feature level if every node of the table has said at this look that it reads more.
+// raiseFeatureLevel raises the level if all members reported a higher one in this round.
 func (s *Steward) raise() error {
 	t := s.group.Table()
 	c := raised(t, s.known.levels)
@@ -245,11 +242,11 @@ func (s *Steward) raise() error {
 	if err := s.group.propose(table.Command{Raise: c}); err != nil {
 		return err
 	}
-	s.log.Info("the feature level has risen: from now on no node can go back to an older version", "from", t.FeatureLevel, "to", c.Level)
+	s.log.Info("feature level raised; nodes can no longer be downgraded", "from", t.FeatureLevel, "to", c.Level)
 	return nil
 }
 
-// ask asks all living nodes what they know about the shards that they own.
+// collectReports fetches the reports of all live nodes.
 func (s *Steward) ask(ctx context.Context) {
 	at := s.known.at
 	s.known.reports = newReports()
@@ -265,7 +262,7 @@ func (s *Steward) ask(ctx context.Context) {
 			defer func() { <-slots }()
 			report, err := s.cfg.Nodes.Report(ctx, name, at)
 			if err != nil {
-				s.log.Debug("a node does not say which shards it owns", "node", name, "error", err)
+				s.log.Debug("failed to fetch shard report", "node", name, "error", err)
 				return
 			}
 			mu.Lock()

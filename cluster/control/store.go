@@ -17,31 +17,29 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
-// Store keeps the log, the votes and the snapshots of the control group.
-// What a call has stored is durable when it returns.
+// Store holds the control group's log, votes and snapshots. Writes are durable when they return.
 type Store interface {
 	raft.LogStore
 	raft.StableStore
 	raft.SnapshotStore
 }
 
-// keptSnapshots is how many snapshots of the control group are kept.
 const keptSnapshots = 2
 
-// boltLockTimeout bounds the wait for the lock of the control group's file,
-// which only a foreign tool can hold: the directory's own lock comes first.
+// boltLockTimeout limits the wait for bbolt's file lock. Only an external tool can hold it, since
+// the data directory is already locked.
 const boltLockTimeout = time.Second
 
-// fileStore is the Store of a real node: one bolt file and snapshot files.
+// fileStore is the default Store: a bbolt file and snapshot files.
 type fileStore struct {
 	*raftboltdb.BoltStore
 	*raft.FileSnapshotStore
 
-	vote uint64 // the term of a vote whose candidate has yet to come; the library's main loop's
+	vote uint64 // vote term not yet written; used only by raft's main loop
 }
 
-// SetUint64 implements raft.StableStore. The term of a vote waits for its candidate: see
-// Log, which can write them together.
+// SetUint64 implements raft.StableStore. It defers writing a vote's term until Set has written the
+// candidate, so that a crash cannot pair the new term with an old candidate.
 func (c *fileStore) SetUint64(key []byte, value uint64) error {
 	if string(key) == raftlib.VoteTerm {
 		c.vote = value
@@ -50,9 +48,9 @@ func (c *fileStore) SetUint64(key []byte, value uint64) error {
 	return c.BoltStore.SetUint64(key, value)
 }
 
-// Set implements raft.StableStore. After a crash between a vote's candidate and its term
-// the candidate stands beside the term of an older vote, in which nobody votes any more:
-// the library has stored the newer term before.
+// Set implements raft.StableStore. A crash between the two writes pairs the new candidate with an
+// old vote term. That is harmless: raft has already stored the newer current term, so it never
+// votes in the old one.
 func (c *fileStore) Set(key, value []byte) error {
 	if err := c.BoltStore.Set(key, value); err != nil || string(key) != raftlib.VoteCandidate || c.vote == 0 {
 		return err
@@ -62,12 +60,11 @@ func (c *fileStore) Set(key, value []byte) error {
 	return c.BoltStore.SetUint64([]byte(raftlib.VoteTerm), term)
 }
 
-// openFiles opens or makes the store in that directory of the real file
-// system, by whatever name fsys knows that.
+// openFileStore opens or creates the store in dir. fsys must be backed by the operating system's
+// file system.
 //
-// The library syncs what it writes to its file, but not the entry of a file that it
-// makes: a power loss could take a whole control group away that the directory's
-// identity, written later, says is there.
+// bbolt syncs its file but not the directory entry. Without the directory sync, a power loss could
+// remove the file after the node's identity has recorded the cluster.
 func openFiles(fsys vfs.FS, dir string, log *slog.Logger) (*fileStore, error) {
 	path := filepath.Join(dir, "raft.db")
 	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: boltLockTimeout}})
@@ -84,8 +81,7 @@ func openFiles(fsys vfs.FS, dir string, log *slog.Logger) (*fileStore, error) {
 	return &fileStore{BoltStore: bolt, FileSnapshotStore: snapshots}, nil
 }
 
-// MemoryStore is a Store that lives in memory, for nodes on a memory
-// file system. A node that is opened again gets the same one again.
+// MemoryStore is an in-memory Store for tests. Reuse it to restart a node.
 type MemoryStore struct {
 	*raft.InmemStore
 	*raft.InmemSnapshotStore
