@@ -14,41 +14,38 @@ import (
 )
 
 const (
-	// formingPause is the usual time between two looks around of a node that
-	// belongs to no cluster yet.
+	// bootstrapInterval is the mean time between attempts to form or join a cluster.
 	formingPause = 300 * time.Millisecond
-	// formingReport is how often it says what it waits for, firstReport when it does so
-	// for the first time: most nodes wait for no more than a moment.
+	// A waiting node logs the reason after waitLogDelay and then every waitLogInterval.
 	formingReport = 5 * time.Second
 	firstReport   = time.Second
 )
 
-// admission says how a node without a cluster gets one: it forms it, or has been
-// accepted by it.
+// bootstrapResult tells a new node either to form a cluster or which cluster accepted it.
 type admission struct {
 	form        bool
 	clusterID   string
-	control     uint64 // number of the replica of the control group
+	control     uint64 // replica number in the control group
 	heartbeatMS int64
 }
 
-// bootstrapper finds a cluster for a node that belongs to none.
+// bootstrapper forms or joins a cluster for a node that has none. DESIGN.md has the protocol.
 type bootstrapper struct {
 	dir      *datadir.Dir
 	network  *Network
 	promises *promises
-	all      func() []gossip.Member // what gossip knows, this node included
+	all      func() []gossip.Member // includes this node
 	call     func(ctx context.Context, node string, q peerRequest) (peerAnswer, error)
-	wake     chan struct{} // one slot: members have changed
-	level    int           // the newest feature level that this node can read
-	trouble  func() string // why the others cannot be reached; "" if they can
-	// namesake returns the living node that has this one's name, and answers asks it.
+	wake     chan struct{} // capacity 1: membership changed
+	level    int           // highest feature level that this node supports
+	trouble  func() string // why no seed is reachable, or ""
+	// nameConflict returns another live member with this node's name; ping checks that it responds.
 	namesake func() (gossip.Member, bool)
 	answers  func(context.Context, gossip.Member) bool
 	log      *slog.Logger
 }
 
-// changed makes run look again. It does not block.
+// notify triggers another attempt. It does not block.
 func (b *bootstrapper) changed() {
 	select {
 	case b.wake <- struct{}{}:
@@ -56,7 +53,7 @@ func (b *bootstrapper) changed() {
 	}
 }
 
-// run returns when the node has a cluster, or never will.
+// run retries until the node may form a cluster, is accepted by one, or fails permanently.
 func (b *bootstrapper) run(ctx context.Context) (admission, error) {
 	due := time.Now().Add(firstReport)
 	for {
@@ -69,7 +66,7 @@ func (b *bootstrapper) run(ctx context.Context) (admission, error) {
 		}
 		if now := time.Now(); !now.Before(due) {
 			due = now.Add(formingReport)
-			b.log.Warn("this node belongs to no cluster yet", "waits_for", waits)
+			b.log.Warn("waiting to form or join a cluster", "waits_for", waits)
 		}
 		timer := time.NewTimer(formingPause/2 + rand.N(formingPause)) //nolint:gosec // jitter needs no secret
 		select {
@@ -78,12 +75,13 @@ func (b *bootstrapper) run(ctx context.Context) (admission, error) {
 			timer.Stop()
 		case <-ctx.Done():
 			timer.Stop()
-			return admission{}, fmt.Errorf("cluster: find a cluster: waits for %s: %w", waits, context.Cause(ctx))
+			return admission{}, fmt.Errorf("cluster: bootstrap: waiting for %s: %w", waits, context.Cause(ctx))
 		}
 	}
 }
 
-// look looks around once. Without admission and error it says what it waits for.
+// attempt tries once to form or join a cluster. If it returns neither a result nor an error,
+// waitingFor describes the missing precondition.
 func (b *bootstrapper) look(ctx context.Context) (a admission, waits string, err error) {
 	if err := b.checkName(ctx); err != nil && b.network.WaitForName {
 		return admission{}, err.Error(), nil
@@ -114,19 +112,19 @@ func (b *bootstrapper) look(ctx context.Context) (a admission, waits string, err
 	return b.propose(ctx, members)
 }
 
-// checkName tells if another node has this one's name. One that only was
-// there, as this node before it lost its disk, does not answer, and passes.
+// checkName returns ErrNameTaken if another node with this node's name responds. A stale gossip
+// record, such as this node's own from before a disk loss, does not respond and is ignored.
 func (b *bootstrapper) checkName(ctx context.Context) error {
 	other, ok := b.namesake()
 	if !ok || !b.answers(ctx, other) {
 		return nil
 	}
-	return fmt.Errorf("%w: %q is the node at %s, with directory %s: give this one another name, and an empty data "+
-		"directory in place of %s, or let it wait with --wait-for-name",
+	return fmt.Errorf("%w: %q is the node at %s, with directory %s: start this node with another name and an empty data "+
+		"directory instead of %s, or use --wait-for-name",
 		ErrNameTaken, other.Node, other.Internal, other.Directory, b.dir.Path())
 }
 
-// join asks to be accepted, of that node and of the one to which it refers.
+// join sends a join request to the node via and follows one redirect to the control leader.
 func (b *bootstrapper) join(ctx context.Context, via string) (a admission, waits string, err error) {
 	q := peerRequest{Join: &table.Join{
 		Node: b.dir.Name(), DirectoryID: b.dir.Identity().DirectoryID,
@@ -142,39 +140,38 @@ func (b *bootstrapper) join(ctx context.Context, via string) (a admission, waits
 	}
 	switch {
 	case err != nil:
-		b.log.Debug("not accepted by the cluster yet", "peer", via, "error", err)
-		return admission{}, fmt.Sprintf("%s to accept it: %v", via, err), nil
+		b.log.Debug("join request failed", "peer", via, "error", err)
+		return admission{}, fmt.Sprintf("%s to accept the join request: %v", via, err), nil
 	case answer.Joined == nil:
 		return admission{}, "a leader of the control group", nil
 	case b.dir.Identity().Joining != "" && b.dir.Identity().Joining != answer.Joined.ClusterID:
-		b.log.Error("this node was accepted by another cluster before: empty its data directory to let it join this one",
+		b.log.Error("node was already accepted by another cluster; empty its data directory to join this one",
 			"dir", b.dir.Path(), "cluster", b.dir.Identity().Joining, "other_cluster", answer.Joined.ClusterID)
 		return admission{}, "a node of cluster " + b.dir.Identity().Joining, nil
 	}
 	return admission{clusterID: answer.Joined.ClusterID, control: answer.Joined.Control, heartbeatMS: answer.Joined.HeartbeatMS}, "", nil
 }
 
-// checkPromise looks whether the one to whom this node has promised can still
-// keep its part.
+// checkPromise returns ErrPromiseLost if the candidate that holds this node's promise has restarted
+// with a different data directory.
 func (b *bootstrapper) checkPromise(members []gossip.Member) error {
 	made := b.promises.now()
 	for _, m := range members {
 		if made.Node == string(m.Node) && m.Alive && made.Directory != m.Directory.String() {
-			return fmt.Errorf("%w: %s, directory %s, is now there with directory %s: if that is meant to be, delete %s",
+			return fmt.Errorf("%w: %s had directory %s and now has %s: if this is intended, delete %s",
 				ErrPromiseLost, made.Node, made.Directory, m.Directory, b.dir.Join(promiseFile))
 		}
 	}
 	return nil
 }
 
-// propose forms a cluster once enough nodes have promised to be in it. Whoever
-// stands asks the nodes in the order of their names, so that of two candidates
-// one gets ahead of the other.
+// campaign makes this node a candidate, if it is eligible, and collects promises. All candidates
+// ask their peers in name order, so one of two competing candidates gets ahead.
 func (b *bootstrapper) propose(ctx context.Context, members []gossip.Member) (a admission, waits string, err error) {
 	made := b.promises.now()
 	mine := made.Node == b.dir.Name() && made.Directory == b.dir.Identity().DirectoryID
 	if made.Node != "" && !mine {
-		return admission{}, fmt.Sprintf("%s, to which it has promised to join its cluster (%s)", made.Node, b.dir.Join(promiseFile)), nil
+		return admission{}, fmt.Sprintf("%s, whose cluster this node promised to join (%s)", made.Node, b.dir.Join(promiseFile)), nil
 	}
 	var others []string
 	lowest := true
@@ -185,10 +182,10 @@ func (b *bootstrapper) propose(ctx context.Context, members []gossip.Member) (a 
 		}
 	}
 	if len(others)+1 < b.network.BootstrapExpect {
-		return admission{}, fmt.Sprintf("%d nodes, sees %d", b.network.BootstrapExpect, len(others)+1), nil
+		return admission{}, fmt.Sprintf("%d nodes, found %d", b.network.BootstrapExpect, len(others)+1), nil
 	}
 	if !lowest && !mine {
-		return admission{}, others[0] + ", to form the cluster", nil
+		return admission{}, others[0] + " to form the cluster", nil
 	}
 	if standing, err := b.promises.stand(true); err != nil || !standing {
 		return admission{}, "another candidate", err
@@ -196,7 +193,8 @@ func (b *bootstrapper) propose(ctx context.Context, members []gossip.Member) (a 
 	return b.collect(ctx, others[:b.network.BootstrapExpect-1], !mine || !made.Asked)
 }
 
-// collect asks for promises. alone says that nobody can have promised this node so far.
+// collectPromises requests a promise from each of others. mayWithdraw is true if no peer can have
+// given this node a promise yet.
 func (b *bootstrapper) collect(ctx context.Context, others []string, alone bool) (a admission, waits string, err error) {
 	for _, node := range others {
 		answer, err := b.call(ctx, node, peerRequest{Promise: &promiseRequest{Node: b.dir.Name(), Directory: b.dir.Identity().DirectoryID}})
@@ -204,11 +202,11 @@ func (b *bootstrapper) collect(ctx context.Context, others []string, alone bool)
 		case err != nil:
 			return admission{}, fmt.Sprintf("the promise of %s: %v", node, err), nil
 		case answer.Promise == nil:
-			return admission{}, "", fmt.Errorf("%w: no promise in the answer of %s", errPeerCall, node)
+			return admission{}, "", fmt.Errorf("%w: no promise in the response from %s", errPeerCall, node)
 		case answer.Promise.ClusterID != "":
 			return b.join(ctx, node)
 		case answer.Promise.Node != b.dir.Name() || answer.Promise.Directory != b.dir.Identity().DirectoryID:
-			waits := fmt.Sprintf("%s, whom %s has promised to join", answer.Promise.Node, node)
+			waits := fmt.Sprintf("%s, whose cluster %s promised to join", answer.Promise.Node, node)
 			if alone {
 				_, err = b.promises.stand(false)
 			}
@@ -219,7 +217,7 @@ func (b *bootstrapper) collect(ctx context.Context, others []string, alone bool)
 	return admission{form: true}, "", nil
 }
 
-// promise answers another candidate.
+// handlePromise serves another candidate's promise request.
 func (b *bootstrapper) promise(q promiseRequest) (promiseAnswer, error) {
 	if q.Node == b.dir.Name() {
 		return promiseAnswer{}, errors.New("cluster: promise: two nodes have the same name")

@@ -10,30 +10,30 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 )
 
-// calls is what this node answers others. Their questions come as soon as it gossips, so
-// each is answered by whatever part of the node exists yet.
+// rpcHandler serves requests from peers. They can arrive as soon as gossip starts, before the rest
+// of the node is open.
 type calls struct {
-	// Fixed when the node is made.
-	level int // the newest feature level that this node can read
+	// Immutable.
+	level int // highest feature level that this node supports
 	view  func(context.Context) nodeView
 
-	bootstrap atomic.Pointer[bootstrapper] // nil: the node has not looked for a cluster
-	member    atomic.Pointer[member]       // nil until the node belongs to its cluster for good
-	draining  atomic.Bool                  // this node shall own nothing any more
+	bootstrap atomic.Pointer[bootstrapper] // nil unless the node had to bootstrap
+	member    atomic.Pointer[member]       // nil until the node has joined its cluster
+	draining  atomic.Bool                  // the node accepts no new ownership
 }
 
-// member is what a node needs to answer for its cluster.
+// joinedNode holds the components that exist once the node has joined a cluster.
 type member struct {
 	control  *control.Group
 	replicas *replicas
 }
 
-// belong lets the node answer for its cluster.
+// setJoined enables the requests that need cluster membership.
 func (c *calls) belong(g *control.Group, r *replicas) {
 	c.member.Store(&member{control: g, replicas: r})
 }
 
-// answer serves a call of another node. living reports whether gossip sees a directory.
+// handle serves one request. isAlive reports whether gossip sees a node with a given directory.
 func (c *calls) answer(ctx context.Context, q peerRequest, living func(replica.DirectoryID) bool) peerAnswer {
 	m := c.member.Load()
 	switch {
@@ -64,11 +64,11 @@ func (c *calls) answer(ctx context.Context, q peerRequest, living func(replica.D
 		view := c.view(ctx)
 		return peerAnswer{View: &view}
 	default:
-		return refusal("this version does not know what is asked")
+		return refusal("unsupported request")
 	}
 }
 
-// promise answers a node that wants to form a cluster.
+// handlePromise serves a candidate that wants to form a cluster.
 func (c *calls) promise(q promiseRequest) peerAnswer {
 	if m := c.member.Load(); m != nil {
 		return peerAnswer{Promise: &promiseAnswer{ClusterID: m.control.Table().ClusterID}}
@@ -84,7 +84,7 @@ func (c *calls) promise(q promiseRequest) peerAnswer {
 	return peerAnswer{Promise: &answer}
 }
 
-// report returns what this node tells the control leader at that look.
+// report returns this node's report for a rebalancer round.
 func (c *calls) report(ctx context.Context, at group.Look) control.Report {
 	r := c.member.Load().replicas
 	return control.Report{
@@ -92,7 +92,7 @@ func (c *calls) report(ctx context.Context, at group.Look) control.Report {
 	}
 }
 
-// nodes is how many nodes gossip is for, about.
+// clusterSize estimates the number of nodes, which scales gossip retransmissions.
 func (c *calls) nodes() int {
 	if m := c.member.Load(); m != nil {
 		return max(len(m.control.Table().Nodes), 1)
@@ -100,14 +100,14 @@ func (c *calls) nodes() int {
 	return 1
 }
 
-// stewardNodes is how this node's steward meets all nodes: its own without a call.
+// rebalancerClient implements control.Nodes with RPCs, and with direct calls for the local node.
 type stewardNodes struct {
 	own   string
 	calls *calls
 	peers *peers
 }
 
-// Living implements control.Nodes.
+// IsAlive implements control.Nodes.
 func (s stewardNodes) Living(directory replica.DirectoryID) bool {
 	return s.peers.members.Living(directory)
 }
@@ -124,7 +124,7 @@ func (s stewardNodes) Report(ctx context.Context, node string, at group.Look) (c
 // Change implements control.Nodes.
 func (s stewardNodes) Change(ctx context.Context, owner string, c group.Change) error {
 	if owner == s.own {
-		ctx, cancel := context.WithTimeout(ctx, raftnet.CallTimeout) // as if it were a call
+		ctx, cancel := context.WithTimeout(ctx, raftnet.CallTimeout) // same limit as an RPC
 		defer cancel()
 		return s.calls.member.Load().replicas.change(ctx, c)
 	}

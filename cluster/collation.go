@@ -13,14 +13,14 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// collation puts together what all nodes say of the shards.
+// overviewBuilder merges the views of all nodes into shard overviews.
 type collation struct {
 	table   *table.Table
 	wanted  [][]placement.NodeID
-	silent  map[string]bool // nodes that are alive and have not answered
+	silent  map[string]bool // alive in gossip, but did not respond
 	reports map[placement.ShardID]control.Owned
 	held    map[raft.ServerID]heldReplica
-	failed  map[uint64]string // numbers of replicas that could not be opened, and why
+	failed  map[uint64]string // open errors by replica number
 	steps   map[placement.ShardID]control.Move
 }
 
@@ -52,7 +52,6 @@ func newCollation(t *table.Table, nodes []NodeOverview, views map[string]*nodeVi
 	return c
 }
 
-// shard returns one shard.
 func (c *collation) shard(id placement.ShardID) ShardOverview {
 	s := ShardOverview{Shard: id, Wanted: c.wanted[id], Replicas: c.replicas(id)}
 	if o := c.reports[id]; o.Report.Ownership > 0 {
@@ -69,8 +68,8 @@ func (c *collation) shard(id placement.ShardID) ShardOverview {
 	return s
 }
 
-// replicas returns those that the group has as far as its owner, or else the newest
-// of those who look for one, says; and those that only the table has.
+// replicas lists the replicas in the shard's Raft configuration and any that are only in the table.
+// The configuration is the owner's or, without an owner, the newest one reported.
 func (c *collation) replicas(id placement.ShardID) []ReplicaOverview {
 	o, known := c.reports[id]
 	all := []ReplicaOverview{}
@@ -104,7 +103,7 @@ func (c *collation) replicas(id placement.ShardID) []ReplicaOverview {
 	return all
 }
 
-// replica returns what the replica's own node says of it.
+// replica describes a replica as reported by its own node.
 func (c *collation) replica(id raft.ServerID, owner group.Report) ReplicaOverview {
 	var view ReplicaOverview
 	if parsed, err := replica.Parse(id); err == nil {
@@ -141,8 +140,8 @@ func ownedCondition(s ShardOverview) Condition {
 	return ConditionOK
 }
 
-// orphanCondition says how a shard is of which nobody is the owner. Who is silent
-// may be, and may be one of a majority.
+// ownerlessCondition classifies a shard that no responding node owns. An unreachable node could be
+// the owner or complete a quorum.
 func (c *collation) orphanCondition(replicas []ReplicaOverview) Condition {
 	var voters, there, silent int
 	configured := false

@@ -18,77 +18,75 @@ import (
 )
 
 const (
-	// maxNodeBytes bounds the batches of all shards that have no answer yet, by default.
 	maxNodeBytes = 256 << 20
-	// DefaultMinFreeBytes of disk are left alone when Config does not say.
+	// DefaultMinFreeBytes is the default for Limits.MinFreeBytes.
 	DefaultMinFreeBytes = 64 << 20
 )
 
-// DefaultHeartbeatTimeout is how long a group's followers wait for its leader.
+// DefaultHeartbeatTimeout is how long followers wait for their leader before an election.
 const DefaultHeartbeatTimeout = raftlib.DefaultHeartbeatTimeout
 
-// Config says what Open needs. Zero values have the meaning that is given.
+// Config configures a Node. Only Dir is required.
 type Config struct {
-	// Dir is the data directory; it is made if it does not exist.
+	// Dir is the data directory. It is created if it does not exist.
 	Dir string
-	// Name of the node, fixed when the directory is made. Empty: the recorded
-	// one, and DefaultName for a new directory.
+	// Name is the node name, which is fixed when the directory is created. If it is empty, the
+	// stored name is used, or DefaultName for a new directory.
 	Name        string
 	DefaultName string
-	// New is used only when this node creates its cluster.
+	// Bootstrap applies only if this node forms a new cluster.
 	New NewCluster
-	// FeatureLevel is the newest whose forms this node takes part in; an older one
-	// holds the cluster there, so that an upgrade can be taken back. 0: NewestFeatureLevel.
+	// FeatureLevel is the highest data format version that this node accepts. Pinning one node to
+	// an older level holds the whole cluster there, which allows a downgrade. The default is
+	// NewestFeatureLevel.
 	FeatureLevel int
-	// Network reaches other nodes. nil: the node is and stays a cluster of one.
+	// Network connects the node to its peers. If it is nil, the node runs standalone.
 	Network *Network
-	// Clock counts on while the machine sleeps; leases rest on it. nil: the
-	// system's boot time.
+	// Clock is the monotonic clock for leases. It must keep advancing while the machine is
+	// suspended. The default is the time since boot.
 	Clock  func() time.Duration
 	Limits Limits
 
-	// Log gets what operators should see. nil: nothing is logged.
+	// Log receives the node's log records. If it is nil, they are discarded.
 	Log *slog.Logger
-	// FS holds the directory and the log database. nil: the real file system.
+	// FS holds the data directory. The default is the operating system's file system.
 	FS vfs.FS
-	// Control keeps the control group and outlives the node. nil: raft-boltdb
-	// and snapshot files in Dir, which need the real file system.
+	// Control stores the control group; the node does not close it. The default is a bbolt file and
+	// snapshot files in Dir, which require the operating system's file system.
 	Control control.Store
-	// Events are reported as they happen.
-	Events Events
-	// Fatal is called when the node must end at once: a write or sync of the log
-	// failed, so that nobody can say what the disk holds. It must not return.
-	// nil: panic.
+	Events  Events
+	// Fatal is called when the node cannot safely continue, for example after a failed log write or
+	// sync. It must not return. The default panics.
 	Fatal func(error)
 
-	// snapshotEntries may be made small by tests. 0: as usual.
+	// snapshotEntries overrides the snapshot threshold in tests.
 	snapshotEntries int64
-	// faults builds the broken variants that tests of the checkers demand.
+	// faults are the injected bugs.
 	faults fault.Set
 }
 
-// NewCluster is what is fixed when a cluster is created.
+// BootstrapConfig holds the settings that are fixed when a cluster is formed.
 type NewCluster struct {
-	// Shards is their number. 0: placement.DefaultShards.
+	// Shards is the number of shards. The default is placement.DefaultShards.
 	Shards int
-	// HeartbeatTimeout is there for tests in virtual time, which get quicker when idle
-	// groups look around less often. 0: DefaultHeartbeatTimeout.
+	// HeartbeatTimeout defaults to DefaultHeartbeatTimeout. Tests in virtual time raise it so that
+	// idle groups wake up less often.
 	HeartbeatTimeout time.Duration
 }
 
-// Limits bounds what a node uses.
+// Limits are a node's resource limits.
 type Limits struct {
-	// MinFreeBytes of the disk are kept free: below it proposals are refused
-	// with group.ErrStorageFull and reads go on. 0: DefaultMinFreeBytes.
+	// MinFreeBytes is the disk reserve. With less free space, proposals are rejected with
+	// group.ErrStorageFull; reads continue. The default is DefaultMinFreeBytes.
 	MinFreeBytes uint64
-	// InFlightBytes bounds the batches of all shards that have no answer yet; beyond it
-	// they are refused with group.ErrOverloaded. 0: 256 MiB.
+	// InFlightBytes limits the total size of pending proposals across all shards. Further proposals
+	// are rejected with group.ErrOverloaded. The default is 256 MiB.
 	InFlightBytes int64
-	// LogFiles is how many files of the log database may be open, more or less. 0: 256.
+	// LogFiles is a soft limit on the open files of the log database. The default is 256.
 	LogFiles int
 }
 
-// withDefaults checks the configuration and fills in what was left out.
+// withDefaults validates c and fills in defaults.
 func (c Config) withDefaults() (Config, error) {
 	var errs []error
 	if c.Dir == "" {
@@ -109,7 +107,7 @@ func (c Config) withDefaults() (Config, error) {
 		c.New.HeartbeatTimeout = raftlib.DefaultHeartbeatTimeout
 	}
 	if !table.ValidHeartbeat(c.New.HeartbeatTimeout.Milliseconds()) {
-		errs = append(errs, fmt.Errorf("cluster: configuration: heartbeat time-out %v: want %v to %v", c.New.HeartbeatTimeout,
+		errs = append(errs, fmt.Errorf("cluster: configuration: heartbeat timeout %v: want %v to %v", c.New.HeartbeatTimeout,
 			table.MinHeartbeatTimeout, table.MaxHeartbeatTimeout))
 	}
 	if c.FeatureLevel == 0 {

@@ -1,13 +1,14 @@
-// Package cluster runs this node's part of the cluster: it finds or forms a cluster, holds
-// the replicas that the control group (package control) wants it to, and knows who owns
-// which shard. Each shard has a Raft group (package group), which replicates opaque
-// commands to a StateMachine. Ownership of a shard is Raft leadership past its Open entry,
-// and nothing else.
+// Package cluster manages a node's cluster membership and shard replicas. It is not a stable API;
+// programs embed a node through package holdfast.
 //
-// A process opens its Node, opens the state machine in the Node's StateDir, and
-// starts the Node on it. From then on Ownership returns the number under which the
-// node may act for a shard, Propose makes batches durable under that number, and
-// Confirm proves that it still held. Close ends the Node before the state machine.
+// A [Node] forms or joins a cluster, hosts the replicas that the control group assigns to it, and
+// tracks the owner of each shard. Each shard is a Raft group (package group) that replicates opaque
+// batches to a state machine. A node owns a shard when it leads the group and has applied its own
+// Open entry.
 //
-// DESIGN.md tells how a node gets its cluster, starts and stops, and leads to the protocols.
+// Call [Open], open the state machine in [Node.StateDir], and call [Node.Start]. [Node.Ownership]
+// then returns the ownership epoch of a shard, [Node.Propose] commits batches in that epoch, and
+// [Node.Confirm] verifies that the epoch is still current. Close the Node before the state machine.
+//
+// DESIGN.md describes bootstrap, startup and shutdown, and links to the other protocols.
 package cluster

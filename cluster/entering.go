@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// openControl opens this node's replica of the control group. A node that has no
-// cluster forms one or finds one before.
+// openControl opens the local replica of the control group, bootstrapping first if the node has no
+// cluster.
 func (n *Node) openControl(ctx context.Context) error {
 	timeout := time.Duration(cmp.Or(n.dir.Identity().HeartbeatMS, n.cfg.New.HeartbeatTimeout.Milliseconds())) * time.Millisecond
 	if n.cfg.Network != nil {
@@ -65,8 +65,8 @@ func (n *Node) openControl(ctx context.Context) error {
 	return err
 }
 
-// find waits until the node may form a cluster or is accepted by one, which is
-// recorded.
+// bootstrap waits until the node may form a cluster or is accepted by one. It records an acceptance
+// in the data directory.
 func (n *Node) find(ctx context.Context) (admission, error) {
 	p, err := openPromises(n.dir, n.cfg.faults)
 	if err != nil {
@@ -85,8 +85,7 @@ func (n *Node) find(ctx context.Context) (admission, error) {
 	return a, n.dir.SetJoining(a.clusterID, a.control)
 }
 
-// introduce makes known to which cluster the node belongs, now that it does for
-// good. A promise is kept by that.
+// announceCluster deletes the fulfilled promise and gossips the cluster ID, which must be durable.
 func (n *Node) introduce() error {
 	if b := n.calls.bootstrap.Load(); b != nil {
 		if err := b.promises.keep(); err != nil {
@@ -100,7 +99,6 @@ func (n *Node) introduce() error {
 	return nil
 }
 
-// membersChanged is called when gossip has news of members.
 func (n *Node) membersChanged() {
 	if b := n.calls.bootstrap.Load(); b != nil {
 		b.changed()
@@ -111,7 +109,6 @@ func (n *Node) membersChanged() {
 	n.owners.news.tellAll()
 }
 
-// tableChanged is called when the control group has changed the table.
 func (n *Node) tableChanged() {
 	if d := n.duties.Load(); d != nil {
 		d.hosting.changed()

@@ -7,26 +7,22 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Events tells what happens in a node, for metrics, logs and others who follow
-// ownership. Each function may be nil. What is said of those about replicas holds for all.
+// Events holds callbacks for metrics and ownership tracking. Any of them may be nil. The rules for
+// the callbacks in group.Events apply to all.
 type Events struct {
 	group.Events
 
-	// LogStored reports one durable write of Raft entries: latency is that of
-	// one sync and whatever it waited for.
+	// LogStored reports a durable write of Raft entries. latency includes queueing and the sync.
 	LogStored func(entries, bytes int, latency time.Duration)
-	// SnapshotSent reports that a follower has got a snapshot of a shard, and restored
-	// it, or why not.
+	// SnapshotSent reports the result of sending a snapshot to a follower and restoring it there.
 	SnapshotSent func(shard placement.ShardID, bytes int64, latency time.Duration, err error)
-	// ShardStepped reports a step that this node, as the control leader, had an owner
-	// make on a shard's way to where it belongs.
+	// ShardStepped reports a rebalancing step that this node requested as control leader.
 	ShardStepped func(shard placement.ShardID, step placement.StepKind, err error)
-	// StorageFull reports that writes are refused for want of disk space, or
-	// accepted again.
+	// StorageFull reports that the node started or stopped rejecting writes for lack of disk space.
 	StorageFull func(full bool, freeBytes uint64)
 }
 
-// withDefaults returns the events with a function that does nothing for each that is nil.
+// withDefaults replaces nil callbacks with no-ops.
 func (e Events) withDefaults() Events {
 	e.Events = e.Events.WithDefaults()
 	if e.LogStored == nil {

@@ -4,7 +4,7 @@ package cluster
 
 import "github.com/holdfast-dev/holdfast/cluster/fault"
 
-// WithFaults returns the configuration of a node that makes those mistakes.
+// WithFaults returns a copy of c with the given bugs injected.
 func (c Config) WithFaults(all ...fault.Fault) Config {
 	c.faults = fault.Of(all...)
 	return c

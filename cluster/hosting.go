@@ -22,29 +22,29 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// hosting makes the replicas of this node those that the table says. It
-// opens new ones and throws away those that the table does not have any more.
+// replicaManager reconciles the local replicas with the cluster table: it opens replicas assigned
+// to this node and deletes dropped ones.
 type hosting struct {
-	// Fixed before the first table.
+	// Immutable.
 	dir       *datadir.Dir
 	host      *group.Host
 	replicas  *replicas
 	transport func(wire.GroupID, replica.ID) (raft.Transport, error)
-	closing   func(placement.ShardID, *group.Group) // called before a replica goes that the table does not have any more
-	table     func() *table.Table                   // the newest one
+	closing   func(placement.ShardID, *group.Group) // called before a dropped replica is closed
+	table     func() *table.Table                   // returns the latest table
 	log       *slog.Logger
 
-	wake    chan struct{} // one slot: the table may have changed
+	wake    chan struct{} // capacity 1: the table may have changed
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	// Owned by Start, then by run.
-	acted     uint64 // index of the newest table that is written down
-	documents uint64 // revision of those that are
-	empty     []bool // by shard: nothing was there of it when this node last looked, and no replica was opened since
+	// Owned by Node.Start, then by run.
+	acted     uint64 // index of the last table saved to disk
+	documents uint64 // revision of the last metadata saved to disk
+	empty     []bool // by shard: cached result of isEmpty
 }
 
-// changed makes run look at the table. It does not block.
+// notify triggers a reconciliation. It does not block.
 func (h *hosting) changed() {
 	select {
 	case h.wake <- struct{}{}:
@@ -52,25 +52,24 @@ func (h *hosting) changed() {
 	}
 }
 
-// start follows the table from now on.
 func (h *hosting) start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	h.cancel = cancel
 	h.running.Go(func() { h.run(ctx) })
 }
 
-// close returns when no replica is opened or thrown away any more.
+// close stops the manager and waits for a running reconciliation.
 func (h *hosting) close() {
 	h.cancel()
 	h.running.Wait()
 }
 
-// hostingRetry is the time after which what failed is tried again, as a disk that
-// was full: the table may not change until then.
+// reconcileRetryInterval is the delay before a failed reconciliation is retried, since the cause (a
+// full disk, say) can go away without a table change.
 const hostingRetry = 5 * time.Second
 
-// hostingPause is the least time between two looks at the table. While many shards move it
-// changes hundreds of times a second, and each look costs a durable write of all of it.
+// minReconcileInterval limits the reconciliation rate. During a rebalance the table changes
+// hundreds of times per second, and each reconciliation syncs the whole table to disk.
 const hostingPause = 10 * time.Millisecond
 
 func (h *hosting) run(ctx context.Context) {
@@ -89,7 +88,7 @@ func (h *hosting) run(ctx context.Context) {
 		errs, err := h.act(h.table())
 		for _, err := range append(errs, err) {
 			if err != nil {
-				h.log.Error("replica not opened or not thrown away", "error", err)
+				h.log.Error("failed to open or delete replica", "error", err)
 				again.Reset(hostingRetry)
 			}
 		}
@@ -102,10 +101,10 @@ func (h *hosting) run(ctx context.Context) {
 	}
 }
 
-// act writes the table down and then follows it.
+// applyTable saves t to disk and then reconciles with it.
 func (h *hosting) act(t *table.Table) ([]error, error) {
 	if t.Index < h.acted {
-		return nil, nil // it was found in a snapshot that came late
+		return nil, nil // from a stale snapshot
 	}
 	if t.Documents.Revision > h.documents {
 		if err := control.StoreDocuments(h.dir, t.Documents); err != nil {
@@ -122,13 +121,12 @@ func (h *hosting) act(t *table.Table) ([]error, error) {
 	return h.follow(t), nil
 }
 
-// of returns the replica of the shard that the table has for this node.
+// assigned returns the shard's replica that is assigned to this node.
 func (h *hosting) of(shard table.Shard) (table.Replica, bool) {
 	return shard.Of(h.dir.Name(), h.dir.ID().String())
 }
 
-// follow makes the replicas of this node those of the table, all shards at once,
-// and returns an error for each shard in which that failed.
+// reconcile reconciles all shards concurrently and returns the errors indexed by shard.
 func (h *hosting) follow(t *table.Table) []error {
 	errs := make([]error, len(t.Shards))
 	if h.empty == nil {
@@ -152,7 +150,7 @@ func (h *hosting) follow(t *table.Table) []error {
 	}
 	working.Wait()
 	for i, err := range errs {
-		if errors.Is(err, codec.ErrDataLoss) || errors.Is(err, codec.ErrCorrupt) || errors.Is(err, codec.ErrUnknownVersion) { // others pass
+		if errors.Is(err, codec.ErrDataLoss) || errors.Is(err, codec.ErrCorrupt) || errors.Is(err, codec.ErrUnknownVersion) { // permanent
 			want, _ := h.of(t.Shards[i])
 			h.replicas.fail(placement.ShardID(i), want.Number, err)
 		}
@@ -160,9 +158,8 @@ func (h *hosting) follow(t *table.Table) []error {
 	return errs
 }
 
-// swept reports whether the node has nothing of a shard that it does not hold. Only turn
-// makes or leaves anything: after a crash, when it fails, and when a replica could not be
-// opened. So one look is enough after each start and after each turn.
+// isEmpty reports whether the node has no log of a shard. Only reconcileShard creates logs or
+// leaves them behind, so a positive result is cached until it runs again.
 func (h *hosting) swept(shard placement.ShardID) bool {
 	if !h.empty[shard] {
 		numbers, err := h.host.DB.Replicas(shard)
@@ -171,14 +168,13 @@ func (h *hosting) swept(shard placement.ShardID) bool {
 	return h.empty[shard]
 }
 
-// turn closes the replica g of a shard, throws away what is there of others than
-// the wanted one, and opens that.
+// reconcileShard closes g, deletes the data of all replicas except want, and opens want.
 func (h *hosting) turn(shard placement.ShardID, g *group.Group, want table.Replica, wanted, founds bool) error {
 	if g != nil {
 		h.closing(shard, g)
 		h.replicas.groups[shard].Store(nil)
 		g.Close()
-		h.log.Debug("replica closed, its data goes", "shard", shard, "replica", g.ID().ServerID())
+		h.log.Debug("replica closed, deleting its data", "shard", shard, "replica", g.ID().ServerID())
 	}
 	if err := h.sweep(shard, want.Number); err != nil {
 		return err
@@ -189,15 +185,14 @@ func (h *hosting) turn(shard placement.ShardID, g *group.Group, want table.Repli
 	return h.open(shard, want, founds)
 }
 
-// sweep throws away what is there of replicas of the shard other than that one.
+// deleteStale deletes the data of all local replicas of the shard except number keep.
 //
-// Crash window: the state goes first. A log without its state is thrown away at
-// the next start; a state without its log could be taken for the next replica's.
+// The state is deleted before the log. A crash in between leaves a log without state, which the
+// next start deletes. State without a log could be mistaken for the next replica's.
 //
-// So no crash leaves a state without a log. Where there is one, a log was lost, and the
-// state may be all that is left of acknowledged writes: it stays. It goes only once
-// this very process has refused it as another replica's and the table has let that
-// replica go, which it does while a majority of the others is whole.
+// State without a log therefore means that a log was lost, and it may hold the last copy of
+// acknowledged writes. It is deleted only after this process has failed to open a replica on it and
+// the table has dropped that replica, which requires an intact quorum of the other replicas.
 func (h *hosting) sweep(shard placement.ShardID, keep uint64) error {
 	numbers, err := h.host.DB.Replicas(shard)
 	if err != nil {
@@ -219,11 +214,11 @@ func (h *hosting) sweep(shard placement.ShardID, keep uint64) error {
 	return nil
 }
 
-// clear throws away the state of a shard, which is that of another replica than keep.
+// clearState deletes the shard's state, which belongs to a replica other than keep.
 func (h *hosting) clear(shard placement.ShardID, keep uint64, logged bool) error {
 	position, _, err := h.host.State.Position(uint32(shard))
 	if err != nil {
-		return fmt.Errorf("cluster: shard %d: read position of the state: %w", shard, err)
+		return fmt.Errorf("cluster: shard %d: read applied index: %w", shard, err)
 	}
 	if position == 0 {
 		return nil
@@ -233,13 +228,13 @@ func (h *hosting) clear(shard placement.ShardID, keep uint64, logged bool) error
 			codec.ErrDataLoss, shard, position)
 	}
 	if err := h.host.State.Clear(uint32(shard)); err != nil {
-		return fmt.Errorf("cluster: shard %d: throw the state away: %w", shard, err)
+		return fmt.Errorf("cluster: shard %d: delete state: %w", shard, err)
 	}
 	return nil
 }
 
-// open starts the replica. The founder's group is bootstrapped with it alone; any
-// other begins empty and waits until its leader tells it more.
+// open starts a replica. The founder bootstraps the group as its only voter; any other replica
+// starts empty and waits for the leader.
 func (h *hosting) open(shard placement.ShardID, want table.Replica, founds bool) error {
 	me, err := want.ID()
 	if err != nil {

@@ -15,12 +15,10 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-// knownPause is the time between two questions of a node that waits for the
-// control group.
 const knownPause = 2 * time.Second
 
-// askKnown asks the others from time to time whether this node still belongs to
-// them, until ctx ends or one says no.
+// pollMembership periodically asks the control leader whether this node is still a member. It
+// returns ErrDecommissioned if not, and nil when ctx ends.
 func (p *peers) askKnown(ctx context.Context) error {
 	q := peerRequest{Known: &control.KnownRequest{Node: p.cfg.dir.Name(), Directory: p.cfg.dir.Identity().DirectoryID}}
 	for {
@@ -44,7 +42,7 @@ func (p *peers) askKnown(ctx context.Context) error {
 				continue
 			}
 			if !known.Known {
-				return fmt.Errorf("%w: node %q with directory %s: to let it join again, empty %s",
+				return fmt.Errorf("%w: node %q with directory %s: to rejoin, empty %s",
 					control.ErrDecommissioned, p.cfg.dir.Name(), p.cfg.dir.Identity().DirectoryID, p.cfg.dir.Path())
 			}
 			break
@@ -52,8 +50,8 @@ func (p *peers) askKnown(ctx context.Context) error {
 	}
 }
 
-// watchKnown runs askKnown beside what the returned context is for. stop ends it
-// and returns its error, if that is why the context ended.
+// watchMembership runs pollMembership in the background and cancels the returned context if the
+// node is no longer a member. stop ends the polling and returns its error.
 func (p *peers) watchKnown(ctx context.Context) (watched context.Context, stop func() error) {
 	if p == nil || p.cfg.dir.Identity().ClusterID == "" {
 		return ctx, func() error { return nil }
@@ -66,20 +64,19 @@ func (p *peers) watchKnown(ctx context.Context) (watched context.Context, stop f
 		done <- err
 	}()
 	return watched, func() error {
-		cancel(errors.New("cluster: the control group is there"))
+		cancel(errors.New("cluster: control group is open"))
 		return <-done
 	}
 }
 
-// met reports whether gossip knows another living node of this one's cluster.
+// hasLivePeer reports whether gossip sees another live node of this cluster.
 func (p *peers) met() bool {
 	return slices.ContainsFunc(p.members.All(), func(m gossip.Member) bool {
 		return m.Alive && m.Cluster == p.cfg.dir.Identity().ClusterID && string(m.Node) != p.cfg.dir.Name()
 	})
 }
 
-// missing says in words which nodes of the table gossip does not see alive, and why
-// the others cannot be reached.
+// describeWait explains, for the log, which nodes of t are down and why no seed is reachable.
 func (p *peers) missing(t *table.Table) string {
 	var missing []string
 	for _, name := range slices.Sorted(maps.Keys(t.Nodes)) {
@@ -90,7 +87,7 @@ func (p *peers) missing(t *table.Table) string {
 	}
 	words := "a leader of the control group"
 	if len(missing) > 0 {
-		words += "; of its nodes it does not see " + strings.Join(missing, ", ")
+		words += "; unreachable nodes: " + strings.Join(missing, ", ")
 	}
 	if trouble := p.seeds.Why(); trouble != "" {
 		words += "; " + trouble

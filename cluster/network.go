@@ -12,61 +12,61 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/gossip"
 )
 
-// DefaultGossipPort is where members gossip, UDP and TCP, if nothing else is said.
+// DefaultGossipPort is the default UDP and TCP port for gossip.
 const DefaultGossipPort = 7946
 
-// Grace period before a node that is gone is replaced.
+// Default and minimum of Network.GracePeriod.
 const (
 	DefaultGracePeriod = 10 * time.Minute
 	minGracePeriod     = time.Second
 )
 
-// maxBootstrapExpect is far more than what has to agree on a new cluster.
+// maxBootstrapExpect is a sanity limit.
 const maxBootstrapExpect = 255
 
-// Network says how a node finds and reaches others. Without one it is alone.
+// Network configures peer discovery and connections.
 type Network struct {
-	// Join are addresses or DNS names of other nodes' gossip. A node that has any,
-	// and no cluster yet, never forms one by itself.
+	// Join lists gossip addresses or DNS names of other nodes. A new node with a non-empty list
+	// never forms a cluster on its own.
 	Join []string
-	// BootstrapExpect is how many nodes form a new cluster together. 0: none do. It
-	// has no meaning once the node belongs to a cluster.
+	// BootstrapExpect is the number of nodes that form a new cluster together. With 0, a node that
+	// has Join addresses only joins an existing cluster. It is ignored once the node has a cluster.
 	BootstrapExpect int
-	// WaitForName has a node that belongs to no cluster wait while another one has its
-	// name, in place of ErrNameTaken.
+	// WaitForName makes a new node wait while its name is in use instead of failing with
+	// ErrNameTaken.
 	WaitForName bool
-	// Zone is what may fail at once with this node. Replicas are spread over zones.
+	// Zone is the node's failure domain. Replicas are spread across zones.
 	Zone string
-	// GracePeriod is how long a node must be gone until others take its replicas,
-	// if there are others. 0: DefaultGracePeriod. The control leader's counts.
+	// GracePeriod is how long a node must be down before its replicas move to other nodes. The
+	// control leader's value applies. The default is DefaultGracePeriod.
 	GracePeriod time.Duration
 
-	// Internal is the address that others dial to reach Handle's function.
+	// PeerAddr is the advertised address of the peer listener.
 	Internal string
-	// GossipBind is the host:port of gossip, GossipAdvertise the host or host:port
-	// that others see, "" as bound. GossipKeys may change later; nil: no encryption.
+	// GossipBind is the host:port to listen on for gossip. GossipAdvertise is the advertised host
+	// or host:port and defaults to GossipBind. If GossipKeys is nil, gossip is not encrypted.
 	GossipBind      string
 	GossipAdvertise string
 	GossipKeys      *gossip.Keys
-	// GossipTransport gossips at GossipBind, or in memory. nil: the library's own,
-	// which lets strangers fill the memory.
+	// GossipTransport carries gossip; see ListenGossip. The default is memberlist's transport,
+	// which does not limit the memory that unauthenticated clients can consume.
 	GossipTransport memberlist.Transport
 
-	// Dial connects to a peer's internal address, for Raft, authenticated.
+	// Dial opens an authenticated connection to a peer listener.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
-	// Handle is called once, by Open, with the function that takes the connections
-	// that peers have made with their Dial. It owns them and does not block.
+	// Handle is called once by Open to register the handler for connections from peers. The handler
+	// takes ownership of the connection and does not block.
 	Handle func(func(net.Conn))
 
-	// resolver finds the addresses of names. nil: the system's.
+	// resolver overrides net.DefaultResolver in tests.
 	resolver gossip.Resolver
 }
 
-// withDefaults checks the network and fills in what was left out.
+// withDefaults validates n and fills in defaults.
 func (n Network) withDefaults() (*Network, error) {
 	var errs []error
 	if n.Dial == nil || n.Handle == nil || n.Internal == "" {
-		errs = append(errs, errors.New("cluster: configuration: a network needs an internal address, Dial and Handle"))
+		errs = append(errs, errors.New("cluster: configuration: a network needs PeerAddr, Dial and Handle"))
 	}
 	if n.BootstrapExpect < 0 || n.BootstrapExpect > maxBootstrapExpect {
 		errs = append(errs, fmt.Errorf("cluster: configuration: expects %d nodes: want 0 to %d", n.BootstrapExpect, maxBootstrapExpect))
@@ -84,7 +84,7 @@ func (n Network) withDefaults() (*Network, error) {
 	return &n, errors.Join(errs...)
 }
 
-// alone reports whether a new node forms a cluster of one at once.
+// formsAlone reports whether a new node immediately forms a single-node cluster.
 func (n *Network) alone() bool {
 	return n == nil || len(n.Join) == 0 && n.BootstrapExpect <= 1
 }

@@ -21,30 +21,29 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Node is this process's part of the cluster. Its methods may be called from
-// any goroutine; Start and Close once each.
+// Node is the local member of a cluster. It is safe for concurrent use. Start and Close may each be
+// called once.
 type Node struct {
-	// Fixed after Open.
+	// Immutable after Open.
 	cfg      Config
 	dir      *datadir.Dir
-	start    uint64 // number of this start of the directory
+	start    uint64 // start number: how often the directory has been opened
 	space    *disk.Space
 	db       *raftlog.DB
-	table    *table.Table // as of Open: for what never changes
+	table    *table.Table // as of Open; use only its immutable fields
 	control  *control.Group
-	host     *group.Host // what the replicas share
+	host     *group.Host // resources shared by all replicas
 	replicas *replicas
 	owners   *Owners
-	peers    *peers // nil: the node is alone
+	peers    *peers // nil on a standalone node
 	calls    *calls
 
-	duties atomic.Pointer[duties] // nil until the node has started, or if it is alone
+	duties atomic.Pointer[duties] // nil before Start and on a standalone node
 
 	mu    sync.Mutex // guards the following field
 	phase phase
 }
 
-// phase is how far a node has come in its life.
 type phase uint8
 
 const (
@@ -53,16 +52,14 @@ const (
 	phaseClosed
 )
 
-// Open locks the data directory, starts the control group or forms a new cluster
-// of this one node, and returns when the cluster's table is known. The directory
-// is this process's until Close.
+// Open locks the data directory until Close, forms or joins a cluster if necessary, and starts the
+// control group. It returns once the cluster table is known.
 func Open(ctx context.Context, cfg Config) (*Node, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
 	}
-	// A Fatal that ends the process does not return; a Fatal that does return must
-	// not let the node go on.
+	// The node must not continue even if the caller's Fatal returns.
 	fatal := cfg.Fatal
 	cfg.Fatal = func(err error) { fatal(err); panic(err) }
 	dir, err := datadir.Open(cfg.FS, cfg.Dir, cfg.Name, cfg.DefaultName)
@@ -83,7 +80,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// open opens the parts. On an error Close closes those that are open.
+// open opens the node's components. After an error the caller must call Close.
 func (n *Node) open(ctx context.Context) (err error) {
 	begins := n.dir.Identity().ClusterID == ""
 	n.space, err = disk.Open(n.cfg.FS, n.cfg.Dir, n.cfg.Limits.MinFreeBytes, n.cfg.Log, n.cfg.Events.StorageFull)
@@ -121,7 +118,7 @@ func (n *Node) open(ctx context.Context) (err error) {
 	return n.introduce()
 }
 
-// newHost starts what the replicas of this node share.
+// newHost starts the resources shared by all local replicas.
 func (n *Node) newHost() *group.Host {
 	h := &group.Host{
 		DB: n.db, Spool: spool.New(n.cfg.FS, n.dir.Join(datadir.SnapshotDir), n.space), Room: n.space,
@@ -133,9 +130,8 @@ func (n *Node) newHost() *group.Host {
 	return h
 }
 
-// Start starts this node's replicas of the shards on that state and returns when
-// every shard that it holds alone has an owner, which is this node. After an
-// error the node can only be closed.
+// Start opens the local shard replicas on sm. It returns once this node owns every shard of which
+// it has the only replica. After an error the node can only be closed.
 func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -155,9 +151,9 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 		return fmt.Errorf("cluster: start node in %s: %w", n.cfg.Dir, err)
 	}
 	for i, err := range errs {
-		// What others have, too, need not keep the node from starting.
+		// Data loss does not prevent startup if the shard has other replicas.
 		if err != nil && errors.Is(err, codec.ErrDataLoss) && len(t.Shards[i].Replicas) > 1 {
-			n.cfg.Log.Error("replica not opened, another has to take its place", "shard", i, "error", err)
+			n.cfg.Log.Error("replica lost data and must be replaced", "shard", i, "error", err)
 			errs[i] = nil
 		}
 	}
@@ -171,12 +167,12 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 	}
 	if n.peers != nil {
 		n.duties.Store(n.begin(h))
-		n.tableChanged() // it may have, when nobody was told yet
+		n.tableChanged() // changes before this point notified nobody
 	}
 	return nil
 }
 
-// duties are what a node among others does on its own once it has started.
+// controllers are the reconciliation loops of a started node that has a network.
 type duties struct {
 	hosting *hosting
 	steward *control.Steward
@@ -190,14 +186,13 @@ func (n *Node) begin(h *hosting) *duties {
 	})}
 }
 
-// close returns when nothing of it is done any more.
 func (d *duties) close() {
 	d.steward.Close()
 	d.hosting.close()
 }
 
-// firstOf returns the first error and how many more there are: what is wrong with
-// one shard is usually wrong with all.
+// summarizeErrors returns the first error with a count of the others, because shards usually fail
+// for the same reason.
 func firstOf(errs []error) error {
 	var first error
 	more := -1
@@ -216,26 +211,26 @@ func firstOf(errs []error) error {
 	return first
 }
 
-// StateDir is where the state machine's database belongs.
+// StateDir returns the directory for the state machine's database.
 func (n *Node) StateDir() string { return n.dir.Join(datadir.StateDir) }
 
-// Name is the node's name, as recorded in the data directory.
+// Name returns the node name stored in the data directory.
 func (n *Node) Name() string { return n.dir.Name() }
 
-// ClusterID names the cluster, for ever.
+// ClusterID returns the cluster's permanent ID.
 func (n *Node) ClusterID() string { return n.table.ClusterID }
 
-// IDSecret is the secret behind object IDs. The caller must not change it.
+// IDSecret returns the secret from which object IDs are derived. The caller must not modify it.
 func (n *Node) IDSecret() []byte { return n.table.IDSecret }
 
-// Shards is the number of shards of the cluster.
+// Shards returns the number of shards in the cluster.
 func (n *Node) Shards() int { return len(n.table.Shards) }
 
-// Owners returns what this node knows of who owns which shard.
+// Owners returns the node's view of shard ownership.
 func (n *Node) Owners() *Owners { return n.owners }
 
-// Ownership returns the number under which this node may act for the shard's
-// objects now. The error is group.ErrNotOwner.
+// Ownership returns the current ownership epoch if this node owns the shard, and group.ErrNotOwner
+// otherwise.
 func (n *Node) Ownership(shard placement.ShardID) (uint64, error) {
 	g := n.replicas.of(shard)
 	if g == nil {
@@ -244,13 +239,13 @@ func (n *Node) Ownership(shard placement.ShardID) (uint64, error) {
 	return g.Ownership()
 }
 
-// Propose puts a batch into the shard's log under that ownership. Batches of one
-// shard and ownership take effect in the order of the calls; once one is not
-// applied, no later one is. It does not wait for I/O, keeps the batch, and calls
-// done exactly once, from any goroutine, also before it returns, with nil after
-// StateMachine.Apply has executed the batch, with a group.ErrRefused if it certainly
-// was not applied and never will be, else with a group.ErrUnknown. done must not
-// block. There is no time-out.
+// Propose appends batch to the shard's log in the given ownership epoch. It retains batch, does not
+// wait for I/O and has no timeout. Batches of one shard and epoch are applied in call order; if one
+// is not applied, no later one is.
+//
+// done is called exactly once, on any goroutine, possibly before Propose returns, and must not
+// block. It receives nil after the state machine has applied the batch, group.ErrRefused if the
+// batch will never be applied, and group.ErrUnknown if the outcome is unknown.
 func (n *Node) Propose(shard placement.ShardID, ownership uint64, batch []byte, done func(error)) {
 	g := n.replicas.of(shard)
 	if g == nil {
@@ -260,8 +255,8 @@ func (n *Node) Propose(shard placement.ShardID, ownership uint64, batch []byte, 
 	g.Propose(ownership, batch, done)
 }
 
-// Confirm proves that the ownership held at a moment after the call began. On an
-// error nothing may be released that depends on it.
+// Confirm verifies that the ownership epoch was current at some point during the call. After an
+// error the caller must not release output that depends on it.
 func (n *Node) Confirm(shard placement.ShardID, ownership uint64) error {
 	g := n.replicas.of(shard)
 	if g == nil {
@@ -270,9 +265,9 @@ func (n *Node) Confirm(shard placement.ShardID, ownership uint64) error {
 	return g.Confirm(ownership)
 }
 
-// Prove is Confirm for callers that can wait: without a lease, as after a hand-over
-// that failed, it commits an entry that changes nothing. done is called exactly
-// once, from any goroutine, also before it returns; it must not block.
+// Prove is the asynchronous form of Confirm. If there is no lease, as after a failed handover, it
+// commits a no-op entry. done is called exactly once, on any goroutine, possibly before Prove
+// returns, and must not block.
 func (n *Node) Prove(shard placement.ShardID, ownership uint64, done func(error)) {
 	g := n.replicas.of(shard)
 	if g == nil {
@@ -282,9 +277,9 @@ func (n *Node) Prove(shard placement.ShardID, ownership uint64, done func(error)
 	g.Prove(ownership, done)
 }
 
-// HandOver gives the leadership of a shard, and by that the ownership, to another
-// replica: to that node's, or to the one that has most if none is named. What was taken
-// is answered first. The error is group.ErrNotOwner if this node does not own the shard.
+// HandOver completes the pending proposals of a shard and transfers its ownership to the named
+// node, or to the most up-to-date replica if to is empty. It returns group.ErrNotOwner if this node
+// does not own the shard.
 func (n *Node) HandOver(ctx context.Context, shard placement.ShardID, to string) error {
 	g := n.replicas.of(shard)
 	if g == nil {
@@ -293,7 +288,7 @@ func (n *Node) HandOver(ctx context.Context, shard placement.ShardID, to string)
 	return g.HandOver(ctx, to)
 }
 
-// Address returns the internal address of a node that gossip holds for alive.
+// Address returns the last peer address that gossip reported for a node.
 func (n *Node) Address(node string) (address string, ok bool) {
 	if n.peers == nil {
 		return "", false
@@ -301,8 +296,7 @@ func (n *Node) Address(node string) (address string, ok bool) {
 	return n.peers.members.Address(placement.NodeID(node))
 }
 
-// Others returns the other nodes of the cluster that gossip holds for alive, each with its
-// start, in ascending order of names. Those that still wait to join are not among them.
+// Peers returns the other live members, sorted by name. Nodes that have not joined yet are omitted.
 func (n *Node) Others() []gossip.Member {
 	if n.peers == nil {
 		return nil
@@ -312,17 +306,15 @@ func (n *Node) Others() []gossip.Member {
 	})
 }
 
-// Leave says good-bye by gossip: others look for this node no more. It goes on
-// otherwise, until Close.
+// Leave announces the node's departure through gossip. The node keeps running until Close.
 func (n *Node) Leave() {
 	if n.peers != nil {
 		n.peers.leave()
 	}
 }
 
-// Close takes no more proposals, waits until those in flight have their answers,
-// ends all ownerships and closes everything. The state machine may be closed
-// after it has returned.
+// Close rejects new proposals, waits for pending ones, gives up all shards and releases the node's
+// resources. The state machine may be closed afterwards.
 func (n *Node) Close() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

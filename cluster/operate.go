@@ -12,51 +12,47 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Drain hands the ownership of all shards over to others, and the leadership of
-// the control group, before the node stops. It gets none back. Where nobody can take it, or ctx ends,
-// the others have to notice that the node is gone.
+// Drain hands over all shards and the control group's leadership before shutdown, and makes the
+// node decline new ownership. If a group has no successor, or ctx ends first, the group fails over
+// after the node stops.
 func (n *Node) Drain(ctx context.Context) error {
 	n.calls.draining.Store(true)
 	return errors.Join(n.replicas.giveAway(ctx), n.control.GiveAway(ctx))
 }
 
-// Draining reports whether the node has begun to hand everything over.
+// Draining reports whether Drain has been called.
 func (n *Node) Draining() bool { return n.calls.draining.Load() }
 
-// NewestFeatureLevel is the newest level whose forms this program reads and writes.
+// NewestFeatureLevel is the highest data format version that this build supports.
 const NewestFeatureLevel = table.NewestFeatureLevel
 
-// FeatureLevel returns the level of the forms that every node of the cluster can read.
-// It never falls.
+// FeatureLevel returns the highest data format version that all nodes can read. It never decreases.
 func (n *Node) FeatureLevel() int { return n.control.FeatureLevel() }
 
-// DecommissionError is the control leader's refusal to let a node go, or to take
-// it back. Asking again helps only when something has changed.
+// DecommissionError means that the control leader rejected Decommission or Recommission. A retry
+// fails the same way until the cluster changes.
 type DecommissionError struct {
 	Node   placement.NodeID
-	Reason string // for an operator
+	Reason string // human-readable
 }
 
 func (e *DecommissionError) Error() string {
-	return fmt.Sprintf("cluster: decommission %s: refused: %s", e.Node, e.Reason)
+	return fmt.Sprintf("cluster: decommission %s: rejected: %s", e.Node, e.Reason)
 }
 
-// Decommission begins to move everything away from a node, which then leaves the
-// cluster. Overview tells how far that is. Without force it is refused where fewer
-// than three nodes would be left, or none could hold the shards; the error is a
-// DecommissionError then. After any other error it may have begun, and may be asked
-// for again.
+// Decommission starts moving all replicas off a node, which then leaves the cluster. Overview shows
+// the progress. It returns a *DecommissionError if no node would remain or, without force, if the
+// cluster would drop below three nodes. After any other error the outcome is unknown and the call
+// can be retried.
 func (n *Node) Decommission(ctx context.Context, node placement.NodeID, force bool) error {
 	return n.askLeader(ctx, control.LeaveRequest{Node: node, Force: force})
 }
 
-// Recommission takes a Decommission back that is not over yet.
+// Recommission cancels an unfinished Decommission.
 func (n *Node) Recommission(ctx context.Context, node placement.NodeID) error {
 	return n.askLeader(ctx, control.LeaveRequest{Node: node, Undo: true})
 }
 
-// leaderWait bounds the search for a leader of the control group that takes a
-// request; leaderPause is the time between two tries.
 const (
 	leaderWait  = 10 * time.Second
 	leaderPause = 50 * time.Millisecond
@@ -73,9 +69,9 @@ func (n *Node) askLeader(ctx context.Context, q control.LeaveRequest) error {
 	return nil
 }
 
-// atLeader has the leader of the control group do something that may be done twice: here does it if
-// that is this node, and says who it is otherwise. The answer is the leader's refusal, or says that it is done. After an
-// error nobody knows.
+// callLeader runs an idempotent request on the control leader and retries until the leader applies
+// it or rejects it permanently. local runs the request on this node, or returns a redirect. After
+// an error the outcome is unknown.
 func (n *Node) atLeader(ctx context.Context, q peerRequest, here func() control.Answer) (control.Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderWait)
 	defer cancel()

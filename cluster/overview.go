@@ -15,146 +15,140 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Bounds of the question that an overview asks of every node: of the call, and of
-// the proofs of ownership that the node makes for its answer.
+// Timeouts for fetching a node's view, and for the ownership proofs within it.
 const (
 	viewTimeout  = time.Second
 	proofTimeout = 700 * time.Millisecond
 )
 
-// Overview is the whole cluster as one node can see it: the table, gossip, and
-// what every living node says of itself. Its parts are of slightly different
-// moments. What nobody said is nil; nothing is guessed. The JSON form is stable:
-// fields are added, none is taken away or given another meaning.
+// Overview describes the whole cluster, based on the cluster table, gossip and a report from each
+// live node. It is not an atomic snapshot. Values that no node reported are nil. The JSON encoding
+// is stable: fields are only ever added.
 type Overview struct {
 	ClusterID string           `json:"cluster_id"`
 	SeenBy    placement.NodeID `json:"seen_by"`
 	State     Condition        `json:"state"`
-	Nodes     []NodeOverview   `json:"nodes"`  // by name
-	Shards    []ShardOverview  `json:"shards"` // by number
+	Nodes     []NodeOverview   `json:"nodes"`  // sorted by name
+	Shards    []ShardOverview  `json:"shards"` // indexed by shard
 }
 
-// Condition says how a shard is, or all of them. Of a cluster it is the worst
-// that a shard has.
+// Condition is the health of a shard. A cluster has the condition of its worst shard.
 type Condition string
 
 const (
-	// ConditionOK is with an owner and all replicas in place and healthy.
+	// ConditionOK means that the shard has an owner and all replicas are in place and healthy.
 	ConditionOK Condition = "ok"
-	// ConditionMoving is with a step to be done, or the wanted replicas not all there.
+	// ConditionMoving means that the shard is being rebalanced.
 	ConditionMoving Condition = "moving"
-	// ConditionReduced is with an owner, and with a replica that does not answer it or
-	// has stopped.
+	// ConditionReduced means that the shard has an owner, but a replica is unreachable, stalled or
+	// stopped.
 	ConditionReduced Condition = "reduced"
-	// ConditionUnknown is without a node that says it owns the shard, while a
-	// node that may has not answered.
+	// ConditionUnknown means that no responding node owns the shard, but an unreachable one might.
 	ConditionUnknown Condition = "unknown"
-	// ConditionNoOwner is without an owner, though a majority is there to elect one.
+	// ConditionNoOwner means that the shard has no owner, but has a quorum to elect one.
 	ConditionNoOwner Condition = "no_owner"
-	// ConditionNoMajority is without an owner, and with too few replicas to elect one.
+	// ConditionNoQuorum means that the shard has no owner and too few replicas to elect one.
 	ConditionNoMajority Condition = "no_majority"
 )
 
-// Conditions returns all of them, from the best to the worst.
+// Conditions returns all conditions from best to worst.
 func Conditions() []Condition {
 	return []Condition{ConditionOK, ConditionMoving, ConditionReduced, ConditionUnknown, ConditionNoOwner, ConditionNoMajority}
 }
 
 func (c Condition) severity() int { return slices.Index(Conditions(), c) }
 
-// Degraded reports whether a shard may not be served.
+// Degraded reports whether a shard in this condition may be unavailable.
 func (c Condition) Degraded() bool { return c.severity() >= ConditionUnknown.severity() }
 
-// NodeOverview is a node of the cluster's table.
+// NodeOverview describes a member of the cluster.
 type NodeOverview struct {
 	Name placement.NodeID `json:"name"`
 	Zone string           `json:"zone"`
-	// State is what shall become of it: "in", "leaving", "left", or "gone" if others
-	// take its replicas until it comes back.
+	// State is "in", "leaving" (being decommissioned), "left", or "gone" (down for longer than the
+	// grace period).
 	State string `json:"state"`
-	// Alive is what gossip says, Answered that it said itself what follows below.
+	// Alive is the node's state in gossip. Responded reports whether it returned its view.
 	Alive    bool `json:"alive"`
 	Answered bool `json:"answered"`
-	// Start is the number of its start and Address its internal one, "" and 0 if
-	// gossip does not know them.
+	// Start is the node's start number and Address its peer address. Both are zero if gossip does
+	// not know the node.
 	Start   uint64 `json:"start"`
 	Address string `json:"address"`
-	// Homes is how many shards it shall own, Replicas how many it has or is to get.
+	// Preferred counts the shards whose preferred owner is this node, and Replicas the replicas
+	// assigned to it.
 	Homes    int `json:"homes"`
 	Replicas int `json:"replicas"`
 
 	Owned        *int  `json:"owned"`
 	Draining     *bool `json:"draining"`
 	StorageFull  *bool `json:"storage_full"`
-	LogStalled   *bool `json:"log_stalled"` // the disk of its log does not answer
+	LogStalled   *bool `json:"log_stalled"` // a log write is stuck
 	LeadsControl *bool `json:"leads_control"`
 }
 
-// ShardOverview is a shard.
+// ShardOverview describes a shard.
 type ShardOverview struct {
 	Shard placement.ShardID `json:"shard"`
 	State Condition         `json:"state"`
-	// Owner has proved that it owns the shard, under that ownership and Raft term;
-	// "" and 0 if nobody has.
+	// Owner is the node that proved its ownership, with its epoch and Raft term. All three are zero
+	// if no node did.
 	Owner     placement.NodeID `json:"owner"`
 	Ownership uint64           `json:"ownership"`
 	Term      uint64           `json:"term"`
-	// Wanted are the nodes that shall hold it, the home first.
+	// Wanted lists the nodes that should hold a replica, preferred owner first.
 	Wanted   []placement.NodeID `json:"wanted"`
 	Replicas []ReplicaOverview  `json:"replicas"`
-	// Step is what the control leader does or waits for, if it has answered: nil if
-	// nothing, or if it has not.
+	// Step is the current rebalancing step. It is nil if there is none or if the control leader did
+	// not respond.
 	Step *StepOverview `json:"step"`
 }
 
-// ReplicaOverview is one replica of a shard: one that its group has, or one that
-// the table has.
+// ReplicaOverview describes a replica in a shard's Raft configuration or in the cluster table.
 type ReplicaOverview struct {
 	Node   placement.NodeID `json:"node"`
 	Number uint64           `json:"number"`
-	// Role is "voter" or "non_voter", or "outside" if the group does not have it: it is
-	// to be added, or to be thrown away. "" if nobody said what the group has.
+	// Role is RoleVoter, RoleNonvoter, or RoleOutside for a replica that is about to be added or
+	// deleted. It is empty if no node reported the configuration.
 	Role string `json:"role"`
-	// Healthy reports whether it answers the owner.
+	// Healthy reports whether the replica responds to the owner.
 	Healthy *bool `json:"healthy"`
-	// Applied is the last log entry that its state contains, Lag how many it is
-	// behind what the owner has committed.
+	// Applied is the replica's applied index, and Lag its distance from the owner's commit index.
 	Applied *uint64 `json:"applied"`
 	Lag     *uint64 `json:"lag"`
-	// Stopped is why it takes part no more, or "". It waits for an operator, or for
-	// the control leader to replace it.
+	// Stopped is the error that stopped the replica, if any. A stopped replica waits for an
+	// operator or for the rebalancer to replace it.
 	Stopped string `json:"stopped"`
-	// Stalled says that its state stands still although entries are committed: its
-	// disk does not answer.
+	// Stalled reports that the replica is not applying committed entries because its disk hangs.
 	Stalled bool `json:"stalled"`
 }
 
-// Roles of replicas.
+// Values of ReplicaOverview.Role.
 const (
 	RoleVoter    = "voter"
 	RoleNonvoter = "non_voter"
 	RoleOutside  = "outside"
 )
 
-// StepOverview is a step that a shard is at.
+// StepOverview describes a rebalancing step.
 type StepOverview struct {
 	Step string           `json:"step"`
 	Node placement.NodeID `json:"node"`
 }
 
-// nodeView is what a node says of itself for an overview.
+// nodeView is one node's contribution to an Overview.
 type nodeView struct {
 	Draining     bool            `json:"draining"`
 	StorageFull  bool            `json:"storage_full"`
 	LogStalled   bool            `json:"log_stalled"`
 	LeadsControl bool            `json:"leads_control"`
-	Steps        []control.Move  `json:"steps,omitempty"` // of the last look of a control leader
-	Owned        []group.Report  `json:"owned,omitempty"` // proved, and those without a leader
+	Steps        []control.Move  `json:"steps,omitempty"` // control leader only
+	Owned        []group.Report  `json:"owned,omitempty"` // owned and leaderless shards
 	Replicas     []heldReplica   `json:"replicas,omitempty"`
 	Failed       []failedOpening `json:"failed,omitempty"`
 }
 
-// heldReplica is a replica as its own node has it.
+// replicaView describes an open replica in a nodeView.
 type heldReplica struct {
 	Shard     placement.ShardID `json:"shard"`
 	ID        raft.ServerID     `json:"id"`
@@ -165,15 +159,15 @@ type heldReplica struct {
 	Stalled   bool              `json:"stalled,omitempty"`
 }
 
-// failedOpening is a replica that its node could not open.
+// failedReplicaView describes a replica that could not be opened.
 type failedOpening struct {
 	Shard  placement.ShardID `json:"shard"`
 	Number uint64            `json:"number"`
 	Reason string            `json:"reason"`
 }
 
-// Overview asks every living node what it holds and returns the whole. It
-// takes a second at most: who has not answered by then is unknown.
+// Overview queries all live nodes and merges their views. Nodes that do not respond within one
+// second are reported as such.
 func (n *Node) Overview(ctx context.Context) Overview {
 	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
 	defer cancel()
@@ -192,7 +186,7 @@ func (n *Node) Overview(ctx context.Context) Overview {
 	return o
 }
 
-// views asks all living nodes at the same time.
+// fetchViews queries all live nodes concurrently.
 func (n *Node) views(ctx context.Context, t *table.Table) map[string]*nodeView {
 	views := make(map[string]*nodeView)
 	var mu sync.Mutex
@@ -214,7 +208,7 @@ func (n *Node) views(ctx context.Context, t *table.Table) map[string]*nodeView {
 			defer func() { <-slots }()
 			answer, err := n.peers.call(ctx, name, peerRequest{View: &struct{}{}})
 			if err != nil {
-				n.cfg.Log.Debug("a node does not say what it holds", "node", name, "error", err)
+				n.cfg.Log.Debug("failed to fetch node status", "node", name, "error", err)
 				return
 			}
 			mu.Lock()
@@ -228,7 +222,7 @@ func (n *Node) views(ctx context.Context, t *table.Table) map[string]*nodeView {
 	return views
 }
 
-// view says what this node holds. What it owns it proves.
+// localView describes this node. It proves each ownership that it reports.
 func (n *Node) view(ctx context.Context) nodeView {
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
@@ -251,7 +245,6 @@ func (n *Node) view(ctx context.Context) nodeView {
 	return v
 }
 
-// heldOf describes a replica of this node.
 func heldOf(g *group.Group) heldReplica {
 	s := g.Status()
 	h := heldReplica{Shard: s.Shard, ID: g.ID().ServerID(), Term: s.Term, Applied: s.HandedIndex, Committed: s.CommitIndex, Stalled: s.Stalled}

@@ -7,8 +7,6 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// nodeOverviews returns the nodes of the table, as table, gossip and they themselves
-// describe them.
 func (n *Node) nodeOverviews(views map[string]*nodeView) []NodeOverview {
 	at := make(map[placement.NodeID]gossip.Member)
 	if n.peers != nil {

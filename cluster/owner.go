@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// ownerNews tells those who look for the owner of a shard that something better
-// may be known.
+// ownerNotifier wakes goroutines that wait for new information about a shard's owner.
 type ownerNews struct {
 	mu    sync.Mutex // guards the following field
 	waits map[placement.ShardID]chan struct{}
@@ -22,7 +21,7 @@ func newOwnerNews() *ownerNews {
 	return &ownerNews{waits: make(map[placement.ShardID]chan struct{})}
 }
 
-// of returns the channel that the next news about the shard closes.
+// watch returns a channel that the next notification for the shard closes.
 func (n *ownerNews) of(shard placement.ShardID) <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -34,7 +33,6 @@ func (n *ownerNews) of(shard placement.ShardID) <-chan struct{} {
 	return wait
 }
 
-// tell closes the channels of those who wait for that shard.
 func (n *ownerNews) tell(shard placement.ShardID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -44,7 +42,6 @@ func (n *ownerNews) tell(shard placement.ShardID) {
 	}
 }
 
-// tellAll does it for all shards.
 func (n *ownerNews) tellAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -54,29 +51,29 @@ func (n *ownerNews) tellAll() {
 	clear(n.waits)
 }
 
-// Owner is who owns a shard, as far as a node knows.
+// Owner is a node's best guess at the owner of a shard.
 type Owner struct {
-	// Node is the owner's name; "" if it is not known, or not where it is.
+	// Node is the owner's name. It is empty if the owner or its address is unknown.
 	Node string
-	// Address is its internal address; "" if it is this node.
+	// Address is the owner's peer address. It is empty if Local is set.
 	Address string
-	// Local says that it is this node.
+	// Local reports whether this node is the owner.
 	Local bool
-	// Changed is closed when something better may be known.
+	// Changed is closed when newer information may be available.
 	Changed <-chan struct{}
 }
 
-// Owners is what a node knows of who owns which shard: by its own replicas, by hints of
-// others, and by the table. All of it may be wrong: an owner refuses what is not its own.
+// Owners locates shard owners using local replicas, hints from peers and the cluster table. Results
+// may be stale, which is safe because a node rejects requests for shards it does not own.
 type Owners struct {
 	self  string
 	hints *gossip.Hints
 	news  *ownerNews
 
-	// Fixed after Open.
+	// Immutable after Open.
 	replicas *replicas
-	table    func() *table.Table                         // the newest one
-	address  func(node string) (address string, ok bool) // the internal one of a node that is alive
+	table    func() *table.Table                         // returns the latest table
+	address  func(node string) (address string, ok bool) // returns a node's peer address
 }
 
 func newOwners(self string, nodes func() int) *Owners {
@@ -84,16 +81,16 @@ func newOwners(self string, nodes func() int) *Owners {
 	return &Owners{self: self, hints: gossip.NewHints(nodes, news.tell), news: news}
 }
 
-// use is called once the node knows its cluster.
+// attach completes initialization once the cluster table is known.
 func (o *Owners) use(r *replicas, newest func() *table.Table, address func(string) (string, bool)) {
 	o.replicas = r
 	o.table = newest
 	o.address = address
 }
 
-// Of returns who owns the shard.
+// Of returns the presumed owner of the shard.
 func (o *Owners) Of(shard placement.ShardID) Owner {
-	changed := o.news.of(shard) // first, so that nothing is missed
+	changed := o.news.of(shard) // before reading, so that no change is missed
 	if g := o.replicas.of(shard); g != nil {
 		if _, err := g.Ownership(); err == nil {
 			return Owner{Node: o.self, Local: true, Changed: changed}
@@ -110,9 +107,8 @@ func (o *Owners) Of(shard placement.ShardID) Owner {
 	return Owner{Node: name, Address: address, Changed: changed}
 }
 
-// guess returns the leader that this node's own replica follows, or else what
-// hints say, or the home. A hint that names this node, which does not own the
-// shard, is outdated: the node that has it now has not been heard of yet.
+// guess returns the local replica's leader, else the hinted owner, else the preferred owner. A hint
+// that names this node is stale, since the caller has ruled out local ownership.
 func (o *Owners) guess(shard placement.ShardID) string {
 	if g := o.replicas.of(shard); g != nil {
 		if leader := g.Leader(); leader != "" {
@@ -128,8 +124,8 @@ func (o *Owners) guess(shard placement.ShardID) string {
 	return ""
 }
 
-// Holders returns the other nodes that shall hold the shard, the home first. One of
-// them owns it, or can say who does, when everything else has led astray.
+// Holders returns the other nodes that should hold a replica of the shard, preferred owner first.
+// Callers fall back to them when hints are wrong.
 func (o *Owners) Holders(shard placement.ShardID) []string {
 	t := o.table()
 	if int64(shard) >= int64(len(t.Shards)) {
@@ -138,14 +134,14 @@ func (o *Owners) Holders(shard placement.ShardID) []string {
 	return slices.DeleteFunc(slices.Clone(t.Shards[shard].Wanted), func(name string) bool { return name == o.self })
 }
 
-// Learn takes the hint that an answer of another node has brought.
+// Learn records a hint from a peer's response. Invalid hints are ignored.
 func (o *Owners) Learn(hint gossip.Hint) {
 	if int64(hint.Shard) < int64(len(o.table().Shards)) && hint.Ownership > 0 && replica.ValidateName(string(hint.Node)) == nil {
 		o.hints.Learn(hint)
 	}
 }
 
-// Hint returns the newest hint about a shard, to pass on in an answer.
+// Hint returns the newest hint for a shard, to include in a response.
 func (o *Owners) Hint(shard placement.ShardID) (gossip.Hint, bool) {
 	hint, ok := o.hints.Owner(shard)
 	if g := o.replicas.of(shard); g != nil {
@@ -156,7 +152,6 @@ func (o *Owners) Hint(shard placement.ShardID) (gossip.Hint, bool) {
 	return hint, ok
 }
 
-// owned is called when an ownership begins or ends here.
 func (o *Owners) owned(shard placement.ShardID, ownership uint64) {
 	if ownership > 0 {
 		o.hints.Announce(gossip.Hint{Shard: shard, Node: placement.NodeID(o.self), Ownership: ownership})
@@ -164,15 +159,13 @@ func (o *Owners) owned(shard placement.ShardID, ownership uint64) {
 	o.news.tell(shard)
 }
 
-// keep learns what a replica knows of the owner, before the replica goes: nobody else tells
-// this node where the shard went.
+// learnFromReplica saves a replica's view of the owner as a hint before the replica is deleted.
 func (o *Owners) keep(shard placement.ShardID, g *group.Group) {
 	if hint, ok := hintOf(shard, g); ok {
 		o.hints.Learn(hint)
 	}
 }
 
-// hintOf returns what a replica of this node knows of the owner of its shard.
 func hintOf(shard placement.ShardID, g *group.Group) (gossip.Hint, bool) {
 	node, ownership := g.Owner()
 	return gossip.Hint{Shard: shard, Node: placement.NodeID(node), Ownership: ownership}, ownership > 0

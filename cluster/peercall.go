@@ -12,56 +12,47 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-// Nodes ask each other for what is neither gossip nor Raft: one request and one
-// answer, each a version byte and JSON.
-
-// peerVersion is the newest form of requests and answers.
+// rpcVersion is the version of the peer RPC encoding: one version byte followed by JSON.
 const peerVersion = 1
 
-// peerRequest is what a node asks of another. Exactly one field is set.
+// peerRequest is an RPC request. At most one field is set; an empty request is a ping.
 type peerRequest struct {
 	Promise *promiseRequest       `json:"promise,omitempty"`
 	Join    *table.Join           `json:"join,omitempty"`
 	Leave   *control.LeaveRequest `json:"leave,omitempty"`
 	Known   *control.KnownRequest `json:"known,omitempty"`
-	// Owned asks, at that look, what the node knows about the shards that it owns.
+	// Report requests the node's report for a rebalancer round.
 	Owned  *group.Look   `json:"owned,omitempty"`
 	Change *group.Change `json:"change,omitempty"`
 	Write  *table.Write  `json:"write,omitempty"`
-	// View asks what the node would say of itself to an operator.
+	// View requests the node's contribution to an Overview.
 	View *struct{} `json:"view,omitempty"`
 }
 
-// peerAnswer has what was asked for, or why not.
 type peerAnswer struct {
 	control.Answer
 
-	Promise *promiseAnswer `json:"promise,omitempty"`
-	Owned   []group.Report `json:"owned,omitempty"`
-	// Draining says that this node shall get no leadership any more.
-	Draining bool `json:"draining,omitempty"`
-	// Lost and Stopped are as in control.Report.
+	Promise  *promiseAnswer `json:"promise,omitempty"`
+	Owned    []group.Report `json:"owned,omitempty"`
+	Draining bool           `json:"draining,omitempty"`
+	// Draining, Lost and Stopped are as in control.Report.
 	Lost    []uint64 `json:"lost,omitempty"`
 	Stopped []uint64 `json:"stopped,omitempty"`
 
 	View *nodeView `json:"view,omitempty"`
 }
 
-// refusal is the answer to what is not done, for that reason.
 func refusal(reason string) peerAnswer { return peerAnswer{Answer: control.Answer{Refused: reason}} }
 
 var (
-	// errPeerCall ends a call whose other end says what this version does not know.
-	errPeerCall = errors.New("cluster: peer call: not what a peer says")
-	// errPeerRefused is the answer of a peer that did not do what it was asked.
-	errPeerRefused = errors.New("cluster: peer call: refused")
+	errPeerCall    = errors.New("cluster: peer RPC: malformed message")
+	errPeerRefused = errors.New("cluster: peer RPC: rejected")
 )
 
-// encodePeer returns a request or an answer as it travels: a version byte and JSON.
 func encodePeer(v any) ([]byte, error) {
 	body, err := json.Marshal(v)
 	if err != nil {
-		return nil, fmt.Errorf("cluster: peer call: encode: %w", err)
+		return nil, fmt.Errorf("cluster: peer RPC: encode: %w", err)
 	}
 	return append([]byte{peerVersion}, body...), nil
 }
@@ -76,8 +67,8 @@ func decodePeer(data []byte, v any) error {
 	return nil
 }
 
-// askPeer asks a node through exchange, and returns its answer. Whether a request without
-// an answer was carried out is unknown.
+// roundTrip sends a request through exchange and decodes the response. If there is no response, the
+// outcome is unknown.
 func askPeer(node string, q peerRequest, exchange func([]byte) ([]byte, error)) (peerAnswer, error) {
 	data, err := encodePeer(q)
 	if err != nil {
@@ -96,7 +87,7 @@ func askPeer(node string, q peerRequest, exchange func([]byte) ([]byte, error)) 
 	return a, nil
 }
 
-// answerPeer serves a call of another node with that function.
+// serveRPC wraps a handler with request decoding and response encoding.
 func answerPeer(answer func(context.Context, peerRequest) peerAnswer) func(context.Context, []byte) ([]byte, error) {
 	return func(ctx context.Context, data []byte) ([]byte, error) {
 		var q peerRequest

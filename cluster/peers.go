@@ -22,42 +22,39 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// errNoAddress means that gossip has not told yet where a node is.
-var errNoAddress = errors.New("cluster: the node's address is not known")
+var errNoAddress = errors.New("cluster: peer address unknown")
 
-// peers is how a node finds and reaches the others: gossip, and the connections
-// of Raft groups and calls.
+// peerNetwork combines gossip with the connections for Raft and RPCs.
 type peers struct {
-	// Fixed after openPeers.
+	// Immutable after openPeers.
 	cfg     peersConfig
 	members *gossip.Members
 	seeds   *gossip.Seeds
 	cancel  context.CancelFunc
-	moved   chan struct{} // one slot: others may gossip elsewhere
-	doubted chan struct{} // one slot: somebody who was gone is said to be back
+	moved   chan struct{} // capacity 1: gossip addresses may have changed
+	doubted chan struct{} // capacity 1: a dead member is reported alive
 	left    sync.Once
 	running sync.WaitGroup
 
 	mux atomic.Pointer[raftnet.Mux]
 }
 
-// peersConfig is what openPeers needs.
 type peersConfig struct {
 	network *Network
 	dir     *datadir.Dir
 	start   uint64
 	hints   *gossip.Hints
-	timeout time.Duration // of heartbeats
+	timeout time.Duration // heartbeat timeout
 	clock   func() time.Duration
-	changed func() // members have changed; must not block
+	changed func() // called when membership changes; must not block
 	silent  func(wire.GroupID) bool
-	calls   *calls // what this node answers others, and whether it drains
+	calls   *calls
 	events  *Events
 	log     *slog.Logger
 	faults  fault.Set
 }
 
-// openPeers begins to gossip, to look for others and to take connections.
+// openPeers starts gossip and peer discovery and accepts peer connections.
 func openPeers(cfg peersConfig) (*peers, error) {
 	p := &peers{cfg: cfg, moved: make(chan struct{}, 1), doubted: make(chan struct{}, 1)}
 	if err := p.gossip(); err != nil {
@@ -90,7 +87,7 @@ func (p *peers) gossip() (err error) {
 	return err
 }
 
-// changed is called when gossip has news of members. It does not block.
+// onMembersChanged must not block.
 func (p *peers) changed() {
 	select {
 	case p.moved <- struct{}{}:
@@ -99,7 +96,7 @@ func (p *peers) changed() {
 	p.cfg.changed()
 }
 
-// doubt is called when somebody who was held for dead is said to be alive. It does not block.
+// onUnverified must not block.
 func (p *peers) doubt() {
 	select {
 	case p.doubted <- struct{}{}:
@@ -107,11 +104,10 @@ func (p *peers) doubt() {
 	}
 }
 
-// doubtPause is the time between two questions to those who are said to be back.
 const doubtPause = time.Second
 
-// hear asks those who were held for dead and are said to be back, until ctx ends.
-// Gossip can be recorded and sent again, an answer over the link cannot.
+// verifyLoop pings dead members that gossip reports alive again. Gossip packets can be replayed by
+// an attacker; a response on an authenticated connection cannot.
 func (p *peers) hear(ctx context.Context) {
 	again := time.NewTimer(0)
 	defer again.Stop()
@@ -133,7 +129,7 @@ func (p *peers) hear(ctx context.Context) {
 	}
 }
 
-// answers reports whether a member answers at the address that gossip has for it.
+// ping reports whether a member responds at its peer address.
 func (p *peers) answers(ctx context.Context, m gossip.Member) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*p.cfg.timeout)
 	defer cancel()
@@ -141,14 +137,14 @@ func (p *peers) answers(ctx context.Context, m gossip.Member) bool {
 	if err != nil {
 		return false
 	}
-	// It asks for nothing, and is refused.
+	// The peer rejects the empty request, which shows that it is alive.
 	_, err = askPeer(string(m.Node), peerRequest{}, func(question []byte) ([]byte, error) {
 		return p.mux.Load().CallOver(ctx, conn, string(m.Node), question)
 	})
 	return err == nil || errors.Is(err, errPeerRefused)
 }
 
-// remember writes down where others gossip, whenever that changes, until ctx ends.
+// saveAddressesLoop updates the cache of gossip addresses whenever they change.
 func (p *peers) remember(ctx context.Context) {
 	last := gossip.Recall(p.cfg.dir)
 	for {
@@ -159,10 +155,10 @@ func (p *peers) remember(ctx context.Context) {
 		}
 		now := p.members.Others()
 		if len(now) == 0 || slices.Equal(now, last) {
-			continue // who is alone does not forget where the others were
+			continue // an isolated node keeps the last known addresses
 		}
 		if err := gossip.Remember(p.cfg.dir, now); err != nil {
-			p.cfg.log.Warn("addresses of other nodes not written down", "error", err)
+			p.cfg.log.Warn("failed to save peer addresses", "error", err)
 		}
 		last = now
 	}
@@ -176,8 +172,8 @@ func (p *peers) newMux(timeout time.Duration) *raftnet.Mux {
 	})
 }
 
-// setTimeout makes the connections again for a cluster that has another heartbeat
-// time-out than this node was started with. No group may be open.
+// setTimeout replaces the mux if the cluster's heartbeat timeout differs from the configured one.
+// No group may be open.
 func (p *peers) setTimeout(timeout time.Duration) error {
 	old := p.mux.Load()
 	if old.Timeout() == timeout {
@@ -187,7 +183,6 @@ func (p *peers) setTimeout(timeout time.Duration) error {
 	return old.Close()
 }
 
-// dial connects to a node, wherever gossip says that it is now.
 func (p *peers) dial(ctx context.Context, node string) (net.Conn, error) {
 	address, ok := p.members.Address(placement.NodeID(node))
 	if !ok {
@@ -196,12 +191,11 @@ func (p *peers) dial(ctx context.Context, node string) (net.Conn, error) {
 	return p.cfg.network.Dial(ctx, address)
 }
 
-// answer serves a call of another node.
 func (p *peers) answer(ctx context.Context, q peerRequest) peerAnswer {
 	return p.cfg.calls.answer(ctx, q, p.members.Living)
 }
 
-// transport returns how a replica of this node reaches the others. Without peers there are none.
+// transport returns the Raft transport for a local replica. p is nil on a standalone node.
 func (p *peers) transport(group wire.GroupID, me replica.ID) (raft.Transport, error) {
 	if p == nil {
 		return raftnet.Solo{Address: me.Address()}, nil
@@ -209,26 +203,25 @@ func (p *peers) transport(group wire.GroupID, me replica.ID) (raft.Transport, er
 	return p.mux.Load().Open(group, me.Number)
 }
 
-// call asks a node.
 func (p *peers) call(ctx context.Context, node string, q peerRequest) (peerAnswer, error) {
 	ask := p.mux.Load().Call
-	if q.View != nil || q.Owned != nil { // asked often, and harmless when repeated
+	if q.View != nil || q.Owned != nil { // frequent and idempotent
 		ask = p.mux.Load().Poll
 	}
 	return askPeer(node, q, func(question []byte) ([]byte, error) { return ask(ctx, node, question) })
 }
 
-// leave says good-bye, once.
+// leave announces the node's departure. It is idempotent.
 func (p *peers) leave() {
 	p.left.Do(func() {
 		if err := p.members.Leave(); err != nil {
-			// There may be nobody to hear it; who is there finds out.
-			p.cfg.log.Info("left without a good-bye", "error", err)
+			// Harmless: any remaining peers will detect the departure.
+			p.cfg.log.Info("could not announce departure to peers", "error", err)
 		}
 	})
 }
 
-// close says good-bye and ends all connections. The groups must be closed.
+// close leaves gossip and closes all connections. All groups must be closed first.
 func (p *peers) close() error {
 	if p.cancel != nil {
 		p.cancel()

@@ -13,52 +13,48 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
-// promiseFile is where a node that belongs to no cluster yet keeps whom it has
-// promised to join.
+// promiseFile holds the promise of a node that has no cluster yet.
 const promiseFile = "promise.json"
 
-// promiseVersion is the newest form of the file.
 const promiseVersion = 1
 
-// ErrPromiseLost means that this node has promised to join the cluster of a
-// node that lost its data directory. The error names the file to delete.
+// ErrPromiseLost means that this node promised to join the cluster of a node that has since lost
+// its data directory. The wrapping error names the file to delete.
 var ErrPromiseLost = errors.New("cluster: promised to join the cluster of a node that has lost its data directory")
 
-// promise says whose cluster a node will be in. A node promises once: two new
-// clusters, each with all the promises that it needs, have no node in common.
+// bootstrapPromise names the candidate whose cluster this node will join. A node promises only
+// once, so two new clusters never share a node.
 type promise struct {
 	Version   int    `json:"version"`
 	Node      string `json:"node"`
 	Directory string `json:"directory"`
-	// Asked says that a promise to itself may have made others promise, too. Until
-	// then a node may give up its own candidacy in favour of another's.
+	// Asked is set on a candidate's promise to itself once peers may have promised too. Until then
+	// the candidate may withdraw in favor of another.
 	Asked bool `json:"asked,omitempty"`
 }
 
-// promiseRequest asks a node to promise.
 type promiseRequest struct {
 	Node      string `json:"node"`
 	Directory string `json:"directory"`
 }
 
-// promiseAnswer says whom the node has promised, which may be another than who
-// asked, or to which cluster it belongs.
+// promiseResponse names either the responder's cluster or the holder of its promise, which need not
+// be the requester.
 type promiseAnswer struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	Node      string `json:"node,omitempty"`
 	Directory string `json:"directory,omitempty"`
 }
 
-// promises is this node's promise.
+// promiseStore persists this node's promise.
 type promises struct {
 	dir    *datadir.Dir
 	faults fault.Set
 
 	mu   sync.Mutex // guards the following field, and the file
-	made promise    // Node "": none
+	made promise    // zero if there is none
 }
 
-// openPromises reads the promise of an earlier start.
 func openPromises(dir *datadir.Dir, f fault.Set) (*promises, error) {
 	p := &promises{dir: dir, faults: f}
 	data, err := dir.Read(promiseFile)
@@ -91,16 +87,14 @@ func decodePromise(data []byte) (promise, error) {
 	return made, nil
 }
 
-// now returns the promise, if there is one.
 func (p *promises) now() promise {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.made
 }
 
-// give answers a node that asks for the promise: it gets it if no other has it, or
-// was this node's own and nobody has been asked for the like. What is returned is
-// durable.
+// grant gives the promise to the requester if this node has made none or can still withdraw its own
+// candidacy. It returns the promise now in force, which is durable.
 func (p *promises) give(q promiseRequest) (promise, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -119,8 +113,8 @@ func (p *promises) give(q promiseRequest) (promise, error) {
 	return p.made, err
 }
 
-// stand makes this node a candidate if it has promised nobody else, and says
-// whether it is one. asked reports whether others are about to be asked.
+// promiseSelf makes this node a candidate and reports true, unless it has promised another node.
+// asked must be true before any peer is asked.
 func (p *promises) stand(asked bool) (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -134,7 +128,7 @@ func (p *promises) stand(asked bool) (bool, error) {
 	return true, p.storeLocked(next)
 }
 
-// keep forgets the promise once it is kept: the node belongs to a cluster.
+// remove deletes the promise after the node has joined a cluster.
 func (p *promises) keep() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,17 +8,16 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Pulse returns when the locks of the node and of every shard could be had and
-// the loop that looks after elections has turned. It takes locks, so only its wait
-// for that loop ends with ctx.
+// CheckLiveness detects deadlocks: it acquires the locks of the node and of every shard, and waits
+// for one iteration of the election trigger. ctx cancels only the latter wait.
 func (n *Node) Pulse(ctx context.Context) error {
 	n.Status()
 	return n.host.Prompter.Pulse(ctx)
 }
 
-// silent reports whether this node sends no heartbeat and no append of that group
-// and answers no vote: its log's disk is stalled, or the state of that shard. It
-// takes no lock. It is what Config.silent asks for.
+// isStalled reports whether the log disk or the shard's state machine is stalled. The node then
+// sends no heartbeats, appends or votes for the group, so that another replica takes over. It takes
+// no locks.
 func (n *Node) silent(id wire.GroupID) bool {
 	if n.cfg.faults.Has(fault.NeverSilent) {
 		return false

@@ -11,27 +11,25 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// replicas are this node's replicas of shards, and what is known of those that could not
-// be opened.
+// replicaSet holds the local shard replicas and the errors of replicas that could not be opened.
 type replicas struct {
-	groups []atomic.Pointer[group.Group] // by shard; nil until the replica has started. Fixed after Open
+	groups []atomic.Pointer[group.Group] // by shard; nil if not open. The length is fixed.
 
 	mu     sync.Mutex // guards the following field
 	failed map[placement.ShardID]failedReplica
 }
 
-// failedReplica is one that could not be opened. It is not tried again in this
-// life of the process.
+// failedReplica is a replica that could not be opened. It is not retried until the next restart.
 type failedReplica struct {
 	number uint64
-	err    error // ErrDataLoss: what it had acknowledged is missing
+	err    error // ErrDataLoss if acknowledged writes are missing
 }
 
 func newReplicas(shards int) *replicas {
 	return &replicas{groups: make([]atomic.Pointer[group.Group], shards), failed: make(map[placement.ShardID]failedReplica)}
 }
 
-// of returns the replica of a shard, or nil.
+// get returns the shard's local replica, or nil.
 func (r *replicas) of(shard placement.ShardID) *group.Group {
 	if r == nil || int64(shard) >= int64(len(r.groups)) {
 		return nil
@@ -39,7 +37,6 @@ func (r *replicas) of(shard placement.ShardID) *group.Group {
 	return r.groups[shard].Load()
 }
 
-// all returns the replicas as they are now.
 func (r *replicas) all() []*group.Group {
 	groups := make([]*group.Group, 0, len(r.groups))
 	for i := range r.groups {
@@ -50,24 +47,21 @@ func (r *replicas) all() []*group.Group {
 	return groups
 }
 
-// fail notes that a replica could not be opened.
 func (r *replicas) fail(shard placement.ShardID, number uint64, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.failed[shard] = failedReplica{number: number, err: err}
 }
 
-// failure returns the replica of the shard that could not be opened; its number is 0
-// if there is none.
+// failure returns the shard's failed replica, or the zero value.
 func (r *replicas) failure(shard placement.ShardID) failedReplica {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.failed[shard]
 }
 
-// lost returns the numbers of the replicas of which acknowledged writes are missing. They
-// are no good any more, and others have what they lack: the control leader has them
-// replaced.
+// lost returns the numbers of the replicas that lost acknowledged writes. The rebalancer replaces
+// them.
 func (r *replicas) lost() []uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,8 +74,7 @@ func (r *replicas) lost() []uint64 {
 	return numbers
 }
 
-// stopped returns the numbers of the replicas that take part no more
-// until an operator has looked at them. Their logs are sound.
+// stopped returns the numbers of the replicas that stopped with an intact log and need an operator.
 func (r *replicas) stopped() []uint64 {
 	var numbers []uint64
 	for _, g := range r.all() {
@@ -92,8 +85,7 @@ func (r *replicas) stopped() []uint64 {
 	return numbers
 }
 
-// reports returns, at that look, what is known about the shards that this node owns, and
-// about those that it holds and of which it knows no leader.
+// reports returns a report for each local replica that owns its shard or knows no leader.
 func (r *replicas) reports(ctx context.Context, at group.Look) []group.Report {
 	all := make([]group.Report, len(r.groups))
 	known := make([]bool, len(r.groups))
@@ -119,7 +111,7 @@ func (r *replicas) reports(ctx context.Context, at group.Look) []group.Report {
 	return reports
 }
 
-// change makes a step of a shard that this node owns.
+// change executes a rebalancing step on a shard that this node owns.
 func (r *replicas) change(ctx context.Context, c group.Change) error {
 	g := r.of(c.Shard)
 	if g == nil {
@@ -128,7 +120,6 @@ func (r *replicas) change(ctx context.Context, c group.Change) error {
 	return g.Change(ctx, c)
 }
 
-// giveAway hands all shards over that this node owns.
 func (r *replicas) giveAway(ctx context.Context) error {
 	return r.each(func(g *group.Group) error { return g.GiveAway(ctx) })
 }
@@ -142,7 +133,7 @@ func (r *replicas) close() {
 	closing.Wait()
 }
 
-// each does something with all replicas at the same time.
+// forEach calls fn on all replicas concurrently.
 func (r *replicas) each(do func(*group.Group) error) error {
 	groups := r.all()
 	errs := make([]error, len(groups))

@@ -7,32 +7,25 @@ import (
 )
 
 const (
-	// startBits is the part of a start ID that counts the starts of a data
-	// directory; the number of the node's control replica is above it. 28 bits are
-	// one start each second for eight years, and the 35 that are left are more
-	// replicas than a cluster can ever make.
+	// startBits is the width of the start number in a start ID: enough for one restart per second
+	// for eight years. The 35 bits above it hold the control replica number.
 	startBits = 28
 )
 
-// StartID names this start of this node: no other start of any node of the
-// cluster has or had the same one, and later starts of the same data directory
-// have greater ones. The highest bit is 0, so that the ID can be shifted left by one.
+// StartID identifies this run of this node. It is unique in the history of the cluster and
+// increases with each restart of a data directory. The top bit is zero.
 //
-// It is made of two numbers: that of the node's replica of the control group,
-// which the table gives once for each data directory that joins, and the
-// directory's start number.
+// It combines the node's control replica number, which is assigned once per data directory, with
+// the directory's start number.
 func (n *Node) StartID() uint64 {
 	return table.ControlReplica(n.dir).Number<<startBits | n.start
 }
 
-// StartOver reports whether that start of a node is known to be over: its data
-// directory has been started again; the node was removed from the cluster, or came
-// back with another directory; or gossip has held it for dead, or has not met it
-// at all, for 30 s. The last is a guess about a node that may still run: one that
-// is still connected to it knows better and does not ask.
+// StartEnded reports whether the run with the given StartID has ended: its node restarted, was
+// removed, rejoined with another directory, or has not been alive in gossip for 30 s. The last case
+// is a heuristic, so callers should not ask about a node they are still connected to.
 //
-// A start that this node's table has not heard of yet is not over: a table that
-// is behind ends nothing.
+// An ID that is newer than the local table has not ended.
 func (n *Node) StartOver(id uint64) bool {
 	control, start := id>>startBits, id&(1<<startBits-1)
 	if control == table.ControlReplica(n.dir).Number {
@@ -41,7 +34,7 @@ func (n *Node) StartOver(id uint64) bool {
 	t := n.control.Table()
 	node, directory, ok := t.OfControl(control)
 	if !ok {
-		return control < t.NextReplica // it was given to a node that is no more
+		return control < t.NextReplica // assigned to a node that has been removed
 	}
 	if n.peers == nil {
 		return false

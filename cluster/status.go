@@ -10,48 +10,44 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Status is a snapshot of a node, for health checks and metrics. Its parts are
-// read one after the other and may be of slightly different moments.
+// Status describes the local node for health checks and metrics. It is not an atomic snapshot.
 type Status struct {
 	Name        string
 	ClusterID   string
 	StartNumber uint64
 	StorageFull bool
-	// LogStalled says that a write of the log has waited for so long that the node
-	// has fallen silent.
+	// LogStalled reports that a log write is stuck and the node has stopped taking part in Raft.
 	LogStalled bool
-	// InFlightBytes are held by all shards between Propose and the answer.
+	// InFlightBytes is the total size of pending proposals.
 	InFlightBytes int64
-	// Total is the number of shards of the cluster, Shards are those that this node
-	// holds a replica of.
+	// Total is the number of shards in the cluster. Shards describes the local replicas.
 	Total  int
 	Shards []group.Status
-	// Nodes are those of the cluster's table, by name.
+	// Nodes lists the members of the cluster, sorted by name.
 	Nodes []NodeStatus
-	// ControlLeader leads the control group as far as this node knows, "" if nobody
-	// does; LeadsControl says that it is this node.
+	// ControlLeader is the known leader of the control group, or "". LeadsControl reports whether
+	// it is this node.
 	ControlLeader string
 	LeadsControl  bool
-	// Moves is what this node does to bring shards where they belong, if it leads
-	// the control group.
+	// Rebalance is the rebalancer's progress. It is zero unless this node is the control leader.
 	Moves control.Moves
 }
 
-// NodeStatus is a node as the table and gossip have it.
+// NodeStatus describes a member according to the cluster table and gossip.
 type NodeStatus struct {
 	Node placement.NodeID
 	Zone string
 	// State is "", "gone", "leaving" or "left".
 	State string
-	// Alive is what gossip says.
+	// Alive is the node's state in gossip.
 	Alive bool
-	// Home is how many shards are to be owned by the node, Replicas how many it
-	// has or is to get.
+	// Preferred counts the shards whose preferred owner is this node, and Replicas the replicas
+	// assigned to it.
 	Home     int
 	Replicas int
 }
 
-// Status returns a snapshot of the node. Before Start it has no shards.
+// Status describes the node. Before Start it lists no shards.
 func (n *Node) Status() Status {
 	s := Status{
 		Name: n.Name(), ClusterID: n.ClusterID(), StartNumber: n.start,
@@ -79,8 +75,7 @@ func (n *Node) Status() Status {
 	return s
 }
 
-// LogDiskBytes returns how much disk the logs of all shards take. It is not free, so
-// poll it seldom.
+// LogDiskBytes returns the size on disk of all shard logs. It is too expensive for a hot path.
 func (n *Node) LogDiskBytes() uint64 { return n.db.DiskBytes() }
 
 func (n *Node) nodeStatus() []NodeStatus {
@@ -105,15 +100,15 @@ func (n *Node) nodeStatus() []NodeStatus {
 	return nodes
 }
 
-// Disk is the file system of the data directory.
+// DiskUsage describes the file system of the data directory.
 type Disk struct {
-	FreeBytes    uint64 // 0 and 0: it does not tell
+	FreeBytes    uint64 // FreeBytes and SizeBytes are 0 if unknown
 	SizeBytes    uint64
-	ReserveBytes uint64 // with less than these free no writes are taken
+	ReserveBytes uint64 // writes are rejected below this much free space
 }
 
-// Disk returns what the last look at the disk found, and has it looked at again. It
-// does not wait: a disk may hang.
+// Disk returns the last measurement and triggers a new one. It does not block, since the disk may
+// hang.
 func (n *Node) Disk() Disk {
 	free, size := n.space.Usage()
 	return Disk{FreeBytes: free, SizeBytes: size, ReserveBytes: n.cfg.Limits.MinFreeBytes}

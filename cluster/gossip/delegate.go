@@ -6,7 +6,6 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// memberOf reads what a node says of itself.
 func memberOf(n *memberlist.Node) (Member, error) {
 	node, start, err := parseGossipName(n.Name)
 	if err != nil {
@@ -22,7 +21,7 @@ func memberOf(n *memberlist.Node) (Member, error) {
 	}, nil
 }
 
-// memberEvents are the library's calls about others, and about this node itself.
+// eventDelegate receives memberlist's events about all members, including this node.
 type memberEvents Members
 
 // NotifyJoin implements memberlist.EventDelegate.
@@ -34,8 +33,8 @@ func (e *memberEvents) NotifyUpdate(n *memberlist.Node) { (*Members)(e).note(n, 
 // NotifyLeave implements memberlist.EventDelegate: the node left, or is dead.
 func (e *memberEvents) NotifyLeave(n *memberlist.Node) { (*Members)(e).note(n, false) }
 
-// NotifyConflict implements memberlist.ConflictDelegate: somebody has the name, and
-// the number of starts, of another member. The library goes on with the first.
+// NotifyConflict implements memberlist.ConflictDelegate: two members have the same name and start
+// number. memberlist keeps the first.
 func (e *memberEvents) NotifyConflict(existing, other *memberlist.Node) {
 	member, err := memberOf(other)
 	if err != nil || existing.Name != gossipName(e.cfg.Node, e.cfg.Start) {
@@ -48,7 +47,7 @@ func (e *memberEvents) NotifyConflict(existing, other *memberlist.Node) {
 	}
 }
 
-// memberFilter keeps apart clusters that meet by mistake.
+// clusterFilter prevents two clusters from merging by accident.
 type memberFilter Members
 
 // NotifyAlive implements memberlist.AliveDelegate.
@@ -64,8 +63,8 @@ func (f *memberFilter) NotifyMerge(peers []*memberlist.Node) error {
 	return nil
 }
 
-// admit refuses members of another cluster. One that belongs to none yet may
-// meet anybody: it will join the cluster that it finds.
+// admit rejects members of another cluster. An empty cluster ID matches any, so that new nodes can
+// discover a cluster.
 func (f *memberFilter) admit(n *memberlist.Node) error {
 	member, err := memberOf(n)
 	if err != nil {
@@ -80,7 +79,7 @@ func (f *memberFilter) admit(n *memberlist.Node) error {
 	return nil
 }
 
-// memberDelegate says what this node says of itself, and carries the hints.
+// dataDelegate supplies this node's metadata to memberlist and exchanges owner hints.
 type memberDelegate Members
 
 // NodeMeta implements memberlist.Delegate.
@@ -89,7 +88,7 @@ func (d *memberDelegate) NodeMeta(limit int) []byte {
 	defer d.mu.Unlock()
 	meta := d.meta.append(nil)
 	if len(meta) > limit {
-		d.cfg.Log.Error("what this node says of itself in gossip is too long", "bytes", len(meta), "limit", limit)
+		d.cfg.Log.Error("gossip metadata too large", "bytes", len(meta), "limit", limit)
 		return nil
 	}
 	return meta

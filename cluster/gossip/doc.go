@@ -1,3 +1,3 @@
-// Package gossip is a node's part in gossip: which nodes there are, at which addresses, and
-// hints about who owns which shard. Gossip suggests: nothing is decided by it.
+// Package gossip provides peer discovery, failure detection and shard owner hints on top of
+// hashicorp/memberlist. Its information is advisory: no safety property depends on it.
 package gossip

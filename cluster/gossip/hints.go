@@ -12,33 +12,30 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// hintVersion is the newest form of hints in gossip.
 const hintVersion = 1
 
-// hintRetransmit is the library's multiplier: a hint is sent to about
-// hintRetransmit × log(nodes) others, and the regular exchange of state spreads the rest.
+// A hint is broadcast to about hintRetransmit × log(nodes) peers. The periodic state exchange
+// reaches the rest.
 const hintRetransmit = 3
 
-// Hint says who owned a shard when somebody last looked. It may be stale: an
-// owner refuses what is not its own.
+// Hint names the last known owner of a shard. It may be stale.
 type Hint struct {
 	Shard     placement.ShardID
 	Node      placement.NodeID
-	Ownership uint64 // the greater number is the newer hint
+	Ownership uint64 // ownership epoch; higher is newer
 }
 
-// Hints are the newest hints of all shards. They spread by gossip and by the
-// answers of owners.
+// Hints caches the newest hint for each shard. Hints spread through gossip and in responses.
 type Hints struct {
 	queue memberlist.TransmitLimitedQueue
-	news  func(placement.ShardID) // called for each hint that is news; must not block
+	news  func(placement.ShardID)
 
 	mu      sync.Mutex // guards byShard
 	byShard map[placement.ShardID]Hint
 }
 
-// NewHints returns the hints of a node that has heard none. nodes returns how many nodes there
-// are, and news is called for each shard whose hint is new.
+// NewHints returns an empty cache. nodes returns the cluster size. onChange is called when a
+// shard's hint changes and must not block.
 func NewHints(nodes func() int, news func(placement.ShardID)) *Hints {
 	return &Hints{
 		queue:   memberlist.TransmitLimitedQueue{NumNodes: nodes, RetransmitMult: hintRetransmit},
@@ -55,7 +52,7 @@ func (h *Hints) Owner(shard placement.ShardID) (Hint, bool) {
 	return hint, ok
 }
 
-// Learn takes a hint from an answer, and reports whether it was news.
+// Learn stores hint if it is newer than the cached one, and reports whether it was.
 func (h *Hints) Learn(hint Hint) bool {
 	h.mu.Lock()
 	now, ok := h.byShard[hint.Shard]
@@ -70,7 +67,7 @@ func (h *Hints) Learn(hint Hint) bool {
 	return fresh
 }
 
-// Announce spreads a hint that is certain: this node owns the shard.
+// Announce stores and broadcasts a hint for a shard that this node owns.
 func (h *Hints) Announce(hint Hint) {
 	if h.Learn(hint) {
 		h.queue.QueueBroadcast(hintBroadcast{shard: hint.Shard, message: appendHints(nil, []Hint{hint})})
@@ -91,7 +88,7 @@ func (h *Hints) all() []byte {
 	return appendHints(nil, list)
 }
 
-// merge takes hints from gossip. What cannot be read is dropped: a hint is never needed.
+// merge stores hints received through gossip. Hints are optional, so malformed ones are dropped.
 func (h *Hints) merge(message []byte) {
 	list, err := decodeHints(message)
 	if err != nil {
@@ -102,8 +99,8 @@ func (h *Hints) merge(message []byte) {
 	}
 }
 
-// appendHints adds the encoded form: a version byte, the count, and for each
-// shard, ownership and the node behind its length.
+// appendHints encodes a version byte, the count, and each hint's shard, epoch and length-prefixed
+// node name.
 func appendHints(dst []byte, list []Hint) []byte {
 	dst = append(dst, hintVersion)
 	dst = binary.AppendUvarint(dst, uint64(len(list)))
@@ -115,7 +112,7 @@ func appendHints(dst []byte, list []Hint) []byte {
 	return dst
 }
 
-var errHints = errors.New("cluster: hints that this version does not know")
+var errHints = errors.New("cluster: malformed or unsupported owner hints")
 
 func decodeHints(data []byte) ([]Hint, error) {
 	if len(data) == 0 || data[0] != hintVersion {
@@ -142,7 +139,7 @@ func decodeHints(data []byte) ([]Hint, error) {
 	return list, nil
 }
 
-// hintBroadcast is a hint on its way. A newer one of the same shard takes its place.
+// hintBroadcast is a queued hint. A newer hint for the same shard replaces it.
 type hintBroadcast struct {
 	shard   placement.ShardID
 	message []byte

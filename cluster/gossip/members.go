@@ -17,25 +17,25 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Member is a node as gossip sees it. Gossip suggests: nothing is decided by it.
+// Member is one run of a node, as seen by gossip.
 type Member struct {
 	Node     placement.NodeID
 	Start    uint64
 	Zone     string
-	Internal string // address of the node's internal port
+	Internal string // address of the peer listener
 	Alive    bool
-	Cluster  string // "" while it belongs to none
-	// Directory is its data directory. Another one counts starts from 1 again.
+	Cluster  string // empty until the node has joined a cluster
+	// Directory identifies the data directory. A new directory begins again at start number 1.
 	Directory replica.DirectoryID
 
-	gossip    string    // where it gossips
-	since     time.Time // it has been alive, or not
-	returning bool      // gossip says that it is alive again, but it has not answered yet
+	gossip    string
+	since     time.Time // when Alive last changed
+	returning bool      // was dead and is reported alive; see MarkVerified
 }
 
-// before reports whether of two members of one name this one is the node. One that
-// belongs to no cluster yet does not take the place of one that does: somebody may
-// have given it a name that is taken.
+// outranks reports whether m rather than other represents their common node name. A member without
+// a cluster does not displace one that has joined, since it may be misconfigured with a duplicate
+// name.
 func (m Member) before(other Member) bool {
 	switch {
 	case m.Alive != other.Alive:
@@ -47,48 +47,46 @@ func (m Member) before(other Member) bool {
 	}
 }
 
-// Config is what members needs.
+// Config configures Members.
 type Config struct {
 	Node      placement.NodeID
 	Start     uint64
 	Meta      Meta
-	Bind      string // host:port for gossip, UDP and TCP; unused with transport
-	Advertise string // host or host:port that others reach; "" = as bound
-	Keys      *Keys  // nil = gossip is not encrypted
+	Bind      string // UDP and TCP host:port; unused if Transport is set
+	Advertise string // host or host:port; defaults to Bind
+	Keys      *Keys  // nil disables encryption
 	Transport memberlist.Transport
-	Changed   func() // somebody came, left or says something else of himself; must not block
-	Doubted   func() // see returning; must not block. nil: a node that is said to be back is believed to be
+	Changed   func() // called when a member changes; must not block
+	Doubted   func() // see Unverified; must not block; nil disables verification
 	Hints     *Hints
 	Log       *slog.Logger
-	// pace is how many times as slow as usual the library goes about, for clusters
-	// in virtual time in which days pass. 0: as usual.
+	// Slowdown multiplies the gossip intervals, for tests that cover days of virtual time.
 	Pace int
 }
 
-// Members is this node's part in gossip: who is there, at which address, and
-// hints about who owns what.
+// Members runs the gossip protocol and tracks the members.
 type Members struct {
-	// Fixed after New.
+	// Immutable after New.
 	list  *memberlist.Memberlist
 	cfg   Config
-	self  string // address at which others reach this member
+	self  string // advertised gossip address
 	began time.Time
-	// timeout of leaving and updates: gossipTimeout, or more in slow gossip.
+	// timeout is broadcastTimeout scaled by Config.Slowdown.
 	timeout time.Duration
 
 	mu    sync.Mutex // guards the following fields
 	meta  Meta
-	known map[string]Member // by gossip name; those that are dead stay until a later start of the node is seen
-	twin  Member            // another node that has this very gossip name; the zero value: none
+	known map[string]Member // by gossip name; dead members stay until their node restarts
+	twin  Member            // another node with this node's gossip name, if any
 }
 
-// gossipTimeout bounds leaving and updates: how long to wait for a message to get about.
+// broadcastTimeout limits the wait for a leave or update message to spread.
 const gossipTimeout = 2 * time.Second
 
-// maxGossipPace bounds how slow gossip gets: who joins or leaves waits for it.
+// maxBroadcastSlowdown caps Config.Slowdown for broadcasts, which joining and leaving wait for.
 const maxGossipPace = 50
 
-// New begins to gossip. Nobody is known until join.
+// New starts gossip. Use Seeds to find other members.
 func New(cfg Config) (*Members, error) {
 	m := &Members{cfg: cfg, timeout: gossipTimeout, meta: cfg.Meta, began: time.Now(), known: make(map[string]Member)}
 	conf := memberlist.DefaultLANConfig()
@@ -102,7 +100,7 @@ func New(cfg Config) (*Members, error) {
 	conf.Conflict = (*memberEvents)(m)
 	conf.Alive = (*memberFilter)(m)
 	conf.Merge = (*memberFilter)(m)
-	conf.LogOutput = io.Discard // its lines repeat, as text, what the events tell
+	conf.LogOutput = io.Discard // redundant with the events logged here
 	conf.GossipToTheDeadTime = 10 * time.Second
 	if cfg.Pace > 1 {
 		m.timeout = slower(m.timeout, min(cfg.Pace, maxGossipPace))
@@ -117,18 +115,17 @@ func New(cfg Config) (*Members, error) {
 	if m.list, err = memberlist.Create(conf); err != nil {
 		return nil, fmt.Errorf("cluster: start gossip on %s: %w", cfg.Bind, err)
 	}
-	// Read before anybody can change it: the library returns its own node without a lock.
+	// Read it now: memberlist returns its local node without locking.
 	m.self = m.list.LocalNode().Address()
 	return m, nil
 }
 
-// Self returns the address at which others reach this member.
+// Self returns this node's advertised gossip address.
 func (m *Members) Self() string { return m.self }
 
-// Paced returns a pause, which is longer in slow gossip.
+// Scale multiplies an interval by Config.Slowdown.
 func (m *Members) Paced(pause time.Duration) time.Duration { return slower(pause, m.cfg.Pace) }
 
-// slower returns a time that is so many times as long.
 func slower(d time.Duration, pace int) time.Duration { return d * time.Duration(max(1, pace)) }
 
 func setAddresses(conf *memberlist.Config, cfg Config) error {
@@ -145,7 +142,7 @@ func setAddresses(conf *memberlist.Config, cfg Config) error {
 		return nil
 	}
 	host, port, err := splitPort(cfg.Advertise)
-	if err != nil { // a host alone
+	if err != nil { // no port
 		host, port = cfg.Advertise, conf.BindPort
 	}
 	address, err := net.ResolveIPAddr("ip", host)
@@ -165,8 +162,7 @@ func splitPort(address string) (host string, port int, err error) {
 	return host, port, err
 }
 
-// join tells those at the addresses about this node and learns what they know.
-// It succeeds if one of them answered.
+// join exchanges state with the given addresses. It succeeds if at least one responds.
 func (m *Members) join(addresses []string) (int, error) {
 	n, err := m.list.Join(addresses)
 	if n > 0 {
@@ -175,23 +171,23 @@ func (m *Members) join(addresses []string) (int, error) {
 	return 0, err
 }
 
-// SetCluster makes known to which cluster this node belongs now. It waits a while for the others.
+// SetCluster announces this node's cluster ID and waits briefly for the update to spread.
 func (m *Members) SetCluster(id string) {
 	m.mu.Lock()
 	m.meta.Cluster = id
 	m.mu.Unlock()
-	// The only error is that it has not been told often enough by then, as where ten nodes join thirty others at once. It goes
-	// on being told.
+	// The only possible error is a timeout, which is common when many nodes join at once. The
+	// broadcast continues regardless.
 	_ = m.list.UpdateNode(m.timeout)
 }
 
-// All returns every node once, with its highest start that is alive, in ascending order of names.
+// All returns one member per node name, sorted by name. It prefers the latest live run.
 func (m *Members) All() []Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	newest := make(map[placement.NodeID]Member, len(m.known))
 	for _, member := range m.known {
-		// A node that lost its disk counts its starts from 1 again.
+		// Start numbers alone do not decide: they begin again at 1 after a disk loss.
 		if now, ok := newest[member.Node]; !ok || member.before(now) {
 			newest[member.Node] = member
 		}
@@ -204,7 +200,7 @@ func (m *Members) All() []Member {
 	return all
 }
 
-// Address returns the internal address of a node's newest start.
+// Address returns the peer address of a node's latest run.
 func (m *Members) Address(node placement.NodeID) (string, bool) {
 	for _, member := range m.All() {
 		if member.Node == node {
@@ -214,8 +210,7 @@ func (m *Members) Address(node placement.NodeID) (string, bool) {
 	return "", false
 }
 
-// Others returns the addresses at which living members other than this node gossip,
-// sorted, and as many as are worth remembering.
+// GossipAddrs returns the sorted gossip addresses of up to maxCachedAddrs other live members.
 func (m *Members) Others() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -229,7 +224,7 @@ func (m *Members) Others() []string {
 	return addresses[:min(len(addresses), maxRemembered)]
 }
 
-// Living reports whether a member with that directory is alive.
+// IsAlive reports whether a member with the given data directory is alive.
 func (m *Members) Living(directory replica.DirectoryID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -241,7 +236,7 @@ func (m *Members) Living(directory replica.DirectoryID) bool {
 	return false
 }
 
-// Leave tells the others that this node goes, so that they need not find out.
+// Leave announces this node's departure so that peers need not wait for failure detection.
 func (m *Members) Leave() error {
 	if err := m.list.Leave(m.timeout); err != nil {
 		return fmt.Errorf("cluster: leave gossip: %w", err)
@@ -249,7 +244,7 @@ func (m *Members) Leave() error {
 	return nil
 }
 
-// Close stops gossiping, without a word unless leave came before.
+// Close stops gossip without notifying peers.
 func (m *Members) Close() error {
 	if err := m.list.Shutdown(); err != nil {
 		return fmt.Errorf("cluster: stop gossip: %w", err)
@@ -257,11 +252,11 @@ func (m *Members) Close() error {
 	return nil
 }
 
-// note takes what gossip says of a node.
+// update records a membership event.
 func (m *Members) note(n *memberlist.Node, alive bool) {
 	member, err := memberOf(n)
 	if err != nil {
-		m.cfg.Log.Warn("a member says something that this version does not know", "member", n.Name, "error", err)
+		m.cfg.Log.Warn("ignoring peer with unsupported gossip metadata", "member", n.Name, "error", err)
 		return
 	}
 	member.Alive = alive
@@ -269,7 +264,7 @@ func (m *Members) note(n *memberlist.Node, alive bool) {
 	before, met := m.known[n.Name]
 	if !met && m.supersededLocked(member) {
 		m.mu.Unlock()
-		return // it was said before that later start, and sent again
+		return // stale or replayed message from an earlier run
 	}
 	if alive && met && !before.Alive && m.cfg.Doubted != nil {
 		member.Alive, member.returning = false, true
@@ -292,7 +287,7 @@ func (m *Members) note(n *memberlist.Node, alive bool) {
 	m.tell(before.Alive, member)
 }
 
-// tell passes on what has changed.
+// notify logs and reports a change of member.
 func (m *Members) tell(before bool, member Member) {
 	if before != member.Alive && member.Node != m.cfg.Node {
 		m.cfg.Log.Info("a node comes or goes", "peer", member.Node, "alive", member.Alive, "start", member.Start, "address", member.Internal)
@@ -310,8 +305,8 @@ func (m *Members) supersededLocked(member Member) bool {
 	return false
 }
 
-// Returning returns those who were held for dead, are said to be alive, and have not
-// answered yet.
+// Unverified returns the dead members that gossip reports alive again. They count as dead until
+// MarkVerified is called, because gossip packets can be replayed.
 func (m *Members) Returning() []Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -324,7 +319,7 @@ func (m *Members) Returning() []Member {
 	return all
 }
 
-// Believe holds a member for alive that has answered, unless it has gone since.
+// MarkVerified marks a member alive after it responded directly, unless it has died again since.
 func (m *Members) Believe(member Member) {
 	name := gossipName(member.Node, member.Start)
 	m.mu.Lock()
@@ -341,8 +336,7 @@ func (m *Members) Believe(member Member) {
 	m.tell(false, now)
 }
 
-// Namesake returns a living member that has this node's name and neither its
-// directory nor its address.
+// NameConflict returns a live member with this node's name but a different directory and address.
 func (m *Members) Namesake() (Member, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -357,11 +351,11 @@ func (m *Members) Namesake() (Member, bool) {
 	return Member{}, false
 }
 
-// StartSilence is how long a node must be silent before its start is taken to have ended.
+// StartExpiry is how long a node must be down before its run is considered ended.
 const StartSilence = 30 * time.Second
 
-// StartOver reports whether gossip knows a later start of that data directory, or
-// has missed this one for StartSilence.
+// StartEnded reports whether the data directory has been started again or the given run has not
+// been alive for StartExpiry.
 func (m *Members) StartOver(node placement.NodeID, directory replica.DirectoryID, start uint64, now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -12,35 +12,32 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// memberMetaVersion is the newest form of what members say of themselves. A
-// member ignores others whose form it does not know.
+// memberMetaVersion is the version of the Meta encoding. Members with another version are ignored.
 const memberMetaVersion = 1
 
-// maxMemberMetaBytes is the library's bound (memberlist.MetaMaxSize).
+// maxMemberMetaBytes equals memberlist.MetaMaxSize.
 const maxMemberMetaBytes = 512
 
-// clusterIDBytes is the length of a cluster's ID.
 const clusterIDBytes = 32
 
-// Meta is what a member says of itself in gossip. Nothing in it grants
-// anything: it suggests where to look and whom to ask.
+// Meta is the metadata that a member publishes about itself.
 type Meta struct {
-	Cluster   string // hex; "" until the member belongs to one
+	Cluster   string // hex; empty until the node has joined a cluster
 	Directory replica.DirectoryID
 	Zone      string
-	Internal  string // address of the internal port
+	Internal  string // address of the peer listener
 }
 
-// Check refuses what is too long for gossip, whatever cluster the member will belong to.
+// Validate checks that m fits memberlist's size limit once it includes a cluster ID.
 func (m Meta) Check() error {
 	m.Cluster = strings.Repeat("0", clusterIDBytes)
 	if size := len(m.append(nil)); size > maxMemberMetaBytes {
-		return fmt.Errorf("cluster: configuration: zone and internal address are %d bytes too long", size-maxMemberMetaBytes)
+		return fmt.Errorf("cluster: configuration: zone and peer address are %d bytes too long", size-maxMemberMetaBytes)
 	}
 	return nil
 }
 
-// append adds the encoded form: a version byte, and the fields, each behind its length.
+// append encodes a version byte followed by the length-prefixed fields.
 func (m Meta) append(dst []byte) []byte {
 	dst = append(dst, memberMetaVersion)
 	for _, field := range []string{m.Cluster, m.Directory.String(), m.Zone, m.Internal} {
@@ -49,7 +46,7 @@ func (m Meta) append(dst []byte) []byte {
 	return dst
 }
 
-var errMemberMeta = errors.New("cluster: gossip metadata that this version does not know")
+var errMemberMeta = errors.New("cluster: malformed or unsupported gossip metadata")
 
 func decodeMemberMeta(data []byte) (Meta, error) {
 	if len(data) == 0 || data[0] != memberMetaVersion {
@@ -72,10 +69,9 @@ func decodeMemberMeta(data []byte) (Meta, error) {
 	return m, nil
 }
 
-// gossipName joins a node's name and its start number. memberlist refuses a new
-// address for a name that it still holds for alive, suspect or dead, which would
-// keep a restarted node outside; under a new name it comes in at once, and the
-// highest start counts.
+// gossipName combines a node name and a start number. memberlist rejects a new address for a name
+// that it still remembers, which would lock out a restarted node. A fresh name for each run is
+// admitted immediately.
 func gossipName(node placement.NodeID, start uint64) string {
 	return string(node) + "/" + strconv.FormatUint(start, 10)
 }

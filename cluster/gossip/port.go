@@ -12,17 +12,16 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// StreamGuard bounds what strangers can cost with streams of gossip.
+// StreamLimiter limits the resources that unauthenticated gossip streams can consume.
 type StreamGuard interface {
-	// Accepted gives an accepted stream its bounds, or false if it takes none any more.
+	// Accepted applies the limits to an inbound stream. It returns false after Close.
 	Accepted(conn net.Conn) (net.Conn, bool)
-	// Dialled does the same for one that this node has opened.
+	// Dialled applies the limits to an outbound stream.
 	Dialled(conn net.Conn) net.Conn
 	Close()
 }
 
-// Port is how members reach each other: UDP for packets, TCP for streams. It
-// is the library's own way with a guard before the streams.
+// Transport is memberlist's UDP and TCP transport with a StreamLimiter on the TCP streams.
 type Port struct {
 	*memberlist.NetTransport
 
@@ -33,7 +32,7 @@ type Port struct {
 	running sync.WaitGroup
 }
 
-// Listen opens the address for gossip. Shutdown closes it; more than one call does no harm.
+// Listen listens for gossip on address. The caller must call Shutdown, which is idempotent.
 func Listen(address string, guard StreamGuard) (*Port, error) {
 	host, port, err := splitPort(address)
 	if err != nil {
@@ -50,7 +49,6 @@ func Listen(address string, guard StreamGuard) (*Port, error) {
 	return g, nil
 }
 
-// accept passes streams on, each with its bounds.
 func (g *Port) accept() {
 	for {
 		select {
@@ -112,7 +110,8 @@ func (g *Port) Shutdown() error {
 	return err
 }
 
-// drain takes what still comes, or the listeners would never end: nobody else may be there.
+// drain discards incoming traffic during shutdown. Without a reader, memberlist's listeners would
+// block forever.
 func (g *Port) drain(over <-chan struct{}) {
 	for {
 		select {
@@ -125,13 +124,13 @@ func (g *Port) drain(over <-chan struct{}) {
 	}
 }
 
-// Keys encrypt gossip: the first does, each is accepted.
+// Keys is the gossip keyring. The first key encrypts, and all keys decrypt.
 type Keys struct{ ring *memberlist.Keyring }
 
-// NewKeys takes keys of 32 bytes.
+// NewKeys returns a keyring of 32-byte keys.
 func NewKeys(keys [][]byte) (*Keys, error) {
 	if len(keys) == 0 {
-		return nil, errors.New("cluster: gossip keys: there is none")
+		return nil, errors.New("cluster: gossip keys: no key given")
 	}
 	ring, err := memberlist.NewKeyring(keys, keys[0])
 	if err != nil {
@@ -140,15 +139,15 @@ func NewKeys(keys [][]byte) (*Keys, error) {
 	return &Keys{ring: ring}, nil
 }
 
-// Replace puts other keys in their place. New ones are accepted before one is used,
-// and old ones until then.
+// Replace rotates the keys: it adds the new ones, switches to keys[0], and then removes the old
+// ones.
 func (k *Keys) Replace(keys [][]byte) error {
 	var errs []error
 	for _, key := range keys {
 		errs = append(errs, k.ring.AddKey(key))
 	}
 	errs = append(errs, k.ring.UseKey(keys[0]))
-	for _, old := range slices.Clone(k.ring.GetKeys()) { // the library shifts its own
+	for _, old := range slices.Clone(k.ring.GetKeys()) { // RemoveKey modifies the original slice
 		if !slices.ContainsFunc(keys, func(key []byte) bool { return string(key) == string(old) }) {
 			errs = append(errs, k.ring.RemoveKey(old))
 		}

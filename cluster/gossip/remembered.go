@@ -8,15 +8,12 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 )
 
-// gossipFile is where a node keeps the addresses at which others gossiped last.
 const gossipFile = "gossip.json"
 
-// maxRemembered bounds the addresses in it.
 const maxRemembered = 32
 
-// rememberedPeers is the file. It only saves time: a node that was started
-// without seeds, because it was the first, finds the others again after a restart.
-// So one that cannot be read is as good as none.
+// addrCache holds the last known gossip addresses of peers. It lets a node without seeds, usually
+// the first of its cluster, find its peers quickly after a restart. An unreadable cache is ignored.
 type rememberedPeers struct {
 	Version   int      `json:"version"`
 	Addresses []string `json:"addresses"`
@@ -24,7 +21,7 @@ type rememberedPeers struct {
 
 const rememberedVersion = 1
 
-// Recall returns the addresses of an earlier start.
+// LoadAddrs returns the cached gossip addresses, if any.
 func Recall(dir *datadir.Dir) []string {
 	data, err := dir.Read(gossipFile)
 	if err != nil {
@@ -47,7 +44,7 @@ func decodeRemembered(data []byte) []string {
 	return r.Addresses
 }
 
-// Remember stores the addresses of other nodes, for a start at which nobody answers.
+// SaveAddrs caches gossip addresses for the next start.
 func Remember(dir *datadir.Dir, addresses []string) error {
 	data, err := json.Marshal(rememberedPeers{Version: rememberedVersion, Addresses: addresses})
 	if err != nil {

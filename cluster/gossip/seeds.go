@@ -13,9 +13,8 @@ import (
 	"time"
 )
 
-// Pauses between rounds of joining: doubled after each that reached nobody.
-// While somebody else is known, the seeds are still asked from time to time, so
-// that two halves of a cluster that lost sight of each other meet again.
+// Join attempts back off exponentially while no seed responds. After a success they repeat every
+// rejoinInterval, so that the sides of a healed partition find each other.
 const (
 	joinFirstPause = 200 * time.Millisecond
 	joinMaxPause   = 10 * time.Second
@@ -23,25 +22,24 @@ const (
 	resolveTimeout = 5 * time.Second
 )
 
-// Resolver is what seeds need of net.Resolver.
+// Resolver is the subset of net.Resolver that Seeds uses.
 type Resolver interface {
 	LookupHost(ctx context.Context, host string) ([]string, error)
 	LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
 }
 
-// Seeds are where a node looks for others: addresses, or DNS names that may
-// have no answer yet.
+// Seeds discovers peers from a list of addresses or DNS names, which need not resolve yet.
 type Seeds struct {
 	Targets  []string // host:port, host, or a DNS name with SRV records
-	Port     int      // where the target has none
+	Port     int      // default port
 	Resolver Resolver
-	Quiet    bool // nobody has asked for them: that they do not answer is no news
+	Quiet    bool // log failures at debug level only
 	Log      *slog.Logger
 
-	trouble atomic.Pointer[string] // why nobody answered the last time; nil: somebody did
+	trouble atomic.Pointer[string] // nil after a successful attempt
 }
 
-// Why says why no seed answers, or "".
+// LastError explains why the last attempt reached no seed. It is empty after a success.
 func (s *Seeds) Why() string {
 	if trouble := s.trouble.Load(); trouble != nil {
 		return *trouble
@@ -49,10 +47,10 @@ func (s *Seeds) Why() string {
 	return ""
 }
 
-// noKey is what the library says of a message that was encrypted with another key.
+// decryptErrorText is memberlist's error for a message encrypted with an unknown key.
 const noKey = "no installed keys could decrypt the message"
 
-// explain puts the errors of a round into one line.
+// formatJoinError formats the errors of a join attempt as one line.
 func explain(err error) string {
 	all := []error{err}
 	if several, ok := errors.AsType[interface {
@@ -63,19 +61,18 @@ func explain(err error) string {
 	}
 	var words []string
 	for _, err := range all {
-		text := strings.ReplaceAll(err.Error(), noKey, "it has another cluster key")
+		text := strings.ReplaceAll(err.Error(), noKey, "peer uses a different cluster key")
 		words = append(words, strings.Join(strings.Fields(text), " "))
 	}
 	return strings.Join(words, "; ")
 }
 
-// KeepJoining tries the seeds until ctx ends: at once, with growing pauses while
-// nobody answers, and rarely while others are known.
+// Run keeps joining the seeds until ctx ends.
 func (s *Seeds) KeepJoining(ctx context.Context, m *Members) {
 	pause := joinFirstPause
 	for {
 		reached, err := s.round(ctx, m)
-		trouble := "no other node answers"
+		trouble := "no peer responded"
 		if err != nil {
 			trouble = explain(err)
 		}
@@ -86,9 +83,9 @@ func (s *Seeds) KeepJoining(ctx context.Context, m *Members) {
 			pause = joinFirstPause
 			s.trouble.Store(nil)
 		case pause == joinMaxPause && !s.Quiet:
-			s.Log.Warn("no other node answers yet", "join", strings.Join(s.Targets, ","), "error", trouble)
+			s.Log.Warn("no join address reachable", "join", strings.Join(s.Targets, ","), "error", trouble)
 		default:
-			s.Log.Debug("no other node answers yet", "join", strings.Join(s.Targets, ","), "error", trouble)
+			s.Log.Debug("no join address reachable", "join", strings.Join(s.Targets, ","), "error", trouble)
 		}
 		if reached == 0 {
 			s.trouble.Store(&trouble)
@@ -108,7 +105,7 @@ func (s *Seeds) KeepJoining(ctx context.Context, m *Members) {
 	}
 }
 
-// round resolves all targets and joins the nodes that are there, this node itself left out.
+// joinOnce resolves all targets and joins every address except this node's own.
 func (s *Seeds) round(ctx context.Context, m *Members) (reached int, err error) {
 	var addresses []string
 	for _, target := range s.Targets {
@@ -128,8 +125,8 @@ func (s *Seeds) round(ctx context.Context, m *Members) (reached int, err error) 
 	return m.join(addresses)
 }
 
-// resolve returns all addresses of a target: of each A and AAAA record, and where
-// the target has no port and SRV records, of those.
+// resolve returns all addresses of a target. A target without a port is first looked up as an SRV
+// name.
 func (s *Seeds) resolve(ctx context.Context, target string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()

@@ -30,7 +30,7 @@ func TestANameThatIsTaken(t *testing.T) {
 	}
 	_, err := tryProcess(t, changed(c.args[1], "--name", "node-1")...)
 	address := c.args[0][slices.Index(c.args[0], "--internal")+1]
-	if err == nil || !strings.Contains(err.Error(), "name is taken") || !strings.Contains(err.Error(), address) {
+	if err == nil || !strings.Contains(err.Error(), "name is already in use") || !strings.Contains(err.Error(), address) {
 		t.Errorf("a second node-1 ends with %v, want to be told that the name is taken by the one at %s", err, address)
 	}
 }
@@ -43,7 +43,7 @@ func TestANameThatIsAwaited(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	waits(t, append(changed(c.args[1], "--name", "node-1"), "--wait-for-name"), "name is taken")
+	waits(t, append(changed(c.args[1], "--name", "node-1"), "--wait-for-name"), "name is already in use")
 }
 
 // A node that is kept out by its key says so while it waits, and when it is stopped.
@@ -58,7 +58,7 @@ func TestAnotherClusterKeyIsNamed(t *testing.T) {
 	if err := os.WriteFile(key, []byte(strings.Repeat("x", 44)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	waits(t, changed(c.args[1], "--cluster-key-file", key), "it has another cluster key")
+	waits(t, changed(c.args[1], "--cluster-key-file", key), "peer uses a different cluster key")
 }
 
 // waits starts a node that cannot get up, and stops it when it has said why.

@@ -7,15 +7,14 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Dismissed reports whether a node was decommissioned as this table has it: nothing is
-// left on it. In the cluster it may have ceased to exist since.
+// Decommissioned reports whether a node has left, or is leaving and holds no more replicas.
 func (t *Table) Dismissed(name string) bool {
 	state := t.Nodes[name].State
 	return state == Left || state == Leaving && t.Empty(name)
 }
 
-// Lost reports whether what a replica had is gone for good: its node came back with
-// another directory or left, or the table has told it to throw its data away.
+// ReplicaLost reports whether a replica's data is permanently gone: its node left or has a new
+// directory, or the replica was dropped.
 func (t *Table) Lost(shard placement.ShardID, id replica.ID) bool {
 	node, ok := t.Nodes[id.Node]
 	if !ok || node.DirectoryID != id.Directory.String() {
@@ -25,13 +24,14 @@ func (t *Table) Lost(shard placement.ShardID, id replica.ID) bool {
 	return !ok || replica.Number != id.Number
 }
 
-// Gone reports whether a replica is of a directory that its node does not have any more.
+// DirectoryGone reports whether r's node was removed or now has a different data directory.
 func (t *Table) Gone(r Replica) bool {
 	node, ok := t.Nodes[r.Node]
 	return !ok || node.DirectoryID != r.DirectoryID
 }
 
-// OfControl returns the name and data directory of the node with that control replica.
+// NodeByControlReplica returns the name and data directory of the node with the given control
+// replica number.
 func (t *Table) OfControl(number uint64) (node placement.NodeID, directory replica.DirectoryID, ok bool) {
 	for name, node := range t.Nodes {
 		if node.Control == number {
@@ -42,7 +42,7 @@ func (t *Table) OfControl(number uint64) (node placement.NodeID, directory repli
 	return "", replica.DirectoryID{}, false
 }
 
-// Empty reports whether a node neither has nor shall have a replica of a shard.
+// HoldsNothing reports whether a node has no shard replica and is not wanted for any.
 func (t *Table) Empty(name string) bool {
 	for _, shard := range t.Shards {
 		if slices.Contains(shard.Wanted, name) || slices.ContainsFunc(shard.Replicas, func(r Replica) bool { return r.Node == name }) {

@@ -9,58 +9,57 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Join makes a node a member of the cluster. A known name with another
-// directory ID is a node that lost its disk: it joins as new, and what the table
-// says of its old replicas stays until their groups are rid of them.
+// JoinNode adds a node to the cluster. A known name with a new directory ID is a node that lost its
+// disk. It joins as a new node, and its old replicas stay in the table until their groups have
+// removed them.
 type Join struct {
 	Node        string `json:"node"`
 	DirectoryID string `json:"directory_id"`
 	Zone        string `json:"zone,omitempty"`
-	// FeatureLevel is the newest that the node can read; 0 is the first.
+	// FeatureLevel is the highest level that the node supports; 0 means FirstFeatureLevel.
 	FeatureLevel int `json:"feature_level,omitempty"`
 }
 
-// Mark says what shall become of a node. The directory ID keeps a late
-// command from meaning the one that came back.
+// SetNodeState changes a node's state. The directory ID prevents a delayed command from affecting a
+// replacement node with the same name.
 type Mark struct {
 	Node        string `json:"node"`
 	DirectoryID string `json:"directory_id"`
 	State       State  `json:"state"`
 }
 
-// Forget takes a node that has left out of the table.
+// RemoveNode deletes a node in state Left from the table.
 type Forget struct {
 	Node        string `json:"node"`
 	DirectoryID string `json:"directory_id"`
 }
 
-// Place changes the wanted nodes of shards.
+// PlaceShards sets the wanted nodes of some shards.
 type Place struct {
 	Shards []PlacedShard `json:"shards"`
 }
 
-// PlacedShard is a shard with the nodes that shall hold it, its home first.
+// ShardPlacement lists the wanted nodes of a shard, preferred owner first.
 type PlacedShard struct {
 	Shard  placement.ShardID `json:"shard"`
 	Wanted []string          `json:"wanted"`
 }
 
-// Add gives a number to a new replica of the shard. It is of the version
-// for which it was chosen.
+// AddReplica assigns a number to a new replica. It is rejected unless the shard is at Version.
 type Add struct {
 	Shard   placement.ShardID `json:"shard"`
 	Version uint64            `json:"version"`
 	Node    string            `json:"node"`
 }
 
-// Drop says that a replica is out of its group for good.
+// DropReplica deletes a replica that has permanently left its Raft group.
 type Drop struct {
 	Shard  placement.ShardID `json:"shard"`
 	Number uint64            `json:"number"`
 }
 
-// Methods below change the table in place but for its maps and slices, which
-// others are reading: they put new ones in their place.
+// The apply methods modify the Table struct in place but copy its maps and slices, which are shared
+// with concurrent readers.
 
 func (c *Join) apply(t *Table) (reason string) {
 	node := Node{DirectoryID: c.DirectoryID, Zone: c.Zone, Control: t.NextReplica}
@@ -73,7 +72,7 @@ func (c *Join) apply(t *Table) (reason string) {
 	old, known := t.Nodes[c.Node]
 	if known && old.DirectoryID == c.DirectoryID {
 		if old.State == Left {
-			return fmt.Sprintf("node %q was decommissioned: it comes back with an empty data directory", c.Node)
+			return fmt.Sprintf("node %q was decommissioned: empty its data directory to rejoin", c.Node)
 		}
 		node = old
 		node.Zone = c.Zone
@@ -95,7 +94,7 @@ func (c *Mark) apply(t *Table) (reason string) {
 	switch c.State {
 	case In, Gone, Leaving, Left:
 	default:
-		return fmt.Sprintf("node state %q is not known", c.State)
+		return fmt.Sprintf("unknown node state %q", c.State)
 	}
 	node.State = c.State
 	t.setNode(c.Node, node)
@@ -122,7 +121,7 @@ func (c *Place) apply(t *Table) (reason string) {
 		}
 		for _, name := range p.Wanted {
 			if _, ok := t.Nodes[name]; !ok {
-				return fmt.Sprintf("shard %d is given to %q, which is no node of the cluster", p.Shard, name)
+				return fmt.Sprintf("shard %d is placed on unknown node %q", p.Shard, name)
 			}
 		}
 	}
@@ -137,14 +136,14 @@ func (c *Place) apply(t *Table) (reason string) {
 func (c *Add) apply(t *Table) (reason string) {
 	node, ok := t.Nodes[c.Node]
 	if !ok {
-		return fmt.Sprintf("%q is no node of the cluster", c.Node)
+		return fmt.Sprintf("unknown node %q", c.Node)
 	}
 	if int64(c.Shard) >= int64(len(t.Shards)) || t.Shards[c.Shard].Version != c.Version {
 		return fmt.Sprintf("shard %d is not at version %d", c.Shard, c.Version)
 	}
 	shard := t.Shards[c.Shard]
 	if slices.ContainsFunc(shard.Replicas, func(r Replica) bool { return r.Node == c.Node && r.DirectoryID == node.DirectoryID }) {
-		return fmt.Sprintf("node %q has a replica of shard %d", c.Node, c.Shard)
+		return fmt.Sprintf("node %q already has a replica of shard %d", c.Node, c.Shard)
 	}
 	added := Replica{Node: c.Node, DirectoryID: node.DirectoryID, Number: t.NextReplica}
 	shard.Replicas = append(slices.Clone(shard.Replicas), added)
@@ -185,7 +184,7 @@ func (n Node) Replica(name string) (replica.ID, error) {
 	return Replica{Node: name, DirectoryID: n.DirectoryID, Number: n.Control}.ID()
 }
 
-// Of returns the replica of the shard that a node holds, or is to make.
+// ReplicaOn returns the replica assigned to the given node and directory.
 func (s Shard) Of(node, directory string) (Replica, bool) {
 	for _, r := range s.Replicas {
 		if r.Node == node && r.DirectoryID == directory {
@@ -195,7 +194,7 @@ func (s Shard) Of(node, directory string) (Replica, bool) {
 	return Replica{}, false
 }
 
-// Members returns the nodes that shall hold shards.
+// Members returns the nodes that are eligible to hold shards, sorted by name.
 func (t *Table) Members() []placement.Member {
 	var members []placement.Member
 	for name, node := range t.Nodes {
@@ -212,7 +211,7 @@ func (t *Table) Members() []placement.Member {
 	return members
 }
 
-// Wanted returns the nodes that shall hold each shard.
+// Wanted returns the wanted nodes of each shard.
 func (t *Table) Wanted() [][]placement.NodeID {
 	wanted := make([][]placement.NodeID, len(t.Shards))
 	for i, shard := range t.Shards {

@@ -1,5 +1,5 @@
-// Package table is what all nodes of a cluster must agree on: the nodes, the wanted replicas of
-// each shard, and the feature level. It is the state of the control group, and the commands
-// that change it. It says where replicas shall be; where they are, only the configuration of
-// the shard's own Raft group says.
+// Package table defines the cluster table, which is the replicated state of the control group, and
+// the commands that change it. The table holds the members, the wanted placement of each shard, the
+// feature level and the cluster's metadata. A shard's actual replicas are defined only by its own
+// Raft configuration.
 package table

@@ -6,55 +6,55 @@ import (
 	"maps"
 )
 
-// DocumentLevel is the feature level from which on there are documents.
+// MetadataLevel is the feature level that introduced metadata.
 const DocumentLevel = 5
 
-// Limits of documents. Each node has all of them in memory, and a change goes through
-// the log of the control group.
+// Metadata limits. Every node holds all entries in memory, and every write goes through the control
+// group's log.
 const (
 	MaxDocuments         = 64
 	MaxDocumentBytes     = 256 << 10
 	MaxDocumentNameBytes = 128
 )
 
-// Document is a small text on which all nodes agree. What it says is not the cluster's affair.
+// Metadata is a small opaque value that is replicated to all nodes.
 type Document struct {
-	// Revision is greater than that of all changes before, of any document.
+	// Revision increases with every write, across all entries.
 	Revision uint64 `json:"revision"`
 	Body     []byte `json:"body"`
 }
 
-// Documents are those of a cluster. Nobody changes what somebody may read.
+// MetadataSet holds all metadata entries. It is immutable.
 type Documents struct {
 	Revision uint64              `json:"revision"` // of the last change
 	ByName   map[string]Document `json:"by_name,omitempty"`
 }
 
-// Write puts a document in the place of the one that the writer has seen.
+// WriteMetadata is a compare-and-swap on one metadata entry.
 type Write struct {
 	Name string `json:"name"`
-	// Revision is the one that the writer has seen; 0: there was no such document.
+	// Revision is the expected revision, or 0 if the entry must not exist.
 	Revision uint64 `json:"revision"`
-	// Body replaces what the document says. Empty: it is taken away.
+	// Body is the new value. An empty body deletes the entry.
 	Body []byte `json:"body,omitempty"`
 }
 
-// Refusal says why nobody may write that, whatever is there; "": one may.
+// CheckLimits describes the limit that the write would exceed, or returns "".
 func (c *Write) Refusal(t *Table) (reason string) {
 	_, known := t.Documents.ByName[c.Name]
 	switch {
 	case c.Name == "" || len(c.Name) > MaxDocumentNameBytes:
-		return fmt.Sprintf("a document's name has 1 to %d bytes", MaxDocumentNameBytes)
+		return fmt.Sprintf("a metadata name must have 1 to %d bytes", MaxDocumentNameBytes)
 	case len(c.Body) > MaxDocumentBytes:
-		return fmt.Sprintf("the document %q has %d bytes, and may have %d", c.Name, len(c.Body), MaxDocumentBytes)
+		return fmt.Sprintf("metadata %q has %d bytes; the limit is %d", c.Name, len(c.Body), MaxDocumentBytes)
 	case !known && len(c.Body) > 0 && len(t.Documents.ByName) >= MaxDocuments:
-		return fmt.Sprintf("there are %d documents, and no more may be", MaxDocuments)
+		return fmt.Sprintf("the limit of %d metadata entries is reached", MaxDocuments)
 	}
 	return ""
 }
 
-// Done reports whether the document is as the command wants it. A writer that does not know
-// whether it has succeeded can write again.
+// isNoop reports whether the entry already has the requested value. Such a write succeeds at any
+// revision, which makes retries safe.
 func (c *Write) Done(t *Table) bool {
 	now, ok := t.Documents.ByName[c.Name]
 	return ok == (len(c.Body) > 0) && bytes.Equal(now.Body, c.Body)
@@ -68,7 +68,7 @@ func (c *Write) apply(t *Table) (reason string) {
 	case c.Done(t):
 		return ""
 	case now.Revision != c.Revision:
-		return fmt.Sprintf("the document %q has changed", c.Name)
+		return fmt.Sprintf("metadata %q has changed", c.Name)
 	}
 	next := Documents{Revision: t.Index, ByName: maps.Clone(t.Documents.ByName)}
 	if next.ByName == nil {

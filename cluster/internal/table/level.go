@@ -7,44 +7,42 @@ import (
 	"slices"
 )
 
-// ErrTooOld means that the other nodes write what this program cannot read.
+// ErrTooOld means that the cluster writes data formats that this node cannot read.
 var ErrTooOld = errors.New("cluster: the program is too old for the cluster")
 
-// NewestFeatureLevel is the newest level whose forms this program reads and writes:
+// NewestFeatureLevel is the highest data format version that this build supports:
 //
-//	1  the first
-//	2  batches of version 2 (package actor)
-//	3  versions of classes in them
-//	4  pages of objects' databases in them
-//	5  documents in the table
+//	1  initial formats
+//	2  version 2 batches (package actor)
+//	3  class versions in batches
+//	4  SQL database pages in batches
+//	5  metadata in the cluster table
 //
-// A cluster begins with that of the program that forms it. The control leader raises it
-// when all nodes of the table can read more, and it never falls.
+// A cluster starts at the level of the node that forms it. The control leader raises the level once
+// all members support a higher one. It never decreases.
 const NewestFeatureLevel = 5
 
-// FirstFeatureLevel is that of programs that say nothing of theirs.
+// FirstFeatureLevel is assumed for nodes that report no level.
 const FirstFeatureLevel = 1
 
-// Raise has all nodes write the forms of a newer level. A program that does
-// not know the command does not know the level, and ends.
+// RaiseLevel raises the cluster's feature level. A build that predates this command exits on it.
 type Raise struct {
 	Level int `json:"level"`
-	// Directories are those of the nodes that can read it: none of the table may be missing.
+	// Directories identifies the nodes that support Level. It must cover all members.
 	Directories []string `json:"directories"`
 }
 
 func (c *Raise) apply(t *Table) (reason string) {
 	for _, name := range slices.Sorted(maps.Keys(t.Nodes)) {
 		if !slices.Contains(c.Directories, t.Nodes[name].DirectoryID) {
-			return fmt.Sprintf("node %q has not said that it reads feature level %d", name, c.Level)
+			return fmt.Sprintf("node %q has not reported support for feature level %d", name, c.Level)
 		}
 	}
 	t.setLevel(max(t.FeatureLevel, c.Level))
 	return ""
 }
 
-// setLevel also sets the version of the table, by which programs that know the first
-// level only see that they must not go on.
+// setLevel also sets the table version, which stops builds that predate feature levels.
 func (t *Table) setLevel(level int) {
 	t.FeatureLevel = level
 	if t.Version = firstTableVersion; level > FirstFeatureLevel {
@@ -52,7 +50,7 @@ func (t *Table) setLevel(level int) {
 	}
 }
 
-// Readable refuses a node that could not read what the others write.
+// CheckLevel returns ErrTooOld if level is below the cluster's feature level.
 func (t *Table) Readable(node string, level int) error {
 	if level = max(level, FirstFeatureLevel); level >= t.FeatureLevel {
 		return nil

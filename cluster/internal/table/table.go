@@ -16,90 +16,86 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Versions of what the control group stores.
+// Format versions.
 const (
 	tableVersion      = 2 // from feature level 2 on
 	firstTableVersion = 1
 	commandVersion    = 1
 )
 
-// MinHeartbeatTimeout is below what a disk or a scheduler lets a node keep.
+// MinHeartbeatTimeout is the shortest valid heartbeat timeout.
 const MinHeartbeatTimeout = 100 * time.Millisecond
 
-// MaxHeartbeatTimeout is far beyond what anybody could want.
+// MaxHeartbeatTimeout is the longest valid heartbeat timeout.
 const MaxHeartbeatTimeout = 24 * time.Hour
 
-// IDSecretBytes is the size of the secret behind object IDs.
+// IDSecretBytes is the size of the secret from which object IDs are derived.
 const IDSecretBytes = 32
 
-// Table is the state of the control group: what all nodes must agree on. It is
-// the wish; the truth about a shard is its group's own Raft configuration.
+// Table is the replicated state of the control group.
 type Table struct {
 	Version int `json:"version"`
-	// FeatureLevel is that of the forms that nodes may write: all can read them.
+	// FeatureLevel is the highest data format version that nodes may write.
 	FeatureLevel int    `json:"feature_level"`
 	ClusterID    string `json:"cluster_id"`
 	IDSecret     []byte `json:"id_secret"`
-	// HeartbeatMS is the heartbeat time-out of all shards' groups.
+	// HeartbeatMS is the heartbeat timeout of all Raft groups, in milliseconds.
 	HeartbeatMS int64 `json:"heartbeat_ms"`
 	// Nodes by name.
 	Nodes map[string]Node `json:"nodes"`
-	// Shards, one for each; their number never changes.
+	// Shards is indexed by shard ID. Its length never changes.
 	Shards []Shard `json:"shards"`
-	// NextReplica is the number that the next replica gets, of any group.
+	// NextReplica is the next unused replica number. Numbers are unique across all groups.
 	NextReplica uint64 `json:"next_replica"`
-	// Index is that of the last entry of the control group's log that the table
-	// contains. Of two tables of a cluster the one with the higher index is newer.
+	// Index is the index of the last applied entry of the control group's log.
 	Index uint64 `json:"index"`
-	// Configuration is the newest one of the control group that is committed. The
-	// library does not tell its index: GetConfiguration leaves it 0.
+	// Configuration is the control group's latest committed configuration. It is tracked here
+	// because raft's GetConfiguration does not return the index.
 	Configuration Configuration `json:"configuration"`
-	// Documents are what nodes agree on besides.
-	Documents Documents `json:"documents,omitzero"`
+	Documents     Documents     `json:"documents,omitzero"`
 }
 
-// Configuration is that of the control group, as its log had it at an index.
+// Configuration is a Raft configuration of the control group with its log index.
 type Configuration struct {
 	Index   uint64                 `json:"index"`
 	Servers []raftlib.StoredServer `json:"servers,omitempty"`
 }
 
-// Node is a node of the cluster.
+// Node is a member of the cluster.
 type Node struct {
 	DirectoryID string `json:"directory_id"`
-	// Control is the number of the node's replica of the control group.
+	// Control is the node's replica number in the control group.
 	Control uint64 `json:"control"`
-	// Zone is what may fail at once.
+	// Zone is the node's failure domain.
 	Zone  string `json:"zone,omitempty"`
 	State State  `json:"state,omitempty"`
 }
 
-// State says what shall become of a node.
+// NodeState is a node's membership state.
 type State string
 
 const (
-	// In is a node that holds its share.
+	// In is the state of a regular member.
 	In State = ""
-	// Gone is one that has not been seen for longer than the grace period:
-	// others take its replicas until it comes back.
+	// Gone means down for longer than the grace period. The node's replicas move elsewhere until it
+	// returns.
 	Gone State = "gone"
-	// Leaving is being decommissioned: its replicas move away.
+	// Leaving means that the node is being decommissioned.
 	Leaving State = "leaving"
-	// Left holds nothing any more and is about to be forgotten.
+	// Left means that the node holds no replicas and is about to be removed.
 	Left State = "left"
 )
 
-// Shard is the wanted replica set of one shard. Version grows with each
-// change, so that a command can say for which wish it was chosen.
+// Shard is the placement of one shard. Version increases with each change, so that stale commands
+// can be rejected.
 type Shard struct {
 	Version uint64 `json:"version"`
-	// Wanted nodes, the home first.
+	// Wanted lists the nodes that should hold a replica, preferred owner first.
 	Wanted []string `json:"wanted"`
-	// Replicas that exist or are to be made. One that is not among them any more
-	// throws its data away.
+	// Replicas lists the replicas that exist or are being created. A node deletes the data of any
+	// replica that is not listed.
 	Replicas []Replica `json:"replicas"`
-	// Founder is the number of the replica that bootstraps the group, alone. No
-	// other ever does.
+	// Founder is the number of the only replica that may bootstrap the Raft group.
 	Founder uint64 `json:"founder"`
 }
 
@@ -110,9 +106,9 @@ type Replica struct {
 	Number      uint64 `json:"number"`
 }
 
-// Command is an entry of the control group's log: a version byte, a CRC-32C of
-// what follows, 4 bytes big endian, and JSON. bolt has no checksums of its own,
-// and a flipped bit in the ID secret would lose every named object.
+// Command is an entry of the control group's log. It is encoded as a version byte, a big-endian
+// CRC-32C of the payload, and a JSON payload. bbolt does not checksum data, and one flipped bit in
+// the ID secret would make every named object unreachable.
 type Command struct {
 	Form   *Form   `json:"form,omitempty"`
 	Join   *Join   `json:"join,omitempty"`
@@ -125,10 +121,9 @@ type Command struct {
 	Write  *Write  `json:"write,omitempty"`
 }
 
-// commandHeadBytes come before the JSON.
 const commandHeadBytes = 5
 
-// Form is the first command of every cluster.
+// FormCluster is the first command of every cluster.
 type Form struct {
 	FeatureLevel int    `json:"feature_level"`
 	ClusterID    string `json:"cluster_id"`
@@ -143,7 +138,7 @@ type Form struct {
 // firstControlReplica is the number of the control replica that forms a cluster.
 const firstControlReplica = 1
 
-// ControlReplica returns the replica of the control group that a node with that directory has.
+// ControlReplica returns the ID of the control group replica in d.
 func ControlReplica(d *datadir.Dir) replica.ID {
 	return replica.ID{Node: d.Name(), Directory: d.ID(), Number: cmp.Or(d.Identity().Control, firstControlReplica)}
 }
@@ -151,8 +146,8 @@ func ControlReplica(d *datadir.Dir) replica.ID {
 // Formed reports whether the cluster exists.
 func (t *Table) Formed() bool { return t.ClusterID != "" }
 
-// Apply executes a command. The returned reason says why it changed nothing; an
-// error says that this program cannot know what the command means.
+// Apply executes an encoded command. A non-empty reason means that the command was rejected. An
+// error means that it could not be decoded.
 func (t *Table) Apply(data []byte) (reason string, err error) {
 	c, err := DecodeCommand(data)
 	if err != nil {
@@ -214,8 +209,7 @@ func EncodeCommand(c Command) ([]byte, error) {
 	return append(data, payload...), nil
 }
 
-// apply makes the table of a new cluster of one node, which gets a replica of
-// every shard. Numbers are given in the order of the shards, on every replica alike.
+// apply initializes a single-node cluster whose node has a replica of every shard.
 func (c *Form) apply(t *Table) (reason string) {
 	if t.Formed() {
 		return "the cluster is formed already"
@@ -224,7 +218,7 @@ func (c *Form) apply(t *Table) (reason string) {
 		return err.Error()
 	}
 	if c.ClusterID == "" || len(c.IDSecret) != IDSecretBytes || replica.ValidateName(c.Node) != nil || !ValidHeartbeat(c.HeartbeatMS) {
-		return "the command lacks a cluster ID, an ID secret, a heartbeat time-out or a node"
+		return "the command lacks a cluster ID, an ID secret, a heartbeat timeout or a node"
 	}
 	t.setLevel(c.FeatureLevel)
 	t.ClusterID = c.ClusterID
@@ -243,7 +237,7 @@ func (c *Form) apply(t *Table) (reason string) {
 	return ""
 }
 
-// ValidHeartbeat keeps the time-out where durations do not overflow.
+// ValidHeartbeat reports whether ms is a valid heartbeat timeout.
 func ValidHeartbeat(ms int64) bool {
 	return ms >= MinHeartbeatTimeout.Milliseconds() && ms <= MaxHeartbeatTimeout.Milliseconds()
 }
@@ -257,7 +251,7 @@ func (t *Table) Encode() ([]byte, error) {
 	return data, nil
 }
 
-// Decode reads a table and checks all that the rest of the program relies on.
+// Decode parses and validates a table.
 func Decode(data []byte) (*Table, error) {
 	t := &Table{}
 	if err := json.Unmarshal(data, t); err != nil {
@@ -291,7 +285,7 @@ func Decode(data []byte) (*Table, error) {
 	return t, nil
 }
 
-// ID returns the name that the replica has in its Raft group.
+// ID returns the replica's identity in its Raft group.
 func (r Replica) ID() (replica.ID, error) {
 	directory, err := replica.ParseDirectoryID(r.DirectoryID)
 	if err != nil {
