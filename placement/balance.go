@@ -1,20 +1,19 @@
 package placement
 
-// move gives a set another node in the place of one that it has.
+// replicaMove replaces one node of a shard's replica set.
 type move struct {
 	shard, slot int
 	from, to    int
 }
 
-// balance moves copies, the best move first, until no move is worth it. Nodes
-// that held nothing take a share; between the others copies move only where a
-// bound is broken, so that a join costs little more than the newcomer's share.
+// balance greedily moves replicas until no move is worthwhile. New nodes receive their share.
+// Replicas move between existing nodes only to restore a load bound, so a join costs little more
+// than the new node's share.
 //
-// It ends: each move brings nodes nearer to their bounds, or else brings more
-// zones into a set, or else brings two loads nearer to each other, and none
-// spoils what an earlier kind of move has won.
+// The loop terminates: each move reduces a bound violation, adds a zone to a set, or evens out two
+// loads, and never undoes a gain earlier in that list.
 func (l *layout) balance() {
-	budget := 0 // of moves that no bound asks for: what joins may cost at most
+	budget := 0 // limit on optional moves
 	for _, fresh := range l.fresh {
 		budget += truth(fresh) * (9*len(l.sets)/(2*len(l.nodes)) + 3)
 	}
@@ -29,8 +28,8 @@ func (l *layout) balance() {
 	}
 }
 
-// bestMove returns a move to none where none is worth it, and reports whether a bound
-// asks for the move.
+// bestMove returns the best move, with to == none if there is none, and whether a load bound
+// requires it.
 func (l *layout) bestMove() (best move, needed bool) {
 	best.to = none
 	var bestRank rank
@@ -52,7 +51,8 @@ func (l *layout) bestMove() (best move, needed bool) {
 	return best, best.to != none && l.needed(best.from, best.to)
 }
 
-// targets returns the nodes that a copy may move to: all while a bound is broken.
+// targets returns the candidate destinations: the new nodes, or all nodes while a bound is
+// violated.
 func (l *layout) targets() []int {
 	var all, fresh []int
 	broken := false
@@ -69,13 +69,13 @@ func (l *layout) targets() []int {
 	return fresh
 }
 
-// needed reports whether a copy must move from a node to the other for their bounds.
+// needed reports whether the move would reduce a violation of the load bounds.
 func (l *layout) needed(from, to int) bool {
 	return l.load[from] > l.high && l.load[to] < l.high || l.load[to] < l.low && l.load[from] > l.low
 }
 
-// rate reports whether a move that is needed, or goes to a fresh node, is worth its
-// copy, and how good it is. Only for a bound may a set lose a zone.
+// rate ranks a move and reports whether it is worthwhile. Only a needed move may reduce a set's
+// zone diversity.
 func (l *layout) rate(m move) (r rank, worth bool) {
 	from, to := l.load[m.from], l.load[m.to]
 	needed := l.needed(m.from, m.to)

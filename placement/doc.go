@@ -1,8 +1,7 @@
-// Package placement decides who should hold what. It is pure: no I/O, no
-// clock, no goroutine, no randomness, so that every node that starts from the
-// same facts comes to the same answer.
+// Package placement maps objects to shards and shards to nodes. It is not a stable API. All
+// functions are pure, so every node computes the same result from the same input.
 //
-// [ShardOf] returns the shard of an object. [Wanted] returns the nodes that shall
-// hold each shard, of which the first is its home. [Next] returns the one change
-// that brings a shard's Raft group nearer to that.
+// [ShardOf] returns the shard of an object. [Wanted] returns the nodes that should hold each shard,
+// preferred owner first. [Next] returns the next safe change that moves a shard's Raft group toward
+// those nodes.
 package placement

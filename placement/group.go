@@ -1,37 +1,34 @@
 package placement
 
-// ReplicaID names one copy of one group for ever, in the form in which the
-// group's configuration has it. A node that lost its directory comes back with
-// other replica IDs.
+// ReplicaID is a replica's Raft server ID. It is never reused: a node that lost its data directory
+// gets new IDs.
 type ReplicaID string
 
-// Replica is one entry of a group's configuration with what is known about it.
+// Replica is a member of a Raft group and its observed state.
 type Replica struct {
 	ID    ReplicaID
 	Node  NodeID
 	Voter bool
-	// Healthy says that the replica answers its leader.
+	// Healthy reports whether the replica responds to the leader.
 	Healthy bool
-	// CaughtUp says that the replica has what the leader has, but for what is on
-	// the way. It should not flicker under load: it is what moves wait for.
+	// CaughtUp reports whether the replica lacks only entries in flight. Steps wait for it, so it
+	// must be stable under load.
 	CaughtUp bool
-	// DiskLost says that what the replica had is gone for good: its node came back
-	// with another directory, or threw the replica away.
+	// DiskLost reports that the replica's data is permanently gone.
 	DiskLost bool
 }
 
-// Group is what the owner of a shard knows about its Raft group.
+// Group is the observed state of a shard's Raft group.
 type Group struct {
 	// Replicas is the newest configuration, committed or not.
 	Replicas []Replica
 	// Leader is empty while there is none.
 	Leader ReplicaID
-	// Busy says that a change of the configuration is not committed yet, or that
-	// a transfer of leadership is under way.
+	// Busy reports that a configuration change or leadership transfer is in progress.
 	Busy bool
 }
 
-// ready reports whether a replica may be given a vote or the leadership.
+// ready reports whether r may be promoted or made leader.
 func (r Replica) ready() bool { return r.Healthy && r.CaughtUp && !r.DiskLost }
 
 func (g Group) voters() []Replica {
@@ -44,7 +41,7 @@ func (g Group) voters() []Replica {
 	return voters
 }
 
-// of returns the replica that a node can go on with, a voter before a non-voter.
+// replicaOn returns the node's usable replica, preferring a voter.
 func (g Group) of(node NodeID) (found Replica, ok bool) {
 	for _, r := range g.Replicas {
 		if r.Node != node || r.DiskLost {
@@ -58,7 +55,7 @@ func (g Group) of(node NodeID) (found Replica, ok bool) {
 	return found, ok
 }
 
-// majority reports whether the voters for which ok holds are enough to commit.
+// hasQuorum reports whether ok holds for a majority of voters.
 func majority(voters []Replica, ok func(Replica) bool) bool {
 	count := 0
 	for _, r := range voters {

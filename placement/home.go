@@ -2,17 +2,16 @@ package placement
 
 import "slices"
 
-// chooseHomes gives each shard a home out of its set: the ring's where the set
-// has it and the bounds allow, else the one that it had. Homes move without
-// copies: only leadership does.
+// chooseOwners picks each shard's preferred owner from its replica set: the ring's choice if the
+// set and the bounds allow, otherwise the previous one. It never moves replicas.
 //
-// The sets always permit the bounds. If each shard were shared out equally over
-// its set, a node would have a third of its copies, which lies within them; and
-// where shares can be, whole homes can be, rounded to the next bound.
+// The bounds can always be met. Splitting each shard's ownership equally over its set gives every
+// node a third of its replica count, which is within the bounds, and a fractional assignment
+// implies an integral one.
 func (l *layout) chooseHomes() []int {
 	count := make([]int, len(l.nodes))
 	for shard, home := range l.home {
-		if home != none && l.has(shard, home) { // balance may have moved its copy away
+		if home != none && l.has(shard, home) { // balance may have moved the replica
 			count[home]++
 		} else {
 			l.home[shard] = none
@@ -31,7 +30,7 @@ func (l *layout) chooseHomes() []int {
 		for count[node] < l.fewestHomes && l.takeHome(node, count) {
 		}
 	}
-	l.followRing(count) // keeps the bounds, so that nothing is left to do for the next time
+	l.followRing(count) // respects the bounds and makes the result a fixed point
 	return l.home
 }
 
@@ -46,8 +45,8 @@ func (l *layout) newHome(shard int, count []int) int {
 	return best
 }
 
-// followRing gives shards the homes that the ring prefers, as long as their sets
-// and the bounds allow. One such move may make room for another.
+// followRing switches shards to the ring's choice where sets and bounds allow. It repeats because
+// one switch can make room for another.
 func (l *layout) followRing(count []int) {
 	for moved := true; moved; {
 		moved = false
@@ -64,8 +63,7 @@ func (l *layout) followRing(count []int) {
 	}
 }
 
-// takeHome brings a home to a node that has too few, from the fullest node that
-// can pass one on to it.
+// pullOwnership moves one shard to an underloaded node from the most loaded node that can reach it.
 func (l *layout) takeHome(needy int, count []int) bool {
 	givers := make([]int, len(l.nodes))
 	for node := range givers {
@@ -80,11 +78,10 @@ func (l *layout) takeHome(needy int, count []int) bool {
 	return false
 }
 
-// passHome takes one home from a node to one that may have it, by the shortest
-// chain of shards, each of which passes its home on to the home of the next. It
-// reports whether there is a chain.
+// pushOwnership shifts one unit of ownership from a node to any node that may accepts, along the
+// shortest augmenting path of shards. It reports whether a path exists.
 func (l *layout) passHome(from int, count []int, may func(to int) bool) bool {
-	via := make([]int, len(l.nodes)) // the shard whose home would come to each node
+	via := make([]int, len(l.nodes)) // the shard through which each node was reached
 	for node := range via {
 		via[node] = none
 	}
@@ -114,7 +111,7 @@ func (l *layout) passHome(from int, count []int, may func(to int) bool) bool {
 	return false
 }
 
-// moveAlong moves the homes of a chain, from its end back to its start.
+// moveAlong applies an augmenting path, from end back to start.
 func (l *layout) moveAlong(via []int, start, end int) {
 	for node := end; node != start; {
 		shard := via[node]

@@ -9,21 +9,18 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// NodeID is the name of a node. It stays with the node's data directory while
-// addresses change.
+// NodeID is a node's name. It is tied to the data directory, not to an address.
 type NodeID string
 
-// Member is a node that may hold shards: one of the cluster's table, never one
-// that only gossip knows.
+// Member is a node that is eligible to hold shards.
 type Member struct {
 	ID NodeID
-	// Zone is what may fail at once, such as a rack or a data centre. Nodes
-	// without a zone count as being in one zone together.
+	// Zone is a failure domain, such as a rack or data center. All nodes without a zone share one.
 	Zone string
 }
 
-// Gateways returns the members that hold no copy of any shard of wanted: they only
-// pass requests on. There are some when a cluster has more nodes than shards.
+// Gateways returns the members that hold no replica in wanted and only forward requests. They exist
+// if a cluster has more nodes than shards.
 func Gateways(members []Member, wanted [][]NodeID) []NodeID {
 	holds := holding(wanted)
 	var gateways []NodeID
@@ -35,10 +32,8 @@ func Gateways(members []Member, wanted [][]NodeID) []NodeID {
 	return gateways
 }
 
-// holders returns the members among which copies are spread: all of them, or as
-// many as there are shards. Members that hold something come before those that
-// hold nothing, so that a join takes nobody's place. They are in an order of
-// their own that does not depend on what they hold.
+// holders selects the members that get replicas, at most max(shards, ReplicationFactor). Current
+// holders take precedence, so that a joining node displaces none. The result is in hash order.
 func holders(shards int, members []Member, now [][]NodeID) []Member {
 	holds := holding(now)
 	ranked := sorted(members)
@@ -62,7 +57,7 @@ func holding(sets [][]NodeID) map[NodeID]bool {
 	return holds
 }
 
-// sorted returns the members by name, each name once.
+// sorted returns the members sorted by name, without duplicates.
 func sorted(members []Member) []Member {
 	s := slices.Clone(members)
 	slices.SortFunc(s, func(a, b Member) int {
@@ -71,9 +66,8 @@ func sorted(members []Member) []Member {
 	return slices.CompactFunc(s, func(a, b Member) bool { return a.ID == b.ID })
 }
 
-// hash mixes a number and a node. Like the ring's hash it is XXH64, which is
-// the same on every architecture and in every version of the program: with
-// another function nodes of two versions would wish for different placements.
+// hash is the rendezvous hash of a number and a node. It must remain XXH64, or different releases
+// would compute different placements.
 func hash(number int, id NodeID) uint64 {
 	key := binary.BigEndian.AppendUint64(make([]byte, 0, 64), uint64(number))
 	return xxhash.Sum64(append(key, id...))

@@ -5,31 +5,27 @@ import (
 	"slices"
 )
 
-// Copies is the number of replicas of a shard in a cluster that has the nodes.
+// ReplicationFactor is the number of replicas of a shard, given enough nodes.
 const Copies = 3
 
-// Wanted returns for each shard the nodes that shall hold it, its home first and
-// the others by name. now is the present wish, in the same form; it may name
-// nodes that are no longer members, and is empty for a new cluster. shards must
-// be valid for [ValidateShards].
+// Wanted returns the nodes that should hold each shard: the preferred owner, then the others by
+// name. current is the previous result; it may name former members and is empty for a new cluster.
+// shards must pass [ValidateShards].
 //
-// The order of members and of the nodes behind a home does not matter, and a
-// result that is given back as now with the same members comes out unchanged.
+// The order of members, and of the non-owners in current, does not matter. Passing a result back
+// with the same members returns it unchanged.
 //
-// With n the number of members, or of shards if that is less and at least
-// [Copies]:
+// With n = min(len(members), max(shards, [ReplicationFactor])):
 //
-//   - A set has min(3, n) nodes and keeps those that it has, unless one is no
-//     longer a member or a bound below asks for its place.
-//   - A node is home of floor(0.75 × shards/n) - 1 to ceil(1.25 × shards/n) + 1
+//   - A replica set has min(3, n) nodes. It loses a node only if that node is no longer a member or
+//     to balance load.
+//   - A node is the preferred owner of floor(0.75 × shards/n) - 1 to ceil(1.25 × shards/n) + 1
 //     shards.
-//   - A node has from floor(0.75 × 3·shards/n) - 1 to ceil(1.25 × 3·shards/n) + 1
-//     copies.
-//   - Nodes that come into a set come from other zones than those it has, where
-//     these bounds permit.
-//   - A join moves at most 1.5 × 3·shards/n + 3 copies, if now came from Wanted.
+//   - A node has floor(0.75 × 3·shards/n) - 1 to ceil(1.25 × 3·shards/n) + 1 replicas.
+//   - Nodes added to a set come from new zones where these bounds permit.
+//   - A join moves at most 1.5 × 3·shards/n + 3 replicas, if current came from Wanted.
 //
-// Of two nodes the home is meant to be the voter and the other a non-voter.
+// With two nodes, the preferred owner is the only voter.
 func Wanted(shards int, members []Member, now [][]NodeID) [][]NodeID {
 	wanted := make([][]NodeID, shards)
 	if len(members) == 0 {
@@ -50,31 +46,31 @@ func Wanted(shards int, members []Member, now [][]NodeID) [][]NodeID {
 	return wanted
 }
 
-// layout is a placement in the making. Nodes are indexes into nodes, which is
-// sorted by name, so that the lower index is the same choice everywhere.
+// layout is the working state of Wanted. Nodes are represented as indexes into nodes, which is
+// sorted by name so that ties break deterministically.
 type layout struct {
-	// Fixed after newLayout.
+	// Immutable after newLayout.
 	nodes    []Member
-	ring     []int      // of each shard the home that the ring prefers
-	affinity [][]uint64 // of each shard and node; the higher, the better
-	size     int        // of each set
+	ring     []int      // by shard: the ring's choice of owner
+	affinity [][]uint64 // by shard and node: rendezvous score, higher is better
+	size     int        // replicas per shard
 
-	fewestHomes, mostHomes int // of a node
+	fewestHomes, mostHomes int // bounds on shards owned per node
 
-	low   int    // the fewest copies of a node
+	low   int    // minimum replicas per node
 	fair  int    // the average, rounded up
-	full  int    // copies at which a node takes no more for its zone's sake
-	high  int    // the most copies of a node
-	fresh []bool // nodes that hold nothing of now
+	full  int    // load at which a node stops taking replicas for zone diversity
+	high  int    // maximum replicas per node
+	fresh []bool // nodes that held no replica before
 
 	sets [][]int
-	home []int // of each shard; none until chosen
-	load []int // copies of each node
+	home []int // by shard; none until chosen
+	load []int // replicas per node
 }
 
 const none = -1
 
-// newLayout starts from what is left of now.
+// newLayout starts from the current placement, without former members.
 func newLayout(shards int, members []Member, now [][]NodeID) *layout {
 	ranked := holders(shards, members, now)
 	nodes := sorted(ranked)
@@ -96,7 +92,7 @@ func newLayout(shards int, members []Member, now [][]NodeID) *layout {
 	for i, m := range nodes {
 		index[m.ID] = i
 	}
-	// Only a cluster of one or two shards has holders beside the ring.
+	// Only with one or two shards are some holders not on the ring.
 	onRing := sorted(ranked[:min(n, shards)])
 	l.ring = ringHomes(shards, onRing)
 	for shard := range shards {
@@ -117,7 +113,7 @@ func newLayout(shards int, members []Member, now [][]NodeID) *layout {
 	return l
 }
 
-// keep takes over what is left of a set. The order of its nodes must not matter.
+// keep copies the remaining members of a replica set, normalizing their order.
 func (l *layout) keep(shard int, set []NodeID, index map[NodeID]int) {
 	for i, id := range set {
 		node, member := index[id]
@@ -133,8 +129,8 @@ func (l *layout) keep(shard int, set []NodeID, index map[NodeID]int) {
 	slices.Sort(l.sets[shard])
 }
 
-// fill brings each set to its size, the emptiest sets first, so that all shards
-// have one copy before any has two.
+// fill completes all replica sets, smallest first, so that every shard has one replica before any
+// has two.
 func (l *layout) fill() {
 	for size := range l.size {
 		for shard, set := range l.sets {
@@ -148,8 +144,8 @@ func (l *layout) fill() {
 	}
 }
 
-// best returns the node that a set should get next: one in another zone, then the
-// ring's home, then the first by rendezvous hash of those with fewer copies than average.
+// best returns the next node for a replica set. Among nodes with room it prefers a new zone, then
+// the ring's choice, then below-average load, then the rendezvous score.
 func (l *layout) best(shard int) int {
 	best, bestRank := none, rank{}
 	for node := range l.nodes {
@@ -169,8 +165,7 @@ func (l *layout) best(shard int) int {
 	return best
 }
 
-// gain says by how many zones the shard's set gets wider if a node takes the
-// place of another, or of none.
+// zoneGain returns the change in a set's number of zones if to replaces from, which may be none.
 func (l *layout) gain(shard, from, to int) int {
 	lost, won := from != none, true
 	for _, node := range l.sets[shard] {
@@ -184,10 +179,10 @@ func (l *layout) gain(shard, from, to int) int {
 
 func (l *layout) has(shard, node int) bool { return slices.Contains(l.sets[shard], node) }
 
-// rank orders choices: the first number that differs decides, the higher wins.
+// rank orders candidates lexicographically; higher is better.
 type rank [5]int
 
-// above reports whether r wins against other; affinities decide between equals.
+// above reports whether r beats other. Affinity breaks ties.
 func (r rank) above(other rank, affinity, otherAffinity uint64) bool {
 	if c := slices.Compare(r[:], other[:]); c != 0 {
 		return c > 0

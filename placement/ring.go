@@ -5,18 +5,18 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Parameters of the ring. Each is part of what all nodes must agree on.
+// Parameters of the consistent hash ring. They must be the same in all releases.
 const (
-	ringPoints = 20   // of each member
-	ringLoad   = 1.25 // times the average, rounded up, is the most that a member gets
+	ringPoints = 20   // virtual nodes per member
+	ringLoad   = 1.25 // maximum load relative to the average
 )
 
-// ringHomes returns for each shard the index of the member that the ring prefers
-// as its home. There must be 1 to shards members, sorted and each once: the
-// library panics beyond, and its result depends on their order where points meet.
+// ringOwners returns, for each shard, the index of the member that the ring selects. members must
+// be sorted, unique, and 1 to shards in number: the library panics on more, and breaks hash
+// collisions by order.
 //
-// The library allows a member ceil(1.25 × floor(shards/members)) homes, which is
-// at least floor(shards/members) + 1, so there is always room for all shards.
+// The library caps a member at ceil(1.25 × floor(shards/members)) shards. That is at least
+// floor(shards/members) + 1, so all shards fit.
 func ringHomes(shards int, members []Member) []int {
 	points := make([]consistent.Member, len(members))
 	for i, m := range members {
@@ -32,16 +32,15 @@ func ringHomes(shards int, members []Member) []int {
 	for shard := range homes {
 		member, ok := ring.GetPartitionOwner(shard).(ringMember)
 		if !ok {
-			panic("placement: the ring gave a member that it was not given")
+			panic("placement: the ring returned an unknown member")
 		}
 		homes[shard] = member.index
 	}
 	return homes
 }
 
-// ringEnd ends the name of a member on the ring. The library makes the points of
-// a member by appending numbers to its name, so that without an end point 10 of
-// node-1 were point 0 of node-11. Names of nodes have no slash.
+// ringNameSuffix terminates member names. The library derives virtual nodes by appending numbers,
+// so point 10 of node-1 would otherwise equal point 0 of node-11. Node names contain no slash.
 const ringEnd = "/"
 
 type ringMember struct {

@@ -6,16 +6,16 @@ import (
 	"math/bits"
 )
 
-// Bounds of the number of shards of a cluster. It is a power of two, so that a
-// later version may split each shard in two by looking at one more bit.
+// Limits and default of a cluster's shard count. The count is a power of two, so that a later
+// release can split shards on one more bit.
 const (
 	MinShards     = 1
 	MaxShards     = 256
 	DefaultShards = 32
 )
 
-// ShardID numbers a fixed slice of the object key space, from 0 to the number
-// of shards of the cluster minus one. Each shard has one Raft group.
+// ShardID identifies a fixed partition of the object ID space, counting from 0. Each shard has one
+// Raft group.
 type ShardID uint32
 
 // ShardOf returns the shard of the object with that ID: its first 8 bytes, big
@@ -25,7 +25,7 @@ func ShardOf(id [32]byte, shards int) ShardID {
 	return ShardID(binary.BigEndian.Uint64(id[:8]) % uint64(shards))
 }
 
-// ValidateShards reports whether a cluster may be created with that many shards.
+// ValidateShards returns an error unless shards is a valid shard count.
 func ValidateShards(shards int) error {
 	if shards < MinShards || shards > MaxShards || bits.OnesCount(uint(shards)) != 1 {
 		return fmt.Errorf("placement: number of shards %d: want a power of two from %d to %d", shards, MinShards, MaxShards)

@@ -6,28 +6,27 @@ import (
 	"slices"
 )
 
-// StepKind says what a [Step] does.
+// StepKind is the action of a [Step].
 type StepKind uint8
 
 // Kinds of steps.
 const (
-	// StepNone: the group is as wanted.
+	// StepNone means that the group matches the wanted placement.
 	StepNone StepKind = iota
-	// StepWait: something must come first that no step can bring about, such as
-	// a leader, a majority, or a replica that catches up.
+	// StepWait means that the group first needs a leader, a quorum or a replica to catch up.
 	StepWait
-	// StepLost: a majority of the voters has lost its disks. No step can help
-	// without giving up what was acknowledged, so only an operator may go on.
+	// StepLost means that too many voters lost their data to form a quorum. Recovery could lose
+	// acknowledged writes, so it is left to an operator.
 	StepLost
-	// StepAddNonvoter adds a replica of Node, with a new number.
+	// StepAddNonvoter adds a new replica on Node.
 	StepAddNonvoter
 	// StepPromote makes Replica a voter.
 	StepPromote
-	// StepTransfer gives the leadership to Replica.
+	// StepTransfer transfers leadership to Replica.
 	StepTransfer
 	// StepDemote makes Replica a non-voter.
 	StepDemote
-	// StepRemove takes Replica out of the configuration.
+	// StepRemove removes Replica from the configuration.
 	StepRemove
 )
 
@@ -40,29 +39,27 @@ func (k StepKind) String() string {
 	return names[k]
 }
 
-// Step is one change of a group on its way to the wanted set, or the reason why
-// there is none.
+// Step is one change to a Raft group, or the reason why there is none.
 type Step struct {
 	Kind    StepKind
-	Node    NodeID    // of StepAddNonvoter, StepPromote, StepTransfer, StepDemote and StepRemove
-	Replica ReplicaID // the same, but for StepAddNonvoter
+	Node    NodeID    // empty for StepNone, StepWait and StepLost
+	Replica ReplicaID // likewise, and for StepAddNonvoter
 }
 
-// Next returns the next step of a group towards the wanted nodes, home first. Three
-// or more wanted nodes are voters; of fewer the home is the only voter.
+// Next returns the next step of a group toward the wanted nodes, which list the preferred owner
+// first. With three or more wanted nodes all become voters; with fewer, only the preferred owner.
 //
-// Whatever group and wanted are, in any order of the replicas:
+// For any input, in any order of replicas:
 //
-//   - A step leaves a majority of the voters healthy, and is given only to a
-//     group that has one, a leader, and no other change under way.
-//   - The leader is neither removed nor demoted.
-//   - Only a replica that is healthy and has caught up gets a vote or leadership.
-//   - A group of one voter gets a second only when a third is ready as well, or
-//     when the home needs the vote to take over. A group of two voters never
-//     waits: it goes on to three or back to one. As long as both are healthy, that is:
-//     with one of them gone nothing can be committed.
+//   - A change requires a leader, a healthy quorum and no change in progress, and preserves a
+//     healthy quorum.
+//   - The leader is never removed or demoted.
+//   - Only a healthy, caught-up replica is promoted or made leader.
+//   - A single voter gets a second only if a third is also ready, or to transfer leadership to the
+//     preferred owner. A group of two healthy voters never waits: it proceeds to three or returns
+//     to one.
 //
-// Steps end with the wanted group once all of its replicas are ready.
+// The steps converge to the wanted group once all its replicas are ready.
 func Next(group Group, wanted []NodeID) Step {
 	if len(wanted) == 0 {
 		return Step{Kind: StepWait}
@@ -92,12 +89,12 @@ func Next(group Group, wanted []NodeID) Step {
 	return Step{Kind: StepWait}
 }
 
-// path is the way of one group to the wanted set.
+// stepPlanner holds the inputs of Next. Its rules return StepNone if they do not apply.
 type path struct {
 	group  Group
-	voters []Replica // as they are
+	voters []Replica // current voters
 	wanted []NodeID
-	target []NodeID // the nodes of wanted that shall vote, home first
+	target []NodeID // wanted voters, preferred owner first
 }
 
 func newPath(group Group, wanted []NodeID) *path {
@@ -108,8 +105,7 @@ func newPath(group Group, wanted []NodeID) *path {
 	return &path{group: group, voters: group.voters(), wanted: wanted, target: target}
 }
 
-// leaveTwo takes a group of two voters, where the loss of either would stop the
-// group, to the next safe number.
+// leaveTwoVoters moves a group toward one or three voters. With two, either failure stops it.
 func (p *path) leaveTwo() Step {
 	if s := p.promote(); s.Kind != StepNone && len(p.target) >= Copies {
 		return s
@@ -124,7 +120,7 @@ func (p *path) leaveTwo() Step {
 	return p.drop(other)
 }
 
-// dropNonvoter removes a non-voter that nobody wants, which puts nothing at risk.
+// dropNonvoter removes an unwanted non-voter, which is always safe.
 func (p *path) dropNonvoter() Step {
 	for _, r := range p.sortedReplicas() {
 		if !r.Voter && !p.keeps(r, p.wanted) {
@@ -134,8 +130,8 @@ func (p *path) dropNonvoter() Step {
 	return Step{}
 }
 
-// addNonvoter adds one of the replicas that are missing. It waits for none of
-// those before, so that they catch up at the same time.
+// addNonvoter adds a missing replica without waiting for earlier ones, so that they catch up in
+// parallel.
 func (p *path) addNonvoter() Step {
 	for _, node := range p.wanted {
 		if _, ok := p.group.of(node); !ok {
@@ -145,8 +141,8 @@ func (p *path) addNonvoter() Step {
 	return Step{}
 }
 
-// promote gives a vote to a replica that is ready. It keeps a majority healthy:
-// one more healthy voter raises it by one at most.
+// promote promotes a ready replica. This preserves a healthy quorum, since the quorum size grows by
+// at most one.
 func (p *path) promote() Step {
 	var ready []Replica
 	for _, node := range p.target {
@@ -158,14 +154,14 @@ func (p *path) promote() Step {
 	case len(ready) == 0:
 		return Step{}
 	case len(p.target) >= Copies && len(p.voters) == 1 && len(ready) == 1:
-		return Step{} // would rest at two
+		return Step{} // would stay at two voters
 	case len(p.voters) > max(len(p.target), Copies):
-		return Step{} // one in the place of another, so the other goes first
+		return Step{} // retire a replaced voter first
 	}
 	return Step{StepPromote, ready[0].Node, ready[0].ID}
 }
 
-// transfer gives the leadership to the home.
+// transfer makes the preferred owner the leader.
 func (p *path) transfer() Step {
 	home, ok := p.group.of(p.target[0])
 	if !ok || home.ID == p.group.Leader || !home.Voter || !home.ready() {
@@ -174,8 +170,8 @@ func (p *path) transfer() Step {
 	return Step{StepTransfer, home.Node, home.ID}
 }
 
-// retire takes the vote from a voter that is too many. To come down from three to
-// one it waits until the home leads, so that the group is not at two for long.
+// retire demotes or removes a surplus voter. Shrinking from three voters to one waits until the
+// preferred owner leads, to minimize the time at two.
 func (p *path) retire() Step {
 	if len(p.voters) <= len(p.target) {
 		return Step{}
@@ -200,8 +196,8 @@ func (p *path) retire() Step {
 	return Step{}
 }
 
-// handOver gives the leadership to any voter that stays: the home cannot have it
-// now, and the leader is in the way.
+// transferToAny moves leadership from a surplus leader to any remaining voter, when the preferred
+// owner is not ready.
 func (p *path) handOver() Step {
 	for _, node := range p.target {
 		if r, ok := p.group.of(node); ok && r.Voter && r.ready() {
@@ -211,7 +207,7 @@ func (p *path) handOver() Step {
 	return Step{}
 }
 
-// surplus returns the voters that shall not vote, those first that are of least use.
+// surplus returns the unwanted voters, lost and unhealthy ones first.
 func (p *path) surplus() []Replica {
 	var surplus []Replica
 	for _, r := range p.sortedReplicas() {
@@ -225,13 +221,13 @@ func (p *path) surplus() []Replica {
 	return surplus
 }
 
-// safeWithout reports whether the other voters have a healthy majority.
+// safeWithout reports whether the other voters have a healthy quorum.
 func (p *path) safeWithout(gone Replica) bool {
 	rest := slices.DeleteFunc(slices.Clone(p.voters), func(r Replica) bool { return r.ID == gone.ID })
 	return majority(rest, func(r Replica) bool { return r.Healthy })
 }
 
-// drop takes the vote from a voter, and leaves the copy where it is still wanted.
+// drop demotes a voter if its replica is still wanted, and removes it otherwise.
 func (p *path) drop(r Replica) Step {
 	if p.keeps(r, p.wanted) {
 		return Step{StepDemote, r.Node, r.ID}
@@ -239,13 +235,13 @@ func (p *path) drop(r Replica) Step {
 	return Step{StepRemove, r.Node, r.ID}
 }
 
-// keeps reports whether the replica is the one by which its node is among nodes.
+// keeps reports whether r is the usable replica of one of nodes.
 func (p *path) keeps(r Replica, nodes []NodeID) bool {
 	kept, ok := p.group.of(r.Node)
 	return ok && kept.ID == r.ID && slices.Contains(nodes, r.Node)
 }
 
-// arrived reports whether the group is as wanted.
+// converged reports whether the group matches the wanted placement.
 func (p *path) arrived() bool {
 	if len(p.group.Replicas) != len(p.wanted) || len(p.voters) != len(p.target) {
 		return false

@@ -9,16 +9,16 @@ import (
 	"go.uber.org/goleak"
 )
 
-// A leader of hashicorp/raft v1.8.0 that is deposed while it hands over to a
-// follower that is behind leaves two goroutines: leadershipTransfer sends to a
-// replication that has ended, and its watcher waits for it. Nothing else may stay.
+// hashicorp/raft v1.8.0 leaks two goroutines if a leader is deposed during a leadership transfer to
+// a lagging follower: leadershipTransfer blocks sending to a stopped replication, and its watcher
+// waits for it. No other leak is tolerated.
 const (
 	leakedTransfer = "github.com/hashicorp/raft.(*Raft).leadershipTransfer"
 	leakedWatcher  = "github.com/hashicorp/raft.(*Raft).leaderLoop.func2"
 )
 
-// FindLeaks returns an error if a goroutine is left that should have ended, for a
-// TestMain. It forgives those that a library leaves behind.
+// FindLeaks returns an error if goroutines have leaked, ignoring known leaks in dependencies. Call
+// it from TestMain.
 func FindLeaks() error {
 	return goleak.Find(libraryLeaks()...)
 }
@@ -27,8 +27,7 @@ func libraryLeaks() []goleak.Option {
 	return []goleak.Option{goleak.IgnoreAnyFunction(leakedTransfer), goleak.IgnoreAnyFunction(leakedWatcher)}
 }
 
-// Bubble is synctest.Test for tests with clusters. In a bubble every goroutine has to
-// end; it forgives those that a library leaves behind.
+// Bubble is like synctest.Test, but tolerates known goroutine leaks in dependencies.
 func Bubble(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	var bubble string
@@ -39,7 +38,7 @@ func Bubble(t *testing.T, test func(t *testing.T)) {
 	})
 }
 
-// bubbleName returns what the goroutines of this bubble have in their heads.
+// bubbleName returns the suffix that identifies this bubble in goroutine stack headers.
 func bubbleName() string {
 	buf := make([]byte, 256)
 	head, _, _ := strings.Cut(string(buf[:runtime.Stack(buf, false)]), "\n")
@@ -50,8 +49,7 @@ func bubbleName() string {
 	return strings.TrimSuffix(head[at:], ":")
 }
 
-// forgiveLibrary takes the panic of a bubble that goroutines were left in, and
-// passes it on unless they are the library's.
+// ignoreKnownLeaks re-raises a bubble's panic unless only known leaks caused it.
 func forgiveLibrary(t *testing.T, bubble string, panicked any) {
 	t.Helper()
 	if panicked == nil {
@@ -72,5 +70,5 @@ func forgiveLibrary(t *testing.T, bubble string, panicked any) {
 	if left == 0 {
 		panic(panicked)
 	}
-	t.Logf("the library left %d goroutines behind", left)
+	t.Logf("hashicorp/raft leaked %d goroutines", left)
 }

@@ -19,36 +19,35 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Shards is how many a cluster in a test usually has: enough to have several on each node, and cheap.
+// Shards is the default number of shards in a test cluster.
 const Shards = 4
 
-// Cluster is nodes on a network in memory. Its methods are for the test's goroutine,
-// but for those that say otherwise.
+// Cluster is a set of nodes on an in-memory network. Unless noted otherwise, its methods must be
+// called from the test's goroutine.
 type Cluster struct {
-	// Network is between the nodes, whose hosts have their names, and the clients.
+	// Network connects nodes and clients. Each node runs on a host of the same name.
 	Network *Network
-	// Heartbeat is the heartbeat time-out of the cluster's groups. Time flies faster if it is
-	// long, and a lost owner is missed later: for tests in which days pass 10 minutes are
-	// good. 0: the cluster's default, half a second. It is set before the first node begins.
+	// Heartbeat is the Raft heartbeat timeout; the default is 500 ms. A long timeout makes idle
+	// virtual time cheaper and failover slower: 10 minutes suits tests that cover days. Set it
+	// before the first node starts.
 	Heartbeat time.Duration
-	// Shards is their number; New sets it to the usual one. It is changed before the first
-	// node begins.
+	// Shards is the number of shards. Set it before the first node starts.
 	Shards int
 
-	// Random decides what a disk keeps of what was not synced. The test may draw from it, too,
-	// and what happens then goes by the seed alone.
+	// Random is the seeded source for the cluster's random choices. Tests may draw from it to stay
+	// reproducible.
 	Random *rand.Rand
 
 	t         *testing.T
 	configure func(node string, c *holdfast.Config)
 	begun     time.Time
 	nodes     map[string]*Node
-	ghosts    sync.WaitGroup // crashed nodes that still come to their end
+	ghosts    sync.WaitGroup // background shutdowns of crashed nodes
 	idle      []*http.Transport
 }
 
-// Run runs a test on a cluster that has formed, in a bubble of its own: nodes a, b, c and
-// so on, at most 26. It ends them after the test.
+// Run forms a cluster in a new synctest bubble, runs test, and stops the cluster. The nodes, at
+// most 26, are named a, b, c and so on.
 func Run(t *testing.T, nodes int, classes map[string]actor.Class, test func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	Bubble(t, func(t *testing.T) {
@@ -68,9 +67,8 @@ func Run(t *testing.T, nodes int, classes map[string]actor.Class, test func(t *t
 	})
 }
 
-// New makes a cluster without nodes, in a bubble that is there already. configure
-// completes the configuration of each node that begins. The seed decides what the network loses
-// and what a disk keeps that was not synced.
+// New returns an empty cluster. It must be called inside a bubble. configure is called at every
+// node start. seed determines packet loss and jitter, and seeds Random.
 func New(t *testing.T, seed uint64, configure func(node string, c *holdfast.Config)) *Cluster {
 	t.Helper()
 	c := &Cluster{
@@ -81,18 +79,18 @@ func New(t *testing.T, seed uint64, configure func(node string, c *holdfast.Conf
 	return c
 }
 
-// Dice returns what Random is for a seed. A test may put new dice in its place.
+// NewRand returns the initial value of Cluster.Random for a seed.
 func Dice(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x706c6f74)) }
 
-// Add makes a node with an empty disk, which does not run yet. It joins those nodes, or
-// forms a cluster with as many as it expects.
+// Add creates a stopped node with an empty disk. Once started, it contacts the nodes in join and
+// either joins their cluster or forms one of expect nodes.
 func (c *Cluster) Add(name string, expect int, join ...string) *Node {
 	n := &Node{cluster: c, name: name, Disk: NewDisk(), control: newControl(), join: join, expect: expect, life: &life{}, away: true}
 	c.nodes[name] = n
 	return n
 }
 
-// Remove forgets a node that has left the cluster and was stopped.
+// Remove forgets a node that has been decommissioned and stopped.
 func (c *Cluster) Remove(name string) { delete(c.nodes, name) }
 
 // Node returns a node, running or not.
@@ -100,7 +98,7 @@ func (c *Cluster) Node(name string) *Node {
 	n := c.nodes[name]
 	if n == nil {
 		c.t.Helper()
-		c.t.Fatalf("the cluster has no node %q, it has %q", name, c.Names())
+		c.t.Fatalf("the cluster has no node %q, only %q", name, c.Names())
 	}
 	return n
 }
@@ -113,7 +111,7 @@ func (c *Cluster) Up() []string {
 	return slices.DeleteFunc(c.Names(), func(name string) bool { return c.nodes[name].Running() == nil })
 }
 
-// Any returns a node that serves clients.
+// Any returns a random running node.
 func (c *Cluster) Any() *holdfast.Node {
 	up := c.Up()
 	if len(up) == 0 {
@@ -123,8 +121,7 @@ func (c *Cluster) Any() *holdfast.Node {
 	return c.nodes[up[c.Random.IntN(len(up))]].Running()
 }
 
-// Form starts nodes that form a cluster together, and waits until their shards have all
-// their replicas.
+// Form starts the named nodes as a new cluster and waits until it has settled.
 func (c *Cluster) Form(names ...string) error {
 	for _, name := range names {
 		c.Add(name, len(names), names...).Begin()
@@ -136,32 +133,33 @@ func (c *Cluster) Form(names ...string) error {
 	return errors.Join(append(errs, c.Eventually("a cluster", c.Patience(), func() error { return c.Settled(names...) }))...)
 }
 
-// Patience is long enough for anything that takes some elections.
+// Timeout returns a duration that is long enough for several elections.
 func (c *Cluster) Patience() time.Duration { return max(time.Minute, 24*c.Heartbeat) }
 
-// Eventually waits until f returns nil, for so long at most.
+// Eventually polls f until it returns nil or limit has passed. what describes the condition in the
+// error.
 func (c *Cluster) Eventually(what string, limit time.Duration, f func() error) error {
 	began := time.Now()
 	err := f()
 	for err != nil && time.Since(began) < limit {
-		// What has taken long may take a twentieth longer: else most of a test would be questions.
+		// Back off so that polling does not dominate long waits.
 		time.Sleep(max(20*time.Millisecond, c.Heartbeat/100, time.Since(began)/20))
 		err = f()
 	}
 	if err != nil {
-		return fmt.Errorf("%s: not after %v: %w", what, limit, err)
+		return fmt.Errorf("%s: timed out after %v: %w", what, limit, err)
 	}
 	return nil
 }
 
-// Settled returns nil if the cluster is of those nodes and the shards are where they
-// belong: three replicas or all, none on its way, and each with an owner.
+// Settled returns nil if the cluster consists of the named nodes, no shard is moving, and every
+// shard has an owner and all of its replicas.
 func (c *Cluster) Settled(names ...string) error {
 	replicas := 0
 	for _, name := range names {
 		n := c.Node(name)
 		if n.Running() == nil {
-			return fmt.Errorf("%s does not serve", name)
+			return fmt.Errorf("%s is not running", name)
 		}
 		status := n.Parts().Cluster.Status()
 		replicas += len(status.Shards)
@@ -169,7 +167,7 @@ func (c *Cluster) Settled(names ...string) error {
 			return fmt.Errorf("%s knows of %d nodes, want %d", name, len(status.Nodes), len(names))
 		}
 		if n := len(status.Moves.Steps); n > 0 {
-			return fmt.Errorf("%d shards move", n)
+			return fmt.Errorf("%d shards are moving", n)
 		}
 	}
 	if want := c.Shards * min(len(names), placement.Copies); replicas != want {
@@ -178,7 +176,7 @@ func (c *Cluster) Settled(names ...string) error {
 	return c.Owned()
 }
 
-// Owned returns nil if every shard has an owner that can prove it.
+// Owned returns nil if every shard has an owner that can prove its ownership.
 func (c *Cluster) Owned() error {
 	for shard := range placement.ShardID(c.Shards) {
 		if c.OwnerOf(shard) == "" {
@@ -209,7 +207,7 @@ func (c *Cluster) Owner(class, name string) *Node {
 				return nil
 			}
 		}
-		return errors.New("there is none")
+		return errors.New("no owner")
 	})
 	if err != nil {
 		c.t.Fatal(err)
@@ -217,11 +215,11 @@ func (c *Cluster) Owner(class, name string) *Node {
 	return c.nodes[owner]
 }
 
-// ShardOf returns the shard of an object in a cluster with the usual number of them.
+// ShardOf returns an object's shard in a cluster with the default number of shards.
 func ShardOf(object actor.ID) placement.ShardID { return placement.ShardOf(object, Shards) }
 
-// Partition cuts those nodes off from all others, not from each other and not from
-// clients, until Calm.
+// Partition separates the named nodes from the other nodes until Heal. They still reach each other
+// and clients.
 func (c *Cluster) Partition(names ...string) {
 	for _, a := range names {
 		for b := range c.nodes {
@@ -233,7 +231,7 @@ func (c *Cluster) Partition(names ...string) {
 	}
 }
 
-// Calm makes the network between the nodes as it was at first.
+// Heal removes all network faults between nodes.
 func (c *Cluster) Calm() {
 	for a := range c.nodes {
 		for b := range c.nodes {
@@ -242,20 +240,20 @@ func (c *Cluster) Calm() {
 	}
 }
 
-// Dial connects a client to a node, as in websocket.Dialer's NetDialContext. It may be
-// called from any goroutine.
+// Dial connects a client to a node and fits websocket.Dialer.NetDialContext. It is safe for
+// concurrent use.
 func (c *Cluster) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return c.Network.Dial(ctx, network, address)
 }
 
-// Client returns a client that reaches the nodes by their URLs.
+// Client returns an HTTP client that can reach each Node.URL.
 func (c *Cluster) Client() *http.Client {
 	transport := &http.Transport{DialContext: c.Network.Dial}
 	c.idle = append(c.idle, transport)
 	return &http.Client{Transport: transport}
 }
 
-// Close ends everything.
+// Close stops all nodes and closes idle client connections.
 func (c *Cluster) Close() {
 	c.t.Helper()
 	for _, transport := range c.idle {

@@ -11,7 +11,7 @@ import (
 
 // conn is one end of a connection. Unlike net.Pipe it buffers, as TCP does.
 type conn struct {
-	// Fixed after newPair.
+	// Immutable.
 	host          *Host
 	peer          *conn
 	in, out       *stream
@@ -34,7 +34,7 @@ func (c *conn) Write(p []byte) (int, error) { return c.out.write(p) }
 func (c *conn) LocalAddr() net.Addr         { return c.local }
 func (c *conn) RemoteAddr() net.Addr        { return c.remote }
 
-// Close lets what was written arrive.
+// Close closes this end. Data already written is still delivered.
 func (c *conn) Close() error {
 	c.host.forget(c)
 	c.in.change(func(s *stream) { s.readerGone = true })
@@ -42,7 +42,7 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// reset breaks this end; the other one has to find out.
+// reset fails this end without notifying the peer.
 func (c *conn) reset() {
 	c.in.change(func(s *stream) { s.readErr = errConnectionReset })
 	c.out.change(func(s *stream) { s.writeErr = errConnectionReset })
@@ -62,32 +62,32 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 	return nil
 }
 
-// bufferBytes is what a direction holds before its writer waits.
+// bufferBytes is the amount of unread data at which writes block.
 const bufferBytes = 256 << 10
 
 // stream is one direction of a connection.
 type stream struct {
-	// Fixed.
+	// Immutable.
 	network *Network
-	link    *link // on which the bytes travel
-	back    *link // on which the writer hears that nobody reads
+	link    *link // carries the data
+	back    *link // carries the reader's close to the writer
 
 	mu         sync.Mutex // guards the following fields
 	segments   []segment
 	bytes      int
 	last       time.Time // when the newest segment arrives
-	readErr    error     // the connection broke at the reader's end
-	writeErr   error     // or at the writer's
+	readErr    error
+	writeErr   error
 	readerGone bool
 	writerGone bool
 	readBy     time.Time
 	writeBy    time.Time
-	changed    chan struct{} // closed, and nil again, at each change; nil if nobody waits
+	changed    chan struct{} // closed and cleared on each change; nil without waiters
 }
 
-// segment is what was written at once.
+// segment is the data of one write.
 type segment struct {
-	at   time.Time // of arrival; zero: at once
+	at   time.Time // arrival time; zero means immediately
 	data []byte
 }
 
@@ -130,7 +130,7 @@ func (s *stream) read(p []byte) (int, error) {
 	}
 }
 
-// arrivalLocked says when the first segment, or the end, arrives; zero: it is there.
+// arrivalLocked returns when the next segment or EOF arrives, or zero if it has arrived.
 func (s *stream) arrivalLocked() time.Time {
 	at := s.last
 	if len(s.segments) > 0 {
@@ -185,7 +185,7 @@ func (s *stream) write(p []byte) (int, error) {
 	}
 }
 
-// sendLocked puts a segment on its way. It never overtakes another.
+// sendLocked queues a segment, preserving order.
 func (s *stream) sendLocked(p []byte) {
 	segment := segment{data: append([]byte(nil), p...)}
 	if late, _ := s.link.late(); late > 0 || !s.last.IsZero() {
@@ -200,8 +200,8 @@ func (s *stream) sendLocked(p []byte) {
 	s.changedLocked()
 }
 
-// waitLocked lets go of the lock until something has changed, the time has come
-// or the deadline, as it was at the call, has passed.
+// waitLocked releases the lock until the stream or link changes, until is reached, or deadline
+// passes.
 func (s *stream) waitLocked(weather <-chan struct{}, until, deadline time.Time) error {
 	var ripe, expired <-chan time.Time
 	if !until.IsZero() {

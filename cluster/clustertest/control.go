@@ -12,8 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// control is a control group's store in memory of which a crash leaves a copy.
-// Whatever a call has stored is in all later copies.
+// controlStore is an in-memory cluster.ControlStore that can be cloned to simulate a crash.
 type control struct {
 	mu        sync.Mutex // guards the following fields
 	logs      map[uint64]*raft.Log
@@ -28,7 +27,6 @@ func newControl() *control {
 	return &control{logs: make(map[uint64]*raft.Log), values: make(map[string][]byte), numbers: make(map[string]uint64)}
 }
 
-// clone returns what a crash now leaves.
 func (c *control) clone() *control {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -68,7 +66,7 @@ func (c *control) StoreLogs(logs []*raft.Log) error {
 	defer c.mu.Unlock()
 	for _, l := range logs {
 		if c.last != 0 && l.Index != c.last+1 {
-			return fmt.Errorf("memcontrol: entry %d after %d", l.Index, c.last)
+			return fmt.Errorf("clustertest: control entry %d after %d", l.Index, c.last)
 		}
 		own := *l
 		c.logs[l.Index], c.last = &own, l.Index
@@ -109,7 +107,7 @@ func (c *control) Get(key []byte) ([]byte, error) {
 	defer c.mu.Unlock()
 	value, ok := c.values[string(key)]
 	if !ok {
-		return nil, errors.New("not found") // the very text is the library's protocol
+		return nil, errors.New("not found") // raft matches this exact text
 	}
 	return bytes.Clone(value), nil
 }
@@ -127,7 +125,7 @@ func (c *control) GetUint64(key []byte) (uint64, error) {
 	return c.numbers[string(key)], nil
 }
 
-// snapshot is there once it was closed.
+// controlSnapshot is a raft.SnapshotSink. Close adds it to the store.
 type snapshot struct {
 	store   *control
 	meta    raft.SnapshotMeta
@@ -163,7 +161,7 @@ func (c *control) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 			return &meta, io.NopCloser(bytes.NewReader(s.content.Bytes())), nil
 		}
 	}
-	return nil, nil, fmt.Errorf("memcontrol: no snapshot %s", id)
+	return nil, nil, fmt.Errorf("clustertest: no control snapshot %s", id)
 }
 
 func (s *snapshot) Write(p []byte) (int, error) { return s.content.Write(p) }

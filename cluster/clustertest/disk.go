@@ -9,36 +9,36 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Disk is a disk in memory that loses its power, hangs, or hangs at a moment
-// that a test has chosen. Reading never hangs: the page cache has it.
+// Disk is an in-memory file system that can lose power or hang. Reads never hang, as if served from
+// the page cache.
 type Disk struct {
-	vfs.FS // never anything but mem
+	vfs.FS // always mem
 
 	mem *vfs.MemFS
 
 	mu   sync.Mutex    // guards the following fields
-	hung chan struct{} // closed when the disk goes on; nil if it does
-	// opening has nothing wait: Pebble holds a lock while it opens a database, and the clock of
-	// a bubble stands still while anybody waits for a lock.
+	hung chan struct{} // non-nil while hung; closed by Resume
+	// opening suspends hangs. Pebble holds a mutex while it opens a database, and virtual time does
+	// not advance while a goroutine waits for a mutex.
 	opening bool
 	trap    *trap
 }
 
-// trap hangs a disk at a sync after a file in a directory was made.
+// hangTrigger is the state of HangAfter.
 type trap struct {
 	dir    string
-	syncs  int // that pass after the file
+	syncs  int // syncs still to let through
 	armed  bool
 	sprung chan struct{}
 }
 
-// NewDisk makes an empty disk.
+// NewDisk returns an empty disk.
 func NewDisk() *Disk { return diskOf(vfs.NewCrashableMem()) }
 
 func diskOf(mem *vfs.MemFS) *Disk { return &Disk{FS: mem, mem: mem} }
 
-// Crash returns what a crash now leaves; without power that is what was synced. The
-// old disk does not hang any more, so that what still uses it comes to an end.
+// Crash returns a copy of the disk as a crash would leave it. With powerLoss, unsynced data is
+// dropped. The original disk is resumed so that its users can exit.
 func (d *Disk) Crash(power bool, random *rand.Rand) *Disk {
 	survives := 100
 	if power {
@@ -49,8 +49,8 @@ func (d *Disk) Crash(power bool, random *rand.Rand) *Disk {
 	return diskOf(clone)
 }
 
-// Hang lets whatever changes the disk wait until Proceed. A node that starts opens its
-// databases first.
+// Hang blocks all writes until Resume. On a starting node it takes effect once the databases are
+// open.
 func (d *Disk) Hang() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -59,14 +59,13 @@ func (d *Disk) Hang() {
 	}
 }
 
-// opens tells that a node begins to open its databases on the disk, or that they are open.
 func (d *Disk) opens(is bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.opening = is
 }
 
-// Proceed ends Hang.
+// Resume undoes Hang and HangAfter.
 func (d *Disk) Proceed() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -77,8 +76,8 @@ func (d *Disk) Proceed() {
 	}
 }
 
-// HangAfter has the disk hang when so many syncs have passed since the next file
-// was made in a directory of that name. It returns what is closed then.
+// HangAfter waits for a file to be created in a directory named dir, lets the given number of syncs
+// pass, and hangs at the next one. It then closes the returned channel.
 func (d *Disk) HangAfter(dir string, syncs int) (sprung <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -86,7 +85,6 @@ func (d *Disk) HangAfter(dir string, syncs int) (sprung <-chan struct{}) {
 	return d.trap.sprung
 }
 
-// change waits until the disk does not hang.
 func (d *Disk) change() {
 	d.mu.Lock()
 	hung := d.hung
@@ -99,7 +97,6 @@ func (d *Disk) change() {
 	}
 }
 
-// created arms the trap if that is the file.
 func (d *Disk) created(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -108,7 +105,6 @@ func (d *Disk) created(name string) {
 	}
 }
 
-// syncing is a sync that is about to be made.
 func (d *Disk) syncing() {
 	d.mu.Lock()
 	if t := d.trap; t != nil && t.armed {
@@ -180,7 +176,7 @@ func (d *Disk) MkdirAll(name string, mode os.FileMode) error {
 	return d.FS.MkdirAll(name, mode)
 }
 
-// diskFile is a file or directory of a Disk that can be changed.
+// diskFile is a file whose writes block while its Disk hangs.
 type diskFile struct {
 	vfs.File
 

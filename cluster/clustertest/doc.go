@@ -1,8 +1,8 @@
-// Package clustertest runs whole clusters in tests: real nodes on a network, disks and a
-// clock in memory, in a bubble of testing/synctest. Nodes crash, freeze and lose their
-// power, the network is cut or bad, and days pass in no time.
+// Package clustertest runs whole clusters in tests: real nodes with an in-memory network and disks,
+// in the virtual time of testing/synctest. Tests can kill, freeze and power off nodes, partition or
+// degrade the network, and cover days in seconds.
 //
-//	func TestQuizSurvivesItsNode(t *testing.T) {
+//	func TestQuizSurvivesFailover(t *testing.T) {
 //		clustertest.Run(t, 3, classes, func(t *testing.T, c *clustertest.Cluster) {
 //			client := c.Client()
 //			post(t, client, c.Node("a").URL()+"/objects/Quiz/friday/join")
@@ -11,6 +11,6 @@
 //		})
 //	}
 //
-// Only what is in memory works in a bubble: clients have to use [Cluster.Client], or
-// [Cluster.Dial] for WebSockets, and classes must not use the real network.
+// Real I/O does not work in virtual time. Clients must use [Cluster.Client], or [Cluster.Dial] for
+// WebSockets, and classes must not use the real network.
 package clustertest

@@ -9,12 +9,10 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// gossipPort is where all hosts gossip.
 const gossipPort = 7946
 
-// gossiper is a host's memberlist.Transport: datagrams that may be lost, late and
-// out of order, and streams of the same network. The library's own for tests blocks
-// on members that are gone.
+// gossipTransport is a memberlist.Transport whose datagrams can be lost, delayed and reordered.
+// memberlist.MockTransport is unsuitable because it blocks on dead members.
 type gossiper struct {
 	host    *Host
 	address *net.UDPAddr
@@ -22,7 +20,7 @@ type gossiper struct {
 	packets chan *memberlist.Packet
 }
 
-// Gossip opens the host's end.
+// Gossip returns a new gossip transport for the host.
 func (h *Host) Gossip() memberlist.Transport {
 	n := h.network
 	n.mu.Lock()
@@ -65,7 +63,7 @@ func (g *gossiper) WriteTo(b []byte, address string) (time.Time, error) {
 	return now, nil
 }
 
-// take puts a datagram into the queue, if there is room and nobody took the host away.
+// deliver queues a datagram, or drops it if the queue is full.
 func (g *gossiper) take(packet *memberlist.Packet) {
 	packet.Timestamp = time.Now()
 	select {
@@ -88,7 +86,7 @@ func (g *gossiper) DialTimeout(address string, timeout time.Duration) (net.Conn,
 	return countedConn{c, &g.host.network.gossiped}, nil
 }
 
-// countedConn counts what goes to and fro.
+// countedConn counts the bytes read and written.
 type countedConn struct {
 	net.Conn
 

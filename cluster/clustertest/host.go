@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// Host is a host from boot to its end.
+// Host is a machine on the network, from Network.Boot until Down.
 type Host struct {
 	network *Network
 	name    string
 
 	mu        sync.Mutex // guards the following fields
 	down      bool
-	conns     map[*conn]struct{} // ends here that are open
+	conns     map[*conn]struct{} // open local ends
 	listeners []*listener
 }
 
-// Listen begins to listen; an address is free again once its listener is closed.
+// Listen listens on address. It panics if the address is in use.
 func (h *Host) Listen(address string) net.Listener { return h.listen(address) }
 
 func (h *Host) listen(address string) *listener {
@@ -38,7 +38,7 @@ func (h *Host) listen(address string) *listener {
 	return l
 }
 
-// Open returns the connections with an end here that nobody has closed.
+// OpenConns describes the host's open connections.
 func (h *Host) Open() (ends []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -48,9 +48,9 @@ func (h *Host) Open() (ends []string) {
 	return ends
 }
 
-// Off ends the host. What still runs on it reaches nobody any more. If only its
-// processes ended (quiet is false), the other ends of its connections notice at
-// once, else when it is up again or they get impatient.
+// Down disconnects the host permanently. Without powerLoss, peers see their connections reset
+// immediately, as after a process exit. With it, they notice only when they time out or the host
+// boots again.
 func (h *Host) Off(quiet bool) {
 	n := h.network
 	n.interrupt(h.name, true)
@@ -82,7 +82,7 @@ func (h *Host) Off(quiet bool) {
 	}
 }
 
-// keep notes an end of a connection, unless the host is down.
+// track registers a connection. It returns false if the host is down.
 func (h *Host) keep(c *conn) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -103,7 +103,7 @@ func dialError(address, text string) error {
 	return &net.OpError{Op: "dial", Net: "mem", Addr: addr(address), Err: errors.New(text)}
 }
 
-// Dial connects to what listens there when the first segment arrives.
+// Dial connects to address after one round trip.
 func (h *Host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	name, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -135,8 +135,7 @@ func (h *Host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	return nil, errors.Join(err, mine.Close(), theirs.Close())
 }
 
-// travel waits as long as a handshake takes. There is none with a host that lost
-// its power or is cut off.
+// handshake waits until neither direction is cut, and then for one round trip.
 func (h *Host) travel(ctx context.Context, to string) error {
 	n := h.network
 	there, back := n.link(h.name, to), n.link(to, h.name)
@@ -206,12 +205,12 @@ func (l *listener) Close() error {
 
 func (l *listener) Addr() net.Addr { return l.address }
 
-// DialLink is dial for links between nodes.
+// DialPeer is Dial with the signature of holdfast.Platform.Dial.
 func (h *Host) DialLink(ctx context.Context, address string) (net.Conn, error) {
 	return h.Dial(ctx, "mem", address)
 }
 
-// BreakAll breaks all connections of the host at both ends.
+// ResetConns resets both ends of all the host's connections.
 func (h *Host) BreakAll() {
 	h.network.interrupt(h.name, false)
 	h.mu.Lock()

@@ -14,43 +14,40 @@ import (
 	"time"
 )
 
-// Network is a network in memory between named hosts, for bubbles of synctest:
-// a real socket would never count as blocked. It is quick and loses nothing until
-// a test says otherwise.
+// Network is an in-memory network of named hosts for synctest bubbles, in which real sockets would
+// stop virtual time. It has no delay or loss unless configured.
 type Network struct {
-	// Usual is the weather of directions of which nobody has spoken. It is set before
-	// the first host is up.
+	// Default is the initial configuration of every link. Set it before the first host boots.
 	Usual Weather
-	// Interrupted, if not nil, is called when the connections of a host end: of one that goes
-	// off, or whose connections broke. It is set before the first host is up.
+	// Interrupted, if set, is called when a host goes down (off is true), boots, or has its
+	// connections reset. Set it before the first host boots.
 	Interrupted func(host string, off bool)
 
-	seed     uint64 // fixed
+	seed     uint64
 	gossiped atomic.Int64
 
 	mu    sync.Mutex        // guards the following fields
-	hosts map[string]*Host  // those that are up
-	ips   map[string]net.IP // for gossip, which wants addresses; of all hosts ever
+	hosts map[string]*Host  // hosts that are up
+	ips   map[string]net.IP // stable across reboots; gossip needs IP addresses
 	links map[[2]string]*link
-	lost  map[string][]*conn   // ends elsewhere that have not noticed yet that the host lost its power
+	lost  map[string][]*conn   // by powered-off host: remote ends not yet reset
 	ears  map[string]*gossiper // by address
 	doors map[string]*listener // by address
 }
 
-// Weather is what a direction between two hosts is like.
+// LinkConfig describes the delay and faults of one direction between two hosts.
 type Weather struct {
-	Cut    bool          // nothing arrives; streams go on when it is over, datagrams are lost
-	Delay  time.Duration // on the way
-	Jitter time.Duration // at most, on top; datagrams overtake each other
-	Loss   float64       // share of segments that a stream sends again, and of datagrams that are lost
+	Cut    bool          // streams stall and datagrams are dropped
+	Delay  time.Duration // one-way latency
+	Jitter time.Duration // maximum extra delay; reorders datagrams
+	Loss   float64       // fraction of datagrams dropped and of segments retransmitted
 }
 
-// resend is how late a segment is that had to be sent again.
 const resend = 200 * time.Millisecond
 
 var errConnectionReset = errors.New("connection reset by peer")
 
-// NewNetwork makes a network. The seed decides what is lost and late.
+// NewNetwork returns an empty network. seed determines loss and jitter.
 func NewNetwork(seed uint64) *Network {
 	return &Network{
 		seed: seed, hosts: make(map[string]*Host), ips: make(map[string]net.IP),
@@ -59,16 +56,16 @@ func NewNetwork(seed uint64) *Network {
 	}
 }
 
-// link is one direction between two hosts. It has dice of its own, so that what other
-// hosts send does not change what becomes of its segments.
+// link is one direction between two hosts. It has its own random source, so that other traffic does
+// not affect it.
 type link struct {
 	mu      sync.Mutex // guards the following fields
 	random  *rand.Rand
 	weather Weather
-	changed chan struct{} // closed, and nil again, when the weather changes; nil if nobody waits
+	changed chan struct{} // closed and cleared when config changes; nil without waiters
 }
 
-// cut reports whether nothing arrives, and what tells of a change.
+// cut reports whether the link is cut and, if so, returns a channel that signals a change.
 func (l *link) cut() (is bool, changed <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,7 +91,7 @@ func (n *Network) link(from, to string) *link {
 	return l
 }
 
-// late returns how long a segment is on its way, and for a datagram whether it gets there.
+// sampleDelay returns a packet's delay and whether it arrives if it is a datagram.
 func (l *link) late() (d time.Duration, arrives bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -111,7 +108,7 @@ func (l *link) late() (d time.Duration, arrives bool) {
 	return d, !w.Cut
 }
 
-// Set changes what one direction is like.
+// Set changes the configuration of one direction.
 func (n *Network) Set(from, to string, f func(*Weather)) {
 	l := n.link(from, to)
 	l.mu.Lock()
@@ -123,13 +120,13 @@ func (n *Network) Set(from, to string, f func(*Weather)) {
 	}
 }
 
-// Cut keeps from's bytes from to, or lets them through again.
+// Cut blocks or restores one direction.
 func (n *Network) Cut(from, to string, is bool) {
 	n.Set(from, to, func(w *Weather) { w.Cut = is })
 }
 
-// Boot starts a host. Its name is free, or that of one that has gone down; then
-// connections to that one break, whose other ends have not noticed yet.
+// Boot starts a host and resets the half-open connections to its previous run. It panics if the
+// host is up.
 func (n *Network) Boot(name string) *Host {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -156,7 +153,7 @@ func (n *Network) names() []string {
 	return slices.Collect(maps.Keys(n.hosts))
 }
 
-// GossipBytes returns how much all hosts have sent each other for gossip, whether it arrived or not.
+// GossipBytes returns the total gossip traffic sent, including lost packets.
 func (n *Network) GossipBytes() int64 { return n.gossiped.Load() }
 
 func (n *Network) interrupt(host string, off bool) {
@@ -165,7 +162,7 @@ func (n *Network) interrupt(host string, off bool) {
 	}
 }
 
-// GossipAddress is where a host gossips, up or not.
+// GossipAddress returns a host's gossip address. The host need not be up.
 func (n *Network) GossipAddress(host string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -175,7 +172,7 @@ func (n *Network) GossipAddress(host string) string {
 	return fmt.Sprintf("%s:%d", n.ips[host], gossipPort)
 }
 
-// Up returns a host that is up, or starts it.
+// Up returns the named host, booting it if necessary.
 func (n *Network) Up(name string) *Host {
 	n.mu.Lock()
 	h := n.hosts[name]
@@ -186,7 +183,7 @@ func (n *Network) Up(name string) *Host {
 	return n.Boot(name)
 }
 
-// Listen and dial are for tests with one node, and clients that need no name.
+// Listen listens on address, booting its host if necessary.
 func (n *Network) Listen(address string) net.Listener {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -195,12 +192,12 @@ func (n *Network) Listen(address string) net.Listener {
 	return n.Up(host).Listen(address)
 }
 
-// Dial connects from a host without a name of its own.
+// Dial connects from the host "client".
 func (n *Network) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return n.Up("client").Dial(ctx, network, address)
 }
 
-// nameOf returns the name of a host that is known by its IP address.
+// nameOf maps an IP address to its host name. Other strings are returned unchanged.
 func (n *Network) nameOf(host string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -13,9 +13,9 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Node is a machine with a node of the cluster, running or not.
+// Node is a simulated machine that runs one Holdfast node. It persists across restarts.
 type Node struct {
-	// Disk is the machine's. A crash replaces it by what it leaves.
+	// Disk is the machine's disk. A crash replaces it with a copy.
 	Disk *Disk
 
 	cluster *Cluster
@@ -23,27 +23,27 @@ type Node struct {
 	control *control
 	join    []string // hosts
 	expect  int
-	life    *life // the present one, or the last
-	away    bool  // there is no present one
+	life    *life // the current or last run
+	away    bool
 }
 
-// life is that of a node's process.
+// process is one run of a node.
 type life struct {
 	host   *Host
 	cancel context.CancelFunc
-	over   chan struct{} // closed when Start has returned, with the following fields
+	over   chan struct{} // closed once holdfast.Start has set the following fields
 	node   *holdfast.Node
 	err    error
 	parts  Parts
 }
 
-// leave returns what was the life of the node, which has none now.
+// detach marks the node as stopped and returns its last process.
 func (n *Node) leave() *life {
 	n.away = true
 	return n.life
 }
 
-// Parts are what a node is made of, for tests of Holdfast itself.
+// Internals exposes a node's components to Holdfast's own tests. It is not a stable API.
 type Parts struct {
 	Cluster *cluster.Node
 	Host    *actor.Host
@@ -53,13 +53,13 @@ type Parts struct {
 // Name returns the node's name, which is also its host's.
 func (n *Node) Name() string { return n.name }
 
-// URL returns where the node serves clients, also while it does not run.
+// URL returns the URL of the public listener. The node need not be running.
 func (n *Node) URL() string { return "http://" + n.name + ":80" }
 
-// OperatorsURL returns where it serves operators.
+// AdminURL returns the URL of the admin listener.
 func (n *Node) OperatorsURL() string { return "http://" + n.name + ":81" }
 
-// Host returns the node's end of the network, from Begin to its end; else nil.
+// Host returns the node's network host, or nil if the node is stopped.
 func (n *Node) Host() *Host {
 	if n.away {
 		return nil
@@ -67,10 +67,10 @@ func (n *Node) Host() *Host {
 	return n.life.host
 }
 
-// Parts returns what the running node is made of.
+// Internals returns the components of the running node.
 func (n *Node) Parts() Parts { return n.life.parts }
 
-// Begin starts the node on what its disk holds, and does not wait.
+// StartAsync starts the node without waiting for it.
 func (n *Node) Begin() {
 	c := n.cluster
 	ctx, cancel := context.WithCancel(context.Background())
@@ -112,7 +112,7 @@ func (n *Node) Begin() {
 	}()
 }
 
-// Wait waits until the node serves clients, or could not start.
+// Wait waits up to limit for the node to start and returns its startup error.
 func (n *Node) Wait(limit time.Duration) error {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
@@ -124,8 +124,7 @@ func (n *Node) Wait(limit time.Duration) error {
 	}
 }
 
-// Start starts a node that was stopped, killed or lost its power, and waits until it
-// serves clients.
+// Start starts or restarts the node and waits until it serves clients.
 func (n *Node) Start() {
 	n.cluster.t.Helper()
 	n.Begin()
@@ -147,7 +146,8 @@ func (n *Node) Running() *holdfast.Node {
 	}
 }
 
-// Stop ends the node in order. It must leave no connection behind.
+// Stop shuts the node down gracefully. The test fails if that returns an error or leaks a
+// connection.
 func (n *Node) Stop() {
 	n.cluster.t.Helper()
 	if err := n.Halt(); err != nil {
@@ -155,14 +155,15 @@ func (n *Node) Stop() {
 	}
 }
 
-// Halt is Stop for a node whose peers stop, too: what waits for them is cut off.
+// Shutdown is like Stop but returns the shutdown error, which is expected if peers stop at the same
+// time.
 func (n *Node) Halt() error {
 	if n.away {
 		return nil
 	}
 	host := n.life.host
 	err := n.end(30*time.Second + n.cluster.Heartbeat)
-	// The libraries of HTTP and gossip close some on goroutines that nobody waits for.
+	// net/http and memberlist close some connections asynchronously.
 	closed := n.cluster.Eventually("all connections closed", 20*time.Second, func() error {
 		if open := host.Open(); len(open) > 0 {
 			return fmt.Errorf("%v are open", open)
@@ -176,7 +177,6 @@ func (n *Node) Halt() error {
 	return err
 }
 
-// end closes what began and forgets it.
 func (n *Node) end(patience time.Duration) error {
 	n.cluster.Network.interrupt(n.name, true)
 	n.Disk.Proceed()
@@ -191,16 +191,14 @@ func (n *Node) end(patience time.Duration) error {
 	return node.Shutdown(ctx)
 }
 
-// Kill ends the node at once, as kill -9 does: what was written is there, and its peers
-// notice broken connections.
+// Kill simulates SIGKILL: unsynced writes survive and peers see their connections reset.
 func (n *Node) Kill() { n.Crash(false) }
 
-// PowerOff ends the node at once as a power loss does: what was not synced may be lost,
-// and its peers are left in the dark.
+// PowerOff simulates a power loss: unsynced writes are lost and peers are not notified.
 func (n *Node) PowerOff() { n.Crash(true) }
 
-// Crash is PowerOff or Kill. What of the node still runs acts on a disk and a network that nobody
-// sees any more.
+// Crash is PowerOff if powerLoss is set, and Kill otherwise. The old process shuts down in the
+// background, detached from the network and the disk.
 func (n *Node) Crash(power bool) {
 	if n.away {
 		return
@@ -216,13 +214,13 @@ func (n *Node) Crash(power bool) {
 		if n := ghost.node; n != nil {
 			ctx, cancel := context.WithCancel(context.Background())
 			cancel()
-			_ = n.Shutdown(ctx) // it has every reason to complain
+			_ = n.Shutdown(ctx) // errors are expected
 		}
 	})
 }
 
-// Freeze has the node stand still to others, as a machine that hangs: nothing that it
-// sends or writes arrives, and nothing reaches it, while its connections stay open.
+// Freeze simulates a hung machine: all network traffic and disk writes block, but connections stay
+// open.
 func (n *Node) Freeze() {
 	n.Disk.Hang()
 	n.around(func(w *Weather) { w.Cut = true })
@@ -234,7 +232,7 @@ func (n *Node) Thaw() {
 	n.around(func(w *Weather) { *w = n.cluster.Network.Usual })
 }
 
-// around changes the weather between the host and everybody, also nodes that are down now.
+// setLinks changes all links to and from the node, including those of stopped nodes.
 func (n *Node) around(change func(*Weather)) {
 	for _, other := range append(n.cluster.Network.names(), n.cluster.Names()...) {
 		if other != n.name {
@@ -244,11 +242,9 @@ func (n *Node) around(change func(*Weather)) {
 	}
 }
 
-// proofPatience is how long an owner may take to prove what it is.
 const proofPatience = 100 * time.Millisecond
 
-// owns asks for a proof as every read does. A term may have no lease: then it takes an
-// entry.
+// owns reports whether the node can prove its ownership, as it must for every read.
 func (n *Node) owns(shard placement.ShardID) bool {
 	node := n.life.parts.Cluster
 	ownership, err := node.Ownership(shard)

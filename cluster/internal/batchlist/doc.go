@@ -1,4 +1,3 @@
-// Package batchlist is for the tests of the packages below cluster: a state machine that
-// keeps, for each shard, the list of all batches, and the history of a client with which
-// such a list must agree.
+// Package batchlist provides a test state machine that records the batches applied to each shard,
+// and a checker that compares them with a client's history.
 package batchlist

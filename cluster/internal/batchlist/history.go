@@ -8,29 +8,29 @@ import (
 	"sync"
 )
 
-// History is what a client of one shard knows: the batches in the order in which
-// it proposed them under one ownership after the other, with their answers.
+// History records a client's proposals to one shard, in order, and their results.
 type History struct {
-	refused error // what certainly had no effect
+	refused error
 
 	mu       sync.Mutex // guards the following fields
 	Proposed []Proposal
 	Answers  map[string]error
-	again    []string // answered more than once
+	again    []string // batches completed more than once
 }
 
-// Proposal is a batch, with the ownership under which it was proposed.
+// Proposal is a batch and the ownership epoch in which it was proposed.
 type Proposal struct {
 	Batch     string
 	Ownership uint64
 }
 
-// NewHistory returns an empty one; refused is what errors are that say that a batch had no effect.
+// NewHistory returns an empty history. A result that wraps rejected means that the batch was not
+// applied.
 func NewHistory(refused error) *History {
 	return &History{refused: refused, Answers: map[string]error{}}
 }
 
-// Copy returns the history as it is now.
+// Copy returns a snapshot of the history.
 func (h *History) Copy() *History {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -52,10 +52,9 @@ func (h *History) Note(ownership uint64, batch string) func(error) {
 	}
 }
 
-// Check compares the history with the list of batches that the state holds: each
-// acknowledged one is there, no refused one is, none is there twice, out of order
-// or behind one of the same ownership that is missing, and nothing is there that
-// was never proposed.
+// Check verifies the applied batches against the history. They must include every acknowledged
+// batch and no rejected or unproposed one, without duplicates, in proposal order, and without gaps
+// within an ownership epoch.
 func (h *History) Check(state []string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -83,7 +82,7 @@ func (h *History) Check(state []string) error {
 		seen[batch] = true
 		last = max(last, at)
 	}
-	missing := map[uint64]string{} // by ownership, the first
+	missing := map[uint64]string{} // first missing batch of each epoch
 	for _, p := range h.Proposed {
 		before, gap := missing[p.Ownership]
 		switch {

@@ -12,9 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// State is a StateMachine that keeps, for each shard, the list of all
-// batches in the order of their execution. Like a real one it writes without
-// sync: what Sync did not make durable is lost in a crash.
+// State is a cluster.StateMachine that stores each shard's batches in the order applied. As in the
+// real state store, writes are durable only after Sync.
 type State struct {
 	db *pebble.DB
 
@@ -23,10 +22,10 @@ type State struct {
 	fail   error         // returned by Apply
 	slow   time.Duration // before Apply
 
-	RestoreNoSync bool // a mistake: Restore returns before its state is durable
+	RestoreNoSync bool // injected bug: Restore does not sync
 }
 
-// Open opens the state in that directory, which need not exist.
+// Open opens or creates the state in dir.
 func Open(tb testing.TB, fs vfs.FS, dir string) *State {
 	tb.Helper()
 	opts := &pebble.Options{FS: fs, FormatMajorVersion: pebble.FormatNewest, Logger: quietPebble{}, MemTableSize: 4 << 20}
@@ -102,14 +101,14 @@ func (s *State) Apply(shard uint32, batches [][]byte, index uint64, header []byt
 // Sync implements cluster.StateMachine.
 func (s *State) Sync() error { return s.db.LogData(nil, pebble.Sync) }
 
-// FailWith makes Apply return that error from now on, or none.
+// FailWith makes Apply return err. A nil err restores normal operation.
 func (s *State) FailWith(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fail = err
 }
 
-// SlowDown makes every Apply take that much longer.
+// SlowDown delays every Apply by d.
 func (s *State) SlowDown(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

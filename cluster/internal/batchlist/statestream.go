@@ -11,12 +11,11 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// shardBounds are the keys of a shard in a State.
+// shardBounds returns the key range of a shard.
 func shardBounds(shard uint32) (from, to []byte) {
 	return binary.BigEndian.AppendUint32(nil, shard), binary.BigEndian.AppendUint32(nil, shard+1)
 }
 
-// stateSnapshot is one shard as it was at a moment of a State.
 type stateSnapshot struct {
 	at    *pebble.Snapshot
 	shard uint32
@@ -31,7 +30,7 @@ func (s *State) Snapshot(shard uint32) (interface {
 	return &stateSnapshot{at: s.db.NewSnapshot(), shard: shard}, nil
 }
 
-// WriteTo implements io.WriterTo. It writes length, key, length, value of each record, and a checksum of it all.
+// WriteTo writes length-prefixed keys and values, followed by a checksum.
 func (p *stateSnapshot) WriteTo(w io.Writer) (int64, error) {
 	from, to := shardBounds(p.shard)
 	iter, err := p.at.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
@@ -75,20 +74,20 @@ func (s *State) Restore(shard uint32, content io.Reader) error {
 	rest := data
 	for {
 		if len(rest) < 8 {
-			return errors.New("test state: content breaks off")
+			return errors.New("test state: truncated snapshot")
 		}
 		n := binary.BigEndian.Uint32(rest)
 		if n == 0 {
 			break
 		}
 		if len(rest) < int(8+n) {
-			return errors.New("test state: content breaks off")
+			return errors.New("test state: truncated snapshot")
 		}
 		key := rest[4 : 4+n]
 		size := binary.BigEndian.Uint32(rest[4+n:])
 		value := rest[8+n:]
 		if len(value) < int(size) {
-			return errors.New("test state: content breaks off")
+			return errors.New("test state: truncated snapshot")
 		}
 		value, rest = value[:size], value[size:]
 		if bytes.Equal(key, stateKey(shard, 'p', 0)) {
@@ -98,10 +97,10 @@ func (s *State) Restore(shard uint32, content io.Reader) error {
 		}
 	}
 	if len(rest) != 8 || binary.BigEndian.Uint32(rest[4:]) != crc32.ChecksumIEEE(data[:len(data)-8]) {
-		return errors.New("test state: checksum of the content")
+		return errors.New("test state: snapshot checksum mismatch")
 	}
 	if position == nil {
-		return errors.New("test state: content without position")
+		return errors.New("test state: snapshot has no position")
 	}
 	durable := pebble.Sync
 	if s.RestoreNoSync {

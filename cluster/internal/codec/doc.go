@@ -1,3 +1,3 @@
-// Package codec reads the forms that the cluster has on disk and on the wire, and says what
-// is wrong with them. It is for the packages below cluster.
+// Package codec provides the binary decoding helpers and data errors shared by the cluster's disk
+// and wire formats.
 package codec

@@ -7,44 +7,42 @@ import (
 	"runtime/debug"
 )
 
-// Reasons why data cannot be used.
 var (
-	// ErrUnknownVersion means that the data was written in a form that this
-	// program does not know, most likely by a newer one.
+	// ErrUnknownVersion means that data has an unsupported format, usually from a newer release.
 	ErrUnknownVersion = errors.New("cluster: unknown format version")
 	// ErrCorrupt means that data on disk is damaged.
 	ErrCorrupt = errors.New("cluster: data on disk is damaged")
-	// ErrDataLoss means that what is on disk, each part sound by itself, does not fit
-	// together: acknowledged writes are missing.
+	// ErrDataLoss means that the files are intact but inconsistent with each other, so that
+	// acknowledged writes are missing.
 	ErrDataLoss = errors.New("cluster: acknowledged writes are missing")
 )
 
-// AppendBytes adds data behind its length, as Reader.Bytes reads it.
+// AppendBytes appends data with a length prefix, for Reader.Bytes.
 func AppendBytes(dst, data []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(data)))
 	return append(dst, data...)
 }
 
-// Reader takes numbers and byte strings off the front of a buffer. After the
-// first thing that does not fit it has failed, and everything else reads as zero.
+// Reader decodes values from a buffer. Failure is sticky: after the first invalid read, all reads
+// return zero values.
 type Reader struct {
 	left   []byte
 	failed bool
 }
 
-// NewReader returns a reader of data. What it returns aliases data.
+// NewReader returns a Reader whose results alias data.
 func NewReader(data []byte) Reader { return Reader{left: data} }
 
-// Fail makes the reader fail: what was read makes no sense to its user.
+// Fail marks the input as invalid.
 func (r *Reader) Fail() { r.failed, r.left = true, nil }
 
-// Failed reports whether something did not fit.
+// Failed reports whether the input was invalid.
 func (r *Reader) Failed() bool { return r.failed }
 
 // Len returns how many bytes are left.
 func (r *Reader) Len() int { return len(r.left) }
 
-// Done reports whether everything did fit and nothing is left.
+// Done reports whether the input was valid and fully consumed.
 func (r *Reader) Done() bool { return !r.failed && len(r.left) == 0 }
 
 // Uvarint reads an unsigned varint.
@@ -87,12 +85,11 @@ func (r *Reader) Bytes() []byte {
 	return r.Take(int(n))
 }
 
-// Rest reads all that is left.
+// Rest reads the remaining bytes.
 func (r *Reader) Rest() []byte { return r.Take(len(r.left)) }
 
-// Guard runs f, which opens or reads files through libraries that panic on damage, some
-// by touching memory that a truncated file no longer backs, and makes an ErrCorrupt of
-// it. The operator of a damaged disk should read what is damaged, not a stack.
+// RecoverCorrupt runs f and converts a panic into ErrCorrupt. Storage libraries panic on damaged
+// files, or fault on the memory map of a truncated one. what names the files in the error.
 func Guard(what string, f func() error) (err error) {
 	before := debug.SetPanicOnFault(true)
 	defer debug.SetPanicOnFault(before)

@@ -22,9 +22,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
-// Reasons why a data directory is not opened. None of them changes anything in it.
+// Errors returned by Open. The directory's data is left unchanged.
 var (
-	// ErrForeignDirectory means that the directory holds files of something else.
+	// ErrForeignDirectory means that the directory contains unrelated files.
 	ErrForeignDirectory = errors.New("cluster: not a Holdfast data directory")
 	// ErrDirectoryInUse means that another process has the directory open.
 	ErrDirectoryInUse = errors.New("cluster: data directory is in use")
@@ -32,40 +32,40 @@ var (
 	ErrWrongName = errors.New("cluster: data directory belongs to another node name")
 )
 
-// directoryVersion is the newest form of a data directory as a whole.
+// directoryVersion is the version of the directory layout.
 const directoryVersion = 1
 
 // Names in a data directory.
 const (
 	IdentityFile = "holdfast.json"
-	lockFile     = "LOCK" // locked for as long as a process has the directory open
-	pidFile      = "PID"  // of that process, for the error that the next one gives
+	lockFile     = "LOCK" // locked while a process has the directory open
+	pidFile      = "PID"  // names that process in ErrDirectoryInUse
 	ControlDir   = "control"
 	LogDir       = "log"
 	SnapshotDir  = "snapshots"
 	StateDir     = "state"
 )
 
-// Identity is what the directory's identity file records.
+// Identity is the content of IdentityFile.
 type Identity struct {
 	Version     int    `json:"version"`
 	Name        string `json:"name"`
 	DirectoryID string `json:"directory_id"`
-	// ClusterID is set once the node belongs to a cluster. From then on an empty
-	// control group or log is a loss, never a reason to begin again.
+	// ClusterID is set once the node belongs to a cluster. From then on, an empty control group or
+	// log means data loss.
 	ClusterID string `json:"cluster_id,omitempty"`
-	// HeartbeatMS of the cluster, with ClusterID.
+	// HeartbeatMS is the cluster's heartbeat timeout. It is set with ClusterID.
 	HeartbeatMS int64 `json:"heartbeat_ms,omitempty"`
-	// Control is the number of this node's replica of the control group. 0: the first.
+	// Control is the node's replica number in the control group, or 0 if it formed the cluster.
 	Control uint64 `json:"control,omitempty"`
-	// Joining is the cluster that has accepted this node, until ClusterID is set: what
-	// is in the directory by then is that cluster's and must get into no other.
+	// Joining is the ID of the cluster that accepted this node, until ClusterID is set. It keeps
+	// partially replicated data out of any other cluster.
 	Joining string `json:"joining,omitempty"`
 }
 
 // Dir is an open, locked data directory.
 type Dir struct {
-	// Fixed after Open.
+	// Immutable after Open.
 	fs   vfs.FS
 	path string
 	lock io.Closer
@@ -75,25 +75,24 @@ type Dir struct {
 	identity Identity
 }
 
-// Path returns where the directory is.
+// Path returns the directory's path.
 func (d *Dir) Path() string { return d.path }
 
-// ID returns the random number that the directory was made with.
+// ID returns the directory's random ID.
 func (d *Dir) ID() replica.DirectoryID { return d.id }
 
-// Name returns the name of the node whose directory it is.
+// Name returns the node name.
 func (d *Dir) Name() string { return d.Identity().Name }
 
-// Identity returns what the identity file records now.
+// Identity returns the current identity.
 func (d *Dir) Identity() Identity {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.identity
 }
 
-// Open opens the data directory for this process alone, and makes it if
-// there is none. A directory of something else, of another version or of another
-// node's name is left as it is.
+// Open locks the data directory, creating it if necessary. It fails if the directory has unrelated
+// files, an unsupported version or another node's name.
 func Open(fsys vfs.FS, path, name, defaultName string) (*Dir, error) {
 	if err := makeDirectory(fsys, path); err != nil {
 		return nil, err
@@ -104,7 +103,7 @@ func Open(fsys vfs.FS, path, name, defaultName string) (*Dir, error) {
 	d := &Dir{fs: fsys, path: path}
 	lock, err := fsys.Lock(d.Join(lockFile))
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s%s: %w; end that process, or give this node a directory of its own", ErrDirectoryInUse,
+		return nil, fmt.Errorf("%w: %s%s: %w; stop that process or use another directory", ErrDirectoryInUse,
 			path, holder(fsys, d.Join(pidFile)), err)
 	}
 	d.lock = lock
@@ -115,7 +114,6 @@ func Open(fsys vfs.FS, path, name, defaultName string) (*Dir, error) {
 }
 
 func (d *Dir) load(name, defaultName string) error {
-	// The number only makes an error message better: it need not be durable.
 	if err := WriteFile(d.fs, d.Join(pidFile), []byte(strconv.Itoa(os.Getpid())+"\n")); err != nil {
 		return fmt.Errorf("cluster: open data directory %s: %w", d.path, err)
 	}
@@ -150,8 +148,7 @@ func (d *Dir) create(name string) error {
 	return d.makeParts()
 }
 
-// makeParts makes the directories of the parts, so that their entries are
-// durable before anything durable is written in them.
+// makeSubdirs creates and syncs the subdirectories before anything is written to them.
 func (d *Dir) makeParts() error {
 	for _, part := range []string{ControlDir, LogDir, StateDir, SnapshotDir} {
 		if err := d.fs.MkdirAll(d.Join(part), 0o700); err != nil {
@@ -161,7 +158,7 @@ func (d *Dir) makeParts() error {
 	return Sync(d.fs, d.path)
 }
 
-// SetClusterID records that the node belongs to that cluster, durably.
+// SetClusterID durably records the node's cluster.
 func (d *Dir) SetClusterID(id string, heartbeatMS int64) error {
 	next := d.Identity()
 	next.ClusterID = id
@@ -170,7 +167,7 @@ func (d *Dir) SetClusterID(id string, heartbeatMS int64) error {
 	return d.store(next)
 }
 
-// SetJoining records that the cluster has accepted the node, durably.
+// SetJoining durably records that a cluster has accepted the node.
 func (d *Dir) SetJoining(id string, control uint64) error {
 	next := d.Identity()
 	next.Joining = id
@@ -178,8 +175,7 @@ func (d *Dir) SetJoining(id string, control uint64) error {
 	return d.store(next)
 }
 
-// store replaces the identity file in one step, if it is another one: a crash leaves the old
-// or the new.
+// store atomically replaces the identity file if next differs from it.
 func (d *Dir) store(next Identity) error {
 	if next == d.Identity() {
 		return nil
@@ -197,11 +193,10 @@ func (d *Dir) store(next Identity) error {
 	return nil
 }
 
-// Read returns a file of the directory. An error that fs.ErrNotExist is means that there is none.
+// Read returns the content of a file. If there is none, the error wraps fs.ErrNotExist.
 func (d *Dir) Read(name string) ([]byte, error) { return readFile(d.fs, d.Join(name)) }
 
-// Replace puts a small file in place of the one of that name, durably and in one step: a
-// crash leaves the old or the new.
+// Replace writes a file atomically and durably.
 func (d *Dir) Replace(name string, data []byte) error {
 	path := d.Join(name)
 	if err := WriteFile(d.fs, path+".tmp", data); err != nil {
@@ -213,7 +208,7 @@ func (d *Dir) Replace(name string, data []byte) error {
 	return Sync(d.fs, d.fs.PathDir(path))
 }
 
-// Remove removes a file if it is there.
+// Remove removes a file if it exists.
 func (d *Dir) Remove(name string) error {
 	if err := d.fs.Remove(d.Join(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -221,7 +216,7 @@ func (d *Dir) Remove(name string) error {
 	return nil
 }
 
-// Close lets another process use the directory.
+// Close unlocks the directory.
 func (d *Dir) Close() error {
 	err := d.fs.Remove(d.Join(pidFile))
 	if err := errors.Join(err, d.lock.Close()); err != nil {
@@ -233,14 +228,13 @@ func (d *Dir) Close() error {
 // Join returns the path of a name in the directory.
 func (d *Dir) Join(name string) string { return d.fs.PathJoin(d.path, name) }
 
-// decodeIdentity reads the identity file.
 func decodeIdentity(data []byte) (Identity, replica.DirectoryID, error) {
 	var i Identity
 	if err := json.Unmarshal(data, &i); err != nil {
 		return Identity{}, replica.DirectoryID{}, fmt.Errorf("cluster: decode %s: %w: %w", IdentityFile, codec.ErrCorrupt, err)
 	}
 	if i.Version != directoryVersion {
-		return Identity{}, replica.DirectoryID{}, fmt.Errorf("cluster: data directory of version %d, this program knows %d: %w",
+		return Identity{}, replica.DirectoryID{}, fmt.Errorf("cluster: data directory has version %d, this program supports %d: %w",
 			i.Version, directoryVersion, codec.ErrUnknownVersion)
 	}
 	if err := replica.ValidateName(i.Name); err != nil {
@@ -253,8 +247,8 @@ func decodeIdentity(data []byte) (Identity, replica.DirectoryID, error) {
 	return i, id, nil
 }
 
-// checkForeign refuses a directory that has files but no identity, unless they
-// can be what a crash left while the identity was being made.
+// checkForeign rejects a directory that has files but no identity, unless a crash during creation
+// could have left them.
 func checkForeign(fsys vfs.FS, path string) error {
 	names, err := fsys.List(path)
 	if err != nil {
@@ -268,13 +262,13 @@ func checkForeign(fsys vfs.FS, path string) error {
 		switch name {
 		case lockFile, pidFile, IdentityFile + ".tmp", "lost+found":
 		default:
-			return fmt.Errorf("%w: %s holds %q and no %s: give an empty directory", ErrForeignDirectory, path, name, IdentityFile)
+			return fmt.Errorf("%w: %s holds %q and no %s: use an empty directory", ErrForeignDirectory, path, name, IdentityFile)
 		}
 	}
 	return nil
 }
 
-// holder says who has the directory, as far as that can be known.
+// lockHolder describes the process named in the PID file, if any.
 func holder(fsys vfs.FS, path string) string {
 	data, err := readFile(fsys, path)
 	pid := strings.TrimSpace(string(data))
@@ -284,8 +278,8 @@ func holder(fsys vfs.FS, path string) string {
 	return " (by process " + pid + ")"
 }
 
-// makeDirectory makes the directory and those above it, and makes their entries
-// durable, so that a power loss does not take the whole tree away.
+// makeDirectory creates the directory and its parents, and syncs their entries so that they survive
+// a power loss.
 func makeDirectory(fsys vfs.FS, path string) error {
 	var made []string
 	for dir := path; ; dir = filepath.Dir(dir) {
@@ -314,19 +308,19 @@ func makeDirectory(fsys vfs.FS, path string) error {
 	return nil
 }
 
-// cannotMake says why there can be no data directory at path; parent is what is there of it.
+// mkdirError explains why path cannot be created. parent is its deepest existing ancestor.
 func cannotMake(path, parent string, err error) error {
 	why := "choose a path that this process may write to"
 	switch {
 	case errors.Is(err, syscall.ENOTDIR):
 		why = "part of that path is a file"
 	case errors.Is(err, fs.ErrNotExist):
-		why = "nothing can be made in " + parent
+		why = "cannot create directories in " + parent
 	}
 	return fmt.Errorf("cluster: make data directory %s: %s: %w", path, why, err)
 }
 
-// Sync makes the entries of a directory durable: which files it has, not what is in them.
+// Sync makes a directory's entries durable, but not the contents of its files.
 func Sync(fsys vfs.FS, path string) error {
 	dir, err := fsys.OpenDir(path)
 	if err != nil {
@@ -338,8 +332,7 @@ func Sync(fsys vfs.FS, path string) error {
 	return nil
 }
 
-// WriteFile writes a file again and makes its content durable; its entry in the
-// directory is not.
+// WriteFile writes and syncs a file. It does not sync the directory entry.
 func WriteFile(fsys vfs.FS, path string, data []byte) error {
 	f, err := fsys.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {

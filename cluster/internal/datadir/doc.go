@@ -1,3 +1,3 @@
-// Package datadir holds a node's data directory: it locks it, knows by its identity file to
-// which node and cluster it belongs, and replaces small files in it in one step.
+// Package datadir manages a node's data directory: its lock, its identity file, and atomic
+// replacement of small files.
 package datadir

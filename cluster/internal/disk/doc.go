@@ -1,3 +1,3 @@
-// Package disk watches how much room the disk of a data directory has, so that a node
-// refuses writes before a failed one ends it.
+// Package disk monitors free disk space so that a node can reject writes before the disk is full. A
+// failed write would be fatal.
 package disk

@@ -12,45 +12,42 @@ import (
 )
 
 const (
-	// checkPeriod bounds how old the last look at the disk may be while
-	// somebody writes. Nobody looks while nobody writes.
+	// checkPeriod is the age at which a write triggers a new measurement. An idle node does not
+	// poll.
 	checkPeriod = time.Second
-	// batchCost is how many bytes of disk one byte of a batch may take before
-	// the next look: log, state, and both once more in a flush.
+	// writeAmplification estimates the disk bytes per batch byte: log and state, each written again
+	// when flushed.
 	batchCost = 4
-	// MinBytes is the smallest file system that a node works on. Both databases
-	// write their logs, and then once more what was in memory, whatever they are told
-	// meanwhile: on a smaller one that alone can fill the disk, and a failed write ends
-	// the process.
+	// MinBytes is the smallest supported file system. On a smaller one, the write-ahead logs and
+	// memtable flushes of the two databases could fill the disk even while writes are rejected.
 	MinBytes = 512 << 20
-	// minNewBytes must be free where a node begins.
+	// minNewBytes is the free space required to create a node.
 	minNewBytes = MinBytes / 2
 )
 
-// Space refuses writes before the disk is full, so that what is left is enough
-// to open the databases again and to delete something.
+// SpaceMonitor admits writes as long as a reserve stays free, so that the databases can always be
+// reopened.
 type Space struct {
-	// Fixed after Open.
+	// Immutable after Open.
 	fs      vfs.FS
 	dir     string
 	reserve uint64
 	log     *slog.Logger
-	changed func(full bool, free uint64) // called when writes begin to be refused, or accepted
-	kick    chan struct{}                // one slot: run should look now
-	done    chan struct{}                // closed when run should end
+	changed func(full bool, free uint64)
+	kick    chan struct{} // capacity 1: requests a measurement
+	done    chan struct{} // closed by Close
 	running sync.WaitGroup
 
-	left    atomic.Int64 // bytes above the reserve, as far as known
-	half    atomic.Int64 // half of what the last look found: below it the next one is due
-	checked atomic.Int64 // time of the last look, in ns since 1970
+	left    atomic.Int64 // estimated bytes above the reserve
+	half    atomic.Int64 // half the measured headroom; measure again below it
+	checked atomic.Int64 // time of the last measurement, in Unix nanoseconds
 	full    atomic.Bool
-	free    atomic.Uint64 // bytes that the last look found, and of how many; 0 of 0: the file system does not tell
+	free    atomic.Uint64 // free and size are 0 if unknown
 	size    atomic.Uint64
 }
 
-// Usage returns how many bytes the last look found free, and of how many, and has the
-// disk looked at again. It does not wait: a disk may hang. 0 and 0: the file system does
-// not tell.
+// Usage returns the last measurement in bytes, or zeros if the file system provides none. A stale
+// measurement is refreshed in the background, since the disk may hang.
 func (s *Space) Usage() (free, size uint64) {
 	if time.Now().UnixNano()-s.checked.Load() > int64(checkPeriod) {
 		s.kickNow()
@@ -58,11 +55,11 @@ func (s *Space) Usage() (free, size uint64) {
 	return s.free.Load(), s.size.Load()
 }
 
-// Full reports whether writes are refused for want of space.
+// Full reports whether writes are being rejected for lack of space.
 func (s *Space) Full() bool { return s.full.Load() }
 
-// Open looks at the disk of that directory once and starts the goroutine that looks again.
-// full is called when reserve bytes are not free any more, and when they are again.
+// Open starts monitoring the file system of dir. full is called whenever free space crosses
+// reserve, which is in bytes.
 func Open(fsys vfs.FS, dir string, reserve uint64, log *slog.Logger, full func(full bool, free uint64)) (*Space, error) {
 	s := &Space{
 		fs: fsys, dir: dir, reserve: reserve, log: log, changed: full,
@@ -75,18 +72,18 @@ func Open(fsys vfs.FS, dir string, reserve uint64, log *slog.Logger, full func(f
 	return s, nil
 }
 
-// Suffices refuses a disk on which the node could not work. A node that has been there
-// before starts on a full one, so that something can be deleted.
+// CheckSize returns an error if the file system is too small. Only a new node needs free space; an
+// existing one must be able to start on a full disk.
 func (s *Space) Suffices(begins bool) error {
 	free, size := s.free.Load(), s.size.Load()
 	switch {
 	case size == 0:
-		return nil // it does not tell
+		return nil // unknown
 	case size < MinBytes:
 		return fmt.Errorf("cluster: the file system of %s has %d MiB, and a node needs at least %d MiB: choose a larger one",
 			s.dir, size>>20, MinBytes>>20)
 	case begins && free < minNewBytes:
-		return fmt.Errorf("cluster: the file system of %s has %d MiB free, and a new node needs at least %d MiB: make room, "+
+		return fmt.Errorf("cluster: the file system of %s has %d MiB free, and a new node needs at least %d MiB: free up space "+
 			"or choose another one", s.dir, free>>20, minNewBytes>>20)
 	}
 	return nil
@@ -95,8 +92,8 @@ func (s *Space) Suffices(begins bool) error {
 // Admit reports whether a batch of n bytes may be written.
 func (s *Space) Admit(n int) bool { return s.Take(int64(n) * batchCost) }
 
-// Take reports whether so many bytes of disk may be used. It does no I/O: it asks
-// the goroutine to look again when the last look is old or used up.
+// Take reserves disk space and reports whether it is available. It does no I/O, but requests a new
+// measurement when the last one is stale or half used up.
 func (s *Space) Take(bytes int64) bool {
 	left := s.left.Add(-bytes)
 	if left < s.half.Load() || s.full.Load() || time.Now().UnixNano()-s.checked.Load() > int64(checkPeriod) {
@@ -105,7 +102,7 @@ func (s *Space) Take(bytes int64) bool {
 	return left >= 0 && !s.full.Load()
 }
 
-// kickNow has the disk looked at. It does not block.
+// requestRefresh does not block.
 func (s *Space) kickNow() {
 	select {
 	case s.kick <- struct{}{}:
@@ -118,7 +115,7 @@ func (s *Space) run() {
 		select {
 		case <-s.kick:
 			if err := s.look(); err != nil {
-				s.log.Error("free disk space is unknown", "error", err)
+				s.log.Error("failed to measure free disk space", "error", err)
 			}
 		case <-s.done:
 			return
@@ -126,7 +123,7 @@ func (s *Space) run() {
 	}
 }
 
-// look asks the file system. One that cannot tell has room.
+// refresh measures free space. A file system that does not report it counts as unlimited.
 func (s *Space) look() error {
 	usage, err := s.fs.GetDiskUsage(s.dir)
 	s.checked.Store(time.Now().UnixNano())
@@ -144,9 +141,9 @@ func (s *Space) look() error {
 	if s.full.Swap(full) != full {
 		s.changed(full, usage.AvailBytes)
 		if full {
-			s.log.Error("disk is full, writes are refused", "free_bytes", usage.AvailBytes, "reserve_bytes", s.reserve)
+			s.log.Error("disk full; rejecting writes", "free_bytes", usage.AvailBytes, "reserve_bytes", s.reserve)
 		} else {
-			s.log.Info("disk has room again, writes are accepted", "free_bytes", usage.AvailBytes)
+			s.log.Info("disk space recovered; accepting writes", "free_bytes", usage.AvailBytes)
 		}
 	}
 	return nil
@@ -157,7 +154,7 @@ func (s *Space) setLeft(left int64) {
 	s.left.Store(left)
 }
 
-// Close returns when nobody looks at the disk any more.
+// Close stops the monitor and waits for it to exit.
 func (s *Space) Close() {
 	close(s.done)
 	s.running.Wait()

@@ -1,3 +1,3 @@
-// Package memnet is networks in memory for the tests of the packages of the cluster, in
-// bubbles of synctest: streams between nodes, and a transport for gossip.
+// Package memnet provides in-memory stream and gossip networks for synctest-based tests of the
+// cluster packages, which cannot import clustertest.
 package memnet

@@ -10,32 +10,31 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// Gossip is a network for gossip in memory. Packets to nobody, over a cut or
-// into a full queue are lost; the library's own MockTransport would block.
+// GossipNetwork is an in-memory network for memberlist. It drops undeliverable packets, on which
+// memberlist.MockTransport would block.
 type Gossip struct {
 	mu    sync.Mutex // guards the following fields
 	ends  map[string]*End
 	next  int
-	apart map[[2]string]bool // pairs of addresses that do not reach each other, in that direction
+	apart map[[2]string]bool // by source and destination address
 
 	recording bool
 	recorded  []recordedPacket
 }
 
-// recordedPacket is one that somebody on the way has kept.
 type recordedPacket struct {
 	to   string
 	data []byte
 }
 
-// Record keeps the packets that come from now on, or ends that.
+// Record starts or stops capturing packets.
 func (n *Gossip) Record(on bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.recording = on
 }
 
-// Replay sends what was recorded once more.
+// Replay resends the captured packets, as an attacker could.
 func (n *Gossip) Replay() {
 	n.mu.Lock()
 	recorded := n.recorded
@@ -47,12 +46,12 @@ func (n *Gossip) Replay() {
 	}
 }
 
-// NewGossip returns a network without ends.
+// NewGossip returns an empty network.
 func NewGossip() *Gossip {
 	return &Gossip{ends: make(map[string]*End), apart: make(map[[2]string]bool)}
 }
 
-// Open makes a new end with an address of its own.
+// Open returns a new endpoint with a unique address.
 func (n *Gossip) Open() *End {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -65,7 +64,7 @@ func (n *Gossip) Open() *End {
 	return e
 }
 
-// Cut keeps from and to apart in both directions, or joins them again.
+// Cut blocks or restores both directions between a and b.
 func (n *Gossip) Cut(a, b *End, apart bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -90,7 +89,7 @@ func (n *Gossip) keep(to string, data []byte) {
 	}
 }
 
-// End is one member's memberlist.Transport.
+// Endpoint is one member's memberlist.Transport.
 type End struct {
 	net     *Gossip
 	Address *net.TCPAddr

@@ -11,23 +11,21 @@ import (
 	"time"
 )
 
-// Links is a network in memory between nodes. Like TCP it delivers in
-// order, and what was sent over a cut arrives when the cut is over, or, like with
-// TCP, as long after that as it has waited; unlike TCP it can be told to be slow in
-// one direction.
+// StreamNetwork is an in-memory network of TCP-like connections. Data arrives in order, and data
+// sent across a partition arrives after it heals. Delay is configurable for each direction.
 type Links struct {
 	mu        sync.Mutex                // guards the following fields
-	Accept    map[string]func(net.Conn) // by node; guarded by change
+	Accept    map[string]func(net.Conn) // by node; modify inside Change
 	cuts      map[[2]string]bool
 	delay     func(from, to string) time.Duration
 	Bandwidth int // bytes per second and direction of a connection; 0: no limit
 	conns     map[*conn]struct{}
-	BacksOff  bool                    // what was sent over a cut is late
+	BacksOff  bool                    // simulate retransmission backoff after a cut
 	joined    map[[2]string]time.Time // when cuts ended
-	changed   chan struct{}           // closed and made again when something above changes
+	changed   chan struct{}           // closed and replaced by Change
 }
 
-// NewLinks returns a network in which everybody reaches everybody at once.
+// NewStreamNetwork returns a fully connected network.
 func NewLinks() *Links {
 	return &Links{
 		joined: make(map[[2]string]time.Time),
@@ -36,7 +34,7 @@ func NewLinks() *Links {
 	}
 }
 
-// Change changes the network and lets everybody who waits look again.
+// Change runs f under the network's lock and wakes all blocked operations.
 func (n *Links) Change(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -45,7 +43,7 @@ func (n *Links) Change(f func()) {
 	n.changed = make(chan struct{})
 }
 
-// Cut makes what from sends to to wait.
+// Cut blocks or restores one direction.
 func (n *Links) Cut(from, to string, is bool) {
 	n.Change(func() { n.cutLocked(from, to, is) })
 }
@@ -57,8 +55,8 @@ func (n *Links) cutLocked(from, to string, is bool) {
 	n.cuts[[2]string{from, to}] = is
 }
 
-// late returns when something arrives that would have arrived at that time: if that
-// was during the last cut, as long after its end as it has waited by then.
+// withBackoff delays an arrival that fell into the last cut. As with exponential backoff, the data
+// waits as long after the cut as it waited during it.
 func (n *Links) late(from, to string, at time.Time) time.Time {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -69,7 +67,7 @@ func (n *Links) late(from, to string, at time.Time) time.Time {
 	return joined.Add(joined.Sub(at))
 }
 
-// Isolate cuts a node off from all others, in both directions, or joins it again.
+// Isolate cuts or restores all links of a node.
 func (n *Links) Isolate(node string, is bool) {
 	n.Change(func() {
 		for other := range n.Accept {
@@ -79,7 +77,7 @@ func (n *Links) Isolate(node string, is bool) {
 	})
 }
 
-// SetDelay has bytes take a time that depends on where they come from and go to.
+// SetDelay sets the one-way latency for each pair of nodes.
 func (n *Links) SetDelay(f func(from, to string) time.Duration) {
 	n.Change(func() { n.delay = f })
 }
@@ -98,14 +96,14 @@ func (n *Links) Reset() {
 	}
 }
 
-// state returns whether a direction is cut, and what tells that it may have changed.
+// state reports whether a direction is cut, and returns a channel that signals changes.
 func (n *Links) state(from, to string) (cut bool, changed <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.cuts[[2]string{from, to}], n.changed
 }
 
-// DialFrom returns the function by which a node connects to others.
+// DialFrom returns a node's dial function.
 func (n *Links) DialFrom(from string) func(ctx context.Context, to string) (net.Conn, error) {
 	return func(ctx context.Context, to string) (net.Conn, error) {
 		for {
@@ -188,7 +186,7 @@ type address string
 func (a address) Network() string { return "memory" }
 func (a address) String() string  { return string(a) }
 
-// maxUnread is what a stream holds before a writer has to wait.
+// maxUnread is the amount of unread data at which writes block.
 const maxUnread = 256 << 10
 
 // stream is one direction of a connection.
@@ -199,15 +197,15 @@ type stream struct {
 	mu            sync.Mutex // guards the following fields
 	parts         []part
 	bytes         int
-	last          time.Time // when the newest part arrives
-	err           error     // ends both ends at once
+	last          time.Time // when the newest segment arrives
+	err           error     // fails both ends immediately
 	ended         bool      // by the writer
 	readDeadline  time.Time
 	writeDeadline time.Time
 	changed       chan struct{}
 }
 
-// part is what was written at once. No data: the end.
+// segment is the data of one write. Nil data means EOF.
 type part struct {
 	at   time.Time
 	data []byte
@@ -237,7 +235,7 @@ func (s *stream) end() {
 	})
 }
 
-// arrival is when something of that size that is sent now arrives.
+// arrival schedules size bytes and returns their arrival time.
 func (s *stream) arrival(size int) time.Time {
 	s.net.mu.Lock()
 	delay, bandwidth := s.net.delay(s.from, s.to), s.net.Bandwidth
@@ -327,8 +325,7 @@ func (s *stream) get(p []byte) (n int, err error) {
 	return n, err
 }
 
-// await returns when one of the channels is closed or the time has come, with an
-// error at the deadline.
+// await blocks until a or b is closed or at is reached. It fails if deadline has passed.
 func await(a, b <-chan struct{}, at, deadline time.Time) error {
 	now := time.Now()
 	if !deadline.IsZero() && !now.Before(deadline) {

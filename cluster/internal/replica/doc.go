@@ -1,3 +1,3 @@
-// Package replica names the copies of Raft groups: a node, its data directory, and a number.
-// It is for all packages of the cluster.
+// Package replica defines the identity of a Raft replica: node name, data directory ID and replica
+// number.
 package replica

@@ -9,17 +9,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// MaxNameBytes bounds the name of a node.
+// MaxNameBytes is the maximum length of a node name.
 const MaxNameBytes = 64
 
-// DirectoryID is random and made with the data directory, so that a node whose
-// disk was lost and that came back under its old name is not taken for the old.
+// DirectoryID is a random ID created with each data directory. It distinguishes a node that lost
+// its disk from its predecessor of the same name.
 type DirectoryID [8]byte
 
 // String returns 16 hex digits.
 func (d DirectoryID) String() string { return hex.EncodeToString(d[:]) }
 
-// ParseDirectoryID reads what String returns, and nothing else.
+// ParseDirectoryID parses exactly the format of DirectoryID.String.
 func ParseDirectoryID(s string) (DirectoryID, error) {
 	var d DirectoryID
 	if len(s) != 2*len(d) || strings.ToLower(s) != s {
@@ -31,33 +31,31 @@ func ParseDirectoryID(s string) (DirectoryID, error) {
 	return d, nil
 }
 
-// ID names one copy of one group for ever: the node, its data directory,
-// and a number that the control group gives again to each replica that is added.
+// ID identifies one replica of one group. The control group assigns Number and never reuses it.
 type ID struct {
 	Node      string
 	Directory DirectoryID
 	Number    uint64 // from 1
 }
 
-// ServerID is the replica as Raft knows it, name/directory/number. It is on disk
-// and on the wire.
+// ServerID returns the Raft server ID, name/directory/number. It is part of the disk and wire
+// formats.
 func (r ID) ServerID() raft.ServerID {
 	return raft.ServerID(r.Node + "/" + r.Directory.String() + "/" + strconv.FormatUint(r.Number, 10))
 }
 
-// Address is where Raft would look for the replica. The transport goes by the ID
-// and finds the node's address at each dial. The library wants addresses in a
-// configuration to differ, and a node that lost its disk stands there twice until
-// its old replica is out.
+// Address returns the ID as a placeholder address; the transport resolves the real one at each
+// dial. Raft requires unique addresses, and a node that lost its disk appears twice in a
+// configuration until its old replica is removed.
 func (r ID) Address() raft.ServerAddress { return raft.ServerAddress(r.ServerID()) }
 
-// Configuration is that of a group which this replica alone forms.
+// Configuration returns a Raft configuration with r as the only voter.
 func (r ID) Configuration() raft.Configuration {
 	return raft.Configuration{Servers: []raft.Server{{ID: r.ServerID(), Address: r.Address()}}}
 }
 
-// Parse reads the text form of a replica ID and accepts no other
-// spelling of the same ID, so that equal IDs are equal strings.
+// Parse parses a server ID. It accepts only the canonical form, so that equal IDs are equal
+// strings.
 func Parse(id raft.ServerID) (ID, error) {
 	parts := strings.Split(string(id), "/")
 	if len(parts) != 3 {
@@ -77,8 +75,7 @@ func Parse(id raft.ServerID) (ID, error) {
 	return ID{Node: parts[0], Directory: directory, Number: number}, nil
 }
 
-// ValidateName keeps node names to what is safe in a replica ID, a DNS label, a
-// log line and a file name.
+// ValidateName checks that a node name is safe to use in replica IDs, logs and file names.
 func ValidateName(name string) error {
 	if name == "" || len(name) > MaxNameBytes {
 		return fmt.Errorf("cluster: node name %q: want 1 to %d characters", name, MaxNameBytes)
@@ -87,7 +84,7 @@ func ValidateName(name string) error {
 		c := name[i]
 		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
 		if !letter && (i == 0 || c != '-' && c != '_' && c != '.') {
-			return fmt.Errorf("cluster: node name %q: want letters, digits, and after the first also any of -_. in it", name)
+			return fmt.Errorf("cluster: node name %q: want a letter or digit followed by letters, digits, '-', '_' or '.'", name)
 		}
 	}
 	return nil

@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Crashable is a crashable memory file system that keeps, at chosen syncs,
-// what a power loss just before would have left.
+// CrashFS is an in-memory file system that captures, at random syncs, the disk image that a power
+// loss would leave.
 type Crashable struct {
 	vfs.FS
 
@@ -17,27 +17,27 @@ type Crashable struct {
 
 	mu      sync.Mutex // guards the following fields; held while the disk is cloned
 	rng     *rand.Rand
-	every   int // a crash at every so-manyth sync, on average; 0: none
-	limit   int // of crashes
+	every   int // mean number of syncs between images; 0 disables
+	limit   int // maximum number of images
 	before  func() any
 	after   func() any
 	crashes []Crash
 }
 
-// Crash is what a crash at one moment leaves, with what was known then.
+// CrashImage is the disk after a simulated power loss.
 type Crash struct {
 	Disk   *vfs.MemFS
-	Before any // was the case before the crash was taken
-	After  any // is the case since
+	Before any // test state just before the image was taken
+	After  any // test state just after
 }
 
-// NewCrashable returns a file system on mem that draws by that seed.
+// NewCrashFS wraps mem. seed determines the crash points.
 func NewCrashable(mem *vfs.MemFS, seed int64) *Crashable {
 	return &Crashable{FS: mem, mem: mem, rng: rand.New(rand.NewPCG(uint64(seed), 0))}
 }
 
-// CrashAt begins to keep crashes. before and after return what is to be kept with
-// each, taken just before and just after it.
+// CrashAt starts capturing up to limit images, one in every syncs on average. before and after
+// supply the test state for each image.
 func (c *Crashable) CrashAt(every, limit int, before, after func() any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -45,7 +45,7 @@ func (c *Crashable) CrashAt(every, limit int, before, after func() any) {
 	c.before, c.after = before, after
 }
 
-// Syncing is called before each sync.
+// MaybeCrash is a potential crash point. It is called before each sync.
 func (c *Crashable) Syncing() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -54,9 +54,9 @@ func (c *Crashable) Syncing() {
 	}
 	p := Crash{Before: c.before()}
 	p.Disk = c.mem.CrashClone(vfs.CrashCloneCfg{})
-	// Mostly everything unsynced is gone, sometimes a part of it survives: torn
-	// writes. But not entries of a directory without those made before them: file
-	// systems with a journal keep that order, and Pebble relies on it.
+	// Sometimes part of the unsynced data survives, to simulate torn writes. Directory entries
+	// survive either all or not at all, because journaling file systems keep their order and Pebble
+	// relies on that.
 	if percent := []int{0, 0, 20, 50, 90}[c.rng.IntN(5)]; percent > 0 {
 		torn := c.mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: c.rng})
 		if sameNames(torn, p.Disk, "/") || sameNames(torn, c.mem, "/") {
@@ -87,7 +87,7 @@ func sameNames(a, b vfs.FS, dir string) bool {
 	return true
 }
 
-// Taken returns the crashes, and keeps no more.
+// Images stops capturing and returns the images.
 func (c *Crashable) Taken() []Crash {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,7 +102,7 @@ func (c *Crashable) wrap(f vfs.File, err error) (vfs.File, error) {
 	return crashFile{File: f, fs: c}, nil
 }
 
-// Create implements vfs.FS. Its files report their syncs, as those of the following do.
+// Create implements vfs.FS.
 func (c *Crashable) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	return c.wrap(c.FS.Create(name, category))
 }

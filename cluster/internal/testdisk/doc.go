@@ -1,3 +1,3 @@
-// Package testdisk has disks in memory for the tests of the packages below cluster: one
-// whose power may go at any sync, and one that is full or fails.
+// Package testdisk provides in-memory file systems that simulate power loss, a full disk and I/O
+// errors.
 package testdisk

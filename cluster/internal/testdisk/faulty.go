@@ -7,13 +7,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Faulty is a memory file system whose disk can be full, or whose log can fail.
+// FaultyFS is an in-memory file system with adjustable free space and injectable I/O errors.
 type Faulty struct {
 	vfs.FS
 
 	Free   atomic.Uint64
 	Size   atomic.Uint64
-	failed atomic.Pointer[error] // what writes and syncs of the log return
+	failed atomic.Pointer[error] // returned by writes and syncs
 }
 
 // NewFaulty returns an empty disk of 1 GiB.
@@ -29,7 +29,7 @@ func (f *Faulty) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: f.Free.Load(), TotalBytes: f.Size.Load()}, nil
 }
 
-// FailWith makes writes and syncs of the log fail from now on.
+// FailWith makes all further writes and syncs return err.
 func (f *Faulty) FailWith(err error) { f.failed.Store(&err) }
 
 // Create implements vfs.FS.
