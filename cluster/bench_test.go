@@ -15,9 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// BenchmarkPropose measures closed-loop proposals of 200 bytes on the real disk:
-// each worker proposes its next batch when the last one is answered. p50 at one
-// worker is to be compared with one fdatasync (BenchmarkSync).
+// BenchmarkPropose measures closed-loop 200-byte proposals on a real disk. Compare the p50 of one
+// worker with BenchmarkSync.
 func BenchmarkPropose(b *testing.B) {
 	for _, shards := range []int{1, 32} {
 		for _, workers := range []int{1, 64, 512} {
@@ -83,7 +82,7 @@ func benchPropose(b *testing.B, shards, workers int) {
 	b.ReportMetric(float64(all[len(all)*99/100].Microseconds()), "p99-µs")
 }
 
-// BenchmarkSync is the yardstick: append 256 bytes to a file and fdatasync it.
+// BenchmarkSync is the baseline: a 256-byte append and an fdatasync.
 func BenchmarkSync(b *testing.B) {
 	f, err := vfs.Default.Create(b.TempDir()+"/file", vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -106,8 +105,7 @@ func BenchmarkSync(b *testing.B) {
 	b.ReportMetric(float64(latencies[len(latencies)/2].Microseconds()), "p50-µs")
 }
 
-// BenchmarkStart measures opening a node whose log holds what was written since
-// the last snapshots, here nearly as much as may be.
+// BenchmarkStart measures a restart with logs just below the snapshot threshold.
 func BenchmarkStart(b *testing.B) {
 	cfg := Config{Dir: b.TempDir() + "/data", Name: "bench", FS: vfs.Default}
 	n := startNode(b, cfg)

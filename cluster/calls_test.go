@@ -7,7 +7,6 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
-// TestCallsOfAStartingNode: a node that has no cluster yet is asked, and says so.
 func TestCallsOfAStartingNode(t *testing.T) {
 	c := &calls{}
 	nobody := func(replica.DirectoryID) bool { return false }

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// loopback is three nodes of this process on real sockets and a real disk.
+// loopbackCluster is three in-process nodes with real sockets and disks.
 type loopback struct {
 	b     *testing.B
 	nodes []*loopNode
@@ -31,7 +31,7 @@ type loopNode struct {
 
 	listener net.Listener
 	serving  sync.WaitGroup
-	dead     atomic.Bool // nothing gets in or out
+	dead     atomic.Bool // set by kill
 
 	mu    sync.Mutex // guards the following field
 	conns []net.Conn
@@ -96,8 +96,7 @@ func (n *loopNode) accept(take func(net.Conn)) {
 	})
 }
 
-// kill cuts the node off at once, as the end of its process would: connections are
-// reset, nobody listens any more.
+// kill simulates a process exit by closing the listener and all connections.
 func (n *loopNode) kill() {
 	n.dead.Store(true)
 	n.listener.Close()
@@ -108,7 +107,7 @@ func (n *loopNode) kill() {
 	}
 }
 
-// wait waits until every shard has three voters and is owned by its home.
+// wait waits until every shard has three voters and its preferred owner.
 func (c *loopback) wait() {
 	c.b.Helper()
 	var err error
@@ -117,7 +116,7 @@ func (c *loopback) wait() {
 			return
 		}
 	}
-	c.b.Fatalf("shards are not at home: %v", err)
+	c.b.Fatalf("shards are not on their preferred owners: %v", err)
 }
 
 func (c *loopback) atHome() error {
@@ -138,7 +137,7 @@ func (c *loopback) atHome() error {
 	return nil
 }
 
-// write writes once, wherever the owner is, and says when that was acknowledged.
+// write retries a write on all nodes and returns the time of its acknowledgement.
 func (c *loopback) write(ctx context.Context, shard placement.ShardID) time.Time {
 	for ctx.Err() == nil {
 		for _, n := range c.nodes {
@@ -159,7 +158,7 @@ func (c *loopback) close() {
 	}
 }
 
-// quantiles reports what is named by a unit.
+// quantiles reports p50, p99 and the maximum.
 func quantiles(b *testing.B, all []time.Duration, unit string) {
 	b.Helper()
 	if len(all) == 0 {
@@ -172,8 +171,8 @@ func quantiles(b *testing.B, all []time.Duration, unit string) {
 	b.ReportMetric(at(1), "max-ms-"+unit)
 }
 
-// BenchmarkFailover kills one of three nodes: the time until each of the shards that
-// it owned acknowledges a write again.
+// BenchmarkFailover kills one of three nodes and measures the time until each of its shards accepts
+// a write.
 func BenchmarkFailover(b *testing.B) {
 	var all []time.Duration
 	for b.Loop() {
@@ -201,15 +200,14 @@ func BenchmarkFailover(b *testing.B) {
 	quantiles(b, all, "to-write")
 }
 
-// BenchmarkDrain hands all shards of a node over under load, and takes them back: how
-// long a writer of a moving shard waits for its slowest write.
+// BenchmarkDrain drains a node under load and measures the slowest write of each moved shard.
 func BenchmarkDrain(b *testing.B) {
 	c := newLoopback(b, 32)
 	defer c.close()
 	var pauses []time.Duration
 	for b.Loop() {
 		pauses = append(pauses, c.drainUnderLoad(c.nodes[0])...)
-		c.wait() // the steward brings them home
+		c.wait() // the rebalancer moves the shards back
 	}
 	quantiles(b, pauses, "pause")
 }
@@ -246,7 +244,7 @@ func (c *loopback) drainUnderLoad(n *loopNode) []time.Duration {
 	return slices.DeleteFunc(slowest, func(d time.Duration) bool { return d == 0 })
 }
 
-// BenchmarkClusterIdle is what three idle nodes of this process cost, each.
+// BenchmarkClusterIdle measures the CPU and memory of an idle node in a cluster of three.
 func BenchmarkClusterIdle(b *testing.B) {
 	for _, shards := range []int{32, 64, 256} {
 		b.Run(fmt.Sprint(shards), func(b *testing.B) {
@@ -269,7 +267,7 @@ func BenchmarkClusterIdle(b *testing.B) {
 	}
 }
 
-// pauseFor waits for real time to pass, which is what is measured.
+// pauseFor sleeps in real time.
 func pauseFor(d time.Duration) { <-time.NewTimer(d).C }
 
 func cpuTime(b *testing.B) time.Duration {

@@ -14,8 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// shardScene is one shard of three voters, a, b and c with the numbers 1, 2 and 3,
-// owned by a, and what nodes say of it. Each test changes it.
+// shardFixture is a healthy shard with voters a, b and c (replicas 1 to 3), owned by a.
 type shardScene struct {
 	table *table.Table
 	nodes []NodeOverview
@@ -44,7 +43,7 @@ func newShardScene() *shardScene {
 	return s
 }
 
-// silence makes a node alive and without an answer; kill makes it dead.
+// silence makes a node unresponsive but alive in gossip.
 func (s *shardScene) silence(name string) {
 	delete(s.views, name)
 	for i := range s.nodes {
@@ -63,7 +62,7 @@ func (s *shardScene) kill(name string) {
 	}
 }
 
-// orphan makes a node one that knows no leader of the group.
+// orphan makes a node report that it knows no leader.
 func (s *shardScene) orphan(name string) {
 	r := s.views["a"].Owned[0]
 	r.Ownership, r.Leader = 0, ""
@@ -78,20 +77,20 @@ func TestCollationConditions(t *testing.T) {
 		change func(s *shardScene)
 		want   Condition
 	}{
-		{"all there", func(*shardScene) {}, ConditionOK},
-		{"a voter does not answer its owner", func(s *shardScene) { s.owned().Replicas[2].Healthy = false }, ConditionReduced},
+		{"healthy", func(*shardScene) {}, ConditionOK},
+		{"unhealthy voter", func(s *shardScene) { s.owned().Replicas[2].Healthy = false }, ConditionReduced},
 		{"a voter has stopped", func(s *shardScene) { s.views["c"].Replicas[0].Stopped = "entry of version 9" }, ConditionReduced},
 		{"a replica could not be opened", func(s *shardScene) {
 			s.views["c"] = &nodeView{Failed: []failedOpening{{Number: 3, Reason: "acknowledged writes are missing"}}}
 		}, ConditionReduced},
-		{"a node that is not asked any more says nothing against it", func(s *shardScene) { s.silence("c") }, ConditionOK},
+		{"follower did not report", func(s *shardScene) { s.silence("c") }, ConditionOK},
 		{"a step", func(s *shardScene) {
 			s.views["b"].Steps = []control.Move{{Step: placement.StepPromote, Node: "c"}}
 		}, ConditionMoving},
 		{"a replica that is to be added", func(s *shardScene) { s.owned().Replicas = s.owned().Replicas[:2] }, ConditionMoving},
 		{"a replica where none is wanted", func(s *shardScene) { s.table.Shards[0].Wanted[2] = "d" }, ConditionMoving},
-		{"the owner is silent, the others follow it", func(s *shardScene) { s.silence("a") }, ConditionUnknown},
-		{"the owner died, the others look for one", func(s *shardScene) {
+		{"owner did not report", func(s *shardScene) { s.silence("a") }, ConditionUnknown},
+		{"owner dead, election in progress", func(s *shardScene) {
 			s.orphan("b")
 			s.orphan("c")
 			s.kill("a")
@@ -124,12 +123,12 @@ func TestCollationConditions(t *testing.T) {
 func TestCollationReplicas(t *testing.T) {
 	s := newShardScene()
 	s.views["b"].Replicas[0].Applied = 90
-	s.views["a"].Replicas[0].Applied = 101 // read a little later than what was committed
+	s.views["a"].Replicas[0].Applied = 101 // sampled after the commit index
 	s.owned().Replicas[1].Voter = false
 	s.silence("c")
 	d := sceneReplica("d", 4)
 	s.table.Shards[0].Replicas = append(s.table.Shards[0].Replicas, table.Replica{Node: "d", DirectoryID: d.Directory.String(), Number: 4})
-	// An owner of earlier says that it still is the one.
+	// A deposed owner still claims the shard.
 	s.views["b"].Owned = []group.Report{{
 		Ownership: 39, Configuration: 99, Leader: sceneReplica("b", 2).ServerID(),
 		Replicas: []raftlib.ReplicaReport{{ID: raft.ServerID("b")}},

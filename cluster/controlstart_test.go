@@ -9,9 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// TestStartWithoutControlMajority starts a node while the control group, all of
-// whose other members are cut off, can elect nobody. A shard of which it is the only
-// voter is served by it.
+// A node starts without a control quorum and serves the shards of which it is the only voter.
 func TestStartWithoutControlMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -19,10 +17,9 @@ func TestStartWithoutControlMajority(t *testing.T) {
 		a := m.run("a", Network{})
 		m.run("b", m.join())
 		m.eventually("two nodes", time.Minute, func() error { return m.settled("a", "b") })
-		m.eventually("all are at home", time.Minute, m.atHome)
-		m.eventually("their homes alone vote", time.Minute, func() error { return m.settled("a", "b") })
-		// With two nodes a alone votes in the control group, and b in the shards whose
-		// home it is.
+		m.eventually("preferred owners", time.Minute, m.atHome)
+		m.eventually("one voter per shard", time.Minute, func() error { return m.settled("a", "b") })
+		// With two nodes, a is the only control voter and b the only voter of its preferred shards.
 		var homes []placement.ShardID
 		for shard := range placement.ShardID(m.shards) {
 			if a.Node.control.Table().Shards[shard].Wanted[0] == "b" {
@@ -49,15 +46,14 @@ func TestStartWithoutControlMajority(t *testing.T) {
 			}
 		}
 		if len(homes) == 0 {
-			t.Error("b is home of no shard: the test has looked at nothing")
+			t.Error("b is the preferred owner of no shard, so nothing was tested")
 		}
 		m.run("a", m.join())
 		m.eventually("two nodes again", time.Minute, func() error { return m.settled("a", "b") })
 	})
 }
 
-// TestControlConfiguration: every node knows the index of the control group's
-// configuration, also after a restart.
+// All nodes agree on the control group's configuration index, also after a restart.
 func TestControlConfiguration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)

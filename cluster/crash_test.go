@@ -27,7 +27,7 @@ type crashRun struct {
 	round     int
 }
 
-// crashPoint is what was known at the moment of a crash.
+// crashPoint holds the client histories at the time of a crash.
 type crashPoint struct {
 	histories []*batchlist.History
 }
@@ -43,8 +43,8 @@ func newCrashRun(seed int64, f fault.Set) *crashRun {
 	return r
 }
 
-// load starts the node, has every client propose its batches, a few at a time,
-// and stops the node. Crashes are kept at about one of every syncs.
+// load starts the node, runs the clients and stops the node. It captures a crash image at about one
+// in every syncs.
 func (r *crashRun) load(t *testing.T, batches, every, limit int) {
 	t.Helper()
 	r.fs.CrashAt(every, limit,
@@ -56,8 +56,8 @@ func (r *crashRun) load(t *testing.T, batches, every, limit int) {
 			return point
 		},
 		func() any {
-			// A crash comes at one moment for all: what the control group has had
-			// since the crash does no harm, what it lost would.
+			// Clone the control store after the disk image. A newer control store is harmless; an
+			// older one would look like data loss.
 			control, err := cloneControl(r.cfg.Control)
 			if err != nil {
 				panic(err)
@@ -91,8 +91,8 @@ func (r *crashRun) client(n *testNode, shard placement.ShardID, batches int) {
 	}
 }
 
-// survive starts a node on what the crash left and checks every shard against
-// what its client knew. It returns the run that goes on from there.
+// recoverFrom starts a node on a crash image, checks each shard against its client's history, and
+// returns a run that continues from there.
 func (r *crashRun) survive(t *testing.T, p testdisk.Crash, seed int64) (*crashRun, error) {
 	t.Helper()
 	point := p.Before.(crashPoint)
@@ -103,8 +103,8 @@ func (r *crashRun) survive(t *testing.T, p testdisk.Crash, seed int64) (*crashRu
 		return nil, fmt.Errorf("start after the crash: %w", err)
 	}
 	defer n.stop(t)
-	// What was proposed since the history was copied and before the crash may
-	// be there, too: the client's later history knows it.
+	// The state may include batches proposed between the history copy and the crash. The final
+	// history lists them.
 	for shard, h := range point.histories {
 		state, err := n.state.List(uint32(shard))
 		if err != nil {
@@ -120,8 +120,7 @@ func (r *crashRun) survive(t *testing.T, p testdisk.Crash, seed int64) (*crashRu
 	return next, nil
 }
 
-// TestCrash loses power at many moments of a run, and again while the survivor
-// works on: every acknowledged proposal is there, once and in order.
+// Acknowledged proposals survive repeated power losses, exactly once and in order.
 func TestCrash(t *testing.T) {
 	points := 60
 	if testing.Short() {
@@ -151,7 +150,7 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-// TestCrashWhileForming loses power at every sync of the first start.
+// Power fails at every sync of the first start.
 func TestCrashWhileForming(t *testing.T) {
 	first := newCrashRun(3, fault.Set{})
 	first.load(t, 1, 1, 1000)
@@ -166,7 +165,7 @@ func TestCrashWhileForming(t *testing.T) {
 	}
 }
 
-// TestCrashCatches demands that broken variants fail the same checks.
+// The checks of TestPowerLoss must detect injected durability bugs.
 func TestCrashCatches(t *testing.T) {
 	NeedsFaults(t)
 	if testing.Short() {
@@ -202,7 +201,6 @@ func TestCrashCatches(t *testing.T) {
 	}
 }
 
-// cloneControl copies a control store of which every call was durable.
 func cloneControl(from control.Store) (*control.MemoryStore, error) {
 	to := control.NewMemoryStore()
 	first, err := from.FirstIndex()

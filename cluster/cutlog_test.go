@@ -18,8 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// TestSnapshotsCutTheLog: by entries and by bytes, and a start after that has
-// everything.
+// Both the entry and the byte threshold trigger compaction, and a restart loses nothing.
 func TestSnapshotsCutTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig(vfs.NewMem(), control.NewMemoryStore())
@@ -70,8 +69,7 @@ func TestSnapshotsCutTheLog(t *testing.T) {
 	})
 }
 
-// TestStateLost: a state directory that is gone is noticed once the log was cut,
-// and a log that is gone at once.
+// Startup detects a missing log, and a missing state once the log has been compacted.
 func TestStateLost(t *testing.T) {
 	for _, tt := range []struct {
 		name string

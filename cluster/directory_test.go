@@ -22,7 +22,7 @@ import (
 // holdEnv makes the test binary hold a data directory instead of testing.
 const holdEnv = "HOLDFAST_TEST_HOLD_DIRECTORY"
 
-// TestHoldDirectory is no test of its own: TestSecondProcess runs it in a second process.
+// TestHelperHoldDirectory is the child process of TestDirectoryLock.
 func TestHoldDirectory(t *testing.T) {
 	path := os.Getenv(holdEnv)
 	if path == "" {
@@ -99,8 +99,7 @@ func tree(t *testing.T, dir string) map[string]string {
 	return files
 }
 
-// TestDirectoryRefused: what is not a data directory of this node and version
-// returns a clear error, and nothing in it is touched.
+// Open rejects an unusable directory with a clear error and leaves its files unchanged.
 func TestDirectoryRefused(t *testing.T) {
 	const id = `"name":"a","directory_id":"0011223344556677"`
 	for _, tt := range []struct {
@@ -169,8 +168,7 @@ func TestDirectoryInFile(t *testing.T) {
 	}
 }
 
-// TestDamagedFiles spoils one file after the other of a stopped node: the start
-// fails with a clear error or succeeds with everything, and never with less.
+// With any one file damaged, a node either fails with a clear error or starts with all its data.
 func TestDamagedFiles(t *testing.T) {
 	flip := func(path string, data []byte) error {
 		data = bytes.Clone(data)
@@ -208,15 +206,14 @@ func TestDamagedFiles(t *testing.T) {
 			}
 			for _, path := range []string{"holdfast.json", "control/raft.db"} {
 				if refused[filepath.Join(dir, path)] == nil {
-					t.Errorf("a node with a spoiled %s started", path)
+					t.Errorf("a node with a damaged %s started", path)
 				}
 			}
 		})
 	}
 }
 
-// startDamaged starts a node with a damaged file and returns the error; a node that
-// starts must have everything.
+// startDamaged returns the startup error. If the node starts, it must have all its data.
 func startDamaged(t *testing.T, cfg Config, path string) error {
 	t.Helper()
 	n, err := tryStart(t, cfg)
@@ -224,18 +221,18 @@ func startDamaged(t *testing.T, cfg Config, path string) error {
 		told := errors.Is(err, codec.ErrCorrupt) || errors.Is(err, codec.ErrDataLoss) || errors.Is(err,
 			datadir.ErrForeignDirectory) || errors.Is(err, codec.ErrUnknownVersion)
 		if !told || !strings.Contains(err.Error(), cfg.Dir) {
-			t.Errorf("with %s spoiled: %v, want an error that says what it is and where", path, err)
+			t.Errorf("with %s damaged: %v, want an error with cause and path", path, err)
 		}
 		return err
 	}
 	defer n.stop(t)
 	if got, err := n.state.List(0); err != nil || len(got) != 50 {
-		t.Errorf("with %s spoiled the node started with %d of 50 batches, %v", path, len(got), err)
+		t.Errorf("with %s damaged the node started with %d of 50 batches, %v", path, len(got), err)
 	}
 	return nil
 }
 
-// restoreTree brings a directory back to what it was.
+// restoreTree recreates a directory from the result of tree.
 func restoreTree(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
 	if err := os.RemoveAll(dir); err != nil {

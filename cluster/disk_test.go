@@ -22,8 +22,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/testdisk"
 )
 
-// TestDiskFull: below the reserve writes are refused before anything is written,
-// reads go on, and writes are taken again when there is room.
+// Below the reserve, writes are rejected and reads continue. Writes resume when space is freed.
 func TestDiskFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := testdisk.NewFaulty()
@@ -45,13 +44,13 @@ func TestDiskFull(t *testing.T) {
 		fs.Free.Store(9 << 20)
 		time.Sleep(time.Second + time.Millisecond)
 		if got, want := n.Disk(), (Disk{FreeBytes: 1 << 30, SizeBytes: 1 << 30, ReserveBytes: 10 << 20}); got != want {
-			t.Errorf("Disk() = %+v before anybody looked again, want %+v", got, want)
+			t.Errorf("Disk() = %+v before the refresh, want %+v", got, want)
 		}
-		synctest.Wait() // it asked for a look
+		synctest.Wait() // for the refresh that Disk triggered
 		if got := n.Disk().FreeBytes; got != 9<<20 {
-			t.Errorf("Disk() has %d free bytes after a look, want %d", got, 9<<20)
+			t.Errorf("Disk() has %d free bytes after the refresh, want %d", got, 9<<20)
 		}
-		// The first batch may come before the look that it asks for.
+		// The first batch may be admitted before the refresh that it triggers.
 		_ = n.writeAs(0, number, "perhaps")
 		synctest.Wait()
 		if err := n.writeAs(0, number, "full"); !errors.Is(err, group.ErrStorageFull) || !errors.Is(err, group.ErrRefused) {
@@ -68,7 +67,7 @@ func TestDiskFull(t *testing.T) {
 		}
 		fs.Free.Store(1 << 30)
 		time.Sleep(time.Second + time.Millisecond)
-		_ = n.write(0, "asks") // somebody writes, so somebody looks
+		_ = n.write(0, "asks") // triggers a refresh
 		synctest.Wait()
 		if err := n.write(0, "room"); err != nil {
 			t.Errorf("write with room = %v", err)
@@ -84,15 +83,13 @@ func TestDiskFull(t *testing.T) {
 	})
 }
 
-// failEnv makes the test binary a node whose disk fails. It holds the data
-// directory and, behind a comma, the error number.
+// failEnv makes the test binary run a node with a failing disk. Its value is "dir,errno".
 const failEnv = "HOLDFAST_TEST_FAIL_DISK"
 
 // fatalExit is the exit code of that process when Fatal was called.
 const fatalExit = 7
 
-// TestFailingDisk is no test of its own: TestFailedSyncEndsTheProcess runs it in
-// a second process, which never comes to its end.
+// TestHelperFailingDisk is the child process of TestFailedSyncIsFatal.
 func TestFailingDisk(t *testing.T) {
 	dir, number, ok := strings.Cut(os.Getenv(failEnv), ",")
 	if !ok {
@@ -117,8 +114,7 @@ func TestFailingDisk(t *testing.T) {
 	fmt.Fprintln(os.Stdout, "acknowledged", n.write(0, "lost"))
 }
 
-// TestFailedSyncEndsTheProcess: when a write or sync of the log fails, Fatal is
-// called and nothing is acknowledged any more; what was is there in the next life.
+// A failed log write calls Fatal and is not acknowledged. Earlier writes survive the restart.
 func TestFailedSyncEndsTheProcess(t *testing.T) {
 	for _, cause := range []syscall.Errno{syscall.ENOSPC, syscall.EIO} {
 		t.Run(cause.Error(), func(t *testing.T) {
@@ -137,16 +133,15 @@ func TestFailedSyncEndsTheProcess(t *testing.T) {
 			n := startNode(t, Config{Dir: dir, FS: vfs.Default})
 			defer n.stop(t)
 			if got, err := n.state.List(0); err != nil || len(got) < 20 {
-				t.Errorf("%d of 20 acknowledged batches in the next life, %v", len(got), err)
+				t.Errorf("%d of 20 acknowledged batches after the restart, %v", len(got), err)
 			}
 			if err := n.write(0, "on"); err != nil {
-				t.Errorf("write in the next life = %v", err)
+				t.Errorf("write after the restart = %v", err)
 			}
 		})
 	}
 }
 
-// A disk on which the databases cannot work is refused at the start, not found out later.
 func TestDiskTooSmall(t *testing.T) {
 	fs := testdisk.NewFaulty()
 	open := func(size, free uint64) error {

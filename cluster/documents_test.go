@@ -11,12 +11,12 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-// says checks what all nodes know of a document.
+// checkMetadata checks the value of an entry on all nodes.
 func (m *mesh) says(name, want string) error {
 	for _, n := range m.up() {
 		documents, _ := n.Documents()
 		if got := string(documents[name].Body); got != want {
-			return fmt.Errorf("%s knows %q of %s, want %q", n.name, got, name, want)
+			return fmt.Errorf("%s has %q for %s, want %q", n.name, got, name, want)
 		}
 	}
 	return nil
@@ -28,7 +28,7 @@ func TestDocumentsReachAllNodes(t *testing.T) {
 		defer m.close()
 		m.three()
 		_, changed := m.nodes["c"].Documents()
-		for i, n := range m.up() { // whoever leads
+		for i, n := range m.up() { // leader and followers
 			if err := n.WriteDocument(t.Context(), fmt.Sprint("d", i), 0, []byte("one")); err != nil {
 				t.Fatalf("write at %s: %v", n.name, err)
 			}
@@ -37,7 +37,7 @@ func TestDocumentsReachAllNodes(t *testing.T) {
 		m.eventually("all know it", time.Minute, func() error { return m.says("d0", "one") })
 		a := m.nodes["a"]
 		if err := a.WriteDocument(t.Context(), "d0", 0, []byte("two")); !errors.Is(err, ErrDocumentChanged) {
-			t.Errorf("write without having seen: %v, want ErrDocumentChanged", err)
+			t.Errorf("write with a stale revision: %v, want ErrMetadataConflict", err)
 		}
 		documents, _ := a.Documents()
 		if err := a.WriteDocument(t.Context(), "d0", documents["d0"].Revision, []byte("two")); err != nil {
@@ -45,7 +45,7 @@ func TestDocumentsReachAllNodes(t *testing.T) {
 		}
 		m.eventually("all know the change", time.Minute, func() error { return m.says("d0", "two") })
 
-		// A node that starts without the others knows what it has known.
+		// A node that restarts without a quorum uses its saved metadata.
 		for _, name := range []string{"a", "b", "c"} {
 			m.nodes[name].halt()
 		}

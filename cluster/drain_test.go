@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// TestDrainedNodeGetsNothingBack: neither when it has left the gossip, while its
-// replicas still answer, nor from an owner that has not heard that it drains.
+// A drained node gets no shard, neither from an owner that is unaware of the drain nor after it has
+// left gossip.
 func TestDrainedNodeGetsNothingBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -59,8 +59,7 @@ func TestDrainedNodeGetsNothingBack(t *testing.T) {
 	})
 }
 
-// TestDrain stops every node of a cluster in turn after it has handed over: no
-// write fails and none has an unknown outcome.
+// A rolling restart with drains causes no failed writes and no unknown outcomes.
 func TestDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -90,8 +89,7 @@ func TestDrain(t *testing.T) {
 	})
 }
 
-// TestDrainWhileAVoterIsAway: the leader of the control group hands over to the one that
-// answers, and not to one that was cut off, or restarted, a moment ago.
+// The control leader transfers leadership to a reachable voter, not to one that was just isolated.
 func TestDrainWhileAVoterIsAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -118,8 +116,7 @@ func TestDrainWhileAVoterIsAway(t *testing.T) {
 	})
 }
 
-// TestDrainOfAll: nodes that all drain at once learn that nobody is left to take over, and
-// do not wait for each other, nor for one that is gone.
+// Nodes that drain at the same time do not wait for each other or for a stopped node.
 func TestDrainOfAll(t *testing.T) {
 	for _, gone := range []string{"", "c"} {
 		t.Run("gone: "+gone, func(t *testing.T) {
@@ -137,7 +134,7 @@ func TestDrainOfAll(t *testing.T) {
 				var draining sync.WaitGroup
 				for _, n := range m.up() {
 					draining.Go(func() {
-						n.Drain(ctx) // its error says that nobody takes the shards
+						n.Drain(ctx) // fails for lack of a successor
 					})
 				}
 				draining.Wait()

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// eventCount counts what all nodes of a mesh tell.
+// eventCounter counts the events of all nodes.
 type eventCount struct {
 	mu    sync.Mutex
 	times map[string]int
@@ -28,7 +28,7 @@ func (c *eventCount) add(format string, args ...any) {
 	c.times[fmt.Sprintf(format, args...)]++
 }
 
-// take returns what was told since the last call.
+// reset returns and clears the counts.
 func (c *eventCount) take() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,8 +66,7 @@ func (c *eventCount) events() Events {
 	}
 }
 
-// TestEventsOfMoves: newcomers get snapshots, the steps to there are told, and each
-// end of an ownership with its cause.
+// A rebalance reports its snapshots, its steps and the cause of each ownership change.
 func TestEventsOfMoves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, count := newMesh(t), &eventCount{}
@@ -94,7 +93,7 @@ func TestEventsOfMoves(t *testing.T) {
 			"step add_nonvoter ok": 2 * m.shards, "step promote ok": 2 * m.shards,
 		} {
 			if got[what] < want {
-				t.Errorf("%q was told %d times, want %d at least; all: %v", what, got[what], want, got)
+				t.Errorf("%q was reported %d times, want at least %d; all: %v", what, got[what], want, got)
 			}
 		}
 		if moved := got["step transfer ok"]; moved == 0 || got["ended handed_over"] < moved || got["begun"] != got["over"] {
@@ -124,8 +123,7 @@ func TestEventsOfMoves(t *testing.T) {
 	})
 }
 
-// TestStatusOfReplication: an owner knows which of its shards have less than they
-// should, and the control leader which have no owner.
+// Owners report under-replicated shards, and the control leader reports ownerless ones.
 func TestStatusOfReplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -173,8 +171,7 @@ func TestStatusOfReplication(t *testing.T) {
 	})
 }
 
-// reduced reports whether so many owned shards have fewer replicas than they should,
-// and none lags.
+// checkUnderReplicated checks that want shards lack a healthy replica and that none lags.
 func (m *mesh) reduced(want int) error {
 	got := 0
 	for _, n := range m.up() {

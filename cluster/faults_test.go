@@ -6,10 +6,10 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 )
 
-// NeedsFaults skips the test of a broken variant in a program that has none.
+// requireFaults skips the test unless bug injection is compiled in.
 func NeedsFaults(t *testing.T) {
 	t.Helper()
 	if !fault.Enabled {
-		t.Skip("a broken variant needs -tags=faults")
+		t.Skip("injected bugs need -tags=faults")
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-// levels checks the feature level by which nodes write.
 func (m *mesh) levels(want int) error {
 	for _, n := range m.up() {
 		if got := n.FeatureLevel(); got != want {
@@ -21,8 +20,7 @@ func (m *mesh) levels(want int) error {
 	return nil
 }
 
-// A cluster is upgraded node by node. Nothing new is written before the last of them
-// can read it, and from then on nobody comes in who cannot.
+// In a rolling upgrade the level rises only after the last node. Older nodes are then rejected.
 func TestFeatureLevelRisesWithTheLastNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -49,7 +47,7 @@ func TestFeatureLevelRisesWithTheLastNode(t *testing.T) {
 			t.Errorf("with an old node away: %v", err)
 		}
 		m.run("c", m.join())
-		m.eventually("all write what is new", time.Minute, func() error { return m.levels(NewestFeatureLevel) })
+		m.eventually("level raised", time.Minute, func() error { return m.levels(NewestFeatureLevel) })
 
 		tooOld := func(what string, err error) {
 			t.Helper()

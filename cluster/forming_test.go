@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// TestFormThree starts three nodes that expect each other: one cluster comes of
-// it, with a control group of three and three replicas of every shard.
+// Three new nodes form one cluster with three replicas of every group.
 func TestFormThree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -40,8 +39,7 @@ func TestFormThree(t *testing.T) {
 	})
 }
 
-// TestJoinNeverForms leaves a node with --join alone: it waits, and joins the
-// cluster that comes up at the seed's address at last.
+// A node with only Join waits indefinitely for a cluster to appear at that address.
 func TestJoinNeverForms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -67,8 +65,7 @@ func TestJoinNeverForms(t *testing.T) {
 	})
 }
 
-// TestRestarts starts nodes of a cluster again, one by one, under load:
-// none forms another cluster, none is missed for long.
+// Rolling and full restarts keep the cluster ID and all acknowledged writes.
 func TestRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -128,8 +125,7 @@ func TestRestarts(t *testing.T) {
 	})
 }
 
-// TestFormRaces starts more nodes than are expected, at odd moments, with gossip
-// cut in odd ways while they form: one cluster comes of it, whoever formed it.
+// Five nodes that expect three form a single cluster despite random start times and partitions.
 func TestFormRaces(t *testing.T) {
 	for seed := range Fewer(20) {
 		synctest.Test(t, func(t *testing.T) {
@@ -166,37 +162,35 @@ func TestFormRaces(t *testing.T) {
 				ids[n.ClusterID()] = true
 			}
 			if len(ids) != 1 {
-				t.Fatalf("seed %d: %d clusters came of it", seed, len(ids))
+				t.Fatalf("seed %d: %d clusters formed", seed, len(ids))
 			}
-			m.eventually("the control group is whole", time.Minute, func() error { return m.controlSettled("a", "b", "c", "d", "e") })
+			m.eventually("control group complete", time.Minute, func() error { return m.controlSettled("a", "b", "c", "d", "e") })
 		})
 	}
 }
 
-// TestFormTwoCandidates lets a second candidate stand while the first is asking
-// for promises: one cluster comes of it.
 func TestFormTwoCandidates(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long")
 	}
 	if ids := formTwice(t, fault.Set{}); len(ids) != 1 {
-		t.Errorf("%d clusters came of it, want 1", len(ids))
+		t.Errorf("%d clusters formed, want 1", len(ids))
 	}
 }
 
-// If a node promises everybody who asks, two clusters come of it.
+// If a node may promise more than once, two clusters form.
 func TestFormTwoCandidatesCatches(t *testing.T) {
 	NeedsFaults(t)
 	if testing.Short() {
 		t.Skip("takes long")
 	}
 	if ids := formTwice(t, fault.Of(fault.PromiseAll)); len(ids) != 2 {
-		t.Errorf("%d clusters came of promises to everybody, want 2: the test finds nothing", len(ids))
+		t.Errorf("%d clusters formed with the injected bug, want 2", len(ids))
 	}
 }
 
-// formTwice returns the clusters that four nodes are in at last, of which b stands
-// first and a, which comes before it, while b waits for answers.
+// raceCandidates starts candidate a while candidate b is collecting promises, and returns the IDs
+// of the resulting clusters.
 func formTwice(t *testing.T, f fault.Set) map[string]bool {
 	t.Helper()
 	ids := make(map[string]bool)
@@ -224,7 +218,7 @@ func formTwice(t *testing.T, f fault.Set) map[string]bool {
 				} else {
 					ids[n.ClusterID()] = true
 				}
-			default: // it still waits for the one that it has promised
+			default: // still waiting for its candidate
 			}
 		}
 	})

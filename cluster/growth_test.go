@@ -9,9 +9,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// TestGrowAndShrink takes a cluster from one node to three, to five and back to
-// three while all shards are written to: no write fails or is lost, and whoever
-// left has nothing any more.
+// Scaling from 1 to 3 to 5 to 3 nodes under load fails and loses no write, and leaves no data on
+// removed nodes.
 func TestGrowAndShrink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -46,16 +45,15 @@ func TestGrowAndShrink(t *testing.T) {
 		for _, name := range []string{"a", "d"} {
 			m.nodes[name].halt()
 		}
-		m.eventually("the rest is whole", time.Minute, func() error { return m.settled("b", "c", "e") })
+		m.eventually("remaining nodes settled", time.Minute, func() error { return m.settled("b", "c", "e") })
 		if err := m.nodes["b"].Decommission(t.Context(), "c", false); err == nil {
 			t.Error("Decommission of one of three without force = nil, want an error")
 		}
 	})
 }
 
-// TestMoveCatches throws replicas away before their groups have let them go,
-// which the checks of TestGrowAndShrink must notice. Which replicas move where is
-// up to the nodes' directories, so one run may be lucky.
+// The checks of TestGrowAndShrink must detect replicas that are deleted before they leave their
+// group. The moves vary, so a single run may miss the bug.
 func TestMoveCatches(t *testing.T) {
 	NeedsFaults(t)
 	if testing.Short() {
@@ -66,10 +64,10 @@ func TestMoveCatches(t *testing.T) {
 			return
 		}
 	}
-	t.Error("replicas thrown away at once harm nothing in 10 runs: the test finds nothing")
+	t.Error("injected bug not detected in 10 runs")
 }
 
-// dropAtOnce reports whether the fault did harm.
+// dropAtOnce reports whether the injected bug was detected.
 func dropAtOnce(t *testing.T) (harm bool) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

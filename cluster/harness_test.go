@@ -16,17 +16,15 @@ import (
 // testDir is the data directory on memory file systems.
 const testDir = "/data/node"
 
-// startWait bounds how long a test waits for a node to own its shards.
 const startWait = 60 * time.Second
 
-// testNode is a node on a file system of the test's, with a test state.
+// testNode is a Node with a batchlist state machine.
 type testNode struct {
 	*Node
 
 	state *batchlist.State
 }
 
-// testConfig is a node on fs whose control group outlives it.
 func testConfig(fs vfs.FS, control control.Store) Config {
 	return Config{Dir: testDir, Name: "a", New: NewCluster{Shards: 4}, FS: fs, Control: control, Log: slog.New(slog.DiscardHandler)}
 }
@@ -41,8 +39,7 @@ func startNode(tb testing.TB, cfg Config) *testNode {
 	return n
 }
 
-// tryStart is startNode for nodes that need not start. What was opened is closed
-// again on an error.
+// tryStart is like startNode but returns the error.
 func tryStart(tb testing.TB, cfg Config) (*testNode, error) {
 	tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), startWait)
@@ -68,7 +65,7 @@ func (n *testNode) stop(tb testing.TB) {
 	n.state.Close(tb)
 }
 
-// write proposes a batch under the present ownership and waits for the answer.
+// write proposes a batch in the current epoch and waits for the result.
 func (n *testNode) write(shard placement.ShardID, batch string) error {
 	number, err := n.Ownership(shard)
 	if err != nil {

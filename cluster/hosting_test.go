@@ -35,8 +35,8 @@ func openTestDir(t *testing.T, fs vfs.FS) *datadir.Dir {
 	return dir
 }
 
-// What a replica leaves that could not be opened goes when the table lets it go, though the
-// node has found before that it had nothing of the shard.
+// The log left by a failed open is deleted when the replica is dropped, even if the shard was
+// cached as empty before.
 func TestHostingSweepsWhatATurnLeft(t *testing.T) {
 	fs := vfs.NewMem()
 	dir := openTestDir(t, fs)
@@ -69,7 +69,7 @@ func TestHostingSweepsWhatATurnLeft(t *testing.T) {
 		left  []uint64
 	}{{without, nil, nil}, {with, errTransport, []uint64{7}}, {without, nil, nil}} {
 		if err := h.follow(step.table)[0]; !errors.Is(err, step.fails) {
-			t.Fatalf("follow = %v, want %v", err, step.fails)
+			t.Fatalf("reconcile = %v, want %v", err, step.fails)
 		}
 		if left, err := db.Replicas(0); err != nil || !slices.Equal(left, step.left) {
 			t.Fatalf("replicas in the log database = %v, %v, want %v", left, err, step.left)
@@ -77,7 +77,7 @@ func TestHostingSweepsWhatATurnLeft(t *testing.T) {
 	}
 }
 
-// A node does not write down each of many tables that come at once, but always the last one.
+// A burst of table changes is coalesced, and the last table is always saved.
 func TestHostingLeavesTablesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := openTestDir(t, vfs.NewMem())
@@ -100,10 +100,10 @@ func TestHostingLeavesTablesOut(t *testing.T) {
 		time.Sleep(2 * hostingPause)
 		h.close()
 		if looks > changes/5 {
-			t.Errorf("%d changes within %v were looked at %d times", changes, changes*hostingPause/10, looks)
+			t.Errorf("%d changes within %v caused %d reconciliations", changes, changes*hostingPause/10, looks)
 		}
 		if h.acted != changes {
-			t.Errorf("the table written down is of entry %d, want the newest, %d", h.acted, changes)
+			t.Errorf("saved table has index %d, want %d", h.acted, changes)
 		}
 	})
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// three starts a cluster of three nodes that expect each other.
+// formThree forms a cluster of nodes a, b and c.
 func (m *mesh) three() {
 	m.t.Helper()
 	a := m.begin("a", Network{BootstrapExpect: 3})
@@ -30,7 +30,7 @@ func (m *mesh) three() {
 	m.eventually("three replicas of all", time.Minute, func() error { return m.settled("a", "b", "c") })
 }
 
-// join returns a network that joins all nodes that run.
+// join returns a Network whose seeds are all running nodes.
 func (m *mesh) join() Network {
 	var network Network
 	for _, n := range m.up() {
@@ -39,8 +39,7 @@ func (m *mesh) join() Network {
 	return network
 }
 
-// TestLostDisk empties the disk of one node after the other: each joins as new
-// and gets all of its replicas again, under load.
+// Each node in turn loses its disk under load, rejoins and recovers its replicas.
 func TestLostDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -64,8 +63,7 @@ func TestLostDisk(t *testing.T) {
 	})
 }
 
-// TestLostMajority empties two of three disks: the shards are reported as lost
-// and nobody makes new ones in their place.
+// Shards whose only voter lost its disk are reported as lost and are not recreated.
 func TestLostMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -73,8 +71,8 @@ func TestLostMajority(t *testing.T) {
 		a := m.run("a", Network{})
 		m.run("b", m.join())
 		m.eventually("two nodes", time.Minute, func() error { return m.settled("a", "b") })
-		m.eventually("all are at home", time.Minute, m.atHome)
-		// With two nodes b is home of some shards, and so their only voter.
+		m.eventually("preferred owners", time.Minute, m.atHome)
+		// With two nodes, b is the only voter of its preferred shards.
 		var homes []placement.ShardID
 		for shard := range placement.ShardID(m.shards) {
 			if a.Node.control.Table().Shards[shard].Wanted[0] == "b" {
@@ -82,7 +80,7 @@ func TestLostMajority(t *testing.T) {
 			}
 		}
 		if len(homes) == 0 || len(homes) == m.shards {
-			t.Fatalf("b is home of %d of %d shards", len(homes), m.shards)
+			t.Fatalf("b is the preferred owner of %d of %d shards", len(homes), m.shards)
 		}
 		b := m.nodes["b"]
 		b.halt()
@@ -117,8 +115,7 @@ func TestLostMajority(t *testing.T) {
 	})
 }
 
-// TestGracePeriod keeps a node away: for less than the grace period nothing
-// moves; after it others take its replicas; and when it is back it gets some again.
+// A dead node is replaced only after the grace period, and gets replicas again when it returns.
 func TestGracePeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -159,8 +156,7 @@ func TestGracePeriod(t *testing.T) {
 	})
 }
 
-// TestDecommissioned looks at a node after it has left: it does not start again
-// with its old directory, and joins with an empty one.
+// A decommissioned node cannot restart with its old directory, but can rejoin with an empty one.
 func TestDecommissioned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -190,8 +186,8 @@ func TestDecommissioned(t *testing.T) {
 	})
 }
 
-// TestDecommissionedAndAlone starts a node that was decommissioned where it meets
-// nobody: it does not act by what it knew, and learns the truth as soon as it can.
+// A decommissioned node without reachable peers does not start from its saved table. It fails as
+// soon as it reaches the cluster.
 func TestDecommissionedAndAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -228,8 +224,7 @@ func TestDecommissionedAndAlone(t *testing.T) {
 	})
 }
 
-// TestReplayedGossip has somebody on the way send the packets of a node again and
-// again after its death: it is replaced all the same.
+// Replaying a dead node's gossip does not prevent its replacement.
 func TestReplayedGossip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -252,7 +247,7 @@ func TestReplayedGossip(t *testing.T) {
 	})
 }
 
-// TestPromiseLost takes the disk of a node to which others have promised.
+// A candidate loses its disk after it has collected a promise.
 func TestPromiseLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -286,7 +281,7 @@ func TestPromiseLost(t *testing.T) {
 	})
 }
 
-// atHome checks that every shard is owned by its home.
+// checkPreferredOwners checks that every shard is on its preferred owner.
 func (m *mesh) atHome() error {
 	for shard := range placement.ShardID(m.shards) {
 		r, err := m.reportOf(shard)
@@ -298,14 +293,13 @@ func (m *mesh) atHome() error {
 			return err
 		}
 		if home := m.up()[0].Node.control.Table().Shards[shard].Wanted[0]; leader.Node != home {
-			return fmt.Errorf("shard %d is owned by %s, its home is %s", shard, leader.Node, home)
+			return fmt.Errorf("shard %d is owned by %s, want %s", shard, leader.Node, home)
 		}
 	}
 	return nil
 }
 
-// TestLostState takes a node's state database away, but not its log, which has
-// been cut: its replicas are replaced by new ones on the same disk.
+// A node that lost its state store but kept its compacted log gets new replicas.
 func TestLostState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)

@@ -6,13 +6,12 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain checks that nothing is left running, but for a probe of memberlist's
-// that is on its way: its Shutdown does not wait for that, which ends in a second.
+// memberlist's Shutdown does not wait for a running probe, which ends within a second.
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
 }
 
-// Fewer returns how many seeds a test tries: of so many, a few where time is short.
+// seedCount reduces the number of seeds under -short.
 func Fewer(all uint64) uint64 {
 	if testing.Short() {
 		return (all + 5) / 6

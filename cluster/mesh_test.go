@@ -23,7 +23,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// mesh is whole nodes on networks in memory: gossip, Raft and calls.
+// testCluster runs Nodes on in-memory networks.
 type mesh struct {
 	t      *testing.T
 	gossip *memnet.Gossip
@@ -31,17 +31,16 @@ type mesh struct {
 	start  time.Time
 	nodes  map[string]*meshNode
 	load   *traffic // stopped by close if a test has not
-	// grace period of all nodes.
-	grace  time.Duration
-	shards int
-	// SnapshotEntries of all nodes. 0: the usual.
+	// Settings for nodes started from now on.
+	grace           time.Duration
+	shards          int
 	snapshotEntries int64
 	faults          fault.Set
-	events          Events // of all nodes
-	level           int    // the newest feature level of nodes that are started; 0: the program's
+	events          Events
+	level           int // Config.FeatureLevel
 }
 
-// meshNode is a node with its disk.
+// clusterNode is a member of a testCluster. Its disk persists across restarts.
 type meshNode struct {
 	*testNode
 
@@ -64,7 +63,7 @@ func newMesh(t *testing.T) *mesh {
 	}
 }
 
-// begin starts a node, new or with the disk that it had, and does not wait.
+// startAsync starts or restarts a node without waiting.
 func (m *mesh) begin(name string, network Network) *meshNode {
 	m.t.Helper()
 	n := m.nodes[name]
@@ -106,7 +105,7 @@ func (m *mesh) begin(name string, network Network) *meshNode {
 	return n
 }
 
-// wait waits until the node has started, or not.
+// wait returns the result of the node's startup.
 func (n *meshNode) wait() error {
 	timer := time.NewTimer(2 * time.Minute)
 	defer timer.Stop()
@@ -128,7 +127,7 @@ func (m *mesh) run(name string, network Network) *meshNode {
 	return n
 }
 
-// halt ends a node, whether it has started or not.
+// halt stops a node, even if it is still starting.
 func (n *meshNode) halt() {
 	n.cancel()
 	<-n.opened
@@ -139,7 +138,7 @@ func (n *meshNode) halt() {
 	}
 }
 
-// loseDisk empties the node's disk, which must be halted.
+// loseDisk erases the disk of a stopped node.
 func (n *meshNode) loseDisk() { n.fs, n.control = vfs.NewMem(), control.NewMemoryStore() }
 
 func (m *mesh) close() {
@@ -152,7 +151,7 @@ func (m *mesh) close() {
 	time.Sleep(time.Minute) // memberlist does not wait for its timers
 }
 
-// address is where the node gossips.
+// address returns the node's gossip address.
 func (n *meshNode) address() string { return n.end.Address.String() }
 
 // up returns the nodes that have started, by name.
@@ -181,11 +180,11 @@ func (m *mesh) eventually(what string, limit time.Duration, f func() error) {
 			return
 		}
 	}
-	m.t.Fatalf("%s: not after %v: %v", what, limit, err)
+	m.t.Fatalf("%s: timed out after %v: %v", what, limit, err)
 }
 
-// settled checks that every shard has an owner and that its replicas are voters on
-// min(3, nodes) of exactly those nodes, and that the control group has all of them.
+// settled checks that the shards and the control group are fully replicated on the named nodes
+// only.
 func (m *mesh) settled(names ...string) error {
 	if err := m.holds(names...); err != nil {
 		return err
@@ -193,7 +192,6 @@ func (m *mesh) settled(names ...string) error {
 	return m.controlSettled(names...)
 }
 
-// holds checks the shards alone.
 func (m *mesh) holds(names ...string) error {
 	voters := 1
 	if len(names) >= placement.Copies {
@@ -253,7 +251,7 @@ func (m *mesh) controlSettled(names ...string) error {
 	return nil
 }
 
-// Replicas returns the report of the shard's owner.
+// reportOf returns the report of the shard's owner.
 func (m *mesh) reportOf(shard placement.ShardID) (group.Report, error) {
 	for _, n := range m.up() {
 		for _, r := range n.replicas.reports(m.t.Context(), group.Look{}) {
@@ -265,7 +263,7 @@ func (m *mesh) reportOf(shard placement.ShardID) (group.Report, error) {
 	return group.Report{}, fmt.Errorf("shard %d has no owner", shard)
 }
 
-// put writes through whoever owns the shard, until it is acknowledged.
+// put retries a write on all nodes until it is not rejected.
 func (m *mesh) put(shard placement.ShardID, batch string) error {
 	last := group.ErrNotOwner
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
@@ -282,7 +280,7 @@ func (m *mesh) put(shard placement.ShardID, batch string) error {
 	return fmt.Errorf("shard %d takes no write for 30 s: %w", shard, last)
 }
 
-// meshLevel is what MESH_LOG asks for, a name of slog's.
+// testLogLevel returns the slog level named by CLUSTER_TEST_LOG.
 func meshLevel() slog.Level {
 	var level slog.Level
 	if level.UnmarshalText([]byte(os.Getenv("MESH_LOG"))) != nil {
@@ -291,7 +289,6 @@ func meshLevel() slog.Level {
 	return level
 }
 
-// truth counts what is true.
 func truth(b bool) int {
 	if b {
 		return 1

@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 )
 
-// A node whose name another one has does not start, or waits if it is told to, until
-// that one is gone.
+// A node with a duplicate name fails to start or, with WaitForName, waits until the name is free.
 func TestNodeWaitsForItsName(t *testing.T) {
 	dir, err := datadir.Open(vfs.NewMem(), testDir, "n1", "")
 	if err != nil {
@@ -30,10 +29,10 @@ func TestNodeWaitsForItsName(t *testing.T) {
 	}
 	f.network.WaitForName = true
 	if _, waits, err := f.look(t.Context()); err != nil || !strings.Contains(waits, "10.0.0.1:7000") {
-		t.Errorf("one that is told to wait: %v, waits for %q, want whose name it is", err, waits)
+		t.Errorf("with WaitForName: %v, waiting for %q, want the other node's address", err, waits)
 	}
 	taken = false
 	if _, waits, err := f.look(t.Context()); err != nil || waits != "a node that belongs to a cluster" {
-		t.Errorf("when the name is free: %v, waits for %q, want that it goes on", err, waits)
+		t.Errorf("with a free name: %v, waiting for %q, want it to look for a cluster", err, waits)
 	}
 }

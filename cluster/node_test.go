@@ -18,8 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// TestNodeRealDisk runs a node with all that a real one has: files, raft-boltdb,
-// snapshot files; and starts it again.
+// A node on the real file system keeps its identity and data across a restart.
 func TestNodeRealDisk(t *testing.T) {
 	cfg := Config{Dir: t.TempDir() + "/a/b", Name: "node-1", FS: vfs.Default}
 	n := startNode(t, cfg)
@@ -91,7 +90,7 @@ func TestStartIsQuick(t *testing.T) {
 		start := time.Now()
 		n := startNode(t, testConfig(vfs.NewMem(), control.NewMemoryStore()))
 		defer n.stop(t)
-		// The clock moves only when everything waits: for disk and memory it does not.
+		// Virtual time advances only if startup waits for a timer.
 		if took := time.Since(start); took > 0 {
 			t.Errorf("start took %v of virtual time, want none", took)
 		}
@@ -207,8 +206,7 @@ func TestConfirm(t *testing.T) {
 	}
 }
 
-// TestCloseAnswersAll closes a node under load: what was taken has its answer
-// when Close returns, and what was acknowledged is there after the next start.
+// Close under load completes every accepted proposal, and acknowledged ones survive a restart.
 func TestCloseAnswersAll(t *testing.T) {
 	fs, control := vfs.NewMem(), control.NewMemoryStore()
 	cfg := testConfig(fs, control)

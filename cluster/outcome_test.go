@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// TestStateMachineFails: a shard whose state machine fails stops, loudly, with
-// unknown outcomes; the others go on; nothing is skipped after a restart.
+// A state machine error stops only its shard, with an unknown outcome. The entry is applied after a
+// restart.
 func TestStateMachineFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig(vfs.NewMem(), control.NewMemoryStore())
@@ -69,7 +69,7 @@ func TestBounds(t *testing.T) {
 		hold := make(chan struct{})
 		cfg.Events.LogStored = func(_, bytes int, _ time.Duration) {
 			if bytes > 1<<20 {
-				<-hold // the disk stands still
+				<-hold // simulate a hung disk
 			}
 		}
 		n := startNode(t, cfg)

@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// TestOverview looks at a cluster through each of its nodes while all is well, with a
-// node that is frozen, with one that is dead, and while one leaves.
+// TestOverview covers a healthy cluster, an unreachable node, a decommission and quorum loss.
 func TestOverview(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -25,7 +24,7 @@ func TestOverview(t *testing.T) {
 			m.eventually("overview of "+n.name, 20*time.Second, func() error { return wellOverview(n.Overview(t.Context()), 4) })
 		}
 
-		// d is not heard of any more, but gossip has not noticed yet.
+		// d is unreachable but still alive in gossip.
 		cut := func(is bool) {
 			for _, other := range []string{"a", "b", "c"} {
 				m.links.Cut("d", other, is)
@@ -57,11 +56,11 @@ func TestOverview(t *testing.T) {
 		})
 		m.eventually("overview of three", 20*time.Second, func() error { return wellOverview(a.Overview(t.Context()), 3) })
 		if refused, ok := errors.AsType[*DecommissionError](a.Decommission(t.Context(), "nobody", false)); !ok || refused.Node != "nobody" {
-			t.Errorf("Decommission of a node that there is not = %v, want a DecommissionError", refused)
+			t.Errorf("Decommission of an unknown node = %v, want a DecommissionError", refused)
 		}
 		m.nodes["c"].halt()
 		m.nodes["d"].halt()
-		m.eventually("no majority", 5*time.Second, func() error {
+		m.eventually("no quorum", 5*time.Second, func() error {
 			if o := a.Overview(t.Context()); o.State != ConditionNoMajority || !o.State.Degraded() {
 				return fmt.Errorf("state %s", o.State)
 			}
@@ -70,7 +69,7 @@ func TestOverview(t *testing.T) {
 	})
 }
 
-// wellOverview says what is not as it should be in a cluster in which nothing moves.
+// checkHealthyOverview checks the overview of a settled cluster.
 func wellOverview(o Overview, nodes int) error {
 	if o.State != ConditionOK {
 		return fmt.Errorf("state %s: %+v", o.State, o.Shards)
@@ -84,7 +83,7 @@ func wellOverview(o Overview, nodes int) error {
 		replicas += n.Replicas
 		leaders += truth(*n.LeadsControl)
 		if *n.Owned != n.Homes {
-			return fmt.Errorf("node %s owns %d, home of %d", n.Name, *n.Owned, n.Homes)
+			return fmt.Errorf("node %s owns %d shards, want %d", n.Name, *n.Owned, n.Homes)
 		}
 	}
 	if len(o.Nodes) != nodes || owned != len(o.Shards) || replicas != placement.Copies*len(o.Shards) || leaders != 1 {

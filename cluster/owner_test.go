@@ -11,13 +11,12 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-// TestOthersBelongToTheCluster: a node that gossips and waits to join is not one of the others.
 func TestOthersBelongToTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		defer m.close()
 		a := m.run("a", Network{})
-		m.links.Cut("b", "a", true) // it is heard of, and cannot ask to join
+		m.links.Cut("b", "a", true) // b can gossip but cannot send its join request
 		b := m.begin("b", Network{Join: []string{a.address()}})
 		isB := func(m gossip.Member) bool { return m.Node == "b" && m.Alive }
 		m.eventually("a has heard of b", time.Minute, func() error {
@@ -27,13 +26,13 @@ func TestOthersBelongToTheCluster(t *testing.T) {
 			return nil
 		})
 		if others := a.Others(); len(others) > 0 {
-			t.Errorf("Others while b waits to join = %v, want none", others)
+			t.Errorf("Peers while b waits to join = %v, want none", others)
 		}
 		m.links.Cut("b", "a", false)
 		if err := b.wait(); err != nil {
 			t.Fatal(err)
 		}
-		m.eventually("b is one of the others", time.Minute, func() error {
+		m.eventually("b is a peer", time.Minute, func() error {
 			if !slices.ContainsFunc(a.Others(), isB) {
 				return errors.New("it is not")
 			}
@@ -42,7 +41,7 @@ func TestOthersBelongToTheCluster(t *testing.T) {
 	})
 }
 
-// TestOwnersGuess: without a replica of its own a node goes by hints, and else by the table.
+// Without a local replica, Owners uses hints and then the table.
 func TestOwnersGuess(t *testing.T) {
 	newest := &table.Table{Shards: []table.Shard{{Wanted: []string{"a", "b", "c"}}, {Wanted: []string{"b"}}}}
 	o := newOwners("a", func() int { return 3 })
@@ -55,7 +54,7 @@ func TestOwnersGuess(t *testing.T) {
 	select {
 	case <-changed:
 	default:
-		t.Error("a hint is no news")
+		t.Error("a new hint did not close Changed")
 	}
 	if got := o.Of(1); got.Node != "d" {
 		t.Errorf("Of a shard with a hint = %+v, want d", got)
@@ -66,6 +65,6 @@ func TestOwnersGuess(t *testing.T) {
 	}
 	o.Learn(gossip.Hint{Shard: 9, Node: "d", Ownership: 7})
 	if _, ok := o.Hint(9); ok {
-		t.Error("a hint about a shard that there is not was learned")
+		t.Error("a hint for an invalid shard was stored")
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// part cuts a node off from all others, gossip included, or in one direction only.
+// partition isolates or reconnects a node. With oneWay, only its outgoing streams are cut.
 func (m *mesh) part(name string, is, oneWay bool) {
 	for _, other := range m.up() {
 		if other.name == name {
@@ -18,16 +18,15 @@ func (m *mesh) part(name string, is, oneWay bool) {
 		}
 		m.links.Cut(name, other.name, is)
 		if oneWay && is {
-			continue // it is heard by nobody, and hears
+			continue
 		}
 		m.links.Cut(other.name, name, is)
 		m.gossip.Cut(m.nodes[name].end, other.end, is)
 	}
 }
 
-// TestMovesThroughFaults grows and shrinks a cluster under load while one node
-// after the other, the control leader among them, is cut off or crashes: it gets
-// there, with all that was acknowledged.
+// A cluster grows and shrinks under load without losing writes while nodes, including the control
+// leader, are partitioned.
 func TestMovesThroughFaults(t *testing.T) {
 	for seed := range Fewer(6) {
 		synctest.Test(t, func(t *testing.T) {

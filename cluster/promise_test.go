@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
-// TestPromises makes promises and starts again in between, as after a crash.
 func TestPromises(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	dir, err := datadir.Open(fs, testDir, "b", "")
@@ -25,7 +24,7 @@ func TestPromises(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// crash returns what is there after a power loss now.
+	// crash returns the store as a power loss would leave it.
 	crash := func() *promises {
 		t.Helper()
 		left, err := datadir.Open(fs.CrashClone(vfs.CrashCloneCfg{}), testDir, "", "")

@@ -78,11 +78,10 @@ func (r *realNode) halt(t *testing.T) {
 	r.serving.Wait()
 }
 
-// gossipAddress is where the node can be joined.
 func (r *realNode) gossipAddress() string { return r.peers.members.Self() }
 
-// TestRealNetwork runs three nodes with encrypted gossip, TCP, files and the clock
-// of leases, and starts the first one again, which has no seeds.
+// TestRealNetwork runs three nodes with encrypted gossip, TCP, files and the real lease clock, and
+// restarts the node that has no seeds.
 func TestRealNetwork(t *testing.T) {
 	const key = "0123456789abcdef0123456789abcdef"
 	dir := t.TempDir()

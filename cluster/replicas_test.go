@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// TestReplicas: of the replicas that could not be opened only those are lost whose
-// acknowledged writes are missing; a shard without a replica has no owner here.
+// Only ErrDataLoss marks a replica as lost. Shards without a local replica are not owned.
 func TestReplicas(t *testing.T) {
 	r := newReplicas(4)
 	r.fail(1, 11, fmt.Errorf("shard 1: %w", codec.ErrDataLoss))

@@ -12,9 +12,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// TestAStalledShardIsShown: an owner whose state stands still although entries are
-// committed is replaced; the overview says which replica it is, and the node, whose
-// loops turn, has a pulse.
+// An owner with a stalled state machine is replaced and shown in the overview. Its node still
+// passes the liveness check.
 func TestAStalledShardIsShown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -23,7 +22,7 @@ func TestAStalledShardIsShown(t *testing.T) {
 		m.run("b", Network{Join: []string{a.address()}})
 		m.run("c", Network{Join: []string{a.address()}})
 		m.eventually("three nodes", time.Minute, func() error { return m.settled("a", "b", "c") })
-		time.Sleep(5 * time.Second) // until followers have applied the last move: its shard would stall, too
+		time.Sleep(5 * time.Second) // let followers apply the last move, or that shard would stall too
 
 		a.state.SlowDown(time.Minute)
 		shard, ownership := ownedBy(t, a)
@@ -56,7 +55,7 @@ func TestAStalledShardIsShown(t *testing.T) {
 			}
 		}
 		if err := a.Pulse(t.Context()); err != nil {
-			t.Errorf("Pulse = %v, want nil: the loops turn", err)
+			t.Errorf("CheckLiveness = %v, want nil", err)
 		}
 		a.state.SlowDown(0)
 	})
@@ -73,7 +72,6 @@ func ownedBy(t *testing.T, n *meshNode) (placement.ShardID, uint64) {
 	return 0, 0
 }
 
-// TestPulseBeforeStart: operators may ask as soon as the node is open.
 func TestPulseBeforeStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, err := Open(t.Context(), Config{Dir: "/data", Name: "node-1", FS: vfs.NewMem(), Control: control.NewMemoryStore()})
@@ -81,7 +79,7 @@ func TestPulseBeforeStart(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := n.Pulse(t.Context()); err != nil {
-			t.Errorf("Pulse before Start = %v, want nil", err)
+			t.Errorf("CheckLiveness before Start = %v, want nil", err)
 		}
 		if err := n.Close(); err != nil {
 			t.Errorf("Close() = %v", err)

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// countedLog counts the records of errors.
+// errorRecorder is a slog.Handler that records error messages.
 type countedLog struct {
 	slog.Handler
 
@@ -42,8 +42,8 @@ func (c *countedLog) Handle(_ context.Context, r slog.Record) error {
 
 func (c *countedLog) WithAttrs([]slog.Attr) slog.Handler { return c }
 
-// TestStoppedReplicaIsVisible: a replica that meets something that it must not skip is in
-// Status, in the log once, and no other shard minds.
+// A replica that stops on an unsupported entry appears in Status, is logged once, and does not
+// affect other shards.
 func TestStoppedReplicaIsVisible(t *testing.T) {
 	fs, control := vfs.NewMem(), control.NewMemoryStore()
 	log := &countedLog{Handler: slog.DiscardHandler}
@@ -76,8 +76,7 @@ func TestStoppedReplicaIsVisible(t *testing.T) {
 	}
 }
 
-// TestStateWithoutLog: a state whose log is missing may be all that is left of
-// acknowledged writes. The node says so and clears nothing.
+// State without a log may be the last copy of acknowledged writes. Startup fails and keeps it.
 func TestStateWithoutLog(t *testing.T) {
 	fs, control := vfs.NewMem(), control.NewMemoryStore()
 	n := startNode(t, testConfig(fs, control))
@@ -87,7 +86,7 @@ func TestStateWithoutLog(t *testing.T) {
 	number := n.replicas.of(2).ID().Number
 	n.stop(t)
 	dropLog(t, fs, n, number)
-	for range 2 { // the second start finds what the first one has left
+	for range 2 { // the first attempt must not have changed anything
 		if again, err := tryStart(t, testConfig(fs, control)); !errors.Is(err, codec.ErrDataLoss) {
 			if err == nil {
 				again.stop(t)
@@ -102,7 +101,7 @@ func TestStateWithoutLog(t *testing.T) {
 	}
 }
 
-// dropLog takes away the log of one replica of shard 2 from a closed node's disk.
+// dropLog deletes the log of a replica of shard 2 on a stopped node.
 func dropLog(t *testing.T, fs vfs.FS, n *testNode, number uint64) {
 	t.Helper()
 	db, err := raftlog.Open(raftlog.Config{
@@ -116,8 +115,7 @@ func dropLog(t *testing.T, fs vfs.FS, n *testNode, number uint64) {
 	}
 }
 
-// TestLostLog is the same where others have what the replica had: it is replaced,
-// and only then its state goes.
+// If other replicas are intact, one that lost its log is replaced before its state is deleted.
 func TestLostLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)

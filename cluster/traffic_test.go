@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// traffic writes to all shards, one batch at a time for each, and remembers what
-// was acknowledged.
+// writeLoad runs one sequential writer per shard and records the outcomes.
 type traffic struct {
 	mesh    *mesh
 	stop    chan struct{}
@@ -46,12 +45,12 @@ func (tr *traffic) add(n *meshNode) {
 	tr.nodes[n.name] = n.testNode
 }
 
-// remove makes writers use the node no more, which may then be halted.
+// remove stops sending writes to a node so that it can be stopped.
 func (tr *traffic) remove(n *meshNode) {
 	tr.mu.Lock()
 	delete(tr.nodes, n.name)
 	tr.mu.Unlock()
-	time.Sleep(time.Second) // those who have it are through with it
+	time.Sleep(time.Second) // let writes in flight finish
 }
 
 func (tr *traffic) write(shard placement.ShardID) {
@@ -74,7 +73,7 @@ func (tr *traffic) write(shard placement.ShardID) {
 	}
 }
 
-// waitFor waits until c is closed, for that long at most, and reports whether it is.
+// waitFor reports whether c is closed within limit.
 func waitFor(c <-chan struct{}, limit time.Duration) bool {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
@@ -86,7 +85,7 @@ func waitFor(c <-chan struct{}, limit time.Duration) bool {
 	}
 }
 
-// through returns a node to ask, and the one that it names.
+// findOwner asks one of the nodes for the shard's owner.
 func (tr *traffic) through(shard placement.ShardID, try int) (owner *testNode, changed <-chan struct{}) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
@@ -100,7 +99,7 @@ func (tr *traffic) through(shard placement.ShardID, try int) (owner *testNode, c
 	return tr.nodes[now.Node], now.Changed
 }
 
-// try goes where the owner is said to be, until the batch was not certainly refused.
+// try retries a batch on the presumed owner as long as it is rejected.
 func (tr *traffic) try(shard placement.ShardID, batch string) error {
 	deadline := time.Now().Add(10 * time.Second)
 	err := group.ErrNotOwner
@@ -121,8 +120,7 @@ func (tr *traffic) halt() {
 	tr.running.Wait()
 }
 
-// end stops writing and compares what was acknowledged with the state of every
-// replica. Writes may have an unknown outcome only where a test allows it.
+// stopAndCheck stops the writers and compares their acknowledged writes with every replica.
 func (tr *traffic) end(mayBeUnknown bool) {
 	t, m := tr.mesh.t, tr.mesh
 	t.Helper()
@@ -144,8 +142,8 @@ func (tr *traffic) end(mayBeUnknown bool) {
 	}
 }
 
-// sameState checks that all replicas of a shard hold those batches in order, and
-// of others at most the unknown ones, and that nobody else has anything of it.
+// sameState checks that all replicas are equal and hold want in order, plus any subset of unknown,
+// and that no other node has data of the shard.
 func (m *mesh) sameState(shard placement.ShardID, want, unknown []string) error {
 	var first []string
 	holders := 0

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestPassHome makes a bound reachable only by a chain: every shard of the full
-// node has its other copy on a node that is full as well.
+// The bound can only be met through a chain, because the overloaded node shares all its shards with
+// a full node.
 func TestPassHome(t *testing.T) {
 	l := &layout{
 		nodes: sorted(nodes(3)),
@@ -21,18 +21,18 @@ func TestPassHome(t *testing.T) {
 	for shard, home := range l.home {
 		counted[home]++
 		if !l.has(shard, home) {
-			t.Errorf("home of shard %d = %d, want one of %v", shard, home, l.sets[shard])
+			t.Errorf("owner of shard %d = %d, want one of %v", shard, home, l.sets[shard])
 		}
 	}
 	if got := fmt.Sprint(count, counted); got != "[2 2 1] [2 2 1]" {
-		t.Errorf("homes after passHome, as counted and as they are, = %s, want [2 2 1] [2 2 1]", got)
+		t.Errorf("tracked and actual counts = %s, want [2 2 1] [2 2 1]", got)
 	}
 	if l.passHome(2, count, func(int) bool { return false }) {
 		t.Error("passHome(2) to no node = true, want false")
 	}
 }
 
-// TestHomesLeaveAFullNode starts with as many homes on one node as it can have.
+// Skewed ownership is corrected without moving replicas.
 func TestHomesLeaveAFullNode(t *testing.T) {
 	const shards = 32
 	members := nodes(7)
@@ -45,13 +45,13 @@ func TestHomesLeaveAFullNode(t *testing.T) {
 		}
 	}
 	if err := checkBounds(shards, members, now); err == nil {
-		t.Fatal("homes are within the bounds already, want node-4 beyond them")
+		t.Fatal("node-4 is within the bounds before the test")
 	}
 	after := Wanted(shards, members, now)
 	if err := checkBounds(shards, members, after); err != nil {
 		t.Error(err)
 	}
 	if m := moved(now, after); m != 0 {
-		t.Errorf("homes moved %d copies, want none", m)
+		t.Errorf("moved %d replicas, want none", m)
 	}
 }

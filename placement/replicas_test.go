@@ -11,8 +11,7 @@ import (
 	"testing"
 )
 
-// TestWantedIsAPromise pins a result. If it changes, nodes of two versions wish
-// for different placements, and an upgrade moves data.
+// If this result changes, releases disagree on placement and an upgrade moves data.
 func TestWantedIsAPromise(t *testing.T) {
 	members := []Member{{"a", "north"}, {"b", "north"}, {"c", "south"}, {"d", "south"}, {"e", "west"}}
 	got := fmt.Sprint(Wanted(8, members, nil))
@@ -41,7 +40,6 @@ func TestWantedOfSmallClusters(t *testing.T) {
 	}
 }
 
-// TestWantedCopesWithAnyWish gives wishes that Wanted never made.
 func TestWantedCopesWithAnyWish(t *testing.T) {
 	members := nodes(6)
 	same := []NodeID{"node-2", "node-1", "node-0"}
@@ -61,8 +59,7 @@ func TestWantedCopesWithAnyWish(t *testing.T) {
 	}
 }
 
-// TestGrowthByZone joins nodes to three zones in turn. Sets lack a zone only where
-// a zone's only node would need more copies than its bound.
+// Nodes join three zones in turn. A replica set lacks a zone only if the load bound forces it.
 func TestGrowthByZone(t *testing.T) {
 	const shards = 32
 	var members []Member
@@ -108,8 +105,7 @@ func TestGateways(t *testing.T) {
 	}
 }
 
-// TestWantedHistories lets nodes join and leave by chance, in balanced and in
-// badly balanced zones, up to twice as many nodes as shards.
+// Nodes join and leave at random, in even and uneven zones, up to twice as many nodes as shards.
 func TestWantedHistories(t *testing.T) {
 	for _, run := range []struct {
 		shards, events int
@@ -136,13 +132,12 @@ func TestWantedHistories(t *testing.T) {
 			if joins == 0 {
 				t.Error("no join moved anything, want some to check")
 			}
-			t.Logf("%d joins moved %.2f of what they may, %.2f at worst", joins, total/float64(joins), worst)
+			t.Logf("%d joins used %.2f of their move limit on average, %.2f at worst", joins, total/float64(joins), worst)
 		})
 	}
 }
 
-// TestCheckersNotice runs histories with placements that are wrong, under the
-// error that they must lead to.
+// Each broken placement function must produce the error that is its map key.
 func TestCheckersNotice(t *testing.T) {
 	for want, wrong := range map[string]func(int, []Member, [][]NodeID) [][]NodeID{
 		"a join moves": func(shards int, members []Member, _ [][]NodeID) [][]NodeID {
@@ -159,7 +154,7 @@ func TestCheckersNotice(t *testing.T) {
 		"nodes hold copies": func(shards int, members []Member, now [][]NodeID) [][]NodeID {
 			return Wanted(shards, members[:min(3, len(members))], now)
 		},
-		"is home of": func(shards int, members []Member, now [][]NodeID) [][]NodeID {
+		"is preferred owner of": func(shards int, members []Member, now [][]NodeID) [][]NodeID {
 			wanted := Wanted(shards, members, now)
 			for _, set := range wanted {
 				slices.Sort(set)
@@ -184,7 +179,7 @@ func TestCheckersNotice(t *testing.T) {
 	}
 }
 
-// history is a cluster whose members come and go.
+// churnModel is a cluster with random joins and leaves.
 type history struct {
 	shards  int
 	rand    *rand.Rand
@@ -211,8 +206,8 @@ func (h *history) join() {
 	h.joined++
 }
 
-// step makes a node join or leave and checks all that Wanted promises. It returns
-// the share that a join moved of what it may move.
+// step adds or removes a node and checks all guarantees of Wanted. It returns the fraction of the
+// move limit that a join used.
 func (h *history) step(wanted func(int, []Member, [][]NodeID) [][]NodeID) (float64, error) {
 	joins := len(h.members) == 1 || len(h.members) < 2*h.shards && h.rand.IntN(2) == 0
 	if joins {
@@ -247,7 +242,7 @@ func (h *history) step(wanted func(int, []Member, [][]NodeID) [][]NodeID) (float
 	return float64(moved) / may, nil
 }
 
-// checkBounds checks a placement by itself.
+// checkBounds checks set sizes and load bounds.
 func checkBounds(shards int, members []Member, wanted [][]NodeID) error {
 	n := holderCount(shards, members)
 	if len(wanted) != shards {
@@ -277,7 +272,7 @@ func checkBounds(shards int, members []Member, wanted [][]NodeID) error {
 	}
 	for id, count := range copies {
 		if homes[id] < fewest || homes[id] > most {
-			return fmt.Errorf("%s is home of %d shards, want %d to %d", id, homes[id], fewest, most)
+			return fmt.Errorf("%s is preferred owner of %d shards, want %d to %d", id, homes[id], fewest, most)
 		}
 		if count < low || count > high {
 			return fmt.Errorf("%s has %d copies, want %d to %d", id, count, low, high)
@@ -286,7 +281,7 @@ func checkBounds(shards int, members []Member, wanted [][]NodeID) error {
 	return nil
 }
 
-// checkStable checks that a placement stays while nothing happens.
+// checkStable checks that wanted is a fixed point.
 func checkStable(shards int, members []Member, wanted [][]NodeID) error {
 	if err := same(Wanted(shards, members, wanted), wanted); err != nil {
 		return fmt.Errorf("Wanted of its own result: %w", err)

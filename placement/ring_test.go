@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-// TestRingHomes covers what the library panics on: too little room for its own
-// bound. Above 32 shards it takes samples, and arithmetic does for the rest.
+// The library panics if the shards do not fit its load bound. The arithmetic is checked for all
+// sizes; above 32 shards the ring itself is sampled.
 func TestRingHomes(t *testing.T) {
 	for shards := MinShards; shards <= MaxShards; shards *= 2 {
 		for n := 1; n <= shards; n++ {
 			bound := ceilDiv(5*(shards/n), 4)
 			if n*bound < shards {
-				t.Errorf("ring of %d shards, %d nodes: room for %d homes", shards, n, n*bound)
+				t.Errorf("ring of %d shards, %d nodes: capacity %d", shards, n, n*bound)
 			}
 			if shards > 32 && n > 8 && n != shards/3 && n != shards {
 				continue
@@ -23,15 +23,14 @@ func TestRingHomes(t *testing.T) {
 			}
 			for node, c := range count {
 				if c > bound {
-					t.Errorf("ring of %d shards, %d nodes: node %d is home of %d, want at most %d", shards, n, node, c, bound)
+					t.Errorf("ring of %d shards, %d nodes: node %d owns %d, want at most %d", shards, n, node, c, bound)
 				}
 			}
 		}
 	}
 }
 
-// TestRingKeepsNamesApart guards against names that are beginnings of others,
-// whose points the library would take for one another's.
+// A name that is a prefix of another must not share virtual nodes with it.
 func TestRingKeepsNamesApart(t *testing.T) {
 	points := make(map[uint64]string)
 	for _, m := range nodes(300) {

@@ -36,8 +36,7 @@ func TestShardOfKnown(t *testing.T) {
 	}
 }
 
-// TestShardOfSplits: with twice the shards each object is in one of the two that
-// its shard becomes.
+// Doubling the shard count splits each shard in two.
 func TestShardOfSplits(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for range 1000 {

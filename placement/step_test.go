@@ -9,9 +9,8 @@ import (
 	"testing"
 )
 
-// TestNext gives groups and wishes in short: a replica is its node's letter, in
-// upper case if it votes, then * if it leads, ! if it is down, ~ if it has not
-// caught up, and x if its disk is lost. Its ID is its place in the list.
+// Notation: a replica is its node's letter, in upper case for a voter, followed by * (leader), !
+// (down), ~ (lagging) or x (disk lost). Its ID is its position in the list.
 func TestNext(t *testing.T) {
 	for _, test := range []struct{ name, group, wanted, want string }{
 		{"as wanted", "A* B C", "abc", "none"},
@@ -29,9 +28,9 @@ func TestNext(t *testing.T) {
 		{"2 goes back when the third is gone", "A* B c!", "abc", "demote 1"},
 		{"2 goes back when the third is unknown", "A* B", "abc", "demote 1"},
 
-		{"leadership goes home", "A B* C", "abc", "transfer 0"},
-		{"not to a home that is behind", "A~ B* C", "abc", "wait"},
-		{"not to a home that is down", "A! B* C", "abc", "wait"},
+		{"transfer to the preferred owner", "A B* C", "abc", "transfer 0"},
+		{"preferred owner lags", "A~ B* C", "abc", "wait"},
+		{"preferred owner is down", "A! B* C", "abc", "wait"},
 		{"while others catch up", "A B* C d~", "abd", "transfer 0"},
 
 		{"a new node comes first", "A* B C", "abd", "add_nonvoter d"},
@@ -41,23 +40,23 @@ func TestNext(t *testing.T) {
 		{"the dead one goes", "A* B C! D", "abd", "remove 2"},
 		{"the dead one stays until replaced", "A* B C! d~", "abd", "wait"},
 		{"the leader hands over first", "A* B C D", "bcd", "transfer 1"},
-		{"to another if the home cannot", "A* B~ C D", "bcd", "transfer 2"},
+		{"transfer to another voter if the preferred owner lags", "A* B~ C D", "bcd", "transfer 2"},
 		{"and goes then", "A B* C D", "bcd", "remove 0"},
 		{"all three are replaced", "A* B C d e f", "def", "promote 3"},
 		{"one at a time", "A* B C D e f", "def", "transfer 3"},
 		{"the others of them", "A B C D* e f", "def", "remove 0"},
 		{"a non-voter that nobody wants goes", "A* B C d", "abc", "remove 3"},
 
-		{"3 to 2 goes home first", "A B* C", "ab", "transfer 0"},
-		{"3 to 2 waits for the home", "A! B* C", "ab", "wait"},
+		{"3 to 2 transfers first", "A B* C", "ab", "transfer 0"},
+		{"3 to 2 waits for the preferred owner", "A! B* C", "ab", "wait"},
 		{"3 to 2 drops one", "A* B C", "ab", "demote 1"},
 		{"3 to 2 drops the dead one first", "A* B C!", "ab", "remove 2"},
 		{"3 to 2 does not rest", "A* B", "ab", "demote 1"},
-		{"4 to 3 waits for no home", "A* B C D e", "ef", "add_nonvoter f"},
+		{"4 to 3 does not wait for the preferred owner", "A* B C D e", "ef", "add_nonvoter f"},
 		{"4 to 3 comes first", "A* B C D e f", "ef", "remove 1"},
 		{"3 to 1", "A* B C", "a", "remove 1"},
 		{"2 to 1", "A* b", "a", "remove 1"},
-		{"a home moves between two nodes", "A* b", "ba", "promote 1"},
+		{"ownership moves between two nodes", "A* b", "ba", "promote 1"},
 		{"then leads", "A* B", "ba", "transfer 1"},
 		{"then votes alone", "A B*", "ba", "demote 0"},
 
@@ -122,9 +121,8 @@ func describe(s Step) string {
 	}
 }
 
-// TestStepsUnderFaults runs groups while nodes die, come back, lose their disks
-// and wishes change, and checks each step. Then all nodes stay up, and the group
-// must come to what is wanted.
+// Every step is safe under random failures, disk losses and placement changes, and the group
+// converges once the faults stop.
 func TestStepsUnderFaults(t *testing.T) {
 	arrived, lost, longest := 0, 0, 0
 	for seed := range uint64(3000) {
@@ -146,8 +144,7 @@ func TestStepsUnderFaults(t *testing.T) {
 	}
 }
 
-// TestStepCheckerNotices runs rules that are wrong in one way each, under the
-// error that they must lead to.
+// Each broken step function must produce the error that is its map key.
 func TestStepCheckerNotices(t *testing.T) {
 	for want, wrong := range map[string]func(Group, []NodeID) Step{
 		"the replica is not ready": func(g Group, wanted []NodeID) Step {
@@ -217,7 +214,7 @@ func TestStepCheckerNotices(t *testing.T) {
 	}
 }
 
-// world is one group of a cluster of some nodes with faults.
+// groupModel simulates one Raft group under faults.
 type world struct {
 	rand   *rand.Rand
 	nodes  []NodeID
@@ -237,7 +234,7 @@ func newWorld(seed uint64) *world {
 	return w
 }
 
-// wish wants what Wanted may give: three nodes if there are so many.
+// randomizeWanted picks a new wanted placement.
 func (w *world) wish() {
 	w.rand.Shuffle(len(w.nodes), func(i, j int) { w.nodes[i], w.nodes[j] = w.nodes[j], w.nodes[i] })
 	size := min(Copies, len(w.nodes))
@@ -252,8 +249,7 @@ func (w *world) add(node NodeID) {
 	w.group.Replicas = append(w.group.Replicas, Replica{ID: ReplicaID(fmt.Sprint(w.next)), Node: node, Healthy: !w.down[node]})
 }
 
-// run has a time with faults and one without, in which the steps must end. It
-// returns the number of steps in the second.
+// run simulates a phase with faults and one without, and returns the number of steps in the second.
 func (w *world) run(next func(Group, []NodeID) Step) (int, error) {
 	for range 60 {
 		w.disturb()
@@ -281,7 +277,7 @@ func (w *world) run(next func(Group, []NodeID) Step) (int, error) {
 	return steps, nil
 }
 
-// disturb changes what no step has changed.
+// disturb applies one random fault or recovery.
 func (w *world) disturb() {
 	node := w.nodes[w.rand.IntN(len(w.nodes))]
 	switch w.rand.IntN(12) {
@@ -317,7 +313,7 @@ func (w *world) loseDisk(node NodeID) {
 	}
 }
 
-// settle lets everything come up and catch up.
+// settle makes all intact replicas healthy and caught up.
 func (w *world) settle() {
 	for i := range w.group.Replicas {
 		r := &w.group.Replicas[i]
@@ -328,8 +324,7 @@ func (w *world) settle() {
 	w.elect()
 }
 
-// elect lets a healthy voter lead while a majority is healthy. Whoever leads has
-// all that is committed.
+// elect keeps a healthy, caught-up voter as leader while there is a quorum.
 func (w *world) elect() {
 	healthy := func(r Replica) bool { return r.Healthy }
 	voters := w.group.voters()
@@ -349,7 +344,7 @@ func (w *world) elect() {
 	}
 }
 
-// advance asks for a step, checks it and does it.
+// advance computes, applies and checks one step.
 func (w *world) advance(next func(Group, []NodeID) Step) (Step, error) {
 	asked := w.group
 	asked.Replicas = slices.Clone(w.group.Replicas)
@@ -399,7 +394,7 @@ func (w *world) do(s Step) error {
 	return nil
 }
 
-// checkStep checks what Next promises, by what the group is before and after.
+// checkStep checks the guarantees of Next for one step.
 func checkStep(before Group, s Step, after Group, wanted []NodeID) error {
 	healthy := func(r Replica) bool { return r.Healthy }
 	voters, left := before.voters(), after.voters()
@@ -437,7 +432,7 @@ func checkStep(before Group, s Step, after Group, wanted []NodeID) error {
 	case s.Kind == StepAddNonvoter && !slices.Contains(wanted, s.Node):
 		return fmt.Errorf("the node is not wanted")
 	case len(left) == 2 && len(voters) == 3 && after.Leader != homeOf(after, wanted):
-		return fmt.Errorf("a group comes down to two voters before its home leads")
+		return fmt.Errorf("a group shrinks to two voters before its preferred owner leads")
 	}
 	return nil
 }
@@ -461,8 +456,7 @@ func (w *world) isLost() bool {
 	return !majority(w.group.voters(), func(r Replica) bool { return !r.DiskLost })
 }
 
-// isWanted compares with the wish in plain words: the replicas are on the wanted
-// nodes, all vote if three are wanted, else the first, and that one leads.
+// isWanted checks convergence independently of the code under test.
 func (w *world) isWanted() bool {
 	var has, votes, want []string
 	for _, r := range w.group.Replicas {

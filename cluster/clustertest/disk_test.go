@@ -9,14 +9,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A disk that hangs lets nobody write or sync until it goes on or is given up.
 func TestMemDiskHangs(t *testing.T) {
 	for _, end := range []struct {
 		name string
 		do   func(*Disk)
 	}{
-		{"goes on", (*Disk).Proceed},
-		{"is given up", func(d *Disk) { d.Crash(true, nil) }},
+		{"resume", (*Disk).Proceed},
+		{"crash", func(d *Disk) { d.Crash(true, nil) }},
 	} {
 		t.Run(end.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -36,8 +35,7 @@ func TestMemDiskHangs(t *testing.T) {
 	}
 }
 
-// A trap hangs the disk at the sync that it was set for, and not before its file
-// is made; what was synced by then survives a power loss.
+// HangAfter fires at the chosen sync, and earlier syncs survive a power loss.
 func TestMemDiskTrap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := NewDisk()
@@ -62,7 +60,7 @@ func TestMemDiskTrap(t *testing.T) {
 		write("/before")
 		select {
 		case <-sprung:
-			t.Fatal("the trap is sprung by a file elsewhere")
+			t.Fatal("triggered by a file in another directory")
 		default:
 		}
 		var after *Disk
@@ -75,7 +73,7 @@ func TestMemDiskTrap(t *testing.T) {
 		synctest.Wait()
 		names, err := after.List("/")
 		if slices.Sort(names); err != nil || !slices.Equal(names, []string{"before", "here"}) {
-			t.Errorf("List() = %q, %v, want what was synced before the trap", names, err)
+			t.Errorf("List() = %q, %v, want the entries synced before the hang", names, err)
 		}
 	})
 }

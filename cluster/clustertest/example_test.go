@@ -24,7 +24,7 @@ func (s *Score) Add(ctx context.Context, points int) (int, error) {
 	return sum + points, actor.Put(ctx, s.storage, "sum", sum+points)
 }
 
-// What was acknowledged is there when the object's node has died.
+// Acknowledged writes survive the death of the object's node.
 func TestScoreSurvivesItsNode(t *testing.T) {
 	classes := map[string]actor.Class{"Score": actor.ClassOf(newScore, actor.Method("add", (*Score).Add))}
 	clustertest.Run(t, 3, classes, func(t *testing.T, c *clustertest.Cluster) {

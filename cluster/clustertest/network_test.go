@@ -33,7 +33,7 @@ func (n *Network) pair(t *testing.T, from, to string) (mine, theirs net.Conn) {
 	return mine, <-accepted
 }
 
-// readFor reads what arrives within that time.
+// readFor reads once with a timeout.
 func readFor(c net.Conn, d time.Duration) (string, error) {
 	c.SetReadDeadline(time.Now().Add(d))
 	defer c.SetReadDeadline(time.Time{})
@@ -74,7 +74,7 @@ func TestMemNetwork(t *testing.T) {
 	})
 }
 
-// A stream over a slow and lossy link is late and in order; over a cut it waits.
+// A lossy link delays a stream but keeps its order. A cut link stalls it.
 func TestMemStreamWeather(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := NewNetwork(1)
@@ -122,8 +122,7 @@ func TestMemStreamWeather(t *testing.T) {
 	})
 }
 
-// The other ends of a dead host's connections notice at once if only its
-// processes died, else when it is up again.
+// Peers see a reset immediately after a process exit, but only at the reboot after a power loss.
 func TestMemHostDies(t *testing.T) {
 	for _, quiet := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -154,7 +153,7 @@ func TestMemHostDies(t *testing.T) {
 	}
 }
 
-// Datagrams are lost, late and overtake each other.
+// Datagrams can be lost and reordered.
 func TestMemGossipWeather(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := NewNetwork(1)

@@ -8,8 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// A node that is killed comes to its end at whatever moment of its start that is: nothing
-// of it is left when the bubble is over.
+// A node killed at any point of its startup leaks no goroutines.
 func TestKillWhileStarting(t *testing.T) {
 	type idle struct{}
 	classes := map[string]actor.Class{"Idle": actor.ClassOf(func(context.Context, *actor.State) (*idle, error) { return &idle{}, nil })}

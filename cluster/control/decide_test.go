@@ -11,8 +11,6 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// TestMarks: a node that is away is gone after the grace period if three others are left,
-// and in again when it is back; one that leaves has left when nothing is on it.
 func TestMarks(t *testing.T) {
 	now := time.Now()
 	nodes := func(states ...table.State) *table.Table {
@@ -29,7 +27,7 @@ func TestMarks(t *testing.T) {
 		t     *table.Table
 		away  string
 		since time.Duration
-		want  table.State // of a; in is no mark
+		want  table.State // new state of a; In means no change
 	}{
 		{"all are there", nodes(table.In, table.In, table.In, table.In), "", 0, table.In},
 		{"away for a moment", nodes(table.In, table.In, table.In, table.In), "a", time.Second, table.In},
@@ -62,8 +60,7 @@ func TestMarks(t *testing.T) {
 	}
 }
 
-// TestRaised: the level rises to what the least of all nodes reads, and not while one has
-// said nothing.
+// The level rises to the minimum across all nodes, and only if all have reported.
 func TestRaised(t *testing.T) {
 	two := &table.Table{FeatureLevel: 1, Nodes: map[string]table.Node{"a": {DirectoryID: "1"}, "b": {DirectoryID: "2"}}}
 	if c := raised(two, map[string]int{"a": 3}); c != nil {
@@ -77,7 +74,6 @@ func TestRaised(t *testing.T) {
 	}
 }
 
-// TestKnowledge: since when a node is away, and whose report of a shard counts.
 func TestKnowledge(t *testing.T) {
 	k := newKnowledge(4)
 	nodes := &table.Table{Nodes: map[string]table.Node{"a": {}, "b": {}}}
@@ -86,7 +82,7 @@ func TestKnowledge(t *testing.T) {
 	k.see(nodes, away, first)
 	k.see(nodes, away, first.Add(time.Minute))
 	if !k.gone["b"].Equal(first) {
-		t.Errorf("b is away since %v, want the first look", k.gone["b"])
+		t.Errorf("b is down since %v, want the first round", k.gone["b"])
 	}
 	k.see(nodes, func(name string, _ table.Node) bool { return name == "b" }, first.Add(time.Hour))
 	if _, still := k.gone["b"]; still || !k.alive["b"] || k.alive["a"] {
@@ -103,8 +99,7 @@ func TestKnowledge(t *testing.T) {
 	}
 }
 
-// TestTidy: a replica of the table that is not in its group is dropped, unless it was made
-// for the step that comes now.
+// A replica that is not in its Raft group is dropped unless it was allocated for the next step.
 func TestTidy(t *testing.T) {
 	k := newKnowledge(1)
 	const directory = "0011223344556677"
@@ -121,11 +116,11 @@ func TestTidy(t *testing.T) {
 	stays := func(table.Replica) bool { return false }
 	k.fresh[3] = true
 	if drops, waiting, err := k.tidy(shard, r, add, stays); err != nil || !slices.Equal(drops, []uint64{2}) || waiting != 3 {
-		t.Errorf("tidy = %v, %d, %v, want 2 dropped and 3 waiting", drops, waiting, err)
+		t.Errorf("diffReplicas = %v, %d, %v, want 2 dropped and 3 waiting", drops, waiting, err)
 	}
 	k.lost[1] = true
 	drops, waiting, err := k.tidy(shard, r, placement.Step{}, stays)
 	if err != nil || !slices.Equal(drops, []uint64{1, 2, 3}) || waiting != 0 {
-		t.Errorf("tidy of a lost replica, without a step = %v, %d, %v, want all dropped", drops, waiting, err)
+		t.Errorf("diffReplicas with a lost replica and no step = %v, %d, %v, want all dropped", drops, waiting, err)
 	}
 }

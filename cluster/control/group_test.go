@@ -17,14 +17,13 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// alone is the control group of a node that forms a cluster by itself.
+// standaloneGroup is the control group of a single-node cluster.
 type alone struct {
 	*Group
 
 	dir *datadir.Dir
 }
 
-// openAlone opens it, or opens it again.
 func openAlone(t *testing.T, fs vfs.FS, store Store) alone {
 	t.Helper()
 	dir, err := datadir.Open(fs, "/data/node", "a", "")
@@ -52,8 +51,8 @@ func (a alone) close(t *testing.T) {
 	}
 }
 
-// TestConfigurationIndex: a replica knows the index of the group's configuration, also when
-// all it has is a snapshot, and a change that was chosen for another one is refused.
+// The configuration index survives a restart from a snapshot, and a change for another index is
+// rejected.
 func TestConfigurationIndex(t *testing.T) {
 	fs, store := vfs.NewMem(), NewMemoryStore()
 	g := openAlone(t, fs, store)
@@ -75,15 +74,14 @@ func TestConfigurationIndex(t *testing.T) {
 		t.Fatal(err)
 	}
 	if before == 1 {
-		return // 0 is for any configuration
+		return // index 0 matches any configuration
 	}
 	if err := future.Error(); err == nil || !strings.Contains(err.Error(), "configuration changed since") {
 		t.Errorf("change for an older configuration = %v, want it refused for that", err)
 	}
 }
 
-// TestNeverAnOlderTable: of what the group has applied and what the node has acted by, the
-// newer counts.
+// Table returns the newer of the applied and the saved table.
 func TestNeverAnOlderTable(t *testing.T) {
 	fs := vfs.NewMem()
 	g := openAlone(t, fs, NewMemoryStore())
@@ -92,7 +90,7 @@ func TestNeverAnOlderTable(t *testing.T) {
 	newer := *old
 	newer.Index += 1000
 	newer.Shards = append([]table.Shard{}, newer.Shards...)
-	newer.Shards[2].Founder = 77 // whatever an older one cannot have
+	newer.Shards[2].Founder = 77 // marks the newer table
 	if err := StoreTable(g.dir, &newer); err != nil {
 		t.Fatal(err)
 	}
@@ -108,12 +106,12 @@ func TestNeverAnOlderTable(t *testing.T) {
 	applied.Index = acted.Index
 	again.fsm.table = &applied
 	if got := again.Table(); got != &applied {
-		t.Errorf("table with one as new applied = index %d of before, want the applied one", got.Index)
+		t.Errorf("Table() = the saved table at index %d, want the applied one", got.Index)
 	}
 	if err := datadir.WriteFile(fs, g.dir.Join(appliedPath), []byte("{")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := recall(g.dir); !errors.Is(err, codec.ErrCorrupt) {
-		t.Errorf("recall of a damaged file = %v, want ErrCorrupt", err)
+		t.Errorf("loadTable of a damaged file = %v, want ErrCorrupt", err)
 	}
 }

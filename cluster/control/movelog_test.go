@@ -33,7 +33,7 @@ func TestMoveLog(t *testing.T) {
 		{"a short wait", []look{{0, steps(placement.StepWait, 1)}, {time.Second, steps(0)}}, nil},
 		{"a long wait", []look{
 			{0, steps(placement.StepWait, 1)}, {11 * time.Second, steps(placement.StepWait, 1)}, {12 * time.Second, steps(0)},
-		}, []string{"shards move moved=0 left=1", "all shards are where they belong moved=0 took=12s"}},
+		}, []string{"rebalance in progress moved=0 left=1", "rebalance complete moved=0 took=12s"}},
 		{"moves", []look{
 			{0, steps(placement.StepAddNonvoter, 1, 2, 3)},
 			{time.Second, steps(placement.StepPromote, 1, 2, 3)},
@@ -44,8 +44,8 @@ func TestMoveLog(t *testing.T) {
 			{time.Hour, steps(placement.StepRemove, 7)},
 			{time.Hour + time.Second, steps(0)},
 		}, []string{
-			"shards move moved=2 left=1", "all shards are where they belong moved=3 took=12s",
-			"all shards are where they belong moved=1 took=1s",
+			"rebalance in progress moved=2 left=1", "rebalance complete moved=3 took=12s",
+			"rebalance complete moved=1 took=1s",
 		}},
 	} {
 		var out bytes.Buffer
@@ -70,7 +70,6 @@ func TestMoveLog(t *testing.T) {
 	}
 }
 
-// A step that fails is a warning only when it goes on failing, and then one now and then.
 func TestFailedStepsAreWarningsWhenTheyLast(t *testing.T) {
 	failed := errors.New("no leader")
 	for _, tc := range []struct {
@@ -78,7 +77,7 @@ func TestFailedStepsAreWarningsWhenTheyLast(t *testing.T) {
 		fails    func(second int) bool
 		warnings int
 	}{
-		{"for a moment, again and again", func(second int) bool { return second%10 < 9 }, 0},
+		{"intermittent", func(second int) bool { return second%10 < 9 }, 0},
 		{"for 25 s", func(second int) bool { return second < 25 }, 2},
 	} {
 		var out bytes.Buffer

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// world is a control group whose changes take effect at once.
+// groupModel is a control group whose changes take effect immediately.
 type world struct {
 	nodes  []member
 	leader raft.ServerID
@@ -38,7 +38,7 @@ func (w *world) healthyMajority() bool {
 	return healthy > voters/2
 }
 
-// apply makes a step and says what was wrong with it.
+// apply executes a step and returns an error if it was unsafe.
 func (w *world) apply(kind placement.StepKind, id raft.ServerID) error {
 	n := w.of(id)
 	if n == nil {
@@ -79,8 +79,8 @@ func (w *world) apply(kind placement.StepKind, id raft.ServerID) error {
 	return nil
 }
 
-// TestControlStepArrives plays random groups to their ends: no step is wrong, and
-// once everybody is well the group is as it should be.
+// From random configurations, every step is safe and the group converges once all nodes are
+// healthy.
 func TestControlStepArrives(t *testing.T) {
 	for seed := range uint64(2000) {
 		random := rand.New(rand.NewPCG(seed, 2))
@@ -142,7 +142,6 @@ func TestControlStepArrives(t *testing.T) {
 	}
 }
 
-// TestControlStepWaits looks at groups that must not move.
 func TestControlStepWaits(t *testing.T) {
 	node := func(id string, state table.State, flags string) member {
 		n := member{id: raft.ServerID(id), name: id, state: state}

@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// syncWatch notes which directories were synced while a file was there.
+// dirSyncRecorder records whether a file's directory was synced after the file was created.
 type syncWatch struct {
 	vfs.FS
 
@@ -23,8 +23,6 @@ func (w *syncWatch) OpenDir(path string) (vfs.File, error) {
 	return w.FS.OpenDir(path)
 }
 
-// TestControlFileIsDurable: the entry of the control group's file is synced before
-// anything relies on the file.
 func TestControlFileIsDurable(t *testing.T) {
 	dir := t.TempDir()
 	watch := &syncWatch{FS: vfs.Default, file: filepath.Join(dir, "raft.db")}

@@ -29,9 +29,8 @@ func openLog(t *testing.T, fs vfs.FS) *raftlog.DB {
 	return db
 }
 
-// TestVoteIsWhole: whenever the power goes, a store has a vote with its term and its
-// candidate, or the one before. A candidate with another vote's term would be voted for
-// again, whatever its log lacks.
+// After a power loss, both stores have either the new vote or the previous one. An old candidate
+// paired with a new term would get the vote without a check of its log.
 func TestVoteIsWhole(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	db := openLog(t, fs)

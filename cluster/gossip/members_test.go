@@ -22,7 +22,6 @@ const (
 	anotherCluster = "fedcba9876543210fedcba9876543210"
 )
 
-// gossiper is a member under test.
 type gossiper struct {
 	*Members
 	end   *memnet.End
@@ -99,7 +98,7 @@ func TestMembersSeeEachOtherComeDieAndReturn(t *testing.T) {
 			t.Errorf("address of b = %q, %v, want b:7000", address, ok)
 		}
 
-		if err := b.Close(); err != nil { // dies without a word
+		if err := b.Close(); err != nil { // without Leave
 			t.Fatal(err)
 		}
 		time.Sleep(30 * time.Second)
@@ -175,7 +174,7 @@ func TestHintsSpreadAndTheNewestStays(t *testing.T) {
 	})
 }
 
-// records is a resolver with fixed answers.
+// fakeResolver serves DNS records from maps.
 type records struct {
 	mu    sync.Mutex // guards hosts
 	hosts map[string][]string
@@ -257,12 +256,12 @@ func TestTwoHalvesMeetAgain(t *testing.T) {
 		n.Cut(a.end, b.end, true)
 		time.Sleep(10 * time.Minute)
 		if _, alive := b.sees("a"); alive {
-			t.Error("b takes a for alive over a cut")
+			t.Error("b sees a as alive during the partition")
 		}
 		n.Cut(a.end, b.end, false)
 		time.Sleep(2 * time.Minute)
 		if _, alive := b.sees("a"); !alive {
-			t.Error("two minutes after the cut is mended, b does not see a")
+			t.Error("b does not see a two minutes after the partition healed")
 		}
 		cancel()
 		wg.Wait()

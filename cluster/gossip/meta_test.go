@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
-// FuzzGossipName: a member has one name, which others read as it meant it.
+// Only the canonical form of a gossip name parses.
 func FuzzGossipName(f *testing.F) {
 	f.Add("node-1/12")
 	f.Add("a/012")

@@ -7,14 +7,13 @@ import (
 	"testing"
 )
 
-// openGuard bounds nothing.
 type openGuard struct{}
 
 func (openGuard) Accepted(conn net.Conn) (net.Conn, bool) { return conn, true }
 func (openGuard) Dialled(conn net.Conn) net.Conn          { return conn }
 func (openGuard) Close()                                  {}
 
-// A node may fail before it gossips: what comes to its port must not keep it from ending.
+// Unread traffic must not block Shutdown, since a node can fail before it starts gossip.
 func TestGossipPortEndsWithoutMembers(t *testing.T) {
 	g, err := Listen("127.0.0.1:0", openGuard{})
 	if err != nil {

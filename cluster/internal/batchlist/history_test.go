@@ -7,7 +7,6 @@ import (
 	"testing"
 )
 
-// TestHistoryCheck makes sure that the checker finds what it is for.
 func TestHistoryCheck(t *testing.T) {
 	refused, unknown := errors.New("refused"), errors.New("unknown")
 	type answer struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/testdisk"
 )
 
-// TestSpaceBetweenLooks: a burst may not eat the reserve before the next look.
+// A burst of writes must not consume the reserve between two measurements.
 func TestSpaceBetweenLooks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := testdisk.NewFaulty()
@@ -20,19 +20,18 @@ func TestSpaceBetweenLooks(t *testing.T) {
 		}
 		defer s.Close()
 		if !s.Admit(100 / batchCost) {
-			t.Error("admit of what there is room for = false")
+			t.Error("Admit within the headroom = false")
 		}
 		if s.Admit(1) {
-			t.Error("admit beyond what there is room for = true")
+			t.Error("Admit beyond the headroom = true")
 		}
 		synctest.Wait()
 		if !s.Admit(1) {
-			t.Error("admit after another look = false")
+			t.Error("Admit after a refresh = false")
 		}
 	})
 }
 
-// TestIdleNodeLooksAtNothing: the disk is asked only while somebody writes.
 func TestIdleNodeLooksAtNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := testdisk.NewFaulty()
@@ -44,7 +43,7 @@ func TestIdleNodeLooksAtNothing(t *testing.T) {
 		before := s.checked.Load()
 		time.Sleep(time.Hour)
 		if s.checked.Load() != before {
-			t.Error("the disk was asked in an idle hour")
+			t.Error("an idle monitor measured the disk")
 		}
 	})
 }

@@ -28,7 +28,7 @@ func must(t *testing.T, table *Table, c Command, reason string) {
 	if (reason == "") != (got == "") || !strings.Contains(got, reason) {
 		t.Fatalf("apply(%s) = %q, want %q in it", data[commandHeadBytes:], got, reason)
 	}
-	// Others are reading the table that was there before.
+	// The previous table may have concurrent readers.
 	if after, err := table.Encode(); err != nil || !bytes.Equal(before, after) {
 		t.Fatalf("apply(%s) changed the table that it began with", data[commandHeadBytes:])
 	}
@@ -48,7 +48,7 @@ func TestTableChanges(t *testing.T) {
 	}
 	must(t, table, Command{Join: &Join{Node: "x/y", DirectoryID: b}}, "name")
 
-	must(t, table, Command{Place: &Place{Shards: []PlacedShard{{Shard: 1, Wanted: []string{"b", "c"}}}}}, "no node")
+	must(t, table, Command{Place: &Place{Shards: []PlacedShard{{Shard: 1, Wanted: []string{"b", "c"}}}}}, "unknown node")
 	must(t, table, Command{Place: &Place{Shards: []PlacedShard{{Shard: 9, Wanted: []string{"b"}}}}}, "shard 9")
 	must(t, table, Command{Place: &Place{Shards: []PlacedShard{{Shard: 1, Wanted: []string{"b", "a"}}}}}, "")
 	shard := table.Shards[1]
@@ -56,7 +56,7 @@ func TestTableChanges(t *testing.T) {
 		t.Errorf("shard 1 = %+v", shard)
 	}
 	must(t, table, Command{Add: &Add{Shard: 1, Version: 1, Node: "b"}}, "not at version")
-	must(t, table, Command{Add: &Add{Shard: 1, Version: 2, Node: "c"}}, "no node")
+	must(t, table, Command{Add: &Add{Shard: 1, Version: 2, Node: "c"}}, "unknown node")
 	number := table.NextReplica
 	must(t, table, Command{Add: &Add{Shard: 1, Version: 2, Node: "b"}}, "")
 	must(t, table, Command{Add: &Add{Shard: 1, Version: 3, Node: "b"}}, "has a replica")
@@ -76,13 +76,13 @@ func TestTableChanges(t *testing.T) {
 	must(t, table, Command{Drop: &Drop{Shard: 0, Number: table.Shards[0].Founder}}, "no replica")
 
 	must(t, table, Command{Mark: &Mark{Node: "b", DirectoryID: b, State: Gone}}, "no node")
-	must(t, table, Command{Mark: &Mark{Node: "b", DirectoryID: b2, State: "odd"}}, "not known")
+	must(t, table, Command{Mark: &Mark{Node: "b", DirectoryID: b2, State: "odd"}}, "unknown node state")
 	must(t, table, Command{Forget: &Forget{Node: "b", DirectoryID: b2}}, "not left")
 	must(t, table, Command{Mark: &Mark{Node: "b", DirectoryID: b2, State: Left}}, "")
 	must(t, table, Command{Join: &Join{Node: "b", DirectoryID: b2}}, "decommissioned")
 	must(t, table, Command{Forget: &Forget{Node: "b", DirectoryID: b}}, "")
 	if _, ok := table.Nodes["b"]; !ok {
-		t.Error("a late forget of another directory took b out")
+		t.Error("RemoveNode for a stale directory removed b")
 	}
 	must(t, table, Command{Forget: &Forget{Node: "b", DirectoryID: b2}}, "")
 	if _, ok := table.Nodes["b"]; ok || table.Nodes["a"].DirectoryID != a {

@@ -33,14 +33,14 @@ func TestWrite(t *testing.T) {
 		name     string
 		revision uint64
 		body     string
-		want     string // in the refusal; "": it is done
+		want     string // part of the rejection; empty on success
 		now      string
 	}{
 		{10, "a", 0, "one", "", "one"},
 		{11, "a", 0, "two", "has changed", "one"},
 		{12, "a", 10, "two", "", "two"},
-		{13, "a", 10, "two", "", "two"}, // the answer was lost
-		{14, "a", 12, strings.Repeat("x", MaxDocumentBytes+1), "may have", "two"},
+		{13, "a", 10, "two", "", "two"}, // a retry
+		{14, "a", 12, strings.Repeat("x", MaxDocumentBytes+1), "the limit is", "two"},
 		{15, "", 0, "x", "name", ""},
 		{16, "a", 10, "", "has changed", "two"},
 		{17, "a", 12, "", "", ""},
@@ -53,7 +53,7 @@ func TestWrite(t *testing.T) {
 			t.Errorf("at %d: %q, want %q", step.index, reason, step.want)
 		}
 		if now := string(table.Documents.ByName[step.name].Body); now != step.now {
-			t.Errorf("at %d the document says %q, want %q", step.index, now, step.now)
+			t.Errorf("at %d the value is %q, want %q", step.index, now, step.now)
 		}
 	}
 	if before.Documents.ByName != nil || table.Documents.Revision != 20 {
@@ -64,7 +64,7 @@ func TestWrite(t *testing.T) {
 			t.Fatal(reason)
 		}
 	}
-	if reason := write(200, "one more", 0, "x"); !strings.Contains(reason, "no more") {
+	if reason := write(200, "one more", 0, "x"); !strings.Contains(reason, "limit of") {
 		t.Errorf("document %d: %q, want a refusal", MaxDocuments+1, reason)
 	}
 	data, err := table.Encode()

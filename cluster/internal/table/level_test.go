@@ -24,7 +24,7 @@ func TestRaise(t *testing.T) {
 			t.Errorf("raise to %d with %v: level %d, %q, want level %d", test.level, test.directories, table.FeatureLevel, reason, test.want)
 		}
 	}
-	// Programs of the first level refuse the table by its version.
+	// Builds that predate feature levels reject the table by its version.
 	if table.Version == firstTableVersion {
 		t.Error("the table has the first version at level 2")
 	}

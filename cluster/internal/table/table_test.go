@@ -121,8 +121,7 @@ func TestTableUnknown(t *testing.T) {
 	}
 }
 
-// TestTableBeforeForm: a snapshot that is taken before the first command keeps where
-// the control group is.
+// A snapshot taken before the first command keeps the index and the configuration.
 func TestTableBeforeForm(t *testing.T) {
 	before := &Table{
 		Index:         3,
