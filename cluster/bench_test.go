@@ -51,8 +51,8 @@ func benchPropose(b *testing.B, shards, workers int) {
 	b.ResetTimer()
 	for w := range workers {
 		running.Go(func() {
-			answer := make(chan error, 1)
-			done := func(err error) { answer <- err }
+			resp := make(chan error, 1)
+			done := func(err error) { resp <- err }
 			shard := placement.ShardID(w % shards)
 			for next.Add(1) <= int64(b.N) {
 				start := time.Now()
@@ -62,7 +62,7 @@ func benchPropose(b *testing.B, shards, workers int) {
 					return
 				}
 				node.Propose(shard, number, batch, done)
-				if err := <-answer; err != nil {
+				if err := <-resp; err != nil {
 					failed.Add(1)
 					return
 				}

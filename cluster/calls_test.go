@@ -7,17 +7,17 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
-func TestCallsOfAStartingNode(t *testing.T) {
-	c := &calls{}
+func TestStartingNodeRejectsRPCs(t *testing.T) {
+	c := &rpcHandler{}
 	nobody := func(replica.DirectoryID) bool { return false }
-	for name, q := range map[string]peerRequest{
-		"promise": {Promise: &promiseRequest{}}, "owned": {Owned: &group.Look{}}, "nothing": {},
+	for name, req := range map[string]peerRequest{
+		"promise": {Promise: &promiseRequest{}}, "owned": {Report: &group.Look{}}, "nothing": {},
 	} {
-		if a := c.answer(t.Context(), q, nobody); a.Refused != "the node is starting" {
+		if a := c.handle(t.Context(), req, nobody); a.Rejected != "the node is starting" {
 			t.Errorf("%s = %+v, want that it is starting", name, a)
 		}
 	}
-	if got := c.nodes(); got != 1 {
+	if got := c.clusterSize(); got != 1 {
 		t.Errorf("nodes = %d, want 1", got)
 	}
 }

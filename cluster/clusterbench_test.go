@@ -21,12 +21,12 @@ import (
 )
 
 // loopbackCluster is three in-process nodes with real sockets and disks.
-type loopback struct {
+type loopbackCluster struct {
 	b     *testing.B
-	nodes []*loopNode
+	nodes []*loopbackNode
 }
 
-type loopNode struct {
+type loopbackNode struct {
 	*testNode
 
 	listener net.Listener
@@ -37,12 +37,12 @@ type loopNode struct {
 	conns []net.Conn
 }
 
-func newLoopback(b *testing.B, shards int) *loopback {
+func newLoopback(b *testing.B, shards int) *loopbackCluster {
 	b.Helper()
-	c := &loopback{b: b}
+	c := &loopbackCluster{b: b}
 	var join []string
 	for i := range 3 {
-		n := &loopNode{}
+		n := &loopbackNode{}
 		var err error
 		if n.listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 			b.Fatal(err)
@@ -60,19 +60,19 @@ func newLoopback(b *testing.B, shards int) *loopback {
 	return c
 }
 
-func (c *loopback) first(n *loopNode) *loopNode {
+func (c *loopbackCluster) first(n *loopbackNode) *loopbackNode {
 	c.nodes = append(c.nodes, n)
 	return c.nodes[0]
 }
 
-func (n *loopNode) keep(conn net.Conn) net.Conn {
+func (n *loopbackNode) track(conn net.Conn) net.Conn {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.conns = append(n.conns, conn)
 	return conn
 }
 
-func (n *loopNode) dial(ctx context.Context, address string) (net.Conn, error) {
+func (n *loopbackNode) dial(ctx context.Context, address string) (net.Conn, error) {
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "tcp", address)
 	if err == nil && n.dead.Load() {
@@ -81,23 +81,23 @@ func (n *loopNode) dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return n.keep(conn), nil
+	return n.track(conn), nil
 }
 
-func (n *loopNode) accept(take func(net.Conn)) {
+func (n *loopbackNode) accept(take func(net.Conn)) {
 	n.serving.Go(func() {
 		for {
 			conn, err := n.listener.Accept()
 			if err != nil {
 				return
 			}
-			take(n.keep(conn))
+			take(n.track(conn))
 		}
 	})
 }
 
 // kill simulates a process exit by closing the listener and all connections.
-func (n *loopNode) kill() {
+func (n *loopbackNode) kill() {
 	n.dead.Store(true)
 	n.listener.Close()
 	n.mu.Lock()
@@ -108,37 +108,37 @@ func (n *loopNode) kill() {
 }
 
 // wait waits until every shard has three voters and its preferred owner.
-func (c *loopback) wait() {
+func (c *loopbackCluster) wait() {
 	c.b.Helper()
 	var err error
 	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); pauseFor(50 * time.Millisecond) {
-		if err = c.atHome(); err == nil {
+		if err = c.checkPreferredOwners(); err == nil {
 			return
 		}
 	}
 	c.b.Fatalf("shards are not on their preferred owners: %v", err)
 }
 
-func (c *loopback) atHome() error {
-	home := 0
+func (c *loopbackCluster) checkPreferredOwners() error {
+	preferred := 0
 	for _, n := range c.nodes {
 		t := n.Node.control.Table()
 		for _, r := range n.replicas.reports(c.b.Context(), group.Look{}) {
 			voters := 0
 			for _, replica := range r.Replicas {
-				voters += truth(replica.Voter)
+				voters += btoi(replica.Voter)
 			}
-			home += truth(r.Ownership > 0 && voters == placement.Copies && t.Shards[r.Shard].Wanted[0] == n.Name())
+			preferred += btoi(r.Ownership > 0 && voters == placement.Copies && t.Shards[r.Shard].Wanted[0] == n.Name())
 		}
 	}
-	if home < c.nodes[0].Shards() {
-		return fmt.Errorf("%d of %d", home, c.nodes[0].Shards())
+	if preferred < c.nodes[0].Shards() {
+		return fmt.Errorf("%d of %d", preferred, c.nodes[0].Shards())
 	}
 	return nil
 }
 
 // write retries a write on all nodes and returns the time of its acknowledgement.
-func (c *loopback) write(ctx context.Context, shard placement.ShardID) time.Time {
+func (c *loopbackCluster) write(ctx context.Context, shard placement.ShardID) time.Time {
 	for ctx.Err() == nil {
 		for _, n := range c.nodes {
 			if !n.dead.Load() && n.testNode.write(shard, "x") == nil {
@@ -150,7 +150,7 @@ func (c *loopback) write(ctx context.Context, shard placement.ShardID) time.Time
 	return time.Now()
 }
 
-func (c *loopback) close() {
+func (c *loopbackCluster) close() {
 	for _, n := range c.nodes {
 		n.stop(c.b)
 		n.listener.Close()
@@ -165,7 +165,7 @@ func quantiles(b *testing.B, all []time.Duration, unit string) {
 		return
 	}
 	slices.SortFunc(all, cmp.Compare)
-	at := func(q float64) float64 { return float64(all[int(q*float64(len(all)-1))].Microseconds()) / 1000 }
+	at := func(req float64) float64 { return float64(all[int(req*float64(len(all)-1))].Microseconds()) / 1000 }
 	b.ReportMetric(at(0.5), "p50-ms-"+unit)
 	b.ReportMetric(at(0.99), "p99-ms-"+unit)
 	b.ReportMetric(at(1), "max-ms-"+unit)
@@ -212,7 +212,7 @@ func BenchmarkDrain(b *testing.B) {
 	quantiles(b, pauses, "pause")
 }
 
-func (c *loopback) drainUnderLoad(n *loopNode) []time.Duration {
+func (c *loopbackCluster) drainUnderLoad(n *loopbackNode) []time.Duration {
 	ctx, cancel := context.WithCancel(c.b.Context())
 	slowest := make([]time.Duration, n.Shards())
 	var writing sync.WaitGroup
@@ -240,7 +240,7 @@ func (c *loopback) drainUnderLoad(n *loopNode) []time.Duration {
 	pauseFor(100 * time.Millisecond)
 	cancel()
 	writing.Wait()
-	n.calls.draining.Store(false)
+	n.rpc.draining.Store(false)
 	return slices.DeleteFunc(slowest, func(d time.Duration) bool { return d == 0 })
 }
 

@@ -14,33 +14,33 @@ import (
 )
 
 // overviewBuilder merges the views of all nodes into shard overviews.
-type collation struct {
-	table   *table.Table
-	wanted  [][]placement.NodeID
-	silent  map[string]bool // alive in gossip, but did not respond
-	reports map[placement.ShardID]control.Owned
-	held    map[raft.ServerID]heldReplica
-	failed  map[uint64]string // open errors by replica number
-	steps   map[placement.ShardID]control.Move
+type overviewBuilder struct {
+	table       *table.Table
+	wanted      [][]placement.NodeID
+	unreachable map[string]bool // alive in gossip, but did not respond
+	reports     map[placement.ShardID]control.ShardReport
+	views       map[raft.ServerID]replicaView
+	failed      map[uint64]string // open errors by replica number
+	steps       map[placement.ShardID]control.ShardStep
 }
 
-func newCollation(t *table.Table, nodes []NodeOverview, views map[string]*nodeView) *collation {
-	c := &collation{
-		table: t, wanted: t.Wanted(), silent: make(map[string]bool), reports: make(map[placement.ShardID]control.Owned),
-		held: make(map[raft.ServerID]heldReplica), failed: make(map[uint64]string), steps: make(map[placement.ShardID]control.Move),
+func newOverviewBuilder(t *table.Table, nodes []NodeOverview, views map[string]*nodeView) *overviewBuilder {
+	c := &overviewBuilder{
+		table: t, wanted: t.Wanted(), unreachable: make(map[string]bool), reports: make(map[placement.ShardID]control.ShardReport),
+		views: make(map[raft.ServerID]replicaView), failed: make(map[uint64]string), steps: make(map[placement.ShardID]control.ShardStep),
 	}
 	for _, node := range nodes {
-		c.silent[string(node.Name)] = node.Alive && !node.Answered
+		c.unreachable[string(node.Name)] = node.Alive && !node.Answered
 	}
 	for name, view := range views {
 		for _, r := range view.Owned {
-			next := control.Owned{Node: name, Report: r}
+			next := control.ShardReport{Node: name, Report: r}
 			if now, ok := c.reports[r.Shard]; !ok || next.Newer(now) {
 				c.reports[r.Shard] = next
 			}
 		}
 		for _, h := range view.Replicas {
-			c.held[h.ID] = h
+			c.views[h.ID] = h
 		}
 		for _, f := range view.Failed {
 			c.failed[f.Number] = f.Reason
@@ -52,16 +52,16 @@ func newCollation(t *table.Table, nodes []NodeOverview, views map[string]*nodeVi
 	return c
 }
 
-func (c *collation) shard(id placement.ShardID) ShardOverview {
-	s := ShardOverview{Shard: id, Wanted: c.wanted[id], Replicas: c.replicas(id)}
-	if o := c.reports[id]; o.Report.Ownership > 0 {
-		s.Owner, s.Ownership, s.Term = placement.NodeID(o.Node), o.Report.Ownership, c.held[o.Report.Leader].Term
+func (b *overviewBuilder) shard(id placement.ShardID) ShardOverview {
+	s := ShardOverview{Shard: id, Wanted: b.wanted[id], Replicas: b.replicas(id)}
+	if o := b.reports[id]; o.Report.Ownership > 0 {
+		s.Owner, s.Ownership, s.Term = placement.NodeID(o.Node), o.Report.Ownership, b.views[o.Report.Leader].Term
 	}
-	if m, ok := c.steps[id]; ok {
+	if m, ok := b.steps[id]; ok {
 		s.Step = &StepOverview{Step: m.Step.String(), Node: m.Node}
 	}
 	if s.Owner == "" {
-		s.State = c.orphanCondition(s.Replicas)
+		s.State = b.ownerlessCondition(s.Replicas)
 	} else {
 		s.State = ownedCondition(s)
 	}
@@ -70,13 +70,13 @@ func (c *collation) shard(id placement.ShardID) ShardOverview {
 
 // replicas lists the replicas in the shard's Raft configuration and any that are only in the table.
 // The configuration is the owner's or, without an owner, the newest one reported.
-func (c *collation) replicas(id placement.ShardID) []ReplicaOverview {
-	o, known := c.reports[id]
+func (b *overviewBuilder) replicas(id placement.ShardID) []ReplicaOverview {
+	o, known := b.reports[id]
 	all := []ReplicaOverview{}
 	seen := make(map[raft.ServerID]bool)
 	for _, r := range o.Report.Replicas {
 		seen[r.ID] = true
-		view := c.replica(r.ID, o.Report)
+		view := b.replica(r.ID, o.Report)
 		view.Role = RoleNonvoter
 		if r.Voter {
 			view.Role = RoleVoter
@@ -86,12 +86,12 @@ func (c *collation) replicas(id placement.ShardID) []ReplicaOverview {
 		}
 		all = append(all, view)
 	}
-	for _, r := range c.table.Shards[id].Replicas {
+	for _, r := range b.table.Shards[id].Replicas {
 		replica, err := r.ID()
 		if err != nil || seen[replica.ServerID()] {
 			continue
 		}
-		view := c.replica(replica.ServerID(), o.Report)
+		view := b.replica(replica.ServerID(), o.Report)
 		if known {
 			view.Role = RoleOutside
 		}
@@ -104,20 +104,20 @@ func (c *collation) replicas(id placement.ShardID) []ReplicaOverview {
 }
 
 // replica describes a replica as reported by its own node.
-func (c *collation) replica(id raft.ServerID, owner group.Report) ReplicaOverview {
+func (b *overviewBuilder) replica(id raft.ServerID, owner group.Report) ReplicaOverview {
 	var view ReplicaOverview
 	if parsed, err := replica.Parse(id); err == nil {
 		view.Node, view.Number = placement.NodeID(parsed.Node), parsed.Number
 	}
-	view.Stopped = c.failed[view.Number]
-	h, ok := c.held[id]
+	view.Stopped = b.failed[view.Number]
+	h, ok := b.views[id]
 	if !ok {
 		return view
 	}
 	view.Applied = &h.Applied
 	view.Stopped = h.Stopped
 	view.Stalled = h.Stalled
-	if leader, ok := c.held[owner.Leader]; ok && owner.Ownership > 0 {
+	if leader, ok := b.views[owner.Leader]; ok && owner.Ownership > 0 {
 		lag := max(leader.Committed, h.Applied) - h.Applied
 		view.Lag = &lag
 	}
@@ -142,12 +142,12 @@ func ownedCondition(s ShardOverview) Condition {
 
 // ownerlessCondition classifies a shard that no responding node owns. An unreachable node could be
 // the owner or complete a quorum.
-func (c *collation) orphanCondition(replicas []ReplicaOverview) Condition {
-	var voters, there, silent int
+func (b *overviewBuilder) ownerlessCondition(replicas []ReplicaOverview) Condition {
+	var voters, available, unreachable int
 	configured := false
 	for _, r := range replicas {
-		if c.silent[string(r.Node)] {
-			silent++
+		if b.unreachable[string(r.Node)] {
+			unreachable++
 		}
 		if r.Role != RoleVoter {
 			continue
@@ -155,13 +155,13 @@ func (c *collation) orphanCondition(replicas []ReplicaOverview) Condition {
 		configured = true
 		voters++
 		if r.Applied != nil && r.Stopped == "" {
-			there++
+			available++
 		}
 	}
 	switch {
-	case there > voters/2:
+	case available > voters/2:
 		return ConditionNoOwner
-	case silent > 0:
+	case unreachable > 0:
 		return ConditionUnknown
 	case configured:
 		return ConditionNoMajority

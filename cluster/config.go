@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	maxNodeBytes = 256 << 20
+	defaultInFlightBytes = 256 << 20
 	// DefaultMinFreeBytes is the default for Limits.MinFreeBytes.
 	DefaultMinFreeBytes = 64 << 20
 )
@@ -123,7 +123,7 @@ func (c Config) withDefaults() (Config, error) {
 		errs = append(errs, err)
 	}
 	if c.Limits.InFlightBytes == 0 {
-		c.Limits.InFlightBytes = maxNodeBytes
+		c.Limits.InFlightBytes = defaultInFlightBytes
 	}
 	if c.Limits.MinFreeBytes == 0 {
 		c.Limits.MinFreeBytes = DefaultMinFreeBytes

@@ -10,20 +10,20 @@ import (
 )
 
 // A node starts without a control quorum and serves the shards of which it is the only voter.
-func TestStartWithoutControlMajority(t *testing.T) {
+func TestStartWithoutControlQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
 		a := m.run("a", Network{})
 		m.run("b", m.join())
 		m.eventually("two nodes", time.Minute, func() error { return m.settled("a", "b") })
-		m.eventually("preferred owners", time.Minute, m.atHome)
+		m.eventually("preferred owners", time.Minute, m.checkPreferredOwners)
 		m.eventually("one voter per shard", time.Minute, func() error { return m.settled("a", "b") })
 		// With two nodes, a is the only control voter and b the only voter of its preferred shards.
-		var homes []placement.ShardID
+		var preferred []placement.ShardID
 		for shard := range placement.ShardID(m.shards) {
 			if a.Node.control.Table().Shards[shard].Wanted[0] == "b" {
-				homes = append(homes, shard)
+				preferred = append(preferred, shard)
 				if err := m.put(shard, "before"); err != nil {
 					t.Fatal(err)
 				}
@@ -37,7 +37,7 @@ func TestStartWithoutControlMajority(t *testing.T) {
 		if took := time.Since(start); took > 40*DefaultHeartbeatTimeout+time.Second {
 			t.Errorf("the start without the control group took %v", took)
 		}
-		for _, shard := range homes {
+		for _, shard := range preferred {
 			if err := m.put(shard, "after"); err != nil {
 				t.Errorf("shard %d: %v", shard, err)
 			}
@@ -45,7 +45,7 @@ func TestStartWithoutControlMajority(t *testing.T) {
 				t.Errorf("shard %d has %q, %v", shard, got, err)
 			}
 		}
-		if len(homes) == 0 {
+		if len(preferred) == 0 {
 			t.Error("b is the preferred owner of no shard, so nothing was tested")
 		}
 		m.run("a", m.join())
@@ -56,9 +56,9 @@ func TestStartWithoutControlMajority(t *testing.T) {
 // All nodes agree on the control group's configuration index, also after a restart.
 func TestControlConfiguration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		m.three()
+		m.formThree()
 		var index uint64
 		agree := func() error {
 			index = 0

@@ -22,7 +22,7 @@ import (
 // crashRun is a node on a crashable file system with one client for each shard.
 type crashRun struct {
 	cfg       Config
-	fs        *testdisk.Crashable
+	fs        *testdisk.CrashFS
 	histories []*batchlist.History
 	round     int
 }
@@ -33,7 +33,7 @@ type crashPoint struct {
 }
 
 func newCrashRun(seed int64, f fault.Set) *crashRun {
-	r := &crashRun{fs: testdisk.NewCrashable(vfs.NewCrashableMem(), seed)}
+	r := &crashRun{fs: testdisk.NewCrashFS(vfs.NewCrashableMem(), seed)}
 	r.cfg = testConfig(r.fs, control.NewMemoryStore())
 	r.cfg.snapshotEntries = 10 // so that a run takes many snapshots
 	r.cfg.faults = f
@@ -83,7 +83,7 @@ func (r *crashRun) client(n *testNode, shard placement.ShardID, batches int) {
 		}
 		slots <- struct{}{}
 		batch := fmt.Sprintf("%d/%d/%d/%s", r.round, shard, i, strings.Repeat("x", i%300))
-		note := r.histories[shard].Note(number, batch)
+		note := r.histories[shard].Record(number, batch)
 		n.Propose(shard, number, []byte(batch), func(err error) { note(err); <-slots })
 	}
 	for range cap(slots) {
@@ -93,10 +93,10 @@ func (r *crashRun) client(n *testNode, shard placement.ShardID, batches int) {
 
 // recoverFrom starts a node on a crash image, checks each shard against its client's history, and
 // returns a run that continues from there.
-func (r *crashRun) survive(t *testing.T, p testdisk.Crash, seed int64) (*crashRun, error) {
+func (r *crashRun) recoverFrom(t *testing.T, p testdisk.CrashImage, seed int64) (*crashRun, error) {
 	t.Helper()
 	point := p.Before.(crashPoint)
-	next := &crashRun{fs: testdisk.NewCrashable(p.Disk, seed), histories: point.histories, round: r.round, cfg: r.cfg}
+	next := &crashRun{fs: testdisk.NewCrashFS(p.Disk, seed), histories: point.histories, round: r.round, cfg: r.cfg}
 	next.cfg.FS, next.cfg.Control = next.fs, p.After.(*control.MemoryStore)
 	n, err := tryStart(t, next.cfg)
 	if err != nil {
@@ -121,19 +121,19 @@ func (r *crashRun) survive(t *testing.T, p testdisk.Crash, seed int64) (*crashRu
 }
 
 // Acknowledged proposals survive repeated power losses, exactly once and in order.
-func TestCrash(t *testing.T) {
+func TestPowerLoss(t *testing.T) {
 	points := 60
 	if testing.Short() {
 		points = 12
 	}
 	first := newCrashRun(1, fault.Set{})
 	first.load(t, 400, 2, points)
-	crashes := first.fs.Taken()
+	crashes := first.fs.Images()
 	if len(crashes) < points/4 { // how many syncs a run takes is up to the scheduler
 		t.Fatalf("%d crash points in the first run, want at least %d", len(crashes), points/4)
 	}
 	for i, p := range crashes {
-		next, err := first.survive(t, p, int64(i))
+		next, err := first.recoverFrom(t, p, int64(i))
 		if err != nil {
 			t.Errorf("crash point %d: %v", i, err)
 			continue
@@ -142,8 +142,8 @@ func TestCrash(t *testing.T) {
 			continue
 		}
 		next.load(t, 100, 10, 3)
-		for j, p := range next.fs.Taken() {
-			if _, err := next.survive(t, p, int64(100*i+j)); err != nil {
+		for j, p := range next.fs.Images() {
+			if _, err := next.recoverFrom(t, p, int64(100*i+j)); err != nil {
 				t.Errorf("crash point %d, then %d: %v", i, j, err)
 			}
 		}
@@ -151,23 +151,23 @@ func TestCrash(t *testing.T) {
 }
 
 // Power fails at every sync of the first start.
-func TestCrashWhileForming(t *testing.T) {
+func TestPowerLossDuringBootstrap(t *testing.T) {
 	first := newCrashRun(3, fault.Set{})
 	first.load(t, 1, 1, 1000)
-	crashes := first.fs.Taken()
+	crashes := first.fs.Images()
 	if len(crashes) < 20 {
 		t.Fatalf("%d crash points in the first start, want at least 20", len(crashes))
 	}
 	for i, p := range crashes {
-		if _, err := first.survive(t, p, int64(i)); err != nil {
+		if _, err := first.recoverFrom(t, p, int64(i)); err != nil {
 			t.Errorf("crash point %d: %v", i, err)
 		}
 	}
 }
 
 // The checks of TestPowerLoss must detect injected durability bugs.
-func TestCrashCatches(t *testing.T) {
-	NeedsFaults(t)
+func TestPowerLossCatchesBugs(t *testing.T) {
+	requireFaults(t)
 	if testing.Short() {
 		t.Skip("takes long")
 	}
@@ -186,8 +186,8 @@ func TestCrashCatches(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			run := newCrashRun(2, tt.faults)
 			run.load(t, 400, 1, 300)
-			for i, p := range run.fs.Taken() {
-				_, err := run.survive(t, p, int64(i))
+			for i, p := range run.fs.Images() {
+				_, err := run.recoverFrom(t, p, int64(i))
 				if err == nil {
 					continue
 				}

@@ -19,7 +19,7 @@ import (
 )
 
 // Both the entry and the byte threshold trigger compaction, and a restart loses nothing.
-func TestSnapshotsCutTheLog(t *testing.T) {
+func TestSnapshotsCompactLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig(vfs.NewMem(), control.NewMemoryStore())
 		cfg.snapshotEntries = 50
@@ -70,7 +70,7 @@ func TestSnapshotsCutTheLog(t *testing.T) {
 }
 
 // Startup detects a missing log, and a missing state once the log has been compacted.
-func TestStateLost(t *testing.T) {
+func TestStartDetectsDataLoss(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		lose string

@@ -23,10 +23,10 @@ import (
 const holdEnv = "HOLDFAST_TEST_HOLD_DIRECTORY"
 
 // TestHelperHoldDirectory is the child process of TestDirectoryLock.
-func TestHoldDirectory(t *testing.T) {
+func TestHelperHoldDirectory(t *testing.T) {
 	path := os.Getenv(holdEnv)
 	if path == "" {
-		t.Skip("runs only as the second process of TestSecondProcess")
+		t.Skip("runs only as the second process of TestDirectoryLock")
 	}
 	d, err := datadir.Open(vfs.Default, path, "a", "")
 	if err != nil {
@@ -39,9 +39,9 @@ func TestHoldDirectory(t *testing.T) {
 	}
 }
 
-func TestSecondProcess(t *testing.T) {
+func TestDirectoryLock(t *testing.T) {
 	path := t.TempDir() + "/data"
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHoldDirectory$")
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHelperHoldDirectory$")
 	cmd.Env = append(os.Environ(), holdEnv+"="+path)
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
@@ -100,7 +100,7 @@ func tree(t *testing.T, dir string) map[string]string {
 }
 
 // Open rejects an unusable directory with a clear error and leaves its files unchanged.
-func TestDirectoryRefused(t *testing.T) {
+func TestInvalidDirectory(t *testing.T) {
 	const id = `"name":"a","directory_id":"0011223344556677"`
 	for _, tt := range []struct {
 		name  string
@@ -177,7 +177,7 @@ func TestDamagedFiles(t *testing.T) {
 		}
 		return os.WriteFile(path, data, 0o600)
 	}
-	for name, spoil := range map[string]func(path string, data []byte) error{
+	for name, damage := range map[string]func(path string, data []byte) error{
 		"flip":     flip,
 		"truncate": func(path string, data []byte) error { return os.Truncate(path, int64(len(data)/2)) },
 		"remove":   func(path string, _ []byte) error { return os.Remove(path) },
@@ -198,7 +198,7 @@ func TestDamagedFiles(t *testing.T) {
 				if data == "directory" || len(data) == 0 || strings.HasPrefix(path, filepath.Join(dir, datadir.StateDir)) {
 					continue
 				}
-				if err := spoil(path, []byte(data)); err != nil {
+				if err := damage(path, []byte(data)); err != nil {
 					t.Fatal(err)
 				}
 				refused[path] = startDamaged(t, cfg, path)
@@ -251,7 +251,7 @@ func restoreTree(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-func TestConfigMistakes(t *testing.T) {
+func TestInvalidConfig(t *testing.T) {
 	_, err := Open(context.Background(), Config{Name: "a/b", New: NewCluster{Shards: 3, HeartbeatTimeout: 1}})
 	for _, part := range []string{"data directory", "a/b", "shards 3", "heartbeat"} {
 		if err == nil || !strings.Contains(err.Error(), part) {

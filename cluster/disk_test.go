@@ -25,7 +25,7 @@ import (
 // Below the reserve, writes are rejected and reads continue. Writes resume when space is freed.
 func TestDiskFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fs := testdisk.NewFaulty()
+		fs := testdisk.NewFaultyFS()
 		cfg := testConfig(fs, control.NewMemoryStore())
 		cfg.Limits.MinFreeBytes = 10 << 20
 		var mu sync.Mutex
@@ -90,16 +90,16 @@ const failEnv = "HOLDFAST_TEST_FAIL_DISK"
 const fatalExit = 7
 
 // TestHelperFailingDisk is the child process of TestFailedSyncIsFatal.
-func TestFailingDisk(t *testing.T) {
+func TestHelperFailingDisk(t *testing.T) {
 	dir, number, ok := strings.Cut(os.Getenv(failEnv), ",")
 	if !ok {
-		t.Skip("runs only as the second process of TestFailedSyncEndsTheProcess")
+		t.Skip("runs only as the second process of TestFailedSyncIsFatal")
 	}
 	cause, err := strconv.Atoi(number)
 	if err != nil {
 		t.Fatal(err)
 	}
-	fs := testdisk.NewFaulty()
+	fs := testdisk.NewFaultyFS()
 	fs.FS = vfs.Default
 	n := startNode(t, Config{Dir: dir, Name: "a", New: NewCluster{Shards: 2}, FS: fs, Fatal: func(err error) {
 		fmt.Fprintln(os.Stdout, "fatal", err)
@@ -115,11 +115,11 @@ func TestFailingDisk(t *testing.T) {
 }
 
 // A failed log write calls Fatal and is not acknowledged. Earlier writes survive the restart.
-func TestFailedSyncEndsTheProcess(t *testing.T) {
+func TestFailedSyncIsFatal(t *testing.T) {
 	for _, cause := range []syscall.Errno{syscall.ENOSPC, syscall.EIO} {
 		t.Run(cause.Error(), func(t *testing.T) {
 			dir := t.TempDir() + "/data"
-			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestFailingDisk$")
+			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHelperFailingDisk$")
 			cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s,%d", failEnv, dir, int(cause)))
 			out, err := cmd.CombinedOutput()
 			var exit *exec.ExitError
@@ -143,7 +143,7 @@ func TestFailedSyncEndsTheProcess(t *testing.T) {
 }
 
 func TestDiskTooSmall(t *testing.T) {
-	fs := testdisk.NewFaulty()
+	fs := testdisk.NewFaultyFS()
 	open := func(size, free uint64) error {
 		fs.Size.Store(size)
 		fs.Free.Store(free)

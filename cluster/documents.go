@@ -10,7 +10,7 @@ import (
 )
 
 // Metadata is a small named value that the control group replicates to all nodes.
-type Document = table.Document
+type Document = table.Metadata
 
 // ErrMetadataConflict means that the entry's revision is not the one the writer expected.
 var ErrDocumentChanged = errors.New("cluster: metadata was modified concurrently")
@@ -22,7 +22,7 @@ var ErrDocumentRefused = errors.New("cluster: metadata write rejected")
 // at the next change. The copy may be slightly stale, but does not go back across a restart. The
 // caller must not modify it.
 func (n *Node) Documents() (documents map[string]Document, changed <-chan struct{}) {
-	all, changed := n.control.Documents()
+	all, changed := n.control.Metadata()
 	return all.ByName, changed
 }
 
@@ -33,15 +33,15 @@ func (n *Node) Documents() (documents map[string]Document, changed <-chan struct
 // control leader responds within 10 s, the error wraps the context error and the outcome is
 // unknown; the call is idempotent and can be retried.
 func (n *Node) WriteDocument(ctx context.Context, name string, revision uint64, body []byte) error {
-	q := table.Write{Name: name, Revision: revision, Body: body}
-	answer, err := n.atLeader(ctx, peerRequest{Write: &q}, func() control.Answer { return n.control.Write(q) })
+	req := table.WriteMetadata{Name: name, Revision: revision, Body: body}
+	resp, err := n.callLeader(ctx, peerRequest{Write: &req}, func() control.Response { return n.control.WriteMetadata(req) })
 	switch {
 	case err != nil:
 		return fmt.Errorf("cluster: write metadata %q: %w", name, err)
-	case answer.Conflict:
+	case resp.Conflict:
 		return fmt.Errorf("%w: %s", ErrDocumentChanged, name)
-	case answer.Refused != "":
-		return fmt.Errorf("%w: %s", ErrDocumentRefused, answer.Refused)
+	case resp.Rejected != "":
+		return fmt.Errorf("%w: %s", ErrDocumentRefused, resp.Rejected)
 	}
 	return nil
 }

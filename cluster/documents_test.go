@@ -12,7 +12,7 @@ import (
 )
 
 // checkMetadata checks the value of an entry on all nodes.
-func (m *mesh) says(name, want string) error {
+func (m *testCluster) checkMetadata(name, want string) error {
 	for _, n := range m.up() {
 		documents, _ := n.Documents()
 		if got := string(documents[name].Body); got != want {
@@ -22,11 +22,11 @@ func (m *mesh) says(name, want string) error {
 	return nil
 }
 
-func TestDocumentsReachAllNodes(t *testing.T) {
+func TestMetadataReplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		m.three()
+		m.formThree()
 		_, changed := m.nodes["c"].Documents()
 		for i, n := range m.up() { // leader and followers
 			if err := n.WriteDocument(t.Context(), fmt.Sprint("d", i), 0, []byte("one")); err != nil {
@@ -34,7 +34,7 @@ func TestDocumentsReachAllNodes(t *testing.T) {
 			}
 		}
 		<-changed
-		m.eventually("all know it", time.Minute, func() error { return m.says("d0", "one") })
+		m.eventually("all know it", time.Minute, func() error { return m.checkMetadata("d0", "one") })
 		a := m.nodes["a"]
 		if err := a.WriteDocument(t.Context(), "d0", 0, []byte("two")); !errors.Is(err, ErrDocumentChanged) {
 			t.Errorf("write with a stale revision: %v, want ErrMetadataConflict", err)
@@ -43,25 +43,25 @@ func TestDocumentsReachAllNodes(t *testing.T) {
 		if err := a.WriteDocument(t.Context(), "d0", documents["d0"].Revision, []byte("two")); err != nil {
 			t.Error(err)
 		}
-		m.eventually("all know the change", time.Minute, func() error { return m.says("d0", "two") })
+		m.eventually("all know the change", time.Minute, func() error { return m.checkMetadata("d0", "two") })
 
 		// A node that restarts without a quorum uses its saved metadata.
 		for _, name := range []string{"a", "b", "c"} {
 			m.nodes[name].halt()
 		}
 		m.run("b", m.join())
-		if err := m.says("d0", "two"); err != nil {
+		if err := m.checkMetadata("d0", "two"); err != nil {
 			t.Errorf("after a start alone: %v", err)
 		}
 	})
 }
 
-func TestDocumentsWaitForTheFeatureLevel(t *testing.T) {
+func TestMetadataRequiresFeatureLevel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		m.level = table.DocumentLevel - 1
-		m.three()
+		m.level = table.MetadataLevel - 1
+		m.formThree()
 		err := m.nodes["a"].WriteDocument(t.Context(), "d", 0, []byte("one"))
 		if err == nil || !strings.Contains(err.Error(), "upgrade all nodes first") {
 			t.Errorf("write while nodes may be old: %v, want a refusal", err)

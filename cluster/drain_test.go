@@ -16,11 +16,11 @@ import (
 
 // A drained node gets no shard, neither from an owner that is unaware of the drain nor after it has
 // left gossip.
-func TestDrainedNodeGetsNothingBack(t *testing.T) {
+func TestDrainedNodeDeclinesOwnership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		m.three()
+		m.formThree()
 		time.Sleep(time.Second)
 		n := m.nodes["b"]
 		if err := n.Drain(t.Context()); err != nil {
@@ -32,7 +32,7 @@ func TestDrainedNodeGetsNothingBack(t *testing.T) {
 				if _, err := owner.Ownership(shard); err != nil {
 					continue
 				}
-				if err := owner.replicas.of(shard).HandOver(t.Context(), "b"); err == nil {
+				if err := owner.replicas.get(shard).HandOver(t.Context(), "b"); err == nil {
 					t.Errorf("%s could hand shard %d over to b, which drains", other, shard)
 				}
 			}
@@ -62,10 +62,10 @@ func TestDrainedNodeGetsNothingBack(t *testing.T) {
 // A rolling restart with drains causes no failed writes and no unknown outcomes.
 func TestDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		m.three()
-		load := m.traffic(m.up()...)
+		m.formThree()
+		load := m.startLoad(m.up()...)
 		time.Sleep(time.Second)
 		for _, name := range []string{"a", "b", "c"} {
 			n := m.nodes[name]
@@ -85,16 +85,16 @@ func TestDrain(t *testing.T) {
 			load.add(n)
 			m.eventually(name+" is back", time.Minute, func() error { return m.settled("a", "b", "c") })
 		}
-		load.end(false)
+		load.stopAndCheck(false)
 	})
 }
 
 // The control leader transfers leadership to a reachable voter, not to one that was just isolated.
-func TestDrainWhileAVoterIsAway(t *testing.T) {
+func TestDrainWithUnreachableVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		m.three()
+		m.formThree()
 		time.Sleep(time.Second)
 		leader, _ := m.nodes["a"].Node.control.Leader()
 		for _, server := range m.nodes[leader].Node.control.Table().Configuration.Servers {
@@ -117,13 +117,13 @@ func TestDrainWhileAVoterIsAway(t *testing.T) {
 }
 
 // Nodes that drain at the same time do not wait for each other or for a stopped node.
-func TestDrainOfAll(t *testing.T) {
+func TestDrainAllNodes(t *testing.T) {
 	for _, gone := range []string{"", "c"} {
 		t.Run("gone: "+gone, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m := newMesh(t)
+				m := newTestCluster(t)
 				defer m.close()
-				m.three()
+				m.formThree()
 				if gone != "" {
 					m.nodes[gone].halt()
 				}

@@ -18,21 +18,21 @@ func (n *Node) openControl(ctx context.Context) error {
 		var err error
 		n.peers, err = openPeers(peersConfig{
 			network: n.cfg.Network, dir: n.dir, start: n.start, hints: n.owners.hints, timeout: timeout, clock: n.cfg.Clock,
-			changed: n.membersChanged, silent: n.silent, calls: n.calls, events: &n.cfg.Events,
+			changed: n.onMembersChanged, stalled: n.isStalled, rpc: n.rpc, events: &n.cfg.Events,
 			log: n.cfg.Log, faults: n.cfg.faults,
 		})
 		if err != nil {
 			return err
 		}
 	}
-	founds := n.cfg.Network.alone() && n.dir.Identity().Joining == ""
-	if n.dir.Identity().ClusterID == "" && !founds {
-		a, err := n.find(ctx)
+	bootstraps := n.cfg.Network.formsAlone() && n.dir.Identity().Joining == ""
+	if n.dir.Identity().ClusterID == "" && !bootstraps {
+		a, err := n.bootstrap(ctx)
 		if err != nil {
 			return err
 		}
-		founds = a.form
-		if !founds {
+		bootstraps = a.form
+		if !bootstraps {
 			timeout = time.Duration(a.heartbeatMS) * time.Millisecond
 			if err := n.peers.setTimeout(timeout); err != nil {
 				return err
@@ -44,40 +44,40 @@ func (n *Node) openControl(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	watched, stop := n.peers.watchKnown(ctx)
+	watched, stop := n.peers.watchMembership(ctx)
 	cfg := control.Config{
-		Dir: n.dir, FS: n.cfg.FS, Store: n.cfg.Control, Me: me, Transport: transport, Timeout: timeout, Founds: founds,
-		Shards: n.cfg.New.Shards, FeatureLevel: n.cfg.FeatureLevel, Changed: n.tableChanged,
+		Dir: n.dir, FS: n.cfg.FS, Store: n.cfg.Control, Me: me, Transport: transport, Timeout: timeout, Bootstrap: bootstraps,
+		Shards: n.cfg.New.Shards, FeatureLevel: n.cfg.FeatureLevel, Changed: n.onTableChanged,
 		Log: n.cfg.Log, Fatal: n.cfg.Fatal,
 	}
 	if n.peers != nil {
 		cfg.Zone = n.cfg.Network.Zone
-		cfg.Met = n.peers.met
-		cfg.Missing = n.peers.missing
+		cfg.HasLivePeer = n.peers.hasLivePeer
+		cfg.DescribeWait = n.peers.describeWait
 	}
 	n.control, err = control.Open(watched, cfg)
 	if unknown := stop(); err != nil && unknown != nil {
 		return unknown
 	}
 	if err == nil && n.peers == nil {
-		err = n.control.RaiseAlone(n.Name(), n.cfg.FeatureLevel)
+		err = n.control.RaiseLevelStandalone(n.Name(), n.cfg.FeatureLevel)
 	}
 	return err
 }
 
 // bootstrap waits until the node may form a cluster or is accepted by one. It records an acceptance
 // in the data directory.
-func (n *Node) find(ctx context.Context) (admission, error) {
-	p, err := openPromises(n.dir, n.cfg.faults)
+func (n *Node) bootstrap(ctx context.Context) (bootstrapResult, error) {
+	p, err := openPromiseStore(n.dir, n.cfg.faults)
 	if err != nil {
-		return admission{}, err
+		return bootstrapResult{}, err
 	}
 	b := &bootstrapper{
-		dir: n.dir, network: n.cfg.Network, promises: p, all: n.peers.members.All, call: n.peers.call,
-		wake: make(chan struct{}, 1), level: n.cfg.FeatureLevel, trouble: n.peers.seeds.Why, namesake: n.peers.members.Namesake,
-		answers: n.peers.answers, log: n.cfg.Log,
+		dir: n.dir, network: n.cfg.Network, promises: p, members: n.peers.members.All, call: n.peers.call,
+		wake: make(chan struct{}, 1), level: n.cfg.FeatureLevel, joinError: n.peers.seeds.LastError, nameConflict: n.peers.members.NameConflict,
+		ping: n.peers.ping, log: n.cfg.Log,
 	}
-	n.calls.bootstrap.Store(b)
+	n.rpc.bootstrap.Store(b)
 	a, err := b.run(ctx)
 	if err != nil || a.form {
 		return a, err
@@ -86,9 +86,9 @@ func (n *Node) find(ctx context.Context) (admission, error) {
 }
 
 // announceCluster deletes the fulfilled promise and gossips the cluster ID, which must be durable.
-func (n *Node) introduce() error {
-	if b := n.calls.bootstrap.Load(); b != nil {
-		if err := b.promises.keep(); err != nil {
+func (n *Node) announceCluster() error {
+	if b := n.rpc.bootstrap.Load(); b != nil {
+		if err := b.promises.remove(); err != nil {
 			return err
 		}
 	}
@@ -99,19 +99,19 @@ func (n *Node) introduce() error {
 	return nil
 }
 
-func (n *Node) membersChanged() {
-	if b := n.calls.bootstrap.Load(); b != nil {
-		b.changed()
+func (n *Node) onMembersChanged() {
+	if b := n.rpc.bootstrap.Load(); b != nil {
+		b.notify()
 	}
-	if d := n.duties.Load(); d != nil {
-		d.steward.Wake()
+	if d := n.controllers.Load(); d != nil {
+		d.rebalancer.Wake()
 	}
-	n.owners.news.tellAll()
+	n.owners.notifier.notifyAll()
 }
 
-func (n *Node) tableChanged() {
-	if d := n.duties.Load(); d != nil {
-		d.hosting.changed()
-		d.steward.Wake()
+func (n *Node) onTableChanged() {
+	if d := n.controllers.Load(); d != nil {
+		d.replicas.notify()
+		d.rebalancer.Wake()
 	}
 }

@@ -14,12 +14,12 @@ import (
 )
 
 // eventCounter counts the events of all nodes.
-type eventCount struct {
+type eventCounter struct {
 	mu    sync.Mutex
 	times map[string]int
 }
 
-func (c *eventCount) add(format string, args ...any) {
+func (c *eventCounter) add(format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.times == nil {
@@ -29,7 +29,7 @@ func (c *eventCount) add(format string, args ...any) {
 }
 
 // reset returns and clears the counts.
-func (c *eventCount) take() map[string]int {
+func (c *eventCounter) reset() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	times := c.times
@@ -37,7 +37,7 @@ func (c *eventCount) take() map[string]int {
 	return times
 }
 
-func (c *eventCount) events() Events {
+func (c *eventCounter) events() Events {
 	outcome := func(err error) string {
 		if err != nil {
 			return "failed"
@@ -67,9 +67,9 @@ func (c *eventCount) events() Events {
 }
 
 // A rebalance reports its snapshots, its steps and the cause of each ownership change.
-func TestEventsOfMoves(t *testing.T) {
+func TestRebalanceEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, count := newMesh(t), &eventCount{}
+		m, count := newTestCluster(t), &eventCounter{}
 		m.snapshotEntries, m.events = 100, count.events()
 		defer m.close()
 		a := m.run("a", Network{})
@@ -80,14 +80,14 @@ func TestEventsOfMoves(t *testing.T) {
 				}
 			}
 		}
-		if got := count.take()["begun"]; got != m.shards {
+		if got := count.reset()["begun"]; got != m.shards {
 			t.Errorf("%d ownerships of one node, want %d", got, m.shards)
 		}
 		m.run("b", m.join())
 		m.run("c", m.join())
 		m.eventually("three nodes", time.Minute, func() error { return m.settled("a", "b", "c") })
 		time.Sleep(10 * time.Second)
-		got := count.take()
+		got := count.reset()
 		for what, want := range map[string]int{
 			"sent true ok": 2 * m.shards, "installed true ok": 2 * m.shards,
 			"step add_nonvoter ok": 2 * m.shards, "step promote ok": 2 * m.shards,
@@ -103,7 +103,7 @@ func TestEventsOfMoves(t *testing.T) {
 		if err := m.nodes["b"].Drain(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := count.take(); got["ended handed_over"] == 0 || got["ended handed_over"] != got["over"] {
+		if got := count.reset(); got["ended handed_over"] == 0 || got["ended handed_over"] != got["over"] {
 			t.Errorf("a drain: %v, want nothing but ownerships handed over", got)
 		}
 		for _, other := range []string{"b", "c"} {
@@ -111,22 +111,22 @@ func TestEventsOfMoves(t *testing.T) {
 			m.links.Cut(other, "a", true)
 		}
 		time.Sleep(10 * time.Second)
-		if got := count.take(); got["ended leadership_lost"] == 0 || got["ended leadership_lost"] != got["over"] {
+		if got := count.reset(); got["ended leadership_lost"] == 0 || got["ended leadership_lost"] != got["over"] {
 			t.Errorf("a node that is cut off: %v, want leaderships lost", got)
 		}
 		a.halt()
 		m.nodes["b"].halt()
 		m.nodes["c"].halt()
-		if got := count.take(); got["over"] != got["ended closed"]+got["ended leadership_lost"] {
+		if got := count.reset(); got["over"] != got["ended closed"]+got["ended leadership_lost"] {
 			t.Errorf("the end: %v, want a cause of each", got)
 		}
 	})
 }
 
 // Owners report under-replicated shards, and the control leader reports ownerless ones.
-func TestStatusOfReplication(t *testing.T) {
+func TestReplicationStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		m.shards = 8
 		defer m.close()
 		a := m.run("a", Network{})
@@ -135,7 +135,7 @@ func TestStatusOfReplication(t *testing.T) {
 			m.run(name, m.join())
 		}
 		m.eventually("five nodes", 2*time.Minute, func() error { return m.settled(names...) })
-		m.eventually("homes", time.Minute, func() error { return m.reduced(0) })
+		m.eventually("homes", time.Minute, func() error { return m.checkUnderReplicated(0) })
 
 		table := a.Node.control.Table()
 		gone := table.Shards[0].Wanted[:2] // a majority of at least one shard
@@ -143,15 +143,15 @@ func TestStatusOfReplication(t *testing.T) {
 		for _, shard := range table.Shards {
 			hit := 0
 			for _, name := range gone {
-				hit += truth(slices.Contains(shard.Wanted, name))
+				hit += btoi(slices.Contains(shard.Wanted, name))
 			}
-			lost += truth(hit == 2)
-			reduced += truth(hit == 1)
+			lost += btoi(hit == 2)
+			reduced += btoi(hit == 1)
 		}
 		for _, name := range gone {
 			m.nodes[name].halt()
 		}
-		m.eventually("shards are reduced", time.Minute, func() error { return m.reduced(reduced) })
+		m.eventually("shards are reduced", time.Minute, func() error { return m.checkUnderReplicated(reduced) })
 		m.eventually("shards have no owner", time.Minute, func() error {
 			var told []string
 			for _, n := range m.up() {
@@ -172,14 +172,14 @@ func TestStatusOfReplication(t *testing.T) {
 }
 
 // checkUnderReplicated checks that want shards lack a healthy replica and that none lags.
-func (m *mesh) reduced(want int) error {
+func (m *testCluster) checkUnderReplicated(want int) error {
 	got := 0
 	for _, n := range m.up() {
 		for _, s := range n.Status().Shards {
 			if s.Ownership == 0 && s.Wanted+s.Healthy > 0 || s.Lag > 0 {
 				return fmt.Errorf("%s: %+v", n.name, s)
 			}
-			got += truth(s.Healthy < s.Wanted)
+			got += btoi(s.Healthy < s.Wanted)
 		}
 	}
 	if got != want {

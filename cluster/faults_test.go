@@ -7,7 +7,7 @@ import (
 )
 
 // requireFaults skips the test unless bug injection is compiled in.
-func NeedsFaults(t *testing.T) {
+func requireFaults(t *testing.T) {
 	t.Helper()
 	if !fault.Enabled {
 		t.Skip("injected bugs need -tags=faults")

@@ -12,13 +12,13 @@ import (
 )
 
 // Three new nodes form one cluster with three replicas of every group.
-func TestFormThree(t *testing.T) {
+func TestBootstrapThreeNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		a := m.begin("a", Network{BootstrapExpect: 3})
+		a := m.startAsync("a", Network{BootstrapExpect: 3})
 		for _, name := range []string{"b", "c"} {
-			m.begin(name, Network{BootstrapExpect: 3, Join: []string{a.address()}})
+			m.startAsync(name, Network{BootstrapExpect: 3, Join: []string{a.address()}})
 		}
 		for _, name := range []string{"a", "b", "c"} {
 			if err := m.nodes[name].wait(); err != nil {
@@ -40,11 +40,11 @@ func TestFormThree(t *testing.T) {
 }
 
 // A node with only Join waits indefinitely for a cluster to appear at that address.
-func TestJoinNeverForms(t *testing.T) {
+func TestJoinOnlyNodeNeverBootstraps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		b := m.begin("b", Network{Join: []string{"10.0.0.2:7946"}})
+		b := m.startAsync("b", Network{Join: []string{"10.0.0.2:7946"}})
 		time.Sleep(time.Hour)
 		select {
 		case err := <-b.opened:
@@ -68,12 +68,12 @@ func TestJoinNeverForms(t *testing.T) {
 // Rolling and full restarts keep the cluster ID and all acknowledged writes.
 func TestRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		a := m.begin("a", Network{BootstrapExpect: 3})
+		a := m.startAsync("a", Network{BootstrapExpect: 3})
 		seeds := []string{a.address(), "10.0.0.2:7946", "10.0.0.3:7946"}
 		for _, name := range []string{"b", "c"} {
-			m.begin(name, Network{BootstrapExpect: 3, Join: seeds})
+			m.startAsync(name, Network{BootstrapExpect: 3, Join: seeds})
 		}
 		for _, n := range m.nodes {
 			if err := n.wait(); err != nil {
@@ -82,7 +82,7 @@ func TestRestarts(t *testing.T) {
 		}
 		m.eventually("three replicas of all", time.Minute, func() error { return m.settled("a", "b", "c") })
 		id := a.ClusterID()
-		load := m.traffic(m.up()...)
+		load := m.startLoad(m.up()...)
 		time.Sleep(time.Second)
 		for _, name := range []string{"b", "a", "c"} {
 			n := m.nodes[name]
@@ -100,7 +100,7 @@ func TestRestarts(t *testing.T) {
 			}
 			m.eventually(name+" is back", time.Minute, func() error { return m.settled("a", "b", "c") })
 		}
-		load.end(true)
+		load.stopAndCheck(true)
 
 		for _, n := range m.nodes { // all at once
 			n.halt()
@@ -108,7 +108,7 @@ func TestRestarts(t *testing.T) {
 		time.Sleep(time.Minute)
 		network := Network{BootstrapExpect: 3}
 		for _, name := range []string{"a", "b", "c"} {
-			n := m.begin(name, network)
+			n := m.startAsync(name, network)
 			network.Join = append(network.Join, n.address())
 		}
 		for _, n := range m.nodes {
@@ -126,11 +126,11 @@ func TestRestarts(t *testing.T) {
 }
 
 // Five nodes that expect three form a single cluster despite random start times and partitions.
-func TestFormRaces(t *testing.T) {
-	for seed := range Fewer(20) {
+func TestBootstrapRaces(t *testing.T) {
+	for seed := range seedCount(20) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 1))
-			m := newMesh(t)
+			m := newTestCluster(t)
 			m.shards = 1
 			defer m.close()
 			names := []string{"a", "b", "c", "d", "e"}
@@ -140,13 +140,13 @@ func TestFormRaces(t *testing.T) {
 				join = append(join, fmt.Sprintf("10.0.0.%d:7946", i+1))
 			}
 			for _, name := range names {
-				m.begin(name, Network{BootstrapExpect: 3, Join: join})
+				m.startAsync(name, Network{BootstrapExpect: 3, Join: join})
 				time.Sleep(time.Duration(random.IntN(400)) * time.Millisecond)
 				one, other := m.nodes[names[0]], m.nodes[name]
 				if random.IntN(2) == 0 {
-					m.gossip.Cut(one.end, other.end, true)
+					m.gossip.Cut(one.endpoint, other.endpoint, true)
 					time.Sleep(time.Duration(random.IntN(400)) * time.Millisecond)
-					m.gossip.Cut(one.end, other.end, false)
+					m.gossip.Cut(one.endpoint, other.endpoint, false)
 				}
 				if random.IntN(3) == 0 {
 					m.links.Cut(names[0], name, true)
@@ -169,44 +169,44 @@ func TestFormRaces(t *testing.T) {
 	}
 }
 
-func TestFormTwoCandidates(t *testing.T) {
+func TestBootstrapTwoCandidates(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long")
 	}
-	if ids := formTwice(t, fault.Set{}); len(ids) != 1 {
+	if ids := raceCandidates(t, fault.Set{}); len(ids) != 1 {
 		t.Errorf("%d clusters formed, want 1", len(ids))
 	}
 }
 
 // If a node may promise more than once, two clusters form.
-func TestFormTwoCandidatesCatches(t *testing.T) {
-	NeedsFaults(t)
+func TestBootstrapCatchesDoublePromise(t *testing.T) {
+	requireFaults(t)
 	if testing.Short() {
 		t.Skip("takes long")
 	}
-	if ids := formTwice(t, fault.Of(fault.PromiseAll)); len(ids) != 2 {
+	if ids := raceCandidates(t, fault.Of(fault.PromiseAll)); len(ids) != 2 {
 		t.Errorf("%d clusters formed with the injected bug, want 2", len(ids))
 	}
 }
 
 // raceCandidates starts candidate a while candidate b is collecting promises, and returns the IDs
 // of the resulting clusters.
-func formTwice(t *testing.T, f fault.Set) map[string]bool {
+func raceCandidates(t *testing.T, f fault.Set) map[string]bool {
 	t.Helper()
 	ids := make(map[string]bool)
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		m.faults = f
 		m.shards = 1
 		defer m.close()
 		join := []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946"}
-		m.begin("c", Network{BootstrapExpect: 3})
-		m.begin("d", Network{BootstrapExpect: 3, Join: join[:1]})
+		m.startAsync("c", Network{BootstrapExpect: 3})
+		m.startAsync("d", Network{BootstrapExpect: 3, Join: join[:1]})
 		time.Sleep(time.Second)
 		m.links.SetDelay(func(string, string) time.Duration { return 500 * time.Millisecond })
-		m.begin("b", Network{BootstrapExpect: 3, Join: join[:2]})
+		m.startAsync("b", Network{BootstrapExpect: 3, Join: join[:2]})
 		time.Sleep(300 * time.Millisecond)
-		m.begin("a", Network{BootstrapExpect: 3, Join: join})
+		m.startAsync("a", Network{BootstrapExpect: 3, Join: join})
 		time.Sleep(5 * time.Second)
 		m.links.SetDelay(func(string, string) time.Duration { return time.Millisecond })
 		time.Sleep(5 * time.Minute)
@@ -228,7 +228,7 @@ func formTwice(t *testing.T, f fault.Set) map[string]bool {
 // TestTwoClustersDoNotMix points a node of one cluster at another cluster.
 func TestTwoClustersDoNotMix(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
 		a, x := m.run("a", Network{}), m.run("x", Network{})
 		b := m.run("b", Network{Join: []string{a.address()}})
@@ -239,12 +239,12 @@ func TestTwoClustersDoNotMix(t *testing.T) {
 		b.halt()
 		m.run("b", Network{Join: []string{x.address(), a.address()}})
 		time.Sleep(time.Minute)
-		for _, pair := range [][2]*meshNode{{a, x}, {b, x}, {x, a}, {y, b}} {
+		for _, pair := range [][2]*clusterNode{{a, x}, {b, x}, {x, a}, {y, b}} {
 			table := pair[0].Node.control.Table()
 			if _, ok := table.Nodes[pair[1].name]; ok {
 				t.Errorf("the cluster of %s has %s", pair[0].name, pair[1].name)
 			}
-			if pair[0].Node.peers.members.Living(pair[1].dir.ID()) {
+			if pair[0].Node.peers.members.IsAlive(pair[1].dir.ID()) {
 				t.Errorf("%s sees %s of the other cluster", pair[0].name, pair[1].name)
 			}
 		}

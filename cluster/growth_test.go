@@ -13,12 +13,12 @@ import (
 // removed nodes.
 func TestGrowAndShrink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		m.shards = 8
 		defer m.close()
 		a := m.run("a", Network{})
 		seed := Network{Join: []string{a.address()}}
-		load := m.traffic(a)
+		load := m.startLoad(a)
 		time.Sleep(time.Second)
 
 		for _, name := range []string{"b", "c"} {
@@ -36,12 +36,12 @@ func TestGrowAndShrink(t *testing.T) {
 				t.Fatalf("Decommission(%s): %v", name, err)
 			}
 		}
-		m.eventually("three nodes again", 2*time.Minute, func() error { return m.holds("b", "c", "e") })
+		m.eventually("three nodes again", 2*time.Minute, func() error { return m.shardsSettled("b", "c", "e") })
 		for _, name := range []string{"a", "d"} {
 			load.remove(m.nodes[name])
 		}
 		time.Sleep(5 * time.Second)
-		load.end(false)
+		load.stopAndCheck(false)
 		for _, name := range []string{"a", "d"} {
 			m.nodes[name].halt()
 		}
@@ -54,8 +54,8 @@ func TestGrowAndShrink(t *testing.T) {
 
 // The checks of TestGrowAndShrink must detect replicas that are deleted before they leave their
 // group. The moves vary, so a single run may miss the bug.
-func TestMoveCatches(t *testing.T) {
-	NeedsFaults(t)
+func TestRebalanceCatchesEarlyDrop(t *testing.T) {
+	requireFaults(t)
 	if testing.Short() {
 		t.Skip("takes long")
 	}
@@ -71,7 +71,7 @@ func TestMoveCatches(t *testing.T) {
 func dropAtOnce(t *testing.T) (harm bool) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		m.faults = fault.Of(fault.DropAtOnce)
 		defer m.close()
 		m.run("a", Network{})
@@ -79,7 +79,7 @@ func dropAtOnce(t *testing.T) (harm bool) {
 			m.run(name, m.join())
 		}
 		time.Sleep(2 * time.Minute)
-		harm = m.holds("a", "b", "c", "d", "e") != nil
+		harm = m.shardsSettled("a", "b", "c", "d", "e") != nil
 	})
 	return harm
 }

@@ -16,7 +16,7 @@ import (
 // testDir is the data directory on memory file systems.
 const testDir = "/data/node"
 
-const startWait = 60 * time.Second
+const startTimeout = 60 * time.Second
 
 // testNode is a Node with a batchlist state machine.
 type testNode struct {
@@ -42,7 +42,7 @@ func startNode(tb testing.TB, cfg Config) *testNode {
 // tryStart is like startNode but returns the error.
 func tryStart(tb testing.TB, cfg Config) (*testNode, error) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), startWait)
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	node, err := Open(ctx, cfg)
 	if err != nil {
@@ -75,7 +75,7 @@ func (n *testNode) write(shard placement.ShardID, batch string) error {
 }
 
 func (n *testNode) writeAs(shard placement.ShardID, ownership uint64, batch string) error {
-	answer := make(chan error, 1)
-	n.Propose(shard, ownership, []byte(batch), func(err error) { answer <- err })
-	return <-answer
+	resp := make(chan error, 1)
+	n.Propose(shard, ownership, []byte(batch), func(err error) { resp <- err })
+	return <-resp
 }

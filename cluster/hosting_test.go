@@ -37,7 +37,7 @@ func openTestDir(t *testing.T, fs vfs.FS) *datadir.Dir {
 
 // The log left by a failed open is deleted when the replica is dropped, even if the shard was
 // cached as empty before.
-func TestHostingSweepsWhatATurnLeft(t *testing.T) {
+func TestReconcileCleansUpFailedOpen(t *testing.T) {
 	fs := vfs.NewMem()
 	dir := openTestDir(t, fs)
 	db, err := raftlog.Open(raftlog.Config{
@@ -51,8 +51,8 @@ func TestHostingSweepsWhatATurnLeft(t *testing.T) {
 	state := batchlist.Open(t, fs, dir.Join("state"))
 	defer state.Close(t)
 	errTransport := errors.New("no transport")
-	h := &hosting{
-		dir: dir, host: &group.Host{DB: db, State: state}, replicas: newReplicas(1), log: slog.New(slog.DiscardHandler),
+	h := &replicaManager{
+		dir: dir, host: &group.Host{DB: db, State: state}, replicas: newReplicaSet(1), log: slog.New(slog.DiscardHandler),
 		transport: func(wire.GroupID, replica.ID) (raft.Transport, error) {
 			log, err := db.OpenLog(0, 7)
 			if err != nil {
@@ -68,7 +68,7 @@ func TestHostingSweepsWhatATurnLeft(t *testing.T) {
 		fails error
 		left  []uint64
 	}{{without, nil, nil}, {with, errTransport, []uint64{7}}, {without, nil, nil}} {
-		if err := h.follow(step.table)[0]; !errors.Is(err, step.fails) {
+		if err := h.reconcile(step.table)[0]; !errors.Is(err, step.fails) {
 			t.Fatalf("reconcile = %v, want %v", err, step.fails)
 		}
 		if left, err := db.Replicas(0); err != nil || !slices.Equal(left, step.left) {
@@ -78,15 +78,15 @@ func TestHostingSweepsWhatATurnLeft(t *testing.T) {
 }
 
 // A burst of table changes is coalesced, and the last table is always saved.
-func TestHostingLeavesTablesOut(t *testing.T) {
+func TestReconcileCoalescesChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := openTestDir(t, vfs.NewMem())
 		var newest atomic.Uint64
-		looks := 0
-		h := &hosting{
+		rounds := 0
+		h := &replicaManager{
 			dir: dir, log: slog.New(slog.DiscardHandler), wake: make(chan struct{}, 1),
 			table: func() *table.Table {
-				looks++
+				rounds++
 				return &table.Table{Index: newest.Load()}
 			},
 		}
@@ -94,16 +94,16 @@ func TestHostingLeavesTablesOut(t *testing.T) {
 		const changes = 1000
 		for range changes {
 			newest.Add(1)
-			h.changed()
-			time.Sleep(hostingPause / 10)
+			h.notify()
+			time.Sleep(minReconcileInterval / 10)
 		}
-		time.Sleep(2 * hostingPause)
+		time.Sleep(2 * minReconcileInterval)
 		h.close()
-		if looks > changes/5 {
-			t.Errorf("%d changes within %v caused %d reconciliations", changes, changes*hostingPause/10, looks)
+		if rounds > changes/5 {
+			t.Errorf("%d changes within %v caused %d reconciliations", changes, changes*minReconcileInterval/10, rounds)
 		}
-		if h.acted != changes {
-			t.Errorf("saved table has index %d, want %d", h.acted, changes)
+		if h.savedIndex != changes {
+			t.Errorf("saved table has index %d, want %d", h.savedIndex, changes)
 		}
 	})
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-const knownPause = 2 * time.Second
+const membershipPollInterval = 2 * time.Second
 
 // pollMembership periodically asks the control leader whether this node is still a member. It
 // returns ErrDecommissioned if not, and nil when ctx ends.
-func (p *peers) askKnown(ctx context.Context) error {
-	q := peerRequest{Known: &control.KnownRequest{Node: p.cfg.dir.Name(), Directory: p.cfg.dir.Identity().DirectoryID}}
+func (p *peerNetwork) pollMembership(ctx context.Context) error {
+	req := peerRequest{Membership: &control.MembershipRequest{Node: p.cfg.dir.Name(), Directory: p.cfg.dir.Identity().DirectoryID}}
 	for {
-		timer := time.NewTimer(knownPause)
+		timer := time.NewTimer(membershipPollInterval)
 		select {
 		case <-timer.C:
 		case <-ctx.Done():
@@ -33,15 +33,15 @@ func (p *peers) askKnown(ctx context.Context) error {
 			if !m.Alive || m.Cluster != p.cfg.dir.Identity().ClusterID || string(m.Node) == p.cfg.dir.Name() {
 				continue
 			}
-			answer, err := p.call(ctx, string(m.Node), q)
-			if err == nil && answer.Leader != "" {
-				answer, err = p.call(ctx, answer.Leader, q)
+			resp, err := p.call(ctx, string(m.Node), req)
+			if err == nil && resp.Leader != "" {
+				resp, err = p.call(ctx, resp.Leader, req)
 			}
-			known := answer.Known
+			known := resp.Membership
 			if err != nil || known == nil || known.ClusterID != p.cfg.dir.Identity().ClusterID {
 				continue
 			}
-			if !known.Known {
+			if !known.IsMember {
 				return fmt.Errorf("%w: node %q with directory %s: to rejoin, empty %s",
 					control.ErrDecommissioned, p.cfg.dir.Name(), p.cfg.dir.Identity().DirectoryID, p.cfg.dir.Path())
 			}
@@ -52,14 +52,14 @@ func (p *peers) askKnown(ctx context.Context) error {
 
 // watchMembership runs pollMembership in the background and cancels the returned context if the
 // node is no longer a member. stop ends the polling and returns its error.
-func (p *peers) watchKnown(ctx context.Context) (watched context.Context, stop func() error) {
+func (p *peerNetwork) watchMembership(ctx context.Context) (watched context.Context, stop func() error) {
 	if p == nil || p.cfg.dir.Identity().ClusterID == "" {
 		return ctx, func() error { return nil }
 	}
 	watched, cancel := context.WithCancelCause(ctx)
 	done := make(chan error, 1)
 	go func() {
-		err := p.askKnown(watched)
+		err := p.pollMembership(watched)
 		cancel(err)
 		done <- err
 	}()
@@ -70,27 +70,27 @@ func (p *peers) watchKnown(ctx context.Context) (watched context.Context, stop f
 }
 
 // hasLivePeer reports whether gossip sees another live node of this cluster.
-func (p *peers) met() bool {
+func (p *peerNetwork) hasLivePeer() bool {
 	return slices.ContainsFunc(p.members.All(), func(m gossip.Member) bool {
 		return m.Alive && m.Cluster == p.cfg.dir.Identity().ClusterID && string(m.Node) != p.cfg.dir.Name()
 	})
 }
 
 // describeWait explains, for the log, which nodes of t are down and why no seed is reachable.
-func (p *peers) missing(t *table.Table) string {
+func (p *peerNetwork) describeWait(t *table.Table) string {
 	var missing []string
 	for _, name := range slices.Sorted(maps.Keys(t.Nodes)) {
 		directory, err := replica.ParseDirectoryID(t.Nodes[name].DirectoryID)
-		if name != p.cfg.dir.Name() && t.Nodes[name].State != table.Left && (err != nil || !p.members.Living(directory)) {
+		if name != p.cfg.dir.Name() && t.Nodes[name].State != table.Left && (err != nil || !p.members.IsAlive(directory)) {
 			missing = append(missing, name)
 		}
 	}
-	words := "a leader of the control group"
+	msg := "a leader of the control group"
 	if len(missing) > 0 {
-		words += "; unreachable nodes: " + strings.Join(missing, ", ")
+		msg += "; unreachable nodes: " + strings.Join(missing, ", ")
 	}
-	if trouble := p.seeds.Why(); trouble != "" {
-		words += "; " + trouble
+	if joinErr := p.seeds.LastError(); joinErr != "" {
+		msg += "; " + joinErr
 	}
-	return words
+	return msg
 }

@@ -16,11 +16,11 @@ import (
 )
 
 // formThree forms a cluster of nodes a, b and c.
-func (m *mesh) three() {
+func (m *testCluster) formThree() {
 	m.t.Helper()
-	a := m.begin("a", Network{BootstrapExpect: 3})
+	a := m.startAsync("a", Network{BootstrapExpect: 3})
 	for _, name := range []string{"b", "c"} {
-		m.begin(name, Network{BootstrapExpect: 3, Join: []string{a.address()}})
+		m.startAsync(name, Network{BootstrapExpect: 3, Join: []string{a.address()}})
 	}
 	for _, n := range m.nodes {
 		if err := n.wait(); err != nil {
@@ -31,7 +31,7 @@ func (m *mesh) three() {
 }
 
 // join returns a Network whose seeds are all running nodes.
-func (m *mesh) join() Network {
+func (m *testCluster) join() Network {
 	var network Network
 	for _, n := range m.up() {
 		network.Join = append(network.Join, n.address())
@@ -42,10 +42,10 @@ func (m *mesh) join() Network {
 // Each node in turn loses its disk under load, rejoins and recovers its replicas.
 func TestLostDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		m.three()
-		load := m.traffic(m.up()...)
+		m.formThree()
+		load := m.startLoad(m.up()...)
 		time.Sleep(time.Second)
 		for _, name := range []string{"a", "b", "c"} {
 			n := m.nodes[name]
@@ -59,28 +59,28 @@ func TestLostDisk(t *testing.T) {
 			load.add(n)
 			m.eventually(name+" has its replicas again", 2*time.Minute, func() error { return m.settled("a", "b", "c") })
 		}
-		load.end(true)
+		load.stopAndCheck(true)
 	})
 }
 
 // Shards whose only voter lost its disk are reported as lost and are not recreated.
-func TestLostMajority(t *testing.T) {
+func TestLostQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
 		a := m.run("a", Network{})
 		m.run("b", m.join())
 		m.eventually("two nodes", time.Minute, func() error { return m.settled("a", "b") })
-		m.eventually("preferred owners", time.Minute, m.atHome)
+		m.eventually("preferred owners", time.Minute, m.checkPreferredOwners)
 		// With two nodes, b is the only voter of its preferred shards.
-		var homes []placement.ShardID
+		var preferred []placement.ShardID
 		for shard := range placement.ShardID(m.shards) {
 			if a.Node.control.Table().Shards[shard].Wanted[0] == "b" {
-				homes = append(homes, shard)
+				preferred = append(preferred, shard)
 			}
 		}
-		if len(homes) == 0 || len(homes) == m.shards {
-			t.Fatalf("b is the preferred owner of %d of %d shards", len(homes), m.shards)
+		if len(preferred) == 0 || len(preferred) == m.shards {
+			t.Fatalf("b is the preferred owner of %d of %d shards", len(preferred), m.shards)
 		}
 		b := m.nodes["b"]
 		b.halt()
@@ -88,19 +88,19 @@ func TestLostMajority(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		m.run("b", m.join())
 		m.eventually("lost shards are reported", time.Minute, func() error {
-			for _, shard := range homes {
+			for _, shard := range preferred {
 				found := false
 				for _, move := range a.Status().Moves.Steps {
 					found = found || move.Shard == shard && move.Step == placement.StepLost
 				}
 				if !found {
-					return fmt.Errorf("shard %d of %v is not reported as lost: %+v", shard, homes, a.Status().Moves)
+					return fmt.Errorf("shard %d of %v is not reported as lost: %+v", shard, preferred, a.Status().Moves)
 				}
 			}
 			return nil
 		})
 		time.Sleep(time.Minute)
-		for _, shard := range homes {
+		for _, shard := range preferred {
 			if _, err := m.reportOf(shard); err == nil {
 				t.Errorf("lost shard %d has an owner", shard)
 			}
@@ -118,14 +118,14 @@ func TestLostMajority(t *testing.T) {
 // A dead node is replaced only after the grace period, and gets replicas again when it returns.
 func TestGracePeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		m.grace = time.Minute
 		defer m.close()
-		m.three()
+		m.formThree()
 		m.run("d", m.join())
 		all := []string{"a", "b", "c", "d"}
 		m.eventually("four nodes", time.Minute, func() error { return m.settled(all...) })
-		load := m.traffic(m.up()...)
+		load := m.startLoad(m.up()...)
 		gone := m.nodes["b"]
 		load.remove(gone)
 		gone.halt()
@@ -138,7 +138,7 @@ func TestGracePeriod(t *testing.T) {
 				}
 			}
 		}
-		m.eventually("b is replaced", 2*time.Minute, func() error { return m.holds("a", "c", "d") })
+		m.eventually("b is replaced", 2*time.Minute, func() error { return m.shardsSettled("a", "c", "d") })
 		m.run("b", m.join())
 		load.add(gone)
 		m.eventually("b holds shards again", 5*time.Minute, func() error {
@@ -152,22 +152,22 @@ func TestGracePeriod(t *testing.T) {
 			}
 			return errors.New("b holds nothing")
 		})
-		load.end(true)
+		load.stopAndCheck(true)
 	})
 }
 
 // A decommissioned node cannot restart with its old directory, but can rejoin with an empty one.
 func TestDecommissioned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		m.three()
+		m.formThree()
 		d := m.run("d", m.join())
 		m.eventually("four nodes", time.Minute, func() error { return m.settled("a", "b", "c", "d") })
 		if err := d.Decommission(t.Context(), "d", false); err != nil {
 			t.Fatal(err)
 		}
-		m.eventually("d has nothing", 2*time.Minute, func() error { return m.holds("a", "b", "c") })
+		m.eventually("d has nothing", 2*time.Minute, func() error { return m.shardsSettled("a", "b", "c") })
 		m.eventually("d is forgotten", time.Minute, func() error {
 			if n := len(m.nodes["a"].Node.control.Table().Nodes); n != 3 {
 				return fmt.Errorf("the table has %d nodes", n)
@@ -176,7 +176,7 @@ func TestDecommissioned(t *testing.T) {
 		})
 		d.halt()
 		time.Sleep(time.Minute)
-		d = m.begin("d", m.join())
+		d = m.startAsync("d", m.join())
 		if err := d.wait(); !errors.Is(err, control.ErrDecommissioned) {
 			t.Fatalf("start of a decommissioned node = %v, want control.ErrDecommissioned", err)
 		}
@@ -188,17 +188,17 @@ func TestDecommissioned(t *testing.T) {
 
 // A decommissioned node without reachable peers does not start from its saved table. It fails as
 // soon as it reaches the cluster.
-func TestDecommissionedAndAlone(t *testing.T) {
+func TestDecommissionedNodeWithoutPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		m.three()
+		m.formThree()
 		d := m.run("d", m.join())
 		m.eventually("four nodes", time.Minute, func() error { return m.settled("a", "b", "c", "d") })
 		if err := d.Decommission(t.Context(), "d", false); err != nil {
 			t.Fatal(err)
 		}
-		m.eventually("d has nothing", 2*time.Minute, func() error { return m.holds("a", "b", "c") })
+		m.eventually("d has nothing", 2*time.Minute, func() error { return m.shardsSettled("a", "b", "c") })
 		m.eventually("d is forgotten", time.Minute, func() error {
 			if n := len(m.nodes["a"].Node.control.Table().Nodes); n != 3 {
 				return fmt.Errorf("the table has %d nodes", n)
@@ -208,7 +208,7 @@ func TestDecommissionedAndAlone(t *testing.T) {
 		for _, name := range []string{"a", "b", "c", "d"} {
 			m.nodes[name].halt()
 		}
-		d = m.begin("d", Network{Join: []string{"10.0.0.99:7946"}})
+		d = m.startAsync("d", Network{Join: []string{"10.0.0.99:7946"}})
 		time.Sleep(time.Hour)
 		select {
 		case err := <-d.opened:
@@ -216,7 +216,7 @@ func TestDecommissionedAndAlone(t *testing.T) {
 		default:
 		}
 		for _, name := range []string{"a", "b", "c"} {
-			m.begin(name, Network{Join: []string{d.address()}})
+			m.startAsync(name, Network{Join: []string{d.address()}})
 		}
 		if err := d.wait(); !errors.Is(err, control.ErrDecommissioned) {
 			t.Fatalf("start of a decommissioned node = %v, want control.ErrDecommissioned", err)
@@ -227,10 +227,10 @@ func TestDecommissionedAndAlone(t *testing.T) {
 // Replaying a dead node's gossip does not prevent its replacement.
 func TestReplayedGossip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
 		m.grace = time.Minute
-		m.three()
+		m.formThree()
 		m.gossip.Record(true)
 		d := m.run("d", m.join())
 		m.eventually("four nodes", time.Minute, func() error { return m.settled("a", "b", "c", "d") })
@@ -239,7 +239,7 @@ func TestReplayedGossip(t *testing.T) {
 		began := time.Now()
 		m.eventually("d is replaced", 3*m.grace, func() error {
 			m.gossip.Replay()
-			return m.holds("a", "b", "c")
+			return m.shardsSettled("a", "b", "c")
 		})
 		if took := time.Since(began); took < m.grace {
 			t.Errorf("d was replaced after %v, before the grace period of %v", took, m.grace)
@@ -250,20 +250,20 @@ func TestReplayedGossip(t *testing.T) {
 // A candidate loses its disk after it has collected a promise.
 func TestPromiseLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		a := m.begin("a", Network{BootstrapExpect: 3, Join: []string{"10.0.0.2:7946", "10.0.0.3:7946"}})
-		b := m.begin("b", Network{BootstrapExpect: 3, Join: []string{a.address()}})
+		a := m.startAsync("a", Network{BootstrapExpect: 3, Join: []string{"10.0.0.2:7946", "10.0.0.3:7946"}})
+		b := m.startAsync("b", Network{BootstrapExpect: 3, Join: []string{a.address()}})
 		m.links.Cut("a", "c", true) // the third promise does not come
 		m.links.Cut("c", "a", true)
-		c := m.begin("c", Network{BootstrapExpect: 3, Join: []string{a.address()}})
+		c := m.startAsync("c", Network{BootstrapExpect: 3, Join: []string{a.address()}})
 		time.Sleep(30 * time.Second)
 		a.halt()
 		a.loseDisk()
 		m.links.Cut("a", "c", false)
 		m.links.Cut("c", "a", false)
 		time.Sleep(30 * time.Second)
-		a = m.begin("a", Network{BootstrapExpect: 3, Join: []string{b.address(), c.address()}})
+		a = m.startAsync("a", Network{BootstrapExpect: 3, Join: []string{b.address(), c.address()}})
 		err := b.wait()
 		if !errors.Is(err, ErrPromiseLost) || !strings.Contains(err.Error(), testDir+"/"+promiseFile) {
 			t.Fatalf("start of b = %v, want ErrPromiseLost with the file to delete", err)
@@ -271,7 +271,7 @@ func TestPromiseLost(t *testing.T) {
 		if err := b.fs.Remove(testDir + "/" + promiseFile); err != nil {
 			t.Fatal(err)
 		}
-		m.begin("b", Network{BootstrapExpect: 3, Join: []string{a.address(), c.address()}})
+		m.startAsync("b", Network{BootstrapExpect: 3, Join: []string{a.address(), c.address()}})
 		for _, n := range m.nodes {
 			if err := n.wait(); err != nil {
 				t.Fatalf("start %s: %v", n.name, err)
@@ -282,7 +282,7 @@ func TestPromiseLost(t *testing.T) {
 }
 
 // checkPreferredOwners checks that every shard is on its preferred owner.
-func (m *mesh) atHome() error {
+func (m *testCluster) checkPreferredOwners() error {
 	for shard := range placement.ShardID(m.shards) {
 		r, err := m.reportOf(shard)
 		if err != nil {
@@ -292,8 +292,8 @@ func (m *mesh) atHome() error {
 		if err != nil {
 			return err
 		}
-		if home := m.up()[0].Node.control.Table().Shards[shard].Wanted[0]; leader.Node != home {
-			return fmt.Errorf("shard %d is owned by %s, want %s", shard, leader.Node, home)
+		if preferred := m.up()[0].Node.control.Table().Shards[shard].Wanted[0]; leader.Node != preferred {
+			return fmt.Errorf("shard %d is owned by %s, want %s", shard, leader.Node, preferred)
 		}
 	}
 	return nil
@@ -302,11 +302,11 @@ func (m *mesh) atHome() error {
 // A node that lost its state store but kept its compacted log gets new replicas.
 func TestLostState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		m.snapshotEntries = 20
 		defer m.close()
-		m.three()
-		load := m.traffic(m.up()...)
+		m.formThree()
+		load := m.startLoad(m.up()...)
 		time.Sleep(20 * time.Second)
 		b := m.nodes["b"]
 		load.remove(b)
@@ -325,14 +325,14 @@ func TestLostState(t *testing.T) {
 			}
 			return m.settled("a", "b", "c")
 		})
-		load.end(true)
+		load.stopAndCheck(true)
 		now := m.nodes["a"].Node.control.Table()
 		if now.Nodes["b"] != before.Nodes["b"] {
 			t.Errorf("b is %+v in the table, was %+v", now.Nodes["b"], before.Nodes["b"])
 		}
 		for shard := range now.Shards {
-			was, _ := before.Shards[shard].Of("b", before.Nodes["b"].DirectoryID)
-			is, _ := now.Shards[shard].Of("b", now.Nodes["b"].DirectoryID)
+			was, _ := before.Shards[shard].ReplicaOn("b", before.Nodes["b"].DirectoryID)
+			is, _ := now.Shards[shard].ReplicaOn("b", now.Nodes["b"].DirectoryID)
 			if was.Number == is.Number {
 				t.Errorf("shard %d still has replica %d on b", shard, is.Number)
 			}

@@ -12,7 +12,7 @@ func TestMain(m *testing.M) {
 }
 
 // seedCount reduces the number of seeds under -short.
-func Fewer(all uint64) uint64 {
+func seedCount(all uint64) uint64 {
 	if testing.Short() {
 		return (all + 5) / 6
 	}

@@ -24,13 +24,13 @@ import (
 )
 
 // testCluster runs Nodes on in-memory networks.
-type mesh struct {
+type testCluster struct {
 	t      *testing.T
-	gossip *memnet.Gossip
-	links  *memnet.Links
+	gossip *memnet.GossipNetwork
+	links  *memnet.StreamNetwork
 	start  time.Time
-	nodes  map[string]*meshNode
-	load   *traffic // stopped by close if a test has not
+	nodes  map[string]*clusterNode
+	load   *writeLoad // stopped by close if a test has not
 	// Settings for nodes started from now on.
 	grace           time.Duration
 	shards          int
@@ -41,39 +41,39 @@ type mesh struct {
 }
 
 // clusterNode is a member of a testCluster. Its disk persists across restarts.
-type meshNode struct {
+type clusterNode struct {
 	*testNode
 
-	mesh    *mesh
-	name    string
-	fs      vfs.FS
-	control *control.MemoryStore
-	end     *memnet.End
-	network Network
+	cluster  *testCluster
+	name     string
+	fs       vfs.FS
+	control  *control.MemoryStore
+	endpoint *memnet.Endpoint
+	network  Network
 
 	cancel context.CancelFunc
 	opened chan error // closed after the result
 }
 
-func newMesh(t *testing.T) *mesh {
+func newTestCluster(t *testing.T) *testCluster {
 	t.Helper()
-	return &mesh{
-		t: t, gossip: memnet.NewGossip(), links: memnet.NewLinks(), start: time.Now(), nodes: make(map[string]*meshNode),
+	return &testCluster{
+		t: t, gossip: memnet.NewGossip(), links: memnet.NewStreamNetwork(), start: time.Now(), nodes: make(map[string]*clusterNode),
 		grace: time.Hour, shards: 4,
 	}
 }
 
 // startAsync starts or restarts a node without waiting.
-func (m *mesh) begin(name string, network Network) *meshNode {
+func (m *testCluster) startAsync(name string, network Network) *clusterNode {
 	m.t.Helper()
 	n := m.nodes[name]
 	if n == nil {
-		n = &meshNode{mesh: m, name: name, fs: vfs.NewMem(), control: control.NewMemoryStore()}
+		n = &clusterNode{cluster: m, name: name, fs: vfs.NewMem(), control: control.NewMemoryStore()}
 		m.nodes[name] = n
 	}
 	n.network = network
-	n.end = m.gossip.Open()
-	network.GracePeriod, network.GossipTransport, network.Internal = m.grace, n.end, name
+	n.endpoint = m.gossip.Open()
+	network.GracePeriod, network.GossipTransport, network.Internal = m.grace, n.endpoint, name
 	network.Dial = m.links.DialFrom(name)
 	network.Handle = func(take func(net.Conn)) {
 		m.links.Change(func() { m.links.Accept[name] = take })
@@ -83,7 +83,7 @@ func (m *mesh) begin(name string, network Network) *meshNode {
 	cfg.snapshotEntries, cfg.Events, cfg.FeatureLevel = m.snapshotEntries, m.events, m.level
 	cfg.Clock = func() time.Duration { return time.Since(m.start) }
 	if os.Getenv("MESH_LOG") != "" {
-		cfg.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: meshLevel()})).With("node", name)
+		cfg.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: testLogLevel()})).With("node", name)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel, n.opened, n.testNode = cancel, make(chan error, 1), nil
@@ -106,7 +106,7 @@ func (m *mesh) begin(name string, network Network) *meshNode {
 }
 
 // wait returns the result of the node's startup.
-func (n *meshNode) wait() error {
+func (n *clusterNode) wait() error {
 	timer := time.NewTimer(2 * time.Minute)
 	defer timer.Stop()
 	select {
@@ -118,9 +118,9 @@ func (n *meshNode) wait() error {
 }
 
 // run starts a node and waits for it.
-func (m *mesh) run(name string, network Network) *meshNode {
+func (m *testCluster) run(name string, network Network) *clusterNode {
 	m.t.Helper()
-	n := m.begin(name, network)
+	n := m.startAsync(name, network)
 	if err := n.wait(); err != nil {
 		m.t.Fatalf("start %s: %v", name, err)
 	}
@@ -128,20 +128,20 @@ func (m *mesh) run(name string, network Network) *meshNode {
 }
 
 // halt stops a node, even if it is still starting.
-func (n *meshNode) halt() {
+func (n *clusterNode) halt() {
 	n.cancel()
 	<-n.opened
-	n.mesh.links.Change(func() { delete(n.mesh.links.Accept, n.name) })
+	n.cluster.links.Change(func() { delete(n.cluster.links.Accept, n.name) })
 	if n.testNode != nil {
-		n.stop(n.mesh.t)
+		n.stop(n.cluster.t)
 		n.testNode = nil
 	}
 }
 
 // loseDisk erases the disk of a stopped node.
-func (n *meshNode) loseDisk() { n.fs, n.control = vfs.NewMem(), control.NewMemoryStore() }
+func (n *clusterNode) loseDisk() { n.fs, n.control = vfs.NewMem(), control.NewMemoryStore() }
 
-func (m *mesh) close() {
+func (m *testCluster) close() {
 	if m.load != nil {
 		m.load.halt()
 	}
@@ -152,17 +152,17 @@ func (m *mesh) close() {
 }
 
 // address returns the node's gossip address.
-func (n *meshNode) address() string { return n.end.Address.String() }
+func (n *clusterNode) address() string { return n.endpoint.Address.String() }
 
 // up returns the nodes that have started, by name.
-func (m *mesh) up() []*meshNode {
-	var running []*meshNode
+func (m *testCluster) up() []*clusterNode {
+	var running []*clusterNode
 	for _, n := range m.nodes {
 		if n.testNode != nil {
 			running = append(running, n)
 		}
 	}
-	slices.SortFunc(running, func(a, b *meshNode) int {
+	slices.SortFunc(running, func(a, b *clusterNode) int {
 		if a.name < b.name {
 			return -1
 		}
@@ -172,7 +172,7 @@ func (m *mesh) up() []*meshNode {
 }
 
 // eventually waits until f returns nil.
-func (m *mesh) eventually(what string, limit time.Duration, f func() error) {
+func (m *testCluster) eventually(what string, limit time.Duration, f func() error) {
 	m.t.Helper()
 	var err error
 	for deadline := time.Now().Add(limit); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
@@ -185,14 +185,14 @@ func (m *mesh) eventually(what string, limit time.Duration, f func() error) {
 
 // settled checks that the shards and the control group are fully replicated on the named nodes
 // only.
-func (m *mesh) settled(names ...string) error {
-	if err := m.holds(names...); err != nil {
+func (m *testCluster) settled(names ...string) error {
+	if err := m.shardsSettled(names...); err != nil {
 		return err
 	}
 	return m.controlSettled(names...)
 }
 
-func (m *mesh) holds(names ...string) error {
+func (m *testCluster) shardsSettled(names ...string) error {
 	voters := 1
 	if len(names) >= placement.Copies {
 		voters = placement.Copies
@@ -208,7 +208,7 @@ func (m *mesh) holds(names ...string) error {
 			if err != nil {
 				return err
 			}
-			voting += truth(r.Voter)
+			voting += btoi(r.Voter)
 			if !slices.Contains(names, id.Node) {
 				return fmt.Errorf("shard %d has a replica on %s", shard, id.Node)
 			}
@@ -220,7 +220,7 @@ func (m *mesh) holds(names ...string) error {
 	return nil
 }
 
-func (m *mesh) controlSettled(names ...string) error {
+func (m *testCluster) controlSettled(names ...string) error {
 	want := 1
 	if len(names) >= 3 {
 		want = 3
@@ -239,7 +239,7 @@ func (m *mesh) controlSettled(names ...string) error {
 			if !slices.Contains(names, id.Node) {
 				return fmt.Errorf("%s: the control group has %s", n.name, s.ID)
 			}
-			voters += truth(s.Suffrage == 0)
+			voters += btoi(s.Suffrage == 0)
 		}
 		if len(servers) != len(names) || voters != want {
 			return fmt.Errorf("%s: the control group has %d members, %d of them voters", n.name, len(servers), voters)
@@ -252,7 +252,7 @@ func (m *mesh) controlSettled(names ...string) error {
 }
 
 // reportOf returns the report of the shard's owner.
-func (m *mesh) reportOf(shard placement.ShardID) (group.Report, error) {
+func (m *testCluster) reportOf(shard placement.ShardID) (group.Report, error) {
 	for _, n := range m.up() {
 		for _, r := range n.replicas.reports(m.t.Context(), group.Look{}) {
 			if r.Shard == shard && r.Ownership > 0 {
@@ -264,7 +264,7 @@ func (m *mesh) reportOf(shard placement.ShardID) (group.Report, error) {
 }
 
 // put retries a write on all nodes until it is not rejected.
-func (m *mesh) put(shard placement.ShardID, batch string) error {
+func (m *testCluster) put(shard placement.ShardID, batch string) error {
 	last := group.ErrNotOwner
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		for _, n := range m.up() {
@@ -281,7 +281,7 @@ func (m *mesh) put(shard placement.ShardID, batch string) error {
 }
 
 // testLogLevel returns the slog level named by CLUSTER_TEST_LOG.
-func meshLevel() slog.Level {
+func testLogLevel() slog.Level {
 	var level slog.Level
 	if level.UnmarshalText([]byte(os.Getenv("MESH_LOG"))) != nil {
 		return slog.LevelInfo
@@ -289,7 +289,7 @@ func meshLevel() slog.Level {
 	return level
 }
 
-func truth(b bool) int {
+func btoi(b bool) int {
 	if b {
 		return 1
 	}

@@ -77,7 +77,7 @@ func (n Network) withDefaults() (*Network, error) {
 	if n.GracePeriod < minGracePeriod {
 		errs = append(errs, fmt.Errorf("cluster: configuration: grace period %v: want at least %v", n.GracePeriod, minGracePeriod))
 	}
-	errs = append(errs, gossip.Meta{Zone: n.Zone, Internal: n.Internal}.Check())
+	errs = append(errs, gossip.Meta{Zone: n.Zone, PeerAddr: n.Internal}.Validate())
 	if n.resolver == nil {
 		n.resolver = net.DefaultResolver
 	}
@@ -85,6 +85,6 @@ func (n Network) withDefaults() (*Network, error) {
 }
 
 // formsAlone reports whether a new node immediately forms a single-node cluster.
-func (n *Network) alone() bool {
+func (n *Network) formsAlone() bool {
 	return n == nil || len(n.Join) == 0 && n.BootstrapExpect <= 1
 }

@@ -28,26 +28,26 @@ type Node struct {
 	cfg      Config
 	dir      *datadir.Dir
 	start    uint64 // start number: how often the directory has been opened
-	space    *disk.Space
+	space    *disk.SpaceMonitor
 	db       *raftlog.DB
 	table    *table.Table // as of Open; use only its immutable fields
 	control  *control.Group
 	host     *group.Host // resources shared by all replicas
-	replicas *replicas
+	replicas *replicaSet
 	owners   *Owners
-	peers    *peers // nil on a standalone node
-	calls    *calls
+	peers    *peerNetwork // nil on a standalone node
+	rpc      *rpcHandler
 
-	duties atomic.Pointer[duties] // nil before Start and on a standalone node
+	controllers atomic.Pointer[controllers] // nil before Start and on a standalone node
 
 	mu    sync.Mutex // guards the following field
-	phase phase
+	phase lifecyclePhase
 }
 
-type phase uint8
+type lifecyclePhase uint8
 
 const (
-	phaseOpen phase = iota
+	phaseOpen lifecyclePhase = iota
 	phaseStarted
 	phaseClosed
 )
@@ -67,11 +67,11 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, dir: dir}
-	n.calls = &calls{level: cfg.FeatureLevel, view: n.view}
-	n.owners = newOwners(n.Name(), n.calls.nodes)
+	n.rpc = &rpcHandler{level: cfg.FeatureLevel, view: n.localView}
+	n.owners = newOwners(n.Name(), n.rpc.clusterSize)
 	changed := cfg.Events.OwnershipChanged
 	n.cfg.Events.OwnershipChanged = func(shard placement.ShardID, ownership uint64) {
-		n.owners.owned(shard, ownership)
+		n.owners.onOwnershipChanged(shard, ownership)
 		changed(shard, ownership)
 	}
 	if err := n.open(ctx); err != nil {
@@ -82,17 +82,17 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 
 // open opens the node's components. After an error the caller must call Close.
 func (n *Node) open(ctx context.Context) (err error) {
-	begins := n.dir.Identity().ClusterID == ""
+	isNew := n.dir.Identity().ClusterID == ""
 	n.space, err = disk.Open(n.cfg.FS, n.cfg.Dir, n.cfg.Limits.MinFreeBytes, n.cfg.Log, n.cfg.Events.StorageFull)
 	if err != nil {
 		return err
 	}
-	if err := n.space.Suffices(begins); err != nil {
+	if err := n.space.CheckSize(isNew); err != nil {
 		return err
 	}
 	n.db, err = raftlog.Open(raftlog.Config{
 		Files: n.cfg.Limits.LogFiles,
-		FS:    n.cfg.FS, Path: n.dir.Join(datadir.LogDir), Directory: n.dir.ID(), Create: begins,
+		FS:    n.cfg.FS, Path: n.dir.Join(datadir.LogDir), Directory: n.dir.ID(), Create: isNew,
 		Log: n.cfg.Log, Stored: n.cfg.Events.LogStored, Fatal: n.cfg.Fatal, Faults: n.cfg.faults,
 	})
 	if err != nil {
@@ -106,16 +106,16 @@ func (n *Node) open(ctx context.Context) (err error) {
 		return err
 	}
 	n.table = n.control.Table()
-	n.replicas = newReplicas(len(n.table.Shards))
-	n.owners.use(n.replicas, n.control.Table, n.Address)
+	n.replicas = newReplicaSet(len(n.table.Shards))
+	n.owners.attach(n.replicas, n.control.Table, n.Address)
 	n.host = n.newHost()
-	if begins {
+	if isNew {
 		if err := n.dir.SetClusterID(n.table.ClusterID, n.table.HeartbeatMS); err != nil {
 			return err
 		}
 	}
-	n.calls.belong(n.control, n.replicas)
-	return n.introduce()
+	n.rpc.setJoined(n.control, n.replicas)
+	return n.announceCluster()
 }
 
 // newHost starts the resources shared by all local replicas.
@@ -140,13 +140,13 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 	}
 	n.phase = phaseStarted
 	n.host.State = sm
-	h := &hosting{
+	h := &replicaManager{
 		dir: n.dir, host: n.host, replicas: n.replicas, transport: n.peers.transport,
-		closing: n.owners.keep, table: n.control.Table,
+		beforeDrop: n.owners.learnFromReplica, table: n.control.Table,
 		log: n.cfg.Log, wake: make(chan struct{}, 1),
 	}
 	t := n.control.Table()
-	errs, err := h.act(t)
+	errs, err := h.applyTable(t)
 	if err != nil {
 		return fmt.Errorf("cluster: start node in %s: %w", n.cfg.Dir, err)
 	}
@@ -157,7 +157,7 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 			errs[i] = nil
 		}
 	}
-	if err := firstOf(errs); err != nil {
+	if err := summarizeErrors(errs); err != nil {
 		return fmt.Errorf("cluster: start node in %s: %w", n.cfg.Dir, err)
 	}
 	for _, g := range n.replicas.all() {
@@ -166,34 +166,34 @@ func (n *Node) Start(ctx context.Context, sm group.StateMachine) error {
 		}
 	}
 	if n.peers != nil {
-		n.duties.Store(n.begin(h))
-		n.tableChanged() // changes before this point notified nobody
+		n.controllers.Store(n.startControllers(h))
+		n.onTableChanged() // changes before this point notified nobody
 	}
 	return nil
 }
 
 // controllers are the reconciliation loops of a started node that has a network.
-type duties struct {
-	hosting *hosting
-	steward *control.Steward
+type controllers struct {
+	replicas   *replicaManager
+	rebalancer *control.Rebalancer
 }
 
-func (n *Node) begin(h *hosting) *duties {
+func (n *Node) startControllers(h *replicaManager) *controllers {
 	h.start()
-	return &duties{hosting: h, steward: control.StartSteward(control.StewardConfig{
-		Group: n.control, Nodes: stewardNodes{own: n.Name(), calls: n.calls, peers: n.peers}, Node: n.Name(),
+	return &controllers{replicas: h, rebalancer: control.StartRebalancer(control.RebalancerConfig{
+		Group: n.control, Nodes: rebalancerClient{self: n.Name(), rpc: n.rpc, peers: n.peers}, Node: n.Name(),
 		GracePeriod: n.cfg.Network.GracePeriod, Stepped: n.cfg.Events.ShardStepped, Log: n.cfg.Log, Faults: n.cfg.faults,
 	})}
 }
 
-func (d *duties) close() {
-	d.steward.Close()
-	d.hosting.close()
+func (c *controllers) close() {
+	c.rebalancer.Close()
+	c.replicas.close()
 }
 
 // summarizeErrors returns the first error with a count of the others, because shards usually fail
 // for the same reason.
-func firstOf(errs []error) error {
+func summarizeErrors(errs []error) error {
 	var first error
 	more := -1
 	for _, err := range errs {
@@ -232,7 +232,7 @@ func (n *Node) Owners() *Owners { return n.owners }
 // Ownership returns the current ownership epoch if this node owns the shard, and group.ErrNotOwner
 // otherwise.
 func (n *Node) Ownership(shard placement.ShardID) (uint64, error) {
-	g := n.replicas.of(shard)
+	g := n.replicas.get(shard)
 	if g == nil {
 		return 0, group.ErrNotOwner
 	}
@@ -247,7 +247,7 @@ func (n *Node) Ownership(shard placement.ShardID) (uint64, error) {
 // block. It receives nil after the state machine has applied the batch, group.ErrRefused if the
 // batch will never be applied, and group.ErrUnknown if the outcome is unknown.
 func (n *Node) Propose(shard placement.ShardID, ownership uint64, batch []byte, done func(error)) {
-	g := n.replicas.of(shard)
+	g := n.replicas.get(shard)
 	if g == nil {
 		done(group.ErrNotOwner)
 		return
@@ -258,7 +258,7 @@ func (n *Node) Propose(shard placement.ShardID, ownership uint64, batch []byte, 
 // Confirm verifies that the ownership epoch was current at some point during the call. After an
 // error the caller must not release output that depends on it.
 func (n *Node) Confirm(shard placement.ShardID, ownership uint64) error {
-	g := n.replicas.of(shard)
+	g := n.replicas.get(shard)
 	if g == nil {
 		return group.ErrNotOwner
 	}
@@ -269,7 +269,7 @@ func (n *Node) Confirm(shard placement.ShardID, ownership uint64) error {
 // commits a no-op entry. done is called exactly once, on any goroutine, possibly before Prove
 // returns, and must not block.
 func (n *Node) Prove(shard placement.ShardID, ownership uint64, done func(error)) {
-	g := n.replicas.of(shard)
+	g := n.replicas.get(shard)
 	if g == nil {
 		done(group.ErrNotOwner)
 		return
@@ -281,7 +281,7 @@ func (n *Node) Prove(shard placement.ShardID, ownership uint64, done func(error)
 // node, or to the most up-to-date replica if to is empty. It returns group.ErrNotOwner if this node
 // does not own the shard.
 func (n *Node) HandOver(ctx context.Context, shard placement.ShardID, to string) error {
-	g := n.replicas.of(shard)
+	g := n.replicas.get(shard)
 	if g == nil {
 		return group.ErrNotOwner
 	}
@@ -323,7 +323,7 @@ func (n *Node) Close() error {
 	}
 	n.phase = phaseClosed
 	defer time.AfterFunc(group.CloseTimeout, n.abortReplicas).Stop()
-	if d := n.duties.Load(); d != nil {
+	if d := n.controllers.Load(); d != nil {
 		d.close()
 	}
 	var errs []error

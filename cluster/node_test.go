@@ -58,8 +58,8 @@ func TestNodeRealDisk(t *testing.T) {
 	}
 }
 
-// TestNodeBubble runs a node through a day of virtual time.
-func TestNodeBubble(t *testing.T) {
+// TestNodeInVirtualTime runs a node through a day of virtual time.
+func TestNodeInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig(vfs.NewMem(), control.NewMemoryStore())
 		cfg.New.HeartbeatTimeout = time.Minute
@@ -85,7 +85,7 @@ func TestNodeBubble(t *testing.T) {
 	})
 }
 
-func TestStartIsQuick(t *testing.T) {
+func TestStartWaitsForNoTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		n := startNode(t, testConfig(vfs.NewMem(), control.NewMemoryStore()))
@@ -114,7 +114,7 @@ func TestManyWriters(t *testing.T) {
 			var answers sync.WaitGroup
 			for i := range 2000 {
 				batch := fmt.Sprint(shard, "-", i)
-				note := h.Note(number, batch)
+				note := h.Record(number, batch)
 				answers.Add(1)
 				n.Propose(shard, number, []byte(batch), func(err error) { note(err); answers.Done() })
 			}
@@ -133,7 +133,7 @@ func TestManyWriters(t *testing.T) {
 	}
 }
 
-func TestProposeRefusals(t *testing.T) {
+func TestProposeRejections(t *testing.T) {
 	n := startNode(t, testConfig(vfs.NewMem(), control.NewMemoryStore()))
 	defer n.stop(t)
 	number, err := n.Ownership(0)
@@ -207,7 +207,7 @@ func TestConfirm(t *testing.T) {
 }
 
 // Close under load completes every accepted proposal, and acknowledged ones survive a restart.
-func TestCloseAnswersAll(t *testing.T) {
+func TestCloseCompletesProposals(t *testing.T) {
 	fs, control := vfs.NewMem(), control.NewMemoryStore()
 	cfg := testConfig(fs, control)
 	type change struct {
@@ -237,7 +237,7 @@ func TestCloseAnswersAll(t *testing.T) {
 				return
 			case slots <- struct{}{}:
 			}
-			note := h.Note(number, fmt.Sprint(i))
+			note := h.Record(number, fmt.Sprint(i))
 			n.Propose(0, number, []byte(fmt.Sprint(i)), func(err error) { note(err); <-slots })
 		}
 	})
@@ -251,8 +251,8 @@ func TestCloseAnswersAll(t *testing.T) {
 	}
 	close(stop)
 	running.Wait()
-	if len(h.Answers) != len(h.Proposed) {
-		t.Errorf("%d of %d proposals have an answer after Close", len(h.Answers), len(h.Proposed))
+	if len(h.Results) != len(h.Proposed) {
+		t.Errorf("%d of %d proposals have an answer after Close", len(h.Results), len(h.Proposed))
 	}
 	mu.Lock()
 	var own []change

@@ -16,12 +16,12 @@ import (
 // node decline new ownership. If a group has no successor, or ctx ends first, the group fails over
 // after the node stops.
 func (n *Node) Drain(ctx context.Context) error {
-	n.calls.draining.Store(true)
-	return errors.Join(n.replicas.giveAway(ctx), n.control.GiveAway(ctx))
+	n.rpc.draining.Store(true)
+	return errors.Join(n.replicas.handOverAll(ctx), n.control.Resign(ctx))
 }
 
 // Draining reports whether Drain has been called.
-func (n *Node) Draining() bool { return n.calls.draining.Load() }
+func (n *Node) Draining() bool { return n.rpc.draining.Load() }
 
 // NewestFeatureLevel is the highest data format version that this build supports.
 const NewestFeatureLevel = table.NewestFeatureLevel
@@ -45,26 +45,26 @@ func (e *DecommissionError) Error() string {
 // cluster would drop below three nodes. After any other error the outcome is unknown and the call
 // can be retried.
 func (n *Node) Decommission(ctx context.Context, node placement.NodeID, force bool) error {
-	return n.askLeader(ctx, control.LeaveRequest{Node: node, Force: force})
+	return n.requestDecommission(ctx, control.DecommissionRequest{Node: node, Force: force})
 }
 
 // Recommission cancels an unfinished Decommission.
 func (n *Node) Recommission(ctx context.Context, node placement.NodeID) error {
-	return n.askLeader(ctx, control.LeaveRequest{Node: node, Undo: true})
+	return n.requestDecommission(ctx, control.DecommissionRequest{Node: node, Undo: true})
 }
 
 const (
-	leaderWait  = 10 * time.Second
-	leaderPause = 50 * time.Millisecond
+	leaderCallTimeout   = 10 * time.Second
+	leaderRetryInterval = 50 * time.Millisecond
 )
 
-func (n *Node) askLeader(ctx context.Context, q control.LeaveRequest) error {
-	answer, err := n.atLeader(ctx, peerRequest{Leave: &q}, func() control.Answer { return n.control.LetGo(q) })
+func (n *Node) requestDecommission(ctx context.Context, req control.DecommissionRequest) error {
+	resp, err := n.callLeader(ctx, peerRequest{Decommission: &req}, func() control.Response { return n.control.Decommission(req) })
 	if err != nil {
-		return fmt.Errorf("cluster: decommission %s: %w", q.Node, err)
+		return fmt.Errorf("cluster: decommission %s: %w", req.Node, err)
 	}
-	if answer.Refused != "" {
-		return &DecommissionError{Node: q.Node, Reason: answer.Refused}
+	if resp.Rejected != "" {
+		return &DecommissionError{Node: req.Node, Reason: resp.Rejected}
 	}
 	return nil
 }
@@ -72,27 +72,27 @@ func (n *Node) askLeader(ctx context.Context, q control.LeaveRequest) error {
 // callLeader runs an idempotent request on the control leader and retries until the leader applies
 // it or rejects it permanently. local runs the request on this node, or returns a redirect. After
 // an error the outcome is unknown.
-func (n *Node) atLeader(ctx context.Context, q peerRequest, here func() control.Answer) (control.Answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+func (n *Node) callLeader(ctx context.Context, req peerRequest, local func() control.Response) (control.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, leaderCallTimeout)
 	defer cancel()
 	for {
-		answer := here()
-		if answer.Leader != "" && n.peers != nil {
-			there, err := n.peers.call(ctx, answer.Leader, q)
-			answer = there.Answer
-			if err != nil && answer.Refused == "" {
-				answer = control.Answer{Refused: err.Error(), Later: true}
+		resp := local()
+		if resp.Leader != "" && n.peers != nil {
+			remote, err := n.peers.call(ctx, resp.Leader, req)
+			resp = remote.Response
+			if err != nil && resp.Rejected == "" {
+				resp = control.Response{Rejected: err.Error(), Retryable: true}
 			}
 		}
-		if answer.Leader == "" && (answer.Refused == "" || !answer.Later) {
-			return answer, nil
+		if resp.Leader == "" && (resp.Rejected == "" || !resp.Retryable) {
+			return resp, nil
 		}
-		timer := time.NewTimer(leaderPause)
+		timer := time.NewTimer(leaderRetryInterval)
 		select {
 		case <-timer.C:
 		case <-ctx.Done():
 			timer.Stop()
-			return answer, fmt.Errorf("%s: %w", cmp.Or(answer.Refused, control.ErrNoLeader.Error()), context.Cause(ctx))
+			return resp, fmt.Errorf("%s: %w", cmp.Or(resp.Rejected, control.ErrNoLeader.Error()), context.Cause(ctx))
 		}
 	}
 }

@@ -62,7 +62,7 @@ func TestStateMachineFails(t *testing.T) {
 	})
 }
 
-func TestBounds(t *testing.T) {
+func TestInFlightLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig(vfs.NewMem(), control.NewMemoryStore())
 		cfg.Limits.InFlightBytes = 21 << 20

@@ -138,18 +138,18 @@ type StepOverview struct {
 
 // nodeView is one node's contribution to an Overview.
 type nodeView struct {
-	Draining     bool            `json:"draining"`
-	StorageFull  bool            `json:"storage_full"`
-	LogStalled   bool            `json:"log_stalled"`
-	LeadsControl bool            `json:"leads_control"`
-	Steps        []control.Move  `json:"steps,omitempty"` // control leader only
-	Owned        []group.Report  `json:"owned,omitempty"` // owned and leaderless shards
-	Replicas     []heldReplica   `json:"replicas,omitempty"`
-	Failed       []failedOpening `json:"failed,omitempty"`
+	Draining     bool                `json:"draining"`
+	StorageFull  bool                `json:"storage_full"`
+	LogStalled   bool                `json:"log_stalled"`
+	LeadsControl bool                `json:"leads_control"`
+	Steps        []control.ShardStep `json:"steps,omitempty"` // control leader only
+	Owned        []group.Report      `json:"owned,omitempty"` // owned and leaderless shards
+	Replicas     []replicaView       `json:"replicas,omitempty"`
+	Failed       []failedReplicaView `json:"failed,omitempty"`
 }
 
 // replicaView describes an open replica in a nodeView.
-type heldReplica struct {
+type replicaView struct {
 	Shard     placement.ShardID `json:"shard"`
 	ID        raft.ServerID     `json:"id"`
 	Term      uint64            `json:"term"`
@@ -160,7 +160,7 @@ type heldReplica struct {
 }
 
 // failedReplicaView describes a replica that could not be opened.
-type failedOpening struct {
+type failedReplicaView struct {
 	Shard  placement.ShardID `json:"shard"`
 	Number uint64            `json:"number"`
 	Reason string            `json:"reason"`
@@ -172,10 +172,10 @@ func (n *Node) Overview(ctx context.Context) Overview {
 	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
 	defer cancel()
 	t := n.control.Table()
-	views := n.views(ctx, t)
+	views := n.fetchViews(ctx, t)
 	nodes := n.nodeOverviews(views)
 	o := Overview{ClusterID: n.ClusterID(), SeenBy: placement.NodeID(n.Name()), State: ConditionOK, Nodes: nodes}
-	c := newCollation(t, nodes, views)
+	c := newOverviewBuilder(t, nodes, views)
 	for i := range t.Shards {
 		shard := c.shard(placement.ShardID(i))
 		if shard.State.severity() > o.State.severity() {
@@ -187,67 +187,67 @@ func (n *Node) Overview(ctx context.Context) Overview {
 }
 
 // fetchViews queries all live nodes concurrently.
-func (n *Node) views(ctx context.Context, t *table.Table) map[string]*nodeView {
+func (n *Node) fetchViews(ctx context.Context, t *table.Table) map[string]*nodeView {
 	views := make(map[string]*nodeView)
 	var mu sync.Mutex
-	var asking sync.WaitGroup
-	asking.Go(func() {
-		view := n.view(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		view := n.localView(ctx)
 		mu.Lock()
 		defer mu.Unlock()
 		views[n.Name()] = &view
 	})
-	slots := make(chan struct{}, control.MaxCalls)
+	slots := make(chan struct{}, control.MaxConcurrentRPCs)
 	for name, node := range t.Nodes {
 		directory, err := replica.ParseDirectoryID(node.DirectoryID)
-		if name == n.Name() || err != nil || n.peers == nil || !n.peers.members.Living(directory) {
+		if name == n.Name() || err != nil || n.peers == nil || !n.peers.members.IsAlive(directory) {
 			continue
 		}
-		asking.Go(func() {
+		wg.Go(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
-			answer, err := n.peers.call(ctx, name, peerRequest{View: &struct{}{}})
+			resp, err := n.peers.call(ctx, name, peerRequest{View: &struct{}{}})
 			if err != nil {
 				n.cfg.Log.Debug("failed to fetch node status", "node", name, "error", err)
 				return
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if answer.View != nil {
-				views[name] = answer.View
+			if resp.View != nil {
+				views[name] = resp.View
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	return views
 }
 
 // localView describes this node. It proves each ownership that it reports.
-func (n *Node) view(ctx context.Context) nodeView {
+func (n *Node) localView(ctx context.Context) nodeView {
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
 	v := nodeView{
-		Draining: n.calls.draining.Load(), StorageFull: n.space.Full(), LogStalled: n.db.Stalled(),
+		Draining: n.rpc.draining.Load(), StorageFull: n.space.Full(), LogStalled: n.db.Stalled(),
 		Owned: n.replicas.reports(ctx, group.Look{}),
 	}
 	_, v.LeadsControl = n.control.Leader()
-	if d := n.duties.Load(); d != nil && v.LeadsControl {
-		v.Steps = d.steward.Moves().Steps
+	if d := n.controllers.Load(); d != nil && v.LeadsControl {
+		v.Steps = d.rebalancer.Progress().Steps
 	}
 	for i := range n.Shards() {
 		id := placement.ShardID(i)
-		if g := n.replicas.of(id); g != nil {
-			v.Replicas = append(v.Replicas, heldOf(g))
+		if g := n.replicas.get(id); g != nil {
+			v.Replicas = append(v.Replicas, newReplicaView(g))
 		} else if f := n.replicas.failure(id); f.err != nil {
-			v.Failed = append(v.Failed, failedOpening{Shard: id, Number: f.number, Reason: f.err.Error()})
+			v.Failed = append(v.Failed, failedReplicaView{Shard: id, Number: f.number, Reason: f.err.Error()})
 		}
 	}
 	return v
 }
 
-func heldOf(g *group.Group) heldReplica {
+func newReplicaView(g *group.Group) replicaView {
 	s := g.Status()
-	h := heldReplica{Shard: s.Shard, ID: g.ID().ServerID(), Term: s.Term, Applied: s.HandedIndex, Committed: s.CommitIndex, Stalled: s.Stalled}
+	h := replicaView{Shard: s.Shard, ID: g.ID().ServerID(), Term: s.Term, Applied: s.HandedIndex, Committed: s.CommitIndex, Stalled: s.Stalled}
 	if s.Stopped != nil {
 		h.Stopped = s.Stopped.Error()
 	}

@@ -13,7 +13,7 @@ import (
 // TestOverview covers a healthy cluster, an unreachable node, a decommission and quorum loss.
 func TestOverview(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
 		a := m.run("a", Network{Zone: "z1"})
 		for _, name := range []string{"b", "c", "d"} {
@@ -21,7 +21,7 @@ func TestOverview(t *testing.T) {
 		}
 		m.eventually("four nodes", time.Minute, func() error { return m.settled("a", "b", "c", "d") })
 		for _, n := range m.up() {
-			m.eventually("overview of "+n.name, 20*time.Second, func() error { return wellOverview(n.Overview(t.Context()), 4) })
+			m.eventually("overview of "+n.name, 20*time.Second, func() error { return checkHealthyOverview(n.Overview(t.Context()), 4) })
 		}
 
 		// d is unreachable but still alive in gossip.
@@ -41,7 +41,7 @@ func TestOverview(t *testing.T) {
 			t.Errorf("a silent node: %+v, want alive, not answered, and nothing more known", d)
 		}
 		cut(false)
-		m.eventually("overview of all again", 20*time.Second, func() error { return wellOverview(a.Overview(t.Context()), 4) })
+		m.eventually("overview of all again", 20*time.Second, func() error { return checkHealthyOverview(a.Overview(t.Context()), 4) })
 
 		if err := a.Decommission(t.Context(), "b", false); err != nil {
 			t.Fatalf("Decommission: %v", err)
@@ -54,7 +54,7 @@ func TestOverview(t *testing.T) {
 			}
 			return nil
 		})
-		m.eventually("overview of three", 20*time.Second, func() error { return wellOverview(a.Overview(t.Context()), 3) })
+		m.eventually("overview of three", 20*time.Second, func() error { return checkHealthyOverview(a.Overview(t.Context()), 3) })
 		if refused, ok := errors.AsType[*DecommissionError](a.Decommission(t.Context(), "nobody", false)); !ok || refused.Node != "nobody" {
 			t.Errorf("Decommission of an unknown node = %v, want a DecommissionError", refused)
 		}
@@ -70,7 +70,7 @@ func TestOverview(t *testing.T) {
 }
 
 // checkHealthyOverview checks the overview of a settled cluster.
-func wellOverview(o Overview, nodes int) error {
+func checkHealthyOverview(o Overview, nodes int) error {
 	if o.State != ConditionOK {
 		return fmt.Errorf("state %s: %+v", o.State, o.Shards)
 	}
@@ -81,7 +81,7 @@ func wellOverview(o Overview, nodes int) error {
 		}
 		owned += *n.Owned
 		replicas += n.Replicas
-		leaders += truth(*n.LeadsControl)
+		leaders += btoi(*n.LeadsControl)
 		if *n.Owned != n.Homes {
 			return fmt.Errorf("node %s owns %d shards, want %d", n.Name, *n.Owned, n.Homes)
 		}

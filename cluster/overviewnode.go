@@ -18,7 +18,7 @@ func (n *Node) nodeOverviews(views map[string]*nodeView) []NodeOverview {
 	for _, s := range n.nodeStatus() {
 		node := NodeOverview{
 			Name: s.Node, Zone: s.Zone, State: cmp.Or(s.State, "in"), Alive: s.Alive,
-			Start: at[s.Node].Start, Address: at[s.Node].Internal, Homes: s.Home, Replicas: s.Replicas,
+			Start: at[s.Node].Start, Address: at[s.Node].PeerAddr, Homes: s.Home, Replicas: s.Replicas,
 		}
 		if s.Node == placement.NodeID(n.Name()) {
 			node.Start = n.start

@@ -12,17 +12,17 @@ import (
 )
 
 // ownerNotifier wakes goroutines that wait for new information about a shard's owner.
-type ownerNews struct {
+type ownerNotifier struct {
 	mu    sync.Mutex // guards the following field
 	waits map[placement.ShardID]chan struct{}
 }
 
-func newOwnerNews() *ownerNews {
-	return &ownerNews{waits: make(map[placement.ShardID]chan struct{})}
+func newOwnerNotifier() *ownerNotifier {
+	return &ownerNotifier{waits: make(map[placement.ShardID]chan struct{})}
 }
 
 // watch returns a channel that the next notification for the shard closes.
-func (n *ownerNews) of(shard placement.ShardID) <-chan struct{} {
+func (n *ownerNotifier) watch(shard placement.ShardID) <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	wait, ok := n.waits[shard]
@@ -33,7 +33,7 @@ func (n *ownerNews) of(shard placement.ShardID) <-chan struct{} {
 	return wait
 }
 
-func (n *ownerNews) tell(shard placement.ShardID) {
+func (n *ownerNotifier) notify(shard placement.ShardID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if wait, ok := n.waits[shard]; ok {
@@ -42,7 +42,7 @@ func (n *ownerNews) tell(shard placement.ShardID) {
 	}
 }
 
-func (n *ownerNews) tellAll() {
+func (n *ownerNotifier) notifyAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, wait := range n.waits {
@@ -66,23 +66,23 @@ type Owner struct {
 // Owners locates shard owners using local replicas, hints from peers and the cluster table. Results
 // may be stale, which is safe because a node rejects requests for shards it does not own.
 type Owners struct {
-	self  string
-	hints *gossip.Hints
-	news  *ownerNews
+	self     string
+	hints    *gossip.Hints
+	notifier *ownerNotifier
 
 	// Immutable after Open.
-	replicas *replicas
+	replicas *replicaSet
 	table    func() *table.Table                         // returns the latest table
 	address  func(node string) (address string, ok bool) // returns a node's peer address
 }
 
 func newOwners(self string, nodes func() int) *Owners {
-	news := newOwnerNews()
-	return &Owners{self: self, hints: gossip.NewHints(nodes, news.tell), news: news}
+	notifier := newOwnerNotifier()
+	return &Owners{self: self, hints: gossip.NewHints(nodes, notifier.notify), notifier: notifier}
 }
 
 // attach completes initialization once the cluster table is known.
-func (o *Owners) use(r *replicas, newest func() *table.Table, address func(string) (string, bool)) {
+func (o *Owners) attach(r *replicaSet, newest func() *table.Table, address func(string) (string, bool)) {
 	o.replicas = r
 	o.table = newest
 	o.address = address
@@ -90,8 +90,8 @@ func (o *Owners) use(r *replicas, newest func() *table.Table, address func(strin
 
 // Of returns the presumed owner of the shard.
 func (o *Owners) Of(shard placement.ShardID) Owner {
-	changed := o.news.of(shard) // before reading, so that no change is missed
-	if g := o.replicas.of(shard); g != nil {
+	changed := o.notifier.watch(shard) // before reading, so that no change is missed
+	if g := o.replicas.get(shard); g != nil {
 		if _, err := g.Ownership(); err == nil {
 			return Owner{Node: o.self, Local: true, Changed: changed}
 		}
@@ -110,7 +110,7 @@ func (o *Owners) Of(shard placement.ShardID) Owner {
 // guess returns the local replica's leader, else the hinted owner, else the preferred owner. A hint
 // that names this node is stale, since the caller has ruled out local ownership.
 func (o *Owners) guess(shard placement.ShardID) string {
-	if g := o.replicas.of(shard); g != nil {
+	if g := o.replicas.get(shard); g != nil {
 		if leader := g.Leader(); leader != "" {
 			return leader
 		}
@@ -144,7 +144,7 @@ func (o *Owners) Learn(hint gossip.Hint) {
 // Hint returns the newest hint for a shard, to include in a response.
 func (o *Owners) Hint(shard placement.ShardID) (gossip.Hint, bool) {
 	hint, ok := o.hints.Owner(shard)
-	if g := o.replicas.of(shard); g != nil {
+	if g := o.replicas.get(shard); g != nil {
 		if own, known := hintOf(shard, g); known && own.Ownership > hint.Ownership {
 			return own, true
 		}
@@ -152,15 +152,15 @@ func (o *Owners) Hint(shard placement.ShardID) (gossip.Hint, bool) {
 	return hint, ok
 }
 
-func (o *Owners) owned(shard placement.ShardID, ownership uint64) {
+func (o *Owners) onOwnershipChanged(shard placement.ShardID, ownership uint64) {
 	if ownership > 0 {
 		o.hints.Announce(gossip.Hint{Shard: shard, Node: placement.NodeID(o.self), Ownership: ownership})
 	}
-	o.news.tell(shard)
+	o.notifier.notify(shard)
 }
 
 // learnFromReplica saves a replica's view of the owner as a hint before the replica is deleted.
-func (o *Owners) keep(shard placement.ShardID, g *group.Group) {
+func (o *Owners) learnFromReplica(shard placement.ShardID, g *group.Group) {
 	if hint, ok := hintOf(shard, g); ok {
 		o.hints.Learn(hint)
 	}

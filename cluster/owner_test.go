@@ -11,13 +11,13 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 
-func TestOthersBelongToTheCluster(t *testing.T) {
+func TestPeersExcludesJoiningNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
 		a := m.run("a", Network{})
 		m.links.Cut("b", "a", true) // b can gossip but cannot send its join request
-		b := m.begin("b", Network{Join: []string{a.address()}})
+		b := m.startAsync("b", Network{Join: []string{a.address()}})
 		isB := func(m gossip.Member) bool { return m.Node == "b" && m.Alive }
 		m.eventually("a has heard of b", time.Minute, func() error {
 			if !slices.ContainsFunc(a.peers.members.All(), isB) {
@@ -45,7 +45,7 @@ func TestOthersBelongToTheCluster(t *testing.T) {
 func TestOwnersGuess(t *testing.T) {
 	newest := &table.Table{Shards: []table.Shard{{Wanted: []string{"a", "b", "c"}}, {Wanted: []string{"b"}}}}
 	o := newOwners("a", func() int { return 3 })
-	o.use(newReplicas(2), func() *table.Table { return newest }, func(node string) (string, bool) { return node + ":1", node != "c" })
+	o.attach(newReplicaSet(2), func() *table.Table { return newest }, func(node string) (string, bool) { return node + ":1", node != "c" })
 	if got := o.Of(0); got.Node != "b" || got.Address != "b:1" || got.Local {
 		t.Errorf("Of a shard of which nothing is known = %+v, want the next holder", got)
 	}

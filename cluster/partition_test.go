@@ -11,7 +11,7 @@ import (
 )
 
 // partition isolates or reconnects a node. With oneWay, only its outgoing streams are cut.
-func (m *mesh) part(name string, is, oneWay bool) {
+func (m *testCluster) partition(name string, is, oneWay bool) {
 	for _, other := range m.up() {
 		if other.name == name {
 			continue
@@ -21,20 +21,20 @@ func (m *mesh) part(name string, is, oneWay bool) {
 			continue
 		}
 		m.links.Cut(other.name, name, is)
-		m.gossip.Cut(m.nodes[name].end, other.end, is)
+		m.gossip.Cut(m.nodes[name].endpoint, other.endpoint, is)
 	}
 }
 
 // A cluster grows and shrinks under load without losing writes while nodes, including the control
 // leader, are partitioned.
-func TestMovesThroughFaults(t *testing.T) {
-	for seed := range Fewer(6) {
+func TestRebalanceUnderPartitions(t *testing.T) {
+	for seed := range seedCount(6) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 3))
-			m := newMesh(t)
+			m := newTestCluster(t)
 			defer m.close()
-			m.three()
-			load := m.traffic(m.up()...)
+			m.formThree()
+			load := m.startLoad(m.up()...)
 			fault := func() {
 				t.Helper()
 				names := []string{"a", "b", "c"}
@@ -43,9 +43,9 @@ func TestMovesThroughFaults(t *testing.T) {
 					name = leader
 				}
 				time.Sleep(time.Duration(random.IntN(1500)) * time.Millisecond)
-				m.part(name, true, random.IntN(2) == 0)
+				m.partition(name, true, random.IntN(2) == 0)
 				time.Sleep(time.Duration(random.IntN(8000)) * time.Millisecond)
-				m.part(name, false, false)
+				m.partition(name, false, false)
 			}
 			for _, name := range []string{"d", "e"} {
 				load.add(m.run(name, m.join()))
@@ -59,8 +59,8 @@ func TestMovesThroughFaults(t *testing.T) {
 				}
 				fault()
 			}
-			m.eventually(fmt.Sprint("seed ", seed, ": three nodes"), 3*time.Minute, func() error { return m.holds("b", "c", "d") })
-			load.end(true)
+			m.eventually(fmt.Sprint("seed ", seed, ": three nodes"), 3*time.Minute, func() error { return m.shardsSettled("b", "c", "d") })
+			load.stopAndCheck(true)
 		})
 	}
 }

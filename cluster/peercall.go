@@ -13,28 +13,28 @@ import (
 )
 
 // rpcVersion is the version of the peer RPC encoding: one version byte followed by JSON.
-const peerVersion = 1
+const rpcVersion = 1
 
 // peerRequest is an RPC request. At most one field is set; an empty request is a ping.
 type peerRequest struct {
-	Promise *promiseRequest       `json:"promise,omitempty"`
-	Join    *table.Join           `json:"join,omitempty"`
-	Leave   *control.LeaveRequest `json:"leave,omitempty"`
-	Known   *control.KnownRequest `json:"known,omitempty"`
+	Promise      *promiseRequest              `json:"promise,omitempty"`
+	Join         *table.JoinNode              `json:"join,omitempty"`
+	Decommission *control.DecommissionRequest `json:"leave,omitempty"`
+	Membership   *control.MembershipRequest   `json:"known,omitempty"`
 	// Report requests the node's report for a rebalancer round.
-	Owned  *group.Look   `json:"owned,omitempty"`
-	Change *group.Change `json:"change,omitempty"`
-	Write  *table.Write  `json:"write,omitempty"`
+	Report *group.Look          `json:"owned,omitempty"`
+	Change *group.Change        `json:"change,omitempty"`
+	Write  *table.WriteMetadata `json:"write,omitempty"`
 	// View requests the node's contribution to an Overview.
 	View *struct{} `json:"view,omitempty"`
 }
 
-type peerAnswer struct {
-	control.Answer
+type peerResponse struct {
+	control.Response
 
-	Promise  *promiseAnswer `json:"promise,omitempty"`
-	Owned    []group.Report `json:"owned,omitempty"`
-	Draining bool           `json:"draining,omitempty"`
+	Promise  *promiseResponse `json:"promise,omitempty"`
+	Owned    []group.Report   `json:"owned,omitempty"`
+	Draining bool             `json:"draining,omitempty"`
 	// Draining, Lost and Stopped are as in control.Report.
 	Lost    []uint64 `json:"lost,omitempty"`
 	Stopped []uint64 `json:"stopped,omitempty"`
@@ -42,58 +42,60 @@ type peerAnswer struct {
 	View *nodeView `json:"view,omitempty"`
 }
 
-func refusal(reason string) peerAnswer { return peerAnswer{Answer: control.Answer{Refused: reason}} }
+func reject(reason string) peerResponse {
+	return peerResponse{Response: control.Response{Rejected: reason}}
+}
 
 var (
-	errPeerCall    = errors.New("cluster: peer RPC: malformed message")
-	errPeerRefused = errors.New("cluster: peer RPC: rejected")
+	errMalformedRPC = errors.New("cluster: peer RPC: malformed message")
+	errRPCRejected  = errors.New("cluster: peer RPC: rejected")
 )
 
-func encodePeer(v any) ([]byte, error) {
+func encodeRPC(v any) ([]byte, error) {
 	body, err := json.Marshal(v)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: peer RPC: encode: %w", err)
 	}
-	return append([]byte{peerVersion}, body...), nil
+	return append([]byte{rpcVersion}, body...), nil
 }
 
-func decodePeer(data []byte, v any) error {
-	if len(data) == 0 || data[0] != peerVersion {
-		return fmt.Errorf("%w: %w", errPeerCall, codec.ErrUnknownVersion)
+func decodeRPC(data []byte, v any) error {
+	if len(data) == 0 || data[0] != rpcVersion {
+		return fmt.Errorf("%w: %w", errMalformedRPC, codec.ErrUnknownVersion)
 	}
 	if err := json.Unmarshal(data[1:], v); err != nil {
-		return fmt.Errorf("%w: %w", errPeerCall, err)
+		return fmt.Errorf("%w: %w", errMalformedRPC, err)
 	}
 	return nil
 }
 
 // roundTrip sends a request through exchange and decodes the response. If there is no response, the
 // outcome is unknown.
-func askPeer(node string, q peerRequest, exchange func([]byte) ([]byte, error)) (peerAnswer, error) {
-	data, err := encodePeer(q)
+func roundTrip(node string, req peerRequest, exchange func([]byte) ([]byte, error)) (peerResponse, error) {
+	data, err := encodeRPC(req)
 	if err != nil {
-		return peerAnswer{}, err
+		return peerResponse{}, err
 	}
 	if data, err = exchange(data); err != nil {
-		return peerAnswer{}, err
+		return peerResponse{}, err
 	}
-	var a peerAnswer
-	if err := decodePeer(data, &a); err != nil {
-		return peerAnswer{}, err
+	var a peerResponse
+	if err := decodeRPC(data, &a); err != nil {
+		return peerResponse{}, err
 	}
-	if a.Refused != "" {
-		return a, fmt.Errorf("%w by %s: %s", errPeerRefused, node, a.Refused)
+	if a.Rejected != "" {
+		return a, fmt.Errorf("%w by %s: %s", errRPCRejected, node, a.Rejected)
 	}
 	return a, nil
 }
 
 // serveRPC wraps a handler with request decoding and response encoding.
-func answerPeer(answer func(context.Context, peerRequest) peerAnswer) func(context.Context, []byte) ([]byte, error) {
+func serveRPC(handle func(context.Context, peerRequest) peerResponse) func(context.Context, []byte) ([]byte, error) {
 	return func(ctx context.Context, data []byte) ([]byte, error) {
-		var q peerRequest
-		if err := decodePeer(data, &q); err != nil {
+		var req peerRequest
+		if err := decodeRPC(data, &req); err != nil {
 			return nil, err
 		}
-		return encodePeer(answer(ctx, q))
+		return encodeRPC(handle(ctx, req))
 	}
 }

@@ -24,7 +24,7 @@ var ErrPromiseLost = errors.New("cluster: promised to join the cluster of a node
 
 // bootstrapPromise names the candidate whose cluster this node will join. A node promises only
 // once, so two new clusters never share a node.
-type promise struct {
+type bootstrapPromise struct {
 	Version   int    `json:"version"`
 	Node      string `json:"node"`
 	Directory string `json:"directory"`
@@ -40,29 +40,29 @@ type promiseRequest struct {
 
 // promiseResponse names either the responder's cluster or the holder of its promise, which need not
 // be the requester.
-type promiseAnswer struct {
+type promiseResponse struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	Node      string `json:"node,omitempty"`
 	Directory string `json:"directory,omitempty"`
 }
 
 // promiseStore persists this node's promise.
-type promises struct {
+type promiseStore struct {
 	dir    *datadir.Dir
 	faults fault.Set
 
-	mu   sync.Mutex // guards the following field, and the file
-	made promise    // zero if there is none
+	mu      sync.Mutex       // guards the following field, and the file
+	promise bootstrapPromise // zero if there is none
 }
 
-func openPromises(dir *datadir.Dir, f fault.Set) (*promises, error) {
-	p := &promises{dir: dir, faults: f}
+func openPromiseStore(dir *datadir.Dir, f fault.Set) (*promiseStore, error) {
+	p := &promiseStore{dir: dir, faults: f}
 	data, err := dir.Read(promiseFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return p, nil
 	}
 	if err == nil {
-		p.made, err = decodePromise(data)
+		p.promise, err = decodePromise(data)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cluster: read promise %s: %w", dir.Join(promiseFile), err)
@@ -70,80 +70,80 @@ func openPromises(dir *datadir.Dir, f fault.Set) (*promises, error) {
 	return p, nil
 }
 
-func decodePromise(data []byte) (promise, error) {
-	var made promise
-	if err := json.Unmarshal(data, &made); err != nil {
-		return promise{}, fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
+func decodePromise(data []byte) (bootstrapPromise, error) {
+	var promise bootstrapPromise
+	if err := json.Unmarshal(data, &promise); err != nil {
+		return bootstrapPromise{}, fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
 	}
-	if made.Version != promiseVersion {
-		return promise{}, fmt.Errorf("version %d: %w", made.Version, codec.ErrUnknownVersion)
+	if promise.Version != promiseVersion {
+		return bootstrapPromise{}, fmt.Errorf("version %d: %w", promise.Version, codec.ErrUnknownVersion)
 	}
-	if _, err := replica.ParseDirectoryID(made.Directory); err != nil {
-		return promise{}, fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
+	if _, err := replica.ParseDirectoryID(promise.Directory); err != nil {
+		return bootstrapPromise{}, fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
 	}
-	if err := replica.ValidateName(made.Node); err != nil {
-		return promise{}, fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
+	if err := replica.ValidateName(promise.Node); err != nil {
+		return bootstrapPromise{}, fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
 	}
-	return made, nil
+	return promise, nil
 }
 
-func (p *promises) now() promise {
+func (p *promiseStore) current() bootstrapPromise {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.made
+	return p.promise
 }
 
 // grant gives the promise to the requester if this node has made none or can still withdraw its own
 // candidacy. It returns the promise now in force, which is durable.
-func (p *promises) give(q promiseRequest) (promise, error) {
+func (p *promiseStore) grant(req promiseRequest) (bootstrapPromise, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	free := p.made.Node == "" || p.mineLocked() && !p.made.Asked
+	free := p.promise.Node == "" || p.isCandidateLocked() && !p.promise.Asked
 	if !free && !p.faults.Has(fault.PromiseAll) {
-		return p.made, nil
+		return p.promise, nil
 	}
-	next := promise{Version: promiseVersion, Node: q.Node, Directory: q.Directory}
-	if _, err := replica.ParseDirectoryID(q.Directory); err != nil {
-		return promise{}, err
+	next := bootstrapPromise{Version: promiseVersion, Node: req.Node, Directory: req.Directory}
+	if _, err := replica.ParseDirectoryID(req.Directory); err != nil {
+		return bootstrapPromise{}, err
 	}
-	if err := replica.ValidateName(q.Node); err != nil {
-		return promise{}, err
+	if err := replica.ValidateName(req.Node); err != nil {
+		return bootstrapPromise{}, err
 	}
 	err := p.storeLocked(next)
-	return p.made, err
+	return p.promise, err
 }
 
 // promiseSelf makes this node a candidate and reports true, unless it has promised another node.
 // asked must be true before any peer is asked.
-func (p *promises) stand(asked bool) (bool, error) {
+func (p *promiseStore) promiseSelf(asked bool) (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.made.Node != "" && !p.mineLocked() {
+	if p.promise.Node != "" && !p.isCandidateLocked() {
 		return false, nil
 	}
-	next := promise{Version: promiseVersion, Node: p.dir.Name(), Directory: p.dir.Identity().DirectoryID, Asked: asked}
-	if next == p.made {
+	next := bootstrapPromise{Version: promiseVersion, Node: p.dir.Name(), Directory: p.dir.Identity().DirectoryID, Asked: asked}
+	if next == p.promise {
 		return true, nil
 	}
 	return true, p.storeLocked(next)
 }
 
 // remove deletes the promise after the node has joined a cluster.
-func (p *promises) keep() error {
+func (p *promiseStore) remove() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.dir.Remove(promiseFile); err != nil {
 		return fmt.Errorf("cluster: remove promise: %w", err)
 	}
-	p.made = promise{}
+	p.promise = bootstrapPromise{}
 	return nil
 }
 
-func (p *promises) mineLocked() bool {
-	return p.made.Node == p.dir.Name() && p.made.Directory == p.dir.Identity().DirectoryID
+func (p *promiseStore) isCandidateLocked() bool {
+	return p.promise.Node == p.dir.Name() && p.promise.Directory == p.dir.Identity().DirectoryID
 }
 
-func (p *promises) storeLocked(next promise) error {
+func (p *promiseStore) storeLocked(next bootstrapPromise) error {
 	data, err := json.Marshal(next)
 	if err != nil {
 		return fmt.Errorf("cluster: encode promise: %w", err)
@@ -151,6 +151,6 @@ func (p *promises) storeLocked(next promise) error {
 	if err := p.dir.Replace(promiseFile, append(data, '\n')); err != nil {
 		return fmt.Errorf("cluster: store promise: %w", err)
 	}
-	p.made = next
+	p.promise = next
 	return nil
 }

@@ -18,7 +18,7 @@ func (n *Node) Pulse(ctx context.Context) error {
 // isStalled reports whether the log disk or the shard's state machine is stalled. The node then
 // sends no heartbeats, appends or votes for the group, so that another replica takes over. It takes
 // no locks.
-func (n *Node) silent(id wire.GroupID) bool {
+func (n *Node) isStalled(id wire.GroupID) bool {
 	if n.cfg.faults.Has(fault.NeverSilent) {
 		return false
 	}
@@ -28,6 +28,6 @@ func (n *Node) silent(id wire.GroupID) bool {
 	if id == wire.ControlGroup {
 		return false
 	}
-	g := n.replicas.of(placement.ShardID(id - 1))
+	g := n.replicas.get(placement.ShardID(id - 1))
 	return g != nil && g.Stalled()
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // replicaSet holds the local shard replicas and the errors of replicas that could not be opened.
-type replicas struct {
+type replicaSet struct {
 	groups []atomic.Pointer[group.Group] // by shard; nil if not open. The length is fixed.
 
 	mu     sync.Mutex // guards the following field
@@ -25,19 +25,19 @@ type failedReplica struct {
 	err    error // ErrDataLoss if acknowledged writes are missing
 }
 
-func newReplicas(shards int) *replicas {
-	return &replicas{groups: make([]atomic.Pointer[group.Group], shards), failed: make(map[placement.ShardID]failedReplica)}
+func newReplicaSet(shards int) *replicaSet {
+	return &replicaSet{groups: make([]atomic.Pointer[group.Group], shards), failed: make(map[placement.ShardID]failedReplica)}
 }
 
 // get returns the shard's local replica, or nil.
-func (r *replicas) of(shard placement.ShardID) *group.Group {
+func (r *replicaSet) get(shard placement.ShardID) *group.Group {
 	if r == nil || int64(shard) >= int64(len(r.groups)) {
 		return nil
 	}
 	return r.groups[shard].Load()
 }
 
-func (r *replicas) all() []*group.Group {
+func (r *replicaSet) all() []*group.Group {
 	groups := make([]*group.Group, 0, len(r.groups))
 	for i := range r.groups {
 		if g := r.groups[i].Load(); g != nil {
@@ -47,14 +47,14 @@ func (r *replicas) all() []*group.Group {
 	return groups
 }
 
-func (r *replicas) fail(shard placement.ShardID, number uint64, err error) {
+func (r *replicaSet) markFailed(shard placement.ShardID, number uint64, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.failed[shard] = failedReplica{number: number, err: err}
 }
 
 // failure returns the shard's failed replica, or the zero value.
-func (r *replicas) failure(shard placement.ShardID) failedReplica {
+func (r *replicaSet) failure(shard placement.ShardID) failedReplica {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.failed[shard]
@@ -62,7 +62,7 @@ func (r *replicas) failure(shard placement.ShardID) failedReplica {
 
 // lost returns the numbers of the replicas that lost acknowledged writes. The rebalancer replaces
 // them.
-func (r *replicas) lost() []uint64 {
+func (r *replicaSet) lost() []uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var numbers []uint64
@@ -75,7 +75,7 @@ func (r *replicas) lost() []uint64 {
 }
 
 // stopped returns the numbers of the replicas that stopped with an intact log and need an operator.
-func (r *replicas) stopped() []uint64 {
+func (r *replicaSet) stopped() []uint64 {
 	var numbers []uint64
 	for _, g := range r.all() {
 		if g.Failed() != nil {
@@ -86,10 +86,10 @@ func (r *replicas) stopped() []uint64 {
 }
 
 // reports returns a report for each local replica that owns its shard or knows no leader.
-func (r *replicas) reports(ctx context.Context, at group.Look) []group.Report {
+func (r *replicaSet) reports(ctx context.Context, at group.Look) []group.Report {
 	all := make([]group.Report, len(r.groups))
 	known := make([]bool, len(r.groups))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i := range r.groups {
 		g := r.groups[i].Load()
 		if g == nil {
@@ -99,9 +99,9 @@ func (r *replicas) reports(ctx context.Context, at group.Look) []group.Report {
 			all[i], known[i] = g.Orphaned()
 			continue
 		}
-		asking.Go(func() { all[i], known[i] = g.Report(ctx, at) })
+		wg.Go(func() { all[i], known[i] = g.Report(ctx, at) })
 	}
-	asking.Wait()
+	wg.Wait()
 	var reports []group.Report
 	for i, report := range all {
 		if known[i] {
@@ -112,20 +112,20 @@ func (r *replicas) reports(ctx context.Context, at group.Look) []group.Report {
 }
 
 // change executes a rebalancing step on a shard that this node owns.
-func (r *replicas) change(ctx context.Context, c group.Change) error {
-	g := r.of(c.Shard)
+func (r *replicaSet) change(ctx context.Context, c group.Change) error {
+	g := r.get(c.Shard)
 	if g == nil {
 		return group.ErrNotOwner
 	}
 	return g.Change(ctx, c)
 }
 
-func (r *replicas) giveAway(ctx context.Context) error {
-	return r.each(func(g *group.Group) error { return g.GiveAway(ctx) })
+func (r *replicaSet) handOverAll(ctx context.Context) error {
+	return r.forEach(func(g *group.Group) error { return g.GiveAway(ctx) })
 }
 
 // close stops all replicas.
-func (r *replicas) close() {
+func (r *replicaSet) close() {
 	var closing sync.WaitGroup
 	for _, g := range r.all() {
 		closing.Go(g.Close)
@@ -134,13 +134,13 @@ func (r *replicas) close() {
 }
 
 // forEach calls fn on all replicas concurrently.
-func (r *replicas) each(do func(*group.Group) error) error {
+func (r *replicaSet) forEach(fn func(*group.Group) error) error {
 	groups := r.all()
 	errs := make([]error, len(groups))
-	var doing sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, g := range groups {
-		doing.Go(func() { errs[i] = do(g) })
+		wg.Go(func() { errs[i] = fn(g) })
 	}
-	doing.Wait()
+	wg.Wait()
 	return errors.Join(errs...)
 }

@@ -11,10 +11,10 @@ import (
 )
 
 // Only ErrDataLoss marks a replica as lost. Shards without a local replica are not owned.
-func TestReplicas(t *testing.T) {
-	r := newReplicas(4)
-	r.fail(1, 11, fmt.Errorf("shard 1: %w", codec.ErrDataLoss))
-	r.fail(2, 12, codec.ErrUnknownVersion)
+func TestReplicaSet(t *testing.T) {
+	r := newReplicaSet(4)
+	r.markFailed(1, 11, fmt.Errorf("shard 1: %w", codec.ErrDataLoss))
+	r.markFailed(2, 12, codec.ErrUnknownVersion)
 	if got := r.lost(); !slices.Equal(got, []uint64{11}) {
 		t.Errorf("lost = %v, want 11", got)
 	}
@@ -24,7 +24,7 @@ func TestReplicas(t *testing.T) {
 	if f := r.failure(3); f.number != 0 || f.err != nil {
 		t.Errorf("failure of a shard that had none = %+v", f)
 	}
-	if r.of(3) != nil || r.of(99) != nil || (*replicas)(nil).of(0) != nil {
+	if r.get(3) != nil || r.get(99) != nil || (*replicaSet)(nil).get(0) != nil {
 		t.Error("a shard that is not held has a replica")
 	}
 	if err := r.change(t.Context(), group.Change{Shard: 3}); !errors.Is(err, group.ErrNotOwner) {

@@ -14,9 +14,9 @@ import (
 
 // An owner with a stalled state machine is replaced and shown in the overview. Its node still
 // passes the liveness check.
-func TestAStalledShardIsShown(t *testing.T) {
+func TestStalledShardFailsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
 		a := m.run("a", Network{})
 		m.run("b", Network{Join: []string{a.address()}})
@@ -61,7 +61,7 @@ func TestAStalledShardIsShown(t *testing.T) {
 	})
 }
 
-func ownedBy(t *testing.T, n *meshNode) (placement.ShardID, uint64) {
+func ownedBy(t *testing.T, n *clusterNode) (placement.ShardID, uint64) {
 	t.Helper()
 	for _, s := range n.Status().Shards {
 		if s.Ownership != 0 {
@@ -72,7 +72,7 @@ func ownedBy(t *testing.T, n *meshNode) (placement.ShardID, uint64) {
 	return 0, 0
 }
 
-func TestPulseBeforeStart(t *testing.T) {
+func TestLivenessBeforeStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, err := Open(t.Context(), Config{Dir: "/data", Name: "node-1", FS: vfs.NewMem(), Control: control.NewMemoryStore()})
 		if err != nil {

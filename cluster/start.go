@@ -32,12 +32,12 @@ func (n *Node) StartOver(id uint64) bool {
 		return start < n.start
 	}
 	t := n.control.Table()
-	node, directory, ok := t.OfControl(control)
+	node, directory, ok := t.NodeByControlReplica(control)
 	if !ok {
 		return control < t.NextReplica // assigned to a node that has been removed
 	}
 	if n.peers == nil {
 		return false
 	}
-	return n.peers.members.StartOver(node, directory, start, time.Now())
+	return n.peers.members.StartEnded(node, directory, start, time.Now())
 }

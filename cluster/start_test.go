@@ -8,9 +8,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/gossip"
 )
 
-func TestStartOverInACluster(t *testing.T) {
+func TestStartEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
 		a := m.run("a", Network{})
 		seed := Network{Join: []string{a.address()}}
@@ -40,7 +40,7 @@ func TestStartOverInACluster(t *testing.T) {
 		over(b.StartID(), false, "the next start")
 		second := b.StartID()
 		b.halt()
-		time.Sleep(gossip.StartSilence + 20*time.Second)
+		time.Sleep(gossip.StartExpiry + 20*time.Second)
 		over(second, true, "dead for long")
 	})
 }

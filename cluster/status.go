@@ -30,7 +30,7 @@ type Status struct {
 	ControlLeader string
 	LeadsControl  bool
 	// Rebalance is the rebalancer's progress. It is zero unless this node is the control leader.
-	Moves control.Moves
+	Moves control.Progress
 }
 
 // NodeStatus describes a member according to the cluster table and gossip.
@@ -58,7 +58,7 @@ func (n *Node) Status() Status {
 	t := n.control.Table()
 	for i := range t.Shards {
 		id := placement.ShardID(i)
-		if g := n.replicas.of(id); g != nil {
+		if g := n.replicas.get(id); g != nil {
 			shard := g.Status()
 			if shard.Ownership != 0 {
 				shard.Wanted = len(t.Shards[i].Wanted)
@@ -69,8 +69,8 @@ func (n *Node) Status() Status {
 		}
 	}
 	s.Nodes = n.nodeStatus()
-	if d := n.duties.Load(); d != nil {
-		s.Moves = d.steward.Moves()
+	if d := n.controllers.Load(); d != nil {
+		s.Moves = d.rebalancer.Progress()
 	}
 	return s
 }
@@ -85,13 +85,13 @@ func (n *Node) nodeStatus() []NodeStatus {
 		node := t.Nodes[name]
 		s := NodeStatus{Node: placement.NodeID(name), Zone: node.Zone, State: string(node.State), Alive: name == n.Name()}
 		if directory, err := replica.ParseDirectoryID(node.DirectoryID); err == nil && n.peers != nil {
-			s.Alive = s.Alive || n.peers.members.Living(directory)
+			s.Alive = s.Alive || n.peers.members.IsAlive(directory)
 		}
 		for _, shard := range t.Shards {
 			if len(shard.Wanted) > 0 && shard.Wanted[0] == name {
 				s.Home++
 			}
-			if _, has := shard.Of(name, node.DirectoryID); has {
+			if _, has := shard.ReplicaOn(name, node.DirectoryID); has {
 				s.Replicas++
 			}
 		}

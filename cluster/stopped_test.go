@@ -22,16 +22,16 @@ import (
 )
 
 // errorRecorder is a slog.Handler that records error messages.
-type countedLog struct {
+type errorRecorder struct {
 	slog.Handler
 
 	mu     sync.Mutex // guards the following field
 	errors []string
 }
 
-func (c *countedLog) Enabled(context.Context, slog.Level) bool { return true }
+func (c *errorRecorder) Enabled(context.Context, slog.Level) bool { return true }
 
-func (c *countedLog) Handle(_ context.Context, r slog.Record) error {
+func (c *errorRecorder) Handle(_ context.Context, r slog.Record) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if r.Level >= slog.LevelError {
@@ -40,13 +40,13 @@ func (c *countedLog) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-func (c *countedLog) WithAttrs([]slog.Attr) slog.Handler { return c }
+func (c *errorRecorder) WithAttrs([]slog.Attr) slog.Handler { return c }
 
 // A replica that stops on an unsupported entry appears in Status, is logged once, and does not
 // affect other shards.
 func TestStoppedReplicaIsVisible(t *testing.T) {
 	fs, control := vfs.NewMem(), control.NewMemoryStore()
-	log := &countedLog{Handler: slog.DiscardHandler}
+	log := &errorRecorder{Handler: slog.DiscardHandler}
 	cfg := testConfig(fs, control)
 	cfg.Log = slog.New(log)
 	var events int
@@ -83,7 +83,7 @@ func TestStateWithoutLog(t *testing.T) {
 	if err := n.write(2, "kept"); err != nil {
 		t.Fatal(err)
 	}
-	number := n.replicas.of(2).ID().Number
+	number := n.replicas.get(2).ID().Number
 	n.stop(t)
 	dropLog(t, fs, n, number)
 	for range 2 { // the first attempt must not have changed anything
@@ -118,25 +118,25 @@ func dropLog(t *testing.T, fs vfs.FS, n *testNode, number uint64) {
 // If other replicas are intact, one that lost its log is replaced before its state is deleted.
 func TestLostLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMesh(t)
+		m := newTestCluster(t)
 		defer m.close()
-		m.three()
-		load := m.traffic(m.up()...)
+		m.formThree()
+		load := m.startLoad(m.up()...)
 		time.Sleep(5 * time.Second)
 		b := m.nodes["b"]
 		load.remove(b)
-		number := b.replicas.of(2).ID().Number
+		number := b.replicas.get(2).ID().Number
 		was := b.testNode
 		b.halt()
 		dropLog(t, b.fs, was, number)
 		m.run("b", m.join())
 		load.add(b)
 		m.eventually("b has another replica", 2*time.Minute, func() error {
-			if g := b.replicas.of(2); g == nil || g.ID().Number == number {
+			if g := b.replicas.get(2); g == nil || g.ID().Number == number {
 				return errors.New("b has no new replica of shard 2")
 			}
 			return m.settled("a", "b", "c")
 		})
-		load.end(true)
+		load.stopAndCheck(true)
 	})
 }

@@ -12,8 +12,8 @@ import (
 )
 
 // writeLoad runs one sequential writer per shard and records the outcomes.
-type traffic struct {
-	mesh    *mesh
+type writeLoad struct {
+	cluster *testCluster
 	stop    chan struct{}
 	stopped sync.Once
 	running sync.WaitGroup
@@ -25,9 +25,9 @@ type traffic struct {
 	failures []error
 }
 
-func (m *mesh) traffic(nodes ...*meshNode) *traffic {
-	tr := &traffic{
-		mesh: m, stop: make(chan struct{}), nodes: make(map[string]*testNode), acked: make(map[placement.ShardID][]string),
+func (m *testCluster) startLoad(nodes ...*clusterNode) *writeLoad {
+	tr := &writeLoad{
+		cluster: m, stop: make(chan struct{}), nodes: make(map[string]*testNode), acked: make(map[placement.ShardID][]string),
 	}
 	for _, n := range nodes {
 		tr.add(n)
@@ -39,37 +39,37 @@ func (m *mesh) traffic(nodes ...*meshNode) *traffic {
 	return tr
 }
 
-func (tr *traffic) add(n *meshNode) {
-	tr.mu.Lock()
-	defer tr.mu.Unlock()
-	tr.nodes[n.name] = n.testNode
+func (l *writeLoad) add(n *clusterNode) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.nodes[n.name] = n.testNode
 }
 
 // remove stops sending writes to a node so that it can be stopped.
-func (tr *traffic) remove(n *meshNode) {
-	tr.mu.Lock()
-	delete(tr.nodes, n.name)
-	tr.mu.Unlock()
+func (l *writeLoad) remove(n *clusterNode) {
+	l.mu.Lock()
+	delete(l.nodes, n.name)
+	l.mu.Unlock()
 	time.Sleep(time.Second) // let writes in flight finish
 }
 
-func (tr *traffic) write(shard placement.ShardID) {
+func (l *writeLoad) write(shard placement.ShardID) {
 	for i := 0; ; i++ {
-		if waitFor(tr.stop, 50*time.Millisecond) {
+		if waitFor(l.stop, 50*time.Millisecond) {
 			return
 		}
 		batch := fmt.Sprintf("%d-%d", shard, i)
-		err := tr.try(shard, batch)
-		tr.mu.Lock()
+		err := l.try(shard, batch)
+		l.mu.Lock()
 		switch {
 		case err == nil:
-			tr.acked[shard] = append(tr.acked[shard], batch)
+			l.acked[shard] = append(l.acked[shard], batch)
 		case errors.Is(err, group.ErrUnknown):
-			tr.unknown = append(tr.unknown, batch)
+			l.unknown = append(l.unknown, batch)
 		default:
-			tr.failures = append(tr.failures, err)
+			l.failures = append(l.failures, err)
 		}
-		tr.mu.Unlock()
+		l.mu.Unlock()
 	}
 }
 
@@ -86,25 +86,25 @@ func waitFor(c <-chan struct{}, limit time.Duration) bool {
 }
 
 // findOwner asks one of the nodes for the shard's owner.
-func (tr *traffic) through(shard placement.ShardID, try int) (owner *testNode, changed <-chan struct{}) {
-	tr.mu.Lock()
-	defer tr.mu.Unlock()
+func (l *writeLoad) findOwner(shard placement.ShardID, try int) (owner *testNode, changed <-chan struct{}) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	var names []string
-	for name := range tr.nodes {
+	for name := range l.nodes {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	gateway := tr.nodes[names[(int(shard)+try)%len(names)]]
+	gateway := l.nodes[names[(int(shard)+try)%len(names)]]
 	now := gateway.Owners().Of(shard)
-	return tr.nodes[now.Node], now.Changed
+	return l.nodes[now.Node], now.Changed
 }
 
 // try retries a batch on the presumed owner as long as it is rejected.
-func (tr *traffic) try(shard placement.ShardID, batch string) error {
+func (l *writeLoad) try(shard placement.ShardID, batch string) error {
 	deadline := time.Now().Add(10 * time.Second)
 	err := group.ErrNotOwner
 	for i := 0; time.Now().Before(deadline); i++ {
-		owner, changed := tr.through(shard, i/20)
+		owner, changed := l.findOwner(shard, i/20)
 		if owner != nil {
 			if err = owner.write(shard, batch); !errors.Is(err, group.ErrRefused) {
 				return err
@@ -112,39 +112,39 @@ func (tr *traffic) try(shard placement.ShardID, batch string) error {
 		}
 		waitFor(changed, 25*time.Millisecond)
 	}
-	return fmt.Errorf("shard %d refuses %q for 10 s, at %v: %w", shard, batch, time.Since(tr.mesh.start), err)
+	return fmt.Errorf("shard %d refuses %q for 10 s, at %v: %w", shard, batch, time.Since(l.cluster.start), err)
 }
 
-func (tr *traffic) halt() {
-	tr.stopped.Do(func() { close(tr.stop) })
-	tr.running.Wait()
+func (l *writeLoad) halt() {
+	l.stopped.Do(func() { close(l.stop) })
+	l.running.Wait()
 }
 
 // stopAndCheck stops the writers and compares their acknowledged writes with every replica.
-func (tr *traffic) end(mayBeUnknown bool) {
-	t, m := tr.mesh.t, tr.mesh
+func (l *writeLoad) stopAndCheck(mayBeUnknown bool) {
+	t, m := l.cluster.t, l.cluster
 	t.Helper()
-	tr.halt()
-	for i, err := range tr.failures {
+	l.halt()
+	for i, err := range l.failures {
 		if i < 5 {
 			t.Error(err)
 		}
 	}
-	if len(tr.unknown) > 0 && !mayBeUnknown {
-		t.Errorf("%d writes have an unknown outcome, %v", len(tr.unknown), tr.unknown[0])
+	if len(l.unknown) > 0 && !mayBeUnknown {
+		t.Errorf("%d writes have an unknown outcome, %v", len(l.unknown), l.unknown[0])
 	}
 	for shard := range placement.ShardID(m.shards) {
-		if len(tr.acked[shard]) == 0 {
+		if len(l.acked[shard]) == 0 {
 			t.Errorf("shard %d: nothing was written", shard)
 		}
 		m.eventually(fmt.Sprintf("equal replicas of shard %d", shard), time.Minute,
-			func() error { return m.sameState(shard, tr.acked[shard], tr.unknown) })
+			func() error { return m.sameState(shard, l.acked[shard], l.unknown) })
 	}
 }
 
 // sameState checks that all replicas are equal and hold want in order, plus any subset of unknown,
 // and that no other node has data of the shard.
-func (m *mesh) sameState(shard placement.ShardID, want, unknown []string) error {
+func (m *testCluster) sameState(shard placement.ShardID, want, unknown []string) error {
 	var first []string
 	holders := 0
 	for _, n := range m.up() {
@@ -152,7 +152,7 @@ func (m *mesh) sameState(shard placement.ShardID, want, unknown []string) error 
 		if err != nil {
 			return err
 		}
-		if n.replicas.of(shard) == nil {
+		if n.replicas.get(shard) == nil {
 			if len(got) > 0 {
 				return fmt.Errorf("%s holds no replica of shard %d and has %d batches of it", n.name, shard, len(got))
 			}

@@ -1,7 +1,7 @@
 package placement
 
 // replicaMove replaces one node of a shard's replica set.
-type move struct {
+type replicaMove struct {
 	shard, slot int
 	from, to    int
 }
@@ -15,7 +15,7 @@ type move struct {
 func (l *layout) balance() {
 	budget := 0 // limit on optional moves
 	for _, fresh := range l.fresh {
-		budget += truth(fresh) * (9*len(l.sets)/(2*len(l.nodes)) + 3)
+		budget += btoi(fresh) * (9*len(l.sets)/(2*len(l.nodes)) + 3)
 	}
 	for moves := 0; ; moves++ {
 		m, needed := l.bestMove()
@@ -30,7 +30,7 @@ func (l *layout) balance() {
 
 // bestMove returns the best move, with to == none if there is none, and whether a load bound
 // requires it.
-func (l *layout) bestMove() (best move, needed bool) {
+func (l *layout) bestMove() (best replicaMove, needed bool) {
 	best.to = none
 	var bestRank rank
 	targets := l.targets()
@@ -40,7 +40,7 @@ func (l *layout) bestMove() (best move, needed bool) {
 				if !l.fresh[to] && !l.needed(from, to) || l.has(shard, to) {
 					continue
 				}
-				m := move{shard, slot, from, to}
+				m := replicaMove{shard, slot, from, to}
 				r, worth := l.rate(m)
 				if worth && (best.to == none || r.above(bestRank, l.affinity[shard][to], l.affinity[best.shard][best.to])) {
 					best, bestRank = m, r
@@ -76,17 +76,17 @@ func (l *layout) needed(from, to int) bool {
 
 // rate ranks a move and reports whether it is worthwhile. Only a needed move may reduce a set's
 // zone diversity.
-func (l *layout) rate(m move) (r rank, worth bool) {
+func (l *layout) rate(m replicaMove) (r rank, worth bool) {
 	from, to := l.load[m.from], l.load[m.to]
 	needed := l.needed(m.from, m.to)
-	gain := l.gain(m.shard, m.from, m.to)
+	gain := l.zoneGain(m.shard, m.from, m.to)
 	wider := gain > 0 && from > l.low && to < l.full
 	nearer := gain >= 0 && from >= to+2
 	r = rank{
-		truth(needed),
-		truth(gain >= 0 && from > l.full),
+		btoi(needed),
+		btoi(gain >= 0 && from > l.full),
 		gain,
-		truth(m.to == l.ring[m.shard]) - truth(m.from == l.ring[m.shard]),
+		btoi(m.to == l.ring[m.shard]) - btoi(m.from == l.ring[m.shard]),
 		from - to,
 	}
 	return r, needed || wider || nearer

@@ -42,12 +42,12 @@ func (g Group) voters() []Replica {
 }
 
 // replicaOn returns the node's usable replica, preferring a voter.
-func (g Group) of(node NodeID) (found Replica, ok bool) {
+func (g Group) replicaOn(node NodeID) (found Replica, ok bool) {
 	for _, r := range g.Replicas {
 		if r.Node != node || r.DiskLost {
 			continue
 		}
-		better := truth(r.Voter) - truth(found.Voter)
+		better := btoi(r.Voter) - btoi(found.Voter)
 		if !ok || better > 0 || better == 0 && r.ID < found.ID {
 			found, ok = r, true
 		}
@@ -56,10 +56,10 @@ func (g Group) of(node NodeID) (found Replica, ok bool) {
 }
 
 // hasQuorum reports whether ok holds for a majority of voters.
-func majority(voters []Replica, ok func(Replica) bool) bool {
+func hasQuorum(voters []Replica, ok func(Replica) bool) bool {
 	count := 0
 	for _, r := range voters {
-		count += truth(ok(r))
+		count += btoi(ok(r))
 	}
 	return count > len(voters)/2
 }

@@ -8,36 +8,36 @@ import "slices"
 // The bounds can always be met. Splitting each shard's ownership equally over its set gives every
 // node a third of its replica count, which is within the bounds, and a fractional assignment
 // implies an integral one.
-func (l *layout) chooseHomes() []int {
+func (l *layout) chooseOwners() []int {
 	count := make([]int, len(l.nodes))
-	for shard, home := range l.home {
-		if home != none && l.has(shard, home) { // balance may have moved the replica
-			count[home]++
+	for shard, owner := range l.owner {
+		if owner != none && l.has(shard, owner) { // balance may have moved the replica
+			count[owner]++
 		} else {
-			l.home[shard] = none
+			l.owner[shard] = none
 		}
 	}
-	for shard := range l.home {
-		if l.home[shard] == none {
-			l.home[shard] = l.newHome(shard, count)
-			count[l.home[shard]]++
+	for shard := range l.owner {
+		if l.owner[shard] == none {
+			l.owner[shard] = l.pickOwner(shard, count)
+			count[l.owner[shard]]++
 		}
 	}
 	l.followRing(count)
 	for node := range l.nodes {
-		for count[node] > l.mostHomes && l.passHome(node, count, func(to int) bool { return count[to] < l.mostHomes }) {
+		for count[node] > l.maxOwned && l.pushOwnership(node, count, func(to int) bool { return count[to] < l.maxOwned }) {
 		}
-		for count[node] < l.fewestHomes && l.takeHome(node, count) {
+		for count[node] < l.minOwned && l.pullOwnership(node, count) {
 		}
 	}
 	l.followRing(count) // respects the bounds and makes the result a fixed point
-	return l.home
+	return l.owner
 }
 
-func (l *layout) newHome(shard int, count []int) int {
+func (l *layout) pickOwner(shard int, count []int) int {
 	best, bestRank := none, rank{}
 	for _, node := range l.sets[shard] {
-		r := rank{truth(node == l.ring[shard]), -count[node]}
+		r := rank{btoi(node == l.ring[shard]), -count[node]}
 		if best == none || r.above(bestRank, l.affinity[shard][node], l.affinity[shard][best]) {
 			best, bestRank = node, r
 		}
@@ -50,13 +50,13 @@ func (l *layout) newHome(shard int, count []int) int {
 func (l *layout) followRing(count []int) {
 	for moved := true; moved; {
 		moved = false
-		for shard, home := range l.home {
+		for shard, owner := range l.owner {
 			ring := l.ring[shard]
-			if home == ring || !l.has(shard, ring) || count[ring] >= l.mostHomes || count[home] <= l.fewestHomes {
+			if owner == ring || !l.has(shard, ring) || count[ring] >= l.maxOwned || count[owner] <= l.minOwned {
 				continue
 			}
-			l.home[shard] = ring
-			count[home]--
+			l.owner[shard] = ring
+			count[owner]--
 			count[ring]++
 			moved = true
 		}
@@ -64,14 +64,14 @@ func (l *layout) followRing(count []int) {
 }
 
 // pullOwnership moves one shard to an underloaded node from the most loaded node that can reach it.
-func (l *layout) takeHome(needy int, count []int) bool {
-	givers := make([]int, len(l.nodes))
-	for node := range givers {
-		givers[node] = node
+func (l *layout) pullOwnership(target int, count []int) bool {
+	sources := make([]int, len(l.nodes))
+	for node := range sources {
+		sources[node] = node
 	}
-	slices.SortStableFunc(givers, func(a, b int) int { return count[b] - count[a] })
-	for _, giver := range givers {
-		if count[giver] > l.fewestHomes && l.passHome(giver, count, func(to int) bool { return to == needy }) {
+	slices.SortStableFunc(sources, func(a, b int) int { return count[b] - count[a] })
+	for _, source := range sources {
+		if count[source] > l.minOwned && l.pushOwnership(source, count, func(to int) bool { return to == target }) {
 			return true
 		}
 	}
@@ -80,7 +80,7 @@ func (l *layout) takeHome(needy int, count []int) bool {
 
 // pushOwnership shifts one unit of ownership from a node to any node that may accepts, along the
 // shortest augmenting path of shards. It reports whether a path exists.
-func (l *layout) passHome(from int, count []int, may func(to int) bool) bool {
+func (l *layout) pushOwnership(from int, count []int, may func(to int) bool) bool {
 	via := make([]int, len(l.nodes)) // the shard through which each node was reached
 	for node := range via {
 		via[node] = none
@@ -89,8 +89,8 @@ func (l *layout) passHome(from int, count []int, may func(to int) bool) bool {
 	for len(queue) > 0 {
 		node := queue[0]
 		queue = queue[1:]
-		for shard, home := range l.home {
-			if home != node {
+		for shard, owner := range l.owner {
+			if owner != node {
 				continue
 			}
 			for _, next := range l.sets[shard] {
@@ -115,6 +115,6 @@ func (l *layout) passHome(from int, count []int, may func(to int) bool) bool {
 func (l *layout) moveAlong(via []int, start, end int) {
 	for node := end; node != start; {
 		shard := via[node]
-		node, l.home[shard] = l.home[shard], node
+		node, l.owner[shard] = l.owner[shard], node
 	}
 }

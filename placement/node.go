@@ -34,11 +34,11 @@ func Gateways(members []Member, wanted [][]NodeID) []NodeID {
 
 // holders selects the members that get replicas, at most max(shards, ReplicationFactor). Current
 // holders take precedence, so that a joining node displaces none. The result is in hash order.
-func holders(shards int, members []Member, now [][]NodeID) []Member {
-	holds := holding(now)
+func holders(shards int, members []Member, current [][]NodeID) []Member {
+	holds := holding(current)
 	ranked := sorted(members)
 	slices.SortStableFunc(ranked, func(a, b Member) int {
-		return cmp.Or(truth(holds[b.ID])-truth(holds[a.ID]), byHash(a, b))
+		return cmp.Or(btoi(holds[b.ID])-btoi(holds[a.ID]), byHash(a, b))
 	})
 	ranked = ranked[:min(len(ranked), max(shards, Copies))]
 	slices.SortStableFunc(ranked, byHash)

@@ -26,18 +26,18 @@ const Copies = 3
 //   - A join moves at most 1.5 × 3·shards/n + 3 replicas, if current came from Wanted.
 //
 // With two nodes, the preferred owner is the only voter.
-func Wanted(shards int, members []Member, now [][]NodeID) [][]NodeID {
+func Wanted(shards int, members []Member, current [][]NodeID) [][]NodeID {
 	wanted := make([][]NodeID, shards)
 	if len(members) == 0 {
 		return wanted
 	}
-	l := newLayout(shards, members, now)
+	l := newLayout(shards, members, current)
 	l.fill()
 	l.balance()
-	for shard, home := range l.chooseHomes() {
+	for shard, owner := range l.chooseOwners() {
 		set := l.sets[shard]
 		slices.SortFunc(set, func(a, b int) int {
-			return cmp.Or(truth(b == home)-truth(a == home), cmp.Compare(a, b))
+			return cmp.Or(btoi(b == owner)-btoi(a == owner), cmp.Compare(a, b))
 		})
 		for _, node := range set {
 			wanted[shard] = append(wanted[shard], l.nodes[node].ID)
@@ -55,7 +55,7 @@ type layout struct {
 	affinity [][]uint64 // by shard and node: rendezvous score, higher is better
 	size     int        // replicas per shard
 
-	fewestHomes, mostHomes int // bounds on shards owned per node
+	minOwned, maxOwned int // bounds on shards owned per node
 
 	low   int    // minimum replicas per node
 	fair  int    // the average, rounded up
@@ -63,30 +63,30 @@ type layout struct {
 	high  int    // maximum replicas per node
 	fresh []bool // nodes that held no replica before
 
-	sets [][]int
-	home []int // by shard; none until chosen
-	load []int // replicas per node
+	sets  [][]int
+	owner []int // by shard; none until chosen
+	load  []int // replicas per node
 }
 
 const none = -1
 
 // newLayout starts from the current placement, without former members.
-func newLayout(shards int, members []Member, now [][]NodeID) *layout {
-	ranked := holders(shards, members, now)
+func newLayout(shards int, members []Member, current [][]NodeID) *layout {
+	ranked := holders(shards, members, current)
 	nodes := sorted(ranked)
 	n, size := len(nodes), min(Copies, len(nodes))
 	l := &layout{
-		nodes:       nodes,
-		size:        size,
-		fewestHomes: 3*shards/(4*min(n, shards)) - 1,
-		mostHomes:   ceilDiv(5*shards, 4*min(n, shards)) + 1,
-		low:         3*size*shards/(4*n) - 1,
-		fair:        ceilDiv(size*shards, n),
-		full:        ceilDiv(5*size*shards, 4*n),
-		high:        ceilDiv(5*size*shards, 4*n) + 1,
-		sets:        make([][]int, shards),
-		home:        make([]int, shards),
-		load:        make([]int, n),
+		nodes:    nodes,
+		size:     size,
+		minOwned: 3*shards/(4*min(n, shards)) - 1,
+		maxOwned: ceilDiv(5*shards, 4*min(n, shards)) + 1,
+		low:      3*size*shards/(4*n) - 1,
+		fair:     ceilDiv(size*shards, n),
+		full:     ceilDiv(5*size*shards, 4*n),
+		high:     ceilDiv(5*size*shards, 4*n) + 1,
+		sets:     make([][]int, shards),
+		owner:    make([]int, shards),
+		load:     make([]int, n),
 	}
 	index := make(map[NodeID]int, n)
 	for i, m := range nodes {
@@ -94,7 +94,7 @@ func newLayout(shards int, members []Member, now [][]NodeID) *layout {
 	}
 	// Only with one or two shards are some holders not on the ring.
 	onRing := sorted(ranked[:min(n, shards)])
-	l.ring = ringHomes(shards, onRing)
+	l.ring = ringOwners(shards, onRing)
 	for shard := range shards {
 		l.ring[shard] = index[onRing[l.ring[shard]].ID]
 		scores := make([]uint64, n)
@@ -102,9 +102,9 @@ func newLayout(shards int, members []Member, now [][]NodeID) *layout {
 			scores[i] = hash(shard, m.ID)
 		}
 		l.affinity = append(l.affinity, scores)
-		l.home[shard] = none
-		if shard < len(now) {
-			l.keep(shard, now[shard], index)
+		l.owner[shard] = none
+		if shard < len(current) {
+			l.keep(shard, current[shard], index)
 		}
 	}
 	for _, load := range l.load {
@@ -123,7 +123,7 @@ func (l *layout) keep(shard int, set []NodeID, index map[NodeID]int) {
 		l.sets[shard] = append(l.sets[shard], node)
 		l.load[node]++
 		if i == 0 {
-			l.home[shard] = node
+			l.owner[shard] = node
 		}
 	}
 	slices.Sort(l.sets[shard])
@@ -153,10 +153,10 @@ func (l *layout) best(shard int) int {
 			continue
 		}
 		r := rank{
-			truth(l.load[node] < l.full),
-			l.gain(shard, none, node),
-			truth(node == l.ring[shard]),
-			truth(l.load[node] < l.fair),
+			btoi(l.load[node] < l.full),
+			l.zoneGain(shard, none, node),
+			btoi(node == l.ring[shard]),
+			btoi(l.load[node] < l.fair),
 		}
 		if best == none || r.above(bestRank, l.affinity[shard][node], l.affinity[shard][best]) {
 			best, bestRank = node, r
@@ -166,7 +166,7 @@ func (l *layout) best(shard int) int {
 }
 
 // zoneGain returns the change in a set's number of zones if to replaces from, which may be none.
-func (l *layout) gain(shard, from, to int) int {
+func (l *layout) zoneGain(shard, from, to int) int {
 	lost, won := from != none, true
 	for _, node := range l.sets[shard] {
 		if node != from {
@@ -174,7 +174,7 @@ func (l *layout) gain(shard, from, to int) int {
 			won = won && l.nodes[node].Zone != l.nodes[to].Zone
 		}
 	}
-	return truth(won) - truth(lost)
+	return btoi(won) - btoi(lost)
 }
 
 func (l *layout) has(shard, node int) bool { return slices.Contains(l.sets[shard], node) }
@@ -190,7 +190,7 @@ func (r rank) above(other rank, affinity, otherAffinity uint64) bool {
 	return affinity > otherAffinity
 }
 
-func truth(b bool) int {
+func btoi(b bool) int {
 	if b {
 		return 1
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // If this result changes, releases disagree on placement and an upgrade moves data.
-func TestWantedIsAPromise(t *testing.T) {
+func TestWantedGolden(t *testing.T) {
 	members := []Member{{"a", "north"}, {"b", "north"}, {"c", "south"}, {"d", "south"}, {"e", "west"}}
 	got := fmt.Sprint(Wanted(8, members, nil))
 	const want = "[[c b e] [a c e] [e b c] [d b e] [d a e] [a d e] [b a c] [b a d]]"
@@ -40,10 +40,10 @@ func TestWantedOfSmallClusters(t *testing.T) {
 	}
 }
 
-func TestWantedCopesWithAnyWish(t *testing.T) {
+func TestWantedRepairsInvalidPlacement(t *testing.T) {
 	members := nodes(6)
 	same := []NodeID{"node-2", "node-1", "node-0"}
-	for name, now := range map[string][][]NodeID{
+	for name, current := range map[string][][]NodeID{
 		"too short":      {same},
 		"too long":       slices.Repeat([][]NodeID{same}, 50),
 		"all on three":   slices.Repeat([][]NodeID{same}, 32),
@@ -52,7 +52,7 @@ func TestWantedCopesWithAnyWish(t *testing.T) {
 		"too many":       slices.Repeat([][]NodeID{{"node-0", "node-1", "node-2", "node-3", "node-4"}}, 32),
 		"all gone":       slices.Repeat([][]NodeID{{"x", "y", "z"}}, 32),
 	} {
-		wanted := Wanted(32, members, now)
+		wanted := Wanted(32, members, current)
 		if err := errors.Join(checkBounds(32, members, wanted), checkStable(32, members, wanted)); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -63,17 +63,17 @@ func TestWantedCopesWithAnyWish(t *testing.T) {
 func TestGrowthByZone(t *testing.T) {
 	const shards = 32
 	var members []Member
-	var now [][]NodeID
+	var current [][]NodeID
 	for n := range 12 {
 		members = append(members, Member{NodeID(fmt.Sprint("node-", n)), fmt.Sprint("zone-", n%3)})
-		now = Wanted(shards, members, now)
+		current = Wanted(shards, members, current)
 		narrow := 0
-		for _, set := range now {
+		for _, set := range current {
 			zones := make(map[string]bool)
 			for _, id := range set {
 				zones[members[slices.IndexFunc(members, func(m Member) bool { return m.ID == id })].Zone] = true
 			}
-			narrow += truth(len(zones) < min(3, len(members)))
+			narrow += btoi(len(zones) < min(3, len(members)))
 		}
 		want := 0
 		for zone := range min(3, len(members)) {
@@ -88,25 +88,25 @@ func TestGrowthByZone(t *testing.T) {
 
 func TestGateways(t *testing.T) {
 	members := nodes(12)
-	now := Wanted(8, members[:8], nil)
+	current := Wanted(8, members[:8], nil)
 	for n := 9; n <= 12; n++ {
-		next := Wanted(8, members[:n], now)
-		if fmt.Sprint(next) != fmt.Sprint(now) {
-			t.Errorf("join of node %d to a full cluster: Wanted = %v, want it unchanged %v", n, next, now)
+		next := Wanted(8, members[:n], current)
+		if fmt.Sprint(next) != fmt.Sprint(current) {
+			t.Errorf("join of node %d to a full cluster: Wanted = %v, want it unchanged %v", n, next, current)
 		}
 	}
 	want := []NodeID{"node-10", "node-11", "node-8", "node-9"}
-	if got := Gateways(members, now); !slices.Equal(got, want) {
+	if got := Gateways(members, current); !slices.Equal(got, want) {
 		t.Errorf("Gateways() = %v, want %v", got, want)
 	}
 	left := slices.Delete(slices.Clone(members), 3, 4)
-	if got := Gateways(left, Wanted(8, left, now)); len(got) != 3 {
+	if got := Gateways(left, Wanted(8, left, current)); len(got) != 3 {
 		t.Errorf("Gateways() after a holder left = %v, want one gateway to have taken its place", got)
 	}
 }
 
 // Nodes join and leave at random, in even and uneven zones, up to twice as many nodes as shards.
-func TestWantedHistories(t *testing.T) {
+func TestWantedUnderChurn(t *testing.T) {
 	for _, run := range []struct {
 		shards, events int
 		seeds          uint64
@@ -116,7 +116,7 @@ func TestWantedHistories(t *testing.T) {
 			var worst, total float64
 			joins := 0
 			for seed := range run.seeds {
-				h := newHistory(seed, run.shards)
+				h := newChurnModel(seed, run.shards)
 				for range run.events {
 					share, err := h.step(Wanted)
 					if err != nil {
@@ -138,24 +138,24 @@ func TestWantedHistories(t *testing.T) {
 }
 
 // Each broken placement function must produce the error that is its map key.
-func TestCheckersNotice(t *testing.T) {
+func TestPlacementCheckerCatchesBugs(t *testing.T) {
 	for want, wrong := range map[string]func(int, []Member, [][]NodeID) [][]NodeID{
 		"a join moves": func(shards int, members []Member, _ [][]NodeID) [][]NodeID {
 			return Wanted(shards, members, nil)
 		},
-		"shuffled input": func(shards int, members []Member, now [][]NodeID) [][]NodeID {
-			wanted := Wanted(shards, members, now)
+		"shuffled input": func(shards int, members []Member, current [][]NodeID) [][]NodeID {
+			wanted := Wanted(shards, members, current)
 			last := slices.Index(wanted[0], members[0].ID)
 			if last > 0 {
 				wanted[0][0], wanted[0][last] = wanted[0][last], wanted[0][0]
 			}
 			return wanted
 		},
-		"nodes hold copies": func(shards int, members []Member, now [][]NodeID) [][]NodeID {
-			return Wanted(shards, members[:min(3, len(members))], now)
+		"nodes hold copies": func(shards int, members []Member, current [][]NodeID) [][]NodeID {
+			return Wanted(shards, members[:min(3, len(members))], current)
 		},
-		"is preferred owner of": func(shards int, members []Member, now [][]NodeID) [][]NodeID {
-			wanted := Wanted(shards, members, now)
+		"is preferred owner of": func(shards int, members []Member, current [][]NodeID) [][]NodeID {
+			wanted := Wanted(shards, members, current)
 			for _, set := range wanted {
 				slices.Sort(set)
 			}
@@ -165,7 +165,7 @@ func TestCheckersNotice(t *testing.T) {
 		t.Run(strings.ReplaceAll(want, " ", "_"), func(t *testing.T) {
 			var other error
 			for seed := range uint64(20) {
-				h := newHistory(seed, 32)
+				h := newChurnModel(seed, 32)
 				for range 60 {
 					_, err := h.step(wrong)
 					if err != nil && strings.Contains(err.Error(), want) {
@@ -180,7 +180,7 @@ func TestCheckersNotice(t *testing.T) {
 }
 
 // churnModel is a cluster with random joins and leaves.
-type history struct {
+type churnModel struct {
 	shards  int
 	rand    *rand.Rand
 	zones   int
@@ -189,8 +189,8 @@ type history struct {
 	now     [][]NodeID
 }
 
-func newHistory(seed uint64, shards int) *history {
-	h := &history{shards: shards, rand: rand.New(rand.NewPCG(seed, uint64(shards)))}
+func newChurnModel(seed uint64, shards int) *churnModel {
+	h := &churnModel{shards: shards, rand: rand.New(rand.NewPCG(seed, uint64(shards)))}
 	h.zones = 1 + h.rand.IntN(5)
 	for range 1 + h.rand.IntN(2*shards) {
 		h.join()
@@ -199,7 +199,7 @@ func newHistory(seed uint64, shards int) *history {
 	return h
 }
 
-func (h *history) join() {
+func (h *churnModel) join() {
 	// Every second node is in the same zone, so that zones differ in size.
 	zone := h.rand.IntN(2) * h.rand.IntN(h.zones)
 	h.members = append(h.members, Member{NodeID(fmt.Sprint("node-", h.joined)), fmt.Sprint("zone-", zone)})
@@ -208,7 +208,7 @@ func (h *history) join() {
 
 // step adds or removes a node and checks all guarantees of Wanted. It returns the fraction of the
 // move limit that a join used.
-func (h *history) step(wanted func(int, []Member, [][]NodeID) [][]NodeID) (float64, error) {
+func (h *churnModel) step(wanted func(int, []Member, [][]NodeID) [][]NodeID) (float64, error) {
 	joins := len(h.members) == 1 || len(h.members) < 2*h.shards && h.rand.IntN(2) == 0
 	if joins {
 		h.join()
@@ -248,7 +248,7 @@ func checkBounds(shards int, members []Member, wanted [][]NodeID) error {
 	if len(wanted) != shards {
 		return fmt.Errorf("Wanted gives %d sets, want %d", len(wanted), shards)
 	}
-	copies, homes := make(map[NodeID]int), make(map[NodeID]int)
+	copies, owners := make(map[NodeID]int), make(map[NodeID]int)
 	for shard, set := range wanted {
 		seen := make(map[NodeID]bool)
 		for _, id := range set {
@@ -261,7 +261,7 @@ func checkBounds(shards int, members []Member, wanted [][]NodeID) error {
 		if len(set) != min(3, n) || len(seen) != len(set) {
 			return fmt.Errorf("shard %d is on %v, want %d nodes", shard, set, min(3, n))
 		}
-		homes[set[0]]++
+		owners[set[0]]++
 	}
 	perNode := float64(shards) / float64(min(n, shards))
 	fewest, most := int(math.Floor(0.75*perNode))-1, int(math.Ceil(1.25*perNode))+1
@@ -271,8 +271,8 @@ func checkBounds(shards int, members []Member, wanted [][]NodeID) error {
 		return fmt.Errorf("%d nodes hold copies, want %d", len(copies), n)
 	}
 	for id, count := range copies {
-		if homes[id] < fewest || homes[id] > most {
-			return fmt.Errorf("%s is preferred owner of %d shards, want %d to %d", id, homes[id], fewest, most)
+		if owners[id] < fewest || owners[id] > most {
+			return fmt.Errorf("%s is preferred owner of %d shards, want %d to %d", id, owners[id], fewest, most)
 		}
 		if count < low || count > high {
 			return fmt.Errorf("%s has %d copies, want %d to %d", id, count, low, high)
@@ -303,7 +303,7 @@ func moved(before, after [][]NodeID) int {
 	count := 0
 	for shard, set := range after {
 		for _, id := range set {
-			count += truth(!slices.Contains(before[shard], id))
+			count += btoi(!slices.Contains(before[shard], id))
 		}
 	}
 	return count
@@ -322,10 +322,10 @@ func nodes(n int) []Member {
 func BenchmarkWanted(b *testing.B) {
 	for _, size := range []struct{ shards, nodes int }{{32, 4}, {256, 5}, {256, 32}, {256, 256}} {
 		b.Run(fmt.Sprintf("%d_shards_%d_nodes", size.shards, size.nodes), func(b *testing.B) {
-			now := Wanted(size.shards, nodes(size.nodes-1), nil)
+			current := Wanted(size.shards, nodes(size.nodes-1), nil)
 			members := nodes(size.nodes)
 			for b.Loop() {
-				Wanted(size.shards, members, now)
+				Wanted(size.shards, members, current)
 			}
 		})
 	}

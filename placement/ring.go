@@ -17,10 +17,10 @@ const (
 //
 // The library caps a member at ceil(1.25 × floor(shards/members)) shards. That is at least
 // floor(shards/members) + 1, so all shards fit.
-func ringHomes(shards int, members []Member) []int {
+func ringOwners(shards int, members []Member) []int {
 	points := make([]consistent.Member, len(members))
 	for i, m := range members {
-		points[i] = ringMember{name: string(m.ID) + ringEnd, index: i}
+		points[i] = ringMember{name: string(m.ID) + ringNameSuffix, index: i}
 	}
 	ring := consistent.New(points, consistent.Config{
 		Hasher:            ringHasher{},
@@ -28,20 +28,20 @@ func ringHomes(shards int, members []Member) []int {
 		ReplicationFactor: ringPoints,
 		Load:              ringLoad,
 	})
-	homes := make([]int, shards)
-	for shard := range homes {
+	owners := make([]int, shards)
+	for shard := range owners {
 		member, ok := ring.GetPartitionOwner(shard).(ringMember)
 		if !ok {
 			panic("placement: the ring returned an unknown member")
 		}
-		homes[shard] = member.index
+		owners[shard] = member.index
 	}
-	return homes
+	return owners
 }
 
 // ringNameSuffix terminates member names. The library derives virtual nodes by appending numbers,
 // so point 10 of node-1 would otherwise equal point 0 of node-11. Node names contain no slash.
-const ringEnd = "/"
+const ringNameSuffix = "/"
 
 type ringMember struct {
 	name  string

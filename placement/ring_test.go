@@ -7,7 +7,7 @@ import (
 
 // The library panics if the shards do not fit its load bound. The arithmetic is checked for all
 // sizes; above 32 shards the ring itself is sampled.
-func TestRingHomes(t *testing.T) {
+func TestRingOwners(t *testing.T) {
 	for shards := MinShards; shards <= MaxShards; shards *= 2 {
 		for n := 1; n <= shards; n++ {
 			bound := ceilDiv(5*(shards/n), 4)
@@ -18,8 +18,8 @@ func TestRingHomes(t *testing.T) {
 				continue
 			}
 			count := make([]int, n)
-			for _, home := range ringHomes(shards, sorted(nodes(n))) {
-				count[home]++
+			for _, owner := range ringOwners(shards, sorted(nodes(n))) {
+				count[owner]++
 			}
 			for node, c := range count {
 				if c > bound {
@@ -31,11 +31,11 @@ func TestRingHomes(t *testing.T) {
 }
 
 // A name that is a prefix of another must not share virtual nodes with it.
-func TestRingKeepsNamesApart(t *testing.T) {
+func TestRingPointsAreUnique(t *testing.T) {
 	points := make(map[uint64]string)
 	for _, m := range nodes(300) {
 		for i := range ringPoints {
-			name := ringMember{name: string(m.ID) + ringEnd}.String()
+			name := ringMember{name: string(m.ID) + ringNameSuffix}.String()
 			key := ringHasher{}.Sum64([]byte(fmt.Sprintf("%s%d", name, i)))
 			if other := points[key]; other != "" {
 				t.Fatalf("point %d of %s is a point of %s, want all apart", i, name, other)

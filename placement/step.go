@@ -65,16 +65,16 @@ func Next(group Group, wanted []NodeID) Step {
 		return Step{Kind: StepWait}
 	}
 	voters := group.voters()
-	if !majority(voters, func(r Replica) bool { return !r.DiskLost }) {
+	if !hasQuorum(voters, func(r Replica) bool { return !r.DiskLost }) {
 		return Step{Kind: StepLost}
 	}
 	leads := func(r Replica) bool { return r.ID == group.Leader }
-	if group.Busy || !slices.ContainsFunc(voters, leads) || !majority(voters, func(r Replica) bool { return r.Healthy }) {
+	if group.Busy || !slices.ContainsFunc(voters, leads) || !hasQuorum(voters, func(r Replica) bool { return r.Healthy }) {
 		return Step{Kind: StepWait}
 	}
-	p := newPath(group, wanted)
+	p := newStepPlanner(group, wanted)
 	if len(voters) == 2 {
-		if s := p.leaveTwo(); s.Kind != StepNone {
+		if s := p.leaveTwoVoters(); s.Kind != StepNone {
 			return s
 		}
 	}
@@ -83,30 +83,30 @@ func Next(group Group, wanted []NodeID) Step {
 			return s
 		}
 	}
-	if p.arrived() {
+	if p.converged() {
 		return Step{}
 	}
 	return Step{Kind: StepWait}
 }
 
 // stepPlanner holds the inputs of Next. Its rules return StepNone if they do not apply.
-type path struct {
+type stepPlanner struct {
 	group  Group
 	voters []Replica // current voters
 	wanted []NodeID
 	target []NodeID // wanted voters, preferred owner first
 }
 
-func newPath(group Group, wanted []NodeID) *path {
+func newStepPlanner(group Group, wanted []NodeID) *stepPlanner {
 	target := wanted[:1]
 	if len(wanted) >= Copies {
 		target = wanted
 	}
-	return &path{group: group, voters: group.voters(), wanted: wanted, target: target}
+	return &stepPlanner{group: group, voters: group.voters(), wanted: wanted, target: target}
 }
 
 // leaveTwoVoters moves a group toward one or three voters. With two, either failure stops it.
-func (p *path) leaveTwo() Step {
+func (p *stepPlanner) leaveTwoVoters() Step {
 	if s := p.promote(); s.Kind != StepNone && len(p.target) >= Copies {
 		return s
 	}
@@ -121,7 +121,7 @@ func (p *path) leaveTwo() Step {
 }
 
 // dropNonvoter removes an unwanted non-voter, which is always safe.
-func (p *path) dropNonvoter() Step {
+func (p *stepPlanner) dropNonvoter() Step {
 	for _, r := range p.sortedReplicas() {
 		if !r.Voter && !p.keeps(r, p.wanted) {
 			return Step{StepRemove, r.Node, r.ID}
@@ -132,9 +132,9 @@ func (p *path) dropNonvoter() Step {
 
 // addNonvoter adds a missing replica without waiting for earlier ones, so that they catch up in
 // parallel.
-func (p *path) addNonvoter() Step {
+func (p *stepPlanner) addNonvoter() Step {
 	for _, node := range p.wanted {
-		if _, ok := p.group.of(node); !ok {
+		if _, ok := p.group.replicaOn(node); !ok {
 			return Step{Kind: StepAddNonvoter, Node: node}
 		}
 	}
@@ -143,10 +143,10 @@ func (p *path) addNonvoter() Step {
 
 // promote promotes a ready replica. This preserves a healthy quorum, since the quorum size grows by
 // at most one.
-func (p *path) promote() Step {
+func (p *stepPlanner) promote() Step {
 	var ready []Replica
 	for _, node := range p.target {
-		if r, ok := p.group.of(node); ok && !r.Voter && r.ready() {
+		if r, ok := p.group.replicaOn(node); ok && !r.Voter && r.ready() {
 			ready = append(ready, r)
 		}
 	}
@@ -162,22 +162,22 @@ func (p *path) promote() Step {
 }
 
 // transfer makes the preferred owner the leader.
-func (p *path) transfer() Step {
-	home, ok := p.group.of(p.target[0])
-	if !ok || home.ID == p.group.Leader || !home.Voter || !home.ready() {
+func (p *stepPlanner) transfer() Step {
+	owner, ok := p.group.replicaOn(p.target[0])
+	if !ok || owner.ID == p.group.Leader || !owner.Voter || !owner.ready() {
 		return Step{}
 	}
-	return Step{StepTransfer, home.Node, home.ID}
+	return Step{StepTransfer, owner.Node, owner.ID}
 }
 
 // retire demotes or removes a surplus voter. Shrinking from three voters to one waits until the
 // preferred owner leads, to minimize the time at two.
-func (p *path) retire() Step {
+func (p *stepPlanner) retire() Step {
 	if len(p.voters) <= len(p.target) {
 		return Step{}
 	}
-	home, ok := p.group.of(p.target[0])
-	if len(p.voters) <= Copies && len(p.target) == 1 && (!ok || home.ID != p.group.Leader) {
+	owner, ok := p.group.replicaOn(p.target[0])
+	if len(p.voters) <= Copies && len(p.target) == 1 && (!ok || owner.ID != p.group.Leader) {
 		return Step{}
 	}
 	leaderGoes := false
@@ -191,16 +191,16 @@ func (p *path) retire() Step {
 		}
 	}
 	if leaderGoes {
-		return p.handOver()
+		return p.transferToAny()
 	}
 	return Step{}
 }
 
 // transferToAny moves leadership from a surplus leader to any remaining voter, when the preferred
 // owner is not ready.
-func (p *path) handOver() Step {
+func (p *stepPlanner) transferToAny() Step {
 	for _, node := range p.target {
-		if r, ok := p.group.of(node); ok && r.Voter && r.ready() {
+		if r, ok := p.group.replicaOn(node); ok && r.Voter && r.ready() {
 			return Step{StepTransfer, r.Node, r.ID}
 		}
 	}
@@ -208,7 +208,7 @@ func (p *path) handOver() Step {
 }
 
 // surplus returns the unwanted voters, lost and unhealthy ones first.
-func (p *path) surplus() []Replica {
+func (p *stepPlanner) surplus() []Replica {
 	var surplus []Replica
 	for _, r := range p.sortedReplicas() {
 		if r.Voter && !p.keeps(r, p.target) {
@@ -216,19 +216,19 @@ func (p *path) surplus() []Replica {
 		}
 	}
 	slices.SortStableFunc(surplus, func(a, b Replica) int {
-		return cmp.Or(truth(b.DiskLost)-truth(a.DiskLost), truth(a.Healthy)-truth(b.Healthy))
+		return cmp.Or(btoi(b.DiskLost)-btoi(a.DiskLost), btoi(a.Healthy)-btoi(b.Healthy))
 	})
 	return surplus
 }
 
 // safeWithout reports whether the other voters have a healthy quorum.
-func (p *path) safeWithout(gone Replica) bool {
+func (p *stepPlanner) safeWithout(gone Replica) bool {
 	rest := slices.DeleteFunc(slices.Clone(p.voters), func(r Replica) bool { return r.ID == gone.ID })
-	return majority(rest, func(r Replica) bool { return r.Healthy })
+	return hasQuorum(rest, func(r Replica) bool { return r.Healthy })
 }
 
 // drop demotes a voter if its replica is still wanted, and removes it otherwise.
-func (p *path) drop(r Replica) Step {
+func (p *stepPlanner) drop(r Replica) Step {
 	if p.keeps(r, p.wanted) {
 		return Step{StepDemote, r.Node, r.ID}
 	}
@@ -236,25 +236,25 @@ func (p *path) drop(r Replica) Step {
 }
 
 // keeps reports whether r is the usable replica of one of nodes.
-func (p *path) keeps(r Replica, nodes []NodeID) bool {
-	kept, ok := p.group.of(r.Node)
+func (p *stepPlanner) keeps(r Replica, nodes []NodeID) bool {
+	kept, ok := p.group.replicaOn(r.Node)
 	return ok && kept.ID == r.ID && slices.Contains(nodes, r.Node)
 }
 
 // converged reports whether the group matches the wanted placement.
-func (p *path) arrived() bool {
+func (p *stepPlanner) converged() bool {
 	if len(p.group.Replicas) != len(p.wanted) || len(p.voters) != len(p.target) {
 		return false
 	}
 	for _, node := range p.target {
-		if r, ok := p.group.of(node); !ok || !r.Voter {
+		if r, ok := p.group.replicaOn(node); !ok || !r.Voter {
 			return false
 		}
 	}
-	home, _ := p.group.of(p.target[0])
-	return home.ID == p.group.Leader
+	owner, _ := p.group.replicaOn(p.target[0])
+	return owner.ID == p.group.Leader
 }
 
-func (p *path) sortedReplicas() []Replica {
+func (p *stepPlanner) sortedReplicas() []Replica {
 	return slices.SortedFunc(slices.Values(p.group.Replicas), func(a, b Replica) int { return cmp.Compare(a.ID, b.ID) })
 }

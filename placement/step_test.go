@@ -126,7 +126,7 @@ func describe(s Step) string {
 func TestStepsUnderFaults(t *testing.T) {
 	arrived, lost, longest := 0, 0, 0
 	for seed := range uint64(3000) {
-		w := newWorld(seed)
+		w := newGroupModel(seed)
 		steps, err := w.run(Next)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
@@ -145,7 +145,7 @@ func TestStepsUnderFaults(t *testing.T) {
 }
 
 // Each broken step function must produce the error that is its map key.
-func TestStepCheckerNotices(t *testing.T) {
+func TestStepCheckerCatchesBugs(t *testing.T) {
 	for want, wrong := range map[string]func(Group, []NodeID) Step{
 		"the replica is not ready": func(g Group, wanted []NodeID) Step {
 			for i := range g.Replicas {
@@ -203,7 +203,7 @@ func TestStepCheckerNotices(t *testing.T) {
 		t.Run(strings.ReplaceAll(want, " ", "_"), func(t *testing.T) {
 			var other error
 			for seed := range uint64(3000) {
-				_, err := newWorld(seed).run(wrong)
+				_, err := newGroupModel(seed).run(wrong)
 				if err != nil && strings.Contains(err.Error(), want) {
 					return
 				}
@@ -215,7 +215,7 @@ func TestStepCheckerNotices(t *testing.T) {
 }
 
 // groupModel simulates one Raft group under faults.
-type world struct {
+type groupModel struct {
 	rand   *rand.Rand
 	nodes  []NodeID
 	down   map[NodeID]bool
@@ -224,10 +224,10 @@ type world struct {
 	next   int // number of the next replica
 }
 
-func newWorld(seed uint64) *world {
-	w := &world{rand: rand.New(rand.NewPCG(seed, 1)), down: make(map[NodeID]bool)}
+func newGroupModel(seed uint64) *groupModel {
+	w := &groupModel{rand: rand.New(rand.NewPCG(seed, 1)), down: make(map[NodeID]bool)}
 	w.nodes = parseNodes("abcdef"[:1+w.rand.IntN(6)])
-	w.wish()
+	w.randomizeWanted()
 	w.add(w.wanted[0])
 	w.group.Replicas[0].Voter = true
 	w.group.Replicas[0].CaughtUp = true
@@ -235,7 +235,7 @@ func newWorld(seed uint64) *world {
 }
 
 // randomizeWanted picks a new wanted placement.
-func (w *world) wish() {
+func (w *groupModel) randomizeWanted() {
 	w.rand.Shuffle(len(w.nodes), func(i, j int) { w.nodes[i], w.nodes[j] = w.nodes[j], w.nodes[i] })
 	size := min(Copies, len(w.nodes))
 	if w.rand.IntN(3) == 0 { // the cluster grows or shrinks
@@ -244,13 +244,13 @@ func (w *world) wish() {
 	w.wanted = slices.Clone(w.nodes[:size])
 }
 
-func (w *world) add(node NodeID) {
+func (w *groupModel) add(node NodeID) {
 	w.next++
 	w.group.Replicas = append(w.group.Replicas, Replica{ID: ReplicaID(fmt.Sprint(w.next)), Node: node, Healthy: !w.down[node]})
 }
 
 // run simulates a phase with faults and one without, and returns the number of steps in the second.
-func (w *world) run(next func(Group, []NodeID) Step) (int, error) {
+func (w *groupModel) run(next func(Group, []NodeID) Step) (int, error) {
 	for range 60 {
 		w.disturb()
 		if _, err := w.advance(next); err != nil {
@@ -268,7 +268,7 @@ func (w *world) run(next func(Group, []NodeID) Step) (int, error) {
 		if s.Kind <= StepLost && !w.group.Busy {
 			break
 		}
-		steps += truth(s.Kind > StepLost)
+		steps += btoi(s.Kind > StepLost)
 	}
 	w.settle()
 	if s := Next(w.group, w.wanted); s.Kind == StepLost != w.isLost() || s.Kind != StepLost && !w.isWanted() {
@@ -278,7 +278,7 @@ func (w *world) run(next func(Group, []NodeID) Step) (int, error) {
 }
 
 // disturb applies one random fault or recovery.
-func (w *world) disturb() {
+func (w *groupModel) disturb() {
 	node := w.nodes[w.rand.IntN(len(w.nodes))]
 	switch w.rand.IntN(12) {
 	case 0, 1:
@@ -286,7 +286,7 @@ func (w *world) disturb() {
 	case 2, 3, 4:
 		w.down[node] = false
 	case 5:
-		w.wish()
+		w.randomizeWanted()
 	case 6:
 		if w.rand.IntN(4) == 0 {
 			w.loseDisk(node)
@@ -303,7 +303,7 @@ func (w *world) disturb() {
 	w.group.Busy = w.group.Busy && w.rand.IntN(2) == 0
 }
 
-func (w *world) loseDisk(node NodeID) {
+func (w *groupModel) loseDisk(node NodeID) {
 	for i, r := range w.group.Replicas {
 		if r.Node == node {
 			w.group.Replicas[i].DiskLost = true
@@ -314,7 +314,7 @@ func (w *world) loseDisk(node NodeID) {
 }
 
 // settle makes all intact replicas healthy and caught up.
-func (w *world) settle() {
+func (w *groupModel) settle() {
 	for i := range w.group.Replicas {
 		r := &w.group.Replicas[i]
 		r.Healthy = !r.DiskLost
@@ -325,10 +325,10 @@ func (w *world) settle() {
 }
 
 // elect keeps a healthy, caught-up voter as leader while there is a quorum.
-func (w *world) elect() {
+func (w *groupModel) elect() {
 	healthy := func(r Replica) bool { return r.Healthy }
 	voters := w.group.voters()
-	if !majority(voters, healthy) {
+	if !hasQuorum(voters, healthy) {
 		w.group.Leader = ""
 		return
 	}
@@ -345,7 +345,7 @@ func (w *world) elect() {
 }
 
 // advance computes, applies and checks one step.
-func (w *world) advance(next func(Group, []NodeID) Step) (Step, error) {
+func (w *groupModel) advance(next func(Group, []NodeID) Step) (Step, error) {
 	asked := w.group
 	asked.Replicas = slices.Clone(w.group.Replicas)
 	w.rand.Shuffle(len(asked.Replicas), func(i, j int) {
@@ -366,7 +366,7 @@ func (w *world) advance(next func(Group, []NodeID) Step) (Step, error) {
 	return s, nil
 }
 
-func (w *world) do(s Step) error {
+func (w *groupModel) do(s Step) error {
 	at := slices.IndexFunc(w.group.Replicas, func(r Replica) bool { return r.ID == s.Replica && r.Node == s.Node })
 	switch s.Kind {
 	case StepNone, StepWait, StepLost:
@@ -398,7 +398,7 @@ func (w *world) do(s Step) error {
 func checkStep(before Group, s Step, after Group, wanted []NodeID) error {
 	healthy := func(r Replica) bool { return r.Healthy }
 	voters, left := before.voters(), after.voters()
-	canCommit := before.Leader != "" && majority(voters, healthy)
+	canCommit := before.Leader != "" && hasQuorum(voters, healthy)
 	if s.Kind <= StepLost {
 		if canCommit && !before.Busy && len(voters) == 2 {
 			return fmt.Errorf("a group rests at two voters")
@@ -408,14 +408,14 @@ func checkStep(before Group, s Step, after Group, wanted []NodeID) error {
 	target := find(before, s.Replica)
 	twoNewcomers := 0
 	for _, r := range before.Replicas {
-		twoNewcomers += truth(!r.Voter && r.ready() && slices.Contains(wanted, r.Node))
+		twoNewcomers += btoi(!r.Voter && r.ready() && slices.Contains(wanted, r.Node))
 	}
 	switch {
 	case before.Busy:
 		return fmt.Errorf("two changes at once")
 	case !canCommit:
 		return fmt.Errorf("a group that cannot commit is changed")
-	case !majority(left, healthy):
+	case !hasQuorum(left, healthy):
 		return fmt.Errorf("too few healthy voters are left")
 	case max(len(left)-len(voters), len(voters)-len(left)) > 1:
 		return fmt.Errorf("voters change from %d to %d", len(voters), len(left))
@@ -431,7 +431,7 @@ func checkStep(before Group, s Step, after Group, wanted []NodeID) error {
 		return fmt.Errorf("the replica has a vote or is not wanted")
 	case s.Kind == StepAddNonvoter && !slices.Contains(wanted, s.Node):
 		return fmt.Errorf("the node is not wanted")
-	case len(left) == 2 && len(voters) == 3 && after.Leader != homeOf(after, wanted):
+	case len(left) == 2 && len(voters) == 3 && after.Leader != preferredOwner(after, wanted):
 		return fmt.Errorf("a group shrinks to two voters before its preferred owner leads")
 	}
 	return nil
@@ -446,18 +446,18 @@ func find(g Group, id ReplicaID) Replica {
 	return Replica{}
 }
 
-func homeOf(g Group, wanted []NodeID) ReplicaID {
-	home, _ := g.of(wanted[0])
-	return home.ID
+func preferredOwner(g Group, wanted []NodeID) ReplicaID {
+	owner, _ := g.replicaOn(wanted[0])
+	return owner.ID
 }
 
 // isLost reports whether a majority of the voters has no disk.
-func (w *world) isLost() bool {
-	return !majority(w.group.voters(), func(r Replica) bool { return !r.DiskLost })
+func (w *groupModel) isLost() bool {
+	return !hasQuorum(w.group.voters(), func(r Replica) bool { return !r.DiskLost })
 }
 
 // isWanted checks convergence independently of the code under test.
-func (w *world) isWanted() bool {
+func (w *groupModel) isWanted() bool {
 	var has, votes, want []string
 	for _, r := range w.group.Replicas {
 		has = append(has, string(r.Node))
@@ -472,10 +472,10 @@ func (w *world) isWanted() bool {
 	if len(want) < Copies {
 		wantVotes = want[:1]
 	}
-	home := want[0]
+	owner := want[0]
 	slices.Sort(has)
 	slices.Sort(votes)
 	want = slices.Sorted(slices.Values(want))
 	wantVotes = slices.Sorted(slices.Values(wantVotes))
-	return slices.Equal(has, want) && slices.Equal(votes, wantVotes) && string(find(w.group, w.group.Leader).Node) == home
+	return slices.Equal(has, want) && slices.Equal(votes, wantVotes) && string(find(w.group, w.group.Leader).Node) == owner
 }

@@ -31,7 +31,7 @@ func libraryLeaks() []goleak.Option {
 func Bubble(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	var bubble string
-	defer func() { forgiveLibrary(t, bubble, recover()) }()
+	defer func() { ignoreKnownLeaks(t, bubble, recover()) }()
 	synctest.Test(t, func(t *testing.T) {
 		bubble = bubbleName()
 		test(t)
@@ -50,7 +50,7 @@ func bubbleName() string {
 }
 
 // ignoreKnownLeaks re-raises a bubble's panic unless only known leaks caused it.
-func forgiveLibrary(t *testing.T, bubble string, panicked any) {
+func ignoreKnownLeaks(t *testing.T, bubble string, panicked any) {
 	t.Helper()
 	if panicked == nil {
 		return

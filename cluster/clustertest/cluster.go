@@ -38,12 +38,12 @@ type Cluster struct {
 	// reproducible.
 	Random *rand.Rand
 
-	t         *testing.T
-	configure func(node string, c *holdfast.Config)
-	begun     time.Time
-	nodes     map[string]*Node
-	ghosts    sync.WaitGroup // background shutdowns of crashed nodes
-	idle      []*http.Transport
+	t          *testing.T
+	configure  func(node string, c *holdfast.Config)
+	started    time.Time
+	nodes      map[string]*Node
+	crashed    sync.WaitGroup // background shutdowns of crashed nodes
+	transports []*http.Transport
 }
 
 // Run forms a cluster in a new synctest bubble, runs test, and stops the cluster. The nodes, at
@@ -72,7 +72,7 @@ func Run(t *testing.T, nodes int, classes map[string]actor.Class, test func(t *t
 func New(t *testing.T, seed uint64, configure func(node string, c *holdfast.Config)) *Cluster {
 	t.Helper()
 	c := &Cluster{
-		Network: NewNetwork(seed), Shards: Shards, t: t, configure: configure, begun: time.Now(),
+		Network: NewNetwork(seed), Shards: Shards, t: t, configure: configure, started: time.Now(),
 		Random: Dice(seed), nodes: make(map[string]*Node),
 	}
 	c.Network.Usual = Weather{Delay: 500 * time.Microsecond}
@@ -85,7 +85,7 @@ func Dice(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x706c6f74
 // Add creates a stopped node with an empty disk. Once started, it contacts the nodes in join and
 // either joins their cluster or forms one of expect nodes.
 func (c *Cluster) Add(name string, expect int, join ...string) *Node {
-	n := &Node{cluster: c, name: name, Disk: NewDisk(), control: newControl(), join: join, expect: expect, life: &life{}, away: true}
+	n := &Node{cluster: c, name: name, Disk: NewDisk(), control: newControlStore(), join: join, expect: expect, proc: &process{}, stopped: true}
 	c.nodes[name] = n
 	return n
 }
@@ -249,14 +249,14 @@ func (c *Cluster) Dial(ctx context.Context, network, address string) (net.Conn, 
 // Client returns an HTTP client that can reach each Node.URL.
 func (c *Cluster) Client() *http.Client {
 	transport := &http.Transport{DialContext: c.Network.Dial}
-	c.idle = append(c.idle, transport)
+	c.transports = append(c.transports, transport)
 	return &http.Client{Transport: transport}
 }
 
 // Close stops all nodes and closes idle client connections.
 func (c *Cluster) Close() {
 	c.t.Helper()
-	for _, transport := range c.idle {
+	for _, transport := range c.transports {
 		transport.CloseIdleConnections()
 	}
 	c.Calm()
@@ -265,6 +265,6 @@ func (c *Cluster) Close() {
 		stopping.Go(func() { _ = n.Halt() })
 	}
 	stopping.Wait()
-	c.ghosts.Wait()
+	c.crashed.Wait()
 	time.Sleep(time.Minute + 12*c.Heartbeat) // memberlist does not wait for its timers
 }

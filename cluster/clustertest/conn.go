@@ -36,7 +36,7 @@ func (c *conn) RemoteAddr() net.Addr        { return c.remote }
 
 // Close closes this end. Data already written is still delivered.
 func (c *conn) Close() error {
-	c.host.forget(c)
+	c.host.untrack(c)
 	c.in.change(func(s *stream) { s.readerGone = true })
 	c.out.change(func(s *stream) { s.writerGone = true })
 	return nil
@@ -117,14 +117,14 @@ func (s *stream) read(p []byte) (int, error) {
 		case len(p) == 0:
 			return 0, nil
 		}
-		cut, weather := s.link.cut()
+		cut, linkChanged := s.link.cut()
 		var arrives time.Time
 		if !cut && (len(s.segments) > 0 || s.writerGone) {
 			if arrives = s.arrivalLocked(); arrives.IsZero() {
-				return s.takeLocked(p)
+				return s.dequeueLocked(p)
 			}
 		}
-		if err := s.waitLocked(weather, arrives, s.readBy); err != nil {
+		if err := s.waitLocked(linkChanged, arrives, s.readBy); err != nil {
 			return 0, err
 		}
 	}
@@ -142,7 +142,7 @@ func (s *stream) arrivalLocked() time.Time {
 	return at
 }
 
-func (s *stream) takeLocked(p []byte) (int, error) {
+func (s *stream) dequeueLocked(p []byte) (int, error) {
 	if len(s.segments) == 0 {
 		return 0, io.EOF
 	}
@@ -167,8 +167,8 @@ func (s *stream) write(p []byte) (int, error) {
 		case s.writeErr != nil:
 			return written, s.writeErr
 		}
-		unheard, weather := s.back.cut()
-		if s.readerGone && !unheard {
+		cut, linkChanged := s.back.cut()
+		if s.readerGone && !cut {
 			return written, io.ErrClosedPipe
 		}
 		if room := bufferBytes - s.bytes; room > 0 {
@@ -179,7 +179,7 @@ func (s *stream) write(p []byte) (int, error) {
 		if written == len(p) {
 			return written, nil
 		}
-		if err := s.waitLocked(weather, time.Time{}, s.writeBy); err != nil {
+		if err := s.waitLocked(linkChanged, time.Time{}, s.writeBy); err != nil {
 			return written, err
 		}
 	}
@@ -188,8 +188,8 @@ func (s *stream) write(p []byte) (int, error) {
 // sendLocked queues a segment, preserving order.
 func (s *stream) sendLocked(p []byte) {
 	segment := segment{data: append([]byte(nil), p...)}
-	if late, _ := s.link.late(); late > 0 || !s.last.IsZero() {
-		segment.at = time.Now().Add(late)
+	if delay, _ := s.link.sampleDelay(); delay > 0 || !s.last.IsZero() {
+		segment.at = time.Now().Add(delay)
 		if segment.at.Before(s.last) {
 			segment.at = s.last
 		}
@@ -202,12 +202,12 @@ func (s *stream) sendLocked(p []byte) {
 
 // waitLocked releases the lock until the stream or link changes, until is reached, or deadline
 // passes.
-func (s *stream) waitLocked(weather <-chan struct{}, until, deadline time.Time) error {
-	var ripe, expired <-chan time.Time
+func (s *stream) waitLocked(linkChanged <-chan struct{}, until, deadline time.Time) error {
+	var arrived, expired <-chan time.Time
 	if !until.IsZero() {
 		timer := time.NewTimer(time.Until(until))
 		defer timer.Stop()
-		ripe = timer.C
+		arrived = timer.C
 	}
 	if !deadline.IsZero() {
 		left := time.Until(deadline)
@@ -227,9 +227,9 @@ func (s *stream) waitLocked(weather <-chan struct{}, until, deadline time.Time) 
 	select {
 	case <-changed:
 		return nil
-	case <-weather:
+	case <-linkChanged:
 		return nil
-	case <-ripe:
+	case <-arrived:
 		return nil
 	case <-expired:
 		return os.ErrDeadlineExceeded

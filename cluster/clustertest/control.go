@@ -13,42 +13,42 @@ import (
 )
 
 // controlStore is an in-memory cluster.ControlStore that can be cloned to simulate a crash.
-type control struct {
+type controlStore struct {
 	mu        sync.Mutex // guards the following fields
 	logs      map[uint64]*raft.Log
 	first     uint64
 	last      uint64
 	values    map[string][]byte
 	numbers   map[string]uint64
-	snapshots []*snapshot // oldest first
+	snapshots []*controlSnapshot // oldest first
 }
 
-func newControl() *control {
-	return &control{logs: make(map[uint64]*raft.Log), values: make(map[string][]byte), numbers: make(map[string]uint64)}
+func newControlStore() *controlStore {
+	return &controlStore{logs: make(map[uint64]*raft.Log), values: make(map[string][]byte), numbers: make(map[string]uint64)}
 }
 
-func (c *control) clone() *control {
+func (c *controlStore) clone() *controlStore {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return &control{
+	return &controlStore{
 		logs: maps.Clone(c.logs), first: c.first, last: c.last,
 		values: maps.Clone(c.values), numbers: maps.Clone(c.numbers), snapshots: slices.Clone(c.snapshots),
 	}
 }
 
-func (c *control) FirstIndex() (uint64, error) {
+func (c *controlStore) FirstIndex() (uint64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.first, nil
 }
 
-func (c *control) LastIndex() (uint64, error) {
+func (c *controlStore) LastIndex() (uint64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.last, nil
 }
 
-func (c *control) GetLog(index uint64, log *raft.Log) error {
+func (c *controlStore) GetLog(index uint64, log *raft.Log) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	l := c.logs[index]
@@ -59,9 +59,9 @@ func (c *control) GetLog(index uint64, log *raft.Log) error {
 	return nil
 }
 
-func (c *control) StoreLog(log *raft.Log) error { return c.StoreLogs([]*raft.Log{log}) }
+func (c *controlStore) StoreLog(log *raft.Log) error { return c.StoreLogs([]*raft.Log{log}) }
 
-func (c *control) StoreLogs(logs []*raft.Log) error {
+func (c *controlStore) StoreLogs(logs []*raft.Log) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, l := range logs {
@@ -77,7 +77,7 @@ func (c *control) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-func (c *control) DeleteRange(from, to uint64) error {
+func (c *controlStore) DeleteRange(from, to uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i := from; i <= to; i++ {
@@ -95,14 +95,14 @@ func (c *control) DeleteRange(from, to uint64) error {
 	return nil
 }
 
-func (c *control) Set(key, value []byte) error {
+func (c *controlStore) Set(key, value []byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.values[string(key)] = bytes.Clone(value)
 	return nil
 }
 
-func (c *control) Get(key []byte) ([]byte, error) {
+func (c *controlStore) Get(key []byte) ([]byte, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	value, ok := c.values[string(key)]
@@ -112,36 +112,36 @@ func (c *control) Get(key []byte) ([]byte, error) {
 	return bytes.Clone(value), nil
 }
 
-func (c *control) SetUint64(key []byte, value uint64) error {
+func (c *controlStore) SetUint64(key []byte, value uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.numbers[string(key)] = value
 	return nil
 }
 
-func (c *control) GetUint64(key []byte) (uint64, error) {
+func (c *controlStore) GetUint64(key []byte) (uint64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.numbers[string(key)], nil
 }
 
 // controlSnapshot is a raft.SnapshotSink. Close adds it to the store.
-type snapshot struct {
-	store   *control
+type controlSnapshot struct {
+	store   *controlStore
 	meta    raft.SnapshotMeta
 	content bytes.Buffer
 }
 
-func (c *control) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
+func (c *controlStore) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, _ raft.Transport,
 ) (raft.SnapshotSink, error) {
-	return &snapshot{store: c, meta: raft.SnapshotMeta{
+	return &controlSnapshot{store: c, meta: raft.SnapshotMeta{
 		Version: version, ID: fmt.Sprintf("%d-%d", term, index), Index: index, Term: term,
 		Configuration: configuration, ConfigurationIndex: configurationIndex,
 	}}, nil
 }
 
-func (c *control) List() ([]*raft.SnapshotMeta, error) {
+func (c *controlStore) List() ([]*raft.SnapshotMeta, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var all []*raft.SnapshotMeta
@@ -152,7 +152,7 @@ func (c *control) List() ([]*raft.SnapshotMeta, error) {
 	return all, nil
 }
 
-func (c *control) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (c *controlStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, s := range c.snapshots {
@@ -164,11 +164,11 @@ func (c *control) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return nil, nil, fmt.Errorf("clustertest: no control snapshot %s", id)
 }
 
-func (s *snapshot) Write(p []byte) (int, error) { return s.content.Write(p) }
-func (s *snapshot) ID() string                  { return s.meta.ID }
-func (s *snapshot) Cancel() error               { return nil }
+func (s *controlSnapshot) Write(p []byte) (int, error) { return s.content.Write(p) }
+func (s *controlSnapshot) ID() string                  { return s.meta.ID }
+func (s *controlSnapshot) Cancel() error               { return nil }
 
-func (s *snapshot) Close() error {
+func (s *controlSnapshot) Close() error {
 	const kept = 2
 	s.meta.Size = int64(s.content.Len())
 	s.store.mu.Lock()

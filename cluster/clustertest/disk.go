@@ -21,15 +21,15 @@ type Disk struct {
 	// opening suspends hangs. Pebble holds a mutex while it opens a database, and virtual time does
 	// not advance while a goroutine waits for a mutex.
 	opening bool
-	trap    *trap
+	trigger *hangTrigger
 }
 
 // hangTrigger is the state of HangAfter.
-type trap struct {
-	dir    string
-	syncs  int // syncs still to let through
-	armed  bool
-	sprung chan struct{}
+type hangTrigger struct {
+	dir   string
+	syncs int // syncs still to let through
+	armed bool
+	fired chan struct{}
 }
 
 // NewDisk returns an empty disk.
@@ -39,9 +39,9 @@ func diskOf(mem *vfs.MemFS) *Disk { return &Disk{FS: mem, mem: mem} }
 
 // Crash returns a copy of the disk as a crash would leave it. With powerLoss, unsynced data is
 // dropped. The original disk is resumed so that its users can exit.
-func (d *Disk) Crash(power bool, random *rand.Rand) *Disk {
+func (d *Disk) Crash(powerLoss bool, random *rand.Rand) *Disk {
 	survives := 100
-	if power {
+	if powerLoss {
 		survives = 0
 	}
 	clone := d.mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: survives, RNG: random})
@@ -59,7 +59,7 @@ func (d *Disk) Hang() {
 	}
 }
 
-func (d *Disk) opens(is bool) {
+func (d *Disk) setOpening(is bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.opening = is
@@ -69,7 +69,7 @@ func (d *Disk) opens(is bool) {
 func (d *Disk) Proceed() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.trap = nil
+	d.trigger = nil
 	if d.hung != nil {
 		close(d.hung)
 		d.hung = nil
@@ -78,14 +78,14 @@ func (d *Disk) Proceed() {
 
 // HangAfter waits for a file to be created in a directory named dir, lets the given number of syncs
 // pass, and hangs at the next one. It then closes the returned channel.
-func (d *Disk) HangAfter(dir string, syncs int) (sprung <-chan struct{}) {
+func (d *Disk) HangAfter(dir string, syncs int) (fired <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.trap = &trap{dir: "/" + dir + "/", syncs: syncs, sprung: make(chan struct{})}
-	return d.trap.sprung
+	d.trigger = &hangTrigger{dir: "/" + dir + "/", syncs: syncs, fired: make(chan struct{})}
+	return d.trigger.fired
 }
 
-func (d *Disk) change() {
+func (d *Disk) waitIfHung() {
 	d.mu.Lock()
 	hung := d.hung
 	if d.opening {
@@ -97,24 +97,24 @@ func (d *Disk) change() {
 	}
 }
 
-func (d *Disk) created(name string) {
+func (d *Disk) onCreate(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.trap != nil && strings.Contains(name, d.trap.dir) {
-		d.trap.armed = true
+	if d.trigger != nil && strings.Contains(name, d.trigger.dir) {
+		d.trigger.armed = true
 	}
 }
 
-func (d *Disk) syncing() {
+func (d *Disk) beforeSync() {
 	d.mu.Lock()
-	if t := d.trap; t != nil && t.armed {
+	if t := d.trigger; t != nil && t.armed {
 		if t.syncs--; t.syncs < 0 {
-			d.trap, d.hung = nil, make(chan struct{})
-			close(t.sprung)
+			d.trigger, d.hung = nil, make(chan struct{})
+			close(t.fired)
 		}
 	}
 	d.mu.Unlock()
-	d.change()
+	d.waitIfHung()
 }
 
 func (d *Disk) file(f vfs.File, err error) (vfs.File, error) {
@@ -126,20 +126,20 @@ func (d *Disk) file(f vfs.File, err error) (vfs.File, error) {
 
 // Create implements vfs.FS.
 func (d *Disk) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	d.created(name)
-	d.change()
+	d.onCreate(name)
+	d.waitIfHung()
 	return d.file(d.FS.Create(name, category))
 }
 
 // OpenReadWrite implements vfs.FS.
 func (d *Disk) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
-	d.change()
+	d.waitIfHung()
 	return d.file(d.FS.OpenReadWrite(name, category, opts...))
 }
 
 // ReuseForWrite implements vfs.FS.
 func (d *Disk) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	d.change()
+	d.waitIfHung()
 	return d.file(d.FS.ReuseForWrite(from, to, category))
 }
 
@@ -148,31 +148,31 @@ func (d *Disk) OpenDir(name string) (vfs.File, error) { return d.file(d.FS.OpenD
 
 // Link implements vfs.FS.
 func (d *Disk) Link(from, to string) error {
-	d.change()
+	d.waitIfHung()
 	return d.FS.Link(from, to)
 }
 
 // Rename implements vfs.FS.
 func (d *Disk) Rename(from, to string) error {
-	d.change()
+	d.waitIfHung()
 	return d.FS.Rename(from, to)
 }
 
 // Remove implements vfs.FS.
 func (d *Disk) Remove(name string) error {
-	d.change()
+	d.waitIfHung()
 	return d.FS.Remove(name)
 }
 
 // RemoveAll implements vfs.FS.
 func (d *Disk) RemoveAll(name string) error {
-	d.change()
+	d.waitIfHung()
 	return d.FS.RemoveAll(name)
 }
 
 // MkdirAll implements vfs.FS.
 func (d *Disk) MkdirAll(name string, mode os.FileMode) error {
-	d.change()
+	d.waitIfHung()
 	return d.FS.MkdirAll(name, mode)
 }
 
@@ -184,26 +184,26 @@ type diskFile struct {
 }
 
 func (f diskFile) Write(data []byte) (int, error) {
-	f.disk.change()
+	f.disk.waitIfHung()
 	return f.File.Write(data)
 }
 
 func (f diskFile) WriteAt(data []byte, offset int64) (int, error) {
-	f.disk.change()
+	f.disk.waitIfHung()
 	return f.File.WriteAt(data, offset)
 }
 
 func (f diskFile) Sync() error {
-	f.disk.syncing()
+	f.disk.beforeSync()
 	return f.File.Sync()
 }
 
 func (f diskFile) SyncData() error {
-	f.disk.syncing()
+	f.disk.beforeSync()
 	return f.File.SyncData()
 }
 
 func (f diskFile) SyncTo(length int64) (bool, error) {
-	f.disk.syncing()
+	f.disk.beforeSync()
 	return f.File.SyncTo(length)
 }

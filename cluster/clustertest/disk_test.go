@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-func TestMemDiskHangs(t *testing.T) {
+func TestDiskHang(t *testing.T) {
 	for _, end := range []struct {
 		name string
 		do   func(*Disk)
@@ -36,10 +36,10 @@ func TestMemDiskHangs(t *testing.T) {
 }
 
 // HangAfter fires at the chosen sync, and earlier syncs survive a power loss.
-func TestMemDiskTrap(t *testing.T) {
+func TestDiskHangAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := NewDisk()
-		sprung := d.HangAfter("here", 1)
+		fired := d.HangAfter("here", 1)
 		must := func(err error) {
 			t.Helper()
 			if err != nil {
@@ -59,13 +59,13 @@ func TestMemDiskTrap(t *testing.T) {
 		must(d.MkdirAll("/here", 0o700))
 		write("/before")
 		select {
-		case <-sprung:
+		case <-fired:
 			t.Fatal("triggered by a file in another directory")
 		default:
 		}
 		var after *Disk
 		go func() {
-			<-sprung
+			<-fired
 			after = d.Crash(true, nil)
 		}()
 		write("/here/x")

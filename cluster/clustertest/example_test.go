@@ -25,7 +25,7 @@ func (s *Score) Add(ctx context.Context, points int) (int, error) {
 }
 
 // Acknowledged writes survive the death of the object's node.
-func TestScoreSurvivesItsNode(t *testing.T) {
+func TestScoreSurvivesFailover(t *testing.T) {
 	classes := map[string]actor.Class{"Score": actor.ClassOf(newScore, actor.Method("add", (*Score).Add))}
 	clustertest.Run(t, 3, classes, func(t *testing.T, c *clustertest.Cluster) {
 		add := func() int {

@@ -13,7 +13,7 @@ const gossipPort = 7946
 
 // gossipTransport is a memberlist.Transport whose datagrams can be lost, delayed and reordered.
 // memberlist.MockTransport is unsuitable because it blocks on dead members.
-type gossiper struct {
+type gossipTransport struct {
 	host    *Host
 	address *net.UDPAddr
 	streams *listener
@@ -24,25 +24,25 @@ type gossiper struct {
 func (h *Host) Gossip() memberlist.Transport {
 	n := h.network
 	n.mu.Lock()
-	g := &gossiper{host: h, address: &net.UDPAddr{IP: n.ips[h.name], Port: gossipPort}, packets: make(chan *memberlist.Packet, 256)}
-	n.ears[g.address.String()] = g
+	g := &gossipTransport{host: h, address: &net.UDPAddr{IP: n.ips[h.name], Port: gossipPort}, packets: make(chan *memberlist.Packet, 256)}
+	n.gossip[g.address.String()] = g
 	n.mu.Unlock()
 	g.streams = h.listen(g.address.String())
 	return g
 }
 
 // FinalAdvertiseAddr implements memberlist.Transport.
-func (g *gossiper) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
+func (g *gossipTransport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	return g.address.IP, g.address.Port, nil
 }
 
 // WriteTo implements memberlist.Transport.
-func (g *gossiper) WriteTo(b []byte, address string) (time.Time, error) {
+func (g *gossipTransport) WriteTo(b []byte, address string) (time.Time, error) {
 	now := time.Now()
 	n := g.host.network
 	n.gossiped.Add(int64(len(b)))
 	n.mu.Lock()
-	to := n.ears[address]
+	to := n.gossip[address]
 	n.mu.Unlock()
 	g.host.mu.Lock()
 	down := g.host.down
@@ -50,21 +50,21 @@ func (g *gossiper) WriteTo(b []byte, address string) (time.Time, error) {
 	if to == nil || down {
 		return now, nil
 	}
-	late, arrives := n.link(g.host.name, to.host.name).late()
+	delay, arrives := n.link(g.host.name, to.host.name).sampleDelay()
 	if !arrives {
 		return now, nil
 	}
 	packet := &memberlist.Packet{Buf: append([]byte(nil), b...), From: g.address}
-	if late == 0 {
-		to.take(packet)
+	if delay == 0 {
+		to.deliver(packet)
 	} else {
-		time.AfterFunc(late, func() { to.take(packet) })
+		time.AfterFunc(delay, func() { to.deliver(packet) })
 	}
 	return now, nil
 }
 
 // deliver queues a datagram, or drops it if the queue is full.
-func (g *gossiper) take(packet *memberlist.Packet) {
+func (g *gossipTransport) deliver(packet *memberlist.Packet) {
 	packet.Timestamp = time.Now()
 	select {
 	case g.packets <- packet:
@@ -73,10 +73,10 @@ func (g *gossiper) take(packet *memberlist.Packet) {
 }
 
 // PacketCh implements memberlist.Transport.
-func (g *gossiper) PacketCh() <-chan *memberlist.Packet { return g.packets }
+func (g *gossipTransport) PacketCh() <-chan *memberlist.Packet { return g.packets }
 
 // DialTimeout implements memberlist.Transport.
-func (g *gossiper) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+func (g *gossipTransport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	c, err := g.host.Dial(ctx, "tcp", address)
@@ -106,14 +106,14 @@ func (c countedConn) Write(p []byte) (int, error) {
 }
 
 // StreamCh implements memberlist.Transport.
-func (g *gossiper) StreamCh() <-chan net.Conn { return g.streams.waiting }
+func (g *gossipTransport) StreamCh() <-chan net.Conn { return g.streams.waiting }
 
 // Shutdown implements memberlist.Transport.
-func (g *gossiper) Shutdown() error {
+func (g *gossipTransport) Shutdown() error {
 	n := g.host.network
 	n.mu.Lock()
-	if n.ears[g.address.String()] == g {
-		delete(n.ears, g.address.String())
+	if n.gossip[g.address.String()] == g {
+		delete(n.gossip, g.address.String())
 	}
 	n.mu.Unlock()
 	return g.streams.Close()

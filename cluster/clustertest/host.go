@@ -26,8 +26,8 @@ func (h *Host) Listen(address string) net.Listener { return h.listen(address) }
 func (h *Host) listen(address string) *listener {
 	l := &listener{host: h, address: addr(address), waiting: make(chan net.Conn), closed: make(chan struct{})}
 	h.network.mu.Lock()
-	taken := h.network.doors[address] != nil
-	h.network.doors[address] = l
+	taken := h.network.listeners[address] != nil
+	h.network.listeners[address] = l
 	h.network.mu.Unlock()
 	if taken {
 		panic("clustertest: address in use: " + address)
@@ -51,14 +51,14 @@ func (h *Host) Open() (ends []string) {
 // Down disconnects the host permanently. Without powerLoss, peers see their connections reset
 // immediately, as after a process exit. With it, they notice only when they time out or the host
 // boots again.
-func (h *Host) Off(quiet bool) {
+func (h *Host) Off(powerLoss bool) {
 	n := h.network
 	n.interrupt(h.name, true)
 	n.mu.Lock()
 	delete(n.hosts, h.name)
-	for address, ear := range n.ears {
-		if ear.host == h {
-			delete(n.ears, address)
+	for address, transport := range n.gossip {
+		if transport.host == h {
+			delete(n.gossip, address)
 		}
 	}
 	n.mu.Unlock()
@@ -72,18 +72,18 @@ func (h *Host) Off(quiet bool) {
 	}
 	for c := range conns {
 		c.reset()
-		if !quiet {
+		if !powerLoss {
 			c.peer.reset()
 			continue
 		}
 		n.mu.Lock()
-		n.lost[h.name] = append(n.lost[h.name], c.peer)
+		n.halfOpen[h.name] = append(n.halfOpen[h.name], c.peer)
 		n.mu.Unlock()
 	}
 }
 
 // track registers a connection. It returns false if the host is down.
-func (h *Host) keep(c *conn) bool {
+func (h *Host) track(c *conn) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.down {
@@ -93,7 +93,7 @@ func (h *Host) keep(c *conn) bool {
 	return true
 }
 
-func (h *Host) forget(c *conn) {
+func (h *Host) untrack(c *conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.conns, c)
@@ -110,18 +110,18 @@ func (h *Host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 		return nil, err
 	}
 	n := h.network
-	if err := h.travel(ctx, n.nameOf(name)); err != nil {
+	if err := h.handshake(ctx, n.nameOf(name)); err != nil {
 		return nil, err
 	}
 	n.mu.Lock()
-	l := n.doors[address]
+	l := n.listeners[address]
 	n.mu.Unlock()
 	if l == nil {
 		return nil, dialError(address, "connection refused")
 	}
 	mine, theirs := newPair(h, l)
-	if !h.keep(mine) || !l.host.keep(theirs) {
-		h.forget(mine)
+	if !h.track(mine) || !l.host.track(theirs) {
+		h.untrack(mine)
 		return nil, dialError(address, "host is down")
 	}
 	select {
@@ -136,7 +136,7 @@ func (h *Host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 }
 
 // handshake waits until neither direction is cut, and then for one round trip.
-func (h *Host) travel(ctx context.Context, to string) error {
+func (h *Host) handshake(ctx context.Context, to string) error {
 	n := h.network
 	there, back := n.link(h.name, to), n.link(to, h.name)
 	for {
@@ -153,8 +153,8 @@ func (h *Host) travel(ctx context.Context, to string) error {
 			return ctx.Err()
 		}
 	}
-	out, _ := there.late()
-	home, _ := back.late()
+	out, _ := there.sampleDelay()
+	home, _ := back.sampleDelay()
 	if out+home == 0 {
 		return ctx.Err()
 	}
@@ -196,8 +196,8 @@ func (l *listener) Close() error {
 		n := l.host.network
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		if n.doors[string(l.address)] == l {
-			delete(n.doors, string(l.address))
+		if n.listeners[string(l.address)] == l {
+			delete(n.listeners, string(l.address))
 		}
 	})
 	return nil

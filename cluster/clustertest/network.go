@@ -26,13 +26,13 @@ type Network struct {
 	seed     uint64
 	gossiped atomic.Int64
 
-	mu    sync.Mutex        // guards the following fields
-	hosts map[string]*Host  // hosts that are up
-	ips   map[string]net.IP // stable across reboots; gossip needs IP addresses
-	links map[[2]string]*link
-	lost  map[string][]*conn   // by powered-off host: remote ends not yet reset
-	ears  map[string]*gossiper // by address
-	doors map[string]*listener // by address
+	mu        sync.Mutex        // guards the following fields
+	hosts     map[string]*Host  // hosts that are up
+	ips       map[string]net.IP // stable across reboots; gossip needs IP addresses
+	links     map[[2]string]*link
+	halfOpen  map[string][]*conn          // by powered-off host: remote ends not yet reset
+	gossip    map[string]*gossipTransport // by address
+	listeners map[string]*listener        // by address
 }
 
 // LinkConfig describes the delay and faults of one direction between two hosts.
@@ -43,7 +43,7 @@ type Weather struct {
 	Loss   float64       // fraction of datagrams dropped and of segments retransmitted
 }
 
-const resend = 200 * time.Millisecond
+const retransmitDelay = 200 * time.Millisecond
 
 var errConnectionReset = errors.New("connection reset by peer")
 
@@ -51,8 +51,8 @@ var errConnectionReset = errors.New("connection reset by peer")
 func NewNetwork(seed uint64) *Network {
 	return &Network{
 		seed: seed, hosts: make(map[string]*Host), ips: make(map[string]net.IP),
-		links: make(map[[2]string]*link), lost: make(map[string][]*conn), ears: make(map[string]*gossiper),
-		doors: make(map[string]*listener),
+		links: make(map[[2]string]*link), halfOpen: make(map[string][]*conn), gossip: make(map[string]*gossipTransport),
+		listeners: make(map[string]*listener),
 	}
 }
 
@@ -61,7 +61,7 @@ func NewNetwork(seed uint64) *Network {
 type link struct {
 	mu      sync.Mutex // guards the following fields
 	random  *rand.Rand
-	weather Weather
+	config  Weather
 	changed chan struct{} // closed and cleared when config changes; nil without waiters
 }
 
@@ -69,7 +69,7 @@ type link struct {
 func (l *link) cut() (is bool, changed <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.weather.Cut {
+	if !l.config.Cut {
 		return false, nil
 	}
 	if l.changed == nil {
@@ -85,17 +85,17 @@ func (n *Network) link(from, to string) *link {
 	if l == nil {
 		name := fnv.New64a()
 		name.Write([]byte(from + "→" + to))
-		l = &link{random: rand.New(rand.NewPCG(n.seed, name.Sum64())), weather: n.Usual}
+		l = &link{random: rand.New(rand.NewPCG(n.seed, name.Sum64())), config: n.Usual}
 		n.links[[2]string{from, to}] = l
 	}
 	return l
 }
 
 // sampleDelay returns a packet's delay and whether it arrives if it is a datagram.
-func (l *link) late() (d time.Duration, arrives bool) {
+func (l *link) sampleDelay() (d time.Duration, arrives bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	w := l.weather
+	w := l.config
 	if w.Jitter == 0 && w.Loss == 0 {
 		return w.Delay, !w.Cut
 	}
@@ -103,7 +103,7 @@ func (l *link) late() (d time.Duration, arrives bool) {
 		d += time.Duration(l.random.Int64N(int64(w.Jitter)))
 	}
 	if l.random.Float64() < w.Loss {
-		return d + resend, false
+		return d + retransmitDelay, false
 	}
 	return d, !w.Cut
 }
@@ -113,7 +113,7 @@ func (n *Network) Set(from, to string, f func(*Weather)) {
 	l := n.link(from, to)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	f(&l.weather)
+	f(&l.config)
 	if l.changed != nil {
 		close(l.changed)
 		l.changed = nil
@@ -139,10 +139,10 @@ func (n *Network) Boot(name string) *Host {
 	h := &Host{network: n, name: name, conns: make(map[*conn]struct{})}
 	n.hosts[name] = h
 	n.interrupt(name, false)
-	for _, c := range n.lost[name] {
+	for _, c := range n.halfOpen[name] {
 		c.reset()
 	}
-	delete(n.lost, name)
+	delete(n.halfOpen, name)
 	return h
 }
 

@@ -75,7 +75,7 @@ func TestMemNetwork(t *testing.T) {
 }
 
 // A lossy link delays a stream but keeps its order. A cut link stalls it.
-func TestMemStreamWeather(t *testing.T) {
+func TestStreamFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := NewNetwork(1)
 		c, far := network.pair(t, "a", "b")
@@ -96,8 +96,8 @@ func TestMemStreamWeather(t *testing.T) {
 				t.Fatalf("byte %d = %c, want %c: a stream keeps its order", i, b, 'a'+i%26)
 			}
 		}
-		if took := time.Since(started); took < resend || took > resend+50*time.Millisecond {
-			t.Errorf("%d lossy segments took %v, want about %v", count, took, resend)
+		if took := time.Since(started); took < retransmitDelay || took > retransmitDelay+50*time.Millisecond {
+			t.Errorf("%d lossy segments took %v, want about %v", count, took, retransmitDelay)
 		}
 		network.Set("a", "b", func(w *Weather) { *w = Weather{Cut: true} })
 		fmt.Fprint(c, "late")
@@ -123,13 +123,13 @@ func TestMemStreamWeather(t *testing.T) {
 }
 
 // Peers see a reset immediately after a process exit, but only at the reboot after a power loss.
-func TestMemHostDies(t *testing.T) {
-	for _, quiet := range []bool{false, true} {
+func TestHostDown(t *testing.T) {
+	for _, powerLoss := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			network := NewNetwork(0)
 			c, far := network.pair(t, "a", "b")
 			dead := network.Up("b")
-			dead.Off(quiet)
+			dead.Off(powerLoss)
 			if _, err := far.Write([]byte("x")); err == nil {
 				t.Error("a dead host can write")
 			}
@@ -137,15 +137,15 @@ func TestMemHostDies(t *testing.T) {
 				t.Error("a dead host can dial")
 			}
 			want := errConnectionReset
-			if quiet {
+			if powerLoss {
 				want = os.ErrDeadlineExceeded
 			}
 			if _, err := readFor(c, time.Second); !errors.Is(err, want) {
-				t.Errorf("quiet %v: Read = %v, want %v", quiet, err, want)
+				t.Errorf("quiet %v: Read = %v, want %v", powerLoss, err, want)
 			}
 			network.Boot("b")
 			if _, err := readFor(c, time.Second); !errors.Is(err, errConnectionReset) {
-				t.Errorf("quiet %v: Read after the host is up again = %v, want %v", quiet, err, errConnectionReset)
+				t.Errorf("quiet %v: Read after the host is up again = %v, want %v", powerLoss, err, errConnectionReset)
 			}
 			c.Close()
 			far.Close()
@@ -154,7 +154,7 @@ func TestMemHostDies(t *testing.T) {
 }
 
 // Datagrams can be lost and reordered.
-func TestMemGossipWeather(t *testing.T) {
+func TestDatagramFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := NewNetwork(1)
 		from, to := network.Up("a").Gossip(), network.Up("b").Gossip()

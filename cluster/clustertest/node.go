@@ -20,27 +20,27 @@ type Node struct {
 
 	cluster *Cluster
 	name    string
-	control *control
+	control *controlStore
 	join    []string // hosts
 	expect  int
-	life    *life // the current or last run
-	away    bool
+	proc    *process // the current or last run
+	stopped bool
 }
 
 // process is one run of a node.
-type life struct {
-	host   *Host
-	cancel context.CancelFunc
-	over   chan struct{} // closed once holdfast.Start has set the following fields
-	node   *holdfast.Node
-	err    error
-	parts  Parts
+type process struct {
+	host      *Host
+	cancel    context.CancelFunc
+	started   chan struct{} // closed once holdfast.Start has set the following fields
+	node      *holdfast.Node
+	err       error
+	internals Parts
 }
 
 // detach marks the node as stopped and returns its last process.
-func (n *Node) leave() *life {
-	n.away = true
-	return n.life
+func (n *Node) detach() *process {
+	n.stopped = true
+	return n.proc
 }
 
 // Internals exposes a node's components to Holdfast's own tests. It is not a stable API.
@@ -61,29 +61,29 @@ func (n *Node) OperatorsURL() string { return "http://" + n.name + ":81" }
 
 // Host returns the node's network host, or nil if the node is stopped.
 func (n *Node) Host() *Host {
-	if n.away {
+	if n.stopped {
 		return nil
 	}
-	return n.life.host
+	return n.proc.host
 }
 
 // Internals returns the components of the running node.
-func (n *Node) Parts() Parts { return n.life.parts }
+func (n *Node) Parts() Parts { return n.proc.internals }
 
 // StartAsync starts the node without waiting for it.
 func (n *Node) Begin() {
 	c := n.cluster
 	ctx, cancel := context.WithCancel(context.Background())
-	now := &life{host: c.Network.Boot(n.name), cancel: cancel, over: make(chan struct{})}
-	n.life, n.away = now, false
+	proc := &process{host: c.Network.Boot(n.name), cancel: cancel, started: make(chan struct{})}
+	n.proc, n.stopped = proc, false
 	config := holdfast.Config{
 		Dir: "/data", Name: n.name, Shards: c.Shards,
 		Cluster: &holdfast.ClusterConfig{Insecure: true, BootstrapExpect: n.expect, GracePeriod: time.Hour},
 		Limits:  holdfast.Limits{IdleTimeout: 2 * time.Second},
 		Platform: holdfast.Platform{
-			HTTPListener: now.host.Listen(n.name + ":80"), AdminListener: now.host.Listen(n.name + ":81"), PeerListener: now.host.Listen(n.name + ":7000"),
-			Dial: now.host.DialLink, Gossip: now.host.Gossip(), FS: n.Disk, Control: n.control,
-			Clock: func() time.Duration { return time.Since(c.begun) },
+			HTTPListener: proc.host.Listen(n.name + ":80"), AdminListener: proc.host.Listen(n.name + ":81"), PeerListener: proc.host.Listen(n.name + ":7000"),
+			Dial: proc.host.DialLink, Gossip: proc.host.Gossip(), FS: n.Disk, Control: n.control,
+			Clock: func() time.Duration { return time.Since(c.started) },
 		},
 	}
 	for _, host := range n.join {
@@ -100,15 +100,15 @@ func (n *Node) Begin() {
 		}
 	}
 	disk := n.Disk
-	disk.opens(true)
+	disk.setOpening(true)
 	hooks.Opened = func(c *cluster.Node, h *actor.Host, s *store.Store) {
 		*parts = Parts{c, h, s}
-		disk.opens(false)
+		disk.setOpening(false)
 	}
 	go func() {
-		defer close(now.over)
-		now.node, now.err = holdfast.Start(ctx, config)
-		now.parts = *parts
+		defer close(proc.started)
+		proc.node, proc.err = holdfast.Start(ctx, config)
+		proc.internals = *parts
 	}()
 }
 
@@ -117,8 +117,8 @@ func (n *Node) Wait(limit time.Duration) error {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	select {
-	case <-n.life.over:
-		return n.life.err
+	case <-n.proc.started:
+		return n.proc.err
 	case <-timer.C:
 		return fmt.Errorf("node %s has not started after %v", n.name, limit)
 	}
@@ -135,12 +135,12 @@ func (n *Node) Start() {
 
 // Running returns the node if it serves clients, else nil.
 func (n *Node) Running() *holdfast.Node {
-	if n.away {
+	if n.stopped {
 		return nil
 	}
 	select {
-	case <-n.life.over:
-		return n.life.node
+	case <-n.proc.started:
+		return n.proc.node
 	default:
 		return nil
 	}
@@ -158,11 +158,11 @@ func (n *Node) Stop() {
 // Shutdown is like Stop but returns the shutdown error, which is expected if peers stop at the same
 // time.
 func (n *Node) Halt() error {
-	if n.away {
+	if n.stopped {
 		return nil
 	}
-	host := n.life.host
-	err := n.end(30*time.Second + n.cluster.Heartbeat)
+	host := n.proc.host
+	err := n.stopProcess(30*time.Second + n.cluster.Heartbeat)
 	// net/http and memberlist close some connections asynchronously.
 	closed := n.cluster.Eventually("all connections closed", 20*time.Second, func() error {
 		if open := host.Open(); len(open) > 0 {
@@ -177,16 +177,16 @@ func (n *Node) Halt() error {
 	return err
 }
 
-func (n *Node) end(patience time.Duration) error {
+func (n *Node) stopProcess(timeout time.Duration) error {
 	n.cluster.Network.interrupt(n.name, true)
 	n.Disk.Proceed()
-	n.life.cancel()
-	<-n.life.over
-	node := n.leave().node
+	n.proc.cancel()
+	<-n.proc.started
+	node := n.detach().node
 	if node == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	return node.Shutdown(ctx)
 }
@@ -199,19 +199,19 @@ func (n *Node) PowerOff() { n.Crash(true) }
 
 // Crash is PowerOff if powerLoss is set, and Kill otherwise. The old process shuts down in the
 // background, detached from the network and the disk.
-func (n *Node) Crash(power bool) {
-	if n.away {
+func (n *Node) Crash(powerLoss bool) {
+	if n.stopped {
 		return
 	}
 	c := n.cluster
-	n.life.host.Off(power)
-	n.Disk = n.Disk.Crash(power, rand.New(rand.NewPCG(c.Random.Uint64(), 0)))
+	n.proc.host.Off(powerLoss)
+	n.Disk = n.Disk.Crash(powerLoss, rand.New(rand.NewPCG(c.Random.Uint64(), 0)))
 	n.control = n.control.clone()
-	ghost := n.leave()
-	ghost.cancel()
-	c.ghosts.Go(func() {
-		<-ghost.over
-		if n := ghost.node; n != nil {
+	old := n.detach()
+	old.cancel()
+	c.crashed.Go(func() {
+		<-old.started
+		if n := old.node; n != nil {
 			ctx, cancel := context.WithCancel(context.Background())
 			cancel()
 			_ = n.Shutdown(ctx) // errors are expected
@@ -223,17 +223,17 @@ func (n *Node) Crash(power bool) {
 // open.
 func (n *Node) Freeze() {
 	n.Disk.Hang()
-	n.around(func(w *Weather) { w.Cut = true })
+	n.setLinks(func(w *Weather) { w.Cut = true })
 }
 
 // Thaw ends Freeze.
 func (n *Node) Thaw() {
 	n.Disk.Proceed()
-	n.around(func(w *Weather) { *w = n.cluster.Network.Usual })
+	n.setLinks(func(w *Weather) { *w = n.cluster.Network.Usual })
 }
 
 // setLinks changes all links to and from the node, including those of stopped nodes.
-func (n *Node) around(change func(*Weather)) {
+func (n *Node) setLinks(change func(*Weather)) {
 	for _, other := range append(n.cluster.Network.names(), n.cluster.Names()...) {
 		if other != n.name {
 			n.cluster.Network.Set(n.name, other, change)
@@ -242,23 +242,23 @@ func (n *Node) around(change func(*Weather)) {
 	}
 }
 
-const proofPatience = 100 * time.Millisecond
+const proofTimeout = 100 * time.Millisecond
 
 // owns reports whether the node can prove its ownership, as it must for every read.
 func (n *Node) owns(shard placement.ShardID) bool {
-	node := n.life.parts.Cluster
+	node := n.proc.internals.Cluster
 	ownership, err := node.Ownership(shard)
 	if err != nil {
 		return false
 	}
 	proof := make(chan error, 1)
 	node.Prove(shard, ownership, func(err error) { proof <- err })
-	patience := time.NewTimer(proofPatience)
-	defer patience.Stop()
+	timeout := time.NewTimer(proofTimeout)
+	defer timeout.Stop()
 	select {
 	case err := <-proof:
 		return err == nil
-	case <-patience.C:
+	case <-timeout.C:
 		return false
 	}
 }

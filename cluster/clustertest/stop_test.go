@@ -14,7 +14,7 @@ import (
 
 // fullControlStore is a control group store whose disk can fill up.
 type fullControlStore struct {
-	*control
+	*controlStore
 
 	full *atomic.Bool
 }
@@ -23,7 +23,7 @@ func (s fullControlStore) StoreLogs(logs []*raft.Log) error {
 	if s.full.Load() {
 		return syscall.ENOSPC
 	}
-	return s.control.StoreLogs(logs)
+	return s.controlStore.StoreLogs(logs)
 }
 
 // The control leader tries to record that c is down, but its remaining follower acknowledges

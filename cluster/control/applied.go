@@ -17,67 +17,67 @@ import (
 // the log from the last snapshot. Acting on an intermediate table could bootstrap a shard a second
 // time, after its founding replica was deleted. A node therefore saves each table before acting on
 // it and never acts on an older one. The saved table also lets it start without a control leader.
-const appliedPath = datadir.ControlDir + "/table.json"
+const savedTablePath = datadir.ControlDir + "/table.json"
 
 // savedMetadataPath holds the metadata of the saved table or of a later one. It is a separate file
 // because the table can change hundreds of times per second.
-const documentsPath = datadir.ControlDir + "/documents.json"
+const savedMetadataPath = datadir.ControlDir + "/documents.json"
 
 // loadTable returns the saved table, or nil.
-func recall(d *datadir.Dir) (*table.Table, error) {
-	data, err := d.Read(appliedPath)
+func loadTable(d *datadir.Dir) (*table.Table, error) {
+	data, err := d.Read(savedTablePath)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil //nolint:nilnil // there is none
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cluster: read %s: %w", d.Join(appliedPath), err)
+		return nil, fmt.Errorf("cluster: read %s: %w", d.Join(savedTablePath), err)
 	}
 	t, err := table.Decode(data)
 	if err == nil && !t.Formed() {
 		err = codec.ErrCorrupt
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cluster: read %s: %w", d.Join(appliedPath), err)
+		return nil, fmt.Errorf("cluster: read %s: %w", d.Join(savedTablePath), err)
 	}
-	t.Documents, err = recallDocuments(d)
+	t.Metadata, err = loadMetadata(d)
 	return t, err
 }
 
-func recallDocuments(d *datadir.Dir) (documents table.Documents, err error) {
-	data, err := d.Read(documentsPath)
+func loadMetadata(d *datadir.Dir) (metadata table.MetadataSet, err error) {
+	data, err := d.Read(savedMetadataPath)
 	if errors.Is(err, fs.ErrNotExist) {
-		return documents, nil
+		return metadata, nil
 	}
 	if err == nil {
-		if err = json.Unmarshal(data, &documents); err != nil {
+		if err = json.Unmarshal(data, &metadata); err != nil {
 			err = fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
 		}
 	}
 	if err != nil {
-		return documents, fmt.Errorf("cluster: read %s: %w", d.Join(documentsPath), err)
+		return metadata, fmt.Errorf("cluster: read %s: %w", d.Join(savedMetadataPath), err)
 	}
-	return documents, nil
+	return metadata, nil
 }
 
 // SaveTable durably saves t without its metadata. Call it before acting on t.
-func StoreTable(d *datadir.Dir, t *table.Table) error {
+func SaveTable(d *datadir.Dir, t *table.Table) error {
 	placed := *t
-	placed.Documents = table.Documents{}
+	placed.Metadata = table.MetadataSet{}
 	data, err := placed.Encode()
 	if err != nil {
 		return err
 	}
-	if err := d.Replace(appliedPath, data); err != nil {
+	if err := d.Replace(savedTablePath, data); err != nil {
 		return fmt.Errorf("cluster: save cluster table: %w", err)
 	}
 	return nil
 }
 
 // SaveMetadata durably saves a table's metadata. Call it before SaveTable.
-func StoreDocuments(d *datadir.Dir, documents table.Documents) error {
-	data, err := json.Marshal(documents)
+func SaveMetadata(d *datadir.Dir, metadata table.MetadataSet) error {
+	data, err := json.Marshal(metadata)
 	if err == nil {
-		err = d.Replace(documentsPath, data)
+		err = d.Replace(savedMetadataPath, data)
 	}
 	if err != nil {
 		return fmt.Errorf("cluster: save metadata: %w", err)

@@ -11,7 +11,7 @@ import (
 
 // verifyLog decodes the whole log, so that corruption surfaces here instead of as a panic on one of
 // raft's goroutines.
-func readThrough(store Store) error {
+func verifyLog(store Store) error {
 	first, err := store.FirstIndex()
 	if err != nil {
 		return fmt.Errorf("cluster: read control group: %w: %w", codec.ErrCorrupt, err)

@@ -13,7 +13,7 @@ import (
 
 // planNodeStates returns the due state changes: to Gone after the grace period if enough nodes
 // remain, back to In on return, and to Left once a leaving node holds nothing.
-func marks(t *table.Table, alive map[string]bool, gone map[string]time.Time, now time.Time, grace time.Duration) (all []table.Mark) {
+func planNodeStates(t *table.Table, alive map[string]bool, gone map[string]time.Time, now time.Time, grace time.Duration) (all []table.SetNodeState) {
 	in := len(t.Members())
 	for _, name := range slices.Sorted(maps.Keys(t.Nodes)) {
 		node := t.Nodes[name]
@@ -24,25 +24,25 @@ func marks(t *table.Table, alive map[string]bool, gone map[string]time.Time, now
 		case node.State == table.In && !alive[name] && now.Sub(gone[name]) >= grace && in > placement.Copies:
 			next = table.Gone
 			in--
-		case node.State == table.Leaving && t.Empty(name):
+		case node.State == table.Leaving && t.HoldsNothing(name):
 			next = table.Left
 		}
 		if next != node.State {
-			all = append(all, table.Mark{Node: name, DirectoryID: node.DirectoryID, State: next})
+			all = append(all, table.SetNodeState{Node: name, DirectoryID: node.DirectoryID, State: next})
 		}
 	}
 	return all
 }
 
 // planPlacement returns the shards whose wanted nodes should change.
-func spread(t *table.Table) *table.Place {
+func planPlacement(t *table.Table) *table.PlaceShards {
 	now := t.Wanted()
-	c := &table.Place{}
+	c := &table.PlaceShards{}
 	for i, set := range placement.Wanted(len(t.Shards), t.Members(), now) {
 		if slices.Equal(set, now[i]) {
 			continue
 		}
-		p := table.PlacedShard{Shard: placement.ShardID(i)}
+		p := table.ShardPlacement{Shard: placement.ShardID(i)}
 		for _, node := range set {
 			p.Wanted = append(p.Wanted, string(node))
 		}
@@ -53,8 +53,8 @@ func spread(t *table.Table) *table.Place {
 
 // planFeatureLevel returns a command that raises the feature level to the highest that all members
 // support, or nil if the cluster is already there.
-func raised(t *table.Table, levels map[string]int) *table.Raise {
-	c := &table.Raise{Level: table.NewestFeatureLevel}
+func planFeatureLevel(t *table.Table, levels map[string]int) *table.RaiseLevel {
+	c := &table.RaiseLevel{Level: table.NewestFeatureLevel}
 	for name, node := range t.Nodes {
 		c.Level = min(c.Level, levels[name])
 		c.Directories = append(c.Directories, node.DirectoryID)
@@ -69,7 +69,7 @@ func raised(t *table.Table, levels map[string]int) *table.Raise {
 // diffReplicas compares a shard's replicas in the table with its Raft configuration. drops lists
 // the replica numbers to delete from the table. waiting is the number already assigned to the
 // replica that step adds, or 0.
-func (k *knowledge) tidy(shard table.Shard, r group.Report, step placement.Step, gone func(table.Replica) bool) (drops []uint64,
+func (s *leaderState) diffReplicas(shard table.Shard, r group.Report, step placement.Step, gone func(table.Replica) bool) (drops []uint64,
 	waiting uint64, err error,
 ) {
 	for _, replica := range shard.Replicas {
@@ -79,13 +79,13 @@ func (k *knowledge) tidy(shard table.Shard, r group.Report, step placement.Step,
 		}
 		present := slices.ContainsFunc(r.Replicas, func(have raftlib.ReplicaReport) bool { return have.ID == id.ServerID() })
 		switch {
-		case present && k.lost[replica.Number] && step.Kind != placement.StepLost:
+		case present && s.lost[replica.Number] && step.Kind != placement.StepLost:
 			drops = append(drops, replica.Number) // frees its node for a replacement
 		case present:
-		case k.fresh[replica.Number] && step.Kind == placement.StepAddNonvoter && string(step.Node) == replica.Node && !gone(replica):
+		case s.fresh[replica.Number] && step.Kind == placement.StepAddNonvoter && string(step.Node) == replica.Node && !gone(replica):
 			waiting = replica.Number
 		default:
-			delete(k.fresh, replica.Number)
+			delete(s.fresh, replica.Number)
 			drops = append(drops, replica.Number)
 		}
 	}

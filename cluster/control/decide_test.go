@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-func TestMarks(t *testing.T) {
+func TestPlanNodeStates(t *testing.T) {
 	now := time.Now()
-	nodes := func(states ...table.State) *table.Table {
+	nodes := func(states ...table.NodeState) *table.Table {
 		t := &table.Table{Nodes: make(map[string]table.Node)}
 		for i, state := range states {
 			t.Nodes[string(rune('a'+i))] = table.Node{State: state}
@@ -27,7 +27,7 @@ func TestMarks(t *testing.T) {
 		t     *table.Table
 		away  string
 		since time.Duration
-		want  table.State // new state of a; In means no change
+		want  table.NodeState // new state of a; In means no change
 	}{
 		{"all are there", nodes(table.In, table.In, table.In, table.In), "", 0, table.In},
 		{"away for a moment", nodes(table.In, table.In, table.In, table.In), "a", time.Second, table.In},
@@ -44,7 +44,7 @@ func TestMarks(t *testing.T) {
 			gone[tt.away] = now.Add(-tt.since)
 		}
 		got := table.In
-		for _, m := range marks(tt.t, alive, gone, now, time.Minute) {
+		for _, m := range planNodeStates(tt.t, alive, gone, now, time.Minute) {
 			if m.Node != "a" {
 				t.Errorf("%s: %s is marked %q", tt.name, m.Node, m.State)
 			}
@@ -55,38 +55,38 @@ func TestMarks(t *testing.T) {
 		}
 	}
 	back := nodes(table.Gone, table.In)
-	if got := marks(back, map[string]bool{"a": true, "b": true}, nil, now, time.Minute); len(got) != 1 || got[0].State != table.In {
+	if got := planNodeStates(back, map[string]bool{"a": true, "b": true}, nil, now, time.Minute); len(got) != 1 || got[0].State != table.In {
 		t.Errorf("marks when a node is back = %+v, want it in", got)
 	}
 }
 
 // The level rises to the minimum across all nodes, and only if all have reported.
-func TestRaised(t *testing.T) {
+func TestPlanFeatureLevel(t *testing.T) {
 	two := &table.Table{FeatureLevel: 1, Nodes: map[string]table.Node{"a": {DirectoryID: "1"}, "b": {DirectoryID: "2"}}}
-	if c := raised(two, map[string]int{"a": 3}); c != nil {
+	if c := planFeatureLevel(two, map[string]int{"a": 3}); c != nil {
 		t.Errorf("raised while b has said nothing = %+v", c)
 	}
-	if c := raised(two, map[string]int{"a": 3, "b": 2}); c == nil || c.Level != 2 || !slices.Equal(c.Directories, []string{"1", "2"}) {
+	if c := planFeatureLevel(two, map[string]int{"a": 3, "b": 2}); c == nil || c.Level != 2 || !slices.Equal(c.Directories, []string{"1", "2"}) {
 		t.Errorf("raised = %+v, want level 2 for both directories", c)
 	}
-	if c := raised(two, map[string]int{"a": 3, "b": 1}); c != nil {
+	if c := planFeatureLevel(two, map[string]int{"a": 3, "b": 1}); c != nil {
 		t.Errorf("raised to the present level = %+v", c)
 	}
 }
 
-func TestKnowledge(t *testing.T) {
-	k := newKnowledge(4)
+func TestLeaderState(t *testing.T) {
+	k := newLeaderState(4)
 	nodes := &table.Table{Nodes: map[string]table.Node{"a": {}, "b": {}}}
 	away := func(string, table.Node) bool { return false }
 	first := time.Now()
-	k.see(nodes, away, first)
-	k.see(nodes, away, first.Add(time.Minute))
-	if !k.gone["b"].Equal(first) {
-		t.Errorf("b is down since %v, want the first round", k.gone["b"])
+	k.updateLiveness(nodes, away, first)
+	k.updateLiveness(nodes, away, first.Add(time.Minute))
+	if !k.downSince["b"].Equal(first) {
+		t.Errorf("b is down since %v, want the first round", k.downSince["b"])
 	}
-	k.see(nodes, func(name string, _ table.Node) bool { return name == "b" }, first.Add(time.Hour))
-	if _, still := k.gone["b"]; still || !k.alive["b"] || k.alive["a"] {
-		t.Errorf("alive = %v, away = %v, want only a away", k.alive, k.gone)
+	k.updateLiveness(nodes, func(name string, _ table.Node) bool { return name == "b" }, first.Add(time.Hour))
+	if _, still := k.downSince["b"]; still || !k.alive["b"] || k.alive["a"] {
+		t.Errorf("alive = %v, away = %v, want only a away", k.alive, k.downSince)
 	}
 
 	k.add("a", Report{Owned: []group.Report{{Shard: 1, Ownership: 5}, {Shard: 2, Configuration: 7}}, FeatureLevel: 2})
@@ -94,14 +94,14 @@ func TestKnowledge(t *testing.T) {
 	if k.owned[1].Node != "a" || k.owned[2].Node != "b" {
 		t.Errorf("owned = %+v, want the later ownership, and the newest configuration of those without an owner", k.owned)
 	}
-	if !k.willing["a"] || k.willing["b"] || k.levels["a"] != 2 {
-		t.Errorf("willing = %v, levels = %v", k.willing, k.levels)
+	if !k.eligible["a"] || k.eligible["b"] || k.levels["a"] != 2 {
+		t.Errorf("willing = %v, levels = %v", k.eligible, k.levels)
 	}
 }
 
 // A replica that is not in its Raft group is dropped unless it was allocated for the next step.
-func TestTidy(t *testing.T) {
-	k := newKnowledge(1)
+func TestDiffReplicas(t *testing.T) {
+	k := newLeaderState(1)
 	const directory = "0011223344556677"
 	replica := func(node string, number uint64) table.Replica {
 		return table.Replica{Node: node, DirectoryID: directory, Number: number}
@@ -115,11 +115,11 @@ func TestTidy(t *testing.T) {
 	add := placement.Step{Kind: placement.StepAddNonvoter, Node: "c"}
 	stays := func(table.Replica) bool { return false }
 	k.fresh[3] = true
-	if drops, waiting, err := k.tidy(shard, r, add, stays); err != nil || !slices.Equal(drops, []uint64{2}) || waiting != 3 {
+	if drops, waiting, err := k.diffReplicas(shard, r, add, stays); err != nil || !slices.Equal(drops, []uint64{2}) || waiting != 3 {
 		t.Errorf("diffReplicas = %v, %d, %v, want 2 dropped and 3 waiting", drops, waiting, err)
 	}
 	k.lost[1] = true
-	drops, waiting, err := k.tidy(shard, r, placement.Step{}, stays)
+	drops, waiting, err := k.diffReplicas(shard, r, placement.Step{}, stays)
 	if err != nil || !slices.Equal(drops, []uint64{1, 2, 3}) || waiting != 0 {
 		t.Errorf("diffReplicas with a lost replica and no step = %v, %d, %v, want all dropped", drops, waiting, err)
 	}

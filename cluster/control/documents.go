@@ -8,36 +8,36 @@ import (
 )
 
 // Metadata returns the local copy of the metadata and a channel that is closed at the next change.
-func (g *Group) Documents() (documents table.Documents, changed <-chan struct{}) {
+func (g *Group) Metadata() (metadata table.MetadataSet, changed <-chan struct{}) {
 	g.fsm.mu.Lock()
-	changed = g.fsm.news
+	changed = g.fsm.metadataChanged
 	g.fsm.mu.Unlock()
-	return g.Table().Documents, changed
+	return g.Table().Metadata, changed
 }
 
 // WriteMetadata writes a metadata entry or redirects to the leader. It is idempotent.
-func (g *Group) Write(q table.Write) Answer {
-	leader, mine := g.Leader()
-	if !mine {
+func (g *Group) WriteMetadata(req table.WriteMetadata) Response {
+	leader, isLeader := g.Leader()
+	if !isLeader {
 		if leader == "" {
-			return Answer{Refused: ErrNoLeader.Error(), Later: true}
+			return Response{Rejected: ErrNoLeader.Error(), Retryable: true}
 		}
-		return Answer{Leader: leader}
+		return Response{Leader: leader}
 	}
 	if err := g.barrier(); err != nil {
-		return Answer{Refused: err.Error(), Later: true}
+		return Response{Rejected: err.Error(), Retryable: true}
 	}
 	t := g.Table()
-	if t.FeatureLevel < table.DocumentLevel {
-		return Answer{Refused: fmt.Sprintf("the cluster is at feature level %d, and metadata needs level %d: upgrade all nodes first",
-			t.FeatureLevel, table.DocumentLevel)}
+	if t.FeatureLevel < table.MetadataLevel {
+		return Response{Rejected: fmt.Sprintf("the cluster is at feature level %d, and metadata needs level %d: upgrade all nodes first",
+			t.FeatureLevel, table.MetadataLevel)}
 	}
-	if reason := q.Refusal(t); reason != "" {
-		return Answer{Refused: reason}
+	if reason := req.CheckLimits(t); reason != "" {
+		return Response{Rejected: reason}
 	}
-	if err := g.propose(table.Command{Write: &q}); err != nil {
-		conflict := errors.Is(err, errTableRefused)
-		return Answer{Refused: err.Error(), Conflict: conflict, Later: !conflict}
+	if err := g.propose(table.Command{Write: &req}); err != nil {
+		conflict := errors.Is(err, errCommandRejected)
+		return Response{Rejected: err.Error(), Conflict: conflict, Retryable: !conflict}
 	}
-	return Answer{}
+	return Response{}
 }

@@ -26,16 +26,16 @@ type fsm struct {
 	opened  atomic.Bool
 	changed func() // called after each change of the table; must not block
 
-	mu     sync.Mutex // guards the following fields
-	table  *table.Table
-	reason error         // errors from before opened was set
-	news   chan struct{} // closed and replaced when the metadata changes
+	mu              sync.Mutex // guards the following fields
+	table           *table.Table
+	err             error         // errors from before opened was set
+	metadataChanged chan struct{} // closed and replaced when the metadata changes
 }
 
 func (f *fsm) failed() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.reason
+	return f.err
 }
 
 func (f *fsm) fail(err error) {
@@ -44,7 +44,7 @@ func (f *fsm) fail(err error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.reason = errors.Join(f.reason, err)
+	f.err = errors.Join(f.err, err)
 }
 
 // Apply implements raft.FSM. It returns the reason for a rejection, or "".
@@ -59,20 +59,20 @@ func (f *fsm) Apply(l *raft.Log) any {
 		f.fail(err)
 		return err.Error()
 	}
-	f.take(&next)
+	f.publish(&next)
 	return reason
 }
 
 // publish makes t the current table. It fails the node if t's feature level is unsupported.
-func (f *fsm) take(t *table.Table) {
+func (f *fsm) publish(t *table.Table) {
 	f.mu.Lock()
-	if t.Documents.Revision != f.table.Documents.Revision {
-		close(f.news)
-		f.news = make(chan struct{})
+	if t.Metadata.Revision != f.table.Metadata.Revision {
+		close(f.metadataChanged)
+		f.metadataChanged = make(chan struct{})
 	}
 	f.table = t
 	f.mu.Unlock()
-	if err := t.Readable(f.node, f.level); err != nil {
+	if err := t.CheckLevel(f.node, f.level); err != nil {
 		f.fail(err)
 	}
 	f.changed()
@@ -117,7 +117,7 @@ func (f *fsm) Restore(snapshot io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
-	f.take(t)
+	f.publish(t)
 	return nil
 }
 

@@ -21,42 +21,42 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 )
 
-const leaderRetry = 10 * time.Millisecond
+const leaderPollInterval = 10 * time.Millisecond
 
 // trailingLogs is the number of entries retained after a snapshot for lagging followers.
-const trailing = 1024
+const trailingLogs = 1024
 
 // leaderWaitHeartbeats is how many heartbeat timeouts a restarting node waits for a control leader
 // before it starts from its saved table.
-const patience = 10
+const leaderWaitHeartbeats = 10
 
 // isolatedWaitFactor extends that wait while the node sees no peer.
-const lonelyPatience = 4
+const isolatedWaitFactor = 4
 
 // commitTimeout is how soon an idle follower learns of a commit.
-const commitTime = 200 * time.Millisecond
+const commitTimeout = 200 * time.Millisecond
 
 // A waiting node logs the reason after waitLogDelay and then every waitLogInterval.
 const (
-	firstReport  = time.Second
-	reportPeriod = 5 * time.Second
+	waitLogDelay    = time.Second
+	waitLogInterval = 5 * time.Second
 )
 
 // ErrDecommissioned means that this node was permanently removed from the cluster.
 var ErrDecommissioned = errors.New("cluster: the node was decommissioned")
 
-var errTableRefused = errors.New("cluster: table update rejected")
+var errCommandRejected = errors.New("cluster: table update rejected")
 
 // Group is this node's replica of the control group.
 type Group struct {
 	raft  *raftlib.Raft
 	fsm   *fsm
 	me    replica.ID
-	acted *table.Table  // table saved by an earlier run, or nil
+	saved *table.Table  // table saved by an earlier run, or nil
 	port  *raftnet.Port // nil on a standalone node
 	close func() error  // closes the store if Open created it
 
-	newest atomic.Bool // the cluster has reached this node's feature level
+	atMaxLevel atomic.Bool // the cluster has reached this node's feature level
 }
 
 // Config configures the local replica of the control group.
@@ -69,14 +69,14 @@ type Config struct {
 	Timeout   time.Duration // heartbeat timeout
 	// Bootstrap makes a new replica form a cluster with the given number of Shards and this node in
 	// Zone.
-	Founds bool
-	Shards int
-	Zone   string
+	Bootstrap bool
+	Shards    int
+	Zone      string
 
 	FeatureLevel int                       // highest level that this node supports
 	Changed      func()                    // called when the table has changed; must not block
-	Met          func() bool               // nil on a standalone node
-	Missing      func(*table.Table) string // explains a wait in the log; may be nil
+	HasLivePeer  func() bool               // nil on a standalone node
+	DescribeWait func(*table.Table) string // explains a wait in the log; may be nil
 	Log          *slog.Logger
 	Fatal        func(error) // see cluster.Config
 }
@@ -90,22 +90,22 @@ func Open(ctx context.Context, cfg Config) (*Group, error) {
 	g := &Group{
 		me: cfg.Me, close: func() error { return nil },
 		fsm: &fsm{
-			fatal: cfg.Fatal, node: dir.Name(), level: cfg.FeatureLevel, table: &table.Table{}, changed: cfg.Changed, news: make(chan struct{}),
+			fatal: cfg.Fatal, node: dir.Name(), level: cfg.FeatureLevel, table: &table.Table{}, changed: cfg.Changed, metadataChanged: make(chan struct{}),
 		},
 	}
-	err := codec.Guard(dir.Join(datadir.ControlDir), func() error {
+	err := codec.RecoverCorrupt(dir.Join(datadir.ControlDir), func() error {
 		if store == nil {
-			file, err := openFiles(cfg.FS, dir.Join(datadir.ControlDir), log)
+			file, err := openFileStore(cfg.FS, dir.Join(datadir.ControlDir), log)
 			if err != nil {
 				return err
 			}
 			store, g.close = file, file.Close
 		}
-		if err := readThrough(store); err != nil {
+		if err := verifyLog(store); err != nil {
 			return err
 		}
 		var err error
-		if g.acted, err = recall(dir); err != nil {
+		if g.saved, err = loadTable(dir); err != nil {
 			return err
 		}
 		return g.start(cfg, store, log)
@@ -113,7 +113,7 @@ func Open(ctx context.Context, cfg Config) (*Group, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: open control group in %s: %w", dir.Path(), errors.Join(err, g.close()))
 	}
-	if err := g.known(ctx, cfg); err != nil {
+	if err := g.initTable(ctx, cfg); err != nil {
 		return nil, fmt.Errorf("cluster: open control group in %s: %w", dir.Path(), errors.Join(err, g.Close()))
 	}
 	return g, nil
@@ -124,8 +124,8 @@ func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 	conf.NoSnapshotRestoreOnStart = false // the FSM is in memory
 	conf.SnapshotInterval = raft.DefaultConfig().SnapshotInterval
 	conf.SnapshotThreshold = raft.DefaultConfig().SnapshotThreshold
-	conf.TrailingLogs = trailing
-	conf.CommitTimeout = max(commitTime, cfg.Timeout/4) // larger only in tests
+	conf.TrailingLogs = trailingLogs
+	conf.CommitTimeout = max(commitTimeout, cfg.Timeout/4) // larger only in tests
 	empty, err := raftlib.IsNew(store, store)
 	if err != nil {
 		return fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
@@ -134,7 +134,7 @@ func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 		return fmt.Errorf("%w: the directory belongs to cluster %s but has no control group: restore it from a backup",
 			codec.ErrDataLoss, cfg.Dir.Identity().ClusterID)
 	}
-	if cfg.Founds {
+	if cfg.Bootstrap {
 		if err := raftlib.Bootstrap(store, store, cfg.Me.Configuration()); err != nil {
 			return fmt.Errorf("cluster: form control group: %w", err)
 		}
@@ -162,17 +162,17 @@ func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 
 // initTable waits for a usable table, forms the cluster if necessary, and checks the table against
 // the directory's identity.
-func (g *Group) known(ctx context.Context, cfg Config) error {
+func (g *Group) initTable(ctx context.Context, cfg Config) error {
 	dir := cfg.Dir
-	alone, err := g.settle(ctx, cfg)
+	leaderless, err := g.awaitLeader(ctx, cfg)
 	if err != nil {
 		return err
 	}
 	if err := g.fsm.failed(); err != nil {
 		return err
 	}
-	if alone {
-		cfg.Log.Warn("control group has no leader; starting from the saved cluster table", "table_index", g.acted.Index)
+	if leaderless {
+		cfg.Log.Warn("control group has no leader; starting from the saved cluster table", "table_index", g.saved.Index)
 	}
 	if !g.Table().Formed() {
 		if err := g.form(cfg); err != nil {
@@ -180,7 +180,7 @@ func (g *Group) known(ctx context.Context, cfg Config) error {
 		}
 	}
 	t := g.Table()
-	if err := t.Readable(dir.Name(), cfg.FeatureLevel); err != nil {
+	if err := t.CheckLevel(dir.Name(), cfg.FeatureLevel); err != nil {
 		return err
 	}
 	node, ok := t.Nodes[dir.Name()]
@@ -210,28 +210,28 @@ func (g *Group) known(ctx context.Context, cfg Config) error {
 //
 // The wait is longer while no peer is visible, because a peer could report that this node was
 // removed. If the saved table shows the node as decommissioned, it never gives up.
-func (g *Group) settle(ctx context.Context, cfg Config) (alone bool, err error) {
+func (g *Group) awaitLeader(ctx context.Context, cfg Config) (leaderless bool, err error) {
 	dir := cfg.Dir
-	usual := patience * cfg.Timeout
-	deadline, met := time.Now().Add(lonelyPatience*usual), false
-	report := time.Now().Add(max(firstReport, 2*cfg.Timeout))
+	usual := leaderWaitHeartbeats * cfg.Timeout
+	deadline, met := time.Now().Add(isolatedWaitFactor*usual), false
+	report := time.Now().Add(max(waitLogDelay, 2*cfg.Timeout))
 	for {
 		err := g.raft.WaitContext(ctx, g.raft.Barrier(0))
-		if err == nil || g.follows(dir) {
+		if err == nil || g.isReadyFollower(dir) {
 			return false, nil
 		}
-		if !met && cfg.Met != nil && cfg.Met() {
+		if !met && cfg.HasLivePeer != nil && cfg.HasLivePeer() {
 			deadline, met = time.Now().Add(usual), true
 		}
 		now := time.Now()
-		if g.acted != nil && now.After(deadline) && !g.acted.Dismissed(dir.Name()) {
+		if g.saved != nil && now.After(deadline) && !g.saved.Decommissioned(dir.Name()) {
 			return true, nil
 		}
-		if cfg.Missing != nil && !now.Before(report) {
-			report = now.Add(max(reportPeriod, cfg.Timeout))
-			cfg.Log.Warn("waiting for the cluster", "waits_for", cfg.Missing(g.Table()))
+		if cfg.DescribeWait != nil && !now.Before(report) {
+			report = now.Add(max(waitLogInterval, cfg.Timeout))
+			cfg.Log.Warn("waiting for the cluster", "waits_for", cfg.DescribeWait(g.Table()))
 		}
-		timer := time.NewTimer(leaderRetry)
+		timer := time.NewTimer(leaderPollInterval)
 		select {
 		case <-g.raft.LeaderCh():
 			timer.Stop()
@@ -245,7 +245,7 @@ func (g *Group) settle(ctx context.Context, cfg Config) (alone bool, err error) 
 
 // isReadyFollower reports whether this replica has heard from a leader and has a table that lists
 // this node. The table may be slightly stale.
-func (g *Group) follows(dir *datadir.Dir) bool {
+func (g *Group) isReadyFollower(dir *datadir.Dir) bool {
 	if _, leader := g.raft.LeaderWithID(); leader == "" || g.raft.CommitIndex() == 0 {
 		return false
 	}
@@ -261,7 +261,7 @@ func (g *Group) form(cfg Config) error {
 			return fmt.Errorf("cluster: form cluster: %w", err)
 		}
 	}
-	form := &table.Form{
+	form := &table.FormCluster{
 		FeatureLevel: cfg.FeatureLevel,
 		ClusterID:    table.NewClusterID(clusterID),
 		IDSecret:     secret,
@@ -291,13 +291,13 @@ func (g *Group) propose(cmd table.Command) error {
 		return fmt.Errorf("cluster: update table: %w", err)
 	}
 	if reason, ok := future.Response().(string); !ok || reason != "" {
-		return fmt.Errorf("%w: %v", errTableRefused, future.Response())
+		return fmt.Errorf("%w: %v", errCommandRejected, future.Response())
 	}
 	return nil
 }
 
 // Leader returns the known control leader, or "", and whether it is this node.
-func (g *Group) Leader() (node string, mine bool) {
+func (g *Group) Leader() (node string, isLeader bool) {
 	_, id := g.raft.LeaderWithID()
 	leader, err := replica.Parse(id)
 	if err != nil {
@@ -309,8 +309,8 @@ func (g *Group) Leader() (node string, mine bool) {
 // Table returns the newest table that this node knows.
 func (g *Group) Table() *table.Table {
 	t := g.fsm.current()
-	if g.acted != nil && t.Index < g.acted.Index {
-		return g.acted
+	if g.saved != nil && t.Index < g.saved.Index {
+		return g.saved
 	}
 	return t
 }

@@ -18,13 +18,13 @@ import (
 )
 
 // standaloneGroup is the control group of a single-node cluster.
-type alone struct {
+type standaloneGroup struct {
 	*Group
 
 	dir *datadir.Dir
 }
 
-func openAlone(t *testing.T, fs vfs.FS, store Store) alone {
+func openStandalone(t *testing.T, fs vfs.FS, store Store) standaloneGroup {
 	t.Helper()
 	dir, err := datadir.Open(fs, "/data/node", "a", "")
 	if err != nil {
@@ -35,16 +35,16 @@ func openAlone(t *testing.T, fs vfs.FS, store Store) alone {
 	defer cancel()
 	g, err := Open(ctx, Config{
 		Dir: dir, FS: fs, Store: store, Me: me, Transport: raftnet.Solo{Address: me.Address()}, Timeout: 500 * time.Millisecond,
-		Founds: true, Shards: 4, FeatureLevel: table.NewestFeatureLevel, Changed: func() {}, Log: slog.New(slog.DiscardHandler),
+		Bootstrap: true, Shards: 4, FeatureLevel: table.NewestFeatureLevel, Changed: func() {}, Log: slog.New(slog.DiscardHandler),
 		Fatal: func(err error) { panic(err) },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return alone{Group: g, dir: dir}
+	return standaloneGroup{Group: g, dir: dir}
 }
 
-func (a alone) close(t *testing.T) {
+func (a standaloneGroup) close(t *testing.T) {
 	t.Helper()
 	if err := errors.Join(a.Close(), a.dir.Close()); err != nil {
 		t.Error(err)
@@ -55,7 +55,7 @@ func (a alone) close(t *testing.T) {
 // rejected.
 func TestConfigurationIndex(t *testing.T) {
 	fs, store := vfs.NewMem(), NewMemoryStore()
-	g := openAlone(t, fs, store)
+	g := openStandalone(t, fs, store)
 	before, committed := g.configuration()
 	if before == 0 || !committed {
 		t.Fatalf("configuration = %d, committed %v", before, committed)
@@ -64,7 +64,7 @@ func TestConfigurationIndex(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.close(t)
-	g = openAlone(t, fs, store)
+	g = openStandalone(t, fs, store)
 	defer g.close(t)
 	if after, committed := g.configuration(); after != before || !committed {
 		t.Errorf("configuration after a restart = %d, committed %v, want %d", after, committed, before)
@@ -82,36 +82,36 @@ func TestConfigurationIndex(t *testing.T) {
 }
 
 // Table returns the newer of the applied and the saved table.
-func TestNeverAnOlderTable(t *testing.T) {
+func TestTableNeverRegresses(t *testing.T) {
 	fs := vfs.NewMem()
-	g := openAlone(t, fs, NewMemoryStore())
+	g := openStandalone(t, fs, NewMemoryStore())
 	defer g.close(t)
 	old := g.fsm.current()
 	newer := *old
 	newer.Index += 1000
 	newer.Shards = append([]table.Shard{}, newer.Shards...)
 	newer.Shards[2].Founder = 77 // marks the newer table
-	if err := StoreTable(g.dir, &newer); err != nil {
+	if err := SaveTable(g.dir, &newer); err != nil {
 		t.Fatal(err)
 	}
-	acted, err := recall(g.dir)
-	if err != nil || acted.Index != newer.Index || acted.Shards[2].Founder != 77 {
-		t.Fatalf("recall = %+v, %v", acted, err)
+	saved, err := loadTable(g.dir)
+	if err != nil || saved.Index != newer.Index || saved.Shards[2].Founder != 77 {
+		t.Fatalf("recall = %+v, %v", saved, err)
 	}
-	again := &Group{acted: acted, fsm: &fsm{table: old}}
-	if got := again.Table(); got != acted {
-		t.Errorf("table with an older one applied = index %d, want %d", got.Index, acted.Index)
+	again := &Group{saved: saved, fsm: &fsm{table: old}}
+	if got := again.Table(); got != saved {
+		t.Errorf("table with an older one applied = index %d, want %d", got.Index, saved.Index)
 	}
 	applied := *old
-	applied.Index = acted.Index
+	applied.Index = saved.Index
 	again.fsm.table = &applied
 	if got := again.Table(); got != &applied {
 		t.Errorf("Table() = the saved table at index %d, want the applied one", got.Index)
 	}
-	if err := datadir.WriteFile(fs, g.dir.Join(appliedPath), []byte("{")); err != nil {
+	if err := datadir.WriteFile(fs, g.dir.Join(savedTablePath), []byte("{")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := recall(g.dir); !errors.Is(err, codec.ErrCorrupt) {
+	if _, err := loadTable(g.dir); !errors.Is(err, codec.ErrCorrupt) {
 		t.Errorf("loadTable of a damaged file = %v, want ErrCorrupt", err)
 	}
 }

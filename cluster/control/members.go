@@ -15,27 +15,27 @@ import (
 )
 
 // stepControl makes at most one change to the control group's configuration.
-func (s *Steward) stepControl(ctx context.Context) (placement.StepKind, error) {
-	r := s.group.raft
-	replicas := r.Replicas(s.group.me.ServerID(), s.group.port.Follower)
-	index, committed := s.group.configuration()
+func (rb *Rebalancer) stepControl(ctx context.Context) (placement.StepKind, error) {
+	r := rb.group.raft
+	replicas := r.Replicas(rb.group.me.ServerID(), rb.group.port.Follower)
+	index, committed := rb.group.configuration()
 	if !committed {
 		return placement.StepWait, nil
 	}
-	nodes, err := members(s.group.Table(), replicas)
+	nodes, err := members(rb.group.Table(), replicas)
 	if err != nil {
 		return placement.StepNone, err
 	}
-	kind, id := nextStep(nodes, s.group.me.ServerID())
+	kind, id := nextStep(nodes, rb.group.me.ServerID())
 	switch kind {
 	case placement.StepNone, placement.StepWait:
-		return kind, s.forget(nodes)
+		return kind, rb.removeLeftNodes(nodes)
 	case placement.StepTransfer:
-		s.log.Info("transferring control group leadership", "to", id)
-		return kind, s.group.handOver(ctx, id)
+		rb.log.Info("transferring control group leadership", "to", id)
+		return kind, rb.group.transferLeadership(ctx, id)
 	default:
 	}
-	s.log.Info("changing control group membership", "step", kind, "replica", id)
+	rb.log.Info("changing control group membership", "step", kind, "replica", id)
 	future, err := r.Change(kind, id, index)
 	if err != nil {
 		return kind, err
@@ -47,14 +47,14 @@ func (s *Steward) stepControl(ctx context.Context) (placement.StepKind, error) {
 }
 
 // removeLeftNodes deletes nodes from the table that have left and are out of the control group.
-func (s *Steward) forget(nodes []member) error {
-	for name, node := range s.group.Table().Nodes {
+func (rb *Rebalancer) removeLeftNodes(nodes []member) error {
+	for name, node := range rb.group.Table().Nodes {
 		present := slices.ContainsFunc(nodes, func(n member) bool { return n.name == name && n.present })
 		if node.State != table.Left || present {
 			continue
 		}
-		s.log.Info("node decommissioned", "node", name)
-		if err := s.group.propose(table.Command{Forget: &table.Forget{Node: name, DirectoryID: node.DirectoryID}}); err != nil {
+		rb.log.Info("node decommissioned", "node", name)
+		if err := rb.group.propose(table.Command{Remove: &table.RemoveNode{Node: name, DirectoryID: node.DirectoryID}}); err != nil {
 			return err
 		}
 	}

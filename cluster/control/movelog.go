@@ -7,25 +7,25 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-const moveLogPeriod = 10 * time.Second
+const progressLogInterval = 10 * time.Second
 
 // progressLogger logs a periodic summary during a rebalance and one line when it completes.
-type moveLog struct {
-	log   *slog.Logger
-	begun time.Time // zero when idle
-	said  time.Time
-	seen  map[placement.ShardID]bool // shards that made a step
-	lost  map[placement.ShardID]bool // shards whose quorum was lost as of the last round
+type progressLogger struct {
+	log        *slog.Logger
+	started    time.Time // zero when idle
+	lastLogged time.Time
+	seen       map[placement.ShardID]bool // shards that made a step
+	lost       map[placement.ShardID]bool // shards whose quorum was lost as of the last round
 
 	failing time.Time // first failure or last warning; zero after a successful round
 }
 
-func newMoveLog(log *slog.Logger) *moveLog {
-	return &moveLog{log: log, seen: make(map[placement.ShardID]bool)}
+func newProgressLogger(log *slog.Logger) *progressLogger {
+	return &progressLogger{log: log, seen: make(map[placement.ShardID]bool)}
 }
 
 // logLostShards logs each lost shard once.
-func (l *moveLog) found(steps []placement.Step) {
+func (l *progressLogger) logLostShards(steps []placement.Step) {
 	lost := make(map[placement.ShardID]bool)
 	for i, step := range steps {
 		id := placement.ShardID(i)
@@ -41,7 +41,7 @@ func (l *moveLog) found(steps []placement.Step) {
 }
 
 // logProgress records one round. A short period in which shards only wait is not logged.
-func (l *moveLog) note(m Moves, now time.Time) {
+func (l *progressLogger) logProgress(m Progress, now time.Time) {
 	left, moved := 0, len(l.seen)
 	for _, move := range m.Steps {
 		if move.Step == placement.StepLost {
@@ -57,22 +57,22 @@ func (l *moveLog) note(m Moves, now time.Time) {
 	}
 	switch {
 	case m.Settled:
-		if len(l.seen) > 0 || l.said.After(l.begun) {
-			l.log.Info("rebalance complete", "moved", len(l.seen), "took", now.Sub(l.begun).Round(time.Millisecond))
+		if len(l.seen) > 0 || l.lastLogged.After(l.started) {
+			l.log.Info("rebalance complete", "moved", len(l.seen), "took", now.Sub(l.started).Round(time.Millisecond))
 		}
-		l.begun, l.said = time.Time{}, time.Time{}
+		l.started, l.lastLogged = time.Time{}, time.Time{}
 		clear(l.seen)
-	case l.begun.IsZero():
-		l.begun, l.said = now, now
-	case now.Sub(l.said) >= moveLogPeriod:
-		l.said = now
+	case l.started.IsZero():
+		l.started, l.lastLogged = now, now
+	case now.Sub(l.lastLogged) >= progressLogInterval:
+		l.lastLogged = now
 		l.log.Info("rebalance in progress", "moved", moved, "left", left)
 	}
 }
 
 // logError records the result of a round. Rounds fail briefly whenever a node restarts, so only
 // persistent failure is a warning.
-func (l *moveLog) tried(err error, now time.Time) {
+func (l *progressLogger) logError(err error, now time.Time) {
 	const text = "rebalance step failed"
 	switch {
 	case err == nil:
@@ -80,7 +80,7 @@ func (l *moveLog) tried(err error, now time.Time) {
 	case l.failing.IsZero():
 		l.failing = now
 		l.log.Debug(text, "error", err)
-	case now.Sub(l.failing) >= moveLogPeriod:
+	case now.Sub(l.failing) >= progressLogInterval:
 		l.failing = now
 		l.log.Warn(text, "error", err)
 	default:

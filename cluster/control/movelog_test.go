@@ -12,29 +12,29 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-func TestMoveLog(t *testing.T) {
-	steps := func(kind placement.StepKind, shards ...placement.ShardID) Moves {
-		m := Moves{Settled: len(shards) == 0}
+func TestProgressLogger(t *testing.T) {
+	steps := func(kind placement.StepKind, shards ...placement.ShardID) Progress {
+		m := Progress{Settled: len(shards) == 0}
 		for _, shard := range shards {
-			m.Steps = append(m.Steps, Move{Shard: shard, Step: kind})
+			m.Steps = append(m.Steps, ShardStep{Shard: shard, Step: kind})
 		}
 		return m
 	}
-	type look struct {
+	type round struct {
 		at    time.Duration
-		moves Moves
+		moves Progress
 	}
 	for _, tc := range []struct {
-		name  string
-		looks []look
-		want  []string
+		name   string
+		rounds []round
+		want   []string
 	}{
-		{"nothing", []look{{0, steps(0)}, {time.Minute, steps(0)}}, nil},
-		{"a short wait", []look{{0, steps(placement.StepWait, 1)}, {time.Second, steps(0)}}, nil},
-		{"a long wait", []look{
+		{"nothing", []round{{0, steps(0)}, {time.Minute, steps(0)}}, nil},
+		{"a short wait", []round{{0, steps(placement.StepWait, 1)}, {time.Second, steps(0)}}, nil},
+		{"a long wait", []round{
 			{0, steps(placement.StepWait, 1)}, {11 * time.Second, steps(placement.StepWait, 1)}, {12 * time.Second, steps(0)},
 		}, []string{"rebalance in progress moved=0 left=1", "rebalance complete moved=0 took=12s"}},
-		{"moves", []look{
+		{"moves", []round{
 			{0, steps(placement.StepAddNonvoter, 1, 2, 3)},
 			{time.Second, steps(placement.StepPromote, 1, 2, 3)},
 			{10 * time.Second, steps(placement.StepTransfer, 3)},
@@ -49,15 +49,15 @@ func TestMoveLog(t *testing.T) {
 		}},
 	} {
 		var out bytes.Buffer
-		l := newMoveLog(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		l := newProgressLogger(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 			if a.Key == slog.TimeKey || a.Key == slog.LevelKey {
 				return slog.Attr{}
 			}
 			return a
 		}})))
 		begin := time.Unix(0, 0)
-		for _, look := range tc.looks {
-			l.note(look.moves, begin.Add(look.at))
+		for _, round := range tc.rounds {
+			l.logProgress(round.moves, begin.Add(round.at))
 		}
 		var want strings.Builder
 		for _, line := range tc.want {
@@ -70,7 +70,7 @@ func TestMoveLog(t *testing.T) {
 	}
 }
 
-func TestFailedStepsAreWarningsWhenTheyLast(t *testing.T) {
+func TestOnlyPersistentFailuresWarn(t *testing.T) {
 	failed := errors.New("no leader")
 	for _, tc := range []struct {
 		name     string
@@ -81,13 +81,13 @@ func TestFailedStepsAreWarningsWhenTheyLast(t *testing.T) {
 		{"for 25 s", func(second int) bool { return second < 25 }, 2},
 	} {
 		var out bytes.Buffer
-		l := newMoveLog(slog.New(slog.NewTextHandler(&out, nil)))
+		l := newProgressLogger(slog.New(slog.NewTextHandler(&out, nil)))
 		for second := range 60 {
 			var err error
 			if tc.fails(second) {
 				err = failed
 			}
-			l.tried(err, time.Unix(int64(second), 0))
+			l.logError(err, time.Unix(int64(second), 0))
 		}
 		if got := strings.Count(out.String(), "level=WARN"); got != tc.warnings {
 			t.Errorf("%s: %d warnings, want %d:\n%s", tc.name, got, tc.warnings, &out)

@@ -12,8 +12,8 @@ import (
 
 // The control group has 5, 3 or 1 voters: the most that the number of nodes allows.
 const (
-	manyVoters = 5
-	someVoters = 3
+	largeClusterVoters = 5
+	smallClusterVoters = 3
 )
 
 // member describes a node and its replica of the control group.
@@ -22,7 +22,7 @@ type member struct {
 	name string
 	zone string
 	// state is Left for a replica that is not in the table.
-	state table.State
+	state table.NodeState
 
 	present  bool // in the configuration
 	voter    bool
@@ -41,7 +41,7 @@ func nextStep(nodes []member, leader raft.ServerID) (placement.StepKind, raft.Se
 	target := chooseVoters(nodes, leader)
 	voters := 0
 	for _, n := range nodes {
-		voters += truth(n.voter)
+		voters += btoi(n.voter)
 		if n.present && !n.voter && n.state == table.Left {
 			return placement.StepRemove, n.id
 		}
@@ -61,20 +61,20 @@ func nextStep(nodes []member, leader raft.ServerID) (placement.StepKind, raft.Se
 			missing++
 		}
 	}
-	waits := voters == 1 && len(target) >= someVoters && len(promotable) < 2
-	if len(promotable) > 0 && !waits && voters < max(len(target), someVoters)+1 {
+	waits := voters == 1 && len(target) >= smallClusterVoters && len(promotable) < 2
+	if len(promotable) > 0 && !waits && voters < max(len(target), smallClusterVoters)+1 {
 		return placement.StepPromote, promotable[0]
 	}
 	if missing > 0 && voters <= len(target) && !slices.ContainsFunc(nodes,
 		func(n member) bool { return n.voter && n.state == table.Left }) {
 		return placement.StepWait, ""
 	}
-	return retire(nodes, target, leader)
+	return retireVoter(nodes, target, leader)
 }
 
 // retireVoter demotes or removes one surplus voter, preferring departed and then unhealthy ones. A
 // surplus leader transfers leadership first.
-func retire(nodes []member, target []raft.ServerID, leader raft.ServerID) (placement.StepKind, raft.ServerID) {
+func retireVoter(nodes []member, target []raft.ServerID, leader raft.ServerID) (placement.StepKind, raft.ServerID) {
 	var surplus []member
 	for _, n := range nodes {
 		if n.voter && !slices.Contains(target, n.id) {
@@ -82,7 +82,7 @@ func retire(nodes []member, target []raft.ServerID, leader raft.ServerID) (place
 		}
 	}
 	slices.SortStableFunc(surplus, func(a, b member) int {
-		return cmp.Or(truth(b.state == table.Left)-truth(a.state == table.Left), truth(a.healthy)-truth(b.healthy))
+		return cmp.Or(btoi(b.state == table.Left)-btoi(a.state == table.Left), btoi(a.healthy)-btoi(b.healthy))
 	})
 	for _, gone := range surplus {
 		if gone.id == leader {
@@ -97,7 +97,7 @@ func retire(nodes []member, target []raft.ServerID, leader raft.ServerID) (place
 		for _, n := range nodes {
 			if n.voter && n.id != gone.id {
 				rest++
-				healthy += truth(n.healthy)
+				healthy += btoi(n.healthy)
 			}
 		}
 		if healthy <= rest/2 {
@@ -114,49 +114,49 @@ func retire(nodes []member, target []raft.ServerID, leader raft.ServerID) (place
 // chooseVoters selects the target voters. It prefers the leader, then healthy voters, then healthy
 // nodes, then the least represented zone.
 func chooseVoters(nodes []member, leader raft.ServerID) []raft.ServerID {
-	var fit []member
+	var eligible []member
 	for _, n := range nodes {
 		if n.state == table.In {
-			fit = append(fit, n)
+			eligible = append(eligible, n)
 		}
 	}
 	want := 1
 	switch {
-	case len(fit) >= manyVoters:
-		want = manyVoters
-	case len(fit) >= someVoters:
-		want = someVoters
+	case len(eligible) >= largeClusterVoters:
+		want = largeClusterVoters
+	case len(eligible) >= smallClusterVoters:
+		want = smallClusterVoters
 	}
 	zones := make(map[string]int)
 	var target []raft.ServerID
-	for len(target) < min(want, len(fit)) {
+	for len(target) < min(want, len(eligible)) {
 		best := -1
-		for i, n := range fit {
+		for i, n := range eligible {
 			if slices.Contains(target, n.id) {
 				continue
 			}
-			if best < 0 || rank(n, leader, zones).above(rank(fit[best], leader, zones)) {
+			if best < 0 || rank(n, leader, zones).above(rank(eligible[best], leader, zones)) {
 				best = i
 			}
 		}
-		target = append(target, fit[best].id)
-		zones[fit[best].zone]++
+		target = append(target, eligible[best].id)
+		zones[eligible[best].zone]++
 	}
 	return target
 }
 
 // voterRank orders candidate voters lexicographically.
-type preference [4]int
+type voterRank [4]int
 
-func (p preference) above(other preference) bool {
+func (p voterRank) above(other voterRank) bool {
 	return slices.Compare(p[:], other[:]) > 0
 }
 
-func rank(n member, leader raft.ServerID, zones map[string]int) preference {
-	return preference{truth(n.id == leader), truth(n.voter && n.healthy), truth(n.healthy), -zones[n.zone]}
+func rank(n member, leader raft.ServerID, zones map[string]int) voterRank {
+	return voterRank{btoi(n.id == leader), btoi(n.voter && n.healthy), btoi(n.healthy), -zones[n.zone]}
 }
 
-func truth(b bool) int {
+func btoi(b bool) int {
 	if b {
 		return 1
 	}

@@ -12,12 +12,12 @@ import (
 )
 
 // groupModel is a control group whose changes take effect immediately.
-type world struct {
+type groupModel struct {
 	nodes  []member
 	leader raft.ServerID
 }
 
-func (w *world) of(id raft.ServerID) *member {
+func (w *groupModel) of(id raft.ServerID) *member {
 	for i := range w.nodes {
 		if w.nodes[i].id == id {
 			return &w.nodes[i]
@@ -27,19 +27,19 @@ func (w *world) of(id raft.ServerID) *member {
 }
 
 // healthyMajority reports whether the voters can commit.
-func (w *world) healthyMajority() bool {
+func (w *groupModel) healthyMajority() bool {
 	voters, healthy := 0, 0
 	for _, n := range w.nodes {
 		if n.voter {
 			voters++
-			healthy += truth(n.healthy)
+			healthy += btoi(n.healthy)
 		}
 	}
 	return healthy > voters/2
 }
 
 // apply executes a step and returns an error if it was unsafe.
-func (w *world) apply(kind placement.StepKind, id raft.ServerID) error {
+func (w *groupModel) apply(kind placement.StepKind, id raft.ServerID) error {
 	n := w.of(id)
 	if n == nil {
 		return fmt.Errorf("%s of %q, which is not there", kind, id)
@@ -81,11 +81,11 @@ func (w *world) apply(kind placement.StepKind, id raft.ServerID) error {
 
 // From random configurations, every step is safe and the group converges once all nodes are
 // healthy.
-func TestControlStepArrives(t *testing.T) {
+func TestNextStepConverges(t *testing.T) {
 	for seed := range uint64(2000) {
 		random := rand.New(rand.NewPCG(seed, 2))
-		w := &world{leader: "n0"}
-		states := []table.State{table.In, table.In, table.In, table.In, table.Gone, table.Leaving, table.Left}
+		w := &groupModel{leader: "n0"}
+		states := []table.NodeState{table.In, table.In, table.In, table.In, table.Gone, table.Leaving, table.Left}
 		for i := range 1 + random.IntN(8) {
 			n := member{
 				id: raft.ServerID(fmt.Sprint("n", i)), name: fmt.Sprint("n", i), zone: fmt.Sprint(random.IntN(3)),
@@ -101,7 +101,7 @@ func TestControlStepArrives(t *testing.T) {
 		if !w.healthyMajority() {
 			continue
 		}
-		play := func() {
+		converge := func() {
 			for range 100 {
 				kind, id := nextStep(w.nodes, w.leader)
 				if kind == placement.StepNone || kind == placement.StepWait {
@@ -113,15 +113,15 @@ func TestControlStepArrives(t *testing.T) {
 			}
 			t.Fatalf("seed %d: 100 steps and no end: %+v", seed, w.nodes)
 		}
-		play()
+		converge()
 		for i := range w.nodes {
 			w.nodes[i].healthy, w.nodes[i].caughtUp = true, true
 		}
-		play()
+		converge()
 		in, voters := 0, 0
 		for _, n := range w.nodes {
-			in += truth(n.state == table.In)
-			voters += truth(n.voter)
+			in += btoi(n.state == table.In)
+			voters += btoi(n.voter)
 			if n.present != (n.state != table.Left) {
 				t.Errorf("seed %d: %+v at the end", seed, n)
 			}
@@ -130,11 +130,11 @@ func TestControlStepArrives(t *testing.T) {
 			}
 		}
 		want := 1
-		if in >= someVoters {
-			want = someVoters
+		if in >= smallClusterVoters {
+			want = smallClusterVoters
 		}
-		if in >= manyVoters {
-			want = manyVoters
+		if in >= largeClusterVoters {
+			want = largeClusterVoters
 		}
 		if in > 0 && voters != want {
 			t.Errorf("seed %d: %d voters of %d nodes at the end, want %d: %+v", seed, voters, in, want, w.nodes)
@@ -142,8 +142,8 @@ func TestControlStepArrives(t *testing.T) {
 	}
 }
 
-func TestControlStepWaits(t *testing.T) {
-	node := func(id string, state table.State, flags string) member {
+func TestNextStep(t *testing.T) {
+	node := func(id string, state table.NodeState, flags string) member {
 		n := member{id: raft.ServerID(id), name: id, state: state}
 		for _, f := range flags {
 			switch f {

@@ -24,7 +24,7 @@ type Store interface {
 	raft.SnapshotStore
 }
 
-const keptSnapshots = 2
+const retainedSnapshots = 2
 
 // boltLockTimeout limits the wait for bbolt's file lock. Only an external tool can hold it, since
 // the data directory is already locked.
@@ -65,13 +65,13 @@ func (c *fileStore) Set(key, value []byte) error {
 //
 // bbolt syncs its file but not the directory entry. Without the directory sync, a power loss could
 // remove the file after the node's identity has recorded the cluster.
-func openFiles(fsys vfs.FS, dir string, log *slog.Logger) (*fileStore, error) {
+func openFileStore(fsys vfs.FS, dir string, log *slog.Logger) (*fileStore, error) {
 	path := filepath.Join(dir, "raft.db")
 	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: boltLockTimeout}})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: open control group in %s: %w: %w", path, codec.ErrCorrupt, err)
 	}
-	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, keptSnapshots, raftlib.NewLogger(log))
+	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, retainedSnapshots, raftlib.NewLogger(log))
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("cluster: open control group in %s: %w", dir, err), bolt.Close())
 	}

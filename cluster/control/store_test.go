@@ -9,14 +9,14 @@ import (
 )
 
 // dirSyncRecorder records whether a file's directory was synced after the file was created.
-type syncWatch struct {
+type dirSyncRecorder struct {
 	vfs.FS
 
 	file   string
 	synced bool
 }
 
-func (w *syncWatch) OpenDir(path string) (vfs.File, error) {
+func (w *dirSyncRecorder) OpenDir(path string) (vfs.File, error) {
 	if _, err := w.Stat(w.file); err == nil && path == filepath.Dir(w.file) {
 		w.synced = true
 	}
@@ -25,8 +25,8 @@ func (w *syncWatch) OpenDir(path string) (vfs.File, error) {
 
 func TestControlFileIsDurable(t *testing.T) {
 	dir := t.TempDir()
-	watch := &syncWatch{FS: vfs.Default, file: filepath.Join(dir, "raft.db")}
-	file, err := openFiles(watch, dir, slog.New(slog.DiscardHandler))
+	watch := &dirSyncRecorder{FS: vfs.Default, file: filepath.Join(dir, "raft.db")}
+	file, err := openFileStore(watch, dir, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ func (s *hangingStore) StoreLogs(logs []*raft.Log) error {
 	return s.InmemStore.StoreLogs(logs)
 }
 
-func startVoter(t *testing.T, links *memnet.Links, me replica.ID, voters raft.Configuration, store *hangingStore) *Group {
+func startVoter(t *testing.T, links *memnet.StreamNetwork, me replica.ID, voters raft.Configuration, store *hangingStore) *Group {
 	t.Helper()
 	const timeout = raftlib.DefaultHeartbeatTimeout
 	log, start, snapshots := slog.New(slog.DiscardHandler), time.Now(), raft.NewInmemSnapshotStore()
@@ -66,7 +66,7 @@ func TestTransferToStalledFollowerLeavesGroupWritable(t *testing.T) {
 		for _, id := range ids {
 			voters.Servers = append(voters.Servers, id.Configuration().Servers...)
 		}
-		links := memnet.NewLinks()
+		links := memnet.NewStreamNetwork()
 		groups, stores := map[string]*Group{}, map[string]*hangingStore{}
 		for _, id := range ids {
 			stores[id.Node] = &hangingStore{InmemStore: raft.NewInmemStore(), resume: t.Context().Done()}
@@ -83,7 +83,7 @@ func TestTransferToStalledFollowerLeavesGroupWritable(t *testing.T) {
 			if err := leader.barrier(); err != nil {
 				t.Fatalf("proposal after %d failed transfers: %v", transfers, err)
 			}
-			if leader.handOver(t.Context(), target.ServerID()) == nil {
+			if leader.transferLeadership(t.Context(), target.ServerID()) == nil {
 				t.Fatal("the transfer to a stalled follower succeeded")
 			}
 			synctest.Wait()

@@ -31,7 +31,7 @@ func openLog(t *testing.T, fs vfs.FS) *raftlog.DB {
 
 // After a power loss, both stores have either the new vote or the previous one. An old candidate
 // paired with a new term would get the vote without a check of its log.
-func TestVoteIsWhole(t *testing.T) {
+func TestVoteIsAtomic(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	db := openLog(t, fs)
 	defer func() { _ = db.Close() }()
@@ -40,7 +40,7 @@ func TestVoteIsWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	control, err := openFiles(vfs.Default, dir, slog.New(slog.DiscardHandler))
+	control, err := openFileStore(vfs.Default, dir, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestVoteIsWhole(t *testing.T) {
 		if err := control.Close(); err != nil { // each of its writes is synced
 			t.Fatal(err)
 		}
-		if control, err = openFiles(vfs.Default, dir, slog.New(slog.DiscardHandler)); err != nil {
+		if control, err = openFileStore(vfs.Default, dir, slog.New(slog.DiscardHandler)); err != nil {
 			t.Fatal(err)
 		}
 		return [2]raft.StableStore{group, control}

@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-func memberOf(n *memberlist.Node) (Member, error) {
+func decodeMember(n *memberlist.Node) (Member, error) {
 	node, start, err := parseGossipName(n.Name)
 	if err != nil {
 		return Member{}, err
@@ -16,45 +16,45 @@ func memberOf(n *memberlist.Node) (Member, error) {
 		return Member{}, err
 	}
 	return Member{
-		Node: node, Start: start, Zone: meta.Zone, Internal: meta.Internal, Cluster: meta.Cluster,
-		Directory: meta.Directory, gossip: n.Address(),
+		Node: node, Start: start, Zone: meta.Zone, PeerAddr: meta.PeerAddr, Cluster: meta.Cluster,
+		Directory: meta.Directory, gossipAddr: n.Address(),
 	}, nil
 }
 
 // eventDelegate receives memberlist's events about all members, including this node.
-type memberEvents Members
+type eventDelegate Members
 
 // NotifyJoin implements memberlist.EventDelegate.
-func (e *memberEvents) NotifyJoin(n *memberlist.Node) { (*Members)(e).note(n, true) }
+func (e *eventDelegate) NotifyJoin(n *memberlist.Node) { (*Members)(e).update(n, true) }
 
 // NotifyUpdate implements memberlist.EventDelegate.
-func (e *memberEvents) NotifyUpdate(n *memberlist.Node) { (*Members)(e).note(n, true) }
+func (e *eventDelegate) NotifyUpdate(n *memberlist.Node) { (*Members)(e).update(n, true) }
 
 // NotifyLeave implements memberlist.EventDelegate: the node left, or is dead.
-func (e *memberEvents) NotifyLeave(n *memberlist.Node) { (*Members)(e).note(n, false) }
+func (e *eventDelegate) NotifyLeave(n *memberlist.Node) { (*Members)(e).update(n, false) }
 
 // NotifyConflict implements memberlist.ConflictDelegate: two members have the same name and start
 // number. memberlist keeps the first.
-func (e *memberEvents) NotifyConflict(existing, other *memberlist.Node) {
-	member, err := memberOf(other)
+func (e *eventDelegate) NotifyConflict(existing, other *memberlist.Node) {
+	member, err := decodeMember(other)
 	if err != nil || existing.Name != gossipName(e.cfg.Node, e.cfg.Start) {
 		return
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if member.Directory != e.meta.Directory && member.Internal != e.meta.Internal {
-		e.twin = member
+	if member.Directory != e.meta.Directory && member.PeerAddr != e.meta.PeerAddr {
+		e.duplicate = member
 	}
 }
 
 // clusterFilter prevents two clusters from merging by accident.
-type memberFilter Members
+type clusterFilter Members
 
 // NotifyAlive implements memberlist.AliveDelegate.
-func (f *memberFilter) NotifyAlive(n *memberlist.Node) error { return f.admit(n) }
+func (f *clusterFilter) NotifyAlive(n *memberlist.Node) error { return f.admit(n) }
 
 // NotifyMerge implements memberlist.MergeDelegate.
-func (f *memberFilter) NotifyMerge(peers []*memberlist.Node) error {
+func (f *clusterFilter) NotifyMerge(peers []*memberlist.Node) error {
 	for _, n := range peers {
 		if err := f.admit(n); err != nil {
 			return err
@@ -65,8 +65,8 @@ func (f *memberFilter) NotifyMerge(peers []*memberlist.Node) error {
 
 // admit rejects members of another cluster. An empty cluster ID matches any, so that new nodes can
 // discover a cluster.
-func (f *memberFilter) admit(n *memberlist.Node) error {
-	member, err := memberOf(n)
+func (f *clusterFilter) admit(n *memberlist.Node) error {
+	member, err := decodeMember(n)
 	if err != nil {
 		return err
 	}
@@ -80,10 +80,10 @@ func (f *memberFilter) admit(n *memberlist.Node) error {
 }
 
 // dataDelegate supplies this node's metadata to memberlist and exchanges owner hints.
-type memberDelegate Members
+type dataDelegate Members
 
 // NodeMeta implements memberlist.Delegate.
-func (d *memberDelegate) NodeMeta(limit int) []byte {
+func (d *dataDelegate) NodeMeta(limit int) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	meta := d.meta.append(nil)
@@ -95,15 +95,15 @@ func (d *memberDelegate) NodeMeta(limit int) []byte {
 }
 
 // NotifyMsg implements memberlist.Delegate.
-func (d *memberDelegate) NotifyMsg(message []byte) { d.cfg.Hints.merge(message) }
+func (d *dataDelegate) NotifyMsg(message []byte) { d.cfg.Hints.merge(message) }
 
 // GetBroadcasts implements memberlist.Delegate.
-func (d *memberDelegate) GetBroadcasts(overhead, limit int) [][]byte {
+func (d *dataDelegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return d.cfg.Hints.broadcasts(overhead, limit)
 }
 
 // LocalState implements memberlist.Delegate.
-func (d *memberDelegate) LocalState(bool) []byte { return d.cfg.Hints.all() }
+func (d *dataDelegate) LocalState(bool) []byte { return d.cfg.Hints.all() }
 
 // MergeRemoteState implements memberlist.Delegate.
-func (d *memberDelegate) MergeRemoteState(state []byte, _ bool) { d.cfg.Hints.merge(state) }
+func (d *dataDelegate) MergeRemoteState(state []byte, _ bool) { d.cfg.Hints.merge(state) }

@@ -27,8 +27,8 @@ type Hint struct {
 
 // Hints caches the newest hint for each shard. Hints spread through gossip and in responses.
 type Hints struct {
-	queue memberlist.TransmitLimitedQueue
-	news  func(placement.ShardID)
+	queue    memberlist.TransmitLimitedQueue
+	onChange func(placement.ShardID)
 
 	mu      sync.Mutex // guards byShard
 	byShard map[placement.ShardID]Hint
@@ -36,11 +36,11 @@ type Hints struct {
 
 // NewHints returns an empty cache. nodes returns the cluster size. onChange is called when a
 // shard's hint changes and must not block.
-func NewHints(nodes func() int, news func(placement.ShardID)) *Hints {
+func NewHints(nodes func() int, onChange func(placement.ShardID)) *Hints {
 	return &Hints{
-		queue:   memberlist.TransmitLimitedQueue{NumNodes: nodes, RetransmitMult: hintRetransmit},
-		news:    news,
-		byShard: make(map[placement.ShardID]Hint),
+		queue:    memberlist.TransmitLimitedQueue{NumNodes: nodes, RetransmitMult: hintRetransmit},
+		onChange: onChange,
+		byShard:  make(map[placement.ShardID]Hint),
 	}
 }
 
@@ -62,7 +62,7 @@ func (h *Hints) Learn(hint Hint) bool {
 	}
 	h.mu.Unlock()
 	if fresh {
-		h.news(hint.Shard)
+		h.onChange(hint.Shard)
 	}
 	return fresh
 }

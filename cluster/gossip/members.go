@@ -22,21 +22,21 @@ type Member struct {
 	Node     placement.NodeID
 	Start    uint64
 	Zone     string
-	Internal string // address of the peer listener
+	PeerAddr string // address of the peer listener
 	Alive    bool
 	Cluster  string // empty until the node has joined a cluster
 	// Directory identifies the data directory. A new directory begins again at start number 1.
 	Directory replica.DirectoryID
 
-	gossip    string
-	since     time.Time // when Alive last changed
-	returning bool      // was dead and is reported alive; see MarkVerified
+	gossipAddr string
+	since      time.Time // when Alive last changed
+	unverified bool      // was dead and is reported alive; see MarkVerified
 }
 
 // outranks reports whether m rather than other represents their common node name. A member without
 // a cluster does not displace one that has joined, since it may be misconfigured with a duplicate
 // name.
-func (m Member) before(other Member) bool {
+func (m Member) outranks(other Member) bool {
 	switch {
 	case m.Alive != other.Alive:
 		return m.Alive
@@ -49,64 +49,64 @@ func (m Member) before(other Member) bool {
 
 // Config configures Members.
 type Config struct {
-	Node      placement.NodeID
-	Start     uint64
-	Meta      Meta
-	Bind      string // UDP and TCP host:port; unused if Transport is set
-	Advertise string // host or host:port; defaults to Bind
-	Keys      *Keys  // nil disables encryption
-	Transport memberlist.Transport
-	Changed   func() // called when a member changes; must not block
-	Doubted   func() // see Unverified; must not block; nil disables verification
-	Hints     *Hints
-	Log       *slog.Logger
+	Node         placement.NodeID
+	Start        uint64
+	Meta         Meta
+	Bind         string // UDP and TCP host:port; unused if Transport is set
+	Advertise    string // host or host:port; defaults to Bind
+	Keys         *Keys  // nil disables encryption
+	Transport    memberlist.Transport
+	Changed      func() // called when a member changes; must not block
+	OnUnverified func() // see Unverified; must not block; nil disables verification
+	Hints        *Hints
+	Log          *slog.Logger
 	// Slowdown multiplies the gossip intervals, for tests that cover days of virtual time.
-	Pace int
+	Slowdown int
 }
 
 // Members runs the gossip protocol and tracks the members.
 type Members struct {
 	// Immutable after New.
-	list  *memberlist.Memberlist
-	cfg   Config
-	self  string // advertised gossip address
-	began time.Time
+	list    *memberlist.Memberlist
+	cfg     Config
+	self    string // advertised gossip address
+	started time.Time
 	// timeout is broadcastTimeout scaled by Config.Slowdown.
 	timeout time.Duration
 
-	mu    sync.Mutex // guards the following fields
-	meta  Meta
-	known map[string]Member // by gossip name; dead members stay until their node restarts
-	twin  Member            // another node with this node's gossip name, if any
+	mu        sync.Mutex // guards the following fields
+	meta      Meta
+	known     map[string]Member // by gossip name; dead members stay until their node restarts
+	duplicate Member            // another node with this node's gossip name, if any
 }
 
 // broadcastTimeout limits the wait for a leave or update message to spread.
-const gossipTimeout = 2 * time.Second
+const broadcastTimeout = 2 * time.Second
 
 // maxBroadcastSlowdown caps Config.Slowdown for broadcasts, which joining and leaving wait for.
-const maxGossipPace = 50
+const maxBroadcastSlowdown = 50
 
 // New starts gossip. Use Seeds to find other members.
 func New(cfg Config) (*Members, error) {
-	m := &Members{cfg: cfg, timeout: gossipTimeout, meta: cfg.Meta, began: time.Now(), known: make(map[string]Member)}
+	m := &Members{cfg: cfg, timeout: broadcastTimeout, meta: cfg.Meta, started: time.Now(), known: make(map[string]Member)}
 	conf := memberlist.DefaultLANConfig()
 	conf.Name = gossipName(cfg.Node, cfg.Start)
 	conf.Transport = cfg.Transport
 	if cfg.Keys != nil {
 		conf.Keyring = cfg.Keys.ring
 	}
-	conf.Delegate = (*memberDelegate)(m)
-	conf.Events = (*memberEvents)(m)
-	conf.Conflict = (*memberEvents)(m)
-	conf.Alive = (*memberFilter)(m)
-	conf.Merge = (*memberFilter)(m)
+	conf.Delegate = (*dataDelegate)(m)
+	conf.Events = (*eventDelegate)(m)
+	conf.Conflict = (*eventDelegate)(m)
+	conf.Alive = (*clusterFilter)(m)
+	conf.Merge = (*clusterFilter)(m)
 	conf.LogOutput = io.Discard // redundant with the events logged here
 	conf.GossipToTheDeadTime = 10 * time.Second
-	if cfg.Pace > 1 {
-		m.timeout = slower(m.timeout, min(cfg.Pace, maxGossipPace))
-		conf.GossipInterval = slower(conf.GossipInterval, min(cfg.Pace, maxGossipPace))
-		conf.PushPullInterval = slower(conf.PushPullInterval, cfg.Pace)
-		conf.ProbeInterval, conf.ProbeTimeout = slower(conf.ProbeInterval, cfg.Pace), slower(conf.ProbeTimeout, cfg.Pace)
+	if cfg.Slowdown > 1 {
+		m.timeout = scale(m.timeout, min(cfg.Slowdown, maxBroadcastSlowdown))
+		conf.GossipInterval = scale(conf.GossipInterval, min(cfg.Slowdown, maxBroadcastSlowdown))
+		conf.PushPullInterval = scale(conf.PushPullInterval, cfg.Slowdown)
+		conf.ProbeInterval, conf.ProbeTimeout = scale(conf.ProbeInterval, cfg.Slowdown), scale(conf.ProbeTimeout, cfg.Slowdown)
 	}
 	if err := setAddresses(conf, cfg); err != nil {
 		return nil, err
@@ -124,9 +124,9 @@ func New(cfg Config) (*Members, error) {
 func (m *Members) Self() string { return m.self }
 
 // Scale multiplies an interval by Config.Slowdown.
-func (m *Members) Paced(pause time.Duration) time.Duration { return slower(pause, m.cfg.Pace) }
+func (m *Members) Scale(pause time.Duration) time.Duration { return scale(pause, m.cfg.Slowdown) }
 
-func slower(d time.Duration, pace int) time.Duration { return d * time.Duration(max(1, pace)) }
+func scale(d time.Duration, factor int) time.Duration { return d * time.Duration(max(1, factor)) }
 
 func setAddresses(conf *memberlist.Config, cfg Config) error {
 	if cfg.Bind != "" {
@@ -188,7 +188,7 @@ func (m *Members) All() []Member {
 	newest := make(map[placement.NodeID]Member, len(m.known))
 	for _, member := range m.known {
 		// Start numbers alone do not decide: they begin again at 1 after a disk loss.
-		if now, ok := newest[member.Node]; !ok || member.before(now) {
+		if now, ok := newest[member.Node]; !ok || member.outranks(now) {
 			newest[member.Node] = member
 		}
 	}
@@ -204,28 +204,28 @@ func (m *Members) All() []Member {
 func (m *Members) Address(node placement.NodeID) (string, bool) {
 	for _, member := range m.All() {
 		if member.Node == node {
-			return member.Internal, true
+			return member.PeerAddr, true
 		}
 	}
 	return "", false
 }
 
 // GossipAddrs returns the sorted gossip addresses of up to maxCachedAddrs other live members.
-func (m *Members) Others() []string {
+func (m *Members) GossipAddrs() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var addresses []string
 	for _, member := range m.known {
 		if member.Alive && member.Node != m.cfg.Node {
-			addresses = append(addresses, member.gossip)
+			addresses = append(addresses, member.gossipAddr)
 		}
 	}
 	slices.Sort(addresses)
-	return addresses[:min(len(addresses), maxRemembered)]
+	return addresses[:min(len(addresses), maxCachedAddrs)]
 }
 
 // IsAlive reports whether a member with the given data directory is alive.
-func (m *Members) Living(directory replica.DirectoryID) bool {
+func (m *Members) IsAlive(directory replica.DirectoryID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, member := range m.known {
@@ -253,8 +253,8 @@ func (m *Members) Close() error {
 }
 
 // update records a membership event.
-func (m *Members) note(n *memberlist.Node, alive bool) {
-	member, err := memberOf(n)
+func (m *Members) update(n *memberlist.Node, alive bool) {
+	member, err := decodeMember(n)
 	if err != nil {
 		m.cfg.Log.Warn("ignoring peer with unsupported gossip metadata", "member", n.Name, "error", err)
 		return
@@ -266,8 +266,8 @@ func (m *Members) note(n *memberlist.Node, alive bool) {
 		m.mu.Unlock()
 		return // stale or replayed message from an earlier run
 	}
-	if alive && met && !before.Alive && m.cfg.Doubted != nil {
-		member.Alive, member.returning = false, true
+	if alive && met && !before.Alive && m.cfg.OnUnverified != nil {
+		member.Alive, member.unverified = false, true
 	}
 	member.since = before.since
 	if !met || before.Alive != member.Alive {
@@ -280,17 +280,17 @@ func (m *Members) note(n *memberlist.Node, alive bool) {
 		}
 	}
 	m.mu.Unlock()
-	if member.returning {
-		m.cfg.Doubted()
+	if member.unverified {
+		m.cfg.OnUnverified()
 		return
 	}
-	m.tell(before.Alive, member)
+	m.notify(before.Alive, member)
 }
 
 // notify logs and reports a change of member.
-func (m *Members) tell(before bool, member Member) {
-	if before != member.Alive && member.Node != m.cfg.Node {
-		m.cfg.Log.Info("a node comes or goes", "peer", member.Node, "alive", member.Alive, "start", member.Start, "address", member.Internal)
+func (m *Members) notify(wasAlive bool, member Member) {
+	if wasAlive != member.Alive && member.Node != m.cfg.Node {
+		m.cfg.Log.Info("a node comes or goes", "peer", member.Node, "alive", member.Alive, "start", member.Start, "address", member.PeerAddr)
 	}
 	m.cfg.Changed()
 }
@@ -307,12 +307,12 @@ func (m *Members) supersededLocked(member Member) bool {
 
 // Unverified returns the dead members that gossip reports alive again. They count as dead until
 // MarkVerified is called, because gossip packets can be replayed.
-func (m *Members) Returning() []Member {
+func (m *Members) Unverified() []Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var all []Member
 	for _, member := range m.known {
-		if member.returning {
+		if member.unverified {
 			all = append(all, member)
 		}
 	}
@@ -320,31 +320,31 @@ func (m *Members) Returning() []Member {
 }
 
 // MarkVerified marks a member alive after it responded directly, unless it has died again since.
-func (m *Members) Believe(member Member) {
+func (m *Members) MarkVerified(member Member) {
 	name := gossipName(member.Node, member.Start)
 	m.mu.Lock()
 	now, ok := m.known[name]
-	if !ok || !now.returning {
+	if !ok || !now.unverified {
 		m.mu.Unlock()
 		return
 	}
-	now.returning = false
+	now.unverified = false
 	now.Alive = true
 	now.since = time.Now()
 	m.known[name] = now
 	m.mu.Unlock()
-	m.tell(false, now)
+	m.notify(false, now)
 }
 
 // NameConflict returns a live member with this node's name but a different directory and address.
-func (m *Members) Namesake() (Member, bool) {
+func (m *Members) NameConflict() (Member, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.twin != (Member{}) {
-		return m.twin, true
+	if m.duplicate != (Member{}) {
+		return m.duplicate, true
 	}
 	for _, member := range m.known {
-		if member.Node == m.cfg.Node && member.Alive && member.Directory != m.meta.Directory && member.Internal != m.meta.Internal {
+		if member.Node == m.cfg.Node && member.Alive && member.Directory != m.meta.Directory && member.PeerAddr != m.meta.PeerAddr {
 			return member, true
 		}
 	}
@@ -352,14 +352,14 @@ func (m *Members) Namesake() (Member, bool) {
 }
 
 // StartExpiry is how long a node must be down before its run is considered ended.
-const StartSilence = 30 * time.Second
+const StartExpiry = 30 * time.Second
 
 // StartEnded reports whether the data directory has been started again or the given run has not
 // been alive for StartExpiry.
-func (m *Members) StartOver(node placement.NodeID, directory replica.DirectoryID, start uint64, now time.Time) bool {
+func (m *Members) StartEnded(node placement.NodeID, directory replica.DirectoryID, start uint64, now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	silentSince := m.began
+	silentSince := m.started
 	for _, member := range m.known {
 		if member.Node != node || member.Directory != directory {
 			continue
@@ -374,5 +374,5 @@ func (m *Members) StartOver(node placement.NodeID, directory replica.DirectoryID
 			silentSince = member.since
 		}
 	}
-	return now.Sub(silentSince) >= StartSilence
+	return now.Sub(silentSince) >= StartExpiry
 }

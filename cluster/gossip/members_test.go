@@ -22,20 +22,20 @@ const (
 	anotherCluster = "fedcba9876543210fedcba9876543210"
 )
 
-type gossiper struct {
+type testMember struct {
 	*Members
-	end   *memnet.End
+	end   *memnet.Endpoint
 	hints *Hints
 }
 
-func gossip(t *testing.T, n *memnet.Gossip, name string, start uint64, cluster string, key []byte) *gossiper {
+func startMember(t *testing.T, n *memnet.GossipNetwork, name string, start uint64, cluster string, key []byte) *testMember {
 	t.Helper()
-	g := &gossiper{end: n.Open()}
+	g := &testMember{end: n.Open()}
 	g.hints = NewHints(func() int { return 3 }, func(placement.ShardID) {})
 	var err error
 	g.Members, err = New(Config{
 		Node: placement.NodeID(name), Start: start, Keys: ring(t, key), Transport: g.end, Hints: g.hints,
-		Meta:    Meta{Cluster: cluster, Directory: replica.DirectoryID{byte(start)}, Zone: "z", Internal: name + ":7000"},
+		Meta:    Meta{Cluster: cluster, Directory: replica.DirectoryID{byte(start)}, Zone: "z", PeerAddr: name + ":7000"},
 		Changed: func() {}, Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
@@ -57,7 +57,7 @@ func ring(t *testing.T, key []byte) *Keys {
 	return keys
 }
 
-func (g *gossiper) sees(name string) (start uint64, alive bool) {
+func (g *testMember) sees(name string) (start uint64, alive bool) {
 	for _, m := range g.All() {
 		if string(m.Node) == name {
 			return m.Start, m.Alive
@@ -66,7 +66,7 @@ func (g *gossiper) sees(name string) (start uint64, alive bool) {
 	return 0, false
 }
 
-func stopAll(t *testing.T, all ...*gossiper) {
+func stopAll(t *testing.T, all ...*testMember) {
 	t.Helper()
 	for _, g := range all {
 		if err := g.Close(); err != nil {
@@ -76,18 +76,18 @@ func stopAll(t *testing.T, all ...*gossiper) {
 	time.Sleep(time.Minute) // the library does not wait for its timers
 }
 
-func TestMembersSeeEachOtherComeDieAndReturn(t *testing.T) {
+func TestJoinFailureAndRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.NewGossip()
 		key := bytes.Repeat([]byte{1}, 32)
-		a, b, c := gossip(t, n, "a", 1, oneCluster, key), gossip(t, n, "b", 1, oneCluster, key), gossip(t, n, "c", 1, oneCluster, key)
-		for _, g := range []*gossiper{b, c} {
+		a, b, c := startMember(t, n, "a", 1, oneCluster, key), startMember(t, n, "b", 1, oneCluster, key), startMember(t, n, "c", 1, oneCluster, key)
+		for _, g := range []*testMember{b, c} {
 			if _, err := g.join([]string{a.end.Address.String()}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		time.Sleep(5 * time.Second)
-		for _, g := range []*gossiper{a, b, c} {
+		for _, g := range []*testMember{a, b, c} {
 			for _, name := range []string{"a", "b", "c"} {
 				if start, alive := g.sees(name); start != 1 || !alive {
 					t.Errorf("%s sees %s with start %d alive %v, want 1, true", g.cfg.Node, name, start, alive)
@@ -106,7 +106,7 @@ func TestMembersSeeEachOtherComeDieAndReturn(t *testing.T) {
 			t.Error("a dead node is still taken for alive")
 		}
 
-		again := gossip(t, n, "b", 2, oneCluster, key) // at another address
+		again := startMember(t, n, "b", 2, oneCluster, key) // at another address
 		if _, err := again.join([]string{c.end.Address.String()}); err != nil {
 			t.Fatal(err)
 		}
@@ -121,7 +121,7 @@ func TestMembersSeeEachOtherComeDieAndReturn(t *testing.T) {
 func TestMembersOfTwoClustersDoNotMix(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.NewGossip()
-		a, x, newcomer := gossip(t, n, "a", 1, oneCluster, nil), gossip(t, n, "x", 1, anotherCluster, nil), gossip(t, n, "n", 1, "", nil)
+		a, x, newcomer := startMember(t, n, "a", 1, oneCluster, nil), startMember(t, n, "x", 1, anotherCluster, nil), startMember(t, n, "n", 1, "", nil)
 		if _, err := x.join([]string{a.end.Address.String()}); err == nil {
 			t.Error("join of another cluster = nil, want an error")
 		}
@@ -143,10 +143,10 @@ func TestMembersOfTwoClustersDoNotMix(t *testing.T) {
 	})
 }
 
-func TestGossipRefusesAnotherKey(t *testing.T) {
+func TestWrongKeyIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.NewGossip()
-		a, b := gossip(t, n, "a", 1, oneCluster, bytes.Repeat([]byte{1}, 32)), gossip(t, n, "b", 1, oneCluster, bytes.Repeat([]byte{2}, 32))
+		a, b := startMember(t, n, "a", 1, oneCluster, bytes.Repeat([]byte{1}, 32)), startMember(t, n, "b", 1, oneCluster, bytes.Repeat([]byte{2}, 32))
 		if _, err := b.join([]string{a.end.Address.String()}); err == nil {
 			t.Error("join under another key = nil, want an error")
 		}
@@ -154,10 +154,10 @@ func TestGossipRefusesAnotherKey(t *testing.T) {
 	})
 }
 
-func TestHintsSpreadAndTheNewestStays(t *testing.T) {
+func TestNewestHintWins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.NewGossip()
-		a, b := gossip(t, n, "a", 1, oneCluster, nil), gossip(t, n, "b", 1, oneCluster, nil)
+		a, b := startMember(t, n, "a", 1, oneCluster, nil), startMember(t, n, "b", 1, oneCluster, nil)
 		if _, err := b.join([]string{a.end.Address.String()}); err != nil {
 			t.Fatal(err)
 		}
@@ -175,13 +175,13 @@ func TestHintsSpreadAndTheNewestStays(t *testing.T) {
 }
 
 // fakeResolver serves DNS records from maps.
-type records struct {
+type fakeResolver struct {
 	mu    sync.Mutex // guards hosts
 	hosts map[string][]string
 	srv   map[string][]*net.SRV
 }
 
-func (r *records) LookupHost(_ context.Context, host string) ([]string, error) {
+func (r *fakeResolver) LookupHost(_ context.Context, host string) ([]string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if found := r.hosts[host]; found != nil {
@@ -190,15 +190,15 @@ func (r *records) LookupHost(_ context.Context, host string) ([]string, error) {
 	return nil, errors.New("no such host")
 }
 
-func (r *records) LookupSRV(_ context.Context, _, _, name string) (string, []*net.SRV, error) {
+func (r *fakeResolver) LookupSRV(_ context.Context, _, _, name string) (string, []*net.SRV, error) {
 	if found := r.srv[name]; found != nil {
 		return name, found, nil
 	}
 	return "", nil, errors.New("no such host")
 }
 
-func TestSeedsGiveAllRecords(t *testing.T) {
-	r := &records{
+func TestResolveSeeds(t *testing.T) {
+	r := &fakeResolver{
 		hosts: map[string][]string{"pods": {"10.0.0.1", "fd00::1"}, "one": {"10.0.0.9"}},
 		srv:   map[string][]*net.SRV{"_gossip._tcp.x": {{Target: "one.", Port: 99}, {Target: "pods.", Port: 98}}},
 	}
@@ -221,15 +221,15 @@ func TestSeedsGiveAllRecords(t *testing.T) {
 	}
 }
 
-func TestJoiningGoesOnUntilDNSAnswers(t *testing.T) {
+func TestJoinRetriesUntilDNSResolves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.NewGossip()
-		a, b := gossip(t, n, "a", 1, oneCluster, nil), gossip(t, n, "b", 1, "", nil)
-		r := &records{hosts: make(map[string][]string)}
+		a, b := startMember(t, n, "a", 1, oneCluster, nil), startMember(t, n, "b", 1, "", nil)
+		r := &fakeResolver{hosts: make(map[string][]string)}
 		s := &Seeds{Targets: []string{"peers"}, Port: 7946, Resolver: r, Log: slog.New(slog.DiscardHandler)}
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
-		wg.Go(func() { s.KeepJoining(ctx, b.Members) })
+		wg.Go(func() { s.Run(ctx, b.Members) })
 		time.Sleep(time.Hour)
 		r.mu.Lock()
 		r.hosts["peers"] = []string{a.end.Address.IP.String(), b.end.Address.IP.String()}
@@ -244,14 +244,14 @@ func TestJoiningGoesOnUntilDNSAnswers(t *testing.T) {
 	})
 }
 
-func TestTwoHalvesMeetAgain(t *testing.T) {
+func TestRejoinAfterPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.NewGossip()
-		a, b := gossip(t, n, "a", 1, oneCluster, nil), gossip(t, n, "b", 1, oneCluster, nil)
-		s := &Seeds{Targets: []string{a.end.Address.String()}, Port: 7946, Resolver: &records{}, Log: slog.New(slog.DiscardHandler)}
+		a, b := startMember(t, n, "a", 1, oneCluster, nil), startMember(t, n, "b", 1, oneCluster, nil)
+		s := &Seeds{Targets: []string{a.end.Address.String()}, Port: 7946, Resolver: &fakeResolver{}, Log: slog.New(slog.DiscardHandler)}
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
-		wg.Go(func() { s.KeepJoining(ctx, b.Members) })
+		wg.Go(func() { s.Run(ctx, b.Members) })
 		time.Sleep(10 * time.Second)
 		n.Cut(a.end, b.end, true)
 		time.Sleep(10 * time.Minute)
@@ -270,7 +270,7 @@ func TestTwoHalvesMeetAgain(t *testing.T) {
 }
 
 func FuzzDecodeMemberMeta(f *testing.F) {
-	f.Add(Meta{Cluster: oneCluster, Directory: replica.DirectoryID{1}, Zone: "z", Internal: "h:1"}.append(nil))
+	f.Add(Meta{Cluster: oneCluster, Directory: replica.DirectoryID{1}, Zone: "z", PeerAddr: "h:1"}.append(nil))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		m, err := decodeMemberMeta(data)
 		if err == nil && !bytes.Equal(m.append(nil), data) && len(data) <= maxMemberMetaBytes {

@@ -25,11 +25,11 @@ type Meta struct {
 	Cluster   string // hex; empty until the node has joined a cluster
 	Directory replica.DirectoryID
 	Zone      string
-	Internal  string // address of the peer listener
+	PeerAddr  string // address of the peer listener
 }
 
 // Validate checks that m fits memberlist's size limit once it includes a cluster ID.
-func (m Meta) Check() error {
+func (m Meta) Validate() error {
 	m.Cluster = strings.Repeat("0", clusterIDBytes)
 	if size := len(m.append(nil)); size > maxMemberMetaBytes {
 		return fmt.Errorf("cluster: configuration: zone and peer address are %d bytes too long", size-maxMemberMetaBytes)
@@ -40,7 +40,7 @@ func (m Meta) Check() error {
 // append encodes a version byte followed by the length-prefixed fields.
 func (m Meta) append(dst []byte) []byte {
 	dst = append(dst, memberMetaVersion)
-	for _, field := range []string{m.Cluster, m.Directory.String(), m.Zone, m.Internal} {
+	for _, field := range []string{m.Cluster, m.Directory.String(), m.Zone, m.PeerAddr} {
 		dst = codec.AppendBytes(dst, []byte(field))
 	}
 	return dst
@@ -55,7 +55,7 @@ func decodeMemberMeta(data []byte) (Meta, error) {
 	r := codec.NewReader(data[1:])
 	m := Meta{Cluster: string(r.Bytes())}
 	directory := string(r.Bytes())
-	m.Zone, m.Internal = string(r.Bytes()), string(r.Bytes())
+	m.Zone, m.PeerAddr = string(r.Bytes()), string(r.Bytes())
 	if !r.Done() {
 		return Meta{}, errMemberMeta
 	}

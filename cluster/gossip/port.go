@@ -13,7 +13,7 @@ import (
 )
 
 // StreamLimiter limits the resources that unauthenticated gossip streams can consume.
-type StreamGuard interface {
+type StreamLimiter interface {
 	// Accepted applies the limits to an inbound stream. It returns false after Close.
 	Accepted(conn net.Conn) (net.Conn, bool)
 	// Dialled applies the limits to an outbound stream.
@@ -25,15 +25,15 @@ type StreamGuard interface {
 type Port struct {
 	*memberlist.NetTransport
 
-	guard   StreamGuard
-	streams chan net.Conn
-	stop    chan struct{} // closed by Shutdown
-	ending  sync.Once
-	running sync.WaitGroup
+	limiter      StreamLimiter
+	streams      chan net.Conn
+	stop         chan struct{} // closed by Shutdown
+	shutdownOnce sync.Once
+	running      sync.WaitGroup
 }
 
 // Listen listens for gossip on address. The caller must call Shutdown, which is idempotent.
-func Listen(address string, guard StreamGuard) (*Port, error) {
+func Listen(address string, limiter StreamLimiter) (*Port, error) {
 	host, port, err := splitPort(address)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: gossip address %q: %w", address, err)
@@ -44,80 +44,80 @@ func Listen(address string, guard StreamGuard) (*Port, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: listen for gossip: %w", err)
 	}
-	g := &Port{NetTransport: inner, guard: guard, streams: make(chan net.Conn), stop: make(chan struct{})}
+	g := &Port{NetTransport: inner, limiter: limiter, streams: make(chan net.Conn), stop: make(chan struct{})}
 	g.running.Go(g.accept)
 	return g, nil
 }
 
-func (g *Port) accept() {
+func (t *Port) accept() {
 	for {
 		select {
-		case conn := <-g.NetTransport.StreamCh():
-			stream, ok := g.guard.Accepted(conn)
+		case conn := <-t.NetTransport.StreamCh():
+			stream, ok := t.limiter.Accepted(conn)
 			if !ok {
 				conn.Close() //nolint:errcheck // the node stops
 				continue
 			}
 			select {
-			case g.streams <- stream:
-			case <-g.stop:
+			case t.streams <- stream:
+			case <-t.stop:
 				stream.Close() //nolint:errcheck // the node stops
 			}
-		case <-g.stop:
+		case <-t.stop:
 			return
 		}
 	}
 }
 
 // StreamCh implements memberlist.Transport.
-func (g *Port) StreamCh() <-chan net.Conn { return g.streams }
+func (t *Port) StreamCh() <-chan net.Conn { return t.streams }
 
 // FinalAdvertiseAddr implements memberlist.Transport.
-func (g *Port) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
+func (t *Port) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	if port == 0 {
-		port = g.GetAutoBindPort()
+		port = t.GetAutoBindPort()
 	}
-	return g.NetTransport.FinalAdvertiseAddr(ip, port)
+	return t.NetTransport.FinalAdvertiseAddr(ip, port)
 }
 
 // DialTimeout implements memberlist.Transport.
-func (g *Port) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
-	return g.DialAddressTimeout(memberlist.Address{Addr: address}, timeout)
+func (t *Port) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+	return t.DialAddressTimeout(memberlist.Address{Addr: address}, timeout)
 }
 
 // DialAddressTimeout implements memberlist.NodeAwareTransport.
-func (g *Port) DialAddressTimeout(address memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	conn, err := g.NetTransport.DialAddressTimeout(address, timeout)
+func (t *Port) DialAddressTimeout(address memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	conn, err := t.NetTransport.DialAddressTimeout(address, timeout)
 	if err != nil {
 		return nil, err
 	}
-	return g.guard.Dialled(conn), nil
+	return t.limiter.Dialled(conn), nil
 }
 
 // Shutdown implements memberlist.Transport.
-func (g *Port) Shutdown() error {
+func (t *Port) Shutdown() error {
 	var err error
-	g.ending.Do(func() {
-		close(g.stop)
-		g.guard.Close()
-		g.running.Wait()
+	t.shutdownOnce.Do(func() {
+		close(t.stop)
+		t.limiter.Close()
+		t.running.Wait()
 		over := make(chan struct{})
-		g.running.Go(func() { g.drain(over) })
-		err = g.NetTransport.Shutdown()
+		t.running.Go(func() { t.drain(over) })
+		err = t.NetTransport.Shutdown()
 		close(over)
-		g.running.Wait()
+		t.running.Wait()
 	})
 	return err
 }
 
 // drain discards incoming traffic during shutdown. Without a reader, memberlist's listeners would
 // block forever.
-func (g *Port) drain(over <-chan struct{}) {
+func (t *Port) drain(over <-chan struct{}) {
 	for {
 		select {
-		case conn := <-g.NetTransport.StreamCh():
+		case conn := <-t.NetTransport.StreamCh():
 			conn.Close() //nolint:errcheck // the node stops
-		case <-g.PacketCh():
+		case <-t.PacketCh():
 		case <-over:
 			return
 		}

@@ -7,15 +7,15 @@ import (
 	"testing"
 )
 
-type openGuard struct{}
+type nopLimiter struct{}
 
-func (openGuard) Accepted(conn net.Conn) (net.Conn, bool) { return conn, true }
-func (openGuard) Dialled(conn net.Conn) net.Conn          { return conn }
-func (openGuard) Close()                                  {}
+func (nopLimiter) Accepted(conn net.Conn) (net.Conn, bool) { return conn, true }
+func (nopLimiter) Dialled(conn net.Conn) net.Conn          { return conn }
+func (nopLimiter) Close()                                  {}
 
 // Unread traffic must not block Shutdown, since a node can fail before it starts gossip.
-func TestGossipPortEndsWithoutMembers(t *testing.T) {
-	g, err := Listen("127.0.0.1:0", openGuard{})
+func TestShutdownWithUnreadTraffic(t *testing.T) {
+	g, err := Listen("127.0.0.1:0", nopLimiter{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func TestGossipPortEndsWithoutMembers(t *testing.T) {
 	}
 }
 
-func TestGossipKeysAreReplaced(t *testing.T) {
+func TestKeyRotation(t *testing.T) {
 	key := func(b byte) []byte { return bytes.Repeat([]byte{b}, 32) }
 	keys, err := NewKeys([][]byte{key(1), key(2)})
 	if err != nil {

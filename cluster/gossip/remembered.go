@@ -8,31 +8,31 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 )
 
-const gossipFile = "gossip.json"
+const addrCacheFile = "gossip.json"
 
-const maxRemembered = 32
+const maxCachedAddrs = 32
 
 // addrCache holds the last known gossip addresses of peers. It lets a node without seeds, usually
 // the first of its cluster, find its peers quickly after a restart. An unreadable cache is ignored.
-type rememberedPeers struct {
+type addrCache struct {
 	Version   int      `json:"version"`
 	Addresses []string `json:"addresses"`
 }
 
-const rememberedVersion = 1
+const addrCacheVersion = 1
 
 // LoadAddrs returns the cached gossip addresses, if any.
-func Recall(dir *datadir.Dir) []string {
-	data, err := dir.Read(gossipFile)
+func LoadAddrs(dir *datadir.Dir) []string {
+	data, err := dir.Read(addrCacheFile)
 	if err != nil {
 		return nil
 	}
-	return decodeRemembered(data)
+	return decodeAddrCache(data)
 }
 
-func decodeRemembered(data []byte) []string {
-	var r rememberedPeers
-	if json.Unmarshal(data, &r) != nil || r.Version != rememberedVersion || len(r.Addresses) > maxRemembered {
+func decodeAddrCache(data []byte) []string {
+	var r addrCache
+	if json.Unmarshal(data, &r) != nil || r.Version != addrCacheVersion || len(r.Addresses) > maxCachedAddrs {
 		return nil
 	}
 	for _, address := range r.Addresses {
@@ -45,12 +45,12 @@ func decodeRemembered(data []byte) []string {
 }
 
 // SaveAddrs caches gossip addresses for the next start.
-func Remember(dir *datadir.Dir, addresses []string) error {
-	data, err := json.Marshal(rememberedPeers{Version: rememberedVersion, Addresses: addresses})
+func SaveAddrs(dir *datadir.Dir, addresses []string) error {
+	data, err := json.Marshal(addrCache{Version: addrCacheVersion, Addresses: addresses})
 	if err != nil {
 		return fmt.Errorf("cluster: encode addresses: %w", err)
 	}
-	if err := dir.Replace(gossipFile, append(data, '\n')); err != nil {
+	if err := dir.Replace(addrCacheFile, append(data, '\n')); err != nil {
 		return fmt.Errorf("cluster: store addresses: %w", err)
 	}
 	return nil

@@ -10,41 +10,41 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 )
 
-func TestRemembered(t *testing.T) {
+func TestAddrCache(t *testing.T) {
 	dir, err := datadir.Open(vfs.NewMem(), "/data", "a", "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := Recall(dir); got != nil {
+	if got := LoadAddrs(dir); got != nil {
 		t.Errorf("recall of nothing = %v", got)
 	}
 	want := []string{"10.0.0.1:7946", "[fd00::1]:7946"}
-	if err := Remember(dir, want); err != nil {
+	if err := SaveAddrs(dir, want); err != nil {
 		t.Fatal(err)
 	}
-	if got := Recall(dir); !slices.Equal(got, want) {
+	if got := LoadAddrs(dir); !slices.Equal(got, want) {
 		t.Errorf("recall = %v, want %v", got, want)
 	}
 	for _, bad := range []string{
 		``, `{}`, `{"version":2,"addresses":["10.0.0.1:1"]}`,
 		`{"version":1,"addresses":["name:1"]}`, `{"version":1,"addresses":["10.0.0.1"]}`,
 	} {
-		if got := decodeRemembered([]byte(bad)); got != nil {
-			t.Errorf("decodeRemembered(%q) = %v, want none", bad, got)
+		if got := decodeAddrCache([]byte(bad)); got != nil {
+			t.Errorf("decodeAddrCache(%q) = %v, want none", bad, got)
 		}
 	}
 }
 
-func FuzzDecodeRemembered(f *testing.F) {
+func FuzzDecodeAddrCache(f *testing.F) {
 	f.Add([]byte(`{"version":1,"addresses":["10.0.0.1:7946"]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		addresses := decodeRemembered(data)
-		if len(addresses) > maxRemembered {
-			t.Errorf("decodeRemembered(%q) gives %d addresses", data, len(addresses))
+		addresses := decodeAddrCache(data)
+		if len(addresses) > maxCachedAddrs {
+			t.Errorf("decodeAddrCache(%q) gives %d addresses", data, len(addresses))
 		}
 		for _, address := range addresses {
 			if _, _, err := net.SplitHostPort(address); err != nil {
-				t.Errorf("decodeRemembered(%q) gives %q: %v", data, address, err)
+				t.Errorf("decodeAddrCache(%q) gives %q: %v", data, address, err)
 			}
 		}
 	})

@@ -16,9 +16,9 @@ import (
 // Join attempts back off exponentially while no seed responds. After a success they repeat every
 // rejoinInterval, so that the sides of a healed partition find each other.
 const (
-	joinFirstPause = 200 * time.Millisecond
-	joinMaxPause   = 10 * time.Second
-	rejoinPause    = 30 * time.Second
+	minJoinBackoff = 200 * time.Millisecond
+	maxJoinBackoff = 10 * time.Second
+	rejoinInterval = 30 * time.Second
 	resolveTimeout = 5 * time.Second
 )
 
@@ -36,22 +36,22 @@ type Seeds struct {
 	Quiet    bool // log failures at debug level only
 	Log      *slog.Logger
 
-	trouble atomic.Pointer[string] // nil after a successful attempt
+	lastError atomic.Pointer[string] // nil after a successful attempt
 }
 
 // LastError explains why the last attempt reached no seed. It is empty after a success.
-func (s *Seeds) Why() string {
-	if trouble := s.trouble.Load(); trouble != nil {
-		return *trouble
+func (s *Seeds) LastError() string {
+	if reason := s.lastError.Load(); reason != nil {
+		return *reason
 	}
 	return ""
 }
 
 // decryptErrorText is memberlist's error for a message encrypted with an unknown key.
-const noKey = "no installed keys could decrypt the message"
+const decryptErrorText = "no installed keys could decrypt the message"
 
 // formatJoinError formats the errors of a join attempt as one line.
-func explain(err error) string {
+func formatJoinError(err error) string {
 	all := []error{err}
 	if several, ok := errors.AsType[interface {
 		error
@@ -61,43 +61,43 @@ func explain(err error) string {
 	}
 	var words []string
 	for _, err := range all {
-		text := strings.ReplaceAll(err.Error(), noKey, "peer uses a different cluster key")
+		text := strings.ReplaceAll(err.Error(), decryptErrorText, "peer uses a different cluster key")
 		words = append(words, strings.Join(strings.Fields(text), " "))
 	}
 	return strings.Join(words, "; ")
 }
 
 // Run keeps joining the seeds until ctx ends.
-func (s *Seeds) KeepJoining(ctx context.Context, m *Members) {
-	pause := joinFirstPause
+func (s *Seeds) Run(ctx context.Context, m *Members) {
+	pause := minJoinBackoff
 	for {
-		reached, err := s.round(ctx, m)
-		trouble := "no peer responded"
+		reached, err := s.joinOnce(ctx, m)
+		reason := "no peer responded"
 		if err != nil {
-			trouble = explain(err)
+			reason = formatJoinError(err)
 		}
 		switch {
 		case ctx.Err() != nil:
 			return
 		case reached > 0:
-			pause = joinFirstPause
-			s.trouble.Store(nil)
-		case pause == joinMaxPause && !s.Quiet:
-			s.Log.Warn("no join address reachable", "join", strings.Join(s.Targets, ","), "error", trouble)
+			pause = minJoinBackoff
+			s.lastError.Store(nil)
+		case pause == maxJoinBackoff && !s.Quiet:
+			s.Log.Warn("no join address reachable", "join", strings.Join(s.Targets, ","), "error", reason)
 		default:
-			s.Log.Debug("no join address reachable", "join", strings.Join(s.Targets, ","), "error", trouble)
+			s.Log.Debug("no join address reachable", "join", strings.Join(s.Targets, ","), "error", reason)
 		}
 		if reached == 0 {
-			s.trouble.Store(&trouble)
+			s.lastError.Store(&reason)
 		}
 		wait := pause + rand.N(pause/2) //nolint:gosec // jitter needs no secret
 		if reached > 0 {
-			wait = m.Paced(rejoinPause)
+			wait = m.Scale(rejoinInterval)
 		}
 		timer := time.NewTimer(wait)
 		select {
 		case <-timer.C:
-			pause = min(2*pause, joinMaxPause)
+			pause = min(2*pause, maxJoinBackoff)
 		case <-ctx.Done():
 			timer.Stop()
 			return
@@ -106,7 +106,7 @@ func (s *Seeds) KeepJoining(ctx context.Context, m *Members) {
 }
 
 // joinOnce resolves all targets and joins every address except this node's own.
-func (s *Seeds) round(ctx context.Context, m *Members) (reached int, err error) {
+func (s *Seeds) joinOnce(ctx context.Context, m *Members) (reached int, err error) {
 	var addresses []string
 	for _, target := range s.Targets {
 		found, failure := s.resolve(ctx, target)

@@ -34,7 +34,7 @@ type installRun struct {
 	stream    []byte
 	faults    fault.Set
 	noSync    bool // the state machine's Restore does not sync
-	disk      *testdisk.Crashable
+	disk      *testdisk.CrashFS
 }
 
 func installMe() replica.ID {
@@ -49,7 +49,7 @@ func installServers() raft.Configuration {
 // newInstallRun makes the snapshot out of the state of another replica.
 func newInstallRun(t *testing.T, f fault.Set, noSync bool, seed int64) *installRun {
 	t.Helper()
-	r := &installRun{faults: f, noSync: noSync, disk: testdisk.NewCrashable(vfs.NewCrashableMem(), seed)}
+	r := &installRun{faults: f, noSync: noSync, disk: testdisk.NewCrashFS(vfs.NewCrashableMem(), seed)}
 	source := batchlist.Open(t, vfs.NewMem(), "state")
 	defer source.Close(t)
 	for i := range uint64(installNew) {
@@ -177,7 +177,7 @@ func (r *installRun) load(t *testing.T) {
 	if err := content.Close(); err != nil {
 		t.Fatal(err)
 	}
-	r.disk.Syncing() // the last crash: everything is done
+	r.disk.MaybeCrash() // the last crash: everything is done
 }
 
 // survive starts the replica on what a crash left. It must have the old state and
@@ -221,17 +221,17 @@ func (r *installRun) survive(t *testing.T, fs vfs.FS, done bool) error {
 func TestInstallCrash(t *testing.T) {
 	r := newInstallRun(t, fault.Set{}, false, 1)
 	r.load(t)
-	crashes := r.disk.Taken()
+	crashes := r.disk.Images()
 	if len(crashes) < 4 {
 		t.Fatalf("%d crash points, want at least those of file, directory, mark, state and log", len(crashes))
 	}
 	for i, p := range crashes {
-		again := testdisk.NewCrashable(p.Disk, int64(i))
+		again := testdisk.NewCrashFS(p.Disk, int64(i))
 		again.CrashAt(1, 100, func() any { return nil }, func() any { return nil })
 		if err := r.survive(t, again, i == len(crashes)-1); err != nil {
 			t.Errorf("crash point %d: %v", i, err)
 		}
-		for j, p := range again.Taken() {
+		for j, p := range again.Images() {
 			if err := r.survive(t, p.Disk, i == len(crashes)-1); err != nil {
 				t.Errorf("crash point %d, then %d: %v", i, j, err)
 			}
@@ -255,7 +255,7 @@ func TestInstallCrashCatches(t *testing.T) {
 			for seed := range int64(20) {
 				r := newInstallRun(t, tt.faults, tt.noSync, seed)
 				r.load(t)
-				for _, p := range r.disk.Taken() {
+				for _, p := range r.disk.Images() {
 					if err := r.survive(t, p.Disk, false); errors.Is(err, codec.ErrDataLoss) {
 						return
 					}

@@ -118,7 +118,7 @@ func lostRun(t *testing.T, err error) (*batchlist.History, error) {
 			continue
 		}
 		batch := fmt.Sprint(i)
-		note := h.Note(number, batch)
+		note := h.Record(number, batch)
 		n.group.Load().Propose(number, []byte(batch), func(err error) { note(err); <-slots })
 		i++
 	}
@@ -150,7 +150,7 @@ func TestLostProposal(t *testing.T) {
 				t.Error(err)
 			}
 			lost := 0
-			for _, answer := range h.Answers {
+			for _, answer := range h.Results {
 				if errors.Is(answer, tt.want) && errors.Is(answer, tt.err) {
 					lost++
 				}

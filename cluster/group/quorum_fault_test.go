@@ -270,7 +270,7 @@ func quorumPowerLoss(t *testing.T, seed uint64, f fault.Set) {
 			for at, n := range q.nodes {
 				if number, err := n.group.Load().Ownership(); err == nil {
 					name := fmt.Sprint("batch ", i, " at ", at)
-					n.group.Load().Propose(number, []byte(name), h.Note(number, name))
+					n.group.Load().Propose(number, []byte(name), h.Record(number, name))
 				}
 			}
 			<-turn

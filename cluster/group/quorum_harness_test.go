@@ -29,7 +29,7 @@ import (
 // state, transport and prompter, on a network in memory.
 type quorum struct {
 	t      *testing.T
-	net    *memnet.Links
+	net    *memnet.StreamNetwork
 	faults fault.Set
 	nodes  []*quorumNode
 	start  time.Time
@@ -74,7 +74,7 @@ func newQuorum(t *testing.T, nodes, voters int, f fault.Set) *quorum {
 // prepareQuorum returns the nodes of a shard, none of which runs.
 func prepareQuorum(t *testing.T, nodes int, f fault.Set) *quorum {
 	t.Helper()
-	q := &quorum{t: t, net: memnet.NewLinks(), faults: f, start: time.Now()}
+	q := &quorum{t: t, net: memnet.NewStreamNetwork(), faults: f, start: time.Now()}
 	for i := range nodes {
 		q.nodes = append(q.nodes, &quorumNode{
 			id: replica.ID{Node: fmt.Sprint("n", i), Directory: replica.DirectoryID{byte(i + 1)}, Number: uint64(i + 1)},
@@ -218,7 +218,7 @@ func (q *quorum) write(h *batchlist.History, batch string) error {
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); {
 		at, number := q.owner(-1)
 		answer := make(chan error, 1)
-		note := h.Note(number, batch)
+		note := h.Record(number, batch)
 		q.nodes[at].group.Load().Propose(number, []byte(batch), func(err error) { note(err); answer <- err })
 		if err := <-answer; !errors.Is(err, ErrRefused) {
 			return err

@@ -46,7 +46,7 @@ func (r *readers) write(stop <-chan struct{}) {
 			}
 			name := fmt.Sprint(batch, " at ", at)
 			answer := make(chan error, 1)
-			note := r.h.Note(number, name)
+			note := r.h.Record(number, name)
 			n.group.Load().Propose(number, []byte(name), func(err error) { note(err); answer <- err })
 			// Two may call themselves owners. The one that was cut off answers late.
 			go func() {
@@ -144,7 +144,7 @@ func readsUnderFaults(t *testing.T, f fault.Set) error {
 // several nodes at once.
 func quorumHistory(h *batchlist.History, list []string) error {
 	var errs []error
-	for batch, answer := range h.Copy().Answers {
+	for batch, answer := range h.Copy().Results {
 		has := slices.Contains(list, batch)
 		if answer == nil && !has {
 			errs = append(errs, fmt.Errorf("%q was acknowledged and is missing", batch))

@@ -131,7 +131,7 @@ func TestReplicatedFence(t *testing.T) {
 		var pending sync.WaitGroup
 		propose := func(g *Group, number uint64, batch string) {
 			pending.Add(1)
-			note := h.Note(number, batch)
+			note := h.Record(number, batch)
 			g.Propose(number, []byte(batch), func(err error) { note(err); pending.Done() })
 		}
 		var unknown int
@@ -159,7 +159,7 @@ func TestReplicatedFence(t *testing.T) {
 			except = -1
 		}
 		time.Sleep(5 * time.Second)
-		for _, answer := range h.Answers {
+		for _, answer := range h.Results {
 			if errors.Is(answer, ErrUnknown) {
 				unknown++
 			}
@@ -194,13 +194,13 @@ func TestFailedTransfer(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-			for _, answer := range h.Answers {
+			for _, answer := range h.Results {
 				if errors.Is(answer, raft.ErrLeadershipTransferInProgress) && errors.Is(answer, ErrRefused) {
 					refused++
 				}
 			}
-			if len(h.Answers) != len(h.Proposed) {
-				t.Errorf("%d of %d proposals have an answer", len(h.Answers), len(h.Proposed))
+			if len(h.Results) != len(h.Proposed) {
+				t.Errorf("%d of %d proposals have an answer", len(h.Results), len(h.Proposed))
 			}
 		})
 	}
@@ -242,7 +242,7 @@ func failedTransfer(t *testing.T, f fault.Set) (*batchlist.History, error) {
 		if now, err := g.Ownership(); err == nil {
 			number = now
 		}
-		g.Propose(number, []byte(fmt.Sprint(i)), h.Note(number, fmt.Sprint(i)))
+		g.Propose(number, []byte(fmt.Sprint(i)), h.Record(number, fmt.Sprint(i)))
 		time.Sleep(5 * time.Millisecond)
 	}
 	if err := transfer.Error(); err == nil {

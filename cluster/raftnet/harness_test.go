@@ -23,7 +23,7 @@ import (
 // muxCluster is three nodes with the library's own groups on Mux.
 type muxCluster struct {
 	t      *testing.T
-	net    *memnet.Links
+	net    *memnet.StreamNetwork
 	faults fault.Set
 	silent func(node string, group wire.GroupID) bool
 	nodes  []*muxNode
@@ -97,7 +97,7 @@ func (s listSnapshot) Release() {}
 func newMuxCluster(t *testing.T, groups int, f fault.Set) *muxCluster {
 	t.Helper()
 	c := &muxCluster{
-		t: t, net: memnet.NewLinks(), faults: f, start: time.Now(),
+		t: t, net: memnet.NewStreamNetwork(), faults: f, start: time.Now(),
 		silent: func(string, wire.GroupID) bool { return false },
 	}
 	for i := range 3 {

@@ -136,7 +136,7 @@ func TestMuxHeartbeatsOneFrame(t *testing.T) {
 // TestMuxSilent: a silent group sends neither heartbeat nor append; others do.
 func TestMuxSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		pair := &muxPair{t: t, net: memnet.NewLinks()}
+		pair := &muxPair{t: t, net: memnet.NewStreamNetwork()}
 		var silent atomic.Bool
 		silent.Store(true)
 		pair.a = pair.node("a", 1, func(group wire.GroupID) bool { return silent.Load() && group == wire.ShardGroup(0) })

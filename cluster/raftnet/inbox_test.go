@@ -19,7 +19,7 @@ import (
 // while the disk is stalled.
 func TestMuxVoteRules(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		pair := &muxPair{t: t, net: memnet.NewLinks()}
+		pair := &muxPair{t: t, net: memnet.NewStreamNetwork()}
 		var silent atomic.Bool
 		pair.a = pair.node("a", 1, nil)
 		pair.b = pair.node("b", 2, func(wire.GroupID) bool { return silent.Load() })

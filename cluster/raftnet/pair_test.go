@@ -24,13 +24,13 @@ var (
 // muxPair is two nodes whose replicas are played by the test.
 type muxPair struct {
 	t    *testing.T
-	net  *memnet.Links
+	net  *memnet.StreamNetwork
 	a, b *Mux
 }
 
 func newMuxPair(t *testing.T) *muxPair {
 	t.Helper()
-	p := &muxPair{t: t, net: memnet.NewLinks()}
+	p := &muxPair{t: t, net: memnet.NewStreamNetwork()}
 	p.a, p.b = p.node("a", 1, nil), p.node("b", 2, nil)
 	return p
 }

@@ -10,12 +10,12 @@ import (
 
 // History records a client's proposals to one shard, in order, and their results.
 type History struct {
-	refused error
+	rejected error
 
-	mu       sync.Mutex // guards the following fields
-	Proposed []Proposal
-	Answers  map[string]error
-	again    []string // batches completed more than once
+	mu         sync.Mutex // guards the following fields
+	Proposed   []Proposal
+	Results    map[string]error
+	duplicates []string // batches completed more than once
 }
 
 // Proposal is a batch and the ownership epoch in which it was proposed.
@@ -26,29 +26,29 @@ type Proposal struct {
 
 // NewHistory returns an empty history. A result that wraps rejected means that the batch was not
 // applied.
-func NewHistory(refused error) *History {
-	return &History{refused: refused, Answers: map[string]error{}}
+func NewHistory(rejected error) *History {
+	return &History{rejected: rejected, Results: map[string]error{}}
 }
 
 // Copy returns a snapshot of the history.
 func (h *History) Copy() *History {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return &History{refused: h.refused, Proposed: slices.Clone(h.Proposed), Answers: maps.Clone(h.Answers), again: slices.Clone(h.again)}
+	return &History{rejected: h.rejected, Proposed: slices.Clone(h.Proposed), Results: maps.Clone(h.Results), duplicates: slices.Clone(h.duplicates)}
 }
 
-// Note records a proposal and returns its done function.
-func (h *History) Note(ownership uint64, batch string) func(error) {
+// Record records a proposal and returns its done function.
+func (h *History) Record(ownership uint64, batch string) func(error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.Proposed = append(h.Proposed, Proposal{batch, ownership})
 	return func(err error) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if _, ok := h.Answers[batch]; ok {
-			h.again = append(h.again, batch)
+		if _, ok := h.Results[batch]; ok {
+			h.duplicates = append(h.duplicates, batch)
 		}
-		h.Answers[batch] = err
+		h.Results[batch] = err
 	}
 }
 
@@ -67,7 +67,7 @@ func (h *History) Check(state []string) error {
 	last := -1
 	for _, batch := range state {
 		at, ok := order[batch]
-		answer, answered := h.Answers[batch]
+		result, answered := h.Results[batch]
 		switch {
 		case !ok:
 			errs = append(errs, fmt.Errorf("%q was never proposed", batch))
@@ -76,8 +76,8 @@ func (h *History) Check(state []string) error {
 			errs = append(errs, fmt.Errorf("%q took effect twice", batch))
 		case at < last:
 			errs = append(errs, fmt.Errorf("%q took effect after a later proposal", batch))
-		case answered && errors.Is(answer, h.refused):
-			errs = append(errs, fmt.Errorf("%q took effect and was refused: %w", batch, answer))
+		case answered && errors.Is(result, h.rejected):
+			errs = append(errs, fmt.Errorf("%q took effect and was refused: %w", batch, result))
 		}
 		seen[batch] = true
 		last = max(last, at)
@@ -92,12 +92,12 @@ func (h *History) Check(state []string) error {
 			errs = append(errs, fmt.Errorf("%q took effect, and %q of the same ownership %d before it did not", p.Batch, before, p.Ownership))
 		}
 	}
-	for batch, answer := range h.Answers {
-		if answer == nil && !seen[batch] {
+	for batch, result := range h.Results {
+		if result == nil && !seen[batch] {
 			errs = append(errs, fmt.Errorf("%q was acknowledged and is missing", batch))
 		}
 	}
-	for _, batch := range h.again {
+	for _, batch := range h.duplicates {
 		errs = append(errs, fmt.Errorf("%q was answered twice", batch))
 	}
 	return errors.Join(errs...)

@@ -56,16 +56,16 @@ func (r *Reader) Uvarint() uint64 {
 	return v
 }
 
-// Octet reads one byte.
-func (r *Reader) Octet() byte {
-	if b := r.Take(1); b != nil {
+// Byte reads one byte.
+func (r *Reader) Byte() byte {
+	if b := r.Next(1); b != nil {
 		return b[0]
 	}
 	return 0
 }
 
-// Take reads n bytes.
-func (r *Reader) Take(n int) []byte {
+// Next reads n bytes.
+func (r *Reader) Next(n int) []byte {
 	if n > len(r.left) {
 		r.Fail()
 		return nil
@@ -82,15 +82,15 @@ func (r *Reader) Bytes() []byte {
 		r.Fail()
 		return nil
 	}
-	return r.Take(int(n))
+	return r.Next(int(n))
 }
 
 // Rest reads the remaining bytes.
-func (r *Reader) Rest() []byte { return r.Take(len(r.left)) }
+func (r *Reader) Rest() []byte { return r.Next(len(r.left)) }
 
 // RecoverCorrupt runs f and converts a panic into ErrCorrupt. Storage libraries panic on damaged
 // files, or fault on the memory map of a truncated one. what names the files in the error.
-func Guard(what string, f func() error) (err error) {
+func RecoverCorrupt(what string, f func() error) (err error) {
 	before := debug.SetPanicOnFault(true)
 	defer debug.SetPanicOnFault(before)
 	defer func() {

@@ -104,7 +104,7 @@ func Open(fsys vfs.FS, path, name, defaultName string) (*Dir, error) {
 	lock, err := fsys.Lock(d.Join(lockFile))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s%s: %w; stop that process or use another directory", ErrDirectoryInUse,
-			path, holder(fsys, d.Join(pidFile)), err)
+			path, lockHolder(fsys, d.Join(pidFile)), err)
 	}
 	d.lock = lock
 	if err := d.load(name, defaultName); err != nil {
@@ -131,7 +131,7 @@ func (d *Dir) load(name, defaultName string) error {
 	if name != "" && name != d.identity.Name {
 		return fmt.Errorf("%w: %s belongs to %q, not to %q", ErrWrongName, d.path, d.identity.Name, name)
 	}
-	return d.makeParts()
+	return d.makeSubdirs()
 }
 
 // create writes the identity of a new directory.
@@ -145,11 +145,11 @@ func (d *Dir) create(name string) error {
 	if err := d.store(Identity{Version: directoryVersion, Name: name, DirectoryID: d.id.String()}); err != nil {
 		return err
 	}
-	return d.makeParts()
+	return d.makeSubdirs()
 }
 
 // makeSubdirs creates and syncs the subdirectories before anything is written to them.
-func (d *Dir) makeParts() error {
+func (d *Dir) makeSubdirs() error {
 	for _, part := range []string{ControlDir, LogDir, StateDir, SnapshotDir} {
 		if err := d.fs.MkdirAll(d.Join(part), 0o700); err != nil {
 			return fmt.Errorf("cluster: open data directory %s: %w", d.path, err)
@@ -269,7 +269,7 @@ func checkForeign(fsys vfs.FS, path string) error {
 }
 
 // lockHolder describes the process named in the PID file, if any.
-func holder(fsys vfs.FS, path string) string {
+func lockHolder(fsys vfs.FS, path string) string {
 	data, err := readFile(fsys, path)
 	pid := strings.TrimSpace(string(data))
 	if _, bad := strconv.Atoi(pid); err != nil || bad != nil {
@@ -286,7 +286,7 @@ func makeDirectory(fsys vfs.FS, path string) error {
 		if _, err := fsys.Stat(dir); err == nil {
 			break
 		} else if !errors.Is(err, fs.ErrNotExist) {
-			return cannotMake(path, dir, err)
+			return mkdirError(path, dir, err)
 		}
 		made = append(made, dir)
 		if dir == filepath.Dir(dir) {
@@ -298,7 +298,7 @@ func makeDirectory(fsys vfs.FS, path string) error {
 		if len(made) > 0 {
 			parent = filepath.Dir(made[len(made)-1])
 		}
-		return cannotMake(path, parent, err)
+		return mkdirError(path, parent, err)
 	}
 	for _, dir := range made {
 		if err := Sync(fsys, filepath.Dir(dir)); err != nil {
@@ -309,7 +309,7 @@ func makeDirectory(fsys vfs.FS, path string) error {
 }
 
 // mkdirError explains why path cannot be created. parent is its deepest existing ancestor.
-func cannotMake(path, parent string, err error) error {
+func mkdirError(path, parent string, err error) error {
 	why := "choose a path that this process may write to"
 	switch {
 	case errors.Is(err, syscall.ENOTDIR):

@@ -17,7 +17,7 @@ const (
 	checkPeriod = time.Second
 	// writeAmplification estimates the disk bytes per batch byte: log and state, each written again
 	// when flushed.
-	batchCost = 4
+	writeAmplification = 4
 	// MinBytes is the smallest supported file system. On a smaller one, the write-ahead logs and
 	// memtable flushes of the two databases could fill the disk even while writes are rejected.
 	MinBytes = 512 << 20
@@ -27,14 +27,14 @@ const (
 
 // SpaceMonitor admits writes as long as a reserve stays free, so that the databases can always be
 // reopened.
-type Space struct {
+type SpaceMonitor struct {
 	// Immutable after Open.
 	fs      vfs.FS
 	dir     string
 	reserve uint64
 	log     *slog.Logger
 	changed func(full bool, free uint64)
-	kick    chan struct{} // capacity 1: requests a measurement
+	wake    chan struct{} // capacity 1: requests a measurement
 	done    chan struct{} // closed by Close
 	running sync.WaitGroup
 
@@ -48,24 +48,24 @@ type Space struct {
 
 // Usage returns the last measurement in bytes, or zeros if the file system provides none. A stale
 // measurement is refreshed in the background, since the disk may hang.
-func (s *Space) Usage() (free, size uint64) {
+func (s *SpaceMonitor) Usage() (free, size uint64) {
 	if time.Now().UnixNano()-s.checked.Load() > int64(checkPeriod) {
-		s.kickNow()
+		s.requestRefresh()
 	}
 	return s.free.Load(), s.size.Load()
 }
 
 // Full reports whether writes are being rejected for lack of space.
-func (s *Space) Full() bool { return s.full.Load() }
+func (s *SpaceMonitor) Full() bool { return s.full.Load() }
 
 // Open starts monitoring the file system of dir. full is called whenever free space crosses
 // reserve, which is in bytes.
-func Open(fsys vfs.FS, dir string, reserve uint64, log *slog.Logger, full func(full bool, free uint64)) (*Space, error) {
-	s := &Space{
+func Open(fsys vfs.FS, dir string, reserve uint64, log *slog.Logger, full func(full bool, free uint64)) (*SpaceMonitor, error) {
+	s := &SpaceMonitor{
 		fs: fsys, dir: dir, reserve: reserve, log: log, changed: full,
-		kick: make(chan struct{}, 1), done: make(chan struct{}),
+		wake: make(chan struct{}, 1), done: make(chan struct{}),
 	}
-	if err := s.look(); err != nil {
+	if err := s.refresh(); err != nil {
 		return nil, err
 	}
 	s.running.Go(s.run)
@@ -74,7 +74,7 @@ func Open(fsys vfs.FS, dir string, reserve uint64, log *slog.Logger, full func(f
 
 // CheckSize returns an error if the file system is too small. Only a new node needs free space; an
 // existing one must be able to start on a full disk.
-func (s *Space) Suffices(begins bool) error {
+func (s *SpaceMonitor) CheckSize(isNew bool) error {
 	free, size := s.free.Load(), s.size.Load()
 	switch {
 	case size == 0:
@@ -82,7 +82,7 @@ func (s *Space) Suffices(begins bool) error {
 	case size < MinBytes:
 		return fmt.Errorf("cluster: the file system of %s has %d MiB, and a node needs at least %d MiB: choose a larger one",
 			s.dir, size>>20, MinBytes>>20)
-	case begins && free < minNewBytes:
+	case isNew && free < minNewBytes:
 		return fmt.Errorf("cluster: the file system of %s has %d MiB free, and a new node needs at least %d MiB: free up space "+
 			"or choose another one", s.dir, free>>20, minNewBytes>>20)
 	}
@@ -90,31 +90,31 @@ func (s *Space) Suffices(begins bool) error {
 }
 
 // Admit reports whether a batch of n bytes may be written.
-func (s *Space) Admit(n int) bool { return s.Take(int64(n) * batchCost) }
+func (s *SpaceMonitor) Admit(n int) bool { return s.Take(int64(n) * writeAmplification) }
 
 // Take reserves disk space and reports whether it is available. It does no I/O, but requests a new
 // measurement when the last one is stale or half used up.
-func (s *Space) Take(bytes int64) bool {
+func (s *SpaceMonitor) Take(bytes int64) bool {
 	left := s.left.Add(-bytes)
 	if left < s.half.Load() || s.full.Load() || time.Now().UnixNano()-s.checked.Load() > int64(checkPeriod) {
-		s.kickNow()
+		s.requestRefresh()
 	}
 	return left >= 0 && !s.full.Load()
 }
 
 // requestRefresh does not block.
-func (s *Space) kickNow() {
+func (s *SpaceMonitor) requestRefresh() {
 	select {
-	case s.kick <- struct{}{}:
+	case s.wake <- struct{}{}:
 	default:
 	}
 }
 
-func (s *Space) run() {
+func (s *SpaceMonitor) run() {
 	for {
 		select {
-		case <-s.kick:
-			if err := s.look(); err != nil {
+		case <-s.wake:
+			if err := s.refresh(); err != nil {
 				s.log.Error("failed to measure free disk space", "error", err)
 			}
 		case <-s.done:
@@ -124,7 +124,7 @@ func (s *Space) run() {
 }
 
 // refresh measures free space. A file system that does not report it counts as unlimited.
-func (s *Space) look() error {
+func (s *SpaceMonitor) refresh() error {
 	usage, err := s.fs.GetDiskUsage(s.dir)
 	s.checked.Store(time.Now().UnixNano())
 	if errors.Is(err, vfs.ErrUnsupported) {
@@ -149,13 +149,13 @@ func (s *Space) look() error {
 	return nil
 }
 
-func (s *Space) setLeft(left int64) {
+func (s *SpaceMonitor) setLeft(left int64) {
 	s.half.Store(left / 2)
 	s.left.Store(left)
 }
 
 // Close stops the monitor and waits for it to exit.
-func (s *Space) Close() {
+func (s *SpaceMonitor) Close() {
 	close(s.done)
 	s.running.Wait()
 }

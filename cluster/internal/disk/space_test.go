@@ -10,16 +10,16 @@ import (
 )
 
 // A burst of writes must not consume the reserve between two measurements.
-func TestSpaceBetweenLooks(t *testing.T) {
+func TestBurstCannotConsumeReserve(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fs := testdisk.NewFaulty()
+		fs := testdisk.NewFaultyFS()
 		fs.Free.Store(110)
 		s, err := Open(fs, "/", 10, slog.New(slog.DiscardHandler), func(bool, uint64) {})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer s.Close()
-		if !s.Admit(100 / batchCost) {
+		if !s.Admit(100 / writeAmplification) {
 			t.Error("Admit within the headroom = false")
 		}
 		if s.Admit(1) {
@@ -32,9 +32,9 @@ func TestSpaceBetweenLooks(t *testing.T) {
 	})
 }
 
-func TestIdleNodeLooksAtNothing(t *testing.T) {
+func TestIdleMonitorDoesNotPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fs := testdisk.NewFaulty()
+		fs := testdisk.NewFaultyFS()
 		s, err := Open(fs, "/", 10, slog.New(slog.DiscardHandler), func(bool, uint64) {})
 		if err != nil {
 			t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 
 // StreamNetwork is an in-memory network of TCP-like connections. Data arrives in order, and data
 // sent across a partition arrives after it heals. Delay is configurable for each direction.
-type Links struct {
+type StreamNetwork struct {
 	mu        sync.Mutex                // guards the following fields
 	Accept    map[string]func(net.Conn) // by node; modify inside Change
 	cuts      map[[2]string]bool
@@ -21,21 +21,21 @@ type Links struct {
 	Bandwidth int // bytes per second and direction of a connection; 0: no limit
 	conns     map[*conn]struct{}
 	BacksOff  bool                    // simulate retransmission backoff after a cut
-	joined    map[[2]string]time.Time // when cuts ended
+	healed    map[[2]string]time.Time // when cuts ended
 	changed   chan struct{}           // closed and replaced by Change
 }
 
 // NewStreamNetwork returns a fully connected network.
-func NewLinks() *Links {
-	return &Links{
-		joined: make(map[[2]string]time.Time),
+func NewStreamNetwork() *StreamNetwork {
+	return &StreamNetwork{
+		healed: make(map[[2]string]time.Time),
 		Accept: make(map[string]func(net.Conn)), cuts: make(map[[2]string]bool), conns: make(map[*conn]struct{}),
 		delay: func(string, string) time.Duration { return 100 * time.Microsecond }, changed: make(chan struct{}),
 	}
 }
 
 // Change runs f under the network's lock and wakes all blocked operations.
-func (n *Links) Change(f func()) {
+func (n *StreamNetwork) Change(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f()
@@ -44,23 +44,23 @@ func (n *Links) Change(f func()) {
 }
 
 // Cut blocks or restores one direction.
-func (n *Links) Cut(from, to string, is bool) {
+func (n *StreamNetwork) Cut(from, to string, is bool) {
 	n.Change(func() { n.cutLocked(from, to, is) })
 }
 
-func (n *Links) cutLocked(from, to string, is bool) {
+func (n *StreamNetwork) cutLocked(from, to string, is bool) {
 	if n.cuts[[2]string{from, to}] && !is {
-		n.joined[[2]string{from, to}] = time.Now()
+		n.healed[[2]string{from, to}] = time.Now()
 	}
 	n.cuts[[2]string{from, to}] = is
 }
 
 // withBackoff delays an arrival that fell into the last cut. As with exponential backoff, the data
 // waits as long after the cut as it waited during it.
-func (n *Links) late(from, to string, at time.Time) time.Time {
+func (n *StreamNetwork) withBackoff(from, to string, at time.Time) time.Time {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	joined := n.joined[[2]string{from, to}]
+	joined := n.healed[[2]string{from, to}]
 	if !n.BacksOff || !at.Before(joined) {
 		return at
 	}
@@ -68,7 +68,7 @@ func (n *Links) late(from, to string, at time.Time) time.Time {
 }
 
 // Isolate cuts or restores all links of a node.
-func (n *Links) Isolate(node string, is bool) {
+func (n *StreamNetwork) Isolate(node string, is bool) {
 	n.Change(func() {
 		for other := range n.Accept {
 			n.cutLocked(node, other, is)
@@ -78,12 +78,12 @@ func (n *Links) Isolate(node string, is bool) {
 }
 
 // SetDelay sets the one-way latency for each pair of nodes.
-func (n *Links) SetDelay(f func(from, to string) time.Duration) {
+func (n *StreamNetwork) SetDelay(f func(from, to string) time.Duration) {
 	n.Change(func() { n.delay = f })
 }
 
 // Reset breaks all connections.
-func (n *Links) Reset() {
+func (n *StreamNetwork) Reset() {
 	n.mu.Lock()
 	var conns []*conn
 	for c := range n.conns {
@@ -97,14 +97,14 @@ func (n *Links) Reset() {
 }
 
 // state reports whether a direction is cut, and returns a channel that signals changes.
-func (n *Links) state(from, to string) (cut bool, changed <-chan struct{}) {
+func (n *StreamNetwork) state(from, to string) (cut bool, changed <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.cuts[[2]string{from, to}], n.changed
 }
 
 // DialFrom returns a node's dial function.
-func (n *Links) DialFrom(from string) func(ctx context.Context, to string) (net.Conn, error) {
+func (n *StreamNetwork) DialFrom(from string) func(ctx context.Context, to string) (net.Conn, error) {
 	return func(ctx context.Context, to string) (net.Conn, error) {
 		for {
 			there, changed := n.state(from, to)
@@ -123,22 +123,22 @@ func (n *Links) DialFrom(from string) func(ctx context.Context, to string) (net.
 		mine := &conn{net: n, in: back, out: out}
 		theirs := &conn{net: n, in: out, out: back}
 		n.mu.Lock()
-		take := n.Accept[to]
-		if take != nil {
+		accept := n.Accept[to]
+		if accept != nil {
 			n.conns[mine], n.conns[theirs] = struct{}{}, struct{}{}
 		}
 		n.mu.Unlock()
-		if take == nil {
+		if accept == nil {
 			return nil, fmt.Errorf("dial %s: connection refused", to)
 		}
-		take(theirs)
+		accept(theirs)
 		return mine, nil
 	}
 }
 
 // conn is one end of a connection.
 type conn struct {
-	net     *Links
+	net     *StreamNetwork
 	in, out *stream
 
 	mu     sync.Mutex // guards the following field
@@ -191,11 +191,11 @@ const maxUnread = 256 << 10
 
 // stream is one direction of a connection.
 type stream struct {
-	net      *Links
+	net      *StreamNetwork
 	from, to string
 
 	mu            sync.Mutex // guards the following fields
-	parts         []part
+	segments      []segment
 	bytes         int
 	last          time.Time // when the newest segment arrives
 	err           error     // fails both ends immediately
@@ -206,7 +206,7 @@ type stream struct {
 }
 
 // segment is the data of one write. Nil data means EOF.
-type part struct {
+type segment struct {
 	at   time.Time
 	data []byte
 }
@@ -231,7 +231,7 @@ func (s *stream) end() {
 	arrives := s.arrival(0)
 	s.change(func() {
 		s.ended = true
-		s.parts = append(s.parts, part{at: arrives})
+		s.segments = append(s.segments, segment{at: arrives})
 	})
 }
 
@@ -268,7 +268,7 @@ func (s *stream) write(p []byte) (int, error) {
 			return 0, net.ErrClosed
 		case !full:
 			s.change(func() {
-				s.parts = append(s.parts, part{at: arrives, data: append([]byte(nil), p...)})
+				s.segments = append(s.segments, segment{at: arrives, data: append([]byte(nil), p...)})
 				s.bytes += len(p)
 			})
 			return len(p), nil
@@ -286,12 +286,12 @@ func (s *stream) read(p []byte) (int, error) {
 		err := s.err
 		deadline, changed := s.readDeadline, s.changed
 		var arrives time.Time
-		if len(s.parts) > 0 {
-			arrives = s.parts[0].at
+		if len(s.segments) > 0 {
+			arrives = s.segments[0].at
 		}
 		s.mu.Unlock()
 		if !cut && !arrives.IsZero() {
-			arrives = s.net.late(s.from, s.to, arrives)
+			arrives = s.net.withBackoff(s.from, s.to, arrives)
 		}
 		if err != nil {
 			return 0, err
@@ -310,7 +310,7 @@ func (s *stream) read(p []byte) (int, error) {
 
 func (s *stream) get(p []byte) (n int, err error) {
 	s.change(func() {
-		part := &s.parts[0]
+		part := &s.segments[0]
 		if part.data == nil {
 			err = io.EOF
 			return
@@ -319,7 +319,7 @@ func (s *stream) get(p []byte) (n int, err error) {
 		part.data = part.data[n:]
 		s.bytes -= n
 		if len(part.data) == 0 {
-			s.parts = s.parts[1:]
+			s.segments = s.segments[1:]
 		}
 	})
 	return n, err

@@ -12,7 +12,7 @@ import (
 // JoinNode adds a node to the cluster. A known name with a new directory ID is a node that lost its
 // disk. It joins as a new node, and its old replicas stay in the table until their groups have
 // removed them.
-type Join struct {
+type JoinNode struct {
 	Node        string `json:"node"`
 	DirectoryID string `json:"directory_id"`
 	Zone        string `json:"zone,omitempty"`
@@ -22,38 +22,38 @@ type Join struct {
 
 // SetNodeState changes a node's state. The directory ID prevents a delayed command from affecting a
 // replacement node with the same name.
-type Mark struct {
-	Node        string `json:"node"`
-	DirectoryID string `json:"directory_id"`
-	State       State  `json:"state"`
+type SetNodeState struct {
+	Node        string    `json:"node"`
+	DirectoryID string    `json:"directory_id"`
+	State       NodeState `json:"state"`
 }
 
 // RemoveNode deletes a node in state Left from the table.
-type Forget struct {
+type RemoveNode struct {
 	Node        string `json:"node"`
 	DirectoryID string `json:"directory_id"`
 }
 
 // PlaceShards sets the wanted nodes of some shards.
-type Place struct {
-	Shards []PlacedShard `json:"shards"`
+type PlaceShards struct {
+	Shards []ShardPlacement `json:"shards"`
 }
 
 // ShardPlacement lists the wanted nodes of a shard, preferred owner first.
-type PlacedShard struct {
+type ShardPlacement struct {
 	Shard  placement.ShardID `json:"shard"`
 	Wanted []string          `json:"wanted"`
 }
 
 // AddReplica assigns a number to a new replica. It is rejected unless the shard is at Version.
-type Add struct {
+type AddReplica struct {
 	Shard   placement.ShardID `json:"shard"`
 	Version uint64            `json:"version"`
 	Node    string            `json:"node"`
 }
 
 // DropReplica deletes a replica that has permanently left its Raft group.
-type Drop struct {
+type DropReplica struct {
 	Shard  placement.ShardID `json:"shard"`
 	Number uint64            `json:"number"`
 }
@@ -61,12 +61,12 @@ type Drop struct {
 // The apply methods modify the Table struct in place but copy its maps and slices, which are shared
 // with concurrent readers.
 
-func (c *Join) apply(t *Table) (reason string) {
+func (c *JoinNode) apply(t *Table) (reason string) {
 	node := Node{DirectoryID: c.DirectoryID, Zone: c.Zone, Control: t.NextReplica}
 	if _, err := node.Replica(c.Node); err != nil {
 		return err.Error()
 	}
-	if err := t.Readable(c.Node, c.FeatureLevel); err != nil {
+	if err := t.CheckLevel(c.Node, c.FeatureLevel); err != nil {
 		return err.Error()
 	}
 	old, known := t.Nodes[c.Node]
@@ -86,7 +86,7 @@ func (c *Join) apply(t *Table) (reason string) {
 	return ""
 }
 
-func (c *Mark) apply(t *Table) (reason string) {
+func (c *SetNodeState) apply(t *Table) (reason string) {
 	node, ok := t.Nodes[c.Node]
 	if !ok || node.DirectoryID != c.DirectoryID {
 		return fmt.Sprintf("the cluster has no node %q with directory %q", c.Node, c.DirectoryID)
@@ -101,7 +101,7 @@ func (c *Mark) apply(t *Table) (reason string) {
 	return ""
 }
 
-func (c *Forget) apply(t *Table) (reason string) {
+func (c *RemoveNode) apply(t *Table) (reason string) {
 	node, ok := t.Nodes[c.Node]
 	if !ok || node.DirectoryID != c.DirectoryID {
 		return ""
@@ -114,7 +114,7 @@ func (c *Forget) apply(t *Table) (reason string) {
 	return ""
 }
 
-func (c *Place) apply(t *Table) (reason string) {
+func (c *PlaceShards) apply(t *Table) (reason string) {
 	for _, p := range c.Shards {
 		if int64(p.Shard) >= int64(len(t.Shards)) || len(p.Wanted) == 0 {
 			return fmt.Sprintf("shard %d with %d wanted nodes", p.Shard, len(p.Wanted))
@@ -133,7 +133,7 @@ func (c *Place) apply(t *Table) (reason string) {
 	return ""
 }
 
-func (c *Add) apply(t *Table) (reason string) {
+func (c *AddReplica) apply(t *Table) (reason string) {
 	node, ok := t.Nodes[c.Node]
 	if !ok {
 		return fmt.Sprintf("unknown node %q", c.Node)
@@ -152,7 +152,7 @@ func (c *Add) apply(t *Table) (reason string) {
 	return ""
 }
 
-func (c *Drop) apply(t *Table) (reason string) {
+func (c *DropReplica) apply(t *Table) (reason string) {
 	if int64(c.Shard) >= int64(len(t.Shards)) {
 		return fmt.Sprintf("there is no shard %d", c.Shard)
 	}
@@ -185,7 +185,7 @@ func (n Node) Replica(name string) (replica.ID, error) {
 }
 
 // ReplicaOn returns the replica assigned to the given node and directory.
-func (s Shard) Of(node, directory string) (Replica, bool) {
+func (s Shard) ReplicaOn(node, directory string) (Replica, bool) {
 	for _, r := range s.Replicas {
 		if r.Node == node && r.DirectoryID == directory {
 			return r, true

@@ -7,31 +7,31 @@ import (
 )
 
 // MetadataLevel is the feature level that introduced metadata.
-const DocumentLevel = 5
+const MetadataLevel = 5
 
 // Metadata limits. Every node holds all entries in memory, and every write goes through the control
 // group's log.
 const (
-	MaxDocuments         = 64
-	MaxDocumentBytes     = 256 << 10
-	MaxDocumentNameBytes = 128
+	MaxMetadataEntries   = 64
+	MaxMetadataBytes     = 256 << 10
+	MaxMetadataNameBytes = 128
 )
 
 // Metadata is a small opaque value that is replicated to all nodes.
-type Document struct {
+type Metadata struct {
 	// Revision increases with every write, across all entries.
 	Revision uint64 `json:"revision"`
 	Body     []byte `json:"body"`
 }
 
 // MetadataSet holds all metadata entries. It is immutable.
-type Documents struct {
+type MetadataSet struct {
 	Revision uint64              `json:"revision"` // of the last change
-	ByName   map[string]Document `json:"by_name,omitempty"`
+	ByName   map[string]Metadata `json:"by_name,omitempty"`
 }
 
 // WriteMetadata is a compare-and-swap on one metadata entry.
-type Write struct {
+type WriteMetadata struct {
 	Name string `json:"name"`
 	// Revision is the expected revision, or 0 if the entry must not exist.
 	Revision uint64 `json:"revision"`
@@ -40,44 +40,44 @@ type Write struct {
 }
 
 // CheckLimits describes the limit that the write would exceed, or returns "".
-func (c *Write) Refusal(t *Table) (reason string) {
-	_, known := t.Documents.ByName[c.Name]
+func (c *WriteMetadata) CheckLimits(t *Table) (reason string) {
+	_, known := t.Metadata.ByName[c.Name]
 	switch {
-	case c.Name == "" || len(c.Name) > MaxDocumentNameBytes:
-		return fmt.Sprintf("a metadata name must have 1 to %d bytes", MaxDocumentNameBytes)
-	case len(c.Body) > MaxDocumentBytes:
-		return fmt.Sprintf("metadata %q has %d bytes; the limit is %d", c.Name, len(c.Body), MaxDocumentBytes)
-	case !known && len(c.Body) > 0 && len(t.Documents.ByName) >= MaxDocuments:
-		return fmt.Sprintf("the limit of %d metadata entries is reached", MaxDocuments)
+	case c.Name == "" || len(c.Name) > MaxMetadataNameBytes:
+		return fmt.Sprintf("a metadata name must have 1 to %d bytes", MaxMetadataNameBytes)
+	case len(c.Body) > MaxMetadataBytes:
+		return fmt.Sprintf("metadata %q has %d bytes; the limit is %d", c.Name, len(c.Body), MaxMetadataBytes)
+	case !known && len(c.Body) > 0 && len(t.Metadata.ByName) >= MaxMetadataEntries:
+		return fmt.Sprintf("the limit of %d metadata entries is reached", MaxMetadataEntries)
 	}
 	return ""
 }
 
 // isNoop reports whether the entry already has the requested value. Such a write succeeds at any
 // revision, which makes retries safe.
-func (c *Write) Done(t *Table) bool {
-	now, ok := t.Documents.ByName[c.Name]
+func (c *WriteMetadata) isNoop(t *Table) bool {
+	now, ok := t.Metadata.ByName[c.Name]
 	return ok == (len(c.Body) > 0) && bytes.Equal(now.Body, c.Body)
 }
 
-func (c *Write) apply(t *Table) (reason string) {
-	if reason := c.Refusal(t); reason != "" {
+func (c *WriteMetadata) apply(t *Table) (reason string) {
+	if reason := c.CheckLimits(t); reason != "" {
 		return reason
 	}
-	switch now := t.Documents.ByName[c.Name]; {
-	case c.Done(t):
+	switch now := t.Metadata.ByName[c.Name]; {
+	case c.isNoop(t):
 		return ""
 	case now.Revision != c.Revision:
 		return fmt.Sprintf("metadata %q has changed", c.Name)
 	}
-	next := Documents{Revision: t.Index, ByName: maps.Clone(t.Documents.ByName)}
+	next := MetadataSet{Revision: t.Index, ByName: maps.Clone(t.Metadata.ByName)}
 	if next.ByName == nil {
-		next.ByName = make(map[string]Document)
+		next.ByName = make(map[string]Metadata)
 	}
-	next.ByName[c.Name] = Document{Revision: t.Index, Body: c.Body}
+	next.ByName[c.Name] = Metadata{Revision: t.Index, Body: c.Body}
 	if len(c.Body) == 0 {
 		delete(next.ByName, c.Name)
 	}
-	t.Documents = next
+	t.Metadata = next
 	return ""
 }

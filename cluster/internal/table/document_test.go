@@ -7,14 +7,14 @@ import (
 	"testing"
 )
 
-func TestWrite(t *testing.T) {
+func TestWriteMetadata(t *testing.T) {
 	table := &Table{}
 	if reason := testForm().apply(table); reason != "" {
 		t.Fatal(reason)
 	}
 	write := func(index uint64, name string, revision uint64, body string) string {
 		t.Helper()
-		data, err := EncodeCommand(Command{Write: &Write{Name: name, Revision: revision, Body: []byte(body)}})
+		data, err := EncodeCommand(Command{Write: &WriteMetadata{Name: name, Revision: revision, Body: []byte(body)}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,7 +40,7 @@ func TestWrite(t *testing.T) {
 		{11, "a", 0, "two", "has changed", "one"},
 		{12, "a", 10, "two", "", "two"},
 		{13, "a", 10, "two", "", "two"}, // a retry
-		{14, "a", 12, strings.Repeat("x", MaxDocumentBytes+1), "the limit is", "two"},
+		{14, "a", 12, strings.Repeat("x", MaxMetadataBytes+1), "the limit is", "two"},
 		{15, "", 0, "x", "name", ""},
 		{16, "a", 10, "", "has changed", "two"},
 		{17, "a", 12, "", "", ""},
@@ -52,26 +52,26 @@ func TestWrite(t *testing.T) {
 		if (reason == "") != (step.want == "") || !strings.Contains(reason, step.want) {
 			t.Errorf("at %d: %q, want %q", step.index, reason, step.want)
 		}
-		if now := string(table.Documents.ByName[step.name].Body); now != step.now {
+		if now := string(table.Metadata.ByName[step.name].Body); now != step.now {
 			t.Errorf("at %d the value is %q, want %q", step.index, now, step.now)
 		}
 	}
-	if before.Documents.ByName != nil || table.Documents.Revision != 20 {
-		t.Errorf("documents = %+v, and an earlier table has %+v", table.Documents, before.Documents)
+	if before.Metadata.ByName != nil || table.Metadata.Revision != 20 {
+		t.Errorf("documents = %+v, and an earlier table has %+v", table.Metadata, before.Metadata)
 	}
-	for i := range MaxDocuments - 1 {
+	for i := range MaxMetadataEntries - 1 {
 		if reason := write(uint64(30+i), fmt.Sprint("n", i), 0, "x"); reason != "" {
 			t.Fatal(reason)
 		}
 	}
 	if reason := write(200, "one more", 0, "x"); !strings.Contains(reason, "limit of") {
-		t.Errorf("document %d: %q, want a refusal", MaxDocuments+1, reason)
+		t.Errorf("document %d: %q, want a refusal", MaxMetadataEntries+1, reason)
 	}
 	data, err := table.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if again, err := Decode(data); err != nil || !bytes.Equal(again.Documents.ByName["a"].Body, []byte("three")) {
-		t.Errorf("a table with documents is read as %+v, %v", again.Documents, err)
+	if again, err := Decode(data); err != nil || !bytes.Equal(again.Metadata.ByName["a"].Body, []byte("three")) {
+		t.Errorf("a table with documents is read as %+v, %v", again.Metadata, err)
 	}
 }

@@ -32,7 +32,7 @@ func FuzzCommand(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(data)
-	if data, err = EncodeCommand(Command{Write: &Write{Name: "a", Body: []byte("b")}}); err != nil {
+	if data, err = EncodeCommand(Command{Write: &WriteMetadata{Name: "a", Body: []byte("b")}}); err != nil {
 		f.Fatal(err)
 	}
 	f.Add(data)

@@ -26,13 +26,13 @@ const NewestFeatureLevel = 5
 const FirstFeatureLevel = 1
 
 // RaiseLevel raises the cluster's feature level. A build that predates this command exits on it.
-type Raise struct {
+type RaiseLevel struct {
 	Level int `json:"level"`
 	// Directories identifies the nodes that support Level. It must cover all members.
 	Directories []string `json:"directories"`
 }
 
-func (c *Raise) apply(t *Table) (reason string) {
+func (c *RaiseLevel) apply(t *Table) (reason string) {
 	for _, name := range slices.Sorted(maps.Keys(t.Nodes)) {
 		if !slices.Contains(c.Directories, t.Nodes[name].DirectoryID) {
 			return fmt.Sprintf("node %q has not reported support for feature level %d", name, c.Level)
@@ -51,7 +51,7 @@ func (t *Table) setLevel(level int) {
 }
 
 // CheckLevel returns ErrTooOld if level is below the cluster's feature level.
-func (t *Table) Readable(node string, level int) error {
+func (t *Table) CheckLevel(node string, level int) error {
 	if level = max(level, FirstFeatureLevel); level >= t.FeatureLevel {
 		return nil
 	}

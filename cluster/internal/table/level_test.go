@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestRaise(t *testing.T) {
+func TestRaiseLevel(t *testing.T) {
 	table := &Table{}
 	if reason := testForm().apply(table); reason != "" {
 		t.Fatal(reason)
@@ -18,7 +18,7 @@ func TestRaise(t *testing.T) {
 	}{
 		{2, nil, 1}, {2, []string{strings.Repeat("0", len(directory))}, 1}, {2, []string{"x", directory}, 2}, {1, []string{directory}, 2},
 	} {
-		reason := (&Raise{Level: test.level, Directories: test.directories}).apply(table)
+		reason := (&RaiseLevel{Level: test.level, Directories: test.directories}).apply(table)
 		if table.FeatureLevel != test.want ||
 			(reason == "") != (test.directories != nil && test.directories[len(test.directories)-1] == directory) {
 			t.Errorf("raise to %d with %v: level %d, %q, want level %d", test.level, test.directories, table.FeatureLevel, reason, test.want)
@@ -28,7 +28,7 @@ func TestRaise(t *testing.T) {
 	if table.Version == firstTableVersion {
 		t.Error("the table has the first version at level 2")
 	}
-	if reason := (&Join{Node: "b", DirectoryID: strings.Repeat("0", len(directory))}).apply(table); !strings.Contains(reason,
+	if reason := (&JoinNode{Node: "b", DirectoryID: strings.Repeat("0", len(directory))}).apply(table); !strings.Contains(reason,
 		"reads feature level 1") {
 		t.Errorf("the join of a node that says no level: %q, want a refusal", reason)
 	}

@@ -52,7 +52,7 @@ type Table struct {
 	// Configuration is the control group's latest committed configuration. It is tracked here
 	// because raft's GetConfiguration does not return the index.
 	Configuration Configuration `json:"configuration"`
-	Documents     Documents     `json:"documents,omitzero"`
+	Metadata      MetadataSet   `json:"documents,omitzero"`
 }
 
 // Configuration is a Raft configuration of the control group with its log index.
@@ -67,23 +67,23 @@ type Node struct {
 	// Control is the node's replica number in the control group.
 	Control uint64 `json:"control"`
 	// Zone is the node's failure domain.
-	Zone  string `json:"zone,omitempty"`
-	State State  `json:"state,omitempty"`
+	Zone  string    `json:"zone,omitempty"`
+	State NodeState `json:"state,omitempty"`
 }
 
 // NodeState is a node's membership state.
-type State string
+type NodeState string
 
 const (
 	// In is the state of a regular member.
-	In State = ""
+	In NodeState = ""
 	// Gone means down for longer than the grace period. The node's replicas move elsewhere until it
 	// returns.
-	Gone State = "gone"
+	Gone NodeState = "gone"
 	// Leaving means that the node is being decommissioned.
-	Leaving State = "leaving"
+	Leaving NodeState = "leaving"
 	// Left means that the node holds no replicas and is about to be removed.
-	Left State = "left"
+	Left NodeState = "left"
 )
 
 // Shard is the placement of one shard. Version increases with each change, so that stale commands
@@ -110,21 +110,21 @@ type Replica struct {
 // CRC-32C of the payload, and a JSON payload. bbolt does not checksum data, and one flipped bit in
 // the ID secret would make every named object unreachable.
 type Command struct {
-	Form   *Form   `json:"form,omitempty"`
-	Join   *Join   `json:"join,omitempty"`
-	Mark   *Mark   `json:"mark,omitempty"`
-	Forget *Forget `json:"forget,omitempty"`
-	Place  *Place  `json:"place,omitempty"`
-	Add    *Add    `json:"add,omitempty"`
-	Drop   *Drop   `json:"drop,omitempty"`
-	Raise  *Raise  `json:"raise,omitempty"`
-	Write  *Write  `json:"write,omitempty"`
+	Form     *FormCluster   `json:"form,omitempty"`
+	Join     *JoinNode      `json:"join,omitempty"`
+	SetState *SetNodeState  `json:"mark,omitempty"`
+	Remove   *RemoveNode    `json:"forget,omitempty"`
+	Place    *PlaceShards   `json:"place,omitempty"`
+	Add      *AddReplica    `json:"add,omitempty"`
+	Drop     *DropReplica   `json:"drop,omitempty"`
+	Raise    *RaiseLevel    `json:"raise,omitempty"`
+	Write    *WriteMetadata `json:"write,omitempty"`
 }
 
-const commandHeadBytes = 5
+const commandHeaderBytes = 5
 
 // FormCluster is the first command of every cluster.
-type Form struct {
+type FormCluster struct {
 	FeatureLevel int    `json:"feature_level"`
 	ClusterID    string `json:"cluster_id"`
 	IDSecret     []byte `json:"id_secret"`
@@ -160,10 +160,10 @@ func (t *Table) Apply(data []byte) (reason string, err error) {
 		return "the cluster is not formed yet", nil
 	case c.Join != nil:
 		return c.Join.apply(t), nil
-	case c.Mark != nil:
-		return c.Mark.apply(t), nil
-	case c.Forget != nil:
-		return c.Forget.apply(t), nil
+	case c.SetState != nil:
+		return c.SetState.apply(t), nil
+	case c.Remove != nil:
+		return c.Remove.apply(t), nil
 	case c.Place != nil:
 		return c.Place.apply(t), nil
 	case c.Add != nil:
@@ -179,13 +179,13 @@ func (t *Table) Apply(data []byte) (reason string, err error) {
 
 // DecodeCommand reads a control command.
 func DecodeCommand(data []byte) (Command, error) {
-	if len(data) < commandHeadBytes {
+	if len(data) < commandHeaderBytes {
 		return Command{}, fmt.Errorf("cluster: decode control command of %d bytes: %w", len(data), codec.ErrCorrupt)
 	}
 	if data[0] != commandVersion {
 		return Command{}, fmt.Errorf("cluster: decode control command of version %d: %w", data[0], codec.ErrUnknownVersion)
 	}
-	payload := data[commandHeadBytes:]
+	payload := data[commandHeaderBytes:]
 	if binary.BigEndian.Uint32(data[1:]) != crc32.Checksum(payload, crc32.MakeTable(crc32.Castagnoli)) {
 		return Command{}, fmt.Errorf("cluster: decode control command: checksum: %w", codec.ErrCorrupt)
 	}
@@ -210,7 +210,7 @@ func EncodeCommand(c Command) ([]byte, error) {
 }
 
 // apply initializes a single-node cluster whose node has a replica of every shard.
-func (c *Form) apply(t *Table) (reason string) {
+func (c *FormCluster) apply(t *Table) (reason string) {
 	if t.Formed() {
 		return "the cluster is formed already"
 	}

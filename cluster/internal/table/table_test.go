@@ -10,14 +10,14 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
-func testForm() *Form {
-	return &Form{
+func testForm() *FormCluster {
+	return &FormCluster{
 		FeatureLevel: 1, ClusterID: "c1", IDSecret: bytes.Repeat([]byte{7}, IDSecretBytes), HeartbeatMS: 500,
 		Shards: 4, Node: "a", DirectoryID: "0011223344556677",
 	}
 }
 
-func TestTableForm(t *testing.T) {
+func TestFormCluster(t *testing.T) {
 	table := &Table{}
 	data, err := EncodeCommand(Command{Form: testForm()})
 	if err != nil {
@@ -62,13 +62,13 @@ func TestTableForm(t *testing.T) {
 	}
 }
 
-func TestTableRefuses(t *testing.T) {
-	for name, spoil := range map[string]func(*Form){
-		"shards":    func(c *Form) { c.Shards = 3 },
-		"secret":    func(c *Form) { c.IDSecret = nil },
-		"cluster":   func(c *Form) { c.ClusterID = "" },
-		"node":      func(c *Form) { c.Node = "a/b" },
-		"heartbeat": func(c *Form) { c.HeartbeatMS = 0 },
+func TestInvalidFormCluster(t *testing.T) {
+	for name, spoil := range map[string]func(*FormCluster){
+		"shards":    func(c *FormCluster) { c.Shards = 3 },
+		"secret":    func(c *FormCluster) { c.IDSecret = nil },
+		"cluster":   func(c *FormCluster) { c.ClusterID = "" },
+		"node":      func(c *FormCluster) { c.Node = "a/b" },
+		"heartbeat": func(c *FormCluster) { c.HeartbeatMS = 0 },
 	} {
 		c := testForm()
 		spoil(c)
@@ -79,7 +79,7 @@ func TestTableRefuses(t *testing.T) {
 	}
 }
 
-func TestTableUnknown(t *testing.T) {
+func TestDecodeErrors(t *testing.T) {
 	good, err := EncodeCommand(Command{Form: testForm()})
 	if err != nil {
 		t.Fatal(err)
@@ -122,7 +122,7 @@ func TestTableUnknown(t *testing.T) {
 }
 
 // A snapshot taken before the first command keeps the index and the configuration.
-func TestTableBeforeForm(t *testing.T) {
+func TestUnformedTableRoundTrip(t *testing.T) {
 	before := &Table{
 		Index:         3,
 		Configuration: Configuration{Index: 2, Servers: []raftlib.StoredServer{{ID: "a/0011223344556677/1", Address: "a"}}},

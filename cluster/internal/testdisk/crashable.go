@@ -10,7 +10,7 @@ import (
 
 // CrashFS is an in-memory file system that captures, at random syncs, the disk image that a power
 // loss would leave.
-type Crashable struct {
+type CrashFS struct {
 	vfs.FS
 
 	mem *vfs.MemFS
@@ -21,24 +21,24 @@ type Crashable struct {
 	limit   int // maximum number of images
 	before  func() any
 	after   func() any
-	crashes []Crash
+	crashes []CrashImage
 }
 
 // CrashImage is the disk after a simulated power loss.
-type Crash struct {
+type CrashImage struct {
 	Disk   *vfs.MemFS
 	Before any // test state just before the image was taken
 	After  any // test state just after
 }
 
 // NewCrashFS wraps mem. seed determines the crash points.
-func NewCrashable(mem *vfs.MemFS, seed int64) *Crashable {
-	return &Crashable{FS: mem, mem: mem, rng: rand.New(rand.NewPCG(uint64(seed), 0))}
+func NewCrashFS(mem *vfs.MemFS, seed int64) *CrashFS {
+	return &CrashFS{FS: mem, mem: mem, rng: rand.New(rand.NewPCG(uint64(seed), 0))}
 }
 
 // CrashAt starts capturing up to limit images, one in every syncs on average. before and after
 // supply the test state for each image.
-func (c *Crashable) CrashAt(every, limit int, before, after func() any) {
+func (c *CrashFS) CrashAt(every, limit int, before, after func() any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.every, c.limit = every, limit
@@ -46,13 +46,13 @@ func (c *Crashable) CrashAt(every, limit int, before, after func() any) {
 }
 
 // MaybeCrash is a potential crash point. It is called before each sync.
-func (c *Crashable) Syncing() {
+func (c *CrashFS) MaybeCrash() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.every == 0 || len(c.crashes) >= c.limit || c.rng.IntN(c.every) != 0 {
 		return
 	}
-	p := Crash{Before: c.before()}
+	p := CrashImage{Before: c.before()}
 	p.Disk = c.mem.CrashClone(vfs.CrashCloneCfg{})
 	// Sometimes part of the unsynced data survives, to simulate torn writes. Directory entries
 	// survive either all or not at all, because journaling file systems keep their order and Pebble
@@ -88,14 +88,14 @@ func sameNames(a, b vfs.FS, dir string) bool {
 }
 
 // Images stops capturing and returns the images.
-func (c *Crashable) Taken() []Crash {
+func (c *CrashFS) Images() []CrashImage {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.every = 0
 	return c.crashes
 }
 
-func (c *Crashable) wrap(f vfs.File, err error) (vfs.File, error) {
+func (c *CrashFS) wrap(f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -103,40 +103,40 @@ func (c *Crashable) wrap(f vfs.File, err error) (vfs.File, error) {
 }
 
 // Create implements vfs.FS.
-func (c *Crashable) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (c *CrashFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	return c.wrap(c.FS.Create(name, category))
 }
 
 // OpenReadWrite implements vfs.FS.
-func (c *Crashable) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
+func (c *CrashFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
 	return c.wrap(c.FS.OpenReadWrite(name, category, opts...))
 }
 
 // ReuseForWrite implements vfs.FS.
-func (c *Crashable) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (c *CrashFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	return c.wrap(c.FS.ReuseForWrite(oldname, newname, category))
 }
 
 // OpenDir implements vfs.FS.
-func (c *Crashable) OpenDir(name string) (vfs.File, error) { return c.wrap(c.FS.OpenDir(name)) }
+func (c *CrashFS) OpenDir(name string) (vfs.File, error) { return c.wrap(c.FS.OpenDir(name)) }
 
 type crashFile struct {
 	vfs.File
 
-	fs *Crashable
+	fs *CrashFS
 }
 
 func (f crashFile) Sync() error {
-	f.fs.Syncing()
+	f.fs.MaybeCrash()
 	return f.File.Sync()
 }
 
 func (f crashFile) SyncData() error {
-	f.fs.Syncing()
+	f.fs.MaybeCrash()
 	return f.File.SyncData()
 }
 
 func (f crashFile) SyncTo(length int64) (bool, error) {
-	f.fs.Syncing()
+	f.fs.MaybeCrash()
 	return f.File.SyncTo(length)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // FaultyFS is an in-memory file system with adjustable free space and injectable I/O errors.
-type Faulty struct {
+type FaultyFS struct {
 	vfs.FS
 
 	Free   atomic.Uint64
@@ -16,30 +16,30 @@ type Faulty struct {
 	failed atomic.Pointer[error] // returned by writes and syncs
 }
 
-// NewFaulty returns an empty disk of 1 GiB.
-func NewFaulty() *Faulty {
-	f := &Faulty{FS: vfs.NewMem()}
+// NewFaultyFS returns an empty disk of 1 GiB.
+func NewFaultyFS() *FaultyFS {
+	f := &FaultyFS{FS: vfs.NewMem()}
 	f.Free.Store(1 << 30)
 	f.Size.Store(1 << 30)
 	return f
 }
 
 // GetDiskUsage implements vfs.FS.
-func (f *Faulty) GetDiskUsage(string) (vfs.DiskUsage, error) {
+func (f *FaultyFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: f.Free.Load(), TotalBytes: f.Size.Load()}, nil
 }
 
 // FailWith makes all further writes and syncs return err.
-func (f *Faulty) FailWith(err error) { f.failed.Store(&err) }
+func (f *FaultyFS) FailWith(err error) { f.failed.Store(&err) }
 
 // Create implements vfs.FS.
-func (f *Faulty) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (f *FaultyFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	file, err := f.FS.Create(name, category)
 	return faultyFile{File: file, fs: f}, err
 }
 
 // ReuseForWrite implements vfs.FS.
-func (f *Faulty) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (f *FaultyFS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	file, err := f.FS.ReuseForWrite(from, to, category)
 	return faultyFile{File: file, fs: f}, err
 }
@@ -47,7 +47,7 @@ func (f *Faulty) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) 
 type faultyFile struct {
 	vfs.File
 
-	fs *Faulty
+	fs *FaultyFS
 }
 
 func (f faultyFile) fault() error {

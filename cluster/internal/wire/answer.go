@@ -97,7 +97,7 @@ func AppendAnswers(dst []byte, answers []NumberedAnswer) []byte {
 // DecodeAnswers adds the answers of a frame to dst.
 func DecodeAnswers(dst []NumberedAnswer, data []byte) ([]NumberedAnswer, error) {
 	r := codec.NewReader(data)
-	if kind := FrameKind(r.Octet()); kind != frameAnswers {
+	if kind := FrameKind(r.Byte()); kind != frameAnswers {
 		r.Fail()
 	}
 	count := r.Uvarint()
@@ -106,7 +106,7 @@ func DecodeAnswers(dst []NumberedAnswer, data []byte) ([]NumberedAnswer, error) 
 	}
 	for i := uint64(0); i < count && !r.Failed(); i++ {
 		a := NumberedAnswer{ID: r.Uvarint()}
-		refused, flags := Refusal(r.Octet()), r.Octet()
+		refused, flags := Refusal(r.Byte()), r.Byte()
 		a.Answer = Answer{
 			Refused: refused, OK: flags&answerOK != 0, NoRetryBackoff: flags&answerNoRetryBackoff != 0,
 			Term: r.Uvarint(), Number: r.Uvarint(),

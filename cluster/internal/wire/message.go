@@ -117,13 +117,13 @@ func appendEntry(dst []byte, entry *raft.Log) []byte {
 // DecodeMessage reads a message, whose byte slices alias data.
 func DecodeMessage(data []byte) (*Message, error) {
 	r := codec.NewReader(data)
-	m := &Message{Kind: MessageKind(r.Octet()), Term: r.Uvarint(), Index: r.Uvarint(), At: r.Uvarint()}
+	m := &Message{Kind: MessageKind(r.Byte()), Term: r.Uvarint(), Index: r.Uvarint(), At: r.Uvarint()}
 	switch m.Kind {
 	case MessageAppend:
 		m.Commit = r.Uvarint()
 		m.Entries = readEntries(&r)
 	case MessageVote:
-		transfer := r.Octet()
+		transfer := r.Byte()
 		m.Transfer = transfer == 1
 		if transfer > 1 {
 			r.Fail()
@@ -163,7 +163,7 @@ func readEntries(r *codec.Reader) []*raft.Log {
 	entries := make([]*raft.Log, count)
 	for i := range logs {
 		l := &logs[i]
-		l.Type = raft.LogType(r.Octet())
+		l.Type = raft.LogType(r.Byte())
 		l.Index, l.Term = r.Uvarint(), r.Uvarint()
 		if at := r.Uvarint(); at != 0 {
 			l.AppendedAt = time.Unix(0, int64(at))

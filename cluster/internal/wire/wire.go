@@ -93,13 +93,13 @@ func AppendHello(dst []byte, h Hello) []byte {
 // DecodeHello reads a hello of this version.
 func DecodeHello(data []byte) (Hello, error) {
 	r := codec.NewReader(data)
-	version, use := r.Octet(), LaneUse(r.Octet())
+	version, use := r.Byte(), LaneUse(r.Byte())
 	if r.Failed() || version != muxVersion {
 		return Hello{}, fmt.Errorf("cluster: hello of version %d: %w", version, codec.ErrUnknownVersion)
 	}
-	h := Hello{Use: use, Node: string(r.Take(int(r.Octet())))}
-	copy(h.Directory[:], r.Take(len(h.Directory)))
-	h.Means = string(r.Take(int(r.Octet())))
+	h := Hello{Use: use, Node: string(r.Next(int(r.Byte())))}
+	copy(h.Directory[:], r.Next(len(h.Directory)))
+	h.Means = string(r.Next(int(r.Byte())))
 	if !r.Done() || h.Use < LaneControl || h.Use > LanePeer {
 		return Hello{}, fmt.Errorf("%w: hello of %d bytes", ErrFrame, len(data))
 	}
@@ -172,7 +172,7 @@ func readAddress(r *codec.Reader) Address {
 		return Address{}
 	}
 	a := Address{Group: GroupID(group)}
-	copy(a.Directory[:], r.Take(len(a.Directory)))
+	copy(a.Directory[:], r.Next(len(a.Directory)))
 	a.To, a.From = r.Uvarint(), r.Uvarint()
 	return a
 }
@@ -180,7 +180,7 @@ func readAddress(r *codec.Reader) Address {
 // DecodeFrame reads what a frame of a message has in front of the message.
 func DecodeFrame(data []byte) (Frame, error) {
 	r := codec.NewReader(data)
-	f := Frame{Kind: FrameKind(r.Octet())}
+	f := Frame{Kind: FrameKind(r.Byte())}
 	f.Address, f.ID = readAddress(&r), r.Uvarint()
 	if f.Kind == FrameFirst {
 		f.Total = r.Uvarint()
@@ -202,7 +202,7 @@ func AppendHeartbeat(dst []byte, h Heartbeat) []byte {
 // DecodeHeartbeats adds the heartbeats of a frame to dst.
 func DecodeHeartbeats(dst []Heartbeat, data []byte) ([]Heartbeat, error) {
 	r := codec.NewReader(data)
-	if kind := FrameKind(r.Octet()); kind != FrameHeartbeats {
+	if kind := FrameKind(r.Byte()); kind != FrameHeartbeats {
 		r.Fail()
 	}
 	count := r.Uvarint()
