@@ -24,7 +24,7 @@ func TestALookThatComesTooLateStoresNothing(t *testing.T) {
 	h := &Host{
 		runners:   &runners{began: time.Now()},
 		residents: newResidents(membudget.New(1)),
-		committer: &committer{commits, func() int { return levelPages }},
+		committer: &committer{Committer: commits, featureLevel: func() int { return levelPages }},
 	}
 	act := newActivation(h, record.Target{}, &hostClass{}, 1)
 	act.suspicion.judge(record.Poison{}, record.Poison{Strikes: 1}) // there was no room for it yet

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -22,7 +23,8 @@ type activations struct {
 
 	mu      sync.Mutex // guards the following fields, and each lruEntry; taken before activation.mu
 	byID    map[record.ID]*activation
-	classes map[*hostClass]struct{} // with activations, or there were some lately
+	classes map[*hostClass]struct{}     // with activations, or there were some lately
+	locks   map[record.ID]chan struct{} // see objectLock; closed on release
 	asleep  hibernated
 	taken   int64 // bytes
 	closed  bool  // none may begin any more
@@ -31,7 +33,7 @@ type activations struct {
 func newActivations(shardOf func(record.ID) uint32, most int64) *activations {
 	return &activations{
 		shardOf: shardOf, evict: (*activation).evict, most: most, wake: make(chan struct{}, 1), pulse: make(chan struct{}),
-		byID: make(map[record.ID]*activation), classes: make(map[*hostClass]struct{}),
+		byID: make(map[record.ID]*activation), classes: make(map[*hostClass]struct{}), locks: make(map[record.ID]chan struct{}),
 	}
 }
 
@@ -82,6 +84,32 @@ func (a *activations) getOrBegin(
 	class.lru.pushBack(&act.lru)
 	a.taken += class.MemoryBytes
 	return act, true, nil
+}
+
+// lock keeps later activations of the object from reading state, and returns the current one, if any.
+func (a *activations) lock(ctx context.Context, object record.ID) (*activation, error) {
+	for {
+		a.mu.Lock()
+		released, act := a.locks[object], a.byID[object]
+		if released == nil {
+			a.locks[object] = make(chan struct{})
+			a.mu.Unlock()
+			return act, nil
+		}
+		a.mu.Unlock()
+		select {
+		case <-released:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+func (a *activations) unlock(object record.ID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	close(a.locks[object])
+	delete(a.locks, object)
 }
 
 // unlistLocked takes an activation out of the order of use, and its memory out of the count, once.

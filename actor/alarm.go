@@ -62,6 +62,20 @@ func (s *Storage) DeleteAlarm(ctx context.Context) error {
 	return nil
 }
 
+// storageFailed returns err, which is nil or a failure of the node rather than of the object. An
+// alarm handler that fails after such a failure uses no retry.
+func (act *activation) storageFailed(err error) error {
+	if err == nil {
+		return nil
+	}
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if run := act.writes.Alarm.Running(); run != nil {
+		run.Postpone()
+	}
+	return err
+}
+
 // runAlarm is the body of an alarm event. done is called when the outcome of
 // the run is committed, or the run was cancelled because the alarm is not due any more.
 func runAlarm(ctx context.Context, ev *event, done func(err error)) {

@@ -445,7 +445,7 @@ func TestALostEndOfARunIsNotCounted(t *testing.T) {
 	})
 }
 
-// A class that does not start is the object's fault: it must not wake for ever.
+// A failing constructor postpones the alarm without using its retries.
 func TestAlarmsOfAnObjectThatDoesNotStart(t *testing.T) {
 	var broken atomic.Bool
 	var starts atomic.Int32
@@ -463,8 +463,14 @@ func TestAlarmsOfAnObjectThatDoesNotStart(t *testing.T) {
 		broken.Store(true)
 		starts.Store(0)
 		pass(time.Hour)
-		want(t, "starts", starts.Load(), 7)
+		if n := starts.Load(); n < 8 || n > 20 {
+			t.Errorf("%d starts in an hour, want continued attempts with backoff", n)
+		}
+		if alarm, ok, err := b.Store().Alarm(b.thing.ID); !ok || alarm.Retries != 0 {
+			t.Errorf("stored alarm = %+v, %t, %v, want one with no retries used", alarm, ok, err)
+		}
 		broken.Store(false)
+		pass(7 * time.Minute)
 		want(t, "the alarm", b.get("/get"), "none")
 	})
 }

@@ -150,7 +150,7 @@ func restOf(err error) time.Duration {
 	if quarantined, ok := errors.AsType[*QuarantineError](err); ok {
 		return max(quarantined.Wait, alarmPlatformGap)
 	}
-	if _, newer := errors.AsType[*VersionError](err); newer || errors.Is(err, ErrClassMissing) {
+	if _, newer := errors.AsType[*VersionError](err); newer || errors.Is(err, ErrClassMissing) || errors.Is(err, ErrDamaged) {
 		return classGap
 	}
 	return alarmPlatformGap

@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"slices"
+	"sync"
 
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
@@ -34,10 +35,8 @@ func (t *Classes) CountObjects(ctx context.Context) (objects map[string]int, sha
 // ErrClassServed refuses to delete the objects of a class that this node has.
 var ErrClassServed = errors.New("actor: the class is in use")
 
-const (
-	deletePage  = 256                    // objects that are deleted at a time
-	deletePause = 100 * time.Millisecond // before another try, when there is no room for batches
-)
+// deletePage is the number of objects that are deleted concurrently.
+const deletePage = 256
 
 // DeleteObjects deletes all that the objects of a class have in the shards that this node
 // owns: keys, alarms, sockets and records, by a batch for each object. The class is
@@ -48,6 +47,19 @@ func (t *Classes) DeleteObjects(ctx context.Context, idName string) (deleted int
 	if _, ok := t.now.Load().byIDName[idName]; ok {
 		return 0, ErrClassServed
 	}
+	// Activations outlive their class, and may create a record after the scan has passed it.
+	var active []record.ID
+	for _, act := range t.host.activations.all() {
+		if act.target.Class == idName {
+			active = append(active, act.target.ID)
+		}
+	}
+	for page := range slices.Chunk(active, deletePage) {
+		n, err := t.deletePage(ctx, idName, page)
+		if deleted += n; err != nil || ctx.Err() != nil {
+			return deleted, err
+		}
+	}
 	for _, shard := range t.owned() {
 		from, more := record.ID{}, true
 		for more && ctx.Err() == nil {
@@ -56,7 +68,7 @@ func (t *Classes) DeleteObjects(ctx context.Context, idName string) (deleted int
 			if err != nil {
 				return deleted, err
 			}
-			n, err := t.deletePage(ctx, page)
+			n, err := t.deletePage(ctx, idName, page)
 			deleted += n
 			if err != nil {
 				return deleted, err
@@ -81,62 +93,49 @@ func (t *Classes) objectsOf(shard uint32, idName string, from record.ID) (page [
 	return page, next, more, err
 }
 
-// deletePage deletes objects, and tries again those for which there was no room.
-func (t *Classes) deletePage(ctx context.Context, page []record.ID) (deleted int, err error) {
-	type outcome struct {
-		object record.ID
-		err    error
-	}
-	for len(page) > 0 {
-		outcomes := make(chan outcome, len(page))
-		for _, id := range page {
-			t.deleteObject(id, func(err error) { outcomes <- outcome{id, err} })
-		}
-		var again []record.ID
-		for range page {
-			select {
-			case o := <-outcomes:
-				switch {
-				case o.err == nil:
-					deleted++
-				case errors.Is(o.err, record.ErrOverloaded):
-					again = append(again, o.object)
-				default:
-					err = errors.Join(err, fmt.Errorf("actor: delete object %s: %w", o.object, o.err))
-				}
-			case <-ctx.Done():
-				return deleted, nil
+// deletePage deletes objects concurrently. The end of ctx is not an error.
+func (t *Classes) deletePage(ctx context.Context, idName string, page []record.ID) (deleted int, err error) {
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for _, id := range page {
+		wg.Go(func() {
+			existed, failure := t.deleteObject(ctx, idName, id)
+			mu.Lock()
+			defer mu.Unlock()
+			if failure == nil && existed {
+				deleted++
+			} else if failure != nil && err == nil && ctx.Err() == nil {
+				err = fmt.Errorf("actor: delete object %s: %w", id, failure)
 			}
-		}
-		if page = again; err != nil || len(again) == 0 {
-			return deleted, err
-		}
-		pause := time.NewTimer(deletePause)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
-			return deleted, nil
-		}
+		})
 	}
-	return deleted, nil
+	wg.Wait()
+	return deleted, err
 }
 
-// deleteObject deletes all of an object that has no activation, since its class is gone.
-func (t *Classes) deleteObject(id record.ID, done func(error)) {
-	ownership, err := t.committer.Ownership(id)
+// deleteObject ends the object's activation and deletes everything that the object stores.
+func (t *Classes) deleteObject(ctx context.Context, idName string, id record.ID) (existed bool, err error) {
+	lock, err := t.host.lockObject(ctx, id, false)
 	if err != nil {
-		done(err)
-		return
+		return false, err
+	}
+	defer lock.release()
+	if _, restored := t.now.Load().byIDName[idName]; restored { // by a deployment since the command began
+		return false, ErrClassServed
+	}
+	if _, existed, err = t.store.Object(id); !existed {
+		return false, err
 	}
 	sockets, err := t.store.Sockets(id)
 	if err != nil {
-		done(err)
-		return
+		return true, err
 	}
-	b := &record.Batch{Object: id, Wipe: true, Auto: &record.AutoChange{}, Poison: &record.Poison{}, Forget: true}
+	b := &record.Batch{Wipe: true, Auto: &record.AutoChange{}, Poison: &record.Poison{}, Forget: true}
+	if t.committer.hasAdmin() {
+		b.Admin = record.AdminRepair
+	}
 	for i := range sockets {
 		b.Sockets = append(b.Sockets, record.SocketChange{Op: record.SocketClosed, Socket: sockets[i].Socket})
 	}
-	t.committer.write(ownership, b, done)
+	return true, lock.commit(ctx, b)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -51,10 +52,11 @@ func TestTheDataOfARemovedClass(t *testing.T) {
 		if want := map[string]int{"Thing": 1, "Gone": gone}; err != nil || fmt.Sprint(objects, shards) != fmt.Sprint(want, 4) {
 			t.Errorf("CountObjects() = %v, %d, %v; want %v, 4", objects, shards, err, want)
 		}
-		full := true // for one batch
+		var full atomic.Bool
+		full.Store(true) // for one batch
 		b.Host.WrapCommitter(func(c actor.Committer) actor.Committer { return &crowdedCommitter{c, &full} })
 		deleted, err := b.Host.Classes().DeleteObjects(b.t.Context(), "Gone")
-		if deleted != gone || err != nil || full {
+		if deleted != gone || err != nil || full.Load() {
 			t.Errorf("DeleteObjects() = %d, %v; want %d", deleted, err, gone)
 		}
 		left, err := b.Store().Keys()
@@ -67,12 +69,11 @@ func TestTheDataOfARemovedClass(t *testing.T) {
 // crowdedCommitter has no room for the first batch.
 type crowdedCommitter struct {
 	actor.Committer
-	full *bool
+	full *atomic.Bool
 }
 
 func (c *crowdedCommitter) Commit(object record.ID, ownership uint64, batch []byte, done func(error)) {
-	if *c.full {
-		*c.full = false
+	if c.full.Swap(false) {
 		done(record.ErrOverloaded)
 		return
 	}

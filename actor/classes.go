@@ -22,6 +22,7 @@ type Classes struct {
 	committer *committer
 	owned     func() []uint32 // the shards
 	changed   func()          // called when there are other classes; must not block
+	host      *Host
 
 	mu  sync.Mutex // held by Set
 	now atomic.Pointer[classSet]
@@ -167,6 +168,9 @@ func (t *Classes) target(object record.ID) (record.Target, error) {
 	}
 	if !ok {
 		return record.Target{}, fmt.Errorf("%w: object %s has no record", ErrUnknownClass, object)
+	}
+	if damaged, err := t.store.Damaged(object); err != nil || damaged {
+		return record.Target{}, cmp.Or(err, ErrDamaged)
 	}
 	if class := t.now.Load().byIDName[stored.Class]; class != nil && stored.Version > class.Version {
 		empty, err := t.store.Empty(object)

@@ -16,10 +16,15 @@ var errCleared = errors.New("actor: the quarantine is cleared")
 // once, and returns when that is durable. An object that is quarantined is not
 // started by it. The error is ErrNotOwner if another node owns the object, and
 // ErrStuck if a handler of it does not end: that cannot be cleared.
+//
+// It also removes the mark of a damaged object, which resumes from the last write that was applied.
 func (h *Host) ClearQuarantine(ctx context.Context, target record.Target) error {
+	if err := h.clearDamage(ctx, target.ID); err != nil {
+		return err
+	}
 	for {
 		h.quarantines.forget(target.ID)
-		outcome := make(chan error, 1)
+		outcome := make(chan error, 2) // the activation can fail while the body runs
 		ev := &event{kind: events.ClearQuarantine, name: target.Name, caller: caller{fail: func(err error) { outcome <- err }}}
 		ev.body = func(_ context.Context, ev *event) {
 			ev.act.suspect((*suspicion).clear)
@@ -45,4 +50,21 @@ func (h *Host) ClearQuarantine(ctx context.Context, target record.Target) error 
 			return ev.act.awaitSaved()
 		}
 	}
+}
+
+// clearDamage removes the object's damage mark, if it has one.
+func (h *Host) clearDamage(ctx context.Context, object record.ID) error {
+	if damaged, err := h.store.Damaged(object); err != nil || !damaged {
+		return err
+	}
+	if !h.committer.hasAdmin() {
+		return errAdminLevel
+	}
+	lock, err := h.lockObject(ctx, object, false)
+	if err != nil {
+		return err
+	}
+	defer lock.release()
+	defer h.alarms.retry()
+	return lock.commit(ctx, &record.Batch{Admin: record.AdminRepair})
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 
 	"github.com/holdfast-dev/holdfast/actor/compute"
@@ -15,12 +14,6 @@ import (
 
 // ErrHasPages refuses an import over a database that was not meant to be replaced.
 var ErrHasPages = errors.New("actor: the object has a database")
-
-// errImported ends an activation whose object may remember the database that was replaced.
-var errImported = fmt.Errorf("%w: its database was replaced", errRenewed)
-
-// removedAtOnce is how many pages of a replaced database one batch removes.
-const removedAtOnce = 16 << 10
 
 // Databases gives operators the [Pages] of the objects that a node owns. It needs no constructor to
 // succeed, so it also reaches an object whose database keeps it from starting.
@@ -57,99 +50,98 @@ func (d Databases) Snapshot(ctx context.Context, target record.Target) (pages *s
 	return pages, class.PrivateTables, nil
 }
 
-// Import commits each batch of pages in turn, and removes the pages beyond the highest of them. The object handles
-// no event meanwhile and starts again afterwards. After an error the batches before it stay. A batch must be
-// well below MaxBatchBytes, and the wait for it must be bounded. Without replace, an object
+// Import atomically replaces the object's pages, and repairs the object if it is damaged. The batches
+// are staged in the inactive page bank, which one final batch activates. After an error the object
+// has its old pages, or, if the outcome is unknown, possibly all of the new ones.
+//
+// The object handles no event meanwhile and starts again afterwards. Each batch must be in ascending
+// order and well below MaxBatchBytes, and the wait for it must be bounded. Without replace, an object
 // that has a first page is left alone, with ErrHasPages.
-func (d Databases) Import(ctx context.Context, target record.Target, replace bool, batches iter.Seq2[[]Page, error]) error {
-	if !d.host.committer.hasPages() {
-		return ErrPagesLevel
+func (d Databases) Import(ctx context.Context, target record.Target, replace bool, batches iter.Seq2[[]Page, error]) (err error) {
+	h := d.host
+	if !h.committer.hasAdmin() {
+		return errAdminLevel
 	}
-	// The event only holds the gate. This goroutine does the work, so that batches is not used after the return.
-	granted, done := make(chan context.Context, 1), make(chan struct{})
-	defer close(done)
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	ev := &event{kind: events.Import, name: target.Name, caller: caller{fail: fail}}
-	ev.body = func(ctx context.Context, holder *event) {
-		if !replace {
-			if first, err := holder.act.state.Pages().Read(ctx, 1); first != nil || err != nil {
-				fail(cmp.Or(err, ErrHasPages))
-				return
-			}
-		}
-		granted <- ctx
-		select {
-		case <-done:
-			holder.act.end(errImported, nil)
-		case <-ctx.Done():
+	_, class, err := h.admit(target)
+	if err != nil {
+		return err
+	}
+	// The first check keeps a rejected import from disturbing the object.
+	var startErr error
+	if _, err = d.checkImport(target.ID, class, replace); errors.Is(err, errNotMigrated) {
+		startErr = d.start(ctx, target) // the migration can succeed although the constructor fails
+	} else if err != nil {
+		return err
+	}
+	lock, err := h.lockObject(ctx, target.ID, true)
+	if err != nil {
+		return err
+	}
+	defer lock.release()
+	stored, err := d.checkImport(target.ID, class, replace)
+	if err != nil {
+		return errors.Join(err, startErr)
+	}
+	if stored.Staged {
+		if err := lock.commit(ctx, &record.Batch{Admin: record.AdminDiscard}); err != nil {
+			return err
 		}
 	}
+	defer func() {
+		if err != nil { // if this fails too, the next activation or import discards the pages
+			lock.propose(&record.Batch{Admin: record.AdminDiscard, Forget: true})
+		}
+	}()
+	for pages, err := range batches {
+		if err != nil {
+			return err
+		}
+		b := &record.Batch{Class: target.Class, Name: target.Name, Version: &class.Version, Admin: record.AdminStage}
+		for _, page := range pages {
+			b.Pages = append(b.Pages, record.ChangePage(stored.Bank.Other().Page(page.Number), nil, page.Data))
+		}
+		if err := lock.commit(ctx, b); err != nil {
+			return err
+		}
+	}
+	defer h.alarms.retry() // the alarm of a damaged object can run again
+	return lock.commit(ctx, &record.Batch{Class: target.Class, Admin: record.AdminSwap})
+}
+
+var errNotMigrated = errors.New("actor: the object must be migrated to the current version of its class before an import")
+
+// checkImport returns the object's record, or the reason why its pages must not be replaced.
+func (d Databases) checkImport(object record.ID, class *hostClass, replace bool) (stored store.ObjectRecord, err error) {
+	from := d.host.store
+	if stored, _, err = from.Object(object); err != nil {
+		return stored, err
+	}
+	if !replace {
+		if first, err := from.Page(object, stored.Bank.Page(1)); first != nil || err != nil {
+			return stored, cmp.Or(err, ErrHasPages)
+		}
+	}
+	switch empty, err := from.Empty(object); {
+	case err != nil || empty || stored.Version == class.Version:
+		return stored, err
+	case stored.Version > class.Version:
+		return stored, &VersionError{Stored: stored.Version, Known: class.Version}
+	}
+	return stored, errNotMigrated
+}
+
+// start activates the object and waits until its constructor has run.
+func (d Databases) start(ctx context.Context, target record.Target) error {
+	outcome := make(chan error, 2) // the activation can fail while the body runs
+	ev := &event{kind: events.Import, name: target.Name, caller: caller{fail: func(err error) { outcome <- err }}}
+	ev.body = func(context.Context, *event) { outcome <- nil }
 	if _, err := d.host.deliver(target, ev); err != nil {
 		return err
 	}
 	select {
-	case inside := <-granted:
-		return eventOf(inside).act.state.Pages().replace(inside, batches)
+	case err := <-outcome:
+		return err
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-}
-
-func (p Pages) replace(ctx context.Context, batches iter.Seq2[[]Page, error]) error {
-	next, stop := iter.Pull2(batches)
-	defer stop()
-	for highest := uint32(0); ; {
-		var pages []Page
-		var err error
-		var more bool
-		if ended := p.act.state.Suspend(ctx, func() { pages, err, more = next() }); ended != nil || err != nil {
-			return errors.Join(err, ended)
-		}
-		if !more {
-			return p.truncate(ctx, highest)
-		}
-		for _, page := range pages {
-			highest = max(highest, page.Number)
-		}
-		if err := p.commitWhole(ctx, pages); err != nil {
-			return err
-		}
-	}
-}
-
-// truncate removes the committed pages beyond the last one that is kept.
-func (p Pages) truncate(ctx context.Context, kept uint32) error {
-	last, err := p.act.host.store.LastPage(p.act.target.ID)
-	for err == nil && last > kept {
-		var removed []Page
-		for ; last > kept && len(removed) < removedAtOnce; last-- {
-			removed = append(removed, Page{Number: last})
-		}
-		err = p.commitWhole(ctx, removed)
-	}
-	return err
-}
-
-// commitWhole makes pages durable while the gate stays closed. They are not sent as patches, since
-// the stored pages may be damaged.
-func (p Pages) commitWhole(ctx context.Context, pages []Page) error {
-	act := p.act
-	act.mu.Lock()
-	ev, err := act.enterLocked(ctx)
-	if err != nil {
-		act.mu.Unlock()
-		return err
-	}
-	ev.watchLocked() // the handler's time limit holds for each batch
-	for _, page := range pages {
-		act.writes.SetPage(page.Number, page.Data, nil)
-	}
-	act.mu.Unlock()
-	durable := make(chan error, 1)
-	if err := act.emitSealed(ctx, false, func(err error) { durable <- err }); err != nil {
-		return err
-	}
-	ended := act.state.Suspend(ctx, func() { err = <-durable })
-	return errors.Join(err, ended)
 }

@@ -27,13 +27,10 @@ func (act *activation) end(cause error, culprit *event) {
 	act.life.hold() // until all are told: the next activation reads state after that
 	didNotStart := act.object == nil &&
 		!errors.Is(cause, record.ErrNotOwner) && !errors.Is(cause, ErrClosing) && !errors.Is(cause, errCleared) &&
-		!errors.Is(cause, errImported)
+		!errors.Is(cause, errLocked)
 	var failed []*event
 	act.life.successors = slices.DeleteFunc(queued, func(ev *event) bool {
 		fails := didNotStart || ev.endsWith(cause)
-		if ev.kind == events.Import { // it gets one start of its own: the old database may be why the constructor fails
-			fails = ev.progress.starts
-		}
 		if fails {
 			failed = append(failed, ev)
 		}

@@ -82,6 +82,9 @@ var (
 	ErrMailboxFull = fmt.Errorf("%w: the object's mailbox is full", record.ErrOverloaded)
 	// ErrStuck is an ErrOverloaded: a handler of the object ran into its time limit and has not returned since.
 	ErrStuck = fmt.Errorf("%w: a handler of the object does not end", record.ErrOverloaded)
+	// ErrDamaged is an ErrOverloaded: a committed write of the object could not be applied, and the
+	// object does not run until an operator repairs it. Its acknowledged writes are intact.
+	ErrDamaged = fmt.Errorf("%w: the object is damaged and needs repair", record.ErrOverloaded)
 	// ErrClosing means that the node is stopping; nothing ran.
 	ErrClosing = errors.New("actor: the node is stopping")
 	// ErrBodyTimeout means that the request's body did not arrive in time; nothing ran.

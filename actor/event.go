@@ -86,7 +86,6 @@ type progress struct {
 	reported bool          // its stack was logged because it runs for long
 	over     bool
 	bulky    bool // it counts as under way, see bulk
-	starts   bool // it is an import for which its activation has started
 }
 
 // effects is what an event has done, as far as it decides what its caller may be told.

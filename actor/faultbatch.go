@@ -36,7 +36,9 @@ func (ev *event) faultBatchLocked(cause error, unstarted []*event) *record.Batch
 			return nil
 		}
 		if stored, ok, err := act.host.store.Alarm(act.target.ID); err == nil && ok {
-			return alarm(writebuffer.NewAlarmRun(stored))
+			run := writebuffer.NewAlarmRun(stored)
+			run.Postpone() // the handler has not run
+			return alarm(run)
 		}
 	case ev.kind == events.Alarm && act.writes.Alarm.Running() != nil:
 		return alarm(act.writes.Alarm.Running())

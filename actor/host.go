@@ -91,7 +91,7 @@ func (c *Config) fill() {
 		c.KeyTTL = idempotency.DefaultTTL
 	}
 	if c.FeatureLevel == nil {
-		c.FeatureLevel = func() int { return levelPages }
+		c.FeatureLevel = func() int { return levelAdmin }
 	}
 	if c.Ledger == nil {
 		c.Ledger = membudget.New(membudget.DefaultLimit)
@@ -102,7 +102,7 @@ func (c *Config) fill() {
 func NewHost(cfg Config) (*Host, error) {
 	cfg.fill()
 	alarms, expiries := newTimetable(), newTimetable()
-	committer := &committer{cfg.Committer, cfg.FeatureLevel}
+	committer := &committer{cfg.Committer, cfg.FeatureLevel, cfg.Store}
 	classes, err := newClasses(&cfg, committer, alarms.owned)
 	if len(cfg.Secret) != record.IDSecretBytes {
 		err = errors.Join(err, fmt.Errorf("actor: the ID secret has %d bytes, want %d", len(cfg.Secret), record.IDSecretBytes))
@@ -147,7 +147,7 @@ func NewHost(cfg Config) (*Host, error) {
 		fault: cfg.fault,
 	}
 	h.alarms.start()
-	classes.changed = h.alarms.retry
+	classes.changed, classes.host = h.alarms.retry, h
 	h.keys.start()
 	h.work.run(func() { h.bulk.run(h.work.closing) })
 	h.work.run(func() { h.activations.sweep(h.work.closing) })

@@ -26,7 +26,7 @@ func (s *Storage) listTagged(ctx context.Context, opt ListOptions) ([]Entry, err
 	m := merge{writes: writes, reverse: opt.Reverse, limit: opt.Limit}
 	if !hidden && (!r.HasTo || r.From < r.To) {
 		if err := act.host.store.List(act.target.ID, r, m.stored); err != nil {
-			return nil, err
+			return nil, act.storageFailed(err)
 		}
 	}
 	for !m.full && len(m.writes) > 0 {

@@ -2,6 +2,7 @@ package actor
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -15,7 +16,7 @@ type Pages struct {
 
 // Page is a page with its number.
 type Page struct {
-	Number uint32
+	Number uint32 // at most record.MaxPageNumber
 	Data   []byte // at most record.MaxPageBytes; nil removes the page
 }
 
@@ -35,6 +36,9 @@ func (p Pages) Undone(ctx context.Context) (uint32, error) {
 
 // Read returns a page, nil if there is none. It must not be changed.
 func (p Pages) Read(ctx context.Context, number uint32) ([]byte, error) {
+	if number > record.MaxPageNumber {
+		return nil, fmt.Errorf("actor: page number %d exceeds the limit of %d", number, record.MaxPageNumber)
+	}
 	act := p.act
 	act.mu.Lock()
 	_, err := act.enterLocked(ctx)
@@ -42,13 +46,15 @@ func (p Pages) Read(ctx context.Context, number uint32) ([]byte, error) {
 		act.mu.Unlock()
 		return nil, err
 	}
+	number = act.writes.StoredPage(number)
 	page, known := act.writes.Page(number)
 	act.mu.Unlock()
 	if known {
 		return page, nil
 	}
 	act.host.events.PageRead()
-	return act.host.store.Page(act.target.ID, number) // as in getTagged
+	page, err = act.host.store.Page(act.target.ID, number) // as in getTagged
+	return page, act.storageFailed(err)
 }
 
 // Write writes all of the pages or, with an error, none. It keeps their data, which must not
@@ -56,7 +62,7 @@ func (p Pages) Read(ctx context.Context, number uint32) ([]byte, error) {
 func (p Pages) Write(ctx context.Context, pages []Page) error {
 	act := p.act
 	if !act.host.committer.hasPages() {
-		return ErrPagesLevel
+		return act.storageFailed(ErrPagesLevel)
 	}
 	before := make([][]byte, len(pages)) // read without the lock
 	for i, page := range pages {
@@ -75,13 +81,13 @@ func (p Pages) Write(ctx context.Context, pages []Page) error {
 	}
 	growth := 0
 	for _, page := range pages {
-		growth += act.writes.PageGrowth(page.Number, page.Data)
+		growth += act.writes.PageGrowth(act.writes.StoredPage(page.Number), page.Data)
 	}
 	if !act.roomLocked(growth) {
 		return ErrBatchTooLarge
 	}
 	for i, page := range pages {
-		act.writes.SetPage(page.Number, page.Data, before[i])
+		act.writes.SetPage(act.writes.StoredPage(page.Number), page.Data, before[i])
 	}
 	return nil
 }

@@ -247,7 +247,7 @@ func TestAConstructorMayLeaveASectionOpen(t *testing.T) {
 	})
 }
 
-// An alarm must not start an object for ever whose constructor fails after it has returned.
+// An alarm backs off if the constructor fails after it has returned.
 func TestAnAlarmFailsWithASectionOfTheConstructor(t *testing.T) {
 	var starts atomic.Int64
 	class := behavior{
@@ -267,8 +267,10 @@ func TestAnAlarmFailsWithASectionOfTheConstructor(t *testing.T) {
 	}.class()
 	inBubble(t, class, func(b *bubble) {
 		b.get("/")
-		pass(24 * time.Hour)
-		want(t, "starts: of the call, and 1 + 6 of the alarm", starts.Load(), 8)
+		pass(2 * time.Hour)
+		if n := starts.Load(); n < 9 || n > 21 {
+			t.Errorf("%d starts within an hour of the alarm, want continued attempts with backoff", n)
+		}
 	})
 }
 

@@ -158,6 +158,13 @@ func (q *quarantines) stored(now time.Time) (all []record.Quarantined, err error
 			}
 			return true
 		})
+		if err == nil {
+			err = q.store.DamagedObjects(shard, func(object record.ID, mark store.DamageMark) {
+				if mark.Class != "" {
+					all = append(all, record.Quarantined{Class: mark.Class, ID: object, Name: mark.Name, Damaged: true})
+				}
+			})
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -17,29 +17,29 @@ import (
 // looks at what earlier owners left behind, reads what the Store has, and makes the object. The
 // start event holds the gate meanwhile, and all others wait behind it.
 type starting struct {
-	act     *activation
-	event   *event
-	prev    *activation // the last one, which may not be settled; nil = there is none
-	clears  bool        // it is there only to clear the object's quarantine
-	imports *event      // it is there only to run this, in place of the constructor; nil = it is not
+	act      *activation
+	event    *event
+	prev     *activation     // the last one, which may not be settled; nil = there is none
+	clears   bool            // it is there only to clear the object's quarantine
+	unlocked <-chan struct{} // closed when the objectLock is released; nil = it is not held
 }
 
 // newStarting lets the start event hold the gate, and those events wait for which the
-// activation starts.
+// activation starts. The caller holds activations.mu.
 func newStarting(act, prev *activation, waiting []*event) *starting {
-	s := &starting{act: act, prev: prev}
+	s := &starting{act: act, prev: prev, unlocked: act.host.activations.locks[act.target.ID]}
 	s.event = &event{kind: events.Start, act: act, body: s.construct}
 	s.clears = slices.ContainsFunc(waiting, func(ev *event) bool { return ev.kind == events.ClearQuarantine })
 	act.host.work.add(1)
 	act.host.work.begun(s.event, 1)
 	act.mu.Lock()
 	defer act.mu.Unlock()
+	if prev != nil {
+		act.life.hold() // if this activation ends early, the next one must still wait for prev
+	}
 	act.gate.start(s.event, act.host.runners.age(), blockTimeout)
 	for _, ev := range waiting {
 		act.queueLocked(ev)
-		if ev.kind == events.Import && s.imports == nil {
-			s.imports, ev.progress.starts = ev, true
-		}
 	}
 	return s
 }
@@ -66,18 +66,16 @@ func (s *starting) run() {
 // prepare does all that comes before code of the object may run.
 func (s *starting) prepare() error {
 	act := s.act
-	if s.prev != nil {
-		act.mu.Lock()
-		act.gate.watch.pause()
-		act.mu.Unlock()
-		<-s.prev.life.settled
-		s.prev = nil
-		if err := s.resumeClock(); err != nil {
-			return err
-		}
+	if err := s.awaitPredecessors(); err != nil {
+		return err
 	}
 	if now, err := act.host.committer.Ownership(act.target.ID); err != nil || now != act.ownership {
 		return record.ErrNotOwner
+	}
+	if damaged, err := act.host.store.Damaged(act.target.ID); err != nil {
+		return act.fault("could not read an object's state", err.Error(), "")
+	} else if damaged {
+		return ErrDamaged
 	}
 	if err := s.judge(); err != nil {
 		return err
@@ -91,6 +89,30 @@ func (s *starting) prepare() error {
 		return act.fault("could not read an object's state", err.Error(), "")
 	}
 	return nil
+}
+
+// awaitPredecessors waits until neither an earlier activation nor an operator can change the
+// object's stored state.
+func (s *starting) awaitPredecessors() error {
+	act := s.act
+	if s.prev == nil && s.unlocked == nil {
+		return nil
+	}
+	act.mu.Lock()
+	act.gate.watch.pause()
+	act.mu.Unlock()
+	if s.prev != nil {
+		<-s.prev.life.settled
+		s.prev = nil
+		act.letGo()
+	}
+	if s.unlocked != nil {
+		select {
+		case <-s.unlocked:
+		case <-act.life.done:
+		}
+	}
+	return s.resumeClock()
 }
 
 // resumeClock times the start again, after a wait that is not the object's fault.
@@ -189,7 +211,14 @@ func (s *starting) load() error {
 		act.name = object.Name
 	}
 	act.writes.Load(object, empty, parts, acknowledged)
+	abandoned := object.Staged && !act.life.ended // by an import whose owner failed
+	if abandoned {
+		act.life.hold()
+	}
 	act.mu.Unlock()
+	if abandoned {
+		act.commitBeside(&record.Batch{Admin: record.AdminDiscard}, func(error) {}) // else the next activation retries
+	}
 	s.loaded(sockets)
 	return nil
 }
@@ -234,11 +263,6 @@ func (s *starting) loaded(records []store.Socket) {
 func (s *starting) construct(ctx context.Context, ev *event) {
 	act := s.act
 	if !s.migrate(ctx) {
-		return
-	}
-	if s.imports != nil {
-		s.imports.body(ctx, ev)
-		act.end(errImported, nil)
 		return
 	}
 	object, err := act.class.New(ctx, &act.state)

@@ -12,6 +12,7 @@ func (h *Host) Stats() events.Stats {
 		Running:     h.work.running.Load(),
 		Stuck:       h.runners.stuck.Load(),
 		Quarantined: h.quarantines.count(time.Now()),
+		Damaged:     h.store.DamagedCount(),
 	}
 	s.Waiting = max(0, h.work.pending.Load()-s.Running)
 	s.AlarmRuns, s.AlarmRests = h.alarms.count()

@@ -227,7 +227,8 @@ func (s *Storage) getTagged(ctx context.Context, key string) ([]byte, bool, erro
 		return slices.Clone(value), value != nil, nil
 	}
 	// No batch under way writes the key, and none can begin while this event holds the gate.
-	return act.host.store.Get(act.target.ID, key)
+	value, found, err := act.host.store.Get(act.target.ID, key)
+	return value, found, act.storageFailed(err)
 }
 
 func (s *Storage) putTagged(ctx context.Context, tag byte, key string, value []byte) error {

@@ -21,7 +21,7 @@ const (
 	Alarm
 	Task
 	ClearQuarantine // an operator clears the object's quarantine
-	Import          // an operator replaces the object's database
+	Import          // starts an object so that it is migrated before an import
 )
 
 // String returns the kind's name as it stands in metrics.

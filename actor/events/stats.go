@@ -8,6 +8,7 @@ type Stats struct {
 	Running     int64 // events that have begun and are not over
 	Stuck       int64 // handlers that ran into their time limit and do not end
 	Quarantined int   // objects that were refused here and still are
+	Damaged     int   // objects in this node's replicas that wait for a repair
 	AlarmRuns   int   // under way
 	AlarmRests  int   // objects whose alarm the platform could not run, and tries again soon
 }

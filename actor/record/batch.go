@@ -23,7 +23,23 @@ type Batch struct {
 
 	Keyed  []KeyedChange // what is kept for calls with a key
 	Poison *Poison       // replaces the object's record of poison; zero removes it
+
+	Checksums bool // store a checksum with each page of Pages
+	Admin     AdminOp
 }
+
+// AdminOp marks a batch as an administrative write. Such a batch is applied even if its object is
+// damaged. The operation takes effect after the batch's pages.
+type AdminOp uint8
+
+// The values are part of the disk format.
+const (
+	AdminNone    AdminOp = 0
+	AdminRepair  AdminOp = 1 // remove the damage mark
+	AdminStage   AdminOp = 2 // note that the inactive bank has pages
+	AdminDiscard AdminOp = 3 // delete the inactive bank
+	AdminSwap    AdminOp = 4 // activate the inactive bank, delete the other one, and remove the damage mark
+)
 
 // Write puts or deletes one key.
 type Write struct {

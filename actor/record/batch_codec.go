@@ -48,9 +48,11 @@ const (
 	// number of pages, of each: number, op (1 byte), and but for PageRemoved checksum (4 bytes) and
 	// patch: its length, size of the page, and of each run the bytes before it, its length and content;
 	// from feature level 4 on
-	sectionPages section = 30
+	sectionPages     section = 30
+	sectionChecksums section = 32 // nothing; from feature level 6 on
+	sectionAdmin     section = 34 // op (1 byte); from feature level 6 on
 
-	sectionLast = sectionPages
+	sectionLast = sectionAdmin
 	// sectionSkipped is set in the numbers of sections that a reader may skip.
 	sectionSkipped section = 1
 )
@@ -122,6 +124,10 @@ func (b *Batch) has(s section) bool {
 		return b.Version != nil
 	case sectionPages:
 		return len(b.Pages) > 0
+	case sectionChecksums:
+		return b.Checksums
+	case sectionAdmin:
+		return b.Admin != AdminNone
 	default:
 		return false
 	}
@@ -159,7 +165,9 @@ func (b *Batch) appendSection(dst []byte, s section) []byte {
 		return AppendClassVersion(dst, *b.Version)
 	case sectionPages:
 		return appendPages(dst, b.Pages)
-	default: // sectionWipe, sectionForget
+	case sectionAdmin:
+		return append(dst, byte(b.Admin))
+	default: // sectionWipe, sectionForget, sectionChecksums
 		return dst
 	}
 }
@@ -266,6 +274,12 @@ func (b *Batch) decodeSection(r *Reader, s section) {
 		b.Version = &version
 	case sectionPages:
 		b.decodePages(r)
+	case sectionChecksums:
+		b.Checksums = true
+	case sectionAdmin:
+		if b.Admin = AdminOp(r.Byte()); b.Admin > AdminSwap {
+			r.Fail()
+		}
 	default:
 		r.Fail()
 	}

@@ -27,6 +27,23 @@ const (
 	PageChanged PageOp = 2 // the patch is applied to the page that is stored
 )
 
+// PageBank is one of an object's two ranges of page numbers, 0 or 1. The object uses the active
+// bank; an import fills the other one and then swaps them. Page numbers in batches and in the state
+// store carry the bank in their highest bit.
+type PageBank uint8
+
+// MaxPageNumber is the highest page number within a bank.
+const MaxPageNumber = 1<<31 - 1
+
+// BankOf returns the bank of a stored page number.
+func BankOf(stored uint32) PageBank { return PageBank(stored >> 31) }
+
+// Page returns the number under which a page of the bank is stored.
+func (b PageBank) Page(number uint32) uint32 { return uint32(b)<<31 | number }
+
+// Other returns the other bank.
+func (b PageBank) Other() PageBank { return b ^ 1 }
+
 // MaxPageBytes bounds a page, as part of the format.
 const MaxPageBytes = 64 << 10
 
@@ -50,7 +67,7 @@ func ChangePage(number uint32, old, page []byte) PageChange {
 	if page == nil {
 		return PageChange{Number: number}
 	}
-	c := PageChange{Number: number, Op: PageNew, Sum: pageSum(page)}
+	c := PageChange{Number: number, Op: PageNew, Sum: PageChecksum(page)}
 	if len(old) == len(page) {
 		c.Op, c.Patch = PageChanged, appendPatch(nil, old, page)
 		if len(c.Patch) < len(page)/4 {
@@ -78,13 +95,14 @@ func (c *PageChange) Apply(old []byte) ([]byte, error) {
 		at += int(r.Uvarint())
 		at += copy(page[at:], r.Bytes(len(page)))
 	}
-	if sum := pageSum(page); sum != c.Sum {
+	if sum := PageChecksum(page); sum != c.Sum {
 		return nil, fmt.Errorf("%w: page %d is not what its owner has: checksum %08x, want %08x", ErrCorrupt, c.Number, sum, c.Sum)
 	}
 	return page, nil
 }
 
-func pageSum(page []byte) uint32 { return crc32.Checksum(page, crc32.MakeTable(crc32.Castagnoli)) }
+// PageChecksum returns the CRC-32C of a page.
+func PageChecksum(page []byte) uint32 { return crc32.Checksum(page, crc32.MakeTable(crc32.Castagnoli)) }
 
 // appendPatch appends what makes page out of old, which is as long.
 func appendPatch(dst, old, page []byte) []byte {

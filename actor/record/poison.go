@@ -123,4 +123,5 @@ type Quarantined struct {
 	Name    string
 	Strikes int
 	Until   time.Time
+	Damaged bool // rejected until an operator repairs it; Strikes and Until are zero
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"iter"
 	"os"
-	"slices"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -22,7 +21,7 @@ const importPages = 4 << 20 / PageBytes
 // Fields of a database's header: https://sqlite.org/fileformat.html#the_database_header.
 const (
 	magic          = "SQLite format 3\x00"
-	importingMagic = "Holdfast import\x00" // in its place while the other pages are being replaced
+	importingMagic = "Holdfast import\x00" // left in its place by an interrupted import before feature level 6
 	pageSizeAt     = 16
 	journalAt      = 18 // two bytes, which are 1 unless it has a WAL
 	autoVacuumAt   = 52
@@ -31,25 +30,22 @@ const (
 var (
 	// ErrFile refuses a file that cannot be an object's database.
 	ErrFile = errors.New("sqlite: the file cannot be imported")
-	// ErrIncomplete means that the object has a part of an imported database.
+	// ErrIncomplete means that the object has a part of an imported database. Only imports before
+	// feature level 6, which were not atomic, can have caused it.
 	ErrIncomplete = errors.New("sqlite: an import of this database has not finished; if it broke off, import the file again")
 )
 
 func incomplete(header []byte) bool { return bytes.HasPrefix(header, []byte(importingMagic)) }
 
 // ImportBatches reads a file of that size, as [Convert] writes it, and returns the batches that make it an object's
-// database. If there are several, the first marks the database as incomplete and the last takes the mark
-// away, so that nobody reads a mixture of two databases.
+// database.
 func ImportBatches(file io.Reader, size int64) iter.Seq2[[]actor.Page, error] {
 	return func(yield func([]actor.Page, error) bool) {
 		first, err := readPage(file, 1)
 		if err == nil {
 			err = checkHeader(first.Data, size)
 		}
-		var batch []actor.Page
-		if err == nil && size/PageBytes > importPages {
-			batch = append(batch, actor.Page{Number: 1, Data: slices.Concat([]byte(importingMagic), first.Data[len(magic):])})
-		}
+		batch := []actor.Page{first}
 		for number := uint32(2); err == nil && int64(number) <= size/PageBytes; number++ {
 			if len(batch) == importPages {
 				if !yield(batch, nil) {
@@ -65,7 +61,7 @@ func ImportBatches(file io.Reader, size int64) iter.Seq2[[]actor.Page, error] {
 			yield(nil, err)
 			return
 		}
-		yield(append(batch, first), nil)
+		yield(batch, nil)
 	}
 }
 

@@ -57,33 +57,51 @@ func TestCallsWaitForAnImportAndSeeAllOfIt(t *testing.T) {
 	})
 }
 
-func TestAnImportThatBreaksOff(t *testing.T) {
+func TestInterruptedImportKeepsDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShell(t)
 		s.run("large", twoBatches)
 		s.run("small", `CREATE TABLE t AS SELECT 'new'`)
 		s.run("a", `CREATE TABLE t AS SELECT 'old'`)
-		large, small, a := s.export("large"), s.export("small"), s.Target("Shell", "a")
-		breakOff := func(file []byte) {
-			if err := s.importFile("a", bytes.NewReader(file[:len(file)-1]), len(file)); !errors.Is(err, sqlite.ErrFile) {
-				t.Errorf("the import of a part of a file = %v, want ErrFile", err)
+		large, small, records := s.export("large"), s.export("small"), s.Records()
+		check := func(after, want string) {
+			t.Helper()
+			got := s.run("a", `SELECT * FROM t`)
+			if synctest.Wait(); got != want || s.Records() != records {
+				t.Errorf("after %s: rows %s in %d records, want %s in %d", after, got, s.Records(), want, records)
 			}
 		}
-		breakOff(small)
-		if got := s.run("a", `SELECT * FROM t`); got != "[[old]]" {
-			t.Errorf("after a small import broke off the table has %s, want it unchanged", got)
+		for _, name := range []string{"a", "unused"} {
+			for _, file := range [][]byte{small, large} {
+				if err := s.importFile(name, bytes.NewReader(file[:len(file)-1]), len(file)); !errors.Is(err, sqlite.ErrFile) {
+					t.Errorf("import of a truncated file = %v, want ErrFile", err)
+				}
+				check("a truncated upload", "[[old]]")
+			}
 		}
-		breakOff(large)
-		if _, err := s.Call(a, http.MethodPost, "/", `SELECT 1`); err == nil || !strings.Contains(s.Log.String(), sqlite.ErrIncomplete.Error()) {
-			t.Errorf("a call after a large import broke off = %v, want ErrIncomplete in the log:\n%s", err, s.Log)
+
+		batches := 0
+		s.Committer.SetFate(func(*actortest.Commit) actortest.Fate {
+			if batches++; batches > 1 {
+				return actortest.LoseDropped
+			}
+			return actortest.Apply
+		})
+		if err := s.importFile("a", bytes.NewReader(large), len(large)); err == nil {
+			t.Error("an import succeeded although its owner failed")
 		}
-		if err := s.importFile("a", bytes.NewReader(small), len(small)); err != nil {
-			t.Fatalf("the import into an object that cannot start = %v", err)
+		s.Committer.SetFate(nil)
+		s.Committer.NextOwnership()
+		check("the owner failed", "[[old]]")
+
+		for _, file := range [][]byte{large, large, small} {
+			if err := s.importFile("a", bytes.NewReader(file), len(file)); err != nil || !bytes.Equal(s.export("a"), file) {
+				t.Fatalf("import = %v, want nil and the pages of the file", err)
+			}
 		}
-		last, err := s.Store().LastPage(a.ID)
-		if got := s.run("a", `SELECT * FROM t`); got != "[[new]]" || last != 2 || err != nil {
-			t.Errorf("after another import the table has %s and the last page is %d, %v, want the two pages of the file", got, last, err)
-		}
+		s.run("a", `INSERT INTO t VALUES ('more')`)
+		s.Committer.NextOwnership()
+		check("complete imports", "[[new] [more]]")
 	})
 }
 
@@ -112,14 +130,14 @@ func padded(start string, pages int) io.Reader {
 	return bytes.NewReader(file)
 }
 
-// A file is refused, or all of its pages come, the first one last.
+// A file is refused, or all of its pages come.
 func FuzzImportBatches(f *testing.F) {
 	f.Add(header, uint8(2), int64(2*sqlite.PageBytes))
 	f.Add(header, uint8(1), int64(2*sqlite.PageBytes))
 	f.Add("text", uint8(1), int64(-1))
 	f.Fuzz(func(t *testing.T, start string, pages uint8, size int64) {
 		for batch, err := range sqlite.ImportBatches(padded(start, int(pages)), size) {
-			if !errors.Is(err, sqlite.ErrFile) && (int64(len(batch))*sqlite.PageBytes != size || batch[len(batch)-1].Number != 1) {
+			if !errors.Is(err, sqlite.ErrFile) && (int64(len(batch))*sqlite.PageBytes != size || batch[0].Number != 1) {
 				t.Errorf("a file of %d bytes gives %d pages, %v", size, len(batch), err)
 			}
 		}

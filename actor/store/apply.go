@@ -1,8 +1,10 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -14,7 +16,8 @@ import (
 // after Sync, or when the database has flushed it by itself: the replication's
 // log is what makes a write durable. The result depends on nothing but the state
 // and the batches, in whatever portions a replica gets them. After an error
-// nothing is changed, and the caller stops the shard.
+// nothing is changed, and the caller stops the shard. A batch that no replica can apply is not
+// an error: it is skipped and its object is marked as damaged (see [Store.SkippedSince]).
 func (s *Store) Apply(shard uint32, batches [][]byte, index uint64, header []byte) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -22,7 +25,9 @@ func (s *Store) Apply(shard uint32, batches [][]byte, index uint64, header []byt
 	defer s.calls.Done()
 	a, err := s.applier(shard)
 	if err == nil {
-		err = a.run(batches, index, header)
+		if err = a.run(batches, index, header); err != nil {
+			a.damaged = nil // may have marks that were not stored
+		}
 	}
 	if err != nil {
 		return s.fault(fmt.Sprintf("apply entry %d of shard %d", index, shard), err)
@@ -86,11 +91,17 @@ type applier struct {
 	batch record.Batch              // decoded into again and again
 	key   []byte                    // scratch
 	value []byte                    // scratch
+
+	damaged      map[record.ID]DamageMark // the shard's marks; nil until loaded
+	damagedCount atomic.Int64             // see Store.DamagedCount; read by any goroutine
 }
 
 func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
 	if index <= a.index {
 		return fmt.Errorf("the state has entry %d already", a.index)
+	}
+	if err := a.loadDamaged(); err != nil {
+		return err
 	}
 	a.begin(batches)
 	defer a.end()
@@ -159,6 +170,21 @@ func (a *applier) execute(data []byte) error {
 		return fmt.Errorf("object %s is in shard %d", b.Object, shard)
 	}
 	e := a.edit(b.Object)
+	if _, damaged := a.damaged[e.id]; damaged && b.Admin == record.AdminNone {
+		return a.skipDamaged(e, b)
+	}
+	pages, err := e.patchPages(a, b)
+	if errors.Is(err, errBadPatch) {
+		return a.markDamaged(e, err)
+	}
+	if err != nil {
+		return err
+	}
+	return a.applyBatch(e, b, pages)
+}
+
+// applyBatch adds the effects of a batch whose patches resulted in pages.
+func (a *applier) applyBatch(e *objectEdit, b *record.Batch, pages [][]byte) error {
 	if err := e.merge(a, b); err != nil {
 		return err
 	}
@@ -170,7 +196,8 @@ func (a *applier) execute(data []byte) error {
 	if err := a.write(e, b.Writes); err != nil {
 		return err
 	}
-	if err := e.changePages(a, b.Pages); err != nil {
+	e.setPages(b, pages)
+	if err := e.applyAdmin(a, b.Admin); err != nil {
 		return err
 	}
 	if err := e.alarm.change(a, e.id, b.Alarm); err != nil {

@@ -12,6 +12,7 @@ import (
 // bytewise order is their order:
 //
 //	shard (2) 'b' object (32) number (4)           page
+//	shard (2) 'h' object (32) number (4)           checksum of the page
 //	shard (2) 'p'                                  position
 //	shard (2) 'o' object (32)                      object record
 //	shard (2) 'k' object (32) key                  value of a key
@@ -26,6 +27,7 @@ import (
 //	shard (2) 'q' object (32) number (8)           part of the outbox
 //	shard (2) 's' object (32) socket (16) part (1) socket
 //	shard (2) 'x' object (32)                      record of poison
+//	shard (2) 'z' object (32)                      damage mark
 const (
 	kindAlarm    byte = 'a'
 	kindClient   byte = 'c'
@@ -39,6 +41,8 @@ const (
 	kindPage     byte = 'b'
 	kindSocket   byte = 's'
 	kindPoison   byte = 'x'
+	kindChecksum byte = 'h'
+	kindDamage   byte = 'z'
 )
 
 // Parts of a socket. The number is there as long as the socket is open.
@@ -80,8 +84,8 @@ func appendOutboxKey(dst []byte, shard uint32, id record.ID, number uint64) []by
 	return binary.BigEndian.AppendUint64(appendObjectKey(dst, shard, kindOutbox, id), number)
 }
 
-func appendPageKey(dst []byte, shard uint32, id record.ID, number uint32) []byte {
-	return binary.BigEndian.AppendUint32(appendObjectKey(dst, shard, kindPage, id), number)
+func appendPageKey(dst []byte, shard uint32, kind byte, id record.ID, number uint32) []byte {
+	return binary.BigEndian.AppendUint32(appendObjectKey(dst, shard, kind, id), number)
 }
 
 func appendDueKey(dst []byte, shard uint32, due int64, id record.ID) []byte {

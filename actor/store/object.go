@@ -78,14 +78,38 @@ func (e *objectEdit) merge(a *applier, b *record.Batch) error {
 	return nil
 }
 
+// applyAdmin applies the administrative operation of a batch.
+func (e *objectEdit) applyAdmin(a *applier, op record.AdminOp) error {
+	if op == record.AdminNone {
+		return nil
+	}
+	if op == record.AdminRepair {
+		return a.clearDamage(e.id)
+	}
+	if err := e.load(a); err != nil {
+		return err
+	}
+	e.exists, e.dirty = true, true
+	if e.record.Staged = op == record.AdminStage; e.record.Staged {
+		return nil
+	}
+	if op == record.AdminSwap {
+		e.record.Bank = e.record.Bank.Other()
+		if err := a.clearDamage(e.id); err != nil {
+			return err
+		}
+	}
+	return e.deleteBank(a, e.record.Bank.Other())
+}
+
 // wipe deletes all keys, all pages and the alarm.
 func (e *objectEdit) wipe(a *applier) error {
 	if err := e.alarm.load(a, e.id); err != nil {
 		return err
 	}
 	e.alarm.drop()
-	e.pages = pagesEdit{wiped: true}
-	return errors.Join(e.wipeKind(a, kindKey), e.wipeKind(a, kindPage))
+	e.pages = pagesEdit{wiped: [2]bool{true, true}}
+	return errors.Join(e.wipeKind(a, kindKey), e.wipeKind(a, kindPage), e.wipeKind(a, kindChecksum))
 }
 
 // wipeKind deletes what the object has of a kind. A few keys are deleted one by one:

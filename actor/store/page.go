@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -14,44 +15,87 @@ import (
 // pagesEdit is what a run makes of an object's pages. A page that changes often in one run is
 // written once, and changes that build on each other need no index over the database's batch.
 type pagesEdit struct {
-	wiped bool              // the database's pages are gone
-	now   map[uint32][]byte // those that the run has changed; nil = removed
+	wiped [2]bool             // by bank: the stored pages are deleted
+	now   map[uint32]pageEdit // pages that the run has changed
 }
 
-// changePages applies the batch's changes. One that does not fit what is stored fails the
-// run, so that no replica goes on with a database that is not its owner's.
-func (e *objectEdit) changePages(a *applier, changes []record.PageChange) error {
-	if len(changes) > 0 && e.pages.now == nil {
-		e.pages.now = make(map[uint32][]byte, len(changes))
-	}
-	for i := range changes {
-		c := &changes[i]
+type pageEdit struct {
+	data   []byte // nil: removed
+	sum    uint32
+	hasSum bool
+}
+
+// errBadPatch means that the fault is in the batch, not in this replica.
+var errBadPatch = errors.New("invalid page patch")
+
+// patchPages returns the pages that result from b.Pages, and changes nothing.
+func (e *objectEdit) patchPages(a *applier, b *record.Batch) (pages [][]byte, err error) {
+	pages = make([][]byte, len(b.Pages))
+	for i := range b.Pages {
+		c := &b.Pages[i]
 		if c.Op == record.PageRemoved {
-			e.pages.now[c.Number] = nil
 			continue
 		}
-		var old []byte
-		if c.Op == record.PageChanged {
-			var err error
-			if old, err = e.page(a, c.Number); err != nil {
-				return err
+		old, verified := []byte(nil), true
+		if c.Op == record.PageChanged && !b.Wipe {
+			if old, verified, err = e.page(a, c.Number); err != nil {
+				return nil, err
 			}
 		}
-		page, err := c.Apply(old)
-		if err != nil {
-			return fmt.Errorf("object %s: %w", e.id, err)
+		switch pages[i], err = c.Apply(old); {
+		case err != nil && verified:
+			return nil, fmt.Errorf("%w: %w", errBadPatch, err)
+		case err != nil:
+			return nil, fmt.Errorf("object %s: %w", e.id, err)
 		}
-		e.pages.now[c.Number] = page
 	}
-	return nil
+	return pages, nil
 }
 
-// page returns a page as the run has left it so far.
-func (e *objectEdit) page(a *applier, number uint32) ([]byte, error) {
-	if page, known := e.pages.now[number]; known || e.pages.wiped {
-		return page, nil
+// page returns a page as the run has left it so far. verified is false for a page that was stored
+// without a checksum, before feature level 6.
+//
+// The checksum is compared for every patch, not only for those that fail: an owner that has read a
+// corrupt page makes a patch that fits its own copy and no other.
+func (e *objectEdit) page(a *applier, number uint32) (page []byte, verified bool, err error) {
+	if edit, known := e.pages.now[number]; known || e.pages.wiped[record.BankOf(number)] {
+		return edit.data, edit.hasSum || edit.data == nil, nil
 	}
-	return a.store.readPage(a.store.db, e.id, number)
+	if page, err = a.store.readPage(a.store.db, e.id, number); err != nil {
+		return nil, false, err
+	}
+	a.key = appendPageKey(a.key[:0], a.shard, kindChecksum, e.id, number)
+	sum, ok, err := getCopy(a.store.db, a.key)
+	if err != nil || !ok {
+		return page, page == nil, err
+	}
+	if page == nil || len(sum) != 4 || binary.BigEndian.Uint32(sum) != record.PageChecksum(page) {
+		return nil, false, fmt.Errorf("%w: object %s: this replica's copy of page %d does not match its checksum",
+			record.ErrCorrupt, e.id, number&record.MaxPageNumber)
+	}
+	return page, true, nil
+}
+
+// setPages takes over the result of patchPages.
+func (e *objectEdit) setPages(b *record.Batch, pages [][]byte) {
+	if len(pages) > 0 && e.pages.now == nil {
+		e.pages.now = make(map[uint32]pageEdit, len(pages))
+	}
+	for i, page := range pages {
+		e.pages.now[b.Pages[i].Number] = pageEdit{data: page, sum: b.Pages[i].Sum, hasSum: b.Checksums && page != nil}
+	}
+}
+
+// deleteBank deletes all pages of a bank.
+func (e *objectEdit) deleteBank(a *applier, bank record.PageBank) (err error) {
+	e.pages.wiped[bank] = true
+	maps.DeleteFunc(e.pages.now, func(number uint32, _ pageEdit) bool { return record.BankOf(number) == bank })
+	for _, kind := range []byte{kindPage, kindChecksum} {
+		first := appendPageKey(nil, a.shard, kind, e.id, bank.Page(0))
+		last := appendPageKey(nil, a.shard, kind, e.id, bank.Page(record.MaxPageNumber))
+		err = errors.Join(err, a.out.DeleteRange(first, keyAfter(last), nil))
+	}
+	return err
 }
 
 // flushPages writes the pages in the order of their numbers.
@@ -62,21 +106,30 @@ func (e *objectEdit) flushPages(a *applier) error {
 	}
 	slices.Sort(numbers)
 	for _, number := range numbers {
-		a.key = appendPageKey(a.key[:0], a.shard, e.id, number)
-		var err error
-		if page := e.pages.now[number]; page == nil {
-			err = a.out.Delete(a.key, nil)
-		} else {
-			err = a.out.Set(a.key, page, nil)
+		page := e.pages.now[number]
+		var sum []byte
+		if page.hasSum {
+			a.value = binary.BigEndian.AppendUint32(a.value[:0], page.sum)
+			sum = a.value
 		}
-		if err != nil {
+		if err := errors.Join(a.setPageKey(kindPage, e.id, number, page.data), a.setPageKey(kindChecksum, e.id, number, sum)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// setPageKey stores a page or its checksum. A nil value deletes it.
+func (a *applier) setPageKey(kind byte, id record.ID, number uint32, value []byte) error {
+	a.key = appendPageKey(a.key[:0], a.shard, kind, id, number)
+	if value == nil {
+		return a.out.Delete(a.key, nil)
+	}
+	return a.out.Set(a.key, value, nil)
+}
+
 // Page returns a page of an object, nil if it has none of that number. It belongs to the caller.
+// The number includes the bank; see [record.PageBank].
 func (s *Store) Page(id record.ID, number uint32) ([]byte, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
@@ -85,20 +138,7 @@ func (s *Store) Page(id record.ID, number uint32) ([]byte, error) {
 	return s.readPage(s.db, id, number)
 }
 
-// LastPage returns the highest number of an object's pages, 0 if it has none.
-func (s *Store) LastPage(id record.ID) (number uint32, err error) {
-	prefix := appendObjectKey(nil, s.shardOf(id), kindPage, id)
-	err = s.scan(pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}, true, func(key, _ []byte) (bool, error) {
-		if len(key) != pageKeyBytes {
-			return false, fmt.Errorf("%w: page key %x", record.ErrCorrupt, key)
-		}
-		number = binary.BigEndian.Uint32(key[objectKeyBytes:])
-		return false, nil
-	})
-	return number, err
-}
-
-// Pages visits the pages of an object in the order of their numbers, as they are at one moment,
+// Pages visits the pages of both banks in the order of their stored numbers, as they are at one moment,
 // until visit returns an error. A page is valid until visit returns.
 func (s *Store) Pages(id record.ID, visit func(number uint32, page []byte) error) error {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindPage, id)

@@ -64,7 +64,7 @@ func TestPagesDoNotDependOnPortions(t *testing.T) {
 	}
 }
 
-// A batch that builds on one which this replica does not have must stop it.
+// Without a stored checksum a replica cannot tell a bad patch from a corrupt page, and must stop.
 func TestAMissingPageIsNoticed(t *testing.T) {
 	store := openTestStore(t, vfs.NewMem())
 	first := make([]byte, 256)
@@ -84,5 +84,98 @@ func TestAMissingPageIsNoticed(t *testing.T) {
 	}
 	if err := errors.Join(write(2, first, second), write(3, second, third)); err != nil {
 		t.Errorf("Apply of both changes = %v", err)
+	}
+}
+
+func filledPage(first byte) []byte { return append([]byte{first}, bytes.Repeat([]byte{9}, 255)...) }
+
+func snapshotBytes(t *testing.T, s *Store) []byte {
+	t.Helper()
+	var stream bytes.Buffer
+	snapshot, err := s.Snapshot(0)
+	if err == nil {
+		_, err = snapshot.WriteTo(&stream)
+		err = errors.Join(err, snapshot.Close())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return stream.Bytes()
+}
+
+// Replicas agree on damage, repairs and swaps however they group the batches, and across snapshots.
+func TestDamageIsDeterministic(t *testing.T) {
+	for seed := range uint64(30) {
+		random := rand.New(rand.NewPCG(seed, 6))
+		single, grouped := openTestStore(t, vfs.NewMem()), openTestStore(t, vfs.NewMem())
+		var group [][]byte
+		for index := uint64(1); index <= 100; index++ {
+			b := record.Batch{Class: "C", Checksums: true, Wipe: random.IntN(20) == 0, Forget: random.IntN(10) == 0}
+			if random.IntN(3) == 0 {
+				b.Admin = record.AdminOp(1 + random.IntN(4))
+			}
+			b.Writes = []record.Write{{Key: "k", Value: []byte{byte(index)}, Delete: random.IntN(2) == 0}}
+			pages := [][]byte{nil, filledPage(1), filledPage(2)}
+			number := record.PageBank(random.IntN(2)).Page(1)
+			b.Pages = []record.PageChange{record.ChangePage(number, pages[random.IntN(3)], pages[random.IntN(3)])}
+			applyAll(t, single, [][]byte{b.Append(nil)}, index)
+			if group = append(group, b.Append(nil)); random.IntN(5) > 0 {
+				continue
+			}
+			applyAll(t, grouped, group, index)
+			group = nil
+			stream := snapshotBytes(t, single)
+			if !bytes.Equal(stream, snapshotBytes(t, grouped)) || single.DamagedCount() != grouped.DamagedCount() {
+				t.Fatalf("seed %d: the replicas differ at entry %d", seed, index)
+			}
+			if err := grouped.Restore(0, bytes.NewReader(stream)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if single.SkipCount() == 0 {
+			t.Errorf("seed %d: no batch was skipped", seed)
+		}
+	}
+}
+
+func TestLocalCorruptionStopsReplica(t *testing.T) {
+	key := appendPageKey(nil, 0, kindPage, record.ID{}, 1)
+	good, corrupt := filledPage(1), filledPage(2)
+	for name, c := range map[string]struct{ stored, ownerRead []byte }{
+		"corrupt follower": {corrupt, good},
+		"corrupt owner":    {corrupt, corrupt},
+		"lost page":        {nil, good},
+	} {
+		s := openTestStore(t, vfs.NewMem())
+		write := func(index uint64, old, page []byte) error {
+			b := record.Batch{Checksums: true, Pages: []record.PageChange{record.ChangePage(1, old, page)}}
+			return s.Apply(0, [][]byte{b.Append(nil)}, index, nil)
+		}
+		err := errors.Join(write(1, nil, good), s.db.Delete(key, nil))
+		if err == nil && c.stored != nil {
+			err = s.db.Set(key, c.stored, nil)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		next := bytes.Clone(c.ownerRead)
+		next[100]++
+		if err := write(2, c.ownerRead, next); !errors.Is(err, record.ErrCorrupt) || s.SkipCount() != 0 {
+			t.Errorf("%s: Apply = %v with %d skipped batches, want ErrCorrupt and none", name, err, s.SkipCount())
+		}
+	}
+}
+
+func TestIdempotencyKeysOfDamagedObjectExpire(t *testing.T) {
+	s := openTestStore(t, vfs.NewMem())
+	for i, b := range []record.Batch{
+		{Keyed: []record.KeyedChange{{Op: record.KeyedStarted, Key: "k", Expires: 1}}},
+		{Pages: []record.PageChange{record.ChangePage(1, filledPage(1), filledPage(2))}},
+		{Keyed: []record.KeyedChange{{Op: record.KeyedExpired, Key: "k", Expires: 1}}},
+	} {
+		applyAll(t, s, [][]byte{b.Append(nil)}, uint64(i+1))
+	}
+	if _, kept, err := s.Keyed(record.ID{}, "k"); kept || err != nil || s.SkipCount() != 1 {
+		t.Errorf("key kept = %t, %v with %d skipped batches, want false and 1", kept, err, s.SkipCount())
 	}
 }

@@ -14,6 +14,7 @@ type PageSnapshot struct {
 	store *Store
 	id    record.ID
 	at    *pebble.Snapshot
+	bank  record.PageBank
 	whole bool // the shard was not being restored
 }
 
@@ -24,11 +25,24 @@ func (s *Store) SnapshotPages(id record.ID) (*PageSnapshot, error) {
 		return nil, err
 	}
 	p := &PageSnapshot{store: s, id: id, at: s.db.NewSnapshot()}
-	var err error
-	if _, p.whole, err = getCopy(p.at, appendKindKey(nil, s.shardOf(id), kindPosition)); err != nil {
+	if err := p.load(); err != nil {
 		return nil, errors.Join(s.fault("read", err), p.Close())
 	}
 	return p, nil
+}
+
+func (p *PageSnapshot) load() (err error) {
+	shard := p.store.shardOf(p.id)
+	if _, p.whole, err = getCopy(p.at, appendKindKey(nil, shard, kindPosition)); err != nil {
+		return err
+	}
+	data, ok, err := getCopy(p.at, appendObjectKey(nil, shard, kindObject, p.id))
+	if !ok {
+		return err
+	}
+	object, err := decodeObject(data)
+	p.bank = object.Bank
+	return err
 }
 
 // Page returns a page, nil if there is none of that number. It belongs to the caller.
@@ -36,7 +50,7 @@ func (p *PageSnapshot) Page(number uint32) ([]byte, error) {
 	if !p.whole {
 		return nil, nil
 	}
-	return p.store.readPage(p.at, p.id, number)
+	return p.store.readPage(p.at, p.id, p.bank.Page(number))
 }
 
 // Close releases the snapshot. It must be called once.
@@ -46,7 +60,7 @@ func (p *PageSnapshot) Close() error {
 }
 
 func (s *Store) readPage(from pebble.Reader, id record.ID, number uint32) ([]byte, error) {
-	page, _, err := getCopy(from, appendPageKey(make([]byte, 0, pageKeyBytes), s.shardOf(id), id, number))
+	page, _, err := getCopy(from, appendPageKey(make([]byte, 0, pageKeyBytes), s.shardOf(id), kindPage, id, number))
 	if err != nil {
 		return nil, s.fault(fmt.Sprintf("read page %d of object %s", number, id), err)
 	}

@@ -14,6 +14,8 @@ type ObjectRecord struct {
 	Version int    // of the class, in the form of which everything is stored
 	Frame   uint64 // number of the last frame whose event wrote
 	Auto    *record.AutoReply
+	Bank    record.PageBank // the active one
+	Staged  bool            // the other bank has pages of an unfinished import
 }
 
 // Socket is what the state keeps of an open socket.
@@ -43,6 +45,15 @@ const recordVersion = 1
 // version other than 0, which follows.
 const recordVersion2 = 2
 
+// recordVersion3 is the first byte of the record of an object that uses its second page bank. The
+// class version and a byte of flags follow.
+const recordVersion3 = 3
+
+const (
+	flagBank = 1 << iota
+	flagStaged
+)
+
 // objectRecord is an ObjectRecord as it is stored, with what only Apply needs.
 type objectRecord struct {
 	ObjectRecord
@@ -52,10 +63,17 @@ type objectRecord struct {
 }
 
 func appendObject(dst []byte, o *objectRecord) []byte {
-	if o.Version == 0 {
-		dst = append(dst, recordVersion)
-	} else {
+	flags := byte(o.Bank)
+	if o.Staged {
+		flags |= flagStaged
+	}
+	switch {
+	case flags != 0:
+		dst = append(record.AppendClassVersion(append(dst, recordVersion3), o.Version), flags)
+	case o.Version != 0:
 		dst = record.AppendClassVersion(append(dst, recordVersion2), o.Version)
+	default:
+		dst = append(dst, recordVersion)
 	}
 	dst = record.AppendText(dst, o.Class)
 	dst = record.AppendText(dst, o.Name)
@@ -79,6 +97,13 @@ func decodeObject(data []byte) (objectRecord, error) {
 		if o.Version = record.ReadClassVersion(&r); o.Version == 0 {
 			r.Fail()
 		}
+	case recordVersion3:
+		o.Version = record.ReadClassVersion(&r)
+		flags := r.Byte()
+		if flags == 0 || flags > flagBank|flagStaged {
+			r.Fail()
+		}
+		o.Bank, o.Staged = record.PageBank(flags&flagBank), flags&flagStaged != 0
 	default:
 		r.Fail()
 	}

@@ -38,6 +38,10 @@ func recordForms() map[string]func(data []byte) ([]byte, error) {
 			p, err := decodePoison(data)
 			return record.AppendPoison([]byte{recordVersion}, &p), err
 		},
+		"damage": func(data []byte) ([]byte, error) {
+			mark, err := decodeDamageMark(data)
+			return record.AppendText(record.AppendText([]byte{recordVersion}, mark.Class), mark.Name), err
+		},
 		"position": func(data []byte) ([]byte, error) {
 			index, header, err := decodePosition(data)
 			return appendPosition(nil, index, header), err

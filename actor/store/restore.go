@@ -58,7 +58,8 @@ func (s *Store) Clear(shard uint32) error {
 
 // forget drops what the applier knows of the shard, which is about to change.
 func (a *applier) forget() {
-	a.index = 0
+	a.index, a.damaged = 0, nil
+	a.damagedCount.Store(0)
 	a.edits, a.list = make(map[record.ID]*objectEdit), nil
 }
 
@@ -151,7 +152,7 @@ func objectOfKey(key []byte) (record.ID, error) {
 	kind := key[shardKeyBytes]
 	wrong := true
 	switch kind {
-	case kindObject, kindAlarm, kindPoison:
+	case kindObject, kindAlarm, kindPoison, kindDamage:
 		wrong = len(key) != objectKeyBytes
 	case kindKey, kindKeyed:
 		wrong = len(key) < objectKeyBytes
@@ -159,7 +160,7 @@ func objectOfKey(key []byte) (record.ID, error) {
 		wrong = len(key) != outboxKeyBytes && len(key) != objectKeyBytes
 	case kindClient:
 		wrong = len(key) < clientKeyBytes || len(key) > clientKeyBytes && len(key) <= clientKeyBytes+8
-	case kindPage:
+	case kindPage, kindChecksum:
 		wrong = len(key) != pageKeyBytes
 	case kindSocket:
 		wrong = len(key) != socketKeyBytes

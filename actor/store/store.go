@@ -60,6 +60,9 @@ type Store struct {
 	lock     *pebble.Lock
 	shardOf  func(record.ID) uint32
 	alarmSet func(shard uint32, due int64)
+	log      *slog.Logger
+
+	skips skipLog
 
 	mu       sync.RWMutex // guards the following fields; never held over a call of the database
 	closed   bool
@@ -98,6 +101,8 @@ func Open(cfg Config) (*Store, error) {
 		lock:     lock,
 		shardOf:  cfg.ShardOf,
 		alarmSet: cfg.AlarmSet,
+		log:      cfg.Log,
+		skips:    skipLog{last: make(map[record.ID]uint64)},
 		appliers: make(map[uint32]*applier),
 	}, nil
 }

@@ -93,9 +93,11 @@ func (s *Service) importFile(w http.ResponseWriter, r *http.Request, target reco
 		return refusal(http.StatusConflict, "exists", "The object has a database. To replace it, add --replace.")
 	case errors.Is(err, sqlite.ErrFile):
 		return refusal(http.StatusBadRequest, "bad_file", "%v.", err)
-	case err != nil:
+	case errors.Is(err, actor.ErrOutcomeUnknown):
 		return refusal(http.StatusServiceUnavailable, "not_imported",
-			"The import did not finish: %v. Repeat it with --replace; until then the object's SQL may fail.", err)
+			"The import was interrupted: %v. The object has either its old database or all of the new one; check before you retry.", err)
+	case err != nil:
+		return refusal(http.StatusServiceUnavailable, "not_imported", "The import failed: %v. The object's database is unchanged.", err)
 	}
 	return writeJSON(w, Transfer{Bytes: r.ContentLength})
 }

@@ -84,6 +84,10 @@ func refusals() []row {
 				"Nothing was done. Finish the upgrade of all nodes, or bring the newer version back.",
 		},
 		{
+			err: actor.ErrDamaged, status: later, code: "object_damaged", word: "overloaded", reason: "object_damaged",
+			message: "The object is damaged: one of its writes could not be applied. Nothing was done. An operator has to repair it.",
+		},
+		{
 			err: ErrGreedy, status: http.StatusTooManyRequests, code: "too_many_requests",
 			message: "Too many requests from your address are under way, and the node is almost full. Nothing was done; try again.",
 		},

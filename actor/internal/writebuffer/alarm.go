@@ -14,6 +14,7 @@ const (
 	maxAlarmRetries = 6
 	alarmBackoff    = 2 * time.Second // before the first retry; doubles
 	alarmJitter     = 4               // up to 1/alarmJitter is added
+	maxPostponement = 5 * time.Minute
 )
 
 // Alarm is the alarm as the object sees it: with the writes that are not
@@ -84,6 +85,8 @@ type AlarmRun struct {
 	Retry   bool
 	Late    time.Duration // after its due time it began
 	Touched bool          // the alarm was set or deleted since the run began: that stands, whatever the run's end
+
+	blameless bool // a failure uses no retry
 }
 
 // NewAlarmRun returns the run of an alarm that begins now.
@@ -92,7 +95,11 @@ func NewAlarmRun(alarm record.Alarm) *AlarmRun {
 }
 
 // GiveUp lets there be no retry if the run fails.
-func (r *AlarmRun) GiveUp() { r.Record.Retries = maxAlarmRetries }
+func (r *AlarmRun) GiveUp() { r.Record.Retries, r.blameless = maxAlarmRetries, false }
+
+// Postpone declares that a failure of the run is not the handler's. The alarm is then tried again
+// without using a retry, after as long as it is overdue, within 2 s and 5 min.
+func (r *AlarmRun) Postpone() { r.blameless = true }
 
 // Failed returns what becomes of the alarm after the run has failed with that change.
 func (r *AlarmRun) Failed(change record.AlarmChange) events.AlarmEnd {
@@ -104,13 +111,16 @@ func (r *AlarmRun) Failed(change record.AlarmChange) events.AlarmEnd {
 
 // Failure returns the change that a failed run makes, if the alarm is still the one that fired.
 func (r *AlarmRun) Failure() record.AlarmChange {
-	if int(r.Record.Retries) >= maxAlarmRetries {
+	next, wait := r.Record, alarmBackoff<<r.Record.Retries
+	switch {
+	case r.blameless:
+		wait = min(max(time.Since(time.UnixMilli(next.Scheduled)), alarmBackoff), maxPostponement)
+	case next.Retries >= maxAlarmRetries:
 		return record.AlarmChange{Op: record.AlarmDelete, If: r.Record.Due}
+	default:
+		next.Retries++
 	}
-	next := r.Record
-	wait := alarmBackoff << r.Record.Retries
 	wait += rand.N(wait / alarmJitter) //nolint:gosec // jitter needs no secret
-	next.Retries++
 	next.Due = time.Now().Add(wait).UnixMilli()
 	return record.AlarmChange{Op: record.AlarmSet, Record: next, If: r.Record.Due}
 }

@@ -16,6 +16,9 @@ func isPage(key string) bool { return len(key) > 0 && key[0] == pageMark }
 
 func pageNumber(key string) uint32 { return binary.BigEndian.Uint32([]byte(key[1:])) }
 
+// StoredPage returns the number that a page has in the view, in batches and in the state store.
+func (w *Writes) StoredPage(number uint32) uint32 { return w.stored.bank.Page(number) }
+
 // Page answers from the view, as Get does. Nobody changes the page.
 func (v *view) Page(number uint32) (page []byte, known bool) { return v.Get(pageKey(number)) }
 

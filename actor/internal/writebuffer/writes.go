@@ -48,7 +48,7 @@ func New(l *membudget.Ledger) Writes {
 
 // Load takes over what the Store has of the object; empty says that it holds nothing besides.
 func (w *Writes) Load(object store.ObjectRecord, empty bool, kept []*outbox.Part, acknowledged []record.Acknowledged) {
-	w.stored = storedObject{there: true, name: object.Name, version: object.Version, emptied: empty}
+	w.stored = storedObject{there: true, name: object.Name, version: object.Version, emptied: empty, bank: object.Bank}
 	w.reply = object.Auto
 	w.Frames.load(object.Frame, kept, acknowledged)
 }

@@ -17,10 +17,11 @@ var ErrTooOld = errors.New("cluster: the program is too old for the cluster")
 //	3  class versions in batches
 //	4  SQL database pages in batches
 //	5  metadata in the cluster table
+//	6  stored page checksums, staged imports and repairs of damaged objects
 //
 // A cluster starts at the level of the node that forms it. The control leader raises the level once
 // all members support a higher one. It never decreases.
-const NewestFeatureLevel = 5
+const NewestFeatureLevel = 6
 
 // FirstFeatureLevel is assumed for nodes that report no level.
 const FirstFeatureLevel = 1

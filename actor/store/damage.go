@@ -1,0 +1,150 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// An object is damaged when a committed page patch does not fit the page that the log has produced
+// so far. Every healthy replica reaches that verdict at the same batch, so the mark is part of the
+// replicated state. The batch is skipped as a whole, and so are the object's later batches, which
+// may depend on it, until an operator repairs the object.
+//
+// A replica whose own copy of the page is corrupt must not reach the verdict, or it would diverge
+// from the others. Pages are therefore verified before they are patched (see objectEdit.page), and
+// a replica that cannot verify its copy stops.
+
+// DamageMark is the record of a damaged object. Class is empty if the object stores nothing.
+type DamageMark struct {
+	Class string
+	Name  string
+}
+
+func decodeDamageMark(data []byte) (DamageMark, error) {
+	r := newRecordReader(data)
+	mark := DamageMark{Class: r.Text(record.MaxTextBytes), Name: r.Text(record.MaxTextBytes)}
+	return mark, finishRecord(&r, "damage", data)
+}
+
+// Damaged reports whether the object is marked as damaged.
+func (s *Store) Damaged(id record.ID) (bool, error) {
+	_, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindDamage, id))
+	return ok, err
+}
+
+// DamagedObjects visits the damaged objects of a shard in the order of their IDs.
+func (s *Store) DamagedObjects(shard uint32, visit func(record.ID, DamageMark)) error {
+	prefix := appendKindKey(nil, shard, kindDamage)
+	return s.scan(pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}, false, func(key, value []byte) (bool, error) {
+		if len(key) != objectKeyBytes {
+			return false, fmt.Errorf("%w: damage key %x", record.ErrCorrupt, key)
+		}
+		mark, err := decodeDamageMark(value)
+		if err == nil {
+			visit(record.ID(key[kindKeyBytes:]), mark)
+		}
+		return true, err
+	})
+}
+
+// DamagedCount returns the number of damaged objects that store data, in the shards that have
+// applied an entry since Open. It does not read the disk.
+func (s *Store) DamagedCount() (n int) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, a := range s.appliers {
+		n += int(a.damagedCount.Load())
+	}
+	return n
+}
+
+// skipLog lets the proposer of a batch find out that the batch was committed but skipped. The mark
+// cannot serve for that, since a repair may have removed it by the time the proposer looks.
+type skipLog struct {
+	count atomic.Uint64
+
+	mu   sync.Mutex           // guards last
+	last map[record.ID]uint64 // count after the object's last skipped batch
+}
+
+func (l *skipLog) add(id record.ID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.last[id] = l.count.Add(1)
+}
+
+// SkipCount returns the number of batches that Apply has skipped since Open.
+func (s *Store) SkipCount() uint64 { return s.skips.count.Load() }
+
+// SkippedSince reports whether Apply has skipped a batch of the object since SkipCount returned
+// count.
+func (s *Store) SkippedSince(id record.ID, count uint64) bool {
+	if s.SkipCount() == count {
+		return false
+	}
+	s.skips.mu.Lock()
+	defer s.skips.mu.Unlock()
+	return s.skips.last[id] > count
+}
+
+// loadDamaged reads the shard's marks unless they are cached.
+func (a *applier) loadDamaged() error {
+	if a.damaged != nil {
+		return nil
+	}
+	a.damaged = make(map[record.ID]DamageMark)
+	a.damagedCount.Store(0)
+	return a.store.DamagedObjects(a.shard, a.cacheMark)
+}
+
+func (a *applier) cacheMark(id record.ID, mark DamageMark) {
+	if a.damaged[id] = mark; mark.Class != "" {
+		a.damagedCount.Add(1)
+	}
+}
+
+// markDamaged skips the current batch, of which nothing has been applied, and marks its object.
+func (a *applier) markDamaged(e *objectEdit, cause error) error {
+	a.store.skips.add(e.id)
+	if _, marked := a.damaged[e.id]; marked {
+		return nil
+	}
+	if err := e.load(a); err != nil {
+		return err
+	}
+	mark := DamageMark{Class: e.record.Class, Name: e.record.Name}
+	a.cacheMark(e.id, mark)
+	a.store.log.Error("object damaged: a committed write could not be applied; see HoldfastDamagedObjects in docs/runbook.md",
+		"class", mark.Class, "name", mark.Name, "object", e.id.String(), "shard", a.shard, "error", cause)
+	a.value = record.AppendText(record.AppendText(append(a.value[:0], recordVersion), mark.Class), mark.Name)
+	return a.out.Set(a.objectKey(kindDamage, e.id), a.value, nil)
+}
+
+// skipDamaged skips a batch of a damaged object, unless the batch only expires idempotency keys.
+func (a *applier) skipDamaged(e *objectEdit, b *record.Batch) error {
+	if len(b.Keyed) > 0 && !slices.ContainsFunc(b.Keyed, func(c record.KeyedChange) bool { return c.Op != record.KeyedExpired }) {
+		if only := (record.Batch{Object: b.Object, Keyed: b.Keyed}); len(only.Append(nil)) == len(b.Append(nil)) {
+			return e.changeKeyed(a, b.Keyed)
+		}
+	}
+	a.store.skips.add(e.id)
+	return nil
+}
+
+// clearDamage removes the object's mark, if it has one.
+func (a *applier) clearDamage(id record.ID) error {
+	mark, marked := a.damaged[id]
+	if !marked {
+		return nil
+	}
+	if delete(a.damaged, id); mark.Class != "" {
+		a.damagedCount.Add(-1)
+	}
+	return a.out.Delete(a.objectKey(kindDamage, id), nil)
+}
