@@ -228,3 +228,37 @@ func (b *bootstrapper) handlePromise(req promiseRequest) (promiseResponse, error
 	}
 	return promiseResponse{Node: promise.Node, Directory: promise.Directory}, nil
 }
+
+// bootstrap waits until the node may form a cluster or is accepted by one. It records an acceptance
+// in the data directory.
+func (n *Node) bootstrap(ctx context.Context) (bootstrapResult, error) {
+	p, err := openPromiseStore(n.dir, n.cfg.faults)
+	if err != nil {
+		return bootstrapResult{}, err
+	}
+	b := &bootstrapper{
+		dir: n.dir, network: n.cfg.Network, promises: p, members: n.peers.members.All, call: n.peers.call,
+		wake: make(chan struct{}, 1), level: n.cfg.FeatureLevel, joinError: n.peers.seeds.LastError, nameConflict: n.peers.members.NameConflict,
+		ping: n.peers.ping, log: n.cfg.Log,
+	}
+	n.rpc.bootstrap.Store(b)
+	a, err := b.run(ctx)
+	if err != nil || a.form {
+		return a, err
+	}
+	return a, n.dir.SetJoining(a.clusterID, a.control)
+}
+
+// announceCluster deletes the fulfilled promise and gossips the cluster ID, which must be durable.
+func (n *Node) announceCluster() error {
+	if b := n.rpc.bootstrap.Load(); b != nil {
+		if err := b.promises.remove(); err != nil {
+			return err
+		}
+	}
+	if n.peers == nil {
+		return nil
+	}
+	n.peers.members.SetCluster(n.table.ClusterID)
+	return nil
+}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/disk"
 	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 	"github.com/holdfast-dev/holdfast/placement"
 )
@@ -357,4 +359,119 @@ func (n *Node) abortReplicas() {
 			g.Abort()
 		}
 	}
+}
+
+// openControl opens the local replica of the control group, bootstrapping first if the node has no
+// cluster.
+func (n *Node) openControl(ctx context.Context) error {
+	timeout := time.Duration(cmp.Or(n.dir.Identity().HeartbeatMS, n.cfg.New.HeartbeatTimeout.Milliseconds())) * time.Millisecond
+	if n.cfg.Network != nil {
+		var err error
+		n.peers, err = openPeers(peersConfig{
+			network: n.cfg.Network, dir: n.dir, start: n.start, hints: n.owners.hints, timeout: timeout, clock: n.cfg.Clock,
+			changed: n.onMembersChanged, stalled: n.isStalled, rpc: n.rpc, events: &n.cfg.Events,
+			log: n.cfg.Log, faults: n.cfg.faults,
+		})
+		if err != nil {
+			return err
+		}
+	}
+	bootstraps := n.cfg.Network.formsAlone() && n.dir.Identity().Joining == ""
+	if n.dir.Identity().ClusterID == "" && !bootstraps {
+		a, err := n.bootstrap(ctx)
+		if err != nil {
+			return err
+		}
+		bootstraps = a.form
+		if !bootstraps {
+			timeout = time.Duration(a.heartbeatMS) * time.Millisecond
+			if err := n.peers.setTimeout(timeout); err != nil {
+				return err
+			}
+		}
+	}
+	me := table.ControlReplica(n.dir)
+	transport, err := n.peers.transport(wire.ControlGroup, me)
+	if err != nil {
+		return err
+	}
+	watched, stop := n.peers.watchMembership(ctx)
+	cfg := control.Config{
+		Dir: n.dir, FS: n.cfg.FS, Store: n.cfg.Control, Me: me, Transport: transport, Timeout: timeout, Bootstrap: bootstraps,
+		Shards: n.cfg.New.Shards, FeatureLevel: n.cfg.FeatureLevel, Changed: n.onTableChanged,
+		Log: n.cfg.Log, Fatal: n.cfg.Fatal,
+	}
+	if n.peers != nil {
+		cfg.Zone = n.cfg.Network.Zone
+		cfg.HasLivePeer = n.peers.hasLivePeer
+		cfg.DescribeWait = n.peers.describeWait
+	}
+	n.control, err = control.Open(watched, cfg)
+	if unknown := stop(); err != nil && unknown != nil {
+		return unknown
+	}
+	if err == nil && n.peers == nil {
+		err = n.control.RaiseLevelStandalone(n.Name(), n.cfg.FeatureLevel)
+	}
+	return err
+}
+
+func (n *Node) onMembersChanged() {
+	if b := n.rpc.bootstrap.Load(); b != nil {
+		b.notify()
+	}
+	if d := n.controllers.Load(); d != nil {
+		d.rebalancer.Wake()
+	}
+	n.owners.notifier.notifyAll()
+}
+
+func (n *Node) onTableChanged() {
+	if d := n.controllers.Load(); d != nil {
+		d.replicas.notify()
+		d.rebalancer.Wake()
+	}
+}
+
+var (
+	// ErrNameTaken means that another live node has this node's name.
+	ErrNameTaken = errors.New("cluster: node name is already in use")
+	// ErrClosed means that the node is closed or closing.
+	ErrClosed = errors.New("cluster: node is closed")
+)
+
+const (
+	// startBits is the width of the start number in a start ID: enough for one restart per second
+	// for eight years. The 35 bits above it hold the control replica number.
+	startBits = 28
+)
+
+// StartID identifies this run of this node. It is unique in the history of the cluster and
+// increases with each restart of a data directory. The top bit is zero.
+//
+// It combines the node's control replica number, which is assigned once per data directory, with
+// the directory's start number.
+func (n *Node) StartID() uint64 {
+	return table.ControlReplica(n.dir).Number<<startBits | n.start
+}
+
+// StartEnded reports whether the run with the given StartID has ended: its node restarted, was
+// removed, rejoined with another directory, or has not been alive in gossip for 30 s. The last case
+// is a heuristic, so callers should not ask about a node they are still connected to.
+//
+// An ID that is newer than the local table has not ended.
+func (n *Node) StartOver(id uint64) bool {
+	control, start := id>>startBits, id&(1<<startBits-1)
+	if control == table.ControlReplica(n.dir).Number {
+		return start < n.start
+	}
+	t := n.control.Table()
+	node, directory, ok := t.NodeByControlReplica(control)
+	if !ok {
+		return control < t.NextReplica // assigned to a node that has been removed
+	}
+	if n.peers == nil {
+		return false
+	}
+	return n.peers.members.StartEnded(node, directory, start, time.Now())
 }

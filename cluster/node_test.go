@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-dev/holdfast/cluster/control"
+	"github.com/holdfast-dev/holdfast/cluster/gossip"
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
 	"github.com/holdfast-dev/holdfast/placement"
@@ -276,4 +277,187 @@ func TestCloseCompletesProposals(t *testing.T) {
 	if err := h.Check(got); err != nil {
 		t.Error(err)
 	}
+}
+
+// Both the entry and the byte threshold trigger compaction, and a restart loses nothing.
+func TestSnapshotsCompactLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig(vfs.NewMem(), control.NewMemoryStore())
+		cfg.snapshotEntries = 50
+		var failed []error
+		cfg.Events.SnapshotTaken = func(_ placement.ShardID, _ uint64, _ time.Duration, err error) {
+			if err != nil {
+				failed = append(failed, err)
+			}
+		}
+		n := startNode(t, cfg)
+		var want []string
+		for i := range 220 {
+			want = append(want, fmt.Sprint(i))
+			if err := n.write(0, want[i]); err != nil {
+				t.Fatal(err)
+			}
+		}
+		big := make([]byte, 3<<20)
+		for range 6 {
+			if err := n.write(1, string(big)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		synctest.Wait()
+		status := n.Status()
+		if s := status.Shards[0]; s.SnapshotIndex < 150 || s.FirstIndex != 0 && s.FirstIndex <= s.SnapshotIndex-50 || s.LastIndex < 220 {
+			t.Errorf("shard 0 = %+v, want a snapshot after every 50 entries and the log cut behind it", s)
+		}
+		if s := status.Shards[1]; s.SnapshotIndex == 0 {
+			t.Errorf("shard 1 = %+v, want a snapshot after %d bytes", s, group.SnapshotBytes)
+		}
+		if s := status.Shards[2]; s.SnapshotIndex != 0 {
+			t.Errorf("shard 2 = %+v, want no snapshot of an idle shard", s)
+		}
+		if len(failed) > 0 {
+			t.Errorf("snapshots failed: %v", failed)
+		}
+		n.stop(t)
+		n = startNode(t, cfg)
+		defer n.stop(t)
+		if err := n.write(0, "more"); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := n.state.List(0); err != nil || !slices.Equal(got, append(want, "more")) {
+			t.Errorf("list(0) after a restart = %d batches, %v, want %d", len(got), err, len(want)+1)
+		}
+	})
+}
+
+// A state machine error stops only its shard, with an unknown outcome. The entry is applied after a
+// restart.
+func TestStateMachineFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig(vfs.NewMem(), control.NewMemoryStore())
+		var mu sync.Mutex
+		var stopped []placement.ShardID
+		cfg.Events.ReplicaStopped = func(shard placement.ShardID, _ error) {
+			mu.Lock()
+			defer mu.Unlock()
+			stopped = append(stopped, shard)
+		}
+		n := startNode(t, cfg)
+		if err := n.write(1, "before"); err != nil {
+			t.Fatal(err)
+		}
+		broken := errors.New("state is broken")
+		n.state.FailWith(broken)
+		if err := n.write(1, "during"); !errors.Is(err, group.ErrUnknown) || !errors.Is(err, broken) {
+			t.Errorf("write to a failing state = %v, want ErrUnknown with the cause", err)
+		}
+		n.state.FailWith(nil)
+		synctest.Wait()
+		if _, err := n.Ownership(1); !errors.Is(err, group.ErrNotOwner) {
+			t.Errorf("Ownership of a stopped shard = %v, want ErrNotOwner", err)
+		}
+		if err := n.Status().Shards[1].Stopped; !errors.Is(err, broken) {
+			t.Errorf("Status: Stopped = %v, want the cause", err)
+		}
+		if err := n.write(2, "other"); err != nil {
+			t.Errorf("write to another shard = %v", err)
+		}
+		mu.Lock()
+		if !slices.Equal(stopped, []placement.ShardID{1}) {
+			t.Errorf("ReplicaStopped for %v, want shard 1 once", stopped)
+		}
+		mu.Unlock()
+		n.stop(t)
+
+		n = startNode(t, cfg)
+		defer n.stop(t)
+		if got, err := n.state.List(1); err != nil || !slices.Equal(got, []string{"before", "during"}) {
+			t.Errorf("list after a restart = %q, %v: the entry was in the log", got, err)
+		}
+	})
+}
+
+func TestInFlightLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig(vfs.NewMem(), control.NewMemoryStore())
+		cfg.Limits.InFlightBytes = 21 << 20
+		hold := make(chan struct{})
+		cfg.Events.LogStored = func(_, bytes int, _ time.Duration) {
+			if bytes > 1<<20 {
+				<-hold // simulate a hung disk
+			}
+		}
+		n := startNode(t, cfg)
+		defer n.stop(t)
+		number, err := n.Ownership(0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		big := make([]byte, 5<<20)
+		answers := make(chan error, 10)
+		for range 3 {
+			n.Propose(0, number, big, func(err error) { answers <- err })
+		}
+		if err := n.writeAs(0, number, string(big)); !errors.Is(err, group.ErrOverloaded) || !errors.Is(err, group.ErrRefused) {
+			t.Errorf("write beyond the shard's bytes in flight = %v, want ErrOverloaded", err)
+		}
+		if got := n.Status().Shards[0].InFlightBytes; got != 15<<20 {
+			t.Errorf("InFlightBytes = %d, want %d", got, 15<<20)
+		}
+		if err := n.write(1, "other shard"); err != nil {
+			t.Errorf("write to another shard = %v", err)
+		}
+		if err := n.write(1, string(make([]byte, 7<<20))); !errors.Is(err, group.ErrOverloaded) {
+			t.Errorf("write beyond the node's bytes = %v, want ErrOverloaded", err)
+		}
+		close(hold)
+		for range 3 {
+			if err := <-answers; err != nil {
+				t.Errorf("held write = %v", err)
+			}
+		}
+		if err := n.writeAs(0, number, string(big)); err != nil {
+			t.Errorf("write after the disk goes on = %v", err)
+		}
+		if used := n.Status().InFlightBytes; used != 0 {
+			t.Errorf("InFlightBytes = %d at the end", used)
+		}
+	})
+}
+
+func TestStartEnded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newTestCluster(t)
+		defer m.close()
+		a := m.run("a", Network{})
+		seed := Network{Join: []string{a.address()}}
+		b := m.run("b", seed)
+		first := b.StartID()
+		if a.StartID() == first || first>>63 != 0 {
+			t.Fatalf("StartID = %#x and %#x, want two numbers of 63 bits", a.StartID(), first)
+		}
+		over := func(id uint64, want bool, when string) {
+			t.Helper()
+			if got := a.StartOver(id); got != want {
+				t.Errorf("%s: StartOver(%#x) = %v, want %v", when, id, got, want)
+			}
+		}
+		over(first, false, "while it runs")
+		over(a.StartID(), false, "its own")
+		over(a.StartID()-1, true, "its own earlier one")
+		over(a.Node.control.Table().NextReplica<<startBits|1, false, "of a node that is not in the table yet")
+		over(1<<1, true, "of a replica number that no node has")
+
+		b.halt()
+		time.Sleep(10 * time.Second)
+		over(first, false, "dead for 10 s")
+		b = m.run("b", seed)
+		time.Sleep(5 * time.Second)
+		over(first, true, "after its next start")
+		over(b.StartID(), false, "the next start")
+		second := b.StartID()
+		b.halt()
+		time.Sleep(gossip.StartExpiry + 20*time.Second)
+		over(second, true, "dead for long")
+	})
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/control"
+	"github.com/holdfast-dev/holdfast/cluster/gossip"
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
@@ -252,4 +254,38 @@ func newReplicaView(g *group.Group) replicaView {
 		h.Stopped = s.Stopped.Error()
 	}
 	return h
+}
+
+func (n *Node) nodeOverviews(views map[string]*nodeView) []NodeOverview {
+	at := make(map[placement.NodeID]gossip.Member)
+	if n.peers != nil {
+		for _, member := range n.peers.members.All() {
+			at[member.Node] = member
+		}
+	}
+	nodes := []NodeOverview{}
+	for _, s := range n.nodeStatus() {
+		node := NodeOverview{
+			Name: s.Node, Zone: s.Zone, State: cmp.Or(s.State, "in"), Alive: s.Alive,
+			Start: at[s.Node].Start, Address: at[s.Node].PeerAddr, Homes: s.Home, Replicas: s.Replicas,
+		}
+		if s.Node == placement.NodeID(n.Name()) {
+			node.Start = n.start
+		}
+		if view := views[string(s.Node)]; view != nil {
+			owned := 0
+			for _, r := range view.Owned {
+				if r.Ownership > 0 {
+					owned++
+				}
+			}
+			node.Answered, node.Owned = true, &owned
+			node.Draining = &view.Draining
+			node.StorageFull = &view.StorageFull
+			node.LeadsControl = &view.LeadsControl
+			node.LogStalled = &view.LogStalled
+		}
+		nodes = append(nodes, node)
+	}
+	return nodes
 }

@@ -7,6 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/holdfast-dev/holdfast/cluster/control"
+	"github.com/holdfast-dev/holdfast/cluster/group"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -100,4 +107,149 @@ func checkHealthyOverview(o Overview, nodes int) error {
 		}
 	}
 	return nil
+}
+
+// shardFixture is a healthy shard with voters a, b and c (replicas 1 to 3), owned by a.
+type shardFixture struct {
+	table *table.Table
+	nodes []NodeOverview
+	views map[string]*nodeView
+}
+
+func fixtureDirectory(number uint64) replica.DirectoryID { return replica.DirectoryID{byte(number)} }
+
+func fixtureReplica(node string, number uint64) replica.ID {
+	return replica.ID{Node: node, Directory: fixtureDirectory(number), Number: number}
+}
+
+func newShardFixture() *shardFixture {
+	s := &shardFixture{table: &table.Table{Nodes: map[string]table.Node{}, Shards: make([]table.Shard, 1)}, views: map[string]*nodeView{}}
+	report := group.Report{Ownership: 40, Configuration: 9, Leader: fixtureReplica("a", 1).ServerID()}
+	for i, name := range []string{"a", "b", "c"} {
+		r := fixtureReplica(name, uint64(i+1))
+		s.table.Shards[0].Wanted = append(s.table.Shards[0].Wanted, name)
+		s.table.Shards[0].Replicas = append(s.table.Shards[0].Replicas,
+			table.Replica{Node: name, DirectoryID: r.Directory.String(), Number: r.Number})
+		s.nodes = append(s.nodes, NodeOverview{Name: placement.NodeID(name), Alive: true, Answered: true})
+		s.views[name] = &nodeView{Replicas: []replicaView{{ID: r.ServerID(), Term: 7, Applied: 100, Committed: 100}}}
+		report.Replicas = append(report.Replicas, raftlib.ReplicaReport{ID: r.ServerID(), Voter: true, Healthy: true})
+	}
+	s.views["a"].Owned = []group.Report{report}
+	return s
+}
+
+// silence makes a node unresponsive but alive in gossip.
+func (s *shardFixture) silence(name string) {
+	delete(s.views, name)
+	for i := range s.nodes {
+		if string(s.nodes[i].Name) == name {
+			s.nodes[i].Answered = false
+		}
+	}
+}
+
+func (s *shardFixture) kill(name string) {
+	s.silence(name)
+	for i := range s.nodes {
+		if string(s.nodes[i].Name) == name {
+			s.nodes[i].Alive = false
+		}
+	}
+}
+
+// orphan makes a node report that it knows no leader.
+func (s *shardFixture) orphan(name string) {
+	r := s.views["a"].Owned[0]
+	r.Ownership, r.Leader = 0, ""
+	s.views[name].Owned = []group.Report{r}
+}
+
+func (s *shardFixture) owned() *group.Report { return &s.views["a"].Owned[0] }
+
+func TestShardConditions(t *testing.T) {
+	for _, tc := range []struct {
+		name   string
+		change func(s *shardFixture)
+		want   Condition
+	}{
+		{"healthy", func(*shardFixture) {}, ConditionOK},
+		{"unhealthy voter", func(s *shardFixture) { s.owned().Replicas[2].Healthy = false }, ConditionReduced},
+		{"a voter has stopped", func(s *shardFixture) { s.views["c"].Replicas[0].Stopped = "entry of version 9" }, ConditionReduced},
+		{"a replica could not be opened", func(s *shardFixture) {
+			s.views["c"] = &nodeView{Failed: []failedReplicaView{{Number: 3, Reason: "acknowledged writes are missing"}}}
+		}, ConditionReduced},
+		{"follower did not report", func(s *shardFixture) { s.silence("c") }, ConditionOK},
+		{"a step", func(s *shardFixture) {
+			s.views["b"].Steps = []control.ShardStep{{Step: placement.StepPromote, Node: "c"}}
+		}, ConditionMoving},
+		{"a replica that is to be added", func(s *shardFixture) { s.owned().Replicas = s.owned().Replicas[:2] }, ConditionMoving},
+		{"a replica where none is wanted", func(s *shardFixture) { s.table.Shards[0].Wanted[2] = "d" }, ConditionMoving},
+		{"owner did not report", func(s *shardFixture) { s.silence("a") }, ConditionUnknown},
+		{"owner dead, election in progress", func(s *shardFixture) {
+			s.orphan("b")
+			s.orphan("c")
+			s.kill("a")
+		}, ConditionNoOwner},
+		{"the owner died, the others have not noticed", func(s *shardFixture) { s.kill("a") }, ConditionNoOwner},
+		{"two died", func(s *shardFixture) {
+			s.orphan("b")
+			s.kill("a")
+			s.kill("c")
+		}, ConditionNoMajority},
+		{"one died and one is silent", func(s *shardFixture) {
+			s.orphan("b")
+			s.kill("a")
+			s.silence("c")
+		}, ConditionUnknown},
+		{"one died and one has stopped", func(s *shardFixture) {
+			s.orphan("b")
+			s.kill("a")
+			s.views["c"].Replicas[0].Stopped = "entry of version 9"
+		}, ConditionNoMajority},
+	} {
+		s := newShardFixture()
+		tc.change(s)
+		if got := newOverviewBuilder(s.table, s.nodes, s.views).shard(0); got.State != tc.want {
+			t.Errorf("%s: state %s, want %s (%+v)", tc.name, got.State, tc.want, got)
+		}
+	}
+}
+
+func TestReplicaOverviews(t *testing.T) {
+	s := newShardFixture()
+	s.views["b"].Replicas[0].Applied = 90
+	s.views["a"].Replicas[0].Applied = 101 // sampled after the commit index
+	s.owned().Replicas[1].Voter = false
+	s.silence("c")
+	d := fixtureReplica("d", 4)
+	s.table.Shards[0].Replicas = append(s.table.Shards[0].Replicas, table.Replica{Node: "d", DirectoryID: d.Directory.String(), Number: 4})
+	// A deposed owner still claims the shard.
+	s.views["b"].Owned = []group.Report{{
+		Ownership: 39, Configuration: 99, Leader: fixtureReplica("b", 2).ServerID(),
+		Replicas: []raftlib.ReplicaReport{{ID: raft.ServerID("b")}},
+	}}
+
+	got := newOverviewBuilder(s.table, s.nodes, s.views).shard(0)
+	if got.Owner != "a" || got.Ownership != 40 || got.Term != 7 {
+		t.Errorf("owner %s, ownership %d, term %d, want a, 40, 7", got.Owner, got.Ownership, got.Term)
+	}
+	show := func(n *uint64) string {
+		if n == nil {
+			return "?"
+		}
+		return fmt.Sprint(*n)
+	}
+	want := []string{
+		"a 1 voter applied 101 lag 0", "b 2 non_voter applied 90 lag 10", "c 3 voter applied ? lag ?",
+		"d 4 outside applied ? lag ?",
+	}
+	for i, r := range got.Replicas {
+		if line := fmt.Sprintf("%s %d %s applied %s lag %s", r.Node, r.Number, r.Role, show(r.Applied),
+			show(r.Lag)); i >= len(want) || line != want[i] {
+			t.Errorf("replica %d: %s, want %v", i, line, want)
+		}
+	}
+	if len(got.Replicas) != len(want) {
+		t.Errorf("%d replicas, want %d", len(got.Replicas), len(want))
+	}
 }

@@ -7,10 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
-	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
-	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
@@ -91,39 +89,6 @@ func FuzzDecodePromise(f *testing.F) {
 		}
 		if promise.Version != promiseVersion || replica.ValidateName(promise.Node) != nil {
 			t.Errorf("decodePromise(%q) = %+v", data, promise)
-		}
-	})
-}
-
-func FuzzDecodeRPC(f *testing.F) {
-	for _, v := range []any{
-		peerRequest{Promise: &promiseRequest{Node: "a", Directory: "0011223344556677"}},
-		peerRequest{Change: &group.Change{
-			Shard: 1, Kind: 3, Replica: "a/0011223344556677/9", Ownership: 3, Configuration: 4,
-			Look: group.Look{Term: 2, Number: 1},
-		}},
-		peerResponse{Owned: []group.Report{{Shard: 1, Ownership: 7, Replicas: []raftlib.ReplicaReport{{ID: "a/0011223344556677/9", Voter: true}}}}},
-	} {
-		data, err := encodeRPC(v)
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(data)
-	}
-	f.Fuzz(func(t *testing.T, data []byte) {
-		var req peerRequest
-		var a peerResponse
-		for _, v := range []any{&req, &a} {
-			if err := decodeRPC(data, v); err != nil {
-				if !errors.Is(err, errMalformedRPC) {
-					t.Errorf("decodeRPC(%q) = %v, want errMalformedRPC", data, err)
-				}
-				continue
-			}
-			again, err := encodeRPC(v)
-			if err != nil {
-				t.Errorf("encodeRPC(%+v) = %d bytes, %v", v, len(again), err)
-			}
 		}
 	})
 }

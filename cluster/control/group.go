@@ -333,3 +333,45 @@ func (g *Group) Close() error {
 	}
 	return nil
 }
+
+// FeatureLevel returns the highest data format version that all nodes can read. It never decreases.
+func (g *Group) FeatureLevel() int {
+	if g.atMaxLevel.Load() {
+		return g.fsm.level
+	}
+	level := g.Table().FeatureLevel
+	if level >= g.fsm.level {
+		g.atMaxLevel.Store(true) // avoids the lock from now on
+	}
+	return level
+}
+
+// RaiseLevelStandalone raises the feature level on a standalone node, which has no rebalancer.
+func (g *Group) RaiseLevelStandalone(node string, level int) error {
+	t := g.Table()
+	if t.FeatureLevel >= level {
+		return nil
+	}
+	return g.propose(table.Command{Raise: &table.RaiseLevel{Level: level, Directories: []string{t.Nodes[node].DirectoryID}}})
+}
+
+// Resign transfers leadership if this replica is the leader and has peers.
+func (g *Group) Resign(ctx context.Context) error {
+	if _, isLeader := g.Leader(); !isLeader || len(g.raft.GetConfiguration().Configuration().Servers) < 2 {
+		return nil
+	}
+	return g.transferLeadership(ctx, "")
+}
+
+// transferLeadership transfers leadership to the given voter, or to any voter if to is empty.
+func (g *Group) transferLeadership(ctx context.Context, to raft.ServerID) error {
+	timeout := time.Duration(g.Table().HeartbeatMS) * time.Millisecond
+	next, err := raftnet.Succession{Raft: g.raft.Raft, Port: g.port, Me: g.me.ServerID(), Timeout: timeout}.Find(ctx, to)
+	if err == nil {
+		err = g.raft.WaitContext(ctx, g.raft.LeadershipTransferToServer(next.ID, next.Address))
+	}
+	if _, isLeader := g.Leader(); err == nil || !isLeader {
+		return nil // the new leader can be elected before the transfer returns
+	}
+	return fmt.Errorf("cluster: transfer control group leadership: %w", err)
+}

@@ -1,13 +1,137 @@
 package table
 
 import (
+	"encoding/binary"
+	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/placement"
 )
+
+// Command is an entry of the control group's log. It is encoded as a version byte, a big-endian
+// CRC-32C of the payload, and a JSON payload. bbolt does not checksum data, and one flipped bit in
+// the ID secret would make every named object unreachable.
+type Command struct {
+	Form     *FormCluster   `json:"form,omitempty"`
+	Join     *JoinNode      `json:"join,omitempty"`
+	SetState *SetNodeState  `json:"mark,omitempty"`
+	Remove   *RemoveNode    `json:"forget,omitempty"`
+	Place    *PlaceShards   `json:"place,omitempty"`
+	Add      *AddReplica    `json:"add,omitempty"`
+	Drop     *DropReplica   `json:"drop,omitempty"`
+	Raise    *RaiseLevel    `json:"raise,omitempty"`
+	Write    *WriteMetadata `json:"write,omitempty"`
+}
+
+const commandHeaderBytes = 5
+
+// FormCluster is the first command of every cluster.
+type FormCluster struct {
+	FeatureLevel int    `json:"feature_level"`
+	ClusterID    string `json:"cluster_id"`
+	IDSecret     []byte `json:"id_secret"`
+	HeartbeatMS  int64  `json:"heartbeat_ms"`
+	Shards       int    `json:"shards"`
+	Node         string `json:"node"`
+	DirectoryID  string `json:"directory_id"`
+	Zone         string `json:"zone,omitempty"`
+}
+
+// Apply executes an encoded command. A non-empty reason means that the command was rejected. An
+// error means that it could not be decoded.
+func (t *Table) Apply(data []byte) (reason string, err error) {
+	c, err := DecodeCommand(data)
+	if err != nil {
+		return "", err
+	}
+	switch {
+	case c.Form != nil:
+		return c.Form.apply(t), nil
+	case !t.Formed():
+		return "the cluster is not formed yet", nil
+	case c.Join != nil:
+		return c.Join.apply(t), nil
+	case c.SetState != nil:
+		return c.SetState.apply(t), nil
+	case c.Remove != nil:
+		return c.Remove.apply(t), nil
+	case c.Place != nil:
+		return c.Place.apply(t), nil
+	case c.Add != nil:
+		return c.Add.apply(t), nil
+	case c.Raise != nil:
+		return c.Raise.apply(t), nil
+	case c.Write != nil:
+		return c.Write.apply(t), nil
+	default:
+		return c.Drop.apply(t), nil
+	}
+}
+
+// DecodeCommand reads a control command.
+func DecodeCommand(data []byte) (Command, error) {
+	if len(data) < commandHeaderBytes {
+		return Command{}, fmt.Errorf("cluster: decode control command of %d bytes: %w", len(data), codec.ErrCorrupt)
+	}
+	if data[0] != commandVersion {
+		return Command{}, fmt.Errorf("cluster: decode control command of version %d: %w", data[0], codec.ErrUnknownVersion)
+	}
+	payload := data[commandHeaderBytes:]
+	if binary.BigEndian.Uint32(data[1:]) != crc32.Checksum(payload, crc32.MakeTable(crc32.Castagnoli)) {
+		return Command{}, fmt.Errorf("cluster: decode control command: checksum: %w", codec.ErrCorrupt)
+	}
+	var c Command
+	if err := json.Unmarshal(payload, &c); err != nil {
+		return Command{}, fmt.Errorf("cluster: decode control command: %w: %w", codec.ErrCorrupt, err)
+	}
+	if c == (Command{}) {
+		return Command{}, fmt.Errorf("cluster: decode control command of an unknown kind: %w", codec.ErrUnknownVersion)
+	}
+	return c, nil
+}
+
+// EncodeCommand returns a control command as the log stores it.
+func EncodeCommand(c Command) ([]byte, error) {
+	payload, err := json.Marshal(c)
+	if err != nil {
+		return nil, fmt.Errorf("cluster: encode control command: %w", err)
+	}
+	data := binary.BigEndian.AppendUint32([]byte{commandVersion}, crc32.Checksum(payload, crc32.MakeTable(crc32.Castagnoli)))
+	return append(data, payload...), nil
+}
+
+// apply initializes a single-node cluster whose node has a replica of every shard.
+func (c *FormCluster) apply(t *Table) (reason string) {
+	if t.Formed() {
+		return "the cluster is formed already"
+	}
+	if err := placement.ValidateShards(c.Shards); err != nil {
+		return err.Error()
+	}
+	if c.ClusterID == "" || len(c.IDSecret) != IDSecretBytes || replica.ValidateName(c.Node) != nil || !ValidHeartbeat(c.HeartbeatMS) {
+		return "the command lacks a cluster ID, an ID secret, a heartbeat timeout or a node"
+	}
+	t.setLevel(c.FeatureLevel)
+	t.ClusterID = c.ClusterID
+	t.IDSecret = c.IDSecret
+	t.HeartbeatMS = c.HeartbeatMS
+	t.Nodes = map[string]Node{c.Node: {DirectoryID: c.DirectoryID, Control: firstControlReplica, Zone: c.Zone}}
+	t.NextReplica = firstControlReplica + 1
+	t.Shards = make([]Shard, c.Shards)
+	for i := range t.Shards {
+		t.Shards[i] = Shard{
+			Version: 1, Wanted: []string{c.Node}, Founder: t.NextReplica,
+			Replicas: []Replica{{Node: c.Node, DirectoryID: c.DirectoryID, Number: t.NextReplica}},
+		}
+		t.NextReplica++
+	}
+	return ""
+}
 
 // JoinNode adds a node to the cluster. A known name with a new directory ID is a node that lost its
 // disk. It joins as a new node, and its old replicas stay in the table until their groups have
@@ -177,47 +301,4 @@ func (t *Table) setShard(id placement.ShardID, shard Shard) {
 	shard.Version++
 	t.Shards = slices.Clone(t.Shards)
 	t.Shards[id] = shard
-}
-
-// Replica returns the node's replica of the control group.
-func (n Node) Replica(name string) (replica.ID, error) {
-	return Replica{Node: name, DirectoryID: n.DirectoryID, Number: n.Control}.ID()
-}
-
-// ReplicaOn returns the replica assigned to the given node and directory.
-func (s Shard) ReplicaOn(node, directory string) (Replica, bool) {
-	for _, r := range s.Replicas {
-		if r.Node == node && r.DirectoryID == directory {
-			return r, true
-		}
-	}
-	return Replica{}, false
-}
-
-// Members returns the nodes that are eligible to hold shards, sorted by name.
-func (t *Table) Members() []placement.Member {
-	var members []placement.Member
-	for name, node := range t.Nodes {
-		if node.State == In {
-			members = append(members, placement.Member{ID: placement.NodeID(name), Zone: node.Zone})
-		}
-	}
-	slices.SortFunc(members, func(a, b placement.Member) int {
-		if a.ID < b.ID {
-			return -1
-		}
-		return 1
-	})
-	return members
-}
-
-// Wanted returns the wanted nodes of each shard.
-func (t *Table) Wanted() [][]placement.NodeID {
-	wanted := make([][]placement.NodeID, len(t.Shards))
-	for i, shard := range t.Shards {
-		for _, name := range shard.Wanted {
-			wanted[i] = append(wanted[i], placement.NodeID(name))
-		}
-	}
-	return wanted
 }

@@ -2,10 +2,13 @@ package control
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/placement"
 )
@@ -161,4 +164,32 @@ func btoi(b bool) int {
 		return 1
 	}
 	return 0
+}
+
+// members merges the table's nodes with the control group's configuration.
+func members(t *table.Table, replicas []raftlib.ReplicaReport) ([]member, error) {
+	byID := make(map[raft.ServerID]member)
+	for name, node := range t.Nodes {
+		replica, err := node.Replica(name)
+		if err != nil {
+			return nil, err
+		}
+		byID[replica.ServerID()] = member{id: replica.ServerID(), name: name, zone: node.Zone, state: node.State}
+	}
+	for _, r := range replicas {
+		n, ok := byID[r.ID]
+		if !ok {
+			replica, err := replica.Parse(r.ID)
+			if err != nil {
+				return nil, err
+			}
+			n = member{id: r.ID, name: replica.Node, state: table.Left}
+		}
+		n.present = true
+		n.voter = r.Voter
+		n.healthy = r.Healthy
+		n.caughtUp = r.CaughtUp
+		byID[r.ID] = n
+	}
+	return slices.Collect(maps.Values(byID)), nil
 }

@@ -1,9 +1,11 @@
 package control
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster/group"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/placement"
@@ -121,4 +123,30 @@ func (r *roundReports) placementGroup(t *table.Table, report group.Report) place
 		})
 	}
 	return g
+}
+
+// diffReplicas compares a shard's replicas in the table with its Raft configuration. drops lists
+// the replica numbers to delete from the table. waiting is the number already assigned to the
+// replica that step adds, or 0.
+func (s *leaderState) diffReplicas(shard table.Shard, r group.Report, step placement.Step, gone func(table.Replica) bool) (drops []uint64,
+	waiting uint64, err error,
+) {
+	for _, replica := range shard.Replicas {
+		id, err := replica.ID()
+		if err != nil {
+			return nil, 0, err
+		}
+		present := slices.ContainsFunc(r.Replicas, func(have raftlib.ReplicaReport) bool { return have.ID == id.ServerID() })
+		switch {
+		case present && s.lost[replica.Number] && step.Kind != placement.StepLost:
+			drops = append(drops, replica.Number) // frees its node for a replacement
+		case present:
+		case s.fresh[replica.Number] && step.Kind == placement.StepAddNonvoter && string(step.Node) == replica.Node && !gone(replica):
+			waiting = replica.Number
+		default:
+			delete(s.fresh, replica.Number)
+			drops = append(drops, replica.Number)
+		}
+	}
+	return drops, waiting, nil
 }

@@ -1,16 +1,11 @@
 package control
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -151,23 +146,37 @@ type DecommissionRequest struct {
 	Undo  bool             `json:"undo,omitempty"`
 }
 
-// Resign transfers leadership if this replica is the leader and has peers.
-func (g *Group) Resign(ctx context.Context) error {
-	if _, isLeader := g.Leader(); !isLeader || len(g.raft.GetConfiguration().Configuration().Servers) < 2 {
-		return nil
-	}
-	return g.transferLeadership(ctx, "")
+// Metadata returns the local copy of the metadata and a channel that is closed at the next change.
+func (g *Group) Metadata() (metadata table.MetadataSet, changed <-chan struct{}) {
+	g.fsm.mu.Lock()
+	changed = g.fsm.metadataChanged
+	g.fsm.mu.Unlock()
+	return g.Table().Metadata, changed
 }
 
-// transferLeadership transfers leadership to the given voter, or to any voter if to is empty.
-func (g *Group) transferLeadership(ctx context.Context, to raft.ServerID) error {
-	timeout := time.Duration(g.Table().HeartbeatMS) * time.Millisecond
-	next, err := raftnet.Succession{Raft: g.raft.Raft, Port: g.port, Me: g.me.ServerID(), Timeout: timeout}.Find(ctx, to)
-	if err == nil {
-		err = g.raft.WaitContext(ctx, g.raft.LeadershipTransferToServer(next.ID, next.Address))
+// WriteMetadata writes a metadata entry or redirects to the leader. It is idempotent.
+func (g *Group) WriteMetadata(req table.WriteMetadata) Response {
+	leader, isLeader := g.Leader()
+	if !isLeader {
+		if leader == "" {
+			return Response{Rejected: ErrNoLeader.Error(), Retryable: true}
+		}
+		return Response{Leader: leader}
 	}
-	if _, isLeader := g.Leader(); err == nil || !isLeader {
-		return nil // the new leader can be elected before the transfer returns
+	if err := g.barrier(); err != nil {
+		return Response{Rejected: err.Error(), Retryable: true}
 	}
-	return fmt.Errorf("cluster: transfer control group leadership: %w", err)
+	t := g.Table()
+	if t.FeatureLevel < table.MetadataLevel {
+		return Response{Rejected: fmt.Sprintf("the cluster is at feature level %d, and metadata needs level %d: upgrade all nodes first",
+			t.FeatureLevel, table.MetadataLevel)}
+	}
+	if reason := req.CheckLimits(t); reason != "" {
+		return Response{Rejected: reason}
+	}
+	if err := g.propose(table.Command{Write: &req}); err != nil {
+		conflict := errors.Is(err, errCommandRejected)
+		return Response{Rejected: err.Error(), Conflict: conflict, Retryable: !conflict}
+	}
+	return Response{}
 }

@@ -1,7 +1,12 @@
 package cluster
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-dev/holdfast/cluster/control"
+	"github.com/holdfast-dev/holdfast/cluster/group"
+	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -85,4 +92,59 @@ func TestLivenessBeforeStart(t *testing.T) {
 			t.Errorf("Close() = %v", err)
 		}
 	})
+}
+
+// errorRecorder is a slog.Handler that records error messages.
+type errorRecorder struct {
+	slog.Handler
+
+	mu     sync.Mutex // guards the following field
+	errors []string
+}
+
+func (c *errorRecorder) Enabled(context.Context, slog.Level) bool { return true }
+
+func (c *errorRecorder) Handle(_ context.Context, r slog.Record) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if r.Level >= slog.LevelError {
+		c.errors = append(c.errors, r.Message)
+	}
+	return nil
+}
+
+func (c *errorRecorder) WithAttrs([]slog.Attr) slog.Handler { return c }
+
+// A replica that stops on an unsupported entry appears in Status, is logged once, and does not
+// affect other shards.
+func TestStoppedReplicaIsVisible(t *testing.T) {
+	fs, control := vfs.NewMem(), control.NewMemoryStore()
+	log := &errorRecorder{Handler: slog.DiscardHandler}
+	cfg := testConfig(fs, control)
+	cfg.Log = slog.New(log)
+	var events int
+	cfg.Events.ReplicaStopped = func(placement.ShardID, error) { events++ }
+	n := startNode(t, cfg)
+	defer n.stop(t)
+	n.state.FailWith(codec.ErrUnknownVersion)
+	if err := n.write(1, "unknown"); !errors.Is(err, codec.ErrUnknownVersion) {
+		t.Errorf("write that the state does not know = %v, want ErrUnknownVersion", err)
+	}
+	n.state.FailWith(nil)
+	if err := n.write(1, "more"); !errors.Is(err, group.ErrNotOwner) {
+		t.Errorf("write to the stopped shard = %v, want ErrNotOwner", err)
+	}
+	if err := n.write(2, "more"); err != nil {
+		t.Errorf("write to another shard = %v", err)
+	}
+	for _, s := range n.Status().Shards {
+		if (s.Shard == 1) != errors.Is(s.Stopped, codec.ErrUnknownVersion) {
+			t.Errorf("shard %d stopped by %v", s.Shard, s.Stopped)
+		}
+	}
+	log.mu.Lock()
+	defer log.mu.Unlock()
+	if got := strings.Join(log.errors, ", "); events != 1 || len(log.errors) != 1 {
+		t.Errorf("%d events and errors %q, want one of each", events, got)
+	}
 }

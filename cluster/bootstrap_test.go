@@ -1,13 +1,20 @@
 package cluster
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/holdfast-dev/holdfast/cluster/fault"
+	"github.com/holdfast-dev/holdfast/cluster/gossip"
+	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -251,5 +258,64 @@ func TestTwoClustersDoNotMix(t *testing.T) {
 		if b.ClusterID() != a.ClusterID() {
 			t.Errorf("b is in cluster %s, want %s", b.ClusterID(), a.ClusterID())
 		}
+	})
+}
+
+// A node with a duplicate name fails to start or, with WaitForName, waits until the name is free.
+func TestDuplicateNodeName(t *testing.T) {
+	dir, err := datadir.Open(vfs.NewMem(), testDir, "n1", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	taken := true
+	f := &bootstrapper{
+		dir: dir, network: &Network{Join: []string{"n2"}}, promises: &promiseStore{dir: dir}, members: func() []gossip.Member { return nil },
+		nameConflict: func() (gossip.Member, bool) { return gossip.Member{Node: "n1", PeerAddr: "10.0.0.1:7000"}, taken },
+		ping:         func(context.Context, gossip.Member) bool { return true },
+	}
+	if _, _, err := f.attempt(t.Context()); !errors.Is(err, ErrNameTaken) {
+		t.Errorf("a node with a taken name: %v, want ErrNameTaken", err)
+	}
+	f.network.WaitForName = true
+	if _, waitingFor, err := f.attempt(t.Context()); err != nil || !strings.Contains(waitingFor, "10.0.0.1:7000") {
+		t.Errorf("with WaitForName: %v, waiting for %q, want the other node's address", err, waitingFor)
+	}
+	taken = false
+	if _, waitingFor, err := f.attempt(t.Context()); err != nil || waitingFor != "a node that belongs to a cluster" {
+		t.Errorf("with a free name: %v, waiting for %q, want it to look for a cluster", err, waitingFor)
+	}
+}
+
+// A candidate loses its disk after it has collected a promise.
+func TestPromiseLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newTestCluster(t)
+		defer m.close()
+		a := m.startAsync("a", Network{BootstrapExpect: 3, Join: []string{"10.0.0.2:7946", "10.0.0.3:7946"}})
+		b := m.startAsync("b", Network{BootstrapExpect: 3, Join: []string{a.address()}})
+		m.links.Cut("a", "c", true) // the third promise does not come
+		m.links.Cut("c", "a", true)
+		c := m.startAsync("c", Network{BootstrapExpect: 3, Join: []string{a.address()}})
+		time.Sleep(30 * time.Second)
+		a.halt()
+		a.loseDisk()
+		m.links.Cut("a", "c", false)
+		m.links.Cut("c", "a", false)
+		time.Sleep(30 * time.Second)
+		a = m.startAsync("a", Network{BootstrapExpect: 3, Join: []string{b.address(), c.address()}})
+		err := b.wait()
+		if !errors.Is(err, ErrPromiseLost) || !strings.Contains(err.Error(), testDir+"/"+promiseFile) {
+			t.Fatalf("start of b = %v, want ErrPromiseLost with the file to delete", err)
+		}
+		if err := b.fs.Remove(testDir + "/" + promiseFile); err != nil {
+			t.Fatal(err)
+		}
+		m.startAsync("b", Network{BootstrapExpect: 3, Join: []string{a.address(), c.address()}})
+		for _, n := range m.nodes {
+			if err := n.wait(); err != nil {
+				t.Fatalf("start %s: %v", n.name, err)
+			}
+		}
+		m.eventually("three nodes", time.Minute, func() error { return m.settled("a", "b", "c") })
 	})
 }

@@ -1,0 +1,262 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/cluster/control"
+	"github.com/holdfast-dev/holdfast/cluster/fault"
+	"github.com/holdfast-dev/holdfast/cluster/internal/table"
+	"github.com/holdfast-dev/holdfast/placement"
+)
+
+// Scaling from 1 to 3 to 5 to 3 nodes under load fails and loses no write, and leaves no data on
+// removed nodes.
+func TestGrowAndShrink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newTestCluster(t)
+		m.shards = 8
+		defer m.close()
+		a := m.run("a", Network{})
+		seed := Network{Join: []string{a.address()}}
+		load := m.startLoad(a)
+		time.Sleep(time.Second)
+
+		for _, name := range []string{"b", "c"} {
+			load.add(m.run(name, seed))
+		}
+		m.eventually("three nodes", time.Minute, func() error { return m.settled("a", "b", "c") })
+		for _, name := range []string{"d", "e"} {
+			load.add(m.run(name, seed))
+		}
+		m.eventually("five nodes", 2*time.Minute, func() error { return m.settled("a", "b", "c", "d", "e") })
+		time.Sleep(5 * time.Second)
+
+		for _, name := range []string{"a", "d"} { // the founder, too
+			if err := m.nodes["c"].Decommission(t.Context(), placement.NodeID(name), false); err != nil {
+				t.Fatalf("Decommission(%s): %v", name, err)
+			}
+		}
+		m.eventually("three nodes again", 2*time.Minute, func() error { return m.shardsSettled("b", "c", "e") })
+		for _, name := range []string{"a", "d"} {
+			load.remove(m.nodes[name])
+		}
+		time.Sleep(5 * time.Second)
+		load.stopAndCheck(false)
+		for _, name := range []string{"a", "d"} {
+			m.nodes[name].halt()
+		}
+		m.eventually("remaining nodes settled", time.Minute, func() error { return m.settled("b", "c", "e") })
+		if err := m.nodes["b"].Decommission(t.Context(), "c", false); err == nil {
+			t.Error("Decommission of one of three without force = nil, want an error")
+		}
+	})
+}
+
+// The checks of TestGrowAndShrink must detect replicas that are deleted before they leave their
+// group. The moves vary, so a single run may miss the bug.
+func TestRebalanceCatchesEarlyDrop(t *testing.T) {
+	requireFaults(t)
+	if testing.Short() {
+		t.Skip("takes long")
+	}
+	for range 10 {
+		if dropAtOnce(t) {
+			return
+		}
+	}
+	t.Error("injected bug not detected in 10 runs")
+}
+
+// dropAtOnce reports whether the injected bug was detected.
+func dropAtOnce(t *testing.T) (harm bool) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		m := newTestCluster(t)
+		m.faults = fault.Of(fault.DropAtOnce)
+		defer m.close()
+		m.run("a", Network{})
+		for _, name := range []string{"b", "c", "d", "e"} {
+			m.run(name, m.join())
+		}
+		time.Sleep(2 * time.Minute)
+		harm = m.shardsSettled("a", "b", "c", "d", "e") != nil
+	})
+	return harm
+}
+
+// A cluster grows and shrinks under load without losing writes while nodes, including the control
+// leader, are partitioned.
+func TestRebalanceUnderPartitions(t *testing.T) {
+	for seed := range seedCount(6) {
+		synctest.Test(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 3))
+			m := newTestCluster(t)
+			defer m.close()
+			m.formThree()
+			load := m.startLoad(m.up()...)
+			fault := func() {
+				t.Helper()
+				names := []string{"a", "b", "c"}
+				name := names[random.IntN(len(names))]
+				if leader, _ := m.nodes["a"].Node.control.Leader(); leader != "" && random.IntN(2) == 0 {
+					name = leader
+				}
+				time.Sleep(time.Duration(random.IntN(1500)) * time.Millisecond)
+				m.partition(name, true, random.IntN(2) == 0)
+				time.Sleep(time.Duration(random.IntN(8000)) * time.Millisecond)
+				m.partition(name, false, false)
+			}
+			for _, name := range []string{"d", "e"} {
+				load.add(m.run(name, m.join()))
+				fault()
+				fault()
+			}
+			m.eventually(fmt.Sprint("seed ", seed, ": five nodes"), 3*time.Minute, func() error { return m.settled("a", "b", "c", "d", "e") })
+			for _, name := range []string{"a", "e"} {
+				if err := m.nodes["c"].Decommission(t.Context(), placement.NodeID(name), false); err != nil {
+					t.Fatalf("seed %d: decommission %s: %v", seed, name, err)
+				}
+				fault()
+			}
+			m.eventually(fmt.Sprint("seed ", seed, ": three nodes"), 3*time.Minute, func() error { return m.shardsSettled("b", "c", "d") })
+			load.stopAndCheck(true)
+		})
+	}
+}
+
+// A dead node is replaced only after the grace period, and gets replicas again when it returns.
+func TestGracePeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newTestCluster(t)
+		m.grace = time.Minute
+		defer m.close()
+		m.formThree()
+		m.run("d", m.join())
+		all := []string{"a", "b", "c", "d"}
+		m.eventually("four nodes", time.Minute, func() error { return m.settled(all...) })
+		load := m.startLoad(m.up()...)
+		gone := m.nodes["b"]
+		load.remove(gone)
+		gone.halt()
+		time.Sleep(40 * time.Second)
+		for shard := range placement.ShardID(m.shards) {
+			for _, n := range m.up() {
+				wanted := n.Node.control.Table().Shards[shard]
+				if state := n.Node.control.Table().Nodes["b"].State; state != table.In {
+					t.Fatalf("after 40 s of a minute shard %d is wanted at %v, b is %q", shard, wanted, state)
+				}
+			}
+		}
+		m.eventually("b is replaced", 2*time.Minute, func() error { return m.shardsSettled("a", "c", "d") })
+		m.run("b", m.join())
+		load.add(gone)
+		m.eventually("b holds shards again", 5*time.Minute, func() error {
+			if err := m.settled(all...); err != nil {
+				return err
+			}
+			for i := range gone.replicas.groups {
+				if gone.replicas.groups[i].Load() != nil {
+					return nil
+				}
+			}
+			return errors.New("b holds nothing")
+		})
+		load.stopAndCheck(true)
+	})
+}
+
+// A decommissioned node cannot restart with its old directory, but can rejoin with an empty one.
+func TestDecommissioned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newTestCluster(t)
+		defer m.close()
+		m.formThree()
+		d := m.run("d", m.join())
+		m.eventually("four nodes", time.Minute, func() error { return m.settled("a", "b", "c", "d") })
+		if err := d.Decommission(t.Context(), "d", false); err != nil {
+			t.Fatal(err)
+		}
+		m.eventually("d has nothing", 2*time.Minute, func() error { return m.shardsSettled("a", "b", "c") })
+		m.eventually("d is forgotten", time.Minute, func() error {
+			if n := len(m.nodes["a"].Node.control.Table().Nodes); n != 3 {
+				return fmt.Errorf("the table has %d nodes", n)
+			}
+			return nil
+		})
+		d.halt()
+		time.Sleep(time.Minute)
+		d = m.startAsync("d", m.join())
+		if err := d.wait(); !errors.Is(err, control.ErrDecommissioned) {
+			t.Fatalf("start of a decommissioned node = %v, want control.ErrDecommissioned", err)
+		}
+		d.loseDisk()
+		m.run("d", m.join())
+		m.eventually("d is back", time.Minute, func() error { return m.settled("a", "b", "c", "d") })
+	})
+}
+
+// A decommissioned node without reachable peers does not start from its saved table. It fails as
+// soon as it reaches the cluster.
+func TestDecommissionedNodeWithoutPeers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newTestCluster(t)
+		defer m.close()
+		m.formThree()
+		d := m.run("d", m.join())
+		m.eventually("four nodes", time.Minute, func() error { return m.settled("a", "b", "c", "d") })
+		if err := d.Decommission(t.Context(), "d", false); err != nil {
+			t.Fatal(err)
+		}
+		m.eventually("d has nothing", 2*time.Minute, func() error { return m.shardsSettled("a", "b", "c") })
+		m.eventually("d is forgotten", time.Minute, func() error {
+			if n := len(m.nodes["a"].Node.control.Table().Nodes); n != 3 {
+				return fmt.Errorf("the table has %d nodes", n)
+			}
+			return nil
+		})
+		for _, name := range []string{"a", "b", "c", "d"} {
+			m.nodes[name].halt()
+		}
+		d = m.startAsync("d", Network{Join: []string{"10.0.0.99:7946"}})
+		time.Sleep(time.Hour)
+		select {
+		case err := <-d.opened:
+			t.Fatalf("a decommissioned node that meets nobody has started, with error %v", err)
+		default:
+		}
+		for _, name := range []string{"a", "b", "c"} {
+			m.startAsync(name, Network{Join: []string{d.address()}})
+		}
+		if err := d.wait(); !errors.Is(err, control.ErrDecommissioned) {
+			t.Fatalf("start of a decommissioned node = %v, want control.ErrDecommissioned", err)
+		}
+	})
+}
+
+// Replaying a dead node's gossip does not prevent its replacement.
+func TestReplayedGossip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newTestCluster(t)
+		defer m.close()
+		m.grace = time.Minute
+		m.formThree()
+		m.gossip.Record(true)
+		d := m.run("d", m.join())
+		m.eventually("four nodes", time.Minute, func() error { return m.settled("a", "b", "c", "d") })
+		m.gossip.Record(false)
+		d.halt()
+		began := time.Now()
+		m.eventually("d is replaced", 3*m.grace, func() error {
+			m.gossip.Replay()
+			return m.shardsSettled("a", "b", "c")
+		})
+		if took := time.Since(began); took < m.grace {
+			t.Errorf("d was replaced after %v, before the grace period of %v", took, m.grace)
+		}
+	})
+}
