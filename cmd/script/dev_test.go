@@ -156,7 +156,7 @@ func TestDevReloads(t *testing.T) {
 func TestDevRefusesWhatIsNoProject(t *testing.T) {
 	dir := t.TempDir()
 	d := &development{out: io.Discard, log: io.Discard, dir: dir, address: "127.0.0.1:0", nodes: 1}
-	if err := d.run(t.Context()); err == nil || !strings.Contains(err.Error(), "is no Wrangler project") {
+	if err := d.run(t.Context()); err == nil || !strings.Contains(err.Error(), "is not a Wrangler project") {
 		t.Errorf("dev in an empty directory: %v", err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {

@@ -9,36 +9,36 @@ import (
 
 // Assets are the static files of a project.
 type Assets struct {
-	// Binding is the name in env by which the code reaches them. "": none.
+	// Binding is the name under which the files are available in env, or empty.
 	Binding string `json:"binding,omitempty"`
-	// HTML says which addresses pages have, and NotFound what answers for one that is missing.
+	// HTML and NotFound are Wrangler's html_handling and not_found_handling settings.
 	HTML     string `json:"html"`
 	NotFound string `json:"notFound"`
-	// WorkerFirst are the paths that the Worker answers although there may be a file, as /api/*; those
-	// with ! in front it never gets.
+	// WorkerFirst lists path patterns, such as /api/*, that go to the Worker even if a file
+	// matches. Paths that match a pattern starting with ! never go to the Worker.
 	WorkerFirst []string `json:"workerFirst,omitempty"`
 	Files       []File   `json:"files"`
 }
 
 // File is a static file.
 type File struct {
-	Path string `json:"path"` // from the root of the site on, which is /
-	Type string `json:"type"` // as the header Content-Type has it
+	Path string `json:"path"` // absolute, starting with /
+	Type string `json:"type"` // the Content-Type header
 	Body []byte `json:"body"`
 }
 
-// Addresses of pages, by Assets.HTML.
+// Values of Assets.HTML, which determine the URL paths of HTML files.
 const (
 	HTMLAutoSlash  = "auto-trailing-slash"  // foo.html is /foo, and foo/index.html is /foo/
 	HTMLForceSlash = "force-trailing-slash" // both are /foo/
 	HTMLDropSlash  = "drop-trailing-slash"  // both are /foo
-	HTMLNone       = "none"                 // as the files are called
+	HTMLNone       = "none"                 // the path is the file name
 )
 
-// What answers for a missing page, by Assets.NotFound.
+// Values of Assets.NotFound, which determine the response when no file matches.
 const (
-	NotFoundNone = "none"                    // the Worker
-	NotFoundPage = "404-page"                // the next 404.html upwards
+	NotFoundNone = "none"                    // the Worker responds
+	NotFoundPage = "404-page"                // the nearest 404.html
 	NotFoundApp  = "single-page-application" // index.html
 )
 

@@ -7,65 +7,63 @@ import (
 	"time"
 )
 
-// Bundle is a project that is ready to run. It is not changed once it was made: many
-// VMs read it at a time.
+// Bundle is a built project. It must not be modified after it is built, because VMs read it
+// concurrently.
 type Bundle struct {
-	// Script is the project's name, by which other scripts and operators name it.
+	// Script is the project's name, used by operators and in bindings of other scripts.
 	Script string `json:"script"`
 	// Main is the name of the module whose exports are the Worker and the classes.
 	Main string `json:"main"`
-	// Modules are all that Main imports, and itself.
+	// Modules holds Main and every module that it imports.
 	Modules []Module `json:"modules"`
-	// SourceMap leads from Main to the sources, version 3. Empty: there is none.
+	// SourceMap is an optional version 3 source map for Main.
 	SourceMap json.RawMessage `json:"sourceMap,omitempty"`
 
-	// CompatibilityDate is the day, as 2026-12-20, whose behaviour the code expects.
+	// CompatibilityDate selects the runtime behavior that the code expects, as YYYY-MM-DD.
 	CompatibilityDate string `json:"compatibilityDate"`
-	// Flags are the compatibility flags in force, sorted: those that the date brings
-	// and those that the project names.
+	// Flags are the enabled compatibility flags, sorted, including those implied by the date.
 	Flags []string `json:"flags,omitempty"`
 
-	// Objects are the bindings by which the code reaches classes.
+	// Objects are the durable object bindings.
 	Objects []Binding `json:"objects,omitempty"`
-	// Vars are bindings with a plain value, which is JSON.
+	// Vars are the bindings of plain JSON values.
 	Vars map[string]json.RawMessage `json:"vars,omitempty"`
-	// Assets are the static files that are served with the script. nil: there are none.
+	// Assets are the static files served with the script, or nil.
 	Assets *Assets `json:"assets,omitempty"`
-	// Migrations say which classes came, went and were renamed, the oldest first.
+	// Migrations record how classes were created, renamed and deleted, oldest first.
 	Migrations []Migration `json:"migrations,omitempty"`
-	// Routes are the patterns of the requests that the Worker gets, as
-	// example.com/chat/*. Empty: all.
+	// Routes are URL patterns, such as example.com/chat/*, that select the Worker's requests. If
+	// there are none, the Worker receives every request.
 	Routes []string `json:"routes,omitempty"`
-	// CPUMillis is how long an event may execute. 0: the node's default.
+	// CPUMillis limits the execution time of an event. Zero means the node's default.
 	CPUMillis int `json:"cpuMillis,omitempty"`
 }
 
-// ModuleKind says what an import of a module gets.
+// ModuleKind determines the result of importing a module.
 type ModuleKind string
 
 // Kinds of modules.
 const (
-	ModuleJS   ModuleKind = "js"   // its exports
+	ModuleJS   ModuleKind = "js"   // an ES module
 	ModuleText ModuleKind = "text" // a string, as the default export
 	ModuleData ModuleKind = "data" // an ArrayBuffer, as the default export
 )
 
 // Module is one module of a bundle.
 type Module struct {
-	Name string     `json:"name"` // as imports name it
+	Name string     `json:"name"` // the import specifier
 	Kind ModuleKind `json:"kind"`
 	Body []byte     `json:"body"`
 }
 
-// NativeScript is the Script of a binding to a class that is not JavaScript, but
-// compiled into the node.
+// NativeScript is the Script of a binding to a Go class that is compiled into the node.
 const NativeScript = "holdfast:native"
 
-// Binding is a name in env that stands for a class of objects.
+// Binding makes a durable object class available in env.
 type Binding struct {
 	Name  string `json:"name"`
 	Class string `json:"class"`
-	// Script has the class. "": this one; [NativeScript]: the node itself.
+	// Script is the script that defines the class: empty for this script, or [NativeScript].
 	Script string `json:"script,omitempty"`
 	// OwnVM gives each object of the class a VM of its own.
 	OwnVM bool `json:"ownVM,omitempty"`
@@ -79,23 +77,23 @@ type Migration struct {
 	Deleted []string `json:"deleted,omitempty"`
 }
 
-// Rename gives a class another name. Its objects keep their IDs and what they store.
+// Rename renames a class. Its objects keep their IDs and their storage.
 type Rename struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 }
 
-// Has reports whether a compatibility flag is in force.
+// HasFlag reports whether a compatibility flag is enabled.
 func (b *Bundle) Has(flag string) bool {
 	_, found := slices.BinarySearch(b.Flags, flag)
 	return found
 }
 
-// CPU returns how long an event may execute. 0: the node's default.
+// CPULimit returns CPUMillis as a duration.
 func (b *Bundle) CPU() time.Duration { return time.Duration(b.CPUMillis) * time.Millisecond }
 
-// Classes returns the classes that Main has to export, sorted: those that the script's
-// own bindings name, and those that its migrations have made and not deleted.
+// Classes returns the sorted names of the classes that Main must export. A class is required if a
+// binding to this script names it, or if a migration created it and none deleted it.
 func (b *Bundle) Classes() []string {
 	var classes []string
 	for _, m := range b.Migrations {
@@ -116,20 +114,20 @@ func (b *Bundle) Classes() []string {
 	return slices.Compact(classes)
 }
 
-// IDNames returns, for each class, the name from which the IDs of its objects derive. It
-// is that under which the class was made, so that a class that is renamed keeps its
-// objects, and one that is made again after it was deleted begins without any. It follows
-// from the migrations alone: all nodes agree, and a history must only ever grow.
+// IDNames maps each class to the name from which its object IDs are derived. That name is fixed
+// when the class is created, so a renamed class keeps its objects, while a class that is deleted
+// and created again starts empty. The names are computed from the migrations, which must therefore
+// be append-only.
 func (b *Bundle) IDNames() map[string]string {
 	names := make(map[string]string)
-	made := make(map[string]int)
+	generations := make(map[string]int)
 	create := func(class string) {
 		if names[class] != "" {
 			return
 		}
 		names[class] = b.Script + "/" + class
-		if made[class]++; made[class] > 1 {
-			names[class] += "." + strconv.Itoa(made[class])
+		if generations[class]++; generations[class] > 1 {
+			names[class] += "." + strconv.Itoa(generations[class])
 		}
 	}
 	for _, m := range b.Migrations {
@@ -155,8 +153,8 @@ func remove(names []string, name string) []string {
 	return slices.DeleteFunc(names, func(n string) bool { return n == name })
 }
 
-// Sources returns the files that the bundle was made of, by the names that stacks give them. Without a source map that has
-// them they are its modules.
+// Sources returns the original source files, keyed by their names in stack traces. If the source
+// map does not include them, it returns the JavaScript modules.
 func (b *Bundle) Sources() map[string]string {
 	var mapped struct {
 		Names []string `json:"sources"`

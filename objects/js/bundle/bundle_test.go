@@ -31,7 +31,7 @@ func sample() *Bundle {
 	}
 }
 
-func TestOpenReturnsWhatWasPacked(t *testing.T) {
+func TestPackRoundTrip(t *testing.T) {
 	want := sample()
 	data, err := want.Pack()
 	if err != nil {
@@ -49,11 +49,11 @@ func TestOpenReturnsWhatWasPacked(t *testing.T) {
 		t.Fatal(err)
 	}
 	if first, _ := want.Hash(); hash != first || len(hash) != 64 {
-		t.Errorf("the hash of what was opened is %s, and of what was packed %s", hash, first)
+		t.Errorf("hash after Open = %s, want %s", hash, first)
 	}
 	got.Modules[1].Body = []byte("be fair")
 	if other, _ := got.Hash(); other == hash {
-		t.Error("another module did not change the hash")
+		t.Error("changing a module did not change the hash")
 	}
 }
 
@@ -71,7 +71,7 @@ func TestClasses(t *testing.T) {
 	}
 }
 
-func TestIDNamesOutliveRenames(t *testing.T) {
+func TestIDNamesSurviveRenames(t *testing.T) {
 	b := &Bundle{Script: "s", Migrations: []Migration{
 		{Tag: "1", New: []string{"Room", "Old"}},
 		{Tag: "2", Renamed: []Rename{{From: "Old", To: "Young"}}, Deleted: []string{"Room"}},
@@ -83,15 +83,15 @@ func TestIDNamesOutliveRenames(t *testing.T) {
 	}
 }
 
-func TestCheckNamesEachMistake(t *testing.T) {
+func TestValidate(t *testing.T) {
 	for want, change := range map[string]func(b *Bundle){
 		"script name":            func(b *Bundle) { b.Script = "no/slashes" },
 		"main module":            func(b *Bundle) { b.Main = "./rules.txt" },
 		"unknown kind":           func(b *Bundle) { b.Modules[1].Kind = "wasm" },
-		"two modules":            func(b *Bundle) { b.Modules[1].Name = "index.js" },
+		"empty or duplicate":     func(b *Bundle) { b.Modules[1].Name = "index.js" },
 		"compatibility date":     func(b *Bundle) { b.CompatibilityDate = "today" },
 		"not sorted":             func(b *Bundle) { b.Flags = []string{"b", "a"} },
-		"two bindings":           func(b *Bundle) { b.Objects[1].Name = "LEVEL" },
+		"duplicate binding":      func(b *Bundle) { b.Objects[1].Name = "LEVEL" },
 		`class "1st"`:            func(b *Bundle) { b.Objects[0].Class = "1st" },
 		"the value of LEVEL is":  func(b *Bundle) { b.Vars["LEVEL"] = json.RawMessage("{") },
 		"CPU limit of -1 ms":     func(b *Bundle) { b.CPUMillis = -1 },
@@ -100,10 +100,10 @@ func TestCheckNamesEachMistake(t *testing.T) {
 		b := sample()
 		change(b)
 		if err := b.Check(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("Check() = %v, want an error with %q", err, want)
+			t.Errorf("Validate() = %v, want an error with %q", err, want)
 		}
 		if _, err := b.Pack(); err == nil {
-			t.Errorf("Pack() took a bundle with the mistake %q", want)
+			t.Errorf("Pack() succeeded, want an error with %q", want)
 		}
 	}
 }
@@ -120,23 +120,23 @@ func TestLimits(t *testing.T) {
 	if _, err := b.Pack(); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("Pack() of %d zeros = %v, want %v", MaxBytes, err, ErrTooLarge)
 	}
-	var spark bytes.Buffer // one member of a file that has many
-	w := gzip.NewWriter(&spark)
+	var member bytes.Buffer // one member of a multi-member gzip file
+	w := gzip.NewWriter(&member)
 	if _, err := w.Write(make([]byte, 1<<20)); err != nil {
 		t.Fatal(err)
 	}
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(bytes.Repeat(spark.Bytes(), 2*MaxBytes>>20)); !errors.Is(err, ErrTooLarge) {
-		t.Errorf("Open() of what unpacks to %d MiB = %v, want %v", 2*MaxBytes>>20, err, ErrTooLarge)
+	if _, err := Open(bytes.Repeat(member.Bytes(), 2*MaxBytes>>20)); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("Open() of a %d MiB decompression bomb = %v, want %v", 2*MaxBytes>>20, err, ErrTooLarge)
 	}
 }
 
-func TestOpenRefusesOtherVersions(t *testing.T) {
+func TestOpenRejectsNewerVersion(t *testing.T) {
 	var data bytes.Buffer
 	w := gzip.NewWriter(&data)
-	fmt.Fprintf(w, `{"version":%d,"newField":1}`, version+1)
+	fmt.Fprintf(w, `{"version":%d,"newField":1}`, formatVersion+1)
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -159,11 +159,11 @@ func FuzzOpen(f *testing.F) {
 		}
 		again, err := b.Pack()
 		if err != nil {
-			t.Fatalf("what was opened cannot be packed: %v", err)
+			t.Fatalf("Pack() after Open() = %v", err)
 		}
 		same, err := Open(again)
 		if err != nil {
-			t.Fatalf("what was packed again cannot be opened: %v", err)
+			t.Fatalf("Open() after Pack() = %v", err)
 		}
 		want, _ := b.Hash()
 		if got, _ := same.Hash(); got != want {

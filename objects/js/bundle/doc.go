@@ -1,8 +1,7 @@
-// Package bundle is the form in which a project of JavaScript reaches the nodes
-// that run it: its code, what it binds, and nothing secret.
+// Package bundle defines the format in which a JavaScript project is deployed to nodes. It is not a
+// stable API.
 //
-// A project is built once, where its sources are. What comes of it is a Bundle,
-// which has a name that follows from its content ([Bundle.Hash]), so that nodes can
-// tell whether they run the same. [Bundle.Pack] makes the bytes that are stored and
-// sent, and [Open] reads them with limits.
+// A [Bundle] holds a project's code, bindings and static files, but not its secrets. It is
+// identified by its content hash ([Bundle.Hash]). [Bundle.Pack] serializes it for storage and
+// transfer, and [Open] parses the result within fixed size limits.
 package bundle

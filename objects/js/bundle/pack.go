@@ -11,36 +11,36 @@ import (
 	"io"
 )
 
-// Bounds of a bundle. Those of others who run such scripts are the same or lower.
+// Size limits of a bundle.
 const (
-	MaxPackedBytes = 10 << 20 // as Pack returns it
-	MaxBytes       = 64 << 20 // of all modules, the source map and the static files
+	MaxPackedBytes = 10 << 20 // compressed
+	MaxBytes       = 64 << 20 // uncompressed total of modules, source map and static files
 )
 
-// ErrTooLarge is returned for a bundle beyond MaxPackedBytes or MaxBytes.
+// ErrTooLarge is returned for a bundle that exceeds MaxPackedBytes or MaxBytes.
 var ErrTooLarge = errors.New("bundle: too large")
 
-// version is that of the packed form. A node that meets another one refuses it.
-const version = 1
+// formatVersion is the only version of the encoding that Open accepts.
+const formatVersion = 1
 
-// packed is what is hashed, and compressed when it is stored.
-type packed struct {
+// envelope is the JSON document that is hashed and compressed.
+type envelope struct {
 	*Bundle
 
 	Version int `json:"version"`
 }
 
-func (b *Bundle) content() ([]byte, error) {
-	content, err := json.Marshal(packed{b, version})
+func (b *Bundle) encode() ([]byte, error) {
+	content, err := json.Marshal(envelope{b, formatVersion})
 	if err != nil {
 		return nil, fmt.Errorf("bundle: encode %s: %w", b.Script, err)
 	}
 	return content, nil
 }
 
-// Hash returns the bundle's name: 64 hexadecimal digits, the SHA-256 of its content.
+// Hash returns the SHA-256 of the bundle's content in hexadecimal.
 func (b *Bundle) Hash() (string, error) {
-	content, err := b.content()
+	content, err := b.encode()
 	if err != nil {
 		return "", err
 	}
@@ -48,16 +48,16 @@ func (b *Bundle) Hash() (string, error) {
 	return hex.EncodeToString(sum[:]), nil
 }
 
-// Pack returns the bytes that are stored and sent. The error is ErrTooLarge beyond
-// the bounds.
+// Pack validates the bundle and returns it as gzip-compressed JSON. The error wraps ErrTooLarge if
+// a size limit is exceeded.
 func (b *Bundle) Pack() ([]byte, error) {
 	if err := b.Check(); err != nil {
 		return nil, err
 	}
 	if size := b.size(); size > MaxBytes {
-		return nil, fmt.Errorf("%w: %s has %d MiB, and may have %d", ErrTooLarge, b.Script, size>>20, MaxBytes>>20)
+		return nil, fmt.Errorf("%w: %s is %d MiB, the limit is %d MiB", ErrTooLarge, b.Script, size>>20, MaxBytes>>20)
 	}
-	content, err := b.content()
+	content, err := b.encode()
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (b *Bundle) Pack() ([]byte, error) {
 		return nil, fmt.Errorf("bundle: pack %s: %w", b.Script, err)
 	}
 	if out.Len() > MaxPackedBytes {
-		return nil, fmt.Errorf("%w: %s has %d MiB when it is packed, and may have %d",
+		return nil, fmt.Errorf("%w: %s is %d MiB compressed, the limit is %d MiB",
 			ErrTooLarge, b.Script, out.Len()>>20, MaxPackedBytes>>20)
 	}
 	return out.Bytes(), nil
@@ -89,33 +89,33 @@ func (b *Bundle) size() int {
 	return size
 }
 
-// Open reads what Pack has made. It never takes more memory than MaxBytes and what
-// their encoding adds, whatever data says.
+// Open parses and validates the output of Pack. It is safe for untrusted input: it decompresses at
+// most MaxBytes plus the overhead of the encoding.
 func Open(data []byte) (*Bundle, error) {
 	if len(data) > MaxPackedBytes {
-		return nil, fmt.Errorf("%w: %d MiB when it is packed, at most %d", ErrTooLarge, len(data)>>20, MaxPackedBytes>>20)
+		return nil, fmt.Errorf("%w: %d MiB compressed, the limit is %d MiB", ErrTooLarge, len(data)>>20, MaxPackedBytes>>20)
 	}
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
-		return nil, fmt.Errorf("bundle: these bytes are none: %w", err)
+		return nil, fmt.Errorf("bundle: not a bundle file: %w", err)
 	}
-	const most = MaxBytes/3*4 + 1<<20 // modules are in base64
-	content, err := io.ReadAll(io.LimitReader(r, most+1))
+	const limit = MaxBytes/3*4 + 1<<20 // modules are in base64
+	content, err := io.ReadAll(io.LimitReader(r, limit+1))
 	if err != nil {
 		return nil, fmt.Errorf("bundle: unpack: %w", err)
 	}
-	if len(content) > most {
-		return nil, fmt.Errorf("%w: more than %d MiB when it is unpacked", ErrTooLarge, MaxBytes>>20)
+	if len(content) > limit {
+		return nil, fmt.Errorf("%w: more than %d MiB uncompressed", ErrTooLarge, MaxBytes>>20)
 	}
-	// The version comes first: a newer form may have fields that this node does not know.
-	var form struct{ Version int }
-	if err := json.Unmarshal(content, &form); err != nil {
+	// Check the version first, because a newer format may have unknown fields.
+	var header struct{ Version int }
+	if err := json.Unmarshal(content, &header); err != nil {
 		return nil, fmt.Errorf("bundle: decode: %w", err)
 	}
-	if form.Version != version {
-		return nil, fmt.Errorf("bundle: it has version %d, and this node reads version %d: upgrade the node", form.Version, version)
+	if header.Version != formatVersion {
+		return nil, fmt.Errorf("bundle: format version is %d, but this node reads version %d: upgrade the node", header.Version, formatVersion)
 	}
-	p := packed{Bundle: new(Bundle)}
+	p := envelope{Bundle: new(Bundle)}
 	d := json.NewDecoder(bytes.NewReader(content))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&p); err != nil {

@@ -1,9 +1,9 @@
-// Package outbound is the way of JavaScript's fetch to the outside: an HTTP transport that refuses to reach the machine it runs on and
-// its private network.
+// Package outbound provides the HTTP transport behind JavaScript's fetch. It is not a stable API.
 //
-// Programs fetch addresses that their users name. Without a guard whoever can name one could have the node ask its neighbours, its own
-// administration, or the cloud's metadata service, which hands out credentials. A name may resolve to another address each time, so
-// the guard looks at the address of each connection at the moment when it is made, after redirects, too.
+// The transport prevents server-side request forgery (SSRF). Scripts often fetch URLs supplied by
+// their users, who could otherwise reach the private network, the admin listener or a cloud
+// metadata service. The IP address of every connection is checked at dial time, which also covers
+// redirects and DNS rebinding.
 package outbound
 
 import (
@@ -18,65 +18,69 @@ import (
 )
 
 const (
-	dialTimeout = 10 * time.Second
-	headTimeout = 30 * time.Second // from the request's last byte to the response's head
-	idleTimeout = 90 * time.Second // of a connection that is kept for the next request
-	maxHead     = 128 << 10        // bytes
-	maxRequests = 1024
+	dialTimeout    = 10 * time.Second
+	headerTimeout  = 30 * time.Second // from the end of the request to the response headers
+	idleTimeout    = 90 * time.Second // for keep-alive connections
+	maxHeaderBytes = 128 << 10
+	maxRequests    = 1024
 )
 
-// ErrRefused is wrapped by the error of a request whose address the guard refuses. Nothing was sent.
+// ErrRefused is wrapped by the error for a request to a blocked address. Nothing was sent.
 var ErrRefused = errors.New("outbound: address refused")
 
-// Config says what may be reached. The zero Config allows public addresses only.
+// Config determines which addresses are reachable. The zero value allows only public addresses.
 type Config struct {
-	// Allow are networks that may be reached although they are not public, such as 10.1.0.0/16 or 127.0.0.0/8.
+	// Allow lists non-public networks that may be reached, such as 10.1.0.0/16.
 	Allow []netip.Prefix
-	// Own reports whether an address and port belong to the node itself; those are refused even if Allow has them. It may be nil.
+	// IsSelf reports whether an address is one of the node's own listeners, which are blocked
+	// regardless of Allow. It may be nil.
 	Own func(netip.AddrPort) bool
 }
 
-// Transport sends requests, each one hop. Any number of goroutines may use it.
+// Transport is an [http.RoundTripper] that blocks non-public addresses. It is safe for concurrent
+// use.
 type Transport struct {
 	config    Config
 	transport *http.Transport
-	places    chan struct{}
+	inFlight  chan struct{}
 }
 
-// New returns a transport that takes no proxy from the environment. Close its idle connections at the end.
+// New returns a Transport. It ignores proxy settings in the environment. Call CloseIdleConnections
+// when it is no longer needed.
 func New(config Config) *Transport {
-	t := &Transport{config: config, places: make(chan struct{}, maxRequests)}
-	dialer := &net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second, ControlContext: t.control}
+	t := &Transport{config: config, inFlight: make(chan struct{}, maxRequests)}
+	dialer := &net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second, ControlContext: t.checkAddress}
 	t.transport = &http.Transport{
 		DialContext:            dialer.DialContext,
 		TLSHandshakeTimeout:    dialTimeout,
-		ResponseHeaderTimeout:  headTimeout,
+		ResponseHeaderTimeout:  headerTimeout,
 		IdleConnTimeout:        idleTimeout,
-		MaxResponseHeaderBytes: maxHead,
+		MaxResponseHeaderBytes: maxHeaderBytes,
 		MaxIdleConns:           256,
 		MaxIdleConnsPerHost:    16,
 		ForceAttemptHTTP2:      true,
-		DisableCompression:     true, // whoever asks decodes what it asked for
+		DisableCompression:     true, // the caller decodes Content-Encoding
 	}
 	return t
 }
 
-// RoundTrip sends a request and returns the head of its response. At most 1,024 requests wait for a head at once; more fail.
+// RoundTrip sends a request. It fails immediately if 1,024 requests are already waiting for
+// response headers.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	select {
-	case t.places <- struct{}{}:
-		defer func() { <-t.places }()
+	case t.inFlight <- struct{}{}:
+		defer func() { <-t.inFlight }()
 	default:
-		return nil, fmt.Errorf("outbound: %d requests of this node wait for an answer already: try again later", maxRequests)
+		return nil, fmt.Errorf("outbound: this node already has %d requests waiting for a response: try again later", maxRequests)
 	}
 	return t.transport.RoundTrip(r)
 }
 
-// CloseIdleConnections closes connections that are kept for later requests.
+// CloseIdleConnections closes idle keep-alive connections.
 func (t *Transport) CloseIdleConnections() { t.transport.CloseIdleConnections() }
 
-// control is called for each connection when its address is known and before anything is sent to it.
-func (t *Transport) control(_ context.Context, _, address string, _ syscall.RawConn) error {
+// checkAddress runs for each connection after name resolution and before connecting.
+func (t *Transport) checkAddress(_ context.Context, _, address string, _ syscall.RawConn) error {
 	target, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrRefused, address, err)
@@ -90,57 +94,57 @@ func (t *Transport) control(_ context.Context, _, address string, _ syscall.RawC
 			return nil
 		}
 	}
-	if !public(target.Addr()) {
-		return fmt.Errorf("%w: %s is not a public address: allow its network with --js-fetch-allow if programs may reach it",
+	if !isPublic(target.Addr()) {
+		return fmt.Errorf("%w: %s is not a public address: to permit it, add its network to --js-fetch-allow",
 			ErrRefused, target.Addr())
 	}
 	return nil
 }
 
-// public reports whether an address belongs to the public internet. An IPv6 address that carries an IPv4 address through a translator
-// is judged by that one, too.
-func public(a netip.Addr) bool {
+// isPublic reports whether a is on the public internet. For a NAT64 or 6to4 address, the embedded
+// IPv4 address must be public too.
+func isPublic(a netip.Addr) bool {
 	if !a.IsGlobalUnicast() || a.IsPrivate() {
 		return false
 	}
-	for _, network := range special() {
+	for _, network := range reservedNetworks() {
 		if network.Contains(a) {
 			return false
 		}
 	}
-	if inner, ok := embedded(a); ok {
-		return public(inner)
+	if inner, ok := embeddedIPv4(a); ok {
+		return isPublic(inner)
 	}
 	return true
 }
 
-// special are the networks that are neither public nor known to package netip as private: those of IANA's registries of special-purpose
-// addresses that a host could reach.
-func special() []netip.Prefix {
+// reservedNetworks returns the non-public networks that package netip does not classify as private.
+// Most are from IANA's special-purpose address registries.
+func reservedNetworks() []netip.Prefix {
 	return []netip.Prefix{
 		netip.MustParsePrefix("0.0.0.0/8"),        // this network
-		netip.MustParsePrefix("100.64.0.0/10"),    // carriers' private addresses; a cloud's metadata is at 100.100.100.200
-		netip.MustParsePrefix("192.0.0.0/24"),     // protocols; a cloud's metadata is at 192.0.0.192
+		netip.MustParsePrefix("100.64.0.0/10"),    // carrier-grade NAT; Alibaba Cloud metadata
+		netip.MustParsePrefix("192.0.0.0/24"),     // protocol assignments; Oracle Cloud metadata
 		netip.MustParsePrefix("192.0.2.0/24"),     // documentation
-		netip.MustParsePrefix("192.88.99.0/24"),   // old relays
+		netip.MustParsePrefix("192.88.99.0/24"),   // 6to4 relays, deprecated
 		netip.MustParsePrefix("198.18.0.0/15"),    // benchmarks
 		netip.MustParsePrefix("198.51.100.0/24"),  // documentation
 		netip.MustParsePrefix("203.0.113.0/24"),   // documentation
 		netip.MustParsePrefix("240.0.0.0/4"),      // reserved
-		netip.MustParsePrefix("168.63.129.16/32"), // a cloud's host
-		netip.MustParsePrefix("::/96"),            // IPv4 within IPv6, given up
-		netip.MustParsePrefix("64:ff9b:1::/48"),   // local translators
-		netip.MustParsePrefix("100::/64"),         // discarded
-		netip.MustParsePrefix("2001::/23"),        // protocols, among them Teredo
+		netip.MustParsePrefix("168.63.129.16/32"), // Azure host services
+		netip.MustParsePrefix("::/96"),            // IPv4-compatible, deprecated
+		netip.MustParsePrefix("64:ff9b:1::/48"),   // local-use NAT64
+		netip.MustParsePrefix("100::/64"),         // discard-only
+		netip.MustParsePrefix("2001::/23"),        // protocol assignments, including Teredo
 		netip.MustParsePrefix("2001:db8::/32"),    // documentation
 		netip.MustParsePrefix("3fff::/20"),        // documentation
 		netip.MustParsePrefix("5f00::/16"),        // segment routing
-		netip.MustParsePrefix("fec0::/10"),        // site-local, given up
+		netip.MustParsePrefix("fec0::/10"),        // site-local, deprecated
 	}
 }
 
-// embedded returns the IPv4 address to which a translator would send what goes to a.
-func embedded(a netip.Addr) (netip.Addr, bool) {
+// embeddedIPv4 returns the IPv4 address within a NAT64 or 6to4 address.
+func embeddedIPv4(a netip.Addr) (netip.Addr, bool) {
 	b := a.As16()
 	switch {
 	case netip.MustParsePrefix("64:ff9b::/96").Contains(a): // NAT64

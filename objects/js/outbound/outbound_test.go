@@ -14,7 +14,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestPublic(t *testing.T) {
+func TestIsPublic(t *testing.T) {
 	refused := []string{
 		"127.0.0.1", "127.9.9.9", "0.0.0.0", "0.1.2.3", "10.0.0.1", "172.16.0.1", "172.31.255.255", "192.168.1.1", "169.254.169.254", "100.64.0.1",
 		"100.100.100.200", "192.0.0.192", "168.63.129.16", "224.0.0.1", "239.255.255.250", "240.0.0.1", "255.255.255.255", "198.18.0.1",
@@ -22,21 +22,21 @@ func TestPublic(t *testing.T) {
 		"64:ff9b::a9fe:a9fe", "64:ff9b:1::1", "2002:7f00:1::", "2002:a00:1::", "2001::1",
 	}
 	for _, text := range refused {
-		if public(netip.MustParseAddr(text)) {
-			t.Errorf("public(%s) = true, want false", text)
+		if isPublic(netip.MustParseAddr(text)) {
+			t.Errorf("isPublic(%s) = true, want false", text)
 		}
 	}
 	for _, text := range []string{"1.1.1.1", "93.184.216.34", "172.32.0.1", "100.128.0.1", "2606:4700::1111", "64:ff9b::101:101", "2002:101:101::"} {
-		if !public(netip.MustParseAddr(text)) {
-			t.Errorf("public(%s) = false, want true", text)
+		if !isPublic(netip.MustParseAddr(text)) {
+			t.Errorf("isPublic(%s) = false, want true", text)
 		}
 	}
 }
 
-func TestGuard(t *testing.T) {
-	asked := 0
+func TestBlockedAddresses(t *testing.T) {
+	requests := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		asked++
+		requests++
 		_, _ = io.WriteString(w, "secret")
 	}))
 	defer server.Close()
@@ -49,14 +49,14 @@ func TestGuard(t *testing.T) {
 		ok     bool
 	}{
 		{"loopback", Config{}, server.URL, false},
-		{"a name of loopback", Config{}, strings.Replace(server.URL, "127.0.0.1", "localhost", 1), false},
+		{"loopback by name", Config{}, strings.Replace(server.URL, "127.0.0.1", "localhost", 1), false},
 		{"IPv4 in IPv6", Config{}, strings.Replace(server.URL, "127.0.0.1", "[::ffff:127.0.0.1]", 1), false},
 		{"allowed", Config{Allow: loopback}, server.URL, true},
 		{"allowed, in IPv6", Config{Allow: loopback}, strings.Replace(server.URL, "127.0.0.1", "[::ffff:127.0.0.1]", 1), true},
 		{"allowed, but the node itself", Config{Allow: loopback, Own: func(a netip.AddrPort) bool { return a == address }}, server.URL, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			asked = 0
+			requests = 0
 			transport := New(test.config)
 			defer transport.CloseIdleConnections()
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, test.url, http.NoBody)
@@ -70,8 +70,8 @@ func TestGuard(t *testing.T) {
 			if test.ok && err != nil || !test.ok && !errors.Is(err, ErrRefused) {
 				t.Errorf("RoundTrip(%s): %v, want ok %v", test.url, err, test.ok)
 			}
-			if (asked > 0) != test.ok {
-				t.Errorf("the server was asked %d times, want ok %v", asked, test.ok)
+			if (requests > 0) != test.ok {
+				t.Errorf("the server received %d requests, want ok %v", requests, test.ok)
 			}
 		})
 	}

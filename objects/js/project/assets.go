@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// collectAssets takes the static files.
+// collectAssets adds the static files to the bundle.
 func (p *Project) collectAssets(built *Built) error {
 	s := p.settings.Assets
 	if s == nil {
@@ -29,13 +29,13 @@ func (p *Project) collectAssets(built *Built) error {
 	built.Bundle.Assets = a
 	if s.Directory == "" {
 		built.Notes = append(built.Notes,
-			"assets has no directory, so there are no static files; if a build makes them, run the project file that it writes")
+			"assets.directory is not set, so no static files are served; if a build tool generates them, run that tool first")
 		return nil
 	}
-	return p.takeAssets(built, filepath.Join(p.dir, filepath.FromSlash(s.Directory)))
+	return p.addAssets(built, filepath.Join(p.dir, filepath.FromSlash(s.Directory)))
 }
 
-func (p *Project) takeAssets(built *Built, root string) error {
+func (p *Project) addAssets(built *Built, root string) error {
 	ignored, err := readIgnored(root)
 	if err != nil {
 		return err
@@ -67,21 +67,21 @@ func (p *Project) takeAssets(built *Built, root string) error {
 			return err
 		}
 		if size += len(body); size > bundle.MaxBytes {
-			return fmt.Errorf("assets.directory: more than %d MiB: serve large files by a web server in front: %w",
+			return fmt.Errorf("assets.directory: more than %d MiB: serve large files from a reverse proxy: %w",
 				bundle.MaxBytes>>20, bundle.ErrTooLarge)
 		}
 		built.Files = append(built.Files, file)
-		built.Bundle.Assets.Files = append(built.Bundle.Assets.Files, bundle.File{Path: "/" + name, Type: typeOf(name), Body: body})
+		built.Bundle.Assets.Files = append(built.Bundle.Assets.Files, bundle.File{Path: "/" + name, Type: contentType(name), Body: body})
 		return nil
 	})
 }
 
-// patterns are lines as .gitignore has them, without exceptions by !.
-type patterns []string
+// ignorePatterns are patterns in .gitignore syntax, without negation.
+type ignorePatterns []string
 
-// readIgnored returns what a directory of static files keeps to itself.
-func readIgnored(root string) (patterns, error) {
-	all := patterns{".assetsignore", "node_modules", ".git", ".DS_Store", ".wrangler", ".holdfast", ".dev.vars"}
+// readIgnored returns the default patterns and those in the .assetsignore file of root.
+func readIgnored(root string) (ignorePatterns, error) {
+	all := ignorePatterns{".assetsignore", "node_modules", ".git", ".DS_Store", ".wrangler", ".holdfast", ".dev.vars"}
 	text, err := os.ReadFile(filepath.Join(root, ".assetsignore"))
 	if errors.Is(err, os.ErrNotExist) {
 		return all, nil
@@ -94,7 +94,7 @@ func readIgnored(root string) (patterns, error) {
 	return all, err
 }
 
-func (all patterns) match(name string) bool {
+func (all ignorePatterns) match(name string) bool {
 	return slices.ContainsFunc(all, func(pattern string) bool {
 		if !strings.Contains(pattern, "/") {
 			return doublestar.MatchUnvalidated(pattern, path.Base(name))
@@ -103,8 +103,9 @@ func (all patterns) match(name string) bool {
 	})
 }
 
-// typeOf returns the type of a file by its name, the same one on all machines.
-func typeOf(name string) string {
+// contentType returns a file's media type. It avoids package mime, whose results vary between
+// machines.
+func contentType(name string) string {
 	types := map[string]string{
 		".avif": "image/avif", ".css": "text/css; charset=utf-8", ".csv": "text/csv; charset=utf-8", ".gif": "image/gif",
 		".htm": "text/html; charset=utf-8", ".html": "text/html; charset=utf-8", ".ico": "image/vnd.microsoft.icon",

@@ -9,7 +9,7 @@ import (
 )
 
 func TestAssets(t *testing.T) {
-	dir := write(t, map[string]string{
+	dir := writeFiles(t, map[string]string{
 		"wrangler.toml": `name = "page"
 main = "index.js"
 compatibility_date = "2026-03-01"
@@ -42,28 +42,28 @@ assets = { directory = "./public", binding = "FILES", run_worker_first = true }`
 		t.Errorf("assets = %+v", a)
 	}
 	if len(built.Notes) != 1 || !strings.Contains(built.Notes[0], "_headers has no effect") {
-		t.Errorf("notes = %q", built.Notes)
+		t.Errorf("warnings = %q", built.Notes)
 	}
 	if len(built.Bundle.Modules) != 2 || !strings.HasSuffix(built.Bundle.Modules[0].Name, "index.html") {
-		t.Errorf("the text of a page is no module: %d", len(built.Bundle.Modules))
+		t.Errorf("got %d modules, want the main module and index.html", len(built.Bundle.Modules))
 	}
 }
 
 // Some projects name the main module on the command line only.
-func TestAbove(t *testing.T) {
-	dir := write(t, map[string]string{"wrangler.toml": `name = "x"`, "src/index.js": "export default {}"})
+func TestFindRoot(t *testing.T) {
+	dir := writeFiles(t, map[string]string{"wrangler.toml": `name = "x"`, "src/index.js": "export default {}"})
 	at, main := Above(dir + "/src/index.js")
 	if at != dir || main != "src/index.js" {
-		t.Errorf("Above() = %s, %s", at, main)
+		t.Errorf("FindRoot() = %s, %s", at, main)
 	}
 	if _, err := Read(dir, Options{Main: main}); err != nil {
 		t.Errorf("Read() with a main module = %v", err)
 	}
 }
 
-// Vite builds a project, and writes a file for the result, with an entry for all that there could be.
-func TestBuiltProject(t *testing.T) {
-	dir := write(t, map[string]string{
+// Vite generates a configuration file that has an empty entry for every possible key.
+func TestGeneratedConfig(t *testing.T) {
+	dir := writeFiles(t, map[string]string{
 		"wrangler.toml":                `name = "page"`,
 		".wrangler/deploy/config.json": `{"configPath":"../../dist/page/wrangler.json"}`,
 		"dist/page/index.js":           "export default {}",
@@ -85,6 +85,6 @@ func TestBuiltProject(t *testing.T) {
 		t.Errorf("routes = %q", b.Routes)
 	}
 	if b := built.Bundle; b.Main != "index.js" || len(b.Assets.Files) != 1 || b.Assets.Files[0].Path != "/index.html" {
-		t.Errorf("the bundle of what was built = %s with %d files", b.Main, len(b.Assets.Files))
+		t.Errorf("bundle has main %s and %d static files", b.Main, len(b.Assets.Files))
 	}
 }

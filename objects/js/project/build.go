@@ -18,38 +18,37 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// mainModule is the name of the module that all sources become.
+// mainModule is the name of esbuild's output module.
 const mainModule = "index.js"
 
-// Built is a bundle and what it was made from.
+// BuildResult is the output of [Project.Build].
 type Built struct {
 	Bundle *bundle.Bundle
-	// Notes are warnings about the sources, for people.
+	// Warnings are messages to show to the user.
 	Notes []string
-	// Files are those that were read, absolute and sorted. A change to one of them, or to
-	// the project file, makes another bundle.
+	// Files are the absolute, sorted paths of the build's inputs. A change to any of them requires
+	// a rebuild.
 	Files []string
 }
 
-// BuildError says what is wrong with the sources, as esbuild shows it: with file, line
-// and the line itself.
+// BuildError holds esbuild's error messages, with file names, positions and source lines.
 type BuildError struct{ Text string }
 
-func (e *BuildError) Error() string { return "project: the sources cannot be built:\n" + e.Text }
+func (e *BuildError) Error() string { return "project: build failed:\n" + e.Text }
 
-// Build runs the project's own build command, if it has one, and makes a bundle of the sources.
+// Build runs the project's build command, if any, and bundles the sources.
 func (p *Project) Build(ctx context.Context) (*Built, error) {
 	if err := p.runCommand(ctx); err != nil {
 		return nil, err
 	}
 	built := &Built{Bundle: &bundle.Bundle{Main: mainModule}, Files: []string{p.file}}
-	p.describe(built.Bundle)
+	p.applySettings(built.Bundle)
 	for _, name := range p.varFiles() {
 		built.Files = append(built.Files, filepath.Join(p.dir, name))
 	}
 	var err error
 	if p.settings.NoBundle {
-		err = p.collect(built)
+		err = p.collectModules(built)
 	} else {
 		err = p.bundle(built)
 	}
@@ -75,8 +74,8 @@ func (p *Project) runCommand(ctx context.Context) error {
 	}
 	c := exec.CommandContext(ctx, "sh", "-c", build.Command)
 	c.Dir = filepath.Join(p.dir, build.Dir)
-	// Programs of installed packages are found as npm lets them be found.
-	c.Env = append(os.Environ(), "PATH="+strings.Join(append(p.programs(), os.Getenv("PATH")), string(os.PathListSeparator)))
+	// Put the executables of installed packages on the PATH, as npm run does.
+	c.Env = append(os.Environ(), "PATH="+strings.Join(append(p.binDirs(), os.Getenv("PATH")), string(os.PathListSeparator)))
 	out := p.options.Output
 	if out == nil {
 		out = io.Discard
@@ -88,8 +87,8 @@ func (p *Project) runCommand(ctx context.Context) error {
 	return nil
 }
 
-// programs returns the directories that have the programs of installed packages, the nearest first.
-func (p *Project) programs() []string {
+// binDirs returns node_modules/.bin for the project directory and its ancestors, nearest first.
+func (p *Project) binDirs() []string {
 	var all []string
 	for dir := p.dir; ; dir = filepath.Dir(dir) {
 		all = append(all, filepath.Join(dir, "node_modules", ".bin"))
@@ -99,9 +98,9 @@ func (p *Project) programs() []string {
 	}
 }
 
-// bundle has esbuild make one module of the sources.
+// bundle combines the sources into one module with esbuild.
 func (p *Project) bundle(built *Built) error {
-	imports := &imports{project: p, built: built}
+	imports := &importResolver{project: p, built: built}
 	options := p.buildOptions(imports)
 	if built.Bundle.Has("nodejs_compat") {
 		options.Inject = []string{nodeGlobals}
@@ -114,7 +113,7 @@ func (p *Project) bundle(built *Built) error {
 	if err := buildError(result.Errors); err != nil {
 		return err
 	}
-	built.Notes = append(built.Notes, texts(result.Warnings, api.WarningMessage)...)
+	built.Notes = append(built.Notes, formatMessages(result.Warnings, api.WarningMessage)...)
 	for _, file := range result.OutputFiles {
 		if strings.HasSuffix(file.Path, ".map") {
 			built.Bundle.SourceMap = file.Contents
@@ -124,10 +123,10 @@ func (p *Project) bundle(built *Built) error {
 	}
 	var meta metafile
 	if err := json.Unmarshal([]byte(result.Metafile), &meta); err != nil {
-		return fmt.Errorf("project: what esbuild says of its inputs: %w", err)
+		return fmt.Errorf("project: parse esbuild metafile: %w", err)
 	}
 	for name := range meta.Inputs {
-		if !strings.Contains(name, ":") { // not of a plugin
+		if !strings.Contains(name, ":") { // virtual modules have a namespace prefix
 			built.Files = append(built.Files, filepath.Join(p.dir, filepath.FromSlash(name)))
 		}
 	}
@@ -145,13 +144,13 @@ type metafile struct {
 
 // checkBuffer returns an error if the output uses the global Buffer without its polyfill.
 func (m *metafile) checkBuffer() error {
-	if m.Outputs[mainModule].Inputs[missing+":"+bufferPlaceholder].BytesInOutput == 0 {
+	if m.Outputs[mainModule].Inputs[unsupportedNamespace+":"+bufferPlaceholder].BytesInOutput == 0 {
 		return nil
 	}
 	return buildError([]api.Message{polyfillNotInstalled("The global Buffer", "buffer")})
 }
 
-func (p *Project) buildOptions(imports *imports) api.BuildOptions {
+func (p *Project) buildOptions(imports *importResolver) api.BuildOptions {
 	s := &p.settings
 	define := map[string]string{"navigator.userAgent": `"Cloudflare-Workers"`, "process.env.NODE_ENV": `"production"`}
 	if p.options.Development {
@@ -162,7 +161,7 @@ func (p *Project) buildOptions(imports *imports) api.BuildOptions {
 		EntryPoints: []string{filepath.Join(p.dir, filepath.FromSlash(s.Main))}, AbsWorkingDir: p.dir,
 		Bundle: true, Outfile: mainModule, Metafile: true, LogLevel: api.LogLevelSilent,
 		Format: api.FormatESModule, Target: api.ES2023, Platform: api.PlatformNeutral, Charset: api.CharsetUTF8,
-		// Packages have entries for hosts of this kind; what is made for browsers comes next.
+		// Use the same package export conditions as Wrangler.
 		Conditions: []string{"workerd", "worker", "browser"}, MainFields: []string{"browser", "module", "main"},
 		Sourcemap: api.SourceMapExternal, SourcesContent: api.SourcesContentInclude,
 		KeepNames: s.KeepNames == nil || *s.KeepNames,
@@ -177,10 +176,10 @@ func buildError(messages []api.Message) error {
 	if len(messages) == 0 {
 		return nil
 	}
-	return &BuildError{Text: strings.Join(texts(messages, api.ErrorMessage), "\n")}
+	return &BuildError{Text: strings.Join(formatMessages(messages, api.ErrorMessage), "\n")}
 }
 
-func texts(messages []api.Message, kind api.MessageKind) []string {
+func formatMessages(messages []api.Message, kind api.MessageKind) []string {
 	lines := api.FormatMessages(messages, api.FormatMessagesOptions{Kind: kind, TerminalWidth: 120})
 	for i, line := range lines {
 		lines[i] = strings.TrimSpace(line)
@@ -188,5 +187,4 @@ func texts(messages []api.Message, kind api.MessageKind) []string {
 	return lines
 }
 
-// errNoMain is for projects whose sources are not bundled.
-var errNoMain = errors.New("the main module is no JavaScript: with no_bundle it is taken as it is")
+var errMainNotJS = errors.New("with no_bundle, the main module must be a .js or .mjs file")

@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// collect takes the sources as they are, for projects that say no_bundle: the main module,
-// and all files beside it that a rule names.
-func (p *Project) collect(built *Built) error {
+// collectModules implements no_bundle. It adds the main module and the other modules under the base
+// directory without transforming them.
+func (p *Project) collectModules(built *Built) error {
 	s := &p.settings
 	entry := filepath.Join(p.dir, filepath.FromSlash(s.Main))
 	base := filepath.Dir(entry)
@@ -25,11 +25,11 @@ func (p *Project) collect(built *Built) error {
 		return fmt.Errorf("project: main %s is not in base_dir %s", s.Main, base)
 	}
 	if !slices.Contains([]string{".js", ".mjs"}, filepath.Ext(main)) {
-		return fmt.Errorf("project: %s: %w", s.Main, errNoMain)
+		return fmt.Errorf("project: %s: %w", s.Main, errMainNotJS)
 	}
 	built.Bundle.Main = filepath.ToSlash(main)
 	if s.FindAdditionalModules != nil && !*s.FindAdditionalModules {
-		return p.take(built, base, main, bundle.ModuleJS)
+		return p.addModule(built, base, main, bundle.ModuleJS)
 	}
 	return filepath.WalkDir(base, func(file string, entry fs.DirEntry, err error) error {
 		if err != nil {
@@ -45,7 +45,7 @@ func (p *Project) collect(built *Built) error {
 		if err != nil {
 			return fmt.Errorf("project: %w", err)
 		}
-		kind, err := p.kindOf(filepath.ToSlash(name))
+		kind, err := p.moduleKind(filepath.ToSlash(name))
 		if err != nil {
 			return fmt.Errorf("project: %w", err)
 		}
@@ -55,11 +55,11 @@ func (p *Project) collect(built *Built) error {
 		if kind == "" {
 			return nil
 		}
-		return p.take(built, base, name, kind)
+		return p.addModule(built, base, name, kind)
 	})
 }
 
-func (p *Project) take(built *Built, base, name string, kind bundle.ModuleKind) error {
+func (p *Project) addModule(built *Built, base, name string, kind bundle.ModuleKind) error {
 	file := filepath.Join(base, name)
 	info, err := os.Stat(file)
 	if err != nil {

@@ -1,11 +1,12 @@
-// Package project turns the directory of a Wrangler project into a [bundle.Bundle]:
-// it reads wrangler.jsonc, wrangler.json or wrangler.toml, and has esbuild make one
-// module of the sources and what they import.
+// Package project builds a Wrangler project into a [bundle.Bundle]. It is not a stable API.
+//
+// [Read] parses wrangler.jsonc, wrangler.json or wrangler.toml, and [Project.Build] bundles the
+// sources and their imports with esbuild.
 //
 //	p, err := project.Read("chat", project.Options{Environment: "staging"})
-//	if err != nil { ... } // each mistake with file, line and key
-//	built, err := p.Build(ctx)
+//	if err != nil { ... } // each error has a file, line and key
+//	result, err := p.Build(ctx)
 //
-// What the file asks for and a node cannot do is an error, never silence: a project
-// that builds is one that runs. Keys that change nothing here are noted.
+// A setting that needs an unsupported feature is an error. A setting that has no effect on a
+// self-hosted node produces a warning.
 package project

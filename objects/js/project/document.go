@@ -16,22 +16,21 @@ import (
 	"github.com/tidwall/jsonc"
 )
 
-// fileNames are those that a project file may have, the first one wins.
-func fileNames() []string { return []string{"wrangler.jsonc", "wrangler.json", "wrangler.toml"} }
+// configFileNames returns the names of the configuration file in order of precedence.
+func configFileNames() []string { return []string{"wrangler.jsonc", "wrangler.json", "wrangler.toml"} }
 
-// maxFileBytes is the most that a project file may have.
+// maxFileBytes limits the size of a configuration file.
 const maxFileBytes = 1 << 20
 
-// document is a project file, whichever its form: values as encoding/json makes them
-// for an any, and where they are.
-type document struct {
+// configFile is a parsed TOML or JSON file. Its values have the types that encoding/json produces.
+type configFile struct {
 	file  string
 	root  map[string]any
-	lines map[string]int // by path, as in env.staging.vars or migrations.0.tag
+	lines map[string]int // line numbers by key path, such as migrations.0.tag
 }
 
-// at returns an error about a path in the file, with the line of it or of what it is in.
-func (d *document) at(path, format string, args ...any) error {
+// errorAt returns an error with the line number of a key path or of its nearest ancestor.
+func (d *configFile) errorAt(path, format string, args ...any) error {
 	message := fmt.Sprintf(format, args...)
 	for p := path; ; p = p[:max(strings.LastIndexByte(p, '.'), 0)] {
 		if line, ok := d.lines[p]; ok {
@@ -43,31 +42,31 @@ func (d *document) at(path, format string, args ...any) error {
 	}
 }
 
-// findDocument reads the project file of a directory.
-func findDocument(dir string) (*document, error) {
-	for _, name := range fileNames() {
+// readConfigFile reads the configuration file in dir.
+func readConfigFile(dir string) (*configFile, error) {
+	for _, name := range configFileNames() {
 		path := filepath.Join(dir, name)
 		info, err := os.Stat(path)
 		if errors.Is(err, os.ErrNotExist) {
 			continue
 		}
 		if err == nil && info.Size() > maxFileBytes {
-			return nil, fmt.Errorf("%s has %d bytes, at most %d are read", path, info.Size(), maxFileBytes)
+			return nil, fmt.Errorf("%s is %d bytes, the limit is %d", path, info.Size(), maxFileBytes)
 		}
 		data, err := os.ReadFile(path)
 		if err != nil {
-			return nil, fmt.Errorf("read the project file: %w", err)
+			return nil, fmt.Errorf("read configuration: %w", err)
 		}
-		return parse(path, data)
+		return parseConfigFile(path, data)
 	}
-	return nil, fmt.Errorf("%s is no Wrangler project: it has none of %s", dir, strings.Join(fileNames(), ", "))
+	return nil, fmt.Errorf("%s is not a Wrangler project: it has none of %s", dir, strings.Join(configFileNames(), ", "))
 }
 
-// redirected returns the directory of the project file that a build tool has written for the one in dir, as Vite does,
-// and dir if there is none.
-func redirected(dir string) (string, error) {
-	note := filepath.Join(dir, ".wrangler", "deploy", "config.json")
-	data, err := os.ReadFile(note)
+// generatedConfigDir returns the directory of the configuration that a build tool such as Vite has
+// generated for dir, or dir if there is none.
+func generatedConfigDir(dir string) (string, error) {
+	pointer := filepath.Join(dir, ".wrangler", "deploy", "config.json")
+	data, err := os.ReadFile(pointer)
 	if errors.Is(err, os.ErrNotExist) {
 		return dir, nil
 	}
@@ -76,19 +75,19 @@ func redirected(dir string) (string, error) {
 		err = json.Unmarshal(data, &to)
 	}
 	if err != nil {
-		return "", fmt.Errorf("%s says where the project file of the last build is: %w", note, err)
+		return "", fmt.Errorf("locate the generated configuration: read %s: %w", pointer, err)
 	}
-	return filepath.Dir(filepath.Join(filepath.Dir(note), filepath.FromSlash(to.ConfigPath))), nil
+	return filepath.Dir(filepath.Join(filepath.Dir(pointer), filepath.FromSlash(to.ConfigPath))), nil
 }
 
-// Above returns the directory of the project that a source file belongs to, which is the next one upwards
-// with a project file, and the file's path from there.
+// FindRoot returns the nearest ancestor directory of file that has a configuration file, and the
+// path of file relative to it. If there is none, it uses the file's own directory.
 func Above(file string) (dir, main string) {
 	dir = filepath.Dir(file)
 	for at := dir; ; at = filepath.Dir(at) {
-		for _, name := range fileNames() {
+		for _, name := range configFileNames() {
 			if _, err := os.Stat(filepath.Join(at, name)); err == nil {
-				main, _ = filepath.Rel(at, file) // both are absolute, or neither is
+				main, _ = filepath.Rel(at, file) // cannot fail: at is an ancestor of file
 				return at, filepath.ToSlash(main)
 			}
 		}
@@ -98,15 +97,15 @@ func Above(file string) (dir, main string) {
 	}
 }
 
-func parse(path string, data []byte) (*document, error) {
-	d := &document{file: path, lines: make(map[string]int)}
+func parseConfigFile(path string, data []byte) (*configFile, error) {
+	d := &configFile{file: path, lines: make(map[string]int)}
 	if filepath.Ext(path) == ".toml" {
 		return d, d.parseTOML(data)
 	}
-	return d, d.parseJSON(jsonc.ToJSON(data)) // it keeps every line where it was
+	return d, d.parseJSON(jsonc.ToJSON(data)) // preserves line numbers
 }
 
-func (d *document) parseJSON(data []byte) error {
+func (d *configFile) parseJSON(data []byte) error {
 	if err := json.Unmarshal(data, &d.root); err != nil {
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			return fmt.Errorf("%s:%d: %w", d.file, lineOf(data, syntax.Offset), err)
@@ -120,8 +119,8 @@ func (d *document) parseJSON(data []byte) error {
 	return nil
 }
 
-// walkJSON notes the lines of one value and all below it.
-func (d *document) walkJSON(tokens *json.Decoder, data []byte, path string) error {
+// walkJSON records the line numbers of a value and its descendants.
+func (d *configFile) walkJSON(tokens *json.Decoder, data []byte, path string) error {
 	token, err := tokens.Token()
 	if err != nil {
 		return err
@@ -140,7 +139,7 @@ func (d *document) walkJSON(tokens *json.Decoder, data []byte, path string) erro
 			}
 			key = fmt.Sprint(name)
 		}
-		if err := d.walkJSON(tokens, data, join(path, key)); err != nil {
+		if err := d.walkJSON(tokens, data, joinKey(path, key)); err != nil {
 			return err
 		}
 	}
@@ -148,7 +147,7 @@ func (d *document) walkJSON(tokens *json.Decoder, data []byte, path string) erro
 	return err
 }
 
-func (d *document) parseTOML(data []byte) error {
+func (d *configFile) parseTOML(data []byte) error {
 	if err := toml.Unmarshal(data, &d.root); err != nil {
 		if syntax, ok := errors.AsType[*toml.DecodeError](err); ok {
 			line, _ := syntax.Position()
@@ -156,7 +155,7 @@ func (d *document) parseTOML(data []byte) error {
 		}
 		return fmt.Errorf("%s: %w", d.file, err)
 	}
-	// Numbers and dates become what JSON makes of them, so that all else sees one form.
+	// A round trip through JSON gives numbers and dates the same types in both formats.
 	same, err := json.Marshal(d.root)
 	if err != nil {
 		return fmt.Errorf("%s: %w", d.file, err)
@@ -169,9 +168,9 @@ func (d *document) parseTOML(data []byte) error {
 	return nil
 }
 
-// walkTOML notes the lines of tables and keys. Values within inline tables and arrays
-// have that of the key.
-func (d *document) walkTOML(data []byte) {
+// walkTOML records the line numbers of tables and keys. Values in inline tables and arrays use the
+// line of their key.
+func (d *configFile) walkTOML(data []byte) {
 	var p unstable.Parser
 	p.Reset(data)
 	table := ""
@@ -185,17 +184,17 @@ func (d *document) walkTOML(data []byte) {
 		line := 0
 		for key := e.Key(); key.Next(); {
 			node := key.Node()
-			path = join(path, string(node.Data))
+			path = joinKey(path, string(node.Data))
 			line = lineOf(data, int64(node.Raw.Offset))
 			if n := lengths[path]; n > 0 && !(key.IsLast() && e.Kind == unstable.ArrayTable) {
-				path = join(path, strconv.Itoa(n-1))
+				path = joinKey(path, strconv.Itoa(n-1))
 			}
 		}
 		if e.Kind == unstable.ArrayTable {
 			if lengths[path]++; lengths[path] == 1 {
 				d.lines[path] = line
 			}
-			path = join(path, strconv.Itoa(lengths[path]-1))
+			path = joinKey(path, strconv.Itoa(lengths[path]-1))
 		}
 		if e.Kind != unstable.KeyValue {
 			table = path
@@ -204,7 +203,7 @@ func (d *document) walkTOML(data []byte) {
 	}
 }
 
-func join(path, key string) string {
+func joinKey(path, key string) string {
 	if path == "" {
 		return key
 	}

@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// flag is a behaviour that changed on a day: code of an older date keeps the older one,
-// unless it asks for the newer by name, and the other way round.
-type flag struct {
+// compatFlag is a compatibility flag. It is enabled by default from a compatibility date onwards,
+// and can be enabled or disabled by name.
+type compatFlag struct {
 	on, off string
-	since   string // "": only by name
+	since   string // empty if no date enables the flag
 }
 
-// flags are those that a node knows. Their days are those of Cloudflare's runtime.
-func flags() []flag {
-	return []flag{
+// compatFlags returns the supported flags, with the dates that Cloudflare uses.
+func compatFlags() []compatFlag {
+	return []compatFlag{
 		{on: "rpc", off: "no_rpc", since: "2024-04-03"},
 		{on: "assets_navigation_prefers_asset_serving", off: "assets_navigation_has_no_effect", since: "2025-04-01"},
 		{on: "delete_all_deletes_alarm", off: "delete_all_preserves_alarm", since: "2026-02-24"},
@@ -25,20 +25,19 @@ func flags() []flag {
 	}
 }
 
-// flagsFor returns the flags in force, sorted, and notes about those that a node does
-// not know.
-func flagsFor(date string, named []string) (inForce, notes []string, err error) {
+// enabledFlags returns the sorted enabled flags, and a warning for each unsupported flag.
+func enabledFlags(date string, named []string) (enabled, warnings []string, err error) {
 	day, err := time.Parse(time.DateOnly, date)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%q is no day as 2026-12-20", date)
+		return nil, nil, fmt.Errorf("%q is not a date in the format YYYY-MM-DD", date)
 	}
 	known := make(map[string]bool)
-	for _, f := range flags() {
+	for _, f := range compatFlags() {
 		known[f.on], known[f.off] = true, true
 		on := f.since != "" && date >= f.since
 		on = (on || slices.Contains(named, f.on)) && !slices.Contains(named, f.off)
 		if on {
-			inForce = append(inForce, f.on)
+			enabled = append(enabled, f.on)
 		}
 	}
 	if day.After(time.Now().AddDate(0, 0, 1)) {
@@ -46,9 +45,9 @@ func flagsFor(date string, named []string) (inForce, notes []string, err error) 
 	}
 	for _, name := range named {
 		if !known[name] {
-			notes = append(notes, "compatibility flag "+name+" has no effect here")
+			warnings = append(warnings, "compatibility flag "+name+" has no effect here")
 		}
 	}
-	slices.Sort(inForce)
-	return inForce, notes, nil
+	slices.Sort(enabled)
+	return enabled, warnings, nil
 }

@@ -17,24 +17,24 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// rule says which files an import makes a string, bytes or a module of.
-type rule struct {
+// moduleRule assigns a module type to the files that match its globs.
+type moduleRule struct {
 	Type        string   `json:"type"`
 	Globs       []string `json:"globs"`
 	Fallthrough bool     `json:"fallthrough"`
 }
 
-// defaultRules come after the project's own.
-func defaultRules() []rule {
-	return []rule{
+// defaultRules returns the rules that apply after the project's own.
+func defaultRules() []moduleRule {
+	return []moduleRule{
 		{Type: "Text", Globs: []string{"**/*.txt", "**/*.html", "**/*.sql"}},
 		{Type: "Data", Globs: []string{"**/*.bin"}},
 		{Type: "CompiledWasm", Globs: []string{"**/*.wasm", "**/*.wasm?module"}},
 	}
 }
 
-// kindOf returns what an import of a file gets. "" is a source, which esbuild takes.
-func (p *Project) kindOf(file string) (bundle.ModuleKind, error) {
+// moduleKind returns the kind of module for a file, or "" for source code that esbuild bundles.
+func (p *Project) moduleKind(file string) (bundle.ModuleKind, error) {
 	for _, r := range append(slices.Clone(p.settings.Rules), defaultRules()...) {
 		if !slices.ContainsFunc(r.Globs, func(glob string) bool { return doublestar.MatchUnvalidated(glob, file) }) {
 			continue
@@ -47,7 +47,7 @@ func (p *Project) kindOf(file string) (bundle.ModuleKind, error) {
 		case "ESModule", "CommonJS":
 			return "", nil
 		case "CompiledWasm":
-			return "", fmt.Errorf("%s: the engine has no WebAssembly", file)
+			return "", fmt.Errorf("%s: WebAssembly is not supported", file)
 		default:
 			return "", fmt.Errorf("%s: rules: unknown type %q", file, r.Type)
 		}
@@ -55,46 +55,49 @@ func (p *Project) kindOf(file string) (bundle.ModuleKind, error) {
 	return "", nil
 }
 
-// missing are modules of the original that a node does not have. Their import succeeds,
-// since many libraries import what they use only elsewhere; the first use throws.
-const missing = "missing"
+// unsupportedNamespace is the esbuild namespace of Cloudflare and Node.js modules that Holdfast
+// lacks. Importing one succeeds, because libraries often import modules that they never call. The
+// first use throws.
+const unsupportedNamespace = "missing"
 
-// imports decides about what the sources import besides other sources.
-type imports struct {
+// importResolver is the esbuild plugin for built-in modules and for text and data files.
+type importResolver struct {
 	project *Project
 
-	mu    sync.Mutex // esbuild resolves several imports at a time
+	mu    sync.Mutex // esbuild resolves imports concurrently
 	built *Built
 	hooks bool // one is of node:async_hooks
 }
 
-func (i *imports) plugin() api.Plugin {
+func (i *importResolver) plugin() api.Plugin {
 	return api.Plugin{Name: "holdfast", Setup: func(build api.PluginBuild) {
-		build.OnResolve(api.OnResolveOptions{Filter: `^cloudflare:`}, i.platform)
+		build.OnResolve(api.OnResolveOptions{Filter: `^cloudflare:`}, i.resolveCloudflare)
 		build.OnResolve(api.OnResolveOptions{Filter: "^" + nodeGlobals + "$"}, resolveGlobals)
 		builtins := api.OnResolveOptions{Filter: `^node:|^[a-z_]+(/promises)?$`}
 		build.OnResolve(builtins, func(args api.OnResolveArgs) (api.OnResolveResult, error) {
-			return i.node(build, args), nil
+			return i.resolveNode(build, args), nil
 		})
 		files := api.OnResolveOptions{Filter: `\.[A-Za-z0-9]+(\?module|\?raw)?$`}
 		build.OnResolve(files, func(args api.OnResolveArgs) (api.OnResolveResult, error) {
-			return i.file(build, args)
+			return i.resolveFile(build, args)
 		})
-		build.OnLoad(api.OnLoadOptions{Filter: `.*`, Namespace: missing}, loadMissing)
-		build.OnLoad(api.OnLoadOptions{Filter: `.*`, Namespace: provided}, loadProvided)
+		build.OnLoad(api.OnLoadOptions{Filter: `.*`, Namespace: unsupportedNamespace}, loadUnsupported)
+		build.OnLoad(api.OnLoadOptions{Filter: `.*`, Namespace: builtinNamespace}, loadBuiltin)
 	}}
 }
 
-// platform leaves to the runtime what it has, and replaces the rest.
-func (i *imports) platform(args api.OnResolveArgs) (api.OnResolveResult, error) {
+// resolveCloudflare leaves cloudflare:workers to the runtime. Other cloudflare: modules are
+// unsupported.
+func (i *importResolver) resolveCloudflare(args api.OnResolveArgs) (api.OnResolveResult, error) {
 	if args.Path == "cloudflare:workers" {
 		return api.OnResolveResult{Path: args.Path, External: true}, nil
 	}
-	return i.missing(args), nil
+	return i.resolveUnsupported(args), nil
 }
 
-// node replaces what only Node.js has. A package of the same name comes first.
-func (i *imports) node(build api.PluginBuild, args api.OnResolveArgs) api.OnResolveResult {
+// resolveNode resolves Node.js built-in modules. Without the "node:" prefix, an installed package
+// of the same name takes precedence.
+func (i *importResolver) resolveNode(build api.PluginBuild, args api.OnResolveArgs) api.OnResolveResult {
 	name := strings.TrimPrefix(args.Path, "node:")
 	if !slices.Contains(nodeModules(), name) || (name == args.Path && i.installed(args.ResolveDir, name)) {
 		return api.OnResolveResult{}
@@ -106,12 +109,12 @@ func (i *imports) node(build api.PluginBuild, args api.OnResolveArgs) api.OnReso
 		i.mu.Lock()
 		defer i.mu.Unlock()
 		i.hooks = i.hooks || name == "async_hooks"
-		return api.OnResolveResult{Path: "node:" + name, Namespace: provided}
+		return api.OnResolveResult{Path: "node:" + name, Namespace: builtinNamespace}
 	}
-	return i.missing(args)
+	return i.resolveUnsupported(args)
 }
 
-func (i *imports) installed(from, name string) bool {
+func (i *importResolver) installed(from, name string) bool {
 	for dir := from; ; dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, "node_modules", name)); err == nil {
 			return true
@@ -122,24 +125,24 @@ func (i *imports) installed(from, name string) bool {
 	}
 }
 
-func (i *imports) missing(args api.OnResolveArgs) api.OnResolveResult {
+func (i *importResolver) resolveUnsupported(args api.OnResolveArgs) api.OnResolveResult {
 	importer, err := filepath.Rel(i.project.dir, args.Importer)
 	if err != nil {
 		importer = args.Importer
 	}
-	note := fmt.Sprintf("%s imports %s, which Holdfast does not have: its first use will throw", filepath.ToSlash(importer), args.Path)
+	warning := fmt.Sprintf("%s imports %s, which Holdfast does not support: its first use will throw", filepath.ToSlash(importer), args.Path)
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if !slices.Contains(i.built.Notes, note) {
-		i.built.Notes = append(i.built.Notes, note)
+	if !slices.Contains(i.built.Notes, warning) {
+		i.built.Notes = append(i.built.Notes, warning)
 	}
-	return api.OnResolveResult{Path: args.Path, Namespace: missing}
+	return api.OnResolveResult{Path: args.Path, Namespace: unsupportedNamespace}
 }
 
-// loadMissing returns a module of which every property throws. It is CommonJS, whose
-// names esbuild does not check; they are looked up in a prototype, which esbuild's
-// copies of the module share.
-func loadMissing(args api.OnLoadArgs) (api.OnLoadResult, error) {
+// loadUnsupported returns a module that throws on any property access. It is CommonJS, so that
+// esbuild does not check the imported names. The proxy is the prototype, because esbuild copies the
+// exports object but keeps its prototype.
+func loadUnsupported(args api.OnLoadArgs) (api.OnLoadResult, error) {
 	source := fmt.Sprintf(`const name = %q;
 module.exports = Object.create(new Proxy({}, { get(_, key) {
 	if (typeof key === "symbol" || key === "__esModule" || key === "then") return undefined;
@@ -148,16 +151,16 @@ module.exports = Object.create(new Proxy({}, { get(_, key) {
 	return api.OnLoadResult{Contents: &source, Loader: api.LoaderJS}, nil
 }
 
-// file makes a module of its own of what is no source.
-func (i *imports) file(build api.PluginBuild, args api.OnResolveArgs) (api.OnResolveResult, error) {
+// resolveFile adds an imported text or data file to the bundle as a separate module.
+func (i *importResolver) resolveFile(build api.PluginBuild, args api.OnResolveArgs) (api.OnResolveResult, error) {
 	if args.PluginData == i || args.Kind == api.ResolveEntryPoint {
 		return api.OnResolveResult{}, nil
 	}
-	name, raw := strings.CutSuffix(args.Path, "?raw") // by which Vite means the text of a file
+	name, raw := strings.CutSuffix(args.Path, "?raw") // Vite's syntax for importing a file as text
 	kind := bundle.ModuleText
 	if !raw {
 		var err error
-		if kind, err = i.project.kindOf(strings.TrimPrefix(path.Clean(name), "../")); err != nil || kind == "" {
+		if kind, err = i.project.moduleKind(strings.TrimPrefix(path.Clean(name), "../")); err != nil || kind == "" {
 			return api.OnResolveResult{}, err
 		}
 	}
@@ -183,7 +186,7 @@ func (i *imports) file(build api.PluginBuild, args api.OnResolveArgs) (api.OnRes
 	return api.OnResolveResult{Path: name, External: true}, nil
 }
 
-// nodeModules are those that Node.js has without a package.
+// nodeModules returns the names of the Node.js built-in modules.
 func nodeModules() []string {
 	return []string{
 		"assert", "assert/strict", "async_hooks", "buffer", "child_process", "cluster", "console", "constants", "crypto", "dgram",

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// ignoredKeys change nothing on a node of one's own.
+// ignoredKeys have no effect on a self-hosted node and produce a warning.
 func ignoredKeys() []string {
 	return []string{
 		"account_id", "cache", "compliance_region", "dependencies_instrumentation", "dev", "first_party_worker", "keep_vars",
@@ -19,135 +19,135 @@ func ignoredKeys() []string {
 	}
 }
 
-// silentKeys are for editors, or notes of the tool that has written the file.
+// silentKeys are metadata of editors and build tools, and are ignored without a warning.
 func silentKeys() []string {
 	return []string{"$schema", "configPath", "definedEnvironments", "python_modules", "topLevelName", "userConfigPath"}
 }
 
-// refusedKeys ask for what a node does not have, with what to do instead.
-func refusedKeys() map[string]string {
-	const store = "an object with its storage does that: docs/javascript.md"
+// unsupportedKeys maps each key that needs an unsupported feature to advice for the user.
+func unsupportedKeys() map[string]string {
+	const store = "use a durable object and its storage: see docs/javascript.md"
 	return map[string]string{
-		"ai":                        "call a model by fetch",
-		"analytics_engine_datasets": "count in an object, or write logs",
-		"browser":                   "call a browser service by fetch",
-		"containers":                "run containers beside the nodes, and call them by fetch",
+		"ai":                        "call a model with fetch",
+		"analytics_engine_datasets": "aggregate in a durable object, or write logs",
+		"browser":                   "call a browser service with fetch",
+		"containers":                "run the containers separately and call them with fetch",
 		"d1_databases":              store,
-		"dispatch_namespaces":       "run one script a project",
-		"hyperdrive":                "databases are out of reach from JavaScript; put a service in front and call it by fetch",
-		"images":                    "call an image service by fetch",
+		"dispatch_namespaces":       "deploy each script as its own project",
+		"hyperdrive":                "put an HTTP service in front of the database and call it with fetch",
+		"images":                    "call an image service with fetch",
 		"kv_namespaces":             store,
-		"mtls_certificates":         "put a proxy that has the certificate in front of the service",
-		"pipelines":                 "write logs, or call a service by fetch",
+		"mtls_certificates":         "call the service through a proxy that holds the certificate",
+		"pipelines":                 "write logs, or call a service with fetch",
 		"queues":                    store,
-		"r2_buckets":                "call an object store by fetch",
+		"r2_buckets":                "call an object store with fetch",
 		"secrets_store_secrets":     "use 'holdfast secret put'",
-		"send_email":                "call a mail service by fetch",
-		"services":                  "bind a class of the other script, or call it by fetch",
-		"site":                      "write assets.directory instead",
+		"send_email":                "call a mail service with fetch",
+		"services":                  "bind a class of the other script, or call it with fetch",
+		"site":                      "use assets.directory",
 		"tail_consumers":            "use 'holdfast tail'",
 		"text_blobs":                "import the file: a rule of type Text makes it a string",
 		"data_blobs":                "import the file: a rule of type Data makes it an ArrayBuffer",
-		"triggers":                  "set an alarm in an object, and set it again when it has run",
-		"unsafe":                    "it is for Cloudflare's own workers",
-		"vectorize":                 "call a vector database by fetch",
-		"vpc_services":              "call the service by fetch, and allow its address by --js-fetch-allow",
-		"wasm_modules":              "the engine has no WebAssembly",
-		"worker_loaders":            "code cannot load code here",
-		"workflows":                 "an object with an alarm does that: docs/javascript.md",
+		"triggers":                  "use a durable object alarm that reschedules itself",
+		"unsafe":                    "remove it: it is specific to Cloudflare",
+		"vectorize":                 "call a vector database with fetch",
+		"vpc_services":              "call the service with fetch, and add its address to --js-fetch-allow",
+		"wasm_modules":              "use a JavaScript version of the WebAssembly module",
+		"worker_loaders":            "deploy the code as a script instead of loading it at run time",
+		"workflows":                 "use a durable object with an alarm: see docs/javascript.md",
 	}
 }
 
-// ownKeys are those that an environment does not take over from the top of the file.
-func ownKeys() []string { return []string{"define", "durable_objects", "vars"} }
+// nonInheritedKeys are the keys that an environment does not inherit from the top level.
+func nonInheritedKeys() []string { return []string{"define", "durable_objects", "vars"} }
 
-// checkKeys returns an error for each key that a node does not know or cannot serve, and
-// notes about those that change nothing.
-func (d *document) checkKeys() (notes []string, err error) {
+// checkKeys returns an error for each unknown or unsupported key, and a warning for each ignored
+// key.
+func (d *configFile) checkKeys() (warnings []string, err error) {
 	var errs []error
-	for _, at := range d.tops() {
+	for _, section := range d.sections() {
 		known := fieldsOf(reflect.TypeFor[settings]())
-		for _, key := range slices.Sorted(maps.Keys(at.keys)) {
-			path := join(at.path, key)
-			switch advice := refusedKeys()[key]; {
-			case key == "env" && at.path == "":
+		for _, key := range slices.Sorted(maps.Keys(section.keys)) {
+			path := joinKey(section.path, key)
+			switch advice := unsupportedKeys()[key]; {
+			case key == "env" && section.path == "":
 			case known[key] != nil:
-				errs = append(errs, d.checkBelow(path, at.keys[key], known[key]))
+				errs = append(errs, d.checkNested(path, section.keys[key], known[key]))
 			case slices.Contains(silentKeys(), key):
 			case slices.Contains(ignoredKeys(), key):
-				notes = append(notes, d.at(path, "has no effect here").Error())
-			case advice != "" && !isEmpty(at.keys[key]):
-				errs = append(errs, d.at(path, "Holdfast does not have it; %s", advice))
-			case isEmpty(at.keys[key]) && similar(key, known) == "": // build tools write one for all that there could be
+				warnings = append(warnings, d.errorAt(path, "has no effect here").Error())
+			case advice != "" && !isEmpty(section.keys[key]):
+				errs = append(errs, d.errorAt(path, "not supported by Holdfast; %s", advice))
+			case isEmpty(section.keys[key]) && suggestKey(key, known) == "": // build tools emit every possible key
 			default:
-				errs = append(errs, d.at(path, "unknown key%s", similar(key, known)))
+				errs = append(errs, d.errorAt(path, "unknown key%s", suggestKey(key, known)))
 			}
 		}
 	}
-	return notes, errors.Join(errs...)
+	return warnings, errors.Join(errs...)
 }
 
-// top is a table that may have all settings: the file's, or an environment's.
-type top struct {
+// configSection is a table that can hold any setting: the top level or an environment.
+type configSection struct {
 	path string
 	keys map[string]any
 }
 
-func (d *document) tops() []top {
-	tops := []top{{"", d.root}}
+func (d *configFile) sections() []configSection {
+	sections := []configSection{{"", d.root}}
 	environments, _ := d.root["env"].(map[string]any)
 	for _, name := range slices.Sorted(maps.Keys(environments)) {
 		if keys, ok := environments[name].(map[string]any); ok {
-			tops = append(tops, top{join("env", name), keys})
+			sections = append(sections, configSection{joinKey("env", name), keys})
 		}
 	}
-	return tops
+	return sections
 }
 
-// checkBelow looks for unknown keys in tables whose form is fixed by a struct.
-func (d *document) checkBelow(path string, value any, form reflect.Type) error {
-	if reflect.PointerTo(form).Implements(reflect.TypeFor[json.Unmarshaler]()) {
-		return nil // it has several forms
+// checkNested reports unknown keys in tables that are decoded into structs.
+func (d *configFile) checkNested(path string, value any, typ reflect.Type) error {
+	if reflect.PointerTo(typ).Implements(reflect.TypeFor[json.Unmarshaler]()) {
+		return nil // the type accepts several representations
 	}
 	switch v := value.(type) {
 	case []any:
-		if form.Kind() != reflect.Slice {
-			return nil // a wrong type is told when the settings are decoded
+		if typ.Kind() != reflect.Slice {
+			return nil // type errors are reported when the settings are decoded
 		}
 		var errs []error
 		for i, element := range v {
-			errs = append(errs, d.checkBelow(join(path, strconv.Itoa(i)), element, form.Elem()))
+			errs = append(errs, d.checkNested(joinKey(path, strconv.Itoa(i)), element, typ.Elem()))
 		}
 		return errors.Join(errs...)
 	case map[string]any:
-		if form.Kind() != reflect.Struct {
+		if typ.Kind() != reflect.Struct {
 			return nil
 		}
 		var errs []error
-		known := fieldsOf(form)
+		known := fieldsOf(typ)
 		for _, key := range slices.Sorted(maps.Keys(v)) {
 			if known[key] == nil {
-				errs = append(errs, d.at(join(path, key), "unknown key%s", similar(key, known)))
+				errs = append(errs, d.errorAt(joinKey(path, key), "unknown key%s", suggestKey(key, known)))
 				continue
 			}
-			errs = append(errs, d.checkBelow(join(path, key), v[key], known[key]))
+			errs = append(errs, d.checkNested(joinKey(path, key), v[key], known[key]))
 		}
 		return errors.Join(errs...)
 	}
 	return nil
 }
 
-// fieldsOf returns the types of a struct's fields by their names in JSON.
-func fieldsOf(form reflect.Type) map[string]reflect.Type {
-	fields := make(map[string]reflect.Type, form.NumField())
-	for field := range form.Fields() {
+// fieldsOf maps the JSON names of a struct's fields to their types.
+func fieldsOf(typ reflect.Type) map[string]reflect.Type {
+	fields := make(map[string]reflect.Type, typ.NumField())
+	for field := range typ.Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		fields[name] = field.Type
 	}
 	return fields
 }
 
-// isEmpty reports whether a value asks for nothing.
+// isEmpty reports whether value is null, an empty list, or a table of empty values.
 func isEmpty(value any) bool {
 	switch v := value.(type) {
 	case nil:
@@ -165,8 +165,8 @@ func isEmpty(value any) bool {
 	return false
 }
 
-// similar names the known key that shares the longest beginning with an unknown one.
-func similar(key string, known map[string]reflect.Type) string {
+// suggestKey returns a hint that names the known key with the longest common prefix, or "".
+func suggestKey(key string, known map[string]reflect.Type) string {
 	shared := func(name string) int {
 		n := 0
 		for n < min(len(name), len(key)) && name[n] == key[n] {

@@ -11,18 +11,19 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// absentAPIs are names of the original's that a node does not have, as programs write them.
-func absentAPIs() []string {
+// unsupportedAPIs returns source fragments that indicate the use of an unsupported Workers API.
+func unsupportedAPIs() []string {
 	return []string{
 		"new HTMLRewriter", "new EventSource", "new WebSocket(", "WebAssembly.", "ctx.facets", "ctx.container", "getCurrentBookmark(",
 		"getBookmarkForTime(", "onNextSessionRestoreBookmark(", "getWebSocketAutoResponseTimestamp(",
 	}
 }
 
-// lint returns a note for each of them that the sources mention. Libraries mention much that they never run, so it is no error.
-func lint(b *bundle.Bundle) (notes []string) {
+// lint returns a warning for each unsupported API that the sources mention. It is not an error,
+// because libraries contain code that never runs.
+func lint(b *bundle.Bundle) (warnings []string) {
 	sources := sync.OnceValue(b.Sources)
-	for _, api := range absentAPIs() {
+	for _, api := range unsupportedAPIs() {
 		if !slices.ContainsFunc(b.Modules, func(m bundle.Module) bool {
 			return m.Kind == bundle.ModuleJS && bytes.Contains(m.Body, []byte(api))
 		}) {
@@ -30,11 +31,11 @@ func lint(b *bundle.Bundle) (notes []string) {
 		}
 		for _, file := range slices.Sorted(maps.Keys(sources())) {
 			if before, _, found := strings.Cut(sources()[file], api); found {
-				notes = append(notes, fmt.Sprintf("%s:%d mentions %s, which Holdfast does not have: see docs/javascript.md",
+				warnings = append(warnings, fmt.Sprintf("%s:%d mentions %s, which Holdfast does not support: see docs/javascript.md",
 					file, 1+strings.Count(before, "\n"), strings.TrimRight(api, ".(")))
 				break
 			}
 		}
 	}
-	return notes
+	return warnings
 }

@@ -14,8 +14,8 @@ import (
 var nodeFiles embed.FS
 
 const (
-	// provided is the esbuild namespace of the modules in nodeFiles.
-	provided = "node"
+	// builtinNamespace is the esbuild namespace of the modules in nodeFiles.
+	builtinNamespace = "node"
 	// nodeGlobals is the injected module that defines the globals of nodejs_compat.
 	nodeGlobals = "holdfast:globals"
 	// bufferPlaceholder replaces the global Buffer if its npm package is not installed. Whether the
@@ -30,10 +30,10 @@ func nodeSource(name string) (string, bool) {
 }
 
 func resolveGlobals(api.OnResolveArgs) (api.OnResolveResult, error) {
-	return api.OnResolveResult{Path: "node:globals", Namespace: provided, SideEffects: api.SideEffectsFalse}, nil
+	return api.OnResolveResult{Path: "node:globals", Namespace: builtinNamespace, SideEffects: api.SideEffectsFalse}, nil
 }
 
-func loadProvided(args api.OnLoadArgs) (api.OnLoadResult, error) {
+func loadBuiltin(args api.OnLoadArgs) (api.OnLoadResult, error) {
 	source, _ := nodeSource(strings.TrimPrefix(args.Path, "node:")) // only existing modules are resolved
 	return api.OnLoadResult{Contents: &source, Loader: api.LoaderJS}, nil
 }
@@ -43,14 +43,14 @@ func hasPolyfill(name string) bool { return name == "buffer" || name == "events"
 
 // resolvePolyfill resolves a Node.js module to its npm package. The search starts in the project's
 // directory, not the importer's, so that all importers share one copy.
-func (i *imports) resolvePolyfill(build api.PluginBuild, args api.OnResolveArgs, name string) api.OnResolveResult {
+func (i *importResolver) resolvePolyfill(build api.PluginBuild, args api.OnResolveArgs, name string) api.OnResolveResult {
 	// The trailing slash selects the package instead of the built-in module.
 	found := build.Resolve(name+"/", api.ResolveOptions{ResolveDir: i.project.dir, Kind: args.Kind})
 	switch {
 	case len(found.Errors) == 0:
 		return api.OnResolveResult{Path: found.Path, SideEffects: api.SideEffectsFalse}
-	case args.Namespace == provided:
-		return api.OnResolveResult{Path: bufferPlaceholder, Namespace: missing, SideEffects: api.SideEffectsFalse}
+	case args.Namespace == builtinNamespace:
+		return api.OnResolveResult{Path: bufferPlaceholder, Namespace: unsupportedNamespace, SideEffects: api.SideEffectsFalse}
 	default:
 		return api.OnResolveResult{Errors: []api.Message{polyfillNotInstalled("The module "+args.Path, name)}}
 	}

@@ -15,9 +15,9 @@ func TestPolyfillsComeFromProject(t *testing.T) {
 		{`function unused() { return Buffer }; export default {}`, ""},
 		{`export default {}`, ""},
 	} {
-		files := map[string]string{"wrangler.toml": head + "compatibility_flags = ['nodejs_compat']", "src/index.ts": tc.source}
+		files := map[string]string{"wrangler.toml": baseConfig + "compatibility_flags = ['nodejs_compat']", "src/index.ts": tc.source}
 		build := func() (*Built, error) {
-			p, err := Read(write(t, files), Options{})
+			p, err := Read(writeFiles(t, files), Options{})
 			if err != nil {
 				t.Fatal(err)
 			}

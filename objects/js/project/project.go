@@ -16,19 +16,19 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// Options say how a project is read and built.
+// Options control how a project is read and built.
 type Options struct {
-	// Environment is the part of the file below env that counts. "": the top.
+	// Environment selects a section under env. Empty selects the top level.
 	Environment string
-	// Main is the main module, relative to the directory. "": the one of the file.
+	// Main, if set, overrides the main module. It is relative to the project directory.
 	Main string
-	// Development builds for the author's machine: values of .dev.vars are among the vars.
+	// Development builds for local use, which adds the variables in .dev.vars.
 	Development bool
-	// Output gets what the project's own build command prints. nil: nobody.
+	// Output receives the output of the project's build command. If nil, the output is discarded.
 	Output io.Writer
 }
 
-// Project is a project file that was read and understood.
+// Project is a Wrangler project with a validated configuration.
 type Project struct {
 	dir      string // absolute
 	file     string
@@ -36,30 +36,29 @@ type Project struct {
 	settings settings
 	flags    []string
 	vars     map[string]json.RawMessage
-	notes    []string
+	warnings []string
 }
 
-// Read reads the project file of a directory. The error has every mistake, each with
-// file, line and key.
+// Read parses and validates the configuration file in dir. Errors name the file, line and key.
 func Read(dir string, options Options) (*Project, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
 	from := dir
-	if dir, err = redirected(dir); err != nil {
+	if dir, err = generatedConfigDir(dir); err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
-	d, err := findDocument(dir)
+	d, err := readConfigFile(dir)
 	if err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
 	p := &Project{dir: dir, file: d.file, options: options}
-	if p.notes, err = d.checkKeys(); err != nil {
+	if p.warnings, err = d.checkKeys(); err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
 	if dir != from {
-		p.notes = append(p.notes, "the project is as it was built last, by "+d.file)
+		p.warnings = append(p.warnings, "using the output of the last build, configured by "+d.file)
 	}
 	if p.settings, err = d.settingsFor(options.Environment); err != nil {
 		return nil, fmt.Errorf("project: %w", err)
@@ -68,11 +67,11 @@ func Read(dir string, options Options) (*Project, error) {
 	if p.settings.CompatibilityDate == "" {
 		p.settings.CompatibilityDate = time.Now().Format(time.DateOnly)
 		if !options.Development {
-			p.notes = append(p.notes, "compatibility_date is missing, so the code runs as of today; write "+p.settings.CompatibilityDate+
-				" into "+filepath.Base(p.file)+" to have it run the same way for good")
+			p.warnings = append(p.warnings, "compatibility_date is missing and defaults to today; write "+p.settings.CompatibilityDate+
+				" into "+filepath.Base(p.file)+" to pin the behavior")
 		}
 	}
-	if err := p.check(d); err != nil {
+	if err := p.validate(d); err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
 	if p.vars, err = p.readVars(); err != nil {
@@ -84,52 +83,52 @@ func Read(dir string, options Options) (*Project, error) {
 // Name returns the script's name.
 func (p *Project) Name() string { return p.settings.Name }
 
-// Dir returns the project's directory, absolute.
+// Dir returns the absolute path of the project directory.
 func (p *Project) Dir() string { return p.dir }
 
-// Notes returns what the file says without effect, for people.
-func (p *Project) Notes() []string { return p.notes }
+// Warnings returns messages about the configuration to show to the user.
+func (p *Project) Notes() []string { return p.warnings }
 
-func (p *Project) check(d *document) error {
+func (p *Project) validate(d *configFile) error {
 	s := &p.settings
 	var errs []error
 	if s.Name == "" && p.options.Development {
 		s.Name = "worker"
 	}
 	if s.Name == "" {
-		errs = append(errs, d.at("name", `is missing; add one, as "my-chat"`))
+		errs = append(errs, d.errorAt("name", `is missing; add one, such as "my-chat"`))
 	}
 	if s.Main == "" {
-		errs = append(errs, d.at("main", `is missing; add one, as "src/index.js", or name the file instead of the directory`))
+		errs = append(errs, d.errorAt("main", `is missing; add one, such as "src/index.js", or name the file instead of the directory`))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	flags, notes, err := flagsFor(s.CompatibilityDate, s.CompatibilityFlags)
+	flags, warnings, err := enabledFlags(s.CompatibilityDate, s.CompatibilityFlags)
 	if err != nil {
-		return d.at("compatibility_date", "%v", err)
+		return d.errorAt("compatibility_date", "%v", err)
 	}
-	p.flags, p.notes = flags, append(p.notes, notes...)
+	p.flags, p.warnings = flags, append(p.warnings, warnings...)
 	for i, m := range s.Migrations {
 		if m.Tag == "" {
-			errs = append(errs, d.at(fmt.Sprintf("migrations.%d.tag", i), "is missing"))
+			errs = append(errs, d.errorAt(fmt.Sprintf("migrations.%d.tag", i), "is missing"))
 		}
 		if len(m.Transferred) > 0 {
-			errs = append(errs, d.at(fmt.Sprintf("migrations.%d.transferred_classes", i), "classes cannot move between scripts here"))
+			errs = append(errs, d.errorAt(fmt.Sprintf("migrations.%d.transferred_classes", i), "transferring classes between scripts is not supported"))
 		}
 	}
 	for i, b := range s.DurableObjects.Bindings {
 		if b.Name == "" || b.ClassName == "" {
-			errs = append(errs, d.at(fmt.Sprintf("durable_objects.bindings.%d", i), "a binding needs name and class_name"))
+			errs = append(errs, d.errorAt(fmt.Sprintf("durable_objects.bindings.%d", i), "a binding needs name and class_name"))
 		}
 		if b.VM != "" && b.VM != "shared" && b.VM != "object" {
-			errs = append(errs, d.at(fmt.Sprintf("durable_objects.bindings.%d.vm", i), `is %q, want "shared" or "object"`, b.VM))
+			errs = append(errs, d.errorAt(fmt.Sprintf("durable_objects.bindings.%d.vm", i), `is %q, want "shared" or "object"`, b.VM))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// readVars adds the values that only the author's machine has to those of the file.
+// readVars returns the configured variables, plus the local ones in a development build.
 func (p *Project) readVars() (map[string]json.RawMessage, error) {
 	vars := p.settings.Vars
 	if !p.options.Development {
@@ -158,8 +157,7 @@ func (p *Project) readVars() (map[string]json.RawMessage, error) {
 	return vars, nil
 }
 
-// varFiles are those with values of the author's machine, of which the first that is
-// there counts.
+// varFiles returns the files that can hold local variables. Only the first that exists is read.
 func (p *Project) varFiles() []string {
 	if p.options.Environment == "" {
 		return []string{".dev.vars", ".env"}
@@ -167,8 +165,8 @@ func (p *Project) varFiles() []string {
 	return []string{".dev.vars." + p.options.Environment, ".dev.vars", ".env." + p.options.Environment, ".env"}
 }
 
-// describe fills in what the project file says of a bundle.
-func (p *Project) describe(b *bundle.Bundle) {
+// applySettings copies the configuration into b.
+func (p *Project) applySettings(b *bundle.Bundle) {
 	s := &p.settings
 	b.Script, b.CompatibilityDate, b.Flags, b.Vars, b.CPUMillis = s.Name, s.CompatibilityDate, p.flags, p.vars, s.Limits.CPUMillis
 	for _, o := range s.DurableObjects.Bindings {

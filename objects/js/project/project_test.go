@@ -13,8 +13,8 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// write makes a directory with files in it, each a name and its text.
-func write(t *testing.T, files map[string]string) string {
+// writeFiles creates a temporary directory with the given files.
+func writeFiles(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range files {
@@ -72,16 +72,16 @@ const jsonFile = `{
 }
 `
 
-func TestBothFormsSayTheSame(t *testing.T) {
+func TestTOMLAndJSONAreEquivalent(t *testing.T) {
 	var bundles []*bundle.Bundle
 	for name, text := range map[string]string{"wrangler.toml": tomlFile, "wrangler.jsonc": jsonFile} {
-		dir := write(t, map[string]string{name: text, "src/index.js": "export class Quiz {}"})
+		dir := writeFiles(t, map[string]string{name: text, "src/index.js": "export class Quiz {}"})
 		p, err := Read(dir, Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if want := []string{"compatibility flag something_else has no effect here"}; !slices.Equal(p.Notes(), want) {
-			t.Errorf("%s: Notes() = %q, want %q", name, p.Notes(), want)
+			t.Errorf("%s: Warnings() = %q, want %q", name, p.Notes(), want)
 		}
 		built, err := p.Build(t.Context())
 		if err != nil {
@@ -90,7 +90,7 @@ func TestBothFormsSayTheSame(t *testing.T) {
 		bundles = append(bundles, built.Bundle)
 	}
 	if !reflect.DeepEqual(bundles[0], bundles[1]) {
-		t.Errorf("one form makes %+v, and the other %+v", bundles[0], bundles[1])
+		t.Errorf("TOML and JSON give different bundles: %+v and %+v", bundles[0], bundles[1])
 	}
 	b := bundles[0]
 	if want := []string{"assets_navigation_prefers_asset_serving", "delete_all_deletes_alarm"}; !slices.Equal(b.Flags, want) {
@@ -105,53 +105,53 @@ func TestBothFormsSayTheSame(t *testing.T) {
 }
 
 func TestEnvironment(t *testing.T) {
-	dir := write(t, map[string]string{"wrangler.toml": tomlFile, "src/index.js": ""})
+	dir := writeFiles(t, map[string]string{"wrangler.toml": tomlFile, "src/index.js": ""})
 	p, err := Read(dir, Options{Environment: "staging"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Vars and bindings are the environment's own; all else is taken over.
+	// Vars and bindings are not inherited from the top level.
 	if p.Name() != "quiz-staging" || string(p.vars["LEVEL"]) != `"hard"` || len(p.vars) != 1 || len(p.settings.DurableObjects.Bindings) != 0 {
 		t.Errorf("staging is %s with vars %s and bindings %v", p.Name(), p.vars, p.settings.DurableObjects.Bindings)
 	}
 	if _, err := Read(dir, Options{Environment: "live"}); err == nil || !strings.Contains(err.Error(), "it has staging") {
-		t.Errorf("Read() of an unknown environment = %v, want those that there are", err)
+		t.Errorf("Read() of an unknown environment = %v, want a list of environments", err)
 	}
 }
 
-func TestMistakesHaveTheirLine(t *testing.T) {
+func TestConfigErrorsHaveLineNumbers(t *testing.T) {
 	for want, text := range map[string]string{
 		"wrangler.toml:3: durable_object: unknown key; did you mean durable_objects?":     "name = 'a'\n\n[durable_object]\n",
 		"wrangler.toml:3: durable_objects.bindings.1.class: unknown key; did you mean cl": "[[durable_objects.bindings]]\n[[durable_objects.bindings]]\nclass = 'A'\n",
-		"wrangler.toml:2: kv_namespaces: Holdfast does not have it; an object":            "\n[[kv_namespaces]]\nbinding = 'KV'\n",
-		"wrangler.toml:2: env.live.queues: Holdfast does not have it":                     "\n[env.live.queues]\nconsumers = 1\n",
+		"wrangler.toml:2: kv_namespaces: not supported by Holdfast; use a durable":        "\n[[kv_namespaces]]\nbinding = 'KV'\n",
+		"wrangler.toml:2: env.live.queues: not supported by Holdfast":                     "\n[env.live.queues]\nconsumers = 1\n",
 		"wrangler.toml: main: is missing":                                                 "name = 'a'\ncompatibility_date = '2026-01-01'\n",
-		"wrangler.toml:2: name: a number is no string":                                    "\nname = 7\n",
+		"wrangler.toml:2: name: got number, want string":                                  "\nname = 7\n",
 		"wrangler.toml:3:": "name = 'a'\n\nx = = 1\n",
-		"wrangler.toml:4: migrations.0.tag: is missing":                "name='a'\nmain='a.js'\ncompatibility_date='2026-01-01'\n[[migrations]]\nnew_classes=['A']\n",
-		"wrangler.toml:3: compatibility_date: \"yesterday\" is no day": "name='a'\nmain='a.js'\ncompatibility_date='yesterday'\n",
+		"wrangler.toml:4: migrations.0.tag: is missing":                    "name='a'\nmain='a.js'\ncompatibility_date='2026-01-01'\n[[migrations]]\nnew_classes=['A']\n",
+		"wrangler.toml:3: compatibility_date: \"yesterday\" is not a date": "name='a'\nmain='a.js'\ncompatibility_date='yesterday'\n",
 	} {
-		_, err := Read(write(t, map[string]string{"wrangler.toml": text}), Options{})
+		_, err := Read(writeFiles(t, map[string]string{"wrangler.toml": text}), Options{})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Read() of %q = %v, want %q", text, err, want)
 		}
 	}
-	_, err := Read(write(t, map[string]string{"wrangler.json": "{\n \"name\": \"a\",\n \"nam\": 1,\n \"limits\": {\"cpu\": 1}\n}"}), Options{})
+	_, err := Read(writeFiles(t, map[string]string{"wrangler.json": "{\n \"name\": \"a\",\n \"nam\": 1,\n \"limits\": {\"cpu\": 1}\n}"}), Options{})
 	for _, want := range []string{"wrangler.json:3: nam: unknown key; did you mean name?", "wrangler.json:4: limits.cpu: unknown key"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Read() = %v, want %q", err, want)
 		}
 	}
-	if _, err := Read(t.TempDir(), Options{}); err == nil || !strings.Contains(err.Error(), "is no Wrangler project") {
+	if _, err := Read(t.TempDir(), Options{}); err == nil || !strings.Contains(err.Error(), "is not a Wrangler project") {
 		t.Errorf("Read() of an empty directory = %v", err)
 	}
 }
 
-const head = "name = 'a'\nmain = 'src/index.ts'\ncompatibility_date = '2026-12-01'\n"
+const baseConfig = "name = 'a'\nmain = 'src/index.ts'\ncompatibility_date = '2026-12-01'\n"
 
 func TestBuild(t *testing.T) {
-	dir := write(t, map[string]string{
-		"wrangler.toml": head + "[define]\nLEVEL = '\"hard\"'\n[build]\ncommand = 'echo \"export const made: number = 7;\" > made.ts'\ncwd = 'src'\n",
+	dir := writeFiles(t, map[string]string{
+		"wrangler.toml": baseConfig + "[define]\nLEVEL = '\"hard\"'\n[build]\ncommand = 'echo \"export const made: number = 7;\" > made.ts'\ncwd = 'src'\n",
 		"src/index.ts": `import { DurableObject } from "cloudflare:workers";
 import { readFileSync } from "node:fs";
 import rules from "./rules.txt";
@@ -174,15 +174,15 @@ export class Quiz extends DurableObject { level: string = LEVEL; rules() { retur
 		modules[string(m.Kind)] = string(m.Body)
 	}
 	if modules["text"] != "be fair" || len(modules) != 2 {
-		t.Errorf("modules = %q, want one of sources and one of text", slices.Collect(maps.Keys(modules)))
+		t.Errorf("modules = %q, want one JavaScript and one text module", slices.Collect(maps.Keys(modules)))
 	}
 	for _, want := range []string{`"hard"`, `from "cloudflare:workers"`, "is not available in Holdfast", "made = 7"} {
 		if !strings.Contains(modules["js"], want) {
-			t.Errorf("the sources became\n%s\nwithout %q", modules["js"], want)
+			t.Errorf("output\n%s\ndoes not contain %q", modules["js"], want)
 		}
 	}
-	if want := "src/index.ts imports node:fs, which Holdfast does not have: its first use will throw"; !slices.Contains(built.Notes, want) {
-		t.Errorf("notes = %q, want %q", built.Notes, want)
+	if want := "src/index.ts imports node:fs, which Holdfast does not support: its first use will throw"; !slices.Contains(built.Notes, want) {
+		t.Errorf("warnings = %q, want %q", built.Notes, want)
 	}
 	for _, name := range []string{"wrangler.toml", ".dev.vars", "src/index.ts", "src/made.ts", "src/rules.txt"} {
 		if !slices.Contains(built.Files, filepath.Join(dir, name)) {
@@ -193,28 +193,28 @@ export class Quiz extends DurableObject { level: string = LEVEL; rules() { retur
 		t.Errorf("vars = %s, source map = %s", built.Bundle.Vars, built.Bundle.SourceMap)
 	}
 	if p, err = Read(dir, Options{}); err != nil || len(p.vars) != 0 {
-		t.Errorf("what is deployed has the vars %s, %v, want none of the author's machine", p.vars, err)
+		t.Errorf("production vars = %s, %v, want none from .dev.vars", p.vars, err)
 	}
 }
 
-func TestBuildShowsTheLine(t *testing.T) {
-	p, err := Read(write(t, map[string]string{"wrangler.toml": head, "src/index.ts": "export class Quiz {\n  level = ;\n}"}), Options{})
+func TestBuildErrorShowsSource(t *testing.T) {
+	p, err := Read(writeFiles(t, map[string]string{"wrangler.toml": baseConfig, "src/index.ts": "export class Quiz {\n  level = ;\n}"}), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, err = p.Build(t.Context())
 	if failed, ok := errors.AsType[*BuildError](err); !ok || !strings.Contains(failed.Text, "src/index.ts:2:10") || !strings.Contains(failed.Text, "level = ;") {
-		t.Errorf("Build() = %v, want the line with the mistake", err)
+		t.Errorf("Build() = %v, want the offending line", err)
 	}
 }
 
-func TestBuildRefuses(t *testing.T) {
+func TestBuildErrors(t *testing.T) {
 	for want, files := range map[string]map[string]string{
-		"no WebAssembly":           {"wrangler.toml": head, "src/index.ts": "import m from './m.wasm'; m()", "src/m.wasm": ""},
-		`Could not resolve "left"`: {"wrangler.toml": head, "src/index.ts": "import 'left'"},
-		"exit status 3":            {"wrangler.toml": head + "[build]\ncommand = 'exit 3'\n", "src/index.ts": ""},
+		"WebAssembly is not supported": {"wrangler.toml": baseConfig, "src/index.ts": "import m from './m.wasm'; m()", "src/m.wasm": ""},
+		`Could not resolve "left"`:     {"wrangler.toml": baseConfig, "src/index.ts": "import 'left'"},
+		"exit status 3":                {"wrangler.toml": baseConfig + "[build]\ncommand = 'exit 3'\n", "src/index.ts": ""},
 	} {
-		p, err := Read(write(t, files), Options{})
+		p, err := Read(writeFiles(t, files), Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -225,7 +225,7 @@ func TestBuildRefuses(t *testing.T) {
 }
 
 func TestNoBundle(t *testing.T) {
-	dir := write(t, map[string]string{
+	dir := writeFiles(t, map[string]string{
 		"wrangler.toml":          "name = 'a'\nmain = 'dist/index.js'\ncompatibility_date = '2026-12-01'\nno_bundle = true\n",
 		"dist/index.js":          "import './lib/a.js'",
 		"dist/lib/a.js":          "",
@@ -250,9 +250,8 @@ func TestNoBundle(t *testing.T) {
 	}
 }
 
-// What a program stores for a call follows the call over await, which needs sources that are built for that.
 func TestNodeModules(t *testing.T) {
-	dir := write(t, map[string]string{"wrangler.toml": tomlFile, "src/index.js": `
+	dir := writeFiles(t, map[string]string{"wrangler.toml": tomlFile, "src/index.js": `
 import { AsyncLocalStorage } from "node:async_hooks"
 import { channel } from "node:diagnostics_channel"
 import { readFile } from "node:fs"
@@ -269,7 +268,7 @@ export class Quiz { async fetch() { await channel("x").publish(new AsyncLocalSto
 		t.Errorf("the sources have an await that no code can see:\n%s", body)
 	}
 	if len(built.Notes) != 1 || !strings.Contains(built.Notes[0], "imports node:fs") {
-		t.Errorf("notes = %q, want one about node:fs", built.Notes)
+		t.Errorf("warnings = %q, want one about node:fs", built.Notes)
 	}
 }
 
@@ -279,6 +278,6 @@ func TestLint(t *testing.T) {
 		{Name: "page.html", Kind: bundle.ModuleText, Body: []byte("new WebSocket(url)")},
 	}})
 	if len(got) != 1 || !strings.HasPrefix(got[0], "a.js:2 mentions new HTMLRewriter,") {
-		t.Errorf("lint = %q, want one note about line 2", got)
+		t.Errorf("lint = %q, want one warning about line 2", got)
 	}
 }

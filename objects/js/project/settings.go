@@ -9,21 +9,21 @@ import (
 	"strings"
 )
 
-// settings are what a project file may say, and a node can do.
+// settings are the supported keys of a configuration file.
 type settings struct {
 	Name                  string                     `json:"name"`
 	Main                  string                     `json:"main"`
 	CompatibilityDate     string                     `json:"compatibility_date"`
 	CompatibilityFlags    []string                   `json:"compatibility_flags"`
-	DurableObjects        objects                    `json:"durable_objects"`
-	Assets                *assets                    `json:"assets"`
+	DurableObjects        durableObjectSettings      `json:"durable_objects"`
+	Assets                *assetSettings             `json:"assets"`
 	Migrations            []migration                `json:"migrations"`
 	Vars                  map[string]json.RawMessage `json:"vars"`
 	Routes                routes                     `json:"routes"`
 	Route                 route                      `json:"route"`
 	Limits                limits                     `json:"limits"`
-	Build                 command                    `json:"build"`
-	Rules                 []rule                     `json:"rules"`
+	Build                 buildCommand               `json:"build"`
+	Rules                 []moduleRule               `json:"rules"`
 	NoBundle              bool                       `json:"no_bundle"`
 	FindAdditionalModules *bool                      `json:"find_additional_modules"`
 	PreserveFileNames     bool                       `json:"preserve_file_names"`
@@ -37,7 +37,7 @@ type settings struct {
 	KeepNames             *bool                      `json:"keep_names"`
 }
 
-type objects struct {
+type durableObjectSettings struct {
 	Bindings []binding `json:"bindings"`
 }
 
@@ -46,29 +46,28 @@ type binding struct {
 	ClassName   string `json:"class_name"`
 	ScriptName  string `json:"script_name"`
 	Environment string `json:"environment"`
-	VM          string `json:"vm"` // ours: "object" or "shared"
+	VM          string `json:"vm"` // a Holdfast extension: "object" or "shared"
 }
 
-// assets are static files.
-type assets struct {
-	Directory   string `json:"directory"`
-	Binding     string `json:"binding"`
-	HTML        string `json:"html_handling"`
-	NotFound    string `json:"not_found_handling"`
-	WorkerFirst paths  `json:"run_worker_first"`
+type assetSettings struct {
+	Directory   string       `json:"directory"`
+	Binding     string       `json:"binding"`
+	HTML        string       `json:"html_handling"`
+	NotFound    string       `json:"not_found_handling"`
+	WorkerFirst pathPatterns `json:"run_worker_first"`
 }
 
-// paths are patterns of paths. The file has them as a list, or as true for all.
-type paths []string
+// pathPatterns is a list of URL path patterns.
+type pathPatterns []string
 
-// UnmarshalJSON reads both forms.
-func (p *paths) UnmarshalJSON(data []byte) error {
+// UnmarshalJSON accepts a list, or a boolean where true matches every path.
+func (p *pathPatterns) UnmarshalJSON(data []byte) error {
 	var all bool
 	if json.Unmarshal(data, &all) != nil {
 		return json.Unmarshal(data, (*[]string)(p))
 	}
 	if *p = nil; all {
-		*p = paths{"/*"}
+		*p = pathPatterns{"/*"}
 	}
 	return nil
 }
@@ -77,12 +76,12 @@ type migration struct {
 	Tag              string            `json:"tag"`
 	NewClasses       []string          `json:"new_classes"`
 	NewSQLiteClasses []string          `json:"new_sqlite_classes"`
-	RenamedClasses   []rename          `json:"renamed_classes"`
+	RenamedClasses   []classRename     `json:"renamed_classes"`
 	DeletedClasses   []string          `json:"deleted_classes"`
 	Transferred      []json.RawMessage `json:"transferred_classes"`
 }
 
-type rename struct {
+type classRename struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 }
@@ -92,20 +91,20 @@ type limits struct {
 	Subrequests int `json:"subrequests"`
 }
 
-type command struct {
+type buildCommand struct {
 	Command  string          `json:"command"`
 	Dir      string          `json:"cwd"`
-	WatchDir json.RawMessage `json:"watch_dir"` // a string or several
+	WatchDir json.RawMessage `json:"watch_dir"` // a string or a list of strings
 }
 
-// route is a pattern of requests. The file has it as a string or as a table.
+// route is a URL pattern that selects the Worker's requests.
 type route struct {
 	Pattern string
 }
 
 type routes []route
 
-// UnmarshalJSON reads both forms.
+// UnmarshalJSON accepts a string, or a table with the key "pattern".
 func (r *route) UnmarshalJSON(data []byte) error {
 	if json.Unmarshal(data, &r.Pattern) == nil {
 		return nil
@@ -114,23 +113,23 @@ func (r *route) UnmarshalJSON(data []byte) error {
 		Pattern string `json:"pattern"`
 	}
 	if err := json.Unmarshal(data, &table); err != nil || table.Pattern == "" {
-		return errors.New("want a pattern as example.com/chat/*, or a table with the key pattern")
+		return errors.New("want a pattern such as example.com/chat/*, or a table with the key pattern")
 	}
 	r.Pattern = table.Pattern
 	return nil
 }
 
-// settingsFor returns the settings of an environment, "" for the top of the file.
-func (d *document) settingsFor(environment string) (settings, error) {
+// settingsFor returns the settings of an environment, or of the top level if the name is empty.
+func (d *configFile) settingsFor(environment string) (settings, error) {
 	keys := maps.Clone(d.root)
 	delete(keys, "env")
 	if environment != "" {
 		environments, _ := d.root["env"].(map[string]any)
 		own, ok := environments[environment].(map[string]any)
 		if !ok {
-			return settings{}, fmt.Errorf("%s has no environment %q; it has %s", d.file, environment, listed(environments))
+			return settings{}, fmt.Errorf("%s has no environment %q; it has %s", d.file, environment, environmentNames(environments))
 		}
-		for _, key := range ownKeys() {
+		for _, key := range nonInheritedKeys() {
 			delete(keys, key)
 		}
 		maps.Copy(keys, own)
@@ -145,14 +144,14 @@ func (d *document) settingsFor(environment string) (settings, error) {
 	var s settings
 	if err := json.Unmarshal(data, &s); err != nil {
 		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-			return settings{}, d.at(wrong.Field, "a %s is no %s", wrong.Value, wrong.Type)
+			return settings{}, d.errorAt(wrong.Field, "got %s, want %s", wrong.Value, wrong.Type)
 		}
 		return settings{}, fmt.Errorf("%s: %w", d.file, err)
 	}
 	return s, nil
 }
 
-func listed(environments map[string]any) string {
+func environmentNames(environments map[string]any) string {
 	if len(environments) == 0 {
 		return "none"
 	}

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 )
 
-// WatchDirs returns the directories whose files the project's own build command reads: build.watch_dir, or src as for
-// wrangler. There are none without such a command.
+// WatchDirs returns the input directories of the project's build command: build.watch_dir, which
+// defaults to src. It returns nil if there is no build command.
 func (p *Project) WatchDirs() (dirs []string) {
 	build := p.settings.Build
 	if build.Command == "" {
@@ -14,7 +14,7 @@ func (p *Project) WatchDirs() (dirs []string) {
 	}
 	if json.Unmarshal(build.WatchDir, &dirs) != nil || len(dirs) == 0 {
 		dirs = []string{"src"}
-		_ = json.Unmarshal(build.WatchDir, &dirs[0]) // the default stands unless it is one name
+		_ = json.Unmarshal(build.WatchDir, &dirs[0]) // keep the default unless the value is a string
 	}
 	for i, dir := range dirs {
 		dirs[i] = filepath.Join(p.dir, dir)

@@ -1,3 +1,3 @@
-// Package assets serves the static files of a project: pages at the addresses that Cloudflare
-// gives them, and what to say when there is none.
+// Package assets serves the static files of a project, following Cloudflare's rules for HTML paths,
+// redirects and not-found pages.
 package assets

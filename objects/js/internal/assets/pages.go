@@ -7,22 +7,23 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// pages are the files of a project by the addresses that they have.
-type pages struct {
-	files map[string]*file
-	moved map[string]string // other addresses that a page could have, and the one that it has
+// routeTable maps URL paths to files.
+type routeTable struct {
+	files     map[string]*file
+	redirects map[string]string // from alternative paths of a page to its canonical path
 }
 
-// newPages gives files their addresses: pages lose .html and index.html, and end with a slash or
-// without one as the project says. All others are at their names.
-func newPages(all []*file, handling string) pages {
-	p := pages{files: make(map[string]*file, len(all)), moved: make(map[string]string)}
-	// Where /foo.html and /foo/index.html have one address, the slash decides whose it is.
+// newRouteTable assigns each file its canonical path. HTML files lose ".html" or "index.html", and
+// handling decides on the trailing slash. Other files keep their names.
+func newRouteTable(all []*file, handling string) routeTable {
+	p := routeTable{files: make(map[string]*file, len(all)), redirects: make(map[string]string)}
+	// If /foo.html and /foo/index.html have the same path, index.html wins only with forced
+	// slashes.
 	last := handling == bundle.HTMLForceSlash
 	for _, index := range []bool{!last, last} {
 		for _, f := range all {
 			if strings.HasSuffix(f.Path, "/index.html") == index {
-				p.files[address(f.Path, handling)] = f
+				p.files[canonicalPath(f.Path, handling)] = f
 			}
 		}
 	}
@@ -33,26 +34,26 @@ func newPages(all []*file, handling string) pages {
 		if path.Ext(f.Path) != ".html" {
 			continue
 		}
-		to, at := address(f.Path, handling), stem(f.Path)
-		for _, from := range []string{at, at + "/", at + "/index", at + "/index.html", at + ".html"} {
-			if p.moved[from] == "" || from == f.Path {
-				p.moved[from] = to
+		to, base := canonicalPath(f.Path, handling), stem(f.Path)
+		for _, from := range []string{base, base + "/", base + "/index", base + "/index.html", base + ".html"} {
+			if p.redirects[from] == "" || from == f.Path {
+				p.redirects[from] = to
 			}
 		}
 	}
 	return p
 }
 
-// stem is what all addresses that a page could have begin with.
+// stem returns the common prefix of all paths that can refer to an HTML file.
 func stem(name string) string { return strings.TrimSuffix(strings.TrimSuffix(name, ".html"), "/index") }
 
-func address(name, handling string) string {
+func canonicalPath(name, handling string) string {
 	if path.Ext(name) != ".html" || handling == bundle.HTMLNone {
 		return name
 	}
-	at, index := stem(name), strings.HasSuffix(name, "/index.html")
-	if at == "" || handling == bundle.HTMLForceSlash || index && handling == bundle.HTMLAutoSlash {
-		return at + "/"
+	base, index := stem(name), strings.HasSuffix(name, "/index.html")
+	if base == "" || handling == bundle.HTMLForceSlash || index && handling == bundle.HTMLAutoSlash {
+		return base + "/"
 	}
-	return at
+	return base
 }

@@ -14,22 +14,23 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// Site answers requests by files. It is not changed once it was made.
+// Site serves static files. It is immutable and safe for concurrent use.
 type Site struct {
 	config bundle.Assets
-	pages  pages
-	// prefers says that a browser that goes to an address gets what is for missing pages, and not the Worker.
-	prefers bool
+	routes routeTable
+	// navigationFallback sends unmatched browser navigations to the fallback page instead of the
+	// Worker.
+	navigationFallback bool
 }
 
-// file is one file with what its content is called.
+// file is a static file with its ETag.
 type file struct {
 	bundle.File
 
-	tag string
+	etag string
 }
 
-// New returns the site of a bundle, and nil if it has no files.
+// New returns the site of a bundle, or nil if the bundle has no assets.
 func New(b *bundle.Bundle) *Site {
 	if b.Assets == nil {
 		return nil
@@ -37,14 +38,14 @@ func New(b *bundle.Bundle) *Site {
 	all := make([]*file, len(b.Assets.Files))
 	for i, f := range b.Assets.Files {
 		sum := sha256.Sum256(f.Body)
-		all[i] = &file{File: f, tag: `"` + hex.EncodeToString(sum[:16]) + `"`}
+		all[i] = &file{File: f, etag: `"` + hex.EncodeToString(sum[:16]) + `"`}
 	}
 	return &Site{
-		config: *b.Assets, pages: newPages(all, b.Assets.HTML), prefers: b.Has("assets_navigation_prefers_asset_serving"),
+		config: *b.Assets, routes: newRouteTable(all, b.Assets.HTML), navigationFallback: b.Has("assets_navigation_prefers_asset_serving"),
 	}
 }
 
-// Claims reports whether a request is for the files, and not for the Worker.
+// Handles reports whether a request should go to the site instead of the Worker.
 func (s *Site) Claims(r *http.Request) bool {
 	if routed := s.config.WorkerFirst; len(routed) > 0 {
 		if matches(routed, "!", r.URL.Path) {
@@ -54,13 +55,14 @@ func (s *Site) Claims(r *http.Request) bool {
 			return false
 		}
 	}
-	if s.find(r.URL.Path) != (found{}) {
+	if s.find(r.URL.Path) != (route{}) {
 		return true
 	}
-	return s.missing(r.URL.Path) != nil && (len(s.config.WorkerFirst) > 0 || s.prefers && r.Header.Get("Sec-Fetch-Mode") == "navigate")
+	return s.fallback(r.URL.Path) != nil && (len(s.config.WorkerFirst) > 0 || s.navigationFallback && r.Header.Get("Sec-Fetch-Mode") == "navigate")
 }
 
-// matches reports whether a path fits one of the patterns that have a mark, as /api/* or !/api/docs/*.
+// matches reports whether name matches a pattern such as /api/*. It considers only negated patterns
+// if mark is "!", and only the others if mark is empty.
 func matches(patterns []string, mark, name string) bool {
 	for _, pattern := range patterns {
 		if strings.HasPrefix(pattern, "!") != (mark != "") {
@@ -74,27 +76,27 @@ func matches(patterns []string, mark, name string) bool {
 	return false
 }
 
-// found is a file, or the address that a page has instead.
-type found struct {
-	file *file
-	at   string
+// route is either a file or a redirect. The zero value means not found.
+type route struct {
+	file     *file
+	redirect string
 }
 
-func (s *Site) find(name string) found {
-	if f := s.pages.files[name]; f != nil {
-		return found{file: f}
+func (s *Site) find(name string) route {
+	if f := s.routes.files[name]; f != nil {
+		return route{file: f}
 	}
-	return found{at: s.pages.moved[name]}
+	return route{redirect: s.routes.redirects[name]}
 }
 
-// missing returns the page that stands for one that is not there, if the project has it.
-func (s *Site) missing(name string) *file {
+// fallback returns the page to serve for a path that matches no file, or nil.
+func (s *Site) fallback(name string) *file {
 	switch s.config.NotFound {
 	case bundle.NotFoundApp:
-		return s.pages.files[address("/index.html", s.config.HTML)]
+		return s.routes.files[canonicalPath("/index.html", s.config.HTML)]
 	case bundle.NotFoundPage:
 		for dir := path.Dir(path.Clean("/" + name)); ; dir = path.Dir(dir) {
-			if f := s.pages.files[address(path.Join(dir, "404.html"), s.config.HTML)]; f != nil || dir == "/" {
+			if f := s.routes.files[canonicalPath(path.Join(dir, "404.html"), s.config.HTML)]; f != nil || dir == "/" {
 				return f
 			}
 		}
@@ -105,8 +107,8 @@ func (s *Site) missing(name string) *file {
 // ServeHTTP implements http.Handler.
 func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f, status := s.find(r.URL.Path), http.StatusOK
-	if f == (found{}) {
-		f.file = s.missing(r.URL.Path)
+	if f == (route{}) {
+		f.file = s.fallback(r.URL.Path)
 		if f.file == nil {
 			w.WriteHeader(http.StatusNotFound)
 			return
@@ -120,16 +122,16 @@ func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusMethodNotAllowed)
 		return
 	}
-	if f.at != "" {
+	if f.redirect != "" {
 		to := *r.URL
-		to.Scheme, to.Host, to.User, to.Path, to.RawPath = "", "", nil, f.at, ""
+		to.Scheme, to.Host, to.User, to.Path, to.RawPath = "", "", nil, f.redirect, ""
 		w.Header().Set("Location", to.String())
 		w.WriteHeader(http.StatusTemporaryRedirect)
 		return
 	}
 	header := w.Header()
 	header.Set("Content-Type", f.file.Type)
-	header.Set("ETag", f.file.tag)
+	header.Set("ETag", f.file.etag)
 	header.Set("Cache-Control", "public, max-age=0, must-revalidate")
 	if status == http.StatusOK {
 		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(f.file.Body))
@@ -138,6 +140,6 @@ func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header.Set("Content-Length", strconv.Itoa(len(f.file.Body)))
 	w.WriteHeader(status)
 	if r.Method == http.MethodGet {
-		_, _ = io.Copy(w, bytes.NewReader(f.file.Body)) // who does not take it has gone
+		_, _ = io.Copy(w, bytes.NewReader(f.file.Body)) // fails only if the client has disconnected
 	}
 }

@@ -15,14 +15,14 @@ func siteOf(a bundle.Assets, names ...string) *Site {
 	return New(&bundle.Bundle{Assets: &a, Flags: []string{"assets_navigation_prefers_asset_serving"}})
 }
 
-// answer is what a client gets: the status and the file, or the address that it is sent to.
-func answer(s *Site, method, path string) string {
+// serve returns the response status, followed by the body or the redirect location.
+func serve(s *Site, method, path string) string {
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest(method, path, nil))
 	return fmt.Sprint(w.Code, " ", w.Header().Get("Location"), w.Body)
 }
 
-func TestPagesHaveOneAddress(t *testing.T) {
+func TestCanonicalPaths(t *testing.T) {
 	files := []string{"/index.html", "/a.html", "/b/index.html", "/c.html", "/c/index.html", "/x.css"}
 	for handling, want := range map[string]map[string]string{
 		bundle.HTMLAutoSlash: {
@@ -36,30 +36,29 @@ func TestPagesHaveOneAddress(t *testing.T) {
 	} {
 		s := siteOf(bundle.Assets{HTML: handling, NotFound: bundle.NotFoundNone}, files...)
 		for path, want := range want {
-			if got := answer(s, "GET", path); got != want {
+			if got := serve(s, "GET", path); got != want {
 				t.Errorf("%s: %s = %q, want %q", handling, path, got, want)
 			}
 		}
 	}
 }
 
-func TestMissingPages(t *testing.T) {
+func TestNotFoundHandling(t *testing.T) {
 	files := []string{"/index.html", "/404.html", "/docs/404.html"}
 	for handling, want := range map[string]string{
 		bundle.NotFoundNone: "404 ", bundle.NotFoundPage: "404 /docs/404.html", bundle.NotFoundApp: "200 /index.html",
 	} {
 		s := siteOf(bundle.Assets{HTML: bundle.HTMLAutoSlash, NotFound: handling}, files...)
-		if got := answer(s, "GET", "/docs/old/page"); got != want {
+		if got := serve(s, "GET", "/docs/old/page"); got != want {
 			t.Errorf("%s: a missing page = %q, want %q", handling, got, want)
 		}
 	}
-	if got := answer(siteOf(bundle.Assets{NotFound: bundle.NotFoundNone}, "/x"), "POST", "/x"); got != "405 " {
+	if got := serve(siteOf(bundle.Assets{NotFound: bundle.NotFoundNone}, "/x"), "POST", "/x"); got != "405 " {
 		t.Errorf("POST to a file = %q", got)
 	}
 }
 
-// The Worker gets what has no file, and what the project wants it to have.
-func TestClaims(t *testing.T) {
+func TestHandles(t *testing.T) {
 	for _, test := range []struct {
 		first      []string
 		path, mode string
@@ -77,12 +76,12 @@ func TestClaims(t *testing.T) {
 		r := httptest.NewRequest("GET", test.path, nil)
 		r.Header.Set("Sec-Fetch-Mode", test.mode)
 		if got := s.Claims(r); got != test.want {
-			t.Errorf("with %q first, the files claim %s (%s) = %v", test.first, test.path, test.mode, got)
+			t.Errorf("WorkerFirst %q: Handles(%s, mode %q) = %v", test.first, test.path, test.mode, got)
 		}
 	}
 }
 
-func TestUnchangedFilesAreNotSentAgain(t *testing.T) {
+func TestConditionalGet(t *testing.T) {
 	s := siteOf(bundle.Assets{HTML: bundle.HTMLAutoSlash, NotFound: bundle.NotFoundNone}, "/x.css")
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, httptest.NewRequest("GET", "/x.css", nil))
@@ -90,6 +89,6 @@ func TestUnchangedFilesAreNotSentAgain(t *testing.T) {
 	r.Header.Set("If-None-Match", w.Header().Get("ETag"))
 	w = httptest.NewRecorder()
 	if s.ServeHTTP(w, r); w.Code != 304 || w.Body.Len() > 0 {
-		t.Errorf("a file that the client has = %d %s", w.Code, w.Body)
+		t.Errorf("conditional GET = %d %s, want 304", w.Code, w.Body)
 	}
 }

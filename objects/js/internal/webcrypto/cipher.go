@@ -11,18 +11,18 @@ import (
 	"math/big"
 )
 
-// Encrypt returns data as only the key can read it. With AES-GCM the tag is at the end.
+// Encrypt returns the ciphertext of data. AES-GCM appends the authentication tag.
 func Encrypt(a Algorithm, key *Key, data []byte) ([]byte, error) {
 	if public, ok := key.material.(*rsa.PublicKey); ok {
 		_, hash, err := hashOf(a.Hash)
 		if err != nil {
 			return nil, err
 		}
-		sealed, err := rsa.EncryptOAEP(hash(), rand.Reader, public, data, a.Data)
+		ciphertext, err := rsa.EncryptOAEP(hash(), rand.Reader, public, data, a.Data)
 		if err != nil {
 			return nil, errOperation(err.Error())
 		}
-		return sealed, nil
+		return ciphertext, nil
 	}
 	block, err := blockOf(key)
 	if err != nil {
@@ -44,14 +44,14 @@ func Encrypt(a Algorithm, key *Key, data []byte) ([]byte, error) {
 		cipher.NewCBCEncrypter(block, a.IV).CryptBlocks(padded, padded)
 		return padded, nil
 	case "AES-CTR":
-		return counter(a, block, data)
+		return cryptCTR(a, block, data)
 	case "AES-KW":
-		return wrap(block, data)
+		return wrapKey(block, data)
 	}
-	return nil, errSupport(a.Name)
+	return nil, errUnsupported(a.Name)
 }
 
-// Decrypt is the reverse of Encrypt. What was altered is an OperationError.
+// Decrypt reverses Encrypt. Failed authentication or invalid padding is an OperationError.
 func Decrypt(a Algorithm, key *Key, data []byte) ([]byte, error) {
 	failed := errOperation("Decryption failed. This could be due to a ciphertext authentication failure, bad padding, or a wrong key.")
 	if private, ok := key.material.(*rsa.PrivateKey); ok {
@@ -59,11 +59,11 @@ func Decrypt(a Algorithm, key *Key, data []byte) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		opened, err := rsa.DecryptOAEP(hash(), nil, private, data, a.Data)
+		plaintext, err := rsa.DecryptOAEP(hash(), nil, private, data, a.Data)
 		if err != nil {
 			return nil, failed
 		}
-		return opened, nil
+		return plaintext, nil
 	}
 	block, err := blockOf(key)
 	if err != nil {
@@ -75,28 +75,28 @@ func Decrypt(a Algorithm, key *Key, data []byte) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		opened, err := aead.Open(nil, a.IV, data, a.Data)
+		plaintext, err := aead.Open(nil, a.IV, data, a.Data)
 		if err != nil {
 			return nil, failed
 		}
-		return opened, nil
+		return plaintext, nil
 	case "AES-CBC":
 		if len(a.IV) != aes.BlockSize || len(data) == 0 || len(data)%aes.BlockSize != 0 {
 			return nil, failed
 		}
-		opened := make([]byte, len(data))
-		cipher.NewCBCDecrypter(block, a.IV).CryptBlocks(opened, data)
-		n := int(opened[len(opened)-1])
-		if n == 0 || n > aes.BlockSize || !bytes.HasSuffix(opened, bytes.Repeat([]byte{byte(n)}, n)) {
+		plaintext := make([]byte, len(data))
+		cipher.NewCBCDecrypter(block, a.IV).CryptBlocks(plaintext, data)
+		n := int(plaintext[len(plaintext)-1])
+		if n == 0 || n > aes.BlockSize || !bytes.HasSuffix(plaintext, bytes.Repeat([]byte{byte(n)}, n)) {
 			return nil, failed
 		}
-		return opened[:len(opened)-n], nil
+		return plaintext[:len(plaintext)-n], nil
 	case "AES-CTR":
-		return counter(a, block, data)
+		return cryptCTR(a, block, data)
 	case "AES-KW":
-		return unwrap(block, data)
+		return unwrapKey(block, data)
 	}
-	return nil, errSupport(a.Name)
+	return nil, errUnsupported(a.Name)
 }
 
 func blockOf(key *Key) (cipher.Block, error) {
@@ -111,7 +111,8 @@ func blockOf(key *Key) (cipher.Block, error) {
 	return block, nil
 }
 
-// gcm returns AES-GCM for the length of the iv and of the tag. The library has only one of them free at a time.
+// gcm returns the AES-GCM cipher for a. Package cipher supports a non-standard IV size or tag size,
+// but not both.
 func gcm(a Algorithm, block cipher.Block) (cipher.AEAD, error) {
 	tag := a.Length / 8
 	if tag == 0 {
@@ -127,7 +128,7 @@ func gcm(a Algorithm, block cipher.Block) (cipher.AEAD, error) {
 	case len(a.IV) == 12:
 		aead, err = cipher.NewGCMWithTagSize(block, tag)
 	default:
-		return nil, errSupport("AES-GCM with an iv of other than 12 bytes and a tag of other than 128 bits")
+		return nil, errUnsupported("AES-GCM with both a non-standard iv length and a non-standard tag length")
 	}
 	if err != nil {
 		return nil, errOperation(err.Error())
@@ -135,17 +136,18 @@ func gcm(a Algorithm, block cipher.Block) (cipher.AEAD, error) {
 	return aead, nil
 }
 
-// counter is AES-CTR. Only the last a.Length bits of the counter count, and they begin again at 0 after the last number.
-func counter(a Algorithm, block cipher.Block, data []byte) ([]byte, error) {
+// cryptCTR applies AES-CTR. Only the low a.Length bits of the counter block are incremented, and
+// they wrap around to 0.
+func cryptCTR(a Algorithm, block cipher.Block, data []byte) ([]byte, error) {
 	if len(a.IV) != aes.BlockSize || a.Length < 1 || a.Length > 128 {
 		return nil, errOperation("AES-CTR needs a counter of 16 bytes and a length of 1 to 128 bits.")
 	}
 	size := new(big.Int).Lsh(big.NewInt(1), uint(a.Length))
 	value := new(big.Int).SetBytes(a.IV)
-	left := new(big.Int).Sub(size, new(big.Int).Mod(value, size)) // blocks until it begins again
+	left := new(big.Int).Sub(size, new(big.Int).Mod(value, size)) // blocks until the counter wraps
 	blocks := big.NewInt(int64((len(data) + aes.BlockSize - 1) / aes.BlockSize))
 	if blocks.Cmp(size) > 0 {
-		return nil, errOperation("AES-CTR: the counter is too short for so much data.")
+		return nil, errOperation("AES-CTR: the counter is too short for this amount of data.")
 	}
 	out := make([]byte, len(data))
 	first := len(data)
@@ -160,10 +162,10 @@ func counter(a Algorithm, block cipher.Block, data []byte) ([]byte, error) {
 	return out, nil
 }
 
-// wrap is the key wrap of RFC 3394.
-func wrap(block cipher.Block, key []byte) ([]byte, error) {
+// wrapKey implements AES key wrap (RFC 3394).
+func wrapKey(block cipher.Block, key []byte) ([]byte, error) {
 	if len(key)%8 != 0 || len(key) < 16 {
-		return nil, errOperation("AES-KW wraps multiples of 8 bytes, at least 16.")
+		return nil, errOperation("AES-KW input must be a multiple of 8 bytes and at least 16 bytes long.")
 	}
 	out := append(bytes.Repeat([]byte{0xA6}, 8), key...)
 	n := len(key) / 8
@@ -179,9 +181,9 @@ func wrap(block cipher.Block, key []byte) ([]byte, error) {
 	return out, nil
 }
 
-func unwrap(block cipher.Block, data []byte) ([]byte, error) {
+func unwrapKey(block cipher.Block, data []byte) ([]byte, error) {
 	if len(data)%8 != 0 || len(data) < 24 {
-		return nil, errOperation("The wrapped key has a wrong length.")
+		return nil, errOperation("The wrapped key has an invalid length.")
 	}
 	out := bytes.Clone(data)
 	n := len(data)/8 - 1
@@ -195,7 +197,7 @@ func unwrap(block cipher.Block, data []byte) ([]byte, error) {
 		copy(r, b[8:])
 	}
 	if subtle.ConstantTimeCompare(out[:8], bytes.Repeat([]byte{0xA6}, 8)) != 1 {
-		return nil, errOperation("The wrapped key was altered, or the key is a wrong one.")
+		return nil, errOperation("The wrapped key is corrupt, or the unwrapping key is wrong.")
 	}
 	return out[8:], nil
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Import reads a key: format is raw, spki, pkcs8, or jwk with data as JSON.
+// Import parses a key. The format is "raw", "spki", "pkcs8" or "jwk".
 func Import(format string, a Algorithm, data []byte) (*Key, error) {
 	var key *Key
 	var err error
@@ -23,19 +23,19 @@ func Import(format string, a Algorithm, data []byte) (*Key, error) {
 		if format == "pkcs8" {
 			parse = x509.ParsePKCS8PrivateKey
 		}
-		material, bad := parse(data)
-		if bad != nil {
-			return nil, errData("The key cannot be read: " + bad.Error())
+		material, inputErr := parse(data)
+		if inputErr != nil {
+			return nil, errData("Invalid key data: " + inputErr.Error())
 		}
 		key = newKey(material)
 	default:
-		return nil, errSupport("key format " + format)
+		return nil, errUnsupported("key format " + format)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if key == nil || !fits(a, key) {
-		return nil, errData("The key does not fit the algorithm " + strings.TrimSpace(a.Name+" "+a.Curve) + ".")
+	if key == nil || !validFor(a, key) {
+		return nil, errData("The key is not valid for the algorithm " + strings.TrimSpace(a.Name+" "+a.Curve) + ".")
 	}
 	return key, nil
 }
@@ -54,7 +54,7 @@ func importRaw(a Algorithm, data []byte) (*Key, error) {
 		return newKey(public), nil
 	case "Ed25519":
 		if len(data) != ed25519.PublicKeySize {
-			return nil, errData("An Ed25519 public key has 32 bytes.")
+			return nil, errData("An Ed25519 public key must be 32 bytes long.")
 		}
 		return newKey(ed25519.PublicKey(data)), nil
 	case "X25519":
@@ -67,8 +67,8 @@ func importRaw(a Algorithm, data []byte) (*Key, error) {
 	return secretKey(data), nil
 }
 
-// fits reports whether a key can serve an algorithm.
-func fits(a Algorithm, key *Key) bool {
+// validFor reports whether key can be used with the algorithm.
+func validFor(a Algorithm, key *Key) bool {
 	switch material := key.material.(type) {
 	case []byte:
 		switch a.Name {
@@ -94,7 +94,7 @@ func fits(a Algorithm, key *Key) bool {
 	return false
 }
 
-// Export writes a key in one of the formats that Import reads.
+// Export serializes a key in one of the formats of Import.
 func Export(format string, a Algorithm, key *Key) ([]byte, error) {
 	var data []byte
 	var err error
@@ -112,7 +112,7 @@ func Export(format string, a Algorithm, key *Key) ([]byte, error) {
 		case *ecdh.PublicKey:
 			return material.Bytes(), nil
 		default:
-			return nil, errSupport("raw RSA keys")
+			return nil, errUnsupported("raw RSA keys")
 		}
 	case format == "spki" && key.Kind == "public":
 		data, err = x509.MarshalPKIXPublicKey(key.material)

@@ -13,7 +13,8 @@ import (
 	"strings"
 )
 
-// hashOf returns a hash function by its name in the standard. MD5 is an addition of Workers, for digests of old protocols.
+// hashOf returns the named hash function. MD5 is a Cloudflare Workers extension for legacy
+// protocols.
 func hashOf(name string) (crypto.Hash, func() hash.Hash, error) {
 	switch strings.ToUpper(name) {
 	case "SHA-1":
@@ -27,7 +28,7 @@ func hashOf(name string) (crypto.Hash, func() hash.Hash, error) {
 	case "MD5":
 		return crypto.MD5, md5.New, nil
 	}
-	return 0, nil, errSupport("hash " + name)
+	return 0, nil, errUnsupported("hash " + name)
 }
 
 // Digest returns the hash of data.
@@ -51,16 +52,17 @@ func mac(name string, key, data []byte) ([]byte, error) {
 	return h.Sum(nil), nil
 }
 
-// maxDerived bounds the bytes that DeriveBits makes.
+// maxDerived limits the output of DeriveBits, in bytes.
 const maxDerived = 1 << 20
 
-// DeriveBits returns length bits of what follows from the key. A length of 0 is all that there is, where there is an end.
+// DeriveBits derives length bits from key. For ECDH and X25519, a length of 0 returns the whole
+// shared secret.
 func DeriveBits(a Algorithm, key *Key, length int) ([]byte, error) {
 	if length%8 != 0 || length < 0 || length > 8*maxDerived {
 		return nil, errOperation("The length must be a multiple of 8, and at most 8,388,608 bits.")
 	}
 	if a.Name == "ECDH" || a.Name == "X25519" {
-		return agree(a, key, length/8)
+		return sharedSecret(a, key, length/8)
 	}
 	_, hash, err := hashOf(a.Hash)
 	if err != nil {
@@ -68,7 +70,7 @@ func DeriveBits(a Algorithm, key *Key, length int) ([]byte, error) {
 	}
 	secret, ok := key.material.([]byte)
 	if !ok || length == 0 {
-		return nil, errOperation("Deriving needs a secret key and a length.")
+		return nil, errOperation("Key derivation requires a secret key and a non-zero length.")
 	}
 	var bits []byte
 	switch a.Name {
@@ -80,7 +82,7 @@ func DeriveBits(a Algorithm, key *Key, length int) ([]byte, error) {
 	case "HKDF":
 		bits, err = hkdf.Key(hash, secret, a.Salt, string(a.Data), length/8)
 	default:
-		return nil, errSupport(a.Name)
+		return nil, errUnsupported(a.Name)
 	}
 	if err != nil {
 		return nil, errOperation(err.Error())

@@ -11,42 +11,44 @@ import (
 	"strings"
 )
 
-// jsonKey is a JSON Web Key, RFC 7517 and 8037.
-type jsonKey struct {
+// jsonWebKey is a key in the format of RFC 7517 and RFC 8037.
+type jsonWebKey struct {
 	rsaNumbers
 
-	Type      string `json:"kty"`
-	Algorithm string `json:"alg,omitempty"`
-	Curve     string `json:"crv,omitempty"`
-	K         octets `json:"k,omitempty"`
-	X         octets `json:"x,omitempty"`
-	Y         octets `json:"y,omitempty"`
-	D         octets `json:"d,omitempty"`
+	Type      string    `json:"kty"`
+	Algorithm string    `json:"alg,omitempty"`
+	Curve     string    `json:"crv,omitempty"`
+	K         base64URL `json:"k,omitempty"`
+	X         base64URL `json:"x,omitempty"`
+	Y         base64URL `json:"y,omitempty"`
+	D         base64URL `json:"d,omitempty"`
 }
 
 type rsaNumbers struct {
-	N  octets `json:"n,omitempty"`
-	E  octets `json:"e,omitempty"`
-	P  octets `json:"p,omitempty"`
-	Q  octets `json:"q,omitempty"`
-	DP octets `json:"dp,omitempty"`
-	DQ octets `json:"dq,omitempty"`
-	QI octets `json:"qi,omitempty"`
+	N  base64URL `json:"n,omitempty"`
+	E  base64URL `json:"e,omitempty"`
+	P  base64URL `json:"p,omitempty"`
+	Q  base64URL `json:"q,omitempty"`
+	DP base64URL `json:"dp,omitempty"`
+	DQ base64URL `json:"dq,omitempty"`
+	QI base64URL `json:"qi,omitempty"`
 }
 
-// octets are bytes as URL-safe base64 without padding.
-type octets []byte
+// base64URL is a byte slice that is encoded as unpadded URL-safe base64.
+type base64URL []byte
 
-func (o octets) MarshalText() ([]byte, error) { return base64.RawURLEncoding.AppendEncode(nil, o), nil }
+func (o base64URL) MarshalText() ([]byte, error) {
+	return base64.RawURLEncoding.AppendEncode(nil, o), nil
+}
 
-func (o *octets) UnmarshalText(text []byte) error {
+func (o *base64URL) UnmarshalText(text []byte) error {
 	b, err := base64.RawURLEncoding.DecodeString(string(text))
 	*o = b
 	return err
 }
 
 func importJWK(a Algorithm, data []byte) (*Key, error) {
-	var j jsonKey
+	var j jsonWebKey
 	if err := json.Unmarshal(data, &j); err != nil {
 		return nil, errData("The JSON Web Key cannot be read: " + err.Error())
 	}
@@ -68,7 +70,7 @@ func importJWK(a Algorithm, data []byte) (*Key, error) {
 	return newKey(material), nil
 }
 
-func (j *jsonKey) rsa() (any, error) {
+func (j *jsonWebKey) rsa() (any, error) {
 	public := rsa.PublicKey{N: new(big.Int).SetBytes(j.N), E: int(new(big.Int).SetBytes(j.E).Int64())}
 	if j.D == nil {
 		return &public, nil
@@ -83,7 +85,7 @@ func (j *jsonKey) rsa() (any, error) {
 	return private, nil
 }
 
-func (j *jsonKey) elliptic() (any, error) {
+func (j *jsonWebKey) elliptic() (any, error) {
 	curve, err := curveOf(j.Curve)
 	if err != nil {
 		return nil, err
@@ -94,7 +96,7 @@ func (j *jsonKey) elliptic() (any, error) {
 	return ecdsa.ParseUncompressedPublicKey(curve, append(append([]byte{4}, j.X...), j.Y...))
 }
 
-func (j *jsonKey) octetPair() (any, error) {
+func (j *jsonWebKey) octetPair() (any, error) {
 	switch {
 	case j.Curve == "X25519" && j.D != nil:
 		return ecdh.X25519().NewPrivateKey(j.D)
@@ -109,7 +111,7 @@ func (j *jsonKey) octetPair() (any, error) {
 }
 
 func exportJWK(a Algorithm, key *Key) ([]byte, error) {
-	j := jsonKey{Algorithm: jsonName(a, key)}
+	j := jsonWebKey{Algorithm: jwaName(a, key)}
 	switch material := key.material.(type) {
 	case []byte:
 		j.Type, j.K = "oct", material
@@ -133,8 +135,8 @@ func exportJWK(a Algorithm, key *Key) ([]byte, error) {
 	return data, nil
 }
 
-// setPoint describes a key on a curve: its public half, and the private one if there is one.
-func (j *jsonKey) setPoint(key *Key) error {
+// setPoint sets the public fields of an elliptic curve key, and D if the key is private.
+func (j *jsonWebKey) setPoint(key *Key) error {
 	var err error
 	switch private := key.material.(type) {
 	case *ecdsa.PrivateKey:
@@ -156,15 +158,15 @@ func (j *jsonKey) setPoint(key *Key) error {
 		size := (len(point) - 1) / 2
 		j.Type, j.Curve, j.X, j.Y = "EC", public.Curve.Params().Name, point[1:1+size], point[1+size:]
 	case ed25519.PublicKey:
-		j.Type, j.Curve, j.X = "OKP", "Ed25519", octets(public)
+		j.Type, j.Curve, j.X = "OKP", "Ed25519", base64URL(public)
 	case *ecdh.PublicKey:
 		j.Type, j.Curve, j.X = "OKP", "X25519", public.Bytes()
 	}
 	return nil
 }
 
-// jsonName returns the algorithm's name in RFC 7518, where it has one.
-func jsonName(a Algorithm, key *Key) string {
+// jwaName returns the algorithm's name in RFC 7518, or "" if it has none.
+func jwaName(a Algorithm, key *Key) string {
 	bits := strings.TrimPrefix(a.Hash, "SHA-")
 	switch a.Name {
 	case "HMAC":

@@ -9,7 +9,7 @@ import (
 	"crypto/rsa"
 )
 
-// Key is a key, fit for one algorithm.
+// Key is a symmetric key or one half of a key pair.
 type Key struct {
 	// Kind is secret, public or private.
 	Kind string
@@ -24,7 +24,7 @@ type Key struct {
 
 func secretKey(b []byte) *Key { return &Key{Kind: "secret", Bits: 8 * len(b), material: b} }
 
-// newKey returns nil if it does not know such material.
+// newKey wraps an asymmetric key. It returns nil for an unsupported type.
 func newKey(material any) *Key {
 	switch k := material.(type) {
 	case *rsa.PublicKey:
@@ -63,10 +63,10 @@ func curveOf(name string) (elliptic.Curve, error) {
 	case "P-521":
 		return elliptic.P521(), nil
 	}
-	return nil, errSupport("curve " + name)
+	return nil, errUnsupported("curve " + name)
 }
 
-// Generate makes a secret key, or a pair.
+// Generate returns a new key pair, or a secret key and nil.
 func Generate(a Algorithm) (key, public *Key, err error) {
 	var private any
 	switch a.Name {
@@ -93,7 +93,7 @@ func Generate(a Algorithm) (key, public *Key, err error) {
 	case "X25519":
 		private, err = ecdh.X25519().GenerateKey(rand.Reader)
 	default:
-		return nil, nil, errSupport(a.Name)
+		return nil, nil, errUnsupported(a.Name)
 	}
 	if err != nil {
 		return nil, nil, errOperation(err.Error())
@@ -114,7 +114,7 @@ func generateSecret(a Algorithm, bits int) (key, public *Key, err error) {
 	return secretKey(b), nil, nil
 }
 
-// macBits is the length of an HMAC key if none is given: the hash's block.
+// macBits returns the length of an HMAC key, which defaults to the hash's block size.
 func macBits(a Algorithm) int {
 	if a.Length > 0 {
 		return a.Length
@@ -125,7 +125,7 @@ func macBits(a Algorithm) int {
 	return 512
 }
 
-// DerivedBits returns how long a key must be that is derived for the algorithm; 0: any.
+// DerivedBits returns the required length of a key derived for a, or 0 if any length is valid.
 func DerivedBits(a Algorithm) int {
 	if a.Name == "HMAC" {
 		return macBits(a)

@@ -11,7 +11,8 @@ import (
 	"math/big"
 )
 
-// Sign returns the signature of data. One of ECDSA is r and s, each as long as the curve's numbers.
+// Sign returns the signature of data. An ECDSA signature is r followed by s, each padded to the
+// size of the curve.
 func Sign(a Algorithm, key *Key, data []byte) ([]byte, error) {
 	var signature []byte
 	var err error
@@ -21,23 +22,23 @@ func Sign(a Algorithm, key *Key, data []byte) ([]byte, error) {
 	case ed25519.PrivateKey:
 		return ed25519.Sign(private, data), nil
 	case *rsa.PrivateKey:
-		id, digest, bad := digestFor(a, data)
-		if bad != nil {
-			return nil, bad
+		id, digest, inputErr := digestFor(a, data)
+		if inputErr != nil {
+			return nil, inputErr
 		}
 		if a.Name == "RSA-PSS" {
-			options, bad := pss(a)
-			if bad != nil {
-				return nil, bad
+			options, inputErr := pssOptions(a)
+			if inputErr != nil {
+				return nil, inputErr
 			}
 			signature, err = rsa.SignPSS(rand.Reader, private, id, digest, options)
 		} else {
 			signature, err = rsa.SignPKCS1v15(nil, private, id, digest)
 		}
 	case *ecdsa.PrivateKey:
-		_, digest, bad := digestFor(a, data)
-		if bad != nil {
-			return nil, bad
+		_, digest, inputErr := digestFor(a, data)
+		if inputErr != nil {
+			return nil, inputErr
 		}
 		var r, s *big.Int
 		if r, s, err = ecdsa.Sign(rand.Reader, private, digest); err == nil {
@@ -45,7 +46,7 @@ func Sign(a Algorithm, key *Key, data []byte) ([]byte, error) {
 			signature = append(r.FillBytes(make([]byte, size)), s.FillBytes(make([]byte, size))...)
 		}
 	default:
-		return nil, errSupport(a.Name)
+		return nil, errUnsupported(a.Name)
 	}
 	if err != nil {
 		return nil, errOperation(err.Error())
@@ -62,15 +63,15 @@ func digestFor(a Algorithm, data []byte) (crypto.Hash, []byte, error) {
 	return id, digest, err
 }
 
-// pss returns the options of RSA-PSS. The library cannot do without a salt.
-func pss(a Algorithm) (*rsa.PSSOptions, error) {
+// pssOptions rejects an empty salt, which package rsa does not support.
+func pssOptions(a Algorithm) (*rsa.PSSOptions, error) {
 	if a.SaltLength < 1 {
-		return nil, errSupport("RSA-PSS with a saltLength of 0")
+		return nil, errUnsupported("RSA-PSS with a saltLength of 0")
 	}
 	return &rsa.PSSOptions{SaltLength: a.SaltLength}, nil
 }
 
-// Verify reports whether signature is one of data.
+// Verify reports whether signature is valid for data.
 func Verify(a Algorithm, key *Key, signature, data []byte) (bool, error) {
 	switch public := key.material.(type) {
 	case []byte:
@@ -84,7 +85,7 @@ func Verify(a Algorithm, key *Key, signature, data []byte) (bool, error) {
 			return false, err
 		}
 		if a.Name == "RSA-PSS" {
-			options, err := pss(a)
+			options, err := pssOptions(a)
 			return err == nil && rsa.VerifyPSS(public, id, digest, signature, options) == nil, err
 		}
 		return rsa.VerifyPKCS1v15(public, id, digest, signature) == nil, nil
@@ -97,13 +98,13 @@ func Verify(a Algorithm, key *Key, signature, data []byte) (bool, error) {
 		r, s := new(big.Int).SetBytes(signature[:size]), new(big.Int).SetBytes(signature[size:])
 		return ecdsa.Verify(public, digest, r, s), nil
 	}
-	return false, errSupport(a.Name)
+	return false, errUnsupported(a.Name)
 }
 
-// agree returns the secret that two keys share, or its first size bytes.
-func agree(a Algorithm, key *Key, size int) ([]byte, error) {
+// sharedSecret returns the first size bytes of the ECDH secret, or all of it if size is 0.
+func sharedSecret(a Algorithm, key *Key, size int) ([]byte, error) {
 	var secret []byte
-	private, public, err := exchange(key, a.Public)
+	private, public, err := ecdhKeys(key, a.Public)
 	if err == nil {
 		secret, err = private.ECDH(public)
 	}
@@ -111,7 +112,7 @@ func agree(a Algorithm, key *Key, size int) ([]byte, error) {
 		return nil, errOperation(err.Error())
 	}
 	if size > len(secret) {
-		return nil, errOperation("The shared secret is shorter than that.")
+		return nil, errOperation("The requested length exceeds that of the shared secret.")
 	}
 	if size > 0 {
 		secret = secret[:size]
@@ -119,7 +120,7 @@ func agree(a Algorithm, key *Key, size int) ([]byte, error) {
 	return secret, nil
 }
 
-func exchange(key, other *Key) (private *ecdh.PrivateKey, public *ecdh.PublicKey, err error) {
+func ecdhKeys(key, other *Key) (private *ecdh.PrivateKey, public *ecdh.PublicKey, err error) {
 	if other == nil {
 		return nil, nil, errData("no public key")
 	}

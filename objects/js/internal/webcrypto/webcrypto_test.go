@@ -16,7 +16,7 @@ func unhex(t *testing.T, s string) []byte {
 	return b
 }
 
-// Each value is of the document that defines the algorithm.
+// The test vectors are from the specifications of the algorithms.
 func TestKnownAnswers(t *testing.T) {
 	secret := func(s string) *Key { return secretKey(unhex(t, s)) }
 	nist := "6bc1bee22e409f96e93d7e117393172aae2d8a571e03ac9c9eb76fac45af8e51"
@@ -54,7 +54,7 @@ func TestKnownAnswers(t *testing.T) {
 	}
 }
 
-// A counter that begins again must go on as its blocks would one by one.
+// The counter wraps to 0 without carrying into the nonce.
 func TestCounterWraps(t *testing.T) {
 	key := secretKey(make([]byte, 16))
 	last := bytes.Repeat([]byte{0xFF}, 16)
@@ -67,11 +67,11 @@ func TestCounterWraps(t *testing.T) {
 		t.Errorf("the second block is %x, want %x, %v", both[16:], next, err)
 	}
 	if _, err := Encrypt(Algorithm{Name: "AES-CTR", IV: last, Length: 1}, key, make([]byte, 48)); err == nil {
-		t.Error("3 blocks with a counter of 1 bit are encrypted, want an error: two would have the same key stream")
+		t.Error("encrypting 3 blocks with a 1-bit counter succeeded, which reuses the key stream")
 	}
 }
 
-// algorithms are those with keys, and the formats of each half.
+// algorithms returns one algorithm for each type of key.
 func algorithms() map[string]Algorithm {
 	return map[string]Algorithm{
 		"HMAC":              {Name: "HMAC", Hash: "SHA-256"},
@@ -84,7 +84,7 @@ func algorithms() map[string]Algorithm {
 	}
 }
 
-func TestKeysComeBack(t *testing.T) {
+func TestKeyExportRoundTrip(t *testing.T) {
 	for name, a := range algorithms() {
 		key, public, err := Generate(a)
 		if err != nil {
@@ -111,7 +111,7 @@ func TestKeysComeBack(t *testing.T) {
 				}
 				again, err := Export(format, a, back)
 				if err != nil || !bytes.Equal(data, again) || back.Kind != k.Kind {
-					t.Errorf("%s %s through %s is another key: %v", k.Kind, name, format, err)
+					t.Errorf("%s %s key changed in a round trip through %s: %v", k.Kind, name, format, err)
 				}
 			}
 		}
@@ -143,7 +143,7 @@ func TestSignatures(t *testing.T) {
 	}
 }
 
-func TestSecrets(t *testing.T) {
+func TestKeyAgreement(t *testing.T) {
 	for _, name := range []string{"ECDH", "X25519"} {
 		a := algorithms()[name]
 		one, onePublic, err := Generate(a)
@@ -167,7 +167,7 @@ func TestSecrets(t *testing.T) {
 	}
 }
 
-func TestAlteredTextsAreRefused(t *testing.T) {
+func TestDecryptRejectsTampering(t *testing.T) {
 	oaep := Algorithm{Name: "RSA-OAEP", Hash: "SHA-256", Length: 2048}
 	private, public, err := Generate(oaep)
 	if err != nil {
@@ -184,16 +184,16 @@ func TestAlteredTextsAreRefused(t *testing.T) {
 		{oaep, public, private},
 	} {
 		text := []byte("sixteen letters!")
-		sealed, err := Encrypt(test.a, test.seal, text)
+		ciphertext, err := Encrypt(test.a, test.seal, text)
 		if err != nil {
 			t.Fatalf("Encrypt(%s): %v", test.a.Name, err)
 		}
-		if opened, err := Decrypt(test.a, test.key, sealed); err != nil || !bytes.Equal(opened, text) {
-			t.Errorf("Decrypt(%s) = %q, %v, want %q", test.a.Name, opened, err, text)
+		if plaintext, err := Decrypt(test.a, test.key, ciphertext); err != nil || !bytes.Equal(plaintext, text) {
+			t.Errorf("Decrypt(%s) = %q, %v, want %q", test.a.Name, plaintext, err, text)
 		}
-		sealed[3] ^= 1
+		ciphertext[3] ^= 1
 		known := (*Error)(nil)
-		if _, err := Decrypt(test.a, test.key, sealed); !errors.As(err, &known) || known.Name != "OperationError" {
+		if _, err := Decrypt(test.a, test.key, ciphertext); !errors.As(err, &known) || known.Name != "OperationError" {
 			t.Errorf("Decrypt(%s) of an altered text: %v, want an OperationError", test.a.Name, err)
 		}
 	}
@@ -218,7 +218,7 @@ func FuzzImport(f *testing.F) {
 			return
 		}
 		if _, err := Export("jwk", a, key); err != nil {
-			t.Errorf("a key that could be read cannot be written: %v", err)
+			t.Errorf("Export() after Import() = %v", err)
 		}
 	})
 }

@@ -1,4 +1,4 @@
-// node:diagnostics_channel: messages between parts of one program.
+// node:diagnostics_channel: named publish/subscribe channels within one VM.
 class Channel {
 	#listeners = [];
 
