@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -188,3 +189,86 @@ func formatMessages(messages []api.Message, kind api.MessageKind) []string {
 }
 
 var errMainNotJS = errors.New("with no_bundle, the main module must be a .js or .mjs file")
+
+// collectModules implements no_bundle. It adds the main module and the other modules under the base
+// directory without transforming them.
+func (p *Project) collectModules(built *Built) error {
+	s := &p.settings
+	entry := filepath.Join(p.dir, filepath.FromSlash(s.Main))
+	base := filepath.Dir(entry)
+	if s.BaseDir != "" {
+		base = filepath.Join(p.dir, filepath.FromSlash(s.BaseDir))
+	}
+	main, err := filepath.Rel(base, entry)
+	if err != nil || strings.HasPrefix(main, "..") {
+		return fmt.Errorf("project: main %s is not in base_dir %s", s.Main, base)
+	}
+	if !slices.Contains([]string{".js", ".mjs"}, filepath.Ext(main)) {
+		return fmt.Errorf("project: %s: %w", s.Main, errMainNotJS)
+	}
+	built.Bundle.Main = filepath.ToSlash(main)
+	if s.FindAdditionalModules != nil && !*s.FindAdditionalModules {
+		return p.addModule(built, base, main, bundle.ModuleJS)
+	}
+	return filepath.WalkDir(base, func(file string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return fmt.Errorf("project: %w", err)
+		}
+		if entry.IsDir() {
+			if name := entry.Name(); file != base && (name == "node_modules" || strings.HasPrefix(name, ".")) {
+				return filepath.SkipDir
+			}
+			return nil
+		}
+		name, err := filepath.Rel(base, file)
+		if err != nil {
+			return fmt.Errorf("project: %w", err)
+		}
+		kind, err := p.moduleKind(filepath.ToSlash(name))
+		if err != nil {
+			return fmt.Errorf("project: %w", err)
+		}
+		if kind == "" && slices.Contains([]string{".js", ".mjs"}, filepath.Ext(name)) {
+			kind = bundle.ModuleJS
+		}
+		if kind == "" {
+			return nil
+		}
+		return p.addModule(built, base, name, kind)
+	})
+}
+
+func (p *Project) addModule(built *Built, base, name string, kind bundle.ModuleKind) error {
+	file := filepath.Join(base, name)
+	info, err := os.Stat(file)
+	if err != nil {
+		return fmt.Errorf("project: %w", err)
+	}
+	if info.Size() > bundle.MaxBytes {
+		return fmt.Errorf("project: %s: %w", name, bundle.ErrTooLarge)
+	}
+	body, err := os.ReadFile(file)
+	if err != nil {
+		return fmt.Errorf("project: %w", err)
+	}
+	built.Files = append(built.Files, file)
+	built.Bundle.Modules = append(built.Bundle.Modules, bundle.Module{Name: filepath.ToSlash(name), Kind: kind, Body: body})
+	return nil
+}
+
+// WatchDirs returns the input directories of the project's build command: build.watch_dir, which
+// defaults to src. It returns nil if there is no build command.
+func (p *Project) WatchDirs() (dirs []string) {
+	build := p.settings.Build
+	if build.Command == "" {
+		return nil
+	}
+	if json.Unmarshal(build.WatchDir, &dirs) != nil || len(dirs) == 0 {
+		dirs = []string{"src"}
+		_ = json.Unmarshal(build.WatchDir, &dirs[0]) // keep the default unless the value is a string
+	}
+	for i, dir := range dirs {
+		dirs[i] = filepath.Join(p.dir, dir)
+	}
+	return dirs
+}
