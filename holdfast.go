@@ -154,14 +154,14 @@ type Metadata struct {
 
 // Errors returned by [Node.PutMetadata]. In both cases nothing was written.
 var (
-	ErrMetadataConflict = cluster.ErrDocumentChanged // the entry has a different revision
-	ErrMetadataRejected = cluster.ErrDocumentRefused // the write is invalid, and retrying cannot help
+	ErrMetadataConflict = cluster.ErrMetadataConflict // the entry has a different revision
+	ErrMetadataRejected = cluster.ErrMetadataRejected // the write is invalid, and retrying cannot help
 )
 
 // Metadata returns this node's copy of the cluster metadata by name, and a channel that is closed
 // at the next change. The copy may briefly lag behind writes.
 func (n *Node) Metadata() (entries map[string]Metadata, changed <-chan struct{}) {
-	stored, changed := n.node.Cluster().Documents()
+	stored, changed := n.node.Cluster().Metadata()
 	entries = make(map[string]Metadata, len(stored))
 	for name, entry := range stored {
 		entries[name] = Metadata(entry)
@@ -175,7 +175,7 @@ func (n *Node) Metadata() (entries map[string]Metadata, changed <-chan struct{})
 // After an error other than [ErrMetadataConflict] or [ErrMetadataRejected] the outcome is unknown;
 // repeat the same call to find out.
 func (n *Node) PutMetadata(ctx context.Context, name string, revision uint64, body []byte) error {
-	return n.node.Cluster().WriteDocument(ctx, name, revision, body)
+	return n.node.Cluster().WriteMetadata(ctx, name, revision, body)
 }
 
 // BuildInfo identifies a binary. Its JSON encoding is stable.

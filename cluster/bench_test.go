@@ -35,7 +35,7 @@ func BenchmarkPropose(b *testing.B) {
 
 func benchPropose(b *testing.B, shards, workers int) {
 	b.Helper()
-	node, err := Open(context.Background(), Config{Dir: b.TempDir() + "/data", Name: "bench", New: NewCluster{Shards: shards}})
+	node, err := Open(context.Background(), Config{Dir: b.TempDir() + "/data", Name: "bench", Bootstrap: BootstrapConfig{Shards: shards}})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -164,10 +164,10 @@ func newLoopback(b *testing.B, shards int) *loopbackCluster {
 			b.Fatal(err)
 		}
 		network := &Network{
-			Join: join, GossipBind: "127.0.0.1:0", Internal: n.listener.Addr().String(), Dial: n.dial, Handle: n.accept,
+			Join: join, GossipBind: "127.0.0.1:0", PeerAddr: n.listener.Addr().String(), Dial: n.dial, Handle: n.accept,
 		}
 		if n.testNode, err = tryStart(b,
-			Config{Dir: b.TempDir(), Name: fmt.Sprint("n", i), New: NewCluster{Shards: shards}, FS: vfs.Default, Network: network}); err != nil {
+			Config{Dir: b.TempDir(), Name: fmt.Sprint("n", i), Bootstrap: BootstrapConfig{Shards: shards}, FS: vfs.Default, Network: network}); err != nil {
 			b.Fatal(err)
 		}
 		join = []string{c.first(n).peers.members.Self()}
@@ -244,7 +244,7 @@ func (c *loopbackCluster) checkPreferredOwners() error {
 			for _, replica := range r.Replicas {
 				voters += btoi(replica.Voter)
 			}
-			preferred += btoi(r.Ownership > 0 && voters == placement.Copies && t.Shards[r.Shard].Wanted[0] == n.Name())
+			preferred += btoi(r.Ownership > 0 && voters == placement.ReplicationFactor && t.Shards[r.Shard].Wanted[0] == n.Name())
 		}
 	}
 	if preferred < c.nodes[0].Shards() {

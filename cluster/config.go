@@ -39,7 +39,7 @@ type Config struct {
 	Name        string
 	DefaultName string
 	// Bootstrap applies only if this node forms a new cluster.
-	New NewCluster
+	Bootstrap BootstrapConfig
 	// FeatureLevel is the highest data format version that this node accepts. Pinning one node to
 	// an older level holds the whole cluster there, which allows a downgrade. The default is
 	// NewestFeatureLevel.
@@ -70,7 +70,7 @@ type Config struct {
 }
 
 // BootstrapConfig holds the settings that are fixed when a cluster is formed.
-type NewCluster struct {
+type BootstrapConfig struct {
 	// Shards is the number of shards. The default is placement.DefaultShards.
 	Shards int
 	// HeartbeatTimeout defaults to DefaultHeartbeatTimeout. Tests in virtual time raise it so that
@@ -103,15 +103,15 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Name != "" {
 		errs = append(errs, replica.ValidateName(c.Name))
 	}
-	if c.New.Shards == 0 {
-		c.New.Shards = placement.DefaultShards
+	if c.Bootstrap.Shards == 0 {
+		c.Bootstrap.Shards = placement.DefaultShards
 	}
-	errs = append(errs, placement.ValidateShards(c.New.Shards))
-	if c.New.HeartbeatTimeout == 0 {
-		c.New.HeartbeatTimeout = raftlib.DefaultHeartbeatTimeout
+	errs = append(errs, placement.ValidateShards(c.Bootstrap.Shards))
+	if c.Bootstrap.HeartbeatTimeout == 0 {
+		c.Bootstrap.HeartbeatTimeout = raftlib.DefaultHeartbeatTimeout
 	}
-	if !table.ValidHeartbeat(c.New.HeartbeatTimeout.Milliseconds()) {
-		errs = append(errs, fmt.Errorf("cluster: configuration: heartbeat timeout %v: want %v to %v", c.New.HeartbeatTimeout,
+	if !table.ValidHeartbeat(c.Bootstrap.HeartbeatTimeout.Milliseconds()) {
+		errs = append(errs, fmt.Errorf("cluster: configuration: heartbeat timeout %v: want %v to %v", c.Bootstrap.HeartbeatTimeout,
 			table.MinHeartbeatTimeout, table.MaxHeartbeatTimeout))
 	}
 	if c.FeatureLevel == 0 {
@@ -175,7 +175,7 @@ type Network struct {
 	GracePeriod time.Duration
 
 	// PeerAddr is the advertised address of the peer listener.
-	Internal string
+	PeerAddr string
 	// GossipBind is the host:port to listen on for gossip. GossipAdvertise is the advertised host
 	// or host:port and defaults to GossipBind. If GossipKeys is nil, gossip is not encrypted.
 	GossipBind      string
@@ -198,7 +198,7 @@ type Network struct {
 // withDefaults validates n and fills in defaults.
 func (n Network) withDefaults() (*Network, error) {
 	var errs []error
-	if n.Dial == nil || n.Handle == nil || n.Internal == "" {
+	if n.Dial == nil || n.Handle == nil || n.PeerAddr == "" {
 		errs = append(errs, errors.New("cluster: configuration: a network needs PeerAddr, Dial and Handle"))
 	}
 	if n.BootstrapExpect < 0 || n.BootstrapExpect > maxBootstrapExpect {
@@ -210,7 +210,7 @@ func (n Network) withDefaults() (*Network, error) {
 	if n.GracePeriod < minGracePeriod {
 		errs = append(errs, fmt.Errorf("cluster: configuration: grace period %v: want at least %v", n.GracePeriod, minGracePeriod))
 	}
-	errs = append(errs, gossip.Meta{Zone: n.Zone, PeerAddr: n.Internal}.Validate())
+	errs = append(errs, gossip.Meta{Zone: n.Zone, PeerAddr: n.PeerAddr}.Validate())
 	if n.resolver == nil {
 		n.resolver = net.DefaultResolver
 	}

@@ -69,11 +69,11 @@ func TestLostQuorum(t *testing.T) {
 		m.eventually("lost shards are reported", time.Minute, func() error {
 			for _, shard := range preferred {
 				found := false
-				for _, move := range a.Status().Moves.Steps {
+				for _, move := range a.Status().Rebalance.Steps {
 					found = found || move.Shard == shard && move.Step == placement.StepLost
 				}
 				if !found {
-					return fmt.Errorf("shard %d of %v is not reported as lost: %+v", shard, preferred, a.Status().Moves)
+					return fmt.Errorf("shard %d of %v is not reported as lost: %+v", shard, preferred, a.Status().Rebalance)
 				}
 			}
 			return nil

@@ -184,7 +184,7 @@ func TestDamagedFiles(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")
-			cfg := Config{Dir: dir, Name: "a", New: NewCluster{Shards: 2}, FS: vfs.Default}
+			cfg := Config{Dir: dir, Name: "a", Bootstrap: BootstrapConfig{Shards: 2}, FS: vfs.Default}
 			n := startNode(t, cfg)
 			for i := range 50 {
 				if err := n.write(0, fmt.Sprint(i, strings.Repeat("y", 500))); err != nil {
@@ -252,7 +252,7 @@ func restoreTree(t *testing.T, dir string, files map[string]string) {
 }
 
 func TestInvalidConfig(t *testing.T) {
-	_, err := Open(context.Background(), Config{Name: "a/b", New: NewCluster{Shards: 3, HeartbeatTimeout: 1}})
+	_, err := Open(context.Background(), Config{Name: "a/b", Bootstrap: BootstrapConfig{Shards: 3, HeartbeatTimeout: 1}})
 	for _, part := range []string{"data directory", "a/b", "shards 3", "heartbeat"} {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("Open = %v, want an error that also mentions %q", err, part)

@@ -43,7 +43,7 @@ func TestDiskFull(t *testing.T) {
 		}
 		fs.Free.Store(9 << 20)
 		time.Sleep(time.Second + time.Millisecond)
-		if got, want := n.Disk(), (Disk{FreeBytes: 1 << 30, SizeBytes: 1 << 30, ReserveBytes: 10 << 20}); got != want {
+		if got, want := n.Disk(), (DiskUsage{FreeBytes: 1 << 30, SizeBytes: 1 << 30, ReserveBytes: 10 << 20}); got != want {
 			t.Errorf("Disk() = %+v before the refresh, want %+v", got, want)
 		}
 		synctest.Wait() // for the refresh that Disk triggered
@@ -101,7 +101,7 @@ func TestHelperFailingDisk(t *testing.T) {
 	}
 	fs := testdisk.NewFaultyFS()
 	fs.FS = vfs.Default
-	n := startNode(t, Config{Dir: dir, Name: "a", New: NewCluster{Shards: 2}, FS: fs, Fatal: func(err error) {
+	n := startNode(t, Config{Dir: dir, Name: "a", Bootstrap: BootstrapConfig{Shards: 2}, FS: fs, Fatal: func(err error) {
 		fmt.Fprintln(os.Stdout, "fatal", err)
 		os.Exit(fatalExit) //nolint:forbidigo // this process stands in for main
 	}})

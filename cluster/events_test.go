@@ -156,11 +156,11 @@ func TestReplicationStatus(t *testing.T) {
 			var told []string
 			for _, n := range m.up() {
 				s := n.Status()
-				if s.LeadsControl != s.Moves.Leading || s.LeadsControl != (s.ControlLeader == n.name) {
-					return fmt.Errorf("%s: LeadsControl %t, Leading %t, leader %s", n.name, s.LeadsControl, s.Moves.Leading, s.ControlLeader)
+				if s.LeadsControl != s.Rebalance.Leading || s.LeadsControl != (s.ControlLeader == n.name) {
+					return fmt.Errorf("%s: LeadsControl %t, Leading %t, leader %s", n.name, s.LeadsControl, s.Rebalance.Leading, s.ControlLeader)
 				}
 				if s.LeadsControl {
-					told = append(told, fmt.Sprint(s.Moves.Ownerless))
+					told = append(told, fmt.Sprint(s.Rebalance.Ownerless))
 				}
 			}
 			if got := strings.Join(told, " "); got != fmt.Sprint(lost) {

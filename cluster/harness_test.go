@@ -37,7 +37,7 @@ type testNode struct {
 }
 
 func testConfig(fs vfs.FS, control control.Store) Config {
-	return Config{Dir: testDir, Name: "a", New: NewCluster{Shards: 4}, FS: fs, Control: control, Log: slog.New(slog.DiscardHandler)}
+	return Config{Dir: testDir, Name: "a", Bootstrap: BootstrapConfig{Shards: 4}, FS: fs, Control: control, Log: slog.New(slog.DiscardHandler)}
 }
 
 // startNode opens and starts a node and its state.
@@ -162,13 +162,13 @@ func (m *testCluster) startAsync(name string, network Network) *clusterNode {
 	}
 	n.network = network
 	n.endpoint = m.gossip.Open()
-	network.GracePeriod, network.GossipTransport, network.Internal = m.grace, n.endpoint, name
+	network.GracePeriod, network.GossipTransport, network.PeerAddr = m.grace, n.endpoint, name
 	network.Dial = m.links.DialFrom(name)
 	network.Handle = func(take func(net.Conn)) {
 		m.links.Change(func() { m.links.Accept[name] = take })
 	}
 	cfg := testConfig(n.fs, n.control)
-	cfg.Name, cfg.New.Shards, cfg.Network, cfg.faults = name, m.shards, &network, m.faults
+	cfg.Name, cfg.Bootstrap.Shards, cfg.Network, cfg.faults = name, m.shards, &network, m.faults
 	cfg.snapshotEntries, cfg.Events, cfg.FeatureLevel = m.snapshotEntries, m.events, m.level
 	cfg.Clock = func() time.Duration { return time.Since(m.start) }
 	if os.Getenv("MESH_LOG") != "" {
@@ -283,8 +283,8 @@ func (m *testCluster) settled(names ...string) error {
 
 func (m *testCluster) shardsSettled(names ...string) error {
 	voters := 1
-	if len(names) >= placement.Copies {
-		voters = placement.Copies
+	if len(names) >= placement.ReplicationFactor {
+		voters = placement.ReplicationFactor
 	}
 	for shard := range placement.ShardID(m.shards) {
 		r, err := m.reportOf(shard)
@@ -302,7 +302,7 @@ func (m *testCluster) shardsSettled(names ...string) error {
 				return fmt.Errorf("shard %d has a replica on %s", shard, id.Node)
 			}
 		}
-		if len(r.Replicas) != min(placement.Copies, len(names)) || voting != voters {
+		if len(r.Replicas) != min(placement.ReplicationFactor, len(names)) || voting != voters {
 			return fmt.Errorf("shard %d has %d replicas and %d voters", shard, len(r.Replicas), voting)
 		}
 	}

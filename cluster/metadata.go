@@ -10,18 +10,18 @@ import (
 )
 
 // Metadata is a small named value that the control group replicates to all nodes.
-type Document = table.Metadata
+type Metadata = table.Metadata
 
 // ErrMetadataConflict means that the entry's revision is not the one the writer expected.
-var ErrDocumentChanged = errors.New("cluster: metadata was modified concurrently")
+var ErrMetadataConflict = errors.New("cluster: metadata was modified concurrently")
 
 // ErrMetadataRejected means that a write exceeds a limit or needs a higher feature level.
-var ErrDocumentRefused = errors.New("cluster: metadata write rejected")
+var ErrMetadataRejected = errors.New("cluster: metadata write rejected")
 
 // Metadata returns the local copy of the cluster's metadata by name, and a channel that is closed
 // at the next change. The copy may be slightly stale, but does not go back across a restart. The
 // caller must not modify it.
-func (n *Node) Documents() (documents map[string]Document, changed <-chan struct{}) {
+func (n *Node) Metadata() (entries map[string]Metadata, changed <-chan struct{}) {
 	all, changed := n.control.Metadata()
 	return all.ByName, changed
 }
@@ -32,16 +32,16 @@ func (n *Node) Documents() (documents map[string]Document, changed <-chan struct
 // After ErrMetadataConflict or ErrMetadataRejected the write was not applied. If ctx ends, or no
 // control leader responds within 10 s, the error wraps the context error and the outcome is
 // unknown; the call is idempotent and can be retried.
-func (n *Node) WriteDocument(ctx context.Context, name string, revision uint64, body []byte) error {
+func (n *Node) WriteMetadata(ctx context.Context, name string, revision uint64, body []byte) error {
 	req := table.WriteMetadata{Name: name, Revision: revision, Body: body}
 	resp, err := n.callLeader(ctx, peerRequest{Write: &req}, func() control.Response { return n.control.WriteMetadata(req) })
 	switch {
 	case err != nil:
 		return fmt.Errorf("cluster: write metadata %q: %w", name, err)
 	case resp.Conflict:
-		return fmt.Errorf("%w: %s", ErrDocumentChanged, name)
+		return fmt.Errorf("%w: %s", ErrMetadataConflict, name)
 	case resp.Rejected != "":
-		return fmt.Errorf("%w: %s", ErrDocumentRefused, resp.Rejected)
+		return fmt.Errorf("%w: %s", ErrMetadataRejected, resp.Rejected)
 	}
 	return nil
 }

@@ -14,8 +14,8 @@ import (
 // checkMetadata checks the value of an entry on all nodes.
 func (m *testCluster) checkMetadata(name, want string) error {
 	for _, n := range m.up() {
-		documents, _ := n.Documents()
-		if got := string(documents[name].Body); got != want {
+		entries, _ := n.Metadata()
+		if got := string(entries[name].Body); got != want {
 			return fmt.Errorf("%s has %q for %s, want %q", n.name, got, name, want)
 		}
 	}
@@ -27,20 +27,20 @@ func TestMetadataReplication(t *testing.T) {
 		m := newTestCluster(t)
 		defer m.close()
 		m.formThree()
-		_, changed := m.nodes["c"].Documents()
+		_, changed := m.nodes["c"].Metadata()
 		for i, n := range m.up() { // leader and followers
-			if err := n.WriteDocument(t.Context(), fmt.Sprint("d", i), 0, []byte("one")); err != nil {
+			if err := n.WriteMetadata(t.Context(), fmt.Sprint("d", i), 0, []byte("one")); err != nil {
 				t.Fatalf("write at %s: %v", n.name, err)
 			}
 		}
 		<-changed
 		m.eventually("all know it", time.Minute, func() error { return m.checkMetadata("d0", "one") })
 		a := m.nodes["a"]
-		if err := a.WriteDocument(t.Context(), "d0", 0, []byte("two")); !errors.Is(err, ErrDocumentChanged) {
+		if err := a.WriteMetadata(t.Context(), "d0", 0, []byte("two")); !errors.Is(err, ErrMetadataConflict) {
 			t.Errorf("write with a stale revision: %v, want ErrMetadataConflict", err)
 		}
-		documents, _ := a.Documents()
-		if err := a.WriteDocument(t.Context(), "d0", documents["d0"].Revision, []byte("two")); err != nil {
+		entries, _ := a.Metadata()
+		if err := a.WriteMetadata(t.Context(), "d0", entries["d0"].Revision, []byte("two")); err != nil {
 			t.Error(err)
 		}
 		m.eventually("all know the change", time.Minute, func() error { return m.checkMetadata("d0", "two") })
@@ -62,7 +62,7 @@ func TestMetadataRequiresFeatureLevel(t *testing.T) {
 		defer m.close()
 		m.level = table.MetadataLevel - 1
 		m.formThree()
-		err := m.nodes["a"].WriteDocument(t.Context(), "d", 0, []byte("one"))
+		err := m.nodes["a"].WriteMetadata(t.Context(), "d", 0, []byte("one"))
 		if err == nil || !strings.Contains(err.Error(), "upgrade all nodes first") {
 			t.Errorf("write while nodes may be old: %v, want a refusal", err)
 		}

@@ -299,7 +299,7 @@ func (n *Node) Address(node string) (address string, ok bool) {
 }
 
 // Peers returns the other live members, sorted by name. Nodes that have not joined yet are omitted.
-func (n *Node) Others() []gossip.Member {
+func (n *Node) Peers() []gossip.Member {
 	if n.peers == nil {
 		return nil
 	}
@@ -364,7 +364,7 @@ func (n *Node) abortReplicas() {
 // openControl opens the local replica of the control group, bootstrapping first if the node has no
 // cluster.
 func (n *Node) openControl(ctx context.Context) error {
-	timeout := time.Duration(cmp.Or(n.dir.Identity().HeartbeatMS, n.cfg.New.HeartbeatTimeout.Milliseconds())) * time.Millisecond
+	timeout := time.Duration(cmp.Or(n.dir.Identity().HeartbeatMS, n.cfg.Bootstrap.HeartbeatTimeout.Milliseconds())) * time.Millisecond
 	if n.cfg.Network != nil {
 		var err error
 		n.peers, err = openPeers(peersConfig{
@@ -398,7 +398,7 @@ func (n *Node) openControl(ctx context.Context) error {
 	watched, stop := n.peers.watchMembership(ctx)
 	cfg := control.Config{
 		Dir: n.dir, FS: n.cfg.FS, Store: n.cfg.Control, Me: me, Transport: transport, Timeout: timeout, Bootstrap: bootstraps,
-		Shards: n.cfg.New.Shards, FeatureLevel: n.cfg.FeatureLevel, Changed: n.onTableChanged,
+		Shards: n.cfg.Bootstrap.Shards, FeatureLevel: n.cfg.FeatureLevel, Changed: n.onTableChanged,
 		Log: n.cfg.Log, Fatal: n.cfg.Fatal,
 	}
 	if n.peers != nil {
@@ -460,7 +460,7 @@ func (n *Node) StartID() uint64 {
 // is a heuristic, so callers should not ask about a node they are still connected to.
 //
 // An ID that is newer than the local table has not ended.
-func (n *Node) StartOver(id uint64) bool {
+func (n *Node) StartEnded(id uint64) bool {
 	control, start := id>>startBits, id&(1<<startBits-1)
 	if control == table.ControlReplica(n.dir).Number {
 		return start < n.start

@@ -39,8 +39,8 @@ func TestNodeRealDisk(t *testing.T) {
 	before, _ := n.Ownership(7)
 	n.stop(t)
 
-	cfg.Name = ""      // the recorded one
-	cfg.New.Shards = 8 // fixed since the cluster was created
+	cfg.Name = ""            // the recorded one
+	cfg.Bootstrap.Shards = 8 // fixed since the cluster was created
 	n = startNode(t, cfg)
 	defer n.stop(t)
 	if n.ClusterID() != clusterID || !slices.Equal(n.IDSecret(),
@@ -63,7 +63,7 @@ func TestNodeRealDisk(t *testing.T) {
 func TestNodeInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := testConfig(vfs.NewMem(), control.NewMemoryStore())
-		cfg.New.HeartbeatTimeout = time.Minute
+		cfg.Bootstrap.HeartbeatTimeout = time.Minute
 		n := startNode(t, cfg)
 		defer n.stop(t)
 		for hour := range 24 {
@@ -438,7 +438,7 @@ func TestStartEnded(t *testing.T) {
 		}
 		over := func(id uint64, want bool, when string) {
 			t.Helper()
-			if got := a.StartOver(id); got != want {
+			if got := a.StartEnded(id); got != want {
 				t.Errorf("%s: StartOver(%#x) = %v, want %v", when, id, got, want)
 			}
 		}

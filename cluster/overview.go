@@ -50,12 +50,12 @@ const (
 	// ConditionNoOwner means that the shard has no owner, but has a quorum to elect one.
 	ConditionNoOwner Condition = "no_owner"
 	// ConditionNoQuorum means that the shard has no owner and too few replicas to elect one.
-	ConditionNoMajority Condition = "no_majority"
+	ConditionNoQuorum Condition = "no_majority"
 )
 
 // Conditions returns all conditions from best to worst.
 func Conditions() []Condition {
-	return []Condition{ConditionOK, ConditionMoving, ConditionReduced, ConditionUnknown, ConditionNoOwner, ConditionNoMajority}
+	return []Condition{ConditionOK, ConditionMoving, ConditionReduced, ConditionUnknown, ConditionNoOwner, ConditionNoQuorum}
 }
 
 func (c Condition) severity() int { return slices.Index(Conditions(), c) }
@@ -71,16 +71,16 @@ type NodeOverview struct {
 	// grace period).
 	State string `json:"state"`
 	// Alive is the node's state in gossip. Responded reports whether it returned its view.
-	Alive    bool `json:"alive"`
-	Answered bool `json:"answered"`
+	Alive     bool `json:"alive"`
+	Responded bool `json:"answered"`
 	// Start is the node's start number and Address its peer address. Both are zero if gossip does
 	// not know the node.
 	Start   uint64 `json:"start"`
 	Address string `json:"address"`
 	// Preferred counts the shards whose preferred owner is this node, and Replicas the replicas
 	// assigned to it.
-	Homes    int `json:"homes"`
-	Replicas int `json:"replicas"`
+	Preferred int `json:"homes"`
+	Replicas  int `json:"replicas"`
 
 	Owned        *int  `json:"owned"`
 	Draining     *bool `json:"draining"`
@@ -267,7 +267,7 @@ func (n *Node) nodeOverviews(views map[string]*nodeView) []NodeOverview {
 	for _, s := range n.nodeStatus() {
 		node := NodeOverview{
 			Name: s.Node, Zone: s.Zone, State: cmp.Or(s.State, "in"), Alive: s.Alive,
-			Start: at[s.Node].Start, Address: at[s.Node].PeerAddr, Homes: s.Home, Replicas: s.Replicas,
+			Start: at[s.Node].Start, Address: at[s.Node].PeerAddr, Preferred: s.Preferred, Replicas: s.Replicas,
 		}
 		if s.Node == placement.NodeID(n.Name()) {
 			node.Start = n.start
@@ -279,7 +279,7 @@ func (n *Node) nodeOverviews(views map[string]*nodeView) []NodeOverview {
 					owned++
 				}
 			}
-			node.Answered, node.Owned = true, &owned
+			node.Responded, node.Owned = true, &owned
 			node.Draining = &view.Draining
 			node.StorageFull = &view.StorageFull
 			node.LeadsControl = &view.LeadsControl

@@ -30,7 +30,7 @@ func newOverviewBuilder(t *table.Table, nodes []NodeOverview, views map[string]*
 		views: make(map[raft.ServerID]replicaView), failed: make(map[uint64]string), steps: make(map[placement.ShardID]control.ShardStep),
 	}
 	for _, node := range nodes {
-		c.unreachable[string(node.Name)] = node.Alive && !node.Answered
+		c.unreachable[string(node.Name)] = node.Alive && !node.Responded
 	}
 	for name, view := range views {
 		for _, r := range view.Owned {
@@ -164,7 +164,7 @@ func (b *overviewBuilder) ownerlessCondition(replicas []ReplicaOverview) Conditi
 	case unreachable > 0:
 		return ConditionUnknown
 	case configured:
-		return ConditionNoMajority
+		return ConditionNoQuorum
 	default:
 		return ConditionNoOwner
 	}

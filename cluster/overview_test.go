@@ -44,7 +44,7 @@ func TestOverview(t *testing.T) {
 		if took := time.Since(began); took > viewTimeout+100*time.Millisecond {
 			t.Errorf("Overview took %v with a silent node, want %v at most", took, viewTimeout)
 		}
-		if d := o.Nodes[3]; d.Name != "d" || !d.Alive || d.Answered || d.Owned != nil || d.Draining != nil {
+		if d := o.Nodes[3]; d.Name != "d" || !d.Alive || d.Responded || d.Owned != nil || d.Draining != nil {
 			t.Errorf("a silent node: %+v, want alive, not answered, and nothing more known", d)
 		}
 		cut(false)
@@ -68,7 +68,7 @@ func TestOverview(t *testing.T) {
 		m.nodes["c"].halt()
 		m.nodes["d"].halt()
 		m.eventually("no quorum", 5*time.Second, func() error {
-			if o := a.Overview(t.Context()); o.State != ConditionNoMajority || !o.State.Degraded() {
+			if o := a.Overview(t.Context()); o.State != ConditionNoQuorum || !o.State.Degraded() {
 				return fmt.Errorf("state %s", o.State)
 			}
 			return nil
@@ -83,21 +83,21 @@ func checkHealthyOverview(o Overview, nodes int) error {
 	}
 	owned, replicas, leaders := 0, 0, 0
 	for _, n := range o.Nodes {
-		if !n.Alive || !n.Answered || n.State != "in" || n.Start != 1 || n.Address != string(n.Name) || *n.Draining || *n.StorageFull {
+		if !n.Alive || !n.Responded || n.State != "in" || n.Start != 1 || n.Address != string(n.Name) || *n.Draining || *n.StorageFull {
 			return fmt.Errorf("node %+v", n)
 		}
 		owned += *n.Owned
 		replicas += n.Replicas
 		leaders += btoi(*n.LeadsControl)
-		if *n.Owned != n.Homes {
-			return fmt.Errorf("node %s owns %d shards, want %d", n.Name, *n.Owned, n.Homes)
+		if *n.Owned != n.Preferred {
+			return fmt.Errorf("node %s owns %d shards, want %d", n.Name, *n.Owned, n.Preferred)
 		}
 	}
-	if len(o.Nodes) != nodes || owned != len(o.Shards) || replicas != placement.Copies*len(o.Shards) || leaders != 1 {
+	if len(o.Nodes) != nodes || owned != len(o.Shards) || replicas != placement.ReplicationFactor*len(o.Shards) || leaders != 1 {
 		return fmt.Errorf("%d nodes, %d owned, %d replicas, %d control leaders", len(o.Nodes), owned, replicas, leaders)
 	}
 	for _, s := range o.Shards {
-		if s.Owner != s.Wanted[0] || s.Ownership == 0 || s.Term == 0 || s.Step != nil || len(s.Replicas) != placement.Copies {
+		if s.Owner != s.Wanted[0] || s.Ownership == 0 || s.Term == 0 || s.Step != nil || len(s.Replicas) != placement.ReplicationFactor {
 			return fmt.Errorf("shard %+v", s)
 		}
 		for _, r := range s.Replicas {
@@ -130,7 +130,7 @@ func newShardFixture() *shardFixture {
 		s.table.Shards[0].Wanted = append(s.table.Shards[0].Wanted, name)
 		s.table.Shards[0].Replicas = append(s.table.Shards[0].Replicas,
 			table.Replica{Node: name, DirectoryID: r.Directory.String(), Number: r.Number})
-		s.nodes = append(s.nodes, NodeOverview{Name: placement.NodeID(name), Alive: true, Answered: true})
+		s.nodes = append(s.nodes, NodeOverview{Name: placement.NodeID(name), Alive: true, Responded: true})
 		s.views[name] = &nodeView{Replicas: []replicaView{{ID: r.ServerID(), Term: 7, Applied: 100, Committed: 100}}}
 		report.Replicas = append(report.Replicas, raftlib.ReplicaReport{ID: r.ServerID(), Voter: true, Healthy: true})
 	}
@@ -143,7 +143,7 @@ func (s *shardFixture) silence(name string) {
 	delete(s.views, name)
 	for i := range s.nodes {
 		if string(s.nodes[i].Name) == name {
-			s.nodes[i].Answered = false
+			s.nodes[i].Responded = false
 		}
 	}
 }
@@ -195,7 +195,7 @@ func TestShardConditions(t *testing.T) {
 			s.orphan("b")
 			s.kill("a")
 			s.kill("c")
-		}, ConditionNoMajority},
+		}, ConditionNoQuorum},
 		{"one died and one is silent", func(s *shardFixture) {
 			s.orphan("b")
 			s.kill("a")
@@ -205,7 +205,7 @@ func TestShardConditions(t *testing.T) {
 			s.orphan("b")
 			s.kill("a")
 			s.views["c"].Replicas[0].Stopped = "entry of version 9"
-		}, ConditionNoMajority},
+		}, ConditionNoQuorum},
 	} {
 		s := newShardFixture()
 		tc.change(s)

@@ -25,7 +25,7 @@ func TestPeersExcludesJoiningNodes(t *testing.T) {
 			}
 			return nil
 		})
-		if others := a.Others(); len(others) > 0 {
+		if others := a.Peers(); len(others) > 0 {
 			t.Errorf("Peers while b waits to join = %v, want none", others)
 		}
 		m.links.Cut("b", "a", false)
@@ -33,7 +33,7 @@ func TestPeersExcludesJoiningNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.eventually("b is a peer", time.Minute, func() error {
-			if !slices.ContainsFunc(a.Others(), isB) {
+			if !slices.ContainsFunc(a.Peers(), isB) {
 				return errors.New("it is not")
 			}
 			return nil

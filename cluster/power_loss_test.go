@@ -37,7 +37,7 @@ func newCrashRun(seed int64, f fault.Set) *crashRun {
 	r.cfg = testConfig(r.fs, control.NewMemoryStore())
 	r.cfg.snapshotEntries = 10 // so that a run takes many snapshots
 	r.cfg.faults = f
-	for range r.cfg.New.Shards {
+	for range r.cfg.Bootstrap.Shards {
 		r.histories = append(r.histories, batchlist.NewHistory(group.ErrRefused))
 	}
 	return r

@@ -46,7 +46,7 @@ func startReal(t *testing.T, name, dir, key string, join ...string) (*realNode, 
 	r := &realNode{listener: listener}
 	var dialer net.Dialer
 	network := &Network{
-		Join: join, GossipBind: "127.0.0.1:0", GossipKeys: keysOf(t, key), Internal: listener.Addr().String(),
+		Join: join, GossipBind: "127.0.0.1:0", GossipKeys: keysOf(t, key), PeerAddr: listener.Addr().String(),
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			return dialer.DialContext(ctx, "tcp", address)
 		},
@@ -62,7 +62,7 @@ func startReal(t *testing.T, name, dir, key string, join ...string) (*realNode, 
 			})
 		},
 	}
-	r.testNode, err = tryStart(t, Config{Dir: dir, Name: name, New: NewCluster{Shards: 4}, FS: vfs.Default, Network: network})
+	r.testNode, err = tryStart(t, Config{Dir: dir, Name: name, Bootstrap: BootstrapConfig{Shards: 4}, FS: vfs.Default, Network: network})
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
@@ -105,7 +105,7 @@ func TestRealNetwork(t *testing.T) {
 		owned := 0
 		for _, n := range nodes {
 			for _, r := range n.replicas.reports(t.Context(), group.Look{}) {
-				if r.Ownership > 0 && len(r.Replicas) == placement.Copies {
+				if r.Ownership > 0 && len(r.Replicas) == placement.ReplicationFactor {
 					owned++
 				}
 			}

@@ -33,7 +33,7 @@ type Status struct {
 	ControlLeader string
 	LeadsControl  bool
 	// Rebalance is the rebalancer's progress. It is zero unless this node is the control leader.
-	Moves control.Progress
+	Rebalance control.Progress
 }
 
 // NodeStatus describes a member according to the cluster table and gossip.
@@ -46,8 +46,8 @@ type NodeStatus struct {
 	Alive bool
 	// Preferred counts the shards whose preferred owner is this node, and Replicas the replicas
 	// assigned to it.
-	Home     int
-	Replicas int
+	Preferred int
+	Replicas  int
 }
 
 // Status describes the node. Before Start it lists no shards.
@@ -73,7 +73,7 @@ func (n *Node) Status() Status {
 	}
 	s.Nodes = n.nodeStatus()
 	if d := n.controllers.Load(); d != nil {
-		s.Moves = d.rebalancer.Progress()
+		s.Rebalance = d.rebalancer.Progress()
 	}
 	return s
 }
@@ -92,7 +92,7 @@ func (n *Node) nodeStatus() []NodeStatus {
 		}
 		for _, shard := range t.Shards {
 			if len(shard.Wanted) > 0 && shard.Wanted[0] == name {
-				s.Home++
+				s.Preferred++
 			}
 			if _, has := shard.ReplicaOn(name, node.DirectoryID); has {
 				s.Replicas++
@@ -104,7 +104,7 @@ func (n *Node) nodeStatus() []NodeStatus {
 }
 
 // DiskUsage describes the file system of the data directory.
-type Disk struct {
+type DiskUsage struct {
 	FreeBytes    uint64 // FreeBytes and SizeBytes are 0 if unknown
 	SizeBytes    uint64
 	ReserveBytes uint64 // writes are rejected below this much free space
@@ -112,14 +112,14 @@ type Disk struct {
 
 // Disk returns the last measurement and triggers a new one. It does not block, since the disk may
 // hang.
-func (n *Node) Disk() Disk {
+func (n *Node) Disk() DiskUsage {
 	free, size := n.space.Usage()
-	return Disk{FreeBytes: free, SizeBytes: size, ReserveBytes: n.cfg.Limits.MinFreeBytes}
+	return DiskUsage{FreeBytes: free, SizeBytes: size, ReserveBytes: n.cfg.Limits.MinFreeBytes}
 }
 
 // CheckLiveness detects deadlocks: it acquires the locks of the node and of every shard, and waits
 // for one iteration of the election trigger. ctx cancels only the latter wait.
-func (n *Node) Pulse(ctx context.Context) error {
+func (n *Node) CheckLiveness(ctx context.Context) error {
 	n.Status()
 	return n.host.Prompter.Pulse(ctx)
 }

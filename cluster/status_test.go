@@ -61,7 +61,7 @@ func TestStalledShardFailsOver(t *testing.T) {
 				t.Errorf("shard %d: stalled = %v, want %v", s.Shard, s.Stalled, want)
 			}
 		}
-		if err := a.Pulse(t.Context()); err != nil {
+		if err := a.CheckLiveness(t.Context()); err != nil {
 			t.Errorf("CheckLiveness = %v, want nil", err)
 		}
 		a.state.SlowDown(0)
@@ -85,7 +85,7 @@ func TestLivenessBeforeStart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := n.Pulse(t.Context()); err != nil {
+		if err := n.CheckLiveness(t.Context()); err != nil {
 			t.Errorf("CheckLiveness before Start = %v, want nil", err)
 		}
 		if err := n.Close(); err != nil {

@@ -24,11 +24,11 @@ func overviewOf(worst cluster.Condition) cluster.Overview {
 		ClusterID: "c0ffee", SeenBy: "n1", State: worst,
 		Nodes: []cluster.NodeOverview{
 			{
-				Name: "n1", Zone: "z", State: "in", Alive: true, Answered: true, Start: 3, Address: "127.0.0.1:7000", Owned: &owned,
-				Homes: 1, Replicas: 3, Draining: &no, StorageFull: &yes, LeadsControl: &yes,
+				Name: "n1", Zone: "z", State: "in", Alive: true, Responded: true, Start: 3, Address: "127.0.0.1:7000", Owned: &owned,
+				Preferred: 1, Replicas: 3, Draining: &no, StorageFull: &yes, LeadsControl: &yes,
 			},
-			{Name: "n2", State: "leaving", Alive: true, Answered: false, Start: 1, Address: "127.0.0.1:7001", Homes: 1, Replicas: 3},
-			{Name: "n3", State: "in", Homes: 1, Replicas: 3},
+			{Name: "n2", State: "leaving", Alive: true, Responded: false, Start: 1, Address: "127.0.0.1:7001", Preferred: 1, Replicas: 3},
+			{Name: "n3", State: "in", Preferred: 1, Replicas: 3},
 		},
 		Shards: []cluster.ShardOverview{
 			{
@@ -78,7 +78,7 @@ func (f *fakeNode) address() string { return strings.TrimPrefix(f.URL, "http://"
 func TestStatusTable(t *testing.T) {
 	for worst, wantCode := range map[cluster.Condition]int{
 		cluster.ConditionOK: 0, cluster.ConditionMoving: 0, cluster.ConditionReduced: 0,
-		cluster.ConditionUnknown: exitDegraded, cluster.ConditionNoOwner: exitDegraded, cluster.ConditionNoMajority: exitDegraded,
+		cluster.ConditionUnknown: exitDegraded, cluster.ConditionNoOwner: exitDegraded, cluster.ConditionNoQuorum: exitDegraded,
 	} {
 		node := newFakeNode(t, http.StatusOK, overviewOf(worst))
 		code, stdout, stderr := runCommand(t, nil, "status", "--admin", node.address())
@@ -103,7 +103,7 @@ func TestStatusTable(t *testing.T) {
 }
 
 func TestMembersAndShardsTables(t *testing.T) {
-	node := newFakeNode(t, http.StatusOK, overviewOf(cluster.ConditionNoMajority))
+	node := newFakeNode(t, http.StatusOK, overviewOf(cluster.ConditionNoQuorum))
 	for name, want := range map[string]string{
 		"members": `NAME  ZONE  STATE   START  ADDRESS         OWNED  HOMES  REPLICAS
 n1    z     up      3      127.0.0.1:7000  2      1      3

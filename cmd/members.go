@@ -31,7 +31,7 @@ node did not say is shown as ?.`,
 		var t texttable.Table
 		t.Add("NAME", "ZONE", "STATE", "START", "ADDRESS", "OWNED", "HOMES", "REPLICAS")
 		for _, n := range o.Nodes {
-			t.Add(n.Name, n.Zone, memberState(n), n.Start, n.Address, orUnknown(n.Owned), n.Homes, n.Replicas)
+			t.Add(n.Name, n.Zone, memberState(n), n.Start, n.Address, orUnknown(n.Owned), n.Preferred, n.Replicas)
 		}
 		return node.Print(o.Nodes, t.Write)
 	})
@@ -44,7 +44,7 @@ func memberState(n cluster.NodeOverview) string {
 		return n.State
 	case !n.Alive:
 		return "down"
-	case !n.Answered:
+	case !n.Responded:
 		return "silent"
 	case n.State == "leaving":
 		return n.State

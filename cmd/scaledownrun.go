@@ -116,10 +116,10 @@ func (s scaleDown) admissible(o cluster.Overview, beyond []placement.NodeID) err
 		return nil // they were let go before
 	case left == 0:
 		return fmt.Errorf("refused: no node would be left without %s. Nothing was changed", names(beyond))
-	case left < placement.Copies && len(o.Nodes) >= placement.Copies && !s.force:
+	case left < placement.ReplicationFactor && len(o.Nodes) >= placement.ReplicationFactor && !s.force:
 		return fmt.Errorf("refused: without %s %d of %d nodes would be left, and with fewer than %d the loss of one can stop "+
 			"or lose shards. Nothing was changed; --force does it nevertheless",
-			names(beyond), left, len(o.Nodes), placement.Copies)
+			names(beyond), left, len(o.Nodes), placement.ReplicationFactor)
 	}
 	return nil
 }

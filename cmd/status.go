@@ -65,7 +65,7 @@ func summarize(o cluster.Overview) clusterSummary {
 		ByState: make(map[cluster.Condition]int), Problems: []string{},
 	}
 	for _, node := range o.Nodes {
-		if node.Alive && node.Answered {
+		if node.Alive && node.Responded {
 			s.NodesUp++
 		}
 		s.Problems = append(s.Problems, nodeProblems(node)...)
@@ -84,7 +84,7 @@ func nodeProblems(n cluster.NodeOverview) (problems []string) {
 		say("node %s is down for longer than the grace period: others take its replicas", n.Name)
 	case !n.Alive && n.State != "left":
 		say("node %s is down", n.Name)
-	case n.Alive && !n.Answered:
+	case n.Alive && !n.Responded:
 		say("node %s does not answer", n.Name)
 	}
 	if n.State == "leaving" {
@@ -106,7 +106,7 @@ func shardProblems(s cluster.ShardOverview) (problems []string) {
 	switch s.State {
 	case cluster.ConditionNoOwner:
 		problems = append(problems, fmt.Sprintf("shard %d has no owner, and a majority to elect one", s.Shard))
-	case cluster.ConditionNoMajority:
+	case cluster.ConditionNoQuorum:
 		problems = append(problems, fmt.Sprintf("shard %d has no owner, and no majority to elect one: start the nodes that are down", s.Shard))
 	case cluster.ConditionUnknown:
 		problems = append(problems, fmt.Sprintf("shard %d may have no owner: a node that may be it does not answer", s.Shard))

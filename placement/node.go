@@ -40,7 +40,7 @@ func holders(shards int, members []Member, current [][]NodeID) []Member {
 	slices.SortStableFunc(ranked, func(a, b Member) int {
 		return cmp.Or(btoi(holds[b.ID])-btoi(holds[a.ID]), byHash(a, b))
 	})
-	ranked = ranked[:min(len(ranked), max(shards, Copies))]
+	ranked = ranked[:min(len(ranked), max(shards, ReplicationFactor))]
 	slices.SortStableFunc(ranked, byHash)
 	return ranked
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // ReplicationFactor is the number of replicas of a shard, given enough nodes.
-const Copies = 3
+const ReplicationFactor = 3
 
 // Wanted returns the nodes that should hold each shard: the preferred owner, then the others by
 // name. current is the previous result; it may name former members and is empty for a new cluster.
@@ -74,7 +74,7 @@ const none = -1
 func newLayout(shards int, members []Member, current [][]NodeID) *layout {
 	ranked := holders(shards, members, current)
 	nodes := sorted(ranked)
-	n, size := len(nodes), min(Copies, len(nodes))
+	n, size := len(nodes), min(ReplicationFactor, len(nodes))
 	l := &layout{
 		nodes:    nodes,
 		size:     size,

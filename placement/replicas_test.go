@@ -222,7 +222,7 @@ func (h *churnModel) step(wanted func(int, []Member, [][]NodeID) [][]NodeID) (fl
 	h.rand.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })
 	for shard, set := range before {
 		others[shard] = slices.Clone(set)
-		if len(set) == Copies {
+		if len(set) == ReplicationFactor {
 			others[shard][1], others[shard][2] = set[2], set[1]
 		}
 	}

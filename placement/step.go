@@ -99,7 +99,7 @@ type stepPlanner struct {
 
 func newStepPlanner(group Group, wanted []NodeID) *stepPlanner {
 	target := wanted[:1]
-	if len(wanted) >= Copies {
+	if len(wanted) >= ReplicationFactor {
 		target = wanted
 	}
 	return &stepPlanner{group: group, voters: group.voters(), wanted: wanted, target: target}
@@ -107,7 +107,7 @@ func newStepPlanner(group Group, wanted []NodeID) *stepPlanner {
 
 // leaveTwoVoters moves a group toward one or three voters. With two, either failure stops it.
 func (p *stepPlanner) leaveTwoVoters() Step {
-	if s := p.promote(); s.Kind != StepNone && len(p.target) >= Copies {
+	if s := p.promote(); s.Kind != StepNone && len(p.target) >= ReplicationFactor {
 		return s
 	}
 	other := p.voters[0]
@@ -153,9 +153,9 @@ func (p *stepPlanner) promote() Step {
 	switch {
 	case len(ready) == 0:
 		return Step{}
-	case len(p.target) >= Copies && len(p.voters) == 1 && len(ready) == 1:
+	case len(p.target) >= ReplicationFactor && len(p.voters) == 1 && len(ready) == 1:
 		return Step{} // would stay at two voters
-	case len(p.voters) > max(len(p.target), Copies):
+	case len(p.voters) > max(len(p.target), ReplicationFactor):
 		return Step{} // retire a replaced voter first
 	}
 	return Step{StepPromote, ready[0].Node, ready[0].ID}
@@ -177,7 +177,7 @@ func (p *stepPlanner) retire() Step {
 		return Step{}
 	}
 	owner, ok := p.group.replicaOn(p.target[0])
-	if len(p.voters) <= Copies && len(p.target) == 1 && (!ok || owner.ID != p.group.Leader) {
+	if len(p.voters) <= ReplicationFactor && len(p.target) == 1 && (!ok || owner.ID != p.group.Leader) {
 		return Step{}
 	}
 	leaderGoes := false

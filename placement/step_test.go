@@ -237,7 +237,7 @@ func newGroupModel(seed uint64) *groupModel {
 // randomizeWanted picks a new wanted placement.
 func (w *groupModel) randomizeWanted() {
 	w.rand.Shuffle(len(w.nodes), func(i, j int) { w.nodes[i], w.nodes[j] = w.nodes[j], w.nodes[i] })
-	size := min(Copies, len(w.nodes))
+	size := min(ReplicationFactor, len(w.nodes))
 	if w.rand.IntN(3) == 0 { // the cluster grows or shrinks
 		size = 1 + w.rand.IntN(size)
 	}
@@ -425,7 +425,7 @@ func checkStep(before Group, s Step, after Group, wanted []NodeID) error {
 		return fmt.Errorf("the replica is not ready")
 	case s.Kind == StepTransfer && !target.Voter:
 		return fmt.Errorf("the new leader has no vote")
-	case s.Kind == StepPromote && len(voters) == 1 && len(wanted) >= Copies && twoNewcomers < 2:
+	case s.Kind == StepPromote && len(voters) == 1 && len(wanted) >= ReplicationFactor && twoNewcomers < 2:
 		return fmt.Errorf("the first of two newcomers is promoted alone")
 	case s.Kind == StepPromote && (target.Voter || !slices.Contains(wanted, target.Node)):
 		return fmt.Errorf("the replica has a vote or is not wanted")
@@ -469,7 +469,7 @@ func (w *groupModel) isWanted() bool {
 		want = append(want, string(node))
 	}
 	wantVotes := slices.Clone(want)
-	if len(want) < Copies {
+	if len(want) < ReplicationFactor {
 		wantVotes = want[:1]
 	}
 	owner := want[0]

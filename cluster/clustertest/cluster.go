@@ -73,14 +73,14 @@ func New(t *testing.T, seed uint64, configure func(node string, c *holdfast.Conf
 	t.Helper()
 	c := &Cluster{
 		Network: NewNetwork(seed), Shards: Shards, t: t, configure: configure, started: time.Now(),
-		Random: Dice(seed), nodes: make(map[string]*Node),
+		Random: NewRand(seed), nodes: make(map[string]*Node),
 	}
-	c.Network.Usual = Weather{Delay: 500 * time.Microsecond}
+	c.Network.Default = LinkConfig{Delay: 500 * time.Microsecond}
 	return c
 }
 
 // NewRand returns the initial value of Cluster.Random for a seed.
-func Dice(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x706c6f74)) }
+func NewRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x706c6f74)) }
 
 // Add creates a stopped node with an empty disk. Once started, it contacts the nodes in join and
 // either joins their cluster or forms one of expect nodes.
@@ -124,17 +124,17 @@ func (c *Cluster) Any() *holdfast.Node {
 // Form starts the named nodes as a new cluster and waits until it has settled.
 func (c *Cluster) Form(names ...string) error {
 	for _, name := range names {
-		c.Add(name, len(names), names...).Begin()
+		c.Add(name, len(names), names...).StartAsync()
 	}
 	var errs []error
 	for _, name := range names {
-		errs = append(errs, c.nodes[name].Wait(c.Patience()))
+		errs = append(errs, c.nodes[name].Wait(c.Timeout()))
 	}
-	return errors.Join(append(errs, c.Eventually("a cluster", c.Patience(), func() error { return c.Settled(names...) }))...)
+	return errors.Join(append(errs, c.Eventually("a cluster", c.Timeout(), func() error { return c.Settled(names...) }))...)
 }
 
 // Timeout returns a duration that is long enough for several elections.
-func (c *Cluster) Patience() time.Duration { return max(time.Minute, 24*c.Heartbeat) }
+func (c *Cluster) Timeout() time.Duration { return max(time.Minute, 24*c.Heartbeat) }
 
 // Eventually polls f until it returns nil or limit has passed. what describes the condition in the
 // error.
@@ -161,16 +161,16 @@ func (c *Cluster) Settled(names ...string) error {
 		if n.Running() == nil {
 			return fmt.Errorf("%s is not running", name)
 		}
-		status := n.Parts().Cluster.Status()
+		status := n.Internals().Cluster.Status()
 		replicas += len(status.Shards)
 		if len(status.Nodes) != len(names) {
 			return fmt.Errorf("%s knows of %d nodes, want %d", name, len(status.Nodes), len(names))
 		}
-		if n := len(status.Moves.Steps); n > 0 {
+		if n := len(status.Rebalance.Steps); n > 0 {
 			return fmt.Errorf("%d shards are moving", n)
 		}
 	}
-	if want := c.Shards * min(len(names), placement.Copies); replicas != want {
+	if want := c.Shards * min(len(names), placement.ReplicationFactor); replicas != want {
 		return fmt.Errorf("there are %d replicas, want %d", replicas, want)
 	}
 	return c.Owned()
@@ -200,7 +200,7 @@ func (c *Cluster) OwnerOf(shard placement.ShardID) string {
 func (c *Cluster) Owner(class, name string) *Node {
 	c.t.Helper()
 	var owner string
-	err := c.Eventually("an owner of "+class+"/"+name, c.Patience(), func() error {
+	err := c.Eventually("an owner of "+class+"/"+name, c.Timeout(), func() error {
 		for _, up := range c.Up() {
 			id := c.nodes[up].Running().Object(class, name).ID()
 			if owner = c.OwnerOf(placement.ShardOf(id, c.Shards)); owner != "" {
@@ -232,10 +232,10 @@ func (c *Cluster) Partition(names ...string) {
 }
 
 // Heal removes all network faults between nodes.
-func (c *Cluster) Calm() {
+func (c *Cluster) Heal() {
 	for a := range c.nodes {
 		for b := range c.nodes {
-			c.Network.Set(a, b, func(w *Weather) { *w = c.Network.Usual })
+			c.Network.Set(a, b, func(w *LinkConfig) { *w = c.Network.Default })
 		}
 	}
 }
@@ -259,10 +259,10 @@ func (c *Cluster) Close() {
 	for _, transport := range c.transports {
 		transport.CloseIdleConnections()
 	}
-	c.Calm()
+	c.Heal()
 	var stopping sync.WaitGroup
 	for _, n := range c.nodes {
-		stopping.Go(func() { _ = n.Halt() })
+		stopping.Go(func() { _ = n.Shutdown() })
 	}
 	stopping.Wait()
 	c.crashed.Wait()

@@ -45,7 +45,7 @@ func (d *Disk) Crash(powerLoss bool, random *rand.Rand) *Disk {
 		survives = 0
 	}
 	clone := d.mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: survives, RNG: random})
-	d.Proceed()
+	d.Resume()
 	return diskOf(clone)
 }
 
@@ -66,7 +66,7 @@ func (d *Disk) setOpening(is bool) {
 }
 
 // Resume undoes Hang and HangAfter.
-func (d *Disk) Proceed() {
+func (d *Disk) Resume() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.trigger = nil

@@ -14,7 +14,7 @@ func TestDiskHang(t *testing.T) {
 		name string
 		do   func(*Disk)
 	}{
-		{"resume", (*Disk).Proceed},
+		{"resume", (*Disk).Resume},
 		{"crash", func(d *Disk) { d.Crash(true, nil) }},
 	} {
 		t.Run(end.name, func(t *testing.T) {

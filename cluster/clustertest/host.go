@@ -39,7 +39,7 @@ func (h *Host) listen(address string) *listener {
 }
 
 // OpenConns describes the host's open connections.
-func (h *Host) Open() (ends []string) {
+func (h *Host) OpenConns() (ends []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for c := range h.conns {
@@ -51,7 +51,7 @@ func (h *Host) Open() (ends []string) {
 // Down disconnects the host permanently. Without powerLoss, peers see their connections reset
 // immediately, as after a process exit. With it, they notice only when they time out or the host
 // boots again.
-func (h *Host) Off(powerLoss bool) {
+func (h *Host) Down(powerLoss bool) {
 	n := h.network
 	n.interrupt(h.name, true)
 	n.mu.Lock()
@@ -206,12 +206,12 @@ func (l *listener) Close() error {
 func (l *listener) Addr() net.Addr { return l.address }
 
 // DialPeer is Dial with the signature of holdfast.Platform.Dial.
-func (h *Host) DialLink(ctx context.Context, address string) (net.Conn, error) {
+func (h *Host) DialPeer(ctx context.Context, address string) (net.Conn, error) {
 	return h.Dial(ctx, "mem", address)
 }
 
 // ResetConns resets both ends of all the host's connections.
-func (h *Host) BreakAll() {
+func (h *Host) ResetConns() {
 	h.network.interrupt(h.name, false)
 	h.mu.Lock()
 	var conns []*conn

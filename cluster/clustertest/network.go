@@ -18,7 +18,7 @@ import (
 // stop virtual time. It has no delay or loss unless configured.
 type Network struct {
 	// Default is the initial configuration of every link. Set it before the first host boots.
-	Usual Weather
+	Default LinkConfig
 	// Interrupted, if set, is called when a host goes down (off is true), boots, or has its
 	// connections reset. Set it before the first host boots.
 	Interrupted func(host string, off bool)
@@ -36,7 +36,7 @@ type Network struct {
 }
 
 // LinkConfig describes the delay and faults of one direction between two hosts.
-type Weather struct {
+type LinkConfig struct {
 	Cut    bool          // streams stall and datagrams are dropped
 	Delay  time.Duration // one-way latency
 	Jitter time.Duration // maximum extra delay; reorders datagrams
@@ -61,7 +61,7 @@ func NewNetwork(seed uint64) *Network {
 type link struct {
 	mu      sync.Mutex // guards the following fields
 	random  *rand.Rand
-	config  Weather
+	config  LinkConfig
 	changed chan struct{} // closed and cleared when config changes; nil without waiters
 }
 
@@ -85,7 +85,7 @@ func (n *Network) link(from, to string) *link {
 	if l == nil {
 		name := fnv.New64a()
 		name.Write([]byte(from + "→" + to))
-		l = &link{random: rand.New(rand.NewPCG(n.seed, name.Sum64())), config: n.Usual}
+		l = &link{random: rand.New(rand.NewPCG(n.seed, name.Sum64())), config: n.Default}
 		n.links[[2]string{from, to}] = l
 	}
 	return l
@@ -109,7 +109,7 @@ func (l *link) sampleDelay() (d time.Duration, arrives bool) {
 }
 
 // Set changes the configuration of one direction.
-func (n *Network) Set(from, to string, f func(*Weather)) {
+func (n *Network) Set(from, to string, f func(*LinkConfig)) {
 	l := n.link(from, to)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -122,7 +122,7 @@ func (n *Network) Set(from, to string, f func(*Weather)) {
 
 // Cut blocks or restores one direction.
 func (n *Network) Cut(from, to string, is bool) {
-	n.Set(from, to, func(w *Weather) { w.Cut = is })
+	n.Set(from, to, func(w *LinkConfig) { w.Cut = is })
 }
 
 // Boot starts a host and resets the half-open connections to its previous run. It panics if the

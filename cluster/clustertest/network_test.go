@@ -68,7 +68,7 @@ func TestMemNetwork(t *testing.T) {
 			t.Error("dial(closed listener) = nil, want an error")
 		}
 		synctest.Wait()
-		if open := network.Up("node").Open(); len(open) != 0 {
+		if open := network.Up("node").OpenConns(); len(open) != 0 {
 			t.Errorf("connections are open after both ends were closed: %v", open)
 		}
 	})
@@ -79,7 +79,7 @@ func TestStreamFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := NewNetwork(1)
 		c, far := network.pair(t, "a", "b")
-		network.Set("a", "b", func(w *Weather) { w.Delay, w.Jitter, w.Loss = 20*time.Millisecond, 30*time.Millisecond, 0.3 })
+		network.Set("a", "b", func(w *LinkConfig) { w.Delay, w.Jitter, w.Loss = 20*time.Millisecond, 30*time.Millisecond, 0.3 })
 		started := time.Now()
 		const count = 200
 		go func() {
@@ -99,7 +99,7 @@ func TestStreamFaults(t *testing.T) {
 		if took := time.Since(started); took < retransmitDelay || took > retransmitDelay+50*time.Millisecond {
 			t.Errorf("%d lossy segments took %v, want about %v", count, took, retransmitDelay)
 		}
-		network.Set("a", "b", func(w *Weather) { *w = Weather{Cut: true} })
+		network.Set("a", "b", func(w *LinkConfig) { *w = LinkConfig{Cut: true} })
 		fmt.Fprint(c, "late")
 		if text, err := readFor(far, time.Minute); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("Read over a cut = %q, %v, want %v", text, err, os.ErrDeadlineExceeded)
@@ -129,7 +129,7 @@ func TestHostDown(t *testing.T) {
 			network := NewNetwork(0)
 			c, far := network.pair(t, "a", "b")
 			dead := network.Up("b")
-			dead.Off(powerLoss)
+			dead.Down(powerLoss)
 			if _, err := far.Write([]byte("x")); err == nil {
 				t.Error("a dead host can write")
 			}
@@ -158,7 +158,7 @@ func TestDatagramFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := NewNetwork(1)
 		from, to := network.Up("a").Gossip(), network.Up("b").Gossip()
-		network.Set("a", "b", func(w *Weather) { w.Jitter, w.Loss = 50*time.Millisecond, 0.3 })
+		network.Set("a", "b", func(w *LinkConfig) { w.Jitter, w.Loss = 50*time.Millisecond, 0.3 })
 		const count = 100
 		for i := range count {
 			from.WriteTo([]byte{byte(i)}, network.GossipAddress("b"))

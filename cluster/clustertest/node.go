@@ -34,7 +34,7 @@ type process struct {
 	started   chan struct{} // closed once holdfast.Start has set the following fields
 	node      *holdfast.Node
 	err       error
-	internals Parts
+	internals Internals
 }
 
 // detach marks the node as stopped and returns its last process.
@@ -44,7 +44,7 @@ func (n *Node) detach() *process {
 }
 
 // Internals exposes a node's components to Holdfast's own tests. It is not a stable API.
-type Parts struct {
+type Internals struct {
 	Cluster *cluster.Node
 	Host    *actor.Host
 	Store   *store.Store
@@ -57,7 +57,7 @@ func (n *Node) Name() string { return n.name }
 func (n *Node) URL() string { return "http://" + n.name + ":80" }
 
 // AdminURL returns the URL of the admin listener.
-func (n *Node) OperatorsURL() string { return "http://" + n.name + ":81" }
+func (n *Node) AdminURL() string { return "http://" + n.name + ":81" }
 
 // Host returns the node's network host, or nil if the node is stopped.
 func (n *Node) Host() *Host {
@@ -68,10 +68,10 @@ func (n *Node) Host() *Host {
 }
 
 // Internals returns the components of the running node.
-func (n *Node) Parts() Parts { return n.proc.internals }
+func (n *Node) Internals() Internals { return n.proc.internals }
 
 // StartAsync starts the node without waiting for it.
-func (n *Node) Begin() {
+func (n *Node) StartAsync() {
 	c := n.cluster
 	ctx, cancel := context.WithCancel(context.Background())
 	proc := &process{host: c.Network.Boot(n.name), cancel: cancel, started: make(chan struct{})}
@@ -82,7 +82,7 @@ func (n *Node) Begin() {
 		Limits:  holdfast.Limits{IdleTimeout: 2 * time.Second},
 		Platform: holdfast.Platform{
 			HTTPListener: proc.host.Listen(n.name + ":80"), AdminListener: proc.host.Listen(n.name + ":81"), PeerListener: proc.host.Listen(n.name + ":7000"),
-			Dial: proc.host.DialLink, Gossip: proc.host.Gossip(), FS: n.Disk, Control: n.control,
+			Dial: proc.host.DialPeer, Gossip: proc.host.Gossip(), FS: n.Disk, Control: n.control,
 			Clock: func() time.Duration { return time.Since(c.started) },
 		},
 	}
@@ -90,11 +90,11 @@ func (n *Node) Begin() {
 		config.Cluster.Join = append(config.Cluster.Join, c.Network.GossipAddress(host))
 	}
 	c.configure(n.name, &config)
-	parts := &Parts{}
+	parts := &Internals{}
 	hooks := &config.Platform.Hooks
 	change := hooks.Cluster
 	hooks.Cluster = func(conf *cluster.Config) {
-		conf.New.HeartbeatTimeout = c.Heartbeat
+		conf.Bootstrap.HeartbeatTimeout = c.Heartbeat
 		if change != nil {
 			change(conf)
 		}
@@ -102,7 +102,7 @@ func (n *Node) Begin() {
 	disk := n.Disk
 	disk.setOpening(true)
 	hooks.Opened = func(c *cluster.Node, h *actor.Host, s *store.Store) {
-		*parts = Parts{c, h, s}
+		*parts = Internals{c, h, s}
 		disk.setOpening(false)
 	}
 	go func() {
@@ -127,8 +127,8 @@ func (n *Node) Wait(limit time.Duration) error {
 // Start starts or restarts the node and waits until it serves clients.
 func (n *Node) Start() {
 	n.cluster.t.Helper()
-	n.Begin()
-	if err := n.Wait(n.cluster.Patience()); err != nil {
+	n.StartAsync()
+	if err := n.Wait(n.cluster.Timeout()); err != nil {
 		n.cluster.t.Fatal(err)
 	}
 }
@@ -150,14 +150,14 @@ func (n *Node) Running() *holdfast.Node {
 // connection.
 func (n *Node) Stop() {
 	n.cluster.t.Helper()
-	if err := n.Halt(); err != nil {
+	if err := n.Shutdown(); err != nil {
 		n.cluster.t.Errorf("node %s: Shutdown() = %v", n.name, err)
 	}
 }
 
 // Shutdown is like Stop but returns the shutdown error, which is expected if peers stop at the same
 // time.
-func (n *Node) Halt() error {
+func (n *Node) Shutdown() error {
 	if n.stopped {
 		return nil
 	}
@@ -165,7 +165,7 @@ func (n *Node) Halt() error {
 	err := n.stopProcess(30*time.Second + n.cluster.Heartbeat)
 	// net/http and memberlist close some connections asynchronously.
 	closed := n.cluster.Eventually("all connections closed", 20*time.Second, func() error {
-		if open := host.Open(); len(open) > 0 {
+		if open := host.OpenConns(); len(open) > 0 {
 			return fmt.Errorf("%v are open", open)
 		}
 		return nil
@@ -173,13 +173,13 @@ func (n *Node) Halt() error {
 	if closed != nil {
 		n.cluster.t.Errorf("node %s: %v", n.name, closed)
 	}
-	host.Off(false)
+	host.Down(false)
 	return err
 }
 
 func (n *Node) stopProcess(timeout time.Duration) error {
 	n.cluster.Network.interrupt(n.name, true)
-	n.Disk.Proceed()
+	n.Disk.Resume()
 	n.proc.cancel()
 	<-n.proc.started
 	node := n.detach().node
@@ -204,7 +204,7 @@ func (n *Node) Crash(powerLoss bool) {
 		return
 	}
 	c := n.cluster
-	n.proc.host.Off(powerLoss)
+	n.proc.host.Down(powerLoss)
 	n.Disk = n.Disk.Crash(powerLoss, rand.New(rand.NewPCG(c.Random.Uint64(), 0)))
 	n.control = n.control.clone()
 	old := n.detach()
@@ -223,17 +223,17 @@ func (n *Node) Crash(powerLoss bool) {
 // open.
 func (n *Node) Freeze() {
 	n.Disk.Hang()
-	n.setLinks(func(w *Weather) { w.Cut = true })
+	n.setLinks(func(w *LinkConfig) { w.Cut = true })
 }
 
 // Thaw ends Freeze.
 func (n *Node) Thaw() {
-	n.Disk.Proceed()
-	n.setLinks(func(w *Weather) { *w = n.cluster.Network.Usual })
+	n.Disk.Resume()
+	n.setLinks(func(w *LinkConfig) { *w = n.cluster.Network.Default })
 }
 
 // setLinks changes all links to and from the node, including those of stopped nodes.
-func (n *Node) setLinks(change func(*Weather)) {
+func (n *Node) setLinks(change func(*LinkConfig)) {
 	for _, other := range append(n.cluster.Network.names(), n.cluster.Names()...) {
 		if other != n.name {
 			n.cluster.Network.Set(n.name, other, change)

@@ -16,7 +16,7 @@ func TestKillWhileStarting(t *testing.T) {
 		a := c.Node("a")
 		for after := time.Duration(0); after < 100*time.Millisecond; after += 20 * time.Millisecond {
 			a.Kill()
-			a.Begin()
+			a.StartAsync()
 			time.Sleep(after)
 		}
 		a.Kill()

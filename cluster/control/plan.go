@@ -19,7 +19,7 @@ func planNodeStates(t *table.Table, alive map[string]bool, gone map[string]time.
 		switch {
 		case node.State == table.Gone && alive[name]:
 			next = table.In
-		case node.State == table.In && !alive[name] && now.Sub(gone[name]) >= grace && in > placement.Copies:
+		case node.State == table.In && !alive[name] && now.Sub(gone[name]) >= grace && in > placement.ReplicationFactor:
 			next = table.Gone
 			in--
 		case node.State == table.Leaving && t.HoldsNothing(name):

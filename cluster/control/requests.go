@@ -129,7 +129,7 @@ func (g *Group) Decommission(req DecommissionRequest) Response {
 		state = table.In
 	case left == 0:
 		return Response{Rejected: "no node would be left"}
-	case left < placement.Copies && len(t.Nodes) >= placement.Copies && !req.Force:
+	case left < placement.ReplicationFactor && len(t.Nodes) >= placement.ReplicationFactor && !req.Force:
 		return Response{Rejected: "with two nodes each shard has one voter, and the loss of one node can stop or lose it: " +
 			"use force to proceed anyway"}
 	}

@@ -20,7 +20,7 @@ type StreamLimiter interface {
 }
 
 // Transport is memberlist's UDP and TCP transport with a StreamLimiter on the TCP streams.
-type Port struct {
+type Transport struct {
 	*memberlist.NetTransport
 
 	limiter      StreamLimiter
@@ -31,7 +31,7 @@ type Port struct {
 }
 
 // Listen listens for gossip on address. The caller must call Shutdown, which is idempotent.
-func Listen(address string, limiter StreamLimiter) (*Port, error) {
+func Listen(address string, limiter StreamLimiter) (*Transport, error) {
 	host, port, err := splitPort(address)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: gossip address %q: %w", address, err)
@@ -42,12 +42,12 @@ func Listen(address string, limiter StreamLimiter) (*Port, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: listen for gossip: %w", err)
 	}
-	g := &Port{NetTransport: inner, limiter: limiter, streams: make(chan net.Conn), stop: make(chan struct{})}
+	g := &Transport{NetTransport: inner, limiter: limiter, streams: make(chan net.Conn), stop: make(chan struct{})}
 	g.running.Go(g.accept)
 	return g, nil
 }
 
-func (t *Port) accept() {
+func (t *Transport) accept() {
 	for {
 		select {
 		case conn := <-t.NetTransport.StreamCh():
@@ -68,10 +68,10 @@ func (t *Port) accept() {
 }
 
 // StreamCh implements memberlist.Transport.
-func (t *Port) StreamCh() <-chan net.Conn { return t.streams }
+func (t *Transport) StreamCh() <-chan net.Conn { return t.streams }
 
 // FinalAdvertiseAddr implements memberlist.Transport.
-func (t *Port) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
+func (t *Transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	if port == 0 {
 		port = t.GetAutoBindPort()
 	}
@@ -79,12 +79,12 @@ func (t *Port) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 }
 
 // DialTimeout implements memberlist.Transport.
-func (t *Port) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+func (t *Transport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
 	return t.DialAddressTimeout(memberlist.Address{Addr: address}, timeout)
 }
 
 // DialAddressTimeout implements memberlist.NodeAwareTransport.
-func (t *Port) DialAddressTimeout(address memberlist.Address, timeout time.Duration) (net.Conn, error) {
+func (t *Transport) DialAddressTimeout(address memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	conn, err := t.NetTransport.DialAddressTimeout(address, timeout)
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (t *Port) DialAddressTimeout(address memberlist.Address, timeout time.Durat
 }
 
 // Shutdown implements memberlist.Transport.
-func (t *Port) Shutdown() error {
+func (t *Transport) Shutdown() error {
 	var err error
 	t.shutdownOnce.Do(func() {
 		close(t.stop)
@@ -110,7 +110,7 @@ func (t *Port) Shutdown() error {
 
 // drain discards incoming traffic during shutdown. Without a reader, memberlist's listeners would
 // block forever.
-func (t *Port) drain(over <-chan struct{}) {
+func (t *Transport) drain(over <-chan struct{}) {
 	for {
 		select {
 		case conn := <-t.NetTransport.StreamCh():

@@ -21,13 +21,13 @@ const ownerless = 3 * cluster.DefaultHeartbeatTimeout
 
 // closing ends the faults and the load and returns what is wrong with the cluster.
 func (s *simulation) closing(l *simLoad) error {
-	s.Calm()
+	s.Heal()
 	for _, name := range s.Names() {
 		if n := s.Node(name); n.Host() == nil {
-			n.Begin()
+			n.StartAsync()
 		}
 	}
-	errs := []error{s.Eventually("majorities", s.Patience(), s.quorate), s.reowned()}
+	errs := []error{s.Eventually("majorities", s.Timeout(), s.quorate), s.reowned()}
 	for _, name := range s.Names() {
 		if err := s.Node(name).Wait(time.Minute); err != nil {
 			errs = append(errs, fmt.Errorf("node %s: %w", name, err))
@@ -43,12 +43,12 @@ func (s *simulation) closing(l *simLoad) error {
 func (s *simulation) quorate() error {
 	running := make(map[placement.ShardID]int)
 	for _, name := range s.Up() {
-		for _, shard := range s.Node(name).Parts().Cluster.Status().Shards {
+		for _, shard := range s.Node(name).Internals().Cluster.Status().Shards {
 			running[shard.Shard]++
 		}
 	}
 	for shard := range placement.ShardID(clustertest.Shards) {
-		if running[shard] <= placement.Copies/2 {
+		if running[shard] <= placement.ReplicationFactor/2 {
 			return fmt.Errorf("%d replicas of shard %d run", running[shard], shard)
 		}
 	}
@@ -140,7 +140,7 @@ func (s *simulation) equal() error {
 	for shard := range placement.ShardID(clustertest.Shards) {
 		var first *replicaState
 		for _, name := range s.Up() {
-			state, err := replicaStateOf(s.Node(name).Parts(), shard)
+			state, err := replicaStateOf(s.Node(name).Internals(), shard)
 			switch {
 			case err != nil:
 				return fmt.Errorf("%s: shard %d: %w", name, shard, err)
@@ -165,7 +165,7 @@ func (s *simulation) equal() error {
 func (s *simulation) sameIndexes() error {
 	at := make(map[placement.ShardID]uint64)
 	for _, name := range s.Up() {
-		parts := s.Node(name).Parts()
+		parts := s.Node(name).Internals()
 		for _, st := range parts.Cluster.Status().Shards {
 			index, _, err := parts.Store.Position(uint32(st.Shard))
 			if err != nil {
@@ -187,7 +187,7 @@ type replicaState struct {
 }
 
 // replicaStateOf returns nil if the node holds no replica of the shard.
-func replicaStateOf(n clustertest.Parts, shard placement.ShardID) (*replicaState, error) {
+func replicaStateOf(n clustertest.Internals, shard placement.ShardID) (*replicaState, error) {
 	at := slices.IndexFunc(n.Cluster.Status().Shards, func(st group.Status) bool { return st.Shard == shard })
 	index, _, err := n.Store.Position(uint32(shard))
 	if err != nil || at < 0 {

@@ -45,7 +45,7 @@ func (p *plot) lostOwner() error {
 			p.crashed(who.owner, false)
 			p.start(who.owner)
 		}
-		p.sim.Calm()
+		p.sim.Heal()
 		time.Sleep(time.Second)
 	}
 	return nil
@@ -78,7 +78,7 @@ func (p *plot) movedOwner() error {
 		gateway, heir := who.others[at], who.others[1-at]
 		p.load.ask(gateway)
 		p.tell("%s owns %s and is heard late by %s, where all guests are, as that is by %s", who.owner, who.object, gateway, heir)
-		late := func(w *clustertest.Weather) { w.Delay = 100 * time.Millisecond }
+		late := func(w *clustertest.LinkConfig) { w.Delay = 100 * time.Millisecond }
 		p.sim.Network.Set(who.owner, gateway, late)
 		p.sim.Network.Set(gateway, heir, late)
 		time.Sleep(p.between(300*time.Millisecond, 500*time.Millisecond))
@@ -89,7 +89,7 @@ func (p *plot) movedOwner() error {
 			p.handOver(who, heir)
 		}
 		time.Sleep(500 * time.Millisecond)
-		p.sim.Calm()
+		p.sim.Heal()
 		time.Sleep(time.Second)
 	}
 	return nil
@@ -99,7 +99,7 @@ func (p *plot) movedOwner() error {
 func (p *plot) handOver(who cast, heir string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	err := p.sim.Node(who.owner).Parts().Cluster.HandOver(ctx, who.shard, heir)
+	err := p.sim.Node(who.owner).Internals().Cluster.HandOver(ctx, who.shard, heir)
 	p.tell("%s hands %s over to %s: %v", who.owner, who.object, heir, err)
 }
 
@@ -176,7 +176,7 @@ func (p *plot) pairs() error {
 		time.Sleep(p.between(50*time.Millisecond, 150*time.Millisecond))
 		p.crashed(who.owner, false)
 		p.start(who.owner)
-		p.sim.Calm()
+		p.sim.Heal()
 		if err := p.reach(every()); err != nil {
 			return err
 		}
@@ -257,7 +257,7 @@ func (p *plot) halfInstalled() error {
 		time.Sleep(3 * time.Second)
 		at := p.sim.Random.IntN(syncs)
 		sprung := p.sim.Node(behind).Disk.HangAfter("snapshots", at)
-		p.sim.Calm()
+		p.sim.Heal()
 		timer := time.NewTimer(5 * time.Second)
 		select {
 		case <-sprung:
@@ -284,7 +284,7 @@ func (p *plot) whole(name string) error {
 	if err := n.Wait(time.Minute); err != nil {
 		return fmt.Errorf("node %s: %w", name, err)
 	}
-	for _, shard := range n.Parts().Cluster.Status().Shards {
+	for _, shard := range n.Internals().Cluster.Status().Shards {
 		if shard.Stopped != nil {
 			return fmt.Errorf("%s: shard %d: %w", name, shard.Shard, shard.Stopped)
 		}

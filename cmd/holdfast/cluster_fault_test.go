@@ -62,6 +62,6 @@ func (p *plot) stalled(name string) func() {
 	disk.Hang()
 	return func() {
 		p.tell("the disk of %s goes on", name)
-		disk.Proceed()
+		disk.Resume()
 	}
 }

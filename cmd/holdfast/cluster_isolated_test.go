@@ -66,7 +66,7 @@ func TestCase30IsolatedOwner(t *testing.T) {
 		if err := <-heard; err == nil {
 			t.Error("an owner that is cut off sent a frame")
 		}
-		s.Calm()
+		s.Heal()
 		time.Sleep(3 * time.Second)
 		must(who.owner, ask{"put", "b", "again"})
 		if err := s.closing(l); err != nil {
@@ -81,7 +81,7 @@ func TestCase30IsolatedOwner(t *testing.T) {
 // roomOf opens a socket, through the owner, to a room that it owns, too.
 func (s *simulation) roomOf(t *testing.T, who cast) (room string, socket *websocket.Conn) {
 	t.Helper()
-	ids, _ := s.Node(who.owner).Parts().Host.IDs("ChatRoom")
+	ids, _ := s.Node(who.owner).Internals().Host.IDs("ChatRoom")
 	for i := range 100 {
 		name := fmt.Sprint(i)
 		id, err := ids.Named(name)

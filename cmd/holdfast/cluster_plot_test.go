@@ -84,7 +84,7 @@ func (p *plot) troubles(count int) {
 	p.pause(0)
 	for range count {
 		if seed, ok := p.plan.dice(p.round); ok {
-			p.sim.Random = clustertest.Dice(seed)
+			p.sim.Random = clustertest.NewRand(seed)
 		}
 		p.round++
 		p.sim.coverage.begin(p.round)
@@ -106,7 +106,7 @@ func (p *plot) endOldest() {
 }
 
 // around changes the weather between a node and all others.
-func (p *plot) around(name string, out, in func(*clustertest.Weather)) {
+func (p *plot) around(name string, out, in func(*clustertest.LinkConfig)) {
 	for _, other := range p.sim.Names() {
 		if other == name {
 			continue
@@ -117,23 +117,23 @@ func (p *plot) around(name string, out, in func(*clustertest.Weather)) {
 }
 
 // weathered changes the weather around a node until the end.
-func (p *plot) weathered(what, name string, out, in func(*clustertest.Weather)) func() {
+func (p *plot) weathered(what, name string, out, in func(*clustertest.LinkConfig)) func() {
 	p.tell("%s %s", name, what)
 	p.around(name, out, in)
-	usual := p.sim.Network.Usual
+	usual := p.sim.Network.Default
 	return func() {
 		p.tell("%s is well again", name)
-		p.around(name, func(w *clustertest.Weather) { *w = usual }, func(w *clustertest.Weather) { *w = usual })
+		p.around(name, func(w *clustertest.LinkConfig) { *w = usual }, func(w *clustertest.LinkConfig) { *w = usual })
 	}
 }
 
-func same(*clustertest.Weather)         {}
-func cutOff(w *clustertest.Weather)     { w.Cut = true }
-func overtaking(w *clustertest.Weather) { w.Jitter, w.Loss = 40*time.Millisecond, 0.15 }
+func same(*clustertest.LinkConfig)         {}
+func cutOff(w *clustertest.LinkConfig)     { w.Cut = true }
+func overtaking(w *clustertest.LinkConfig) { w.Jitter, w.Loss = 40*time.Millisecond, 0.15 }
 
-func (p *plot) late() func(*clustertest.Weather) {
+func (p *plot) late() func(*clustertest.LinkConfig) {
 	d := p.between(20*time.Millisecond, 450*time.Millisecond)
-	return func(w *clustertest.Weather) { w.Delay = d }
+	return func(w *clustertest.LinkConfig) { w.Delay = d }
 }
 
 func (p *plot) apart(name string) func() { return p.weathered("is cut off", name, cutOff, cutOff) }
@@ -165,7 +165,7 @@ func (p *plot) lossy(name string) func() {
 // broken breaks all connections of a node.
 func (p *plot) broken(name string) func() {
 	p.tell("all connections of %s break", name)
-	p.sim.Node(name).Host().BreakAll()
+	p.sim.Node(name).Host().ResetConns()
 	return func() {}
 }
 
@@ -192,7 +192,7 @@ func (p *plot) restarted(name string) func() {
 func (p *plot) start(name string) {
 	if n := p.sim.Node(name); n.Host() == nil {
 		p.tell("%s starts", name)
-		n.Begin()
+		n.StartAsync()
 	}
 }
 
@@ -232,7 +232,7 @@ func (p *plot) growth() error {
 	for _, size := range []int{3, 5} {
 		for _, name := range names[size-2 : size] {
 			p.tell("%s joins", name)
-			p.sim.Add(name, 0, names[:size]...).Begin()
+			p.sim.Add(name, 0, names[:size]...).StartAsync()
 		}
 		p.load.ask(names[:size]...)
 		p.troubles(1)
@@ -263,7 +263,7 @@ func (p *plot) growth() error {
 
 // reach waits, with all faults over, until the cluster is of those nodes.
 func (p *plot) reach(names []string) error {
-	p.sim.Calm()
+	p.sim.Heal()
 	for _, name := range p.sim.Names() {
 		p.start(name)
 	}
@@ -281,7 +281,7 @@ func (p *plot) decommission(by, name string) error {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		return n.Parts().Cluster.Decommission(ctx, placement.NodeID(name), false)
+		return n.Internals().Cluster.Decommission(ctx, placement.NodeID(name), false)
 	})
 }
 
@@ -305,8 +305,8 @@ func (p *plot) letGo(stay []string) error {
 // away when it was let go hears of it at its next start, which fails.
 func (p *plot) emptied(n *clustertest.Node) error {
 	err := p.sim.Eventually(n.Name()+" gives its replicas up", 10*time.Second, func() error {
-		if n.Running() != nil && len(n.Parts().Cluster.Status().Shards) > 0 {
-			return fmt.Errorf("it holds %d", len(n.Parts().Cluster.Status().Shards))
+		if n.Running() != nil && len(n.Internals().Cluster.Status().Shards) > 0 {
+			return fmt.Errorf("it holds %d", len(n.Internals().Cluster.Status().Shards))
 		}
 		return nil
 	})
@@ -315,7 +315,7 @@ func (p *plot) emptied(n *clustertest.Node) error {
 	}
 	p.tell("%s does not know that it has left, and starts again", n.Name())
 	n.Crash(false)
-	n.Begin()
+	n.StartAsync()
 	if n.Wait(time.Minute) == nil {
 		return fmt.Errorf("a node that has left starts: %w", err)
 	}

@@ -92,7 +92,7 @@ func (b *bombing) run() error {
 	if err := b.Form("a", "b", "c"); err != nil {
 		return err
 	}
-	ids, _ := b.Node("a").Parts().Host.IDs("Bomb")
+	ids, _ := b.Node("a").Internals().Host.IDs("Bomb")
 	id, err := ids.Named("x")
 	if err != nil {
 		return err
@@ -152,14 +152,14 @@ func (b *bombing) handOver() error {
 	if _, err := b.call(next, "/"); err != nil {
 		return err
 	}
-	p, err := b.Node(next).Parts().Store.Poison(b.target.ID)
+	p, err := b.Node(next).Internals().Store.Poison(b.target.ID)
 	if err != nil {
 		return err
 	}
 	if p != (record.Poison{}) {
 		return fmt.Errorf("the next owner found %+v, want nothing", p)
 	}
-	if err := b.Node(owner).Halt(); err != nil {
+	if err := b.Node(owner).Shutdown(); err != nil {
 		return err
 	}
 	return b.back(owner)
@@ -174,7 +174,7 @@ func (b *bombing) blow() error {
 	ticked := b.tick(other)
 	b.Node(owner).Crash(false)
 	<-ticked
-	if err := b.Eventually("owners", b.Patience(), b.Owned); err != nil {
+	if err := b.Eventually("owners", b.Timeout(), b.Owned); err != nil {
 		return err
 	}
 	// Each owner looks at the marks when the object is called the next time.
@@ -186,9 +186,9 @@ func (b *bombing) blow() error {
 
 // back starts a node again and waits for the others to have it.
 func (b *bombing) back(name string) error {
-	b.Node(name).Begin()
-	return errors.Join(b.Node(name).Wait(b.Patience()),
-		b.Eventually("a whole cluster", b.Patience(), func() error { return b.Settled("a", "b", "c") }))
+	b.Node(name).StartAsync()
+	return errors.Join(b.Node(name).Wait(b.Timeout()),
+		b.Eventually("a whole cluster", b.Timeout(), func() error { return b.Settled("a", "b", "c") }))
 }
 
 // tick calls the object and returns when it has run for long enough to be marked.
@@ -203,7 +203,7 @@ func (b *bombing) tick(door string) (over <-chan struct{}) {
 }
 
 func (b *bombing) ownerAndOther() (owner, other string, err error) {
-	err = b.Eventually("an owner", b.Patience(), func() error {
+	err = b.Eventually("an owner", b.Timeout(), func() error {
 		if owner = b.OwnerOf(placement.ShardID(shardOfObject(b.target.ID))); owner == "" {
 			return errors.New("nobody")
 		}

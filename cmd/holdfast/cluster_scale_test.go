@@ -116,7 +116,7 @@ func machineNames(from, to int) (names []string) {
 func (l *large) form(nodes int) error {
 	names := machineNames(0, nodes)
 	for _, name := range names {
-		l.Add(name, nodes, names...).Begin()
+		l.Add(name, nodes, names...).StartAsync()
 	}
 	return l.started(names)
 }
@@ -125,7 +125,7 @@ func (l *large) form(nodes int) error {
 func (l *large) join(from, to int) error {
 	names := machineNames(from, to)
 	for _, name := range names {
-		l.Add(name, 0, l.Up()[:3]...).Begin()
+		l.Add(name, 0, l.Up()[:3]...).StartAsync()
 	}
 	return l.started(names)
 }
@@ -143,11 +143,11 @@ func (l *large) placed(nodes int) error {
 	return l.Eventually("all shards in their places", scaleLimit, func() error {
 		replicas, settled := 0, false
 		for _, name := range l.Up() {
-			s := l.Node(name).Parts().Cluster.Status()
+			s := l.Node(name).Internals().Cluster.Status()
 			replicas += len(s.Shards)
-			settled = settled || s.LeadsControl && s.Moves.Settled && len(s.Nodes) == nodes
+			settled = settled || s.LeadsControl && s.Rebalance.Settled && len(s.Nodes) == nodes
 		}
-		if want := l.Shards * min(placement.Copies, nodes); !settled || replicas != want {
+		if want := l.Shards * min(placement.ReplicationFactor, nodes); !settled || replicas != want {
 			return fmt.Errorf("%d replicas, want %d; the control leader has nothing left to do: %v", replicas, want, settled)
 		}
 		return l.Owned()
@@ -160,7 +160,7 @@ func (l *large) fill(count int) error {
 	if _, err := l.read(http.MethodPost, "first", "increment"); err != nil {
 		return err
 	}
-	ids, _ := l.Node(l.Up()[0]).Parts().Host.IDs("Counter")
+	ids, _ := l.Node(l.Up()[0]).Internals().Host.IDs("Counter")
 	b, err := record.DecodeBatch(*l.first.Load())
 	if err != nil {
 		return err
@@ -199,7 +199,7 @@ func (l *large) propose(batches [][][]byte) error {
 			continue
 		}
 		id := placement.ShardID(shard)
-		node := l.Node(l.OwnerOf(id)).Parts().Cluster
+		node := l.Node(l.OwnerOf(id)).Internals().Cluster
 		ownership, err := node.Ownership(id)
 		if err != nil {
 			return err
@@ -250,7 +250,7 @@ func (l *large) whole(count int) error {
 	}
 	found := 0
 	for shard := range placement.ShardID(l.Shards) {
-		err := l.Node(l.OwnerOf(shard)).Parts().Store.Objects(uint32(shard), record.ID{}, func(record.ID, store.ObjectRecord) bool {
+		err := l.Node(l.OwnerOf(shard)).Internals().Store.Objects(uint32(shard), record.ID{}, func(record.ID, store.ObjectRecord) bool {
 			found++
 			return true
 		})
@@ -348,7 +348,7 @@ func TestClusterBig(t *testing.T) {
 		})
 		l.stage("the zone is back", func() error {
 			for _, name := range lost {
-				l.Node(name).Begin()
+				l.Node(name).StartAsync()
 			}
 			return errors.Join(l.started(lost), l.placed(nodes))
 		})
@@ -365,14 +365,14 @@ func (l *large) leave(from, to int) error {
 		err := l.Eventually("decommission "+name, time.Minute, func() error {
 			ctx, cancel := context.WithTimeout(l.t.Context(), 10*time.Second)
 			defer cancel()
-			return l.Node(machineName(0)).Parts().Cluster.Decommission(ctx, placement.NodeID(name), false)
+			return l.Node(machineName(0)).Internals().Cluster.Decommission(ctx, placement.NodeID(name), false)
 		})
 		if err != nil {
 			return err
 		}
 	}
 	err := l.Eventually("the nodes have left", scaleLimit, func() error {
-		if left := len(l.Node(machineName(0)).Parts().Cluster.Status().Nodes); left != from {
+		if left := len(l.Node(machineName(0)).Internals().Cluster.Status().Nodes); left != from {
 			return fmt.Errorf("the table has %d nodes, want %d", left, from)
 		}
 		return nil

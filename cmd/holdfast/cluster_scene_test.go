@@ -36,7 +36,7 @@ func (p *plot) castAround(object string) (cast, error) {
 func (p *plot) castNow(object string) (cast, error) {
 	class, name, _ := strings.Cut(object, "/")
 	p.pick() // for whoever knows what a seed plays
-	ids, _ := p.sim.Node(p.sim.Up()[0]).Parts().Host.IDs(class)
+	ids, _ := p.sim.Node(p.sim.Up()[0]).Internals().Host.IDs(class)
 	id, err := ids.Named(name)
 	if err != nil {
 		return cast{}, err
@@ -115,7 +115,7 @@ func (p *plot) lateAnswers() error {
 			return err
 		}
 		p.tell("%s owns %s", who.owner, who.object)
-		end := p.weathered("hears late", who.owner, same, func(w *clustertest.Weather) { w.Delay = late })
+		end := p.weathered("hears late", who.owner, same, func(w *clustertest.LinkConfig) { w.Delay = late })
 		time.Sleep(p.between(time.Second, 1500*time.Millisecond))
 		p.around(who.owner, cutOff, same)
 		time.Sleep(late - time.Millisecond)
@@ -181,7 +181,7 @@ func (p *plot) wipedVoter() error {
 	if err := wipe(p.sim.Node(wiped).Disk); err != nil {
 		return err
 	}
-	p.sim.Calm()
+	p.sim.Heal()
 	p.start(wiped)
 	time.Sleep(6 * time.Second)
 	p.start(who.owner)

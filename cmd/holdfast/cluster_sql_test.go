@@ -83,7 +83,7 @@ func playSQL(t *testing.T, f flaws) (err error) {
 		for _, scene := range []func(owner *clustertest.Node) error{
 			func(n *clustertest.Node) error { n.Kill(); return w.restart(n) },
 			func(n *clustertest.Node) error { n.PowerOff(); return w.restart(n) },
-			func(n *clustertest.Node) error { _ = n.Halt(); return w.restart(n) },
+			func(n *clustertest.Node) error { _ = n.Shutdown(); return w.restart(n) },
 			w.replace,
 		} {
 			if err = w.play(scene); err != nil {
@@ -143,7 +143,7 @@ func (w *tableWriters) play(scene func(owner *clustertest.Node) error) error {
 		err = scene(owner)
 	}
 	if err == nil {
-		err = w.Eventually("a whole cluster", w.Patience(), func() error { return w.Settled(w.nodes...) })
+		err = w.Eventually("a whole cluster", w.Timeout(), func() error { return w.Settled(w.nodes...) })
 	}
 	close(stop)
 	writers.Wait()
@@ -154,13 +154,13 @@ func (w *tableWriters) play(scene func(owner *clustertest.Node) error) error {
 		return fmt.Errorf("only %d calls were acknowledged", n)
 	}
 	time.Sleep(2 * time.Second) // followers apply the last entry
-	return w.Eventually("equal replicas with all that was acknowledged", w.Patience(), w.check)
+	return w.Eventually("equal replicas with all that was acknowledged", w.Timeout(), w.check)
 }
 
 func (w *tableWriters) restart(n *clustertest.Node) error {
 	time.Sleep(2 * time.Second)
-	n.Begin()
-	return n.Wait(w.Patience())
+	n.StartAsync()
+	return n.Wait(w.Timeout())
 }
 
 // replace moves the replicas of a node to a new one.
@@ -168,7 +168,7 @@ func (w *tableWriters) replace(old *clustertest.Node) error {
 	fresh := w.Add("new", 0, every()...)
 	fresh.Start()
 	w.nodes[slices.Index(w.nodes, old.Name())] = fresh.Name()
-	return w.Eventually("a decommission", w.Patience(), func() error {
+	return w.Eventually("a decommission", w.Timeout(), func() error {
 		_, err := fresh.Running().Decommission(context.Background(), old.Name(), false)
 		return err
 	})
@@ -192,7 +192,7 @@ func (w *tableWriters) owner() (node *clustertest.Node, err error) {
 }
 
 func (w *tableWriters) object() (actor.ID, error) {
-	ids, _ := w.Node(w.Up()[0]).Parts().Host.IDs("Table")
+	ids, _ := w.Node(w.Up()[0]).Internals().Host.IDs("Table")
 	return ids.Named("x")
 }
 
@@ -204,7 +204,7 @@ func (w *tableWriters) check() error {
 	}
 	var first []byte
 	for i, name := range w.nodes {
-		database, err := checkTable(w.Node(name).Parts().Store, object, w.acknowledged)
+		database, err := checkTable(w.Node(name).Internals().Store, object, w.acknowledged)
 		if err != nil {
 			return fmt.Errorf("on node %s: %w", name, err)
 		}

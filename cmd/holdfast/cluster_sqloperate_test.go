@@ -41,7 +41,7 @@ func TestSQLOperationsReachTheOwner(t *testing.T) {
 	t.Parallel()
 	tableCluster(t, func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node) {
 		t.Helper()
-		client, database := c.Client(), follower.OperatorsURL()+"/objects/Table/x/sql/"
+		client, database := c.Client(), follower.AdminURL()+"/objects/Table/x/sql/"
 		file, err := tryCall(t.Context(), client, http.MethodPost, database+"export", "")
 		if err != nil {
 			t.Fatal(err)
@@ -60,7 +60,7 @@ func TestSQLOperationsReachTheOwner(t *testing.T) {
 		time.Sleep(ownerPatience)
 		post(t, client, follower.URL()+"/objects/Table/x/?second")
 		for _, name := range c.Up() {
-			url := c.Node(name).OperatorsURL() + "/objects/Table/x/sql/query"
+			url := c.Node(name).AdminURL() + "/objects/Table/x/sql/query"
 			if rows, err := tryCall(t.Context(), client, http.MethodPost, url, "SELECT call FROM rows"); !bytes.Contains(rows, []byte(`[["first"],["second"]]`)) {
 				t.Errorf("after an import and a failover node %s gives %s, %v", name, rows, err)
 			}
@@ -76,14 +76,14 @@ func TestSQLDamageStopsTheReplica(t *testing.T) {
 		client, object := c.Client(), c.Any().Object("Table", "x").ID()
 		damagePage(t, follower, object, 2)
 		for _, name := range c.Names() {
-			found := post(t, client, c.Node(name).OperatorsURL()+"/sql/check")
+			found := post(t, client, c.Node(name).AdminURL()+"/sql/check")
 			if sound := strings.Contains(found, `"problem":""`); sound == (name == follower.Name()) || !strings.Contains(found, object.String()) {
 				t.Errorf("with damage on %s, the check of %s = %s", follower.Name(), name, found)
 			}
 		}
 		post(t, client, follower.URL()+"/objects/Table/x/?second")
-		err := c.Eventually("a stopped replica", c.Patience(), func() error {
-			status, err := tryCall(t.Context(), client, http.MethodGet, follower.OperatorsURL()+"/node", "")
+		err := c.Eventually("a stopped replica", c.Timeout(), func() error {
+			status, err := tryCall(t.Context(), client, http.MethodGet, follower.AdminURL()+"/node", "")
 			if !bytes.Contains(status, []byte(object.String())) || !bytes.Contains(status, []byte("page 2")) {
 				return fmt.Errorf("the status names no object and page: %s, %w", status, err)
 			}
@@ -99,7 +99,7 @@ func TestSQLDamageStopsTheReplica(t *testing.T) {
 // damagePage overwrites a page of one replica while its node is stopped.
 func damagePage(t *testing.T, node *clustertest.Node, object actor.ID, number byte) {
 	t.Helper()
-	dir := node.Parts().Cluster.StateDir()
+	dir := node.Internals().Cluster.StateDir()
 	node.Stop()
 	db, err := pebble.Open(dir, &pebble.Options{FS: node.Disk, FormatMajorVersion: pebble.FormatNewest})
 	if err != nil {

@@ -39,7 +39,7 @@ func runOnCluster(t *testing.T, c suite.Case, heartbeat time.Duration, elapse fu
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSimulation(t, rand.Uint64(), flaws{})
-			s.Network.Usual, s.Heartbeat = clustertest.Weather{}, heartbeat // no time shall pass but what a case lets pass
+			s.Network.Default, s.Heartbeat = clustertest.LinkConfig{}, heartbeat // no time shall pass but what a case lets pass
 			defer s.Close()
 			defer func() { skipped = t.Skipped() }()
 			if err := s.Form("a", "b", "c"); err != nil {
@@ -66,18 +66,18 @@ func (s *simulation) restart() {
 	s.t.Helper()
 	var names []string
 	for _, name := range s.Names() {
-		_ = s.Node(name).Halt()
+		_ = s.Node(name).Shutdown()
 		names = append(names, name)
 	}
 	for _, name := range names {
-		s.Node(name).Begin()
+		s.Node(name).StartAsync()
 	}
 	for _, name := range names {
-		if err := s.Node(name).Wait(s.Patience()); err != nil {
+		if err := s.Node(name).Wait(s.Timeout()); err != nil {
 			s.t.Fatal(err)
 		}
 	}
-	if err := s.Eventually("owners", s.Patience(), s.Owned); err != nil {
+	if err := s.Eventually("owners", s.Timeout(), s.Owned); err != nil {
 		s.t.Fatal(err)
 	}
 }

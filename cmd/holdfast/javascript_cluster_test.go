@@ -59,7 +59,7 @@ func runScripted(t *testing.T, level int, heartbeat time.Duration, test func(c *
 			t.Cleanup(attachment.Close)
 			c.attached[node] = attachment
 		})
-		c.Network.Usual = clustertest.Weather{} // cases of the suite compare times
+		c.Network.Default = clustertest.LinkConfig{} // cases of the suite compare times
 		c.Heartbeat = heartbeat
 		defer c.Close()
 		c.check(c.Form("a", "b", "c"))
@@ -107,7 +107,7 @@ func (c *scripted) deploy(b *bundle.Bundle, after int) error {
 	c.check(err)
 	packed, err := b.Pack()
 	c.check(err)
-	operators := c.Node("a").OperatorsURL()
+	operators := c.Node("a").AdminURL()
 	_, err = c.ask("PUT", operators+"/bundles/"+version+"/0?of=1", packed)
 	for _, step := range []string{"version", "trial", "deploy"} {
 		if err == nil {
@@ -230,7 +230,7 @@ func TestJavaScriptChatScene(t *testing.T) {
 		c.check(c.deploy(chat, 1))
 		c.Partition(owner.Name())
 		time.Sleep(3 * time.Second)
-		c.Calm()
+		c.Heal()
 		talking.Wait()
 		for member := range members {
 			if !slices.Equal(heard[member], heard[0]) {

@@ -94,7 +94,7 @@ func runErrands(t *testing.T, s *simulation) error {
 	}
 	// Of each shard three that run errands, and one that they ask.
 	names := make([][]string, clustertest.Shards)
-	ids, _ := s.Node("a").Parts().Host.IDs("Errand")
+	ids, _ := s.Node("a").Internals().Host.IDs("Errand")
 	for i := range 100 {
 		name := fmt.Sprint("errand", i)
 		id, err := ids.Named(name)

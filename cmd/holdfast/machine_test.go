@@ -57,7 +57,7 @@ func newMemMachine(t *testing.T) *machine {
 	m.cfg.Platform = holdfast.Platform{
 		FS: vfs.NewMem(), Control: control.NewMemoryStore(),
 		// In virtual time, in which days pass, every timer costs.
-		Hooks: internalnode.TestHooks{Cluster: func(c *cluster.Config) { c.New.HeartbeatTimeout = time.Hour }},
+		Hooks: internalnode.TestHooks{Cluster: func(c *cluster.Config) { c.Bootstrap.HeartbeatTimeout = time.Hour }},
 	}
 	return m
 }

@@ -42,7 +42,7 @@ func TestMetricsOfACluster(t *testing.T) {
 		room := ""
 		for i := 0; room == ""; i++ {
 			name := fmt.Sprint("r", i)
-			ids, _ := s.Node("a").Parts().Host.IDs("ChatRoom")
+			ids, _ := s.Node("a").Internals().Host.IDs("ChatRoom")
 			id, err := ids.Named(name)
 			if err != nil {
 				t.Fatal(err)

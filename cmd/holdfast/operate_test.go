@@ -115,7 +115,7 @@ func TestOperate(t *testing.T) {
 	}
 	c.nodes[1].kill(t)
 	await(t, "the loss is noticed", func() error {
-		return statusOf(t, environment, 3, cluster.ConditionUnknown, cluster.ConditionNoMajority)
+		return statusOf(t, environment, 3, cluster.ConditionUnknown, cluster.ConditionNoQuorum)
 	})
 	for _, i := range []int{0, 2} {
 		if code := c.nodes[i].stop(t, syscall.SIGTERM); code != 0 {

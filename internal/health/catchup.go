@@ -114,7 +114,7 @@ func WaitForReplication(ctx context.Context, overview func(context.Context) clus
 		}
 		// Every node polls every other node, so the interval grows with the cluster to keep the
 		// load on each node constant.
-		timer.Reset(replicationInterval * time.Duration(max(1, len(view.Nodes)/placement.Copies)))
+		timer.Reset(replicationInterval * time.Duration(max(1, len(view.Nodes)/placement.ReplicationFactor)))
 	}
 }
 

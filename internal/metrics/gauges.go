@@ -61,7 +61,7 @@ type Sample struct {
 	MaxActivations, MaxConnections, MaxRequests int
 
 	Cluster    cluster.Status
-	Disk       cluster.Disk
+	Disk       cluster.DiskUsage
 	LogBytes   uint64
 	Standalone bool
 	Draining   bool
@@ -242,7 +242,7 @@ func (c *nodeCollector) addCluster() {
 		func(p *Sample) float64 { return float64(p.ownerless()) })
 	c.gauge("shards_moving",
 		"Shards with a rebalance step pending. Reported by the control leader; 0 on other nodes.",
-		func(p *Sample) float64 { return float64(len(p.Cluster.Moves.Steps) - p.lost()) })
+		func(p *Sample) float64 { return float64(len(p.Cluster.Rebalance.Steps) - p.lost()) })
 	c.gauge("shards_lost", "Shards for which a majority of replicas lost their data. Reported by the control leader; 0 on other nodes.",
 		func(p *Sample) float64 { return float64(p.lost()) })
 	state := func(state string) func(p *Sample) float64 {
@@ -274,11 +274,11 @@ func (p *Sample) ownerless() int {
 	if p.Standalone {
 		return p.Cluster.Total - p.count(func(s group.Status) bool { return s.Ownership != 0 })
 	}
-	return p.Cluster.Moves.Ownerless
+	return p.Cluster.Rebalance.Ownerless
 }
 
 func (p *Sample) lost() (n int) {
-	for _, move := range p.Cluster.Moves.Steps {
+	for _, move := range p.Cluster.Rebalance.Steps {
 		if move.Step == placement.StepLost {
 			n++
 		}

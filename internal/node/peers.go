@@ -23,7 +23,7 @@ import (
 // peerNetwork holds the clients and servers through which a clustered node talks to its peers.
 type peerNetwork struct {
 	link    *link.Link
-	gossip  *gossip.Port                     // nil if Platform.Gossip is set
+	gossip  *gossip.Transport                // nil if Platform.Gossip is set
 	address func(node string) (string, bool) // looks up a peer in gossip; set once the cluster is open
 
 	// Set by open.
@@ -97,7 +97,7 @@ func clusterNetwork(cfg *ClusterConfig, peerLink *link.Link, address net.Addr, m
 		WaitForName:     cfg.WaitForName,
 		Zone:            cfg.Zone,
 		GracePeriod:     cfg.GracePeriod,
-		Internal:        internal,
+		PeerAddr:        internal,
 		GossipBind:      cfg.GossipAddr,
 		GossipAdvertise: gossip,
 		GossipKeys:      keys,
@@ -147,7 +147,7 @@ func (c *ClusterConfig) gossipKeys() (*gossip.Keys, error) {
 func clusterMembers(node *cluster.Node) peers.Cluster {
 	return peers.Cluster{Node: node.Name(), Shards: node.Shards(), Others: func() []peers.Member {
 		var all []peers.Member
-		for _, m := range node.Others() {
+		for _, m := range node.Peers() {
 			all = append(all, peers.Member{Node: string(m.Node), Directory: m.Directory.String(), Start: m.Start})
 		}
 		return all

@@ -72,5 +72,5 @@ func (o remoteRouter) SocketClosed(object actor.ID, socket actor.SocketID, info 
 
 // GatewayOver implements record.Network.
 func (o remoteRouter) GatewayOver(start uint64) bool {
-	return o.node.cluster.StartOver(record.StartOf(start))
+	return o.node.cluster.StartEnded(record.StartOf(start))
 }

@@ -60,7 +60,7 @@ func (n *builder) run(ctx context.Context) error {
 		return err
 	}
 	m.RegisterGauges(n.budget, func() *metrics.Sample { return n.sample(cfg) })
-	n.health.Opened(n.cluster, func(ctx context.Context) error { return errors.Join(n.host.Pulse(ctx), n.cluster.Pulse(ctx)) })
+	n.health.Opened(n.cluster, func(ctx context.Context) error { return errors.Join(n.host.Pulse(ctx), n.cluster.CheckLiveness(ctx)) })
 	if opened := cfg.Platform.Hooks.Opened; opened != nil {
 		opened(n.cluster, n.host, n.store)
 	}
@@ -100,7 +100,7 @@ func (n *builder) openCluster(ctx context.Context) (err error) {
 		Dir:          cfg.Dir,
 		Name:         cfg.Name,
 		DefaultName:  cfg.DefaultName,
-		New:          cluster.NewCluster{Shards: cfg.Shards},
+		Bootstrap:    cluster.BootstrapConfig{Shards: cfg.Shards},
 		FeatureLevel: cfg.FeatureLevel,
 		Network:      network,
 		Clock:        platform.Clock,

@@ -116,7 +116,7 @@ func TestRollingClassUpgrade(t *testing.T) {
 			c.Node(node).Stop()
 			program[node] = after
 			c.Node(node).Start()
-			if err := c.Eventually("the shards are back", c.Patience(), func() error { return c.Settled("a", "b", "c") }); err != nil {
+			if err := c.Eventually("the shards are back", c.Timeout(), func() error { return c.Settled("a", "b", "c") }); err != nil {
 				t.Fatal(err)
 			}
 			if i < 2 {
@@ -139,7 +139,7 @@ func TestRollingClassUpgrade(t *testing.T) {
 		}; !maps.Equal(objects, want) || len(list.Silent) > 0 || list.Uncounted > 0 {
 			t.Errorf("Classes() = %+v, want objects and nodes %v", list, want)
 		}
-		if status, response := send("a", "POST", c.Node("a").OperatorsURL()+"/classes/Old/delete?objects=4",
+		if status, response := send("a", "POST", c.Node("a").AdminURL()+"/classes/Old/delete?objects=4",
 			""); status != http.StatusOK || !strings.Contains(response, `"deleted": 4`) {
 			t.Errorf("the deletion of what is left = %d %s, want 4", status, response)
 		}

@@ -143,7 +143,7 @@ func (c *Census) await(ctx context.Context, complaint string, good func(cluster.
 // up returns how many nodes are there and answer.
 func up(o cluster.Overview) (up int) {
 	for _, n := range o.Nodes {
-		if n.Alive && n.Answered {
+		if n.Alive && n.Responded {
 			up++
 		}
 	}

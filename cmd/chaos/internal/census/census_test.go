@@ -43,7 +43,7 @@ func TestWhoeverAnswers(t *testing.T) {
 
 // A cluster is whole when all nodes are up and all shards are well, and it says what it lacks.
 func TestWhole(t *testing.T) {
-	up, down := cluster.NodeOverview{Name: "a", Alive: true, Answered: true}, cluster.NodeOverview{Name: "b", Alive: true}
+	up, down := cluster.NodeOverview{Name: "a", Alive: true, Responded: true}, cluster.NodeOverview{Name: "b", Alive: true}
 	for _, test := range []struct {
 		view  cluster.Overview
 		lacks string

@@ -127,7 +127,7 @@ func (w *world) serveNode(out http.ResponseWriter, r *http.Request) {
 	view := cluster.Overview{State: cluster.ConditionOK}
 	for at := range w.objects {
 		if name, ok := strings.CutPrefix(at, "pods/"); ok && !w.left[name] {
-			view.Nodes = append(view.Nodes, cluster.NodeOverview{Name: placement.NodeID(name), State: "in", Alive: true, Answered: true})
+			view.Nodes = append(view.Nodes, cluster.NodeOverview{Name: placement.NodeID(name), State: "in", Alive: true, Responded: true})
 		}
 	}
 	json.NewEncoder(out).Encode(view)
