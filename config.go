@@ -20,7 +20,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/control"
 	"github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport"
@@ -178,7 +177,7 @@ type Platform struct {
 	// FS holds the data directory, except for the control group.
 	FS vfs.FS
 	// Control stores the control group's state. It must outlive the node.
-	Control control.Store
+	Control cluster.ControlStore
 	// Clock is the monotonic clock for leases. It must keep running while the machine is suspended.
 	Clock func() time.Duration
 	// Fatal is called when an I/O error leaves the disk contents unknown. It must end the process

@@ -57,7 +57,7 @@ type Config struct {
 	FS vfs.FS
 	// Control stores the control group; the node does not close it. The default is a bbolt file and
 	// snapshot files in Dir, which require the operating system's file system.
-	Control control.Store
+	Control ControlStore
 	Events  Events
 	// Fatal is called when the node cannot safely continue, for example after a failed log write or
 	// sync. It must not return. The default panics.
@@ -180,7 +180,7 @@ type Network struct {
 	// or host:port and defaults to GossipBind. If GossipKeys is nil, gossip is not encrypted.
 	GossipBind      string
 	GossipAdvertise string
-	GossipKeys      *gossip.Keys
+	GossipKeys      *GossipKeys
 	// GossipTransport carries gossip; see ListenGossip. The default is memberlist's transport,
 	// which does not limit the memory that unauthenticated clients can consume.
 	GossipTransport memberlist.Transport
@@ -220,4 +220,27 @@ func (n Network) withDefaults() (*Network, error) {
 // formsAlone reports whether a new node immediately forms a single-node cluster.
 func (n *Network) formsAlone() bool {
 	return n == nil || len(n.Join) == 0 && n.BootstrapExpect <= 1
+}
+
+// ControlStore holds the control group's log, votes and snapshots. It combines raft.LogStore,
+// raft.StableStore and raft.SnapshotStore. Writes must be durable when they return.
+type ControlStore = control.Store
+
+// NewMemoryControlStore returns an in-memory ControlStore for tests.
+func NewMemoryControlStore() ControlStore { return control.NewMemoryStore() }
+
+// GossipKeys is the keyring that encrypts gossip. Its Replace method rotates the keys.
+type GossipKeys = gossip.Keys
+
+// NewGossipKeys returns a keyring of 32-byte keys. The first key encrypts, and all keys decrypt.
+func NewGossipKeys(keys [][]byte) (*GossipKeys, error) { return gossip.NewKeys(keys) }
+
+// ListenGossip returns a UDP and TCP transport for Network.GossipTransport whose TCP streams pass
+// through limiter. The caller must call Shutdown, which is idempotent.
+func ListenGossip(address string, limiter gossip.StreamLimiter) (memberlist.Transport, error) {
+	t, err := gossip.Listen(address, limiter)
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
 }

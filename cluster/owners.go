@@ -63,6 +63,9 @@ type Owner struct {
 	Changed <-chan struct{}
 }
 
+// OwnerHint names the last known owner of a shard and its ownership epoch.
+type OwnerHint = gossip.Hint
+
 // Owners locates shard owners using local replicas, hints from peers and the cluster table. Results
 // may be stale, which is safe because a node rejects requests for shards it does not own.
 type Owners struct {
@@ -135,14 +138,14 @@ func (o *Owners) Holders(shard placement.ShardID) []string {
 }
 
 // Learn records a hint from a peer's response. Invalid hints are ignored.
-func (o *Owners) Learn(hint gossip.Hint) {
+func (o *Owners) Learn(hint OwnerHint) {
 	if int64(hint.Shard) < int64(len(o.table().Shards)) && hint.Ownership > 0 && replica.ValidateName(string(hint.Node)) == nil {
 		o.hints.Learn(hint)
 	}
 }
 
 // Hint returns the newest hint for a shard, to include in a response.
-func (o *Owners) Hint(shard placement.ShardID) (gossip.Hint, bool) {
+func (o *Owners) Hint(shard placement.ShardID) (OwnerHint, bool) {
 	hint, ok := o.hints.Owner(shard)
 	if g := o.replicas.get(shard); g != nil {
 		if own, known := hintOf(shard, g); known && own.Ownership > hint.Ownership {
@@ -154,7 +157,7 @@ func (o *Owners) Hint(shard placement.ShardID) (gossip.Hint, bool) {
 
 func (o *Owners) onOwnershipChanged(shard placement.ShardID, ownership uint64) {
 	if ownership > 0 {
-		o.hints.Announce(gossip.Hint{Shard: shard, Node: placement.NodeID(o.self), Ownership: ownership})
+		o.hints.Announce(OwnerHint{Shard: shard, Node: placement.NodeID(o.self), Ownership: ownership})
 	}
 	o.notifier.notify(shard)
 }
@@ -166,7 +169,7 @@ func (o *Owners) learnFromReplica(shard placement.ShardID, g *group.Group) {
 	}
 }
 
-func hintOf(shard placement.ShardID, g *group.Group) (gossip.Hint, bool) {
+func hintOf(shard placement.ShardID, g *group.Group) (OwnerHint, bool) {
 	node, ownership := g.Owner()
-	return gossip.Hint{Shard: shard, Node: placement.NodeID(node), Ownership: ownership}, ownership > 0
+	return OwnerHint{Shard: shard, Node: placement.NodeID(node), Ownership: ownership}, ownership > 0
 }

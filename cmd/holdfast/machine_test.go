@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
-	"github.com/holdfast-dev/holdfast/cluster/control"
 	internalnode "github.com/holdfast-dev/holdfast/internal/node"
 	"github.com/holdfast-dev/holdfast/objects"
 )
@@ -55,7 +54,7 @@ func newMemMachine(t *testing.T) *machine {
 	m.cfg.Dir = "/data"
 	m.cfg.Shards = 4 // enough to have several, and quick to start
 	m.cfg.Platform = holdfast.Platform{
-		FS: vfs.NewMem(), Control: control.NewMemoryStore(),
+		FS: vfs.NewMem(), Control: cluster.NewMemoryControlStore(),
 		// In virtual time, in which days pass, every timer costs.
 		Hooks: internalnode.TestHooks{Cluster: func(c *cluster.Config) { c.Bootstrap.HeartbeatTimeout = time.Hour }},
 	}

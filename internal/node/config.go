@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/control"
 	"github.com/holdfast-dev/holdfast/transport"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 	"github.com/holdfast-dev/holdfast/transport/link"
@@ -84,7 +83,7 @@ type Platform struct {
 	Dial                                      func(ctx context.Context, address string) (net.Conn, error)
 	Gossip                                    memberlist.Transport
 	FS                                        vfs.FS
-	Control                                   control.Store
+	Control                                   cluster.ControlStore
 	Clock                                     func() time.Duration
 	Fatal                                     func(error)
 	Hooks                                     TestHooks

@@ -13,7 +13,6 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/gossip"
 	"github.com/holdfast-dev/holdfast/transport/forward"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/peers"
@@ -23,7 +22,7 @@ import (
 // peerNetwork holds the clients and servers through which a clustered node talks to its peers.
 type peerNetwork struct {
 	link    *link.Link
-	gossip  *gossip.Transport                // nil if Platform.Gossip is set
+	gossip  memberlist.Transport             // nil if Platform.Gossip is set
 	address func(node string) (string, bool) // looks up a peer in gossip; set once the cluster is open
 
 	// Set by open.
@@ -81,7 +80,7 @@ func (p *peerNetwork) close() error {
 // clusterNetwork builds the network configuration for cluster.Open. peerLink must already be
 // serving.
 func clusterNetwork(cfg *ClusterConfig, peerLink *link.Link, address net.Addr, members memberlist.Transport,
-	keys *gossip.Keys,
+	keys *cluster.GossipKeys,
 ) (*cluster.Network, error) {
 	internal, gossip := address.String(), ""
 	if tcp, ok := address.(*net.TCPAddr); ok {
@@ -131,11 +130,11 @@ func advertisedHost(advertise string, listening *net.TCPAddr) (string, error) {
 
 // gossipKeys derives the gossip keys from the cluster key and updates them on key rotation. It must
 // be called before a link starts watching the key.
-func (c *ClusterConfig) gossipKeys() (*gossip.Keys, error) {
+func (c *ClusterConfig) gossipKeys() (*cluster.GossipKeys, error) {
 	if c.Key == nil {
 		return nil, nil
 	}
-	keys, err := gossip.NewKeys(c.Key.GossipKeys())
+	keys, err := cluster.NewGossipKeys(c.Key.GossipKeys())
 	if err != nil {
 		return nil, configError("Cluster.Key", "cannot be used for gossip: %w", err)
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/gossip"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
@@ -41,7 +40,7 @@ func (r ownerResolver) Hint(object actor.ID) (link.Hint, bool) {
 
 // Learn implements link.Hints.
 func (r ownerResolver) Learn(object actor.ID, hint link.Hint) (link.Owner, bool) {
-	r.owners.Learn(gossip.Hint{
+	r.owners.Learn(cluster.OwnerHint{
 		Shard: placement.ShardOf(object, r.node.Shards()), Node: placement.NodeID(hint.Node), Ownership: hint.Ownership,
 	})
 	if hint.Node == r.node.Name() {

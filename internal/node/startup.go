@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cluster/gossip"
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/metrics"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
@@ -144,7 +143,7 @@ func (n *builder) openLink() (*cluster.Network, error) {
 	n.servers.serve(n.servers.listeners.peer, n.peers.link.Serve)
 	members := cfg.Platform.Gossip
 	if members == nil {
-		if n.peers.gossip, err = gossip.Listen(cfg.Cluster.GossipAddr, peerLink.GuardGossip()); err != nil {
+		if n.peers.gossip, err = cluster.ListenGossip(cfg.Cluster.GossipAddr, peerLink.GuardGossip()); err != nil {
 			return nil, bindError("Cluster.GossipAddr", err)
 		}
 		members = n.peers.gossip
