@@ -8,8 +8,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cluster/gossip"
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
+	"github.com/holdfast-dev/holdfast/cluster/internal/gossip"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-dev/holdfast/cluster/control"
-	"github.com/holdfast-dev/holdfast/cluster/gossip"
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
+	"github.com/holdfast-dev/holdfast/cluster/internal/control"
+	"github.com/holdfast-dev/holdfast/cluster/internal/gossip"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/control"
 	"github.com/holdfast-dev/holdfast/cluster/group"
+	"github.com/holdfast-dev/holdfast/cluster/internal/control"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/placement"

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cluster/gossip"
+	"github.com/holdfast-dev/holdfast/cluster/internal/gossip"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 )
 

@@ -15,10 +15,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/control"
 	"github.com/holdfast-dev/holdfast/cluster/fault"
-	"github.com/holdfast-dev/holdfast/cluster/gossip"
+	"github.com/holdfast-dev/holdfast/cluster/internal/control"
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
+	"github.com/holdfast-dev/holdfast/cluster/internal/gossip"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"

@@ -10,11 +10,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfast-dev/holdfast/cluster/control"
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/control"
 	"github.com/holdfast-dev/holdfast/cluster/internal/testdisk"
 	"github.com/holdfast-dev/holdfast/placement"
 )

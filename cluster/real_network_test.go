@@ -11,8 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/holdfast-dev/holdfast/cluster/gossip"
 	"github.com/holdfast-dev/holdfast/cluster/group"
+	"github.com/holdfast-dev/holdfast/cluster/internal/gossip"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

@@ -54,7 +54,7 @@ var rules = []rule{
 	// cover the rest.
 	{packages: "actor/record", only: nothing},
 	{packages: "actor/store actor/callorder actor/idempotency actor/internal/outbox", only: "actor/record"},
-	{packages: "cluster/gossip cluster/raftlog cluster/raftnet cluster/internal", never: "cluster/group cluster/control"},
+	{packages: "cluster/internal/gossip cluster/raftlog cluster/raftnet cluster/internal", never: "cluster/group cluster/internal/control"},
 	{packages: "transport/problem", only: "actor"},
 	{packages: "transport/admin transport/link", only: "actor placement transport/problem transport/internal"},
 	{packages: "transport/gateway transport/relay", only: "actor transport/problem transport/internal transport/link"},
@@ -156,7 +156,7 @@ func TestLayeringDetectsViolations(t *testing.T) {
 		{"placement", "math/rand/v2", "math/rand/v2"},
 		{"actor", module + "/cluster", "github.com/hashicorp/raft"}, // indirect
 		{"cluster", module, "."},
-		{"cluster/gossip", module + "/cluster/group", "cluster/group"},
+		{"cluster/internal/gossip", module + "/cluster/group", "cluster/group"},
 		{"transport", module + "/cluster", "cluster"},
 		{"transport/relay", module + "/transport/gateway", "transport/gateway"},
 		{"objects", module + "/transport", "transport"},
