@@ -12,13 +12,12 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
 )
 
-// defaultAddress is where a node serves operators if nothing else is said.
-const defaultAddress = "127.0.0.1:8081"
+const defaultAdminAddr = "127.0.0.1:8081"
 
-// operatorCommand completes a command that asks a node: run gets the one that the flags
-// name. It should print by the client's print or printf, which know for whom.
-func operatorCommand(s IOStreams, cmd *cobra.Command,
-	run func(ctx context.Context, node *adminClient, args []string) error,
+// AdminCommand makes cmd a client of the admin API. It adds the --admin, --admin-token-file and
+// --output flags, and calls run with a client configured from them.
+func AdminCommand(s IOStreams, cmd *cobra.Command,
+	run func(ctx context.Context, node *AdminClient, args []string) error,
 ) *cobra.Command {
 	flags := addAdminFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -31,7 +30,7 @@ func operatorCommand(s IOStreams, cmd *cobra.Command,
 	return cmd
 }
 
-// adminFlags are what every command for operators takes.
+// adminFlags are the flags shared by all admin commands.
 type adminFlags struct {
 	address   string
 	tokenFile string
@@ -39,19 +38,19 @@ type adminFlags struct {
 }
 
 func addAdminFlags(cmd *cobra.Command) *adminFlags {
-	f := &adminFlags{address: defaultAddress}
+	f := &adminFlags{address: defaultAdminAddr}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&f.address, "admin", f.address, "where the node to ask serves operators, its own --admin")
-	flags.StringVar(&f.tokenFile, "admin-token-file", f.tokenFile, "file with the token of that node's --admin-token-file")
+	flags.StringVar(&f.address, "admin", f.address, "admin address of the node to contact")
+	flags.StringVar(&f.tokenFile, "admin-token-file", f.tokenFile, "file containing the node's admin token")
 	f.output = command.AddOutput(flags)
 	return f
 }
 
-// open checks the flags and returns the node to ask. A flag that the command line
-// left alone is as the environment says, which is that of the node: address and
-// token only, since nothing else of a command should come from afar.
-func (f *adminFlags) open(cmd *cobra.Command, s IOStreams) (*adminClient, error) {
+// open validates the flags and returns a client. The address and token fall back to the node's
+// environment variables. Other flags do not, so that the environment cannot turn on something like
+// --force.
+func (f *adminFlags) open(cmd *cobra.Command, s IOStreams) (*AdminClient, error) {
 	for name, value := range map[string]*string{"admin": &f.address, "admin-token-file": &f.tokenFile} {
 		if text, ok := s.LookupEnv(command.EnvironmentName(name)); ok && !cmd.Flags().Changed(name) {
 			*value = text
@@ -68,11 +67,10 @@ func (f *adminFlags) open(cmd *cobra.Command, s IOStreams) (*adminClient, error)
 	if err != nil {
 		return nil, err
 	}
-	return &adminClient{f.output.To(s.Stdout), operator.New(dialable(f.address), token)}, nil
+	return &AdminClient{f.output.To(s.Stdout), operator.New(dialable(f.address), token)}, nil
 }
 
-// dialable replaces a host that means all addresses of a machine, which is how a
-// node in a container listens, by this machine's own.
+// dialable replaces a wildcard host, as used in containers, with the loopback address.
 func dialable(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -84,8 +82,9 @@ func dialable(address string) string {
 	return address
 }
 
-// adminClient asks one node's operator API, and prints what came of it.
-type adminClient struct {
+// AdminClient sends requests to one node's admin API (Call, Send) and prints results in the format
+// selected by --output (Print, Printf).
+type AdminClient struct {
 	command.Printer
 	*operator.Client
 }

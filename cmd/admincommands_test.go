@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// overviewOf returns a cluster of three nodes of which the third is down, and three
-// shards: one whole, one that moves and one in that state.
+// overviewOf returns a cluster with three nodes (up, unreachable, down) and three shards (healthy,
+// moving, and in state worst).
 func overviewOf(worst cluster.Condition) cluster.Overview {
 	yes, no, owned, lag := true, false, 2, uint64(7)
 	o := cluster.Overview{
@@ -49,23 +49,23 @@ func overviewOf(worst cluster.Condition) cluster.Overview {
 	return o
 }
 
-// fakeNode answers as a node's admin address does, and notes what it was asked.
+// fakeNode is an admin listener that returns canned responses and records requests.
 type fakeNode struct {
 	*httptest.Server
 
-	mu    sync.Mutex // guards the following field
-	asked []string
+	mu       sync.Mutex // guards the following field
+	requests []string
 }
 
-func newFakeNode(t *testing.T, status int, answers ...any) *fakeNode {
+func newFakeNode(t *testing.T, status int, responses ...any) *fakeNode {
 	t.Helper()
 	f := &fakeNode{}
 	f.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.asked = append(f.asked, strings.TrimSpace(r.Method+" "+r.URL.String()+" "+r.Header.Get("Authorization")))
+		f.requests = append(f.requests, strings.TrimSpace(r.Method+" "+r.URL.String()+" "+r.Header.Get("Authorization")))
 		w.WriteHeader(status)
-		if err := json.NewEncoder(w).Encode(answers[min(len(f.asked), len(answers))-1]); err != nil {
+		if err := json.NewEncoder(w).Encode(responses[min(len(f.requests), len(responses))-1]); err != nil {
 			t.Error(err)
 		}
 	}))
@@ -87,7 +87,7 @@ func TestStatusTable(t *testing.T) {
 		}
 		for _, want := range []string{
 			"c0ffee", "state    " + string(worst), "1 of 3 up",
-			"node n2 is being decommissioned: 3 replicas", "node n2 does not answer", "node n3 is down", "node n1 has too little disk space",
+			"node n2 is being decommissioned: 3 replicas", "node n2 is unreachable", "node n3 is down", "node n1 is low on disk space",
 		} {
 			if !strings.Contains(stdout, want) {
 				t.Errorf("status lacks %q:\n%s", want, stdout)
@@ -102,18 +102,27 @@ func TestStatusTable(t *testing.T) {
 	}
 }
 
+func TestStatusNamesUnreachableReplicas(t *testing.T) {
+	o := overviewOf(cluster.ConditionUnknown)
+	o.Shards[2].Replicas = []cluster.ReplicaOverview{{Node: "n1"}, {Node: "n2"}}
+	got, want := strings.Join(summarize(o).Problems, "\n"), "shard 2: leader unknown (n2 unreachable)"
+	if !strings.Contains(got, want) {
+		t.Errorf("problems = %q, want %q", got, want)
+	}
+}
+
 func TestMembersAndShardsTables(t *testing.T) {
 	node := newFakeNode(t, http.StatusOK, overviewOf(cluster.ConditionNoQuorum))
 	for name, want := range map[string]string{
-		"members": `NAME  ZONE  STATE   START  ADDRESS         OWNED  HOMES  REPLICAS
-n1    z     up      3      127.0.0.1:7000  2      1      3
-n2    -     silent  1      127.0.0.1:7001  ?      1      3
-n3    -     down    0      -               ?      1      3
+		"members": `NAME  ZONE  STATE        START  ADDRESS         OWNED  PREFERRED  REPLICAS
+n1    z     up           3      127.0.0.1:7000  2      1          3
+n2    -     unreachable  1      127.0.0.1:7001  ?      1          3
+n3    -     down         0      -               ?      1          3
 `,
-		"shards": `SHARD  STATE        OWNER  TERM  HOME  REPLICAS     LAG  MOVE
-0      ok           n1     2     n1    n1           7    -
-1      moving       n1     5     n2    n1,n2+!,n3~  ?    promote n2
-2      no_majority  -      ?     n3    -            0    -
+		"shards": `SHARD  STATE        OWNER  TERM  PREFERRED  REPLICAS     LAG  MOVE
+0      ok           n1     2     n1         n1           7    -
+1      moving       n1     5     n2         n1,n2+!,n3~  ?    promote n2
+2      no_majority  -      ?     n3         -            0    -
 `,
 	} {
 		code, stdout, stderr := runCommand(t, map[string]string{"HOLDFAST_ADMIN": node.address()}, name)
@@ -133,8 +142,8 @@ n3    -     down    0      -               ?      1      3
 	}
 }
 
-// The JSON of an overview is a promise: names and what nil means stay.
-func TestOverviewForm(t *testing.T) {
+// Scripts depend on the field names and nulls of the overview.
+func TestOverviewJSON(t *testing.T) {
 	o := overviewOf(cluster.ConditionOK)
 	o.Nodes, o.Shards = o.Nodes[2:], o.Shards[1:2]
 	o.Shards[0].Replicas = o.Shards[0].Replicas[1:2]
@@ -158,15 +167,15 @@ func TestDecommissionCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, tc := range []struct {
-		args   []string
-		answer any
-		asked  string
-		want   string
+		args     []string
+		answer   any
+		requests string
+		want     string
 	}{
 		{
 			[]string{"decommission", "n2"},
 			admin.DecommissionStatus{Node: "n2", State: "leaving", Replicas: 21},
-			"POST /nodes/n2/decommission?force=false", "21 replicas are left",
+			"POST /nodes/n2/decommission?force=false", "21 replicas remain",
 		},
 		{
 			[]string{"decommission", "n2", "--force"},
@@ -183,9 +192,9 @@ func TestDecommissionCommands(t *testing.T) {
 		node := newFakeNode(t, http.StatusOK, tc.answer)
 		environment := map[string]string{"HOLDFAST_ADMIN_TOKEN_FILE": file, "HOLDFAST_FORCE": "true", "HOLDFAST_OUTPUT": "json"}
 		code, stdout, stderr := runCommand(t, environment, append(tc.args, "--admin", node.address())...)
-		if want := tc.asked + " Bearer " + token; code != 0 || !strings.Contains(stdout,
-			tc.want) || len(node.asked) != 1 || node.asked[0] != want {
-			t.Errorf("%v = %d, %q, %q, asked %q, want %q in it and %q asked", tc.args, code, stdout, stderr, node.asked, tc.want, want)
+		if want := tc.requests + " Bearer " + token; code != 0 || !strings.Contains(stdout,
+			tc.want) || len(node.requests) != 1 || node.requests[0] != want {
+			t.Errorf("%v = %d, %q, %q, asked %q, want %q in it and %q asked", tc.args, code, stdout, stderr, node.requests, tc.want, want)
 		}
 	}
 }
@@ -203,7 +212,7 @@ func TestAdminCommandErrors(t *testing.T) {
 	}
 	refuses := newFakeNode(t, http.StatusConflict,
 		map[string]any{"error": map[string]string{"code": "refused", "message": "Refused: there are only three.", "id": "abc"}})
-	stranger := newFakeNode(t, http.StatusNotFound, "hello")
+	unrelated := newFakeNode(t, http.StatusNotFound, "hello")
 	for _, tc := range []struct {
 		args []string
 		code int
@@ -219,7 +228,7 @@ func TestAdminCommandErrors(t *testing.T) {
 		{[]string{"decommission", "a/b"}, exitUsage, []string{"a/b"}},
 		{[]string{"recommission", "a", "b"}, exitUsage, []string{"name of one node"}},
 		{[]string{"decommission", "n2", "--admin", refuses.address()}, exitFailure, []string{"there are only three", "refused", "abc"}},
-		{[]string{"drain", "--admin", stranger.address()}, exitFailure, []string{stranger.address(), "--admin"}},
+		{[]string{"drain", "--admin", unrelated.address()}, exitFailure, []string{unrelated.address(), "--admin"}},
 	} {
 		code, stdout, stderr := runCommand(t, nil, tc.args...)
 		if code != tc.code || stdout != "" {
@@ -231,19 +240,19 @@ func TestAdminCommandErrors(t *testing.T) {
 			}
 		}
 		if strings.Contains(stderr, "too short") {
-			t.Errorf("%v: %q tells the secret", tc.args, stderr)
+			t.Errorf("%v: %q leaks the secret", tc.args, stderr)
 		}
 	}
 }
 
 func TestHealthCommand(t *testing.T) {
-	answers := map[string]string{"/livez": "ok", "/readyz": "draining: start the node again", "/startupz": "ok"}
-	door := fakeDoor(t, func(w http.ResponseWriter, r *http.Request) {
+	responses := map[string]string{"/livez": "ok", "/readyz": "draining: start the node again", "/startupz": "ok"}
+	server := startFakeServer(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		if answers[r.URL.Path] != "ok" {
+		if responses[r.URL.Path] != "ok" {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
-		_, _ = w.Write([]byte(answers[r.URL.Path] + "\n"))
+		_, _ = w.Write([]byte(responses[r.URL.Path] + "\n"))
 	})
 	for _, tc := range []struct {
 		args []string
@@ -252,9 +261,9 @@ func TestHealthCommand(t *testing.T) {
 	}{
 		{[]string{"health"}, exitFailure, "ready: draining: start the node again"},
 		{[]string{"health", "live"}, 0, "live: ok"},
-		{[]string{"health", "started", "-o", "json"}, 0, `"answer": "ok"`},
+		{[]string{"health", "started", "-o", "json"}, 0, `"result": "ok"`},
 	} {
-		code, stdout, stderr := runCommand(t, map[string]string{"HOLDFAST_ADMIN": door}, tc.args...)
+		code, stdout, stderr := runCommand(t, map[string]string{"HOLDFAST_ADMIN": server}, tc.args...)
 		if code != tc.code || !strings.Contains(stdout, tc.want) || (stderr != "") != (code != 0) {
 			t.Errorf("%v = %d, %q, %q, want %d and %q", tc.args, code, stdout, stderr, tc.code, tc.want)
 		}
@@ -262,9 +271,9 @@ func TestHealthCommand(t *testing.T) {
 	if code, _, stderr := runCommand(t, nil, "health", "well"); code != exitUsage {
 		t.Errorf("health well = %d, %q, want %d", code, stderr, exitUsage)
 	}
-	stranger := fakeDoor(t, writes(http.StatusNotFound, "no such page"))
-	if code, _, stderr := runCommand(t, nil, "health", "--admin", stranger); code != exitFailure || !strings.Contains(stderr, "no node") {
-		t.Errorf("health of a stranger = %d, %q, want %d", code, stderr, exitFailure)
+	unrelated := startFakeServer(t, respondWith(http.StatusNotFound, "no such page"))
+	if code, _, stderr := runCommand(t, nil, "health", "--admin", unrelated); code != exitFailure || !strings.Contains(stderr, "not a Holdfast node") {
+		t.Errorf("health of an unrelated server = %d, %q, want %d", code, stderr, exitFailure)
 	}
 }
 

@@ -9,15 +9,14 @@ import (
 	"testing"
 )
 
-// fakeDoor answers as the clients' address of a node does, for one counter.
-func fakeDoor(t *testing.T, answer func(w http.ResponseWriter, r *http.Request)) string {
+func startFakeServer(t *testing.T, response func(w http.ResponseWriter, r *http.Request)) string {
 	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(answer))
+	server := httptest.NewServer(http.HandlerFunc(response))
 	t.Cleanup(server.Close)
 	return server.URL
 }
 
-func writes(status int, body string) func(w http.ResponseWriter, r *http.Request) {
+func respondWith(status int, body string) func(w http.ResponseWriter, r *http.Request) {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(status)
 		_, _ = w.Write([]byte(body))
@@ -27,31 +26,31 @@ func writes(status int, body string) func(w http.ResponseWriter, r *http.Request
 func TestCheckCommand(t *testing.T) {
 	var tries atomic.Int64
 	keys := make(chan string, 8)
-	first := fakeDoor(t, func(w http.ResponseWriter, r *http.Request) {
+	first := startFakeServer(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.Method == http.MethodPost && r.URL.Path == "/ids/Counter":
-			writes(http.StatusCreated, `{"id":"abc"}`)(w, r)
+			respondWith(http.StatusCreated, `{"id":"abc"}`)(w, r)
 		case r.Method == http.MethodPost && r.URL.Path == "/ids/Counter/abc/increment":
 			keys <- r.Header.Get("Idempotency-Key")
 			if tries.Add(1) == 1 {
-				writes(http.StatusGatewayTimeout, `{"error":{"code":"outcome_unknown","message":"?","id":"x"}}`)(w, r)
+				respondWith(http.StatusGatewayTimeout, `{"error":{"code":"outcome_unknown","message":"?","id":"x"}}`)(w, r)
 				return
 			}
-			writes(http.StatusOK, `{"value":1}`)(w, r)
+			respondWith(http.StatusOK, `{"value":1}`)(w, r)
 		default:
 			t.Errorf("asked %s %s", r.Method, r.URL)
 		}
 	})
-	good := fakeDoor(t, func(w http.ResponseWriter, r *http.Request) {
+	good := startFakeServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet || r.URL.Path != "/ids/Counter/abc/get" {
 			t.Errorf("asked %s %s", r.Method, r.URL)
 		}
-		writes(http.StatusOK, `{"value":1}`)(w, r)
+		respondWith(http.StatusOK, `{"value":1}`)(w, r)
 	})
 	code, stdout, stderr := runCommand(t, nil, "check", first, good, strings.TrimPrefix(good, "http://")+"/", "-o", "json")
-	var done checked
+	var done checkResult
 	if err := json.Unmarshal([]byte(stdout),
-		&done); code != 0 || err != nil || done.ID != "abc" || done.Value != 1 || done.Made != first || len(done.Read) != 2 ||
+		&done); code != 0 || err != nil || done.ID != "abc" || done.Value != 1 || done.Written != first || len(done.Read) != 2 ||
 		done.Read[1] != good {
 		t.Errorf("check = %d, %q, %q", code, stdout, stderr)
 	}
@@ -63,15 +62,15 @@ func TestCheckCommand(t *testing.T) {
 		second string
 		want   []string
 	}{
-		{fakeDoor(t, writes(http.StatusOK, `{"value":0}`)), []string{"the counter is 0, but 1 was written"}},
+		{startFakeServer(t, respondWith(http.StatusOK, `{"value":0}`)), []string{"the counter is 0, but 1 was written"}},
 		{
-			fakeDoor(t, writes(http.StatusBadRequest, `{"error":{"code":"bad_id","message":"Not of this cluster.","id":"x"}}`)),
+			startFakeServer(t, respondWith(http.StatusBadRequest, `{"error":{"code":"bad_id","message":"Not of this cluster.","id":"x"}}`)),
 			[]string{"read through", "Not of this cluster"},
 		},
-		{fakeDoor(t, writes(http.StatusNotFound, `no such page`)), []string{"no success in time", "404", "no node"}},
+		{startFakeServer(t, respondWith(http.StatusNotFound, `no such page`)), []string{"timed out", "404", "not a Holdfast node"}},
 		{
-			fakeDoor(t, writes(http.StatusServiceUnavailable, `{"error":{"code":"not_owner","message":"No owner.","id":"x"}}`)),
-			[]string{"no success in time", "No owner"},
+			startFakeServer(t, respondWith(http.StatusServiceUnavailable, `{"error":{"code":"not_owner","message":"No owner.","id":"x"}}`)),
+			[]string{"timed out", "No owner"},
 		},
 	} {
 		tries.Store(1)

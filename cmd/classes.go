@@ -20,15 +20,15 @@ import (
 func newClassesCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "classes",
-		Short: "List the classes with their objects",
-		Long: `List the classes of the cluster with the nodes that have them, and how many objects
-have something stored. That reads a record of each object.
+		Short: "List classes and their object counts",
+		Long: `List the cluster's classes, the nodes that run them, and the number of objects with stored
+data. This scans one record per object.
 
-A class without nodes is gone from the program, and its data is not: see docs/classes.md.`,
+A class with no nodes was removed from the program but still has data; see docs/classes.md.`,
 		Args: command.NoArgs,
 	}
 	cmd.AddCommand(newDeleteClassCommand(s))
-	return operatorCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
+	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
 		var list peers.ClassList
 		if err := node.Call(ctx, http.MethodGet, "/classes", &list); err != nil {
 			return err
@@ -37,7 +37,7 @@ A class without nodes is gone from the program, and its data is not: see docs/cl
 	})
 }
 
-// writeClasses writes the classes, and to notes what is missing in the list.
+// writeClasses writes the table to w, and warnings about incomplete counts to notes.
 func writeClasses(list peers.ClassList, w, notes io.Writer) error {
 	var t texttable.Table
 	t.Add("NAME", "VERSION", "OBJECTS", "NODES")
@@ -52,12 +52,12 @@ func writeClasses(list peers.ClassList, w, notes io.Writer) error {
 		return err
 	}
 	if len(list.Silent) > 0 {
-		if _, err := fmt.Fprintf(notes, "No answer from %s.\n", strings.Join(list.Silent, ", ")); err != nil {
+		if _, err := fmt.Fprintf(notes, "No response from %s.\n", strings.Join(list.Silent, ", ")); err != nil {
 			return err
 		}
 	}
 	if list.Uncounted > 0 {
-		_, err := fmt.Fprintf(notes, "The objects of %d shards are not counted: no node that answered owns them.\n", list.Uncounted)
+		_, err := fmt.Fprintf(notes, "Objects in %d shards were not counted because their owners did not respond.\n", list.Uncounted)
 		return err
 	}
 	return nil
@@ -66,40 +66,39 @@ func writeClasses(list peers.ClassList, w, notes io.Writer) error {
 func newDeleteClassCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete CLASS --objects N",
-		Short: "Delete the data of a class that no node has",
-		Long: `Delete all that is stored of a class which is gone from the program of all nodes. It
-cannot be taken back.
+		Short: "Delete the data of a class that was removed from all nodes",
+		Long: `Permanently delete all stored data of a class that was removed from every node.
 
-N is the number of its objects, as 'holdfast classes' shows it: nothing is deleted if it
-is another. The data of a class that a node has is never deleted.`,
+N must equal the object count shown by 'holdfast classes', or nothing is deleted. A class
+that any node still runs cannot be deleted.`,
 		Example: `  holdfast classes delete Visits --objects 87`,
 	}
-	objects := cmd.Flags().Int("objects", -1, "how many objects the class has")
+	objects := cmd.Flags().Int("objects", -1, "expected number of objects, as a safety check")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 && *objects >= 0 {
 			return nil
 		}
-		return command.Usage(fmt.Errorf("delete wants CLASS and --objects, the number that 'holdfast classes' shows"))
+		return command.Usage(fmt.Errorf("delete requires CLASS and --objects, the count shown by 'holdfast classes'"))
 	}
-	return operatorCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
+	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
 		total, err := deleteClass(ctx, node, args[0], *objects)
 		if err != nil {
 			return err
 		}
-		return node.Printf(total, "%s: %d objects are deleted, and none is left.\n", total.Class, total.Deleted)
+		return node.Printf(total, "%s: deleted all %d objects.\n", total.Class, total.Deleted)
 	})
 }
 
-// deleteClass deletes the objects of a class, of which there are so many. A node deletes
-// some at a time.
-func deleteClass(ctx context.Context, node *adminClient, class string, objects int) (peers.Deletion, error) {
+// deleteClass repeats the request until no objects remain, because the node deletes them in
+// batches.
+func deleteClass(ctx context.Context, node *AdminClient, class string, objects int) (peers.Deletion, error) {
 	total := peers.Deletion{Class: class, Left: objects}
 	for {
 		var done peers.Deletion
 		path := "/classes/" + url.PathEscape(class) + "/delete?objects=" + strconv.Itoa(total.Left)
 		if err := node.Call(ctx, http.MethodPost, path, &done); err != nil {
 			if total.Deleted > 0 {
-				return total, fmt.Errorf("%d objects were deleted before this: %w", total.Deleted, err)
+				return total, fmt.Errorf("failed after deleting %d objects: %w", total.Deleted, err)
 			}
 			return total, err
 		}

@@ -22,7 +22,7 @@ Member  1        1204     a,b
 Visits  -        87       -
 `
 	code, stdout, stderr := runCommand(t, nil, "classes", "--admin", node.address())
-	if code != 0 || stdout != want || !strings.Contains(stderr, "No answer from c.") || !strings.Contains(stderr, "2 shards") {
+	if code != 0 || stdout != want || !strings.Contains(stderr, "No response from c.") || !strings.Contains(stderr, "2 shards") {
 		t.Errorf("classes = %d, %q, and prints\n%s\nwant\n%s", code, stderr, stdout, want)
 	}
 	if code, stdout, _ := runCommand(t, nil, "classes", "-o", "json", "--admin",
@@ -31,21 +31,21 @@ Visits  -        87       -
 	}
 }
 
-// The command asks until nothing is left, each time with the number that is.
+// Each request carries the remaining count from the previous response.
 func TestDeleteClass(t *testing.T) {
 	node := newFakeNode(t, http.StatusOK, peers.Deletion{Class: "Visits", Deleted: 80, Left: 7},
 		peers.Deletion{Class: "Visits", Deleted: 7})
 	code, stdout, stderr := runCommand(t, nil, "classes", "delete", "Visits", "--objects", "87", "--admin", node.address())
-	if want := "Visits: 87 objects are deleted, and none is left.\n"; code != 0 || stdout != want {
+	if want := "Visits: deleted all 87 objects.\n"; code != 0 || stdout != want {
 		t.Errorf("classes delete = %d, %q, %q; want %q", code, stdout, stderr, want)
 	}
-	if want := []string{"POST /classes/Visits/delete?objects=87", "POST /classes/Visits/delete?objects=7"}; !slices.Equal(node.asked, want) {
-		t.Errorf("it asked %q, want %q", node.asked, want)
+	if want := []string{"POST /classes/Visits/delete?objects=87", "POST /classes/Visits/delete?objects=7"}; !slices.Equal(node.requests, want) {
+		t.Errorf("requests = %q, want %q", node.requests, want)
 	}
 	for _, args := range [][]string{{"Visits"}, {"--objects", "3"}, {"Visits", "--objects", "-3"}} {
 		if code, _, stderr := runCommand(t, nil,
 			append([]string{"classes", "delete"}, args...)...); code != exitUsage || !strings.Contains(stderr, "--objects") {
-			t.Errorf("classes delete %q = %d, %q, want %d and what it wants", args, code, stderr, exitUsage)
+			t.Errorf("classes delete %q = %d, %q, want %d and a usage message", args, code, stderr, exitUsage)
 		}
 	}
 }

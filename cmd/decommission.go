@@ -2,14 +2,19 @@ package cmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"regexp"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
@@ -17,28 +22,28 @@ import (
 func newDecommissionCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "decommission NODE",
-		Short: "Move all data away from a node, which then leaves the cluster",
-		Long: `Move all replicas away from a node, which then leaves the cluster for good. It serves
-clients until then, and after that it may be stopped and its data directory deleted.
+		Short: "Move all replicas off a node and remove it from the cluster",
+		Long: `Rebalance all replicas off a node and remove it from the cluster permanently. The node
+serves clients until it has left. You can then stop it and delete its data directory.
 
-It is refused where fewer than three nodes would be left, because the loss of one of
-two can stop or lose shards; --force does it nevertheless. A node that has left comes
-back with an empty data directory only.`,
+Without --force, the command is rejected if fewer than three nodes would remain, because a
+single failure could then lose quorum or data. A decommissioned node can rejoin only with an
+empty data directory.`,
 		Example: `  holdfast decommission node-3 --wait
-  holdfast recommission node-3                 # as long as it has not left`,
-		Args: oneNode,
+  holdfast recommission node-3                 # cancel before it has left`,
+		Args: requireNodeName,
 	}
-	force := cmd.Flags().Bool("force", false, "also if fewer than three nodes are left")
-	wait := cmd.Flags().Bool("wait", false, "return when the node has left, and tell how far it is")
-	return operatorCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
+	force := cmd.Flags().Bool("force", false, "proceed even if fewer than three nodes would remain")
+	wait := cmd.Flags().Bool("wait", false, "print progress and wait until the node has left")
+	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
 		d, err := node.decommission(ctx, placement.NodeID(args[0]), *force)
 		if err != nil {
 			return err
 		}
 		if *wait {
-			w := farewell{drainWatcher: node.watch()}
+			w := decommissionWaiter{clusterPoller: node.poller()}
 			if !node.JSON {
-				w.tell = s.Stdout
+				w.progress = s.Stdout
 			}
 			left, err := w.wait(ctx, []placement.NodeID{d.Node})
 			if err != nil {
@@ -46,55 +51,211 @@ back with an empty data directory only.`,
 			}
 			d = left[0]
 		}
-		return writeDeparture(node, d)
+		return printDecommissionStatus(node, d)
 	})
 }
 
 func newRecommissionCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recommission NODE",
-		Short: "Take a decommission back that is not over yet",
-		Args:  oneNode,
+		Short: "Cancel a decommission in progress",
+		Args:  requireNodeName,
 	}
-	return operatorCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
+	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
 		d, err := node.recommission(ctx, placement.NodeID(args[0]))
 		if err != nil {
 			return err
 		}
-		return writeDeparture(node, d)
+		return printDecommissionStatus(node, d)
 	})
 }
 
-func (c *adminClient) decommission(ctx context.Context, node placement.NodeID, force bool) (d admin.DecommissionStatus, err error) {
+func (c *AdminClient) decommission(ctx context.Context, node placement.NodeID, force bool) (d admin.DecommissionStatus, err error) {
 	path := fmt.Sprintf("/nodes/%s/decommission?force=%t", url.PathEscape(string(node)), force)
 	return d, c.Call(ctx, http.MethodPost, path, &d)
 }
 
-func (c *adminClient) recommission(ctx context.Context, node placement.NodeID) (d admin.DecommissionStatus, err error) {
+func (c *AdminClient) recommission(ctx context.Context, node placement.NodeID) (d admin.DecommissionStatus, err error) {
 	return d, c.Call(ctx, http.MethodPost, "/nodes/"+url.PathEscape(string(node))+"/recommission", &d)
 }
 
-// nodeName is what a node can be called.
-var nodeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
+var nodeNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
-// oneNode wants the name of a node, and refuses anything else as a mistake of usage.
-func oneNode(cmd *cobra.Command, args []string) error {
+func requireNodeName(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return command.Usage(fmt.Errorf("%s wants the name of one node: 'holdfast members' lists them", cmd.Name()))
+		return command.Usage(fmt.Errorf("%s requires the name of one node; see 'holdfast members'", cmd.Name()))
 	}
-	if !nodeName.MatchString(args[0]) {
-		return command.Usage(fmt.Errorf("%q is no name of a node: 'holdfast members' lists them", args[0]))
+	if !nodeNamePattern.MatchString(args[0]) {
+		return command.Usage(fmt.Errorf("invalid node name %q; see 'holdfast members'", args[0]))
 	}
 	return nil
 }
 
-func writeDeparture(node *adminClient, d admin.DecommissionStatus) error {
+func printDecommissionStatus(node *AdminClient, d admin.DecommissionStatus) error {
 	switch d.State {
 	case "left":
-		return node.Printf(d, "%s has left the cluster. It may be stopped, and its data deleted.\n", d.Node)
+		return node.Printf(d, "%s has left the cluster. You can stop it and delete its data.\n", d.Node)
 	case "leaving":
-		return node.Printf(d, "%s is leaving: %d replicas are left on it. 'holdfast members' tells how far it is.\n", d.Node, d.Replicas)
+		return node.Printf(d, "%s is leaving: %d replicas remain. Run 'holdfast members' to see the progress.\n", d.Node, d.Replicas)
 	default:
 		return node.Printf(d, "%s is in the cluster again, with %d replicas.\n", d.Node, d.Replicas)
 	}
+}
+
+// decommissionWaiter waits for decommissioned nodes to leave the cluster.
+type decommissionWaiter struct {
+	clusterPoller
+
+	progress io.Writer // may be nil
+}
+
+var (
+	errRecommissioned  = errors.New("the decommission was canceled, and the node remains in the cluster")
+	errWaitCanceled    = errors.New("stopped waiting; the decommission continues")
+	errProgressUnknown = errors.New("the decommission continues, but its progress is unknown")
+)
+
+type leavingNode struct {
+	admin.DecommissionStatus
+
+	activeSince time.Time // first of the consecutive reports that the node is not leaving, or zero
+}
+
+// wait returns when all nodes have left or are no longer listed. A stale overview is trusted only
+// about the node that sent it.
+func (w decommissionWaiter) wait(ctx context.Context, nodes []placement.NodeID) ([]admin.DecommissionStatus, error) {
+	all := make([]leavingNode, len(nodes))
+	for i, node := range nodes {
+		all[i].DecommissionStatus = admin.DecommissionStatus{Node: node, Replicas: -1} // -1 forces the first progress line
+	}
+	for {
+		o, err := w.fetch(ctx)
+		_, stale := errors.AsType[*staleViewError](err)
+		switch {
+		case ctx.Err() != nil:
+			return nil, errWaitCanceled
+		case err != nil && !stale:
+			return nil, fmt.Errorf("%w: %w", errProgressUnknown, err)
+		}
+		done := true
+		for i := range all {
+			if !stale || all[i].Node == o.SeenBy {
+				if err := w.update(&all[i], o); err != nil {
+					return nil, err
+				}
+			}
+			done = done && all[i].State == "left"
+		}
+		switch {
+		case done:
+			return statuses(all), nil
+		case stale:
+			return nil, fmt.Errorf("%w: %w", errProgressUnknown, err)
+		case sleep(ctx, w.interval) != nil:
+			return nil, errWaitCanceled
+		}
+	}
+}
+
+// update records a node's state from o and prints any progress.
+func (w decommissionWaiter) update(l *leavingNode, o cluster.Overview) error {
+	before := l.DecommissionStatus
+	l.DecommissionStatus = decommissionStatus(o, l.Node)
+	if l.Node == o.SeenBy && checkCurrent(o) != nil {
+		l.State = "left"
+	}
+	switch l.State {
+	case "left":
+		return nil
+	case "leaving":
+		l.activeSince = time.Time{}
+	default: // canceled, or o predates the decommission
+		if l.activeSince.IsZero() {
+			l.activeSince = time.Now()
+		}
+		if time.Since(l.activeSince) >= w.staleTimeout {
+			return fmt.Errorf("%s: %w", l.Node, errRecommissioned)
+		}
+		return nil
+	}
+	if l.Replicas == before.Replicas || w.progress == nil {
+		return nil
+	}
+	_, err := fmt.Fprintf(w.progress, "%s is leaving: %d replicas remain\n", l.Node, l.Replicas)
+	return err
+}
+
+func statuses(all []leavingNode) []admin.DecommissionStatus {
+	list := make([]admin.DecommissionStatus, len(all))
+	for i, l := range all {
+		list[i] = l.DecommissionStatus
+	}
+	return list
+}
+
+func decommissionStatus(o cluster.Overview, name placement.NodeID) admin.DecommissionStatus {
+	for _, n := range o.Nodes {
+		if n.Name == name {
+			return admin.DecommissionStatus{Node: name, State: n.State, Replicas: n.Replicas}
+		}
+	}
+	return admin.DecommissionStatus{Node: name, State: "left"}
+}
+
+// clusterPoller fetches cluster overviews through an address that may be load-balanced, so each
+// response can come from a different node.
+type clusterPoller struct {
+	overview     func(context.Context) (cluster.Overview, error)
+	interval     time.Duration
+	retryTimeout time.Duration // how long to tolerate an unreachable address
+	// staleTimeout is how long to wait for a better response than one that may be stale.
+	staleTimeout time.Duration
+}
+
+func (c *AdminClient) poller() clusterPoller {
+	return clusterPoller{overview: c.Overview, interval: time.Second, retryTimeout: 30 * time.Second, staleTimeout: 10 * time.Second}
+}
+
+// staleViewError accompanies an overview from a decommissioned node, which no longer receives
+// updates.
+type staleViewError struct{ node placement.NodeID }
+
+func (e *staleViewError) Error() string {
+	return fmt.Sprintf("the responding node %s has left the cluster and its view is stale: use --admin to contact another node", e.node)
+}
+
+// fetch returns an overview from a current member, retrying transient errors. If only
+// decommissioned nodes respond, it returns the last overview together with a staleViewError.
+func (w clusterPoller) fetch(ctx context.Context) (cluster.Overview, error) {
+	began := time.Now()
+	for {
+		o, err := w.overview(ctx)
+		if err == nil {
+			err = checkCurrent(o)
+		}
+		limit := w.retryTimeout
+		if _, out := errors.AsType[*staleViewError](err); out {
+			limit = w.staleTimeout
+		}
+		if err == nil || !isTransient(err) || time.Since(began) >= limit {
+			return o, err
+		}
+		if err := sleep(ctx, w.interval); err != nil {
+			return o, err
+		}
+	}
+}
+
+// checkCurrent returns a staleViewError if o comes from a decommissioned node.
+func checkCurrent(o cluster.Overview) error {
+	if d := decommissionStatus(o, o.SeenBy); d.State == "left" || d.State == "leaving" && d.Replicas == 0 {
+		return &staleViewError{o.SeenBy}
+	}
+	return nil
+}
+
+// isTransient reports whether a retry, possibly on another node, may succeed.
+func isTransient(err error) bool {
+	response, responded := errors.AsType[*operator.ResponseError](err)
+	return !responded || response.Status == http.StatusServiceUnavailable
 }

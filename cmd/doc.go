@@ -1,7 +1,7 @@
-// Package cmd is the command line of a node: flags, environment variables, signals, and
-// the commands for operators. A program of its own with its own classes is
+// Package cmd provides Holdfast's command line: flags, environment variables, signal handling and
+// the admin commands. To build a server with your own classes:
 //
 //	func main() { cmd.Main(cmd.Program{Name: "quiz", Classes: classes}) }
 //
-// Package holdfast is for programs in which a node is a part, and imports none of this.
+// To embed a node in a program that has its own command line, use package holdfast instead.
 package cmd

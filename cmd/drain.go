@@ -14,25 +14,25 @@ import (
 func newDrainCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain",
-		Short: "Hand a node's shards over, before it is stopped",
-		Long: `Hand all shards that the node owns over to others, and return when that is done. From
-then on the node is not ready and owns nothing, but still passes clients' calls on.
-Its replicas stay: no data moves. It is undone by a restart of the node.
+		Short: "Hand a node's shards over before stopping it",
+		Long: `Hand all shards that the node owns over to its peers, and wait for completion. The node then
+reports that it is not ready, but still forwards requests. It keeps its replicas, so no data
+moves. Restart the node to return it to service.
 
-SIGTERM does the same by itself; this is for who wants to look before the stop.`,
+SIGTERM drains a node automatically. Use this command to verify the handover before stopping.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return command.Usage(fmt.Errorf("drain takes no name, and got %q: the node that it asks is drained, so name "+
-					"another by its address, with --admin", args[0]))
+				return command.Usage(fmt.Errorf("drain takes no arguments, got %q: select the node to drain "+
+					"with --admin", args[0]))
 			}
 			return nil
 		},
 	}
-	return operatorCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
+	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
 		var d admin.DrainStatus
 		if err := node.Call(ctx, http.MethodPost, "/drain", &d); err != nil {
 			return err
 		}
-		return node.Printf(d, "The node at %s is drained: it owns %d shards. It may be stopped.\n", node.Address, d.Owned)
+		return node.Printf(d, "The node at %s is drained and owns %d shards. You can stop it.\n", node.Address, d.Owned)
 	})
 }

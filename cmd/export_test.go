@@ -1,4 +1,4 @@
 package cmd
 
-// NewRootCommand is for tests that import what imports this package.
+// NewRootCommand is exported for external tests, which can import cmd/script without a cycle.
 var NewRootCommand = newRootCommand

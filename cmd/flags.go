@@ -3,134 +3,235 @@ package cmd
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
+	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-const serveHelp = `Holdfast serves durable objects: small stateful servers with a name, of which
-one at most acts at any moment, and whose every acknowledged write survives.
+// serveConfig holds the flags of the serve command.
+type serveConfig struct {
+	node    holdfast.Config
+	cluster holdfast.ClusterConfig // becomes node.Cluster unless the node is standalone
 
-An object is reached by its class and name; it comes to life with its first call:
+	adminTokenFile string
+	logLevel       string // debug, info, warn or error
+	logFormat      string // text or json
 
-  holdfast &
-  curl %s
-
-The node listens on loopback only, because it asks nobody who they are. Give it
-another address when something in front of it does, or on a network you trust.
-
-Each flag can be set by an environment variable: --max-body-bytes is
-HOLDFAST_MAX_BODY_BYTES. The command line wins.
-
-SIGTERM or SIGINT stops the node gracefully; a second one ends it at once.`
-
-const serveExamples = `  holdfast                                     # a node of its own, data in ./holdfast-data
-  holdfast --data /var/lib/holdfast --http 0.0.0.0:8080
-  holdfast --cluster-key-file key --internal 0.0.0.0:7000 --gossip 0.0.0.0:7946 --join holdfast.example.com --bootstrap-expect 3
-  HOLDFAST_LOG_FORMAT=json holdfast serve`
-
-// newServeCommand makes the command that runs a node until its context ends.
-func newServeCommand(s IOStreams, p Program) *cobra.Command {
-	cfg := defaultConfig()
-	cfg.node.Classes, cfg.node.Build = p.Classes, p.build()
-	var extension Extension
-	if p.Extend != nil {
-		extension = p.Extend(p, s)
-	}
-	cmd := &cobra.Command{
-		Use:     "serve",
-		Short:   "Run a node (what holdfast does without a command)",
-		Long:    fmt.Sprintf(serveHelp, firstCall(cfg.node, "http://"+cfg.node.HTTPAddr)),
-		Example: serveExamples,
-		Args:    command.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := setFromEnvironment(cmd.Flags(), s.LookupEnv); err != nil {
-				return command.Usage(err)
-			}
-			return serve(cmd.Context(), cfg, extension, s)
-		},
-	}
-	addFlags(cmd.Flags(), cfg)
-	if extension != nil {
-		extension.AddFlags(cmd.Flags())
-	}
-	return cmd
+	// Peer credentials. Without them or --insecure-peers, the node is standalone.
+	clusterKeyFile string
+	peerCert       string
+	peerKey        string
+	peerCA         string
+	peerHost       string // host name in every node's certificate
 }
 
-func addFlags(flags *pflag.FlagSet, cfg *config) {
+func defaultConfig() *serveConfig {
+	node := holdfast.Config{HTTPAddr: "127.0.0.1:8080", AdminAddr: defaultAdminAddr, Cluster: &holdfast.ClusterConfig{}}.WithDefaults()
+	c := &serveConfig{node: node, cluster: *node.Cluster, logLevel: "info", logFormat: "text"}
+	c.node.Dir, c.node.Cluster = "./"+node.Dir, nil
+	return c
+}
+
+func (c *serveConfig) clustered() bool {
+	return c.clusterKeyFile != "" || c.peerCert != "" || c.cluster.Insecure
+}
+
+// nodeConfig validates the flags, reporting all errors at once, and then loads the secrets that
+// they name.
+func (c *serveConfig) nodeConfig() (holdfast.Config, error) {
+	node := c.node
+	errs := []error{c.validate()}
+	// These flags use 0 for "no wait", which holdfast.Limits expresses as a negative value.
+	for _, d := range []*time.Duration{&node.Limits.StopTimeout, &node.Limits.CloseSpread} {
+		if *d < 0 {
+			errs = append(errs, fmt.Errorf("--stop-timeout and --close-spread must not be negative, got %v", *d))
+		}
+		if *d == 0 {
+			*d = -1
+		}
+	}
+	if c.clustered() {
+		cluster := c.cluster
+		cluster.Insecure = true // lets Validate pass before the keys are loaded; readSecrets resets it
+		node.Cluster = &cluster
+	}
+	if err := errors.Join(append(errs, withFlagNames(node.Validate()))...); err != nil {
+		return node, command.Usage(err)
+	}
+	err := c.readSecrets(&node)
+	return node, err
+}
+
+func (c *serveConfig) readSecrets(node *holdfast.Config) error {
+	token, err := loadAdminToken(c.adminTokenFile)
+	node.AdminToken = token
+	if node.Cluster == nil {
+		return err
+	}
+	node.Cluster.Insecure = c.cluster.Insecure
+	return errors.Join(err, c.loadKeys(node.Cluster))
+}
+
+func (c *serveConfig) validate() error {
+	l := c.node.Limits
+	errs := []error{ // holdfast.Config would silently replace a zero with the default
+		notZero("http", c.node.HTTPAddr), notZero("admin", c.node.AdminAddr), notZero("data", c.node.Dir),
+		notZero("shards", c.node.Shards), notZero("feature-level", c.node.FeatureLevel), notZero("max-objects", l.Objects),
+		notZero("max-body-bytes", l.BodyBytes), notZero("max-message-bytes", l.MessageBytes),
+		notZero("idle-timeout", l.IdleTimeout), notZero("idempotency-ttl", l.IdempotencyTTL),
+		notZero("internal", c.cluster.PeerAddr), notZero("gossip", c.cluster.GossipAddr), notZero("grace-period", c.cluster.GracePeriod),
+	}
+	if _, err := parseLevel(c.logLevel); err != nil {
+		errs = append(errs, err)
+	}
+	if c.logFormat != "text" && c.logFormat != "json" {
+		errs = append(errs, fmt.Errorf("--log-format is %q: want text or json", c.logFormat))
+	}
+	if !c.clustered() && (len(c.cluster.Join) > 0 || c.cluster.BootstrapExpect > 1) {
+		errs = append(errs, errors.New("--join and --bootstrap-expect require peer authentication: set "+
+			"--cluster-key-file (create one with: head -c 32 /dev/urandom | base64 > cluster.key) or --internal-cert, or, on an "+
+			"isolated network, --insecure-internal"))
+	}
+	given := func(s string) bool { return s != "" }
+	if parts := []string{c.peerCert, c.peerKey, c.peerCA, c.peerHost}; slices.ContainsFunc(parts,
+		given) && slices.Contains(parts, "") {
+		errs = append(errs, errors.New("--internal-cert, --internal-key, --internal-ca and --internal-host must be set together"))
+	}
+	if c.cluster.Insecure && (c.clusterKeyFile != "" || c.peerCert != "") {
+		errs = append(errs, errors.New("--insecure-internal cannot be combined with --cluster-key-file or --internal-cert"))
+	}
+	return errors.Join(errs...)
+}
+
+// loadKeys loads the peer credentials. They are reloaded when their files change.
+func (c *serveConfig) loadKeys(cluster *holdfast.ClusterConfig) (err error) {
+	if c.clusterKeyFile != "" {
+		if cluster.Key, err = link.LoadKey(link.Files{ClusterKey: c.clusterKeyFile}); err != nil {
+			return fmt.Errorf("--cluster-key-file: %w; create one key for all nodes with: head -c 32 /dev/urandom | base64 > cluster.key", err)
+		}
+	}
+	if c.peerCert != "" {
+		files := link.Files{Certificate: c.peerCert, Key: c.peerKey, Authorities: c.peerCA, Host: c.peerHost}
+		if cluster.Certificates, err = link.LoadKey(files); err != nil {
+			return fmt.Errorf("--internal-cert, --internal-key, --internal-ca, --internal-host: %w", err)
+		}
+	}
+	return nil
+}
+
+// withFlagNames rewrites each holdfast.FieldError in err to name the flag instead of the field.
+func withFlagNames(err error) error {
+	if several, ok := err.(interface{ Unwrap() []error }); ok {
+		if parts := several.Unwrap(); errors.Join(parts...).Error() == err.Error() { // a plain Join, with no added text
+			errs := make([]error, len(parts))
+			for i, part := range parts {
+				errs[i] = withFlagNames(part)
+			}
+			return errors.Join(errs...)
+		}
+	}
+	if invalid, ok := errors.AsType[*holdfast.FieldError](err); ok {
+		if flag, ok := flagsByField()[invalid.Field]; ok {
+			return fmt.Errorf("--%s %w", flag, invalid.Err)
+		}
+	}
+	return err
+}
+
+func notZero[T comparable](flag string, value T) error {
+	var zero T
+	if value == zero {
+		return fmt.Errorf("--%s is %#v: omit the flag to use the default", flag, value)
+	}
+	return nil
+}
+
+func parseLevel(text string) (slog.Level, error) {
+	var level slog.Level
+	if err := level.UnmarshalText([]byte(text)); err != nil {
+		return 0, fmt.Errorf("--log-level is %q: want debug, info, warn or error", text)
+	}
+	return level, nil
+}
+
+func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.SortFlags = false
-	flags.StringVar(&cfg.node.HTTPAddr, "http", cfg.node.HTTPAddr, "address for clients: HTTP and WebSockets")
+	flags.StringVar(&cfg.node.HTTPAddr, "http", cfg.node.HTTPAddr, "address of the public listener for HTTP and WebSocket clients")
 	flags.StringVar(&cfg.node.AdminAddr, "admin", cfg.node.AdminAddr,
-		"address for operators: health, metrics, and what 'holdfast status' and its like ask")
+		"address of the admin listener for health probes, metrics and admin commands")
 	flags.StringVar(&cfg.adminTokenFile, "admin-token-file", cfg.adminTokenFile,
-		"file with a secret of at least 16 bytes that operators have to give, but for health and metrics; without it only loopback is served")
-	flags.StringVar(&cfg.node.Name, "name", cfg.node.Name, "name of this node; default: as the data directory records it, else the host name")
+		"file containing the admin API's bearer token (at least 16 bytes); without it, the API is available on loopback only")
+	flags.StringVar(&cfg.node.Name, "name", cfg.node.Name, "unique node name (default: the name in the data directory, or the host name)")
 	flags.StringVar(&cfg.node.Dir, "data", cfg.node.Dir,
-		"directory of all that the node keeps; made if missing, used by one process at a time")
+		"data directory, created if necessary")
 	flags.IntVar(&cfg.node.Shards, "shards", cfg.node.Shards,
-		"slices of the object space, a power of two; fixed when the data directory is first used")
+		"number of shards, a power of two; cannot be changed after the cluster is created")
 	flags.IntVar(&cfg.node.FeatureLevel, "feature-level", cfg.node.FeatureLevel,
-		"newest forms of data that the cluster may write; the level before, on one node, keeps an upgrade from becoming final")
+		"highest data format version; pin one node to the previous version to allow a downgrade")
 
 	flags.DurationVar(&cfg.node.Limits.IdleTimeout, "idle-timeout", cfg.node.Limits.IdleTimeout,
-		"an object without events for that long leaves memory; its state stays")
+		"how long an idle object stays in memory")
 	flags.DurationVar(&cfg.node.Limits.IdempotencyTTL, "idempotency-ttl", cfg.node.Limits.IdempotencyTTL,
-		"how long the answer to a call with an Idempotency-Key is kept, so that a retry gets it instead of running again")
+		"how long responses to requests with an Idempotency-Key are stored for exactly-once retries")
 	flags.IntVar(&cfg.node.Limits.Objects, "max-objects", cfg.node.Limits.Objects,
-		"objects in memory at a time; beyond it the idle ones go, then calls get 503")
+		"maximum objects in memory; at the limit, idle objects are evicted, then requests get 503")
 	flags.Int64Var(&cfg.node.Limits.MemoryBytes, "max-memory-bytes", cfg.node.Limits.MemoryBytes,
-		"memory that clients, other nodes and calls under way may make this node hold; at the bound the client or call that "+
-			"holds most is ended; default: half of what the process may take (GOMEMLIMIT, or its container's limit), else 1 GiB")
-	flags.Int64Var(&cfg.node.Limits.BodyBytes, "max-body-bytes", cfg.node.Limits.BodyBytes, "largest body of a request; larger ones get 413")
+		"memory budget for connections, requests and messages; backpressure starts at 80%, and at the limit the largest "+
+			"consumer is dropped (default: half of GOMEMLIMIT or the container limit, or else 1 GiB)")
+	flags.Int64Var(&cfg.node.Limits.BodyBytes, "max-body-bytes", cfg.node.Limits.BodyBytes, "maximum request body size; larger ones get 413")
 	flags.IntVar(&cfg.node.Limits.MessageBytes, "max-message-bytes", cfg.node.Limits.MessageBytes,
-		"largest message that a socket may send; a larger one closes it with 1009")
+		"maximum incoming WebSocket message size; a larger one closes the socket with code 1009")
 	flags.StringSliceVar(&cfg.node.HTTP.Hosts, "public-host", cfg.node.HTTP.Hosts,
-		"name under which clients reach this node, as example.com or *.example.com; without it only names that no stranger "+
-			"can have, such as localhost; * = any")
+		"accepted Host headers, such as example.com, *.example.com or *; local names "+
+			"such as localhost are always accepted")
 	flags.StringSliceVar(&cfg.node.HTTP.Origins, "origin", cfg.node.HTTP.Origins,
-		"origin of web pages, besides this node's own, that may call objects and open sockets, as https://example.com; * = all")
+		"origins allowed to send cross-origin (CORS) requests and open WebSockets, such as https://example.com or *")
 	flags.StringSliceVar(&cfg.node.HTTP.TrustedProxies, "trusted-proxies", cfg.node.HTTP.TrustedProxies,
-		"networks, as 10.0.0.0/8, of proxies in front of this node whose X-Forwarded-For or Forwarded says who the client is")
+		"reverse proxy networks, such as 10.0.0.0/8, whose X-Forwarded-For or Forwarded header determines the client IP")
 	flags.DurationVar(&cfg.node.Limits.StopTimeout, "stop-timeout", cfg.node.Limits.StopTimeout,
-		"how long a graceful stop may wait for calls that are running")
+		"how long a graceful shutdown waits for requests in flight")
 	flags.DurationVar(&cfg.node.Limits.CloseSpread, "close-spread", cfg.node.Limits.CloseSpread,
-		"time over which a graceful stop then closes the clients' sockets, so that they do not all come back at once")
+		"period over which a graceful shutdown closes WebSockets, so that clients do not all reconnect at once")
 
 	flags.StringVar(&cfg.logLevel, "log-level", cfg.logLevel, "debug, info, warn or error")
 	flags.StringVar(&cfg.logFormat, "log-format", cfg.logFormat, "text or json")
 
 	flags.StringSliceVar(&cfg.cluster.Join, "join", cfg.cluster.Join,
-		"addresses or DNS names of other nodes' gossip; tried for ever; a node that has them never forms a cluster alone")
+		"gossip addresses or DNS names of other nodes, retried indefinitely; prevents the node from bootstrapping alone")
 	flags.IntVar(&cfg.cluster.BootstrapExpect, "bootstrap-expect", cfg.cluster.BootstrapExpect,
-		"nodes that form a new cluster together; of no effect once the data directory belongs to a cluster")
+		"number of nodes that bootstrap a new cluster; ignored once the node belongs to a cluster")
 	flags.BoolVar(&cfg.cluster.WaitForName, "wait-for-name", cfg.cluster.WaitForName,
-		"if a living node has this one's name, wait until it is gone, and do not end; for a node that takes another's place")
+		"if a live node has the same name, wait until it is gone instead of exiting; for replacing a node")
 	flags.StringVar(&cfg.cluster.PeerAddr, "internal", cfg.cluster.PeerAddr,
-		"address for other nodes: replication, forwarded calls and sockets")
-	flags.StringVar(&cfg.cluster.GossipAddr, "gossip", cfg.cluster.GossipAddr, "address for membership, UDP and TCP")
+		"address of the peer listener for Raft, forwarded requests and relayed WebSockets")
+	flags.StringVar(&cfg.cluster.GossipAddr, "gossip", cfg.cluster.GossipAddr, "UDP and TCP address for membership gossip")
 	flags.StringVar(&cfg.cluster.AdvertiseHost, "advertise", cfg.cluster.AdvertiseHost,
-		"host or IP at which other nodes reach --internal and --gossip; default: as they listen, else the first private address")
-	flags.StringVar(&cfg.cluster.Zone, "zone", cfg.cluster.Zone, "what may fail at once with this node; replicas are spread over zones")
+		"host or IP at which peers reach --internal and --gossip (default: the listening IP, or the first private IP)")
+	flags.StringVar(&cfg.cluster.Zone, "zone", cfg.cluster.Zone, "failure domain of this node; replicas are spread across zones")
 	flags.DurationVar(&cfg.cluster.GracePeriod, "grace-period", cfg.cluster.GracePeriod,
-		"how long a node must be gone until others take its replicas")
+		"how long a node may be down before its replicas are rebalanced to other nodes")
 
 	flags.StringVar(&cfg.clusterKeyFile, "cluster-key-file", cfg.clusterKeyFile,
-		"file with a secret of at least 32 bytes, the same on all nodes: they trust each other by it and encrypt with it; "+
-			"followed when the file changes; a second line may hold the next key, or the last")
-	flags.StringVar(&cfg.internalCert, "internal-cert", cfg.internalCert,
-		"certificate (PEM) for other nodes, in place of one derived from the cluster key; followed when the files change; "+
-			"gossip is encrypted by the cluster key only")
-	flags.StringVar(&cfg.internalKey, "internal-key", cfg.internalKey, "private key (PEM) of --internal-cert")
-	flags.StringVar(&cfg.internalCA, "internal-ca", cfg.internalCA, "authorities (PEM) of all nodes' certificates")
-	flags.StringVar(&cfg.internalHost, "internal-host", cfg.internalHost, "host name in every node's certificate")
+		"file containing the shared secret (at least 32 bytes) that authenticates and encrypts peer traffic; "+
+			"reloaded on change; for key rotation, a second line may hold another accepted key")
+	flags.StringVar(&cfg.peerCert, "internal-cert", cfg.peerCert,
+		"TLS certificate (PEM) for peer traffic, instead of one derived from the cluster key; reloaded on change; "+
+			"gossip encryption still requires the cluster key")
+	flags.StringVar(&cfg.peerKey, "internal-key", cfg.peerKey, "private key (PEM) of --internal-cert")
+	flags.StringVar(&cfg.peerCA, "internal-ca", cfg.peerCA, "CA certificates (PEM) for verifying peers")
+	flags.StringVar(&cfg.peerHost, "internal-host", cfg.peerHost, "host name in every node's certificate")
 	flags.BoolVar(&cfg.cluster.Insecure, "insecure-internal", cfg.cluster.Insecure,
-		"let nodes talk without encryption, and without proof of who they are")
+		"disable authentication and encryption between nodes")
 }
 
-// setFromEnvironment sets each flag that the command line left alone from its
-// variable, and reports every value that does not fit.
+// setFromEnvironment sets the flags not given on the command line from their environment variables,
+// and reports all invalid values.
 func setFromEnvironment(flags *pflag.FlagSet, lookupEnv func(string) (string, bool)) error {
 	var errs []error
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -149,8 +250,8 @@ func setFromEnvironment(flags *pflag.FlagSet, lookupEnv func(string) (string, bo
 	return errors.Join(errs...)
 }
 
-// flagOf returns the flag that sets a field of a node's configuration.
-func flagOf() map[string]string {
+// flagsByField maps holdfast.Config fields to the flags that set them.
+func flagsByField() map[string]string {
 	return map[string]string{
 		"HTTPAddr":                "http",
 		"AdminAddr":               "admin",

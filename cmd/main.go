@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"strings"
@@ -17,59 +18,55 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 )
 
-// Exit codes: a mistake on the command line can be told from a node that failed,
-// and a cluster that is not well from a question that failed.
+// Exit codes; see Main.
 const (
 	exitFailure  = 1
 	exitUsage    = 2
 	exitDegraded = 3
 )
 
-// Program is a binary that runs nodes with classes of its own. All else it has from
-// here: flags, environment variables, signals, health, and the operators' commands, so
-// that images, charts and scripts for holdfast work with it as they are.
+// Program describes a server binary with its own classes. It has the same flags, environment
+// variables and admin commands as holdfast, so the Helm chart and scripts work with it unchanged.
 type Program struct {
-	Name    string // of the binary, as help names it; "": holdfast
+	Name    string // shown in help texts; default "holdfast"
 	Classes map[string]actor.Class
-	Version string // of the release; "": what Go has recorded
-	// Extend adds what not every program carries, as JavaScript by package cmd/script. It is
-	// called for each command line. nil: nothing.
+	Version string // default: the module version
+	// Extend, if set, adds commands and flags. Use script.Extend from package cmd/script for
+	// JavaScript support. It may be called more than once.
 	Extend func(Program, IOStreams) Extension
 }
 
-// Extension is a part of a program that has commands and flags of its own.
+// Extension adds commands, flags and behavior to a Program.
 type Extension interface {
-	// Commands returns those that the program has besides its own.
+	// Commands returns the additional commands.
 	Commands() []*cobra.Command
-	// AddFlags adds flags to a command that runs a node. Each has its environment
-	// variable, as the others.
+	// AddFlags adds flags to the serve command. Each also gets an environment variable.
 	AddFlags(flags *pflag.FlagSet)
-	// Configure changes a node's configuration before it starts, as the flags say. What
-	// it returns gets the node; nil: there is nothing to do.
+	// Configure modifies the node's configuration before it starts. The returned Attachment may be
+	// nil.
 	Configure(config *holdfast.Config) (Attachment, error)
 }
 
-// Attachment is what an extension runs on a node.
+// Attachment is the part of an Extension that runs alongside a node.
 type Attachment interface {
-	// Attach is called once, when the node is up. After an error the node stops.
+	// Attach is called once, after the node has started. An error stops the node.
 	Attach(ctx context.Context, node *holdfast.Node) error
-	// Close is called when the node has stopped, or has not started.
+	// Close is called after the node has stopped or failed to start.
 	Close()
 }
 
-// Main runs the command line of the process, and ends it. Exit codes are 1 for a failure,
-// 2 for a mistake on the command line, and 3 if a cluster that was asked for is degraded.
+// Main runs the command line in os.Args and exits. The exit code is 1 for a failure, 2 for a usage
+// error, and 3 if the status command finds the cluster degraded.
 func Main(p Program) {
-	keepToOneself()
+	restrictUmask()
 	ctx, cancel := context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
 	go func() {
 		<-signals
-		// From here on signals have their default effect again: a second one ends
-		// the process at once, however long a graceful stop takes.
+		// Restore the default handling, so that a second signal ends the process immediately.
 		signal.Stop(signals)
-		cancel(errors.New("told to stop"))
+		cancel(errors.New("received a stop signal"))
 	}()
 	os.Exit(Run(ctx, p, os.Args[1:], IOStreams{
 		LookupEnv: os.LookupEnv,
@@ -86,13 +83,18 @@ func (p Program) build() holdfast.BuildInfo {
 	return b
 }
 
-// IOStreams are what a command has of its process.
+// IOStreams connects [Run] to its process. Stdin may be nil; the other fields are required:
+//
+//	LookupEnv      func(name string) (string, bool)
+//	Stdin          io.Reader
+//	Stdout, Stderr io.Writer
+//	Die            func() // exits immediately after a fatal disk error
 type IOStreams = command.IOStreams
 
-// Run runs one command line and returns the exit code, see Main. A node that it starts
-// stops gracefully when ctx ends.
+// Run runs one command line and returns its exit code; see [Main]. Canceling ctx shuts a running
+// node down gracefully.
 func Run(ctx context.Context, p Program, args []string, s IOStreams) int {
-	p.Name = cmp.Or(p.Name, ownName)
+	p.Name = cmp.Or(p.Name, defaultName)
 	root := newRootCommand(s, p)
 	root.SetArgs(args)
 	root.SetOut(s.Stdout)
@@ -103,7 +105,7 @@ func Run(ctx context.Context, p Program, args []string, s IOStreams) int {
 	}
 	root.PrintErrf("%s: %v\n", p.Name, err)
 	if _, usage := errors.AsType[*command.UsageError](err); usage {
-		root.PrintErrf("Run '%s --help' for the flags.\n", p.Name)
+		root.PrintErrf("Run '%s --help' for usage.\n", p.Name)
 		return exitUsage
 	}
 	if errors.Is(err, errDegraded) {
@@ -114,33 +116,57 @@ func Run(ctx context.Context, p Program, args []string, s IOStreams) int {
 
 func newRootCommand(s IOStreams, p Program) *cobra.Command {
 	root := newServeCommand(s, p)
-	root.Use = ownName
+	root.Use = defaultName
 	root.Short = "Serve durable objects"
 	root.SilenceErrors = true
 	root.SilenceUsage = true
 	root.SuggestionsMinimumDistance = 2
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return command.Usage(err) })
 	root.AddCommand(newServeCommand(s, p), newMakeSecretCommand(s), newNewCommand(s, p), newVersionCommand(s, p))
-	root.AddCommand(operatorCommands(s)...)
+	root.AddCommand(
+		newStatusCommand(s), newMembersCommand(s), newShardsCommand(s), newHealthCommand(s), newDrainCommand(s),
+		newDecommissionCommand(s), newRecommissionCommand(s), newScaleDownCommand(s),
+		newUnquarantineCommand(s), newClearKeysCommand(s), newClassesCommand(s), newCheckCommand(s), newSQLCommand(s),
+	)
 	if p.Extend != nil {
 		root.AddCommand(p.Extend(p, s).Commands()...)
 	}
-	rename(root, p.Name)
+	setProgramName(root, p.Name)
 	return root
 }
 
-// ownName is what the help of all commands calls the binary.
-const ownName = "holdfast"
+// defaultName is the program name used in help texts.
+const defaultName = "holdfast"
 
-// rename has the help of a command, and of those below it, call the binary by its name.
-func rename(cmd *cobra.Command, name string) {
+// setProgramName replaces defaultName in the help of cmd and its subcommands.
+func setProgramName(cmd *cobra.Command, name string) {
 	for _, text := range []*string{&cmd.Use, &cmd.Short, &cmd.Long, &cmd.Example} {
-		words := strings.NewReplacer(ownName+" ", name+" ", "'"+ownName+"'", "'"+name+"'")
-		if *text = words.Replace(*text); *text == ownName {
+		words := strings.NewReplacer(defaultName+" ", name+" ", "'"+defaultName+"'", "'"+name+"'")
+		if *text = words.Replace(*text); *text == defaultName {
 			*text = name
 		}
 	}
-	for _, below := range cmd.Commands() {
-		rename(below, name)
+	for _, sub := range cmd.Commands() {
+		setProgramName(sub, name)
 	}
+}
+
+func newVersionCommand(s IOStreams, p Program) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "version",
+		Short: "Print the version",
+		Args:  command.NoArgs,
+	}
+	output := command.AddOutput(cmd.Flags())
+	cmd.RunE = func(*cobra.Command, []string) error {
+		if err := output.Validate(); err != nil {
+			return command.Usage(err)
+		}
+		if output.JSON() {
+			return command.WriteJSON(s.Stdout, p.build())
+		}
+		_, err := fmt.Fprintln(s.Stdout, p.Name, p.build())
+		return err
+	}
+	return cmd
 }

@@ -20,15 +20,14 @@ import (
 )
 
 const (
-	// makeSecretPatience bounds the tries while the API server is not reachable, as in
-	// a cluster that is just coming up.
-	makeSecretPatience = 2 * time.Minute
-	makeSecretPause    = time.Second
+	// makeSecretTimeout allows for an API server that is still starting.
+	makeSecretTimeout       = 2 * time.Minute
+	makeSecretRetryInterval = time.Second
 
-	secretBytes = 32 // of randomness, for each of the two
+	secretBytes = 32 // random bytes per value
 )
 
-// What a Secret for holdfast holds, by the names of the files that nodes read.
+// Keys of the Secret, which become file names in the pods.
 const (
 	secretClusterKey = "cluster.key"
 	secretAdminToken = "admin.token"
@@ -37,27 +36,26 @@ const (
 func newMakeSecretCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "make-secret",
-		Short: "Make the Kubernetes Secret with cluster key and admin token, once",
-		Long: `Make a Kubernetes Secret with two random values: cluster.key, by which nodes trust each
-other (--cluster-key-file), and admin.token, which operators give (--admin-token-file).
+		Short: "Create a Kubernetes Secret with a cluster key and an admin token",
+		Long: `Create a Kubernetes Secret with two random values: cluster.key for --cluster-key-file and
+admin.token for --admin-token-file. The values are never printed.
 
-It runs in a pod, once before the first node starts, and uses the pod's service account,
-which must be allowed to create secrets and to get this one. A Secret of that name that
-is there already is left as it is, and is a success if it holds both. While the API
-server cannot be reached it tries for two minutes. The values are shown to nobody.`,
+Run this in a pod before the first node starts. The pod's service account needs permission
+to create Secrets and to get this one. An existing Secret is never changed; the command
+succeeds if it has both values. An unreachable API server is retried for two minutes.`,
 		Example: `  holdfast make-secret --name holdfast
   kubectl get secret holdfast -o jsonpath='{.data.admin\.token}' | base64 -d`,
 		Args: command.NoArgs,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	name := flags.String("name", "", "of the Secret")
-	namespace := flags.String("namespace", "", "of the Secret; default: the pod's")
-	directory := flags.String("service-account", kube.ServiceAccountDir, "directory with token, ca.crt and namespace of the service account")
+	name := flags.String("name", "", "name of the Secret")
+	namespace := flags.String("namespace", "", "namespace of the Secret (default: the pod's)")
+	directory := flags.String("service-account", kube.ServiceAccountDir, "directory with the service account's token, ca.crt and namespace")
 	output := command.AddOutput(flags)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *name == "" {
-			return command.Usage(errors.New("--name is empty: want the name of the Secret"))
+			return command.Usage(errors.New("--name is required"))
 		}
 		if err := output.Validate(); err != nil {
 			return command.Usage(err)
@@ -70,16 +68,16 @@ server cannot be reached it tries for two minutes. The values are shown to nobod
 		if m.namespace == "" {
 			m.namespace = api.Namespace
 		}
-		made, err := m.run(cmd.Context())
+		created, err := m.run(cmd.Context())
 		if err != nil {
-			return fmt.Errorf("make secret %s/%s: %w", m.namespace, m.name, err)
+			return fmt.Errorf("create secret %s/%s: %w", m.namespace, m.name, err)
 		}
 		if output.JSON() {
-			return command.WriteJSON(s.Stdout, madeSecret{Namespace: m.namespace, Name: m.name, Made: made})
+			return command.WriteJSON(s.Stdout, makeSecretResult{Namespace: m.namespace, Name: m.name, Created: created})
 		}
-		text := "is there already; nothing was changed"
-		if made {
-			text = "is made"
+		text := "already exists; nothing was changed"
+		if created {
+			text = "was created"
 		}
 		_, err = fmt.Fprintf(s.Stdout, "Secret %s in namespace %s %s.\n", m.name, m.namespace, text)
 		return err
@@ -87,11 +85,11 @@ server cannot be reached it tries for two minutes. The values are shown to nobod
 	return cmd
 }
 
-// madeSecret is what make-secret has come to. Its JSON form is stable.
-type madeSecret struct {
+// makeSecretResult is the JSON output of the make-secret command.
+type makeSecretResult struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
-	Made      bool   `json:"made"` // false: it was there
+	Created   bool   `json:"created"` // false if the Secret already existed
 }
 
 type secretMaker struct {
@@ -99,74 +97,55 @@ type secretMaker struct {
 	name, namespace string
 }
 
-// run makes the Secret, or finds one that will do. It tries again where that may
-// help: a create whose answer was lost finds its own Secret then.
-func (m secretMaker) run(ctx context.Context) (made bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, makeSecretPatience)
+// run creates the Secret or validates an existing one. Retrying is safe: if a response is lost, the
+// next attempt finds the Secret.
+func (m secretMaker) run(ctx context.Context) (created bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, makeSecretTimeout)
 	defer cancel()
 	secret := newSecret(m.namespace, m.name)
-	var reason error
-	for {
-		made, err := m.try(ctx, secret)
-		if err == nil || !kube.Passing(err) {
-			return made, err
-		}
-		if reason == nil || ctx.Err() == nil {
-			reason = err // a try that was cut off has none
-		}
-		timer := time.NewTimer(makeSecretPause)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return false, fmt.Errorf("no success in time; the last try: %w", reason)
-		}
-	}
+	err = retry(ctx, makeSecretRetryInterval, kube.IsTransient, func() (err error) {
+		created, err = m.try(ctx, secret)
+		return err
+	})
+	return created, err
 }
 
-func (m secretMaker) try(ctx context.Context, secret kube.Secret) (made bool, err error) {
+func (m secretMaker) try(ctx context.Context, secret kube.Secret) (created bool, err error) {
 	err = m.api.CreateSecret(ctx, secret)
-	if refusal, ok := errors.AsType[*kube.Error](err); ok && refusal.Status == http.StatusConflict {
-		return false, m.inspect(ctx)
+	if cause, ok := errors.AsType[*kube.Error](err); ok && cause.Status == http.StatusConflict {
+		return false, m.validateExisting(ctx)
 	}
 	return err == nil, err
 }
 
-// lackError refuses a Secret that is there and will not do.
-type lackError struct{ lacks string }
-
-func (e *lackError) Error() string {
-	return "one of that name is there, but does not have " + e.lacks + "; nothing was changed. Add it, or choose another name"
-}
-
-// inspect looks whether the Secret that is there has what nodes need. Who may not
-// look is believed.
-func (m secretMaker) inspect(ctx context.Context) error {
+// validateExisting checks that the Secret has both values. It assumes so if the service account may
+// not read the Secret.
+func (m secretMaker) validateExisting(ctx context.Context) error {
 	secret, err := m.api.Secret(ctx, m.namespace, m.name)
-	if refusal, ok := errors.AsType[*kube.Error](err); ok && refusal.Status == http.StatusForbidden {
+	if cause, ok := errors.AsType[*kube.Error](err); ok && cause.Status == http.StatusForbidden {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	var lacks []string
+	var missing []string
 	if len(secret.Data[secretClusterKey]) < link.MinClusterKeyBytes {
-		lacks = append(lacks, fmt.Sprintf("a %s of at least %d bytes", secretClusterKey, link.MinClusterKeyBytes))
+		missing = append(missing, fmt.Sprintf("a %s of at least %d bytes", secretClusterKey, link.MinClusterKeyBytes))
 	}
 	if _, err := admin.ParseToken(secret.Data[secretAdminToken]); err != nil {
-		lacks = append(lacks, fmt.Sprintf("an %s of at least %d printable characters", secretAdminToken, admin.MinTokenBytes))
+		missing = append(missing, fmt.Sprintf("an %s of at least %d printable characters", secretAdminToken, admin.MinTokenBytes))
 	}
-	if len(lacks) > 0 {
-		return &lackError{strings.Join(lacks, " and ")}
+	if len(missing) > 0 {
+		return fmt.Errorf("the existing Secret lacks %s; add the missing values or choose another name", strings.Join(missing, " and "))
 	}
 	return nil
 }
 
-// newSecret makes one as the documentation's head -c 32 /dev/urandom | base64 does.
+// newSecret generates values in the format of "head -c 32 /dev/urandom | base64".
 func newSecret(namespace, name string) kube.Secret {
 	random := func() []byte {
 		var b [secretBytes]byte
-		rand.Read(b[:]) // never fails: it ends the process instead
+		rand.Read(b[:]) // never returns an error
 		return slices.Concat(base64.StdEncoding.AppendEncode(nil, b[:]), []byte("\n"))
 	}
 	return kube.Secret{

@@ -26,7 +26,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// fakeKubernetes is as much of an API server as make-secret needs.
+// fakeKubernetes implements the Secret endpoints that make-secret uses.
 type fakeKubernetes struct {
 	*httptest.Server
 
@@ -35,7 +35,7 @@ type fakeKubernetes struct {
 
 	mu      sync.Mutex // guards the following fields
 	secrets map[string]kube.Secret
-	refuse  []int // statuses of the next answers
+	refuse  []int // status codes of the next responses
 	posts   int
 }
 
@@ -56,7 +56,7 @@ func newFakeKubernetes(t *testing.T) *fakeKubernetes {
 	return k
 }
 
-// newFakeDirectory makes one as a pod's service account has it, but for ca.crt.
+// newFakeDirectory creates a service account directory without ca.crt.
 func newFakeDirectory(t *testing.T) string {
 	t.Helper()
 	directory := t.TempDir()
@@ -122,7 +122,7 @@ func (k *fakeKubernetes) makeSecret(t *testing.T, args ...string) (code int, std
 func TestMakeSecret(t *testing.T) {
 	k := newFakeKubernetes(t)
 	code, stdout, stderr := k.makeSecret(t)
-	if code != 0 || !strings.Contains(stdout, "Secret keys in namespace there is made") {
+	if code != 0 || !strings.Contains(stdout, "Secret keys in namespace there was created") {
 		t.Fatalf("make-secret = %d, %q, %q", code, stdout, stderr)
 	}
 	secret := k.secrets["there/keys"]
@@ -137,21 +137,21 @@ func TestMakeSecret(t *testing.T) {
 		t.Errorf("the Secret is %+v, want two different values", secret)
 	}
 	if _, err := link.NewKey([]byte(key)); err != nil {
-		t.Errorf("the cluster key will not do: %v", err)
+		t.Errorf("invalid cluster key: %v", err)
 	}
 	if _, err := admin.ParseToken([]byte(token)); err != nil {
-		t.Errorf("the admin token will not do: %v", err)
+		t.Errorf("invalid admin token: %v", err)
 	}
 	said := stdout + stderr
 
-	// Once more: nothing changes, and whoever may not look believes it.
+	// A second run changes nothing, and succeeds even without read permission.
 	for _, forbidden := range []bool{false, true} {
 		if forbidden {
 			k.refuse = []int{http.StatusConflict, http.StatusForbidden}
 		}
 		code, stdout, stderr = k.makeSecret(t, "-o", "json")
-		var made madeSecret
-		if err := json.Unmarshal([]byte(stdout), &made); code != 0 || err != nil || made != (madeSecret{Namespace: "there", Name: "keys"}) {
+		var created makeSecretResult
+		if err := json.Unmarshal([]byte(stdout), &created); code != 0 || err != nil || created != (makeSecretResult{Namespace: "there", Name: "keys"}) {
 			t.Errorf("make-secret once more = %d, %q, %q", code, stdout, stderr)
 		}
 		said += stdout + stderr
@@ -166,7 +166,7 @@ func TestMakeSecret(t *testing.T) {
 	}
 	for _, value := range []string{key, token} {
 		if strings.Contains(said+stdout+stderr, strings.TrimSpace(value)) {
-			t.Error("make-secret has shown what it made")
+			t.Error("make-secret printed a secret")
 		}
 	}
 }
@@ -174,7 +174,7 @@ func TestMakeSecret(t *testing.T) {
 func TestMakeSecretErrors(t *testing.T) {
 	k := newFakeKubernetes(t)
 	k.refuse = []int{http.StatusInternalServerError}
-	if code, stdout, stderr := k.makeSecret(t); code != 0 || k.posts != 2 || !strings.Contains(stdout, "is made") {
+	if code, stdout, stderr := k.makeSecret(t); code != 0 || k.posts != 2 || !strings.Contains(stdout, "was created") {
 		t.Errorf("make-secret when the API server is busy = %d, %q, %q after %d tries", code, stdout, stderr, k.posts)
 	}
 	k.refuse, k.posts = []int{http.StatusForbidden}, 0
@@ -186,7 +186,7 @@ func TestMakeSecretErrors(t *testing.T) {
 	code, _, stderr := k.makeSecret(t)
 	if code != exitFailure || !strings.Contains(stderr, "cluster.key of at least 32 bytes") || !strings.Contains(stderr,
 		"admin.token") || strings.Contains(stderr, "too-short") {
-		t.Errorf("make-secret with one that will not do = %d, %q, want %d and what it lacks", code, stderr, exitFailure)
+		t.Errorf("make-secret with an incomplete Secret = %d, %q, want %d and the missing keys", code, stderr, exitFailure)
 	}
 
 	if code, _, stderr := runCommand(t, nil, "make-secret", "--name", "keys"); code != exitFailure || !strings.Contains(stderr, "in a pod") {
@@ -203,8 +203,8 @@ func TestMakeSecretErrors(t *testing.T) {
 	}
 }
 
-// A server with a certificate of somebody else is not asked twice, and gets no token.
-func TestMakeSecretTrustsTheClusterOnly(t *testing.T) {
+// A server with an untrusted certificate gets no token and no retry.
+func TestMakeSecretVerifiesCertificate(t *testing.T) {
 	k := newFakeKubernetes(t)
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -220,7 +220,7 @@ func TestMakeSecretTrustsTheClusterOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	if code, _, stderr := k.makeSecret(t); code != exitFailure || !strings.Contains(stderr, "certificate") || k.posts != 0 {
-		t.Errorf("make-secret at a stranger's = %d, %q after %d calls, want it refused", code, stderr, k.posts)
+		t.Errorf("make-secret with an untrusted server = %d, %q after %d requests, want a failure", code, stderr, k.posts)
 	}
 }
 
@@ -228,7 +228,6 @@ type roundTrip func(*http.Request) (*http.Response, error)
 
 func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// While nobody answers it tries, for two minutes.
 func TestMakeSecretGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newFakeDirectory(t)
@@ -237,12 +236,12 @@ func TestMakeSecretGivesUp(t *testing.T) {
 			URL: "https://10.0.0.1:443", Directory: k,
 			HTTP: &http.Client{Transport: roundTrip(func(*http.Request) (*http.Response, error) {
 				tries++
-				return nil, errAway
+				return nil, errUnreachable
 			})},
 		}
 		_, err := secretMaker{api: api, name: "keys", namespace: "there"}.run(t.Context())
-		if took := time.Since(began); !errors.Is(err, errAway) || took != makeSecretPatience || tries < 100 {
-			t.Errorf("make-secret without an API server = %v after %v and %d tries, want %v after %v", err, took, tries, errAway, makeSecretPatience)
+		if took := time.Since(began); !errors.Is(err, errUnreachable) || took != makeSecretTimeout || tries < 100 {
+			t.Errorf("make-secret without an API server = %v after %v and %d tries, want %v after %v", err, took, tries, errUnreachable, makeSecretTimeout)
 		}
 	})
 }

@@ -1,27 +1,63 @@
 package cmd
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"runtime"
+
+	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// Permissions of everybody else on the machine. A group may read, as Kubernetes has
-// it for the files of a Secret.
+const maxSecretBytes = 64 << 10
+
+// loadAdminToken reads the --admin-token-file. It returns "" if path is empty.
+func loadAdminToken(path string) (string, error) {
+	if path == "" {
+		return "", nil
+	}
+	content, err := readSecret(path)
+	if err != nil {
+		return "", fmt.Errorf("--admin-token-file: %w", err)
+	}
+	token, err := admin.ParseToken(content)
+	if err != nil {
+		return "", fmt.Errorf("--admin-token-file: %w (create one with: head -c 32 /dev/urandom | base64 > admin.token)", err)
+	}
+	return token, nil
+}
+
+func readSecret(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	secret, err := io.ReadAll(io.LimitReader(f, maxSecretBytes+1))
+	if err = errors.Join(err, f.Close()); err != nil {
+		return nil, err
+	}
+	if len(secret) > maxSecretBytes {
+		return nil, fmt.Errorf("%s is larger than %d bytes", path, maxSecretBytes)
+	}
+	return secret, nil
+}
+
+// Group access is allowed, because Kubernetes mounts Secrets that way.
 const (
 	othersRead  = 0o004
 	othersWrite = 0o002
 )
 
-// checkSecrets looks at who may read and write the files by which nodes and operators
-// are trusted. Anyone who can write one can speak as them, so that is an error.
-func checkSecrets(c *config, log *slog.Logger) error {
-	if runtime.GOOS == "windows" { // it has no such permissions
+// checkSecretPermissions warns about world-readable secret files. It rejects world-writable ones,
+// which would let any local user impersonate a peer or operator.
+func checkSecretPermissions(c *serveConfig, log *slog.Logger) error {
+	if runtime.GOOS == "windows" { // no Unix permission bits
 		return nil
 	}
 	for _, file := range []struct{ flag, path string }{
-		{"cluster-key-file", c.clusterKeyFile}, {"admin-token-file", c.adminTokenFile}, {"internal-key", c.internalKey},
+		{"cluster-key-file", c.clusterKeyFile}, {"admin-token-file", c.adminTokenFile}, {"internal-key", c.peerKey},
 	} {
 		if file.path == "" {
 			continue
@@ -31,11 +67,11 @@ func checkSecrets(c *config, log *slog.Logger) error {
 			return fmt.Errorf("--%s: %w", file.flag, err)
 		}
 		if info.Mode()&othersWrite != 0 {
-			return fmt.Errorf("--%s: everybody on this machine may change %s: chmod 600 it, and make a new secret if somebody may have", file.flag,
+			return fmt.Errorf("--%s: %s is world-writable: run chmod 600 on it, and rotate the secret if it may have been changed", file.flag,
 				file.path)
 		}
 		if info.Mode()&othersRead != 0 {
-			log.Warn("everybody on this machine may read a secret", "flag", file.flag, "file", file.path, "mode", info.Mode().Perm().String())
+			log.Warn("secret file is world-readable", "flag", file.flag, "file", file.path, "mode", info.Mode().Perm().String())
 		}
 	}
 	return nil

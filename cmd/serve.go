@@ -7,19 +7,72 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"math"
 	"net"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"time"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
+	"github.com/spf13/cobra"
+
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/internal/health"
 )
 
-// serve runs a node on this machine's network and disk until ctx ends or the
-// node fails, and stops it gracefully.
-func serve(ctx context.Context, flags *config, extension Extension, s IOStreams) error {
-	cfg, err := flags.complete()
+const serveHelp = `Holdfast runs durable objects: small, named, stateful servers. Each object has at most one
+active instance, and its writes are acknowledged only after a quorum of replicas stores them.
+
+An object is addressed by class and name, and is created by its first request:
+
+  holdfast &
+  curl %s
+
+Clients are not authenticated, so the node listens on loopback by default. Use another
+address only behind an authenticating reverse proxy or on a trusted network.
+
+Every flag has an environment variable, such as HOLDFAST_MAX_BODY_BYTES for
+--max-body-bytes. Flags take precedence.
+
+SIGTERM or SIGINT starts a graceful shutdown; a second signal exits immediately.`
+
+const serveExamples = `  holdfast                                     # standalone node, data in ./holdfast-data
+  holdfast --data /var/lib/holdfast --http 0.0.0.0:8080
+  holdfast --cluster-key-file key --internal 0.0.0.0:7000 --gossip 0.0.0.0:7946 --join holdfast.example.com --bootstrap-expect 3
+  HOLDFAST_LOG_FORMAT=json holdfast serve`
+
+func newServeCommand(s IOStreams, p Program) *cobra.Command {
+	cfg := defaultConfig()
+	cfg.node.Classes, cfg.node.Build = p.Classes, p.build()
+	var extension Extension
+	if p.Extend != nil {
+		extension = p.Extend(p, s)
+	}
+	cmd := &cobra.Command{
+		Use:     "serve",
+		Short:   "Run a node (the default command)",
+		Long:    fmt.Sprintf(serveHelp, exampleRequest(cfg.node, "http://"+cfg.node.HTTPAddr)),
+		Example: serveExamples,
+		Args:    command.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := setFromEnvironment(cmd.Flags(), s.LookupEnv); err != nil {
+				return command.Usage(err)
+			}
+			return serve(cmd.Context(), cfg, extension, s)
+		},
+	}
+	addFlags(cmd.Flags(), cfg)
+	if extension != nil {
+		extension.AddFlags(cmd.Flags())
+	}
+	return cmd
+}
+
+// serve runs a node until ctx is done or the node fails, then shuts it down gracefully.
+func serve(ctx context.Context, flags *serveConfig, extension Extension, s IOStreams) error {
+	cfg, err := flags.nodeConfig()
 	if err != nil {
 		return err
 	}
@@ -27,94 +80,78 @@ func serve(ctx context.Context, flags *config, extension Extension, s IOStreams)
 	if err != nil {
 		return err
 	}
-	if err := checkSecrets(flags, log); err != nil {
+	if err := checkSecretPermissions(flags, log); err != nil {
 		return err
 	}
-	cfg.Log, cfg.Limits.ProcessBytes = log, memoryLimit()
+	cfg.Log, cfg.Limits.ProcessBytes = log, applyMemoryLimit()
 	cfg.Platform = command.PlatformOf(s)
 	cfg.Platform.Fatal = func(err error) {
-		log.Error("the node ends at once", "error", err)
+		log.Error("fatal error; exiting", "error", err)
 		s.Die()
 	}
-	if err := makeMistakes(&cfg, s); err != nil {
+	if err := injectBug(&cfg, s); err != nil {
 		return err
 	}
-	attachment, err := configure(extension, &cfg)
-	if err != nil {
-		return command.Usage(err)
+	var attachment Attachment
+	if extension != nil {
+		if attachment, err = extension.Configure(&cfg); err != nil {
+			return command.Usage(err)
+		}
 	}
-	defer attachment.Close()
+	if attachment != nil {
+		defer attachment.Close()
+	}
 	started := time.Now()
 	node, err := holdfast.Start(ctx, cfg)
 	if err != nil {
 		if ctx.Err() != nil {
-			return fmt.Errorf("stopped before the node was up: %w", err)
+			return fmt.Errorf("stopped during startup: %w", err)
 		}
-		return inFlags(err)
+		return withFlagNames(err)
 	}
-	if err := attachment.Attach(ctx, node); err != nil {
-		return errors.Join(err, node.Close())
+	if attachment != nil {
+		if err := attachment.Attach(ctx, node); err != nil {
+			return errors.Join(err, node.Close())
+		}
 	}
 	log.Info("node is up", "name", node.Name(), "cluster", node.ClusterID(), "took", time.Since(started).Round(time.Millisecond))
-	warnOfOpenDoors(log, "http", node.HTTPAddr())
+	warnIfExposed(log, "http", node.HTTPAddr())
 	if cfg.AdminToken == "" {
-		warnOfOpenDoors(log, "admin", node.AdminAddr())
+		warnIfExposed(log, "admin", node.AdminAddr())
 	}
 	if flags.cluster.Insecure {
-		log.Warn("nodes talk without encryption, and without proof of who they are", "flag", "insecure-internal")
+		log.Warn("peer authentication and encryption are disabled", "flag", "insecure-internal")
 	}
-	if err := greet(s.Stdout, cfg, node); err != nil {
-		log.Warn("nobody reads what the node says of itself", "error", err)
+	if err := printBanner(s.Stdout, cfg, node); err != nil {
+		log.Warn("cannot write the startup banner", "error", err)
 	}
 
 	select {
 	case <-ctx.Done():
-		log.Info("stopping; a second signal ends the node at once")
+		log.Info("shutting down; send a second signal to exit immediately")
 	case err = <-node.Failed():
 		err = fmt.Errorf("the node stopped serving: %w", err)
 	}
 	return errors.Join(err, node.Close())
 }
 
-// configure lets an extension change the configuration. What it returns is never nil.
-func configure(extension Extension, cfg *holdfast.Config) (Attachment, error) {
-	if extension == nil {
-		return nothing{}, nil
-	}
-	attachment, err := extension.Configure(cfg)
-	if attachment == nil {
-		attachment = nothing{}
-	}
-	return attachment, err
-}
-
-// nothing is what most nodes have attached.
-type nothing struct{}
-
-// Attach implements Attachment.
-func (nothing) Attach(context.Context, *holdfast.Node) error { return nil }
-
-// Close implements Attachment.
-func (nothing) Close() {}
-
-// greet tells the person who started the node where it is and what to try.
-func greet(w io.Writer, cfg holdfast.Config, node *holdfast.Node) error {
+func printBanner(w io.Writer, cfg holdfast.Config, node *holdfast.Node) error {
 	data, err := filepath.Abs(cfg.Dir)
 	if err != nil {
 		data = cfg.Dir
 	}
-	clients := "http://" + reachable(node.HTTPAddr())
+	clients := "http://" + dialable(node.HTTPAddr().String())
 	_, err = fmt.Fprintf(w, `Holdfast node %s is up. Stop it with Ctrl-C.
   operators  http://%s
   clients    %s
   data       %s
   try        curl %s
-`, node.Name(), reachable(node.AdminAddr()), clients, data, firstCall(cfg, clients))
+`, node.Name(), dialable(node.AdminAddr().String()), clients, data, exampleRequest(cfg, clients))
 	return err
 }
 
-// firstCall returns the arguments of a command that calls an object, if a class says how.
-func firstCall(cfg holdfast.Config, clients string) string {
+// exampleRequest returns curl arguments for the first class that has an example without a body.
+func exampleRequest(cfg holdfast.Config, clients string) string {
 	for _, name := range slices.Sorted(maps.Keys(cfg.Classes)) {
 		if intro := cfg.Classes[name].Intro; intro != nil && intro.Body == "" {
 			return "-X " + intro.Method + " " + clients + "/objects/" + name + "/" + intro.Path
@@ -123,21 +160,41 @@ func firstCall(cfg holdfast.Config, clients string) string {
 	return clients + "/"
 }
 
-// reachable replaces an address that means all of this machine's by one that a
-// client on this machine can dial.
-func reachable(a net.Addr) string {
-	tcp, ok := a.(*net.TCPAddr)
-	if !ok || !tcp.IP.IsUnspecified() {
-		return a.String()
+func warnIfExposed(log *slog.Logger, flag string, address net.Addr) {
+	if tcp, ok := address.(*net.TCPAddr); ok && !tcp.IP.IsLoopback() {
+		log.Warn("listener is reachable from other machines and authentication is disabled", "flag", flag, "address", tcp.String())
 	}
-	local := *tcp
-	local.IP = net.IPv4(127, 0, 0, 1)
-	return local.String()
 }
 
-// warnOfOpenDoors says so when more than this machine can reach a port.
-func warnOfOpenDoors(log *slog.Logger, flag string, address net.Addr) {
-	if tcp, ok := address.(*net.TCPAddr); ok && !tcp.IP.IsLoopback() {
-		log.Warn("reachable from other machines, and nobody is asked who they are", "flag", flag, "address", tcp.String())
+func newLogger(w io.Writer, cfg *serveConfig) (*slog.Logger, error) {
+	level, err := parseLevel(cfg.logLevel)
+	if err != nil {
+		return nil, err
 	}
+	options := &slog.HandlerOptions{Level: level}
+	if cfg.logFormat == "json" {
+		return slog.New(slog.NewJSONHandler(w, options)), nil
+	}
+	return slog.New(slog.NewTextHandler(w, options)), nil
+}
+
+const (
+	// gcLimitPercent is the share of a container's limit that becomes the Go memory limit. The
+	// headroom covers allocation bursts and kernel socket buffers.
+	gcLimitPercent = 80
+	percent        = 100
+)
+
+// applyMemoryLimit returns the process memory limit in bytes: GOMEMLIMIT, or else the cgroup limit,
+// or else 0. With a cgroup limit it also configures the garbage collector.
+func applyMemoryLimit() uint64 {
+	if limit := health.RuntimeMemoryLimit(); limit > 0 {
+		return limit
+	}
+	limit, err := memlimit.FromCgroup()
+	if err != nil || limit == 0 || limit >= math.MaxInt64/2 {
+		return 0 // no cgroup, or no limit
+	}
+	debug.SetMemoryLimit(int64(limit / percent * gcLimitPercent))
+	return limit
 }

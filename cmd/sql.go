@@ -2,6 +2,8 @@ package cmd
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -18,13 +20,12 @@ import (
 func newSQLCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sql",
-		Short: "Read, export, import and check the SQL databases of objects",
-		Long: `Read, export, import and check the SQL databases of objects. Any node may be asked
-about any object. Reading sees all that was acknowledged, and neither starts the object
-nor makes it wait.`,
+		Short: "Query, export, import and check the SQL databases of objects",
+		Long: `Query, export, import and check the SQL databases of objects. Any node accepts commands for
+any object. Reads see all acknowledged writes, and neither activate nor block the object.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return command.Usage(fmt.Errorf("sql has no command %q", args[0]))
+				return command.Usage(fmt.Errorf("unknown sql command %q", args[0]))
 			}
 			return cmd.Help()
 		},
@@ -36,20 +37,20 @@ nor makes it wait.`,
 	return cmd
 }
 
-// databaseCommand completes a command whose Use is its name, CLASS, NAME and further arguments. run gets
-// the path of the object's database, and those arguments.
+// databaseCommand is AdminCommand for a command whose Use has the form "verb CLASS NAME ARGS...".
+// run receives the API path of the database and ARGS.
 func databaseCommand(s IOStreams, cmd *cobra.Command,
-	run func(ctx context.Context, node *adminClient, database string, args []string) error,
+	run func(ctx context.Context, node *AdminClient, database string, args []string) error,
 ) *cobra.Command {
-	id := cmd.Flags().String("id", "", "the object's ID, instead of its name")
+	id := cmd.Flags().String("id", "", "object ID, instead of NAME")
 	wanted := strings.Fields(cmd.Use)[1:]
 	cmd.Args = func(_ *cobra.Command, args []string) error {
 		if len(args) == len(wanted) && *id == "" || len(args) == len(wanted)-1 && *id != "" {
 			return nil
 		}
-		return command.Usage(fmt.Errorf("sql %s wants %s, or --id in place of NAME", cmd.Name(), strings.Join(wanted, " ")))
+		return command.Usage(fmt.Errorf("sql %s requires %s; --id can replace NAME", cmd.Name(), strings.Join(wanted, " ")))
 	}
-	return operatorCommand(s, cmd, func(ctx context.Context, node *adminClient, args []string) error {
+	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, args []string) error {
 		return run(ctx, node, objectPath(args, *id, "sql"), args[len(args)-len(wanted[2:]):])
 	})
 }
@@ -60,7 +61,7 @@ func newSQLTablesCommand(s IOStreams) *cobra.Command {
 		Short:   "List the tables, indexes, views and triggers of an object",
 		Example: `  holdfast sql tables Club chess`,
 	}
-	return databaseCommand(s, cmd, func(ctx context.Context, node *adminClient, database string, _ []string) error {
+	return databaseCommand(s, cmd, func(ctx context.Context, node *AdminClient, database string, _ []string) error {
 		var schema inspect.Schema
 		if err := node.Call(ctx, http.MethodPost, database+"/tables", &schema); err != nil {
 			return err
@@ -87,7 +88,7 @@ func newSQLQueryCommand(s IOStreams) *cobra.Command {
 		Example: `  holdfast sql query Club chess 'SELECT * FROM scores ORDER BY points DESC' --limit 10`,
 	}
 	limit := cmd.Flags().Int("limit", inspect.DefaultRows, fmt.Sprintf("rows to show, at most %d", inspect.MaxRows))
-	return databaseCommand(s, cmd, func(ctx context.Context, node *adminClient, database string, args []string) error {
+	return databaseCommand(s, cmd, func(ctx context.Context, node *AdminClient, database string, args []string) error {
 		result, err := queryDatabase(ctx, node, database, args[0], *limit)
 		if err != nil {
 			return err
@@ -109,19 +110,19 @@ func newSQLQueryCommand(s IOStreams) *cobra.Command {
 func newSQLPlanCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "plan CLASS NAME SQL",
-		Short:   "Show how SQLite would run a statement, and by which indexes",
+		Short:   "Show the query plan of a statement",
 		Example: `  holdfast sql plan Club chess "SELECT * FROM games WHERE player = 'ann'"`,
 	}
-	return databaseCommand(s, cmd, func(ctx context.Context, node *adminClient, database string, args []string) error {
+	return databaseCommand(s, cmd, func(ctx context.Context, node *AdminClient, database string, args []string) error {
 		plan, err := queryDatabase(ctx, node, database, "EXPLAIN QUERY PLAN "+args[0], inspect.MaxRows)
 		if err != nil {
 			return err
 		}
 		if strings.Join(plan.Columns, " ") != "id parent notused detail" {
-			return command.Usage(fmt.Errorf("sql plan wants one statement, not %q", args[0]))
+			return command.Usage(fmt.Errorf("sql plan requires exactly one statement, got %q", args[0]))
 		}
 		var text strings.Builder
-		indent := make(map[string]string) // of the steps below a step
+		indent := make(map[string]string) // indentation of each step's children
 		for _, step := range plan.Rows {
 			own := indent[string(step[1])]
 			indent[string(step[0])] = own + "  "
@@ -131,12 +132,12 @@ func newSQLPlanCommand(s IOStreams) *cobra.Command {
 	})
 }
 
-func queryDatabase(ctx context.Context, node *adminClient, database, query string, limit int) (rows inspect.Rows, err error) {
+func queryDatabase(ctx context.Context, node *AdminClient, database, query string, limit int) (rows inspect.Rows, err error) {
 	err = node.Send(ctx, http.MethodPost, database+"/query?limit="+strconv.Itoa(limit), []byte(query), &rows)
 	return rows, err
 }
 
-// cellText returns a value of a row for people.
+// cellText formats a column value.
 func cellText(value json.RawMessage) string {
 	var text string
 	var blob struct{ Hex string }
@@ -152,10 +153,68 @@ func cellText(value json.RawMessage) string {
 	}
 }
 
-// printable quotes a text that has control characters: clients have written it, and a terminal would obey them.
+// printable quotes text that contains control characters, to prevent terminal escape injection.
 func printable(text string) string {
 	if strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsGraphic(r) }) {
 		return strconv.QuoteToGraphic(text)
 	}
 	return text
+}
+
+// maxProblemsShown limits the failed databases that are listed. All are counted.
+const maxProblemsShown = 1000
+
+// sqlCheckResult is the JSON output of the sql check command.
+type sqlCheckResult struct {
+	Databases int               `json:"databases"`
+	Bytes     int64             `json:"bytes"`
+	SHA256    string            `json:"sha256"` // of all databases together
+	Failed    int               `json:"failed"`
+	Problems  []inspect.Checked `json:"problems"`
+}
+
+func newSQLCheckCommand(s IOStreams) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "check",
+		Short: "Run PRAGMA integrity_check on every database of a node",
+		Long: `Run PRAGMA integrity_check on this node's replica of every database, one at a time, while the
+node keeps serving. The exit code is 1 if any check fails.
+
+In the absence of writes, nodes that hold the same shards print the same checksum.`,
+		Example: `  holdfast sql check --admin 127.0.0.1:8181`,
+		Args:    command.NoArgs,
+	}
+	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+		found, all := sqlCheckResult{Problems: []inspect.Checked{}}, sha256.New()
+		err := node.CheckDatabases(ctx, func(c inspect.Checked) {
+			found.Databases++
+			found.Bytes += c.Bytes
+			all.Write([]byte(c.ID + c.SHA256))
+			if c.Problem == "" {
+				return
+			}
+			if found.Failed++; found.Failed <= maxProblemsShown {
+				found.Problems = append(found.Problems, c)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		found.SHA256 = hex.EncodeToString(all.Sum(nil))
+		if err := node.Print(found, found.table().Write); err != nil || found.Failed == 0 {
+			return err
+		}
+		return fmt.Errorf("%d of %d databases failed the check; see 'Damage' in docs/sql.md", found.Failed, found.Databases)
+	})
+}
+
+func (c sqlCheckResult) table() (t texttable.Table) {
+	if c.Failed > 0 {
+		t.Add("CLASS", "NAME", "ID", "SHARD", "PROBLEM")
+	}
+	for _, p := range c.Problems {
+		t.Add(p.Class, printable(p.Name), p.ID, p.Shard, printable(p.Problem))
+	}
+	t.Add(fmt.Sprintf("Databases: %d, bytes: %d, failed: %d, checksum: %s", c.Databases, c.Bytes, c.Failed, c.SHA256))
+	return t
 }

@@ -50,7 +50,7 @@ func (n sqlNode) exec(name, query string) {
 	}
 }
 
-// want runs a command of sql, and demands its exit code and a part of its output, whatever the spacing.
+// want runs an sql command and checks its exit code and output, ignoring whitespace.
 func (n sqlNode) want(code int, text string, args ...string) {
 	n.t.Helper()
 	got, stdout, stderr := runCommand(n.t, map[string]string{"HOLDFAST_ADMIN": n.AdminAddr().String()}, append([]string{"sql"}, args...)...)
@@ -87,7 +87,7 @@ func TestSQLCommandsExportAndImport(t *testing.T) {
 	n.want(0, "Exported 16384 bytes", "export", "Club", "a", file, "--include-private")
 	n.want(exitFailure, "exists", "export", "Club", "a", file, "--include-private")
 
-	// SQLite itself changes the file, and gives it a form that objects do not have.
+	// Give the file a page size and journal mode that the import must convert.
 	db, err := sqlite3.Open(file)
 	if err != nil {
 		t.Fatal(err)

@@ -17,13 +17,13 @@ import (
 func newSQLExportCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export CLASS NAME FILE",
-		Short: "Write an object's database to a new, ordinary SQLite file",
-		Long: `Write an object's database, as it is at one moment, to a new, ordinary SQLite file.
-The object goes on meanwhile. Its keys and its alarm are not in the file.`,
+		Short: "Export an object's database to a SQLite file",
+		Long: `Write a consistent snapshot of an object's database to a new SQLite file. The object keeps
+running. Its key-value data and alarm are not exported.`,
 		Example: `  holdfast sql export Club chess chess.sqlite`,
 	}
-	private := cmd.Flags().Bool("include-private", false, "export although the class has private tables; the node logs it")
-	return databaseCommand(s, cmd, func(ctx context.Context, node *adminClient, database string, args []string) error {
+	private := cmd.Flags().Bool("include-private", false, "allow exporting private tables; the node logs this")
+	return databaseCommand(s, cmd, func(ctx context.Context, node *AdminClient, database string, args []string) error {
 		content, err := node.Stream(ctx, fmt.Sprintf("%s/export?include-private=%t", database, *private), nil, 0)
 		if err != nil {
 			return err
@@ -31,11 +31,11 @@ The object goes on meanwhile. Its keys and its alarm are not in the file.`,
 		defer content.Close()
 		file, err := os.OpenFile(args[0], os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
-			return fmt.Errorf("export to a new file: %w", err)
+			return fmt.Errorf("create export file: %w", err)
 		}
 		size, err := io.Copy(file, content)
 		if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-			return errors.Join(fmt.Errorf("the export broke off after %d bytes: %w; try again", size, err), os.Remove(args[0]))
+			return errors.Join(fmt.Errorf("the export was interrupted after %d bytes: %w; try again", size, err), os.Remove(args[0]))
 		}
 		return node.Printf(inspect.Transfer{Bytes: size}, "Exported %d bytes to %s.\n", size, args[0])
 	})
@@ -44,7 +44,7 @@ The object goes on meanwhile. Its keys and its alarm are not in the file.`,
 func newSQLImportCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import CLASS NAME FILE",
-		Short: "Make a SQLite file the database of an object",
+		Short: "Import a SQLite file as an object's database",
 		Long: `Make a SQLite file the database of an object. The file is checked and converted here
 first, which needs room for a copy in the temporary directory. Its tables must be those
 of the class's current version.
@@ -54,11 +54,11 @@ stay. Up to 4 MiB are imported in one step. If a larger import breaks off, the o
 database is gone and the object's SQL fails until the import is repeated.`,
 		Example: `  holdfast sql import Club chess chess.sqlite --replace`,
 	}
-	replace := cmd.Flags().Bool("replace", false, "import although the object has a database, which is lost")
-	return databaseCommand(s, cmd, func(ctx context.Context, node *adminClient, database string, args []string) (err error) {
+	replace := cmd.Flags().Bool("replace", false, "overwrite the object's existing database")
+	return databaseCommand(s, cmd, func(ctx context.Context, node *AdminClient, database string, args []string) (err error) {
 		dir, err := os.MkdirTemp("", "holdfast-import-")
 		if err != nil {
-			return fmt.Errorf("make room for a copy of %s: %w; set TMPDIR", args[0], err)
+			return fmt.Errorf("create a temporary copy of %s: %w; set TMPDIR", args[0], err)
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 		converted := filepath.Join(dir, "converted.sqlite")
@@ -73,7 +73,7 @@ database is gone and the object's SQL fails until the import is repeated.`,
 	})
 }
 
-func upload(ctx context.Context, node *adminClient, path, name string) (size int64, err error) {
+func upload(ctx context.Context, node *AdminClient, path, name string) (size int64, err error) {
 	info, err := os.Stat(name)
 	if err != nil {
 		return 0, err
@@ -83,9 +83,9 @@ func upload(ctx context.Context, node *adminClient, path, name string) (size int
 		return 0, err
 	}
 	defer file.Close() //nolint:errcheck // it was only read
-	answer, err := node.Stream(ctx, path, file, info.Size())
+	response, err := node.Stream(ctx, path, file, info.Size())
 	if err != nil {
 		return 0, err
 	}
-	return info.Size(), answer.Close()
+	return info.Size(), response.Close()
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,19 +16,19 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// maxProblems bounds what the table shows; JSON has all.
+// maxProblems limits the problems in table output. JSON output lists all.
 const maxProblems = 10
 
-// errDegraded makes `status` end with its own exit code.
-var errDegraded = errors.New("the cluster is degraded: some shards may not be served")
+// errDegraded selects exitDegraded.
+var errDegraded = errors.New("the cluster is degraded: some shards may be unavailable")
 
-// clusterSummary is the cluster in a few lines. Its JSON form is stable.
+// clusterSummary is the JSON output of the status command.
 type clusterSummary struct {
 	ClusterID string                    `json:"cluster_id"`
 	SeenBy    placement.NodeID          `json:"seen_by"`
 	State     cluster.Condition         `json:"state"`
 	Nodes     int                       `json:"nodes"`
-	NodesUp   int                       `json:"nodes_up"` // alive and answering
+	NodesUp   int                       `json:"nodes_up"` // alive and responding
 	Shards    int                       `json:"shards"`
 	ByState   map[cluster.Condition]int `json:"shards_by_state"`
 	Problems  []string                  `json:"problems"`
@@ -36,14 +37,14 @@ type clusterSummary struct {
 func newStatusCommand(s IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Say how the cluster is",
-		Long: `Say how the cluster is, as one node sees it, in a few lines.
+		Short: "Summarize the health of the cluster",
+		Long: `Summarize the health of the cluster, as seen from one node.
 
-The exit code is 3 if a shard has no owner, or none that is known. A cluster with a
-node that is down is not degraded as long as the others serve all shards.`,
+The exit code is 3 if any shard has no known owner. A node that is down does not make the
+cluster degraded while every shard has a quorum and an owner.`,
 		Args: command.NoArgs,
 	}
-	return operatorCommand(s, cmd, func(ctx context.Context, node *adminClient, _ []string) error {
+	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
 		o, err := node.Overview(ctx)
 		if err != nil {
 			return err
@@ -64,64 +65,76 @@ func summarize(o cluster.Overview) clusterSummary {
 		ClusterID: o.ClusterID, SeenBy: o.SeenBy, State: o.State, Nodes: len(o.Nodes), Shards: len(o.Shards),
 		ByState: make(map[cluster.Condition]int), Problems: []string{},
 	}
+	up := make(map[placement.NodeID]bool)
 	for _, node := range o.Nodes {
 		if node.Alive && node.Responded {
 			s.NodesUp++
+			up[node.Name] = true
 		}
 		s.Problems = append(s.Problems, nodeProblems(node)...)
 	}
 	for _, shard := range o.Shards {
 		s.ByState[shard.State]++
-		s.Problems = append(s.Problems, shardProblems(shard)...)
+		s.Problems = append(s.Problems, shardProblems(shard, up)...)
 	}
 	return s
 }
 
 func nodeProblems(n cluster.NodeOverview) (problems []string) {
-	say := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
+	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	switch {
 	case n.State == "gone":
-		say("node %s is down for longer than the grace period: others take its replicas", n.Name)
+		add("node %s has been down for longer than the grace period; its replicas are being rebalanced", n.Name)
 	case !n.Alive && n.State != "left":
-		say("node %s is down", n.Name)
+		add("node %s is down", n.Name)
 	case n.Alive && !n.Responded:
-		say("node %s does not answer", n.Name)
+		add("node %s is unreachable", n.Name)
 	}
 	if n.State == "leaving" {
-		say("node %s is being decommissioned: %d replicas are left on it", n.Name, n.Replicas)
+		add("node %s is being decommissioned: %d replicas remain", n.Name, n.Replicas)
 	}
 	if n.Draining != nil && *n.Draining {
-		say("node %s is draining, or drained", n.Name)
+		add("node %s is draining or drained", n.Name)
 	}
 	if n.StorageFull != nil && *n.StorageFull {
-		say("node %s has too little disk space: it refuses writes", n.Name)
+		add("node %s is low on disk space and rejects writes", n.Name)
 	}
 	if n.LogStalled != nil && *n.LogStalled {
-		say("node %s has a disk that does not answer: others take its shards", n.Name)
+		add("node %s has an unresponsive disk; its shards fail over", n.Name)
 	}
 	return problems
 }
 
-func shardProblems(s cluster.ShardOverview) (problems []string) {
+func shardProblems(s cluster.ShardOverview, up map[placement.NodeID]bool) (problems []string) {
 	switch s.State {
 	case cluster.ConditionNoOwner:
-		problems = append(problems, fmt.Sprintf("shard %d has no owner, and a majority to elect one", s.Shard))
+		problems = append(problems, fmt.Sprintf("shard %d: no leader (quorum available, election pending)", s.Shard))
 	case cluster.ConditionNoQuorum:
-		problems = append(problems, fmt.Sprintf("shard %d has no owner, and no majority to elect one: start the nodes that are down", s.Shard))
+		problems = append(problems, fmt.Sprintf("shard %d: no quorum; start the nodes that are down", s.Shard))
 	case cluster.ConditionUnknown:
-		problems = append(problems, fmt.Sprintf("shard %d may have no owner: a node that may be it does not answer", s.Shard))
+		var unreachable []placement.NodeID
+		for _, r := range s.Replicas {
+			if !up[r.Node] {
+				unreachable = append(unreachable, r.Node)
+			}
+		}
+		problem := fmt.Sprintf("shard %d: leader unknown", s.Shard)
+		if len(unreachable) > 0 {
+			problem += " (" + joinNames(unreachable) + " unreachable)"
+		}
+		problems = append(problems, problem)
 	default:
 	}
 	for _, r := range s.Replicas {
 		if r.Stalled {
-			problems = append(problems, fmt.Sprintf("shard %d: the state on %s stands still: its disk does not answer", s.Shard, r.Node))
+			problems = append(problems, fmt.Sprintf("shard %d: the replica on %s is stalled (disk unresponsive)", s.Shard, r.Node))
 		}
 		if r.Stopped != "" {
 			problems = append(problems, fmt.Sprintf("shard %d: the replica on %s has stopped: %s", s.Shard, r.Node, r.Stopped))
 		}
 	}
 	if s.Step != nil && s.Step.Step == placement.StepLost.String() {
-		problems = append(problems, fmt.Sprintf("shard %d: a majority of its replicas has lost its disks", s.Shard))
+		problems = append(problems, fmt.Sprintf("shard %d: a majority of its replicas lost their data", s.Shard))
 	}
 	return problems
 }
@@ -147,4 +160,136 @@ func (s clusterSummary) write(w io.Writer) error {
 		t.Add("problem", problem)
 	}
 	return t.Write(w)
+}
+
+func newMembersCommand(s IOStreams) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "members",
+		Short: "List the nodes of the cluster",
+		Long: `List the nodes of the cluster, as seen from one node. STATE is one of:
+
+  up           responding
+  down         reported dead by gossip
+  unreachable  alive in gossip, but did not respond within a second
+  draining     handing its shards over, or drained
+  leaving      being decommissioned
+  left         decommissioned
+  gone         down for longer than the grace period
+
+OWNED counts the shards that a node owns, and PREFERRED those for which it is the preferred
+owner. Unknown values are shown as ?.`,
+		Args: command.NoArgs,
+	}
+	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+		o, err := node.Overview(ctx)
+		if err != nil {
+			return err
+		}
+		var t texttable.Table
+		t.Add("NAME", "ZONE", "STATE", "START", "ADDRESS", "OWNED", "PREFERRED", "REPLICAS")
+		for _, n := range o.Nodes {
+			t.Add(n.Name, n.Zone, memberState(n), n.Start, n.Address, orUnknown(n.Owned), n.Preferred, n.Replicas)
+		}
+		return node.Print(o.Nodes, t.Write)
+	})
+}
+
+// memberState returns the most significant of a node's states.
+func memberState(n cluster.NodeOverview) string {
+	switch {
+	case n.State == "left" || n.State == "gone":
+		return n.State
+	case !n.Alive:
+		return "down"
+	case !n.Responded:
+		return "unreachable"
+	case n.State == "leaving":
+		return n.State
+	case n.Draining != nil && *n.Draining:
+		return "draining"
+	default:
+		return "up"
+	}
+}
+
+// orUnknown formats n, or returns "?" if it is nil.
+func orUnknown[T int | uint64](n *T) string {
+	if n == nil {
+		return "?"
+	}
+	return strconv.FormatUint(uint64(*n), 10)
+}
+
+func newShardsCommand(s IOStreams) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "shards",
+		Short: "List shards with their owners, replicas and rebalance steps",
+		Long: `List the shards with their owners, replicas and rebalance steps, as seen from one node.
+
+STATE is ok, moving, reduced (available, but a replica is missing), unknown, no_owner or
+no_majority (quorum lost). PREFERRED is the preferred owner. LAG is the number of committed
+log entries that the slowest replica has not applied. Unknown values are shown as ?.
+
+Replicas are voters unless marked:
+
+  +  non-voter
+  ~  not in the Raft group (about to be added or deleted)
+  !  unreachable, stalled or stopped`,
+		Args: command.NoArgs,
+	}
+	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
+		o, err := node.Overview(ctx)
+		if err != nil {
+			return err
+		}
+		var t texttable.Table
+		t.Add("SHARD", "STATE", "OWNER", "TERM", "PREFERRED", "REPLICAS", "LAG", "MOVE")
+		for _, shard := range o.Shards {
+			home, move := "", ""
+			if len(shard.Wanted) > 0 {
+				home = string(shard.Wanted[0])
+			}
+			if shard.Step != nil {
+				move = strings.TrimSpace(shard.Step.Step + " " + string(shard.Step.Node))
+			}
+			term := orUnknown(&shard.Term)
+			if shard.Owner == "" {
+				term = "?"
+			}
+			t.Add(shard.Shard, shard.State, shard.Owner, term, home, replicaNames(shard.Replicas), maxLag(shard.Replicas), move)
+		}
+		return node.Print(o.Shards, t.Write)
+	})
+}
+
+func replicaNames(replicas []cluster.ReplicaOverview) string {
+	names := make([]string, len(replicas))
+	for i, r := range replicas {
+		names[i] = string(r.Node)
+		switch r.Role {
+		case cluster.RoleNonvoter:
+			names[i] += "+"
+		case cluster.RoleOutside:
+			names[i] += "~"
+		}
+		if r.Stopped != "" || r.Stalled || r.Healthy != nil && !*r.Healthy {
+			names[i] += "!"
+		}
+	}
+	return strings.Join(names, ",")
+}
+
+// maxLag formats the largest replica lag, or "?" if any is unknown.
+func maxLag(replicas []cluster.ReplicaOverview) string {
+	var most uint64
+	for _, r := range replicas {
+		if r.Role == cluster.RoleOutside {
+			continue
+		}
+		if r.Lag == nil {
+			return "?"
+		}
+		most = max(most, *r.Lag)
+	}
+	return orUnknown(&most)
 }

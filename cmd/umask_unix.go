@@ -4,5 +4,5 @@ package cmd
 
 import "golang.org/x/sys/unix"
 
-// keepToOneself makes the files of this process readable for its user alone.
-func keepToOneself() { unix.Umask(0o077) }
+// restrictUmask makes new files accessible only to the current user.
+func restrictUmask() { unix.Umask(0o077) }

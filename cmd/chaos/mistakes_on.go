@@ -134,7 +134,7 @@ func (m mistake) try(ctx context.Context, p Program, seed uint64, progress io.Wr
 	if m.tune != nil {
 		m.tune(o)
 	}
-	o.cluster.env = []string{cmd.MistakeVariable + "=" + m.name}
+	o.cluster.env = []string{cmd.InjectBugVariable + "=" + m.name}
 	t, err := runIn(ctx, work.Path, p, o, progress)
 	if err != nil {
 		return "", err

@@ -127,7 +127,7 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 	// A request whose body does not come keeps a graceful stop waiting.
 	io.WriteString(conn, "POST /objects/Counter/a/increment HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n")
 	p.cmd.Process.Signal(syscall.SIGTERM)
-	p.stderr.await(t, "a second signal ends the node at once")
+	p.stderr.await(t, "a second signal to exit immediately")
 	if code := p.stop(t, syscall.SIGTERM); code == 0 {
 		t.Error("exit code after a second signal = 0, want it to be an end by signal")
 	}

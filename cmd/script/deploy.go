@@ -58,14 +58,14 @@ func newDeployCommand(s cmd.IOStreams) *cobra.Command {
 	flags.IntVar(&d.percent, "percent", 100, "how many of the objects, and of the Worker's requests, get this version; the others keep theirs")
 	flags.BoolVar(&d.versionOnly, "version-only", false, "upload the version, and do not run it yet")
 	flags.BoolVar(&d.dryRun, "dry-run", false, "build and evaluate here, and ask no node")
-	return cmd.OperatorCommand(s, c, func(ctx context.Context, node *cmd.Operator, args []string) error {
+	return cmd.AdminCommand(s, c, func(ctx context.Context, node *cmd.AdminClient, args []string) error {
 		var dir string
 		dir, d.options.Main = place(args)
 		return d.run(ctx, node, dir)
 	})
 }
 
-func (d *deploying) run(ctx context.Context, node *cmd.Operator, dir string) error {
+func (d *deploying) run(ctx context.Context, node *cmd.AdminClient, dir string) error {
 	if len(d.message) > deployment.MaxMessageBytes {
 		return command.Usage(fmt.Errorf("--message has %d bytes, and may have %d", len(d.message), deployment.MaxMessageBytes))
 	}
@@ -106,7 +106,7 @@ func (d *deploying) run(ctx context.Context, node *cmd.Operator, dir string) err
 
 // projectClient asks a node for what concerns one project.
 type projectClient struct {
-	node     *cmd.Operator
+	node     *cmd.AdminClient
 	name     string
 	progress io.Writer
 }
@@ -124,7 +124,7 @@ func (u *projectClient) call(ctx context.Context, method, what string, query url
 func overFailover(operation func() error) (err error) {
 	for range 3 {
 		err = operation()
-		if answer, ok := errors.AsType[*operator.AnswerError](err); !ok || answer.Code != "unknown" && answer.Code != "later" {
+		if answer, ok := errors.AsType[*operator.ResponseError](err); !ok || answer.Code != "unknown" && answer.Code != "later" {
 			break
 		}
 	}
@@ -143,7 +143,7 @@ func (u *projectClient) upload(ctx context.Context, b *bundle.Bundle, version, m
 		return u.call(ctx, http.MethodPost, "/version", url.Values{"version": {version}, "message": {message}}, &recorded)
 	}
 	err = record()
-	if answer, ok := errors.AsType[*operator.AnswerError](err); !ok || answer.Code != "no_bundle" {
+	if answer, ok := errors.AsType[*operator.ResponseError](err); !ok || answer.Code != "no_bundle" {
 		return recorded, inWords(err)
 	}
 	packed, err := b.Pack()
@@ -163,7 +163,7 @@ func (u *projectClient) upload(ctx context.Context, b *bundle.Bundle, version, m
 
 // inWords shortens an answer that has all that a developer wants to know: what the script threw.
 func inWords(err error) error {
-	if answer, ok := errors.AsType[*operator.AnswerError](err); ok && answer.Status == http.StatusUnprocessableEntity {
+	if answer, ok := errors.AsType[*operator.ResponseError](err); ok && answer.Status == http.StatusUnprocessableEntity {
 		return errors.New(answer.Message + "\nnothing has changed")
 	}
 	return err

@@ -24,7 +24,7 @@ func projectCommand(
 	s cmd.IOStreams, c *cobra.Command, run func(ctx context.Context, p *projectClient, args []string) error,
 ) *cobra.Command {
 	name := c.Flags().String("project", "", "name of the project; may be left out while the cluster has only one")
-	return cmd.OperatorCommand(s, c, func(ctx context.Context, node *cmd.Operator, args []string) error {
+	return cmd.AdminCommand(s, c, func(ctx context.Context, node *cmd.AdminClient, args []string) error {
 		p := &projectClient{node: node, name: *name, progress: s.Stderr}
 		if p.name == "" {
 			var names []string

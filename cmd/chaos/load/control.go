@@ -134,10 +134,10 @@ func finish(ctx context.Context, args []string, out io.Writer) (report.Verdict, 
 func tellControl(ctx context.Context, address, path, body string, timeout time.Duration) ([]byte, error) {
 	c := caller.NewClient("http://"+address, timeout)
 	defer c.Close()
-	switch o := c.Do(ctx, http.MethodPost, path, body); o.Fate {
-	case caller.FateDone:
+	switch o := c.Do(ctx, http.MethodPost, path, body); o.Kind {
+	case caller.Succeeded:
 		return o.Body, nil
-	case caller.FateRefused:
+	case caller.Rejected:
 		return nil, fmt.Errorf("no run takes marks at %s (%s): start one with --control %[1]s", address, o.Cause)
 	default:
 		return nil, fmt.Errorf("the run at %s says %s", address, o.Cause)

@@ -70,7 +70,7 @@ func (c *Client) make(ctx context.Context, class string) (string, error) {
 	for {
 		o := c.at().Do(ctx, http.MethodPost, "/ids/"+class, "")
 		var made struct{ ID string }
-		if o.Fate == caller.FateDone && json.Unmarshal(o.Body, &made) == nil && made.ID != "" {
+		if o.Kind == caller.Succeeded && json.Unmarshal(o.Body, &made) == nil && made.ID != "" {
 			return class + "/" + made.ID, nil
 		}
 		if o.Status == http.StatusNotFound {
@@ -138,14 +138,14 @@ func (c *Client) call(ctx context.Context, o Op) Op {
 
 // outcome says what an answer means for the call's effect.
 func outcome(o caller.Outcome) Outcome {
-	switch o.Fate {
-	case caller.FateDone:
+	switch o.Kind {
+	case caller.Succeeded:
 		return Done
-	case caller.FateRefused:
+	case caller.Rejected:
 		return Refused
-	case caller.FateUnknown:
+	case caller.Unknown:
 		return Unknown
-	case caller.FateWrong:
+	case caller.Unexpected:
 	}
 	switch {
 	case o.Code == "idempotency_in_progress":

@@ -17,46 +17,46 @@ import (
 	"time"
 )
 
-// How clients treat connections.
 const (
-	connectTimeout     = 2 * time.Second
-	callsPerConnection = 50               // then it dials again, and may reach another node
-	retryPause         = time.Second      // before a call that did not run is made again, if nobody says for how long
-	maxRetryPause      = 5 * time.Second  // whatever Retry-After says
-	maxAnswerBytes     = 16 << 20         // more is no answer to what is asked here
-	idleTimeout        = 90 * time.Second // of a connection
+	connectTimeout        = 2 * time.Second
+	requestsPerConnection = 50              // reconnecting lets a load balancer pick another node
+	retryPause            = time.Second     // used if a rejection has no Retry-After
+	maxRetryPause         = 5 * time.Second // caps Retry-After
+	maxResponseBytes      = 16 << 20
+	idleTimeout           = 90 * time.Second
 )
 
-// Fate is what a client knows of its call.
-type Fate int
+// Kind classifies the outcome of a request.
+type Kind int
 
-// Fates of calls.
+// The kinds of outcome.
 const (
-	FateDone    Fate = iota
-	FateRefused      // it certainly did not run
-	FateUnknown      // nobody knows
-	FateWrong        // an answer that no client should get; what the call did is unknown
+	Succeeded  Kind = iota
+	Rejected        // certainly not applied
+	Unknown         // may have been applied
+	Unexpected      // an unexpected response; may have been applied
 )
 
-// Outcome is how a call ended.
+// Outcome is the result of a request.
 type Outcome struct {
-	Fate       Fate
-	Status     int           // of the answer; 0 if there was none
-	Code       string        // if the answer is an error of the runtime
-	Cause      string        // why it is not done
-	RetryAfter time.Duration // of what did not run
+	Kind       Kind
+	Status     int           // 0 if there was no response
+	Code       string        // the runtime's error code, if any
+	Cause      string        // description of the failure
+	RetryAfter time.Duration // set for rejected requests
 	Body       []byte
 }
 
-// Client makes calls at one door over a connection of its own, one at a time.
+// Client sends requests to one public listener over a single connection. It is not safe for
+// concurrent use.
 type Client struct {
-	url     string
-	timeout time.Duration
-	http    *http.Client
-	calls   int
+	url      string
+	timeout  time.Duration
+	http     *http.Client
+	requests int
 }
 
-// NewClient returns a client of the door at a base URL. timeout is that of a call.
+// NewClient returns a client for a base URL. timeout applies to each request.
 func NewClient(url string, timeout time.Duration) *Client {
 	dialer := &net.Dialer{Timeout: min(connectTimeout, timeout)}
 	return &Client{url: url, timeout: timeout, http: &http.Client{
@@ -64,17 +64,17 @@ func NewClient(url string, timeout time.Duration) *Client {
 	}}
 }
 
-// Close closes its connection.
+// Close closes the connection.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Do makes a call and returns how it ended.
+// Do sends a request and returns its outcome.
 func (c *Client) Do(ctx context.Context, method, path, body string) Outcome {
 	return c.DoWith(ctx, nil, method, path, body)
 }
 
-// DoWith is Do with a header of the caller's, which may be nil.
+// DoWith is like Do, with additional headers.
 func (c *Client) DoWith(ctx context.Context, header http.Header, method, path, body string) Outcome {
-	if c.calls++; c.calls%callsPerConnection == 0 {
+	if c.requests++; c.requests%requestsPerConnection == 0 {
 		c.http.CloseIdleConnections()
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
@@ -83,68 +83,67 @@ func (c *Client) DoWith(ctx context.Context, header http.Header, method, path, b
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }})
 	request, err := http.NewRequestWithContext(ctx, method, c.url+path, strings.NewReader(body))
 	if err != nil {
-		return Outcome{Fate: FateWrong, Cause: err.Error()}
+		return Outcome{Kind: Unexpected, Cause: err.Error()}
 	}
 	maps.Copy(request.Header, header)
 	response, err := c.http.Do(request)
 	if err != nil {
-		return c.broken(err, sent.Load())
+		return c.classifyError(err, sent.Load())
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
+	data, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	if err != nil {
-		return c.broken(err, true)
+		return c.classifyError(err, true)
 	}
-	return answered(response, answer)
+	return classifyResponse(response, data)
 }
 
-// broken says how a call without an answer ended. Only one of which nothing was
-// sent certainly did not run.
-func (c *Client) broken(err error, sent bool) Outcome {
+// classifyError classifies a request that got no response. It counts as rejected only if nothing
+// was sent.
+func (c *Client) classifyError(err error, sent bool) Outcome {
 	var network *net.OpError
 	switch {
 	case !sent, errors.As(err, &network) && network.Op == "dial":
-		return Outcome{Fate: FateRefused, Cause: CauseOfDial(err), RetryAfter: retryPause}
+		return Outcome{Kind: Rejected, Cause: CauseOfDial(err), RetryAfter: retryPause}
 	case errors.Is(err, context.DeadlineExceeded):
-		return Outcome{Fate: FateUnknown, Cause: "no answer in " + c.timeout.String()}
+		return Outcome{Kind: Unknown, Cause: "no response in " + c.timeout.String()}
 	}
-	return Outcome{Fate: FateUnknown, Cause: "connection lost"}
+	return Outcome{Kind: Unknown, Cause: "connection lost"}
 }
 
-// CauseOfDial says why there is no connection.
+// CauseOfDial returns a short description of a dial error.
 func CauseOfDial(err error) string {
 	var network net.Error
 	var name *net.DNSError
 	switch {
 	case errors.As(err, &name):
-		return "no such name"
+		return "no such host"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
 	case errors.As(err, &network) && network.Timeout():
-		return "cannot connect in time"
+		return "connect timeout"
 	}
 	return "cannot connect"
 }
 
-// answered says what an answer means.
-func answered(response *http.Response, body []byte) Outcome {
+func classifyResponse(response *http.Response, body []byte) Outcome {
 	if response.StatusCode >= http.StatusOK && response.StatusCode < http.StatusMultipleChoices {
-		return Outcome{Fate: FateDone, Status: response.StatusCode, Body: body}
+		return Outcome{Kind: Succeeded, Status: response.StatusCode, Body: body}
 	}
-	var made struct{ Error struct{ Code string } }
-	_ = json.Unmarshal(body, &made) // what is no JSON is none of the runtime's errors, and has no code
-	cause := strings.TrimSpace(fmt.Sprint(response.StatusCode, " ", made.Error.Code))
-	o := Outcome{Fate: FateWrong, Status: response.StatusCode, Code: made.Error.Code, Cause: cause, Body: body}
+	var parsed struct{ Error struct{ Code string } }
+	_ = json.Unmarshal(body, &parsed) // other bodies have no error code
+	cause := strings.TrimSpace(fmt.Sprint(response.StatusCode, " ", parsed.Error.Code))
+	o := Outcome{Kind: Unexpected, Status: response.StatusCode, Code: parsed.Error.Code, Cause: cause, Body: body}
 	switch response.StatusCode {
 	case http.StatusServiceUnavailable:
-		o.Fate, o.RetryAfter = FateRefused, retryPause
+		o.Kind, o.RetryAfter = Rejected, retryPause
 		if seconds, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil {
 			o.RetryAfter = min(time.Duration(seconds)*time.Second, maxRetryPause)
 		}
 	case http.StatusInsufficientStorage:
-		o.Fate, o.RetryAfter = FateRefused, retryPause
+		o.Kind, o.RetryAfter = Rejected, retryPause
 	case http.StatusGatewayTimeout:
-		o.Fate = FateUnknown
+		o.Kind = Unknown
 	}
 	return o
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// An outcome is a refusal only if the call certainly did not run.
+// A request counts as rejected only if it certainly was not applied.
 func TestOutcomes(t *testing.T) {
 	held := make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -49,27 +49,27 @@ func TestOutcomes(t *testing.T) {
 	gone.Close()
 	tests := []struct {
 		url   string
-		fate  Fate
+		fate  Kind
 		cause string
 		after time.Duration
 	}{
-		{server.URL + "/200", FateDone, "", 0},
-		{server.URL + "/503", FateRefused, "503 closing", 3 * time.Second},
-		{server.URL + "/503-for-long", FateRefused, "503", maxRetryPause},
-		{server.URL + "/507", FateRefused, "507", retryPause},
-		{server.URL + "/504", FateUnknown, "504 outcome_unknown", 0},
-		{server.URL + "/500", FateWrong, "500", 0},
-		{server.URL + "/404", FateDone, "", 0},
-		{server.URL + "/cut", FateUnknown, "connection lost", 0},
-		{server.URL + "/half", FateUnknown, "connection lost", 0},
-		{server.URL + "/never", FateUnknown, "no answer in 300ms", 0},
-		{gone.URL + "/", FateRefused, "connection refused", retryPause},
+		{server.URL + "/200", Succeeded, "", 0},
+		{server.URL + "/503", Rejected, "503 closing", 3 * time.Second},
+		{server.URL + "/503-for-long", Rejected, "503", maxRetryPause},
+		{server.URL + "/507", Rejected, "507", retryPause},
+		{server.URL + "/504", Unknown, "504 outcome_unknown", 0},
+		{server.URL + "/500", Unexpected, "500", 0},
+		{server.URL + "/404", Succeeded, "", 0},
+		{server.URL + "/cut", Unknown, "connection lost", 0},
+		{server.URL + "/half", Unknown, "connection lost", 0},
+		{server.URL + "/never", Unknown, "no response in 300ms", 0},
+		{gone.URL + "/", Rejected, "connection refused", retryPause},
 	}
 	for _, test := range tests {
 		c := NewClient(test.url, 300*time.Millisecond)
 		o := c.Do(t.Context(), http.MethodPost, "", "{}")
-		if o.Fate != test.fate || o.Cause != test.cause || o.RetryAfter != test.after {
-			t.Errorf("%s ends as %d %q %v, want %d %q %v", test.url, o.Fate, o.Cause, o.RetryAfter, test.fate, test.cause, test.after)
+		if o.Kind != test.fate || o.Cause != test.cause || o.RetryAfter != test.after {
+			t.Errorf("%s ends as %d %q %v, want %d %q %v", test.url, o.Kind, o.Cause, o.RetryAfter, test.fate, test.cause, test.after)
 		}
 		c.Close()
 	}
@@ -78,10 +78,10 @@ func TestOutcomes(t *testing.T) {
 func TestCauseOfDial(t *testing.T) {
 	dial := func(err error) error { return &url.Error{Op: "Post", Err: &net.OpError{Op: "dial", Err: err}} }
 	for want, err := range map[string]error{
-		"no such name":           dial(&net.DNSError{IsNotFound: true}),
-		"connection refused":     dial(os.NewSyscallError("connect", syscall.ECONNREFUSED)),
-		"cannot connect in time": dial(os.ErrDeadlineExceeded),
-		"cannot connect":         dial(os.NewSyscallError("connect", syscall.ENETUNREACH)),
+		"no such host":       dial(&net.DNSError{IsNotFound: true}),
+		"connection refused": dial(os.NewSyscallError("connect", syscall.ECONNREFUSED)),
+		"connect timeout":    dial(os.ErrDeadlineExceeded),
+		"cannot connect":     dial(os.NewSyscallError("connect", syscall.ENETUNREACH)),
 	} {
 		if got := CauseOfDial(err); got != want {
 			t.Errorf("causeOfDial(%v) = %s, want %s", err, got, want)
@@ -89,7 +89,7 @@ func TestCauseOfDial(t *testing.T) {
 	}
 }
 
-// A client keeps its connection for a while, and then dials again.
+// A client reconnects after a fixed number of requests.
 func TestConnections(t *testing.T) {
 	var opened atomic.Int64
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
@@ -102,12 +102,12 @@ func TestConnections(t *testing.T) {
 	defer server.Close()
 	c := NewClient(server.URL, time.Second)
 	defer c.Close()
-	for range 2*callsPerConnection + 1 {
-		if o := c.Do(t.Context(), http.MethodGet, "/", ""); o.Fate != FateDone {
+	for range 2*requestsPerConnection + 1 {
+		if o := c.Do(t.Context(), http.MethodGet, "/", ""); o.Kind != Succeeded {
 			t.Fatalf("do = %+v", o)
 		}
 	}
 	if n := opened.Load(); n != 3 {
-		t.Errorf("%d calls took %d connections, want 3", 2*callsPerConnection+1, n)
+		t.Errorf("%d calls took %d connections, want 3", 2*requestsPerConnection+1, n)
 	}
 }

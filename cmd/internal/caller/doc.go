@@ -1,3 +1,3 @@
-// Package caller makes calls at a node as a client that keeps apart what is done, what certainly did not
-// run, and what nobody knows the outcome of.
+// Package loadclient is the HTTP client of the load and chaos tools. It classifies each request as
+// successful, rejected or of unknown outcome.
 package caller

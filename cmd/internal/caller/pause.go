@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Pause waits, and reports whether ctx had not ended by then.
+// Pause sleeps for the given duration. It returns false if ctx is done.
 func Pause(ctx context.Context, length time.Duration) bool {
 	timer := time.NewTimer(length)
 	defer timer.Stop()

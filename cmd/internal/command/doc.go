@@ -1,3 +1,2 @@
-// Package command is what all commands of the command line share: what they have of their
-// process, mistakes in how they are called, and for whom they print.
+// Package command holds the I/O streams, usage errors and output formats shared by all commands.
 package command

@@ -8,17 +8,17 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// OutputFlag says for whom a command prints.
+// OutputFlag is the value of --output.
 type OutputFlag string
 
-// AddOutput adds the flag.
+// AddOutput adds --output to flags.
 func AddOutput(flags *pflag.FlagSet) *OutputFlag {
 	o := new(OutputFlag)
-	flags.StringVarP((*string)(o), "output", "o", "table", "table for people, json for programs")
+	flags.StringVarP((*string)(o), "output", "o", "table", "output format: table or json")
 	return o
 }
 
-// Validate refuses what is neither table nor json.
+// Validate returns an error if the format is unknown.
 func (o *OutputFlag) Validate() error {
 	if *o != "table" && *o != "json" {
 		return fmt.Errorf("--output is %q: want table or json", *o)
@@ -26,19 +26,20 @@ func (o *OutputFlag) Validate() error {
 	return nil
 }
 
-// JSON reports whether a program reads the output.
+// JSON reports whether JSON output is selected.
 func (o *OutputFlag) JSON() bool { return *o == "json" }
 
-// To returns what prints to w in that form.
+// To returns a printer that writes to w in the selected format.
 func (o *OutputFlag) To(w io.Writer) Printer { return Printer{out: w, JSON: o.JSON()} }
 
-// Printer prints what a command has to say, once.
+// Printer prints a command's result as text or JSON. Scripts rely on the JSON, so its field names
+// must stay stable.
 type Printer struct {
 	out  io.Writer
-	JSON bool // for programs
+	JSON bool
 }
 
-// Print prints a value as JSON, or by text.
+// Print encodes value if JSON is selected, and calls text otherwise.
 func (p Printer) Print(value any, text func(w io.Writer) error) error {
 	if p.JSON {
 		return WriteJSON(p.out, value)
@@ -46,7 +47,7 @@ func (p Printer) Print(value any, text func(w io.Writer) error) error {
 	return text(p.out)
 }
 
-// Printf prints a value as JSON, or the text.
+// Printf encodes value if JSON is selected, and prints the formatted text otherwise.
 func (p Printer) Printf(value any, format string, args ...any) error {
 	return p.Print(value, func(w io.Writer) error {
 		_, err := fmt.Fprintf(w, format, args...)
@@ -54,7 +55,7 @@ func (p Printer) Printf(value any, format string, args ...any) error {
 	})
 }
 
-// WriteJSON is for programs, and for people who look over their shoulders.
+// WriteJSON writes v as indented JSON.
 func WriteJSON(w io.Writer, v any) error {
 	encoder := json.NewEncoder(w)
 	encoder.SetIndent("", "  ")

@@ -1,3 +1,3 @@
-// Package kube is the little that the command line asks of Kubernetes' API server, from inside a pod: to make and to read one
-// Secret, and what chaos does to a release. The official client is 40 MB.
+// Package kube is a minimal in-cluster Kubernetes API client for make-secret and the chaos tool.
+// The official client would add 40 MB to the binary.
 package kube

@@ -19,45 +19,45 @@ import (
 )
 
 const (
-	// ServiceAccountDir is where a pod finds its service account.
+	// ServiceAccountDir is where Kubernetes mounts a pod's service account.
 	ServiceAccountDir = "/var/run/secrets/kubernetes.io/serviceaccount"
 
-	callTimeout    = 10 * time.Second
-	maxAnswerBytes = 2 << 20 // a Secret has at most 1 MiB, in base64
+	requestTimeout   = 10 * time.Second
+	maxResponseBytes = 2 << 20 // fits the largest Secret (1 MiB) in base64
 )
 
-// Client asks the API server as a pod's service account may use it.
+// Client calls the API server with a pod's service account.
 type Client struct {
 	URL       string
 	Namespace string // of the pod
 
-	Directory string // of the service account; its token is renewed now and then
+	Directory string // of the service account; the token rotates, so it is read for each request
 	HTTP      *http.Client
 }
 
-// Open finds the API server as every pod does.
+// Open returns a client that uses the in-cluster configuration.
 func Open(directory string, lookupEnv func(string) (string, bool)) (*Client, error) {
 	host, _ := lookupEnv("KUBERNETES_SERVICE_HOST")
 	port, _ := lookupEnv("KUBERNETES_SERVICE_PORT")
 	if host == "" || port == "" {
-		return nil, errors.New("KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set: this works in a pod of Kubernetes only")
+		return nil, errors.New("KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set: this command must run in a pod")
 	}
 	authorities, err := os.ReadFile(filepath.Join(directory, "ca.crt"))
 	if err != nil {
-		return nil, fmt.Errorf("the pod's service account: %w; does the pod mount its token (automountServiceAccountToken)?", err)
+		return nil, fmt.Errorf("read service account: %w; check the pod's automountServiceAccountToken", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(authorities) {
-		return nil, fmt.Errorf("the pod's service account: no certificate in %s", filepath.Join(directory, "ca.crt"))
+		return nil, fmt.Errorf("read service account: no certificate in %s", filepath.Join(directory, "ca.crt"))
 	}
 	namespace, err := os.ReadFile(filepath.Join(directory, "namespace"))
 	if err != nil {
-		return nil, fmt.Errorf("the pod's service account: %w", err)
+		return nil, fmt.Errorf("read service account: %w", err)
 	}
 	return &Client{
 		URL: "https://" + net.JoinHostPort(host, port), Directory: directory, Namespace: strings.TrimSpace(string(namespace)),
 		HTTP: &http.Client{
-			Timeout: callTimeout,
+			Timeout: requestTimeout,
 			Transport: &http.Transport{
 				DisableKeepAlives: true,
 				TLSClientConfig:   &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool},
@@ -67,23 +67,23 @@ func Open(directory string, lookupEnv func(string) (string, bool)) (*Client, err
 	}, nil
 }
 
-// Secret is what matters here of a Secret.
+// Secret is a subset of a Kubernetes Secret.
 type Secret struct {
 	APIVersion string            `json:"apiVersion"`
 	Kind       string            `json:"kind"`
 	Metadata   Metadata          `json:"metadata"`
 	Type       string            `json:"type,omitempty"`
-	Data       map[string][]byte `json:"data"` // JSON has bytes in base64, as Kubernetes does
+	Data       map[string][]byte `json:"data"`
 }
 
-// Metadata names a Secret.
+// Metadata is a subset of Kubernetes' ObjectMeta.
 type Metadata struct {
 	Name      string            `json:"name"`
 	Namespace string            `json:"namespace,omitempty"`
 	Labels    map[string]string `json:"labels,omitempty"`
 }
 
-// Error is a refusal of the API server.
+// Error is an error response from the API server.
 type Error struct {
 	Status  int
 	message string
@@ -91,23 +91,22 @@ type Error struct {
 
 // Error implements error.
 func (e *Error) Error() string {
-	return fmt.Sprintf("the API server answers: %s (status %d)", e.message, e.Status)
+	return fmt.Sprintf("API server: %s (status %d)", e.message, e.Status)
 }
 
-// errUnreachable means that the API server did not answer.
 var errUnreachable = errors.New("the API server cannot be reached")
 
-// Passing reports whether the same call may be answered better soon.
-func Passing(err error) bool {
-	if refusal, ok := errors.AsType[*Error](err); ok {
-		return refusal.Status >= http.StatusInternalServerError || refusal.Status == http.StatusTooManyRequests ||
-			refusal.Status == http.StatusRequestTimeout
+// IsTransient reports whether a retry may succeed.
+func IsTransient(err error) bool {
+	if response, ok := errors.AsType[*Error](err); ok {
+		return response.Status >= http.StatusInternalServerError || response.Status == http.StatusTooManyRequests ||
+			response.Status == http.StatusRequestTimeout
 	}
-	_, stranger := errors.AsType[*tls.CertificateVerificationError](err)
-	return errors.Is(err, errUnreachable) && !stranger
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	return errors.Is(err, errUnreachable) && !untrusted
 }
 
-// CreateSecret makes a Secret; the Error has status 409 if there is one.
+// CreateSecret creates a Secret. It returns an [*Error] with status 409 if the Secret exists.
 func (k *Client) CreateSecret(ctx context.Context, secret Secret) error {
 	return k.Call(ctx, http.MethodPost, secretsPath(secret.Metadata.Namespace), secret, nil)
 }
@@ -122,12 +121,13 @@ func secretsPath(namespace string) string {
 	return "/api/v1/namespaces/" + url.PathEscape(namespace) + "/secrets"
 }
 
-// Call asks the API server, with a body and into an answer that are JSON; both may be nil. A PATCH is a strategic merge patch.
-// A refusal is an [*Error]. No error tells what is in a body.
+// Call sends body as JSON and decodes the response into the last argument; either may be nil. A
+// PATCH is a strategic merge patch. Error responses have type [*Error]. Errors never include a
+// body, which may hold secrets.
 func (k *Client) Call(ctx context.Context, method, path string, body, into any) error {
 	token, err := os.ReadFile(filepath.Join(k.Directory, "token"))
 	if err != nil {
-		return fmt.Errorf("the pod's service account: %w", err)
+		return fmt.Errorf("read service account: %w", err)
 	}
 	var content []byte
 	if body != nil {
@@ -148,34 +148,34 @@ func (k *Client) Call(ctx context.Context, method, path string, body, into any) 
 	response, err := k.HTTP.Do(request)
 	if err != nil {
 		if failure, ok := errors.AsType[*url.Error](err); ok {
-			err = failure.Err // the text around it has the address
+			err = failure.Err // avoid repeating the URL
 		}
 		return fmt.Errorf("%w at %s: %w", errUnreachable, k.URL, err)
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
+	data, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	if err != nil {
-		return fmt.Errorf("%w at %s: read its answer: %w", errUnreachable, k.URL, err)
+		return fmt.Errorf("%w at %s: read response: %w", errUnreachable, k.URL, err)
 	}
 	if response.StatusCode < http.StatusOK || response.StatusCode >= http.StatusMultipleChoices {
-		return explain(response.StatusCode, answer)
+		return parseError(response.StatusCode, data)
 	}
 	if into == nil {
 		return nil
 	}
-	if err := json.Unmarshal(answer, into); err != nil {
-		return fmt.Errorf("ask the API server at %s: its answer is no JSON", k.URL)
+	if err := json.Unmarshal(data, into); err != nil {
+		return fmt.Errorf("the API server at %s returned invalid JSON", k.URL)
 	}
 	return nil
 }
 
-func explain(status int, answer []byte) error {
-	var told struct {
+func parseError(status int, data []byte) error {
+	var parsed struct {
 		Kind    string `json:"kind"`
 		Message string `json:"message"`
 	}
-	if json.Unmarshal(answer, &told) != nil || told.Kind != "Status" || told.Message == "" {
-		told.Message = http.StatusText(status)
+	if json.Unmarshal(data, &parsed) != nil || parsed.Kind != "Status" || parsed.Message == "" {
+		parsed.Message = http.StatusText(status)
 	}
-	return &Error{Status: status, message: told.Message}
+	return &Error{Status: status, message: parsed.Message}
 }

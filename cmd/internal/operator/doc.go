@@ -1,2 +1,2 @@
-// Package operator asks a node what only operators may know, and to do what only they may want.
+// Package adminclient is an HTTP client for a node's admin API.
 package operator

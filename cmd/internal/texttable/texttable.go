@@ -1,4 +1,4 @@
-// Package texttable prints columns for people.
+// Package texttable prints tables with aligned columns.
 package texttable
 
 import (
@@ -23,7 +23,7 @@ func (t *Table) Add(cells ...any) {
 	*t = append(*t, row)
 }
 
-// Write writes the rows with columns of equal width.
+// Write writes the table to w.
 func (t Table) Write(w io.Writer) error {
 	const gap = 2
 	columns := tabwriter.NewWriter(w, 0, 0, gap, ' ', 0)

@@ -105,7 +105,7 @@ func (c *Census) Whole(ctx context.Context, nodes int) error {
 
 // Decommission has the cluster take a node's data away, and waits until it has left.
 func (c *Census) Decommission(ctx context.Context, name string) error {
-	var refusal *operator.AnswerError
+	var refusal *operator.ResponseError
 	err := c.each(ctx, func(ctx context.Context, node *operator.Client) error {
 		var answer struct{} // an error would say more
 		err := node.Call(ctx, http.MethodPost, "/nodes/"+url.PathEscape(name)+"/decommission", &answer)

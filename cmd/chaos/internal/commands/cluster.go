@@ -110,7 +110,7 @@ func (c *Cluster) Whole(ctx context.Context) error {
 			client := caller.NewClient(door.URL, doorTimeout)
 			answer := client.Do(ctx, http.MethodGet, "/", "")
 			client.Close()
-			if answer.Fate == caller.FateDone {
+			if answer.Kind == caller.Succeeded {
 				break
 			}
 			if !caller.Pause(ctx, doorPause) {

@@ -213,7 +213,7 @@ func (n *node) remove() error {
 
 // measure keeps the node's metrics of this moment beside its log. A node that does not answer has none.
 func (n *node) measure(ctx context.Context, moment string) {
-	answer, err := n.operator.Ask(ctx, http.MethodGet, "/metrics")
+	answer, err := n.operator.Do(ctx, http.MethodGet, "/metrics")
 	if err != nil {
 		return
 	}

@@ -98,7 +98,7 @@ func (c *Cluster) call(ctx context.Context, method, kind, name string, body, int
 	defer cancel()
 	for {
 		err := c.api.Call(trying, method, path, body, into)
-		if err == nil || !kube.Passing(err) || !caller.Pause(trying, pause) {
+		if err == nil || !kube.IsTransient(err) || !caller.Pause(trying, pause) {
 			return err
 		}
 	}

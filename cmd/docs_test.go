@@ -13,10 +13,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/script"
 )
 
-// silent is a process that says nothing.
 func silent() cmd.IOStreams { return cmd.IOStreams{Stdout: io.Discard, Stderr: io.Discard} }
 
-// The operators' guide has every command and state that there is.
+// The operations guide lists every command and shard state.
 func TestOperatingGuide(t *testing.T) {
 	text, err := os.ReadFile("../docs/operating.md")
 	if err != nil {
@@ -38,7 +37,7 @@ func TestOperatingGuide(t *testing.T) {
 	}
 }
 
-// The commands that the pages show are there, with these flags and arguments.
+// Every command line in the documentation parses.
 func TestCommandsInPages(t *testing.T) {
 	pages, err := filepath.Glob("../docs/*.md")
 	if err != nil {
@@ -54,7 +53,7 @@ func TestCommandsInPages(t *testing.T) {
 		for _, match := range line.FindAllStringSubmatch(string(text), -1) {
 			seen++
 			root := cmd.NewRootCommand(silent(), cmd.Program{Name: "holdfast", Extend: script.Extend})
-			own, _, _ := strings.Cut(match[1], " < ") // the rest is the shell's
+			own, _, _ := strings.Cut(match[1], " < ") // drop shell redirection
 			command, args, err := root.Find(strings.Fields(strings.ReplaceAll(own, "\\\n", "")))
 			if err == nil {
 				err = command.ParseFlags(args)
@@ -68,6 +67,6 @@ func TestCommandsInPages(t *testing.T) {
 		}
 	}
 	if seen < 10 {
-		t.Errorf("%d commands: they cannot be read any more", seen)
+		t.Errorf("found only %d commands: the pattern no longer matches the pages", seen)
 	}
 }

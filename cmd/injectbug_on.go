@@ -16,13 +16,13 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// MistakeVariable names the environment variable that breaks a node on purpose. Only programs that are built with
-// the tag "faults" read it.
-const MistakeVariable = "HOLDFAST_MISTAKE"
+// InjectBugVariable is the environment variable that selects an injected bug. Only binaries built
+// with the "faults" tag read it.
+const InjectBugVariable = "HOLDFAST_MISTAKE"
 
-// makeMistakes has the node do wrong what the environment says, so that it can be tested whether that is noticed.
-func makeMistakes(cfg *holdfast.Config, s IOStreams) error {
-	name, ok := s.LookupEnv(MistakeVariable)
+// injectBug enables the bug named in the environment, to test that the chaos checkers detect it.
+func injectBug(cfg *holdfast.Config, s IOStreams) error {
+	name, ok := s.LookupEnv(InjectBugVariable)
 	if !ok {
 		return nil
 	}
@@ -35,16 +35,16 @@ func makeMistakes(cfg *holdfast.Config, s IOStreams) error {
 		"ack-before-sync": clusterfault.AckBeforeSync, "never-silent": clusterfault.NeverSilent,
 	}
 	hooks := &cfg.Platform.Hooks
-	if mistake, ok := ofActor[name]; ok {
-		hooks.Host = func(c *actor.Config) { *c = c.WithFaults(mistake) }
-		hooks.Relay = func(c *relay.Config) { *c = c.WithFaults(mistake) }
+	if bug, ok := ofActor[name]; ok {
+		hooks.Host = func(c *actor.Config) { *c = c.WithFaults(bug) }
+		hooks.Relay = func(c *relay.Config) { *c = c.WithFaults(bug) }
 		return nil
 	}
-	if mistake, ok := ofCluster[name]; ok {
-		hooks.Cluster = func(c *cluster.Config) { *c = c.WithFaults(mistake) }
+	if bug, ok := ofCluster[name]; ok {
+		hooks.Cluster = func(c *cluster.Config) { *c = c.WithFaults(bug) }
 		return nil
 	}
 	known := append(slices.Collect(maps.Keys(ofActor)), slices.Collect(maps.Keys(ofCluster))...)
 	slices.Sort(known)
-	return fmt.Errorf("%s is %q: want one of %s", MistakeVariable, name, strings.Join(known, ", "))
+	return fmt.Errorf("%s is %q: want one of %s", InjectBugVariable, name, strings.Join(known, ", "))
 }

@@ -24,19 +24,19 @@ func TestLoadKeys(t *testing.T) {
 		}
 		return path
 	}
-	load := func(c config) (cluster holdfast.ClusterConfig, err error) { return cluster, c.loadKeys(&cluster) }
-	if c, err := load(config{clusterKeyFile: file(strings.Repeat("k", 32) + "\n")}); err != nil || c.Key == nil || c.Certificates != nil {
+	load := func(c serveConfig) (cluster holdfast.ClusterConfig, err error) { return cluster, c.loadKeys(&cluster) }
+	if c, err := load(serveConfig{clusterKeyFile: file(strings.Repeat("k", 32) + "\n")}); err != nil || c.Key == nil || c.Certificates != nil {
 		t.Errorf("loadKeys(32 bytes) = %+v, %v, want the cluster's key", c, err)
 	}
-	if c, err := load(config{}); err != nil || c.Key != nil || c.Certificates != nil {
+	if c, err := load(serveConfig{}); err != nil || c.Key != nil || c.Certificates != nil {
 		t.Errorf("loadKeys(insecure) = %+v, %v, want none", c, err)
 	}
 	const secret = "too short and never to be seen"
-	for _, c := range []config{
+	for _, c := range []serveConfig{
 		{clusterKeyFile: file(secret)},
 		{clusterKeyFile: file(strings.Repeat(secret, (1<<20)/len(secret)+1))},
 		{clusterKeyFile: filepath.Join(t.TempDir(), "missing")},
-		{internalCert: file(secret), internalKey: file(secret), internalCA: file(secret), internalHost: "nodes.example.com"},
+		{peerCert: file(secret), peerKey: file(secret), peerCA: file(secret), peerHost: "nodes.example.com"},
 	} {
 		if _, err := load(c); err == nil || strings.Contains(err.Error(), secret) || !strings.Contains(err.Error(), "--") {
 			t.Errorf("loadKeys(%+v) = %v, want an error that names the flag and not the secret", c, err)
@@ -44,7 +44,7 @@ func TestLoadKeys(t *testing.T) {
 	}
 }
 
-// A certificate that is its own authority is enough.
+// A self-signed certificate can be its own CA.
 func TestLoadKeysFromCertificate(t *testing.T) {
 	public, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -66,11 +66,11 @@ func TestLoadKeysFromCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	cfg := config{internalCert: filepath.Join(dir, "tls.crt"), internalKey: filepath.Join(dir, "tls.key"), internalHost: host}
-	cfg.internalCA = cfg.internalCert
+	cfg := serveConfig{peerCert: filepath.Join(dir, "tls.crt"), peerKey: filepath.Join(dir, "tls.key"), peerHost: host}
+	cfg.peerCA = cfg.peerCert
 	for path, block := range map[string]*pem.Block{
-		cfg.internalCert: {Type: "CERTIFICATE", Bytes: certificate},
-		cfg.internalKey:  {Type: "PRIVATE KEY", Bytes: private},
+		cfg.peerCert: {Type: "CERTIFICATE", Bytes: certificate},
+		cfg.peerKey:  {Type: "PRIVATE KEY", Bytes: private},
 	} {
 		if err := os.WriteFile(path, pem.EncodeToMemory(block), 0o600); err != nil {
 			t.Fatal(err)
@@ -83,25 +83,25 @@ func TestLoadKeysFromCertificate(t *testing.T) {
 	if got, want := cluster.Certificates.Expires(), template.NotAfter; !got.Equal(want.Truncate(time.Second)) {
 		t.Errorf("Expires() = %v, want %v", got, want)
 	}
-	cfg.internalHost = "www.example.com"
+	cfg.peerHost = "www.example.com"
 	if err := cfg.loadKeys(&cluster); err == nil || !strings.Contains(err.Error(), host) || !strings.Contains(err.Error(), "--internal-host") {
 		t.Errorf("loadKeys(another host) = %v, want an error with both", err)
 	}
 }
 
 func TestValidateClustering(t *testing.T) {
-	for want, change := range map[string]func(*config){
-		"--cluster-key-file":  func(c *config) { c.cluster.Join = []string{"a"} },
-		"--bootstrap-expect":  func(c *config) { c.cluster.BootstrapExpect = 1000; c.cluster.Insecure = true },
-		"--internal-ca":       func(c *config) { c.internalCert = "a" },
-		"--internal-host":     func(c *config) { c.internalCert, c.internalKey, c.internalCA = "a", "b", "c" },
-		"--insecure-internal": func(c *config) { c.cluster.Insecure = true; c.clusterKeyFile = "a" },
-		"--grace-period":      func(c *config) { c.cluster.GracePeriod = 1; c.cluster.Insecure = true },
+	for want, change := range map[string]func(*serveConfig){
+		"--cluster-key-file":  func(c *serveConfig) { c.cluster.Join = []string{"a"} },
+		"--bootstrap-expect":  func(c *serveConfig) { c.cluster.BootstrapExpect = 1000; c.cluster.Insecure = true },
+		"--internal-ca":       func(c *serveConfig) { c.peerCert = "a" },
+		"--internal-host":     func(c *serveConfig) { c.peerCert, c.peerKey, c.peerCA = "a", "b", "c" },
+		"--insecure-internal": func(c *serveConfig) { c.cluster.Insecure = true; c.clusterKeyFile = "a" },
+		"--grace-period":      func(c *serveConfig) { c.cluster.GracePeriod = 1; c.cluster.Insecure = true },
 	} {
 		cfg := defaultConfig()
 		cfg.node.Classes = objects.Classes()
 		change(cfg)
-		if _, err := cfg.complete(); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := cfg.nodeConfig(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("complete() = %v, want an error with %s", err, want)
 		}
 	}

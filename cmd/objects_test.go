@@ -22,7 +22,7 @@ func TestUnquarantine(t *testing.T) {
 	}{
 		"":              {view, "GET /quarantine", "a/b"},
 		" -o json":      {view, "GET /quarantine", `"until": "1970-01-01T00:00:00Z"`},
-		" ChatRoom a/b": {done, "POST /objects/ChatRoom/a%2Fb/clear-quarantine", "ChatRoom a/b has no strikes any more"},
+		" ChatRoom a/b": {done, "POST /objects/ChatRoom/a%2Fb/clear-quarantine", "ChatRoom a/b has no strikes"},
 		" ChatRoom --id c0ffee": {
 			admin.ObjectRef{Class: "ChatRoom", ID: "c0ffee"},
 			"POST /ids/ChatRoom/c0ffee/clear-quarantine", "ChatRoom c0ffee has no strikes",
@@ -39,31 +39,54 @@ func TestUnquarantine(t *testing.T) {
 			}
 			continue
 		}
-		if code != 0 || !strings.Contains(stdout, tc.want) || len(node.asked) != 1 || node.asked[0] != tc.path {
-			t.Errorf("unquarantine%s = %d, %q, %q after %q, want %q after %q", args, code, stdout, stderr, node.asked, tc.want, tc.path)
+		if code != 0 || !strings.Contains(stdout, tc.want) || len(node.requests) != 1 || node.requests[0] != tc.path {
+			t.Errorf("unquarantine%s = %d, %q, %q after %q, want %q after %q", args, code, stdout, stderr, node.requests, tc.want, tc.path)
 		}
 	}
 	for _, args := range [][]string{{"ChatRoom"}, {"ChatRoom", "a", "--id", "c0ffee"}, {"--id", "c0ffee"}} {
 		if code, _, stderr := runCommand(t, nil,
 			append([]string{"unquarantine"}, args...)...); code != exitUsage || !strings.Contains(stderr, "CLASS") {
-			t.Errorf("unquarantine %q = %d, %q, want %d and what it wants", args, code, stderr, exitUsage)
+			t.Errorf("unquarantine %q = %d, %q, want %d and a usage message", args, code, stderr, exitUsage)
 		}
 	}
 }
 
-// TestStatusTellsWhatStandsStill: in words, for the node and for the replica.
-func TestStatusTellsWhatStandsStill(t *testing.T) {
+func TestStatusReportsStalls(t *testing.T) {
 	o, yes := overviewOf(cluster.ConditionOK), true
 	o.Nodes[0].LogStalled = &yes
 	o.Shards[0].Replicas[0].Stalled = true
 	node := newFakeNode(t, http.StatusOK, o)
 	code, stdout, stderr := runCommand(t, nil, "status", "--admin", node.address())
-	for _, want := range []string{"node n1 has a disk that does not answer", "shard 0: the state on n1 stands still"} {
+	for _, want := range []string{"node n1 has an unresponsive disk", "shard 0: the replica on n1 is stalled"} {
 		if code != 0 || !strings.Contains(stdout, want) {
 			t.Errorf("status = %d, %q, %q, want %q", code, stdout, stderr, want)
 		}
 	}
 	if _, stdout, _ := runCommand(t, nil, "shards", "--admin", node.address()); !strings.Contains(stdout, " n1! ") {
 		t.Errorf("shards:\n%s\nwant n1 marked", stdout)
+	}
+}
+
+func TestClearIdempotencyKeys(t *testing.T) {
+	done := admin.ObjectRef{Class: "Counter", Name: "a/b", ID: "c0ffee"}
+	for args, path := range map[string]string{
+		"Counter a/b":         "POST /objects/Counter/a%2Fb/clear-idempotency-keys",
+		"Counter --id c0ffee": "POST /ids/Counter/c0ffee/clear-idempotency-keys",
+		"":                    "",
+		"Counter":             "",
+		"Counter a --id c0":   "",
+	} {
+		node := newFakeNode(t, http.StatusOK, done)
+		code, stdout, stderr := runCommand(t, nil,
+			append([]string{"clear-idempotency-keys", "--admin", node.address()}, strings.Fields(args)...)...)
+		switch {
+		case path == "" && code != exitUsage:
+			t.Errorf("clear-idempotency-keys %s = %d, %q, want %d", args, code, stderr, exitUsage)
+		case path != "" && (code != 0 || !strings.Contains(stdout, "runs again") || len(node.requests) != 1 || node.requests[0] != path):
+			t.Errorf("clear-idempotency-keys %s = %d, %q, %q after %q, want %q", args, code, stdout, stderr, node.requests, path)
+		}
+	}
+	if _, help, _ := runCommand(t, nil, "clear-idempotency-keys", "--help"); !strings.Contains(help, "RUNS AGAIN") {
+		t.Errorf("the help does not say what happens to repeated calls:\n%s", help)
 	}
 }
