@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
 )
 
 const defaultAdminAddr = "127.0.0.1:8081"
@@ -67,7 +67,7 @@ func (f *adminFlags) open(cmd *cobra.Command, s IOStreams) (*AdminClient, error)
 	if err != nil {
 		return nil, err
 	}
-	return &AdminClient{f.output.To(s.Stdout), operator.New(dialable(f.address), token)}, nil
+	return &AdminClient{f.output.To(s.Stdout), adminclient.New(dialable(f.address), token)}, nil
 }
 
 // dialable replaces a wildcard host, as used in containers, with the loopback address.
@@ -86,5 +86,5 @@ func dialable(address string) string {
 // selected by --output (Print, Printf).
 type AdminClient struct {
 	command.Printer
-	*operator.Client
+	*adminclient.Client
 }

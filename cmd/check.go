@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
 )
 
 const (
@@ -149,7 +149,7 @@ func (c smokeTest) logf(format string, args ...any) error {
 func (c smokeTest) send(ctx context.Context, method, address string, want int, into any) error {
 	key := rand.Text()
 	transient := func(err error) bool {
-		response, ok := errors.AsType[*operator.ResponseError](err)
+		response, ok := errors.AsType[*adminclient.ResponseError](err)
 		return !ok || response.Status == http.StatusServiceUnavailable || response.Status == http.StatusGatewayTimeout
 	}
 	return retry(ctx, checkRetryInterval, transient, func() error { return c.try(ctx, method, address, key, want, into) })
@@ -165,7 +165,7 @@ func (c smokeTest) try(ctx context.Context, method, address, key string, want in
 	}
 	response, err := c.http.Do(request)
 	if err != nil {
-		return operator.WithoutURL(err)
+		return adminclient.WithoutURL(err)
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxCheckResponseBytes))
@@ -173,7 +173,7 @@ func (c smokeTest) try(ctx context.Context, method, address, key string, want in
 		return fmt.Errorf("read response: %w", err)
 	}
 	if response.StatusCode != want {
-		return operator.ParseError("the server", response.StatusCode, body)
+		return adminclient.ParseError("the server", response.StatusCode, body)
 	}
 	if err := json.Unmarshal(body, into); err != nil {
 		return fmt.Errorf("the server is not a Holdfast node: %w", err)

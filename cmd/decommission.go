@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-dev/holdfast/cluster"
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
@@ -256,6 +256,6 @@ func checkCurrent(o cluster.Overview) error {
 
 // isTransient reports whether a retry, possibly on another node, may succeed.
 func isTransient(err error) bool {
-	response, responded := errors.AsType[*operator.ResponseError](err)
+	response, responded := errors.AsType[*adminclient.ResponseError](err)
 	return !responded || response.Status == http.StatusServiceUnavailable
 }

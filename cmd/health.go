@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
 )
 
 const (
@@ -87,7 +87,7 @@ func (c *AdminClient) health(ctx context.Context, path string) (string, error) {
 	yes := response.StatusCode == http.StatusOK && reason == "ok"
 	no := response.StatusCode == http.StatusServiceUnavailable && strings.HasPrefix(response.Header.Get("Content-Type"), "text/plain")
 	if !yes && !no {
-		return "", operator.ParseError("the server at "+c.Address+" (--admin)", response.StatusCode, body)
+		return "", adminclient.ParseError("the server at "+c.Address+" (--admin)", response.StatusCode, body)
 	}
 	return reason, nil
 }

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
@@ -76,14 +76,14 @@ func (r *fakeStatefulSet) set(name placement.NodeID, verb, state string) (admin.
 	for i := range r.nodes {
 		if n := &r.nodes[i]; n.Name == name && n.State != "left" {
 			if string(name) == r.refuse && state == "leaving" {
-				return admin.DecommissionStatus{}, &operator.ResponseError{Status: http.StatusConflict, Code: "refused", Message: "Refused: not this one."}
+				return admin.DecommissionStatus{}, &adminclient.ResponseError{Status: http.StatusConflict, Code: "refused", Message: "Refused: not this one."}
 			}
 			r.log = append(r.log, verb+" "+string(name))
 			n.State = state
 			return admin.DecommissionStatus{Node: name, State: state, Replicas: n.Replicas}, nil
 		}
 	}
-	return admin.DecommissionStatus{}, &operator.ResponseError{Status: http.StatusNotFound, Code: "unknown_node"}
+	return admin.DecommissionStatus{}, &adminclient.ResponseError{Status: http.StatusNotFound, Code: "unknown_node"}
 }
 
 func (r *fakeStatefulSet) scaleDown(replicas int, force bool) (scaleDown, *bytes.Buffer) {

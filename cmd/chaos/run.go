@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/screen"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 const (
@@ -139,7 +139,7 @@ func (t *test) play(ctx context.Context) {
 	defer unwatch()
 	t.breakAll(ctx)
 	t.say("quiet")
-	caller.Pause(ctx, quiet)
+	loadclient.Pause(ctx, quiet)
 	stop()
 	users.Wait()
 	t.conclude(context.WithoutCancel(ctx))
@@ -161,7 +161,7 @@ func (t *test) breakAll(ctx context.Context) {
 		return
 	}
 	end := time.Now().Add(t.options.duration)
-	for n := 0; caller.Pause(ctx, quiet); n++ {
+	for n := 0; loadclient.Pause(ctx, quiet); n++ {
 		f, ok := next(n, time.Now().After(end))
 		if !ok {
 			return
@@ -234,7 +234,7 @@ func (t *test) do(ctx context.Context, f plan.Fault) bool {
 	record.Met = met
 	t.say(f.String(), met...)
 	if err == nil {
-		caller.Pause(ctx, f.Length)
+		loadclient.Pause(ctx, f.Length)
 	}
 	undoing := context.WithoutCancel(ctx) // also after Ctrl-C
 	if undo != nil {

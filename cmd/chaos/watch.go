@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/screen"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // Ways to see how a run goes.
@@ -53,7 +53,7 @@ const samplePatience = 3 * time.Second
 
 // sample notes who owns each shard, until ctx ends.
 func (t *test) sample(ctx context.Context) {
-	for more := true; more; more = caller.Pause(ctx, sampleEvery) {
+	for more := true; more; more = loadclient.Pause(ctx, sampleEvery) {
 		at := t.use.Now()
 		asking, cancel := context.WithTimeout(ctx, samplePatience)
 		owners, _ := t.target.Census().Owners(asking) // none: nobody knows
@@ -69,7 +69,7 @@ func (t *test) watch(ctx context.Context) {
 	from, looked := 0, t.use.Now()
 	state := screen.State{Title: fmt.Sprintf("seed %d, %s", t.result.Seed, t.result.Target)}
 	answered := make([]time.Duration, t.result.Shards) // when a shard last did
-	for caller.Pause(ctx, sampleEvery) {
+	for loadclient.Pause(ctx, sampleEvery) {
 		at := t.use.Now()
 		t.mu.Lock()
 		var owners []string
@@ -125,7 +125,7 @@ const lookEvery = 5 * time.Second
 
 // look finds out while the run goes on what is broken already, and has the nodes' metrics of that moment kept.
 func (t *test) look(ctx context.Context) {
-	for pause := lookEvery; caller.Pause(ctx, pause); {
+	for pause := lookEvery; loadclient.Pause(ctx, pause); {
 		begun := time.Now()
 		found := t.use.Look()
 		pause = max(lookEvery, 9*time.Since(begun))

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-dev/holdfast/cmd"
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/objects/js/deployment"
 	"github.com/holdfast-dev/holdfast/objects/js/project"
@@ -124,7 +124,7 @@ func (u *projectClient) call(ctx context.Context, method, what string, query url
 func overFailover(operation func() error) (err error) {
 	for range 3 {
 		err = operation()
-		if answer, ok := errors.AsType[*operator.ResponseError](err); !ok || answer.Code != "unknown" && answer.Code != "later" {
+		if answer, ok := errors.AsType[*adminclient.ResponseError](err); !ok || answer.Code != "unknown" && answer.Code != "later" {
 			break
 		}
 	}
@@ -143,7 +143,7 @@ func (u *projectClient) upload(ctx context.Context, b *bundle.Bundle, version, m
 		return u.call(ctx, http.MethodPost, "/version", url.Values{"version": {version}, "message": {message}}, &recorded)
 	}
 	err = record()
-	if answer, ok := errors.AsType[*operator.ResponseError](err); !ok || answer.Code != "no_bundle" {
+	if answer, ok := errors.AsType[*adminclient.ResponseError](err); !ok || answer.Code != "no_bundle" {
 		return recorded, inWords(err)
 	}
 	packed, err := b.Pack()
@@ -163,7 +163,7 @@ func (u *projectClient) upload(ctx context.Context, b *bundle.Bundle, version, m
 
 // inWords shortens an answer that has all that a developer wants to know: what the script threw.
 func inWords(err error) error {
-	if answer, ok := errors.AsType[*operator.ResponseError](err); ok && answer.Status == http.StatusUnprocessableEntity {
+	if answer, ok := errors.AsType[*adminclient.ResponseError](err); ok && answer.Status == http.StatusUnprocessableEntity {
 		return errors.New(answer.Message + "\nnothing has changed")
 	}
 	return err

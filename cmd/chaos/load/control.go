@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 const (
@@ -132,12 +132,12 @@ func finish(ctx context.Context, args []string, out io.Writer) (report.Verdict, 
 }
 
 func tellControl(ctx context.Context, address, path, body string, timeout time.Duration) ([]byte, error) {
-	c := caller.NewClient("http://"+address, timeout)
+	c := loadclient.NewClient("http://"+address, timeout)
 	defer c.Close()
 	switch o := c.Do(ctx, http.MethodPost, path, body); o.Kind {
-	case caller.Succeeded:
+	case loadclient.Succeeded:
 		return o.Body, nil
-	case caller.Rejected:
+	case loadclient.Rejected:
 		return nil, fmt.Errorf("no run takes marks at %s (%s): start one with --control %[1]s", address, o.Cause)
 	default:
 		return nil, fmt.Errorf("the run at %s says %s", address, o.Cause)

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/builtin"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 const (
@@ -156,7 +156,7 @@ func (l *load) conclude(ctx context.Context) {
 
 // tell writes now and then how the run goes.
 func (l *load) tell(ctx context.Context, progress io.Writer) {
-	for told := 0; caller.Pause(ctx, progressEvery); {
+	for told := 0; loadclient.Pause(ctx, progressEvery); {
 		f := report.Count(l.use.Since(told))
 		told += f.Calls
 		//nolint:errcheck // nobody reads it; the run goes on

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // ErrNoClass means that the nodes do not have a class: the workload that needs it is left out.
@@ -29,8 +29,8 @@ type Client struct {
 	final  bool
 
 	door  int
-	done  int                       // calls so far
-	calls map[string]*caller.Client // by URL
+	done  int                           // calls so far
+	calls map[string]*loadclient.Client // by URL
 }
 
 // Number returns the client's number among those of its workload, from 0 on.
@@ -45,7 +45,7 @@ func (c *Client) Rest(ctx context.Context) bool {
 		c.Return()
 	}
 	every := c.run.cfg.Every
-	return caller.Pause(ctx, every/2+time.Duration(c.random.Int64N(int64(every)+1)))
+	return loadclient.Pause(ctx, every/2+time.Duration(c.random.Int64N(int64(every)+1)))
 }
 
 // Object returns an object of a class that belongs to the workload: the same for all its clients that ask for the
@@ -70,14 +70,14 @@ func (c *Client) make(ctx context.Context, class string) (string, error) {
 	for {
 		o := c.at().Do(ctx, http.MethodPost, "/ids/"+class, "")
 		var made struct{ ID string }
-		if o.Kind == caller.Succeeded && json.Unmarshal(o.Body, &made) == nil && made.ID != "" {
+		if o.Kind == loadclient.Succeeded && json.Unmarshal(o.Body, &made) == nil && made.ID != "" {
 			return class + "/" + made.ID, nil
 		}
 		if o.Status == http.StatusNotFound {
 			return "", fmt.Errorf("%w: %s", ErrNoClass, class)
 		}
 		c.door++
-		if !caller.Pause(ctx, retryPause) {
+		if !loadclient.Pause(ctx, retryPause) {
 			return "", fmt.Errorf("make an object of class %s: %w: %s", class, context.Cause(ctx), o.Cause)
 		}
 	}
@@ -99,7 +99,7 @@ func (c *Client) Call(ctx context.Context, object, method, path, body string) Op
 func (c *Client) Once(ctx context.Context, key, object, method, path, body string) Op {
 	for {
 		o := c.call(ctx, Op{Object: object, Call: method + " " + path, Body: body, Key: key})
-		if o.Outcome == Done || !caller.Pause(ctx, retryPause) {
+		if o.Outcome == Done || !loadclient.Pause(ctx, retryPause) {
 			return o
 		}
 	}
@@ -109,7 +109,7 @@ func (c *Client) Once(ctx context.Context, key, object, method, path, body strin
 func (c *Client) Persist(ctx context.Context, object, method, path, body string) Op {
 	for {
 		o := c.Call(ctx, object, method, path, body)
-		if o.Outcome == Done || !caller.Pause(ctx, retryPause) {
+		if o.Outcome == Done || !loadclient.Pause(ctx, retryPause) {
 			return o
 		}
 	}
@@ -137,15 +137,15 @@ func (c *Client) call(ctx context.Context, o Op) Op {
 }
 
 // outcome says what an answer means for the call's effect.
-func outcome(o caller.Outcome) Outcome {
+func outcome(o loadclient.Outcome) Outcome {
 	switch o.Kind {
-	case caller.Succeeded:
+	case loadclient.Succeeded:
 		return Done
-	case caller.Rejected:
+	case loadclient.Rejected:
 		return Refused
-	case caller.Unknown:
+	case loadclient.Unknown:
 		return Unknown
-	case caller.Unexpected:
+	case loadclient.Unexpected:
 	}
 	switch {
 	case o.Code == "idempotency_in_progress":
@@ -189,10 +189,10 @@ func (c *Client) Return() { c.door = c.number }
 func (c *Client) Timeout() time.Duration { return c.run.cfg.Timeout }
 
 // at returns what makes calls at the client's node.
-func (c *Client) at() *caller.Client {
+func (c *Client) at() *loadclient.Client {
 	url := c.Door().URL
 	if c.calls[url] == nil {
-		c.calls[url] = caller.NewClient(url, c.run.cfg.Timeout)
+		c.calls[url] = loadclient.NewClient(url, c.run.cfg.Timeout)
 	}
 	return c.calls[url]
 }

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // Door is where a node serves clients.
@@ -69,7 +69,7 @@ func (r *Run) Use(ctx context.Context) {
 			c := r.client(w.Name(), i, number)
 			clients.Go(func() {
 				defer c.close()
-				if caller.Pause(ctx, time.Duration(c.random.Int64N(int64(r.cfg.Every)+1))) { // not all at once
+				if loadclient.Pause(ctx, time.Duration(c.random.Int64N(int64(r.cfg.Every)+1))) { // not all at once
 					w.Run(ctx, c)
 				}
 			})
@@ -82,7 +82,7 @@ func (r *Run) clients(w Workload) int { return cmp.Or(r.cfg.ClientsOf[w.Name()],
 
 func (r *Run) client(name string, workload, number int) *Client {
 	return &Client{
-		run: r, name: name, number: number, door: number, calls: make(map[string]*caller.Client),
+		run: r, name: name, number: number, door: number, calls: make(map[string]*loadclient.Client),
 		random: rand.New(rand.NewPCG(r.cfg.Seed, uint64(workload)<<32|uint64(number))),
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 const (
@@ -168,7 +168,7 @@ func (d *delayedCounters) SocketMessage(ctx context.Context, socket *actor.Socke
 		return err
 	}
 	return d.state.Outside(ctx, func(ctx context.Context) error {
-		caller.Pause(ctx, awaitAfterReply)
+		loadclient.Pause(ctx, awaitAfterReply)
 		return nil
 	})
 }

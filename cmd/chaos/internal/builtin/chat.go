@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 const rooms = 2
@@ -80,7 +80,7 @@ func (m *member) visit(ctx context.Context) error {
 	begun := m.client.Now()
 	socket, response, err := dialer.DialContext(ctx, url, nil) //nolint:bodyclose // the library has closed it
 	if err != nil {
-		o := workload.Op{Object: m.room, Socket: true, Call: callJoin, Begun: begun, Outcome: workload.Refused, Cause: caller.CauseOfDial(err)}
+		o := workload.Op{Object: m.room, Socket: true, Call: callJoin, Begun: begun, Outcome: workload.Refused, Cause: loadclient.CauseOfDial(err)}
 		if response != nil {
 			o.Cause = response.Status
 		}

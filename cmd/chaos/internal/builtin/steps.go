@@ -9,7 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 const (
@@ -132,7 +132,7 @@ func (w *walker) walk(ctx context.Context, key string) error {
 		return err
 	}
 	err = w.state.Outside(ctx, func(ctx context.Context) error {
-		caller.Pause(ctx, betweenStep)
+		loadclient.Pause(ctx, betweenStep)
 		return nil
 	})
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 const (
@@ -24,15 +24,15 @@ const (
 
 // Census asks at the operators' addresses of a cluster. Any number of goroutines may use it.
 type Census struct {
-	nodes func() []*operator.Client
+	nodes func() []*adminclient.Client
 	turn  atomic.Uint64 // who is asked first: it has answered the last time
 }
 
 // New returns a census of the nodes that may answer now, as nodes returns them.
-func New(nodes func() []*operator.Client) *Census { return &Census{nodes: nodes} }
+func New(nodes func() []*adminclient.Client) *Census { return &Census{nodes: nodes} }
 
 // each asks one node after the other until ask succeeds.
-func (c *Census) each(ctx context.Context, ask func(context.Context, *operator.Client) error) error {
+func (c *Census) each(ctx context.Context, ask func(context.Context, *adminclient.Client) error) error {
 	nodes := c.nodes()
 	err := errors.New("no node runs")
 	var failures []error
@@ -56,7 +56,7 @@ func (c *Census) each(ctx context.Context, ask func(context.Context, *operator.C
 
 // Overview returns how the cluster is, as the first node sees it that answers.
 func (c *Census) Overview(ctx context.Context) (view cluster.Overview, err error) {
-	err = c.each(ctx, func(ctx context.Context, node *operator.Client) (err error) {
+	err = c.each(ctx, func(ctx context.Context, node *adminclient.Client) (err error) {
 		view, err = node.Overview(ctx)
 		return err
 	})
@@ -83,13 +83,13 @@ func (c *Census) OwnerOf(ctx context.Context, class, name string) (string, error
 	}
 	for {
 		var place struct{ Owner string }
-		err := c.each(ctx, func(ctx context.Context, node *operator.Client) error {
+		err := c.each(ctx, func(ctx context.Context, node *adminclient.Client) error {
 			return node.Call(ctx, http.MethodGet, "/objects/"+url.PathEscape(class)+"/"+url.PathEscape(name)+"/location", &place)
 		})
 		if err != nil || place.Owner != "" {
 			return place.Owner, err
 		}
-		if !caller.Pause(ctx, pause) {
+		if !loadclient.Pause(ctx, pause) {
 			return "", fmt.Errorf("nobody owns %s/%s: %w", class, name, ctx.Err())
 		}
 	}
@@ -105,8 +105,8 @@ func (c *Census) Whole(ctx context.Context, nodes int) error {
 
 // Decommission has the cluster take a node's data away, and waits until it has left.
 func (c *Census) Decommission(ctx context.Context, name string) error {
-	var refusal *operator.ResponseError
-	err := c.each(ctx, func(ctx context.Context, node *operator.Client) error {
+	var refusal *adminclient.ResponseError
+	err := c.each(ctx, func(ctx context.Context, node *adminclient.Client) error {
 		var answer struct{} // an error would say more
 		err := node.Call(ctx, http.MethodPost, "/nodes/"+url.PathEscape(name)+"/decommission", &answer)
 		if errors.As(err, &refusal) {
@@ -134,7 +134,7 @@ func (c *Census) await(ctx context.Context, complaint string, good func(cluster.
 		if err == nil && good(view) {
 			return nil
 		}
-		if !caller.Pause(ctx, pause) {
+		if !loadclient.Pause(ctx, pause) {
 			return errors.Join(fmt.Errorf("%s: %s", complaint, problems(view)), err)
 		}
 	}

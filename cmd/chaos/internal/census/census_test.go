@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // node answers with an overview, or not at all if it is nil.
-func node(t *testing.T, view *cluster.Overview) *operator.Client {
+func node(t *testing.T, view *cluster.Overview) *adminclient.Client {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if view == nil {
@@ -24,19 +24,19 @@ func node(t *testing.T, view *cluster.Overview) *operator.Client {
 		json.NewEncoder(w).Encode(view) // the client notices
 	}))
 	t.Cleanup(server.Close)
-	return operator.New(strings.TrimPrefix(server.URL, "http://"), "")
+	return adminclient.New(strings.TrimPrefix(server.URL, "http://"), "")
 }
 
 // Whoever answers will do, and is asked first the next time.
 func TestWhoeverAnswers(t *testing.T) {
 	view := &cluster.Overview{State: cluster.ConditionOK, Shards: []cluster.ShardOverview{{Owner: "b"}, {}}}
-	nodes := []*operator.Client{node(t, nil), node(t, view)}
-	c := New(func() []*operator.Client { return nodes })
+	nodes := []*adminclient.Client{node(t, nil), node(t, view)}
+	c := New(func() []*adminclient.Client { return nodes })
 	owners, err := c.Owners(t.Context())
 	if err != nil || len(owners) != 2 || owners[0] != "b" || owners[1] != "" || c.turn.Load() != 1 {
 		t.Errorf("Owners() = %q, %v, and node %d is next; want b, nobody, and node 1", owners, err, c.turn.Load())
 	}
-	if _, err := New(func() []*operator.Client { return nodes[:1] }).Overview(t.Context()); err == nil {
+	if _, err := New(func() []*adminclient.Client { return nodes[:1] }).Overview(t.Context()); err == nil {
 		t.Error("Overview() has no error though nobody answers")
 	}
 }
@@ -56,12 +56,12 @@ func TestWhole(t *testing.T) {
 			Shards: []cluster.ShardOverview{{Shard: 7, State: cluster.ConditionReduced}},
 		}, "shard 7 is reduced"},
 	} {
-		nodes := []*operator.Client{node(t, &test.view)}
+		nodes := []*adminclient.Client{node(t, &test.view)}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		if test.lacks != "" {
 			ctx, cancel = context.WithTimeout(t.Context(), pause/2)
 		}
-		err := New(func() []*operator.Client { return nodes }).Whole(ctx, 2)
+		err := New(func() []*adminclient.Client { return nodes }).Whole(ctx, 2)
 		cancel()
 		if test.lacks == "" && err != nil || test.lacks != "" && (err == nil || !strings.Contains(err.Error(), test.lacks)) {
 			t.Errorf("Whole() = %v, want %q", err, test.lacks)

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/census"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // Cluster is nodes that somebody else runs. One goroutine may break it while others ask for Doors and Census.
@@ -66,14 +66,14 @@ func Open(ctx context.Context, path string, tell io.Writer) (*Cluster, error) {
 // know finds out whom to ask how the cluster is.
 func (c *Cluster) know() error {
 	token, err := c.file.token(filepath.Dir(c.path))
-	var operators []*operator.Client
+	var operators []*adminclient.Client
 	for _, n := range c.file.Nodes {
 		if n.Operators != "" {
-			operators = append(operators, operator.New(n.Operators, token))
+			operators = append(operators, adminclient.New(n.Operators, token))
 		}
 	}
 	if len(operators) > 0 {
-		c.census = census.New(func() []*operator.Client { return operators })
+		c.census = census.New(func() []*adminclient.Client { return operators })
 	}
 	return err
 }
@@ -107,13 +107,13 @@ func (c *Cluster) Whole(ctx context.Context) error {
 	}
 	for _, door := range c.Doors() {
 		for {
-			client := caller.NewClient(door.URL, doorTimeout)
+			client := loadclient.NewClient(door.URL, doorTimeout)
 			answer := client.Do(ctx, http.MethodGet, "/", "")
 			client.Close()
-			if answer.Kind == caller.Succeeded {
+			if answer.Kind == loadclient.Succeeded {
 				break
 			}
-			if !caller.Pause(ctx, doorPause) {
+			if !loadclient.Pause(ctx, doorPause) {
 				return fmt.Errorf("%s does not serve clients at %s: %s", door.Node, door.URL, answer.Cause)
 			}
 		}
@@ -206,7 +206,7 @@ func (c *Cluster) undo(ctx context.Context, p *pending) (err error) {
 		if err = run(ctx, filepath.Dir(c.path), p.Undo, p.Environment); err == nil {
 			return c.journal.remove(p)
 		}
-		if !caller.Pause(ctx, undoPause) {
+		if !loadclient.Pause(ctx, undoPause) {
 			break
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // Kinds returns the faults that Do knows, by the names that plans have for them. True: the node must not be the first process.
@@ -41,7 +41,7 @@ func Do(ctx context.Context, kind, node string, length time.Duration) error {
 		return fillDisk(ctx, pid, length)
 	case "freeze":
 		err := unix.Kill(pid, unix.SIGSTOP)
-		caller.Pause(ctx, length)
+		loadclient.Pause(ctx, length)
 		return errors.Join(err, resume(pid))
 	}
 	return errors.Join(starve(ctx, pid, length), resume(pid))
@@ -88,7 +88,7 @@ func kill(ctx context.Context, pid int) error {
 	ctx, cancel := context.WithTimeout(ctx, killPatience)
 	defer cancel()
 	for unix.Kill(pid, 0) == nil {
-		if !caller.Pause(ctx, killPause) {
+		if !loadclient.Pause(ctx, killPause) {
 			return fmt.Errorf("process %d outlives its limit of processor time", pid)
 		}
 	}
@@ -102,7 +102,7 @@ func fillDisk(ctx context.Context, pid int, length time.Duration) error {
 		return fmt.Errorf("read the limits of process %d: %w", pid, err)
 	}
 	err := unix.Prlimit(pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: 1, Max: before.Max}, nil)
-	caller.Pause(ctx, length)
+	loadclient.Pause(ctx, length)
 	if after := unix.Prlimit(pid, unix.RLIMIT_FSIZE, &before, nil); !errors.Is(after, unix.ESRCH) {
 		err = errors.Join(err, after)
 	}
@@ -131,13 +131,13 @@ func starve(ctx context.Context, pid int, length time.Duration) error {
 		if err := unix.Kill(pid, unix.SIGSTOP); err != nil {
 			return err
 		}
-		if !caller.Pause(ctx, starvedSlice-starvedShare) {
+		if !loadclient.Pause(ctx, starvedSlice-starvedShare) {
 			return nil
 		}
 		if err := unix.Kill(pid, unix.SIGCONT); err != nil {
 			return err
 		}
-		if !caller.Pause(ctx, starvedShare) {
+		if !loadclient.Pause(ctx, starvedShare) {
 			return nil
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // roleVariable has the test's binary be a process that something is done to, or the first one of a pod with such a neighbour.
@@ -45,7 +45,7 @@ func play() {
 			cancel()
 		}()
 	}
-	for caller.Pause(ctx, time.Millisecond) {
+	for loadclient.Pause(ctx, time.Millisecond) {
 		bytes.Repeat([]byte{1}, 1<<20) // a node always has something to do
 	}
 }
@@ -96,7 +96,7 @@ func TestDo(t *testing.T) {
 		done := make(chan error)
 		go func() { done <- Do(ctx, kind, name, length) }()
 		for !there() {
-			if !caller.Pause(t.Context(), time.Millisecond) {
+			if !loadclient.Pause(t.Context(), time.Millisecond) {
 				t.Fatalf("%s is not there", kind)
 			}
 		}
@@ -105,7 +105,7 @@ func TestDo(t *testing.T) {
 			t.Errorf("Do(%s) = %v, with a limit of %d", kind, err, limit())
 		}
 		for stopped() { // the kernel wakes it in its own time
-			if !caller.Pause(t.Context(), time.Millisecond) {
+			if !loadclient.Pause(t.Context(), time.Millisecond) {
 				t.Fatalf("%s stays", kind)
 			}
 		}

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 )
 
 // Config says what runs.
@@ -139,7 +139,7 @@ func (c *Cluster) add() (*node, error) {
 	if c.cfg.Network == nil {
 		n.env = append(n.env, ProxyVariable+"="+n.at(gossipPort))
 	}
-	n.operator = operator.New(n.at(operatorsPort), c.token)
+	n.operator = adminclient.New(n.at(operatorsPort), c.token)
 	n.args = append(n.args,
 		"--name", name, "--data", filepath.Join(n.dir, "data"), "--cluster-key-file", filepath.Join(c.cfg.Dir, keyFile),
 		"--admin-token-file", filepath.Join(c.cfg.Dir, tokenFile), "--http", n.at(clientsPort), "--admin", n.at(operatorsPort),
@@ -198,7 +198,7 @@ func (c *Cluster) Doors() (doors []workload.Door) {
 }
 
 // operators returns where the nodes answer operators that run. They may be frozen.
-func (c *Cluster) operators() (clients []*operator.Client) {
+func (c *Cluster) operators() (clients []*adminclient.Client) {
 	for _, n := range c.all() {
 		if n.runs() {
 			clients = append(clients, n.operator)

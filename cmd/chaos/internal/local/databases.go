@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 	"github.com/holdfast-dev/holdfast/transport/inspect"
 )
 
@@ -24,7 +24,7 @@ func (c *Cluster) CheckDatabases(ctx context.Context) ([]workload.Anomaly, error
 	if err != nil || len(first.anomalies(first)) == 0 {
 		return nil, err
 	}
-	caller.Pause(ctx, applyPatience)
+	loadclient.Pause(ctx, applyPatience)
 	second, err := c.copies(ctx)
 	return second.anomalies(first), err
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/disk"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // smallHeap is what the heap of a squeezed node should take at most: less than it needs,
@@ -40,7 +40,7 @@ const unsynced = time.Second
 func losePower(ctx context.Context, _ *Cluster, victims []*node) (plan.Undo, error) {
 	undo := func(context.Context) error { return plan.AtOnce(victims, starts) }
 	err := plan.AtOnce(victims, has(disk.Forget))
-	caller.Pause(ctx, unsynced)
+	loadclient.Pause(ctx, unsynced)
 	return undo, errors.Join(err, plan.AtOnce(victims, (*node).kill), plan.AtOnce(victims, has(disk.None)))
 }
 

@@ -20,7 +20,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/machine"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 )
 
 // Ports of a node, from its first one on. No two nodes have the same: on loopback they share one address.
@@ -63,7 +63,7 @@ type node struct {
 	join    []string // more args, which change with the cluster
 	env     []string
 
-	operator   *operator.Client
+	operator   *adminclient.Client
 	conditions machine.Conditions // owned by whoever breaks the cluster
 
 	process atomic.Pointer[process] // the last one; nil if there was none

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // settled bounds how long a step of a planned change may take the cluster.
@@ -120,7 +120,7 @@ func (c *Cluster) setKey(ctx context.Context, path, content string) error {
 	}
 	for _, n := range c.all() {
 		for !bytes.Contains(n.logged(from[n]), []byte("the cluster's keys have changed")) {
-			if !caller.Pause(ctx, settlePause) {
+			if !loadclient.Pause(ctx, settlePause) {
 				return fmt.Errorf("%s does not follow the cluster's key", n.name)
 			}
 		}

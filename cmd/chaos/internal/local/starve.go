@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // A starved process runs for so long of each slice of time.
@@ -24,11 +24,11 @@ func starve(_ context.Context, _ *Cluster, victims []*node) (plan.Undo, error) {
 		var err error
 		for err == nil {
 			err = plan.AtOnce(victims, signals(syscall.SIGSTOP))
-			if !caller.Pause(starving, starvedSlice-starvedShare) {
+			if !loadclient.Pause(starving, starvedSlice-starvedShare) {
 				break
 			}
 			err = errors.Join(err, plan.AtOnce(victims, signals(syscall.SIGCONT)))
-			if !caller.Pause(starving, starvedShare) {
+			if !loadclient.Pause(starving, starvedShare) {
 				break
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // followEvery bounds how long after Tell a node meets its conditions.
@@ -53,7 +53,7 @@ func New(path string, clock func() time.Duration) *Machine {
 
 // Follow keeps the conditions up to date until ctx ends.
 func (m *Machine) Follow(ctx context.Context) {
-	for caller.Pause(ctx, followEvery) {
+	for loadclient.Pause(ctx, followEvery) {
 		m.load()
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
 	"github.com/holdfast-dev/holdfast/cmd/internal/kube"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // Paths of kinds of objects, but for their namespace.
@@ -98,7 +98,7 @@ func (c *Cluster) call(ctx context.Context, method, kind, name string, body, int
 	defer cancel()
 	for {
 		err := c.api.Call(trying, method, path, body, into)
-		if err == nil || !kube.IsTransient(err) || !caller.Pause(trying, pause) {
+		if err == nil || !kube.IsTransient(err) || !loadclient.Pause(trying, pause) {
 			return err
 		}
 	}
@@ -119,7 +119,7 @@ func await(ctx context.Context, what string, done func() (bool, error)) error {
 		if ok || err != nil {
 			return err
 		}
-		if !caller.Pause(ctx, pause) {
+		if !loadclient.Pause(ctx, pause) {
 			return fmt.Errorf("waited in vain until %s: %w", what, context.Cause(ctx))
 		}
 	}

@@ -15,8 +15,8 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/census"
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/kube"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -54,8 +54,8 @@ func newWorld(t *testing.T) (*world, *Cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	operators := []*operator.Client{operator.New(strings.TrimPrefix(node.URL, "http://"), "t")}
-	c.census = census.New(func() []*operator.Client { return operators })
+	operators := []*adminclient.Client{adminclient.New(strings.TrimPrefix(node.URL, "http://"), "t")}
+	c.census = census.New(func() []*adminclient.Client { return operators })
 	return w, c
 }
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/census"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
+	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/kube"
-	"github.com/holdfast-dev/holdfast/cmd/internal/operator"
 )
 
 // Config names a release.
@@ -106,9 +106,9 @@ func (c *Cluster) Doors() (doors []workload.Door) {
 	return doors
 }
 
-func (c *Cluster) operators() (clients []*operator.Client) {
+func (c *Cluster) operators() (clients []*adminclient.Client) {
 	for _, name := range c.nodes() {
-		clients = append(clients, operator.New(c.at(name, operatorsPort), c.token))
+		clients = append(clients, adminclient.New(c.at(name, operatorsPort), c.token))
 	}
 	return clients
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/holdfast-dev/holdfast/cmd/internal/caller"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 const (
@@ -31,7 +31,7 @@ type Proxy func(address string) Link
 // Dial connects by TCP. The connection's goroutines end when both ends have closed it, and no cut holds its last bytes.
 func (p Proxy) Dial(ctx context.Context, address string) (net.Conn, error) {
 	for link := p(address); link.Out.Cut || link.In.Cut; link = p(address) {
-		if !caller.Pause(ctx, retransmission) {
+		if !loadclient.Pause(ctx, retransmission) {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
 		}
 	}

@@ -1,2 +1,2 @@
 // Package adminclient is an HTTP client for a node's admin API.
-package operator
+package adminclient
