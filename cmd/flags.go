@@ -85,7 +85,7 @@ func (c *serveConfig) validate() error {
 		notZero("shards", c.node.Shards), notZero("feature-level", c.node.FeatureLevel), notZero("max-objects", l.Objects),
 		notZero("max-body-bytes", l.BodyBytes), notZero("max-message-bytes", l.MessageBytes),
 		notZero("idle-timeout", l.IdleTimeout), notZero("idempotency-ttl", l.IdempotencyTTL),
-		notZero("internal", c.cluster.PeerAddr), notZero("gossip", c.cluster.GossipAddr), notZero("grace-period", c.cluster.GracePeriod),
+		notZero("peer-addr", c.cluster.PeerAddr), notZero("gossip", c.cluster.GossipAddr), notZero("grace-period", c.cluster.GracePeriod),
 	}
 	if _, err := parseLevel(c.logLevel); err != nil {
 		errs = append(errs, err)
@@ -95,16 +95,16 @@ func (c *serveConfig) validate() error {
 	}
 	if !c.clustered() && (len(c.cluster.Join) > 0 || c.cluster.BootstrapExpect > 1) {
 		errs = append(errs, errors.New("--join and --bootstrap-expect require peer authentication: set "+
-			"--cluster-key-file (create one with: head -c 32 /dev/urandom | base64 > cluster.key) or --internal-cert, or, on an "+
-			"isolated network, --insecure-internal"))
+			"--cluster-key-file (create one with: head -c 32 /dev/urandom | base64 > cluster.key) or --peer-cert, or, on an "+
+			"isolated network, --insecure-peers"))
 	}
 	given := func(s string) bool { return s != "" }
 	if parts := []string{c.peerCert, c.peerKey, c.peerCA, c.peerHost}; slices.ContainsFunc(parts,
 		given) && slices.Contains(parts, "") {
-		errs = append(errs, errors.New("--internal-cert, --internal-key, --internal-ca and --internal-host must be set together"))
+		errs = append(errs, errors.New("--peer-cert, --peer-key, --peer-ca and --peer-host must be set together"))
 	}
 	if c.cluster.Insecure && (c.clusterKeyFile != "" || c.peerCert != "") {
-		errs = append(errs, errors.New("--insecure-internal cannot be combined with --cluster-key-file or --internal-cert"))
+		errs = append(errs, errors.New("--insecure-peers cannot be combined with --cluster-key-file or --peer-cert"))
 	}
 	return errors.Join(errs...)
 }
@@ -119,7 +119,7 @@ func (c *serveConfig) loadKeys(cluster *holdfast.ClusterConfig) (err error) {
 	if c.peerCert != "" {
 		files := link.Files{Certificate: c.peerCert, Key: c.peerKey, Authorities: c.peerCA, Host: c.peerHost}
 		if cluster.Certificates, err = link.LoadKey(files); err != nil {
-			return fmt.Errorf("--internal-cert, --internal-key, --internal-ca, --internal-host: %w", err)
+			return fmt.Errorf("--peer-cert, --peer-key, --peer-ca, --peer-host: %w", err)
 		}
 	}
 	return nil
@@ -208,11 +208,11 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 		"number of nodes that bootstrap a new cluster; ignored once the node belongs to a cluster")
 	flags.BoolVar(&cfg.cluster.WaitForName, "wait-for-name", cfg.cluster.WaitForName,
 		"if a live node has the same name, wait until it is gone instead of exiting; for replacing a node")
-	flags.StringVar(&cfg.cluster.PeerAddr, "internal", cfg.cluster.PeerAddr,
+	flags.StringVar(&cfg.cluster.PeerAddr, "peer-addr", cfg.cluster.PeerAddr,
 		"address of the peer listener for Raft, forwarded requests and relayed WebSockets")
 	flags.StringVar(&cfg.cluster.GossipAddr, "gossip", cfg.cluster.GossipAddr, "UDP and TCP address for membership gossip")
 	flags.StringVar(&cfg.cluster.AdvertiseHost, "advertise", cfg.cluster.AdvertiseHost,
-		"host or IP at which peers reach --internal and --gossip (default: the listening IP, or the first private IP)")
+		"host or IP at which peers reach --peer-addr and --gossip (default: the listening IP, or the first private IP)")
 	flags.StringVar(&cfg.cluster.Zone, "zone", cfg.cluster.Zone, "failure domain of this node; replicas are spread across zones")
 	flags.DurationVar(&cfg.cluster.GracePeriod, "grace-period", cfg.cluster.GracePeriod,
 		"how long a node may be down before its replicas are rebalanced to other nodes")
@@ -220,13 +220,13 @@ func addFlags(flags *pflag.FlagSet, cfg *serveConfig) {
 	flags.StringVar(&cfg.clusterKeyFile, "cluster-key-file", cfg.clusterKeyFile,
 		"file containing the shared secret (at least 32 bytes) that authenticates and encrypts peer traffic; "+
 			"reloaded on change; for key rotation, a second line may hold another accepted key")
-	flags.StringVar(&cfg.peerCert, "internal-cert", cfg.peerCert,
+	flags.StringVar(&cfg.peerCert, "peer-cert", cfg.peerCert,
 		"TLS certificate (PEM) for peer traffic, instead of one derived from the cluster key; reloaded on change; "+
 			"gossip encryption still requires the cluster key")
-	flags.StringVar(&cfg.peerKey, "internal-key", cfg.peerKey, "private key (PEM) of --internal-cert")
-	flags.StringVar(&cfg.peerCA, "internal-ca", cfg.peerCA, "CA certificates (PEM) for verifying peers")
-	flags.StringVar(&cfg.peerHost, "internal-host", cfg.peerHost, "host name in every node's certificate")
-	flags.BoolVar(&cfg.cluster.Insecure, "insecure-internal", cfg.cluster.Insecure,
+	flags.StringVar(&cfg.peerKey, "peer-key", cfg.peerKey, "private key (PEM) of --peer-cert")
+	flags.StringVar(&cfg.peerCA, "peer-ca", cfg.peerCA, "CA certificates (PEM) for verifying peers")
+	flags.StringVar(&cfg.peerHost, "peer-host", cfg.peerHost, "host name in every node's certificate")
+	flags.BoolVar(&cfg.cluster.Insecure, "insecure-peers", cfg.cluster.Insecure,
 		"disable authentication and encryption between nodes")
 }
 
@@ -273,11 +273,11 @@ func flagsByField() map[string]string {
 		"Cluster.Join":            "join",
 		"Cluster.BootstrapExpect": "bootstrap-expect",
 		"Cluster.WaitForName":     "wait-for-name",
-		"Cluster.PeerAddr":        "internal",
+		"Cluster.PeerAddr":        "peer-addr",
 		"Cluster.GossipAddr":      "gossip",
 		"Cluster.AdvertiseHost":   "advertise",
 		"Cluster.Zone":            "zone",
 		"Cluster.GracePeriod":     "grace-period",
-		"Cluster.Insecure":        "insecure-internal",
+		"Cluster.Insecure":        "insecure-peers",
 	}
 }

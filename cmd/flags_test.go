@@ -84,19 +84,19 @@ func TestLoadKeysFromCertificate(t *testing.T) {
 		t.Errorf("Expires() = %v, want %v", got, want)
 	}
 	cfg.peerHost = "www.example.com"
-	if err := cfg.loadKeys(&cluster); err == nil || !strings.Contains(err.Error(), host) || !strings.Contains(err.Error(), "--internal-host") {
+	if err := cfg.loadKeys(&cluster); err == nil || !strings.Contains(err.Error(), host) || !strings.Contains(err.Error(), "--peer-host") {
 		t.Errorf("loadKeys(another host) = %v, want an error with both", err)
 	}
 }
 
 func TestValidateClustering(t *testing.T) {
 	for want, change := range map[string]func(*serveConfig){
-		"--cluster-key-file":  func(c *serveConfig) { c.cluster.Join = []string{"a"} },
-		"--bootstrap-expect":  func(c *serveConfig) { c.cluster.BootstrapExpect = 1000; c.cluster.Insecure = true },
-		"--internal-ca":       func(c *serveConfig) { c.peerCert = "a" },
-		"--internal-host":     func(c *serveConfig) { c.peerCert, c.peerKey, c.peerCA = "a", "b", "c" },
-		"--insecure-internal": func(c *serveConfig) { c.cluster.Insecure = true; c.clusterKeyFile = "a" },
-		"--grace-period":      func(c *serveConfig) { c.cluster.GracePeriod = 1; c.cluster.Insecure = true },
+		"--cluster-key-file": func(c *serveConfig) { c.cluster.Join = []string{"a"} },
+		"--bootstrap-expect": func(c *serveConfig) { c.cluster.BootstrapExpect = 1000; c.cluster.Insecure = true },
+		"--peer-ca":          func(c *serveConfig) { c.peerCert = "a" },
+		"--peer-host":        func(c *serveConfig) { c.peerCert, c.peerKey, c.peerCA = "a", "b", "c" },
+		"--insecure-peers":   func(c *serveConfig) { c.cluster.Insecure = true; c.clusterKeyFile = "a" },
+		"--grace-period":     func(c *serveConfig) { c.cluster.GracePeriod = 1; c.cluster.Insecure = true },
 	} {
 		cfg := defaultConfig()
 		cfg.node.Classes = objects.Classes()

@@ -18,7 +18,7 @@ import (
 
 // InjectBugVariable is the environment variable that selects an injected bug. Only binaries built
 // with the "faults" tag read it.
-const InjectBugVariable = "HOLDFAST_MISTAKE"
+const InjectBugVariable = "HOLDFAST_INJECT_BUG"
 
 // injectBug enables the bug named in the environment, to test that the chaos checkers detect it.
 func injectBug(cfg *holdfast.Config, s IOStreams) error {

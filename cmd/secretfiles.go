@@ -57,7 +57,7 @@ func checkSecretPermissions(c *serveConfig, log *slog.Logger) error {
 		return nil
 	}
 	for _, file := range []struct{ flag, path string }{
-		{"cluster-key-file", c.clusterKeyFile}, {"admin-token-file", c.adminTokenFile}, {"internal-key", c.peerKey},
+		{"cluster-key-file", c.clusterKeyFile}, {"admin-token-file", c.adminTokenFile}, {"peer-key", c.peerKey},
 	} {
 		if file.path == "" {
 			continue

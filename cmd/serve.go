@@ -40,7 +40,7 @@ SIGTERM or SIGINT starts a graceful shutdown; a second signal exits immediately.
 
 const serveExamples = `  holdfast                                     # standalone node, data in ./holdfast-data
   holdfast --data /var/lib/holdfast --http 0.0.0.0:8080
-  holdfast --cluster-key-file key --internal 0.0.0.0:7000 --gossip 0.0.0.0:7946 --join holdfast.example.com --bootstrap-expect 3
+  holdfast --cluster-key-file key --peer-addr 0.0.0.0:7000 --gossip 0.0.0.0:7946 --join holdfast.example.com --bootstrap-expect 3
   HOLDFAST_LOG_FORMAT=json holdfast serve`
 
 func newServeCommand(s IOStreams, p Program) *cobra.Command {
@@ -120,7 +120,7 @@ func serve(ctx context.Context, flags *serveConfig, extension Extension, s IOStr
 		warnIfExposed(log, "admin", node.AdminAddr())
 	}
 	if flags.cluster.Insecure {
-		log.Warn("peer authentication and encryption are disabled", "flag", "insecure-internal")
+		log.Warn("peer authentication and encryption are disabled", "flag", "insecure-peers")
 	}
 	if err := printBanner(s.Stdout, cfg, node); err != nil {
 		log.Warn("cannot write the startup banner", "error", err)

@@ -46,7 +46,7 @@ func startNodes(ctx context.Context, o options, dir string, shards int, flags ..
 		group.Go(func() { // a node is ready only after it has found its peers
 			started[i], errs[i] = startHoldfast(ctx, o, dir, append([]string{
 				"--name", "n" + strconv.Itoa(i+1), "--shards", strconv.Itoa(shards),
-				"--internal", internal[i], "--gossip", gossip[i], "--join", strings.Join(gossip, ","),
+				"--peer-addr", internal[i], "--gossip", gossip[i], "--join", strings.Join(gossip, ","),
 				"--bootstrap-expect", strconv.Itoa(members), "--cluster-key-file", key,
 			}, flags...)...)
 		})

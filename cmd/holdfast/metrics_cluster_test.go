@@ -73,12 +73,12 @@ func TestMetricsOfACluster(t *testing.T) {
 		for i, one := range all {
 			one.want(t, fmt.Sprint("node ", i, " of a cluster"), map[string]float64{
 				"nodes_up": 3, `nodes{state="in"}`: 3, "control_has_leader": 1, "shards": clustertest.Shards,
-				"replicas": clustertest.Shards, "shards_reduced": 0, "shards_without_owner": 0, "ready": 1,
+				"replicas": clustertest.Shards, "shards_under_replicated": 0, "shards_without_owner": 0, "ready": 1,
 			})
 		}
 		for sample, want := range map[string]float64{
 			"shards_owned": clustertest.Shards, "control_leader": 1,
-			"shards_moving": 0, "sockets_parked": 0,
+			"shards_moving": 0, "sockets_awaiting_owner": 0,
 		} {
 			if got := sum(all, sample); got != want {
 				t.Errorf("holdfast_%s of all nodes = %v, want %v", sample, got, want)
@@ -90,8 +90,8 @@ func TestMetricsOfACluster(t *testing.T) {
 			"forward_duration_seconds_count":    2, "owner_wait_seconds_count": 0,
 		})
 		// One was alone before the others had their copies.
-		if sent, installed := sum(all, `shard_steps_total{outcome="ok",step="promote"}`), sum(all,
-			"ownerships_begun_total"); sent < 2*clustertest.Shards || installed < clustertest.Shards {
+		if sent, installed := sum(all, `rebalance_steps_total{outcome="ok",step="promote"}`), sum(all,
+			"ownerships_acquired_total"); sent < 2*clustertest.Shards || installed < clustertest.Shards {
 			t.Errorf("%v promotions and %v ownerships, want %v and %v at least", sent, installed, 2*clustertest.Shards, clustertest.Shards)
 		}
 
@@ -109,7 +109,7 @@ func TestMetricsOfACluster(t *testing.T) {
 		s.Node(gone).Crash(true)
 		parked := false
 		for range 100 {
-			parked = parked || scrapeOf(t, client, "http://a:81").value(t, "sockets_parked") == 1
+			parked = parked || scrapeOf(t, client, "http://a:81").value(t, "sockets_awaiting_owner") == 1
 			if parked {
 				break
 			}
@@ -130,10 +130,10 @@ func TestMetricsOfACluster(t *testing.T) {
 		err = s.Eventually("metrics of two of three", time.Minute, func() error {
 			time.Sleep(time.Second) // reading a scrape takes longer than all else here
 			all := scrapes("a", left)
-			if got := sum(all, "shards_reduced"); got != clustertest.Shards {
+			if got := sum(all, "shards_under_replicated"); got != clustertest.Shards {
 				return fmt.Errorf("%v shards are reduced, want %v", got, clustertest.Shards)
 			}
-			if sum(all, "sockets_parked") != 0 || sum(all, "shards_owned") != clustertest.Shards || sum(all, "control_leader") != 1 {
+			if sum(all, "sockets_awaiting_owner") != 0 || sum(all, "shards_owned") != clustertest.Shards || sum(all, "control_leader") != 1 {
 				return errors.New("not all is served again")
 			}
 			for _, one := range all {
@@ -150,7 +150,7 @@ func TestMetricsOfACluster(t *testing.T) {
 			t.Errorf("%v elections won, were %v before the crash", now, won)
 		}
 		scrapeOf(t, client, "http://a:81").want(t, "after the crash",
-			map[string]float64{`sockets{class="ChatRoom"}`: 1, "sockets_given_up_total": 0})
+			map[string]float64{`sockets{class="ChatRoom"}`: 1, "socket_owner_timeouts_total": 0})
 		client.CloseIdleConnections()
 	})
 }

@@ -43,11 +43,11 @@ func TestMetricsOfANode(t *testing.T) {
 		client := newClient(t, m.dial())
 		before := scrapeOf(t, client, m.operators)
 		before.want(t, "at first", map[string]float64{
-			"ready": 1, "started": 1, "draining": 0, "shards": 4, "shards_owned": 4, "shards_without_owner": 0, "shards_reduced": 0, "replicas": 4,
+			"ready": 1, "started": 1, "draining": 0, "shards": 4, "shards_owned": 4, "shards_without_owner": 0, "shards_under_replicated": 0, "replicas": 4,
 			"nodes_up": 1, `nodes{state="in"}`: 1, "control_has_leader": 1, "control_leader": 1, "elections_won_total": 4,
-			"ownerships_begun_total": 4,
-			"activations_limit":      100_000, "held_limit_bytes": 1 << 39, "memory_limit_bytes": 1 << 40,
-			"requests_under_way_limit": 16384, `requests_total{class="Counter",code="2xx"}`: 0, "storage_full": 0,
+			"ownerships_acquired_total": 4,
+			"activations_limit":         100_000, "memory_budget_limit_bytes": 1 << 39, "memory_limit_bytes": 1 << 40,
+			"requests_in_flight_limit": 16384, `requests_total{class="Counter",code="2xx"}`: 0, "storage_full": 0,
 		})
 		if free := before.value(t, "data_disk_free_bytes"); !math.IsNaN(free) {
 			t.Errorf("free bytes of a disk that does not tell = %v, want NaN", free)
@@ -94,13 +94,13 @@ func TestMetricsOfANode(t *testing.T) {
 			"activations": 3, `activations_started_total{class="Counter"}`: 2, `activations_started_total{class="ChatRoom"}`: 1,
 			`event_duration_seconds_count{kind="start"}`: 3, `event_wait_seconds_count{kind="message"}`: 1, "events_running": 0, "events_waiting": 0,
 			`sockets{class="ChatRoom"}`: 1, `sockets_opened_total{class="ChatRoom"}`: 1, "socket_messages_total": 1,
-			"sockets_parked": 0, "hibernated_objects": 0,
+			"sockets_awaiting_owner": 0, "hibernated_objects": 0,
 		})
 		for _, some := range []string{
 			`broadcasts_total{class="ChatRoom"}`, "socket_frames_total", `frames_total{kind="open"}`,
 			`commit_duration_seconds_count{outcome="committed"}`, `proposal_duration_seconds_count{outcome="committed"}`,
 			"log_sync_duration_seconds_count", "log_written_bytes_total", "batch_bytes_count", "connections", "state_disk_bytes",
-			"log_disk_bytes", "memory_needed_bytes",
+			"log_disk_bytes", "memory_used_bytes",
 		} {
 			if during.value(t, some) == 0 {
 				t.Errorf("with a socket: holdfast_%s = 0, want something", some)
@@ -115,7 +115,7 @@ func TestMetricsOfANode(t *testing.T) {
 		<-closed
 		time.Sleep(10 * time.Minute)
 		scrapeOf(t, client, m.operators).want(t, "in the end", map[string]float64{
-			`sockets{class="ChatRoom"}`: 0, `sockets_closed_total{code="1000"}`: 1, "hibernated_objects": 0, "requests_under_way": 0,
+			`sockets{class="ChatRoom"}`: 0, `sockets_closed_total{code="1000"}`: 1, "hibernated_objects": 0, "requests_in_flight": 0,
 		})
 		client.CloseIdleConnections()
 	})

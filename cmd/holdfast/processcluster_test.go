@@ -70,7 +70,7 @@ func prepareProcesses(t *testing.T, n int, flags ...string) *processCluster {
 	for i := range n {
 		args := append([]string{
 			"--name", fmt.Sprintf("node-%d", i+1), "--data", filepath.Join(dir, fmt.Sprint(i+1)),
-			"--http", host(i) + ":8080", "--admin", host(i) + ":8081", "--internal", host(i) + ":7000", "--gossip", host(i) + ":7946",
+			"--http", host(i) + ":8080", "--admin", host(i) + ":8081", "--peer-addr", host(i) + ":7000", "--gossip", host(i) + ":7946",
 			"--cluster-key-file", key,
 		}, flags...)
 		if i > 0 {

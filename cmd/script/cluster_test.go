@@ -43,7 +43,7 @@ func startCluster(t *testing.T, nodes int) *testCluster {
 		own := host + fmt.Sprint(i+1)
 		c.args = append(c.args, []string{
 			"--name", fmt.Sprint("node-", i+1), "--data", filepath.Join(dir, fmt.Sprint(i+1)), "--shards", "8", "--log-level", "error",
-			"--http", own + ":8080", "--admin", own + ":8081", "--internal", own + ":7000", "--gossip", own + ":7946",
+			"--http", own + ":8080", "--admin", own + ":8081", "--peer-addr", own + ":7000", "--gossip", own + ":7946",
 			"--cluster-key-file", key, "--join", host + "1," + host + "2", "--bootstrap-expect", fmt.Sprint(nodes),
 		})
 	}

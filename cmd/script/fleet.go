@@ -63,7 +63,7 @@ func newFleet(d *development, data string) (*fleet, error) {
 		name := strconv.Itoa(number)
 		c := exec.Command(program, "serve", "--name", "node-"+name, //nolint:noctx // it ends by a signal
 			"--data", filepath.Join(data, "cluster", name), "--shards", "16", "--log-format", "json",
-			"--http", address(0, number), "--admin", address(1, number), "--internal", address(2, number), "--gossip", address(3, number),
+			"--http", address(0, number), "--admin", address(1, number), "--peer-addr", address(2, number), "--gossip", address(3, number),
 			"--cluster-key-file", key, "--join", strings.Join(members, ","), "--bootstrap-expect", strconv.Itoa(d.nodes),
 			"--script", f.file, "--js-fetch-allow", strings.Join(append(d.allow, "127.0.0.0/8"), ","))
 		c.Stderr, c.SysProcAttr = newNodeLog(d.log, "node "+name), ownGroup()

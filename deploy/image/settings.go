@@ -30,7 +30,7 @@ func (i image) settings() settings {
 			"HOLDFAST_DATA=" + dataPath,
 			"HOLDFAST_HTTP=0.0.0.0:8080",
 			"HOLDFAST_ADMIN=0.0.0.0:8081",
-			"HOLDFAST_INTERNAL=0.0.0.0:7000",
+			"HOLDFAST_PEER_ADDR=0.0.0.0:7000",
 			"HOLDFAST_GOSSIP=0.0.0.0:7946",
 		},
 		ExposedPorts: map[string]struct{}{"8080/tcp": {}, "8081/tcp": {}, "7000/tcp": {}, "7946/tcp": {}, "7946/udp": {}},

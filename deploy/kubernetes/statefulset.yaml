@@ -103,7 +103,7 @@ spec:
               value: ":8080"
             - name: HOLDFAST_ADMIN
               value: ":8081"
-            - name: HOLDFAST_INTERNAL
+            - name: HOLDFAST_PEER_ADDR
               value: ":7000"
             - name: HOLDFAST_GOSSIP
               value: ":7946"

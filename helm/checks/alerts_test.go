@@ -48,30 +48,30 @@ func alertCases() map[string]alertCase {
 		return alertCase{series(name, nodeA, fires), series(name, nodeA, quiet), value}
 	}
 	return map[string]alertCase{
-		"HoldfastAbsent":         {series("holdfast_started", nodeA, "1x90"), series("holdfast_build_info", nodeA+`,version="v1"`, "1x90"), 1},
-		"HoldfastNodeDown":       {nodes("2x90", "1x90", "2x90"), nodes("3x90", "0x90", "3x90"), 1},
-		"HoldfastNodeNotScraped": {nodes("3x90", "0x90", "3x90"), nodes("1x90", "2x90", "1x90"), 1},
-		"HoldfastNodeNotReady":   gauge("holdfast_ready", "0x90", "1x90", 0),
-		"HoldfastNodeAiling":     gauge("holdfast_ailing", "1x90", "0x90", 1),
-		"HoldfastStuckHandlers":  gauge("holdfast_stuck_handlers", "2x90", "0x90", 2),
+		"HoldfastAbsent":          {series("holdfast_started", nodeA, "1x90"), series("holdfast_build_info", nodeA+`,version="v1"`, "1x90"), 1},
+		"HoldfastNodeDown":        {nodes("2x90", "1x90", "2x90"), nodes("3x90", "0x90", "3x90"), 1},
+		"HoldfastNodeNotScraped":  {nodes("3x90", "0x90", "3x90"), nodes("1x90", "2x90", "1x90"), 1},
+		"HoldfastNodeNotReady":    gauge("holdfast_ready", "0x90", "1x90", 0),
+		"HoldfastNodeSelfDrained": gauge("holdfast_self_drained", "1x90", "0x90", 1),
+		"HoldfastStuckHandlers":   gauge("holdfast_stuck_handlers", "2x90", "0x90", 2),
 		"HoldfastMemoryHigh": {
-			lines(series("holdfast_memory_needed_bytes", nodeA, "85x90"), series("holdfast_memory_limit_bytes", nodeA, "100x90")),
-			lines(series("holdfast_memory_needed_bytes", nodeA, "85x90"), series("holdfast_memory_limit_bytes", nodeA, "0x90"),
-				series("holdfast_memory_needed_bytes", nodeB, "75x90"), series("holdfast_memory_limit_bytes", nodeB, "100x90")),
+			lines(series("holdfast_memory_used_bytes", nodeA, "85x90"), series("holdfast_memory_limit_bytes", nodeA, "100x90")),
+			lines(series("holdfast_memory_used_bytes", nodeA, "85x90"), series("holdfast_memory_limit_bytes", nodeA, "0x90"),
+				series("holdfast_memory_used_bytes", nodeB, "75x90"), series("holdfast_memory_limit_bytes", nodeB, "100x90")),
 			0.85,
 		},
 		"HoldfastCertificateExpires": {
-			lines(series("holdfast_internal_certificate_expiry_timestamp_seconds", nodeA, "1000000x90"),
-				series("holdfast_internal_certificate_issue_timestamp_seconds", nodeA, "-9000000x90")),
-			lines(series("holdfast_internal_certificate_expiry_timestamp_seconds", nodeA, "2000000x90"),
-				series("holdfast_internal_certificate_issue_timestamp_seconds", nodeA, "-9000000x90"),
-				series("holdfast_internal_certificate_expiry_timestamp_seconds", nodeB, "100000x90"),
-				series("holdfast_internal_certificate_issue_timestamp_seconds", nodeB, "-72800x90"), // of two days, with one left
-				series("holdfast_internal_certificate_expiry_timestamp_seconds", `job="h",instance="c"`, "Inf"),
-				series("holdfast_internal_certificate_issue_timestamp_seconds", `job="h",instance="c"`, "0x90")),
+			lines(series("holdfast_peer_certificate_expiry_timestamp_seconds", nodeA, "1000000x90"),
+				series("holdfast_peer_certificate_issue_timestamp_seconds", nodeA, "-9000000x90")),
+			lines(series("holdfast_peer_certificate_expiry_timestamp_seconds", nodeA, "2000000x90"),
+				series("holdfast_peer_certificate_issue_timestamp_seconds", nodeA, "-9000000x90"),
+				series("holdfast_peer_certificate_expiry_timestamp_seconds", nodeB, "100000x90"),
+				series("holdfast_peer_certificate_issue_timestamp_seconds", nodeB, "-72800x90"), // of two days, with one left
+				series("holdfast_peer_certificate_expiry_timestamp_seconds", `job="h",instance="c"`, "Inf"),
+				series("holdfast_peer_certificate_issue_timestamp_seconds", `job="h",instance="c"`, "0x90")),
 			1000000 - 90*60,
 		},
-		"HoldfastCertificateRefused": gauge("holdfast_internal_certificate_refused", "1x90", "0x90", 1),
+		"HoldfastCertificateInvalid": gauge("holdfast_peer_certificate_invalid", "1x90", "0x90", 1),
 		"HoldfastShardsWithoutOwner": {
 			lines(series("holdfast_shards_without_owner", nodeA, "0x90"), series("holdfast_shards_without_owner", nodeB, "3x90")),
 			lines(series("holdfast_shards_without_owner", nodeA, "0x90"), series("holdfast_shards", nodeA, "32x90"),
@@ -82,17 +82,17 @@ func alertCases() map[string]alertCase {
 			lines(series("holdfast_control_has_leader", nodeA, "0x90"), series("holdfast_control_has_leader", nodeB, "0x90")),
 			lines(series("holdfast_control_has_leader", nodeA, "0x90"), series("holdfast_control_has_leader", nodeB, "1x90")), 0,
 		},
-		"HoldfastShardsLost":      gauge("holdfast_shards_lost", "1x90", "0x90", 1),
-		"HoldfastReducedReplicas": gauge("holdfast_shards_reduced", "5x90", "0x90", 5),
-		"HoldfastReplicaStopped":  gauge("holdfast_replicas_stopped", "1x90", "0x90", 1),
-		"HoldfastReplicaStalled":  gauge("holdfast_replicas_stalled", "1x90", "0x90", 1),
-		"HoldfastReplicaLag":      gauge("holdfast_replica_lag_entries", "20000x90", "2000x90", 20000),
-		"HoldfastMovesStalled": {
+		"HoldfastShardsLost":            gauge("holdfast_shards_lost", "1x90", "0x90", 1),
+		"HoldfastShardsUnderReplicated": gauge("holdfast_shards_under_replicated", "5x90", "0x90", 5),
+		"HoldfastReplicaStopped":        gauge("holdfast_replicas_stopped", "1x90", "0x90", 1),
+		"HoldfastReplicaStalled":        gauge("holdfast_replicas_stalled", "1x90", "0x90", 1),
+		"HoldfastReplicaLag":            gauge("holdfast_replica_lag_entries", "20000x90", "2000x90", 20000),
+		"HoldfastRebalanceStalled": {
 			lines(series("holdfast_shards_moving", nodeA, "2x90"),
-				series("holdfast_shard_steps_total", nodeA+`,step="promote",outcome="ok"`, "7x90"),
-				series("holdfast_shard_steps_total", nodeA+`,step="promote",outcome="error"`, "0+1x90")),
+				series("holdfast_rebalance_steps_total", nodeA+`,step="promote",outcome="ok"`, "7x90"),
+				series("holdfast_rebalance_steps_total", nodeA+`,step="promote",outcome="error"`, "0+1x90")),
 			lines(series("holdfast_shards_moving", nodeA, "2x90"), series("holdfast_nodes", nodeA+`,state="leaving"`, "1x90"),
-				series("holdfast_shard_steps_total", nodeA+`,step="promote",outcome="ok"`, "0+1x90")),
+				series("holdfast_rebalance_steps_total", nodeA+`,step="promote",outcome="ok"`, "0+1x90")),
 			2,
 		},
 		"HoldfastElectionStorm": {
@@ -114,29 +114,29 @@ func alertCases() map[string]alertCase {
 		"HoldfastOverloaded": {
 			lines(requests("0+5400x90", "0x90"), series("holdfast_request_errors_total", nodeA+`,reason="overloaded"`, "0+60x90"),
 				series("holdfast_request_errors_total", nodeA+`,reason="mailbox_full"`, "0+30x90"),
-				series("holdfast_connections_refused_total", nodeA, "0+30x90")),
+				series("holdfast_connections_rejected_total", nodeA, "0+30x90")),
 			lines(requests("0+5400x90", "0+60x90"), series("holdfast_request_errors_total", nodeA+`,reason="not_owner"`, "0+600x90"),
 				series("holdfast_request_errors_total", nodeA+`,reason="overloaded"`, "0x90"),
-				series("holdfast_connections_refused_total", nodeA, "0x90")), 0.02,
+				series("holdfast_connections_rejected_total", nodeA, "0x90")), 0.02,
 		},
 		"HoldfastQuarantinedObjects": gauge("holdfast_quarantined_objects", "1x90", "0x90", 1),
 		"HoldfastAlarmsLate": {
-			buckets("holdfast_alarm_late_seconds", "", "0+40x90", "0+40x90") + lines("",
-				series("holdfast_alarm_late_seconds_bucket", nodeB+`,le="0.8192"`, "0x90"),
-				series("holdfast_alarm_late_seconds_bucket", nodeB+`,le="163.84"`, "0+10x90"),
-				series("holdfast_alarm_late_seconds_bucket", nodeB+`,le="+Inf"`, "0+10x90")),
-			buckets("holdfast_alarm_late_seconds", "", "0+99x90", "0+100x90"), math.NaN(),
+			buckets("holdfast_alarm_delay_seconds", "", "0+40x90", "0+40x90") + lines("",
+				series("holdfast_alarm_delay_seconds_bucket", nodeB+`,le="0.8192"`, "0x90"),
+				series("holdfast_alarm_delay_seconds_bucket", nodeB+`,le="163.84"`, "0+10x90"),
+				series("holdfast_alarm_delay_seconds_bucket", nodeB+`,le="+Inf"`, "0+10x90")),
+			buckets("holdfast_alarm_delay_seconds", "", "0+99x90", "0+100x90"), math.NaN(),
 		},
 		"HoldfastAlarmsDropped": {
 			series("holdfast_alarm_runs_total", nodeA+`,retry="true",outcome="dropped"`, "0x40 1x50"),
 			lines(series("holdfast_alarm_runs_total", nodeA+`,retry="true",outcome="dropped"`, "3x90"),
 				series("holdfast_alarm_runs_total", nodeA+`,retry="true",outcome="failed"`, "0+1x90")), math.NaN(),
 		},
-		"HoldfastSocketsParked": {lines(series("holdfast_sockets_parked", nodeA, "0x90"),
-			series("holdfast_sockets_parked", nodeB, "7x90")), series("holdfast_sockets_parked", nodeA, "7x80 0x10"), 7},
-		"HoldfastSocketsGivenUp": {
-			series("holdfast_sockets_given_up_total", nodeA, "0x85 4x5"),
-			series("holdfast_sockets_given_up_total", nodeA, "0x60 4x30"), math.NaN(),
+		"HoldfastSocketsAwaitingOwner": {lines(series("holdfast_sockets_awaiting_owner", nodeA, "0x90"),
+			series("holdfast_sockets_awaiting_owner", nodeB, "7x90")), series("holdfast_sockets_awaiting_owner", nodeA, "7x80 0x10"), 7},
+		"HoldfastSocketOwnerTimeouts": {
+			series("holdfast_socket_owner_timeouts_total", nodeA, "0x85 4x5"),
+			series("holdfast_socket_owner_timeouts_total", nodeA, "0x60 4x30"), math.NaN(),
 		},
 		"HoldfastSlowCommits": {
 			buckets("holdfast_commit_duration_seconds", `,outcome="committed"`, "0+90x90", "0+100x90"),
@@ -208,7 +208,7 @@ func TestAlertsForOtherReasons(t *testing.T) {
 	}
 	leaving := func(steps string) string {
 		return lines(series("holdfast_shards_moving", nodeA, "0x90"), series("holdfast_nodes", nodeA+`,state="leaving"`, "1x90"),
-			series("holdfast_shard_steps_total", nodeA+`,step="remove",outcome="ok"`, steps))
+			series("holdfast_rebalance_steps_total", nodeA+`,step="remove",outcome="ok"`, steps))
 	}
 	down := lines(leaving("9x90"), series("holdfast_nodes", nodeA+`,state="in"`, "2x90"), series("holdfast_nodes_up", nodeA, "2x90"))
 	few := lines(series("holdfast_requests_total", nodeA+`,class="Counter",code="2xx"`, "0+2x90"),
@@ -219,9 +219,9 @@ func TestAlertsForOtherReasons(t *testing.T) {
 	}{
 		{"HoldfastShardsWithoutOwner", without("12x90"), []float64{20}},
 		{"HoldfastShardsWithoutOwner", without("32x90"), nil},
-		{"HoldfastMovesStalled", leaving("9x90"), []float64{1}},
-		{"HoldfastMovesStalled", leaving("0+1x90"), nil},
-		{"HoldfastMovesStalled", down, nil}, // that is alert enough
+		{"HoldfastRebalanceStalled", leaving("9x90"), []float64{1}},
+		{"HoldfastRebalanceStalled", leaving("0+1x90"), nil},
+		{"HoldfastRebalanceStalled", down, nil}, // that is alert enough
 		{"HoldfastErrors", few, []float64{0.5}},
 		{"HoldfastManyErrors", few, nil}, // nobody gets up for two requests
 	} {

@@ -50,7 +50,7 @@ func nodeRows() []row {
 			none: []string{
 				statefulSet + "spec volumeClaimTemplates 0 spec storageClassName",
 				node + "env HOLDFAST_BOOTSTRAP_EXPECT value",
-				node + "env HOLDFAST_IDLE_TIMEOUT", node + "env HOLDFAST_ORIGIN", node + "env HOLDFAST_INTERNAL_CERT",
+				node + "env HOLDFAST_IDLE_TIMEOUT", node + "env HOLDFAST_ORIGIN", node + "env HOLDFAST_PEER_CERT",
 			},
 		},
 		{

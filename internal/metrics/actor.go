@@ -46,7 +46,7 @@ func (m *Registry) addEvents(e *events.Hooks) {
 	kinds := labelValues(events.Kinds())
 	waited := m.histograms("event_wait_seconds", "Time that events waited for the input gate.", latencyBuckets(), "kind", kinds)
 	ran := m.histograms("event_duration_seconds", "Duration of events, including time spent at yield points.", latencyBuckets(), "kind", kinds)
-	rejected := m.counters("events_refused_total", "Events rejected before they ran, by reason.", "reason", rejectReasons())
+	rejected := m.counters("events_rejected_total", "Events rejected before they ran, by reason.", "reason", rejectReasons())
 	keyed := m.counters("idempotent_requests_total", "Requests with an Idempotency-Key, by outcome.", "outcome",
 		labelValues(events.KeyedVerdicts()))
 	batchBytes := m.histogram("batch_bytes", "Encoded size of write batches.", sizeBuckets())
@@ -68,7 +68,7 @@ func (m *Registry) addEvents(e *events.Hooks) {
 func (m *Registry) addAlarms(e *events.Hooks) {
 	runs := m.counters2("alarm_runs_total", "Alarm handler runs, by retry status and outcome.", "retry",
 		booleans(), "outcome", labelValues(events.AlarmEnds()))
-	late := m.histogram("alarm_late_seconds", "Delay between an alarm's due time and the start of its handler.", delayBuckets())
+	late := m.histogram("alarm_delay_seconds", "Delay between an alarm's due time and the start of its handler.", delayBuckets())
 	deferred := m.counter("alarms_deferred_total", "Alarm runs that the runtime rejected or interrupted and will retry.")
 
 	e.AlarmRun = func(after time.Duration, retry bool, end events.AlarmEnd) {
@@ -94,9 +94,9 @@ func (m *Registry) addFrames(e *events.Hooks) {
 
 func (m *Registry) addHandlers(e *events.Hooks) {
 	timeouts := m.counters("handler_timeouts_total", "Handlers that held the input gate for longer than their class allows.", "class", m.classes)
-	marked := m.counters("handlers_marked_total",
+	marked := m.counters("slow_handlers_total",
 		"Handlers that ran for 250 ms, after which a node crash counts as a strike against their object.", "class", m.classes)
-	reported := m.counters("handlers_reported_total", "Slow handlers whose stacks were logged.",
+	reported := m.counters("slow_handler_reports_total", "Slow handlers whose stacks were logged.",
 		"class", m.classes)
 	struck := m.counters2("strikes_total",
 		"Strikes against objects, by whether the strike caused a quarantine.", "class", m.classes, "quarantined", booleans())

@@ -23,10 +23,10 @@ func (m *Registry) ClusterEvents() cluster.Events {
 func (m *Registry) addOwnership(e *cluster.Events) {
 	won := m.counter("elections_won_total", "Shard leader elections won by this node.")
 	lost := m.counter("leaderships_lost_total", "Shard leaderships that this node lost or transferred.")
-	begun := m.counter("ownerships_begun_total", "Shard ownerships acquired by this node.")
+	begun := m.counter("ownerships_acquired_total", "Shard ownerships acquired by this node.")
 	ended := m.counters("ownerships_ended_total", "Shard ownerships that ended on this node, by cause.", "cause",
 		labelValues(group.OwnershipEnds()))
-	steps := m.counters2("shard_steps_total",
+	steps := m.counters2("rebalance_steps_total",
 		"Rebalance steps that this node issued as control leader.", "step",
 		stepNames(), "outcome", outcomes())
 

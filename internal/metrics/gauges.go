@@ -24,24 +24,24 @@ func (m *Registry) addHealth(cfg Config) {
 		return boolValue(cfg.Health.Startup() == nil)
 	})
 	gauge("ready", "1 while the node is ready for client traffic (/readyz).", func() float64 { return boolValue(cfg.Health.Ready() == nil) })
-	gauge("ailing", "1 if the node is unhealthy and drained itself. It needs a restart.",
+	gauge("self_drained", "1 if the node is unhealthy and drained itself. It needs a restart.",
 		func() float64 { return boolValue(cfg.Health.SelfDrainReason() != "") })
-	gauge("memory_needed_bytes", "Memory used by the Go runtime, excluding reclaimable garbage.",
+	gauge("memory_used_bytes", "Memory used by the Go runtime, excluding reclaimable garbage.",
 		func() float64 { return float64(health.MemoryUsage()) })
 	gauge("memory_limit_bytes", "Process memory limit, or 0 if there is none. The node drains itself at 90%.",
 		func() float64 { return float64(cfg.MemoryLimit) })
 	certificate := cfg.Certificate
-	gauge("internal_certificate_expiry_timestamp_seconds",
+	gauge("peer_certificate_expiry_timestamp_seconds",
 		"Unix time at which the node's peer certificate expires, or +Inf if there is none.",
 		func() float64 { return certificateExpiry(certificate) })
-	gauge("internal_certificate_issue_timestamp_seconds",
+	gauge("peer_certificate_issue_timestamp_seconds",
 		"Unix time from which the node's peer certificate is valid, or 0 if there is none.", func() float64 {
 			if certificate == nil {
 				return 0
 			}
 			return float64(certificate.Issued().Unix())
 		})
-	gauge("internal_certificate_refused",
+	gauge("peer_certificate_invalid",
 		"1 while the peer certificate files are invalid and the previous certificate remains in use.",
 		func() float64 {
 			return boolValue(certificate != nil && certificate.Refused())
@@ -90,7 +90,7 @@ func (m *Registry) RegisterGauges(budget *membudget.Ledger, sample func() *Sampl
 	c.addRuntime()
 	c.addMemory()
 	m.factory.NewCounterFunc(prometheus.CounterOpts{
-		Name: "holders_ended_total",
+		Name: "memory_budget_evictions_total",
 		Help: "WebSockets and requests dropped because their client was the largest consumer of an exhausted memory budget.",
 	}, func() float64 {
 		return float64(budget.Ended())
@@ -143,11 +143,11 @@ func (c *nodeCollector) addRuntime() {
 	c.gauge("events_running", "Events in progress, excluding tasks.",
 		func(p *Sample) float64 { return float64(p.Host.Running) })
 	c.gauge("alarms_running", "Alarm handlers running. The limit is 256.", func(p *Sample) float64 { return float64(p.Host.AlarmRuns) })
-	c.gauge("alarms_resting", "Objects waiting to retry an alarm that the runtime rejected or interrupted.",
+	c.gauge("alarms_in_backoff", "Objects waiting to retry an alarm that the runtime rejected or interrupted.",
 		func(p *Sample) float64 { return float64(p.Host.AlarmRests) })
 	c.gauge("connections_limit", "Maximum number of client connections.",
 		func(p *Sample) float64 { return float64(p.MaxConnections) })
-	c.gauge("requests_under_way_limit", "Maximum number of client requests in flight.",
+	c.gauge("requests_in_flight_limit", "Maximum number of client requests in flight.",
 		func(p *Sample) float64 { return float64(p.MaxRequests) })
 }
 
@@ -156,14 +156,14 @@ func (c *nodeCollector) addMemory() {
 	for _, kind := range membudget.Kinds() {
 		held[kind.String()] = func(*Sample) float64 { return float64(c.budget.Held(kind)) }
 	}
-	c.labelled("held_bytes", "Bytes charged to the memory budget, by kind.", "kind", held)
-	c.gauge("held_limit_bytes",
+	c.labelled("memory_budget_used_bytes", "Bytes charged to the memory budget, by kind.", "kind", held)
+	c.gauge("memory_budget_limit_bytes",
 		"Size of the memory budget. Backpressure starts at 80%; at the limit, the largest consumers are dropped.",
 		func(*Sample) float64 { return float64(c.budget.Limit()) })
 }
 
 func (c *nodeCollector) addSockets() {
-	c.gauge("sockets_parked", "Client WebSockets waiting for their object's shard to have an owner.",
+	c.gauge("sockets_awaiting_owner", "Client WebSockets waiting for their object's shard to have an owner.",
 		func(p *Sample) float64 { return float64(p.Relay.ParkedSockets) })
 	c.labelled("socket_links", "Open socket links to other nodes, by the role of the remote node.", "to",
 		map[string]func(p *Sample) float64{
@@ -180,7 +180,7 @@ func (c *nodeCollector) addReplicas() {
 	}
 	c.gauge("shards", "Shards in the cluster.", func(p *Sample) float64 { return float64(p.Cluster.Total) })
 	count("shards_owned", "Shards owned by this node.", func(s group.Status) bool { return s.Ownership != 0 })
-	count("shards_reduced", "Shards owned by this node that have fewer reachable replicas than desired.",
+	count("shards_under_replicated", "Shards owned by this node that have fewer reachable replicas than desired.",
 		func(s group.Status) bool { return s.Healthy < s.Wanted })
 	count("replicas", "Shard replicas on this node.", func(group.Status) bool { return true })
 	count("replicas_stopped",

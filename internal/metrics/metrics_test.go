@@ -33,7 +33,7 @@ func TestMetricsWhileWaiting(t *testing.T) {
 	}
 	for name, want := range map[string]float64{
 		"holdfast_started": 0, "holdfast_ready": 0, "holdfast_build_info": 1,
-		"holdfast_internal_certificate_expiry_timestamp_seconds": math.Inf(1),
+		"holdfast_peer_certificate_expiry_timestamp_seconds": math.Inf(1),
 	} {
 		if got, ok := values[name]; !ok || got != want {
 			t.Errorf("%s = %v, %t, want %v", name, got, ok, want)
@@ -110,7 +110,7 @@ func TestLabelsOfEvents(t *testing.T) {
 			t.Errorf("proposalOutcome(%v) = %s, want refused", err, got)
 		}
 	}
-	if got := statusClass(204) + statusClass(0) + statusClass(999); got != "2xxcut5xx" {
+	if got := statusClass(204) + statusClass(0) + statusClass(999); got != "2xxaborted5xx" {
 		t.Errorf("status classes of 204, 0 and 999 are %s", got)
 	}
 }

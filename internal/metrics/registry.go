@@ -53,9 +53,9 @@ func New(cfg Config) *Registry {
 	m.factory.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "build_info", Help: "Always 1. The labels identify the binary.",
 	}, []string{"version", "revision", "goversion"}).WithLabelValues(cfg.Version, cfg.Revision, cfg.GoVersion).Set(1)
-	m.unauthenticated = m.counters("strangers_refused_total",
-		"Connections and requests rejected because the sender did not authenticate as a peer or operator, by listener.", "port",
-		[]string{"admin", "gossip", "internal"})
+	m.unauthenticated = m.counters("unauthenticated_total",
+		"Connections and requests rejected because the sender did not authenticate as a peer or operator, by listener.", "listener",
+		[]string{"admin", "gossip", "peer"})
 	m.addHealth(cfg)
 	return m
 }

@@ -15,8 +15,8 @@ import (
 // ServerEvents returns hooks that record client connections and requests.
 func (m *Registry) ServerEvents() (e transport.Events) {
 	connections := m.gauge("connections", "Open client connections, including WebSockets.")
-	rejected := m.counter("connections_refused_total", "Client connections rejected at the connection limit.")
-	inFlight := m.gauge("requests_under_way", "Client requests in flight, excluding WebSockets.")
+	rejected := m.counter("connections_rejected_total", "Client connections rejected at the connection limit.")
+	inFlight := m.gauge("requests_in_flight", "Client requests in flight, excluding WebSockets.")
 	classes := append(slices.Clone(m.classes), noClass)
 	requests := m.counters2("requests_total",
 		"Client requests, by class and status code class. The code is aborted if the response was cut off.", "class", classes, "code", statusClasses())
@@ -73,7 +73,7 @@ func (m *Registry) addSockets(e *gateway.Events) {
 	open := m.gauges("sockets", "Open client WebSockets.", "class", m.classes)
 	opened := m.counters("sockets_opened_total", "Client WebSockets opened.", "class", m.classes)
 	closed := m.counters("sockets_closed_total", "Client WebSockets closed, by close code.", "code", closeCodes())
-	overruns := m.counter("sockets_overrun_total", "WebSockets closed because the client was a slow consumer.")
+	overruns := m.counter("socket_slow_consumers_total", "WebSockets closed because the client was a slow consumer.")
 	stalled := m.counter("sockets_stalled_total",
 		"WebSockets closed because an incoming message made too little progress between two pings.")
 
@@ -91,9 +91,9 @@ func (m *Registry) addSockets(e *gateway.Events) {
 
 // RelayEvents returns hooks that record failures between gateways and owners.
 func (m *Registry) RelayEvents() (e relay.Events) {
-	givenUp := m.counter("sockets_given_up_total", "WebSockets closed because their object's owner was not found in time.")
+	givenUp := m.counter("socket_owner_timeouts_total", "WebSockets closed because their object's owner was not found in time.")
 	links := m.counters("socket_links_ended_total", "Socket links to other nodes that closed, by cause.", "cause", labelValues(relay.Ends()))
-	cuts := m.counter("socket_streams_cut_total",
+	cuts := m.counter("socket_stream_resets_total",
 		"Times that a socket link's queue overflowed, so that the stream of the object with the most queued frames was reset.")
 
 	e.SocketsGivenUp = func(sockets int) { givenUp.Add(float64(sockets)) }
@@ -121,7 +121,7 @@ func (m *Registry) addMessages(e *gateway.Events) {
 }
 
 // statusClasses lists the results of statusClass.
-func statusClasses() []string { return []string{"1xx", "2xx", "3xx", "4xx", "5xx", "cut"} }
+func statusClasses() []string { return []string{"1xx", "2xx", "3xx", "4xx", "5xx", "aborted"} }
 
 // statusClass maps a status code to its class, such as 204 to "2xx". Objects may use codes up to
 // 999; those above 599 count as "5xx".
@@ -129,7 +129,7 @@ func statusClass(status int) string {
 	const hundred = 100
 	switch status / hundred {
 	case 0:
-		return "cut"
+		return "aborted"
 	case 1:
 		return "1xx"
 	case 2:

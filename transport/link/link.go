@@ -93,7 +93,7 @@ func New(key *Key, dial func(ctx context.Context, address string) (net.Conn, err
 		key: key, dial: dial, log: log, known: known, strangers: connlimit.NewStrangers(strangerPlaces, strangersPerAddress, known),
 		stop: make(chan struct{}), handlers: make(map[Use]func(net.Conn)), count: func(string) {},
 	}
-	l.refused = connlimit.NewRefusals(log, slog.LevelWarn, "refused a connection on the internal port", func() { l.count("internal") })
+	l.refused = connlimit.NewRefusals(log, slog.LevelWarn, "refused a connection on the internal port", func() { l.count("peer") })
 	l.Follow(key)
 	return l
 }

@@ -64,15 +64,15 @@ groups:
           summary: Node {{ $labels.instance }} is not ready.
           description: Node {{ $labels.instance }} has not been ready for 10 minutes, so that no clients are sent to it. Its /readyz says why.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodenotready
-      - alert: HoldfastNodeAiling
-        expr: holdfast_ailing == 1
+      - alert: HoldfastNodeSelfDrained
+        expr: holdfast_self_drained == 1
         for: 1m
         labels:
           severity: warning
         annotations:
           summary: Node {{ $labels.instance }} drained itself because it is not well.
           description: Node {{ $labels.instance }} ran short of memory, or handlers on it do not end. Others have its shards; it takes none until it is started again.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodeailing
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodeselfdrained
       - alert: HoldfastStuckHandlers
         expr: holdfast_stuck_handlers > 0
         for: 5m
@@ -83,7 +83,7 @@ groups:
           description: '{{ $value }} handlers on {{ $labels.instance }} ran into their time limit and go on. Their objects are refused on that node; at 8 of them the node drains itself.'
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfaststuckhandlers
       - alert: HoldfastMemoryHigh
-        expr: holdfast_memory_needed_bytes / (holdfast_memory_limit_bytes > 0) > 0.8
+        expr: holdfast_memory_used_bytes / (holdfast_memory_limit_bytes > 0) > 0.8
         for: 10m
         labels:
           severity: warning
@@ -93,8 +93,8 @@ groups:
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastmemoryhigh
       - alert: HoldfastCertificateExpires
         expr: |
-          holdfast_internal_certificate_expiry_timestamp_seconds - time()
-            < clamp_max((holdfast_internal_certificate_expiry_timestamp_seconds - holdfast_internal_certificate_issue_timestamp_seconds) / 5, 14 * 24 * 3600)
+          holdfast_peer_certificate_expiry_timestamp_seconds - time()
+            < clamp_max((holdfast_peer_certificate_expiry_timestamp_seconds - holdfast_peer_certificate_issue_timestamp_seconds) / 5, 14 * 24 * 3600)
         for: 1h
         labels:
           severity: warning
@@ -103,15 +103,15 @@ groups:
           description: Then no node talks to {{ $labels.instance }} any more, and it to none.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastcertificateexpires
 
-      - alert: HoldfastCertificateRefused
-        expr: holdfast_internal_certificate_refused == 1
+      - alert: HoldfastCertificateInvalid
+        expr: holdfast_peer_certificate_invalid == 1
         for: 10m
         labels:
           severity: warning
         annotations:
           summary: The renewed internal certificate of {{ $labels.instance }} cannot be used.
           description: The one from before is kept until it expires; a restart of the node would fail.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastcertificaterefused
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastcertificateinvalid
 
   - name: holdfast.shards
     rules:
@@ -149,15 +149,15 @@ groups:
           summary: '{{ $value }} shards of {{ $labels.job }} have lost a majority of their disks.'
           description: What was acknowledged in {{ $value }} shards may be gone. Nothing is done by itself; an operator has to decide.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardslost
-      - alert: HoldfastReducedReplicas
-        expr: sum by (namespace, job) (holdfast_shards_reduced) > 0
+      - alert: HoldfastShardsUnderReplicated
+        expr: sum by (namespace, job) (holdfast_shards_under_replicated) > 0
         for: 15m
         labels:
           severity: warning
         annotations:
           summary: '{{ $value }} shards of {{ $labels.job }} have fewer replicas than they should.'
           description: A replica of {{ $value }} shards has not answered its owner for 15 minutes. The loss of one more can stop them.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastreducedreplicas
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardsunderreplicated
       - alert: HoldfastReplicaStopped
         expr: holdfast_replicas_stopped > 0
         for: 2m
@@ -185,7 +185,7 @@ groups:
           summary: A follower of shards on {{ $labels.instance }} is {{ $value }} entries behind.
           description: It has been that far behind for 15 minutes. It cannot take over, and a failover to another may have to wait for it.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastreplicalag
-      - alert: HoldfastMovesStalled
+      - alert: HoldfastRebalanceStalled
         expr: |
           (
             max by (namespace, job) (holdfast_shards_moving) > 0
@@ -193,7 +193,7 @@ groups:
             max by (namespace, job) (holdfast_nodes{state="leaving"}) > 0
           )
           and
-          sum by (namespace, job) (increase(holdfast_shard_steps_total{outcome="ok"}[30m])) == 0
+          sum by (namespace, job) (increase(holdfast_rebalance_steps_total{outcome="ok"}[30m])) == 0
           unless
           job:holdfast_nodes_down:max > 0
         for: 30m
@@ -202,7 +202,7 @@ groups:
         annotations:
           summary: Shards of {{ $labels.job }} do not get to where they belong.
           description: Shards are to move, or a node is being decommissioned, no node is down, and for an hour no step was made.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastmovesstalled
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastrebalancestalled
       - alert: HoldfastElectionStorm
         expr: |
           sum by (namespace, job) (increase(holdfast_elections_won_total[10m]))
@@ -257,7 +257,7 @@ groups:
         expr: |
           (
             sum by (namespace, job) (rate(holdfast_request_errors_total{reason=~"overloaded|mailbox_full"}[5m]))
-              + sum by (namespace, job) (rate(holdfast_connections_refused_total[5m]))
+              + sum by (namespace, job) (rate(holdfast_connections_rejected_total[5m]))
           )
             / sum by (namespace, job) (rate(holdfast_requests_total[5m]))
             > 0.01
@@ -278,7 +278,7 @@ groups:
           description: They may have ended the processes of their owners, or panicked or ran into time limits again and again. Their callers get 503.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastquarantinedobjects
       - alert: HoldfastAlarmsLate
-        expr: histogram_quantile(0.99, sum by (namespace, job, le) (rate(holdfast_alarm_late_seconds_bucket[10m]))) > 60
+        expr: histogram_quantile(0.99, sum by (namespace, job, le) (rate(holdfast_alarm_delay_seconds_bucket[10m]))) > 60
         for: 10m
         labels:
           severity: warning
@@ -294,23 +294,23 @@ groups:
           summary: Alarms of {{ $labels.job }} were dropped.
           description: '{{ $value | humanize }} alarms failed in their last run within the last hour and will not come again.'
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastalarmsdropped
-      - alert: HoldfastSocketsParked
-        expr: sum by (namespace, job) (holdfast_sockets_parked) > 0
+      - alert: HoldfastSocketsAwaitingOwner
+        expr: sum by (namespace, job) (holdfast_sockets_awaiting_owner) > 0
         for: 1m
         labels:
           severity: warning
         annotations:
           summary: '{{ $value }} WebSockets of {{ $labels.job }} wait for an owner of their object.'
           description: A failover gives them one within about two seconds. After 30 s they are closed with 1013.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastsocketsparked
-      - alert: HoldfastSocketsGivenUp
-        expr: sum by (namespace, job) (increase(holdfast_sockets_given_up_total[10m])) > 0
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastsocketsawaitingowner
+      - alert: HoldfastSocketOwnerTimeouts
+        expr: sum by (namespace, job) (increase(holdfast_socket_owner_timeouts_total[10m])) > 0
         labels:
           severity: warning
         annotations:
           summary: WebSockets of {{ $labels.job }} were closed because no owner was found.
           description: '{{ $value | humanize }} WebSockets were closed within 10 minutes after their object had had no owner for 30 s.'
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastsocketsgivenup
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastsocketownertimeouts
 
   - name: holdfast.storage
     rules:

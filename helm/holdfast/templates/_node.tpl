@@ -45,7 +45,7 @@
   value: ":8080"
 - name: HOLDFAST_ADMIN
   value: ":8081"
-- name: HOLDFAST_INTERNAL
+- name: HOLDFAST_PEER_ADDR
   value: ":7000"
 - name: HOLDFAST_GOSSIP
   value: ":7946"
@@ -56,13 +56,13 @@
 - name: HOLDFAST_ADMIN_TOKEN_FILE
   value: /etc/holdfast/secret/admin.token
 {{- if .Values.internalTLS.enabled }}
-- name: HOLDFAST_INTERNAL_CERT
+- name: HOLDFAST_PEER_CERT
   value: /etc/holdfast/tls/tls.crt
-- name: HOLDFAST_INTERNAL_KEY
+- name: HOLDFAST_PEER_KEY
   value: /etc/holdfast/tls/tls.key
-- name: HOLDFAST_INTERNAL_CA
+- name: HOLDFAST_PEER_CA
   value: /etc/holdfast/tls/ca.crt
-- name: HOLDFAST_INTERNAL_HOST
+- name: HOLDFAST_PEER_HOST
   value: {{ include "holdfast.internalHost" . }}
 {{- end }}
 - name: HOLDFAST_STOP_TIMEOUT

@@ -143,7 +143,7 @@ func (c *Cluster) add() (*node, error) {
 	n.args = append(n.args,
 		"--name", name, "--data", filepath.Join(n.dir, "data"), "--cluster-key-file", filepath.Join(c.cfg.Dir, keyFile),
 		"--admin-token-file", filepath.Join(c.cfg.Dir, tokenFile), "--http", n.at(clientsPort), "--admin", n.at(operatorsPort),
-		"--internal", n.at(internalPort), "--gossip", n.at(gossipPort),
+		"--peer-addr", n.at(internalPort), "--gossip", n.at(gossipPort),
 		"--bootstrap-expect", fmt.Sprint(c.cfg.Nodes), "--shards", fmt.Sprint(c.cfg.Shards))
 	n.args = append(n.args, c.cfg.Flags...)
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
