@@ -31,7 +31,7 @@ func (a *API) makeMolds() (err error) {
 	if a.request, err = a.mold("Request", "#payload", "#headers", "#method", "#url", "#origin", "#signal"); err != nil {
 		return err
 	}
-	a.response, err = a.mold("Response", "#payload", "#headers", "#status", "#more")
+	a.response, err = a.mold("Response", "#payload", "#headers", "#status", "#extras")
 	return err
 }
 

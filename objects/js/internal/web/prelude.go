@@ -24,7 +24,7 @@ type Prelude struct {
 func coreFiles() []string {
 	return []string{
 		"prelude/errors.js", "prelude/base.js", "prelude/events.js", "prelude/url.js", "prelude/encoding.js", "prelude/headers.js",
-		"prelude/body.js", "prelude/http.js", "prelude/fetch.js", "prelude/time.js", "prelude/crypto.js", "prelude/inspect.js",
+		"prelude/body.js", "prelude/http.js", "prelude/fetch.js", "prelude/globals.js", "prelude/crypto.js", "prelude/inspect.js",
 		"prelude/console.js", "prelude/socket.js", "prelude/locale.js", "prelude/install.js",
 	}
 }

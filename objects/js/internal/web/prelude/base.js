@@ -1,5 +1,8 @@
-// The built-ins as they were before any program ran. Everything below uses these, so that a program that replaces globals
-// (as polyfills do) or adds to Object.prototype changes nothing here. Objects that are read by name have no prototype.
+// Helpers for WebIDL conversions, global definitions and lazy modules.
+//
+// The built-ins are captured before user code runs, so replacing a global does not affect the
+// prelude. Objects used as dictionaries have no prototype, so additions to Object.prototype do not
+// affect it either.
 
 const {
 	Array, ArrayBuffer, BigInt, DataView, Date, Error, JSON, Map, Math, Number, Object, Promise, Proxy, RangeError, Reflect, RegExp, Set,
@@ -8,42 +11,42 @@ const {
 
 const timeOrigin = Date.now();
 
-// host has the functions in Go. It is given once, to install.
+// The host functions, implemented in Go. Set once by install.
 let host;
 
-const nothing = Object.freeze({ __proto__: null });
+const emptyDictionary = Object.freeze({ __proto__: null });
 const resolved = (value) => Promise.resolve(value);
 const rejected = (reason) => Promise.reject(reason);
-const ignore = () => {};
+const noop = () => {};
 
 const isObject = (value) => (typeof value === 'object' && value !== null) || typeof value === 'function';
 const isBytes = (value) => value instanceof ArrayBuffer || ArrayBuffer.isView(value);
 
-// options returns a dictionary argument: an object, or one without properties.
-function options(value, what) {
-	if (value === undefined || value === null) return nothing;
+// toDictionary converts to a WebIDL dictionary: undefined and null become an empty object.
+function toDictionary(value, what) {
+	if (value === undefined || value === null) return emptyDictionary;
 	if (!isObject(value)) throw new TypeError(`Incorrect type for ${what}: expected an object.`);
 	return value;
 }
 
-// demand throws the error of a call with too few arguments. A function that mentions `arguments` makes that object at each call, so
-// those do without that fail for undefined anyway.
-function demand(count, wanted, call) {
+// requireArguments throws if a call has too few arguments. Using `arguments` allocates on every
+// call, so functions that reject undefined anyway skip this check.
+function requireArguments(count, wanted, call) {
 	if (count < wanted) {
 		throw new TypeError(`Failed to execute '${call}': ${wanted} argument${wanted > 1 ? 's' : ''} required, but only ${count} present.`);
 	}
 }
 
-// missing returns the error for what this version does not have.
-const missing = (name) => new Error(`${name} is not available in Holdfast. See docs/javascript.md.`);
+// unsupportedError returns the error for an API that Holdfast does not implement.
+const unsupportedError = (name) => new Error(`${name} is not available in Holdfast. See docs/javascript.md.`);
 
-// text converts as WebIDL's USVString: lone surrogates become U+FFFD.
-const text = (value) => `${value}`.toWellFormed();
+// toUSVString converts to a string and replaces lone surrogates with U+FFFD.
+const toUSVString = (value) => `${value}`.toWellFormed();
 
-// sealed marks instances that the prelude makes without the checks of a public constructor.
+// Passed as the first constructor argument by the prelude to skip the public constructor's checks.
 const internal = Symbol('internal');
 
-// applyWebIDL makes a class look as WebIDL wants it: members enumerable, with a tag.
+// applyWebIDL gives a class enumerable members, a toStringTag and constants, as WebIDL requires.
 function applyWebIDL(Class, ...constants) {
 	const { prototype, name } = Class;
 	for (const key of Reflect.ownKeys(prototype)) {
@@ -58,56 +61,56 @@ function applyWebIDL(Class, ...constants) {
 			Object.defineProperty(prototype, key, constant);
 		}
 	}
-	if (name !== 'DOMException') opaque(Class);
+	if (name !== 'DOMException') markUncloneable(Class);
 }
 
-// finish calls applyWebIDL and defines the class as a global.
-function finish(Class, ...constants) {
+// defineInterface calls applyWebIDL and defines the class as a global.
+function defineInterface(Class, ...constants) {
 	applyWebIDL(Class, ...constants);
-	hide(globalThis, Class.name, Class);
+	defineHidden(globalThis, Class.name, Class);
 	return Class;
 }
 
-// opaque keeps instances of a class from being stored or sent as if they were empty objects.
-const earlyClasses = []; // from before install
-function opaque(Class) {
+// markUncloneable makes structured clone reject instances instead of copying them as empty objects.
+const earlyClasses = []; // defined before host was set
+function markUncloneable(Class) {
 	if (host === undefined) earlyClasses.push(Class);
 	else host.opaque(Class.prototype, Class.name);
 }
 
-// offer defines globals that are no classes.
-function offer(values) {
+// defineGlobals defines enumerable global functions and values.
+function defineGlobals(values) {
 	for (const name of Object.keys(values)) {
 		Object.defineProperty(globalThis, name, { __proto__: null, value: values[name], writable: true, enumerable: true, configurable: true });
 	}
 }
 
-// The parts that few programs need are compiled at the first use of one of their globals.
-const parts = new Map();
-function part(name) {
-	let exports = parts.get(name);
+// Rarely used APIs are lazy modules, loaded on first use.
+const loadedModules = new Map();
+function lazyModule(name) {
+	let exports = loadedModules.get(name);
 	if (exports === undefined) {
 		exports = host.part(name)(shared);
-		parts.set(name, exports);
+		loadedModules.set(name, exports);
 	}
 	return exports;
 }
 
-// shared is what such a part sees of this one.
+// shared holds the accessors for private state, and the helpers that lazy modules use.
 const shared = { __proto__: null };
 
-function later(partName, names) {
+function defineLazyGlobals(moduleName, names) {
 	for (const name of names) {
 		Object.defineProperty(globalThis, name, {
 			__proto__: null,
 			configurable: true,
 			enumerable: false,
 			get() {
-				const value = part(partName)[name];
-				hide(globalThis, name, value);
+				const value = lazyModule(moduleName)[name];
+				defineHidden(globalThis, name, value);
 				return value;
 			},
-			set(value) { hide(globalThis, name, value); },
+			set(value) { defineHidden(globalThis, name, value); },
 		});
 	}
 }

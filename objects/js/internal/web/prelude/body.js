@@ -1,58 +1,59 @@
-// Bodies of requests and responses. A Payload is where the bytes are: a string, an ArrayBuffer, a body in Go, or a ReadableStream.
-// One that is only passed on never becomes a stream: Go takes it as it is.
+// Request and response bodies. A Payload holds a string, an ArrayBuffer, a handle to a Go body, or
+// a ReadableStream. A body that is only forwarded is never converted to a stream.
 
-const usedText = 'Body has already been used. It can only be used once. Use tee() first if you need to read it twice.';
+const bodyUsedMessage = 'Body has already been used. It can only be used once. Use tee() first if you need to read it twice.';
 
-// What a body in Go, which is a function, can be asked for. Results are promises unless all of it is at hand.
-const wantText = 0;
-const wantBytes = 1; // an ArrayBuffer
-const wantChunk = 2; // a promise for an ArrayBuffer, or for undefined at the end
-const wantEnd = 3; // nobody wants the rest
-const wantCopy = 4; // a second body with the same content; undefined if not all of it is at hand
+// Operations of a Go body handle; keep in sync with body.go. A buffered body returns results
+// directly, and a streamed body returns promises.
+const opText = 0;
+const opBytes = 1; // returns an ArrayBuffer
+const opChunk = 2; // returns the next ArrayBuffer, or undefined at the end
+const opCancel = 3; // discards the rest
+const opClone = 4; // returns a second handle, or undefined if the body is streamed
 
 class Payload {
 	used = false;
-	signal; // of the fetch that the body belongs to: its abort is the reason why the rest does not come
+	signal; // the AbortSignal of the fetch that produced this body
 
 	constructor(source) { this.source = source; }
 
 	get stream() { return typeof this.source === 'object' && !(this.source instanceof ArrayBuffer) ? this.source : undefined; }
-	get disturbed() { return this.used || (this.stream !== undefined && part('streams').isDisturbed(this.stream)); }
+	get disturbed() { return this.used || (this.stream !== undefined && lazyModule('streams').isDisturbed(this.stream)); }
 	get locked() { return this.stream?.locked ?? false; }
 
-	// take returns the source for somebody who will use it up.
-	take() {
+	// consume marks the body as used and returns its source.
+	consume() {
 		const { source } = this;
 		if (this.signal?.aborted) throw this.signal.reason;
-		if (this.used) throw new TypeError(usedText);
+		if (this.used) throw new TypeError(bodyUsedMessage);
 		if (typeof source === 'object' && !(source instanceof ArrayBuffer)) {
-			if (part('streams').isDisturbed(source)) throw new TypeError(usedText);
+			if (lazyModule('streams').isDisturbed(source)) throw new TypeError(bodyUsedMessage);
 			if (source.locked) throw new TypeError('This ReadableStream is currently locked to a reader.');
 		}
 		this.used = true;
 		return source;
 	}
 
-	// leave takes the body out of JavaScript: Go can read what is returned, a string, an ArrayBuffer or a body of its own.
-	leave() {
-		const source = this.take();
-		return typeof source === 'object' && !(source instanceof ArrayBuffer) ? part('streams').leave(source) : source;
+	// toHost consumes the body and returns it as a string, an ArrayBuffer or a Go body handle.
+	toHost() {
+		const source = this.consume();
+		return typeof source === 'object' && !(source instanceof ArrayBuffer) ? lazyModule('streams').toHost(source) : source;
 	}
 
 	text() {
-		const source = this.take();
+		const source = this.consume();
 		if (typeof source === 'string') return source.charCodeAt(0) === 0xFEFF ? source.slice(1) : source;
 		if (source instanceof ArrayBuffer) return host.decode(source, 'utf-8', false, false);
-		if (typeof source === 'function') return this.#unlessAborted(source(wantText));
-		return part('streams').collect(source).then((bytes) => host.decode(bytes, 'utf-8', false, false));
+		if (typeof source === 'function') return this.#unlessAborted(source(opText));
+		return lazyModule('streams').readAll(source).then((bytes) => host.decode(bytes, 'utf-8', false, false));
 	}
 
 	bytes() {
-		const source = this.take();
+		const source = this.consume();
 		if (typeof source === 'string') return host.encode(source);
 		if (source instanceof ArrayBuffer) return source.slice(0);
-		if (typeof source === 'function') return this.#unlessAborted(source(wantBytes));
-		return part('streams').collect(source);
+		if (typeof source === 'function') return this.#unlessAborted(source(opBytes));
+		return lazyModule('streams').readAll(source);
 	}
 
 	#unlessAborted(result) {
@@ -60,31 +61,31 @@ class Payload {
 		return signal === undefined ? result : resolved(result).catch((error) => { throw signal.aborted ? signal.reason : error; });
 	}
 
-	// open returns the body as a ReadableStream, the same each time.
-	open() {
+	// toStream returns the body as a ReadableStream. Repeated calls return the same stream.
+	toStream() {
 		if (this.stream) return this.stream;
 		const { source } = this;
-		const stream = part('streams').open(this.signal && typeof source === 'function' ? (want) => this.#unlessAborted(source(want)) : source);
-		if (this.used) part('streams').exhaust(stream);
+		const stream = lazyModule('streams').fromBody(this.signal && typeof source === 'function' ? (want) => this.#unlessAborted(source(want)) : source);
+		if (this.used) lazyModule('streams').exhaust(stream);
 		this.source = stream;
 		return stream;
 	}
 
 	clone() {
-		if (this.disturbed) throw new TypeError(usedText);
+		if (this.disturbed) throw new TypeError(bodyUsedMessage);
 		const { source } = this;
 		if (typeof source === 'string' || source instanceof ArrayBuffer) return new Payload(source);
 		if (typeof source === 'function') {
-			const copy = source(wantCopy);
+			const copy = source(opClone);
 			if (copy !== undefined) return new Payload(copy);
 		}
-		const [mine, other] = this.open().tee();
+		const [mine, other] = this.toStream().tee();
 		this.source = mine;
 		return new Payload(other);
 	}
 }
 
-// payloadOf reads what a program gave as a body. type is the content type that follows from it.
+// payloadOf converts a BodyInit to a Payload and its default content type.
 function payloadOf(value) {
 	if (typeof value === 'string') return { __proto__: null, payload: new Payload(value.toWellFormed()), type: 'text/plain;charset=UTF-8' };
 	if (value instanceof ArrayBuffer) return { __proto__: null, payload: new Payload(value.slice(0)) };
@@ -94,20 +95,21 @@ function payloadOf(value) {
 	if (value instanceof URLSearchParams) {
 		return { __proto__: null, payload: new Payload(value.toString()), type: 'application/x-www-form-urlencoded;charset=UTF-8' };
 	}
-	if (parts.has('streams') && part('streams').isReadable(value)) {
-		if (part('streams').isDisturbed(value)) throw new TypeError('This ReadableStream is disturbed (has already been read from), and cannot be used as a body.');
+	if (loadedModules.has('streams') && lazyModule('streams').isReadable(value)) {
+		if (lazyModule('streams').isDisturbed(value)) throw new TypeError('This ReadableStream is disturbed (has already been read from), and cannot be used as a body.');
 		if (value.locked) throw new TypeError('This ReadableStream is currently locked to a reader.');
 		return { __proto__: null, payload: new Payload(value) };
 	}
-	if (parts.has('form')) {
-		const made = part('form').payloadOf(value);
+	if (loadedModules.has('form')) {
+		const made = lazyModule('form').payloadOf(value);
 		if (made) return { __proto__: null, payload: new Payload(made.bytes), type: made.type };
 	}
-	return { __proto__: null, payload: new Payload(text(value)), type: 'text/plain;charset=UTF-8' };
+	return { __proto__: null, payload: new Payload(toUSVString(value)), type: 'text/plain;charset=UTF-8' };
 }
 
 class Body {
-	// undefined: no body. A Payload; or only its source, a string or a body in Go, until somebody looks; or null once Go has taken that.
+	// One of: undefined if there is no body; a Payload; a string or Go handle that has not been
+	// wrapped in a Payload yet; null after Go has consumed that unwrapped value.
 	#payload;
 
 	constructor(key, payload) {
@@ -125,7 +127,7 @@ class Body {
 		};
 	}
 
-	get body() { return shared.payload(this)?.open() ?? null; }
+	get body() { return shared.payload(this)?.toStream() ?? null; }
 	get bodyUsed() { return shared.payload(this)?.disturbed ?? false; }
 	async text() { return shared.payload(this)?.text() ?? ''; }
 	async json() {
@@ -136,12 +138,12 @@ class Body {
 	bytes() { return this.arrayBuffer().then((buffer) => new Uint8Array(buffer)); }
 	blob() {
 		const type = this.headers.get('content-type') ?? '';
-		return this.arrayBuffer().then((buffer) => new (part('form').Blob)([buffer], { __proto__: null, type }));
+		return this.arrayBuffer().then((buffer) => new (lazyModule('form').Blob)([buffer], { __proto__: null, type }));
 	}
 	formData() {
 		const type = this.headers.get('content-type');
 		if (type === null) return rejected(new TypeError('Parsing a Body as FormData requires a Content-Type header.'));
-		return this.arrayBuffer().then((buffer) => part('form').parse(buffer, type));
+		return this.arrayBuffer().then((buffer) => lazyModule('form').parse(buffer, type));
 	}
 }
-finish(Body);
+defineInterface(Body);

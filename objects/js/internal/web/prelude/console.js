@@ -1,26 +1,26 @@
-// The console. Each call is one entry of the object's log; Go cuts and counts it.
+// The console. Each call produces one entry in the object's log.
 
 const counts = new Map();
-const clocks = new Map();
+const startTimes = new Map();
 let indent = '';
 
-// format joins what console.log was given; the first text may have places such as %s.
+// format joins console arguments. The first may contain format specifiers such as %s.
 function format(args) {
 	let i = 0;
 	let line = '';
 	if (typeof args[0] === 'string') {
 		i = 1;
-		line = args.length === 1 ? args[0] : args[0].replace(/%[sdifjoOc%]/g, (place) => {
-			if (place === '%%') return '%';
-			return i < args.length ? formatAs(place, args[i++]) : place;
+		line = args.length === 1 ? args[0] : args[0].replace(/%[sdifjoOc%]/g, (specifier) => {
+			if (specifier === '%%') return '%';
+			return i < args.length ? formatAs(specifier, args[i++]) : specifier;
 		});
 	}
 	for (; i < args.length; i++) line += `${i ? ' ' : ''}${typeof args[i] === 'string' ? args[i] : inspect(args[i])}`;
 	return line;
 }
 
-function formatAs(place, value) {
-	switch (place) {
+function formatAs(specifier, value) {
+	switch (specifier) {
 		case '%s': return typeof value === 'string' ? value : isObject(value) ? inspect(value, 0) : inspect(value);
 		case '%d': return isObject(value) || typeof value === 'symbol' ? 'NaN' : typeof value === 'bigint' ? `${value}n` : `${Number(value)}`;
 		case '%i': return typeof value === 'symbol' ? 'NaN' : typeof value === 'bigint' ? `${value}n` : `${parseInt(value, 10)}`;
@@ -28,7 +28,7 @@ function formatAs(place, value) {
 		case '%j': return JSON.stringify(value) ?? 'undefined';
 		case '%c': return '';
 	}
-	return inspect(value, place === '%o' ? 4 : maxDepth - 1);
+	return inspect(value, specifier === '%o' ? 4 : maxDepth - 1);
 }
 
 const write = (level, line) => host.log(level, indent ? `${indent}${line.replaceAll('\n', `\n${indent}`)}` : line);
@@ -36,12 +36,12 @@ const logger = (level) => (...args) => write(level, format(args));
 const label = (value) => (value === undefined ? 'default' : `${value}`);
 
 function elapsed(name, args) {
-	const begun = clocks.get(name);
-	if (begun === undefined) {
+	const startTime = startTimes.get(name);
+	if (startTime === undefined) {
 		write('warn', `No such label '${name}' for console.time()`);
 		return;
 	}
-	const ms = host.now() - begun;
+	const ms = host.now() - startTime;
 	const time = ms >= 1000 ? `${(ms / 1000).toFixed(3)}s` : `${Number(ms.toFixed(3))}ms`;
 	write('info', `${name}: ${time}${args.length ? ` ${format(args)}` : ''}`);
 }
@@ -73,7 +73,7 @@ const console = Object.assign(Object.create({}), {
 	warn: logger('warn'),
 	error: logger('error'),
 	dirxml: logger('info'),
-	dir(value, init) { write('info', inspect(value, options(init, 'console.dir\'s options').depth ?? maxDepth - 1)); },
+	dir(value, init) { write('info', inspect(value, toDictionary(init, 'console.dir\'s options').depth ?? maxDepth - 1)); },
 	trace(...args) { write('error', `Trace${args.length ? `: ${format(args)}` : ''}\n${framesOf(new Error()).replace(/^.*\n/, '').trimEnd()}`); },
 	assert(condition, ...args) {
 		if (condition) return;
@@ -93,14 +93,14 @@ const console = Object.assign(Object.create({}), {
 	},
 	time(name) {
 		name = label(name);
-		if (clocks.has(name)) write('warn', `Label '${name}' already exists for console.time()`);
-		else clocks.set(name, host.now());
+		if (startTimes.has(name)) write('warn', `Label '${name}' already exists for console.time()`);
+		else startTimes.set(name, host.now());
 	},
 	timeLog(name, ...args) { elapsed(label(name), args); },
 	timeEnd(name) {
 		name = label(name);
 		elapsed(name, []);
-		clocks.delete(name);
+		startTimes.delete(name);
 	},
 	group(...args) {
 		if (args.length) write('info', format(args));
@@ -109,10 +109,10 @@ const console = Object.assign(Object.create({}), {
 	groupCollapsed(...args) { console.group(...args); },
 	groupEnd() { indent = indent.slice(2); },
 	table,
-	clear: ignore,
-	timeStamp: ignore,
-	profile: ignore,
-	profileEnd: ignore,
+	clear: noop,
+	timeStamp: noop,
+	profile: noop,
+	profileEnd: noop,
 });
 Object.defineProperty(console, Symbol.toStringTag, { __proto__: null, value: 'console', configurable: true });
-hide(globalThis, 'console', console);
+defineHidden(globalThis, 'console', console);

@@ -1,4 +1,4 @@
-// Randomness. What crypto.subtle does is a part of its own.
+// The crypto global. crypto.subtle is a lazy module; see subtle.js.
 
 const integerArrays = new Set(['Int8Array', 'Uint8Array', 'Uint8ClampedArray', 'Int16Array', 'Uint16Array', 'Int32Array', 'Uint32Array',
 	'BigInt64Array', 'BigUint64Array']);
@@ -7,7 +7,7 @@ class Crypto {
 	constructor(key) { if (key !== internal) throw new TypeError('Illegal constructor'); }
 
 	getRandomValues(array) {
-		demand(arguments.length, 1, 'crypto.getRandomValues');
+		requireArguments(arguments.length, 1, 'crypto.getRandomValues');
 		if (!ArrayBuffer.isView(array) || !integerArrays.has(array[Symbol.toStringTag])) {
 			throw new DOMException('getRandomValues() only accepts integer typed arrays.', 'TypeMismatchError');
 		}
@@ -20,8 +20,8 @@ class Crypto {
 	}
 
 	randomUUID() { return host.uuid(); }
-	get subtle() { return part('subtle').subtle; }
+	get subtle() { return lazyModule('subtle').subtle; }
 }
-finish(Crypto);
-offer({ __proto__: null, crypto: new Crypto(internal) });
-later('subtle', ['SubtleCrypto', 'CryptoKey']);
+defineInterface(Crypto);
+defineGlobals({ __proto__: null, crypto: new Crypto(internal) });
+defineLazyGlobals('subtle', ['SubtleCrypto', 'CryptoKey']);

@@ -1,12 +1,12 @@
-// Text and bytes. The work is done in Go.
+// TextEncoder, TextDecoder, atob and btoa. The conversions are implemented in Go.
 
 class TextEncoder {
 	get encoding() { return 'utf-8'; }
-	encode(input) { return new Uint8Array(host.encode(input === undefined ? '' : text(input))); }
+	encode(input) { return new Uint8Array(host.encode(input === undefined ? '' : toUSVString(input))); }
 	encodeInto(source, destination) {
-		demand(arguments.length, 2, 'TextEncoder.encodeInto');
+		requireArguments(arguments.length, 2, 'TextEncoder.encodeInto');
 		if (!(destination instanceof Uint8Array)) throw new TypeError('TextEncoder.encodeInto: the destination must be a Uint8Array.');
-		const s = text(source);
+		const s = toUSVString(source);
 		const bytes = new Uint8Array(host.encode(s.slice(0, destination.length)));
 		let written = Math.min(bytes.length, destination.length);
 		while (written < bytes.length && written > 0 && (bytes[written] & 0xC0) === 0x80) written--;
@@ -14,16 +14,16 @@ class TextEncoder {
 		return { read: host.decode(bytes.subarray(0, written), 'utf-8', true, false).length, written };
 	}
 }
-finish(TextEncoder);
+defineInterface(TextEncoder);
 
 class TextDecoder {
 	#encoding;
 	#fatal;
 	#ignoreBOM;
-	#stream; // a decoder with a state, while {stream: true} is in use
+	#stream; // a stateful decoder, while {stream: true} is in use
 
 	constructor(label = 'utf-8', init) {
-		init = options(init, 'TextDecoder\'s options');
+		init = toDictionary(init, 'TextDecoder\'s options');
 		this.#encoding = label === 'utf-8' ? label : host.encodingOf(`${label}`);
 		if (this.#encoding === undefined) throw new RangeError(`"${label}" is not a valid encoding.`);
 		this.#fatal = !!init.fatal;
@@ -36,7 +36,7 @@ class TextDecoder {
 
 	decode(input, init) {
 		if (input !== undefined && !isBytes(input)) throw new TypeError('TextDecoder.decode: the input must be an ArrayBuffer or a view of one.');
-		const stream = !!options(init, 'decode\'s options').stream;
+		const stream = !!toDictionary(init, 'decode\'s options').stream;
 		if (!stream && !this.#stream) {
 			return input === undefined ? '' : host.decode(input, this.#encoding, this.#ignoreBOM, this.#fatal);
 		}
@@ -51,12 +51,12 @@ class TextDecoder {
 		}
 	}
 }
-finish(TextDecoder);
+defineInterface(TextDecoder);
 
-offer({
+defineGlobals({
 	__proto__: null,
 	atob(data) {
-		demand(arguments.length, 1, 'atob');
+		requireArguments(arguments.length, 1, 'atob');
 		const result = host.atob(`${data}`);
 		if (result === undefined) {
 			throw new DOMException('atob() called with invalid base64-encoded data. (Only whitespace, \'+\', \'/\', alphanumeric ASCII, and up to two ' +
@@ -65,7 +65,7 @@ offer({
 		return result;
 	},
 	btoa(data) {
-		demand(arguments.length, 1, 'btoa');
+		requireArguments(arguments.length, 1, 'btoa');
 		const result = host.btoa(`${data}`);
 		if (result === undefined) {
 			throw new DOMException('btoa() can only operate on characters in the Latin1 (ISO/IEC 8859-1) range.', 'InvalidCharacterError');

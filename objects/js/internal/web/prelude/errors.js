@@ -1,4 +1,4 @@
-// Errors, and what the language has meanwhile and the engine has not.
+// Error formatting, and language features that QuickJS lacks.
 
 const framesOf = (error) => (typeof error.stack === 'string' ? error.stack.replace(/^(?! {4}at ).*\n?/gm, '') : '');
 
@@ -8,8 +8,8 @@ const titleOf = (error) => {
 	return message ? `${name}: ${message}` : `${name}`;
 };
 
-// hide gives an object a property as built-in methods are: not enumerable.
-function hide(object, name, value) {
+// defineHidden defines a writable, configurable, non-enumerable property, like a built-in method.
+function defineHidden(object, name, value) {
 	globalThis.Object.defineProperty(object, name, { __proto__: null, value, writable: true, configurable: true, enumerable: false });
 }
 
@@ -19,7 +19,7 @@ for (const name of ['dispose', 'asyncDispose']) {
 	}
 }
 if (!globalThis.Array.fromAsync) {
-	hide(globalThis.Array, 'fromAsync', async function fromAsync(items, map, self) {
+	defineHidden(globalThis.Array, 'fromAsync', async function fromAsync(items, map, self) {
 		const result = typeof this === 'function' ? new this() : [];
 		let i = 0;
 		const source = items[Symbol.asyncIterator] || items[Symbol.iterator] ? items : Array.from(items);

@@ -1,4 +1,5 @@
-// Events, and what signals an abort. An event target here has no parents: there is no capturing and no bubbling.
+// DOMException, events and abort signals. Event targets have no parents, so events neither capture
+// nor bubble.
 
 const errorCodes = {
 	__proto__: null, IndexSizeError: 1, HierarchyRequestError: 3, WrongDocumentError: 4, InvalidCharacterError: 5,
@@ -21,20 +22,20 @@ class DOMException extends Error {
 
 	constructor(message = '', name = 'Error') {
 		super();
-		const cause = isObject(name) ? name : nothing;
+		const cause = isObject(name) ? name : emptyDictionary;
 		this.#name = `${isObject(name) ? name.name ?? 'Error' : name}`;
 		this.#message = `${message}`;
 		delete this.message;
-		if ('cause' in cause) hide(this, 'cause', cause.cause);
-		hide(this, 'stack', `${titleOf(this)}\n${framesOf(this).replace(/^.*\n/, '')}`);
+		if ('cause' in cause) defineHidden(this, 'cause', cause.cause);
+		defineHidden(this, 'stack', `${titleOf(this)}\n${framesOf(this).replace(/^.*\n/, '')}`);
 	}
 
-	// Error's constructor reads these before there is anything.
+	// The Error constructor reads these before the private fields exist.
 	get name() { return #name in this ? this.#name : 'Error'; }
 	get message() { return #message in this ? this.#message : ''; }
 	get code() { return errorCodes[this.#name] ?? 0; }
 }
-finish(DOMException, codeNames);
+defineInterface(DOMException, codeNames);
 
 class Event {
 	#type;
@@ -49,8 +50,8 @@ class Event {
 	#trusted = false;
 
 	constructor(type, init) {
-		demand(arguments.length, 1, 'Event');
-		init = options(init, 'the event\'s options');
+		requireArguments(arguments.length, 1, 'Event');
+		init = toDictionary(init, 'the event\'s options');
 		this.#type = `${type}`;
 		this.#flags = (init.bubbles ? 1 : 0) | (init.cancelable ? 2 : 0) | (init.composed ? 4 : 0);
 	}
@@ -94,20 +95,20 @@ class Event {
 	stopPropagation() { this.#stopped = true; }
 	stopImmediatePropagation() { this.#stopped = this.#halted = true; }
 }
-finish(Event, { __proto__: null, NONE: 0, CAPTURING_PHASE: 1, AT_TARGET: 2, BUBBLING_PHASE: 3 });
+defineInterface(Event, { __proto__: null, NONE: 0, CAPTURING_PHASE: 1, AT_TARGET: 2, BUBBLING_PHASE: 3 });
 
-// Kinds of events that only carry values: the name of the class, and its properties with their defaults.
+// eventClass defines a subclass of Event with read-only properties, given with their defaults.
 function eventClass(name, defaults) {
 	const values = new WeakMap();
 	const Class = {
 		[name]: class extends Event {
 			constructor(type, init) {
-				demand(arguments.length, 1, name);
+				requireArguments(arguments.length, 1, name);
 				super(type, init);
 				const own = { __proto__: null };
 				for (const key of Object.keys(defaults)) {
 					const value = init?.[key];
-					own[key] = value === undefined ? defaults[key] : convert(defaults[key], value);
+					own[key] = value === undefined ? defaults[key] : convertLike(defaults[key], value);
 				}
 				values.set(this, own);
 			}
@@ -124,10 +125,10 @@ function eventClass(name, defaults) {
 			},
 		});
 	}
-	return finish(Class);
+	return defineInterface(Class);
 }
 
-function convert(like, value) {
+function convertLike(like, value) {
 	switch (typeof like) {
 		case 'string': return `${value}`;
 		case 'number': return Number(value) >>> 0;
@@ -146,7 +147,7 @@ class EventTarget {
 	#listeners; // type → [{listener, once, capture, removed}]
 
 	addEventListener(type, listener, init) {
-		demand(arguments.length, 2, 'addEventListener');
+		requireArguments(arguments.length, 2, 'addEventListener');
 		if (listener === null || listener === undefined) return;
 		if (!isObject(listener)) throw new TypeError('The event listener must be a function or an object.');
 		const capture = isObject(init) ? !!init.capture : !!init;
@@ -163,7 +164,7 @@ class EventTarget {
 	}
 
 	removeEventListener(type, listener, init) {
-		demand(arguments.length, 2, 'removeEventListener');
+		requireArguments(arguments.length, 2, 'removeEventListener');
 		const capture = isObject(init) ? !!init.capture : !!init;
 		const same = this.#listeners?.get(`${type}`);
 		const found = same?.find((l) => l.listener === listener && l.capture === capture);
@@ -173,13 +174,13 @@ class EventTarget {
 	}
 
 	dispatchEvent(event) {
-		demand(arguments.length, 1, 'dispatchEvent');
+		requireArguments(arguments.length, 1, 'dispatchEvent');
 		if (!(event instanceof Event)) throw new TypeError('dispatchEvent(): the argument must be an Event.');
 		return shared.dispatch(event, this, (halted) => {
 			for (const entry of this.#listeners?.get(event.type) ?? []) {
 				if (entry.removed) continue;
 				if (entry.once) this.removeEventListener(event.type, entry.listener, entry.capture);
-				notify(this, entry.listener, event);
+				callListener(this, entry.listener, event);
 				if (halted()) return;
 			}
 		});
@@ -189,10 +190,10 @@ class EventTarget {
 		shared.hasListeners = (target, type) => (target.#listeners?.get(type)?.length ?? 0) > 0;
 	}
 }
-finish(EventTarget);
+defineInterface(EventTarget);
 
-// notify calls one listener. What it throws harms nobody else.
-function notify(target, listener, event) {
+// callListener reports an exception instead of propagating it, so the other listeners still run.
+function callListener(target, listener, event) {
 	try {
 		if (typeof listener === 'function') {
 			listener.call(target, event);
@@ -206,8 +207,8 @@ function notify(target, listener, event) {
 	}
 }
 
-// handlerProperty defines target.onNAME, which is one more listener that can be replaced.
-function handlerProperty(Class, type) {
+// defineEventHandler defines an event handler attribute such as onabort.
+function defineEventHandler(Class, type) {
 	const handlers = new WeakMap();
 	Object.defineProperty(Class.prototype, `on${type}`, {
 		__proto__: null,
@@ -235,10 +236,10 @@ function handlerProperty(Class, type) {
 class AbortSignal extends EventTarget {
 	#aborted = false;
 	#reason;
-	#actions; // run before the event, once
-	#sources; // of a signal made by any(): those that are no such signals themselves
-	#dependents; // made by any() of this one: WeakRefs
-	#kept; // those of them that somebody waits for: they must live as long as this one
+	#actions; // internal callbacks, run once before the abort event
+	#sources; // for a signal created by any(): its original source signals
+	#dependents; // WeakRefs to the signals that any() derived from this one
+	#retained; // strong references to the dependents that have listeners
 
 	constructor(key) {
 		if (key !== internal) throw new TypeError('Illegal constructor');
@@ -247,14 +248,14 @@ class AbortSignal extends EventTarget {
 
 	static {
 		shared.isSignal = (value) => isObject(value) && #aborted in value;
-		// onAbort has action run when the signal aborts, and returns a function that takes that back.
+		// onAbort registers action to run on abort, and returns a function that unregisters it.
 		shared.onAbort = (signal, action) => {
 			signal.#actions ??= new Set();
 			signal.#actions.add(action);
-			signal.#keep();
+			signal.#updateRetention();
 			return () => {
 				signal.#actions?.delete(action);
-				signal.#keep();
+				signal.#updateRetention();
 			};
 		};
 		shared.abort = (signal, reason) => {
@@ -269,35 +270,35 @@ class AbortSignal extends EventTarget {
 				one.#aborted = true;
 				one.#reason = reason;
 			}
-			signal.#dependents = signal.#kept = undefined;
-			for (const one of all) one.#tell();
+			signal.#dependents = signal.#retained = undefined;
+			for (const one of all) one.#fire();
 		};
 	}
 
-	#tell() {
+	#fire() {
 		const actions = this.#actions;
 		this.#actions = undefined;
 		for (const action of actions ?? []) action();
 		this.dispatchEvent(shared.trust(new Event('abort')));
 	}
 
-	#keep() {
+	#updateRetention() {
 		if (!this.#sources) return;
 		const wanted = !this.#aborted && (this.#actions?.size > 0 || shared.hasListeners(this, 'abort'));
 		for (const source of this.#sources) {
-			if (wanted) (source.#kept ??= new Set()).add(this);
-			else source.#kept?.delete(this);
+			if (wanted) (source.#retained ??= new Set()).add(this);
+			else source.#retained?.delete(this);
 		}
 	}
 
 	addEventListener(type, listener, init) {
 		super.addEventListener(type, listener, init);
-		this.#keep();
+		this.#updateRetention();
 	}
 
 	removeEventListener(type, listener, init) {
 		super.removeEventListener(type, listener, init);
-		this.#keep();
+		this.#updateRetention();
 	}
 
 	get aborted() { return this.#aborted; }
@@ -312,7 +313,7 @@ class AbortSignal extends EventTarget {
 	}
 
 	static timeout(delay) {
-		demand(arguments.length, 1, 'AbortSignal.timeout');
+		requireArguments(arguments.length, 1, 'AbortSignal.timeout');
 		delay = Number(delay);
 		if (!(delay >= 0 && delay <= Number.MAX_SAFE_INTEGER)) throw new TypeError('AbortSignal.timeout: the delay is out of range.');
 		const signal = new AbortSignal(internal);
@@ -321,7 +322,7 @@ class AbortSignal extends EventTarget {
 	}
 
 	static any(signals) {
-		demand(arguments.length, 1, 'AbortSignal.any');
+		requireArguments(arguments.length, 1, 'AbortSignal.any');
 		const result = new AbortSignal(internal);
 		const list = [...signals];
 		if (!list.every(isSignal)) throw new TypeError('AbortSignal.any: each item must be an AbortSignal.');
@@ -340,8 +341,8 @@ class AbortSignal extends EventTarget {
 		return result;
 	}
 }
-finish(AbortSignal);
-handlerProperty(AbortSignal, 'abort');
+defineInterface(AbortSignal);
+defineEventHandler(AbortSignal, 'abort');
 const { isSignal, onAbort } = shared;
 
 class AbortController {
@@ -349,4 +350,4 @@ class AbortController {
 	get signal() { return this.#signal; }
 	abort(reason) { shared.abort(this.#signal, reason); }
 }
-finish(AbortController);
+defineInterface(AbortController);

@@ -1,18 +1,18 @@
-// Blob, File and FormData. Multipart bodies are taken apart in Go.
+// Blob, File and FormData. Multipart bodies are parsed in Go.
 
 const { Array, ArrayBuffer, Date, Number, Object, Promise, String, TypeError, Uint8Array } = globalThis;
 
 export default (shared) => {
-	const { demand, finish, host, isBytes, isObject, options, pairIterable, part, text } = shared;
+	const { requireArguments, defineInterface, host, isBytes, isObject, toDictionary, pairIterable, lazyModule, toUSVString } = shared;
 
 	const typeOf = (value) => (/[^\x20-\x7E]/.test(value) ? '' : value.toLowerCase());
 
 	class Blob {
-		#buffer; // never changed
+		#buffer; // immutable
 		#type;
 
 		constructor(parts, init) {
-			init = options(init, 'Blob\'s options');
+			init = toDictionary(init, 'Blob\'s options');
 			if (init.endings !== undefined && init.endings !== 'transparent' && init.endings !== 'native') {
 				throw new TypeError(`Blob: invalid endings: ${init.endings}`);
 			}
@@ -27,23 +27,23 @@ export default (shared) => {
 		text() { return Promise.resolve(host.decode(this.#buffer, 'utf-8', true, false)); }
 		arrayBuffer() { return Promise.resolve(this.#buffer.slice(0)); }
 		bytes() { return Promise.resolve(new Uint8Array(this.#buffer.slice(0))); }
-		stream() { return part('streams').open(this.#buffer); }
+		stream() { return lazyModule('streams').fromBody(this.#buffer); }
 		slice(start = 0, end = this.size, type = '') {
 			const blob = new Blob(undefined, { __proto__: null, type });
 			blob.#buffer = this.#buffer.slice(Number(start), Number(end));
 			return blob;
 		}
 	}
-	finish(Blob);
+	defineInterface(Blob);
 
-	// join returns the bytes of all parts, one behind the other.
+	// join concatenates blob parts into one ArrayBuffer.
 	function join(parts, native) {
 		if (!isObject(parts) || typeof parts[Symbol.iterator] !== 'function') throw new TypeError('Blob: the first argument must be a sequence.');
 		const pieces = Array.from(parts, (piece) => {
 			if (isBytes(piece)) return piece instanceof ArrayBuffer ? new Uint8Array(piece) : new Uint8Array(piece.buffer, piece.byteOffset, piece.byteLength);
 			const buffer = shared.bufferOf(piece);
 			if (buffer) return new Uint8Array(buffer);
-			const s = text(piece);
+			const s = toUSVString(piece);
 			return new Uint8Array(host.encode(native ? s.replace(/\r\n?/g, '\n') : s));
 		});
 		const all = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.length, 0));
@@ -60,9 +60,9 @@ export default (shared) => {
 		#lastModified;
 
 		constructor(parts, name, init) {
-			demand(arguments.length, 2, 'File');
+			requireArguments(arguments.length, 2, 'File');
 			super(parts, init);
-			this.#name = text(name);
+			this.#name = toUSVString(name);
 			const time = init?.lastModified;
 			this.#lastModified = time === undefined ? Date.now() : Number(time) || 0;
 		}
@@ -70,55 +70,55 @@ export default (shared) => {
 		get name() { return this.#name; }
 		get lastModified() { return this.#lastModified; }
 	}
-	finish(File);
+	defineInterface(File);
 
 	const entry = (name, value, filename) => {
-		if (!(value instanceof Blob)) return [text(name), text(value)];
-		if (value instanceof File && filename === undefined) return [text(name), value];
-		return [text(name), new File([value], filename === undefined ? 'blob' : text(filename), { __proto__: null, type: value.type })];
+		if (!(value instanceof Blob)) return [toUSVString(name), toUSVString(value)];
+		if (value instanceof File && filename === undefined) return [toUSVString(name), value];
+		return [toUSVString(name), new File([value], filename === undefined ? 'blob' : toUSVString(filename), { __proto__: null, type: value.type })];
 	};
 
 	class FormData {
 		#list = []; // [name, text or File]
 
 		constructor(form) {
-			if (form !== undefined) throw new TypeError('FormData: there are no forms here, so the constructor takes no argument.');
+			if (form !== undefined) throw new TypeError('FormData: HTML forms are not supported, so the constructor takes no argument.');
 		}
 
 		static { shared.formAt = (form, i) => form.#list[i]?.slice(); }
 
 		append(name, value, filename) {
-			demand(arguments.length, 2, 'FormData.append');
+			requireArguments(arguments.length, 2, 'FormData.append');
 			if (arguments.length > 2 && !(value instanceof Blob)) throw new TypeError('FormData.append: only a Blob can have a file name.');
 			this.#list.push(entry(name, value, filename));
 		}
 
 		delete(name) {
-			demand(arguments.length, 1, 'FormData.delete');
-			name = text(name);
+			requireArguments(arguments.length, 1, 'FormData.delete');
+			name = toUSVString(name);
 			this.#list = this.#list.filter(([n]) => n !== name);
 		}
 
 		get(name) {
-			demand(arguments.length, 1, 'FormData.get');
-			name = text(name);
+			requireArguments(arguments.length, 1, 'FormData.get');
+			name = toUSVString(name);
 			return this.#list.find(([n]) => n === name)?.[1] ?? null;
 		}
 
 		getAll(name) {
-			demand(arguments.length, 1, 'FormData.getAll');
-			name = text(name);
+			requireArguments(arguments.length, 1, 'FormData.getAll');
+			name = toUSVString(name);
 			return this.#list.filter(([n]) => n === name).map(([, value]) => value);
 		}
 
 		has(name) {
-			demand(arguments.length, 1, 'FormData.has');
-			name = text(name);
+			requireArguments(arguments.length, 1, 'FormData.has');
+			name = toUSVString(name);
 			return this.#list.some(([n]) => n === name);
 		}
 
 		set(name, value, filename) {
-			demand(arguments.length, 2, 'FormData.set');
+			requireArguments(arguments.length, 2, 'FormData.set');
 			if (arguments.length > 2 && !(value instanceof Blob)) throw new TypeError('FormData.set: only a Blob can have a file name.');
 			const made = entry(name, value, filename);
 			const at = this.#list.findIndex(([n]) => n === made[0]);
@@ -131,16 +131,16 @@ export default (shared) => {
 		}
 
 		forEach(callback, self) {
-			demand(arguments.length, 1, 'FormData.forEach');
+			requireArguments(arguments.length, 1, 'FormData.forEach');
 			for (const [name, value] of this) callback.call(self, value, name, this);
 		}
 	}
 	pairIterable(FormData, shared.formAt);
-	finish(FormData);
+	defineInterface(FormData);
 
 	const quoted = (s) => s.replace(/\r\n|\r|\n/g, '%0D%0A').replaceAll('"', '%22');
 
-	// multipart returns a form as the body of a request.
+	// multipart encodes a form as multipart/form-data.
 	function multipart(form) {
 		const boundary = `----formdata-holdfast-${host.uuid().replaceAll('-', '')}`;
 		const pieces = [];
@@ -160,16 +160,17 @@ export default (shared) => {
 		__proto__: null,
 		Blob, File, FormData,
 
-		// payloadOf returns the bytes and the type of a body of one of these classes, and undefined for anything else.
+		// payloadOf returns the bytes and content type of a Blob or FormData, or undefined for
+		// other values.
 		payloadOf(value) {
 			if (value instanceof Blob) return { __proto__: null, bytes: shared.bufferOf(value), type: value.type };
 			return value instanceof FormData ? multipart(value) : undefined;
 		},
 
-		// parse returns the form that a body has.
+		// parse decodes a body as FormData.
 		parse(buffer, type) {
 			const form = new FormData();
-			const fields = host.parseBody(buffer, type); // name, value, and of a file its name and type, in turn
+			const fields = host.parseBody(buffer, type); // four items per field
 			for (let i = 0; i < fields.length; i += 4) {
 				const [name, value, filename, fileType] = [fields[i], fields[i + 1], fields[i + 2], fields[i + 3]];
 				form.append(name, filename === undefined ? value : new File([value], filename, { __proto__: null, type: fileType }));

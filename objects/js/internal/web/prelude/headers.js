@@ -1,19 +1,19 @@
-// Headers. Between JavaScript and Go they travel as one string, name and value in turn, each on a line: neither can have a line end.
-// It is taken apart when somebody looks.
+// Headers. They pass between JavaScript and Go as one string of alternating name and value lines,
+// which is safe because neither can contain a newline. The string is parsed on first access.
 
 const headerName = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 const badHeaderValue = /[\0\r\n]|[^\0-\xFF]/;
 const wideCharacter = /[^\0-\xFF]/;
 const setCookie = 'set-cookie';
 
-// byteString converts as WebIDL does, before anybody asks what the text means.
+// byteString converts to WebIDL's ByteString.
 function byteString(value) {
 	const s = `${value}`;
 	if (wideCharacter.test(s)) throw new TypeError('Invalid header: a character is greater than 255.');
 	return s;
 }
 
-// Names that were checked already: programs use few, again and again.
+// A bounded cache from valid names to their lower case.
 const checkedNames = new Map();
 
 function nameOfHeader(value) {
@@ -37,9 +37,9 @@ function valueOfHeader(value) {
 }
 
 class Headers {
-	#raw = ''; // not taken apart yet
-	#map; // name → value, but of set-cookie an array
-	#fixed = false;
+	#raw = ''; // the serialized headers, until #map is set
+	#map; // name → value; set-cookie maps to an array
+	#immutable = false;
 	#sorted;
 
 	constructor(init) {
@@ -51,17 +51,17 @@ class Headers {
 		}
 		this.#raw = host.plainHeaders(init, '') ?? '';
 		if (this.#raw !== '') return;
-		const map = this.#open();
-		for (const [name, value] of headerPairs(init)) add(map, nameOfHeader(name), valueOfHeader(value));
+		const map = this.#parse();
+		for (const [name, value] of headerPairs(init)) appendHeader(map, nameOfHeader(name), valueOfHeader(value));
 	}
 
 	static {
 		shared.isHeaders = (value) => isObject(value) && #raw in value;
-		// headersFrom makes Headers of what Go gave; fixed ones cannot be changed by programs.
-		shared.headersFrom = (raw, fixed) => {
+		// headersFrom wraps serialized headers without validating them.
+		shared.headersFrom = (raw, immutable) => {
 			const headers = new Headers();
 			headers.#raw = raw;
-			headers.#fixed = fixed;
+			headers.#immutable = immutable;
 			return headers;
 		};
 		shared.headerText = (headers) => {
@@ -77,32 +77,32 @@ class Headers {
 			}
 			return result;
 		};
-		// setType sets the content type that follows from a body, if the program gave none.
+		// setType sets the content type unless one is already set.
 		shared.setType = (headers, type) => {
-			const map = headers.#open();
+			const map = headers.#parse();
 			if (type && !map.has('content-type')) map.set('content-type', type);
 		};
 		shared.headerAt = (headers, i) => (headers.#sorted ??= headers.#sort())[i]?.slice();
 	}
 
-	#open() {
+	#parse() {
 		if (this.#map !== undefined) return this.#map;
 		const map = this.#map = new Map();
 		if (this.#raw === '') return map;
 		const lines = this.#raw.split('\n');
-		for (let i = 0; i < lines.length; i += 2) add(map, lines[i], lines[i + 1]);
+		for (let i = 0; i < lines.length; i += 2) appendHeader(map, lines[i], lines[i + 1]);
 		return map;
 	}
 
 	#change() {
-		if (this.#fixed) throw new TypeError('Can\'t modify immutable headers.');
+		if (this.#immutable) throw new TypeError('Can\'t modify immutable headers.');
 		this.#sorted = undefined;
-		return this.#open();
+		return this.#parse();
 	}
 
 	#sort() {
 		const pairs = [];
-		for (const [name, value] of this.#open()) {
+		for (const [name, value] of this.#parse()) {
 			if (name === setCookie) for (const cookie of value) pairs.push([name, cookie]);
 			else pairs.push([name, value]);
 		}
@@ -110,55 +110,55 @@ class Headers {
 	}
 
 	append(name, value) {
-		demand(arguments.length, 2, 'Headers.append');
+		requireArguments(arguments.length, 2, 'Headers.append');
 		name = nameOfHeader(name);
 		value = valueOfHeader(value);
-		add(this.#change(), name, value);
+		appendHeader(this.#change(), name, value);
 	}
 
 	delete(name) {
-		demand(arguments.length, 1, 'Headers.delete');
+		requireArguments(arguments.length, 1, 'Headers.delete');
 		name = nameOfHeader(name);
 		this.#change().delete(name);
 	}
 
 	get(name) {
-		demand(arguments.length, 1, 'Headers.get');
-		const value = this.#open().get(nameOfHeader(name));
+		requireArguments(arguments.length, 1, 'Headers.get');
+		const value = this.#parse().get(nameOfHeader(name));
 		return value === undefined ? null : typeof value === 'string' ? value : value.join(', ');
 	}
 
 	has(name) {
-		demand(arguments.length, 1, 'Headers.has');
-		return this.#open().has(nameOfHeader(name));
+		requireArguments(arguments.length, 1, 'Headers.has');
+		return this.#parse().has(nameOfHeader(name));
 	}
 
 	set(name, value) {
-		demand(arguments.length, 2, 'Headers.set');
+		requireArguments(arguments.length, 2, 'Headers.set');
 		name = nameOfHeader(name);
 		value = valueOfHeader(value);
 		this.#change().set(name, name === setCookie ? [value] : value);
 	}
 
-	getSetCookie() { return (this.#open().get(setCookie) ?? []).slice(); }
+	getSetCookie() { return (this.#parse().get(setCookie) ?? []).slice(); }
 
 	getAll(name) {
-		demand(arguments.length, 1, 'Headers.getAll');
+		requireArguments(arguments.length, 1, 'Headers.getAll');
 		if (nameOfHeader(name) !== setCookie) throw new TypeError('getAll() can only be used with the header name "Set-Cookie".');
 		return this.getSetCookie();
 	}
 
 	forEach(callback, self) {
-		demand(arguments.length, 1, 'Headers.forEach');
+		requireArguments(arguments.length, 1, 'Headers.forEach');
 		if (typeof callback !== 'function') throw new TypeError('Headers.forEach: the argument must be a function.');
 		for (const [name, value] of this) callback.call(self, value, name, this);
 	}
 }
 pairIterable(Headers, shared.headerAt);
-finish(Headers);
+defineInterface(Headers);
 const { headersFrom, headerText, isHeaders, setType } = shared;
 
-function add(map, name, value) {
+function appendHeader(map, name, value) {
 	const old = map.get(name);
 	if (name === setCookie) {
 		if (old === undefined) map.set(name, [value]);

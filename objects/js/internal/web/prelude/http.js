@@ -1,7 +1,8 @@
-// Request and Response. Go makes and reads the common ones by the names of their private fields, without a constructor (plain.go): so
-// undefined is the default of each field.
+// Request and Response. For common cases, Go sets and reads their private fields by name without
+// running a constructor (fastpath.go), so every field must treat undefined as its default.
 
-// openHeaders returns the Headers for what a message holds until somebody looks: their text, or a function in Go that returns it.
+// openHeaders returns a Headers object for a #headers field, which can also hold the serialized
+// headers or a Go handle that returns them.
 function openHeaders(held) {
 	if (typeof held === 'object') return held;
 	return typeof held === 'string' ? headersFrom(held, false) : headersFrom(held(), true);
@@ -30,7 +31,7 @@ class Request extends Body {
 	#headers;
 	#redirect;
 	#signal;
-	#origin; // of a request that came from Go: origin() returns its headers, origin(f) has f called when the client leaves
+	#origin; // Go handle of an incoming request: origin() returns the headers, origin(f) calls f on disconnect
 	#cf;
 
 	constructor(input, init) {
@@ -42,7 +43,7 @@ class Request extends Body {
 			this.#cf = init.cf;
 			return;
 		}
-		init = options(init, 'Request\'s options');
+		init = toDictionary(init, 'Request\'s options');
 		const old = isObject(input) && #url in input ? input : undefined;
 		const url = old ? old.#url : urlOf(input);
 		const method = init.method === undefined ? old?.#method ?? 'GET' : methodOf(init.method);
@@ -51,7 +52,7 @@ class Request extends Body {
 		let { signal } = init;
 		if (signal === undefined) signal = old?.#signal;
 		if (signal !== undefined && signal !== null && !isSignal(signal)) throw new TypeError('Request: signal must be an AbortSignal.');
-		// A request as the options shares its body, which need not become a stream for that.
+		// If init is a Request, share its payload instead of converting it to a stream.
 		let payload = #url in init ? shared.payload(init) : undefined;
 		const body = payload === undefined || payload.disturbed || payload.locked ? init.body ?? undefined : undefined;
 		if (body !== undefined) {
@@ -61,7 +62,7 @@ class Request extends Body {
 		} else if (payload === undefined && old && shared.payload(old) && init.body !== null) {
 			const taken = shared.payload(old);
 			if (taken.disturbed) throw new TypeError('Cannot reconstruct a Request with a used body.');
-			payload = new Payload(taken.take());
+			payload = new Payload(taken.consume());
 		}
 		if (payload !== undefined && (method === 'GET' || method === 'HEAD')) {
 			throw new TypeError('Request with a GET or HEAD method cannot have a body.');
@@ -77,13 +78,13 @@ class Request extends Body {
 
 	static {
 		shared.isRequest = (value) => isObject(value) && #url in value;
-		shared.signalOf = (request) => request.#signal; // undefined if nobody has one that could abort
-		// takeRequest returns what Go wants of a request: method, URL, headers, the body, which is used from then on, and the signal.
+		shared.signalOf = (request) => request.#signal; // undefined if the request cannot be aborted
+		// takeRequest consumes the body and returns the fields for API.ReadRequest.
 		shared.takeRequest = (request) => {
 			request.#signal?.throwIfAborted();
 			const payload = shared.payload(request);
 			if (payload?.disturbed) throw new TypeError('Cannot reconstruct a Request with a used body.');
-			return [request.#method, request.#url, headerText(openHeaders(request.#headers)), payload?.leave(), request.#signal];
+			return [request.#method, request.#url, headerText(openHeaders(request.#headers)), payload?.toHost(), request.#signal];
 		};
 	}
 
@@ -115,10 +116,10 @@ class Request extends Body {
 		return copy;
 	}
 }
-finish(Request);
+defineInterface(Request);
 
 function urlOf(input) {
-	const given = text(input);
+	const given = toUSVString(input);
 	const parts = host.parseURL(given);
 	if (parts === undefined) throw new TypeError(`Invalid URL: ${given}`);
 	return parts[0];
@@ -130,7 +131,7 @@ const plainText = `content-type\n${textType}`;
 const plainJSON = 'content-type\napplication/json';
 const reasonPhrase = /^[\t\x20-\x7E\x80-\xFF]*$/;
 
-// typedHeaders returns what a message holds for the headers that a program gave, with the type of its body unless they name one.
+// typedHeaders converts a HeadersInit to the value of a #headers field, with a default content type.
 function typedHeaders(init, type) {
 	const plain = host.plainHeaders(init, type);
 	if (plain !== undefined) return plain;
@@ -139,8 +140,8 @@ function typedHeaders(init, type) {
 	return headers;
 }
 
-// moreOf checks a response's status and its rarer options. It returns those, or undefined if it has none.
-function moreOf(status, init, inheritedEncoding) {
+// extrasOf validates the status and returns the rarely used options, or undefined if none is set.
+function extrasOf(status, init, inheritedEncoding) {
 	const { statusText = '', webSocket = null, encodeBody = inheritedEncoding ?? 'automatic', cf } = init;
 	if (webSocket !== null) {
 		if (status !== 101) throw new RangeError('Responses with a WebSocket must have status code 101.');
@@ -158,7 +159,7 @@ function moreOf(status, init, inheritedEncoding) {
 class Response extends Body {
 	#status;
 	#headers;
-	#more; // what few have, and none changes: statusText, url, redirected, type, webSocket, cf, encodeBody
+	#extras; // rare, immutable fields: statusText, url, redirected, type, webSocket, cf, encodeBody
 
 	constructor(body, init) {
 		if (init === undefined && typeof body === 'string' && new.target === Response) return host.plainResponse(body.toWellFormed(), plainText);
@@ -166,30 +167,30 @@ class Response extends Body {
 		super(internal, fields.payload);
 		this.#status = fields.status;
 		this.#headers = fields.headers;
-		this.#more = fields.more;
+		this.#extras = fields.extras;
 	}
 
-	// #read checks the arguments of the constructor and returns the fields. type is that of a body that is a string.
+	// #read validates the constructor's arguments. type is the default content type of a string body.
 	static #read(body, init, type) {
-		init = options(init, 'Response\'s options');
+		init = toDictionary(init, 'Response\'s options');
 		const { status: given = 200 } = init;
 		const status = Number(given);
-		const more = moreOf(status, init, #more in init ? init.#more?.encodeBody : undefined);
+		const extras = extrasOf(status, init, #extras in init ? init.#extras?.encodeBody : undefined);
 		let payload;
 		if (body === undefined || body === null) type = '';
 		else if (emptyStatus(status)) throw new TypeError('Response with null body status (101, 204, 205, or 304) cannot have a body.');
 		else if (typeof body === 'string') payload = body.toWellFormed();
 		else ({ payload, type = '' } = payloadOf(body));
-		return { payload, status: status | 0, headers: typedHeaders(init.headers, type), more };
+		return { payload, status: status | 0, headers: typedHeaders(init.headers, type), extras };
 	}
 
 	static {
 		shared.isResponse = (value) => isObject(value) && #status in value;
-		// takeResponse does the same: status, its text, headers, body, socket, and whether the body is still to be encoded.
+		// takeResponse consumes the body and returns the fields for API.ReadResponse.
 		shared.takeResponse = (response) => {
-			const { type, statusText = '', webSocket, encodeBody } = response.#more ?? nothing;
+			const { type, statusText = '', webSocket, encodeBody } = response.#extras ?? emptyDictionary;
 			if (type === 'error') throw new TypeError('Return value from serve handler must not be an error response (like Response.error())');
-			const body = shared.payload(response)?.leave();
+			const body = shared.payload(response)?.toHost();
 			return [response.#status, statusText, headerText(openHeaders(response.#headers)), body, webSocket ?? undefined, encodeBody !== 'manual'];
 		};
 	}
@@ -201,7 +202,7 @@ class Response extends Body {
 	}
 
 	static redirect(url, status = 302) {
-		const parts = host.parseURL(text(url));
+		const parts = host.parseURL(toUSVString(url));
 		if (parts === undefined) throw new TypeError(`Unable to parse URL: ${url}`);
 		if (![301, 302, 303, 307, 308].includes(Number(status))) {
 			throw new RangeError(`${status} is not a redirect status code. It must be one of: 301, 302, 303, 307, or 308.`);
@@ -210,23 +211,23 @@ class Response extends Body {
 	}
 
 	static error() {
-		return new Response(internal, { __proto__: null, status: 0, headers: headersFrom('', true), more: { __proto__: null, type: 'error' } });
+		return new Response(internal, { __proto__: null, status: 0, headers: headersFrom('', true), extras: { __proto__: null, type: 'error' } });
 	}
 
 	get status() { return this.#status; }
-	get statusText() { return this.#more?.statusText ?? ''; }
+	get statusText() { return this.#extras?.statusText ?? ''; }
 	get ok() { return this.#status >= 200 && this.#status <= 299; }
 	get headers() { return this.#headers = openHeaders(this.#headers); }
-	get url() { return this.#more?.url ?? ''; }
-	get redirected() { return this.#more?.redirected ?? false; }
-	get type() { return this.#more?.type ?? 'default'; }
-	get webSocket() { return this.#more?.webSocket ?? null; }
-	get cf() { return this.#more?.cf; }
+	get url() { return this.#extras?.url ?? ''; }
+	get redirected() { return this.#extras?.redirected ?? false; }
+	get type() { return this.#extras?.type ?? 'default'; }
+	get webSocket() { return this.#extras?.webSocket ?? null; }
+	get cf() { return this.#extras?.cf; }
 
 	clone() {
-		if (this.#more?.webSocket) throw new TypeError('Cannot clone a response to a WebSocket handshake.');
+		if (this.#extras?.webSocket) throw new TypeError('Cannot clone a response to a WebSocket handshake.');
 		const payload = shared.payload(this)?.clone();
-		return new Response(internal, { payload, status: this.#status, headers: headerText(openHeaders(this.#headers)), more: this.#more });
+		return new Response(internal, { payload, status: this.#status, headers: headerText(openHeaders(this.#headers)), extras: this.#extras });
 	}
 }
-finish(Response);
+defineInterface(Response);

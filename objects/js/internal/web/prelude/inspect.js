@@ -1,4 +1,5 @@
-// Values as text, in the manner of Node's util.inspect: three levels deep, at most 100 items, 16 KiB in all.
+// Formats values like Node's util.inspect, limited to three levels, 100 items per collection and 16
+// KiB.
 
 const maxDepth = 3;
 const maxItems = 100;
@@ -6,8 +7,8 @@ const maxText = 16384;
 const lineLength = 76;
 const plainKey = /^[a-zA-Z_$][\w$]*$/;
 
-// Classes of the prelude whose state is not in properties, and what to show of it.
-const shown = new Map([
+// The getters to print for classes that keep their state in private fields.
+const printedGetters = new Map([
 	[URL, ['href', 'origin', 'protocol', 'username', 'password', 'host', 'hostname', 'port', 'pathname', 'search', 'searchParams', 'hash']],
 	[Request, ['method', 'url', 'headers', 'redirect', 'bodyUsed']],
 	[Response, ['status', 'statusText', 'headers', 'ok', 'redirected', 'url', 'bodyUsed']],
@@ -23,7 +24,7 @@ const quote = (s) => {
 const escapes = { __proto__: null, '\n': '\\n', '\t': '\\t', '\r': '\\r', '\b': '\\b', '\f': '\\f', '\v': '\\v', '\\': '\\\\' };
 
 class Inspector {
-	#path = []; // the objects that contain the current one
+	#path = []; // the ancestors of the current object
 	#circular = new Map();
 	#size = 0;
 	#deepest = 0;
@@ -61,7 +62,7 @@ class Inspector {
 		try {
 			s = this.#body(value, name);
 		} catch (error) {
-			s = `[${name}: ${error?.message}]`; // a getter or a proxy that throws
+			s = `[${name}: ${error?.message}]`; // a getter or proxy trap threw
 		}
 		this.#path.pop();
 		const number = this.#circular.get(value);
@@ -75,10 +76,10 @@ class Inspector {
 		if (value instanceof Date) return isNaN(value) ? 'Invalid Date' : value.toISOString();
 		if (value instanceof RegExp) return this.#wrap(String(value), this.#properties(value));
 		if (value instanceof Map) {
-			const entries = this.#take(value.entries(), value.size, ([k, v]) => `${this.format(k)} => ${this.format(v)}`);
+			const entries = this.#formatEach(value.entries(), value.size, ([k, v]) => `${this.format(k)} => ${this.format(v)}`);
 			return this.#wrap(`${name}(${value.size})`, entries, '{', '}', true);
 		}
-		if (value instanceof Set) return this.#wrap(`${name}(${value.size})`, this.#take(value.values(), value.size, (v) => this.format(v)), '{', '}', true);
+		if (value instanceof Set) return this.#wrap(`${name}(${value.size})`, this.#formatEach(value.values(), value.size, (v) => this.format(v)), '{', '}', true);
 		if (value instanceof Promise) return `${name} { … }`;
 		if (value instanceof WeakMap || value instanceof WeakSet) return `${name} { <items unknown> }`;
 		if (ArrayBuffer.isView(value) && !(value instanceof DataView)) {
@@ -95,17 +96,17 @@ class Inspector {
 		if (isHeaders(value) || value instanceof URLSearchParams) {
 			return this.#wrap(name, [...value].map(([k, v]) => `${plainKey.test(k) ? k : quote(k)}: ${quote(v)}`), '{', '}', true);
 		}
-		for (const [Class, keys] of shown) {
+		for (const [Class, keys] of printedGetters) {
 			if (value instanceof Class) return this.#wrap(name, [...keys.map((key) => `${key}: ${this.format(value[key])}`), ...this.#properties(value)]);
 		}
 		return this.#wrap(name === 'Object' ? '' : name || '[Object: null prototype]', this.#properties(value), '{', '}', true);
 	}
 
-	#take(iterator, size, format) {
+	#formatEach(iterator, size, format) {
 		const lines = [];
 		for (const item of iterator) {
 			if (lines.length === maxItems || this.#size > maxText) {
-				lines.push(more(size - lines.length));
+				lines.push(moreItems(size - lines.length));
 				break;
 			}
 			lines.push(format(item));
@@ -122,13 +123,13 @@ class Inspector {
 		};
 		for (let i = 0; i < length; i++) {
 			if (lines.length === maxItems || this.#size > maxText) {
-				lines.push(more(length - i));
+				lines.push(moreItems(length - i));
 				return lines;
 			}
 			if (!(i in array)) {
 				holes++;
 				if (holes > maxItems * maxItems) {
-					lines.push(more(length - i + holes - 1));
+					lines.push(moreItems(length - i + holes - 1));
 					return lines;
 				}
 				continue;
@@ -170,15 +171,15 @@ class Inspector {
 		if (lines.length === 0) return title && !always && open === '{' ? title : `${start}${open}${close}`;
 		const length = lines.reduce((sum, line) => sum + line.length + 2, start.length + 2 * this.#path.length);
 		if (depth < 3 && length <= lineLength && !lines.some((line) => line.includes('\n'))) return `${start}${open} ${lines.join(', ')} ${close}`;
-		const rows = open === '[' && lines.length > 6 && lines.every((line) => line.length <= 16) ? fill(lines) : lines;
+		const rows = open === '[' && lines.length > 6 && lines.every((line) => line.length <= 16) ? packRows(lines) : lines;
 		return `${start}${open}\n${rows.map((line) => `  ${line.replaceAll('\n', '\n  ')}`).join(',\n')}\n${close}`;
 	}
 }
 
-const more = (n) => `... ${n} more item${n > 1 ? 's' : ''}`;
+const moreItems = (n) => `... ${n} more item${n > 1 ? 's' : ''}`;
 
-// fill puts short items into as few lines as they need.
-function fill(items) {
+// packRows groups short items into rows of limited length.
+function packRows(items) {
 	const rows = [];
 	let row = '';
 	for (const item of items) {
@@ -205,4 +206,3 @@ function functionTitle(f) {
 }
 
 const inspect = (value, depth = maxDepth - 1) => new Inspector(depth).format(value);
-shared.inspect = inspect;

@@ -1,42 +1,43 @@
-// The globals of the parts, what there is not, and what Go asks of this module.
+// The entry point of the core module, and the globals that are lazy or unsupported.
 
-later('streams', [
+defineLazyGlobals('streams', [
 	'ReadableStream', 'ReadableStreamDefaultReader', 'ReadableStreamBYOBReader', 'ReadableStreamDefaultController', 'ReadableByteStreamController',
 	'ReadableStreamBYOBRequest', 'WritableStream', 'WritableStreamDefaultWriter', 'WritableStreamDefaultController', 'TransformStream',
 	'TransformStreamDefaultController', 'ByteLengthQueuingStrategy', 'CountQueuingStrategy', 'IdentityTransformStream', 'FixedLengthStream',
 	'TextEncoderStream', 'TextDecoderStream', 'CompressionStream', 'DecompressionStream',
 ]);
-later('form', ['Blob', 'File', 'FormData']);
-later('urlpattern', ['URLPattern']);
+defineLazyGlobals('form', ['Blob', 'File', 'FormData']);
+defineLazyGlobals('urlpattern', ['URLPattern']);
 
-// Libraries look whether others exist, such as WebAssembly and MessageChannel, and do without: those stay undefined.
+// Other missing globals, such as WebAssembly, stay undefined so that feature detection works.
 for (const name of ['HTMLRewriter', 'EventSource']) {
-	hide(globalThis, name, { [name]: class { constructor() { throw missing(name); } } }[name]);
+	defineHidden(globalThis, name, { [name]: class { constructor() { throw unsupportedError(name); } } }[name]);
 }
 
 Object.assign(shared, {
-	DOMException, Event, EventTarget, Headers, Payload, URL, applyWebIDL, demand, finish, hide, ignore, internal, isBytes, isObject, missing, options, pairIterable, part,
-	rejected, resolved, text, timeOrigin, wantBytes, wantChunk, wantCopy, wantEnd, wantText,
+	DOMException, URL, applyWebIDL, defineHidden, defineInterface, internal, isBytes, isObject, lazyModule, opCancel, opChunk,
+	pairIterable, requireArguments, toDictionary, toUSVString, unsupportedError,
 });
 
-// install takes the functions in Go and returns those that Go calls. It works once: no program can give others.
+// install receives the host functions and returns the functions that Go calls. A second call
+// throws, so user code cannot replace the host.
 export function install(functions) {
-	if (host !== undefined) throw new TypeError('The web API is installed already.');
+	if (host !== undefined) throw new TypeError('The web API is already installed.');
 	host = shared.host = functions;
-	earlyClasses.forEach(opaque);
+	earlyClasses.forEach(markUncloneable);
 	return Object.freeze({
 		__proto__: null,
-		sample: (name) => new (name === 'Request' ? Request : Response)(internal, nothing),
-		streamOf: (source) => part('streams').open(source),
-		readStream: (stream) => new Payload(stream).leave(),
+		sample: (name) => new (name === 'Request' ? Request : Response)(internal, emptyDictionary),
+		streamOf: (source) => lazyModule('streams').fromBody(source),
+		readStream: (stream) => new Payload(stream).toHost(),
 		responseOf,
 		headersOf: headersFrom,
 		headerText: (value) => (isHeaders(value) ? headerText(value) : undefined),
-		// readRequest and readResponse take a body out: the object's is used from then on.
+		// readRequest and readResponse consume the body.
 		readRequest: (input, init) => shared.takeRequest(init === undefined && shared.isRequest(input) ? input : new Request(input, init)),
 		readResponse: (value) => (shared.isResponse(value) ? shared.takeResponse(value) : undefined),
 		onAbort,
-		newSocket: (link) => new WebSocket(internal, link),
+		newSocket: (handle) => new WebSocket(internal, handle),
 		linkOf: shared.linkOf,
 		dispatchSocket,
 		newError: (message, name) => new DOMException(message, name),

@@ -1,10 +1,10 @@
-// Intl for English as it is written in the United States, which is what the engine lacks and most programs want: dates in any time
-// zone, numbers, currencies. Other locales are taken for this one; resolvedOptions says so.
+// A subset of Intl for the en-US locale: dates in any time zone, numbers, currencies and collation.
+// Other locales fall back to en-US, as resolvedOptions reports.
 
 const { Array, Date, JSON, Math, Number, Object, Proxy, RangeError, String, Symbol, TypeError } = globalThis;
 
 export default (shared) => {
-	const { hide, host, isObject } = shared;
+	const { defineHidden, host } = shared;
 	const locale = 'en-US';
 	const months = ['January', 'February', 'March', 'April', 'May', 'June', 'July', 'August', 'September', 'October', 'November', 'December'];
 	const days = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday'];
@@ -64,7 +64,7 @@ export default (shared) => {
 			o.timeZone = options?.timeZone === undefined ? 'UTC' : host.timeZone(`${options.timeZone}`);
 			this.#options = o;
 			this.format = (date) => this.formatToParts(date).map((part) => part.value).join('');
-			hide(this, 'format', this.format);
+			defineHidden(this, 'format', this.format);
 		}
 
 		formatToParts(date) {
@@ -116,10 +116,10 @@ export default (shared) => {
 
 		constructor(_, options) {
 			const style = option(options, 'style', ['decimal', 'percent', 'currency', 'unit']) ?? 'decimal';
-			if (style === 'unit') throw shared.missing('Intl.NumberFormat with style "unit"');
+			if (style === 'unit') throw shared.unsupportedError('Intl.NumberFormat with style "unit"');
 			const currency = options?.currency === undefined ? undefined : `${options.currency}`.toUpperCase();
 			if (style === 'currency' && currency === undefined) throw new TypeError('Currency code is required with currency style.');
-			if (options?.notation !== undefined && options.notation !== 'standard' && options.notation !== 'compact') throw shared.missing(`Intl.NumberFormat with notation "${options.notation}"`);
+			if (options?.notation !== undefined && options.notation !== 'standard' && options.notation !== 'compact') throw shared.unsupportedError(`Intl.NumberFormat with notation "${options.notation}"`);
 			const usual = style === 'currency' ? (currency === 'JPY' || currency === 'KRW' || currency === 'VND' ? 0 : 2) : 0;
 			const digits = (name, fallback) => {
 				const n = options?.[name];
@@ -140,7 +140,7 @@ export default (shared) => {
 				notation: options?.notation ?? 'standard',
 			};
 			if (this.#options.maximumFractionDigits < min) throw new RangeError('maximumFractionDigits value is out of range.');
-			hide(this, 'format', (n) => this.formatToParts(n).map((part) => part.value).join(''));
+			defineHidden(this, 'format', (n) => this.formatToParts(n).map((part) => part.value).join(''));
 		}
 
 		#number(value) {
@@ -195,7 +195,7 @@ export default (shared) => {
 		#options;
 		constructor(_, options) {
 			this.#options = { usage: 'sort', sensitivity: option(options, 'sensitivity', ['base', 'accent', 'case', 'variant']) ?? 'variant', numeric: !!options?.numeric };
-			hide(this, 'compare', (a, b) => host.collate(`${a}`, `${b}`, this.#options.sensitivity, this.#options.numeric));
+			defineHidden(this, 'compare', (a, b) => host.collate(`${a}`, `${b}`, this.#options.sensitivity, this.#options.numeric));
 		}
 		resolvedOptions() { return { locale, ...this.#options }; }
 	}
@@ -222,19 +222,19 @@ export default (shared) => {
 		}
 	}
 
-	// callable lets a class be called without new, as the older ones of Intl may be.
+	// callable lets a class be called without new, which the older Intl constructors allow.
 	const callable = (Class) => new Proxy(Class, { __proto__: null, apply: (_, self, args) => new Class(...args) });
 
 	const Intl = { getCanonicalLocales: (list) => (list === undefined ? [] : Array.isArray(list) ? list.map(String) : [String(list)]) };
 	for (const Class of [DateTimeFormat, NumberFormat, Collator, PluralRules, ListFormat]) {
-		hide(Intl, Class.name, callable(Class));
-		hide(Class, 'supportedLocalesOf', (list) => Intl.getCanonicalLocales(list).filter((l) => l.startsWith('en')));
+		defineHidden(Intl, Class.name, callable(Class));
+		defineHidden(Class, 'supportedLocalesOf', (list) => Intl.getCanonicalLocales(list).filter((l) => l.startsWith('en')));
 		Object.defineProperty(Class.prototype, Symbol.toStringTag, { __proto__: null, value: `Intl.${Class.name}`, configurable: true });
 	}
 	for (const name of ['RelativeTimeFormat', 'DisplayNames', 'Segmenter', 'Locale', 'DurationFormat']) {
-		hide(Intl, name, { [name]: class { constructor() { throw shared.missing(`Intl.${name}`); } } }[name]);
+		defineHidden(Intl, name, { [name]: class { constructor() { throw shared.unsupportedError(`Intl.${name}`); } } }[name]);
 	}
 	Object.defineProperty(Intl, Symbol.toStringTag, { __proto__: null, value: 'Intl', configurable: true });
 
-	return { __proto__: null, Intl, DateTimeFormat, NumberFormat, Collator, isObject };
+	return { __proto__: null, Intl, DateTimeFormat, NumberFormat, Collator };
 };

@@ -1,10 +1,10 @@
-// WebSocket and WebSocketPair. What a socket does is the host's matter: each object has a function in Go behind it.
+// WebSocket and WebSocketPair. Each socket delegates to a Go handle.
 
 const readyStates = {
 	__proto__: null, READY_STATE_CONNECTING: 0, READY_STATE_OPEN: 1, READY_STATE_CLOSING: 2, READY_STATE_CLOSED: 3, CONNECTING: 0, OPEN: 1, CLOSING: 2, CLOSED: 3,
 };
 
-// What a socket in Go, which is a function, can be asked for.
+// Operations of a Go socket handle; keep in sync with socket.go.
 const socketState = 0;
 const socketAccept = 1;
 const socketSend = 2;
@@ -14,20 +14,20 @@ const socketAttachment = 5;
 const socketProtocol = 6;
 
 class WebSocket extends EventTarget {
-	#link;
+	#handle;
 	#binaryType = host.flag('websocket_standard_binary_type') ? 'blob' : 'arraybuffer';
 
-	constructor(key, link) {
-		if (key !== internal) throw missing('new WebSocket(url)');
+	constructor(key, handle) {
+		if (key !== internal) throw unsupportedError('new WebSocket(url)');
 		super();
-		this.#link = link;
+		this.#handle = handle;
 	}
 
-	static { shared.linkOf = (value) => (isObject(value) && #link in value ? value.#link : undefined); }
+	static { shared.linkOf = (value) => (isObject(value) && #handle in value ? value.#handle : undefined); }
 
-	get readyState() { return this.#link(socketState); }
+	get readyState() { return this.#handle(socketState); }
 	get url() { return null; }
-	get protocol() { return this.#link(socketProtocol); }
+	get protocol() { return this.#handle(socketProtocol); }
 	get extensions() { return ''; }
 	get binaryType() { return this.#binaryType; }
 	set binaryType(value) {
@@ -35,11 +35,11 @@ class WebSocket extends EventTarget {
 		this.#binaryType = value;
 	}
 
-	accept() { this.#link(socketAccept); }
+	accept() { this.#handle(socketAccept); }
 
 	send(data) {
-		demand(arguments.length, 1, 'WebSocket.send');
-		this.#link(socketSend, isBytes(data) ? data : text(data));
+		requireArguments(arguments.length, 1, 'WebSocket.send');
+		this.#handle(socketSend, isBytes(data) ? data : toUSVString(data));
 	}
 
 	close(code, reason) {
@@ -50,22 +50,22 @@ class WebSocket extends EventTarget {
 				throw new DOMException(`Invalid WebSocket close code: ${code}.`, 'InvalidAccessError');
 			}
 		}
-		reason = reason === undefined ? '' : text(reason);
+		reason = reason === undefined ? '' : toUSVString(reason);
 		if (reason.length > 41 && host.encode(reason).byteLength > 123) {
 			throw new DOMException('WebSocket close reason must not be longer than 123 bytes when UTF-8 encoded.', 'SyntaxError');
 		}
-		this.#link(socketClose, code ?? 0, reason);
+		this.#handle(socketClose, code ?? 0, reason);
 	}
 
 	serializeAttachment(value) {
-		demand(arguments.length, 1, 'serializeAttachment');
-		this.#link(socketAttach, value);
+		requireArguments(arguments.length, 1, 'serializeAttachment');
+		this.#handle(socketAttach, value);
 	}
 
-	deserializeAttachment() { return this.#link(socketAttachment) ?? null; }
+	deserializeAttachment() { return this.#handle(socketAttachment) ?? null; }
 }
-finish(WebSocket, readyStates);
-for (const type of ['open', 'message', 'close', 'error']) handlerProperty(WebSocket, type);
+defineInterface(WebSocket, readyStates);
+for (const type of ['open', 'message', 'close', 'error']) defineEventHandler(WebSocket, type);
 
 class WebSocketPair {
 	constructor() {
@@ -78,27 +78,27 @@ class WebSocketPair {
 		yield this[1];
 	}
 }
-finish(WebSocketPair);
+defineInterface(WebSocketPair);
 
 class WebSocketRequestResponsePair {
 	#request;
 	#response;
 	constructor(request, response) {
-		demand(arguments.length, 2, 'WebSocketRequestResponsePair');
-		this.#request = text(request);
-		this.#response = text(response);
+		requireArguments(arguments.length, 2, 'WebSocketRequestResponsePair');
+		this.#request = toUSVString(request);
+		this.#response = toUSVString(response);
 	}
 	get request() { return this.#request; }
 	get response() { return this.#response; }
 }
-finish(WebSocketRequestResponsePair);
+defineInterface(WebSocketRequestResponsePair);
 
-// dispatchSocket has an accepted socket's listeners run.
+// dispatchSocket fires a message, close or error event at an accepted socket.
 function dispatchSocket(socket, kind, a, b, c) {
 	let event;
 	switch (kind) {
 		case 'message':
-			event = new MessageEvent('message', { __proto__: null, data: typeof a === 'string' ? a : socket.binaryType === 'blob' ? new (part('form').Blob)([a]) : a });
+			event = new MessageEvent('message', { __proto__: null, data: typeof a === 'string' ? a : socket.binaryType === 'blob' ? new (lazyModule('form').Blob)([a]) : a });
 			break;
 		case 'close':
 			event = new CloseEvent('close', { __proto__: null, code: a, reason: b, wasClean: c });

@@ -1,9 +1,9 @@
-// crypto.subtle: what belongs to keys and their uses. The arithmetic is done in Go.
+// crypto.subtle. This file validates algorithms, keys and usages; the cryptography is in Go.
 
-const { Array, JSON, Math, Number, Object, Promise, Reflect, Set, String, Symbol, SyntaxError, TypeError, Uint8Array } = globalThis;
+const { Array, JSON, Number, Object, String, TypeError, Uint8Array } = globalThis;
 
-// Each algorithm: what its keys may be used for, secret ones or the private and the public half.
-const uses = {
+// The permitted usages by algorithm and key type.
+const permittedUsages = {
 	__proto__: null,
 	'HMAC': { secret: ['sign', 'verify'] },
 	'AES-GCM': { secret: ['encrypt', 'decrypt', 'wrapKey', 'unwrapKey'] },
@@ -21,8 +21,8 @@ const uses = {
 	'X25519': { private: ['deriveKey', 'deriveBits'], public: [] },
 };
 
-// What an algorithm cannot do without when its key is used; keys need none of it.
-const parameters = {
+// The parameters that an operation requires. Key import and generation do not need them.
+const requiredParameters = {
 	__proto__: null,
 	'HKDF': ['hash', 'salt', 'info'], 'PBKDF2': ['hash', 'salt', 'iterations'], 'ECDH': ['public'], 'X25519': ['public'], 'ECDSA': ['hash'],
 	'AES-GCM': ['iv'], 'AES-CBC': ['iv'], 'AES-CTR': ['counter', 'length'], 'RSA-PSS': ['saltLength'],
@@ -31,31 +31,31 @@ const usageNames = ['encrypt', 'decrypt', 'sign', 'verify', 'deriveKey', 'derive
 const hashNames = ['SHA-1', 'SHA-256', 'SHA-384', 'SHA-512', 'MD5'];
 
 export default (shared) => {
-	const { DOMException, demand, finish, host, internal, isBytes, isObject } = shared;
+	const { DOMException, requireArguments, defineInterface, host, internal, isBytes, isObject } = shared;
 
 	const fail = (name, message) => { throw new DOMException(message, name); };
 	const named = (names, name, what) => names.find((n) => n.toLowerCase() === name.toLowerCase()) ?? fail('NotSupportedError', `Unrecognized or unimplemented ${what} "${name}" requested.`);
 	const nameOf = (value) => `${isObject(value) ? value.name ?? fail('SyntaxError', 'The algorithm has no name.') : value}`;
 	const hashOf = (value) => named(hashNames, nameOf(value), 'digest algorithm');
 
-	// bytes copies a buffer at the call: what the program does to it later does not matter.
-	function bytes(value, what) {
+	// copyBytes copies its input, so that later changes by the caller have no effect.
+	function copyBytes(value, what) {
 		if (!isBytes(value)) throw new TypeError(`${what} must be an ArrayBuffer or a view of one.`);
 		return value instanceof ArrayBuffer ? value.slice(0) : value.buffer.slice(value.byteOffset, value.byteOffset + value.byteLength);
 	}
 
-	// read takes an algorithm apart into what Go knows.
-	function read(value) {
-		const name = named(Object.keys(uses), nameOf(value), 'algorithm');
+	// normalizeAlgorithm converts an algorithm identifier to the fields of webcrypto.Algorithm.
+	function normalizeAlgorithm(value) {
+		const name = named(Object.keys(permittedUsages), nameOf(value), 'algorithm');
 		const a = { __proto__: null, name };
 		if (!isObject(value)) return a;
 		if (value.hash !== undefined) a.hash = named(hashNames.slice(0, 4), nameOf(value.hash), 'hash'); // MD5 is for digests only
 		if (value.namedCurve !== undefined) a.curve = `${value.namedCurve}`;
 		const iv = value.iv ?? value.counter;
-		if (iv !== undefined) a.iv = bytes(iv, 'iv');
+		if (iv !== undefined) a.iv = copyBytes(iv, 'iv');
 		const data = value.additionalData ?? value.label ?? value.info;
-		if (data !== undefined) a.data = bytes(data, 'additionalData, label or info');
-		if (value.salt !== undefined) a.salt = bytes(value.salt, 'salt');
+		if (data !== undefined) a.data = copyBytes(data, 'additionalData, label or info');
+		if (value.salt !== undefined) a.salt = copyBytes(value.salt, 'salt');
 		a.length = Number(value.tagLength ?? value.modulusLength ?? value.length ?? 0);
 		a.iterations = Number(value.iterations ?? 0);
 		a.saltLength = Number(value.saltLength ?? 0);
@@ -71,7 +71,7 @@ export default (shared) => {
 		return a;
 	}
 
-	const handles = new globalThis.WeakMap(); // CryptoKey → the function in Go that stands for it
+	const handles = new globalThis.WeakMap(); // CryptoKey → Go handle
 
 	class CryptoKey {
 		#type;
@@ -90,7 +90,7 @@ export default (shared) => {
 		get algorithm() { return this.#algorithm; }
 		get usages() { return this.#usages; }
 	}
-	finish(CryptoKey);
+	defineInterface(CryptoKey);
 
 	// describe returns the algorithm property of a key.
 	function describe(a, bits) {
@@ -105,8 +105,8 @@ export default (shared) => {
 		return algorithm;
 	}
 
-	// make returns the CryptoKey for what Go returned: a function that stands for the key, its kind, its length.
-	function make(a, [handle, kind, bits], extractable, usages) {
+	// newKey wraps a key from Go in a CryptoKey.
+	function newKey(a, [handle, kind, bits], extractable, usages) {
 		const key = new CryptoKey(internal, kind, extractable, describe(a, bits), usageNames.filter((usage) => usages.includes(usage)));
 		handles.set(key, handle);
 		return key;
@@ -118,12 +118,13 @@ export default (shared) => {
 		return usages;
 	};
 
-	// use returns the handle of a key that may be used so, and the algorithm with what the key adds to it.
-	function use(algorithm, key, usage) {
-		const a = read(algorithm);
+	// prepareOperation checks that key permits usage, and returns the normalized algorithm and the
+	// key's handle.
+	function prepareOperation(algorithm, key, usage) {
+		const a = normalizeAlgorithm(algorithm);
 		const handle = handles.get(key);
 		if (handle === undefined) throw new TypeError('The key must be a CryptoKey.');
-		for (const parameter of parameters[a.name] ?? []) {
+		for (const parameter of requiredParameters[a.name] ?? []) {
 			if (algorithm[parameter] === undefined) throw new TypeError(`${a.name} needs ${parameter}.`);
 		}
 		if (a.name !== key.algorithm.name) fail('InvalidAccessError', `The key is for ${key.algorithm.name}, not for ${a.name}.`);
@@ -133,22 +134,22 @@ export default (shared) => {
 	}
 
 	async function importKey(format, data, algorithm, extractable, usages) {
-		demand(arguments.length, 5, 'crypto.subtle.importKey');
-		const a = read(algorithm);
+		requireArguments(arguments.length, 5, 'crypto.subtle.importKey');
+		const a = normalizeAlgorithm(algorithm);
 		usages = usagesOf(usages);
 		if (a.name === 'HMAC' && a.hash === undefined || a.name.startsWith('RSA') && a.hash === undefined) fail('SyntaxError', 'The algorithm needs a hash.');
 		const isJWK = format === 'jwk';
 		if (isJWK && (!isObject(data) || isBytes(data))) throw new TypeError('A key in the format jwk must be an object.');
-		if (isJWK && data.ext === false && extractable) fail('DataError', 'The key says that it is not extractable.');
-		const made = await host.importKey(`${format}`, a, isJWK ? host.encode(JSON.stringify(data)) : bytes(data, 'keyData'));
-		const allowed = uses[a.name][made[1]];
+		if (isJWK && data.ext === false && extractable) fail('DataError', 'The JSON Web Key is marked as not extractable.');
+		const made = await host.importKey(`${format}`, a, isJWK ? host.encode(JSON.stringify(data)) : copyBytes(data, 'keyData'));
+		const allowed = permittedUsages[a.name][made[1]];
 		if (usages.some((usage) => !allowed?.includes(usage))) fail('SyntaxError', `A ${made[1]} key for ${a.name} cannot be used for ${usages.join(', ')}.`);
 		if (usages.length === 0 && made[1] !== 'public') fail('SyntaxError', `A ${made[1]} key needs at least one usage.`);
-		return make(a, made, !!extractable, usages);
+		return newKey(a, made, !!extractable, usages);
 	}
 
 	async function exportKey(format, key) {
-		demand(arguments.length, 2, 'crypto.subtle.exportKey');
+		requireArguments(arguments.length, 2, 'crypto.subtle.exportKey');
 		const handle = handles.get(key);
 		if (handle === undefined) throw new TypeError('The key must be a CryptoKey.');
 		if (!key.extractable) fail('InvalidAccessError', 'The key is not extractable.');
@@ -158,7 +159,7 @@ export default (shared) => {
 	}
 
 	async function deriveBits(algorithm, key, length, usage = 'deriveBits') {
-		const [a, handle] = use(algorithm, key, usage);
+		const [a, handle] = prepareOperation(algorithm, key, usage);
 		return host.derive(a, handle, length ?? 0);
 	}
 
@@ -166,74 +167,74 @@ export default (shared) => {
 		constructor(key) { if (key !== internal) throw new TypeError('Illegal constructor'); }
 
 		async digest(algorithm, data) {
-			demand(arguments.length, 2, 'crypto.subtle.digest');
-			return host.digest(hashOf(algorithm), bytes(data, 'data'));
+			requireArguments(arguments.length, 2, 'crypto.subtle.digest');
+			return host.digest(hashOf(algorithm), copyBytes(data, 'data'));
 		}
 
 		async sign(algorithm, key, data) {
-			demand(arguments.length, 3, 'crypto.subtle.sign');
-			return host.sign(...use(algorithm, key, 'sign'), bytes(data, 'data'));
+			requireArguments(arguments.length, 3, 'crypto.subtle.sign');
+			return host.sign(...prepareOperation(algorithm, key, 'sign'), copyBytes(data, 'data'));
 		}
 
 		async verify(algorithm, key, signature, data) {
-			demand(arguments.length, 4, 'crypto.subtle.verify');
-			return host.verify(...use(algorithm, key, 'verify'), bytes(data, 'data'), bytes(signature, 'signature'));
+			requireArguments(arguments.length, 4, 'crypto.subtle.verify');
+			return host.verify(...prepareOperation(algorithm, key, 'verify'), copyBytes(data, 'data'), copyBytes(signature, 'signature'));
 		}
 
 		async encrypt(algorithm, key, data) {
-			demand(arguments.length, 3, 'crypto.subtle.encrypt');
-			return host.encrypt(...use(algorithm, key, 'encrypt'), bytes(data, 'data'));
+			requireArguments(arguments.length, 3, 'crypto.subtle.encrypt');
+			return host.encrypt(...prepareOperation(algorithm, key, 'encrypt'), copyBytes(data, 'data'));
 		}
 
 		async decrypt(algorithm, key, data) {
-			demand(arguments.length, 3, 'crypto.subtle.decrypt');
-			return host.decrypt(...use(algorithm, key, 'decrypt'), bytes(data, 'data'));
+			requireArguments(arguments.length, 3, 'crypto.subtle.decrypt');
+			return host.decrypt(...prepareOperation(algorithm, key, 'decrypt'), copyBytes(data, 'data'));
 		}
 
 		async generateKey(algorithm, extractable, usages) {
-			demand(arguments.length, 3, 'crypto.subtle.generateKey');
-			const a = read(algorithm);
+			requireArguments(arguments.length, 3, 'crypto.subtle.generateKey');
+			const a = normalizeAlgorithm(algorithm);
 			usages = usagesOf(usages);
-			const all = uses[a.name];
+			const all = permittedUsages[a.name];
 			const allowed = all.secret ?? [...all.private, ...all.public];
 			if (usages.some((usage) => !allowed.includes(usage))) fail('SyntaxError', `Keys for ${a.name} cannot be used for ${usages.join(', ')}.`);
 			if (!usages.some((usage) => (all.secret ?? all.private).includes(usage))) fail('SyntaxError', 'The key needs at least one usage.');
 			const [key, publicKey] = await host.generateKey(a);
-			if (publicKey === undefined) return make(a, key, !!extractable, usages);
+			if (publicKey === undefined) return newKey(a, key, !!extractable, usages);
 			return {
-				publicKey: make(a, publicKey, true, usages.filter((usage) => all.public.includes(usage))),
-				privateKey: make(a, key, !!extractable, usages.filter((usage) => all.private.includes(usage))),
+				publicKey: newKey(a, publicKey, true, usages.filter((usage) => all.public.includes(usage))),
+				privateKey: newKey(a, key, !!extractable, usages.filter((usage) => all.private.includes(usage))),
 			};
 		}
 
 		async deriveBits(algorithm, key, length) {
-			demand(arguments.length, 2, 'crypto.subtle.deriveBits');
+			requireArguments(arguments.length, 2, 'crypto.subtle.deriveBits');
 			return deriveBits(algorithm, key, length);
 		}
 
 		async deriveKey(algorithm, key, derived, extractable, usages) {
-			demand(arguments.length, 5, 'crypto.subtle.deriveKey');
-			const a = read(derived);
+			requireArguments(arguments.length, 5, 'crypto.subtle.deriveKey');
+			const a = normalizeAlgorithm(derived);
 			const length = a.name === 'HMAC' ? a.length || (a.hash === 'SHA-384' || a.hash === 'SHA-512' ? 1024 : 512) : a.length;
 			return importKey('raw', await deriveBits(algorithm, key, length, 'deriveKey'), derived, extractable, usages);
 		}
 
 		async wrapKey(format, key, wrapping, algorithm) {
-			demand(arguments.length, 4, 'crypto.subtle.wrapKey');
-			const [a, handle] = use(algorithm, wrapping, 'wrapKey');
+			requireArguments(arguments.length, 4, 'crypto.subtle.wrapKey');
+			const [a, handle] = prepareOperation(algorithm, wrapping, 'wrapKey');
 			const data = await exportKey(format, key);
 			return host.encrypt(a, handle, format === 'jwk' ? host.encode(JSON.stringify(data)) : data);
 		}
 
 		async unwrapKey(format, wrapped, wrapping, algorithm, unwrapped, extractable, usages) {
-			demand(arguments.length, 7, 'crypto.subtle.unwrapKey');
-			const data = await host.decrypt(...use(algorithm, wrapping, 'unwrapKey'), bytes(wrapped, 'wrappedKey'));
+			requireArguments(arguments.length, 7, 'crypto.subtle.unwrapKey');
+			const data = await host.decrypt(...prepareOperation(algorithm, wrapping, 'unwrapKey'), copyBytes(wrapped, 'wrappedKey'));
 			return importKey(format, format === 'jwk' ? JSON.parse(host.decode(data, 'utf-8', false, false)) : data, unwrapped, extractable, usages);
 		}
 
-		// timingSafeEqual is an addition of Workers.
+		// timingSafeEqual is a Cloudflare Workers extension.
 		timingSafeEqual(a, b) {
-			const [x, y] = [new Uint8Array(bytes(a, 'the first argument')), new Uint8Array(bytes(b, 'the second argument'))];
+			const [x, y] = [new Uint8Array(copyBytes(a, 'the first argument')), new Uint8Array(copyBytes(b, 'the second argument'))];
 			if (x.length !== y.length) throw new TypeError('Input buffers must have the same byte length');
 			return host.sameBytes(x, y);
 		}
@@ -241,7 +242,7 @@ export default (shared) => {
 	const prototype = SubtleCrypto.prototype;
 	prototype.importKey = importKey;
 	prototype.exportKey = exportKey;
-	finish(SubtleCrypto);
+	defineInterface(SubtleCrypto);
 
 	return { __proto__: null, CryptoKey, SubtleCrypto, subtle: new SubtleCrypto(internal) };
 };

@@ -1,11 +1,12 @@
-// URL over the parser in Go, which returns the parts as an array: see urlParts there.
+// URL and URLSearchParams. The parser is in Go and returns the components as an array; see
+// urlParts.
 
 class URL {
 	#parts;
 	#query;
 
 	constructor(url, base) {
-		this.#parts = host.parseURL(`${url}`.toWellFormed(), base === undefined ? undefined : text(base));
+		this.#parts = host.parseURL(`${url}`.toWellFormed(), base === undefined ? undefined : toUSVString(base));
 		if (this.#parts === undefined) {
 			const error = new TypeError('Invalid URL string.');
 			error.code = 'ERR_INVALID_URL';
@@ -15,20 +16,20 @@ class URL {
 	}
 
 	static canParse(url, base) {
-		demand(arguments.length, 1, 'URL.canParse');
-		return host.parseURL(text(url), base === undefined ? undefined : text(base)) !== undefined;
+		requireArguments(arguments.length, 1, 'URL.canParse');
+		return host.parseURL(toUSVString(url), base === undefined ? undefined : toUSVString(base)) !== undefined;
 	}
 
 	static parse(url, base) {
-		demand(arguments.length, 1, 'URL.parse');
+		requireArguments(arguments.length, 1, 'URL.parse');
 		return URL.canParse(url, base) ? new URL(url, base) : null;
 	}
 
-	static createObjectURL() { throw missing('URL.createObjectURL'); }
-	static revokeObjectURL() { throw missing('URL.revokeObjectURL'); }
+	static createObjectURL() { throw unsupportedError('URL.createObjectURL'); }
+	static revokeObjectURL() { throw unsupportedError('URL.revokeObjectURL'); }
 
 	static #change(url, name, value) {
-		const parts = host.changeURL(url.#parts[0], name, text(value));
+		const parts = host.changeURL(url.#parts[0], name, toUSVString(value));
 		if (parts === undefined) return false;
 		url.#parts = parts;
 		if (url.#query && (name === 'href' || name === 'search')) shared.fillQuery(url.#query, url.search);
@@ -36,7 +37,7 @@ class URL {
 	}
 
 	static {
-		// setSearch is what a URLSearchParams calls when it changed.
+		// A URLSearchParams calls setSearch after every change.
 		shared.setSearch = (url, search) => { url.#parts = host.changeURL(url.#parts[0], 'search', search); };
 	}
 
@@ -65,18 +66,18 @@ class URL {
 	toString() { return this.#parts[0]; }
 	toJSON() { return this.#parts[0]; }
 }
-finish(URL);
+defineInterface(URL);
 
 class URLSearchParams {
-	#list; // name, value, name, value …
-	#url; // to be told of changes
+	#list; // alternating names and values
+	#url; // the URL to update, if any
 
 	constructor(init = '') {
 		if (isObject(init)) {
 			this.#list = pairsOf(init);
 			return;
 		}
-		const query = text(init);
+		const query = toUSVString(init);
 		this.#list = host.parseForm(query.startsWith('?') ? query.slice(1) : query);
 	}
 
@@ -94,15 +95,15 @@ class URLSearchParams {
 	get size() { return this.#list.length / 2; }
 
 	append(name, value) {
-		demand(arguments.length, 2, 'URLSearchParams.append');
-		this.#list.push(text(name), text(value));
+		requireArguments(arguments.length, 2, 'URLSearchParams.append');
+		this.#list.push(toUSVString(name), toUSVString(value));
 		this.#changed();
 	}
 
 	delete(name, value) {
-		demand(arguments.length, 1, 'URLSearchParams.delete');
-		name = text(name);
-		if (value !== undefined) value = text(value);
+		requireArguments(arguments.length, 1, 'URLSearchParams.delete');
+		name = toUSVString(name);
+		if (value !== undefined) value = toUSVString(value);
 		this.#keep((n, v) => n !== name || (value !== undefined && v !== value));
 		this.#changed();
 	}
@@ -119,30 +120,30 @@ class URLSearchParams {
 	}
 
 	get(name) {
-		demand(arguments.length, 1, 'URLSearchParams.get');
-		name = text(name);
+		requireArguments(arguments.length, 1, 'URLSearchParams.get');
+		name = toUSVString(name);
 		for (let i = 0; i < this.#list.length; i += 2) if (this.#list[i] === name) return this.#list[i + 1];
 		return null;
 	}
 
 	getAll(name) {
-		demand(arguments.length, 1, 'URLSearchParams.getAll');
-		name = text(name);
+		requireArguments(arguments.length, 1, 'URLSearchParams.getAll');
+		name = toUSVString(name);
 		const values = [];
 		for (let i = 0; i < this.#list.length; i += 2) if (this.#list[i] === name) values.push(this.#list[i + 1]);
 		return values;
 	}
 
 	has(name, value) {
-		demand(arguments.length, 1, 'URLSearchParams.has');
+		requireArguments(arguments.length, 1, 'URLSearchParams.has');
 		const values = this.getAll(name);
-		return value === undefined ? values.length > 0 : values.includes(text(value));
+		return value === undefined ? values.length > 0 : values.includes(toUSVString(value));
 	}
 
 	set(name, value) {
-		demand(arguments.length, 2, 'URLSearchParams.set');
-		name = text(name);
-		value = text(value);
+		requireArguments(arguments.length, 2, 'URLSearchParams.set');
+		name = toUSVString(name);
+		value = toUSVString(value);
 		const at = this.#list.findIndex((n, i) => i % 2 === 0 && n === name);
 		if (at < 0) {
 			this.#list.push(name, value);
@@ -163,7 +164,7 @@ class URLSearchParams {
 	}
 
 	forEach(callback, self) {
-		demand(arguments.length, 1, 'URLSearchParams.forEach');
+		requireArguments(arguments.length, 1, 'URLSearchParams.forEach');
 		if (typeof callback !== 'function') throw new TypeError('URLSearchParams.forEach: the argument must be a function.');
 		for (const [name, value] of this) callback.call(self, value, name, this);
 	}
@@ -179,13 +180,14 @@ class URLSearchParams {
 	static { shared.pairAt = (query, i) => (2 * i < query.#list.length ? [query.#list[2 * i], query.#list[2 * i + 1]] : undefined); }
 }
 pairIterable(URLSearchParams, shared.pairAt);
-finish(URLSearchParams);
+defineInterface(URLSearchParams);
 
-// pairIterable gives a class entries, keys, values and iteration over what at(object, i) returns. A change meanwhile is seen.
+// pairIterable makes a class iterable over the pairs that at(object, i) returns. The iterators are
+// live: they reflect later changes.
 function pairIterable(Class, at) {
 	const prototype = Object.create(Object.getPrototypeOf(Object.getPrototypeOf([][Symbol.iterator]())));
 	const states = new WeakMap();
-	hide(prototype, 'next', function next() {
+	defineHidden(prototype, 'next', function next() {
 		const state = states.get(this);
 		if (state === undefined) throw new TypeError('Illegal invocation');
 		const pair = at(state.object, state.i);
@@ -196,18 +198,18 @@ function pairIterable(Class, at) {
 	Object.defineProperty(prototype, 'next', { __proto__: null, enumerable: true });
 	Object.defineProperty(prototype, Symbol.toStringTag, { __proto__: null, value: `${Class.name} Iterator`, configurable: true });
 	const iterate = (object, kind) => {
-		at(object, 0); // throws if it is no such object
+		at(object, 0); // brand check
 		const iterator = Object.create(prototype);
 		states.set(iterator, { __proto__: null, object, kind, i: 0 });
 		return iterator;
 	};
-	hide(Class.prototype, 'entries', function entries() { return iterate(this, -1); });
-	hide(Class.prototype, 'keys', function keys() { return iterate(this, 0); });
-	hide(Class.prototype, 'values', function values() { return iterate(this, 1); });
-	hide(Class.prototype, Symbol.iterator, Class.prototype.entries);
+	defineHidden(Class.prototype, 'entries', function entries() { return iterate(this, -1); });
+	defineHidden(Class.prototype, 'keys', function keys() { return iterate(this, 0); });
+	defineHidden(Class.prototype, 'values', function values() { return iterate(this, 1); });
+	defineHidden(Class.prototype, Symbol.iterator, Class.prototype.entries);
 }
 
-// pairsOf reads the pairs of a sequence or of a record, as one flat list.
+// pairsOf converts a sequence or record to a list of alternating names and values.
 function pairsOf(init) {
 	const list = [];
 	if (init[Symbol.iterator] !== undefined && init[Symbol.iterator] !== null) {
@@ -215,14 +217,14 @@ function pairsOf(init) {
 			if (!isObject(pair) || typeof pair[Symbol.iterator] !== 'function') throw new TypeError('Each pair must be a sequence of two items.');
 			const [...items] = pair;
 			if (items.length !== 2) throw new TypeError('Each pair must have exactly two items.');
-			list.push(text(items[0]), text(items[1]));
+			list.push(toUSVString(items[0]), toUSVString(items[1]));
 		}
 		return list;
 	}
 	const seen = new Map();
 	for (const key of Reflect.ownKeys(init)) {
 		if (!Object.getOwnPropertyDescriptor(init, key)?.enumerable) continue;
-		seen.set(text(key), text(init[key]));
+		seen.set(toUSVString(key), toUSVString(init[key]));
 	}
 	for (const [name, value] of seen) list.push(name, value);
 	return list;

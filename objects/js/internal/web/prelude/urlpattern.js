@@ -346,11 +346,11 @@ function findSeparators(input) {
 
 // toInput converts an argument to a string or a URLPatternInit.
 function toInput(value) {
-	if (value !== undefined && value !== null && !core.isObject(value)) return core.text(value);
+	if (value !== undefined && value !== null && !core.isObject(value)) return core.toUSVString(value);
 	const init = {};
 	for (const name of [...componentNames, 'baseURL']) {
 		const member = value?.[name];
-		if (member !== undefined) init[name] = core.text(member);
+		if (member !== undefined) init[name] = core.toUSVString(member);
 	}
 	return init;
 }
@@ -421,8 +421,8 @@ class URLPattern {
 	constructor(input = undefined, second = undefined, third = undefined) {
 		const hasBase = second !== undefined && second !== null && (third !== undefined || !core.isObject(second));
 		let init = toInput(input);
-		const baseURL = hasBase ? core.text(second) : undefined;
-		const { ignoreCase } = core.options(hasBase ? third : second ?? third, 'URLPattern\'s options');
+		const baseURL = hasBase ? core.toUSVString(second) : undefined;
+		const { ignoreCase } = core.toDictionary(hasBase ? third : second ?? third, 'URLPattern\'s options');
 		checkBaseURL(init, baseURL);
 		if (typeof init === 'string') {
 			init = { ...splitPattern(init), baseURL };
@@ -453,7 +453,7 @@ class URLPattern {
 
 	#match(input, baseURL) {
 		checkBaseURL(input, baseURL);
-		const inputs = baseURL === undefined ? [input] : [input, core.text(baseURL)];
+		const inputs = baseURL === undefined ? [input] : [input, core.toUSVString(baseURL)];
 		const values = canonicalComponents(...inputs);
 		if (!values) return null;
 		const result = { inputs };

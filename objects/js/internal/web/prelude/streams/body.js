@@ -5,8 +5,8 @@ const bytesOf = (chunk) => {
 	return chunk instanceof ArrayBuffer ? new Uint8Array(chunk) : new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength);
 };
 
-// open makes a stream of a body's source: a string, an ArrayBuffer, or a body in Go.
-function open(source) {
+// fromBody returns a byte stream over a string, an ArrayBuffer or a Go body handle.
+function fromBody(source) {
 	if (typeof source !== 'function') {
 		const bytes = new Uint8Array(typeof source === 'string' ? core.host.encode(source) : source.slice(0));
 		return new ReadableStream({
@@ -22,7 +22,7 @@ function open(source) {
 		__proto__: null,
 		type: 'bytes',
 		async pull(controller) {
-			const chunk = await source(core.wantChunk);
+			const chunk = await source(core.opChunk);
 			if (chunk !== undefined) {
 				controller.enqueue(new Uint8Array(chunk));
 				return;
@@ -30,17 +30,17 @@ function open(source) {
 			controller.close();
 			controller.byobRequest?.respond(0);
 		},
-		cancel() { source(core.wantEnd); },
+		cancel() { source(core.opCancel); },
 	}, { __proto__: null, highWaterMark: 0 });
 }
 
-// exhaust makes a stream what a used body's is: locked, disturbed, and without more to read.
+// exhaust leaves a stream locked, disturbed and closed, like the stream of a used body.
 function exhaust(stream) {
 	stream.getReader().cancel().catch(noop);
 }
 
-// collect returns a promise for all that a stream has, as one ArrayBuffer.
-async function collect(stream) {
+// readAll reads a stream to its end into one ArrayBuffer.
+async function readAll(stream) {
 	const reader = stream.getReader();
 	const chunks = [];
 	let length = 0;
@@ -60,13 +60,13 @@ async function collect(stream) {
 	return all.buffer;
 }
 
-// leave returns a body in Go that has what the stream gives, as fast as somebody reads it there.
-function leave(stream) {
+// toHost returns a Go body handle that is fed from the stream, with backpressure.
+function toHost(stream) {
 	const [body, write, closed] = core.host.pipe();
 	const reader = stream.getReader();
-	let over = false;
+	let ended = false;
 	closed.then((reason) => {
-		if (!over && reason !== undefined) reader.cancel(new TypeError(reason)).catch(noop);
+		if (!ended && reason !== undefined) reader.cancel(new TypeError(reason)).catch(noop);
 	});
 	(async () => {
 		try {
@@ -76,10 +76,10 @@ function leave(stream) {
 				const wait = write(bytesOf(value));
 				if (wait !== undefined) await wait;
 			}
-			over = true;
+			ended = true;
 			write();
 		} catch (error) {
-			over = true;
+			ended = true;
 			write(undefined, core.isObject(error) ? `${error.message}` : `${error}`);
 			reader.cancel(error).catch(noop);
 		}

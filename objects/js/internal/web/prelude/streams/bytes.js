@@ -320,7 +320,7 @@ class ReadableStreamBYOBReader {
 
 	read(view, init = undefined) {
 		return new Promise((resolve, reject) => {
-			const { min = 1 } = core.options(init, 'read\'s options');
+			const { min = 1 } = core.toDictionary(init, 'read\'s options');
 			const minElements = toCount(min, 'min');
 			requireNonEmptyView(view);
 			if (minElements === 0) throw new TypeError('min must be greater than 0.');

@@ -23,7 +23,7 @@ class FixedLengthStream extends TransformStream {
 	}
 }
 
-// Classes that have a TransformStream but are none.
+// The base of the classes that wrap a TransformStream without inheriting from it.
 class GenericTransformStream {
 	#stream;
 	constructor(transformer) { this.#stream = new TransformStream(transformer); }
@@ -40,7 +40,7 @@ class TextEncoderStream extends GenericTransformStream {
 				let s = half + `${chunk}`;
 				half = /[\uD800-\uDBFF]$/.test(s) ? s.at(-1) : '';
 				s = s.slice(0, s.length - half.length);
-				if (s !== '') controller.enqueue(new Uint8Array(core.host.encode(core.text(s))));
+				if (s !== '') controller.enqueue(new Uint8Array(core.host.encode(core.toUSVString(s))));
 			},
 			flush(controller) { if (half !== '') controller.enqueue(new Uint8Array([0xEF, 0xBF, 0xBD])); },
 		});
@@ -65,7 +65,8 @@ class TextDecoderStream extends GenericTransformStream {
 	get ignoreBOM() { return this.#decoder.ignoreBOM; }
 }
 
-// A codec in Go takes a chunk and returns an ArrayBuffer; without a chunk it ends.
+// codec returns a transformer for a Go function that maps a chunk to an ArrayBuffer, and flushes
+// when called without one.
 const codec = (make, format) => {
 	const code = make(`${format}`);
 	const give = (buffer, controller) => { if (buffer.byteLength > 0) controller.enqueue(new Uint8Array(buffer)); };
@@ -78,14 +79,14 @@ const codec = (make, format) => {
 
 class CompressionStream extends GenericTransformStream {
 	constructor(format) {
-		core.demand(arguments.length, 1, 'CompressionStream');
+		core.requireArguments(arguments.length, 1, 'CompressionStream');
 		super(codec(core.host.compressor, format));
 	}
 }
 
 class DecompressionStream extends GenericTransformStream {
 	constructor(format) {
-		core.demand(arguments.length, 1, 'DecompressionStream');
+		core.requireArguments(arguments.length, 1, 'DecompressionStream');
 		super(codec(core.host.decompressor, format));
 	}
 }

@@ -10,6 +10,6 @@ export default (shared) => {
 		IdentityTransformStream, FixedLengthStream, TextEncoderStream, TextDecoderStream, CompressionStream, DecompressionStream,
 	};
 	for (const Class of Object.values(classes)) core.applyWebIDL(Class);
-	core.hide(ReadableStream.prototype, Symbol.asyncIterator, ReadableStream.prototype.values);
-	return { __proto__: null, ...classes, open, exhaust, collect, leave, isReadable, isDisturbed };
+	core.defineHidden(ReadableStream.prototype, Symbol.asyncIterator, ReadableStream.prototype.values);
+	return { __proto__: null, ...classes, fromBody, exhaust, readAll, toHost, isReadable, isDisturbed };
 };

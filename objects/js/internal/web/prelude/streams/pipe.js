@@ -14,7 +14,7 @@ class Pipe {
 	#removeAbortListener = noop;
 
 	constructor(source, destination, init) {
-		const { preventAbort, preventCancel, preventClose, signal } = core.options(init, 'the pipe\'s options');
+		const { preventAbort, preventCancel, preventClose, signal } = core.toDictionary(init, 'the pipe\'s options');
 		if (signal !== undefined && !core.isSignal(signal)) throw new TypeError('options.signal must be an AbortSignal.');
 		if (destination.writer) throw writerLockError();
 		this.#options = { preventAbort, preventCancel, preventClose, signal };

@@ -226,7 +226,7 @@ class ReadableStream {
 	}
 
 	getReader(init = undefined) {
-		const { mode } = core.options(init, 'getReader\'s options');
+		const { mode } = core.toDictionary(init, 'getReader\'s options');
 		if (mode === undefined) return new ReadableStreamDefaultReader(this);
 		if (`${mode}` !== 'byob') throw new TypeError('The mode of a reader must be \'byob\' or undefined.');
 		return new ReadableStreamBYOBReader(this);
@@ -234,7 +234,7 @@ class ReadableStream {
 
 	pipeThrough(pair, init = undefined) {
 		const source = this.#stream;
-		const { readable } = core.options(pair, 'the transform stream');
+		const { readable } = core.toDictionary(pair, 'the transform stream');
 		readableOf(readable);
 		markHandled(new Pipe(source, writableOf(pair.writable), init).run());
 		return readable;
@@ -247,7 +247,7 @@ class ReadableStream {
 		return tee.branches.map((branch) => new ReadableStream(internal, branch));
 	}
 
-	values(init = undefined) { return new StreamIterator(this.#stream, !!core.options(init, 'the iterator\'s options').preventCancel); }
+	values(init = undefined) { return new StreamIterator(this.#stream, !!core.toDictionary(init, 'the iterator\'s options').preventCancel); }
 }
 
 function readableFromSource(underlyingSource, queuingStrategy) {

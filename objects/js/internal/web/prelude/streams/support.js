@@ -134,7 +134,7 @@ class ChunkQueue {
 // toUnderlying validates an underlying source, underlying sink or transformer.
 function toUnderlying(value, what) {
 	if (value === null) throw new TypeError(`Incorrect type for ${what}: expected an object.`);
-	return core.options(value, what);
+	return core.toDictionary(value, what);
 }
 
 // methodOf returns object[name] bound to object, or undefined if there is no such method.
@@ -165,7 +165,7 @@ class Strategy {
 	sizeOf; // undefined if every chunk counts as 1
 
 	constructor(value) {
-		const init = core.options(value, 'the queuing strategy');
+		const init = core.toDictionary(value, 'the queuing strategy');
 		const { highWaterMark } = init;
 		if (highWaterMark !== undefined) this.#highWaterMark = +highWaterMark;
 		const { size } = init;
@@ -182,7 +182,7 @@ class Strategy {
 }
 
 function requiredHighWaterMark(init) {
-	const { highWaterMark } = core.options(init, 'the queuing strategy');
+	const { highWaterMark } = core.toDictionary(init, 'the queuing strategy');
 	if (highWaterMark === undefined) throw new TypeError('highWaterMark is required.');
 	return +highWaterMark;
 }

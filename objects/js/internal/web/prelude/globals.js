@@ -1,9 +1,10 @@
-// Timers, microtasks, and other small things of the global object.
+// Timers, microtasks, structuredClone, and the scheduler, performance, navigator and caches
+// globals.
 
 function startTimer(name, callback, delay, args, repeat) {
 	if (typeof callback !== 'function') throw new TypeError(`Failed to execute '${name}': the first argument must be a function.`);
 	delay = Math.min(Number(delay) || 0, 0x7FFFFFFF);
-	// Go knows the timer by its number, which an interval keeps.
+	// An interval is rescheduled under the same ID.
 	const start = (old) => host.setTimer(delay, () => {
 		try {
 			if (repeat) start(id);
@@ -17,25 +18,26 @@ function startTimer(name, callback, delay, args, repeat) {
 }
 
 function queueMicrotask(callback) {
-	demand(arguments.length, 1, 'queueMicrotask');
+	requireArguments(arguments.length, 1, 'queueMicrotask');
 	if (typeof callback !== 'function') throw new TypeError('Failed to execute \'queueMicrotask\': the argument must be a function.');
 	resolved().then(() => { callback(); }).catch(reportError);
 }
 
 const globalEvents = new EventTarget();
 
-// reportError is where errors end that nobody can catch: the listeners of the global object may take them, else they are logged.
+// reportError dispatches an uncaught error to the global error listeners, and logs it unless one
+// cancels the event.
 function reportError(error) {
-	demand(arguments.length, 1, 'reportError');
+	requireArguments(arguments.length, 1, 'reportError');
 	const event = new ErrorEvent('error', { __proto__: null, error, message: isObject(error) ? `${error.message}` : `${String(error)}`, cancelable: true });
 	if (shared.hasListeners(globalEvents, 'error') && !globalEvents.dispatchEvent(shared.trust(event))) return;
 	host.log('error', `Uncaught ${inspect(error)}`);
 }
 
-// structuredClone copies as storage does, and takes away the buffers that are to be transferred.
+// structuredClone copies with the storage serializer, and then detaches the transferred buffers.
 function structuredClone(value, init) {
-	demand(arguments.length, 1, 'structuredClone');
-	const transfer = [...options(init, 'structuredClone\'s options').transfer ?? []];
+	requireArguments(arguments.length, 1, 'structuredClone');
+	const transfer = [...toDictionary(init, 'structuredClone\'s options').transfer ?? []];
 	for (const item of transfer) {
 		if (!(item instanceof ArrayBuffer) || item.detached) throw new DOMException('Value cannot be transferred.', 'DataCloneError');
 	}
@@ -47,16 +49,16 @@ function structuredClone(value, init) {
 class Scheduler {
 	constructor(key) { if (key !== internal) throw new TypeError('Illegal constructor'); }
 	wait(delay, init) {
-		const { signal } = options(init, 'scheduler.wait\'s options');
+		const { signal } = toDictionary(init, 'scheduler.wait\'s options');
 		if (signal?.aborted) return rejected(signal.reason);
 		return new Promise((resolve, reject) => {
-			let forget = ignore;
+			let unregister = noop;
 			const id = host.setTimer(Math.max(0, Number(delay) || 0), () => {
-				forget();
+				unregister();
 				resolve();
 			});
 			if (signal) {
-				forget = onAbort(signal, () => {
+				unregister = onAbort(signal, () => {
 					host.clearTimer(id);
 					reject(signal.reason);
 				});
@@ -64,7 +66,7 @@ class Scheduler {
 		});
 	}
 }
-finish(Scheduler);
+defineInterface(Scheduler);
 
 class Performance extends EventTarget {
 	constructor(key) {
@@ -75,7 +77,7 @@ class Performance extends EventTarget {
 	now() { return host.now(); }
 	toJSON() { return { timeOrigin }; }
 }
-finish(Performance);
+defineInterface(Performance);
 
 class Navigator {
 	constructor(key) { if (key !== internal) throw new TypeError('Illegal constructor'); }
@@ -85,19 +87,19 @@ class Navigator {
 	get languages() { return Object.freeze(['en']); }
 	get platform() { return 'linux'; }
 }
-finish(Navigator);
+defineInterface(Navigator);
 
-// The cache never has anything: a program that uses it works, and asks its source each time.
+// The cache stores nothing, so every lookup is a miss.
 class Cache {
 	constructor(key) { if (key !== internal) throw new TypeError('Illegal constructor'); }
 	match() { return resolved(undefined); }
 	put(request, response) {
 		if (!shared.isResponse(response)) return rejected(new TypeError('Cache.put: the second argument must be a Response.'));
-		return response.arrayBuffer().then(ignore);
+		return response.arrayBuffer().then(noop);
 	}
 	delete() { return resolved(false); }
 }
-finish(Cache);
+defineInterface(Cache);
 
 class CacheStorage {
 	#default = new Cache(internal);
@@ -105,9 +107,9 @@ class CacheStorage {
 	get default() { return this.#default; }
 	open() { return resolved(new Cache(internal)); }
 }
-finish(CacheStorage);
+defineInterface(CacheStorage);
 
-offer({
+defineGlobals({
 	__proto__: null,
 	setTimeout(callback, delay, ...args) { return startTimer('setTimeout', callback, delay, args, false); },
 	setInterval(callback, delay, ...args) { return startTimer('setInterval', callback, delay, args, true); },
@@ -117,7 +119,7 @@ offer({
 	clearImmediate(id) { host.clearTimer(Number(id)); },
 	addEventListener(type, listener, init) {
 		if (['fetch', 'scheduled', 'queue'].includes(type)) {
-			throw new Error(`addEventListener('${type}') is the old form of a Worker. Holdfast runs modules: export default { fetch(request, env, ctx) { … } }.`);
+			throw new Error(`addEventListener('${type}') is Service Worker syntax, which Holdfast does not support. Use a module: export default { fetch(request, env, ctx) { … } }.`);
 		}
 		globalEvents.addEventListener(type, listener, init);
 	},
