@@ -13,6 +13,7 @@ import (
 
 // storeLocked makes the current batch change what is stored of the socket.
 func (s *Socket) storeLocked(change record.SocketChange) {
+	s.recorded = max(s.recorded, change.Number)
 	if !s.bound {
 		s.act.writes.ChangeSocket(change)
 	}

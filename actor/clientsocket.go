@@ -5,35 +5,49 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"slices"
 	"sync"
 
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Bounds of what a socket between objects holds for an object that does not receive: as for a client.
 const (
-	clientQueueMessages = 1024
-	clientQueueBytes    = 4 << 20
+	// The send window of a ClientSocket: the messages that the receiver has not acknowledged. It
+	// keeps one sender from filling the receiver's mailbox. A single message may be larger.
+	clientWindowMessages = 128
+	clientWindowBytes    = 256 << 10
+	// queuedMessageBytes estimates the memory that a queued message uses besides its data.
+	queuedMessageBytes = 64
 )
 
 // ClientSocket is the client's end of a WebSocket from one object to another.
 // It ends with the activation that dialled it.
 type ClientSocket struct {
-	act    *activation
-	loop   *loopGateway
-	object record.ID
-	id     record.SocketID
+	act     *activation
+	loop    *loopGateway
+	object  record.ID
+	id      record.SocketID
+	account *membudget.Account // counts queue and unsent until the socket is released
 
-	mu     sync.Mutex // guards the following fields
+	mu     sync.Mutex // guards the following fields; acquired after act.mu
 	open   bool       // accepted by the object
 	tags   []string
 	auto   *record.AutoReply
-	sent   uint64 // messages handed to the object
-	queue  queue[Message]
-	bytes  int
+	queue  queue[Message] // received
 	closed *SocketClosedError
 	change signal
+
+	gated       int            // messages that wait at the output gate
+	unsent      queue[Message] // wait for room in the window
+	window      queue[int]     // sizes of the unacknowledged messages
+	windowBytes int
+	sent        uint64     // sequence number of the last message in the window
+	acked       uint64     // highest acknowledged sequence number
+	flushing    bool       // a goroutine is in flush
+	closing     *CloseInfo // reported to the receiver after the last unsent message
+	released    bool       // nothing more is sent or received
 
 	listener *listener // nil: the object receives
 }
@@ -124,7 +138,7 @@ func (c *ClientSocket) next() (m Message, more <-chan struct{}, err error) {
 	defer c.mu.Unlock()
 	if c.queue.len() > 0 {
 		m = c.queue.pop()
-		c.bytes -= len(m.Data)
+		c.countLocked(m, -1)
 		return m, nil, nil
 	}
 	if c.closed != nil {
@@ -133,17 +147,49 @@ func (c *ClientSocket) next() (m Message, more <-chan struct{}, err error) {
 	return Message{}, c.change.waitLocked(), nil
 }
 
-// Send sends a message to the object when the writes made before it are
-// durable. If the object has too much to do the socket is closed with 1013.
+// Send queues a message, which leaves when earlier writes are durable and the receiver has room
+// for it. Send never waits; a fast sender calls [ClientSocket.Drain] for backpressure. Queued
+// messages count against the node's memory budget, and a socket that exhausts it is closed with 1013.
 func (c *ClientSocket) Send(ctx context.Context, m Message) error {
 	if err := checkMessage(m); err != nil {
 		return err
 	}
 	m.Data = slices.Clone(m.Data)
-	return c.emit(ctx, func() { c.deliver(m) })
+	return c.emit(ctx, func() { c.enqueue(m) })
 }
 
-// Close closes the socket; the object gets a SocketClose.
+// Drain waits until the receiver's window has admitted every message sent so far, or the socket is
+// closed. It is a yield point if it has to wait.
+func (c *ClientSocket) Drain(ctx context.Context) error {
+	more := c.backlog()
+	if more == nil {
+		return nil
+	}
+	ev, err := c.act.leave(ctx, false)
+	if err != nil {
+		return err
+	}
+	for ; more != nil; more = c.backlog() {
+		select {
+		case <-more:
+		case <-c.act.life.done:
+			return ErrEnded
+		}
+	}
+	return ev.comeBack()
+}
+
+// backlog returns nil if Drain need not wait, and otherwise a channel that is closed on progress.
+func (c *ClientSocket) backlog() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed != nil || c.gated+c.unsent.len() == 0 {
+		return nil
+	}
+	return c.change.waitLocked()
+}
+
+// Close closes the socket. The receiver gets a SocketClose after the messages sent before.
 func (c *ClientSocket) Close(ctx context.Context, code int, reason string) error {
 	if !validClose(code, reason) {
 		return ErrCloseCode
@@ -151,92 +197,180 @@ func (c *ClientSocket) Close(ctx context.Context, code int, reason string) error
 	if code == 0 {
 		code = closeNoStatus
 	}
-	return c.emit(ctx, func() {
-		if c.end(&SocketClosedError{code, reason}) {
-			c.act.host.network.SocketClosed(c.object, c.id, CloseInfo{Code: code, Reason: reason, Clean: true}, nil)
-		}
-	})
+	return c.emit(ctx, func() { c.shutdown(CloseInfo{Code: code, Reason: reason, Clean: true}) })
 }
 
+// emit runs send behind the output gate.
 func (c *ClientSocket) emit(ctx context.Context, send func()) error {
-	c.mu.Lock()
-	closed := c.closed
-	c.mu.Unlock()
-	if closed != nil {
-		return ErrSocketClosed
-	}
 	c.act.mu.Lock()
 	defer c.act.pumpAndUnlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed != nil {
+		return ErrSocketClosed
+	}
 	ev, err := c.act.enterLocked(ctx)
 	if err != nil {
 		return err
 	}
+	c.gated++
 	c.act.emitLocked(output{ev: ev, acts: true, send: func(err error) {
 		if err == nil {
 			send()
 		}
+		c.mu.Lock()
+		c.gated--
+		c.change.broadcast()
+		c.mu.Unlock()
+		c.flush(false)
 	}})
 	return nil
 }
 
-// deliver hands a message to the object. It runs in the output gate and does not block.
-func (c *ClientSocket) deliver(m Message) {
+// countLocked adds a queued message to the memory budget (sign 1) or removes it (-1).
+func (c *ClientSocket) countLocked(m Message, sign int64) {
+	if !c.released {
+		c.account.Add(sign * int64(len(m.Data)+queuedMessageBytes))
+	}
+}
+
+// enqueue accepts a message that has passed the output gate.
+func (c *ClientSocket) enqueue(m Message) {
 	c.mu.Lock()
-	auto := c.auto
-	c.mu.Unlock()
-	if auto != nil && m.Kind == record.Text && string(m.Data) == auto.Request {
+	if auto := c.auto; auto != nil && m.Kind == record.Text && string(m.Data) == auto.Request {
+		c.mu.Unlock()
 		c.receive(Message{Kind: record.Text, Data: []byte(auto.Reply)})
 		return
 	}
-	c.mu.Lock()
-	c.sent++
-	number := c.sent
-	c.mu.Unlock()
-	now, cancel := context.WithCancel(context.Background())
-	cancel()
-	if err := c.act.host.network.Message(now, c.object, c.id, number, m); err != nil {
-		c.breakOff(closeTryLater, "the object has too much to do")
+	defer c.mu.Unlock()
+	if !c.released && (c.closing == nil || !c.closing.Clean) {
+		c.unsent.push(m)
+		c.countLocked(m, 1)
 	}
 }
 
-// receive takes a message from the object.
+// flush sends queued messages while the window has room, and reports a pending close after the
+// last one. If the receiver's mailbox is full and mayBlock is false, it continues in the background.
+func (c *ClientSocket) flush(mayBlock bool) {
+	c.mu.Lock()
+	if c.flushing {
+		c.mu.Unlock()
+		return
+	}
+	c.flushing = true
+	var err error
+	for err == nil && c.canSendLocked() {
+		err = c.sendNextLocked(mayBlock)
+	}
+	c.flushing = false
+	closing, done := c.closing, c.closing != nil && c.gated+c.unsent.len() == 0
+	c.mu.Unlock()
+	switch {
+	case errors.Is(err, ErrMailboxFull):
+		c.flushInBackground()
+	case err != nil:
+		c.abort("the receiving object is unavailable")
+	case done:
+		c.release(*closing, true)
+	}
+}
+
+func (c *ClientSocket) flushInBackground() {
+	_ = c.act.host.work.background(func() { c.flush(true) }) // fails only if the host has stopped, which ends its sockets
+}
+
+func (c *ClientSocket) canSendLocked() bool {
+	next, inFlight := c.unsent.peek(), c.window.len()
+	return next != nil && (inFlight == 0 || inFlight < clientWindowMessages && c.windowBytes+len(next.Data) <= clientWindowBytes)
+}
+
+// sendNextLocked sends the first unsent message. It releases the lock meanwhile.
+func (c *ClientSocket) sendNextLocked(mayBlock bool) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	if !mayBlock {
+		cancel()
+	}
+	m, number := *c.unsent.peek(), c.sent+1
+	c.mu.Unlock()
+	err := c.act.host.network.Message(ctx, c.object, c.id, number, m)
+	c.mu.Lock()
+	if err != nil {
+		return err
+	}
+	c.countLocked(c.unsent.pop(), -1)
+	c.sent = number
+	c.window.push(len(m.Data))
+	c.windowBytes += len(m.Data)
+	c.acknowledgeLocked(c.acked) // the acknowledgement may have arrived already
+	c.change.broadcast()
+	return nil
+}
+
+// acknowledgeLocked removes the messages up to number from the window.
+func (c *ClientSocket) acknowledgeLocked(number uint64) {
+	c.acked = max(c.acked, number)
+	for c.window.len() > 0 && c.sent-uint64(c.window.len()) < c.acked {
+		c.windowBytes -= c.window.pop()
+	}
+}
+
+// receive queues a message from the other object.
 func (c *ClientSocket) receive(m Message) {
 	c.mu.Lock()
-	full := c.queue.len() >= clientQueueMessages || c.bytes+len(m.Data) > clientQueueBytes && c.queue.len() > 0
-	if !full && c.closed == nil {
+	if c.closed == nil {
 		c.queue.push(m)
-		c.bytes += len(m.Data)
+		c.countLocked(m, 1)
 		c.change.broadcast()
 	}
 	c.mu.Unlock()
-	if full {
-		c.breakOff(closeTryLater, "the receiver is too slow")
-	}
 	c.wakeListener()
 }
 
-// lost ends the socket because its activation has ended.
-func (c *ClientSocket) lost() { c.breakOff(closeLost, "the dialling object's activation has ended") }
-
-func (c *ClientSocket) breakOff(code int, reason string) {
-	if c.end(&SocketClosedError{code, reason}) {
-		c.act.host.network.SocketClosed(c.object, c.id, CloseInfo{Code: code, Reason: reason}, nil)
-	}
+// lost closes the socket because its activation has ended.
+func (c *ClientSocket) lost() {
+	c.shutdown(CloseInfo{Code: closeLost, Reason: "the dialling object's activation has ended"})
+	c.flush(false)
 }
 
-// end ends the socket once and reports whether the object must be told.
-func (c *ClientSocket) end(cause *SocketClosedError) (tell bool) {
-	c.loop.forget(c)
+// shutdown closes this end. Messages sent before are still delivered.
+func (c *ClientSocket) shutdown(info CloseInfo) {
 	c.mu.Lock()
-	first := c.closed == nil
-	if first {
-		c.closed = cause
+	if c.closed == nil {
+		c.closed, c.closing = &SocketClosedError{info.Code, info.Reason}, &info
 		c.change.broadcast()
 	}
-	tell = first && c.open
 	c.mu.Unlock()
 	c.wakeListener()
-	return tell
+}
+
+// abort closes both ends with 1013 and drops the unsent messages.
+func (c *ClientSocket) abort(reason string) {
+	c.release(CloseInfo{Code: closeTryLater, Reason: reason}, true)
+}
+
+// evict closes the socket to free the memory of both queues.
+func (c *ClientSocket) evict() {
+	c.abort("memory budget exceeded")
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queue.takeAll()
+	c.closed = &SocketClosedError{closeTryLater, "memory budget exceeded"}
+}
+
+// release ends the socket, once. If report is set, the other object gets a SocketClose.
+func (c *ClientSocket) release(info CloseInfo, report bool) {
+	c.loop.forget(c)
+	c.shutdown(info)
+	c.mu.Lock()
+	report = report && c.open && !c.released
+	c.released = true
+	c.unsent.takeAll()
+	c.account.Close()
+	c.mu.Unlock()
+	if report {
+		c.act.host.network.SocketClosed(c.object, c.id, info, nil)
+	}
 }
 
 // loopGateway is the gateway of the sockets that objects of this node dialled.
@@ -258,6 +392,7 @@ func (g *loopGateway) register(act *activation, object record.ID) *ClientSocket 
 	defer g.mu.Unlock()
 	g.number++
 	c := &ClientSocket{act: act, loop: g, object: object, id: record.NewSocketID(g.start, g.number)}
+	c.account = g.host.ledger.Open(membudget.Messages, netip.Addr{}, c.evict)
 	if g.sockets[object] == nil {
 		g.sockets[object] = make(map[record.SocketID]*ClientSocket)
 	}
@@ -327,12 +462,20 @@ func (c *ClientSocket) take(f record.Frame) {
 		if code == 0 {
 			code = closeNoStatus
 		}
-		c.end(&SocketClosedError{code, f.Reason})
+		c.release(CloseInfo{Code: code, Reason: f.Reason}, false)
 	case record.FrameAutoReply:
 		c.mu.Lock()
 		c.auto = f.Auto
 		c.mu.Unlock()
-	case record.FrameAck, record.FrameGone, record.FrameAttached: // the window of a socket between objects is the object's mailbox
+	case record.FrameAck:
+		c.mu.Lock()
+		c.acknowledgeLocked(f.Number)
+		more := !c.flushing && c.canSendLocked()
+		c.mu.Unlock()
+		if more {
+			c.flushInBackground() // Deliver must not call back into the network
+		}
+	case record.FrameGone, record.FrameAttached:
 	}
 }
 

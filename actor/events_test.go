@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -157,6 +158,7 @@ func TestBroadcastsAndOverrunsAreReported(t *testing.T) {
 	}.serve}.class()
 	cfg := actor.Config{
 		Classes: map[string]actor.Class{"Thing": class}, Network: &actortest.Network{Over: func(uint64) bool { return false }},
+		Ledger: membudget.New(128 << 20), // the outbox holds 8 MiB
 		Events: events.Hooks{
 			Broadcast:     func(class string) { d.add("broadcast:%s", class) },
 			OutboxOverrun: func(class string, sockets int) { d.add("overrun:%s:%d", class, sockets) },

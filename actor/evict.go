@@ -131,7 +131,7 @@ func (act *activation) evict(now time.Time) eviction {
 	switch {
 	case act.life.ended || act.life.pending > 0 || act.object == nil || !act.gate.idle() || !act.outputs.idle(),
 		len(act.sockets.dialled) > 0 && now.Sub(act.lru.used) < taskTimeout,
-		act.class.KeepInMemory && hasSockets, act.sockets.anyBound():
+		act.class.KeepInMemory && hasSockets, act.sockets.anyBound(), act.sockets.draining():
 		return eviction{}
 	}
 	if _, dialled := act.closeLocked(); len(dialled) > 0 {

@@ -64,3 +64,9 @@ func (c *committer) hasPages() bool { return c.featureLevel() >= levelPages }
 
 // hasAdmin reports whether batches can have checksums and administrative operations.
 func (c *committer) hasAdmin() bool { return c.featureLevel() >= levelAdmin }
+
+// levelSuperseded is the feature level at which superseded connections are stored.
+const levelSuperseded = 6
+
+// storesSuperseded reports whether every node can tell a superseded connection from a socket.
+func (c *committer) storesSuperseded() bool { return c.featureLevel() >= levelSuperseded }

@@ -1,5 +1,11 @@
 package actor
 
+import (
+	"slices"
+
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
 // mailbox is the events that wait for an activation's gate, in the order in which they
 // came: new ones, and those that come back from an outside wait. One message of each socket
 // waits or runs at a time; its lane keeps those behind it. Only events that did not begin
@@ -33,10 +39,51 @@ func (m *mailbox) full(size int64, most int) <-chan struct{} {
 
 // add takes in an event that did not begin.
 func (m *mailbox) add(ev *event) {
-	m.events++
-	m.bytes += ev.size
+	if l := m.lanes[ev.source.conn]; l == nil || !l.paused {
+		m.events++
+		m.bytes += ev.size
+	}
 	if m.lanes.admit(ev) {
 		m.wait(ev)
+	}
+}
+
+// pause holds back the events of a connection, none of which has begun, until unpause. They do not
+// count against the limits, or they could keep out the messages that they wait for. The gateway's
+// window limits them.
+func (m *mailbox) pause(conn record.SocketID) {
+	paused := &lane{paused: true}
+	if old := m.lanes[conn]; old != nil {
+		queues := []*queue[*event]{&m.waiting, &old.waiting}
+		if m.sections != nil {
+			queues = slices.Insert(queues, 0, &m.sections.held)
+		}
+		for _, q := range queues {
+			for _, ev := range q.takeAll() {
+				if ev.source.conn != conn {
+					q.push(ev)
+					continue
+				}
+				m.began(ev)
+				paused.waiting.push(ev)
+			}
+		}
+	}
+	if m.lanes == nil {
+		m.lanes = make(lanes)
+	}
+	m.lanes[conn] = paused
+}
+
+// unpause admits the events that pause held back.
+func (m *mailbox) unpause(conn record.SocketID) {
+	paused := m.lanes[conn]
+	if paused == nil { // the activation has ended
+		return
+	}
+	delete(m.lanes, conn)
+	for _, ev := range paused.waiting.takeAll() {
+		m.add(ev)
 	}
 }
 

@@ -3,48 +3,65 @@ package actor
 import (
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/internal/outbox"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Close frame of a connection whose client has come back by another one. Who holds
-// a session twice must not open it again and again in turns, so the code is one
-// that asks for no new attempt (RFC 6455: the connection violates a policy).
+// When many clients resume at once, a replay waits up to replayWait for room in the outbox.
 const (
-	closeResumed  = 1008
-	reasonResumed = "the session goes on at another connection"
+	replayWait = 10 * time.Second
+	replayPoll = 100 * time.Millisecond
 )
 
-// resume answers a request for a socket whose client has one already, and comes
-// back by another connection: the socket goes on there, with its ID, tags,
-// attachment and subprotocol, and the object's code is not run. Everything that was
-// kept for the old connection's gateway and this socket, and may not have arrived,
-// is sent again, in order. If what is kept does not fit a batch, or the client
-// does not offer the subprotocol any more, the session starts over: resume is
-// false, the object is asked, and the old socket ends like one without a session.
+// resume handles a socket request that names an existing session. The socket continues on the new
+// connection with its ID, tags, attachment and subprotocol, and no code of the class runs. Retained
+// frames that the client may have missed are replayed in order.
+//
+// It reports false if the request must start a new session instead, for example because the replay
+// does not fit or the client no longer offers the subprotocol.
 func (w *responseWriter) resume(r *http.Request) bool {
+	if w.session == (record.Session{}) {
+		return false
+	}
+	for waited := time.Duration(0); ; waited += replayPoll {
+		if resumed, retry := w.tryResume(r); !retry || waited >= replayWait {
+			return resumed
+		}
+		ev, err := w.act.leave(w.ctx, false)
+		if err == nil {
+			time.Sleep(replayPoll)
+			err = ev.comeBack()
+		}
+		if err != nil {
+			return true // the activation has ended and has failed the request
+		}
+	}
+}
+
+// tryResume is one attempt of resume. retry reports that the outbox has no room for the replay yet.
+func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 	act := w.act
 	act.mu.Lock()
 	defer act.pumpAndUnlock()
 	s := act.sockets.bySession[w.session]
 	if s == nil || act.life.ended || act.host.gateways.get(w.upgrade.Gateway()) == nil || !offered(r, s.protocol) {
-		return false
+		return false, false
 	}
 	old := s.conn
 	missed := s.missed(act.writes.Frames.Unacknowledged(s.conn.Gateway()))
 	if act.host.fault.Has(fault.NoReplay) {
 		missed = nil
 	}
-	if !act.roomLocked(resumeBytes(missed)) {
-		return false
+	if s.superseded >= maxSuperseded || !act.roomLocked(resumeBytes(missed)) {
+		return false, false
 	}
-	act.sockets.depart(old, act.writes.Current(), act.writes.Committed())
-	act.writes.ChangeSocket(act.sockets.hold(s, w.session, w.upgrade, 0))
-	if act.host.gateways.get(old.Gateway()) != nil {
-		act.frameLocked(w.ev, old.Gateway(), record.Frame{Kind: record.FrameClose, Socket: old, Code: closeResumed, Reason: reasonResumed})
+	if !act.writes.Frames.HasRoom(missed) {
+		return false, true
 	}
+	s.supersedeLocked(w.upgrade)
 	act.frameLocked(
 		w.ev, s.conn.Gateway(),
 		record.Frame{Kind: record.FrameOpen, Socket: s.conn, Tags: s.tags, Protocol: s.protocol, Auto: act.writes.Auto()},
@@ -55,7 +72,7 @@ func (w *responseWriter) resume(r *http.Request) bool {
 	s.leftLocked(old)
 	w.acceptLocked(s.protocol, "resumed")
 	act.host.events.Resumed(act.class.name)
-	return true
+	return true, false
 }
 
 // missed returns those of the kept frames that its gateway has not acknowledged which are
@@ -84,7 +101,7 @@ func reaches(f *record.Frame, s *Socket) bool {
 
 // resumeBytes returns what a batch takes at most that moves a socket to another connection.
 func resumeBytes(missed []*record.Frame) int {
-	const handshake = record.SessionChangeBytes + 2*(maxResumeFrame+outbox.MinKeptBytes)
+	const handshake = 2*record.SessionChangeBytes + 2*(maxResumeFrame+outbox.MinKeptBytes)
 	growth := handshake
 	for _, f := range missed {
 		growth += len(f.Data) + record.FrameBytes(f) + outbox.MinKeptBytes
@@ -92,5 +109,5 @@ func resumeBytes(missed []*record.Frame) int {
 	return growth
 }
 
-// maxResumeFrame bounds the frames that close the old connection and open the new one.
+// maxResumeFrame limits the new connection's FrameOpen, and the old connection's record.
 const maxResumeFrame = MaxTags*MaxTagBytes + MaxProtocolBytes + 2*MaxAutoReplyBytes + MaxReasonBytes + 256

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -102,6 +103,7 @@ func inHall(t *testing.T, test func(b *bubble, h *hall, first, second *actortest
 	h, over := new(hall), new(atomic.Bool)
 	cfg := actor.Config{
 		Classes: map[string]actor.Class{"Thing": h.class()},
+		Ledger:  membudget.New(128 << 20), // the outbox holds 8 MiB
 		Network: &actortest.Network{Over: func(start uint64) bool { return start == 100 && over.Load() }},
 	}
 	inBubbleWith(t, cfg, func(b *bubble) { test(b, h, b.OtherGateway(100), b.OtherGateway(200), over) })

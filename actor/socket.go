@@ -17,18 +17,21 @@ import (
 // to the activation that gave it.
 type Socket struct {
 	// Fixed after accept or load.
-	act      *activation
-	id       record.SocketID
-	tags     []string
-	protocol string
-	bound    bool // see SocketOptions; nothing is stored of it
+	act       *activation
+	id        record.SocketID
+	tags      []string
+	protocol  string
+	bound     bool    // see SocketOptions; nothing is stored of it
+	resumedAs *Socket // non-nil if this is a superseded connection of that socket
 
 	// Guarded by act.mu.
 	conn       record.SocketID // by which the client is reached: id, until the client resumes its session by another one
 	session    record.Session  // zero: the client has none
 	attachment []byte
 	number     uint64 // of the last message of conn that took effect
+	recorded   uint64 // the highest number in a batch; a later message may still have to run again
 	closed     bool
+	superseded int32 // earlier connections that are still draining
 }
 
 // SocketOptions say how a socket is accepted.

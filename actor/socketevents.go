@@ -12,7 +12,7 @@ func handleMessage(ctx context.Context, ev *event, message Message) {
 	act, conn := ev.act, ev.source.conn
 	act.mu.Lock()
 	socket := act.sockets.byConn[conn]
-	if socket == nil {
+	if socket == nil || socket.visible().closed {
 		// The object closed it at the same moment, and says so again; or its record
 		// has vanished, and then a client must not go on talking in vain.
 		if !act.life.ended {
@@ -35,7 +35,7 @@ func handleMessage(ctx context.Context, ev *event, message Message) {
 	if !ok {
 		return
 	}
-	if err := messenger.SocketMessage(ctx, socket, message); err != nil && !errors.Is(err, ErrEnded) {
+	if err := messenger.SocketMessage(ctx, socket.visible(), message); err != nil && !errors.Is(err, ErrEnded) {
 		act.log().Warn("a socket message handler returned an error", "socket", socket.id.String(), "error", err)
 	}
 }
@@ -51,6 +51,11 @@ func handleClose(ctx context.Context, ev *event, id record.SocketID, info CloseI
 	if socket == nil {
 		act.mu.Unlock()
 		return // the object closed it at the same moment, or its client is at another connection now
+	}
+	if socket.resumedAs != nil {
+		socket.finishDrainLocked()
+		act.mu.Unlock()
+		return
 	}
 	ev.source.socket = socket
 	socket.removeLocked()

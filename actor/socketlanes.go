@@ -9,6 +9,7 @@ type lanes map[record.SocketID]*lane
 
 type lane struct {
 	waiting queue[*event]
+	paused  bool // see mailbox.pause
 }
 
 // admit reports whether ev may be queued for the gate now; otherwise its lane keeps it.

@@ -30,17 +30,25 @@ type departure struct {
 
 func (t *socketTable) len() int { return len(t.list) }
 
+// draining reports whether a superseded connection may still deliver messages.
+func (t *socketTable) draining() bool { return len(t.byConn) > len(t.list) }
+
 func (t *socketTable) add(s *Socket) {
 	t.list = append(t.list, s)
 	t.link(s)
 }
 
-// link has the socket found by its connection and its session.
-func (t *socketTable) link(s *Socket) {
+// index makes s the receiver of its connection's messages.
+func (t *socketTable) index(s *Socket) {
 	if t.byConn == nil {
 		t.byConn, t.at = make(map[record.SocketID]*Socket), make(map[uint64]int)
 	}
 	t.byConn[s.conn] = s
+}
+
+// link indexes an open socket by connection, gateway and session.
+func (t *socketTable) link(s *Socket) {
+	t.index(s)
 	t.at[s.conn.Gateway()]++
 	if s.session == (record.Session{}) {
 		return
@@ -123,9 +131,9 @@ func (t *socketTable) hold(s *Socket, session record.Session, conn record.Socket
 	t.unlink(s)
 	s.session = session
 	s.conn = conn
-	s.number = number
+	s.number, s.recorded = number, min(s.recorded, number)
 	t.link(s)
-	return record.SocketChange{Op: record.SocketSession, Socket: s.id, Session: session, Conn: conn, Number: number}
+	return record.SocketChange{Op: record.SocketSession, Socket: s.id, Session: session, Conn: conn, Number: s.recorded}
 }
 
 // gone returns those of some connections that the object does not have, but for those whose

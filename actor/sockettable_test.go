@@ -13,6 +13,7 @@ func TestASocketIsFoundByItsConnectionAndSession(t *testing.T) {
 	session := record.Session{1}
 	s := &Socket{id: id, conn: id}
 	table.add(s)
+	s.recorded = 4
 	change := table.hold(s, session, next, 4)
 	if change.Socket != id || change.Conn != next || change.Number != 4 || change.Session != session {
 		t.Errorf("the batch says %+v, want the new connection", change)

@@ -233,9 +233,12 @@ func (s *starting) loaded(records []store.Socket) {
 	var lost []*event
 	untold := act.host.sockets.untold.take(act.target.ID)
 	for _, r := range records {
+		if r.Protocol == supersededProtocol {
+			continue
+		}
 		socket := &Socket{
 			act: act, id: r.Socket, tags: r.Tags, protocol: r.Protocol,
-			conn: r.Conn, session: r.Session, attachment: r.Attachment, number: r.Number,
+			conn: r.Conn, session: r.Session, attachment: r.Attachment, number: r.Number, recorded: r.Number,
 		}
 		info, gone := untold[r.Conn]
 		if !gone {
@@ -250,6 +253,7 @@ func (s *starting) loaded(records []store.Socket) {
 		ev.source = source{socket: socket}
 		lost = append(lost, ev)
 	}
+	act.loadSupersededLocked(records)
 	act.host.work.add(int64(len(lost)))
 	act.gate.precede(lost)
 	for _, a := range act.sockets.load() {

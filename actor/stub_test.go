@@ -8,12 +8,14 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -509,10 +511,42 @@ func TestADiallerThatDoesNotReceiveLosesItsSocket(t *testing.T) {
 			return nil
 		},
 	}).class()
-	inBubble(t, class, func(b *bubble) {
+	cfg := actor.Config{Classes: map[string]actor.Class{"Thing": class}, Ledger: membudget.New(2000*65 - 1)} // one byte too small
+	inBubbleWith(t, cfg, func(b *bubble) {
 		c := b.begin("/dial", "")
 		pass(2 * time.Second)
 		b.wantBody(c, "the call", "")
-		d.want(t, "closed:1013:the receiver is too slow:false received:1024 end:1013")
+		d.want(t, "closed:1013:memory budget exceeded:false received:0 end:1013")
+	})
+}
+
+// Drain slows a sender down to the pace of its receiver, whose mailbox is smaller than the window.
+func TestClientSocketBackpressure(t *testing.T) {
+	const messages, mailbox = 300, 8
+	var handled atomic.Int64
+	class := behavior{
+		serve: routes{"/socket": accept, "/dial": func(s *actor.State, _ http.ResponseWriter, r *http.Request) error {
+			ctx := r.Context()
+			c, _, err := stub(t, s, "server").Dial(ctx, request("GET", "/socket", nil))
+			for sent := int64(1); sent <= messages && err == nil; sent++ {
+				err = errors.Join(c.Send(ctx, actor.Message{Kind: record.Text}), c.Drain(ctx))
+				if ahead := sent - handled.Load(); ahead > mailbox+1 {
+					return fmt.Errorf("the sender is %d messages ahead", ahead)
+				}
+			}
+			return err
+		}}.serve,
+		message: func(context.Context, *actor.State, *actor.Socket, string) error {
+			time.Sleep(time.Millisecond)
+			handled.Add(1)
+			return nil
+		},
+	}.class()
+	class.Mailbox = mailbox
+	inBubble(t, class, func(b *bubble) {
+		c := b.begin("/dial", "")
+		pass(time.Second)
+		b.wantBody(c, "the call", "")
+		want(t, "handled messages", handled.Load(), messages)
 	})
 }

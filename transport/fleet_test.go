@@ -171,6 +171,9 @@ func (c *frameCount) of(kind record.FrameKind) int {
 	return c.made[kind]
 }
 
+// smallBudget configures nodes whose frame limits are at their minimums.
+func smallBudget() relay.Config { return relay.Config{Ledger: membudget.New(64 << 20)} }
+
 // inFleet runs a test in a bubble with nodes of those names; the first owns everything.
 func inFleet(t *testing.T, cfg relay.Config, gateway gateway.Config, names string, test func(f *fleet)) {
 	t.Helper()
@@ -200,7 +203,11 @@ func inFleet(t *testing.T, cfg relay.Config, gateway gateway.Config, names strin
 }
 
 func (f *fleet) newNode(name string, start uint64, cfg relay.Config, sockets gateway.Config) *fleetNode {
-	n := &fleetNode{fleet: f, name: name, start: start, ledger: membudget.New(membudget.DefaultLimit)}
+	limit := int64(membudget.DefaultLimit)
+	if cfg.Ledger != nil { // each node gets its own budget of that size
+		limit = cfg.Ledger.Limit()
+	}
+	n := &fleetNode{fleet: f, name: name, start: start, ledger: membudget.New(limit)}
 	cfg.Ledger = n.ledger
 	log := slog.New(slog.DiscardHandler)
 	if os.Getenv("FLEET_LOG") != "" {
@@ -215,8 +222,8 @@ func (f *fleet) newNode(name string, start uint64, cfg relay.Config, sockets gat
 	n.host, err = actor.NewHost(actor.Config{
 		Classes: map[string]actor.Class{"ChatRoom": {New: f.newChat}}, Secret: testSecret, Store: f.store,
 		Committer: &fleetCommitter{node: n}, ShardOf: fleetShard, Start: start, Log: log,
-		Network: fleetNetwork{n},
-		Events:  events.Hooks{Frames: n.frames.add},
+		Network: fleetNetwork{n}, Ledger: membudget.New(limit),
+		Events: events.Hooks{Frames: n.frames.add},
 	})
 	must(err)
 	g, err := gateway.New(start<<1, sockets, log)
@@ -621,6 +628,12 @@ func (c *chat) dial(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprint(resp, err), http.StatusInternalServerError)
 		return
 	}
+	burst, _ := strconv.Atoi(r.URL.Query().Get("burst"))
+	for n := range burst {
+		if err := socket.Send(ctx, actor.Message{Kind: actor.Text, Data: fmt.Appendf(nil, "slow m0:%d", n)}); err != nil {
+			fmt.Fprintf(w, "send: %v\n", err)
+		}
+	}
 	words, _ := strconv.Atoi(r.URL.Query().Get("words"))
 	for n := range words {
 		if err := socket.Send(ctx, actor.Message{Kind: actor.Text, Data: fmt.Appendf(nil, "put m0:%d", n)}); err != nil {
@@ -647,6 +660,19 @@ func (c *chat) SocketMessage(ctx context.Context, socket *actor.Socket, m actor.
 	c.fleet.hear("got %s", m.Data[:min(len(m.Data), 40)])
 	out := actor.Message{Kind: m.Kind, Data: []byte(text)}
 	switch word {
+	case "burst":
+		var frames, size int
+		_, err := fmt.Sscan(text, &frames, &size)
+		err = errors.Join(err, c.state.Storage().Put(ctx, "burst", nil))
+		for range frames {
+			err = errors.Join(err, socket.SendText(ctx, strings.Repeat("x", size)))
+		}
+		return err
+	case "slow":
+		if err := c.state.Outside(ctx, func(context.Context) error { time.Sleep(200 * time.Millisecond); return nil }); err != nil {
+			return err
+		}
+		fallthrough
 	case "put":
 		var n uint64
 		if data, ok, err := c.state.Storage().Get(ctx, "n"); err != nil {

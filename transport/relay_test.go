@@ -224,7 +224,7 @@ func TestGatewayThatIsBehind(t *testing.T) {
 // What is kept for a gateway that does not come for it is bounded: beyond that its
 // sockets end, on both sides, instead of going on with a gap.
 func TestOutboxIsBounded(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+	inFleet(t, smallBudget(), gateway.Config{}, "a b c", func(f *fleet) {
 		slow, quick := newMember(f.nodes["b"].open("r", "")), f.nodes["c"].open("r", "")
 		b := f.nodes["b"]
 		b.mu.Lock()

@@ -261,7 +261,7 @@ func TestSessionEndsWithAClose(t *testing.T) {
 // A client that confirms nothing is let go before the object keeps too much for it;
 // others hear everything.
 func TestSessionThatConfirmsNothingEnds(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{QueueFrames: 1 << 20}, "a b c", func(f *fleet) {
+	inFleet(t, smallBudget(), gateway.Config{QueueFrames: 1 << 20}, "a b c", func(f *fleet) {
 		g := &guest{f: f}
 		g.come("b")
 		other := newMember(f.nodes["b"].open("r", ""))

@@ -91,6 +91,27 @@ const objectsPart = 3
 // make room. What clients hold refuses nobody: the ledger ends those who hold most.
 func (l *Ledger) ObjectsFull() bool { return l.Firm() >= l.limit/4*objectsPart }
 
+// Limits for frames on their way from an object to clients. They scale with the budget, so a burst
+// is limited by memory and not by a frame count. Each is at least twice the one before it: a slow
+// client is closed before its gateway falls behind, and a whole outbox fits into a link's queue.
+
+// UnconfirmedLimit returns the bytes of one object's retained frames that a client with a session
+// may leave unconfirmed.
+func (l *Ledger) UnconfirmedLimit() int { return max(2<<20, int(l.limit/32)) }
+
+// OutboxLimit returns the bytes of frames that one object may retain. It drops to its minimum while
+// objects hold more than half of the budget.
+func (l *Ledger) OutboxLimit() int {
+	const minimum = 8 << 20
+	if l.held[Objects].Load() > l.limit/2 {
+		return minimum
+	}
+	return max(minimum, int(l.limit/16))
+}
+
+// LinkQueueLimit returns the bytes of frames that may be queued for one peer.
+func (l *Ledger) LinkQueueLimit() int { return max(16<<20, int(l.limit/8)) }
+
 // Held returns the bytes that are held for one purpose.
 func (l *Ledger) Held(k Kind) int64 { return l.held[k].Load() }
 

@@ -81,6 +81,25 @@ type Frame struct {
 	Reason string
 }
 
+// The close status of a superseded connection. 1008 (policy violation) tells the client not to
+// reconnect, so two clients that share a session key do not displace each other forever.
+const (
+	supersededCode   = 1008
+	supersededReason = "session resumed on another connection"
+)
+
+// SupersedeFrame returns the FrameClose for a connection whose client has resumed its session on
+// another one. An Attacher must respond by forwarding the connection's remaining messages and then
+// reporting it closed. The frame may be delivered repeatedly.
+func SupersedeFrame(conn SocketID) Frame {
+	return Frame{Kind: FrameClose, Socket: conn, Code: supersededCode, Reason: supersededReason}
+}
+
+// Supersedes reports whether f was made by SupersedeFrame.
+func (f *Frame) Supersedes() bool {
+	return f.Kind == FrameClose && f.Number == 0 && f.Code == supersededCode && f.Reason == supersededReason
+}
+
 // AutoReply is a pair of texts: a text message that equals Request is answered
 // with Reply by the gateway, without waking the object.
 type AutoReply struct {

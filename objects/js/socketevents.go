@@ -71,7 +71,10 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 // SocketMessage implements actor.SocketMessenger.
 func (o *object) SocketMessage(ctx context.Context, live *actor.Socket, message actor.Message) error {
 	if onward := o.sockets.onward(live); onward != nil {
-		return unlessClosed(onward.Send(ctx, message))
+		if err := onward.Send(ctx, message); err != nil {
+			return unlessClosed(err)
+		}
+		return onward.Drain(ctx) // passes backpressure on to the client
 	}
 	return o.socketEvent(ctx, live, "webSocketMessage", func() []engine.Value {
 		if message.Kind == actor.Binary {

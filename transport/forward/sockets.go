@@ -12,7 +12,8 @@ func (rt *Router) Message(ctx context.Context, object actor.ID, socket actor.Soc
 	if rt.Relay == nil {
 		return rt.Local.Message(ctx, object, socket, number, m)
 	}
-	return rt.Relay.Message(object, socket, number, m)
+	rt.Relay.Message(object, socket, number, m)
+	return nil
 }
 
 // SocketLeft implements gateway.Sessions.

@@ -133,14 +133,14 @@ func (a *audience) broadcast(f frame, tag string, except []actor.SocketID) {
 	if tag != "" {
 		for s := range a.tagged[tag] {
 			if !slices.Contains(except, s.id) {
-				s.send(f)
+				s.out.send(f)
 			}
 		}
 		return
 	}
 	if len(except) == 0 {
 		for _, s := range a.sockets {
-			s.send(f)
+			s.out.send(f)
 		}
 		return
 	}
@@ -150,7 +150,7 @@ func (a *audience) broadcast(f frame, tag string, except []actor.SocketID) {
 	}
 	for _, s := range a.sockets {
 		if _, ok := skip[s.id]; !ok {
-			s.send(f)
+			s.out.send(f)
 		}
 	}
 }

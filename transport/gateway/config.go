@@ -21,11 +21,13 @@ type Config struct {
 	// message may be larger than WindowBytes. Defaults 128 and 256 KiB.
 	WindowMessages int
 	WindowBytes    int
-	// QueueFrames and QueueBytes bound the frames that wait for one socket; a
-	// client that falls further behind is closed with 1013. One frame may be
-	// larger than QueueBytes. Defaults 1,024 and 4 MiB.
-	QueueFrames int
-	QueueBytes  int
+	// QueueFrames, QueueBytes and StallTimeout define a slow consumer: a client that has more than
+	// QueueFrames or QueueBytes queued and reads nothing for StallTimeout is closed with 1013. The
+	// queue of a client that keeps reading is limited only by the memory budget. Defaults 1,024,
+	// 4 MiB and 10 s.
+	QueueFrames  int
+	QueueBytes   int
+	StallTimeout time.Duration
 
 	// PingInterval is the time between two pings to each socket. A peer from
 	// which nothing comes between two pings is taken for lost. Default 30 s.
@@ -53,6 +55,7 @@ func (c *Config) Validate() error {
 		connlimit.Default(&c.WindowBytes, 256<<10, "WindowBytes"),
 		connlimit.Default(&c.QueueFrames, 1024, "QueueFrames"),
 		connlimit.Default(&c.QueueBytes, 4<<20, "QueueBytes"),
+		connlimit.Default(&c.StallTimeout, 10*time.Second, "StallTimeout"),
 		connlimit.Default(&c.PingInterval, 30*time.Second, "PingInterval"),
 		connlimit.Default(&c.CloseWait, 5*time.Second, "CloseWait"),
 		connlimit.Default(&c.CloseSpread, time.Second, "CloseSpread"),

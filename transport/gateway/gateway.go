@@ -12,7 +12,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -69,7 +68,9 @@ func (g *Gateway) Deliver(object actor.ID, frame record.Frame) {
 	case record.FrameMessage:
 		g.message(object, frame)
 	case record.FrameClose:
-		if s := g.find(object, frame.Socket); s != nil {
+		if s := g.find(object, frame.Socket); s != nil && frame.Supersedes() {
+			s.supersede(frame.Code, frame.Reason)
+		} else if s != nil {
 			s.closeByObject(frame.Code, frame.Reason)
 		}
 	case record.FrameAutoReply:
@@ -100,6 +101,12 @@ func (g *Gateway) Close() {
 	hard.Stop()
 	g.cancel()
 	g.pinger.wait()
+}
+
+func (g *Gateway) isClosing() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.closing
 }
 
 // closeSpread closes the sockets at equal distances over CloseSpread, however few
@@ -145,11 +152,7 @@ func (g *Gateway) register(target record.Target, class string, session bool, fro
 	id := record.NewSocketID(g.start, g.sockets.number())
 	s := &socket{gateway: g, id: id, object: target.ID, class: class, session: session}
 	s.account = g.cfg.Ledger.Open(membudget.Messages, from, s.giveWay)
-	s.out = sender{writers: g.writers, hears: s, frames: g.cfg.QueueFrames, bytes: g.cfg.QueueBytes, out: outgoing{account: s.account}}
-	if session { // it may get at once all that a client may miss and come back
-		s.out.frames += link.MaxUnconfirmedFrames
-		s.out.bytes += link.MaxUnconfirmedBytes
-	}
+	s.out = sender{writers: g.writers, hears: s, cfg: &g.cfg, out: outgoing{account: s.account}}
 	g.sockets.add(s)
 	return s, nil
 }
@@ -187,7 +190,7 @@ func (g *Gateway) accept(object actor.ID, frame record.Frame) {
 func (g *Gateway) message(object actor.ID, m record.Frame) {
 	if m.Socket != (actor.SocketID{}) {
 		if s := g.find(object, m.Socket); s != nil {
-			s.send(frame{bytes: encodeFrame(byte(m.Message), m.Data)})
+			s.out.send(frame{bytes: encodeFrame(byte(m.Message), m.Data)})
 		}
 		return
 	}

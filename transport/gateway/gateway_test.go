@@ -84,7 +84,7 @@ func TestAConnectionIsClosedWithoutTheLock(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.hangup.conn = slowConn{}
-		s.hangup.begin(time.Minute)
+		s.hangup.begin(time.Minute, func() bool { return false })
 		go s.finish()
 		synctest.Wait()
 		if s.mu.TryLock() {

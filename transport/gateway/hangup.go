@@ -13,17 +13,23 @@ type hangup struct {
 	timer *time.Timer // closes conn; nil until begin
 	got   bool        // the peer's Close frame came
 	sent  bool        // ours has left
+	final bool        // the deadline is no longer extended
 }
 
-// begin bounds the time until the connection is closed.
-func (h *hangup) begin(limit time.Duration) {
+// begin closes the connection after limit, unless extended reports that it has reset the timer.
+func (h *hangup) begin(limit time.Duration, extended func() bool) {
 	conn := h.conn
-	h.timer = time.AfterFunc(limit, func() { _ = conn.Close() }) // it is over either way
+	h.timer = time.AfterFunc(limit, func() {
+		if !extended() {
+			_ = conn.Close() // it is over either way
+		}
+	})
 }
 
 // within changes that bound, if there is one.
 func (h *hangup) within(limit time.Duration) {
 	if h.timer != nil {
+		h.final = true
 		h.timer.Reset(limit)
 	}
 }

@@ -26,7 +26,7 @@ func TestHangup(t *testing.T) {
 				near, far := net.Pipe()
 				h := hangup{conn: near}
 				began := time.Now()
-				h.begin(limit)
+				h.begin(limit, func() bool { return false })
 				for _, step := range tt.steps {
 					step(&h)
 				}

@@ -14,19 +14,29 @@ const idleQueueFrames = 4
 type outgoing struct {
 	account *membudget.Account // of the socket
 
-	frames  []frame
-	bytes   int    // of frames and of what the writer has in hand
-	shared  int    // those of them that are of broadcasts
-	weighed int    // of shared, as the account has it
-	ping    bool   // a ping is due
-	pong    []byte // the frame that answers the peer's last ping
-	last    []byte // our Close frame, behind all others
+	frames   []frame
+	bytes    int    // of frames and of what the writer has in hand
+	shared   int    // those of them that are of broadcasts
+	weighed  int    // of shared, as the account has it
+	advanced bool   // frames is the tail of a possibly large array
+	ping     bool   // a ping is due
+	pong     []byte // the frame that answers the peer's last ping
+	last     []byte // our Close frame, behind all others
 }
 
-// full reports whether a frame of that size is too much for the bounds. One that is
-// larger than the whole queue passes if it is alone.
-func (o *outgoing) full(size, maxFrames, maxBytes int) bool {
-	return len(o.frames) >= maxFrames || len(o.frames) > 0 && o.bytes+size > maxBytes
+// exceeds reports whether more than maxFrames or maxBytes are queued.
+func (o *outgoing) exceeds(maxFrames, maxBytes int) bool {
+	return len(o.frames) > maxFrames || len(o.frames) > 1 && o.bytes > maxBytes
+}
+
+// setFrames replaces the queue and counts its slots against the memory budget, because they
+// outweigh small frames. Counting in steps keeps short queues free.
+func (o *outgoing) setFrames(frames []frame) {
+	const step, slotBytes = 256, 64
+	if change := len(frames)/step - len(o.frames)/step; change != 0 {
+		o.account.AddOther(membudget.Frames, int64(change*step*slotBytes))
+	}
+	o.frames = frames
 }
 
 // waits reports whether there is anything to write.
@@ -39,7 +49,7 @@ func (o *outgoing) answer(ping string) { o.pong = encodeFrame(websocket.PongMess
 
 // push adds a frame.
 func (o *outgoing) push(f frame) {
-	o.frames = append(o.frames, f)
+	o.setFrames(append(o.frames, f))
 	o.hold(f)
 }
 
@@ -77,18 +87,23 @@ func (o *outgoing) next(batch []frame) (next []frame, bytes int, last bool) {
 
 // take removes the first n frames from the queue. They stay on the account.
 func (o *outgoing) take(n int) {
-	rest := copy(o.frames, o.frames[n:])
-	clear(o.frames[rest:])
-	o.frames = o.frames[:rest]
-	if rest == 0 && cap(o.frames) > idleQueueFrames {
-		o.frames = nil
+	clear(o.frames[:n])
+	switch {
+	case n < len(o.frames):
+		o.setFrames(o.frames[n:])
+		o.advanced = true
+	case o.advanced || cap(o.frames) > idleQueueFrames:
+		o.setFrames(nil)
+		o.advanced = false
+	default:
+		o.setFrames(o.frames[:0])
 	}
 }
 
 // drop lets go all frames that the writer does not have in hand, but for our Close frame.
 func (o *outgoing) drop() {
 	o.letGo(o.frames)
-	o.frames = nil
+	o.setFrames(nil)
 }
 
 // hold puts a frame on the account.

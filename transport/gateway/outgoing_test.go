@@ -17,8 +17,8 @@ func TestOutgoingOrder(t *testing.T) {
 	for _, text := range []string{"a", "b", "c"} {
 		o.push(frame{bytes: []byte(text)})
 	}
-	if !o.full(1, 3, 100) || !o.full(98, 4, 100) || o.full(97, 4, 100) {
-		t.Errorf("3 frames of 1 byte: full = %t, %t, %t, want true, true, false", o.full(1, 3, 100), o.full(98, 4, 100), o.full(97, 4, 100))
+	if !o.exceeds(2, 3) || !o.exceeds(3, 2) || o.exceeds(3, 3) {
+		t.Errorf("3 frames of 1 byte: exceeds = %t, %t, %t, want true, true, false", o.exceeds(2, 3), o.exceeds(3, 2), o.exceeds(3, 3))
 	}
 	var room [4]frame
 	var got []string

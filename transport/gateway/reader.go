@@ -39,6 +39,7 @@ func (r *reader) run() {
 			s.closeByGateway(websocket.CloseInvalidFramePayloadData, "text is not UTF-8", err)
 		default:
 			r.stopped(err)
+			s.stopDraining()
 			r.report()
 			r.drain()
 			s.finish()
@@ -73,7 +74,7 @@ func (r *reader) take(m actor.Message) {
 	s, g := r.socket, r.socket.gateway
 	if auto := s.member.audience.auto.Load(); auto != nil && m.Kind == actor.Text && string(m.Data) == auto.Request {
 		s.account.Add(-int64(len(m.Data)))
-		s.send(frame{bytes: encodeFrame(websocket.TextMessage, []byte(auto.Reply))})
+		s.out.send(frame{bytes: encodeFrame(websocket.TextMessage, []byte(auto.Reply))})
 		g.cfg.Events.AutoReplied()
 		return
 	}
@@ -124,7 +125,7 @@ func (r *reader) report() {
 	}
 	s := r.socket
 	e, ok := s.end()
-	if !ok {
+	if !ok || e.draining {
 		return
 	}
 	r.reported = true

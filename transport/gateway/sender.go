@@ -3,6 +3,8 @@ package gateway
 import (
 	"net"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/gorilla/websocket"
 )
@@ -14,20 +16,24 @@ type sender struct {
 	// Fixed after register.
 	writers *writers
 	hears   sendingEnds
-	frames  int // bounds of what may wait
-	bytes   int
+	cfg     *Config
+
+	writes atomic.Uint32 // counts completed writes before the Close frame, to detect progress
 
 	mu      sync.Mutex // guards the following fields
 	out     outgoing
 	conn    net.Conn // nil while the socket is pending
 	state   sendState
 	writing bool // write runs
+	watched bool // a stall check is scheduled
 }
 
 // sendingEnds is what a sender tells its socket, each at most once.
 type sendingEnds interface {
-	closeSent()         // our Close frame has left
-	lost(reason string) // the client takes nothing more
+	closeSent() // our Close frame has left
+	writeFailed(err error)
+	stalled() // the client is a slow consumer
+	reading() // the client has read part of a large frame
 }
 
 // sendState says what a sender still does. It only grows.
@@ -43,22 +49,54 @@ const (
 // reasonSlow is what a client hears that is too far behind.
 const reasonSlow = "the client reads too slowly"
 
-// send queues one frame. It is false if the client is too far behind: then it gets a Close
-// frame that says so and nothing else, so that it never goes on with a gap.
-func (s *sender) send(f frame) bool {
+// send queues one frame, unless the socket is closing.
+func (s *sender) send(f frame) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.state != sendsAll {
-		return true
+	if s.state == sendsAll {
+		s.out.push(f)
+		s.startLocked()
+		s.watchLocked()
 	}
-	if s.out.full(len(f.bytes), s.frames, s.bytes) {
+}
+
+// watchLocked schedules a stall check while the queue is long.
+func (s *sender) watchLocked() {
+	if !s.watched && s.out.exceeds(s.cfg.QueueFrames, s.cfg.QueueBytes) {
+		s.watched = true
+		writes := s.writes.Load()
+		time.AfterFunc(s.cfg.StallTimeout, func() { s.checkStall(writes) })
+	}
+}
+
+// checkStall closes the socket if no write has completed since the check was scheduled. Only the
+// Close frame follows the dropped frames, so the client never continues after a gap.
+func (s *sender) checkStall(writes uint32) {
+	s.mu.Lock()
+	s.watched = false
+	stalled := s.state == sendsAll && s.writes.Load() == writes
+	if stalled {
 		s.out.drop()
 		s.endLocked(encodeClose(websocket.CloseTryAgainLater, reasonSlow))
-		return false
 	}
-	s.out.push(f)
-	s.startLocked()
-	return true
+	s.watchLocked()
+	s.mu.Unlock()
+	if stalled {
+		s.hears.stalled()
+	}
+}
+
+// Write writes to the connection in chunks, so that progress within a large frame is visible.
+func (s *sender) Write(p []byte) (written int, err error) {
+	const chunkBytes = 64 << 10
+	for {
+		n, err := s.conn.Write(p[written:min(len(p), written+chunkBytes)])
+		if written += n; err != nil || written == len(p) {
+			return written, err
+		}
+		s.writes.Add(1)
+		s.hears.reading()
+	}
 }
 
 // ping sends a ping, ahead of what waits.
@@ -149,8 +187,8 @@ func (s *sender) write() {
 		if batch = next; len(batch) == 0 {
 			return
 		}
-		if err := s.writers.write(s.conn, batch); err != nil {
-			s.hears.lost("the client took nothing more")
+		if err := s.writers.write(s, batch); err != nil {
+			s.hears.writeFailed(err)
 			s.stop() // after part of a frame nothing else can follow
 			s.next(batch)
 			return
@@ -158,6 +196,8 @@ func (s *sender) write() {
 		s.writers.wrote(len(batch), bytes)
 		if last {
 			s.hears.closeSent()
+		} else {
+			s.writes.Add(1)
 		}
 	}
 }

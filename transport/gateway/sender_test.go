@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/gorilla/websocket"
 
@@ -18,10 +19,13 @@ import (
 type toldEnds struct {
 	sent bool
 	gone bool
+	slow bool
 }
 
-func (e *toldEnds) closeSent()  { e.sent = true }
-func (e *toldEnds) lost(string) { e.gone = true }
+func (e *toldEnds) closeSent()        { e.sent = true }
+func (e *toldEnds) writeFailed(error) { e.gone = true }
+func (e *toldEnds) stalled()          { e.slow = true }
+func (e *toldEnds) reading()          {}
 
 // withSender runs f with a sender of at most 3 frames that is not connected yet, and finds
 // out whether the ledger has anything left of it.
@@ -30,7 +34,8 @@ func withSender(t *testing.T, f func(s *sender, told *toldEnds)) {
 	synctest.Test(t, func(t *testing.T) {
 		var running sync.WaitGroup
 		l, told := membudget.New(membudget.DefaultLimit), new(toldEnds)
-		s := &sender{writers: newWriters(&running, func(int, int) {}), hears: told, frames: 3, bytes: 1000}
+		cfg := &Config{QueueFrames: 3, QueueBytes: 1000, StallTimeout: time.Second}
+		s := &sender{writers: newWriters(&running, func(int, int) {}), hears: told, cfg: cfg}
 		s.out.account = l.Open(membudget.Messages, netip.Addr{}, func() {})
 		f(s, told)
 		s.release()
@@ -77,12 +82,16 @@ func TestSenderEndsWithItsCloseFrame(t *testing.T) {
 
 // A client that is too far behind gets none of what comes after a gap.
 func TestSenderLeavesNoGap(t *testing.T) {
-	withSender(t, func(s *sender, _ *toldEnds) {
-		for i, want := range []bool{true, true, true, false, true} { // what comes later is no news
-			if got := s.send(frame{bytes: []byte("x")}); got != want {
-				t.Errorf("send %d = %t, want %t", i, got, want)
-			}
+	withSender(t, func(s *sender, told *toldEnds) {
+		for range 4 {
+			s.send(frame{bytes: []byte("x")})
 		}
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if !told.slow {
+			t.Error("the stall was not reported")
+		}
+		s.send(frame{bytes: []byte("after the gap")})
 		s.end(encodeClose(websocket.CloseNormalClosure, "the object has said all")) // which it has not heard
 		want := string(encodeClose(websocket.CloseTryAgainLater, reasonSlow))
 		if got := connected(t, s)(); got != want {

@@ -31,7 +31,7 @@ func (a *audience) probe(ping frame) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for s := range a.sessions {
-		s.send(ping)
+		s.out.send(ping)
 	}
 }
 

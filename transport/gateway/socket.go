@@ -2,8 +2,10 @@ package gateway
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"net"
+	"os"
 	"sync"
 	"time"
 
@@ -50,6 +52,7 @@ type ending struct {
 	byObject bool // the object closed it and hears no more of it
 	back     bool // its client may come back: the connection broke, or this node stops
 	deaf     bool // the reader cannot or need not find the peer's Close frame
+	draining bool // messages that the client sent before it saw the Close frame are still forwarded
 }
 
 // lostInfo is what an object learns of a client that went without a Close frame.
@@ -118,12 +121,51 @@ func (s *socket) finish() {
 	s.gateway.retire(s)
 }
 
-// send queues one frame. A client that is too far behind is closed with 1013: it
-// gets a clear end and may come back, never a silent gap.
-func (s *socket) send(f frame) {
-	if s.out.send(f) {
+// reading records that the client is alive, although a large frame delays its ping.
+func (s *socket) reading() { s.pulse.beat() }
+
+// writeFailed handles a failed write. If the client has disconnected, its last messages may still
+// be unread, so the reader is left to reach the end of the connection.
+func (s *socket) writeFailed(err error) {
+	if e, closing := s.end(); errors.Is(err, os.ErrDeadlineExceeded) || closing && !e.draining {
+		s.lost("the client stopped reading")
+	}
+}
+
+// supersededWait is CloseWait for a superseded connection. It is short because the connection is
+// usually dead, and the messages of the new connection wait for it.
+const supersededWait = 500 * time.Millisecond
+
+// supersede closes a connection whose session was resumed on another one.
+func (s *socket) supersede(code int, reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ending != nil || s.done {
 		return
 	}
+	s.ending = &ending{info: actor.CloseInfo{Code: code, Reason: reason}, draining: true}
+	s.out.cut(encodeClose(code, reason)) // retained frames are replayed on the new connection
+	if s.hangup.conn != nil {
+		s.hangUpLocked(supersededWait)
+	}
+}
+
+// stopDraining makes a closing socket drop further messages.
+func (s *socket) stopDraining() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopDrainingLocked()
+}
+
+func (s *socket) stopDrainingLocked() {
+	if s.ending != nil {
+		s.ending.draining = false
+		s.window.wake()
+	}
+}
+
+// stalled closes a slow consumer with 1013.
+func (s *socket) stalled() {
 	s.gateway.cfg.Events.SocketOverrun()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -138,7 +180,7 @@ func (s *socket) reserve(size int) (number uint64, ok bool) {
 	cfg := &s.gateway.cfg
 	for {
 		s.mu.Lock()
-		if s.ending != nil {
+		if s.ending != nil && !s.ending.draining {
 			s.mu.Unlock()
 			return 0, false
 		}
@@ -149,7 +191,12 @@ func (s *socket) reserve(size int) (number uint64, ok bool) {
 		}
 		room := s.window.wait()
 		s.mu.Unlock()
-		<-room
+		select {
+		case <-room:
+		case <-s.gateway.ctx.Done():
+			s.stopDraining()
+			return 0, false
+		}
 	}
 }
 
@@ -170,6 +217,7 @@ func (s *socket) closeByObject(code int, reason string) {
 	defer s.mu.Unlock()
 	if s.ending != nil {
 		s.ending.byObject = true
+		s.stopDrainingLocked()
 		return
 	}
 	if !s.done {
@@ -185,8 +233,10 @@ func (s *socket) closeByObject(code int, reason string) {
 func (s *socket) closeByGateway(code int, reason string, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.stopDrainingLocked()
 	if s.ending == nil && !s.done {
-		e := &ending{info: actor.CloseInfo{Code: code, Reason: reason}, cause: cause, back: code == websocket.CloseServiceRestart}
+		restart := code == websocket.CloseServiceRestart
+		e := &ending{info: actor.CloseInfo{Code: code, Reason: reason}, cause: cause, back: restart, draining: restart}
 		s.endLocked(e, encodeClose(code, reason))
 	}
 }
@@ -205,6 +255,7 @@ func (s *socket) giveWay() {
 	}
 	last := encodeClose(websocket.CloseTryAgainLater, reason)
 	s.out.cut(last)
+	s.stopDrainingLocked()
 	if s.ending == nil {
 		s.endLocked(tryLater(reason), last)
 	}
@@ -261,7 +312,7 @@ func (s *socket) peerClosed(code int, reason string) {
 	if s.ending == nil {
 		s.endLocked(&ending{info: actor.CloseInfo{Code: code, Reason: reason}}, encodeClose(code, ""))
 	}
-	s.ending.info.Clean = true
+	s.ending.info.Clean = !s.ending.draining
 	s.hangup.peerClosed()
 }
 
@@ -323,8 +374,24 @@ func (s *socket) endLocked(e *ending, last []byte) {
 	}
 }
 
+// hangUpLocked closes the connection once it has made no progress for limit. A gateway that is
+// shutting down grants no extension.
 func (s *socket) hangUpLocked(limit time.Duration) {
-	s.hangup.begin(limit)
+	writes, received := s.out.writes.Load(), s.window.last()
+	s.hangup.begin(limit, func() bool {
+		if limit == 0 || s.gateway.isClosing() {
+			return false
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		progress := s.out.writes.Load() != writes || s.ending.draining && (s.pulse.busy.Load() || s.window.last() != received)
+		if !progress || s.done || s.hangup.final {
+			return false
+		}
+		writes, received = s.out.writes.Load(), s.window.last()
+		s.hangup.timer.Reset(limit)
+		return true
+	})
 	if s.ending.deaf {
 		_ = s.hangup.conn.SetReadDeadline(time.Now()) // lets the reader report at once
 	}

@@ -33,8 +33,11 @@ func (w *window) full(size, maxMessages, maxBytes int) bool {
 func (w *window) add(size int) uint64 {
 	w.sizes = append(w.sizes, size)
 	w.bytes += size
-	return w.acked + uint64(len(w.sizes))
+	return w.last()
 }
+
+// last returns the sequence number of the newest message.
+func (w *window) last() uint64 { return w.acked + uint64(len(w.sizes)) }
 
 // ack lets go all messages up to number: those of one socket take effect in
 // order, and returns their bytes. Numbers that are not in the window change nothing.

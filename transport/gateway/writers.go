@@ -1,7 +1,7 @@
 package gateway
 
 import (
-	"net"
+	"io"
 	"sync"
 )
 
@@ -27,7 +27,7 @@ func newWriters(running *sync.WaitGroup, wrote func(frames, bytes int)) *writers
 
 // write writes small frames together, so that a socket that is behind costs one
 // system call for many of them.
-func (w *writers) write(conn net.Conn, frames []frame) error {
+func (w *writers) write(conn io.Writer, frames []frame) error {
 	if len(frames) == 1 {
 		_, err := conn.Write(frames[0].bytes)
 		return err

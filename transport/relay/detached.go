@@ -21,6 +21,7 @@ const (
 	// probeFrames have come since.
 	probePause  = 250 * time.Millisecond
 	probeFrames = 256
+	probeBytes  = 512 << 10
 )
 
 // SocketLeft tells that a client has left that may come back, see gateway.Sessions. Its
@@ -76,7 +77,7 @@ const reasonBehind = "the client is too far behind"
 // tooFarLocked takes the sockets that have confirmed too little, and ends them:
 // nobody may go on with a gap.
 func (r *room) tooFarLocked() (ended []actor.SocketID) {
-	half, behind := r.progress.behind()
+	half, behind := r.progress.behind(r.relay.cfg.Ledger.UnconfirmedLimit())
 	if !behind {
 		return nil
 	}
@@ -96,13 +97,21 @@ func (r *room) tooFarLocked() (ended []actor.SocketID) {
 // the gateway is over. What they have not confirmed is never acknowledged.
 func (r *room) retire() {
 	r.relay.rooms.within(r, func() {
-		for id, s := range r.seats {
-			if s.left != nil && s.closing == nil {
-				r.progress.silent = true
-				r.removeLocked(id)
-			}
+		for _, s := range r.seats {
+			r.retireLocked(s)
 		}
 	})
+}
+
+// retireLocked forgets a detached socket once the object has acknowledged all of its messages.
+func (r *room) retireLocked(s *seat) {
+	if s.left == nil || s.closing != nil {
+		return
+	}
+	r.progress.silent = true
+	if len(s.unacked) == 0 {
+		r.removeLocked(s.id)
+	}
 }
 
 // detached are the sockets with sessions whose connections are gone. It ends, in time, those

@@ -118,9 +118,7 @@ func TestMessagesOfObjectsAreInTheLedger(t *testing.T) {
 	inRoom(t, func(c *roomCase) { // whose gateway counts nothing itself, as that of objects
 		c.host.take = func(record.Arrival) error { return nil }
 		l := c.relay.cfg.Ledger
-		if err := c.relay.Message(c.id.Object, c.socket, 1, actor.Message{Kind: actor.Text, Data: make([]byte, 1000)}); err != nil {
-			t.Fatal(err)
-		}
+		c.relay.Message(c.id.Object, c.socket, 1, actor.Message{Kind: actor.Text, Data: make([]byte, 1000)})
 		if got := l.Total(); got != 1000 {
 			t.Errorf("%d bytes are counted, want 1000", got)
 		}

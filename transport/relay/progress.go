@@ -3,7 +3,7 @@ package relay
 import (
 	"time"
 
-	"github.com/holdfast-dev/holdfast/transport/link"
+	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // progress is how far the kept frames of an object have come at a gateway, and how much of
@@ -15,11 +15,12 @@ type progress struct {
 	acked    uint64 // number of the frame that the owner was told
 	silent   bool   // nothing is acknowledged any more
 
-	sessions  bool        // there may be clients that have to confirm what they got
-	held      []heldFrame // frames that not all of them have confirmed, but for missed ones, ascending
-	heldBytes int         // of those
-	probed    uint64      // number of the last frame of which they were asked
-	probedAt  time.Time
+	sessions      bool        // there may be clients that have to confirm what they got
+	held          []heldFrame // frames that not all of them have confirmed, but for missed ones, ascending
+	heldBytes     int         // of those
+	probed        uint64      // number of the last frame of which they were asked
+	probedAt      time.Time
+	unprobedBytes int // of the frames after probed
 }
 
 // heldFrame is a kept frame that a client with a session has not confirmed.
@@ -28,11 +29,21 @@ type heldFrame struct {
 	bytes  int
 }
 
+// retainedBytes estimates the memory that the owner uses to retain a frame. A broadcast is retained
+// once for each gateway.
+func retainedBytes(f record.Frame) int {
+	if f.Socket == (record.SocketID{}) {
+		return len(f.Data) + 1024
+	}
+	return len(f.Data) + 256
+}
+
 // advance takes the next kept frame. confirm: clients with sessions have to confirm it. The
 // owner is to be told at once, or with others if this is the first of which it is not.
 func (p *progress) advance(number uint64, bytes int, confirm bool) (now, later bool) {
 	p.frame = number
 	p.due++
+	p.unprobedBytes += bytes
 	p.dueBytes += bytes
 	if confirm {
 		p.held = append(p.held, heldFrame{number, bytes})
@@ -77,8 +88,8 @@ func (p *progress) tell(number uint64) bool {
 
 // behind returns the number of the frame that all clients must have confirmed, because too
 // much is held for them.
-func (p *progress) behind() (number uint64, ok bool) {
-	if len(p.held) <= link.MaxUnconfirmedFrames && p.heldBytes <= link.MaxUnconfirmedBytes {
+func (p *progress) behind(limit int) (number uint64, ok bool) {
+	if p.heldBytes <= limit {
 		return 0, false
 	}
 	return p.held[len(p.held)/2].number, true
@@ -89,8 +100,8 @@ func (p *progress) probe() (now, later bool) {
 	if !p.sessions || p.probed >= p.frame {
 		return false, false
 	}
-	if t := time.Now(); t.Sub(p.probedAt) >= probePause || p.frame-p.probed >= probeFrames {
-		p.probed, p.probedAt = p.frame, t
+	if t := time.Now(); t.Sub(p.probedAt) >= probePause || p.frame-p.probed >= probeFrames || p.unprobedBytes >= probeBytes {
+		p.probed, p.probedAt, p.unprobedBytes = p.frame, t, 0
 		return true, false
 	}
 	return false, true

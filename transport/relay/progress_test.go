@@ -4,14 +4,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
 // An owner is told of many frames together, of nothing twice, and of none that a client
 // has not confirmed for too long without the client being named.
 func TestProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const limit = 2048
 		p := progress{sessions: true}
 		for number := uint64(1); number <= ackFrames; number++ {
 			now, later := p.advance(number, 10, true)
@@ -41,13 +40,13 @@ func TestProgress(t *testing.T) {
 		if len(p.held) != 0 || p.heldBytes != 0 {
 			t.Errorf("%d frames of %d bytes are held when all are confirmed", len(p.held), p.heldBytes)
 		}
-		if _, behind := p.behind(); behind {
+		if _, behind := p.behind(limit); behind {
 			t.Error("a client is behind when nothing is held")
 		}
-		for i := range uint64(link.MaxUnconfirmedFrames + 1) {
+		for i := range uint64(limit + 1) {
 			p.advance(1000+i, 1, true)
 		}
-		if half, behind := p.behind(); !behind || half != 1000+link.MaxUnconfirmedFrames/2 {
+		if half, behind := p.behind(limit); !behind || half != 1000+limit/2 {
 			t.Errorf("behind = %d, %t, want half of what is held", half, behind)
 		}
 	})

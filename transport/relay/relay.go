@@ -51,7 +51,7 @@ type Config struct {
 	Beat time.Duration
 	// QueueBytes bounds the frames that wait for the gateways of one node. At the bound
 	// the object with the most has to be attached again. One frame may be larger.
-	// Default 64 MiB, or a part of the ledger's limit if that is less.
+	// Default: an eighth of the memory budget, at least 16 MiB.
 	QueueBytes int
 	// BacklogBytes bounds the messages that an owner holds for objects whose
 	// mailboxes are full, for each gateway node; at the bound sockets are closed
@@ -70,21 +70,13 @@ type Config struct {
 	fault fault.Set // of a broken variant that only tests build
 }
 
-const (
-	// queuePart is the part of the ledger's limit, one of so many, that may wait for one
-	// other node, and minQueueBytes what may at any rate: more than an object keeps for
-	// a gateway, which has to get on.
-	queuePart     = 8
-	minQueueBytes = 16 << 20
-)
-
 // Validate fills in defaults, also for missing events.
 func (c *Config) Validate() error {
 	c.Events = c.Events.orNothing()
 	connlimit.OwnLedger(&c.Ledger)
 	for _, err := range []error{
 		connlimit.Default(&c.Beat, time.Second, "Beat"),
-		connlimit.Default(&c.QueueBytes, min(64<<20, max(minQueueBytes, int(c.Ledger.Limit())/queuePart)), "QueueBytes"),
+		connlimit.Default(&c.QueueBytes, c.Ledger.LinkQueueLimit(), "QueueBytes"),
 		connlimit.Default(&c.BacklogBytes, 64<<20, "BacklogBytes"),
 		connlimit.Default(&c.Idle, time.Minute, "Idle"),
 		connlimit.Default(&c.Patience, 30*time.Second, "Patience"),
@@ -149,16 +141,12 @@ func New(cfg Config, host Host, resolver link.Resolver,
 }
 
 // Message takes a message of a socket, see Dispatcher. It does not block: the
-// gateway's window bounds what is not acknowledged, and where there is no window
-// it refuses with ErrOverloaded what is beyond bounds of its own.
-func (rl *Relay) Message(object actor.ID, socket actor.SocketID, number uint64, m actor.Message) error {
-	var err error
+// gateway's window bounds what is not acknowledged.
+func (rl *Relay) Message(object actor.ID, socket actor.SocketID, number uint64, m actor.Message) {
 	stream := wire.StreamID{Gateway: socket.Gateway(), Object: object}
-	r := rl.rooms.with(stream, nil, func(r *room) { err = r.messageLocked(socket, number, m) })
-	if r != nil {
+	if r := rl.rooms.with(stream, nil, func(r *room) { r.messageLocked(socket, number, m) }); r != nil {
 		r.pump()
 	}
-	return err
 }
 
 // SocketClosed tells the object of the end of a socket, see Dispatcher. It tells
@@ -212,6 +200,9 @@ func (rl *Relay) deliver(from way, id wire.StreamID, f record.Frame) {
 	if f.Kind == record.FrameOpen {
 		// The request for the socket is gone, and the object must hear it.
 		rl.SocketClosed(id.Object, f.Socket, lostClient("the client left during the handshake"), nil)
+	}
+	if f.Supersedes() {
+		rl.SocketClosed(id.Object, f.Socket, lostClient(f.Reason), nil)
 	}
 }
 

@@ -45,16 +45,11 @@ type room struct {
 }
 
 // messageLocked takes a message to be sent, and keeps it until it is acknowledged.
-func (r *room) messageLocked(socket actor.SocketID, number uint64, m actor.Message) error {
-	s := r.seats[socket]
-	if s == nil || s.gone {
-		return nil // its end is on its way to the gateway
+func (r *room) messageLocked(socket actor.SocketID, number uint64, m actor.Message) {
+	if s := r.seats[socket]; s != nil && !s.gone { // otherwise the gateway is about to close it
+		s.add(pending{number, m})
+		r.out.add(s)
 	}
-	if !s.add(pending{number, m}) {
-		return actor.ErrOverloaded
-	}
-	r.out.add(s)
-	return nil
 }
 
 // closeLocked notes that the client's side of a socket has ended.
@@ -146,10 +141,15 @@ func (r *room) admit(from way, f record.Frame) (v verdict) {
 		}
 		if f.Kind == record.FrameAck && s != nil {
 			r.out.arrived(r.way, s.acknowledge(f.Number)) // here, so that the gateway's window gets it too, or neither does
+			if r.progress.silent {
+				r.retireLocked(s)
+			}
 		}
 		switch {
 		case f.Kind == record.FrameOpen:
 			v.wanted, v.opened = r.openLocked(s, f)
+		case f.Supersedes():
+			v.wanted = r.supersedeLocked(s, f)
 		case f.Kind == record.FrameClose && s != nil:
 			v.wanted = r.endLocked(s, f)
 		default:
@@ -182,7 +182,7 @@ func (r *room) seenLocked(f record.Frame, v *verdict) bool {
 	}
 	s := r.seats[f.Socket]
 	missed := s != nil && s.catchesUp(f.Number) // however many come at once, they do not say that a client is behind
-	now, later := r.progress.advance(f.Number, len(f.Data), r.progress.sessions && !missed)
+	now, later := r.progress.advance(f.Number, retainedBytes(f), r.progress.sessions && !missed)
 	if later {
 		r.relay.acks.later(r)
 	}
@@ -247,6 +247,20 @@ func (r *room) endLocked(s *seat, f record.Frame) (ok bool) {
 	}
 	r.closeLocked(s.id, wire.Closing{Info: actor.CloseInfo{Code: f.Code, Reason: f.Reason}})
 	return ok
+}
+
+// supersedeLocked handles a connection whose session was resumed elsewhere, and reports whether the
+// gateway gets the frame. A client gateway that still reads from the connection reports the close
+// itself, after the last message.
+func (r *room) supersedeLocked(s *seat, f record.Frame) bool {
+	connected := s != nil && !s.gone
+	if connected && s.opening == nil && r.client.clients != nil {
+		s.session = false
+	} else {
+		r.closeLocked(f.Socket, wire.Closing{Info: lostClient(f.Reason)})
+	}
+	r.relay.acks.later(r) // the connection no longer holds back acknowledgements
+	return connected
 }
 
 // attachedLocked is the answer of an owner: it knows all sockets but those that are gone.
@@ -339,9 +353,9 @@ func (r *room) forgo(id actor.SocketID) {
 			return
 		}
 		r.out.arrived(r.way, s.forget())
-		if open = !s.gone; open {
-			r.closeLocked(id, wire.Closing{Info: actor.CloseInfo{Code: websocket.CloseTryAgainLater, Reason: reason}})
-		}
+		open = !s.gone
+		// This also ends a detached session, which must not be resumed with a gap.
+		r.closeLocked(id, wire.Closing{Info: actor.CloseInfo{Code: websocket.CloseTryAgainLater, Reason: reason}})
 	})
 	if open {
 		r.client.close([]actor.SocketID{id}, reason)

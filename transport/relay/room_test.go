@@ -131,9 +131,7 @@ func TestRoomSendsNothingAheadOfWhatComesAgain(t *testing.T) {
 		}
 		r := c.relay.rooms.with(c.id, nil, func(r *room) {
 			for n := uint64(1); n <= 3; n++ {
-				if err := r.messageLocked(c.socket, n, actor.Message{Kind: actor.Text}); err != nil {
-					t.Error(err)
-				}
+				r.messageLocked(c.socket, n, actor.Message{Kind: actor.Text})
 			}
 		})
 		r.pump()
@@ -165,9 +163,7 @@ func TestRoomTellsTheClientOfASocketThatIsGone(t *testing.T) {
 func TestRoomForgetsAMessageTogetherWithItsGateway(t *testing.T) {
 	inRoom(t, func(c *roomCase) {
 		c.host.take = func(record.Arrival) error { return nil }
-		if err := c.relay.Message(c.id.Object, c.socket, 1, actor.Message{Kind: actor.Text}); err != nil {
-			t.Fatal(err)
-		}
+		c.relay.Message(c.id.Object, c.socket, 1, actor.Message{Kind: actor.Text})
 		r := c.relay.rooms.get(c.id)
 		// A large audience is being given a frame; meanwhile an acknowledgement comes, and
 		// the way goes. (A lock that is waited for blocks no bubble's clock.)

@@ -8,13 +8,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// Bounds of what is kept of one socket until it is acknowledged. Windows of
-// clients are smaller; these are for the sockets that objects dial.
-const (
-	maxUnacked      = 1024
-	maxUnackedBytes = 16 << 20
-)
-
 // seat is a socket of a room, from the request that asks for it until its object
 // knows of its end.
 type seat struct {
@@ -43,19 +36,14 @@ type pending struct {
 	message actor.Message
 }
 
-// add takes in the next message; it is false if that would be too much for a
-// socket without a window.
-func (s *seat) add(p pending) bool {
+// add takes in the next message.
+func (s *seat) add(p pending) {
 	size := len(p.message.Data)
-	if len(s.unacked) >= maxUnacked || (len(s.unacked) > 0 && s.bytes+size > maxUnackedBytes) {
-		return false
-	}
 	s.unacked = append(s.unacked, p)
 	s.bytes += size
 	if s.account != nil {
 		s.account.Add(int64(size))
 	}
-	return true
 }
 
 // acknowledge lets go the messages up to number: those of one socket take effect in

@@ -5,16 +5,20 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Bounds of what an object keeps for gateways that have not acknowledged it. The
-// frames of its newest batch always fit.
-const (
-	maxBytes  = 8 << 20
-	maxFrames = 8192
-)
+// Overhead estimates the memory that a retained frame uses besides its data.
+func Overhead(f *record.Frame) int { return 192 + record.FrameBytes(f) }
+
+// cursor is a gateway's position in the outbox. It keeps acknowledgements cheap while the outbox
+// is large because another gateway is behind.
+type cursor struct {
+	last     uint64 // number of the last frame that it acknowledged
+	retained int    // acknowledged frames whose parts are still needed
+}
 
 // Outbox holds the kept frames of an object: those that were made while their
 // event had unsealed writes. They are in the batch of those writes, so that they
@@ -26,12 +30,12 @@ const (
 // still needed for another gateway. So the batch that removes it also says how far
 // each gateway is: the next owner sends what follows that, without a gap.
 type Outbox struct {
-	parts     []*Part  // in ascending order
-	frames    int      // in parts
-	Bytes     int      // of parts
-	delivered []uint64 // numbers of parts to be removed with the next batch, ascending
-	Last      uint64   // number of the last frame that was posted
-	Released  uint64   // number of the last frame that was sent; all before it were, or were dropped
+	parts     []*Part           // in ascending order
+	cursors   map[uint64]cursor // by gateway
+	Bytes     int               // of parts
+	delivered []uint64          // numbers of parts to be removed with the next batch, ascending
+	Last      uint64            // number of the last frame that was posted
+	Released  uint64            // number of the last frame that was sent; all before it were, or were dropped
 
 	moved        bool                  // frames have left since acknowledged was made
 	acknowledged []record.Acknowledged // as the state has it, or will by a batch under way
@@ -53,19 +57,19 @@ type Kept struct {
 }
 
 // Post gives the frames of a batch their numbers, which follow the last one, and adds them.
-func (o *Outbox) Post(frames []Kept) (cut []uint64) {
+func (o *Outbox) Post(frames []Kept, limit int) (cut []uint64) {
 	for _, k := range frames {
 		o.Last++
 		k.Frame.Number = o.Last
 	}
-	return o.Add(frames)
+	return o.Add(frames, limit)
 }
 
 // Add takes in the frames of a batch and returns the gateways that are too far
-// behind: what they still had to get is dropped.
-func (o *Outbox) Add(frames []Kept) (cut []uint64) {
+// behind: what they still had to get is dropped until the older parts fit into limit bytes.
+func (o *Outbox) Add(frames []Kept, limit int) (cut []uint64) {
 	part := newPart(frames)
-	for len(o.parts) > 0 && (o.Bytes > maxBytes || o.frames > maxFrames) {
+	for len(o.parts) > 0 && o.Bytes > limit {
 		behind := o.parts[0].behind()
 		cut = append(cut, behind)
 		o.Acknowledge(behind, o.parts[len(o.parts)-1].last())
@@ -77,7 +81,7 @@ func (o *Outbox) Add(frames []Kept) (cut []uint64) {
 func newPart(frames []Kept) *Part {
 	p := &Part{frames: frames, first: frames[0].Frame.Number, open: len(frames)}
 	for i, k := range frames {
-		if p.bytes += record.FrameBytes(k.Frame); i == 0 || !SameData(frames[i-1].Frame.Data, k.Frame.Data) {
+		if p.bytes += Overhead(k.Frame); i == 0 || !SameData(frames[i-1].Frame.Data, k.Frame.Data) {
 			p.bytes += len(k.Frame.Data)
 		}
 	}
@@ -85,8 +89,10 @@ func newPart(frames []Kept) *Part {
 }
 
 func (o *Outbox) put(p *Part) {
+	if o.cursors == nil {
+		o.cursors = make(map[uint64]cursor)
+	}
 	o.parts = append(o.parts, p)
-	o.frames += len(p.frames)
 	o.Bytes += p.bytes
 }
 
@@ -104,25 +110,49 @@ func (p *Part) behind() uint64 {
 
 // Acknowledge lets go what the gateway has got: everything up to that number.
 func (o *Outbox) Acknowledge(gateway, number uint64) {
-	kept := o.parts[:0]
-	for _, p := range o.parts {
-		for i := range p.frames {
-			k := &p.frames[i]
-			if k.Gateway == gateway && k.Frame.Number <= number && !k.left {
+	from := o.cursors[gateway].last
+	start := o.partAfter(from)
+	kept, end := start, start
+	for ; end < len(o.parts) && o.parts[end].first <= number; end++ {
+		p := o.parts[end]
+		for i := p.frameAfter(from); i < len(p.frames) && p.frames[i].Frame.Number <= number; i++ {
+			if k := &p.frames[i]; k.Gateway == gateway {
 				k.left, o.moved = true, true
 				p.open--
+				o.cursors[gateway] = cursor{last: k.Frame.Number, retained: o.cursors[gateway].retained + 1}
 			}
 		}
-		if p.open > 0 {
-			kept = append(kept, p)
+		if p.open == 0 {
+			o.release(p)
 			continue
 		}
-		o.frames -= len(p.frames)
-		o.Bytes -= p.bytes
-		o.delivered = append(o.delivered, p.first)
+		o.parts[kept] = p
+		kept++
 	}
-	clear(o.parts[len(kept):])
-	o.parts = kept
+	if o.parts = slices.Delete(o.parts, kept, end); len(o.parts) == 0 {
+		o.cursors = nil
+	}
+}
+
+// release accounts for the removal of a part whose frames are all acknowledged.
+func (o *Outbox) release(p *Part) {
+	for _, k := range p.frames {
+		c := o.cursors[k.Gateway]
+		c.retained--
+		o.cursors[k.Gateway] = c
+	}
+	o.Bytes -= p.bytes
+	o.delivered = append(o.delivered, p.first)
+}
+
+// partAfter returns the index of the first part that has a frame after number.
+func (o *Outbox) partAfter(number uint64) int {
+	return sort.Search(len(o.parts), func(i int) bool { return o.parts[i].last() > number })
+}
+
+// frameAfter returns the index of the first frame after number.
+func (p *Part) frameAfter(number uint64) int {
+	return sort.Search(len(p.frames), func(i int) bool { return p.frames[i].Frame.Number > number })
 }
 
 // Settle returns what the next batch says of the frames that have left, once. Without
@@ -144,21 +174,25 @@ func (o *Outbox) Settle(marks bool) record.OutboxChange {
 // ahead returns the gateways that have frames which are kept for others, and how far they are.
 func (o *Outbox) ahead() []record.Acknowledged {
 	all := []record.Acknowledged{}
-	for _, p := range o.parts {
-		for _, k := range p.frames {
-			if !k.left {
-				continue
-			}
-			i, found := slices.BinarySearchFunc(
-				all, k.Gateway, func(a record.Acknowledged, gateway uint64) int { return cmp.Compare(a.Gateway, gateway) },
-			)
-			if !found {
-				all = slices.Insert(all, i, record.Acknowledged{Gateway: k.Gateway})
-			}
-			all[i].Frame = k.Frame.Number
+	for gateway, c := range o.cursors {
+		if c.retained > 0 {
+			all = append(all, record.Acknowledged{Gateway: gateway, Frame: o.lastRetained(gateway, c.last)})
 		}
 	}
+	slices.SortFunc(all, func(a, b record.Acknowledged) int { return cmp.Compare(a.Gateway, b.Gateway) })
 	return all
+}
+
+// lastRetained returns the number of the gateway's last frame in the outbox, up to number.
+func (o *Outbox) lastRetained(gateway, number uint64) uint64 {
+	for _, p := range slices.Backward(o.parts[:min(o.partAfter(number)+1, len(o.parts))]) {
+		for _, k := range slices.Backward(p.frames[:p.frameAfter(number)]) {
+			if k.Gateway == gateway {
+				return k.Frame.Number
+			}
+		}
+	}
+	return 0
 }
 
 // Load takes over what the state has.

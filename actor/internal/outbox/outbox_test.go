@@ -9,6 +9,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
+const maxBytes = 8 << 20
+
 // kept makes a part's frames: to one gateway each, with data of so many bytes.
 func kept(first uint64, size int, gateways ...uint64) (frames []Kept) {
 	data := make([]byte, size)
@@ -30,9 +32,9 @@ func numbers(frames []record.Frame) (all []uint64) {
 
 func TestOutboxKeepsUntilAllHaveAcknowledged(t *testing.T) {
 	var o Outbox
-	o.Add(kept(1, 10, 7, 8))
-	o.Add(kept(3, 10, 7))
-	o.Add(kept(4, 10, 8))
+	o.Add(kept(1, 10, 7, 8), maxBytes)
+	o.Add(kept(3, 10, 7), maxBytes)
+	o.Add(kept(4, 10, 8), maxBytes)
 	o.Released = 3
 	for _, test := range []struct {
 		gateway, last uint64
@@ -52,17 +54,17 @@ func TestOutboxKeepsUntilAllHaveAcknowledged(t *testing.T) {
 		t.Errorf("after the acknowledgement of 8, parts %v are delivered, want 1", got)
 	}
 	o.Acknowledge(8, 100)
-	if got := o.Settle(true).Delivered; !slices.Equal(got, []uint64{4}) || o.Bytes != 0 || o.frames != 0 {
-		t.Errorf("at the end parts %v are delivered, %d bytes and %d frames left, want 4, 0, 0", got, o.Bytes, o.frames)
+	if got := o.Settle(true).Delivered; !slices.Equal(got, []uint64{4}) || o.Bytes != 0 || len(o.parts) != 0 {
+		t.Errorf("at the end parts %v are delivered, %d bytes and %d parts left, want 4, 0, 0", got, o.Bytes, len(o.parts))
 	}
 }
 
 // The next owner knows how far each gateway is that has frames which are kept for others.
 func TestOutboxTellsHowFarGatewaysAre(t *testing.T) {
 	var o Outbox
-	o.Add(kept(1, 10, 7, 8))
-	o.Add(kept(3, 10, 7))
-	o.Add(kept(4, 10, 7, 8))
+	o.Add(kept(1, 10, 7, 8), maxBytes)
+	o.Add(kept(3, 10, 7), maxBytes)
+	o.Add(kept(4, 10, 7, 8), maxBytes)
 	if got := o.Settle(true); got.Delivered != nil || got.Acknowledged != nil {
 		t.Errorf("before any acknowledgement the outbox tells %+v, want nothing", got)
 	}
@@ -98,7 +100,7 @@ func TestOutboxCutsWhoIsBehind(t *testing.T) {
 	var o Outbox
 	number := uint64(1)
 	for {
-		cut := o.Add(kept(number, maxBytes/8, 7, 8))
+		cut := o.Add(kept(number, maxBytes/8, 7, 8), maxBytes)
 		number += 2
 		o.Acknowledge(8, number)
 		if len(cut) > 0 {
@@ -114,10 +116,10 @@ func TestOutboxCutsWhoIsBehind(t *testing.T) {
 	if got := len(o.parts); got != 1 {
 		t.Errorf("%d parts are left, want the newest", got)
 	}
-	if cut := o.Add(kept(number, 4*maxBytes, 8)); len(cut) > 0 || len(o.parts) != 2 {
+	if cut := o.Add(kept(number, 4*maxBytes, 8), maxBytes); len(cut) > 0 || len(o.parts) != 2 {
 		t.Errorf("a large part cuts %v and %d parts are left, want none and 2", cut, len(o.parts))
 	}
-	if cut := o.Add(kept(number+1, 1, 8)); !slices.Equal(cut, []uint64{7}) && !slices.Equal(cut, []uint64{7, 8}) {
+	if cut := o.Add(kept(number+1, 1, 8), maxBytes); !slices.Equal(cut, []uint64{7}) && !slices.Equal(cut, []uint64{7, 8}) {
 		t.Errorf("the part after a large one cuts %v, want whoever has not acknowledged that", cut)
 	}
 }

@@ -33,9 +33,18 @@ func (k *Frames) Keep(gateway uint64, frame *record.Frame) {
 // returns the gateways that are too far behind: frames for them were dropped.
 func (k *Frames) Post() (behind []uint64) {
 	if len(k.current) > 0 {
-		k.count(func() { behind = k.outbox.Post(k.current) })
+		k.count(func() { behind = k.outbox.Post(k.current, k.ledger.OutboxLimit()) })
 	}
 	return behind
+}
+
+// HasRoom reports whether frames can be retained and still leave a quarter of the outbox free.
+func (k *Frames) HasRoom(frames []*record.Frame) bool {
+	size := k.outbox.Bytes
+	for _, f := range frames {
+		size += outbox.Overhead(f) + len(f.Data)
+	}
+	return len(frames) == 0 || size <= k.ledger.OutboxLimit()/4*3
 }
 
 // seal returns what the current batch says of the frames that were posted: the number of the
