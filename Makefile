@@ -154,9 +154,9 @@ chaos-js: ## the same to nodes whose classes are in JavaScript, with keys and SQ
 	bin/scriptnode build cmd/holdfast-chaos/scriptnode/project --output bin/chaos.bundle
 	bin/holdfast-chaos --binary bin/scriptnode --node-flag=--script=bin/chaos.bundle --duration 0 --output bin/chaos-js-report $(CHAOS)
 
-.PHONY: mistakes
-mistakes: ## run nodes that are broken on purpose, as processes and in virtual time, and print how soon that is noticed
-	$(GO) run -tags=faults ./cmd/holdfast-chaos mistakes
+.PHONY: injected-bugs
+injected-bugs: ## run nodes that are broken on purpose, as processes and in virtual time, and print how soon that is noticed
+	$(GO) run -tags=faults ./cmd/holdfast-chaos injected-bugs
 	$(SIM) -test.run='TestClusterCatches$$' -mistakes
 
 .PHONY: sockets

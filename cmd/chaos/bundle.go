@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 )
 
-// Files of what a run leaves behind.
+// Files in the report directory.
 const (
 	pageFile     = "report.html"
 	resultFile   = "result.json"
@@ -24,27 +24,27 @@ const (
 	historyFile  = "history.jsonl.gz"
 )
 
-// keep writes all that is needed to look at a run again, to check it again, and to repeat it.
-func keep(output, dir string, r *report.Result, workloads []workload.Workload, history []workload.Op, keepData bool) error {
+// writeArtifacts writes the files needed to inspect, recheck and replay a run.
+func writeArtifacts(output, dir string, r *report.Result, workloads []workload.Workload, history []workload.Op, keepData bool) error {
 	var schedule strings.Builder
 	for _, f := range r.Faults {
 		words := strings.Fields(f.What)
-		if len(f.Met) == 1 {
-			words[1] = f.Met[0] // the same node when it is done again, whoever owns what then
+		if len(f.Nodes) == 1 {
+			words[1] = f.Nodes[0] // a replay must hit the same node, even if ownership differs
 		}
 		fmt.Fprintf(&schedule, "%s # %s\n", strings.Join(words, " "), f.What)
 	}
 	return errors.Join(
-		write(output, pageFile, func(w io.Writer) error { return r.WritePage(w, history) }),
-		write(output, resultFile, func(w io.Writer) error { return writeJSON(w, r) }),
-		write(output, junitFile, func(w io.Writer) error { return r.WriteJUnit(w, names(workloads)) }),
-		write(output, scheduleFile, func(w io.Writer) error { _, err := io.WriteString(w, schedule.String()); return err }),
-		write(output, historyFile, func(w io.Writer) error { return writeHistory(w, history) }),
-		keepNodes(output, dir, keepData && r.Verdict != report.Held),
+		writeFile(output, pageFile, func(w io.Writer) error { return r.WriteHTML(w, history) }),
+		writeFile(output, resultFile, func(w io.Writer) error { return writeJSON(w, r) }),
+		writeFile(output, junitFile, func(w io.Writer) error { return r.WriteJUnit(w, names(workloads)) }),
+		writeFile(output, scheduleFile, func(w io.Writer) error { _, err := io.WriteString(w, schedule.String()); return err }),
+		writeFile(output, historyFile, func(w io.Writer) error { return writeHistory(w, history) }),
+		copyNodeFiles(output, dir, keepData && r.Verdict != report.Passed),
 	)
 }
 
-func write(dir, name string, content func(io.Writer) error) error {
+func writeFile(dir, name string, content func(io.Writer) error) error {
 	file, err := os.Create(filepath.Join(dir, name))
 	if err != nil {
 		return err
@@ -70,7 +70,6 @@ func writeHistory(w io.Writer, history []workload.Op) error {
 	return packed.Close()
 }
 
-// readResult reads what a run has said of itself.
 func readResult(dir string) (*report.Result, error) {
 	path := filepath.Join(dir, resultFile)
 	text, err := os.ReadFile(path)
@@ -84,13 +83,12 @@ func readResult(dir string) (*report.Result, error) {
 	return r, nil
 }
 
-// readHistory reads what writeHistory has written.
 func readHistory(path string) (history []workload.Op, err error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close() //nolint:errcheck // it was only read
+	defer file.Close() //nolint:errcheck // read-only
 	packed, err := gzip.NewReader(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -101,15 +99,16 @@ func readHistory(path string) (history []workload.Op, err error) {
 		case errors.Is(err, io.EOF):
 			return history, nil
 		case err != nil:
-			return nil, fmt.Errorf("%s: call %d: %w", path, len(history), err)
+			return nil, fmt.Errorf("%s: operation %d: %w", path, len(history), err)
 		}
 		history = append(history, o)
 	}
 }
 
-// keepNodes copies what the nodes have logged, and their metrics; if it is wanted also their data. Their secrets stay behind.
-func keepNodes(output, dir string, data bool) error {
-	old, err := filepath.Glob(filepath.Join(output, "*.metrics")) // an earlier run may have had more of them
+// copyNodeFiles copies the nodes' logs and metrics, and optionally their data. It does not copy the
+// cluster key or admin token.
+func copyNodeFiles(output, dir string, data bool) error {
+	old, err := filepath.Glob(filepath.Join(output, "*.metrics")) // left by an earlier run
 	errs := []error{err}
 	for _, path := range old {
 		errs = append(errs, os.Remove(path))
@@ -126,7 +125,7 @@ func keepNodes(output, dir string, data bool) error {
 			errs = append(errs, err, os.WriteFile(filepath.Join(output, name+"."+filepath.Base(path)), text, 0o644))
 		}
 		kept := filepath.Join(output, name+".data")
-		errs = append(errs, os.RemoveAll(kept)) // an earlier run's
+		errs = append(errs, os.RemoveAll(kept)) // left by an earlier run
 		if data {
 			errs = append(errs, os.CopyFS(kept, os.DirFS(filepath.Join(node, "data"))))
 		}

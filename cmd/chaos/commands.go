@@ -22,19 +22,19 @@ import (
 func newFaultsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "faults",
-		Short: "List what can be done to a cluster",
-		Long: `List what can be done to a cluster.
+		Short: "List the kinds of faults",
+		Long: `List the kinds of faults.
 
-A line of a schedule is a fault, and if the usual does not do whom it meets and for how long:
-any, owner, majority, all, the name of a node, or an object for its owner; as in 'freeze owner 5s' or
-'kill ChatRoom/lobby'.`,
+Each line of a schedule has a kind of fault, optionally followed by its victims and duration, as in
+'freeze owner 5s'. The victims are any, owner, majority, all, a node name, or an object such as
+ChatRoom/lobby, which selects its owner.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			table := texttable.Table{{"FAULT", "MEETS", "FOR", "WHAT IT IS"}}
+			table := texttable.Table{{"FAULT", "VICTIMS", "DURATION", "DESCRIPTION"}}
 			for _, k := range plan.Kinds() {
-				table.Add(k.Name, fmt.Sprint(k.Victims), k.Length, k.About)
+				table.Add(k.Name, fmt.Sprint(k.Victims), k.Length, k.Description)
 			}
-			impossible := plan.Impossible()
+			impossible := plan.Unsupported()
 			for _, name := range slices.Sorted(maps.Keys(impossible)) {
 				table.Add(name, "", "", "not possible: "+impossible[name])
 			}
@@ -46,10 +46,10 @@ any, owner, majority, all, the name of a node, or an object for its owner; as in
 func newCheckCommand(p Program) *cobra.Command {
 	return &cobra.Command{
 		Use:   "check DIRECTORY",
-		Short: "Check again what a run has left behind",
+		Short: "Check the recorded history of a run again",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			r, err := checkAgain(p, args[0], c.OutOrStdout())
+			r, err := recheck(p, args[0], c.OutOrStdout())
 			if err != nil {
 				return err
 			}
@@ -58,8 +58,8 @@ func newCheckCommand(p Program) *cobra.Command {
 	}
 }
 
-// checkAgain checks the history that a run has left in a directory, and says what it finds.
-func checkAgain(p Program, dir string, out io.Writer) (*report.Result, error) {
+// recheck checks the history saved in dir and prints the result.
+func recheck(p Program, dir string, out io.Writer) (*report.Result, error) {
 	history, err := readHistory(filepath.Join(dir, historyFile))
 	if err != nil {
 		return nil, err
@@ -68,26 +68,26 @@ func checkAgain(p Program, dir string, out io.Writer) (*report.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &report.Result{Missed: before.Missed, Untested: before.Untested} // the history does not tell of these
-	if len(history) != before.Figures.Calls {
-		r.Untested = append(r.Untested, fmt.Sprintf("the history has %d calls of %d", len(history), before.Figures.Calls))
+	r := &report.Result{Exceeded: before.Exceeded, Untested: before.Untested} // not derivable from the history
+	if len(history) != before.Stats.Ops {
+		r.Untested = append(r.Untested, fmt.Sprintf("the history has %d of %d operations", len(history), before.Stats.Ops))
 	}
-	r.Found(workload.Check(used(p.Workloads, history), history))
+	r.AddAnomalies(workload.Check(usedWorkloads(p.Workloads, history), history))
 	known := names(p.Workloads)
 	for _, o := range history {
 		if !slices.Contains(known, o.Workload) {
 			known = append(known, o.Workload)
-			r.Untested = append(r.Untested, "this program has no workload "+o.Workload+": use the one that made the run")
+			r.Untested = append(r.Untested, "this program has no workload "+o.Workload+": use the program that recorded the run")
 		}
 	}
 	r.Untested = slices.Compact(slices.Sorted(slices.Values(r.Untested)))
 	r.Decide()
-	_, err = fmt.Fprintf(out, "%s: %d calls checked\n%s", dir, len(history), r.Conclusion())
+	_, err = fmt.Fprintf(out, "%s: %d operations checked\n%s", dir, len(history), r.Conclusion())
 	return r, err
 }
 
-// used returns the workloads that a history has calls of.
-func used(workloads []workload.Workload, history []workload.Op) []workload.Workload {
+// usedWorkloads returns the workloads that appear in a history.
+func usedWorkloads(workloads []workload.Workload, history []workload.Op) []workload.Workload {
 	return slices.DeleteFunc(slices.Clone(workloads), func(w workload.Workload) bool {
 		return !slices.ContainsFunc(history, func(o workload.Op) bool { return o.Workload == w.Name() })
 	})
@@ -97,9 +97,9 @@ func newReplayCommand(p Program) *cobra.Command {
 	o := defaultOptions()
 	cmd := &cobra.Command{
 		Use:   "replay DIRECTORY",
-		Short: "Check a run again, and repeat it: the same faults to the same nodes, with the same clients",
-		Long: `Check a run again, and repeat it: the same faults to the same nodes, with the same clients, seed and flags.
-Flags that are given here take the place of the run's; those that name a program or a cluster must be given again.
+		Short: "Recheck a run, then repeat it with the same faults, seed and flags",
+		Long: `Recheck a run, then repeat it with the same faults on the same nodes, and the same seed and flags.
+Flags given here override the recorded ones. Flags that select a program or a cluster must be given again.
 The new report goes to DIRECTORY/replay, and the exit code is its verdict.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -107,19 +107,19 @@ The new report goes to DIRECTORY/replay, and the exit code is its verdict.`,
 			if err != nil {
 				return err
 			}
-			if err := repeat(c.Flags(), before.Flags); err != nil {
+			if err := restoreFlags(c.Flags(), before.Flags); err != nil {
 				return err
 			}
-			o.given = given(c.Flags())
+			o.given = givenFlags(c.Flags())
 			o.schedule, o.seed = filepath.Join(args[0], scheduleFile), cmp.Or(o.seed, before.Seed)
 			if err := o.validate(p); err != nil {
 				return err
 			}
 			if !c.Flags().Changed("output") {
-				o.output = filepath.Join(args[0], "replay") // never over the run that is repeated
+				o.output = filepath.Join(args[0], "replay") // do not overwrite the original report
 			}
-			return isolated(o.private(), func() error {
-				if _, err := checkAgain(p, args[0], c.OutOrStdout()); err != nil {
+			return isolated(o.useNamespaces(), func() error {
+				if _, err := recheck(p, args[0], c.OutOrStdout()); err != nil {
 					return err
 				}
 				return run(c.Context(), p, o, c.OutOrStdout(), c.ErrOrStderr())
@@ -134,25 +134,25 @@ func newUndoCommand() *cobra.Command {
 	o := defaultOptions()
 	cmd := &cobra.Command{
 		Use:   "undo",
-		Short: "Undo what a run that was cut short has left of its faults; the next run would do it too",
+		Short: "Undo the faults left by an interrupted run",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if !o.cluster.running.any() {
-				return errors.New("want --commands or --kubernetes: nodes that this program starts end with it")
+			if !o.cluster.external.any() {
+				return errors.New("undo needs --commands or --kubernetes; local clusters are cleaned up automatically")
 			}
-			at, err := open(c.Context(), o, "", c.OutOrStdout())
+			at, err := openTarget(c.Context(), o, "", c.OutOrStdout())
 			if err != nil {
 				return err
 			}
 			return at.Close()
 		},
 	}
-	o.cluster.running.add(cmd.Flags())
+	o.cluster.external.add(cmd.Flags())
 	cmd.MarkFlagsMutuallyExclusive("commands", "kubernetes")
 	return cmd
 }
 
-// newInsideCommand returns what runs beside a node in its pod.
+// newInsideCommand returns the command that runs in an ephemeral container in a node's pod.
 func newInsideCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "inside FAULT NODE LENGTH",

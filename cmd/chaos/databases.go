@@ -7,15 +7,15 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
 )
 
-// checkDatabases checks and compares all replicas of the objects' SQL databases, if this program runs the nodes.
-func (t *test) checkDatabases(ctx context.Context) {
-	started, ok := t.target.(*local.Cluster)
+// checkDatabases checks and compares the replicas of all SQL databases. It needs a local cluster.
+func (r *runner) checkDatabases(ctx context.Context) {
+	started, ok := r.target.(*local.Cluster)
 	if !ok {
 		return
 	}
 	found, err := started.CheckDatabases(ctx)
-	if err != nil { // as with the nodes of an older release
-		t.result.Skipped = append(t.result.Skipped, report.Skipped{What: "the check of SQL databases", Why: err.Error()})
+	if err != nil { // older releases do not support the check
+		r.result.Skipped = append(r.result.Skipped, report.Skipped{What: "SQL database check", Why: err.Error()})
 	}
-	t.result.Anomalies = append(t.result.Anomalies, found...)
+	r.result.Anomalies = append(r.result.Anomalies, found...)
 }

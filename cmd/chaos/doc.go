@@ -1,6 +1,6 @@
-// Package chaos breaks a cluster on purpose while clients use it, checks every promise, and says what came of
-// it. cmd/holdfast-chaos is this package with the classes of holdfast; a program with classes or workloads
-// of its own passes them to [Main]:
+// Package chaos injects faults into a cluster under load and checks that its guarantees hold. The
+// holdfast-chaos command uses it with the built-in classes. To test your own classes and workloads,
+// pass them to [Main]:
 //
 //	func main() {
 //		chaos.Main(chaos.Program{

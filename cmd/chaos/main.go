@@ -20,82 +20,83 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 )
 
-// Program is a binary that breaks clusters. It runs the nodes too, so that nothing else is needed.
+// Program describes a chaos testing binary. The same binary runs the nodes of a local cluster.
 type Program struct {
 	cmd.Program
 
-	// Workloads are used, and checked. nil: those of Workloads.
+	// Workloads generate the load and check the results. If nil, the built-in [Workloads] are used.
 	Workloads []workload.Workload
 }
 
-// Workloads returns the workloads that come with the program. They use the classes of holdfast, and are left out where
-// the nodes do not have those.
+// Workloads returns the built-in workloads. A run skips those whose classes the nodes lack.
 func Workloads() []workload.Workload { return builtin.Workloads() }
 
 const defaultName = "holdfast-chaos"
 
-// Main runs the command line of the process, and ends it. Exit codes are 0 if every promise was kept, 1 if one was
-// broken, 2 if something took longer than it may, and 3 if not everything could be tested.
+// Main runs the command line and exits. The exit code is 0 if all guarantees held, 1 if one was
+// violated, 2 if a time limit was exceeded, and 3 if the run was inconclusive.
 func Main(p Program) {
 	p.Name = cmp.Or(p.Name, defaultName)
 	if p.Workloads == nil {
 		p.Workloads = Workloads()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	if !wire.Isolated() { // there Ctrl-C comes twice: from the terminal, and from the process outside, which sees to a second one
-		context.AfterFunc(ctx, stop) // a second signal ends it at once
+	if !wire.Isolated() { // an isolated process gets each Ctrl-C twice; its parent handles a second press
+		context.AfterFunc(ctx, stop) // a second signal kills the process
 	}
 	if len(os.Args) > 1 && os.Args[1] == nodeCommand {
 		os.Exit(runNode(ctx, p))
 	}
-	// When the terminal goes away the faults still have to be undone: neither that nor writing to it may kill the process.
+	// Faults must be undone even if the terminal closes, so SIGPIPE and SIGHUP must not be fatal.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	if !signal.Ignored(syscall.SIGHUP) {
-		ctx, _ = signal.NotifyContext(ctx, syscall.SIGHUP) // for as long as the process lives
+		ctx, _ = signal.NotifyContext(ctx, syscall.SIGHUP) // never stopped
 	}
 	if wire.Isolated() {
-		os.Exit(isolatedCodes + int(execute(ctx, p)))
+		os.Exit(isolatedExitOffset + int(execute(ctx, p)))
 	}
-	debug.SetTraceback("crash") // a panic ends it by a signal
+	debug.SetTraceback("crash") // a panic must not exit with 2, which is a verdict
 	os.Exit(int(execute(ctx, p)))
 }
 
-// isolatedCodes is added to the exit code of the process in namespaces. Go ends with 2 at a panic, which must not pass for a verdict.
-const isolatedCodes = 10
+// isolatedExitOffset is added to the exit code of the isolated process, to distinguish a verdict
+// from the exit code 2 of a panic.
+const isolatedExitOffset = 10
 
-// verdictError ends a run that has said what came of it.
+// verdictError carries the verdict of a run that has already printed its report.
 type verdictError struct{ verdict report.Verdict }
 
 // Error implements error.
 func (e *verdictError) Error() string { return e.verdict.String() }
 
-// execute runs the command line and returns what it says of the cluster.
+// execute runs the command line and returns the verdict.
 func execute(ctx context.Context, p Program) report.Verdict {
 	err := newCommand(p).ExecuteContext(ctx)
-	if said, ok := errors.AsType[*verdictError](err); ok {
-		return said.verdict
+	if verdictErr, ok := errors.AsType[*verdictError](err); ok {
+		return verdictErr.verdict
 	}
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "%s: %v\n", p.Name, err)
-		return report.Untested
+		return report.Inconclusive
 	}
-	return report.Held
+	return report.Passed
 }
 
 func newCommand(p Program) *cobra.Command {
 	o := defaultOptions()
 	root := &cobra.Command{
 		Use:   p.Name,
-		Short: "Break a cluster on purpose, and see whether it keeps its promises",
-		Long: `Break a cluster on purpose, and see whether it keeps its promises.
+		Short: "Inject faults into a cluster and check its guarantees",
+		Long: `Inject faults into a cluster and check its guarantees.
 
-Without flags it starts three nodes on this machine, has clients use them, kills, freezes, cuts off and starves
-them at random, and compares in the end what clients were told with what is there. What came of it stands in
-chaos-report/report.html. Nothing outlives the run.
+By default, this starts three local nodes, runs clients against them, and injects random faults such
+as crashes, pauses and partitions. It then checks the clients' history against the final state and
+writes chaos-report/report.html.
 
-With --commands or --kubernetes it breaks a cluster that runs already, and undoes whatever it does.
+With --commands or --kubernetes it tests an existing cluster. Every fault is undone.
 
-Exit codes: 0 every promise was kept, 1 one was broken, 2 something took longer than it may, 3 not everything could be tested.`,
+Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 an availability limit was exceeded,
+3 inconclusive.`,
 		Args:          cobra.NoArgs,
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -103,18 +104,18 @@ Exit codes: 0 every promise was kept, 1 one was broken, 2 something took longer 
 			if err := o.validate(p); err != nil {
 				return err
 			}
-			o.given = given(c.Flags())
-			return isolated(o.private(), func() error { return run(c.Context(), p, o, c.OutOrStdout(), c.ErrOrStderr()) })
+			o.given = givenFlags(c.Flags())
+			return isolated(o.useNamespaces(), func() error { return run(c.Context(), p, o, c.OutOrStdout(), c.ErrOrStderr()) })
 		},
 	}
 	o.add(root)
 	root.AddCommand(newFaultsCommand(), newCheckCommand(p), newReplayCommand(p), newUndoCommand(), newInsideCommand())
-	root.AddCommand(mistakesCommands(p)...)
+	root.AddCommand(injectedBugCommands(p)...)
 	return root
 }
 
-// isolated does something in namespaces of its own, if that is wanted and this machine allows it: then the program runs
-// a second time, which does it, and this one returns what it says.
+// isolated runs do in new Linux namespaces, if wanted and possible, and otherwise directly.
+// Entering the namespaces re-executes the program; the parent returns the child's verdict.
 func isolated(wanted bool, do func() error) error {
 	if wire.Isolated() {
 		return do()
@@ -124,13 +125,13 @@ func isolated(wanted bool, do func() error) error {
 		return do()
 	}
 	code, err := wire.Isolate()
-	switch verdict := report.Verdict(code - isolatedCodes); {
+	switch verdict := report.Verdict(code - isolatedExitOffset); {
 	case err != nil:
-		fmt.Fprintf(os.Stderr, "this machine allows no namespaces (%v): nodes are on loopback\n", err)
+		fmt.Fprintf(os.Stderr, "network namespaces are unavailable (%v); using loopback\n", err)
 		return do()
-	case verdict == report.Held:
+	case verdict == report.Passed:
 		return nil
-	case verdict < report.Held || verdict > report.Untested:
+	case verdict < report.Passed || verdict > report.Inconclusive:
 		return errors.New("the run crashed, or was killed, before it had a verdict")
 	default:
 		return &verdictError{verdict}

@@ -4,5 +4,5 @@ package chaos
 
 import "github.com/spf13/cobra"
 
-// mistakesCommands returns none: this program's nodes cannot be broken on purpose.
-func mistakesCommands(Program) []*cobra.Command { return nil }
+// injectedBugCommands returns nil: injected bugs need the build tag faults.
+func injectedBugCommands(Program) []*cobra.Command { return nil }

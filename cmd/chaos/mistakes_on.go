@@ -20,95 +20,95 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-// mistake is something that nodes do wrong on purpose, and what shows it.
-type mistake struct {
+// injectedBug is a deliberate bug in the nodes, with the workloads and faults that expose it.
+type injectedBug struct {
 	name      string
 	about     string
 	workloads string
 	schedule  []string
-	most      int            // runs within which it is caught
-	tune      func(*options) // nil: nothing
+	maxRuns   int
+	tune      func(*options) // optional
 }
 
-// mistakes returns those that breaking real processes brings to light soon. Others need a moment that processes hit too
-// seldom: TestClusterCatches of cmd/holdfast leads a simulated cluster straight to it.
-func mistakes() []mistake {
+// injectedBugs returns the bugs that real processes expose quickly. Bugs that depend on rare timing
+// are covered by the simulation tests of cmd/holdfast.
+func injectedBugs() []injectedBug {
 	times := func(n int, faults ...string) (all []string) {
 		for range n {
 			all = append(all, faults...)
 		}
 		return all
 	}
-	return []mistake{
+	return []injectedBug{
 		{"ungated", "acknowledged before the commit", "counter,events", times(3, "kill owner 1s"), 5, nil},
-		{"unproved", "reads are answered without a proof of the ownership", "register", hangs(), 5, manyReaders},
-		{"rerun", "a call that has started runs again", "steps", times(3, "kill owner 1s"), 5, nil},
-		{"ack-before-sync", "the log answers before it is synced", "counter,events", times(3, "power all 1s"), 5, nil},
-		{"no-filter", "no frame is known to have come", "chat", times(3, "kill owner 1s"), 5, nil},
-		{"no-replay", "a client that comes back gets nothing that it missed", "chat", times(3, "kill any 1s"), 5, nil},
-		{"early-alarm", "alarms ring up to a second early", "alarms", []string{"delay any 1s"}, 2, nil},
+		{"unproved", "reads do not confirm ownership", "register", hangEachDisk(), 5, manyReaders},
+		{"rerun", "a started request runs again", "steps", times(3, "kill owner 1s"), 5, nil},
+		{"ack-before-sync", "the log acknowledges before syncing", "counter,events", times(3, "power all 1s"), 5, nil},
+		{"no-filter", "duplicate frames are not filtered", "chat", times(3, "kill owner 1s"), 5, nil},
+		{"no-replay", "a resumed session gets no missed frames", "chat", times(3, "kill any 1s"), 5, nil},
+		{"early-alarm", "alarms fire up to a second early", "alarms", []string{"delay any 1s"}, 2, nil},
 	}
 }
 
-// hangs lets each node's disk hang in turn. Its node answers clients all the while, and does not know that others
-// have taken its place: Raft's loop waits for the disk.
-func hangs() []string {
+// hangEachDisk hangs each node's disk in turn. The node keeps serving clients, but its Raft loop is
+// blocked, so it does not learn that it has been replaced as leader.
+func hangEachDisk() []string {
 	return []string{"disk-hang node-1 5s", "disk-hang node-2 5s", "disk-hang node-3 5s"}
 }
 
-// manyReaders has clients at every node read what it may own. Few shards have writes under way all the time, so that Raft
-// waits for the disk in each of them.
+// manyReaders puts readers on every node. With few shards, each always has a write in flight, so
+// its Raft loop blocks on the disk.
 func manyReaders(o *options) {
 	o.clients, o.every, o.cluster.shards = 24, 200*time.Millisecond, 2
 }
 
-// mistakesCommands returns what shows that the checks can fail.
-func mistakesCommands(p Program) []*cobra.Command {
+// injectedBugCommands returns the command that shows that the checks can fail.
+func injectedBugCommands(p Program) []*cobra.Command {
 	return []*cobra.Command{{
-		Use:   "mistakes [NAME]...",
-		Short: "Run nodes that are broken on purpose, and see whether that is noticed",
+		Use:   "injected-bugs [NAME]...",
+		Short: "Run nodes with injected bugs and verify that the checks detect them",
 		RunE: func(c *cobra.Command, names []string) error {
-			return isolated(true, func() error { return catchAll(c.Context(), p, names, c.OutOrStdout(), c.ErrOrStderr()) })
+			return isolated(true, func() error { return detectAll(c.Context(), p, names, c.OutOrStdout(), c.ErrOrStderr()) })
 		},
 	}}
 }
 
-// catchAll prints which mistakes were caught, and returns an error if one was not.
-func catchAll(ctx context.Context, p Program, names []string, out, progress io.Writer) error {
-	table := texttable.Table{{"MISTAKE, IN REAL PROCESSES", "CAUGHT IN RUN", "OF AT MOST", "BY"}}
+// detectAll prints which bugs were detected. It returns an error if any was missed.
+func detectAll(ctx context.Context, p Program, names []string, out, progress io.Writer) error {
+	table := texttable.Table{{"INJECTED BUG, IN REAL PROCESSES", "CAUGHT IN RUN", "OF AT MOST", "BY"}}
 	missed := 0
 	for _, name := range names {
-		if !slices.ContainsFunc(mistakes(), func(m mistake) bool { return m.name == name }) {
-			return fmt.Errorf("there is no mistake %q; without names all are tried", name)
+		if !slices.ContainsFunc(injectedBugs(), func(m injectedBug) bool { return m.name == name }) {
+			return fmt.Errorf("unknown injected bug %q; omit the names to try all", name)
 		}
 	}
-	for _, m := range mistakes() {
+	for _, m := range injectedBugs() {
 		if len(names) > 0 && !slices.Contains(names, m.name) {
 			continue
 		}
-		run, finding, err := m.catch(ctx, p, progress)
+		run, finding, err := m.detect(ctx, p, progress)
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.name, err)
 		}
 		if finding == "" {
 			missed++
-			table.Add(m.about, "never", m.most, "")
+			table.Add(m.about, "never", m.maxRuns, "")
 			continue
 		}
-		table.Add(m.about, run, m.most, finding)
+		table.Add(m.about, run, m.maxRuns, finding)
 	}
 	if err := table.Write(out); err != nil {
 		return err
 	}
 	if missed > 0 {
-		return fmt.Errorf("%d mistakes were not noticed", missed)
+		return fmt.Errorf("%d injected bugs were not detected", missed)
 	}
 	return nil
 }
 
-// catch breaks clusters of nodes that make the mistake until it is noticed.
-func (m mistake) catch(ctx context.Context, p Program, progress io.Writer) (run int, finding string, err error) {
-	for run = 1; run <= m.most && ctx.Err() == nil; run++ {
+// detect repeats runs with the bug until one detects it.
+func (m injectedBug) detect(ctx context.Context, p Program, progress io.Writer) (run int, finding string, err error) {
+	for run = 1; run <= m.maxRuns && ctx.Err() == nil; run++ {
 		if finding, err = m.try(ctx, p, uint64(run), progress); err != nil || finding != "" {
 			return run, finding, err
 		}
@@ -116,21 +116,21 @@ func (m mistake) catch(ctx context.Context, p Program, progress io.Writer) (run 
 	return run, "", ctx.Err()
 }
 
-// try is one run. It returns what was noticed.
-func (m mistake) try(ctx context.Context, p Program, seed uint64, progress io.Writer) (string, error) {
+// try performs one run and returns its first finding, if any.
+func (m injectedBug) try(ctx context.Context, p Program, seed uint64, progress io.Writer) (string, error) {
 	work, err := local.NewWorkdir()
 	if err != nil {
 		return "", err
 	}
-	defer work.Close() //nolint:errcheck // the next run sweeps what is left
+	defer work.Close() //nolint:errcheck // the next run cleans up
 	o := defaultOptions()
 	o.view, o.seed = viewLine, seed
 	o.schedule, o.workloads = filepath.Join(work.Path, scheduleFile), strings.Split(m.workloads, ",")
 	if err := os.WriteFile(o.schedule, []byte(strings.Join(m.schedule, "\n")), 0o600); err != nil {
 		return "", err
 	}
-	o.every /= 4                // more calls, more that can go wrong
-	o.timeout = 2 * time.Second // who waits for a node that does not answer sees nothing of the others
+	o.every /= 4
+	o.timeout = 2 * time.Second // move on from an unresponsive node quickly
 	if m.tune != nil {
 		m.tune(o)
 	}
@@ -139,16 +139,16 @@ func (m mistake) try(ctx context.Context, p Program, seed uint64, progress io.Wr
 	if err != nil {
 		return "", err
 	}
-	return noticed(t.result), nil
+	return firstFinding(t.result), nil
 }
 
-// noticed returns what is wrong with a run: a broken promise, or a cluster that did not recover from a fault.
-func noticed(r *report.Result) string {
+// firstFinding returns a violation or a failure to recover, or "" if the run had neither.
+func firstFinding(r *report.Result) string {
 	for _, a := range r.Anomalies {
 		return a.Workload + ": " + a.Text
 	}
 	for _, f := range r.Faults {
-		if f.Whole == 0 {
+		if f.Recovered == 0 {
 			return fmt.Sprintf("the cluster does not recover from %s", f.What)
 		}
 	}

@@ -23,23 +23,23 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 )
 
-// nodeCommand is the hidden command by which the program becomes a node.
+// nodeCommand is the hidden subcommand that runs a node.
 const nodeCommand = "node"
 
-// runNode runs a node as package cmd does, with a disk, a clock and a network that the run can have go wrong.
+// runNode runs a node whose disk, clock and network support fault injection.
 func runNode(ctx context.Context, p Program) (code int) {
 	classes := builtin.Classes()
 	maps.Copy(classes, p.Classes)
 	p.Classes = classes
 
 	m := machine.New(os.Getenv(local.ConditionsVariable), raftnet.LeaseClock)
-	following, stop := context.WithCancel(context.WithoutCancel(ctx)) // also while the node stops
+	following, stop := context.WithCancel(context.WithoutCancel(ctx)) // keep polling during shutdown
 	var follower sync.WaitGroup
-	follower.Go(func() { m.Follow(following) })
+	follower.Go(func() { m.Poll(following) })
 	defer follower.Wait()
 	defer stop()
 
-	platform := holdfast.Platform{FS: disk.New(vfs.Default, os.Getenv(local.TroublesVariable)), Clock: m.Clock}
+	platform := holdfast.Platform{FS: disk.New(vfs.Default, os.Getenv(local.DiskModeVariable)), Clock: m.Clock}
 	if address, ok := os.LookupEnv(local.ProxyVariable); ok {
 		gossip, err := listenForGossip(address)
 		if err != nil {
@@ -49,8 +49,8 @@ func runNode(ctx context.Context, p Program) (code int) {
 		proxy := wire.Proxy(m.Link)
 		platform.Dial, platform.Gossip = proxy.Dial, proxy.Gossip(gossip)
 	}
-	surroundings := cmd.IOStreams{LookupEnv: os.LookupEnv, Stdout: os.Stdout, Stderr: os.Stderr, Die: func() { os.Exit(1) }}
-	return cmd.Run(ctx, p.Program, os.Args[2:], command.OnPlatform(surroundings, platform))
+	streams := cmd.IOStreams{LookupEnv: os.LookupEnv, Stdout: os.Stdout, Stderr: os.Stderr, Die: func() { os.Exit(1) }}
+	return cmd.Run(ctx, p.Program, os.Args[2:], command.OnPlatform(streams, platform))
 }
 
 func listenForGossip(address string) (*memberlist.NetTransport, error) {

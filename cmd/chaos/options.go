@@ -15,14 +15,14 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 )
 
-// options are what a run can be told.
+// options holds the flags, which are described in add.
 type options struct {
 	cluster   clusterOptions
 	duration  time.Duration
 	seed      uint64
-	faults    []string // kinds; none = all
-	schedule  string   // file with faults, one a line
-	workloads []string // names; none = all
+	faults    []string
+	schedule  string
+	workloads []string
 	clients   int
 	every     time.Duration
 	timeout   time.Duration
@@ -32,31 +32,31 @@ type options struct {
 	keepData  bool
 	view      string
 	network   bool
-	given     map[string][]string // flags, for who repeats the run
+	given     map[string][]string // flags set on the command line, saved for replay
 }
 
-// runningOptions name a cluster that runs already. Only one of the first two is set, or none.
-type runningOptions struct {
-	commands  string // file
+// externalOptions selects an existing cluster. At most one of commands and release is set.
+type externalOptions struct {
+	commands  string // path of the cluster file
 	release   string // StatefulSet on Kubernetes
 	tokenFile string
 	image     string
 }
 
-func (o runningOptions) any() bool { return o.commands != "" || o.release != "" }
+func (o externalOptions) any() bool { return o.commands != "" || o.release != "" }
 
-// private reports whether the nodes get networks of their own.
-func (o *options) private() bool { return o.network && !o.cluster.running.any() }
+// useNamespaces reports whether each node should get its own network namespace.
+func (o *options) useNamespaces() bool { return o.network && !o.cluster.external.any() }
 
-// clusterOptions say what is tested.
+// clusterOptions selects the cluster under test.
 type clusterOptions struct {
-	running   runningOptions // or this, which is started:
+	external  externalOptions // if unset, the other fields describe a local cluster
 	binary    string
 	upgradeTo string
 	nodes     int
 	shards    int
 	flags     []string
-	env       []string // of every node
+	env       []string
 }
 
 func defaultOptions() *options {
@@ -70,33 +70,33 @@ func defaultOptions() *options {
 func (o *options) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.DurationVar(&o.duration, "duration", o.duration, "faults are begun for that long; 0 = until each kind was there once")
-	flags.Uint64Var(&o.seed, "seed", o.seed, "the same seed draws the same faults; 0 = another one each time")
+	flags.DurationVar(&o.duration, "duration", o.duration, "how long to inject faults; 0 injects each kind once")
+	flags.Uint64Var(&o.seed, "seed", o.seed, "seed of the fault sequence; 0 picks one at random")
 	flags.StringSliceVar(&o.faults, "faults", o.faults,
-		"kinds of faults that are drawn, as kill,partition; default: all that this machine allows")
+		"kinds of faults to inject, such as kill,partition (default all supported)")
 	flags.StringVar(&o.schedule, "schedule", o.schedule,
-		"file of faults, one a line as 'freeze owner 5s', to be done in that order instead")
-	flags.StringSliceVar(&o.workloads, "workloads", o.workloads, "what clients do, as counter,chat; default: all")
-	flags.IntVar(&o.clients, "clients", o.clients, "clients of each workload")
-	flags.DurationVar(&o.every, "every", o.every, "pace of each client")
-	flags.DurationVar(&o.timeout, "timeout", o.timeout, "how long a client waits for an answer")
-	flags.DurationVar(&o.maxGap, "max-gap", o.maxGap, "bound: how long a shard may leave clients without an answer while most nodes are well")
-	flags.DurationVar(&o.maxHeal, "max-heal", o.maxHeal, "bound: how long after a fault the cluster may lack a node, an owner or a replica")
+		"file of faults to inject in order, one per line, such as 'freeze owner 5s'")
+	flags.StringSliceVar(&o.workloads, "workloads", o.workloads, "workloads to run, such as counter,chat (default all)")
+	flags.IntVar(&o.clients, "clients", o.clients, "clients per workload")
+	flags.DurationVar(&o.every, "every", o.every, "mean interval between a client's requests")
+	flags.DurationVar(&o.timeout, "timeout", o.timeout, "request timeout")
+	flags.DurationVar(&o.maxGap, "max-gap", o.maxGap, "longest allowed outage of a shard while a quorum is available")
+	flags.DurationVar(&o.maxHeal, "max-heal", o.maxHeal, "time allowed for the cluster to become healthy after a fault")
 	flags.StringVar(&o.output, "output", o.output,
-		"directory for the report, the history, and the nodes' logs; what an earlier run left there is overwritten")
-	flags.BoolVar(&o.keepData, "keep-data", o.keepData, "keep the nodes' data in that directory, too, if something is wrong")
+		"directory for the report, history and node logs; an earlier report is overwritten")
+	flags.BoolVar(&o.keepData, "keep-data", o.keepData, "also save the nodes' data directories if the run does not pass")
 	flags.StringVar(&o.view, "view", o.view,
-		"how to show the run: full, a page that changes; line, a line now and then; auto, full on a terminal")
+		"progress display: full (full screen), line (log lines), or auto (full on a terminal)")
 	flags.BoolVar(&o.network, "network", o.network,
-		"put every node in a network namespace; false: on loopback, where a proxy in each node does the network's faults")
+		"give each node a network namespace; if false, a proxy in each node injects network faults")
 
 	c := &o.cluster
-	flags.StringVar(&c.binary, "binary", c.binary, "program that runs a node, as holdfast does; default: this one")
-	flags.StringVar(&c.upgradeTo, "upgrade-to", c.upgradeTo, "another version of it, for the fault upgrade")
-	flags.IntVar(&c.nodes, "nodes", c.nodes, "how many nodes the cluster has")
-	flags.IntVar(&c.shards, "shards", c.shards, "how many shards, a power of two")
-	flags.StringArrayVar(&c.flags, "node-flag", c.flags, "a flag for every node, as --node-flag=--idle-timeout=5s; may be repeated")
-	c.running.add(flags)
+	flags.StringVar(&c.binary, "binary", c.binary, "node binary (default this program)")
+	flags.StringVar(&c.upgradeTo, "upgrade-to", c.upgradeTo, "node binary that the upgrade fault switches to")
+	flags.IntVar(&c.nodes, "nodes", c.nodes, "number of nodes")
+	flags.IntVar(&c.shards, "shards", c.shards, "number of shards, a power of two")
+	flags.StringArrayVar(&c.flags, "node-flag", c.flags, "flag for every node, such as --node-flag=--idle-timeout=5s; may be repeated")
+	c.external.add(flags)
 	for _, running := range []string{"commands", "kubernetes"} {
 		for _, started := range []string{"binary", "upgrade-to", "nodes", "shards", "node-flag"} {
 			cmd.MarkFlagsMutuallyExclusive(running, started)
@@ -105,18 +105,17 @@ func (o *options) add(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("commands", "kubernetes")
 }
 
-// add adds the flags that name a cluster which runs already.
-func (o *runningOptions) add(flags *pflag.FlagSet) {
+func (o *externalOptions) add(flags *pflag.FlagSet) {
 	flags.StringVar(&o.commands, "commands", o.commands,
-		"break nodes that run already: file with their addresses and with the commands that do it")
-	flags.StringVar(&o.release, "kubernetes", o.release, "break pods of this StatefulSet of the Helm chart; in a pod of its namespace")
-	flags.StringVar(&o.tokenFile, "admin-token-file", o.tokenFile, "file with the token of those nodes' operators, for --kubernetes")
+		"test an existing cluster: file with its addresses and the shell commands that inject faults")
+	flags.StringVar(&o.release, "kubernetes", o.release, "test this StatefulSet of the Helm chart; must run in a pod in the same namespace")
+	flags.StringVar(&o.tokenFile, "admin-token-file", o.tokenFile, "file with the nodes' admin token, for --kubernetes")
 	flags.StringVar(&o.image, "image", o.image,
-		"image with this program, to be put beside nodes, for --kubernetes; default: only what needs none")
+		"image of this program, for --kubernetes; without it, process faults are skipped")
 }
 
-// given returns the flags that the command line has.
-func given(flags *pflag.FlagSet) map[string][]string {
+// givenFlags returns the flags that were set on the command line.
+func givenFlags(flags *pflag.FlagSet) map[string][]string {
 	all := make(map[string][]string)
 	flags.Visit(func(f *pflag.Flag) {
 		all[f.Name] = []string{f.Value.String()}
@@ -127,9 +126,9 @@ func given(flags *pflag.FlagSet) map[string][]string {
 	return all
 }
 
-// repeat sets the flags that another run was given, but for those that are there already and those that say where to
-// look at it. The run may be a stranger's: flags that could do harm must be there already.
-func repeat(flags *pflag.FlagSet, run map[string][]string) error {
+// restoreFlags applies the flags of a recorded run, except output flags and those already set. A
+// report may be untrusted, so flags that select a program or cluster must be given again.
+func restoreFlags(flags *pflag.FlagSet, run map[string][]string) error {
 	var errs []error
 	for name, values := range run {
 		f := flags.Lookup(name)
@@ -137,7 +136,7 @@ func repeat(flags *pflag.FlagSet, run map[string][]string) error {
 			continue
 		}
 		if slices.Contains([]string{"binary", "upgrade-to", "node-flag", "commands", "kubernetes", "image", "admin-token-file"}, name) {
-			errs = append(errs, fmt.Errorf("the run had --%s %q: give it again; a bundle may not say what is run, or which cluster is broken",
+			errs = append(errs, fmt.Errorf("the run used --%s %q: pass it again; replay does not take programs or clusters from a report",
 				name, strings.Join(values, " ")))
 			continue
 		}
@@ -150,13 +149,13 @@ func repeat(flags *pflag.FlagSet, run map[string][]string) error {
 	return errors.Join(errs...)
 }
 
-// validate says everything that is wrong at once.
+// validate reports all invalid flags at once.
 func (o *options) validate(p Program) error {
 	var errs []error
 	if o.duration < 0 || o.every <= 0 || o.timeout <= 0 || o.maxGap <= 0 || o.maxHeal <= 0 || o.clients < 1 {
-		errs = append(errs, errors.New("--clients, --every, --timeout, --max-gap and --max-heal must be above 0, --duration not below"))
+		errs = append(errs, errors.New("--clients, --every, --timeout, --max-gap and --max-heal must be positive, and --duration at least 0"))
 	}
-	const mostNodes = 50 // more than that is no test on one machine
+	const mostNodes = 50 // more would overload one machine
 	if o.cluster.nodes < 1 || o.cluster.nodes > mostNodes {
 		errs = append(errs, fmt.Errorf("--nodes is %d: want 1 to %d", o.cluster.nodes, mostNodes))
 	}
@@ -165,12 +164,12 @@ func (o *options) validate(p Program) error {
 	}
 	for _, name := range o.faults {
 		if _, ok := plan.KindOf(name); !ok {
-			errs = append(errs, fmt.Errorf("--faults: there is no fault %q; `%s faults` lists them", name, p.Name))
+			errs = append(errs, fmt.Errorf("--faults: unknown fault %q; `%s faults` lists them", name, p.Name))
 		}
 	}
 	for _, name := range o.workloads {
 		if !slices.ContainsFunc(p.Workloads, func(w workload.Workload) bool { return w.Name() == name }) {
-			errs = append(errs, fmt.Errorf("--workloads: there is no workload %q; there are %s", name, strings.Join(names(p.Workloads), ", ")))
+			errs = append(errs, fmt.Errorf("--workloads: unknown workload %q; choose from %s", name, strings.Join(names(p.Workloads), ", ")))
 		}
 	}
 	if o.schedule != "" {
@@ -186,7 +185,7 @@ func (o *options) scheduled() ([]plan.Fault, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--schedule: %w", err)
 	}
-	defer file.Close() //nolint:errcheck // it was only read
+	defer file.Close() //nolint:errcheck // read-only
 	faults, err := plan.Parse(file)
 	if err != nil {
 		return nil, fmt.Errorf("--schedule %s: %w", o.schedule, err)
@@ -194,7 +193,7 @@ func (o *options) scheduled() ([]plan.Fault, error) {
 	return faults, nil
 }
 
-// chosen returns the workloads that the run has.
+// chosen returns the workloads selected by --workloads.
 func (o *options) chosen(all []workload.Workload) []workload.Workload {
 	if len(o.workloads) == 0 {
 		return all

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// A run is repeated with its flags, but for those that are given anew, and those that say where to look at it.
-func TestRepeat(t *testing.T) {
+// A replay restores the recorded flags, except overridden, output and dangerous ones.
+func TestRestoreFlags(t *testing.T) {
 	parse := func(args ...string) (*options, *pflag.FlagSet) {
 		o := defaultOptions()
 		command := &cobra.Command{}
@@ -24,12 +24,12 @@ func TestRepeat(t *testing.T) {
 	_, before := parse("--clients=9", "--every=5ms", "--workloads=counter,chat", "--node-flag=--a=b,c", "--output=there")
 	for _, harmful := range []string{"--binary=/bin/evil", "--commands=production.toml", "--node-flag=--data=/home"} {
 		_, theirs := parse(harmful)
-		if _, ours := parse(); repeat(ours, given(theirs)) == nil {
-			t.Errorf("%s is taken from a bundle", harmful)
+		if _, ours := parse(); restoreFlags(ours, givenFlags(theirs)) == nil {
+			t.Errorf("%s was restored from a report", harmful)
 		}
 	}
 	o, flags := parse("--clients=2", "--node-flag=--a=b,c")
-	if err := repeat(flags, given(before)); err != nil {
+	if err := restoreFlags(flags, givenFlags(before)); err != nil {
 		t.Fatal(err)
 	}
 	if o.clients != 2 || o.every != 5*time.Millisecond || o.output != "chaos-report" ||

@@ -22,165 +22,165 @@ import (
 )
 
 const (
-	formPatience = 2 * time.Minute  // for the nodes to form a cluster
-	readPatience = 3 * time.Minute  // for what is left to be read
-	hopeless     = 15 * time.Second // the same, if the cluster does not recover; and for it to recover when the run is ended
-	quiet        = time.Second / 2  // before the first fault, and between two
-	sampleEvery  = 500 * time.Millisecond
+	formTimeout   = 2 * time.Minute  // for the nodes to form a cluster
+	readTimeout   = 3 * time.Minute  // for the final reads
+	shortTimeout  = 15 * time.Second // replaces longer timeouts after a failed recovery or an interrupt
+	faultInterval = time.Second / 2  // before and between faults
+	sampleEvery   = 500 * time.Millisecond
 )
 
-// test is one run.
-type test struct {
+// runner performs one chaos run.
+type runner struct {
 	options   *options
 	target    target
 	workloads []workload.Workload
-	use       *workload.Run
+	load      *workload.Run
 	result    *report.Result
-	view      view
+	view      progressView
 
-	mu      sync.Mutex // guards the following fields
-	samples []report.Sample
-	now     string   // what is being done to the cluster
-	met     []string // nodes to which it is done
-	past    []string // faults that are over
-	broken  []string // promises, as far as it is known
+	mu         sync.Mutex // guards the following fields
+	samples    []report.OwnerSample
+	phase      string   // current phase, for display
+	affected   []string // nodes affected by the current fault
+	past       []string // completed faults
+	violations []string // violations found so far
 }
 
-// run starts a cluster, breaks it, and says what came of it.
+// run performs a chaos run and writes its report.
 func run(ctx context.Context, p Program, o *options, out, progress io.Writer) error {
-	if err := os.MkdirAll(o.output, 0o755); err != nil { // better now than when all is done
+	if err := os.MkdirAll(o.output, 0o755); err != nil { // fail before the run, not after it
 		return fmt.Errorf("--output: %w", err)
 	}
 	work, err := local.NewWorkdir()
 	if err != nil {
 		return err
 	}
-	defer work.Close() //nolint:errcheck // the next run sweeps what is left
+	defer work.Close() //nolint:errcheck // the next run cleans up
 	dir := work.Path
 	t, err := runIn(ctx, dir, p, o, progress)
 	if err != nil {
 		return err
 	}
-	history := t.use.History()
-	if err := errors.Join(t.result.WriteText(out, history), keep(o.output, dir, t.result, t.workloads, history, o.keepData)); err != nil {
+	history := t.load.History()
+	if err := errors.Join(t.result.WriteText(out, history), writeArtifacts(o.output, dir, t.result, t.workloads, history, o.keepData)); err != nil {
 		return err
 	}
 	return verdict(t.result)
 }
 
-// runIn is a run whose nodes have their files in a directory.
-func runIn(ctx context.Context, dir string, p Program, o *options, progress io.Writer) (*test, error) {
+// runIn performs a chaos run with the nodes' files in dir.
+func runIn(ctx context.Context, dir string, p Program, o *options, progress io.Writer) (*runner, error) {
 	if o.seed == 0 {
 		var seed [4]byte
 		rand.Read(seed[:]) // never fails
 		o.seed = uint64(binary.BigEndian.Uint32(seed[:])) + 1
 	}
-	at, err := open(ctx, o, dir, progress)
+	cluster, err := openTarget(ctx, o, dir, progress)
 	if err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(progress, "seed %d: %s\n", o.seed, at) //nolint:errcheck // nobody reads it; the run goes on
-	t := &test{options: o, target: at, workloads: o.chosen(p.Workloads)}
-	t.result = report.New(fmt.Sprint(at), o.seed)
+	fmt.Fprintf(progress, "seed %d: %s\n", o.seed, cluster) //nolint:errcheck // progress output is best effort
+	t := &runner{options: o, target: cluster, workloads: o.chosen(p.Workloads)}
+	t.result = report.New(fmt.Sprint(cluster), o.seed)
 	t.result.Flags = o.given
 	playing, interrupt := context.WithCancel(ctx)
 	defer interrupt()
 	t.view = openView(o.view, progress, interrupt)
-	t.view.Show(screen.State{Title: t.result.Target, Now: "waiting for the nodes to form a cluster"})
-	t.play(playing)
+	t.view.Show(screen.State{Title: t.result.Target, Phase: "waiting for the nodes to form a cluster"})
+	t.execute(playing)
 	if err := t.view.Close(); err != nil {
-		fmt.Fprintf(progress, "the full view: %v\n", err) //nolint:errcheck // nobody reads it; the run is over
+		fmt.Fprintf(progress, "close the progress display: %v\n", err) //nolint:errcheck // progress output is best effort
 	}
-	t.measure(context.WithoutCancel(ctx), "end")
-	if err := at.Close(); err != nil {
-		t.result.Missed = append(t.result.Missed, err.Error())
+	t.saveMetrics(context.WithoutCancel(ctx), "end")
+	if err := cluster.Close(); err != nil {
+		t.result.Exceeded = append(t.result.Exceeded, err.Error())
 		t.result.Decide()
 	}
 	return t, nil
 }
 
-// verdict returns nil if every promise was kept.
+// verdict returns a verdictError unless the run passed.
 func verdict(r *report.Result) error {
-	if r.Verdict == report.Held {
+	if r.Verdict == report.Passed {
 		return nil
 	}
 	return &verdictError{r.Verdict}
 }
 
-// play does everything to the cluster, and fills the result.
-func (t *test) play(ctx context.Context) {
-	t.use = workload.Begin(workload.Config{
-		Workloads: t.workloads, Clients: t.options.clients, Every: t.options.every, Timeout: t.options.timeout, Seed: t.options.seed,
-		Doors: t.target.Doors,
+// execute runs the workloads, injects the faults and fills in the result.
+func (r *runner) execute(ctx context.Context) {
+	r.load = workload.NewRun(workload.Config{
+		Workloads: r.workloads, Clients: r.options.clients, Every: r.options.every, Timeout: r.options.timeout, Seed: r.options.seed,
+		Endpoints: r.target.Endpoints,
 	})
-	if err := t.whole(ctx, formPatience); err != nil {
-		t.result.Untested = append(t.result.Untested, "the cluster did not form: "+err.Error())
-		t.result.Decide()
+	if err := r.waitHealthy(ctx, formTimeout); err != nil {
+		r.result.Untested = append(r.result.Untested, "the cluster did not form: "+err.Error())
+		r.result.Decide()
 		return
 	}
-	if owners, _ := t.target.Census().Owners(ctx); len(owners) > 0 {
-		t.result.Shards = len(owners)
+	if owners, _ := r.target.Monitor().Owners(ctx); len(owners) > 0 {
+		r.result.Shards = len(owners)
 	} else {
-		t.result.Skipped = append(t.result.Skipped, report.Skipped{
+		r.result.Skipped = append(r.result.Skipped, report.Skipped{
 			What: "owners and --max-gap",
-			Why:  "nobody says who owns which shard: any node stands in for an owner, and no shard's silence is measured",
+			Why:  "shard owners are unknown: owner faults hit any node, and outages are not checked",
 		})
 	}
 	using, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	var users sync.WaitGroup
-	users.Go(func() { t.use.Use(using) })
-	users.Go(func() { t.look(using) })
+	users.Go(func() { r.load.RunClients(using) })
+	users.Go(func() { r.checkLive(using) })
 	watching, unwatch := context.WithCancel(context.WithoutCancel(ctx))
 	var watcher sync.WaitGroup
-	watcher.Go(func() { t.sample(watching) })
-	watcher.Go(func() { t.watch(watching) })
+	watcher.Go(func() { r.sampleOwners(watching) })
+	watcher.Go(func() { r.showProgress(watching) })
 	defer watcher.Wait()
 	defer unwatch()
-	t.breakAll(ctx)
-	t.say("quiet")
-	loadclient.Pause(ctx, quiet)
+	r.injectAll(ctx)
+	r.setPhase("quiet")
+	loadclient.Pause(ctx, faultInterval)
 	stop()
 	users.Wait()
-	t.conclude(context.WithoutCancel(ctx))
+	r.conclude(context.WithoutCancel(ctx))
 }
 
-// whole waits until the cluster is. Whoever ends the run does not want to wait for long.
-func (t *test) whole(ctx context.Context, patience time.Duration) error {
-	waiting, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+// waitHealthy waits until the cluster is healthy. Canceling ctx shortens the wait to shortTimeout.
+func (r *runner) waitHealthy(ctx context.Context, timeout time.Duration) error {
+	waiting, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(hopeless, cancel) })()
-	return t.target.Whole(waiting)
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(shortTimeout, cancel) })()
+	return r.target.WaitHealthy(waiting)
 }
 
-// breakAll does one fault after the other until there are no more, or time is up.
-func (t *test) breakAll(ctx context.Context) {
-	next, err := t.faults(ctx)
+// injectAll injects one fault at a time until the schedule or the duration ends.
+func (r *runner) injectAll(ctx context.Context) {
+	next, err := r.faults(ctx)
 	if err != nil {
-		t.result.Untested = append(t.result.Untested, err.Error())
+		r.result.Untested = append(r.result.Untested, err.Error())
 		return
 	}
-	end := time.Now().Add(t.options.duration)
-	for n := 0; loadclient.Pause(ctx, quiet); n++ {
+	end := time.Now().Add(r.options.duration)
+	for n := 0; loadclient.Pause(ctx, faultInterval); n++ {
 		f, ok := next(n, time.Now().After(end))
 		if !ok {
 			return
 		}
-		if done := t.do(ctx, f); !done && ctx.Err() == nil {
+		if done := r.runFault(ctx, f); !done && ctx.Err() == nil {
 			return
 		}
 	}
-	t.result.Untested = append(t.result.Untested, "the run was ended before its time")
+	r.result.Untested = append(r.result.Untested, "the run was interrupted")
 }
 
-// faults returns what returns the next fault: as the schedule has it, or at random.
-func (t *test) faults(ctx context.Context) (next func(n int, late bool) (plan.Fault, bool), err error) {
-	if t.options.schedule != "" {
-		faults, err := t.options.scheduled()
+// faults returns a generator of scheduled or random faults.
+func (r *runner) faults(ctx context.Context) (next func(n int, late bool) (plan.Fault, bool), err error) {
+	if r.options.schedule != "" {
+		faults, err := r.options.scheduled()
 		for _, f := range faults {
-			kind, _ := plan.KindOf(f.Kind) // it was parsed
-			if err := t.target.Can(ctx, kind); err != nil {
-				return nil, fmt.Errorf("the schedule has %s, which cannot be done: %w", f.Kind, err)
+			kind, _ := plan.KindOf(f.Kind) // validated by Parse
+			if err := r.target.Supports(ctx, kind); err != nil {
+				return nil, fmt.Errorf("cannot inject scheduled fault %s: %w", f.Kind, err)
 			}
 		}
 		return func(n int, _ bool) (plan.Fault, bool) {
@@ -192,105 +192,105 @@ func (t *test) faults(ctx context.Context) (next func(n int, late bool) (plan.Fa
 	}
 	var kinds []plan.Kind
 	for _, kind := range plan.Kinds() {
-		if len(t.options.faults) > 0 && !slices.Contains(t.options.faults, kind.Name) {
+		if len(r.options.faults) > 0 && !slices.Contains(r.options.faults, kind.Name) {
 			continue
 		}
-		if err := t.target.Can(ctx, kind); err != nil {
-			if len(t.options.faults) > 0 {
-				return nil, fmt.Errorf("--faults has %s, which cannot be done: %w", kind.Name, err)
+		if err := r.target.Supports(ctx, kind); err != nil {
+			if len(r.options.faults) > 0 {
+				return nil, fmt.Errorf("--faults: cannot inject %s: %w", kind.Name, err)
 			}
-			t.result.Skipped = append(t.result.Skipped, report.Skipped{What: kind.Name, Why: err.Error()})
+			r.result.Skipped = append(r.result.Skipped, report.Skipped{What: kind.Name, Why: err.Error()})
 			continue
 		}
 		kinds = append(kinds, kind)
 	}
-	impossible := plan.Impossible()
+	impossible := plan.Unsupported()
 	for _, what := range slices.Sorted(maps.Keys(impossible)) {
-		t.result.Skipped = append(t.result.Skipped, report.Skipped{What: what, Why: impossible[what]})
+		r.result.Skipped = append(r.result.Skipped, report.Skipped{What: what, Why: impossible[what]})
 	}
-	deck := plan.NewDeck(t.options.seed, kinds)
-	if deck.Len() == 0 {
-		return nil, errors.New("there is no fault that can be done here")
+	generator := plan.NewGenerator(r.options.seed, kinds)
+	if generator.Len() == 0 {
+		return nil, errors.New("this cluster supports no kind of fault")
 	}
 	return func(n int, late bool) (plan.Fault, bool) {
-		// The deck begins with one of each kind.
-		if late && (t.options.duration > 0 || n >= len(kinds)) {
+		// The generator starts with one fault of each kind.
+		if late && (r.options.duration > 0 || n >= len(kinds)) {
 			for range len(kinds) - n {
-				f, _ := deck.Draw()
-				t.result.Skipped = append(t.result.Skipped, report.Skipped{What: f.Kind, Why: "--duration was over before its turn"})
+				f, _ := generator.Next()
+				r.result.Skipped = append(r.result.Skipped, report.Skipped{What: f.Kind, Why: "not reached within --duration"})
 			}
 			return plan.Fault{}, false
 		}
-		return deck.Draw()
+		return generator.Next()
 	}, nil
 }
 
-// do does one fault, undoes it whatever happens, and waits until the cluster is whole again. It reports whether that came
-// about: more faults would say nothing about a cluster that is not.
-func (t *test) do(ctx context.Context, f plan.Fault) bool {
-	t.say(f.String())
-	record := report.Fault{What: f.String(), Serving: f.Serving(), Begun: t.use.Now()}
-	met, undo, err := t.begin(ctx, f)
-	record.Met = met
-	t.say(f.String(), met...)
+// runFault injects a fault, always undoes it, and waits for recovery. It reports whether all three
+// succeeded; further faults are meaningless otherwise.
+func (r *runner) runFault(ctx context.Context, f plan.Fault) bool {
+	r.setPhase(f.String())
+	record := report.Fault{What: f.String(), Serving: f.Serving(), Start: r.load.Now()}
+	affected, undo, err := r.inject(ctx, f)
+	record.Nodes = affected
+	r.setPhase(f.String(), affected...)
 	if err == nil {
 		loadclient.Pause(ctx, f.Length)
 	}
-	undoing := context.WithoutCancel(ctx) // also after Ctrl-C
+	undoing := context.WithoutCancel(ctx) // even after Ctrl-C
 	if undo != nil {
 		err = errors.Join(err, undo(undoing))
 	}
-	record.Undone = t.use.Now()
+	record.Undone = r.load.Now()
 	if err != nil {
 		record.Error = err.Error()
-		t.result.Untested = append(t.result.Untested, fmt.Sprintf("%s: %v", f, err))
+		r.result.Untested = append(r.result.Untested, fmt.Sprintf("%s: %v", f, err))
 	}
-	t.say("after " + f.String())
-	healed := t.whole(ctx, t.options.maxHeal)
+	r.setPhase("after " + f.String())
+	healed := r.waitHealthy(ctx, r.options.maxHeal)
 	switch {
 	case healed == nil:
-		record.Whole = t.use.Now()
-	case ctx.Err() != nil: // nobody has waited for it
+		record.Recovered = r.load.Now()
+	case ctx.Err() != nil: // the wait was cut short
 	default:
-		t.result.Missed = append(t.result.Missed, fmt.Sprintf("%v after %s: %v", t.options.maxHeal, f, healed))
+		r.result.Exceeded = append(r.result.Exceeded, fmt.Sprintf("%v after %s: %v", r.options.maxHeal, f, healed))
 	}
-	t.result.Faults = append(t.result.Faults, record)
-	t.mu.Lock()
-	t.past = append(t.past, record.String())
-	t.mu.Unlock()
+	r.result.Faults = append(r.result.Faults, record)
+	r.mu.Lock()
+	r.past = append(r.past, record.String())
+	r.mu.Unlock()
 	return healed == nil && err == nil
 }
 
-// begin finds out whom a fault meets, and does it.
-func (t *test) begin(ctx context.Context, f plan.Fault) (met []string, undo plan.Undo, err error) {
+// inject resolves the victims of a fault and injects it.
+func (r *runner) inject(ctx context.Context, f plan.Fault) (affected []string, undo plan.Undo, err error) {
 	class, name, named := f.Victims.Object()
 	if !named {
-		return t.target.Begin(ctx, f, t.someOwner())
+		return r.target.Inject(ctx, f, r.someOwner())
 	}
-	asking, cancel := context.WithTimeout(ctx, t.options.maxHeal)
+	asking, cancel := context.WithTimeout(ctx, r.options.maxHeal)
 	defer cancel()
-	owner, err := t.target.Census().OwnerOf(asking, class, name)
+	owner, err := r.target.Monitor().OwnerOf(asking, class, name)
 	if err != nil {
 		return nil, nil, err
 	}
 	f.Victims = plan.Owner
-	return t.target.Begin(ctx, f, owner)
+	return r.target.Inject(ctx, f, owner)
 }
 
-// conclude reads what is left and compares it with the history.
-func (t *test) conclude(ctx context.Context) {
-	t.say(sayChecking)
-	patience := readPatience
-	if faults := t.result.Faults; len(faults) > 0 && faults[len(faults)-1].Whole == 0 {
-		patience = hopeless
+// conclude reads the final state and checks the history.
+func (r *runner) conclude(ctx context.Context) {
+	r.setPhase(phaseChecking)
+	timeout := readTimeout
+	if faults := r.result.Faults; len(faults) > 0 && faults[len(faults)-1].Recovered == 0 {
+		timeout = shortTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	t.result.Check(ctx, t.use, t.workloads)
-	t.checkDatabases(ctx)
-	t.mu.Lock()
-	t.result.Samples = slices.DeleteFunc(slices.Clone(t.samples), func(s report.Sample) bool { return s.At > t.result.Length })
-	t.mu.Unlock()
-	t.result.CheckGaps(t.use.History(), t.options.maxGap)
-	t.result.Decide()
+	r.result.Check(ctx, r.load, r.workloads)
+	r.checkDatabases(ctx)
+	r.mu.Lock()
+	r.result.Samples = slices.DeleteFunc(slices.Clone(r.samples), func(s report.OwnerSample) bool { return s.At > r.result.Length })
+	r.mu.Unlock()
+	r.result.CheckOutages(r.load.History(), r.options.maxGap)
+	r.result.Decide()
 }

@@ -16,42 +16,42 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/kube"
 )
 
-// target is a cluster that is used and broken, wherever it runs. One goroutine breaks it while others ask for Doors and Census.
-// Printed, it says in words what it is.
+// target is a cluster under test. One goroutine injects faults, while others may call Endpoints and
+// Monitor. Implementations also have a String method for the report.
 type target interface {
-	// Doors returns where clients are served, also by nodes that are not there now.
-	Doors() []workload.Door
-	// Census returns whom to ask who owns what; nil if nobody can say.
-	Census() *census.Census
-	// Whole waits until the cluster lacks nothing.
-	Whole(ctx context.Context) error
-	// Can returns why a kind of fault is not possible here, or nil.
-	Can(ctx context.Context, kind plan.Kind) error
-	// Begin does a fault and returns the names of those whom it met; owner is who owns an object that clients use, "" if nobody
-	// knows. Even if there is an error, undo is to be called unless it is nil.
-	Begin(ctx context.Context, f plan.Fault, owner string) (met []string, undo plan.Undo, err error)
-	// Close undoes what is left to be undone.
+	// Endpoints returns the public listeners of all nodes, including those that are down.
+	Endpoints() []workload.Endpoint
+	// Monitor returns nil if no admin address is known.
+	Monitor() *census.Monitor
+	// WaitHealthy waits until all nodes, owners and replicas are available.
+	WaitHealthy(ctx context.Context) error
+	// Supports returns the reason why a kind of fault cannot be injected, or nil.
+	Supports(ctx context.Context, kind plan.Kind) error
+	// Inject starts a fault and returns the affected nodes. owner is the node that plan.Owner
+	// selects, or "" if unknown. The caller must call a non-nil undo even after an error.
+	Inject(ctx context.Context, f plan.Fault, owner string) (affected []string, undo plan.Undo, err error)
+	// Close undoes any remaining faults.
 	Close() error
 }
 
-// open returns what the options name. The logs of nodes that are started for it are in dir. It tells of what an earlier run
-// has left, and undoes that.
-func open(ctx context.Context, o *options, dir string, tell io.Writer) (target, error) {
+// openTarget starts a local cluster in dir, or connects to an existing one and undoes the faults
+// that an earlier run left.
+func openTarget(ctx context.Context, o *options, dir string, progress io.Writer) (target, error) {
 	switch {
-	case o.cluster.running.commands != "":
-		return commands.Open(ctx, o.cluster.running.commands, tell)
-	case o.cluster.running.release != "":
+	case o.cluster.external.commands != "":
+		return commands.Open(ctx, o.cluster.external.commands, progress)
+	case o.cluster.external.release != "":
 		api, err := kube.Open(kube.ServiceAccountDir, os.LookupEnv)
 		if err != nil {
 			return nil, fmt.Errorf("--kubernetes: %w", err)
 		}
-		running := o.cluster.running
-		return pods.Open(ctx, pods.Config{API: api, Name: running.release, TokenFile: running.tokenFile, Image: running.image}, tell)
+		running := o.cluster.external
+		return pods.Open(ctx, pods.Config{API: api, Name: running.release, TokenFile: running.tokenFile, Image: running.image}, progress)
 	}
 	return startLocal(o, dir)
 }
 
-// nodeProgram returns the command that runs a node, as far as its flags.
+// nodeProgram returns the command that runs a node, without flags.
 func nodeProgram(o *options) []string {
 	if o.cluster.binary != "" {
 		return []string{o.cluster.binary}
@@ -66,7 +66,7 @@ func nodeProgram(o *options) []string {
 func startLocal(o *options, dir string) (*local.Cluster, error) {
 	cfg := local.Config{
 		Command: nodeProgram(o), Flags: o.cluster.flags, Env: o.cluster.env, Nodes: o.cluster.nodes, Shards: o.cluster.shards, Dir: dir,
-		Troubles: o.cluster.binary == "" && o.cluster.upgradeTo == "",
+		Instrumented: o.cluster.binary == "" && o.cluster.upgradeTo == "",
 	}
 	if o.cluster.upgradeTo != "" {
 		cfg.Upgrade = []string{o.cluster.upgradeTo}
@@ -77,9 +77,9 @@ func startLocal(o *options, dir string) (*local.Cluster, error) {
 	return local.Start(cfg)
 }
 
-// measure keeps the nodes' metrics of a moment, if this program runs them. Others have theirs where they always have them.
-func (t *test) measure(ctx context.Context, moment string) {
-	if started, ok := t.target.(*local.Cluster); ok {
-		started.Measure(ctx, moment)
+// saveMetrics saves the metrics of a local cluster under a label.
+func (r *runner) saveMetrics(ctx context.Context, label string) {
+	if started, ok := r.target.(*local.Cluster); ok {
+		started.SaveMetrics(ctx, label)
 	}
 }

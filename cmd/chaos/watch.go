@@ -16,87 +16,87 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// Ways to see how a run goes.
+// Values of --view.
 const (
 	viewAuto = "auto"
 	viewFull = "full"
 	viewLine = "line"
 )
 
-// view shows how a run goes.
-type view interface {
+// progressView displays the progress of a run.
+type progressView interface {
 	Show(s screen.State)
 	Close() error
 }
 
-// openView returns the view that is wanted. interrupt ends the run.
-func openView(wanted string, progress io.Writer, interrupt func()) view {
+// openView opens the selected view. The view calls interrupt on Ctrl-C.
+func openView(wanted string, progress io.Writer, interrupt func()) progressView {
 	out, isFile := progress.(*os.File)
 	if wanted == viewLine || !isFile || wanted == viewAuto && !(term.IsTerminal(out.Fd()) && term.IsTerminal(os.Stdin.Fd())) {
-		return screen.NewLines(progress)
+		return screen.NewLineView(progress)
 	}
 	return screen.Open(os.Stdin, out, interrupt)
 }
 
-// sayChecking is what is done when all faults are over, and clients ask for nothing any more.
-const sayChecking = "checking what is left"
+// phaseChecking is the phase after all faults and clients have ended.
+const phaseChecking = "checking the final state"
 
-// say notes what is being done to the cluster, and to which nodes.
-func (t *test) say(now string, met ...string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.now, t.met = now, met
+func (r *runner) setPhase(now string, affected ...string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.phase, r.affected = now, affected
 }
 
-// samplePatience is longer than a node waits for a silent one before it says how the cluster is.
-const samplePatience = 3 * time.Second
+// sampleTimeout exceeds the time for which a status request waits for an unreachable peer.
+const sampleTimeout = 3 * time.Second
 
-// sample notes who owns each shard, until ctx ends.
-func (t *test) sample(ctx context.Context) {
+// sampleOwners periodically records the owner of each shard until ctx ends.
+func (r *runner) sampleOwners(ctx context.Context) {
 	for more := true; more; more = loadclient.Pause(ctx, sampleEvery) {
-		at := t.use.Now()
-		asking, cancel := context.WithTimeout(ctx, samplePatience)
-		owners, _ := t.target.Census().Owners(asking) // none: nobody knows
+		at := r.load.Now()
+		asking, cancel := context.WithTimeout(ctx, sampleTimeout)
+		owners, _ := r.target.Monitor().Owners(asking) // empty if unknown
 		cancel()
-		t.mu.Lock()
-		t.samples = append(t.samples, report.Sample{At: at, Owners: owners})
-		t.mu.Unlock()
+		r.mu.Lock()
+		r.samples = append(r.samples, report.OwnerSample{At: at, Owners: owners})
+		r.mu.Unlock()
 	}
 }
 
-// watch shows how the run goes.
-func (t *test) watch(ctx context.Context) {
-	from, looked := 0, t.use.Now()
-	state := screen.State{Title: fmt.Sprintf("seed %d, %s", t.result.Seed, t.result.Target)}
-	answered := make([]time.Duration, t.result.Shards) // when a shard last did
+// showProgress updates the view until ctx ends.
+func (r *runner) showProgress(ctx context.Context) {
+	from, looked := 0, r.load.Now()
+	state := screen.State{Title: fmt.Sprintf("seed %d, %s", r.result.Seed, r.result.Target)}
+	lastResponse := make([]time.Duration, r.result.Shards) // time of each shard's last response
 	for loadclient.Pause(ctx, sampleEvery) {
-		at := t.use.Now()
-		t.mu.Lock()
+		at := r.load.Now()
+		r.mu.Lock()
 		var owners []string
-		if len(t.samples) > 0 {
-			owners = t.samples[len(t.samples)-1].Owners
+		if len(r.samples) > 0 {
+			owners = r.samples[len(r.samples)-1].Owners
 		}
-		state.At, state.Now, state.Broken = at, strings.TrimSpace(t.now+" "+strings.Join(t.met, " ")), t.broken
-		state.Nodes, state.Faults = nodes(owners, state.Nodes, t.met), t.past
-		t.mu.Unlock()
+		state.At, state.Phase, state.Violations = at, strings.TrimSpace(r.phase+" "+strings.Join(r.affected, " ")), r.violations
+		state.Nodes, state.Faults = displayNodes(owners, state.Nodes, r.affected), r.past
+		r.mu.Unlock()
 
-		calls := t.use.Since(from)
-		from += len(calls)
-		f := report.Count(calls)
+		ops := r.load.Since(from)
+		from += len(ops)
+		f := report.Count(ops)
 		state.Traffic = append(state.Traffic, screen.Traffic{
-			Length: at - looked, Done: f.Done, Refused: f.Refused, Unknown: f.Unknown, P50: f.P50, P99: f.P99,
+			Length: at - looked, Done: f.Done, Rejected: f.Rejected, Unknown: f.Unknown, P50: f.P50, P99: f.P99,
 		})
 		looked = at
-		state.Silent = report.Silent(calls, answered, at)
-		if state.Now == sayChecking {
-			clear(state.Silent) // nobody asks them
+		state.SinceResponse = report.SinceResponse(ops, lastResponse, at)
+		if state.Phase == phaseChecking {
+			clear(state.SinceResponse) // the clients have stopped
 		}
-		t.view.Show(state)
+		r.view.Show(state)
 	}
 }
 
-// nodes returns the nodes that own shards now, or did before: who does not is still there, or comes back.
-func nodes(owners []string, before []screen.Node, met []string) (all []screen.Node) {
+// displayNodes returns the nodes to display: current owners, affected nodes, and those shown
+// before.
+func displayNodes(owners []string, before []screen.Node, affected []string) (all []screen.Node) {
 	for _, n := range before {
 		all = append(all, screen.Node{Name: n.Name})
 	}
@@ -113,47 +113,48 @@ func nodes(owners []string, before []screen.Node, met []string) (all []screen.No
 			at(owner).Owned++
 		}
 	}
-	for _, name := range met {
-		at(name).Met = true
+	for _, name := range affected {
+		at(name).Affected = true
 	}
 	slices.SortFunc(all, func(a, b screen.Node) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
-// lookEvery is the least time between two looks for what is broken. They take at most a tenth of the time.
-const lookEvery = 5 * time.Second
+// liveCheckInterval is the minimum time between live checks. It grows so that they take at most a
+// tenth of the time.
+const liveCheckInterval = 5 * time.Second
 
-// look finds out while the run goes on what is broken already, and has the nodes' metrics of that moment kept.
-func (t *test) look(ctx context.Context) {
-	for pause := lookEvery; loadclient.Pause(ctx, pause); {
+// checkLive checks the history during the run, and saves the nodes' metrics at the first violation.
+func (r *runner) checkLive(ctx context.Context) {
+	for pause := liveCheckInterval; loadclient.Pause(ctx, pause); {
 		begun := time.Now()
-		found := t.use.Look()
-		pause = max(lookEvery, 9*time.Since(begun))
+		found := r.load.CheckLive()
+		pause = max(liveCheckInterval, 9*time.Since(begun))
 		var texts []string
 		for _, a := range found {
 			texts = append(texts, a.Workload+": "+a.Text)
 		}
-		t.mu.Lock()
-		first := len(t.broken) == 0 && len(texts) > 0
-		t.broken = texts
-		t.mu.Unlock()
+		r.mu.Lock()
+		first := len(r.violations) == 0 && len(texts) > 0
+		r.violations = texts
+		r.mu.Unlock()
 		if first {
-			t.measure(ctx, "broken")
+			r.saveMetrics(ctx, "broken")
 		}
 	}
 }
 
-// someOwner returns a node that owns a shard which clients use.
-func (t *test) someOwner() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if len(t.samples) == 0 {
+// someOwner returns the owner of some shard, or "" if none is known.
+func (r *runner) someOwner() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.samples) == 0 {
 		return ""
 	}
-	owners := t.samples[len(t.samples)-1].Owners
+	owners := r.samples[len(r.samples)-1].Owners
 	for i := range owners {
-		// Not the same shard each time: the number of faults turns them.
-		if owner := owners[(i+len(t.result.Faults))%len(owners)]; owner != "" {
+		// Rotate through the shards from one fault to the next.
+		if owner := owners[(i+len(r.result.Faults))%len(owners)]; owner != "" {
 			return owner
 		}
 	}

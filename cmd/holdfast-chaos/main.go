@@ -1,4 +1,5 @@
-// Command holdfast-chaos breaks a cluster on purpose while clients use it, and reports whether it kept its promises.
+// Command holdfast-chaos injects faults into a cluster under load and checks that its guarantees
+// hold.
 package main
 
 import (

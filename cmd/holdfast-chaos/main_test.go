@@ -28,7 +28,7 @@ func exitCode(err error) int {
 	return 0
 }
 
-// One command starts a cluster, kills a node of it and says that every promise was kept. What it leaves can be checked again.
+// A run with a kill and a partition passes, and its report can be checked again.
 func TestChaos(t *testing.T) {
 	binary := build(t)
 	report := filepath.Join(t.TempDir(), "report")
@@ -36,9 +36,9 @@ func TestChaos(t *testing.T) {
 	if err := os.WriteFile(schedule, []byte("kill Counter/clicks 500ms\npartition owner 1s\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	// Without namespaces, so that it is the same everywhere; `make chaos` has them.
+	// Namespaces are not available everywhere; `make chaos` covers them.
 	out, err := exec.CommandContext(t.Context(), binary, "--schedule", schedule, "--output", report, "--shards", "4", "--network=false").CombinedOutput()
-	if exitCode(err) != 0 || !strings.Contains(string(out), "every promise was kept") {
+	if exitCode(err) != 0 || !strings.Contains(string(out), "all guarantees held") {
 		t.Fatalf("exit code %d, want 0\n%s", exitCode(err), out)
 	}
 	for _, name := range []string{"report.html", "result.json", "junit.xml", "schedule.txt", "history.jsonl.gz", "node-1.log"} {
@@ -47,17 +47,17 @@ func TestChaos(t *testing.T) {
 		}
 	}
 	out, err = exec.CommandContext(t.Context(), binary, "check", report).CombinedOutput()
-	if exitCode(err) != 0 || !strings.Contains(string(out), "calls checked") {
+	if exitCode(err) != 0 || !strings.Contains(string(out), "operations checked") {
 		t.Errorf("check ends with %d, want 0\n%s", exitCode(err), out)
 	}
 }
 
-// What cannot be tested is exit code 3, with a word on what to do.
-func TestMistakesOfUsage(t *testing.T) {
+// Usage errors exit with code 3 and an explanation.
+func TestUsageErrors(t *testing.T) {
 	binary := build(t)
 	tests := []struct{ args, want string }{
-		{"--faults break", "there is no fault"},
-		{"--workloads work", "there are counter"},
+		{"--faults break", "unknown fault"},
+		{"--workloads work", "choose from counter"},
 		{"--nodes 0", "want 1 to 50"},
 		{"--schedule /nowhere", "no such file"},
 		{"check /nowhere", "no such file"},

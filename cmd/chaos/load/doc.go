@@ -1,3 +1,5 @@
-// Package load is the command holdfast-load: the clients, the checks and the report of package chaos, for a cluster that somebody else
-// breaks. What is a fault there is a step here, which lasts from one mark to the next.
+// Package load implements the holdfast-load command. It is not a stable API.
+//
+// It uses the workloads, checks and report of package chaos, but injects no faults. The report
+// lists steps instead, each lasting from one mark to the next.
 package load

@@ -14,12 +14,11 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// fake is a Holdfast in a few lines that keeps its promises, but for what it is
-// told to do wrong.
-type fake struct {
-	wrong  string // what it does wrong, now and then
+// fakeNode is a minimal in-memory server with an optional injected bug.
+type fakeNode struct {
+	bug    string
 	url    string
-	enough chan struct{} // closed when it has had many calls, and many messages
+	enough chan struct{} // closed after enough requests and messages to expose the bug
 	had    sync.Once
 
 	mu       sync.Mutex // guards the following fields
@@ -30,10 +29,10 @@ type fake struct {
 	rooms    map[string][]*websocket.Conn
 }
 
-func startFake(t *testing.T, wrong string) *fake {
+func startFake(t *testing.T, bug string) *fakeNode {
 	t.Helper()
-	f := &fake{
-		wrong: wrong, enough: make(chan struct{}), counters: make(map[string]int64), logs: make(map[string][]string),
+	f := &fakeNode{
+		bug: bug, enough: make(chan struct{}), counters: make(map[string]int64), logs: make(map[string][]string),
 		rooms: make(map[string][]*websocket.Conn),
 	}
 	server := httptest.NewServer(f)
@@ -43,7 +42,7 @@ func startFake(t *testing.T, wrong string) *fake {
 }
 
 // ServeHTTP implements http.Handler.
-func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (f *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	parts := strings.Split(strings.TrimPrefix(r.URL.Path, "/ids/"), "/")
 	if len(parts) == 1 {
 		fmt.Fprintf(w, `{"id":"%016x"}`, rand.Uint64())
@@ -61,24 +60,24 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.had.Do(func() { close(f.enough) })
 	}
 	seldom := f.calls%20 == 0
-	if seldom && f.wrong == "refuses" {
+	if seldom && f.bug == "refuses" {
 		refuse(w)
 		return
 	}
-	if seldom && f.wrong == "breaks" {
+	if seldom && f.bug == "breaks" {
 		panic(http.ErrAbortHandler)
 	}
-	var answer any
+	var response any
 	if class == "Counter" {
-		answer = f.count(r, object, seldom)
+		response = f.count(r, object, seldom)
 	} else {
-		answer = f.log(r, object, seldom)
+		response = f.log(r, object, seldom)
 	}
-	if seldom && f.wrong == "runs what it refuses" && r.Method == http.MethodPost {
+	if seldom && f.bug == "runs what it refuses" && r.Method == http.MethodPost {
 		refuse(w)
 		return
 	}
-	json.NewEncoder(w).Encode(answer)
+	json.NewEncoder(w).Encode(response)
 }
 
 func refuse(w http.ResponseWriter) {
@@ -87,26 +86,26 @@ func refuse(w http.ResponseWriter) {
 	fmt.Fprint(w, `{"error":{"code":"not_owner"}}`)
 }
 
-func (f *fake) count(r *http.Request, object string, seldom bool) any {
+func (f *fakeNode) count(r *http.Request, object string, seldom bool) any {
 	value := f.counters[object]
 	switch {
 	case r.Method == http.MethodPost:
 		value++
-		if !seldom || f.wrong != "forgets" {
+		if !seldom || f.bug != "forgets" {
 			f.counters[object] = value
 		}
-	case f.wrong == "reads stale" && value > 0:
+	case f.bug == "reads stale" && value > 0:
 		value--
 	}
 	return map[string]any{"value": value}
 }
 
-func (f *fake) log(r *http.Request, object string, seldom bool) any {
+func (f *fakeNode) log(r *http.Request, object string, seldom bool) any {
 	if r.Method == http.MethodPost {
 		var event struct{ Data string }
 		json.NewDecoder(r.Body).Decode(&event)
 		version := len(f.logs[object]) + 1
-		if !seldom || f.wrong != "forgets" {
+		if !seldom || f.bug != "forgets" {
 			f.logs[object] = append(f.logs[object], event.Data)
 		}
 		return map[string]any{"version": version}
@@ -119,14 +118,14 @@ func (f *fake) log(r *http.Request, object string, seldom bool) any {
 		events = append(events, map[string]any{"data": log[i-1], "version": i})
 	}
 	version := len(log)
-	if f.wrong == "reads stale" && version > 0 {
+	if f.bug == "reads stale" && version > 0 {
 		version--
 	}
 	return map[string]any{"events": events, "currentVersion": version}
 }
 
-// join makes a member of the room, which says everything to everybody.
-func (f *fake) join(w http.ResponseWriter, r *http.Request, room string) {
+// join adds a socket to a room and broadcasts its messages.
+func (f *fakeNode) join(w http.ResponseWriter, r *http.Request, room string) {
 	var upgrader websocket.Upgrader
 	socket, err := upgrader.Upgrade(w, r, nil)
 	if err != nil {
@@ -141,10 +140,10 @@ func (f *fake) join(w http.ResponseWriter, r *http.Request, room string) {
 		if socket.ReadJSON(&message) != nil {
 			return
 		}
-		if f.wrong == "forgets sessions" && said%3 == 0 {
+		if f.bug == "forgets sessions" && said%3 == 0 {
 			return
 		}
-		if f.wrong == "closes sockets" && said%3 == 0 {
+		if f.bug == "closes sockets" && said%3 == 0 {
 			f.mu.Lock() // others write to it, too
 			socket.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseTryAgainLater, ""))
 			f.mu.Unlock()
@@ -153,11 +152,11 @@ func (f *fake) join(w http.ResponseWriter, r *http.Request, room string) {
 		f.mu.Lock()
 		f.messages++
 		for i, member := range f.rooms[room] {
-			if f.wrong == "leaves a member out" && i == 0 && member != socket && said%3 == 0 {
+			if f.bug == "leaves a member out" && i == 0 && member != socket && said%3 == 0 {
 				continue
 			}
 			member.WriteJSON(message)
-			if f.wrong == "says it twice" && i == 0 && said%3 == 0 {
+			if f.bug == "says it twice" && i == 0 && said%3 == 0 {
 				member.WriteJSON(message)
 			}
 		}

@@ -21,40 +21,40 @@ import (
 
 const (
 	progressEvery = 10 * time.Second
-	verifyTimeout = 2 * time.Minute // for all objects to be read at the end
+	verifyTimeout = 2 * time.Minute // for the final reads
 	roomMembers   = 10
 )
 
-// load is one run.
-type load struct {
-	// Fixed after newLoad.
+// loadRun is one run of holdfast-load.
+type loadRun struct {
+	// Immutable after newLoad.
 	options   options
-	doors     []workload.Door
+	endpoints []workload.Endpoint
 	workloads []workload.Workload
-	use       *workload.Run
+	clients   *workload.Run
 
-	stop    func()         // ends the run; may be called again
-	stopped chan struct{}  // closed by stop
-	over    chan struct{}  // closed when there is a result
-	result  *report.Result // fixed when over is closed
+	stop    func()        // ends the run; idempotent
+	stopped chan struct{} // closed by stop
+	done    chan struct{} // closed when result is complete
+	result  *report.Result
 
 	mu    sync.Mutex // guards the following field
 	steps []step
 }
 
-// step is what happens from a mark to the next.
+// step is the period from one mark to the next.
 type step struct {
 	name    string
-	begun   time.Duration
-	planned bool // no client of the first door may notice it
+	start   time.Duration
+	planned bool // no request through the first endpoint may fail
 }
 
-func newLoad(o options) (*load, error) {
-	doors, err := doorsOf(o.urls)
+func newLoad(o options) (*loadRun, error) {
+	endpoints, err := parseEndpoints(o.urls)
 	if err != nil {
 		return nil, err
 	}
-	l := &load{options: o, doors: doors, stopped: make(chan struct{}), over: make(chan struct{}), steps: []step{{name: "start"}}}
+	l := &loadRun{options: o, endpoints: endpoints, stopped: make(chan struct{}), done: make(chan struct{}), steps: []step{{name: "start"}}}
 	l.stop = sync.OnceFunc(func() { close(l.stopped) })
 	l.result = report.New(strings.Join(o.urls, ", "), rand.Uint64())
 	half := (o.objects + 1) / 2
@@ -63,17 +63,17 @@ func newLoad(o options) (*load, error) {
 	if o.sockets > 0 {
 		l.workloads = append(l.workloads, chat)
 	}
-	l.use = workload.Begin(workload.Config{
-		Workloads: l.workloads, Clients: half * len(doors), ClientsOf: map[string]int{chat.Name(): o.sockets}, Stay: true,
-		Every: o.every, Timeout: o.timeout, Seed: l.result.Seed, Doors: func() []workload.Door { return doors },
+	l.clients = workload.NewRun(workload.Config{
+		Workloads: l.workloads, Clients: half * len(endpoints), ClientsOf: map[string]int{chat.Name(): o.sockets}, Sticky: true,
+		Every: o.every, Timeout: o.timeout, Seed: l.result.Seed, Endpoints: func() []workload.Endpoint { return endpoints },
 	})
 	return l, nil
 }
 
-// doorsOf names doors by the first label of their host where that tells them
-// apart, else by the whole host and port.
-func doorsOf(urls []string) ([]workload.Door, error) {
-	var doors []workload.Door
+// parseEndpoints names each endpoint by the first label of its host if those are distinct, and
+// otherwise by host and port.
+func parseEndpoints(urls []string) ([]workload.Endpoint, error) {
+	var endpoints []workload.Endpoint
 	seen := make(map[string]bool)
 	short := true
 	for _, u := range urls {
@@ -82,37 +82,38 @@ func doorsOf(urls []string) ([]workload.Door, error) {
 			return nil, fmt.Errorf("--url: %w", err)
 		}
 		if parsed.Scheme != "http" && parsed.Scheme != "https" || parsed.Host == "" || strings.Trim(parsed.Path, "/") != "" {
-			return nil, fmt.Errorf("--url %s: want a scheme, a host and a port, as http://127.0.0.1:8080", u)
+			return nil, fmt.Errorf("--url %s: want a scheme, host and port, such as http://127.0.0.1:8080", u)
 		}
 		label, _, _ := strings.Cut(parsed.Host, ".")
 		short = short && !seen[label] && net.ParseIP(parsed.Hostname()) == nil
 		seen[label] = true
-		doors = append(doors, workload.Door{Node: parsed.Host, URL: strings.TrimRight(u, "/")})
+		endpoints = append(endpoints, workload.Endpoint{Node: parsed.Host, URL: strings.TrimRight(u, "/")})
 	}
-	for i := range doors {
+	for i := range endpoints {
 		if short {
-			doors[i].Node, _, _ = strings.Cut(doors[i].Node, ".")
+			endpoints[i].Node, _, _ = strings.Cut(endpoints[i].Node, ".")
 		}
 	}
-	return doors, nil
+	return endpoints, nil
 }
 
 // mark begins a step.
-func (l *load) mark(name string, planned bool) {
+func (l *loadRun) mark(name string, planned bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.steps = append(l.steps, step{name, l.use.Now(), planned})
+	l.steps = append(l.steps, step{name, l.clients.Now(), planned})
 }
 
-// run loads the cluster until its time is over, it is stopped or ctx ends, and checks what came of it.
-func (l *load) run(ctx context.Context, progress io.Writer) {
+// run generates load until the duration passes, stop is called or ctx ends, and then checks the
+// history.
+func (l *loadRun) run(ctx context.Context, progress io.Writer) {
 	if l.options.duration > 0 {
 		defer time.AfterFunc(l.options.duration, l.stop).Stop()
 	}
 	using, stop := context.WithCancel(ctx)
 	var users sync.WaitGroup
-	users.Go(func() { l.use.Use(using) })
-	users.Go(func() { l.tell(using, progress) })
+	users.Go(func() { l.clients.RunClients(using) })
+	users.Go(func() { l.printProgress(using, progress) })
 	select {
 	case <-l.stopped:
 	case <-ctx.Done():
@@ -120,59 +121,58 @@ func (l *load) run(ctx context.Context, progress io.Writer) {
 	stop()
 	users.Wait()
 
-	patience := verifyTimeout
-	if report.Count(l.use.History()).Done == 0 {
-		patience = l.options.timeout // nobody is there
+	timeout := verifyTimeout
+	if report.Count(l.clients.History()).Done == 0 {
+		timeout = l.options.timeout // the cluster is unreachable
 	}
-	verifying, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+	verifying, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	l.conclude(verifying)
-	close(l.over)
+	close(l.done)
 }
 
-// conclude fills the result. No step begins meanwhile.
-func (l *load) conclude(ctx context.Context) {
+// conclude fills in the result. It holds mu so that no step can start.
+func (l *loadRun) conclude(ctx context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := l.result
 	for i, s := range l.steps {
-		end := l.use.Now()
+		end := l.clients.Now()
 		if i+1 < len(l.steps) {
-			end = l.steps[i+1].begun
+			end = l.steps[i+1].start
 		}
-		r.Faults = append(r.Faults, report.Fault{What: s.name, Serving: true, Begun: s.begun, Undone: end, Whole: end})
+		r.Faults = append(r.Faults, report.Fault{What: s.name, Serving: true, Start: s.start, Undone: end, Recovered: end})
 	}
-	r.Check(ctx, l.use, l.workloads)
+	r.Check(ctx, l.clients, l.workloads)
 	for i, s := range l.steps {
-		for _, t := range r.Faults[i].Tallies {
-			if s.planned && t.Door == l.doors[0].Node && !t.Sockets && t.Done < t.Calls {
-				r.Missed = append(r.Missed,
-					fmt.Sprintf("%d calls at %s failed, or are unknown, in the planned step %q", t.Calls-t.Done, t.Door, s.name))
+		for _, t := range r.Faults[i].Endpoints {
+			if s.planned && t.Node == l.endpoints[0].Node && !t.Sockets && t.Done < t.Ops {
+				r.Exceeded = append(r.Exceeded,
+					fmt.Sprintf("%d requests to %s were rejected or had an unknown outcome in the planned step %q", t.Ops-t.Done, t.Node, s.name))
 			}
 		}
 	}
 	r.Decide()
 }
 
-// tell writes now and then how the run goes.
-func (l *load) tell(ctx context.Context, progress io.Writer) {
+func (l *loadRun) printProgress(ctx context.Context, progress io.Writer) {
 	for told := 0; loadclient.Pause(ctx, progressEvery); {
-		f := report.Count(l.use.Since(told))
-		told += f.Calls
-		//nolint:errcheck // nobody reads it; the run goes on
-		fmt.Fprintf(progress, "%s %d calls, %d refused, %d unknown\n", time.Now().UTC().Format(time.TimeOnly), f.Calls, f.Refused, f.Unknown)
+		f := report.Count(l.clients.Since(told))
+		told += f.Ops
+		//nolint:errcheck // progress output is best effort
+		fmt.Fprintf(progress, "%s %d operations, %d rejected, %d unknown\n", time.Now().UTC().Format(time.TimeOnly), f.Ops, f.Rejected, f.Unknown)
 	}
 }
 
-// write prints the report of a run that is over.
-func (l *load) write(out io.Writer, output string) error {
+// write prints the report of a finished run.
+func (l *loadRun) write(out io.Writer, output string) error {
 	switch output {
 	case "json":
 		return json.NewEncoder(out).Encode(l.result)
 	case "html":
-		return l.result.WritePage(out, l.use.History())
+		return l.result.WriteHTML(out, l.clients.History())
 	}
-	err := l.result.WriteTallies(out)
+	err := l.result.WriteEndpointStats(out)
 	_, blank := fmt.Fprintln(out)
-	return errors.Join(err, blank, l.result.WriteText(out, l.use.History()))
+	return errors.Join(err, blank, l.result.WriteText(out, l.clients.History()))
 }

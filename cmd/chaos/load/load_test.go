@@ -12,11 +12,11 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
 )
 
-// loadFakes has one step, marked with those flags, happen to fakes, each behind a door. It returns what finish says.
-func loadFakes(t *testing.T, doors []*fake, flags ...string) (report.Verdict, string) {
+// loadFakes runs one step, marked with the given flags, against fake nodes and returns the report.
+func loadFakes(t *testing.T, endpoints []*fakeNode, flags ...string) (report.Verdict, string) {
 	t.Helper()
 	args := []string{"--objects", "4", "--every", "4ms", "--sockets", "3"}
-	for _, f := range doors {
+	for _, f := range endpoints {
 		args = append(args, "--url", f.url)
 	}
 	o, err := parseOptions(args)
@@ -36,7 +36,7 @@ func loadFakes(t *testing.T, doors []*fake, flags ...string) (report.Verdict, st
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { l.run(t.Context(), io.Discard) })
-	<-doors[0].enough
+	<-endpoints[0].enough
 	var out strings.Builder
 	verdict, err := finish(t.Context(), []string{control}, &out)
 	if err != nil {
@@ -45,26 +45,26 @@ func loadFakes(t *testing.T, doors []*fake, flags ...string) (report.Verdict, st
 	return verdict, out.String()
 }
 
-// A cluster that breaks a promise is found out. Of one that only fails the causes are told.
+// Violations are detected. Plain failures pass, and the report lists their causes.
 func TestVerdicts(t *testing.T) {
-	for wrong, want := range map[string]struct {
+	for bug, want := range map[string]struct {
 		verdict report.Verdict
 		pattern string
 	}{
-		"is right":             {report.Held, `the step .*\(sockets\) +[1-9]\d* +0 +0 `},
-		"refuses":              {report.Held, `\d+ 503 not_owner`},
-		"breaks":               {report.Held, `\d+ connection lost`},
-		"closes sockets":       {report.Held, `\d+ closed with 1013`},
-		"forgets sessions":     {report.Broken, "did not get its session back"},
-		"forgets":              {report.Broken, "was given twice|was acknowledged"},
-		"reads stale":          {report.Broken, "a read saw|a write was lost"},
-		"runs what it refuses": {report.Broken, "never appended|[0-9]+ increments"},
-		"leaves a member out":  {report.Broken, "one member heard"},
-		"says it twice":        {report.Broken, "twice"},
+		"is right":             {report.Passed, `the step .*\(sockets\) +[1-9]\d* +0 +0 `},
+		"refuses":              {report.Passed, `\d+ 503 not_owner`},
+		"breaks":               {report.Passed, `\d+ connection lost`},
+		"closes sockets":       {report.Passed, `\d+ closed with 1013`},
+		"forgets sessions":     {report.Violated, "could not resume"},
+		"forgets":              {report.Violated, "was given twice|was acknowledged"},
+		"reads stale":          {report.Violated, "a read saw|a write was lost"},
+		"runs what it refuses": {report.Violated, "never appended|[0-9]+ increments"},
+		"leaves a member out":  {report.Violated, "one member received"},
+		"says it twice":        {report.Violated, "twice"},
 	} {
-		t.Run("it "+wrong, func(t *testing.T) {
+		t.Run("it "+bug, func(t *testing.T) {
 			t.Parallel()
-			verdict, text := loadFakes(t, []*fake{startFake(t, wrong)})
+			verdict, text := loadFakes(t, []*fakeNode{startFake(t, bug)})
 			if verdict != want.verdict || !regexp.MustCompile(want.pattern).MatchString(text) {
 				t.Errorf("%v, want %v and %q:\n%s", verdict, want.verdict, want.pattern, text)
 			}
@@ -72,25 +72,25 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// Clients of the first door must not notice a planned step; those of others may, and sockets may close.
+// A planned step fails only for failed requests through the first endpoint.
 func TestPlannedSteps(t *testing.T) {
-	if verdict, text := loadFakes(t, []*fake{startFake(t, "refuses")}, "--planned"); verdict != report.Missed {
-		t.Errorf("the first door refuses: %v\n%s", verdict, text)
+	if verdict, text := loadFakes(t, []*fakeNode{startFake(t, "refuses")}, "--planned"); verdict != report.LimitExceeded {
+		t.Errorf("the first endpoint rejects requests: %v\n%s", verdict, text)
 	}
-	verdict, text := loadFakes(t, []*fake{startFake(t, "closes sockets"), {url: nobody}}, "--planned")
-	if verdict != report.Held || !strings.Contains(text, "connection refused") {
-		t.Errorf("nobody is at the second door: %v\n%s", verdict, text)
+	verdict, text := loadFakes(t, []*fakeNode{startFake(t, "closes sockets"), {url: unreachableURL}}, "--planned")
+	if verdict != report.Passed || !strings.Contains(text, "connection refused") {
+		t.Errorf("the second endpoint is unreachable: %v\n%s", verdict, text)
 	}
 }
 
-// nobody listens at this port, which the system gives to no test.
-const nobody = "http://127.0.0.1:1"
+// unreachableURL uses a port that is never assigned to a test.
+const unreachableURL = "http://127.0.0.1:1"
 
-func TestNobodyIsThere(t *testing.T) {
+func TestUnreachableCluster(t *testing.T) {
 	var out strings.Builder
-	verdict, err := run(t.Context(), strings.Fields("--every 1ms --duration 50ms --timeout 50ms -o json --url "+nobody), &out, io.Discard)
-	if err != nil || verdict != report.Untested || !json.Valid([]byte(out.String())) {
-		t.Errorf("run() = %v, %v, want that nothing was tested:\n%s", verdict, err, &out)
+	verdict, err := run(t.Context(), strings.Fields("--every 1ms --duration 50ms --timeout 50ms -o json --url "+unreachableURL), &out, io.Discard)
+	if err != nil || verdict != report.Inconclusive || !json.Valid([]byte(out.String())) {
+		t.Errorf("run() = %v, %v, want an inconclusive verdict:\n%s", verdict, err, &out)
 	}
 	for _, args := range []string{"mark --control 127.0.0.1:1 late", "finish --control 127.0.0.1:1", "mark"} {
 		if _, err := dispatch(t.Context(), strings.Fields(args), io.Discard, io.Discard); err == nil {
@@ -112,8 +112,8 @@ func TestOptions(t *testing.T) {
 		}
 	}
 	for _, url := range []string{"h:8080", "ftp://h", "http://", "http://h/objects"} {
-		if _, err := doorsOf([]string{url}); err == nil {
-			t.Errorf("doorsOf(%s) = nil, want an error", url)
+		if _, err := parseEndpoints([]string{url}); err == nil {
+			t.Errorf("parseEndpoints(%s) = nil, want an error", url)
 		}
 	}
 	for want, urls := range map[string][]string{
@@ -122,13 +122,13 @@ func TestOptions(t *testing.T) {
 		"h:1":                           {"http://h:1"},
 		"127.0.0.1:8080":                {"http://127.0.0.1:8080"},
 	} {
-		doors, err := doorsOf(urls)
+		endpoints, err := parseEndpoints(urls)
 		names := ""
-		for _, d := range doors {
+		for _, d := range endpoints {
 			names += " " + d.Node
 		}
 		if err != nil || names != " "+want {
-			t.Errorf("doorsOf(%q) gives%s, %v, want %s", urls, names, err, want)
+			t.Errorf("parseEndpoints(%q) gives%s, %v, want %s", urls, names, err, want)
 		}
 	}
 }

@@ -19,44 +19,43 @@ import (
 // defaultControl is where `mark` and `finish` look for a run.
 const defaultControl = "127.0.0.1:8099"
 
-// Main runs the command line of the process, and ends it with the exit codes of package chaos.
+// Main runs the command line and exits with the same codes as holdfast-chaos.
 func Main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends it at once
+	context.AfterFunc(ctx, stop) // a second signal kills the process
 	verdict, err := dispatch(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	if errors.Is(err, flag.ErrHelp) {
 		return
 	}
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "holdfast-load: %v\n", err)
-		verdict = cmp.Or(verdict, report.Untested)
+		verdict = cmp.Or(verdict, report.Inconclusive)
 	}
 	os.Exit(int(verdict))
 }
 
-// dispatch runs what the command line asks for.
 func dispatch(ctx context.Context, args []string, out, progress io.Writer) (report.Verdict, error) {
 	if len(args) == 0 {
 		return run(ctx, args, out, progress)
 	}
 	switch args[0] {
 	case "mark":
-		return report.Held, mark(ctx, args[1:])
+		return report.Passed, mark(ctx, args[1:])
 	case "finish":
 		return finish(ctx, args[1:], out)
 	}
 	return run(ctx, args, out, progress)
 }
 
-// options are what a run can be told.
+// options holds the flags, which are described in parseOptions.
 type options struct {
 	urls     urlList
-	objects  int           // half counters, half logs; every door has as many clients
-	every    time.Duration // pace of each client and of each member of a room
-	sockets  int           // members of chat rooms, over all doors
-	timeout  time.Duration // of a call
-	duration time.Duration // 0 = until it is told to end
-	control  string        // where marks are taken; "" = nowhere
+	objects  int
+	every    time.Duration
+	sockets  int
+	timeout  time.Duration
+	duration time.Duration
+	control  string
 	output   string
 }
 
@@ -75,43 +74,43 @@ func (u *urlList) Set(value string) error {
 func parseOptions(args []string) (options, error) {
 	var o options
 	flags := flag.NewFlagSet("holdfast-load", flag.ContinueOnError)
-	flags.Var(&o.urls, "url", "a door: where clients are served, as http://127.0.0.1:8080; may be repeated")
-	flags.IntVar(&o.objects, "objects", 40, "counters and logs; every door has as many clients")
-	flags.DurationVar(&o.every, "every", time.Second, "pace of each client")
-	flags.IntVar(&o.sockets, "sockets", 0, fmt.Sprintf("members of chat rooms of %d, spread over the doors", roomMembers))
-	flags.DurationVar(&o.timeout, "timeout", 10*time.Second, "how long a client waits for an answer")
-	flags.DurationVar(&o.duration, "duration", 0, "length of the run; 0 = until finish, SIGTERM or Ctrl-C")
-	flags.StringVar(&o.control, "control", "", "address for mark and finish, as "+defaultControl+"; anyone who reaches it may use it")
-	flags.StringVar(&o.output, "o", "table", "form of the report: table, json or html")
+	flags.Var(&o.urls, "url", "URL of a node or load balancer, such as http://127.0.0.1:8080; may be repeated")
+	flags.IntVar(&o.objects, "objects", 40, "number of objects, half counters and half logs; also the number of clients per URL")
+	flags.DurationVar(&o.every, "every", time.Second, "mean interval between a client's requests")
+	flags.IntVar(&o.sockets, "sockets", 0, fmt.Sprintf("number of WebSockets, in chat rooms of %d, spread over the URLs", roomMembers))
+	flags.DurationVar(&o.timeout, "timeout", 10*time.Second, "request timeout")
+	flags.DurationVar(&o.duration, "duration", 0, "length of the run; 0 runs until finish, SIGTERM or Ctrl-C")
+	flags.StringVar(&o.control, "control", "", "listen address for mark and finish, such as "+defaultControl+"; unauthenticated")
+	flags.StringVar(&o.output, "o", "table", "report format: table, json or html")
 	if err := flags.Parse(args); err != nil {
 		return options{}, err
 	}
 	var errs []error
 	if flags.NArg() > 0 {
-		errs = append(errs, fmt.Errorf("there is no command %q: want mark, finish or only flags", flags.Arg(0)))
+		errs = append(errs, fmt.Errorf("unknown command %q: use mark, finish or only flags", flags.Arg(0)))
 	}
 	if len(o.urls) == 0 {
-		errs = append(errs, errors.New("--url is missing: say where the cluster is, as --url http://127.0.0.1:8080"))
+		errs = append(errs, errors.New("--url is required, for example --url http://127.0.0.1:8080"))
 	}
 	if o.objects < 1 || o.sockets < 0 || o.every <= 0 || o.timeout <= 0 || o.duration < 0 {
-		errs = append(errs, errors.New("--objects, --every and --timeout must be above 0, --sockets and --duration not below"))
+		errs = append(errs, errors.New("--objects, --every and --timeout must be positive, and --sockets and --duration at least 0"))
 	}
 	return o, errors.Join(append(errs, checkOutput(o.output))...)
 }
 
-// run loads a cluster until it is over and reports.
+// run generates load and prints the report.
 func run(ctx context.Context, args []string, out, progress io.Writer) (report.Verdict, error) {
 	o, err := parseOptions(args)
 	if err != nil {
-		return report.Untested, err
+		return report.Inconclusive, err
 	}
 	l, err := newLoad(o)
 	if err != nil {
-		return report.Untested, err
+		return report.Inconclusive, err
 	}
 	control, err := openControl(ctx, o.control, l)
 	if err != nil {
-		return report.Untested, err
+		return report.Inconclusive, err
 	}
 	l.run(ctx, progress)
 	return l.result.Verdict, errors.Join(l.write(out, o.output), control.close())

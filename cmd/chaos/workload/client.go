@@ -15,46 +15,49 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// ErrNoClass means that the nodes do not have a class: the workload that needs it is left out.
+// ErrNoClass reports that the nodes lack a class. The workload that needs it is skipped.
 var ErrNoClass = errors.New("no node has the class")
 
-// Client uses objects as one client does, one call at a time. It stays with a node until that
-// does not answer, and then goes to the next, as behind a load balancer. Now and then it goes back to its first node: else all
-// clients would gather at the one that failed least, and the others would go untested.
+// Client sends one request at a time and records it in the history. It is not safe for concurrent
+// use.
+//
+// After a failure it moves to the next node. It periodically returns to its initial node, because
+// otherwise all clients would gather at the node that fails least.
 type Client struct {
 	run    *Run
-	name   string // of the workload
+	name   string // workload name
 	number int
 	random *rand.Rand
 	final  bool
 
-	door  int
-	done  int                           // calls so far
-	calls map[string]*loadclient.Client // by URL
+	endpoint    int
+	done        int                           // responses received
+	httpClients map[string]*loadclient.Client // by URL
 }
 
-// Number returns the client's number among those of its workload, from 0 on.
+// Number returns the client's zero-based index within its workload.
 func (c *Client) Number() int { return c.number }
 
 // Random returns the client's source of random numbers, which the run's seed determines.
 func (c *Client) Random() *rand.Rand { return c.random }
 
-// Rest waits for the next call to be due, and reports whether the run goes on.
-func (c *Client) Rest(ctx context.Context) bool {
-	if c.run.cfg.Stay {
-		c.Return()
+// Pace waits until the next request is due. It returns false when ctx ends.
+func (c *Client) Pace(ctx context.Context) bool {
+	if c.run.cfg.Sticky {
+		c.ResetEndpoint()
 	}
 	every := c.run.cfg.Every
 	return loadclient.Pause(ctx, every/2+time.Duration(c.random.Int64N(int64(every)+1)))
 }
 
-// Object returns an object of a class that belongs to the workload: the same for all its clients that ask for the
-// same number, and new in every run. It tries until ctx ends; the only other error is ErrNoClass.
+// Object returns the workload's object with the given class and number, as "Class/ID". Clients of a
+// workload share their objects, and each run has new ones. Object retries until ctx ends; the only
+// other error is [ErrNoClass].
 func (c *Client) Object(ctx context.Context, class string, number int) (string, error) {
 	return c.run.object(ctx, c, fmt.Sprint(c.name, " ", class, " ", number), class)
 }
 
-// Objects returns all objects that the workload's clients have called so far, in order.
+// Objects returns the objects that the workload has used so far, sorted.
 func (c *Client) Objects() []string {
 	called := make(map[string]bool)
 	for _, o := range c.run.Since(0) {
@@ -65,10 +68,10 @@ func (c *Client) Objects() []string {
 	return slices.Sorted(maps.Keys(called))
 }
 
-// make has a node think of an ID.
-func (c *Client) make(ctx context.Context, class string) (string, error) {
+// newObject asks a node for a new object ID.
+func (c *Client) newObject(ctx context.Context, class string) (string, error) {
 	for {
-		o := c.at().Do(ctx, http.MethodPost, "/ids/"+class, "")
+		o := c.httpClient().Do(ctx, http.MethodPost, "/ids/"+class, "")
 		var made struct{ ID string }
 		if o.Kind == loadclient.Succeeded && json.Unmarshal(o.Body, &made) == nil && made.ID != "" {
 			return class + "/" + made.ID, nil
@@ -76,73 +79,73 @@ func (c *Client) make(ctx context.Context, class string) (string, error) {
 		if o.Status == http.StatusNotFound {
 			return "", fmt.Errorf("%w: %s", ErrNoClass, class)
 		}
-		c.door++
+		c.endpoint++
 		if !loadclient.Pause(ctx, retryPause) {
-			return "", fmt.Errorf("make an object of class %s: %w: %s", class, context.Cause(ctx), o.Cause)
+			return "", fmt.Errorf("create an object of class %s: %w: %s", class, context.Cause(ctx), o.Cause)
 		}
 	}
 }
 
-// returnEvery is after how many answers a client goes back to its first node.
+// returnEvery is the number of responses after which a client returns to its initial node.
 const returnEvery = 10
 
-// retryPause is between two tries of a call that has to succeed.
 const retryPause = 100 * time.Millisecond
 
-// Call calls an object, once, and returns what became of it. If ctx ends meanwhile the call still gets its answer.
-func (c *Client) Call(ctx context.Context, object, method, path, body string) Op {
-	return c.call(ctx, Op{Object: object, Call: method + " " + path, Body: body})
+// Do sends a request once and returns the recorded operation. It waits for the response even if ctx
+// ends.
+func (c *Client) Do(ctx context.Context, object, method, path, body string) Op {
+	return c.send(ctx, Op{Object: object, Request: method + " " + path, Body: body})
 }
 
-// Once calls an object with an Idempotency-Key, and again with the same key until it knows the outcome: so
-// the call takes effect once, however often it is sent. If ctx ends before, the last outcome stands.
-func (c *Client) Once(ctx context.Context, key, object, method, path, body string) Op {
+// DoOnce sends a request with an idempotency key and retries until it is [Done], so it takes effect
+// exactly once. If ctx ends first, DoOnce returns the last attempt.
+func (c *Client) DoOnce(ctx context.Context, key, object, method, path, body string) Op {
 	for {
-		o := c.call(ctx, Op{Object: object, Call: method + " " + path, Body: body, Key: key})
+		o := c.send(ctx, Op{Object: object, Request: method + " " + path, Body: body, Key: key})
 		if o.Outcome == Done || !loadclient.Pause(ctx, retryPause) {
 			return o
 		}
 	}
 }
 
-// Persist makes a call that changes nothing, and makes it again until it is done or ctx ends.
-func (c *Client) Persist(ctx context.Context, object, method, path, body string) Op {
+// DoWithRetry sends a read-only request and retries until it is [Done] or ctx ends.
+func (c *Client) DoWithRetry(ctx context.Context, object, method, path, body string) Op {
 	for {
-		o := c.Call(ctx, object, method, path, body)
+		o := c.Do(ctx, object, method, path, body)
 		if o.Outcome == Done || !loadclient.Pause(ctx, retryPause) {
 			return o
 		}
 	}
 }
 
-func (c *Client) call(ctx context.Context, o Op) Op {
-	method, path, _ := strings.Cut(o.Call, " ")
+func (c *Client) send(ctx context.Context, o Op) Op {
+	method, path, _ := strings.Cut(o.Request, " ")
 	header := http.Header{}
 	if o.Key != "" {
 		header.Set("Idempotency-Key", o.Key)
 	}
-	o.Begun = c.run.Now()
-	o.Door = c.Door().Node
+	o.Start = c.run.Now()
+	o.Node = c.Endpoint().Node
 	o.Workload, o.Client = c.name, c.number
 	c.run.begin(c, o)
-	answer := c.at().DoWith(context.WithoutCancel(ctx), header, method, "/ids/"+o.Object+path, o.Body)
-	o.Outcome, o.Status, o.Answer, o.Cause = outcome(answer), answer.Status, string(answer.Body), answer.Cause
+	response := c.httpClient().DoWith(context.WithoutCancel(ctx), header, method, "/ids/"+o.Object+path, o.Body)
+	o.Outcome, o.Status, o.Response, o.Cause = outcome(response), response.Status, string(response.Body), response.Cause
 	if o.Outcome != Done {
-		o.Answer = ""
-		c.door++
+		o.Response = ""
+		c.endpoint++
 	} else if c.done++; c.done%returnEvery == 0 && !c.final {
-		c.Return()
+		c.ResetEndpoint()
 	}
 	return c.Record(o)
 }
 
-// outcome says what an answer means for the call's effect.
+// outcome classifies a response.
 func outcome(o loadclient.Outcome) Outcome {
 	switch o.Kind {
 	case loadclient.Succeeded:
 		return Done
 	case loadclient.Rejected:
-		return Refused
+		return Rejected
 	case loadclient.Unknown:
 		return Unknown
 	case loadclient.Unexpected:
@@ -151,54 +154,55 @@ func outcome(o loadclient.Outcome) Outcome {
 	case o.Code == "idempotency_in_progress":
 		return Unknown
 	case o.Status == http.StatusTooManyRequests:
-		return Refused
+		return Rejected
 	case o.Status > 0 && o.Status < http.StatusInternalServerError:
-		return Done // the object's own no, or one to a bad request
+		return Done // a 4xx status is a definite result
 	}
 	return Unknown
 }
 
-// Record writes something down that was no call, as a message on a socket. Begun is now if it is 0.
+// Record adds an operation other than a request, such as a socket message, to the history. A zero
+// Start means now.
 func (c *Client) Record(o Op) Op {
-	o.Workload, o.Client, o.Final, o.Ended = c.name, c.number, c.final, c.run.Now()
-	if o.Begun == 0 {
-		o.Begun = o.Ended
+	o.Workload, o.Client, o.Final, o.End = c.name, c.number, c.final, c.run.Now()
+	if o.Start == 0 {
+		o.Start = o.End
 	}
-	if o.Door == "" {
-		o.Door = c.Door().Node
+	if o.Node == "" {
+		o.Node = c.Endpoint().Node
 	}
 	return c.run.record(c, o)
 }
 
-// Now returns the time since the begin of the run, as Record wants it.
+// Now returns the time since the start of the run.
 func (c *Client) Now() time.Duration { return c.run.Now() }
 
-// Door returns the node that the client uses now.
-func (c *Client) Door() Door {
-	doors := c.run.cfg.Doors()
-	return doors[c.door%len(doors)]
+// Endpoint returns the node that the client currently uses.
+func (c *Client) Endpoint() Endpoint {
+	endpoints := c.run.cfg.Endpoints()
+	return endpoints[c.endpoint%len(endpoints)]
 }
 
-// Leave has the client go to the next node, as after a connection was lost.
-func (c *Client) Leave() { c.door++ }
+// NextEndpoint moves the client to the next node.
+func (c *Client) NextEndpoint() { c.endpoint++ }
 
-// Return has the client go back to the node that it began with.
-func (c *Client) Return() { c.door = c.number }
+// ResetEndpoint moves the client back to its initial node.
+func (c *Client) ResetEndpoint() { c.endpoint = c.number }
 
-// Timeout returns how long the client waits for an answer.
+// Timeout returns the request timeout.
 func (c *Client) Timeout() time.Duration { return c.run.cfg.Timeout }
 
-// at returns what makes calls at the client's node.
-func (c *Client) at() *loadclient.Client {
-	url := c.Door().URL
-	if c.calls[url] == nil {
-		c.calls[url] = loadclient.NewClient(url, c.run.cfg.Timeout)
+// httpClient returns the HTTP client for the current endpoint.
+func (c *Client) httpClient() *loadclient.Client {
+	url := c.Endpoint().URL
+	if c.httpClients[url] == nil {
+		c.httpClients[url] = loadclient.NewClient(url, c.run.cfg.Timeout)
 	}
-	return c.calls[url]
+	return c.httpClients[url]
 }
 
 func (c *Client) close() {
-	for _, at := range c.calls {
+	for _, at := range c.httpClients {
 		at.Close()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 	"time"
@@ -11,58 +12,55 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// searchTime bounds the search for an order of one object's calls. If it does not do, the check is undecided.
-const searchTime = 20 * time.Second
+// searchTimeout limits the linearizability check of one object. A timeout leaves it undecided.
+const searchTimeout = 20 * time.Second
 
-// Linearizable looks, for each object, for an order of its calls in which each of them takes effect
-// at one moment between its begin and its end, and which the model allows. input and output turn a call into what
-// the model's Step gets; output is nil for calls whose outcome is unknown, which may take effect at any later
-// time or never, so the model must allow any answer to them. A history that has no such order is returned as an
-// anomaly: its shortest beginning that has none, with a picture.
+// Linearizable checks that each object's history is linearizable with respect to model. For each
+// object that fails, it returns the shortest failing prefix with a visualization.
+//
+// input and output convert an operation to the arguments of the model's Step. Step gets a nil
+// output for an operation with an unknown outcome and must accept it; such an operation may take
+// effect at any later time.
 func Linearizable(history []Op, model porcupine.Model, input, output func(Op) any) (found []Anomaly) {
 	objects := make(map[string][]Op)
 	for _, o := range history {
-		if o.Outcome != Refused {
+		if o.Outcome != Rejected {
 			objects[o.Object] = append(objects[o.Object], o)
 		}
 	}
-	names := make([]string, 0, len(objects))
-	for name := range objects {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		calls := objects[name]
-		ordered := func(calls []Op) porcupine.CheckResult {
-			return porcupine.CheckOperationsTimeout(model, operations(calls, input, output), searchTime)
+	for _, name := range slices.Sorted(maps.Keys(objects)) {
+		ops := objects[name]
+		ordered := func(ops []Op) porcupine.CheckResult {
+			return porcupine.CheckOperationsTimeout(model, operations(ops, input, output), searchTimeout)
 		}
-		switch ordered(calls) {
+		switch ordered(ops) {
 		case porcupine.Ok:
 			continue
 		case porcupine.Unknown:
-			text := fmt.Sprintf("the search for an order of %d calls did not end within %v", len(calls), searchTime)
+			text := fmt.Sprintf("the linearizability check of %d operations timed out after %v", len(ops), searchTimeout)
 			found = append(found, Anomaly{Object: name, Text: text, Undecided: true})
 			continue
 		case porcupine.Illegal:
 		}
-		// Beginnings of a history that has an order have one too: so the shortest without can be searched by halves.
-		slices.SortFunc(calls, func(a, b Op) int { return int(a.Ended - b.Ended) })
-		shortest := sort.Search(len(calls)-1, func(i int) bool { return ordered(upTo(calls, i)) == porcupine.Illegal })
-		calls = upTo(calls, shortest)
+		// Every prefix of a linearizable history is linearizable, so binary search finds the
+		// shortest that is not.
+		slices.SortFunc(ops, func(a, b Op) int { return int(a.End - b.End) })
+		shortest := sort.Search(len(ops)-1, func(i int) bool { return ordered(upTo(ops, i)) == porcupine.Illegal })
+		ops = upTo(ops, shortest)
 		found = append(found, Anomaly{
-			Object: name, Ops: numbers(calls), Picture: picture(model, operations(calls, input, output)),
-			Text: fmt.Sprintf("no order of %d calls explains their answers; the last is %s", len(calls), calls[shortest].Call),
+			Object: name, Ops: numbers(ops), Visualization: visualize(model, operations(ops, input, output)),
+			Text: fmt.Sprintf("no order of %d operations explains their responses; the last is %s", len(ops), ops[shortest].Request),
 		})
 	}
 	return found
 }
 
-// upTo returns what was known when a call ended: those that had ended, and the others that had
-// begun, whose outcome was open. Calls are sorted by their end.
-func upTo(calls []Op, last int) []Op {
-	known := slices.Clone(calls[:last+1])
-	for _, o := range calls[last+1:] {
-		if o.Begun <= calls[last].Ended {
+// upTo returns the history as of the end of ops[last], with the operations then in flight marked
+// Unknown. ops must be sorted by End.
+func upTo(ops []Op, last int) []Op {
+	known := slices.Clone(ops[:last+1])
+	for _, o := range ops[last+1:] {
+		if o.Start <= ops[last].End {
 			o.Outcome = Unknown
 			known = append(known, o)
 		}
@@ -70,14 +68,14 @@ func upTo(calls []Op, last int) []Op {
 	return known
 }
 
-func operations(calls []Op, input, output func(Op) any) []porcupine.Operation {
+func operations(ops []Op, input, output func(Op) any) []porcupine.Operation {
 	var last time.Duration
-	for _, o := range calls {
-		last = max(last, o.Ended)
+	for _, o := range ops {
+		last = max(last, o.End)
 	}
-	all := make([]porcupine.Operation, len(calls))
-	for i, o := range calls {
-		all[i] = porcupine.Operation{Input: input(o), Call: int64(o.Begun), Return: int64(o.Ended)}
+	all := make([]porcupine.Operation, len(ops))
+	for i, o := range ops {
+		all[i] = porcupine.Operation{Input: input(o), Call: int64(o.Start), Return: int64(o.End)}
 		if o.Outcome == Unknown {
 			all[i].Return = int64(last + 1)
 		} else {
@@ -87,31 +85,31 @@ func operations(calls []Op, input, output func(Op) any) []porcupine.Operation {
 	return all
 }
 
-// inRows gives calls the rows of a picture, as few as there can be. Their clients would not do: one that got no answer
-// goes on while its call may still take effect.
-func inRows(calls []porcupine.Operation) []porcupine.Operation {
-	slices.SortFunc(calls, func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })
-	var ends []int64 // of the last call in each row
-	for i, o := range calls {
+// assignRows packs operations into the fewest rows of the visualization. One row per client would
+// overlap, because a client continues after an unknown outcome.
+func assignRows(ops []porcupine.Operation) []porcupine.Operation {
+	slices.SortFunc(ops, func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })
+	var ends []int64 // end of the last operation in each row
+	for i, o := range ops {
 		row := slices.IndexFunc(ends, func(end int64) bool { return end < o.Call })
 		if row < 0 {
 			row, ends = len(ends), append(ends, 0)
 		}
-		calls[i].ClientId, ends[row] = row, o.Return
+		ops[i].ClientId, ends[row] = row, o.Return
 	}
-	return calls
+	return ops
 }
 
-func numbers(calls []Op) []int {
-	all := make([]int, len(calls))
-	for i, o := range calls {
+func numbers(ops []Op) []int {
+	all := make([]int, len(ops))
+	for i, o := range ops {
 		all[i] = o.Number
 	}
 	return all
 }
 
-func picture(model porcupine.Model, calls []porcupine.Operation) string {
-	_, info := porcupine.CheckOperationsVerbose(model, inRows(calls), searchTime)
+func visualize(model porcupine.Model, ops []porcupine.Operation) string {
+	_, info := porcupine.CheckOperationsVerbose(model, assignRows(ops), searchTimeout)
 	var page bytes.Buffer
 	if err := porcupine.Visualize(model, info, &page); err != nil {
 		return ""

@@ -13,63 +13,63 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// Door is where a node serves clients.
-type Door struct {
+// Endpoint is the public listener of a node.
+type Endpoint struct {
 	Node string
-	URL  string // as http://127.0.0.1:8080
+	URL  string // such as http://127.0.0.1:8080
 }
 
-// Config says how clients behave.
+// Config configures the clients of a run.
 type Config struct {
 	Workloads []Workload
-	Clients   int            // of each workload
-	ClientsOf map[string]int // of those workloads, by name, that have another number
-	Stay      bool           // a client comes back to its first door for every call, whatever happened there
-	Every     time.Duration  // pace of a client
-	Timeout   time.Duration  // of a call
-	Seed      uint64         // of the clients' random numbers
-	Doors     func() []Door  // those that there are now, at least one
+	Clients   int               // clients per workload
+	ClientsOf map[string]int    // overrides Clients, by workload name
+	Sticky    bool              // return to the initial endpoint for every request, even after a failure
+	Every     time.Duration     // mean interval between a client's requests
+	Timeout   time.Duration     // request timeout
+	Seed      uint64            // seeds Client.Random
+	Endpoints func() []Endpoint // returns the current endpoints, at least one
 }
 
-// Run is the use of a cluster by the clients of some workloads, and its history.
+// Run drives the clients of a set of workloads and records their history.
 type Run struct {
 	cfg   Config
-	begun time.Time
+	start time.Time
 
 	mu      sync.Mutex // guards the following fields
 	history []Op
-	pending map[*Client]Op // calls under way
-	objects map[string]*madeObject
-	missing map[string]error // workloads that need a class which is not there
+	pending map[*Client]Op // requests in flight
+	objects map[string]*sharedObject
+	missing map[string]error // workloads whose class the nodes lack
 }
 
-// madeObject is an object that clients share. made is closed when it is known.
-type madeObject struct {
-	made chan struct{}
-	name string
-	err  error
+// sharedObject is an object that clients share. ready is closed when name and err are set.
+type sharedObject struct {
+	ready chan struct{}
+	name  string
+	err   error
 }
 
-// Begin returns a run that begins now.
-func Begin(cfg Config) *Run {
+// NewRun returns a run whose clock starts now.
+func NewRun(cfg Config) *Run {
 	return &Run{
-		cfg: cfg, begun: time.Now(),
-		pending: make(map[*Client]Op), objects: make(map[string]*madeObject), missing: make(map[string]error),
+		cfg: cfg, start: time.Now(),
+		pending: make(map[*Client]Op), objects: make(map[string]*sharedObject), missing: make(map[string]error),
 	}
 }
 
-// Now returns the time since the run's begin.
-func (r *Run) Now() time.Duration { return time.Since(r.begun) }
+// Now returns the time since the start of the run.
+func (r *Run) Now() time.Duration { return time.Since(r.start) }
 
-// Use lets all clients work until ctx ends, and waits for the answers that they still get.
-func (r *Run) Use(ctx context.Context) {
+// RunClients runs all clients until ctx ends, and waits for their requests in flight.
+func (r *Run) RunClients(ctx context.Context) {
 	var clients sync.WaitGroup
 	for i, w := range r.cfg.Workloads {
 		for number := range r.clients(w) {
 			c := r.client(w.Name(), i, number)
 			clients.Go(func() {
 				defer c.close()
-				if loadclient.Pause(ctx, time.Duration(c.random.Int64N(int64(r.cfg.Every)+1))) { // not all at once
+				if loadclient.Pause(ctx, time.Duration(c.random.Int64N(int64(r.cfg.Every)+1))) { // stagger the starts
 					w.Run(ctx, c)
 				}
 			})
@@ -82,12 +82,12 @@ func (r *Run) clients(w Workload) int { return cmp.Or(r.cfg.ClientsOf[w.Name()],
 
 func (r *Run) client(name string, workload, number int) *Client {
 	return &Client{
-		run: r, name: name, number: number, door: number, calls: make(map[string]*loadclient.Client),
+		run: r, name: name, number: number, endpoint: number, httpClients: make(map[string]*loadclient.Client),
 		random: rand.New(rand.NewPCG(r.cfg.Seed, uint64(workload)<<32|uint64(number))),
 	}
 }
 
-// Read reads what is left, for all workloads that were used. The errors are of those that could not.
+// Read reads the final state of every workload that was not skipped.
 func (r *Run) Read(ctx context.Context) error {
 	errs := make([]error, len(r.cfg.Workloads))
 	var readers sync.WaitGroup
@@ -100,7 +100,7 @@ func (r *Run) Read(ctx context.Context) error {
 		readers.Go(func() {
 			defer c.close()
 			if err := w.Read(ctx, c); err != nil {
-				errs[i] = fmt.Errorf("%s: read what is left: %w", w.Name(), err)
+				errs[i] = fmt.Errorf("%s: read the final state: %w", w.Name(), err)
 			}
 		})
 	}
@@ -108,23 +108,23 @@ func (r *Run) Read(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Missing returns why a workload could not be used, or nil.
+// Missing returns the reason why a workload was skipped, or nil.
 func (r *Run) Missing(name string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.missing[name]
 }
 
-// History returns the calls so far, in the order of their begin.
+// History returns the completed operations, sorted by Start.
 func (r *Run) History() []Op {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	history := slices.Clone(r.history)
-	slices.SortStableFunc(history, func(a, b Op) int { return int(a.Begun - b.Begun) })
+	slices.SortStableFunc(history, func(a, b Op) int { return int(a.Start - b.Start) })
 	return history
 }
 
-// Since returns a copy of the calls that ended after the first so many.
+// Since returns the completed operations whose Number is at least first.
 func (r *Run) Since(first int) []Op {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -146,56 +146,56 @@ func (r *Run) record(c *Client, o Op) Op {
 	return o
 }
 
-// Look returns what can be told to be wrong while the run goes on.
-func (r *Run) Look() []Anomaly {
+// CheckLive runs every [LiveChecker] on the history so far.
+func (r *Run) CheckLive() []Anomaly {
 	r.mu.Lock()
 	history := slices.Clone(r.history)
-	for _, o := range r.pending { // they may have had their effect
-		o.Number, o.Outcome, o.Ended = len(history), Unknown, r.Now()
+	for _, o := range r.pending { // these may have taken effect
+		o.Number, o.Outcome, o.End = len(history), Unknown, r.Now()
 		history = append(history, o)
 	}
 	r.mu.Unlock()
-	slices.SortStableFunc(history, func(a, b Op) int { return int(a.Begun - b.Begun) })
+	slices.SortStableFunc(history, func(a, b Op) int { return int(a.Start - b.Start) })
 	return check(r.cfg.Workloads, history, func(w Workload, part []Op) []Anomaly {
-		if early, ok := w.(Early); ok {
-			return early.Early(part)
+		if early, ok := w.(LiveChecker); ok {
+			return early.CheckLive(part)
 		}
 		return nil
 	})
 }
 
-// object returns the object under a label, which the first client that asks makes.
+// object returns the object with a label. The first client that asks creates it.
 func (r *Run) object(ctx context.Context, c *Client, label, class string) (string, error) {
 	r.mu.Lock()
 	o := r.objects[label]
 	first := o == nil
 	if first {
-		o = &madeObject{made: make(chan struct{})}
+		o = &sharedObject{ready: make(chan struct{})}
 		r.objects[label] = o
 	}
 	r.mu.Unlock()
 	if !first {
 		select {
-		case <-o.made:
+		case <-o.ready:
 			return o.name, o.err
 		case <-ctx.Done():
 			return "", ctx.Err()
 		}
 	}
-	o.name, o.err = c.make(ctx, class)
-	close(o.made)
+	o.name, o.err = c.newObject(ctx, class)
+	close(o.ready)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
 	case errors.Is(o.err, ErrNoClass):
 		r.missing[c.name] = o.err
-	case o.err != nil: // ctx has ended; who asks later may have more luck
+	case o.err != nil: // ctx has ended; let a later caller retry
 		delete(r.objects, label)
 	}
 	return o.name, o.err
 }
 
-// Check has every workload check its part of a history.
+// Check runs each workload's check on its part of a history.
 func Check(workloads []Workload, history []Op) []Anomaly {
 	return check(workloads, history, Workload.Check)
 }
@@ -206,12 +206,12 @@ func check(workloads []Workload, history []Op, by func(Workload, []Op) []Anomaly
 		parts[o.Workload] = append(parts[o.Workload], o)
 	}
 	for _, w := range workloads {
-		promise := ""
-		if p, ok := w.(Promiser); ok {
-			promise = p.Promise()
+		guarantee := ""
+		if p, ok := w.(Guarantor); ok {
+			guarantee = p.Guarantee()
 		}
 		for _, a := range by(w, parts[w.Name()]) {
-			a.Workload, a.Promise = w.Name(), promise
+			a.Workload, a.Guarantee = w.Name(), guarantee
 			found = append(found, a)
 		}
 	}

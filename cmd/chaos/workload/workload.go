@@ -5,71 +5,73 @@ import (
 	"time"
 )
 
-// Workload is one way to use objects. Its methods must not keep anything between them: what is
-// known of a run is its history.
+// A Workload generates load and checks the results. It must not keep state between method calls:
+// Check may run in another process, with only the history.
 type Workload interface {
-	// Name is a word that no other workload of the run has.
+	// Name identifies the workload within a run.
 	Name() string
-	// Run uses objects until ctx ends. Several clients do so at the same time, each in a call of its own.
+	// Run sends requests until ctx ends. It is called concurrently, once for each client.
 	Run(ctx context.Context, c *Client)
-	// Read reads what Check wants to know of the end: all clients have ended, and all nodes are well.
+	// Read reads the final state for Check, after all clients have stopped and all faults are
+	// undone.
 	Read(ctx context.Context, c *Client) error
-	// Check returns what no objects that keep their promises can have answered. The history
-	// has the calls of this workload, in the order of their begin.
+	// Check returns the violations in the workload's operations, which are sorted by Start.
 	Check(history []Op) []Anomaly
 }
 
-// Early is a workload that can tell some of what is wrong while the run goes on. It has to be quick: the program that
-// checks also carries the packets between the nodes. Calls that are under way are in the history as [Unknown].
-type Early interface {
-	Early(history []Op) []Anomaly
+// LiveChecker is a workload that can detect some violations during the run. Requests in flight
+// appear in the history as [Unknown]. CheckLive must be fast, because the same process forwards the
+// nodes' packets.
+type LiveChecker interface {
+	CheckLive(history []Op) []Anomaly
 }
 
-// Promiser is a workload that says in one sentence what must hold. Reports say it where it does not.
-type Promiser interface{ Promise() string }
+// Guarantor is a workload that states its guarantee in one sentence, which reports show with each
+// violation.
+type Guarantor interface{ Guarantee() string }
 
-// Outcome is what a client knows of a call.
+// Outcome is the result of an operation as far as the client knows.
 type Outcome string
 
-// Outcomes of calls.
+// Outcomes.
 const (
-	Done    Outcome = "done"    // the object has answered, if only that it does not want to
-	Refused Outcome = "refused" // it certainly had no effect
-	Unknown Outcome = "unknown" // it may have had its effect, or not
+	Done     Outcome = "done"     // the object responded, possibly with a 4xx status
+	Rejected Outcome = "rejected" // certainly not applied
+	Unknown  Outcome = "unknown"  // applied once or not at all
 )
 
-// Op is a call as its client saw it. Times are since the begin of the run.
+// Op is an operation as its client observed it. Times are relative to the start of the run.
 type Op struct {
-	Number   int           `json:"number"` // in the history of the run, from 0 on
+	Number   int           `json:"number"` // zero-based, in order of completion
 	Workload string        `json:"workload"`
 	Client   int           `json:"client"`
-	Door     string        `json:"door"`   // the node that the client was connected to
-	Object   string        `json:"object"` // class and ID
-	Call     string        `json:"call"`   // method and path within the object, or what else it was
+	Node     string        `json:"node"`    // the node that the client was connected to
+	Object   string        `json:"object"`  // class and ID
+	Request  string        `json:"request"` // method and path, or the name of a socket operation
 	Body     string        `json:"body,omitempty"`
 	Key      string        `json:"key,omitempty"` // Idempotency-Key
-	Begun    time.Duration `json:"begun"`
-	Ended    time.Duration `json:"ended"` // when the client knew the outcome, or gave up
+	Start    time.Duration `json:"start"`
+	End      time.Duration `json:"end"` // when the client got a response or gave up
 	Outcome  Outcome       `json:"outcome"`
 	Status   int           `json:"status,omitempty"`
-	Answer   string        `json:"answer,omitempty"`
-	Cause    string        `json:"cause,omitempty"`  // of what is not done
-	Socket   bool          `json:"socket,omitempty"` // on a WebSocket, and no request
-	Final    bool          `json:"final,omitempty"`  // read after everything
+	Response string        `json:"response,omitempty"`
+	Cause    string        `json:"cause,omitempty"`  // why the outcome is not Done
+	Socket   bool          `json:"socket,omitempty"` // a WebSocket operation
+	Final    bool          `json:"final,omitempty"`  // part of Workload.Read
 }
 
-// OK reports whether the call was done, and the object did what it was asked for.
+// OK reports whether the operation is Done and its status is below 300.
 func (o Op) OK() bool { return o.Outcome == Done && o.Status < 300 }
 
-// Anomaly is something that cannot be if the promises are kept.
+// Anomaly is a violation of a guarantee.
 type Anomaly struct {
-	Workload string `json:"workload"`
-	Object   string `json:"object"`
-	Promise  string `json:"promise,omitempty"` // that is broken, if the workload is a Promiser
-	Text     string `json:"text"`              // what is wrong, for people
-	Ops      []int  `json:"ops"`               // numbers of the calls that show it
-	// Undecided says that the check came to no end, as Text tells: the promise may have been kept or not.
+	Workload  string `json:"workload"`
+	Object    string `json:"object"`
+	Guarantee string `json:"guarantee,omitempty"` // set if the workload is a Guarantor
+	Text      string `json:"text"`                // human-readable description
+	Ops       []int  `json:"ops"`                 // numbers of the operations that show the violation
+	// Undecided means that the check could not finish, for the reason in Text.
 	Undecided bool `json:"undecided,omitempty"`
-	// Picture is a page that shows how the calls lie in time, or "".
-	Picture string `json:"picture,omitempty"`
+	// Visualization is an optional HTML timeline of the operations.
+	Visualization string `json:"visualization,omitempty"`
 }

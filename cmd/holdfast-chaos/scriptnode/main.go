@@ -1,4 +1,4 @@
-// Command scriptnode runs nodes whose classes are all in JavaScript, so that holdfast-chaos can break them: `make chaos-js`.
+// Command scriptnode is a node with only JavaScript classes, for `make chaos-js`.
 package main
 
 import (

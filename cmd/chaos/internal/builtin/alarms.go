@@ -13,49 +13,48 @@ import (
 )
 
 const (
-	classAlarms = "ChaosAlarms"
-	clocks      = 8
-	// alarmPatience is how late an alarm may be at most: a failover, and the time for which all alarms that are due
-	// after one are spread.
-	alarmPatience = 30 * time.Second
-	alarmMost     = 5 * time.Second // from now on
+	classAlarms  = "ChaosAlarms"
+	alarmObjects = 8
+	// maxAlarmLateness allows for a failover, and for the spreading of overdue alarms after it.
+	maxAlarmLateness = 30 * time.Second
+	maxAlarmDelay    = 5 * time.Second
 )
 
-// alarms sets alarms: none comes early, none is lost, none is very late.
-type alarms struct{}
+// alarmWorkload checks that no alarm is early, lost or very late.
+type alarmWorkload struct{}
 
-func (alarms) Name() string { return "alarms" }
+func (alarmWorkload) Name() string { return "alarms" }
 
-// Promise implements workload.Promiser.
-func (alarms) Promise() string {
-	return "Every alarm rings: never early, and soon."
+// Guarantee implements workload.Promiser.
+func (alarmWorkload) Guarantee() string {
+	return "Every alarm fires promptly, and never early."
 }
 
-func (alarms) Run(ctx context.Context, c *workload.Client) {
-	for n := 0; c.Rest(ctx); n++ {
-		number := c.Random().IntN(clocks)
+func (alarmWorkload) Run(ctx context.Context, c *workload.Client) {
+	for n := 0; c.Pace(ctx); n++ {
+		number := c.Random().IntN(alarmObjects)
 		if c.Number() == 0 && n%2 == 0 {
-			number = clocks + n // one that is left alone: setting another alarm would bring back one that a failover has lost
+			number = alarmObjects + n // use this object only once: setting another alarm would hide a lost one
 		}
 		object, err := c.Object(ctx, classAlarms, number)
 		if err != nil {
 			return
 		}
-		in := time.Duration(c.Random().Int64N(int64(alarmMost)))
-		c.Call(ctx, object, post, fmt.Sprintf("/set?name=%d-%d&in=%d", c.Number(), n, in.Milliseconds()), "")
+		in := time.Duration(c.Random().Int64N(int64(maxAlarmDelay)))
+		c.Do(ctx, object, post, fmt.Sprintf("/set?name=%d-%d&in=%d", c.Number(), n, in.Milliseconds()), "")
 	}
 }
 
-// Read waits until nothing is to ring any more, and reads what has rung.
-func (alarms) Read(ctx context.Context, c *workload.Client) error {
-	deadline := c.Now() + alarmMost + alarmPatience
+// Read waits for pending alarms and reads the results.
+func (alarmWorkload) Read(ctx context.Context, c *workload.Client) error {
+	deadline := c.Now() + maxAlarmDelay + maxAlarmLateness
 	for _, object := range c.Objects() {
 		for {
-			o := c.Persist(ctx, object, get, "/rung", "")
+			o := c.DoWithRetry(ctx, object, get, "/fired", "")
 			if !o.OK() {
-				return failed(o)
+				return opError(o)
 			}
-			if answer[rung](o).Waiting == 0 || c.Now() > deadline || !c.Rest(ctx) {
+			if decode[alarmReport](o).Waiting == 0 || c.Now() > deadline || !c.Pace(ctx) {
 				break
 			}
 		}
@@ -63,19 +62,20 @@ func (alarms) Read(ctx context.Context, c *workload.Client) error {
 	return nil
 }
 
-// rung is what an alarm clock says: for each alarm that has rung how late it was, in milliseconds.
-type rung struct {
+// alarmReport holds the number of pending alarms, and the lateness of each fired alarm in
+// milliseconds.
+type alarmReport struct {
 	Waiting int              `json:"waiting"`
 	Late    map[string]int64 `json:"late"`
 }
 
-func (alarms) Check(calls []workload.Op) (found []workload.Anomaly) {
-	objects, of := byObject(calls)
+func (alarmWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+	objects, opsOf := byObject(recorded)
 	for _, object := range objects {
-		var last *rung
-		for _, o := range of[object] {
+		var last *alarmReport
+		for _, o := range opsOf[object] {
 			if o.Final && o.OK() {
-				r := answer[rung](o)
+				r := decode[alarmReport](o)
 				last = &r
 			}
 		}
@@ -83,20 +83,20 @@ func (alarms) Check(calls []workload.Op) (found []workload.Anomaly) {
 			found = append(found, unreadable(object))
 			continue
 		}
-		for _, o := range of[object] {
+		for _, o := range opsOf[object] {
 			if o.Final || !o.OK() {
 				continue
 			}
-			name := answer[struct{ Name string }](o).Name
+			name := decode[struct{ Name string }](o).Name
 			late, there := last.Late[name]
 			text := ""
 			switch {
 			case !there:
-				text = fmt.Sprintf("alarm %s was set, and has not rung", name)
+				text = fmt.Sprintf("alarm %s was set and has not fired", name)
 			case late < 0:
-				text = fmt.Sprintf("alarm %s rang %d ms early", name, -late)
-			case tooLate(calls, o, time.Duration(late)*time.Millisecond):
-				text = fmt.Sprintf("alarm %s rang %d ms late", name, late)
+				text = fmt.Sprintf("alarm %s fired %d ms early", name, -late)
+			case tooLate(recorded, o, time.Duration(late)*time.Millisecond):
+				text = fmt.Sprintf("alarm %s fired %d ms late", name, late)
 			}
 			if text != "" {
 				found = append(found, workload.Anomaly{Object: object, Text: text, Ops: []int{o.Number}})
@@ -106,12 +106,13 @@ func (alarms) Check(calls []workload.Op) (found []workload.Anomaly) {
 	return found
 }
 
-// tooLate reports whether the alarm that a call has set was later than outages explain: times in which calls failed and none was answered.
-func tooLate(calls []workload.Op, set workload.Op, late time.Duration) bool {
-	from, to := set.Begun, set.Ended+alarmMost+late
+// tooLate reports whether an alarm exceeded maxAlarmLateness, not counting periods in which all
+// requests failed.
+func tooLate(recorded []workload.Op, set workload.Op, late time.Duration) bool {
+	from, to := set.Start, set.End+maxAlarmDelay+late
 	answered, failing := from, false
-	for _, o := range calls {
-		if late <= alarmPatience {
+	for _, o := range recorded {
+		if late <= maxAlarmLateness {
 			break
 		}
 		if o.Outcome != workload.Done {
@@ -119,20 +120,20 @@ func tooLate(calls []workload.Op, set workload.Op, late time.Duration) bool {
 			continue
 		}
 		if failing {
-			late -= max(0, min(o.Ended, to)-answered)
+			late -= max(0, min(o.End, to)-answered)
 		}
-		answered, failing = max(answered, o.Ended), false
+		answered, failing = max(answered, o.End), false
 	}
-	return late > alarmPatience
+	return late > maxAlarmLateness
 }
 
-// alarmClock is an object that sets many alarms with the one that it has.
+// alarmClock multiplexes named alarms onto the object's alarm.
 //
 //	POST /set?name=…&in=milliseconds  {"name":…}
-//	GET  /rung                        {"waiting":n,"late":{name:milliseconds}}
+//	GET  /fired                       {"waiting":n,"late":{name:milliseconds}}
 //
-// Storage: "due/<name>" when an alarm is due, "late/<name>" how late it was, and "armed" what the object's own
-// alarm is set to.
+// Storage: "due/<name>" holds a due time, "late/<name>" a lateness, and "armed" the time of the
+// object's alarm.
 type alarmClock struct{ storage *actor.Storage }
 
 func newAlarmClock(_ context.Context, state *actor.State) (http.Handler, error) {
@@ -146,10 +147,10 @@ func (a *alarmClock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/set" {
 		value, err = a.set(r.Context(), r.FormValue("name"), r.FormValue("in"))
 	} else {
-		value, err = a.rung(r.Context())
+		value, err = a.report(r.Context())
 	}
 	if err != nil {
-		panic(err) // the runtime answers, and undoes what was written
+		panic(err) // discards the event's writes
 	}
 	w.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(w).Encode(value) //nolint:errcheck // the client is gone
@@ -166,7 +167,7 @@ func (a *alarmClock) set(ctx context.Context, name, in string) (any, error) {
 	return map[string]string{"name": name}, a.arm(ctx)
 }
 
-// arm sets the alarm to the first that is due.
+// arm sets the alarm to the earliest due time.
 func (a *alarmClock) arm(ctx context.Context) error {
 	due, err := actor.List[int64](ctx, a.storage, actor.ListOptions{Prefix: "due/"})
 	if err != nil || len(due) == 0 {
@@ -182,7 +183,8 @@ func (a *alarmClock) arm(ctx context.Context) error {
 	return a.storage.SetAlarm(ctx, time.UnixMilli(first))
 }
 
-// Alarm implements actor.Alarmer. What it was set for rings, also if that is not due yet: then it was early, and says so.
+// Alarm fires the entry that it was set for even if that is not due, so an early alarm shows as
+// negative lateness.
 func (a *alarmClock) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	due, err := actor.List[int64](ctx, a.storage, actor.ListOptions{Prefix: "due/"})
 	if err != nil {
@@ -207,13 +209,13 @@ func (a *alarmClock) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	return a.arm(ctx)
 }
 
-func (a *alarmClock) rung(ctx context.Context) (any, error) {
+func (a *alarmClock) report(ctx context.Context) (any, error) {
 	waiting, err := actor.List[int64](ctx, a.storage, actor.ListOptions{Prefix: "due/"})
 	if err != nil {
 		return nil, err
 	}
 	late, err := actor.List[int64](ctx, a.storage, actor.ListOptions{Prefix: "late/"})
-	r := rung{Waiting: len(waiting), Late: make(map[string]int64, len(late))}
+	r := alarmReport{Waiting: len(waiting), Late: make(map[string]int64, len(late))}
 	for _, l := range late {
 		r.Late[l.Key[len("late/"):]] = l.Value
 	}

@@ -28,34 +28,34 @@ const (
 	awaitAfterReply = 200 * time.Millisecond
 )
 
-// awaits exercises handlers that wait for a timer before their first write, so that the write
-// happens in a continuation. Clients with an even number send WebSocket messages; the others send
-// requests with an idempotency key. Each message or request increments a counter of its own.
-type awaits struct{}
+// awaitWorkload exercises handlers that wait for a timer before their first write, so that the
+// write happens in a continuation. Clients with an even number send WebSocket messages; the others
+// send requests with an idempotency key. Each message or request increments a counter of its own.
+type awaitWorkload struct{}
 
-func (awaits) Name() string { return "awaits" }
+func (awaitWorkload) Name() string { return "awaits" }
 
-// Promise implements workload.Promiser.
-func (awaits) Promise() string {
+// Guarantee implements workload.Promiser.
+func (awaitWorkload) Guarantee() string {
 	return "A message or keyed request takes effect once, even if its handler waits before writing."
 }
 
-func (awaits) Run(ctx context.Context, c *workload.Client) {
+func (awaitWorkload) Run(ctx context.Context, c *workload.Client) {
 	sent := 0
 	nextName := func() string {
 		sent++
 		return fmt.Sprintf("%d-%d", c.Number(), sent)
 	}
-	for c.Rest(ctx) {
+	for c.Pace(ctx) {
 		object, err := c.Object(ctx, classAwaits, c.Random().IntN(awaitObjects))
 		if err != nil {
 			return
 		}
 		if c.Number()%2 == 1 {
 			name := nextName()
-			c.Once(ctx, "chaos-awaits-"+name, object, post, "/increment?name="+name, name)
+			c.DoOnce(ctx, "chaos-awaits-"+name, object, post, "/increment?name="+name, name)
 		} else if err := sendIncrements(ctx, c, object, nextName); err != nil {
-			c.Leave()
+			c.NextEndpoint()
 		}
 	}
 }
@@ -63,14 +63,14 @@ func (awaits) Run(ctx context.Context, c *workload.Client) {
 // sendIncrements sends counter names over one WebSocket until it fails or ctx ends.
 func sendIncrements(ctx context.Context, c *workload.Client, object string, nextName func() string) error {
 	dialer := websocket.Dialer{HandshakeTimeout: c.Timeout()}
-	url := "ws" + strings.TrimPrefix(c.Door().URL, "http") + "/ids/" + object + "/socket"
+	url := "ws" + strings.TrimPrefix(c.Endpoint().URL, "http") + "/ids/" + object + "/socket"
 	socket, _, err := dialer.DialContext(ctx, url, nil) //nolint:bodyclose // closed by the library
 	if err != nil {
 		return err
 	}
 	defer socket.Close() //nolint:errcheck // nothing is left to send
-	for err == nil && c.Rest(ctx) {
-		o := workload.Op{Object: object, Socket: true, Call: "increment", Body: nextName(), Begun: c.Now(), Outcome: workload.Done}
+	for err == nil && c.Pace(ctx) {
+		o := workload.Op{Object: object, Socket: true, Request: "increment", Body: nextName(), Start: c.Now(), Outcome: workload.Done}
 		deadline := time.Now().Add(c.Timeout())
 		err = errors.Join(socket.SetWriteDeadline(deadline), socket.SetReadDeadline(deadline),
 			socket.WriteMessage(websocket.TextMessage, []byte(o.Body)))
@@ -85,24 +85,24 @@ func sendIncrements(ctx context.Context, c *workload.Client, object string, next
 	return err
 }
 
-func (awaits) Read(ctx context.Context, c *workload.Client) error {
+func (awaitWorkload) Read(ctx context.Context, c *workload.Client) error {
 	for _, object := range c.Objects() {
-		if err := failed(c.Persist(ctx, object, get, "/counts", "")); err != nil {
+		if err := opError(c.DoWithRetry(ctx, object, get, "/counts", "")); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (awaits) Check(calls []workload.Op) (found []workload.Anomaly) {
-	objects, of := byObject(calls)
+func (awaitWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+	objects, opsOf := byObject(recorded)
 	for _, object := range objects {
 		var counts map[string]int
 		attempts := make(map[string][]int)
 		acknowledged := make(map[string]bool)
-		for _, o := range of[object] {
+		for _, o := range opsOf[object] {
 			if o.Final {
-				counts = answer[map[string]int](o)
+				counts = decode[map[string]int](o)
 				continue
 			}
 			attempts[o.Body] = append(attempts[o.Body], o.Number)

@@ -13,90 +13,90 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/history"
 )
 
-// Workloads returns all of them.
+// Workloads returns all built-in workloads.
 func Workloads() []workload.Workload {
 	return []workload.Workload{
-		counter{counters}, events{logs}, register{}, transfers{}, steps{}, awaits{}, locks{}, chat{rooms}, documents{}, alarms{},
+		counterWorkload{counters}, eventWorkload{logs}, registerWorkload{}, transferWorkload{}, stepWorkload{}, awaitWorkload{}, lockWorkload{}, chatWorkload{rooms}, documentWorkload{}, alarmWorkload{},
 	}
 }
 
-// Counters returns the workload "counter" with so many objects.
-func Counters(objects int) workload.Workload { return counter{objects} }
+// Counters returns the counter workload for a number of objects.
+func Counters(objects int) workload.Workload { return counterWorkload{objects} }
 
-// Events returns the workload "events" with so many objects.
-func Events(objects int) workload.Workload { return events{objects} }
+// Events returns the events workload for a number of objects.
+func Events(objects int) workload.Workload { return eventWorkload{objects} }
 
-// Chat returns the workload "chat" with so many rooms.
-func Chat(rooms int) workload.Workload { return chat{rooms} }
+// Chat returns the chat workload for a number of rooms.
+func Chat(rooms int) workload.Workload { return chatWorkload{rooms} }
 
-// Classes returns what the workloads need besides the classes that every node has.
+// Classes returns the classes that the workloads need in addition to the built-in classes.
 func Classes() map[string]actor.Class {
-	return map[string]actor.Class{classAlarms: {New: newAlarmClock}, classSteps: {New: newWalker}, classAwaits: {New: newDelayedCounters}}
+	return map[string]actor.Class{classAlarms: {New: newAlarmClock}, classSteps: {New: newTwoStepObject}, classAwaits: {New: newDelayedCounters}}
 }
 
-// byObject returns the calls of each object, and the objects in order.
-func byObject(calls []workload.Op) (objects []string, of map[string][]workload.Op) {
-	of = make(map[string][]workload.Op)
-	for _, o := range calls {
-		if of[o.Object] == nil {
+// byObject groups operations by object, and returns the sorted object names.
+func byObject(recorded []workload.Op) (objects []string, opsOf map[string][]workload.Op) {
+	opsOf = make(map[string][]workload.Op)
+	for _, o := range recorded {
+		if opsOf[o.Object] == nil {
 			objects = append(objects, o.Object)
 		}
-		of[o.Object] = append(of[o.Object], o)
+		opsOf[o.Object] = append(opsOf[o.Object], o)
 	}
 	slices.Sort(objects)
-	return objects, of
+	return objects, opsOf
 }
 
-// answer reads an object's answer; the zero value if it is none.
-func answer[T any](o workload.Op) (value T) {
+// decode returns the JSON response of a successful operation, or the zero value.
+func decode[T any](o workload.Op) (value T) {
 	if o.OK() {
-		_ = json.Unmarshal([]byte(o.Answer), &value) // what is no JSON has no field that a check could miss
+		_ = json.Unmarshal([]byte(o.Response), &value) // the checks see a malformed response as the zero value
 	}
 	return value
 }
 
-// moment turns a time of a run into one that the checkers of histories know.
-func moment(d time.Duration) time.Time { return time.Unix(1, 0).Add(d) }
+// absoluteTime converts a time in a run to the representation of package history.
+func absoluteTime(d time.Duration) time.Time { return time.Unix(1, 0).Add(d) }
 
-// known turns a call into what the checkers of histories know of it. Its number is set if it was acknowledged.
-func known(o workload.Op, token string, read bool, number int64) history.Op {
-	h := history.Op{Object: o.Object, Token: token, Read: read, Begun: moment(o.Begun), Refused: o.Outcome == workload.Refused}
+// historyOp converts an operation for package history. number is used only if it succeeded.
+func historyOp(o workload.Op, token string, read bool, number int64) history.Op {
+	h := history.Op{Object: o.Object, Token: token, Read: read, Begun: absoluteTime(o.Start), Refused: o.Outcome == workload.Rejected}
 	if o.OK() {
-		h.Ended, h.Number = moment(o.Ended), number
+		h.Ended, h.Number = absoluteTime(o.End), number
 	}
 	return h
 }
 
-// anomalies turns what a checker of histories has found into what a report shows. calls are those of the object. What
-// shows it is two calls that contradict each other, or one and what was read in the end.
-func anomalies(object string, found history.Violations, calls []workload.Op) (all []workload.Anomaly) {
-	last := slices.IndexFunc(calls, func(o workload.Op) bool { return o.Final && o.OK() })
+// anomalies converts the violations of one object. Each cites two contradicting operations, or one
+// operation and the final read.
+func anomalies(object string, found history.Violations, recorded []workload.Op) (all []workload.Anomaly) {
+	last := slices.IndexFunc(recorded, func(o workload.Op) bool { return o.Final && o.OK() })
 	for _, v := range found {
 		a := workload.Anomaly{Object: object, Text: strings.TrimPrefix(v.Error(), object+": ")}
-		for _, o := range calls {
-			if begun := moment(o.Begun); begun.Equal(v.Op.Begun) || begun.Equal(v.Other.Begun) {
+		for _, o := range recorded {
+			if begun := absoluteTime(o.Start); begun.Equal(v.Op.Begun) || begun.Equal(v.Other.Begun) {
 				a.Ops = append(a.Ops, o.Number)
 			}
 		}
 		if last >= 0 && len(a.Ops) < 2 {
-			a.Ops = append(a.Ops, calls[last].Number)
+			a.Ops = append(a.Ops, recorded[last].Number)
 		}
 		all = append(all, a)
 	}
 	return all
 }
 
-// unreadable is the anomaly of an object whose end nobody could read.
+// unreadable reports an object whose final state is unknown.
 func unreadable(object string) workload.Anomaly {
-	return workload.Anomaly{Object: object, Text: "nobody could read what is left of it", Undecided: true}
+	return workload.Anomaly{Object: object, Text: "the final state could not be read", Undecided: true}
 }
 
-// failed returns an error if a call that had to be answered was not.
-func failed(o workload.Op) error {
+// opError returns an error unless the operation succeeded.
+func opError(o workload.Op) error {
 	if o.OK() {
 		return nil
 	}
-	return fmt.Errorf("%s of %s: %s, %d %s", o.Call, o.Object, o.Outcome, o.Status, o.Cause)
+	return fmt.Errorf("%s of %s: %s, %d %s", o.Request, o.Object, o.Outcome, o.Status, o.Cause)
 }
 
 const (

@@ -19,68 +19,68 @@ import (
 
 const rooms = 2
 
-// What a member writes down.
+// Operations of the chat workload.
 const (
-	callJoin = "join"                // an attempt to open a socket, if it fails
-	callAnew = "begin a new session" // in place of resuming one; it lasts from when the member was last known to be there
-	callSay  = "say"                 // a message; done when its author has heard it
-	callHear = "hear"                // all that came out of a member's sockets, when the run is over
+	opJoin       = "join"                // a failed attempt to connect
+	opNewSession = "begin a new session" // a failure to resume; starts when the member was last known to be connected
+	opSend       = "send"                // a message; Done when its sender has received the broadcast
+	opReceived   = "received"            // all messages that a member received, recorded at the end
 )
 
-// chat has members talk in rooms over WebSockets with sessions, which survive the death of their node: every
-// member hears everything in one order, without a gap and without doubles.
-type chat struct{ rooms int }
+// chatWorkload checks that resumable WebSocket sessions deliver messages exactly once and in order,
+// even if their node fails.
+type chatWorkload struct{ rooms int }
 
-func (chat) Name() string { return "chat" }
+func (chatWorkload) Name() string { return "chat" }
 
-// Promise implements workload.Promiser.
-func (chat) Promise() string {
-	return "Every member hears everything, once, in one order, also when connections break."
+// Guarantee implements workload.Promiser.
+func (chatWorkload) Guarantee() string {
+	return "Every member receives every message exactly once and in the same order, across reconnects."
 }
 
-func (w chat) Run(ctx context.Context, c *workload.Client) {
+func (w chatWorkload) Run(ctx context.Context, c *workload.Client) {
 	room, err := c.Object(ctx, "ChatRoom", c.Number()%w.rooms)
 	if err != nil {
 		return
 	}
-	m := &member{client: c, room: room, session: fmt.Sprintf("chaos-%016x%016x", c.Random().Uint64(), c.Random().Uint64())}
+	m := &chatMember{client: c, room: room, session: fmt.Sprintf("chaos-%016x%016x", c.Random().Uint64(), c.Random().Uint64())}
 	for {
-		if err := m.visit(ctx); err != nil {
-			c.Leave()
+		if err := m.connect(ctx); err != nil {
+			c.NextEndpoint()
 		}
-		if !c.Rest(ctx) {
+		if !c.Pace(ctx) {
 			break
 		}
 	}
-	heard, err := json.Marshal(m.sections)
+	received, err := json.Marshal(m.sections)
 	if err == nil && len(slices.Concat(m.sections...)) > 0 {
-		c.Record(workload.Op{Object: room, Socket: true, Call: callHear, Outcome: workload.Done, Answer: string(heard)})
+		c.Record(workload.Op{Object: room, Socket: true, Request: opReceived, Outcome: workload.Done, Response: string(received)})
 	}
 }
 
-// Read has nothing to read: who hears something twice, or not, has it in the history.
-func (chat) Read(context.Context, *workload.Client) error { return nil }
+// Read does nothing: the history has all received messages.
+func (chatWorkload) Read(context.Context, *workload.Client) error { return nil }
 
-// member is a client of a room over all its sockets.
-type member struct {
+// chatMember is the state of one client across reconnects.
+type chatMember struct {
 	client  *workload.Client
 	room    string
 	session string
-	said    int
-	// sections are what was heard, each without a gap: a socket that resumes the session goes on with the last one.
-	sections [][]string
-	there    time.Duration // when it last said something that came back; 0 if its session need not be there any more
-	again    bool          // a resumed session may still bring what has come before
+	sent    int
+	// sections holds the messages received in each session. A session must have no gaps.
+	sections  [][]string
+	lastSeen  time.Duration // start of the last confirmed send; 0 if the session may have ended
+	replaying bool          // the resumed session may still repeat messages
 }
 
-// visit opens a socket and talks until it breaks or ctx ends.
-func (m *member) visit(ctx context.Context) error {
-	url := "ws" + strings.TrimPrefix(m.client.Door().URL, "http") + "/ids/" + m.room + "?" + actor.SessionParameter + "=" + m.session
+// connect opens a socket and sends messages until the socket fails or ctx ends.
+func (m *chatMember) connect(ctx context.Context) error {
+	url := "ws" + strings.TrimPrefix(m.client.Endpoint().URL, "http") + "/ids/" + m.room + "?" + actor.SessionParameter + "=" + m.session
 	dialer := websocket.Dialer{HandshakeTimeout: m.client.Timeout()}
 	begun := m.client.Now()
 	socket, response, err := dialer.DialContext(ctx, url, nil) //nolint:bodyclose // the library has closed it
 	if err != nil {
-		o := workload.Op{Object: m.room, Socket: true, Call: callJoin, Begun: begun, Outcome: workload.Refused, Cause: loadclient.CauseOfDial(err)}
+		o := workload.Op{Object: m.room, Socket: true, Request: opJoin, Start: begun, Outcome: workload.Rejected, Cause: loadclient.CauseOfDial(err)}
 		if response != nil {
 			o.Cause = response.Status
 		}
@@ -89,30 +89,30 @@ func (m *member) visit(ctx context.Context) error {
 		}
 		return err
 	}
-	defer socket.Close() //nolint:errcheck // it is given up
-	m.again = response.Header.Get(actor.SessionHeader) == "resumed" && len(m.sections) > 0
-	if !m.again {
-		if m.there > 0 {
-			m.client.Record(workload.Op{Object: m.room, Socket: true, Call: callAnew, Begun: m.there, Outcome: workload.Done})
+	defer socket.Close() //nolint:errcheck // the socket is discarded
+	m.replaying = response.Header.Get(actor.SessionHeader) == "resumed" && len(m.sections) > 0
+	if !m.replaying {
+		if m.lastSeen > 0 {
+			m.client.Record(workload.Op{Object: m.room, Socket: true, Request: opNewSession, Start: m.lastSeen, Outcome: workload.Done})
 		}
-		m.there = 0
+		m.lastSeen = 0
 		m.sections = append(m.sections, nil)
 	}
 	for {
-		if err := m.say(socket); err != nil {
+		if err := m.send(socket); err != nil {
 			return err
 		}
-		if !m.client.Rest(ctx) {
+		if !m.client.Pace(ctx) {
 			return nil
 		}
 	}
 }
 
-// say says something and listens until it comes back.
-func (m *member) say(socket *websocket.Conn) error {
-	m.said++
-	text := fmt.Sprintf("%d-%d", m.client.Number(), m.said)
-	o := workload.Op{Object: m.room, Socket: true, Call: callSay, Body: text, Begun: m.client.Now(), Outcome: workload.Unknown}
+// send sends a message and receives until its broadcast arrives.
+func (m *chatMember) send(socket *websocket.Conn) error {
+	m.sent++
+	text := fmt.Sprintf("%d-%d", m.client.Number(), m.sent)
+	o := workload.Op{Object: m.room, Socket: true, Request: opSend, Body: text, Start: m.client.Now(), Outcome: workload.Unknown}
 	deadline := time.Now().Add(m.client.Timeout())
 	err := errors.Join(socket.SetWriteDeadline(deadline), socket.SetReadDeadline(deadline))
 	if err == nil {
@@ -123,66 +123,66 @@ func (m *member) say(socket *websocket.Conn) error {
 		if err = socket.ReadJSON(&message); err != nil || message.Type != "chat" {
 			continue
 		}
-		m.hear(message.Text)
+		m.receive(message.Text)
 		if message.Text == text {
-			o.Outcome, m.there = workload.Done, o.Begun
+			o.Outcome, m.lastSeen = workload.Done, o.Start
 		}
 	}
 	if err != nil {
 		o.Cause = causeOfEnd(err)
 	}
 	if websocket.IsUnexpectedCloseError(err, websocket.CloseAbnormalClosure, websocket.CloseServiceRestart) {
-		m.there = 0 // any other Close frame ends the session
+		m.lastSeen = 0 // any other Close frame ends the session
 	}
 	m.client.Record(o)
 	return err
 }
 
-// causeOfEnd says shortly why a socket is given up.
+// causeOfEnd summarizes a socket error.
 func causeOfEnd(err error) string {
 	if closed, ok := errors.AsType[*websocket.CloseError](err); ok && closed.Code != websocket.CloseAbnormalClosure {
 		return fmt.Sprintf("closed with %d", closed.Code)
 	}
 	if os.IsTimeout(err) {
-		return "nothing heard in time"
+		return "receive timeout"
 	}
 	return "connection lost"
 }
 
-// hear adds a message to the last section. A session that is resumed after its node has died begins with what that
-// node did not know to have arrived: until something new comes, it may come twice.
-func (m *member) hear(text string) {
+// receive records a message. A session resumed after a node failure starts with the frames whose
+// delivery was unconfirmed, so duplicates are ignored until the first new message.
+func (m *chatMember) receive(text string) {
 	last := &m.sections[len(m.sections)-1]
-	m.again = m.again && slices.Contains(*last, text)
-	if !m.again {
+	m.replaying = m.replaying && slices.Contains(*last, text)
+	if !m.replaying {
 		*last = append(*last, text)
 	}
 }
 
-func (chat) Check(calls []workload.Op) (found []workload.Anomaly) {
-	objects, of := byObject(calls)
+func (chatWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+	objects, opsOf := byObject(recorded)
 	for _, object := range objects {
-		said := make(map[string]int)
+		sent := make(map[string]int)
 		var sections [][]string
-		for _, o := range of[object] {
-			switch o.Call {
-			case callSay:
-				said[o.Body] = o.Number
-			case callAnew:
-				if resumable(of[object], o) {
-					text := fmt.Sprintf("a member that was away for at most %v did not get its session back", (o.Ended - o.Begun).Round(time.Millisecond))
+		for _, o := range opsOf[object] {
+			switch o.Request {
+			case opSend:
+				sent[o.Body] = o.Number
+			case opNewSession:
+				if resumable(opsOf[object], o) {
+					text := fmt.Sprintf("a member that was disconnected for at most %v could not resume its session", (o.End - o.Start).Round(time.Millisecond))
 					found = append(found, workload.Anomaly{Object: object, Text: text, Ops: []int{o.Number}})
 				}
-			case callHear:
-				var heard [][]string
-				_ = json.Unmarshal([]byte(o.Answer), &heard) // Run has written it
-				sections = append(sections, heard...)
+			case opReceived:
+				var received [][]string
+				_ = json.Unmarshal([]byte(o.Response), &received) // encoded by Run
+				sections = append(sections, received...)
 			}
 		}
-		for _, text := range disorder(sections) {
+		for _, text := range checkOrder(sections) {
 			a := workload.Anomaly{Object: object, Text: text.what}
 			for _, message := range text.messages {
-				a.Ops = append(a.Ops, said[message])
+				a.Ops = append(a.Ops, sent[message])
 			}
 			found = append(found, a)
 		}
@@ -190,32 +190,33 @@ func (chat) Check(calls []workload.Op) (found []workload.Anomaly) {
 	return found
 }
 
-// resumable reports whether an absence was well within what a session outlasts: 30 s and 2,048 frames (docs/sockets.md).
+// resumable reports whether a disconnect was well within the session limits of 30 s and 2,048
+// frames.
 func resumable(room []workload.Op, away workload.Op) bool {
 	const mostTime, mostFrames = 20 * time.Second, 1000
 	frames := 0
 	for _, o := range room {
-		if o.Call == callSay && o.Ended >= away.Begun && o.Begun <= away.Ended {
+		if o.Request == opSend && o.End >= away.Start && o.Start <= away.End {
 			frames++
 		}
 	}
-	return away.Ended-away.Begun < mostTime && frames < mostFrames
+	return away.End-away.Start < mostTime && frames < mostFrames
 }
 
-// mess is something that cannot be if all hear the same in one order.
-type mess struct {
+// orderViolation is a duplicate, gap or reordering of messages.
+type orderViolation struct {
 	what     string
 	messages []string
 }
 
-// disorder returns what is wrong with sections of one conversation: each has to be a part of it without a gap.
-func disorder(sections [][]string) (found []mess) {
+// checkOrder checks that all sections are contiguous parts of one sequence.
+func checkOrder(sections [][]string) (found []orderViolation) {
 	after, before := make(map[string]string), make(map[string]string)
 	for _, s := range sections {
 		seen := make(map[string]bool)
 		for i, text := range s {
 			if seen[text] {
-				found = append(found, mess{fmt.Sprintf("a member heard %q twice", text), []string{text}})
+				found = append(found, orderViolation{fmt.Sprintf("a member received %q twice", text), []string{text}})
 			}
 			seen[text] = true
 			if i == 0 {
@@ -223,11 +224,11 @@ func disorder(sections [][]string) (found []mess) {
 			}
 			last := s[i-1]
 			if other, ok := after[last]; ok && other != text {
-				what := fmt.Sprintf("after %q one member heard %q and another %q", last, other, text)
-				found = append(found, mess{what, []string{last, other, text}})
+				what := fmt.Sprintf("after %q one member received %q and another %q", last, other, text)
+				found = append(found, orderViolation{what, []string{last, other, text}})
 			} else if other, ok := before[text]; ok && other != last {
-				what := fmt.Sprintf("before %q one member heard %q and another %q", text, other, last)
-				found = append(found, mess{what, []string{text, other, last}})
+				what := fmt.Sprintf("before %q one member received %q and another %q", text, other, last)
+				found = append(found, orderViolation{what, []string{text, other, last}})
 			}
 			after[last], before[text] = text, last
 		}

@@ -7,59 +7,59 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/history"
 )
 
-// counters is how many objects each workload spreads its clients over, so that many shards have some.
+// counters is the default number of objects, enough to cover several shards.
 const counters = 8
 
-// counter increments and reads counters: no number twice, none lost, no read that is stale.
-type counter struct{ objects int }
+// counterWorkload increments and reads counters.
+type counterWorkload struct{ objects int }
 
-func (counter) Name() string { return "counter" }
+func (counterWorkload) Name() string { return "counter" }
 
-// Promise implements workload.Promiser.
-func (counter) Promise() string {
-	return "Every acknowledged increment is there, once, and no read is stale."
+// Guarantee implements workload.Promiser.
+func (counterWorkload) Guarantee() string {
+	return "Every acknowledged increment is applied exactly once, and no read is stale."
 }
 
-func (w counter) Run(ctx context.Context, c *workload.Client) {
-	for c.Rest(ctx) {
+func (w counterWorkload) Run(ctx context.Context, c *workload.Client) {
+	for c.Pace(ctx) {
 		object, err := c.Object(ctx, "Counter", c.Random().IntN(w.objects))
 		if err != nil {
 			return
 		}
 		if c.Random().IntN(3) == 0 {
-			c.Call(ctx, object, get, "/get", "")
+			c.Do(ctx, object, get, "/get", "")
 		} else {
-			c.Call(ctx, object, post, "/increment", "")
+			c.Do(ctx, object, post, "/increment", "")
 		}
 	}
 }
 
-func (w counter) Read(ctx context.Context, c *workload.Client) error {
+func (w counterWorkload) Read(ctx context.Context, c *workload.Client) error {
 	return readAll(ctx, c, "Counter", w.objects, "/get")
 }
 
-// readAll reads each object of a class once, under keys, so that the calls are repeated until they are answered.
+// readAll reads path from each of count objects, with retries.
 func readAll(ctx context.Context, c *workload.Client, class string, count int, path string) error {
 	for i := range count {
 		object, err := c.Object(ctx, class, i)
 		if err != nil {
 			return err
 		}
-		if o := c.Persist(ctx, object, get, path, ""); !o.OK() {
-			return failed(o)
+		if o := c.DoWithRetry(ctx, object, get, path, ""); !o.OK() {
+			return opError(o)
 		}
 	}
 	return nil
 }
 
-func (counter) Check(calls []workload.Op) (found []workload.Anomaly) {
-	objects, of := byObject(calls)
+func (counterWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+	objects, opsOf := byObject(recorded)
 	for _, object := range objects {
 		var ops []history.Op
 		left := int64(-1)
-		for _, o := range of[object] {
-			value := answer[struct{ Value int64 }](o).Value
-			ops = append(ops, known(o, "", o.Call == "GET /get", value))
+		for _, o := range opsOf[object] {
+			value := decode[struct{ Value int64 }](o).Value
+			ops = append(ops, historyOp(o, "", o.Request == "GET /get", value))
 			if o.Final && o.OK() {
 				left = value
 			}
@@ -68,7 +68,7 @@ func (counter) Check(calls []workload.Op) (found []workload.Anomaly) {
 			found = append(found, unreadable(object))
 			continue
 		}
-		found = append(found, anomalies(object, history.CheckCounter(history.ByObject(ops)[object], left), of[object])...)
+		found = append(found, anomalies(object, history.CheckCounter(history.ByObject(ops)[object], left), opsOf[object])...)
 	}
 	return found
 }

@@ -1,3 +1,3 @@
-// Package builtin has the workloads that come with the program. They use the classes that every node of holdfast
-// has, and one that only the nodes have which the program starts itself.
+// Package builtin implements the workloads of holdfast-chaos. Most use the built-in classes. The
+// others need [Classes], which only nodes run by the chaos program have.
 package builtin

@@ -10,63 +10,62 @@ import (
 )
 
 const (
-	texts         = 4
-	editsPerText  = 2000 // of each client: then it goes on with a new text, which stays small
-	versionBefore = 20   // how many edits a client may be behind others
+	documentObjects  = 4
+	editsPerDocument = 2000 // per client; it then moves to new documents, which keeps them small
+	maxVersionLag    = 20   // how many versions behind an edit may be
 )
 
-// documents has clients edit texts at the same time, each at the begin as it knew it some edits ago: every edit that was
-// acknowledged is in the text, once, and whole.
-type documents struct{}
+// documentWorkload makes concurrent inserts at the start of documents, based on outdated versions.
+type documentWorkload struct{}
 
-func (documents) Name() string { return "documents" }
+func (documentWorkload) Name() string { return "documents" }
 
-// Promise implements workload.Promiser.
-func (documents) Promise() string {
-	return "Every acknowledged edit is in the text, whole and once."
+// Guarantee implements workload.Promiser.
+func (documentWorkload) Guarantee() string {
+	return "Every acknowledged edit appears in the text intact and exactly once."
 }
 
-func (documents) Run(ctx context.Context, c *workload.Client) {
+func (documentWorkload) Run(ctx context.Context, c *workload.Client) {
 	versions := make(map[string]int)
-	for n := 0; c.Rest(ctx); n++ {
-		object, err := c.Object(ctx, "DocumentEditor", c.Random().IntN(texts)+n/editsPerText*texts)
+	for n := 0; c.Pace(ctx); n++ {
+		object, err := c.Object(ctx, "DocumentEditor", c.Random().IntN(documentObjects)+n/editsPerDocument*documentObjects)
 		if err != nil {
 			return
 		}
-		version := max(0, versions[object]-c.Random().IntN(versionBefore))
+		version := max(0, versions[object]-c.Random().IntN(maxVersionLag))
 		edit := fmt.Sprintf(`{"type":"insert","position":0,"content":"<%d-%d>","version":%d}`, c.Number(), n, version)
-		if o := c.Call(ctx, object, post, "/operations", edit); o.OK() {
-			versions[object] = answer[struct{ Version int }](o).Version
+		if o := c.Do(ctx, object, post, "/operations", edit); o.OK() {
+			versions[object] = decode[struct{ Version int }](o).Version
 		}
 	}
 }
 
-func (documents) Read(ctx context.Context, c *workload.Client) error {
-	return readAll(ctx, c, "DocumentEditor", texts, "/document")
+func (documentWorkload) Read(ctx context.Context, c *workload.Client) error {
+	return readAll(ctx, c, "DocumentEditor", documentObjects, "/document")
 }
 
-func (documents) Check(calls []workload.Op) (found []workload.Anomaly) {
-	objects, of := byObject(calls)
+func (documentWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+	objects, opsOf := byObject(recorded)
 	for _, object := range objects {
 		text, read := "", false
-		for _, o := range of[object] {
+		for _, o := range opsOf[object] {
 			if o.Final && o.OK() {
-				text, read = answer[struct{ Content string }](o).Content, true
+				text, read = decode[struct{ Content string }](o).Content, true
 			}
 		}
 		if !read {
-			continue // one of those that were left behind because they had become long
+			continue // Read covers only the first set of documents
 		}
 		wrong := func(o workload.Op, format string, args ...any) {
 			found = append(found, workload.Anomaly{Object: object, Ops: []int{o.Number}, Text: fmt.Sprintf(format, args...)})
 		}
 		rest := text
-		for _, o := range of[object] {
+		for _, o := range opsOf[object] {
 			if o.Final {
 				continue
 			}
 			var edit struct{ Content string }
-			_ = json.Unmarshal([]byte(o.Body), &edit) // Run has written it
+			_ = json.Unmarshal([]byte(o.Body), &edit) // encoded by Run
 			switch n := strings.Count(text, edit.Content); {
 			case n > 1:
 				wrong(o, "the edit %s is in the text %d times", edit.Content, n)
@@ -76,7 +75,7 @@ func (documents) Check(calls []workload.Op) (found []workload.Anomaly) {
 			rest = strings.Replace(rest, edit.Content, "", 1)
 		}
 		if rest != "" {
-			found = append(found, workload.Anomaly{Object: object, Text: fmt.Sprintf("the text has %.60q, which nobody wrote", rest)})
+			found = append(found, workload.Anomaly{Object: object, Text: fmt.Sprintf("the text has %.60q, which no client wrote", rest)})
 		}
 	}
 	return found

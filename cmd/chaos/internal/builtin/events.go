@@ -13,35 +13,35 @@ import (
 const (
 	classEvents = "EventStore"
 	logs        = 8
-	pageOfLog   = 1000 // events that are read at a time
+	logPageSize = 1000 // events per read
 )
 
-// events appends to logs: every event that was acknowledged is there, once, under its number, in order.
-type events struct{ objects int }
+// eventWorkload appends to event logs.
+type eventWorkload struct{ objects int }
 
-func (events) Name() string { return "events" }
+func (eventWorkload) Name() string { return "events" }
 
-// Promise implements workload.Promiser.
-func (events) Promise() string {
-	return "Every acknowledged event is there, once, under its number, in order."
+// Guarantee implements workload.Promiser.
+func (eventWorkload) Guarantee() string {
+	return "Every acknowledged event is stored exactly once, in order, under its version."
 }
 
-func (w events) Run(ctx context.Context, c *workload.Client) {
-	for n := 0; c.Rest(ctx); n++ {
+func (w eventWorkload) Run(ctx context.Context, c *workload.Client) {
+	for n := 0; c.Pace(ctx); n++ {
 		object, err := c.Object(ctx, classEvents, c.Random().IntN(w.objects))
 		if err != nil {
 			return
 		}
-		c.Call(ctx, object, post, "/events", fmt.Sprintf(`{"eventType":"chaos","data":"%d-%d"}`, c.Number(), n))
+		c.Do(ctx, object, post, "/events", fmt.Sprintf(`{"eventType":"chaos","data":"%d-%d"}`, c.Number(), n))
 	}
 }
 
-func (w events) Read(ctx context.Context, c *workload.Client) error {
+func (w eventWorkload) Read(ctx context.Context, c *workload.Client) error {
 	return readLogs(ctx, c, w.objects)
 }
 
-// logged is a page of a log, as the object answers it.
-type logged struct {
+// logPage is the response to GET /events.
+type logPage struct {
 	Events []struct {
 		Data    json.RawMessage
 		Version int64
@@ -56,54 +56,54 @@ func readLogs(ctx context.Context, c *workload.Client, count int) error {
 		if err != nil {
 			return err
 		}
-		for from, more := 1, true; more; from += pageOfLog {
-			o := c.Persist(ctx, object, get, fmt.Sprintf("/events?from=%d&to=%d", from, from+pageOfLog-1), "")
+		for from, more := 1, true; more; from += logPageSize {
+			o := c.DoWithRetry(ctx, object, get, fmt.Sprintf("/events?from=%d&to=%d", from, from+logPageSize-1), "")
 			if !o.OK() {
-				return failed(o)
+				return opError(o)
 			}
-			more = answer[logged](o).CurrentVersion >= int64(from+pageOfLog)
+			more = decode[logPage](o).CurrentVersion >= int64(from+logPageSize)
 		}
 	}
 	return nil
 }
 
-// token is what an event is known by.
+// token returns the identity of an event.
 func token(data json.RawMessage) string { return strings.Trim(string(data), `"`) }
 
-// left returns the log as it was read in the end; ok is false if it was not read as a whole.
-func left(calls []workload.Op) (log []history.Entry, ok bool) {
-	var asked int64 // for so many events; a log with holes has fewer
-	for _, o := range calls {
+// finalLog returns the log from the final reads. ok is false if they are incomplete.
+func finalLog(recorded []workload.Op) (log []history.Entry, ok bool) {
+	var asked int64 // events requested; a log with gaps returns fewer
+	for _, o := range recorded {
 		if !o.Final || !o.OK() {
 			continue
 		}
-		page := answer[logged](o)
+		page := decode[logPage](o)
 		for _, e := range page.Events {
 			log = append(log, history.Entry{Token: token(e.Data), Number: e.Version})
 		}
-		asked += pageOfLog
+		asked += logPageSize
 		ok = asked >= page.CurrentVersion
 	}
 	return log, ok
 }
 
-func (events) Check(calls []workload.Op) (found []workload.Anomaly) {
-	objects, of := byObject(calls)
+func (eventWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+	objects, opsOf := byObject(recorded)
 	for _, object := range objects {
 		var ops []history.Op
-		for _, o := range of[object] {
+		for _, o := range opsOf[object] {
 			if !o.Final {
 				data := struct{ Data json.RawMessage }{}
-				_ = json.Unmarshal([]byte(o.Body), &data) // Run has written it
-				ops = append(ops, known(o, token(data.Data), false, answer[struct{ Version int64 }](o).Version))
+				_ = json.Unmarshal([]byte(o.Body), &data) // encoded by Run
+				ops = append(ops, historyOp(o, token(data.Data), false, decode[struct{ Version int64 }](o).Version))
 			}
 		}
-		log, ok := left(of[object])
+		log, ok := finalLog(opsOf[object])
 		if !ok {
 			found = append(found, unreadable(object))
 			continue
 		}
-		found = append(found, anomalies(object, history.CheckLog(history.ByObject(ops)[object], log), of[object])...)
+		found = append(found, anomalies(object, history.CheckLog(history.ByObject(ops)[object], log), opsOf[object])...)
 	}
 	return found
 }

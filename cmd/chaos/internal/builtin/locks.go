@@ -14,58 +14,57 @@ import (
 
 const (
 	lockObjects = 4
-	lockLife    = 3 * time.Second
+	lockTTL     = 3 * time.Second
 )
 
-// locks has clients take a lock, hold it for a while and give it back: never do two hold it who both know so, and
-// fencing tokens grow.
-type locks struct{}
+// lockWorkload acquires and releases locks, and checks mutual exclusion and fencing tokens.
+type lockWorkload struct{}
 
-func (locks) Name() string { return "locks" }
+func (lockWorkload) Name() string { return "locks" }
 
-// Early implements workload.Early.
-func (l locks) Early(calls []workload.Op) []workload.Anomaly { return l.Check(calls) }
+// CheckLive implements workload.Early.
+func (l lockWorkload) CheckLive(recorded []workload.Op) []workload.Anomaly { return l.Check(recorded) }
 
-// Promise implements workload.Promiser.
-func (locks) Promise() string {
+// Guarantee implements workload.Promiser.
+func (lockWorkload) Guarantee() string {
 	return "No two clients hold a lock at the same time, and fencing tokens grow."
 }
 
-func (locks) Run(ctx context.Context, c *workload.Client) {
-	for c.Rest(ctx) {
+func (lockWorkload) Run(ctx context.Context, c *workload.Client) {
+	for c.Pace(ctx) {
 		object, err := c.Object(ctx, "CoordinationService", c.Random().IntN(lockObjects))
 		if err != nil {
 			return
 		}
-		ask := fmt.Sprintf(`{"key":"it","ownerId":"%d","ttl":%d,"fencing":true}`, c.Number(), lockLife.Milliseconds())
-		o := c.Call(ctx, object, post, "/lock", ask)
-		if answer[lockAnswer](o).Acquired {
-			c.Rest(ctx)
-			c.Call(ctx, object, http.MethodDelete, "/lock/it", fmt.Sprintf(`{"ownerId":"%d"}`, c.Number()))
+		ask := fmt.Sprintf(`{"key":"it","ownerId":"%d","ttl":%d,"fencing":true}`, c.Number(), lockTTL.Milliseconds())
+		o := c.Do(ctx, object, post, "/lock", ask)
+		if decode[lockResponse](o).Acquired {
+			c.Pace(ctx)
+			c.Do(ctx, object, http.MethodDelete, "/lock/it", fmt.Sprintf(`{"ownerId":"%d"}`, c.Number()))
 		}
 	}
 }
 
-type lockAnswer struct {
+type lockResponse struct {
 	Acquired, Extended bool
 	FencingToken       int64
 }
 
-// Read has nothing to read: locks that were not given back expire.
-func (locks) Read(context.Context, *workload.Client) error { return nil }
+// Read does nothing: the check needs no final state.
+func (lockWorkload) Read(context.Context, *workload.Client) error { return nil }
 
-// hold is a time in which a client knew that it had the lock.
-type hold struct {
+// lockHold is an interval in which a client certainly held the lock.
+type lockHold struct {
 	client     int
 	from, to   time.Duration
-	taken, end int // calls
+	taken, end int // operation numbers
 }
 
-func (locks) Check(calls []workload.Op) (found []workload.Anomaly) {
-	objects, of := byObject(calls)
+func (lockWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+	objects, opsOf := byObject(recorded)
 	for _, object := range objects {
-		found = append(found, shrunken(object, of[object])...)
-		holds := holdsOf(of[object])
+		found = append(found, checkTokens(object, opsOf[object])...)
+		holds := holdsOf(opsOf[object])
 		for i, h := range holds {
 			for _, other := range holds[i+1:] {
 				if other.from >= h.to {
@@ -83,19 +82,20 @@ func (locks) Check(calls []workload.Op) (found []workload.Anomaly) {
 	return found
 }
 
-// shrunken returns the locks whose token is not larger than that of one which was given out before they were asked for.
-func shrunken(object string, calls []workload.Op) (found []workload.Anomaly) {
+// checkTokens checks that each new lock has a higher token than all locks granted before it was
+// requested.
+func checkTokens(object string, recorded []workload.Op) (found []workload.Anomaly) {
 	var given []workload.Op
-	for _, o := range calls {
-		if a := answer[lockAnswer](o); a.Acquired && !a.Extended {
+	for _, o := range recorded {
+		if a := decode[lockResponse](o); a.Acquired && !a.Extended {
 			given = append(given, o)
 		}
 	}
-	token := func(o workload.Op) int64 { return answer[lockAnswer](o).FencingToken }
-	byEnd := slices.SortedFunc(slices.Values(given), func(a, b workload.Op) int { return cmp.Compare(a.Ended, b.Ended) })
-	var largest workload.Op // of those that had ended
+	token := func(o workload.Op) int64 { return decode[lockResponse](o).FencingToken }
+	byEnd := slices.SortedFunc(slices.Values(given), func(a, b workload.Op) int { return cmp.Compare(a.End, b.End) })
+	var largest workload.Op // among the operations that ended before o started
 	for _, o := range given {
-		for ; len(byEnd) > 0 && byEnd[0].Ended < o.Begun; byEnd = byEnd[1:] {
+		for ; len(byEnd) > 0 && byEnd[0].End < o.Start; byEnd = byEnd[1:] {
 			if token(byEnd[0]) >= token(largest) {
 				largest = byEnd[0]
 			}
@@ -110,23 +110,23 @@ func shrunken(object string, calls []workload.Op) (found []workload.Anomaly) {
 	return found
 }
 
-// holdsOf returns when clients certainly held a lock: from the answer that it is theirs to the moment when they give it
-// back, or when it may have expired. Its life begins after the call did.
-func holdsOf(calls []workload.Op) (holds []hold) {
-	open := make(map[int]hold)
-	for _, o := range calls {
+// holdsOf returns the intervals from each grant to its release or earliest possible expiry. The TTL
+// cannot start before the request does.
+func holdsOf(recorded []workload.Op) (holds []lockHold) {
+	open := make(map[int]lockHold)
+	for _, o := range recorded {
 		h, holding := open[o.Client]
 		switch {
-		case o.Call == "POST /lock" && answer[lockAnswer](o).Acquired:
+		case o.Request == "POST /lock" && decode[lockResponse](o).Acquired:
 			var body struct{ TTL int64 }
-			_ = json.Unmarshal([]byte(o.Body), &body) // Run has written it
-			expires := o.Begun + time.Duration(body.TTL)*time.Millisecond
-			if holding { // extended, or taken again after it had expired: two holds do no harm
+			_ = json.Unmarshal([]byte(o.Body), &body) // encoded by Run
+			expires := o.Start + time.Duration(body.TTL)*time.Millisecond
+			if holding { // extended or reacquired; holds of one client may overlap
 				holds = append(holds, h)
 			}
-			open[o.Client] = hold{client: o.Client, from: o.Ended, to: expires, taken: o.Number, end: o.Number}
-		case holding && o.Call == "DELETE /lock/it":
-			h.to, h.end = min(h.to, o.Begun), o.Number
+			open[o.Client] = lockHold{client: o.Client, from: o.End, to: expires, taken: o.Number, end: o.Number}
+		case holding && o.Request == "DELETE /lock/it":
+			h.to, h.end = min(h.to, o.Start), o.Number
 			holds = append(holds, h)
 			delete(open, o.Client)
 		}
@@ -134,7 +134,7 @@ func holdsOf(calls []workload.Op) (holds []hold) {
 	for _, h := range open {
 		holds = append(holds, h)
 	}
-	holds = slices.DeleteFunc(holds, func(h hold) bool { return h.from >= h.to })
-	slices.SortFunc(holds, func(a, b hold) int { return int(a.from - b.from) })
+	holds = slices.DeleteFunc(holds, func(h lockHold) bool { return h.from >= h.to })
+	slices.SortFunc(holds, func(a, b lockHold) int { return int(a.from - b.from) })
 	return holds
 }

@@ -18,24 +18,23 @@ import (
 const (
 	busyRegisters  = 4
 	quietRegisters = 8
-	seldom         = 6 // one of so many calls is about a quiet register
+	quietRatio     = 6 // one in this many requests goes to a quiet register
 )
 
-// register has clients compare and set: each writes only if nobody has written since it read. There must be one order of
-// all calls that explains every answer.
+// registerWorkload checks that compare-and-set registers are linearizable.
 //
-// Every other client only reads, always the same register at the same node. That may be an owner which does not know yet
-// that another one has taken its place, and takes writes. An owner answers nothing about an object that has writes under way,
-// so what these clients read is seldom written.
-type register struct{}
+// Half of the clients only read, each from a fixed register and node, to catch a deposed owner that
+// serves stale data. Their registers are rarely written, because the output gate would hold reads
+// behind a pending write.
+type registerWorkload struct{}
 
-func (register) Name() string { return "register" }
+func (registerWorkload) Name() string { return "register" }
 
-// Early implements workload.Early. It leaves out the search for an order, which may take long.
-func (register) Early(calls []workload.Op) (found []workload.Anomaly) {
-	objects, of := byObject(calls)
+// CheckLive looks only for stale reads, because the full linearizability check can be slow.
+func (registerWorkload) CheckLive(recorded []workload.Op) (found []workload.Anomaly) {
+	objects, opsOf := byObject(recorded)
 	for _, object := range objects {
-		if a, ok := backwards(of[object]); ok {
+		if a, ok := findStaleRead(opsOf[object]); ok {
 			a.Object = object
 			found = append(found, a)
 		}
@@ -43,20 +42,20 @@ func (register) Early(calls []workload.Op) (found []workload.Anomaly) {
 	return found
 }
 
-// Promise implements workload.Promiser.
-func (register) Promise() string {
-	return "One order of all calls explains every answer (linearizability)."
+// Guarantee implements workload.Promiser.
+func (registerWorkload) Guarantee() string {
+	return "All operations are linearizable."
 }
 
-func (register) Run(ctx context.Context, c *workload.Client) {
+func (registerWorkload) Run(ctx context.Context, c *workload.Client) {
 	if c.Number()%2 == 1 {
 		readOnly(ctx, c)
 		return
 	}
-	versions := make(map[string]int64) // as the client knows them
-	for c.Rest(ctx) {
+	versions := make(map[string]int64) // last versions that this client saw
+	for c.Pace(ctx) {
 		number := c.Random().IntN(busyRegisters)
-		if c.Random().IntN(seldom) == 0 {
+		if c.Random().IntN(quietRatio) == 0 {
 			number = busyRegisters + c.Random().IntN(quietRegisters)
 		}
 		object, err := c.Object(ctx, classEvents, number)
@@ -64,12 +63,12 @@ func (register) Run(ctx context.Context, c *workload.Client) {
 			return
 		}
 		if _, read := versions[object]; !read || c.Random().IntN(4) == 0 {
-			if o := c.Call(ctx, object, get, versionAlone, ""); o.OK() {
-				versions[object] = answer[logged](o).CurrentVersion
+			if o := c.Do(ctx, object, get, versionOnlyPath, ""); o.OK() {
+				versions[object] = decode[logPage](o).CurrentVersion
 			}
 			continue
 		}
-		o := c.Call(ctx, object, post, "/events", fmt.Sprintf(`{"eventType":"set","expectedVersion":%d}`, versions[object]))
+		o := c.Do(ctx, object, post, "/events", fmt.Sprintf(`{"eventType":"set","expectedVersion":%d}`, versions[object]))
 		if o.OK() {
 			versions[object]++
 		} else {
@@ -78,63 +77,62 @@ func (register) Run(ctx context.Context, c *workload.Client) {
 	}
 }
 
-// versionAlone asks for the events from the last possible on, which are none.
-const versionAlone = "/events?from=2147483647"
+// versionOnlyPath requests an empty range of events, which returns only the current version.
+const versionOnlyPath = "/events?from=2147483647"
 
 func readOnly(ctx context.Context, c *workload.Client) {
-	for c.Rest(ctx) {
+	for c.Pace(ctx) {
 		object, err := c.Object(ctx, classEvents, busyRegisters+c.Number()/2%quietRegisters)
 		if err != nil {
 			return
 		}
-		c.Return()
-		c.Call(ctx, object, get, versionAlone, "")
+		c.ResetEndpoint()
+		c.Do(ctx, object, get, versionOnlyPath, "")
 	}
 }
 
-// Read has nothing to read: every answer is in the history.
-func (register) Read(context.Context, *workload.Client) error { return nil }
+// Read does nothing: the check needs no final state.
+func (registerWorkload) Read(context.Context, *workload.Client) error { return nil }
 
-// attempt is a call as the model knows it.
-type attempt struct {
+// registerInput is the input of an operation in the linearizability model.
+type registerInput struct {
 	read     bool
 	expected int64
 }
 
-// seen is its answer.
-type seen struct {
+type registerOutput struct {
 	conflict bool
-	version  int64 // that was read, or made
+	version  int64 // read or written
 }
 
-func (r register) Check(calls []workload.Op) []workload.Anomaly {
-	// Most often two calls are enough to show what is wrong; who cannot be told so gets the search for an order.
-	found := r.Early(calls)
-	rest := slices.DeleteFunc(slices.Clone(calls), func(o workload.Op) bool {
+func (r registerWorkload) Check(recorded []workload.Op) []workload.Anomaly {
+	// A stale read is easier to understand than a failed linearization, so prefer it.
+	found := r.CheckLive(recorded)
+	rest := slices.DeleteFunc(slices.Clone(recorded), func(o workload.Op) bool {
 		return slices.ContainsFunc(found, func(a workload.Anomaly) bool { return a.Object == o.Object })
 	})
-	return append(found, unordered(rest)...)
+	return append(found, checkLinearizable(rest)...)
 }
 
-// backwards finds two calls of an object that cannot both be right, whatever the others were: the second began after the
-// first had ended, and tells of an older version.
-func backwards(calls []workload.Op) (found workload.Anomaly, ok bool) {
-	type told struct { // that this version was there
+// findStaleRead finds an operation that returned an older version than one that ended before it
+// started.
+func findStaleRead(recorded []workload.Op) (found workload.Anomaly, ok bool) {
+	type observation struct {
 		workload.Op
 
 		version int64
 	}
-	var all []told
-	for _, o := range calls {
+	var all []observation
+	for _, o := range recorded {
 		if o.OK() {
-			a := answer[struct{ Version, CurrentVersion int64 }](o)
-			all = append(all, told{o, a.Version + a.CurrentVersion})
+			a := decode[struct{ Version, CurrentVersion int64 }](o)
+			all = append(all, observation{o, a.Version + a.CurrentVersion})
 		}
 	}
-	byEnd := slices.SortedFunc(slices.Values(all), func(a, b told) int { return cmp.Compare(a.Ended, b.Ended) })
-	var newest told
+	byEnd := slices.SortedFunc(slices.Values(all), func(a, b observation) int { return cmp.Compare(a.End, b.End) })
+	var newest observation
 	for _, t := range all {
-		for ; len(byEnd) > 0 && byEnd[0].Ended < t.Begun; byEnd = byEnd[1:] {
+		for ; len(byEnd) > 0 && byEnd[0].End < t.Start; byEnd = byEnd[1:] {
 			if byEnd[0].version > newest.version {
 				newest = byEnd[0]
 			}
@@ -142,22 +140,21 @@ func backwards(calls []workload.Op) (found workload.Anomaly, ok bool) {
 		if t.version < newest.version {
 			return workload.Anomaly{
 				Ops: []int{newest.Number, t.Number},
-				Text: fmt.Sprintf("version %d was answered through %s, %v after version %d had been answered through %s",
-					t.version, t.Door, (t.Begun - newest.Ended).Round(time.Millisecond), newest.version, newest.Door),
+				Text: fmt.Sprintf("version %d was returned through %s, %v after version %d had been returned through %s",
+					t.version, t.Node, (t.Start - newest.End).Round(time.Millisecond), newest.version, newest.Node),
 			}, true
 		}
 	}
 	return workload.Anomaly{}, false
 }
 
-// unordered returns the objects whose calls have no order that explains them.
-func unordered(calls []workload.Op) []workload.Anomaly {
+func checkLinearizable(recorded []workload.Op) []workload.Anomaly {
 	model := porcupine.Model{
 		Init: func() any { return int64(0) },
 		Step: func(state, input, output any) (bool, any) {
-			version, in := state.(int64), input.(attempt) //nolint:errcheck // the types are of this model
+			version, in := state.(int64), input.(registerInput) //nolint:errcheck // the types are of this model
 			fits := in.expected == version
-			out, answered := output.(seen)
+			out, answered := output.(registerOutput)
 			switch {
 			case in.read:
 				return !answered || out.version == version, version
@@ -171,7 +168,7 @@ func unordered(calls []workload.Op) []workload.Anomaly {
 			return fits && out.version == version+1, version + 1
 		},
 		DescribeOperation: func(input, output any) string {
-			in := input.(attempt) //nolint:errcheck // as above
+			in := input.(registerInput) //nolint:errcheck // as above
 			if in.read {
 				return fmt.Sprintf("read → %+v", output)
 			}
@@ -179,16 +176,16 @@ func unordered(calls []workload.Op) []workload.Anomaly {
 		},
 	}
 	input := func(o workload.Op) any {
-		if strings.HasPrefix(o.Call, get) {
-			return attempt{read: true}
+		if strings.HasPrefix(o.Request, get) {
+			return registerInput{read: true}
 		}
 		var body struct{ ExpectedVersion int64 }
-		_ = json.Unmarshal([]byte(o.Body), &body) // Run has written it
-		return attempt{expected: body.ExpectedVersion}
+		_ = json.Unmarshal([]byte(o.Body), &body) // encoded by Run
+		return registerInput{expected: body.ExpectedVersion}
 	}
 	output := func(o workload.Op) any {
-		got := answer[struct{ Version, CurrentVersion int64 }](o)
-		return seen{o.Status == http.StatusConflict, got.Version + got.CurrentVersion}
+		got := decode[struct{ Version, CurrentVersion int64 }](o)
+		return registerOutput{o.Status == http.StatusConflict, got.Version + got.CurrentVersion}
 	}
-	return workload.Linearizable(calls, model, input, output)
+	return workload.Linearizable(recorded, model, input, output)
 }

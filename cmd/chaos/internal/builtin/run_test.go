@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
-// Against a node that nobody breaks every workload gets its answers, and finds nothing wrong with them.
+// Without faults, every workload gets responses and finds no violation.
 func TestWorkloads(t *testing.T) {
 	classes := objects.Classes()
 	maps.Copy(classes, Classes())
@@ -23,14 +23,14 @@ func TestWorkloads(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer node.Close()
-	door := workload.Door{Node: "node", URL: "http://" + node.HTTPAddr().String()}
-	run := workload.Begin(workload.Config{
+	endpoint := workload.Endpoint{Node: "node", URL: "http://" + node.HTTPAddr().String()}
+	run := workload.NewRun(workload.Config{
 		Workloads: Workloads(), Clients: 2, Every: 5 * time.Millisecond, Timeout: 10 * time.Second, Seed: 1,
-		Doors: func() []workload.Door { return []workload.Door{door} },
+		Endpoints: func() []workload.Endpoint { return []workload.Endpoint{endpoint} },
 	})
 	using, stop := context.WithTimeout(t.Context(), time.Second)
 	defer stop()
-	run.Use(using)
+	run.RunClients(using)
 	if err := run.Read(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -46,12 +46,12 @@ func TestWorkloads(t *testing.T) {
 	}
 	for _, w := range Workloads() {
 		if done[w.Name()] == 0 {
-			t.Errorf("%s has got no answer", w.Name())
+			t.Errorf("%s got no response", w.Name())
 		}
 	}
 }
 
-// Nodes without a class leave out the workloads that need it, and no other.
+// A missing class skips only the workloads that need it.
 func TestMissingClass(t *testing.T) {
 	node, err := holdfast.Start(t.Context(), holdfast.Config{
 		Dir: t.TempDir(), HTTPAddr: "127.0.0.1:0", AdminAddr: "127.0.0.1:0", Classes: objects.Classes(), Log: slog.New(slog.DiscardHandler),
@@ -60,19 +60,19 @@ func TestMissingClass(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer node.Close()
-	run := workload.Begin(workload.Config{
-		Workloads: []workload.Workload{alarms{}, counter{counters}}, Clients: 1, Every: time.Millisecond, Timeout: 10 * time.Second,
-		Doors: func() []workload.Door {
-			return []workload.Door{{Node: "node", URL: "http://" + node.HTTPAddr().String()}}
+	run := workload.NewRun(workload.Config{
+		Workloads: []workload.Workload{alarmWorkload{}, counterWorkload{counters}}, Clients: 1, Every: time.Millisecond, Timeout: 10 * time.Second,
+		Endpoints: func() []workload.Endpoint {
+			return []workload.Endpoint{{Node: "node", URL: "http://" + node.HTTPAddr().String()}}
 		},
 	})
 	using, stop := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer stop()
-	run.Use(using)
+	run.RunClients(using)
 	if err := run.Read(t.Context()); err != nil {
-		t.Errorf("Read() = %v, want nothing of the workload that is left out", err)
+		t.Errorf("Read() = %v, want the skipped workload to be ignored", err)
 	}
 	if run.Missing("alarms") == nil || run.Missing("counter") != nil {
-		t.Errorf("left out: alarms %v, counter %v; want the first alone", run.Missing("alarms"), run.Missing("counter"))
+		t.Errorf("skipped: alarms %v, counter %v; want only alarms", run.Missing("alarms"), run.Missing("counter"))
 	}
 }

@@ -18,57 +18,48 @@ const (
 	betweenStep = 20 * time.Millisecond
 )
 
-// steps makes calls that write, wait, and write again, under an Idempotency-Key: when the owner dies in between, a call
-// that is sent again must not begin a second time.
-type steps struct{}
+// stepWorkload sends requests with an idempotency key whose handler writes, waits and writes again.
+// If the owner fails in between, a retry must not start the handler again.
+type stepWorkload struct{}
 
-func (steps) Name() string { return "steps" }
+func (stepWorkload) Name() string { return "steps" }
 
-// Promise implements workload.Promiser.
-func (steps) Promise() string {
-	return "A call under an Idempotency-Key that has begun never begins again."
+// Guarantee implements workload.Promiser.
+func (stepWorkload) Guarantee() string {
+	return "A request with an idempotency key starts at most once."
 }
 
-func (steps) Run(ctx context.Context, c *workload.Client) {
-	for n := 0; c.Rest(ctx); n++ {
+func (stepWorkload) Run(ctx context.Context, c *workload.Client) {
+	for n := 0; c.Pace(ctx); n++ {
 		object, err := c.Object(ctx, classSteps, c.Random().IntN(stepObjects))
 		if err != nil {
 			return
 		}
 		name := fmt.Sprintf("%d-%d", c.Number(), n)
-		c.Once(ctx, "chaos-steps-"+name, object, post, "/go?name="+name, "")
+		c.DoOnce(ctx, "chaos-steps-"+name, object, post, "/go?name="+name, "")
 	}
 }
 
-func (steps) Read(ctx context.Context, c *workload.Client) error {
-	for i := range stepObjects {
-		object, err := c.Object(ctx, classSteps, i)
-		if err != nil {
-			return err
-		}
-		if o := c.Persist(ctx, object, get, "/gone", ""); !o.OK() {
-			return failed(o)
-		}
-	}
-	return nil
+func (stepWorkload) Read(ctx context.Context, c *workload.Client) error {
+	return readAll(ctx, c, classSteps, stepObjects, "/gone")
 }
 
-// gone is how often each of the two steps of a call was made.
-type gone struct{ First, Second int }
+// stepCounts counts how often each step of a request ran.
+type stepCounts struct{ First, Second int }
 
-func (steps) Check(calls []workload.Op) (found []workload.Anomaly) {
-	objects, of := byObject(calls)
+func (stepWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+	objects, opsOf := byObject(recorded)
 	for _, object := range objects {
-		var last map[string]gone
+		var last map[string]stepCounts
 		sent := make(map[string][]int)
 		done := make(map[string]bool)
-		for _, o := range of[object] {
+		for _, o := range opsOf[object] {
 			if o.Final {
-				last = answer[map[string]gone](o)
+				last = decode[map[string]stepCounts](o)
 				continue
 			}
-			sent[o.Call] = append(sent[o.Call], o.Number)
-			done[o.Call] = done[o.Call] || o.OK()
+			sent[o.Request] = append(sent[o.Request], o.Number)
+			done[o.Request] = done[o.Request] || o.OK()
 		}
 		if last == nil {
 			found = append(found, unreadable(object))
@@ -80,7 +71,7 @@ func (steps) Check(calls []workload.Op) (found []workload.Anomaly) {
 			switch {
 			case made.First > 1 || made.Second > 1:
 				text = fmt.Sprintf("%s under one key began %d times and ended %d times", call, made.First, made.Second)
-			case done[call] && made != gone{1, 1}:
+			case done[call] && made != stepCounts{1, 1}:
 				text = fmt.Sprintf("%s was acknowledged, but made its first step %d times and its second %d times", call, made.First, made.Second)
 			case made.Second > made.First:
 				text = fmt.Sprintf("the first step of %s is lost, and its second is not", call)
@@ -93,37 +84,37 @@ func (steps) Check(calls []workload.Op) (found []workload.Anomaly) {
 	return found
 }
 
-// walker is an object whose calls take two steps.
+// twoStepObject handles each request in two steps, with a yield point in between.
 //
 //	POST /go?name=…  {}
 //	GET  /gone       {name:{"First":times,"Second":times}}
 //
-// Storage: "gone/<name>".
-type walker struct{ state *actor.State }
+// Storage: "gone/<name>" holds the stepCounts of a request.
+type twoStepObject struct{ state *actor.State }
 
-func newWalker(_ context.Context, state *actor.State) (http.Handler, error) {
-	return &walker{state}, nil
+func newTwoStepObject(_ context.Context, state *actor.State) (http.Handler, error) {
+	return &twoStepObject{state}, nil
 }
 
 // ServeHTTP implements http.Handler.
-func (w *walker) ServeHTTP(out http.ResponseWriter, r *http.Request) {
+func (w *twoStepObject) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	var value any = struct{}{}
 	var err error
 	if r.URL.Path == "/go" {
-		err = w.walk(r.Context(), "gone/"+r.FormValue("name"))
+		err = w.runSteps(r.Context(), "gone/"+r.FormValue("name"))
 	} else {
-		value, err = w.gone(r.Context())
+		value, err = w.counts(r.Context())
 	}
 	if err != nil {
-		panic(err) // the runtime answers, and undoes what was written
+		panic(err) // discards the event's writes
 	}
 	out.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(out).Encode(value) //nolint:errcheck // the client is gone
 }
 
-func (w *walker) walk(ctx context.Context, key string) error {
+func (w *twoStepObject) runSteps(ctx context.Context, key string) error {
 	storage := w.state.Storage()
-	made, _, err := actor.Get[gone](ctx, storage, key)
+	made, _, err := actor.Get[stepCounts](ctx, storage, key)
 	if err != nil {
 		return err
 	}
@@ -142,9 +133,9 @@ func (w *walker) walk(ctx context.Context, key string) error {
 	return actor.Put(ctx, storage, key, made)
 }
 
-func (w *walker) gone(ctx context.Context) (map[string]gone, error) {
-	entries, err := actor.List[gone](ctx, w.state.Storage(), actor.ListOptions{Prefix: "gone/"})
-	all := make(map[string]gone, len(entries))
+func (w *twoStepObject) counts(ctx context.Context) (map[string]stepCounts, error) {
+	entries, err := actor.List[stepCounts](ctx, w.state.Storage(), actor.ListOptions{Prefix: "gone/"})
+	all := make(map[string]stepCounts, len(entries))
 	for _, e := range entries {
 		all[e.Key[len("gone/"):]] = e.Value
 	}

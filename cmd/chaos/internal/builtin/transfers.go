@@ -12,37 +12,37 @@ import (
 const (
 	accounts       = 4
 	transferAmount = 100
-	// finishPatience is for the second half of a transfer that was under way when the run ended.
-	finishPatience = time.Minute
+	// transferTimeout limits a transfer, which continues even if the run ends.
+	transferTimeout = time.Minute
 )
 
-// transfers moves money between accounts, which are two objects: each half has an Idempotency-Key and is repeated until
-// it is known to be done. No half happens twice or is missing, so the sum stays.
-type transfers struct{}
+// transferWorkload moves money between account objects. The debit and the credit each have an
+// idempotency key and are retried until done, so the total must not change.
+type transferWorkload struct{}
 
-// half is one side of a transfer, as it stands in the account's log.
-type half struct {
+// posting is the debit or credit of a transfer.
+type posting struct {
 	Transfer string `json:"transfer"`
 	Amount   int    `json:"amount"`
 }
 
-func (transfers) Name() string { return "transfers" }
+func (transferWorkload) Name() string { return "transfers" }
 
-// Promise implements workload.Promiser.
-func (transfers) Promise() string {
-	return "A call under an Idempotency-Key takes effect once, however often it is sent."
+// Guarantee implements workload.Promiser.
+func (transferWorkload) Guarantee() string {
+	return "A request with an idempotency key takes effect exactly once, however often it is sent."
 }
 
-func (transfers) Run(ctx context.Context, c *workload.Client) {
-	for n := 0; c.Rest(ctx); n++ {
+func (transferWorkload) Run(ctx context.Context, c *workload.Client) {
+	for n := 0; c.Pace(ctx); n++ {
 		from := c.Random().IntN(accounts)
 		to := (from + 1 + c.Random().IntN(accounts-1)) % accounts
 		name := fmt.Sprintf("%d-%d", c.Number(), n)
 		amount := 1 + c.Random().IntN(transferAmount)
-		finishing, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishPatience)
-		err := pay(finishing, c, from, half{name, -amount})
+		finishing, cancel := context.WithTimeout(context.WithoutCancel(ctx), transferTimeout)
+		err := pay(finishing, c, from, posting{name, -amount})
 		if err == nil {
-			err = pay(finishing, c, to, half{name, amount})
+			err = pay(finishing, c, to, posting{name, amount})
 		}
 		cancel()
 		if err != nil {
@@ -51,7 +51,7 @@ func (transfers) Run(ctx context.Context, c *workload.Client) {
 	}
 }
 
-func pay(ctx context.Context, c *workload.Client, account int, h half) error {
+func pay(ctx context.Context, c *workload.Client, account int, h posting) error {
 	object, err := c.Object(ctx, classEvents, account)
 	if err != nil {
 		return err
@@ -61,19 +61,19 @@ func pay(ctx context.Context, c *workload.Client, account int, h half) error {
 		return err
 	}
 	key := fmt.Sprintf("chaos-transfer-%s-%d", h.Transfer, account)
-	return failed(c.Once(ctx, key, object, post, "/events", fmt.Sprintf(`{"eventType":"transfer","data":%s}`, data)))
+	return opError(c.DoOnce(ctx, key, object, post, "/events", fmt.Sprintf(`{"eventType":"transfer","data":%s}`, data)))
 }
 
-func (transfers) Read(ctx context.Context, c *workload.Client) error {
+func (transferWorkload) Read(ctx context.Context, c *workload.Client) error {
 	return readLogs(ctx, c, accounts)
 }
 
-func (transfers) Check(calls []workload.Op) (found []workload.Anomaly) {
-	objects, of := byObject(calls)
+func (transferWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
+	objects, opsOf := byObject(recorded)
 	sum := 0
 	unfinished := false
 	for _, object := range objects {
-		log, ok := left(of[object])
+		log, ok := finalLog(opsOf[object])
 		if !ok {
 			found = append(found, unreadable(object))
 			unfinished = true
@@ -81,18 +81,18 @@ func (transfers) Check(calls []workload.Op) (found []workload.Anomaly) {
 		}
 		times := make(map[string]int)
 		for _, e := range log {
-			var h half
-			_ = json.Unmarshal([]byte(e.Token), &h) // what pay has written
+			var h posting
+			_ = json.Unmarshal([]byte(e.Token), &h) // encoded by pay
 			sum += h.Amount
 			times[h.Transfer]++
 		}
-		halves := make(map[string][]int) // calls of each transfer
+		halves := make(map[string][]int) // operation numbers by transfer
 		done := make(map[string]bool)
-		for _, o := range of[object] {
+		for _, o := range opsOf[object] {
 			if o.Final {
 				continue
 			}
-			var body struct{ Data half }
+			var body struct{ Data posting }
 			_ = json.Unmarshal([]byte(o.Body), &body) // as above
 			halves[body.Data.Transfer] = append(halves[body.Data.Transfer], o.Number)
 			done[body.Data.Transfer] = done[body.Data.Transfer] || o.OK()

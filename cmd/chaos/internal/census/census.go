@@ -17,34 +17,34 @@ import (
 )
 
 const (
-	answerTimeout = 5 * time.Second        // of one node
-	pause         = 250 * time.Millisecond // between two looks at a cluster that is not as it should be
-	maxProblems   = 5                      // that a text names
+	requestTimeout = 5 * time.Second // per node
+	pollInterval   = 250 * time.Millisecond
+	maxProblems    = 5 // listed in an error
 )
 
-// Census asks at the operators' addresses of a cluster. Any number of goroutines may use it.
-type Census struct {
-	nodes func() []*adminclient.Client
-	turn  atomic.Uint64 // who is asked first: it has answered the last time
+// Monitor queries a cluster through its admin listeners. It is safe for concurrent use.
+type Monitor struct {
+	nodes     func() []*adminclient.Client
+	preferred atomic.Uint64 // index of the node that last responded
 }
 
-// New returns a census of the nodes that may answer now, as nodes returns them.
-func New(nodes func() []*adminclient.Client) *Census { return &Census{nodes: nodes} }
+// New returns a monitor. nodes returns the clients of the nodes that are currently running.
+func New(nodes func() []*adminclient.Client) *Monitor { return &Monitor{nodes: nodes} }
 
-// each asks one node after the other until ask succeeds.
-func (c *Census) each(ctx context.Context, ask func(context.Context, *adminclient.Client) error) error {
-	nodes := c.nodes()
-	err := errors.New("no node runs")
+// tryEach calls ask on one node after another until it succeeds.
+func (m *Monitor) tryEach(ctx context.Context, ask func(context.Context, *adminclient.Client) error) error {
+	nodes := m.nodes()
+	err := errors.New("no node is running")
 	var failures []error
 	for range nodes {
-		turn := c.turn.Load()
-		asking, cancel := context.WithTimeout(ctx, answerTimeout)
+		turn := m.preferred.Load()
+		asking, cancel := context.WithTimeout(ctx, requestTimeout)
 		failure := ask(asking, nodes[turn%uint64(len(nodes))])
 		cancel()
 		if failure == nil {
 			return nil
 		}
-		c.turn.CompareAndSwap(turn, turn+1) // one step, however many have asked it in vain
+		m.preferred.CompareAndSwap(turn, turn+1) // advance once, even if several callers failed
 		failures = append(failures, failure)
 		err = errors.Join(failures...)
 		if ctx.Err() != nil {
@@ -54,21 +54,21 @@ func (c *Census) each(ctx context.Context, ask func(context.Context, *adminclien
 	return err
 }
 
-// Overview returns how the cluster is, as the first node sees it that answers.
-func (c *Census) Overview(ctx context.Context) (view cluster.Overview, err error) {
-	err = c.each(ctx, func(ctx context.Context, node *adminclient.Client) (err error) {
+// Overview returns the cluster status from the first node that responds.
+func (m *Monitor) Overview(ctx context.Context) (view cluster.Overview, err error) {
+	err = m.tryEach(ctx, func(ctx context.Context, node *adminclient.Client) (err error) {
 		view, err = node.Overview(ctx)
 		return err
 	})
 	return view, err
 }
 
-// Owners returns the node that owns each shard, "" where nobody does. A nil census knows of no shards.
-func (c *Census) Owners(ctx context.Context) ([]string, error) {
-	if c == nil {
+// Owners returns the owner of each shard, or "" for a shard without one. A nil Monitor returns nil.
+func (m *Monitor) Owners(ctx context.Context) ([]string, error) {
+	if m == nil {
 		return nil, nil
 	}
-	view, err := c.Overview(ctx)
+	view, err := m.Overview(ctx)
 	owners := make([]string, len(view.Shards))
 	for i, s := range view.Shards {
 		owners[i] = string(s.Owner)
@@ -76,71 +76,71 @@ func (c *Census) Owners(ctx context.Context) ([]string, error) {
 	return owners, err
 }
 
-// OwnerOf returns the node that owns an object, by its class and name. It waits while there is none.
-func (c *Census) OwnerOf(ctx context.Context, class, name string) (string, error) {
-	if c == nil {
-		return "", errors.New("without an operators' address nobody says who owns an object")
+// OwnerOf returns the owner of a named object, and waits if there is none.
+func (m *Monitor) OwnerOf(ctx context.Context, class, name string) (string, error) {
+	if m == nil {
+		return "", errors.New("finding the owner of an object needs an admin address")
 	}
 	for {
 		var place struct{ Owner string }
-		err := c.each(ctx, func(ctx context.Context, node *adminclient.Client) error {
+		err := m.tryEach(ctx, func(ctx context.Context, node *adminclient.Client) error {
 			return node.Call(ctx, http.MethodGet, "/objects/"+url.PathEscape(class)+"/"+url.PathEscape(name)+"/location", &place)
 		})
 		if err != nil || place.Owner != "" {
 			return place.Owner, err
 		}
-		if !loadclient.Pause(ctx, pause) {
-			return "", fmt.Errorf("nobody owns %s/%s: %w", class, name, ctx.Err())
+		if !loadclient.Pause(ctx, pollInterval) {
+			return "", fmt.Errorf("%s/%s has no owner: %w", class, name, ctx.Err())
 		}
 	}
 }
 
-// Whole waits until at least so many nodes are there, all of them answer, every shard has its owner, and all replicas
-// are in place.
-func (c *Census) Whole(ctx context.Context, nodes int) error {
-	return c.await(ctx, "the cluster is not whole again", func(view cluster.Overview) bool {
-		return view.State == cluster.ConditionOK && len(view.Nodes) >= nodes && up(view) == len(view.Nodes) && copied(view)
+// WaitHealthy waits until the cluster has at least the given number of nodes, all of them respond,
+// and every shard has an owner and all its replicas.
+func (m *Monitor) WaitHealthy(ctx context.Context, nodes int) error {
+	return m.await(ctx, "the cluster is not healthy", func(view cluster.Overview) bool {
+		return view.State == cluster.ConditionOK && len(view.Nodes) >= nodes && up(view) == len(view.Nodes) && fullyReplicated(view)
 	})
 }
 
-// Decommission has the cluster take a node's data away, and waits until it has left.
-func (c *Census) Decommission(ctx context.Context, name string) error {
-	var refusal *adminclient.ResponseError
-	err := c.each(ctx, func(ctx context.Context, node *adminclient.Client) error {
-		var answer struct{} // an error would say more
-		err := node.Call(ctx, http.MethodPost, "/nodes/"+url.PathEscape(name)+"/decommission", &answer)
-		if errors.As(err, &refusal) {
-			return nil // another node would say the same
+// Decommission decommissions a node and waits until it has left.
+func (m *Monitor) Decommission(ctx context.Context, name string) error {
+	var rejection *adminclient.ResponseError
+	err := m.tryEach(ctx, func(ctx context.Context, node *adminclient.Client) error {
+		var response struct{}
+		err := node.Call(ctx, http.MethodPost, "/nodes/"+url.PathEscape(name)+"/decommission", &response)
+		if errors.As(err, &rejection) {
+			return nil // other nodes would return the same error
 		}
 		return err
 	})
 	switch {
 	case err != nil:
 		return err
-	case refusal != nil && refusal.Status == http.StatusNotFound:
-		return nil // it has left
-	case refusal != nil:
-		return refusal
+	case rejection != nil && rejection.Status == http.StatusNotFound:
+		return nil // the node has already left
+	case rejection != nil:
+		return rejection
 	}
-	return c.await(ctx, name+" does not get rid of its data", func(view cluster.Overview) bool {
+	return m.await(ctx, name+" did not finish decommissioning", func(view cluster.Overview) bool {
 		return !slices.ContainsFunc(view.Nodes, func(n cluster.NodeOverview) bool { return string(n.Name) == name && n.State != "left" })
 	})
 }
 
-// await looks at the cluster until it is as it should be.
-func (c *Census) await(ctx context.Context, complaint string, good func(cluster.Overview) bool) error {
+// await polls the cluster status until good accepts it.
+func (m *Monitor) await(ctx context.Context, complaint string, good func(cluster.Overview) bool) error {
 	for {
-		view, err := c.Overview(ctx)
+		view, err := m.Overview(ctx)
 		if err == nil && good(view) {
 			return nil
 		}
-		if !loadclient.Pause(ctx, pause) {
+		if !loadclient.Pause(ctx, pollInterval) {
 			return errors.Join(fmt.Errorf("%s: %s", complaint, problems(view)), err)
 		}
 	}
 }
 
-// up returns how many nodes are there and answer.
+// up counts the live nodes that responded.
 func up(o cluster.Overview) (up int) {
 	for _, n := range o.Nodes {
 		if n.Alive && n.Responded {
@@ -150,10 +150,10 @@ func up(o cluster.Overview) (up int) {
 	return up
 }
 
-// problems says what is not as it should be.
+// problems summarizes why a cluster is unhealthy.
 func problems(o cluster.Overview) string {
 	if o.State == "" {
-		return "nobody says how it is"
+		return "no status is available"
 	}
 	all := []string{fmt.Sprintf("%d of %d nodes are up", up(o), len(o.Nodes))}
 	for _, s := range o.Shards {

@@ -1,2 +1,2 @@
-// Package census asks the nodes of a cluster how it is, and whoever answers will do.
+// Package census polls the health and shard ownership of a cluster through any node that responds.
 package census

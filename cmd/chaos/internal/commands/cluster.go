@@ -19,21 +19,22 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// Cluster is nodes that somebody else runs. One goroutine may break it while others ask for Doors and Census.
+// Cluster is an existing cluster. One goroutine may inject faults while others call Endpoints and
+// Monitor.
 type Cluster struct {
-	file    file
+	file    clusterFile
 	path    string
-	lock    *os.File // while it is open no other run breaks the same cluster
-	journal *journal
-	census  *census.Census // nil if no operators' address is known
-	turn    int            // whose it was last to be any node
+	lock    *os.File // excludes other runs on the same cluster
+	journal *undoJournal
+	monitor *census.Monitor // nil if no admin address is known
+	turn    int             // rotates the victims
 }
 
-// journalSuffix is what the journal's name has more than the file's.
+// journalSuffix is appended to the path of the cluster file to name the journal.
 const journalSuffix = ".undo"
 
-// Open reads what is known of a cluster, and undoes what an earlier run has left; it tells of that.
-func Open(ctx context.Context, path string, tell io.Writer) (*Cluster, error) {
+// Open reads a cluster file, and undoes and reports any faults that an earlier run left.
+func Open(ctx context.Context, path string, progress io.Writer) (*Cluster, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("--commands: %w", err)
@@ -42,20 +43,20 @@ func Open(ctx context.Context, path string, tell io.Writer) (*Cluster, error) {
 	if c.file, err = parse(content); err != nil {
 		return nil, fmt.Errorf("--commands %s: %w", path, err)
 	}
-	if err := c.know(); err != nil {
+	if err := c.openMonitor(); err != nil {
 		return nil, fmt.Errorf("--commands %s: %w", path, err)
 	}
 	if c.lock, err = os.Open(path); err != nil {
 		return nil, err
 	}
 	if err := syscall.Flock(int(c.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, errors.Join(fmt.Errorf("another run breaks the cluster of %s: %w", path, err), c.lock.Close())
+		return nil, errors.Join(fmt.Errorf("another run is using the cluster of %s: %w", path, err), c.lock.Close())
 	}
 	if c.journal, err = readJournal(path + journalSuffix); err != nil {
 		return nil, errors.Join(err, c.lock.Close())
 	}
-	for _, p := range c.journal.left() {
-		fmt.Fprintf(tell, "an earlier run has left %s: it is undone now\n", p) //nolint:errcheck // nobody reads it; the run goes on
+	for _, p := range c.journal.active() {
+		fmt.Fprintf(progress, "undoing %s, left by an earlier run\n", p) //nolint:errcheck // progress output is best effort
 		if err := c.undo(ctx, p); err != nil {
 			return nil, errors.Join(err, c.lock.Close())
 		}
@@ -63,75 +64,76 @@ func Open(ctx context.Context, path string, tell io.Writer) (*Cluster, error) {
 	return c, nil
 }
 
-// know finds out whom to ask how the cluster is.
-func (c *Cluster) know() error {
+// openMonitor creates the monitor if any node has an admin address.
+func (c *Cluster) openMonitor() error {
 	token, err := c.file.token(filepath.Dir(c.path))
-	var operators []*adminclient.Client
+	var admins []*adminclient.Client
 	for _, n := range c.file.Nodes {
-		if n.Operators != "" {
-			operators = append(operators, adminclient.New(n.Operators, token))
+		if n.Admin != "" {
+			admins = append(admins, adminclient.New(n.Admin, token))
 		}
 	}
-	if len(operators) > 0 {
-		c.census = census.New(func() []*adminclient.Client { return operators })
+	if len(admins) > 0 {
+		c.monitor = census.New(func() []*adminclient.Client { return admins })
 	}
 	return err
 }
 
-// String implements fmt.Stringer: it says what is tested.
+// String describes the cluster for the report.
 func (c *Cluster) String() string {
 	return fmt.Sprintf("%d nodes, by the commands in %s", len(c.file.Nodes), c.path)
 }
 
-// Doors returns where the nodes serve clients.
-func (c *Cluster) Doors() (doors []workload.Door) {
+// Endpoints returns the public listeners of the nodes.
+func (c *Cluster) Endpoints() (endpoints []workload.Endpoint) {
 	for _, n := range c.file.Nodes {
-		doors = append(doors, workload.Door{Node: n.Name, URL: strings.TrimSuffix(n.Clients, "/")})
+		endpoints = append(endpoints, workload.Endpoint{Node: n.Name, URL: strings.TrimSuffix(n.URL, "/")})
 	}
-	return doors
+	return endpoints
 }
 
-// Census returns whom to ask how the cluster is; nil without operators' addresses.
-func (c *Cluster) Census() *census.Census { return c.census }
+// Monitor returns nil if no admin address is known.
+func (c *Cluster) Monitor() *census.Monitor { return c.monitor }
 
-// How it is found out whether a node serves clients.
+// Probing of the public listeners.
 const (
-	doorTimeout = 5 * time.Second
-	doorPause   = 250 * time.Millisecond
+	probeTimeout  = 5 * time.Second
+	probeInterval = 250 * time.Millisecond
 )
 
-// Whole waits until the cluster lacks nothing; without operators' addresses, until every node answers clients.
-func (c *Cluster) Whole(ctx context.Context) error {
-	if c.census != nil {
-		return c.census.Whole(ctx, len(c.file.Nodes))
+// WaitHealthy waits until the cluster is healthy or, without admin addresses, until every node
+// serves requests.
+func (c *Cluster) WaitHealthy(ctx context.Context) error {
+	if c.monitor != nil {
+		return c.monitor.WaitHealthy(ctx, len(c.file.Nodes))
 	}
-	for _, door := range c.Doors() {
+	for _, endpoint := range c.Endpoints() {
 		for {
-			client := loadclient.NewClient(door.URL, doorTimeout)
-			answer := client.Do(ctx, http.MethodGet, "/", "")
+			client := loadclient.NewClient(endpoint.URL, probeTimeout)
+			response := client.Do(ctx, http.MethodGet, "/", "")
 			client.Close()
-			if answer.Kind == loadclient.Succeeded {
+			if response.Kind == loadclient.Succeeded {
 				break
 			}
-			if !loadclient.Pause(ctx, doorPause) {
-				return fmt.Errorf("%s does not serve clients at %s: %s", door.Node, door.URL, answer.Cause)
+			if !loadclient.Pause(ctx, probeInterval) {
+				return fmt.Errorf("%s does not serve clients at %s: %s", endpoint.Node, endpoint.URL, response.Cause)
 			}
 		}
 	}
 	return nil
 }
 
-// Can returns why a kind of fault is not possible, or nil.
-func (c *Cluster) Can(_ context.Context, kind plan.Kind) error {
+// Supports returns the reason why a kind of fault cannot be injected, or nil.
+func (c *Cluster) Supports(_ context.Context, kind plan.Kind) error {
 	if _, ok := c.file.Faults[kind.Name]; !ok {
 		return fmt.Errorf("%s has no command for it", c.path)
 	}
 	return nil
 }
 
-// Begin runs the command of a fault, for each of its victims at the same time.
-func (c *Cluster) Begin(ctx context.Context, f plan.Fault, owner string) (met []string, undo plan.Undo, err error) {
-	does, ok := c.file.Faults[f.Kind]
+// Inject runs the fault's command for all victims in parallel.
+func (c *Cluster) Inject(ctx context.Context, f plan.Fault, owner string) (affected []string, undo plan.Undo, err error) {
+	commands, ok := c.file.Faults[f.Kind]
 	if !ok {
 		return nil, nil, fmt.Errorf("%s has no command for %s", c.path, f.Kind)
 	}
@@ -140,33 +142,33 @@ func (c *Cluster) Begin(ctx context.Context, f plan.Fault, owner string) (met []
 		names[i] = n.Name
 	}
 	c.turn++
-	if met, err = f.Victims.Pick(names, c.turn, owner); err != nil {
+	if affected, err = f.Victims.Pick(names, c.turn, owner); err != nil {
 		return nil, nil, err
 	}
-	victims := met
-	if f.Victims == plan.Nobody {
-		victims = []string{""} // once, for all
+	victims := affected
+	if f.Victims == plan.ClusterWide {
+		victims = []string{""} // run once for the whole cluster
 	}
-	begun := make([]*pending, len(victims))
+	begun := make([]*activeFault, len(victims))
 	for i, name := range victims {
-		begun[i] = &pending{Fault: f.Kind, Node: name, Undo: does.Undo, Environment: c.environment(f, name)}
-		if does.Undo == "" {
+		begun[i] = &activeFault{Fault: f.Kind, Node: name, Undo: commands.Undo, Environment: c.environment(f, name)}
+		if commands.Undo == "" {
 			continue
 		}
 		if err := c.journal.add(begun[i]); err != nil {
-			return met, c.undoing(begun[:i]), err // nothing has begun that nobody would undo
+			return affected, c.undoFunc(begun[:i]), err // never start a fault that is not in the journal
 		}
 	}
-	err = plan.AtOnce(begun, func(p *pending) error {
-		if err := run(ctx, filepath.Dir(c.path), does.Begin, p.Environment); err != nil {
+	err = plan.Parallel(begun, func(p *activeFault) error {
+		if err := run(ctx, filepath.Dir(c.path), commands.Begin, p.Environment); err != nil {
 			return fmt.Errorf("begin %s: %w", p, err)
 		}
 		return nil
 	})
-	return met, c.undoing(begun), err
+	return affected, c.undoFunc(begun), err
 }
 
-// environment is what a command is told: Variables in docs/chaos.md.
+// environment returns the variables passed to a command.
 func (c *Cluster) environment(f plan.Fault, victim string) []string {
 	var others []string
 	environment := []string{
@@ -177,15 +179,15 @@ func (c *Cluster) environment(f plan.Fault, victim string) []string {
 			others = append(others, n.Name)
 			continue
 		}
-		environment = append(environment, "CHAOS_CLIENTS="+n.Clients, "CHAOS_OPERATORS="+n.Operators)
+		environment = append(environment, "CHAOS_URL="+n.URL, "CHAOS_ADMIN="+n.Admin)
 	}
 	return append(environment, "CHAOS_OTHERS="+strings.Join(others, " "))
 }
 
-// undoing returns what undoes faults, if they are to be undone.
-func (c *Cluster) undoing(begun []*pending) plan.Undo {
+// undoFunc returns a function that runs the undo commands of the faults that have one.
+func (c *Cluster) undoFunc(begun []*activeFault) plan.Undo {
 	return func(ctx context.Context) error {
-		return plan.AtOnce(begun, func(p *pending) error {
+		return plan.Parallel(begun, func(p *activeFault) error {
 			if p.Undo == "" {
 				return nil
 			}
@@ -194,14 +196,14 @@ func (c *Cluster) undoing(begun []*pending) plan.Undo {
 	}
 }
 
-// An undoing that fails is tried so often.
+// Retries of a failed undo command.
 const (
 	undoTries = 3
 	undoPause = 2 * time.Second
 )
 
-// undo ends a fault and forgets it. If that does not succeed it stays in the journal.
-func (c *Cluster) undo(ctx context.Context, p *pending) (err error) {
+// undo runs an undo command and, if it succeeds, removes the fault from the journal.
+func (c *Cluster) undo(ctx context.Context, p *activeFault) (err error) {
 	for range undoTries {
 		if err = run(ctx, filepath.Dir(c.path), p.Undo, p.Environment); err == nil {
 			return c.journal.remove(p)
@@ -213,7 +215,7 @@ func (c *Cluster) undo(ctx context.Context, p *pending) (err error) {
 	return fmt.Errorf("%s IS NOT UNDONE: %w; the next run tries again, and so does `holdfast-chaos undo --commands %s`", p, err, c.path)
 }
 
-// Close tries once more to undo what is left.
+// Close retries any remaining undo commands.
 func (c *Cluster) Close() error {
-	return errors.Join(c.undoing(c.journal.left())(context.Background()), c.lock.Close())
+	return errors.Join(c.undoFunc(c.journal.active())(context.Background()), c.lock.Close())
 }

@@ -19,15 +19,15 @@ import (
 )
 
 func TestParse(t *testing.T) {
-	const node = "[[node]]\nname = 'a'\nclients = 'http://a:1'\n"
+	const node = "[[node]]\nname = 'a'\nurl = 'http://a:1'\n"
 	tests := []struct{ text, err string }{
-		{node + "operators = 'a:2'\n[fault.kill]\nbegin = 'x'\nundo = 'y'", ""},
+		{node + "admin = 'a:2'\n[fault.kill]\nbegin = 'x'\nundo = 'y'", ""},
 		{"", "no [[node]]"},
-		{node + node, "no other node has"},
-		{node + "operators = 'a'", "want HOST:PORT"},
-		{"[[node]]\nname = 'a'\nclients = 'a:1'", "want a URL"},
-		{node + "[fault.break]\nbegin = 'x'", `no fault "break"`},
-		{node + "[fault.kill]\nundo = 'x'", "no command that begins it"},
+		{node + node, "unique"},
+		{node + "admin = 'a'", "want HOST:PORT"},
+		{"[[node]]\nname = 'a'\nurl = 'a:1'", "want a URL"},
+		{node + "[fault.break]\nbegin = 'x'", `unknown fault "break"`},
+		{node + "[fault.kill]\nundo = 'x'", "no begin command"},
 		{node + "[fault.kill]\nbegin = 'x'\nend = 'y'", "end"},
 		{"[[node", "toml"},
 	}
@@ -39,31 +39,31 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// What is accepted has all that Begin needs.
+// An accepted file has everything that Inject needs.
 func FuzzParse(f *testing.F) {
-	f.Add([]byte("[[node]]\nname = 'a'\nclients = 'http://a:1'\n[fault.kill]\nbegin = 'x'"))
+	f.Add([]byte("[[node]]\nname = 'a'\nurl = 'http://a:1'\n[fault.kill]\nbegin = 'x'"))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		file, err := parse(content)
 		if err != nil {
 			return
 		}
-		for name, does := range file.Faults {
-			if _, ok := plan.KindOf(name); !ok || does.Begin == "" || len(file.Nodes) == 0 {
+		for name, commands := range file.Faults {
+			if _, ok := plan.KindOf(name); !ok || commands.Begin == "" || len(file.Nodes) == 0 {
 				t.Errorf("parse(%q) takes %+v", content, file)
 			}
 		}
 	})
 }
 
-// written returns a file with three nodes, whose commands write down what they are told to a file beside it.
-func written(t *testing.T, undo string) (path string, said func() []string) {
+// writeClusterFile writes a file with three nodes, whose commands log their environment.
+func writeClusterFile(t *testing.T, undo string) (path string, output func() []string) {
 	t.Helper()
-	door := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	t.Cleanup(door.Close)
+	endpoint := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(endpoint.Close)
 	dir := t.TempDir()
 	var text strings.Builder
 	for _, name := range []string{"a", "b", "c"} {
-		fmt.Fprintf(&text, "[[node]]\nname = '%s'\nclients = '%s'\n", name, door.URL)
+		fmt.Fprintf(&text, "[[node]]\nname = '%s'\nurl = '%s'\n", name, endpoint.URL)
 	}
 	fmt.Fprintf(&text, "[fault.kill]\nbegin = 'echo begin $CHAOS_FAULT $CHAOS_NODE $CHAOS_SECONDS but $CHAOS_OTHERS >>said'\nundo = '%s'\n", undo)
 	text.WriteString("[fault.restart-all]\nbegin = 'echo all $CHAOS_OTHERS >>said; false'\n")
@@ -84,22 +84,22 @@ func written(t *testing.T, undo string) (path string, said func() []string) {
 
 const undoes = "echo undo $CHAOS_NODE >>said"
 
-// Each victim has its commands, and nothing is left to be undone when all is undone.
-func TestBegin(t *testing.T) {
-	path, said := written(t, undoes)
+// Commands run once per victim, and undoing them empties the journal.
+func TestInject(t *testing.T) {
+	path, output := writeClusterFile(t, undoes)
 	c, err := Open(t.Context(), path, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Whole(t.Context()); err != nil {
+	if err := c.WaitHealthy(t.Context()); err != nil {
 		t.Error(err)
 	}
 	if _, err := Open(t.Context(), path, io.Discard); err == nil || !strings.Contains(err.Error(), "another run") {
-		t.Errorf("a second run begins: %v", err)
+		t.Errorf("a second Open() = %v, want a lock error", err)
 	}
-	met, undo, err := c.Begin(t.Context(), plan.Fault{Kind: "kill", Victims: plan.Majority, Length: 2 * time.Second}, "")
-	if err != nil || !slices.Equal(met, []string{"b", "c"}) {
-		t.Fatalf("Begin() meets %v, %v, want b and c", met, err)
+	affected, undo, err := c.Inject(t.Context(), plan.Fault{Kind: "kill", Victims: plan.Majority, Length: 2 * time.Second}, "")
+	if err != nil || !slices.Equal(affected, []string{"b", "c"}) {
+		t.Fatalf("Inject() = %v, %v, want b and c", affected, err)
 	}
 	if _, err := os.Stat(path + journalSuffix); err != nil {
 		t.Errorf("a crash now would leave the faults: %v", err)
@@ -108,16 +108,16 @@ func TestBegin(t *testing.T) {
 		t.Error(err)
 	}
 	want := []string{"begin kill b 2 but a c", "begin kill c 2 but a b", "undo b", "undo c"}
-	if got := said(); !slices.Equal(got, want) {
-		t.Errorf("the commands were told %q, want %q", got, want)
+	if got := output(); !slices.Equal(got, want) {
+		t.Errorf("the commands logged %q, want %q", got, want)
 	}
 	if _, err := os.Stat(path + journalSuffix); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("something is left to be undone: %v", err)
 	}
-	if _, _, err := c.Begin(t.Context(), plan.Fault{Kind: "restart-all", Victims: plan.Nobody}, ""); err == nil || !strings.Contains(err.Error(), "restart-all of the cluster") {
+	if _, _, err := c.Inject(t.Context(), plan.Fault{Kind: "restart-all", Victims: plan.ClusterWide}, ""); err == nil || !strings.Contains(err.Error(), "restart-all of the cluster") {
 		t.Errorf("a command that fails: %v, want an error that names it", err)
 	}
-	if freeze, _ := plan.KindOf("freeze"); c.Can(t.Context(), freeze) == nil {
+	if freeze, _ := plan.KindOf("freeze"); c.Supports(t.Context(), freeze) == nil {
 		t.Error("a fault without a command can be done")
 	}
 	if err := c.Close(); err != nil {
@@ -125,14 +125,14 @@ func TestBegin(t *testing.T) {
 	}
 }
 
-// What a run leaves, because it ends or because the command fails, the next one undoes.
+// A run undoes the faults that the previous run left.
 func TestNextRunUndoes(t *testing.T) {
-	path, said := written(t, undoes)
+	path, output := writeClusterFile(t, undoes)
 	c, err := Open(t.Context(), path, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, undo, err := c.Begin(t.Context(), plan.Fault{Kind: "kill", Victims: "a"}, "")
+	_, undo, err := c.Inject(t.Context(), plan.Fault{Kind: "kill", Victims: "a"}, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestNextRunUndoes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := said(); !slices.Contains(got, "undo a") || !strings.Contains(told.String(), "kill of a") {
+	if got := output(); !slices.Contains(got, "undo a") || !strings.Contains(told.String(), "kill of a") {
 		t.Errorf("the next run has done %q and told %q, want it to undo the kill of a", got, &told)
 	}
 	if err := c.Close(); err != nil {

@@ -1,3 +1,2 @@
-// Package commands breaks a cluster that runs already, wherever it does, by commands that somebody has written down: one that
-// begins a fault and one that undoes it.
+// Package commands injects faults into an existing cluster with user-supplied shell commands.
 package commands

@@ -17,32 +17,31 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 )
 
-// file is what somebody has written down of a cluster.
-type file struct {
-	TokenFile string           `toml:"admin-token-file"` // relative to the file itself
-	Nodes     []node           `toml:"node"`
-	Faults    map[string]fault `toml:"fault"` // by the names of their kinds
+// clusterFile is the TOML file given to --commands.
+type clusterFile struct {
+	TokenFile string                   `toml:"admin-token-file"` // relative to the file itself
+	Nodes     []nodeAddresses          `toml:"node"`
+	Faults    map[string]faultCommands `toml:"fault"` // by kind
 }
 
-// node is where a node is reached.
-type node struct {
-	Name      string `toml:"name"`      // as the cluster has it
-	Clients   string `toml:"clients"`   // URL
-	Operators string `toml:"operators"` // host and port, or "" if this program may not know
+type nodeAddresses struct {
+	Name  string `toml:"name"`  // the node's name in the cluster
+	URL   string `toml:"url"`   // public listener
+	Admin string `toml:"admin"` // HOST:PORT of the admin listener; optional
 }
 
-// fault is how a kind of fault is done to one node, or to the cluster as a whole. Both are for a shell.
-type fault struct {
+// faultCommands holds the shell commands for one kind of fault.
+type faultCommands struct {
 	Begin string `toml:"begin"`
 	Undo  string `toml:"undo"` // "" if the fault ends by itself
 }
 
-// parse reads a file and says everything that is wrong with it at once.
-func parse(content []byte) (f file, err error) {
+// parse decodes a cluster file and reports all its errors at once.
+func parse(content []byte) (f clusterFile, err error) {
 	decoder := toml.NewDecoder(bytes.NewReader(content)).DisallowUnknownFields()
 	if err := decoder.Decode(&f); err != nil {
 		if strict, ok := errors.AsType[*toml.StrictMissingError](err); ok {
-			return f, errors.New("unknown words:\n" + strict.String())
+			return f, errors.New("unknown keys:\n" + strict.String())
 		}
 		return f, err
 	}
@@ -53,36 +52,36 @@ func parse(content []byte) (f file, err error) {
 	names := make(map[string]bool)
 	for i, n := range f.Nodes {
 		if n.Name == "" || strings.ContainsAny(n.Name, " \t\n") || names[n.Name] {
-			errs = append(errs, fmt.Errorf("node %d: the name is %q: want a word that no other node has", i+1, n.Name))
+			errs = append(errs, fmt.Errorf("node %d: invalid name %q: want a unique name without spaces", i+1, n.Name))
 		}
 		names[n.Name] = true
 		errs = append(errs, n.validate())
 	}
-	for name, does := range f.Faults {
+	for name, commands := range f.Faults {
 		if _, ok := plan.KindOf(name); !ok {
-			errs = append(errs, fmt.Errorf("there is no fault %q: `holdfast-chaos faults` lists them", name))
+			errs = append(errs, fmt.Errorf("unknown fault %q: `holdfast-chaos faults` lists them", name))
 		}
-		if strings.TrimSpace(does.Begin) == "" {
-			errs = append(errs, fmt.Errorf("fault %s has no command that begins it", name))
+		if strings.TrimSpace(commands.Begin) == "" {
+			errs = append(errs, fmt.Errorf("fault %s has no begin command", name))
 		}
 	}
-	slices.SortFunc(errs, func(a, b error) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) }) // a map has no order
+	slices.SortFunc(errs, func(a, b error) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) }) // for stable output
 	return f, errors.Join(errs...)
 }
 
-func (n node) validate() error {
-	at, err := url.Parse(n.Clients)
+func (n nodeAddresses) validate() error {
+	at, err := url.Parse(n.URL)
 	if err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
-		return fmt.Errorf("node %s: clients is %q: want a URL, as http://10.0.0.1:8080", n.Name, n.Clients)
+		return fmt.Errorf("node %s: url is %q: want a URL such as http://10.0.0.1:8080", n.Name, n.URL)
 	}
-	if _, _, err := net.SplitHostPort(n.Operators); err != nil && n.Operators != "" {
-		return fmt.Errorf("node %s: operators is %q: want HOST:PORT, as 10.0.0.1:8081", n.Name, n.Operators)
+	if _, _, err := net.SplitHostPort(n.Admin); err != nil && n.Admin != "" {
+		return fmt.Errorf("node %s: admin is %q: want HOST:PORT, such as 10.0.0.1:8081", n.Name, n.Admin)
 	}
 	return nil
 }
 
-// token returns what operators prove themselves with, "" if the file names none.
-func (f file) token(dir string) (string, error) {
+// token returns the admin token, or "" if none is configured.
+func (f clusterFile) token(dir string) (string, error) {
 	if f.TokenFile == "" {
 		return "", nil
 	}

@@ -11,16 +11,16 @@ import (
 	"sync"
 )
 
-// pending is a fault that is there, or may be: its undoing has not succeeded yet.
-type pending struct {
+// activeFault is a fault that may have been injected and has not been undone.
+type activeFault struct {
 	Fault       string   `json:"fault"`
-	Node        string   `json:"node"` // "" if it was done to the cluster as a whole
+	Node        string   `json:"node"` // empty for a cluster-wide fault
 	Undo        string   `json:"undo"` // the command
 	Environment []string `json:"environment"`
 }
 
 // String implements fmt.Stringer.
-func (p *pending) String() string { return fmt.Sprintf("%s of %s", p.Fault, orCluster(p.Node)) }
+func (p *activeFault) String() string { return fmt.Sprintf("%s of %s", p.Fault, orCluster(p.Node)) }
 
 func orCluster(node string) string {
 	if node == "" {
@@ -29,18 +29,18 @@ func orCluster(node string) string {
 	return node
 }
 
-// journal is the list of what is still to be undone. It is in a file, so that it outlives a crash of this program: a fault is
-// in it before it begins, and until it is undone.
-type journal struct {
+// undoJournal stores the active faults in a file, so that they can be undone after a crash. A fault
+// is added before it is injected.
+type undoJournal struct {
 	path string
 
 	mu   sync.Mutex // guards the following field and the file
-	open []*pending
+	open []*activeFault
 }
 
 // readJournal returns the journal that an earlier run has left, or an empty one.
-func readJournal(path string) (*journal, error) {
-	j := &journal{path: path}
+func readJournal(path string) (*undoJournal, error) {
+	j := &undoJournal{path: path}
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return j, nil
@@ -49,36 +49,34 @@ func readJournal(path string) (*journal, error) {
 		err = json.Unmarshal(content, &j.open)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("what an earlier run has left to be undone: %s: %w; undo it by hand, then delete the file", path, err)
+		return nil, fmt.Errorf("read undo journal %s: %w; undo its faults by hand, then delete the file", path, err)
 	}
 	return j, nil
 }
 
-// left returns what is still to be undone.
-func (j *journal) left() []*pending {
+func (j *undoJournal) active() []*activeFault {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return slices.Clone(j.open)
 }
 
-// add notes what has to be undone. It is on disk when add returns.
-func (j *journal) add(p *pending) error {
+// add durably records a fault.
+func (j *undoJournal) add(p *activeFault) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.open = append(j.open, p)
 	return j.write()
 }
 
-// remove forgets what is undone.
-func (j *journal) remove(p *pending) error {
+func (j *undoJournal) remove(p *activeFault) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.open = slices.DeleteFunc(j.open, func(other *pending) bool { return other == p })
+	j.open = slices.DeleteFunc(j.open, func(other *activeFault) bool { return other == p })
 	return j.write()
 }
 
-// write replaces the file, or removes it if nothing is left. A crash leaves the old one or the new one.
-func (j *journal) write() error {
+// write atomically replaces the file, or removes it if no fault is active.
+func (j *undoJournal) write() error {
 	if len(j.open) == 0 {
 		if err := os.Remove(j.path); !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -91,7 +89,7 @@ func (j *journal) write() error {
 	}
 	file, err := os.CreateTemp(filepath.Dir(j.path), filepath.Base(j.path)+"-*")
 	if err != nil {
-		return fmt.Errorf("note what has to be undone: %w", err)
+		return fmt.Errorf("write undo journal: %w", err)
 	}
 	_, err = file.Write(content)
 	err = errors.Join(err, file.Sync(), file.Close())
@@ -99,7 +97,7 @@ func (j *journal) write() error {
 		err = os.Rename(file.Name(), j.path)
 	}
 	if err != nil {
-		return fmt.Errorf("note what has to be undone: %w", errors.Join(err, os.Remove(file.Name())))
+		return fmt.Errorf("write undo journal: %w", errors.Join(err, os.Remove(file.Name())))
 	}
 	return nil
 }

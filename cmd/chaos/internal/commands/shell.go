@@ -12,25 +12,25 @@ import (
 )
 
 const (
-	commandTimeout = 2 * time.Minute
-	lastWords      = 400 // bytes of what a command has said that an error tells
+	commandTimeout  = 2 * time.Minute
+	outputTailBytes = 400 // output included in an error
 )
 
-// run runs a shell command in a directory, with more variables in its environment. What it starts in the background may go
-// on; if ctx ends before the command does, all of it is killed.
+// run runs a shell command in dir with additional environment variables. Background processes may
+// outlive the command, but if ctx ends first, its whole process group is killed.
 func run(ctx context.Context, dir, command string, environment []string) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	said, err := os.CreateTemp("", "holdfast-chaos-command-") // a pipe would be held open by what goes on in the background
+	output, err := os.CreateTemp("", "holdfast-chaos-command-") // background processes would keep a pipe open
 	if err != nil {
 		return err
 	}
-	defer os.Remove(said.Name()) //nolint:errcheck // the system empties it too
-	defer said.Close()           //nolint:errcheck // nobody reads it any more
+	defer os.Remove(output.Name()) //nolint:errcheck // temporary file
+	defer output.Close()           //nolint:errcheck // temporary file
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", command)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, said, said
+	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, output, output
 	cmd.Env = append(os.Environ(), environment...)
-	// In a group of its own: Ctrl-C in a terminal is for this program, which still has to undo what is there.
+	// A separate process group keeps Ctrl-C from interrupting an undo command.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	err = cmd.Run()
@@ -38,11 +38,11 @@ func run(ctx context.Context, dir, command string, environment []string) error {
 	case err == nil:
 		return nil
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		err = fmt.Errorf("not done in %v", commandTimeout)
+		err = fmt.Errorf("timed out after %v", commandTimeout)
 	case ctx.Err() != nil:
 		err = ctx.Err()
 	}
-	words, readErr := os.ReadFile(said.Name())
-	words = bytes.TrimSpace(words[max(0, len(words)-lastWords):])
-	return errors.Join(fmt.Errorf("%w: %s", err, words), readErr) // not the command: it may have a secret, and this goes into reports
+	words, readErr := os.ReadFile(output.Name())
+	words = bytes.TrimSpace(words[max(0, len(words)-outputTailBytes):])
+	return errors.Join(fmt.Errorf("%w: %s", err, words), readErr) // omit the command, which may contain secrets
 }

@@ -8,49 +8,49 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Disk is a file system that has troubles.
+// Disk is a file system with fault injection.
 type Disk struct {
 	vfs.FS
 
-	troubles string // file that says them
+	modeFile string // path of the file written by SetMode
 
-	mu    sync.Mutex       // guards the following field; held while a file writes what it has kept back
-	files map[string]*file // that keep something back, by name
+	mu    sync.Mutex       // guards files; held while a file flushes
+	files map[string]*file // files with buffered writes, by name
 }
 
-// New returns the file system below, with the troubles that a file says.
-func New(below vfs.FS, troubles string) *Disk {
-	return &Disk{FS: below, troubles: troubles, files: make(map[string]*file)}
+// New wraps a file system. Its mode is read from modeFile before each change.
+func New(below vfs.FS, modeFile string) *Disk {
+	return &Disk{FS: below, modeFile: modeFile, files: make(map[string]*file)}
 }
 
 // Unwrap implements vfs.FS.
 func (d *Disk) Unwrap() vfs.FS { return d.FS }
 
-// change waits until the disk can be changed, and returns what befalls it.
-func (d *Disk) change() Trouble {
+// awaitWritable blocks while the disk hangs, and returns the current mode.
+func (d *Disk) awaitWritable() Mode {
 	for {
-		t := told(d.troubles)
+		t := readMode(d.modeFile)
 		if t != Hang {
 			return t
 		}
-		pause(look)
+		pause(hangPollInterval)
 	}
 }
 
-// pause waits, as the system call of a slow disk does: nothing can end it early.
+// pause sleeps uninterruptibly, like a system call on a slow disk.
 func pause(length time.Duration) {
 	timer := time.NewTimer(length)
 	defer timer.Stop()
 	<-timer.C
 }
 
-// settle writes what a file of that name keeps back, because somebody else wants to see it. The real thing may
-// write at any moment, too.
-func (d *Disk) settle(name string) error {
+// flush writes the buffered data of a file, so that other handles see it. A real kernel may also
+// write back at any time.
+func (d *Disk) flush(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if f := d.files[name]; f != nil {
-		return f.release()
+		return f.flushLocked()
 	}
 	return nil
 }
@@ -64,8 +64,8 @@ func (d *Disk) opened(name string, f vfs.File, err error) (vfs.File, error) {
 
 // Create implements vfs.FS.
 func (d *Disk) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	d.change()
-	if err := d.settle(name); err != nil {
+	d.awaitWritable()
+	if err := d.flush(name); err != nil {
 		return nil, err
 	}
 	f, err := d.FS.Create(name, category)
@@ -74,7 +74,7 @@ func (d *Disk) Create(name string, category vfs.DiskWriteCategory) (vfs.File, er
 
 // Open implements vfs.FS.
 func (d *Disk) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
-	if err := d.settle(name); err != nil {
+	if err := d.flush(name); err != nil {
 		return nil, err
 	}
 	return d.FS.Open(name, options...)
@@ -82,8 +82,8 @@ func (d *Disk) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 
 // OpenReadWrite implements vfs.FS.
 func (d *Disk) OpenReadWrite(name string, category vfs.DiskWriteCategory, options ...vfs.OpenOption) (vfs.File, error) {
-	d.change()
-	if err := d.settle(name); err != nil {
+	d.awaitWritable()
+	if err := d.flush(name); err != nil {
 		return nil, err
 	}
 	f, err := d.FS.OpenReadWrite(name, category, options...)
@@ -92,8 +92,8 @@ func (d *Disk) OpenReadWrite(name string, category vfs.DiskWriteCategory, option
 
 // ReuseForWrite implements vfs.FS.
 func (d *Disk) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	d.change()
-	if err := d.settle(from); err != nil {
+	d.awaitWritable()
+	if err := d.flush(from); err != nil {
 		return nil, err
 	}
 	f, err := d.FS.ReuseForWrite(from, to, category)
@@ -106,9 +106,9 @@ func (d *Disk) OpenDir(name string) (vfs.File, error) {
 	return d.opened(name, f, err)
 }
 
-// Rename implements vfs.FS. Names change at once, as with a journal; what the file keeps back stays there.
+// Rename takes effect immediately, as on a journaling file system. Buffered data stays buffered.
 func (d *Disk) Rename(from, to string) error {
-	d.change()
+	d.awaitWritable()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := d.FS.Rename(from, to); err != nil {
@@ -124,8 +124,8 @@ func (d *Disk) Rename(from, to string) error {
 
 // Link implements vfs.FS.
 func (d *Disk) Link(from, to string) error {
-	d.change()
-	if err := d.settle(from); err != nil {
+	d.awaitWritable()
+	if err := d.flush(from); err != nil {
 		return err
 	}
 	return d.FS.Link(from, to)
@@ -133,7 +133,7 @@ func (d *Disk) Link(from, to string) error {
 
 // Remove implements vfs.FS.
 func (d *Disk) Remove(name string) error {
-	d.change()
+	d.awaitWritable()
 	d.mu.Lock()
 	delete(d.files, name)
 	d.mu.Unlock()
@@ -142,12 +142,12 @@ func (d *Disk) Remove(name string) error {
 
 // RemoveAll implements vfs.FS.
 func (d *Disk) RemoveAll(name string) error {
-	d.change()
+	d.awaitWritable()
 	return d.FS.RemoveAll(name)
 }
 
 // MkdirAll implements vfs.FS.
 func (d *Disk) MkdirAll(name string, mode os.FileMode) error {
-	d.change()
+	d.awaitWritable()
 	return d.FS.MkdirAll(name, mode)
 }

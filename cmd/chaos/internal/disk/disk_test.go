@@ -16,18 +16,17 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// suffer returns a disk of that trouble, and its directory.
-func suffer(t *testing.T, trouble Trouble) (d *Disk, dir string, tell func(Trouble)) {
+func newTestDisk(t *testing.T, mode Mode) (d *Disk, dir string, setMode func(Mode)) {
 	t.Helper()
 	dir = t.TempDir()
-	troubles := filepath.Join(t.TempDir(), "troubles")
-	tell = func(trouble Trouble) {
-		if err := Tell(troubles, trouble); err != nil {
+	modeFile := filepath.Join(t.TempDir(), "disk-mode")
+	setMode = func(mode Mode) {
+		if err := SetMode(modeFile, mode); err != nil {
 			t.Fatal(err)
 		}
 	}
-	tell(trouble)
-	return New(vfs.Default, troubles), dir, tell
+	setMode(mode)
+	return New(vfs.Default, modeFile), dir, setMode
 }
 
 func write(t *testing.T, f vfs.File, text string) {
@@ -37,9 +36,9 @@ func write(t *testing.T, f vfs.File, text string) {
 	}
 }
 
-// What another process finds after a kill is what was synced. The process itself sees all that it has written.
-func TestForget(t *testing.T) {
-	d, dir, _ := suffer(t, Forget)
+// Only synced data survives a kill, but the writing process sees all its writes.
+func TestUnsyncedWritesAreLost(t *testing.T) {
+	d, dir, _ := newTestDisk(t, BufferWrites)
 	path := filepath.Join(dir, "log")
 	f, err := d.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -73,7 +72,7 @@ func TestForget(t *testing.T) {
 }
 
 func TestFail(t *testing.T) {
-	d, dir, tell := suffer(t, Fail)
+	d, dir, setMode := newTestDisk(t, Fail)
 	f, err := d.Create(filepath.Join(dir, "log"), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		t.Fatal(err)
@@ -83,20 +82,20 @@ func TestFail(t *testing.T) {
 	if err := f.Sync(); !errors.Is(err, errSync) {
 		t.Errorf("Sync() = %v, want %v", err, errSync)
 	}
-	tell(None)
+	setMode(None)
 	if err := f.Sync(); err != nil {
-		t.Errorf("Sync() = %v after the trouble", err)
+		t.Errorf("Sync() = %v after the fault", err)
 	}
 }
 
-// A disk that hangs goes on when it is told, and one that is slow takes its time.
+// A hung disk resumes when its mode changes, and a slow disk delays syncs.
 func TestHangAndSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, dir, tell := suffer(t, Hang)
+		d, dir, setMode := newTestDisk(t, Hang)
 		begun := time.Now()
 		go func() {
 			time.Sleep(time.Minute)
-			tell(Slow)
+			setMode(Slow)
 		}()
 		f, err := d.Create(filepath.Join(dir, "log"), vfs.WriteCategoryUnspecified)
 		if err != nil {
@@ -113,9 +112,9 @@ func TestHangAndSlow(t *testing.T) {
 	})
 }
 
-// A database that syncs its writes has them after the power went; what it did not sync may be gone, and nothing is damaged.
+// After a power loss, Pebble opens and has only its synced writes.
 func TestDatabase(t *testing.T) {
-	d, dir, _ := suffer(t, Forget)
+	d, dir, _ := newTestDisk(t, BufferWrites)
 	quiet := &pebble.Options{FS: d, Logger: pebbleLog{t}}
 	db, err := pebble.Open(dir, quiet)
 	if err != nil {
@@ -131,21 +130,21 @@ func TestDatabase(t *testing.T) {
 	}
 	after, err := pebble.Open(filepath.Join(left, "db"), &pebble.Options{Logger: pebbleLog{t}})
 	if err != nil {
-		t.Fatalf("the database does not open after the power went: %v", err)
+		t.Fatalf("open after the power loss: %v", err)
 	}
 	defer after.Close()
 	if _, closer, err := after.Get([]byte("a")); err != nil {
-		t.Errorf("what was synced is gone: %v", err)
+		t.Errorf("the synced write is lost: %v", err)
 	} else {
 		closer.Close()
 	}
 	if _, closer, err := after.Get([]byte("b")); !errors.Is(err, pebble.ErrNotFound) {
-		t.Errorf("what was not synced is there (%v): the disk forgets nothing", err)
+		t.Errorf("the unsynced write survived (%v)", err)
 		closer.Close()
 	}
 }
 
-// pebbleLog tells only what ends the process.
+// pebbleLog reports only fatal errors.
 type pebbleLog struct{ t *testing.T }
 
 func (pebbleLog) Infof(string, ...any)  {}

@@ -2,27 +2,26 @@ package disk
 
 import "github.com/cockroachdb/pebble/v2/vfs"
 
-// file is a file or directory of a Disk that can be changed.
+// file is a writable file or directory of a Disk.
 type file struct {
 	vfs.File
 
 	disk *Disk
 
 	// The disk's mutex guards the following fields.
-	name   string
-	kept   []byte // written and not synced, while the disk forgets
-	closed bool   // but for what it keeps
+	name     string
+	buffered []byte // unsynced data, in mode BufferWrites
+	closed   bool   // close the underlying file after flushing
 }
 
-// release writes what is kept back. The caller holds the disk's mutex.
-func (f *file) release() error {
+func (f *file) flushLocked() error {
 	if f.disk.files[f.name] == f {
 		delete(f.disk.files, f.name)
 	}
-	if len(f.kept) > 0 {
-		kept := f.kept
-		f.kept = nil
-		if _, err := f.File.Write(kept); err != nil {
+	if len(f.buffered) > 0 {
+		buffered := f.buffered
+		f.buffered = nil
+		if _, err := f.File.Write(buffered); err != nil {
 			return err
 		}
 	}
@@ -32,23 +31,22 @@ func (f *file) release() error {
 	return nil
 }
 
-// whole writes what is kept back.
-func (f *file) whole() error {
+func (f *file) flush() error {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
-	return f.release()
+	return f.flushLocked()
 }
 
 // Write implements vfs.File.
 func (f *file) Write(data []byte) (int, error) {
-	if f.disk.change() == Forget {
+	if f.disk.awaitWritable() == BufferWrites {
 		f.disk.mu.Lock()
 		defer f.disk.mu.Unlock()
-		f.kept = append(f.kept, data...)
+		f.buffered = append(f.buffered, data...)
 		f.disk.files[f.name] = f
 		return len(data), nil
 	}
-	if err := f.whole(); err != nil {
+	if err := f.flush(); err != nil {
 		return 0, err
 	}
 	return f.File.Write(data)
@@ -56,8 +54,8 @@ func (f *file) Write(data []byte) (int, error) {
 
 // WriteAt implements vfs.File.
 func (f *file) WriteAt(data []byte, offset int64) (int, error) {
-	f.disk.change()
-	if err := f.whole(); err != nil {
+	f.disk.awaitWritable()
+	if err := f.flush(); err != nil {
 		return 0, err
 	}
 	return f.File.WriteAt(data, offset)
@@ -65,7 +63,7 @@ func (f *file) WriteAt(data []byte, offset int64) (int, error) {
 
 // Read implements vfs.File.
 func (f *file) Read(into []byte) (int, error) {
-	if err := f.whole(); err != nil {
+	if err := f.flush(); err != nil {
 		return 0, err
 	}
 	return f.File.Read(into)
@@ -73,7 +71,7 @@ func (f *file) Read(into []byte) (int, error) {
 
 // ReadAt implements vfs.File.
 func (f *file) ReadAt(into []byte, offset int64) (int, error) {
-	if err := f.whole(); err != nil {
+	if err := f.flush(); err != nil {
 		return 0, err
 	}
 	return f.File.ReadAt(into, offset)
@@ -81,38 +79,38 @@ func (f *file) ReadAt(into []byte, offset int64) (int, error) {
 
 // Stat implements vfs.File.
 func (f *file) Stat() (vfs.FileInfo, error) {
-	if err := f.whole(); err != nil {
+	if err := f.flush(); err != nil {
 		return nil, err
 	}
 	return f.File.Stat()
 }
 
-// Close implements vfs.File. What was not synced may still get lost.
+// Close does not flush, so unsynced data can still be lost.
 func (f *file) Close() error {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
-	if len(f.kept) > 0 {
+	if len(f.buffered) > 0 {
 		f.closed = true
 		return nil
 	}
 	return f.File.Close()
 }
 
-// syncing is what happens before a sync.
-func (f *file) syncing() error {
-	switch f.disk.change() {
+// beforeSync injects the current fault and flushes the buffer.
+func (f *file) beforeSync() error {
+	switch f.disk.awaitWritable() {
 	case Fail:
 		return errSync
 	case Slow:
 		pause(slowSync)
-	case None, Hang, Forget:
+	case None, Hang, BufferWrites:
 	}
-	return f.whole()
+	return f.flush()
 }
 
 // Sync implements vfs.File.
 func (f *file) Sync() error {
-	if err := f.syncing(); err != nil {
+	if err := f.beforeSync(); err != nil {
 		return err
 	}
 	return f.File.Sync()
@@ -120,7 +118,7 @@ func (f *file) Sync() error {
 
 // SyncData implements vfs.File.
 func (f *file) SyncData() error {
-	if err := f.syncing(); err != nil {
+	if err := f.beforeSync(); err != nil {
 		return err
 	}
 	return f.File.SyncData()
@@ -128,7 +126,7 @@ func (f *file) SyncData() error {
 
 // SyncTo implements vfs.File.
 func (f *file) SyncTo(length int64) (bool, error) {
-	if err := f.syncing(); err != nil {
+	if err := f.beforeSync(); err != nil {
 		return false, err
 	}
 	return f.File.SyncTo(length)

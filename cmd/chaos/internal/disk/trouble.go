@@ -8,51 +8,51 @@ import (
 	"time"
 )
 
-// Trouble is what befalls a disk.
-type Trouble string
+// Mode is the fault injected into a disk.
+type Mode string
 
-// Troubles of disks.
+// Modes.
 const (
-	None Trouble = ""
-	// Slow lets every sync take longer.
-	Slow Trouble = "slow"
-	// Hang lets whatever changes the disk wait until it is over. Reading goes on: the page cache has it.
-	Hang Trouble = "hang"
-	// Fail lets every sync fail.
-	Fail Trouble = "fail"
-	// Forget keeps in the memory of the process what it writes and does not sync: when the process is killed that is
-	// lost, as if the machine had lost its power.
-	Forget Trouble = "forget"
+	None Mode = ""
+	// Slow delays every sync.
+	Slow Mode = "slow"
+	// Hang blocks all changes. Reads continue, as if from the page cache.
+	Hang Mode = "hang"
+	// Fail makes every sync fail.
+	Fail Mode = "fail"
+	// BufferWrites keeps unsynced data in process memory, so that killing the process acts like a
+	// power loss.
+	BufferWrites Mode = "forget"
 )
 
 const (
-	slowSync = 100 * time.Millisecond
-	look     = 5 * time.Millisecond // between two looks at whether a disk still hangs
+	slowSync         = 100 * time.Millisecond
+	hangPollInterval = 5 * time.Millisecond
 )
 
-// errSync is what a disk answers that fails.
-var errSync = errors.New("input/output error, made by chaos")
+var errSync = errors.New("injected input/output error")
 
-// Tell says in a file what befalls the disk of those who read it there, from now on.
-func Tell(path string, t Trouble) error {
+// SetMode sets the mode of the disks that use the file at path.
+func SetMode(path string, t Mode) error {
 	if t == None {
 		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		return nil
 	}
-	// Nobody may read a half of it.
+	// Replace the file atomically.
 	if err := os.WriteFile(path+".new", []byte(t), 0o600); err != nil {
 		return err
 	}
 	return os.Rename(path+".new", path)
 }
 
-// told returns what a file says. Most of the time there is none, which takes about a microsecond to see.
-func told(path string) Trouble {
+// readMode reads the mode file. Usually it does not exist, which takes about a microsecond to
+// detect.
+func readMode(path string) Mode {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return None
 	}
-	return Trouble(strings.TrimSpace(string(text)))
+	return Mode(strings.TrimSpace(string(text)))
 }

@@ -1,7 +1,8 @@
-// Package inside does to a node what only a neighbour can: a process in the same pod, of the same user, without any privilege.
+// Package inside injects process faults from an unprivileged container in a node's pod, running as
+// the same user.
 //
-// A container's first process ignores the signals SIGKILL and SIGSTOP if they come from within its own pod, and an image without a
-// shell has nobody to send them. But any process of the same user may lower its limits, and the kernel kills whoever is over the
-// limit of processor time, the first process too. So a node can be killed, and its disk can be full, in any pod. To be frozen it must
-// not be the first process: the pod has to have shareProcessNamespace.
+// PID 1 ignores SIGKILL and SIGSTOP from its own namespace. However, any process of the same user
+// can lower its resource limits: RLIMIT_CPU makes the kernel kill it, and RLIMIT_FSIZE simulates a
+// full disk. Freezing needs SIGSTOP, so the pod must set shareProcessNamespace, which gives the
+// node another PID.
 package inside

@@ -16,23 +16,24 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// Kinds returns the faults that Do knows, by the names that plans have for them. True: the node must not be the first process.
+// Kinds returns the supported kinds of faults, and for each whether it needs a shared process
+// namespace.
 func Kinds() map[string]bool {
 	return map[string]bool{"kill": false, "disk-full": false, "freeze": true, "starve": true}
 }
 
-// Do does a fault to the node of a name for so long, or until ctx ends, and undoes it.
+// Do injects a fault into the named node, and undoes it after length or when ctx ends.
 func Do(ctx context.Context, kind, node string, length time.Duration) error {
-	alone, ok := Kinds()[kind]
+	needsSharedPIDs, ok := Kinds()[kind]
 	if !ok {
-		return fmt.Errorf("%s cannot be done inside of a pod", kind)
+		return fmt.Errorf("%s cannot be injected from inside a pod", kind)
 	}
 	pid, err := find(node)
 	if err != nil {
 		return err
 	}
-	if pid == 1 && alone {
-		return fmt.Errorf("%s is the first process of its pod, which cannot be stopped from there: the pod needs shareProcessNamespace", node)
+	if pid == 1 && needsSharedPIDs {
+		return fmt.Errorf("%s is PID 1 and cannot be stopped: the pod needs shareProcessNamespace", node)
 	}
 	switch kind {
 	case "kill":
@@ -47,7 +48,7 @@ func Do(ctx context.Context, kind, node string, length time.Duration) error {
 	return errors.Join(starve(ctx, pid, length), resume(pid))
 }
 
-// find returns the process of a node: the first one that was started under its name.
+// find returns the lowest PID whose environment has the node's name.
 func find(node string) (int, error) {
 	environments, err := filepath.Glob("/proc/[0-9]*/environ")
 	if err != nil {
@@ -57,7 +58,7 @@ func find(node string) (int, error) {
 	for _, path := range environments {
 		content, err := os.ReadFile(path)
 		if err != nil {
-			continue // it has ended, or is somebody else's
+			continue // exited, or owned by another user
 		}
 		if !slices.ContainsFunc(bytes.Split(content, []byte{0}), func(v []byte) bool { return string(v) == "HOLDFAST_NAME="+node }) {
 			continue
@@ -69,33 +70,33 @@ func find(node string) (int, error) {
 		found = append(found, pid)
 	}
 	if len(found) == 0 {
-		return 0, fmt.Errorf("no process here has the environment HOLDFAST_NAME=%s, and is of user %d as this one", node, os.Getuid())
+		return 0, fmt.Errorf("no process with HOLDFAST_NAME=%s runs as user %d", node, os.Getuid())
 	}
 	return slices.Min(found), nil
 }
 
-// Time that a killed process may take to end.
+// Polling for the exit of a killed process.
 const (
-	killPatience = 30 * time.Second
-	killPause    = 10 * time.Millisecond
+	killTimeout = 30 * time.Second
+	killPause   = 10 * time.Millisecond
 )
 
-// kill has the kernel kill the process as soon as it runs again. If it is the first one here, this one ends with it.
+// kill sets the CPU limit of a process to zero. If it is PID 1, the calling process dies with it.
 func kill(ctx context.Context, pid int) error {
 	if err := unix.Prlimit(pid, unix.RLIMIT_CPU, &unix.Rlimit{}, nil); err != nil {
-		return fmt.Errorf("limit the processor time of process %d: %w", pid, err)
+		return fmt.Errorf("set the CPU limit of process %d: %w", pid, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, killPatience)
+	ctx, cancel := context.WithTimeout(ctx, killTimeout)
 	defer cancel()
 	for unix.Kill(pid, 0) == nil {
 		if !loadclient.Pause(ctx, killPause) {
-			return fmt.Errorf("process %d outlives its limit of processor time", pid)
+			return fmt.Errorf("process %d survived its CPU limit", pid)
 		}
 	}
 	return nil
 }
 
-// fillDisk lets no file of the process grow any more: what a full disk does, without one. The process may end over it.
+// fillDisk simulates a full disk with RLIMIT_FSIZE. The process may exit as a result.
 func fillDisk(ctx context.Context, pid int, length time.Duration) error {
 	var before unix.Rlimit
 	if err := unix.Prlimit(pid, unix.RLIMIT_FSIZE, nil, &before); err != nil {
@@ -109,7 +110,7 @@ func fillDisk(ctx context.Context, pid int, length time.Duration) error {
 	return err
 }
 
-// resume lets the process go on, if it is there.
+// resume sends SIGCONT, unless the process has exited.
 func resume(pid int) error {
 	if err := unix.Kill(pid, unix.SIGCONT); !errors.Is(err, unix.ESRCH) {
 		return err
@@ -117,7 +118,7 @@ func resume(pid int) error {
 	return nil
 }
 
-// A starved process runs for so long of each slice of time.
+// A starved process runs for starvedShare of every starvedSlice.
 const (
 	starvedSlice = 50 * time.Millisecond
 	starvedShare = 5 * time.Millisecond

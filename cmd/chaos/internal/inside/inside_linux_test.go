@@ -18,11 +18,11 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// roleVariable has the test's binary be a process that something is done to, or the first one of a pod with such a neighbour.
+// roleVariable makes the test binary act as a node, as PID 1 of a pod, or as the fault injector.
 const roleVariable = "INSIDE_TEST_ROLE"
 
-// play is the main function of those processes.
-func play() {
+// runRole is the main function of those processes.
+func runRole() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	switch os.Getenv(roleVariable) {
@@ -31,7 +31,7 @@ func play() {
 		fmt.Fprintln(os.Stdout, "kill:", Do(ctx, "kill", "node-1", 0))
 		return
 	case "pod":
-		// It sees the processes of its own namespace only, as in a container.
+		// Mount a private /proc, as in a container.
 		private := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "")
 		if err := errors.Join(private, unix.Mount("proc", "/proc", "proc", 0, "")); err != nil {
 			fmt.Fprintln(os.Stdout, "SKIP:", err)
@@ -41,33 +41,33 @@ func play() {
 		neighbour.Env = []string{roleVariable + "=neighbour"}
 		neighbour.Stdout, neighbour.Stderr = os.Stdout, os.Stderr
 		go func() {
-			neighbour.Run() // what it says counts
+			neighbour.Run() // the test checks its output
 			cancel()
 		}()
 	}
 	for loadclient.Pause(ctx, time.Millisecond) {
-		bytes.Repeat([]byte{1}, 1<<20) // a node always has something to do
+		bytes.Repeat([]byte{1}, 1<<20) // use CPU time, as a node does
 	}
 }
 
 // start starts a process under the name of a node.
-func start(t *testing.T, name, role string, attributes *syscall.SysProcAttr) (cmd *exec.Cmd, said *bytes.Buffer) {
+func start(t *testing.T, name, role string, attributes *syscall.SysProcAttr) (cmd *exec.Cmd, output *bytes.Buffer) {
 	t.Helper()
 	cmd = exec.CommandContext(t.Context(), "/proc/self/exe")
 	cmd.Env = []string{roleVariable + "=" + role, "HOLDFAST_NAME=" + name}
-	said = new(bytes.Buffer)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = said, io.Discard, attributes
+	output = new(bytes.Buffer)
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = output, io.Discard, attributes
 	if err := cmd.Start(); err != nil {
-		t.Skipf("this machine does not allow it: %v", err)
+		t.Skipf("cannot start the process on this machine: %v", err)
 	}
 	t.Cleanup(func() {
 		cmd.Process.Kill() // it may have ended
-		cmd.Wait()         // how it ends is no matter
+		cmd.Wait()
 	})
-	return cmd, said
+	return cmd, output
 }
 
-// state returns what the kernel says that a process is doing: R, S, T for stopped …
+// state returns the process state from /proc, such as T for stopped.
 func state(t *testing.T, pid int) string {
 	t.Helper()
 	content, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
@@ -77,7 +77,7 @@ func state(t *testing.T, pid int) string {
 	return strings.Fields(string(content[bytes.LastIndexByte(content, ')')+1:]))[0]
 }
 
-// What is done to a node is there meanwhile, and no longer.
+// Each fault takes effect and is undone.
 func TestDo(t *testing.T) {
 	const name, length = "inside-test-1", time.Minute
 	node, _ := start(t, name, "node", nil)
@@ -97,14 +97,14 @@ func TestDo(t *testing.T) {
 		go func() { done <- Do(ctx, kind, name, length) }()
 		for !there() {
 			if !loadclient.Pause(t.Context(), time.Millisecond) {
-				t.Fatalf("%s is not there", kind)
+				t.Fatalf("%s did not take effect", kind)
 			}
 		}
 		cancel()
 		if err := <-done; err != nil || limit() == 1 {
 			t.Errorf("Do(%s) = %v, with a limit of %d", kind, err, limit())
 		}
-		for stopped() { // the kernel wakes it in its own time
+		for stopped() { // SIGCONT is asynchronous
 			if !loadclient.Pause(t.Context(), time.Millisecond) {
 				t.Fatalf("%s stays", kind)
 			}
@@ -118,22 +118,22 @@ func TestDo(t *testing.T) {
 	}
 }
 
-// The first process of a pod cannot be stopped by its neighbours, but killed.
+// PID 1 can be killed but not frozen.
 func TestFirstProcess(t *testing.T) {
-	pod, said := start(t, "node-1", "pod", &syscall.SysProcAttr{
+	pod, output := start(t, "node-1", "pod", &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWPID | syscall.CLONE_NEWNS,
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
 		GidMappings: []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}},
 	})
 	err := pod.Wait()
-	if strings.HasPrefix(said.String(), "SKIP") {
-		t.Skip(said)
+	if strings.HasPrefix(output.String(), "SKIP") {
+		t.Skip(output)
 	}
 	status, ok := pod.ProcessState.Sys().(syscall.WaitStatus)
 	if !ok || !status.Signaled() || status.Signal() != syscall.SIGKILL {
-		t.Errorf("the first process ends with %v, want SIGKILL; its neighbour says %s", err, said)
+		t.Errorf("PID 1 exited with %v, want SIGKILL; output: %s", err, output)
 	}
-	if !strings.Contains(said.String(), "needs shareProcessNamespace") {
-		t.Errorf("its neighbour says %q, want what is needed to stop it", said)
+	if !strings.Contains(output.String(), "needs shareProcessNamespace") {
+		t.Errorf("output %q does not mention shareProcessNamespace", output)
 	}
 }

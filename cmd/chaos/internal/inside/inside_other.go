@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// Kinds returns none: pods are Linux.
+// Kinds returns nil on this platform.
 func Kinds() map[string]bool { return nil }
 
-// Do returns an error: pods are Linux.
+// Do returns an error on this platform.
 func Do(context.Context, string, string, time.Duration) error {
-	return errors.New("this is done in pods of Linux only")
+	return errors.New("pod faults need Linux")
 }

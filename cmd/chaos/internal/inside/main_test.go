@@ -9,7 +9,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if os.Getenv(roleVariable) != "" {
-		play()
+		runRole()
 		return
 	}
 	goleak.VerifyTestMain(m)

@@ -4,18 +4,19 @@ import "time"
 
 const (
 	clockJump = time.Hour
-	// clockDrift is half of what leases allow for. A slow clock is the dangerous one: its leases last too long.
+	// clockDrift is half of the drift that leases tolerate. A slow clock is the dangerous case,
+	// because it extends leases.
 	clockDrift = -0.05
 )
 
 func jumpClock(n *node) error {
 	n.conditions.Ahead += clockJump
-	return n.tell()
+	return n.writeConditions()
 }
 
-func drifts(share float64) func(*node) error {
+func setDrift(share float64) func(*node) error {
 	return func(n *node) error {
 		n.conditions.Drift = share
-		return n.tell()
+		return n.writeConditions()
 	}
 }

@@ -23,30 +23,31 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 )
 
-// Config says what runs.
+// Config describes a local cluster.
 type Config struct {
-	Command []string // that runs a node, as far as its flags
-	Upgrade []string // the same of another version; nil if there is none
-	Flags   []string // more flags for every node
-	Env     []string // more variables in its environment
+	Command []string // runs a node, without flags
+	Upgrade []string // replaces Command in the upgrade fault; optional
+	Flags   []string // additional flags
+	Env     []string // additional environment variables
 	Nodes   int
 	Shards  int
-	Dir     string // data, logs and secrets of all nodes; exists
-	// Troubles says that Command runs nodes that follow TroublesVariable, ConditionsVariable and ProxyVariable.
-	Troubles bool
-	// Network joins the nodes, if this machine can make its weather. nil: loopback.
+	Dir     string // existing directory for data, logs and secrets
+	// Instrumented means that the nodes honor DiskModeVariable, ConditionsVariable and
+	// ProxyVariable.
+	Instrumented bool
+	// Network connects the nodes. If it is nil, they use loopback.
 	Network *wire.Network
 }
 
-// Cluster is several processes that form a cluster. One goroutine may break it while others ask
-// for Doors and Census.
+// Cluster is a cluster of local processes. One goroutine may inject faults while others call
+// Endpoints and Monitor.
 type Cluster struct {
-	cfg    Config
-	subnet netip.Addr // on a Network the nodes have the addresses after it, on loopback all have this one
-	token  string     // of operators
-	census *census.Census
-	grown  int // nodes that have ever been there
-	turn   int // whose it was last to be any node
+	cfg     Config
+	subnet  netip.Addr // shared by all nodes on loopback; on a Network, they use the following addresses
+	token   string     // admin token
+	monitor *census.Monitor
+	created int // nodes created so far
+	turn    int // rotates the victims
 
 	mu    sync.Mutex // guards the following field
 	nodes []*node
@@ -58,10 +59,10 @@ const (
 	tokenFile = "admin.token"
 )
 
-// Start starts the nodes. They have not formed a cluster yet: see Whole.
+// Start starts the nodes. Use WaitHealthy to wait until they have formed a cluster.
 func Start(cfg Config) (*Cluster, error) {
 	c := &Cluster{cfg: cfg, token: secret()}
-	c.census = census.New(c.operators)
+	c.monitor = census.New(c.adminClients)
 	err := errors.Join(
 		os.WriteFile(filepath.Join(cfg.Dir, keyFile), []byte(secret()), 0o600),
 		os.WriteFile(filepath.Join(cfg.Dir, tokenFile), []byte(c.token), 0o600),
@@ -92,18 +93,18 @@ func secret() string {
 	return base64.StdEncoding.EncodeToString(bytes)
 }
 
-// subnet returns the first address of a network: the host that clients are on.
+// subnet returns the first address of the network, which the clients use.
 func subnet(network *wire.Network) (netip.Addr, error) {
 	if network != nil {
-		// 198.18.0.0/15 is set aside for tests of networks (RFC 2544): no machine that somebody wants to reach has it.
+		// 198.18.0.0/15 is reserved for network testing (RFC 2544).
 		clients := netip.AddrFrom4([4]byte{198, 18, 77, 1})
 		return clients, network.JoinSelf(clients)
 	}
 	if runtime.GOOS != "linux" {
-		return netip.AddrFrom4([4]byte{127, 0, 0, 1}), nil // the only one that macOS has
+		return netip.AddrFrom4([4]byte{127, 0, 0, 1}), nil // the only loopback address on macOS
 	}
 	const most = 254
-	// Loopback has room for many clusters: at random, so that two do not meet.
+	// A random loopback address keeps concurrent runs apart.
 	pick := func() byte {
 		n, err := rand.Int(rand.Reader, big.NewInt(most))
 		if err != nil {
@@ -114,36 +115,36 @@ func subnet(network *wire.Network) (netip.Addr, error) {
 	return netip.AddrFrom4([4]byte{127, pick(), pick(), 1}), nil
 }
 
-// all returns the nodes that there are now. Nobody may change the slice.
+// all returns the current nodes. The slice must not be modified.
 func (c *Cluster) all() []*node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.nodes
 }
 
-// change puts other nodes in the place of those that there are.
-func (c *Cluster) change(to func(nodes []*node) []*node) {
+// updateNodes replaces the list of nodes with a modified copy.
+func (c *Cluster) updateNodes(to func(nodes []*node) []*node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes = to(slices.Clone(c.nodes))
 }
 
-// add makes a node that does not run yet.
+// add creates a node without starting it.
 func (c *Cluster) add() (*node, error) {
-	c.grown++
-	name := fmt.Sprintf("node-%d", c.grown)
-	n := &node{name: name, address: c.freeAddress(), port: lowestPort + c.grown*portsOfNode}
+	c.created++
+	name := fmt.Sprintf("node-%d", c.created)
+	n := &node{name: name, address: c.freeAddress(), port: lowestPort + c.created*portsOfNode}
 	n.dir, n.command = filepath.Join(c.cfg.Dir, name), c.cfg.Command
 	n.conditions.Links = make(map[string]wire.Link)
-	n.env = append([]string{TroublesVariable + "=" + n.troubles(), ConditionsVariable + "=" + n.conditionsFile()}, c.cfg.Env...)
+	n.env = append([]string{DiskModeVariable + "=" + n.diskModeFile(), ConditionsVariable + "=" + n.conditionsFile()}, c.cfg.Env...)
 	if c.cfg.Network == nil {
-		n.env = append(n.env, ProxyVariable+"="+n.at(gossipPort))
+		n.env = append(n.env, ProxyVariable+"="+n.hostPort(gossipPort))
 	}
-	n.operator = adminclient.New(n.at(operatorsPort), c.token)
+	n.admin = adminclient.New(n.hostPort(adminPort), c.token)
 	n.args = append(n.args,
 		"--name", name, "--data", filepath.Join(n.dir, "data"), "--cluster-key-file", filepath.Join(c.cfg.Dir, keyFile),
-		"--admin-token-file", filepath.Join(c.cfg.Dir, tokenFile), "--http", n.at(clientsPort), "--admin", n.at(operatorsPort),
-		"--peer-addr", n.at(internalPort), "--gossip", n.at(gossipPort),
+		"--admin-token-file", filepath.Join(c.cfg.Dir, tokenFile), "--http", n.hostPort(httpPort), "--admin", n.hostPort(adminPort),
+		"--peer-addr", n.hostPort(peerPort), "--gossip", n.hostPort(gossipPort),
 		"--bootstrap-expect", fmt.Sprint(c.cfg.Nodes), "--shards", fmt.Sprint(c.cfg.Shards))
 	n.args = append(n.args, c.cfg.Flags...)
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
@@ -156,12 +157,12 @@ func (c *Cluster) add() (*node, error) {
 		}
 		n.host = host
 	}
-	c.change(func(nodes []*node) []*node { return append(nodes, n) })
-	c.introduce()
+	c.updateNodes(func(nodes []*node) []*node { return append(nodes, n) })
+	c.updateJoinFlags()
 	return n, nil
 }
 
-// freeAddress returns the address for a new node. That of a node which has left is used again, as those of pods are.
+// freeAddress returns the address for a new node. Addresses are reused, as they are for pods.
 func (c *Cluster) freeAddress() netip.Addr {
 	if c.cfg.Network == nil {
 		return c.subnet
@@ -173,97 +174,94 @@ func (c *Cluster) freeAddress() netip.Addr {
 	return address
 }
 
-// introduce tells every node where to look for the others when it starts next.
-func (c *Cluster) introduce() {
+// updateJoinFlags sets the --join flag for each node's next start.
+func (c *Cluster) updateJoinFlags() {
 	var seeds []string
 	for _, n := range c.all() {
-		seeds = append(seeds, n.at(gossipPort))
+		seeds = append(seeds, n.hostPort(gossipPort))
 	}
 	for _, n := range c.all() {
 		n.join = []string{"--join", strings.Join(seeds, ",")}
 	}
 }
 
-// String implements fmt.Stringer: it says what is tested.
+// String describes the cluster for the report.
 func (c *Cluster) String() string {
 	return fmt.Sprintf("%d processes of %s", c.cfg.Nodes, filepath.Base(c.cfg.Command[0]))
 }
 
-// Doors returns the doors of all nodes, also of those that do not run.
-func (c *Cluster) Doors() (doors []workload.Door) {
+// Endpoints returns the public listeners of all nodes, including stopped ones.
+func (c *Cluster) Endpoints() (endpoints []workload.Endpoint) {
 	for _, n := range c.all() {
-		doors = append(doors, workload.Door{Node: n.name, URL: "http://" + n.at(clientsPort)})
+		endpoints = append(endpoints, workload.Endpoint{Node: n.name, URL: "http://" + n.hostPort(httpPort)})
 	}
-	return doors
+	return endpoints
 }
 
-// operators returns where the nodes answer operators that run. They may be frozen.
-func (c *Cluster) operators() (clients []*adminclient.Client) {
+// adminClients returns clients for the running nodes, which may be frozen.
+func (c *Cluster) adminClients() (clients []*adminclient.Client) {
 	for _, n := range c.all() {
-		if n.runs() {
-			clients = append(clients, n.operator)
+		if n.running() {
+			clients = append(clients, n.admin)
 		}
 	}
 	return clients
 }
 
-// Census returns whom to ask how the cluster is.
-func (c *Cluster) Census() *census.Census { return c.census }
+// Monitor returns the cluster's monitor.
+func (c *Cluster) Monitor() *census.Monitor { return c.monitor }
 
-// Whole waits until every node runs, every shard has its owner, and all replicas are in place.
-func (c *Cluster) Whole(ctx context.Context) error {
+// WaitHealthy waits until every node runs and every shard has an owner and all its replicas.
+func (c *Cluster) WaitHealthy(ctx context.Context) error {
 	waiting, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {
 		for _, n := range c.all() {
 			n.wait(waiting)
 		}
-		stop() // nothing will come if all have ended
+		stop() // all nodes have exited
 	}()
-	if err := c.census.Whole(waiting, len(c.all())); err != nil {
-		return fmt.Errorf("%w; %s", err, c.dead())
+	if err := c.monitor.WaitHealthy(waiting, len(c.all())); err != nil {
+		return fmt.Errorf("%w; %s", err, c.describeExited())
 	}
 	return nil
 }
 
-// settlePause is between two looks at a log.
-const settlePause = 250 * time.Millisecond
+const logPollInterval = 250 * time.Millisecond
 
-// dead says which nodes have ended without being told to.
-func (c *Cluster) dead() string {
+// describeExited lists the nodes that are not running, with the ends of their logs.
+func (c *Cluster) describeExited() string {
 	var ended []string
 	for _, n := range c.all() {
-		if !n.runs() {
-			ended = append(ended, n.name+" has ended: "+n.lastWords())
+		if !n.running() {
+			ended = append(ended, n.name+" exited: "+n.logTail())
 		}
 	}
 	if len(ended) == 0 {
-		return "all nodes run"
+		return "all nodes are running"
 	}
 	return strings.Join(ended, "; ")
 }
 
-// measureTimeout is how long a node's metrics may take.
-const measureTimeout = 5 * time.Second
+const metricsTimeout = 5 * time.Second
 
-// Measure keeps the metrics of all nodes that answer, under the name of the moment.
-func (c *Cluster) Measure(ctx context.Context, moment string) {
-	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
+// SaveMetrics saves the metrics of each responding node as LABEL.metrics in its directory.
+func (c *Cluster) SaveMetrics(ctx context.Context, label string) {
+	ctx, cancel := context.WithTimeout(ctx, metricsTimeout)
 	defer cancel()
-	//nolint:errcheck // it returns none
-	plan.AtOnce(c.all(), func(n *node) error { n.measure(ctx, moment); return nil })
+	//nolint:errcheck // always nil
+	plan.Parallel(c.all(), func(n *node) error { n.saveMetrics(ctx, label); return nil })
 }
 
-// Close ends all nodes, politely and then not, and their network.
+// Close stops all nodes and the network. It kills nodes that do not stop in time.
 func (c *Cluster) Close() error {
-	err := plan.AtOnce(c.all(), (*node).remove)
+	err := plan.Parallel(c.all(), (*node).remove)
 	if c.cfg.Network != nil {
 		c.cfg.Network.Close()
 	}
 	return err
 }
 
-// named returns the node with a name.
 func (c *Cluster) named(name string) *node {
 	for _, n := range c.all() {
 		if n.name == name {

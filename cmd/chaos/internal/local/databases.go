@@ -12,26 +12,26 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/inspect"
 )
 
-// applyPatience is how long replicas may differ after the last write.
-const applyPatience = 10 * time.Second
+// applyDelay is how long replicas may differ after the last write.
+const applyDelay = 10 * time.Second
 
-// copies are the replicas of each SQL database, by the ID of its object.
-type copies map[string][]inspect.Checked
+// databaseReplicas maps an object ID to the check results of its database's replicas.
+type databaseReplicas map[string][]inspect.Checked
 
 // CheckDatabases has each node check its SQL databases, and compares the replicas. No client may write meanwhile.
 func (c *Cluster) CheckDatabases(ctx context.Context) ([]workload.Anomaly, error) {
-	first, err := c.copies(ctx)
+	first, err := c.checkReplicas(ctx)
 	if err != nil || len(first.anomalies(first)) == 0 {
 		return nil, err
 	}
-	loadclient.Pause(ctx, applyPatience)
-	second, err := c.copies(ctx)
+	loadclient.Pause(ctx, applyDelay)
+	second, err := c.checkReplicas(ctx)
 	return second.anomalies(first), err
 }
 
-func (c *Cluster) copies(ctx context.Context) (copies, error) {
-	all := make(copies)
-	for _, node := range c.operators() {
+func (c *Cluster) checkReplicas(ctx context.Context) (databaseReplicas, error) {
+	all := make(databaseReplicas)
+	for _, node := range c.adminClients() {
 		if err := node.CheckDatabases(ctx, func(db inspect.Checked) { all[db.ID] = append(all[db.ID], db) }); err != nil {
 			return nil, err
 		}
@@ -39,9 +39,10 @@ func (c *Cluster) copies(ctx context.Context) (copies, error) {
 	return all, nil
 }
 
-// anomalies returns the databases that are damaged, or whose replicas differ as they did earlier. One that has
-// changed since, as by an alarm, cannot be compared.
-func (c copies) anomalies(earlier copies) (found []workload.Anomaly) {
+// anomalies returns the databases that are corrupt, or whose replicas differ and are unchanged
+// since the earlier check. A database that is still being written, for example by an alarm, cannot
+// be compared.
+func (c databaseReplicas) anomalies(earlier databaseReplicas) (found []workload.Anomaly) {
 	for _, id := range slices.Sorted(maps.Keys(c)) {
 		first := c[id][0]
 		for _, replica := range c[id] {

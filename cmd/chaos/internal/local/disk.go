@@ -15,48 +15,45 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// smallHeap is what the heap of a squeezed node should take at most: less than it needs,
-// so that it collects garbage all the time.
+// smallHeap is less than a node needs, so the garbage collector runs constantly.
 const smallHeap = "GOMEMLIMIT=32MiB"
 
-func squeeze(n *node) error { return errors.Join(n.end(), n.start(smallHeap)) }
+func limitMemory(n *node) error { return errors.Join(n.stop(), n.start(smallHeap)) }
 
-func (n *node) troubles() string { return filepath.Join(n.dir, "troubles") }
+func (n *node) diskModeFile() string { return filepath.Join(n.dir, "disk-mode") }
 
-// has returns what gives the disks of nodes a trouble.
-func has(t disk.Trouble) func(*node) error {
-	return func(n *node) error { return disk.Tell(n.troubles(), t) }
+func setDiskMode(t disk.Mode) func(*node) error {
+	return func(n *node) error { return disk.SetMode(n.diskModeFile(), t) }
 }
 
-// restarted ends the trouble of a disk, and starts the process again, which may have ended over it.
-func restarted(n *node) error {
-	return errors.Join(disk.Tell(n.troubles(), disk.None), n.end(), n.start())
+// repairDisk ends a disk fault and restarts the node, which may have exited because of it.
+func repairDisk(n *node) error {
+	return errors.Join(disk.SetMode(n.diskModeFile(), disk.None), n.stop(), n.start())
 }
 
-// unsynced is how long disks forget before their power goes.
-const unsynced = time.Second
+// bufferPeriod is how long writes are buffered before a power loss.
+const bufferPeriod = time.Second
 
-// losePower kills processes at once, with what they have not synced.
+// losePower kills the nodes and discards their unsynced writes.
 func losePower(ctx context.Context, _ *Cluster, victims []*node) (plan.Undo, error) {
-	undo := func(context.Context) error { return plan.AtOnce(victims, starts) }
-	err := plan.AtOnce(victims, has(disk.Forget))
-	loadclient.Pause(ctx, unsynced)
-	return undo, errors.Join(err, plan.AtOnce(victims, (*node).kill), plan.AtOnce(victims, has(disk.None)))
+	undo := func(context.Context) error { return plan.Parallel(victims, startNode) }
+	err := plan.Parallel(victims, setDiskMode(disk.BufferWrites))
+	loadclient.Pause(ctx, bufferPeriod)
+	return undo, errors.Join(err, plan.Parallel(victims, (*node).kill), plan.Parallel(victims, setDiskMode(disk.None)))
 }
 
 func (n *node) data() string { return filepath.Join(n.dir, "data") }
 
-// loseDisk kills the process and takes its data away.
+// loseDisk kills the node and deletes its data.
 func loseDisk(n *node) error { return errors.Join(n.kill(), os.RemoveAll(n.data())) }
 
-// How much is corrupted.
 const (
 	corruptFiles = 3
 	corruptBytes = 64
 )
 
-// corruptDisk kills the process, changes bytes in the middle of its largest files, and starts it again. It may
-// find that out at once, later or not at all, but must not answer with what it then reads.
+// corruptDisk kills the node, corrupts its largest files and restarts it. The node need not detect
+// the corruption, but must never serve corrupt data.
 func corruptDisk(n *node) error {
 	if err := n.kill(); err != nil {
 		return err
@@ -86,14 +83,14 @@ func corruptDisk(n *node) error {
 	return n.start()
 }
 
-// corrupt turns bytes of a file around.
+// corrupt inverts corruptBytes bytes of a file.
 func corrupt(path string, at int64) error {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
 	bytes := make([]byte, corruptBytes)
-	size, _ := file.ReadAt(bytes, at) // there may be fewer
+	size, _ := file.ReadAt(bytes, at) // a short read is fine
 	for i := range bytes[:size] {
 		bytes[i] = ^bytes[i]
 	}

@@ -7,12 +7,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// fillDisk lets no file of the process grow any more: what a full disk does, without one.
+// fillDisk simulates a full disk with RLIMIT_FSIZE.
 func fillDisk(n *node) error { return n.limitFiles(1) }
 
-// freeDisk ends that, and starts the process again if it has ended over it.
+// freeDisk removes the limit, and restarts the node if it has exited.
 func freeDisk(n *node) error {
-	if n.runs() {
+	if n.running() {
 		if err := n.limitFiles(unix.RLIM_INFINITY); err != nil {
 			return err
 		}
@@ -21,7 +21,7 @@ func freeDisk(n *node) error {
 }
 
 func (n *node) limitFiles(size uint64) error {
-	if !n.runs() {
+	if !n.running() {
 		return nil
 	}
 	var limit unix.Rlimit
@@ -30,8 +30,8 @@ func (n *node) limitFiles(size uint64) error {
 		limit.Cur = min(size, limit.Max)
 		err = unix.Prlimit(n.process.Load().Pid, unix.RLIMIT_FSIZE, &limit, nil)
 	}
-	if err != nil && !errors.Is(err, unix.ESRCH) { // it may have ended by now
-		return fmt.Errorf("limit the files of %s: %w", n.name, err)
+	if err != nil && !errors.Is(err, unix.ESRCH) { // the process may have exited
+		return fmt.Errorf("set the file size limit of %s: %w", n.name, err)
 	}
 	return nil
 }

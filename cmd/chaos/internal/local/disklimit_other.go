@@ -4,6 +4,6 @@ package local
 
 import "errors"
 
-func fillDisk(*node) error { return errors.New("only Linux limits the files of another process") }
+func fillDisk(*node) error { return errors.New("disk-full needs Linux") }
 
 func freeDisk(n *node) error { return n.start() }

@@ -13,78 +13,76 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
 )
 
-// fault does a kind of fault to nodes. Even if it returns an error, undo is to be called unless it is nil.
-type fault func(ctx context.Context, c *Cluster, victims []*node) (plan.Undo, error)
+// An injector injects one kind of fault. The caller must call a non-nil Undo even after an error.
+type injector func(ctx context.Context, c *Cluster, victims []*node) (plan.Undo, error)
 
-func faults() map[string]fault {
-	cut := wire.Weather{Cut: true}
-	late := wire.Weather{Delay: 20 * time.Millisecond, Jitter: 40 * time.Millisecond}
+func injectors() map[string]injector {
+	cut := wire.Impairment{Cut: true}
+	late := wire.Impairment{Delay: 20 * time.Millisecond, Jitter: 40 * time.Millisecond}
 	const share, bytesPerSecond = 0.05, 1 << 20
-	return map[string]fault{
-		"kill":          each((*node).kill, starts),
-		"stop":          each((*node).end, starts),
-		"hurry":         each((*node).hurry, starts),
-		"freeze":        each(signals(syscall.SIGSTOP), signals(syscall.SIGCONT)),
+	return map[string]injector{
+		"kill":          each((*node).kill, startNode),
+		"stop":          each((*node).stop, startNode),
+		"force-stop":    each((*node).forceStop, startNode),
+		"freeze":        each(sendSignal(syscall.SIGSTOP), sendSignal(syscall.SIGCONT)),
 		"starve":        starve,
-		"memory":        each(squeeze, func(n *node) error { return errors.Join(n.end(), n.start()) }),
+		"memory":        each(limitMemory, func(n *node) error { return errors.Join(n.stop(), n.start()) }),
 		"disk-full":     each(fillDisk, freeDisk),
-		"disk-lost":     each(loseDisk, starts),
+		"disk-lost":     each(loseDisk, startNode),
 		"disk-corrupt":  each(corruptDisk, func(n *node) error { return errors.Join(loseDisk(n), n.start()) }),
-		"disk-slow":     each(has(disk.Slow), has(disk.None)),
-		"disk-hang":     each(has(disk.Hang), has(disk.None)),
-		"disk-fail":     each(has(disk.Fail), restarted),
+		"disk-slow":     each(setDiskMode(disk.Slow), setDiskMode(disk.None)),
+		"disk-hang":     each(setDiskMode(disk.Hang), setDiskMode(disk.None)),
+		"disk-fail":     each(setDiskMode(disk.Fail), repairDisk),
 		"power":         losePower,
 		"clock-jump":    each(jumpClock, func(*node) error { return nil }),
-		"clock-drift":   each(drifts(clockDrift), drifts(0)),
+		"clock-drift":   each(setDrift(clockDrift), setDrift(0)),
 		"replace":       replaceNode,
 		"restart-all":   restartAll,
 		"grow":          grow,
-		"new-key":       newKey,
+		"rotate-key":    rotateKey,
 		"upgrade":       upgrade,
-		"partition":     weather(cut, both, toAll),
-		"partition-out": weather(cut, out, toAll),
-		"partition-one": weather(cut, both, toOne),
-		"delay":         weather(late, both, toAll),
-		"loss":          weather(wire.Weather{Loss: share}, both, toAll),
-		"duplicate":     weather(wire.Weather{Duplicate: 4 * share}, both, toAll),
-		"slow-link":     weather(wire.Weather{Rate: bytesPerSecond}, both, toAll),
+		"partition":     impair(cut, both, toAll),
+		"partition-out": impair(cut, out, toAll),
+		"partition-one": impair(cut, both, toOne),
+		"delay":         impair(late, both, toAll),
+		"loss":          impair(wire.Impairment{Loss: share}, both, toAll),
+		"duplicate":     impair(wire.Impairment{Duplicate: 4 * share}, both, toAll),
+		"slow-link":     impair(wire.Impairment{Rate: bytesPerSecond}, both, toAll),
 	}
 }
 
-// Can returns why a kind of fault is not possible here, or nil.
-func (c *Cluster) Can(_ context.Context, kind plan.Kind) error {
+// Supports returns the reason why a kind of fault cannot be injected, or nil.
+func (c *Cluster) Supports(_ context.Context, kind plan.Kind) error {
 	switch {
-	case kind.Network && c.cfg.Network == nil && !c.cfg.Troubles:
-		return errors.New("there are no network namespaces, and only nodes that this program runs itself have a proxy")
-	case slices.Contains([]string{"disk-slow", "disk-hang", "disk-fail", "power", "clock-jump", "clock-drift"}, kind.Name) && !c.cfg.Troubles:
-		return errors.New("only nodes that this program runs itself, of one version, have disks and clocks that do so")
+	case kind.Network && c.cfg.Network == nil && !c.cfg.Instrumented:
+		return errors.New("needs network namespaces when used with --binary or --upgrade-to")
+	case slices.Contains([]string{"disk-slow", "disk-hang", "disk-fail", "power", "clock-jump", "clock-drift"}, kind.Name) && !c.cfg.Instrumented:
+		return errors.New("not supported with --binary or --upgrade-to")
 	case kind.Name == "upgrade" && c.cfg.Upgrade == nil:
-		return errors.New("--upgrade-to names no other binary")
+		return errors.New("needs --upgrade-to")
 	case len(c.all()) < 3 && !slices.Contains(kind.Victims, plan.All):
-		return errors.New("fewer than three nodes cannot do without one")
+		return errors.New("needs at least three nodes")
 	}
 	return nil
 }
 
-// Begin does something to the cluster. owner is who owns the object that a fault may be about. It returns the
-// names of those whom it met.
-func (c *Cluster) Begin(ctx context.Context, f plan.Fault, owner string) (met []string, undo plan.Undo, err error) {
+// Inject starts a fault and returns the affected nodes. owner is the node that plan.Owner selects.
+func (c *Cluster) Inject(ctx context.Context, f plan.Fault, owner string) (affected []string, undo plan.Undo, err error) {
 	victims, err := c.victims(f.Victims, owner)
 	if err != nil {
 		return nil, nil, err
 	}
-	do, ok := faults()[f.Kind]
+	do, ok := injectors()[f.Kind]
 	if !ok {
-		return nil, nil, fmt.Errorf("fault %s cannot be done to processes", f.Kind)
+		return nil, nil, fmt.Errorf("fault %s is not supported on a local cluster", f.Kind)
 	}
 	for _, n := range victims {
-		met = append(met, n.name)
+		affected = append(affected, n.name)
 	}
 	undo, err = do(ctx, c, victims)
-	return met, undo, err
+	return affected, undo, err
 }
 
-// victims returns the nodes that a word means.
 func (c *Cluster) victims(v plan.Victims, owner string) (victims []*node, err error) {
 	var names []string
 	for _, n := range c.all() {
@@ -98,16 +96,16 @@ func (c *Cluster) victims(v plan.Victims, owner string) (victims []*node, err er
 	return victims, err
 }
 
-// each is a fault that does something to every victim at once, and then something else.
-func each(begin, end func(*node) error) fault {
+// each returns an injector that calls begin on all victims in parallel, and undoes it with end.
+func each(begin, end func(*node) error) injector {
 	return func(_ context.Context, _ *Cluster, victims []*node) (plan.Undo, error) {
-		undo := func(context.Context) error { return plan.AtOnce(victims, end) }
-		return undo, plan.AtOnce(victims, begin)
+		undo := func(context.Context) error { return plan.Parallel(victims, end) }
+		return undo, plan.Parallel(victims, begin)
 	}
 }
 
-func starts(n *node) error { return n.start() }
+func startNode(n *node) error { return n.start() }
 
-func signals(s syscall.Signal) func(*node) error {
+func sendSignal(s syscall.Signal) func(*node) error {
 	return func(n *node) error { return n.signal(s) }
 }

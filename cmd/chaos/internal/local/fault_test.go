@@ -9,21 +9,21 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 )
 
-// Every kind of fault can be done, and nothing is there that nobody can ask for.
+// Injectors and kinds of faults correspond one to one.
 func TestFaultsAreKinds(t *testing.T) {
-	all := faults()
+	all := injectors()
 	for _, kind := range plan.Kinds() {
 		if all[kind.Name] == nil {
-			t.Errorf("nobody does %s", kind.Name)
+			t.Errorf("%s has no injector", kind.Name)
 		}
 		delete(all, kind.Name)
 	}
 	for name := range all {
-		t.Errorf("%s is in no plan", name)
+		t.Errorf("%s is not in plan.Kinds", name)
 	}
 }
 
-// What is corrupted has its length, and other bytes in the middle only.
+// Corruption changes bytes in place.
 func TestCorrupt(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
 	before := bytes.Repeat([]byte("x"), 1000)

@@ -8,46 +8,48 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
 )
 
-// Between whom it is.
+// Arguments of impair.
 const (
-	both = true  // also on the way back
-	out  = false // only on the way from the victim
+	both = true  // both directions
+	out  = false // only packets from the victim
 
-	toAll = 0 // other nodes
+	toAll = 0 // all peers
 	toOne = 1
 )
 
-// weather makes the weather between victims and some of the others. Clients reach all as before.
-func weather(w wire.Weather, back bool, others int) fault {
+// impair returns an injector that impairs the links between the victims and their peers. Clients
+// are not affected.
+func impair(w wire.Impairment, back bool, others int) injector {
 	return func(_ context.Context, c *Cluster, victims []*node) (plan.Undo, error) {
-		set := func(w wire.Weather) error {
+		set := func(w wire.Impairment) error {
 			for _, victim := range victims {
 				peers := slices.DeleteFunc(slices.Clone(c.all()), func(n *node) bool { return n == victim })
 				if others != toAll {
 					peers = peers[:min(others, len(peers))]
 				}
 				for _, n := range peers {
-					c.setWeather(victim, n, w)
+					c.setImpairment(victim, n, w)
 					if back {
-						c.setWeather(n, victim, w)
+						c.setImpairment(n, victim, w)
 					}
 				}
 			}
-			return plan.AtOnce(c.all(), (*node).tell)
+			return plan.Parallel(c.all(), (*node).writeConditions)
 		}
-		return func(context.Context) error { return set(wire.Weather{}) }, set(w)
+		return func(context.Context) error { return set(wire.Impairment{}) }, set(w)
 	}
 }
 
-// setWeather makes the weather from one node to another. Proxies meet it when their nodes are told.
-func (c *Cluster) setWeather(from, to *node, w wire.Weather) {
+// setImpairment impairs one direction of a link. With proxies, it takes effect after
+// writeConditions.
+func (c *Cluster) setImpairment(from, to *node, w wire.Impairment) {
 	if c.cfg.Network != nil {
 		c.cfg.Network.Set(from.address, to.address, w)
 		return
 	}
-	back := from.conditions.Links[to.at(internalPort)].In
-	for _, port := range []int{internalPort, gossipPort} {
-		from.conditions.Links[to.at(port)] = wire.Link{Out: w, In: back}
-		to.conditions.Links[from.at(port)] = wire.Link{Out: back, In: w}
+	back := from.conditions.Links[to.hostPort(peerPort)].In
+	for _, port := range []int{peerPort, gossipPort} {
+		from.conditions.Links[to.hostPort(port)] = wire.Link{Out: w, In: back}
+		to.conditions.Links[from.hostPort(port)] = wire.Link{Out: back, In: w}
 	}
 }

@@ -23,70 +23,70 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 )
 
-// Ports of a node, from its first one on. No two nodes have the same: on loopback they share one address.
+// Offsets from a node's first port. Each node has its own ports, because nodes on loopback share an
+// address.
 const (
-	clientsPort = iota
-	operatorsPort
-	internalPort
+	httpPort = iota
+	adminPort
+	peerPort
 	gossipPort
 	portsOfNode
 
-	lowestPort = 18000 // below those that systems give to clients
+	lowestPort = 18000 // below the ephemeral port range
 )
 
-// Variables in the environment of a node that this program runs itself.
+// Environment variables of an instrumented node.
 const (
-	// TroublesVariable names the file with the troubles of its disk; see package disk.
-	TroublesVariable = "HOLDFAST_CHAOS_DISK"
-	// ConditionsVariable names the file with those of its clock and its network; see package machine.
+	// DiskModeVariable names the file that controls disk faults.
+	DiskModeVariable = "HOLDFAST_CHAOS_DISK"
+	// ConditionsVariable names the file that controls clock and network faults.
 	ConditionsVariable = "HOLDFAST_CHAOS_CONDITIONS"
-	// ProxyVariable is the address of its gossip, if a proxy has to make the weather.
+	// ProxyVariable enables the fault-injecting proxy. Its value is the node's gossip address.
 	ProxyVariable = "HOLDFAST_CHAOS_PROXY"
 )
 
 const (
-	stopPatience  = 30 * time.Second
-	hurryPatience = time.Second
-	logFile       = "log"
-	lastWords     = 400 // bytes of a log that an error tells
+	stopTimeout    = 30 * time.Second
+	forceStopGrace = time.Second
+	logFile        = "log"
+	logTailBytes   = 400 // log output included in an error
 )
 
-// node is a process, or the place of one.
+// node is a cluster member, whose process may or may not be running.
 type node struct {
 	name    string
 	address netip.Addr
-	port    int        // its first
-	host    *wire.Host // nil: this one
+	port    int        // first port
+	host    *wire.Host // nil on loopback
 	dir     string
 	command []string
 	args    []string
-	join    []string // more args, which change with the cluster
+	join    []string // the --join flag, which changes with membership
 	env     []string
 
-	operator   *adminclient.Client
-	conditions machine.Conditions // owned by whoever breaks the cluster
+	admin      *adminclient.Client
+	conditions machine.Conditions // owned by the goroutine that injects faults
 
-	process atomic.Pointer[process] // the last one; nil if there was none
+	process atomic.Pointer[process] // the latest process; nil before the first start
 }
 
 // process is one run of a node.
 type process struct {
 	*os.Process
 
-	ended chan struct{} // closed when it has ended
+	ended chan struct{} // closed on exit
 }
 
-func (n *node) at(port int) string {
+func (n *node) hostPort(port int) string {
 	return net.JoinHostPort(n.address.String(), strconv.Itoa(n.port+port))
 }
 
 func (n *node) conditionsFile() string { return filepath.Join(n.dir, "conditions") }
 
-// tell has the process meet the node's conditions.
-func (n *node) tell() error { return machine.Tell(n.conditionsFile(), n.conditions) }
+func (n *node) writeConditions() error { return machine.Write(n.conditionsFile(), n.conditions) }
 
-// runs reports whether the process is there. It may be frozen.
-func (n *node) runs() bool {
+// running reports whether the process exists. It may be frozen.
+func (n *node) running() bool {
 	p := n.process.Load()
 	if p == nil {
 		return false
@@ -99,7 +99,7 @@ func (n *node) runs() bool {
 	}
 }
 
-// wait returns when the process has ended, or ctx.
+// wait waits until the process exits or ctx ends.
 func (n *node) wait(ctx context.Context) {
 	if p := n.process.Load(); p != nil {
 		select {
@@ -109,16 +109,16 @@ func (n *node) wait(ctx context.Context) {
 	}
 }
 
-// start starts the process, with more variables in its environment.
+// start starts the process with additional environment variables, unless it is running.
 func (n *node) start(environment ...string) error {
-	if n.runs() {
+	if n.running() {
 		return nil
 	}
 	log, err := os.OpenFile(filepath.Join(n.dir, logFile), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	defer log.Close() //nolint:errcheck // the process has its own
+	defer log.Close() //nolint:errcheck // the child has its own descriptor
 	alive, err := markAlive(n.dir)
 	if err != nil {
 		return err
@@ -126,9 +126,9 @@ func (n *node) start(environment ...string) error {
 	defer alive.Close() //nolint:errcheck // as above
 
 	args := slices.Concat(n.command[1:], n.args, n.join)
-	cmd := exec.Command(n.command[0], args...) //nolint:noctx // it is ended by end
+	cmd := exec.Command(n.command[0], args...) //nolint:noctx // ended by stop or kill
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for the run, which still has to read what is left
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // nodes must survive Ctrl-C for the final reads
 	cmd.ExtraFiles = []*os.File{alive}
 	cmd.Env = slices.Concat(os.Environ(), n.env, environment)
 	start := cmd.Start
@@ -141,19 +141,19 @@ func (n *node) start(environment ...string) error {
 	p := &process{cmd.Process, make(chan struct{})}
 	n.process.Store(p)
 	go func() {
-		cmd.Wait()                                 //nolint:errcheck // how it ends is in its log
+		cmd.Wait()                                 //nolint:errcheck // the node logs the cause
 		os.Remove(filepath.Join(n.dir, aliveFile)) //nolint:errcheck // it matters only if a child of the node keeps the lock
 		close(p.ended)
 	}()
-	if n.host == nil { // in namespaces the kernel ends it, and its ID means nothing outside
+	if n.host == nil { // a PID from a namespace is meaningless to Sweep, and the kernel cleans up there
 		_, err = fmt.Fprint(alive, p.Pid)
 	}
 	return err
 }
 
-// signal sends a signal, if the process is there.
+// signal sends a signal if the process is running.
 func (n *node) signal(s syscall.Signal) error {
-	if !n.runs() {
+	if !n.running() {
 		return nil
 	}
 	if err := n.process.Load().Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
@@ -162,7 +162,7 @@ func (n *node) signal(s syscall.Signal) error {
 	return nil
 }
 
-// kill ends the process as a power switch would, but for the page cache.
+// kill sends SIGKILL and waits for the exit.
 func (n *node) kill() error {
 	err := n.signal(syscall.SIGKILL)
 	if p := n.process.Load(); err == nil && p != nil {
@@ -171,66 +171,66 @@ func (n *node) kill() error {
 	return err
 }
 
-// hurry asks the process to stop, and kills it before it can be done with that.
-func (n *node) hurry() error {
+// forceStop sends SIGTERM, and SIGKILL after a short grace period.
+func (n *node) forceStop() error {
 	err := n.signal(syscall.SIGTERM)
 	if p := n.process.Load(); p != nil {
-		patience := time.NewTimer(hurryPatience)
-		defer patience.Stop()
+		timer := time.NewTimer(forceStopGrace)
+		defer timer.Stop()
 		select {
 		case <-p.ended:
-		case <-patience.C:
+		case <-timer.C:
 		}
 	}
 	return errors.Join(err, n.kill())
 }
 
-// end stops the process as Kubernetes does: first it asks.
-func (n *node) end() error {
+// stop sends SIGTERM. After stopTimeout it kills the process and returns an error.
+func (n *node) stop() error {
 	err := errors.Join(n.signal(syscall.SIGCONT), n.signal(syscall.SIGTERM))
 	p := n.process.Load()
 	if p == nil {
 		return err
 	}
-	patience := time.NewTimer(stopPatience)
-	defer patience.Stop()
+	timer := time.NewTimer(stopTimeout)
+	defer timer.Stop()
 	select {
 	case <-p.ended:
 		return err
-	case <-patience.C:
-		return errors.Join(err, n.kill(), fmt.Errorf("%s did not stop within %v", n.name, stopPatience))
+	case <-timer.C:
+		return errors.Join(err, n.kill(), fmt.Errorf("%s did not stop within %v", n.name, stopTimeout))
 	}
 }
 
-// remove ends the process, and gives up its place on the network.
+// remove stops the process and releases its network namespace.
 func (n *node) remove() error {
-	err := n.end()
+	err := n.stop()
 	if n.host != nil {
 		err = errors.Join(err, n.host.Close())
 	}
 	return err
 }
 
-// measure keeps the node's metrics of this moment beside its log. A node that does not answer has none.
-func (n *node) measure(ctx context.Context, moment string) {
-	answer, err := n.operator.Do(ctx, http.MethodGet, "/metrics")
+// saveMetrics saves the node's metrics beside its log, if it responds.
+func (n *node) saveMetrics(ctx context.Context, label string) {
+	response, err := n.admin.Do(ctx, http.MethodGet, "/metrics")
 	if err != nil {
 		return
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
 	if err == nil {
-		os.WriteFile(filepath.Join(n.dir, moment+".metrics"), text, 0o600) //nolint:errcheck // the report does without
+		os.WriteFile(filepath.Join(n.dir, label+".metrics"), text, 0o600) //nolint:errcheck // metrics are optional
 	}
 }
 
-// logged returns what the node has logged from an offset on.
-func (n *node) logged(from int64) []byte {
+// readLog returns the node's log from an offset on.
+func (n *node) readLog(from int64) []byte {
 	file, err := os.Open(filepath.Join(n.dir, logFile))
 	if err != nil {
 		return nil
 	}
-	defer file.Close() //nolint:errcheck // it was only read
+	defer file.Close() //nolint:errcheck // read-only
 	text, err := io.ReadAll(io.NewSectionReader(file, from, 1<<40))
 	if err != nil {
 		return nil
@@ -238,7 +238,6 @@ func (n *node) logged(from int64) []byte {
 	return text
 }
 
-// logSize returns where the next line of the log begins.
 func (n *node) logSize() int64 {
 	info, err := os.Stat(filepath.Join(n.dir, logFile))
 	if err != nil {
@@ -247,8 +246,8 @@ func (n *node) logSize() int64 {
 	return info.Size()
 }
 
-func (n *node) lastWords() string {
-	text := bytes.TrimSpace(n.logged(max(0, n.logSize()-lastWords)))
+func (n *node) logTail() string {
+	text := bytes.TrimSpace(n.readLog(max(0, n.logSize()-logTailBytes)))
 	if _, line, cut := bytes.Cut(text, []byte("\n")); cut {
 		return string(line)
 	}

@@ -14,26 +14,26 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// settled bounds how long a step of a planned change may take the cluster.
-const settled = 2 * time.Minute
+// settleTimeout limits each step of a maintenance operation.
+const settleTimeout = 2 * time.Minute
 
-func nothing(context.Context) error { return nil }
+func noUndo(context.Context) error { return nil }
 
-// restartAll is what an upgrade does, to the same version.
+// restartAll performs a rolling restart.
 func restartAll(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
-	return nothing, c.roll(ctx, func(*node) {})
+	return noUndo, c.roll(ctx, func(*node) {})
 }
 
-// upgrade gives every node the other binary, and keeps it for those to come.
+// upgrade performs a rolling upgrade to the other binary, which new nodes then use too.
 func upgrade(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
 	c.cfg.Command, c.cfg.Upgrade = c.cfg.Upgrade, c.cfg.Command
-	return nothing, c.roll(ctx, func(n *node) { n.command = c.cfg.Command })
+	return noUndo, c.roll(ctx, func(n *node) { n.command = c.cfg.Command })
 }
 
-// roll stops each node, changes it and starts it again, and goes on when the cluster is whole.
+// roll stops, changes and starts one node at a time, and waits for a healthy cluster after each.
 func (c *Cluster) roll(ctx context.Context, change func(*node)) error {
 	for _, n := range c.all() {
-		if err := n.end(); err != nil {
+		if err := n.stop(); err != nil {
 			return err
 		}
 		change(n)
@@ -48,12 +48,12 @@ func (c *Cluster) roll(ctx context.Context, change func(*node)) error {
 }
 
 func (c *Cluster) settle(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, settled)
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	return c.Whole(ctx)
+	return c.WaitHealthy(ctx)
 }
 
-// grow adds a node, which leaves again in the end.
+// grow adds a node. Undoing it decommissions that node.
 func grow(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
 	n, err := c.add()
 	if err != nil {
@@ -66,33 +66,33 @@ func grow(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
 	return undo, c.settle(ctx)
 }
 
-// replaceNode has a new node join, and its victim leave for good.
+// replaceNode adds a node and decommissions the victim.
 func replaceNode(ctx context.Context, c *Cluster, victims []*node) (plan.Undo, error) {
 	for _, victim := range victims {
 		if undo, err := grow(ctx, c, nil); err != nil {
 			return undo, err
 		}
 		if err := c.decommission(context.WithoutCancel(ctx), victim); err != nil {
-			return nothing, err
+			return noUndo, err
 		}
 	}
-	return nothing, nil
+	return noUndo, nil
 }
 
-// decommission has the others take a node's data, and removes it.
+// decommission moves a node's data to its peers and removes the node.
 func (c *Cluster) decommission(ctx context.Context, n *node) error {
-	ctx, cancel := context.WithTimeout(ctx, settled)
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	err := c.census.Decommission(ctx, n.name)
-	c.change(func(nodes []*node) []*node {
+	err := c.monitor.Decommission(ctx, n.name)
+	c.updateNodes(func(nodes []*node) []*node {
 		return slices.DeleteFunc(nodes, func(other *node) bool { return other == n })
 	})
-	c.introduce()
+	c.updateJoinFlags()
 	return errors.Join(err, n.remove())
 }
 
-// newKey replaces the cluster's key as operators do: both are accepted, then the new one is used, then the old one goes.
-func newKey(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
+// rotateKey rotates the cluster key in three steps: accept the new key, use it, remove the old key.
+func rotateKey(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
 	path := filepath.Join(c.cfg.Dir, keyFile)
 	before, err := os.ReadFile(path)
 	if err != nil {
@@ -101,15 +101,15 @@ func newKey(ctx context.Context, c *Cluster, _ []*node) (plan.Undo, error) {
 	after := secret()
 	for _, content := range []string{string(before) + "\n" + after, after + "\n" + string(before), after} {
 		if err := c.setKey(ctx, path, content); err != nil {
-			return nothing, err
+			return noUndo, err
 		}
 	}
-	return nothing, nil
+	return noUndo, nil
 }
 
-// setKey writes the key's file and waits until every node says that it has followed.
+// setKey writes the key file and waits until every node logs that it has reloaded it.
 func (c *Cluster) setKey(ctx context.Context, path, content string) error {
-	ctx, cancel := context.WithTimeout(ctx, settled)
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	from := make(map[*node]int64)
 	for _, n := range c.all() {
@@ -119,9 +119,9 @@ func (c *Cluster) setKey(ctx context.Context, path, content string) error {
 		return err
 	}
 	for _, n := range c.all() {
-		for !bytes.Contains(n.logged(from[n]), []byte("the cluster's keys have changed")) {
-			if !loadclient.Pause(ctx, settlePause) {
-				return fmt.Errorf("%s does not follow the cluster's key", n.name)
+		for !bytes.Contains(n.readLog(from[n]), []byte("the cluster's keys have changed")) {
+			if !loadclient.Pause(ctx, logPollInterval) {
+				return fmt.Errorf("%s did not reload the cluster key", n.name)
 			}
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 const (
 	workdirPrefix = "holdfast-chaos-run-"
-	// aliveFile is locked for as long as a run, or a node, lives. The kernel ends the lock with the process, so the process
-	// ID in a node's file is never that of another process while it is locked.
+	// aliveFile is locked while a run or node is alive. The kernel releases the lock on exit, so
+	// the PID in a locked file cannot have been reused.
 	aliveFile = "alive"
 )
 
@@ -24,7 +24,7 @@ type Workdir struct {
 	alive *os.File
 }
 
-// NewWorkdir makes one.
+// NewWorkdir creates and locks a directory.
 func NewWorkdir() (*Workdir, error) {
 	path, err := os.MkdirTemp("", workdirPrefix)
 	if err != nil {
@@ -37,10 +37,11 @@ func NewWorkdir() (*Workdir, error) {
 	return &Workdir{path, alive}, nil
 }
 
-// Close removes it.
+// Close removes the directory.
 func (w *Workdir) Close() error { return errors.Join(os.RemoveAll(w.Path), w.alive.Close()) }
 
-// markAlive makes a new aliveFile. It has its name only when it is locked, or a sweep might come in between.
+// markAlive creates a locked aliveFile. It locks before renaming, so Sweep never sees the file
+// unlocked.
 func markAlive(dir string) (*os.File, error) {
 	file, err := os.CreateTemp(dir, aliveFile)
 	if err != nil {
@@ -55,27 +56,28 @@ func markAlive(dir string) (*os.File, error) {
 	return file, nil
 }
 
-// Sweep ends the nodes of this user's runs that have crashed, removes their files, and tells of it. It must not be called in a
-// namespace of processes, where their IDs mean others.
-func Sweep(tell io.Writer) {
+// Sweep kills the nodes and removes the files of this user's crashed runs. It must not be called in
+// a PID namespace, where the recorded PIDs refer to other processes.
+func Sweep(progress io.Writer) {
 	runs, _ := filepath.Glob(filepath.Join(os.TempDir(), workdirPrefix+"*")) // the only error is a bad pattern
 	for _, dir := range runs {
-		if !ours(dir) {
+		if !ownedByUser(dir) {
 			continue
 		}
 		if _, lives, err := readAlive(dir); err != nil || lives {
 			continue
 		}
-		outcome := "its nodes are ended and its files removed"
+		outcome := "killed its nodes and removed its files"
 		if err := errors.Join(killNodes(dir), os.RemoveAll(dir)); err != nil {
-			outcome = fmt.Sprintf("the next run tries again to remove it: %v", err)
+			outcome = fmt.Sprintf("cleanup failed and will be retried by the next run: %v", err)
 		}
-		fmt.Fprintf(tell, "a run that crashed has left %s: %s\n", dir, outcome) //nolint:errcheck // nobody reads it; the run goes on
+		fmt.Fprintf(progress, "found crashed run %s: %s\n", dir, outcome) //nolint:errcheck // progress output is best effort
 	}
 }
 
-// ours reports whether this user made a directory: what others write must not say whom to kill.
-func ours(dir string) bool {
+// ownedByUser reports whether the current user owns dir. PIDs written by other users are not
+// trusted.
+func ownedByUser(dir string) bool {
 	var info syscall.Stat_t
 	return syscall.Lstat(dir, &info) == nil && int(info.Uid) == os.Getuid()
 }
@@ -96,7 +98,7 @@ func readAlive(dir string) (pid int, lives bool, err error) {
 	if err != nil {
 		return 0, false, err
 	}
-	defer file.Close() //nolint:errcheck // it was only read
+	defer file.Close() //nolint:errcheck // read-only
 	text, err := io.ReadAll(file)
 	pid, _ = strconv.Atoi(string(text))
 	return pid, errors.Is(syscall.Flock(int(file.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), syscall.EWOULDBLOCK), err

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A sweep ends what a crashed run has left, also a frozen node, and leaves a run alone that goes on.
+// Sweep cleans up a crashed run, including a frozen node, and leaves a live run alone.
 func TestSweep(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	begin := func() (*Workdir, *node) {
@@ -35,7 +35,7 @@ func TestSweep(t *testing.T) {
 		t.Fatal("the files of the crashed run are still there")
 	}
 	orphan.wait(t.Context())
-	if _, err := os.Stat(running.Path); err != nil || !other.runs() {
-		t.Errorf("of the run that goes on: files %v, node runs %v", err, other.runs())
+	if _, err := os.Stat(running.Path); err != nil || !other.running() {
+		t.Errorf("live run: files %v, node running %v", err, other.running())
 	}
 }

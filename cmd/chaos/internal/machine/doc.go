@@ -1,3 +1,3 @@
-// Package machine gives a node that holdfast-chaos runs a clock and a network that can go wrong. The run writes
-// [Conditions] to a file, and the node's process follows it.
+// Package machine injects clock and network faults inside a node's process. The chaos run writes
+// [Conditions] to a file, which the node polls.
 package machine

@@ -11,18 +11,17 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// followEvery bounds how long after Tell a node meets its conditions.
-const followEvery = 50 * time.Millisecond
+const pollInterval = 50 * time.Millisecond
 
-// Conditions are what is wrong with a node's machine. The zero value is nothing.
+// Conditions are the clock and network faults of a node. The zero value means none.
 type Conditions struct {
-	Ahead time.Duration        // sum of all jumps of the clock so far; it never shrinks
-	Drift float64              // share by which the clock is too fast, or too slow if it is negative; above -1
+	Ahead time.Duration        // sum of all clock jumps; never decreases
+	Drift float64              // relative error of the clock rate, greater than -1; negative is slow
 	Links map[string]wire.Link // by the address of the other node
 }
 
-// Tell replaces the conditions in a file. Nobody reads a part of them.
-func Tell(path string, c Conditions) error {
+// Write atomically replaces the conditions in a file.
+func Write(path string, c Conditions) error {
 	text, err := json.Marshal(c)
 	if err != nil {
 		return err
@@ -33,35 +32,35 @@ func Tell(path string, c Conditions) error {
 	return os.Rename(path+".new", path)
 }
 
-// Machine has the conditions of a file. Any number of goroutines may use it.
-type Machine struct {
+// Injector applies the conditions in a file. It is safe for concurrent use.
+type Injector struct {
 	path  string
-	clock func() time.Duration // the true one
+	clock func() time.Duration // the real clock
 
 	mu         sync.Mutex // guards the following fields
 	conditions Conditions
-	read       time.Duration // true time at which they were read
-	drifted    time.Duration // until then
+	read       time.Duration // real time at which the conditions were read
+	drifted    time.Duration // drift accumulated until then
 }
 
-// New returns a machine with the conditions that the file has now. There need be no file yet.
-func New(path string, clock func() time.Duration) *Machine {
-	m := &Machine{path: path, clock: clock}
+// New returns an injector for the file at path, which need not exist yet.
+func New(path string, clock func() time.Duration) *Injector {
+	m := &Injector{path: path, clock: clock}
 	m.load()
 	return m
 }
 
-// Follow keeps the conditions up to date until ctx ends.
-func (m *Machine) Follow(ctx context.Context) {
-	for loadclient.Pause(ctx, followEvery) {
+// Poll reloads the conditions until ctx ends.
+func (m *Injector) Poll(ctx context.Context) {
+	for loadclient.Pause(ctx, pollInterval) {
 		m.load()
 	}
 }
 
-func (m *Machine) load() {
+func (m *Injector) load() {
 	var c Conditions
 	if text, err := os.ReadFile(m.path); err != nil || json.Unmarshal(text, &c) != nil {
-		return // nothing was told yet
+		return // not written yet
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -70,20 +69,20 @@ func (m *Machine) load() {
 	m.conditions, m.read = c, now
 }
 
-// Clock returns the time with all jumps and all drift so far. It never goes back, as the time since boot does not.
-func (m *Machine) Clock() time.Duration {
+// Clock returns the monotonic time, including all jumps and drift so far.
+func (m *Injector) Clock() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.clock()
 	return now + m.conditions.Ahead + m.driftLocked(now)
 }
 
-func (m *Machine) driftLocked(now time.Duration) time.Duration {
+func (m *Injector) driftLocked(now time.Duration) time.Duration {
 	return m.drifted + time.Duration(float64(now-m.read)*m.conditions.Drift)
 }
 
-// Link returns the weather between this machine and an address.
-func (m *Machine) Link(address string) wire.Link {
+// Link returns the impairments of the link to an address.
+func (m *Injector) Link(address string) wire.Link {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.conditions.Links[address]

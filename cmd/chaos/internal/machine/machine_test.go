@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// What the clock has lost or gained stays when the fault is over.
+// Accumulated drift remains after the fault ends.
 func TestClock(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "conditions")
 	var now time.Duration
@@ -20,7 +20,7 @@ func TestClock(t *testing.T) {
 		{Conditions{}, 25 * time.Second},
 		{Conditions{Ahead: time.Minute}, 95 * time.Second},
 	} {
-		if err := Tell(path, step.told); err != nil {
+		if err := Write(path, step.told); err != nil {
 			t.Fatal(err)
 		}
 		m.load()

@@ -1,3 +1,3 @@
-// Package plan decides what is done to a cluster, to which of its nodes, and for how long: as somebody has written it
-// down, or at random from a seed, so that every fault comes before any comes again.
+// Package plan defines the kinds of faults, and produces sequences of them from a schedule file or
+// a random seed.
 package plan

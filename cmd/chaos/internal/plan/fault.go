@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Fault is something to be done to a cluster, and to be undone.
+// Fault is a fault to inject.
 type Fault struct {
 	Kind    string
 	Victims Victims
@@ -20,10 +20,10 @@ type Fault struct {
 // String returns the fault as Parse reads it.
 func (f Fault) String() string { return fmt.Sprintf("%s %s %v", f.Kind, f.Victims, f.Length) }
 
-// Serving reports whether the cluster has to serve meanwhile.
-func (f Fault) Serving() bool { return !f.Victims.most() }
+// Serving reports whether the cluster must stay available during the fault.
+func (f Fault) Serving() bool { return !f.Victims.breaksQuorum() }
 
-// ParseLine reads a fault: its kind, then whom it meets and for how long, if the usual does not do.
+// ParseLine parses a kind of fault, optionally followed by victims and a duration.
 func ParseLine(line string) (Fault, error) {
 	words := strings.Fields(line)
 	if len(words) == 0 {
@@ -31,7 +31,7 @@ func ParseLine(line string) (Fault, error) {
 	}
 	kind, ok := KindOf(words[0])
 	if !ok {
-		return Fault{}, fmt.Errorf("there is no fault %q: `holdfast-chaos faults` lists them", words[0])
+		return Fault{}, fmt.Errorf("unknown fault %q: `holdfast-chaos faults` lists them", words[0])
 	}
 	f := Fault{Kind: kind.Name, Victims: kind.Victims[0], Length: kind.Length}
 	for _, word := range words[1:] {
@@ -39,18 +39,18 @@ func ParseLine(line string) (Fault, error) {
 			f.Length = length
 			continue
 		}
-		if kind.Victims[0] == Nobody && word != string(Nobody) {
-			return Fault{}, fmt.Errorf("%s is done to the whole cluster, not to %q", kind.Name, word)
+		if kind.Victims[0] == ClusterWide && word != string(ClusterWide) {
+			return Fault{}, fmt.Errorf("%s applies to the whole cluster, not to %q", kind.Name, word)
 		}
 		f.Victims = Victims(word)
-		if f.Victims.most() && (kind.Name == "disk-lost" || kind.Name == "disk-corrupt") {
-			return Fault{}, fmt.Errorf("%s of %s nodes destroys data for good, and cannot be undone: name one node", kind.Name, word)
+		if f.Victims.breaksQuorum() && (kind.Name == "disk-lost" || kind.Name == "disk-corrupt") {
+			return Fault{}, fmt.Errorf("%s of %s nodes destroys data permanently: name one node", kind.Name, word)
 		}
 	}
 	return f, nil
 }
 
-// Parse reads faults, one a line. Empty lines, and what follows a #, do not count.
+// Parse parses one fault per line. It ignores empty lines and # comments.
 func Parse(r io.Reader) (faults []Fault, err error) {
 	lines := bufio.NewScanner(r)
 	for number := 1; lines.Scan(); number++ {
@@ -68,17 +68,18 @@ func Parse(r io.Reader) (faults []Fault, err error) {
 	return faults, errors.Join(err, lines.Err())
 }
 
-// Deck draws faults at random, each kind with each of its victims once before any comes again.
-type Deck struct {
+// Generator produces random faults. It uses every combination of kind and victims before repeating
+// any.
+type Generator struct {
 	random *rand.Rand
 	all    []Fault
 	left   []Fault
-	brief  int // draws to come that are short
+	brief  int // remaining shortened faults
 }
 
-// NewDeck returns a deck of some kinds. The same seed draws the same faults.
-func NewDeck(seed uint64, kinds []Kind) *Deck {
-	d := &Deck{random: rand.New(rand.NewPCG(seed, 0)), brief: len(kinds)}
+// NewGenerator returns a generator whose sequence is determined by seed.
+func NewGenerator(seed uint64, kinds []Kind) *Generator {
+	d := &Generator{random: rand.New(rand.NewPCG(seed, 0)), brief: len(kinds)}
 	for _, kind := range kinds {
 		for _, victims := range kind.Victims {
 			d.all = append(d.all, Fault{kind.Name, victims, kind.Length})
@@ -87,22 +88,23 @@ func NewDeck(seed uint64, kinds []Kind) *Deck {
 	return d
 }
 
-// Len returns how many faults are drawn before any comes again.
-func (d *Deck) Len() int { return len(d.all) }
+// Len returns the number of distinct faults.
+func (g *Generator) Len() int { return len(g.all) }
 
-// Draw returns the next fault; ok is false if the deck has none at all. The first fault of each kind lasts 0.3 to 0.5
-// of its usual time, so that a short run gets through all kinds; later ones last from half to twice of it.
-func (d *Deck) Draw() (f Fault, ok bool) {
-	if len(d.all) == 0 {
+// Next returns the next fault. ok is false if there are no kinds. The first fault of each kind
+// lasts 0.3 to 0.5 times its default duration, so that a short run covers all kinds; later faults
+// last 0.5 to 2 times as long as the default.
+func (g *Generator) Next() (f Fault, ok bool) {
+	if len(g.all) == 0 {
 		return Fault{}, false
 	}
-	if len(d.left) == 0 {
-		d.left = append(d.left, d.all...)
-		d.random.Shuffle(len(d.left), func(i, j int) { d.left[i], d.left[j] = d.left[j], d.left[i] })
-		// The kinds come first whose faults are all still to come, so that a short run meets as many kinds as it can.
+	if len(g.left) == 0 {
+		g.left = append(g.left, g.all...)
+		g.random.Shuffle(len(g.left), func(i, j int) { g.left[i], g.left[j] = g.left[j], g.left[i] })
+		// Put one fault of each kind first.
 		seen := make(map[string]bool)
 		var first, rest []Fault
-		for _, f := range d.left {
+		for _, f := range g.left {
 			if seen[f.Kind] {
 				rest = append(rest, f)
 			} else {
@@ -110,20 +112,20 @@ func (d *Deck) Draw() (f Fault, ok bool) {
 			}
 			seen[f.Kind] = true
 		}
-		d.left = append(first, rest...)
+		g.left = append(first, rest...)
 	}
-	f, d.left = d.left[0], d.left[1:]
+	f, g.left = g.left[0], g.left[1:]
 	least, most := 0.5, 2.0
-	if d.brief > 0 {
-		d.brief--
+	if g.brief > 0 {
+		g.brief--
 		least, most = 0.3, 0.5
 	}
-	f.Length = time.Duration(float64(f.Length) * (least + (most-least)*d.random.Float64())).Round(10 * time.Millisecond)
+	f.Length = time.Duration(float64(f.Length) * (least + (most-least)*g.random.Float64())).Round(10 * time.Millisecond)
 	return f, true
 }
 
-// AtOnce does something to several victims at the same time, and returns what went wrong with any.
-func AtOnce[T any](victims []T, do func(T) error) error {
+// Parallel calls do on all victims concurrently and joins the errors.
+func Parallel[T any](victims []T, do func(T) error) error {
 	results := make(chan error)
 	for _, victim := range victims {
 		go func() { results <- do(victim) }()

@@ -11,12 +11,12 @@ func TestParse(t *testing.T) {
 	tests := []struct {
 		text string
 		want []Fault
-		err  string // part of it
+		err  string // substring of the error
 	}{
 		{"kill", []Fault{{"kill", Any, 2 * time.Second}}, ""},
 		{"# drill\nfreeze owner 10s\n\npartition node-2 # alone", []Fault{{"freeze", Owner, 10 * time.Second}, {"partition", "node-2", 5 * time.Second}}, ""},
-		{"grow 1s", []Fault{{"grow", Nobody, time.Second}}, ""},
-		{"kill\nbreak any", nil, `line 2: there is no fault "break"`},
+		{"grow 1s", []Fault{{"grow", ClusterWide, time.Second}}, ""},
+		{"kill\nbreak any", nil, `line 2: unknown fault "break"`},
 		{"disk-lost majority", nil, "destroys data"},
 		{"restart-all node-1", nil, "whole cluster"},
 	}
@@ -34,11 +34,11 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// What a fault says of itself can be read again.
+// String and ParseLine round-trip.
 func TestString(t *testing.T) {
-	deck := NewDeck(1, Kinds())
-	for range deck.Len() {
-		f, _ := deck.Draw()
+	generator := NewGenerator(1, Kinds())
+	for range generator.Len() {
+		f, _ := generator.Next()
 		again, err := ParseLine(f.String())
 		if err != nil || again != f {
 			t.Errorf("ParseLine(%q) = %v, %v, want the same", f, again, err)
@@ -46,17 +46,17 @@ func TestString(t *testing.T) {
 	}
 }
 
-// A seed draws the same faults again, each once before any comes again, and every kind first.
-func TestDeck(t *testing.T) {
-	one, same, other := NewDeck(1, Kinds()), NewDeck(1, Kinds()), NewDeck(2, Kinds())
+// The sequence is deterministic, starts with every kind, and has no early repeats.
+func TestGenerator(t *testing.T) {
+	one, same, other := NewGenerator(1, Kinds()), NewGenerator(1, Kinds()), NewGenerator(2, Kinds())
 	seen := make(map[string]int)
 	differs := false
 	for i := range one.Len() {
-		f, _ := one.Draw()
-		if again, _ := same.Draw(); again != f {
+		f, _ := one.Next()
+		if again, _ := same.Next(); again != f {
 			t.Fatalf("fault %d of seed 1 is %v and %v", i, f, again)
 		}
-		another, _ := other.Draw()
+		another, _ := other.Next()
 		differs = differs || another != f
 		seen[f.Kind+string(f.Victims)]++
 		if i == len(Kinds())-1 && len(seen) != len(Kinds()) {
@@ -66,12 +66,12 @@ func TestDeck(t *testing.T) {
 	if len(seen) != one.Len() || !differs {
 		t.Errorf("%d different faults of %d; seeds differ: %v", len(seen), one.Len(), differs)
 	}
-	if _, ok := NewDeck(1, nil).Draw(); ok {
-		t.Error("an empty deck has a fault")
+	if _, ok := NewGenerator(1, nil).Next(); ok {
+		t.Error("an empty generator returned a fault")
 	}
 }
 
-// Nodes take turns, and an owner is met if somebody knows it.
+// Victims rotate, and Owner selects the owner if it is known.
 func TestPick(t *testing.T) {
 	nodes := []string{"a", "b", "c", "d"}
 	tests := []struct {
@@ -86,7 +86,7 @@ func TestPick(t *testing.T) {
 		{All, 4, "", "abcd"},
 		{Owner, 1, "c", "c"},
 		{Owner, 2, "", "c"},
-		{Nobody, 1, "", ""},
+		{ClusterWide, 1, "", ""},
 		{"d", 1, "", "d"},
 	}
 	for _, test := range tests {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
-// Paths of kinds of objects, but for their namespace.
+// API paths of resources, with %s for the namespace.
 const (
 	podKind   = "/api/v1/namespaces/%s/pods"
 	claimKind = "/api/v1/namespaces/%s/persistentvolumeclaims"
@@ -21,10 +21,10 @@ const (
 	netKind   = "/apis/" + meshGroup + "/" + meshVersion + "/namespaces/%s/networkchaos"
 )
 
-// containerName is that of the node in its pod.
+// containerName is the name of the node's container.
 const containerName = "holdfast"
 
-// pod is what matters here of a Pod.
+// pod is the subset of a Kubernetes Pod that this package uses.
 type pod struct {
 	Metadata metadata `json:"metadata"`
 	Spec     struct {
@@ -46,7 +46,6 @@ type metadata struct {
 	Labels map[string]string `json:"labels,omitempty"`
 }
 
-// containerStatus has one of its states.
 type containerStatus struct {
 	Name     string `json:"name"`
 	Restarts int    `json:"restartCount"`
@@ -60,7 +59,7 @@ type containerStatus struct {
 	} `json:"state"`
 }
 
-// statusOf returns that of a container, or an empty one.
+// statusOf returns the status of the named container, or the zero value.
 func statusOf(all []containerStatus, name string) containerStatus {
 	for _, s := range all {
 		if s.Name == name {
@@ -70,7 +69,6 @@ func statusOf(all []containerStatus, name string) containerStatus {
 	return containerStatus{}
 }
 
-// statefulSet is what matters here of a StatefulSet.
 type statefulSet struct {
 	Spec struct {
 		Replicas    int    `json:"replicas"`
@@ -84,48 +82,49 @@ type statefulSet struct {
 }
 
 const (
-	apiPatience = 30 * time.Second       // for an API server that does not answer
-	pause       = 500 * time.Millisecond // between two looks
+	apiTimeout   = 30 * time.Second // including retries
+	pollInterval = 500 * time.Millisecond
 )
 
-// call asks the API server about an object of a kind, or about all if name is "". It asks again while that may help.
+// call sends an API request for a resource, or for its collection if name is empty. It retries
+// transient errors.
 func (c *Cluster) call(ctx context.Context, method, kind, name string, body, into any) error {
 	path := fmt.Sprintf(kind, url.PathEscape(c.api.Namespace))
 	if name != "" {
 		path += "/" + name
 	}
-	trying, cancel := context.WithTimeout(ctx, apiPatience)
+	trying, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
 	for {
 		err := c.api.Call(trying, method, path, body, into)
-		if err == nil || !kube.IsTransient(err) || !loadclient.Pause(trying, pause) {
+		if err == nil || !kube.IsTransient(err) || !loadclient.Pause(trying, pollInterval) {
 			return err
 		}
 	}
 }
 
-// status returns that of a refusal, or 0.
+// status returns the HTTP status of an API error, or 0.
 func status(err error) int {
-	if refusal, ok := errors.AsType[*kube.Error](err); ok {
-		return refusal.Status
+	if apiErr, ok := errors.AsType[*kube.Error](err); ok {
+		return apiErr.Status
 	}
 	return 0
 }
 
-// await asks until done reports true, and says in vain for what.
+// await polls until done reports true or fails. what describes the condition in the timeout error.
 func await(ctx context.Context, what string, done func() (bool, error)) error {
 	for {
 		ok, err := done()
 		if ok || err != nil {
 			return err
 		}
-		if !loadclient.Pause(ctx, pause) {
-			return fmt.Errorf("waited in vain until %s: %w", what, context.Cause(ctx))
+		if !loadclient.Pause(ctx, pollInterval) {
+			return fmt.Errorf("wait until %s: %w", what, context.Cause(ctx))
 		}
 	}
 }
 
-// remove deletes an object and returns at once. What is not there any more is deleted.
+// remove requests the deletion of a resource. A missing resource is not an error.
 func (c *Cluster) remove(ctx context.Context, kind, name string, options any) error {
 	err := c.call(ctx, http.MethodDelete, kind, name, options, nil)
 	if status(err) == http.StatusNotFound {
@@ -134,8 +133,7 @@ func (c *Cluster) remove(ctx context.Context, kind, name string, options any) er
 	return err
 }
 
-// gone waits until there is no object of a name.
-func (c *Cluster) gone(ctx context.Context, kind, name string) error {
+func (c *Cluster) awaitDeleted(ctx context.Context, kind, name string) error {
 	return await(ctx, name+" is gone", func() (bool, error) {
 		err := c.call(ctx, http.MethodGet, kind, name, nil, nil)
 		if status(err) == http.StatusNotFound {
@@ -145,23 +143,23 @@ func (c *Cluster) gone(ctx context.Context, kind, name string) error {
 	})
 }
 
-// right is something that the pod's service account may be allowed to do.
-type right struct{ verb, group, resource, subresource, name string }
+// permission is an RBAC permission.
+type permission struct{ verb, group, resource, subresource, name string }
 
-// may returns an error if a right is lacking.
-func (c *Cluster) may(ctx context.Context, rights ...right) error {
-	for _, r := range rights {
+// may returns an error if the service account lacks a permission.
+func (c *Cluster) may(ctx context.Context, permissions ...permission) error {
+	for _, r := range permissions {
 		review := map[string]any{
 			"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview",
 			"spec": map[string]any{"resourceAttributes": map[string]string{
 				"namespace": c.api.Namespace, "verb": r.verb, "group": r.group, "resource": r.resource, "subresource": r.subresource, "name": r.name,
 			}},
 		}
-		var answer struct{ Status struct{ Allowed bool } }
-		if err := c.api.Call(ctx, http.MethodPost, "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", review, &answer); err != nil {
+		var response struct{ Status struct{ Allowed bool } }
+		if err := c.api.Call(ctx, http.MethodPost, "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", review, &response); err != nil {
 			return err
 		}
-		if !answer.Status.Allowed {
+		if !response.Status.Allowed {
 			what := r.resource
 			if r.subresource != "" {
 				what += "/" + r.subresource

@@ -22,21 +22,22 @@ import (
 
 type object = map[string]any
 
-// world is as much of Kubernetes, and of three nodes, as faults need. Objects go by the ends of their paths.
-type world struct {
+// fakeKubernetes serves the parts of the Kubernetes API and the admin API that faults use.
+// Resources are keyed by the end of their path.
+type fakeKubernetes struct {
 	mu      sync.Mutex // guards the following fields
 	objects map[string]object
-	denied  string                       // what of a review is not allowed
-	log     []string                     // what was changed, in order
+	denied  string                       // access reviews that contain this text are denied
+	log     []string                     // mutating requests, in order
 	left    map[string]bool              // nodes that were decommissioned
-	react   func(at string, body object) // after a change, as controllers do
+	react   func(at string, body object) // called after each change, to act as a controller
 	made    int
 }
 
-// newWorld returns a release of three pods, and a Cluster of it.
-func newWorld(t *testing.T) (*world, *Cluster) {
+// newFakeKubernetes returns a release of three pods and a Cluster connected to it.
+func newFakeKubernetes(t *testing.T) (*fakeKubernetes, *Cluster) {
 	t.Helper()
-	w := &world{objects: make(map[string]object), left: make(map[string]bool), react: func(string, object) {}}
+	w := &fakeKubernetes{objects: make(map[string]object), left: make(map[string]bool), react: func(string, object) {}}
 	w.objects["statefulsets/holdfast"] = object{"spec": object{"replicas": 3, "serviceName": "peers"}}
 	w.objects["configmaps/holdfast-chaos"] = object{}
 	for i := range 3 {
@@ -55,12 +56,12 @@ func newWorld(t *testing.T) (*world, *Cluster) {
 		t.Fatal(err)
 	}
 	operators := []*adminclient.Client{adminclient.New(strings.TrimPrefix(node.URL, "http://"), "t")}
-	c.census = census.New(func() []*adminclient.Client { return operators })
+	c.monitor = census.New(func() []*adminclient.Client { return operators })
 	return w, c
 }
 
-// start makes a pod, as the controller of StatefulSets does.
-func (w *world) start(name string) {
+// start creates a pod, like the StatefulSet controller.
+func (w *fakeKubernetes) start(name string) {
 	w.made++
 	delete(w.left, name)
 	w.objects["pods/"+name] = object{
@@ -70,11 +71,11 @@ func (w *world) start(name string) {
 	}
 }
 
-func (w *world) serveAPI(out http.ResponseWriter, r *http.Request) {
+func (w *fakeKubernetes) serveAPI(out http.ResponseWriter, r *http.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var body object
-	json.NewDecoder(r.Body).Decode(&body) // there may be none
+	json.NewDecoder(r.Body).Decode(&body) // the body is optional
 	if strings.HasSuffix(r.URL.Path, "selfsubjectaccessreviews") {
 		text, _ := json.Marshal(body) //nolint:errchkjson // it was JSON
 		json.NewEncoder(out).Encode(object{"status": object{"allowed": w.denied == "" || !strings.Contains(string(text), w.denied)}})
@@ -116,8 +117,8 @@ func (w *world) serveAPI(out http.ResponseWriter, r *http.Request) {
 	json.NewEncoder(out).Encode(there)
 }
 
-// serveNode answers operators: the cluster has the nodes whose pods are there.
-func (w *world) serveNode(out http.ResponseWriter, r *http.Request) {
+// serveNode serves the admin API, with one node for each pod.
+func (w *fakeKubernetes) serveNode(out http.ResponseWriter, r *http.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if node, ok := strings.CutSuffix(strings.TrimPrefix(r.URL.Path, "/nodes/"), "/decommission"); ok {

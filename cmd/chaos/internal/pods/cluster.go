@@ -17,56 +17,57 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/kube"
 )
 
-// Config names a release.
+// Config identifies a Helm release.
 type Config struct {
 	API       *kube.Client
-	Name      string // of the StatefulSet, in the namespace of this pod
-	TokenFile string // that of operators
-	Image     string // of this program, to be put beside nodes; "" if it may not
+	Name      string // name of the StatefulSet, in this pod's namespace
+	TokenFile string // path of the admin token
+	Image     string // image of this program; empty disables process faults
 }
 
-// Ports of a node, as the chart has them.
+// Ports used by the chart.
 const (
-	clientsPort   = 8080
-	operatorsPort = 8081
+	httpPort  = 8080
+	adminPort = 8081
 )
 
-// Cluster is the pods of a release. One goroutine may break it while others ask for Doors and Census.
+// Cluster is a Helm release. One goroutine may inject faults while others call Endpoints and
+// Monitor.
 type Cluster struct {
-	api       *kube.Client
-	name      string
-	image     string
-	token     string
-	service   string // by which nodes have names
-	neighbour bool   // pods share one process namespace
-	census    *census.Census
-	turn      int   // whose it was last to be any node
-	mesh      *mesh // nil until somebody has asked for it
+	api        *kube.Client
+	name       string
+	image      string
+	token      string
+	service    string // headless service of the StatefulSet
+	sharedPIDs bool   // the pods set shareProcessNamespace
+	monitor    *census.Monitor
+	turn       int        // rotates the victims
+	mesh       *meshProbe // nil until first needed
 
 	mu       sync.Mutex // guards the following field
 	replicas int
 }
 
-// Open finds the release, and undoes what an earlier run has left; it tells of that.
-func Open(ctx context.Context, cfg Config, tell io.Writer) (*Cluster, error) {
+// Open finds the release, and undoes and reports any faults that an earlier run left.
+func Open(ctx context.Context, cfg Config, progress io.Writer) (*Cluster, error) {
 	token, err := os.ReadFile(cfg.TokenFile)
 	if err != nil {
 		return nil, fmt.Errorf("--admin-token-file: %w", err)
 	}
 	c := &Cluster{api: cfg.API, name: cfg.Name, image: cfg.Image, token: strings.TrimSpace(string(token))}
-	c.census = census.New(c.operators)
+	c.monitor = census.New(c.adminClients)
 	var set statefulSet
 	if err := c.call(ctx, http.MethodGet, setKind, cfg.Name, nil, &set); err != nil {
 		return nil, fmt.Errorf("--kubernetes %s: %w", cfg.Name, err)
 	}
-	c.replicas, c.service, c.neighbour = set.Spec.Replicas, set.Spec.ServiceName, set.Spec.Template.Spec.ShareProcessNamespace
+	c.replicas, c.service, c.sharedPIDs = set.Spec.Replicas, set.Spec.ServiceName, set.Spec.Template.Spec.ShareProcessNamespace
 	if c.replicas < 1 {
 		return nil, fmt.Errorf("--kubernetes %s: the StatefulSet has no pods", cfg.Name)
 	}
-	return c, errors.Join(c.clearNetwork(ctx, tell), c.clearGrowth(ctx, tell))
+	return c, errors.Join(c.clearNetwork(ctx, progress), c.clearGrowth(ctx, progress))
 }
 
-// String implements fmt.Stringer: it says what is tested.
+// String describes the cluster for the report.
 func (c *Cluster) String() string {
 	return fmt.Sprintf("%d pods of %s in namespace %s", c.size(), c.name, c.api.Namespace)
 }
@@ -83,7 +84,7 @@ func (c *Cluster) resize(replicas int) {
 	c.replicas = replicas
 }
 
-// node returns the name of a node, which is that of its pod.
+// node returns the name of a node and its pod.
 func (c *Cluster) node(number int) string { return fmt.Sprintf("%s-%d", c.name, number) }
 
 func (c *Cluster) nodes() (names []string) {
@@ -93,38 +94,37 @@ func (c *Cluster) nodes() (names []string) {
 	return names
 }
 
-// at returns where a node serves: by name, since a pod that comes back has another address.
-func (c *Cluster) at(node string, port int) string {
+// hostPort returns a node's address by DNS name, because a replaced pod has a new IP.
+func (c *Cluster) hostPort(node string, port int) string {
 	return fmt.Sprintf("%s.%s:%d", node, c.service, port)
 }
 
-// Doors returns the doors of all nodes, also of those whose pods are not there now.
-func (c *Cluster) Doors() (doors []workload.Door) {
+// Endpoints returns the public listeners of all nodes, including those that are down.
+func (c *Cluster) Endpoints() (endpoints []workload.Endpoint) {
 	for _, name := range c.nodes() {
-		doors = append(doors, workload.Door{Node: name, URL: "http://" + c.at(name, clientsPort)})
+		endpoints = append(endpoints, workload.Endpoint{Node: name, URL: "http://" + c.hostPort(name, httpPort)})
 	}
-	return doors
+	return endpoints
 }
 
-func (c *Cluster) operators() (clients []*adminclient.Client) {
+func (c *Cluster) adminClients() (clients []*adminclient.Client) {
 	for _, name := range c.nodes() {
-		clients = append(clients, adminclient.New(c.at(name, operatorsPort), c.token))
+		clients = append(clients, adminclient.New(c.hostPort(name, adminPort), c.token))
 	}
 	return clients
 }
 
-// Census returns whom to ask how the cluster is.
-func (c *Cluster) Census() *census.Census { return c.census }
+// Monitor returns the cluster's monitor.
+func (c *Cluster) Monitor() *census.Monitor { return c.monitor }
 
-// Whole waits until every node is there, every shard has its owner, and all replicas are in place.
-func (c *Cluster) Whole(ctx context.Context) error { return c.census.Whole(ctx, c.size()) }
+// WaitHealthy waits until every node is up and every shard has an owner and all its replicas.
+func (c *Cluster) WaitHealthy(ctx context.Context) error { return c.monitor.WaitHealthy(ctx, c.size()) }
 
-// closePatience bounds what Close still does.
-const closePatience = 5 * time.Minute
+const closeTimeout = 5 * time.Minute
 
-// Close undoes what is left.
+// Close undoes any remaining faults.
 func (c *Cluster) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), closePatience)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	return errors.Join(c.clearNetwork(ctx, io.Discard), c.clearGrowth(ctx, io.Discard))
 }

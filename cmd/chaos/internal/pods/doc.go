@@ -1,3 +1,3 @@
-// Package pods breaks a release of the chart on Kubernetes, from a pod in its namespace, with as few rights as it is given: what
-// those do not allow it does not do.
+// Package pods injects faults into a Helm release from a pod in the same namespace. It skips the
+// faults that its service account does not permit.
 package pods

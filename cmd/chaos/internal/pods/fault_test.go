@@ -11,24 +11,25 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 )
 
-// do does a fault and undoes it.
-func do(t *testing.T, c *Cluster, f plan.Fault) (met []string) {
+// do injects and undoes a fault.
+func do(t *testing.T, c *Cluster, f plan.Fault) (affected []string) {
 	t.Helper()
-	met, undo, err := c.Begin(t.Context(), f, "holdfast-2")
+	affected, undo, err := c.Inject(t.Context(), f, "holdfast-2")
 	if err != nil {
-		t.Fatalf("Begin(%s) = %v", f, err)
+		t.Fatalf("Inject(%s) = %v", f, err)
 	}
 	if undo != nil {
 		if err := undo(t.Context()); err != nil {
 			t.Fatalf("undo %s: %v", f, err)
 		}
 	}
-	return met
+	return affected
 }
 
-// Pods are deleted with the time that they want, or with hardly any; never with none, which would let two of a name run.
+// The grace period is the default or one second. It is never zero, which could run two pods of one
+// name.
 func TestStop(t *testing.T) {
-	w, c := newWorld(t)
+	w, c := newFakeKubernetes(t)
 	var grace []any
 	w.react = func(at string, body object) {
 		if name, ok := strings.CutPrefix(at, "DELETE pods/"); ok {
@@ -36,23 +37,23 @@ func TestStop(t *testing.T) {
 			w.start(name)
 		}
 	}
-	if met := do(t, c, plan.Fault{Kind: "stop", Victims: plan.Owner}); !slices.Equal(met, []string{"holdfast-2"}) {
-		t.Errorf("met %v, want the owner", met)
+	if affected := do(t, c, plan.Fault{Kind: "stop", Victims: plan.Owner}); !slices.Equal(affected, []string{"holdfast-2"}) {
+		t.Errorf("affected %v, want the owner", affected)
 	}
-	do(t, c, plan.Fault{Kind: "hurry", Victims: plan.Any})
+	do(t, c, plan.Fault{Kind: "force-stop", Victims: plan.Any})
 	if !slices.Equal(grace, []any{nil, 1.0}) {
-		t.Errorf("grace periods are %v, want none said, and 1", grace)
+		t.Errorf("grace periods are %v, want the default and 1", grace)
 	}
 	w.log = nil
-	do(t, c, plan.Fault{Kind: "restart-all", Victims: plan.Nobody})
+	do(t, c, plan.Fault{Kind: "restart-all", Victims: plan.ClusterWide})
 	if want := []string{"DELETE pods/holdfast-2", "DELETE pods/holdfast-1", "DELETE pods/holdfast-0"}; !slices.Equal(w.log, want) {
 		t.Errorf("a rolling restart does %q, want %q", w.log, want)
 	}
 }
 
-// A container beside the node, as the same user, kills it; a node that Kubernetes lets wait then gets a new pod.
+// An ephemeral container of the same user kills the node. A pod in CrashLoopBackOff is replaced.
 func TestKill(t *testing.T) {
-	w, c := newWorld(t)
+	w, c := newFakeKubernetes(t)
 	for _, waits := range []bool{false, true} {
 		w.log = nil
 		w.react = func(at string, body object) {
@@ -63,7 +64,7 @@ func TestKill(t *testing.T) {
 			text, _ := json.Marshal(body) //nolint:errchkjson // it was JSON
 			for _, want := range []string{`"args":["inside","kill","holdfast-1","2s"]`, `"image":"chaos:1"`, `"runAsUser":7`} {
 				if !strings.Contains(string(text), want) {
-					t.Errorf("beside the node is %s, want %s", text, want)
+					t.Errorf("the patch is %s, want %s", text, want)
 				}
 			}
 			spec, _ := body["spec"].(object)
@@ -75,38 +76,38 @@ func TestKill(t *testing.T) {
 			}
 			w.objects["pods/holdfast-1"]["status"] = object{
 				"containerStatuses":          []object{{"name": "holdfast", "restartCount": 1, "state": state}},
-				"ephemeralContainerStatuses": []object{{"name": beside["name"], "state": object{"terminated": object{"exitCode": killed}}}},
+				"ephemeralContainerStatuses": []object{{"name": beside["name"], "state": object{"terminated": object{"exitCode": exitKilled}}}},
 			}
 		}
 		do(t, c, plan.Fault{Kind: "kill", Victims: "holdfast-1", Length: 2 * time.Second})
 		if got := slices.Contains(w.log, "DELETE pods/holdfast-1"); got != waits {
-			t.Errorf("a node that waits: %v, and its pod is deleted: %v", waits, got)
+			t.Errorf("in CrashLoopBackOff: %v, pod deleted: %v", waits, got)
 		}
 		w.objects = map[string]object{"statefulsets/holdfast": w.objects["statefulsets/holdfast"], "configmaps/holdfast-chaos": {}}
 		w.start("holdfast-1")
 	}
 }
 
-// What the rights, or the pods, do not allow is not done, and the reason says what to change.
-func TestCan(t *testing.T) {
-	w, c := newWorld(t)
+// An unsupported fault is reported with its missing prerequisite.
+func TestSupports(t *testing.T) {
+	w, c := newFakeKubernetes(t)
 	for name, want := range map[string]string{
 		"stop": "", "kill": "", "disk-full": "", "grow": "", "disk-lost": "",
-		"freeze": "chaos.shareProcessNamespace", "partition": "no Chaos Mesh", "memory": "not done to pods",
+		"freeze": "chaos.shareProcessNamespace", "partition": "Chaos Mesh is not installed", "memory": "not supported on Kubernetes",
 	} {
 		kind, _ := plan.KindOf(name)
-		if err := c.Can(t.Context(), kind); want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-			t.Errorf("Can(%s) = %v, want %q", name, err, want)
+		if err := c.Supports(t.Context(), kind); want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("Supports(%s) = %v, want %q", name, err, want)
 		}
 	}
 	w.denied = "ephemeralcontainers"
-	if kill, _ := plan.KindOf("kill"); c.Can(t.Context(), kill) == nil {
-		t.Error("kill is possible without the right to it")
+	if kill, _ := plan.KindOf("kill"); c.Supports(t.Context(), kill) == nil {
+		t.Error("kill is supported without its permission")
 	}
 }
 
-// grows makes and deletes pods as the number of replicas wants it.
-func (w *world) grows(at string, body object) {
+// reconcileScale creates and deletes pods to match the number of replicas.
+func (w *fakeKubernetes) reconcileScale(at string, body object) {
 	spec, _ := body["spec"].(object)
 	switch {
 	case at != "PATCH statefulsets/holdfast":
@@ -118,32 +119,32 @@ func (w *world) grows(at string, body object) {
 	}
 }
 
-// A new node comes, and leaves with its data and volume; if the run ends in between, the next one sees to that.
+// An added node is removed with its volume, by the next run if necessary.
 func TestGrow(t *testing.T) {
-	w, c := newWorld(t)
-	w.react = w.grows
+	w, c := newFakeKubernetes(t)
+	w.react = w.reconcileScale
 	want := []string{
 		"PATCH configmaps/holdfast-chaos", "PATCH statefulsets/holdfast", "decommission holdfast-3", "PATCH statefulsets/holdfast",
 		"DELETE persistentvolumeclaims/data-holdfast-3", "PATCH configmaps/holdfast-chaos",
 	}
-	do(t, c, plan.Fault{Kind: "grow", Victims: plan.Nobody})
+	do(t, c, plan.Fault{Kind: "grow", Victims: plan.ClusterWide})
 	if !slices.Equal(w.log, want) || c.size() != 3 {
 		t.Errorf("grow does %q, want %q; there are %d nodes now", w.log, want, c.size())
 	}
 
 	w.log = nil
-	if _, _, err := c.Begin(t.Context(), plan.Fault{Kind: "grow", Victims: plan.Nobody}, ""); err != nil {
+	if _, _, err := c.Inject(t.Context(), plan.Fault{Kind: "grow", Victims: plan.ClusterWide}, ""); err != nil {
 		t.Fatal(err)
 	}
-	next := &Cluster{api: c.api, name: c.name, census: c.census, replicas: 4}
+	next := &Cluster{api: c.api, name: c.name, monitor: c.monitor, replicas: 4}
 	if err := next.clearGrowth(t.Context(), io.Discard); err != nil || !slices.Equal(w.log, want) || next.size() != 3 {
 		t.Errorf("the next run: %v; together they do %q, want %q", err, w.log, want)
 	}
 }
 
-// The weather is made by Chaos Mesh if it does what it is told, and ends with the fault, or with the next run.
-func TestWeather(t *testing.T) {
-	w, c := newWorld(t)
+// A network fault creates a NetworkChaos resource, and undoing it deletes the resource.
+func TestNetworkFault(t *testing.T) {
+	w, c := newFakeKubernetes(t)
 	w.objects[meshGroup+"/"+meshVersion] = object{}
 	w.react = func(at string, _ object) {
 		if at, ok := strings.CutPrefix(at, "POST "); ok {
@@ -151,7 +152,7 @@ func TestWeather(t *testing.T) {
 		}
 	}
 	partition, _ := plan.KindOf("partition")
-	if err := c.Can(t.Context(), partition); err != nil {
+	if err := c.Supports(t.Context(), partition); err != nil {
 		t.Fatal(err)
 	}
 	var cut object
@@ -168,7 +169,7 @@ func TestWeather(t *testing.T) {
 		`"action":"partition"`, `"direction":"both"`, `"selector":{"pods":{"apps":["holdfast-1"]}}`, `{"pods":{"apps":["holdfast-0","holdfast-2"]}}`,
 	} {
 		if !strings.Contains(string(text), want) {
-			t.Errorf("the weather is %s, want %s", text, want)
+			t.Errorf("the spec is %s, want %s", text, want)
 		}
 	}
 	for at := range w.objects {

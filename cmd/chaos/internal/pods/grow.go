@@ -11,33 +11,33 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 )
 
-// grownKey is, in the ConfigMap that the chart makes for this, the number of the node that is there for a fault only. So the next run
-// takes it away if this one does not come to it.
+// grownKey is the ConfigMap key that records the ordinal of a temporarily added node, so that the
+// next run can remove the node after a crash.
 const grownKey = "grown"
 
-func (c *Cluster) notes() string { return c.name + "-chaos" }
+func (c *Cluster) configMap() string { return c.name + "-chaos" }
 
 func mayGrow(ctx context.Context, c *Cluster) error {
 	return c.may(ctx,
-		right{verb: "patch", group: "apps", resource: "statefulsets", subresource: "scale", name: c.name},
-		right{verb: "patch", resource: "configmaps", name: c.notes()},
-		right{verb: "delete", resource: "persistentvolumeclaims", name: c.claim(c.node(c.size()))},
+		permission{verb: "patch", group: "apps", resource: "statefulsets", subresource: "scale", name: c.name},
+		permission{verb: "patch", resource: "configmaps", name: c.configMap()},
+		permission{verb: "delete", resource: "persistentvolumeclaims", name: c.claim(c.node(c.size()))},
 	)
 }
 
-// note writes down which node is to leave again; nil: none.
-func (c *Cluster) note(ctx context.Context, grown any) error {
-	return c.call(ctx, http.MethodPatch, mapKind, c.notes(), map[string]any{"data": map[string]any{grownKey: grown}}, nil)
+// recordGrown sets grownKey, or deletes it if grown is nil.
+func (c *Cluster) recordGrown(ctx context.Context, grown any) error {
+	return c.call(ctx, http.MethodPatch, mapKind, c.configMap(), map[string]any{"data": map[string]any{grownKey: grown}}, nil)
 }
 
 func (c *Cluster) scale(ctx context.Context, replicas int) error {
 	return c.call(ctx, http.MethodPatch, setKind, c.name+"/scale", map[string]any{"spec": map[string]int{"replicas": replicas}}, nil)
 }
 
-// grow adds a node, which leaves again in the end.
+// grow adds a node. Undoing it removes that node.
 func grow(ctx context.Context, c *Cluster, _ plan.Fault, _ []string) (plan.Undo, error) {
 	number := c.size()
-	if err := c.note(ctx, strconv.Itoa(number)); err != nil {
+	if err := c.recordGrown(ctx, strconv.Itoa(number)); err != nil {
 		return nil, err
 	}
 	undo := func(ctx context.Context) error { return c.shrink(ctx, number) }
@@ -48,40 +48,41 @@ func grow(ctx context.Context, c *Cluster, _ plan.Fault, _ []string) (plan.Undo,
 	return undo, c.settle(ctx)
 }
 
-// shrink takes the node with the highest number away: first its data, then its pod, then its volume, with which it could not come back.
+// shrink decommissions the node with the highest ordinal and deletes its pod. It also deletes the
+// volume, because a decommissioned node cannot rejoin.
 func (c *Cluster) shrink(ctx context.Context, number int) error {
-	ctx, cancel := context.WithTimeout(ctx, settled)
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	if err := c.census.Decommission(ctx, c.node(number)); err != nil {
-		return fmt.Errorf("take %s away again: %w", c.node(number), err)
+	if err := c.monitor.Decommission(ctx, c.node(number)); err != nil {
+		return fmt.Errorf("decommission %s: %w", c.node(number), err)
 	}
 	if err := c.scale(ctx, number); err != nil {
 		return err
 	}
 	c.resize(number)
-	if err := errors.Join(c.gone(ctx, podKind, c.node(number)), c.remove(ctx, claimKind, c.claim(c.node(number)), nil)); err != nil {
-		return err // the note stays, for the next run
+	if err := errors.Join(c.awaitDeleted(ctx, podKind, c.node(number)), c.remove(ctx, claimKind, c.claim(c.node(number)), nil)); err != nil {
+		return err // keep the record for the next run
 	}
-	return c.note(ctx, nil)
+	return c.recordGrown(ctx, nil)
 }
 
-// clearGrowth takes away the node that a run has added and left.
-func (c *Cluster) clearGrowth(ctx context.Context, tell io.Writer) error {
-	if c.may(ctx, right{verb: "get", resource: "configmaps", name: c.notes()}) != nil {
+// clearGrowth removes a node that an earlier fault added.
+func (c *Cluster) clearGrowth(ctx context.Context, progress io.Writer) error {
+	if c.may(ctx, permission{verb: "get", resource: "configmaps", name: c.configMap()}) != nil {
 		return nil //nolint:nilerr // then no run can have grown the cluster
 	}
 	var notes struct{ Data map[string]string }
-	err := c.call(ctx, http.MethodGet, mapKind, c.notes(), nil, &notes)
+	err := c.call(ctx, http.MethodGet, mapKind, c.configMap(), nil, &notes)
 	if err != nil || notes.Data[grownKey] == "" {
 		return err
 	}
 	number, err := strconv.Atoi(notes.Data[grownKey])
 	if err != nil {
-		return fmt.Errorf("ConfigMap %s, %s: %w", c.notes(), grownKey, err)
+		return fmt.Errorf("ConfigMap %s, %s: %w", c.configMap(), grownKey, err)
 	}
-	if c.size() != number+1 && c.size() != number { // somebody has decided otherwise since
-		return c.note(ctx, nil)
+	if c.size() != number+1 && c.size() != number { // the StatefulSet has been scaled since
+		return c.recordGrown(ctx, nil)
 	}
-	fmt.Fprintf(tell, "a run has left %s: it leaves now\n", c.node(number)) //nolint:errcheck // nobody reads it; the run goes on
+	fmt.Fprintf(progress, "removing %s, left by an earlier run\n", c.node(number)) //nolint:errcheck // progress output is best effort
 	return c.shrink(ctx, number)
 }

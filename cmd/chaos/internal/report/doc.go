@@ -1,2 +1,2 @@
-// Package report says what came of a run: for people in a terminal and in a browser, for programs, and for CI.
+// Package report evaluates a chaos run and formats the result as text, HTML, JSON or JUnit XML.
 package report

@@ -7,30 +7,30 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 )
 
-// Figures are what can be counted of a history.
-type Figures struct {
-	Calls   int           `json:"calls"`
-	Done    int           `json:"done"`
-	Refused int           `json:"refused"`
-	Unknown int           `json:"unknown"`
-	P50     time.Duration `json:"p50"` // this and the next two are of what was done
-	P99     time.Duration `json:"p99"`
-	Max     time.Duration `json:"max"`
+// Stats summarizes a set of operations.
+type Stats struct {
+	Ops      int           `json:"ops"`
+	Done     int           `json:"done"`
+	Rejected int           `json:"rejected"`
+	Unknown  int           `json:"unknown"`
+	P50      time.Duration `json:"p50"` // latencies cover Done operations only
+	P99      time.Duration `json:"p99"`
+	Max      time.Duration `json:"max"`
 }
 
-// Count counts.
-func Count(history []workload.Op) (f Figures) {
+// Count computes the statistics of a history.
+func Count(history []workload.Op) (f Stats) {
 	var took []time.Duration
 	for _, o := range history {
-		f.Calls++
+		f.Ops++
 		switch o.Outcome {
 		case workload.Done:
 			f.Done++
-			if o.Call != "hear" {
-				took = append(took, o.Ended-o.Begun)
+			if o.Request != "received" {
+				took = append(took, o.End-o.Start)
 			}
-		case workload.Refused:
-			f.Refused++
+		case workload.Rejected:
+			f.Rejected++
 		case workload.Unknown:
 			f.Unknown++
 		}

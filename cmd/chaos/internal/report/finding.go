@@ -9,43 +9,42 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 )
 
-// mostCalls is how many calls of an anomaly the page lists.
-const mostCalls = 40
+// maxEvidence limits the operations listed for each anomaly.
+const maxEvidence = 40
 
-// promise is what a workload has found.
-type promise struct {
+// findingGroup holds the findings of one workload.
+type findingGroup struct {
 	Workload string
-	Text     string    // what should have held
-	First    []finding // the earliest, to be read
+	Text     string    // the violated guarantee
+	First    []finding // the earliest findings, shown expanded
 	Rest     []finding
 }
 
-// Count returns how many findings there are.
-func (p promise) Count() int { return len(p.First) + len(p.Rest) }
+// Count returns the number of findings.
+func (p findingGroup) Count() int { return len(p.First) + len(p.Rest) }
 
-// spelt is how many findings of a workload are shown at once.
-const spelt = 2
+const expandedFindings = 2
 
-// finding is an anomaly and the calls that show it.
+// finding is an anomaly with the operations that show it.
 type finding struct {
 	workload.Anomaly
 
-	Number int // from 1 on, in time
-	At     time.Duration
-	When   string // compared with the faults
-	Calls  []workload.Op
-	More   int
+	Number   int // chronological, from 1
+	At       time.Duration
+	When     string // relative to the nearest fault
+	Evidence []workload.Op
+	More     int
 }
 
-// promises sorts findings by their workload, in the order in which they came up.
-func promises(found []finding) (all []promise) {
+// groupFindings groups findings by workload, in order of first appearance.
+func groupFindings(found []finding) (all []findingGroup) {
 	for _, f := range found {
-		i := slices.IndexFunc(all, func(p promise) bool { return p.Workload == f.Workload })
+		i := slices.IndexFunc(all, func(p findingGroup) bool { return p.Workload == f.Workload })
 		if i < 0 {
 			i = len(all)
-			all = append(all, promise{Workload: f.Workload, Text: f.Promise})
+			all = append(all, findingGroup{Workload: f.Workload, Text: f.Guarantee})
 		}
-		if p := &all[i]; len(p.First) < spelt {
+		if p := &all[i]; len(p.First) < expandedFindings {
 			p.First = append(p.First, f)
 		} else {
 			p.Rest = append(p.Rest, f)
@@ -54,7 +53,7 @@ func promises(found []finding) (all []promise) {
 	return all
 }
 
-// findings adds to anomalies the calls that they name, and what was being done to the cluster.
+// findings adds the cited operations and the nearest fault to each anomaly.
 func (r *Result) findings(history []workload.Op) []finding {
 	byNumber := make(map[int]workload.Op, len(history))
 	for _, o := range history {
@@ -65,27 +64,27 @@ func (r *Result) findings(history []workload.Op) []finding {
 		f := finding{Anomaly: a}
 		for _, number := range a.Ops {
 			if o, ok := byNumber[number]; ok {
-				f.Calls = append(f.Calls, o)
+				f.Evidence = append(f.Evidence, o)
 			}
 		}
-		slices.SortFunc(f.Calls, func(a, b workload.Op) int { return cmp.Compare(a.Begun, b.Begun) })
-		for _, o := range f.Calls {
-			if f.At == 0 || !o.Final { // what was read in the end says what is missing, not when it got lost
-				f.At = o.Begun
+		slices.SortFunc(f.Evidence, func(a, b workload.Op) int { return cmp.Compare(a.Start, b.Start) })
+		for _, o := range f.Evidence {
+			if f.At == 0 || !o.Final { // a final read does not show when the data was lost
+				f.At = o.Start
 			}
 		}
-		if len(f.Calls) == 2 {
-			f.At = f.Calls[0].Begun // what the second contradicts was lost soon after it
+		if len(f.Evidence) == 2 {
+			f.At = f.Evidence[0].Start // the first operation was lost soon after it ran
 		}
 		f.When = r.when(f.At)
-		if f.More = len(f.Calls) - mostCalls; f.More > 0 {
-			f.Calls = f.Calls[f.More:] // the last ones show it
+		if f.More = len(f.Evidence) - maxEvidence; f.More > 0 {
+			f.Evidence = f.Evidence[f.More:] // the last operations matter most
 		}
 		all[i] = f
 	}
-	// Those that name calls come first: they say when.
+	// Findings with operations have a time, and come first.
 	slices.SortStableFunc(all, func(a, b finding) int {
-		return cmp.Or(cmp.Compare(min(len(b.Calls), 1), min(len(a.Calls), 1)), cmp.Compare(a.At, b.At))
+		return cmp.Or(cmp.Compare(min(len(b.Evidence), 1), min(len(a.Evidence), 1)), cmp.Compare(a.At, b.At))
 	})
 	for i := range all {
 		all[i].Number = i + 1
@@ -93,19 +92,19 @@ func (r *Result) findings(history []workload.Op) []finding {
 	return all
 }
 
-// when says how a moment lies to the faults. What an owner acknowledges just before it dies is what gets lost,
-// so a fault that begins soon afterwards is more telling than one that was over before.
+// when describes a time relative to the faults. Writes are typically lost just before their owner
+// fails, so a fault that starts soon afterwards is preferred to an earlier one.
 func (r *Result) when(at time.Duration) string {
 	const soon = time.Second
 	text := ""
 	for i, f := range r.Faults {
 		switch {
-		case f.Begun > at+soon:
+		case f.Start > at+soon:
 			return text
-		case f.Begun > at:
-			return fmt.Sprintf("%s before fault %d, %s", brief(f.Begun-at), i+1, f.name())
+		case f.Start > at:
+			return fmt.Sprintf("%s before fault %d, %s", brief(f.Start-at), i+1, f.name())
 		case f.Undone >= at:
-			return fmt.Sprintf("%s into fault %d, %s", brief(at-f.Begun), i+1, f.name())
+			return fmt.Sprintf("%s into fault %d, %s", brief(at-f.Start), i+1, f.name())
 		default:
 			text = fmt.Sprintf("%s after fault %d, %s", brief(at-f.Undone), i+1, f.name())
 		}

@@ -16,7 +16,7 @@ import (
 //go:embed page.html
 var pageSource string
 
-// Measures of the picture, in its own units.
+// Dimensions of the timeline, in SVG units.
 const (
 	pictureWidth = 1000.0
 	columns      = 200 // of the heat map
@@ -26,17 +26,17 @@ const (
 	labelWidth   = 12.0 // of a number
 )
 
-// shownGap is the shortest time without an answer that the page shows.
-const shownGap = 200 * time.Millisecond
+// minShownOutage is the shortest outage that the page shows.
+const minShownOutage = 200 * time.Millisecond
 
-// WritePage says it in a browser: one file that refers to nothing outside of it.
-func (r *Result) WritePage(w io.Writer, history []workload.Op) error {
+// WriteHTML writes the report as a self-contained HTML page.
+func (r *Result) WriteHTML(w io.Writer, history []workload.Op) error {
 	functions := template.FuncMap{
 		"brief": brief, "join": strings.Join,
 		"exact":  func(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) },
-		"took":   func(o workload.Op) time.Duration { return o.Ended - o.Begun },
-		"lasted": func(f Fault) time.Duration { return f.Undone - f.Begun },
-		"healed": func(f Fault) time.Duration { return f.Whole - f.Undone },
+		"took":   func(o workload.Op) time.Duration { return o.End - o.Start },
+		"lasted": func(f Fault) time.Duration { return f.Undone - f.Start },
+		"healed": func(f Fault) time.Duration { return f.Recovered - f.Undone },
 	}
 	page, err := template.New("page").Funcs(functions).Parse(pageSource)
 	if err != nil {
@@ -45,82 +45,82 @@ func (r *Result) WritePage(w io.Writer, history []workload.Op) error {
 	return page.Execute(w, r.view(history))
 }
 
-// view is what the page shows.
-type view struct {
+// pageData is the input of the HTML template.
+type pageData struct {
 	*Result
 
-	Lanes  []lane
-	Height float64
-	Ticks  []tick
-	Lines  []line // moments of anomalies
-	Events []event
-	Broken []promise
+	Lanes      []timelineLane
+	Height     float64
+	Ticks      []axisTick
+	Lines      []findingMarker
+	Events     []faultRow
+	Violations []findingGroup
 }
 
-// lane is a strip of the picture.
-type lane struct {
-	Title  string // over it, if it is the first of its kind
+// timelineLane is a horizontal strip of the timeline.
+type timelineLane struct {
+	Title  string // set on the first lane of a group
 	Name   string
 	Y, H   float64
-	Boxes  []box
-	Middle float64 // where the name stands
+	Boxes  []timelineBox
+	Middle float64 // y coordinate of the name
 }
 
-// box is a rectangle. Its class says what it means, Strength from 0 to 1 how much of it.
-type box struct {
+// timelineBox is a rectangle with a CSS class. Strength is its opacity, from 0 to 1.
+type timelineBox struct {
 	X, Y, W, H float64
 	Class      string
 	Strength   float64
 	Title      string
-	Label      string // in the picture, where there is room
+	Label      string // set if there is room
 }
 
-// line leads from a moment in the picture to a finding.
-type line struct {
-	box
+// findingMarker links a point on the timeline to a finding.
+type findingMarker struct {
+	timelineBox
 
 	Number int
 }
 
-type tick struct {
+type axisTick struct {
 	X    float64
 	Text string
 }
 
-// event is a fault in the table.
-type event struct {
+// faultRow is a row of the fault table.
+type faultRow struct {
 	Fault
 
 	Number  int
 	Longest time.Duration
 }
 
-func (r *Result) view(history []workload.Op) *view {
-	v := &view{Result: r}
-	gaps := r.gaps(history, shownGap)
+func (r *Result) view(history []workload.Op) *pageData {
+	v := &pageData{Result: r}
+	outages := r.outages(history, minShownOutage)
 	for i, f := range r.Faults {
-		v.Events = append(v.Events, event{f, i + 1, longestIn(gaps, f)})
+		v.Events = append(v.Events, faultRow{f, i + 1, longestIn(outages, f)})
 	}
 	found := r.findings(history)
-	v.Broken = promises(found)
-	v.add("Faults, by their numbers in the table below: red while it lasts, pale until the cluster is whole again; dashed: findings",
-		[]lane{r.faultLane()})
-	v.add("Owners: how many shards each node owns; outlined: what was done to it", r.ownerLanes())
-	v.add("Shards that got another owner: orange by an election after a fault, blue by a planned move", []lane{r.moveLane()})
-	v.add("Answers: how long they took; stronger: more of them", r.heatLanes(history))
-	v.add("Shards that did not answer for "+brief(shownGap)+" or more, while somebody asked; pale: too few nodes were there to serve",
-		r.gapLanes(gaps))
+	v.Violations = groupFindings(found)
+	v.add("Faults, numbered as in the table below (red: active, pale: recovery, dashed: findings)",
+		[]timelineLane{r.faultLane()})
+	v.add("Shards owned by each node (outlined: faults)", r.ownerLanes())
+	v.add("Ownership changes (orange: election after a fault, blue: handover)", []timelineLane{r.moveLane()})
+	v.add("Latency (darker: more operations)", r.heatLanes(history))
+	v.add("Shard outages of "+brief(minShownOutage)+" or more (pale: no quorum)",
+		r.outageLanes(outages))
 	for _, f := range found {
-		if len(f.Calls) > 0 && (len(v.Lines) == 0 || r.x(f.At) > v.Lines[len(v.Lines)-1].X+labelWidth) {
-			v.Lines = append(v.Lines, line{box{X: r.x(f.At), H: v.Height, Title: f.Text}, f.Number})
+		if len(f.Evidence) > 0 && (len(v.Lines) == 0 || r.x(f.At) > v.Lines[len(v.Lines)-1].X+labelWidth) {
+			v.Lines = append(v.Lines, findingMarker{timelineBox{X: r.x(f.At), H: v.Height, Title: f.Text}, f.Number})
 		}
 	}
 	v.Ticks = r.ticks()
 	return v
 }
 
-// add puts lanes below the others. They come with their height.
-func (v *view) add(title string, lanes []lane) {
+// add appends lanes, whose heights must be set.
+func (v *pageData) add(title string, lanes []timelineLane) {
 	v.Height += titleHeight
 	if len(lanes) > 0 {
 		lanes[0].Title = title
@@ -137,8 +137,8 @@ func (v *view) add(title string, lanes []lane) {
 	v.Lanes = append(v.Lanes, lanes...)
 }
 
-// Bottom is where the picture ends, below the times.
-func (v *view) Bottom() float64 { return v.Height + titleHeight }
+// Bottom returns the height of the timeline including its axis.
+func (v *pageData) Bottom() float64 { return v.Height + titleHeight }
 
 func (r *Result) x(at time.Duration) float64 {
 	if r.Length <= 0 {
@@ -147,13 +147,13 @@ func (r *Result) x(at time.Duration) float64 {
 	return math.Round(float64(at)/float64(r.Length)*pictureWidth*10) / 10
 }
 
-// span returns a box from a moment to another.
-func (r *Result) span(from, to time.Duration, height float64) box {
+// span returns a box that covers a time interval.
+func (r *Result) span(from, to time.Duration, height float64) timelineBox {
 	const thinnest = 1.5
-	return box{X: r.x(from), W: max(r.x(to)-r.x(from), thinnest), H: height, Strength: 1}
+	return timelineBox{X: r.x(from), W: max(r.x(to)-r.x(from), thinnest), H: height, Strength: 1}
 }
 
-func (r *Result) ticks() (ticks []tick) {
+func (r *Result) ticks() (ticks []axisTick) {
 	steps := []time.Duration{time.Second, 5 * time.Second, 10 * time.Second, 30 * time.Second, time.Minute, 5 * time.Minute, time.Hour}
 	const most = 12
 	i := slices.IndexFunc(steps, func(s time.Duration) bool { return r.Length/s <= most })
@@ -161,32 +161,32 @@ func (r *Result) ticks() (ticks []tick) {
 		i = len(steps) - 1
 	}
 	for at := time.Duration(0); at <= r.Length; at += steps[i] {
-		ticks = append(ticks, tick{r.x(at), brief(at)})
+		ticks = append(ticks, axisTick{r.x(at), brief(at)})
 	}
 	return ticks
 }
 
-func (r *Result) faultLane() lane {
-	l := lane{H: laneHeight}
-	free := 0.0 // for a label, from here on
+func (r *Result) faultLane() timelineLane {
+	l := timelineLane{H: laneHeight}
+	free := 0.0 // first x with room for a label
 	for i, f := range r.Faults {
-		b := r.span(f.Begun, f.Undone, laneHeight-2)
-		b.Class, b.Title = "fault", fmt.Sprintf("%d: %s %s", i+1, f.What, strings.Join(f.Met, " "))
+		b := r.span(f.Start, f.Undone, laneHeight-2)
+		b.Class, b.Title = "fault", fmt.Sprintf("%d: %s %s", i+1, f.What, strings.Join(f.Nodes, " "))
 		if b.X >= free {
 			b.Label, free = fmt.Sprint(i+1), b.X+labelWidth
 		}
 		l.Boxes = append(l.Boxes, b)
-		if f.Whole > f.Undone {
-			after := r.span(f.Undone, f.Whole, laneHeight-2)
-			after.Class, after.Title = "recovery", b.Title+": not whole yet"
+		if f.Recovered > f.Undone {
+			after := r.span(f.Undone, f.Recovered, laneHeight-2)
+			after.Class, after.Title = "recovery", b.Title+": recovering"
 			l.Boxes = append(l.Boxes, after)
 		}
 	}
 	return l
 }
 
-// ownerLanes shows for each node how many shards it owns, and what was done to it.
-func (r *Result) ownerLanes() (lanes []lane) {
+// ownerLanes shows each node's shard count and faults.
+func (r *Result) ownerLanes() (lanes []timelineLane) {
 	names := make(map[string]bool)
 	for _, s := range r.Samples {
 		for _, owner := range s.Owners {
@@ -194,14 +194,14 @@ func (r *Result) ownerLanes() (lanes []lane) {
 		}
 	}
 	for _, f := range r.Faults {
-		for _, name := range f.Met {
+		for _, name := range f.Nodes {
 			names[name] = true
 		}
 	}
 	delete(names, "")
 	most := r.mostOwned()
 	for name := range names {
-		l := lane{Name: name, H: laneHeight}
+		l := timelineLane{Name: name, H: laneHeight}
 		for i, s := range r.Samples {
 			end := r.Length
 			if i+1 < len(r.Samples) {
@@ -223,15 +223,15 @@ func (r *Result) ownerLanes() (lanes []lane) {
 			l.Boxes = append(l.Boxes, b)
 		}
 		for _, f := range r.Faults {
-			if slices.Contains(f.Met, name) {
-				b := r.span(f.Begun, f.Undone, laneHeight-2)
-				b.Class, b.Title = "met", f.What
+			if slices.Contains(f.Nodes, name) {
+				b := r.span(f.Start, f.Undone, laneHeight-2)
+				b.Class, b.Title = "affected", f.What
 				l.Boxes = append(l.Boxes, b)
 			}
 		}
 		lanes = append(lanes, l)
 	}
-	slices.SortFunc(lanes, func(a, b lane) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(lanes, func(a, b timelineLane) int { return strings.Compare(a.Name, b.Name) })
 	return lanes
 }
 
@@ -248,11 +248,11 @@ func (r *Result) mostOwned() (most int) {
 	return most
 }
 
-// moveLane shows how many shards changed their owner between two looks. It was an election if the old owner was being
-// broken or had gone, else the cluster moved them by itself.
-func (r *Result) moveLane() lane {
-	l := lane{H: laneHeight}
-	last := make(map[int]string) // owner of each shard, the last that was known
+// moveLane shows ownership changes between samples. A change counts as an election if a fault
+// affected the old owner, and as a handover otherwise.
+func (r *Result) moveLane() timelineLane {
+	l := timelineLane{H: laneHeight}
+	last := make(map[int]string) // last known owner of each shard
 	for _, s := range r.Samples {
 		var moves []string
 		elected := false
@@ -265,13 +265,13 @@ func (r *Result) moveLane() lane {
 			if before == "" || before == owner {
 				continue
 			}
-			elected = elected || r.suffered(before, s.At)
+			elected = elected || r.recentlyAffected(before, s.At)
 			moves = append(moves, fmt.Sprintf("shard %d: %s → %s", shard, before, owner))
 		}
 		if len(moves) == 0 {
 			continue
 		}
-		b := box{X: r.x(s.At), W: 4, H: laneHeight - 2, Class: "moved", Title: fmt.Sprintf("%s: %s", brief(s.At), strings.Join(moves, ", "))}
+		b := timelineBox{X: r.x(s.At), W: 4, H: laneHeight - 2, Class: "moved", Title: fmt.Sprintf("%s: %s", brief(s.At), strings.Join(moves, ", "))}
 		if elected {
 			b.Class = "elected"
 		}
@@ -281,25 +281,25 @@ func (r *Result) moveLane() lane {
 	return l
 }
 
-// suffered reports whether something was done to a node until shortly before a moment.
-func (r *Result) suffered(node string, at time.Duration) bool {
+// recentlyAffected reports whether a fault affected a node at or shortly before a time.
+func (r *Result) recentlyAffected(node string, at time.Duration) bool {
 	const shortly = 2 * time.Second
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool {
-		return slices.Contains(f.Met, node) && f.Begun <= at && at <= f.Undone+shortly
+		return slices.Contains(f.Nodes, node) && f.Start <= at && at <= f.Undone+shortly
 	})
 }
 
-// heatClass is a kind of answer in the heat map.
-type heatClass struct {
+// latencyBucket is a row of the heat map.
+type latencyBucket struct {
 	name  string
 	class string
 	is    func(o workload.Op) bool
 }
 
-func heatClasses() []heatClass {
+func latencyBuckets() []latencyBucket {
 	within := func(from, to time.Duration) func(workload.Op) bool {
 		return func(o workload.Op) bool {
-			took := o.Ended - o.Begun
+			took := o.End - o.Start
 			return o.Outcome == workload.Done && took >= from && took < to
 		}
 	}
@@ -307,9 +307,9 @@ func heatClasses() []heatClass {
 		return func(o workload.Op) bool { return o.Outcome == outcome }
 	}
 	const ms = time.Millisecond
-	return []heatClass{
+	return []latencyBucket{
 		{"unknown", "bad", of(workload.Unknown)},
-		{"refused", "warn", of(workload.Refused)},
+		{"rejected", "warn", of(workload.Rejected)},
 		{"> 3 s", "calls", within(3000*ms, math.MaxInt64)},
 		{"1–3 s", "calls", within(1000*ms, 3000*ms)},
 		{"0.3–1 s", "calls", within(300*ms, 1000*ms)},
@@ -321,15 +321,15 @@ func heatClasses() []heatClass {
 	}
 }
 
-func (r *Result) heatLanes(history []workload.Op) (lanes []lane) {
-	classes := heatClasses()
+func (r *Result) heatLanes(history []workload.Op) (lanes []timelineLane) {
+	classes := latencyBuckets()
 	counts := make([][columns]int, len(classes))
 	most := 1
 	for _, o := range history {
-		if o.Call == "hear" || r.Length <= 0 {
+		if o.Request == "received" || r.Length <= 0 {
 			continue
 		}
-		column := min(int(o.Ended*columns/r.Length), columns-1)
+		column := min(int(o.End*columns/r.Length), columns-1)
 		for i, c := range classes {
 			if c.is(o) {
 				counts[i][column]++
@@ -339,12 +339,12 @@ func (r *Result) heatLanes(history []workload.Op) (lanes []lane) {
 		}
 	}
 	for i, c := range classes {
-		l := lane{Name: c.name, H: laneHeight - 3}
+		l := timelineLane{Name: c.name, H: laneHeight - 3}
 		for column, n := range counts[i] {
 			if n > 0 {
-				l.Boxes = append(l.Boxes, box{
+				l.Boxes = append(l.Boxes, timelineBox{
 					X: float64(column) * pictureWidth / columns, W: pictureWidth / columns, H: l.H, Class: c.class,
-					Strength: 0.2 + 0.8*math.Log(float64(n)+1)/math.Log(float64(most)+1), Title: fmt.Sprintf("%d answers: %s", n, c.name),
+					Strength: 0.2 + 0.8*math.Log(float64(n)+1)/math.Log(float64(most)+1), Title: fmt.Sprintf("%d operations: %s", n, c.name),
 				})
 			}
 		}
@@ -353,23 +353,23 @@ func (r *Result) heatLanes(history []workload.Op) (lanes []lane) {
 	return lanes
 }
 
-func (r *Result) gapLanes(gaps []Gap) []lane {
-	lanes := make([]lane, r.Shards)
+func (r *Result) outageLanes(outages []Outage) []timelineLane {
+	lanes := make([]timelineLane, r.Shards)
 	for i := range lanes {
 		lanes[i].H = lineHeight
 	}
-	const few = 3 // whose names would not fit
+	const few = 3 // with so few lanes, the labels would overlap
 	if r.Shards > few {
 		lanes[0].Name = "0"
 		lanes[r.Shards-1].Name = fmt.Sprint(r.Shards - 1)
 	}
-	for _, g := range gaps {
+	for _, g := range outages {
 		if g.Shard >= r.Shards {
-			continue // nobody says how many there are
+			continue // the number of shards is unknown
 		}
 		b := r.span(g.From, g.To, lineHeight-1)
-		b.Class, b.Title = "gap", fmt.Sprintf("shard %d: %s without an answer, from %s on", g.Shard, brief(g.Length()), brief(g.From))
-		if Excused(g, r.Faults, 0) {
+		b.Class, b.Title = "gap", fmt.Sprintf("shard %d: unavailable for %s, starting at %s", g.Shard, brief(g.Length()), brief(g.From))
+		if Expected(g, r.Faults, 0) {
 			b.Class = "excused"
 		}
 		lanes[g.Shard].Boxes = append(lanes[g.Shard].Boxes, b)

@@ -15,27 +15,28 @@ func brokenRun() (*Result, []workload.Op) {
 	history := []workload.Op{call(0, 1, 2, workload.Done), call(1, 3, 9, workload.Unknown), call(1, 9, 10, workload.Done)}
 	for i := range history {
 		history[i].Number = i
-		history[i].Call = "POST /<script>alert(1)</script>"
+		history[i].Request = "POST /<script>alert(1)</script>"
 	}
 	r := &Result{
-		Begun: time.Unix(0, 0).UTC(), Length: 12 * time.Second, Seed: 7, Target: "3 processes", Shards: 2,
-		Faults:    []Fault{{What: "kill owner 2s", Met: []string{"node-1"}, Serving: true, Begun: 3 * time.Second, Undone: 5 * time.Second, Whole: 9 * time.Second}},
+		Start: time.Unix(0, 0).UTC(), Length: 12 * time.Second, Seed: 7, Target: "3 processes", Shards: 2,
+		Faults:    []Fault{{What: "kill owner 2s", Nodes: []string{"node-1"}, Serving: true, Start: 3 * time.Second, Undone: 5 * time.Second, Recovered: 9 * time.Second}},
 		Skipped:   []Skipped{{"clock", "not here"}},
-		Samples:   []Sample{{At: 0, Owners: []string{"node-1", "node-2"}}, {At: 4 * time.Second, Owners: []string{"", "node-2"}}},
+		Samples:   []OwnerSample{{At: 0, Owners: []string{"node-1", "node-2"}}, {At: 4 * time.Second, Owners: []string{"", "node-2"}}},
 		Anomalies: []workload.Anomaly{{Workload: "counter", Object: history[1].Object, Text: "number 1 was given twice", Ops: []int{0, 1}}},
 	}
 	r.Decide()
 	return r, history
 }
 
-// The page says what broke, when, which promise and which calls, and fetches nothing.
+// The page shows the violation and its context, escapes client data, and loads no external
+// resource.
 func TestPage(t *testing.T) {
 	r, history := brokenRun()
 	var page strings.Builder
-	if err := r.WritePage(&page, history); err != nil {
+	if err := r.WriteHTML(&page, history); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"a promise was broken", "number 1 was given twice", "kill owner 2s", "node-1 owns 1 of 2 shards", "shard 1: 7s without an answer", "not here"} {
+	for _, want := range []string{"a guarantee was violated", "number 1 was given twice", "kill owner 2s", "node-1 owns 1 of 2 shards", "shard 1: unavailable for 7s", "not here"} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page does not say %q", want)
 		}
@@ -53,7 +54,7 @@ func TestText(t *testing.T) {
 	if err := r.WriteText(&text, history); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"BROKEN counter", "seed 7", "verdict 1: a promise was broken"} {
+	for _, want := range []string{"VIOLATED counter", "seed 7", "verdict 1: a guarantee was violated"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("the text does not say %q:\n%s", want, &text)
 		}
@@ -81,10 +82,10 @@ func TestJUnit(t *testing.T) {
 
 func TestVerdict(t *testing.T) {
 	for want, r := range map[Verdict]Result{
-		Held:     {},
-		Broken:   {Anomalies: make([]workload.Anomaly, 1), Missed: []string{"x"}, Untested: []string{"x"}},
-		Missed:   {Missed: []string{"x"}},
-		Untested: {Missed: []string{"x"}, Untested: []string{"x"}},
+		Passed:        {},
+		Violated:      {Anomalies: make([]workload.Anomaly, 1), Exceeded: []string{"x"}, Untested: []string{"x"}},
+		LimitExceeded: {Exceeded: []string{"x"}},
+		Inconclusive:  {Exceeded: []string{"x"}, Untested: []string{"x"}},
 	} {
 		if r.Decide(); r.Verdict != want {
 			t.Errorf("Decide() = %v, want %v", r.Verdict, want)
@@ -96,16 +97,16 @@ func TestVerdict(t *testing.T) {
 func TestEmpty(t *testing.T) {
 	r := &Result{Untested: []string{"the cluster did not form"}}
 	r.Decide()
-	if err := r.WritePage(io.Discard, nil); err != nil {
+	if err := r.WriteHTML(io.Discard, nil); err != nil {
 		t.Error(err)
 	}
 }
 
-// What is lost was acknowledged just before its owner died, so that fault is named, and not the one before.
+// A fault that starts just after an operation is preferred to an earlier fault.
 func TestWhen(t *testing.T) {
 	r := &Result{Faults: []Fault{
-		{What: "kill any 2s", Met: []string{"node-1"}, Begun: 2 * time.Second, Undone: 4 * time.Second},
-		{What: "freeze node-2 1s", Met: []string{"node-2"}, Begun: 10 * time.Second, Undone: 11 * time.Second},
+		{What: "kill any 2s", Nodes: []string{"node-1"}, Start: 2 * time.Second, Undone: 4 * time.Second},
+		{What: "freeze node-2 1s", Nodes: []string{"node-2"}, Start: 10 * time.Second, Undone: 11 * time.Second},
 	}}
 	for at, want := range map[time.Duration]string{
 		time.Second / 2:                      "",
@@ -120,11 +121,11 @@ func TestWhen(t *testing.T) {
 	}
 }
 
-// A shard that gets another owner because of a fault was elected; one that moves by itself was not.
+// Ownership changes are classified as elections or handovers.
 func TestMoves(t *testing.T) {
 	r := &Result{
-		Length: 20 * time.Second, Faults: []Fault{{What: "kill any", Met: []string{"a"}, Begun: 2 * time.Second, Undone: 4 * time.Second}},
-		Samples: []Sample{
+		Length: 20 * time.Second, Faults: []Fault{{What: "kill any", Nodes: []string{"a"}, Start: 2 * time.Second, Undone: 4 * time.Second}},
+		Samples: []OwnerSample{
 			{0, []string{"a", "b"}},
 			{2 * time.Second, []string{"", "b"}},
 			{3 * time.Second, []string{"b", "b"}},
@@ -137,20 +138,20 @@ func TestMoves(t *testing.T) {
 	}
 }
 
-func TestSilent(t *testing.T) {
-	answered := make([]time.Duration, 2)
-	Silent([]workload.Op{call(0, 1, 2, workload.Done)}, answered, 3*time.Second)
-	got := Silent([]workload.Op{call(0, 2, 4, workload.Unknown)}, answered, 5*time.Second)
+func TestSinceResponse(t *testing.T) {
+	lastResponse := make([]time.Duration, 2)
+	SinceResponse([]workload.Op{call(0, 1, 2, workload.Done)}, lastResponse, 3*time.Second)
+	got := SinceResponse([]workload.Op{call(0, 2, 4, workload.Unknown)}, lastResponse, 5*time.Second)
 	if got[0] != 3*time.Second || got[1] != 0 {
-		t.Errorf("Silent() = %v, want 3 s for the shard that has answered once, and nothing for one that nobody uses", got)
+		t.Errorf("SinceResponse() = %v, want 3s for the used shard and 0 for the unused one", got)
 	}
 }
 
-// A check that came to no end is neither passed nor failed.
+// An undecided check makes the run inconclusive.
 func TestUndecided(t *testing.T) {
 	var r Result
-	r.Found([]workload.Anomaly{{Text: "the search did not end", Undecided: true}})
-	if r.Decide(); r.Verdict != Untested || !strings.Contains(r.Conclusion(), "the search did not end") {
-		t.Errorf("the conclusion is %q, want that not everything was tested, and why", r.Conclusion())
+	r.AddAnomalies([]workload.Anomaly{{Text: "the search did not end", Undecided: true}})
+	if r.Decide(); r.Verdict != Inconclusive || !strings.Contains(r.Conclusion(), "the search did not end") {
+		t.Errorf("the conclusion is %q, want inconclusive with the reason", r.Conclusion())
 	}
 }

@@ -11,92 +11,93 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 )
 
-// Verdict is what a run says about the cluster. It is the exit code too.
+// Verdict is the overall result of a run, and its exit code.
 type Verdict int
 
-// Verdicts, from the best on.
+// Verdicts.
 const (
-	Held     Verdict = iota // every promise was kept
-	Broken                  // one was not
-	Missed                  // all were kept, but something took longer than it may
-	Untested                // the run does not say enough: the cluster did not start, a fault could not be done, or it was cut short
+	Passed        Verdict = iota // all guarantees held
+	Violated                     // a guarantee was violated
+	LimitExceeded                // all guarantees held, but an availability limit was exceeded
+	Inconclusive                 // the cluster did not start, a fault or check failed to run, or the run was interrupted
 )
 
 // String implements fmt.Stringer.
 func (v Verdict) String() string {
-	return [...]string{"every promise was kept", "a promise was broken", "a bound was missed", "not everything could be tested"}[v]
+	return [...]string{"all guarantees held", "a guarantee was violated", "an availability limit was exceeded", "inconclusive"}[v]
 }
 
-// Result is a run, but for its history. Times are since its begin.
+// Result describes a run, without its history. Durations are relative to Start.
 type Result struct {
-	Begun   time.Time     `json:"begun"`
+	Start   time.Time     `json:"start"`
 	Length  time.Duration `json:"length"`
 	Seed    uint64        `json:"seed"`
-	Target  string        `json:"target"` // what was tested, in words
+	Target  string        `json:"target"` // description of the cluster
 	Machine string        `json:"machine"`
 	Shards  int           `json:"shards"`
-	// Flags are those that were given, so that the run can be repeated.
+	// Flags holds the command-line flags, for replay.
 	Flags   map[string][]string `json:"flags"`
 	Verdict Verdict             `json:"verdict"`
-	Figures Figures             `json:"figures"`
+	Stats   Stats               `json:"stats"`
 
 	Faults    []Fault            `json:"faults"`
 	Skipped   []Skipped          `json:"skipped"`
 	Anomalies []workload.Anomaly `json:"anomalies"`
-	Missed    []string           `json:"missed"`   // bounds
-	Untested  []string           `json:"untested"` // why nothing can be said, or not everything
-	Samples   []Sample           `json:"samples"`
+	Exceeded  []string           `json:"exceeded"` // exceeded availability limits
+	Untested  []string           `json:"untested"` // reasons why the run is inconclusive
+	Samples   []OwnerSample      `json:"samples"`
 }
 
 // New returns the result of a run that begins now, on this machine.
 func New(target string, seed uint64) *Result {
 	machine := fmt.Sprintf("%s/%s, %d processors", runtime.GOOS, runtime.GOARCH, runtime.NumCPU())
-	return &Result{Begun: time.Now(), Seed: seed, Target: target, Machine: machine}
+	return &Result{Start: time.Now(), Seed: seed, Target: target, Machine: machine}
 }
 
-// Fault is something that was done to the cluster.
+// Fault records an injected fault.
 type Fault struct {
-	What    string        `json:"what"` // as a schedule has it
-	Met     []string      `json:"met"`  // names of nodes; none if it was done to all as a whole
-	Serving bool          `json:"serving"`
-	Begun   time.Duration `json:"begun"`
-	Undone  time.Duration `json:"undone"`
-	Whole   time.Duration `json:"whole"` // when the cluster lacked nothing any more; 0 = not within the bound
-	Error   string        `json:"error,omitempty"`
-	Tallies []Tally       `json:"tallies"`
+	What      string          `json:"what"`  // in schedule syntax
+	Nodes     []string        `json:"nodes"` // empty for a cluster-wide fault
+	Serving   bool            `json:"serving"`
+	Start     time.Duration   `json:"start"`
+	Undone    time.Duration   `json:"undone"`
+	Recovered time.Duration   `json:"recovered"` // 0 if the cluster did not recover in time
+	Error     string          `json:"error,omitempty"`
+	Endpoints []EndpointStats `json:"endpoints"`
 }
 
-// String says in a line what came of it.
+// String summarizes the fault and the recovery.
 func (f Fault) String() string {
-	whole := "not whole again in time"
-	if f.Whole > 0 {
-		whole = "whole again after " + brief(f.Whole-f.Undone)
+	recovery := "did not recover in time"
+	if f.Recovered > 0 {
+		recovery = "recovered after " + brief(f.Recovered-f.Undone)
 	}
-	return fmt.Sprintf("%s  %s: %s", brief(f.Begun), f.name(), whole)
+	return fmt.Sprintf("%s  %s: %s", brief(f.Start), f.name(), recovery)
 }
 
-// name says what was done to whom.
+// name describes the fault and the affected nodes.
 func (f Fault) name() string {
-	met := strings.Join(f.Met, ", ")
-	if met == "" || strings.Contains(f.What, met) {
+	affected := strings.Join(f.Nodes, ", ")
+	if affected == "" || strings.Contains(f.What, affected) {
 		return f.What
 	}
-	return f.What + " (" + met + ")"
+	return f.What + " (" + affected + ")"
 }
 
-// Skipped is something that was not done, and why.
+// Skipped is a fault, workload or check that did not run.
 type Skipped struct {
 	What string `json:"what"`
 	Why  string `json:"why"`
 }
 
-// Sample is who owned each shard at a moment; "" = nobody, or nobody knows.
-type Sample struct {
+// OwnerSample holds the owner of each shard at one time. An owner is "" if absent or unknown.
+type OwnerSample struct {
 	At     time.Duration `json:"at"`
 	Owners []string      `json:"owners"`
 }
 
-// Check reads what is left of a run whose clients have ended, compares it with the history, and counts the calls.
+// Check reads the final state, checks the history and computes statistics. The clients must have
+// stopped.
 func (r *Result) Check(ctx context.Context, use *workload.Run, workloads []workload.Workload) {
 	if err := use.Read(ctx); err != nil {
 		r.Untested = append(r.Untested, err.Error())
@@ -111,20 +112,20 @@ func (r *Result) Check(ctx context.Context, use *workload.Run, workloads []workl
 		used = append(used, w)
 	}
 	history := use.History()
-	r.tally(history)
+	r.computeStats(history)
 	for _, w := range used {
 		if !slices.ContainsFunc(history, func(o workload.Op) bool { return o.Workload == w.Name() && o.OK() && !o.Final }) {
-			r.Untested = append(r.Untested, "no call of the workload "+w.Name()+" succeeded")
+			r.Untested = append(r.Untested, "no operation of the workload "+w.Name()+" succeeded")
 		}
 	}
 	if len(used) == 0 {
-		r.Untested = append(r.Untested, "the nodes have the classes of no workload")
+		r.Untested = append(r.Untested, "the nodes lack the classes of every workload")
 	}
-	r.Found(workload.Check(used, history))
+	r.AddAnomalies(workload.Check(used, history))
 }
 
-// Found adds what checks have found. What they could not decide is no broken promise, and no kept one.
-func (r *Result) Found(anomalies []workload.Anomaly) {
+// AddAnomalies records the results of checks. An undecided check makes the run inconclusive.
+func (r *Result) AddAnomalies(anomalies []workload.Anomaly) {
 	for _, a := range anomalies {
 		if a.Undecided {
 			r.Untested = append(r.Untested, fmt.Sprintf("%s, %s: %s", a.Workload, a.Object, a.Text))
@@ -138,12 +139,12 @@ func (r *Result) Found(anomalies []workload.Anomaly) {
 func (r *Result) Decide() {
 	switch {
 	case len(r.Anomalies) > 0:
-		r.Verdict = Broken
+		r.Verdict = Violated
 	case len(r.Untested) > 0:
-		r.Verdict = Untested
-	case len(r.Missed) > 0:
-		r.Verdict = Missed
+		r.Verdict = Inconclusive
+	case len(r.Exceeded) > 0:
+		r.Verdict = LimitExceeded
 	default:
-		r.Verdict = Held
+		r.Verdict = Passed
 	}
 }

@@ -12,34 +12,35 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-// Tally is what became of the requests, or of the sockets' messages, that began at one door during a fault.
-type Tally struct {
-	Figures
+// EndpointStats summarizes the requests or socket messages that started at one endpoint during a
+// fault.
+type EndpointStats struct {
+	Stats
 
-	Door    string         `json:"door"`
+	Node    string         `json:"node"`
 	Sockets bool           `json:"sockets"`
-	Causes  map[string]int `json:"causes"` // of what was not done
+	Causes  map[string]int `json:"causes"` // counts of failures by cause
 }
 
-// tally fills in the figures of the run, and the tallies of its faults.
-func (r *Result) tally(history []workload.Op) {
-	r.Figures = Count(history)
+// computeStats fills in the statistics of the run and of each fault.
+func (r *Result) computeStats(history []workload.Op) {
+	r.Stats = Count(history)
 	for i := range r.Faults {
 		f := &r.Faults[i]
-		f.Tallies = slices.Concat(tallies(history, f, false), tallies(history, f, true))
+		f.Endpoints = slices.Concat(endpointStats(history, f, false), endpointStats(history, f, true))
 	}
 }
 
-func tallies(history []workload.Op, f *Fault, sockets bool) (all []Tally) {
-	doors := make(map[string][]workload.Op)
+func endpointStats(history []workload.Op, f *Fault, sockets bool) (all []EndpointStats) {
+	byNode := make(map[string][]workload.Op)
 	for _, o := range history {
-		if o.Socket == sockets && !o.Final && o.Begun >= f.Begun && o.Begun < max(f.Undone, f.Whole) {
-			doors[o.Door] = append(doors[o.Door], o)
+		if o.Socket == sockets && !o.Final && o.Start >= f.Start && o.Start < max(f.Undone, f.Recovered) {
+			byNode[o.Node] = append(byNode[o.Node], o)
 		}
 	}
-	for _, door := range slices.Sorted(maps.Keys(doors)) {
-		t := Tally{Figures: Count(doors[door]), Door: door, Sockets: sockets, Causes: make(map[string]int)}
-		for _, o := range doors[door] {
+	for _, node := range slices.Sorted(maps.Keys(byNode)) {
+		t := EndpointStats{Stats: Count(byNode[node]), Node: node, Sockets: sockets, Causes: make(map[string]int)}
+		for _, o := range byNode[node] {
 			if o.Outcome != workload.Done {
 				t.Causes[o.Cause]++
 			}
@@ -49,22 +50,22 @@ func tallies(history []workload.Op, f *Fault, sockets bool) (all []Tally) {
 	return all
 }
 
-// WriteTallies prints them as a table.
-func (r *Result) WriteTallies(w io.Writer) error {
-	table := texttable.Table{{"STEP", "DOOR", "CALLS", "REFUSED", "UNKNOWN", "P50", "P99", "MAX", "CAUSES"}}
+// WriteEndpointStats prints the statistics of each fault and endpoint as a table.
+func (r *Result) WriteEndpointStats(w io.Writer) error {
+	table := texttable.Table{{"STEP", "ENDPOINT", "OPS", "REJECTED", "UNKNOWN", "P50", "P99", "MAX", "CAUSES"}}
 	for _, f := range r.Faults {
-		for _, t := range f.Tallies {
+		for _, t := range f.Endpoints {
 			if t.Sockets {
-				t.Door += " (sockets)"
+				t.Node += " (sockets)"
 			}
-			table.Add(f.What, t.Door, t.Calls, t.Refused, t.Unknown, brief(t.P50), brief(t.P99), brief(t.Max), spell(t.Causes))
+			table.Add(f.What, t.Node, t.Ops, t.Rejected, t.Unknown, brief(t.P50), brief(t.P99), brief(t.Max), formatCauses(t.Causes))
 		}
 	}
 	return table.Write(w)
 }
 
-// spell lists causes, the most frequent first.
-func spell(causes map[string]int) string {
+// formatCauses lists causes, the most frequent first.
+func formatCauses(causes map[string]int) string {
 	names := slices.SortedFunc(maps.Keys(causes), func(a, b string) int {
 		return cmp.Or(causes[b]-causes[a], strings.Compare(a, b))
 	})

@@ -11,10 +11,10 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-// mostFindings is how many anomalies a text spells out. The page and the JSON have all.
-const mostFindings = 10
+// maxTextFindings limits the anomalies in the text report. HTML and JSON have all.
+const maxTextFindings = 10
 
-// brief is how times are told: to a tenth of what matters.
+// brief rounds a duration for display.
 func brief(d time.Duration) string {
 	switch {
 	case d >= 10*time.Second:
@@ -25,17 +25,17 @@ func brief(d time.Duration) string {
 	return d.Round(100 * time.Microsecond).String()
 }
 
-// WriteText says it in a terminal.
+// WriteText writes the report as plain text.
 func (r *Result) WriteText(w io.Writer, history []workload.Op) error {
 	var text strings.Builder
-	faults := texttable.Table{{"AT", "FAULT", "NODES", "LONGEST WITHOUT ANSWER", "WHOLE AFTER", ""}}
-	gaps := r.gaps(history, 0)
+	faults := texttable.Table{{"AT", "FAULT", "NODES", "LONGEST OUTAGE", "RECOVERED AFTER", ""}}
+	outages := r.outages(history, 0)
 	for _, f := range r.Faults {
-		whole := "no"
-		if f.Whole > 0 {
-			whole = brief(f.Whole - f.Undone)
+		recovery := "no"
+		if f.Recovered > 0 {
+			recovery = brief(f.Recovered - f.Undone)
 		}
-		faults.Add(brief(f.Begun), f.What, strings.Join(f.Met, " "), brief(longestIn(gaps, f)), whole, f.Error)
+		faults.Add(brief(f.Start), f.What, strings.Join(f.Nodes, " "), brief(longestIn(outages, f)), recovery, f.Error)
 	}
 	if err := faults.Write(&text); err != nil {
 		return err
@@ -43,25 +43,25 @@ func (r *Result) WriteText(w io.Writer, history []workload.Op) error {
 	for _, s := range r.Skipped {
 		fmt.Fprintf(&text, "skipped %s: %s\n", s.What, s.Why)
 	}
-	c := r.Figures
-	fmt.Fprintf(&text, "\n%d calls in %s: %d done, %d refused, %d unknown; p50 %s, p99 %s, at most %s; seed %d\n",
-		c.Calls, brief(r.Length), c.Done, c.Refused, c.Unknown, brief(c.P50), brief(c.P99), brief(c.Max), r.Seed)
+	c := r.Stats
+	fmt.Fprintf(&text, "\n%d operations in %s: %d done, %d rejected, %d unknown; p50 %s, p99 %s, max %s; seed %d\n",
+		c.Ops, brief(r.Length), c.Done, c.Rejected, c.Unknown, brief(c.P50), brief(c.P99), brief(c.Max), r.Seed)
 	_, err := io.WriteString(w, text.String()+r.Conclusion())
 	return err
 }
 
-// Conclusion returns a line for each thing that is wrong, and one with the verdict.
+// Conclusion returns one line for each problem, followed by the verdict.
 func (r *Result) Conclusion() string {
 	var text strings.Builder
 	for i, a := range r.Anomalies {
-		if i == mostFindings {
-			fmt.Fprintf(&text, "BROKEN and %d more\n", len(r.Anomalies)-i)
+		if i == maxTextFindings {
+			fmt.Fprintf(&text, "VIOLATED and %d more\n", len(r.Anomalies)-i)
 			break
 		}
-		fmt.Fprintf(&text, "BROKEN %s, %s: %s\n", a.Workload, a.Object, a.Text)
+		fmt.Fprintf(&text, "VIOLATED %s, %s: %s\n", a.Workload, a.Object, a.Text)
 	}
-	for _, m := range r.Missed {
-		fmt.Fprintf(&text, "MISSED %s\n", m)
+	for _, m := range r.Exceeded {
+		fmt.Fprintf(&text, "EXCEEDED %s\n", m)
 	}
 	for _, u := range r.Untested {
 		fmt.Fprintf(&text, "UNTESTED %s\n", u)
@@ -70,18 +70,18 @@ func (r *Result) Conclusion() string {
 	return text.String()
 }
 
-// longestIn returns the longest time that a shard did not answer while a fault was there, or was got over.
-func longestIn(gaps []Gap, f Fault) (longest time.Duration) {
-	end := max(f.Whole, f.Undone)
-	for _, g := range gaps {
-		if g.From < end && g.To > f.Begun {
+// longestIn returns the longest outage that overlaps a fault or its recovery.
+func longestIn(outages []Outage, f Fault) (longest time.Duration) {
+	end := max(f.Recovered, f.Undone)
+	for _, g := range outages {
+		if g.From < end && g.To > f.Start {
 			longest = max(longest, g.Length())
 		}
 	}
 	return longest
 }
 
-// WriteJUnit says it in the form that CI systems read: each fault is a test, and so is each workload.
+// WriteJUnit writes the report as JUnit XML, with a test case for each workload and fault.
 func (r *Result) WriteJUnit(w io.Writer, workloads []string) error {
 	type failure struct {
 		Message string `xml:"message,attr"`
@@ -112,14 +112,14 @@ func (r *Result) WriteJUnit(w io.Writer, workloads []string) error {
 		suite.Cases = append(suite.Cases, c)
 	}
 	for _, f := range r.Faults {
-		c := testCase{Class: "fault", Name: f.What, Time: (max(f.Whole, f.Undone) - f.Begun).Seconds()}
+		c := testCase{Class: "fault", Name: f.What, Time: (max(f.Recovered, f.Undone) - f.Start).Seconds()}
 		if f.Error != "" {
 			c.Failure = append(c.Failure, failure{f.Error})
 		}
 		suite.Cases = append(suite.Cases, c)
 	}
-	bounds := testCase{Class: "run", Name: "bounds", Time: r.Length.Seconds()}
-	for _, text := range append(append([]string{}, r.Missed...), r.Untested...) {
+	bounds := testCase{Class: "run", Name: "limits", Time: r.Length.Seconds()}
+	for _, text := range append(append([]string{}, r.Exceeded...), r.Untested...) {
 		bounds.Failure = append(bounds.Failure, failure{text})
 	}
 	suite.Cases = append(suite.Cases, bounds)

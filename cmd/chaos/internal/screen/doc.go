@@ -1,2 +1,2 @@
-// Package screen shows in a terminal how a run goes: as one page that changes, or as a line now and then.
+// Package screen displays the progress of a chaos run, full screen or as log lines.
 package screen

@@ -8,33 +8,33 @@ import (
 
 const lineEvery = 5 * time.Second
 
-// Lines tells in a line now and then how the run goes, for logs and for those who want to scroll.
-type Lines struct {
-	out    io.Writer
-	told   time.Duration
-	looks  int // since then
-	broken int // that were told
+// LineView prints progress as periodic log lines.
+type LineView struct {
+	out        io.Writer
+	lastLine   time.Duration
+	samples    int // updates since the last line
+	violations int // violations already printed
 }
 
-// NewLines returns lines that go to a writer.
-func NewLines(out io.Writer) *Lines { return &Lines{out: out} }
+// NewLineView returns a view that writes to out.
+func NewLineView(out io.Writer) *LineView { return &LineView{out: out} }
 
-// Show tells what is new.
-func (l *Lines) Show(s State) {
-	l.looks++
-	for _, text := range s.Broken[min(l.broken, len(s.Broken)):] {
-		fmt.Fprintf(l.out, "%6s  BROKEN %s\n", s.At.Round(time.Second), text) //nolint:errcheck // nobody reads it; the run goes on
+// Show prints new violations immediately, and statistics every lineEvery.
+func (l *LineView) Show(s State) {
+	l.samples++
+	for _, text := range s.Violations[min(l.violations, len(s.Violations)):] {
+		fmt.Fprintf(l.out, "%6s  VIOLATED %s\n", s.At.Round(time.Second), text) //nolint:errcheck // progress output is best effort
 	}
-	l.broken = len(s.Broken)
-	if s.At-l.told < lineEvery {
+	l.violations = len(s.Violations)
+	if s.At-l.lastLine < lineEvery {
 		return
 	}
-	t := over(s.Traffic, l.looks)
+	t := sumTraffic(s.Traffic, l.samples)
 	//nolint:errcheck // as above
-	fmt.Fprintf(l.out, "%6s  %-28s %5.0f calls/s, %d refused, %d unknown, p99 %v\n",
-		s.At.Round(time.Second), s.Now, t.rate(), t.Refused, t.Unknown, t.P99.Round(time.Millisecond))
-	l.told, l.looks = s.At, 0
+	fmt.Fprintf(l.out, "%6s  %-28s %5.0f ops/s, %d rejected, %d unknown, p99 %v\n",
+		s.At.Round(time.Second), s.Phase, t.rate(), t.Rejected, t.Unknown, t.P99.Round(time.Millisecond))
+	l.lastLine, l.samples = s.At, 0
 }
 
 // Close does nothing.
-func (l *Lines) Close() error { return nil }
+func (l *LineView) Close() error { return nil }

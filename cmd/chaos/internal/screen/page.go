@@ -12,47 +12,47 @@ import (
 
 const (
 	bars     = "▁▂▃▄▅▆▇█"
-	margin   = 9 // cells that the names on the left take
+	margin   = 9 // width of the label column
 	barCells = 24
-	slow     = time.Second // without an answer, for a shard
+	slow     = time.Second // time without a response at which a shard turns yellow
 	silent   = 3 * time.Second
-	recent   = 10 // looks that figures are of
+	recent   = 10 // samples included in the statistics
 )
 
-// page is the text of a terminal with that many cells.
+// page is the content of a terminal screen.
 type page struct {
 	width, height int
 	lines         []string
 }
 
-// draw returns the state as a page that fits.
+// draw renders the state at the given terminal size.
 func draw(s State, width, height int) string {
 	p := &page{width: width, height: height}
 	bold, soft := lipgloss.NewStyle().Bold(true), lipgloss.NewStyle().Faint(true)
 	p.add("%s  %s", bold.Render(s.At.Round(time.Second).String()), soft.Render(s.Title))
-	p.add("%-*s%s", margin, "now", bold.Render(s.Now))
+	p.add("%-*s%s", margin, "now", bold.Render(s.Phase))
 	p.add("")
-	const rest = 10 // lines that come below the nodes and are always wanted
+	const rest = 10 // lines reserved below the nodes
 	shown := min(len(s.Nodes), max(1, height-rest-len(p.lines)-1))
 	for _, n := range s.Nodes[:shown] {
-		p.node(n, len(s.Silent))
+		p.node(n, len(s.SinceResponse))
 	}
 	if hidden := len(s.Nodes) - shown; hidden > 0 {
 		p.add("%*s%s", margin, "", soft.Render(fmt.Sprintf("and %d more nodes", hidden)))
 	}
 	p.add("")
-	p.shards(s.Silent)
+	p.shards(s.SinceResponse)
 	p.traffic(s.Traffic)
 	p.add("")
 	red := lipgloss.NewStyle().Foreground(lipgloss.Red).Bold(true)
-	if len(s.Broken) == 0 {
-		p.add("%-*s%s", margin, "promises", soft.Render("none is known to be broken; the whole history is checked in the end"))
+	if len(s.Violations) == 0 {
+		p.add("%-*s%s", margin, "checks", soft.Render("no violation so far; the full history is checked at the end"))
 	}
 	const mostBroken = 4
-	for _, text := range s.Broken[:min(len(s.Broken), mostBroken)] {
-		p.add("%s", red.Render("BROKEN   "+text))
+	for _, text := range s.Violations[:min(len(s.Violations), mostBroken)] {
+		p.add("%s", red.Render("VIOLATED "+text))
 	}
-	// What room there is has the faults, the newest first.
+	// Fill the remaining space with past faults, newest first.
 	faults := slices.Clone(s.Faults)
 	slices.Reverse(faults)
 	for i, text := range faults[:min(len(faults), max(0, height-len(p.lines)-2))] {
@@ -66,7 +66,7 @@ func draw(s State, width, height int) string {
 		p.add("")
 	}
 	p.lines = p.lines[:max(0, height-1)]
-	p.add("%s", soft.Render("Ctrl-C ends the run and undoes everything; a second one closes this page"))
+	p.add("%s", soft.Render("Ctrl-C stops the run and undoes all faults; press again to close this view"))
 	return strings.Join(p.lines, "\n")
 }
 
@@ -76,7 +76,7 @@ func (p *page) add(format string, args ...any) {
 
 func (p *page) node(n Node, shards int) {
 	state, color := "owns", lipgloss.Green
-	if n.Met {
+	if n.Affected {
 		state, color = "hit ", lipgloss.Red
 	}
 	full := 0
@@ -87,7 +87,7 @@ func (p *page) node(n Node, shards int) {
 	p.add("%-*s%s %3d shards  %s", margin, n.Name, light, n.Owned, strings.Repeat("█", full))
 }
 
-// shards shows each shard as a cell: the longer it does not answer, the higher.
+// shards draws a bar for each shard, whose height is the time since its last response.
 func (p *page) shards(quiet []time.Duration) {
 	var cells strings.Builder
 	longest := time.Duration(0)
@@ -104,31 +104,31 @@ func (p *page) shards(quiet []time.Duration) {
 		cells.WriteString(cell)
 		longest = max(longest, d)
 	}
-	text := "all answer"
+	text := "all responding"
 	if longest >= slow {
-		text = "silent for up to " + longest.Round(100*time.Millisecond).String()
+		text = "no response for up to " + longest.Round(100*time.Millisecond).String()
 	}
 	p.add("%-*s%s  %s", margin, "shards", &cells, text)
 }
 
 func (p *page) traffic(all []Traffic) {
-	t := over(all, recent)
+	t := sumTraffic(all, recent)
 	ms := func(d time.Duration) time.Duration {
 		if d >= time.Second {
 			return d.Round(100 * time.Millisecond)
 		}
 		return d.Round(time.Millisecond)
 	}
-	p.add("%-*s%.0f/s, %d refused, %d unknown; p50 %v, p99 %v", margin, "calls", t.rate(), t.Refused, t.Unknown, ms(t.P50), ms(t.P99))
+	p.add("%-*s%.0f/s, %d rejected, %d unknown; p50 %v, p99 %v", margin, "ops", t.rate(), t.Rejected, t.Unknown, ms(t.P50), ms(t.P99))
 	room := max(1, p.width-margin-1)
 	all = all[max(0, len(all)-room):]
-	p.curve("rate", all, func(t Traffic) float64 { return t.rate() })
-	// A slow answer is a hundred times slower than another: the height is that of its logarithm.
-	p.curve("p99", all, func(t Traffic) float64 { return math.Log1p(t.P99.Seconds() * 1000) })
+	p.sparkline("rate", all, func(t Traffic) float64 { return t.rate() })
+	// Latencies span orders of magnitude, so use a logarithmic scale.
+	p.sparkline("p99", all, func(t Traffic) float64 { return math.Log1p(t.P99.Seconds() * 1000) })
 }
 
-// curve shows values as high as they are, compared with the largest.
-func (p *page) curve(name string, all []Traffic, value func(Traffic) float64) {
+// sparkline draws values relative to the largest.
+func (p *page) sparkline(name string, all []Traffic, value func(Traffic) float64) {
 	most := 0.0
 	for _, t := range all {
 		most = max(most, value(t))

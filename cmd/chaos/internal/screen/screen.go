@@ -6,17 +6,16 @@ import (
 	tea "charm.land/bubbletea/v2"
 )
 
-// Screen takes a whole terminal, and gives it back when it is closed.
+// Screen is the full-screen view.
 type Screen struct {
 	program *tea.Program
 	ended   chan error
 }
 
-// Open shows a page that follows the run. interrupt is called when somebody presses Ctrl-C: the terminal makes no signal
-// of it while the page is there.
+// Open takes over the terminal. It calls interrupt on Ctrl-C, which raises no signal in raw mode.
 func Open(in, out *os.File, interrupt func()) *Screen {
 	s := &Screen{
-		program: tea.NewProgram(model{interrupt: interrupt}, tea.WithInput(in), tea.WithOutput(out), tea.WithoutSignalHandler()),
+		program: tea.NewProgram(teaModel{interrupt: interrupt}, tea.WithInput(in), tea.WithOutput(out), tea.WithoutSignalHandler()),
 		ended:   make(chan error, 1),
 	}
 	go func() {
@@ -26,17 +25,16 @@ func Open(in, out *os.File, interrupt func()) *Screen {
 	return s
 }
 
-// Show shows another state. After the page was closed it does nothing.
+// Show updates the view. It does nothing after the view has closed.
 func (s *Screen) Show(state State) { s.program.Send(state) }
 
-// Close gives the terminal back.
+// Close restores the terminal.
 func (s *Screen) Close() error {
 	s.program.Quit()
 	return <-s.ended
 }
 
-// model is what the library asks for the page.
-type model struct {
+type teaModel struct {
 	interrupt     func()
 	interrupted   bool
 	state         State
@@ -44,10 +42,10 @@ type model struct {
 }
 
 // Init implements tea.Model.
-func (m model) Init() tea.Cmd { return nil }
+func (m teaModel) Init() tea.Cmd { return nil }
 
 // Update implements tea.Model.
-func (m model) Update(message tea.Msg) (tea.Model, tea.Cmd) {
+func (m teaModel) Update(message tea.Msg) (tea.Model, tea.Cmd) {
 	switch message := message.(type) {
 	case State:
 		m.state = message
@@ -67,10 +65,10 @@ func (m model) Update(message tea.Msg) (tea.Model, tea.Cmd) {
 }
 
 // View implements tea.Model.
-func (m model) View() tea.View {
+func (m teaModel) View() tea.View {
 	state := m.state
 	if m.interrupted {
-		state.Now = "ending: everything is being undone"
+		state.Phase = "stopping: undoing all faults"
 	}
 	v := tea.NewView(draw(state, m.width, m.height))
 	v.AltScreen = true

@@ -11,20 +11,20 @@ import (
 )
 
 func state() State {
-	s := State{Title: "3 processes", At: 65 * time.Second, Now: "kill owner 2s", Silent: make([]time.Duration, 16)}
+	s := State{Title: "3 processes", At: 65 * time.Second, Phase: "kill owner 2s", SinceResponse: make([]time.Duration, 16)}
 	for i := range 60 {
-		s.Nodes = append(s.Nodes, Node{Name: fmt.Sprint("node-", i+1), Owned: i % 3, Met: i == 1})
+		s.Nodes = append(s.Nodes, Node{Name: fmt.Sprint("node-", i+1), Owned: i % 3, Affected: i == 1})
 		s.Faults = append(s.Faults, fmt.Sprint("fault ", i))
 		s.Traffic = append(s.Traffic, Traffic{Length: time.Second, Done: i, P99: time.Duration(i) * time.Millisecond})
 	}
-	s.Silent[3] = 4 * time.Second
+	s.SinceResponse[3] = 4 * time.Second
 	return s
 }
 
-// Whatever there is to say, a page has the size of its terminal.
+// The page always fits its terminal.
 func TestPageFits(t *testing.T) {
 	s := state()
-	s.Broken = []string{strings.Repeat("long ", 100), "b", "c", "d", "e"}
+	s.Violations = []string{strings.Repeat("long ", 100), "b", "c", "d", "e"}
 	for _, size := range [][2]int{{80, 24}, {200, 60}, {20, 5}, {1, 1}} {
 		page := draw(s, size[0], size[1])
 		if w, h := lipgloss.Size(page); w > size[0] || h != size[1] {
@@ -32,7 +32,7 @@ func TestPageFits(t *testing.T) {
 		}
 	}
 	page := draw(s, 80, 24)
-	for _, want := range []string{"1m5s", "kill owner 2s", "node-1 ", "more nodes", "silent for up to 4s", "BROKEN   long", "Ctrl-C"} {
+	for _, want := range []string{"1m5s", "kill owner 2s", "node-1 ", "more nodes", "no response for up to 4s", "VIOLATED long", "Ctrl-C"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q:\n%s", want, page)
 		}
@@ -42,7 +42,7 @@ func TestPageFits(t *testing.T) {
 // The first Ctrl-C ends the run, the second the page.
 func TestInterrupt(t *testing.T) {
 	ended := 0
-	var m tea.Model = model{interrupt: func() { ended++ }}
+	var m tea.Model = teaModel{interrupt: func() { ended++ }}
 	press := tea.KeyPressMsg{Code: 'c', Mod: tea.ModCtrl}
 	m, cmd := m.Update(press)
 	if ended != 1 || cmd != nil {
@@ -53,17 +53,17 @@ func TestInterrupt(t *testing.T) {
 	}
 }
 
-// A line comes every five seconds, and at once when something broke.
+// Statistics are printed every five seconds, and violations immediately.
 func TestLines(t *testing.T) {
 	var out strings.Builder
-	l := NewLines(&out)
+	l := NewLineView(&out)
 	s := state()
 	l.Show(s)
 	s.At += time.Second
 	l.Show(s)
-	s.Broken = []string{"a lost write"}
+	s.Violations = []string{"a lost write"}
 	l.Show(s)
-	if got := strings.Split(strings.TrimSpace(out.String()), "\n"); len(got) != 2 || !strings.Contains(got[1], "BROKEN a lost write") {
-		t.Errorf("the lines are %q, want one of the run and one of what broke", got)
+	if got := strings.Split(strings.TrimSpace(out.String()), "\n"); len(got) != 2 || !strings.Contains(got[1], "VIOLATED a lost write") {
+		t.Errorf("the lines are %q, want one of statistics and one violation", got)
 	}
 }

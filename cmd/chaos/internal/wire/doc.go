@@ -1,9 +1,8 @@
-// Package wire joins the hosts of a test by a network whose weather the test makes.
+// Package wire injects partitions, packet loss, duplication, delay and rate limits between nodes.
 //
-// Each host is a network namespace of Linux with one interface. Every packet between two hosts
-// passes through this process, which cuts the way, loses packets, doubles them, or makes them late. So
-// neither netem nor a firewall is needed, nor root: a user namespace does. Nothing
-// outside the namespaces can be reached from them, and all ends with the process.
+// Each host is a Linux network namespace with a TUN device, and this process forwards all packets
+// between them. That needs only a user namespace, not root, netem or a firewall. The hosts cannot
+// reach any other network, and disappear with the process.
 //
-// Where there are no namespaces a [Proxy] in each node's own process makes the same weather.
+// Where namespaces are unavailable, a [Proxy] in each node's process injects the same faults.
 package wire

@@ -16,8 +16,8 @@ import (
 const (
 	tunDevice = "/dev/net/tun"
 	tunName   = "wire0"
-	tunMTU    = 60_000 // fewer packets than Ethernet's 1,500 bytes would take
-	prefix    = 24     // bits that the addresses of all hosts have in common
+	tunMTU    = 60_000 // large, to reduce the number of packets to forward
+	prefix    = 24     // length of the subnet prefix
 )
 
 // Host is a network namespace on a network.
@@ -26,8 +26,8 @@ type Host struct {
 	namespace *os.File
 }
 
-// JoinSelf puts the namespace that this process is in on the network. The process must have a
-// network namespace of its own: see Isolate.
+// JoinSelf connects this process's namespace to the network. The process must have been started by
+// Isolate.
 func (n *Network) JoinSelf(address netip.Addr) error {
 	device, err := openDevice(address)
 	if err != nil {
@@ -37,16 +37,16 @@ func (n *Network) JoinSelf(address netip.Addr) error {
 	return nil
 }
 
-// Join makes a host with a network namespace of its own.
+// Join creates a host in a new network namespace.
 func (n *Network) Join(address netip.Addr) (*Host, error) {
 	host := &Host{Address: address}
 	made := make(chan error)
 	go func() {
-		// The thread belongs to the namespace from here on: it is not unlocked, and ends with the goroutine.
+		// The thread enters the namespace, so it is never unlocked and exits with the goroutine.
 		runtime.LockOSThread()
 		made <- func() error {
 			if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-				return fmt.Errorf("make a network namespace: %w", err)
+				return fmt.Errorf("create a network namespace: %w", err)
 			}
 			device, err := openDevice(address)
 			if err != nil {
@@ -64,7 +64,7 @@ func (n *Network) Join(address netip.Addr) (*Host, error) {
 func (h *Host) Start(cmd *exec.Cmd) error {
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // for good, as above
+		runtime.LockOSThread() // never unlocked, as in Join
 		if err := unix.Setns(int(h.namespace.Fd()), unix.CLONE_NEWNET); err != nil {
 			started <- fmt.Errorf("enter a network namespace: %w", err)
 			return
@@ -74,10 +74,10 @@ func (h *Host) Start(cmd *exec.Cmd) error {
 	return <-started
 }
 
-// Close gives the host up. Commands that run on it go on.
+// Close releases the namespace. Running commands are not affected.
 func (h *Host) Close() error { return h.namespace.Close() }
 
-// openDevice makes an interface in the thread's namespace through which all that its hosts send comes here.
+// openDevice creates a TUN device in the calling thread's namespace.
 func openDevice(address netip.Addr) (*os.File, error) {
 	fd, err := unix.Open(tunDevice, unix.O_RDWR|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -92,8 +92,8 @@ func openDevice(address netip.Addr) (*os.File, error) {
 		err = errors.Join(unix.SetNonblock(fd, true), configure(address))
 	}
 	if err != nil {
-		unix.Close(fd) //nolint:errcheck // the first error says it
-		return nil, fmt.Errorf("make a network interface: %w", err)
+		unix.Close(fd) //nolint:errcheck // err is more useful
+		return nil, fmt.Errorf("create a TUN device: %w", err)
 	}
 	return os.NewFile(uintptr(fd), tunDevice), nil
 }

@@ -12,16 +12,16 @@ import (
 	"time"
 )
 
-// Two real processes in namespaces of their own talk through the network, until their way is cut.
+// Processes in separate namespaces can connect, except during a partition.
 func TestHosts(t *testing.T) {
 	if os.Getenv("WIRE_TEST_LISTEN") != "" {
-		greet(t, os.Getenv("WIRE_TEST_LISTEN"))
+		acceptForever(t, os.Getenv("WIRE_TEST_LISTEN"))
 		return
 	}
 	if !Isolated() {
-		code, err := Isolate() // this test again
+		code, err := Isolate() // reruns this test
 		if err != nil {
-			t.Skipf("this machine allows no namespaces: %v", err)
+			t.Skipf("namespaces are unavailable: %v", err)
 		}
 		if code != 0 {
 			t.Fatalf("the test in namespaces of its own ends with %d", code)
@@ -62,11 +62,11 @@ func TestHosts(t *testing.T) {
 	if err := dial(); err != nil {
 		t.Errorf("dial = %v, want no error", err)
 	}
-	n.Set(client, server, Weather{Cut: true})
+	n.Set(client, server, Impairment{Cut: true})
 	if err := dial(); err == nil {
-		t.Error("dial over a cut way = nil, want an error")
+		t.Error("dial across a partition succeeded")
 	}
-	n.Set(client, server, Weather{})
+	n.Set(client, server, Impairment{})
 	if err := dial(); err != nil {
 		t.Errorf("dial = %v, want no error", err)
 	}
@@ -74,8 +74,8 @@ func TestHosts(t *testing.T) {
 	cmd.Wait()
 }
 
-// greet takes connections until the process is killed.
-func greet(t *testing.T, address string) {
+// acceptForever accepts connections until the process is killed.
+func acceptForever(t *testing.T, address string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", address)
 	if err != nil {

@@ -9,18 +9,17 @@ import (
 	"syscall"
 )
 
-// isolatedVariable says that the process is in namespaces of its own.
+// isolatedVariable is set in the process that Isolate starts.
 const isolatedVariable = "HOLDFAST_CHAOS_ISOLATED"
 
 // Isolated reports whether this process may use JoinSelf and Join.
 func Isolated() bool { return os.Getenv(isolatedVariable) != "" }
 
-// Isolate runs this program again, with the same arguments, in namespaces of its own for users, processes and the
-// network, and returns its exit code. When either of the two ends, the kernel ends
-// all that the second has started: nothing can be left behind. An error means that
-// this machine does not allow it, and that nothing ran.
+// Isolate re-executes this program in new user, PID and network namespaces, and returns its exit
+// code. If either process exits, the kernel kills everything in the namespaces. An error means that
+// namespaces are unavailable and nothing ran.
 func Isolate() (code int, err error) {
-	// Inside there is no way back to this machine's own loopback, so what is needed there is tried here.
+	// Check for TUN support now, while falling back to loopback is still possible.
 	device, err := os.OpenFile(tunDevice, os.O_RDWR, 0)
 	if err == nil {
 		err = device.Close()
@@ -55,7 +54,7 @@ func Isolate() (code int, err error) {
 		for told := false; ; told = true {
 			select {
 			case s := <-signals:
-				if told { // the second signal ends it at once
+				if told { // a second signal kills the child
 					s = syscall.SIGKILL
 				}
 				cmd.Process.Signal(s) //nolint:errcheck // it may have ended

@@ -7,47 +7,47 @@ import (
 	"time"
 )
 
-// Network carries IP packets between devices. It may be used by several goroutines at once.
+// Network forwards IP packets between hosts. It is safe for concurrent use.
 type Network struct {
-	carriers sync.WaitGroup
+	wg sync.WaitGroup
 
-	mu      sync.Mutex // guards the following fields
-	devices map[netip.Addr]io.ReadWriteCloser
-	weather map[way]Weather
-	queues  map[way]*queue
-	closed  bool
+	mu         sync.Mutex // guards the following fields
+	devices    map[netip.Addr]io.ReadWriteCloser
+	impairment map[route]Impairment
+	queues     map[route]*delayQueue
+	closed     bool
 }
 
-// way is from one host to another.
-type way struct{ from, to netip.Addr }
+// route is one direction between two hosts.
+type route struct{ from, to netip.Addr }
 
 // NewNetwork returns a network without hosts.
 func NewNetwork() *Network {
 	return &Network{
-		devices: make(map[netip.Addr]io.ReadWriteCloser), weather: make(map[way]Weather), queues: make(map[way]*queue),
+		devices: make(map[netip.Addr]io.ReadWriteCloser), impairment: make(map[route]Impairment), queues: make(map[route]*delayQueue),
 	}
 }
 
-// Set makes the weather from one host to another; the way back has its own.
-func (n *Network) Set(from, to netip.Addr, w Weather) {
+// Set sets the impairment of one direction between two hosts.
+func (n *Network) Set(from, to netip.Addr, w Impairment) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if w == (Weather{}) {
-		delete(n.weather, way{from, to})
+	if w == (Impairment{}) {
+		delete(n.impairment, route{from, to})
 		return
 	}
-	n.weather[way{from, to}] = w
+	n.impairment[route{from, to}] = w
 }
 
-// Close ends the network: no packet arrives any more.
+// Close stops forwarding packets.
 func (n *Network) Close() {
 	n.mu.Lock()
 	n.closed = true
 	for _, device := range n.devices {
-		device.Close() //nolint:errcheck // nothing is left to be done about it
+		device.Close() //nolint:errcheck // shutting down
 	}
 	n.mu.Unlock()
-	n.carriers.Wait()
+	n.wg.Wait()
 }
 
 // join adds a device that reads and writes one whole packet at a time.
@@ -58,14 +58,14 @@ func (n *Network) join(address netip.Addr, device io.ReadWriteCloser) {
 		former.Close() //nolint:errcheck // its host has left
 	}
 	n.devices[address] = device
-	n.carriers.Go(func() { n.carry(address, device) })
+	n.wg.Go(func() { n.forward(address, device) })
 }
 
-// maxPacket is the largest that there is.
+// maxPacket is the size limit of an IPv4 packet.
 const maxPacket = 1 << 16
 
-// carry passes on what a host sends, until its device is closed.
-func (n *Network) carry(from netip.Addr, device io.Reader) {
+// forward forwards a host's packets until its device is closed.
+func (n *Network) forward(from netip.Addr, device io.Reader) {
 	packet := make([]byte, maxPacket)
 	for {
 		size, err := device.Read(packet)
@@ -73,12 +73,11 @@ func (n *Network) carry(from netip.Addr, device io.Reader) {
 			return
 		}
 		if to, ok := destination(packet[:size]); ok {
-			n.send(way{from, to}, packet[:size])
+			n.send(route{from, to}, packet[:size])
 		}
 	}
 }
 
-// destination returns where an IPv4 packet goes.
 func destination(packet []byte) (netip.Addr, bool) {
 	const header, at, version4 = 20, 16, 4
 	if len(packet) < header || packet[0]>>4 != version4 {
@@ -87,40 +86,40 @@ func destination(packet []byte) (netip.Addr, bool) {
 	return netip.AddrFrom4([4]byte(packet[at : at+4])), true
 }
 
-// send lets a packet meet its weather. It does not keep it.
-func (n *Network) send(w way, packet []byte) {
+// send delivers a packet subject to its route's impairment. It does not retain the slice.
+func (n *Network) send(w route, packet []byte) {
 	n.mu.Lock()
-	weather, device := n.weather[w], n.devices[w.to]
+	impairment, device := n.impairment[w], n.devices[w.to]
 	n.mu.Unlock()
 	if device == nil {
 		return
 	}
-	for range weather.copies() {
-		if weather.instant() {
-			device.Write(packet) //nolint:errcheck // a packet that does not arrive is lost, as packets are
+	for range impairment.copies() {
+		if impairment.instant() {
+			device.Write(packet) //nolint:errcheck // equivalent to packet loss
 			continue
 		}
-		n.sendLater(w, weather, packet, device)
+		n.sendLater(w, impairment, packet, device)
 	}
 }
 
-func (n *Network) sendLater(w way, weather Weather, packet []byte, device io.Writer) {
+func (n *Network) sendLater(w route, impairment Impairment, packet []byte, device io.Writer) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	q := n.queues[w]
 	if q == nil {
-		q = &queue{}
+		q = &delayQueue{}
 		n.queues[w] = q
 	}
-	at, ok := q.arrival(weather, len(packet), time.Now())
+	at, ok := q.arrival(impairment, len(packet), time.Now())
 	if !ok || n.closed {
 		return
 	}
 	kept := append([]byte(nil), packet...)
-	n.carriers.Add(1)
-	// Timers of the same moment may change places: TCP bears that, as it does everywhere.
+	n.wg.Add(1)
+	// Timers with the same deadline may reorder packets, which TCP tolerates.
 	time.AfterFunc(time.Until(at), func() {
-		defer n.carriers.Done()
+		defer n.wg.Done()
 		n.mu.Lock()
 		q.bytes -= len(kept)
 		closed := n.closed

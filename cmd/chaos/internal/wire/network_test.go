@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// device is a host's interface in a test: what it sends goes in, what arrives comes out.
-type device struct {
+// fakeDevice is an in-memory network device.
+type fakeDevice struct {
 	sends chan []byte
 	begun time.Time
 
 	mu       sync.Mutex      // guards the following field
-	arrivals []time.Duration // since the begin of the test
+	arrivals []time.Duration // since the start of the test
 }
 
-func (d *device) Read(p []byte) (int, error) {
+func (d *fakeDevice) Read(p []byte) (int, error) {
 	packet, ok := <-d.sends
 	if !ok {
 		return 0, io.EOF
@@ -26,14 +26,14 @@ func (d *device) Read(p []byte) (int, error) {
 	return copy(p, packet), nil
 }
 
-func (d *device) Write(p []byte) (int, error) {
+func (d *fakeDevice) Write(p []byte) (int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.arrivals = append(d.arrivals, time.Since(d.begun))
 	return len(p), nil
 }
 
-func (d *device) Close() error { close(d.sends); return nil }
+func (d *fakeDevice) Close() error { close(d.sends); return nil }
 
 func packetTo(to netip.Addr, size int) []byte {
 	packet := make([]byte, size)
@@ -42,39 +42,39 @@ func packetTo(to netip.Addr, size int) []byte {
 	return packet
 }
 
-// Packets meet the weather of their way, and only that.
-func TestWeather(t *testing.T) {
+// An impairment affects only its own direction.
+func TestImpairments(t *testing.T) {
 	const packets, size = 100, 1000
 	tests := []struct {
 		name        string
-		weather     Weather
-		least, most int // that arrive
+		impairment  Impairment
+		least, most int // packets delivered
 		first, last time.Duration
 	}{
-		{"clear", Weather{}, packets, packets, 0, 0},
-		{"cut", Weather{Cut: true}, 0, 0, 0, 0},
-		{"loss", Weather{Loss: 0.5}, 20, 80, 0, 0},
-		{"duplicates", Weather{Duplicate: 1}, 2 * packets, 2 * packets, 0, 0},
-		{"delay", Weather{Delay: time.Second}, packets, packets, time.Second, time.Second},
-		{"rate", Weather{Rate: 10 * size}, packets, packets, time.Second / 10, 10 * time.Second},
-		{"rate and delay", Weather{Rate: 10 * size, Delay: time.Second}, packets, packets, 1100 * time.Millisecond, 11 * time.Second},
+		{"clear", Impairment{}, packets, packets, 0, 0},
+		{"cut", Impairment{Cut: true}, 0, 0, 0, 0},
+		{"loss", Impairment{Loss: 0.5}, 20, 80, 0, 0},
+		{"duplicates", Impairment{Duplicate: 1}, 2 * packets, 2 * packets, 0, 0},
+		{"delay", Impairment{Delay: time.Second}, packets, packets, time.Second, time.Second},
+		{"rate", Impairment{Rate: 10 * size}, packets, packets, time.Second / 10, 10 * time.Second},
+		{"rate and delay", Impairment{Rate: 10 * size, Delay: time.Second}, packets, packets, 1100 * time.Millisecond, 11 * time.Second},
 	}
 	a, b := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				from := &device{sends: make(chan []byte), begun: time.Now()}
-				to := &device{sends: make(chan []byte), begun: time.Now()}
+				from := &fakeDevice{sends: make(chan []byte), begun: time.Now()}
+				to := &fakeDevice{sends: make(chan []byte), begun: time.Now()}
 				n := NewNetwork()
 				n.join(a, from)
 				n.join(b, to)
-				n.Set(a, b, test.weather)
+				n.Set(a, b, test.impairment)
 				for range packets {
 					from.sends <- packetTo(b, size)
 				}
-				to.sends <- packetTo(a, size) // the way back is clear
+				to.sends <- packetTo(a, size) // the reverse direction is not impaired
 				from.sends <- []byte("no packet")
-				from.sends <- packetTo(netip.MustParseAddr("10.0.0.3"), size) // nobody
+				from.sends <- packetTo(netip.MustParseAddr("10.0.0.3"), size) // unknown host
 				time.Sleep(time.Minute)
 				synctest.Wait()
 				if got := len(to.arrivals); got < test.least || got > test.most {
@@ -95,11 +95,11 @@ func TestWeather(t *testing.T) {
 	}
 }
 
-// What waits is bounded, and jitter changes no order.
+// The queue is limited, and jitter does not reorder packets.
 func TestQueue(t *testing.T) {
-	q := &queue{}
+	q := &delayQueue{}
 	now := time.Unix(0, 0)
-	w := Weather{Jitter: time.Second}
+	w := Impairment{Jitter: time.Second}
 	var last time.Time
 	for sent := 0; ; sent += maxPacket {
 		at, ok := q.arrival(w, maxPacket, now)

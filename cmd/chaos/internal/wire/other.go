@@ -8,7 +8,7 @@ import (
 	"os/exec"
 )
 
-var errNotLinux = errors.New("network namespaces are Linux's")
+var errNotLinux = errors.New("network namespaces need Linux")
 
 // Host is a network namespace on a network. There is none on this system.
 type Host struct{ Address netip.Addr }

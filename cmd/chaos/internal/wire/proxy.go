@@ -13,22 +13,24 @@ import (
 )
 
 const (
-	// retransmission is after how long Linux sends a lost segment again, at the soonest (TCP_RTO_MIN).
+	// retransmission is Linux's minimum retransmission timeout (TCP_RTO_MIN).
 	retransmission = 200 * time.Millisecond
 	segmentBytes   = 32 << 10
-	window         = 64 // segments under way in one direction of a connection; less than maxQueued together
+	window         = 64 // segments in flight per direction; their total is below maxQueued
 )
 
-// Link is the weather between a host and another one.
-type Link struct{ Out, In Weather }
+// Link holds the impairments of both directions between two hosts.
+type Link struct{ Out, In Impairment }
 
-// Proxy makes weather inside a node's process, where there are no namespaces. It returns the link to an address as it is now.
+// Proxy injects network faults inside a node's process. The function returns the current link to an
+// address.
 //
-// Each connection meets its weather, both ways, at the node that dialled it, and each datagram at its sender. On a
-// connection weather is what TCP makes of it: what is lost or cut off comes later, and nothing comes twice.
+// Connections are impaired in both directions by the dialing node, and datagrams by their sender.
+// As with TCP, loss and partitions only delay a stream, and nothing is duplicated.
 type Proxy func(address string) Link
 
-// Dial connects by TCP. The connection's goroutines end when both ends have closed it, and no cut holds its last bytes.
+// Dial opens a TCP connection. Its goroutines exit once both ends have closed it and the remaining
+// data is delivered.
 func (p Proxy) Dial(ctx context.Context, address string) (net.Conn, error) {
 	for link := p(address); link.Out.Cut || link.In.Cut; link = p(address) {
 		if !loadclient.Pause(ctx, retransmission) {
@@ -40,76 +42,78 @@ func (p Proxy) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.between(far, address), nil
+	return p.wrap(far, address), nil
 }
 
-// between returns the near end of a connection whose bytes meet the weather on their way to and from the far one.
-func (p Proxy) between(far net.Conn, address string) net.Conn {
+// wrap returns a connection that impairs the traffic to and from far.
+func (p Proxy) wrap(far net.Conn, address string) net.Conn {
 	near, inner := net.Pipe()
-	go pump(far, inner, func() Weather { return p(address).Out })
-	go pump(inner, far, func() Weather { return p(address).In })
+	go pump(far, inner, func() Impairment { return p(address).Out })
+	go pump(inner, far, func() Impairment { return p(address).In })
 	return near
 }
 
-// segment is a part of a stream, and when it arrives.
+// segment is a part of a stream with its delivery time.
 type segment struct {
 	bytes []byte
 	at    time.Time
 }
 
-// pump passes on one direction of a connection, and then its end.
-func pump(to, from net.Conn, weather func() Weather) {
+// pump copies one direction of a connection, and then closes the destination.
+func pump(to, from net.Conn, impairment func() Impairment) {
 	segments := make(chan segment, window)
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	reading.Go(func() {
 		defer close(segments)
-		var way queue
+		var queue delayQueue
 		buffer := make([]byte, segmentBytes)
 		for {
 			size, err := from.Read(buffer)
-			at, _ := way.arrival(weather(), size, time.Now())
-			way.bytes = 0                                        // the window bounds them, and loses none
-			segments <- segment{slices.Clone(buffer[:size]), at} // the end, too, has to get through
+			at, _ := queue.arrival(impairment(), size, time.Now())
+			queue.bytes = 0                                      // the window limits the queue, without loss
+			segments <- segment{slices.Clone(buffer[:size]), at} // EOF is delayed too
 			if err != nil {
 				return
 			}
 		}
 	})
 	for s := range segments {
-		time.Sleep(time.Until(s.at)) //nolint:forbidigo // what was sent arrives, whoever has closed since
-		for weather().copies() == 0 {
+		time.Sleep(time.Until(s.at)) //nolint:forbidigo // sent data is delivered even after Close
+		for impairment().copies() == 0 {
 			time.Sleep(retransmission) //nolint:forbidigo // as above
 		}
 		if len(s.bytes) > 0 {
 			to.Write(s.bytes) //nolint:errcheck // the other pump finds that end closed, and closes this one
 		}
 	}
-	to.Close() //nolint:errcheck // nobody is left to be told
+	to.Close() //nolint:errcheck // there is no caller to report to
 }
 
-// Gossip returns a transport whose datagrams and streams meet the weather.
-func (p Proxy) Gossip(inner memberlist.Transport) memberlist.Transport { return gossip{inner, p} }
+// Gossip wraps a transport to impair its datagrams and streams.
+func (p Proxy) Gossip(inner memberlist.Transport) memberlist.Transport {
+	return gossipTransport{inner, p}
+}
 
-type gossip struct {
+type gossipTransport struct {
 	memberlist.Transport
 
 	proxy Proxy
 }
 
 // WriteTo implements memberlist.Transport.
-func (g gossip) WriteTo(datagram []byte, address string) (time.Time, error) {
-	weather, now := g.proxy(address).Out, time.Now()
+func (g gossipTransport) WriteTo(datagram []byte, address string) (time.Time, error) {
+	impairment, now := g.proxy(address).Out, time.Now()
 	kept := slices.Clone(datagram)
-	for range weather.copies() {
-		at, _ := new(queue).arrival(weather, len(kept), now)
-		time.AfterFunc(at.Sub(now), func() { g.Transport.WriteTo(kept, address) }) //nolint:errcheck // it is lost, as datagrams are
+	for range impairment.copies() {
+		at, _ := new(delayQueue).arrival(impairment, len(kept), now)
+		time.AfterFunc(at.Sub(now), func() { g.Transport.WriteTo(kept, address) }) //nolint:errcheck // equivalent to packet loss
 	}
 	return now, nil
 }
 
 // DialTimeout implements memberlist.Transport.
-func (g gossip) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+func (g gossipTransport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	return g.proxy.Dial(ctx, address)

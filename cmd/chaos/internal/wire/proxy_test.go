@@ -12,19 +12,19 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// A connection through the proxy loses no byte, and each takes as long as the weather says.
+// The proxy delays a stream but loses no data.
 func TestProxyStreams(t *testing.T) {
 	const lasts = 5 * time.Second
 	for name, test := range map[string]struct {
 		link Link
-		want time.Duration // there and back
+		want time.Duration // round-trip time
 	}{
 		"clear":        {Link{}, 0},
-		"late":         {Link{Out: Weather{Delay: time.Second}, In: Weather{Delay: 2 * time.Second}}, 3 * time.Second},
-		"slow":         {Link{Out: Weather{Rate: 2}}, 2 * time.Second},
-		"doubled":      {Link{Out: Weather{Duplicate: 1}}, 0},
-		"cut outwards": {Link{Out: Weather{Cut: true}}, lasts},
-		"lost inwards": {Link{In: Weather{Loss: 1}}, lasts},
+		"late":         {Link{Out: Impairment{Delay: time.Second}, In: Impairment{Delay: 2 * time.Second}}, 3 * time.Second},
+		"slow":         {Link{Out: Impairment{Rate: 2}}, 2 * time.Second},
+		"doubled":      {Link{Out: Impairment{Duplicate: 1}}, 0},
+		"cut outwards": {Link{Out: Impairment{Cut: true}}, lasts},
+		"lost inwards": {Link{In: Impairment{Loss: 1}}, lasts},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			begun := time.Now()
@@ -36,7 +36,7 @@ func TestProxyStreams(t *testing.T) {
 			})
 			far, echo := net.Pipe()
 			go io.Copy(echo, echo)
-			near := proxy.between(far, "other")
+			near := proxy.wrap(far, "other")
 			near.Write([]byte("ping"))
 			got := make([]byte, 10)
 			n, err := near.Read(got)
@@ -44,28 +44,28 @@ func TestProxyStreams(t *testing.T) {
 				t.Errorf("%s: %q, %v came back after %v, want ping after %v", name, got[:n], err, took, test.want)
 			}
 			near.Close()
-			time.Sleep(2 * lasts) // the bubble ends only if all goroutines have
+			time.Sleep(2 * lasts) // let the proxy's goroutines exit
 		})
 	}
 }
 
-type datagrams struct {
+type recordingTransport struct {
 	memberlist.Transport
 
 	sent chan string
 }
 
-func (d datagrams) WriteTo(_ []byte, address string) (time.Time, error) {
+func (d recordingTransport) WriteTo(_ []byte, address string) (time.Time, error) {
 	d.sent <- address
 	return time.Now(), nil
 }
 
 func TestProxyGossip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		links := map[string]Link{"cut": {Out: Weather{Cut: true}}, "doubled": {Out: Weather{Duplicate: 1}}}
+		links := map[string]Link{"cut": {Out: Impairment{Cut: true}}, "doubled": {Out: Impairment{Duplicate: 1}}}
 		proxy := Proxy(func(address string) Link { return links[address] })
 		for address, want := range map[string]int{"cut": 0, "clear": 1, "doubled": 2} {
-			inner := datagrams{sent: make(chan string, 3)}
+			inner := recordingTransport{sent: make(chan string, 3)}
 			proxy.Gossip(inner).WriteTo([]byte("x"), address)
 			time.Sleep(time.Second)
 			if len(inner.sent) != want {

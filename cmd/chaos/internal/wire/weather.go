@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// Weather is what befalls the packets that go from one host to another. The zero value is a clear sky.
-type Weather struct {
-	Cut       bool          // nothing arrives, and nobody is told
-	Loss      float64       // share of packets that do not arrive
-	Duplicate float64       // share of packets that arrive twice
-	Delay     time.Duration // of each packet
-	Jitter    time.Duration // up to so much more delay; packets keep their order
-	Rate      int64         // bytes a second; 0 = as fast as the machine is
+// Impairment describes the faults of one direction of a link. The zero value means none.
+type Impairment struct {
+	Cut       bool    // silently drop all packets
+	Loss      float64 // fraction of packets dropped
+	Duplicate float64 // fraction of packets duplicated
+	Delay     time.Duration
+	Jitter    time.Duration // maximum additional delay; preserves order
+	Rate      int64         // bytes per second; 0 is unlimited
 }
 
-// copies returns how often a packet arrives.
-func (w Weather) copies() int {
+// copies returns how many copies of a packet to deliver.
+func (w Impairment) copies() int {
 	switch {
 	case w.Cut, w.Loss > 0 && rand.Float64() < w.Loss:
 		return 0
@@ -26,22 +26,21 @@ func (w Weather) copies() int {
 	return 1
 }
 
-// instant reports whether packets that arrive do so at once.
-func (w Weather) instant() bool { return w.Delay == 0 && w.Jitter == 0 && w.Rate == 0 }
+// instant reports whether packets are delivered without delay.
+func (w Impairment) instant() bool { return w.Delay == 0 && w.Jitter == 0 && w.Rate == 0 }
 
-// maxQueued bounds the bytes that wait on one way, as the buffer of a router does. What comes
-// beyond it is lost.
+// maxQueued limits the bytes queued on one route. Further packets are dropped, as by a router.
 const maxQueued = 4 << 20
 
-// queue is the way from one host to another where packets are under way for a time.
-type queue struct {
+// delayQueue schedules the delayed packets of one route.
+type delayQueue struct {
 	bytes int
 	last  time.Time // when the last packet arrives
-	free  time.Time // when the way has taken the last packet in, at its rate
+	free  time.Time // when the rate limit admits the next packet
 }
 
-// arrival returns when a packet arrives that is sent now; ok is false if there is no room for it.
-func (q *queue) arrival(w Weather, size int, now time.Time) (at time.Time, ok bool) {
+// arrival returns the delivery time of a packet sent now. ok is false if the queue is full.
+func (q *delayQueue) arrival(w Impairment, size int, now time.Time) (at time.Time, ok bool) {
 	if q.bytes+size > maxQueued {
 		return time.Time{}, false
 	}

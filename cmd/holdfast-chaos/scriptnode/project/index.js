@@ -1,4 +1,4 @@
-// The classes that the workloads of holdfast-chaos use, with the same paths and answers as those in Go.
+// JavaScript versions of the classes that the chaos workloads use.
 import { DurableObject } from "cloudflare:workers";
 
 const notFound = () => new Response("not found", { status: 404 });
@@ -11,7 +11,7 @@ export class Counter extends DurableObject {
   }
 }
 
-// A log in SQL, and its version under a key: both or none of them must be there.
+// Stores events in SQL and the version under a key, to check that both are written atomically.
 export class EventStore extends DurableObject {
   constructor(ctx, env) {
     super(ctx, env);
@@ -60,7 +60,8 @@ export class CoordinationService extends DurableObject {
   }
 }
 
-// Many alarms with the one that an object has. What it was set for rings, also if that is not due yet: then it was early, and says so.
+// Multiplexes named alarms onto the object's alarm. An early alarm is recorded with a negative
+// delay.
 export class ChaosAlarms extends DurableObject {
   async fetch(request) {
     const { pathname, searchParams } = new URL(request.url);
@@ -135,7 +136,8 @@ export class ChaosAwaits extends DurableObject {
   }
 }
 
-// As the nodes do for classes in Go: POST /ids/Class makes an object, /ids/Class/ID/path reaches it.
+// Mirrors the routes for Go classes: POST /ids/Class creates an ID, and /ids/Class/ID/path reaches
+// the object.
 export default {
   async fetch(request, env) {
     const url = new URL(request.url);

@@ -1,4 +1,4 @@
-// Command chaos breaks a cluster of auction houses, and sees whether a bid gets lost.
+// Command chaos injects faults into a cluster of auctions and checks that no bid is lost.
 package main
 
 import (
@@ -14,18 +14,18 @@ import (
 
 const auctions = 4
 
-// bids has clients outbid each other: a bid that was taken stays.
+// bids checks that an accepted bid is never lost.
 type bids struct{}
 
 func (bids) Name() string { return "bids" }
 
 func (bids) Run(ctx context.Context, c *workload.Client) {
-	for n := 1; c.Rest(ctx); n++ {
+	for n := 1; c.Pace(ctx); n++ {
 		auction, err := c.Object(ctx, "Auction", c.Random().IntN(auctions))
 		if err != nil {
 			return // the run is over, or the nodes have no such class
 		}
-		c.Call(ctx, auction, "POST", "/bid", fmt.Sprintf(`{"bidder":"%d","amount":%d}`, c.Number(), n))
+		c.Do(ctx, auction, "POST", "/bid", fmt.Sprintf(`{"bidder":"%d","amount":%d}`, c.Number(), n))
 	}
 }
 
@@ -35,7 +35,7 @@ func (bids) Read(ctx context.Context, c *workload.Client) error {
 		if err != nil {
 			return err
 		}
-		if o := c.Persist(ctx, auction, "POST", "/bids", "1"); !o.OK() {
+		if o := c.DoWithRetry(ctx, auction, "POST", "/bids", "1"); !o.OK() {
 			return fmt.Errorf("%s: %s", auction, o.Cause)
 		}
 	}
@@ -46,13 +46,13 @@ func (bids) Check(history []workload.Op) (found []workload.Anomaly) {
 	best := make(map[string]int)
 	for _, o := range history {
 		var kept []house.Bid
-		if o.Final && json.Unmarshal([]byte(o.Answer), &kept) == nil && len(kept) > 0 {
+		if o.Final && json.Unmarshal([]byte(o.Response), &kept) == nil && len(kept) > 0 {
 			best[o.Object] = kept[0].Amount
 		}
 	}
 	for _, o := range history {
 		var taken house.Bid
-		if !o.Final && o.OK() && json.Unmarshal([]byte(o.Answer), &taken) == nil && taken.Amount > best[o.Object] {
+		if !o.Final && o.OK() && json.Unmarshal([]byte(o.Response), &taken) == nil && taken.Amount > best[o.Object] {
 			found = append(found, workload.Anomaly{Object: o.Object, Text: fmt.Sprintf("a bid of %d is lost", taken.Amount), Ops: []int{o.Number}})
 		}
 	}
