@@ -294,3 +294,16 @@ func (r *runner) conclude(ctx context.Context) {
 	r.result.CheckOutages(r.load.History(), r.options.maxGap)
 	r.result.Decide()
 }
+
+// checkDatabases checks and compares the replicas of all SQL databases. It needs a local cluster.
+func (r *runner) checkDatabases(ctx context.Context) {
+	started, ok := r.target.(*local.Cluster)
+	if !ok {
+		return
+	}
+	found, err := started.CheckDatabases(ctx)
+	if err != nil { // older releases do not support the check
+		r.result.Skipped = append(r.result.Skipped, report.Skipped{What: "SQL database check", Why: err.Error()})
+	}
+	r.result.Anomalies = append(r.result.Anomalies, found...)
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/disk"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
 // An injector injects one kind of fault. The caller must call a non-nil Undo even after an error.
@@ -108,4 +109,99 @@ func startNode(n *node) error { return n.start() }
 
 func sendSignal(s syscall.Signal) func(*node) error {
 	return func(n *node) error { return n.signal(s) }
+}
+
+const (
+	clockJump = time.Hour
+	// clockDrift is half of the drift that leases tolerate. A slow clock is the dangerous case,
+	// because it extends leases.
+	clockDrift = -0.05
+)
+
+func jumpClock(n *node) error {
+	n.conditions.Ahead += clockJump
+	return n.writeConditions()
+}
+
+func setDrift(share float64) func(*node) error {
+	return func(n *node) error {
+		n.conditions.Drift = share
+		return n.writeConditions()
+	}
+}
+
+// A starved process runs for starvedShare of every starvedSlice.
+const (
+	starvedSlice = 50 * time.Millisecond
+	starvedShare = 5 * time.Millisecond
+)
+
+// starve lets processes run for a tenth of the time, as on an overloaded machine.
+func starve(_ context.Context, _ *Cluster, victims []*node) (plan.Undo, error) {
+	starving, cancel := context.WithCancel(context.Background())
+	ended := make(chan error)
+	go func() {
+		var err error
+		for err == nil {
+			err = plan.Parallel(victims, sendSignal(syscall.SIGSTOP))
+			if !loadclient.Pause(starving, starvedSlice-starvedShare) {
+				break
+			}
+			err = errors.Join(err, plan.Parallel(victims, sendSignal(syscall.SIGCONT)))
+			if !loadclient.Pause(starving, starvedShare) {
+				break
+			}
+		}
+		ended <- err
+	}()
+	return func(context.Context) error {
+		cancel()
+		return errors.Join(<-ended, plan.Parallel(victims, sendSignal(syscall.SIGCONT)))
+	}, nil
+}
+
+// Arguments of impair.
+const (
+	both = true  // both directions
+	out  = false // only packets from the victim
+
+	toAll = 0 // all peers
+	toOne = 1
+)
+
+// impair returns an injector that impairs the links between the victims and their peers. Clients
+// are not affected.
+func impair(w wire.Impairment, back bool, others int) injector {
+	return func(_ context.Context, c *Cluster, victims []*node) (plan.Undo, error) {
+		set := func(w wire.Impairment) error {
+			for _, victim := range victims {
+				peers := slices.DeleteFunc(slices.Clone(c.all()), func(n *node) bool { return n == victim })
+				if others != toAll {
+					peers = peers[:min(others, len(peers))]
+				}
+				for _, n := range peers {
+					c.setImpairment(victim, n, w)
+					if back {
+						c.setImpairment(n, victim, w)
+					}
+				}
+			}
+			return plan.Parallel(c.all(), (*node).writeConditions)
+		}
+		return func(context.Context) error { return set(wire.Impairment{}) }, set(w)
+	}
+}
+
+// setImpairment impairs one direction of a link. With proxies, it takes effect after
+// writeConditions.
+func (c *Cluster) setImpairment(from, to *node, w wire.Impairment) {
+	if c.cfg.Network != nil {
+		c.cfg.Network.Set(from.address, to.address, w)
+		return
+	}
+	back := from.conditions.Links[to.hostPort(peerPort)].In
+	for _, port := range []int{peerPort, gossipPort} {
+		from.conditions.Links[to.hostPort(port)] = wire.Link{Out: w, In: back}
+		to.conditions.Links[from.hostPort(port)] = wire.Link{Out: back, In: w}
+	}
 }
