@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/inside"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/podfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
@@ -163,7 +163,7 @@ func newInsideCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return inside.Do(c.Context(), args[0], args[1], length)
+			return podfault.Do(c.Context(), args[0], args[1], length)
 		},
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/builtin"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/local"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/netfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 )
 
@@ -41,7 +41,7 @@ func Main(p Program) {
 		p.Workloads = Workloads()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	if !wire.Isolated() { // an isolated process gets each Ctrl-C twice; its parent handles a second press
+	if !netfault.Isolated() { // an isolated process gets each Ctrl-C twice; its parent handles a second press
 		context.AfterFunc(ctx, stop) // a second signal kills the process
 	}
 	if len(os.Args) > 1 && os.Args[1] == nodeCommand {
@@ -52,7 +52,7 @@ func Main(p Program) {
 	if !signal.Ignored(syscall.SIGHUP) {
 		ctx, _ = signal.NotifyContext(ctx, syscall.SIGHUP) // never stopped
 	}
-	if wire.Isolated() {
+	if netfault.Isolated() {
 		os.Exit(isolatedExitOffset + int(execute(ctx, p)))
 	}
 	debug.SetTraceback("crash") // a panic must not exit with 2, which is a verdict
@@ -117,14 +117,14 @@ Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 an availability
 // isolated runs do in new Linux namespaces, if wanted and possible, and otherwise directly.
 // Entering the namespaces re-executes the program; the parent returns the child's verdict.
 func isolated(wanted bool, do func() error) error {
-	if wire.Isolated() {
+	if netfault.Isolated() {
 		return do()
 	}
 	local.Sweep(os.Stderr)
 	if !wanted {
 		return do()
 	}
-	code, err := wire.Isolate()
+	code, err := netfault.Isolate()
 	switch verdict := report.Verdict(code - isolatedExitOffset); {
 	case err != nil:
 		fmt.Fprintf(os.Stderr, "network namespaces are unavailable (%v); using loopback\n", err)

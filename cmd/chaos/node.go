@@ -16,10 +16,10 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/builtin"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/disk"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/diskfault"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/hostfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/local"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/machine"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/netfault"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
 )
 
@@ -32,21 +32,21 @@ func runNode(ctx context.Context, p Program) (code int) {
 	maps.Copy(classes, p.Classes)
 	p.Classes = classes
 
-	m := machine.New(os.Getenv(local.ConditionsVariable), raftnet.LeaseClock)
+	m := hostfault.New(os.Getenv(local.ConditionsVariable), raftnet.LeaseClock)
 	following, stop := context.WithCancel(context.WithoutCancel(ctx)) // keep polling during shutdown
 	var follower sync.WaitGroup
 	follower.Go(func() { m.Poll(following) })
 	defer follower.Wait()
 	defer stop()
 
-	platform := holdfast.Platform{FS: disk.New(vfs.Default, os.Getenv(local.DiskModeVariable)), Clock: m.Clock}
+	platform := holdfast.Platform{FS: diskfault.New(vfs.Default, os.Getenv(local.DiskModeVariable)), Clock: m.Clock}
 	if address, ok := os.LookupEnv(local.ProxyVariable); ok {
 		gossip, err := listenForGossip(address)
 		if err != nil {
 			fmt.Fprintf(os.Stderr, "listen for gossip at %s: %v\n", address, err)
 			return 1
 		}
-		proxy := wire.Proxy(m.Link)
+		proxy := netfault.Proxy(m.Link)
 		platform.Dial, platform.Gossip = proxy.Dial, proxy.Gossip(gossip)
 	}
 	streams := cmd.IOStreams{LookupEnv: os.LookupEnv, Stdout: os.Stdout, Stderr: os.Stderr, Die: func() { os.Exit(1) }}

@@ -12,7 +12,7 @@ import (
 	"github.com/charmbracelet/x/term"
 
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/screen"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/tui"
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
@@ -25,7 +25,7 @@ const (
 
 // progressView displays the progress of a run.
 type progressView interface {
-	Show(s screen.State)
+	Show(s tui.State)
 	Close() error
 }
 
@@ -33,9 +33,9 @@ type progressView interface {
 func openView(wanted string, progress io.Writer, interrupt func()) progressView {
 	out, isFile := progress.(*os.File)
 	if wanted == viewLine || !isFile || wanted == viewAuto && !(term.IsTerminal(out.Fd()) && term.IsTerminal(os.Stdin.Fd())) {
-		return screen.NewLineView(progress)
+		return tui.NewLineView(progress)
 	}
-	return screen.Open(os.Stdin, out, interrupt)
+	return tui.Open(os.Stdin, out, interrupt)
 }
 
 // phaseChecking is the phase after all faults and clients have ended.
@@ -66,7 +66,7 @@ func (r *runner) sampleOwners(ctx context.Context) {
 // showProgress updates the view until ctx ends.
 func (r *runner) showProgress(ctx context.Context) {
 	from, looked := 0, r.load.Now()
-	state := screen.State{Title: fmt.Sprintf("seed %d, %s", r.result.Seed, r.result.Target)}
+	state := tui.State{Title: fmt.Sprintf("seed %d, %s", r.result.Seed, r.result.Target)}
 	lastResponse := make([]time.Duration, r.result.Shards) // time of each shard's last response
 	for loadclient.Pause(ctx, sampleEvery) {
 		at := r.load.Now()
@@ -82,7 +82,7 @@ func (r *runner) showProgress(ctx context.Context) {
 		ops := r.load.Since(from)
 		from += len(ops)
 		f := report.Count(ops)
-		state.Traffic = append(state.Traffic, screen.Traffic{
+		state.Traffic = append(state.Traffic, tui.Traffic{
 			Length: at - looked, Done: f.Done, Rejected: f.Rejected, Unknown: f.Unknown, P50: f.P50, P99: f.P99,
 		})
 		looked = at
@@ -96,15 +96,15 @@ func (r *runner) showProgress(ctx context.Context) {
 
 // displayNodes returns the nodes to display: current owners, affected nodes, and those shown
 // before.
-func displayNodes(owners []string, before []screen.Node, affected []string) (all []screen.Node) {
+func displayNodes(owners []string, before []tui.Node, affected []string) (all []tui.Node) {
 	for _, n := range before {
-		all = append(all, screen.Node{Name: n.Name})
+		all = append(all, tui.Node{Name: n.Name})
 	}
-	at := func(name string) *screen.Node {
-		i := slices.IndexFunc(all, func(n screen.Node) bool { return n.Name == name })
+	at := func(name string) *tui.Node {
+		i := slices.IndexFunc(all, func(n tui.Node) bool { return n.Name == name })
 		if i < 0 {
 			i = len(all)
-			all = append(all, screen.Node{Name: name})
+			all = append(all, tui.Node{Name: name})
 		}
 		return &all[i]
 	}
@@ -116,7 +116,7 @@ func displayNodes(owners []string, before []screen.Node, affected []string) (all
 	for _, name := range affected {
 		at(name).Affected = true
 	}
-	slices.SortFunc(all, func(a, b screen.Node) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b tui.Node) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/local"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/report"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/screen"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/tui"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
@@ -86,7 +86,7 @@ func runIn(ctx context.Context, dir string, p Program, o *options, progress io.W
 	playing, interrupt := context.WithCancel(ctx)
 	defer interrupt()
 	t.view = openView(o.view, progress, interrupt)
-	t.view.Show(screen.State{Title: t.result.Target, Phase: "waiting for the nodes to form a cluster"})
+	t.view.Show(tui.State{Title: t.result.Target, Phase: "waiting for the nodes to form a cluster"})
 	t.execute(playing)
 	if err := t.view.Close(); err != nil {
 		fmt.Fprintf(progress, "close the progress display: %v\n", err) //nolint:errcheck // progress output is best effort

@@ -6,12 +6,12 @@ import (
 	"io"
 	"os"
 
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/census"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/commands"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/external"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/local"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/monitor"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/netfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/pods"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 	"github.com/holdfast-dev/holdfast/cmd/internal/kube"
 )
@@ -22,7 +22,7 @@ type target interface {
 	// Endpoints returns the public listeners of all nodes, including those that are down.
 	Endpoints() []workload.Endpoint
 	// Monitor returns nil if no admin address is known.
-	Monitor() *census.Monitor
+	Monitor() *monitor.Monitor
 	// WaitHealthy waits until all nodes, owners and replicas are available.
 	WaitHealthy(ctx context.Context) error
 	// Supports returns the reason why a kind of fault cannot be injected, or nil.
@@ -39,7 +39,7 @@ type target interface {
 func openTarget(ctx context.Context, o *options, dir string, progress io.Writer) (target, error) {
 	switch {
 	case o.cluster.external.commands != "":
-		return commands.Open(ctx, o.cluster.external.commands, progress)
+		return external.Open(ctx, o.cluster.external.commands, progress)
 	case o.cluster.external.release != "":
 		api, err := kube.Open(kube.ServiceAccountDir, os.LookupEnv)
 		if err != nil {
@@ -71,8 +71,8 @@ func startLocal(o *options, dir string) (*local.Cluster, error) {
 	if o.cluster.upgradeTo != "" {
 		cfg.Upgrade = []string{o.cluster.upgradeTo}
 	}
-	if wire.Isolated() {
-		cfg.Network = wire.NewNetwork()
+	if netfault.Isolated() {
+		cfg.Network = netfault.NewNetwork()
 	}
 	return local.Start(cfg)
 }

@@ -16,9 +16,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/census"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/monitor"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/netfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 )
@@ -36,7 +36,7 @@ type Config struct {
 	// ProxyVariable.
 	Instrumented bool
 	// Network connects the nodes. If it is nil, they use loopback.
-	Network *wire.Network
+	Network *netfault.Network
 }
 
 // Cluster is a cluster of local processes. One goroutine may inject faults while others call
@@ -45,7 +45,7 @@ type Cluster struct {
 	cfg     Config
 	subnet  netip.Addr // shared by all nodes on loopback; on a Network, they use the following addresses
 	token   string     // admin token
-	monitor *census.Monitor
+	monitor *monitor.Monitor
 	created int // nodes created so far
 	turn    int // rotates the victims
 
@@ -62,7 +62,7 @@ const (
 // Start starts the nodes. Use WaitHealthy to wait until they have formed a cluster.
 func Start(cfg Config) (*Cluster, error) {
 	c := &Cluster{cfg: cfg, token: secret()}
-	c.monitor = census.New(c.adminClients)
+	c.monitor = monitor.New(c.adminClients)
 	err := errors.Join(
 		os.WriteFile(filepath.Join(cfg.Dir, keyFile), []byte(secret()), 0o600),
 		os.WriteFile(filepath.Join(cfg.Dir, tokenFile), []byte(c.token), 0o600),
@@ -94,7 +94,7 @@ func secret() string {
 }
 
 // subnet returns the first address of the network, which the clients use.
-func subnet(network *wire.Network) (netip.Addr, error) {
+func subnet(network *netfault.Network) (netip.Addr, error) {
 	if network != nil {
 		// 198.18.0.0/15 is reserved for network testing (RFC 2544).
 		clients := netip.AddrFrom4([4]byte{198, 18, 77, 1})
@@ -135,7 +135,7 @@ func (c *Cluster) add() (*node, error) {
 	name := fmt.Sprintf("node-%d", c.created)
 	n := &node{name: name, address: c.freeAddress(), port: lowestPort + c.created*portsOfNode}
 	n.dir, n.command = filepath.Join(c.cfg.Dir, name), c.cfg.Command
-	n.conditions.Links = make(map[string]wire.Link)
+	n.conditions.Links = make(map[string]netfault.Link)
 	n.env = append([]string{DiskModeVariable + "=" + n.diskModeFile(), ConditionsVariable + "=" + n.conditionsFile()}, c.cfg.Env...)
 	if c.cfg.Network == nil {
 		n.env = append(n.env, ProxyVariable+"="+n.hostPort(gossipPort))
@@ -209,7 +209,7 @@ func (c *Cluster) adminClients() (clients []*adminclient.Client) {
 }
 
 // Monitor returns the cluster's monitor.
-func (c *Cluster) Monitor() *census.Monitor { return c.monitor }
+func (c *Cluster) Monitor() *monitor.Monitor { return c.monitor }
 
 // WaitHealthy waits until every node runs and every shard has an owner and all its replicas.
 func (c *Cluster) WaitHealthy(ctx context.Context) error {

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/disk"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/diskfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
@@ -22,13 +22,13 @@ func limitMemory(n *node) error { return errors.Join(n.stop(), n.start(smallHeap
 
 func (n *node) diskModeFile() string { return filepath.Join(n.dir, "disk-mode") }
 
-func setDiskMode(t disk.Mode) func(*node) error {
-	return func(n *node) error { return disk.SetMode(n.diskModeFile(), t) }
+func setDiskMode(t diskfault.Mode) func(*node) error {
+	return func(n *node) error { return diskfault.SetMode(n.diskModeFile(), t) }
 }
 
 // repairDisk ends a disk fault and restarts the node, which may have exited because of it.
 func repairDisk(n *node) error {
-	return errors.Join(disk.SetMode(n.diskModeFile(), disk.None), n.stop(), n.start())
+	return errors.Join(diskfault.SetMode(n.diskModeFile(), diskfault.None), n.stop(), n.start())
 }
 
 // bufferPeriod is how long writes are buffered before a power loss.
@@ -37,9 +37,9 @@ const bufferPeriod = time.Second
 // losePower kills the nodes and discards their unsynced writes.
 func losePower(ctx context.Context, _ *Cluster, victims []*node) (plan.Undo, error) {
 	undo := func(context.Context) error { return plan.Parallel(victims, startNode) }
-	err := plan.Parallel(victims, setDiskMode(disk.BufferWrites))
+	err := plan.Parallel(victims, setDiskMode(diskfault.BufferWrites))
 	loadclient.Pause(ctx, bufferPeriod)
-	return undo, errors.Join(err, plan.Parallel(victims, (*node).kill), plan.Parallel(victims, setDiskMode(disk.None)))
+	return undo, errors.Join(err, plan.Parallel(victims, (*node).kill), plan.Parallel(victims, setDiskMode(diskfault.None)))
 }
 
 func (n *node) data() string { return filepath.Join(n.dir, "data") }

@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/disk"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/diskfault"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/netfault"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
 	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
 )
 
@@ -18,8 +18,8 @@ import (
 type injector func(ctx context.Context, c *Cluster, victims []*node) (plan.Undo, error)
 
 func injectors() map[string]injector {
-	cut := wire.Impairment{Cut: true}
-	late := wire.Impairment{Delay: 20 * time.Millisecond, Jitter: 40 * time.Millisecond}
+	cut := netfault.Impairment{Cut: true}
+	late := netfault.Impairment{Delay: 20 * time.Millisecond, Jitter: 40 * time.Millisecond}
 	const share, bytesPerSecond = 0.05, 1 << 20
 	return map[string]injector{
 		"kill":          each((*node).kill, startNode),
@@ -31,9 +31,9 @@ func injectors() map[string]injector {
 		"disk-full":     each(fillDisk, freeDisk),
 		"disk-lost":     each(loseDisk, startNode),
 		"disk-corrupt":  each(corruptDisk, func(n *node) error { return errors.Join(loseDisk(n), n.start()) }),
-		"disk-slow":     each(setDiskMode(disk.Slow), setDiskMode(disk.None)),
-		"disk-hang":     each(setDiskMode(disk.Hang), setDiskMode(disk.None)),
-		"disk-fail":     each(setDiskMode(disk.Fail), repairDisk),
+		"disk-slow":     each(setDiskMode(diskfault.Slow), setDiskMode(diskfault.None)),
+		"disk-hang":     each(setDiskMode(diskfault.Hang), setDiskMode(diskfault.None)),
+		"disk-fail":     each(setDiskMode(diskfault.Fail), repairDisk),
 		"power":         losePower,
 		"clock-jump":    each(jumpClock, func(*node) error { return nil }),
 		"clock-drift":   each(setDrift(clockDrift), setDrift(0)),
@@ -46,9 +46,9 @@ func injectors() map[string]injector {
 		"partition-out": impair(cut, out, toAll),
 		"partition-one": impair(cut, both, toOne),
 		"delay":         impair(late, both, toAll),
-		"loss":          impair(wire.Impairment{Loss: share}, both, toAll),
-		"duplicate":     impair(wire.Impairment{Duplicate: 4 * share}, both, toAll),
-		"slow-link":     impair(wire.Impairment{Rate: bytesPerSecond}, both, toAll),
+		"loss":          impair(netfault.Impairment{Loss: share}, both, toAll),
+		"duplicate":     impair(netfault.Impairment{Duplicate: 4 * share}, both, toAll),
+		"slow-link":     impair(netfault.Impairment{Rate: bytesPerSecond}, both, toAll),
 	}
 }
 
@@ -171,9 +171,9 @@ const (
 
 // impair returns an injector that impairs the links between the victims and their peers. Clients
 // are not affected.
-func impair(w wire.Impairment, back bool, others int) injector {
+func impair(w netfault.Impairment, back bool, others int) injector {
 	return func(_ context.Context, c *Cluster, victims []*node) (plan.Undo, error) {
-		set := func(w wire.Impairment) error {
+		set := func(w netfault.Impairment) error {
 			for _, victim := range victims {
 				peers := slices.DeleteFunc(slices.Clone(c.all()), func(n *node) bool { return n == victim })
 				if others != toAll {
@@ -188,20 +188,20 @@ func impair(w wire.Impairment, back bool, others int) injector {
 			}
 			return plan.Parallel(c.all(), (*node).writeConditions)
 		}
-		return func(context.Context) error { return set(wire.Impairment{}) }, set(w)
+		return func(context.Context) error { return set(netfault.Impairment{}) }, set(w)
 	}
 }
 
 // setImpairment impairs one direction of a link. With proxies, it takes effect after
 // writeConditions.
-func (c *Cluster) setImpairment(from, to *node, w wire.Impairment) {
+func (c *Cluster) setImpairment(from, to *node, w netfault.Impairment) {
 	if c.cfg.Network != nil {
 		c.cfg.Network.Set(from.address, to.address, w)
 		return
 	}
 	back := from.conditions.Links[to.hostPort(peerPort)].In
 	for _, port := range []int{peerPort, gossipPort} {
-		from.conditions.Links[to.hostPort(port)] = wire.Link{Out: w, In: back}
-		to.conditions.Links[from.hostPort(port)] = wire.Link{Out: back, In: w}
+		from.conditions.Links[to.hostPort(port)] = netfault.Link{Out: w, In: back}
+		to.conditions.Links[from.hostPort(port)] = netfault.Link{Out: back, In: w}
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/machine"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/wire"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/hostfault"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/netfault"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 )
 
@@ -56,8 +56,8 @@ const (
 type node struct {
 	name    string
 	address netip.Addr
-	port    int        // first port
-	host    *wire.Host // nil on loopback
+	port    int            // first port
+	host    *netfault.Host // nil on loopback
 	dir     string
 	command []string
 	args    []string
@@ -65,7 +65,7 @@ type node struct {
 	env     []string
 
 	admin      *adminclient.Client
-	conditions machine.Conditions // owned by the goroutine that injects faults
+	conditions hostfault.Conditions // owned by the goroutine that injects faults
 
 	process atomic.Pointer[process] // the latest process; nil before the first start
 }
@@ -83,7 +83,7 @@ func (n *node) hostPort(port int) string {
 
 func (n *node) conditionsFile() string { return filepath.Join(n.dir, "conditions") }
 
-func (n *node) writeConditions() error { return machine.Write(n.conditionsFile(), n.conditions) }
+func (n *node) writeConditions() error { return hostfault.Write(n.conditionsFile(), n.conditions) }
 
 // running reports whether the process exists. It may be frozen.
 func (n *node) running() bool {

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-dev/holdfast/cluster"
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/census"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/monitor"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/kube"
 	"github.com/holdfast-dev/holdfast/placement"
@@ -56,7 +56,7 @@ func newFakeKubernetes(t *testing.T) (*fakeKubernetes, *Cluster) {
 		t.Fatal(err)
 	}
 	operators := []*adminclient.Client{adminclient.New(strings.TrimPrefix(node.URL, "http://"), "t")}
-	c.monitor = census.New(func() []*adminclient.Client { return operators })
+	c.monitor = monitor.New(func() []*adminclient.Client { return operators })
 	return w, c
 }
 

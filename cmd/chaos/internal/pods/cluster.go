@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/census"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/monitor"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
 	"github.com/holdfast-dev/holdfast/cmd/internal/adminclient"
 	"github.com/holdfast-dev/holdfast/cmd/internal/kube"
@@ -40,7 +40,7 @@ type Cluster struct {
 	token      string
 	service    string // headless service of the StatefulSet
 	sharedPIDs bool   // the pods set shareProcessNamespace
-	monitor    *census.Monitor
+	monitor    *monitor.Monitor
 	turn       int        // rotates the victims
 	mesh       *meshProbe // nil until first needed
 
@@ -55,7 +55,7 @@ func Open(ctx context.Context, cfg Config, progress io.Writer) (*Cluster, error)
 		return nil, fmt.Errorf("--admin-token-file: %w", err)
 	}
 	c := &Cluster{api: cfg.API, name: cfg.Name, image: cfg.Image, token: strings.TrimSpace(string(token))}
-	c.monitor = census.New(c.adminClients)
+	c.monitor = monitor.New(c.adminClients)
 	var set statefulSet
 	if err := c.call(ctx, http.MethodGet, setKind, cfg.Name, nil, &set); err != nil {
 		return nil, fmt.Errorf("--kubernetes %s: %w", cfg.Name, err)
@@ -115,7 +115,7 @@ func (c *Cluster) adminClients() (clients []*adminclient.Client) {
 }
 
 // Monitor returns the cluster's monitor.
-func (c *Cluster) Monitor() *census.Monitor { return c.monitor }
+func (c *Cluster) Monitor() *monitor.Monitor { return c.monitor }
 
 // WaitHealthy waits until every node is up and every shard has an owner and all its replicas.
 func (c *Cluster) WaitHealthy(ctx context.Context) error { return c.monitor.WaitHealthy(ctx, c.size()) }

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/inside"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/plan"
+	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/podfault"
 )
 
 // An injector injects one kind of fault. The caller must call a non-nil Undo even after an error.
@@ -27,7 +27,7 @@ func injectors() map[string]injector {
 		"restart-all": {restartAll, mayStop},
 		"grow":        {grow, mayGrow},
 	}
-	for kind, needsSharedPIDs := range inside.Kinds() {
+	for kind, needsSharedPIDs := range podfault.Kinds() {
 		all[kind] = injector{injectProcessFault, func(ctx context.Context, c *Cluster) error { return c.mayAddContainer(ctx, needsSharedPIDs) }}
 	}
 	for _, kind := range plan.Kinds() {

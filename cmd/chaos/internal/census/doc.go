@@ -1,2 +1,0 @@
-// Package census polls the health and shard ownership of a cluster through any node that responds.
-package census

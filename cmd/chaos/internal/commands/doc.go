@@ -1,2 +1,0 @@
-// Package commands injects faults into an existing cluster with user-supplied shell commands.
-package commands

@@ -1,0 +1,153 @@
+package diskfault
+
+import (
+	"os"
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Disk is a file system with fault injection.
+type Disk struct {
+	vfs.FS
+
+	modeFile string // path of the file written by SetMode
+
+	mu    sync.Mutex       // guards files; held while a file flushes
+	files map[string]*file // files with buffered writes, by name
+}
+
+// New wraps a file system. Its mode is read from modeFile before each change.
+func New(below vfs.FS, modeFile string) *Disk {
+	return &Disk{FS: below, modeFile: modeFile, files: make(map[string]*file)}
+}
+
+// Unwrap implements vfs.FS.
+func (d *Disk) Unwrap() vfs.FS { return d.FS }
+
+// awaitWritable blocks while the disk hangs, and returns the current mode.
+func (d *Disk) awaitWritable() Mode {
+	for {
+		t := readMode(d.modeFile)
+		if t != Hang {
+			return t
+		}
+		pause(hangPollInterval)
+	}
+}
+
+// pause sleeps uninterruptibly, like a system call on a slow disk.
+func pause(length time.Duration) {
+	timer := time.NewTimer(length)
+	defer timer.Stop()
+	<-timer.C
+}
+
+// flush writes the buffered data of a file, so that other handles see it. A real kernel may also
+// write back at any time.
+func (d *Disk) flush(name string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if f := d.files[name]; f != nil {
+		return f.flushLocked()
+	}
+	return nil
+}
+
+func (d *Disk) opened(name string, f vfs.File, err error) (vfs.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return &file{File: f, disk: d, name: name}, nil
+}
+
+// Create implements vfs.FS.
+func (d *Disk) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	d.awaitWritable()
+	if err := d.flush(name); err != nil {
+		return nil, err
+	}
+	f, err := d.FS.Create(name, category)
+	return d.opened(name, f, err)
+}
+
+// Open implements vfs.FS.
+func (d *Disk) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
+	if err := d.flush(name); err != nil {
+		return nil, err
+	}
+	return d.FS.Open(name, options...)
+}
+
+// OpenReadWrite implements vfs.FS.
+func (d *Disk) OpenReadWrite(name string, category vfs.DiskWriteCategory, options ...vfs.OpenOption) (vfs.File, error) {
+	d.awaitWritable()
+	if err := d.flush(name); err != nil {
+		return nil, err
+	}
+	f, err := d.FS.OpenReadWrite(name, category, options...)
+	return d.opened(name, f, err)
+}
+
+// ReuseForWrite implements vfs.FS.
+func (d *Disk) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	d.awaitWritable()
+	if err := d.flush(from); err != nil {
+		return nil, err
+	}
+	f, err := d.FS.ReuseForWrite(from, to, category)
+	return d.opened(to, f, err)
+}
+
+// OpenDir implements vfs.FS.
+func (d *Disk) OpenDir(name string) (vfs.File, error) {
+	f, err := d.FS.OpenDir(name)
+	return d.opened(name, f, err)
+}
+
+// Rename takes effect immediately, as on a journaling file system. Buffered data stays buffered.
+func (d *Disk) Rename(from, to string) error {
+	d.awaitWritable()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err := d.FS.Rename(from, to); err != nil {
+		return err
+	}
+	delete(d.files, to)
+	if f := d.files[from]; f != nil {
+		delete(d.files, from)
+		f.name, d.files[to] = to, f
+	}
+	return nil
+}
+
+// Link implements vfs.FS.
+func (d *Disk) Link(from, to string) error {
+	d.awaitWritable()
+	if err := d.flush(from); err != nil {
+		return err
+	}
+	return d.FS.Link(from, to)
+}
+
+// Remove implements vfs.FS.
+func (d *Disk) Remove(name string) error {
+	d.awaitWritable()
+	d.mu.Lock()
+	delete(d.files, name)
+	d.mu.Unlock()
+	return d.FS.Remove(name)
+}
+
+// RemoveAll implements vfs.FS.
+func (d *Disk) RemoveAll(name string) error {
+	d.awaitWritable()
+	return d.FS.RemoveAll(name)
+}
+
+// MkdirAll implements vfs.FS.
+func (d *Disk) MkdirAll(name string, mode os.FileMode) error {
+	d.awaitWritable()
+	return d.FS.MkdirAll(name, mode)
+}

@@ -1,0 +1,2 @@
+// Package external injects faults into an existing cluster with user-supplied shell commands.
+package external

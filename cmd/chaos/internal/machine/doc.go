@@ -1,3 +1,0 @@
-// Package machine injects clock and network faults inside a node's process. The chaos run writes
-// [Conditions] to a file, which the node polls.
-package machine

@@ -1,0 +1,131 @@
+package netfault
+
+import (
+	"io"
+	"net/netip"
+	"sync"
+	"time"
+)
+
+// Network forwards IP packets between hosts. It is safe for concurrent use.
+type Network struct {
+	wg sync.WaitGroup
+
+	mu         sync.Mutex // guards the following fields
+	devices    map[netip.Addr]io.ReadWriteCloser
+	impairment map[route]Impairment
+	queues     map[route]*delayQueue
+	closed     bool
+}
+
+// route is one direction between two hosts.
+type route struct{ from, to netip.Addr }
+
+// NewNetwork returns a network without hosts.
+func NewNetwork() *Network {
+	return &Network{
+		devices: make(map[netip.Addr]io.ReadWriteCloser), impairment: make(map[route]Impairment), queues: make(map[route]*delayQueue),
+	}
+}
+
+// Set sets the impairment of one direction between two hosts.
+func (n *Network) Set(from, to netip.Addr, w Impairment) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if w == (Impairment{}) {
+		delete(n.impairment, route{from, to})
+		return
+	}
+	n.impairment[route{from, to}] = w
+}
+
+// Close stops forwarding packets.
+func (n *Network) Close() {
+	n.mu.Lock()
+	n.closed = true
+	for _, device := range n.devices {
+		device.Close() //nolint:errcheck // shutting down
+	}
+	n.mu.Unlock()
+	n.wg.Wait()
+}
+
+// join adds a device that reads and writes one whole packet at a time.
+func (n *Network) join(address netip.Addr, device io.ReadWriteCloser) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if former := n.devices[address]; former != nil {
+		former.Close() //nolint:errcheck // its host has left
+	}
+	n.devices[address] = device
+	n.wg.Go(func() { n.forward(address, device) })
+}
+
+// maxPacket is the size limit of an IPv4 packet.
+const maxPacket = 1 << 16
+
+// forward forwards a host's packets until its device is closed.
+func (n *Network) forward(from netip.Addr, device io.Reader) {
+	packet := make([]byte, maxPacket)
+	for {
+		size, err := device.Read(packet)
+		if err != nil {
+			return
+		}
+		if to, ok := destination(packet[:size]); ok {
+			n.send(route{from, to}, packet[:size])
+		}
+	}
+}
+
+func destination(packet []byte) (netip.Addr, bool) {
+	const header, at, version4 = 20, 16, 4
+	if len(packet) < header || packet[0]>>4 != version4 {
+		return netip.Addr{}, false
+	}
+	return netip.AddrFrom4([4]byte(packet[at : at+4])), true
+}
+
+// send delivers a packet subject to its route's impairment. It does not retain the slice.
+func (n *Network) send(w route, packet []byte) {
+	n.mu.Lock()
+	impairment, device := n.impairment[w], n.devices[w.to]
+	n.mu.Unlock()
+	if device == nil {
+		return
+	}
+	for range impairment.copies() {
+		if impairment.instant() {
+			device.Write(packet) //nolint:errcheck // equivalent to packet loss
+			continue
+		}
+		n.sendLater(w, impairment, packet, device)
+	}
+}
+
+func (n *Network) sendLater(w route, impairment Impairment, packet []byte, device io.Writer) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	q := n.queues[w]
+	if q == nil {
+		q = &delayQueue{}
+		n.queues[w] = q
+	}
+	at, ok := q.arrival(impairment, len(packet), time.Now())
+	if !ok || n.closed {
+		return
+	}
+	kept := append([]byte(nil), packet...)
+	n.wg.Add(1)
+	// Timers with the same deadline may reorder packets, which TCP tolerates.
+	time.AfterFunc(time.Until(at), func() {
+		defer n.wg.Done()
+		n.mu.Lock()
+		q.bytes -= len(kept)
+		closed := n.closed
+		n.mu.Unlock()
+		if !closed {
+			device.Write(kept) //nolint:errcheck // as above
+		}
+	})
+}

@@ -1,0 +1,120 @@
+package netfault
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"github.com/holdfast-dev/holdfast/cmd/internal/loadclient"
+)
+
+const (
+	// retransmission is Linux's minimum retransmission timeout (TCP_RTO_MIN).
+	retransmission = 200 * time.Millisecond
+	segmentBytes   = 32 << 10
+	window         = 64 // segments in flight per direction; their total is below maxQueued
+)
+
+// Link holds the impairments of both directions between two hosts.
+type Link struct{ Out, In Impairment }
+
+// Proxy injects network faults inside a node's process. The function returns the current link to an
+// address.
+//
+// Connections are impaired in both directions by the dialing node, and datagrams by their sender.
+// As with TCP, loss and partitions only delay a stream, and nothing is duplicated.
+type Proxy func(address string) Link
+
+// Dial opens a TCP connection. Its goroutines exit once both ends have closed it and the remaining
+// data is delivered.
+func (p Proxy) Dial(ctx context.Context, address string) (net.Conn, error) {
+	for link := p(address); link.Out.Cut || link.In.Cut; link = p(address) {
+		if !loadclient.Pause(ctx, retransmission) {
+			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
+		}
+	}
+	var dialer net.Dialer
+	far, err := dialer.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return p.wrap(far, address), nil
+}
+
+// wrap returns a connection that impairs the traffic to and from far.
+func (p Proxy) wrap(far net.Conn, address string) net.Conn {
+	near, inner := net.Pipe()
+	go pump(far, inner, func() Impairment { return p(address).Out })
+	go pump(inner, far, func() Impairment { return p(address).In })
+	return near
+}
+
+// segment is a part of a stream with its delivery time.
+type segment struct {
+	bytes []byte
+	at    time.Time
+}
+
+// pump copies one direction of a connection, and then closes the destination.
+func pump(to, from net.Conn, impairment func() Impairment) {
+	segments := make(chan segment, window)
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() {
+		defer close(segments)
+		var queue delayQueue
+		buffer := make([]byte, segmentBytes)
+		for {
+			size, err := from.Read(buffer)
+			at, _ := queue.arrival(impairment(), size, time.Now())
+			queue.bytes = 0                                      // the window limits the queue, without loss
+			segments <- segment{slices.Clone(buffer[:size]), at} // EOF is delayed too
+			if err != nil {
+				return
+			}
+		}
+	})
+	for s := range segments {
+		time.Sleep(time.Until(s.at)) //nolint:forbidigo // sent data is delivered even after Close
+		for impairment().copies() == 0 {
+			time.Sleep(retransmission) //nolint:forbidigo // as above
+		}
+		if len(s.bytes) > 0 {
+			to.Write(s.bytes) //nolint:errcheck // the other pump finds that end closed, and closes this one
+		}
+	}
+	to.Close() //nolint:errcheck // there is no caller to report to
+}
+
+// Gossip wraps a transport to impair its datagrams and streams.
+func (p Proxy) Gossip(inner memberlist.Transport) memberlist.Transport {
+	return gossipTransport{inner, p}
+}
+
+type gossipTransport struct {
+	memberlist.Transport
+
+	proxy Proxy
+}
+
+// WriteTo implements memberlist.Transport.
+func (g gossipTransport) WriteTo(datagram []byte, address string) (time.Time, error) {
+	impairment, now := g.proxy(address).Out, time.Now()
+	kept := slices.Clone(datagram)
+	for range impairment.copies() {
+		at, _ := new(delayQueue).arrival(impairment, len(kept), now)
+		time.AfterFunc(at.Sub(now), func() { g.Transport.WriteTo(kept, address) }) //nolint:errcheck // equivalent to packet loss
+	}
+	return now, nil
+}
+
+// DialTimeout implements memberlist.Transport.
+func (g gossipTransport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	return g.proxy.Dial(ctx, address)
+}

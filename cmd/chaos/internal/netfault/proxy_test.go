@@ -1,0 +1,79 @@
+package netfault
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+)
+
+// The proxy delays a stream but loses no data.
+func TestProxyStreams(t *testing.T) {
+	const lasts = 5 * time.Second
+	for name, test := range map[string]struct {
+		link Link
+		want time.Duration // round-trip time
+	}{
+		"clear":        {Link{}, 0},
+		"late":         {Link{Out: Impairment{Delay: time.Second}, In: Impairment{Delay: 2 * time.Second}}, 3 * time.Second},
+		"slow":         {Link{Out: Impairment{Rate: 2}}, 2 * time.Second},
+		"doubled":      {Link{Out: Impairment{Duplicate: 1}}, 0},
+		"cut outwards": {Link{Out: Impairment{Cut: true}}, lasts},
+		"lost inwards": {Link{In: Impairment{Loss: 1}}, lasts},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			begun := time.Now()
+			proxy := Proxy(func(string) Link {
+				if time.Since(begun) < lasts {
+					return test.link
+				}
+				return Link{}
+			})
+			far, echo := net.Pipe()
+			go io.Copy(echo, echo)
+			near := proxy.wrap(far, "other")
+			near.Write([]byte("ping"))
+			got := make([]byte, 10)
+			n, err := near.Read(got)
+			if took := time.Since(begun); err != nil || string(got[:n]) != "ping" || took != test.want {
+				t.Errorf("%s: %q, %v came back after %v, want ping after %v", name, got[:n], err, took, test.want)
+			}
+			near.Close()
+			time.Sleep(2 * lasts) // let the proxy's goroutines exit
+		})
+	}
+}
+
+type recordingTransport struct {
+	memberlist.Transport
+
+	sent chan string
+}
+
+func (d recordingTransport) WriteTo(_ []byte, address string) (time.Time, error) {
+	d.sent <- address
+	return time.Now(), nil
+}
+
+func TestProxyGossip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		links := map[string]Link{"cut": {Out: Impairment{Cut: true}}, "doubled": {Out: Impairment{Duplicate: 1}}}
+		proxy := Proxy(func(address string) Link { return links[address] })
+		for address, want := range map[string]int{"cut": 0, "clear": 1, "doubled": 2} {
+			inner := recordingTransport{sent: make(chan string, 3)}
+			proxy.Gossip(inner).WriteTo([]byte("x"), address)
+			time.Sleep(time.Second)
+			if len(inner.sent) != want {
+				t.Errorf("%s: %d datagrams arrive, want %d", address, len(inner.sent), want)
+			}
+		}
+		if _, err := proxy.Gossip(nil).DialTimeout("cut", time.Second); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("dialling across a cut: %v, want a time-out", err)
+		}
+	})
+}

@@ -1,2 +1,0 @@
-// Package screen displays the progress of a chaos run, full screen or as log lines.
-package screen

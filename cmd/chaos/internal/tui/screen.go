@@ -1,0 +1,76 @@
+package tui
+
+import (
+	"os"
+
+	tea "charm.land/bubbletea/v2"
+)
+
+// Screen is the full-screen view.
+type Screen struct {
+	program *tea.Program
+	ended   chan error
+}
+
+// Open takes over the terminal. It calls interrupt on Ctrl-C, which raises no signal in raw mode.
+func Open(in, out *os.File, interrupt func()) *Screen {
+	s := &Screen{
+		program: tea.NewProgram(teaModel{interrupt: interrupt}, tea.WithInput(in), tea.WithOutput(out), tea.WithoutSignalHandler()),
+		ended:   make(chan error, 1),
+	}
+	go func() {
+		_, err := s.program.Run()
+		s.ended <- err
+	}()
+	return s
+}
+
+// Show updates the view. It does nothing after the view has closed.
+func (s *Screen) Show(state State) { s.program.Send(state) }
+
+// Close restores the terminal.
+func (s *Screen) Close() error {
+	s.program.Quit()
+	return <-s.ended
+}
+
+type teaModel struct {
+	interrupt     func()
+	interrupted   bool
+	state         State
+	width, height int
+}
+
+// Init implements tea.Model.
+func (m teaModel) Init() tea.Cmd { return nil }
+
+// Update implements tea.Model.
+func (m teaModel) Update(message tea.Msg) (tea.Model, tea.Cmd) {
+	switch message := message.(type) {
+	case State:
+		m.state = message
+	case tea.WindowSizeMsg:
+		m.width, m.height = message.Width, message.Height
+	case tea.KeyPressMsg:
+		if message.String() != "ctrl+c" {
+			return m, nil
+		}
+		if m.interrupted {
+			return m, tea.Quit
+		}
+		m.interrupted = true
+		m.interrupt()
+	}
+	return m, nil
+}
+
+// View implements tea.Model.
+func (m teaModel) View() tea.View {
+	state := m.state
+	if m.interrupted {
+		state.Phase = "stopping: undoing all faults"
+	}
+	v := tea.NewView(draw(state, m.width, m.height))
+	v.AltScreen = true
+	return v
+}
