@@ -1,49 +1,47 @@
-// Package fault names deliberate mistakes of a cluster's node. Tests of checkers build them in, to show that
-// the mistake would be noticed; nothing else does. They exist only in programs
-// that are built with the tag "faults".
+// Package fault lists bugs that tests inject into a node to show that the checkers detect them.
+// They take effect only with the build tag "faults". It is not a stable API.
 package fault
 
-// Fault is a deliberate mistake.
+// Fault is an injected bug or adverse condition.
 type Fault uint8
 
-// What a broken node does wrong.
+// Injected bugs.
 const (
-	// NoFence lets entries take effect whatever their ownership and n.
+	// NoFence applies entries regardless of epoch and sequence number.
 	NoFence Fault = iota
 	// OwnBeforeOpen begins an ownership before its Open entry is applied.
 	OwnBeforeOpen
-	// LeaseFromAnswer counts a lease from the receipt of the answer.
+	// LeaseFromResponse starts a lease when the response arrives, not when the request was sent.
 	LeaseFromAnswer
-	// VoteAtOnce lets a replica vote as soon as it has started.
+	// VoteAfterRestart lets a replica vote immediately after it starts.
 	VoteAtOnce
-	// VoteEmpty lets a replica vote that has no configuration.
+	// VoteEmpty lets a replica without a configuration vote.
 	VoteEmpty
-	// Unprompted leaves it to the library when a follower looks for its leader.
+	// NoElectionTrigger leaves election timing to hashicorp/raft.
 	Unprompted
-	// NeverSilent lets a node whose disk is stalled go on sending heartbeats.
+	// IgnoreStall lets a node with a stalled disk keep sending heartbeats.
 	NeverSilent
-	// LogBeforeState lets a received snapshot replace the log before the state has it.
+	// LogBeforeState resets the log before a received snapshot is restored.
 	LogBeforeState
-	// AckBeforeSync lets the log answer before its entries are durable.
+	// AckBeforeSync acknowledges log entries before they are durable.
 	AckBeforeSync
-	// StubNoSync declares a snapshot without making the state durable.
+	// SnapshotNoSync records a snapshot without syncing the state.
 	StubNoSync
-	// PromiseAll lets a node promise to everybody who asks.
+	// PromiseAll lets a node agree to bootstrap a cluster with every node that asks.
 	PromiseAll
-	// DropAtOnce deletes a replica's data while its group may still count on it.
+	// DeleteReplicaEarly deletes a replica's data while its group may still depend on it.
 	DropAtOnce
-	// AnyLook makes a step whatever has been decided since it was chosen.
+	// AcceptStaleRound performs membership changes from earlier rebalancer rounds.
 	AnyLook
-	// NoN lets entries of the newest ownership take effect whatever their n.
+	// IgnoreSequence applies entries of the current epoch regardless of sequence number.
 	NoN
 )
 
-// What a sound node has to bear: no mistakes of the node.
+// Adverse conditions that a correct node must tolerate.
 const (
-	// TurnDown lets the library turn a proposal down now and then, as it does after a
-	// leadership transfer that failed, and take the next.
+	// RejectProposals rejects occasional proposals within a term, as a failed leadership transfer
+	// does.
 	TurnDown Fault = iota + 16
-	// ShortLog leaves little of a log, so that a replica that was away for a moment
-	// gets a snapshot.
+	// ShortLog truncates logs aggressively, so that a briefly absent replica needs a snapshot.
 	ShortLog
 )

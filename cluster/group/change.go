@@ -13,24 +13,22 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Change is one step of a shard's group, as the control leader sends it
-// to the shard's owner.
+// Change is a membership change or handover that the control leader requests from a shard's owner.
 type Change struct {
 	Shard placement.ShardID  `json:"shard"`
 	Kind  placement.StepKind `json:"kind"`
-	// Replica is what is added, promoted, demoted or removed, or gets the leadership.
+	// Replica is the replica to add, promote, demote, remove or hand over to.
 	Replica raft.ServerID `json:"replica"`
-	// Ownership and Configuration are those of the report for which the step was
-	// chosen: it is made under no other.
+	// Ownership and Configuration come from the Report on which the change is based. The change is
+	// rejected if they are out of date.
 	Ownership     uint64 `json:"ownership"`
 	Configuration uint64 `json:"configuration"`
-	// Look is the one at which it was chosen. It must be the newest for which the
-	// owner has reported.
+	// Round must be the latest round for which the owner has reported.
 	Look Look `json:"look"`
 }
 
-// Look is one look of a control leader at all shards. Later leaders have later
-// terms, and each counts its looks.
+// Round identifies one pass of the rebalancer over all shards. Rounds are ordered by the control
+// leader's term, then by number.
 type Look struct {
 	Term   uint64 `json:"term"`
 	Number uint64 `json:"number"`
@@ -40,37 +38,34 @@ func (l Look) before(other Look) bool {
 	return l.Term < other.Term || l.Term == other.Term && l.Number < other.Number
 }
 
-// Report is what the owner of a shard knows about its group.
+// Report describes a shard's replicas to the rebalancer.
 type Report struct {
 	Shard placement.ShardID `json:"shard"`
-	// Ownership under which the owner speaks. 0: the replica knows no leader.
+	// Ownership is the reporting owner's epoch, or 0 in a LeaderlessReport.
 	Ownership uint64 `json:"ownership"`
-	// Configuration is the index of the newest configuration, which may not be
-	// committed yet: then the group is busy.
+	// Configuration is the log index of the latest applied configuration. Busy is set while a newer
+	// one is pending.
 	Configuration uint64                  `json:"configuration"`
 	Busy          bool                    `json:"busy"`
 	Leader        raft.ServerID           `json:"leader"`
 	Replicas      []raftlib.ReplicaReport `json:"replicas"`
 }
 
-// errOldLook refuses a change that was not chosen by the newest report. The control leader looks again.
-var errOldLook = errors.New("cluster: change replicas: it was chosen at another look than the newest")
+var errOldLook = errors.New("cluster: change replicas: the request is from a stale rebalancer round")
 
-// changes are the steps of the group's configuration that control leaders ask for. Only
-// what was chosen by the newest report is made.
+// changeGuard rejects membership changes that are not based on the latest report.
 type changes struct {
 	// Fixed when the replica starts.
-	owned   func() (uint64, error) // the present ownership
-	anyLook bool                   // a mistake for tests: late steps are made, too
+	owned   func() (uint64, error) // returns the current epoch
+	anyLook bool                   // injected bug: fault.AcceptStaleRound
 
 	mu      sync.Mutex // guards the following fields
-	newest  Look       // for which this replica has reported
+	newest  Look       // latest round reported
 	ongoing int
 }
 
-// report notes that a control leader looks, and returns the ownership under which
-// the report is made. It is not ok at a look that is older than the newest, or if this
-// replica owns nothing. The zero look is that of somebody who will change nothing.
+// report records a round and returns the current epoch. It fails if the round is stale or this
+// replica is not the owner. Read-only callers pass the zero Round.
 func (c *changes) report(at Look) (ownership uint64, busy, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -84,8 +79,7 @@ func (c *changes) report(at Look) (ownership uint64, busy, ok bool) {
 	return ownership, c.ongoing > 0, true
 }
 
-// begin refuses what was not chosen by the newest report. end must be called when the
-// change is made, or not.
+// begin admits a change. If it returns nil, the caller must call end.
 func (c *changes) begin(next Change) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -105,16 +99,14 @@ func (c *changes) end() {
 	c.ongoing--
 }
 
-// reportTimeout bounds the proof that a report needs where there is no lease.
+// reportTimeout limits how long Report waits for a proof of ownership.
 const reportTimeout = time.Second
 
-// Report returns what the owner knows about the group. It is not ok if this node
-// cannot prove that it owns the shard. The proof may take an entry: after a transfer
-// that failed there is no lease, and the transfer has to be tried again.
+// Report describes the group. ok is false unless this node can prove that it owns the shard. It
+// uses Prove, because a failed transfer leaves no lease and the rebalancer needs a report to retry.
 //
-// From here on steps of earlier looks are refused, so what is decided by this report
-// stays right until this ownership ends or the next look asks. A change that is
-// still being made counts as busy: nobody knows yet how it ends.
+// After Report, changes from earlier rounds are rejected. A decision based on the report therefore
+// stays valid until the epoch ends or the next round starts. A change in progress sets Busy.
 func (g *Group) Report(ctx context.Context, at Look) (r Report, ok bool) {
 	number, busy, ok := g.changes.report(at)
 	if !ok {
@@ -142,8 +134,8 @@ func (g *Group) Report(ctx context.Context, at Look) (r Report, ok bool) {
 	}, true
 }
 
-// Orphaned returns the newest configuration that this replica knows, if it knows no
-// leader: it is how an ownerless shard's majority is known to be lost.
+// LeaderlessReport returns this replica's latest configuration if it knows no leader. The
+// rebalancer uses it to detect a shard that has lost its quorum.
 func (g *Group) Orphaned() (r Report, ok bool) {
 	if _, leader := g.raft.LeaderWithID(); leader != "" {
 		return Report{}, false
@@ -154,8 +146,9 @@ func (g *Group) Orphaned() (r Report, ok bool) {
 	return Report{Shard: g.shard, Configuration: index, Replicas: replicas}, len(replicas) > 0
 }
 
-// Change makes one change of the group's configuration, or hands the leadership
-// over, and returns when that is done. After an error it may still happen.
+// Change performs a membership change or a handover and waits for it. After an error the outcome is
+// unknown. Only a handover observes ctx: a membership change must count as in progress until it
+// commits, leadership is lost, or the replica is aborted.
 func (g *Group) Change(ctx context.Context, c Change) error {
 	if err := g.changes.begin(c); err != nil {
 		return err

@@ -14,26 +14,25 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
-// A snapshot is due when a shard's log has grown by either of these. They bound
-// the log on disk and the entries that a start reads and replays.
+// A snapshot is due when a shard's log has grown by either amount. This limits disk usage and the
+// replay at startup.
 const (
 	SnapshotBytes   = 16 << 20
 	snapshotEntries = 8192
 )
 
-// checkpoints make the state of a shard durable and cut its log behind that, and bring
-// received snapshots into the state.
+// logCompactor takes a shard's snapshots, truncates its log, and installs received snapshots.
 type checkpoints struct {
-	// Fixed before the replica takes part.
+	// Immutable once the replica has started.
 	snapshots *snapshotStore
 	members   *membership
 	events    *Events
 	log       *slog.Logger
 	raft      *raftlib.Raft
-	short     bool // for tests: little of the log stays
+	short     bool // fault.ShortLog
 
 	due    snapshotTrigger
-	newest atomic.Uint64 // index up to which the state was durable at the last one
+	newest atomic.Uint64 // index of the latest snapshot
 }
 
 func newCheckpoints(g *Group, h *Host, snapshots *snapshotStore) *checkpoints {
@@ -46,13 +45,13 @@ func newCheckpoints(g *Group, h *Host, snapshots *snapshotStore) *checkpoints {
 	return c
 }
 
-// begin lets snapshots be taken: the library's replica is there.
+// begin enables snapshots once Raft has started.
 func (c *checkpoints) begin(r *raftlib.Raft) {
 	c.raft = r
 	c.due.armed.Store(true)
 }
 
-// take makes the state durable and cuts the log behind it.
+// compact syncs the state and truncates the log.
 func (c *checkpoints) take() {
 	start := time.Now()
 	entries, logBytes := c.due.begin()
@@ -72,7 +71,7 @@ func (c *checkpoints) take() {
 	c.events.SnapshotTaken(c.snapshots.shard, index, time.Since(start), err)
 }
 
-// install brings the received snapshot, whose content this is, into the state.
+// install restores the state from the content of the received snapshot.
 func (c *checkpoints) install(content io.Reader) error {
 	received, err := c.snapshots.log.Received()
 	if err != nil {
@@ -89,16 +88,15 @@ func (c *checkpoints) install(content io.Reader) error {
 	}
 	c.newest.Store(received.Index)
 	c.members.note(received.Configuration(), received.ConfigurationIndex)
-	c.log.Info("snapshot of the shard restored", "index", received.Index, "bytes", received.Size)
+	c.log.Info("shard restored from snapshot", "index", received.Index, "bytes", received.Size)
 	return nil
 }
 
-// snapshotTrigger counts what was applied since the last snapshot and asks for
-// the next one when it is due.
+// snapshotTrigger tracks log growth and requests a snapshot when one is due.
 type snapshotTrigger struct {
 	// Fixed before the replica starts.
 	ask   func()
-	limit int64 // of entries
+	limit int64 // in entries
 
 	armed   atomic.Bool // the group can take a snapshot
 	entries atomic.Int64
@@ -106,7 +104,6 @@ type snapshotTrigger struct {
 	asked   atomic.Bool
 }
 
-// add counts applied entries.
 func (t *snapshotTrigger) add(entries, logBytes int) {
 	due := t.entries.Add(int64(entries)) >= t.limit
 	due = t.bytes.Add(int64(logBytes)) >= SnapshotBytes || due
@@ -115,15 +112,14 @@ func (t *snapshotTrigger) add(entries, logBytes int) {
 	}
 }
 
-// begin starts the count again for a snapshot that is being taken.
+// begin resets the counters and returns their previous values.
 func (t *snapshotTrigger) begin() (entries, logBytes int64) {
 	entries, logBytes = t.entries.Swap(0), t.bytes.Swap(0)
 	t.asked.Store(false)
 	return entries, logBytes
 }
 
-// restore undoes begin for a snapshot that could not be taken, so that the next
-// entry asks again.
+// restore undoes begin after a failed snapshot, so that the next entry triggers a retry.
 func (t *snapshotTrigger) restore(entries, logBytes int64) {
 	t.entries.Add(entries)
 	t.bytes.Add(logBytes)

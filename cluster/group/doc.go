@@ -1,7 +1,7 @@
-// Package group is one shard's Raft group, as one of its replicas sees it: it makes opaque
-// batches durable, executes them in order on a StateMachine, and gains and loses the
-// ownership of the shard. Ownership is Raft leadership past an Open entry, and nothing else.
+// Package group runs one replica of a shard's Raft group. It replicates opaque batches, applies
+// them in order to a [StateMachine], and tracks ownership of the shard. It is not a stable API.
 //
-// A Host is what all groups of a node share; its Open starts a replica. DESIGN.md has the
-// protocol: the fence, the outcomes, proofs of ownership, handing over, snapshots.
+// A replica owns its shard while it is the Raft leader and its Open entry has been applied. The log
+// index of that entry is the ownership epoch. [Host.Open] starts a replica. DESIGN.md covers
+// fencing, outcomes, reads, handover and snapshots.
 package group

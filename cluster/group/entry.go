@@ -7,35 +7,34 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// entryVersion is the newest form of a shard's log entries. A replica that meets
-// a greater one stops: to skip it would let replicas differ.
+// entryVersion is the format version of log entries. A replica stops at an entry with a higher
+// version, because skipping it would let replicas diverge.
 const entryVersion = 1
 
-// entryKind says what a log entry of a shard is.
 type entryKind byte
 
 const (
-	// entryOpen begins an ownership. Its log index is the ownership's number.
+	// entryOpen starts an ownership. Its log index is the epoch.
 	entryOpen entryKind = 1
 	// entryBatches carries batches of the shard's objects.
 	entryBatches entryKind = 2
 )
 
-// entry is what a shard's Raft log holds: version byte, kind byte, the term in
-// which it was proposed; entryBatches also has the ownership, n, and the batches.
-// All numbers are unsigned varints.
+// entry is a command in a shard's log. It is encoded as a version byte, a kind byte and the
+// proposer's term. entryBatches adds the epoch, the sequence number and the batches. Numbers are
+// unsigned varints.
 type entry struct {
 	kind      entryKind
 	term      uint64
 	ownership uint64
-	n         uint64 // 1, 2, 3… within the ownership
+	n         uint64 // starts at 1 in each epoch
 	batches   [][]byte
 }
 
-// entryOverhead bounds the bytes of an encoded entry that are not batches.
+// entryOverhead is the maximum size of an entry's header.
 const entryOverhead = 2 + 4*binary.MaxVarintLen64
 
-// batchOverhead bounds the bytes that one batch adds to an entry besides itself.
+// batchOverhead is the maximum size of a batch's length prefix.
 const batchOverhead = binary.MaxVarintLen32
 
 // appendOpen adds an encoded Open entry to dst.
@@ -44,8 +43,8 @@ func appendOpen(dst []byte, term uint64) []byte {
 	return binary.AppendUvarint(dst, term)
 }
 
-// appendBatchesHead adds all of an encoded batches entry that comes before its
-// count batches, each of which the caller adds with AppendBytes.
+// appendBatchesHeader encodes the header of an entryBatches. The caller then adds count batches
+// with codec.AppendBytes.
 func appendBatchesHead(dst []byte, term, ownership, n uint64, count int) []byte {
 	dst = append(dst, entryVersion, byte(entryBatches))
 	dst = binary.AppendUvarint(dst, term)
@@ -83,8 +82,7 @@ func decodeEntry(data []byte) (entry, error) {
 
 func readBatches(r *codec.Reader) [][]byte {
 	count := r.Uvarint()
-	// Each batch takes at least its length byte: a count beyond the rest is a lie,
-	// and believing it would allocate without bound.
+	// Each batch takes at least one byte. Check the count before allocating.
 	if count > uint64(r.Len()) {
 		r.Fail()
 		return nil

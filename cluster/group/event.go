@@ -7,66 +7,61 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Events tells what happens to a node's replicas of shards. Each function may be nil.
-// They are called from the goroutines that do the work: they must not block and must not
-// call the node, except that OwnershipChanged and HandingOver may, and Leaving may do both.
+// Events holds optional callbacks for a node's replicas. They run on the replica's own goroutines
+// and must not block or call the node. As exceptions, OwnershipChanged and BeforeHandover may call
+// the node, and DrainShard may do both.
 type Events struct {
-	// OwnershipChanged is called with the new ownership's number when it begins,
-	// and with 0 when it is over and every proposal made under it has its answer.
-	// Calls for one shard come one at a time and in order.
+	// OwnershipChanged is called with the new epoch when an ownership starts, and with 0 after it
+	// has ended and all its proposals are resolved. Calls for one shard are serialized.
 	OwnershipChanged func(shard placement.ShardID, ownership uint64)
-	// OwnershipEnded is called just before OwnershipChanged with 0, and says why.
+	// OwnershipEnded reports the cause, just before OwnershipChanged is called with 0.
 	OwnershipEnded func(shard placement.ShardID, cause OwnershipEnd)
-	// Leaving is called when this node is about to give a shard to another, and
-	// returns when what is under way there has ended, or when ctx ends: the ownership
-	// goes on until then. LeavingOver follows when the shard is given away, or stays
-	// after all. There is one such pair at a time for a shard.
+	// DrainShard is called before a handover, while this node still owns the shard. It returns when
+	// running requests have finished or ctx is done. HandoverDone follows whether or not the
+	// handover succeeds. Handovers of one shard do not overlap.
 	Leaving     func(ctx context.Context, shard placement.ShardID)
 	LeavingOver func(shard placement.ShardID)
-	// HandingOver is called just before an ownership ends because this node gives
-	// the shard to another. What is proposed before it returns is still committed first.
+	// BeforeHandover is called just before a handover ends the epoch. Batches proposed before it
+	// returns are committed before the transfer.
 	HandingOver func(shard placement.ShardID)
-	// LeadershipChanged reports elections that this node won or leaderships that it lost.
+	// LeadershipChanged reports that this node gained or lost Raft leadership.
 	LeadershipChanged func(shard placement.ShardID, leader bool)
-	// Answered reports the answer to an entry: nil, an ErrRefused or ErrUnknown;
-	// latency is counted from when it was handed to Raft, batchBytes are those of
-	// its batches.
+	// EntryResolved reports the outcome of an entry: nil, ErrRejected or ErrUnknown. latency is
+	// measured from its submission to Raft.
 	Answered func(shard placement.ShardID, batches, batchBytes int, latency time.Duration, err error)
-	// SnapshotTaken reports that a shard's state was made durable up to index and
-	// its log cut, or why not.
+	// SnapshotTaken reports an attempt to sync a shard's state up to index and truncate its log.
 	SnapshotTaken func(shard placement.ShardID, index uint64, latency time.Duration, err error)
-	// SnapshotInstalled reports that this node's replica has restored a snapshot that
-	// it was sent, or why not; latency is that of restoring.
+	// SnapshotInstalled reports an attempt to restore a received snapshot. latency excludes the
+	// transfer.
 	SnapshotInstalled func(shard placement.ShardID, bytes int64, latency time.Duration, err error)
-	// ReplicaStopped reports that this node's replica of a shard ran into
-	// something that it must not skip, and takes part no more.
+	// ReplicaStopped reports that a replica stopped because it could not apply an entry or a
+	// snapshot.
 	ReplicaStopped func(shard placement.ShardID, err error)
 }
 
-// OwnershipEnd says why an ownership is over.
+// EndCause is the reason why an ownership ended.
 type OwnershipEnd uint8
 
-// Ends of an ownership.
+// Causes for the end of an ownership.
 const (
-	EndHandedOver     OwnershipEnd = iota // another replica was made the leader: a drain, a move
-	EndLostLeadership                     // another was elected, or no majority answers
-	EndNotApplied                         // an entry was not applied: a new ownership follows, as a rule
-	EndStopped                            // the replica met something that it must not skip
-	EndClosed                             // the node stops, or has to give the replica up
+	EndHandedOver     OwnershipEnd = iota // drain or rebalance
+	EndLostLeadership                     // another leader was elected, or the quorum was lost
+	EndNotApplied                         // an entry failed; a new epoch usually follows
+	EndStopped                            // the state machine failed
+	EndClosed                             // the node is stopping, or the replica was removed
 )
 
-// String returns the end's name as it stands in metrics.
+// String returns the metric label of the cause.
 func (e OwnershipEnd) String() string {
 	return [...]string{"handed_over", "leadership_lost", "not_applied", "replica_stopped", "closed"}[e]
 }
 
-// OwnershipEnds returns all of them.
+// EndCauses returns all causes.
 func OwnershipEnds() []OwnershipEnd {
 	return []OwnershipEnd{EndHandedOver, EndLostLeadership, EndNotApplied, EndStopped, EndClosed}
 }
 
-// WithDefaults returns the events with a function that does nothing for each that is
-// nil, so that they are called without a check.
+// WithDefaults returns e with every nil callback replaced by a no-op.
 func (e Events) WithDefaults() Events {
 	if e.OwnershipChanged == nil {
 		e.OwnershipChanged = func(placement.ShardID, uint64) {}

@@ -7,25 +7,23 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// fenceVersion is the newest form of the header that is stored with the state.
+// fenceVersion is the format version of an encoded fence.
 const fenceVersion = 1
 
-// fence is what the applied log of a shard says about who may write: the newest
-// ownership that was opened, its term, and the n of its last entry. It is the
-// same on every replica at the same index, and is stored with the state as the
-// opaque header.
+// fence determines which entries may be applied. It holds the latest epoch, its term, and the
+// sequence number of its last entry. It is identical on all replicas at the same index, and is
+// stored as the state's header.
 type fence struct {
-	ownership uint64 // 0: none was ever opened
+	ownership uint64 // 0 before the first Open entry
 	term      uint64
 	n         uint64
 }
 
-// admit decides whether the entry at that index and Raft term may take effect,
-// and returns the fence after it. An entry that is not admitted changes nothing.
+// admit reports whether the entry at the given index and Raft term may be applied, and returns the
+// resulting fence.
 //
-// The term alone would be no fence: after a failed leadership transfer the
-// library accepts the next proposal of the same term, which would commit on top
-// of one that was lost. So n must be the next, too.
+// Checking the term is not enough. Raft rejects proposals during a leadership transfer, and accepts
+// them again in the same term if the transfer fails. The sequence number detects the gap.
 func (f fence) admit(e entry, index, term uint64) (fence, bool) {
 	if e.term != term {
 		return f, false
@@ -48,7 +46,7 @@ func (f fence) append(dst []byte) []byte {
 	return binary.AppendUvarint(dst, f.n)
 }
 
-// decodeFence reads a header; none at all is the fence of a new shard.
+// decodeFence decodes a state header. A new shard has an empty header.
 func decodeFence(header []byte) (fence, error) {
 	if len(header) == 0 {
 		return fence{}, nil

@@ -6,28 +6,26 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Bounds. Each is on the bytes of batches, not of what surrounds them.
+// Size limits. They count batch payloads only.
 const (
-	// MaxBatchBytes is the largest batch that is taken.
+	// MaxBatchBytes is the maximum size of a batch.
 	MaxBatchBytes = 16 << 20
-	// maxEntryBytes closes an entry, unless a single batch is larger.
+	// maxEntryBytes limits an entry, unless it holds a single larger batch.
 	maxEntryBytes = 1 << 20
-	// maxShardBytes bounds what is waiting or in flight for one shard.
+	// maxShardBytes limits the unresolved batches of one shard.
 	maxShardBytes = 16 << 20
 )
 
-// maxFlights bounds the entries of one shard that are between raft.Apply and
-// their answer.
+// maxInflight limits the entries per shard that are submitted to Raft but not yet resolved.
 const maxFlights = 4
 
-// proposal is a batch that waits for its answer. done is called exactly once.
+// proposal is a batch awaiting its outcome. done is called exactly once.
 type proposal struct {
 	batch   []byte
-	isProof bool // there is no batch: that the entry commits is all that matters
+	isProof bool // no batch; the commit itself proves ownership
 	done    func(error)
 }
 
-// countBatches counts the proposals that have one.
 func countBatches(proposals []proposal) int {
 	n := 0
 	for _, p := range proposals {
@@ -38,18 +36,18 @@ func countBatches(proposals []proposal) int {
 	return n
 }
 
-// flight is an entry in the library's hands.
+// inflightEntry is a log entry that has been submitted to Raft.
 type flight struct {
 	n         uint64
 	proposals []proposal
 	batches   int
-	bytes     int // of its batches
+	bytes     int // total size of the batches
 	future    raft.ApplyFuture
 	start     time.Time
 }
 
-// queue holds the proposals of one ownership: those that wait, and the entries
-// in flight, oldest first. It has no lock of its own.
+// proposalQueue holds the waiting proposals and in-flight entries of one epoch, oldest first. It is
+// guarded by proposalPipeline.mu.
 type queue struct {
 	waiting      []proposal
 	waitingBytes int
@@ -57,12 +55,9 @@ type queue struct {
 	flightBytes  int
 }
 
-// ready reports whether another entry should be handed over. With followers, whose
-// answers take a round trip, several are in flight. A replica that is alone
-// gains nothing by that: the library stores one entry's write after the other,
-// and often takes the next before it passes on that the last is committed. There
-// the waiting batches gather until the answer is in, which takes a quarter to a
-// third of the syncs away, or until they fill an entry.
+// ready reports whether another entry should be submitted. With other voters, pipelining hides the
+// round trip. A sole voter gains nothing from it, so batches accumulate until the previous entry is
+// resolved or the next is full. That saves a quarter to a third of the syncs.
 func (q *queue) ready(alone bool) bool {
 	switch n := len(q.flights); {
 	case len(q.waiting) == 0 || n >= maxFlights:
@@ -74,7 +69,6 @@ func (q *queue) ready(alone bool) bool {
 	}
 }
 
-// bytes that the queue holds.
 func (q *queue) bytes() int { return q.waitingBytes + q.flightBytes }
 
 func (q *queue) push(p proposal) {
@@ -82,8 +76,7 @@ func (q *queue) push(p proposal) {
 	q.waitingBytes += len(p.batch)
 }
 
-// gather takes from the waiting proposals as many, in order, as fit an entry; at
-// least one.
+// gather dequeues as many waiting proposals as fit in an entry, and at least one.
 func (q *queue) gather() (proposals []proposal, bytes int) {
 	count := 0
 	for _, p := range q.waiting {
@@ -104,14 +97,13 @@ func (q *queue) gather() (proposals []proposal, bytes int) {
 	return proposals, bytes
 }
 
-// launch notes an entry that was handed over.
 func (q *queue) launch(f *flight) {
 	q.flights = append(q.flights, f)
 	q.flightBytes += f.bytes
 }
 
-// land takes the flight with that n out of the queue, or returns nil if it has
-// its answer already.
+// removeInflight removes and returns the entry with sequence number n, or nil if it is already
+// resolved.
 func (q *queue) land(n uint64) *flight {
 	for i, f := range q.flights {
 		if f.n != n {
@@ -126,7 +118,7 @@ func (q *queue) land(n uint64) *flight {
 	return nil
 }
 
-// dropWaiting takes out all proposals that were never handed over.
+// dropWaiting removes and returns the proposals that were never submitted.
 func (q *queue) dropWaiting() []proposal {
 	dropped := q.waiting
 	q.waiting, q.waitingBytes = nil, 0

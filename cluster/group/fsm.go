@@ -15,35 +15,34 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// outcome is what the state machine of a shard answers to an entry.
+// applyResult is the state machine's result for one log entry.
 type outcome byte
 
 const (
 	outcomeApplied outcome = iota + 1
-	// outcomeRefused: the fence did not admit the entry; no replica executes it.
+	// resultRejected means that the fence rejected the entry, as it does on every replica.
 	outcomeRefused
-	// outcomeStopped: this replica stopped before the entry. Others may execute
-	// it, and so may this one after a restart.
+	// resultStopped means that this replica stopped before the entry. Other replicas may apply it,
+	// and so may this one after a restart.
 	outcomeStopped
 )
 
-// fsmHooks are what a shardFSM tells the rest of its replica.
+// fsmHooks are the callbacks from a shardFSM to its Group.
 type fsmHooks struct {
-	applied    func(e entry, o outcome)         // called for each batches entry, after it took effect
-	logged     func(entries, logBytes int)      // called for all that was applied or skipped
-	configured func(raft.Configuration, uint64) // called for each configuration that was committed
-	install    func(content io.Reader) error    // brings the received snapshot into the state
-	stopped    func(index uint64, err error)    // called once, when the replica stops
+	applied    func(e entry, o outcome)         // after each entryBatches is applied or rejected
+	logged     func(entries, logBytes int)      // after entries are applied or skipped
+	configured func(raft.Configuration, uint64) // for each committed configuration
+	install    func(content io.Reader) error    // restores a received snapshot
+	stopped    func(index uint64, err error)    // once, when the replica stops
 }
 
-// round is what one call of ApplyBatch has decided so far.
+// applyBuffer accumulates the results of one ApplyBatch call. Its memory is reused.
 type round struct {
-	batches [][]byte // that take effect
-	results []any    // an outcome for each log entry
+	batches [][]byte // admitted by the fence
+	results []any    // one applyResult per log entry
 	entries []entry
 }
 
-// begin forgets the last round, and keeps its memory.
 func (r *round) begin() {
 	r.batches = r.batches[:0]
 	r.results = r.results[:0]
@@ -58,14 +57,14 @@ func (r *round) add(e entry, o outcome) {
 	r.results = append(r.results, o)
 }
 
-// end lets go of the log entries, which may go.
+// end drops the references to log data.
 func (r *round) end() {
 	clear(r.batches)
 	clear(r.entries)
 }
 
-// shardFSM is the raft.BatchingFSM of a shard: a thin shell that checks the
-// fence and hands the batches of many entries to the StateMachine in one step.
+// shardFSM is a shard's raft.BatchingFSM. It checks entries against the fence and passes their
+// batches to the StateMachine in one atomic step.
 type shardFSM struct {
 	// Fixed before Raft starts.
 	shard  placement.ShardID
@@ -73,20 +72,19 @@ type shardFSM struct {
 	faults fault.Set
 	hooks  fsmHooks
 
-	// Owned by the library's goroutine that applies.
+	// Owned by Raft's apply goroutine.
 	fence  fence
 	round  round
 	broken error
 
 	position atomic.Uint64 // index of the last entry that the state contains
-	busy     busySince     // entries are being applied, or a snapshot restored
+	busy     busySince     // runs during an apply or a restore
 
-	// mu is held while the state changes, so that a snapshot of it and at agree.
+	// mu is held while the state changes, so that a snapshot always matches meta.
 	mu sync.Mutex
-	at raftlog.Stub // where in the log the state is; behind position until that was replayed
+	at raftlog.Stub // describes the state; lags position until the log is replayed
 }
 
-// newShardFSM makes the state machine of a replica whose newest snapshot is from.
 func newShardFSM(shard placement.ShardID, sm StateMachine, position uint64, f fence, from raftlog.Stub, faults fault.Set) *shardFSM {
 	fsm := &shardFSM{shard: shard, sm: sm, fence: f, at: from, faults: faults}
 	fsm.position.Store(position)
@@ -96,9 +94,8 @@ func newShardFSM(shard placement.ShardID, sm StateMachine, position uint64, f fe
 // Apply implements raft.FSM. The library calls ApplyBatch instead.
 func (f *shardFSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch implements raft.BatchingFSM. The library calls it from one
-// goroutine, in the order of the log, without holes. Entries that the state has
-// already, which the library replays after a start, are skipped.
+// ApplyBatch implements raft.BatchingFSM. Raft calls it from one goroutine, in log order. Entries
+// replayed after a restart are skipped if the state already contains them.
 func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
 	if f.broken != nil {
 		return f.answerAll(logs, outcomeStopped)
@@ -146,7 +143,7 @@ func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
 // decide reads a log entry and checks it against the fence.
 func (f *shardFSM) decide(now fence, l *raft.Log) (entry, fence, outcome, error) {
 	if l.Type != raft.LogCommand {
-		return entry{}, now, outcomeApplied, nil // a configuration only moves the position on
+		return entry{}, now, outcomeApplied, nil // a configuration only advances the position
 	}
 	e, err := decodeEntry(l.Data)
 	if err != nil {
@@ -165,17 +162,16 @@ func (f *shardFSM) decide(now fence, l *raft.Log) (entry, fence, outcome, error)
 	return e, next, outcomeApplied, nil
 }
 
-// opened returns the fence that the state has now, unless the state is changing.
+// currentFence returns the fence, or the zero value while the state is changing.
 func (f *shardFSM) opened() fence {
 	if !f.mu.TryLock() {
-		return fence{} // a received snapshot may take long
+		return fence{} // do not wait for a long restore
 	}
 	defer f.mu.Unlock()
 	return f.fence
 }
 
-// commit hands the gathered batches to the state machine, with the new position
-// and fence, as one atomic step, and follows where in the log that is.
+// commit atomically applies the buffered batches with the new position and fence, and updates meta.
 func (f *shardFSM) commit(next fence, index uint64, logs []*raft.Log) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -201,7 +197,7 @@ func (f *shardFSM) commit(next fence, index uint64, logs []*raft.Log) error {
 	return nil
 }
 
-// snapshot returns the state as it is now, and where in the log that is.
+// snapshot returns the current state and its metadata.
 func (f *shardFSM) snapshot() (Snapshot, raftlog.Stub, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -215,8 +211,8 @@ func (f *shardFSM) snapshot() (Snapshot, raftlog.Stub, error) {
 	return snapshot, f.at, nil
 }
 
-// restore replaces the state by the content of a snapshot. The replica stops if
-// that fails: what the state holds then is nothing at all.
+// restore replaces the state with a snapshot. After an error the state is undefined and the replica
+// must stop.
 func (f *shardFSM) restore(content io.Reader, from raftlog.Stub) error {
 	f.busy.begin()
 	defer f.busy.end()
@@ -229,7 +225,7 @@ func (f *shardFSM) restore(content io.Reader, from raftlog.Stub) error {
 		position, header, err = f.sm.Position(uint32(f.shard))
 	}
 	if err == nil && position != from.Index {
-		err = fmt.Errorf("its state is at entry %d: %w", position, codec.ErrCorrupt)
+		err = fmt.Errorf("the restored state is at entry %d: %w", position, codec.ErrCorrupt)
 	}
 	if err == nil {
 		f.fence, err = decodeFence(header)
@@ -243,12 +239,12 @@ func (f *shardFSM) restore(content io.Reader, from raftlog.Stub) error {
 	return nil
 }
 
-// stop makes the replica answer everything from here on with outcomeStopped: an
-// entry that cannot be applied must not be skipped.
+// stop makes all further entries fail with resultStopped. Skipping an entry instead would let
+// replicas diverge.
 func (f *shardFSM) stop(index uint64, err error) {
 	f.broken = err
 	f.mu.Lock()
-	f.at = raftlog.Stub{} // nobody gets a snapshot of it
+	f.at = raftlog.Stub{} // never send this state to a follower
 	f.mu.Unlock()
 	f.hooks.stopped(index, err)
 }
@@ -261,10 +257,9 @@ func (f *shardFSM) answerAll(logs []*raft.Log, o outcome) []any {
 	return results
 }
 
-// errStopped keeps the library from cutting the log of a stopped replica.
 var errStopped = errors.New("cluster: the replica has stopped")
 
-// Snapshot implements raft.FSM. The library calls it from the goroutine that applies.
+// Snapshot implements raft.FSM. It fails on a stopped replica, whose log must not be truncated.
 func (f *shardFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if f.broken != nil {
 		return nil, errStopped
@@ -272,8 +267,7 @@ func (f *shardFSM) Snapshot() (raft.FSMSnapshot, error) {
 	return shardSnapshot{sm: f.sm, noSync: f.faults.Has(fault.StubNoSync)}, nil
 }
 
-// Restore implements raft.FSM: it brings the received snapshot into the state. The
-// library closes it.
+// Restore implements raft.FSM. The caller closes snapshot.
 func (f *shardFSM) Restore(snapshot io.ReadCloser) error {
 	err := f.broken
 	if err == nil {
@@ -285,8 +279,8 @@ func (f *shardFSM) Restore(snapshot io.ReadCloser) error {
 	return err
 }
 
-// shardSnapshot makes durable what the state holds; the stub itself is stored by
-// the sink when the library closes it, after Persist.
+// shardSnapshot syncs the state store instead of copying it. The sink stores the metadata
+// afterwards.
 type shardSnapshot struct {
 	sm     StateMachine
 	noSync bool

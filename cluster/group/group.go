@@ -39,35 +39,35 @@ type Group struct {
 	keeper      *keeper
 }
 
-// Host is what the groups of a node share.
+// Host holds the resources shared by all groups of a node.
 type Host struct {
 	DB        *raftlog.DB
 	Spool     *spool.Dir
 	State     StateMachine
 	Room      Room
 	Budget    *Budget
-	Snapshots *Snapshotter  // nil: none are taken
-	Prompter  *Prompter     // nil: followers are not prompted
-	Timeout   time.Duration // of heartbeats
+	Snapshots *Snapshotter  // nil disables snapshots
+	Prompter  *Prompter     // nil leaves election timing to Raft
+	Timeout   time.Duration // heartbeat timeout
 	Events    Events
 	Log       *slog.Logger
 	Faults    fault.Set
 
-	SnapshotEntries int64 // after so many a snapshot is due; 0: as usual
+	SnapshotEntries int64 // log entries between snapshots; 0 selects the default
 }
 
-// Config is the place of one group.
+// Config identifies a replica and its transport.
 type Config struct {
 	Shard     placement.ShardID
 	Me        replica.ID
 	Transport raft.Transport
-	// First is the configuration with which a group that has no trace on this node
-	// begins; a replica that others will add has none.
+	// Bootstrap is the initial configuration, used only if the replica has no log and no snapshot.
+	// It is empty for a replica that joins an existing group.
 	First raft.Configuration
 	// Opened is called before the replica can own the shard. It may be nil.
 	Opened func(*Group)
 
-	wrap func(proposer) proposer // nil but for tests
+	wrap func(proposer) proposer // set only by tests
 }
 
 // Open starts a replica.
@@ -101,8 +101,8 @@ func (h *Host) Open(cfg Config) (*Group, error) {
 	return g, nil
 }
 
-// prepare makes the state machine, and the first configuration of a new group,
-// and refuses to start where log and state do not fit together.
+// prepare creates the state machine, finishes an interrupted snapshot install, checks that log and
+// state are consistent, and bootstraps a new group.
 func (g *Group) prepare(h *Host, snapshots *snapshotStore, founders raft.Configuration) error {
 	position, header, err := h.State.Position(uint32(g.shard))
 	if err != nil {
@@ -144,7 +144,7 @@ func (g *Group) prepare(h *Host, snapshots *snapshotStore, founders raft.Configu
 	return nil
 }
 
-// start lets the library's replica take part, and the ownership be gained.
+// start attaches the transport and starts the leader loop.
 func (g *Group) start(h *Host, cfg Config) error {
 	g.proposals.raft = g.raft
 	if h.Faults.Has(fault.TurnDown) {
@@ -179,7 +179,7 @@ func (g *Group) start(h *Host, cfg Config) error {
 		cfg.Opened(g)
 	}
 	if g.members.now().Peers {
-		h.Prompter.Wake() // again: now the group can be found
+		h.Prompter.Wake() // the trigger can see the group only after Opened
 	}
 	g.keeper = &keeper{
 		shard: g.shard, raft: g.raft, health: g.health, members: g.members, proposals: g.proposals, handovers: g.handovers,
@@ -189,9 +189,9 @@ func (g *Group) start(h *Host, cfg Config) error {
 	return nil
 }
 
-// checkFit compares what the state contains with what the log can still give.
-// The log is synced before the state applies it and is cut only behind what the
-// state has synced, so no crash leads here: a file was lost or put back.
+// checkConsistency verifies that the log can bring the state up to date. Entries are synced before
+// they are applied, and truncated only after the state is synced, so a crash cannot fail this
+// check. A failure means that a file was lost or replaced.
 func checkFit(position, stub, first, last uint64) error {
 	const advice = "restore the whole data directory from one backup"
 	if position < stub {
@@ -206,10 +206,10 @@ func checkFit(position, stub, first, last uint64) error {
 	return nil
 }
 
-// stopped is called when the replica met something that it must not skip.
+// stopped is called when the state machine cannot apply an entry or a snapshot.
 func (g *Group) stopped(index uint64, err error) {
 	g.health.fail(err)
-	g.log.Error("replica stopped, this shard takes no more writes on this node", "index", index, "error", err)
+	g.log.Error("replica stopped; it no longer applies this shard's writes", "index", index, "error", err)
 	g.events.ReplicaStopped(g.shard, err)
 	g.proposals.signal()
 }
@@ -230,12 +230,11 @@ func (g *Group) Close() {
 // Abort interrupts every call that is waiting for the replica. Close must still be called.
 func (g *Group) Abort() { g.raft.Abort() }
 
-// ID names the replica.
+// ID returns the replica's ID.
 func (g *Group) ID() replica.ID { return g.me }
 
-// WaitReady returns when the replica owns its shard, and at once if it is not the only
-// voter: an owner may be elsewhere, or need others. The error says why the replica has
-// stopped, or that ctx has ended before.
+// WaitReady waits until a sole voter owns its shard. It returns immediately for any other replica.
+// It fails if the replica stops or ctx is done.
 func (g *Group) WaitReady(ctx context.Context) error {
 	if !g.members.now().Alone {
 		return nil
@@ -248,13 +247,13 @@ func (g *Group) WaitReady(ctx context.Context) error {
 	}
 }
 
-// Propose takes a batch for the next entry under that ownership. done is called
-// exactly once: here if the batch is refused, else when the answer is known.
+// Propose submits a batch under the given ownership epoch. It calls done exactly once, possibly
+// before returning, with nil, ErrRejected or ErrUnknown. done must not block.
 func (g *Group) Propose(ownership uint64, batch []byte, done func(error)) {
 	if err := g.proposals.take(ownership, proposal{batch: batch, done: done}); err != nil {
 		done(err)
 	}
 }
 
-// Ownership returns the number under which proposals are taken now. The error is ErrNotOwner.
+// Ownership returns the current ownership epoch, or ErrNotOwner.
 func (g *Group) Ownership() (uint64, error) { return g.proposals.ownership() }

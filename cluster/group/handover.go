@@ -14,26 +14,25 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// handovers gives the leadership of a group, and by that the ownership of its shard, to
-// other replicas, one after the other.
+// handoverManager hands a shard over to another replica, one attempt at a time.
 type handovers struct {
 	shard    placement.ShardID
 	me       raft.ServerID
 	raft     *raftlib.Raft
 	port     *raftnet.Port // nil if there can be no other replicas
-	timeout  time.Duration // of heartbeats
+	timeout  time.Duration // heartbeat timeout
 	events   *Events
-	owned    func() (uint64, error) // the present ownership
-	turn     chan struct{}          // one slot: taken by a hand-over until it is over
-	requests chan *handover         // taken by the keeper, which refuses them while this replica does not own the shard
-	ended    chan struct{}          // closed when the keeper takes none any more
+	owned    func() (uint64, error) // returns the current epoch
+	turn     chan struct{}          // semaphore that serializes handovers
+	requests chan *handover         // received by the leader loop
+	ended    chan struct{}          // closed when the leader loop exits
 }
 
-// handover asks the owner of a shard to give the leadership to another replica.
+// handoverRequest asks the leader loop to end an epoch and transfer leadership.
 type handover struct {
-	to        raft.ServerID // empty: the voter that has most
-	ownership uint64        // that is to end
-	answer    chan error    // one slot
+	to        raft.ServerID // empty selects the most up-to-date voter
+	ownership uint64        // the epoch to end
+	answer    chan error    // capacity 1
 }
 
 func newHandovers(g *Group, port *raftnet.Port, timeout time.Duration) *handovers {
@@ -43,12 +42,10 @@ func newHandovers(g *Group, port *raftnet.Port, timeout time.Duration) *handover
 	}
 }
 
-// to makes another voter the leader, and by that the owner. What is under way
-// may end before, and everything that was taken is proposed and answered; then the
-// ownership ends, and the lease with it. If the transfer fails the shard gets a new
-// ownership here, whose term may have no lease any more: see prove. The error is
-// ErrNotOwner if this replica does not own the shard, or not any more. One hand-over
-// waits for another.
+// toReplica hands the shard over to another voter. It drains requests, commits the accepted
+// proposals, ends the epoch and the lease, and transfers leadership. If the transfer fails, this
+// replica opens a new epoch, possibly without a lease; see Group.Prove. It returns ErrNotOwner if
+// this replica does not own the shard.
 func (h *handovers) to(ctx context.Context, to raft.ServerID) error {
 	select {
 	case h.turn <- struct{}{}:
@@ -63,8 +60,7 @@ func (h *handovers) to(ctx context.Context, to raft.ServerID) error {
 	if to == h.me {
 		return nil
 	}
-	// Also when it comes to nothing because the ownership has changed meanwhile: the
-	// calls that wait would wait for ever.
+	// Report the end on every path, or the requests held back by the drain would wait forever.
 	defer h.events.LeavingOver(h.shard)
 	to, err = h.makeWay(ctx, to)
 	if err != nil {
@@ -86,8 +82,7 @@ func (h *handovers) to(ctx context.Context, to raft.ServerID) error {
 	}
 }
 
-// makeWay makes sure that a replica can take the shard, and lets what is under way end,
-// as long as there is time for the rest. If that took its time the replica has to answer again.
+// prepare finds a successor and drains the shard. After a slow drain it checks the successor again.
 func (h *handovers) makeWay(ctx context.Context, to raft.ServerID) (raft.ServerID, error) {
 	to, err := h.reach(ctx, to)
 	if err != nil {
@@ -106,8 +101,8 @@ func (h *handovers) makeWay(ctx context.Context, to raft.ServerID) (raft.ServerI
 	return to, nil
 }
 
-// leaveTime returns the context in which what is under way may end: what ctx has left
-// but for a transfer and its preparation, and never longer than leaveLimit.
+// drainContext limits a drain to maxDrainTime, and reserves enough of ctx's deadline for the
+// transfer.
 func (h *handovers) leaveTime(ctx context.Context) (context.Context, context.CancelFunc) {
 	end := time.Now().Add(leaveLimit)
 	if whole, ok := ctx.Deadline(); ok {
@@ -118,14 +113,13 @@ func (h *handovers) leaveTime(ctx context.Context) (context.Context, context.Can
 	return context.WithDeadline(ctx, end)
 }
 
-// leaveLimit bounds how long a shard is owned on for calls that take long.
+// maxDrainTime limits how long slow requests can delay a handover.
 const leaveLimit = 10 * time.Second
 
-// freshReach is the part of a heartbeat time-out for which an answer of a replica
-// is fresh.
+// A successor check remains valid for the heartbeat timeout divided by recheckDivisor.
 const freshReach = 5
 
-// reach finds the replica, or any voter if none is named, that can take the shard now.
+// findSuccessor returns a voter that is ready to lead: the given one, or any if to is empty.
 func (h *handovers) reach(ctx context.Context, to raft.ServerID) (raft.ServerID, error) {
 	if h.port == nil {
 		return to, nil
@@ -137,7 +131,6 @@ func (h *handovers) reach(ctx context.Context, to raft.ServerID) (raft.ServerID,
 	return next.ID, nil
 }
 
-// toNode hands over to the replica of that node, or to the one that has most if none is named.
 func (h *handovers) toNode(ctx context.Context, node string) error {
 	if node == "" {
 		return h.to(ctx, "")
@@ -147,11 +140,10 @@ func (h *handovers) toNode(ctx context.Context, node string) error {
 			return h.to(ctx, server.ID)
 		}
 	}
-	return fmt.Errorf("cluster: hand over shard %d: node %q has no voter of it", h.shard, node)
+	return fmt.Errorf("cluster: hand over shard %d: node %q has no voting replica", h.shard, node)
 }
 
-// away hands over to any voter that takes it, and tries again while there may be one.
-// Not to own the shard is no error, unless this replica leads and is about to own it.
+// toAny retries the handover until a voter accepts, all decline, or this replica loses leadership.
 func (h *handovers) away(ctx context.Context) error {
 	for {
 		err := h.to(ctx, "")
@@ -173,7 +165,7 @@ func (h *handovers) away(ctx context.Context) error {
 	}
 }
 
-// transfer does it, on the keeper's goroutine, between two ownerships.
+// transfer runs the Raft leadership transfer, on the leader loop and between two epochs.
 func (h *handovers) transfer(next *handover) {
 	term := h.raft.CurrentTerm()
 	if h.port != nil {
@@ -183,7 +175,7 @@ func (h *handovers) transfer(next *handover) {
 				return
 			}
 		}
-		// Before the transfer: its election does not wait for anybody's time-out.
+		// End the lease first: voters do not wait for a timeout in the election that follows.
 		h.port.EndLease(term)
 	}
 	var err error
@@ -197,8 +189,7 @@ func (h *handovers) transfer(next *handover) {
 	next.answer <- h.outcome(term, err)
 }
 
-// errTransferSilent ends the wait for a transfer that the library does not answer.
-var errTransferSilent = errors.New("cluster: the transfer was not answered")
+var errTransferSilent = errors.New("cluster: leadership transfer timed out")
 
 // await waits for a leadership transfer, for a limited time: the main loop may be blocked on the disk.
 func (h *handovers) await(transfer raft.Future) error {
@@ -207,12 +198,11 @@ func (h *handovers) await(transfer raft.Future) error {
 	return h.raft.WaitContext(ctx, transfer)
 }
 
-// transferTimeouts is for how many heartbeat time-outs a transfer is waited for.
+// transferTimeouts limits a leadership transfer, in heartbeat timeouts.
 const transferTimeouts = 4
 
-// outcome is that of a transfer for which the library returns err. The new leader's
-// election may come before its answer to this one: who leads no more in that term
-// has handed over, whatever became of the answer.
+// outcome interprets the result of a transfer. The successor can win its election before its
+// response arrives, so losing leadership counts as success regardless of err.
 func (h *handovers) outcome(term uint64, err error) error {
 	if err == nil || h.raft.State() != raft.Leader || h.raft.CurrentTerm() != term {
 		return nil
@@ -220,14 +210,14 @@ func (h *handovers) outcome(term uint64, err error) error {
 	return fmt.Errorf("cluster: hand over shard %d: %w", h.shard, err)
 }
 
-// HandOver gives the shard to that node's replica, or to the one that has most if none is
-// named. The error is ErrNotOwner if this replica does not own the shard.
+// HandOver hands the shard over to the given node, or to any up-to-date voter if node is empty. It
+// returns ErrNotOwner if this replica does not own the shard.
 func (g *Group) HandOver(ctx context.Context, node string) error {
 	return g.handovers.toNode(ctx, node)
 }
 
-// GiveAway gives the shard, if this replica owns it, to any that takes it, for as long as
-// there may be one.
+// HandOverToAny hands the shard over to any voter, retrying until one accepts, all decline, or ctx
+// is done. It does nothing if this replica is not the leader or is the only voter.
 func (g *Group) GiveAway(ctx context.Context) error {
 	if !g.members.now().Peers {
 		return nil

@@ -6,19 +6,17 @@ import (
 	"time"
 )
 
-// health is how far a replica has come, and whether it takes part.
+// replicaHealth records whether a replica is ready and whether it has stopped.
 type health struct {
-	ready   chan struct{} // closed at the first ownership, when the replica stopped, or at once if others vote
+	ready   chan struct{} // closed at the first epoch, on failure, or at startup if there are other voters
 	settled sync.Once
 	failure atomic.Pointer[error] // why the replica stopped
 }
 
 func newHealth() *health { return &health{ready: make(chan struct{})} }
 
-// settle lets those go on who wait for the replica.
 func (h *health) settle() { h.settled.Do(func() { close(h.ready) }) }
 
-// fail notes that the replica has met something that it must not skip.
 func (h *health) fail(err error) {
 	h.failure.Store(&err)
 	h.settle()
@@ -32,10 +30,10 @@ func (h *health) failed() error {
 	return nil
 }
 
-// applyStall is how long a step of a shard's state may take before the replica falls silent.
+// applyStall is how long an apply or a restore may take before the replica counts as stalled.
 const applyStall = 2 * time.Second
 
-// busySince says since when one thing at a time has been going on.
+// stallTimer measures how long the current operation has been running.
 type busySince struct {
 	since atomic.Pointer[time.Time]
 }
@@ -47,7 +45,6 @@ func (b *busySince) begin() {
 
 func (b *busySince) end() { b.since.Store(nil) }
 
-// longer reports whether it has been going on for longer than d.
 func (b *busySince) longer(d time.Duration) bool {
 	since := b.since.Load()
 	return since != nil && time.Since(*since) > d

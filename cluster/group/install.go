@@ -9,12 +9,11 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 )
 
-// install brings the received snapshot, whose content this is, into the state,
-// and begins the log behind it. It is called on the goroutine that applies.
+// install restores a received snapshot and resets the log. It runs on Raft's apply goroutine.
 //
-// Crash windows: until the last step the mark is there, and the next start comes
-// here again before Raft starts. The last step is one synced write: mark gone, stub
-// stored, log empty. So no start ever finds a log without the state before it.
+// The pending-install marker remains until the last step, so after a crash recoverInstall repeats
+// the install. The last step removes the marker, stores the metadata and empties the log in one
+// synced write.
 func (s *snapshotStore) install(received raftlog.Stub, content io.Reader) error {
 	if received.Index <= s.fsm.position.Load() {
 		return errors.Join(errOldSnapshot, s.discard(received))
@@ -28,8 +27,8 @@ func (s *snapshotStore) install(received raftlog.Stub, content io.Reader) error 
 	return errors.Join(err, s.spool.Remove(received.Received))
 }
 
-// finish does before Raft starts what a crash may have left of an install, and
-// removes files that nobody needs any more.
+// recoverInstall completes an install interrupted by a crash and removes leftover files. It runs
+// before Raft starts.
 func (s *snapshotStore) finish() error {
 	received, err := s.log.Received()
 	if err != nil {
@@ -45,8 +44,8 @@ func (s *snapshotStore) finish() error {
 
 func (s *snapshotStore) finishOne(received raftlog.Stub) error {
 	if received.Index <= s.fsm.position.Load() {
-		// Either the state was restored and the last step is missing, or the snapshot
-		// was refused, and then the log goes on behind it.
+		// Either only the last step of the install is missing, or the snapshot was rejected as
+		// stale. In the second case the log already covers it.
 		stub, err := s.log.Stub()
 		if err != nil {
 			return err
@@ -66,7 +65,6 @@ func (s *snapshotStore) finishOne(received raftlog.Stub) error {
 	return errors.Join(s.install(received, f), f.Close())
 }
 
-// discard forgets a received snapshot.
 func (s *snapshotStore) discard(received raftlog.Stub) error {
 	return errors.Join(s.log.DropReceived(), s.spool.Remove(received.Received))
 }

@@ -12,11 +12,10 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// openRetry is the pause before a leader whose Open entry was not applied tries again.
+// openRetry is the delay before a leader retries a failed Open entry.
 const openRetry = 20 * time.Millisecond
 
-// keeper gains and loses the ownership of the shard, as the replica's leadership comes and
-// goes, on one goroutine.
+// leaderLoop is the goroutine that starts and ends ownership epochs as Raft leadership changes.
 type keeper struct {
 	shard     placement.ShardID
 	raft      *raftlib.Raft
@@ -26,7 +25,7 @@ type keeper struct {
 	handovers *handovers
 	events    *Events
 	log       *slog.Logger
-	early     bool // a mistake for tests: the ownership begins before its Open entry is applied
+	early     bool // injected bug: fault.OwnBeforeOpen
 	leading   bool // as last reported to events
 
 	cancel  context.CancelFunc
@@ -39,13 +38,13 @@ func (k *keeper) start() {
 	k.running.Go(func() { k.run(ctx) })
 }
 
-// close ends the ownership, and returns when every proposal has its answer.
+// close ends the ownership and waits until every proposal is resolved.
 func (k *keeper) close() {
 	k.cancel()
 	k.running.Wait()
 }
 
-// run gains and loses the ownership of the shard until ctx ends or the replica stops.
+// run returns when ctx is done or the replica stops.
 func (k *keeper) run(ctx context.Context) {
 	defer close(k.handovers.ended)
 	for ctx.Err() == nil && k.health.failed() == nil {
@@ -77,7 +76,6 @@ func (k *keeper) run(ctx context.Context) {
 	k.report(false)
 }
 
-// report tells events of elections that were won and leaderships that were lost.
 func (k *keeper) report(leader bool) {
 	if k.leading != leader {
 		k.leading = leader
@@ -95,7 +93,7 @@ func (k *keeper) pause(ctx context.Context) {
 	}
 }
 
-// open begins an ownership in that term, and makes it known.
+// open starts an epoch in term and announces it.
 func (k *keeper) open(term uint64) bool {
 	if k.early {
 		k.proposals.begin(k.raft.LastIndex()+1, term)
@@ -110,13 +108,13 @@ func (k *keeper) open(term uint64) bool {
 	return true
 }
 
-// serve returns when the ownership, which began in that term, is over, or should be, or has
-// to be handed over, and says why.
+// serve blocks until the epoch opened in term must end. It returns the cause and, for a handover,
+// the request.
 func (k *keeper) serve(ctx context.Context, term uint64) (*handover, OwnershipEnd) {
 	for {
 		select {
 		case <-k.raft.LeaderCh():
-			// The term is read last: a leader of a later term is not this owner.
+			// Read the term last, to detect leadership that was lost and regained.
 			if k.raft.State() != raft.Leader || k.raft.CurrentTerm() != term {
 				return nil, EndLostLeadership
 			}
@@ -144,8 +142,7 @@ func (k *keeper) serve(ctx context.Context, term uint64) (*handover, OwnershipEn
 	}
 }
 
-// end ends the ownership, if there is one. Its loss is made known when every proposal has
-// its answer.
+// end ends the current epoch, if any, and announces that after all its proposals are resolved.
 func (k *keeper) end(drain bool, cause OwnershipEnd) {
 	number := k.proposals.end(drain, k.health.failed)
 	if number == 0 {
@@ -156,8 +153,8 @@ func (k *keeper) end(drain bool, cause OwnershipEnd) {
 	k.events.OwnershipChanged(k.shard, 0)
 }
 
-// giveUp makes another voter the leader after this replica has stopped. Its silence
-// would end its leadership, too, a heartbeat time-out later.
+// resign transfers leadership away from a stopped replica, which saves the followers from waiting
+// for a heartbeat timeout.
 func (k *keeper) giveUp() {
 	if k.health.failed() == nil || !k.members.now().Peers || k.raft.State() != raft.Leader {
 		return
@@ -165,6 +162,6 @@ func (k *keeper) giveUp() {
 	h := &handover{answer: make(chan error, 1)}
 	k.handovers.transfer(h)
 	if err := <-h.answer; err != nil {
-		k.log.Warn("stopped replica could not give its leadership to another", "error", err)
+		k.log.Warn("stopped replica failed to transfer leadership", "error", err)
 	}
 }

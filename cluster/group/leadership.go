@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 )
 
-// leadership is what a replica can say of its group while it leads.
+// leaderView gives a leader's view of its lease and its followers.
 type leadership struct {
 	me      raft.ServerID
 	raft    *raftlib.Raft
@@ -15,9 +15,9 @@ type leadership struct {
 	port    *raftnet.Port // nil if there can be no other replicas
 }
 
-// proven proves the leadership in that term. A sole voter cannot have been
-// replaced while it leads; with others it takes a lease. State is read before the
-// term, so that a leadership regained in between does not count.
+// confirmed reports whether this replica is provably the leader in term. With other voters that
+// requires a lease. The state is read before the term, to detect leadership that was lost and
+// regained.
 func (l *leadership) proven(term uint64) bool {
 	if l.port != nil {
 		return l.port.Leads(term)
@@ -25,8 +25,7 @@ func (l *leadership) proven(term uint64) bool {
 	return l.members.now().Alone && l.raft.State() == raft.Leader && l.raft.CurrentTerm() == term
 }
 
-// follower returns whether a follower answers, and the last entry of this
-// leader's log that it is known to have.
+// follower returns whether a follower is responding, and its match index.
 func (l *leadership) follower(id raft.ServerID) (healthy bool, matched uint64) {
 	if l.port == nil {
 		return false, 0
@@ -34,8 +33,8 @@ func (l *leadership) follower(id raft.ServerID) (healthy bool, matched uint64) {
 	return l.port.Follower(id)
 }
 
-// replication returns how whole the shard is. A follower of which nothing is
-// known yet in this term does not count as behind.
+// replication summarizes the followers. One whose match index is not yet known does not count as
+// lagging.
 func (l *leadership) replication() (r Replication) {
 	last := l.raft.LastIndex()
 	for _, server := range l.raft.GetConfiguration().Configuration().Servers {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
-// membership is the newest configuration of the group that is in force.
+// membership tracks the group's latest applied configuration.
 type membership struct {
 	// Fixed after newMembership.
 	me    raft.ServerID
@@ -24,11 +24,9 @@ func newMembership(me raft.ServerID, peers func()) *membership {
 	return m
 }
 
-// now returns the configuration as it concerns this replica.
 func (m *membership) now() *raftlib.Membership { return m.newest.Load() }
 
-// note takes a configuration that is in force. An older one than is known
-// already, which the library replays after a start, changes nothing.
+// update records a configuration. It ignores older ones, which Raft replays after a restart.
 func (m *membership) note(c raft.Configuration, index uint64) {
 	for {
 		now := m.newest.Load()
@@ -45,9 +43,8 @@ func (m *membership) note(c raft.Configuration, index uint64) {
 	}
 }
 
-// configuration returns the index of the configuration that is in force, and
-// whether there is no newer one on its way. The library does not tell the index:
-// GetConfiguration leaves it 0.
+// configuration returns the index of the applied configuration, which raft.GetConfiguration does
+// not report. committed is false while a newer configuration is pending.
 func (m *membership) configuration(r *raftlib.Raft) (index uint64, committed bool) {
 	now := m.now()
 	return now.Index, slices.Equal(now.Servers, r.GetConfiguration().Configuration().Servers)

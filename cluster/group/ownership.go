@@ -1,16 +1,15 @@
 package group
 
-// ownership is this replica's right to act for the shard. Whether a proposal is taken is
-// decided here and nowhere else. It has no lock of its own: proposals guards it.
+// ownershipState decides whether this replica accepts proposals. It is guarded by
+// proposalPipeline.mu.
 type ownership struct {
-	number  uint64 // index of its Open entry; 0: none
+	number  uint64 // index of the Open entry; 0 if not the owner
 	term    uint64
-	next    uint64 // n of its next entry
-	lost    bool   // an entry was not applied, or it is over: no later entry would take effect
-	closing bool   // nothing new is taken; what was taken is still proposed
+	next    uint64 // sequence number of the next entry
+	lost    bool   // an entry failed or the epoch ended; submit nothing more
+	closing bool   // reject new proposals, but submit the accepted ones
 }
 
-// current returns the number under which proposals are taken now.
 func (o *ownership) current() (uint64, error) {
 	if o.number == 0 || o.lost || o.closing {
 		return 0, ErrNotOwner
@@ -18,7 +17,7 @@ func (o *ownership) current() (uint64, error) {
 	return o.number, nil
 }
 
-// accept refuses what was not meant for this ownership, or comes too late for it.
+// accept returns ErrNotOwner unless the given epoch is accepting proposals.
 func (o *ownership) accept(number uint64) error {
 	if now, err := o.current(); err != nil || now != number {
 		return ErrNotOwner

@@ -11,38 +11,36 @@ import (
 )
 
 const (
-	// promptPeriods is how often at most the prompter looks in a heartbeat time-out.
+	// maxChecksPerTimeout limits how often the trigger's timer fires per heartbeat timeout.
 	promptPeriods = 50
-	// promptAgain is how soon, in parts of a heartbeat time-out, it looks again at a
-	// replica that has been prompted or is no follower.
+	// rechecksPerTimeout sets the interval for a replica that was just triggered or is not a
+	// follower.
 	promptAgain = 10
 )
 
-// Prompter makes followers look for their leader when it is due. By itself the
-// library looks once in one or two heartbeat time-outs, and both that are left of
-// three have to have looked: that doubles the time of an election. A prompt lets
-// the library look at its own last contact; it shortens, grants and refuses nothing.
+// ElectionTrigger makes followers check their last leader contact as soon as the heartbeat timeout
+// expires. On its own, Raft checks only every one to two timeouts, which doubles failover time. The
+// trigger does not shorten the timeout or affect votes.
 //
-// A follower whose leader is there is due a heartbeat time-out after the last
-// contact, so the prompter sleeps until the first of them is, and a node without
-// groups of several voters has no timer.
+// It sleeps until the earliest deadline of any group, and has no timer if no group has other
+// voters.
 type Prompter struct {
 	timeout time.Duration
 	groups  func() []*Group
-	changed chan struct{} // one slot: a group may have become due for the first time
-	pulse   chan struct{} // taken in each turn: that shows that it turns
+	changed chan struct{} // capacity 1; a group may have a new deadline
+	pulse   chan struct{} // liveness probes
 	done    chan struct{}
 	running sync.WaitGroup
 }
 
-// NewPrompter starts it. groups returns the groups of this node as they are now.
+// NewElectionTrigger starts a trigger. groups returns the node's current groups.
 func NewPrompter(timeout time.Duration, groups func() []*Group) *Prompter {
 	p := &Prompter{timeout: timeout, groups: groups, changed: make(chan struct{}, 1), pulse: make(chan struct{}), done: make(chan struct{})}
 	p.running.Go(p.run)
 	return p
 }
 
-// Wake makes the prompter look now. It does not block. Without a prompter it does nothing.
+// Wake makes the trigger recompute its deadline. It does not block. A nil trigger does nothing.
 func (p *Prompter) Wake() {
 	if p == nil {
 		return
@@ -53,14 +51,14 @@ func (p *Prompter) Wake() {
 	}
 }
 
-// Pulse returns when the prompter has turned, or is closed. The error says that ctx has
-// ended before.
+// Ping is a liveness probe. It fails if the trigger's goroutine does not respond before ctx is
+// done.
 func (p *Prompter) Pulse(ctx context.Context) error {
 	select {
 	case p.pulse <- struct{}{}:
 	case <-p.done:
 	case <-ctx.Done():
-		return fmt.Errorf("cluster: the prompter does not turn: %w", context.Cause(ctx))
+		return fmt.Errorf("cluster: the election trigger is unresponsive: %w", context.Cause(ctx))
 	}
 	return nil
 }
@@ -85,8 +83,7 @@ func (p *Prompter) run() {
 	}
 }
 
-// look prompts the groups that are due, and returns when the next one is. It is not ok if
-// none ever is.
+// checkAll triggers the groups that are due and returns the next deadline, if there is one.
 func (p *Prompter) look(now time.Time) (next time.Time, ok bool) {
 	for _, g := range p.groups() {
 		at, again := g.watch.prompt(now)
@@ -97,32 +94,32 @@ func (p *Prompter) look(now time.Time) (next time.Time, ok bool) {
 	return next, ok
 }
 
-// Close returns when nobody is prompted any more.
+// Close stops the trigger and waits for its goroutine.
 func (p *Prompter) Close() {
 	close(p.done)
 	p.running.Wait()
 }
 
-// follower is what a leaderWatch asks of the library's replica.
+// campaigner is the part of raftlib.Raft that an electionTimer uses.
 type follower interface {
 	State() raft.RaftState
 	LastContact() time.Time
 	Campaign() error
 }
 
-// leaderWatch knows when a replica has to look for its leader.
+// electionTimer tracks the heartbeat deadline of one replica.
 type leaderWatch struct {
 	raft    follower
 	members *membership
 	health  *health
 	opened  time.Time
-	timeout time.Duration // of heartbeats
+	timeout time.Duration // heartbeat timeout
 	log     *slog.Logger
-	off     bool // a mistake for tests: the library looks by itself
+	off     bool // injected bug: fault.NoElectionTrigger
 }
 
-// prompt makes the replica look for its leader if that is due, and returns when it
-// will be. A replica that has no vote, or alone has one, never is.
+// check triggers the replica if its deadline has passed, and returns the next deadline. There is
+// none for a stopped replica or a sole voter.
 func (w *leaderWatch) prompt(now time.Time) (next time.Time, again bool) {
 	if !w.members.now().Peers || w.health.failed() != nil || w.off {
 		return time.Time{}, false
@@ -130,7 +127,7 @@ func (w *leaderWatch) prompt(now time.Time) (next time.Time, again bool) {
 	if w.raft.State() != raft.Follower {
 		return now.Add(w.timeout / promptAgain), true
 	}
-	// A node that has just started has heard of no leader and must not campaign yet.
+	// A replica that has just started waits a full timeout to hear from a leader.
 	since := w.raft.LastContact()
 	if since.Before(w.opened) {
 		since = w.opened
@@ -139,7 +136,7 @@ func (w *leaderWatch) prompt(now time.Time) (next time.Time, again bool) {
 		return due, true
 	}
 	if err := w.raft.Campaign(); err != nil {
-		w.log.Error("follower could not be prompted", "error", err)
+		w.log.Error("failed to trigger an election", "error", err)
 	}
 	return now.Add(w.timeout / promptAgain), true
 }

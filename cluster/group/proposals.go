@@ -11,21 +11,19 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// watchPeriod is how long an entry may be in flight before its future is waited for.
-// Answers come from the state machine or with the loss of leadership; this finds what the
-// library gave up without either.
+// watchPeriod is how long an entry may be in flight before the leader loop waits for its future.
+// This detects entries that Raft rejected without losing leadership.
 const watchPeriod = time.Second
 
-// proposer is what is asked of the library: to put an entry into the log. It is
-// *raft.Raft but for the tests that lose entries on purpose.
+// proposer appends entries to the Raft log. It is *raftlib.Raft, except in tests that drop entries.
 type proposer interface {
 	Apply(entry []byte, timeout time.Duration) raft.ApplyFuture
 	Wait(future raft.Future) error
 }
 
-// proposals are the batches of a shard that have no answer yet, and the ownership under
-// which they were taken. They take effect in the order in which they came; once one did
-// not, no later one of the same ownership does. Each is answered exactly once.
+// proposalPipeline holds a shard's unresolved proposals and the ownership that accepted them.
+// Proposals are applied in arrival order; once one fails, no later one of the same epoch is
+// applied. Each is resolved exactly once.
 type proposals struct {
 	// Fixed before the first ownership.
 	raft     proposer
@@ -33,7 +31,7 @@ type proposals struct {
 	room     Room
 	alone    func() bool // reports whether this replica is the only voter
 	answered func(batches, batchBytes int, latency time.Duration, err error)
-	broken   chan struct{} // one slot: an entry of the present ownership was not applied, or the replica stopped
+	broken   chan struct{} // capacity 1; signaled when an entry fails or the replica stops
 	watch    *time.Timer   // armed while entries are in flight
 
 	mu       sync.Mutex // guards the following fields
@@ -51,9 +49,8 @@ func newProposals(budget *Budget, room Room, alone func() bool, answered func(in
 	return p
 }
 
-// open commits an Open entry in that term, and begins the ownership that it opens. An entry
-// of an earlier leader that is in the log is applied before it, so the state is complete
-// when the ownership becomes known.
+// open commits an Open entry in term and starts the new ownership epoch. All entries of earlier
+// leaders precede it in the log, so the state is up to date when the epoch starts.
 func (p *proposals) open(term uint64) (ownership uint64, ok bool) {
 	future := p.raft.Apply(appendOpen(nil, term), 0)
 	if p.raft.Wait(future) != nil || future.Response() != any(outcomeApplied) {
@@ -69,29 +66,27 @@ func (p *proposals) begin(number, term uint64) {
 	p.own = ownership{number: number, term: term, next: 1}
 }
 
-// ownership returns the number under which proposals are taken now. A full disk
-// does not end it: reads go on.
+// ownership returns the current epoch. A full disk does not end an epoch, so reads continue.
 func (p *proposals) ownership() (uint64, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.own.current()
 }
 
-// termOf returns the term of the present ownership, if it is that one.
+// termOf returns the term of the given epoch, or ErrNotOwner if that epoch is not current.
 func (p *proposals) termOf(ownership uint64) (uint64, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.own.term, p.own.accept(ownership)
 }
 
-// take takes a proposal for the next entry under that ownership. Without an error its done
-// is called when the answer is known.
+// enqueue accepts a proposal for the given epoch. If it returns nil, next.done will be called.
 func (p *proposals) take(ownership uint64, next proposal) error {
 	if len(next.batch) > MaxBatchBytes {
 		return ErrTooLarge
 	}
 	if !next.isProof && !p.room.Admit(len(next.batch)) {
-		return ErrStorageFull // reads go on
+		return ErrStorageFull
 	}
 	if !p.budget.take(len(next.batch)) {
 		return ErrOverloaded
@@ -111,10 +106,9 @@ func (p *proposals) take(ownership uint64, next proposal) error {
 	return nil
 }
 
-// launchLocked hands entries to the library as far as the queue is ready. It does
-// so on the goroutine that has a batch or brings an answer: a goroutine of
-// its own would cost each write two switches. raft.Apply does not
-// block: its channel has room for maxAppendEntries, far more than maxFlights.
+// submitLocked passes waiting proposals to Raft. It runs on the goroutine that proposes or applies,
+// because a dedicated goroutine would add two context switches to every write. raft.Apply does not
+// block, since its channel holds far more than maxInflight entries.
 func (p *proposals) launchLocked() {
 	for p.queue.ready(p.alone()) {
 		gathered, bytes := p.queue.gather()
@@ -137,9 +131,8 @@ func (p *proposals) launchLocked() {
 	}
 }
 
-// applied brings the state machine's answer to an entry, on the library's
-// goroutine that applies. Entries of others, or of an ownership that is over,
-// wait for no answer here.
+// applied resolves an entry with the state machine's result, on Raft's apply goroutine. It ignores
+// entries of other epochs.
 func (p *proposals) applied(e entry, o outcome) {
 	p.mu.Lock()
 	var f *flight
@@ -165,7 +158,7 @@ func (p *proposals) applied(e entry, o outcome) {
 	p.signal()
 }
 
-// answer answers all of a flight, which is out of the queue.
+// resolve completes the proposals of an entry that has been removed from the queue.
 func (p *proposals) answer(f *flight, err error) {
 	p.budget.give(f.bytes)
 	p.answered(f.batches, f.bytes, time.Since(f.start), err)
@@ -174,7 +167,7 @@ func (p *proposals) answer(f *flight, err error) {
 	}
 }
 
-// signal makes whoever serves the ownership look whether it stands. It does not block.
+// signal wakes the leader loop to recheck the ownership. It does not block.
 func (p *proposals) signal() {
 	select {
 	case p.broken <- struct{}{}:
@@ -182,16 +175,16 @@ func (p *proposals) signal() {
 	}
 }
 
-// isLost reports whether an entry of the present ownership was not applied.
+// isLost reports whether an entry of the current epoch failed.
 func (p *proposals) isLost() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.own.lost
 }
 
-// checkOldest waits for an entry that has been in flight for a whole period, and
-// reports whether the ownership stands. The future of an entry comes to an end while
-// the replica runs: with its answer, or with the loss of leadership.
+// checkOldest waits for the oldest entry if it has been in flight for watchPeriod, and reports
+// whether the ownership is still intact. The wait ends when the entry is applied, leadership is
+// lost, or the replica is aborted.
 func (p *proposals) checkOldest() bool {
 	p.mu.Lock()
 	var oldest *flight
@@ -208,9 +201,9 @@ func (p *proposals) checkOldest() bool {
 	return p.raft.Wait(oldest.future) == nil
 }
 
-// end ends the ownership and returns its number, or 0 if there was none: nothing more is
-// proposed under it, and every proposal has its answer. With drain, what was taken is still
-// proposed while that goes well. failure returns why the replica has stopped, or nil.
+// end ends the current epoch, resolves all its proposals and returns it, or 0 if there is none.
+// With drain set, it first tries to commit the accepted proposals. failure returns the error that
+// stopped the replica, if any.
 func (p *proposals) end(drain bool, failure func() error) (ownership uint64) {
 	if drain {
 		p.mu.Lock()
@@ -224,7 +217,7 @@ func (p *proposals) end(drain bool, failure func() error) (ownership uint64) {
 	p.mu.Unlock()
 	for _, f := range flights {
 		err := p.raft.Wait(f.future)
-		if err == nil { // the library calls it applied, and the state machine has not answered
+		if err == nil { // committed; if it is still in the queue, the state machine has stopped
 			err = errStopped
 			if cause := failure(); cause != nil {
 				err = cause
@@ -233,7 +226,7 @@ func (p *proposals) end(drain bool, failure func() error) (ownership uint64) {
 		p.mu.Lock()
 		mine := p.queue.land(f.n) != nil
 		p.mu.Unlock()
-		if mine { // else the state machine has answered it
+		if mine { // otherwise the state machine has resolved it
 			p.answer(f, classify(err))
 		}
 	}
@@ -249,9 +242,8 @@ func (p *proposals) end(drain bool, failure func() error) (ownership uint64) {
 	return ownership
 }
 
-// drain waits until everything that was taken has been proposed and applied, or
-// something was not. An entry that is answered to the library and still in flight
-// here will never land; end answers it.
+// drain waits until all accepted proposals are applied or one fails. An entry that is still queued
+// after its future has resolved will never be applied here; end resolves it.
 func (p *proposals) drain(failure func() error) {
 	var waited *flight
 	for {
@@ -268,15 +260,15 @@ func (p *proposals) drain(failure func() error) {
 	}
 }
 
-// bytes returns how many bytes of batches have no answer yet.
+// bytes returns the total size of the unresolved batches.
 func (p *proposals) bytes() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.queue.bytes()
 }
 
-// classify turns the library's error into an outcome. These three alone prove
-// that the entry never entered a log; after any other it may be in one.
+// classify maps a Raft error to ErrRejected or ErrUnknown. Only these three errors prove that the
+// entry never reached a log.
 func classify(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrEnqueueTimeout):

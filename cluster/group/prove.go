@@ -1,9 +1,8 @@
 package group
 
-// Confirm proves that the ownership held at a moment after the call began,
-// without waiting for anything. The proof is the lease, which is looked at first,
-// then the ownership: it may have ended meanwhile, but it had not begun later,
-// since the term is the same.
+// Confirm returns nil if the lease proves that the epoch was current at some point during the call,
+// and ErrNotOwner otherwise. It does not block. The epoch is checked on both sides of the lease,
+// because it can end within a term.
 func (g *Group) Confirm(ownership uint64) error {
 	term, err := g.proposals.termOf(ownership)
 	if err != nil {
@@ -16,10 +15,8 @@ func (g *Group) Confirm(ownership uint64) error {
 	return err
 }
 
-// Prove does the same and is allowed to take its time: without a lease an entry
-// that changes nothing is committed under the ownership. All proofs that are asked
-// for while one is on its way share the next. done is called exactly once; it must
-// not block.
+// Prove is like Confirm, but without a lease it commits an empty entry instead. Concurrent proofs
+// share entries. done is called exactly once and must not block.
 func (g *Group) Prove(ownership uint64, done func(error)) {
 	err := g.Confirm(ownership)
 	if err != nil {

@@ -16,20 +16,16 @@ import (
 )
 
 var (
-	// errNoContent is the answer to a snapshot that neither declares the state nor
-	// brings one.
-	errNoContent = errors.New("cluster: a snapshot without content")
-	// errOldSnapshot refuses a snapshot that would set the state back.
-	errOldSnapshot = errors.New("cluster: the state has more than the snapshot")
-	// errNotReplayed means that nobody can say yet in which term and configuration
-	// the state is: the replica has not replayed its log since its start.
-	errNotReplayed = errors.New("cluster: the state is not replayed yet")
+	errNoContent   = errors.New("cluster: snapshot has no content")
+	errOldSnapshot = errors.New("cluster: snapshot is older than the state")
+	// errNotReplayed means that the state's term and configuration are not yet known after a
+	// restart.
+	errNotReplayed = errors.New("cluster: the log has not been replayed yet")
 )
 
-// snapshotStore is the raft.SnapshotStore of a replica. The state database is
-// durable on its own, so a snapshot of one's own is only a stub, behind which the
-// log is cut; the content is read from the state when a follower asks for it, and
-// is then as new as the state. A received snapshot is a file, until it is restored.
+// snapshotStore is a replica's raft.SnapshotStore. The state store is durable, so a local snapshot
+// consists of metadata only. Content is read from the current state when a follower needs it. A
+// received snapshot is kept in a file until it is restored.
 type snapshotStore struct {
 	// Fixed when the replica starts.
 	shard  placement.ShardID
@@ -38,11 +34,10 @@ type snapshotStore struct {
 	fsm    *shardFSM
 	faults fault.Set
 
-	mu sync.Mutex // one stub or mark is written at a time
+	mu sync.Mutex // serializes writes of snapshot metadata
 }
 
-// Create implements raft.SnapshotStore. Whether the snapshot is the replica's own
-// or is being received shows only in what happens to the sink.
+// Create implements raft.SnapshotStore. Raft uses it for both local and received snapshots.
 func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, _ raft.Transport,
 ) (raft.SnapshotSink, error) {
@@ -61,8 +56,8 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{stub.Meta()}, nil
 }
 
-// Open implements raft.SnapshotStore: a received snapshot, if that is meant, else
-// the state as it is now, which has all that the stub promises and more.
+// Open implements raft.SnapshotStore. It returns the received snapshot if id names it. Otherwise it
+// returns the current state, which is at least as new as any local snapshot.
 func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	received, err := s.log.Received()
 	if err != nil {
@@ -87,7 +82,7 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	return stub.Meta(), content, nil
 }
 
-// declare stores the stub of a state that is durable up to there.
+// saveMeta records a local snapshot. The state must already be durable up to its index.
 func (s *snapshotStore) declare(stub raftlog.Stub) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,13 +96,13 @@ func (s *snapshotStore) declare(stub raftlog.Stub) error {
 	return s.log.SetStub(stub)
 }
 
-// snapshotSink takes one snapshot.
+// snapshotSink is the raft.SnapshotSink for a local or received snapshot.
 type snapshotSink struct {
 	store *snapshotStore
 	stub  raftlog.Stub
 
-	declared bool        // Persist has made the state durable: it is the replica's own
-	file     *spool.File // nil until content comes
+	declared bool        // a local snapshot; Persist has synced the state
+	file     *spool.File // nil until the first Write
 	ended    bool
 }
 
@@ -135,10 +130,9 @@ func (s *snapshotSink) Write(data []byte) (int, error) {
 	return n, err
 }
 
-// Close implements raft.SnapshotSink: it returns when the stub is durable, or the
-// content with the mark that it has to be restored. By then Persist has made the
-// state durable; a stub that came first would, after a power loss, leave a log
-// that starts behind what the state still has.
+// Close implements raft.SnapshotSink. For a local snapshot it stores the metadata. This must follow
+// Persist, or a power loss could leave a gap between state and log. For a received snapshot it
+// syncs the file and sets the pending-install marker.
 func (s *snapshotSink) Close() error {
 	if s.ended {
 		return nil

@@ -2,23 +2,23 @@ package group
 
 import "sync"
 
-// Snapshotter takes the snapshots of a node's shards, one after the other: each
-// syncs the whole state database, so several at once would gain nothing.
+// Snapshotter takes the snapshots of a node's shards one at a time. Each syncs the whole state
+// store, so concurrency would gain nothing.
 type Snapshotter struct {
-	due     chan *checkpoints // has room for every group once
+	due     chan *checkpoints // one slot per shard
 	done    chan struct{}
 	running sync.WaitGroup
 }
 
-// NewSnapshotter starts it, for so many shards.
+// NewSnapshotter starts a Snapshotter for the given number of shards.
 func NewSnapshotter(shards int) *Snapshotter {
 	s := &Snapshotter{due: make(chan *checkpoints, shards), done: make(chan struct{})}
 	s.running.Go(s.run)
 	return s
 }
 
-// ask queues a shard. It never blocks: a shard asks again only after its turn. Without a
-// snapshotter it does nothing.
+// enqueue schedules a snapshot. Each replica has at most one queued. A nil Snapshotter does
+// nothing.
 func (s *Snapshotter) ask(c *checkpoints) {
 	if s == nil {
 		return
@@ -40,7 +40,7 @@ func (s *Snapshotter) run() {
 	}
 }
 
-// Close returns when no snapshot is being taken any more.
+// Close stops the Snapshotter and waits for a snapshot in progress.
 func (s *Snapshotter) Close() {
 	close(s.done)
 	s.running.Wait()

@@ -2,44 +2,38 @@ package group
 
 import "io"
 
-// Snapshot is the state of a shard at one moment, for a follower that is too
-// far behind. WriteTo writes it as a stream with a version and checksums of its
-// own; Close lets go of what it needs.
+// Snapshot is a point-in-time view of a shard's state. WriteTo writes a versioned, checksummed
+// stream. Close releases the view.
 type Snapshot = interface {
 	io.WriterTo
 	io.Closer
 }
 
-// StateMachine holds the state of all shards of a node. Apply must be
-// deterministic: no flag, limit, clock, map order or randomness may change what
-// the same entries lead to, on any node, ever.
+// StateMachine holds the state of all shards of a node. Apply must be deterministic: its result
+// must not depend on flags, limits, clocks, map order or randomness.
 //
-// Apply, Restore and Clear of one shard are called one at a time.
+// Calls to Apply, Restore and Clear for one shard are serialized.
 type StateMachine interface {
-	// Position returns the index of the last log entry of the shard that the state
-	// contains, and the header that was stored with it. 0 and nil for a new shard.
+	// Position returns the index and header of the shard's last Apply, or 0 and nil for a new
+	// shard.
 	Position(shard uint32) (index uint64, header []byte, err error)
 
-	// Apply executes the batches, in order, and stores index and header with
-	// them, in one atomic step that survives a crash as a whole or not at all. It
-	// need not be durable before Sync. batches may be empty. The caller calls it
-	// in ascending order of index. An error stops the shard on this node: an entry
-	// is never skipped.
+	// Apply executes the batches in order and stores index and header, all atomically. The result
+	// need not be durable before Sync. batches may be empty, and index increases with each call. An
+	// error stops this node's replica of the shard.
 	Apply(shard uint32, batches [][]byte, index uint64, header []byte) error
 
-	// Sync returns when everything that Apply has executed before is durable.
+	// Sync makes all earlier calls to Apply durable.
 	Sync() error
 
-	// Snapshot returns what the last Apply left. It is quick. The shard
-	// goes on while that is written.
+	// Snapshot returns a view of the state after the last Apply. It must be fast, and must not
+	// block later calls to Apply.
 	Snapshot(shard uint32) (Snapshot, error)
 
-	// Restore replaces the shard's state, position and header included, by what a
-	// snapshot wrote, and returns when that is durable. It need not be one step: the
-	// caller has noted durably that it must be done, and does it again after a
-	// crash. Damaged content is an error.
+	// Restore durably replaces the shard's state, position and header with a snapshot. It need not
+	// be atomic, because the caller repeats it after a crash. It must reject corrupt content.
 	Restore(shard uint32, content io.Reader) error
 
-	// Clear removes everything of the shard and returns when that is durable.
+	// Clear durably deletes all of the shard's data.
 	Clear(shard uint32) error
 }

@@ -5,44 +5,41 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Status is a snapshot of this node's replica of one shard.
+// Status describes this node's replica of a shard.
 type Status struct {
 	Replication
 
 	Shard placement.ShardID
-	// Ownership is the number under which this node owns the shard, or 0.
+	// Ownership is the current epoch, or 0 if this node is not the owner.
 	Ownership uint64
 	Term      uint64
-	// State is Raft's: Follower, Candidate, Leader or Shutdown.
+	// State is the Raft state: Follower, Candidate, Leader or Shutdown.
 	State string
-	// AppliedIndex is the last log entry that the state contains, SnapshotIndex
-	// the last one that it contained when it was last made durable.
+	// AppliedIndex is the last entry in the state, and SnapshotIndex the last in the latest
+	// snapshot.
 	AppliedIndex  uint64
 	SnapshotIndex uint64
-	// HandedIndex is the last entry that the library has handed to the state, CommitIndex the
-	// last one that is committed.
+	// DispatchedIndex is the last entry that Raft has queued for the state machine.
 	HandedIndex   uint64
 	CommitIndex   uint64
-	FirstIndex    uint64 // of the log, 0 if all of it was cut
-	LastIndex     uint64 // of the log, or of the snapshot behind which all of it was cut
+	FirstIndex    uint64 // first log entry; 0 if the log is empty
+	LastIndex     uint64 // last log entry; the snapshot index if the log is empty
 	InFlightBytes int
-	// Stopped is why the replica could not be opened or takes part no more, or nil. It
-	// waits for an operator, or for the control leader to replace it.
+	// Stopped is the error that stopped the replica or kept it from opening. The replica stays
+	// stopped until an operator intervenes or the rebalancer replaces it.
 	Stopped error
-	// Stalled says that its applied index has stood still for so long, with entries
-	// committed, that it has fallen silent.
+	// Stalled is set while an apply or a restore has been running for over two seconds.
 	Stalled bool
 }
 
-// Replication is how whole a shard is, as its owner sees it. All is 0 unless this node owns
-// the shard.
+// Replication is the owner's view of a shard's replicas. It is zero on other nodes.
 type Replication struct {
-	Wanted  int    // how many replicas the table wants; the caller of Status knows that
-	Healthy int    // how many answer the owner, itself included
-	Lag     uint64 // how many entries of its log the one of these that is furthest behind lacks
+	Wanted  int    // replicas in the wanted placement; set by the caller of Status
+	Healthy int    // responding replicas, including the owner
+	Lag     uint64 // entries by which the slowest healthy replica lags
 }
 
-// Status returns the state of the replica, which may be of slightly different moments.
+// Status returns the replica's status. The fields are not read atomically.
 func (g *Group) Status() Status {
 	s := Status{
 		Shard: g.shard, Term: g.raft.CurrentTerm(), State: g.raft.State().String(), LastIndex: g.raft.LastIndex(),
@@ -61,9 +58,9 @@ func (g *Group) Status() Status {
 // Failed returns the reason why the replica stopped, or nil.
 func (g *Group) Failed() error { return g.health.failed() }
 
-// Stalled reports whether this replica should be silent so that others can take
-// over: the library goes on sending heartbeats while its loop that would hand over
-// waits for a disk, and after the state machine has failed for good. It takes no lock.
+// Stalled reports whether the state machine is stuck or has failed. Raft keeps sending heartbeats
+// in both cases, so the transport must suppress them to let another replica take over. It takes no
+// lock.
 func (g *Group) Stalled() bool { return g.health.failed() != nil || g.fsm.busy.longer(applyStall) }
 
 // Leader returns the node that leads the group, as far as this replica knows, or "".
@@ -76,9 +73,8 @@ func (g *Group) Leader() string {
 	return leader.Node
 }
 
-// Owner returns what this replica knows of the owner: the leader of the term in which
-// the newest ownership was opened, as long as that term lasts. The ownership is 0 if it
-// knows none.
+// Owner returns the owner and its epoch as far as this replica knows. The epoch is 0 unless an Open
+// entry of the current term has been applied.
 func (g *Group) Owner() (node string, ownership uint64) {
 	opened := g.fsm.opened()
 	leader := g.Leader()

@@ -1,20 +1,18 @@
 package group
 
-// A follower that is a little behind gets entries of the log, one that is far
-// behind a snapshot. So much of the log stays behind a snapshot while there are
-// followers.
+// Limits on the trailing log, which is kept after a snapshot so that a slightly lagging follower
+// does not need the whole snapshot.
 const (
 	trailBytes = 8 << 20
-	// minTrail is more entries than a leader can have proposed without a quorum
-	// (maxFlights and a few of the library's own). So the end of a log that has to be
-	// replaced by a snapshot is never behind that snapshot.
+	// minTrailing exceeds the number of entries that a leader can append without a quorum
+	// (maxInflight plus a few of Raft's own). A deposed leader's log therefore never extends past a
+	// snapshot that replaces it.
 	minTrail = 64
-	// maxTrail bounds the entries of idle shards, whose entries are small.
+	// maxTrailing applies to shards with small entries.
 	maxTrail = snapshotEntries
 )
 
-// trail returns how many entries of a log stay behind a snapshot, if that many
-// entries of it had so many bytes.
+// trailingLogs returns how many entries to keep, given the number and size of recent entries.
 func trail(followers bool, entries, logBytes int64) uint64 {
 	if !followers {
 		return 0
@@ -25,7 +23,6 @@ func trail(followers bool, entries, logBytes int64) uint64 {
 	return uint64(min(max(entries*trailBytes/logBytes, minTrail), maxTrail))
 }
 
-// leaveTrail tells the library how much to leave of the log.
 func (c *checkpoints) leaveTrail(entries, logBytes int64) error {
 	n := trail(c.members.now().Followers, entries, logBytes)
 	if c.short {

@@ -7,11 +7,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// turnedDown is how many proposals there are for each one that turningDown loses.
 const turnedDown = 16
 
-// turningDown is a proposer that turns some proposals down, for fault.TurnDown. It is the
-// future of those itself.
+// rejectingProposer implements fault.RejectProposals: it rejects one in rejectEvery proposals. It
+// also serves as the future of the rejected proposals.
 type turningDown struct {
 	proposer
 
@@ -26,7 +25,7 @@ func (p *turningDown) Apply(entry []byte, timeout time.Duration) raft.ApplyFutur
 	return p.proposer.Apply(entry, timeout)
 }
 
-// Error implements raft.ApplyFuture, as the following do.
+// Error implements raft.ApplyFuture.
 func (p *turningDown) Error() error { return raft.ErrLeadershipTransferInProgress }
 
 // Response is nil: the entry was not applied.

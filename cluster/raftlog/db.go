@@ -18,29 +18,26 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// logFormatVersion is the newest form of the log database: its keys and records.
+// logFormatVersion is the format version of the database's keys and records.
 const logFormatVersion = 1
 
-// Sizes of the log database. Entries live briefly: most are cut off before they
-// are ever compacted, so memory goes to the memtables and little to the cache.
+// Most entries are deleted before they are compacted, so the memtables get most of the memory.
 const (
 	logMemTableBytes = 32 << 20
 	logCacheBytes    = 8 << 20
 	defaultLogFiles  = 256
 )
 
-// LogBytes returns about how much memory the logs of so many shards take: two
-// memtables, the cache, and the newest entries of each.
+// MemoryBytes estimates the memory used by the logs of the given number of shards.
 func LogBytes(shards int) int64 {
 	return 2*logMemTableBytes + logCacheBytes + int64(shards)*tailBytes
 }
 
-// DB is the one database that holds the Raft logs, terms, votes and snapshot
-// stubs of all groups of a node, so that all of them share one sync.
+// DB stores the Raft logs, terms, votes and snapshot metadata of all shards of a node.
 //
-// Keys are: 'm' and a name for what belongs to the database; 'g', shard (4
-// bytes), replica number (8 bytes) and a kind for what belongs to one replica,
-// so that a replica is one key range. Numbers in keys are big endian.
+// Database-wide keys are 'm' followed by a name. A replica's keys are 'g', the shard (4 bytes), the
+// replica number (8 bytes) and a kind byte, so each replica is one key range. Numbers are
+// big-endian.
 type DB struct {
 	// Fixed after Open.
 	db     *pebble.DB
@@ -49,9 +46,9 @@ type DB struct {
 	fatal  func(error)
 	faults fault.Set
 
-	writes  writesInProgress // of entries, terms and votes
-	closing sync.RWMutex     // held for reading while a reader that nobody waits for uses db
-	closed  bool             // guarded by closing
+	writes  writesInProgress
+	closing sync.RWMutex // read-locked by callers that may race with Close
+	closed  bool         // guarded by closing
 }
 
 // logMeta says which data directory a log database belongs to.
@@ -60,23 +57,23 @@ type logMeta struct {
 	Directory string `json:"directory"`
 }
 
-// Config is what Open needs.
+// Config configures a DB.
 type Config struct {
 	FS        vfs.FS
 	Path      string // an existing directory
 	Directory replica.DirectoryID
-	Create    bool // whether a database that is not there yet may be made
+	Create    bool // create the database if it does not exist
 	Log       *slog.Logger
-	// stored reports one durable write of entries: latency is that of one sync and
-	// whatever it waited for. nil: nobody wants to know.
+	// Stored, if set, reports each durable write of entries. latency includes the wait for the
+	// sync.
 	Stored func(entries, bytes int, latency time.Duration)
 	Fatal  func(error) // does not return
 	Faults fault.Set
-	Files  int // that may be open, more or less; 0 = defaultLogFiles
+	Files  int // approximate limit on open files; 0 selects the default
 }
 
-// Open opens the database. Damage, another version and another directory's
-// database are errors, and nothing is changed.
+// Open opens the database. It fails if the database is corrupt, has another format version, or
+// belongs to another data directory.
 func Open(cfg Config) (*DB, error) {
 	cache := pebble.NewCache(logCacheBytes)
 	defer cache.Unref()
@@ -94,15 +91,14 @@ func Open(cfg Config) (*DB, error) {
 		opts.MaxOpenFiles = cfg.Files
 	}
 	if cfg.FS != vfs.Default {
-		// The usual scheduler ticks ten times a second, to notice that more
-		// compactions may run at once; a week of virtual time would be six million
-		// ticks. The limit of this database never changes.
+		// The default scheduler ticks ten times per second to notice a changed concurrency limit,
+		// which slows tests in virtual time. The limit never changes here.
 		opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	}
 	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	db, err := pebble.Open(cfg.Path, opts)
 	if errors.Is(err, pebble.ErrDBDoesNotExist) {
-		return nil, fmt.Errorf("cluster: open log database %s: it is gone, and with it acknowledged writes: restore the "+
+		return nil, fmt.Errorf("cluster: open log database %s: it is missing, so acknowledged writes may be lost; restore the "+
 			"directory from a backup: %w", cfg.Path, codec.ErrDataLoss)
 	}
 	if err != nil {
@@ -118,7 +114,7 @@ func Open(cfg Config) (*DB, error) {
 	return d, nil
 }
 
-// checkMeta makes sure that the database is of this version and this directory.
+// checkMeta verifies the format version and the data directory ID.
 func (d *DB) checkMeta(directory replica.DirectoryID, create bool) error {
 	data, err := d.get(metaKey("format"))
 	if errors.Is(err, pebble.ErrNotFound) && create {
@@ -146,8 +142,7 @@ func (d *DB) checkMeta(directory replica.DirectoryID, create bool) error {
 	return nil
 }
 
-// NextStart counts the starts of this directory: 1, 2, 3… Two calls never give
-// the same number, whatever happens in between.
+// NextStart durably increments and returns the directory's start counter. The first value is 1.
 func (d *DB) NextStart() (uint64, error) {
 	data, err := d.get(metaKey("start"))
 	if err != nil && !errors.Is(err, pebble.ErrNotFound) {
@@ -180,9 +175,8 @@ func (d *DB) set(key, value []byte) error {
 	return d.check(d.db.Set(key, value, pebble.Sync))
 }
 
-// check ends the process when a write failed. After a failed write or sync the
-// disk may hold anything: to go on, or to try again, could acknowledge what a
-// crash then takes away.
+// check ends the process if a write failed. The disk contents are then undefined, so continuing or
+// retrying could acknowledge writes that are not durable.
 func (d *DB) check(err error) error {
 	if err != nil {
 		d.fatal(fmt.Errorf("cluster: write log database %s: %w", d.path, err))
@@ -190,7 +184,7 @@ func (d *DB) check(err error) error {
 	return err
 }
 
-// DiskBytes returns how much disk the database takes; 0 when it is closed.
+// DiskBytes returns the database's size on disk, or 0 after Close.
 func (d *DB) DiskBytes() uint64 {
 	d.closing.RLock()
 	defer d.closing.RUnlock()
@@ -200,15 +194,14 @@ func (d *DB) DiskBytes() uint64 {
 	return d.db.Metrics().DiskSpaceUsage()
 }
 
-// StallLimit is how long a write may wait before the node falls silent.
+// StallLimit is how long a write may take before the database counts as stalled.
 const StallLimit = 500 * time.Millisecond
 
-// Stalled reports whether the oldest write that is going on has been waiting for
-// longer than StallLimit. It takes no lock.
+// Stalled reports whether a write has been in progress for longer than StallLimit. It takes no
+// lock.
 func (d *DB) Stalled() bool { return d.writes.stalled(StallLimit) }
 
-// Hang counts a write as going on until the returned function is called, as if a sync did
-// not return. It is for tests of what a node does then.
+// SimulateStall registers a write that stays in progress until end is called. It is for tests.
 func (d *DB) Hang() (end func()) {
 	write := d.writes.begin()
 	return func() { d.writes.end(write) }
@@ -225,12 +218,11 @@ func (d *DB) Close() error {
 	return nil
 }
 
-// Replicas returns the numbers of the replicas of the shard of which the log
-// database has anything, in ascending order.
+// Replicas returns, in ascending order, the numbers of the shard's replicas that have data here.
 func (d *DB) Replicas(shard placement.ShardID) ([]uint64, error) {
 	iter, err := d.db.NewIter(&pebble.IterOptions{LowerBound: keysOf(shard, 0), UpperBound: keysOf(shard+1, 0)})
 	if err != nil {
-		return nil, fmt.Errorf("cluster: look for replicas of shard %d: %w", shard, err)
+		return nil, fmt.Errorf("cluster: list replicas of shard %d: %w", shard, err)
 	}
 	var numbers []uint64
 	for ok := iter.First(); ok; {
@@ -239,12 +231,12 @@ func (d *DB) Replicas(shard placement.ShardID) ([]uint64, error) {
 		ok = iter.SeekGE(keysOf(shard, number+1))
 	}
 	if err := iter.Close(); err != nil {
-		return nil, fmt.Errorf("cluster: look for replicas of shard %d: %w: %w", shard, codec.ErrCorrupt, err)
+		return nil, fmt.Errorf("cluster: list replicas of shard %d: %w: %w", shard, codec.ErrCorrupt, err)
 	}
 	return numbers, nil
 }
 
-// Drop removes everything of one replica, durably.
+// Drop durably deletes all data of one replica.
 func (d *DB) Drop(shard placement.ShardID, number uint64) error {
 	return d.check(d.db.DeleteRange(keysOf(shard, number), keysOf(shard, number+1), pebble.Sync))
 }

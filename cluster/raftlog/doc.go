@@ -1,6 +1,3 @@
-// Package raftlog keeps the Raft logs, terms, votes and snapshot stubs of all groups of a node
-// in one database, so that all groups that are waiting share one sync.
-//
-// A stub says how far the state went at a snapshot, without its content. Entries that are
-// older may be deleted from Raft's log.
+// Package raftlog stores the Raft logs, terms, votes and snapshot metadata of all shards of a node
+// in one Pebble database, so that concurrent writes of different groups share a sync.
 package raftlog

@@ -8,13 +8,13 @@ import (
 
 // Kinds of keys of one replica, in key order.
 const (
-	keyLog      = 'l' // and the index, 8 bytes
+	keyLog      = 'l' // followed by the 8-byte index
 	keyStub     = 'p'
-	keyReceived = 'r' // the mark of a snapshot that has to be restored
-	keyStable   = 's' // and the library's name
+	keyReceived = 'r' // marks a received snapshot that is not yet restored
+	keyStable   = 's' // followed by the raft.StableStore key
 )
 
-// replicaKeys makes the keys of one replica of a shard, all of which begin with it.
+// replicaKeys is the key prefix of one replica.
 type replicaKeys []byte
 
 func keysOf(shard placement.ShardID, number uint64) replicaKeys {
@@ -22,10 +22,9 @@ func keysOf(shard placement.ShardID, number uint64) replicaKeys {
 	return binary.BigEndian.AppendUint64(prefix, number)
 }
 
-// replicaNumber reads the number out of a key of a replica.
 func replicaNumber(key []byte) uint64 { return binary.BigEndian.Uint64(key[5:]) }
 
-// of returns the key of that kind, with which those of its kind begin.
+// of returns the key, or key prefix, of the given kind.
 func (k replicaKeys) of(kind byte) []byte {
 	return append(append(make([]byte, 0, len(k)+9), k...), kind)
 }
@@ -38,7 +37,7 @@ func (k replicaKeys) entry(index uint64) []byte {
 // index reads the index out of the key of a log entry.
 func (k replicaKeys) index(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(k)+1:]) }
 
-// putEntry writes the key of a log entry into dst, which has entryBytes.
+// putEntry writes an entry's key to dst, which must be entryBytes long.
 func (k replicaKeys) putEntry(dst []byte, index uint64) {
 	n := copy(dst, k)
 	dst[n] = keyLog
@@ -48,5 +47,5 @@ func (k replicaKeys) putEntry(dst []byte, index uint64) {
 // entryBytes returns the length of the key of a log entry.
 func (k replicaKeys) entryBytes() int { return len(k) + 9 }
 
-// stable returns the key of what the library stores under that name.
+// stable returns the database key for a raft.StableStore key.
 func (k replicaKeys) stable(name []byte) []byte { return append(k.of(keyStable), name...) }

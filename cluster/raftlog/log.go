@@ -14,12 +14,10 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// errLogClosed is the answer of a log whose database is closed.
 var errLogClosed = errors.New("cluster: the log database is closed")
 
-// Log is one replica's view of the log database: raft.LogStore and
-// raft.StableStore. Every write of entries, term or vote is durable when the
-// call returns; writes of different groups that wait share one sync.
+// Log is one replica's raft.LogStore and raft.StableStore. Entries, terms and votes are durable
+// when the write returns. Concurrent writes of different groups share a sync.
 type Log struct {
 	stableStore // terms and votes
 
@@ -51,7 +49,7 @@ func (d *DB) OpenLog(shard placement.ShardID, number uint64) (*Log, error) {
 	return g, nil
 }
 
-// Bounds returns the first and the last entry that the log has, 0 and 0 if it is empty.
+// Bounds returns the first and last index, or zeros if the log is empty.
 func (g *Log) Bounds() (first, last uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -76,15 +74,14 @@ func (g *Log) LastIndex() (uint64, error) {
 // library deletes the whole log instead of leaving a gap in it.
 func (g *Log) IsMonotonic() bool { return true }
 
-// GetLog implements raft.LogStore. It returns raft.ErrLogNotFound itself: the
-// library compares by identity, and would never send a snapshot otherwise.
+// GetLog implements raft.LogStore. It returns raft.ErrLogNotFound unwrapped, because Raft compares
+// it with == to decide whether to send a snapshot.
 func (g *Log) GetLog(index uint64, l *raft.Log) error {
 	found, cuts := g.cached(index, l)
 	if found {
 		return nil
 	}
-	// The library's metrics goroutine, for which its Shutdown does not wait,
-	// may come here after the database was closed.
+	// raft.Shutdown does not wait for its metrics goroutine, which may get here after Close.
 	g.db.closing.RLock()
 	defer g.db.closing.RUnlock()
 	if g.db.closed {
@@ -104,7 +101,7 @@ func (g *Log) GetLog(index uint64, l *raft.Log) error {
 	return nil
 }
 
-// cached looks for an entry in memory, and returns the number of cuts so far.
+// cached looks up an entry in memory and also returns the truncation count.
 func (g *Log) cached(index uint64, l *raft.Log) (found bool, cuts uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -115,9 +112,8 @@ func (g *Log) cached(index uint64, l *raft.Log) (found bool, cuts uint64) {
 	return found, g.span.cuts
 }
 
-// read returns the entry at index and some of those behind it, about as many as a
-// tail holds, or none if there is no such entry. A start reads the whole log,
-// twice; one by one that would take five times as long.
+// read returns consecutive entries from index, up to about entryCacheBytes, or none if index is
+// missing. Reading ahead makes the log scans at startup five times faster.
 func (g *Log) read(index uint64) ([]*raft.Log, error) {
 	iter, err := g.db.db.NewIter(&pebble.IterOptions{LowerBound: g.keys.entry(index), UpperBound: g.keys.of(keyLog + 1)})
 	if err != nil {
@@ -147,7 +143,7 @@ func (g *Log) read(index uint64) ([]*raft.Log, error) {
 // StoreLog implements raft.LogStore.
 func (g *Log) StoreLog(l *raft.Log) error { return g.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs implements raft.LogStore: all entries, durable, or none.
+// StoreLogs implements raft.LogStore. The write is atomic and durable.
 func (g *Log) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
@@ -184,7 +180,7 @@ func (g *Log) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// checkNext refuses entries that would leave a gap in the log or overwrite it.
+// checkNext rejects entries that would leave a gap or overwrite existing ones.
 func (g *Log) checkNext(logs []*raft.Log) error {
 	g.mu.Lock()
 	next, fixed := g.span.next()
@@ -194,7 +190,7 @@ func (g *Log) checkNext(logs []*raft.Log) error {
 	}
 	for i, l := range logs {
 		if l.Index != next+uint64(i) {
-			return fmt.Errorf("cluster: store log entry %d where %d is next", l.Index, next+uint64(i))
+			return fmt.Errorf("cluster: store log entry %d: expected index %d", l.Index, next+uint64(i))
 		}
 	}
 	return nil
@@ -210,10 +206,9 @@ func (g *Log) addRecord(batch *pebble.Batch, l *raft.Log) error {
 	return op.Finish()
 }
 
-// DeleteRange implements raft.LogStore: entries from first to last, both
-// included, which must be all, the oldest or the newest of the log. It need not
-// be durable at once: what comes back after a crash was not wrong to keep, and
-// new entries, which are synced, are behind it in the same write-ahead log.
+// DeleteRange implements raft.LogStore. The inclusive range must be a prefix or suffix of the log.
+// The deletion is not synced: entries that reappear after a crash are harmless, and the next synced
+// write makes it durable.
 func (g *Log) DeleteRange(first, last uint64) error {
 	if err := g.db.check(g.db.db.DeleteRange(g.keys.entry(first), g.keys.entry(last+1), pebble.NoSync)); err != nil {
 		return err

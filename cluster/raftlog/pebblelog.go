@@ -5,8 +5,8 @@ import (
 	"log/slog"
 )
 
-// pebbleLogger passes on what Pebble has to say. Its information is about
-// flushes and compactions, of interest to developers only.
+// pebbleLogger adapts Pebble's logger to slog. Messages about flushes and compactions are logged at
+// debug level.
 type pebbleLogger struct {
 	log   *slog.Logger
 	fatal func(error)
@@ -22,8 +22,7 @@ func (l pebbleLogger) Errorf(format string, args ...any) {
 	l.log.Error("log database", "text", fmt.Sprintf(format, args...))
 }
 
-// Fatalf implements pebble.Logger. Pebble calls it when a write or sync failed
-// and goes on as if nothing had been if it returned.
+// Fatalf implements pebble.Logger. It must not return, or Pebble would ignore the failed write.
 func (l pebbleLogger) Fatalf(format string, args ...any) {
 	l.fatal(fmt.Errorf("cluster: log database: "+format, args...))
 }

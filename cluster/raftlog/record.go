@@ -10,15 +10,15 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// recordVersion is the newest form of an entry in the log database.
+// recordVersion is the format version of a stored log entry.
 const recordVersion = 1
 
-// recordOverhead bounds the bytes of a record that are not data or extensions.
+// recordOverhead is the maximum size of a record's header.
 const recordOverhead = 2 + 4*binary.MaxVarintLen64
 
-// appendRecord adds the stored form of a Raft log entry to dst: version, type,
-// varints for term, time of appending (nanoseconds since 1970, 0 if unset) and
-// the length of the extensions, the extensions, the data. The index is the key.
+// appendRecord encodes a log entry as a version byte, a type byte, three varints (term, append time
+// in Unix nanoseconds or 0, extensions length), the extensions and the data. The index is in the
+// key.
 func appendRecord(dst []byte, l *raft.Log) []byte {
 	dst = append(dst, recordVersion, byte(l.Type))
 	dst = binary.AppendUvarint(dst, l.Term)

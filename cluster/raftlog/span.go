@@ -2,20 +2,19 @@ package raftlog
 
 import "github.com/hashicorp/raft"
 
-// span is which entries a log has, and those of them that are in memory. It is guarded by
-// Log.mu.
+// logCache holds a log's index range and its cached entries. It is guarded by Log.mu.
 type span struct {
 	first uint64 // 0: the log is empty
 	last  uint64
 	tail  logTail // the newest entries
-	ahead logTail // entries read in advance, for a reader that goes on in order
-	cuts  uint64  // deletions so far
+	ahead logTail // read-ahead for a sequential reader
+	cuts  uint64  // incremented by every deletion
 }
 
-// next returns the index that an entry must have to be stored; false: any will do.
+// next returns the index that the next entry must have. fixed is false for an empty log.
 func (s *span) next() (index uint64, fixed bool) { return s.last + 1, s.last > 0 }
 
-// stored notes entries that follow the last.
+// stored records newly appended entries.
 func (s *span) stored(logs []*raft.Log) {
 	if s.first == 0 {
 		s.first = logs[0].Index
@@ -31,13 +30,12 @@ func (s *span) find(index uint64) (l raft.Log, found bool) {
 		l, found = s.ahead.get(index)
 	}
 	if index == s.last {
-		s.ahead.clear() // a reader in order is at its end
+		s.ahead.clear() // a sequential reader has reached the end
 	}
 	return l, found
 }
 
-// read keeps entries that were read when there had been that many cuts. If there are more
-// now some of the entries may be gone, or be others.
+// read caches entries read from disk, unless the log has been truncated since the read began.
 func (s *span) read(logs []*raft.Log, cuts uint64) {
 	if s.cuts == cuts {
 		s.ahead.clear()
@@ -45,7 +43,7 @@ func (s *span) read(logs []*raft.Log, cuts uint64) {
 	}
 }
 
-// cut notes that the entries from first to last are gone: all, the oldest or the newest.
+// truncate records the deletion of a prefix or suffix.
 func (s *span) cut(first, last uint64) {
 	s.tail.cut(first, last)
 	s.ahead.cut(first, last)
@@ -60,5 +58,5 @@ func (s *span) cut(first, last uint64) {
 	}
 }
 
-// empty notes that all entries are gone.
+// reset records the deletion of all entries.
 func (s *span) empty() { *s = span{cuts: s.cuts + 1} }

@@ -11,20 +11,19 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
-// errKeyNotFound has the text by which the library knows it.
+// errKeyNotFound must have exactly this text, which hashicorp/raft matches.
 var errKeyNotFound = errors.New("not found")
 
-// stableStore is the terms and votes of one replica: raft.StableStore.
+// stableStore is the raft.StableStore for one replica's term and vote.
 type stableStore struct {
-	db   *DB         // fixed
-	keys replicaKeys // fixed
+	db   *DB
+	keys replicaKeys
 
-	// vote is the term of a vote whose candidate has yet to come. It is the library's main loop's.
+	// vote buffers the term of a vote until its candidate is stored. Only Raft's main loop uses it.
 	vote uint64
 }
 
-// Set implements raft.StableStore. With the candidate of a vote it stores its term,
-// in one write.
+// Set implements raft.StableStore. It stores a vote's candidate and term atomically.
 func (s *stableStore) Set(key, value []byte) error {
 	if string(key) != raftlib.VoteCandidate || s.vote == 0 {
 		return s.db.set(s.keys.stable(key), value)
@@ -52,10 +51,9 @@ func (s *stableStore) Get(key []byte) ([]byte, error) {
 	return value, err
 }
 
-// SetUint64 implements raft.StableStore. The term of a vote waits for its candidate, which
-// the library stores next. By itself it would cost one more sync, and after a crash in
-// between the candidate of an older vote would have that of this term, which it would get
-// again whatever its log lacks.
+// SetUint64 implements raft.StableStore. It buffers a vote's term until Raft stores the candidate.
+// A crash between two separate writes would pair the new term with the previous candidate, and Raft
+// would then grant that candidate a vote without checking its log.
 func (s *stableStore) SetUint64(key []byte, value uint64) error {
 	if string(key) == raftlib.VoteTerm {
 		s.vote = value

@@ -12,38 +12,35 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
-// stubVersion is the newest form of a stored snapshot stub.
+// snapshotMetaVersion is the format version of a stored SnapshotMeta.
 const stubVersion = 1
 
-// Stub says what a snapshot contains, without the content: how far the state
-// went, and the configuration there. It is stored as JSON: it is written rarely
-// and read by people.
+// SnapshotMeta records a snapshot's log position and configuration. It is stored as JSON.
 type Stub struct {
 	Version            int                    `json:"version"`
 	Index              uint64                 `json:"index"`
 	Term               uint64                 `json:"term"`
 	Servers            []raftlib.StoredServer `json:"servers"`
 	ConfigurationIndex uint64                 `json:"configuration_index"`
-	// Received names the file with the content, of Size bytes, if this is the mark
-	// of a snapshot that was received and has to be restored.
+	// File and Size describe the spooled content. They are set only in a pending-install marker.
 	Received string `json:"received,omitempty"`
 	Size     int64  `json:"size,omitempty"`
 }
 
-// NewStub returns the stub of a snapshot that contains the entries up to an index.
+// NewSnapshotMeta returns the metadata of a snapshot that covers the log up to index.
 func NewStub(index, term uint64, c raft.Configuration, configurationIndex uint64) Stub {
 	s := Stub{Version: stubVersion, Index: index, Term: term, ConfigurationIndex: configurationIndex}
 	s.Servers = raftlib.StoredServers(c)
 	return s
 }
 
-// ID returns the name that Raft's library has for the snapshot.
+// ID returns the Raft snapshot ID.
 func (s Stub) ID() string { return fmt.Sprintf("%d-%d", s.Term, s.Index) }
 
 // Configuration returns the group's members at the snapshot.
 func (s Stub) Configuration() raft.Configuration { return raftlib.ConfigurationOf(s.Servers) }
 
-// Meta returns the stub as Raft's library wants it.
+// RaftMeta converts s to the type used by hashicorp/raft.
 func (s Stub) Meta() *raft.SnapshotMeta {
 	return &raft.SnapshotMeta{
 		Version: raft.SnapshotVersionMax, ID: s.ID(), Index: s.Index, Term: s.Term,
@@ -59,7 +56,6 @@ func (s Stub) encode() ([]byte, error) {
 	return data, nil
 }
 
-// DecodeStub reads a stored stub.
 func DecodeStub(data []byte) (Stub, error) {
 	var s Stub
 	if err := json.Unmarshal(data, &s); err != nil {
@@ -80,20 +76,19 @@ func DecodeStub(data []byte) (Stub, error) {
 	return s, nil
 }
 
-// Stub returns the newest snapshot of the state; its index is 0 if there is none.
+// Snapshot returns the metadata of the latest snapshot. Its Index is 0 if there is none.
 func (g *Log) Stub() (Stub, error) { return g.loadStub(keyStub) }
 
-// SetStub declares a snapshot of the state, durably.
+// SetSnapshot durably records a snapshot.
 func (g *Log) SetStub(s Stub) error { return g.storeStub(keyStub, s) }
 
-// Received returns the mark of a received snapshot that has to be restored; its index is
-// 0 if there is none.
+// PendingInstall returns the marker of a received snapshot that is not yet restored. Its Index is 0
+// if there is none.
 func (g *Log) Received() (Stub, error) { return g.loadStub(keyReceived) }
 
-// SetReceived sets that mark, durably.
+// SetPendingInstall durably sets the marker.
 func (g *Log) SetReceived(s Stub) error { return g.storeStub(keyReceived, s) }
 
-// loadStub returns the stub under that kind of key; Index is 0 if there is none.
 func (g *Log) loadStub(kind byte) (Stub, error) {
 	data, err := g.db.get(g.keys.of(kind))
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -105,7 +100,6 @@ func (g *Log) loadStub(kind byte) (Stub, error) {
 	return DecodeStub(data)
 }
 
-// storeStub stores a stub under that kind of key, durably.
 func (g *Log) storeStub(kind byte, s Stub) error {
 	data, err := s.encode()
 	if err != nil {
@@ -114,14 +108,14 @@ func (g *Log) storeStub(kind byte, s Stub) error {
 	return g.db.set(g.keys.of(kind), data)
 }
 
-// DropReceived removes the mark of a received snapshot, durably.
+// ClearPendingInstall durably removes the marker.
 func (g *Log) DropReceived() error {
 	return g.db.check(g.db.db.Delete(g.keys.of(keyReceived), pebble.Sync))
 }
 
-// BeginBehind makes the log begin behind a snapshot that the state has restored, in one
-// durable step: no entry is left, the stub is stored and the mark is gone. Entries
-// behind the snapshot's index, if there are any, were never committed.
+// ResetTo completes a snapshot install. In one durable write it deletes all entries, records the
+// snapshot and removes the pending-install marker. Any entries after the snapshot's index were
+// never committed.
 func (g *Log) BeginBehind(s Stub) error {
 	s.Received, s.Size = "", 0
 	data, err := s.encode()

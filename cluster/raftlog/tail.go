@@ -2,15 +2,14 @@ package raftlog
 
 import "github.com/hashicorp/raft"
 
-// tailBytes bounds the newest entries that each group keeps in memory, so that
-// sending them to a follower reads no disk.
+// entryCacheBytes limits an entryCache. Caching the newest entries lets replication avoid disk
+// reads.
 const tailBytes = 256 << 10
 
-// logTail holds a run of consecutive log entries, bounded by bytes. It has no
-// lock of its own.
+// entryCache holds a run of consecutive log entries. It is not safe for concurrent use.
 type logTail struct {
 	logs  []raft.Log // consecutive indexes, oldest first
-	bytes int        // of their data
+	bytes int        // total size of their data
 }
 
 // push adds entries. An entry that does not follow the newest starts a new run.
@@ -25,7 +24,7 @@ func (t *logTail) push(logs []*raft.Log) {
 	drop := 0
 	for t.bytes > tailBytes {
 		t.bytes -= len(t.logs[drop].Data)
-		t.logs[drop] = raft.Log{} // lets go of the data before the slice moves on
+		t.logs[drop] = raft.Log{} // release the data
 		drop++
 	}
 	t.logs = t.logs[drop:]
@@ -39,8 +38,7 @@ func (t *logTail) get(index uint64) (raft.Log, bool) {
 	return t.logs[index-t.logs[0].Index], true
 }
 
-// cut removes what a deletion of the log's entries first to last leaves no room
-// for: a run with a hole is no run.
+// truncate removes the entries from first to last, and any later ones that would follow a gap.
 func (t *logTail) cut(first, last uint64) {
 	if len(t.logs) == 0 {
 		return
@@ -48,13 +46,13 @@ func (t *logTail) cut(first, last uint64) {
 	oldest, newest := t.logs[0].Index, t.logs[len(t.logs)-1].Index
 	switch {
 	case last < oldest || first > newest:
-	case first > oldest: // the newer part goes
+	case first > oldest: // remove a suffix
 		for _, l := range t.logs[first-oldest:] {
 			t.bytes -= len(l.Data)
 		}
 		clear(t.logs[first-oldest:])
 		t.logs = t.logs[:first-oldest]
-	case last < newest: // the older part goes
+	case last < newest: // remove a prefix
 		for i := range last + 1 - oldest {
 			t.bytes -= len(t.logs[i].Data)
 			t.logs[i] = raft.Log{}

@@ -6,10 +6,9 @@ import (
 	"time"
 )
 
-// writesInProgress knows the oldest of the writes of a log that are going on.
-// A question takes no lock: a stalled disk must not stall it, too.
+// stallDetector tracks the oldest write in progress. Queries take no lock, so they never block.
 type writesInProgress struct {
-	oldest atomic.Pointer[writeInProgress] // nil: none
+	oldest atomic.Pointer[writeInProgress] // nil when idle
 
 	mu     sync.Mutex         // guards the following field
 	writes []*writeInProgress // oldest first
@@ -20,7 +19,7 @@ type writeInProgress struct {
 	over  bool // guarded by writesInProgress.mu
 }
 
-// begin notes a write, and end its end.
+// begin registers a write. The caller must pass the result to end.
 func (w *writesInProgress) begin() *writeInProgress {
 	p := &writeInProgress{start: time.Now()}
 	w.mu.Lock()

@@ -18,22 +18,20 @@ import (
 const (
 	// helloTimeout bounds the wait for the first frame.
 	helloTimeout = 5 * time.Second
-	// maxUnwritten bounds the answers that a peer does not read.
+	// maxUnwritten limits the bytes of responses buffered for a peer that is not reading.
 	maxUnwritten = 1 << 20
 )
 
-// Serve takes an authenticated connection that a peer has made, and owns it. It
-// does not block.
+// Serve takes ownership of an authenticated incoming connection. It does not block.
 func (m *Mux) Serve(conn net.Conn) {
 	m.accepted.serve(conn, func(conn net.Conn) {
 		if err := m.receive(conn); err != nil && m.ctx.Err() == nil {
-			m.log.Warn("refused a raft connection", "peer", conn.RemoteAddr().String(), "error", err)
+			m.log.Warn("raft connection rejected", "peer", conn.RemoteAddr().String(), "error", err)
 		}
 	})
 }
 
-// receive serves the connection until it ends. It returns an error only if the
-// peer is not one that this node understands.
+// receive serves a connection until it closes. It returns only protocol errors.
 func (m *Mux) receive(conn net.Conn) error {
 	if err := conn.SetReadDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return nil //nolint:nilerr // the connection is gone already
@@ -48,7 +46,7 @@ func (m *Mux) receive(conn net.Conn) error {
 		return err
 	}
 	if h.Means != m.cfg.Node {
-		return fmt.Errorf("%w: %s wants node %s", wire.ErrFrame, h.Node, h.Means)
+		return fmt.Errorf("%w: %s expected to reach node %s", wire.ErrFrame, h.Node, h.Means)
 	}
 	if err := conn.SetReadDeadline(time.Time{}); err != nil {
 		return nil //nolint:nilerr // the connection is gone already
@@ -67,13 +65,13 @@ func (m *Mux) receive(conn net.Conn) error {
 	return a.run(r)
 }
 
-// acceptedConn is the receiving end of a peer's lane.
+// inboundConn is the receiving end of a peerLink.
 type acceptedConn struct {
 	// Fixed.
 	mux   *Mux
 	conn  net.Conn
 	hello wire.Hello
-	wake  chan struct{} // one slot: there is something to write, or the end
+	wake  chan struct{} // capacity 1; wakes the writer
 
 	// Owned by run.
 	partials map[uint64]*partial
@@ -86,7 +84,7 @@ type acceptedConn struct {
 	ended     bool
 }
 
-// partial is a message of which some frames have come.
+// partialMessage is a multi-frame message being reassembled.
 type partial struct {
 	address wire.Address
 	total   uint64
@@ -116,8 +114,7 @@ func (a *acceptedConn) run(r *bufio.Reader) error {
 		case wire.FrameHeartbeats:
 			err = a.heartbeats(data, response)
 		case wire.FrameMessage:
-			// The message aliases the frame for as long as the log keeps its entries, so
-			// it must not hold on to a buffer that was made for a larger one.
+			// Cached log entries alias the frame, so copy a small frame out of a large buffer.
 			if cap(data) > 2*len(data)+1024 {
 				err = a.frame(slices.Clone(data))
 			} else {
@@ -133,8 +130,8 @@ func (a *acceptedConn) run(r *bufio.Reader) error {
 	}
 }
 
-// heartbeats answers at once those that may pass by the inbox, and says in any
-// case that this node is alive.
+// handleHeartbeats responds to the heartbeats that can take the fast path and queues the rest. It
+// always sends a response frame, even an empty one, to show that the connection is alive.
 func (a *acceptedConn) heartbeats(data []byte, response chan raft.RPCResponse) error {
 	beats, err := wire.DecodeHeartbeats(a.beats[:0], data)
 	a.beats = beats
@@ -162,8 +159,7 @@ func (a *acceptedConn) heartbeats(data []byte, response chan raft.RPCResponse) e
 	return nil
 }
 
-// sender is the peer's replica with that number. What the peer says about it is
-// the number alone.
+// sender returns the ID of the peer's replica with the given number.
 func (a *acceptedConn) sender(number uint64) []byte {
 	s := a.senders[number]
 	if s == nil {
@@ -176,7 +172,7 @@ func (a *acceptedConn) sender(number uint64) []byte {
 	return s
 }
 
-// frame takes a frame of a message, and the message when it is complete.
+// handleFrame reassembles a message and dispatches it when it is complete.
 func (a *acceptedConn) frame(data []byte) error {
 	f, err := wire.DecodeFrame(data)
 	if err != nil {
@@ -192,7 +188,7 @@ func (a *acceptedConn) frame(data []byte) error {
 		a.partials[f.ID] = p
 	case f.Kind == wire.FrameMore && p != nil && p.address == f.Address:
 	default:
-		return fmt.Errorf("%w: frame of kind %d out of turn", wire.ErrFrame, f.Kind)
+		return fmt.Errorf("%w: unexpected frame of kind %d", wire.ErrFrame, f.Kind)
 	}
 	if uint64(len(p.data)+len(f.Body)) > p.total {
 		return fmt.Errorf("%w: message longer than announced", wire.ErrFrame)
@@ -205,7 +201,7 @@ func (a *acceptedConn) frame(data []byte) error {
 	return a.message(p.address, f.ID, p.data)
 }
 
-// message hands a request to the replica that it is for.
+// dispatch passes a request to the addressed replica.
 func (a *acceptedConn) message(address wire.Address, id uint64, data []byte) error {
 	m, err := wire.DecodeMessage(data)
 	if err != nil {
@@ -221,14 +217,14 @@ func (a *acceptedConn) message(address wire.Address, id uint64, data []byte) err
 	case wire.MessageTicket:
 		a.reply([]wire.NumberedAnswer{{ID: id, Answer: port.giveTicket(m, sender)}})
 	case wire.MessageSnapshot:
-		return fmt.Errorf("%w: snapshot among other messages", wire.ErrFrame)
+		return fmt.Errorf("%w: snapshot on a shared connection", wire.ErrFrame)
 	default:
 		a.put(port, id, &inbound{message: m, sender: sender, bytes: len(data)})
 	}
 	return nil
 }
 
-// put hands a request to the replica's inbox; its answer goes back over this connection.
+// put queues a request in the replica's inbox. The response returns over this connection.
 func (a *acceptedConn) put(port *receiver, id uint64, in *inbound) {
 	in.reply = func(answer wire.Answer) { a.reply([]wire.NumberedAnswer{{ID: id, Answer: answer}}) }
 	if refused := port.inbox.put(in); refused != wire.RefusedNot {
@@ -236,7 +232,7 @@ func (a *acceptedConn) put(port *receiver, id uint64, in *inbound) {
 	}
 }
 
-// reply queues answers. A peer that does not read them loses the connection.
+// reply queues responses. It closes the connection if the peer is not reading them.
 func (a *acceptedConn) reply(answers []wire.NumberedAnswer) {
 	a.mu.Lock()
 	full := len(a.unwritten) > maxUnwritten
@@ -264,7 +260,7 @@ func (a *acceptedConn) end() {
 	a.signal()
 }
 
-// write sends the answers, as many at once as there are.
+// write sends the queued responses, coalescing them into as few writes as possible.
 func (a *acceptedConn) write() {
 	var buf []byte
 	for range a.wake {

@@ -10,8 +10,7 @@ import (
 // maxInbound bounds the accepted connections.
 const maxInbound = 1024
 
-// acceptedConns are the connections that peers have made, and the goroutines that serve
-// them.
+// inboundConns tracks incoming connections and their goroutines.
 type acceptedConns struct {
 	running sync.WaitGroup
 
@@ -21,7 +20,7 @@ type acceptedConns struct {
 	closed bool
 }
 
-// inboundKey tells connections apart of which a peer has only one.
+// inboundKey identifies a link, which has at most one live connection.
 type inboundKey struct {
 	node string
 	use  wire.LaneUse
@@ -31,7 +30,7 @@ func newAcceptedConns() *acceptedConns {
 	return &acceptedConns{conns: make(map[net.Conn]struct{}), newest: make(map[inboundKey]net.Conn)}
 }
 
-// serve owns a connection and has receive serve it, unless there are too many.
+// serve runs receive on a new goroutine, or closes conn if the connection limit is reached.
 func (a *acceptedConns) serve(conn net.Conn, receive func(net.Conn)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -58,8 +57,7 @@ func (a *acceptedConns) forget(conn net.Conn) {
 	}
 }
 
-// replace closes the peer's earlier connection for the same use, which may be a
-// dead one.
+// replace closes the previous connection of the same link, which may be half-open.
 func (a *acceptedConns) replace(key inboundKey, conn net.Conn) {
 	a.mu.Lock()
 	earlier := a.newest[key]
@@ -70,7 +68,7 @@ func (a *acceptedConns) replace(key inboundKey, conn net.Conn) {
 	}
 }
 
-// close closes all connections and takes no more. What they carried is not answered.
+// close closes all connections and rejects new ones.
 func (a *acceptedConns) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -80,5 +78,5 @@ func (a *acceptedConns) close() {
 	}
 }
 
-// wait returns when nothing serves a connection any more, after close.
+// wait waits for the serving goroutines. It must follow close.
 func (a *acceptedConns) wait() { a.running.Wait() }

@@ -13,39 +13,38 @@ import (
 )
 
 const (
-	// appendTimeout bounds an append. It is long on purpose: after a failure the
-	// library waits up to ten seconds before it tries again, while an append that
-	// waits here leaves as soon as the peer is back.
+	// appendTimeout is deliberately long. After a failure Raft backs off for up to ten seconds,
+	// whereas a queued append is sent as soon as the peer reconnects.
 	appendTimeout = 30 * time.Second
-	// maxQueuedCalls bounds what one group has in the queue of one lane.
+	// maxQueuedRPCs limits the queue of one group on one link.
 	maxQueuedCalls = 16
 )
 
-// Why a call has no answer. The texts must not contain "unexpected command": the
-// library would take that for a granted pre-vote.
+// RPC errors. Their text must not contain "unexpected command", which hashicorp/raft treats as a
+// granted pre-vote.
 var (
-	errCallTimeout   = errors.New("cluster: raft call: no answer in time")
-	errCallAbandoned = errors.New("cluster: raft call: nobody waits for it any more")
+	errCallTimeout   = errors.New("cluster: raft RPC: timed out")
+	errCallAbandoned = errors.New("cluster: raft RPC: canceled")
 	errCallBroken    = errors.New("cluster: raft call: connection lost")
 	errCallQueue     = errors.New("cluster: raft call: queue is full")
 	errCallTooLarge  = fmt.Errorf("cluster: raft call: message of more than %d bytes", wire.MaxMessageBytes)
-	errCallRefused   = errors.New("cluster: raft call: refused by the peer")
+	errCallRefused   = errors.New("cluster: raft RPC: rejected by the peer")
 	errMuxClosed     = errors.New("cluster: raft transport is closed")
 )
 
-// call is one request of a group to a replica elsewhere. The one that takes it out of
-// the lists of its lane finishes it, so it is finished once.
+// outboundRPC is a request to a remote replica. The goroutine that removes it from its link
+// completes it, so it is completed exactly once.
 type call struct {
-	// Fixed before the lane has the call.
+	// Immutable once queued.
 	port     *Port
 	to       replica.ID
-	id       raft.ServerID // to, as the library writes it
+	id       raft.ServerID // to, as a Raft server ID
 	message  wire.Message
 	deadline time.Time
-	gone     <-chan struct{} // closed when nobody waits for the answer; may be nil
+	gone     <-chan struct{} // closed on cancellation; may be nil
 	finish   func(*call)
 
-	sent time.Duration // by the clock of leases, before it was written; owned by the lane
+	sent time.Duration // lease clock reading just before the write; owned by the link
 
 	// Set before finish.
 	answer wire.Answer
@@ -56,9 +55,8 @@ func (c *call) address() wire.Address {
 	return wire.Address{Group: c.port.group, Directory: c.to.Directory, To: c.to.Number, From: c.port.me.Number}
 }
 
-// abandoned reports whether the answer is of no use any more: the replica has left
-// the state in which the library asked. This ends the calls of a replica that
-// shuts down, for which the library waits before it closes the transport.
+// abandoned reports whether the RPC was canceled or the replica has left the state in which it was
+// issued. Shutdown depends on this, because Raft waits for its RPCs before it closes the transport.
 func (c *call) abandoned() bool {
 	select {
 	case <-c.port.closed:
@@ -79,19 +77,17 @@ func (c *call) abandoned() bool {
 	}
 }
 
-// repeatable reports whether the call may be sent again when its connection breaks
-// before the answer. What a ticket allows is allowed once.
+// repeatable reports whether the RPC may be resent after a reconnect. Tickets are single-use.
 func (c *call) repeatable() bool {
 	return c.message.Kind != wire.MessageTicket && c.message.Kind != wire.MessageTimeoutNow
 }
 
-// waits reports whether a refused call is sent again a little later. That is for
-// appends to a replica that starts or is busy.
+// shouldRetry reports whether the RPC is an append rejected by a replica that is starting or busy.
 func (c *call) waits() bool {
 	return c.message.Kind == wire.MessageAppend && (c.answer.Refused == wire.RefusedReplica || c.answer.Refused == wire.RefusedBusy)
 }
 
-// answered takes the answer in and returns the call to its waiter.
+// complete records a successful append for the lease, then delivers the response.
 func (c *call) answered() {
 	switch c.message.Kind {
 	case wire.MessageHeartbeat, wire.MessageAppend:
@@ -111,8 +107,7 @@ func (c *call) fail(err error) {
 	c.finish(c)
 }
 
-// overdue removes from calls what has no use or no time any more, and adds it
-// to late with the reason.
+// removeExpired moves abandoned and timed-out RPCs to late, with their errors set.
 func overdue(calls, late []*call, now time.Time) (rest, all []*call) {
 	rest = slices.DeleteFunc(calls, func(c *call) bool {
 		if c.isOverdue(now) {

@@ -16,41 +16,41 @@ import (
 // writeTimeout bounds one write to a peer that does not read.
 const writeTimeout = 10 * time.Second
 
-// laneConn is one life of a lane's connection. Its sender is the lane's run, its
-// receiver a goroutine of its own.
+// outboundConn is the current connection of a peerLink. The link's goroutine writes to it, and a
+// second goroutine reads the responses.
 type laneConn struct {
 	// Fixed after newLaneConn.
 	lane   *lane
 	conn   net.Conn
-	gone   chan struct{} // closed when the receiver has ended
+	gone   chan struct{} // closed when the reader exits
 	closer sync.Once
 
-	received atomic.Int64 // time of the last frame, in ns since 1970; 0: none yet
+	received atomic.Int64 // Unix nanoseconds of the last frame; 0 before the first
 
-	// Guarded by lane.mu.
-	pending map[uint64]*call // sent, without an answer
+	// Guarded by link.mu.
+	pending map[uint64]*call // sent and awaiting a response
 	lastID  uint64
-	oldest  time.Time // since when the peer has owed an answer; zero: it does not
+	oldest  time.Time // start of the current wait for a response; zero if there is none
 
 	// Owned by the sender.
 	beats []numberedCall
 }
 
-// numberedCall is a call and its number on the connection.
+// numberedRPC is an RPC with its ID on the connection.
 type numberedCall struct {
 	id   uint64
 	call *call
 }
 
-// outgoing is a message that is being sent in several frames.
+// outgoingMessage is a message being sent, possibly in several frames.
 type outgoing struct {
 	numberedCall
 
 	begun bool
-	bytes []byte // what is left of it
+	bytes []byte // unsent remainder
 }
 
-// newLaneConn starts the receiver.
+// newOutboundConn starts the reader.
 func newLaneConn(l *lane, raw net.Conn) *laneConn {
 	c := &laneConn{lane: l, conn: raw, gone: make(chan struct{}), pending: make(map[uint64]*call)}
 	l.mux.running.Go(c.receive)
@@ -61,8 +61,7 @@ func (c *laneConn) close() {
 	c.closer.Do(func() { c.conn.Close() }) //nolint:errcheck // what was not answered is sent again
 }
 
-// send writes what the lane has until the connection ends. It returns when the
-// receiver has ended, too.
+// send writes the link's RPCs until the connection closes, then waits for the reader.
 func (c *laneConn) send(ctx context.Context) {
 	defer func() {
 		c.close()
@@ -92,8 +91,8 @@ func (c *laneConn) send(ctx context.Context) {
 	}
 }
 
-// collect adds what may be sent now to buf: the heartbeats that are due, and of
-// each group in its turn at most one frame, until about one frame is full.
+// collect fills buf with about one full frame of data: first the due heartbeats, then one frame per
+// group in round-robin order.
 func (c *laneConn) collect(buf []byte) []byte {
 	buf = c.appendBeats(buf)
 	for len(buf) < wire.MaxFrameBytes {
@@ -138,8 +137,7 @@ func (c *laneConn) appendBeats(buf []byte) []byte {
 	return buf
 }
 
-// owe notes that the peer owes an answer to the call, and numbers it. The caller
-// holds lane.mu.
+// track registers an RPC as pending and returns its ID. The caller holds link.mu.
 func (c *laneConn) owe(call *call) uint64 {
 	c.lastID++
 	c.pending[c.lastID] = call
@@ -149,8 +147,8 @@ func (c *laneConn) owe(call *call) uint64 {
 	return c.lastID
 }
 
-// take returns the queue whose turn it is, with the message that is to be sent, or
-// nil. A silent group and a group that would open one message too many wait.
+// nextQueue returns the next queue to send from, with partial set, or nil. It skips stalled groups,
+// and large messages that would exceed wire.MaxOpenMessages.
 func (c *laneConn) take() *callQueue {
 	l := c.lane
 	l.mu.Lock()
@@ -160,7 +158,7 @@ func (c *laneConn) take() *callQueue {
 	}
 	for i := 0; i < len(l.turns); i++ {
 		q := l.turns[i]
-		if q.partial == nil && len(q.calls) == 0 { // they have ended meanwhile
+		if q.partial == nil && len(q.calls) == 0 { // its RPCs have expired
 			q.inTurns = false
 			l.turns = slices.Delete(l.turns, i, i+1)
 			i--
@@ -189,8 +187,8 @@ func (c *laneConn) take() *callQueue {
 	return nil
 }
 
-// appendTurn adds the message's next frame. Messages are encoded only when they
-// are sent, so that what waits takes no memory twice.
+// appendFrame appends the message's next frame. Encoding is deferred until now so that queued
+// messages are not held in memory twice.
 func (c *laneConn) appendTurn(buf []byte, o *outgoing) []byte {
 	start := len(buf)
 	message := &o.call.message
@@ -215,7 +213,7 @@ func (c *laneConn) appendTurn(buf []byte, o *outgoing) []byte {
 	return wire.EndFrame(buf, start)
 }
 
-// giveBack ends the queue's turn.
+// requeue ends the queue's turn and schedules it again if it has more to send.
 func (c *laneConn) giveBack(q *callQueue) {
 	l := c.lane
 	l.mu.Lock()
@@ -231,7 +229,7 @@ func (c *laneConn) giveBack(q *callQueue) {
 	}
 }
 
-// receive hands out the answers until the connection ends.
+// receive delivers responses until the connection closes.
 func (c *laneConn) receive() {
 	defer close(c.gone)
 	r := bufio.NewReader(c.conn)
@@ -258,8 +256,8 @@ func (c *laneConn) receive() {
 	c.close()
 }
 
-// match returns the calls that have an answer. Refused appends that are sent again
-// stay with the lane.
+// match pairs responses with pending RPCs and returns the completed ones. Appends that should be
+// retried stay on the link.
 func (c *laneConn) match(calls []*call, answers []wire.NumberedAnswer, now time.Time) []*call {
 	l := c.lane
 	l.mu.Lock()
@@ -267,7 +265,7 @@ func (c *laneConn) match(calls []*call, answers []wire.NumberedAnswer, now time.
 	for _, a := range answers {
 		call := c.pending[a.ID]
 		if call == nil {
-			continue // it has ended meanwhile
+			continue // expired
 		}
 		delete(c.pending, a.ID)
 		call.answer = a.Answer
@@ -284,7 +282,7 @@ func (c *laneConn) match(calls []*call, answers []wire.NumberedAnswer, now time.
 	return calls
 }
 
-// overdue is the function of that name for the calls that were sent.
+// removeExpired moves abandoned and timed-out pending RPCs to late.
 func (c *laneConn) overdue(late []*call, now time.Time) []*call {
 	for id, call := range c.pending {
 		if call.isOverdue(now) {
@@ -295,9 +293,8 @@ func (c *laneConn) overdue(late []*call, now time.Time) []*call {
 	return late
 }
 
-// isDead reports whether the peer has owed an answer and said nothing for longer
-// than two heartbeat time-outs. Heartbeats are answered at once, whatever their
-// groups do.
+// isDead reports whether the peer has sent nothing for two heartbeat timeouts while a response was
+// due. A live peer responds to every heartbeat frame immediately, even if its groups are stuck.
 func (c *laneConn) isDead(now time.Time) bool {
 	return !c.oldest.IsZero() && now.Sub(c.oldest) > 2*c.lane.mux.cfg.Timeout
 }

@@ -10,20 +10,18 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// heldTicket is a ticket that another replica gave to this leader.
+// heldTicket is a transfer ticket that a follower issued to this leader.
 type heldTicket struct {
 	of     raft.ServerID
 	term   uint64
 	number uint64
-	asked  time.Duration // by the clock of leases
+	asked  time.Duration // lease clock reading
 }
 
-// ErrDeclined is the answer of a replica that takes no leadership now: its node drains,
-// its disk stands still, or it stops.
-var ErrDeclined = errors.New("cluster: the replica takes no leadership")
+// errDeclined means that the replica's node is draining, stalled or stopping.
+var ErrDeclined = errors.New("cluster: the replica declined leadership")
 
-// askTicket gets a ticket of the replica that is to be the next leader. One that has
-// been on its way for too long is of no use.
+// requestTicket gets a ticket from the successor. It fails if the ticket may already have expired.
 func (p *Port) askTicket(id raft.ServerID) (*heldTicket, error) {
 	hooks := p.hooks.Load()
 	if hooks == nil {
@@ -41,23 +39,22 @@ func (p *Port) askTicket(id raft.ServerID) (*heldTicket, error) {
 		err = errCallTimeout
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cluster: get a ticket of %s: %w", id, err)
+		return nil, fmt.Errorf("cluster: request a transfer ticket from %s: %w", id, err)
 	}
 	ticket.number = answer.Number
 	return ticket, nil
 }
 
-// FetchTicket gets the ticket for the next TimeoutNow beforehand. Most replicas that
-// cannot take the leadership fail here, where it costs nothing yet; the error of those
-// that say so is ErrDeclined.
+// FetchTicket gets the ticket for the next TimeoutNow in advance, so that an unavailable successor
+// is detected before the lease is given up.
 func (p *Port) FetchTicket(id raft.ServerID) error {
 	ticket, err := p.askTicket(id)
 	p.ticket.Store(ticket)
 	return err
 }
 
-// TimeoutNow implements raft.Transport. It ends the lease of the term, should the
-// group have forgotten to, and gets a ticket if court has not, or too long ago.
+// TimeoutNow implements raft.Transport. It ends the lease in case the caller has not, and requests
+// a ticket unless FetchTicket left a fresh one.
 func (p *Port) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.TimeoutNowRequest, _ *raft.TimeoutNowResponse) error {
 	hooks := p.hooks.Load()
 	if hooks == nil {

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// idleTimeout is how long a connection waits for the next poll. It is short because a peer may vanish without a word, which costs
-// the next poll its whole time; polls that are more seldom can afford a handshake.
+// idleTimeout is how long a connection is kept for the next poll. It is short because reusing a
+// half-open connection costs a full request timeout, and infrequent polls can afford a handshake.
 const idleTimeout = time.Second
 
-// idleConns keeps at most one connection to each node between two polls. The zero value is ready for use.
+// idleConns pools at most one connection per node. The zero value is ready to use.
 type idleConns struct {
 	mu     sync.Mutex // guards the following fields
 	conns  map[string]idleConn
@@ -19,10 +19,10 @@ type idleConns struct {
 
 type idleConn struct {
 	conn   net.Conn
-	expiry *time.Timer // closes it; whoever stops the timer owns the connection
+	expiry *time.Timer // closes conn; stopping the timer takes ownership of conn
 }
 
-// take returns the connection to a node, or nil.
+// get removes and returns the connection to node, or nil.
 func (c *idleConns) take(node string) net.Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -34,7 +34,7 @@ func (c *idleConns) take(node string) net.Conn {
 	return idle.conn
 }
 
-// put keeps a connection on which nothing is under way, or closes it.
+// put pools an idle connection, or closes it if the pool already has one.
 func (c *idleConns) put(node string, conn net.Conn) {
 	c.mu.Lock()
 	_, has := c.conns[node]
@@ -60,7 +60,7 @@ func (c *idleConns) expire(node string, conn net.Conn) {
 	conn.Close() //nolint:errcheck // nothing is under way
 }
 
-// close closes all connections, and keeps no more.
+// close closes all connections and disables pooling.
 func (c *idleConns) close() {
 	c.mu.Lock()
 	conns := c.conns

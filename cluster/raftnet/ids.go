@@ -9,27 +9,27 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// identity is who a replica is, and how the library writes that.
+// localReplica identifies the replica that a Transport serves.
 type identity struct {
 	group wire.GroupID
 	me    replica.ID
-	id    raft.ServerID // me, as the library writes it
+	id    raft.ServerID // me, as a Raft server ID
 }
 
 // LocalAddr implements raft.Transport.
 func (i identity) LocalAddr() raft.ServerAddress { return i.me.Address() }
 
-// EncodePeer returns the whole replica ID, so that the record of a vote names the
-// replica that got it, and not another one on the same node.
+// EncodePeer returns the full replica ID, so that a stored vote distinguishes successive replicas
+// on the same node.
 func (i identity) EncodePeer(id raft.ServerID, _ raft.ServerAddress) []byte { return []byte(id) }
 
 // DecodePeer returns the address of a replica that EncodePeer has written.
 func (i identity) DecodePeer(data []byte) raft.ServerAddress { return raft.ServerAddress(data) }
 
-// maxKnownReplicas bounds the replicas of which a port remembers something.
+// maxKnownReplicas limits the per-replica maps of a Transport.
 const maxKnownReplicas = 64
 
-// parsedIDs parses the IDs of replicas, each once.
+// replicaIDCache caches parsed replica IDs.
 type parsedIDs struct {
 	mu    sync.Mutex // guards the following field
 	known map[raft.ServerID]replica.ID

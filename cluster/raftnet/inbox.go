@@ -7,13 +7,12 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// Bounds of what waits for one replica. Beyond them requests are refused.
+// Limits of one replica's inbox. Further requests are rejected.
 const (
 	maxInboxRequests = 64
-	maxInboxBytes    = 32 << 20 // unless it is a single request
+	maxInboxBytes    = 32 << 20 // a single request may be larger
 )
 
-// inbound is a request that was received.
 type inbound struct {
 	message *wire.Message
 	sender  []byte // as EncodePeer writes it
@@ -22,22 +21,21 @@ type inbound struct {
 	reply   func(wire.Answer) // must not block
 }
 
-// inbox holds what was received for one replica and hands it over in order, one
-// at a time. Its worker lives only while there is something, so that an idle
-// replica has no goroutine, and a stuck one holds up nobody else.
+// inbox queues the requests for one replica and processes them in order. Its worker runs only while
+// there are requests, so an idle replica has no goroutine and a stuck one blocks no other.
 type inbox struct {
-	process func(*inbound) wire.Answer // fixed
+	process func(*inbound) wire.Answer
 
 	working sync.WaitGroup
 
 	mu      sync.Mutex // guards the following fields
 	waiting []*inbound
 	bytes   int
-	busy    bool // the worker lives
+	busy    bool // the worker is running
 	closed  bool
 }
 
-// put takes the request, or says why not.
+// put queues a request or returns the reason for rejecting it.
 func (b *inbox) put(in *inbound) wire.Refusal {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -63,7 +61,7 @@ func (b *inbox) work() {
 	}
 }
 
-// next returns the oldest request. After nil the worker must end.
+// next dequeues the oldest request. If it returns nil, the worker must exit.
 func (b *inbox) next() *inbound {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -83,8 +81,7 @@ func (b *inbox) processed(in *inbound) {
 	b.bytes -= in.bytes
 }
 
-// close refuses what comes and waits until what has come has been answered, which
-// must not wait for anybody any more.
+// close rejects new requests and waits for the queued ones. process must no longer block.
 func (b *inbox) close() {
 	b.mu.Lock()
 	b.closed = true

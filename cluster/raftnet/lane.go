@@ -9,30 +9,28 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// lane is one of the two connections to a peer over which this node's groups
-// make their calls. It dials when there is something to send. Calls outlive a
-// connection: those without an answer are sent again over the next one, until
-// their time is up.
+// peerLink queues and sends RPCs of one kind (control or appends) to one peer, for all groups. It
+// dials on demand. After a reconnect it resends unacknowledged RPCs until their deadlines.
 type lane struct {
 	// Fixed after newLane.
 	mux  *Mux
 	node string
 	use  wire.LaneUse
-	wake chan struct{} // one slot: run should look for something to send
+	wake chan struct{} // capacity 1; wakes run
 
 	mu      sync.Mutex // guards the following fields
 	queues  map[wire.GroupID]*callQueue
-	turns   []*callQueue // those with something to send, next first
-	open    int          // queues with a message that is sent in part
-	held    []*call      // heartbeats, until the next tick
-	due     bool         // the tick has come
-	refused []*call      // appends that are sent again at the next tick
+	turns   []*callQueue // non-empty queues in round-robin order
+	open    int          // number of partly sent messages
+	held    []*call      // heartbeats waiting for the next tick
+	due     bool         // the heartbeats should be sent now
+	refused []*call      // rejected appends, resent at the next tick
 	conn    *laneConn    // nil: not connected
 	running bool         // run has been started
 	closed  bool
 }
 
-// callQueue is what one group has for the peer, in order.
+// rpcQueue holds one group's unsent RPCs in order.
 type callQueue struct {
 	group   wire.GroupID
 	calls   []*call
@@ -44,7 +42,7 @@ func newLane(m *Mux, node string, use wire.LaneUse) *lane {
 	return &lane{mux: m, node: node, use: use, wake: make(chan struct{}, 1), queues: make(map[wire.GroupID]*callQueue)}
 }
 
-// enqueue takes the call or says why not. A call that was taken is finished.
+// enqueue queues an RPC. If it returns nil, the RPC will be completed.
 func (l *lane) enqueue(c *call) error {
 	if c.message.Size() > wire.MaxMessageBytes {
 		return errCallTooLarge
@@ -85,7 +83,7 @@ func (l *lane) queue(group wire.GroupID) *callQueue {
 	return q
 }
 
-// inTurns puts the queue behind the others unless it waits for its turn already.
+// schedule adds q to the round-robin list unless it is already there.
 func (l *lane) inTurns(q *callQueue) {
 	if !q.inTurns {
 		q.inTurns = true
@@ -112,14 +110,14 @@ func (l *lane) run() {
 		conn.send(ctx)
 		conn.close()
 		if conn.received.Load() != 0 {
-			pause.reset() // it was the peer that we mean, and it understood us
+			pause.reset() // the peer responded, so the connection was good
 		}
 		l.drop(conn)
 	}
 	l.failAll()
 }
 
-// await returns when there is something to send, with false when the mux closes.
+// await blocks until there is something to send. It returns false when the mux closes.
 func (l *lane) await(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		if l.hasWork() {
@@ -139,7 +137,7 @@ func (l *lane) hasWork() bool {
 	return len(l.turns) > 0 || l.due
 }
 
-// connect dials until it has a connection, at longer and longer intervals.
+// connect dials with exponential backoff until it succeeds or nothing is left to send.
 func (l *lane) connect(ctx context.Context, pause *backoff) (*laneConn, error) {
 	for {
 		if err := pause.wait(ctx); err != nil {
@@ -171,8 +169,8 @@ func (l *lane) adopt(conn *laneConn) bool {
 	return !l.closed
 }
 
-// drop takes back the calls that were sent over a connection that is over and
-// have no answer. It runs on run's goroutine, so nothing is half sent.
+// requeuePending requeues the unacknowledged RPCs of a closed connection. It runs on the link's
+// goroutine, so no write is in progress.
 func (l *lane) drop(conn *laneConn) {
 	l.mu.Lock()
 	var lost []*call
@@ -182,7 +180,7 @@ func (l *lane) drop(conn *laneConn) {
 		ids = append(ids, id)
 	}
 	slices.Sort(ids)
-	slices.Reverse(ids) // the oldest comes to the front last
+	slices.Reverse(ids) // prepend the newest first, to preserve order
 	for _, id := range ids {
 		c := conn.pending[id]
 		switch {
@@ -209,9 +207,8 @@ func (l *lane) drop(conn *laneConn) {
 	}
 }
 
-// tick is called every tenth of a heartbeat time-out while there are calls. It
-// lets held heartbeats go, ends calls whose time is up, and reports whether any
-// are left.
+// tick releases held heartbeats, retries rejected appends and expires RPCs. It reports whether the
+// link needs another tick.
 func (l *lane) tick(now time.Time) bool {
 	l.mu.Lock()
 	var late []*call
@@ -233,7 +230,7 @@ func (l *lane) tick(now time.Time) bool {
 	l.refused = nil
 	l.due = len(l.held) > 0
 	if l.due || len(l.turns) > 0 {
-		l.signal() // also for groups that were silent
+		l.signal() // also resumes groups that were stalled
 	}
 	left := owed || l.due || len(l.turns) > 0
 	l.mu.Unlock()
@@ -243,8 +240,7 @@ func (l *lane) tick(now time.Time) bool {
 	return left
 }
 
-// dead returns the connection if the peer owes answers and has said nothing for
-// so long that it must be gone.
+// dead returns the connection if the peer is unresponsive, or nil.
 func (l *lane) dead(now time.Time) *laneConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -254,14 +250,13 @@ func (l *lane) dead(now time.Time) *laneConn {
 	return l.conn
 }
 
-// connection returns the connection, or nil.
 func (l *lane) connection() *laneConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.conn
 }
 
-// close takes no more calls and ends the connection. run fails what is left.
+// close rejects new RPCs and closes the connection. run then fails the queued RPCs.
 func (l *lane) close() {
 	l.mu.Lock()
 	l.closed = true

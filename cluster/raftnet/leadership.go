@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// leadership is what a replica knows of the others while it leads them: whether anybody
-// else can have been elected, and how far they are.
+// leaderState holds a leader's lease and the progress of its followers.
 type leadership struct {
 	// Fixed after newPort.
 	cfg   *Config
@@ -26,9 +25,9 @@ func newLeadership(cfg *Config, self raft.ServerID, state *atomic.Pointer[hooks]
 	return &leadership{cfg: cfg, self: self, state: state, lease: newLease(cfg.Timeout)}
 }
 
-// Leads proves that the replica led its group in that term at a moment after the
-// call began, and that nobody else did. The time is read first, then the state,
-// then the term: a leadership that was regained in between does not count.
+// HoldsLease reports whether this replica led in term, with no later leader elected, at some point
+// during the call. It reads the clock, the state and the term in that order, to detect leadership
+// that was lost and regained.
 func (l *leadership) Leads(term uint64) bool {
 	hooks := l.state.Load()
 	if hooks == nil {
@@ -48,11 +47,10 @@ func (l *leadership) Leads(term uint64) bool {
 	return l.lease.holds(term, voters, l.self, now)
 }
 
-// EndLease ends the lease for the rest of the term, which must happen before a
-// leadership transfer is begun.
+// EndLease gives up the lease for the rest of the term. It must precede a leadership transfer.
 func (l *leadership) EndLease(term uint64) { l.lease.end(term) }
 
-// acknowledged notes that an append was answered with success.
+// acknowledged records a successful append or heartbeat.
 func (l *leadership) acknowledged(c *call) {
 	sent := c.sent
 	if l.cfg.Faults.Has(fault.LeaseFromAnswer) {
@@ -66,8 +64,7 @@ func (l *leadership) acknowledged(c *call) {
 	l.progress.record(c.id, c.message.Term, matched)
 }
 
-// Follower says of another replica whether it answers this leader, and the last
-// entry of this leader's log that it is known to have.
+// Follower returns whether a follower is responding, and its match index.
 func (l *leadership) Follower(id raft.ServerID) (healthy bool, matched uint64) {
 	hooks := l.state.Load()
 	if hooks == nil {
@@ -77,7 +74,7 @@ func (l *leadership) Follower(id raft.ServerID) (healthy bool, matched uint64) {
 	return time.Since(heard) < healthyTimeouts*l.cfg.Timeout, matched
 }
 
-// Heard returns when another replica last answered this leader; zero: not in this term.
+// lastResponse returns when a follower last responded in this term, or the zero time.
 func (l *leadership) Heard(id raft.ServerID) time.Time {
 	hooks := l.state.Load()
 	if hooks == nil {

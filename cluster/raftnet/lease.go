@@ -8,33 +8,31 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// LeaseShare of the heartbeat time-out, in tenths, is how long a lease lasts.
-// The rest is for clocks that do not run equally fast.
+// LeaseTenths is the lease duration in tenths of the heartbeat timeout. The remainder allows for
+// clock drift.
 const LeaseShare = 9
 
-// lease proves to the leader of a group that nobody else has been elected.
+// lease proves to a leader that no other leader has been elected.
 //
-// A voter that has answered an append with success elects nobody for a full
-// heartbeat time-out after it processed the append, and that was after the append
-// was sent. Every election needs a vote of some member of every quorum. So the
-// quorum-th newest of the times at which the answered appends were sent, plus the
-// heartbeat time-out, is a moment before which nobody else leads. The time of the
-// answer proves nothing: it may have been on its way for longer than a lease.
+// A voter that acknowledges an append denies votes for a full heartbeat timeout after processing
+// it, which is after it was sent. Every election needs a vote from each quorum. So if a quorum has
+// acknowledged appends sent at time t or later, no other leader exists before t plus the timeout.
+// The arrival time of a response proves nothing, because it may have been delayed.
 type lease struct {
-	duration time.Duration // of a lease; fixed
+	duration time.Duration
 
 	mu    sync.Mutex                      // guards the following fields
-	term  uint64                          // of sent
-	sent  map[raft.ServerID]time.Duration // when the newest append went out that the replica answered
-	ended uint64                          // in terms up to this one there is no lease
+	term  uint64                          // the term to which sent refers
+	sent  map[raft.ServerID]time.Duration // send time of each replica's latest acknowledged append
+	ended uint64                          // there is no lease in this term or earlier
 }
 
 func newLease(heartbeat time.Duration) *lease {
 	return &lease{duration: heartbeat / 10 * LeaseShare, sent: make(map[raft.ServerID]time.Duration)}
 }
 
-// record notes that id answered an append of that term with success. sent is when
-// the append went out, by the clock of leases, taken before it was written.
+// record notes that id acknowledged an append in term. sent is the lease clock reading from before
+// the append was written.
 func (l *lease) record(id raft.ServerID, term uint64, sent time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -47,9 +45,8 @@ func (l *lease) record(id raft.ServerID, term uint64, sent time.Duration) {
 	}
 }
 
-// end ends the lease for the rest of the term. It must be called before a
-// leadership transfer begins: the transfer's election does not wait for anybody's
-// heartbeat time-out.
+// end gives up the lease for the rest of the term. It must precede a leadership transfer, in which
+// voters do not wait for the heartbeat timeout.
 func (l *lease) end(term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -63,8 +60,7 @@ func (l *lease) hasEnded(term uint64) bool {
 	return term <= l.ended
 }
 
-// holds reports whether at now nobody but me, which leads in term, can have been
-// elected by those voters.
+// holds reports whether the lease of me, the leader in term, is valid at now.
 func (l *lease) holds(term uint64, voters []raft.ServerID, me raft.ServerID, now time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -6,9 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// LeaseClock is the clock of leases and tickets. It goes on while the machine
-// sleeps, which the monotonic clock of package time does not: a leader that was
-// asleep must find its lease over.
+// LeaseClock is the clock for leases and tickets. Unlike Go's monotonic clock it advances while the
+// machine is suspended, so a resumed leader sees that its lease has expired.
 func LeaseClock() time.Duration {
 	var t unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &t); err != nil {

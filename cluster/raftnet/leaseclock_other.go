@@ -4,7 +4,6 @@ package raftnet
 
 import "time"
 
-// LeaseClock is the clock of leases and tickets. Where there is no clock that
-// goes on while the machine sleeps and that nobody can set, the wall clock is the
-// nearest: a machine whose clock is set back must not be part of a cluster.
+// LeaseClock is the clock for leases and tickets. This platform uses the wall clock, which advances
+// while the machine is suspended. It must never be set back on a cluster node.
 func LeaseClock() time.Duration { return time.Duration(time.Now().UnixNano()) }

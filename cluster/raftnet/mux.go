@@ -17,25 +17,23 @@ import (
 )
 
 const (
-	// minDialPause and maxDialPause bound the time between two dials of a peer.
+	// Range of the backoff between dials.
 	minDialPause = 10 * time.Millisecond
 	maxDialPause = 500 * time.Millisecond
 )
 
-// Mux carries what the Raft groups of this node and those of its peers say to
-// each other. To each peer it has two connections, on which answers come back: one
-// for heartbeats and votes, one for appends, so that no append delays a heartbeat;
-// and one for each snapshot.
+// Mux multiplexes the Raft traffic of all groups of a node. It dials two connections to each peer,
+// so that appends never delay heartbeats and votes, plus one connection per snapshot.
 type Mux struct {
 	// Fixed after New.
 	cfg    Config
 	log    *slog.Logger
-	ctx    context.Context // ends with Close
+	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
 
-	ports     [wire.GroupCount]atomic.Pointer[Port] // of the groups that have a replica here
-	ticking   atomic.Bool                           // run will tick
-	busy      chan struct{}                         // one slot: run should tick
+	ports     [wire.GroupCount]atomic.Pointer[Port] // nil for groups without a local replica
+	ticking   atomic.Bool                           // a tick is scheduled
+	busy      chan struct{}                         // capacity 1; schedules a tick
 	accepted  *acceptedConns
 	idle      idleConns
 	snapshots *snapshotStreams
@@ -46,42 +44,39 @@ type Mux struct {
 	closed bool
 }
 
-// Config is what the mux needs.
+// Config configures a Mux.
 type Config struct {
 	Node      string
 	Directory replica.DirectoryID
-	// timeout of heartbeats, the same on all nodes.
+	// Timeout is the heartbeat timeout. It must be the same on all nodes.
 	Timeout time.Duration
-	// dial connects to a node by name, authenticated, looking up its address again.
+	// Dial resolves a node name and returns an authenticated connection.
 	Dial func(ctx context.Context, node string) (net.Conn, error)
-	// clock counts on while the machine sleeps. nil: LeaseClock.
+	// Clock must advance while the machine is suspended. The default is LeaseClock.
 	Clock func() time.Duration
-	// silent says of which groups no heartbeat and no append is sent and no vote is
-	// answered now. It is called with locks held: it may read atomics, no more.
-	// nil: of none.
+	// Stalled, if set, reports whether a group must stop sending heartbeats and appends and stop
+	// voting. It is called with locks held and must not block.
 	Silent func(wire.GroupID) bool
-	// declines says that this node takes no leadership that others hand over. nil:
-	// it takes all.
+	// Declines, if set, reports whether this node declines leadership transfers.
 	Declines func() bool
-	// answer serves the calls of other nodes. After an error they get none. nil: no call is answered.
+	// Handler, if set, serves node-to-node requests. An error closes the connection without a
+	// response.
 	Answer func(ctx context.Context, question []byte) ([]byte, error)
-	// SnapshotSent reports that a follower has got a snapshot of a shard, and restored
-	// it, or why not. nil: nobody wants to know.
+	// SnapshotSent, if set, reports an attempt to install a shard's snapshot on a follower.
 	SnapshotSent func(shard placement.ShardID, bytes int64, latency time.Duration, err error)
 	Log          *slog.Logger
 	Faults       fault.Set
 }
 
-// errNoAnswers is the error of a mux that was given nothing to answer calls with.
-var errNoAnswers = errors.New("cluster: this node answers no calls")
+var errNoAnswers = errors.New("cluster: this node serves no peer requests")
 
-// muxPeer is another node, as the one that is dialled.
+// peerLinks holds the two outgoing links to a node.
 type muxPeer struct {
 	control *lane
 	appends *lane
 }
 
-// New starts the transport. Close ends it.
+// New starts a Mux. The caller must close it.
 func New(cfg Config) *Mux {
 	if cfg.Clock == nil {
 		cfg.Clock = LeaseClock
@@ -107,11 +102,10 @@ func New(cfg Config) *Mux {
 	return m
 }
 
-// Timeout returns the time-out of heartbeats with which the mux was made.
+// Timeout returns the heartbeat timeout.
 func (m *Mux) Timeout() time.Duration { return m.cfg.Timeout }
 
-// Open returns the group's replica with that number its transport. A group has one
-// replica on a node at a time.
+// Open returns the transport for a local replica. Each group can have only one open at a time.
 func (m *Mux) Open(group wire.GroupID, number uint64) (*Port, error) {
 	p := newPort(m, group, replica.ID{Node: m.cfg.Node, Directory: m.cfg.Directory, Number: number})
 	m.mu.Lock()
@@ -120,12 +114,12 @@ func (m *Mux) Open(group wire.GroupID, number uint64) (*Port, error) {
 		return nil, errMuxClosed
 	}
 	if !m.ports[group].CompareAndSwap(nil, p) {
-		return nil, fmt.Errorf("cluster: open raft transport of group %d: another replica has it", group)
+		return nil, fmt.Errorf("cluster: open raft transport of group %d: already in use", group)
 	}
 	return p, nil
 }
 
-// receiver returns what takes the frames for a replica, or nil.
+// receiver returns the addressed replica's receiver, or nil if it is not attached.
 func (m *Mux) receiver(a wire.Address) *receiver {
 	p := m.ports[a.Group].Load()
 	if p == nil || p.me.Directory != a.Directory || p.me.Number != a.To || p.hooks.Load() == nil {
@@ -134,7 +128,7 @@ func (m *Mux) receiver(a wire.Address) *receiver {
 	return p.receiver
 }
 
-// peer returns the lanes to a node.
+// peer returns the links to a node, creating them on first use.
 func (m *Mux) peer(node string) (*muxPeer, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -149,7 +143,7 @@ func (m *Mux) peer(node string) (*muxPeer, error) {
 	return p, nil
 }
 
-// tickSoon makes run tick, if it does not already. It does not block.
+// tickSoon schedules a tick unless one is pending. It does not block.
 func (m *Mux) tickSoon() {
 	if m.ticking.CompareAndSwap(false, true) {
 		select {
@@ -159,7 +153,7 @@ func (m *Mux) tickSoon() {
 	}
 }
 
-// run ticks while there are calls or snapshots on their way. An idle mux has no timer.
+// run ticks every tenth of a heartbeat timeout while RPCs or snapshots are outstanding.
 func (m *Mux) run() {
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
@@ -179,7 +173,7 @@ func (m *Mux) run() {
 	}
 }
 
-// tick looks after all lanes and reports whether it has to again.
+// tick ticks all links and reports whether another tick is needed.
 func (m *Mux) tick(now time.Time) bool {
 	m.mu.Lock()
 	peers := make([]*muxPeer, 0, len(m.peers))
@@ -189,17 +183,15 @@ func (m *Mux) tick(now time.Time) bool {
 	m.mu.Unlock()
 	again := m.snapshots.tick()
 	for _, p := range peers {
-		// Not again || tick: each lane has to be looked after.
+		// The operand order matters: every link must tick.
 		again = p.control.tick(now) || again
 		again = p.appends.tick(now) || again
-		// An append may lawfully wait for a slow disk, so it is the heartbeats that
-		// say whether the peer is there.
+		// Appends may wait for a slow disk, so only the control link can detect a dead peer.
 		if conn := p.control.dead(now); conn != nil {
-			m.log.Warn("peer does not answer, connections closed", "peer", p.control.node)
+			m.log.Warn("peer unresponsive; closing its raft connections", "peer", p.control.node)
 			conn.close()
-			// Also if nobody waits for its answers any more: what was written to it is
-			// still on its way, and TCP, which has tried in vain for as long as the peer was
-			// not reached, may wait as long again before it tries once more.
+			// Close the append connection even if it is idle. After a long outage, TCP's
+			// retransmission backoff could delay it for as long again.
 			if conn := p.appends.connection(); conn != nil {
 				conn.close()
 			}
@@ -208,7 +200,7 @@ func (m *Mux) tick(now time.Time) bool {
 	return again
 }
 
-// dialPeer connects to a node and says hello.
+// dialPeer connects to a node and sends the hello frame.
 func (m *Mux) dialPeer(ctx context.Context, node string, use wire.LaneUse) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*m.cfg.Timeout)
 	defer cancel()
@@ -219,7 +211,7 @@ func (m *Mux) dialPeer(ctx context.Context, node string, use wire.LaneUse) (net.
 	return m.greet(ctx, conn, node, use)
 }
 
-// greet says hello on a new connection, whose deadline is that of ctx until then.
+// sendHello writes the hello frame before ctx's deadline. It closes conn on failure.
 func (m *Mux) greet(ctx context.Context, conn net.Conn, node string, use wire.LaneUse) (net.Conn, error) {
 	deadline, _ := ctx.Deadline()
 	err := conn.SetDeadline(deadline)
@@ -235,7 +227,7 @@ func (m *Mux) greet(ctx context.Context, conn net.Conn, node string, use wire.La
 	return conn, nil
 }
 
-// Close ends all connections, fails all calls and returns when no goroutine is left.
+// Close closes all connections, fails all RPCs and waits for all goroutines.
 func (m *Mux) Close() error {
 	m.mu.Lock()
 	m.closed = true
@@ -262,7 +254,7 @@ func (m *Mux) Close() error {
 	return errors.Join(errs...)
 }
 
-// backoff is the pause before the next try, which gets longer and longer.
+// backoff is an exponential delay between dials.
 type backoff struct {
 	pause time.Duration
 }

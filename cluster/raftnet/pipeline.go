@@ -10,20 +10,19 @@ import (
 )
 
 const (
-	// maxInFlight bounds the appends of a group to a peer that have no answer yet.
-	// More were found to bring nothing: the next append gathers what comes meanwhile.
+	// maxInFlight limits the unacknowledged appends per group and peer. More did not improve
+	// throughput, because entries accumulate into the next append.
 	maxInFlight = 2
-	// maxUncollected bounds the answers that the library has not collected.
+	// maxUncollected limits the responses that Raft has not yet consumed.
 	maxUncollected = 128
 )
 
-// appendPipeline is the raft.AppendPipeline of a group to one peer. It has no
-// goroutine: the connection's receiver puts the answers where the library
-// collects them.
+// appendPipeline is a group's raft.AppendPipeline to one peer. It has no goroutine of its own; the
+// connection's reader delivers the responses.
 type appendPipeline struct {
 	port   *Port
 	id     raft.ServerID
-	slots  chan struct{} // one element for each append without an answer
+	slots  chan struct{} // semaphore for unacknowledged appends
 	done   chan raft.AppendFuture
 	closed chan struct{}
 	closer sync.Once
@@ -36,9 +35,8 @@ func newAppendPipeline(p *Port, id raft.ServerID) *appendPipeline {
 	}
 }
 
-// AppendEntries implements raft.AppendPipeline. It blocks while too many appends
-// have no answer. What is too large for one append goes as several, each with a
-// future of its own; the last one is returned.
+// AppendEntries implements raft.AppendPipeline. It blocks while maxInFlight appends are
+// unacknowledged. It splits an oversized append and returns the future of the last part.
 func (p *appendPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	rest := args
 	for {
@@ -75,7 +73,7 @@ func (p *appendPipeline) start(f *appendFuture) error {
 		return raft.ErrPipelineShutdown
 	}
 	m := wire.MessageOfAppend(f.request)
-	m.Kind = wire.MessageAppend // one without entries, too, keeps its place among the others
+	m.Kind = wire.MessageAppend // keep an empty append in order instead of sending it as a heartbeat
 	err := p.port.start(p.id, m, appendTimeout, p.closed, func(c *call) { p.finished(f, c) })
 	if err != nil {
 		<-p.slots
@@ -83,8 +81,8 @@ func (p *appendPipeline) start(f *appendFuture) error {
 	return err
 }
 
-// finished hands the answer to the library. A failed append is an answer without
-// success, on which the library gives the pipeline up.
+// finished delivers a response to Raft. An error appears as an unsuccessful response, which makes
+// Raft close the pipeline.
 func (p *appendPipeline) finished(f *appendFuture, c *call) {
 	f.err = c.err
 	if c.err == nil {
@@ -94,7 +92,7 @@ func (p *appendPipeline) finished(f *appendFuture, c *call) {
 	<-p.slots
 	select {
 	case p.done <- f:
-	default: // the library is far behind: it shall begin again
+	default: // Raft is far behind; force it to start a new pipeline
 		p.close()
 	}
 }
@@ -119,17 +117,17 @@ type appendFuture struct {
 	err      error // written before done is closed
 }
 
-// Error waits for the answer.
+// Error waits for the response.
 func (f *appendFuture) Error() error {
 	<-f.done
 	return f.err
 }
 
-// Start is when the append was begun.
+// Start implements raft.AppendFuture.
 func (f *appendFuture) Start() time.Time { return f.start }
 
-// Request is what was sent.
+// Request implements raft.AppendFuture.
 func (f *appendFuture) Request() *raft.AppendEntriesRequest { return f.request }
 
-// Response is the answer, once Error has returned.
+// Response is valid after Error has returned.
 func (f *appendFuture) Response() *raft.AppendEntriesResponse { return f.response }

@@ -10,40 +10,37 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// Times of an election, in parts of a heartbeat time-out.
+// Election intervals, as divisors of the heartbeat timeout.
 const (
-	// pledgeLife is how long a vote is kept for one candidate: long enough to write
-	// its new term, and to ask for the vote.
+	// A reservation must last long enough for the candidate to persist its term and request the
+	// vote.
 	pledgeLife = 2
-	// askAgain is how soon a replica that has refused a pre-vote is asked again.
+	// A denied pre-vote is retried after this interval.
 	askAgain = 10
 )
 
-// logEnd is the last entry of a log.
+// logPosition identifies the last entry of a log.
 type logEnd struct{ term, index uint64 }
 
-// pledge is the vote that a replica has promised in a pre-vote, or given.
+// voteReservation prevents split votes, after which Raft waits up to two heartbeat timeouts.
 //
-// Two candidates of one term may both lose, and the library lets the loser wait up
-// to two heartbeat time-outs. So a replica promises its vote to one candidate at a
-// time, and does not stand itself while that one has it. Of two that ask each other
-// the one with the newer log goes first, and of equals the one that precedes says.
-//
-// A pledge only ever withholds a pre-vote. It grants none, and no vote depends on it.
+// A replica grants its pre-vote to one candidate at a time and does not campaign while that
+// reservation lasts. Between two candidates the newer log wins, and precedes breaks ties. A
+// reservation can only withhold pre-votes, so it cannot affect safety.
 type pledge struct {
 	// Fixed after newPledge.
 	group wire.GroupID
 	me    raft.ServerID
 	life  time.Duration
-	pause time.Duration // between two questions to the same replica
+	pause time.Duration // interval between pre-vote requests to one replica
 
 	mu     sync.Mutex // guards the following fields
 	to     raft.ServerID
 	until  time.Time
-	asking int           // pre-votes that this replica is asking for
-	log    logEnd        // of this replica, while it asks
-	ahead  time.Time     // since when it goes before others that ask it
-	again  chan struct{} // closed when they should be asked for again at once
+	asking int           // outstanding pre-vote requests of this replica
+	log    logEnd        // this replica's last entry, while it campaigns
+	ahead  time.Time     // when this replica started to claim precedence
+	again  chan struct{} // closed to retry the requests immediately
 	woken  time.Time     // when again was last closed
 }
 
@@ -51,8 +48,7 @@ func newPledge(group wire.GroupID, me raft.ServerID, heartbeat time.Duration) *p
 	return &pledge{group: group, me: me, life: heartbeat / pledgeLife, pause: heartbeat / askAgain, again: make(chan struct{})}
 }
 
-// begin notes that this replica, whose log ends there, asks for a pre-vote, until
-// end is called.
+// begin registers an outgoing pre-vote request until end is called.
 func (p *pledge) begin(log logEnd) (end func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -65,23 +61,22 @@ func (p *pledge) begin(log logEnd) (end func()) {
 	}
 }
 
-// free reports whether this replica may stand for election, and returns what is
-// closed when it should ask again.
+// mayCampaign reports whether this replica may campaign, and returns a channel that signals an
+// early retry.
 func (p *pledge) free() (is bool, again <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.to == p.me || !time.Now().Before(p.until), p.again
 }
 
-// open reports whether a pre-vote of that candidate, whose log ends there, may be
-// granted. Of equal logs the one of this replica may go first. That is over when the
-// others have waited for it in vain: it hears them, but may not reach them.
+// mayGrant reports whether the candidate may be granted a pre-vote. With equal logs this replica
+// can claim precedence, but only briefly, because its own requests may not be getting through.
 func (p *pledge) open(candidate raft.ServerID, log logEnd) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	if p.asking > 0 && now.Sub(p.woken) >= p.pause { // two that refuse each other must not do it without a pause
-		close(p.again) // a candidate has lost its leader, too
+	if p.asking > 0 && now.Sub(p.woken) >= p.pause { // rate limit for two candidates that deny each other
+		close(p.again) // the candidate has lost its leader too, so it may now grant our request
 		p.again, p.woken = make(chan struct{}), now
 	}
 	if p.asking > 0 && log == p.log && precedes(p.group, p.me, candidate) {
@@ -95,8 +90,8 @@ func (p *pledge) open(candidate raft.ServerID, log logEnd) bool {
 	return p.to == candidate || !now.Before(p.until)
 }
 
-// promise keeps the vote for a candidate. One that has it already gets no longer, so
-// that others have their chance.
+// reserve reserves the vote for a candidate. It does not extend an existing reservation, so that
+// other candidates get a chance.
 func (p *pledge) promise(candidate raft.ServerID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -105,15 +100,15 @@ func (p *pledge) promise(candidate raft.ServerID) {
 	}
 }
 
-// voted notes for whom this replica has voted: the vote of that term is gone.
+// voted reserves the vote for the candidate that actually received it.
 func (p *pledge) voted(candidate raft.ServerID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.to, p.until = candidate, time.Now().Add(p.life)
 }
 
-// precedes reports whether a goes before b when both could be elected. That is
-// another one in each group, so that not one node inherits all.
+// precedes breaks ties between candidates. The order differs by group, to spread leaders over
+// nodes.
 func precedes(group wire.GroupID, a, b raft.ServerID) bool {
 	return electionOrder(group, a) < electionOrder(group, b)
 }
@@ -126,10 +121,9 @@ func electionOrder(group wire.GroupID, id raft.ServerID) uint64 {
 	return h.Sum64()
 }
 
-// RequestPreVote implements raft.WithPreVote. It returns when the vote is promised, when
-// there is a newer term, or when this replica does not stand in that term any more:
-// a refusal may be over in a moment, and the library would ask again only after one
-// or two heartbeat time-outs.
+// RequestPreVote implements raft.WithPreVote. It retries for up to two heartbeat timeouts, until
+// the pre-vote is granted, a newer term appears, or the campaign ends. Denials are often brief, and
+// Raft would wait one to two timeouts before retrying.
 func (p *Port) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse,
 ) error {
@@ -155,7 +149,7 @@ func (p *Port) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, args *raft
 	}
 }
 
-// askPreVote asks once, if this replica may stand.
+// tryPreVote sends one request if this replica may campaign.
 func (p *Port) askPreVote(id raft.ServerID, args *raft.RequestPreVoteRequest) (answer wire.Answer, again <-chan struct{}, err error) {
 	free, again := p.pledge.free()
 	if !free {
@@ -167,12 +161,12 @@ func (p *Port) askPreVote(id raft.ServerID, args *raft.RequestPreVoteRequest) (a
 	question := wire.Message{Kind: wire.MessagePreVote, Term: args.Term, Index: args.LastLogIndex, At: args.LastLogTerm}
 	answer, err = p.do(id, question, p.mux.cfg.Timeout)
 	if free, _ := p.pledge.free(); !free {
-		answer.OK = false // promised to another meanwhile
+		answer.OK = false // reserved for another candidate in the meantime
 	}
 	return answer, again, err
 }
 
-// stands reports whether the replica asks for pre-votes for that term.
+// campaigning reports whether the replica is collecting pre-votes for term.
 func (p *Port) stands(term uint64) bool {
 	hooks := p.hooks.Load()
 	return hooks != nil && hooks.state() == raft.Candidate && hooks.term()+1 == term

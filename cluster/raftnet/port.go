@@ -13,10 +13,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// Port is the raft.Transport of one replica: what it asks others, what others ask it, and
-// what it knows of them while it leads. The library makes it shut down with the replica.
+// Transport is the raft.Transport of one replica. Raft closes it when the replica shuts down.
 type Port struct {
-	identity // fixed, as the following
+	identity
 	*receiver
 	*leadership
 
@@ -24,11 +23,11 @@ type Port struct {
 	closer sync.Once
 	ids    parsedIDs
 	hooks  atomic.Pointer[hooks]
-	ticket atomic.Pointer[heldTicket] // for the next TimeoutNow; nil: none
+	ticket atomic.Pointer[heldTicket] // for the next TimeoutNow; may be nil
 }
 
-// hooks are what the transport has to know about the replica. None of them
-// may block: some are called with locks held.
+// raftAccessors read the replica's Raft state. They may be called with locks held and must not
+// block.
 type hooks struct {
 	state         func() raft.RaftState
 	term          func() uint64
@@ -44,8 +43,7 @@ func newPort(m *Mux, group wire.GroupID, me replica.ID) *Port {
 	return p
 }
 
-// Attach tells the port whose transport it is. Before that every request of
-// others is refused.
+// Attach connects the transport to its replica. Until then it rejects all incoming requests.
 func (p *Port) Attach(r *raft.Raft) {
 	p.hooks.Store(&hooks{
 		state: r.State,
@@ -59,7 +57,7 @@ func (p *Port) Attach(r *raft.Raft) {
 	})
 }
 
-// start hands the message to the lane. finish is called once if there is no error.
+// start queues a message. If it returns nil, finish is called exactly once.
 func (p *Port) start(id raft.ServerID, m wire.Message, timeout time.Duration, gone <-chan struct{}, finish func(*call)) error {
 	to, err := p.ids.parse(id)
 	if err != nil {
@@ -78,7 +76,7 @@ func (p *Port) start(id raft.ServerID, m wire.Message, timeout time.Duration, go
 	})
 }
 
-// do sends the message and waits for the answer.
+// roundTrip sends a message and waits for the response.
 func (p *Port) do(id raft.ServerID, m wire.Message, timeout time.Duration) (wire.Answer, error) {
 	done := make(chan *call, 1)
 	err := p.start(id, m, timeout, nil, func(c *call) { done <- c })
@@ -89,15 +87,14 @@ func (p *Port) do(id raft.ServerID, m wire.Message, timeout time.Duration) (wire
 	return c.answer, c.err
 }
 
-// errDeposed says that a replica which answers a heartbeat knows a newer term.
 var errDeposed = errors.New("cluster: raft call: the replica is in a newer term")
 
-// AppendEntries implements raft.Transport. It sends as many entries as one append
-// may have and shortens args to them: the library looks there for what was sent.
+// AppendEntries implements raft.Transport. It truncates args.Entries to the size limit in place,
+// because Raft reads args afterwards to learn which entries were sent.
 //
-// A heartbeat that meets a newer term is an error: the library would take the answer
-// for contact with a follower, and a leader whom nobody follows would stay until its
-// next append, and refuse its vote for as long.
+// A heartbeat response with a newer term becomes an error. Otherwise Raft would count it as
+// follower contact, and a deposed leader would keep leading, and denying votes, until its next
+// append.
 func (p *Port) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse,
 ) error {
@@ -118,9 +115,8 @@ func (p *Port) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *raft.
 	return nil
 }
 
-// RequestVote implements raft.Transport. The mark that makes others vote although
-// they have a leader is passed on only in the election for which that leader gave
-// its consent.
+// RequestVote implements raft.Transport. The leadership transfer flag makes voters ignore their
+// current leader, so it is sent only in the term that a ticket authorized.
 func (p *Port) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if p.silent() {
 		return errSilent
@@ -137,9 +133,8 @@ func (p *Port) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.Re
 	return nil
 }
 
-// errSilent keeps a replica from standing for election that would have to fall
-// silent as leader.
-var errSilent = errors.New("cluster: raft call: this replica is silent")
+// errStalled keeps a stalled replica from campaigning.
+var errSilent = errors.New("cluster: raft RPC: this replica is stalled")
 
 // AppendEntriesPipeline implements raft.Transport.
 func (p *Port) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
@@ -172,8 +167,7 @@ func (p *Port) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, args *raf
 	return nil
 }
 
-// Close implements raft.WithClose: the replica is not here any more. It returns
-// when nothing waits for the library.
+// Close implements raft.WithClose. It unregisters the replica and rejects its queued requests.
 func (p *Port) Close() error {
 	p.mux.ports[p.group].CompareAndSwap(p, nil)
 	p.closer.Do(p.receiver.close)

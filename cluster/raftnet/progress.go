@@ -7,25 +7,23 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// healthyTimeouts is for how many heartbeat time-outs a replica that answers
-// nothing still counts as healthy.
+// healthyTimeouts is how many heartbeat timeouts a follower counts as healthy after its last
+// response.
 const healthyTimeouts = 2
 
-// progress is how far the replicas of a group are, as their answers to this
-// leader's appends say. The library knows it, too, and tells nobody.
+// progressTracker tracks the followers' match indexes, which hashicorp/raft does not expose.
 type progress struct {
 	mu sync.Mutex // guards the following field
 	of map[raft.ServerID]progressOf
 }
 
 type progressOf struct {
-	term    uint64 // in which it answered
-	matched uint64 // it has the leader's log up to there
+	term    uint64 // term of the last response
+	matched uint64 // match index
 	heard   time.Time
 }
 
-// record notes that a replica answered an append of that term with success. Without
-// entries and place it is a heartbeat, which says nothing about the log.
+// record notes a successful append. matched is 0 for a heartbeat.
 func (p *progress) record(id raft.ServerID, term, matched uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -39,7 +37,7 @@ func (p *progress) record(id raft.ServerID, term, matched uint64) {
 	if term > now.term {
 		now = progressOf{term: term}
 		if len(p.of) >= maxKnownReplicas {
-			clear(p.of) // of replicas that are long gone; the others answer again
+			clear(p.of) // drop removed replicas; current ones reappear with their next response
 		}
 	}
 	now.matched = max(now.matched, matched)
@@ -47,8 +45,7 @@ func (p *progress) record(id raft.ServerID, term, matched uint64) {
 	p.of[id] = now
 }
 
-// get returns how far a replica is known to be in that term, and when it last
-// answered.
+// get returns a follower's match index and the time of its last response in term.
 func (p *progress) get(id raft.ServerID, term uint64) (matched uint64, heard time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -11,19 +11,18 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// Nodes ask each other for what is neither gossip nor Raft: a question and then its
-// answer, each in a frame (length, 4 bytes), on a connection that carries nothing else meanwhile.
+// Node-to-node requests and their responses are single frames with a 4-byte length prefix. A
+// connection carries one request at a time.
 
 const (
-	// maxCallBytes bounds a question and an answer. The largest is an answer about
-	// all shards.
+	// maxRequestBytes limits a request or response. The largest is a report on all shards.
 	maxCallBytes = 1 << 20
-	// CallTimeout bounds a call. The longest is a change of replicas.
+	// RequestTimeout limits a request. The slowest is a membership change.
 	CallTimeout = 10 * time.Second
 )
 
-// Call asks a node and returns its answer. Whether a question without an answer was
-// heard is unknown.
+// Request sends a request over a new connection and returns the response. After an error the
+// outcome is unknown.
 func (m *Mux) Call(ctx context.Context, node string, question []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, CallTimeout)
 	defer cancel()
@@ -35,9 +34,9 @@ func (m *Mux) Call(ctx context.Context, node string, question []byte) ([]byte, e
 	return exchange(ctx, conn, node, question)
 }
 
-// Poll is Call for a question that does no harm if it is heard twice. So it can use the connection of the last poll, which
-// the node may have closed since, as older versions always do. While a cluster recovers its nodes poll each other many times a
-// second: with a TLS handshake for each, those that are short of processor time miss their heartbeats and never get well.
+// Poll is like Request, but for idempotent requests: it reuses a pooled connection and retries if
+// the peer has closed it. Nodes poll many times per second during recovery, and a TLS handshake for
+// each poll can make a CPU-starved node miss its heartbeats.
 func (m *Mux) Poll(ctx context.Context, node string, question []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, CallTimeout)
 	defer cancel()
@@ -63,8 +62,8 @@ func (m *Mux) pollOver(ctx context.Context, conn net.Conn, node string, question
 	return answer, nil
 }
 
-// CallOver is Call over a connection to the node that was just made, and closes it.
-// ctx must have a deadline.
+// RequestOver is like Request, but uses and closes a newly dialed connection. ctx must have a
+// deadline.
 func (m *Mux) CallOver(ctx context.Context, conn net.Conn, node string, question []byte) ([]byte, error) {
 	conn, err := m.greet(ctx, conn, node, wire.LanePeer)
 	if err != nil {
@@ -74,7 +73,7 @@ func (m *Mux) CallOver(ctx context.Context, conn net.Conn, node string, question
 	return exchange(ctx, conn, node, question)
 }
 
-// exchange asks the node at the other end of a connection, which it closes if ctx ends.
+// exchange sends a request and reads the response. It closes conn if ctx is done first.
 func exchange(ctx context.Context, conn net.Conn, node string, question []byte) ([]byte, error) {
 	stop := context.AfterFunc(ctx, func() { conn.Close() }) //nolint:errcheck // it only has to end
 	defer stop()
@@ -83,24 +82,24 @@ func exchange(ctx context.Context, conn net.Conn, node string, question []byte) 
 		return nil, err
 	}
 	if _, err := conn.Write(frame); err != nil {
-		return nil, fmt.Errorf("cluster: call to %s: %w", node, err)
+		return nil, fmt.Errorf("cluster: request to %s: %w", node, err)
 	}
 	answer, err := wire.ReadFrame(bufio.NewReader(conn), nil, maxCallBytes)
 	if err != nil {
-		return nil, fmt.Errorf("cluster: call to %s: %w", node, err)
+		return nil, fmt.Errorf("cluster: request to %s: %w", node, err)
 	}
 	return answer, nil
 }
 
 func callFrame(data []byte) ([]byte, error) {
 	if len(data) > maxCallBytes {
-		return nil, fmt.Errorf("cluster: call with %d bytes, want at most %d", len(data), maxCallBytes)
+		return nil, fmt.Errorf("cluster: peer message of %d bytes exceeds the limit of %d", len(data), maxCallBytes)
 	}
 	frame := binary.BigEndian.AppendUint32(make([]byte, 0, len(data)+4), uint32(len(data)))
 	return append(frame, data...), nil
 }
 
-// answerCalls serves the calls of a connection until the peer closes it, or asks nothing for CallTimeout.
+// serveRequests serves a connection until the peer closes it or it is idle for RequestTimeout.
 func (m *Mux) answerCalls(conn net.Conn, r *bufio.Reader) error {
 	for conn.SetDeadline(time.Now().Add(CallTimeout)) == nil {
 		question, err := wire.ReadFrame(r, nil, maxCallBytes)

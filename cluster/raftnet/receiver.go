@@ -11,31 +11,28 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// receiver hands what other replicas ask of this one to the library, and keeps the rules
-// that the library does not know: when a replica may vote, what a hand-over needs, and which
-// heartbeats pass the main loop by.
+// rpcReceiver delivers incoming requests to Raft. It adds the rules on which leases depend: when a
+// replica may vote, which transfers are valid, and when a heartbeat may bypass Raft's main loop.
 type receiver struct {
 	// Fixed after newReceiver.
 	cfg      *Config
-	silent   func() bool // see Config.Silent
+	silent   func() bool // see Config.Stalled
 	state    *atomic.Pointer[hooks]
-	opened   time.Duration // by the clock of leases
-	consumer chan raft.RPC // unbuffered: what was received is being processed
-	closed   chan struct{} // closed by close
+	opened   time.Duration // lease clock reading
+	consumer chan raft.RPC // unbuffered, so a completed send means that processing has begun
+	closed   chan struct{}
 	pledge   *pledge
 
 	inbox   inbox
-	handler atomic.Pointer[func(raft.RPC)] // of heartbeats
+	handler atomic.Pointer[func(raft.RPC)] // Raft's heartbeat fast path
 	tickets tickets
 
-	// changing is held while the library processes what may change its term or its
-	// leader; heartbeats then do not pass it by.
+	// changing is held while Raft processes a request that may change its term or leader. It
+	// disables the heartbeat fast path.
 	changing sync.RWMutex
-	// inside is an append or a snapshot of the present leader that the library's
-	// main loop is processing; nil: none.
+	// active is the request from the current leader that the main loop is processing, or nil.
 	inside atomic.Pointer[processing]
-	// elected is the only term for which this replica may ask for votes in the name
-	// of a leader who hands over.
+	// transferTerm is the only term in which this replica may set the leadership transfer flag.
 	elected atomic.Uint64
 }
 
@@ -54,14 +51,13 @@ func (r *receiver) Consumer() <-chan raft.RPC { return r.consumer }
 // SetHeartbeatHandler implements raft.Transport.
 func (r *receiver) SetHeartbeatHandler(handler func(raft.RPC)) { r.handler.Store(&handler) }
 
-// close refuses what comes from now on, and returns when nothing waits for the library. It
-// is called once.
+// close rejects further requests and waits for the inbox to drain. It must be called only once.
 func (r *receiver) close() {
 	close(r.closed)
 	r.inbox.close()
 }
 
-// process hands a request to the library and waits for its answer.
+// process passes a request to Raft and waits for the response.
 func (r *receiver) process(in *inbound) wire.Answer {
 	switch in.message.Kind {
 	case wire.MessageVote, wire.MessagePreVote:
@@ -73,9 +69,8 @@ func (r *receiver) process(in *inbound) wire.Answer {
 	}
 }
 
-// processAppend lets heartbeats of the same leader pass by while the library is
-// busy with the append or the snapshot: that can take long, and the leader must
-// not be taken for dead meanwhile.
+// processAppend keeps the fast path open for the current leader's heartbeats, so that a slow append
+// or snapshot does not cause an election.
 func (r *receiver) processAppend(in *inbound) wire.Answer {
 	same := r.follows(raft.ServerID(in.sender), in.message.Term)
 	if !same {
@@ -85,10 +80,10 @@ func (r *receiver) processAppend(in *inbound) wire.Answer {
 	return r.deliver(in, nil, same)
 }
 
-// processVote grants nothing that this replica cannot know. A leader of whom it
-// does not know after its start may hold a lease for one more heartbeat time-out.
-// A replica without a Configuration would elect anybody. And one whose disk is
-// stalled must not make itself needed.
+// processVote rejects vote requests in three cases that Raft does not cover:
+//   - for one heartbeat timeout after startup, because a leader may still hold a lease from before;
+//   - without a configuration, because an empty replica would vote for any candidate;
+//   - while stalled, because the new leader would depend on a replica that cannot write.
 func (r *receiver) processVote(in *inbound) wire.Answer {
 	cfg := r.cfg
 	if cfg.Clock()-r.opened < cfg.Timeout && !cfg.Faults.Has(fault.VoteAtOnce) {
@@ -120,10 +115,9 @@ func (r *receiver) processVote(in *inbound) wire.Answer {
 	return answer
 }
 
-// processTimeoutNow makes this replica stand for election without delay if its
-// leader asks for it with a valid ticket. The main loop must take the request
-// before the ticket is too old. Should the replica have changed its term at the
-// last moment all the same, it asks for votes without the leader's name: see elected.
+// processTimeoutNow starts an election if the current leader presents a valid ticket and the main
+// loop accepts the request before the ticket expires. If the term changes at the last moment,
+// transferTerm makes it an ordinary election.
 func (r *receiver) processTimeoutNow(in *inbound) wire.Answer {
 	r.changing.Lock()
 	defer r.changing.Unlock()
@@ -138,7 +132,7 @@ func (r *receiver) processTimeoutNow(in *inbound) wire.Answer {
 	return r.deliver(in, timer.C, false)
 }
 
-// giveTicket answers a leader that wants to hand over to this replica.
+// issueTicket responds to a leader that wants to transfer leadership to this replica.
 func (r *receiver) giveTicket(m *wire.Message, sender []byte) wire.Answer {
 	leader := raft.ServerID(sender)
 	if r.silent() {
@@ -156,7 +150,7 @@ func (r *receiver) follows(leader raft.ServerID, term uint64) bool {
 	return hooks.state() == raft.Follower && hooks.term() == term && hooks.leader() == leader
 }
 
-// deliver hands the request to the library's main loop, unless late comes first.
+// deliver passes a request to Raft's main loop, unless late fires first.
 func (r *receiver) deliver(in *inbound, late <-chan time.Time, passable bool) wire.Answer {
 	response := make(chan raft.RPCResponse, 1)
 	rpc := raft.RPC{Command: in.message.Request(in.sender), Reader: in.reader, RespChan: response}
@@ -194,18 +188,19 @@ func (r *receiver) deliver(in *inbound, late <-chan time.Time, passable bool) wi
 	}
 }
 
-// passHeartbeat processes a heartbeat on the caller's goroutine, next to the
-// library's main loop, so that no disk delays it. With false it has to take its
-// turn in the inbox.
+// fastHeartbeat processes a heartbeat on the caller's goroutine, so that disk writes cannot delay
+// it. If it returns false, the caller must queue the heartbeat in the inbox.
 //
-// The library allows this at any time, but does not synchronise it with its main
-// loop. A replica that is just becoming a candidate, or that is voting, could have
-// its term set back or promise the leader what it does not keep. So it is done only while the
-// main loop cannot do such a thing: the replica follows this very leader, nothing that could
-// change that is being processed, and the main loop cannot find the leader silent,
-// either because it heard from it within half of the time-out or because it is
-// busy with something from it. If that did not hold until the end, the answer
-// is kept back: a lease must not rest on it.
+// Raft does not synchronize this path with its main loop. A replica that is becoming a candidate or
+// voting could have its term set back, or extend a lease that it will not honor. The fast path
+// therefore requires that:
+//   - the replica follows the sender in this term;
+//   - no request that could change the term or leader is being processed; and
+//   - the main loop cannot time out, because it heard from the leader within half a timeout or is
+//     busy with the leader's request.
+//
+// If these conditions do not hold throughout, the heartbeat is rejected so that no lease relies on
+// it.
 func (r *receiver) passHeartbeat(request *raft.AppendEntriesRequest, response chan raft.RPCResponse) (wire.Answer, bool) {
 	hooks, handler := r.state.Load(), r.handler.Load()
 	if handler == nil || !r.changing.TryRLock() {
@@ -240,17 +235,16 @@ func (r *receiver) passHeartbeat(request *raft.AppendEntriesRequest, response ch
 // leading indefinitely without being able to commit.
 const stalledAppendTimeouts = 20
 
-// processing is a request that the library's main loop has taken.
+// activeRequest is a request that Raft's main loop is processing.
 type processing struct {
-	ask  chan chan bool // the worker answers with whether the main loop is still at it
-	over chan struct{}  // closed when it is not
+	ask  chan chan bool // asks the inbox worker whether the response is still outstanding
+	over chan struct{}  // closed when the request is complete
 
 	stalledAt time.Time // zero for a snapshot, whose duration depends on its size
 }
 
-// goesOn reports whether the main loop was at the request during the whole time up
-// to this call. That there is no response yet is known for sure only to the worker,
-// who takes it.
+// running reports whether the main loop is still processing the request. Only the inbox worker can
+// tell, because it is the goroutine that receives the response.
 func (p *processing) goesOn() bool {
 	answer := make(chan bool, 1)
 	select {

@@ -21,24 +21,21 @@ import (
 )
 
 const (
-	// maxSnapshots bounds the snapshots that a node sends at a time. More wait.
+	// maxSnapshots limits the snapshots that a node sends concurrently.
 	maxSnapshots = 4
-	// snapshotStall is how long a peer may take for one write or read, and how
-	// long it may be silent while it restores.
+	// snapshotIOTimeout limits each read and write on a snapshot connection.
 	snapshotStall = 10 * time.Second
-	// snapshotAlive is how often a restoring replica says that it is at it.
+	// snapshotKeepalive is the interval between keepalive frames during a restore.
 	snapshotAlive = time.Second
 	// snapshotBuffer is the size of writes.
 	snapshotBuffer = 64 << 10
 )
 
-// errSnapshotRefused means that a follower did not take a snapshot: it has newer
-// things, or could not restore it.
-var errSnapshotRefused = errors.New("cluster: the follower did not take the snapshot")
+// errSnapshotRejected means that the follower has newer state or failed to restore the snapshot.
+var errSnapshotRefused = errors.New("cluster: the follower rejected the snapshot")
 
-// snapshotStream is a snapshot on its way to a peer, over a connection of its own:
-// a frame with the message, the snapshot's bytes, and back a frame with the answer,
-// before which empty ones say that the peer is alive.
+// snapshotStream is an outgoing snapshot on its own connection. The sender writes a message frame
+// and the content. The receiver sends empty keepalive frames, then the response.
 type snapshotStream struct {
 	call   *call
 	ctx    context.Context
@@ -48,8 +45,7 @@ type snapshotStream struct {
 	conn net.Conn
 }
 
-// sendSnapshot streams a snapshot and waits until the peer has restored it. It
-// ends early when the replica does not lead any more.
+// sendSnapshot streams a snapshot and waits until the peer has restored it or leadership is lost.
 func (p *Port) sendSnapshot(id raft.ServerID, m wire.Message, data io.Reader) (wire.Answer, error) {
 	to, err := p.ids.parse(id)
 	if err != nil {
@@ -91,9 +87,9 @@ func (p *Port) sendSnapshot(id raft.ServerID, m wire.Message, data io.Reader) (w
 	return answer, nil
 }
 
-// snapshotStreams are those that a node is sending, a few at a time.
+// snapshotStreams tracks a node's outgoing snapshots.
 type snapshotStreams struct {
-	slots chan struct{} // one element for each that is on its way
+	slots chan struct{} // semaphore for active transfers
 
 	mu      sync.Mutex // guards the following fields
 	streams map[*snapshotStream]struct{}
@@ -104,7 +100,7 @@ func newSnapshotStreams() *snapshotStreams {
 	return &snapshotStreams{slots: make(chan struct{}, maxSnapshots), streams: make(map[*snapshotStream]struct{})}
 }
 
-// add is false after close.
+// add registers a stream. It returns false after close.
 func (all *snapshotStreams) add(s *snapshotStream) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -120,7 +116,7 @@ func (all *snapshotStreams) drop(s *snapshotStream) {
 	delete(all.streams, s)
 }
 
-// tick ends those for which nobody waits any more, and reports whether there are any.
+// tick aborts abandoned streams and reports whether any streams are registered.
 func (all *snapshotStreams) tick() bool {
 	list := all.list()
 	for _, s := range list {
@@ -131,14 +127,13 @@ func (all *snapshotStreams) tick() bool {
 	return len(list) > 0
 }
 
-// list returns those of this moment.
 func (all *snapshotStreams) list() []*snapshotStream {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	return slices.Collect(maps.Keys(all.streams))
 }
 
-// close ends all of them, and lets none begin.
+// close aborts all streams and rejects new ones.
 func (all *snapshotStreams) close() {
 	all.mu.Lock()
 	all.closed = true
@@ -148,7 +143,7 @@ func (all *snapshotStreams) close() {
 	}
 }
 
-// adopt lets abort close the connection, unless it has been called already.
+// adopt registers conn for abort to close. It returns false if the stream is already aborted.
 func (s *snapshotStream) adopt(conn net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,7 +151,6 @@ func (s *snapshotStream) adopt(conn net.Conn) bool {
 	return s.ctx.Err() == nil
 }
 
-// abort ends the stream.
 func (s *snapshotStream) abort() {
 	s.cancel()
 	s.mu.Lock()
@@ -198,8 +192,7 @@ func (s *snapshotStream) exchange(conn net.Conn, data io.Reader) (wire.Answer, e
 	}
 }
 
-// receiveSnapshot hands a snapshot to the replica that it is for, which reads it
-// from the connection.
+// receiveSnapshot passes a snapshot to the addressed replica, which reads it from the connection.
 func (m *Mux) receiveSnapshot(conn net.Conn, r *bufio.Reader, h wire.Hello) error {
 	if err := conn.SetReadDeadline(time.Now().Add(snapshotStall)); err != nil {
 		return nil //nolint:nilerr // the connection is gone already
@@ -220,9 +213,8 @@ func (m *Mux) receiveSnapshot(conn net.Conn, r *bufio.Reader, h wire.Hello) erro
 		return err
 	}
 	if f.Kind != wire.FrameMessage || message.Kind != wire.MessageSnapshot {
-		return fmt.Errorf("%w: no snapshot where one was announced", wire.ErrFrame)
+		return fmt.Errorf("%w: expected a snapshot", wire.ErrFrame)
 	}
-	// Set again before each read from the connection; what r has buffered needs none.
 	body := &snapshotBody{conn: conn, rest: message.Snapshot.Size, r: r}
 	done := make(chan wire.Answer, 1)
 	in := &inbound{
@@ -240,8 +232,8 @@ func (m *Mux) receiveSnapshot(conn net.Conn, r *bufio.Reader, h wire.Hello) erro
 	return nil
 }
 
-// answerSnapshot says that this node is alive until there is an answer. It says
-// nothing before the sender listens, which is when it has sent everything.
+// respondToSnapshot sends keepalives until the response is ready. They start after the content has
+// been read, because the sender does not read before then.
 func answerSnapshot(conn net.Conn, body *snapshotBody, id uint64, done <-chan wire.Answer) {
 	ticker := time.NewTicker(snapshotAlive)
 	defer ticker.Stop()
@@ -256,7 +248,7 @@ func answerSnapshot(conn net.Conn, body *snapshotBody, id uint64, done <-chan wi
 				continue
 			}
 			if _, err := w.Write(wire.AppendAnswers(nil, nil)); err != nil {
-				// The replica goes on restoring what it has.
+				// The content is complete, so the restore continues.
 				<-done
 				return
 			}
@@ -264,7 +256,7 @@ func answerSnapshot(conn net.Conn, body *snapshotBody, id uint64, done <-chan wi
 	}
 }
 
-// snapshotBody is the snapshot as the receiving replica reads it.
+// snapshotBody reads the content of an incoming snapshot.
 type snapshotBody struct {
 	conn     net.Conn
 	r        *bufio.Reader
@@ -292,7 +284,7 @@ func (b *snapshotBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// stallWriter and stallReader give up when a single call takes too long.
+// timeoutWriter and timeoutReader apply snapshotIOTimeout to each call.
 type stallWriter struct{ conn net.Conn }
 
 func (w stallWriter) Write(p []byte) (int, error) {

@@ -8,29 +8,26 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Succession looks for a replica that can take the leadership from this one.
 type Succession struct {
 	Raft    *raft.Raft
 	Port    *Port
 	Me      raft.ServerID
-	Timeout time.Duration // of heartbeats
+	Timeout time.Duration
 }
 
-// successionLook is how often find looks.
 const successionLook = 5 * time.Millisecond
 
-// ErrNobodyLeft means that it makes no sense to look again: those who could have answered
-// have declined, or there is nobody.
-var ErrNobodyLeft = errors.New("no other replica takes it: all that answer decline")
+// ErrNoSuccessor means that every responding voter declined leadership, so retrying is pointless.
+var ErrNobodyLeft = errors.New("no reachable replica accepts leadership")
 
-var errNotReached = errors.New("no replica that could take it has answered and has the whole log")
+var errNotReached = errors.New("no eligible replica is reachable and up to date")
 
-// Find waits, while this replica goes on to lead, until the replica to, or any voter if
-// to is empty, has answered since the call, has all that the log had then, and has given
-// a ticket. One that answered a moment ago may have been restarted meanwhile, and one
-// that drains gives no ticket: to hand over to it would cost the group its leader for nothing.
+// FindSuccessor waits up to one heartbeat timeout for a voter that is ready to lead: the given one,
+// or any if to is empty. The voter must respond after the call starts, have the log up to the index
+// last, and issue a ticket.
 //
-// It gives up after a heartbeat time-out, and at once, with ErrNobodyLeft, when nobody is left to ask.
+// Call it before every leadership transfer. After repeated transfers to a follower whose
+// replication is blocked, hashicorp/raft stays in the transfer state and rejects all proposals.
 func (s Succession) Find(ctx context.Context, to raft.ServerID) (raft.Server, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, s.Timeout, errNotReached)
 	defer cancel()

@@ -8,25 +8,25 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ticketLife is how long a ticket is good, by the clock of the replica that gave it.
+// ticketTTL is the lifetime of a ticket, measured on the issuer's clock.
 const ticketLife = 100 * time.Millisecond
 
-// tickets are what a replica gives to its leader so that this one may hand the
-// leadership over to it. The library's TimeoutNow has no term and no date: one
-// that was late would depose the leader of that time, and its lease with it.
+// ticketIssuer issues the single-use tickets that a leader needs to transfer leadership to this
+// replica. Raft's TimeoutNow has no term or expiry, so a delayed one could otherwise depose a later
+// leader during its lease.
 type tickets struct {
 	mu     sync.Mutex // guards the following fields
-	number uint64     // of the newest ticket; 0: none, or used
+	number uint64     // the outstanding ticket, or 0
 	term   uint64
 	leader raft.ServerID
 	given  time.Duration
 }
 
-// give makes a ticket for that term and leader. An older one ends.
+// issue returns a new ticket for the term and leader, invalidating the previous one.
 func (t *tickets) give(term uint64, leader raft.ServerID, now time.Duration) uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	// Random, so that a ticket from before a restart is not taken for a new one.
+	// Random, so that a ticket from before a restart does not match.
 	t.number = rand.Uint64() | 1
 	t.term = term
 	t.leader = leader
@@ -34,8 +34,8 @@ func (t *tickets) give(term uint64, leader raft.ServerID, now time.Duration) uin
 	return t.number
 }
 
-// take uses the ticket up and returns how much longer it is good: 0 or less means
-// that it is not.
+// redeem consumes a ticket and returns its remaining lifetime, which is positive only if it is
+// valid.
 func (t *tickets) take(number, term uint64, leader raft.ServerID, now time.Duration) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()

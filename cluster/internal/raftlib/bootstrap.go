@@ -6,17 +6,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Bootstrap begins the log of a group that has none with its first
-// configuration, and leaves every other log as it is.
+// Bootstrap writes the initial configuration to a new log. It does nothing if the group already has
+// a log or a snapshot.
 //
-// It stands in for the library's BootstrapCluster, which stores the term before
-// the entry and takes a stored term for a group that exists: after a crash
-// between the two the group would have no configuration for ever. The term needs
-// no write of its own: the first election stores it.
+// It replaces raft.BootstrapCluster, which stores the term first and treats a stored term as an
+// existing group. A crash between its two writes would leave the group permanently without a
+// configuration. Here the first election stores the term.
 func Bootstrap(logs raft.LogStore, snaps raft.SnapshotStore, configuration raft.Configuration) error {
 	empty, err := IsNew(logs, snaps)
 	if err != nil {
-		return fmt.Errorf("cluster: look for a log or a snapshot: %w", err)
+		return fmt.Errorf("cluster: check for an existing log or snapshot: %w", err)
 	}
 	if !empty {
 		return nil

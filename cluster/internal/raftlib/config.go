@@ -8,35 +8,34 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// DefaultHeartbeatTimeout is how long a group's followers wait for its leader;
-// an election takes about as long, and so does a leader that hears of no quorum.
-// It is recorded when the cluster is created, and there is no flag for it: leases
-// rest on all nodes having the same.
+// DefaultHeartbeatTimeout is how long followers wait for a leader, and a leader for a quorum. It is
+// recorded when the cluster is created and has no flag, because leases require the same value on
+// all nodes.
 const DefaultHeartbeatTimeout = 500 * time.Millisecond
 
 const (
-	// commitTimeout delays only how soon an idle follower learns the last commit
-	// index; the library's default costs half of the CPU of idle groups.
+	// commitTimeout only affects how soon an idle follower learns the commit index. Raft's default
+	// doubles the CPU usage of idle groups.
 	commitTimeout = time.Second
-	// maxAppendEntries bounds an append and the library's queue of proposals.
+	// maxAppendEntries limits both the entries per append and Raft's proposal queue.
 	maxAppendEntries = 256
 )
 
-// Names by which the library knows a vote.
+// Keys under which Raft stores a vote.
 const (
 	VoteTerm      = "LastVoteTerm"
 	VoteCandidate = "LastVoteCand"
 )
 
-// Config is the library's configuration for one replica. The library's own
-// snapshot timer is off: snapshots are taken by bytes (snapshotter).
+// Config returns the Raft configuration for a replica. Raft's snapshot timer is disabled, because
+// shards take snapshots by log size.
 func Config(id raft.ServerID, timeout time.Duration, trailing uint64, log *slog.Logger) *raft.Config {
 	conf := raft.DefaultConfig()
 	conf.LocalID = id
 	conf.HeartbeatTimeout = timeout
 	conf.ElectionTimeout = timeout
 	conf.LeaderLeaseTimeout = timeout
-	conf.CommitTimeout = max(commitTimeout, timeout/4) // a quarter only in virtual time, where days pass
+	conf.CommitTimeout = max(commitTimeout, timeout/4) // tests that simulate days use very long timeouts
 	conf.MaxAppendEntries = maxAppendEntries
 	conf.BatchApplyCh = true
 	conf.TrailingLogs = trailing

@@ -1,6 +1,6 @@
-// Package raftlib is what this project knows of the insides of hashicorp/raft: its
-// configuration for groups that are many and idle, its first entry, its members and its log
-// lines. It is for the packages below cluster.
+// Package raftlib adapts hashicorp/raft for a node with many mostly idle groups. It provides
+// configuration, crash-safe bootstrap, interruptible futures, membership helpers and logging.
 //
-// A test fails when the library's version changes, and lists what to read again.
+// Holdfast relies on implementation details of that library. TestRaftVersionWasReviewed lists them
+// and fails when the version changes.
 package raftlib

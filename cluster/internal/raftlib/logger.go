@@ -8,16 +8,15 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// NewLogger returns the library's logger for one replica, which writes to log.
-// The library's information and warnings are about elections of single groups: with
-// dozens of groups they drown everything, so they are for developers. Its errors stay errors.
+// NewLogger returns a Raft logger that writes to log. Info and warning messages become debug
+// messages, because elections in dozens of groups would flood the log.
 func NewLogger(log *slog.Logger) hclog.Logger {
-	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: hclog.Off}) // it writes nothing itself
+	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: hclog.Off}) // only the sink writes
 	l.RegisterSink(&raftLines{log: log})
 	return l
 }
 
-// raftLines takes the lines of a logger of the library's.
+// slogSink forwards hclog messages to slog.
 type raftLines struct{ log *slog.Logger }
 
 // Accept implements hclog.SinkAdapter. Keys become snake case.
@@ -39,8 +38,8 @@ func (r *raftLines) Accept(_ string, level hclog.Level, text string, args ...any
 	r.log.LogAttrs(context.Background(), to, "raft", attrs...)
 }
 
-// ofPeer reports whether an error is one that the library has for each group, peer
-// and try while a node is away. Gossip says once that it is away.
+// isPeerError reports whether Raft repeats this error for every group and retry while a peer is
+// down. Gossip already logs the outage once.
 func ofPeer(text string) bool {
 	switch text {
 	case "failed to heartbeat to", "failed to appendEntries to", "failed to pipeline appendEntries",

@@ -9,16 +9,16 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Membership is what a replica's Raft configuration means to it.
+// Membership is a Raft configuration from the perspective of one replica.
 type Membership struct {
-	Index     uint64 // of the configuration, which is committed
+	Index     uint64 // log index of the committed configuration
 	Servers   []raft.Server
 	Alone     bool // this replica is the only voter
 	Followers bool // there are other replicas
 	Peers     bool // there are other voters
 }
 
-// NewMembership returns what a replica has to know of its group's configuration.
+// NewMembership summarizes c for the replica me.
 func NewMembership(c raft.Configuration, index uint64, me raft.ServerID) *Membership {
 	m := &Membership{Index: index, Servers: c.Servers}
 	voters := 0
@@ -36,14 +36,14 @@ func NewMembership(c raft.Configuration, index uint64, me raft.ServerID) *Member
 	return m
 }
 
-// StoredServer is a member of a group as it stands in JSON on disk.
+// StoredServer is the JSON encoding of a raft.Server on disk.
 type StoredServer struct {
 	ID       string `json:"id"`
 	Address  string `json:"address"`
 	Suffrage int    `json:"suffrage"`
 }
 
-// StoredServers returns the members of a configuration in their stored form.
+// StoredServers converts a configuration for storage.
 func StoredServers(c raft.Configuration) (servers []StoredServer) {
 	for _, server := range c.Servers {
 		servers = append(servers, StoredServer{ID: string(server.ID), Address: string(server.Address), Suffrage: int(server.Suffrage)})
@@ -51,7 +51,7 @@ func StoredServers(c raft.Configuration) (servers []StoredServer) {
 	return servers
 }
 
-// ConfigurationOf returns the configuration of which those are the members.
+// ConfigurationOf is the inverse of StoredServers.
 func ConfigurationOf(servers []StoredServer) (c raft.Configuration) {
 	for _, server := range servers {
 		c.Servers = append(c.Servers, raft.Server{
@@ -61,11 +61,10 @@ func ConfigurationOf(servers []StoredServer) (c raft.Configuration) {
 	return c
 }
 
-// errUnknownChange refuses a step that this version does not know.
-var errUnknownChange = errors.New("cluster: change replicas: a step that this version does not know")
+var errUnknownChange = errors.New("cluster: change replicas: unknown kind of change")
 
-// Change asks the library for one change of a group. previous is the index of
-// the configuration for which it was chosen.
+// Change makes one membership change and waits until it is applied. It fails unless previous is the
+// index of the latest configuration, or 0.
 func (r *Raft) Change(kind placement.StepKind, id raft.ServerID, previous uint64) (raft.IndexFuture, error) {
 	replica, err := replica.Parse(id)
 	if err != nil {
@@ -93,12 +92,12 @@ type ReplicaReport struct {
 	CaughtUp bool          `json:"caught_up"`
 }
 
-// caughtUpEntries is how far behind its leader a replica that has caught up may
-// be: what is on the way, and then some, so that it does not flicker under load.
+// caughtUpEntries is the maximum lag of a caught-up replica. It exceeds the entries in flight, so
+// that the status does not flap under load.
 const caughtUpEntries = 1024
 
-// Replicas returns the replicas of a group that this replica leads. progress reports
-// whether a follower answers, and the last entry that it is known to have.
+// Replicas reports on each member of the group. progress returns a follower's health and match
+// index.
 func (r *Raft) Replicas(me raft.ServerID, progress func(raft.ServerID) (healthy bool, last uint64)) (replicas []ReplicaReport) {
 	last := r.LastIndex()
 	for _, server := range r.GetConfiguration().Configuration().Servers {

@@ -9,8 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft is the library's replica of a group. Several goroutines may change the part of its
-// configuration that can be changed.
+// Raft wraps raft.Raft with interruptible waits and concurrency-safe configuration reloads.
 type Raft struct {
 	*raft.Raft
 
@@ -68,10 +67,9 @@ func (r *Raft) WaitContext(ctx context.Context, future raft.Future) error {
 	return err
 }
 
-// Campaign makes a replica that is the only voter stand for election at once,
-// instead of after one or two timeouts in which nobody can have anything to say, and any
-// other look at its last contact: the library does so when the timeout gets shorter, so it
-// is made longer by a nanosecond first.
+// Campaign makes a follower check its last leader contact now, and start an election if it has
+// timed out. Raft runs that check whenever the timeout is reduced, so Campaign raises it by a
+// nanosecond and lowers it again.
 func (r *Raft) Campaign() error {
 	r.reloading.Lock()
 	defer r.reloading.Unlock()
@@ -85,7 +83,7 @@ func (r *Raft) Campaign() error {
 	return r.ReloadConfig(usual)
 }
 
-// LeaveTrail sets how many entries of the log stay behind the next snapshots.
+// SetTrailingLogs sets how many log entries are kept after a snapshot.
 func (r *Raft) LeaveTrail(entries uint64) error {
 	r.reloading.Lock()
 	defer r.reloading.Unlock()

@@ -1,14 +1,12 @@
-// Package spec is why one object never has two owners that answer: the rules of ownership, lease,
-// handover and fence as two small machines, of which a test visits every state that they can reach.
+// Package spec model-checks the lease and fencing rules that give each shard a single owner. It is
+// used only by tests.
 //
-// [Lease] is who may answer reads: three replicas elect leaders, exchange appends that take any time or get lost, restart, and hand the
-// leadership over. [Fence] is which proposals take effect. Each rule can be left out; then the search finds
-// the way to a stale answer, or to a write on top of a lost one. All such rules are there because that way was met:
-// by experiment with the library, or in a simulation.
+// [LeaseState] models reads: three replicas elect leaders, exchange appends that may be delayed or
+// lost, restart, and transfer leadership. [FenceState] models which proposals are applied. Each
+// safety rule can be disabled, and [Explore] then finds a stale read or a write applied after a
+// lost one.
 //
-// Lease.tla and Fence.tla say the same in TLA+, for those who would rather read that, or trust TLC: it has to find as many states,
-// and the same mistakes (make tla).
-//
-// Nothing of this runs in a node. For any number of replicas and any time the proofs are in
-// cluster/raftnet/DESIGN.md (lease) and cluster/group/DESIGN.md (fence).
+// Lease.tla and Fence.tla are the same models in TLA+. "make tla" checks that TLC finds the same
+// number of states and the same violations. The general arguments are in cluster/raftnet/DESIGN.md
+// and cluster/group/DESIGN.md.
 package spec

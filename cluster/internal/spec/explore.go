@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// Step is a way from a state to the next.
+// Transition leads from one state to the next.
 type Step[State comparable] struct {
 	Event
 	To State
-	// Wrong says what must not happen in this step, if it does; "" is right.
+	// Violation describes the invariant that the transition breaks, if any.
 	Wrong string
 }
 
-// Event is what happens in a step: a text with places for up to three numbers. There are millions, so it is made only to be read.
+// Event describes a transition. It is formatted lazily, because a search creates millions.
 type Event struct {
 	text    string
 	numbers [3]int8
@@ -34,17 +34,17 @@ func (e Event) String() string {
 	return fmt.Sprintf(e.text, places...)
 }
 
-// Result is what a search has found.
+// Result is the result of Explore.
 type Result struct {
-	States int      // that can be reached
-	Wrong  string   // what can go wrong; "" = nothing
-	Trace  []string // the shortest way there
+	States int      // number of states found
+	Wrong  string   // empty if all invariants hold
+	Trace  []string // shortest path to the violation
 }
 
-// Explore visits every state that can be reached from the first, the nearest first, until something is wrong.
+// Explore searches all reachable states breadth-first and stops at the first violation.
 func Explore[State comparable](first State, next func(State) []Step[State]) Result {
 	states := []State{first}
-	from := []int32{0} // index of the state before
+	from := []int32{0} // index of each state's predecessor
 	seen := map[State]struct{}{first: {}}
 	for i := 0; i < len(states); i++ {
 		for _, step := range next(states[i]) {
@@ -71,5 +71,5 @@ func trace[State comparable](states []State, from []int32, to int, next func(Sta
 			return append(trace(states, from, before, next), step.String())
 		}
 	}
-	panic("spec: a state was reached by no step")
+	panic("spec: no transition leads to a visited state")
 }

@@ -5,39 +5,39 @@ import (
 	"slices"
 )
 
-// Bounds of the machine.
+// Size of the model.
 const (
 	voters      = 3
-	replicas    = voters + 1 // the last only follows
+	replicas    = voters + 1 // the last is a non-voter
 	maxTerm     = 3          // one leader, its successor, and one more
-	maxMessages = 2          // under way at a time
+	maxMessages = 2          // in flight at a time
 
-	// timeout is for how many ticks a follower that has heard from a leader votes for no other, and for how many
-	// a lease lasts. In a node the lease is a tenth shorter, for clocks of different speed.
+	// timeout is both the heartbeat timeout and the lease duration, in ticks. A real lease is 10%
+	// shorter to allow for clock drift.
 	timeout = 2
 )
 
-// LeaseRules are those of the lease. The zero value has all; each field leaves one out, or does it wrong.
+// LeaseRules selects a variant of the lease model. The zero value enforces all rules.
 type LeaseRules struct {
-	Follower bool // there is a replica without a vote
-	Messages int  // that may be under way at a time, if fewer than maxMessages; 0 = these
+	Follower bool // include a non-voter
+	Messages int  // limit on messages in flight; 0 means maxMessages
 
-	LeaseFromReceipt  bool // a lease counts from when an answer came, not from when its append was sent
-	LateAnswerProves  bool // any answer of the term proves the leadership at that moment, as VerifyLeader takes it
-	NonVotersCount    bool // answers of all replicas count for the lease
-	VoteAfterRestart  bool // a replica votes as soon as it has started, though it may have promised not to
-	TimeoutNowAnyTerm bool // a replica stands for election whenever it was ever told to
-	LeaseInHandover   bool // a leader that hands over keeps its lease
+	LeaseFromReceipt  bool // start the lease when the response arrives, not when the append was sent
+	LateAnswerProves  bool // treat any response in the term as proof of leadership, as VerifyLeader does
+	NonVotersCount    bool // count non-voters toward the lease
+	VoteAfterRestart  bool // vote immediately after a restart
+	TimeoutNowAnyTerm bool // obey a TimeoutNow from any term
+	LeaseInHandover   bool // keep the lease during a leadership transfer
 }
 
-// replica is what one knows. Ages are in ticks, and stop at timeout.
+// replicaState is the state of one replica. Ages are in ticks and saturate at timeout.
 type replica struct {
 	term   int8
 	leader bool
-	ended  bool           // the lease, for the rest of the term
-	heard  int8           // since it last heard from a leader
-	up     int8           // since it started
-	acked  [replicas]int8 // since the send of the last append that each replica has answered
+	ended  bool           // the lease was given up for this term
+	heard  int8           // age of the last leader contact
+	up     int8           // uptime
+	acked  [replicas]int8 // age of the last append that each replica acknowledged
 }
 
 type messageKind int8
@@ -56,13 +56,13 @@ type message struct {
 	age      int8 // since the append was sent
 }
 
-// Lease is a state of the machine.
+// LeaseState is a state of the lease model.
 type Lease struct {
 	replicas [replicas]replica
 	messages [maxMessages]message
 }
 
-// NewLease returns the first state: all have been up for long, and nobody leads.
+// NewLeaseState returns the initial state, with no leader and no recent restart.
 func NewLease() (s Lease) {
 	for i := range s.replicas {
 		s.replicas[i] = replica{heard: timeout, up: timeout, acked: noAnswers()}
@@ -77,8 +77,8 @@ func noAnswers() (ages [replicas]int8) {
 	return ages
 }
 
-// normal returns the one form of all states that differ only in what nobody looks at any more, or in the order of
-// messages, so that the search visits them once.
+// canonical clears irrelevant fields and sorts the messages, so that equivalent states compare
+// equal.
 func (s Lease) normal() Lease {
 	for i := range s.replicas {
 		one := &s.replicas[i]
@@ -91,7 +91,7 @@ func (s Lease) normal() Lease {
 	for k := range s.messages {
 		m := &s.messages[k]
 		to := s.replicas[m.to]
-		// An append of an old term, and an answer to somebody who leads no more, have no effect.
+		// Stale appends, and responses to a former leader, have no effect.
 		if m.kind == appendEntries && m.term < to.term || m.kind == answer && (!to.leader || to.term != m.term) {
 			*m = message{}
 		}
@@ -103,13 +103,13 @@ func (s Lease) normal() Lease {
 	return s
 }
 
-// rank tells messages apart.
+// rank is a unique sort key.
 func (m message) rank() int {
 	const base = 8
 	return (((int(m.kind)*base+int(m.from))*base+int(m.to))*base+int(m.term))*base + int(m.age)
 }
 
-// Next returns what can happen in a state.
+// Next returns the transitions from s.
 func (r LeaseRules) Next(s Lease) (steps []Step[Lease]) {
 	add := func(e Event, to Lease, wrong string) {
 		to = to.normal()
@@ -125,7 +125,7 @@ func (r LeaseRules) Next(s Lease) (steps []Step[Lease]) {
 	}
 	for i := range there {
 		one := s.replicas[i]
-		// Who is first makes no difference: it is 0.
+		// By symmetry, let replica 0 be the first leader.
 		if r.votes(one) && i < voters && (i == 0 || one.term > 0) {
 			r.elect(s, i, false, add)
 		}
@@ -139,7 +139,7 @@ func (r LeaseRules) Next(s Lease) (steps []Step[Lease]) {
 		if !r.leased(s, i) {
 			down := s
 			down.replicas[i].leader = false
-			add(event("%d gives up the leadership", i), down, "")
+			add(event("%d steps down", i), down, "")
 		}
 		for j := range there {
 			if j == i {
@@ -165,7 +165,7 @@ func (r LeaseRules) Next(s Lease) (steps []Step[Lease]) {
 	return steps
 }
 
-// tick lets time pass for all.
+// tick advances time.
 func tick(s Lease) Lease {
 	older := func(age *int8) { *age = min(*age+1, timeout) }
 	for i := range s.replicas {
@@ -189,7 +189,7 @@ func (r LeaseRules) send(s Lease, m message) (Lease, bool) {
 	if r.Messages > 0 {
 		most = r.Messages
 	}
-	for k := maxMessages - most; k < maxMessages; k++ { // normal puts the empty places first
+	for k := maxMessages - most; k < maxMessages; k++ { // canonical sorts empty slots first
 		if s.messages[k].kind == none {
 			s.messages[k] = m
 			return s, true
@@ -198,13 +198,13 @@ func (r LeaseRules) send(s Lease, m message) (Lease, bool) {
 	return s, false
 }
 
-// votes reports whether a replica knows of no leader that it must stand by.
+// mayVote reports whether a replica is free to vote for a new leader.
 func (r LeaseRules) votes(one replica) bool {
 	return !one.leader && one.heard == timeout && (one.up == timeout || r.VoteAfterRestart)
 }
 
-// elect adds an election for each majority that may vote for a candidate. One that was told to stand asks the others not to mind
-// their leader.
+// elect adds a transition for each quorum that could elect the candidate. In a leadership transfer,
+// voters ignore their current leader.
 func (r LeaseRules) elect(s Lease, candidate int8, told bool, add func(Event, Lease, string)) {
 	term := s.replicas[candidate].term + 1
 	if term > maxTerm {
@@ -247,20 +247,20 @@ func (r LeaseRules) deliver(s Lease, k int, add func(Event, Lease, string)) {
 		}
 		to.heard = 0
 		s.messages[k] = message{answer, m.to, m.from, m.term, m.age}
-		add(event("%d gets an append that %d sent in term %d, and answers", m.to, m.from, m.term), s, "")
+		add(event("%d acknowledges an append that %d sent in term %d", m.to, m.from, m.term), s, "")
 	case answer:
 		if !to.leader || m.term != to.term {
 			return
 		}
 		wrong := ""
 		if r.LateAnswerProves && s.ledLater(m.to) {
-			wrong = fmt.Sprintf("%d takes a late answer for a proof, and answers a read while another leads", m.to)
+			wrong = fmt.Sprintf("%d trusts a delayed response and serves a stale read", m.to)
 		}
 		to.acked[m.from] = m.age
 		if r.LeaseFromReceipt {
 			to.acked[m.from] = 0
 		}
-		add(event("%d gets the answer of %d in term %d", m.to, m.from, m.term), s, wrong)
+		add(event("%d receives the response of %d in term %d", m.to, m.from, m.term), s, wrong)
 	case timeoutNow:
 		if !to.leader && (m.term == to.term || r.TimeoutNowAnyTerm) {
 			r.elect(s, m.to, true, add)
@@ -269,7 +269,7 @@ func (r LeaseRules) deliver(s Lease, k int, add func(Event, Lease, string)) {
 	}
 }
 
-// leased reports whether a leader may answer reads: a majority, itself included, has answered what it sent not long ago.
+// leased reports whether a quorum, including leader i, has acknowledged a recent append.
 func (r LeaseRules) leased(s Lease, i int8) bool {
 	one := s.replicas[i]
 	if !one.leader || one.ended {
@@ -298,7 +298,7 @@ func (s *Lease) ledLater(i int8) bool {
 	return false
 }
 
-// wrong says who may answer reads although another leads, and may have written; "" if nobody may.
+// violation describes a replica that holds a lease despite a later leader, or returns "".
 func (r LeaseRules) wrong(s Lease) string {
 	for i := range int8(voters) {
 		if r.leased(s, i) && s.ledLater(i) {

@@ -14,8 +14,7 @@ import (
 
 var tlaJar = flag.String("tla", "", "absolute path of tla2tools.jar: have TLC check Lease.tla and Fence.tla; make tla does")
 
-// TLC visits as many states of each module as Explore does of the machine beside it, and finds nothing; without a rule it finds
-// what the invariant named here forbids.
+// TLC must find as many states as Explore, and the expected violation for each disabled rule.
 func TestTLA(t *testing.T) {
 	if *tlaJar == "" {
 		t.Skip("needs -tla, the path of tla2tools.jar")
@@ -52,12 +51,12 @@ func TestTLA(t *testing.T) {
 	}
 }
 
-// found is what TLC has to say of as many states in which nothing is wrong.
+// stateCountLine returns the line that TLC prints after finding the same number of states as r.
 func found(r Result) string {
 	return fmt.Sprintf(" %d distinct states found, 0 states left on queue", r.States)
 }
 
-// tlc runs TLC on a module without one of its rules, or with all if that is "", and returns what it says.
+// tlc runs TLC on a module with the rule leftOut, if any, disabled, and returns its output.
 func tlc(t *testing.T, module, leftOut string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -66,7 +65,7 @@ func tlc(t *testing.T, module, leftOut string) string {
 		settings["LeftOut"] = fmt.Sprintf("{%q}", leftOut)
 	}
 	if leftOut != "" && module == "Lease" {
-		settings["MaxMessages"] = "2" // some need them, and are found long before all states are visited
+		settings["MaxMessages"] = "2" // some violations need two messages; the search stops early
 	}
 	if leftOut == "NonVotersCount" {
 		settings["Follower"] = "TRUE"
@@ -85,14 +84,13 @@ func tlc(t *testing.T, module, leftOut string) string {
 	}
 	java := exec.CommandContext(t.Context(), "java", "-XX:+UseParallelGC", "-cp", *tlaJar, "tlc2.TLC", "-workers", "1", "-noGenerateSpecTE", module)
 	java.Dir = dir
-	out, err := java.CombinedOutput() // an invariant that is violated is an error, too
+	out, err := java.CombinedOutput() // a violated invariant also causes a non-zero exit
 	if java.ProcessState == nil {
 		t.Fatal(err)
 	}
 	return string(out)
 }
 
-// Whatever can be left out here can be left out there.
 func TestTLAKnowsTheRules(t *testing.T) {
 	for module, rules := range map[string]any{"Lease.tla": LeaseRules{}, "Fence.tla": FenceRules{}} {
 		text, err := os.ReadFile(module)
@@ -101,7 +99,7 @@ func TestTLAKnowsTheRules(t *testing.T) {
 		}
 		for field := range reflect.TypeOf(rules).Fields() {
 			if name := field.Name; field.Type.Kind() == reflect.Bool && !strings.Contains(string(text), name) {
-				t.Errorf("%s does not know the rule %s", module, name)
+				t.Errorf("%s lacks the rule %s", module, name)
 			}
 		}
 	}

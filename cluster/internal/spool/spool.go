@@ -1,6 +1,6 @@
-// Package spool is the directory of snapshot files of a node: those that are being sent,
-// whose size must be known before, and those that were received. A received one
-// counts only when its replica's mark names it; everything else is left over.
+// Package spool manages a node's temporary snapshot files. An outgoing snapshot is spooled because
+// Raft needs its size in advance. An incoming snapshot is spooled so that its install can be
+// repeated after a crash.
 package spool
 
 import (
@@ -18,51 +18,50 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Room tells how much of the disk may be used. Space of package disk is one.
+// DiskSpace is the admission check for disk usage. *disk.Space implements it.
 type Room interface {
-	// Take reports whether so many bytes of disk may be used.
+	// Take reports whether the given number of bytes may be written.
 	Take(bytes int64) bool
 }
 
-// ErrNoRoom means that the node itself needs what is left of the disk.
-var ErrNoRoom = errors.New("cluster: no room for a snapshot file")
+// ErrNoSpace means that a snapshot file would use the node's disk reserve.
+var ErrNoRoom = errors.New("cluster: not enough disk space for a snapshot file")
 
-// Dir is that directory. Its methods may be called from any goroutine.
+// Dir is a directory of snapshot files. It is safe for concurrent use.
 type Dir struct {
 	files  vfs.FS
-	path   string // exists
-	room   Room   // nil: there is always room
+	path   string
+	room   Room
 	number atomic.Uint64
 }
 
-// New returns the one at that path, which exists. With room nil there always is some.
+// New returns a Dir for an existing directory. A nil space imposes no limit.
 func New(files vfs.FS, path string, room Room) *Dir {
 	return &Dir{files: files, path: path, room: room}
 }
 
-// Bytes of disk that a byte of a snapshot takes: a received one becomes state, too.
+// Disk bytes charged per snapshot byte. A received snapshot is also copied into the state store.
 const (
 	sentCost     = 1
 	receivedCost = 2
 )
 
-// File is a snapshot file that is being written, for as long as there is room. What a
-// node needs to go on must not go for what a peer could have later.
+// File is a snapshot file open for writing.
 type File struct {
 	dir  *Dir
-	name string // no other file of this process has it
+	name string // unique within this process
 	file vfs.File
 	cost int64
 }
 
-// Create makes a file for a snapshot of a shard that is being received.
+// Create creates a file for an incoming snapshot.
 func (d *Dir) Create(shard placement.ShardID) (*File, error) { return d.create(shard, receivedCost) }
 
 func (d *Dir) create(shard placement.ShardID, cost int64) (*File, error) {
 	name := fmt.Sprintf("%s%d", prefix(shard), d.number.Add(1))
 	f, err := d.files.Create(d.join(name), vfs.WriteCategoryUnspecified)
 	if err != nil {
-		return nil, fmt.Errorf("cluster: make snapshot file %s: %w", d.join(name), err)
+		return nil, fmt.Errorf("cluster: create snapshot file %s: %w", d.join(name), err)
 	}
 	return &File{dir: d, name: name, file: f, cost: cost}, nil
 }
@@ -74,7 +73,7 @@ func (d *Dir) join(name string) string { return d.files.PathJoin(d.path, name) }
 // Name returns the file's name in the directory.
 func (f *File) Name() string { return f.name }
 
-// Write implements io.Writer. The error is ErrNoRoom if the disk has none.
+// Write implements io.Writer. It returns ErrNoSpace if the disk is too full.
 func (f *File) Write(data []byte) (int, error) {
 	if f.dir.room != nil && !f.dir.room.Take(int64(len(data))*f.cost) {
 		return 0, ErrNoRoom
@@ -82,7 +81,7 @@ func (f *File) Write(data []byte) (int, error) {
 	return f.file.Write(data)
 }
 
-// Settle makes the file durable, with its name, and closes it. After an error it is gone.
+// Commit closes the file and syncs it and its directory. On error it removes the file.
 func (f *File) Settle() error {
 	err := errors.Join(f.file.Sync(), f.file.Close())
 	if err == nil {
@@ -97,7 +96,7 @@ func (f *File) Settle() error {
 // Discard closes the file and removes it.
 func (f *File) Discard() error { return errors.Join(f.file.Close(), f.dir.Remove(f.name)) }
 
-// Remove removes a file if it is there.
+// Remove removes a file if it exists.
 func (d *Dir) Remove(name string) error {
 	if err := d.files.Remove(d.join(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("cluster: remove snapshot file: %w", err)
@@ -105,8 +104,7 @@ func (d *Dir) Remove(name string) error {
 	return nil
 }
 
-// Sweep removes all files of a shard, none of which is needed when its replica
-// starts.
+// Sweep removes all files of a shard.
 func (d *Dir) Sweep(shard placement.ShardID) error {
 	names, err := d.files.List(d.path)
 	if err != nil {
@@ -122,7 +120,7 @@ func (d *Dir) Sweep(shard placement.ShardID) error {
 	return nil
 }
 
-// Open opens a file of that size for reading.
+// Open opens a file for reading and verifies its size.
 func (d *Dir) Open(name string, size int64) (*Reader, error) {
 	f, err := d.files.Open(d.join(name), vfs.SequentialReadsOption)
 	if err != nil {
@@ -138,8 +136,8 @@ func (d *Dir) Open(name string, size int64) (*Reader, error) {
 	return &Reader{File: f}, nil
 }
 
-// Fill writes a snapshot of a shard, which is to be sent, to a new file and opens it for
-// reading. The file goes when the reader is closed.
+// Stage writes an outgoing snapshot to a new file and returns a reader and the size. Closing the
+// reader removes the file.
 func (d *Dir) Fill(shard placement.ShardID, snapshot io.WriterTo) (*Reader, int64, error) {
 	f, err := d.create(shard, sentCost)
 	if err != nil {
@@ -161,7 +159,7 @@ func (d *Dir) Fill(shard placement.ShardID, snapshot io.WriterTo) (*Reader, int6
 type Reader struct {
 	vfs.File
 
-	remove func() error // called when it is closed; nil: the file stays
+	remove func() error // called by Close, if set
 }
 
 // Close implements io.Closer.

@@ -12,54 +12,54 @@ import (
 // MaxAnswers bounds the answers in a frame.
 const MaxAnswers = MaxHeartbeats
 
-// Refusal says why a request got no answer of its replica. It is on the wire.
+// RejectReason explains why a request was rejected. Its values are part of the protocol.
 type Refusal byte
 
-// Reasons.
+// Reasons for rejecting a request. String describes them.
 const (
-	RefusedNot     Refusal = iota // it did get one
-	RefusedReplica                // the replica is not here, not yet or not any more
-	RefusedBusy                   // too much waits for the replica
-	RefusedYoung                  // no vote so soon after the start
-	RefusedEmpty                  // no vote without a Configuration
-	RefusedSilent                 // no vote while the disk is stalled
-	RefusedTicket                 // no ticket, or not with this one
-	refusedFailed                 // the replica itself reports an error, which its node has logged
-	refusedEnd                    // the first that does not exist
+	RefusedNot Refusal = iota
+	RefusedReplica
+	RefusedBusy
+	RefusedYoung
+	RefusedEmpty
+	RefusedSilent
+	RefusedTicket
+	refusedFailed
+	refusedEnd // first invalid value
 )
 
-// String says it in words.
+// String implements fmt.Stringer.
 func (r Refusal) String() string {
 	switch r {
 	case RefusedReplica:
-		return "the replica is not there"
+		return "no such replica"
 	case RefusedBusy:
-		return "too much waits for the replica"
+		return "the replica is busy"
 	case RefusedYoung:
-		return "no vote so soon after the start"
+		return "the replica started too recently to vote"
 	case RefusedEmpty:
-		return "no vote without a configuration"
+		return "the replica cannot vote without a configuration"
 	case RefusedSilent:
-		return "no vote while the disk is stalled"
+		return "the replica is stalled"
 	case RefusedTicket:
-		return "no valid ticket"
+		return "no valid transfer ticket"
 	case refusedFailed:
-		return "the replica failed"
+		return "the replica returned an error; see its node's log"
 	default:
 		return fmt.Sprintf("reason %d", byte(r))
 	}
 }
 
-// Answer is what comes back for any message.
+// Response is the response to any kind of Message.
 type Answer struct {
 	Refused        Refusal
 	OK             bool // success, or vote granted
-	NoRetryBackoff bool // of an append
+	NoRetryBackoff bool // appends only
 	Term           uint64
 	Number         uint64 // last log index of an append, or the ticket
 }
 
-// NumberedAnswer is an answer and the request that it answers.
+// NumberedResponse is a response with the ID of its request.
 type NumberedAnswer struct {
 	ID     uint64
 	Answer Answer
@@ -84,7 +84,7 @@ func appendAnswer(dst []byte, a NumberedAnswer) []byte {
 	return binary.AppendUvarint(dst, a.Answer.Number)
 }
 
-// AppendAnswers adds a frame. An empty one says that the peer is alive.
+// AppendResponses appends a response frame to dst. An empty frame is a keepalive.
 func AppendAnswers(dst []byte, answers []NumberedAnswer) []byte {
 	start := len(dst)
 	dst = binary.AppendUvarint(BeginFrame(dst, frameAnswers), uint64(len(answers)))
@@ -94,7 +94,7 @@ func AppendAnswers(dst []byte, answers []NumberedAnswer) []byte {
 	return EndFrame(dst, start)
 }
 
-// DecodeAnswers adds the answers of a frame to dst.
+// DecodeResponses appends the responses in a frame to dst.
 func DecodeAnswers(dst []NumberedAnswer, data []byte) ([]NumberedAnswer, error) {
 	r := codec.NewReader(data)
 	if kind := FrameKind(r.Byte()); kind != frameAnswers {
@@ -117,12 +117,12 @@ func DecodeAnswers(dst []NumberedAnswer, data []byte) ([]NumberedAnswer, error) 
 		dst = append(dst, a)
 	}
 	if !r.Done() {
-		return dst[:0], fmt.Errorf("%w: answers in %d bytes", ErrFrame, len(data))
+		return dst[:0], fmt.Errorf("%w: invalid response frame of %d bytes", ErrFrame, len(data))
 	}
 	return dst, nil
 }
 
-// AnswerOf is what the library responded.
+// ResponseOf converts a response from Raft.
 func AnswerOf(response raft.RPCResponse) Answer {
 	if response.Error != nil {
 		return Answer{Refused: refusedFailed}
@@ -143,7 +143,7 @@ func AnswerOf(response raft.RPCResponse) Answer {
 	}
 }
 
-// Append returns the answer to an append as the library wants it.
+// Append converts the response to an append for Raft.
 func (a Answer) Append() raft.AppendEntriesResponse {
 	return raft.AppendEntriesResponse{Term: a.Term, LastLog: a.Number, Success: a.OK, NoRetryBackoff: a.NoRetryBackoff}
 }

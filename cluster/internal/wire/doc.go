@@ -1,6 +1,6 @@
-// Package wire has the forms of what nodes say to each other about Raft groups: the hello of
-// a connection, frames, messages, which may need several of them, and answers.
+// Package wire encodes and decodes the protocol of package raftnet: the connection hello, frames,
+// messages and responses.
 //
-// A frame names a group, the replica that it is for, and the number of the one that sent it;
-// all else about the sender is in the hello.
+// A frame names the group, the destination replica and the sender's replica number. The rest of the
+// sender's identity comes from the hello.
 package wire

@@ -10,16 +10,16 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// MaxAppendBytes bounds the entries of one append, unless a single entry is
-// larger. The library bounds only their number.
+// MaxAppendBytes limits the size of an append with more than one entry. Raft limits only the entry
+// count.
 const MaxAppendBytes = 4 << 20
 
-// MessageKind says what a message asks for. It is on the wire.
+// MessageKind is the type of a request. Its values are part of the protocol.
 type MessageKind byte
 
 // Kinds of messages.
 const (
-	MessageHeartbeat  MessageKind = 0 // has a frame of its own
+	MessageHeartbeat  MessageKind = 0 // sent in a FrameHeartbeats
 	MessageAppend     MessageKind = 1
 	MessageVote       MessageKind = 2
 	MessagePreVote    MessageKind = 3
@@ -28,15 +28,14 @@ const (
 	MessageSnapshot   MessageKind = 6
 )
 
-// Message is a request of one replica to another. Which fields count depends on
-// its kind. The library's headers are not in it: the receiver makes them from
-// the sender that the connection and the frame's address name, so that no
-// replica can speak for another.
+// Message is a request from one replica to another. Kind determines which fields are used. Raft's
+// RPC header is not sent. The receiver derives it from the hello and the frame address, so a
+// message cannot claim to come from another node.
 type Message struct {
 	Kind  MessageKind
 	Term  uint64
-	Index uint64 // before the entries of an append; else last of the sender's log, or of the snapshot
-	At    uint64 // the term of the entry at index
+	Index uint64 // previous log index for an append; otherwise the last index of the log or snapshot
+	At    uint64 // term of the entry at Index
 
 	Commit  uint64      // append
 	Entries []*raft.Log // append
@@ -47,15 +46,15 @@ type Message struct {
 	Snapshot SnapshotHead
 }
 
-// SnapshotHead is what only the message of a snapshot has.
+// SnapshotHeader holds the fields specific to MessageSnapshot.
 type SnapshotHead struct {
 	Version       raft.SnapshotVersion
 	Configuration []byte
-	ConfiguredAt  uint64 // index
-	Size          int64  // bytes that follow the frame
+	ConfiguredAt  uint64
+	Size          int64 // bytes that follow the frame
 }
 
-// Size bounds the bytes of the encoded message.
+// Size returns an upper bound on the encoded size.
 func (m *Message) Size() int {
 	n := 2 + 8*binary.MaxVarintLen64 + len(m.Snapshot.Configuration)
 	for _, entry := range m.Entries {
@@ -150,8 +149,7 @@ func DecodeMessage(data []byte) (*Message, error) {
 
 func readEntries(r *codec.Reader) []*raft.Log {
 	count := r.Uvarint()
-	// An entry takes six bytes at least: a count beyond the rest is a lie, and
-	// believing it would allocate without bound.
+	// Each entry takes at least six bytes. Check the count before allocating.
 	if count > uint64(r.Len())/6 {
 		r.Fail()
 		return nil
@@ -183,8 +181,7 @@ func readEntries(r *codec.Reader) []*raft.Log {
 	return entries
 }
 
-// Request is the message as the library takes it. peer is the sender as
-// EncodePeer writes it.
+// Request converts the message to a Raft request. peer is the sender's ID.
 func (m *Message) Request(peer []byte) any {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: peer, Addr: peer}
 	switch m.Kind {
@@ -208,18 +205,17 @@ func (m *Message) Request(peer []byte) any {
 			LastLogIndex: m.Index, LastLogTerm: m.At,
 			Configuration: m.Snapshot.Configuration, ConfigurationIndex: m.Snapshot.ConfiguredAt, Size: m.Snapshot.Size,
 		}
-	default: // MessageTicket: the transport answers it
+	default: // MessageTicket is handled by the transport
 		return nil
 	}
 }
 
-// IsHeartbeat reports whether an append is one of the library's heartbeats, which
-// say nothing but the term.
+// IsHeartbeat reports whether an append is a heartbeat, which carries only a term.
 func IsHeartbeat(r *raft.AppendEntriesRequest) bool {
 	return r.Term != 0 && r.PrevLogEntry == 0 && r.PrevLogTerm == 0 && len(r.Entries) == 0 && r.LeaderCommitIndex == 0
 }
 
-// MessageOfAppend returns the message for an append of the library, or for a heartbeat.
+// MessageOfAppend converts an append or heartbeat from Raft.
 func MessageOfAppend(r *raft.AppendEntriesRequest) Message {
 	if IsHeartbeat(r) {
 		return Message{Kind: MessageHeartbeat, Term: r.Term}

@@ -12,41 +12,36 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// muxVersion is the newest form of what nodes say to each other about Raft
-// groups. It stands in the hello; frames, messages and answers follow it.
+// muxVersion is the protocol version, sent in the hello.
 const muxVersion = 1
 
-// Bounds of the wire.
+// Protocol limits.
 const (
-	// MaxFrameBytes bounds a frame. A larger message is cut into several, so that
-	// other groups get their turn in between.
+	// MaxFrameBytes limits a frame. Larger messages are split, so that other groups can interleave.
 	MaxFrameBytes = 256 << 10
 	// MaxMessageBytes bounds a message of several frames.
 	MaxMessageBytes = 64 << 20
-	// MaxOpenMessages bounds the messages of one connection of which some frames
-	// have been sent and some not.
+	// MaxOpenMessages limits the partly sent messages on one connection.
 	MaxOpenMessages = 16
 	// MaxHeartbeats bounds the heartbeats in a frame.
 	MaxHeartbeats = 1024
 	// MaxHelloBytes bounds the first frame of a connection.
 	MaxHelloBytes = 256
-	// FrameOverhead bounds the bytes of a frame of a message that are not message.
+	// FrameOverhead is the maximum size of a message frame's header.
 	FrameOverhead = 4 + 1 + 8 + 5*binary.MaxVarintLen64
 )
 
-// ErrFrame ends a connection whose peer says something that this node does
-// not understand.
-var ErrFrame = errors.New("cluster: raft connection: not what a peer says")
+// ErrProtocol means that the peer sent invalid data. The connection must be closed.
+var ErrFrame = errors.New("cluster: raft connection: protocol error")
 
-// GroupID names a Raft group among nodes: 0 is the control group, 1 and up are
-// the shards from 0.
+// GroupID identifies a Raft group: 0 is the control group, and n+1 is shard n.
 type GroupID uint32
 
 const (
-	// ControlGroup is the group that agrees on the cluster's table.
+	// ControlGroup replicates the cluster table.
 	ControlGroup GroupID = 0
 
-	// GroupCount is how many groups there can be.
+	// GroupCount is the maximum number of groups.
 	GroupCount = placement.MaxShards + 1
 )
 
@@ -58,20 +53,19 @@ func (g GroupID) Shard() (placement.ShardID, bool) {
 	return placement.ShardID(g) - 1, g != ControlGroup
 }
 
-// LaneUse says what a connection carries.
+// ConnKind is the type of traffic on a connection.
 type LaneUse byte
 
-// Uses of connections.
+// Kinds of connections.
 const (
 	LaneControl  LaneUse = 1 // heartbeats, votes, tickets
 	LaneAppends  LaneUse = 2
 	LaneSnapshot LaneUse = 3 // one snapshot
-	LanePeer     LaneUse = 4 // calls between nodes, one at a time
+	LanePeer     LaneUse = 4 // node-to-node requests, one at a time
 )
 
-// Hello is the first frame of a connection: who dialled, whom it means, and
-// what for. Its form is fixed for all versions: version, use, name, directory,
-// name; both names have a length byte.
+// Hello is the first frame of a connection. Its layout is the same in all versions: version, kind,
+// sender's node, sender's directory, target node. Each node name has a length byte.
 type Hello struct {
 	Use       LaneUse
 	Node      string
@@ -109,20 +103,19 @@ func DecodeHello(data []byte) (Hello, error) {
 	return h, nil
 }
 
-// FrameKind says what is in a frame.
+// FrameKind is the type of a frame.
 type FrameKind byte
 
 // Kinds of frames.
 const (
 	FrameMessage    FrameKind = 1 // address, ID, a whole message
-	FrameFirst      FrameKind = 2 // address, ID, bytes of the whole message, its beginning
-	FrameMore       FrameKind = 3 // address, ID, the next bytes
+	FrameFirst      FrameKind = 2 // address, ID, total message size, first fragment
+	FrameMore       FrameKind = 3 // address, ID, next fragment
 	FrameHeartbeats FrameKind = 4 // count, then address, ID and term of each
-	frameAnswers    FrameKind = 5 // count, then ID and answer of each
+	frameAnswers    FrameKind = 5 // count, then ID and response of each
 )
 
-// Address says from which replica to which one a frame goes. Node and
-// directory of the sender are the hello's, the receiver's node is this one.
+// Address identifies the source and destination replicas of a frame, relative to its connection.
 type Address struct {
 	Group     GroupID
 	Directory replica.DirectoryID // the receiver's
@@ -135,18 +128,18 @@ type Frame struct {
 	Kind    FrameKind
 	Address Address
 	ID      uint64
-	Total   uint64 // of a FrameFirst: bytes of the message
+	Total   uint64 // message size; FrameFirst only
 	Body    []byte // aliases the frame
 }
 
-// Heartbeat is one of a FrameHeartbeats.
+// Heartbeat is one element of a FrameHeartbeats.
 type Heartbeat struct {
 	Address Address
 	ID      uint64
 	Term    uint64
 }
 
-// BeginFrame adds the head of a frame, whose length EndFrame fills in.
+// BeginFrame appends a frame header. EndFrame fills in the length.
 func BeginFrame(dst []byte, kind FrameKind) []byte {
 	return append(dst, 0, 0, 0, 0, byte(kind))
 }
@@ -177,7 +170,7 @@ func readAddress(r *codec.Reader) Address {
 	return a
 }
 
-// DecodeFrame reads what a frame of a message has in front of the message.
+// DecodeFrame decodes the header of a message frame.
 func DecodeFrame(data []byte) (Frame, error) {
 	r := codec.NewReader(data)
 	f := Frame{Kind: FrameKind(r.Byte())}
