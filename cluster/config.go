@@ -18,6 +18,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
+	"github.com/holdfast-dev/holdfast/cluster/raftlog"
+	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
@@ -29,6 +31,12 @@ const (
 
 // DefaultHeartbeatTimeout is how long followers wait for their leader before an election.
 const DefaultHeartbeatTimeout = raftlib.DefaultHeartbeatTimeout
+
+// LeaseClock is the default clock for leases. It advances while the machine is suspended.
+func LeaseClock() time.Duration { return raftnet.LeaseClock() }
+
+// LogMemoryBytes estimates the memory used by the Raft logs of the given number of shards.
+func LogMemoryBytes(shards int) int64 { return raftlog.MemoryBytes(shards) }
 
 // Config configures a Node. Only Dir is required.
 type Config struct {

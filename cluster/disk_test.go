@@ -53,7 +53,7 @@ func TestDiskFull(t *testing.T) {
 		// The first batch may be admitted before the refresh that it triggers.
 		_ = n.writeAs(0, number, "perhaps")
 		synctest.Wait()
-		if err := n.writeAs(0, number, "full"); !errors.Is(err, group.ErrStorageFull) || !errors.Is(err, group.ErrRefused) {
+		if err := n.writeAs(0, number, "full"); !errors.Is(err, group.ErrStorageFull) || !errors.Is(err, group.ErrRejected) {
 			t.Errorf("write to a full disk = %v, want ErrStorageFull", err)
 		}
 		if now, err := n.Ownership(0); err != nil || now != number {

@@ -343,7 +343,7 @@ func (m *testCluster) controlSettled(names ...string) error {
 // reportOf returns the report of the shard's owner.
 func (m *testCluster) reportOf(shard placement.ShardID) (group.Report, error) {
 	for _, n := range m.up() {
-		for _, r := range n.replicas.reports(m.t.Context(), group.Look{}) {
+		for _, r := range n.replicas.reports(m.t.Context(), group.Round{}) {
 			if r.Shard == shard && r.Ownership > 0 {
 				return r, nil
 			}

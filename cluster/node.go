@@ -123,12 +123,12 @@ func (n *Node) open(ctx context.Context) (err error) {
 // newHost starts the resources shared by all local replicas.
 func (n *Node) newHost() *group.Host {
 	h := &group.Host{
-		DB: n.db, Spool: spool.New(n.cfg.FS, n.dir.Join(datadir.SnapshotDir), n.space), Room: n.space,
-		Budget: group.NewBudget(n.cfg.Limits.InFlightBytes), Timeout: time.Duration(n.table.HeartbeatMS) * time.Millisecond,
+		DB: n.db, Spool: spool.New(n.cfg.FS, n.dir.Join(datadir.SnapshotDir), n.space), Space: n.space,
+		Budget: group.NewInflightBudget(n.cfg.Limits.InFlightBytes), Timeout: time.Duration(n.table.HeartbeatMS) * time.Millisecond,
 		Events: n.cfg.Events.Events, Log: n.cfg.Log, Faults: n.cfg.faults, SnapshotEntries: n.cfg.snapshotEntries,
 	}
 	h.Snapshots = group.NewSnapshotter(len(n.table.Shards))
-	h.Prompter = group.NewPrompter(h.Timeout, n.replicas.all)
+	h.Elections = group.NewElectionTrigger(h.Timeout, n.replicas.all)
 	return h
 }
 
@@ -330,7 +330,7 @@ func (n *Node) Close() error {
 	}
 	var errs []error
 	if n.host != nil {
-		n.host.Prompter.Close()
+		n.host.Elections.Close()
 		n.host.Snapshots.Close()
 		n.replicas.close()
 	}

@@ -104,7 +104,7 @@ func TestManyWriters(t *testing.T) {
 	histories := make([]*batchlist.History, n.Shards())
 	var running sync.WaitGroup
 	for shard := range placement.ShardID(n.Shards()) {
-		h := batchlist.NewHistory(group.ErrRefused)
+		h := batchlist.NewHistory(group.ErrRejected)
 		histories[shard] = h
 		running.Go(func() {
 			number, err := n.Ownership(shard)
@@ -162,7 +162,7 @@ func TestProposeRejections(t *testing.T) {
 			if !errors.Is(err, tt.want) {
 				t.Errorf("Propose = %v, want %v", err, tt.want)
 			}
-			if tt.want != nil && !errors.Is(err, group.ErrRefused) {
+			if tt.want != nil && !errors.Is(err, group.ErrRejected) {
 				t.Errorf("Propose = %v, want an ErrRefused", err)
 			}
 		})
@@ -227,7 +227,7 @@ func TestCloseCompletesProposals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := batchlist.NewHistory(group.ErrRefused)
+	h := batchlist.NewHistory(group.ErrRejected)
 	stop := make(chan struct{})
 	slots := make(chan struct{}, 200) // proposals in flight
 	var running sync.WaitGroup
@@ -398,7 +398,7 @@ func TestInFlightLimits(t *testing.T) {
 		for range 3 {
 			n.Propose(0, number, big, func(err error) { answers <- err })
 		}
-		if err := n.writeAs(0, number, string(big)); !errors.Is(err, group.ErrOverloaded) || !errors.Is(err, group.ErrRefused) {
+		if err := n.writeAs(0, number, string(big)); !errors.Is(err, group.ErrOverloaded) || !errors.Is(err, group.ErrRejected) {
 			t.Errorf("write beyond the shard's bytes in flight = %v, want ErrOverloaded", err)
 		}
 		if got := n.Status().Shards[0].InFlightBytes; got != 15<<20 {

@@ -230,7 +230,7 @@ func (n *Node) localView(ctx context.Context) nodeView {
 	defer cancel()
 	v := nodeView{
 		Draining: n.rpc.draining.Load(), StorageFull: n.space.Full(), LogStalled: n.db.Stalled(),
-		Owned: n.replicas.reports(ctx, group.Look{}),
+		Owned: n.replicas.reports(ctx, group.Round{}),
 	}
 	_, v.LeadsControl = n.control.Leader()
 	if d := n.controllers.Load(); d != nil && v.LeadsControl {
@@ -249,7 +249,7 @@ func (n *Node) localView(ctx context.Context) nodeView {
 
 func newReplicaView(g *group.Group) replicaView {
 	s := g.Status()
-	h := replicaView{Shard: s.Shard, ID: g.ID().ServerID(), Term: s.Term, Applied: s.HandedIndex, Committed: s.CommitIndex, Stalled: s.Stalled}
+	h := replicaView{Shard: s.Shard, ID: g.ID().ServerID(), Term: s.Term, Applied: s.DispatchedIndex, Committed: s.CommitIndex, Stalled: s.Stalled}
 	if s.Stopped != nil {
 		h.Stopped = s.Stopped.Error()
 	}

@@ -143,7 +143,7 @@ func (p *peerNetwork) ping(ctx context.Context, m gossip.Member) bool {
 	}
 	// The peer rejects the empty request, which shows that it is alive.
 	_, err = roundTrip(string(m.Node), peerRequest{}, func(request []byte) ([]byte, error) {
-		return p.mux.Load().CallOver(ctx, conn, string(m.Node), request)
+		return p.mux.Load().RequestOver(ctx, conn, string(m.Node), request)
 	})
 	return err == nil || errors.Is(err, errRPCRejected)
 }
@@ -171,7 +171,7 @@ func (p *peerNetwork) saveAddressesLoop(ctx context.Context) {
 func (p *peerNetwork) newMux(timeout time.Duration) *raftnet.Mux {
 	return raftnet.New(raftnet.Config{
 		Node: p.cfg.dir.Name(), Directory: p.cfg.dir.ID(), Timeout: timeout, Dial: p.dial, Clock: p.cfg.clock,
-		Silent: p.cfg.stalled, Declines: p.cfg.rpc.draining.Load, Answer: serveRPC(p.handle),
+		Stalled: p.cfg.stalled, Declines: p.cfg.rpc.draining.Load, Handler: serveRPC(p.handle),
 		SnapshotSent: p.cfg.events.SnapshotSent, Log: p.cfg.log, Faults: p.cfg.faults,
 	})
 }
@@ -202,13 +202,13 @@ func (p *peerNetwork) handle(ctx context.Context, req peerRequest) peerResponse 
 // transport returns the Raft transport for a local replica. p is nil on a standalone node.
 func (p *peerNetwork) transport(group wire.GroupID, me replica.ID) (raft.Transport, error) {
 	if p == nil {
-		return raftnet.Solo{Address: me.Address()}, nil
+		return raftnet.SoloTransport{Address: me.Address()}, nil
 	}
 	return p.mux.Load().Open(group, me.Number)
 }
 
 func (p *peerNetwork) call(ctx context.Context, node string, req peerRequest) (peerResponse, error) {
-	ask := p.mux.Load().Call
+	ask := p.mux.Load().Request
 	if req.View != nil || req.Report != nil { // frequent and idempotent
 		ask = p.mux.Load().Poll
 	}

@@ -38,7 +38,7 @@ func newCrashRun(seed int64, f fault.Set) *crashRun {
 	r.cfg.snapshotEntries = 10 // so that a run takes many snapshots
 	r.cfg.faults = f
 	for range r.cfg.Bootstrap.Shards {
-		r.histories = append(r.histories, batchlist.NewHistory(group.ErrRefused))
+		r.histories = append(r.histories, batchlist.NewHistory(group.ErrRejected))
 	}
 	return r
 }
@@ -179,7 +179,7 @@ func TestPowerLossCatchesBugs(t *testing.T) {
 		{"acknowledge before the sync", fault.Of(fault.AckBeforeSync), func(err error) bool {
 			return errors.Is(err, codec.ErrDataLoss) || strings.Contains(err.Error(), "acknowledged and is missing")
 		}},
-		{"snapshot without sync of the state", fault.Of(fault.StubNoSync), func(err error) bool {
+		{"snapshot without sync of the state", fault.Of(fault.SnapshotNoSync), func(err error) bool {
 			return errors.Is(err, codec.ErrDataLoss)
 		}},
 	} {

@@ -77,7 +77,7 @@ func dropAtOnce(t *testing.T) (harm bool) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		m := newTestCluster(t)
-		m.faults = fault.Of(fault.DropAtOnce)
+		m.faults = fault.Of(fault.DeleteReplicaEarly)
 		defer m.close()
 		m.run("a", Network{})
 		for _, name := range []string{"b", "c", "d", "e"} {

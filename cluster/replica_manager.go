@@ -246,10 +246,10 @@ func (m *replicaManager) open(shard placement.ShardID, want table.Replica, boots
 	}
 	cfg := group.Config{Shard: shard, Me: me, Transport: transport, Opened: m.replicas.groups[shard].Store}
 	if bootstraps {
-		cfg.First = me.Configuration()
+		cfg.Bootstrap = me.Configuration()
 	}
 	_, err = m.host.Open(cfg)
-	if port, ok := transport.(*raftnet.Port); ok && err != nil {
+	if port, ok := transport.(*raftnet.Transport); ok && err != nil {
 		port.Close() //nolint:errcheck // it never returns an error
 	}
 	return err

@@ -86,7 +86,7 @@ func (r *replicaSet) stopped() []uint64 {
 }
 
 // reports returns a report for each local replica that owns its shard or knows no leader.
-func (r *replicaSet) reports(ctx context.Context, at group.Look) []group.Report {
+func (r *replicaSet) reports(ctx context.Context, at group.Round) []group.Report {
 	all := make([]group.Report, len(r.groups))
 	known := make([]bool, len(r.groups))
 	var wg sync.WaitGroup
@@ -96,7 +96,7 @@ func (r *replicaSet) reports(ctx context.Context, at group.Look) []group.Report 
 			continue
 		}
 		if _, err := g.Ownership(); err != nil {
-			all[i], known[i] = g.Orphaned()
+			all[i], known[i] = g.LeaderlessReport()
 			continue
 		}
 		wg.Go(func() { all[i], known[i] = g.Report(ctx, at) })
@@ -121,7 +121,7 @@ func (r *replicaSet) change(ctx context.Context, c group.Change) error {
 }
 
 func (r *replicaSet) handOverAll(ctx context.Context) error {
-	return r.forEach(func(g *group.Group) error { return g.GiveAway(ctx) })
+	return r.forEach(func(g *group.Group) error { return g.HandOverToAny(ctx) })
 }
 
 // close stops all replicas.

@@ -30,7 +30,7 @@ func TestReplicaSet(t *testing.T) {
 	if err := r.change(t.Context(), group.Change{Shard: 3}); !errors.Is(err, group.ErrNotOwner) {
 		t.Errorf("change of a shard that is not held = %v, want ErrNotOwner", err)
 	}
-	if got := r.reports(t.Context(), group.Look{}); len(got) != 0 {
+	if got := r.reports(t.Context(), group.Round{}); len(got) != 0 {
 		t.Errorf("reports = %+v, want none", got)
 	}
 }

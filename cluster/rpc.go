@@ -25,7 +25,7 @@ type peerRequest struct {
 	Decommission *control.DecommissionRequest `json:"leave,omitempty"`
 	Membership   *control.MembershipRequest   `json:"known,omitempty"`
 	// Report requests the node's report for a rebalancer round.
-	Report *group.Look          `json:"owned,omitempty"`
+	Report *group.Round         `json:"owned,omitempty"`
 	Change *group.Change        `json:"change,omitempty"`
 	Write  *table.WriteMetadata `json:"write,omitempty"`
 	// View requests the node's contribution to an Overview.
@@ -178,7 +178,7 @@ func (h *rpcHandler) handlePromise(req promiseRequest) peerResponse {
 }
 
 // report returns this node's report for a rebalancer round.
-func (h *rpcHandler) report(ctx context.Context, at group.Look) control.Report {
+func (h *rpcHandler) report(ctx context.Context, at group.Round) control.Report {
 	r := h.joined.Load().replicas
 	return control.Report{
 		Owned: r.reports(ctx, at), Lost: r.lost(), Stopped: r.stopped(), Draining: h.draining.Load(), FeatureLevel: h.level,
@@ -206,7 +206,7 @@ func (r rebalancerClient) IsAlive(directory replica.DirectoryID) bool {
 }
 
 // Report implements control.Nodes.
-func (r rebalancerClient) Report(ctx context.Context, node string, at group.Look) (control.Report, error) {
+func (r rebalancerClient) Report(ctx context.Context, node string, at group.Round) (control.Report, error) {
 	if node == r.self {
 		return r.rpc.report(ctx, at), nil
 	}
@@ -217,7 +217,7 @@ func (r rebalancerClient) Report(ctx context.Context, node string, at group.Look
 // Change implements control.Nodes.
 func (r rebalancerClient) Change(ctx context.Context, owner string, c group.Change) error {
 	if owner == r.self {
-		ctx, cancel := context.WithTimeout(ctx, raftnet.CallTimeout) // same limit as an RPC
+		ctx, cancel := context.WithTimeout(ctx, raftnet.RequestTimeout) // same limit as an RPC
 		defer cancel()
 		return r.rpc.joined.Load().replicas.change(ctx, c)
 	}

@@ -13,7 +13,7 @@ func TestStartingNodeRejectsRPCs(t *testing.T) {
 	c := &rpcHandler{}
 	nobody := func(replica.DirectoryID) bool { return false }
 	for name, req := range map[string]peerRequest{
-		"promise": {Promise: &promiseRequest{}}, "owned": {Report: &group.Look{}}, "nothing": {},
+		"promise": {Promise: &promiseRequest{}}, "owned": {Report: &group.Round{}}, "nothing": {},
 	} {
 		if a := c.handle(t.Context(), req, nobody); a.Rejected != "the node is starting" {
 			t.Errorf("%s = %+v, want that it is starting", name, a)
@@ -29,7 +29,7 @@ func FuzzDecodeRPC(f *testing.F) {
 		peerRequest{Promise: &promiseRequest{Node: "a", Directory: "0011223344556677"}},
 		peerRequest{Change: &group.Change{
 			Shard: 1, Kind: 3, Replica: "a/0011223344556677/9", Ownership: 3, Configuration: 4,
-			Look: group.Look{Term: 2, Number: 1},
+			Round: group.Round{Term: 2, Number: 1},
 		}},
 		peerResponse{Owned: []group.Report{{Shard: 1, Ownership: 7, Replicas: []raftlib.ReplicaReport{{ID: "a/0011223344556677/9", Voter: true}}}}},
 	} {

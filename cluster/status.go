@@ -121,14 +121,14 @@ func (n *Node) Disk() DiskUsage {
 // for one iteration of the election trigger. ctx cancels only the latter wait.
 func (n *Node) CheckLiveness(ctx context.Context) error {
 	n.Status()
-	return n.host.Prompter.Pulse(ctx)
+	return n.host.Elections.Ping(ctx)
 }
 
 // isStalled reports whether the log disk or the shard's state machine is stalled. The node then
 // sends no heartbeats, appends or votes for the group, so that another replica takes over. It takes
 // no locks.
 func (n *Node) isStalled(id wire.GroupID) bool {
-	if n.cfg.faults.Has(fault.NeverSilent) {
+	if n.cfg.faults.Has(fault.IgnoreStall) {
 		return false
 	}
 	if n.db.Stalled() {

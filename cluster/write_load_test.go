@@ -106,7 +106,7 @@ func (l *writeLoad) try(shard placement.ShardID, batch string) error {
 	for i := 0; time.Now().Before(deadline); i++ {
 		owner, changed := l.findOwner(shard, i/20)
 		if owner != nil {
-			if err = owner.write(shard, batch); !errors.Is(err, group.ErrRefused) {
+			if err = owner.write(shard, batch); !errors.Is(err, group.ErrRejected) {
 				return err
 			}
 		}

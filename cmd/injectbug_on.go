@@ -32,7 +32,7 @@ func injectBug(cfg *holdfast.Config, s IOStreams) error {
 	}
 	ofCluster := map[string]clusterfault.Fault{
 		"no-fence": clusterfault.NoFence, "own-before-open": clusterfault.OwnBeforeOpen, "vote-empty": clusterfault.VoteEmpty,
-		"ack-before-sync": clusterfault.AckBeforeSync, "never-silent": clusterfault.NeverSilent,
+		"ack-before-sync": clusterfault.AckBeforeSync, "never-silent": clusterfault.IgnoreStall,
 	}
 	hooks := &cfg.Platform.Hooks
 	if bug, ok := ofActor[name]; ok {

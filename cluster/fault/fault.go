@@ -12,36 +12,36 @@ const (
 	// OwnBeforeOpen begins an ownership before its Open entry is applied.
 	OwnBeforeOpen
 	// LeaseFromResponse starts a lease when the response arrives, not when the request was sent.
-	LeaseFromAnswer
+	LeaseFromResponse
 	// VoteAfterRestart lets a replica vote immediately after it starts.
-	VoteAtOnce
+	VoteAfterRestart
 	// VoteEmpty lets a replica without a configuration vote.
 	VoteEmpty
 	// NoElectionTrigger leaves election timing to hashicorp/raft.
-	Unprompted
+	NoElectionTrigger
 	// IgnoreStall lets a node with a stalled disk keep sending heartbeats.
-	NeverSilent
+	IgnoreStall
 	// LogBeforeState resets the log before a received snapshot is restored.
 	LogBeforeState
 	// AckBeforeSync acknowledges log entries before they are durable.
 	AckBeforeSync
 	// SnapshotNoSync records a snapshot without syncing the state.
-	StubNoSync
+	SnapshotNoSync
 	// PromiseAll lets a node agree to bootstrap a cluster with every node that asks.
 	PromiseAll
 	// DeleteReplicaEarly deletes a replica's data while its group may still depend on it.
-	DropAtOnce
+	DeleteReplicaEarly
 	// AcceptStaleRound performs membership changes from earlier rebalancer rounds.
-	AnyLook
+	AcceptStaleRound
 	// IgnoreSequence applies entries of the current epoch regardless of sequence number.
-	NoN
+	IgnoreSequence
 )
 
 // Adverse conditions that a correct node must tolerate.
 const (
 	// RejectProposals rejects occasional proposals within a term, as a failed leadership transfer
 	// does.
-	TurnDown Fault = iota + 16
+	RejectProposals Fault = iota + 16
 	// ShortLog truncates logs aggressively, so that a briefly absent replica needs a snapshot.
 	ShortLog
 )

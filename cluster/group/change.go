@@ -24,17 +24,17 @@ type Change struct {
 	Ownership     uint64 `json:"ownership"`
 	Configuration uint64 `json:"configuration"`
 	// Round must be the latest round for which the owner has reported.
-	Look Look `json:"look"`
+	Round Round `json:"look"`
 }
 
 // Round identifies one pass of the rebalancer over all shards. Rounds are ordered by the control
 // leader's term, then by number.
-type Look struct {
+type Round struct {
 	Term   uint64 `json:"term"`
 	Number uint64 `json:"number"`
 }
 
-func (l Look) before(other Look) bool {
+func (l Round) before(other Round) bool {
 	return l.Term < other.Term || l.Term == other.Term && l.Number < other.Number
 }
 
@@ -51,49 +51,49 @@ type Report struct {
 	Replicas      []raftlib.ReplicaReport `json:"replicas"`
 }
 
-var errOldLook = errors.New("cluster: change replicas: the request is from a stale rebalancer round")
+var errStaleRound = errors.New("cluster: change replicas: the request is from a stale rebalancer round")
 
 // changeGuard rejects membership changes that are not based on the latest report.
-type changes struct {
+type changeGuard struct {
 	// Fixed when the replica starts.
-	owned   func() (uint64, error) // returns the current epoch
-	anyLook bool                   // injected bug: fault.AcceptStaleRound
+	owned       func() (uint64, error) // returns the current epoch
+	acceptStale bool                   // injected bug: fault.AcceptStaleRound
 
 	mu      sync.Mutex // guards the following fields
-	newest  Look       // latest round reported
+	newest  Round      // latest round reported
 	ongoing int
 }
 
 // report records a round and returns the current epoch. It fails if the round is stale or this
 // replica is not the owner. Read-only callers pass the zero Round.
-func (c *changes) report(at Look) (ownership uint64, busy, ok bool) {
+func (c *changeGuard) report(at Round) (epoch uint64, busy, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	ownership, err := c.owned()
-	if err != nil || at != (Look{}) && at.before(c.newest) {
+	epoch, err := c.owned()
+	if err != nil || at != (Round{}) && at.before(c.newest) {
 		return 0, false, false
 	}
 	if c.newest.before(at) {
 		c.newest = at
 	}
-	return ownership, c.ongoing > 0, true
+	return epoch, c.ongoing > 0, true
 }
 
 // begin admits a change. If it returns nil, the caller must call end.
-func (c *changes) begin(next Change) error {
+func (c *changeGuard) begin(next Change) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now, err := c.owned(); err != nil || now != next.Ownership {
 		return ErrNotOwner
 	}
-	if next.Look != c.newest && !c.anyLook {
-		return errOldLook
+	if next.Round != c.newest && !c.acceptStale {
+		return errStaleRound
 	}
 	c.ongoing++
 	return nil
 }
 
-func (c *changes) end() {
+func (c *changeGuard) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ongoing--
@@ -107,15 +107,15 @@ const reportTimeout = time.Second
 //
 // After Report, changes from earlier rounds are rejected. A decision based on the report therefore
 // stays valid until the epoch ends or the next round starts. A change in progress sets Busy.
-func (g *Group) Report(ctx context.Context, at Look) (r Report, ok bool) {
-	number, busy, ok := g.changes.report(at)
+func (g *Group) Report(ctx context.Context, at Round) (r Report, ok bool) {
+	epoch, busy, ok := g.changes.report(at)
 	if !ok {
 		return Report{}, false
 	}
 	replicas := g.raft.Replicas(g.me.ServerID(), g.lead.follower)
 	index, committed := g.members.configuration(g.raft)
 	proved := make(chan error, 1)
-	g.Prove(number, func(err error) { proved <- err })
+	g.Prove(epoch, func(err error) { proved <- err })
 	timer := time.NewTimer(reportTimeout)
 	defer timer.Stop()
 	select {
@@ -129,14 +129,14 @@ func (g *Group) Report(ctx context.Context, at Look) (r Report, ok bool) {
 		return Report{}, false
 	}
 	return Report{
-		Shard: g.shard, Ownership: number, Configuration: index, Busy: busy || !committed,
+		Shard: g.shard, Ownership: epoch, Configuration: index, Busy: busy || !committed,
 		Leader: g.me.ServerID(), Replicas: replicas,
 	}, true
 }
 
 // LeaderlessReport returns this replica's latest configuration if it knows no leader. The
 // rebalancer uses it to detect a shard that has lost its quorum.
-func (g *Group) Orphaned() (r Report, ok bool) {
+func (g *Group) LeaderlessReport() (r Report, ok bool) {
 	if _, leader := g.raft.LeaderWithID(); leader != "" {
 		return Report{}, false
 	}
@@ -155,13 +155,9 @@ func (g *Group) Change(ctx context.Context, c Change) error {
 	}
 	defer g.changes.end()
 	if c.Kind == placement.StepTransfer {
-		return g.handovers.to(ctx, c.Replica)
+		return g.handovers.toReplica(ctx, c.Replica)
 	}
-	future, err := g.raft.Change(c.Kind, c.Replica, c.Configuration)
-	if err != nil {
-		return err
-	}
-	if err := g.raft.Wait(future); err != nil {
+	if err := g.raft.Change(c.Kind, c.Replica, c.Configuration); err != nil {
 		return fmt.Errorf("cluster: shard %d: %s %s: %w", g.shard, c.Kind, c.Replica, err)
 	}
 	return nil

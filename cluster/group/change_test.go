@@ -9,33 +9,32 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 )
 
-// TestLateSteps: an owner makes a step only under the ownership, for the
-// configuration and at the look for which it was chosen.
-func TestLateSteps(t *testing.T) {
+// An owner performs a change only in the epoch, configuration and round on which it is based.
+func TestStaleChangesAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t, 3, 3, fault.Set{})
+		q := startShard(t, 3, 3, fault.Set{})
 		defer q.close()
 		at, _ := q.owner(-1)
 		g, ctx := q.nodes[at].group.Load(), context.Background()
 		other := q.nodes[(at+1)%3].id.ServerID()
-		report := func(l Look) Change {
+		report := func(l Round) Change {
 			t.Helper()
 			r, ok := g.Report(ctx, l)
 			if !ok || r.Busy {
 				t.Fatalf("report at look %v = %+v, %v", l, r, ok)
 			}
-			return Change{Kind: stepDemote, Replica: other, Ownership: r.Ownership, Configuration: r.Configuration, Look: l}
+			return Change{Kind: stepDemote, Replica: other, Ownership: r.Ownership, Configuration: r.Configuration, Round: l}
 		}
-		first := report(Look{Term: 3, Number: 1})
-		second := report(Look{Term: 3, Number: 2})
-		if err := g.Change(ctx, first); !errors.Is(err, errOldLook) {
-			t.Errorf("change of the look before = %v, want errOldLook", err)
+		first := report(Round{Term: 3, Number: 1})
+		second := report(Round{Term: 3, Number: 2})
+		if err := g.Change(ctx, first); !errors.Is(err, errStaleRound) {
+			t.Errorf("change from the previous round = %v, want errStaleRound", err)
 		}
-		third := report(Look{Term: 4, Number: 1})
-		if err := g.Change(ctx, second); !errors.Is(err, errOldLook) {
+		third := report(Round{Term: 4, Number: 1})
+		if err := g.Change(ctx, second); !errors.Is(err, errStaleRound) {
 			t.Errorf("change of the control leader before = %v, want errOldLook", err)
 		}
-		if _, ok := g.Report(ctx, Look{Term: 3, Number: 9}); ok {
+		if _, ok := g.Report(ctx, Round{Term: 3, Number: 9}); ok {
 			t.Error("report to a control leader that was replaced = ok")
 		}
 		if err := q.nodes[(at+2)%3].group.Load().Change(ctx, third); !errors.Is(err, ErrNotOwner) {
@@ -48,7 +47,7 @@ func TestLateSteps(t *testing.T) {
 		if err := g.Change(ctx, third); err == nil {
 			t.Error("change for the configuration before = nil, want an error")
 		}
-		fourth := report(Look{Term: 4, Number: 2})
+		fourth := report(Round{Term: 4, Number: 2})
 		fourth.Kind = stepPromote
 		fourth.Ownership--
 		if err := g.Change(ctx, fourth); !errors.Is(err, ErrNotOwner) {
@@ -61,63 +60,59 @@ func TestLateSteps(t *testing.T) {
 	})
 }
 
-// TestLateAdd plays what a step that comes too late can do. A control leader
-// chooses to add a replica and hangs. The next one sees that it is in no
-// configuration and lets it go, so its node throws away what it has. If the step
-// were made after that, a replica that was let go would get a vote.
-func TestLateAdd(t *testing.T) { lateAdd(t, fault.Set{}) }
+// A control leader decides to add a replica, then hangs. Its successor finds the replica in no
+// configuration and deletes it. The delayed change must not add the deleted replica to the group.
+func TestDelayedAddIsRejected(t *testing.T) { lateAdd(t, fault.Set{}) }
 
-// A replica that makes every step, however late, is caught.
-func TestLateAddCatches(t *testing.T) {
+func TestDelayedAddDetectsInjectedBug(t *testing.T) {
 	needsFaults(t)
-	lateAdd(t, fault.Of(fault.AnyLook))
+	lateAdd(t, fault.Of(fault.AcceptStaleRound))
 }
 
 func lateAdd(t *testing.T, f fault.Set) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t, 3, 2, f)
+		q := startShard(t, 3, 2, f)
 		defer q.close()
 		at, _ := q.owner(-1)
 		g, ctx := q.nodes[at].group.Load(), context.Background()
-		r, _ := g.Report(ctx, Look{Term: 1, Number: 1})
+		r, _ := g.Report(ctx, Round{Term: 1, Number: 1})
 		late := Change{
 			Kind: stepAdd, Replica: q.nodes[2].id.ServerID(), Ownership: r.Ownership, Configuration: r.Configuration,
-			Look: Look{Term: 1, Number: 1},
+			Round: Round{Term: 1, Number: 1},
 		}
-		if r, ok := g.Report(ctx, Look{Term: 2, Number: 1}); !ok || len(r.Replicas) != 2 {
+		if r, ok := g.Report(ctx, Round{Term: 2, Number: 1}); !ok || len(r.Replicas) != 2 {
 			t.Fatalf("report to the next control leader = %+v, %v", r, ok)
 		}
 		err := g.Change(ctx, late)
-		after, _ := g.Report(ctx, Look{})
-		if harm := len(after.Replicas) != 2; harm != f.Has(fault.AnyLook) || (err == nil) != f.Has(fault.AnyLook) {
+		after, _ := g.Report(ctx, Round{})
+		if harm := len(after.Replicas) != 2; harm != f.Has(fault.AcceptStaleRound) || (err == nil) != f.Has(fault.AcceptStaleRound) {
 			t.Errorf("with %+v the late step gives %v and %d replicas", f, err, len(after.Replicas))
 		}
 	})
 }
 
-// TestReportDuringChange: while a change is on its way the group is busy, so that
-// nothing is decided by the configuration before it.
+// A pending change marks the report as busy, so that no decision uses the old configuration.
 func TestReportDuringChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t, 3, 3, fault.Set{})
+		q := startShard(t, 3, 3, fault.Set{})
 		defer q.close()
 		at, _ := q.owner(-1)
 		g, ctx := q.nodes[at].group.Load(), context.Background()
-		first := Look{Term: 1, Number: 1}
+		first := Round{Term: 1, Number: 1}
 		r, _ := g.Report(ctx, first)
 		c := Change{
 			Kind: stepDemote, Replica: q.nodes[(at+1)%3].id.ServerID(), Ownership: r.Ownership,
-			Configuration: r.Configuration, Look: first,
+			Configuration: r.Configuration, Round: first,
 		}
 		if err := g.changes.begin(c); err != nil {
 			t.Fatal(err)
 		}
-		if r, ok := g.Report(ctx, Look{Term: 2, Number: 1}); !ok || !r.Busy {
+		if r, ok := g.Report(ctx, Round{Term: 2, Number: 1}); !ok || !r.Busy {
 			t.Errorf("report while a change is being made = %+v, %v, want busy", r, ok)
 		}
 		g.changes.end()
-		if r, ok := g.Report(ctx, Look{Term: 2, Number: 2}); !ok || r.Busy {
+		if r, ok := g.Report(ctx, Round{Term: 2, Number: 2}); !ok || r.Busy {
 			t.Errorf("report after the change = %+v, %v, want not busy", r, ok)
 		}
 	})

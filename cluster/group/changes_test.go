@@ -5,25 +5,24 @@ import (
 	"testing"
 )
 
-// TestChanges: only what was chosen by the newest report is made, and under its ownership.
-func TestChanges(t *testing.T) {
-	var number uint64
-	c := &changes{owned: func() (uint64, error) {
-		if number == 0 {
+func TestChangeGuard(t *testing.T) {
+	var epoch uint64
+	c := &changeGuard{owned: func() (uint64, error) {
+		if epoch == 0 {
 			return 0, ErrNotOwner
 		}
-		return number, nil
+		return epoch, nil
 	}}
-	if _, _, ok := c.report(Look{Term: 1, Number: 1}); ok {
+	if _, _, ok := c.report(Round{Term: 1, Number: 1}); ok {
 		t.Error("report of a replica that owns nothing = ok")
 	}
-	number = 9
-	first, second := Look{Term: 1, Number: 1}, Look{Term: 2, Number: 1}
+	epoch = 9
+	first, second := Round{Term: 1, Number: 1}, Round{Term: 2, Number: 1}
 	if own, busy, ok := c.report(first); own != 9 || busy || !ok {
 		t.Errorf("report = %d, busy %v, %v, want 9", own, busy, ok)
 	}
-	if err := c.begin(Change{Ownership: 9, Look: first}); err != nil {
-		t.Errorf("begin of what the newest report led to = %v", err)
+	if err := c.begin(Change{Ownership: 9, Round: first}); err != nil {
+		t.Errorf("begin for the latest round = %v", err)
 	}
 	if _, busy, ok := c.report(second); !busy || !ok {
 		t.Errorf("report while a change is made = busy %v, %v, want busy", busy, ok)
@@ -32,14 +31,14 @@ func TestChanges(t *testing.T) {
 	if _, _, ok := c.report(first); ok {
 		t.Error("report to an earlier control leader = ok")
 	}
-	if _, busy, ok := c.report(Look{}); busy || !ok {
-		t.Errorf("report to somebody who changes nothing = busy %v, %v, want ok", busy, ok)
+	if _, busy, ok := c.report(Round{}); busy || !ok {
+		t.Errorf("read-only report = busy %v, %v, want ok", busy, ok)
 	}
-	if err := c.begin(Change{Ownership: 9, Look: first}); !errors.Is(err, errOldLook) {
-		t.Errorf("begin of an earlier look = %v, want errOldLook", err)
+	if err := c.begin(Change{Ownership: 9, Round: first}); !errors.Is(err, errStaleRound) {
+		t.Errorf("begin for an earlier round = %v, want errStaleRound", err)
 	}
-	number = 12
-	if err := c.begin(Change{Ownership: 9, Look: second}); !errors.Is(err, ErrNotOwner) {
+	epoch = 12
+	if err := c.begin(Change{Ownership: 9, Round: second}); !errors.Is(err, ErrNotOwner) {
 		t.Errorf("begin of an earlier ownership = %v, want ErrNotOwner", err)
 	}
 }

@@ -22,7 +22,7 @@ const (
 )
 
 // logCompactor takes a shard's snapshots, truncates its log, and installs received snapshots.
-type checkpoints struct {
+type logCompactor struct {
 	// Immutable once the replica has started.
 	snapshots *snapshotStore
 	members   *membership
@@ -35,28 +35,28 @@ type checkpoints struct {
 	newest atomic.Uint64 // index of the latest snapshot
 }
 
-func newCheckpoints(g *Group, h *Host, snapshots *snapshotStore) *checkpoints {
-	c := &checkpoints{snapshots: snapshots, members: g.members, events: g.events, log: g.log, short: h.Faults.Has(fault.ShortLog)}
-	c.due.ask = func() { h.Snapshots.ask(c) }
+func newLogCompactor(g *Group, h *Host, snapshots *snapshotStore) *logCompactor {
+	c := &logCompactor{snapshots: snapshots, members: g.members, events: g.events, log: g.log, short: h.Faults.Has(fault.ShortLog)}
+	c.due.request = func() { h.Snapshots.enqueue(c) }
 	c.due.limit = cmp.Or(h.SnapshotEntries, snapshotEntries)
 	if c.short {
-		c.due.limit = minTrail / 2
+		c.due.limit = minTrailing / 2
 	}
 	return c
 }
 
 // begin enables snapshots once Raft has started.
-func (c *checkpoints) begin(r *raftlib.Raft) {
+func (c *logCompactor) begin(r *raftlib.Raft) {
 	c.raft = r
 	c.due.armed.Store(true)
 }
 
 // compact syncs the state and truncates the log.
-func (c *checkpoints) take() {
+func (c *logCompactor) compact() {
 	start := time.Now()
 	entries, logBytes := c.due.begin()
 	index := c.snapshots.fsm.position.Load()
-	err := c.leaveTrail(entries, logBytes)
+	err := c.setTrailingLogs(entries, logBytes)
 	if err == nil {
 		err = c.raft.Wait(c.raft.Snapshot())
 	}
@@ -72,8 +72,8 @@ func (c *checkpoints) take() {
 }
 
 // install restores the state from the content of the received snapshot.
-func (c *checkpoints) install(content io.Reader) error {
-	received, err := c.snapshots.log.Received()
+func (c *logCompactor) install(content io.Reader) error {
+	received, err := c.snapshots.log.PendingInstall()
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (c *checkpoints) install(content io.Reader) error {
 		return err
 	}
 	c.newest.Store(received.Index)
-	c.members.note(received.Configuration(), received.ConfigurationIndex)
+	c.members.update(received.Configuration(), received.ConfigurationIndex)
 	c.log.Info("shard restored from snapshot", "index", received.Index, "bytes", received.Size)
 	return nil
 }
@@ -95,27 +95,27 @@ func (c *checkpoints) install(content io.Reader) error {
 // snapshotTrigger tracks log growth and requests a snapshot when one is due.
 type snapshotTrigger struct {
 	// Fixed before the replica starts.
-	ask   func()
-	limit int64 // in entries
+	request func()
+	limit   int64 // in entries
 
-	armed   atomic.Bool // the group can take a snapshot
-	entries atomic.Int64
-	bytes   atomic.Int64
-	asked   atomic.Bool
+	armed     atomic.Bool // the group can take a snapshot
+	entries   atomic.Int64
+	bytes     atomic.Int64
+	requested atomic.Bool
 }
 
 func (t *snapshotTrigger) add(entries, logBytes int) {
 	due := t.entries.Add(int64(entries)) >= t.limit
 	due = t.bytes.Add(int64(logBytes)) >= SnapshotBytes || due
-	if due && t.armed.Load() && t.asked.CompareAndSwap(false, true) {
-		t.ask()
+	if due && t.armed.Load() && t.requested.CompareAndSwap(false, true) {
+		t.request()
 	}
 }
 
 // begin resets the counters and returns their previous values.
 func (t *snapshotTrigger) begin() (entries, logBytes int64) {
 	entries, logBytes = t.entries.Swap(0), t.bytes.Swap(0)
-	t.asked.Store(false)
+	t.requested.Store(false)
 	return entries, logBytes
 }
 

@@ -9,12 +9,12 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// encode is the obvious way to encode an entry that launchLocked takes apart.
+// encode is a reference encoder for the entries that submitLocked builds incrementally.
 func (e entry) encode() []byte {
 	if e.kind == entryOpen {
 		return appendOpen(nil, e.term)
 	}
-	data := appendBatchesHead(nil, e.term, e.ownership, e.n, len(e.batches))
+	data := appendBatchesHeader(nil, e.term, e.epoch, e.seq, len(e.batches))
 	for _, batch := range e.batches {
 		data = codec.AppendBytes(data, batch)
 	}
@@ -23,7 +23,7 @@ func (e entry) encode() []byte {
 
 func FuzzEntry(f *testing.F) {
 	f.Add(entry{kind: entryOpen, term: 300}.encode())
-	f.Add(entry{kind: entryBatches, term: 1, ownership: 2, n: 3, batches: [][]byte{[]byte("a"), {}, bytes.Repeat([]byte("b"), 200)}}.encode())
+	f.Add(entry{kind: entryBatches, term: 1, epoch: 2, seq: 3, batches: [][]byte{[]byte("a"), {}, bytes.Repeat([]byte("b"), 200)}}.encode())
 	f.Add([]byte{1, 2, 1, 1, 1, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		e, err := decodeEntry(data)

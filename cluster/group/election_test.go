@@ -12,28 +12,27 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
-// Bounds of an election, in virtual time, where syncs and messages take next to none.
+// Failover limits in virtual time, where syncs and messages are almost instantaneous.
 const (
-	// electionAfterKill is from the end of an owner to the next one's proof: a heartbeat
-	// time-out, and a tenth for a replica that was asked too early.
+	// electionAfterKill runs from an owner's crash until its successor proves ownership: one
+	// heartbeat timeout, plus a tenth to retry an early pre-vote.
 	electionAfterKill = raftlib.DefaultHeartbeatTimeout * 11 / 10
-	// electionAfterFaults is the same from the moment at which a majority hears each
-	// other: DESIGN.md has the reason.
+	// electionAfterFaults runs from the moment a quorum is connected again. DESIGN.md derives it.
 	electionAfterFaults = 3 * raftlib.DefaultHeartbeatTimeout
 )
 
-// proven reports whether a running replica but that one proves that it owns the shard.
-func (q *quorum) proven(except int) bool {
+// proven reports whether a running replica, other than the given one, can prove ownership.
+func (q *testShard) proven(except int) bool {
 	for i, n := range q.nodes {
 		if i == except || !n.running.Load() {
 			continue
 		}
-		number, err := n.group.Load().Ownership()
+		epoch, err := n.group.Load().Ownership()
 		if err != nil {
 			continue
 		}
 		proof := make(chan error, 1)
-		n.group.Load().Prove(number, func(err error) { proof <- err })
+		n.group.Load().Prove(epoch, func(err error) { proof <- err })
 		patience := time.NewTimer(5 * time.Millisecond)
 		select {
 		case err := <-proof:
@@ -47,8 +46,8 @@ func (q *quorum) proven(except int) bool {
 	return false
 }
 
-// ownerless returns how long no replica but that one proves that it owns the shard.
-func (q *quorum) ownerless(except int) time.Duration {
+// ownerless waits until proven is true and returns how long that took.
+func (q *testShard) ownerless(except int) time.Duration {
 	q.t.Helper()
 	began := time.Now()
 	for !q.proven(except) {
@@ -60,11 +59,11 @@ func (q *quorum) ownerless(except int) time.Duration {
 	return time.Since(began)
 }
 
-// TestElectionAfterKill: whoever is left elects a new owner as soon as votes may be given.
+// The survivors elect a new owner as soon as they may vote.
 func TestElectionAfterKill(t *testing.T) {
 	for seed := range uint64(8) {
 		synctest.Test(t, func(t *testing.T) {
-			q := newQuorum(t, 3, 3, fault.Set{})
+			q := startShard(t, 3, 3, fault.Set{})
 			defer q.close()
 			random := rand.New(rand.NewPCG(seed, 0))
 			time.Sleep(2 * time.Second)
@@ -90,34 +89,34 @@ func TestElectionAfterKill(t *testing.T) {
 	}
 }
 
-// storm is faults around a quorum, of which at most one node is down at a time.
-type storm struct {
-	q      *quorum
+// faultInjector injects random faults into a testShard. At most one node is down at a time.
+type faultInjector struct {
+	q      *testShard
 	random *rand.Rand
 	down   int    // -1: none
 	resume func() // ends the stall of a log; nil: none is stalled
 	story  strings.Builder
 }
 
-func (s *storm) tell(format string, args ...any) {
+func (s *faultInjector) logf(format string, args ...any) {
 	fmt.Fprintf(&s.story, "%8.3f  "+format+"\n", append([]any{time.Since(s.q.start).Seconds()}, args...)...)
 }
 
-// strike lets something happen to a node.
-func (s *storm) strike() {
+// inject applies a random fault to a node.
+func (s *faultInjector) inject() {
 	q, i := s.q, s.random.IntN(3)
 	name, other := q.nodes[i].id.Node, q.nodes[(i+1+s.random.IntN(2))%3].id.Node
 	late := time.Duration(20+s.random.IntN(430)) * time.Millisecond
 	switch s.random.IntN(8) {
 	case 0:
-		s.tell("%s is cut off", name)
+		s.logf("%s is cut off", name)
 		q.net.Isolate(name, true)
 	case 1:
-		s.tell("%s does not hear %s", other, name)
+		s.logf("%s does not hear %s", other, name)
 		q.net.Cut(name, other, true)
 	case 2, 3:
 		deaf := s.random.IntN(2) == 0
-		s.tell("%s is cut off in one direction, deaf: %v", name, deaf)
+		s.logf("%s is cut off in one direction, deaf: %v", name, deaf)
 		for _, n := range q.nodes {
 			if deaf {
 				q.net.Cut(n.id.Node, name, true)
@@ -126,7 +125,7 @@ func (s *storm) strike() {
 			}
 		}
 	case 4:
-		s.tell("%s hears all %v late", name, late)
+		s.logf("%s hears all %v late", name, late)
 		q.net.SetDelay(func(_, to string) time.Duration {
 			if to == name {
 				return late
@@ -134,29 +133,29 @@ func (s *storm) strike() {
 			return 100 * time.Microsecond
 		})
 	case 5:
-		s.tell("the log of %s stalls", name)
+		s.logf("the log of %s stalls", name)
 		if s.resume == nil && q.nodes[i].running.Load() {
 			db := q.nodes[i].db
-			s.resume = db.Hang()
+			s.resume = db.SimulateStall()
 		}
 	case 6:
 		if q.nodes[i].running.Load() {
-			s.tell("%s restarts", name)
+			s.logf("%s restarts", name)
 			q.stop(i)
 			q.run(i, q.configuration(3))
 		}
 	default:
 		if s.down < 0 {
-			s.tell("%s is killed", name)
+			s.logf("%s is killed", name)
 			q.stop(i)
 			s.down = i
 		}
 	}
 }
 
-// calm ends all faults but that a node may be down.
-func (s *storm) calm() {
-	s.tell("all faults are over")
+// heal ends all faults, but does not restart a stopped node.
+func (s *faultInjector) heal() {
+	s.logf("all faults are over")
 	for _, a := range s.q.nodes {
 		for _, b := range s.q.nodes {
 			s.q.net.Cut(a.id.Node, b.id.Node, false)
@@ -170,15 +169,15 @@ func (s *storm) calm() {
 }
 
 // restart starts the node that is down.
-func (s *storm) restart() {
+func (s *faultInjector) restart() {
 	if s.down >= 0 {
 		s.q.run(s.down, s.q.configuration(3))
 		s.down = -1
 	}
 }
 
-// pause lets some time pass, often until an election is on.
-func (s *storm) pause() {
+// pause sleeps for a random time, often into the middle of an election.
+func (s *faultInjector) pause() {
 	if s.random.IntN(2) == 0 {
 		time.Sleep(raftlib.DefaultHeartbeatTimeout + time.Duration(s.random.IntN(80)-20)*time.Millisecond)
 		return
@@ -186,8 +185,7 @@ func (s *storm) pause() {
 	time.Sleep(time.Duration(s.random.IntN(2000)) * time.Millisecond)
 }
 
-// TestElectionAfterFaults: whatever has happened, there is an owner soon after a
-// majority hears each other.
+// After any sequence of faults, the shard has an owner soon after a quorum is connected.
 func TestElectionAfterFaults(t *testing.T) {
 	seeds := uint64(24)
 	if testing.Short() {
@@ -195,16 +193,16 @@ func TestElectionAfterFaults(t *testing.T) {
 	}
 	for seed := range seeds {
 		synctest.Test(t, func(t *testing.T) {
-			q := newQuorum(t, 3, 3, fault.Set{})
+			q := startShard(t, 3, 3, fault.Set{})
 			defer q.close()
 			time.Sleep(2 * time.Second)
 			for round := range uint64(12) {
-				s := &storm{q: q, random: rand.New(rand.NewPCG(seed, round)), down: -1}
+				s := &faultInjector{q: q, random: rand.New(rand.NewPCG(seed, round)), down: -1}
 				for range 1 + s.random.IntN(4) {
-					s.strike()
+					s.inject()
 					s.pause()
 				}
-				s.calm()
+				s.heal()
 				if took := q.ownerless(-1); took > electionAfterFaults {
 					t.Errorf("seed %d, round %d: an owner came after %v, want at most %v\n%s", seed, round, took, electionAfterFaults, s.story.String())
 				}

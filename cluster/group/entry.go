@@ -24,11 +24,11 @@ const (
 // proposer's term. entryBatches adds the epoch, the sequence number and the batches. Numbers are
 // unsigned varints.
 type entry struct {
-	kind      entryKind
-	term      uint64
-	ownership uint64
-	n         uint64 // starts at 1 in each epoch
-	batches   [][]byte
+	kind    entryKind
+	term    uint64
+	epoch   uint64
+	seq     uint64 // starts at 1 in each epoch
+	batches [][]byte
 }
 
 // entryOverhead is the maximum size of an entry's header.
@@ -45,10 +45,10 @@ func appendOpen(dst []byte, term uint64) []byte {
 
 // appendBatchesHeader encodes the header of an entryBatches. The caller then adds count batches
 // with codec.AppendBytes.
-func appendBatchesHead(dst []byte, term, ownership, n uint64, count int) []byte {
+func appendBatchesHeader(dst []byte, term, epoch, n uint64, count int) []byte {
 	dst = append(dst, entryVersion, byte(entryBatches))
 	dst = binary.AppendUvarint(dst, term)
-	dst = binary.AppendUvarint(dst, ownership)
+	dst = binary.AppendUvarint(dst, epoch)
 	dst = binary.AppendUvarint(dst, n)
 	return binary.AppendUvarint(dst, uint64(count))
 }
@@ -68,8 +68,8 @@ func decodeEntry(data []byte) (entry, error) {
 		e.term = r.Uvarint()
 	case entryBatches:
 		e.term = r.Uvarint()
-		e.ownership = r.Uvarint()
-		e.n = r.Uvarint()
+		e.epoch = r.Uvarint()
+		e.seq = r.Uvarint()
 		e.batches = readBatches(&r)
 	default:
 		return entry{}, fmt.Errorf("cluster: decode entry of kind %d: %w", e.kind, codec.ErrUnknownVersion)

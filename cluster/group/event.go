@@ -13,22 +13,22 @@ import (
 type Events struct {
 	// OwnershipChanged is called with the new epoch when an ownership starts, and with 0 after it
 	// has ended and all its proposals are resolved. Calls for one shard are serialized.
-	OwnershipChanged func(shard placement.ShardID, ownership uint64)
+	OwnershipChanged func(shard placement.ShardID, epoch uint64)
 	// OwnershipEnded reports the cause, just before OwnershipChanged is called with 0.
-	OwnershipEnded func(shard placement.ShardID, cause OwnershipEnd)
+	OwnershipEnded func(shard placement.ShardID, cause EndCause)
 	// DrainShard is called before a handover, while this node still owns the shard. It returns when
 	// running requests have finished or ctx is done. HandoverDone follows whether or not the
 	// handover succeeds. Handovers of one shard do not overlap.
-	Leaving     func(ctx context.Context, shard placement.ShardID)
-	LeavingOver func(shard placement.ShardID)
+	DrainShard   func(ctx context.Context, shard placement.ShardID)
+	HandoverDone func(shard placement.ShardID)
 	// BeforeHandover is called just before a handover ends the epoch. Batches proposed before it
 	// returns are committed before the transfer.
-	HandingOver func(shard placement.ShardID)
+	BeforeHandover func(shard placement.ShardID)
 	// LeadershipChanged reports that this node gained or lost Raft leadership.
 	LeadershipChanged func(shard placement.ShardID, leader bool)
 	// EntryResolved reports the outcome of an entry: nil, ErrRejected or ErrUnknown. latency is
 	// measured from its submission to Raft.
-	Answered func(shard placement.ShardID, batches, batchBytes int, latency time.Duration, err error)
+	EntryResolved func(shard placement.ShardID, batches, batchBytes int, latency time.Duration, err error)
 	// SnapshotTaken reports an attempt to sync a shard's state up to index and truncate its log.
 	SnapshotTaken func(shard placement.ShardID, index uint64, latency time.Duration, err error)
 	// SnapshotInstalled reports an attempt to restore a received snapshot. latency excludes the
@@ -40,25 +40,25 @@ type Events struct {
 }
 
 // EndCause is the reason why an ownership ended.
-type OwnershipEnd uint8
+type EndCause uint8
 
 // Causes for the end of an ownership.
 const (
-	EndHandedOver     OwnershipEnd = iota // drain or rebalance
-	EndLostLeadership                     // another leader was elected, or the quorum was lost
-	EndNotApplied                         // an entry failed; a new epoch usually follows
-	EndStopped                            // the state machine failed
-	EndClosed                             // the node is stopping, or the replica was removed
+	EndHandedOver     EndCause = iota // drain or rebalance
+	EndLostLeadership                 // another leader was elected, or the quorum was lost
+	EndNotApplied                     // an entry failed; a new epoch usually follows
+	EndStopped                        // the state machine failed
+	EndClosed                         // the node is stopping, or the replica was removed
 )
 
 // String returns the metric label of the cause.
-func (e OwnershipEnd) String() string {
+func (e EndCause) String() string {
 	return [...]string{"handed_over", "leadership_lost", "not_applied", "replica_stopped", "closed"}[e]
 }
 
 // EndCauses returns all causes.
-func OwnershipEnds() []OwnershipEnd {
-	return []OwnershipEnd{EndHandedOver, EndLostLeadership, EndNotApplied, EndStopped, EndClosed}
+func EndCauses() []EndCause {
+	return []EndCause{EndHandedOver, EndLostLeadership, EndNotApplied, EndStopped, EndClosed}
 }
 
 // WithDefaults returns e with every nil callback replaced by a no-op.
@@ -67,22 +67,22 @@ func (e Events) WithDefaults() Events {
 		e.OwnershipChanged = func(placement.ShardID, uint64) {}
 	}
 	if e.OwnershipEnded == nil {
-		e.OwnershipEnded = func(placement.ShardID, OwnershipEnd) {}
+		e.OwnershipEnded = func(placement.ShardID, EndCause) {}
 	}
-	if e.Leaving == nil {
-		e.Leaving = func(context.Context, placement.ShardID) {}
+	if e.DrainShard == nil {
+		e.DrainShard = func(context.Context, placement.ShardID) {}
 	}
-	if e.LeavingOver == nil {
-		e.LeavingOver = func(placement.ShardID) {}
+	if e.HandoverDone == nil {
+		e.HandoverDone = func(placement.ShardID) {}
 	}
-	if e.HandingOver == nil {
-		e.HandingOver = func(placement.ShardID) {}
+	if e.BeforeHandover == nil {
+		e.BeforeHandover = func(placement.ShardID) {}
 	}
 	if e.LeadershipChanged == nil {
 		e.LeadershipChanged = func(placement.ShardID, bool) {}
 	}
-	if e.Answered == nil {
-		e.Answered = func(placement.ShardID, int, int, time.Duration, error) {}
+	if e.EntryResolved == nil {
+		e.EntryResolved = func(placement.ShardID, int, int, time.Duration, error) {}
 	}
 	if e.SnapshotTaken == nil {
 		e.SnapshotTaken = func(placement.ShardID, uint64, time.Duration, error) {}

@@ -14,9 +14,9 @@ const fenceVersion = 1
 // sequence number of its last entry. It is identical on all replicas at the same index, and is
 // stored as the state's header.
 type fence struct {
-	ownership uint64 // 0 before the first Open entry
-	term      uint64
-	n         uint64
+	epoch uint64 // 0 before the first Open entry
+	term  uint64
+	seq   uint64
 }
 
 // admit reports whether the entry at the given index and Raft term may be applied, and returns the
@@ -29,21 +29,21 @@ func (f fence) admit(e entry, index, term uint64) (fence, bool) {
 		return f, false
 	}
 	if e.kind == entryOpen {
-		return fence{ownership: index, term: term}, true
+		return fence{epoch: index, term: term}, true
 	}
-	if f.ownership == 0 || e.ownership != f.ownership || e.n != f.n+1 {
+	if f.epoch == 0 || e.epoch != f.epoch || e.seq != f.seq+1 {
 		return f, false
 	}
-	f.n = e.n
+	f.seq = e.seq
 	return f, true
 }
 
 // append adds the encoded fence to dst: a version byte and three varints.
 func (f fence) append(dst []byte) []byte {
 	dst = append(dst, fenceVersion)
-	dst = binary.AppendUvarint(dst, f.ownership)
+	dst = binary.AppendUvarint(dst, f.epoch)
 	dst = binary.AppendUvarint(dst, f.term)
-	return binary.AppendUvarint(dst, f.n)
+	return binary.AppendUvarint(dst, f.seq)
 }
 
 // decodeFence decodes a state header. A new shard has an empty header.
@@ -55,7 +55,7 @@ func decodeFence(header []byte) (fence, error) {
 		return fence{}, fmt.Errorf("cluster: decode header of version %d: %w", header[0], codec.ErrUnknownVersion)
 	}
 	r := codec.NewReader(header[1:])
-	f := fence{ownership: r.Uvarint(), term: r.Uvarint(), n: r.Uvarint()}
+	f := fence{epoch: r.Uvarint(), term: r.Uvarint(), seq: r.Uvarint()}
 	if !r.Done() {
 		return fence{}, fmt.Errorf("cluster: decode header: %w", codec.ErrCorrupt)
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 func TestFenceAdmit(t *testing.T) {
-	now := fence{ownership: 10, term: 3, n: 5}
-	next := entry{kind: entryBatches, term: 3, ownership: 10, n: 6}
+	now := fence{epoch: 10, term: 3, seq: 5}
+	next := entry{kind: entryBatches, term: 3, epoch: 10, seq: 6}
 	with := func(change func(*entry)) entry {
 		e := next
 		change(&e)
@@ -24,17 +24,17 @@ func TestFenceAdmit(t *testing.T) {
 		ok    bool
 	}{
 		{"next", now, next, 3, fence{10, 3, 6}, true},
-		{"repeated", now, with(func(e *entry) { e.n = 5 }), 3, now, false},
-		{"after a lost one", now, with(func(e *entry) { e.n = 7 }), 3, now, false},
-		{"older ownership", now, with(func(e *entry) { e.ownership = 9 }), 3, now, false},
-		{"ownership not opened", now, with(func(e *entry) { e.ownership = 11 }), 3, now, false},
+		{"repeated", now, with(func(e *entry) { e.seq = 5 }), 3, now, false},
+		{"after a lost one", now, with(func(e *entry) { e.seq = 7 }), 3, now, false},
+		{"older ownership", now, with(func(e *entry) { e.epoch = 9 }), 3, now, false},
+		{"ownership not opened", now, with(func(e *entry) { e.epoch = 11 }), 3, now, false},
 		{"proposed in an older term", now, with(func(e *entry) { e.term = 2 }), 3, now, false},
 		{"log term is another", now, next, 4, now, false},
-		{"nothing opened", fence{}, entry{kind: entryBatches, term: 3, n: 1}, 3, fence{}, false},
+		{"nothing opened", fence{}, entry{kind: entryBatches, term: 3, seq: 1}, 3, fence{}, false},
 		{"open", now, entry{kind: entryOpen, term: 3}, 3, fence{20, 3, 0}, true},
 		{"open of a later term", now, entry{kind: entryOpen, term: 4}, 4, fence{20, 4, 0}, true},
 		{"open of an older term", now, entry{kind: entryOpen, term: 3}, 4, now, false},
-		{"first after open", fence{20, 4, 0}, entry{kind: entryBatches, term: 4, ownership: 20, n: 1}, 4, fence{20, 4, 1}, true},
+		{"first after open", fence{20, 4, 0}, entry{kind: entryBatches, term: 4, epoch: 20, seq: 1}, 4, fence{20, 4, 1}, true},
 		{"old one after open", fence{20, 3, 0}, next, 3, fence{20, 3, 0}, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

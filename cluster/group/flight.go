@@ -17,7 +17,7 @@ const (
 )
 
 // maxInflight limits the entries per shard that are submitted to Raft but not yet resolved.
-const maxFlights = 4
+const maxInflight = 4
 
 // proposal is a batch awaiting its outcome. done is called exactly once.
 type proposal struct {
@@ -37,8 +37,8 @@ func countBatches(proposals []proposal) int {
 }
 
 // inflightEntry is a log entry that has been submitted to Raft.
-type flight struct {
-	n         uint64
+type inflightEntry struct {
+	seq       uint64
 	proposals []proposal
 	batches   int
 	bytes     int // total size of the batches
@@ -48,19 +48,19 @@ type flight struct {
 
 // proposalQueue holds the waiting proposals and in-flight entries of one epoch, oldest first. It is
 // guarded by proposalPipeline.mu.
-type queue struct {
-	waiting      []proposal
-	waitingBytes int
-	flights      []*flight
-	flightBytes  int
+type proposalQueue struct {
+	waiting       []proposal
+	waitingBytes  int
+	inflight      []*inflightEntry
+	inflightBytes int
 }
 
 // ready reports whether another entry should be submitted. With other voters, pipelining hides the
 // round trip. A sole voter gains nothing from it, so batches accumulate until the previous entry is
 // resolved or the next is full. That saves a quarter to a third of the syncs.
-func (q *queue) ready(alone bool) bool {
-	switch n := len(q.flights); {
-	case len(q.waiting) == 0 || n >= maxFlights:
+func (q *proposalQueue) ready(alone bool) bool {
+	switch n := len(q.inflight); {
+	case len(q.waiting) == 0 || n >= maxInflight:
 		return false
 	case alone:
 		return n == 0 || q.waitingBytes >= maxEntryBytes
@@ -69,15 +69,15 @@ func (q *queue) ready(alone bool) bool {
 	}
 }
 
-func (q *queue) bytes() int { return q.waitingBytes + q.flightBytes }
+func (q *proposalQueue) bytes() int { return q.waitingBytes + q.inflightBytes }
 
-func (q *queue) push(p proposal) {
+func (q *proposalQueue) push(p proposal) {
 	q.waiting = append(q.waiting, p)
 	q.waitingBytes += len(p.batch)
 }
 
 // gather dequeues as many waiting proposals as fit in an entry, and at least one.
-func (q *queue) gather() (proposals []proposal, bytes int) {
+func (q *proposalQueue) gather() (proposals []proposal, bytes int) {
 	count := 0
 	for _, p := range q.waiting {
 		if count > 0 && bytes+len(p.batch) > maxEntryBytes {
@@ -97,29 +97,29 @@ func (q *queue) gather() (proposals []proposal, bytes int) {
 	return proposals, bytes
 }
 
-func (q *queue) launch(f *flight) {
-	q.flights = append(q.flights, f)
-	q.flightBytes += f.bytes
+func (q *proposalQueue) addInflight(f *inflightEntry) {
+	q.inflight = append(q.inflight, f)
+	q.inflightBytes += f.bytes
 }
 
 // removeInflight removes and returns the entry with sequence number n, or nil if it is already
 // resolved.
-func (q *queue) land(n uint64) *flight {
-	for i, f := range q.flights {
-		if f.n != n {
+func (q *proposalQueue) removeInflight(n uint64) *inflightEntry {
+	for i, f := range q.inflight {
+		if f.seq != n {
 			continue
 		}
-		copy(q.flights[i:], q.flights[i+1:])
-		q.flights[len(q.flights)-1] = nil
-		q.flights = q.flights[:len(q.flights)-1]
-		q.flightBytes -= f.bytes
+		copy(q.inflight[i:], q.inflight[i+1:])
+		q.inflight[len(q.inflight)-1] = nil
+		q.inflight = q.inflight[:len(q.inflight)-1]
+		q.inflightBytes -= f.bytes
 		return f
 	}
 	return nil
 }
 
 // dropWaiting removes and returns the proposals that were never submitted.
-func (q *queue) dropWaiting() []proposal {
+func (q *proposalQueue) dropWaiting() []proposal {
 	dropped := q.waiting
 	q.waiting, q.waitingBytes = nil, 0
 	return dropped

@@ -15,7 +15,7 @@ func TestQueueGather(t *testing.T) {
 		{"a large one first", []int{3 * maxEntryBytes, 1}, []int{1, 1}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			var q queue
+			var q proposalQueue
 			total := 0
 			for _, size := range tt.sizes {
 				q.push(proposal{batch: make([]byte, size)})
@@ -48,17 +48,17 @@ func TestQueueReady(t *testing.T) {
 		{"alone, nothing in flight", 1, 0, true, true},
 		{"alone, one in flight", 1, 1, true, false},
 		{"alone, one in flight, a full entry", maxEntryBytes, 1, true, true},
-		{"alone, at the bound", maxEntryBytes, maxFlights, true, false},
-		{"with followers", 1, maxFlights - 1, false, true},
-		{"with followers, at the bound", maxEntryBytes, maxFlights, false, false},
+		{"alone, at the bound", maxEntryBytes, maxInflight, true, false},
+		{"with followers", 1, maxInflight - 1, false, true},
+		{"with followers, at the bound", maxEntryBytes, maxInflight, false, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			var q queue
+			var q proposalQueue
 			if tt.waiting > 0 {
 				q.push(proposal{batch: make([]byte, tt.waiting)})
 			}
 			for range tt.flights {
-				q.launch(&flight{})
+				q.addInflight(&inflightEntry{})
 			}
 			if got := q.ready(tt.alone); got != tt.want {
 				t.Errorf("ready = %v, want %v", got, tt.want)
@@ -67,18 +67,18 @@ func TestQueueReady(t *testing.T) {
 	}
 }
 
-func TestQueueLand(t *testing.T) {
-	var q queue
+func TestQueueRemoveInflight(t *testing.T) {
+	var q proposalQueue
 	for n := uint64(1); n <= 3; n++ {
-		q.launch(&flight{n: n, bytes: 10})
+		q.addInflight(&inflightEntry{seq: n, bytes: 10})
 	}
-	if f := q.land(2); f == nil || f.n != 2 {
+	if f := q.removeInflight(2); f == nil || f.seq != 2 {
 		t.Errorf("land(2) = %v", f)
 	}
-	if f := q.land(2); f != nil {
+	if f := q.removeInflight(2); f != nil {
 		t.Errorf("second land(2) = %v, want nil: it has its answer", f)
 	}
-	if q.bytes() != 20 || len(q.flights) != 2 || q.flights[0].n != 1 || q.flights[1].n != 3 {
-		t.Errorf("%d bytes, %d flights are left, want 20 bytes in 1 and 3", q.bytes(), len(q.flights))
+	if q.bytes() != 20 || len(q.inflight) != 2 || q.inflight[0].seq != 1 || q.inflight[1].seq != 3 {
+		t.Errorf("%d bytes, %d flights are left, want 20 bytes in 1 and 3", q.bytes(), len(q.inflight))
 	}
 }

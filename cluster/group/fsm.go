@@ -16,20 +16,20 @@ import (
 )
 
 // applyResult is the state machine's result for one log entry.
-type outcome byte
+type applyResult byte
 
 const (
-	outcomeApplied outcome = iota + 1
+	resultApplied applyResult = iota + 1
 	// resultRejected means that the fence rejected the entry, as it does on every replica.
-	outcomeRefused
+	resultRejected
 	// resultStopped means that this replica stopped before the entry. Other replicas may apply it,
 	// and so may this one after a restart.
-	outcomeStopped
+	resultStopped
 )
 
 // fsmHooks are the callbacks from a shardFSM to its Group.
 type fsmHooks struct {
-	applied    func(e entry, o outcome)         // after each entryBatches is applied or rejected
+	applied    func(e entry, o applyResult)     // after each entryBatches is applied or rejected
 	logged     func(entries, logBytes int)      // after entries are applied or skipped
 	configured func(raft.Configuration, uint64) // for each committed configuration
 	install    func(content io.Reader) error    // restores a received snapshot
@@ -37,20 +37,20 @@ type fsmHooks struct {
 }
 
 // applyBuffer accumulates the results of one ApplyBatch call. Its memory is reused.
-type round struct {
+type applyBuffer struct {
 	batches [][]byte // admitted by the fence
 	results []any    // one applyResult per log entry
 	entries []entry
 }
 
-func (r *round) begin() {
+func (r *applyBuffer) begin() {
 	r.batches = r.batches[:0]
 	r.results = r.results[:0]
 	r.entries = r.entries[:0]
 }
 
-func (r *round) add(e entry, o outcome) {
-	if o == outcomeApplied {
+func (r *applyBuffer) add(e entry, o applyResult) {
+	if o == resultApplied {
 		r.batches = append(r.batches, e.batches...)
 	}
 	r.entries = append(r.entries, e)
@@ -58,7 +58,7 @@ func (r *round) add(e entry, o outcome) {
 }
 
 // end drops the references to log data.
-func (r *round) end() {
+func (r *applyBuffer) end() {
 	clear(r.batches)
 	clear(r.entries)
 }
@@ -74,19 +74,19 @@ type shardFSM struct {
 
 	// Owned by Raft's apply goroutine.
 	fence  fence
-	round  round
+	buffer applyBuffer
 	broken error
 
 	position atomic.Uint64 // index of the last entry that the state contains
-	busy     busySince     // runs during an apply or a restore
+	busy     stallTimer    // runs during an apply or a restore
 
 	// mu is held while the state changes, so that a snapshot always matches meta.
-	mu sync.Mutex
-	at raftlog.Stub // describes the state; lags position until the log is replayed
+	mu   sync.Mutex
+	meta raftlog.SnapshotMeta // describes the state; lags position until the log is replayed
 }
 
-func newShardFSM(shard placement.ShardID, sm StateMachine, position uint64, f fence, from raftlog.Stub, faults fault.Set) *shardFSM {
-	fsm := &shardFSM{shard: shard, sm: sm, fence: f, at: from, faults: faults}
+func newShardFSM(shard placement.ShardID, sm StateMachine, position uint64, f fence, from raftlog.SnapshotMeta, faults fault.Set) *shardFSM {
+	fsm := &shardFSM{shard: shard, sm: sm, fence: f, meta: from, faults: faults}
 	fsm.position.Store(position)
 	return fsm
 }
@@ -98,19 +98,19 @@ func (f *shardFSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[
 // replayed after a restart are skipped if the state already contains them.
 func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
 	if f.broken != nil {
-		return f.answerAll(logs, outcomeStopped)
+		return f.resultForAll(logs, resultStopped)
 	}
 	f.busy.begin()
 	defer f.busy.end()
-	f.round.begin()
-	defer f.round.end()
+	f.buffer.begin()
+	defer f.buffer.end()
 	fence, position := f.fence, f.position.Load()
 	last, logBytes := position, 0
 	var failure error
 	for _, l := range logs {
 		logBytes += len(l.Data)
 		if l.Index <= position {
-			f.round.add(entry{}, outcomeApplied)
+			f.buffer.add(entry{}, resultApplied)
 			continue
 		}
 		e, next, o, err := f.decide(fence, l)
@@ -119,51 +119,51 @@ func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
 			break
 		}
 		fence, last = next, l.Index
-		f.round.add(e, o)
+		f.buffer.add(e, o)
 	}
-	if err := f.commit(fence, last, logs[:len(f.round.results)]); err != nil {
+	if err := f.commit(fence, last, logs[:len(f.buffer.results)]); err != nil {
 		f.stop(last, err)
-		return f.answerAll(logs, outcomeStopped)
+		return f.resultForAll(logs, resultStopped)
 	}
-	for i, e := range f.round.entries {
+	for i, e := range f.buffer.entries {
 		if e.kind == entryBatches {
-			f.hooks.applied(e, f.round.results[i].(outcome)) //nolint:errcheck,forcetypeassert // add puts nothing else in
+			f.hooks.applied(e, f.buffer.results[i].(applyResult)) //nolint:errcheck,forcetypeassert // add puts nothing else in
 		}
 	}
-	f.hooks.logged(len(f.round.results), logBytes)
+	f.hooks.logged(len(f.buffer.results), logBytes)
 	if failure != nil {
-		f.stop(logs[len(f.round.results)].Index, failure)
-		for range len(logs) - len(f.round.results) {
-			f.round.results = append(f.round.results, outcomeStopped)
+		f.stop(logs[len(f.buffer.results)].Index, failure)
+		for range len(logs) - len(f.buffer.results) {
+			f.buffer.results = append(f.buffer.results, resultStopped)
 		}
 	}
-	return f.round.results
+	return f.buffer.results
 }
 
 // decide reads a log entry and checks it against the fence.
-func (f *shardFSM) decide(now fence, l *raft.Log) (entry, fence, outcome, error) {
+func (f *shardFSM) decide(now fence, l *raft.Log) (entry, fence, applyResult, error) {
 	if l.Type != raft.LogCommand {
-		return entry{}, now, outcomeApplied, nil // a configuration only advances the position
+		return entry{}, now, resultApplied, nil // a configuration only advances the position
 	}
 	e, err := decodeEntry(l.Data)
 	if err != nil {
 		return entry{}, now, 0, err
 	}
-	if f.faults.Has(fault.NoN) {
-		e.n = now.n + 1
+	if f.faults.Has(fault.IgnoreSequence) {
+		e.seq = now.seq + 1
 	}
 	next, ok := now.admit(e, l.Index, l.Term)
 	if !ok && f.faults.Has(fault.NoFence) {
 		next, ok = now, true
 	}
 	if !ok {
-		return e, now, outcomeRefused, nil
+		return e, now, resultRejected, nil
 	}
-	return e, next, outcomeApplied, nil
+	return e, next, resultApplied, nil
 }
 
 // currentFence returns the fence, or the zero value while the state is changing.
-func (f *shardFSM) opened() fence {
+func (f *shardFSM) currentFence() fence {
 	if !f.mu.TryLock() {
 		return fence{} // do not wait for a long restore
 	}
@@ -176,7 +176,7 @@ func (f *shardFSM) commit(next fence, index uint64, logs []*raft.Log) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if index > f.position.Load() {
-		err := f.sm.Apply(uint32(f.shard), f.round.batches, index, next.append(nil))
+		err := f.sm.Apply(uint32(f.shard), f.buffer.batches, index, next.append(nil))
 		if err != nil {
 			return fmt.Errorf("cluster: shard %d: apply entries up to %d: %w", f.shard, index, err)
 		}
@@ -184,36 +184,36 @@ func (f *shardFSM) commit(next fence, index uint64, logs []*raft.Log) error {
 		f.position.Store(index)
 	}
 	for _, l := range logs {
-		if l.Index <= f.at.Index {
+		if l.Index <= f.meta.Index {
 			continue
 		}
 		if l.Type == raft.LogConfiguration {
 			c := raft.DecodeConfiguration(l.Data)
-			f.at = raftlog.NewStub(l.Index, l.Term, c, l.Index)
+			f.meta = raftlog.NewSnapshotMeta(l.Index, l.Term, c, l.Index)
 			f.hooks.configured(c, l.Index)
 		}
-		f.at.Index, f.at.Term = l.Index, l.Term
+		f.meta.Index, f.meta.Term = l.Index, l.Term
 	}
 	return nil
 }
 
 // snapshot returns the current state and its metadata.
-func (f *shardFSM) snapshot() (Snapshot, raftlog.Stub, error) {
+func (f *shardFSM) snapshot() (Snapshot, raftlog.SnapshotMeta, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.at.Index == 0 || f.at.Index < f.position.Load() || len(f.at.Servers) == 0 {
-		return nil, raftlog.Stub{}, errNotReplayed
+	if f.meta.Index == 0 || f.meta.Index < f.position.Load() || len(f.meta.Servers) == 0 {
+		return nil, raftlog.SnapshotMeta{}, errNotReplayed
 	}
 	snapshot, err := f.sm.Snapshot(uint32(f.shard))
 	if err != nil {
-		return nil, raftlog.Stub{}, fmt.Errorf("cluster: shard %d: take a snapshot: %w", f.shard, err)
+		return nil, raftlog.SnapshotMeta{}, fmt.Errorf("cluster: shard %d: take a snapshot: %w", f.shard, err)
 	}
-	return snapshot, f.at, nil
+	return snapshot, f.meta, nil
 }
 
 // restore replaces the state with a snapshot. After an error the state is undefined and the replica
 // must stop.
-func (f *shardFSM) restore(content io.Reader, from raftlog.Stub) error {
+func (f *shardFSM) restore(content io.Reader, from raftlog.SnapshotMeta) error {
 	f.busy.begin()
 	defer f.busy.end()
 	f.mu.Lock()
@@ -234,8 +234,8 @@ func (f *shardFSM) restore(content io.Reader, from raftlog.Stub) error {
 		return err
 	}
 	f.position.Store(position)
-	from.Received, from.Size = "", 0
-	f.at = from
+	from.File, from.Size = "", 0
+	f.meta = from
 	return nil
 }
 
@@ -244,12 +244,12 @@ func (f *shardFSM) restore(content io.Reader, from raftlog.Stub) error {
 func (f *shardFSM) stop(index uint64, err error) {
 	f.broken = err
 	f.mu.Lock()
-	f.at = raftlog.Stub{} // never send this state to a follower
+	f.meta = raftlog.SnapshotMeta{} // never send this state to a follower
 	f.mu.Unlock()
 	f.hooks.stopped(index, err)
 }
 
-func (f *shardFSM) answerAll(logs []*raft.Log, o outcome) []any {
+func (f *shardFSM) resultForAll(logs []*raft.Log, o applyResult) []any {
 	results := make([]any, len(logs))
 	for i := range results {
 		results[i] = o
@@ -264,7 +264,7 @@ func (f *shardFSM) Snapshot() (raft.FSMSnapshot, error) {
 	if f.broken != nil {
 		return nil, errStopped
 	}
-	return shardSnapshot{sm: f.sm, noSync: f.faults.Has(fault.StubNoSync)}, nil
+	return shardSnapshot{sm: f.sm, noSync: f.faults.Has(fault.SnapshotNoSync)}, nil
 }
 
 // Restore implements raft.FSM. The caller closes snapshot.
@@ -294,7 +294,7 @@ func (s shardSnapshot) Persist(sink raft.SnapshotSink) error {
 		}
 	}
 	if own, ok := sink.(*snapshotSink); ok {
-		own.declared = true
+		own.local = true
 	}
 	return nil
 }

@@ -24,19 +24,19 @@ type Group struct {
 	shard  placement.ShardID
 	me     replica.ID
 	raft   *raftlib.Raft
-	lead   *leadership
+	lead   *leaderView
 	fsm    *shardFSM
 	events *Events
 	log    *slog.Logger
 
-	health      *health
-	members     *membership
-	proposals   *proposals
-	changes     *changes
-	handovers   *handovers
-	checkpoints *checkpoints
-	watch       *leaderWatch
-	keeper      *keeper
+	health    *replicaHealth
+	members   *membership
+	proposals *proposalPipeline
+	changes   *changeGuard
+	handovers *handoverManager
+	compactor *logCompactor
+	election  *electionTimer
+	loop      *leaderLoop
 }
 
 // Host holds the resources shared by all groups of a node.
@@ -44,11 +44,11 @@ type Host struct {
 	DB        *raftlog.DB
 	Spool     *spool.Dir
 	State     StateMachine
-	Room      Room
-	Budget    *Budget
-	Snapshots *Snapshotter  // nil disables snapshots
-	Prompter  *Prompter     // nil leaves election timing to Raft
-	Timeout   time.Duration // heartbeat timeout
+	Space     DiskSpace
+	Budget    *InflightBudget
+	Snapshots *Snapshotter     // nil disables snapshots
+	Elections *ElectionTrigger // nil leaves election timing to Raft
+	Timeout   time.Duration    // heartbeat timeout
 	Events    Events
 	Log       *slog.Logger
 	Faults    fault.Set
@@ -63,7 +63,7 @@ type Config struct {
 	Transport raft.Transport
 	// Bootstrap is the initial configuration, used only if the replica has no log and no snapshot.
 	// It is empty for a replica that joins an existing group.
-	First raft.Configuration
+	Bootstrap raft.Configuration
 	// Opened is called before the replica can own the shard. It may be nil.
 	Opened func(*Group)
 
@@ -79,15 +79,15 @@ func (h *Host) Open(cfg Config) (*Group, error) {
 	events := h.Events.WithDefaults()
 	g := &Group{
 		shard: cfg.Shard, me: cfg.Me, events: &events, log: h.Log.With("shard", cfg.Shard),
-		health: newHealth(), members: newMembership(cfg.Me.ServerID(), h.Prompter.Wake),
+		health: newReplicaHealth(), members: newMembership(cfg.Me.ServerID(), h.Elections.Wake),
 	}
-	g.proposals = newProposals(h.Budget, h.Room, func() bool { return g.members.now().Alone },
+	g.proposals = newProposalPipeline(h.Budget, h.Space, func() bool { return g.members.current().Alone },
 		func(batches, batchBytes int, latency time.Duration, err error) {
-			events.Answered(cfg.Shard, batches, batchBytes, latency, err)
+			events.EntryResolved(cfg.Shard, batches, batchBytes, latency, err)
 		})
 	snapshots := &snapshotStore{shard: cfg.Shard, log: store, spool: h.Spool, faults: h.Faults}
-	g.checkpoints = newCheckpoints(g, h, snapshots)
-	if err := g.prepare(h, snapshots, cfg.First); err != nil {
+	g.compactor = newLogCompactor(g, h, snapshots)
+	if err := g.prepare(h, snapshots, cfg.Bootstrap); err != nil {
 		return nil, err
 	}
 	conf := raftlib.Config(cfg.Me.ServerID(), h.Timeout, 0, g.log)
@@ -103,7 +103,7 @@ func (h *Host) Open(cfg Config) (*Group, error) {
 
 // prepare creates the state machine, finishes an interrupted snapshot install, checks that log and
 // state are consistent, and bootstraps a new group.
-func (g *Group) prepare(h *Host, snapshots *snapshotStore, founders raft.Configuration) error {
+func (g *Group) prepare(h *Host, snapshots *snapshotStore, bootstrap raft.Configuration) error {
 	position, header, err := h.State.Position(uint32(g.shard))
 	if err != nil {
 		return fmt.Errorf("cluster: start shard %d: read position of the state: %w", g.shard, err)
@@ -113,32 +113,32 @@ func (g *Group) prepare(h *Host, snapshots *snapshotStore, founders raft.Configu
 		return fmt.Errorf("cluster: start shard %d: %w", g.shard, err)
 	}
 	store := snapshots.log
-	stub, err := store.Stub()
+	snap, err := store.Snapshot()
 	if err != nil {
 		return fmt.Errorf("cluster: start shard %d: %w", g.shard, err)
 	}
-	g.fsm = newShardFSM(g.shard, h.State, position, fence, stub, h.Faults)
+	g.fsm = newShardFSM(g.shard, h.State, position, fence, snap, h.Faults)
 	g.fsm.hooks = fsmHooks{
-		applied: g.proposals.applied, logged: g.checkpoints.due.add, configured: g.members.note,
-		install: g.checkpoints.install, stopped: g.stopped,
+		applied: g.proposals.applied, logged: g.compactor.due.add, configured: g.members.update,
+		install: g.compactor.install, stopped: g.stopped,
 	}
 	snapshots.fsm = g.fsm
-	if err := snapshots.finish(); err != nil {
+	if err := snapshots.recoverInstall(); err != nil {
 		return fmt.Errorf("cluster: start shard %d: %w", g.shard, err)
 	}
-	if stub, err = store.Stub(); err != nil {
+	if snap, err = store.Snapshot(); err != nil {
 		return fmt.Errorf("cluster: start shard %d: %w", g.shard, err)
 	}
 	first, last := store.Bounds()
-	if err := checkFit(g.fsm.position.Load(), stub.Index, first, last); err != nil {
+	if err := checkConsistency(g.fsm.position.Load(), snap.Index, first, last); err != nil {
 		return fmt.Errorf("cluster: start shard %d: %w", g.shard, err)
 	}
-	g.checkpoints.newest.Store(stub.Index)
-	g.members.newest.Store(raftlib.NewMembership(stub.Configuration(), stub.ConfigurationIndex, g.me.ServerID()))
-	if len(founders.Servers) == 0 {
+	g.compactor.newest.Store(snap.Index)
+	g.members.newest.Store(raftlib.NewMembership(snap.Configuration(), snap.ConfigurationIndex, g.me.ServerID()))
+	if len(bootstrap.Servers) == 0 {
 		return nil
 	}
-	if err := raftlib.Bootstrap(store, snapshots, founders); err != nil {
+	if err := raftlib.Bootstrap(store, snapshots, bootstrap); err != nil {
 		return fmt.Errorf("cluster: bootstrap shard %d: %w", g.shard, err)
 	}
 	return nil
@@ -147,29 +147,29 @@ func (g *Group) prepare(h *Host, snapshots *snapshotStore, founders raft.Configu
 // start attaches the transport and starts the leader loop.
 func (g *Group) start(h *Host, cfg Config) error {
 	g.proposals.raft = g.raft
-	if h.Faults.Has(fault.TurnDown) {
-		g.proposals.raft = &turningDown{proposer: g.raft}
+	if h.Faults.Has(fault.RejectProposals) {
+		g.proposals.raft = &rejectingProposer{proposer: g.raft}
 	}
 	if cfg.wrap != nil {
 		g.proposals.raft = cfg.wrap(g.raft)
 	}
-	port, _ := cfg.Transport.(*raftnet.Port)
-	if port != nil {
-		port.Attach(g.raft.Raft)
+	transport, _ := cfg.Transport.(*raftnet.Transport)
+	if transport != nil {
+		transport.Attach(g.raft.Raft)
 	}
-	g.lead = &leadership{me: g.me.ServerID(), raft: g.raft, members: g.members, port: port}
-	g.changes = &changes{owned: g.proposals.ownership, anyLook: h.Faults.Has(fault.AnyLook)}
-	g.handovers = newHandovers(g, port, h.Timeout)
-	g.watch = &leaderWatch{
+	g.lead = &leaderView{me: g.me.ServerID(), raft: g.raft, members: g.members, transport: transport}
+	g.changes = &changeGuard{owned: g.proposals.ownership, acceptStale: h.Faults.Has(fault.AcceptStaleRound)}
+	g.handovers = newHandoverManager(g, transport, h.Timeout)
+	g.election = &electionTimer{
 		raft: g.raft, members: g.members, health: g.health, opened: time.Now(), timeout: h.Timeout,
-		log: g.log, off: h.Faults.Has(fault.Unprompted),
+		log: g.log, disabled: h.Faults.Has(fault.NoElectionTrigger),
 	}
-	g.checkpoints.begin(g.raft)
-	g.members.note(g.raft.GetConfiguration().Configuration(), g.members.now().Index)
-	if g.members.now().Peers {
-		g.health.settle()
+	g.compactor.begin(g.raft)
+	g.members.update(g.raft.GetConfiguration().Configuration(), g.members.current().Index)
+	if g.members.current().Peers {
+		g.health.markReady()
 	}
-	if g.members.now().Alone {
+	if g.members.current().Alone {
 		if err := g.raft.Campaign(); err != nil {
 			g.raft.Close()
 			return fmt.Errorf("cluster: start shard %d: %w", g.shard, err)
@@ -178,30 +178,30 @@ func (g *Group) start(h *Host, cfg Config) error {
 	if cfg.Opened != nil {
 		cfg.Opened(g)
 	}
-	if g.members.now().Peers {
-		h.Prompter.Wake() // the trigger can see the group only after Opened
+	if g.members.current().Peers {
+		h.Elections.Wake() // the trigger can see the group only after Opened
 	}
-	g.keeper = &keeper{
+	g.loop = &leaderLoop{
 		shard: g.shard, raft: g.raft, health: g.health, members: g.members, proposals: g.proposals, handovers: g.handovers,
-		events: g.events, log: g.log, early: h.Faults.Has(fault.OwnBeforeOpen),
+		events: g.events, log: g.log, ownBeforeOpen: h.Faults.Has(fault.OwnBeforeOpen),
 	}
-	g.keeper.start()
+	g.loop.start()
 	return nil
 }
 
 // checkConsistency verifies that the log can bring the state up to date. Entries are synced before
 // they are applied, and truncated only after the state is synced, so a crash cannot fail this
 // check. A failure means that a file was lost or replaced.
-func checkFit(position, stub, first, last uint64) error {
+func checkConsistency(position, snap, first, last uint64) error {
 	const advice = "restore the whole data directory from one backup"
-	if position < stub {
-		return fmt.Errorf("%w: the state ends at entry %d, its snapshot at %d: %s", codec.ErrDataLoss, position, stub, advice)
+	if position < snap {
+		return fmt.Errorf("%w: the state ends at entry %d, its snapshot at %d: %s", codec.ErrDataLoss, position, snap, advice)
 	}
 	if first > 0 && position < first-1 {
 		return fmt.Errorf("%w: the state ends at entry %d, the log begins at %d: %s", codec.ErrDataLoss, position, first, advice)
 	}
-	if position > max(last, stub) {
-		return fmt.Errorf("%w: the state ends at entry %d, the log at %d: %s", codec.ErrDataLoss, position, max(last, stub), advice)
+	if position > max(last, snap) {
+		return fmt.Errorf("%w: the state ends at entry %d, the log at %d: %s", codec.ErrDataLoss, position, max(last, snap), advice)
 	}
 	return nil
 }
@@ -222,7 +222,7 @@ const CloseTimeout = 2 * time.Second
 // replica. Proposals still in flight by then fail with ErrUnknown.
 func (g *Group) Close() {
 	defer time.AfterFunc(CloseTimeout, g.Abort).Stop()
-	g.keeper.close()
+	g.loop.close()
 	g.proposals.watch.Stop()
 	g.raft.Close()
 }
@@ -236,7 +236,7 @@ func (g *Group) ID() replica.ID { return g.me }
 // WaitReady waits until a sole voter owns its shard. It returns immediately for any other replica.
 // It fails if the replica stops or ctx is done.
 func (g *Group) WaitReady(ctx context.Context) error {
-	if !g.members.now().Alone {
+	if !g.members.current().Alone {
 		return nil
 	}
 	select {
@@ -249,8 +249,8 @@ func (g *Group) WaitReady(ctx context.Context) error {
 
 // Propose submits a batch under the given ownership epoch. It calls done exactly once, possibly
 // before returning, with nil, ErrRejected or ErrUnknown. done must not block.
-func (g *Group) Propose(ownership uint64, batch []byte, done func(error)) {
-	if err := g.proposals.take(ownership, proposal{batch: batch, done: done}); err != nil {
+func (g *Group) Propose(epoch uint64, batch []byte, done func(error)) {
+	if err := g.proposals.enqueue(epoch, proposal{batch: batch, done: done}); err != nil {
 		done(err)
 	}
 }

@@ -15,30 +15,30 @@ import (
 )
 
 // handoverManager hands a shard over to another replica, one attempt at a time.
-type handovers struct {
-	shard    placement.ShardID
-	me       raft.ServerID
-	raft     *raftlib.Raft
-	port     *raftnet.Port // nil if there can be no other replicas
-	timeout  time.Duration // heartbeat timeout
-	events   *Events
-	owned    func() (uint64, error) // returns the current epoch
-	turn     chan struct{}          // semaphore that serializes handovers
-	requests chan *handover         // received by the leader loop
-	ended    chan struct{}          // closed when the leader loop exits
+type handoverManager struct {
+	shard     placement.ShardID
+	me        raft.ServerID
+	raft      *raftlib.Raft
+	transport *raftnet.Transport // nil if there can be no other replicas
+	timeout   time.Duration      // heartbeat timeout
+	events    *Events
+	owned     func() (uint64, error) // returns the current epoch
+	busy      chan struct{}          // semaphore that serializes handovers
+	requests  chan *handoverRequest  // received by the leader loop
+	ended     chan struct{}          // closed when the leader loop exits
 }
 
 // handoverRequest asks the leader loop to end an epoch and transfer leadership.
-type handover struct {
-	to        raft.ServerID // empty selects the most up-to-date voter
-	ownership uint64        // the epoch to end
-	answer    chan error    // capacity 1
+type handoverRequest struct {
+	to     raft.ServerID // empty selects the most up-to-date voter
+	epoch  uint64        // the epoch to end
+	result chan error    // capacity 1
 }
 
-func newHandovers(g *Group, port *raftnet.Port, timeout time.Duration) *handovers {
-	return &handovers{
-		shard: g.shard, me: g.me.ServerID(), raft: g.raft, port: port, timeout: timeout, events: g.events, owned: g.proposals.ownership,
-		turn: make(chan struct{}, 1), requests: make(chan *handover), ended: make(chan struct{}),
+func newHandoverManager(g *Group, transport *raftnet.Transport, timeout time.Duration) *handoverManager {
+	return &handoverManager{
+		shard: g.shard, me: g.me.ServerID(), raft: g.raft, transport: transport, timeout: timeout, events: g.events, owned: g.proposals.ownership,
+		busy: make(chan struct{}, 1), requests: make(chan *handoverRequest), ended: make(chan struct{}),
 	}
 }
 
@@ -46,14 +46,14 @@ func newHandovers(g *Group, port *raftnet.Port, timeout time.Duration) *handover
 // proposals, ends the epoch and the lease, and transfers leadership. If the transfer fails, this
 // replica opens a new epoch, possibly without a lease; see Group.Prove. It returns ErrNotOwner if
 // this replica does not own the shard.
-func (h *handovers) to(ctx context.Context, to raft.ServerID) error {
+func (h *handoverManager) toReplica(ctx context.Context, to raft.ServerID) error {
 	select {
-	case h.turn <- struct{}{}:
-		defer func() { <-h.turn }()
+	case h.busy <- struct{}{}:
+		defer func() { <-h.busy }()
 	case <-ctx.Done():
 		return fmt.Errorf("cluster: hand over shard %d: %w", h.shard, context.Cause(ctx))
 	}
-	ownership, err := h.owned()
+	epoch, err := h.owned()
 	if err != nil {
 		return err
 	}
@@ -61,12 +61,12 @@ func (h *handovers) to(ctx context.Context, to raft.ServerID) error {
 		return nil
 	}
 	// Report the end on every path, or the requests held back by the drain would wait forever.
-	defer h.events.LeavingOver(h.shard)
-	to, err = h.makeWay(ctx, to)
+	defer h.events.HandoverDone(h.shard)
+	to, err = h.prepare(ctx, to)
 	if err != nil {
 		return err
 	}
-	request := &handover{to: to, ownership: ownership, answer: make(chan error, 1)}
+	request := &handoverRequest{to: to, epoch: epoch, result: make(chan error, 1)}
 	select {
 	case h.requests <- request:
 	case <-h.ended:
@@ -75,7 +75,7 @@ func (h *handovers) to(ctx context.Context, to raft.ServerID) error {
 		return fmt.Errorf("cluster: hand over shard %d: %w", h.shard, context.Cause(ctx))
 	}
 	select {
-	case err := <-request.answer:
+	case err := <-request.result:
 		return err
 	case <-ctx.Done():
 		return fmt.Errorf("cluster: hand over shard %d: %w", h.shard, context.Cause(ctx))
@@ -83,28 +83,28 @@ func (h *handovers) to(ctx context.Context, to raft.ServerID) error {
 }
 
 // prepare finds a successor and drains the shard. After a slow drain it checks the successor again.
-func (h *handovers) makeWay(ctx context.Context, to raft.ServerID) (raft.ServerID, error) {
-	to, err := h.reach(ctx, to)
+func (h *handoverManager) prepare(ctx context.Context, to raft.ServerID) (raft.ServerID, error) {
+	to, err := h.findSuccessor(ctx, to)
 	if err != nil {
 		return "", err
 	}
 	began := time.Now()
-	leaving, cancel := h.leaveTime(ctx)
-	h.events.Leaving(leaving, h.shard)
+	drainCtx, cancel := h.drainContext(ctx)
+	h.events.DrainShard(drainCtx, h.shard)
 	cancel()
 	if ctx.Err() != nil {
 		return "", fmt.Errorf("cluster: hand over shard %d: %w", h.shard, context.Cause(ctx))
 	}
-	if time.Since(began) > h.timeout/freshReach {
-		return h.reach(ctx, to)
+	if time.Since(began) > h.timeout/recheckDivisor {
+		return h.findSuccessor(ctx, to)
 	}
 	return to, nil
 }
 
 // drainContext limits a drain to maxDrainTime, and reserves enough of ctx's deadline for the
 // transfer.
-func (h *handovers) leaveTime(ctx context.Context) (context.Context, context.CancelFunc) {
-	end := time.Now().Add(leaveLimit)
+func (h *handoverManager) drainContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	end := time.Now().Add(maxDrainTime)
 	if whole, ok := ctx.Deadline(); ok {
 		if whole = whole.Add(-(transferTimeouts + 1) * h.timeout); whole.Before(end) {
 			end = whole
@@ -114,40 +114,40 @@ func (h *handovers) leaveTime(ctx context.Context) (context.Context, context.Can
 }
 
 // maxDrainTime limits how long slow requests can delay a handover.
-const leaveLimit = 10 * time.Second
+const maxDrainTime = 10 * time.Second
 
 // A successor check remains valid for the heartbeat timeout divided by recheckDivisor.
-const freshReach = 5
+const recheckDivisor = 5
 
 // findSuccessor returns a voter that is ready to lead: the given one, or any if to is empty.
-func (h *handovers) reach(ctx context.Context, to raft.ServerID) (raft.ServerID, error) {
-	if h.port == nil {
+func (h *handoverManager) findSuccessor(ctx context.Context, to raft.ServerID) (raft.ServerID, error) {
+	if h.transport == nil {
 		return to, nil
 	}
-	next, err := raftnet.Succession{Raft: h.raft.Raft, Port: h.port, Me: h.me, Timeout: h.timeout}.Find(ctx, to)
+	next, err := h.transport.FindSuccessor(ctx, to, h.raft.LastIndex())
 	if err != nil {
 		return "", fmt.Errorf("cluster: hand over shard %d: %w", h.shard, err)
 	}
 	return next.ID, nil
 }
 
-func (h *handovers) toNode(ctx context.Context, node string) error {
+func (h *handoverManager) toNode(ctx context.Context, node string) error {
 	if node == "" {
-		return h.to(ctx, "")
+		return h.toReplica(ctx, "")
 	}
 	for _, server := range h.raft.GetConfiguration().Configuration().Servers {
 		if id, err := replica.Parse(server.ID); err == nil && id.Node == node && server.Suffrage == raft.Voter {
-			return h.to(ctx, server.ID)
+			return h.toReplica(ctx, server.ID)
 		}
 	}
 	return fmt.Errorf("cluster: hand over shard %d: node %q has no voting replica", h.shard, node)
 }
 
 // toAny retries the handover until a voter accepts, all decline, or this replica loses leadership.
-func (h *handovers) away(ctx context.Context) error {
+func (h *handoverManager) toAny(ctx context.Context) error {
 	for {
-		err := h.to(ctx, "")
-		if err == nil || errors.Is(err, raftnet.ErrNobodyLeft) || ctx.Err() != nil {
+		err := h.toReplica(ctx, "")
+		if err == nil || errors.Is(err, raftnet.ErrNoSuccessor) || ctx.Err() != nil {
 			return err
 		}
 		if h.raft.State() != raft.Leader {
@@ -166,17 +166,17 @@ func (h *handovers) away(ctx context.Context) error {
 }
 
 // transfer runs the Raft leadership transfer, on the leader loop and between two epochs.
-func (h *handovers) transfer(next *handover) {
+func (h *handoverManager) transfer(next *handoverRequest) {
 	term := h.raft.CurrentTerm()
-	if h.port != nil {
+	if h.transport != nil {
 		if next.to != "" {
-			if err := h.port.FetchTicket(next.to); err != nil {
-				next.answer <- fmt.Errorf("cluster: hand over shard %d: %w", h.shard, err)
+			if err := h.transport.FetchTicket(next.to); err != nil {
+				next.result <- fmt.Errorf("cluster: hand over shard %d: %w", h.shard, err)
 				return
 			}
 		}
 		// End the lease first: voters do not wait for a timeout in the election that follows.
-		h.port.EndLease(term)
+		h.transport.EndLease(term)
 	}
 	var err error
 	if next.to == "" {
@@ -186,14 +186,14 @@ func (h *handovers) transfer(next *handover) {
 	} else {
 		err = h.await(h.raft.LeadershipTransferToServer(next.to, to.Address()))
 	}
-	next.answer <- h.outcome(term, err)
+	next.result <- h.outcome(term, err)
 }
 
-var errTransferSilent = errors.New("cluster: leadership transfer timed out")
+var errTransferTimeout = errors.New("cluster: leadership transfer timed out")
 
 // await waits for a leadership transfer, for a limited time: the main loop may be blocked on the disk.
-func (h *handovers) await(transfer raft.Future) error {
-	ctx, cancel := context.WithTimeoutCause(context.Background(), transferTimeouts*h.timeout, errTransferSilent)
+func (h *handoverManager) await(transfer raft.Future) error {
+	ctx, cancel := context.WithTimeoutCause(context.Background(), transferTimeouts*h.timeout, errTransferTimeout)
 	defer cancel()
 	return h.raft.WaitContext(ctx, transfer)
 }
@@ -203,7 +203,7 @@ const transferTimeouts = 4
 
 // outcome interprets the result of a transfer. The successor can win its election before its
 // response arrives, so losing leadership counts as success regardless of err.
-func (h *handovers) outcome(term uint64, err error) error {
+func (h *handoverManager) outcome(term uint64, err error) error {
 	if err == nil || h.raft.State() != raft.Leader || h.raft.CurrentTerm() != term {
 		return nil
 	}
@@ -218,9 +218,9 @@ func (g *Group) HandOver(ctx context.Context, node string) error {
 
 // HandOverToAny hands the shard over to any voter, retrying until one accepts, all decline, or ctx
 // is done. It does nothing if this replica is not the leader or is the only voter.
-func (g *Group) GiveAway(ctx context.Context) error {
-	if !g.members.now().Peers {
+func (g *Group) HandOverToAny(ctx context.Context) error {
+	if !g.members.current().Peers {
 		return nil
 	}
-	return g.handovers.away(ctx)
+	return g.handovers.toAny(ctx)
 }

@@ -7,23 +7,23 @@ import (
 )
 
 // replicaHealth records whether a replica is ready and whether it has stopped.
-type health struct {
-	ready   chan struct{} // closed at the first epoch, on failure, or at startup if there are other voters
-	settled sync.Once
-	failure atomic.Pointer[error] // why the replica stopped
+type replicaHealth struct {
+	ready     chan struct{} // closed at the first epoch, on failure, or at startup if there are other voters
+	readyOnce sync.Once
+	failure   atomic.Pointer[error] // why the replica stopped
 }
 
-func newHealth() *health { return &health{ready: make(chan struct{})} }
+func newReplicaHealth() *replicaHealth { return &replicaHealth{ready: make(chan struct{})} }
 
-func (h *health) settle() { h.settled.Do(func() { close(h.ready) }) }
+func (h *replicaHealth) markReady() { h.readyOnce.Do(func() { close(h.ready) }) }
 
-func (h *health) fail(err error) {
+func (h *replicaHealth) fail(err error) {
 	h.failure.Store(&err)
-	h.settle()
+	h.markReady()
 }
 
 // failed returns the reason why the replica stopped, or nil.
-func (h *health) failed() error {
+func (h *replicaHealth) failed() error {
 	if err := h.failure.Load(); err != nil {
 		return *err
 	}
@@ -34,18 +34,18 @@ func (h *health) failed() error {
 const applyStall = 2 * time.Second
 
 // stallTimer measures how long the current operation has been running.
-type busySince struct {
+type stallTimer struct {
 	since atomic.Pointer[time.Time]
 }
 
-func (b *busySince) begin() {
+func (b *stallTimer) begin() {
 	now := time.Now()
 	b.since.Store(&now)
 }
 
-func (b *busySince) end() { b.since.Store(nil) }
+func (b *stallTimer) end() { b.since.Store(nil) }
 
-func (b *busySince) longer(d time.Duration) bool {
+func (b *stallTimer) exceeds(d time.Duration) bool {
 	since := b.since.Load()
 	return since != nil && time.Since(*since) > d
 }

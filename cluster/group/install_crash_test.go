@@ -30,7 +30,7 @@ const (
 
 // installRun installs a snapshot on a follower whose disk may lose power at any sync.
 type installRun struct {
-	old, full []string // what the follower's state holds before and after
+	old, full []string // the follower's state before and after the install
 	stream    []byte
 	faults    fault.Set
 	noSync    bool // the state machine's Restore does not sync
@@ -46,7 +46,7 @@ func installServers() raft.Configuration {
 	return raft.Configuration{Servers: append(leader.Configuration().Servers, installMe().Configuration().Servers...)}
 }
 
-// newInstallRun makes the snapshot out of the state of another replica.
+// newInstallRun takes the snapshot from another replica's state.
 func newInstallRun(t *testing.T, f fault.Set, noSync bool, seed int64) *installRun {
 	t.Helper()
 	r := &installRun{faults: f, noSync: noSync, disk: testdisk.NewCrashFS(vfs.NewCrashableMem(), seed)}
@@ -58,7 +58,7 @@ func newInstallRun(t *testing.T, f fault.Set, noSync bool, seed int64) *installR
 		if i < installOld {
 			r.old = append(r.old, batch)
 		}
-		header := fence{ownership: 1, term: 1, n: i + 1}.append(nil)
+		header := fence{epoch: 1, term: 1, seq: i + 1}.append(nil)
 		if err := source.Apply(0, [][]byte{[]byte(batch)}, i+1, header); err != nil {
 			t.Fatal(err)
 		}
@@ -85,7 +85,7 @@ func (w *sliceWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// installNode is the follower's parts without the library.
+// installNode is a follower's storage, without Raft.
 type installNode struct {
 	db        *raftlog.DB
 	state     *batchlist.State
@@ -117,7 +117,7 @@ func (r *installRun) open(t *testing.T, fs vfs.FS) (n installNode, err error) {
 	}
 	n.snapshots = &snapshotStore{shard: 0, log: log, spool: spool.New(fs, "snapshots", nil), faults: r.faults}
 	position, _, err := n.state.Position(0)
-	n.snapshots.fsm = newShardFSM(0, n.state, position, fence{}, raftlog.Stub{}, r.faults)
+	n.snapshots.fsm = newShardFSM(0, n.state, position, fence{}, raftlog.SnapshotMeta{}, r.faults)
 	n.snapshots.fsm.hooks.configured = func(raft.Configuration, uint64) {}
 	return n, err
 }
@@ -130,8 +130,8 @@ func (n installNode) close(t *testing.T) {
 	n.state.Close(t)
 }
 
-// load makes the follower's log and state, and then installs the snapshot in the
-// order in which the library does it, while the disk takes crashes.
+// load fills the follower's log and state, then installs the snapshot as Raft would, recording a
+// crash image at each sync.
 func (r *installRun) load(t *testing.T) {
 	t.Helper()
 	n, err := r.open(t, r.disk)
@@ -167,7 +167,7 @@ func (r *installRun) load(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	received, err := n.snapshots.log.Received()
+	received, err := n.snapshots.log.PendingInstall()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -180,9 +180,9 @@ func (r *installRun) load(t *testing.T) {
 	r.disk.MaybeCrash() // the last crash: everything is done
 }
 
-// survive starts the replica on what a crash left. It must have the old state and
-// log, or the new state and nothing behind it in the log.
-func (r *installRun) survive(t *testing.T, fs vfs.FS, done bool) error {
+// verifyRecovery starts the replica from a crash image. It must have either the old state and log,
+// or the new state and an empty log.
+func (r *installRun) verifyRecovery(t *testing.T, fs vfs.FS, done bool) error {
 	t.Helper()
 	n, err := r.open(t, fs)
 	if err != nil {
@@ -190,10 +190,10 @@ func (r *installRun) survive(t *testing.T, fs vfs.FS, done bool) error {
 	}
 	defer n.close(t)
 	host := &Host{
-		DB: n.db, Spool: n.snapshots.spool, State: n.state, Room: roomy{}, Budget: NewBudget(256 << 20),
+		DB: n.db, Spool: n.snapshots.spool, State: n.state, Space: unlimitedSpace{}, Budget: NewInflightBudget(256 << 20),
 		Timeout: raftlib.DefaultHeartbeatTimeout, Log: slog.New(slog.DiscardHandler),
 	}
-	g, err := host.Open(Config{Me: installMe(), Transport: raftnet.Solo{Address: "b"}})
+	g, err := host.Open(Config{Me: installMe(), Transport: raftnet.SoloTransport{Address: "b"}})
 	if err != nil {
 		return err
 	}
@@ -216,8 +216,7 @@ func (r *installRun) survive(t *testing.T, fs vfs.FS, done bool) error {
 	return nil
 }
 
-// TestInstallCrash loses power at every sync of an install, and again at every
-// sync of the start that finishes it.
+// The power fails at every sync of an install, and again at every sync of the recovery.
 func TestInstallCrash(t *testing.T) {
 	r := newInstallRun(t, fault.Set{}, false, 1)
 	r.load(t)
@@ -228,35 +227,34 @@ func TestInstallCrash(t *testing.T) {
 	for i, p := range crashes {
 		again := testdisk.NewCrashFS(p.Disk, int64(i))
 		again.CrashAt(1, 100, func() any { return nil }, func() any { return nil })
-		if err := r.survive(t, again, i == len(crashes)-1); err != nil {
+		if err := r.verifyRecovery(t, again, i == len(crashes)-1); err != nil {
 			t.Errorf("crash point %d: %v", i, err)
 		}
 		for j, p := range again.Images() {
-			if err := r.survive(t, p.Disk, i == len(crashes)-1); err != nil {
+			if err := r.verifyRecovery(t, p.Disk, i == len(crashes)-1); err != nil {
 				t.Errorf("crash point %d, then %d: %v", i, j, err)
 			}
 		}
 	}
 }
 
-// TestInstallCrashCatches demands that broken variants fail the same checks.
-func TestInstallCrashCatches(t *testing.T) {
+func TestInstallCrashDetectsInjectedBugs(t *testing.T) {
 	needsFaults(t)
 	for _, tt := range []struct {
 		name   string
 		faults fault.Set
 		noSync bool
 	}{
-		{"the log goes before the state comes", fault.Of(fault.LogBeforeState), false},
-		{"the state is not synced before the log goes", fault.Set{}, true},
+		{"log reset before the state is restored", fault.Of(fault.LogBeforeState), false},
+		{"state not synced before the log is reset", fault.Set{}, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			// One sync is the decisive one, and what was not synced may survive by chance.
+			// Only one sync exposes the bug, and unsynced data may survive by chance.
 			for seed := range int64(20) {
 				r := newInstallRun(t, tt.faults, tt.noSync, seed)
 				r.load(t)
 				for _, p := range r.disk.Images() {
-					if err := r.survive(t, p.Disk, false); errors.Is(err, codec.ErrDataLoss) {
+					if err := r.verifyRecovery(t, p.Disk, false); errors.Is(err, codec.ErrDataLoss) {
 						return
 					}
 				}
@@ -266,8 +264,7 @@ func TestInstallCrashCatches(t *testing.T) {
 	}
 }
 
-// TestInstallRefusesOld: a snapshot that is late does not set the state back.
-func TestInstallRefusesOld(t *testing.T) {
+func TestInstallRejectsStaleSnapshot(t *testing.T) {
 	r := newInstallRun(t, fault.Set{}, false, 1)
 	n, err := r.open(t, vfs.NewMem())
 	if err != nil {
@@ -285,7 +282,7 @@ func TestInstallRefusesOld(t *testing.T) {
 	if err := sink.Cancel(); err != nil {
 		t.Error(err)
 	}
-	// One that was received while the state went on.
+	// The state overtakes a snapshot while it is being received.
 	n.snapshots.fsm.position.Store(installOld)
 	if sink, err = n.snapshots.Create(raft.SnapshotVersionMax, installNew, 1, installServers(), 1, nil); err != nil {
 		t.Fatal(err)
@@ -297,14 +294,14 @@ func TestInstallRefusesOld(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.snapshots.fsm.position.Store(installNew + 5)
-	received, err := n.snapshots.log.Received()
+	received, err := n.snapshots.log.PendingInstall()
 	if err != nil || received.Index != installNew {
 		t.Fatalf("mark = %+v, %v, want one at %d", received, err, installNew)
 	}
 	if err := n.snapshots.install(received, nil); !errors.Is(err, errOldSnapshot) {
 		t.Errorf("install = %v, want errOldSnapshot", err)
 	}
-	if received, err = n.snapshots.log.Received(); err != nil || received.Index != 0 {
+	if received, err = n.snapshots.log.PendingInstall(); err != nil || received.Index != 0 {
 		t.Errorf("mark after the refusal = %+v, %v, want none", received, err)
 	}
 }

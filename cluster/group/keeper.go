@@ -16,125 +16,125 @@ import (
 const openRetry = 20 * time.Millisecond
 
 // leaderLoop is the goroutine that starts and ends ownership epochs as Raft leadership changes.
-type keeper struct {
-	shard     placement.ShardID
-	raft      *raftlib.Raft
-	health    *health
-	members   *membership
-	proposals *proposals
-	handovers *handovers
-	events    *Events
-	log       *slog.Logger
-	early     bool // injected bug: fault.OwnBeforeOpen
-	leading   bool // as last reported to events
+type leaderLoop struct {
+	shard         placement.ShardID
+	raft          *raftlib.Raft
+	health        *replicaHealth
+	members       *membership
+	proposals     *proposalPipeline
+	handovers     *handoverManager
+	events        *Events
+	log           *slog.Logger
+	ownBeforeOpen bool // injected bug: fault.OwnBeforeOpen
+	leading       bool // as last reported to events
 
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 }
 
-func (k *keeper) start() {
+func (l *leaderLoop) start() {
 	ctx, cancel := context.WithCancel(context.Background())
-	k.cancel = cancel
-	k.running.Go(func() { k.run(ctx) })
+	l.cancel = cancel
+	l.running.Go(func() { l.run(ctx) })
 }
 
 // close ends the ownership and waits until every proposal is resolved.
-func (k *keeper) close() {
-	k.cancel()
-	k.running.Wait()
+func (l *leaderLoop) close() {
+	l.cancel()
+	l.running.Wait()
 }
 
 // run returns when ctx is done or the replica stops.
-func (k *keeper) run(ctx context.Context) {
-	defer close(k.handovers.ended)
-	for ctx.Err() == nil && k.health.failed() == nil {
-		leader := k.raft.State() == raft.Leader
-		k.report(leader)
+func (l *leaderLoop) run(ctx context.Context) {
+	defer close(l.handovers.ended)
+	for ctx.Err() == nil && l.health.failed() == nil {
+		leader := l.raft.State() == raft.Leader
+		l.reportLeadership(leader)
 		if !leader {
 			select {
-			case <-k.raft.LeaderCh():
-			case h := <-k.handovers.requests:
-				h.answer <- ErrNotOwner
-			case <-k.proposals.broken: // the replica stopped
+			case <-l.raft.LeaderCh():
+			case h := <-l.handovers.requests:
+				h.result <- ErrNotOwner
+			case <-l.proposals.broken: // the replica stopped
 			case <-ctx.Done():
 			}
 			continue
 		}
-		term := k.raft.CurrentTerm()
-		if !k.open(term) {
-			k.pause(ctx)
+		term := l.raft.CurrentTerm()
+		if !l.open(term) {
+			l.pause(ctx)
 			continue
 		}
-		h, cause := k.serve(ctx, term)
-		k.end(ctx.Err() != nil || h != nil, cause)
+		h, cause := l.serve(ctx, term)
+		l.end(ctx.Err() != nil || h != nil, cause)
 		if h != nil {
-			k.handovers.transfer(h)
+			l.handovers.transfer(h)
 		}
 	}
-	k.end(true, EndClosed)
-	k.giveUp()
-	k.report(false)
+	l.end(true, EndClosed)
+	l.resign()
+	l.reportLeadership(false)
 }
 
-func (k *keeper) report(leader bool) {
-	if k.leading != leader {
-		k.leading = leader
-		k.events.LeadershipChanged(k.shard, leader)
+func (l *leaderLoop) reportLeadership(leader bool) {
+	if l.leading != leader {
+		l.leading = leader
+		l.events.LeadershipChanged(l.shard, leader)
 	}
 }
 
-func (k *keeper) pause(ctx context.Context) {
+func (l *leaderLoop) pause(ctx context.Context) {
 	timer := time.NewTimer(openRetry)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-	case <-k.raft.LeaderCh():
+	case <-l.raft.LeaderCh():
 	case <-ctx.Done():
 	}
 }
 
 // open starts an epoch in term and announces it.
-func (k *keeper) open(term uint64) bool {
-	if k.early {
-		k.proposals.begin(k.raft.LastIndex()+1, term)
+func (l *leaderLoop) open(term uint64) bool {
+	if l.ownBeforeOpen {
+		l.proposals.begin(l.raft.LastIndex()+1, term)
 	}
-	number, ok := k.proposals.open(term)
+	epoch, ok := l.proposals.open(term)
 	if !ok {
 		return false
 	}
-	k.log.Debug("ownership begins", "ownership", number, "term", term)
-	k.events.OwnershipChanged(k.shard, number)
-	k.health.settle()
+	l.log.Debug("ownership begins", "ownership", epoch, "term", term)
+	l.events.OwnershipChanged(l.shard, epoch)
+	l.health.markReady()
 	return true
 }
 
 // serve blocks until the epoch opened in term must end. It returns the cause and, for a handover,
 // the request.
-func (k *keeper) serve(ctx context.Context, term uint64) (*handover, OwnershipEnd) {
+func (l *leaderLoop) serve(ctx context.Context, term uint64) (*handoverRequest, EndCause) {
 	for {
 		select {
-		case <-k.raft.LeaderCh():
+		case <-l.raft.LeaderCh():
 			// Read the term last, to detect leadership that was lost and regained.
-			if k.raft.State() != raft.Leader || k.raft.CurrentTerm() != term {
+			if l.raft.State() != raft.Leader || l.raft.CurrentTerm() != term {
 				return nil, EndLostLeadership
 			}
-		case <-k.proposals.broken:
-			if k.health.failed() != nil {
+		case <-l.proposals.broken:
+			if l.health.failed() != nil {
 				return nil, EndStopped
 			}
-			if k.proposals.isLost() {
+			if l.proposals.isLost() {
 				return nil, EndNotApplied
 			}
-		case <-k.proposals.watch.C:
-			if !k.proposals.checkOldest() {
+		case <-l.proposals.watch.C:
+			if !l.proposals.checkOldest() {
 				return nil, EndNotApplied
 			}
-		case h := <-k.handovers.requests:
-			if now, err := k.proposals.ownership(); err != nil || h.ownership != now {
-				h.answer <- ErrNotOwner
+		case h := <-l.handovers.requests:
+			if now, err := l.proposals.ownership(); err != nil || h.epoch != now {
+				h.result <- ErrNotOwner
 				continue
 			}
-			k.events.HandingOver(k.shard)
+			l.events.BeforeHandover(l.shard)
 			return h, EndHandedOver
 		case <-ctx.Done():
 			return nil, EndClosed
@@ -143,25 +143,25 @@ func (k *keeper) serve(ctx context.Context, term uint64) (*handover, OwnershipEn
 }
 
 // end ends the current epoch, if any, and announces that after all its proposals are resolved.
-func (k *keeper) end(drain bool, cause OwnershipEnd) {
-	number := k.proposals.end(drain, k.health.failed)
-	if number == 0 {
+func (l *leaderLoop) end(drain bool, cause EndCause) {
+	epoch := l.proposals.end(drain, l.health.failed)
+	if epoch == 0 {
 		return
 	}
-	k.log.Debug("ownership ends", "ownership", number, "cause", cause.String())
-	k.events.OwnershipEnded(k.shard, cause)
-	k.events.OwnershipChanged(k.shard, 0)
+	l.log.Debug("ownership ends", "ownership", epoch, "cause", cause.String())
+	l.events.OwnershipEnded(l.shard, cause)
+	l.events.OwnershipChanged(l.shard, 0)
 }
 
 // resign transfers leadership away from a stopped replica, which saves the followers from waiting
 // for a heartbeat timeout.
-func (k *keeper) giveUp() {
-	if k.health.failed() == nil || !k.members.now().Peers || k.raft.State() != raft.Leader {
+func (l *leaderLoop) resign() {
+	if l.health.failed() == nil || !l.members.current().Peers || l.raft.State() != raft.Leader {
 		return
 	}
-	h := &handover{answer: make(chan error, 1)}
-	k.handovers.transfer(h)
-	if err := <-h.answer; err != nil {
-		k.log.Warn("stopped replica failed to transfer leadership", "error", err)
+	h := &handoverRequest{result: make(chan error, 1)}
+	l.handovers.transfer(h)
+	if err := <-h.result; err != nil {
+		l.log.Warn("stopped replica failed to transfer leadership", "error", err)
 	}
 }

@@ -8,45 +8,45 @@ import (
 )
 
 // leaderView gives a leader's view of its lease and its followers.
-type leadership struct {
-	me      raft.ServerID
-	raft    *raftlib.Raft
-	members *membership
-	port    *raftnet.Port // nil if there can be no other replicas
+type leaderView struct {
+	me        raft.ServerID
+	raft      *raftlib.Raft
+	members   *membership
+	transport *raftnet.Transport // nil if there can be no other replicas
 }
 
 // confirmed reports whether this replica is provably the leader in term. With other voters that
 // requires a lease. The state is read before the term, to detect leadership that was lost and
 // regained.
-func (l *leadership) proven(term uint64) bool {
-	if l.port != nil {
-		return l.port.Leads(term)
+func (l *leaderView) confirmed(term uint64) bool {
+	if l.transport != nil {
+		return l.transport.HoldsLease(term)
 	}
-	return l.members.now().Alone && l.raft.State() == raft.Leader && l.raft.CurrentTerm() == term
+	return l.members.current().Alone && l.raft.State() == raft.Leader && l.raft.CurrentTerm() == term
 }
 
 // follower returns whether a follower is responding, and its match index.
-func (l *leadership) follower(id raft.ServerID) (healthy bool, matched uint64) {
-	if l.port == nil {
+func (l *leaderView) follower(id raft.ServerID) (healthy bool, matched uint64) {
+	if l.transport == nil {
 		return false, 0
 	}
-	return l.port.Follower(id)
+	return l.transport.Follower(id)
 }
 
 // replication summarizes the followers. One whose match index is not yet known does not count as
 // lagging.
-func (l *leadership) replication() (r Replication) {
+func (l *leaderView) replication() (r Replication) {
 	last := l.raft.LastIndex()
 	for _, server := range l.raft.GetConfiguration().Configuration().Servers {
 		if server.ID == l.me {
 			r.Healthy++
 			continue
 		}
-		answers, matched := l.follower(server.ID)
-		if answers {
+		healthy, matched := l.follower(server.ID)
+		if healthy {
 			r.Healthy++
 		}
-		if answers && matched > 0 && matched < last {
+		if healthy && matched > 0 && matched < last {
 			r.Lag = max(r.Lag, last-matched)
 		}
 	}

@@ -21,9 +21,9 @@ func TestClassify(t *testing.T) {
 		err  error
 		want error
 	}{
-		{raft.ErrNotLeader, ErrRefused},
-		{raft.ErrLeadershipTransferInProgress, ErrRefused},
-		{raft.ErrEnqueueTimeout, ErrRefused},
+		{raft.ErrNotLeader, ErrRejected},
+		{raft.ErrLeadershipTransferInProgress, ErrRejected},
+		{raft.ErrEnqueueTimeout, ErrRejected},
 		{raft.ErrLeadershipLost, ErrUnknown},
 		{raft.ErrRaftShutdown, ErrUnknown},
 		{raft.ErrAbortedByRestore, ErrUnknown},
@@ -31,7 +31,7 @@ func TestClassify(t *testing.T) {
 		{errors.New("disk on fire"), ErrUnknown},
 	} {
 		got := classify(tt.err)
-		if !errors.Is(got, tt.want) || errors.Is(got, ErrRefused) == errors.Is(got, ErrUnknown) {
+		if !errors.Is(got, tt.want) || errors.Is(got, ErrRejected) == errors.Is(got, ErrUnknown) {
 			t.Errorf("classify(%v) = %v, want only %v", tt.err, got, tt.want)
 		}
 		if !errors.Is(got, tt.err) {
@@ -40,9 +40,8 @@ func TestClassify(t *testing.T) {
 	}
 }
 
-// lossy is a proposer that loses chosen entries, as a library does that refuses
-// one proposal of a term and takes the next.
-type lossy struct {
+// lossyProposer drops selected entries and accepts later ones in the same term.
+type lossyProposer struct {
 	proposer
 
 	err error
@@ -52,7 +51,7 @@ type lossy struct {
 	lose  func(count int, e entry) bool
 }
 
-func (l *lossy) Apply(data []byte, timeout time.Duration) raft.ApplyFuture {
+func (l *lossyProposer) Apply(data []byte, timeout time.Duration) raft.ApplyFuture {
 	e, err := decodeEntry(data)
 	if err != nil {
 		panic(err)
@@ -74,52 +73,50 @@ func (f lostFuture) Error() error  { return f.err }
 func (f lostFuture) Response() any { return nil }
 func (f lostFuture) Index() uint64 { return 0 }
 
-// losing wraps a proposer so that the batches entries whose count is in
-// lost get that error and are not proposed.
-func losing(err error, lost ...int) func(proposer) proposer {
+// dropEntries makes the entryBatches with the given ordinals fail with err.
+func dropEntries(err error, lost ...int) func(proposer) proposer {
 	return func(p proposer) proposer {
-		return &lossy{proposer: p, err: err, lose: func(count int, e entry) bool {
+		return &lossyProposer{proposer: p, err: err, lose: func(count int, e entry) bool {
 			return e.kind == entryBatches && slices.Contains(lost, count)
 		}}
 	}
 }
 
-// startAlone starts a replica that forms its group alone, and proposes through wrap.
-func startAlone(t *testing.T, wrap func(proposer) proposer) *quorum {
+// startAlone starts a sole voter that proposes through wrap.
+func startAlone(t *testing.T, wrap func(proposer) proposer) *testShard {
 	t.Helper()
-	q := prepareQuorum(t, 1, fault.Set{})
+	q := newTestShard(t, 1, fault.Set{})
 	q.wrap = wrap
 	q.run(0, q.configuration(1))
 	return q
 }
 
 // write proposes a batch under that ownership and waits for the answer.
-func (n *quorumNode) write(ownership uint64, batch string) error {
-	answer := make(chan error, 1)
-	n.group.Load().Propose(ownership, []byte(batch), func(err error) { answer <- err })
-	return <-answer
+func (n *testNode) write(epoch uint64, batch string) error {
+	result := make(chan error, 1)
+	n.group.Load().Propose(epoch, []byte(batch), func(err error) { result <- err })
+	return <-result
 }
 
-// lostRun has a client with several batches in flight propose to a replica that
-// loses entries, and returns what its history says about the state.
+// lostRun pipelines batches through a lossyProposer and checks the history against the state.
 func lostRun(t *testing.T, err error) (*batchlist.History, error) {
 	t.Helper()
-	q := startAlone(t, losing(err, 3, 4, 9, 15))
+	q := startAlone(t, dropEntries(err, 3, 4, 9, 15))
 	defer q.close()
 	n := q.nodes[0]
-	h := batchlist.NewHistory(ErrRefused)
+	h := batchlist.NewHistory(ErrRejected)
 	slots := make(chan struct{}, 6)
 	for i := 0; i < 100; {
 		slots <- struct{}{}
-		number, err := n.group.Load().Ownership()
+		epoch, err := n.group.Load().Ownership()
 		if err != nil {
 			<-slots
 			time.Sleep(time.Millisecond) // until the next ownership
 			continue
 		}
 		batch := fmt.Sprint(i)
-		note := h.Record(number, batch)
-		n.group.Load().Propose(number, []byte(batch), func(err error) { note(err); <-slots })
+		note := h.Record(epoch, batch)
+		n.group.Load().Propose(epoch, []byte(batch), func(err error) { note(err); <-slots })
 		i++
 	}
 	for range cap(slots) {
@@ -132,16 +129,15 @@ func lostRun(t *testing.T, err error) (*batchlist.History, error) {
 	return h, h.Check(state)
 }
 
-// TestLostProposal: after a proposal that was not applied nothing of the same
-// ownership is, although the library goes on taking proposals of the same term;
-// the shard gets a new owner, and every proposal has a true answer.
+// After a lost proposal, no later one of the same epoch is applied. A new epoch starts, and every
+// reported outcome is correct.
 func TestLostProposal(t *testing.T) {
 	for _, tt := range []struct {
 		err  error
 		want error
 	}{
-		{raft.ErrLeadershipTransferInProgress, ErrRefused},
-		{raft.ErrNotLeader, ErrRefused},
+		{raft.ErrLeadershipTransferInProgress, ErrRejected},
+		{raft.ErrNotLeader, ErrRejected},
 		{raft.ErrLeadershipLost, ErrUnknown},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -150,12 +146,12 @@ func TestLostProposal(t *testing.T) {
 				t.Error(err)
 			}
 			lost := 0
-			for _, answer := range h.Results {
-				if errors.Is(answer, tt.want) && errors.Is(answer, tt.err) {
+			for _, result := range h.Results {
+				if errors.Is(result, tt.want) && errors.Is(result, tt.err) {
 					lost++
 				}
-				if answer != nil && !errors.Is(answer, ErrRefused) && !errors.Is(answer, ErrUnknown) {
-					t.Errorf("answer %v is neither refused nor unknown", answer)
+				if result != nil && !errors.Is(result, ErrRejected) && !errors.Is(result, ErrUnknown) {
+					t.Errorf("answer %v is neither refused nor unknown", result)
 				}
 			}
 			if lost == 0 {
@@ -172,16 +168,16 @@ func TestLostProposal(t *testing.T) {
 	}
 }
 
-// TestLostAlone: a single lost proposal, with nothing after it that the fence
-// could refuse, has its answer within about two watch periods.
-func TestLostAlone(t *testing.T) {
+// With no later entry for the fence to reject, a lost proposal is resolved within two watch
+// periods.
+func TestLastProposalLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := startAlone(t, losing(raft.ErrLeadershipTransferInProgress, 1))
+		q := startAlone(t, dropEntries(raft.ErrLeadershipTransferInProgress, 1))
 		defer q.close()
 		n := q.nodes[0]
 		_, before := q.owner(-1)
 		start := time.Now()
-		if err := n.write(before, "lost"); !errors.Is(err, ErrRefused) {
+		if err := n.write(before, "lost"); !errors.Is(err, ErrRejected) {
 			t.Errorf("write = %v, want ErrRefused", err)
 		}
 		if took := time.Since(start); took > 2*watchPeriod {
@@ -204,13 +200,12 @@ func TestLostAlone(t *testing.T) {
 	})
 }
 
-// TestOpenIsTriedAgain: a leader whose Open entries are lost becomes owner in the end.
-func TestOpenIsTriedAgain(t *testing.T) {
+func TestOpenEntryIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		opens := 0
 		q := startAlone(t, func(p proposer) proposer {
-			return &lossy{proposer: p, err: raft.ErrLeadershipTransferInProgress, lose: func(_ int, e entry) bool {
+			return &lossyProposer{proposer: p, err: raft.ErrLeadershipTransferInProgress, lose: func(_ int, e entry) bool {
 				mu.Lock()
 				defer mu.Unlock()
 				opens++
@@ -218,33 +213,33 @@ func TestOpenIsTriedAgain(t *testing.T) {
 			}}
 		})
 		defer q.close()
-		_, number := q.owner(-1)
-		if err := q.nodes[0].write(number, "x"); err != nil {
+		_, epoch := q.owner(-1)
+		if err := q.nodes[0].write(epoch, "x"); err != nil {
 			t.Errorf("write = %v", err)
 		}
 	})
 }
 
-// TestUnknownEntry: a replica that meets an entry of a later version stops there.
+// A replica stops at an entry with a newer format version.
 func TestUnknownEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := startAlone(t, nil)
 		defer q.close()
 		n := q.nodes[0]
-		_, number := q.owner(-1)
-		if err := n.write(number, "before"); err != nil {
+		_, epoch := q.owner(-1)
+		if err := n.write(epoch, "before"); err != nil {
 			t.Fatal(err)
 		}
 		g := n.group.Load()
 		future := g.raft.Apply([]byte{entryVersion + 1, byte(entryBatches)}, 0)
-		if err := future.Error(); err != nil || future.Response() != any(outcomeStopped) {
+		if err := future.Error(); err != nil || future.Response() != any(resultStopped) {
 			t.Errorf("entry of a later version: %v, %v, want outcomeStopped", future.Response(), err)
 		}
-		if err := n.write(number, "after"); !errors.Is(err, ErrNotOwner) && !errors.Is(err, ErrUnknown) {
+		if err := n.write(epoch, "after"); !errors.Is(err, ErrNotOwner) && !errors.Is(err, ErrUnknown) {
 			t.Errorf("write behind it = %v, want ErrNotOwner or ErrUnknown", err)
 		}
 		if err := g.raft.Snapshot().Error(); err == nil {
-			t.Error("a stopped replica took a snapshot, behind which the log is cut")
+			t.Error("a stopped replica took a snapshot, which would truncate its log")
 		}
 
 		// The entry is still there, so the replica stops again: no entry is skipped.

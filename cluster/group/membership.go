@@ -24,10 +24,10 @@ func newMembership(me raft.ServerID, peers func()) *membership {
 	return m
 }
 
-func (m *membership) now() *raftlib.Membership { return m.newest.Load() }
+func (m *membership) current() *raftlib.Membership { return m.newest.Load() }
 
 // update records a configuration. It ignores older ones, which Raft replays after a restart.
-func (m *membership) note(c raft.Configuration, index uint64) {
+func (m *membership) update(c raft.Configuration, index uint64) {
 	for {
 		now := m.newest.Load()
 		if index < now.Index {
@@ -46,6 +46,6 @@ func (m *membership) note(c raft.Configuration, index uint64) {
 // configuration returns the index of the applied configuration, which raft.GetConfiguration does
 // not report. committed is false while a newer configuration is pending.
 func (m *membership) configuration(r *raftlib.Raft) (index uint64, committed bool) {
-	now := m.now()
+	now := m.current()
 	return now.Index, slices.Equal(now.Servers, r.GetConfiguration().Configuration().Servers)
 }

@@ -24,25 +24,25 @@ type proposer interface {
 // proposalPipeline holds a shard's unresolved proposals and the ownership that accepted them.
 // Proposals are applied in arrival order; once one fails, no later one of the same epoch is
 // applied. Each is resolved exactly once.
-type proposals struct {
+type proposalPipeline struct {
 	// Fixed before the first ownership.
-	raft     proposer
-	budget   *Budget
-	room     Room
-	alone    func() bool // reports whether this replica is the only voter
-	answered func(batches, batchBytes int, latency time.Duration, err error)
-	broken   chan struct{} // capacity 1; signaled when an entry fails or the replica stops
-	watch    *time.Timer   // armed while entries are in flight
+	raft       proposer
+	budget     *InflightBudget
+	space      DiskSpace
+	alone      func() bool // reports whether this replica is the only voter
+	onResolved func(batches, batchBytes int, latency time.Duration, err error)
+	broken     chan struct{} // capacity 1; signaled when an entry fails or the replica stops
+	watch      *time.Timer   // armed while entries are in flight
 
 	mu       sync.Mutex // guards the following fields
-	own      ownership
-	queue    queue
+	own      ownershipState
+	queue    proposalQueue
 	watching bool // watch is armed
 }
 
-func newProposals(budget *Budget, room Room, alone func() bool, answered func(int, int, time.Duration, error)) *proposals {
-	p := &proposals{
-		budget: budget, room: room, alone: alone, answered: answered,
+func newProposalPipeline(budget *InflightBudget, space DiskSpace, alone func() bool, onResolved func(int, int, time.Duration, error)) *proposalPipeline {
+	p := &proposalPipeline{
+		budget: budget, space: space, alone: alone, onResolved: onResolved,
 		broken: make(chan struct{}, 1), watch: time.NewTimer(time.Hour),
 	}
 	p.watch.Stop()
@@ -51,79 +51,79 @@ func newProposals(budget *Budget, room Room, alone func() bool, answered func(in
 
 // open commits an Open entry in term and starts the new ownership epoch. All entries of earlier
 // leaders precede it in the log, so the state is up to date when the epoch starts.
-func (p *proposals) open(term uint64) (ownership uint64, ok bool) {
+func (p *proposalPipeline) open(term uint64) (epoch uint64, ok bool) {
 	future := p.raft.Apply(appendOpen(nil, term), 0)
-	if p.raft.Wait(future) != nil || future.Response() != any(outcomeApplied) {
+	if p.raft.Wait(future) != nil || future.Response() != any(resultApplied) {
 		return 0, false
 	}
 	p.begin(future.Index(), term)
 	return future.Index(), true
 }
 
-func (p *proposals) begin(number, term uint64) {
+func (p *proposalPipeline) begin(epoch, term uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.own = ownership{number: number, term: term, next: 1}
+	p.own = ownershipState{epoch: epoch, term: term, nextSeq: 1}
 }
 
 // ownership returns the current epoch. A full disk does not end an epoch, so reads continue.
-func (p *proposals) ownership() (uint64, error) {
+func (p *proposalPipeline) ownership() (uint64, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.own.current()
 }
 
 // termOf returns the term of the given epoch, or ErrNotOwner if that epoch is not current.
-func (p *proposals) termOf(ownership uint64) (uint64, error) {
+func (p *proposalPipeline) termOf(epoch uint64) (uint64, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.own.term, p.own.accept(ownership)
+	return p.own.term, p.own.accept(epoch)
 }
 
 // enqueue accepts a proposal for the given epoch. If it returns nil, next.done will be called.
-func (p *proposals) take(ownership uint64, next proposal) error {
+func (p *proposalPipeline) enqueue(epoch uint64, next proposal) error {
 	if len(next.batch) > MaxBatchBytes {
 		return ErrTooLarge
 	}
-	if !next.isProof && !p.room.Admit(len(next.batch)) {
+	if !next.isProof && !p.space.Admit(len(next.batch)) {
 		return ErrStorageFull
 	}
-	if !p.budget.take(len(next.batch)) {
+	if !p.budget.reserve(len(next.batch)) {
 		return ErrOverloaded
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	err := p.own.accept(ownership)
+	err := p.own.accept(epoch)
 	if err == nil && p.queue.bytes()+len(next.batch) > maxShardBytes {
 		err = ErrOverloaded
 	}
 	if err != nil {
-		p.budget.give(len(next.batch))
+		p.budget.release(len(next.batch))
 		return err
 	}
 	p.queue.push(next)
-	p.launchLocked()
+	p.submitLocked()
 	return nil
 }
 
 // submitLocked passes waiting proposals to Raft. It runs on the goroutine that proposes or applies,
 // because a dedicated goroutine would add two context switches to every write. raft.Apply does not
 // block, since its channel holds far more than maxInflight entries.
-func (p *proposals) launchLocked() {
+func (p *proposalPipeline) submitLocked() {
 	for p.queue.ready(p.alone()) {
 		gathered, bytes := p.queue.gather()
 		data := make([]byte, 0, entryOverhead+len(gathered)*batchOverhead+bytes)
 		batches := countBatches(gathered)
-		data = appendBatchesHead(data, p.own.term, p.own.number, p.own.next, batches)
+		data = appendBatchesHeader(data, p.own.term, p.own.epoch, p.own.nextSeq, batches)
 		for _, next := range gathered {
 			if !next.isProof {
 				data = codec.AppendBytes(data, next.batch)
 			}
 		}
-		f := &flight{n: p.own.next, proposals: gathered, batches: batches, bytes: bytes, start: time.Now()}
+		f := &inflightEntry{seq: p.own.nextSeq, proposals: gathered, batches: batches, bytes: bytes, start: time.Now()}
 		f.future = p.raft.Apply(data, 0)
-		p.own.next++
-		p.queue.launch(f)
+		p.own.nextSeq++
+		p.queue.addInflight(f)
 		if !p.watching {
 			p.watching = true
 			p.watch.Reset(watchPeriod)
@@ -133,15 +133,15 @@ func (p *proposals) launchLocked() {
 
 // applied resolves an entry with the state machine's result, on Raft's apply goroutine. It ignores
 // entries of other epochs.
-func (p *proposals) applied(e entry, o outcome) {
+func (p *proposalPipeline) applied(e entry, o applyResult) {
 	p.mu.Lock()
-	var f *flight
+	var f *inflightEntry
 	if p.own.proposed(e) {
-		f = p.queue.land(e.n)
+		f = p.queue.removeInflight(e.seq)
 	}
-	if o == outcomeApplied {
+	if o == resultApplied {
 		if !p.own.lost {
-			p.launchLocked()
+			p.submitLocked()
 		}
 	} else if f != nil {
 		p.own.lost = true
@@ -150,25 +150,25 @@ func (p *proposals) applied(e entry, o outcome) {
 	if f == nil {
 		return
 	}
-	if o == outcomeApplied {
-		p.answer(f, nil)
+	if o == resultApplied {
+		p.resolve(f, nil)
 		return
 	}
-	p.answer(f, ErrRefused)
+	p.resolve(f, ErrRejected)
 	p.signal()
 }
 
 // resolve completes the proposals of an entry that has been removed from the queue.
-func (p *proposals) answer(f *flight, err error) {
-	p.budget.give(f.bytes)
-	p.answered(f.batches, f.bytes, time.Since(f.start), err)
+func (p *proposalPipeline) resolve(f *inflightEntry, err error) {
+	p.budget.release(f.bytes)
+	p.onResolved(f.batches, f.bytes, time.Since(f.start), err)
 	for _, next := range f.proposals {
 		next.done(err)
 	}
 }
 
 // signal wakes the leader loop to recheck the ownership. It does not block.
-func (p *proposals) signal() {
+func (p *proposalPipeline) signal() {
 	select {
 	case p.broken <- struct{}{}:
 	default:
@@ -176,7 +176,7 @@ func (p *proposals) signal() {
 }
 
 // isLost reports whether an entry of the current epoch failed.
-func (p *proposals) isLost() bool {
+func (p *proposalPipeline) isLost() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.own.lost
@@ -185,11 +185,11 @@ func (p *proposals) isLost() bool {
 // checkOldest waits for the oldest entry if it has been in flight for watchPeriod, and reports
 // whether the ownership is still intact. The wait ends when the entry is applied, leadership is
 // lost, or the replica is aborted.
-func (p *proposals) checkOldest() bool {
+func (p *proposalPipeline) checkOldest() bool {
 	p.mu.Lock()
-	var oldest *flight
-	if len(p.queue.flights) > 0 {
-		oldest = p.queue.flights[0]
+	var oldest *inflightEntry
+	if len(p.queue.inflight) > 0 {
+		oldest = p.queue.inflight[0]
 		p.watch.Reset(watchPeriod)
 	} else {
 		p.watching = false
@@ -204,7 +204,7 @@ func (p *proposals) checkOldest() bool {
 // end ends the current epoch, resolves all its proposals and returns it, or 0 if there is none.
 // With drain set, it first tries to commit the accepted proposals. failure returns the error that
 // stopped the replica, if any.
-func (p *proposals) end(drain bool, failure func() error) (ownership uint64) {
+func (p *proposalPipeline) end(drain bool, failure func() error) (epoch uint64) {
 	if drain {
 		p.mu.Lock()
 		p.own.closing = true
@@ -213,9 +213,9 @@ func (p *proposals) end(drain bool, failure func() error) (ownership uint64) {
 	}
 	p.mu.Lock()
 	p.own.lost = true
-	flights := append([]*flight{}, p.queue.flights...)
+	inflight := append([]*inflightEntry{}, p.queue.inflight...)
 	p.mu.Unlock()
-	for _, f := range flights {
+	for _, f := range inflight {
 		err := p.raft.Wait(f.future)
 		if err == nil { // committed; if it is still in the queue, the state machine has stopped
 			err = errStopped
@@ -224,33 +224,33 @@ func (p *proposals) end(drain bool, failure func() error) (ownership uint64) {
 			}
 		}
 		p.mu.Lock()
-		mine := p.queue.land(f.n) != nil
+		mine := p.queue.removeInflight(f.seq) != nil
 		p.mu.Unlock()
 		if mine { // otherwise the state machine has resolved it
-			p.answer(f, classify(err))
+			p.resolve(f, classify(err))
 		}
 	}
 	p.mu.Lock()
 	waiting := p.queue.dropWaiting()
-	ownership = p.own.number
-	p.own.number = 0
+	epoch = p.own.epoch
+	p.own.epoch = 0
 	p.mu.Unlock()
 	for _, next := range waiting {
-		p.budget.give(len(next.batch))
+		p.budget.release(len(next.batch))
 		next.done(ErrNotOwner)
 	}
-	return ownership
+	return epoch
 }
 
 // drain waits until all accepted proposals are applied or one fails. An entry that is still queued
 // after its future has resolved will never be applied here; end resolves it.
-func (p *proposals) drain(failure func() error) {
-	var waited *flight
+func (p *proposalPipeline) drain(failure func() error) {
+	var waited *inflightEntry
 	for {
 		p.mu.Lock()
-		var newest *flight
-		if n := len(p.queue.flights); n > 0 && !p.own.lost {
-			newest = p.queue.flights[n-1]
+		var newest *inflightEntry
+		if n := len(p.queue.inflight); n > 0 && !p.own.lost {
+			newest = p.queue.inflight[n-1]
 		}
 		p.mu.Unlock()
 		if newest == nil || newest == waited || p.raft.Wait(newest.future) != nil || failure() != nil {
@@ -261,7 +261,7 @@ func (p *proposals) drain(failure func() error) {
 }
 
 // bytes returns the total size of the unresolved batches.
-func (p *proposals) bytes() int {
+func (p *proposalPipeline) bytes() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.queue.bytes()
@@ -272,7 +272,7 @@ func (p *proposals) bytes() int {
 func classify(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrEnqueueTimeout):
-		return fmt.Errorf("%w: %w", ErrRefused, err)
+		return fmt.Errorf("%w: %w", ErrRejected, err)
 	default:
 		return fmt.Errorf("%w: %w", ErrUnknown, err)
 	}

@@ -10,103 +10,101 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// paperLog is a library that takes entries and does nothing with them. Their futures end
-// with err.
-type paperLog struct {
+// fakeProposer records entries without applying them. Their futures return err.
+type fakeProposer struct {
 	entries []entry
 	err     error
 }
 
-func (l *paperLog) Wait(future raft.Future) error { return future.Error() }
+func (l *fakeProposer) Wait(future raft.Future) error { return future.Error() }
 
-func (l *paperLog) Apply(data []byte, _ time.Duration) raft.ApplyFuture {
+func (l *fakeProposer) Apply(data []byte, _ time.Duration) raft.ApplyFuture {
 	e, err := decodeEntry(data)
 	if err != nil {
 		panic(err)
 	}
 	l.entries = append(l.entries, e)
-	return paperFuture{err: l.err, index: uint64(len(l.entries))}
+	return fakeFuture{err: l.err, index: uint64(len(l.entries))}
 }
 
-type paperFuture struct {
+type fakeFuture struct {
 	err   error
 	index uint64
 }
 
-func (f paperFuture) Error() error  { return f.err }
-func (f paperFuture) Response() any { return outcomeApplied }
-func (f paperFuture) Index() uint64 { return f.index }
+func (f fakeFuture) Error() error  { return f.err }
+func (f fakeFuture) Response() any { return resultApplied }
+func (f fakeFuture) Index() uint64 { return f.index }
 
-// newPaperProposals returns proposals of an ownership, and what was proposed.
-func newPaperProposals(alone bool) (*proposals, *paperLog) {
-	p := newProposals(NewBudget(1<<30), roomy{}, func() bool { return alone }, func(int, int, time.Duration, error) {})
-	log := &paperLog{}
+// newTestPipeline returns a pipeline with an open epoch, and its fakeProposer.
+func newTestPipeline(alone bool) (*proposalPipeline, *fakeProposer) {
+	p := newProposalPipeline(NewInflightBudget(1<<30), unlimitedSpace{}, func() bool { return alone }, func(int, int, time.Duration, error) {})
+	log := &fakeProposer{}
 	p.raft = log
 	p.open(3)
 	return p, log
 }
 
-func whole() error { return nil }
+func noFailure() error { return nil }
 
-// TestProposalsInOrder: entries carry the ownership and count from 1, a replica that is
-// alone gathers while one is in flight, and each batch is answered once.
+// Entries carry the epoch and are numbered from 1. A sole voter accumulates batches while an entry
+// is in flight. Each batch is resolved once.
 func TestProposalsInOrder(t *testing.T) {
-	p, log := newPaperProposals(true)
-	number, err := p.ownership()
-	if err != nil || number != 1 {
-		t.Fatalf("ownership = %d, %v, want that of the Open entry", number, err)
+	p, log := newTestPipeline(true)
+	epoch, err := p.ownership()
+	if err != nil || epoch != 1 {
+		t.Fatalf("ownership = %d, %v, want that of the Open entry", epoch, err)
 	}
-	var answers []string
+	var healthy []string
 	for i := range 4 {
-		done := func(err error) { answers = append(answers, fmt.Sprintf("%d %v", i, err)) }
-		if err := p.take(number, proposal{batch: []byte{byte(i)}, done: done}); err != nil {
+		done := func(err error) { healthy = append(healthy, fmt.Sprintf("%d %v", i, err)) }
+		if err := p.enqueue(epoch, proposal{batch: []byte{byte(i)}, done: done}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if len(log.entries) != 2 || len(log.entries[1].batches) != 1 {
 		t.Fatalf("entries before an answer = %+v, want Open and one batch", log.entries)
 	}
-	p.applied(log.entries[1], outcomeApplied)
-	if len(log.entries) != 3 || len(log.entries[2].batches) != 3 || log.entries[2].n != 2 || log.entries[2].ownership != number {
+	p.applied(log.entries[1], resultApplied)
+	if len(log.entries) != 3 || len(log.entries[2].batches) != 3 || log.entries[2].seq != 2 || log.entries[2].epoch != epoch {
 		t.Fatalf("entries after an answer = %+v, want all that waited in the second one", log.entries)
 	}
-	p.applied(log.entries[2], outcomeApplied)
-	p.applied(log.entries[2], outcomeApplied) // as nobody does
-	if want := []string{"0 <nil>", "1 <nil>", "2 <nil>", "3 <nil>"}; !slices.Equal(answers, want) {
-		t.Errorf("answers = %v, want %v", answers, want)
+	p.applied(log.entries[2], resultApplied)
+	p.applied(log.entries[2], resultApplied) // a duplicate must be ignored
+	if want := []string{"0 <nil>", "1 <nil>", "2 <nil>", "3 <nil>"}; !slices.Equal(healthy, want) {
+		t.Errorf("answers = %v, want %v", healthy, want)
 	}
 	if p.bytes() != 0 || p.budget.Used() != 0 {
 		t.Errorf("%d bytes are held, %d of the node's, want none", p.bytes(), p.budget.Used())
 	}
 }
 
-// TestProposalsAfterALoss: behind an entry that was refused nothing is taken under the same
-// ownership, and whoever serves it is told.
+// A rejected entry closes the epoch to new proposals and signals the leader loop.
 func TestProposalsAfterALoss(t *testing.T) {
-	p, log := newPaperProposals(true)
-	answers := make(chan error, 2)
-	done := func(err error) { answers <- err }
+	p, log := newTestPipeline(true)
+	healthy := make(chan error, 2)
+	done := func(err error) { healthy <- err }
 	for range 2 {
-		if err := p.take(1, proposal{batch: []byte("x"), done: done}); err != nil {
+		if err := p.enqueue(1, proposal{batch: []byte("x"), done: done}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	p.applied(log.entries[1], outcomeRefused)
-	if err := <-answers; !errors.Is(err, ErrRefused) {
+	p.applied(log.entries[1], resultRejected)
+	if err := <-healthy; !errors.Is(err, ErrRejected) {
 		t.Errorf("answer to an entry that the fence refused = %v, want ErrRefused", err)
 	}
 	select {
 	case <-p.broken:
 	default:
-		t.Error("nobody is told that the ownership is lost")
+		t.Error("the leader loop was not signaled")
 	}
-	if err := p.take(1, proposal{batch: []byte("y"), done: done}); !errors.Is(err, ErrNotOwner) || !p.isLost() {
+	if err := p.enqueue(1, proposal{batch: []byte("y"), done: done}); !errors.Is(err, ErrNotOwner) || !p.isLost() {
 		t.Errorf("take after a loss = %v, lost %v, want ErrNotOwner", err, p.isLost())
 	}
-	if ownership := p.end(false, whole); ownership != 1 {
-		t.Errorf("end = %d, want 1", ownership)
+	if epoch := p.end(false, noFailure); epoch != 1 {
+		t.Errorf("end = %d, want 1", epoch)
 	}
-	if err := <-answers; !errors.Is(err, ErrNotOwner) {
+	if err := <-healthy; !errors.Is(err, ErrNotOwner) {
 		t.Errorf("answer to what waited = %v, want ErrNotOwner", err)
 	}
 	if len(log.entries) != 2 || p.budget.Used() != 0 {
@@ -114,30 +112,30 @@ func TestProposalsAfterALoss(t *testing.T) {
 	}
 }
 
-// TestProposalsAtTheEnd: what is in flight gets the outcome that the library's future has,
-// and a replica that stopped says why.
-func TestProposalsAtTheEnd(t *testing.T) {
+// When an epoch ends, entries in flight get their future's error, or the error that stopped the
+// replica.
+func TestProposalsResolvedAtEpochEnd(t *testing.T) {
 	broken := errors.New("state is broken")
 	for _, tt := range []struct {
 		future, failure, want error
 	}{
-		{raft.ErrNotLeader, nil, ErrRefused},
+		{raft.ErrNotLeader, nil, ErrRejected},
 		{raft.ErrLeadershipLost, nil, ErrUnknown},
 		{nil, nil, errStopped},
 		{nil, broken, broken},
 	} {
-		p, log := newPaperProposals(false)
+		p, log := newTestPipeline(false)
 		log.err = tt.future
-		answers := make(chan error, 1)
-		if err := p.take(1, proposal{batch: []byte("x"), done: func(err error) { answers <- err }}); err != nil {
+		healthy := make(chan error, 1)
+		if err := p.enqueue(1, proposal{batch: []byte("x"), done: func(err error) { healthy <- err }}); err != nil {
 			t.Fatal(err)
 		}
 		p.end(true, func() error { return tt.failure })
-		if err := <-answers; !errors.Is(err, tt.want) {
+		if err := <-healthy; !errors.Is(err, tt.want) {
 			t.Errorf("with future %v and failure %v the answer = %v, want %v", tt.future, tt.failure, err, tt.want)
 		}
-		if ownership := p.end(true, whole); ownership != 0 {
-			t.Errorf("end without an ownership = %d, want 0", ownership)
+		if epoch := p.end(true, noFailure); epoch != 0 {
+			t.Errorf("end without an ownership = %d, want 0", epoch)
 		}
 	}
 }

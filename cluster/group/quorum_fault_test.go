@@ -21,14 +21,13 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 )
 
-// TestQuorumHandOver: the leadership goes where it is asked to go, with writes
-// going on: none is unknown, and the pause is short.
+// Handovers under load reach the chosen replica, with a short pause and no unknown outcomes.
 func TestQuorumHandOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t, 3, 3, fault.Set{})
+		q := startShard(t, 3, 3, fault.Set{})
 		defer q.close()
 		time.Sleep(2 * time.Second)
-		h := batchlist.NewHistory(ErrRefused)
+		h := batchlist.NewHistory(ErrRejected)
 		var longest atomic.Int64
 		stop, stopped := make(chan struct{}), make(chan struct{})
 		go func() {
@@ -51,17 +50,17 @@ func TestQuorumHandOver(t *testing.T) {
 		for round := range 9 {
 			at, before := q.owner(-1)
 			to := (at + 1 + round%2) % 3
-			if err := q.nodes[at].group.Load().handovers.to(context.Background(), q.nodes[to].id.ServerID()); err != nil {
+			if err := q.nodes[at].group.Load().handovers.toReplica(context.Background(), q.nodes[to].id.ServerID()); err != nil {
 				t.Errorf("round %d: handOver = %v", round, err)
 				continue
 			}
-			now, number := q.owner(-1)
-			if now != to || number <= before {
-				t.Errorf("round %d: owner = node %d with %d, want node %d with more than %d", round, now, number, to, before)
+			now, epoch := q.owner(-1)
+			if now != to || epoch <= before {
+				t.Errorf("round %d: owner = node %d with %d, want node %d with more than %d", round, now, epoch, to, before)
 			}
 			time.Sleep(200 * time.Millisecond)
 		}
-		if err := q.nodes[(first(q.owner(-1))+1)%3].group.Load().handovers.to(context.Background(), ""); !errors.Is(err, ErrNotOwner) {
+		if err := q.nodes[(first(q.owner(-1))+1)%3].group.Load().handovers.toReplica(context.Background(), ""); !errors.Is(err, ErrNotOwner) {
 			t.Errorf("handOver at a follower = %v, want ErrNotOwner", err)
 		}
 		close(stop)
@@ -77,47 +76,45 @@ func TestQuorumHandOver(t *testing.T) {
 
 func first[A, B any](a A, _ B) A { return a }
 
-// TestQuorumHandOverFails: to a node that is not reached the shard is not handed over,
-// and its owner goes on. After a transfer that failed there is a new ownership in the
-// same term, without a lease if the other was asked to stand for election; proofs go
-// by entries then, and the next try succeeds.
+// A handover to an unreachable node leaves the owner in place. A failed transfer starts a new epoch
+// in the same term. If the lease was given up, proofs use log entries. A retry then succeeds.
 func TestQuorumHandOverFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t, 3, 3, fault.Set{})
+		q := startShard(t, 3, 3, fault.Set{})
 		defer q.close()
 		time.Sleep(2 * time.Second)
 		at, before := q.owner(-1)
 		g, to := q.nodes[at].group.Load(), q.nodes[(at+1)%3]
 		term := g.raft.CurrentTerm()
 		q.net.Isolate(to.id.Node, true)
-		if err := g.handovers.to(context.Background(), to.id.ServerID()); err == nil {
+		if err := g.handovers.toReplica(context.Background(), to.id.ServerID()); err == nil {
 			t.Fatal("handOver to a node that cannot be reached = nil")
 		}
-		if number, err := g.Ownership(); err != nil || number != before || g.Confirm(number) != nil {
-			t.Errorf("ownership while nobody takes it = %d, %v, want %d, with a lease", number, err, before)
+		if epoch, err := g.Ownership(); err != nil || epoch != before || g.Confirm(epoch) != nil {
+			t.Errorf("ownership while nobody takes it = %d, %v, want %d, with a lease", epoch, err, before)
 		}
-		lost := &handover{to: to.id.ServerID(), ownership: before, answer: make(chan error, 1)} // lost at the very moment
+		lost := &handoverRequest{to: to.id.ServerID(), epoch: before, result: make(chan error, 1)} // the successor fails after its check
 		g.handovers.requests <- lost
-		if err := <-lost.answer; err == nil {
+		if err := <-lost.result; err == nil {
 			t.Fatal("transfer to a node that cannot be reached = nil")
 		}
 		time.Sleep(100 * time.Millisecond)
-		number, err := g.Ownership()
-		if err != nil || number <= before || g.raft.CurrentTerm() != term {
-			t.Fatalf("ownership = %d, %v in term %d, want a new one in term %d", number, err, g.raft.CurrentTerm(), term)
+		epoch, err := g.Ownership()
+		if err != nil || epoch <= before || g.raft.CurrentTerm() != term {
+			t.Fatalf("ownership = %d, %v in term %d, want a new one in term %d", epoch, err, g.raft.CurrentTerm(), term)
 		}
-		if err := g.Confirm(number); err != nil {
+		if err := g.Confirm(epoch); err != nil {
 			t.Errorf("confirm after a transfer for which there was no ticket = %v, want the lease to go on", err)
 		}
-		g.lead.port.EndLease(term) // as if the ticket had come, and what asks for the election were lost
-		if err := g.Confirm(number); !errors.Is(err, ErrNotOwner) {
+		g.lead.transport.EndLease(term) // as if the ticket had arrived and TimeoutNow had been lost
+		if err := g.Confirm(epoch); !errors.Is(err, ErrNotOwner) {
 			t.Errorf("confirm in a term without lease = %v, want ErrNotOwner", err)
 		}
 		applied := g.fsm.position.Load()
 		var proving sync.WaitGroup
 		for range 100 {
 			proving.Add(1)
-			g.Prove(number, func(err error) {
+			g.Prove(epoch, func(err error) {
 				defer proving.Done()
 				if err != nil {
 					t.Errorf("prove = %v", err)
@@ -125,58 +122,57 @@ func TestQuorumHandOverFails(t *testing.T) {
 			})
 		}
 		proving.Wait()
-		if entries := g.fsm.position.Load() - applied; entries == 0 || entries > maxFlights+1 {
-			t.Errorf("100 proofs took %d entries, want 1 to %d", entries, maxFlights+1)
+		if entries := g.fsm.position.Load() - applied; entries == 0 || entries > maxInflight+1 {
+			t.Errorf("100 proofs took %d entries, want 1 to %d", entries, maxInflight+1)
 		}
 		if list, err := q.nodes[at].state.List(0); err != nil || len(list) != 0 {
 			t.Errorf("state after proofs = %q, %v, want nothing", list, err)
 		}
 		q.net.Isolate(to.id.Node, false)
 		time.Sleep(time.Second)
-		if err := g.handovers.to(context.Background(), to.id.ServerID()); err != nil {
+		if err := g.handovers.toReplica(context.Background(), to.id.ServerID()); err != nil {
 			t.Errorf("handOver to a node that is back = %v", err)
 		}
 		now, _ := q.owner(-1)
 		if now != (at+1)%3 {
 			t.Errorf("owner = node %d, want %d", now, (at+1)%3)
 		}
-		// An owner that is cut off proves nothing, by whatever way.
+		// A partitioned owner cannot prove ownership by lease or by entry.
 		g = q.nodes[now].group.Load()
-		number, err = g.Ownership()
+		epoch, err = g.Ownership()
 		if err != nil {
 			t.Fatal(err)
 		}
 		q.net.Isolate(q.nodes[now].id.Node, true)
-		time.Sleep(raftnet.LeaseShare * raftlib.DefaultHeartbeatTimeout / 10)
-		answer := make(chan error, 1)
-		g.Prove(number, func(err error) { answer <- err })
-		if err := <-answer; err == nil {
+		time.Sleep(raftnet.LeaseTenths * raftlib.DefaultHeartbeatTimeout / 10)
+		result := make(chan error, 1)
+		g.Prove(epoch, func(err error) { result <- err })
+		if err := <-result; err == nil {
 			t.Error("prove of an owner that was cut off = nil")
 		}
 	})
 }
 
-// TestQuorumStalledLog: an owner whose log does not get through to its disk any
-// more falls silent, and another one takes over.
+// Another replica takes over when the owner's log writes hang.
 func TestQuorumStalledLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t, 3, 3, fault.Set{})
+		q := startShard(t, 3, 3, fault.Set{})
 		defer q.close()
 		time.Sleep(2 * time.Second)
-		at, number := q.owner(-1)
+		at, epoch := q.owner(-1)
 		n := q.nodes[at]
-		resume := n.db.Hang() // as if a sync did not return
-		n.group.Load().Propose(number, []byte("on the way"), func(error) {})
+		resume := n.db.SimulateStall() // as if a sync did not return
+		n.group.Load().Propose(epoch, []byte("on the way"), func(error) {})
 		began := time.Now()
 		other, _ := q.owner(at)
 		if took := time.Since(began); took < raftlog.StallLimit || took > 2*time.Second {
 			t.Errorf("node %d took over after %v, want %v to 2 s", other, took, raftlog.StallLimit)
 		}
-		if err := n.group.Load().Confirm(number); err == nil {
+		if err := n.group.Load().Confirm(epoch); err == nil {
 			t.Error("confirm at the node whose log is stalled = nil")
 		}
 		resume()
-		h := batchlist.NewHistory(ErrRefused)
+		h := batchlist.NewHistory(ErrRejected)
 		if err := q.write(h, "goes on"); err != nil {
 			t.Error(err)
 		}
@@ -184,15 +180,15 @@ func TestQuorumStalledLog(t *testing.T) {
 	})
 }
 
-// TestQuorumStalledState: the same for an owner whose state machine hangs.
+// Another replica takes over when the owner's state machine hangs.
 func TestQuorumStalledState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t, 3, 3, fault.Set{})
+		q := startShard(t, 3, 3, fault.Set{})
 		defer q.close()
 		time.Sleep(2 * time.Second)
-		at, number := q.owner(-1)
+		at, epoch := q.owner(-1)
 		q.nodes[at].state.SlowDown(6 * time.Second)
-		q.nodes[at].group.Load().Propose(number, []byte("hangs"), func(error) {})
+		q.nodes[at].group.Load().Propose(epoch, []byte("hangs"), func(error) {})
 		began := time.Now()
 		q.owner(at)
 		if took := time.Since(began); took < applyStall || took > applyStall+2*time.Second {
@@ -203,16 +199,15 @@ func TestQuorumStalledState(t *testing.T) {
 	})
 }
 
-// TestQuorumStoppedReplica: an owner whose state machine fails for good gives the
-// shard to another.
+// Another replica takes over when the owner's state machine fails.
 func TestQuorumStoppedReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t, 3, 3, fault.Set{})
+		q := startShard(t, 3, 3, fault.Set{})
 		defer q.close()
 		time.Sleep(2 * time.Second)
-		at, number := q.owner(-1)
+		at, epoch := q.owner(-1)
 		q.nodes[at].state.FailWith(errorfs.ErrInjected)
-		q.nodes[at].group.Load().Propose(number, []byte("fails"), func(error) {})
+		q.nodes[at].group.Load().Propose(epoch, []byte("fails"), func(error) {})
 		began := time.Now()
 		q.owner(at)
 		if took := time.Since(began); took > 2*time.Second {
@@ -221,13 +216,12 @@ func TestQuorumStoppedReplica(t *testing.T) {
 	})
 }
 
-// crash takes the power from a node, with a part of what was not synced kept at
-// random, and starts it again.
-func (q *quorum) crash(i int, random *rand.Rand) {
+// crash restarts a node without its unsynced data.
+func (q *testShard) crash(i int, random *rand.Rand) {
 	q.t.Helper()
 	n := q.nodes[i]
 	after := n.fs.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{})
-	q.net.Isolate(n.id.Node, true) // nothing leaves it any more
+	q.net.Isolate(n.id.Node, true)
 	q.stop(i)
 	n.fs = after
 	q.net.Isolate(n.id.Node, false)
@@ -235,10 +229,9 @@ func (q *quorum) crash(i int, random *rand.Rand) {
 	q.run(i, q.configuration(len(q.nodes)))
 }
 
-// TestQuorumPowerLoss: nodes lose power again and again under load, sometimes two
-// or all at once, while logs are cut and snapshots are installed.
+// Nodes repeatedly lose power under load, while logs are truncated and snapshots installed.
 func TestQuorumPowerLoss(t *testing.T) {
-	for seed := range fewer(6) {
+	for seed := range seedCount(6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { quorumPowerLoss(t, seed, fault.Set{}) })
 		})
@@ -247,14 +240,14 @@ func TestQuorumPowerLoss(t *testing.T) {
 
 func quorumPowerLoss(t *testing.T, seed uint64, f fault.Set) {
 	t.Helper()
-	q := newQuorum(t, 3, 3, f)
+	q := startShard(t, 3, 3, f)
 	defer q.close()
 	q.snapshotEntries = 70
 	random := rand.New(rand.NewPCG(seed, 77))
-	h := batchlist.NewHistory(ErrRefused)
+	h := batchlist.NewHistory(ErrRejected)
 	stop, stopped := make(chan struct{}), make(chan struct{})
-	// Taken while nodes stop and start, so that nobody meets half of one. A mutex
-	// would stop virtual time for whoever sleeps with it.
+	// Held during restarts, to keep the writer away from a half-started node. Waiting for a mutex
+	// would stop virtual time.
 	turn := make(chan struct{}, 1)
 	go func() {
 		defer close(stopped)
@@ -268,9 +261,9 @@ func quorumPowerLoss(t *testing.T, seed uint64, f fault.Set) {
 			}
 			turn <- struct{}{}
 			for at, n := range q.nodes {
-				if number, err := n.group.Load().Ownership(); err == nil {
+				if epoch, err := n.group.Load().Ownership(); err == nil {
 					name := fmt.Sprint("batch ", i, " at ", at)
-					n.group.Load().Propose(number, []byte(name), h.Record(number, name))
+					n.group.Load().Propose(epoch, []byte(name), h.Record(epoch, name))
 				}
 			}
 			<-turn
@@ -290,7 +283,7 @@ func quorumPowerLoss(t *testing.T, seed uint64, f fault.Set) {
 	<-stopped
 	time.Sleep(time.Second)
 	list := q.settled()
-	if err := quorumHistory(h, list); err != nil {
+	if err := checkUnordered(h, list); err != nil {
 		t.Error(err)
 	}
 	if len(list) < 100 {

@@ -25,58 +25,54 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// quorum is one shard with replicas on several nodes, each with its own disk, log,
-// state, transport and prompter, on a network in memory.
-type quorum struct {
+// testShard is one shard replicated over an in-memory network. Each node has its own disk.
+type testShard struct {
 	t      *testing.T
 	net    *memnet.StreamNetwork
 	faults fault.Set
-	nodes  []*quorumNode
+	nodes  []*testNode
 	start  time.Time
 
 	snapshotEntries int64
-	wrap            func(proposer) proposer // nil: nothing
+	wrap            func(proposer) proposer // may be nil
 }
 
-// quorumNode is one of the nodes. fs outlives a stop.
-type quorumNode struct {
-	id    replica.ID
-	fs    vfs.FS
-	mux   *raftnet.Mux
-	port  *raftnet.Port
-	db    *raftlog.DB
-	state *batchlist.State
-	group atomic.Pointer[Group] // the newest; closed after stop
+// testNode is a node of a testShard. fs survives restarts.
+type testNode struct {
+	id        replica.ID
+	fs        vfs.FS
+	mux       *raftnet.Mux
+	transport *raftnet.Transport
+	db        *raftlog.DB
+	state     *batchlist.State
+	group     atomic.Pointer[Group] // the newest; closed after stop
 
 	snapshots *Snapshotter
-	prompter  *Prompter
+	elections *ElectionTrigger
 	running   atomic.Bool
-	opened    bool // its parts are there
+	opened    bool // stop has resources to close
 }
 
-// roomy is a disk that always has room.
-type roomy struct{}
+type unlimitedSpace struct{}
 
-func (roomy) Admit(int) bool  { return true }
-func (roomy) Take(int64) bool { return true }
+func (unlimitedSpace) Admit(int) bool { return true }
 
-// newQuorum starts a shard with that many voters out of nodes. The others are not
-// started: they are to be added.
-func newQuorum(t *testing.T, nodes, voters int, f fault.Set) *quorum {
+// startShard creates nodes and starts the first voters of them. The rest can be added later.
+func startShard(t *testing.T, nodes, voters int, f fault.Set) *testShard {
 	t.Helper()
-	q := prepareQuorum(t, nodes, f)
+	q := newTestShard(t, nodes, f)
 	for i := range voters {
 		q.run(i, q.configuration(voters))
 	}
 	return q
 }
 
-// prepareQuorum returns the nodes of a shard, none of which runs.
-func prepareQuorum(t *testing.T, nodes int, f fault.Set) *quorum {
+// newTestShard creates the nodes without starting them.
+func newTestShard(t *testing.T, nodes int, f fault.Set) *testShard {
 	t.Helper()
-	q := &quorum{t: t, net: memnet.NewStreamNetwork(), faults: f, start: time.Now()}
+	q := &testShard{t: t, net: memnet.NewStreamNetwork(), faults: f, start: time.Now()}
 	for i := range nodes {
-		q.nodes = append(q.nodes, &quorumNode{
+		q.nodes = append(q.nodes, &testNode{
 			id: replica.ID{Node: fmt.Sprint("n", i), Directory: replica.DirectoryID{byte(i + 1)}, Number: uint64(i + 1)},
 			fs: vfs.NewCrashableMem(),
 		})
@@ -84,25 +80,24 @@ func prepareQuorum(t *testing.T, nodes int, f fault.Set) *quorum {
 	return q
 }
 
-// Configuration is that of the first voters.
-func (q *quorum) configuration(voters int) (c raft.Configuration) {
+func (q *testShard) configuration(voters int) (c raft.Configuration) {
 	for _, n := range q.nodes[:voters] {
 		c.Servers = append(c.Servers, n.id.Configuration().Servers...)
 	}
 	return c
 }
 
-func (q *quorum) clock() time.Duration { return time.Since(q.start) }
+func (q *testShard) clock() time.Duration { return time.Since(q.start) }
 
 // run starts a node, or starts it again.
-func (q *quorum) run(i int, first raft.Configuration) {
+func (q *testShard) run(i int, first raft.Configuration) {
 	q.t.Helper()
 	if err := q.tryRun(i, first); err != nil {
 		q.t.Fatalf("start node %d: %v", i, err)
 	}
 }
 
-func (q *quorum) tryRun(i int, first raft.Configuration) (err error) {
+func (q *testShard) tryRun(i int, first raft.Configuration) (err error) {
 	n := q.nodes[i]
 	log := slog.New(slog.DiscardHandler)
 	for _, dir := range []string{"log", "snapshots"} {
@@ -123,11 +118,11 @@ func (q *quorum) tryRun(i int, first raft.Configuration) (err error) {
 	n.state = batchlist.Open(q.t, n.fs, "state")
 	n.mux = raftnet.New(raftnet.Config{
 		Node: n.id.Node, Directory: n.id.Directory, Timeout: raftlib.DefaultHeartbeatTimeout, Dial: q.net.DialFrom(n.id.Node),
-		Clock: q.clock, Silent: n.silent, Log: log, Faults: q.faults,
+		Clock: q.clock, Stalled: n.stalled, Log: log, Faults: q.faults,
 	})
 	n.group.Store(nil)
 	n.snapshots = NewSnapshotter(1)
-	n.prompter = NewPrompter(raftlib.DefaultHeartbeatTimeout, n.groups)
+	n.elections = NewElectionTrigger(raftlib.DefaultHeartbeatTimeout, n.groups)
 	n.opened = true
 	if err := n.open(q, first); err != nil {
 		q.stop(i)
@@ -138,27 +133,27 @@ func (q *quorum) tryRun(i int, first raft.Configuration) (err error) {
 	return nil
 }
 
-func (n *quorumNode) open(q *quorum, first raft.Configuration) (err error) {
-	if n.port, err = n.mux.Open(wire.ShardGroup(0), n.id.Number); err != nil {
+func (n *testNode) open(q *testShard, first raft.Configuration) (err error) {
+	if n.transport, err = n.mux.Open(wire.ShardGroup(0), n.id.Number); err != nil {
 		return err
 	}
 	host := &Host{
-		DB: n.db, Spool: spool.New(n.fs, "snapshots", nil), State: n.state, Room: roomy{}, Budget: NewBudget(256 << 20),
-		Snapshots: n.snapshots, Prompter: n.prompter, Timeout: raftlib.DefaultHeartbeatTimeout, SnapshotEntries: q.snapshotEntries,
+		DB: n.db, Spool: spool.New(n.fs, "snapshots", nil), State: n.state, Space: unlimitedSpace{}, Budget: NewInflightBudget(256 << 20),
+		Snapshots: n.snapshots, Elections: n.elections, Timeout: raftlib.DefaultHeartbeatTimeout, SnapshotEntries: q.snapshotEntries,
 		Log: slog.New(slog.DiscardHandler), Faults: q.faults,
 	}
-	_, err = host.Open(Config{Me: n.id, Transport: n.port, First: first, Opened: n.group.Store, wrap: q.wrap})
+	_, err = host.Open(Config{Me: n.id, Transport: n.transport, Bootstrap: first, Opened: n.group.Store, wrap: q.wrap})
 	return err
 }
 
-func (n *quorumNode) groups() []*Group {
+func (n *testNode) groups() []*Group {
 	if g := n.group.Load(); g != nil {
 		return []*Group{g}
 	}
 	return nil
 }
 
-func (n *quorumNode) silent(wire.GroupID) bool {
+func (n *testNode) stalled(wire.GroupID) bool {
 	if n.db.Stalled() {
 		return true
 	}
@@ -166,8 +161,8 @@ func (n *quorumNode) silent(wire.GroupID) bool {
 	return len(groups) > 0 && groups[0].Stalled()
 }
 
-// stop ends a node. With a mux that is gone first, nobody is told.
-func (q *quorum) stop(i int) {
+// stop stops a node. It closes the mux first, so peers see a crash.
+func (q *testShard) stop(i int) {
 	q.t.Helper()
 	n := q.nodes[i]
 	if !n.opened {
@@ -176,7 +171,7 @@ func (q *quorum) stop(i int) {
 	n.opened = false
 	n.running.Store(false)
 	q.net.Change(func() { delete(q.net.Accept, n.id.Node) })
-	n.prompter.Close()
+	n.elections.Close()
 	n.snapshots.Close()
 	errs := []error{n.mux.Close()}
 	if g := n.group.Load(); g != nil {
@@ -188,22 +183,22 @@ func (q *quorum) stop(i int) {
 	n.state.Close(q.t)
 }
 
-func (q *quorum) close() {
+func (q *testShard) close() {
 	for i := range q.nodes {
 		q.stop(i)
 	}
 }
 
-// owner waits until a replica other than that one owns the shard with a lease.
-func (q *quorum) owner(except int) (int, uint64) {
+// owner waits until a replica other than except owns the shard with a lease.
+func (q *testShard) owner(except int) (int, uint64) {
 	q.t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
 		for i, n := range q.nodes {
 			if i == except || !n.running.Load() {
 				continue
 			}
-			if number, err := n.group.Load().Ownership(); err == nil && n.group.Load().Confirm(number) == nil {
-				return i, number
+			if epoch, err := n.group.Load().Ownership(); err == nil && n.group.Load().Confirm(epoch) == nil {
+				return i, epoch
 			}
 		}
 	}
@@ -213,14 +208,14 @@ func (q *quorum) owner(except int) (int, uint64) {
 
 // write proposes a batch to the owner, wherever that is, until it is committed or
 // its outcome is unknown.
-func (q *quorum) write(h *batchlist.History, batch string) error {
+func (q *testShard) write(h *batchlist.History, batch string) error {
 	q.t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); {
-		at, number := q.owner(-1)
-		answer := make(chan error, 1)
-		note := h.Record(number, batch)
-		q.nodes[at].group.Load().Propose(number, []byte(batch), func(err error) { note(err); answer <- err })
-		if err := <-answer; !errors.Is(err, ErrRefused) {
+		at, epoch := q.owner(-1)
+		result := make(chan error, 1)
+		note := h.Record(epoch, batch)
+		q.nodes[at].group.Load().Propose(epoch, []byte(batch), func(err error) { note(err); result <- err })
+		if err := <-result; !errors.Is(err, ErrRejected) {
 			return err
 		}
 		batch += "'"
@@ -232,7 +227,7 @@ func (q *quorum) write(h *batchlist.History, batch string) error {
 
 // settled waits until all running replicas have the same position and returns the
 // list that they hold.
-func (q *quorum) settled() []string {
+func (q *testShard) settled() []string {
 	q.t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		if list, ok := q.same(); ok {
@@ -248,7 +243,7 @@ func (q *quorum) settled() []string {
 	return nil
 }
 
-func (q *quorum) same() (list []string, ok bool) {
+func (q *testShard) same() (list []string, ok bool) {
 	first := true
 	var position uint64
 	for _, n := range q.nodes {
@@ -279,7 +274,6 @@ func (q *quorum) same() (list []string, ok bool) {
 	return list, true
 }
 
-// Steps of a group, in short.
 const (
 	stepAdd     = placement.StepAddNonvoter
 	stepPromote = placement.StepPromote
@@ -287,17 +281,17 @@ const (
 	stepRemove  = placement.StepRemove
 )
 
-// raftNone is the Configuration of a replica that others will add.
-var raftNone raft.Configuration
+// noBootstrap is the initial configuration of a replica that joins an existing group.
+var noBootstrap raft.Configuration
 
-// step makes a change of the group's Configuration at its owner.
-func (q *quorum) step(kind placement.StepKind, i int) {
+// step performs a membership change at the owner.
+func (q *testShard) step(kind placement.StepKind, i int) {
 	q.t.Helper()
 	var err error
 	for range 50 {
 		at, _ := q.owner(-1)
 		g := q.nodes[at].group.Load()
-		report, _ := g.Report(context.Background(), Look{})
+		report, _ := g.Report(context.Background(), Round{})
 		err = g.Change(context.Background(), Change{
 			Kind: kind, Replica: q.nodes[i].id.ServerID(), Ownership: report.Ownership, Configuration: report.Configuration,
 		})
@@ -309,12 +303,12 @@ func (q *quorum) step(kind placement.StepKind, i int) {
 	q.t.Fatalf("step %v of node %d: %v", kind, i, err)
 }
 
-// caughtUp waits until the owner says so of a replica.
-func (q *quorum) caughtUp(i int) {
+// caughtUp waits until the owner reports that replica i has caught up.
+func (q *testShard) caughtUp(i int) {
 	q.t.Helper()
 	for range 2000 {
 		at, _ := q.owner(-1)
-		report, ok := q.nodes[at].group.Load().Report(context.Background(), Look{})
+		report, ok := q.nodes[at].group.Load().Report(context.Background(), Round{})
 		for _, r := range report.Replicas {
 			if ok && r.ID == q.nodes[i].id.ServerID() && r.CaughtUp {
 				return

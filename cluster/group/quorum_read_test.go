@@ -16,10 +16,10 @@ import (
 
 var errStaleRead = errors.New("stale read")
 
-// readers write one batch after the other wherever the owner is, and read
-// wherever somebody says that it is the owner and can prove it.
-type readers struct {
-	q *quorum
+// staleReadChecker writes batches sequentially and reads from every replica that confirms
+// ownership.
+type staleReadChecker struct {
+	q *testShard
 	h *batchlist.History
 
 	mu    sync.Mutex // guards the following fields
@@ -28,8 +28,8 @@ type readers struct {
 	errs  []error
 }
 
-// write goes on until stop is closed.
-func (r *readers) write(stop <-chan struct{}) {
+// write runs until stop is closed.
+func (r *staleReadChecker) write(stop <-chan struct{}) {
 	ticker := time.NewTicker(15 * time.Millisecond)
 	defer ticker.Stop()
 	for i := 0; ; i++ {
@@ -40,17 +40,17 @@ func (r *readers) write(stop <-chan struct{}) {
 		}
 		batch := fmt.Sprint("batch ", i)
 		for at, n := range r.q.nodes {
-			number, err := n.group.Load().Ownership()
+			epoch, err := n.group.Load().Ownership()
 			if err != nil {
 				continue
 			}
 			name := fmt.Sprint(batch, " at ", at)
-			answer := make(chan error, 1)
-			note := r.h.Record(number, name)
-			n.group.Load().Propose(number, []byte(name), func(err error) { note(err); answer <- err })
-			// Two may call themselves owners. The one that was cut off answers late.
+			result := make(chan error, 1)
+			note := r.h.Record(epoch, name)
+			n.group.Load().Propose(epoch, []byte(name), func(err error) { note(err); result <- err })
+			// Two replicas may claim ownership. The partitioned one responds late.
 			go func() {
-				if <-answer == nil {
+				if <-result == nil {
 					r.mu.Lock()
 					defer r.mu.Unlock()
 					r.acked = name
@@ -60,18 +60,18 @@ func (r *readers) write(stop <-chan struct{}) {
 	}
 }
 
-// read reads at all nodes: what was acknowledged before the read began must be there.
-func (r *readers) read() {
+// read checks on all nodes that previously acknowledged writes are visible.
+func (r *staleReadChecker) read() {
 	for at, n := range r.q.nodes {
 		r.mu.Lock()
 		acked := r.acked
 		r.mu.Unlock()
-		number, err := n.group.Load().Ownership()
+		epoch, err := n.group.Load().Ownership()
 		if err != nil || acked == "" {
 			continue
 		}
 		list, err := n.state.List(0)
-		proof := n.group.Load().Confirm(number)
+		proof := n.group.Load().Confirm(epoch)
 		r.mu.Lock()
 		if proof == nil {
 			r.reads++
@@ -87,19 +87,19 @@ func (r *readers) read() {
 }
 
 // watch reads every few milliseconds for that long.
-func (r *readers) watch(d time.Duration) {
+func (r *staleReadChecker) watch(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(11 * time.Millisecond) {
 		r.read()
 	}
 }
 
-// readsUnderFaults cuts owners off, with answers that are long on their way and
-// states that are slow, and returns what the readers found.
+// readsUnderFaults looks for stale reads under partitions, delayed responses and slow state
+// machines.
 func readsUnderFaults(t *testing.T, f fault.Set) error {
 	t.Helper()
-	q := newQuorum(t, 3, 3, f)
+	q := startShard(t, 3, 3, f)
 	defer q.close()
-	r := &readers{q: q, h: batchlist.NewHistory(ErrRefused)}
+	r := &staleReadChecker{q: q, h: batchlist.NewHistory(ErrRejected)}
 	q.owner(-1)
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() { defer close(stopped); r.write(stop) }()
@@ -137,27 +137,25 @@ func readsUnderFaults(t *testing.T, f fault.Set) error {
 		t.Errorf("%d reads were proven, so little was tested", r.reads)
 	}
 	list := q.settled()
-	return errors.Join(append(r.errs, quorumHistory(r.h, list))...)
+	return errors.Join(append(r.errs, checkUnordered(r.h, list))...)
 }
 
-// quorumHistory is history.check without the order of proposals, which went to
-// several nodes at once.
-func quorumHistory(h *batchlist.History, list []string) error {
+// checkUnordered checks a history but ignores proposal order, which is undefined across nodes.
+func checkUnordered(h *batchlist.History, list []string) error {
 	var errs []error
-	for batch, answer := range h.Copy().Results {
+	for batch, result := range h.Copy().Results {
 		has := slices.Contains(list, batch)
-		if answer == nil && !has {
+		if result == nil && !has {
 			errs = append(errs, fmt.Errorf("%q was acknowledged and is missing", batch))
 		}
-		if errors.Is(answer, ErrRefused) && has {
+		if errors.Is(result, ErrRejected) && has {
 			errs = append(errs, fmt.Errorf("%q was refused and is there", batch))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// TestQuorumReads: what an owner with a lease releases is never stale.
-func TestQuorumReads(t *testing.T) {
+func TestLeaseReadsAreNeverStale(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if err := readsUnderFaults(t, fault.Set{}); err != nil {
 			t.Error(err)
@@ -165,14 +163,13 @@ func TestQuorumReads(t *testing.T) {
 	})
 }
 
-// TestQuorumReadsCatches: broken variants are caught by the same readers.
-func TestQuorumReadsCatches(t *testing.T) {
+func TestLeaseReadsDetectInjectedBugs(t *testing.T) {
 	needsFaults(t)
 	if testing.Short() {
 		t.Skip("takes long")
 	}
 	for name, f := range map[string]fault.Set{
-		"a lease from the receipt of the answer":   fault.Of(fault.LeaseFromAnswer),
+		"a lease from the receipt of the answer":   fault.Of(fault.LeaseFromResponse),
 		"an ownership before its entry is applied": fault.Of(fault.OwnBeforeOpen),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,13 +13,12 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
 )
 
-// TestQuorumElects: from the death of the owner to the next write it takes less
-// than a second, whoever dies.
-func TestQuorumElects(t *testing.T) {
+// Writes resume within a second of the owner's crash.
+func TestFailoverTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t, 3, 3, fault.Set{})
+		q := startShard(t, 3, 3, fault.Set{})
 		defer q.close()
-		h := batchlist.NewHistory(ErrRefused)
+		h := batchlist.NewHistory(ErrRejected)
 		var longest time.Duration
 		for round := range 12 {
 			at, _ := q.owner(-1)
@@ -46,21 +45,21 @@ func TestQuorumElects(t *testing.T) {
 	})
 }
 
-// TestQuorumCatchesUpBySnapshot: a follower that is behind everything that the log
-// still has gets the state, while writes go on, and survives its own restart.
+// A follower that is behind the truncated log receives a snapshot under load, and survives a
+// restart.
 func TestQuorumCatchesUpBySnapshot(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long")
 	}
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t, 3, 3, fault.Set{})
+		q := startShard(t, 3, 3, fault.Set{})
 		defer q.close()
 		q.snapshotEntries = 100
 		for i := range q.nodes {
 			q.stop(i)
 			q.run(i, q.configuration(3))
 		}
-		h := batchlist.NewHistory(ErrRefused)
+		h := batchlist.NewHistory(ErrRejected)
 		at, _ := q.owner(-1)
 		behind := (at + 1) % 3
 		q.net.Isolate(q.nodes[behind].id.Node, true)
@@ -103,13 +102,12 @@ func TestQuorumCatchesUpBySnapshot(t *testing.T) {
 	})
 }
 
-// TestQuorumGrowsAndShrinks: replicas are added and removed under load; the last
-// one that is left is not one of the first.
+// Replicas are added and removed under load until none of the original ones remains.
 func TestQuorumGrowsAndShrinks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := newQuorum(t, 3, 1, fault.Set{})
+		q := startShard(t, 3, 1, fault.Set{})
 		defer q.close()
-		h := batchlist.NewHistory(ErrRefused)
+		h := batchlist.NewHistory(ErrRejected)
 		stop := make(chan struct{})
 		stopped := make(chan struct{})
 		go func() {
@@ -127,7 +125,7 @@ func TestQuorumGrowsAndShrinks(t *testing.T) {
 			}
 		}()
 		for i := 1; i < 3; i++ {
-			q.run(i, raftNone)
+			q.run(i, noBootstrap)
 			q.step(stepAdd, i)
 			q.caughtUp(i)
 		}
@@ -136,7 +134,7 @@ func TestQuorumGrowsAndShrinks(t *testing.T) {
 		}
 		time.Sleep(time.Second) // a replica that has just started does not vote
 		at, _ := q.owner(-1)
-		if err := q.nodes[at].group.Load().handovers.to(context.Background(), q.nodes[2].id.ServerID()); err != nil {
+		if err := q.nodes[at].group.Load().handovers.toReplica(context.Background(), q.nodes[2].id.ServerID()); err != nil {
 			t.Errorf("handOver = %v", err)
 		}
 		if at, _ := q.owner(-1); at != 2 {
@@ -149,7 +147,7 @@ func TestQuorumGrowsAndShrinks(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		close(stop)
 		<-stopped
-		if !q.nodes[2].group.Load().members.now().Alone {
+		if !q.nodes[2].group.Load().members.current().Alone {
 			t.Error("the last replica is not alone")
 		}
 		if err := h.Check(q.settled()); err != nil {

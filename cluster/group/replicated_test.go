@@ -20,10 +20,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 )
 
-// trio is one shard with three replicas on the library's memory transport. Nodes
-// of more than one replica come later; the group, its fence and its outcomes have
-// to hold there already.
-type trio struct {
+// leaselessShard is a shard with three replicas on Raft's in-memory transport. It tests fencing and
+// outcomes independently of package raftnet.
+type leaselessShard struct {
 	t          *testing.T
 	groups     []*Group
 	states     []*batchlist.State
@@ -31,9 +30,9 @@ type trio struct {
 	dbs        []*raftlog.DB
 }
 
-func newTrio(t *testing.T, f fault.Set) *trio {
+func newLeaselessShard(t *testing.T, f fault.Set) *leaselessShard {
 	t.Helper()
-	tr := &trio{t: t}
+	tr := &leaselessShard{t: t}
 	var all raft.Configuration
 	var ids []replica.ID
 	for i := range 3 {
@@ -50,8 +49,8 @@ func newTrio(t *testing.T, f fault.Set) *trio {
 	return tr
 }
 
-// join connects replica i with the others, cut takes it away from them.
-func (tr *trio) join(i int) {
+// join reconnects replica i to the others after cut.
+func (tr *leaselessShard) join(i int) {
 	for j, other := range tr.transports {
 		if i != j {
 			tr.transports[i].Connect(other.LocalAddr(), other)
@@ -60,7 +59,7 @@ func (tr *trio) join(i int) {
 	}
 }
 
-func (tr *trio) cut(i int) {
+func (tr *leaselessShard) cut(i int) {
 	tr.transports[i].DisconnectAll()
 	for j, other := range tr.transports {
 		if i != j {
@@ -69,7 +68,7 @@ func (tr *trio) cut(i int) {
 	}
 }
 
-func (tr *trio) open(id replica.ID, all raft.Configuration, f fault.Set) {
+func (tr *leaselessShard) open(id replica.ID, all raft.Configuration, f fault.Set) {
 	tr.t.Helper()
 	fs, log := vfs.NewMem(), slog.New(slog.DiscardHandler)
 	fatal := func(err error) { panic(err) }
@@ -79,10 +78,10 @@ func (tr *trio) open(id replica.ID, all raft.Configuration, f fault.Set) {
 	}
 	state := batchlist.Open(tr.t, fs, "state")
 	host := &Host{
-		DB: db, Spool: spool.New(fs, "/", nil), State: state, Room: roomy{}, Budget: NewBudget(256 << 20),
+		DB: db, Spool: spool.New(fs, "/", nil), State: state, Space: unlimitedSpace{}, Budget: NewInflightBudget(256 << 20),
 		Timeout: raftlib.DefaultHeartbeatTimeout, Log: log, Faults: f,
 	}
-	g, err := host.Open(Config{Me: id, Transport: tr.transports[len(tr.groups)], First: all})
+	g, err := host.Open(Config{Me: id, Transport: tr.transports[len(tr.groups)], Bootstrap: all})
 	if err != nil {
 		tr.t.Fatal(err)
 	}
@@ -90,7 +89,7 @@ func (tr *trio) open(id replica.ID, all raft.Configuration, f fault.Set) {
 	tr.dbs = append(tr.dbs, db)
 }
 
-func (tr *trio) close() {
+func (tr *leaselessShard) close() {
 	for i := range tr.groups {
 		tr.groups[i].Close()
 		if err := tr.dbs[i].Close(); err != nil {
@@ -105,14 +104,13 @@ func (tr *trio) close() {
 	}
 }
 
-// owner waits until exactly one replica other than that one says that it owns
-// the shard, and returns its place.
-func (tr *trio) owner(except int) (int, uint64) {
+// owner waits until a replica other than except claims ownership, and returns its index and epoch.
+func (tr *leaselessShard) owner(except int) (int, uint64) {
 	tr.t.Helper()
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		for i, g := range tr.groups {
-			if number, err := g.Ownership(); err == nil && i != except {
-				return i, number
+			if epoch, err := g.Ownership(); err == nil && i != except {
+				return i, epoch
 			}
 		}
 	}
@@ -120,34 +118,33 @@ func (tr *trio) owner(except int) (int, uint64) {
 	return 0, 0
 }
 
-// TestReplicatedFence cuts the owner off again and again while it has proposals
-// in flight: what they come to is unknown, no old owner's entry takes effect
-// after a new Open, and all replicas end with the same list.
+// The owner is repeatedly partitioned with proposals in flight. Their outcome is unknown, none is
+// applied after the next Open entry, and all replicas converge.
 func TestReplicatedFence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tr := newTrio(t, fault.Set{})
+		tr := newLeaselessShard(t, fault.Set{})
 		defer tr.close()
-		h := batchlist.NewHistory(ErrRefused)
+		h := batchlist.NewHistory(ErrRejected)
 		var pending sync.WaitGroup
-		propose := func(g *Group, number uint64, batch string) {
+		propose := func(g *Group, epoch uint64, batch string) {
 			pending.Add(1)
-			note := h.Record(number, batch)
-			g.Propose(number, []byte(batch), func(err error) { note(err); pending.Done() })
+			note := h.Record(epoch, batch)
+			g.Propose(epoch, []byte(batch), func(err error) { note(err); pending.Done() })
 		}
 		var unknown int
 		except := -1
 		for round := range 6 {
-			at, number := tr.owner(except)
+			at, epoch := tr.owner(except)
 			g := tr.groups[at]
 			for i := range 20 {
-				propose(g, number, fmt.Sprintf("%d/%d", round, i))
+				propose(g, epoch, fmt.Sprintf("%d/%d", round, i))
 			}
 			pending.Wait()
 			tr.cut(at)
 			for i := range 5 {
-				propose(g, number, fmt.Sprintf("%d/cut/%d", round, i))
+				propose(g, epoch, fmt.Sprintf("%d/cut/%d", round, i))
 			}
-			if err := g.Confirm(number); !errors.Is(err, ErrNotOwner) {
+			if err := g.Confirm(epoch); !errors.Is(err, ErrNotOwner) {
 				t.Errorf("confirm of an owner among three voters = %v, want ErrNotOwner: it has no lease", err)
 			}
 			pending.Wait() // the library gives up when the leader's lease ends
@@ -159,8 +156,8 @@ func TestReplicatedFence(t *testing.T) {
 			except = -1
 		}
 		time.Sleep(5 * time.Second)
-		for _, answer := range h.Results {
-			if errors.Is(answer, ErrUnknown) {
+		for _, result := range h.Results {
+			if errors.Is(result, ErrUnknown) {
 				unknown++
 			}
 		}
@@ -179,13 +176,12 @@ func TestReplicatedFence(t *testing.T) {
 	})
 }
 
-// transferTries is how often a transfer is made to fail. Whether it refuses a
-// proposal in its short time depends on which of the library's goroutines runs first.
+// transferTries repeats the test, because scheduling decides whether a transfer rejects any
+// proposal.
 const transferTries = 20
 
-// TestFailedTransfer: a leadership transfer that fails leaves the library taking
-// proposals of the same term. Whatever it refused meanwhile stays without
-// successors, and the shard gets a new ownership in the same term.
+// After a failed transfer Raft accepts proposals again in the same term. No proposal that follows a
+// rejected one is applied, and a new epoch starts.
 func TestFailedTransfer(t *testing.T) {
 	refused := 0
 	for range transferTries {
@@ -194,8 +190,8 @@ func TestFailedTransfer(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-			for _, answer := range h.Results {
-				if errors.Is(answer, raft.ErrLeadershipTransferInProgress) && errors.Is(answer, ErrRefused) {
+			for _, result := range h.Results {
+				if errors.Is(result, raft.ErrLeadershipTransferInProgress) && errors.Is(result, ErrRejected) {
 					refused++
 				}
 			}
@@ -209,9 +205,8 @@ func TestFailedTransfer(t *testing.T) {
 	}
 }
 
-// TestFailedTransferCatches: without the fence the same run must fail: here
-// the term is the same before and after, so it cannot be what refuses.
-func TestFailedTransferCatches(t *testing.T) {
+// The term does not change, so without the fence the same run must fail.
+func TestFailedTransferDetectsMissingFence(t *testing.T) {
 	needsFaults(t)
 	found := false
 	for range transferTries {
@@ -226,23 +221,22 @@ func TestFailedTransferCatches(t *testing.T) {
 	t.Error("check = nil for replicas that apply entries behind a lost one")
 }
 
-// failedTransfer has a client propose all the time while a leadership transfer
-// fails, and returns what its history says about the state.
+// failedTransfer proposes continuously during a failing transfer and checks the history.
 func failedTransfer(t *testing.T, f fault.Set) (*batchlist.History, error) {
 	t.Helper()
-	tr := newTrio(t, f)
+	tr := newLeaselessShard(t, f)
 	defer tr.close()
-	at, number := tr.owner(-1)
+	at, epoch := tr.owner(-1)
 	g := tr.groups[at]
 	target := (at + 1) % 3
 	tr.transports[at].Disconnect(tr.transports[target].LocalAddr())
 	transfer := g.raft.LeadershipTransferToServer(tr.groups[target].me.ServerID(), tr.groups[target].me.Address())
-	h := batchlist.NewHistory(ErrRefused)
+	h := batchlist.NewHistory(ErrRejected)
 	for i := range 200 {
 		if now, err := g.Ownership(); err == nil {
-			number = now
+			epoch = now
 		}
-		g.Propose(number, []byte(fmt.Sprint(i)), h.Record(number, fmt.Sprint(i)))
+		g.Propose(epoch, []byte(fmt.Sprint(i)), h.Record(epoch, fmt.Sprint(i)))
 		time.Sleep(5 * time.Millisecond)
 	}
 	if err := transfer.Error(); err == nil {
@@ -257,19 +251,18 @@ func failedTransfer(t *testing.T, f fault.Set) (*batchlist.History, error) {
 	return h, h.Check(list)
 }
 
-// TestReplicatedOwnersDiffer: wherever the leadership goes, no number is given twice.
-func TestReplicatedOwnersDiffer(t *testing.T) {
+func TestEpochsAreUnique(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tr := newTrio(t, fault.Set{})
+		tr := newLeaselessShard(t, fault.Set{})
 		defer tr.close()
 		seen := map[uint64]bool{}
 		except := -1
 		for range 4 {
-			at, number := tr.owner(except)
-			if seen[number] {
-				t.Errorf("ownership %d was given twice", number)
+			at, epoch := tr.owner(except)
+			if seen[epoch] {
+				t.Errorf("ownership %d was given twice", epoch)
 			}
-			seen[number] = true
+			seen[epoch] = true
 			if err := tr.groups[at].raft.LeadershipTransfer().Error(); err != nil {
 				t.Fatal(err)
 			}

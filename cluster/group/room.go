@@ -3,26 +3,25 @@ package group
 import "sync/atomic"
 
 // DiskSpace is the admission check for disk usage. *disk.Space implements it.
-type Room interface {
+type DiskSpace interface {
 	// Admit reports whether a batch of that many bytes may be written.
 	Admit(batchBytes int) bool
-	Take(bytes int64) bool
 }
 
 // InflightBudget limits the total size of unresolved proposals on a node.
-type Budget struct {
+type InflightBudget struct {
 	limit int64
 	used  atomic.Int64
 }
 
 // NewInflightBudget returns a budget of limit bytes.
-func NewBudget(limit int64) *Budget { return &Budget{limit: limit} }
+func NewInflightBudget(limit int64) *InflightBudget { return &InflightBudget{limit: limit} }
 
 // Used returns the number of reserved bytes.
-func (b *Budget) Used() int64 { return b.used.Load() }
+func (b *InflightBudget) Used() int64 { return b.used.Load() }
 
 // reserve reserves n bytes unless that would exceed the limit.
-func (b *Budget) take(n int) bool {
+func (b *InflightBudget) reserve(n int) bool {
 	if b.used.Add(int64(n)) > b.limit {
 		b.used.Add(-int64(n))
 		return false
@@ -30,4 +29,4 @@ func (b *Budget) take(n int) bool {
 	return true
 }
 
-func (b *Budget) give(n int) { b.used.Add(-int64(n)) }
+func (b *InflightBudget) release(n int) { b.used.Add(-int64(n)) }

@@ -44,78 +44,78 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 	if version != raft.SnapshotVersionMax {
 		return nil, fmt.Errorf("cluster: create snapshot of version %d: %w", version, codec.ErrUnknownVersion)
 	}
-	return &snapshotSink{store: s, stub: raftlog.NewStub(index, term, configuration, configurationIndex)}, nil
+	return &snapshotSink{store: s, meta: raftlog.NewSnapshotMeta(index, term, configuration, configurationIndex)}, nil
 }
 
 // List implements raft.SnapshotStore.
 func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
-	stub, err := s.log.Stub()
-	if err != nil || stub.Index == 0 {
+	snap, err := s.log.Snapshot()
+	if err != nil || snap.Index == 0 {
 		return nil, err
 	}
-	return []*raft.SnapshotMeta{stub.Meta()}, nil
+	return []*raft.SnapshotMeta{snap.RaftMeta()}, nil
 }
 
 // Open implements raft.SnapshotStore. It returns the received snapshot if id names it. Otherwise it
 // returns the current state, which is at least as new as any local snapshot.
 func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	received, err := s.log.Received()
+	received, err := s.log.PendingInstall()
 	if err != nil {
 		return nil, nil, err
 	}
 	if received.Index > 0 && received.ID() == id {
-		f, err := s.spool.Open(received.Received, received.Size)
+		f, err := s.spool.Open(received.File, received.Size)
 		if err != nil {
 			return nil, nil, err
 		}
-		return received.Meta(), f, nil
+		return received.RaftMeta(), f, nil
 	}
-	snapshot, stub, err := s.fsm.snapshot()
+	snapshot, snap, err := s.fsm.snapshot()
 	if err != nil {
 		return nil, nil, err
 	}
-	content, size, err := s.spool.Fill(s.shard, snapshot)
+	content, size, err := s.spool.Stage(s.shard, snapshot)
 	if err := errors.Join(err, snapshot.Close()); err != nil {
-		return nil, nil, fmt.Errorf("cluster: shard %d: write snapshot up to entry %d: %w", s.shard, stub.Index, err)
+		return nil, nil, fmt.Errorf("cluster: shard %d: write snapshot up to entry %d: %w", s.shard, snap.Index, err)
 	}
-	stub.Size = size
-	return stub.Meta(), content, nil
+	snap.Size = size
+	return snap.RaftMeta(), content, nil
 }
 
 // saveMeta records a local snapshot. The state must already be durable up to its index.
-func (s *snapshotStore) declare(stub raftlog.Stub) error {
+func (s *snapshotStore) saveMeta(snap raftlog.SnapshotMeta) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, err := s.log.Stub()
+	now, err := s.log.Snapshot()
 	if err != nil {
 		return err
 	}
-	if stub.Index < now.Index { // a snapshot was installed meanwhile
+	if snap.Index < now.Index { // a snapshot was installed meanwhile
 		return errOldSnapshot
 	}
-	return s.log.SetStub(stub)
+	return s.log.SetSnapshot(snap)
 }
 
 // snapshotSink is the raft.SnapshotSink for a local or received snapshot.
 type snapshotSink struct {
 	store *snapshotStore
-	stub  raftlog.Stub
+	meta  raftlog.SnapshotMeta
 
-	declared bool        // a local snapshot; Persist has synced the state
-	file     *spool.File // nil until the first Write
-	ended    bool
+	local bool        // a local snapshot; Persist has synced the state
+	file  *spool.File // nil until the first Write
+	ended bool
 }
 
 // ID implements raft.SnapshotSink.
-func (s *snapshotSink) ID() string { return s.stub.ID() }
+func (s *snapshotSink) ID() string { return s.meta.ID() }
 
 // Write implements raft.SnapshotSink. Content comes only with a received snapshot.
 func (s *snapshotSink) Write(data []byte) (int, error) {
-	if s.declared || s.ended {
+	if s.local || s.ended {
 		return 0, errNoContent
 	}
 	if s.file == nil {
-		if s.stub.Index <= s.store.fsm.position.Load() {
+		if s.meta.Index <= s.store.fsm.position.Load() {
 			return 0, errOldSnapshot
 		}
 		file, err := s.store.spool.Create(s.store.shard)
@@ -123,10 +123,10 @@ func (s *snapshotSink) Write(data []byte) (int, error) {
 			return 0, err
 		}
 		s.file = file
-		s.stub.Received = file.Name()
+		s.meta.File = file.Name()
 	}
 	n, err := s.file.Write(data)
-	s.stub.Size += int64(n)
+	s.meta.Size += int64(n)
 	return n, err
 }
 
@@ -139,20 +139,20 @@ func (s *snapshotSink) Close() error {
 	}
 	s.ended = true
 	switch {
-	case s.declared:
-		return s.store.declare(s.stub)
+	case s.local:
+		return s.store.saveMeta(s.meta)
 	case s.file == nil:
 		return errNoContent
 	}
-	if err := s.file.Settle(); err != nil {
+	if err := s.file.Commit(); err != nil {
 		return err
 	}
 	if s.store.faults.Has(fault.LogBeforeState) {
-		if err := s.store.log.BeginBehind(s.stub); err != nil {
+		if err := s.store.log.ResetTo(s.meta); err != nil {
 			return err
 		}
 	}
-	return s.store.log.SetReceived(s.stub)
+	return s.store.log.SetPendingInstall(s.meta)
 }
 
 // Cancel implements raft.SnapshotSink.

@@ -27,7 +27,7 @@ func testSnapshots(t *testing.T, fs vfs.FS, sm StateMachine, position uint64, f 
 		t.Fatal(err)
 	}
 	s := &snapshotStore{shard: 2, log: g, spool: spool.New(fs, "snapshots", nil)}
-	s.fsm = newShardFSM(2, sm, position, f, raftlog.Stub{}, fault.Set{})
+	s.fsm = newShardFSM(2, sm, position, f, raftlog.SnapshotMeta{}, fault.Set{})
 	s.fsm.hooks.configured = func(raft.Configuration, uint64) {}
 	return s
 }
@@ -38,7 +38,7 @@ func testServers() raft.Configuration {
 	}}
 }
 
-func TestStubStore(t *testing.T) {
+func TestSnapshotStore(t *testing.T) {
 	s := testSnapshots(t, vfs.NewMem(), nil, 0, fence{})
 	if list, err := s.List(); len(list) != 0 || err != nil {
 		t.Fatalf("List of nothing = %v, %v", list, err)
@@ -83,7 +83,7 @@ func TestStubStore(t *testing.T) {
 	}
 }
 
-func TestCheckFit(t *testing.T) {
+func TestCheckConsistency(t *testing.T) {
 	for _, tt := range []struct {
 		name                        string
 		position, stub, first, last uint64
@@ -103,7 +103,7 @@ func TestCheckFit(t *testing.T) {
 		{"state after the snapshot, no log", 6, 5, 0, 0, false},
 		{"no log at all", 6, 0, 0, 0, false},
 	} {
-		err := checkFit(tt.position, tt.stub, tt.first, tt.last)
+		err := checkConsistency(tt.position, tt.stub, tt.first, tt.last)
 		if (err == nil) != tt.ok || err != nil && !errors.Is(err, codec.ErrDataLoss) {
 			t.Errorf("%s: checkFit = %v, want ok %v", tt.name, err, tt.ok)
 		}

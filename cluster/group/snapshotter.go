@@ -5,21 +5,21 @@ import "sync"
 // Snapshotter takes the snapshots of a node's shards one at a time. Each syncs the whole state
 // store, so concurrency would gain nothing.
 type Snapshotter struct {
-	due     chan *checkpoints // one slot per shard
+	due     chan *logCompactor // one slot per shard
 	done    chan struct{}
 	running sync.WaitGroup
 }
 
 // NewSnapshotter starts a Snapshotter for the given number of shards.
 func NewSnapshotter(shards int) *Snapshotter {
-	s := &Snapshotter{due: make(chan *checkpoints, shards), done: make(chan struct{})}
+	s := &Snapshotter{due: make(chan *logCompactor, shards), done: make(chan struct{})}
 	s.running.Go(s.run)
 	return s
 }
 
 // enqueue schedules a snapshot. Each replica has at most one queued. A nil Snapshotter does
 // nothing.
-func (s *Snapshotter) ask(c *checkpoints) {
+func (s *Snapshotter) enqueue(c *logCompactor) {
 	if s == nil {
 		return
 	}
@@ -33,7 +33,7 @@ func (s *Snapshotter) run() {
 	for {
 		select {
 		case c := <-s.due:
-			c.take()
+			c.compact()
 		case <-s.done:
 			return
 		}

@@ -18,7 +18,7 @@ import (
 func withStalledQuorum(t *testing.T, test func(t *testing.T, leader *Group, epoch uint64)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		q := prepareQuorum(t, 3, fault.Set{})
+		q := newTestShard(t, 3, fault.Set{})
 		defer q.close()
 		var hung [3]atomic.Bool
 		resume := make(chan struct{})

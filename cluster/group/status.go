@@ -20,11 +20,11 @@ type Status struct {
 	AppliedIndex  uint64
 	SnapshotIndex uint64
 	// DispatchedIndex is the last entry that Raft has queued for the state machine.
-	HandedIndex   uint64
-	CommitIndex   uint64
-	FirstIndex    uint64 // first log entry; 0 if the log is empty
-	LastIndex     uint64 // last log entry; the snapshot index if the log is empty
-	InFlightBytes int
+	DispatchedIndex uint64
+	CommitIndex     uint64
+	FirstIndex      uint64 // first log entry; 0 if the log is empty
+	LastIndex       uint64 // last log entry; the snapshot index if the log is empty
+	InFlightBytes   int
 	// Stopped is the error that stopped the replica or kept it from opening. The replica stays
 	// stopped until an operator intervenes or the rebalancer replaces it.
 	Stopped error
@@ -43,13 +43,13 @@ type Replication struct {
 func (g *Group) Status() Status {
 	s := Status{
 		Shard: g.shard, Term: g.raft.CurrentTerm(), State: g.raft.State().String(), LastIndex: g.raft.LastIndex(),
-		AppliedIndex: g.fsm.position.Load(), SnapshotIndex: g.checkpoints.newest.Load(), Stopped: g.health.failed(),
-		Stalled: g.fsm.busy.longer(applyStall), InFlightBytes: g.proposals.bytes(),
-		HandedIndex: g.raft.AppliedIndex(), CommitIndex: g.raft.CommitIndex(),
+		AppliedIndex: g.fsm.position.Load(), SnapshotIndex: g.compactor.newest.Load(), Stopped: g.health.failed(),
+		Stalled: g.fsm.busy.exceeds(applyStall), InFlightBytes: g.proposals.bytes(),
+		DispatchedIndex: g.raft.AppliedIndex(), CommitIndex: g.raft.CommitIndex(),
 	}
-	s.FirstIndex, _ = g.checkpoints.snapshots.log.Bounds()
-	if ownership, err := g.proposals.ownership(); err == nil {
-		s.Ownership = ownership
+	s.FirstIndex, _ = g.compactor.snapshots.log.Bounds()
+	if epoch, err := g.proposals.ownership(); err == nil {
+		s.Ownership = epoch
 		s.Replication = g.lead.replication()
 	}
 	return s
@@ -61,7 +61,7 @@ func (g *Group) Failed() error { return g.health.failed() }
 // Stalled reports whether the state machine is stuck or has failed. Raft keeps sending heartbeats
 // in both cases, so the transport must suppress them to let another replica take over. It takes no
 // lock.
-func (g *Group) Stalled() bool { return g.health.failed() != nil || g.fsm.busy.longer(applyStall) }
+func (g *Group) Stalled() bool { return g.health.failed() != nil || g.fsm.busy.exceeds(applyStall) }
 
 // Leader returns the node that leads the group, as far as this replica knows, or "".
 func (g *Group) Leader() string {
@@ -75,11 +75,11 @@ func (g *Group) Leader() string {
 
 // Owner returns the owner and its epoch as far as this replica knows. The epoch is 0 unless an Open
 // entry of the current term has been applied.
-func (g *Group) Owner() (node string, ownership uint64) {
-	opened := g.fsm.opened()
+func (g *Group) Owner() (node string, epoch uint64) {
+	opened := g.fsm.currentFence()
 	leader := g.Leader()
-	if leader == "" || opened.ownership == 0 || g.raft.CurrentTerm() != opened.term {
+	if leader == "" || opened.epoch == 0 || g.raft.CurrentTerm() != opened.term {
 		return "", 0
 	}
-	return leader, opened.ownership
+	return leader, opened.epoch
 }

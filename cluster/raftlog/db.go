@@ -29,8 +29,8 @@ const (
 )
 
 // MemoryBytes estimates the memory used by the logs of the given number of shards.
-func LogBytes(shards int) int64 {
-	return 2*logMemTableBytes + logCacheBytes + int64(shards)*tailBytes
+func MemoryBytes(shards int) int64 {
+	return 2*logMemTableBytes + logCacheBytes + int64(shards)*entryCacheBytes
 }
 
 // DB stores the Raft logs, terms, votes and snapshot metadata of all shards of a node.
@@ -46,7 +46,7 @@ type DB struct {
 	fatal  func(error)
 	faults fault.Set
 
-	writes  writesInProgress
+	writes  stallDetector
 	closing sync.RWMutex // read-locked by callers that may race with Close
 	closed  bool         // guarded by closing
 }
@@ -202,7 +202,7 @@ const StallLimit = 500 * time.Millisecond
 func (d *DB) Stalled() bool { return d.writes.stalled(StallLimit) }
 
 // SimulateStall registers a write that stays in progress until end is called. It is for tests.
-func (d *DB) Hang() (end func()) {
+func (d *DB) SimulateStall() (end func()) {
 	write := d.writes.begin()
 	return func() { d.writes.end(write) }
 }

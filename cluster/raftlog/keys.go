@@ -8,10 +8,10 @@ import (
 
 // Kinds of keys of one replica, in key order.
 const (
-	keyLog      = 'l' // followed by the 8-byte index
-	keyStub     = 'p'
-	keyReceived = 'r' // marks a received snapshot that is not yet restored
-	keyStable   = 's' // followed by the raft.StableStore key
+	keyLog            = 'l' // followed by the 8-byte index
+	keySnapshot       = 'p'
+	keyPendingInstall = 'r' // marks a received snapshot that is not yet restored
+	keyStable         = 's' // followed by the raft.StableStore key
 )
 
 // replicaKeys is the key prefix of one replica.

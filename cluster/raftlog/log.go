@@ -25,8 +25,8 @@ type Log struct {
 	db   *DB
 	keys replicaKeys
 
-	mu   sync.Mutex // guards the following field
-	span span
+	mu    sync.Mutex // guards the following field
+	cache logCache
 }
 
 // OpenLog returns the log of one replica and finds its first and last entry.
@@ -38,10 +38,10 @@ func (d *DB) OpenLog(shard placement.ShardID, number uint64) (*Log, error) {
 		return nil, fmt.Errorf("cluster: open log of shard %d: %w", shard, err)
 	}
 	if iter.First() {
-		g.span.first = g.keys.index(iter.Key())
+		g.cache.first = g.keys.index(iter.Key())
 	}
 	if iter.Last() {
-		g.span.last = g.keys.index(iter.Key())
+		g.cache.last = g.keys.index(iter.Key())
 	}
 	if err := iter.Close(); err != nil {
 		return nil, fmt.Errorf("cluster: open log of shard %d: %w: %w", shard, codec.ErrCorrupt, err)
@@ -53,21 +53,21 @@ func (d *DB) OpenLog(shard placement.ShardID, number uint64) (*Log, error) {
 func (g *Log) Bounds() (first, last uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.span.first, g.span.last
+	return g.cache.first, g.cache.last
 }
 
 // FirstIndex implements raft.LogStore.
 func (g *Log) FirstIndex() (uint64, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.span.first, nil
+	return g.cache.first, nil
 }
 
 // LastIndex implements raft.LogStore.
 func (g *Log) LastIndex() (uint64, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.span.last, nil
+	return g.cache.last, nil
 }
 
 // IsMonotonic implements raft.MonotonicLogStore: after an installed snapshot the
@@ -77,7 +77,7 @@ func (g *Log) IsMonotonic() bool { return true }
 // GetLog implements raft.LogStore. It returns raft.ErrLogNotFound unwrapped, because Raft compares
 // it with == to decide whether to send a snapshot.
 func (g *Log) GetLog(index uint64, l *raft.Log) error {
-	found, cuts := g.cached(index, l)
+	found, truncations := g.cached(index, l)
 	if found {
 		return nil
 	}
@@ -97,19 +97,19 @@ func (g *Log) GetLog(index uint64, l *raft.Log) error {
 	*l = *logs[0]
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.span.read(logs, cuts)
+	g.cache.read(logs, truncations)
 	return nil
 }
 
 // cached looks up an entry in memory and also returns the truncation count.
-func (g *Log) cached(index uint64, l *raft.Log) (found bool, cuts uint64) {
+func (g *Log) cached(index uint64, l *raft.Log) (found bool, truncations uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	cached, found := g.span.find(index)
+	cached, found := g.cache.find(index)
 	if found {
 		*l = cached
 	}
-	return found, g.span.cuts
+	return found, g.cache.truncations
 }
 
 // read returns consecutive entries from index, up to about entryCacheBytes, or none if index is
@@ -124,7 +124,7 @@ func (g *Log) read(index uint64) ([]*raft.Log, error) {
 	next := index
 	for ok := iter.First(); ok && g.keys.index(iter.Key()) == next; ok = iter.Next() {
 		bytes += len(iter.Value())
-		if bytes > tailBytes && len(logs) > 0 {
+		if bytes > entryCacheBytes && len(logs) > 0 {
 			break
 		}
 		l := &raft.Log{}
@@ -174,7 +174,7 @@ func (g *Log) StoreLogs(logs []*raft.Log) error {
 		return fmt.Errorf("cluster: store log entries: %w", err)
 	}
 	g.mu.Lock()
-	g.span.stored(logs)
+	g.cache.stored(logs)
 	g.mu.Unlock()
 	g.db.stored(len(logs), bytes, time.Since(start))
 	return nil
@@ -183,7 +183,7 @@ func (g *Log) StoreLogs(logs []*raft.Log) error {
 // checkNext rejects entries that would leave a gap or overwrite existing ones.
 func (g *Log) checkNext(logs []*raft.Log) error {
 	g.mu.Lock()
-	next, fixed := g.span.next()
+	next, fixed := g.cache.next()
 	g.mu.Unlock()
 	if !fixed {
 		next = logs[0].Index
@@ -215,6 +215,6 @@ func (g *Log) DeleteRange(first, last uint64) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.span.cut(first, last)
+	g.cache.truncate(first, last)
 	return nil
 }

@@ -37,8 +37,7 @@ func testLogs(first, last, term uint64, size int) []*raft.Log {
 	return logs
 }
 
-// TestLogStoreAgainstModel compares the log with the library's own in memory,
-// over random appends, cuts at both ends, and openings.
+// The log matches raft.InmemStore under random appends, truncations and reopens.
 func TestLogStoreAgainstModel(t *testing.T) {
 	fs := vfs.NewMem()
 	db := testLogDB(t, fs)
@@ -64,13 +63,13 @@ func TestLogStoreAgainstModel(t *testing.T) {
 			if err := errors.Join(g.StoreLogs(logs), model.StoreLogs(logs)); err != nil {
 				t.Fatal(err)
 			}
-		case k < 7 && last > 0: // the oldest go
+		case k < 7 && last > 0: // delete a prefix
 			cut := first + uint64(rng.IntN(int(last-first+1)))
 			if err := errors.Join(g.DeleteRange(first, cut), model.DeleteRange(first, cut)); err != nil {
 				t.Fatal(err)
 			}
 			first = cut + 1
-		case k < 8 && last > 0: // the newest go
+		case k < 8 && last > 0: // delete a suffix
 			cut := first + uint64(rng.IntN(int(last-first+1)))
 			if err := errors.Join(g.DeleteRange(cut, last), model.DeleteRange(cut, last)); err != nil {
 				t.Fatal(err)
@@ -112,7 +111,7 @@ func compareLogs(t *testing.T, step int, g *Log, model raft.LogStore, first, las
 	}
 }
 
-func TestLogStoreRefusesGaps(t *testing.T) {
+func TestLogStoreRejectsGaps(t *testing.T) {
 	db := testLogDB(t, vfs.NewMem())
 	defer func() { _ = db.Close() }()
 	g, err := db.OpenLog(0, 1)
@@ -149,10 +148,10 @@ func TestStableStore(t *testing.T) {
 	}
 	key := []byte("CurrentTerm")
 	if _, err := a.GetUint64(key); err == nil || err.Error() != "not found" {
-		t.Errorf("GetUint64 of nothing = %v, want the error text by which the library knows it", err)
+		t.Errorf("GetUint64 of a missing key = %v, want the text that Raft matches", err)
 	}
 	if _, err := a.Get(key); err == nil || err.Error() != "not found" {
-		t.Errorf("Get of nothing = %v, want the error text by which the library knows it", err)
+		t.Errorf("Get of a missing key = %v, want the text that Raft matches", err)
 	}
 	if err := errors.Join(a.SetUint64(key, 7), a.Set([]byte("LastVoteCand"), []byte("x")), b.SetUint64(key, 9)); err != nil {
 		t.Fatal(err)
@@ -179,7 +178,7 @@ func TestStableStore(t *testing.T) {
 	}
 }
 
-// TestGetLogAfterClose: the library's metrics read the log without being waited for.
+// Raft's metrics goroutine can read the log after shutdown.
 func TestGetLogAfterClose(t *testing.T) {
 	db := testLogDB(t, vfs.NewMem())
 	g, err := db.OpenLog(1, 1)
@@ -194,12 +193,12 @@ func TestGetLogAfterClose(t *testing.T) {
 	}
 }
 
-func TestLogTailIsBounded(t *testing.T) {
-	var tail logTail
+func TestEntryCacheLimit(t *testing.T) {
+	var tail entryCache
 	for i := uint64(1); i <= 100; i++ {
-		tail.push(testLogs(i, i, 1, tailBytes/10))
-		if tail.bytes > tailBytes {
-			t.Fatalf("tail holds %d bytes, want at most %d", tail.bytes, tailBytes)
+		tail.push(testLogs(i, i, 1, entryCacheBytes/10))
+		if tail.bytes > entryCacheBytes {
+			t.Fatalf("tail holds %d bytes, want at most %d", tail.bytes, entryCacheBytes)
 		}
 	}
 	if _, ok := tail.get(100); !ok {
@@ -208,7 +207,7 @@ func TestLogTailIsBounded(t *testing.T) {
 	if _, ok := tail.get(1); ok {
 		t.Error("get(1) found an entry, want it dropped")
 	}
-	tail.push(testLogs(101, 101, 1, 2*tailBytes))
+	tail.push(testLogs(101, 101, 1, 2*entryCacheBytes))
 	if len(tail.logs) != 0 || tail.bytes != 0 {
 		t.Errorf("tail holds %d entries, %d bytes after one that is too large", len(tail.logs), tail.bytes)
 	}

@@ -6,5 +6,4 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain checks that nothing is left running.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

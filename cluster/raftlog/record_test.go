@@ -60,11 +60,11 @@ func TestRecordRoundTrip(t *testing.T) {
 	}
 }
 
-func FuzzStub(f *testing.F) {
+func FuzzSnapshotMeta(f *testing.F) {
 	f.Add([]byte(`{"version":1,"index":9,"term":2,"servers":[{"id":"a","address":"a","suffrage":0}],"configuration_index":1}`))
 	f.Add([]byte(`{"version":2}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		s, err := DecodeStub(data)
+		s, err := decodeSnapshotMeta(data)
 		if err == nil && (s.Index == 0 || len(s.Servers) == 0) {
 			t.Fatalf("decodeStub(%q) = %+v, which no snapshot can be", data, s)
 		}

@@ -6,9 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// What was read before a deletion is not kept after it.
-func TestSpan(t *testing.T) {
-	var s span
+// Entries read before a truncation are not cached after it.
+func TestLogCache(t *testing.T) {
+	var s logCache
 	if _, fixed := s.next(); fixed {
 		t.Error("an empty log does not take any entry")
 	}
@@ -16,8 +16,8 @@ func TestSpan(t *testing.T) {
 	if next, fixed := s.next(); next != 10 || !fixed || s.first != 5 {
 		t.Errorf("next = %d, %t, first %d, want 10 and 5", next, fixed, s.first)
 	}
-	before := s.cuts
-	s.cut(8, 9)
+	before := s.truncations
+	s.truncate(8, 9)
 	if _, found := s.find(9); found || s.last != 7 {
 		t.Errorf("entry 9 was found: %t, last %d, want 7", found, s.last)
 	}
@@ -25,13 +25,13 @@ func TestSpan(t *testing.T) {
 	if _, found := s.find(8); found {
 		t.Error("an entry that was read before it was deleted is there again")
 	}
-	s.cut(1, 5)
+	s.truncate(1, 5)
 	s.tail.clear()
-	s.read(testLogs(6, 7, 1, 10), s.cuts)
+	s.read(testLogs(6, 7, 1, 10), s.truncations)
 	if l, found := s.find(6); !found || l.Index != 6 || s.first != 6 {
 		t.Errorf("entry 6: %d, %t, first %d", l.Index, found, s.first)
 	}
-	s.empty()
+	s.reset()
 	if _, found := s.find(6); found || s.first != 0 || s.last != 0 {
 		t.Errorf("an empty log has entries %d to %d", s.first, s.last)
 	}

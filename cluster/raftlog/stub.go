@@ -13,42 +13,42 @@ import (
 )
 
 // snapshotMetaVersion is the format version of a stored SnapshotMeta.
-const stubVersion = 1
+const snapshotMetaVersion = 1
 
 // SnapshotMeta records a snapshot's log position and configuration. It is stored as JSON.
-type Stub struct {
+type SnapshotMeta struct {
 	Version            int                    `json:"version"`
 	Index              uint64                 `json:"index"`
 	Term               uint64                 `json:"term"`
 	Servers            []raftlib.StoredServer `json:"servers"`
 	ConfigurationIndex uint64                 `json:"configuration_index"`
 	// File and Size describe the spooled content. They are set only in a pending-install marker.
-	Received string `json:"received,omitempty"`
-	Size     int64  `json:"size,omitempty"`
+	File string `json:"received,omitempty"`
+	Size int64  `json:"size,omitempty"`
 }
 
 // NewSnapshotMeta returns the metadata of a snapshot that covers the log up to index.
-func NewStub(index, term uint64, c raft.Configuration, configurationIndex uint64) Stub {
-	s := Stub{Version: stubVersion, Index: index, Term: term, ConfigurationIndex: configurationIndex}
+func NewSnapshotMeta(index, term uint64, c raft.Configuration, configurationIndex uint64) SnapshotMeta {
+	s := SnapshotMeta{Version: snapshotMetaVersion, Index: index, Term: term, ConfigurationIndex: configurationIndex}
 	s.Servers = raftlib.StoredServers(c)
 	return s
 }
 
 // ID returns the Raft snapshot ID.
-func (s Stub) ID() string { return fmt.Sprintf("%d-%d", s.Term, s.Index) }
+func (s SnapshotMeta) ID() string { return fmt.Sprintf("%d-%d", s.Term, s.Index) }
 
 // Configuration returns the group's members at the snapshot.
-func (s Stub) Configuration() raft.Configuration { return raftlib.ConfigurationOf(s.Servers) }
+func (s SnapshotMeta) Configuration() raft.Configuration { return raftlib.ConfigurationOf(s.Servers) }
 
 // RaftMeta converts s to the type used by hashicorp/raft.
-func (s Stub) Meta() *raft.SnapshotMeta {
+func (s SnapshotMeta) RaftMeta() *raft.SnapshotMeta {
 	return &raft.SnapshotMeta{
 		Version: raft.SnapshotVersionMax, ID: s.ID(), Index: s.Index, Term: s.Term,
 		Configuration: s.Configuration(), ConfigurationIndex: s.ConfigurationIndex, Size: s.Size,
 	}
 }
 
-func (s Stub) encode() ([]byte, error) {
+func (s SnapshotMeta) encode() ([]byte, error) {
 	data, err := json.Marshal(s)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: encode snapshot stub: %w", err)
@@ -56,51 +56,51 @@ func (s Stub) encode() ([]byte, error) {
 	return data, nil
 }
 
-func DecodeStub(data []byte) (Stub, error) {
-	var s Stub
+func decodeSnapshotMeta(data []byte) (SnapshotMeta, error) {
+	var s SnapshotMeta
 	if err := json.Unmarshal(data, &s); err != nil {
-		return Stub{}, fmt.Errorf("cluster: decode snapshot stub: %w: %w", codec.ErrCorrupt, err)
+		return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot stub: %w: %w", codec.ErrCorrupt, err)
 	}
-	if s.Version != stubVersion {
-		return Stub{}, fmt.Errorf("cluster: decode snapshot stub of version %d: %w", s.Version, codec.ErrUnknownVersion)
+	if s.Version != snapshotMetaVersion {
+		return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot stub of version %d: %w", s.Version, codec.ErrUnknownVersion)
 	}
 	if s.Index == 0 || s.Term == 0 || len(s.Servers) == 0 || s.ConfigurationIndex > s.Index || s.Size < 0 ||
-		(s.Size > 0) != (s.Received != "") {
-		return Stub{}, fmt.Errorf("cluster: decode snapshot stub: %w", codec.ErrCorrupt)
+		(s.Size > 0) != (s.File != "") {
+		return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot stub: %w", codec.ErrCorrupt)
 	}
 	for _, server := range s.Servers {
 		if server.Suffrage < int(raft.Voter) || server.Suffrage > int(raft.Staging) || server.ID == "" {
-			return Stub{}, fmt.Errorf("cluster: decode snapshot stub: server %q: %w", server.ID, codec.ErrCorrupt)
+			return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot stub: server %q: %w", server.ID, codec.ErrCorrupt)
 		}
 	}
 	return s, nil
 }
 
 // Snapshot returns the metadata of the latest snapshot. Its Index is 0 if there is none.
-func (g *Log) Stub() (Stub, error) { return g.loadStub(keyStub) }
+func (g *Log) Snapshot() (SnapshotMeta, error) { return g.loadMeta(keySnapshot) }
 
 // SetSnapshot durably records a snapshot.
-func (g *Log) SetStub(s Stub) error { return g.storeStub(keyStub, s) }
+func (g *Log) SetSnapshot(s SnapshotMeta) error { return g.storeMeta(keySnapshot, s) }
 
 // PendingInstall returns the marker of a received snapshot that is not yet restored. Its Index is 0
 // if there is none.
-func (g *Log) Received() (Stub, error) { return g.loadStub(keyReceived) }
+func (g *Log) PendingInstall() (SnapshotMeta, error) { return g.loadMeta(keyPendingInstall) }
 
 // SetPendingInstall durably sets the marker.
-func (g *Log) SetReceived(s Stub) error { return g.storeStub(keyReceived, s) }
+func (g *Log) SetPendingInstall(s SnapshotMeta) error { return g.storeMeta(keyPendingInstall, s) }
 
-func (g *Log) loadStub(kind byte) (Stub, error) {
+func (g *Log) loadMeta(kind byte) (SnapshotMeta, error) {
 	data, err := g.db.get(g.keys.of(kind))
 	if errors.Is(err, pebble.ErrNotFound) {
-		return Stub{Version: stubVersion}, nil
+		return SnapshotMeta{Version: snapshotMetaVersion}, nil
 	}
 	if err != nil {
-		return Stub{}, fmt.Errorf("cluster: read snapshot stub: %w", err)
+		return SnapshotMeta{}, fmt.Errorf("cluster: read snapshot stub: %w", err)
 	}
-	return DecodeStub(data)
+	return decodeSnapshotMeta(data)
 }
 
-func (g *Log) storeStub(kind byte, s Stub) error {
+func (g *Log) storeMeta(kind byte, s SnapshotMeta) error {
 	data, err := s.encode()
 	if err != nil {
 		return err
@@ -109,15 +109,15 @@ func (g *Log) storeStub(kind byte, s Stub) error {
 }
 
 // ClearPendingInstall durably removes the marker.
-func (g *Log) DropReceived() error {
-	return g.db.check(g.db.db.Delete(g.keys.of(keyReceived), pebble.Sync))
+func (g *Log) ClearPendingInstall() error {
+	return g.db.check(g.db.db.Delete(g.keys.of(keyPendingInstall), pebble.Sync))
 }
 
 // ResetTo completes a snapshot install. In one durable write it deletes all entries, records the
 // snapshot and removes the pending-install marker. Any entries after the snapshot's index were
 // never committed.
-func (g *Log) BeginBehind(s Stub) error {
-	s.Received, s.Size = "", 0
+func (g *Log) ResetTo(s SnapshotMeta) error {
+	s.File, s.Size = "", 0
 	data, err := s.encode()
 	if err != nil {
 		return err
@@ -125,8 +125,8 @@ func (g *Log) BeginBehind(s Stub) error {
 	batch := g.db.db.NewBatch()
 	err = errors.Join(
 		batch.DeleteRange(g.keys.of(keyLog), g.keys.of(keyLog+1), nil),
-		batch.Set(g.keys.of(keyStub), data, nil),
-		batch.Delete(g.keys.of(keyReceived), nil),
+		batch.Set(g.keys.of(keySnapshot), data, nil),
+		batch.Delete(g.keys.of(keyPendingInstall), nil),
 	)
 	if err == nil {
 		err = batch.Commit(pebble.Sync)
@@ -136,6 +136,6 @@ func (g *Log) BeginBehind(s Stub) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.span.empty()
+	g.cache.reset()
 	return nil
 }

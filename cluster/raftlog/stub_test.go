@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-func TestDecodeStub(t *testing.T) {
+func TestDecodeSnapshotMeta(t *testing.T) {
 	const good = `{"version":1,"index":9,"term":2,"servers":[{"id":"a","address":"a","suffrage":0}],"configuration_index":1}`
-	if _, err := DecodeStub([]byte(good)); err != nil {
+	if _, err := decodeSnapshotMeta([]byte(good)); err != nil {
 		t.Errorf("decodeStub = %v", err)
 	}
 	for data, want := range map[string]error{
@@ -25,7 +25,7 @@ func TestDecodeStub(t *testing.T) {
 		`{"version":1,"index":1,"term":2,"servers":[{"id":"a"}],"configuration_index":17}`:   codec.ErrCorrupt,
 		`{"version":1,"index":"1","term":2,"servers":[{"id":"a"}],"configuration_index":17}`: codec.ErrCorrupt,
 	} {
-		if _, err := DecodeStub([]byte(data)); !errors.Is(err, want) {
+		if _, err := decodeSnapshotMeta([]byte(data)); !errors.Is(err, want) {
 			t.Errorf("decodeStub(%s) = %v, want %v", data, err, want)
 		}
 	}

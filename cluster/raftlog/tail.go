@@ -4,16 +4,16 @@ import "github.com/hashicorp/raft"
 
 // entryCacheBytes limits an entryCache. Caching the newest entries lets replication avoid disk
 // reads.
-const tailBytes = 256 << 10
+const entryCacheBytes = 256 << 10
 
 // entryCache holds a run of consecutive log entries. It is not safe for concurrent use.
-type logTail struct {
+type entryCache struct {
 	logs  []raft.Log // consecutive indexes, oldest first
 	bytes int        // total size of their data
 }
 
 // push adds entries. An entry that does not follow the newest starts a new run.
-func (t *logTail) push(logs []*raft.Log) {
+func (t *entryCache) push(logs []*raft.Log) {
 	for _, l := range logs {
 		if n := len(t.logs); n > 0 && t.logs[n-1].Index+1 != l.Index {
 			t.clear()
@@ -22,7 +22,7 @@ func (t *logTail) push(logs []*raft.Log) {
 		t.bytes += len(l.Data)
 	}
 	drop := 0
-	for t.bytes > tailBytes {
+	for t.bytes > entryCacheBytes {
 		t.bytes -= len(t.logs[drop].Data)
 		t.logs[drop] = raft.Log{} // release the data
 		drop++
@@ -31,7 +31,7 @@ func (t *logTail) push(logs []*raft.Log) {
 }
 
 // get returns the entry at index, if it is in the run.
-func (t *logTail) get(index uint64) (raft.Log, bool) {
+func (t *entryCache) get(index uint64) (raft.Log, bool) {
 	if len(t.logs) == 0 || index < t.logs[0].Index || index > t.logs[len(t.logs)-1].Index {
 		return raft.Log{}, false
 	}
@@ -39,7 +39,7 @@ func (t *logTail) get(index uint64) (raft.Log, bool) {
 }
 
 // truncate removes the entries from first to last, and any later ones that would follow a gap.
-func (t *logTail) cut(first, last uint64) {
+func (t *entryCache) truncate(first, last uint64) {
 	if len(t.logs) == 0 {
 		return
 	}
@@ -63,4 +63,4 @@ func (t *logTail) cut(first, last uint64) {
 	}
 }
 
-func (t *logTail) clear() { *t = logTail{} }
+func (t *entryCache) clear() { *t = entryCache{} }

@@ -7,7 +7,7 @@ import (
 )
 
 // stallDetector tracks the oldest write in progress. Queries take no lock, so they never block.
-type writesInProgress struct {
+type stallDetector struct {
 	oldest atomic.Pointer[writeInProgress] // nil when idle
 
 	mu     sync.Mutex         // guards the following field
@@ -16,11 +16,11 @@ type writesInProgress struct {
 
 type writeInProgress struct {
 	start time.Time
-	over  bool // guarded by writesInProgress.mu
+	done  bool // guarded by writesInProgress.mu
 }
 
 // begin registers a write. The caller must pass the result to end.
-func (w *writesInProgress) begin() *writeInProgress {
+func (w *stallDetector) begin() *writeInProgress {
 	p := &writeInProgress{start: time.Now()}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -29,12 +29,12 @@ func (w *writesInProgress) begin() *writeInProgress {
 	return p
 }
 
-func (w *writesInProgress) end(p *writeInProgress) {
+func (w *stallDetector) end(p *writeInProgress) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p.over = true
+	p.done = true
 	n := 0
-	for n < len(w.writes) && w.writes[n].over {
+	for n < len(w.writes) && w.writes[n].done {
 		w.writes[n] = nil
 		n++
 	}
@@ -47,7 +47,7 @@ func (w *writesInProgress) end(p *writeInProgress) {
 }
 
 // stalled reports whether the oldest write has been waiting for longer than d.
-func (w *writesInProgress) stalled(d time.Duration) bool {
+func (w *stallDetector) stalled(d time.Duration) bool {
 	p := w.oldest.Load()
 	return p != nil && time.Since(p.start) > d
 }

@@ -6,11 +6,10 @@ import (
 	"time"
 )
 
-// TestWritesInProgress: only the oldest write that is not over counts, in
-// whatever order they end.
-func TestWritesInProgress(t *testing.T) {
+// Only the oldest unfinished write counts, regardless of completion order.
+func TestStallDetector(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var w writesInProgress
+		var w stallDetector
 		check := func(what string, want bool) {
 			t.Helper()
 			if got := w.stalled(500 * time.Millisecond); got != want {

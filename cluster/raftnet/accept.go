@@ -39,34 +39,34 @@ func (m *Mux) receive(conn net.Conn) error {
 	r := bufio.NewReader(conn)
 	data, err := wire.ReadFrame(r, nil, wire.MaxHelloBytes)
 	if err != nil {
-		return fmt.Errorf("%w: read hello: %w", wire.ErrFrame, err)
+		return fmt.Errorf("%w: read hello: %w", wire.ErrProtocol, err)
 	}
 	h, err := wire.DecodeHello(data)
 	if err != nil {
 		return err
 	}
-	if h.Means != m.cfg.Node {
-		return fmt.Errorf("%w: %s expected to reach node %s", wire.ErrFrame, h.Node, h.Means)
+	if h.Target != m.cfg.Node {
+		return fmt.Errorf("%w: %s expected to reach node %s", wire.ErrProtocol, h.Node, h.Target)
 	}
 	if err := conn.SetReadDeadline(time.Time{}); err != nil {
 		return nil //nolint:nilerr // the connection is gone already
 	}
-	if h.Use == wire.LaneSnapshot {
+	if h.Kind == wire.ConnSnapshot {
 		return m.receiveSnapshot(conn, r, h)
 	}
-	if h.Use == wire.LanePeer {
-		return m.answerCalls(conn, r)
+	if h.Kind == wire.ConnRequests {
+		return m.serveRequests(conn, r)
 	}
-	m.accepted.replace(inboundKey{node: h.Node, use: h.Use}, conn)
-	a := &acceptedConn{
+	m.accepted.replace(inboundKey{node: h.Node, kind: h.Kind}, conn)
+	a := &inboundConn{
 		mux: m, conn: conn, hello: h, wake: make(chan struct{}, 1),
-		partials: make(map[uint64]*partial), senders: make(map[uint64][]byte),
+		partials: make(map[uint64]*partialMessage), senders: make(map[uint64][]byte),
 	}
 	return a.run(r)
 }
 
 // inboundConn is the receiving end of a peerLink.
-type acceptedConn struct {
+type inboundConn struct {
 	// Fixed.
 	mux   *Mux
 	conn  net.Conn
@@ -74,10 +74,10 @@ type acceptedConn struct {
 	wake  chan struct{} // capacity 1; wakes the writer
 
 	// Owned by run.
-	partials map[uint64]*partial
-	senders  map[uint64][]byte // the peer's replicas by number, as EncodePeer writes them
-	beats    []wire.Heartbeat
-	answers  []wire.NumberedAnswer
+	partials  map[uint64]*partialMessage
+	senders   map[uint64][]byte // the peer's replicas by number, as EncodePeer writes them
+	beats     []wire.Heartbeat
+	responses []wire.NumberedResponse
 
 	mu        sync.Mutex // guards the following fields
 	unwritten []byte     // whole frames
@@ -85,14 +85,14 @@ type acceptedConn struct {
 }
 
 // partialMessage is a multi-frame message being reassembled.
-type partial struct {
+type partialMessage struct {
 	address wire.Address
 	total   uint64
 	data    []byte
 }
 
 // run reads requests until the connection ends.
-func (a *acceptedConn) run(r *bufio.Reader) error {
+func (a *inboundConn) run(r *bufio.Reader) error {
 	var writing sync.WaitGroup
 	writing.Go(a.write)
 	defer func() {
@@ -105,24 +105,24 @@ func (a *acceptedConn) run(r *bufio.Reader) error {
 	for {
 		var err error
 		if data, err = wire.ReadFrame(r, data, wire.MaxFrameBytes); err != nil {
-			if errors.Is(err, wire.ErrFrame) {
+			if errors.Is(err, wire.ErrProtocol) {
 				return err
 			}
 			return nil
 		}
 		switch wire.FrameKind(data[0]) {
 		case wire.FrameHeartbeats:
-			err = a.heartbeats(data, response)
+			err = a.handleHeartbeats(data, response)
 		case wire.FrameMessage:
 			// Cached log entries alias the frame, so copy a small frame out of a large buffer.
 			if cap(data) > 2*len(data)+1024 {
-				err = a.frame(slices.Clone(data))
+				err = a.handleFrame(slices.Clone(data))
 			} else {
-				err = a.frame(data)
+				err = a.handleFrame(data)
 				data = nil
 			}
 		default:
-			err = a.frame(data)
+			err = a.handleFrame(data)
 		}
 		if err != nil {
 			return err
@@ -132,35 +132,35 @@ func (a *acceptedConn) run(r *bufio.Reader) error {
 
 // handleHeartbeats responds to the heartbeats that can take the fast path and queues the rest. It
 // always sends a response frame, even an empty one, to show that the connection is alive.
-func (a *acceptedConn) heartbeats(data []byte, response chan raft.RPCResponse) error {
+func (a *inboundConn) handleHeartbeats(data []byte, response chan raft.RPCResponse) error {
 	beats, err := wire.DecodeHeartbeats(a.beats[:0], data)
 	a.beats = beats
 	if err != nil {
 		return err
 	}
-	answers := a.answers[:0]
+	responses := a.responses[:0]
 	for _, h := range beats {
-		port := a.mux.receiver(h.Address)
-		if port == nil {
-			answers = append(answers, wire.NumberedAnswer{ID: h.ID, Answer: wire.Answer{Refused: wire.RefusedReplica}})
+		target := a.mux.receiver(h.Address)
+		if target == nil {
+			responses = append(responses, wire.NumberedResponse{ID: h.ID, Response: wire.Response{Rejected: wire.RejectNoReplica}})
 			continue
 		}
 		m := &wire.Message{Kind: wire.MessageHeartbeat, Term: h.Term}
 		sender := a.sender(h.Address.From)
 		request, _ := m.Request(sender).(*raft.AppendEntriesRequest)
-		if answer, ok := port.passHeartbeat(request, response); ok {
-			answers = append(answers, wire.NumberedAnswer{ID: h.ID, Answer: answer})
+		if reply, ok := target.fastHeartbeat(request, response); ok {
+			responses = append(responses, wire.NumberedResponse{ID: h.ID, Response: reply})
 		} else {
-			a.put(port, h.ID, &inbound{message: m, sender: sender})
+			a.put(target, h.ID, &inboundRequest{message: m, sender: sender})
 		}
 	}
-	a.answers = answers
-	a.reply(answers)
+	a.responses = responses
+	a.reply(responses)
 	return nil
 }
 
 // sender returns the ID of the peer's replica with the given number.
-func (a *acceptedConn) sender(number uint64) []byte {
+func (a *inboundConn) sender(number uint64) []byte {
 	s := a.senders[number]
 	if s == nil {
 		if len(a.senders) == wire.GroupCount {
@@ -173,71 +173,71 @@ func (a *acceptedConn) sender(number uint64) []byte {
 }
 
 // handleFrame reassembles a message and dispatches it when it is complete.
-func (a *acceptedConn) frame(data []byte) error {
+func (a *inboundConn) handleFrame(data []byte) error {
 	f, err := wire.DecodeFrame(data)
 	if err != nil {
 		return err
 	}
 	if f.Kind == wire.FrameMessage {
-		return a.message(f.Address, f.ID, f.Body)
+		return a.dispatch(f.Address, f.ID, f.Body)
 	}
 	p := a.partials[f.ID]
 	switch {
 	case f.Kind == wire.FrameFirst && p == nil && len(a.partials) < wire.MaxOpenMessages:
-		p = &partial{address: f.Address, total: f.Total, data: make([]byte, 0, f.Total)}
+		p = &partialMessage{address: f.Address, total: f.Total, data: make([]byte, 0, f.Total)}
 		a.partials[f.ID] = p
 	case f.Kind == wire.FrameMore && p != nil && p.address == f.Address:
 	default:
-		return fmt.Errorf("%w: unexpected frame of kind %d", wire.ErrFrame, f.Kind)
+		return fmt.Errorf("%w: unexpected frame of kind %d", wire.ErrProtocol, f.Kind)
 	}
 	if uint64(len(p.data)+len(f.Body)) > p.total {
-		return fmt.Errorf("%w: message longer than announced", wire.ErrFrame)
+		return fmt.Errorf("%w: message longer than announced", wire.ErrProtocol)
 	}
 	p.data = append(p.data, f.Body...)
 	if uint64(len(p.data)) < p.total {
 		return nil
 	}
 	delete(a.partials, f.ID)
-	return a.message(p.address, f.ID, p.data)
+	return a.dispatch(p.address, f.ID, p.data)
 }
 
 // dispatch passes a request to the addressed replica.
-func (a *acceptedConn) message(address wire.Address, id uint64, data []byte) error {
+func (a *inboundConn) dispatch(address wire.Address, id uint64, data []byte) error {
 	m, err := wire.DecodeMessage(data)
 	if err != nil {
 		return err
 	}
-	port := a.mux.receiver(address)
-	if port == nil {
-		a.reply([]wire.NumberedAnswer{{ID: id, Answer: wire.Answer{Refused: wire.RefusedReplica}}})
+	target := a.mux.receiver(address)
+	if target == nil {
+		a.reply([]wire.NumberedResponse{{ID: id, Response: wire.Response{Rejected: wire.RejectNoReplica}}})
 		return nil
 	}
 	sender := a.sender(address.From)
 	switch m.Kind {
 	case wire.MessageTicket:
-		a.reply([]wire.NumberedAnswer{{ID: id, Answer: port.giveTicket(m, sender)}})
+		a.reply([]wire.NumberedResponse{{ID: id, Response: target.issueTicket(m, sender)}})
 	case wire.MessageSnapshot:
-		return fmt.Errorf("%w: snapshot on a shared connection", wire.ErrFrame)
+		return fmt.Errorf("%w: snapshot on a shared connection", wire.ErrProtocol)
 	default:
-		a.put(port, id, &inbound{message: m, sender: sender, bytes: len(data)})
+		a.put(target, id, &inboundRequest{message: m, sender: sender, bytes: len(data)})
 	}
 	return nil
 }
 
 // put queues a request in the replica's inbox. The response returns over this connection.
-func (a *acceptedConn) put(port *receiver, id uint64, in *inbound) {
-	in.reply = func(answer wire.Answer) { a.reply([]wire.NumberedAnswer{{ID: id, Answer: answer}}) }
-	if refused := port.inbox.put(in); refused != wire.RefusedNot {
-		in.reply(wire.Answer{Refused: refused})
+func (a *inboundConn) put(target *rpcReceiver, id uint64, in *inboundRequest) {
+	in.reply = func(reply wire.Response) { a.reply([]wire.NumberedResponse{{ID: id, Response: reply}}) }
+	if rejected := target.inbox.put(in); rejected != wire.NotRejected {
+		in.reply(wire.Response{Rejected: rejected})
 	}
 }
 
 // reply queues responses. It closes the connection if the peer is not reading them.
-func (a *acceptedConn) reply(answers []wire.NumberedAnswer) {
+func (a *inboundConn) reply(responses []wire.NumberedResponse) {
 	a.mu.Lock()
 	full := len(a.unwritten) > maxUnwritten
 	if !full && !a.ended {
-		a.unwritten = wire.AppendAnswers(a.unwritten, answers)
+		a.unwritten = wire.AppendResponses(a.unwritten, responses)
 	}
 	a.mu.Unlock()
 	if full {
@@ -246,14 +246,14 @@ func (a *acceptedConn) reply(answers []wire.NumberedAnswer) {
 	a.signal()
 }
 
-func (a *acceptedConn) signal() {
+func (a *inboundConn) signal() {
 	select {
 	case a.wake <- struct{}{}:
 	default:
 	}
 }
 
-func (a *acceptedConn) end() {
+func (a *inboundConn) end() {
 	a.mu.Lock()
 	a.ended = true
 	a.mu.Unlock()
@@ -261,7 +261,7 @@ func (a *acceptedConn) end() {
 }
 
 // write sends the queued responses, coalescing them into as few writes as possible.
-func (a *acceptedConn) write() {
+func (a *inboundConn) write() {
 	var buf []byte
 	for range a.wake {
 		a.mu.Lock()

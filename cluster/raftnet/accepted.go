@@ -11,7 +11,7 @@ import (
 const maxInbound = 1024
 
 // inboundConns tracks incoming connections and their goroutines.
-type acceptedConns struct {
+type inboundConns struct {
 	running sync.WaitGroup
 
 	mu     sync.Mutex // guards the following fields
@@ -23,15 +23,15 @@ type acceptedConns struct {
 // inboundKey identifies a link, which has at most one live connection.
 type inboundKey struct {
 	node string
-	use  wire.LaneUse
+	kind wire.ConnKind
 }
 
-func newAcceptedConns() *acceptedConns {
-	return &acceptedConns{conns: make(map[net.Conn]struct{}), newest: make(map[inboundKey]net.Conn)}
+func newInboundConns() *inboundConns {
+	return &inboundConns{conns: make(map[net.Conn]struct{}), newest: make(map[inboundKey]net.Conn)}
 }
 
 // serve runs receive on a new goroutine, or closes conn if the connection limit is reached.
-func (a *acceptedConns) serve(conn net.Conn, receive func(net.Conn)) {
+func (a *inboundConns) serve(conn net.Conn, receive func(net.Conn)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.closed || len(a.conns) >= maxInbound {
@@ -45,7 +45,7 @@ func (a *acceptedConns) serve(conn net.Conn, receive func(net.Conn)) {
 	})
 }
 
-func (a *acceptedConns) forget(conn net.Conn) {
+func (a *inboundConns) forget(conn net.Conn) {
 	conn.Close() //nolint:errcheck // both ends know how to go on
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -58,7 +58,7 @@ func (a *acceptedConns) forget(conn net.Conn) {
 }
 
 // replace closes the previous connection of the same link, which may be half-open.
-func (a *acceptedConns) replace(key inboundKey, conn net.Conn) {
+func (a *inboundConns) replace(key inboundKey, conn net.Conn) {
 	a.mu.Lock()
 	earlier := a.newest[key]
 	a.newest[key] = conn
@@ -69,7 +69,7 @@ func (a *acceptedConns) replace(key inboundKey, conn net.Conn) {
 }
 
 // close closes all connections and rejects new ones.
-func (a *acceptedConns) close() {
+func (a *inboundConns) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.closed = true
@@ -79,4 +79,4 @@ func (a *acceptedConns) close() {
 }
 
 // wait waits for the serving goroutines. It must follow close.
-func (a *acceptedConns) wait() { a.running.Wait() }
+func (a *inboundConns) wait() { a.running.Wait() }

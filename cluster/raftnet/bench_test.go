@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// muxTCP is nodes on Mux over loopback in this process.
-type muxTCP struct {
+// tcpCluster is a set of in-process nodes connected over loopback.
+type tcpCluster struct {
 	b         *testing.B
 	listeners []net.Listener
 	accepting sync.WaitGroup
@@ -29,9 +29,9 @@ type muxTCP struct {
 	groups    [][]*muxReplica // by node
 }
 
-func newMuxTCP(b *testing.B, groups int) *muxTCP {
+func newTCPCluster(b *testing.B, groups int) *tcpCluster {
 	b.Helper()
-	c := &muxTCP{b: b}
+	c := &tcpCluster{b: b}
 	for range 3 {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -61,13 +61,13 @@ func newMuxTCP(b *testing.B, groups int) *muxTCP {
 	return c
 }
 
-func (c *muxTCP) dial(ctx context.Context, node string) (net.Conn, error) {
+func (c *tcpCluster) dial(ctx context.Context, node string) (net.Conn, error) {
 	var d net.Dialer
 	return d.DialContext(ctx, "tcp", c.listeners[int(node[1]-'0')].Addr().String())
 }
 
 // open starts the replicas of a group, of which one begins the first election.
-func (c *muxTCP) open(g int) {
+func (c *tcpCluster) open(g int) {
 	c.b.Helper()
 	var all raft.Configuration
 	for i, m := range c.muxes {
@@ -76,19 +76,19 @@ func (c *muxTCP) open(g int) {
 	}
 	for i, m := range c.muxes {
 		r := &muxReplica{id: all.Servers[i].ID, store: raft.NewInmemStore(), snaps: raft.NewInmemSnapshotStore()}
-		port, err := m.Open(wire.ShardGroup(placement.ShardID(g)), uint64(3*g+i+1))
+		target, err := m.Open(wire.ShardGroup(placement.ShardID(g)), uint64(3*g+i+1))
 		if err != nil {
 			c.b.Fatal(err)
 		}
-		r.port = port
+		r.transport = target
 		conf := muxRaftConfig(r.id)
-		if err := raft.BootstrapCluster(conf, r.store, r.store, r.snaps, port, all); err != nil {
+		if err := raft.BootstrapCluster(conf, r.store, r.store, r.snaps, target, all); err != nil {
 			c.b.Fatal(err)
 		}
-		if r.raft, err = raft.NewRaft(conf, &discardFSM{}, r.store, r.store, r.snaps, port); err != nil {
+		if r.raft, err = raft.NewRaft(conf, &discardFSM{}, r.store, r.store, r.snaps, target); err != nil {
 			c.b.Fatal(err)
 		}
-		port.Attach(r.raft)
+		target.Attach(r.raft)
 		c.groups[i] = append(c.groups[i], r)
 	}
 }
@@ -99,7 +99,7 @@ type discardFSM struct{ listFSM }
 func (*discardFSM) Apply(*raft.Log) any { return nil }
 
 // leader returns the group's leader.
-func (c *muxTCP) leader(g int) *raft.Raft {
+func (c *tcpCluster) leader(g int) *raft.Raft {
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
 		for i := range c.groups {
 			if r := c.groups[i][g].raft; r.State() == raft.Leader {
@@ -113,18 +113,18 @@ func (c *muxTCP) leader(g int) *raft.Raft {
 }
 
 // spread gives each node the same number of leaders.
-func (c *muxTCP) spread() {
+func (c *tcpCluster) spread() {
 	for g := range c.groups[0] {
 		want := c.groups[g%3][g]
 		for r := c.leader(g); want.raft.State() != raft.Leader; r = c.leader(g) {
-			if err := r.LeadershipTransferToServer(want.id, want.port.LocalAddr()).Error(); err != nil {
+			if err := r.LeadershipTransferToServer(want.id, want.transport.LocalAddr()).Error(); err != nil {
 				pauseFor(10 * time.Millisecond)
 			}
 		}
 	}
 }
 
-func (c *muxTCP) close() {
+func (c *tcpCluster) close() {
 	for i := range c.muxes {
 		for _, r := range c.groups[i] {
 			if err := r.raft.Shutdown().Error(); err != nil {
@@ -141,7 +141,7 @@ func (c *muxTCP) close() {
 	c.accepting.Wait()
 }
 
-// pauseFor waits for real time to pass, which is what is measured.
+// pauseFor waits in real time.
 func pauseFor(d time.Duration) { <-time.NewTimer(d).C }
 
 func cpuTime(b *testing.B) time.Duration {
@@ -153,12 +153,12 @@ func cpuTime(b *testing.B) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// BenchmarkMuxIdle measures what groups of three cost a node while nothing
-// happens, over an operation of one second: percent of one core, memory and goroutines.
+// BenchmarkMuxIdle measures the CPU, memory and goroutines per node of idle three-replica groups.
+// One operation is one second.
 func BenchmarkMuxIdle(b *testing.B) {
 	for _, groups := range []int{16, 64, 256} {
 		b.Run(fmt.Sprint(groups), func(b *testing.B) {
-			c := newMuxTCP(b, groups)
+			c := newTCPCluster(b, groups)
 			defer c.close()
 			c.spread()
 			pauseFor(3 * time.Second)
@@ -181,7 +181,7 @@ func BenchmarkMuxIdle(b *testing.B) {
 // memory: the transport and the library alone.
 func BenchmarkMuxCommit(b *testing.B) {
 	const groups = 16
-	c := newMuxTCP(b, groups)
+	c := newTCPCluster(b, groups)
 	defer c.close()
 	c.spread()
 	data := make([]byte, 250)

@@ -17,55 +17,55 @@ const (
 	// whereas a queued append is sent as soon as the peer reconnects.
 	appendTimeout = 30 * time.Second
 	// maxQueuedRPCs limits the queue of one group on one link.
-	maxQueuedCalls = 16
+	maxQueuedRPCs = 16
 )
 
 // RPC errors. Their text must not contain "unexpected command", which hashicorp/raft treats as a
 // granted pre-vote.
 var (
-	errCallTimeout   = errors.New("cluster: raft RPC: timed out")
-	errCallAbandoned = errors.New("cluster: raft RPC: canceled")
-	errCallBroken    = errors.New("cluster: raft call: connection lost")
-	errCallQueue     = errors.New("cluster: raft call: queue is full")
-	errCallTooLarge  = fmt.Errorf("cluster: raft call: message of more than %d bytes", wire.MaxMessageBytes)
-	errCallRefused   = errors.New("cluster: raft RPC: rejected by the peer")
-	errMuxClosed     = errors.New("cluster: raft transport is closed")
+	errRPCTimeout  = errors.New("cluster: raft RPC: timed out")
+	errRPCCanceled = errors.New("cluster: raft RPC: canceled")
+	errConnLost    = errors.New("cluster: raft call: connection lost")
+	errQueueFull   = errors.New("cluster: raft call: queue is full")
+	errRPCTooLarge = fmt.Errorf("cluster: raft call: message of more than %d bytes", wire.MaxMessageBytes)
+	errRPCRejected = errors.New("cluster: raft RPC: rejected by the peer")
+	errMuxClosed   = errors.New("cluster: raft transport is closed")
 )
 
 // outboundRPC is a request to a remote replica. The goroutine that removes it from its link
 // completes it, so it is completed exactly once.
-type call struct {
+type outboundRPC struct {
 	// Immutable once queued.
-	port     *Port
-	to       replica.ID
-	id       raft.ServerID // to, as a Raft server ID
-	message  wire.Message
-	deadline time.Time
-	gone     <-chan struct{} // closed on cancellation; may be nil
-	finish   func(*call)
+	transport *Transport
+	to        replica.ID
+	id        raft.ServerID // to, as a Raft server ID
+	message   wire.Message
+	deadline  time.Time
+	canceled  <-chan struct{} // closed on cancellation; may be nil
+	finish    func(*outboundRPC)
 
 	sent time.Duration // lease clock reading just before the write; owned by the link
 
 	// Set before finish.
-	answer wire.Answer
-	err    error
+	response wire.Response
+	err      error
 }
 
-func (c *call) address() wire.Address {
-	return wire.Address{Group: c.port.group, Directory: c.to.Directory, To: c.to.Number, From: c.port.me.Number}
+func (c *outboundRPC) address() wire.Address {
+	return wire.Address{Group: c.transport.group, Directory: c.to.Directory, To: c.to.Number, From: c.transport.me.Number}
 }
 
 // abandoned reports whether the RPC was canceled or the replica has left the state in which it was
 // issued. Shutdown depends on this, because Raft waits for its RPCs before it closes the transport.
-func (c *call) abandoned() bool {
+func (c *outboundRPC) abandoned() bool {
 	select {
-	case <-c.port.closed:
+	case <-c.transport.closed:
 		return true
-	case <-c.gone:
+	case <-c.canceled:
 		return true
 	default:
 	}
-	hooks := c.port.hooks.Load()
+	hooks := c.transport.hooks.Load()
 	if hooks == nil {
 		return false
 	}
@@ -78,39 +78,39 @@ func (c *call) abandoned() bool {
 }
 
 // repeatable reports whether the RPC may be resent after a reconnect. Tickets are single-use.
-func (c *call) repeatable() bool {
+func (c *outboundRPC) repeatable() bool {
 	return c.message.Kind != wire.MessageTicket && c.message.Kind != wire.MessageTimeoutNow
 }
 
 // shouldRetry reports whether the RPC is an append rejected by a replica that is starting or busy.
-func (c *call) waits() bool {
-	return c.message.Kind == wire.MessageAppend && (c.answer.Refused == wire.RefusedReplica || c.answer.Refused == wire.RefusedBusy)
+func (c *outboundRPC) shouldRetry() bool {
+	return c.message.Kind == wire.MessageAppend && (c.response.Rejected == wire.RejectNoReplica || c.response.Rejected == wire.RejectBusy)
 }
 
 // complete records a successful append for the lease, then delivers the response.
-func (c *call) answered() {
+func (c *outboundRPC) complete() {
 	switch c.message.Kind {
 	case wire.MessageHeartbeat, wire.MessageAppend:
-		if c.answer.OK && c.answer.Term == c.message.Term {
-			c.port.acknowledged(c)
+		if c.response.OK && c.response.Term == c.message.Term {
+			c.transport.acknowledged(c)
 		}
 	default:
 	}
-	if c.answer.Refused != wire.RefusedNot {
-		c.err = fmt.Errorf("%w: %v", errCallRefused, c.answer.Refused)
+	if c.response.Rejected != wire.NotRejected {
+		c.err = fmt.Errorf("%w: %v", errRPCRejected, c.response.Rejected)
 	}
 	c.finish(c)
 }
 
-func (c *call) fail(err error) {
+func (c *outboundRPC) fail(err error) {
 	c.err = err
 	c.finish(c)
 }
 
 // removeExpired moves abandoned and timed-out RPCs to late, with their errors set.
-func overdue(calls, late []*call, now time.Time) (rest, all []*call) {
-	rest = slices.DeleteFunc(calls, func(c *call) bool {
-		if c.isOverdue(now) {
+func removeExpired(rpcs, late []*outboundRPC, now time.Time) (rest, all []*outboundRPC) {
+	rest = slices.DeleteFunc(rpcs, func(c *outboundRPC) bool {
+		if c.expired(now) {
 			late = append(late, c)
 			return true
 		}
@@ -119,11 +119,11 @@ func overdue(calls, late []*call, now time.Time) (rest, all []*call) {
 	return rest, late
 }
 
-func (c *call) isOverdue(now time.Time) bool {
+func (c *outboundRPC) expired(now time.Time) bool {
 	if c.abandoned() {
-		c.err = errCallAbandoned
+		c.err = errRPCCanceled
 	} else if !now.Before(c.deadline) {
-		c.err = errCallTimeout
+		c.err = errRPCTimeout
 	}
 	return c.err != nil
 }

@@ -18,9 +18,9 @@ const writeTimeout = 10 * time.Second
 
 // outboundConn is the current connection of a peerLink. The link's goroutine writes to it, and a
 // second goroutine reads the responses.
-type laneConn struct {
+type outboundConn struct {
 	// Fixed after newLaneConn.
-	lane   *lane
+	link   *peerLink
 	conn   net.Conn
 	gone   chan struct{} // closed when the reader exits
 	closer sync.Once
@@ -28,41 +28,41 @@ type laneConn struct {
 	received atomic.Int64 // Unix nanoseconds of the last frame; 0 before the first
 
 	// Guarded by link.mu.
-	pending map[uint64]*call // sent and awaiting a response
+	pending map[uint64]*outboundRPC // sent and awaiting a response
 	lastID  uint64
 	oldest  time.Time // start of the current wait for a response; zero if there is none
 
 	// Owned by the sender.
-	beats []numberedCall
+	beats []numberedRPC
 }
 
 // numberedRPC is an RPC with its ID on the connection.
-type numberedCall struct {
-	id   uint64
-	call *call
+type numberedRPC struct {
+	id  uint64
+	rpc *outboundRPC
 }
 
 // outgoingMessage is a message being sent, possibly in several frames.
-type outgoing struct {
-	numberedCall
+type outgoingMessage struct {
+	numberedRPC
 
 	begun bool
 	bytes []byte // unsent remainder
 }
 
 // newOutboundConn starts the reader.
-func newLaneConn(l *lane, raw net.Conn) *laneConn {
-	c := &laneConn{lane: l, conn: raw, gone: make(chan struct{}), pending: make(map[uint64]*call)}
+func newOutboundConn(l *peerLink, raw net.Conn) *outboundConn {
+	c := &outboundConn{link: l, conn: raw, gone: make(chan struct{}), pending: make(map[uint64]*outboundRPC)}
 	l.mux.running.Go(c.receive)
 	return c
 }
 
-func (c *laneConn) close() {
+func (c *outboundConn) close() {
 	c.closer.Do(func() { c.conn.Close() }) //nolint:errcheck // what was not answered is sent again
 }
 
 // send writes the link's RPCs until the connection closes, then waits for the reader.
-func (c *laneConn) send(ctx context.Context) {
+func (c *outboundConn) send(ctx context.Context) {
 	defer func() {
 		c.close()
 		<-c.gone
@@ -72,7 +72,7 @@ func (c *laneConn) send(ctx context.Context) {
 		buf = c.collect(buf[:0])
 		if len(buf) == 0 {
 			select {
-			case <-c.lane.wake:
+			case <-c.link.wake:
 			case <-c.gone:
 				return
 			case <-ctx.Done():
@@ -93,33 +93,33 @@ func (c *laneConn) send(ctx context.Context) {
 
 // collect fills buf with about one full frame of data: first the due heartbeats, then one frame per
 // group in round-robin order.
-func (c *laneConn) collect(buf []byte) []byte {
+func (c *outboundConn) collect(buf []byte) []byte {
 	buf = c.appendBeats(buf)
 	for len(buf) < wire.MaxFrameBytes {
-		q := c.take()
+		q := c.nextQueue()
 		if q == nil {
 			break
 		}
-		buf = c.appendTurn(buf, q.partial)
-		c.giveBack(q)
+		buf = c.appendFrame(buf, q.partial)
+		c.requeue(q)
 	}
 	return buf
 }
 
 // appendBeats puts all heartbeats that are due into one frame.
-func (c *laneConn) appendBeats(buf []byte) []byte {
-	l := c.lane
+func (c *outboundConn) appendBeats(buf []byte) []byte {
+	l := c.link
 	l.mu.Lock()
 	beats := c.beats[:0]
 	if l.due && l.conn == c {
 		l.due = false
 		sent := l.mux.cfg.Clock()
-		l.held = slices.DeleteFunc(l.held, func(h *call) bool {
-			if l.mux.cfg.Silent(h.port.group) || len(beats) == wire.MaxHeartbeats {
+		l.held = slices.DeleteFunc(l.held, func(h *outboundRPC) bool {
+			if l.mux.cfg.Stalled(h.transport.group) || len(beats) == wire.MaxHeartbeats {
 				return false
 			}
 			h.sent = sent
-			beats = append(beats, numberedCall{id: c.owe(h), call: h})
+			beats = append(beats, numberedRPC{id: c.track(h), rpc: h})
 			return true
 		})
 	}
@@ -128,7 +128,7 @@ func (c *laneConn) appendBeats(buf []byte) []byte {
 		start := len(buf)
 		buf = binary.AppendUvarint(wire.BeginFrame(buf, wire.FrameHeartbeats), uint64(len(beats)))
 		for _, b := range beats {
-			buf = wire.AppendHeartbeat(buf, wire.Heartbeat{Address: b.call.address(), ID: b.id, Term: b.call.message.Term})
+			buf = wire.AppendHeartbeat(buf, wire.Heartbeat{Address: b.rpc.address(), ID: b.id, Term: b.rpc.message.Term})
 		}
 		buf = wire.EndFrame(buf, start)
 	}
@@ -138,9 +138,9 @@ func (c *laneConn) appendBeats(buf []byte) []byte {
 }
 
 // track registers an RPC as pending and returns its ID. The caller holds link.mu.
-func (c *laneConn) owe(call *call) uint64 {
+func (c *outboundConn) track(rpc *outboundRPC) uint64 {
 	c.lastID++
-	c.pending[c.lastID] = call
+	c.pending[c.lastID] = rpc
 	if c.oldest.IsZero() {
 		c.oldest = time.Now()
 	}
@@ -149,26 +149,26 @@ func (c *laneConn) owe(call *call) uint64 {
 
 // nextQueue returns the next queue to send from, with partial set, or nil. It skips stalled groups,
 // and large messages that would exceed wire.MaxOpenMessages.
-func (c *laneConn) take() *callQueue {
-	l := c.lane
+func (c *outboundConn) nextQueue() *rpcQueue {
+	l := c.link
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.conn != c {
 		return nil
 	}
-	for i := 0; i < len(l.turns); i++ {
-		q := l.turns[i]
-		if q.partial == nil && len(q.calls) == 0 { // its RPCs have expired
-			q.inTurns = false
-			l.turns = slices.Delete(l.turns, i, i+1)
+	for i := 0; i < len(l.ready); i++ {
+		q := l.ready[i]
+		if q.partial == nil && len(q.rpcs) == 0 { // its RPCs have expired
+			q.scheduled = false
+			l.ready = slices.Delete(l.ready, i, i+1)
 			i--
 			continue
 		}
-		if l.use == wire.LaneAppends && l.mux.cfg.Silent(q.group) {
+		if l.kind == wire.ConnAppends && l.mux.cfg.Stalled(q.group) {
 			continue
 		}
 		if q.partial == nil {
-			next := q.calls[0]
+			next := q.rpcs[0]
 			large := next.message.Size() > wire.MaxFrameBytes-wire.FrameOverhead
 			if large && l.open == wire.MaxOpenMessages {
 				continue
@@ -176,12 +176,12 @@ func (c *laneConn) take() *callQueue {
 			if large {
 				l.open++
 			}
-			q.calls = slices.Delete(q.calls, 0, 1)
+			q.rpcs = slices.Delete(q.rpcs, 0, 1)
 			next.sent = l.mux.cfg.Clock()
-			q.partial = &outgoing{numberedCall: numberedCall{id: c.owe(next), call: next}}
+			q.partial = &outgoingMessage{numberedRPC: numberedRPC{id: c.track(next), rpc: next}}
 		}
-		q.inTurns = false
-		l.turns = slices.Delete(l.turns, i, i+1)
+		q.scheduled = false
+		l.ready = slices.Delete(l.ready, i, i+1)
 		return q
 	}
 	return nil
@@ -189,22 +189,22 @@ func (c *laneConn) take() *callQueue {
 
 // appendFrame appends the message's next frame. Encoding is deferred until now so that queued
 // messages are not held in memory twice.
-func (c *laneConn) appendTurn(buf []byte, o *outgoing) []byte {
+func (c *outboundConn) appendFrame(buf []byte, o *outgoingMessage) []byte {
 	start := len(buf)
-	message := &o.call.message
+	message := &o.rpc.message
 	if !o.begun && message.Size() <= wire.MaxFrameBytes-wire.FrameOverhead {
 		buf = wire.BeginFrame(buf, wire.FrameMessage)
-		buf = binary.AppendUvarint(wire.AppendAddress(buf, o.call.address()), o.id)
+		buf = binary.AppendUvarint(wire.AppendAddress(buf, o.rpc.address()), o.id)
 		return wire.EndFrame(wire.AppendMessage(buf, message), start)
 	}
 	if o.begun {
 		buf = wire.BeginFrame(buf, wire.FrameMore)
-		buf = binary.AppendUvarint(wire.AppendAddress(buf, o.call.address()), o.id)
+		buf = binary.AppendUvarint(wire.AppendAddress(buf, o.rpc.address()), o.id)
 	} else {
 		o.begun = true
 		o.bytes = wire.AppendMessage(make([]byte, 0, message.Size()), message)
 		buf = wire.BeginFrame(buf, wire.FrameFirst)
-		buf = binary.AppendUvarint(wire.AppendAddress(buf, o.call.address()), o.id)
+		buf = binary.AppendUvarint(wire.AppendAddress(buf, o.rpc.address()), o.id)
 		buf = binary.AppendUvarint(buf, uint64(len(o.bytes)))
 	}
 	n := min(len(o.bytes), wire.MaxFrameBytes-wire.FrameOverhead)
@@ -214,8 +214,8 @@ func (c *laneConn) appendTurn(buf []byte, o *outgoing) []byte {
 }
 
 // requeue ends the queue's turn and schedules it again if it has more to send.
-func (c *laneConn) giveBack(q *callQueue) {
-	l := c.lane
+func (c *outboundConn) requeue(q *rpcQueue) {
+	l := c.link
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(q.partial.bytes) == 0 {
@@ -224,70 +224,70 @@ func (c *laneConn) giveBack(q *callQueue) {
 		}
 		q.partial = nil
 	}
-	if q.partial != nil || len(q.calls) > 0 {
-		l.inTurns(q)
+	if q.partial != nil || len(q.rpcs) > 0 {
+		l.schedule(q)
 	}
 }
 
 // receive delivers responses until the connection closes.
-func (c *laneConn) receive() {
+func (c *outboundConn) receive() {
 	defer close(c.gone)
 	r := bufio.NewReader(c.conn)
 	var data []byte
-	var answers []wire.NumberedAnswer
-	var calls []*call
+	var responses []wire.NumberedResponse
+	var rpcs []*outboundRPC
 	var err error
 	for {
 		if data, err = wire.ReadFrame(r, data, wire.MaxFrameBytes); err != nil {
 			break
 		}
-		if answers, err = wire.DecodeAnswers(answers[:0], data); err != nil {
-			c.lane.mux.log.Warn("raft connection broken", "peer", c.lane.node, "error", err)
+		if responses, err = wire.DecodeResponses(responses[:0], data); err != nil {
+			c.link.mux.log.Warn("raft connection broken", "peer", c.link.node, "error", err)
 			break
 		}
 		now := time.Now()
 		c.received.Store(now.UnixNano())
-		calls = c.match(calls[:0], answers, now)
-		for _, call := range calls {
-			call.answered()
+		rpcs = c.match(rpcs[:0], responses, now)
+		for _, rpc := range rpcs {
+			rpc.complete()
 		}
-		clear(calls)
+		clear(rpcs)
 	}
 	c.close()
 }
 
 // match pairs responses with pending RPCs and returns the completed ones. Appends that should be
 // retried stay on the link.
-func (c *laneConn) match(calls []*call, answers []wire.NumberedAnswer, now time.Time) []*call {
-	l := c.lane
+func (c *outboundConn) match(rpcs []*outboundRPC, responses []wire.NumberedResponse, now time.Time) []*outboundRPC {
+	l := c.link
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, a := range answers {
-		call := c.pending[a.ID]
-		if call == nil {
+	for _, a := range responses {
+		rpc := c.pending[a.ID]
+		if rpc == nil {
 			continue // expired
 		}
 		delete(c.pending, a.ID)
-		call.answer = a.Answer
-		if call.waits() {
-			l.refused = append(l.refused, call)
+		rpc.response = a.Response
+		if rpc.shouldRetry() {
+			l.rejected = append(l.rejected, rpc)
 		} else {
-			calls = append(calls, call)
+			rpcs = append(rpcs, rpc)
 		}
 	}
 	c.oldest = time.Time{}
 	if len(c.pending) > 0 {
 		c.oldest = now
 	}
-	return calls
+	return rpcs
 }
 
 // removeExpired moves abandoned and timed-out pending RPCs to late.
-func (c *laneConn) overdue(late []*call, now time.Time) []*call {
-	for id, call := range c.pending {
-		if call.isOverdue(now) {
+func (c *outboundConn) removeExpired(late []*outboundRPC, now time.Time) []*outboundRPC {
+	for id, rpc := range c.pending {
+		if rpc.expired(now) {
 			delete(c.pending, id)
-			late = append(late, call)
+			late = append(late, rpc)
 		}
 	}
 	return late
@@ -295,6 +295,6 @@ func (c *laneConn) overdue(late []*call, now time.Time) []*call {
 
 // isDead reports whether the peer has sent nothing for two heartbeat timeouts while a response was
 // due. A live peer responds to every heartbeat frame immediately, even if its groups are stuck.
-func (c *laneConn) isDead(now time.Time) bool {
-	return !c.oldest.IsZero() && now.Sub(c.oldest) > 2*c.lane.mux.cfg.Timeout
+func (c *outboundConn) isDead(now time.Time) bool {
+	return !c.oldest.IsZero() && now.Sub(c.oldest) > 2*c.link.mux.cfg.Timeout
 }

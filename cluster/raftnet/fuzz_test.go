@@ -17,13 +17,12 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// FuzzMuxConn throws bytes at an accepting node: it refuses or ignores them and
-// ends when they do.
+// FuzzMuxConn checks that a node survives arbitrary input and stops serving at its end.
 func FuzzMuxConn(f *testing.F) {
 	address := wire.Address{Group: 1, Directory: replica.DirectoryID{2}, To: 2, From: 1}
-	start := wire.AppendHello(nil, wire.Hello{Use: wire.LaneAppends, Node: "a", Directory: replica.DirectoryID{1}, Means: "b"})
+	start := wire.AppendHello(nil, wire.Hello{Kind: wire.ConnAppends, Node: "a", Directory: replica.DirectoryID{1}, Target: "b"})
 	for kind := wire.MessageAppend; kind <= wire.MessageSnapshot; kind++ {
-		m := wire.Message{Kind: kind, Term: 3, Index: 4, At: 2}
+		m := wire.Message{Kind: kind, Term: 3, Index: 4, LogTerm: 2}
 		whole := binary.AppendUvarint(wire.AppendAddress(wire.BeginFrame(start, wire.FrameMessage), address), 1)
 		f.Add(wire.EndFrame(wire.AppendMessage(whole, &m), len(start)))
 	}
@@ -31,13 +30,13 @@ func FuzzMuxConn(f *testing.F) {
 	first = wire.EndFrame(append(first, "abc"...), len(start))
 	more := binary.AppendUvarint(wire.AppendAddress(wire.BeginFrame(first, wire.FrameMore), address), 1)
 	f.Add(wire.EndFrame(append(more, "de"...), len(first)))
-	f.Add(wire.AppendHello(nil, wire.Hello{Use: wire.LanePeer, Node: "a", Directory: replica.DirectoryID{1}, Means: "b"}))
-	f.Add(wire.AppendHello(nil, wire.Hello{Use: wire.LaneSnapshot, Node: "a", Directory: replica.DirectoryID{1}, Means: "b"}))
+	f.Add(wire.AppendHello(nil, wire.Hello{Kind: wire.ConnRequests, Node: "a", Directory: replica.DirectoryID{1}, Target: "b"}))
+	f.Add(wire.AppendHello(nil, wire.Hello{Kind: wire.ConnSnapshot, Node: "a", Directory: replica.DirectoryID{1}, Target: "b"}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		synctest.Test(t, func(t *testing.T) {
 			pair := newMuxPair(t)
 			defer pair.close()
-			b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+			b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 			stop := make(chan struct{})
 			go func() {
 				for {
@@ -61,7 +60,7 @@ func FuzzMuxConn(f *testing.F) {
 	})
 }
 
-// TestMuxProtocolErrors: frames out of turn end the connection.
+// Unexpected frames close the connection.
 func TestMuxProtocolErrors(t *testing.T) {
 	address := wire.Address{Group: 1, Directory: replica.DirectoryID{2}, To: 2, From: 1}
 	part := func(kind wire.FrameKind, a wire.Address, id, total uint64, body string) []byte {
@@ -89,8 +88,8 @@ func TestMuxProtocolErrors(t *testing.T) {
 		}()},
 		{"not a message", [][]byte{part(wire.FrameMessage, address, 1, 0, "\xff")}},
 		{"a snapshot", [][]byte{part(wire.FrameMessage, address, 1, 0, string(wire.AppendMessage(nil, &wire.Message{
-			Kind: wire.MessageSnapshot, Term: 9, Index: 100, At: 8,
-			Snapshot: wire.SnapshotHead{Version: 1, Configuration: []byte("configuration"), ConfiguredAt: 50, Size: 1 << 40},
+			Kind: wire.MessageSnapshot, Term: 9, Index: 100, LogTerm: 8,
+			Snapshot: wire.SnapshotHeader{Version: 1, Configuration: []byte("configuration"), ConfigurationIndex: 50, Size: 1 << 40},
 		})))}},
 	}
 	for _, tt := range tests {
@@ -98,11 +97,11 @@ func TestMuxProtocolErrors(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				pair := newMuxPair(t)
 				defer pair.close()
-				play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+				newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 				mine, theirs := net.Pipe()
 				defer mine.Close()
 				pair.b.Serve(theirs)
-				mine.Write(wire.AppendHello(nil, wire.Hello{Use: wire.LaneAppends, Node: "a", Directory: replica.DirectoryID{1}, Means: "b"}))
+				mine.Write(wire.AppendHello(nil, wire.Hello{Kind: wire.ConnAppends, Node: "a", Directory: replica.DirectoryID{1}, Target: "b"}))
 				for i, frame := range tt.frames {
 					if _, err := mine.Write(frame); err != nil && i < len(tt.frames)-1 {
 						t.Errorf("write of frame %d = %v", i, err)
@@ -117,7 +116,6 @@ func TestMuxProtocolErrors(t *testing.T) {
 	}
 }
 
-// TestMuxHelloTimeout: who says nothing is not waited for.
 func TestMuxHelloTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := New(Config{Node: "b", Timeout: raftlib.DefaultHeartbeatTimeout, Log: slog.New(slog.DiscardHandler)})

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// muxCluster is three nodes with the library's own groups on Mux.
+// muxCluster is three nodes that run plain Raft groups over a Mux.
 type muxCluster struct {
 	t      *testing.T
 	net    *memnet.StreamNetwork
@@ -30,7 +30,7 @@ type muxCluster struct {
 	start  time.Time
 }
 
-// muxNode is one of them. Its disks outlive it.
+// muxNode is a node of a muxCluster. Its stores survive restarts.
 type muxNode struct {
 	name      string
 	directory replica.DirectoryID
@@ -40,15 +40,15 @@ type muxNode struct {
 
 // muxReplica is a node's replica of one group.
 type muxReplica struct {
-	id    raft.ServerID
-	store *raft.InmemStore
-	snaps *raft.InmemSnapshotStore
-	fsm   *listFSM
-	port  *Port
-	raft  *raft.Raft
+	id        raft.ServerID
+	store     *raft.InmemStore
+	snaps     *raft.InmemSnapshotStore
+	fsm       *listFSM
+	transport *Transport
+	raft      *raft.Raft
 }
 
-// listFSM is a list of all that was applied.
+// listFSM records the applied commands.
 type listFSM struct {
 	mu   sync.Mutex // guards the following field
 	list []string
@@ -139,21 +139,21 @@ func (c *muxCluster) run(i int) {
 	n.mux = New(Config{
 		Node: n.name, Directory: n.directory, Timeout: raftlib.DefaultHeartbeatTimeout,
 		Dial: c.net.DialFrom(n.name), Clock: c.clock, Log: slog.New(slog.DiscardHandler), Faults: c.faults,
-		Silent: func(group wire.GroupID) bool { return c.silent(n.name, group) },
+		Stalled: func(group wire.GroupID) bool { return c.silent(n.name, group) },
 	})
 	for g, r := range n.replicas {
 		id, err := replica.Parse(r.id)
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		if r.port, err = n.mux.Open(wire.ShardGroup(placement.ShardID(g)), id.Number); err != nil {
+		if r.transport, err = n.mux.Open(wire.ShardGroup(placement.ShardID(g)), id.Number); err != nil {
 			c.t.Fatal(err)
 		}
 		r.fsm = &listFSM{}
-		if r.raft, err = raft.NewRaft(muxRaftConfig(r.id), r.fsm, r.store, r.store, r.snaps, r.port); err != nil {
+		if r.raft, err = raft.NewRaft(muxRaftConfig(r.id), r.fsm, r.store, r.store, r.snaps, r.transport); err != nil {
 			c.t.Fatal(err)
 		}
-		r.port.Attach(r.raft)
+		r.transport.Attach(r.raft)
 	}
 	c.net.Change(func() { c.net.Accept[n.name] = n.mux.Serve })
 }
@@ -181,17 +181,17 @@ func (c *muxCluster) close() {
 	}
 }
 
-// leader waits until one of the replicas of a group leads it, with a lease. A
-// transfer that failed is tried again, as a group has to: it has cost the lease.
+// leader waits for a leader with a lease. It retries failed transfers, which leave the leader
+// without one.
 func (c *muxCluster) leader(group, except int) int {
 	c.t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		for i, n := range c.nodes {
 			r := n.replicas[group]
-			if i != except && r.raft.State() == raft.Leader && r.port.Leads(r.raft.CurrentTerm()) {
+			if i != except && r.raft.State() == raft.Leader && r.transport.HoldsLease(r.raft.CurrentTerm()) {
 				return i
 			}
-			if i != except && r.raft.State() == raft.Leader && r.port.lease.hasEnded(r.raft.CurrentTerm()) {
+			if i != except && r.raft.State() == raft.Leader && r.transport.lease.hasEnded(r.raft.CurrentTerm()) {
 				r.raft.LeadershipTransfer()
 			}
 		}
@@ -234,8 +234,7 @@ func (c *muxCluster) settled(group int) []string {
 	return nil
 }
 
-// oneLeader checks that no replica thinks that it leads alone while another has
-// been elected in a later term.
+// oneLeader checks that no replica holds a lease while another leads in a later term.
 func (c *muxCluster) oneLeader() error {
 	for g := range c.nodes[0].replicas {
 		var leased []string
@@ -250,7 +249,7 @@ func (c *muxCluster) oneLeader() error {
 			if term > newestTerm {
 				newest, newestTerm = n.name, term
 			}
-			if r.port.Leads(term) {
+			if r.transport.HoldsLease(term) {
 				leased = append(leased, n.name)
 				leasedTerm = term
 			}
@@ -261,4 +260,11 @@ func (c *muxCluster) oneLeader() error {
 		}
 	}
 	return nil
+}
+
+// hasEnded reports whether the lease of that term was ended.
+func (l *lease) hasEnded(term uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return term <= l.ended
 }

@@ -14,18 +14,17 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// TestMuxHeartbeatPassesBy: a heartbeat passes the main loop by only if that
-// cannot be about to do something else.
-func TestMuxHeartbeatPassesBy(t *testing.T) {
+// A heartbeat takes the fast path only while the main loop cannot change its term or leader.
+func TestHeartbeatFastPath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		heartbeat := func() error {
 			return a.AppendEntries(b.me.ServerID(), "", &raft.AppendEntriesRequest{Term: 5}, &raft.AppendEntriesResponse{})
 		}
-		// beat reports whether the heartbeat passed by.
+		// beat reports whether a heartbeat took the fast path.
 		beat := func() bool {
 			t.Helper()
 			before := b.heartbeats.Load()
@@ -56,14 +55,14 @@ func TestMuxHeartbeatPassesBy(t *testing.T) {
 		} {
 			tt.change()
 			if got := beat(); got != tt.want {
-				t.Errorf("%s: the heartbeat passed by: %v, want %v", tt.name, got, tt.want)
+				t.Errorf("%s: fast path = %v, want %v", tt.name, got, tt.want)
 			}
 		}
 
 		b.inTerm.Store(5)
 		b.heard()
 		b.onHeartbeat = func() { time.Sleep(raftlib.DefaultHeartbeatTimeout / 2) }
-		if err := heartbeat(); !errors.Is(err, errCallRefused) {
+		if err := heartbeat(); !errors.Is(err, errRPCRejected) {
 			t.Errorf("heartbeat whose processing was held up = %v, want a refusal", err)
 		}
 		b.onHeartbeat = nil
@@ -78,11 +77,11 @@ func TestMuxHeartbeatPassesBy(t *testing.T) {
 		for range 5 {
 			time.Sleep(time.Second / 2)
 			if !beat() {
-				t.Error("a heartbeat did not pass by an append that takes long")
+				t.Error("a heartbeat was queued behind a slow append")
 			}
 		}
 		b.onHeartbeat = func() { rpc.Respond(&raft.AppendEntriesResponse{Term: 5, Success: true}, nil) }
-		if err := heartbeat(); !errors.Is(err, errCallRefused) {
+		if err := heartbeat(); !errors.Is(err, errRPCRejected) {
 			t.Errorf("heartbeat during which the append ended = %v, want a refusal", err)
 		}
 		if err := <-done; err != nil {
@@ -90,7 +89,7 @@ func TestMuxHeartbeatPassesBy(t *testing.T) {
 		}
 		b.onHeartbeat = nil
 		if beat() {
-			t.Error("a heartbeat passed by after a long append")
+			t.Error("a heartbeat took the fast path after a slow append had ended")
 		}
 	})
 }
@@ -110,8 +109,8 @@ func TestMuxHeartbeatsOneFrame(t *testing.T) {
 		})
 		done := make(chan error, groups)
 		for g := range groups {
-			a := play(t, pair.a, wire.GroupID(g), 1, raft.Leader, 5)
-			b := play(t, pair.b, wire.GroupID(g), 2, raft.Follower, 5)
+			a := newFakeReplica(t, pair.a, wire.GroupID(g), 1, raft.Leader, 5)
+			b := newFakeReplica(t, pair.b, wire.GroupID(g), 2, raft.Follower, 5)
 			b.follow(a.me.ServerID())
 			b.heard()
 			go func() {
@@ -133,8 +132,8 @@ func TestMuxHeartbeatsOneFrame(t *testing.T) {
 	})
 }
 
-// TestMuxSilent: a silent group sends neither heartbeat nor append; others do.
-func TestMuxSilent(t *testing.T) {
+// A stalled group sends no heartbeats or appends. Other groups are unaffected.
+func TestStalledGroupSendsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := &muxPair{t: t, net: memnet.NewStreamNetwork()}
 		var silent atomic.Bool
@@ -142,10 +141,10 @@ func TestMuxSilent(t *testing.T) {
 		pair.a = pair.node("a", 1, func(group wire.GroupID) bool { return silent.Load() && group == wire.ShardGroup(0) })
 		pair.b = pair.node("b", 2, nil)
 		defer pair.close()
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
-		other := play(t, pair.a, wire.ShardGroup(1), 1, raft.Leader, 5)
-		theirs := play(t, pair.b, wire.ShardGroup(1), 2, raft.Follower, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		other := newFakeReplica(t, pair.a, wire.ShardGroup(1), 1, raft.Leader, 5)
+		theirs := newFakeReplica(t, pair.b, wire.ShardGroup(1), 2, raft.Follower, 5)
 		beat, appended := make(chan error, 1), make(chan error, 1)
 		go func() {
 			beat <- a.AppendEntries(b.me.ServerID(), "", &raft.AppendEntriesRequest{Term: 5}, &raft.AppendEntriesResponse{})
@@ -162,7 +161,7 @@ func TestMuxSilent(t *testing.T) {
 			t.Errorf("append of another group = %v", err)
 		}
 		b.none(t, "silence")
-		if err := <-beat; !errors.Is(err, errCallTimeout) {
+		if err := <-beat; !errors.Is(err, errRPCTimeout) {
 			t.Errorf("heartbeat of a silent group = %v, want errCallTimeout", err)
 		}
 		silent.Store(false)
@@ -174,13 +173,13 @@ func TestMuxSilent(t *testing.T) {
 	})
 }
 
-// TestMuxHeartbeatNewerTerm: an answer from a newer term is no contact with a follower.
+// A response with a newer term does not count as follower contact.
 func TestMuxHeartbeatNewerTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 6)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 6)
 		done := make(chan error, 1)
 		go func() {
 			done <- a.AppendEntries(b.me.ServerID(), "", &raft.AppendEntriesRequest{Term: 5}, &raft.AppendEntriesResponse{})

@@ -23,7 +23,7 @@ type idleConn struct {
 }
 
 // get removes and returns the connection to node, or nil.
-func (c *idleConns) take(node string) net.Conn {
+func (c *idleConns) get(node string) net.Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	idle, ok := c.conns[node]

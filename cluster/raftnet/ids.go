@@ -10,32 +10,32 @@ import (
 )
 
 // localReplica identifies the replica that a Transport serves.
-type identity struct {
+type localReplica struct {
 	group wire.GroupID
 	me    replica.ID
 	id    raft.ServerID // me, as a Raft server ID
 }
 
 // LocalAddr implements raft.Transport.
-func (i identity) LocalAddr() raft.ServerAddress { return i.me.Address() }
+func (i localReplica) LocalAddr() raft.ServerAddress { return i.me.Address() }
 
 // EncodePeer returns the full replica ID, so that a stored vote distinguishes successive replicas
 // on the same node.
-func (i identity) EncodePeer(id raft.ServerID, _ raft.ServerAddress) []byte { return []byte(id) }
+func (i localReplica) EncodePeer(id raft.ServerID, _ raft.ServerAddress) []byte { return []byte(id) }
 
 // DecodePeer returns the address of a replica that EncodePeer has written.
-func (i identity) DecodePeer(data []byte) raft.ServerAddress { return raft.ServerAddress(data) }
+func (i localReplica) DecodePeer(data []byte) raft.ServerAddress { return raft.ServerAddress(data) }
 
 // maxKnownReplicas limits the per-replica maps of a Transport.
 const maxKnownReplicas = 64
 
 // replicaIDCache caches parsed replica IDs.
-type parsedIDs struct {
+type replicaIDCache struct {
 	mu    sync.Mutex // guards the following field
 	known map[raft.ServerID]replica.ID
 }
 
-func (p *parsedIDs) parse(id raft.ServerID) (replica.ID, error) {
+func (p *replicaIDCache) parse(id raft.ServerID) (replica.ID, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if r, ok := p.known[id]; ok {

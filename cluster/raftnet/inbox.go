@@ -13,37 +13,37 @@ const (
 	maxInboxBytes    = 32 << 20 // a single request may be larger
 )
 
-type inbound struct {
+type inboundRequest struct {
 	message *wire.Message
 	sender  []byte // as EncodePeer writes it
 	bytes   int    // held in memory
 	reader  io.Reader
-	reply   func(wire.Answer) // must not block
+	reply   func(wire.Response) // must not block
 }
 
 // inbox queues the requests for one replica and processes them in order. Its worker runs only while
 // there are requests, so an idle replica has no goroutine and a stuck one blocks no other.
 type inbox struct {
-	process func(*inbound) wire.Answer
+	process func(*inboundRequest) wire.Response
 
 	working sync.WaitGroup
 
 	mu      sync.Mutex // guards the following fields
-	waiting []*inbound
+	waiting []*inboundRequest
 	bytes   int
 	busy    bool // the worker is running
 	closed  bool
 }
 
 // put queues a request or returns the reason for rejecting it.
-func (b *inbox) put(in *inbound) wire.Refusal {
+func (b *inbox) put(in *inboundRequest) wire.RejectReason {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed {
-		return wire.RefusedReplica
+		return wire.RejectNoReplica
 	}
 	if len(b.waiting) == maxInboxRequests || b.bytes > 0 && b.bytes+in.bytes > maxInboxBytes {
-		return wire.RefusedBusy
+		return wire.RejectBusy
 	}
 	b.waiting = append(b.waiting, in)
 	b.bytes += in.bytes
@@ -51,7 +51,7 @@ func (b *inbox) put(in *inbound) wire.Refusal {
 		b.busy = true
 		b.working.Go(b.work)
 	}
-	return wire.RefusedNot
+	return wire.NotRejected
 }
 
 func (b *inbox) work() {
@@ -62,7 +62,7 @@ func (b *inbox) work() {
 }
 
 // next dequeues the oldest request. If it returns nil, the worker must exit.
-func (b *inbox) next() *inbound {
+func (b *inbox) next() *inboundRequest {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.waiting) == 0 {
@@ -75,7 +75,7 @@ func (b *inbox) next() *inbound {
 	return in
 }
 
-func (b *inbox) processed(in *inbound) {
+func (b *inbox) processed(in *inboundRequest) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.bytes -= in.bytes

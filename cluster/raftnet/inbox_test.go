@@ -15,8 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// TestMuxVoteRules: no vote right after the start, without a Configuration, or
-// while the disk is stalled.
+// A replica does not vote just after startup, without a configuration, or while stalled.
 func TestMuxVoteRules(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := &muxPair{t: t, net: memnet.NewStreamNetwork()}
@@ -24,8 +23,8 @@ func TestMuxVoteRules(t *testing.T) {
 		pair.a = pair.node("a", 1, nil)
 		pair.b = pair.node("b", 2, func(wire.GroupID) bool { return silent.Load() })
 		defer pair.close()
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		granted := make(chan struct{})
 		defer close(granted)
 		go func() {
@@ -50,7 +49,7 @@ func TestMuxVoteRules(t *testing.T) {
 			if (err == nil) != want || vote.Granted != want {
 				t.Errorf("%s: RequestVote = %v, %v, want %v", when, vote.Granted, err, want)
 			}
-			pre, _, err := a.askPreVote(b.me.ServerID(), &raft.RequestPreVoteRequest{Term: 6})
+			pre, _, err := a.tryPreVote(b.me.ServerID(), &raft.RequestPreVoteRequest{Term: 6})
 			if (err == nil) != want || pre.OK != want {
 				t.Errorf("%s: askPreVote = %v, %v, want %v", when, pre.OK, err, want)
 			}
@@ -70,62 +69,61 @@ func TestMuxVoteRules(t *testing.T) {
 	})
 }
 
-// TestMuxTicket: leadership is handed over with a fresh ticket for this term and
-// leader, and with nothing else.
+// A transfer requires a fresh ticket for the current term and leader.
 func TestMuxTicket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		to := b.me.ServerID()
 		timeoutNow := func() error {
 			return a.TimeoutNow(to, "", &raft.TimeoutNowRequest{}, &raft.TimeoutNowResponse{})
 		}
-		use := func(term, number uint64) error {
-			_, err := a.do(to, wire.Message{Kind: wire.MessageTimeoutNow, Term: term, Ticket: number}, time.Second)
+		kind := func(term, number uint64) error {
+			_, err := a.roundTrip(to, wire.Message{Kind: wire.MessageTimeoutNow, Term: term, Ticket: number}, time.Second)
 			return err
 		}
 
-		if err := timeoutNow(); !errors.Is(err, errCallRefused) {
+		if err := timeoutNow(); !errors.Is(err, errRPCRejected) {
 			t.Errorf("TimeoutNow to a replica that follows nobody = %v, want a refusal", err)
 		}
 		b.follow(a.me.ServerID())
 		b.inTerm.Store(6)
-		if err := timeoutNow(); !errors.Is(err, errCallRefused) {
+		if err := timeoutNow(); !errors.Is(err, errRPCRejected) {
 			t.Errorf("TimeoutNow to a replica in another term = %v, want a refusal", err)
 		}
 		b.inTerm.Store(5)
-		if err := use(5, 1); !errors.Is(err, errCallRefused) {
+		if err := kind(5, 1); !errors.Is(err, errRPCRejected) {
 			t.Errorf("TimeoutNow without a ticket = %v, want a refusal", err)
 		}
 		ticket := func() uint64 {
 			t.Helper()
-			answer, err := a.do(to, wire.Message{Kind: wire.MessageTicket, Term: 5}, time.Second)
+			reply, err := a.roundTrip(to, wire.Message{Kind: wire.MessageTicket, Term: 5}, time.Second)
 			if err != nil {
 				t.Fatal(err)
 			}
-			return answer.Number
+			return reply.Number
 		}
 		number := ticket()
-		time.Sleep(ticketLife)
-		if err := use(5, number); !errors.Is(err, errCallRefused) {
+		time.Sleep(ticketTTL)
+		if err := kind(5, number); !errors.Is(err, errRPCRejected) {
 			t.Errorf("TimeoutNow with an old ticket = %v, want a refusal", err)
 		}
 		number = ticket()
 		b.inTerm.Store(6)
-		if err := use(5, number); !errors.Is(err, errCallRefused) {
+		if err := kind(5, number); !errors.Is(err, errRPCRejected) {
 			t.Errorf("TimeoutNow after another election = %v, want a refusal", err)
 		}
 		b.inTerm.Store(5)
 		number = ticket()
 		b.follow("c/00000000000000ff/1")
-		if err := use(5, number); !errors.Is(err, errCallRefused) {
+		if err := kind(5, number); !errors.Is(err, errRPCRejected) {
 			t.Errorf("TimeoutNow after another leader = %v, want a refusal", err)
 		}
 		b.follow(a.me.ServerID())
 		number = ticket() // the main loop is stuck, so it does not get it in time
-		if err := use(5, number); !errors.Is(err, errCallRefused) {
+		if err := kind(5, number); !errors.Is(err, errRPCRejected) {
 			t.Errorf("TimeoutNow to a replica that is stuck = %v, want a refusal", err)
 		}
 		b.none(t, "TimeoutNow without a good ticket")
@@ -146,13 +144,12 @@ func TestMuxTicket(t *testing.T) {
 		if err := <-done; err != nil {
 			t.Errorf("TimeoutNow = %v", err)
 		}
-		checkConsent(t, a, b)
+		checkTransferFlag(t, a, b)
 	})
 }
 
-// checkConsent: b, which got the leader's consent in term 5, tells others so in
-// the election of term 6 and in no other.
-func checkConsent(t *testing.T, a, b *played) {
+// checkTransferFlag checks that b, after a transfer in term 5, sets the flag only in term 6.
+func checkTransferFlag(t *testing.T, a, b *fakeReplica) {
 	t.Helper()
 	time.Sleep(raftlib.DefaultHeartbeatTimeout)
 	b.is.Store(int64(raft.Candidate))
@@ -172,16 +169,15 @@ func checkConsent(t *testing.T, a, b *played) {
 	}
 }
 
-// TestMuxStuckGroup: a replica whose main loop is stuck holds up no other, and
-// what waits for it is bounded.
+// A stuck replica blocks no other replica, and its inbox is limited.
 func TestMuxStuckGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		stuck := play(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
-		play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
-		a := play(t, pair.a, wire.ShardGroup(1), 1, raft.Candidate, 5)
-		b := play(t, pair.b, wire.ShardGroup(1), 2, raft.Follower, 5)
+		stuck := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
+		newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(1), 1, raft.Candidate, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(1), 2, raft.Follower, 5)
 		time.Sleep(time.Second)
 		to := replica.ID{Node: "b", Directory: b.me.Directory, Number: 2}.ServerID()
 		results := make(chan error, 3*maxInboxRequests)
@@ -205,12 +201,12 @@ func TestMuxStuckGroup(t *testing.T) {
 		counts := map[bool]int{}
 		for range 3 * maxInboxRequests {
 			err := <-results
-			counts[errors.Is(err, errCallRefused)]++
-			if !errors.Is(err, errCallRefused) && !errors.Is(err, errCallTimeout) {
+			counts[errors.Is(err, errRPCRejected)]++
+			if !errors.Is(err, errRPCRejected) && !errors.Is(err, errRPCTimeout) {
 				t.Errorf("RequestVote of a stuck group = %v", err)
 			}
 		}
-		// One is with the worker.
+		// The worker holds one request.
 		if want := maxInboxRequests + 1; counts[false] != want {
 			t.Errorf("%d requests waited, want %d", counts[false], want)
 		}

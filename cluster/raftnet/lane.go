@@ -2,6 +2,7 @@ package raftnet
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -11,41 +12,41 @@ import (
 
 // peerLink queues and sends RPCs of one kind (control or appends) to one peer, for all groups. It
 // dials on demand. After a reconnect it resends unacknowledged RPCs until their deadlines.
-type lane struct {
+type peerLink struct {
 	// Fixed after newLane.
 	mux  *Mux
 	node string
-	use  wire.LaneUse
+	kind wire.ConnKind
 	wake chan struct{} // capacity 1; wakes run
 
-	mu      sync.Mutex // guards the following fields
-	queues  map[wire.GroupID]*callQueue
-	turns   []*callQueue // non-empty queues in round-robin order
-	open    int          // number of partly sent messages
-	held    []*call      // heartbeats waiting for the next tick
-	due     bool         // the heartbeats should be sent now
-	refused []*call      // rejected appends, resent at the next tick
-	conn    *laneConn    // nil: not connected
-	running bool         // run has been started
-	closed  bool
+	mu       sync.Mutex // guards the following fields
+	queues   map[wire.GroupID]*rpcQueue
+	ready    []*rpcQueue    // non-empty queues in round-robin order
+	open     int            // number of partly sent messages
+	held     []*outboundRPC // heartbeats waiting for the next tick
+	due      bool           // the heartbeats should be sent now
+	rejected []*outboundRPC // rejected appends, resent at the next tick
+	conn     *outboundConn  // nil: not connected
+	running  bool           // run has been started
+	closed   bool
 }
 
 // rpcQueue holds one group's unsent RPCs in order.
-type callQueue struct {
-	group   wire.GroupID
-	calls   []*call
-	partial *outgoing // owned by run while it is not nil
-	inTurns bool
+type rpcQueue struct {
+	group     wire.GroupID
+	rpcs      []*outboundRPC
+	partial   *outgoingMessage // owned by run while it is not nil
+	scheduled bool
 }
 
-func newLane(m *Mux, node string, use wire.LaneUse) *lane {
-	return &lane{mux: m, node: node, use: use, wake: make(chan struct{}, 1), queues: make(map[wire.GroupID]*callQueue)}
+func newPeerLink(m *Mux, node string, kind wire.ConnKind) *peerLink {
+	return &peerLink{mux: m, node: node, kind: kind, wake: make(chan struct{}, 1), queues: make(map[wire.GroupID]*rpcQueue)}
 }
 
 // enqueue queues an RPC. If it returns nil, the RPC will be completed.
-func (l *lane) enqueue(c *call) error {
+func (l *peerLink) enqueue(c *outboundRPC) error {
 	if c.message.Size() > wire.MaxMessageBytes {
-		return errCallTooLarge
+		return errRPCTooLarge
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -54,16 +55,16 @@ func (l *lane) enqueue(c *call) error {
 	}
 	if c.message.Kind == wire.MessageHeartbeat {
 		if len(l.held) >= wire.MaxHeartbeats {
-			return errCallQueue
+			return errQueueFull
 		}
 		l.held = append(l.held, c)
 	} else {
-		q := l.queue(c.port.group)
-		if len(q.calls) >= maxQueuedCalls {
-			return errCallQueue
+		q := l.queue(c.transport.group)
+		if len(q.rpcs) >= maxQueuedRPCs {
+			return errQueueFull
 		}
-		q.calls = append(q.calls, c)
-		l.inTurns(q)
+		q.rpcs = append(q.rpcs, c)
+		l.schedule(q)
 		l.signal()
 	}
 	if !l.running {
@@ -74,24 +75,24 @@ func (l *lane) enqueue(c *call) error {
 	return nil
 }
 
-func (l *lane) queue(group wire.GroupID) *callQueue {
+func (l *peerLink) queue(group wire.GroupID) *rpcQueue {
 	q := l.queues[group]
 	if q == nil {
-		q = &callQueue{group: group}
+		q = &rpcQueue{group: group}
 		l.queues[group] = q
 	}
 	return q
 }
 
 // schedule adds q to the round-robin list unless it is already there.
-func (l *lane) inTurns(q *callQueue) {
-	if !q.inTurns {
-		q.inTurns = true
-		l.turns = append(l.turns, q)
+func (l *peerLink) schedule(q *rpcQueue) {
+	if !q.scheduled {
+		q.scheduled = true
+		l.ready = append(l.ready, q)
 	}
 }
 
-func (l *lane) signal() {
+func (l *peerLink) signal() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -99,7 +100,7 @@ func (l *lane) signal() {
 }
 
 // run connects whenever there is something to send, and sends it.
-func (l *lane) run() {
+func (l *peerLink) run() {
 	ctx := l.mux.ctx
 	var pause backoff
 	for l.await(ctx) {
@@ -112,13 +113,13 @@ func (l *lane) run() {
 		if conn.received.Load() != 0 {
 			pause.reset() // the peer responded, so the connection was good
 		}
-		l.drop(conn)
+		l.requeuePending(conn)
 	}
 	l.failAll()
 }
 
 // await blocks until there is something to send. It returns false when the mux closes.
-func (l *lane) await(ctx context.Context) bool {
+func (l *peerLink) await(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		if l.hasWork() {
 			return true
@@ -131,27 +132,27 @@ func (l *lane) await(ctx context.Context) bool {
 	return false
 }
 
-func (l *lane) hasWork() bool {
+func (l *peerLink) hasWork() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.turns) > 0 || l.due
+	return len(l.ready) > 0 || l.due
 }
 
 // connect dials with exponential backoff until it succeeds or nothing is left to send.
-func (l *lane) connect(ctx context.Context, pause *backoff) (*laneConn, error) {
+func (l *peerLink) connect(ctx context.Context, pause *backoff) (*outboundConn, error) {
 	for {
 		if err := pause.wait(ctx); err != nil {
 			return nil, err
 		}
 		if !l.hasWork() {
-			return nil, errCallTimeout
+			return nil, errRPCTimeout
 		}
-		raw, err := l.mux.dialPeer(ctx, l.node, l.use)
-		pause.longer()
+		raw, err := l.mux.dialPeer(ctx, l.node, l.kind)
+		pause.increase()
 		if err != nil {
 			continue
 		}
-		conn := newLaneConn(l, raw)
+		conn := newOutboundConn(l, raw)
 		if !l.adopt(conn) {
 			raw.Close() //nolint:errcheck // nothing was sent over it
 			return nil, errMuxClosed
@@ -160,7 +161,7 @@ func (l *lane) connect(ctx context.Context, pause *backoff) (*laneConn, error) {
 	}
 }
 
-func (l *lane) adopt(conn *laneConn) bool {
+func (l *peerLink) adopt(conn *outboundConn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.closed {
@@ -171,17 +172,12 @@ func (l *lane) adopt(conn *laneConn) bool {
 
 // requeuePending requeues the unacknowledged RPCs of a closed connection. It runs on the link's
 // goroutine, so no write is in progress.
-func (l *lane) drop(conn *laneConn) {
+func (l *peerLink) requeuePending(conn *outboundConn) {
 	l.mu.Lock()
-	var lost []*call
+	var lost []*outboundRPC
 	l.conn = nil
-	ids := make([]uint64, 0, len(conn.pending))
-	for id := range conn.pending {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	slices.Reverse(ids) // prepend the newest first, to preserve order
-	for _, id := range ids {
+	// Prepend the newest first, to preserve order.
+	for _, id := range slices.Backward(slices.Sorted(maps.Keys(conn.pending))) {
 		c := conn.pending[id]
 		switch {
 		case !c.repeatable():
@@ -189,50 +185,50 @@ func (l *lane) drop(conn *laneConn) {
 		case c.message.Kind == wire.MessageHeartbeat:
 			l.held = append(l.held, c)
 		default:
-			q := l.queue(c.port.group)
-			q.calls = slices.Insert(q.calls, 0, c)
+			q := l.queue(c.transport.group)
+			q.rpcs = slices.Insert(q.rpcs, 0, c)
 		}
 	}
 	clear(conn.pending)
 	l.open = 0
 	for _, q := range l.queues {
 		q.partial = nil
-		if len(q.calls) > 0 {
-			l.inTurns(q)
+		if len(q.rpcs) > 0 {
+			l.schedule(q)
 		}
 	}
 	l.mu.Unlock()
 	for _, c := range lost {
-		c.fail(errCallBroken)
+		c.fail(errConnLost)
 	}
 }
 
 // tick releases held heartbeats, retries rejected appends and expires RPCs. It reports whether the
 // link needs another tick.
-func (l *lane) tick(now time.Time) bool {
+func (l *peerLink) tick(now time.Time) bool {
 	l.mu.Lock()
-	var late []*call
-	l.held, late = overdue(l.held, late, now)
-	l.refused, late = overdue(l.refused, late, now)
+	var late []*outboundRPC
+	l.held, late = removeExpired(l.held, late, now)
+	l.rejected, late = removeExpired(l.rejected, late, now)
 	for _, q := range l.queues {
-		q.calls, late = overdue(q.calls, late, now)
+		q.rpcs, late = removeExpired(q.rpcs, late, now)
 	}
 	owed := false
 	if l.conn != nil {
-		late = l.conn.overdue(late, now)
-		owed = len(l.conn.pending) > 0 || l.use == wire.LaneControl && !l.conn.oldest.IsZero()
+		late = l.conn.removeExpired(late, now)
+		owed = len(l.conn.pending) > 0 || l.kind == wire.ConnControl && !l.conn.oldest.IsZero()
 	}
-	for _, c := range slices.Backward(l.refused) {
-		q := l.queue(c.port.group)
-		q.calls = slices.Insert(q.calls, 0, c)
-		l.inTurns(q)
+	for _, c := range slices.Backward(l.rejected) {
+		q := l.queue(c.transport.group)
+		q.rpcs = slices.Insert(q.rpcs, 0, c)
+		l.schedule(q)
 	}
-	l.refused = nil
+	l.rejected = nil
 	l.due = len(l.held) > 0
-	if l.due || len(l.turns) > 0 {
+	if l.due || len(l.ready) > 0 {
 		l.signal() // also resumes groups that were stalled
 	}
-	left := owed || l.due || len(l.turns) > 0
+	left := owed || l.due || len(l.ready) > 0
 	l.mu.Unlock()
 	for _, c := range late {
 		c.finish(c)
@@ -241,7 +237,7 @@ func (l *lane) tick(now time.Time) bool {
 }
 
 // dead returns the connection if the peer is unresponsive, or nil.
-func (l *lane) dead(now time.Time) *laneConn {
+func (l *peerLink) dead(now time.Time) *outboundConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.conn == nil || !l.conn.isDead(now) {
@@ -250,14 +246,14 @@ func (l *lane) dead(now time.Time) *laneConn {
 	return l.conn
 }
 
-func (l *lane) connection() *laneConn {
+func (l *peerLink) connection() *outboundConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.conn
 }
 
 // close rejects new RPCs and closes the connection. run then fails the queued RPCs.
-func (l *lane) close() {
+func (l *peerLink) close() {
 	l.mu.Lock()
 	l.closed = true
 	conn := l.conn
@@ -267,17 +263,17 @@ func (l *lane) close() {
 	}
 }
 
-func (l *lane) failAll() {
+func (l *peerLink) failAll() {
 	l.mu.Lock()
 	l.closed = true
-	calls := append(l.held, l.refused...)
+	rpcs := append(l.held, l.rejected...)
 	for _, q := range l.queues {
-		calls = append(calls, q.calls...)
-		q.calls = nil
+		rpcs = append(rpcs, q.rpcs...)
+		q.rpcs = nil
 	}
-	l.held, l.refused = nil, nil
+	l.held, l.rejected = nil, nil
 	l.mu.Unlock()
-	for _, c := range calls {
+	for _, c := range rpcs {
 		c.fail(errMuxClosed)
 	}
 }

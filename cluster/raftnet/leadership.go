@@ -11,24 +11,24 @@ import (
 )
 
 // leaderState holds a leader's lease and the progress of its followers.
-type leadership struct {
+type leaderState struct {
 	// Fixed after newPort.
 	cfg   *Config
 	self  raft.ServerID
-	state *atomic.Pointer[hooks]
+	state *atomic.Pointer[raftAccessors]
 
 	lease    *lease
-	progress progress
+	progress progressTracker
 }
 
-func newLeadership(cfg *Config, self raft.ServerID, state *atomic.Pointer[hooks]) *leadership {
-	return &leadership{cfg: cfg, self: self, state: state, lease: newLease(cfg.Timeout)}
+func newLeaderState(cfg *Config, self raft.ServerID, state *atomic.Pointer[raftAccessors]) *leaderState {
+	return &leaderState{cfg: cfg, self: self, state: state, lease: newLease(cfg.Timeout)}
 }
 
 // HoldsLease reports whether this replica led in term, with no later leader elected, at some point
 // during the call. It reads the clock, the state and the term in that order, to detect leadership
 // that was lost and regained.
-func (l *leadership) Leads(term uint64) bool {
+func (l *leaderState) HoldsLease(term uint64) bool {
 	hooks := l.state.Load()
 	if hooks == nil {
 		return false
@@ -48,12 +48,12 @@ func (l *leadership) Leads(term uint64) bool {
 }
 
 // EndLease gives up the lease for the rest of the term. It must precede a leadership transfer.
-func (l *leadership) EndLease(term uint64) { l.lease.end(term) }
+func (l *leaderState) EndLease(term uint64) { l.lease.end(term) }
 
 // acknowledged records a successful append or heartbeat.
-func (l *leadership) acknowledged(c *call) {
+func (l *leaderState) acknowledged(c *outboundRPC) {
 	sent := c.sent
-	if l.cfg.Faults.Has(fault.LeaseFromAnswer) {
+	if l.cfg.Faults.Has(fault.LeaseFromResponse) {
 		sent = l.cfg.Clock()
 	}
 	l.lease.record(c.id, c.message.Term, sent)
@@ -65,7 +65,7 @@ func (l *leadership) acknowledged(c *call) {
 }
 
 // Follower returns whether a follower is responding, and its match index.
-func (l *leadership) Follower(id raft.ServerID) (healthy bool, matched uint64) {
+func (l *leaderState) Follower(id raft.ServerID) (healthy bool, matched uint64) {
 	hooks := l.state.Load()
 	if hooks == nil {
 		return false, 0
@@ -75,7 +75,7 @@ func (l *leadership) Follower(id raft.ServerID) (healthy bool, matched uint64) {
 }
 
 // lastResponse returns when a follower last responded in this term, or the zero time.
-func (l *leadership) Heard(id raft.ServerID) time.Time {
+func (l *leaderState) lastResponse(id raft.ServerID) time.Time {
 	hooks := l.state.Load()
 	if hooks == nil {
 		return time.Time{}

@@ -11,19 +11,19 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// A leader has proof of its leadership as long as a quorum answers it, and only in its term.
+// A lease holds while a quorum responds, and only within its term.
 func TestLeadership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout = time.Second
 		began := time.Now()
 		cfg := &Config{Timeout: timeout, Clock: func() time.Duration { return time.Since(began) }}
-		var state atomic.Pointer[hooks]
-		l := newLeadership(cfg, "me", &state)
-		if healthy, _ := l.Follower("b"); l.Leads(5) || healthy || !l.Heard("b").IsZero() {
-			t.Error("a replica that is not attached leads somebody")
+		var state atomic.Pointer[raftAccessors]
+		l := newLeaderState(cfg, "me", &state)
+		if healthy, _ := l.Follower("b"); l.HoldsLease(5) || healthy || !l.lastResponse("b").IsZero() {
+			t.Error("an unattached transport reports a lease or followers")
 		}
 		role := raft.Leader
-		state.Store(&hooks{
+		state.Store(&raftAccessors{
 			state: func() raft.RaftState { return role },
 			term:  func() uint64 { return 5 },
 			configuration: func() raft.Configuration {
@@ -32,19 +32,19 @@ func TestLeadership(t *testing.T) {
 		})
 		check := func(when string, term uint64, want bool) {
 			t.Helper()
-			if got := l.Leads(term); got != want {
+			if got := l.HoldsLease(term); got != want {
 				t.Errorf("%s: Leads(%d) = %t, want %t", when, term, got, want)
 			}
 		}
 		answered := func(id raft.ServerID) {
-			l.acknowledged(&call{id: id, sent: cfg.Clock(), message: wire.Message{Kind: wire.MessageAppend, Term: 5, Index: 7}})
+			l.acknowledged(&outboundRPC{id: id, sent: cfg.Clock(), message: wire.Message{Kind: wire.MessageAppend, Term: 5, Index: 7}})
 		}
 		answered("d")
 		check("nobody who votes has answered", 5, false)
 		answered("b")
 		check("a quorum has answered", 5, true)
 		check("a quorum has answered", 4, false)
-		if healthy, matched := l.Follower("b"); !healthy || matched != 7 || l.Heard("b") != time.Now() {
+		if healthy, matched := l.Follower("b"); !healthy || matched != 7 || l.lastResponse("b") != time.Now() {
 			t.Errorf("Follower = %t, %d, want a healthy one that has 7 entries", healthy, matched)
 		}
 		role = raft.Follower

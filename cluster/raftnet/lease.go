@@ -10,7 +10,7 @@ import (
 
 // LeaseTenths is the lease duration in tenths of the heartbeat timeout. The remainder allows for
 // clock drift.
-const LeaseShare = 9
+const LeaseTenths = 9
 
 // lease proves to a leader that no other leader has been elected.
 //
@@ -28,7 +28,7 @@ type lease struct {
 }
 
 func newLease(heartbeat time.Duration) *lease {
-	return &lease{duration: heartbeat / 10 * LeaseShare, sent: make(map[raft.ServerID]time.Duration)}
+	return &lease{duration: heartbeat / 10 * LeaseTenths, sent: make(map[raft.ServerID]time.Duration)}
 }
 
 // record notes that id acknowledged an append in term. sent is the lease clock reading from before
@@ -51,13 +51,6 @@ func (l *lease) end(term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ended = max(l.ended, term)
-}
-
-// hasEnded reports whether the lease of that term was ended.
-func (l *lease) hasEnded(term uint64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return term <= l.ended
 }
 
 // holds reports whether the lease of me, the leader in term, is valid at now.

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 )
 
-// watch looks at all groups every millisecond for that long.
+// watch checks the leases of all groups every millisecond for the given duration.
 func (c *muxCluster) watch(d time.Duration) error {
 	var errs []error
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Millisecond) {
@@ -23,9 +23,9 @@ func (c *muxCluster) watch(d time.Duration) error {
 	return errors.Join(errs...)
 }
 
-// lateAnswers cuts a leader of many groups off while answers are on their way to
-// it for almost as long as a heartbeat may take, and returns what watch finds.
-func lateAnswers(t *testing.T, f fault.Set) error {
+// delayedResponses partitions a leader while responses to it are delayed by almost a heartbeat
+// timeout.
+func delayedResponses(t *testing.T, f fault.Set) error {
 	t.Helper()
 	c := newMuxCluster(t, 48, f)
 	defer c.close()
@@ -56,29 +56,27 @@ func lateAnswers(t *testing.T, f fault.Set) error {
 }
 
 // TestLeaseLateAnswers: no old leader has a lease after a new one was elected.
-func TestLeaseLateAnswers(t *testing.T) {
+func TestLeaseDelayedResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		if err := lateAnswers(t, fault.Set{}); err != nil {
+		if err := delayedResponses(t, fault.Set{}); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
-// TestLeaseLateAnswersCatches: a lease from the receipt of the answer is caught.
-func TestLeaseLateAnswersCatches(t *testing.T) {
+func TestLeaseDelayedResponsesDetectsInjectedBug(t *testing.T) {
 	needsFaults(t)
 	if testing.Short() {
 		t.Skip("takes long")
 	}
 	synctest.Test(t, func(t *testing.T) {
-		if err := lateAnswers(t, fault.Of(fault.LeaseFromAnswer)); err == nil {
+		if err := delayedResponses(t, fault.Of(fault.LeaseFromResponse)); err == nil {
 			t.Error("watch = nil for leases that are counted from the answer")
 		}
 	})
 }
 
-// restarts has one follower of each leader restart again and again while the
-// other does not hear of the leader, and returns what watch finds.
+// restarts repeatedly restarts one follower while the other is partitioned from the leader.
 func restarts(t *testing.T, f fault.Set) error {
 	t.Helper()
 	c := newMuxCluster(t, 24, f)
@@ -110,8 +108,7 @@ func restarts(t *testing.T, f fault.Set) error {
 	return errors.Join(errs...)
 }
 
-// TestLeaseRestart: a replica that has forgotten its leader elects nobody before
-// that one's lease is over.
+// A restarted replica does not vote until any lease that it supported has expired.
 func TestLeaseRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if err := restarts(t, fault.Set{}); err != nil {
@@ -120,18 +117,17 @@ func TestLeaseRestart(t *testing.T) {
 	})
 }
 
-// TestLeaseRestartCatches: a replica that votes as soon as it runs is caught.
-func TestLeaseRestartCatches(t *testing.T) {
+func TestLeaseRestartDetectsInjectedBug(t *testing.T) {
 	needsFaults(t)
 	synctest.Test(t, func(t *testing.T) {
-		if err := restarts(t, fault.Of(fault.VoteAtOnce)); err == nil {
+		if err := restarts(t, fault.Of(fault.VoteAfterRestart)); err == nil {
 			t.Error("watch = nil for replicas that vote right after their start")
 		}
 	})
 }
 
-// TestLeaseEndsWithTransfer: hand over all the time, and no two leaders have a
-// lease; the old one has none as soon as the transfer begins, even if it fails.
+// Leases never overlap during transfers. The old lease ends when the transfer starts, even if it
+// fails.
 func TestLeaseEndsWithTransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newMuxCluster(t, 16, fault.Set{})
@@ -144,7 +140,7 @@ func TestLeaseEndsWithTransfer(t *testing.T) {
 				to := c.nodes[(at+1)%3]
 				if round == 4 {
 					c.net.Isolate(to.name, true)
-					r.port.EndLease(term)
+					r.transport.EndLease(term)
 				}
 				err := r.raft.LeadershipTransferToServer(to.replicas[g].id, raft.ServerAddress(to.name)).Error()
 				if round < 4 && err != nil {
@@ -154,7 +150,7 @@ func TestLeaseEndsWithTransfer(t *testing.T) {
 					t.Errorf("transfer of group %d to a node that cannot be reached succeeded", g)
 				}
 				c.net.Isolate(to.name, false)
-				if r.port.Leads(term) {
+				if r.transport.HoldsLease(term) {
 					t.Errorf("group %d: old leader has a lease in term %d after the transfer", g, term)
 				}
 			}
@@ -165,7 +161,6 @@ func TestLeaseEndsWithTransfer(t *testing.T) {
 	})
 }
 
-// TestLeaseHolds is the rule itself.
 func TestLeaseHolds(t *testing.T) {
 	const ms = time.Millisecond
 	a, b, d, e := raft.ServerID("a"), raft.ServerID("b"), raft.ServerID("d"), raft.ServerID("e")
@@ -254,35 +249,35 @@ func TestTickets(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			var k tickets
-			if got := k.take(0, 0, "", 0); got > 0 {
+			var k ticketIssuer
+			if got := k.redeem(0, 0, "", 0); got > 0 {
 				t.Errorf("take without a ticket = %v, want none", got)
 			}
-			number := k.give(5, "l", 1000*ms)
-			use := number
+			number := k.issue(5, "l", 1000*ms)
+			kind := number
 			if tt.number != 0 {
-				use = tt.number
+				kind = tt.number
 			}
-			if got := max(0, k.take(use, tt.term, tt.leader, tt.now)); got != tt.want {
+			if got := max(0, k.redeem(kind, tt.term, tt.leader, tt.now)); got != tt.want {
 				t.Errorf("take = %v, want %v", got, tt.want)
 			}
 			if tt.want > 0 {
-				if got := k.take(number, 5, "l", 1000*ms); got > 0 {
+				if got := k.redeem(number, 5, "l", 1000*ms); got > 0 {
 					t.Errorf("second take = %v, want none", got)
 				}
 			}
-			again := k.give(5, "l", 1000*ms)
+			again := k.issue(5, "l", 1000*ms)
 			if again == number {
 				t.Errorf("two tickets have the number %d", number)
 			}
-			if got := k.take(number, 5, "l", 1000*ms); got > 0 {
+			if got := k.redeem(number, 5, "l", 1000*ms); got > 0 {
 				t.Errorf("take of a ticket after the next was given = %v, want none", got)
 			}
 		})
 	}
 }
 
-// TestLeaseClock: the clock moves on, and never back.
+// The lease clock is monotonic.
 func TestLeaseClock(t *testing.T) {
 	last := LeaseClock()
 	for range 1000 {

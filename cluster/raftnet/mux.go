@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,16 +33,16 @@ type Mux struct {
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
 
-	ports     [wire.GroupCount]atomic.Pointer[Port] // nil for groups without a local replica
-	ticking   atomic.Bool                           // a tick is scheduled
-	busy      chan struct{}                         // capacity 1; schedules a tick
-	accepted  *acceptedConns
-	idle      idleConns
-	snapshots *snapshotStreams
-	running   sync.WaitGroup
+	transports [wire.GroupCount]atomic.Pointer[Transport] // nil for groups without a local replica
+	ticking    atomic.Bool                                // a tick is scheduled
+	busy       chan struct{}                              // capacity 1; schedules a tick
+	accepted   *inboundConns
+	idle       idleConns
+	snapshots  *snapshotStreams
+	running    sync.WaitGroup
 
 	mu     sync.Mutex // guards the following fields
-	peers  map[string]*muxPeer
+	peers  map[string]*peerLinks
 	closed bool
 }
 
@@ -56,24 +58,24 @@ type Config struct {
 	Clock func() time.Duration
 	// Stalled, if set, reports whether a group must stop sending heartbeats and appends and stop
 	// voting. It is called with locks held and must not block.
-	Silent func(wire.GroupID) bool
+	Stalled func(wire.GroupID) bool
 	// Declines, if set, reports whether this node declines leadership transfers.
 	Declines func() bool
 	// Handler, if set, serves node-to-node requests. An error closes the connection without a
 	// response.
-	Answer func(ctx context.Context, question []byte) ([]byte, error)
+	Handler func(ctx context.Context, request []byte) ([]byte, error)
 	// SnapshotSent, if set, reports an attempt to install a shard's snapshot on a follower.
 	SnapshotSent func(shard placement.ShardID, bytes int64, latency time.Duration, err error)
 	Log          *slog.Logger
 	Faults       fault.Set
 }
 
-var errNoAnswers = errors.New("cluster: this node serves no peer requests")
+var errNoHandler = errors.New("cluster: this node serves no peer requests")
 
 // peerLinks holds the two outgoing links to a node.
-type muxPeer struct {
-	control *lane
-	appends *lane
+type peerLinks struct {
+	control *peerLink
+	appends *peerLink
 }
 
 // New starts a Mux. The caller must close it.
@@ -81,21 +83,21 @@ func New(cfg Config) *Mux {
 	if cfg.Clock == nil {
 		cfg.Clock = LeaseClock
 	}
-	if cfg.Silent == nil {
-		cfg.Silent = func(wire.GroupID) bool { return false }
+	if cfg.Stalled == nil {
+		cfg.Stalled = func(wire.GroupID) bool { return false }
 	}
 	if cfg.Declines == nil {
 		cfg.Declines = func() bool { return false }
 	}
-	if cfg.Answer == nil {
-		cfg.Answer = func(context.Context, []byte) ([]byte, error) { return nil, errNoAnswers }
+	if cfg.Handler == nil {
+		cfg.Handler = func(context.Context, []byte) ([]byte, error) { return nil, errNoHandler }
 	}
 	if cfg.SnapshotSent == nil {
 		cfg.SnapshotSent = func(placement.ShardID, int64, time.Duration, error) {}
 	}
 	m := &Mux{
-		cfg: cfg, log: cfg.Log, busy: make(chan struct{}, 1), peers: make(map[string]*muxPeer),
-		accepted: newAcceptedConns(), snapshots: newSnapshotStreams(),
+		cfg: cfg, log: cfg.Log, busy: make(chan struct{}, 1), peers: make(map[string]*peerLinks),
+		accepted: newInboundConns(), snapshots: newSnapshotStreams(),
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.running.Go(m.run)
@@ -106,30 +108,30 @@ func New(cfg Config) *Mux {
 func (m *Mux) Timeout() time.Duration { return m.cfg.Timeout }
 
 // Open returns the transport for a local replica. Each group can have only one open at a time.
-func (m *Mux) Open(group wire.GroupID, number uint64) (*Port, error) {
-	p := newPort(m, group, replica.ID{Node: m.cfg.Node, Directory: m.cfg.Directory, Number: number})
+func (m *Mux) Open(group wire.GroupID, number uint64) (*Transport, error) {
+	p := newTransport(m, group, replica.ID{Node: m.cfg.Node, Directory: m.cfg.Directory, Number: number})
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
 		return nil, errMuxClosed
 	}
-	if !m.ports[group].CompareAndSwap(nil, p) {
+	if !m.transports[group].CompareAndSwap(nil, p) {
 		return nil, fmt.Errorf("cluster: open raft transport of group %d: already in use", group)
 	}
 	return p, nil
 }
 
 // receiver returns the addressed replica's receiver, or nil if it is not attached.
-func (m *Mux) receiver(a wire.Address) *receiver {
-	p := m.ports[a.Group].Load()
+func (m *Mux) receiver(a wire.Address) *rpcReceiver {
+	p := m.transports[a.Group].Load()
 	if p == nil || p.me.Directory != a.Directory || p.me.Number != a.To || p.hooks.Load() == nil {
 		return nil
 	}
-	return p.receiver
+	return p.rpcReceiver
 }
 
 // peer returns the links to a node, creating them on first use.
-func (m *Mux) peer(node string) (*muxPeer, error) {
+func (m *Mux) peer(node string) (*peerLinks, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
@@ -137,7 +139,7 @@ func (m *Mux) peer(node string) (*muxPeer, error) {
 	}
 	p := m.peers[node]
 	if p == nil {
-		p = &muxPeer{control: newLane(m, node, wire.LaneControl), appends: newLane(m, node, wire.LaneAppends)}
+		p = &peerLinks{control: newPeerLink(m, node, wire.ConnControl), appends: newPeerLink(m, node, wire.ConnAppends)}
 		m.peers[node] = p
 	}
 	return p, nil
@@ -176,10 +178,7 @@ func (m *Mux) run() {
 // tick ticks all links and reports whether another tick is needed.
 func (m *Mux) tick(now time.Time) bool {
 	m.mu.Lock()
-	peers := make([]*muxPeer, 0, len(m.peers))
-	for _, p := range m.peers {
-		peers = append(peers, p)
-	}
+	peers := slices.Collect(maps.Values(m.peers))
 	m.mu.Unlock()
 	again := m.snapshots.tick()
 	for _, p := range peers {
@@ -201,22 +200,22 @@ func (m *Mux) tick(now time.Time) bool {
 }
 
 // dialPeer connects to a node and sends the hello frame.
-func (m *Mux) dialPeer(ctx context.Context, node string, use wire.LaneUse) (net.Conn, error) {
+func (m *Mux) dialPeer(ctx context.Context, node string, kind wire.ConnKind) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*m.cfg.Timeout)
 	defer cancel()
 	conn, err := m.cfg.Dial(ctx, node)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: raft connection to %s: %w", node, err)
 	}
-	return m.greet(ctx, conn, node, use)
+	return m.sendHello(ctx, conn, node, kind)
 }
 
 // sendHello writes the hello frame before ctx's deadline. It closes conn on failure.
-func (m *Mux) greet(ctx context.Context, conn net.Conn, node string, use wire.LaneUse) (net.Conn, error) {
+func (m *Mux) sendHello(ctx context.Context, conn net.Conn, node string, kind wire.ConnKind) (net.Conn, error) {
 	deadline, _ := ctx.Deadline()
 	err := conn.SetDeadline(deadline)
 	if err == nil {
-		_, err = conn.Write(wire.AppendHello(nil, wire.Hello{Use: use, Node: m.cfg.Node, Directory: m.cfg.Directory, Means: node}))
+		_, err = conn.Write(wire.AppendHello(nil, wire.Hello{Kind: kind, Node: m.cfg.Node, Directory: m.cfg.Directory, Target: node}))
 	}
 	if err == nil {
 		err = conn.SetDeadline(time.Time{})
@@ -232,20 +231,20 @@ func (m *Mux) Close() error {
 	m.mu.Lock()
 	m.closed = true
 	m.cancel()
-	lanes := make([]*lane, 0, 2*len(m.peers))
+	links := make([]*peerLink, 0, 2*len(m.peers))
 	for _, p := range m.peers {
-		lanes = append(lanes, p.control, p.appends)
+		links = append(links, p.control, p.appends)
 	}
 	m.mu.Unlock()
 	m.accepted.close()
 	m.idle.close()
 	m.snapshots.close()
-	for _, l := range lanes {
+	for _, l := range links {
 		l.close()
 	}
 	var errs []error
-	for i := range m.ports {
-		if p := m.ports[i].Load(); p != nil {
+	for i := range m.transports {
+		if p := m.transports[i].Load(); p != nil {
 			errs = append(errs, p.Close())
 		}
 	}
@@ -259,7 +258,7 @@ type backoff struct {
 	pause time.Duration
 }
 
-func (b *backoff) longer() { b.pause = min(max(2*b.pause, minDialPause), maxDialPause) }
+func (b *backoff) increase() { b.pause = min(max(2*b.pause, minDialPause), maxDialPause) }
 
 func (b *backoff) reset() { b.pause = 0 }
 

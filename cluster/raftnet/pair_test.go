@@ -15,13 +15,13 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// The library looks for these abilities and says little if one is missing.
+// Raft detects optional interfaces at run time, so a missing method would go unnoticed.
 var (
-	_ raft.WithPreVote = (*Port)(nil)
-	_ raft.WithClose   = (*Port)(nil)
+	_ raft.WithPreVote = (*Transport)(nil)
+	_ raft.WithClose   = (*Transport)(nil)
 )
 
-// muxPair is two nodes whose replicas are played by the test.
+// muxPair is two nodes with fake replicas.
 type muxPair struct {
 	t    *testing.T
 	net  *memnet.StreamNetwork
@@ -35,13 +35,12 @@ func newMuxPair(t *testing.T) *muxPair {
 	return p
 }
 
-// node makes a node. The time of its clock is an hour ahead, to find out if
-// anybody compares it with another one.
+// node creates a Mux. Its clock is an hour ahead, to expose comparisons between different clocks.
 func (p *muxPair) node(name string, directory byte, silent func(wire.GroupID) bool) *Mux {
 	start := time.Now().Add(-time.Hour * time.Duration(directory))
 	m := New(Config{
 		Node: name, Directory: replica.DirectoryID{directory}, Timeout: raftlib.DefaultHeartbeatTimeout, Dial: p.net.DialFrom(name),
-		Clock: func() time.Duration { return time.Since(start) }, Silent: silent, Log: slog.New(slog.DiscardHandler),
+		Clock: func() time.Duration { return time.Since(start) }, Stalled: silent, Log: slog.New(slog.DiscardHandler),
 	})
 	p.net.Change(func() { p.net.Accept[name] = m.Serve })
 	return m
@@ -53,30 +52,30 @@ func (p *muxPair) close() {
 	}
 }
 
-// played is a replica whose state the test sets.
-type played struct {
-	*Port
+// fakeReplica is a transport whose Raft state the test sets.
+type fakeReplica struct {
+	*Transport
 	is          atomic.Int64 // raft.RaftState
 	inTerm      atomic.Uint64
 	led         atomic.Pointer[raft.ServerID]
 	contact     atomic.Pointer[time.Time]
 	empty       atomic.Bool
-	heartbeats  atomic.Int64 // that passed by
+	heartbeats  atomic.Int64 // received on the fast path
 	onHeartbeat func()
 }
 
-func play(t *testing.T, m *Mux, group wire.GroupID, number uint64, state raft.RaftState, term uint64) *played {
+func newFakeReplica(t *testing.T, m *Mux, group wire.GroupID, number uint64, state raft.RaftState, term uint64) *fakeReplica {
 	t.Helper()
-	port, err := m.Open(group, number)
+	target, err := m.Open(group, number)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &played{Port: port}
+	p := &fakeReplica{Transport: target}
 	p.is.Store(int64(state))
 	p.inTerm.Store(term)
 	p.follow("")
 	p.contact.Store(new(time.Time))
-	port.hooks.Store(&hooks{
+	target.hooks.Store(&raftAccessors{
 		state:       func() raft.RaftState { return raft.RaftState(p.is.Load()) },
 		term:        p.inTerm.Load,
 		leader:      func() raft.ServerID { return *p.led.Load() },
@@ -85,10 +84,10 @@ func play(t *testing.T, m *Mux, group wire.GroupID, number uint64, state raft.Ra
 			if p.empty.Load() {
 				return raft.Configuration{}
 			}
-			return port.me.Configuration()
+			return target.me.Configuration()
 		},
 	})
-	port.SetHeartbeatHandler(func(rpc raft.RPC) {
+	target.SetHeartbeatHandler(func(rpc raft.RPC) {
 		p.heartbeats.Add(1)
 		if p.onHeartbeat != nil {
 			p.onHeartbeat()
@@ -98,15 +97,15 @@ func play(t *testing.T, m *Mux, group wire.GroupID, number uint64, state raft.Ra
 	return p
 }
 
-func (p *played) follow(leader raft.ServerID) { p.led.Store(&leader) }
+func (p *fakeReplica) follow(leader raft.ServerID) { p.led.Store(&leader) }
 
-func (p *played) heard() {
+func (p *fakeReplica) heard() {
 	now := time.Now()
 	p.contact.Store(&now)
 }
 
 // next takes a request as the library's main loop would.
-func (p *played) next(t *testing.T) raft.RPC {
+func (p *fakeReplica) next(t *testing.T) raft.RPC {
 	t.Helper()
 	select {
 	case rpc := <-p.consumer:
@@ -118,7 +117,7 @@ func (p *played) next(t *testing.T) raft.RPC {
 }
 
 // none checks that no request comes.
-func (p *played) none(t *testing.T, what string) {
+func (p *fakeReplica) none(t *testing.T, what string) {
 	t.Helper()
 	select {
 	case rpc := <-p.consumer:

@@ -20,17 +20,17 @@ const (
 // appendPipeline is a group's raft.AppendPipeline to one peer. It has no goroutine of its own; the
 // connection's reader delivers the responses.
 type appendPipeline struct {
-	port   *Port
-	id     raft.ServerID
-	slots  chan struct{} // semaphore for unacknowledged appends
-	done   chan raft.AppendFuture
-	closed chan struct{}
-	closer sync.Once
+	transport *Transport
+	id        raft.ServerID
+	slots     chan struct{} // semaphore for unacknowledged appends
+	done      chan raft.AppendFuture
+	closed    chan struct{}
+	closer    sync.Once
 }
 
-func newAppendPipeline(p *Port, id raft.ServerID) *appendPipeline {
+func newAppendPipeline(p *Transport, id raft.ServerID) *appendPipeline {
 	return &appendPipeline{
-		port: p, id: id, slots: make(chan struct{}, maxInFlight),
+		transport: p, id: id, slots: make(chan struct{}, maxInFlight),
 		done: make(chan raft.AppendFuture, maxUncollected), closed: make(chan struct{}),
 	}
 }
@@ -61,7 +61,7 @@ func (p *appendPipeline) start(f *appendFuture) error {
 	select {
 	case <-p.closed:
 		return raft.ErrPipelineShutdown
-	case <-p.port.closed:
+	case <-p.transport.closed:
 		return raft.ErrPipelineShutdown
 	default:
 	}
@@ -69,12 +69,12 @@ func (p *appendPipeline) start(f *appendFuture) error {
 	case p.slots <- struct{}{}:
 	case <-p.closed:
 		return raft.ErrPipelineShutdown
-	case <-p.port.closed:
+	case <-p.transport.closed:
 		return raft.ErrPipelineShutdown
 	}
 	m := wire.MessageOfAppend(f.request)
 	m.Kind = wire.MessageAppend // keep an empty append in order instead of sending it as a heartbeat
-	err := p.port.start(p.id, m, appendTimeout, p.closed, func(c *call) { p.finished(f, c) })
+	err := p.transport.start(p.id, m, appendTimeout, p.closed, func(c *outboundRPC) { p.finished(f, c) })
 	if err != nil {
 		<-p.slots
 	}
@@ -83,10 +83,10 @@ func (p *appendPipeline) start(f *appendFuture) error {
 
 // finished delivers a response to Raft. An error appears as an unsuccessful response, which makes
 // Raft close the pipeline.
-func (p *appendPipeline) finished(f *appendFuture, c *call) {
+func (p *appendPipeline) finished(f *appendFuture, c *outboundRPC) {
 	f.err = c.err
 	if c.err == nil {
-		*f.response = c.answer.Append()
+		*f.response = c.response.Append()
 	}
 	close(f.done)
 	<-p.slots

@@ -15,14 +15,13 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// TestMuxPipeline: appends are in flight two at a time, large ones go in parts,
-// and a failed one ends the pipeline.
+// Two appends are in flight at a time, large ones are split, and a failure ends the pipeline.
 func TestMuxPipeline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		pipeline, err := a.AppendEntriesPipeline(b.me.ServerID(), "")
 		if err != nil {
 			t.Fatal(err)
@@ -89,13 +88,12 @@ func TestMuxPipeline(t *testing.T) {
 	})
 }
 
-// TestMuxAppendSurvives: an append waits for a replica that is not there yet, and
-// for a connection, without the library noticing.
+// An append waits transparently for its replica to open and for a reconnect.
 func TestMuxAppendSurvives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
 		to := replica.ID{Node: "b", Directory: replica.DirectoryID{2}, Number: 2}
 		done := make(chan error, 1)
 		request := func() {
@@ -103,7 +101,7 @@ func TestMuxAppendSurvives(t *testing.T) {
 		}
 		go request()
 		time.Sleep(5 * time.Second)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		rpc := b.next(t)
 		pair.net.Reset() // so the answer does not get through
 		rpc.Respond(&raft.AppendEntriesResponse{Term: 5, Success: true}, nil)
@@ -114,10 +112,10 @@ func TestMuxAppendSurvives(t *testing.T) {
 		}
 
 		go request()
-		b.next(t) // and never an answer
+		b.next(t) // never respond
 		time.Sleep(time.Second)
 		a.inTerm.Store(6)
-		if err := <-done; !errors.Is(err, errCallAbandoned) {
+		if err := <-done; !errors.Is(err, errRPCCanceled) {
 			t.Errorf("AppendEntries of a term that is over = %v, want errCallAbandoned", err)
 		}
 	})
@@ -130,10 +128,10 @@ func TestMuxLargeAppends(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
 		pair.net.Change(func() { pair.net.Bandwidth = 8 << 20 })
-		large := play(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
-		large2 := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
-		small := play(t, pair.a, wire.ShardGroup(1), 1, raft.Leader, 5)
-		small2 := play(t, pair.b, wire.ShardGroup(1), 2, raft.Follower, 5)
+		large := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
+		large2 := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		small := newFakeReplica(t, pair.a, wire.ShardGroup(1), 1, raft.Leader, 5)
+		small2 := newFakeReplica(t, pair.b, wire.ShardGroup(1), 2, raft.Follower, 5)
 		small2.follow(small.me.ServerID())
 		small2.heard()
 		done := make(chan error, 1)
@@ -143,10 +141,10 @@ func TestMuxLargeAppends(t *testing.T) {
 				Term: 5, Entries: []*raft.Log{{Index: 1, Term: 5, Data: make([]byte, 16<<20)}},
 			}, &raft.AppendEntriesResponse{})
 		}()
-		answers, stop := make(chan struct{}), context.Background()
+		responses, stop := make(chan struct{}), context.Background()
 		stop, cancel := context.WithCancel(stop)
 		go func() {
-			defer close(answers)
+			defer close(responses)
 			for {
 				select {
 				case rpc := <-small2.consumer:
@@ -177,7 +175,7 @@ func TestMuxLargeAppends(t *testing.T) {
 			small2.heard()
 		}
 		cancel()
-		<-answers
+		<-responses
 		rpc := large2.next(t)
 		if took := time.Since(start); took < 2*time.Second {
 			t.Errorf("16 MiB at 8 MiB/s took %v, want at least 2 s", took)
@@ -189,14 +187,13 @@ func TestMuxLargeAppends(t *testing.T) {
 	})
 }
 
-// TestMuxFrozenPeer: a peer that accepts and never answers is found out, and the
-// connections to it are given up.
+// Connections to a peer that accepts but never responds are closed.
 func TestMuxFrozenPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		b.follow(a.me.ServerID())
 		b.heard()
 		to := b.me.ServerID()

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// pledgeGroup is a group in which "me" goes before "b" and after "a".
-func pledgeGroup() wire.GroupID {
+// tieBreakGroup returns a group in which the order of precedence is "a", "me", "b".
+func tieBreakGroup() wire.GroupID {
 	g := wire.GroupID(0)
 	for !precedes(g, "me", "b") || precedes(g, "me", "a") {
 		g++
@@ -20,60 +20,58 @@ func pledgeGroup() wire.GroupID {
 	return g
 }
 
-// TestPledge: a replica promises its vote to one candidate at a time, and stands back
-// for as long.
-func TestPledge(t *testing.T) {
+// A replica reserves its vote for one candidate at a time and does not campaign meanwhile.
+func TestVoteReservation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPledge(pledgeGroup(), "me", raftlib.DefaultHeartbeatTimeout)
-		mine := logEnd{term: 2, index: 7}
-		check := func(when string, candidate raft.ServerID, log logEnd, want bool) {
+		p := newVoteReservation(tieBreakGroup(), "me", raftlib.DefaultHeartbeatTimeout)
+		mine := logPosition{term: 2, index: 7}
+		check := func(when string, candidate raft.ServerID, log logPosition, want bool) {
 			t.Helper()
-			if got := p.open(candidate, log); got != want {
+			if got := p.mayGrant(candidate, log); got != want {
 				t.Errorf("%s: open(%s, %v) = %v, want %v", when, candidate, log, got, want)
 			}
 		}
 		free := func(when string, want bool) {
 			t.Helper()
-			if got, _ := p.free(); got != want {
+			if got, _ := p.mayCampaign(); got != want {
 				t.Errorf("%s: free = %v, want %v", when, got, want)
 			}
 		}
 		free("at the start", true)
 		check("without a promise, while it does not stand itself", "b", mine, true)
-		p.promise("a")
+		p.reserve("a")
 		free("after a promise", false)
 		check("again", "a", mine, true)
 		check("after a promise to another", "b", mine, false)
-		time.Sleep(p.life / 2)
-		p.promise("a")
-		time.Sleep(p.life / 2)
+		time.Sleep(p.ttl / 2)
+		p.reserve("a")
+		time.Sleep(p.ttl / 2)
 		free("after the promise, which was not made longer", true)
 		check("after the promise to another", "b", mine, true)
 
 		end := p.begin(mine)
 		check("while it goes first", "b", mine, false)
-		check("while it goes first, and the other's log is as long and newer", "b", logEnd{term: 3, index: 7}, true)
-		check("while it goes first, and the other's log is shorter and newer", "b", logEnd{term: 3, index: 6}, true)
+		check("while it goes first, and the other's log is as long and newer", "b", logPosition{term: 3, index: 7}, true)
+		check("while it goes first, and the other's log is shorter and newer", "b", logPosition{term: 3, index: 6}, true)
 		check("while the other goes first", "a", mine, true)
-		time.Sleep(p.life)
+		time.Sleep(p.ttl)
 		check("after others have waited in vain", "b", mine, true)
 		end()
 
-		p.promise("b")
+		p.reserve("b")
 		p.voted("me")
 		free("after it has voted for itself", true)
 		check("after it has voted for itself", "b", mine, false)
 	})
 }
 
-// TestPledgeAsksAgain: a candidate that hears of another asks again at once, but two
-// that refuse each other do not do so without a pause.
-func TestPledgeAsksAgain(t *testing.T) {
+// A competing request triggers an immediate, rate-limited retry.
+func TestPreVoteRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPledge(pledgeGroup(), "me", raftlib.DefaultHeartbeatTimeout)
+		p := newVoteReservation(tieBreakGroup(), "me", raftlib.DefaultHeartbeatTimeout)
 		woken := func() bool {
-			_, again := p.free()
-			p.open("b", logEnd{})
+			_, again := p.mayCampaign()
+			p.mayGrant("b", logPosition{})
 			select {
 			case <-again:
 				return true
@@ -82,9 +80,9 @@ func TestPledgeAsksAgain(t *testing.T) {
 			}
 		}
 		if woken() {
-			t.Error("one that asks for nothing was told to ask again")
+			t.Error("a retry was signaled without an outstanding request")
 		}
-		defer p.begin(logEnd{})()
+		defer p.begin(logPosition{})()
 		for _, want := range []bool{true, false, false} {
 			if got := woken(); got != want {
 				t.Errorf("told to ask again = %v, want %v", got, want)
@@ -92,35 +90,34 @@ func TestPledgeAsksAgain(t *testing.T) {
 		}
 		time.Sleep(raftlib.DefaultHeartbeatTimeout / 10)
 		if !woken() {
-			t.Error("a tenth of the time-out later it was not told to ask again")
+			t.Error("no retry was signaled after a tenth of the timeout")
 		}
 	})
 }
 
-// TestPledgeKept: a replica that has promised its vote, or given it, lets no other
-// candidate's pre-vote through to the library for half of a heartbeat time-out.
-func TestPledgeKept(t *testing.T) {
+// After a pre-vote or vote, other candidates' pre-votes are denied for half a heartbeat timeout.
+func TestReservationDeniesOtherCandidates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
 		third := pair.node("c", 3, nil)
 		defer third.Close()
-		voter := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
-		candidates := []*played{
-			play(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5), play(t, third, wire.ShardGroup(0), 3, raft.Candidate, 5),
+		voter := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		candidates := []*fakeReplica{
+			newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5), newFakeReplica(t, third, wire.ShardGroup(0), 3, raft.Candidate, 5),
 		}
-		preVote := func(c *played) (granted bool) {
+		preVote := func(c *fakeReplica) (granted bool) {
 			answered := make(chan raft.RequestPreVoteResponse, 1)
 			go func() {
-				var answer raft.RequestPreVoteResponse
-				_ = c.RequestPreVote(voter.id, "", &raft.RequestPreVoteRequest{Term: 6}, &answer)
-				answered <- answer
+				var reply raft.RequestPreVoteResponse
+				_ = c.RequestPreVote(voter.id, "", &raft.RequestPreVoteRequest{Term: 6}, &reply)
+				answered <- reply
 			}()
 			rpc := voter.next(t)
 			rpc.Respond(&raft.RequestPreVoteResponse{Term: 5, Granted: true}, nil)
 			return (<-answered).Granted
 		}
-		kept := func(what string, c *played) {
+		kept := func(what string, c *fakeReplica) {
 			t.Helper()
 			began := time.Now()
 			if !preVote(c) {
@@ -147,7 +144,7 @@ func TestPledgeKept(t *testing.T) {
 	})
 }
 
-// TestPrecedes: of two one goes first, and not the same in every group.
+// Precedence is a strict order that varies by group.
 func TestPrecedes(t *testing.T) {
 	ids := []raft.ServerID{"a/0000000000000001/1", "b/0000000000000002/2", "c/0000000000000003/3"}
 	const groups = 64

@@ -14,21 +14,21 @@ import (
 )
 
 // Transport is the raft.Transport of one replica. Raft closes it when the replica shuts down.
-type Port struct {
-	identity
-	*receiver
-	*leadership
+type Transport struct {
+	localReplica
+	*rpcReceiver
+	*leaderState
 
 	mux    *Mux
 	closer sync.Once
-	ids    parsedIDs
-	hooks  atomic.Pointer[hooks]
+	ids    replicaIDCache
+	hooks  atomic.Pointer[raftAccessors]
 	ticket atomic.Pointer[heldTicket] // for the next TimeoutNow; may be nil
 }
 
 // raftAccessors read the replica's Raft state. They may be called with locks held and must not
 // block.
-type hooks struct {
+type raftAccessors struct {
 	state         func() raft.RaftState
 	term          func() uint64
 	leader        func() raft.ServerID
@@ -36,16 +36,16 @@ type hooks struct {
 	configuration func() raft.Configuration
 }
 
-func newPort(m *Mux, group wire.GroupID, me replica.ID) *Port {
-	p := &Port{identity: identity{group: group, me: me, id: me.ServerID()}, mux: m}
-	p.receiver = newReceiver(&m.cfg, p.identity, &p.hooks)
-	p.leadership = newLeadership(&m.cfg, p.id, &p.hooks)
+func newTransport(m *Mux, group wire.GroupID, me replica.ID) *Transport {
+	p := &Transport{localReplica: localReplica{group: group, me: me, id: me.ServerID()}, mux: m}
+	p.rpcReceiver = newReceiver(&m.cfg, p.localReplica, &p.hooks)
+	p.leaderState = newLeaderState(&m.cfg, p.id, &p.hooks)
 	return p
 }
 
 // Attach connects the transport to its replica. Until then it rejects all incoming requests.
-func (p *Port) Attach(r *raft.Raft) {
-	p.hooks.Store(&hooks{
+func (t *Transport) Attach(r *raft.Raft) {
+	t.hooks.Store(&raftAccessors{
 		state: r.State,
 		term:  r.CurrentTerm,
 		leader: func() raft.ServerID {
@@ -58,12 +58,12 @@ func (p *Port) Attach(r *raft.Raft) {
 }
 
 // start queues a message. If it returns nil, finish is called exactly once.
-func (p *Port) start(id raft.ServerID, m wire.Message, timeout time.Duration, gone <-chan struct{}, finish func(*call)) error {
-	to, err := p.ids.parse(id)
+func (t *Transport) start(id raft.ServerID, m wire.Message, timeout time.Duration, gone <-chan struct{}, finish func(*outboundRPC)) error {
+	to, err := t.ids.parse(id)
 	if err != nil {
 		return err
 	}
-	peer, err := p.mux.peer(to.Node)
+	peer, err := t.mux.peer(to.Node)
 	if err != nil {
 		return err
 	}
@@ -71,20 +71,20 @@ func (p *Port) start(id raft.ServerID, m wire.Message, timeout time.Duration, go
 	if m.Kind == wire.MessageAppend {
 		l = peer.appends
 	}
-	return l.enqueue(&call{
-		port: p, to: to, id: id, message: m, deadline: time.Now().Add(timeout), gone: gone, finish: finish,
+	return l.enqueue(&outboundRPC{
+		transport: t, to: to, id: id, message: m, deadline: time.Now().Add(timeout), canceled: gone, finish: finish,
 	})
 }
 
 // roundTrip sends a message and waits for the response.
-func (p *Port) do(id raft.ServerID, m wire.Message, timeout time.Duration) (wire.Answer, error) {
-	done := make(chan *call, 1)
-	err := p.start(id, m, timeout, nil, func(c *call) { done <- c })
+func (t *Transport) roundTrip(id raft.ServerID, m wire.Message, timeout time.Duration) (wire.Response, error) {
+	done := make(chan *outboundRPC, 1)
+	err := t.start(id, m, timeout, nil, func(c *outboundRPC) { done <- c })
 	if err != nil {
-		return wire.Answer{}, err
+		return wire.Response{}, err
 	}
 	c := <-done
-	return c.answer, c.err
+	return c.response, c.err
 }
 
 var errDeposed = errors.New("cluster: raft call: the replica is in a newer term")
@@ -95,81 +95,81 @@ var errDeposed = errors.New("cluster: raft call: the replica is in a newer term"
 // A heartbeat response with a newer term becomes an error. Otherwise Raft would count it as
 // follower contact, and a deposed leader would keep leading, and denying votes, until its next
 // append.
-func (p *Port) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest,
+func (t *Transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse,
 ) error {
-	timeout := p.mux.cfg.Timeout
+	timeout := t.mux.cfg.Timeout
 	beat := wire.IsHeartbeat(args)
 	if !beat {
 		timeout = appendTimeout
 		args.Entries = wire.FirstEntries(args.Entries)
 	}
-	answer, err := p.do(id, wire.MessageOfAppend(args), timeout)
-	if err == nil && beat && answer.Term > args.Term {
+	reply, err := t.roundTrip(id, wire.MessageOfAppend(args), timeout)
+	if err == nil && beat && reply.Term > args.Term {
 		err = errDeposed
 	}
 	if err != nil {
 		return err
 	}
-	*resp = answer.Append()
+	*resp = reply.Append()
 	return nil
 }
 
 // RequestVote implements raft.Transport. The leadership transfer flag makes voters ignore their
 // current leader, so it is sent only in the term that a ticket authorized.
-func (p *Port) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if p.silent() {
-		return errSilent
+func (t *Transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if t.stalled() {
+		return errStalled
 	}
-	p.pledge.voted(p.id)
-	answer, err := p.do(id, wire.Message{
-		Kind: wire.MessageVote, Term: args.Term, Index: args.LastLogIndex, At: args.LastLogTerm,
-		Transfer: args.LeadershipTransfer && args.Term == p.elected.Load(),
-	}, p.mux.cfg.Timeout)
+	t.reservation.voted(t.id)
+	reply, err := t.roundTrip(id, wire.Message{
+		Kind: wire.MessageVote, Term: args.Term, Index: args.LastLogIndex, LogTerm: args.LastLogTerm,
+		Transfer: args.LeadershipTransfer && args.Term == t.transferTerm.Load(),
+	}, t.mux.cfg.Timeout)
 	if err != nil {
 		return err
 	}
-	*resp = raft.RequestVoteResponse{Term: answer.Term, Granted: answer.OK}
+	*resp = raft.RequestVoteResponse{Term: reply.Term, Granted: reply.OK}
 	return nil
 }
 
 // errStalled keeps a stalled replica from campaigning.
-var errSilent = errors.New("cluster: raft RPC: this replica is stalled")
+var errStalled = errors.New("cluster: raft RPC: this replica is stalled")
 
 // AppendEntriesPipeline implements raft.Transport.
-func (p *Port) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
-	return newAppendPipeline(p, id), nil
+func (t *Transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
+	return newAppendPipeline(t, id), nil
 }
 
 // InstallSnapshot implements raft.Transport.
-func (p *Port) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, args *raft.InstallSnapshotRequest,
+func (t *Transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
 	start := time.Now()
-	answer, err := p.sendSnapshot(id, wire.Message{
-		Kind: wire.MessageSnapshot, Term: args.Term, Index: args.LastLogIndex, At: args.LastLogTerm,
-		Snapshot: wire.SnapshotHead{
+	reply, err := t.sendSnapshot(id, wire.Message{
+		Kind: wire.MessageSnapshot, Term: args.Term, Index: args.LastLogIndex, LogTerm: args.LastLogTerm,
+		Snapshot: wire.SnapshotHeader{
 			Version: args.SnapshotVersion, Configuration: args.Configuration,
-			ConfiguredAt: args.ConfigurationIndex, Size: args.Size,
+			ConfigurationIndex: args.ConfigurationIndex, Size: args.Size,
 		},
 	}, data)
-	if shard, ok := p.group.Shard(); ok {
+	if shard, ok := t.group.Shard(); ok {
 		told := err
-		if err == nil && !answer.OK {
-			told = errSnapshotRefused
+		if err == nil && !reply.OK {
+			told = errSnapshotRejected
 		}
-		p.mux.cfg.SnapshotSent(shard, args.Size, time.Since(start), told)
+		t.mux.cfg.SnapshotSent(shard, args.Size, time.Since(start), told)
 	}
 	if err != nil {
 		return err
 	}
-	*resp = raft.InstallSnapshotResponse{Term: answer.Term, Success: answer.OK}
+	*resp = raft.InstallSnapshotResponse{Term: reply.Term, Success: reply.OK}
 	return nil
 }
 
 // Close implements raft.WithClose. It unregisters the replica and rejects its queued requests.
-func (p *Port) Close() error {
-	p.mux.ports[p.group].CompareAndSwap(p, nil)
-	p.closer.Do(p.receiver.close)
+func (t *Transport) Close() error {
+	t.mux.transports[t.group].CompareAndSwap(t, nil)
+	t.closer.Do(t.rpcReceiver.close)
 	return nil
 }

@@ -13,14 +13,13 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// TestMuxRequests: each request of the library arrives as it was sent, with the
-// sender's own name, and so does the answer.
+// Every kind of request and response arrives intact, with the sender's identity.
 func TestMuxRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		a := play(t, pair.a, wire.ShardGroup(7), 11, raft.Leader, 5)
-		b := play(t, pair.b, wire.ShardGroup(7), 12, raft.Follower, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(7), 11, raft.Leader, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(7), 12, raft.Follower, 5)
 		time.Sleep(time.Second) // until b votes
 		from, to := a.me.ServerID(), b.me.ServerID()
 		header := raft.RPCHeader{ProtocolVersion: 3, ID: []byte(from), Addr: []byte(from)}
@@ -55,7 +54,7 @@ func TestMuxRequests(t *testing.T) {
 			string(got.ID) != string(from) || string(got.Addr) != string(from) {
 			t.Errorf("vote request arrived as %+v", rpc.Command)
 		} else if got.LeadershipTransfer {
-			t.Error("vote request has the leader's consent, which nobody gave")
+			t.Error("the transfer flag was sent without a ticket")
 		}
 		rpc.Respond(&raft.RequestVoteResponse{Term: 6, Granted: true}, nil)
 		if err := <-done; err != nil || vote.Term != 6 || !vote.Granted {
@@ -63,7 +62,7 @@ func TestMuxRequests(t *testing.T) {
 		}
 
 		go func() {
-			_, _, err := a.askPreVote(to, &raft.RequestPreVoteRequest{Term: 6, LastLogIndex: 9, LastLogTerm: 5})
+			_, _, err := a.tryPreVote(to, &raft.RequestPreVoteRequest{Term: 6, LastLogIndex: 9, LastLogTerm: 5})
 			done <- err
 		}()
 		rpc = b.next(t)
@@ -72,7 +71,7 @@ func TestMuxRequests(t *testing.T) {
 			t.Errorf("pre-vote request arrived as %+v", rpc.Command)
 		}
 		rpc.Respond(nil, errors.New("unexpected command"))
-		if err := <-done; !errors.Is(err, errCallRefused) || bytes.Contains([]byte(err.Error()), []byte("unexpected command")) {
+		if err := <-done; !errors.Is(err, errRPCRejected) || bytes.Contains([]byte(err.Error()), []byte("unexpected command")) {
 			t.Errorf("askPreVote = %v, want a refusal that the library does not take for a vote", err)
 		}
 	})
@@ -94,26 +93,25 @@ func sameAppend(command any, want *raft.AppendEntriesRequest) bool {
 		got.LeaderCommitIndex == want.LeaderCommitIndex && bytes.Equal(got.ID, want.ID) && bytes.Equal(got.Addr, want.Addr)
 }
 
-// TestMuxWrongReplica: a request for another replica of the same group, or on the
-// same node's earlier disk, reaches nobody, and its sender hears so.
+// A request for another replica number or data directory is rejected.
 func TestMuxWrongReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		time.Sleep(time.Second)
 		for _, wrong := range []replica.ID{
 			{Node: "b", Directory: b.me.Directory, Number: 3},
 			{Node: "b", Directory: replica.DirectoryID{9}, Number: 2},
 		} {
 			err := a.RequestPreVote(wrong.ServerID(), "", &raft.RequestPreVoteRequest{Term: 6}, &raft.RequestPreVoteResponse{})
-			if !errors.Is(err, errCallRefused) {
+			if !errors.Is(err, errRPCRejected) {
 				t.Errorf("RequestPreVote of %s = %v, want a refusal", wrong.ServerID(), err)
 			}
 			a.is.Store(int64(raft.Leader))
 			err = a.AppendEntries(wrong.ServerID(), "", &raft.AppendEntriesRequest{Term: 5}, &raft.AppendEntriesResponse{})
-			if !errors.Is(err, errCallRefused) {
+			if !errors.Is(err, errRPCRejected) {
 				t.Errorf("heartbeat to %s = %v, want a refusal", wrong.ServerID(), err)
 			}
 			a.is.Store(int64(raft.Candidate))
@@ -124,11 +122,11 @@ func TestMuxWrongReplica(t *testing.T) {
 		}
 		nobody := replica.ID{Node: "c", Number: 1}
 		if err := a.RequestVote(nobody.ServerID(), "", &raft.RequestVoteRequest{Term: 6},
-			&raft.RequestVoteResponse{}); !errors.Is(err, errCallTimeout) {
+			&raft.RequestVoteResponse{}); !errors.Is(err, errRPCTimeout) {
 			t.Errorf("RequestVote of a node that is not there = %v, want errCallTimeout", err)
 		}
 		if err := a.RequestVote("nonsense", "", &raft.RequestVoteRequest{Term: 6}, &raft.RequestVoteResponse{}); err == nil {
-			t.Error("RequestVote of an ID that is none = nil")
+			t.Error("RequestVote with an invalid ID = nil")
 		}
 		if _, err := pair.b.Open(wire.ShardGroup(0), 7); err == nil {
 			t.Error("open of a second replica of a group = nil")
@@ -136,60 +134,59 @@ func TestMuxWrongReplica(t *testing.T) {
 	})
 }
 
-// TestMuxWrongNode: who dials the wrong node gets no answer.
+// A connection that reaches the wrong node gets no response.
 func TestMuxWrongNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		pair.net.Change(func() { pair.net.Accept["c"] = pair.b.Serve }) // the address of b is taken for c's
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		pair.net.Change(func() { pair.net.Accept["c"] = pair.b.Serve }) // c resolves to b
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		time.Sleep(time.Second)
 		other := replica.ID{Node: "c", Directory: b.me.Directory, Number: 2}
 		if err := a.RequestVote(other.ServerID(), "", &raft.RequestVoteRequest{Term: 6},
-			&raft.RequestVoteResponse{}); !errors.Is(err, errCallTimeout) {
+			&raft.RequestVoteResponse{}); !errors.Is(err, errRPCTimeout) {
 			t.Errorf("RequestVote = %v, want errCallTimeout", err)
 		}
 		b.none(t, "a request for another node")
 	})
 }
 
-// TestMuxQueueBound: beyond its bound the queue to a peer refuses.
-func TestMuxQueueBound(t *testing.T) {
+func TestMuxQueueLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
 		pair.net.Isolate("b", true)
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
 		to := replica.ID{Node: "b", Directory: replica.DirectoryID{2}, Number: 2}.ServerID()
-		results := make(chan error, maxQueuedCalls+1)
-		for range maxQueuedCalls + 1 {
+		results := make(chan error, maxQueuedRPCs+1)
+		for range maxQueuedRPCs + 1 {
 			go func() {
 				results <- a.RequestVote(to, "", &raft.RequestVoteRequest{Term: 6}, &raft.RequestVoteResponse{})
 			}()
 		}
 		full := 0
-		for range maxQueuedCalls + 1 {
-			if errors.Is(<-results, errCallQueue) {
+		for range maxQueuedRPCs + 1 {
+			if errors.Is(<-results, errQueueFull) {
 				full++
 			}
 		}
 		if full != 1 {
-			t.Errorf("%d of %d calls found the queue full, want 1", full, maxQueuedCalls+1)
+			t.Errorf("%d of %d calls found the queue full, want 1", full, maxQueuedRPCs+1)
 		}
 		big := &raft.AppendEntriesRequest{Term: 5, Entries: []*raft.Log{{Index: 1, Data: make([]byte, wire.MaxMessageBytes)}}}
-		if err := a.AppendEntries(to, "", big, &raft.AppendEntriesResponse{}); !errors.Is(err, errCallTooLarge) {
+		if err := a.AppendEntries(to, "", big, &raft.AppendEntriesResponse{}); !errors.Is(err, errRPCTooLarge) {
 			t.Errorf("append of more than a message may have = %v, want errCallTooLarge", err)
 		}
 	})
 }
 
-// TestMuxClose: whoever waits for an answer gets an error.
+// Close fails all outstanding RPCs.
 func TestMuxClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		results := make(chan error, 4)
 		appended := func(to raft.ServerID) {
 			results <- a.AppendEntries(to, "", &raft.AppendEntriesRequest{Term: 5, PrevLogEntry: 1}, &raft.AppendEntriesResponse{})

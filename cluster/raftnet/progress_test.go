@@ -6,11 +6,10 @@ import (
 	"time"
 )
 
-// TestProgress: answers of an older term say nothing, and a heartbeat says only
-// that the replica is there.
+// Responses from older terms are ignored, and a heartbeat does not advance the match index.
 func TestProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var p progress
+		var p progressTracker
 		start := time.Now()
 		p.record("a", 3, 10)
 		p.record("a", 3, 0)

@@ -11,15 +11,15 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 )
 
-// Polls share a connection, and get another when the peer has closed it. A call, which must not be repeated, has its own.
+// Polls share a connection and redial if the peer has closed it. Request always dials.
 func TestPollsShareAConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config{Node: "b", Directory: replica.DirectoryID{1}, Timeout: time.Second, Log: slog.New(slog.DiscardHandler)}
-		cfg.Answer = func(_ context.Context, question []byte) ([]byte, error) {
-			if string(question) == "slow" {
+		cfg.Handler = func(_ context.Context, request []byte) ([]byte, error) {
+			if string(request) == "slow" {
 				time.Sleep(idleTimeout / 2)
 			}
-			return question, nil
+			return request, nil
 		}
 		b := New(cfg)
 		defer b.Close()
@@ -32,10 +32,10 @@ func TestPollsShareAConnection(t *testing.T) {
 		}
 		a := New(cfg)
 		defer a.Close()
-		ask := func(by func(context.Context, string, []byte) ([]byte, error), question string, dials int) {
+		ask := func(by func(context.Context, string, []byte) ([]byte, error), request string, dials int) {
 			t.Helper()
-			if answer, err := by(t.Context(), "b", []byte(question)); err != nil || string(answer) != question || len(accepted) != dials {
-				t.Fatalf("%s: answer %q, %v after %d dials, want the question after %d", question, answer, err, len(accepted), dials)
+			if reply, err := by(t.Context(), "b", []byte(request)); err != nil || string(reply) != request || len(accepted) != dials {
+				t.Fatalf("%s: answer %q, %v after %d dials, want the question after %d", request, reply, err, len(accepted), dials)
 			}
 		}
 		for range 100 {
@@ -44,7 +44,7 @@ func TestPollsShareAConnection(t *testing.T) {
 		}
 		accepted[0].Close()
 		ask(a.Poll, "after the peer has closed", 2)
-		ask(a.Call, "a call", 3)
+		ask(a.Request, "a call", 3)
 
 		impatient, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()

@@ -16,8 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
 )
 
-// TestMuxCommits: many groups elect and commit over a network with delays whose
-// connections break again and again.
+// Many groups elect leaders and commit despite delays and repeated connection resets.
 func TestMuxCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const groups, lines = 32, 6
@@ -45,8 +44,7 @@ func TestMuxCommits(t *testing.T) {
 	})
 }
 
-// TestMuxSnapshotInstall: a replica that is behind everything that the leader's
-// log still has gets a snapshot, while the other groups go on.
+// A replica that is behind the truncated log receives a snapshot while other groups continue.
 func TestMuxSnapshotInstall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const groups = 4
@@ -77,10 +75,9 @@ func TestMuxSnapshotInstall(t *testing.T) {
 	})
 }
 
-// TestMuxReturns: a leader that was cut off while it sent appends, and leads again
-// when it is back, reaches its followers at once: not over the connections on which
-// TCP still tries to deliver what nobody waits for any more.
-func TestMuxReturns(t *testing.T) {
+// A leader that regains leadership after a partition uses new connections, instead of waiting for
+// TCP to retransmit on the old ones.
+func TestLeaderReconnectsAfterPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newMuxCluster(t, 1, fault.Set{})
 		defer c.close()
@@ -98,7 +95,7 @@ func TestMuxReturns(t *testing.T) {
 				t.Fatal("the node that is back does not get the leadership")
 			}
 			other := c.nodes[c.leader(0, at)].replicas[0]
-			other.port.EndLease(other.raft.CurrentTerm())
+			other.transport.EndLease(other.raft.CurrentTerm())
 			_ = other.raft.LeadershipTransferToServer(back.id, raft.ServerAddress(back.id)).Error() // tried again
 		}
 		began := time.Now()
@@ -111,8 +108,7 @@ func TestMuxReturns(t *testing.T) {
 	})
 }
 
-// TestMuxRecovers: a follower that was away for long gets appends as soon as it is
-// back, whatever pauses the library makes after failures.
+// A follower catches up as soon as it reconnects, without waiting for Raft's backoff.
 func TestMuxRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newMuxCluster(t, 1, fault.Set{})
@@ -131,10 +127,10 @@ func TestMuxRecovers(t *testing.T) {
 	})
 }
 
-// TestMuxFaults: whatever happens to nodes and network, at most one leader of a
-// group has a lease, replicas do not differ, and all go on 3 s after it ends.
+// Under random faults, leases never overlap and replicas never diverge. All groups recover within 3
+// s.
 func TestMuxFaults(t *testing.T) {
-	for seed := range fewer(12) {
+	for seed := range seedCount(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { muxFaults(t, seed) })
 		})
@@ -182,7 +178,7 @@ func muxFaults(t *testing.T, seed uint64) {
 			for g := range groups {
 				r := c.nodes[node].replicas[g]
 				if r.raft.State() == raft.Leader {
-					r.port.EndLease(r.raft.CurrentTerm())
+					r.transport.EndLease(r.raft.CurrentTerm())
 					r.raft.LeadershipTransfer()
 				}
 			}

@@ -13,52 +13,52 @@ import (
 
 // rpcReceiver delivers incoming requests to Raft. It adds the rules on which leases depend: when a
 // replica may vote, which transfers are valid, and when a heartbeat may bypass Raft's main loop.
-type receiver struct {
+type rpcReceiver struct {
 	// Fixed after newReceiver.
-	cfg      *Config
-	silent   func() bool // see Config.Stalled
-	state    *atomic.Pointer[hooks]
-	opened   time.Duration // lease clock reading
-	consumer chan raft.RPC // unbuffered, so a completed send means that processing has begun
-	closed   chan struct{}
-	pledge   *pledge
+	cfg         *Config
+	stalled     func() bool // see Config.Stalled
+	state       *atomic.Pointer[raftAccessors]
+	opened      time.Duration // lease clock reading
+	consumer    chan raft.RPC // unbuffered, so a completed send means that processing has begun
+	closed      chan struct{}
+	reservation *voteReservation
 
 	inbox   inbox
 	handler atomic.Pointer[func(raft.RPC)] // Raft's heartbeat fast path
-	tickets tickets
+	tickets ticketIssuer
 
 	// changing is held while Raft processes a request that may change its term or leader. It
 	// disables the heartbeat fast path.
 	changing sync.RWMutex
 	// active is the request from the current leader that the main loop is processing, or nil.
-	inside atomic.Pointer[processing]
+	active atomic.Pointer[activeRequest]
 	// transferTerm is the only term in which this replica may set the leadership transfer flag.
-	elected atomic.Uint64
+	transferTerm atomic.Uint64
 }
 
-func newReceiver(cfg *Config, who identity, state *atomic.Pointer[hooks]) *receiver {
-	r := &receiver{
-		cfg: cfg, silent: func() bool { return cfg.Silent(who.group) }, state: state, opened: cfg.Clock(),
-		consumer: make(chan raft.RPC), closed: make(chan struct{}), pledge: newPledge(who.group, who.id, cfg.Timeout),
+func newReceiver(cfg *Config, who localReplica, state *atomic.Pointer[raftAccessors]) *rpcReceiver {
+	r := &rpcReceiver{
+		cfg: cfg, stalled: func() bool { return cfg.Stalled(who.group) }, state: state, opened: cfg.Clock(),
+		consumer: make(chan raft.RPC), closed: make(chan struct{}), reservation: newVoteReservation(who.group, who.id, cfg.Timeout),
 	}
 	r.inbox.process = r.process
 	return r
 }
 
 // Consumer implements raft.Transport.
-func (r *receiver) Consumer() <-chan raft.RPC { return r.consumer }
+func (r *rpcReceiver) Consumer() <-chan raft.RPC { return r.consumer }
 
 // SetHeartbeatHandler implements raft.Transport.
-func (r *receiver) SetHeartbeatHandler(handler func(raft.RPC)) { r.handler.Store(&handler) }
+func (r *rpcReceiver) SetHeartbeatHandler(handler func(raft.RPC)) { r.handler.Store(&handler) }
 
 // close rejects further requests and waits for the inbox to drain. It must be called only once.
-func (r *receiver) close() {
+func (r *rpcReceiver) close() {
 	close(r.closed)
 	r.inbox.close()
 }
 
 // process passes a request to Raft and waits for the response.
-func (r *receiver) process(in *inbound) wire.Answer {
+func (r *rpcReceiver) process(in *inboundRequest) wire.Response {
 	switch in.message.Kind {
 	case wire.MessageVote, wire.MessagePreVote:
 		return r.processVote(in)
@@ -71,7 +71,7 @@ func (r *receiver) process(in *inbound) wire.Answer {
 
 // processAppend keeps the fast path open for the current leader's heartbeats, so that a slow append
 // or snapshot does not cause an election.
-func (r *receiver) processAppend(in *inbound) wire.Answer {
+func (r *rpcReceiver) processAppend(in *inboundRequest) wire.Response {
 	same := r.follows(raft.ServerID(in.sender), in.message.Term)
 	if !same {
 		r.changing.Lock()
@@ -84,106 +84,106 @@ func (r *receiver) processAppend(in *inbound) wire.Answer {
 //   - for one heartbeat timeout after startup, because a leader may still hold a lease from before;
 //   - without a configuration, because an empty replica would vote for any candidate;
 //   - while stalled, because the new leader would depend on a replica that cannot write.
-func (r *receiver) processVote(in *inbound) wire.Answer {
+func (r *rpcReceiver) processVote(in *inboundRequest) wire.Response {
 	cfg := r.cfg
-	if cfg.Clock()-r.opened < cfg.Timeout && !cfg.Faults.Has(fault.VoteAtOnce) {
-		return wire.Answer{Refused: wire.RefusedYoung}
+	if cfg.Clock()-r.opened < cfg.Timeout && !cfg.Faults.Has(fault.VoteAfterRestart) {
+		return wire.Response{Rejected: wire.RejectJustStarted}
 	}
 	hooks := r.state.Load()
 	if len(hooks.configuration().Servers) == 0 && !cfg.Faults.Has(fault.VoteEmpty) {
-		return wire.Answer{Refused: wire.RefusedEmpty}
+		return wire.Response{Rejected: wire.RejectNoConfiguration}
 	}
-	if r.silent() {
-		return wire.Answer{Refused: wire.RefusedSilent}
+	if r.stalled() {
+		return wire.Response{Rejected: wire.RejectStalled}
 	}
 	r.changing.Lock()
 	defer r.changing.Unlock()
 	candidate := raft.ServerID(in.sender)
-	if in.message.Kind == wire.MessagePreVote && !r.pledge.open(candidate, logEnd{in.message.At, in.message.Index}) {
-		return wire.Answer{Term: hooks.term()}
+	if in.message.Kind == wire.MessagePreVote && !r.reservation.mayGrant(candidate, logPosition{in.message.LogTerm, in.message.Index}) {
+		return wire.Response{Term: hooks.term()}
 	}
-	answer := r.deliver(in, nil, false)
-	if r.silent() {
-		return wire.Answer{Refused: wire.RefusedSilent}
+	reply := r.deliver(in, nil, false)
+	if r.stalled() {
+		return wire.Response{Rejected: wire.RejectStalled}
 	}
 	switch {
-	case answer.OK && in.message.Kind == wire.MessagePreVote:
-		r.pledge.promise(candidate)
-	case answer.OK:
-		r.pledge.voted(candidate)
+	case reply.OK && in.message.Kind == wire.MessagePreVote:
+		r.reservation.reserve(candidate)
+	case reply.OK:
+		r.reservation.voted(candidate)
 	}
-	return answer
+	return reply
 }
 
 // processTimeoutNow starts an election if the current leader presents a valid ticket and the main
 // loop accepts the request before the ticket expires. If the term changes at the last moment,
 // transferTerm makes it an ordinary election.
-func (r *receiver) processTimeoutNow(in *inbound) wire.Answer {
+func (r *rpcReceiver) processTimeoutNow(in *inboundRequest) wire.Response {
 	r.changing.Lock()
 	defer r.changing.Unlock()
 	leader, term := raft.ServerID(in.sender), in.message.Term
-	left := r.tickets.take(in.message.Ticket, term, leader, r.cfg.Clock())
+	left := r.tickets.redeem(in.message.Ticket, term, leader, r.cfg.Clock())
 	if left <= 0 || !r.follows(leader, term) {
-		return wire.Answer{Refused: wire.RefusedTicket}
+		return wire.Response{Rejected: wire.RejectTicket}
 	}
-	r.elected.Store(term + 1)
+	r.transferTerm.Store(term + 1)
 	timer := time.NewTimer(left)
 	defer timer.Stop()
 	return r.deliver(in, timer.C, false)
 }
 
 // issueTicket responds to a leader that wants to transfer leadership to this replica.
-func (r *receiver) giveTicket(m *wire.Message, sender []byte) wire.Answer {
+func (r *rpcReceiver) issueTicket(m *wire.Message, sender []byte) wire.Response {
 	leader := raft.ServerID(sender)
-	if r.silent() {
-		return wire.Answer{Refused: wire.RefusedSilent}
+	if r.stalled() {
+		return wire.Response{Rejected: wire.RejectStalled}
 	}
 	if r.cfg.Declines() || !r.follows(leader, m.Term) {
-		return wire.Answer{Refused: wire.RefusedTicket}
+		return wire.Response{Rejected: wire.RejectTicket}
 	}
-	return wire.Answer{OK: true, Term: m.Term, Number: r.tickets.give(m.Term, leader, r.cfg.Clock())}
+	return wire.Response{OK: true, Term: m.Term, Number: r.tickets.issue(m.Term, leader, r.cfg.Clock())}
 }
 
 // follows reports whether the replica is a follower of that leader in that term.
-func (r *receiver) follows(leader raft.ServerID, term uint64) bool {
+func (r *rpcReceiver) follows(leader raft.ServerID, term uint64) bool {
 	hooks := r.state.Load()
 	return hooks.state() == raft.Follower && hooks.term() == term && hooks.leader() == leader
 }
 
 // deliver passes a request to Raft's main loop, unless late fires first.
-func (r *receiver) deliver(in *inbound, late <-chan time.Time, passable bool) wire.Answer {
+func (r *rpcReceiver) deliver(in *inboundRequest, late <-chan time.Time, allowFastPath bool) wire.Response {
 	response := make(chan raft.RPCResponse, 1)
 	rpc := raft.RPC{Command: in.message.Request(in.sender), Reader: in.reader, RespChan: response}
 	select {
 	case r.consumer <- rpc:
 	case <-late:
-		return wire.Answer{Refused: wire.RefusedTicket}
+		return wire.Response{Rejected: wire.RejectTicket}
 	case <-r.closed:
-		return wire.Answer{Refused: wire.RefusedReplica}
+		return wire.Response{Rejected: wire.RejectNoReplica}
 	}
-	work := &processing{ask: make(chan chan bool), over: make(chan struct{})}
+	work := &activeRequest{probe: make(chan chan bool), done: make(chan struct{})}
 	if in.message.Kind == wire.MessageAppend {
 		work.stalledAt = time.Now().Add(stalledAppendTimeouts * r.cfg.Timeout)
 	}
-	defer close(work.over)
-	if passable {
-		r.inside.Store(work)
-		defer r.inside.Store(nil)
+	defer close(work.done)
+	if allowFastPath {
+		r.active.Store(work)
+		defer r.active.Store(nil)
 	}
 	for {
 		select {
 		case got := <-response:
-			return wire.AnswerOf(got)
-		case answer := <-work.ask:
+			return wire.ResponseOf(got)
+		case reply := <-work.probe:
 			select {
 			case got := <-response:
-				answer <- false
-				return wire.AnswerOf(got)
+				reply <- false
+				return wire.ResponseOf(got)
 			default:
-				answer <- true
+				reply <- true
 			}
 		case <-r.closed:
-			return wire.Answer{Refused: wire.RefusedReplica}
+			return wire.Response{Rejected: wire.RejectNoReplica}
 		}
 	}
 }
@@ -201,32 +201,32 @@ func (r *receiver) deliver(in *inbound, late <-chan time.Time, passable bool) wi
 //
 // If these conditions do not hold throughout, the heartbeat is rejected so that no lease relies on
 // it.
-func (r *receiver) passHeartbeat(request *raft.AppendEntriesRequest, response chan raft.RPCResponse) (wire.Answer, bool) {
+func (r *rpcReceiver) fastHeartbeat(request *raft.AppendEntriesRequest, response chan raft.RPCResponse) (wire.Response, bool) {
 	hooks, handler := r.state.Load(), r.handler.Load()
 	if handler == nil || !r.changing.TryRLock() {
-		return wire.Answer{}, false
+		return wire.Response{}, false
 	}
 	defer r.changing.RUnlock()
 	start := time.Now()
 	half := r.cfg.Timeout / 2
 	quiet := start.Sub(hooks.lastContact()) < half
-	inside := r.inside.Load()
-	if inside != nil && !inside.stalledAt.IsZero() && start.After(inside.stalledAt) {
-		return wire.Answer{Refused: wire.RefusedSilent}, true
+	active := r.active.Load()
+	if active != nil && !active.stalledAt.IsZero() && start.After(active.stalledAt) {
+		return wire.Response{Rejected: wire.RejectStalled}, true
 	}
-	busy := !quiet && inside != nil && inside.goesOn()
+	busy := !quiet && active != nil && active.running()
 	if !quiet && !busy || !r.follows(raft.ServerID(request.ID), request.Term) {
-		return wire.Answer{}, false
+		return wire.Response{}, false
 	}
 	(*handler)(raft.RPC{Command: request, RespChan: response})
 	select {
 	case got := <-response:
-		if quiet && time.Since(start) < half || busy && inside.goesOn() {
-			return wire.AnswerOf(got), true
+		if quiet && time.Since(start) < half || busy && active.running() {
+			return wire.ResponseOf(got), true
 		}
-		return wire.Answer{Refused: wire.RefusedBusy}, true
+		return wire.Response{Rejected: wire.RejectBusy}, true
 	default: // the library does not respond when it is shutting down
-		return wire.Answer{Refused: wire.RefusedReplica}, true
+		return wire.Response{Rejected: wire.RejectNoReplica}, true
 	}
 }
 
@@ -236,21 +236,21 @@ func (r *receiver) passHeartbeat(request *raft.AppendEntriesRequest, response ch
 const stalledAppendTimeouts = 20
 
 // activeRequest is a request that Raft's main loop is processing.
-type processing struct {
-	ask  chan chan bool // asks the inbox worker whether the response is still outstanding
-	over chan struct{}  // closed when the request is complete
+type activeRequest struct {
+	probe chan chan bool // asks the inbox worker whether the response is still outstanding
+	done  chan struct{}  // closed when the request is complete
 
 	stalledAt time.Time // zero for a snapshot, whose duration depends on its size
 }
 
 // running reports whether the main loop is still processing the request. Only the inbox worker can
 // tell, because it is the goroutine that receives the response.
-func (p *processing) goesOn() bool {
-	answer := make(chan bool, 1)
+func (p *activeRequest) running() bool {
+	reply := make(chan bool, 1)
 	select {
-	case p.ask <- answer:
-		return <-answer
-	case <-p.over:
+	case p.probe <- reply:
+		return <-reply
+	case <-p.done:
 		return false
 	}
 }

@@ -11,9 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// A replica votes only if it can know of every leader: not right after its start, not without
-// a Configuration, and not with a stalled disk. What it hands to the library it answers as
-// the library does.
+// The receiver applies its voting restrictions, and otherwise returns Raft's response.
 func TestReceiverVotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout = time.Second
@@ -21,39 +19,39 @@ func TestReceiverVotes(t *testing.T) {
 		began := time.Now()
 		cfg := &Config{
 			Timeout: timeout, Clock: func() time.Duration { return time.Since(began) },
-			Silent: func(wire.GroupID) bool { return silent.Load() },
+			Stalled: func(wire.GroupID) bool { return silent.Load() },
 		}
 		var configuration raft.Configuration
-		var state atomic.Pointer[hooks]
-		state.Store(&hooks{term: func() uint64 { return 5 }, configuration: func() raft.Configuration { return configuration }})
-		r := newReceiver(cfg, identity{id: "me"}, &state)
-		ask := func(when string, want wire.Answer) {
+		var state atomic.Pointer[raftAccessors]
+		state.Store(&raftAccessors{term: func() uint64 { return 5 }, configuration: func() raft.Configuration { return configuration }})
+		r := newReceiver(cfg, localReplica{id: "me"}, &state)
+		ask := func(when string, want wire.Response) {
 			t.Helper()
-			answer := make(chan wire.Answer, 1)
-			r.inbox.put(&inbound{
-				message: &wire.Message{Kind: wire.MessageVote, Term: 6}, sender: []byte("b"), reply: func(a wire.Answer) { answer <- a },
+			reply := make(chan wire.Response, 1)
+			r.inbox.put(&inboundRequest{
+				message: &wire.Message{Kind: wire.MessageVote, Term: 6}, sender: []byte("b"), reply: func(a wire.Response) { reply <- a },
 			})
 			select {
 			case rpc := <-r.Consumer():
 				rpc.Respond(&raft.RequestVoteResponse{Term: 6, Granted: true}, nil)
-			case got := <-answer:
-				answer <- got
+			case got := <-reply:
+				reply <- got
 			}
-			if got := <-answer; got != want {
+			if got := <-reply; got != want {
 				t.Errorf("%s: answer %+v, want %+v", when, got, want)
 			}
 		}
-		ask("after the start", wire.Answer{Refused: wire.RefusedYoung})
+		ask("after the start", wire.Response{Rejected: wire.RejectJustStarted})
 		time.Sleep(timeout)
-		ask("without a configuration", wire.Answer{Refused: wire.RefusedEmpty})
+		ask("without a configuration", wire.Response{Rejected: wire.RejectNoConfiguration})
 		configuration.Servers = []raft.Server{{ID: "me"}}
 		silent.Store(true)
-		ask("with a stalled disk", wire.Answer{Refused: wire.RefusedSilent})
+		ask("with a stalled disk", wire.Response{Rejected: wire.RejectStalled})
 		silent.Store(false)
-		ask("otherwise", wire.Answer{OK: true, Term: 6})
+		ask("otherwise", wire.Response{OK: true, Term: 6})
 		r.close()
-		if refused := r.inbox.put(&inbound{}); refused != wire.RefusedReplica {
-			t.Errorf("after the end: %v, want %v", refused, wire.RefusedReplica)
+		if rejected := r.inbox.put(&inboundRequest{}); rejected != wire.RejectNoReplica {
+			t.Errorf("after the end: %v, want %v", rejected, wire.RejectNoReplica)
 		}
 	})
 }

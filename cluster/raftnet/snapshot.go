@@ -24,20 +24,20 @@ const (
 	// maxSnapshots limits the snapshots that a node sends concurrently.
 	maxSnapshots = 4
 	// snapshotIOTimeout limits each read and write on a snapshot connection.
-	snapshotStall = 10 * time.Second
+	snapshotIOTimeout = 10 * time.Second
 	// snapshotKeepalive is the interval between keepalive frames during a restore.
-	snapshotAlive = time.Second
+	snapshotKeepalive = time.Second
 	// snapshotBuffer is the size of writes.
 	snapshotBuffer = 64 << 10
 )
 
 // errSnapshotRejected means that the follower has newer state or failed to restore the snapshot.
-var errSnapshotRefused = errors.New("cluster: the follower rejected the snapshot")
+var errSnapshotRejected = errors.New("cluster: the follower rejected the snapshot")
 
 // snapshotStream is an outgoing snapshot on its own connection. The sender writes a message frame
 // and the content. The receiver sends empty keepalive frames, then the response.
 type snapshotStream struct {
-	call   *call
+	rpc    *outboundRPC
 	ctx    context.Context
 	cancel context.CancelFunc
 
@@ -46,45 +46,45 @@ type snapshotStream struct {
 }
 
 // sendSnapshot streams a snapshot and waits until the peer has restored it or leadership is lost.
-func (p *Port) sendSnapshot(id raft.ServerID, m wire.Message, data io.Reader) (wire.Answer, error) {
-	to, err := p.ids.parse(id)
+func (t *Transport) sendSnapshot(id raft.ServerID, m wire.Message, data io.Reader) (wire.Response, error) {
+	to, err := t.ids.parse(id)
 	if err != nil {
-		return wire.Answer{}, err
+		return wire.Response{}, err
 	}
 	if m.Size() > wire.MaxFrameBytes-wire.FrameOverhead {
-		return wire.Answer{}, errCallTooLarge
+		return wire.Response{}, errRPCTooLarge
 	}
-	s := &snapshotStream{call: &call{port: p, to: to, id: id, message: m}}
-	s.ctx, s.cancel = context.WithCancel(p.mux.ctx)
+	s := &snapshotStream{rpc: &outboundRPC{transport: t, to: to, id: id, message: m}}
+	s.ctx, s.cancel = context.WithCancel(t.mux.ctx)
 	defer s.cancel()
-	all := p.mux.snapshots
+	all := t.mux.snapshots
 	if !all.add(s) {
-		return wire.Answer{}, errMuxClosed
+		return wire.Response{}, errMuxClosed
 	}
 	defer all.drop(s)
-	p.mux.tickSoon()
+	t.mux.tickSoon()
 	select {
 	case all.slots <- struct{}{}:
 		defer func() { <-all.slots }()
 	case <-s.ctx.Done():
-		return wire.Answer{}, errCallAbandoned
+		return wire.Response{}, errRPCCanceled
 	}
-	conn, err := p.mux.dialPeer(s.ctx, to.Node, wire.LaneSnapshot)
+	conn, err := t.mux.dialPeer(s.ctx, to.Node, wire.ConnSnapshot)
 	if err != nil {
-		return wire.Answer{}, err
+		return wire.Response{}, err
 	}
 	defer conn.Close() //nolint:errcheck // the answer is what counts
 	if !s.adopt(conn) {
-		return wire.Answer{}, errCallAbandoned
+		return wire.Response{}, errRPCCanceled
 	}
-	answer, err := s.exchange(conn, data)
+	reply, err := s.exchange(conn, data)
 	if err != nil {
-		return wire.Answer{}, fmt.Errorf("cluster: send snapshot to %s: %w", id, err)
+		return wire.Response{}, fmt.Errorf("cluster: send snapshot to %s: %w", id, err)
 	}
-	if answer.Refused != wire.RefusedNot {
-		return wire.Answer{}, fmt.Errorf("cluster: send snapshot to %s: %w: %v", id, errCallRefused, answer.Refused)
+	if reply.Rejected != wire.NotRejected {
+		return wire.Response{}, fmt.Errorf("cluster: send snapshot to %s: %w: %v", id, errRPCRejected, reply.Rejected)
 	}
-	return answer, nil
+	return reply, nil
 }
 
 // snapshotStreams tracks a node's outgoing snapshots.
@@ -120,7 +120,7 @@ func (all *snapshotStreams) drop(s *snapshotStream) {
 func (all *snapshotStreams) tick() bool {
 	list := all.list()
 	for _, s := range list {
-		if s.call.abandoned() {
+		if s.rpc.abandoned() {
 			s.abort()
 		}
 	}
@@ -161,45 +161,45 @@ func (s *snapshotStream) abort() {
 	}
 }
 
-func (s *snapshotStream) exchange(conn net.Conn, data io.Reader) (wire.Answer, error) {
-	head := binary.AppendUvarint(wire.AppendAddress(wire.BeginFrame(nil, wire.FrameMessage), s.call.address()), 1)
-	head = wire.EndFrame(wire.AppendMessage(head, &s.call.message), 0)
-	w := stallWriter{conn: conn}
+func (s *snapshotStream) exchange(conn net.Conn, data io.Reader) (wire.Response, error) {
+	head := binary.AppendUvarint(wire.AppendAddress(wire.BeginFrame(nil, wire.FrameMessage), s.rpc.address()), 1)
+	head = wire.EndFrame(wire.AppendMessage(head, &s.rpc.message), 0)
+	w := timeoutWriter{conn: conn}
 	if _, err := w.Write(head); err != nil {
-		return wire.Answer{}, err
+		return wire.Response{}, err
 	}
-	size := s.call.message.Snapshot.Size
+	size := s.rpc.message.Snapshot.Size
 	n, err := io.CopyBuffer(w, io.LimitReader(data, size), make([]byte, snapshotBuffer))
 	if err == nil && n < size {
 		err = fmt.Errorf("the snapshot has %d bytes, not %d: %w", n, size, io.ErrUnexpectedEOF)
 	}
 	if err != nil {
-		return wire.Answer{}, err
+		return wire.Response{}, err
 	}
-	r := bufio.NewReader(stallReader{conn: conn})
+	r := bufio.NewReader(timeoutReader{conn: conn})
 	for {
 		frame, err := wire.ReadFrame(r, nil, wire.MaxFrameBytes)
 		if err != nil {
-			return wire.Answer{}, err
+			return wire.Response{}, err
 		}
-		answers, err := wire.DecodeAnswers(nil, frame)
+		responses, err := wire.DecodeResponses(nil, frame)
 		if err != nil {
-			return wire.Answer{}, err
+			return wire.Response{}, err
 		}
-		if len(answers) > 0 {
-			return answers[0].Answer, nil
+		if len(responses) > 0 {
+			return responses[0].Response, nil
 		}
 	}
 }
 
 // receiveSnapshot passes a snapshot to the addressed replica, which reads it from the connection.
 func (m *Mux) receiveSnapshot(conn net.Conn, r *bufio.Reader, h wire.Hello) error {
-	if err := conn.SetReadDeadline(time.Now().Add(snapshotStall)); err != nil {
+	if err := conn.SetReadDeadline(time.Now().Add(snapshotIOTimeout)); err != nil {
 		return nil //nolint:nilerr // the connection is gone already
 	}
 	data, err := wire.ReadFrame(r, nil, wire.MaxFrameBytes)
 	if err != nil {
-		if errors.Is(err, wire.ErrFrame) {
+		if errors.Is(err, wire.ErrProtocol) {
 			return err
 		}
 		return nil
@@ -213,41 +213,41 @@ func (m *Mux) receiveSnapshot(conn net.Conn, r *bufio.Reader, h wire.Hello) erro
 		return err
 	}
 	if f.Kind != wire.FrameMessage || message.Kind != wire.MessageSnapshot {
-		return fmt.Errorf("%w: expected a snapshot", wire.ErrFrame)
+		return fmt.Errorf("%w: expected a snapshot", wire.ErrProtocol)
 	}
 	body := &snapshotBody{conn: conn, rest: message.Snapshot.Size, r: r}
-	done := make(chan wire.Answer, 1)
-	in := &inbound{
-		message: message, bytes: len(data), reader: body, reply: func(a wire.Answer) { done <- a },
+	done := make(chan wire.Response, 1)
+	in := &inboundRequest{
+		message: message, bytes: len(data), reader: body, reply: func(a wire.Response) { done <- a },
 		sender: []byte(replica.ID{Node: h.Node, Directory: h.Directory, Number: f.Address.From}.ServerID()),
 	}
-	refused := wire.RefusedReplica
-	if port := m.receiver(f.Address); port != nil {
-		refused = port.inbox.put(in)
+	rejected := wire.RejectNoReplica
+	if target := m.receiver(f.Address); target != nil {
+		rejected = target.inbox.put(in)
 	}
-	if refused != wire.RefusedNot {
-		done <- wire.Answer{Refused: refused}
+	if rejected != wire.NotRejected {
+		done <- wire.Response{Rejected: rejected}
 	}
-	answerSnapshot(conn, body, f.ID, done)
+	respondToSnapshot(conn, body, f.ID, done)
 	return nil
 }
 
 // respondToSnapshot sends keepalives until the response is ready. They start after the content has
 // been read, because the sender does not read before then.
-func answerSnapshot(conn net.Conn, body *snapshotBody, id uint64, done <-chan wire.Answer) {
-	ticker := time.NewTicker(snapshotAlive)
+func respondToSnapshot(conn net.Conn, body *snapshotBody, id uint64, done <-chan wire.Response) {
+	ticker := time.NewTicker(snapshotKeepalive)
 	defer ticker.Stop()
-	w := stallWriter{conn: conn}
+	w := timeoutWriter{conn: conn}
 	for {
 		select {
-		case answer := <-done:
-			w.Write(wire.AppendAnswers(nil, []wire.NumberedAnswer{{ID: id, Answer: answer}})) //nolint:errcheck // the sender will try again
+		case reply := <-done:
+			w.Write(wire.AppendResponses(nil, []wire.NumberedResponse{{ID: id, Response: reply}})) //nolint:errcheck // the sender will try again
 			return
 		case <-ticker.C:
 			if !body.complete.Load() {
 				continue
 			}
-			if _, err := w.Write(wire.AppendAnswers(nil, nil)); err != nil {
+			if _, err := w.Write(wire.AppendResponses(nil, nil)); err != nil {
 				// The content is complete, so the restore continues.
 				<-done
 				return
@@ -273,7 +273,7 @@ func (b *snapshotBody) Read(p []byte) (int, error) {
 	if int64(len(p)) > b.rest {
 		p = p[:b.rest]
 	}
-	if err := b.conn.SetReadDeadline(time.Now().Add(snapshotStall)); err != nil {
+	if err := b.conn.SetReadDeadline(time.Now().Add(snapshotIOTimeout)); err != nil {
 		return 0, err
 	}
 	n, err := b.r.Read(p)
@@ -285,19 +285,19 @@ func (b *snapshotBody) Read(p []byte) (int, error) {
 }
 
 // timeoutWriter and timeoutReader apply snapshotIOTimeout to each call.
-type stallWriter struct{ conn net.Conn }
+type timeoutWriter struct{ conn net.Conn }
 
-func (w stallWriter) Write(p []byte) (int, error) {
-	if err := w.conn.SetWriteDeadline(time.Now().Add(snapshotStall)); err != nil {
+func (w timeoutWriter) Write(p []byte) (int, error) {
+	if err := w.conn.SetWriteDeadline(time.Now().Add(snapshotIOTimeout)); err != nil {
 		return 0, err
 	}
 	return w.conn.Write(p)
 }
 
-type stallReader struct{ conn net.Conn }
+type timeoutReader struct{ conn net.Conn }
 
-func (r stallReader) Read(p []byte) (int, error) {
-	if err := r.conn.SetReadDeadline(time.Now().Add(snapshotStall)); err != nil {
+func (r timeoutReader) Read(p []byte) (int, error) {
+	if err := r.conn.SetReadDeadline(time.Now().Add(snapshotIOTimeout)); err != nil {
 		return 0, err
 	}
 	return r.conn.Read(p)

@@ -13,14 +13,14 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// TestMuxSnapshot: a snapshot arrives whole, the sender waits for a restore that
-// takes long, and errors of all three parties come back.
+// A snapshot arrives intact, the sender waits for a slow restore, and errors on either side are
+// reported.
 func TestMuxSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := newMuxPair(t)
 		defer pair.close()
-		a := play(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
-		b := play(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
+		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
+		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		data := make([]byte, 3<<20+17)
 		for i := range data {
 			data[i] = byte(i * i >> 8)
@@ -44,7 +44,7 @@ func TestMuxSnapshot(t *testing.T) {
 		if err != nil || !bytes.Equal(body, data) {
 			t.Errorf("snapshot has %d bytes, %v, want the %d that were sent", len(body), err, len(data))
 		}
-		time.Sleep(5 * time.Minute) // it is restored
+		time.Sleep(5 * time.Minute) // a slow restore
 		rpc.Respond(&raft.InstallSnapshotResponse{Term: 5, Success: true}, nil)
 		if err := <-done; err != nil || !response.Success {
 			t.Errorf("InstallSnapshot = %+v, %v", response, err)
@@ -64,7 +64,7 @@ func TestMuxSnapshot(t *testing.T) {
 		rpc = b.next(t)
 		io.Copy(io.Discard, rpc.Reader)
 		rpc.Respond(nil, errors.New("disk full"))
-		if err := <-done; !errors.Is(err, errCallRefused) {
+		if err := <-done; !errors.Is(err, errRPCRejected) {
 			t.Errorf("InstallSnapshot that the replica could not store = %v, want a refusal", err)
 		}
 

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/holdfast-dev/holdfast"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet"
+	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/builtin"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/internal/diskfault"
@@ -32,7 +32,7 @@ func runNode(ctx context.Context, p Program) (code int) {
 	maps.Copy(classes, p.Classes)
 	p.Classes = classes
 
-	m := hostfault.New(os.Getenv(local.ConditionsVariable), raftnet.LeaseClock)
+	m := hostfault.New(os.Getenv(local.ConditionsVariable), cluster.LeaseClock)
 	following, stop := context.WithCancel(context.WithoutCancel(ctx)) // keep polling during shutdown
 	var follower sync.WaitGroup
 	follower.Go(func() { m.Poll(following) })

@@ -101,7 +101,7 @@ func (c *coverage) watch(node string, e *cluster.Events) {
 		}
 		next.OwnershipChanged(shard, ownership)
 	}
-	e.OwnershipEnded = func(shard placement.ShardID, cause group.OwnershipEnd) {
+	e.OwnershipEnded = func(shard placement.ShardID, cause group.EndCause) {
 		note(shard, "over: "+cause.String())
 		next.OwnershipEnded(shard, cause)
 	}
@@ -120,11 +120,11 @@ func watchWork(note func(placement.ShardID, string), e *cluster.Events, next clu
 		}
 		note(shard, what)
 	}
-	e.Answered = func(shard placement.ShardID, batches, bytes int, latency time.Duration, err error) {
+	e.EntryResolved = func(shard placement.ShardID, batches, bytes int, latency time.Duration, err error) {
 		if err != nil { // the others are what happens all the time
 			told(shard, "write", err)
 		}
-		next.Answered(shard, batches, bytes, latency, err)
+		next.EntryResolved(shard, batches, bytes, latency, err)
 	}
 	e.SnapshotTaken = func(shard placement.ShardID, index uint64, latency time.Duration, err error) {
 		told(shard, "snapshot", err)

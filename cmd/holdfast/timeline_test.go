@@ -84,7 +84,7 @@ var telling = []string{
 	"heartbeat timeout reached", "entering candidate state", "pre-vote successful", "election won", "entering follower state",
 	"rejecting vote", "rejecting pre-vote", "duplicate requestVote", "newer term discovered", "Election timeout reached",
 	"failed to contact quorum", "starting leadership transfer", "leadership transfer timeout",
-	"ownership begins", "ownership ends", "peer does not answer", "raft connection ended",
+	"ownership begins", "ownership ends", "peer unresponsive", "raft connection ended",
 }
 
 // happenings returns what lines of a log tell about a shard. node is whose they are, if

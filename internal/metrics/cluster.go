@@ -25,7 +25,7 @@ func (m *Registry) addOwnership(e *cluster.Events) {
 	lost := m.counter("leaderships_lost_total", "Shard leaderships that this node lost or transferred.")
 	begun := m.counter("ownerships_acquired_total", "Shard ownerships acquired by this node.")
 	ended := m.counters("ownerships_ended_total", "Shard ownerships that ended on this node, by cause.", "cause",
-		labelValues(group.OwnershipEnds()))
+		labelValues(group.EndCauses()))
 	steps := m.counters2("rebalance_steps_total",
 		"Rebalance steps that this node issued as control leader.", "step",
 		stepNames(), "outcome", outcomes())
@@ -42,7 +42,7 @@ func (m *Registry) addOwnership(e *cluster.Events) {
 			begun.Inc()
 		}
 	}
-	e.OwnershipEnded = func(_ placement.ShardID, cause group.OwnershipEnd) { ended.of(cause.String()).Inc() }
+	e.OwnershipEnded = func(_ placement.ShardID, cause group.EndCause) { ended.of(cause.String()).Inc() }
 	e.ShardStepped = func(_ placement.ShardID, step placement.StepKind, err error) {
 		steps.of(step.String()).of(okOrError(err)).Inc()
 	}
@@ -56,7 +56,7 @@ func (m *Registry) addLog(e *cluster.Events) {
 	stored := m.histogram("log_sync_duration_seconds", "Duration of Raft log writes, including queueing and fsync.", latencyBuckets())
 	storedBytes := m.counter("log_written_bytes_total", "Bytes of entries written to the Raft log.")
 
-	e.Answered = func(_ placement.ShardID, batches, bytes int, latency time.Duration, err error) {
+	e.EntryResolved = func(_ placement.ShardID, batches, bytes int, latency time.Duration, err error) {
 		entryBatches.Observe(float64(batches))
 		entryBytes.Observe(float64(bytes))
 		answered.of(proposalOutcome(err)).Observe(latency.Seconds())
@@ -110,7 +110,7 @@ func proposalOutcome(err error) string {
 	switch {
 	case err == nil:
 		return "committed"
-	case errors.Is(err, group.ErrRefused):
+	case errors.Is(err, group.ErrRejected):
 		return "refused"
 	default:
 		return "unknown"

@@ -61,7 +61,7 @@ func TestEventsDoNotAllocate(t *testing.T) {
 		"Forwarded":   func() { f.Forwarded(forward.Answered, some) },
 		"MessageIn":   func() { g.MessageIn(10) },
 		"FramesOut":   func() { g.FramesOut(2, 100) },
-		"Answered":    func() { c.Answered(1, 2, 100, some, nil) },
+		"Answered":    func() { c.EntryResolved(1, 2, 100, some, nil) },
 		"LogStored":   func() { c.LogStored(2, 100, some) },
 	} {
 		if n := testing.AllocsPerRun(1000, report); n != 0 {

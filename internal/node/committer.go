@@ -57,7 +57,7 @@ func toActorError(err error) error {
 		sentinel = actor.ErrOverloaded
 	case errors.Is(err, group.ErrStorageFull):
 		sentinel = actor.ErrStorageFull
-	case errors.Is(err, group.ErrRefused):
+	case errors.Is(err, group.ErrRejected):
 		sentinel = actor.ErrRefused
 	}
 	return fmt.Errorf("%w: %w", sentinel, err)

@@ -20,7 +20,7 @@ func TestToActorError(t *testing.T) {
 		{group.ErrNotOwner, actor.ErrNotOwner},
 		{group.ErrOverloaded, actor.ErrOverloaded},
 		{group.ErrStorageFull, actor.ErrStorageFull},
-		{group.ErrRefused, actor.ErrRefused},
+		{group.ErrRejected, actor.ErrRefused},
 		{group.ErrTooLarge, actor.ErrRefused},
 		{group.ErrUnknown, actor.ErrOutcomeUnknown},
 		{cluster.ErrClosed, actor.ErrOutcomeUnknown},
@@ -92,7 +92,7 @@ func TestCommitterWithoutALeaseWaitsForAProof(t *testing.T) {
 		t.Fatalf("answers %v after %d proofs, want none after 2", answers, len(node.asked))
 	}
 	node.asked[0](nil)
-	node.asked[1](group.ErrRefused)
+	node.asked[1](group.ErrRejected)
 	if len(answers) != 2 || answers[0] != nil || !errors.Is(answers[1], actor.ErrRefused) {
 		t.Errorf("answers %v, want nil and ErrRefused", answers)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor/store"
-	"github.com/holdfast-dev/holdfast/cluster/raftlog"
+	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/node"
 )
 
@@ -45,7 +45,7 @@ func TestDefaultLimitsFitChartMemory(t *testing.T) {
 			"memory budget":               budget,
 			"an empty process":            process,
 			"the state database":          store.DefaultBytes,
-			"the logs":                    raftlog.LogBytes(cfg.Shards),
+			"the logs":                    cluster.LogMemoryBytes(cfg.Shards),
 			"entries with batches":        inFlight,     // in addition to the batches themselves
 			"entries of two other owners": 2 * inFlight, // until they are written to disk
 			"idle objects":                int64(cfg.Limits.Objects) * objectBytes,

@@ -87,9 +87,9 @@ func (n *builder) openCluster(ctx context.Context) (err error) {
 		count(shard, ownership)
 		n.host.Shards().SetOwnership(uint32(shard), ownership)
 	}
-	events.Leaving = func(ctx context.Context, shard placement.ShardID) { n.host.Shards().Leave(ctx, uint32(shard)) }
-	events.LeavingOver = func(shard placement.ShardID) { n.host.Shards().Stay(uint32(shard)) }
-	events.HandingOver = func(shard placement.ShardID) { n.host.Shards().Yield(uint32(shard)) }
+	events.DrainShard = func(ctx context.Context, shard placement.ShardID) { n.host.Shards().Leave(ctx, uint32(shard)) }
+	events.HandoverDone = func(shard placement.ShardID) { n.host.Shards().Stay(uint32(shard)) }
+	events.BeforeHandover = func(shard placement.ShardID) { n.host.Shards().Yield(uint32(shard)) }
 	network, err := n.openLink()
 	if err != nil {
 		return err

@@ -52,9 +52,9 @@ type Group struct {
 	raft  *raftlib.Raft
 	fsm   *fsm
 	me    replica.ID
-	saved *table.Table  // table saved by an earlier run, or nil
-	port  *raftnet.Port // nil on a standalone node
-	close func() error  // closes the store if Open created it
+	saved *table.Table       // table saved by an earlier run, or nil
+	port  *raftnet.Transport // nil on a standalone node
+	close func() error       // closes the store if Open created it
 
 	atMaxLevel atomic.Bool // the cluster has reached this node's feature level
 }
@@ -144,7 +144,7 @@ func (g *Group) start(cfg Config, store Store, log *slog.Logger) error {
 		return fmt.Errorf("cluster: start control group: %w", err)
 	}
 	configuration := g.raft.GetConfiguration().Configuration()
-	if port, ok := cfg.Transport.(*raftnet.Port); ok {
+	if port, ok := cfg.Transport.(*raftnet.Transport); ok {
 		g.port = port
 		port.Attach(g.raft.Raft)
 	} else if len(configuration.Servers) > 1 {
@@ -365,8 +365,7 @@ func (g *Group) Resign(ctx context.Context) error {
 
 // transferLeadership transfers leadership to the given voter, or to any voter if to is empty.
 func (g *Group) transferLeadership(ctx context.Context, to raft.ServerID) error {
-	timeout := time.Duration(g.Table().HeartbeatMS) * time.Millisecond
-	next, err := raftnet.Succession{Raft: g.raft.Raft, Port: g.port, Me: g.me.ServerID(), Timeout: timeout}.Find(ctx, to)
+	next, err := g.port.FindSuccessor(ctx, to, g.raft.LastIndex())
 	if err == nil {
 		err = g.raft.WaitContext(ctx, g.raft.LeadershipTransferToServer(next.ID, next.Address))
 	}

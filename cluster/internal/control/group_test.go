@@ -34,7 +34,7 @@ func openStandalone(t *testing.T, fs vfs.FS, store Store) standaloneGroup {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	g, err := Open(ctx, Config{
-		Dir: dir, FS: fs, Store: store, Me: me, Transport: raftnet.Solo{Address: me.Address()}, Timeout: 500 * time.Millisecond,
+		Dir: dir, FS: fs, Store: store, Me: me, Transport: raftnet.SoloTransport{Address: me.Address()}, Timeout: 500 * time.Millisecond,
 		Bootstrap: true, Shards: 4, FeatureLevel: table.NewestFeatureLevel, Changed: func() {}, Log: slog.New(slog.DiscardHandler),
 		Fatal: func(err error) { panic(err) },
 	})
@@ -69,15 +69,9 @@ func TestConfigurationIndex(t *testing.T) {
 	if after, committed := g.configuration(); after != before || !committed {
 		t.Errorf("configuration after a restart = %d, committed %v, want %d", after, committed, before)
 	}
-	future, err := g.raft.Change(placement.StepRemove, "d/0011223344556677/99", before-1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if before == 1 {
-		return // index 0 matches any configuration
-	}
-	if err := future.Error(); err == nil || !strings.Contains(err.Error(), "configuration changed since") {
-		t.Errorf("change for an older configuration = %v, want it refused for that", err)
+	err := g.raft.Change(placement.StepRemove, "d/0011223344556677/99", before+1)
+	if err == nil || !strings.Contains(err.Error(), "configuration changed since") {
+		t.Errorf("change for another configuration index = %v, want it rejected", err)
 	}
 }
 

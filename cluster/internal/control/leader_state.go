@@ -15,7 +15,7 @@ import (
 type leaderState struct {
 	roundReports // of the current round
 
-	round     group.Look      // the current round
+	round     group.Round     // the current round
 	alive     map[string]bool // gossip state in this round
 	downSince map[string]time.Time
 	fresh     map[uint64]bool // numbers of new replicas that no owner has reported yet
@@ -24,7 +24,7 @@ type leaderState struct {
 
 func newLeaderState(term uint64) leaderState {
 	return leaderState{
-		round: group.Look{Term: term, Number: 1}, downSince: make(map[string]time.Time), fresh: make(map[uint64]bool), roundReports: newRoundReports(),
+		round: group.Round{Term: term, Number: 1}, downSince: make(map[string]time.Time), fresh: make(map[uint64]bool), roundReports: newRoundReports(),
 	}
 }
 

@@ -33,7 +33,7 @@ type Nodes interface {
 	// IsAlive reports whether gossip sees a node with the given data directory.
 	IsAlive(directory replica.DirectoryID) bool
 	// Report fetches a node's report for a round.
-	Report(ctx context.Context, node string, at group.Look) (Report, error)
+	Report(ctx context.Context, node string, at group.Round) (Report, error)
 	// Change asks a shard's owner to execute a step. After an error the outcome is unknown.
 	Change(ctx context.Context, owner string, c group.Change) error
 }
@@ -297,11 +297,7 @@ func (rb *Rebalancer) stepControl(ctx context.Context) (placement.StepKind, erro
 	default:
 	}
 	rb.log.Info("changing control group membership", "step", kind, "replica", id)
-	future, err := r.Change(kind, id, index)
-	if err != nil {
-		return kind, err
-	}
-	if err := r.Wait(future); err != nil {
+	if err := r.Change(kind, id, index); err != nil {
 		return kind, fmt.Errorf("cluster: control group: %s %s: %w", kind, id, err)
 	}
 	return kind, nil
@@ -393,7 +389,7 @@ func (rb *Rebalancer) prepareStep(t *table.Table, r group.Report, step *placemen
 		return 0, nil
 	}
 	shard := t.Shards[r.Shard]
-	if rb.cfg.Faults.Has(fault.DropAtOnce) {
+	if rb.cfg.Faults.Has(fault.DeleteReplicaEarly) {
 		r.Replicas = slices.DeleteFunc(slices.Clone(r.Replicas), func(have raftlib.ReplicaReport) bool {
 			id, err := replica.Parse(have.ID)
 			return err == nil && !slices.Contains(shard.Wanted, id.Node)
@@ -444,7 +440,7 @@ func (rb *Rebalancer) executeStep(ctx context.Context, shard placement.ShardID, 
 	t := rb.group.Table()
 	c := group.Change{
 		Shard: shard, Kind: step.Kind, Replica: raft.ServerID(step.Replica),
-		Ownership: o.Report.Ownership, Configuration: o.Report.Configuration, Look: rb.state.round,
+		Ownership: o.Report.Ownership, Configuration: o.Report.Configuration, Round: rb.state.round,
 	}
 	if step.Kind == placement.StepAddNonvoter {
 		id, err := table.Replica{Node: string(step.Node), DirectoryID: t.Nodes[string(step.Node)].DirectoryID, Number: number}.ID()

@@ -12,17 +12,17 @@ import (
 // messages, because elections in dozens of groups would flood the log.
 func NewLogger(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: hclog.Off}) // only the sink writes
-	l.RegisterSink(&raftLines{log: log})
+	l.RegisterSink(&slogSink{log: log})
 	return l
 }
 
 // slogSink forwards hclog messages to slog.
-type raftLines struct{ log *slog.Logger }
+type slogSink struct{ log *slog.Logger }
 
 // Accept implements hclog.SinkAdapter. Keys become snake case.
-func (r *raftLines) Accept(_ string, level hclog.Level, text string, args ...any) {
+func (r *slogSink) Accept(_ string, level hclog.Level, text string, args ...any) {
 	to := slog.LevelDebug
-	if level >= hclog.Error && !ofPeer(text) {
+	if level >= hclog.Error && !isPeerError(text) {
 		to = slog.LevelError
 	}
 	if !r.log.Enabled(context.Background(), to) {
@@ -40,7 +40,7 @@ func (r *raftLines) Accept(_ string, level hclog.Level, text string, args ...any
 
 // isPeerError reports whether Raft repeats this error for every group and retry while a peer is
 // down. Gossip already logs the outage once.
-func ofPeer(text string) bool {
+func isPeerError(text string) bool {
 	switch text {
 	case "failed to heartbeat to", "failed to appendEntries to", "failed to pipeline appendEntries",
 		"failed to start pipeline replication to", "failed to make requestVote RPC", "failed to send snapshot to",

@@ -65,22 +65,22 @@ var errUnknownChange = errors.New("cluster: change replicas: unknown kind of cha
 
 // Change makes one membership change and waits until it is applied. It fails unless previous is the
 // index of the latest configuration, or 0.
-func (r *Raft) Change(kind placement.StepKind, id raft.ServerID, previous uint64) (raft.IndexFuture, error) {
+func (r *Raft) Change(kind placement.StepKind, id raft.ServerID, previous uint64) error {
 	replica, err := replica.Parse(id)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	switch kind {
 	case placement.StepAddNonvoter:
-		return r.AddNonvoter(id, replica.Address(), previous, 0), nil
+		return r.Wait(r.AddNonvoter(id, replica.Address(), previous, 0))
 	case placement.StepPromote:
-		return r.AddVoter(id, replica.Address(), previous, 0), nil
+		return r.Wait(r.AddVoter(id, replica.Address(), previous, 0))
 	case placement.StepDemote:
-		return r.DemoteVoter(id, previous, 0), nil
+		return r.Wait(r.DemoteVoter(id, previous, 0))
 	case placement.StepRemove:
-		return r.RemoveServer(id, previous, 0), nil
+		return r.Wait(r.RemoveServer(id, previous, 0))
 	default:
-		return nil, errUnknownChange
+		return errUnknownChange
 	}
 }
 

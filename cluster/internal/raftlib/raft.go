@@ -84,7 +84,7 @@ func (r *Raft) Campaign() error {
 }
 
 // SetTrailingLogs sets how many log entries are kept after a snapshot.
-func (r *Raft) LeaveTrail(entries uint64) error {
+func (r *Raft) SetTrailingLogs(entries uint64) error {
 	r.reloading.Lock()
 	defer r.reloading.Unlock()
 	conf := r.ReloadableConfig()

@@ -1,17 +1,17 @@
 ------------------------------- MODULE Fence -------------------------------
-\* Which proposals take effect: the machine of fence.go for TLC, with the same states. `make tla` runs it.
+\* The fence model of fence.go, with the same states. Check it with `make tla`.
 EXTENDS Integers, Sequences, FiniteSets
 
 CONSTANTS
     MaxOwnerships,
-    MaxProposals, \* of an ownership
-    LeftOut       \* the rules that are left out, by their names in FenceRules
+    MaxProposals, \* per epoch
+    Disabled       \* names of the FenceRules fields that are set
 
 VARIABLES
-    proposed, \* n of the last proposal of each ownership. An owner does not wait for what it has proposed
-    lost,     \* whether its owner knows that one was turned down
-    waiting,  \* the proposals of each that may still get into the log
-    effects   \* what took effect, in order: <<ownership, n>>; the Open entry has n = 0
+    proposed, \* last sequence number proposed in each epoch; proposals are pipelined
+    lost,     \* whether each owner has learned of a rejection
+    waiting,  \* proposals in flight, per epoch
+    effects   \* applied entries in order, as <<epoch, n>>; an Open entry has n = 0
 
 Ownerships == 1..MaxOwnerships
 
@@ -21,23 +21,23 @@ Init ==
     /\ waiting = [i \in Ownerships |-> {}]
     /\ effects = <<>>
 
-\* What every replica knows of the log: the ownership that was opened last, and its last n.
+\* The fence: the latest epoch and its last sequence number.
 Last    == IF effects = <<>> THEN <<0, 0>> ELSE effects[Len(effects)]
 Current == Last[1]
 Applied == Last[2]
 
 -----------------------------------------------------------------------------
-\* The next owner may open while proposals of the last are on their way into the log.
+\* The next epoch may open while proposals of the previous one are in flight.
 Open(i) ==
     /\ i = Current + 1
     /\ effects' = Append(effects, <<i, 0>>)
     /\ UNCHANGED <<proposed, lost, waiting>>
 
-\* The library turns an entry down after a transfer that failed, and takes the next one of the same term. The owner learns
-\* of it later.
+\* During a transfer that later fails, Raft rejects one entry and accepts the next in the same term.
+\* The owner finds out asynchronously.
 Propose(i) ==
     /\ i <= Current /\ proposed[i] < MaxProposals
-    /\ ~lost[i] \/ "GoOn" \in LeftOut
+    /\ ~lost[i] \/ "KeepProposing" \in Disabled
     /\ proposed' = [proposed EXCEPT ![i] = @ + 1]
     /\ waiting' \in {waiting, [waiting EXCEPT ![i] = @ \cup {proposed[i] + 1}]}
     /\ UNCHANGED <<lost, effects>>
@@ -48,12 +48,12 @@ Learn(i) ==
     /\ lost' = [lost EXCEPT ![i] = TRUE]
     /\ UNCHANGED <<proposed, waiting, effects>>
 
-\* Fence: entry n of i takes effect, on every replica alike.
+\* Whether the fence admits entry n of epoch i.
 Fence(i, n) ==
-    /\ i = Current \/ "AnyOwnership" \in LeftOut
-    /\ i = Current => n = Applied + 1 \/ "AnyNumber" \in LeftOut
+    /\ i = Current \/ "IgnoreEpoch" \in Disabled
+    /\ i = Current => n = Applied + 1 \/ "IgnoreSequence" \in Disabled
 
-\* An entry comes out of the log, which keeps the order of those of one owner.
+\* An entry commits. The log preserves the order of each owner's entries.
 Apply(i, n) ==
     /\ \A earlier \in waiting[i] : n <= earlier
     /\ waiting' = [waiting EXCEPT ![i] = @ \ {n}]
@@ -63,9 +63,9 @@ Apply(i, n) ==
 Next == \E i \in Ownerships : Open(i) \/ Propose(i) \/ Learn(i) \/ \E n \in waiting[i] : Apply(i, n)
 
 -----------------------------------------------------------------------------
-\* No write of an ownership takes effect after the next was opened, whose owner does not know it.
-OwnersInTurn == \A k \in 2..Len(effects) : effects[k - 1][1] <= effects[k][1]
+\* No write is applied after a later epoch has opened.
+EpochsInOrder == \A k \in 2..Len(effects) : effects[k - 1][1] <= effects[k][1]
 
-\* No write takes effect on top of one that is lost.
+\* No write is applied after a lost write of the same epoch.
 NothingMissing == \A k \in 2..Len(effects) : effects[k - 1][1] = effects[k][1] => effects[k][2] = effects[k - 1][2] + 1
 =============================================================================

@@ -6,11 +6,11 @@ import (
 )
 
 // Transition leads from one state to the next.
-type Step[State comparable] struct {
+type Transition[State comparable] struct {
 	Event
 	To State
 	// Violation describes the invariant that the transition breaks, if any.
-	Wrong string
+	Violation string
 }
 
 // Event describes a transition. It is formatted lazily, because a search creates millions.
@@ -36,20 +36,20 @@ func (e Event) String() string {
 
 // Result is the result of Explore.
 type Result struct {
-	States int      // number of states found
-	Wrong  string   // empty if all invariants hold
-	Trace  []string // shortest path to the violation
+	States    int      // number of states found
+	Violation string   // empty if all invariants hold
+	Trace     []string // shortest path to the violation
 }
 
 // Explore searches all reachable states breadth-first and stops at the first violation.
-func Explore[State comparable](first State, next func(State) []Step[State]) Result {
+func Explore[State comparable](first State, next func(State) []Transition[State]) Result {
 	states := []State{first}
 	from := []int32{0} // index of each state's predecessor
 	seen := map[State]struct{}{first: {}}
 	for i := 0; i < len(states); i++ {
 		for _, step := range next(states[i]) {
-			if step.Wrong != "" {
-				return Result{len(states), step.Wrong, append(trace(states, from, i, next), step.String())}
+			if step.Violation != "" {
+				return Result{len(states), step.Violation, append(trace(states, from, i, next), step.String())}
 			}
 			if _, ok := seen[step.To]; !ok {
 				seen[step.To] = struct{}{}
@@ -61,7 +61,7 @@ func Explore[State comparable](first State, next func(State) []Step[State]) Resu
 }
 
 // trace returns the events that lead to a state.
-func trace[State comparable](states []State, from []int32, to int, next func(State) []Step[State]) []string {
+func trace[State comparable](states []State, from []int32, to int, next func(State) []Transition[State]) []string {
 	if to == 0 {
 		return nil
 	}

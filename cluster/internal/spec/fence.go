@@ -10,13 +10,13 @@ const (
 
 // FenceRules selects a variant of the fence model. The zero value enforces all rules.
 type FenceRules struct {
-	AnyNumber    bool // ignore the sequence number
-	AnyOwnership bool // ignore the epoch
-	GoOn         bool // keep proposing after learning of a rejection
+	IgnoreSequence bool // ignore the sequence number
+	IgnoreEpoch    bool // ignore the epoch
+	KeepProposing  bool // keep proposing after learning of a rejection
 }
 
 // ownerState is a replica that believes it owns the shard. It pipelines its proposals.
-type owner struct {
+type ownerState struct {
 	opened   bool
 	proposed int8 // last sequence number proposed
 	lost     bool // it has learned of a rejection
@@ -24,8 +24,8 @@ type owner struct {
 
 // FenceState is a state of the fence model, which has two successive owners. The second may open
 // its epoch while proposals of the first are in flight.
-type Fence struct {
-	owners  [maxOwnerships]owner
+type FenceState struct {
+	owners  [maxOwnerships]ownerState
 	waiting [maxOwnerships][maxProposals]bool // proposals in flight
 	current int8                              // latest epoch, or 0
 	applied int8                              // last sequence number applied in that epoch
@@ -33,8 +33,10 @@ type Fence struct {
 }
 
 // Next returns the transitions from s.
-func (r FenceRules) Next(s Fence) (steps []Step[Fence]) {
-	add := func(e Event, to Fence, wrong string) { steps = append(steps, Step[Fence]{e, to, wrong}) }
+func (r FenceRules) Next(s FenceState) (steps []Transition[FenceState]) {
+	add := func(e Event, to FenceState, violation string) {
+		steps = append(steps, Transition[FenceState]{e, to, violation})
+	}
 	for i := range int8(maxOwnerships) {
 		o := s.owners[i]
 		if !o.opened && s.current == i {
@@ -42,15 +44,15 @@ func (r FenceRules) Next(s Fence) (steps []Step[Fence]) {
 			opened.owners[i].opened, opened.current, opened.applied = true, i+1, 0
 			add(event("ownership %d is opened", i+1), opened, "")
 		}
-		if o.opened && o.proposed < maxProposals && (!o.lost || r.GoOn) {
+		if o.opened && o.proposed < maxProposals && (!o.lost || r.KeepProposing) {
 			proposed := s
 			proposed.owners[i].proposed++
-			turnedDown := proposed
+			rejected := proposed
 			proposed.waiting[i][o.proposed] = true
 			add(event("%d proposes entry %d", i+1, o.proposed+1), proposed, "")
 			// Raft does this during a transfer that later fails. The owner finds out
 			// asynchronously.
-			add(event("entry %d of %d is rejected", o.proposed+1, i+1), turnedDown, "")
+			add(event("entry %d of %d is rejected", o.proposed+1, i+1), rejected, "")
 		}
 		if o.opened && !o.lost && s.missing(i) {
 			learned := s
@@ -67,7 +69,7 @@ func (r FenceRules) Next(s Fence) (steps []Step[Fence]) {
 }
 
 // missing reports whether a proposal of owner i is neither in flight nor applied.
-func (s *Fence) missing(i int8) bool {
+func (s *FenceState) missing(i int8) bool {
 	waiting := int8(0)
 	for _, w := range s.waiting[i] {
 		if w {
@@ -88,19 +90,19 @@ func earlier(waiting [maxProposals]bool, n int8) bool {
 }
 
 // apply checks a committed entry against the fence.
-func (r FenceRules) apply(s Fence, i, n int8, add func(Event, Fence, string)) {
+func (r FenceRules) apply(s FenceState, i, n int8, add func(Event, FenceState, string)) {
 	s.waiting[i][n] = false
-	if s.current != i+1 && !r.AnyOwnership || n != s.applied && !r.AnyNumber && s.current == i+1 {
+	if s.current != i+1 && !r.IgnoreEpoch || n != s.applied && !r.IgnoreSequence && s.current == i+1 {
 		add(event("entry %d of %d commits and is fenced off", n+1, i+1), s, "")
 		return
 	}
-	wrong := ""
+	violation := ""
 	if s.current != i+1 {
-		wrong = fmt.Sprintf("a write of epoch %d is applied in epoch %d", i+1, s.current)
+		violation = fmt.Sprintf("a write of epoch %d is applied in epoch %d", i+1, s.current)
 	} else if s.done[i] != n {
-		wrong = fmt.Sprintf("write %d of epoch %d is applied after a lost write", n+1, i+1)
+		violation = fmt.Sprintf("write %d of epoch %d is applied after a lost write", n+1, i+1)
 	}
 	s.done[i]++
 	s.applied = n + 1
-	add(event("entry %d of %d commits and is applied", n+1, i+1), s, wrong)
+	add(event("entry %d of %d commits and is applied", n+1, i+1), s, violation)
 }

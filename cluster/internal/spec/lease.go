@@ -23,7 +23,7 @@ type LeaseRules struct {
 	Messages int  // limit on messages in flight; 0 means maxMessages
 
 	LeaseFromReceipt  bool // start the lease when the response arrives, not when the append was sent
-	LateAnswerProves  bool // treat any response in the term as proof of leadership, as VerifyLeader does
+	TrustLateResponse bool // treat any response in the term as proof of leadership, as VerifyLeader does
 	NonVotersCount    bool // count non-voters toward the lease
 	VoteAfterRestart  bool // vote immediately after a restart
 	TimeoutNowAnyTerm bool // obey a TimeoutNow from any term
@@ -31,7 +31,7 @@ type LeaseRules struct {
 }
 
 // replicaState is the state of one replica. Ages are in ticks and saturate at timeout.
-type replica struct {
+type replicaState struct {
 	term   int8
 	leader bool
 	ended  bool           // the lease was given up for this term
@@ -45,7 +45,7 @@ type messageKind int8
 const (
 	none messageKind = iota
 	appendEntries
-	answer
+	appendResponse
 	timeoutNow
 )
 
@@ -57,20 +57,20 @@ type message struct {
 }
 
 // LeaseState is a state of the lease model.
-type Lease struct {
-	replicas [replicas]replica
+type LeaseState struct {
+	replicas [replicas]replicaState
 	messages [maxMessages]message
 }
 
 // NewLeaseState returns the initial state, with no leader and no recent restart.
-func NewLease() (s Lease) {
+func NewLeaseState() (s LeaseState) {
 	for i := range s.replicas {
-		s.replicas[i] = replica{heard: timeout, up: timeout, acked: noAnswers()}
+		s.replicas[i] = replicaState{heard: timeout, up: timeout, acked: noAcks()}
 	}
 	return s
 }
 
-func noAnswers() (ages [replicas]int8) {
+func noAcks() (ages [replicas]int8) {
 	for i := range ages {
 		ages[i] = timeout
 	}
@@ -79,20 +79,20 @@ func noAnswers() (ages [replicas]int8) {
 
 // canonical clears irrelevant fields and sorts the messages, so that equivalent states compare
 // equal.
-func (s Lease) normal() Lease {
+func (s LeaseState) canonical() LeaseState {
 	for i := range s.replicas {
 		one := &s.replicas[i]
 		if one.leader {
 			one.heard = timeout
 		} else {
-			one.ended, one.acked = false, noAnswers()
+			one.ended, one.acked = false, noAcks()
 		}
 	}
 	for k := range s.messages {
 		m := &s.messages[k]
 		to := s.replicas[m.to]
 		// Stale appends, and responses to a former leader, have no effect.
-		if m.kind == appendEntries && m.term < to.term || m.kind == answer && (!to.leader || to.term != m.term) {
+		if m.kind == appendEntries && m.term < to.term || m.kind == appendResponse && (!to.leader || to.term != m.term) {
 			*m = message{}
 		}
 		if m.kind == timeoutNow {
@@ -110,13 +110,13 @@ func (m message) rank() int {
 }
 
 // Next returns the transitions from s.
-func (r LeaseRules) Next(s Lease) (steps []Step[Lease]) {
-	add := func(e Event, to Lease, wrong string) {
-		to = to.normal()
-		if wrong == "" {
-			wrong = r.wrong(to)
+func (r LeaseRules) Next(s LeaseState) (steps []Transition[LeaseState]) {
+	add := func(e Event, to LeaseState, violation string) {
+		to = to.canonical()
+		if violation == "" {
+			violation = r.violation(to)
 		}
-		steps = append(steps, Step[Lease]{e, to, wrong})
+		steps = append(steps, Transition[LeaseState]{e, to, violation})
 	}
 	add(event("a tick passes"), tick(s), "")
 	there := int8(voters)
@@ -126,11 +126,11 @@ func (r LeaseRules) Next(s Lease) (steps []Step[Lease]) {
 	for i := range there {
 		one := s.replicas[i]
 		// By symmetry, let replica 0 be the first leader.
-		if r.votes(one) && i < voters && (i == 0 || one.term > 0) {
+		if r.mayVote(one) && i < voters && (i == 0 || one.term > 0) {
 			r.elect(s, i, false, add)
 		}
 		if restarted := s; one.up == timeout { // one restart at a time is enough
-			restarted.replicas[i] = replica{term: one.term, heard: timeout, acked: noAnswers()}
+			restarted.replicas[i] = replicaState{term: one.term, heard: timeout, acked: noAcks()}
 			add(event("%d restarts", i), restarted, "")
 		}
 		if !one.leader {
@@ -166,7 +166,7 @@ func (r LeaseRules) Next(s Lease) (steps []Step[Lease]) {
 }
 
 // tick advances time.
-func tick(s Lease) Lease {
+func tick(s LeaseState) LeaseState {
 	older := func(age *int8) { *age = min(*age+1, timeout) }
 	for i := range s.replicas {
 		one := &s.replicas[i]
@@ -184,7 +184,7 @@ func tick(s Lease) Lease {
 	return s
 }
 
-func (r LeaseRules) send(s Lease, m message) (Lease, bool) {
+func (r LeaseRules) send(s LeaseState, m message) (LeaseState, bool) {
 	most := maxMessages
 	if r.Messages > 0 {
 		most = r.Messages
@@ -199,13 +199,13 @@ func (r LeaseRules) send(s Lease, m message) (Lease, bool) {
 }
 
 // mayVote reports whether a replica is free to vote for a new leader.
-func (r LeaseRules) votes(one replica) bool {
+func (r LeaseRules) mayVote(one replicaState) bool {
 	return !one.leader && one.heard == timeout && (one.up == timeout || r.VoteAfterRestart)
 }
 
 // elect adds a transition for each quorum that could elect the candidate. In a leadership transfer,
 // voters ignore their current leader.
-func (r LeaseRules) elect(s Lease, candidate int8, told bool, add func(Event, Lease, string)) {
+func (r LeaseRules) elect(s LeaseState, candidate int8, told bool, add func(Event, LeaseState, string)) {
 	term := s.replicas[candidate].term + 1
 	if term > maxTerm {
 		return
@@ -220,7 +220,7 @@ func (r LeaseRules) elect(s Lease, candidate int8, told bool, add func(Event, Le
 			count++
 			one := &elected.replicas[i]
 			if int8(i) != candidate {
-				all = all && one.term < term && (told || r.votes(*one))
+				all = all && one.term < term && (told || r.mayVote(*one))
 			}
 			one.term, one.leader, one.ended = term, false, false
 		}
@@ -228,12 +228,12 @@ func (r LeaseRules) elect(s Lease, candidate int8, told bool, add func(Event, Le
 			continue
 		}
 		elected.replicas[candidate].leader = true
-		elected.replicas[candidate].acked = noAnswers()
+		elected.replicas[candidate].acked = noAcks()
 		add(event("%d is elected in term %d", candidate, term), elected, "")
 	}
 }
 
-func (r LeaseRules) deliver(s Lease, k int, add func(Event, Lease, string)) {
+func (r LeaseRules) deliver(s LeaseState, k int, add func(Event, LeaseState, string)) {
 	m := s.messages[k]
 	s.messages[k] = message{}
 	to := &s.replicas[m.to]
@@ -246,21 +246,21 @@ func (r LeaseRules) deliver(s Lease, k int, add func(Event, Lease, string)) {
 			to.term, to.leader, to.ended = m.term, false, false
 		}
 		to.heard = 0
-		s.messages[k] = message{answer, m.to, m.from, m.term, m.age}
+		s.messages[k] = message{appendResponse, m.to, m.from, m.term, m.age}
 		add(event("%d acknowledges an append that %d sent in term %d", m.to, m.from, m.term), s, "")
-	case answer:
+	case appendResponse:
 		if !to.leader || m.term != to.term {
 			return
 		}
-		wrong := ""
-		if r.LateAnswerProves && s.ledLater(m.to) {
-			wrong = fmt.Sprintf("%d trusts a delayed response and serves a stale read", m.to)
+		violation := ""
+		if r.TrustLateResponse && s.ledLater(m.to) {
+			violation = fmt.Sprintf("%d trusts a delayed response and serves a stale read", m.to)
 		}
 		to.acked[m.from] = m.age
 		if r.LeaseFromReceipt {
 			to.acked[m.from] = 0
 		}
-		add(event("%d receives the response of %d in term %d", m.to, m.from, m.term), s, wrong)
+		add(event("%d receives the response of %d in term %d", m.to, m.from, m.term), s, violation)
 	case timeoutNow:
 		if !to.leader && (m.term == to.term || r.TimeoutNowAnyTerm) {
 			r.elect(s, m.to, true, add)
@@ -270,7 +270,7 @@ func (r LeaseRules) deliver(s Lease, k int, add func(Event, Lease, string)) {
 }
 
 // leased reports whether a quorum, including leader i, has acknowledged a recent append.
-func (r LeaseRules) leased(s Lease, i int8) bool {
+func (r LeaseRules) leased(s LeaseState, i int8) bool {
 	one := s.replicas[i]
 	if !one.leader || one.ended {
 		return false
@@ -289,7 +289,7 @@ func (r LeaseRules) leased(s Lease, i int8) bool {
 }
 
 // ledLater reports whether another replica leads in a later term.
-func (s *Lease) ledLater(i int8) bool {
+func (s *LeaseState) ledLater(i int8) bool {
 	for _, other := range s.replicas {
 		if other.leader && other.term > s.replicas[i].term {
 			return true
@@ -299,7 +299,7 @@ func (s *Lease) ledLater(i int8) bool {
 }
 
 // violation describes a replica that holds a lease despite a later leader, or returns "".
-func (r LeaseRules) wrong(s Lease) string {
+func (r LeaseRules) violation(s LeaseState) string {
 	for i := range int8(voters) {
 		if r.leased(s, i) && s.ledLater(i) {
 			return fmt.Sprintf("%d has a lease in term %d while another leads in a later term", i, s.replicas[i].term)

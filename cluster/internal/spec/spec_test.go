@@ -21,14 +21,14 @@ func TestLease(t *testing.T) {
 	}{
 		{"all rules", sound, true},
 		{"lease starts at the response", LeaseRules{LeaseFromReceipt: true}, false},
-		{"delayed response counts as proof", LeaseRules{LateAnswerProves: true}, false},
+		{"delayed response counts as proof", LeaseRules{TrustLateResponse: true}, false},
 		{"non-voter counts toward the quorum", LeaseRules{Follower: true, NonVotersCount: true}, false},
 		{"a vote right after a restart", LeaseRules{VoteAfterRestart: true}, false},
 		{"TimeoutNow without a term", LeaseRules{TimeoutNowAnyTerm: true}, false},
 		{"a lease during a handover", LeaseRules{LeaseInHandover: true}, false},
 	}
 	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) { check(t, Explore(NewLease(), test.rules.Next), test.sound) })
+		t.Run(test.name, func(t *testing.T) { check(t, Explore(NewLeaseState(), test.rules.Next), test.sound) })
 	}
 }
 
@@ -39,19 +39,19 @@ func TestFence(t *testing.T) {
 		sound bool
 	}{
 		{"all rules", FenceRules{}, true},
-		{"owner keeps proposing after a rejection", FenceRules{GoOn: true}, true}, // useless, and harmless
-		{"sequence number ignored", FenceRules{AnyNumber: true}, false},
-		{"epoch ignored", FenceRules{AnyOwnership: true}, false},
+		{"owner keeps proposing after a rejection", FenceRules{KeepProposing: true}, true}, // useless, and harmless
+		{"sequence number ignored", FenceRules{IgnoreSequence: true}, false},
+		{"epoch ignored", FenceRules{IgnoreEpoch: true}, false},
 	}
 	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) { check(t, Explore(Fence{}, test.rules.Next), test.sound) })
+		t.Run(test.name, func(t *testing.T) { check(t, Explore(FenceState{}, test.rules.Next), test.sound) })
 	}
 }
 
 func check(t *testing.T, r Result, sound bool) {
 	t.Helper()
-	t.Logf("%d states; %s\n  %s", r.States, r.Wrong, strings.Join(r.Trace, "\n  "))
-	if sound != (r.Wrong == "") {
-		t.Errorf("violation = %q, want one: %v", r.Wrong, !sound)
+	t.Logf("%d states; %s\n  %s", r.States, r.Violation, strings.Join(r.Trace, "\n  "))
+	if sound != (r.Violation == "") {
+		t.Errorf("violation = %q, want one: %v", r.Violation, !sound)
 	}
 }

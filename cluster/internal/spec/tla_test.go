@@ -29,17 +29,17 @@ func TestTLA(t *testing.T) {
 		module, leftOut string
 		want            string
 	}{
-		{"Fence", "", found(Explore(Fence{}, FenceRules{}.Next))},
-		{"Fence", "GoOn", found(Explore(Fence{}, FenceRules{GoOn: true}.Next))},
-		{"Fence", "AnyNumber", "Invariant NothingMissing is violated"},
-		{"Fence", "AnyOwnership", "Invariant OwnersInTurn is violated"},
-		{"Lease", "LeaseFromReceipt", "Invariant NoStaleAnswer is violated"},
-		{"Lease", "LateAnswerProves", "Invariant NoStaleAnswer is violated"},
-		{"Lease", "NonVotersCount", "Invariant NoStaleAnswer is violated"},
-		{"Lease", "VoteAfterRestart", "Invariant NoStaleAnswer is violated"},
-		{"Lease", "TimeoutNowAnyTerm", "Invariant NoStaleAnswer is violated"},
-		{"Lease", "LeaseInHandover", "Invariant NoStaleAnswer is violated"},
-		{"Lease", "", found(Explore(NewLease(), LeaseRules{Messages: 1}.Next))},
+		{"Fence", "", stateCountLine(Explore(FenceState{}, FenceRules{}.Next))},
+		{"Fence", "KeepProposing", stateCountLine(Explore(FenceState{}, FenceRules{KeepProposing: true}.Next))},
+		{"Fence", "IgnoreSequence", "Invariant NothingMissing is violated"},
+		{"Fence", "IgnoreEpoch", "Invariant EpochsInOrder is violated"},
+		{"Lease", "LeaseFromReceipt", "Invariant NoStaleRead is violated"},
+		{"Lease", "TrustLateResponse", "Invariant NoStaleRead is violated"},
+		{"Lease", "NonVotersCount", "Invariant NoStaleRead is violated"},
+		{"Lease", "VoteAfterRestart", "Invariant NoStaleRead is violated"},
+		{"Lease", "TimeoutNowAnyTerm", "Invariant NoStaleRead is violated"},
+		{"Lease", "LeaseInHandover", "Invariant NoStaleRead is violated"},
+		{"Lease", "", stateCountLine(Explore(NewLeaseState(), LeaseRules{Messages: 1}.Next))},
 	}
 	for _, test := range tests {
 		t.Run(test.module+" without "+test.leftOut, func(t *testing.T) {
@@ -52,7 +52,7 @@ func TestTLA(t *testing.T) {
 }
 
 // stateCountLine returns the line that TLC prints after finding the same number of states as r.
-func found(r Result) string {
+func stateCountLine(r Result) string {
 	return fmt.Sprintf(" %d distinct states found, 0 states left on queue", r.States)
 }
 
@@ -62,7 +62,7 @@ func tlc(t *testing.T, module, leftOut string) string {
 	dir := t.TempDir()
 	settings := map[string]string{}
 	if leftOut != "" {
-		settings["LeftOut"] = fmt.Sprintf("{%q}", leftOut)
+		settings["Disabled"] = fmt.Sprintf("{%q}", leftOut)
 	}
 	if leftOut != "" && module == "Lease" {
 		settings["MaxMessages"] = "2" // some violations need two messages; the search stops early
@@ -91,7 +91,7 @@ func tlc(t *testing.T, module, leftOut string) string {
 	return string(out)
 }
 
-func TestTLAKnowsTheRules(t *testing.T) {
+func TestTLAHasEveryRule(t *testing.T) {
 	for module, rules := range map[string]any{"Lease.tla": LeaseRules{}, "Fence.tla": FenceRules{}} {
 		text, err := os.ReadFile(module)
 		if err != nil {

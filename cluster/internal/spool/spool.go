@@ -19,25 +19,25 @@ import (
 )
 
 // DiskSpace is the admission check for disk usage. *disk.Space implements it.
-type Room interface {
+type DiskSpace interface {
 	// Take reports whether the given number of bytes may be written.
 	Take(bytes int64) bool
 }
 
 // ErrNoSpace means that a snapshot file would use the node's disk reserve.
-var ErrNoRoom = errors.New("cluster: not enough disk space for a snapshot file")
+var ErrNoSpace = errors.New("cluster: not enough disk space for a snapshot file")
 
 // Dir is a directory of snapshot files. It is safe for concurrent use.
 type Dir struct {
 	files  vfs.FS
 	path   string
-	room   Room
+	space  DiskSpace
 	number atomic.Uint64
 }
 
 // New returns a Dir for an existing directory. A nil space imposes no limit.
-func New(files vfs.FS, path string, room Room) *Dir {
-	return &Dir{files: files, path: path, room: room}
+func New(files vfs.FS, path string, space DiskSpace) *Dir {
+	return &Dir{files: files, path: path, space: space}
 }
 
 // Disk bytes charged per snapshot byte. A received snapshot is also copied into the state store.
@@ -75,14 +75,14 @@ func (f *File) Name() string { return f.name }
 
 // Write implements io.Writer. It returns ErrNoSpace if the disk is too full.
 func (f *File) Write(data []byte) (int, error) {
-	if f.dir.room != nil && !f.dir.room.Take(int64(len(data))*f.cost) {
-		return 0, ErrNoRoom
+	if f.dir.space != nil && !f.dir.space.Take(int64(len(data))*f.cost) {
+		return 0, ErrNoSpace
 	}
 	return f.file.Write(data)
 }
 
 // Commit closes the file and syncs it and its directory. On error it removes the file.
-func (f *File) Settle() error {
+func (f *File) Commit() error {
 	err := errors.Join(f.file.Sync(), f.file.Close())
 	if err == nil {
 		err = datadir.Sync(f.dir.files, f.dir.path)
@@ -138,7 +138,7 @@ func (d *Dir) Open(name string, size int64) (*Reader, error) {
 
 // Stage writes an outgoing snapshot to a new file and returns a reader and the size. Closing the
 // reader removes the file.
-func (d *Dir) Fill(shard placement.ShardID, snapshot io.WriterTo) (*Reader, int64, error) {
+func (d *Dir) Stage(shard placement.ShardID, snapshot io.WriterTo) (*Reader, int64, error) {
 	f, err := d.create(shard, sentCost)
 	if err != nil {
 		return nil, 0, err

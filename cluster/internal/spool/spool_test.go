@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// bytesLeft is a disk with so much room.
+// bytesLeft is a DiskSpace with a fixed number of free bytes.
 type bytesLeft int64
 
 func (b *bytesLeft) Take(n int64) bool {
@@ -27,13 +27,12 @@ func noFiles(t *testing.T, fs vfs.FS) {
 	}
 }
 
-// TestSnapshotNeedsRoom: neither a snapshot that is to be sent nor one that is
-// received may use up what the node itself needs.
-func TestSnapshotNeedsRoom(t *testing.T) {
+// Neither outgoing nor incoming snapshots may use the disk reserve.
+func TestSnapshotRespectsDiskReserve(t *testing.T) {
 	fs, free := vfs.NewMem(), bytesLeft(900)
 	d := New(fs, "/", &free)
-	if _, _, err := d.Fill(1, strings.NewReader(strings.Repeat("x", 901))); !errors.Is(err, ErrNoRoom) {
-		t.Errorf("Fill of more than there is room for = %v, want ErrNoRoom", err)
+	if _, _, err := d.Stage(1, strings.NewReader(strings.Repeat("x", 901))); !errors.Is(err, ErrNoSpace) {
+		t.Errorf("Stage beyond the free space = %v, want ErrNoSpace", err)
 	}
 	noFiles(t, fs)
 	free = 900
@@ -41,12 +40,12 @@ func TestSnapshotNeedsRoom(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.Write(make([]byte, 451)); !errors.Is(err, ErrNoRoom) {
-		t.Errorf("Write of more than there is room for as a file and as state = %v, want ErrNoRoom", err)
+	if _, err := f.Write(make([]byte, 451)); !errors.Is(err, ErrNoSpace) {
+		t.Errorf("Write beyond half the free space = %v, want ErrNoSpace", err)
 	}
 	free = 900
 	if n, err := f.Write(make([]byte, 450)); n != 450 || err != nil {
-		t.Errorf("Write of what there is room for = %d, %v", n, err)
+		t.Errorf("Write within the free space = %d, %v", n, err)
 	}
 	if err := f.Discard(); err != nil {
 		t.Error(err)
@@ -54,11 +53,11 @@ func TestSnapshotNeedsRoom(t *testing.T) {
 	noFiles(t, fs)
 }
 
-// TestFiles: a sent file goes with its reader, a received one stays until it is swept.
+// An outgoing file is removed with its reader. An incoming file stays until Sweep.
 func TestFiles(t *testing.T) {
 	fs := vfs.NewMem()
 	d := New(fs, "/", nil)
-	in, size, err := d.Fill(1, strings.NewReader("sent"))
+	in, size, err := d.Stage(1, strings.NewReader("sent"))
 	if err != nil || size != 4 {
 		t.Fatalf("Fill = %d, %v", size, err)
 	}
@@ -76,7 +75,7 @@ func TestFiles(t *testing.T) {
 	if _, err := f.Write([]byte("received")); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Settle(); err != nil {
+	if err := f.Commit(); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := d.Open(f.Name(), 3); !errors.Is(err, codec.ErrCorrupt) {

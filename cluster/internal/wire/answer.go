@@ -9,41 +9,41 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// MaxAnswers bounds the answers in a frame.
-const MaxAnswers = MaxHeartbeats
+// MaxResponses bounds the answers in a frame.
+const MaxResponses = MaxHeartbeats
 
 // RejectReason explains why a request was rejected. Its values are part of the protocol.
-type Refusal byte
+type RejectReason byte
 
 // Reasons for rejecting a request. String describes them.
 const (
-	RefusedNot Refusal = iota
-	RefusedReplica
-	RefusedBusy
-	RefusedYoung
-	RefusedEmpty
-	RefusedSilent
-	RefusedTicket
-	refusedFailed
-	refusedEnd // first invalid value
+	NotRejected RejectReason = iota
+	RejectNoReplica
+	RejectBusy
+	RejectJustStarted
+	RejectNoConfiguration
+	RejectStalled
+	RejectTicket
+	rejectFailed
+	rejectEnd // first invalid value
 )
 
 // String implements fmt.Stringer.
-func (r Refusal) String() string {
+func (r RejectReason) String() string {
 	switch r {
-	case RefusedReplica:
+	case RejectNoReplica:
 		return "no such replica"
-	case RefusedBusy:
+	case RejectBusy:
 		return "the replica is busy"
-	case RefusedYoung:
+	case RejectJustStarted:
 		return "the replica started too recently to vote"
-	case RefusedEmpty:
+	case RejectNoConfiguration:
 		return "the replica cannot vote without a configuration"
-	case RefusedSilent:
+	case RejectStalled:
 		return "the replica is stalled"
-	case RefusedTicket:
+	case RejectTicket:
 		return "no valid transfer ticket"
-	case refusedFailed:
+	case rejectFailed:
 		return "the replica returned an error; see its node's log"
 	default:
 		return fmt.Sprintf("reason %d", byte(r))
@@ -51,8 +51,8 @@ func (r Refusal) String() string {
 }
 
 // Response is the response to any kind of Message.
-type Answer struct {
-	Refused        Refusal
+type Response struct {
+	Rejected       RejectReason
 	OK             bool // success, or vote granted
 	NoRetryBackoff bool // appends only
 	Term           uint64
@@ -60,90 +60,90 @@ type Answer struct {
 }
 
 // NumberedResponse is a response with the ID of its request.
-type NumberedAnswer struct {
-	ID     uint64
-	Answer Answer
+type NumberedResponse struct {
+	ID       uint64
+	Response Response
 }
 
 const (
-	answerOK             = 1
-	answerNoRetryBackoff = 2
+	flagOK             = 1
+	flagNoRetryBackoff = 2
 )
 
-func appendAnswer(dst []byte, a NumberedAnswer) []byte {
+func appendResponse(dst []byte, a NumberedResponse) []byte {
 	dst = binary.AppendUvarint(dst, a.ID)
 	var flags byte
-	if a.Answer.OK {
-		flags |= answerOK
+	if a.Response.OK {
+		flags |= flagOK
 	}
-	if a.Answer.NoRetryBackoff {
-		flags |= answerNoRetryBackoff
+	if a.Response.NoRetryBackoff {
+		flags |= flagNoRetryBackoff
 	}
-	dst = append(dst, byte(a.Answer.Refused), flags)
-	dst = binary.AppendUvarint(dst, a.Answer.Term)
-	return binary.AppendUvarint(dst, a.Answer.Number)
+	dst = append(dst, byte(a.Response.Rejected), flags)
+	dst = binary.AppendUvarint(dst, a.Response.Term)
+	return binary.AppendUvarint(dst, a.Response.Number)
 }
 
 // AppendResponses appends a response frame to dst. An empty frame is a keepalive.
-func AppendAnswers(dst []byte, answers []NumberedAnswer) []byte {
+func AppendResponses(dst []byte, responses []NumberedResponse) []byte {
 	start := len(dst)
-	dst = binary.AppendUvarint(BeginFrame(dst, frameAnswers), uint64(len(answers)))
-	for _, a := range answers {
-		dst = appendAnswer(dst, a)
+	dst = binary.AppendUvarint(BeginFrame(dst, frameResponses), uint64(len(responses)))
+	for _, a := range responses {
+		dst = appendResponse(dst, a)
 	}
 	return EndFrame(dst, start)
 }
 
 // DecodeResponses appends the responses in a frame to dst.
-func DecodeAnswers(dst []NumberedAnswer, data []byte) ([]NumberedAnswer, error) {
+func DecodeResponses(dst []NumberedResponse, data []byte) ([]NumberedResponse, error) {
 	r := codec.NewReader(data)
-	if kind := FrameKind(r.Byte()); kind != frameAnswers {
+	if kind := FrameKind(r.Byte()); kind != frameResponses {
 		r.Fail()
 	}
 	count := r.Uvarint()
-	if count > MaxAnswers {
+	if count > MaxResponses {
 		r.Fail()
 	}
 	for i := uint64(0); i < count && !r.Failed(); i++ {
-		a := NumberedAnswer{ID: r.Uvarint()}
-		refused, flags := Refusal(r.Byte()), r.Byte()
-		a.Answer = Answer{
-			Refused: refused, OK: flags&answerOK != 0, NoRetryBackoff: flags&answerNoRetryBackoff != 0,
+		a := NumberedResponse{ID: r.Uvarint()}
+		rejected, flags := RejectReason(r.Byte()), r.Byte()
+		a.Response = Response{
+			Rejected: rejected, OK: flags&flagOK != 0, NoRetryBackoff: flags&flagNoRetryBackoff != 0,
 			Term: r.Uvarint(), Number: r.Uvarint(),
 		}
-		if refused >= refusedEnd || flags > answerOK|answerNoRetryBackoff || refused != RefusedNot && flags != 0 {
+		if rejected >= rejectEnd || flags > flagOK|flagNoRetryBackoff || rejected != NotRejected && flags != 0 {
 			r.Fail()
 		}
 		dst = append(dst, a)
 	}
 	if !r.Done() {
-		return dst[:0], fmt.Errorf("%w: invalid response frame of %d bytes", ErrFrame, len(data))
+		return dst[:0], fmt.Errorf("%w: invalid response frame of %d bytes", ErrProtocol, len(data))
 	}
 	return dst, nil
 }
 
 // ResponseOf converts a response from Raft.
-func AnswerOf(response raft.RPCResponse) Answer {
+func ResponseOf(response raft.RPCResponse) Response {
 	if response.Error != nil {
-		return Answer{Refused: refusedFailed}
+		return Response{Rejected: rejectFailed}
 	}
 	switch r := response.Response.(type) {
 	case *raft.AppendEntriesResponse:
-		return Answer{OK: r.Success, NoRetryBackoff: r.NoRetryBackoff, Term: r.Term, Number: r.LastLog}
+		return Response{OK: r.Success, NoRetryBackoff: r.NoRetryBackoff, Term: r.Term, Number: r.LastLog}
 	case *raft.RequestVoteResponse:
-		return Answer{OK: r.Granted, Term: r.Term}
+		return Response{OK: r.Granted, Term: r.Term}
 	case *raft.RequestPreVoteResponse:
-		return Answer{OK: r.Granted, Term: r.Term}
+		return Response{OK: r.Granted, Term: r.Term}
 	case *raft.InstallSnapshotResponse:
-		return Answer{OK: r.Success, Term: r.Term}
+		return Response{OK: r.Success, Term: r.Term}
 	case *raft.TimeoutNowResponse:
-		return Answer{OK: true}
+		return Response{OK: true}
 	default:
-		return Answer{Refused: refusedFailed}
+		return Response{Rejected: rejectFailed}
 	}
 }
 
 // Append converts the response to an append for Raft.
-func (a Answer) Append() raft.AppendEntriesResponse {
+func (a Response) Append() raft.AppendEntriesResponse {
 	return raft.AppendEntriesResponse{Term: a.Term, LastLog: a.Number, Success: a.OK, NoRetryBackoff: a.NoRetryBackoff}
 }

@@ -32,10 +32,10 @@ const (
 // RPC header is not sent. The receiver derives it from the hello and the frame address, so a
 // message cannot claim to come from another node.
 type Message struct {
-	Kind  MessageKind
-	Term  uint64
-	Index uint64 // previous log index for an append; otherwise the last index of the log or snapshot
-	At    uint64 // term of the entry at Index
+	Kind    MessageKind
+	Term    uint64
+	Index   uint64 // previous log index for an append; otherwise the last index of the log or snapshot
+	LogTerm uint64 // term of the entry at Index
 
 	Commit  uint64      // append
 	Entries []*raft.Log // append
@@ -43,15 +43,15 @@ type Message struct {
 	Transfer bool   // vote: the leader asked for this election
 	Ticket   uint64 // timeout-now
 
-	Snapshot SnapshotHead
+	Snapshot SnapshotHeader
 }
 
 // SnapshotHeader holds the fields specific to MessageSnapshot.
-type SnapshotHead struct {
-	Version       raft.SnapshotVersion
-	Configuration []byte
-	ConfiguredAt  uint64
-	Size          int64 // bytes that follow the frame
+type SnapshotHeader struct {
+	Version            raft.SnapshotVersion
+	Configuration      []byte
+	ConfigurationIndex uint64
+	Size               int64 // bytes that follow the frame
 }
 
 // Size returns an upper bound on the encoded size.
@@ -72,7 +72,7 @@ func AppendMessage(dst []byte, m *Message) []byte {
 	dst = append(dst, byte(m.Kind))
 	dst = binary.AppendUvarint(dst, m.Term)
 	dst = binary.AppendUvarint(dst, m.Index)
-	dst = binary.AppendUvarint(dst, m.At)
+	dst = binary.AppendUvarint(dst, m.LogTerm)
 	switch m.Kind {
 	case MessageAppend:
 		dst = binary.AppendUvarint(dst, m.Commit)
@@ -90,7 +90,7 @@ func AppendMessage(dst []byte, m *Message) []byte {
 		dst = binary.AppendUvarint(dst, m.Ticket)
 	case MessageSnapshot:
 		dst = binary.AppendUvarint(dst, uint64(m.Snapshot.Version))
-		dst = binary.AppendUvarint(dst, m.Snapshot.ConfiguredAt)
+		dst = binary.AppendUvarint(dst, m.Snapshot.ConfigurationIndex)
 		dst = binary.AppendUvarint(dst, uint64(m.Snapshot.Size))
 		dst = append(dst, m.Snapshot.Configuration...)
 	default: // nothing more
@@ -116,7 +116,7 @@ func appendEntry(dst []byte, entry *raft.Log) []byte {
 // DecodeMessage reads a message, whose byte slices alias data.
 func DecodeMessage(data []byte) (*Message, error) {
 	r := codec.NewReader(data)
-	m := &Message{Kind: MessageKind(r.Byte()), Term: r.Uvarint(), Index: r.Uvarint(), At: r.Uvarint()}
+	m := &Message{Kind: MessageKind(r.Byte()), Term: r.Uvarint(), Index: r.Uvarint(), LogTerm: r.Uvarint()}
 	switch m.Kind {
 	case MessageAppend:
 		m.Commit = r.Uvarint()
@@ -132,7 +132,7 @@ func DecodeMessage(data []byte) (*Message, error) {
 		m.Ticket = r.Uvarint()
 	case MessageSnapshot:
 		m.Snapshot.Version = raft.SnapshotVersion(r.Uvarint())
-		m.Snapshot.ConfiguredAt = r.Uvarint()
+		m.Snapshot.ConfigurationIndex = r.Uvarint()
 		m.Snapshot.Size = int64(r.Uvarint())
 		m.Snapshot.Configuration = r.Rest()
 		if m.Snapshot.Size < 0 || m.Snapshot.Version < raft.SnapshotVersionMin || m.Snapshot.Version > raft.SnapshotVersionMax {
@@ -142,7 +142,7 @@ func DecodeMessage(data []byte) (*Message, error) {
 		r.Fail()
 	}
 	if !r.Done() {
-		return nil, fmt.Errorf("%w: message of kind %d with %d bytes", ErrFrame, m.Kind, len(data))
+		return nil, fmt.Errorf("%w: message of kind %d with %d bytes", ErrProtocol, m.Kind, len(data))
 	}
 	return m, nil
 }
@@ -188,22 +188,22 @@ func (m *Message) Request(peer []byte) any {
 	case MessageHeartbeat, MessageAppend:
 		return &raft.AppendEntriesRequest{
 			RPCHeader: header, Term: m.Term,
-			PrevLogEntry: m.Index, PrevLogTerm: m.At, Entries: m.Entries, LeaderCommitIndex: m.Commit,
+			PrevLogEntry: m.Index, PrevLogTerm: m.LogTerm, Entries: m.Entries, LeaderCommitIndex: m.Commit,
 		}
 	case MessageVote:
 		return &raft.RequestVoteRequest{
 			RPCHeader: header, Term: m.Term,
-			LastLogIndex: m.Index, LastLogTerm: m.At, LeadershipTransfer: m.Transfer,
+			LastLogIndex: m.Index, LastLogTerm: m.LogTerm, LeadershipTransfer: m.Transfer,
 		}
 	case MessagePreVote:
-		return &raft.RequestPreVoteRequest{RPCHeader: header, Term: m.Term, LastLogIndex: m.Index, LastLogTerm: m.At}
+		return &raft.RequestPreVoteRequest{RPCHeader: header, Term: m.Term, LastLogIndex: m.Index, LastLogTerm: m.LogTerm}
 	case MessageTimeoutNow:
 		return &raft.TimeoutNowRequest{RPCHeader: header}
 	case MessageSnapshot:
 		return &raft.InstallSnapshotRequest{
 			RPCHeader: header, SnapshotVersion: m.Snapshot.Version, Term: m.Term,
-			LastLogIndex: m.Index, LastLogTerm: m.At,
-			Configuration: m.Snapshot.Configuration, ConfigurationIndex: m.Snapshot.ConfiguredAt, Size: m.Snapshot.Size,
+			LastLogIndex: m.Index, LastLogTerm: m.LogTerm,
+			Configuration: m.Snapshot.Configuration, ConfigurationIndex: m.Snapshot.ConfigurationIndex, Size: m.Snapshot.Size,
 		}
 	default: // MessageTicket is handled by the transport
 		return nil
@@ -221,7 +221,7 @@ func MessageOfAppend(r *raft.AppendEntriesRequest) Message {
 		return Message{Kind: MessageHeartbeat, Term: r.Term}
 	}
 	return Message{
-		Kind: MessageAppend, Term: r.Term, Index: r.PrevLogEntry, At: r.PrevLogTerm,
+		Kind: MessageAppend, Term: r.Term, Index: r.PrevLogEntry, LogTerm: r.PrevLogTerm,
 		Commit: r.LeaderCommitIndex, Entries: r.Entries,
 	}
 }

@@ -32,7 +32,7 @@ const (
 )
 
 // ErrProtocol means that the peer sent invalid data. The connection must be closed.
-var ErrFrame = errors.New("cluster: raft connection: protocol error")
+var ErrProtocol = errors.New("cluster: raft connection: protocol error")
 
 // GroupID identifies a Raft group: 0 is the control group, and n+1 is shard n.
 type GroupID uint32
@@ -54,51 +54,51 @@ func (g GroupID) Shard() (placement.ShardID, bool) {
 }
 
 // ConnKind is the type of traffic on a connection.
-type LaneUse byte
+type ConnKind byte
 
 // Kinds of connections.
 const (
-	LaneControl  LaneUse = 1 // heartbeats, votes, tickets
-	LaneAppends  LaneUse = 2
-	LaneSnapshot LaneUse = 3 // one snapshot
-	LanePeer     LaneUse = 4 // node-to-node requests, one at a time
+	ConnControl  ConnKind = 1 // heartbeats, votes, tickets
+	ConnAppends  ConnKind = 2
+	ConnSnapshot ConnKind = 3 // one snapshot
+	ConnRequests ConnKind = 4 // node-to-node requests, one at a time
 )
 
 // Hello is the first frame of a connection. Its layout is the same in all versions: version, kind,
 // sender's node, sender's directory, target node. Each node name has a length byte.
 type Hello struct {
-	Use       LaneUse
+	Kind      ConnKind
 	Node      string
 	Directory replica.DirectoryID
-	Means     string
+	Target    string
 }
 
 // AppendHello adds the first frame of a connection to dst.
 func AppendHello(dst []byte, h Hello) []byte {
 	start := len(dst)
-	dst = append(dst, 0, 0, 0, 0, muxVersion, byte(h.Use), byte(len(h.Node)))
+	dst = append(dst, 0, 0, 0, 0, muxVersion, byte(h.Kind), byte(len(h.Node)))
 	dst = append(dst, h.Node...)
 	dst = append(dst, h.Directory[:]...)
-	dst = append(dst, byte(len(h.Means)))
-	dst = append(dst, h.Means...)
+	dst = append(dst, byte(len(h.Target)))
+	dst = append(dst, h.Target...)
 	return EndFrame(dst, start)
 }
 
 // DecodeHello reads a hello of this version.
 func DecodeHello(data []byte) (Hello, error) {
 	r := codec.NewReader(data)
-	version, use := r.Byte(), LaneUse(r.Byte())
+	version, kind := r.Byte(), ConnKind(r.Byte())
 	if r.Failed() || version != muxVersion {
 		return Hello{}, fmt.Errorf("cluster: hello of version %d: %w", version, codec.ErrUnknownVersion)
 	}
-	h := Hello{Use: use, Node: string(r.Next(int(r.Byte())))}
+	h := Hello{Kind: kind, Node: string(r.Next(int(r.Byte())))}
 	copy(h.Directory[:], r.Next(len(h.Directory)))
-	h.Means = string(r.Next(int(r.Byte())))
-	if !r.Done() || h.Use < LaneControl || h.Use > LanePeer {
-		return Hello{}, fmt.Errorf("%w: hello of %d bytes", ErrFrame, len(data))
+	h.Target = string(r.Next(int(r.Byte())))
+	if !r.Done() || h.Kind < ConnControl || h.Kind > ConnRequests {
+		return Hello{}, fmt.Errorf("%w: hello of %d bytes", ErrProtocol, len(data))
 	}
-	if err := errors.Join(replica.ValidateName(h.Node), replica.ValidateName(h.Means)); err != nil {
-		return Hello{}, fmt.Errorf("%w: hello: %w", ErrFrame, err)
+	if err := errors.Join(replica.ValidateName(h.Node), replica.ValidateName(h.Target)); err != nil {
+		return Hello{}, fmt.Errorf("%w: hello: %w", ErrProtocol, err)
 	}
 	return h, nil
 }
@@ -112,7 +112,7 @@ const (
 	FrameFirst      FrameKind = 2 // address, ID, total message size, first fragment
 	FrameMore       FrameKind = 3 // address, ID, next fragment
 	FrameHeartbeats FrameKind = 4 // count, then address, ID and term of each
-	frameAnswers    FrameKind = 5 // count, then ID and response of each
+	frameResponses  FrameKind = 5 // count, then ID and response of each
 )
 
 // Address identifies the source and destination replicas of a frame, relative to its connection.
@@ -180,7 +180,7 @@ func DecodeFrame(data []byte) (Frame, error) {
 	}
 	f.Body = r.Rest()
 	if r.Failed() || f.Kind > FrameMore || f.Kind < FrameMessage || f.Total > MaxMessageBytes {
-		return Frame{}, fmt.Errorf("%w: frame of kind %d with %d bytes", ErrFrame, f.Kind, len(data))
+		return Frame{}, fmt.Errorf("%w: frame of kind %d with %d bytes", ErrProtocol, f.Kind, len(data))
 	}
 	return f, nil
 }
@@ -206,7 +206,7 @@ func DecodeHeartbeats(dst []Heartbeat, data []byte) ([]Heartbeat, error) {
 		dst = append(dst, Heartbeat{Address: readAddress(&r), ID: r.Uvarint(), Term: r.Uvarint()})
 	}
 	if !r.Done() {
-		return dst[:0], fmt.Errorf("%w: heartbeats in %d bytes", ErrFrame, len(data))
+		return dst[:0], fmt.Errorf("%w: heartbeats in %d bytes", ErrProtocol, len(data))
 	}
 	return dst, nil
 }
@@ -220,7 +220,7 @@ func ReadFrame(r *bufio.Reader, buf []byte, limit int) ([]byte, error) {
 	}
 	n := binary.BigEndian.Uint32(head[:])
 	if n == 0 || n > uint32(limit) {
-		return buf[:0], fmt.Errorf("%w: frame of %d bytes", ErrFrame, n)
+		return buf[:0], fmt.Errorf("%w: frame of %d bytes", ErrProtocol, n)
 	}
 	if int(n) > cap(buf) {
 		buf = make([]byte, n)

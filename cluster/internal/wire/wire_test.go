@@ -18,23 +18,22 @@ import (
 
 func someMessages() []Message {
 	return []Message{
-		{Kind: MessageAppend, Term: 1 << 60, Index: 7, At: 3, Commit: 6, Entries: []*raft.Log{
+		{Kind: MessageAppend, Term: 1 << 60, Index: 7, LogTerm: 3, Commit: 6, Entries: []*raft.Log{
 			{Index: 8, Term: 4, Type: raft.LogCommand, Data: []byte("data"), AppendedAt: time.Unix(5, 6)},
 			{Index: 9, Term: 4, Type: raft.LogConfiguration, Extensions: []byte("ext")},
 		}},
 		{Kind: MessageAppend, Term: 2},
-		{Kind: MessageVote, Term: 3, Index: 4, At: 2, Transfer: true},
-		{Kind: MessagePreVote, Term: 3, Index: 4, At: 2},
+		{Kind: MessageVote, Term: 3, Index: 4, LogTerm: 2, Transfer: true},
+		{Kind: MessagePreVote, Term: 3, Index: 4, LogTerm: 2},
 		{Kind: MessageTicket, Term: 9},
 		{Kind: MessageTimeoutNow, Term: 9, Ticket: 1 << 63},
-		{Kind: MessageSnapshot, Term: 9, Index: 100, At: 8, Snapshot: SnapshotHead{
-			Version: 1, Configuration: []byte("configuration"), ConfiguredAt: 50, Size: 1 << 40,
+		{Kind: MessageSnapshot, Term: 9, Index: 100, LogTerm: 8, Snapshot: SnapshotHeader{
+			Version: 1, Configuration: []byte("configuration"), ConfigurationIndex: 50, Size: 1 << 40,
 		}},
 	}
 }
 
-// FuzzMessage: what decodes encodes to a message that decodes to the same, and
-// its size is bounded by what size says.
+// FuzzMessage checks that decoded messages round-trip and that Size is an upper bound.
 func FuzzMessage(f *testing.F) {
 	for _, m := range someMessages() {
 		f.Add(AppendMessage(nil, &m))
@@ -42,7 +41,7 @@ func FuzzMessage(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		m, err := DecodeMessage(data)
 		if err != nil {
-			if !errors.Is(err, ErrFrame) {
+			if !errors.Is(err, ErrProtocol) {
 				t.Errorf("decodeMessage = %v, want ErrFrame", err)
 			}
 			return
@@ -61,7 +60,7 @@ func FuzzMessage(f *testing.F) {
 	})
 }
 
-// FuzzFrame covers the heads of all frames.
+// FuzzFrame covers all frame headers.
 func FuzzFrame(f *testing.F) {
 	address := Address{Group: 256, Directory: replica.DirectoryID{1, 2, 3}, To: 1 << 50, From: 3}
 	head := binary.AppendUvarint(AppendAddress(BeginFrame(nil, FrameMessage), address), 77)
@@ -71,11 +70,11 @@ func FuzzFrame(f *testing.F) {
 	beats := binary.AppendUvarint(BeginFrame(nil, FrameHeartbeats), 2)
 	beats = AppendHeartbeat(beats, Heartbeat{Address: address, ID: 5, Term: 6})
 	f.Add(AppendHeartbeat(beats, Heartbeat{Address: address, ID: 6, Term: 7})[4:])
-	f.Add(AppendAnswers(nil, []NumberedAnswer{
-		{ID: 1, Answer: Answer{OK: true, NoRetryBackoff: true, Term: 5, Number: 6}}, {ID: 2, Answer: Answer{Refused: RefusedBusy}},
+	f.Add(AppendResponses(nil, []NumberedResponse{
+		{ID: 1, Response: Response{OK: true, NoRetryBackoff: true, Term: 5, Number: 6}}, {ID: 2, Response: Response{Rejected: RejectBusy}},
 	})[4:])
-	f.Add(AppendAnswers(nil, nil)[4:])
-	f.Add(AppendHello(nil, Hello{Use: LaneAppends, Node: "a", Directory: replica.DirectoryID{1}, Means: "b"})[4:])
+	f.Add(AppendResponses(nil, nil)[4:])
+	f.Add(AppendHello(nil, Hello{Kind: ConnAppends, Node: "a", Directory: replica.DirectoryID{1}, Target: "b"})[4:])
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if frame, err := DecodeFrame(data); err == nil &&
 			(frame.Address.Group >= GroupCount || frame.Total > MaxMessageBytes || len(frame.Body) > len(data)) {
@@ -91,10 +90,10 @@ func FuzzFrame(f *testing.F) {
 				t.Errorf("heartbeats %+v became %+v, %v", beats, second, err)
 			}
 		}
-		if answers, err := DecodeAnswers(nil, data); err == nil {
-			second, err := DecodeAnswers(nil, AppendAnswers(nil, answers)[4:])
-			if err != nil || !reflect.DeepEqual(answers, second) {
-				t.Errorf("answers %+v became %+v, %v", answers, second, err)
+		if responses, err := DecodeResponses(nil, data); err == nil {
+			second, err := DecodeResponses(nil, AppendResponses(nil, responses)[4:])
+			if err != nil || !reflect.DeepEqual(responses, second) {
+				t.Errorf("answers %+v became %+v, %v", responses, second, err)
 			}
 		}
 		if h, err := DecodeHello(data); err == nil {
@@ -105,10 +104,10 @@ func FuzzFrame(f *testing.F) {
 	})
 }
 
-// TestDecodeRefuses: each of these is refused although most of it is right.
-func TestDecodeRefuses(t *testing.T) {
+// Each input is valid except for one field.
+func TestDecodeRejectsInvalidInput(t *testing.T) {
 	name := strings.Repeat("n", replica.MaxNameBytes+1)
-	good := Hello{Use: LaneControl, Node: "a", Directory: replica.DirectoryID{1}, Means: "b"}
+	good := Hello{Kind: ConnControl, Node: "a", Directory: replica.DirectoryID{1}, Target: "b"}
 	change := func(f func(*Hello)) []byte {
 		h := good
 		f(&h)
@@ -124,10 +123,10 @@ func TestDecodeRefuses(t *testing.T) {
 	}
 	for _, data := range [][]byte{
 		nil,
-		change(func(h *Hello) { h.Use = LanePeer + 1 }),
-		change(func(h *Hello) { h.Use = 0 }),
+		change(func(h *Hello) { h.Kind = ConnRequests + 1 }),
+		change(func(h *Hello) { h.Kind = 0 }),
 		change(func(h *Hello) { h.Node = "" }),
-		change(func(h *Hello) { h.Means = name }),
+		change(func(h *Hello) { h.Target = name }),
 		change(func(h *Hello) { h.Node = "a/b" }),
 		append(AppendHello(nil, good)[4:], 0),
 	} {
@@ -135,16 +134,16 @@ func TestDecodeRefuses(t *testing.T) {
 			t.Errorf("decodeHello(%x) = %+v, want an error", data, h)
 		}
 	}
-	many := make([]NumberedAnswer, MaxAnswers+1)
-	if _, err := DecodeAnswers(nil, AppendAnswers(nil, many)[4:]); !errors.Is(err, ErrFrame) {
+	many := make([]NumberedResponse, MaxResponses+1)
+	if _, err := DecodeResponses(nil, AppendResponses(nil, many)[4:]); !errors.Is(err, ErrProtocol) {
 		t.Errorf("decodeAnswers of too many = %v, want ErrFrame", err)
 	}
-	if _, err := DecodeAnswers(nil,
-		AppendAnswers(nil, []NumberedAnswer{{Answer: Answer{Refused: RefusedBusy, OK: true}}})[4:]); !errors.Is(err, ErrFrame) {
+	if _, err := DecodeResponses(nil,
+		AppendResponses(nil, []NumberedResponse{{Response: Response{Rejected: RejectBusy, OK: true}}})[4:]); !errors.Is(err, ErrProtocol) {
 		t.Errorf("decodeAnswers of a refusal with success = %v, want ErrFrame", err)
 	}
 	long := binary.BigEndian.AppendUint32(nil, MaxFrameBytes+1)
-	if _, err := ReadFrame(bufio.NewReader(bytes.NewReader(long)), nil, MaxFrameBytes); !errors.Is(err, ErrFrame) {
+	if _, err := ReadFrame(bufio.NewReader(bytes.NewReader(long)), nil, MaxFrameBytes); !errors.Is(err, ErrProtocol) {
 		t.Errorf("readFrame of a frame that is too long = %v, want ErrFrame", err)
 	}
 }
