@@ -91,5 +91,5 @@ func TestSuiteOnProcesses(t *testing.T) {
 			t.Log(c.words(-1))
 		}
 	}()
-	suite.Run(t, suite.Target{URL: func() string { return c.nodes[rand.IntN(len(c.nodes))].clients }, Unsteady: true})
+	suite.Run(t, suite.Target{URL: func() string { return c.nodes[rand.IntN(len(c.nodes))].clients }, RetryNotOwner: true})
 }

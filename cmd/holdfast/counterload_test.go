@@ -116,7 +116,7 @@ func (l *counterLoad) done(door string, w int, number int64, err error) {
 	case l.planned.Load():
 		l.t.Errorf("a client of %s: %v, want no failure", door, err)
 	case isStatus && status.status == http.StatusServiceUnavailable:
-		l.history.Refuse(w)
+		l.history.Reject(w)
 		l.refused.Add(1)
 	case isStatus && status.status == http.StatusGatewayTimeout && strings.Contains(status.body, "outcome_unknown"):
 		l.unknown.Add(1)

@@ -97,7 +97,7 @@ func (l *load) done(write int, number int64, err error) bool {
 		l.history.End(write, number)
 		return true
 	case errors.As(err, &status) && status.status == http.StatusServiceUnavailable:
-		l.history.Refuse(write)
+		l.history.Reject(write)
 		return true
 	case errors.As(err, &status) && status.status == http.StatusGatewayTimeout && strings.Contains(status.body, "outcome_unknown"):
 		return true

@@ -12,11 +12,11 @@ type Kind int
 
 // Kinds of violations.
 const (
-	Lost    Kind = iota // an acknowledged write is missing
-	Twice               // a number was returned twice, or a write took effect twice
-	Stale               // a read missed a write that was acknowledged or read before it began
-	Order               // two writes took effect against their real-time order
-	Invalid             // a response is impossible for another reason
+	Lost      Kind = iota // an acknowledged write is missing
+	Duplicate             // a number was returned twice, or a write took effect twice
+	Stale                 // a read missed a write that was acknowledged or read before it began
+	Reordered             // two writes took effect against their real-time order
+	Invalid               // a response is impossible for another reason
 )
 
 // ViolationError describes a result that a linearizable object cannot produce.
@@ -69,7 +69,7 @@ func CheckCounter(ops []Op, value int64) Violations {
 	slices.SortStableFunc(writes, func(a, b Op) int { return cmp.Compare(a.Number, b.Number) })
 	for i, o := range writes {
 		if i > 0 && o.Number == writes[i-1].Number {
-			found.add(Twice, o, "%s: number %d was given twice", o.Object, o.Number)
+			found.add(Duplicate, o, "%s: number %d was given twice", o.Object, o.Number)
 			found.against(writes[i-1])
 		}
 		if o.Number < 1 || o.Number > int64(sent) {
@@ -131,7 +131,7 @@ func CheckLog(ops []Op, log []Entry) Violations {
 		}
 		switch {
 		case seen[e.Token]:
-			found.add(Twice, o, "%s: %q is there twice", o.Object, e.Token)
+			found.add(Duplicate, o, "%s: %q is there twice", o.Object, e.Token)
 		case e.Number != 0 && e.Number != int64(i+1):
 			found.add(Invalid, o, "%s: entry %d has number %d", o.Object, i+1, e.Number)
 		case o.Number != 0 && o.Number != e.Number:
@@ -173,7 +173,7 @@ func checkOrder(done []Op) Violations {
 			case earliestEnd.Read:
 				found.add(Invalid, *o, "%s: a read saw %d before it was asked for", o.Object, earliestEnd.Number)
 			default:
-				found.add(Order, *o, "%s: %d %q took effect after %d %q, which began when it had been acknowledged",
+				found.add(Reordered, *o, "%s: %d %q took effect after %d %q, which began when it had been acknowledged",
 					o.Object, earliestEnd.Number, earliestEnd.Token, o.Number, o.Token)
 			}
 			found.against(*earliestEnd)

@@ -140,7 +140,7 @@ func TestViolations(t *testing.T) {
 	first := Op{Object: "c", Begun: at(1), Ended: at(2), Number: 1}
 	second := Op{Object: "c", Begun: at(3), Ended: at(4), Number: 1}
 	got := CheckCounter([]Op{first, second}, 2)
-	if len(got) != 1 || got[0].Kind != Twice || !got[0].Op.Begun.Equal(at(3)) {
+	if len(got) != 1 || got[0].Kind != Duplicate || !got[0].Op.Begun.Equal(at(3)) {
 		t.Errorf("CheckCounter() of a number given twice = %+v, want one violation by the second call", got)
 	}
 	got = CheckLog([]Op{{Object: "l", Token: "a", Begun: at(1), Ended: at(2), Number: 1}}, nil)
@@ -155,7 +155,7 @@ func TestHistory(t *testing.T) {
 	done, refused := h.Begin("c", ""), h.Begin("c", "")
 	unknown, read := h.Begin("l", "a"), h.BeginRead("l")
 	h.End(done, 7)
-	h.Refuse(refused)
+	h.Reject(refused)
 	h.End(read, 3)
 	ops := h.Copy()
 	if len(ops) != 4 || ops[unknown].Acknowledged() || !ops[done].Acknowledged() || ops[done].Number != 7 || !ops[read].Read {

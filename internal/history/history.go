@@ -8,13 +8,13 @@ import (
 
 // Op is a read or write as its client observed it.
 type Op struct {
-	Object  string
-	Token   string // identifies a write; empty for increments and reads
-	Begun   time.Time
-	Ended   time.Time // zero if the outcome is unknown
-	Number  int64     // assigned to the write, or the newest seen by the read; 0 if unknown
-	Read    bool
-	Refused bool // the operation was certainly not applied
+	Object   string
+	Token    string // identifies a write; empty for increments and reads
+	Begun    time.Time
+	Ended    time.Time // zero if the outcome is unknown
+	Number   int64     // assigned to the write, or the newest seen by the read; 0 if unknown
+	Read     bool
+	Rejected bool // the operation was certainly not applied
 }
 
 // Acknowledged reports whether the client received a successful response.
@@ -53,10 +53,10 @@ func (h *History) End(i int, number int64) {
 }
 
 // Reject records that operation i was certainly not applied.
-func (h *History) Refuse(i int) {
+func (h *History) Reject(i int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.ops[i].Refused = true
+	h.ops[i].Rejected = true
 }
 
 // Copy returns the operations recorded so far.
@@ -70,7 +70,7 @@ func (h *History) Copy() []Op {
 func ByObject(ops []Op) map[string][]Op {
 	objects := make(map[string][]Op)
 	for _, o := range ops {
-		if !o.Refused {
+		if !o.Rejected {
 			objects[o.Object] = append(objects[o.Object], o)
 		}
 	}

@@ -70,7 +70,7 @@ func (o *objectClient) try(method, path, body string) (response, error) {
 	defer cancel()
 	for {
 		a, err := o.tryOnce(ctx, method, path, body)
-		if err != nil || !o.target.Unsteady || !a.unowned() {
+		if err != nil || !o.target.RetryNotOwner || !a.unowned() {
 			return a, err
 		}
 	}

@@ -27,7 +27,7 @@ type Target struct {
 
 	// RetryNotOwner retries requests that are rejected with not_owner. Set it if ownership may
 	// change during the run, as it can on an overloaded machine.
-	Unsteady bool
+	RetryNotOwner bool
 }
 
 // Case is one test.

@@ -60,7 +60,7 @@ func absoluteTime(d time.Duration) time.Time { return time.Unix(1, 0).Add(d) }
 
 // historyOp converts an operation for package history. number is used only if it succeeded.
 func historyOp(o workload.Op, token string, read bool, number int64) history.Op {
-	h := history.Op{Object: o.Object, Token: token, Read: read, Begun: absoluteTime(o.Start), Refused: o.Outcome == workload.Rejected}
+	h := history.Op{Object: o.Object, Token: token, Read: read, Begun: absoluteTime(o.Start), Rejected: o.Outcome == workload.Rejected}
 	if o.OK() {
 		h.Ended, h.Number = absoluteTime(o.End), number
 	}
