@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/control"
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
-	"github.com/holdfast-dev/holdfast/cluster/raftlog"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

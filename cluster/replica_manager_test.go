@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
 	"github.com/holdfast-dev/holdfast/cluster/internal/datadir"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
-	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 )
 
 func openTestDir(t *testing.T, fs vfs.FS) *datadir.Dir {

@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 	"github.com/holdfast-dev/holdfast/cluster/internal/control"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 )
 
 // rpcVersion is the version of the peer RPC encoding: one version byte followed by JSON.

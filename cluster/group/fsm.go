@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
-	"github.com/holdfast-dev/holdfast/cluster/raftlog"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 	"github.com/holdfast-dev/holdfast/placement"
 )
 

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
-	"github.com/holdfast-dev/holdfast/cluster/raftlog"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 )
 
 // install restores a received snapshot and resets the log. It runs on Raft's apply goroutine.

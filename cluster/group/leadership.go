@@ -4,7 +4,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftnet"
 )
 
 // leaderView gives a leader's view of its lease and its followers.

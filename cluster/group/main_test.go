@@ -8,8 +8,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
-	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

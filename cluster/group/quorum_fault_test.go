@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
-	"github.com/holdfast-dev/holdfast/cluster/raftlog"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftnet"
 )
 
 // Handovers under load reach the chosen replica, with a short pause and no unknown outcomes.

@@ -15,9 +15,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
-	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 )
 
 // leaselessShard is a shard with three replicas on Raft's in-memory transport. It tests fencing and

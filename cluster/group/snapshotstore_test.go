@@ -10,8 +10,8 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
-	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 )
 
 // testSnapshots is the snapshot store of a replica on fs with a state at position.

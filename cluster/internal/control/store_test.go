@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
-	"github.com/holdfast-dev/holdfast/cluster/raftlog"
 )
 
 // dirSyncRecorder records whether a file's directory was synced after the file was created.

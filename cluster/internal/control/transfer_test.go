@@ -11,10 +11,10 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/memnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
 	"github.com/holdfast-dev/holdfast/cluster/internal/table"
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
-	"github.com/holdfast-dev/holdfast/cluster/raftnet"
 )
 
 // hangingStore is a log store whose writes block, once hung is set, until resume is closed.

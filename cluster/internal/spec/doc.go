@@ -7,6 +7,6 @@
 // lost one.
 //
 // Lease.tla and Fence.tla are the same models in TLA+. "make tla" checks that TLC finds the same
-// number of states and the same violations. The general arguments are in cluster/raftnet/DESIGN.md
+// number of states and the same violations. The general arguments are in cluster/internal/raftnet/DESIGN.md
 // and cluster/group/DESIGN.md.
 package spec
