@@ -114,3 +114,23 @@ func TestLabelsOfEvents(t *testing.T) {
 		t.Errorf("status classes of 204, 0 and 999 are %s", got)
 	}
 }
+
+func TestRequestsOfLateClassCountAsOther(t *testing.T) {
+	m := New(Config{Classes: []string{"Counter"}, Health: health.NewMonitor(nil, slog.New(slog.DiscardHandler))})
+	m.ServerEvents().RequestDone("AddedLater", http.StatusOK, "", time.Millisecond)
+	families, err := m.Gatherer().Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, family := range families {
+		for _, series := range family.GetMetric() {
+			if family.GetName() == "holdfast_requests_total" && series.GetCounter().GetValue() > 0 {
+				got = append(got, series.GetLabel()[0].GetValue())
+			}
+		}
+	}
+	if !slices.Equal(got, []string{otherClass}) {
+		t.Errorf("the request was counted for classes %q, want %q", got, otherClass)
+	}
+}

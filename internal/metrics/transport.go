@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"slices"
 	"strconv"
 	"time"
 
@@ -17,7 +16,7 @@ func (m *Registry) ServerEvents() (e transport.Events) {
 	connections := m.gauge("connections", "Open client connections, including WebSockets.")
 	rejected := m.counter("connections_rejected_total", "Client connections rejected at the connection limit.")
 	inFlight := m.gauge("requests_in_flight", "Client requests in flight, excluding WebSockets.")
-	classes := append(slices.Clone(m.classes), noClass)
+	classes := append([]string{noClass}, m.classes...) // otherClass stays last, as the fallback
 	requests := m.counters2("requests_total",
 		"Client requests, by class and status code class. The code is aborted if the response was cut off.", "class", classes, "code", statusClasses())
 	took := m.histograms("request_duration_seconds",
