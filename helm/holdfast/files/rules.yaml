@@ -1,9 +1,9 @@
-# Rules for Prometheus, as they are: no template. docs/runbook.md has a section for each alert.
+# Prometheus rules (a plain file, not a Helm template). docs/runbook.md has a section per alert.
 #
-# critical: clients get errors, or acknowledged writes are at risk. Somebody should get up.
-# warning: the cluster bears it for now, and has less to spare. Somebody should look today.
+# critical: clients get errors or acknowledged writes are at risk. Page someone.
+# warning: the cluster works, but has less redundancy or headroom. Investigate the same day.
 #
-# A cluster is told from others by namespace and job. Where there is no namespace, the label is empty.
+# The namespace and job labels identify a cluster. The namespace is empty outside Kubernetes.
 groups:
   - name: holdfast.recording
     rules:
@@ -32,8 +32,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No node of Holdfast is scraped.
-          description: Prometheus has had no metrics of any Holdfast node for 5 minutes. All nodes are down, or it does not find them.
+          summary: No Holdfast node is being scraped.
+          description: Prometheus has had no Holdfast metrics for 5 minutes. Either all nodes are down or service discovery is broken.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastabsent
       - alert: HoldfastNodeDown
         expr: job:holdfast_nodes_down:max > 0
@@ -41,8 +41,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} of the nodes of {{ $labels.job }} do not answer gossip.'
-          description: Other nodes have not heard from {{ $value }} nodes of {{ $labels.job }} for 2 minutes. Their shards are served by others as long as a majority of each shard's replicas is up.
+          summary: '{{ $value }} nodes of {{ $labels.job }} are down.'
+          description: Gossip has reported {{ $value }} nodes of {{ $labels.job }} as down for 2 minutes. Shards remain available while they have a quorum.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodedown
       - alert: HoldfastNodeNotScraped
         expr: |
@@ -52,8 +52,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Prometheus does not see all nodes of {{ $labels.job }}.
-          description: Prometheus has metrics of only {{ $value }} nodes of {{ $labels.job }}, and the cluster has more. What is wrong with the others shows nowhere.
+          summary: Some nodes of {{ $labels.job }} are not being scraped.
+          description: Prometheus scrapes only {{ $value }} nodes of {{ $labels.job }}. Problems on the other nodes will not trigger alerts.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodenotscraped
       - alert: HoldfastNodeNotReady
         expr: holdfast_ready == 0
@@ -62,7 +62,7 @@ groups:
           severity: warning
         annotations:
           summary: Node {{ $labels.instance }} is not ready.
-          description: Node {{ $labels.instance }} has not been ready for 10 minutes, so that no clients are sent to it. Its /readyz says why.
+          description: Node {{ $labels.instance }} has been unready for 10 minutes and receives no client traffic. Its /readyz endpoint gives the reason.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodenotready
       - alert: HoldfastNodeSelfDrained
         expr: holdfast_self_drained == 1
@@ -70,8 +70,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.instance }} drained itself because it is not well.
-          description: Node {{ $labels.instance }} ran short of memory, or handlers on it do not end. Others have its shards; it takes none until it is started again.
+          summary: Node {{ $labels.instance }} is unhealthy and drained itself.
+          description: Node {{ $labels.instance }} ran low on memory or has too many stuck handlers. It owns no shards until it is restarted.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodeselfdrained
       - alert: HoldfastStuckHandlers
         expr: holdfast_stuck_handlers > 0
@@ -79,8 +79,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} handlers on {{ $labels.instance }} do not end.'
-          description: '{{ $value }} handlers on {{ $labels.instance }} ran into their time limit and go on. Their objects are refused on that node; at 8 of them the node drains itself.'
+          summary: '{{ $value }} handlers on {{ $labels.instance }} are stuck.'
+          description: '{{ $value }} handlers on {{ $labels.instance }} timed out and have not returned. Requests to their objects are rejected; at 8 stuck handlers the node drains itself.'
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfaststuckhandlers
       - alert: HoldfastMemoryHigh
         expr: holdfast_memory_used_bytes / (holdfast_memory_limit_bytes > 0) > 0.8
@@ -88,8 +88,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.instance }} needs {{ $value | humanizePercentage }} of the memory that it may take.
-          description: At 90 % the node drains itself, and others get its objects with what they need.
+          summary: Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit.
+          description: At 90% the node drains itself, which moves its objects and their memory usage to other nodes.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastmemoryhigh
       - alert: HoldfastCertificateExpires
         expr: |
@@ -99,8 +99,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The internal certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
-          description: Then no node talks to {{ $labels.instance }} any more, and it to none.
+          summary: The peer certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
+          description: Once it expires, {{ $labels.instance }} cannot communicate with other nodes.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastcertificateexpires
 
       - alert: HoldfastCertificateInvalid
@@ -109,8 +109,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The renewed internal certificate of {{ $labels.instance }} cannot be used.
-          description: The one from before is kept until it expires; a restart of the node would fail.
+          summary: The renewed peer certificate of {{ $labels.instance }} is invalid.
+          description: The node uses the previous certificate until it expires. A restart would fail.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastcertificateinvalid
 
   - name: holdfast.shards
@@ -129,7 +129,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $value }} shards of {{ $labels.job }} have no owner.'
-          description: Calls to the objects of {{ $value }} shards get 503. A failover takes about a second, so this is none.
+          description: Requests to objects in {{ $value }} shards get 503. A normal failover takes only about a second.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardswithoutowner
       - alert: HoldfastNoControlLeader
         expr: max by (namespace, job) (holdfast_control_has_leader) == 0
@@ -138,7 +138,7 @@ groups:
           severity: critical
         annotations:
           summary: The control group of {{ $labels.job }} has no leader.
-          description: A majority of the nodes that vote in the control group is down or cut off. Shards that have their own majority are served; nothing is repaired, moved, joined or decommissioned.
+          description: The control group has lost quorum. Shards with their own quorum remain available, but repair, rebalancing, joins and decommissions are blocked.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnocontrolleader
       - alert: HoldfastShardsLost
         expr: max by (namespace, job) (holdfast_shards_lost) > 0
@@ -146,8 +146,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $value }} shards of {{ $labels.job }} have lost a majority of their disks.'
-          description: What was acknowledged in {{ $value }} shards may be gone. Nothing is done by itself; an operator has to decide.
+          summary: '{{ $value }} shards of {{ $labels.job }} lost the data of a majority of their replicas.'
+          description: Acknowledged writes in {{ $value }} shards may be lost. Recovery requires an operator.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardslost
       - alert: HoldfastShardsUnderReplicated
         expr: sum by (namespace, job) (holdfast_shards_under_replicated) > 0
@@ -155,8 +155,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} shards of {{ $labels.job }} have fewer replicas than they should.'
-          description: A replica of {{ $value }} shards has not answered its owner for 15 minutes. The loss of one more can stop them.
+          summary: '{{ $value }} shards of {{ $labels.job }} are under-replicated.'
+          description: '{{ $value }} shards have had an unreachable replica for 15 minutes. One more failure can lose quorum.'
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardsunderreplicated
       - alert: HoldfastReplicaStopped
         expr: holdfast_replicas_stopped > 0
@@ -165,7 +165,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $value }} replicas on {{ $labels.instance }} have stopped.'
-          description: They could not be opened, or met something that they must not skip, such as damage on the disk. Their shards have one replica less.
+          description: The replicas could not be opened or could not apply a log entry, for example because of disk corruption. Their shards are under-replicated.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastreplicastopped
       - alert: HoldfastReplicaStalled
         expr: holdfast_replicas_stalled > 0
@@ -173,8 +173,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} replicas on {{ $labels.instance }} stand still.'
-          description: Entries of their shards are committed, and the state on this node does not take them. Its disk does not answer, as a rule.
+          summary: '{{ $value }} replicas on {{ $labels.instance }} are stalled.'
+          description: The replicas are not applying committed entries. The usual cause is an unresponsive disk.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastreplicastalled
       - alert: HoldfastReplicaLag
         expr: holdfast_replica_lag_entries > 10000
@@ -182,8 +182,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A follower of shards on {{ $labels.instance }} is {{ $value }} entries behind.
-          description: It has been that far behind for 15 minutes. It cannot take over, and a failover to another may have to wait for it.
+          summary: A follower of a shard owned by {{ $labels.instance }} is {{ $value }} entries behind.
+          description: The follower has lagged for 15 minutes. It cannot become leader, and it may delay a failover.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastreplicalag
       - alert: HoldfastRebalanceStalled
         expr: |
@@ -200,8 +200,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Shards of {{ $labels.job }} do not get to where they belong.
-          description: Shards are to move, or a node is being decommissioned, no node is down, and for an hour no step was made.
+          summary: Rebalancing of {{ $labels.job }} is stalled.
+          description: A rebalance or decommission has made no progress for an hour, although all nodes are up.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastrebalancestalled
       - alert: HoldfastElectionStorm
         expr: |
@@ -211,8 +211,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Shards of {{ $labels.job }} elect leaders again and again.
-          description: There were {{ $value | humanize }} elections in 10 minutes. Each one stops its shard for about a second.
+          summary: Shards of {{ $labels.job }} have frequent leader elections.
+          description: There were {{ $value | humanize }} elections in 10 minutes. Each makes its shard unavailable for about a second.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastelectionstorm
       - alert: HoldfastSnapshotsFail
         expr: sum by (namespace, job, instance) (increase(holdfast_snapshots_taken_total{outcome="error"}[30m])) > 3
@@ -220,8 +220,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.instance }} cannot cut its log.
-          description: Making the state durable has failed {{ $value | humanize }} times in half an hour, so the log of some shards only grows.
+          summary: Snapshots are failing on {{ $labels.instance }}.
+          description: '{{ $value | humanize }} snapshots failed in 30 minutes, so the Raft log of some shards is not being truncated.'
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastsnapshotsfail
 
   - name: holdfast.requests
@@ -232,8 +232,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail.'
-          description: More than 1 % of the requests have been answered with 5xx for 10 minutes.
+          summary: '{{ $value | humanizePercentage }} of requests to {{ $labels.job }} fail.'
+          description: More than 1% of requests have returned 5xx for 10 minutes.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfasterrors
       - alert: HoldfastManyErrors
         expr: job:holdfast_requests_5xx:ratio_rate5m > 0.1 and job:holdfast_requests:rate5m > 0.2
@@ -241,8 +241,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail.'
-          description: More than 10 % of the requests have been answered with 5xx for 3 minutes.
+          summary: '{{ $value | humanizePercentage }} of requests to {{ $labels.job }} fail.'
+          description: More than 10% of requests have returned 5xx for 3 minutes.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastmanyerrors
       - alert: HoldfastUnknownOutcomes
         expr: sum by (namespace, job) (rate(holdfast_request_errors_total{reason="outcome_unknown"}[5m])) > 0.05
@@ -250,8 +250,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Clients of {{ $labels.job }} are not told what became of their calls.
-          description: '{{ $value | humanize }} calls a second have ended with outcome_unknown for 10 minutes. A node that dies causes some, once; this goes on.'
+          summary: Requests to {{ $labels.job }} end with an unknown outcome.
+          description: '{{ $value | humanize }} requests per second have returned outcome_unknown for 10 minutes. A single node failure causes only a brief spike.'
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastunknownoutcomes
       - alert: HoldfastOverloaded
         expr: |
@@ -265,8 +265,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.job }} refuses {{ $value | humanizePercentage }} of the requests because it has too much to do.'
-          description: A bound of a node, or of single objects, is reached. Clients get 503, and nothing of these calls ran.
+          summary: '{{ $labels.job }} rejects {{ $value | humanizePercentage }} of requests because of overload.'
+          description: A node or object limit has been reached. Clients get 503, and the rejected requests have no effect.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastoverloaded
       - alert: HoldfastQuarantinedObjects
         expr: holdfast_quarantined_objects > 0
@@ -275,7 +275,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $value }} objects on {{ $labels.instance }} are quarantined.'
-          description: They may have ended the processes of their owners, or panicked or ran into time limits again and again. Their callers get 503.
+          description: The objects are suspected of crashing nodes, or repeatedly panicked or timed out. Requests to them get 503.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastquarantinedobjects
       - alert: HoldfastAlarmsLate
         expr: histogram_quantile(0.99, sum by (namespace, job, le) (rate(holdfast_alarm_delay_seconds_bucket[10m]))) > 60
@@ -284,7 +284,7 @@ groups:
           severity: warning
         annotations:
           summary: Alarms of {{ $labels.job }} run {{ $value | humanizeDuration }} late.
-          description: One of a hundred alarms has begun more than a minute after its time for 10 minutes.
+          description: The 99th percentile of alarm delay has exceeded one minute for 10 minutes.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastalarmslate
       - alert: HoldfastAlarmsDropped
         expr: sum by (namespace, job) (increase(holdfast_alarm_runs_total{outcome="dropped"}[1h])) > 0
@@ -292,7 +292,7 @@ groups:
           severity: warning
         annotations:
           summary: Alarms of {{ $labels.job }} were dropped.
-          description: '{{ $value | humanize }} alarms failed in their last run within the last hour and will not come again.'
+          description: In the last hour, {{ $value | humanize }} alarms failed their final attempt and will not be retried.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastalarmsdropped
       - alert: HoldfastSocketsAwaitingOwner
         expr: sum by (namespace, job) (holdfast_sockets_awaiting_owner) > 0
@@ -300,8 +300,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} WebSockets of {{ $labels.job }} wait for an owner of their object.'
-          description: A failover gives them one within about two seconds. After 30 s they are closed with 1013.
+          summary: '{{ $value }} WebSockets of {{ $labels.job }} are waiting for a shard owner.'
+          description: A normal failover ends the wait within about two seconds. After 30 s the sockets are closed with code 1013.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastsocketsawaitingowner
       - alert: HoldfastSocketOwnerTimeouts
         expr: sum by (namespace, job) (increase(holdfast_socket_owner_timeouts_total[10m])) > 0
@@ -309,7 +309,7 @@ groups:
           severity: warning
         annotations:
           summary: WebSockets of {{ $labels.job }} were closed because no owner was found.
-          description: '{{ $value | humanize }} WebSockets were closed within 10 minutes after their object had had no owner for 30 s.'
+          description: In the last 10 minutes, {{ $value | humanize }} WebSockets were closed after their object had no owner for 30 s.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastsocketownertimeouts
 
   - name: holdfast.storage
@@ -321,7 +321,7 @@ groups:
           severity: warning
         annotations:
           summary: Commits on {{ $labels.instance }} take {{ $value | humanizeDuration }}.
-          description: One of a hundred batches has taken more than half a second until it was durable on a majority, for 10 minutes. Answers wait for that.
+          description: The 99th percentile of quorum commit latency has exceeded 500 ms for 10 minutes. Responses are held until their writes commit.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastslowcommits
       - alert: HoldfastSlowDisk
         expr: instance:holdfast_log_sync_duration_seconds:p99_rate5m > 0.1
@@ -329,8 +329,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Syncs of the log on {{ $labels.instance }} take {{ $value | humanizeDuration }}.
-          description: One of a hundred has taken more than a tenth of a second for 10 minutes. At half a second others take the node's shards.
+          summary: Raft log syncs on {{ $labels.instance }} take {{ $value | humanizeDuration }}.
+          description: The 99th percentile of sync latency has exceeded 100 ms for 10 minutes. At 500 ms the shards of the node fail over.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastslowdisk
       - alert: HoldfastLogStalled
         expr: holdfast_log_stalled == 1
@@ -338,8 +338,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The disk of {{ $labels.instance }} does not answer.
-          description: A write of the log has waited for a minute. The node is silent, so that others have taken its shards.
+          summary: The disk of {{ $labels.instance }} is unresponsive.
+          description: A Raft log write has been blocked for a minute. The node has stopped taking part in Raft so that its shards fail over.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastlogstalled
       - alert: HoldfastDiskFilling
         expr: |
@@ -350,8 +350,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The disk of {{ $labels.instance }} is full within a day.
-          description: If it goes on as in the last 6 hours, the node refuses writes within 24.
+          summary: The disk of {{ $labels.instance }} will be full within a day.
+          description: At the rate of the last 6 hours, the node will start rejecting writes within 24 hours.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastdiskfilling
       - alert: HoldfastDiskLow
         expr: |
@@ -361,7 +361,7 @@ groups:
           severity: warning
         annotations:
           summary: The disk of {{ $labels.instance }} is nearly full.
-          description: '{{ $value | humanizePercentage }} of it are left before the node refuses writes.'
+          description: '{{ $value | humanizePercentage }} of the disk remains before the node rejects writes.'
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastdisklow
       - alert: HoldfastStorageFull
         expr: holdfast_storage_full == 1
@@ -369,6 +369,6 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Node {{ $labels.instance }} refuses writes because its disk is full.
-          description: Calls that write to objects of its shards get 507. Reads go on.
+          summary: Node {{ $labels.instance }} rejects writes because its disk is full.
+          description: Requests that write to objects in its shards get 507. Reads still work.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfaststoragefull
