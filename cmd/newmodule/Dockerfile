@@ -1,13 +1,12 @@
-# One static program and a directory for its data, nothing else. It stands where
-# Holdfast's own program does, so that its Helm chart and compose file work with it.
+# The image has the same layout as Holdfast's own, so the Helm chart and Compose file work with it.
 FROM golang:1.26 AS build
 WORKDIR /src
-COPY go.mod go.sum ./
-RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/holdfast . && mkdir /out/data
+RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
+    CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/holdfast . && mkdir /out/data
 
 FROM scratch
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build --chown=65532:65532 /out/data /data
 COPY --from=build /out/holdfast /holdfast
 ENV HOLDFAST_DATA=/data HOLDFAST_HTTP=0.0.0.0:8080 HOLDFAST_ADMIN=0.0.0.0:8081 HOLDFAST_PEER_ADDR=0.0.0.0:7000 HOLDFAST_GOSSIP=0.0.0.0:7946

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 )
 
-// One object alone, whose node crashes.
+// The count survives a crash of a single node.
 func TestVisits(t *testing.T) {
 	page := actortest.Alone(t, classes()["Visits"], nil)
 	for _, want := range []string{"1\n", "2\n"} {
@@ -22,8 +22,8 @@ func TestVisits(t *testing.T) {
 	}
 }
 
-// Three nodes, of which the one that has the object dies.
-func TestVisitsSurviveTheirNode(t *testing.T) {
+// In a three-node cluster, the count survives the loss of the object's owner.
+func TestVisitsFailover(t *testing.T) {
 	clustertest.Run(t, 3, classes(), func(t *testing.T, c *clustertest.Cluster) {
 		for want := 1; want <= 3; want++ {
 			got, err := actor.Invoke[int](t.Context(), c.Any().Object("Visits", "front-page"), "visit", struct{}{})

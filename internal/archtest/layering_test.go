@@ -81,8 +81,7 @@ func loadGraph(t *testing.T) importGraph {
 		if err != nil || !entry.IsDir() {
 			return err
 		}
-		_, err = os.Stat(filepath.Join(moduleRoot, dir, "go.mod"))
-		if isModule := err == nil; dir != "." && (isModule || ignored(entry.Name())) {
+		if dir != "." && ignored(dir) {
 			return fs.SkipDir
 		}
 		pkg, err := build.ImportDir(filepath.Join(moduleRoot, dir), 0)
@@ -98,8 +97,11 @@ func loadGraph(t *testing.T) importGraph {
 	return graph
 }
 
-func ignored(name string) bool {
-	return strings.HasPrefix(name, ".") || matches(name, "testdata node_modules bin holdfast-data")
+// ignored reports whether dir holds a separate module, test data or generated files.
+func ignored(dir string) bool {
+	_, err := os.Stat(filepath.Join(moduleRoot, dir, "go.mod"))
+	name := path.Base(dir)
+	return err == nil || name[0] == '.' || strings.HasPrefix(dir, "holdfast-") || matches(name, "testdata node_modules bin chaos-report")
 }
 
 // collect adds to deps everything that pkg imports directly or through our own packages.
