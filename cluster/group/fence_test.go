@@ -2,10 +2,276 @@ package group
 
 import (
 	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+
+	"github.com/holdfast-dev/holdfast/cluster/fault"
+	"github.com/holdfast-dev/holdfast/cluster/internal/batchlist"
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/cluster/internal/raftlog"
+	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
+	"github.com/holdfast-dev/holdfast/cluster/internal/spool"
 )
+
+// leaselessShard is a shard with three replicas on Raft's in-memory transport. It tests fencing and
+// outcomes independently of package raftnet.
+type leaselessShard struct {
+	t          *testing.T
+	groups     []*Group
+	states     []*batchlist.State
+	transports []*raft.InmemTransport
+	dbs        []*raftlog.DB
+}
+
+func newLeaselessShard(t *testing.T, f fault.Set) *leaselessShard {
+	t.Helper()
+	tr := &leaselessShard{t: t}
+	var all raft.Configuration
+	var ids []replica.ID
+	for i := range 3 {
+		id := replica.ID{Node: fmt.Sprint("n", i), Number: uint64(i + 1)}
+		ids = append(ids, id)
+		all.Servers = append(all.Servers, id.Configuration().Servers...)
+		_, transport := raft.NewInmemTransportWithTimeout(id.Address(), time.Second)
+		tr.transports = append(tr.transports, transport)
+	}
+	for i := range 3 {
+		tr.join(i)
+		tr.open(ids[i], all, f)
+	}
+	return tr
+}
+
+// join reconnects replica i to the others after cut.
+func (tr *leaselessShard) join(i int) {
+	for j, other := range tr.transports {
+		if i != j {
+			tr.transports[i].Connect(other.LocalAddr(), other)
+			other.Connect(tr.transports[i].LocalAddr(), tr.transports[i])
+		}
+	}
+}
+
+func (tr *leaselessShard) cut(i int) {
+	tr.transports[i].DisconnectAll()
+	for j, other := range tr.transports {
+		if i != j {
+			other.Disconnect(tr.transports[i].LocalAddr())
+		}
+	}
+}
+
+func (tr *leaselessShard) open(id replica.ID, all raft.Configuration, f fault.Set) {
+	tr.t.Helper()
+	fs, log := vfs.NewMem(), slog.New(slog.DiscardHandler)
+	fatal := func(err error) { panic(err) }
+	db, err := raftlog.Open(raftlog.Config{FS: fs, Path: "log", Directory: id.Directory, Create: true, Log: log, Fatal: fatal})
+	if err != nil {
+		tr.t.Fatal(err)
+	}
+	state := batchlist.Open(tr.t, fs, "state")
+	host := &Host{
+		DB: db, Spool: spool.New(fs, "/", nil), State: state, Space: unlimitedSpace{}, Budget: NewInflightBudget(256 << 20),
+		Timeout: raftlib.DefaultHeartbeatTimeout, Log: log, Faults: f,
+	}
+	g, err := host.Open(Config{Me: id, Transport: tr.transports[len(tr.groups)], Bootstrap: all})
+	if err != nil {
+		tr.t.Fatal(err)
+	}
+	tr.groups, tr.states = append(tr.groups, g), append(tr.states, state)
+	tr.dbs = append(tr.dbs, db)
+}
+
+func (tr *leaselessShard) close() {
+	for i := range tr.groups {
+		tr.groups[i].Close()
+		if err := tr.dbs[i].Close(); err != nil {
+			tr.t.Error(err)
+		}
+		tr.states[i].Close(tr.t)
+	}
+	for _, transport := range tr.transports {
+		if err := transport.Close(); err != nil {
+			tr.t.Error(err)
+		}
+	}
+}
+
+// owner waits until a replica other than except claims ownership, and returns its index and epoch.
+func (tr *leaselessShard) owner(except int) (int, uint64) {
+	tr.t.Helper()
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		for i, g := range tr.groups {
+			if epoch, err := g.Ownership(); err == nil && i != except {
+				return i, epoch
+			}
+		}
+	}
+	tr.t.Fatal("no owner after a minute")
+	return 0, 0
+}
+
+// The owner is repeatedly partitioned with proposals in flight. Their outcome is unknown, none is
+// applied after the next Open entry, and all replicas converge.
+func TestReplicatedFence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tr := newLeaselessShard(t, fault.Set{})
+		defer tr.close()
+		h := batchlist.NewHistory(ErrRejected)
+		var pending sync.WaitGroup
+		propose := func(g *Group, epoch uint64, batch string) {
+			pending.Add(1)
+			note := h.Record(epoch, batch)
+			g.Propose(epoch, []byte(batch), func(err error) { note(err); pending.Done() })
+		}
+		var unknown int
+		except := -1
+		for round := range 6 {
+			at, epoch := tr.owner(except)
+			g := tr.groups[at]
+			for i := range 20 {
+				propose(g, epoch, fmt.Sprintf("%d/%d", round, i))
+			}
+			pending.Wait()
+			tr.cut(at)
+			for i := range 5 {
+				propose(g, epoch, fmt.Sprintf("%d/cut/%d", round, i))
+			}
+			if err := g.Confirm(epoch); !errors.Is(err, ErrNotOwner) {
+				t.Errorf("confirm of an owner among three voters = %v, want ErrNotOwner: it has no lease", err)
+			}
+			pending.Wait() // the library gives up when the leader's lease ends
+			if _, err := g.Ownership(); !errors.Is(err, ErrNotOwner) {
+				t.Errorf("ownership of a replica that was cut off = %v, want ErrNotOwner", err)
+			}
+			tr.owner(at)
+			tr.join(at)
+			except = -1
+		}
+		time.Sleep(5 * time.Second)
+		for _, result := range h.Results {
+			if errors.Is(result, ErrUnknown) {
+				unknown++
+			}
+		}
+		if unknown == 0 {
+			t.Error("no outcome was unknown, although owners were cut off with proposals in flight")
+		}
+		for i, state := range tr.states {
+			list, err := state.List(0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := h.Check(list); err != nil {
+				t.Errorf("replica %d: %v", i, err)
+			}
+		}
+	})
+}
+
+// transferTries repeats the test, because scheduling decides whether a transfer rejects any
+// proposal.
+const transferTries = 20
+
+// After a failed transfer Raft accepts proposals again in the same term. No proposal that follows a
+// rejected one is applied, and a new epoch starts.
+func TestFailedTransfer(t *testing.T) {
+	refused := 0
+	for range transferTries {
+		synctest.Test(t, func(t *testing.T) {
+			h, err := failedTransfer(t, fault.Set{})
+			if err != nil {
+				t.Error(err)
+			}
+			for _, result := range h.Results {
+				if errors.Is(result, raft.ErrLeadershipTransferInProgress) && errors.Is(result, ErrRejected) {
+					refused++
+				}
+			}
+			if len(h.Results) != len(h.Proposed) {
+				t.Errorf("%d of %d proposals have an answer", len(h.Results), len(h.Proposed))
+			}
+		})
+	}
+	if refused == 0 {
+		t.Error("no proposal was refused because of the transfer, so nothing was tested")
+	}
+}
+
+// The term does not change, so without the fence the same run must fail.
+func TestFailedTransferDetectsMissingFence(t *testing.T) {
+	needsFaults(t)
+	found := false
+	for range transferTries {
+		synctest.Test(t, func(t *testing.T) {
+			_, err := failedTransfer(t, fault.Of(fault.NoFence))
+			found = found || err != nil
+		})
+		if found {
+			return
+		}
+	}
+	t.Error("check = nil for replicas that apply entries behind a lost one")
+}
+
+// failedTransfer proposes continuously during a failing transfer and checks the history.
+func failedTransfer(t *testing.T, f fault.Set) (*batchlist.History, error) {
+	t.Helper()
+	tr := newLeaselessShard(t, f)
+	defer tr.close()
+	at, epoch := tr.owner(-1)
+	g := tr.groups[at]
+	target := (at + 1) % 3
+	tr.transports[at].Disconnect(tr.transports[target].LocalAddr())
+	transfer := g.raft.LeadershipTransferToServer(tr.groups[target].me.ServerID(), tr.groups[target].me.Address())
+	h := batchlist.NewHistory(ErrRejected)
+	for i := range 200 {
+		if now, err := g.Ownership(); err == nil {
+			epoch = now
+		}
+		g.Propose(epoch, []byte(fmt.Sprint(i)), h.Record(epoch, fmt.Sprint(i)))
+		time.Sleep(5 * time.Millisecond)
+	}
+	if err := transfer.Error(); err == nil {
+		t.Fatal("the transfer to a replica that cannot be reached succeeded")
+	}
+	tr.join(at)
+	time.Sleep(5 * time.Second)
+	list, err := tr.states[at].List(0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h, h.Check(list)
+}
+
+func TestEpochsAreUnique(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tr := newLeaselessShard(t, fault.Set{})
+		defer tr.close()
+		seen := map[uint64]bool{}
+		except := -1
+		for range 4 {
+			at, epoch := tr.owner(except)
+			if seen[epoch] {
+				t.Errorf("ownership %d was given twice", epoch)
+			}
+			seen[epoch] = true
+			if err := tr.groups[at].raft.LeadershipTransfer().Error(); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+			except = at
+		}
+	})
+}
 
 func TestFenceAdmit(t *testing.T) {
 	now := fence{epoch: 10, term: 3, seq: 5}

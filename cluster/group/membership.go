@@ -1,12 +1,18 @@
 package group
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/raftlib"
+	"github.com/holdfast-dev/holdfast/placement"
 )
 
 // membership tracks the group's latest applied configuration.
@@ -48,4 +54,154 @@ func (m *membership) update(c raft.Configuration, index uint64) {
 func (m *membership) configuration(r *raftlib.Raft) (index uint64, committed bool) {
 	now := m.current()
 	return now.Index, slices.Equal(now.Servers, r.GetConfiguration().Configuration().Servers)
+}
+
+// Change is a membership change or handover that the control leader requests from a shard's owner.
+type Change struct {
+	Shard placement.ShardID  `json:"shard"`
+	Kind  placement.StepKind `json:"kind"`
+	// Replica is the replica to add, promote, demote, remove or hand over to.
+	Replica raft.ServerID `json:"replica"`
+	// Ownership and Configuration come from the Report on which the change is based. The change is
+	// rejected if they are out of date.
+	Ownership     uint64 `json:"ownership"`
+	Configuration uint64 `json:"configuration"`
+	// Round must be the latest round for which the owner has reported.
+	Round Round `json:"look"`
+}
+
+// Round identifies one pass of the rebalancer over all shards. Rounds are ordered by the control
+// leader's term, then by number.
+type Round struct {
+	Term   uint64 `json:"term"`
+	Number uint64 `json:"number"`
+}
+
+func (l Round) before(other Round) bool {
+	return l.Term < other.Term || l.Term == other.Term && l.Number < other.Number
+}
+
+// Report describes a shard's replicas to the rebalancer.
+type Report struct {
+	Shard placement.ShardID `json:"shard"`
+	// Ownership is the reporting owner's epoch, or 0 in a LeaderlessReport.
+	Ownership uint64 `json:"ownership"`
+	// Configuration is the log index of the latest applied configuration. Busy is set while a newer
+	// one is pending.
+	Configuration uint64                  `json:"configuration"`
+	Busy          bool                    `json:"busy"`
+	Leader        raft.ServerID           `json:"leader"`
+	Replicas      []raftlib.ReplicaReport `json:"replicas"`
+}
+
+var errStaleRound = errors.New("cluster: change replicas: the request is from a stale rebalancer round")
+
+// changeGuard rejects membership changes that are not based on the latest report.
+type changeGuard struct {
+	// Fixed when the replica starts.
+	owned       func() (uint64, error) // returns the current epoch
+	acceptStale bool                   // injected bug: fault.AcceptStaleRound
+
+	mu      sync.Mutex // guards the following fields
+	newest  Round      // latest round reported
+	ongoing int
+}
+
+// report records a round and returns the current epoch. It fails if the round is stale or this
+// replica is not the owner. Read-only callers pass the zero Round.
+func (c *changeGuard) report(at Round) (epoch uint64, busy, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	epoch, err := c.owned()
+	if err != nil || at != (Round{}) && at.before(c.newest) {
+		return 0, false, false
+	}
+	if c.newest.before(at) {
+		c.newest = at
+	}
+	return epoch, c.ongoing > 0, true
+}
+
+// begin admits a change. If it returns nil, the caller must call end.
+func (c *changeGuard) begin(next Change) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now, err := c.owned(); err != nil || now != next.Ownership {
+		return ErrNotOwner
+	}
+	if next.Round != c.newest && !c.acceptStale {
+		return errStaleRound
+	}
+	c.ongoing++
+	return nil
+}
+
+func (c *changeGuard) end() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ongoing--
+}
+
+// reportTimeout limits how long Report waits for a proof of ownership.
+const reportTimeout = time.Second
+
+// Report describes the group. ok is false unless this node can prove that it owns the shard. It
+// uses Prove, because a failed transfer leaves no lease and the rebalancer needs a report to retry.
+//
+// After Report, changes from earlier rounds are rejected. A decision based on the report therefore
+// stays valid until the epoch ends or the next round starts. A change in progress sets Busy.
+func (g *Group) Report(ctx context.Context, at Round) (r Report, ok bool) {
+	epoch, busy, ok := g.changes.report(at)
+	if !ok {
+		return Report{}, false
+	}
+	replicas := g.raft.Replicas(g.me.ServerID(), g.lead.follower)
+	index, committed := g.members.configuration(g.raft)
+	proved := make(chan error, 1)
+	g.Prove(epoch, func(err error) { proved <- err })
+	timer := time.NewTimer(reportTimeout)
+	defer timer.Stop()
+	select {
+	case err := <-proved:
+		if err != nil {
+			return Report{}, false
+		}
+	case <-timer.C:
+		return Report{}, false
+	case <-ctx.Done():
+		return Report{}, false
+	}
+	return Report{
+		Shard: g.shard, Ownership: epoch, Configuration: index, Busy: busy || !committed,
+		Leader: g.me.ServerID(), Replicas: replicas,
+	}, true
+}
+
+// LeaderlessReport returns this replica's latest configuration if it knows no leader. The
+// rebalancer uses it to detect a shard that has lost its quorum.
+func (g *Group) LeaderlessReport() (r Report, ok bool) {
+	if _, leader := g.raft.LeaderWithID(); leader != "" {
+		return Report{}, false
+	}
+	nobody := func(raft.ServerID) (bool, uint64) { return false, 0 }
+	replicas := g.raft.Replicas(g.me.ServerID(), nobody)
+	index, _ := g.members.configuration(g.raft)
+	return Report{Shard: g.shard, Configuration: index, Replicas: replicas}, len(replicas) > 0
+}
+
+// Change performs a membership change or a handover and waits for it. After an error the outcome is
+// unknown. Only a handover observes ctx: a membership change must count as in progress until it
+// commits, leadership is lost, or the replica is aborted.
+func (g *Group) Change(ctx context.Context, c Change) error {
+	if err := g.changes.begin(c); err != nil {
+		return err
+	}
+	defer g.changes.end()
+	if c.Kind == placement.StepTransfer {
+		return g.handovers.toReplica(ctx, c.Replica)
+	}
+	if err := g.raft.Change(c.Kind, c.Replica, c.Configuration); err != nil {
+		return fmt.Errorf("cluster: shard %d: %s %s: %w", g.shard, c.Kind, c.Replica, err)
+	}
+	return nil
 }

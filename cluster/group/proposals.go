@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -277,3 +278,58 @@ func classify(err error) error {
 		return fmt.Errorf("%w: %w", ErrUnknown, err)
 	}
 }
+
+// ownershipState decides whether this replica accepts proposals. It is guarded by
+// proposalPipeline.mu.
+type ownershipState struct {
+	epoch   uint64 // index of the Open entry; 0 if not the owner
+	term    uint64
+	nextSeq uint64 // sequence number of the next entry
+	lost    bool   // an entry failed or the epoch ended; submit nothing more
+	closing bool   // reject new proposals, but submit the accepted ones
+}
+
+func (o *ownershipState) current() (uint64, error) {
+	if o.epoch == 0 || o.lost || o.closing {
+		return 0, ErrNotOwner
+	}
+	return o.epoch, nil
+}
+
+// accept returns ErrNotOwner unless the given epoch is accepting proposals.
+func (o *ownershipState) accept(epoch uint64) error {
+	if now, err := o.current(); err != nil || now != epoch {
+		return ErrNotOwner
+	}
+	return nil
+}
+
+// proposed reports whether the entry was proposed under this ownership.
+func (o *ownershipState) proposed(e entry) bool { return e.epoch == o.epoch && e.term == o.term }
+
+const rejectEvery = 16
+
+// rejectingProposer implements fault.RejectProposals: it rejects one in rejectEvery proposals. It
+// also serves as the future of the rejected proposals.
+type rejectingProposer struct {
+	proposer
+
+	count atomic.Int64
+}
+
+// Apply implements proposer.
+func (p *rejectingProposer) Apply(entry []byte, timeout time.Duration) raft.ApplyFuture {
+	if p.count.Add(1)%rejectEvery == 0 {
+		return p
+	}
+	return p.proposer.Apply(entry, timeout)
+}
+
+// Error implements raft.ApplyFuture.
+func (p *rejectingProposer) Error() error { return raft.ErrLeadershipTransferInProgress }
+
+// Response is nil: the entry was not applied.
+func (p *rejectingProposer) Response() any { return nil }
+
+// Index is 0: the entry is in no log.
+func (p *rejectingProposer) Index() uint64 { return 0 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -123,4 +124,79 @@ func (t *snapshotTrigger) begin() (entries, logBytes int64) {
 func (t *snapshotTrigger) restore(entries, logBytes int64) {
 	t.entries.Add(entries)
 	t.bytes.Add(logBytes)
+}
+
+// Limits on the trailing log, which is kept after a snapshot so that a slightly lagging follower
+// does not need the whole snapshot.
+const (
+	trailingBytes = 8 << 20
+	// minTrailing exceeds the number of entries that a leader can append without a quorum
+	// (maxInflight plus a few of Raft's own). A deposed leader's log therefore never extends past a
+	// snapshot that replaces it.
+	minTrailing = 64
+	// maxTrailing applies to shards with small entries.
+	maxTrailing = snapshotEntries
+)
+
+// trailingLogs returns how many entries to keep, given the number and size of recent entries.
+func trailingLogs(followers bool, entries, logBytes int64) uint64 {
+	if !followers {
+		return 0
+	}
+	if entries <= 0 || logBytes <= 0 {
+		return maxTrailing
+	}
+	return uint64(min(max(entries*trailingBytes/logBytes, minTrailing), maxTrailing))
+}
+
+func (c *logCompactor) setTrailingLogs(entries, logBytes int64) error {
+	n := trailingLogs(c.members.current().Followers, entries, logBytes)
+	if c.short {
+		n = min(n, minTrailing)
+	}
+	return c.raft.SetTrailingLogs(n)
+}
+
+// Snapshotter takes the snapshots of a node's shards one at a time. Each syncs the whole state
+// store, so concurrency would gain nothing.
+type Snapshotter struct {
+	due     chan *logCompactor // one slot per shard
+	done    chan struct{}
+	running sync.WaitGroup
+}
+
+// NewSnapshotter starts a Snapshotter for the given number of shards.
+func NewSnapshotter(shards int) *Snapshotter {
+	s := &Snapshotter{due: make(chan *logCompactor, shards), done: make(chan struct{})}
+	s.running.Go(s.run)
+	return s
+}
+
+// enqueue schedules a snapshot. Each replica has at most one queued. A nil Snapshotter does
+// nothing.
+func (s *Snapshotter) enqueue(c *logCompactor) {
+	if s == nil {
+		return
+	}
+	select {
+	case s.due <- c:
+	case <-s.done:
+	}
+}
+
+func (s *Snapshotter) run() {
+	for {
+		select {
+		case c := <-s.due:
+			c.compact()
+		case <-s.done:
+			return
+		}
+	}
+}
+
+// Close stops the Snapshotter and waits for a snapshot in progress.
+func (s *Snapshotter) Close() {
+	close(s.done)
+	s.running.Wait()
 }

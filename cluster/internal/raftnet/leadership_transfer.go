@@ -1,0 +1,174 @@
+package raftnet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
+)
+
+// heldTicket is a transfer ticket that a follower issued to this leader.
+type heldTicket struct {
+	issuer raft.ServerID
+	term   uint64
+	number uint64
+	asked  time.Duration // lease clock reading
+}
+
+// errDeclined means that the replica's node is draining, stalled or stopping.
+var errDeclined = errors.New("cluster: the replica declined leadership")
+
+// requestTicket gets a ticket from the successor. It fails if the ticket may already have expired.
+func (t *Transport) requestTicket(id raft.ServerID) (*heldTicket, error) {
+	hooks := t.hooks.Load()
+	if hooks == nil {
+		return nil, errRPCCanceled
+	}
+	ticket := &heldTicket{issuer: id, term: hooks.term(), asked: t.mux.cfg.Clock()}
+	if hooks.state() != raft.Leader {
+		return nil, errRPCCanceled
+	}
+	reply, err := t.roundTrip(id, wire.Message{Kind: wire.MessageTicket, Term: ticket.term}, ticketTTL)
+	switch {
+	case reply.Rejected != wire.NotRejected:
+		err = fmt.Errorf("%w: %w", errDeclined, err)
+	case err == nil && t.mux.cfg.Clock()-ticket.asked >= ticketTTL:
+		err = errRPCTimeout
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cluster: request a transfer ticket from %s: %w", id, err)
+	}
+	ticket.number = reply.Number
+	return ticket, nil
+}
+
+// FetchTicket gets the ticket for the next TimeoutNow in advance, so that an unavailable successor
+// is detected before the lease is given up.
+func (t *Transport) FetchTicket(id raft.ServerID) error {
+	ticket, err := t.requestTicket(id)
+	t.ticket.Store(ticket)
+	return err
+}
+
+// TimeoutNow implements raft.Transport. It ends the lease in case the caller has not, and requests
+// a ticket unless FetchTicket left a fresh one.
+func (t *Transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.TimeoutNowRequest, _ *raft.TimeoutNowResponse) error {
+	hooks := t.hooks.Load()
+	if hooks == nil {
+		return errRPCCanceled
+	}
+	term := hooks.term()
+	if hooks.state() != raft.Leader {
+		return errRPCCanceled
+	}
+	t.lease.end(term)
+	ticket := t.ticket.Swap(nil)
+	if ticket == nil || ticket.issuer != id || ticket.term != term || t.mux.cfg.Clock()-ticket.asked > ticketTTL/2 {
+		var err error
+		if ticket, err = t.requestTicket(id); err != nil {
+			return err
+		}
+	}
+	if ticket.term != term {
+		return errRPCCanceled // only the lease of that term has ended
+	}
+	_, err := t.roundTrip(id, wire.Message{Kind: wire.MessageTimeoutNow, Term: term, Ticket: ticket.number}, ticketTTL)
+	return err
+}
+
+const successorPollInterval = 5 * time.Millisecond
+
+// ErrNoSuccessor means that every responding voter declined leadership, so retrying is pointless.
+var ErrNoSuccessor = errors.New("no reachable replica accepts leadership")
+
+var errSuccessorNotReady = errors.New("no eligible replica is reachable and up to date")
+
+// FindSuccessor waits up to one heartbeat timeout for a voter that is ready to lead: the given one,
+// or any if to is empty. The voter must respond after the call starts, have the log up to the index
+// last, and issue a ticket.
+//
+// Call it before every leadership transfer. After repeated transfers to a follower whose
+// replication is blocked, hashicorp/raft stays in the transfer state and rejects all proposals.
+func (t *Transport) FindSuccessor(ctx context.Context, to raft.ServerID, last uint64) (raft.Server, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, t.mux.cfg.Timeout, errSuccessorNotReady)
+	defer cancel()
+	began := time.Now()
+	ticker := time.NewTicker(successorPollInterval)
+	defer ticker.Stop()
+	declined := make(map[raft.ServerID]bool)
+	for {
+		left := false
+		for _, server := range t.hooks.Load().configuration().Servers {
+			if server.Suffrage != raft.Voter || server.ID == t.id || to != "" && server.ID != to || declined[server.ID] {
+				continue
+			}
+			left = true
+			if _, matched := t.Follower(server.ID); matched < last || !t.lastResponse(server.ID).After(began) {
+				continue
+			}
+			err := t.FetchTicket(server.ID)
+			if err == nil {
+				return server, nil
+			}
+			if errors.Is(err, errDeclined) {
+				declined[server.ID] = true
+			}
+		}
+		if !left {
+			return raft.Server{}, ErrNoSuccessor
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			err := context.Cause(ctx)
+			if errors.Is(err, errSuccessorNotReady) && len(declined) > 0 {
+				err = ErrNoSuccessor
+			}
+			return raft.Server{}, err
+		}
+	}
+}
+
+// ticketTTL is the lifetime of a ticket, measured on the issuer's clock.
+const ticketTTL = 100 * time.Millisecond
+
+// ticketIssuer issues the single-use tickets that a leader needs to transfer leadership to this
+// replica. Raft's TimeoutNow has no term or expiry, so a delayed one could otherwise depose a later
+// leader during its lease.
+type ticketIssuer struct {
+	mu     sync.Mutex // guards the following fields
+	number uint64     // the outstanding ticket, or 0
+	term   uint64
+	leader raft.ServerID
+	issued time.Duration
+}
+
+// issue returns a new ticket for the term and leader, invalidating the previous one.
+func (t *ticketIssuer) issue(term uint64, leader raft.ServerID, now time.Duration) uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	// Random, so that a ticket from before a restart does not match.
+	t.number = rand.Uint64() | 1
+	t.term = term
+	t.leader = leader
+	t.issued = now
+	return t.number
+}
+
+// redeem consumes a ticket and returns its remaining lifetime, which is positive only if it is
+// valid.
+func (t *ticketIssuer) redeem(number, term uint64, leader raft.ServerID, now time.Duration) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.number == 0 || number != t.number || term != t.term || leader != t.leader {
+		return 0
+	}
+	t.number = 0
+	return t.issued + ticketTTL - now
+}
