@@ -95,7 +95,7 @@ func (c *logCompactor) install(content io.Reader) error {
 
 // snapshotTrigger tracks log growth and requests a snapshot when one is due.
 type snapshotTrigger struct {
-	// Fixed before the replica starts.
+	// Set once, before the replica starts.
 	request func()
 	limit   int64 // in entries
 

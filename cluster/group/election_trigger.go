@@ -35,7 +35,10 @@ type ElectionTrigger struct {
 
 // NewElectionTrigger starts a trigger. groups returns the node's current groups.
 func NewElectionTrigger(timeout time.Duration, groups func() []*Group) *ElectionTrigger {
-	p := &ElectionTrigger{timeout: timeout, groups: groups, changed: make(chan struct{}, 1), pings: make(chan struct{}), done: make(chan struct{})}
+	p := &ElectionTrigger{
+		timeout: timeout, groups: groups,
+		changed: make(chan struct{}, 1), pings: make(chan struct{}), done: make(chan struct{}),
+	}
 	p.running.Go(p.run)
 	return p
 }

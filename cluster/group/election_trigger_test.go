@@ -38,26 +38,26 @@ func TestElectionTimer(t *testing.T) {
 		log: slog.New(slog.DiscardHandler),
 	}
 	if _, again := w.check(start.Add(time.Hour)); again || f.campaigns > 0 {
-		t.Errorf("prompt of a replica without peers: again %v, %d campaigns, want neither", again, f.campaigns)
+		t.Errorf("check of a replica without peers: again %v, %d campaigns, want neither", again, f.campaigns)
 	}
 	w.members.newest.Store(&raftlib.Membership{Peers: true})
 	if next, _ := w.check(start); !next.Equal(start.Add(timeout)) || f.campaigns > 0 {
-		t.Errorf("after a start the next prompt is after %v, %d campaigns, want %v and none", next.Sub(start), f.campaigns, timeout)
+		t.Errorf("after a start the next check is after %v, %d campaigns, want %v and none", next.Sub(start), f.campaigns, timeout)
 	}
 	f.contact = start.Add(5 * timeout)
 	if next, _ := w.check(start.Add(5500 * time.Millisecond)); !next.Equal(f.contact.Add(timeout)) || f.campaigns > 0 {
-		t.Errorf("after a contact the next prompt is after %v, %d campaigns", next.Sub(start), f.campaigns)
+		t.Errorf("after a contact the next check is after %v, %d campaigns", next.Sub(start), f.campaigns)
 	}
 	if _, again := w.check(f.contact.Add(timeout)); !again || f.campaigns != 1 {
-		t.Errorf("a time-out after the last contact: again %v, %d campaigns, want one", again, f.campaigns)
+		t.Errorf("a timeout after the last contact: again %v, %d campaigns, want one", again, f.campaigns)
 	}
 	f.state = raft.Leader
 	if _, again := w.check(f.contact.Add(9 * timeout)); !again || f.campaigns != 1 {
-		t.Errorf("prompt of a leader: again %v, %d campaigns, want no other one", again, f.campaigns)
+		t.Errorf("check of a leader: again %v, %d campaigns, want no other one", again, f.campaigns)
 	}
 	w.health.fail(errors.New("stopped"))
 	if _, again := w.check(f.contact.Add(9 * timeout)); again {
-		t.Error("a replica that has stopped is prompted again")
+		t.Error("a replica that has stopped is triggered again")
 	}
 }
 
@@ -67,7 +67,7 @@ func TestElectionTriggerPing(t *testing.T) {
 	cancel()
 	hung := &ElectionTrigger{pings: make(chan struct{}), done: make(chan struct{})}
 	if err := hung.Ping(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("Pulse of a prompter that hangs = %v, want Canceled", err)
+		t.Errorf("Ping of a stuck trigger = %v, want Canceled", err)
 	}
 	p := NewElectionTrigger(time.Second, func() []*Group { return nil })
 	if err := p.Ping(t.Context()); err != nil {

@@ -40,7 +40,7 @@ func TestQuorumHandOver(t *testing.T) {
 				default:
 				}
 				if err := q.write(h, fmt.Sprint(i)); err != nil {
-					t.Errorf("write %d = %v, want every one answered or refused", i, err)
+					t.Errorf("write %d = %v, want it committed or rejected", i, err)
 				}
 				longest.Store(max(longest.Load(), int64(time.Since(last))))
 				last = time.Now()

@@ -148,7 +148,7 @@ func TestReplicatedFence(t *testing.T) {
 			if err := g.Confirm(epoch); !errors.Is(err, ErrNotOwner) {
 				t.Errorf("confirm of an owner among three voters = %v, want ErrNotOwner: it has no lease", err)
 			}
-			pending.Wait() // the library gives up when the leader's lease ends
+			pending.Wait() // Raft gives up when the leader's lease ends
 			if _, err := g.Ownership(); !errors.Is(err, ErrNotOwner) {
 				t.Errorf("ownership of a replica that was cut off = %v, want ErrNotOwner", err)
 			}
@@ -184,7 +184,7 @@ const transferTries = 20
 // After a failed transfer Raft accepts proposals again in the same term. No proposal that follows a
 // rejected one is applied, and a new epoch starts.
 func TestFailedTransfer(t *testing.T) {
-	refused := 0
+	rejected := 0
 	for range transferTries {
 		synctest.Test(t, func(t *testing.T) {
 			h, err := failedTransfer(t, fault.Set{})
@@ -193,16 +193,16 @@ func TestFailedTransfer(t *testing.T) {
 			}
 			for _, result := range h.Results {
 				if errors.Is(result, raft.ErrLeadershipTransferInProgress) && errors.Is(result, ErrRejected) {
-					refused++
+					rejected++
 				}
 			}
 			if len(h.Results) != len(h.Proposed) {
-				t.Errorf("%d of %d proposals have an answer", len(h.Results), len(h.Proposed))
+				t.Errorf("%d of %d proposals have a result", len(h.Results), len(h.Proposed))
 			}
 		})
 	}
-	if refused == 0 {
-		t.Error("no proposal was refused because of the transfer, so nothing was tested")
+	if rejected == 0 {
+		t.Error("no proposal was rejected because of the transfer, so nothing was tested")
 	}
 }
 

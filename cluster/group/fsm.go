@@ -66,7 +66,7 @@ func (r *applyBuffer) end() {
 // shardFSM is a shard's raft.BatchingFSM. It checks entries against the fence and passes their
 // batches to the StateMachine in one atomic step.
 type shardFSM struct {
-	// Fixed before Raft starts.
+	// Set once, before Raft starts.
 	shard  placement.ShardID
 	sm     StateMachine
 	faults fault.Set
@@ -85,13 +85,15 @@ type shardFSM struct {
 	meta raftlog.SnapshotMeta // describes the state; lags position until the log is replayed
 }
 
-func newShardFSM(shard placement.ShardID, sm StateMachine, position uint64, f fence, from raftlog.SnapshotMeta, faults fault.Set) *shardFSM {
+func newShardFSM(shard placement.ShardID, sm StateMachine, position uint64, f fence, from raftlog.SnapshotMeta,
+	faults fault.Set,
+) *shardFSM {
 	fsm := &shardFSM{shard: shard, sm: sm, fence: f, meta: from, faults: faults}
 	fsm.position.Store(position)
 	return fsm
 }
 
-// Apply implements raft.FSM. The library calls ApplyBatch instead.
+// Apply implements raft.FSM. Raft calls ApplyBatch instead.
 func (f *shardFSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
 // ApplyBatch implements raft.BatchingFSM. Raft calls it from one goroutine, in log order. Entries
@@ -127,7 +129,7 @@ func (f *shardFSM) ApplyBatch(logs []*raft.Log) []any {
 	}
 	for i, e := range f.buffer.entries {
 		if e.kind == entryBatches {
-			f.hooks.applied(e, f.buffer.results[i].(applyResult)) //nolint:errcheck,forcetypeassert // add puts nothing else in
+			f.hooks.applied(e, f.buffer.results[i].(applyResult)) //nolint:errcheck,forcetypeassert // add stores no other type
 		}
 	}
 	f.hooks.logged(len(f.buffer.results), logBytes)

@@ -22,7 +22,7 @@ import (
 
 // Group is this node's replica of one shard's Raft group.
 type Group struct {
-	// Fixed after Open.
+	// Immutable after Open.
 	shard  placement.ShardID
 	me     replica.ID
 	raft   *raftlib.Raft

@@ -116,7 +116,7 @@ func (h *handoverManager) drainContext(ctx context.Context) (context.Context, co
 // maxDrainTime limits how long slow requests can delay a handover.
 const maxDrainTime = 10 * time.Second
 
-// A successor check remains valid for the heartbeat timeout divided by recheckDivisor.
+// recheckDivisor sets how long a successor check stays valid, as a fraction of the heartbeat timeout.
 const recheckDivisor = 5
 
 // findSuccessor returns a voter that is ready to lead: the given one, or any if to is empty.

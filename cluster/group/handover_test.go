@@ -17,7 +17,7 @@ func TestHandoverWithLostResponse(t *testing.T) {
 		q := startShard(t, 3, 3, fault.Set{})
 		defer q.close()
 		at, _ := q.owner(-1)
-		g, lost := q.nodes[at].group.Load(), errors.New("the answer is lost")
+		g, lost := q.nodes[at].group.Load(), errors.New("the response is lost")
 		term := g.raft.CurrentTerm()
 		if err := g.handovers.outcome(term, lost); !errors.Is(err, lost) {
 			t.Errorf("outcome while this replica leads in the term = %v, want the error", err)
@@ -56,13 +56,13 @@ func TestConcurrentHandovers(t *testing.T) {
 		synctest.Wait()
 		go func() { drain <- g.HandOverToAny(t.Context()) }()
 		if err := <-move; err != nil {
-			t.Errorf("the first hand-over = %v", err)
+			t.Errorf("the first handover = %v", err)
 		}
 		if err := <-drain; err != nil {
 			t.Errorf("giveAway of a shard that is handed over = %v, want no error", err)
 		}
 		if err := g.handovers.toReplica(t.Context(), ""); !errors.Is(err, ErrNotOwner) {
-			t.Errorf("a hand-over by a replica that is no owner = %v, want ErrNotOwner", err)
+			t.Errorf("a handover by a replica that is no owner = %v, want ErrNotOwner", err)
 		}
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("they took %v", took)
@@ -93,7 +93,7 @@ func TestHandoverOfStaleEpoch(t *testing.T) {
 			}
 		}
 		if err := g.handovers.toReplica(t.Context(), q.nodes[(at+1)%3].id.ServerID()); !errors.Is(err, ErrNotOwner) {
-			t.Errorf("hand-over of an earlier ownership = %v, want ErrNotOwner", err)
+			t.Errorf("handover of an earlier ownership = %v, want ErrNotOwner", err)
 		}
 		if now, err := g.Ownership(); err != nil || now <= before || over != 1 {
 			t.Errorf("ownership = %d, %v, told that it is over %d times; want more than %d, and once", now, err, over, before)
@@ -118,7 +118,7 @@ func TestHandoverAfterLostLeadership(t *testing.T) {
 		}
 		began := time.Now()
 		if err := g.handovers.toReplica(t.Context(), next.ServerID()); !errors.Is(err, ErrNotOwner) {
-			t.Errorf("hand-over by a replica that is no owner any more = %v, want ErrNotOwner", err)
+			t.Errorf("handover by a replica that is no owner any more = %v, want ErrNotOwner", err)
 		}
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("it took %v", took)
@@ -148,7 +148,7 @@ func TestAbortedHandoverKeepsEpoch(t *testing.T) {
 					time.Sleep(400 * time.Millisecond)
 				}
 				if err := g.handovers.toReplica(ctx, next.id.ServerID()); err == nil || errors.Is(err, ErrNotOwner) {
-					t.Errorf("hand-over = %v, want an error", err)
+					t.Errorf("handover = %v, want an error", err)
 				}
 				if now, err := g.Ownership(); err != nil || now != before || over != 1 {
 					t.Errorf("ownership = %d, %v, told that it is over %d times, want %d, once", now, err, over, before)
@@ -177,7 +177,7 @@ func TestBeforeHandoverCanPropose(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := <-outcome; err != nil {
-			t.Errorf("what was proposed before the hand-over = %v, want it applied", err)
+			t.Errorf("proposal before the handover = %v, want it applied", err)
 		}
 	})
 }

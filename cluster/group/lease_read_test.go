@@ -149,7 +149,7 @@ func checkUnordered(h *batchlist.History, list []string) error {
 			errs = append(errs, fmt.Errorf("%q was acknowledged and is missing", batch))
 		}
 		if errors.Is(result, ErrRejected) && has {
-			errs = append(errs, fmt.Errorf("%q was refused and is there", batch))
+			errs = append(errs, fmt.Errorf("%q was rejected and is there", batch))
 		}
 	}
 	return errors.Join(errs...)
@@ -169,7 +169,7 @@ func TestLeaseReadsDetectInjectedBugs(t *testing.T) {
 		t.Skip("takes long")
 	}
 	for name, f := range map[string]fault.Set{
-		"a lease from the receipt of the answer":   fault.Of(fault.LeaseFromResponse),
+		"a lease from the receipt of the result":   fault.Of(fault.LeaseFromResponse),
 		"an ownership before its entry is applied": fault.Of(fault.OwnBeforeOpen),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -91,7 +91,7 @@ func startAlone(t *testing.T, wrap func(proposer) proposer) *testShard {
 	return q
 }
 
-// write proposes a batch under that ownership and waits for the answer.
+// write proposes a batch under that ownership and waits for the response.
 func (n *testNode) write(epoch uint64, batch string) error {
 	result := make(chan error, 1)
 	n.group.Load().Propose(epoch, []byte(batch), func(err error) { result <- err })
@@ -151,11 +151,11 @@ func TestLostProposal(t *testing.T) {
 					lost++
 				}
 				if result != nil && !errors.Is(result, ErrRejected) && !errors.Is(result, ErrUnknown) {
-					t.Errorf("answer %v is neither refused nor unknown", result)
+					t.Errorf("result %v is neither rejected nor unknown", result)
 				}
 			}
 			if lost == 0 {
-				t.Errorf("no answer is a %v because of %v", tt.want, tt.err)
+				t.Errorf("no result is a %v because of %v", tt.want, tt.err)
 			}
 			owners := map[uint64]bool{}
 			for _, p := range h.Proposed {
@@ -178,10 +178,10 @@ func TestLastProposalLost(t *testing.T) {
 		_, before := q.owner(-1)
 		start := time.Now()
 		if err := n.write(before, "lost"); !errors.Is(err, ErrRejected) {
-			t.Errorf("write = %v, want ErrRefused", err)
+			t.Errorf("write = %v, want ErrRejected", err)
 		}
 		if took := time.Since(start); took > 2*watchPeriod {
-			t.Errorf("the answer took %v, want at most %v", took, 2*watchPeriod)
+			t.Errorf("the result took %v, want at most %v", took, 2*watchPeriod)
 		}
 		synctest.Wait()
 		after, err := n.group.Load().Ownership()
@@ -233,7 +233,7 @@ func TestUnknownEntry(t *testing.T) {
 		g := n.group.Load()
 		future := g.raft.Apply([]byte{entryVersion + 1, byte(entryBatches)}, 0)
 		if err := future.Error(); err != nil || future.Response() != any(resultStopped) {
-			t.Errorf("entry of a later version: %v, %v, want outcomeStopped", future.Response(), err)
+			t.Errorf("entry of a later version: %v, %v, want resultStopped", future.Response(), err)
 		}
 		if err := n.write(epoch, "after"); !errors.Is(err, ErrNotOwner) && !errors.Is(err, ErrUnknown) {
 			t.Errorf("write behind it = %v, want ErrNotOwner or ErrUnknown", err)

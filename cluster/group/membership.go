@@ -17,7 +17,7 @@ import (
 
 // membership tracks the group's latest applied configuration.
 type membership struct {
-	// Fixed after newMembership.
+	// Immutable after newMembership.
 	me    raft.ServerID
 	peers func() // called when there are other voters; must not block
 
@@ -67,7 +67,7 @@ type Change struct {
 	Ownership     uint64 `json:"ownership"`
 	Configuration uint64 `json:"configuration"`
 	// Round must be the latest round for which the owner has reported.
-	Round Round `json:"look"`
+	Round Round `json:"look"` // the key that older nodes expect
 }
 
 // Round identifies one pass of the rebalancer over all shards. Rounds are ordered by the control
@@ -98,7 +98,7 @@ var errStaleRound = errors.New("cluster: change replicas: the request is from a 
 
 // changeGuard rejects membership changes that are not based on the latest report.
 type changeGuard struct {
-	// Fixed when the replica starts.
+	// Set once, when the replica starts.
 	owned       func() (uint64, error) // returns the current epoch
 	acceptStale bool                   // injected bug: fault.AcceptStaleRound
 
@@ -183,8 +183,8 @@ func (g *Group) LeaderlessReport() (r Report, ok bool) {
 	if _, leader := g.raft.LeaderWithID(); leader != "" {
 		return Report{}, false
 	}
-	nobody := func(raft.ServerID) (bool, uint64) { return false, 0 }
-	replicas := g.raft.Replicas(g.me.ServerID(), nobody)
+	noProgress := func(raft.ServerID) (bool, uint64) { return false, 0 }
+	replicas := g.raft.Replicas(g.me.ServerID(), noProgress)
 	index, _ := g.members.configuration(g.raft)
 	return Report{Shard: g.shard, Configuration: index, Replicas: replicas}, len(replicas) > 0
 }

@@ -23,7 +23,7 @@ func TestStaleChangesAreRejected(t *testing.T) {
 			t.Helper()
 			r, ok := g.Report(ctx, l)
 			if !ok || r.Busy {
-				t.Fatalf("report at look %v = %+v, %v", l, r, ok)
+				t.Fatalf("report at round %v = %+v, %v", l, r, ok)
 			}
 			return Change{Kind: stepDemote, Replica: other, Ownership: r.Ownership, Configuration: r.Configuration, Round: l}
 		}
@@ -34,7 +34,7 @@ func TestStaleChangesAreRejected(t *testing.T) {
 		}
 		third := report(Round{Term: 4, Number: 1})
 		if err := g.Change(ctx, second); !errors.Is(err, errStaleRound) {
-			t.Errorf("change of the control leader before = %v, want errOldLook", err)
+			t.Errorf("change of the control leader before = %v, want errStaleRound", err)
 		}
 		if _, ok := g.Report(ctx, Round{Term: 3, Number: 9}); ok {
 			t.Error("report to a control leader that was replaced = ok")
@@ -43,7 +43,7 @@ func TestStaleChangesAreRejected(t *testing.T) {
 			t.Errorf("change at a follower = %v, want ErrNotOwner", err)
 		}
 		if err := g.Change(ctx, third); err != nil {
-			t.Errorf("change of the newest look = %v", err)
+			t.Errorf("change of the newest round = %v", err)
 		}
 		third.Kind = stepPromote
 		if err := g.Change(ctx, third); err == nil {

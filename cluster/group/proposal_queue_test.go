@@ -73,10 +73,10 @@ func TestQueueRemoveInflight(t *testing.T) {
 		q.addInflight(&inflightEntry{seq: n, bytes: 10})
 	}
 	if f := q.removeInflight(2); f == nil || f.seq != 2 {
-		t.Errorf("land(2) = %v", f)
+		t.Errorf("removeInflight(2) = %v", f)
 	}
 	if f := q.removeInflight(2); f != nil {
-		t.Errorf("second land(2) = %v, want nil: it has its answer", f)
+		t.Errorf("second removeInflight(2) = %v, want nil: it has its result", f)
 	}
 	if q.bytes() != 20 || len(q.inflight) != 2 || q.inflight[0].seq != 1 || q.inflight[1].seq != 3 {
 		t.Errorf("%d bytes, %d flights are left, want 20 bytes in 1 and 3", q.bytes(), len(q.inflight))

@@ -26,7 +26,7 @@ type proposer interface {
 // Proposals are applied in arrival order; once one fails, no later one of the same epoch is
 // applied. Each is resolved exactly once.
 type proposalPipeline struct {
-	// Fixed before the first ownership.
+	// Set once, before the first ownership.
 	raft       proposer
 	budget     *InflightBudget
 	space      DiskSpace
@@ -41,7 +41,9 @@ type proposalPipeline struct {
 	watching bool // watch is armed
 }
 
-func newProposalPipeline(budget *InflightBudget, space DiskSpace, alone func() bool, onResolved func(int, int, time.Duration, error)) *proposalPipeline {
+func newProposalPipeline(budget *InflightBudget, space DiskSpace, alone func() bool,
+	onResolved func(int, int, time.Duration, error),
+) *proposalPipeline {
 	p := &proposalPipeline{
 		budget: budget, space: space, alone: alone, onResolved: onResolved,
 		broken: make(chan struct{}, 1), watch: time.NewTimer(time.Hour),

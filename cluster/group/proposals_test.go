@@ -55,24 +55,24 @@ func TestProposalsInOrder(t *testing.T) {
 	if err != nil || epoch != 1 {
 		t.Fatalf("ownership = %d, %v, want that of the Open entry", epoch, err)
 	}
-	var healthy []string
+	var results []string
 	for i := range 4 {
-		done := func(err error) { healthy = append(healthy, fmt.Sprintf("%d %v", i, err)) }
+		done := func(err error) { results = append(results, fmt.Sprintf("%d %v", i, err)) }
 		if err := p.enqueue(epoch, proposal{batch: []byte{byte(i)}, done: done}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if len(log.entries) != 2 || len(log.entries[1].batches) != 1 {
-		t.Fatalf("entries before an answer = %+v, want Open and one batch", log.entries)
+		t.Fatalf("entries before a result = %+v, want Open and one batch", log.entries)
 	}
 	p.applied(log.entries[1], resultApplied)
 	if len(log.entries) != 3 || len(log.entries[2].batches) != 3 || log.entries[2].seq != 2 || log.entries[2].epoch != epoch {
-		t.Fatalf("entries after an answer = %+v, want all that waited in the second one", log.entries)
+		t.Fatalf("entries after a result = %+v, want all that waited in the second one", log.entries)
 	}
 	p.applied(log.entries[2], resultApplied)
 	p.applied(log.entries[2], resultApplied) // a duplicate must be ignored
-	if want := []string{"0 <nil>", "1 <nil>", "2 <nil>", "3 <nil>"}; !slices.Equal(healthy, want) {
-		t.Errorf("answers = %v, want %v", healthy, want)
+	if want := []string{"0 <nil>", "1 <nil>", "2 <nil>", "3 <nil>"}; !slices.Equal(results, want) {
+		t.Errorf("results = %v, want %v", results, want)
 	}
 	if p.bytes() != 0 || p.budget.Used() != 0 {
 		t.Errorf("%d bytes are held, %d of the node's, want none", p.bytes(), p.budget.Used())
@@ -82,16 +82,16 @@ func TestProposalsInOrder(t *testing.T) {
 // A rejected entry closes the epoch to new proposals and signals the leader loop.
 func TestProposalsAfterALoss(t *testing.T) {
 	p, log := newTestPipeline(true)
-	healthy := make(chan error, 2)
-	done := func(err error) { healthy <- err }
+	results := make(chan error, 2)
+	done := func(err error) { results <- err }
 	for range 2 {
 		if err := p.enqueue(1, proposal{batch: []byte("x"), done: done}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	p.applied(log.entries[1], resultRejected)
-	if err := <-healthy; !errors.Is(err, ErrRejected) {
-		t.Errorf("answer to an entry that the fence refused = %v, want ErrRefused", err)
+	if err := <-results; !errors.Is(err, ErrRejected) {
+		t.Errorf("result of an entry that the fence rejected = %v, want ErrRejected", err)
 	}
 	select {
 	case <-p.broken:
@@ -104,8 +104,8 @@ func TestProposalsAfterALoss(t *testing.T) {
 	if epoch := p.end(false, noFailure); epoch != 1 {
 		t.Errorf("end = %d, want 1", epoch)
 	}
-	if err := <-healthy; !errors.Is(err, ErrNotOwner) {
-		t.Errorf("answer to what waited = %v, want ErrNotOwner", err)
+	if err := <-results; !errors.Is(err, ErrNotOwner) {
+		t.Errorf("result of a queued proposal = %v, want ErrNotOwner", err)
 	}
 	if len(log.entries) != 2 || p.budget.Used() != 0 {
 		t.Errorf("%d entries, %d bytes are held, want 2 and none", len(log.entries), p.budget.Used())
@@ -126,13 +126,13 @@ func TestProposalsResolvedAtEpochEnd(t *testing.T) {
 	} {
 		p, log := newTestPipeline(false)
 		log.err = tt.future
-		healthy := make(chan error, 1)
-		if err := p.enqueue(1, proposal{batch: []byte("x"), done: func(err error) { healthy <- err }}); err != nil {
+		results := make(chan error, 1)
+		if err := p.enqueue(1, proposal{batch: []byte("x"), done: func(err error) { results <- err }}); err != nil {
 			t.Fatal(err)
 		}
 		p.end(true, func() error { return tt.failure })
-		if err := <-healthy; !errors.Is(err, tt.want) {
-			t.Errorf("with future %v and failure %v the answer = %v, want %v", tt.future, tt.failure, err, tt.want)
+		if err := <-results; !errors.Is(err, tt.want) {
+			t.Errorf("with future %v and failure %v the result = %v, want %v", tt.future, tt.failure, err, tt.want)
 		}
 		if epoch := p.end(true, noFailure); epoch != 0 {
 			t.Errorf("end without an ownership = %d, want 0", epoch)

@@ -27,7 +27,7 @@ var (
 // consists of metadata only. Content is read from the current state when a follower needs it. A
 // received snapshot is kept in a file until it is restored.
 type snapshotStore struct {
-	// Fixed when the replica starts.
+	// Set once, when the replica starts.
 	shard  placement.ShardID
 	log    *raftlog.Log
 	spool  *spool.Dir

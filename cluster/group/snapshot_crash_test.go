@@ -302,6 +302,6 @@ func TestInstallRejectsStaleSnapshot(t *testing.T) {
 		t.Errorf("install = %v, want errOldSnapshot", err)
 	}
 	if received, err = n.snapshots.log.PendingInstall(); err != nil || received.Index != 0 {
-		t.Errorf("mark after the refusal = %+v, %v, want none", received, err)
+		t.Errorf("mark after the rejection = %+v, %v, want none", received, err)
 	}
 }

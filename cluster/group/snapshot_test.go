@@ -53,7 +53,7 @@ func TestSnapshotStore(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := sink.Close(); (err == nil) != (index > 9) {
-			t.Errorf("Close of a stub at %d = %v", index, err)
+			t.Errorf("Close of a snapshot at %d = %v", index, err)
 		}
 	}
 	cancelled, err := s.Create(raft.SnapshotVersionMax, 99, 3, conf, 4, nil)
@@ -85,9 +85,9 @@ func TestSnapshotStore(t *testing.T) {
 
 func TestCheckConsistency(t *testing.T) {
 	for _, tt := range []struct {
-		name                        string
-		position, stub, first, last uint64
-		ok                          bool
+		name                            string
+		position, snapshot, first, last uint64
+		ok                              bool
 	}{
 		{"new", 0, 0, 0, 0, true},
 		{"nothing applied yet", 0, 0, 1, 5, true},
@@ -103,9 +103,9 @@ func TestCheckConsistency(t *testing.T) {
 		{"state after the snapshot, no log", 6, 5, 0, 0, false},
 		{"no log at all", 6, 0, 0, 0, false},
 	} {
-		err := checkConsistency(tt.position, tt.stub, tt.first, tt.last)
+		err := checkConsistency(tt.position, tt.snapshot, tt.first, tt.last)
 		if (err == nil) != tt.ok || err != nil && !errors.Is(err, codec.ErrDataLoss) {
-			t.Errorf("%s: checkFit = %v, want ok %v", tt.name, err, tt.ok)
+			t.Errorf("%s: checkConsistency = %v, want ok %v", tt.name, err, tt.ok)
 		}
 	}
 }

@@ -39,7 +39,7 @@ func Config(id raft.ServerID, timeout time.Duration, trailing uint64, log *slog.
 	conf.MaxAppendEntries = maxAppendEntries
 	conf.BatchApplyCh = true
 	conf.TrailingLogs = trailing
-	conf.SnapshotInterval = math.MaxInt64 / 4 // the library waits up to twice that
+	conf.SnapshotInterval = math.MaxInt64 / 4 // Raft waits up to twice that
 	conf.SnapshotThreshold = math.MaxUint64
 	conf.NoLegacyTelemetry = true
 	conf.NoSnapshotRestoreOnStart = true

@@ -39,7 +39,7 @@ func MemoryBytes(shards int) int64 {
 // replica number (8 bytes) and a kind byte, so each replica is one key range. Numbers are
 // big-endian.
 type DB struct {
-	// Fixed after Open.
+	// Immutable after Open.
 	db     *pebble.DB
 	path   string
 	stored func(entries, bytes int, latency time.Duration)

@@ -21,7 +21,7 @@ var errLogClosed = errors.New("cluster: the log database is closed")
 type Log struct {
 	stableStore // terms and votes
 
-	// Fixed after OpenLog.
+	// Immutable after OpenLog.
 	db   *DB
 	keys replicaKeys
 

@@ -105,7 +105,7 @@ func compareLogs(t *testing.T, step int, g *Log, model raft.LogStore, first, las
 		}
 	}
 	for _, index := range []uint64{first - 1, last + 1} {
-		if err := g.GetLog(index, &raft.Log{}); err != raft.ErrLogNotFound { //nolint:errorlint // the library compares by identity
+		if err := g.GetLog(index, &raft.Log{}); err != raft.ErrLogNotFound { //nolint:errorlint // Raft compares by identity
 			t.Fatalf("step %d: GetLog(%d) = %v, want raft.ErrLogNotFound itself", step, index, err)
 		}
 	}

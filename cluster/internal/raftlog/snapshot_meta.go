@@ -51,7 +51,7 @@ func (s SnapshotMeta) RaftMeta() *raft.SnapshotMeta {
 func (s SnapshotMeta) encode() ([]byte, error) {
 	data, err := json.Marshal(s)
 	if err != nil {
-		return nil, fmt.Errorf("cluster: encode snapshot stub: %w", err)
+		return nil, fmt.Errorf("cluster: encode snapshot metadata: %w", err)
 	}
 	return data, nil
 }
@@ -59,18 +59,18 @@ func (s SnapshotMeta) encode() ([]byte, error) {
 func decodeSnapshotMeta(data []byte) (SnapshotMeta, error) {
 	var s SnapshotMeta
 	if err := json.Unmarshal(data, &s); err != nil {
-		return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot stub: %w: %w", codec.ErrCorrupt, err)
+		return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot metadata: %w: %w", codec.ErrCorrupt, err)
 	}
 	if s.Version != snapshotMetaVersion {
-		return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot stub of version %d: %w", s.Version, codec.ErrUnknownVersion)
+		return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot metadata of version %d: %w", s.Version, codec.ErrUnknownVersion)
 	}
 	if s.Index == 0 || s.Term == 0 || len(s.Servers) == 0 || s.ConfigurationIndex > s.Index || s.Size < 0 ||
 		(s.Size > 0) != (s.File != "") {
-		return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot stub: %w", codec.ErrCorrupt)
+		return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot metadata: %w", codec.ErrCorrupt)
 	}
 	for _, server := range s.Servers {
 		if server.Suffrage < int(raft.Voter) || server.Suffrage > int(raft.Staging) || server.ID == "" {
-			return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot stub: server %q: %w", server.ID, codec.ErrCorrupt)
+			return SnapshotMeta{}, fmt.Errorf("cluster: decode snapshot metadata: server %q: %w", server.ID, codec.ErrCorrupt)
 		}
 	}
 	return s, nil
@@ -95,7 +95,7 @@ func (g *Log) loadMeta(kind byte) (SnapshotMeta, error) {
 		return SnapshotMeta{Version: snapshotMetaVersion}, nil
 	}
 	if err != nil {
-		return SnapshotMeta{}, fmt.Errorf("cluster: read snapshot stub: %w", err)
+		return SnapshotMeta{}, fmt.Errorf("cluster: read snapshot metadata: %w", err)
 	}
 	return decodeSnapshotMeta(data)
 }

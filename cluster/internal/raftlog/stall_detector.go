@@ -16,7 +16,7 @@ type stallDetector struct {
 
 type writeInProgress struct {
 	start time.Time
-	done  bool // guarded by writesInProgress.mu
+	done  bool // guarded by stallDetector.mu
 }
 
 // begin registers a write. The caller must pass the result to end.

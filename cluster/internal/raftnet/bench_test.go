@@ -178,7 +178,7 @@ func BenchmarkMuxIdle(b *testing.B) {
 }
 
 // BenchmarkMuxCommit commits entries of 250 bytes through 16 groups with logs in
-// memory: the transport and the library alone.
+// memory: the transport and Raft alone.
 func BenchmarkMuxCommit(b *testing.B) {
 	const groups = 16
 	c := newTCPCluster(b, groups)

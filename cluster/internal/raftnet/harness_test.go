@@ -25,12 +25,12 @@ import (
 
 // muxCluster is three nodes that run plain Raft groups over a Mux.
 type muxCluster struct {
-	t      *testing.T
-	net    *memnet.StreamNetwork
-	faults fault.Set
-	silent func(node string, group wire.GroupID) bool
-	nodes  []*muxNode
-	start  time.Time
+	t       *testing.T
+	net     *memnet.StreamNetwork
+	faults  fault.Set
+	stalled func(node string, group wire.GroupID) bool
+	nodes   []*muxNode
+	start   time.Time
 }
 
 // muxNode is a node of a muxCluster. Its stores survive restarts.
@@ -101,7 +101,7 @@ func newMuxCluster(t *testing.T, groups int, f fault.Set) *muxCluster {
 	t.Helper()
 	c := &muxCluster{
 		t: t, net: memnet.NewStreamNetwork(), faults: f, start: time.Now(),
-		silent: func(string, wire.GroupID) bool { return false },
+		stalled: func(string, wire.GroupID) bool { return false },
 	}
 	for i := range 3 {
 		c.nodes = append(c.nodes, &muxNode{name: fmt.Sprint("n", i), directory: replica.DirectoryID{byte(i + 1)}})
@@ -142,7 +142,7 @@ func (c *muxCluster) run(i int) {
 	n.mux = New(Config{
 		Node: n.name, Directory: n.directory, Timeout: raftlib.DefaultHeartbeatTimeout,
 		Dial: c.net.DialFrom(n.name), Clock: c.clock, Log: slog.New(slog.DiscardHandler), Faults: c.faults,
-		Stalled: func(group wire.GroupID) bool { return c.silent(n.name, group) },
+		Stalled: func(group wire.GroupID) bool { return c.stalled(n.name, group) },
 	})
 	for g, r := range n.replicas {
 		id, err := replica.Parse(r.id)
@@ -293,11 +293,11 @@ func newMuxPair(t *testing.T) *muxPair {
 }
 
 // node creates a Mux. Its clock is an hour ahead, to expose comparisons between different clocks.
-func (p *muxPair) node(name string, directory byte, silent func(wire.GroupID) bool) *Mux {
+func (p *muxPair) node(name string, directory byte, stalled func(wire.GroupID) bool) *Mux {
 	start := time.Now().Add(-time.Hour * time.Duration(directory))
 	m := New(Config{
 		Node: name, Directory: replica.DirectoryID{directory}, Timeout: raftlib.DefaultHeartbeatTimeout, Dial: p.net.DialFrom(name),
-		Clock: func() time.Duration { return time.Since(start) }, Stalled: silent, Log: slog.New(slog.DiscardHandler),
+		Clock: func() time.Duration { return time.Since(start) }, Stalled: stalled, Log: slog.New(slog.DiscardHandler),
 	})
 	p.net.Change(func() { p.net.Accept[name] = m.Serve })
 	return m
@@ -361,7 +361,7 @@ func (p *fakeReplica) heard() {
 	p.contact.Store(&now)
 }
 
-// next takes a request as the library's main loop would.
+// next takes a request as Raft's main loop would.
 func (p *fakeReplica) next(t *testing.T) raft.RPC {
 	t.Helper()
 	select {

@@ -47,7 +47,7 @@ func TestHeartbeatFastPath(t *testing.T) {
 		}{
 			{"no leader yet", func() {}, false},
 			{"a follower that has just heard", func() { b.follow(a.me.ServerID()); b.heard() }, true},
-			{"silence for half of the time-out", func() { time.Sleep(raftlib.DefaultHeartbeatTimeout / 2) }, false},
+			{"silence for half of the timeout", func() { time.Sleep(raftlib.DefaultHeartbeatTimeout / 2) }, false},
 			{"heard again", b.heard, true},
 			{"a candidate", func() { b.heard(); b.is.Store(int64(raft.Candidate)) }, false},
 			{"another leader", func() { b.is.Store(int64(raft.Follower)); b.heard(); b.follow("c/00000000000000ff/1") }, false},
@@ -63,7 +63,7 @@ func TestHeartbeatFastPath(t *testing.T) {
 		b.heard()
 		b.onHeartbeat = func() { time.Sleep(raftlib.DefaultHeartbeatTimeout / 2) }
 		if err := heartbeat(); !errors.Is(err, errRPCRejected) {
-			t.Errorf("heartbeat whose processing was held up = %v, want a refusal", err)
+			t.Errorf("heartbeat whose processing was held up = %v, want a rejection", err)
 		}
 		b.onHeartbeat = nil
 
@@ -82,7 +82,7 @@ func TestHeartbeatFastPath(t *testing.T) {
 		}
 		b.onHeartbeat = func() { rpc.Respond(&raft.AppendEntriesResponse{Term: 5, Success: true}, nil) }
 		if err := heartbeat(); !errors.Is(err, errRPCRejected) {
-			t.Errorf("heartbeat during which the append ended = %v, want a refusal", err)
+			t.Errorf("heartbeat during which the append ended = %v, want a rejection", err)
 		}
 		if err := <-done; err != nil {
 			t.Error(err)
@@ -94,7 +94,7 @@ func TestHeartbeatFastPath(t *testing.T) {
 	})
 }
 
-// TestMuxHeartbeatsOneFrame: the heartbeats of all groups go in one write.
+// The heartbeats of all groups go in one write.
 func TestMuxHeartbeatsOneFrame(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const groups = 64
@@ -124,7 +124,7 @@ func TestMuxHeartbeatsOneFrame(t *testing.T) {
 			}
 		}
 		if held := time.Since(start); held > raftlib.DefaultHeartbeatTimeout/10 {
-			t.Errorf("heartbeats took %v, want at most a tenth of the time-out", held)
+			t.Errorf("heartbeats took %v, want at most a tenth of the timeout", held)
 		}
 		if n := writes.Load(); n != 2 {
 			t.Errorf("%d heartbeats went in %d writes, want 2: hello and heartbeats", groups, n)
@@ -136,9 +136,9 @@ func TestMuxHeartbeatsOneFrame(t *testing.T) {
 func TestStalledGroupSendsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := &muxPair{t: t, net: memnet.NewStreamNetwork()}
-		var silent atomic.Bool
-		silent.Store(true)
-		pair.a = pair.node("a", 1, func(group wire.GroupID) bool { return silent.Load() && group == wire.ShardGroup(0) })
+		var stalled atomic.Bool
+		stalled.Store(true)
+		pair.a = pair.node("a", 1, func(group wire.GroupID) bool { return stalled.Load() && group == wire.ShardGroup(0) })
 		pair.b = pair.node("b", 2, nil)
 		defer pair.close()
 		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Leader, 5)
@@ -162,9 +162,9 @@ func TestStalledGroupSendsNothing(t *testing.T) {
 		}
 		b.none(t, "silence")
 		if err := <-beat; !errors.Is(err, errRPCTimeout) {
-			t.Errorf("heartbeat of a silent group = %v, want errCallTimeout", err)
+			t.Errorf("heartbeat of a stalled group = %v, want errRPCTimeout", err)
 		}
-		silent.Store(false)
+		stalled.Store(false)
 		rpc := b.next(t)
 		rpc.Respond(&raft.AppendEntriesResponse{Term: 5, Success: true}, nil)
 		if err := <-appended; err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// helloTimeout bounds the wait for the first frame.
+	// helloTimeout limits the wait for the first frame.
 	helloTimeout = 5 * time.Second
 	// maxUnwritten limits the bytes of responses buffered for a peer that is not reading.
 	maxUnwritten = 1 << 20
@@ -67,7 +67,7 @@ func (m *Mux) receive(conn net.Conn) error {
 
 // inboundConn is the receiving end of a peerLink.
 type inboundConn struct {
-	// Fixed.
+	// Immutable.
 	mux   *Mux
 	conn  net.Conn
 	hello wire.Hello
@@ -96,7 +96,7 @@ func (a *inboundConn) run(r *bufio.Reader) error {
 	var writing sync.WaitGroup
 	writing.Go(a.write)
 	defer func() {
-		a.conn.Close() //nolint:errcheck // both ends know how to go on
+		a.conn.Close() //nolint:errcheck // the peer reconnects
 		a.end()
 		writing.Wait()
 	}()
@@ -241,7 +241,7 @@ func (a *inboundConn) reply(responses []wire.NumberedResponse) {
 	}
 	a.mu.Unlock()
 	if full {
-		a.conn.Close() //nolint:errcheck // the peer sends again what was not answered
+		a.conn.Close() //nolint:errcheck // unacknowledged RPCs are resent
 	}
 	a.signal()
 }
@@ -284,7 +284,7 @@ func (a *inboundConn) write() {
 	}
 }
 
-// maxInbound bounds the accepted connections.
+// maxInbound limits the accepted connections.
 const maxInbound = 1024
 
 // inboundConns tracks incoming connections and their goroutines.
@@ -323,7 +323,7 @@ func (a *inboundConns) serve(conn net.Conn, receive func(net.Conn)) {
 }
 
 func (a *inboundConns) forget(conn net.Conn) {
-	conn.Close() //nolint:errcheck // both ends know how to go on
+	conn.Close() //nolint:errcheck // the peer reconnects
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.conns, conn)
@@ -341,7 +341,7 @@ func (a *inboundConns) replace(key inboundKey, conn net.Conn) {
 	a.newest[key] = conn
 	a.mu.Unlock()
 	if earlier != nil {
-		earlier.Close() //nolint:errcheck // the peer has given it up
+		earlier.Close() //nolint:errcheck // the peer has replaced it
 	}
 }
 
@@ -351,7 +351,7 @@ func (a *inboundConns) close() {
 	defer a.mu.Unlock()
 	a.closed = true
 	for conn := range a.conns {
-		conn.Close() //nolint:errcheck // see above
+		conn.Close() //nolint:errcheck // shutting down
 	}
 }
 

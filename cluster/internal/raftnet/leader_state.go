@@ -13,7 +13,7 @@ import (
 
 // leaderState holds a leader's lease and the progress of its followers.
 type leaderState struct {
-	// Fixed after newPort.
+	// Immutable after newTransport.
 	cfg   *Config
 	self  raft.ServerID
 	state *atomic.Pointer[raftAccessors]

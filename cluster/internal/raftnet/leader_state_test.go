@@ -36,14 +36,14 @@ func TestLeadership(t *testing.T) {
 				t.Errorf("%s: Leads(%d) = %t, want %t", when, term, got, want)
 			}
 		}
-		answered := func(id raft.ServerID) {
+		responded := func(id raft.ServerID) {
 			l.acknowledged(&outboundRPC{id: id, sent: cfg.Clock(), message: wire.Message{Kind: wire.MessageAppend, Term: 5, Index: 7}})
 		}
-		answered("d")
-		check("nobody who votes has answered", 5, false)
-		answered("b")
-		check("a quorum has answered", 5, true)
-		check("a quorum has answered", 4, false)
+		responded("d")
+		check("nobody who votes has responded", 5, false)
+		responded("b")
+		check("a quorum has responded", 5, true)
+		check("a quorum has responded", 4, false)
 		if healthy, matched := l.Follower("b"); !healthy || matched != 7 || l.lastResponse("b") != time.Now() {
 			t.Errorf("Follower = %t, %d, want a healthy one that has 7 entries", healthy, matched)
 		}
@@ -51,8 +51,8 @@ func TestLeadership(t *testing.T) {
 		check("a follower", 5, false)
 		role = raft.Leader
 		time.Sleep(timeout)
-		check("a time-out later", 5, false)
-		answered("b")
+		check("a timeout later", 5, false)
+		responded("b")
 		l.EndLease(5)
 		check("the lease was ended", 5, false)
 	})
@@ -71,7 +71,7 @@ func TestProgress(t *testing.T) {
 		time.Sleep(time.Second)
 		p.record("a", 2, 90)
 		if matched, heard := p.get("a", 3); matched != 10 || !heard.Equal(start) {
-			t.Errorf("get after an answer of an older term = %d, %v, want 10 at the start", matched, heard)
+			t.Errorf("get after a response of an older term = %d, %v, want 10 at the start", matched, heard)
 		}
 		p.record("a", 4, 5)
 		if matched, _ := p.get("a", 4); matched != 5 {

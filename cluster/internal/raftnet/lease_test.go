@@ -55,7 +55,7 @@ func delayedResponses(t *testing.T, f fault.Set) error {
 	return errors.Join(errs...)
 }
 
-// TestLeaseLateAnswers: no old leader has a lease after a new one was elected.
+// No old leader has a lease after a new one was elected.
 func TestLeaseDelayedResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if err := delayedResponses(t, fault.Set{}); err != nil {
@@ -71,7 +71,7 @@ func TestLeaseDelayedResponsesDetectsInjectedBug(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		if err := delayedResponses(t, fault.Of(fault.LeaseFromResponse)); err == nil {
-			t.Error("watch = nil for leases that are counted from the answer")
+			t.Error("watch = nil for leases that are counted from the response")
 		}
 	})
 }
@@ -181,8 +181,8 @@ func TestLeaseHolds(t *testing.T) {
 	}{
 		{"the only voter", nil, 0, 5, []raft.ServerID{me}, 9000 * ms, true},
 		{"no voters", nil, 0, 5, nil, 0, false},
-		{"nobody answered", nil, 0, 5, []raft.ServerID{me, a, b}, 0, false},
-		{"one of two answered", []record{{a, 5, 1000 * ms}}, 0, 5, []raft.ServerID{me, a, b}, 1449 * ms, true},
+		{"nobody responded", nil, 0, 5, []raft.ServerID{me, a, b}, 0, false},
+		{"one of two responded", []record{{a, 5, 1000 * ms}}, 0, 5, []raft.ServerID{me, a, b}, 1449 * ms, true},
 		{"at its end", []record{{a, 5, 1000 * ms}}, 0, 5, []raft.ServerID{me, a, b}, 1450 * ms, false},
 		{
 			"the newest counts",
@@ -193,11 +193,11 @@ func TestLeaseHolds(t *testing.T) {
 		},
 		{"another term", []record{{a, 4, 1000 * ms}}, 0, 5, []raft.ServerID{me, a, b}, 1001 * ms, false},
 		{"a later term", []record{{a, 5, 1000 * ms}, {b, 6, 1000 * ms}}, 0, 5, []raft.ServerID{me, a, b}, 1001 * ms, false},
-		{"an older answer after a newer term", []record{{a, 6, 1000 * ms}, {a, 5, 1400 * ms}}, 0, 6, []raft.ServerID{me, a, b}, 1450 * ms, false},
+		{"response from an old term", []record{{a, 6, 1000 * ms}, {a, 5, 1400 * ms}}, 0, 6, []raft.ServerID{me, a, b}, 1450 * ms, false},
 		{"ended", []record{{a, 5, 1000 * ms}}, 5, 5, []raft.ServerID{me, a, b}, 1001 * ms, false},
 		{"ended before", []record{{a, 5, 1000 * ms}}, 4, 5, []raft.ServerID{me, a, b}, 1001 * ms, true},
-		{"a non-voter answered", []record{{d, 5, 1000 * ms}}, 0, 5, []raft.ServerID{me, a, b}, 1001 * ms, false},
-		{"five voters, two answered", []record{{a, 5, 1000 * ms}, {b, 5, 1300 * ms}}, 0, 5, []raft.ServerID{me, a, b, d, e}, 1449 * ms, true},
+		{"a non-voter responded", []record{{d, 5, 1000 * ms}}, 0, 5, []raft.ServerID{me, a, b}, 1001 * ms, false},
+		{"five voters, two responded", []record{{a, 5, 1000 * ms}, {b, 5, 1300 * ms}}, 0, 5, []raft.ServerID{me, a, b, d, e}, 1449 * ms, true},
 		{
 			"five voters, the older of two counts",
 			[]record{{a, 5, 1000 * ms}, {b, 5, 1300 * ms}},
@@ -215,7 +215,7 @@ func TestLeaseHolds(t *testing.T) {
 		{"two voters", []record{{a, 5, 1000 * ms}}, 0, 5, []raft.ServerID{me, a}, 1449 * ms, true},
 		{"four voters need two others", []record{{a, 5, 1000 * ms}}, 0, 5, []raft.ServerID{me, a, b, d}, 1001 * ms, false},
 		{"not a voter itself", []record{{a, 5, 1000 * ms}, {b, 5, 1000 * ms}}, 0, 5, []raft.ServerID{a, b, d}, 1449 * ms, true},
-		{"not a voter itself, one answer", []record{{a, 5, 1000 * ms}}, 0, 5, []raft.ServerID{a, b, d}, 1001 * ms, false},
+		{"not a voter itself, one response", []record{{a, 5, 1000 * ms}}, 0, 5, []raft.ServerID{a, b, d}, 1001 * ms, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

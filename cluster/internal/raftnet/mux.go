@@ -27,7 +27,7 @@ const (
 // Mux multiplexes the Raft traffic of all groups of a node. It dials two connections to each peer,
 // so that appends never delay heartbeats and votes, plus one connection per snapshot.
 type Mux struct {
-	// Fixed after New.
+	// Immutable after New.
 	cfg    Config
 	log    *slog.Logger
 	ctx    context.Context // canceled by Close

@@ -13,13 +13,13 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/wire"
 )
 
-// writeTimeout bounds one write to a peer that does not read.
+// writeTimeout limits one write to a peer that does not read.
 const writeTimeout = 10 * time.Second
 
 // outboundConn is the current connection of a peerLink. The link's goroutine writes to it, and a
 // second goroutine reads the responses.
 type outboundConn struct {
-	// Fixed after newLaneConn.
+	// Immutable after newOutboundConn.
 	link   *peerLink
 	conn   net.Conn
 	gone   chan struct{} // closed when the reader exits
@@ -58,7 +58,7 @@ func newOutboundConn(l *peerLink, raw net.Conn) *outboundConn {
 }
 
 func (c *outboundConn) close() {
-	c.closer.Do(func() { c.conn.Close() }) //nolint:errcheck // what was not answered is sent again
+	c.closer.Do(func() { c.conn.Close() }) //nolint:errcheck // unacknowledged RPCs are resent
 }
 
 // send writes the link's RPCs until the connection closes, then waits for the reader.

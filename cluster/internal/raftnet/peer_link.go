@@ -13,7 +13,7 @@ import (
 // peerLink queues and sends RPCs of one kind (control or appends) to one peer, for all groups. It
 // dials on demand. After a reconnect it resends unacknowledged RPCs until their deadlines.
 type peerLink struct {
-	// Fixed after newLane.
+	// Immutable after newPeerLink.
 	mux  *Mux
 	node string
 	kind wire.ConnKind

@@ -31,7 +31,7 @@ func (m *Mux) Request(ctx context.Context, node string, request []byte) ([]byte,
 	if err != nil {
 		return nil, err
 	}
-	defer conn.Close() //nolint:errcheck // the answer is all
+	defer conn.Close() //nolint:errcheck // the exchange is over
 	return exchange(ctx, conn, node, request)
 }
 
@@ -56,7 +56,7 @@ func (m *Mux) Poll(ctx context.Context, node string, request []byte) ([]byte, er
 func (m *Mux) pollOver(ctx context.Context, conn net.Conn, node string, request []byte) ([]byte, error) {
 	reply, err := exchange(ctx, conn, node, request)
 	if err != nil {
-		conn.Close() //nolint:errcheck // the first error says it
+		conn.Close() //nolint:errcheck // the first error is returned
 		return nil, err
 	}
 	m.idle.put(node, conn)
@@ -70,13 +70,13 @@ func (m *Mux) RequestOver(ctx context.Context, conn net.Conn, node string, reque
 	if err != nil {
 		return nil, err
 	}
-	defer conn.Close() //nolint:errcheck // the answer is all
+	defer conn.Close() //nolint:errcheck // the exchange is over
 	return exchange(ctx, conn, node, request)
 }
 
 // exchange sends a request and reads the response. It closes conn if ctx is done first.
 func exchange(ctx context.Context, conn net.Conn, node string, request []byte) ([]byte, error) {
-	stop := context.AfterFunc(ctx, func() { conn.Close() }) //nolint:errcheck // it only has to end
+	stop := context.AfterFunc(ctx, func() { conn.Close() }) //nolint:errcheck // only interrupts the exchange
 	defer stop()
 	frame, err := lengthPrefixed(request)
 	if err != nil {
@@ -120,7 +120,7 @@ func (m *Mux) serveRequests(conn net.Conn, r *bufio.Reader) error {
 			break
 		}
 	}
-	return nil //nolint:nilerr // a peer that has gone has done nothing wrong
+	return nil //nolint:nilerr // a disconnect is not a protocol error
 }
 
 // idleTimeout is how long a connection is kept for the next poll. It is short because reusing a
@@ -164,7 +164,7 @@ func (c *idleConns) put(node string, conn net.Conn) {
 	}
 	c.mu.Unlock()
 	if !keep {
-		conn.Close() //nolint:errcheck // nothing is under way
+		conn.Close() //nolint:errcheck // the connection is idle
 	}
 }
 
@@ -174,7 +174,7 @@ func (c *idleConns) expire(node string, conn net.Conn) {
 		delete(c.conns, node)
 	}
 	c.mu.Unlock()
-	conn.Close() //nolint:errcheck // nothing is under way
+	conn.Close() //nolint:errcheck // the connection is idle
 }
 
 // close closes all connections and disables pooling.
@@ -185,6 +185,6 @@ func (c *idleConns) close() {
 	c.mu.Unlock()
 	for _, idle := range conns {
 		idle.expiry.Stop()
-		idle.conn.Close() //nolint:errcheck // nothing is under way
+		idle.conn.Close() //nolint:errcheck // the connection is idle
 	}
 }

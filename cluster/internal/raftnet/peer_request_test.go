@@ -35,7 +35,7 @@ func TestPollsShareAConnection(t *testing.T) {
 		ask := func(by func(context.Context, string, []byte) ([]byte, error), request string, dials int) {
 			t.Helper()
 			if reply, err := by(t.Context(), "b", []byte(request)); err != nil || string(reply) != request || len(accepted) != dials {
-				t.Fatalf("%s: answer %q, %v after %d dials, want the question after %d", request, reply, err, len(accepted), dials)
+				t.Fatalf("%s: response %q, %v after %d dials, want the question after %d", request, reply, err, len(accepted), dials)
 			}
 		}
 		for range 100 {
@@ -51,7 +51,7 @@ func TestPollsShareAConnection(t *testing.T) {
 		if _, err := a.Poll(impatient, "b", []byte("slow")); err == nil {
 			t.Fatal("a poll whose time is up has no error")
 		}
-		ask(a.Poll, "not the late answer to another", 4)
+		ask(a.Poll, "not the late response to another", 4)
 		time.Sleep(2 * idleTimeout)
 		ask(a.Poll, "after a pause", 5)
 	})

@@ -55,7 +55,7 @@ func TestMuxPipeline(t *testing.T) {
 			future := <-pipeline.Consumer()
 			entries := future.Request().Entries
 			if got := entries[len(entries)-1].Index; got != want || future.Error() != nil || !future.Response().Success {
-				t.Errorf("answer for entries up to %d, %v, %+v, want success up to %d", got, future.Error(), future.Response(), want)
+				t.Errorf("response for entries up to %d, %v, %+v, want success up to %d", got, future.Error(), future.Response(), want)
 			}
 		}
 
@@ -75,7 +75,7 @@ func TestMuxPipeline(t *testing.T) {
 		a.is.Store(int64(raft.Follower))
 		for range maxInFlight {
 			if future := <-pipeline.Consumer(); future.Error() == nil || future.Response().Success {
-				t.Errorf("append of a replica that does not lead any more = %v, %+v", future.Error(), future.Response())
+				t.Errorf("append of a replica that is no longer leader = %v, %+v", future.Error(), future.Response())
 			}
 		}
 		<-sent
@@ -103,7 +103,7 @@ func TestMuxAppendSurvives(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
 		rpc := b.next(t)
-		pair.net.Reset() // so the answer does not get through
+		pair.net.Reset() // so the response does not get through
 		rpc.Respond(&raft.AppendEntriesResponse{Term: 5, Success: true}, nil)
 		rpc = b.next(t)
 		rpc.Respond(&raft.AppendEntriesResponse{Term: 5, Success: true}, nil)
@@ -116,12 +116,12 @@ func TestMuxAppendSurvives(t *testing.T) {
 		time.Sleep(time.Second)
 		a.inTerm.Store(6)
 		if err := <-done; !errors.Is(err, errRPCCanceled) {
-			t.Errorf("AppendEntries of a term that is over = %v, want errCallAbandoned", err)
+			t.Errorf("AppendEntries of a term that is over = %v, want errRPCCanceled", err)
 		}
 	})
 }
 
-// TestMuxLargeAppends: while a group sends a large append over a slow network,
+// While a group sends a large append over a slow network,
 // another group's appends and all heartbeats go through.
 func TestMuxLargeAppends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

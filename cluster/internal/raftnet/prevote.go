@@ -28,7 +28,7 @@ type logPosition struct{ term, index uint64 }
 // reservation lasts. Between two candidates the newer log wins, and precedes breaks ties. A
 // reservation can only withhold pre-votes, so it cannot affect safety.
 type voteReservation struct {
-	// Fixed after newPledge.
+	// Immutable after newVoteReservation.
 	group wire.GroupID
 	me    raft.ServerID
 	ttl   time.Duration
@@ -45,7 +45,9 @@ type voteReservation struct {
 }
 
 func newVoteReservation(group wire.GroupID, me raft.ServerID, heartbeat time.Duration) *voteReservation {
-	return &voteReservation{group: group, me: me, ttl: heartbeat / reservationDivisor, pause: heartbeat / preVoteRetryDivisor, retry: make(chan struct{})}
+	return &voteReservation{
+		group: group, me: me, ttl: heartbeat / reservationDivisor, pause: heartbeat / preVoteRetryDivisor, retry: make(chan struct{}),
+	}
 }
 
 // begin registers an outgoing pre-vote request until end is called.

@@ -38,16 +38,16 @@ func TestVoteReservation(t *testing.T) {
 			}
 		}
 		free("at the start", true)
-		check("without a promise, while it does not stand itself", "b", mine, true)
+		check("without a reservation, while it does not campaign", "b", mine, true)
 		p.reserve("a")
-		free("after a promise", false)
+		free("after a reservation", false)
 		check("again", "a", mine, true)
-		check("after a promise to another", "b", mine, false)
+		check("after a reservation to another", "b", mine, false)
 		time.Sleep(p.ttl / 2)
 		p.reserve("a")
 		time.Sleep(p.ttl / 2)
-		free("after the promise, which was not made longer", true)
-		check("after the promise to another", "b", mine, true)
+		free("after the reservation, which was not made longer", true)
+		check("after the reservation to another", "b", mine, true)
 
 		end := p.begin(mine)
 		check("while it goes first", "b", mine, false)
@@ -107,15 +107,15 @@ func TestReservationDeniesOtherCandidates(t *testing.T) {
 			newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5), newFakeReplica(t, third, wire.ShardGroup(0), 3, raft.Candidate, 5),
 		}
 		preVote := func(c *fakeReplica) (granted bool) {
-			answered := make(chan raft.RequestPreVoteResponse, 1)
+			responded := make(chan raft.RequestPreVoteResponse, 1)
 			go func() {
 				var reply raft.RequestPreVoteResponse
 				_ = c.RequestPreVote(voter.id, "", &raft.RequestPreVoteRequest{Term: 6}, &reply)
-				answered <- reply
+				responded <- reply
 			}()
 			rpc := voter.next(t)
 			rpc.Respond(&raft.RequestPreVoteResponse{Term: 5, Granted: true}, nil)
-			return (<-answered).Granted
+			return (<-responded).Granted
 		}
 		kept := func(what string, c *fakeReplica) {
 			t.Helper()

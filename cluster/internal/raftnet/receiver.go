@@ -14,7 +14,7 @@ import (
 // rpcReceiver delivers incoming requests to Raft. It adds the rules on which leases depend: when a
 // replica may vote, which transfers are valid, and when a heartbeat may bypass Raft's main loop.
 type rpcReceiver struct {
-	// Fixed after newReceiver.
+	// Immutable after newReceiver.
 	cfg         *Config
 	stalled     func() bool // see Config.Stalled
 	state       *atomic.Pointer[raftAccessors]
@@ -225,7 +225,7 @@ func (r *rpcReceiver) fastHeartbeat(request *raft.AppendEntriesRequest, response
 			return wire.ResponseOf(got), true
 		}
 		return wire.Response{Rejected: wire.RejectBusy}, true
-	default: // the library does not respond when it is shutting down
+	default: // Raft does not respond when it is shutting down
 		return wire.Response{Rejected: wire.RejectNoReplica}, true
 	}
 }

@@ -19,9 +19,9 @@ import (
 func TestMuxVoteRules(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pair := &muxPair{t: t, net: memnet.NewStreamNetwork()}
-		var silent atomic.Bool
+		var stalled atomic.Bool
 		pair.a = pair.node("a", 1, nil)
-		pair.b = pair.node("b", 2, func(wire.GroupID) bool { return silent.Load() })
+		pair.b = pair.node("b", 2, func(wire.GroupID) bool { return stalled.Load() })
 		defer pair.close()
 		a := newFakeReplica(t, pair.a, wire.ShardGroup(0), 1, raft.Candidate, 5)
 		b := newFakeReplica(t, pair.b, wire.ShardGroup(0), 2, raft.Follower, 5)
@@ -51,20 +51,20 @@ func TestMuxVoteRules(t *testing.T) {
 			}
 			pre, _, err := a.tryPreVote(b.me.ServerID(), &raft.RequestPreVoteRequest{Term: 6})
 			if (err == nil) != want || pre.OK != want {
-				t.Errorf("%s: askPreVote = %v, %v, want %v", when, pre.OK, err, want)
+				t.Errorf("%s: tryPreVote = %v, %v, want %v", when, pre.OK, err, want)
 			}
 		}
 		ask(false, "after the start")
 		time.Sleep(raftlib.DefaultHeartbeatTimeout - 50*time.Millisecond)
-		ask(false, "a little before the end of the first time-out")
+		ask(false, "a little before the end of the first timeout")
 		time.Sleep(50 * time.Millisecond)
-		ask(true, "after the first time-out")
+		ask(true, "after the first timeout")
 		b.empty.Store(true)
 		ask(false, "without a configuration")
 		b.empty.Store(false)
-		silent.Store(true)
-		ask(false, "while silent")
-		silent.Store(false)
+		stalled.Store(true)
+		ask(false, "while stalled")
+		stalled.Store(false)
 		ask(true, "after that")
 	})
 }
@@ -86,16 +86,16 @@ func TestMuxTicket(t *testing.T) {
 		}
 
 		if err := timeoutNow(); !errors.Is(err, errRPCRejected) {
-			t.Errorf("TimeoutNow to a replica that follows nobody = %v, want a refusal", err)
+			t.Errorf("TimeoutNow to a replica that follows nobody = %v, want a rejection", err)
 		}
 		b.follow(a.me.ServerID())
 		b.inTerm.Store(6)
 		if err := timeoutNow(); !errors.Is(err, errRPCRejected) {
-			t.Errorf("TimeoutNow to a replica in another term = %v, want a refusal", err)
+			t.Errorf("TimeoutNow to a replica in another term = %v, want a rejection", err)
 		}
 		b.inTerm.Store(5)
 		if err := kind(5, 1); !errors.Is(err, errRPCRejected) {
-			t.Errorf("TimeoutNow without a ticket = %v, want a refusal", err)
+			t.Errorf("TimeoutNow without a ticket = %v, want a rejection", err)
 		}
 		ticket := func() uint64 {
 			t.Helper()
@@ -108,23 +108,23 @@ func TestMuxTicket(t *testing.T) {
 		number := ticket()
 		time.Sleep(ticketTTL)
 		if err := kind(5, number); !errors.Is(err, errRPCRejected) {
-			t.Errorf("TimeoutNow with an old ticket = %v, want a refusal", err)
+			t.Errorf("TimeoutNow with an old ticket = %v, want a rejection", err)
 		}
 		number = ticket()
 		b.inTerm.Store(6)
 		if err := kind(5, number); !errors.Is(err, errRPCRejected) {
-			t.Errorf("TimeoutNow after another election = %v, want a refusal", err)
+			t.Errorf("TimeoutNow after another election = %v, want a rejection", err)
 		}
 		b.inTerm.Store(5)
 		number = ticket()
 		b.follow("c/00000000000000ff/1")
 		if err := kind(5, number); !errors.Is(err, errRPCRejected) {
-			t.Errorf("TimeoutNow after another leader = %v, want a refusal", err)
+			t.Errorf("TimeoutNow after another leader = %v, want a rejection", err)
 		}
 		b.follow(a.me.ServerID())
 		number = ticket() // the main loop is stuck, so it does not get it in time
 		if err := kind(5, number); !errors.Is(err, errRPCRejected) {
-			t.Errorf("TimeoutNow to a replica that is stuck = %v, want a refusal", err)
+			t.Errorf("TimeoutNow to a replica that is stuck = %v, want a rejection", err)
 		}
 		b.none(t, "TimeoutNow without a good ticket")
 
@@ -217,11 +217,11 @@ func TestMuxStuckGroup(t *testing.T) {
 func TestReceiverVotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout = time.Second
-		var silent atomic.Bool
+		var stalled atomic.Bool
 		began := time.Now()
 		cfg := &Config{
 			Timeout: timeout, Clock: func() time.Duration { return time.Since(began) },
-			Stalled: func(wire.GroupID) bool { return silent.Load() },
+			Stalled: func(wire.GroupID) bool { return stalled.Load() },
 		}
 		var configuration raft.Configuration
 		var state atomic.Pointer[raftAccessors]
@@ -240,16 +240,16 @@ func TestReceiverVotes(t *testing.T) {
 				reply <- got
 			}
 			if got := <-reply; got != want {
-				t.Errorf("%s: answer %+v, want %+v", when, got, want)
+				t.Errorf("%s: response %+v, want %+v", when, got, want)
 			}
 		}
 		ask("after the start", wire.Response{Rejected: wire.RejectJustStarted})
 		time.Sleep(timeout)
 		ask("without a configuration", wire.Response{Rejected: wire.RejectNoConfiguration})
 		configuration.Servers = []raft.Server{{ID: "me"}}
-		silent.Store(true)
+		stalled.Store(true)
 		ask("with a stalled disk", wire.Response{Rejected: wire.RejectStalled})
-		silent.Store(false)
+		stalled.Store(false)
 		ask("otherwise", wire.Response{OK: true, Term: 6})
 		r.close()
 		if rejected := r.inbox.put(&inboundRequest{}); rejected != wire.RejectNoReplica {

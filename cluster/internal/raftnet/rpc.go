@@ -25,9 +25,9 @@ const (
 var (
 	errRPCTimeout  = errors.New("cluster: raft RPC: timed out")
 	errRPCCanceled = errors.New("cluster: raft RPC: canceled")
-	errConnLost    = errors.New("cluster: raft call: connection lost")
-	errQueueFull   = errors.New("cluster: raft call: queue is full")
-	errRPCTooLarge = fmt.Errorf("cluster: raft call: message of more than %d bytes", wire.MaxMessageBytes)
+	errConnLost    = errors.New("cluster: raft RPC: connection lost")
+	errQueueFull   = errors.New("cluster: raft RPC: queue is full")
+	errRPCTooLarge = fmt.Errorf("cluster: raft RPC: message of more than %d bytes", wire.MaxMessageBytes)
 	errRPCRejected = errors.New("cluster: raft RPC: rejected by the peer")
 	errMuxClosed   = errors.New("cluster: raft transport is closed")
 )

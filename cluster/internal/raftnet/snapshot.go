@@ -73,7 +73,7 @@ func (t *Transport) sendSnapshot(id raft.ServerID, m wire.Message, data io.Reade
 	if err != nil {
 		return wire.Response{}, err
 	}
-	defer conn.Close() //nolint:errcheck // the answer is what counts
+	defer conn.Close() //nolint:errcheck // the exchange is over
 	if !s.adopt(conn) {
 		return wire.Response{}, errRPCCanceled
 	}
@@ -157,7 +157,7 @@ func (s *snapshotStream) abort() {
 	conn := s.conn
 	s.mu.Unlock()
 	if conn != nil {
-		conn.Close() //nolint:errcheck // the peer drops what it has
+		conn.Close() //nolint:errcheck // the peer discards the partial snapshot
 	}
 }
 

@@ -65,14 +65,14 @@ func TestMuxSnapshot(t *testing.T) {
 		io.Copy(io.Discard, rpc.Reader)
 		rpc.Respond(nil, errors.New("disk full"))
 		if err := <-done; !errors.Is(err, errRPCRejected) {
-			t.Errorf("InstallSnapshot that the replica could not store = %v, want a refusal", err)
+			t.Errorf("InstallSnapshot that the replica could not store = %v, want a rejection", err)
 		}
 
 		go install(data)
 		rpc = b.next(t)
 		a.is.Store(int64(raft.Follower))
 		if err := <-done; err == nil {
-			t.Error("InstallSnapshot of a replica that does not lead any more = nil")
+			t.Error("InstallSnapshot of a replica that is no longer leader = nil")
 		}
 		if _, err := io.Copy(io.Discard, rpc.Reader); err == nil {
 			t.Error("reading a snapshot whose sender has given up = nil")

@@ -87,7 +87,7 @@ func (t *Transport) roundTrip(id raft.ServerID, m wire.Message, timeout time.Dur
 	return c.response, c.err
 }
 
-var errDeposed = errors.New("cluster: raft call: the replica is in a newer term")
+var errDeposed = errors.New("cluster: raft RPC: the replica is in a newer term")
 
 // AppendEntries implements raft.Transport. It truncates args.Entries to the size limit in place,
 // because Raft reads args afterwards to learn which entries were sent.
@@ -117,7 +117,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, args *
 
 // RequestVote implements raft.Transport. The leadership transfer flag makes voters ignore their
 // current leader, so it is sent only in the term that a ticket authorized.
-func (t *Transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t *Transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest,
+	resp *raft.RequestVoteResponse,
+) error {
 	if t.stalled() {
 		return errStalled
 	}

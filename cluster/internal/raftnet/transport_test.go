@@ -72,7 +72,7 @@ func TestMuxRequests(t *testing.T) {
 		}
 		rpc.Respond(nil, errors.New("unexpected command"))
 		if err := <-done; !errors.Is(err, errRPCRejected) || bytes.Contains([]byte(err.Error()), []byte("unexpected command")) {
-			t.Errorf("askPreVote = %v, want a refusal that the library does not take for a vote", err)
+			t.Errorf("tryPreVote = %v, want a rejection that Raft does not take for a vote", err)
 		}
 	})
 }
@@ -107,23 +107,23 @@ func TestMuxWrongReplica(t *testing.T) {
 		} {
 			err := a.RequestPreVote(wrong.ServerID(), "", &raft.RequestPreVoteRequest{Term: 6}, &raft.RequestPreVoteResponse{})
 			if !errors.Is(err, errRPCRejected) {
-				t.Errorf("RequestPreVote of %s = %v, want a refusal", wrong.ServerID(), err)
+				t.Errorf("RequestPreVote of %s = %v, want a rejection", wrong.ServerID(), err)
 			}
 			a.is.Store(int64(raft.Leader))
 			err = a.AppendEntries(wrong.ServerID(), "", &raft.AppendEntriesRequest{Term: 5}, &raft.AppendEntriesResponse{})
 			if !errors.Is(err, errRPCRejected) {
-				t.Errorf("heartbeat to %s = %v, want a refusal", wrong.ServerID(), err)
+				t.Errorf("heartbeat to %s = %v, want a rejection", wrong.ServerID(), err)
 			}
 			a.is.Store(int64(raft.Candidate))
 		}
 		b.none(t, "requests for others")
 		if n := b.heartbeats.Load(); n > 0 {
-			t.Errorf("%d heartbeats for others passed by", n)
+			t.Errorf("%d heartbeats for others took the fast path", n)
 		}
 		nobody := replica.ID{Node: "c", Number: 1}
 		if err := a.RequestVote(nobody.ServerID(), "", &raft.RequestVoteRequest{Term: 6},
 			&raft.RequestVoteResponse{}); !errors.Is(err, errRPCTimeout) {
-			t.Errorf("RequestVote of a node that is not there = %v, want errCallTimeout", err)
+			t.Errorf("RequestVote of a node that is not there = %v, want errRPCTimeout", err)
 		}
 		if err := a.RequestVote("nonsense", "", &raft.RequestVoteRequest{Term: 6}, &raft.RequestVoteResponse{}); err == nil {
 			t.Error("RequestVote with an invalid ID = nil")
@@ -146,7 +146,7 @@ func TestMuxWrongNode(t *testing.T) {
 		other := replica.ID{Node: "c", Directory: b.me.Directory, Number: 2}
 		if err := a.RequestVote(other.ServerID(), "", &raft.RequestVoteRequest{Term: 6},
 			&raft.RequestVoteResponse{}); !errors.Is(err, errRPCTimeout) {
-			t.Errorf("RequestVote = %v, want errCallTimeout", err)
+			t.Errorf("RequestVote = %v, want errRPCTimeout", err)
 		}
 		b.none(t, "a request for another node")
 	})
@@ -176,7 +176,7 @@ func TestMuxQueueLimit(t *testing.T) {
 		}
 		big := &raft.AppendEntriesRequest{Term: 5, Entries: []*raft.Log{{Index: 1, Data: make([]byte, wire.MaxMessageBytes)}}}
 		if err := a.AppendEntries(to, "", big, &raft.AppendEntriesResponse{}); !errors.Is(err, errRPCTooLarge) {
-			t.Errorf("append of more than a message may have = %v, want errCallTooLarge", err)
+			t.Errorf("append of more than a message may have = %v, want errRPCTooLarge", err)
 		}
 	})
 }

@@ -82,7 +82,8 @@ func tlc(t *testing.T, module, leftOut string) string {
 			t.Fatal(err)
 		}
 	}
-	java := exec.CommandContext(t.Context(), "java", "-XX:+UseParallelGC", "-cp", *tlaJar, "tlc2.TLC", "-workers", "1", "-noGenerateSpecTE", module)
+	java := exec.CommandContext(t.Context(), "java", "-XX:+UseParallelGC", "-cp", *tlaJar,
+		"tlc2.TLC", "-workers", "1", "-noGenerateSpecTE", module)
 	java.Dir = dir
 	out, err := java.CombinedOutput() // a violated invariant also causes a non-zero exit
 	if java.ProcessState == nil {

@@ -19,13 +19,13 @@ const muxVersion = 1
 const (
 	// MaxFrameBytes limits a frame. Larger messages are split, so that other groups can interleave.
 	MaxFrameBytes = 256 << 10
-	// MaxMessageBytes bounds a message of several frames.
+	// MaxMessageBytes limits a message of several frames.
 	MaxMessageBytes = 64 << 20
 	// MaxOpenMessages limits the partly sent messages on one connection.
 	MaxOpenMessages = 16
-	// MaxHeartbeats bounds the heartbeats in a frame.
+	// MaxHeartbeats limits the heartbeats in a frame.
 	MaxHeartbeats = 1024
-	// MaxHelloBytes bounds the first frame of a connection.
+	// MaxHelloBytes limits the first frame of a connection.
 	MaxHelloBytes = 256
 	// FrameOverhead is the maximum size of a message frame's header.
 	FrameOverhead = 4 + 1 + 8 + 5*binary.MaxVarintLen64

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/internal/codec"
 )
 
-// MaxResponses bounds the answers in a frame.
+// MaxResponses limits the responses in a frame.
 const MaxResponses = MaxHeartbeats
 
 // RejectReason explains why a request was rejected. Its values are part of the protocol.

@@ -42,7 +42,7 @@ func FuzzMessage(f *testing.F) {
 		m, err := DecodeMessage(data)
 		if err != nil {
 			if !errors.Is(err, ErrProtocol) {
-				t.Errorf("decodeMessage = %v, want ErrFrame", err)
+				t.Errorf("decodeMessage = %v, want ErrProtocol", err)
 			}
 			return
 		}
@@ -93,7 +93,7 @@ func FuzzFrame(f *testing.F) {
 		if responses, err := DecodeResponses(nil, data); err == nil {
 			second, err := DecodeResponses(nil, AppendResponses(nil, responses)[4:])
 			if err != nil || !reflect.DeepEqual(responses, second) {
-				t.Errorf("answers %+v became %+v, %v", responses, second, err)
+				t.Errorf("responses %+v became %+v, %v", responses, second, err)
 			}
 		}
 		if h, err := DecodeHello(data); err == nil {
@@ -136,14 +136,14 @@ func TestDecodeRejectsInvalidInput(t *testing.T) {
 	}
 	many := make([]NumberedResponse, MaxResponses+1)
 	if _, err := DecodeResponses(nil, AppendResponses(nil, many)[4:]); !errors.Is(err, ErrProtocol) {
-		t.Errorf("decodeAnswers of too many = %v, want ErrFrame", err)
+		t.Errorf("DecodeResponses of too many = %v, want ErrProtocol", err)
 	}
 	if _, err := DecodeResponses(nil,
 		AppendResponses(nil, []NumberedResponse{{Response: Response{Rejected: RejectBusy, OK: true}}})[4:]); !errors.Is(err, ErrProtocol) {
-		t.Errorf("decodeAnswers of a refusal with success = %v, want ErrFrame", err)
+		t.Errorf("DecodeResponses of a rejection with success = %v, want ErrProtocol", err)
 	}
 	long := binary.BigEndian.AppendUint32(nil, MaxFrameBytes+1)
 	if _, err := ReadFrame(bufio.NewReader(bytes.NewReader(long)), nil, MaxFrameBytes); !errors.Is(err, ErrProtocol) {
-		t.Errorf("readFrame of a frame that is too long = %v, want ErrFrame", err)
+		t.Errorf("readFrame of a frame that is too long = %v, want ErrProtocol", err)
 	}
 }
