@@ -15,8 +15,8 @@ SEED          ?= 1000
 NODES         ?= 30
 SHARDS        ?= 256
 OBJECTS       ?= 1000000
-PLAYS         ?= 40
-MISTAKES      ?= nobody is prompted|an ownership begins|votes right after
+RUNS          ?= 40
+BUGS          ?= no election trigger|an ownership begins|votes right after
 ROUNDS        ?= 30
 SOCKETS       ?= 1000
 ATTACK        ?= 10s
@@ -100,34 +100,34 @@ failover: ## SIGKILL and SIGSTOP nodes of a cluster of real processes under load
 	$(GO) test -count=1 -timeout=60m -parallel=1 -run=TestFailover ./cmd/holdfast -failovers=$(ROUNDS) -v
 
 .PHONY: attacks
-attacks: ## let strangers do their worst at a node of a cluster under load, each attack for ATTACK
+attacks: ## run denial-of-service attacks against a cluster under load, each for ATTACK
 	$(GO) test -count=1 -timeout=60m -run=TestAttacks ./cmd/holdfast -attacks=$(ATTACK) -v
 
-.PHONY: outside
-outside: ## write a module of a user's, test it and run it as a cluster; it depends on the last commit here, by version
-	$(GO) test -count=1 -timeout=20m -run=TestModuleOfAUser ./cmd/holdfast -outside -v
+.PHONY: external-module
+external-module: ## generate a module that depends on the last commit by version, test it and run it as a cluster
+	$(GO) test -count=1 -timeout=20m -run=TestExternalModule ./cmd/holdfast -external-module -v
 
-# The binary itself, since `go test` would keep what it tells until the end.
+# Run the test binary directly, because go test buffers its progress output.
 SIM = $(GO) test -tags=faults -c -o bin/sim.test ./cmd/holdfast && cd cmd/holdfast && ../../bin/sim.test -test.timeout=120m
 
 .PHONY: sim
-sim: ## break whole clusters in virtual time: SEEDS plays, from SEED on, that look for what is new; or PLAN=17+3:42 once more
+sim: ## coverage-guided fault simulation: SEEDS runs from SEED, or replay PLAN=17+3:42
 ifdef PLAN
 	$(SIM) -test.run='TestClusterPlan$$' -plan='$(PLAN)'
 else
-	$(SIM) -test.run='TestCluster(Explores|Scenes|Catches|Growth)$$|TestSuiteOnCluster' -days -explore -seeds=$(SEEDS) -seed=$(SEED)
+	$(SIM) -test.run='TestCluster(Explore|Scenarios|CatchesBugs|Growth)$$|TestSuiteOnCluster' -days -explore -seeds=$(SEEDS) -seed=$(SEED)
 endif
 
-.PHONY: hunt
-hunt: ## count the plays of make sim until MISTAKES are caught, with and without its search for what is new
-	$(SIM) -test.run='TestClusterHunts/($(MISTAKES))' -hunt=$(PLAYS)
+.PHONY: sim-efficiency
+sim-efficiency: ## count the simulation runs needed to detect BUGS, with and without coverage guidance
+	$(SIM) -test.run='TestExplorerEfficiency/($(BUGS))' -efficiency-runs=$(RUNS)
 
 .PHONY: scale
 scale: ## NODES nodes with SHARDS shards and OBJECTS idle objects lose a zone, grow and shrink, in virtual time
-	$(SIM) -test.run='TestClusterBig$$' -nodes=$(NODES) -shards=$(SHARDS) -objects=$(OBJECTS)
+	$(SIM) -test.run='TestLargeCluster$$' -nodes=$(NODES) -shards=$(SHARDS) -objects=$(OBJECTS)
 
 .PHONY: scale-table
-scale-table: ## measure how what a cluster does grows with its nodes
+scale-table: ## measure control plane costs by cluster size
 	$(SIM) -test.run='TestClusterScale$$' -nodes=3,5,10,20,30,40 -shards=$(SHARDS)
 
 .PHONY: spec
@@ -155,17 +155,17 @@ chaos-js: ## the same to nodes whose classes are in JavaScript, with keys and SQ
 	bin/holdfast-chaos --binary bin/scriptnode --node-flag=--script=bin/chaos.bundle --duration 0 --output bin/chaos-js-report $(CHAOS)
 
 .PHONY: injected-bugs
-injected-bugs: ## run nodes that are broken on purpose, as processes and in virtual time, and print how soon that is noticed
+injected-bugs: ## report how quickly chaos and simulation detect each injected bug
 	$(GO) run -tags=faults ./cmd/holdfast-chaos injected-bugs
-	$(SIM) -test.run='TestClusterCatches$$' -mistakes
+	$(SIM) -test.run='TestClusterCatchesBugs$$' -bug-report
 
 .PHONY: sockets
 sockets: ## kill and freeze the owner of rooms with 1,000 sockets at other nodes
 	$(GO) test -count=1 -timeout=30m -run=TestSocketsOutliveTheOwner ./cmd/holdfast -sockets=1000 -v
 
-.PHONY: planned
-planned: ## restart every node of a real cluster under load, grow it, shrink it and replace its key, without a failed call
-	$(GO) test -count=1 -timeout=30m -run='TestRollingRestart|TestGrowAndShrink|TestReplaceClusterKey' ./cmd/holdfast -planned -v
+.PHONY: maintenance
+maintenance: ## rolling restart, resize and key rotation under load, with no failed request
+	$(GO) test -count=1 -timeout=30m -run='TestRollingRestart|TestGrowAndShrink|TestClusterKeyRotation' ./cmd/holdfast -maintenance -v
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZTIME; CI does for 200 inputs

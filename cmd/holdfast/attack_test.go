@@ -12,48 +12,45 @@ import (
 	"time"
 )
 
-// attacks runs TestAttacks, which takes both cores for some minutes.
-var attacks = flag.Duration("attacks", 0, "for how long TestAttacks carries on each attack; 0: it does not run")
+var attacks = flag.Duration("attacks", 0, "duration of each attack in TestAttacks; 0 skips the test")
 
-// attackMemory is what each node may take, as the chart has it: the kernel ends it
-// beyond that, where the test may make control groups.
+// attackMemory is each node's memory limit, as in the Helm chart. A cgroup enforces it if possible.
 const attackMemory = 2 << 30
 
-// smallMemory is what a node needs at least to withstand a burst of large messages.
+// smallMemory is the minimum that a node needs to survive a burst of large messages.
 const smallMemory = 600 << 20
 
-// Strangers do their worst at one node of a cluster while clients write through all
-// three. No node ends or takes more memory than it may, no write is lost, and the
-// calls of others go on.
-func TestAttacks(t *testing.T) { withstand(t, attackMemory, allAttacks()) }
+// One node is under a denial-of-service attack while clients write through all three. No node may
+// exit or exceed its memory limit, and no write may be lost.
+func TestAttacks(t *testing.T) { runAttacks(t, attackMemory, allAttacks()) }
 
-// The attacks that make a node write, keep and send most, at nodes with little memory.
+// The most memory-intensive attacks, against nodes with little memory.
 func TestAttacksOnSmallNodes(t *testing.T) {
-	withstand(t, smallMemory, []clusterAttack{
+	runAttacks(t, smallMemory, []clusterAttack{
 		{"a burst of messages", messageBurst}, {"large messages", largeMessages}, {"unread frames", unreadFrames},
 	})
 }
 
-func withstand(t *testing.T, memory int, all []clusterAttack) {
+func runAttacks(t *testing.T, memory int, all []clusterAttack) {
 	t.Helper()
 	if *attacks == 0 {
-		t.Skip("takes both cores for minutes: make attacks")
+		t.Skip("slow; run make attacks")
 	}
 	t.Setenv("GOMEMLIMIT", strconv.Itoa(memory/100*80))
 	c := startProcesses(t, 3, "--shards", fmt.Sprint(loadShards), "--max-memory-bytes", fmt.Sprint(memory/2))
 	for _, p := range c.nodes {
-		confine(t, p, memory)
+		limitMemory(t, p, memory)
 	}
 	l := startCounterLoad(t, c)
 	awaitSettled(t, l.client, c.nodes[0], len(c.nodes))
-	pass(t, *attacks) // for the figures of a quiet cluster
-	t.Logf("%-24s %s", "nothing", l.latencies.take())
+	sleepRealTime(t, *attacks) // baseline
+	t.Logf("%-24s %s", "nothing", l.latencies.reset())
 	for _, a := range all {
 		t.Run(a.name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), *attacks)
 			defer cancel()
 			a.run(ctx, newAttacker(t, c))
-			t.Logf("%-24s %s; %s", a.name, l.latencies.take(), peaks(t, c, memory))
+			t.Logf("%-24s %s; %s", a.name, l.latencies.reset(), checkPeakMemory(t, c, memory))
 			for i, p := range c.nodes {
 				if err := p.cmd.Process.Signal(noSignal); err != nil {
 					t.Fatalf("node %d has ended: %v\n%s", i+1, err, p.stderr)
@@ -64,14 +61,14 @@ func withstand(t *testing.T, memory int, all []clusterAttack) {
 			return
 		}
 		awaitSettled(t, l.client, c.nodes[0], len(c.nodes))
-		l.latencies.take()
+		l.latencies.reset()
 	}
 	l.stop()
 	t.Logf("%d writes, %d unknown, %d refused", len(l.history.Copy()), l.unknown.Load(), l.refused.Load())
 }
 
-// pass waits while others work.
-func pass(t *testing.T, d time.Duration) {
+// sleepRealTime sleeps for d or until the test ends.
+func sleepRealTime(t *testing.T, d time.Duration) {
 	t.Helper()
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -81,17 +78,17 @@ func pass(t *testing.T, d time.Duration) {
 	}
 }
 
-// confine puts a process into a control group of its own with that memory, as a
-// container is. Where that is not allowed peaks alone looks at the memory.
-func confine(t *testing.T, p *process, memory int) {
+// limitMemory moves a process into a memory cgroup. Without permission to do so, only
+// checkPeakMemory enforces the limit.
+func limitMemory(t *testing.T, p *nodeProcess, memory int) {
 	t.Helper()
 	const groups = "/sys/fs/cgroup/memory"
-	dir, err := os.MkdirTemp(groups, "holdfast-attack-") //nolint:usetesting // a control group is a folder there and nowhere else
+	dir, err := os.MkdirTemp(groups, "holdfast-attack-") //nolint:usetesting // cgroups must be created there
 	if err != nil {
-		t.Logf("no control group for process %d: %v", p.cmd.Process.Pid, err)
+		t.Logf("no cgroup for process %d: %v", p.cmd.Process.Pid, err)
 		return
 	}
-	t.Cleanup(func() { os.Remove(dir) }) // processes that have ended are in no group
+	t.Cleanup(func() { os.Remove(dir) })
 	for file, value := range map[string]int{"memory.limit_in_bytes": memory, "cgroup.procs": p.cmd.Process.Pid} {
 		if err := os.WriteFile(filepath.Join(dir, file), []byte(strconv.Itoa(value)), 0o600); err != nil {
 			t.Fatal(err)
@@ -99,15 +96,14 @@ func confine(t *testing.T, p *process, memory int) {
 	}
 }
 
-// peaks says how much memory each node took at most since it was last asked, and
-// fails the test if that is too much.
-func peaks(t *testing.T, c *processCluster, memory int) string {
+// checkPeakMemory checks, formats and resets each node's peak memory.
+func checkPeakMemory(t *testing.T, c *processCluster, memory int) string {
 	t.Helper()
 	var text strings.Builder
 	text.WriteString("memory")
 	for i, p := range c.nodes {
 		peak := peakMemory(t, p)
-		// The next attack is measured by itself: proc(5), clear_refs.
+		// Reset the peak; see clear_refs in proc(5).
 		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.cmd.Process.Pid), []byte("5"), 0o200); err != nil {
 			t.Errorf("node %d has ended: %v\n%s", i+1, err, p.stderr)
 			continue

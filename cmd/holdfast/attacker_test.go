@@ -16,11 +16,11 @@ import (
 	"time"
 )
 
-// noSignal asks whether a process is there.
+// noSignal tests whether a process exists.
 const noSignal = syscall.Signal(0)
 
-// attacker is a stranger with an address of its own who can reach every port of the
-// first node, and of whom nothing is heard when the test ends.
+// attacker is an unauthenticated client with its own IP address that can reach every port of the
+// first node.
 type attacker struct {
 	t    *testing.T
 	args []string // of the node
@@ -35,18 +35,18 @@ func newAttacker(t *testing.T, c *processCluster) *attacker {
 		t.Fatal(err)
 	}
 	ip := net.ParseIP(host).To4()
-	ip[3] = 200 // the nodes have the first ones
+	ip[3] = 200 // nodes use the low addresses
 	a.dial.LocalAddr = &net.TCPAddr{IP: ip}
 	return a
 }
 
-// address returns where a port of the node is, by its flag.
+// address returns the node's address for a listener flag.
 func (a *attacker) address(port string) string {
 	return a.args[slices.Index(a.args, "--"+port)+1]
 }
 
-// each keeps n connections busy until ctx ends: do has one, and gets another when it
-// returns. A node that cuts it off or refuses it is right to do so.
+// each runs do on n connections until ctx ends, reconnecting whenever it returns. Connection errors
+// are expected.
 func (a *attacker) each(ctx context.Context, port string, n int, do func(conn net.Conn) error) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -60,8 +60,8 @@ func (a *attacker) each(ctx context.Context, port string, n int, do func(conn ne
 }
 
 func (a *attacker) once(ctx context.Context, port string, do func(conn net.Conn) error) {
-	const breath = 100 * time.Millisecond // that of an attacker with two cores for both sides
-	pause := time.NewTimer(breath)
+	const reconnectDelay = 100 * time.Millisecond // leaves CPU for the nodes
+	pause := time.NewTimer(reconnectDelay)
 	defer pause.Stop()
 	if conn, err := a.dial.DialContext(ctx, "tcp", a.address(port)); err == nil {
 		stop := context.AfterFunc(ctx, func() { conn.Close() })
@@ -79,38 +79,38 @@ func (a *attacker) once(ctx context.Context, port string, do func(conn net.Conn)
 	}
 }
 
-// errAttack is a mistake of the attack, not what a node does against it.
-var errAttack = errors.New("the attack is wrong")
+// errAttack marks a bug in the attack itself.
+var errAttack = errors.New("malformed attack")
 
-// hold waits until the node ends the connection.
-func hold(conn net.Conn) error {
+// awaitClose waits until the node closes the connection.
+func awaitClose(conn net.Conn) error {
 	_, err := io.Copy(io.Discard, conn)
 	return err
 }
 
-// send writes the head of a request, with what it needs besides.
-func send(conn net.Conn, method, path string, headers ...string) error {
+// sendHeaders writes a request line and headers.
+func sendHeaders(conn net.Conn, method, path string, headers ...string) error {
 	_, err := fmt.Fprintf(conn, "%s %s HTTP/1.1\r\nHost: %s\r\n%s\r\n", method, path, conn.RemoteAddr(),
 		strings.Join(append(headers, ""), "\r\n"))
 	return err
 }
 
-// upgrade makes the connection a WebSocket. The bytes of the first frames stay in the reader.
+// upgrade performs a WebSocket handshake. The returned reader may hold the first frames.
 func upgrade(conn net.Conn, path string) (*bufio.Reader, error) {
-	err := send(conn, http.MethodGet, path, "Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13",
+	err := sendHeaders(conn, http.MethodGet, path, "Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13",
 		"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==")
 	if err != nil {
 		return nil, err
 	}
 	reader := bufio.NewReader(conn)
-	answer, err := http.ReadResponse(reader, nil)
+	result, err := http.ReadResponse(reader, nil)
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode >= http.StatusBadRequest && answer.StatusCode < http.StatusInternalServerError &&
-		answer.StatusCode != http.StatusTooManyRequests {
-		return nil, fmt.Errorf("%w: a WebSocket at %s: %s", errAttack, path, answer.Status)
+	defer result.Body.Close()
+	if result.StatusCode >= http.StatusBadRequest && result.StatusCode < http.StatusInternalServerError &&
+		result.StatusCode != http.StatusTooManyRequests {
+		return nil, fmt.Errorf("%w: a WebSocket at %s: %s", errAttack, path, result.Status)
 	}
 	return reader, nil
 }

@@ -9,29 +9,28 @@ import (
 	"sync/atomic"
 )
 
-// clusterAttack is one way to harm a node. It goes on until ctx ends.
+// clusterAttack is a denial-of-service attack that runs until ctx ends.
 type clusterAttack struct {
 	name string
 	run  func(ctx context.Context, a *attacker)
 }
 
-// allAttacks returns what was tried on nodes that did not withstand it, and what
-// resembles that.
+// allAttacks returns attacks that once succeeded, and variations of them.
 func allAttacks() []clusterAttack {
 	return []clusterAttack{
 		{"unfinished messages", unfinishedMessages},
 		{"unread frames", unreadFrames},
-		{"claimed bodies", bodies(1100, 1<<20, 0)},
-		{"waiting bodies", bodies(4000, 10, 9)},
-		{"half heads", halfHeads("http", 3000, 48<<10)},
-		{"unread answers", unreadAnswers},
+		{"missing bodies", incompleteBodies(1100, 1<<20, 0)},
+		{"incomplete bodies", incompleteBodies(4000, 10, 9)},
+		{"partial headers", partialHeaders("http", 3000, 48<<10)},
+		{"unread responses", unreadResponses},
 		{"large messages", largeMessages},
 		{"a burst of messages", messageBurst},
-		{"idempotency keys", keys},
-		{"silent connections", halfHeads("http", 5000, 1)},
+		{"idempotency keys", exhaustIdempotencyKeys},
+		{"silent connections", partialHeaders("http", 5000, 1)},
 		{"gossip without the key", gossipStreams},
-		{"silent peers", halfHeads("internal", 300, 0)},
-		{"half heads, operators", halfHeads("admin", 2000, 100)},
+		{"silent peers", partialHeaders("internal", 300, 0)},
+		{"partial headers on the admin listener", partialHeaders("admin", 2000, 100)},
 	}
 }
 
@@ -46,7 +45,7 @@ func unfinishedMessages(ctx context.Context, a *attacker) {
 		if _, err := conn.Write(message[:part]); err != nil {
 			return err
 		}
-		return hold(conn)
+		return awaitClose(conn)
 	})
 }
 
@@ -56,14 +55,14 @@ func unreadFrames(ctx context.Context, a *attacker) {
 	chat := `{"username":"x","text":"` + strings.Repeat("x", size) + `"}`
 	for range messages {
 		a.once(ctx, "http", func(conn net.Conn) error {
-			if err := send(conn, http.MethodPost, "/objects/ChatRoom/history/messages", "Connection: close",
+			if err := sendHeaders(conn, http.MethodPost, "/objects/ChatRoom/history/messages", "Connection: close",
 				fmt.Sprint("Content-Length: ", len(chat))); err != nil {
 				return err
 			}
 			if _, err := conn.Write([]byte(chat)); err != nil {
 				return err
 			}
-			return hold(conn)
+			return awaitClose(conn)
 		})
 	}
 	a.each(ctx, "http", sockets, func(conn net.Conn) error {
@@ -78,52 +77,52 @@ func unreadFrames(ctx context.Context, a *attacker) {
 	})
 }
 
-// bodies claims a body on each of many connections, and sends less of it.
-func bodies(connections, claimed, sent int) func(ctx context.Context, a *attacker) {
+// incompleteBodies sends fewer bytes than its Content-Length on many connections.
+func incompleteBodies(connections, claimed, sent int) func(ctx context.Context, a *attacker) {
 	return func(ctx context.Context, a *attacker) {
 		a.each(ctx, "http", connections, func(conn net.Conn) error {
-			if err := send(conn, http.MethodPost, "/objects/Counter/claimed/increment", fmt.Sprint("Content-Length: ", claimed)); err != nil {
+			if err := sendHeaders(conn, http.MethodPost, "/objects/Counter/claimed/increment", fmt.Sprint("Content-Length: ", claimed)); err != nil {
 				return err
 			}
 			if _, err := conn.Write(make([]byte, sent)); err != nil {
 				return err
 			}
-			return hold(conn)
+			return awaitClose(conn)
 		})
 	}
 }
 
-// halfHeads sends the beginning of a request on each of many connections to a port.
-func halfHeads(port string, connections, size int) func(ctx context.Context, a *attacker) {
+// partialHeaders sends the beginning of a request on each of many connections to a port.
+func partialHeaders(port string, connections, size int) func(ctx context.Context, a *attacker) {
 	return func(ctx context.Context, a *attacker) {
 		head := ("GET / HTTP/1.1\r\nX: " + strings.Repeat("x", size))[:size]
 		a.each(ctx, port, connections, func(conn net.Conn) error {
 			if _, err := conn.Write([]byte(head)); err != nil {
 				return err
 			}
-			return hold(conn)
+			return awaitClose(conn)
 		})
 	}
 }
 
-// unreadAnswers asks for the messages of a room that has many large ones, and reads nothing.
-func unreadAnswers(ctx context.Context, a *attacker) {
+// unreadResponses requests large responses and does not read them.
+func unreadResponses(ctx context.Context, a *attacker) {
 	const connections, messages, size = 60, 20, 1 << 20
 	chat := `{"username":"x","text":"` + strings.Repeat("x", size) + `"}`
 	for range messages {
 		a.once(ctx, "http", func(conn net.Conn) error {
-			if err := send(conn, http.MethodPost, "/objects/ChatRoom/answers/messages", "Connection: close",
+			if err := sendHeaders(conn, http.MethodPost, "/objects/ChatRoom/answers/messages", "Connection: close",
 				fmt.Sprint("Content-Length: ", len(chat))); err != nil {
 				return err
 			}
 			if _, err := conn.Write([]byte(chat)); err != nil {
 				return err
 			}
-			return hold(conn)
+			return awaitClose(conn)
 		})
 	}
 	a.each(ctx, "http", connections, func(conn net.Conn) error {
-		if err := send(conn, http.MethodGet, "/objects/ChatRoom/answers/messages"); err != nil {
+		if err := sendHeaders(conn, http.MethodGet, "/objects/ChatRoom/answers/messages"); err != nil {
 			return err
 		}
 		<-ctx.Done()
@@ -131,7 +130,7 @@ func unreadAnswers(ctx context.Context, a *attacker) {
 	})
 }
 
-// largeMessages has sockets send what fills the link between two nodes.
+// largeMessages saturates the links between nodes.
 func largeMessages(ctx context.Context, a *attacker) {
 	const sockets, size = 40, 7 << 20
 	message := textFrame(strings.Repeat("x", size))
@@ -148,7 +147,7 @@ func largeMessages(ctx context.Context, a *attacker) {
 	})
 }
 
-// messageBurst has very many sockets speak at once.
+// messageBurst sends on many sockets at once.
 func messageBurst(ctx context.Context, a *attacker) {
 	const sockets, rooms, size = 900, 30, 250 << 10
 	message := textFrame(`{"type":"chat","username":"x","text":"` + strings.Repeat("x", size) + `"}`)
@@ -160,18 +159,18 @@ func messageBurst(ctx context.Context, a *attacker) {
 		if _, err := conn.Write(message); err != nil {
 			return err
 		}
-		return hold(conn)
+		return awaitClose(conn)
 	})
 }
 
-// keys uses up the Idempotency-Keys of an object.
-func keys(ctx context.Context, a *attacker) {
+// exhaustIdempotencyKeys sends requests to one object with ever new keys.
+func exhaustIdempotencyKeys(ctx context.Context, a *attacker) {
 	const connections = 32
 	var key atomic.Int64
 	a.each(ctx, "http", connections, func(conn net.Conn) error {
 		answers := make([]byte, 4<<10)
 		for {
-			if err := send(conn, http.MethodPost, "/objects/Counter/keys/increment",
+			if err := sendHeaders(conn, http.MethodPost, "/objects/Counter/keys/increment",
 				fmt.Sprint("Idempotency-Key: attack-", key.Add(1)), "Content-Length: 0"); err != nil {
 				return err
 			}
@@ -182,7 +181,7 @@ func keys(ctx context.Context, a *attacker) {
 	})
 }
 
-// gossipStreams sends what looks like a long encrypted message of memberlist.
+// gossipStreams imitates large encrypted memberlist messages.
 func gossipStreams(ctx context.Context, a *attacker) {
 	const streams, encrypted, size = 60, 10, 19 << 20
 	head := []byte{encrypted, size >> 24, size >> 16 & 0xff, size >> 8 & 0xff, size & 0xff}
@@ -193,6 +192,6 @@ func gossipStreams(ctx context.Context, a *attacker) {
 		if _, err := conn.Write(make([]byte, size)); err != nil {
 			return err
 		}
-		return hold(conn)
+		return awaitClose(conn)
 	})
 }

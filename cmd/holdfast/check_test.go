@@ -7,11 +7,10 @@ import (
 	"testing"
 )
 
-// A real node passes, by itself too.
-func TestCheckOfANode(t *testing.T) {
+func TestCheckCommand(t *testing.T) {
 	p := startProcess(t, filepath.Join(t.TempDir(), "data"))
-	code, stdout, stderr := command(t, nil, "check", p.clients)
-	if code != 0 || !strings.Contains(stdout, "read it through "+p.clients) || !strings.Contains(stdout, "serve the same object") {
+	code, stdout, stderr := command(t, nil, "check", p.url)
+	if code != 0 || !strings.Contains(stdout, "read it through "+p.url) || !strings.Contains(stdout, "serve the same object") {
 		t.Errorf("check = %d, %q, %q", code, stdout, stderr)
 	}
 	if code := p.stop(t, syscall.SIGTERM); code != 0 {

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// Each of these is one clear line and exit code 1, and damages nothing.
-func TestBinaryRefuses(t *testing.T) {
+// Each startup error prints one line, exits with code 1 and changes no data.
+func TestStartupErrors(t *testing.T) {
 	client := newClient(t, nil)
 	dir := filepath.Join(t.TempDir(), "data")
 	running := startProcess(t, dir, "--name", "first")
@@ -67,8 +67,8 @@ func TestBinaryRefuses(t *testing.T) {
 		t.Errorf("foreign directory holds %v (%v), want what it held", names, err)
 	}
 
-	// The node that was there first has noticed nothing.
-	if got := post(t, client, running.clients+"/objects/Counter/still/increment"); got != `{"value":1}` {
+	// The running node is unaffected.
+	if got := post(t, client, running.url+"/objects/Counter/still/increment"); got != `{"value":1}` {
 		t.Errorf("increment = %s, want 1", got)
 	}
 	if code := running.stop(t, syscall.SIGTERM); code != 0 {
@@ -80,7 +80,7 @@ func TestBinaryRefuses(t *testing.T) {
 		t.Errorf("start under another name = %v, want an error that gives the recorded name", err)
 	}
 	again := startProcess(t, dir)
-	if got := post(t, client, again.clients+"/objects/Counter/still/increment"); got != `{"value":2}` {
+	if got := post(t, client, again.url+"/objects/Counter/still/increment"); got != `{"value":2}` {
 		t.Errorf("increment after a restart = %s, want 2", got)
 	}
 	if code := again.stop(t, syscall.SIGINT); code != 0 {
@@ -88,16 +88,16 @@ func TestBinaryRefuses(t *testing.T) {
 	}
 }
 
-func TestBinaryAnswersOperators(t *testing.T) {
+func TestAdminEndpoints(t *testing.T) {
 	client := newClient(t, nil)
 	p := startProcess(t, filepath.Join(t.TempDir(), "data"), "--log-format", "json")
 	for _, path := range []string{"/livez", "/readyz", "/startupz"} {
-		if got := get(t, client, p.operators+path); got != "ok\n" {
+		if got := get(t, client, p.adminURL+path); got != "ok\n" {
 			t.Errorf("GET %s = %q, want ok", path, got)
 		}
 	}
-	post(t, client, p.clients+"/objects/Counter/a/increment")
-	metrics := get(t, client, p.operators+"/metrics")
+	post(t, client, p.url+"/objects/Counter/a/increment")
+	metrics := get(t, client, p.adminURL+"/metrics")
 	for _, want := range []string{
 		"holdfast_build_info{", "holdfast_activations 1", `holdfast_commit_duration_seconds_count{outcome="committed"} 1`,
 		`holdfast_requests_total{class="Counter",code="2xx"} 1`, "holdfast_shards_owned 32", "go_goroutines", "process_open_fds",
@@ -116,15 +116,15 @@ func TestBinaryAnswersOperators(t *testing.T) {
 	}
 }
 
-// A second signal does not wait for what the first one waits for.
-func TestSecondSignalEndsAtOnce(t *testing.T) {
+// A second signal aborts a graceful shutdown.
+func TestSecondSignalAbortsShutdown(t *testing.T) {
 	p := startProcess(t, filepath.Join(t.TempDir(), "data"), "--stop-timeout", "10m")
-	conn, err := net.Dial("tcp", strings.TrimPrefix(p.clients, "http://"))
+	conn, err := net.Dial("tcp", strings.TrimPrefix(p.url, "http://"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	// A request whose body does not come keeps a graceful stop waiting.
+	// A request with a missing body blocks the shutdown.
 	io.WriteString(conn, "POST /objects/Counter/a/increment HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n")
 	p.cmd.Process.Signal(syscall.SIGTERM)
 	p.stderr.await(t, "a second signal to exit immediately")

@@ -13,10 +13,9 @@ import (
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
-// dialFunc reaches a node's network.
 type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
 
-// newClient makes an HTTP client of its own; nil dials the real network.
+// newClient returns an HTTP client with its own connection pool. A nil dial uses the real network.
 func newClient(t *testing.T, dial dialFunc) *http.Client {
 	t.Helper()
 	const connections = 256
@@ -25,7 +24,7 @@ func newClient(t *testing.T, dial dialFunc) *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-// statusError is an answer that is not a 200.
+// statusError is a response with a status other than 200.
 type statusError struct {
 	method, url string
 	status      int
@@ -36,8 +35,8 @@ func (e *statusError) Error() string {
 	return fmt.Sprintf("%s %s: status %d: %s", e.method, e.url, e.status, e.body)
 }
 
-// tryCall returns the body of a 200, and an error for anything else.
-func tryCall(ctx context.Context, client *http.Client, method, url, body string) ([]byte, error) {
+// tryHTTP returns the body of a 200 response, or an error.
+func tryHTTP(ctx context.Context, client *http.Client, method, url, body string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewBufferString(body))
 	if err != nil {
 		return nil, err
@@ -45,26 +44,26 @@ func tryCall(ctx context.Context, client *http.Client, method, url, body string)
 	return tryRequest(client, request)
 }
 
-// tryRequest is tryCall for any request.
+// tryRequest is like tryHTTP for a prepared request.
 func tryRequest(client *http.Client, request *http.Request) ([]byte, error) {
 	response, err := client.Do(request)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(response.Body)
+	result, err := io.ReadAll(response.Body)
 	if err != nil {
 		return nil, err
 	}
 	if response.StatusCode != http.StatusOK {
-		return nil, &statusError{method: request.Method, url: request.URL.String(), status: response.StatusCode, body: string(answer)}
+		return nil, &statusError{method: request.Method, url: request.URL.String(), status: response.StatusCode, body: string(result)}
 	}
-	return answer, nil
+	return result, nil
 }
 
 func post(t *testing.T, client *http.Client, url string) string {
 	t.Helper()
-	body, err := tryCall(t.Context(), client, http.MethodPost, url, "")
+	body, err := tryHTTP(t.Context(), client, http.MethodPost, url, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +72,7 @@ func post(t *testing.T, client *http.Client, url string) string {
 
 func get(t *testing.T, client *http.Client, url string) string {
 	t.Helper()
-	body, err := tryCall(t.Context(), client, http.MethodGet, url, "")
+	body, err := tryHTTP(t.Context(), client, http.MethodGet, url, "")
 	if err != nil {
 		t.Fatal(err)
 	}

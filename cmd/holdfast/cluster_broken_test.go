@@ -15,55 +15,56 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
 
-// scene is a plot, and what the sound variant of it has to bear.
-type scene struct {
-	name string
-	play func(*plot) error
-	bear []clusterfault.Fault
+// scenario is a scripted simulation run. conditions are injected faults that a correct cluster must
+// tolerate.
+type scenario struct {
+	name       string
+	script     func(*simDriver) error
+	conditions []clusterfault.Fault
 }
 
-func scenes() []scene {
-	return []scene{
-		{"an owner is deposed", (*plot).deposed, nil},
-		{"late answers", (*plot).lateAnswers, nil},
-		{"a voter restarts", (*plot).restartedVoter, nil},
-		{"a voter loses all", (*plot).wipedVoter, nil},
-		{"proposals are turned down", (*plot).crowd, []clusterfault.Fault{clusterfault.RejectProposals}},
-		{"owners are lost in a conversation", (*plot).lostOwner, nil},
-		{"owners move in a conversation", (*plot).movedOwner, nil},
-		{"gateways are lost in a conversation", (*plot).lostGateway, nil},
-		{"an owner and a gateway are lost", (*plot).lostBoth, nil},
-		{"owners are lost between two steps", (*plot).pairs, nil},
-		{"processes of owners end", (*plot).prompts, nil},
-		{"disks of owners hang", (*plot).stalledDisk, nil},
-		{"power goes while a snapshot comes", (*plot).halfInstalled, []clusterfault.Fault{clusterfault.ShortLog}},
+func scenarios() []scenario {
+	return []scenario{
+		{"owner isolated", (*simDriver).isolateOwner, nil},
+		{"delayed responses", (*simDriver).delayedResponses, nil},
+		{"voter restart", (*simDriver).restartedVoter, nil},
+		{"voter wiped", (*simDriver).wipedVoter, nil},
+		{"rejected proposals", (*simDriver).concurrentWriters, []clusterfault.Fault{clusterfault.RejectProposals}},
+		{"owner crash during chat", (*simDriver).chatOwnerCrash, nil},
+		{"handover during chat", (*simDriver).chatHandover, nil},
+		{"gateway crash during chat", (*simDriver).chatGatewayCrash, nil},
+		{"owner and gateway crash", (*simDriver).ownerAndGatewayCrash, nil},
+		{"owner crash between writes", (*simDriver).crashBetweenWrites, nil},
+		{"fast failover", (*simDriver).fastFailover, nil},
+		{"owner disk hang", (*simDriver).ownerDiskHang, nil},
+		{"power loss during snapshot install", (*simDriver).snapshotPowerLoss, []clusterfault.Fault{clusterfault.ShortLog}},
 	}
 }
 
-// seedsPerScene is how many seeds of simulations there are for one more of a scene.
-const seedsPerScene = 100
+// Each scenario gets one more seed for every seedsPerScenario of -seeds.
+const seedsPerScenario = 100
 
-// Sound clusters get through every scene.
-func TestClusterScenes(t *testing.T) {
+// A correct cluster passes every scenario.
+func TestClusterScenarios(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("takes long")
+		t.Skip("slow")
 	}
-	for _, sc := range scenes() {
+	for _, sc := range scenarios() {
 		t.Run(sc.name, func(t *testing.T) {
 			t.Parallel()
-			f := flaws{cluster: sc.bear}
-			f.needs(t)
-			for seed := range uint64(1 + *simSeeds/seedsPerScene) {
-				complain(t, perform(t, seed, f, sc.play))
+			f := injectedBugs{cluster: sc.conditions}
+			f.requireBuildTag(t)
+			for seed := range uint64(1 + *simSeeds/seedsPerScenario) {
+				reportRun(t, runScenario(t, seed, f, sc.script))
 			}
 		})
 	}
 }
 
-// hasty acknowledges a batch and then commits it. Probes are left alone: their
-// alarms would be found still there, again and again in no time.
-func hasty(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
+// ackBeforeCommit acknowledges a batch before committing it. Probes are exempt, because their
+// alarms would refire in a busy loop.
+func ackBeforeCommit(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
 	if _, ok := markOf(data); ok {
 		c.Commit(object, ownership, data, done)
 		return
@@ -72,8 +73,8 @@ func hasty(c actor.Committer, object actor.ID, ownership uint64, data []byte, do
 	c.Commit(object, ownership, data, func(error) {})
 }
 
-// unkept drops the frames that an object's batch keeps.
-func unkept(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
+// dropRetainedFrames removes the retained frames from a batch.
+func dropRetainedFrames(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
 	if b, err := record.DecodeBatch(data); err == nil && len(b.Outbox.Part) > 0 {
 		b.Outbox.Part = nil
 		data = b.Append(nil)
@@ -81,8 +82,8 @@ func unkept(c actor.Committer, object actor.ID, ownership uint64, data []byte, d
 	c.Commit(object, ownership, data, done)
 }
 
-// unmarked drops how far single gateways have got what an object keeps.
-func unmarked(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
+// dropGatewayAcks removes the per-gateway acknowledgements from a batch.
+func dropGatewayAcks(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
 	if b, err := record.DecodeBatch(data); err == nil && b.Outbox.Acknowledged != nil {
 		b.Outbox.Acknowledged = nil
 		data = b.Append(nil)
@@ -90,8 +91,8 @@ func unmarked(c actor.Committer, object actor.ID, ownership uint64, data []byte,
 	c.Commit(object, ownership, data, done)
 }
 
-// torn commits the first key of a batch by itself, after the rest: a crash may come in between.
-func torn(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
+// tearBatch commits the first key of a batch separately, after the rest.
+func tearBatch(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
 	b, err := record.DecodeBatch(data)
 	if err != nil || len(b.Writes) < 2 {
 		c.Commit(object, ownership, data, done)
@@ -107,81 +108,83 @@ func torn(c actor.Committer, object actor.ID, ownership uint64, data []byte, don
 	})
 }
 
-// brokenVariant is a mistake, and the scene that shows it.
-type brokenVariant struct {
-	name  string
-	flaws flaws
-	scene string // "": whatever seeds do
-	first uint64 // seed; the ones before it are known not to show the mistake, or seldom
+// bugCase is an injected bug and the scenario that exposes it.
+type bugCase struct {
+	name     string
+	bugs     injectedBugs
+	scenario string // empty for random faults
+	first    uint64 // first seed to try; earlier ones rarely expose the bug
 }
 
-func inCluster(f clusterfault.Fault) flaws { return flaws{cluster: []clusterfault.Fault{f}} }
-func inActor(f actorfault.Fault) flaws     { return flaws{actor: []actorfault.Fault{f}} }
+func clusterBug(f clusterfault.Fault) injectedBugs {
+	return injectedBugs{cluster: []clusterfault.Fault{f}}
+}
+func actorBug(f actorfault.Fault) injectedBugs { return injectedBugs{actor: []actorfault.Fault{f}} }
 
-func brokenVariants() []brokenVariant {
-	return []brokenVariant{
-		{"an ownership begins before its Open entry is applied", inCluster(clusterfault.OwnBeforeOpen), "an owner is deposed", 1},
-		{"acknowledged before the commit", flaws{commit: hasty}, "", 1},
-		{"a lease from the receipt of the answer", inCluster(clusterfault.LeaseFromResponse), "late answers", 6},
-		{"a replica votes right after its start", inCluster(clusterfault.VoteAfterRestart), "a voter restarts", 3},
-		{"an empty replica votes", inCluster(clusterfault.VoteEmpty), "a voter loses all", 1},
-		{"no fence", inCluster(clusterfault.NoFence), "proposals are turned down", 1},
-		{"a fence without n", inCluster(clusterfault.IgnoreSequence), "proposals are turned down", 1},
-		{"a batch is torn in two", flaws{commit: torn}, "owners are lost between two steps", 1},
-		{"no message is sent again", inActor(actorfault.NoResend), "owners are lost in a conversation", 1},
-		{"no frame is known to have come", inActor(actorfault.NoFilter), "owners move in a conversation", 4},
-		{"frames of any owner count", inActor(actorfault.AnySender), "owners are lost in a conversation", 1},
-		{"no frame is kept", flaws{commit: unkept}, "owners are lost in a conversation", 1},
-		{"nobody knows how far a gateway was", flaws{commit: unmarked}, "an owner and a gateway are lost", 1},
-		{"a client that comes back gets nothing that it missed", inActor(actorfault.NoReplay), "gateways are lost in a conversation", 1},
-		{"what clients may not have got counts as arrived", inActor(actorfault.Unconfirmed), "gateways are lost in a conversation", 1},
-		{"a call that has started runs again", inActor(actorfault.Rerun), "owners are lost between two steps", 1},
-		{"an answer is recorded before the writes", inActor(actorfault.EarlyAnswer), "owners are lost between two steps", 5},
-		{"nobody is prompted", inCluster(clusterfault.NoElectionTrigger), "processes of owners end", 1},
-		{"a node with a stalled disk is not silent", inCluster(clusterfault.IgnoreStall), "disks of owners hang", 1},
-		{"the log goes before the state comes", inCluster(clusterfault.LogBeforeState), "power goes while a snapshot comes", 4},
+func bugCases() []bugCase {
+	return []bugCase{
+		{"an ownership begins before its Open entry is applied", clusterBug(clusterfault.OwnBeforeOpen), "owner isolated", 1},
+		{"acknowledged before the commit", injectedBugs{commit: ackBeforeCommit}, "", 1},
+		{"lease measured from the response", clusterBug(clusterfault.LeaseFromResponse), "delayed responses", 6},
+		{"a replica votes right after its start", clusterBug(clusterfault.VoteAfterRestart), "voter restart", 3},
+		{"an empty replica votes", clusterBug(clusterfault.VoteEmpty), "voter wiped", 1},
+		{"no fence", clusterBug(clusterfault.NoFence), "rejected proposals", 1},
+		{"fence ignores sequence numbers", clusterBug(clusterfault.IgnoreSequence), "rejected proposals", 1},
+		{"a batch is torn in two", injectedBugs{commit: tearBatch}, "owner crash between writes", 1},
+		{"messages are not resent", actorBug(actorfault.NoResend), "owner crash during chat", 1},
+		{"frames are not deduplicated", actorBug(actorfault.NoFilter), "handover during chat", 4},
+		{"frames of stale owners are accepted", actorBug(actorfault.AnySender), "owner crash during chat", 1},
+		{"frames are not retained", injectedBugs{commit: dropRetainedFrames}, "owner crash during chat", 1},
+		{"gateway acknowledgements are lost", injectedBugs{commit: dropGatewayAcks}, "owner and gateway crash", 1},
+		{"no replay on resume", actorBug(actorfault.NoReplay), "gateway crash during chat", 1},
+		{"unconfirmed frames count as delivered", actorBug(actorfault.Unconfirmed), "gateway crash during chat", 1},
+		{"a started request runs again", actorBug(actorfault.Rerun), "owner crash between writes", 1},
+		{"response recorded before the writes", actorBug(actorfault.EarlyAnswer), "owner crash between writes", 5},
+		{"no election trigger", clusterBug(clusterfault.NoElectionTrigger), "fast failover", 1},
+		{"a stalled node keeps sending heartbeats", clusterBug(clusterfault.IgnoreStall), "owner disk hang", 1},
+		{"log deleted before the state is installed", clusterBug(clusterfault.LogBeforeState), "power loss during snapshot install", 4},
 	}
 }
 
-// play plays the scene that shows the mistake, or what the seed says.
-func (b brokenVariant) play(t *testing.T, seed uint64) error {
+// run runs the bug's scenario with the given seed.
+func (b bugCase) run(t *testing.T, seed uint64) error {
 	t.Helper()
-	for _, sc := range scenes() {
-		if sc.name == b.scene {
-			f := b.flaws
-			f.cluster = append(f.cluster, sc.bear...)
-			return perform(t, seed, f, sc.play)
+	for _, sc := range scenarios() {
+		if sc.name == b.scenario {
+			f := b.bugs
+			f.cluster = append(f.cluster, sc.conditions...)
+			return runScenario(t, seed, f, sc.script)
 		}
 	}
-	if b.scene != "" {
-		t.Fatalf("there is no scene %q", b.scene)
+	if b.scenario != "" {
+		t.Fatalf("unknown scenario %q", b.scenario)
 	}
-	return simulate(t, plan{seed: seed}, b.flaws).err
+	return simulate(t, simPlan{seed: seed}, b.bugs).err
 }
 
-var printCatches = flag.Bool("mistakes", false, "print how soon TestClusterCatches catches each mistake")
+var bugReport = flag.Bool("bug-report", false, "print how many runs TestClusterCatchesBugs needs for each injected bug")
 
-// Broken clusters do not: the closing checks notice.
-func TestClusterCatches(t *testing.T) {
+// The final checks must detect every injected bug.
+func TestClusterCatchesBugs(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("takes long")
+		t.Skip("slow")
 	}
 	const most = 40
-	table := texttable.Table{{"MISTAKE, IN A SIMULATED CLUSTER", "CAUGHT IN RUN", "OF AT MOST", "BY"}}
-	if *printCatches {
+	table := texttable.Table{{"INJECTED BUG (SIMULATION)", "CAUGHT IN RUN", "OF AT MOST", "BY"}}
+	if *bugReport {
 		t.Cleanup(func() { table.Write(os.Stdout) })
 	}
-	for _, broken := range brokenVariants() {
-		row := []string{broken.name, "never", fmt.Sprint(most - broken.first + 1), ""}
+	for _, bug := range bugCases() {
+		row := []string{bug.name, "never", fmt.Sprint(most - bug.first + 1), ""}
 		table = append(table, row)
-		t.Run(broken.name, func(t *testing.T) {
+		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
-			broken.flaws.needs(t)
-			for seed := broken.first; seed <= most; seed++ {
-				if err := broken.play(t, seed); err != nil {
+			bug.bugs.requireBuildTag(t)
+			for seed := bug.first; seed <= most; seed++ {
+				if err := bug.run(t, seed); err != nil {
 					t.Logf("caught at seed %d: %.300v", seed, err)
-					row[1], row[3] = fmt.Sprint(seed-broken.first+1), fmt.Sprintf("%.120s", strings.Join(strings.Fields(err.Error()), " "))
+					row[1], row[3] = fmt.Sprint(seed-bug.first+1), fmt.Sprintf("%.120s", strings.Join(strings.Fields(err.Error()), " "))
 					return
 				}
 			}

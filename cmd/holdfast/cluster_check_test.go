@@ -15,32 +15,32 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// ownerless is how long a shard may be without an owner once a majority of its replicas
-// hears each other: three heartbeat time-outs, for which cluster/group/DESIGN.md has the reason.
-const ownerless = 3 * cluster.DefaultHeartbeatTimeout
+// maxOwnerless is how long a shard may lack an owner once a quorum is connected. See
+// cluster/group/DESIGN.md.
+const maxOwnerless = 3 * cluster.DefaultHeartbeatTimeout
 
-// closing ends the faults and the load and returns what is wrong with the cluster.
-func (s *simulation) closing(l *simLoad) error {
+// finish heals all faults, stops the load and runs the final checks.
+func (s *simulation) finish(l *simLoad) error {
 	s.Heal()
 	for _, name := range s.Names() {
 		if n := s.Node(name); n.Host() == nil {
 			n.StartAsync()
 		}
 	}
-	errs := []error{s.Eventually("majorities", s.Timeout(), s.quorate), s.reowned()}
+	errs := []error{s.Eventually("quorums", s.Timeout(), s.checkQuorums), s.awaitOwners()}
 	for _, name := range s.Names() {
 		if err := s.Node(name).Wait(time.Minute); err != nil {
 			errs = append(errs, fmt.Errorf("node %s: %w", name, err))
 		}
 	}
 	time.Sleep(time.Second)
-	errs = append(errs, l.stop(), s.lastLook(l))
-	errs = append(errs, s.Eventually("equal replicas", 30*time.Second, s.equal), s.ledger.check(), s.watch.check())
+	errs = append(errs, l.stop(), s.finalReads(l))
+	errs = append(errs, s.Eventually("equal replicas", 30*time.Second, s.checkReplicasEqual), s.history.check(), s.watch.check())
 	return errors.Join(errs...)
 }
 
-// quorate reports whether a majority of the replicas of each shard runs.
-func (s *simulation) quorate() error {
+// checkQuorums checks that a quorum of each shard's replicas is running.
+func (s *simulation) checkQuorums() error {
 	running := make(map[placement.ShardID]int)
 	for _, name := range s.Up() {
 		for _, shard := range s.Node(name).Internals().Cluster.Status().Shards {
@@ -55,49 +55,50 @@ func (s *simulation) quorate() error {
 	return nil
 }
 
-// reowned waits for owners of all shards and tells why one has none for too long.
-func (s *simulation) reowned() error {
+// awaitOwners waits until all shards have owners. The error includes a timeline of each ownerless
+// shard.
+func (s *simulation) awaitOwners() error {
 	began := time.Now()
-	err := s.Eventually("owners of all shards", ownerless, s.Owned)
+	err := s.Eventually("owners of all shards", maxOwnerless, s.Owned)
 	if err == nil {
 		s.t.Logf("all shards had owners after %v", time.Since(began))
 		return nil
 	}
 	for shard := range placement.ShardID(clustertest.Shards) {
 		if s.OwnerOf(shard) == "" {
-			err = fmt.Errorf("%w\nshard %d:\n%s", err, shard, timeline(happenings(s.trace.String(), "", int(shard)), began.Add(-ownerless)))
+			err = fmt.Errorf("%w\nshard %d:\n%s", err, shard, timeline(parseTimeline(s.trace.String(), "", int(shard)), began.Add(-maxOwnerless)))
 		}
 	}
 	return err
 }
 
-// lastLook reads every object through every node, so that the ledger has what is
-// left of each, and looks for alarms that did not ring.
-func (s *simulation) lastLook(l *simLoad) error {
+// finalReads adds a read of every object through every node to the history, and checks idempotency
+// keys, rooms and alarms.
+func (s *simulation) finalReads(l *simLoad) error {
 	time.Sleep(2 * alarmAfter)
-	c := l.client(1000, habit{patience: simPatience})
+	c := l.client(1000, workload{timeout: simTimeout})
 	c.load = &simLoad{sim: s, ctx: s.t.Context()}
 	defer c.http.CloseIdleConnections()
 	var errs []error
-	for _, door := range s.Up() {
+	for _, gateway := range s.Up() {
 		for i := range simObjects {
-			errs = append(errs, c.look(door, fmt.Sprint("Counter/", i), ask{verb: "get"}),
-				c.look(door, fmt.Sprint("EventStore/", i), ask{verb: "list"}))
+			errs = append(errs, c.readWithRetry(gateway, fmt.Sprint("Counter/", i), opInput{verb: "get"}),
+				c.readWithRetry(gateway, fmt.Sprint("EventStore/", i), opInput{verb: "list"}))
 			for _, key := range []string{"a", "b"} {
-				errs = append(errs, c.look(door, fmt.Sprint("Probe/", i), ask{verb: "get", key: key}))
+				errs = append(errs, c.readWithRetry(gateway, fmt.Sprint("Probe/", i), opInput{verb: "get", key: key}))
 			}
 		}
 	}
-	errs = append(errs, c.settle(s.Up()[0]), l.replays(c, s.Random), l.checkPairs(c), l.rooms(c))
-	l.clear()
+	errs = append(errs, c.resolveUnknown(s.Up()[0]), l.checkReplays(c, s.Random), l.checkTwoSteps(c), l.checkRooms(c))
+	l.closeSockets()
 	for object, due := range l.alarms {
 		errs = append(errs, s.Eventually("alarm of "+object, 10*time.Second, func() error {
-			var answer probeAnswer
-			if err := c.fetch(s.Up()[0], http.MethodGet, object+"/rang", "", &answer); err != nil {
+			var result probeResponse
+			if err := c.fetch(s.Up()[0], http.MethodGet, object+"/fired", "", &result); err != nil {
 				return err
 			}
-			if answer.Pending || answer.Due < due {
-				return fmt.Errorf("due at %d, the last that rang was due at %d", due, answer.Due)
+			if result.Pending || result.Due < due {
+				return fmt.Errorf("due at %d, but the last alarm that fired was due at %d", due, result.Due)
 			}
 			return nil
 		}))
@@ -105,37 +106,37 @@ func (s *simulation) lastLook(l *simLoad) error {
 	return errors.Join(errs...)
 }
 
-// look reads through a node. It may be refused now and then, and not for long.
-func (c *simClient) look(door, object string, a ask) error {
-	return c.load.sim.Eventually("read "+object+" through "+door, 5*time.Second, func() error {
-		if f := c.do(door, object, a); f != fateKnown {
-			return fmt.Errorf("fate %v", f)
+// readWithRetry reads through a node and tolerates brief failures.
+func (c *simClient) readWithRetry(gateway, object string, a opInput) error {
+	return c.load.sim.Eventually("read "+object+" through "+gateway, 5*time.Second, func() error {
+		if f := c.do(gateway, object, a); f != outcomeOK {
+			return fmt.Errorf("outcome %v", f)
 		}
 		return nil
 	})
 }
 
-// settle tells the ledger what each object that keeps its history has in the end.
-func (c *simClient) settle(door string) error {
+// resolveUnknown resolves unknown outcomes from the objects' own write logs.
+func (c *simClient) resolveUnknown(gateway string) error {
 	var errs []error
 	for i := range simObjects {
-		var probe probeAnswer
+		var probe probeResponse
 		object := fmt.Sprint("Probe/", i)
-		errs = append(errs, c.fetch(door, http.MethodGet, object+"/history", "", &probe))
-		errs = append(errs, c.load.sim.ledger.settle(object, probe.Values))
+		errs = append(errs, c.fetch(gateway, http.MethodGet, object+"/history", "", &probe))
+		errs = append(errs, c.load.sim.history.resolveUnknown(object, probe.Values))
 
 		object = fmt.Sprint("EventStore/", i)
-		log, err := c.call(door, object, ask{verb: "list"})
-		errs = append(errs, err, c.load.sim.ledger.settle(object, strings.Fields(log.text)))
+		log, err := c.execute(gateway, object, opInput{verb: "list"})
+		errs = append(errs, err, c.load.sim.history.resolveUnknown(object, strings.Fields(log.text)))
 	}
 	return errors.Join(errs...)
 }
 
-// equal reports whether all replicas of each shard are at one index with one state,
-// and no node has anything of a shard that it holds no replica of.
-func (s *simulation) equal() error {
+// checkReplicasEqual checks that all replicas of each shard have the same index and state, and that
+// no node has state without a replica.
+func (s *simulation) checkReplicasEqual() error {
 	if err := s.sameIndexes(); err != nil {
-		return err // to read all that they have costs more than all else here
+		return err // cheaper than hashing the state
 	}
 	for shard := range placement.ShardID(clustertest.Shards) {
 		var first *replicaState
@@ -151,11 +152,11 @@ func (s *simulation) equal() error {
 			case first.index != state.index:
 				return fmt.Errorf("%s: shard %d is at index %d, another replica at %d", name, shard, state.index, first.index)
 			case first.sum != state.sum:
-				return fmt.Errorf("%s: shard %d has another state at index %d than another replica", name, shard, state.index)
+				return fmt.Errorf("%s: shard %d differs from another replica at index %d", name, shard, state.index)
 			}
 		}
 		if first == nil {
-			return fmt.Errorf("shard %d is nowhere", shard)
+			return fmt.Errorf("shard %d has no replica", shard)
 		}
 	}
 	return nil
@@ -180,7 +181,7 @@ func (s *simulation) sameIndexes() error {
 	return nil
 }
 
-// replicaState is what a node has of a shard.
+// replicaState is a replica's applied index and state hash.
 type replicaState struct {
 	index uint64
 	sum   [sha256.Size]byte
@@ -196,12 +197,12 @@ func replicaStateOf(n clustertest.Internals, shard placement.ShardID) (*replicaS
 		}
 		return nil, err
 	}
-	picture, err := n.Store.Snapshot(uint32(shard))
+	snapshot, err := n.Store.Snapshot(uint32(shard))
 	if err != nil {
 		return nil, err
 	}
 	hash := sha256.New()
-	_, err = picture.WriteTo(hash)
+	_, err = snapshot.WriteTo(hash)
 	state := &replicaState{index: index, sum: [sha256.Size]byte(hash.Sum(nil))}
-	return state, errors.Join(err, picture.Close())
+	return state, errors.Join(err, snapshot.Close())
 }

@@ -14,62 +14,59 @@ import (
 	"time"
 )
 
-// explore has TestClusterExplores play, which prefers what is new; `make sim` does.
-var explore = flag.Bool("explore", false, "have TestClusterExplores play -seeds plans, from -seed on")
+var explore = flag.Bool("explore", false, "run -seeds plans in TestClusterExplore, starting at -seed")
 
-// onePlan is the plan of TestClusterPlan; `make sim PLAN=…` plays it.
-var onePlan = flag.String("plan", "", "the plan that TestClusterPlan plays, as a failure names it")
+var onePlan = flag.String("plan", "", "plan for TestClusterPlan to replay, as printed by a failure")
 
-// explorer chooses what to play next: a new seed, or a plan that has met something new, from
-// that moment on with other dice.
+// explorer is a coverage-guided search. Each run uses either a fresh seed or a fork of a plan that
+// found new event pairs.
 type explorer struct {
-	random *rand.Rand // guarded by mu
-	plain  bool       // new seeds only, in their order: what the rest is measured against
-	begun  time.Time
-	used   time.Duration // processor time by then
+	random   *rand.Rand // guarded by mu
+	unguided bool       // consecutive seeds only, as a baseline
+	begun    time.Time
+	used     time.Duration // CPU time at the start
 
 	mu      sync.Mutex // guards the following fields
 	next    uint64     // seed
-	seen    map[sequence]bool
-	leads   []*lead
-	plays   int
-	newest  int           // the number of the play that was the last to meet something new
+	seen    map[eventPair]bool
+	corpus  []*corpusEntry
+	runs    int
+	newest  int           // last run that found a new pair
 	virtual time.Duration // of all clusters
 }
 
-// lead is a plan that has met something new, first in that round.
-type lead struct {
-	plan  plan
+// corpusEntry is a plan that found new event pairs, the first of them in round.
+type corpusEntry struct {
+	plan  simPlan
 	round int
-	found int // how much
-	tried int // how often it was gone on from
+	found int // number of new pairs
+	tried int // number of forks
 }
 
 func newExplorer(first uint64) *explorer {
 	return &explorer{
-		random: rand.New(rand.NewPCG(first, 1)), next: first, seen: make(map[sequence]bool), begun: time.Now(), used: processorTime(),
+		random: rand.New(rand.NewPCG(first, 1)), next: first, seen: make(map[eventPair]bool), begun: time.Now(), used: cpuTime(),
 	}
 }
 
-// choose returns what to play next. Half of the plays are new seeds, so that no lead can
-// take the explorer into a corner for good.
-func (e *explorer) choose() plan {
+// choose returns the next plan. Half of all runs use fresh seeds, to avoid local maxima.
+func (e *explorer) choose() simPlan {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.plain || len(e.leads) == 0 || e.random.IntN(2) == 0 {
+	if e.unguided || len(e.corpus) == 0 || e.random.IntN(2) == 0 {
 		e.next++
-		return plan{seed: e.next - 1}
+		return simPlan{seed: e.next - 1}
 	}
-	best := slices.MaxFunc(e.leads, func(a, b *lead) int { return a.found*(1+b.tried) - b.found*(1+a.tried) })
+	best := slices.MaxFunc(e.corpus, func(a, b *corpusEntry) int { return a.found*(1+b.tried) - b.found*(1+a.tried) })
 	best.tried++
 	return best.plan.fork(best.round, e.random.Uint64N(1_000_000))
 }
 
-// learn takes what a play has met, with the rounds, and returns how much of it was new.
-func (e *explorer) learn(p plan, took time.Duration, met map[sequence]int) (found int) {
+// learn records a run's event pairs and returns how many were new.
+func (e *explorer) learn(p simPlan, took time.Duration, met map[eventPair]int) (found int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.plays++
+	e.runs++
 	e.virtual += took
 	first := maxRounds
 	for s, round := range met {
@@ -80,32 +77,31 @@ func (e *explorer) learn(p plan, took time.Duration, met map[sequence]int) (foun
 		}
 	}
 	if found > 0 {
-		e.newest = e.plays
-		e.leads = append(e.leads, &lead{plan: p, round: max(first, 1), found: found})
+		e.newest = e.runs
+		e.corpus = append(e.corpus, &corpusEntry{plan: p, round: max(first, 1), found: found})
 	}
 	return found
 }
 
-// String sums up.
 func (e *explorer) String() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	took, used := time.Since(e.begun), processorTime()-e.used
-	return fmt.Sprintf("%d plays in %v: %.2f hours of clusters' time, %.2f a minute, and %.2f a minute of processor time; "+
-		"%d kinds of pairs of events, the newest in play %d; %d plans met something new", e.plays, took.Round(time.Second),
-		e.virtual.Hours(), e.virtual.Hours()/took.Minutes(), e.virtual.Hours()/used.Minutes(), len(e.seen), e.newest, len(e.leads))
+	took, used := time.Since(e.begun), cpuTime()-e.used
+	return fmt.Sprintf("%d runs in %v: %.2f simulated hours, %.2f per minute, %.2f per CPU minute; "+
+		"%d distinct event pairs, the newest in run %d; %d plans added coverage", e.runs, took.Round(time.Second),
+		e.virtual.Hours(), e.virtual.Hours()/took.Minutes(), e.virtual.Hours()/used.Minutes(), len(e.seen), e.newest, len(e.corpus))
 }
 
-// run plays so many plans, as many at once as there are processors, until one fails.
-func (e *explorer) run(t *testing.T, plays int, f flaws) (failure error) {
+// run executes plans on all processors until the count is reached or one fails.
+func (e *explorer) run(t *testing.T, runs int, f injectedBugs) (failure error) {
 	t.Helper()
 	var workers sync.WaitGroup
-	var mu sync.Mutex // guards failure and plays
+	var mu sync.Mutex // guards failure and runs
 	more := func() bool {
 		mu.Lock()
 		defer mu.Unlock()
-		plays--
-		return plays >= 0 && failure == nil
+		runs--
+		return runs >= 0 && failure == nil
 	}
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
@@ -113,7 +109,7 @@ func (e *explorer) run(t *testing.T, plays int, f flaws) (failure error) {
 				p := e.choose()
 				t.Run(p.String(), func(t *testing.T) {
 					r := simulate(t, p, f)
-					e.learn(p, r.took, r.met)
+					e.learn(p, r.took, r.pairs)
 					if r.err != nil {
 						mu.Lock()
 						defer mu.Unlock()
@@ -127,13 +123,12 @@ func (e *explorer) run(t *testing.T, plays int, f flaws) (failure error) {
 	return failure
 }
 
-// progressPeriod is the time between two lines of a long exploration.
 const progressPeriod = time.Minute
 
-// Clusters keep every promise wherever the search for something new leads.
-func TestClusterExplores(t *testing.T) {
+// TestClusterExplore runs the coverage-guided simulation.
+func TestClusterExplore(t *testing.T) {
 	if !*explore {
-		t.Skip("takes long: make sim")
+		t.Skip("slow; run make sim")
 	}
 	e := newExplorer(*simFirst)
 	ticker := time.NewTicker(progressPeriod)
@@ -149,15 +144,15 @@ func TestClusterExplores(t *testing.T) {
 			}
 		}
 	})
-	err := e.run(t, *simSeeds, flaws{})
+	err := e.run(t, *simSeeds, injectedBugs{})
 	ticker.Stop()
 	close(done)
 	telling.Wait()
 	fmt.Fprintln(os.Stdout, e)
-	complain(t, err)
+	reportRun(t, err)
 }
 
-// One plan plays once more.
+// TestClusterPlan replays one plan.
 func TestClusterPlan(t *testing.T) {
 	if *onePlan == "" {
 		t.Skip("no -plan")
@@ -166,68 +161,66 @@ func TestClusterPlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	complain(t, simulate(t, p, flaws{}).err)
+	reportRun(t, simulate(t, p, injectedBugs{}).err)
 }
 
-// What is new is gone on from, what has been tried often less so, and plain order ignores it.
+// Plans are forked in proportion to the coverage they added.
 func TestExplorer(t *testing.T) {
 	e := newExplorer(10)
-	one, two := sequence{"a", "b", false}, sequence{"b", "c", false}
+	one, two := eventPair{"a", "b", false}, eventPair{"b", "c", false}
 	if p := e.choose(); p.String() != "10" {
 		t.Errorf("the first plan is %s, want 10", p)
 	}
-	if found := e.learn(plan{seed: 10}, time.Hour, map[sequence]int{one: 2, two: 3}); found != 2 {
+	if found := e.learn(simPlan{seed: 10}, time.Hour, map[eventPair]int{one: 2, two: 3}); found != 2 {
 		t.Errorf("learn = %d, want 2 new kinds", found)
 	}
-	if found := e.learn(plan{seed: 11}, time.Hour, map[sequence]int{one: 1}); found != 0 || len(e.leads) != 1 {
-		t.Errorf("learn = %d with %d leads, want nothing new", found, len(e.leads))
+	if found := e.learn(simPlan{seed: 11}, time.Hour, map[eventPair]int{one: 1}); found != 0 || len(e.corpus) != 1 {
+		t.Errorf("learn = %d with %d leads, want nothing new", found, len(e.corpus))
 	}
-	e.learn(plan{seed: 12}, time.Hour, map[sequence]int{{"c", "d", true}: 4})
+	e.learn(simPlan{seed: 12}, time.Hour, map[eventPair]int{{"c", "d", true}: 4})
 	chosen := make(map[uint64]int)
 	for range 400 {
-		if p := e.choose(); len(p.turns) > 0 {
+		if p := e.choose(); len(p.reseeds) > 0 {
 			chosen[p.seed]++
-			if want := map[uint64]int{10: 2, 12: 4}[p.seed]; p.turns[0].round != want {
-				t.Fatalf("%s goes on from round %d, want %d", p, p.turns[0].round, want)
+			if want := map[uint64]int{10: 2, 12: 4}[p.seed]; p.reseeds[0].round != want {
+				t.Fatalf("%s forks at round %d, want %d", p, p.reseeds[0].round, want)
 			}
 		}
 	}
 	if ratio := float64(chosen[10]) / float64(chosen[12]); ratio < 1.5 || ratio > 2.5 {
-		t.Errorf("of two plans that met two new kinds and one %v were chosen, want twice as many of the first", chosen)
+		t.Errorf("forks by seed = %v, want twice as many of seed 10", chosen)
 	}
-	e.plain = true
-	if a, b := e.choose(), e.choose(); len(a.turns)+len(b.turns) > 0 || b.seed != a.seed+1 {
-		t.Errorf("plain order plays %s and %s", a, b)
+	e.unguided = true
+	if a, b := e.choose(), e.choose(); len(a.reseeds)+len(b.reseeds) > 0 || b.seed != a.seed+1 {
+		t.Errorf("unguided search chose %s and %s", a, b)
 	}
 }
 
-// hunt is how many plays TestClusterHunts makes at most to catch a mistake.
-var hunt = flag.Int("hunt", 0, "have TestClusterHunts count the plays until each of some mistakes is caught, up to so many")
+var efficiencyRuns = flag.Int("efficiency-runs", 0, "maximum number of runs per injected bug in TestExplorerEfficiency; 0 skips the test")
 
-// huntFrom are the first seeds of the hunts for each mistake.
-func huntFrom() []uint64 { return []uint64{1000, 2000, 3000} }
+func efficiencySeeds() []uint64 { return []uint64{1000, 2000, 3000} }
 
-// TestClusterHunts prints how many plays it takes to catch mistakes: by seeds in their order,
-// and by the explorer.
-func TestClusterHunts(t *testing.T) {
-	if *hunt == 0 {
-		t.Skip("takes long: make hunt")
+// TestExplorerEfficiency prints how many runs it takes to detect each injected bug, with and
+// without coverage guidance.
+func TestExplorerEfficiency(t *testing.T) {
+	if *efficiencyRuns == 0 {
+		t.Skip("slow; run make sim-efficiency")
 	}
-	for _, broken := range brokenVariants() {
-		t.Run(broken.name, func(t *testing.T) {
-			broken.flaws.needs(t)
+	for _, bug := range bugCases() {
+		t.Run(bug.name, func(t *testing.T) {
+			bug.bugs.requireBuildTag(t)
 			for _, plain := range []bool{true, false} {
 				var took []string
-				for _, first := range huntFrom() {
+				for _, first := range efficiencySeeds() {
 					e := newExplorer(first)
-					e.plain = plain
+					e.unguided = plain
 					missed := ""
-					if e.run(t, *hunt, broken.flaws) == nil {
+					if e.run(t, *efficiencyRuns, bug.bugs) == nil {
 						missed = "none in "
 					}
-					took = append(took, missed+fmt.Sprint(e.plays))
+					took = append(took, missed+fmt.Sprint(e.runs))
 				}
-				fmt.Fprintf(os.Stdout, "%s: caught in play %s, plain order: %v\n", broken.name, strings.Join(took, ", "), plain)
+				fmt.Fprintf(os.Stdout, "%s: caught in run %s, unguided: %v\n", bug.name, strings.Join(took, ", "), plain)
 			}
 		})
 	}

@@ -1,40 +1,40 @@
 package main
 
-// trouble is a kind of fault around a node. begin returns what ends it.
-type trouble struct {
-	name  string
-	begin func(p *plot, node string) (end func())
+// faultKind is a fault that affects one node. inject returns a function that heals it.
+type faultKind struct {
+	name   string
+	inject func(p *simDriver, node string) (end func())
 }
 
-// troublesOf returns the kinds of faults by what fails: lines, disks, processes.
-func troublesOf() [][]trouble {
-	return [][]trouble{
+// faultKinds returns the network, disk and process faults.
+func faultKinds() [][]faultKind {
+	return [][]faultKind{
 		{
-			{"cut off", (*plot).apart},
-			{"deaf", (*plot).deaf},
-			{"mute", (*plot).mute},
-			{"far away", (*plot).slow},
-			{"hears late", (*plot).slowHome},
-			{"bad lines", (*plot).lossy},
-			{"connections break", (*plot).broken},
+			{"cut off", (*simDriver).isolate},
+			{"inbound cut", (*simDriver).cutInbound},
+			{"outbound cut", (*simDriver).cutOutbound},
+			{"latency", (*simDriver).addLatency},
+			{"inbound latency", (*simDriver).delayInboundThenCut},
+			{"packet loss", (*simDriver).addPacketLoss},
+			{"connections break", (*simDriver).resetConns},
 		},
 		{
-			{"disk hangs", (*plot).stalled},
-			{"power loss", (*plot).powerless},
+			{"disk hangs", (*simDriver).hangDisk},
+			{"power loss", (*simDriver).powerOff},
 		},
 		{
-			{"killed", (*plot).killed},
-			{"restarted", (*plot).restarted},
-			{"a voter forgets", (*plot).forgetful},
+			{"killed", (*simDriver).kill},
+			{"restarted", (*simDriver).stopGracefully},
+			{"voter restart", (*simDriver).restartVoterInElection},
 		},
 	}
 }
 
-// strike has one thing fail, and maybe others at the same time, each around a node of its
-// own choice, and returns what ends it all.
-func (p *plot) strike() (end func()) {
+// injectRandomFaults injects a fault of one category, and sometimes of the others too, each on a
+// random node. It returns a function that heals them.
+func (p *simDriver) injectRandomFaults() (end func()) {
 	var ends []func()
-	kinds := troublesOf()
+	kinds := faultKinds()
 	first := p.sim.Random.IntN(len(kinds))
 	for i := range kinds {
 		if i > 0 && !p.chance(3) {
@@ -46,7 +46,7 @@ func (p *plot) strike() (end func()) {
 			break
 		}
 		p.sim.coverage.fault(node, kind.name)
-		ends = append(ends, kind.begin(p, node))
+		ends = append(ends, kind.inject(p, node))
 	}
 	return func() {
 		for _, end := range ends {
@@ -55,13 +55,12 @@ func (p *plot) strike() (end func()) {
 	}
 }
 
-// stalled lets nothing that a node writes reach its disk.
-func (p *plot) stalled(name string) func() {
-	p.tell("the disk of %s hangs", name)
+func (p *simDriver) hangDisk(name string) func() {
+	p.logf("the disk of %s hangs", name)
 	disk := p.sim.Node(name).Disk
 	disk.Hang()
 	return func() {
-		p.tell("the disk of %s goes on", name)
+		p.logf("the disk of %s recovers", name)
 		disk.Resume()
 	}
 }

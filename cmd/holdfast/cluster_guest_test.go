@@ -14,19 +14,20 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// lives counts for each host what its clients' sockets cannot outlive: that it
-// ends, that it is told to, that its connections break. The harm is done after it
-// was noted, so that whoever sees it knows why.
-type lives struct {
+// hostGenerations counts, per host, the events that may legitimately close client sockets: crashes,
+// shutdowns and connection resets. Each is counted before it takes effect.
+type hostGenerations struct {
 	mu     sync.Mutex // guards the following fields
 	count  map[string]int
 	ending map[string]bool
 }
 
-func newLives() *lives { return &lives{count: make(map[string]int), ending: make(map[string]bool)} }
+func newHostGenerations() *hostGenerations {
+	return &hostGenerations{count: make(map[string]int), ending: make(map[string]bool)}
+}
 
-// of returns the life that a host is in, or 0 if it is about to end.
-func (l *lives) of(host string) int {
+// current returns the host's generation, or 0 while it is stopping.
+func (l *hostGenerations) current(host string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ending[host] {
@@ -35,112 +36,110 @@ func (l *lives) of(host string) int {
 	return l.count[host] + 1
 }
 
-// goesOn reports whether a host is still in that life.
-func (l *lives) goesOn(host string, life int) bool { return life != 0 && l.of(host) == life }
+func (l *hostGenerations) isCurrent(host string, generation int) bool {
+	return generation != 0 && l.current(host) == generation
+}
 
-// end ends a life. Another begins at once, unless the host is ending.
-func (l *lives) end(host string, ending bool) {
+// advance ends the host's current generation.
+func (l *hostGenerations) advance(host string, ending bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.count[host]++
 	l.ending[host] = ending
 }
 
-// sitting is a guest's stay in a room, on one socket.
-type sitting struct {
-	// Fixed.
-	lives      *lives
-	name       string // never used twice
-	room, door string
-	life       int // of the door's host
-	socket     *websocket.Conn
-	over       chan struct{} // closed when nothing more is heard
+// chatConn records the traffic of one WebSocket connection to a room.
+type chatConn struct {
+	// Immutable.
+	generations   *hostGenerations
+	name          string // unique
+	room, gateway string
+	generation    int // of the gateway
+	socket        *websocket.Conn
+	done          chan struct{} // closed when the read loop exits
 
-	mu      sync.Mutex // guards the following fields
-	at      int64      // what the room had when the guest came in; -1: not known yet
-	said    []string
-	heard   []string
-	left    bool  // by its own will
-	ended   error // how, if it did
-	excused bool  // nobody promises that it outlives what happened
+	mu       sync.Mutex // guards the following fields
+	at       int64      // the room's message count on joining; -1 until known
+	sent     []string
+	received []string
+	left     bool  // the client closed the socket
+	ended    error // read error, if any
+	excused  bool  // a gateway fault explains the error
 }
 
-// guest is a client who is in a room, as far as it is let in, and talks.
-type guest struct {
+// chatClient joins a room, sends messages and reconnects without a session.
+type chatClient struct {
 	room  string
-	stays int // on average so many words long; 0: for ever
-	now   *sitting
+	stays int // mean messages per connection; 0 means unlimited
+	conn  *chatConn
 }
 
-// talker returns the habit of a guest.
-func talker(room string, think time.Duration, stays int) habit {
-	g := &guest{room: room, stays: stays}
-	return habit{think, simPatience, g.step}
+func chatWorkload(room string, think time.Duration, stays int) workload {
+	g := &chatClient{room: room, stays: stays}
+	return workload{think, simTimeout, g.step}
 }
 
-func (g *guest) step(c *simClient) {
+func (g *chatClient) step(c *simClient) {
 	switch {
-	case g.now == nil || g.now.isOver():
-		g.now = c.sit(c.door(), g.room)
-	case g.stays > 0 && c.random.IntN(g.stays) == 0 || !c.mayUse(g.now.door):
-		g.now.leave()
-		g.now = nil
+	case g.conn == nil || g.conn.isDone():
+		g.conn = c.joinRoom(c.pickGateway(), g.room)
+	case g.stays > 0 && c.random.IntN(g.stays) == 0 || !c.mayUse(g.conn.gateway):
+		g.conn.leave()
+		g.conn = nil
 	default:
-		g.now.say(c.newValue())
+		g.conn.send(c.newValue())
 	}
 }
 
-// mayUse reports whether a host is among those to ask.
-func (c *simClient) mayUse(door string) bool {
+func (c *simClient) mayUse(gateway string) bool {
 	c.load.mu.Lock()
 	defer c.load.mu.Unlock()
-	return slices.Contains(c.load.doors, door)
+	return slices.Contains(c.load.gateways, gateway)
 }
 
-// sit opens a socket to a room; nil if that failed.
-func (c *simClient) sit(door, room string) *sitting {
-	if door == "" {
+// joinRoom opens a socket to a room. It returns nil on failure.
+func (c *simClient) joinRoom(gateway, room string) *chatConn {
+	if gateway == "" {
 		return nil
 	}
-	lives := c.load.sim.lives
-	s := &sitting{lives: lives, name: c.newValue(), room: room, door: door, life: lives.of(door), at: -1, over: make(chan struct{})}
-	ctx, cancel := context.WithTimeout(c.load.ctx, c.patience)
+	generations := c.load.sim.generations
+	s := &chatConn{generations: generations, name: c.newValue(), room: room, gateway: gateway, generation: generations.current(gateway), at: -1, done: make(chan struct{})}
+	ctx, cancel := context.WithTimeout(c.load.ctx, c.timeout)
 	defer cancel()
 	dialer := websocket.Dialer{NetDialContext: c.host.Dial}
-	socket, response, err := dialer.DialContext(ctx, "ws://"+door+":80/objects/"+c.load.sim.path(room)+"?as="+s.name, nil)
+	socket, response, err := dialer.DialContext(ctx, "ws://"+gateway+":80/objects/"+c.load.sim.path(room)+"?as="+s.name, nil)
 	if err != nil {
-		c.fate(handshakeError(response, err))
+		c.classify(handshakeError(response, err))
 		return nil
 	}
 	s.socket = socket
 	c.load.mu.Lock()
-	c.load.sittings = append(c.load.sittings, s)
+	c.load.conns = append(c.load.conns, s)
 	c.load.mu.Unlock()
-	go s.listen()
+	go s.readLoop()
 	return s
 }
 
-// handshakeError tells what a refused handshake was answered.
+// handshakeError converts a rejected handshake to a statusError.
 func handshakeError(response *http.Response, err error) error {
 	if response == nil || response.StatusCode == http.StatusSwitchingProtocols {
 		return err
 	}
 	body := make([]byte, 1024)
-	n, _ := response.Body.Read(body) // the library has read it
+	n, _ := response.Body.Read(body) // already buffered
 	return &statusError{method: "GET", url: response.Request.URL.String(), status: response.StatusCode, body: string(body[:n])}
 }
 
-// listen hears until the end.
-func (s *sitting) listen() {
-	defer close(s.over)
+func (s *chatConn) readLoop() {
+	defer close(s.done)
 	for {
 		_, data, err := s.socket.ReadMessage()
 		s.mu.Lock()
 		switch first, isFirst := strings.CutPrefix(string(data), "at "); {
 		case err != nil:
-			s.ended, s.excused = err, !s.lives.goesOn(s.door, s.life)
+			s.ended, s.excused = err, !s.generations.isCurrent(s.gateway, s.generation)
 		case s.at >= 0:
-			s.heard = append(s.heard, string(data))
+			s.received = append(s.received, string(data))
 		case !isFirst:
 			err = fmt.Errorf("the first frame is %q", data)
 			s.ended = err
@@ -155,63 +154,61 @@ func (s *sitting) listen() {
 	}
 }
 
-// String tells what became of it, for whoever has to find out why.
-func (s *sitting) String() string {
-	return fmt.Sprintf("%s in %s through %s (from %d on, %d said, %d heard, left: %v, ended: %v)", s.name, s.room, s.door,
-		s.at, len(s.said), len(s.heard), s.left, s.ended)
+func (s *chatConn) String() string {
+	return fmt.Sprintf("%s in %s through %s (joined at %d, %d sent, %d received, left: %v, error: %v)", s.name, s.room, s.gateway,
+		s.at, len(s.sent), len(s.received), s.left, s.ended)
 }
 
-func (s *sitting) isOver() bool {
+func (s *chatConn) isDone() bool {
 	select {
-	case <-s.over:
+	case <-s.done:
 		return true
 	default:
 		return false
 	}
 }
 
-// say says a word. That it fails is seen by whoever listens.
-func (s *sitting) say(word string) {
+// send sends a message. The read loop notices failures.
+func (s *chatConn) send(word string) {
 	s.mu.Lock()
-	s.said = append(s.said, word)
+	s.sent = append(s.sent, word)
 	s.mu.Unlock()
 	_ = s.socket.WriteMessage(websocket.TextMessage, []byte(word))
 }
 
-// leave closes the socket from this side, and does not wait for the other.
-func (s *sitting) leave() {
+// leave sends a close frame without waiting for the reply.
+func (s *chatConn) leave() {
 	s.mu.Lock()
 	s.left = true
 	s.mu.Unlock()
 	_ = s.socket.WriteMessage(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""))
 }
 
-// visitor is who has something to compare with what a room knows.
-type visitor interface {
+// chatTranscript is a client's record that can be checked against the room's log.
+type chatTranscript interface {
 	compare(with roomLog) error
 }
 
-func (s *sitting) compare(with roomLog) error { return with.check(s) }
+func (s *chatConn) compare(with roomLog) error { return with.check(s) }
 
-// roomPatience is how long after all faults guests may have to wait for what was
-// said: a gateway needs three seconds to see that an owner is frozen.
-const roomPatience = 10 * time.Second
+// chatDeliveryTimeout limits the delivery time after all faults are healed. A gateway needs three
+// seconds to detect a frozen owner.
+const chatDeliveryTimeout = 10 * time.Second
 
-// rooms compares what the guests of all rooms heard with what the rooms have,
-// and then ends their sockets.
-func (l *simLoad) rooms(c *simClient) error {
+// checkRooms compares every client's transcript with its room's log.
+func (l *simLoad) checkRooms(c *simClient) error {
 	l.mu.Lock()
-	all := make(map[string][]visitor)
-	for _, s := range l.sittings {
+	all := make(map[string][]chatTranscript)
+	for _, s := range l.conns {
 		all[s.room] = append(all[s.room], s)
 	}
-	for _, r := range l.regulars {
+	for _, r := range l.sessions {
 		all[r.room] = append(all[r.room], r)
 	}
 	l.mu.Unlock()
 	var errs []error
 	for _, room := range slices.Sorted(maps.Keys(all)) {
-		errs = append(errs, l.sim.Eventually("what was said in "+room, roomPatience, func() error {
+		errs = append(errs, l.sim.Eventually("messages of "+room, chatDeliveryTimeout, func() error {
 			var log roomLog
 			if err := c.fetch(l.sim.Up()[0], http.MethodGet, room+"/log", "", &log); err != nil {
 				return err
@@ -226,16 +223,15 @@ func (l *simLoad) rooms(c *simClient) error {
 	return errors.Join(errs...)
 }
 
-// clear ends all sockets.
-func (l *simLoad) clear() {
+func (l *simLoad) closeSockets() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, r := range l.regulars {
+	for _, r := range l.sessions {
 		r.cancel()
-		<-r.over
+		<-r.done
 	}
-	for _, s := range l.sittings {
+	for _, s := range l.conns {
 		_ = s.socket.Close()
-		<-s.over
+		<-s.done
 	}
 }

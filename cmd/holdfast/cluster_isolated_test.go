@@ -15,84 +15,83 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Case 30: the owner is cut off from the cluster and goes on, the others start a
-// second activation. What the old one writes, answers, sends and ends never gets
-// out, and it fails at its next access to the storage.
-func TestCase30IsolatedOwner(t *testing.T) {
+// An isolated owner keeps running while the other nodes start a second activation. None of the old
+// activation's writes, responses or frames may become visible.
+func TestIsolatedOwnerIsFenced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSimulation(t, 30, flaws{})
+		s := newSimulation(t, 30, injectedBugs{})
 		defer s.Close()
-		p := &plot{sim: s}
-		who, err := p.castAround("Probe/0")
+		p := &simDriver{sim: s}
+		loc, err := p.formAndLocate("Probe/0")
 		if err != nil {
 			t.Fatal(err)
 		}
-		l := s.loadOf(who.others)
-		c := l.client(0, habit{patience: 5 * time.Second})
+		l := s.startLoad(loc.others)
+		c := l.client(0, workload{timeout: 5 * time.Second})
 		defer c.http.CloseIdleConnections()
-		must := func(door string, a ask) {
+		must := func(gateway string, a opInput) {
 			t.Helper()
-			if f := c.do(door, who.object, a); f != fateKnown {
-				t.Errorf("%s of %s through %s: fate %v, want an answer", a.verb, who.object, door, f)
+			if f := c.do(gateway, loc.object, a); f != outcomeOK {
+				t.Errorf("%s of %s through %s: outcome %v, want success", a.verb, loc.object, gateway, f)
 			}
 		}
-		must(who.owner, ask{"put", "a", "before"})
-		c.alarm(who.owner, who.object) // due when the owner is alone
-		room, socket := s.roomOf(t, who)
+		must(loc.owner, opInput{"put", "a", "before"})
+		c.alarm(loc.owner, loc.object) // due during the partition
+		room, socket := s.dialOwnedRoom(t, loc)
 		defer socket.Close()
-		if err := say(socket, "before"); err != nil {
+		if err := sendChat(socket, "before"); err != nil {
 			t.Fatalf("message before: %v", err)
 		}
 
-		p.apart(who.owner)
-		put := make(chan fate, 1)
+		p.isolate(loc.owner)
+		put := make(chan opOutcome, 1)
 		go func() {
-			lost := l.client(1, habit{patience: 20 * time.Second})
+			lost := l.client(1, workload{timeout: 20 * time.Second})
 			defer lost.http.CloseIdleConnections()
-			put <- lost.do(who.owner, who.object, ask{"put", "a", "lost"})
+			put <- lost.do(loc.owner, loc.object, opInput{"put", "a", "lost"})
 		}()
 		socket.SetReadDeadline(time.Now().Add(10 * time.Second))
-		heard := make(chan error, 1)
-		go func() { heard <- say(socket, "lost") }()
+		received := make(chan error, 1)
+		go func() { received <- sendChat(socket, "lost") }()
 		time.Sleep(2 * time.Second)
-		must(who.others[0], ask{"put", "a", "after"})
-		must(who.others[1], ask{verb: "get", key: "a"})
-		if f := c.do(who.owner, who.object, ask{verb: "get", key: "a"}); f == fateKnown {
+		must(loc.others[0], opInput{"put", "a", "after"})
+		must(loc.others[1], opInput{verb: "get", key: "a"})
+		if f := c.do(loc.owner, loc.object, opInput{verb: "get", key: "a"}); f == outcomeOK {
 			t.Error("an owner that is cut off answered a read")
 		}
-		if f := <-put; f == fateKnown {
+		if f := <-put; f == outcomeOK {
 			t.Error("an owner that is cut off acknowledged a write")
 		}
-		if err := <-heard; err == nil {
+		if err := <-received; err == nil {
 			t.Error("an owner that is cut off sent a frame")
 		}
 		s.Heal()
 		time.Sleep(3 * time.Second)
-		must(who.owner, ask{"put", "b", "again"})
-		if err := s.closing(l); err != nil {
+		must(loc.owner, opInput{"put", "b", "again"})
+		if err := s.finish(l); err != nil {
 			t.Error(err)
 		}
-		if said := s.messages(t, c, who.others[0], room); slices.Contains(said, "lost") && len(said) != 2 || said[0] != "before" {
-			t.Errorf("the room has %q, want what was said before, and the other message at most once", said)
+		if said := s.messages(t, c, loc.others[0], room); slices.Contains(said, "lost") && len(said) != 2 || said[0] != "before" {
+			t.Errorf("the room has %q, want the first message and the second at most once", said)
 		}
 	})
 }
 
-// roomOf opens a socket, through the owner, to a room that it owns, too.
-func (s *simulation) roomOf(t *testing.T, who cast) (room string, socket *websocket.Conn) {
+// dialOwnedRoom opens a socket through the owner to a room that it also owns.
+func (s *simulation) dialOwnedRoom(t *testing.T, loc objectLocation) (room string, socket *websocket.Conn) {
 	t.Helper()
-	ids, _ := s.Node(who.owner).Internals().Host.IDs("ChatRoom")
+	ids, _ := s.Node(loc.owner).Internals().Host.IDs("ChatRoom")
 	for i := range 100 {
 		name := fmt.Sprint(i)
 		id, err := ids.Named(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s.OwnerOf(placement.ShardID(shardOfObject(id))) != who.owner {
+		if s.OwnerOf(placement.ShardID(shardOfObject(id))) != loc.owner {
 			continue
 		}
 		dialer := websocket.Dialer{NetDialContext: s.Network.Dial}
-		socket, _, err := dialer.DialContext(t.Context(), "ws://"+who.owner+":80/objects/ChatRoom/"+name, nil)
+		socket, _, err := dialer.DialContext(t.Context(), "ws://"+loc.owner+":80/objects/ChatRoom/"+name, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -102,16 +101,16 @@ func (s *simulation) roomOf(t *testing.T, who cast) (room string, socket *websoc
 	return "", nil
 }
 
-// messages returns what was said in a room.
-func (s *simulation) messages(t *testing.T, c *simClient, door, room string) []string {
+// messages returns a room's messages.
+func (s *simulation) messages(t *testing.T, c *simClient, gateway, room string) []string {
 	t.Helper()
 	c.load = &simLoad{sim: s, ctx: t.Context()}
-	var answer struct{ Messages []struct{ Text string } }
-	if err := c.fetch(door, http.MethodGet, room+"/messages", "", &answer); err != nil {
+	var result struct{ Messages []struct{ Text string } }
+	if err := c.fetch(gateway, http.MethodGet, room+"/messages", "", &result); err != nil {
 		t.Fatal(err)
 	}
 	var said []string
-	for _, m := range answer.Messages {
+	for _, m := range result.Messages {
 		said = append(said, strings.TrimSpace(m.Text))
 	}
 	return append(said, "")[:max(1, len(said))]

@@ -15,41 +15,41 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Times of clients who send a call again, with its key, until it has an answer.
+// Retry timing for requests with an idempotency key.
 const (
 	keyedPause  = 30 * time.Millisecond
-	keyedGiveUp = 30 * time.Second // once the load is to end
+	keyedGiveUp = 30 * time.Second // after the load is stopped
 )
 
-// keyedAnswer is what a client was told, and has to be told again.
-type keyedAnswer struct {
+// keyedExchange is a request with an idempotency key and the response that a retry must replay.
+type keyedExchange struct {
 	path, key, body string
-	answer          string
+	response        string
 }
 
-// insist makes a call under a key until it is answered, and writes it down as one.
-func (c *simClient) insist(object string, a ask) fate {
-	at := c.load.sim.ledger.begin(c.id, object, a)
-	method, path, body := request(object, a)
+// doKeyed retries an operation with one idempotency key and records it as a single operation.
+func (c *simClient) doKeyed(object string, a opInput) opOutcome {
+	at := c.load.sim.history.begin(c.id, object, a)
+	method, path, body := encodeOp(object, a)
 	if method != http.MethodPost {
 		panic("a call that only reads needs no key")
 	}
-	answer, err := c.repeat(path, body)
-	var t told
-	f := fateUnknown
+	result, err := c.retryKeyed(path, body)
+	var t opOutput
+	f := outcomeUnknown
 	if err == nil {
-		if t, err = parseTold(object, a, []byte(answer)); err == nil {
-			f = fateKnown
+		if t, err = decodeOutput(object, a, []byte(result)); err == nil {
+			f = outcomeOK
 		}
 	}
-	c.load.sim.ledger.end(at, t, f)
+	c.load.sim.history.end(at, t, f)
 	return f
 }
 
-// repeat sends a call through any door until it has an answer. The error is how it
-// failed for good, or last before the client gave up.
-func (c *simClient) repeat(path, body string) (answer string, err error) {
-	k := keyedAnswer{path: path, key: c.newValue(), body: body}
+// retryKeyed retries a request through random gateways. It returns a permanent error, or the last
+// one if it gives up.
+func (c *simClient) retryKeyed(path, body string) (result string, err error) {
+	k := keyedExchange{path: path, key: c.newValue(), body: body}
 	ctx, cancel := context.WithCancel(c.load.ctx)
 	defer cancel()
 	go func() {
@@ -60,22 +60,22 @@ func (c *simClient) repeat(path, body string) (answer string, err error) {
 		}
 	}()
 	for {
-		err := errNoDoor
-		if door := c.door(); door != "" {
-			k.answer, _, err = c.sendKeyed(ctx, door, k)
+		err := errNoGateway
+		if gateway := c.pickGateway(); gateway != "" {
+			k.response, _, err = c.sendKeyed(ctx, gateway, k)
 		}
 		var status *statusError
 		switch again := errors.As(err, &status) && strings.Contains(status.body, "idempotency_in_progress"); {
 		case err == nil:
 			c.load.mu.Lock()
-			c.load.answered = append(c.load.answered, k)
+			c.load.completed = append(c.load.completed, k)
 			c.load.mu.Unlock()
-			return k.answer, nil
-		case errors.Is(err, errNoDoor), again:
+			return k.response, nil
+		case errors.Is(err, errNoGateway), again:
 		case status != nil && status.status < http.StatusInternalServerError:
 			return "", err
 		default:
-			c.fate(err)
+			c.classify(err)
 		}
 		timer := time.NewTimer(keyedPause)
 		select {
@@ -86,34 +86,34 @@ func (c *simClient) repeat(path, body string) (answer string, err error) {
 	}
 }
 
-var errNoDoor = errors.New("there is nobody to ask")
+var errNoGateway = errors.New("no gateway available")
 
-// sendKeyed sends a call once. The client's library sends nothing again by itself.
-func (c *simClient) sendKeyed(ctx context.Context, door string, k keyedAnswer) (answer string, replayed bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, c.patience)
+// sendKeyed sends a request exactly once.
+func (c *simClient) sendKeyed(ctx context.Context, gateway string, k keyedExchange) (result string, replayed bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	url := "http://" + door + ":80/objects/" + k.path
-	status, header, answer, err := sendKeyed(ctx, c.http, url, k.key, k.body)
+	url := "http://" + gateway + ":80/objects/" + k.path
+	status, header, result, err := sendKeyed(ctx, c.http, url, k.key, k.body)
 	if err == nil && status != http.StatusOK {
-		err = &statusError{method: http.MethodPost, url: url, status: status, body: answer}
+		err = &statusError{method: http.MethodPost, url: url, status: status, body: result}
 	}
-	return answer, header.Get("Idempotency-Replayed") == "true", err
+	return result, header.Get("Idempotency-Replayed") == "true", err
 }
 
-// replays asks once more, through any door, for some of the answers under a key.
-func (l *simLoad) replays(c *simClient, random *rand.Rand) error {
+// checkReplays repeats a sample of completed requests and expects the same responses.
+func (l *simLoad) checkReplays(c *simClient, random *rand.Rand) error {
 	const most = 20
 	l.mu.Lock()
-	answered := slices.Clone(l.answered)
+	answered := slices.Clone(l.completed)
 	l.mu.Unlock()
 	random.Shuffle(len(answered), func(i, j int) { answered[i], answered[j] = answered[j], answered[i] })
 	up := l.sim.Up()
 	var errs []error
 	for i, k := range answered[:min(most, len(answered))] {
-		errs = append(errs, l.sim.Eventually("the answer under the key "+k.key, 5*time.Second, func() error {
-			answer, replayed, err := c.sendKeyed(l.sim.t.Context(), up[i%len(up)], k)
-			if err == nil && (answer != k.answer || !replayed) {
-				err = fmt.Errorf("%s was answered %q, and is now %q, replayed: %v", k.path, k.answer, answer, replayed)
+		errs = append(errs, l.sim.Eventually("replay of key "+k.key, 5*time.Second, func() error {
+			result, replayed, err := c.sendKeyed(l.sim.t.Context(), up[i%len(up)], k)
+			if err == nil && (result != k.response || !replayed) {
+				err = fmt.Errorf("%s was answered %q, and is now %q, replayed: %v", k.path, k.response, result, replayed)
 			}
 			return err
 		}))
@@ -121,37 +121,37 @@ func (l *simLoad) replays(c *simClient, random *rand.Rand) error {
 	return errors.Join(errs...)
 }
 
-// pair is a class whose calls write twice, with an outside wait in between.
+// twoStepObject is a class whose handler writes twice, with a yield point in between.
 //
 //	POST /do  value  "done"
-//	GET /log         {"said":["first VALUE", "second VALUE", …]}
-type pair struct {
+//	GET /log         {"messages":["first VALUE", "second VALUE", …]}
+type twoStepObject struct {
 	state *actor.State
 	last  int64
 }
 
-// pairWait is between the two writes of a pair.
-const pairWait = 20 * time.Millisecond
+// twoStepDelay separates the two writes.
+const twoStepDelay = 20 * time.Millisecond
 
-func newPair(ctx context.Context, state *actor.State) (http.Handler, error) {
+func newTwoStepObject(ctx context.Context, state *actor.State) (http.Handler, error) {
 	last, _, err := actor.Get[int64](ctx, state.Storage(), "last")
-	return &pair{state, last}, err
+	return &twoStepObject{state, last}, err
 }
 
 // ServeHTTP implements http.Handler.
-func (p *pair) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (p *twoStepObject) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := p.serve(w, r); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 	}
 }
 
-func (p *pair) serve(w http.ResponseWriter, r *http.Request) error {
+func (p *twoStepObject) serve(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	if r.URL.Path == "/log" {
 		var log roomLog
 		said, err := actor.List[string](ctx, p.state.Storage(), actor.ListOptions{Prefix: "said/"})
 		for _, e := range said {
-			log.Said = append(log.Said, e.Value)
+			log.Messages = append(log.Messages, e.Value)
 		}
 		return errors.Join(err, json.NewEncoder(w).Encode(log))
 	}
@@ -159,64 +159,63 @@ func (p *pair) serve(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := p.say(ctx, "first "+string(value)); err != nil {
+	if err := p.appendLine(ctx, "first "+string(value)); err != nil {
 		return err
 	}
-	if err := p.state.Outside(ctx, func(context.Context) error { time.Sleep(pairWait); return nil }); err != nil {
+	if err := p.state.Outside(ctx, func(context.Context) error { time.Sleep(twoStepDelay); return nil }); err != nil {
 		return err
 	}
-	if err := p.say(ctx, "second "+string(value)); err != nil {
+	if err := p.appendLine(ctx, "second "+string(value)); err != nil {
 		return err
 	}
 	_, err = io.WriteString(w, "done")
 	return err
 }
 
-func (p *pair) say(ctx context.Context, line string) error {
+func (p *twoStepObject) appendLine(ctx context.Context, line string) error {
 	p.last++
 	return errors.Join(
 		actor.Put(ctx, p.state.Storage(), "last", p.last),
 		actor.Put(ctx, p.state.Storage(), fmt.Sprintf("said/%09d", p.last), line))
 }
 
-// pairFate is what a client was told of a pair.
-type pairFate struct {
+// twoStepOutcome is the result of a request to a twoStepObject.
+type twoStepOutcome struct {
 	value string
-	done  bool // else it broke off, unless unknown
+	done  bool // if false and known, partially applied
 	known bool
 }
 
-// doPair makes a pair under a key.
-func (c *simClient) doPair(object string) {
+func (c *simClient) doTwoStep(object string) {
 	value := c.newValue()
-	_, err := c.repeat(object+"/do", value)
+	_, err := c.retryKeyed(object+"/do", value)
 	var status *statusError
-	f := pairFate{value: value, done: err == nil, known: err == nil}
+	f := twoStepOutcome{value: value, done: err == nil, known: err == nil}
 	if errors.As(err, &status) && strings.Contains(status.body, "partially_applied") {
 		f.known = true
 	}
 	c.load.mu.Lock()
 	defer c.load.mu.Unlock()
-	if c.load.pairs == nil {
-		c.load.pairs = make(map[string][]pairFate)
+	if c.load.twoSteps == nil {
+		c.load.twoSteps = make(map[string][]twoStepOutcome)
 	}
-	c.load.pairs[object] = append(c.load.pairs[object], f)
+	c.load.twoSteps[object] = append(c.load.twoSteps[object], f)
 }
 
-// checkPairs demands that each pair was written once: whole if it was answered, its
-// first half if it broke off.
-func (l *simLoad) checkPairs(c *simClient) error {
+// checkTwoSteps checks that a successful request made both writes once, and a partially applied one
+// only the first.
+func (l *simLoad) checkTwoSteps(c *simClient) error {
 	var errs []error
-	for object, fates := range l.pairs {
+	for object, outcomes := range l.twoSteps {
 		var log roomLog
 		if err := c.fetch(l.sim.Up()[0], http.MethodGet, object+"/log", "", &log); err != nil {
 			return err
 		}
 		times := make(map[string]int)
-		for _, line := range log.Said {
+		for _, line := range log.Messages {
 			times[line]++
 		}
-		for _, f := range fates {
+		for _, f := range outcomes {
 			first, second := times["first "+f.value], times["second "+f.value]
 			whole, half := first == 1 && second == 1, first == 1 && second == 0
 			if f.known && (f.done && !whole || !f.done && !half) || !f.known && !whole && !half && first+second > 0 {

@@ -18,17 +18,16 @@ import (
 
 // Size of a simulation's load.
 const (
-	simClients  = 5
-	simObjects  = 3 // of each class
-	simThink    = 60 * time.Millisecond
-	simPatience = 8 * time.Second // longer than a gateway's
-	simGuests   = 4
-	simRooms    = 2
-	simStay     = 60 // words
+	simClients         = 5
+	simObjects         = 3 // of each class
+	simThink           = 60 * time.Millisecond
+	simTimeout         = 8 * time.Second // longer than the gateway's timeout
+	simChatClients     = 4
+	simRooms           = 2
+	simMessagesPerConn = 60 // mean
 )
 
-// simLoad is clients who ask any node, one call at a time each, and write down
-// what they are told.
+// simLoad is a set of sequential clients that record their operations.
 type simLoad struct {
 	sim     *simulation
 	cancel  context.CancelFunc
@@ -36,62 +35,60 @@ type simLoad struct {
 	stopped chan struct{}
 	running sync.WaitGroup
 
-	mu       sync.Mutex       // guards the following fields
-	doors    []string         // hosts to ask
-	alarms   map[string]int64 // by probe, the latest due time that was acknowledged
-	sittings []*sitting       // in rooms, all that there ever were
-	regulars []*regular
-	answered []keyedAnswer
-	pairs    map[string][]pairFate // by object
-	errs     []error               // answers that no client should get
-	strict   bool                  // any failure is one
+	mu        sync.Mutex       // guards the following fields
+	gateways  []string         // nodes that clients may use
+	alarms    map[string]int64 // by probe, the latest due time that was acknowledged
+	conns     []*chatConn      // including closed ones
+	sessions  []*sessionClient
+	completed []keyedExchange
+	twoSteps  map[string][]twoStepOutcome // by object
+	errs      []error                     // unexpected responses
+	strict    bool                        // treat every failure as unexpected
 }
 
-// habit is what a client does again and again.
-type habit struct {
-	think    time.Duration // between two calls, on average
-	patience time.Duration // with one call
-	step     func(c *simClient)
+// workload is the behavior of one client.
+type workload struct {
+	think   time.Duration // mean pause between steps
+	timeout time.Duration // per request
+	step    func(c *simClient)
 }
 
-// load starts clients who ask those hosts for anything.
-func (s *simulation) load(doors ...string) *simLoad {
-	var usual []habit
+// startDefaultLoad starts a mix of HTTP and chat clients.
+func (s *simulation) startDefaultLoad(gateways ...string) *simLoad {
+	var usual []workload
 	for range simClients {
-		usual = append(usual, habit{simThink, simPatience, (*simClient).anything})
+		usual = append(usual, workload{simThink, simTimeout, (*simClient).randomOp})
 	}
-	for i := range simGuests {
-		usual = append(usual, talker(fmt.Sprint("Room/", i%simRooms), simThink, simStay))
+	for i := range simChatClients {
+		usual = append(usual, chatWorkload(fmt.Sprint("Room/", i%simRooms), simThink, simMessagesPerConn))
 	}
-	return s.loadOf(doors, usual...)
+	return s.startLoad(gateways, usual...)
 }
 
-// loadOf starts a client for each habit.
-func (s *simulation) loadOf(doors []string, habits ...habit) *simLoad {
+// startLoad starts one client per workload.
+func (s *simulation) startLoad(gateways []string, workloads ...workload) *simLoad {
 	ctx, cancel := context.WithCancel(context.Background())
-	l := &simLoad{sim: s, ctx: ctx, cancel: cancel, stopped: make(chan struct{}), doors: doors, alarms: make(map[string]int64)}
-	for id, h := range habits {
+	l := &simLoad{sim: s, ctx: ctx, cancel: cancel, stopped: make(chan struct{}), gateways: gateways, alarms: make(map[string]int64)}
+	for id, h := range workloads {
 		c := l.client(id, h)
 		l.running.Go(func() { c.run() })
 	}
 	return l
 }
 
-// ask makes clients ask those hosts from now on.
-func (l *simLoad) ask(doors ...string) {
+func (l *simLoad) setGateways(gateways ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.doors = doors
+	l.gateways = gateways
 }
 
-// demand reports whether any call that fails is an error.
-func (l *simLoad) demand(strict bool) {
+func (l *simLoad) setStrict(strict bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.strict = strict
 }
 
-// stop returns when each client has its last answer.
+// stop waits for requests in flight and returns the unexpected responses.
 func (l *simLoad) stop() error {
 	close(l.stopped)
 	l.running.Wait()
@@ -101,9 +98,8 @@ func (l *simLoad) stop() error {
 	return errors.Join(l.errs...)
 }
 
-// simClient is one client.
 type simClient struct {
-	habit
+	workload
 
 	load   *simLoad
 	id     int
@@ -113,10 +109,10 @@ type simClient struct {
 	count  int
 }
 
-func (l *simLoad) client(id int, h habit) *simClient {
+func (l *simLoad) client(id int, h workload) *simClient {
 	host := l.sim.Network.Up("client" + strconv.Itoa(id))
 	return &simClient{
-		habit: h, load: l, id: id, random: rand.New(rand.NewPCG(l.sim.Random.Uint64(), uint64(id))),
+		workload: h, load: l, id: id, random: rand.New(rand.NewPCG(l.sim.Random.Uint64(), uint64(id))),
 		host: host, http: &http.Client{Transport: &http.Transport{DialContext: host.Dial}},
 	}
 }
@@ -135,96 +131,96 @@ func (c *simClient) run() {
 	}
 }
 
-// anything makes one call of any kind to any object through any node.
-func (c *simClient) anything() {
-	door := c.door()
+// randomOp sends a random operation to a random object and gateway.
+func (c *simClient) randomOp() {
+	gateway := c.pickGateway()
 	number := strconv.Itoa(c.random.IntN(simObjects))
 	value := c.newValue()
 	key := string(rune('a' + c.random.IntN(2)))
 	switch kind := c.random.IntN(21); {
 	case kind < 2:
-		c.insist("Counter/"+number, ask{verb: "increment"})
+		c.doKeyed("Counter/"+number, opInput{verb: "increment"})
 	case kind < 5:
-		c.do(door, "Counter/"+number, ask{verb: "increment"})
+		c.do(gateway, "Counter/"+number, opInput{verb: "increment"})
 	case kind < 7:
-		c.do(door, "Counter/"+number, ask{verb: "get"})
+		c.do(gateway, "Counter/"+number, opInput{verb: "get"})
 	case kind < 8:
-		c.insist("EventStore/"+number, ask{verb: "append", value: value})
+		c.doKeyed("EventStore/"+number, opInput{verb: "append", value: value})
 	case kind < 10:
-		c.do(door, "EventStore/"+number, ask{verb: "append", value: value})
+		c.do(gateway, "EventStore/"+number, opInput{verb: "append", value: value})
 	case kind < 11:
-		c.do(door, "EventStore/"+number, ask{verb: "list"})
+		c.do(gateway, "EventStore/"+number, opInput{verb: "list"})
 	case kind < 15:
-		c.do(door, "Probe/"+number, ask{"put", key, value})
+		c.do(gateway, "Probe/"+number, opInput{"put", key, value})
 	case kind < 19:
-		c.do(door, "Probe/"+number, ask{verb: "get", key: key})
+		c.do(gateway, "Probe/"+number, opInput{verb: "get", key: key})
 	case kind < 20:
-		c.doPair("Pair/" + number)
+		c.doTwoStep("TwoStep/" + number)
 	default:
-		c.alarm(door, "Probe/"+number)
+		c.alarm(gateway, "Probe/"+number)
 	}
 }
 
-// door returns a host to ask, or "" if there is none.
-func (c *simClient) door() string {
+// pickGateway returns a random gateway, or "" if there is none.
+func (c *simClient) pickGateway() string {
 	c.load.mu.Lock()
 	defer c.load.mu.Unlock()
-	if len(c.load.doors) == 0 {
+	if len(c.load.gateways) == 0 {
 		return ""
 	}
-	return c.load.doors[c.random.IntN(len(c.load.doors))]
+	return c.load.gateways[c.random.IntN(len(c.load.gateways))]
 }
 
-// newValue returns a value that nobody has written before.
+// newValue returns a unique value.
 func (c *simClient) newValue() string {
 	c.count++
 	return fmt.Sprintf("%d-%d", c.id, c.count)
 }
 
-// do makes a call and writes down how it ended.
-func (c *simClient) do(door, object string, a ask) fate {
-	at := c.load.sim.ledger.begin(c.id, object, a)
-	answer, err := c.call(door, object, a)
-	f := c.fate(err)
-	c.load.sim.ledger.end(at, answer, f)
+// do executes and records an operation.
+func (c *simClient) do(gateway, object string, a opInput) opOutcome {
+	at := c.load.sim.history.begin(c.id, object, a)
+	result, err := c.execute(gateway, object, a)
+	f := c.classify(err)
+	c.load.sim.history.end(at, result, f)
 	return f
 }
 
-// fate says what an error means, and notes it if it must not be.
-func (c *simClient) fate(err error) fate {
+// classify maps an error to an outcome and records unexpected errors.
+func (c *simClient) classify(err error) opOutcome {
 	var status *statusError
 	var network *net.OpError
-	f, fine := fateUnknown, true
+	f, fine := outcomeUnknown, true
 	switch {
 	case err == nil:
-		return fateKnown
+		return outcomeOK
 	case errors.As(err, &status) && status.status == http.StatusServiceUnavailable:
-		f = fateRefused
+		f = outcomeRejected
 	case errors.As(err, &status):
 		fine = status.status == http.StatusGatewayTimeout && strings.Contains(status.body, "outcome_unknown")
 	case errors.As(err, &network) && network.Op == "dial":
-		f = fateRefused
+		f = outcomeRejected
 	}
 	c.load.mu.Lock()
 	defer c.load.mu.Unlock()
 	if !fine || c.load.strict {
-		c.load.errs = append(c.load.errs, fmt.Errorf("after %v a client was told: %w", time.Since(c.load.sim.begun), err))
+		c.load.errs = append(c.load.errs, fmt.Errorf("after %v a client received: %w", time.Since(c.load.sim.begun), err))
 	}
 	return f
 }
 
-// call makes a call and reads the answer.
-func (c *simClient) call(door, object string, a ask) (told, error) {
-	method, path, body := request(object, a)
-	data, err := c.send(door, method, path, body)
+// execute executes an operation without recording it.
+func (c *simClient) execute(gateway, object string, a opInput) (opOutput, error) {
+	method, path, body := encodeOp(object, a)
+	data, err := c.send(gateway, method, path, body)
 	if err != nil {
-		return told{}, err
+		return opOutput{}, err
 	}
-	return parseTold(object, a, data)
+	return decodeOutput(object, a, data)
 }
 
-// request returns what is sent for a call.
-func request(object string, a ask) (method, path, body string) {
+// encodeOp returns the HTTP request for an operation.
+func encodeOp(object string, a opInput) (method, path, body string) {
 	class, _, _ := strings.Cut(object, "/")
 	method = http.MethodPost
 	switch class + " " + a.verb {
@@ -244,53 +240,52 @@ func request(object string, a ask) (method, path, body string) {
 	return method, object + path, body
 }
 
-// parseTold reads the answer to a call.
-func parseTold(object string, a ask, data []byte) (told, error) {
-	var answer struct {
+func decodeOutput(object string, a opInput, data []byte) (opOutput, error) {
+	var result struct {
 		Value   json.RawMessage // a number or a string
 		Version int64
 		Events  []struct{ Data string }
 	}
-	if err := json.Unmarshal(data, &answer); err != nil {
-		return told{}, err
+	if err := json.Unmarshal(data, &result); err != nil {
+		return opOutput{}, err
 	}
-	t := told{number: answer.Version}
+	t := opOutput{number: result.Version}
 	switch class, _, _ := strings.Cut(object, "/"); class {
 	case "Counter":
-		return t, json.Unmarshal(answer.Value, &t.number)
+		return t, json.Unmarshal(result.Value, &t.number)
 	case "Probe":
-		return t, json.Unmarshal(answer.Value, &t.text)
+		return t, json.Unmarshal(result.Value, &t.text)
 	}
-	for _, event := range answer.Events {
+	for _, event := range result.Events {
 		t.text += event.Data + " "
 	}
 	if a.verb == "list" {
-		t.number = int64(len(answer.Events))
+		t.number = int64(len(result.Events))
 	}
 	return t, nil
 }
 
-func (c *simClient) send(door, method, path, body string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(c.load.ctx, c.patience)
+func (c *simClient) send(gateway, method, path, body string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(c.load.ctx, c.timeout)
 	defer cancel()
-	return tryCall(ctx, c.http, method, "http://"+door+":80/objects/"+c.load.sim.path(path), body)
+	return tryHTTP(ctx, c.http, method, "http://"+gateway+":80/objects/"+c.load.sim.path(path), body)
 }
 
-func (c *simClient) fetch(door, method, path, body string, answer any) error {
-	data, err := c.send(door, method, path, body)
+func (c *simClient) fetch(gateway, method, path, body string, result any) error {
+	data, err := c.send(gateway, method, path, body)
 	if err != nil {
 		return err
 	}
-	return json.Unmarshal(data, answer)
+	return json.Unmarshal(data, result)
 }
 
 // alarm sets a probe's alarm.
-func (c *simClient) alarm(door, object string) {
-	var answer probeAnswer
-	if c.fate(c.fetch(door, http.MethodPost, object+"/alarm", "", &answer)) != fateKnown {
+func (c *simClient) alarm(gateway, object string) {
+	var result probeResponse
+	if c.classify(c.fetch(gateway, http.MethodPost, object+"/alarm", "", &result)) != outcomeOK {
 		return
 	}
 	c.load.mu.Lock()
 	defer c.load.mu.Unlock()
-	c.load.alarms[object] = max(c.load.alarms[object], answer.Due)
+	c.load.alarms[object] = max(c.load.alarms[object], result.Due)
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// newNotes makes an object that writes notes down and passes them on.
+// newNotes returns an object that stores notes and sends them to its sockets.
 //
 //	GET /              a socket, with ?as=NAME
-//	POST /note?text=T  all get T; with &to=NAME only that guest does
+//	POST /note?text=T  sends T to all sockets, or with &to=NAME to one
 func newNotes(_ context.Context, state *actor.State) (http.Handler, error) {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q, ctx := r.URL.Query(), r.Context()
@@ -38,37 +38,37 @@ func newNotes(_ context.Context, state *actor.State) (http.Handler, error) {
 	}), nil
 }
 
-// noteReader is a guest with a session that gets notes. What a connection brings has
-// no gap: neither in itself nor to what came before.
+// noteReader is a client with a session. It checks that notes arrive without gaps, within and
+// across connections.
 type noteReader struct {
 	client *simClient
 	name   string
 	object string
 
-	mu    sync.Mutex // guards the following fields
-	sent  []string   // to this guest
-	heard int        // of sent
-	wrong error
+	mu       sync.Mutex // guards the following fields
+	sent     []string   // notes addressed to this client
+	received int        // length of the received prefix of sent
+	wrong    error
 }
 
-// visit opens a connection, which has to go on with the session if there was one.
-func (r *noteReader) visit(door, session string) (*websocket.Conn, error) {
+// connect opens a connection and checks its Holdfast-Session header.
+func (r *noteReader) connect(gateway, session string) (*websocket.Conn, error) {
 	dialer := websocket.Dialer{NetDialContext: r.client.host.Dial}
-	url := fmt.Sprintf("ws://%s:80/objects/%s?as=%s&holdfast-session=the-session-key-of-%s", door, r.object, r.name, r.name)
-	ctx, cancel := context.WithTimeout(context.Background(), simPatience)
+	url := fmt.Sprintf("ws://%s:80/objects/%s?as=%s&holdfast-session=the-session-key-of-%s", gateway, r.object, r.name, r.name)
+	ctx, cancel := context.WithTimeout(context.Background(), simTimeout)
 	defer cancel()
 	socket, response, err := dialer.DialContext(ctx, url, nil)
 	if err != nil {
 		return nil, handshakeError(response, err)
 	}
 	if got := response.Header.Get("Holdfast-Session"); got != session {
-		return nil, errors.Join(fmt.Errorf("the session of %s at %s is %q, want %q", r.name, door, got, session), socket.Close())
+		return nil, errors.Join(fmt.Errorf("the session of %s at %s is %q, want %q", r.name, gateway, got, session), socket.Close())
 	}
-	go r.listen(socket)
+	go r.readLoop(socket)
 	return socket, nil
 }
 
-func (r *noteReader) listen(socket *websocket.Conn) {
+func (r *noteReader) readLoop(socket *websocket.Conn) {
 	last := -1
 	for {
 		_, data, err := socket.ReadMessage()
@@ -77,10 +77,10 @@ func (r *noteReader) listen(socket *websocket.Conn) {
 		}
 		r.mu.Lock()
 		index := slices.Index(r.sent, string(data))
-		if index < 0 || index > r.heard || last >= 0 && index != last+1 {
-			r.wrong = errors.Join(r.wrong, fmt.Errorf("%s gets note %d after %d, and had %d: %q", r.name, index, last, r.heard, data))
+		if index < 0 || index > r.received || last >= 0 && index != last+1 {
+			r.wrong = errors.Join(r.wrong, fmt.Errorf("%s gets note %d after %d, and had %d: %q", r.name, index, last, r.received, data))
 		}
-		last, r.heard = index, max(r.heard, index+1)
+		last, r.received = index, max(r.received, index+1)
 		r.mu.Unlock()
 	}
 }
@@ -91,38 +91,38 @@ func (r *noteReader) expect(text string) {
 	r.sent = append(r.sent, text)
 }
 
-// complete is nil when the guest has all of its notes.
+// complete returns nil once all notes have arrived.
 func (r *noteReader) complete() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.heard < len(r.sent) {
-		return fmt.Errorf("%s has %d of %d notes", r.name, r.heard, len(r.sent))
+	if r.received < len(r.sent) {
+		return fmt.Errorf("%s has %d of %d notes", r.name, r.received, len(r.sent))
 	}
 	return r.wrong
 }
 
-// lostBoth has a guest's gateway and the owner of its object end at once, while
-// another gateway does not confirm what its guest has got, so that the object keeps
-// some of the older notes for it, and not those that were for the first guest alone.
-func (p *plot) lostBoth() error {
-	who, err := p.castAround("Notes/0")
+// ownerAndGatewayCrash crashes a client's gateway and the owner together. A second gateway
+// withholds its acknowledgements, so the object retains old broadcast notes but not those addressed
+// only to the first client.
+func (p *simDriver) ownerAndGatewayCrash() error {
+	loc, err := p.formAndLocate("Notes/0")
 	if err != nil {
 		return err
 	}
-	p.load = p.sim.loadOf(every())
-	writer := p.load.client(0, habit{patience: simPatience})
+	p.load = p.sim.startLoad(scenarioNodes())
+	writer := p.load.client(0, workload{timeout: simTimeout})
 	defer writer.http.CloseIdleConnections()
-	ada := &noteReader{client: p.load.client(1, habit{}), name: "ada", object: who.object}
-	bob := &noteReader{client: p.load.client(2, habit{}), name: "bob", object: who.object}
-	gateway, stays := who.others[0], who.others[1]
+	ada := &noteReader{client: p.load.client(1, workload{}), name: "ada", object: loc.object}
+	bob := &noteReader{client: p.load.client(2, workload{}), name: "bob", object: loc.object}
+	gateway, stays := loc.others[0], loc.others[1]
 	var sockets []*websocket.Conn
 	defer func() {
 		for _, socket := range sockets {
 			_ = socket.Close()
 		}
 	}()
-	visit := func(r *noteReader, door, session string) error {
-		socket, err := r.visit(door, session)
+	visit := func(r *noteReader, gateway, session string) error {
+		socket, err := r.connect(gateway, session)
 		if err == nil {
 			sockets = append(sockets, socket)
 		}
@@ -136,7 +136,7 @@ func (p *plot) lostBoth() error {
 			} else {
 				bob.expect(text)
 			}
-			if _, err := writer.send(stays, http.MethodPost, who.object+"/note?text="+text+"&to="+to, ""); err != nil {
+			if _, err := writer.send(stays, http.MethodPost, loc.object+"/note?text="+text+"&to="+to, ""); err != nil {
 				return err
 			}
 			time.Sleep(p.between(0, 100*time.Millisecond))
@@ -146,24 +146,24 @@ func (p *plot) lostBoth() error {
 	if err := errors.Join(visit(ada, gateway, "new"), visit(bob, stays, "new")); err != nil {
 		return err
 	}
-	p.tell("%s owns %s, ada is at %s, and bob at %s, which does not reach him", who.owner, who.object, gateway, stays)
+	p.logf("%s owns %s; ada uses %s; bob uses %s and receives nothing", loc.owner, loc.object, gateway, stays)
 	p.sim.Network.Cut(stays, "client2", true)
 	if err := write(16); err != nil {
 		return err
 	}
-	p.tell("ada does not hear %s any more", gateway)
+	p.logf("ada receives nothing from %s", gateway)
 	p.sim.Network.Cut(gateway, "client1", true)
 	if err := write(4); err != nil {
 		return err
 	}
-	p.crashed(who.owner, false)
-	p.crashed(gateway, false)
-	if err := p.reach(every()); err != nil {
+	p.crash(loc.owner, false)
+	p.crash(gateway, false)
+	if err := p.healAndSettle(scenarioNodes()); err != nil {
 		return err
 	}
 	if err := errors.Join(visit(ada, stays, "resumed"), write(4)); err != nil {
 		return err
 	}
 	p.sim.Network.Cut(stays, "client2", false)
-	return p.sim.Eventually("all notes", roomPatience, func() error { return errors.Join(ada.complete(), bob.complete()) })
+	return p.sim.Eventually("all notes", chatDeliveryTimeout, func() error { return errors.Join(ada.complete(), bob.complete()) })
 }

@@ -8,42 +8,41 @@ import (
 	"testing"
 )
 
-// plan says by which dice a plot is played: first those of a seed, and after some rounds of
-// faults those of another one. Its text, as 17+3:42, is all that is needed to play it again.
-type plan struct {
-	seed  uint64
-	turns []turn // by round, which grows
+// simPlan determines the random choices of a simulation run. Its text form suffices to replay the
+// run: 17+3:42 starts with seed 17 and switches to seed 42 after three rounds of faults.
+type simPlan struct {
+	seed    uint64
+	reseeds []reseed // in round order
 }
 
-// turn gives a plot new dice after so many rounds of faults.
-type turn struct {
+// reseed switches to a new seed after a number of rounds.
+type reseed struct {
 	round int
 	seed  uint64
 }
 
 const (
-	// roundsAfterTurn is how many rounds a plot has at least with its last dice.
-	roundsAfterTurn = 3
-	// maxRounds bounds a plot: each takes some seconds of the cluster's time.
+	// roundsAfterReseed is the minimum number of rounds with the last seed.
+	roundsAfterReseed = 3
+	// maxRounds limits the length of a run.
 	maxRounds = 12
 )
 
-func (p plan) String() string {
+func (p simPlan) String() string {
 	text := strconv.FormatUint(p.seed, 10)
-	for _, t := range p.turns {
+	for _, t := range p.reseeds {
 		text += fmt.Sprintf("+%d:%d", t.round, t.seed)
 	}
 	return text
 }
 
-// parsePlan reads what String wrote.
-func parsePlan(text string) (plan, error) {
+func parsePlan(text string) (simPlan, error) {
 	parts := strings.Split(text, "+")
 	seed, err := strconv.ParseUint(parts[0], 10, 64)
-	p := plan{seed: seed}
+	p := simPlan{seed: seed}
 	last := 0
 	for _, part := range parts[1:] {
-		t := turn{}
+		t := reseed{}
 		if _, scanned := fmt.Sscanf(part, "%d:%d", &t.round, &t.seed); err == nil {
 			err = scanned
 		}
@@ -51,31 +50,31 @@ func parsePlan(text string) (plan, error) {
 			err = fmt.Errorf("round %d after round %d", t.round, last)
 		}
 		last = t.round
-		p.turns = append(p.turns, t)
+		p.reseeds = append(p.reseeds, t)
 	}
 	if err != nil || p.String() != text {
-		return plan{}, fmt.Errorf("plan %q: want a seed, as 17, or one with turns, as 17+3:42: %w", text, err)
+		return simPlan{}, fmt.Errorf("plan %q: want a form like 17 or 17+3:42: %w", text, err)
 	}
 	return p, nil
 }
 
-// fork returns the plan that is the same for so many rounds and goes on with other dice.
-func (p plan) fork(round int, seed uint64) plan {
-	kept := slices.DeleteFunc(slices.Clone(p.turns), func(t turn) bool { return t.round >= round })
-	return plan{seed: p.seed, turns: append(kept, turn{round, seed})}
+// fork returns a plan that matches p for the given number of rounds and then uses seed.
+func (p simPlan) fork(round int, seed uint64) simPlan {
+	kept := slices.DeleteFunc(slices.Clone(p.reseeds), func(t reseed) bool { return t.round >= round })
+	return simPlan{seed: p.seed, reseeds: append(kept, reseed{round, seed})}
 }
 
-// rounds returns how many rounds of faults there are, of which a plot wants so many.
-func (p plan) rounds(wanted int) int {
-	if len(p.turns) == 0 {
+// rounds extends the wanted number of rounds to cover the last reseed.
+func (p simPlan) rounds(wanted int) int {
+	if len(p.reseeds) == 0 {
 		return wanted
 	}
-	return min(max(wanted, p.turns[len(p.turns)-1].round+roundsAfterTurn), maxRounds)
+	return min(max(wanted, p.reseeds[len(p.reseeds)-1].round+roundsAfterReseed), maxRounds)
 }
 
-// dice returns the seed of the dice that a round brings, if it brings any.
-func (p plan) dice(round int) (seed uint64, ok bool) {
-	for _, t := range p.turns {
+// seedAt returns the seed that takes over at round, if any.
+func (p simPlan) seedAt(round int) (seed uint64, ok bool) {
+	for _, t := range p.reseeds {
 		if t.round == round {
 			return t.seed, true
 		}
@@ -84,7 +83,7 @@ func (p plan) dice(round int) (seed uint64, ok bool) {
 }
 
 func TestPlan(t *testing.T) {
-	p := plan{seed: 17}.fork(3, 42).fork(5, 7)
+	p := simPlan{seed: 17}.fork(3, 42).fork(5, 7)
 	if got := p.String(); got != "17+3:42+5:7" {
 		t.Errorf("plan = %s, want 17+3:42+5:7", got)
 	}
@@ -99,9 +98,9 @@ func TestPlan(t *testing.T) {
 		}
 	}
 	if got := p.fork(4, 1).String(); got != "17+3:42+4:1" {
-		t.Errorf("a fork in round 4 = %s, want that it forgets what came later", got)
+		t.Errorf("a fork in round 4 = %s, want later reseeds dropped", got)
 	}
 	if got := p.rounds(6); got != 8 {
-		t.Errorf("the plot has %d rounds, want 3 after the last turn", got)
+		t.Errorf("the run has %d rounds, want 3 after the last reseed", got)
 	}
 }

@@ -11,102 +11,99 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// plot is what happens to a simulation, chosen by its seed: the same to the same nodes at the
-// same times (TestClusterSeedRepeats), but where a node that is cut off takes long to stop.
-// What comes of it also depends on the scheduler: on which of the goroutines that are ready
-// at one moment goes first, on which ready case a select takes, and on the time-outs and IDs
-// that the libraries and nodes draw at random.
-type plot struct {
-	sim   *simulation
-	plan  plan
-	quiet bool // no faults, and no call may fail
-	load  *simLoad
-	round int           // of faults, the present one
-	story []string      // what happened, for whoever has to find out why
-	ends  []func()      // of faults that have begun
-	now   time.Duration // since the simulation began, when the last pause ended
+// simDriver injects faults into a simulation. The seed determines which fault hits which node and
+// when (TestClusterSeedRepeats), unless an isolated node is slow to stop. The result also depends
+// on goroutine scheduling, select order, and the random timeouts and IDs inside the nodes.
+type simDriver struct {
+	sim       *simulation
+	plan      simPlan
+	faultFree bool // no faults, and no request may fail
+	load      *simLoad
+	round     int           // current round of faults
+	log       []string      // for failure reports
+	heals     []func()      // of active faults, oldest first
+	now       time.Duration // scheduled end of the last pause
 }
 
-// Lengths of a plot.
+// Timing of a run.
 const (
-	plotFaults = 6               // rounds
-	plotStop   = 2 * time.Second // for a node to stop in order
-	plotCatch  = 5 * time.Second // after a fault that took longer than planned, the plot goes on at a multiple of it
-	faultLeast = 200 * time.Millisecond
-	faultMost  = 3 * time.Second
+	faultRounds      = 6
+	stopAllowance    = 2 * time.Second // allowance for a graceful stop
+	scheduleQuantum  = 5 * time.Second // after an overrun, the schedule resumes at a multiple of this
+	minFaultDuration = 200 * time.Millisecond
+	maxFaultDuration = 3 * time.Second
 )
 
-func (p *plot) tell(format string, args ...any) {
-	p.story = append(p.story, fmt.Sprintf("%8.3f  ", time.Since(p.sim.begun).Seconds())+fmt.Sprintf(format, args...))
+func (p *simDriver) logf(format string, args ...any) {
+	p.log = append(p.log, fmt.Sprintf("%8.3f  ", time.Since(p.sim.begun).Seconds())+fmt.Sprintf(format, args...))
 }
 
-// String tells the story.
-func (p *plot) String() string { return strings.Join(p.story, "\n") }
+func (p *simDriver) String() string { return strings.Join(p.log, "\n") }
 
-// chance says yes in one of n cases.
-func (p *plot) chance(n int) bool { return p.sim.Random.IntN(n) == 0 }
+// chance returns true with probability 1/n.
+func (p *simDriver) chance(n int) bool { return p.sim.Random.IntN(n) == 0 }
 
-// between returns a time.
-func (p *plot) between(least, most time.Duration) time.Duration {
+// between returns a random duration.
+func (p *simDriver) between(least, most time.Duration) time.Duration {
 	return least + time.Duration(p.sim.Random.Int64N(int64(most-least)))
 }
 
-// pause lets time pass since the last pause, whatever the cluster has taken of it, so that
-// what happens when is up to the seed.
-func (p *plot) pause(d time.Duration) {
+// pause sleeps until d after the end of the previous pause, so that the schedule depends only on
+// the seed.
+func (p *simDriver) pause(d time.Duration) {
 	p.now += d
 	if now := time.Since(p.sim.begun); p.now < now {
-		p.now = now.Truncate(plotCatch) + plotCatch
+		p.now = now.Truncate(scheduleQuantum) + scheduleQuantum
 	}
 	time.Sleep(p.now - time.Since(p.sim.begun))
 }
 
-// begun returns the nodes that run but for one, whether they serve already or not: how long
-// a start takes is not up to the seed.
-func (p *plot) begun(except string) []string {
+// startedNodes includes nodes that are still starting, since startup time does not depend on the
+// seed.
+func (p *simDriver) startedNodes(except string) []string {
 	return slices.DeleteFunc(p.sim.Names(), func(name string) bool { return name == except || p.sim.Node(name).Host() == nil })
 }
 
-// pick returns one of the nodes that run, or "".
-func (p *plot) pick() string {
-	begun := p.begun("")
+// pick returns a random started node, or "".
+func (p *simDriver) pick() string {
+	begun := p.startedNodes("")
 	if len(begun) == 0 {
 		return ""
 	}
 	return begun[p.sim.Random.IntN(len(begun))]
 }
 
-// troubles lets faults come and go, some of them at the same time.
-func (p *plot) troubles(count int) {
-	if p.quiet {
+// runFaults runs count rounds of possibly overlapping faults.
+func (p *simDriver) runFaults(count int) {
+	if p.faultFree {
 		return
 	}
 	p.pause(0)
 	for range count {
-		if seed, ok := p.plan.dice(p.round); ok {
+		if seed, ok := p.plan.seedAt(p.round); ok {
 			p.sim.Random = clustertest.NewRand(seed)
 		}
 		p.round++
-		p.sim.coverage.begin(p.round)
-		p.ends = append(p.ends, p.strike())
-		p.pause(p.between(faultLeast, faultMost))
-		for len(p.ends) > 0 && (len(p.ends) > 1 || !p.chance(3)) {
-			p.endOldest()
+		p.sim.coverage.startRound(p.round)
+		p.heals = append(p.heals, p.injectRandomFaults())
+		p.pause(p.between(minFaultDuration, maxFaultDuration))
+		for len(p.heals) > 0 && (len(p.heals) > 1 || !p.chance(3)) {
+			p.healOldest()
 		}
 	}
-	for len(p.ends) > 0 {
-		p.endOldest()
+	for len(p.heals) > 0 {
+		p.healOldest()
 	}
 }
 
-func (p *plot) endOldest() {
-	end := p.ends[0]
-	p.ends = p.ends[1:]
+func (p *simDriver) healOldest() {
+	end := p.heals[0]
+	p.heals = p.heals[1:]
 	end()
 }
 
-// around changes the weather between a node and all others.
-func (p *plot) around(name string, out, in func(*clustertest.LinkConfig)) {
+// setLinks changes the links between a node and all others.
+func (p *simDriver) setLinks(name string, out, in func(*clustertest.LinkConfig)) {
 	for _, other := range p.sim.Names() {
 		if other == name {
 			continue
@@ -116,64 +113,67 @@ func (p *plot) around(name string, out, in func(*clustertest.LinkConfig)) {
 	}
 }
 
-// weathered changes the weather around a node until the end.
-func (p *plot) weathered(what, name string, out, in func(*clustertest.LinkConfig)) func() {
-	p.tell("%s %s", name, what)
-	p.around(name, out, in)
+// degradeLinks is like setLinks, but logs the fault and returns a function that heals it.
+func (p *simDriver) degradeLinks(what, name string, out, in func(*clustertest.LinkConfig)) func() {
+	p.logf("%s %s", name, what)
+	p.setLinks(name, out, in)
 	usual := p.sim.Network.Default
 	return func() {
-		p.tell("%s is well again", name)
-		p.around(name, func(w *clustertest.LinkConfig) { *w = usual }, func(w *clustertest.LinkConfig) { *w = usual })
+		p.logf("links of %s are healed", name)
+		p.setLinks(name, func(w *clustertest.LinkConfig) { *w = usual }, func(w *clustertest.LinkConfig) { *w = usual })
 	}
 }
 
-func same(*clustertest.LinkConfig)         {}
-func cutOff(w *clustertest.LinkConfig)     { w.Cut = true }
-func overtaking(w *clustertest.LinkConfig) { w.Jitter, w.Loss = 40*time.Millisecond, 0.15 }
+func unchanged(*clustertest.LinkConfig)   {}
+func cutOff(w *clustertest.LinkConfig)    { w.Cut = true }
+func lossyLink(w *clustertest.LinkConfig) { w.Jitter, w.Loss = 40*time.Millisecond, 0.15 }
 
-func (p *plot) late() func(*clustertest.LinkConfig) {
+func (p *simDriver) randomDelay() func(*clustertest.LinkConfig) {
 	d := p.between(20*time.Millisecond, 450*time.Millisecond)
 	return func(w *clustertest.LinkConfig) { w.Delay = d }
 }
 
-func (p *plot) apart(name string) func() { return p.weathered("is cut off", name, cutOff, cutOff) }
-
-func (p *plot) deaf(name string) func() { return p.weathered("hears nobody", name, same, cutOff) }
-
-func (p *plot) mute(name string) func() {
-	return p.weathered("is heard by nobody", name, cutOff, same)
+func (p *simDriver) isolate(name string) func() {
+	return p.degradeLinks("is cut off", name, cutOff, cutOff)
 }
 
-func (p *plot) slow(name string) func() {
-	return p.weathered("is far away", name, p.late(), p.late())
+func (p *simDriver) cutInbound(name string) func() {
+	return p.degradeLinks("cannot receive", name, unchanged, cutOff)
 }
 
-// slowHome makes only the way to the node long, and then cuts it off: answers
-// to what it sent are still coming.
-func (p *plot) slowHome(name string) func() {
-	end := p.weathered("hears late", name, same, p.late())
-	p.pause(p.between(faultLeast, faultMost/2))
-	p.tell("%s is heard by nobody", name)
-	p.around(name, cutOff, same)
+func (p *simDriver) cutOutbound(name string) func() {
+	return p.degradeLinks("cannot send", name, cutOff, unchanged)
+}
+
+func (p *simDriver) addLatency(name string) func() {
+	return p.degradeLinks("has high latency", name, p.randomDelay(), p.randomDelay())
+}
+
+// delayInboundThenCut delays a node's inbound traffic and then cuts its outbound traffic, so that
+// responses keep arriving.
+func (p *simDriver) delayInboundThenCut(name string) func() {
+	end := p.degradeLinks("has inbound latency", name, unchanged, p.randomDelay())
+	p.pause(p.between(minFaultDuration, maxFaultDuration/2))
+	p.logf("%s cannot send", name)
+	p.setLinks(name, cutOff, unchanged)
 	return end
 }
 
-func (p *plot) lossy(name string) func() {
-	return p.weathered("has bad lines", name, overtaking, overtaking)
+func (p *simDriver) addPacketLoss(name string) func() {
+	return p.degradeLinks("has packet loss", name, lossyLink, lossyLink)
 }
 
-// broken breaks all connections of a node.
-func (p *plot) broken(name string) func() {
-	p.tell("all connections of %s break", name)
+func (p *simDriver) resetConns(name string) func() {
+	p.logf("all connections of %s break", name)
 	p.sim.Node(name).Host().ResetConns()
 	return func() {}
 }
 
-func (p *plot) killed(name string) func()    { return p.crashed(name, false) }
-func (p *plot) powerless(name string) func() { return p.crashed(name, true) }
+func (p *simDriver) kill(name string) func()     { return p.crash(name, false) }
+func (p *simDriver) powerOff(name string) func() { return p.crash(name, true) }
 
-func (p *plot) crashed(name string, power bool) func() {
-	p.tell("%s crashes, power loss: %v", name, power)
+func (p *simDriver) crash(name string, power bool) func() {
+	p.logf("%s crashes, power loss: %v", name, power)
 	p.sim.Node(name).Crash(power)
 	if p.chance(3) {
 		p.start(name)
@@ -181,103 +181,100 @@ func (p *plot) crashed(name string, power bool) func() {
 	return func() { p.start(name) }
 }
 
-// restarted stops a node in order.
-func (p *plot) restarted(name string) func() {
-	p.tell("%s stops", name)
+func (p *simDriver) stopGracefully(name string) func() {
+	p.logf("%s stops", name)
 	p.sim.Node(name).Stop()
-	p.pause(plotStop)
+	p.pause(stopAllowance)
 	return func() { p.start(name) }
 }
 
-func (p *plot) start(name string) {
+func (p *simDriver) start(name string) {
 	if n := p.sim.Node(name); n.Host() == nil {
-		p.tell("%s starts", name)
+		p.logf("%s starts", name)
 		n.StartAsync()
 	}
 }
 
-// forgetful cuts an owner off, and crashes a node that has just voted for
-// another, or is about to, so that it starts at once without a memory of whom it
-// followed.
-func (p *plot) forgetful(name string) func() {
-	end := p.apart(name)
+// restartVoterInElection isolates a node and restarts another during the resulting election, so
+// that the voter forgets which leader it followed.
+func (p *simDriver) restartVoterInElection(name string) func() {
+	end := p.isolate(name)
 	p.pause(p.between(300*time.Millisecond, 900*time.Millisecond))
-	if others := p.begun(name); len(others) > 0 {
+	if others := p.startedNodes(name); len(others) > 0 {
 		voter := others[p.sim.Random.IntN(len(others))]
-		p.crashed(voter, p.chance(2))
+		p.crash(voter, p.chance(2))
 		p.start(voter)
 	}
 	return end
 }
 
-// threeNodes plays with a cluster of a fixed size.
-func (p *plot) threeNodes() error {
+// threeNodes runs random faults on a cluster of fixed size.
+func (p *simDriver) threeNodes() error {
 	if err := p.sim.Form("a", "b", "c"); err != nil {
 		return err
 	}
-	p.load = p.sim.load("a", "b", "c")
-	p.troubles(p.plan.rounds(plotFaults))
+	p.load = p.sim.startDefaultLoad("a", "b", "c")
+	p.runFaults(p.plan.rounds(faultRounds))
 	return nil
 }
 
-// growth plays with a cluster that grows from one node to three and five and
-// shrinks to three again.
-func (p *plot) growth() error {
+// growth runs random faults while the cluster scales from 1 to 3 to 5 to 3 nodes.
+func (p *simDriver) growth() error {
 	if err := p.sim.Form("a"); err != nil {
 		return err
 	}
-	p.load = p.sim.load("a")
-	p.load.demand(p.quiet)
+	p.load = p.sim.startDefaultLoad("a")
+	p.load.setStrict(p.faultFree)
 	names := []string{"a", "b", "c", "d", "e"}
 	for _, size := range []int{3, 5} {
 		for _, name := range names[size-2 : size] {
-			p.tell("%s joins", name)
+			p.logf("%s joins", name)
 			p.sim.Add(name, 0, names[:size]...).StartAsync()
 		}
-		p.load.ask(names[:size]...)
-		p.troubles(1)
-		if err := p.reach(names[:size]); err != nil {
+		p.load.setGateways(names[:size]...)
+		p.runFaults(1)
+		if err := p.healAndSettle(names[:size]); err != nil {
 			return err
 		}
 	}
 	for range 2 {
 		leaves := names[p.sim.Random.IntN(len(names))]
 		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == leaves })
-		p.load.ask(names...)
-		p.tell("%s shall leave", leaves)
-		p.sim.lives.end(leaves, true) // a gateway that is no node any more is over
+		p.load.setGateways(names...)
+		p.logf("decommissioning %s", leaves)
+		p.sim.generations.advance(leaves, true) // a decommissioned gateway may lose its sockets
 		if err := p.decommission(names[0], leaves); err != nil {
 			return err
 		}
-		p.troubles(1)
+		p.runFaults(1)
 	}
-	if err := p.reach(names); err != nil {
+	if err := p.healAndSettle(names); err != nil {
 		return err
 	}
-	if err := p.letGo(names); err != nil {
+	if err := p.removeOthers(names); err != nil {
 		return err
 	}
-	p.troubles(p.plan.rounds(p.round) - p.round)
+	p.runFaults(p.plan.rounds(p.round) - p.round)
 	return nil
 }
 
-// reach waits, with all faults over, until the cluster is of those nodes.
-func (p *plot) reach(names []string) error {
+// healAndSettle heals the network, starts all nodes and waits until the cluster consists of names.
+func (p *simDriver) healAndSettle(names []string) error {
 	p.sim.Heal()
 	for _, name := range p.sim.Names() {
 		p.start(name)
 	}
 	err := p.sim.Eventually(fmt.Sprint("a cluster of ", names), 2*time.Minute, func() error { return p.sim.Settled(names...) })
 	p.pause(0)
-	p.tell("the cluster is of %v", names)
+	p.logf("the cluster has settled on %v", names)
 	return err
 }
 
-func (p *plot) decommission(by, name string) error {
+func (p *simDriver) decommission(via, name string) error {
 	return p.sim.Eventually("decommission "+name, time.Minute, func() error {
-		n := p.sim.Node(by)
+		n := p.sim.Node(via)
 		if n.Running() == nil {
-			return fmt.Errorf("%s does not serve", by)
+			return fmt.Errorf("%s does not serve", via)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
@@ -285,14 +282,14 @@ func (p *plot) decommission(by, name string) error {
 	})
 }
 
-// letGo stops the nodes that have left.
-func (p *plot) letGo(stay []string) error {
+// removeOthers stops and removes the decommissioned nodes.
+func (p *simDriver) removeOthers(stay []string) error {
 	for _, name := range p.sim.Names() {
 		n := p.sim.Node(name)
 		if slices.Contains(stay, name) {
 			continue
 		}
-		if err := p.emptied(n); err != nil {
+		if err := p.checkDecommissioned(n); err != nil {
 			return err
 		}
 		n.Stop()
@@ -301,9 +298,9 @@ func (p *plot) letGo(stay []string) error {
 	return nil
 }
 
-// emptied checks that a node that has left holds nothing any more. One that was
-// away when it was let go hears of it at its next start, which fails.
-func (p *plot) emptied(n *clustertest.Node) error {
+// checkDecommissioned checks that a node holds no replicas or, if it missed its decommission, that
+// it fails to restart.
+func (p *simDriver) checkDecommissioned(n *clustertest.Node) error {
 	err := p.sim.Eventually(n.Name()+" gives its replicas up", 10*time.Second, func() error {
 		if n.Running() != nil && len(n.Internals().Cluster.Status().Shards) > 0 {
 			return fmt.Errorf("it holds %d", len(n.Internals().Cluster.Status().Shards))
@@ -313,7 +310,7 @@ func (p *plot) emptied(n *clustertest.Node) error {
 	if err == nil {
 		return nil
 	}
-	p.tell("%s does not know that it has left, and starts again", n.Name())
+	p.logf("%s missed its decommission and restarts", n.Name())
 	n.Crash(false)
 	n.StartAsync()
 	if n.Wait(time.Minute) == nil {

@@ -21,57 +21,56 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// Times of the bomb: it runs for long, and the crash is in the middle.
+// The node crashes partway through a long handler.
 const (
-	bombRuns  = 2 * time.Second
-	bombFalls = 700 * time.Millisecond
+	crasherRunTime = 2 * time.Second
+	crashDelay     = 700 * time.Millisecond
 )
 
-// newBomb makes a class whose calls to /tick take their time. That the process
-// ends meanwhile is the test's part.
-func newBomb() actor.Class {
+// newCrasher returns a class with a slow /tick handler, during which the test kills the node.
+func newCrasher() actor.Class {
 	return actor.Class{New: func(context.Context, *actor.State) (http.Handler, error) {
 		return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/tick" {
-				time.Sleep(bombRuns)
+				time.Sleep(crasherRunTime)
 			}
 		}), nil
 	}}
 }
 
-// TestPoisonInACluster: an object whose runs end the processes of two owners is
-// refused by the third, until somebody forgives it, wherever he asks.
-func TestPoisonInACluster(t *testing.T) { checkBombing(t, flaws{}, nil) }
+// An object that was running during two owner crashes is quarantined until an operator clears it
+// through any node.
+func TestClusterQuarantine(t *testing.T) { checkQuarantine(t, injectedBugs{}, nil) }
 
-// Clusters that forget what an object did to their nodes are caught.
-func TestPoisonCatches(t *testing.T) {
+// The test above must detect lost crash marks.
+func TestQuarantineCatchesBugs(t *testing.T) {
 	t.Parallel()
-	for name, f := range map[string]flaws{
-		"marks that are lost":          {commit: loseMarks},
-		"marks that are not durable":   inActor(actorfault.Unmarked),
-		"marks that count for nothing": inActor(actorfault.Uncounted),
+	for name, f := range map[string]injectedBugs{
+		"marks lost":        {commit: loseMarks},
+		"marks not durable": actorBug(actorfault.Unmarked),
+		"marks not counted": actorBug(actorfault.Uncounted),
 	} {
-		t.Run(name, func(t *testing.T) { checkBombing(t, f, errNotQuarantined) })
+		t.Run(name, func(t *testing.T) { checkQuarantine(t, f, errNotQuarantined) })
 	}
 }
 
-func checkBombing(t *testing.T, f flaws, want error) {
+func checkQuarantine(t *testing.T, f injectedBugs, want error) {
 	t.Helper()
-	f.needs(t)
+	f.requireBuildTag(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulation(t, 1, f)
 		defer s.Close()
-		b := bombing{simulation: s, client: newClient(t, s.Network.Dial)}
+		b := quarantineTest{simulation: s, client: newClient(t, s.Network.Dial)}
 		defer b.client.CloseIdleConnections()
 		if err := b.run(); !errors.Is(err, want) {
-			t.Errorf("the object that ends its nodes: %v, want %v", err, want)
+			t.Errorf("quarantine: %v, want %v", err, want)
 		}
 	})
 }
 
-var errNotQuarantined = errors.New("an object that ended two processes is not refused")
+var errNotQuarantined = errors.New("an object that crashed two nodes is not quarantined")
 
-// loseMarks acknowledges what is about poison and does nothing of it.
+// loseMarks acknowledges batches with crash marks without committing them.
 func loseMarks(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
 	if b, err := record.DecodeBatch(batch); err == nil && b.Poison != nil {
 		go done(nil)
@@ -80,29 +79,29 @@ func loseMarks(c actor.Committer, object actor.ID, ownership uint64, batch []byt
 	c.Commit(object, ownership, batch, done)
 }
 
-// bombing is a cluster in which an object ends the processes of its owners.
-type bombing struct {
+// quarantineTest simulates an object that crashes its owners.
+type quarantineTest struct {
 	*simulation
 
 	client *http.Client
 	target record.Target
 }
 
-func (b *bombing) run() error {
+func (b *quarantineTest) run() error {
 	if err := b.Form("a", "b", "c"); err != nil {
 		return err
 	}
-	ids, _ := b.Node("a").Internals().Host.IDs("Bomb")
+	ids, _ := b.Node("a").Internals().Host.IDs("Crasher")
 	id, err := ids.Named("x")
 	if err != nil {
 		return err
 	}
-	b.target = record.Target{Class: "Bomb", ID: id, Name: "x"}
+	b.target = record.Target{Class: "Crasher", ID: id, Name: "x"}
 	if err := b.handOver(); err != nil {
 		return fmt.Errorf("while its shard is handed over: %w", err)
 	}
 	for crash := range 2 {
-		if err := b.blow(); err != nil {
+		if err := b.crashOwner(); err != nil {
 			return fmt.Errorf("crash %d: %w", crash+1, err)
 		}
 	}
@@ -110,18 +109,18 @@ func (b *bombing) run() error {
 	if err != nil {
 		return err
 	}
-	if err := b.refused(other); err != nil {
+	if err := b.checkQuarantined(other); err != nil {
 		return err
 	}
 	var view admin.QuarantineList
 	if err := b.admin(http.MethodGet, owner, "/quarantine", &view); err != nil {
 		return err
 	}
-	if len(view.Objects) != 1 || view.Objects[0].Class != "Bomb" || view.Objects[0].Name != "x" || view.Objects[0].Strikes != 2 {
-		return fmt.Errorf("the owner lists %+v, want Bomb x with 2 strikes", view.Objects)
+	if len(view.Objects) != 1 || view.Objects[0].Class != "Crasher" || view.Objects[0].Name != "x" || view.Objects[0].Strikes != 2 {
+		return fmt.Errorf("the owner lists %+v, want Crasher x with 2 strikes", view.Objects)
 	}
 	var done admin.ObjectRef
-	if err := b.admin(http.MethodPost, other, "/objects/Bomb/x/clear-quarantine", &done); err != nil {
+	if err := b.admin(http.MethodPost, other, "/objects/Crasher/x/clear-quarantine", &done); err != nil {
 		return err
 	}
 	if done.ID != id.String() {
@@ -131,8 +130,8 @@ func (b *bombing) run() error {
 	return err
 }
 
-// handOver has the object's owner drain while the object runs, which is no strike.
-func (b *bombing) handOver() error {
+// handOver checks that a drain during the handler does not count as a crash.
+func (b *quarantineTest) handOver() error {
 	owner, _, err := b.ownerAndOther()
 	if err != nil {
 		return err
@@ -162,11 +161,11 @@ func (b *bombing) handOver() error {
 	if err := b.Node(owner).Shutdown(); err != nil {
 		return err
 	}
-	return b.back(owner)
+	return b.restartNode(owner)
 }
 
-// blow lets the owner's process end while the object runs.
-func (b *bombing) blow() error {
+// crashOwner kills the owner during the handler.
+func (b *quarantineTest) crashOwner() error {
 	owner, other, err := b.ownerAndOther()
 	if err != nil {
 		return err
@@ -177,32 +176,32 @@ func (b *bombing) blow() error {
 	if err := b.Eventually("owners", b.Timeout(), b.Owned); err != nil {
 		return err
 	}
-	// Each owner looks at the marks when the object is called the next time.
+	// The new owner evaluates the marks on the next request.
 	if _, err := b.call(other, "/"); err != nil && !isStatus(err, http.StatusServiceUnavailable) {
 		return err
 	}
-	return b.back(owner)
+	return b.restartNode(owner)
 }
 
-// back starts a node again and waits for the others to have it.
-func (b *bombing) back(name string) error {
+// restartNode starts a node and waits for the cluster to settle.
+func (b *quarantineTest) restartNode(name string) error {
 	b.Node(name).StartAsync()
 	return errors.Join(b.Node(name).Wait(b.Timeout()),
-		b.Eventually("a whole cluster", b.Timeout(), func() error { return b.Settled("a", "b", "c") }))
+		b.Eventually("a settled cluster", b.Timeout(), func() error { return b.Settled("a", "b", "c") }))
 }
 
-// tick calls the object and returns when it has run for long enough to be marked.
-func (b *bombing) tick(door string) (over <-chan struct{}) {
+// tick starts the slow handler and returns once it has run long enough to be marked.
+func (b *quarantineTest) tick(gateway string) (over <-chan struct{}) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_, _ = b.call(door, "/tick") // the fate is unknown, or it ends
+		_, _ = b.call(gateway, "/tick") // any outcome is fine
 	}()
-	time.Sleep(bombFalls)
+	time.Sleep(crashDelay)
 	return done
 }
 
-func (b *bombing) ownerAndOther() (owner, other string, err error) {
+func (b *quarantineTest) ownerAndOther() (owner, other string, err error) {
 	err = b.Eventually("an owner", b.Timeout(), func() error {
 		if owner = b.OwnerOf(placement.ShardID(shardOfObject(b.target.ID))); owner == "" {
 			return errors.New("nobody")
@@ -213,9 +212,9 @@ func (b *bombing) ownerAndOther() (owner, other string, err error) {
 	return owner, rest[0], err
 }
 
-// refused checks the answer of a node that does not own the object.
-func (b *bombing) refused(door string) error {
-	resp, err := b.call(door, "/")
+// checkQuarantined checks the response through a node that is not the owner.
+func (b *quarantineTest) checkQuarantined(gateway string) error {
+	resp, err := b.call(gateway, "/")
 	if err == nil {
 		return errNotQuarantined
 	}
@@ -234,17 +233,17 @@ func isStatus(err error, status int) bool {
 	return ok && failure.status == status
 }
 
-// call calls the object through a node and returns the header of the answer.
-func (b *bombing) call(door, path string) (http.Header, error) {
-	return b.ask(http.MethodGet, "http://"+door+":80/objects/Bomb/x"+path, nil)
+// call sends a request to the object and returns the response headers.
+func (b *quarantineTest) call(gateway, path string) (http.Header, error) {
+	return b.request(http.MethodGet, "http://"+gateway+":80/objects/Crasher/x"+path, nil)
 }
 
-func (b *bombing) admin(method, node, path string, into any) error {
-	_, err := b.ask(method, "http://"+node+":81"+path, into)
+func (b *quarantineTest) admin(method, node, path string, into any) error {
+	_, err := b.request(method, "http://"+node+":81"+path, into)
 	return err
 }
 
-func (b *bombing) ask(method, url string, into any) (http.Header, error) {
+func (b *quarantineTest) request(method, url string, into any) (http.Header, error) {
 	request, err := http.NewRequestWithContext(b.t.Context(), method, url, http.NoBody)
 	if err != nil {
 		return nil, err

@@ -13,72 +13,69 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// regularPause is how long a guest waits before it tries to come back.
-const regularPause = 50 * time.Millisecond
+const reconnectDelay = 50 * time.Millisecond
 
-// regular is a guest with a session key: it stays in a room whatever becomes of
-// its connections, and comes back by any door.
-type regular struct {
-	// Fixed.
+// sessionClient is a chat client with a session key. It reconnects through any gateway and resumes.
+type sessionClient struct {
+	// Immutable.
 	client     *simClient
 	room, name string
-	ctx        context.Context //nolint:containedctx // canceled by clear: it stays longer than the load
+	ctx        context.Context //nolint:containedctx // canceled by closeSockets; outlives the load
 	cancel     context.CancelFunc
-	over       chan struct{}
+	done       chan struct{}
 
-	mu     sync.Mutex // guards the following fields
-	socket *websocket.Conn
-	at     int64 // what the room had when the guest came in; -1: not known yet
-	said   []string
-	heard  []string
-	visits int
-	errs   []error
+	mu       sync.Mutex // guards the following fields
+	socket   *websocket.Conn
+	at       int64 // the room's message count on joining; -1 until known
+	sent     []string
+	received []string
+	connects int
+	errs     []error
 }
 
-// returner returns the habit of a regular.
-func returner(room string, think time.Duration) habit {
-	var r *regular
-	return habit{think, simPatience, func(c *simClient) {
+func sessionWorkload(room string, think time.Duration) workload {
+	var r *sessionClient
+	return workload{think, simTimeout, func(c *simClient) {
 		if r == nil {
-			r = c.frequent(room)
+			r = c.startSession(room)
 		}
-		r.say(c.newValue())
+		r.send(c.newValue())
 	}}
 }
 
-func (c *simClient) frequent(room string) *regular {
+func (c *simClient) startSession(room string) *sessionClient {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.load.ctx))
 	visitor := *c
-	visitor.random = rand.New(rand.NewPCG(c.random.Uint64(), uint64(c.id))) // it comes and goes while the client talks
-	r := &regular{client: &visitor, room: room, name: c.newValue(), ctx: ctx, cancel: cancel, over: make(chan struct{}), at: -1}
+	visitor.random = rand.New(rand.NewPCG(c.random.Uint64(), uint64(c.id))) // the reconnect loop runs concurrently
+	r := &sessionClient{client: &visitor, room: room, name: c.newValue(), ctx: ctx, cancel: cancel, done: make(chan struct{}), at: -1}
 	c.load.mu.Lock()
-	c.load.regulars = append(c.load.regulars, r)
+	c.load.sessions = append(c.load.sessions, r)
 	c.load.mu.Unlock()
 	go func() {
-		defer close(r.over)
-		for ctx.Err() == nil && r.visit() {
+		defer close(r.done)
+		for ctx.Err() == nil && r.connect() {
 		}
 	}()
 	return r
 }
 
-// visit is one connection, or the attempt. It is false when the guest has heard
-// something wrong: what follows on that says nothing.
-func (r *regular) visit() bool {
+// connect runs one connection. It returns false after a violation, since later errors would be
+// noise.
+func (r *sessionClient) connect() bool {
 	c := r.client
-	if door := c.door(); door != "" {
-		ctx, cancel := context.WithTimeout(r.ctx, c.patience)
+	if gateway := c.pickGateway(); gateway != "" {
+		ctx, cancel := context.WithTimeout(r.ctx, c.timeout)
 		dialer := websocket.Dialer{NetDialContext: c.host.Dial}
-		url := fmt.Sprintf("ws://%s:80/objects/%s?as=%s&holdfast-session=the-session-key-of-%s", door, c.load.sim.path(r.room), r.name, r.name)
+		url := fmt.Sprintf("ws://%s:80/objects/%s?as=%s&holdfast-session=the-session-key-of-%s", gateway, c.load.sim.path(r.room), r.name, r.name)
 		socket, response, err := dialer.DialContext(ctx, url, nil)
 		cancel()
 		if err == nil {
-			r.listen(socket, response.Header.Get("Holdfast-Session"))
+			r.readLoop(socket, response.Header.Get("Holdfast-Session"))
 		} else if r.ctx.Err() == nil {
-			c.fate(handshakeError(response, err))
+			c.classify(handshakeError(response, err))
 		}
 	}
-	timer := time.NewTimer(regularPause)
+	timer := time.NewTimer(reconnectDelay)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -89,13 +86,12 @@ func (r *regular) visit() bool {
 	return len(r.errs) == 0
 }
 
-// listen hears until the connection ends.
-func (r *regular) listen(socket *websocket.Conn, session string) {
+func (r *sessionClient) readLoop(socket *websocket.Conn, session string) {
 	defer context.AfterFunc(r.ctx, func() { _ = socket.Close() })()
 	r.mu.Lock()
 	r.socket = socket
-	if r.visits++; r.at >= 0 && session != "resumed" {
-		r.errs = append(r.errs, fmt.Errorf("visit %d: the session is %q", r.visits, session))
+	if r.connects++; r.at >= 0 && session != "resumed" {
+		r.errs = append(r.errs, fmt.Errorf("connection %d: the session is %q", r.connects, session))
 	}
 	r.mu.Unlock()
 	last := int64(0) // number of the newest frame of this connection
@@ -103,9 +99,9 @@ func (r *regular) listen(socket *websocket.Conn, session string) {
 		_, data, err := socket.ReadMessage()
 		r.mu.Lock()
 		if err == nil {
-			last, err = r.hearLocked(string(data), last)
+			last, err = r.receiveLocked(string(data), last)
 			if err != nil {
-				r.errs = append(r.errs, fmt.Errorf("visit %d: %w", r.visits, err))
+				r.errs = append(r.errs, fmt.Errorf("visit %d: %w", r.connects, err))
 			}
 		}
 		if err != nil {
@@ -119,13 +115,13 @@ func (r *regular) listen(socket *websocket.Conn, session string) {
 	}
 }
 
-// hearLocked takes a frame that comes after the one with that number. A connection
-// may begin with frames that have come before; they come one after another, like all.
-func (r *regular) hearLocked(frame string, last int64) (number int64, err error) {
+// receiveLocked checks a frame that follows number last. A connection may start with duplicates,
+// but its frames must be consecutive.
+func (r *sessionClient) receiveLocked(frame string, last int64) (number int64, err error) {
 	if first, ok := strings.CutPrefix(frame, "at "); ok {
 		_, err := fmt.Sscan(first, &number)
 		if r.at >= 0 && r.at != number {
-			err = fmt.Errorf("it came in at %d, and hears %q", r.at, frame)
+			err = fmt.Errorf("joined at %d, but received %q", r.at, frame)
 		}
 		r.at = number
 		return last, err
@@ -134,23 +130,23 @@ func (r *regular) hearLocked(frame string, last int64) (number int64, err error)
 	index := number - r.at - 1
 	switch {
 	case err != nil || r.at < 0:
-		return last, fmt.Errorf("it hears %q, having come in at %d: %w", frame, r.at, err)
-	case last > 0 && number != last+1 || index < 0 || index > int64(len(r.heard)):
-		return last, fmt.Errorf("it hears %q after number %d, having come in at %d and heard %d", frame, last, r.at, len(r.heard))
-	case index == int64(len(r.heard)):
-		r.heard = append(r.heard, frame)
-	case r.heard[index] != frame:
-		return last, fmt.Errorf("it hears %q, which was %q", frame, r.heard[index])
+		return last, fmt.Errorf("received %q after joining at %d: %w", frame, r.at, err)
+	case last > 0 && number != last+1 || index < 0 || index > int64(len(r.received)):
+		return last, fmt.Errorf("received %q after number %d; joined at %d and has %d frames", frame, last, r.at, len(r.received))
+	case index == int64(len(r.received)):
+		r.received = append(r.received, frame)
+	case r.received[index] != frame:
+		return last, fmt.Errorf("received %q, previously %q", frame, r.received[index])
 	}
 	return number, nil
 }
 
-// say says a word if there is a connection. It may be lost with it.
-func (r *regular) say(word string) {
+// send sends a message if connected. The message may be lost with the connection.
+func (r *sessionClient) send(word string) {
 	r.mu.Lock()
 	socket := r.socket
 	if socket != nil {
-		r.said = append(r.said, word)
+		r.sent = append(r.sent, word)
 	}
 	r.mu.Unlock()
 	if socket != nil {
@@ -158,36 +154,36 @@ func (r *regular) say(word string) {
 	}
 }
 
-// compare implements visitor: it has missed nothing, and was heard in order.
-func (r *regular) compare(with roomLog) error {
+// compare checks that the client missed no frame and that its messages were handled in order.
+func (r *sessionClient) compare(with roomLog) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	errs := slices.Clone(r.errs)
-	said := r.said
-	for _, line := range with.Said {
+	said := r.sent
+	for _, line := range with.Messages {
 		if word, mine := strings.CutPrefix(line, r.name+" "); mine {
 			at := slices.Index(said, word)
 			if at < 0 {
-				errs = append(errs, fmt.Errorf("the room has %q, which was not said, or not then", word))
+				errs = append(errs, fmt.Errorf("the room has %q, which was not sent or is out of order", word))
 				break
 			}
 			said = said[at+1:]
 		}
 	}
 	if with.Left[r.name] > 0 {
-		errs = append(errs, errors.New("the room was told that it has left"))
+		errs = append(errs, errors.New("the room received a close event"))
 	}
 	if r.at >= 0 {
-		for i, line := range with.Said[min(r.at, int64(len(with.Said))):] {
+		for i, line := range with.Messages[min(r.at, int64(len(with.Messages))):] {
 			want := fmt.Sprintf("%d %s", r.at+int64(i)+1, line)
-			if i >= len(r.heard) || r.heard[i] != want {
-				errs = append(errs, fmt.Errorf("it came in at %d and heard %d: the next is not %q", r.at, len(r.heard), want))
+			if i >= len(r.received) || r.received[i] != want {
+				errs = append(errs, fmt.Errorf("joined at %d and received %d frames, without %q", r.at, len(r.received), want))
 				break
 			}
 		}
 	}
 	if len(errs) > 0 {
-		return fmt.Errorf("%s in %s with its session, after %d visits: %w", r.name, r.room, r.visits, errors.Join(errs...))
+		return fmt.Errorf("session of %s in %s, after %d connections: %w", r.name, r.room, r.connects, errors.Join(errs...))
 	}
 	return nil
 }

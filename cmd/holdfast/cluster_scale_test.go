@@ -31,39 +31,39 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Which large clusters live in virtual time; `make scale` and `make scale-table` say so.
+// Set by make scale and make scale-table.
 var (
-	scaleNodes   = flag.String("nodes", "", "sizes of clusters, as 3,5,10: TestClusterScale measures each, TestClusterBig plays the last")
+	scaleNodes   = flag.String("nodes", "", "cluster sizes, such as 3,5,10; TestClusterScale measures each, TestLargeCluster uses the last")
 	scaleShards  = flag.Int("shards", 256, "shards of those clusters")
-	scaleObjects = flag.Int("objects", 0, "idle objects that TestClusterBig has")
+	scaleObjects = flag.Int("objects", 0, "number of idle objects in TestLargeCluster")
 )
 
 const (
 	scaleZones  = 5
-	scaleGrace  = 2 * time.Second  // then others take the replicas of a node that is gone
-	scaleLimit  = 20 * time.Minute // of virtual time, for all shards to get where they belong
+	scaleGrace  = 2 * time.Second
+	scaleLimit  = 20 * time.Minute // virtual time for a rebalance
 	scaleSample = 100              // objects that are read
 )
 
-// large is a cluster of many nodes in zones, and what it has done so far.
-type large struct {
+// largeCluster is a multi-zone cluster with event counters.
+type largeCluster struct {
 	*clustertest.Cluster
 
 	t         *testing.T
 	elections atomic.Int64
 	steps     atomic.Int64
-	first     atomic.Pointer[[]byte] // the newest batch of an object
+	first     atomic.Pointer[[]byte] // template for fill
 }
 
-func newLarge(t *testing.T, shards int) *large {
+func newLargeCluster(t *testing.T, shards int) *largeCluster {
 	t.Helper()
-	l := &large{t: t}
+	l := &largeCluster{t: t}
 	l.Cluster = clustertest.New(t, 1, l.configure)
 	l.Shards = shards
 	return l
 }
 
-func (l *large) configure(node string, c *holdfast.Config) {
+func (l *largeCluster) configure(node string, c *holdfast.Config) {
 	c.Log = slog.New(slog.NewTextHandler(l.t.Output(), &slog.HandlerOptions{Level: slog.LevelError})).With("node", node)
 	c.Classes = objects.Classes()
 	number, _ := strconv.Atoi(strings.TrimPrefix(node, "n"))
@@ -71,11 +71,11 @@ func (l *large) configure(node string, c *holdfast.Config) {
 	c.Cluster.GracePeriod = scaleGrace
 	c.Platform.Hooks = internalnode.TestHooks{
 		Cluster: l.count,
-		Host:    func(c *actor.Config) { c.Committer = batchKeeper{c.Committer, &l.first} },
+		Host:    func(c *actor.Config) { c.Committer = batchRecorder{c.Committer, &l.first} },
 	}
 }
 
-func (l *large) count(c *cluster.Config) {
+func (l *largeCluster) count(c *cluster.Config) {
 	events := c.Events
 	c.Events.LeadershipChanged = func(shard placement.ShardID, leader bool) {
 		if leader {
@@ -89,20 +89,20 @@ func (l *large) count(c *cluster.Config) {
 	}
 }
 
-// batchKeeper keeps the newest batch, for more objects of the same kind.
-type batchKeeper struct {
+// batchRecorder saves the last committed batch.
+type batchRecorder struct {
 	actor.Committer
 
 	newest *atomic.Pointer[[]byte]
 }
 
-func (k batchKeeper) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
+func (k batchRecorder) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
 	kept := slices.Clone(batch)
 	k.newest.Store(&kept)
 	k.Committer.Commit(object, ownership, batch, done)
 }
 
-// machineName names the nodes so that their order is that of the numbers.
+// machineName returns a node name that sorts numerically.
 func machineName(number int) string { return fmt.Sprintf("n%02d", number) }
 
 func machineNames(from, to int) (names []string) {
@@ -112,8 +112,7 @@ func machineNames(from, to int) (names []string) {
 	return names
 }
 
-// form has nodes form a cluster together.
-func (l *large) form(nodes int) error {
+func (l *largeCluster) form(nodes int) error {
 	names := machineNames(0, nodes)
 	for _, name := range names {
 		l.Add(name, nodes, names...).StartAsync()
@@ -121,8 +120,7 @@ func (l *large) form(nodes int) error {
 	return l.started(names)
 }
 
-// join has more nodes join.
-func (l *large) join(from, to int) error {
+func (l *largeCluster) join(from, to int) error {
 	names := machineNames(from, to)
 	for _, name := range names {
 		l.Add(name, 0, l.Up()[:3]...).StartAsync()
@@ -130,7 +128,7 @@ func (l *large) join(from, to int) error {
 	return l.started(names)
 }
 
-func (l *large) started(names []string) error {
+func (l *largeCluster) started(names []string) error {
 	var errs []error
 	for _, name := range names {
 		errs = append(errs, l.Node(name).Wait(scaleLimit))
@@ -138,9 +136,9 @@ func (l *large) started(names []string) error {
 	return errors.Join(errs...)
 }
 
-// placed waits until all shards are where they belong, in a cluster of so many nodes.
-func (l *large) placed(nodes int) error {
-	return l.Eventually("all shards in their places", scaleLimit, func() error {
+// awaitBalanced waits until a cluster of the given size has finished rebalancing.
+func (l *largeCluster) awaitBalanced(nodes int) error {
+	return l.Eventually("rebalance", scaleLimit, func() error {
 		replicas, settled := 0, false
 		for _, name := range l.Up() {
 			s := l.Node(name).Internals().Cluster.Status()
@@ -148,15 +146,14 @@ func (l *large) placed(nodes int) error {
 			settled = settled || s.LeadsControl && s.Rebalance.Settled && len(s.Nodes) == nodes
 		}
 		if want := l.Shards * min(placement.ReplicationFactor, nodes); !settled || replicas != want {
-			return fmt.Errorf("%d replicas, want %d; the control leader has nothing left to do: %v", replicas, want, settled)
+			return fmt.Errorf("%d replicas, want %d; settled: %v", replicas, want, settled)
 		}
 		return l.Owned()
 	})
 }
 
-// fill writes down objects as the first write of a counter does, from the proposal on. They
-// are never in memory.
-func (l *large) fill(count int) error {
+// fill creates counters without activating them, by proposing copies of one counter's first batch.
+func (l *largeCluster) fill(count int) error {
 	if _, err := l.read(http.MethodPost, "first", "increment"); err != nil {
 		return err
 	}
@@ -172,7 +169,7 @@ func (l *large) fill(count int) error {
 			return err
 		}
 	}
-	// In the order of their keys, so that the databases have little to search and to compact.
+	// Key order minimizes compaction.
 	slices.SortFunc(targets, func(a, b record.Target) int {
 		return cmp.Or(cmp.Compare(placement.ShardOf(a.ID, l.Shards), placement.ShardOf(b.ID, l.Shards)), bytes.Compare(a.ID[:], b.ID[:]))
 	})
@@ -190,8 +187,8 @@ func (l *large) fill(count int) error {
 	return nil
 }
 
-// propose has the owner of each shard commit batches.
-func (l *large) propose(batches [][][]byte) error {
+// propose commits batches, which is indexed by shard.
+func (l *largeCluster) propose(batches [][][]byte) error {
 	var waiting sync.WaitGroup
 	errs := make([]error, len(batches))
 	for shard, of := range batches {
@@ -219,15 +216,15 @@ func (l *large) propose(batches [][][]byte) error {
 	return errors.Join(errs...)
 }
 
-// read asks a counter, through any node.
-func (l *large) read(method, name, verb string) (string, error) {
+// read sends a request to a counter through a random node.
+func (l *largeCluster) read(method, name, verb string) (string, error) {
 	client := l.Client()
 	defer client.CloseIdleConnections()
 	up := l.Up()
-	door := l.Node(up[l.Random.IntN(len(up))])
-	ctx, cancel := context.WithTimeout(l.t.Context(), simPatience)
+	gateway := l.Node(up[l.Random.IntN(len(up))])
+	ctx, cancel := context.WithTimeout(l.t.Context(), simTimeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, door.URL()+"/objects/Counter/"+name+"/"+verb, nil)
+	request, err := http.NewRequestWithContext(ctx, method, gateway.URL()+"/objects/Counter/"+name+"/"+verb, nil)
 	if err != nil {
 		return "", err
 	}
@@ -238,13 +235,13 @@ func (l *large) read(method, name, verb string) (string, error) {
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	if err == nil && response.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s of %s through %s: %s: %s", verb, name, door.Name(), response.Status, body)
+		err = fmt.Errorf("%s of %s through %s: %s: %s", verb, name, gateway.Name(), response.Status, body)
 	}
 	return strings.TrimSpace(string(body)), err
 }
 
-// whole checks that every object is there, and reads some as clients do.
-func (l *large) whole(count int) error {
+// checkObjects counts the stored objects and reads a sample over HTTP.
+func (l *largeCluster) checkObjects(count int) error {
 	if count == 0 {
 		return nil
 	}
@@ -258,7 +255,7 @@ func (l *large) whole(count int) error {
 			return err
 		}
 	}
-	if found != count+1 { // and the first one
+	if found != count+1 { // including the template
 		return fmt.Errorf("there are %d objects, want %d", found, count+1)
 	}
 	for range min(scaleSample, count) {
@@ -270,8 +267,8 @@ func (l *large) whole(count int) error {
 	return nil
 }
 
-// tableBytes returns how large the table is that all nodes keep.
-func (l *large) tableBytes() int64 {
+// tableBytes returns the size of the cluster table.
+func (l *largeCluster) tableBytes() int64 {
 	info, err := l.Node(l.Up()[0]).Disk.Stat("/data/control/table.json")
 	if err != nil {
 		l.t.Fatal(err)
@@ -279,28 +276,28 @@ func (l *large) tableBytes() int64 {
 	return info.Size()
 }
 
-// figures are what a stage of a cluster's life took.
-type figures struct {
+// phaseStats are the measurements of one phase of a test.
+type phaseStats struct {
 	took      time.Duration
 	elections int64
 	steps     int64
-	gossip    float64 // bytes a second of each node
+	gossip    float64 // bytes per second and node
 }
 
-// stage has something happen and measures it.
-func (l *large) stage(what string, happens func() error) figures {
+// measure runs one phase and prints its statistics.
+func (l *largeCluster) measure(what string, happens func() error) phaseStats {
 	l.t.Helper()
 	began, elections, steps, gossip := time.Now(), l.elections.Load(), l.steps.Load(), l.Network.GossipBytes()
-	cpu := processorTime()
+	cpu := cpuTime()
 	if err := happens(); err != nil {
 		l.t.Fatalf("%s: %v", what, err)
 	}
-	f := figures{took: time.Since(began), elections: l.elections.Load() - elections, steps: l.steps.Load() - steps}
+	f := phaseStats{took: time.Since(began), elections: l.elections.Load() - elections, steps: l.steps.Load() - steps}
 	f.gossip = float64(l.Network.GossipBytes()-gossip) / f.took.Seconds() / float64(len(l.Up()))
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
 	fmt.Fprintf(os.Stdout, "%-45s %8.1f s, %5d elections, %5d steps, %6.0f B/s of gossip a node, table %d KiB; %.0f s of CPU, heap %d MiB\n",
-		what, f.took.Seconds(), f.elections, f.steps, f.gossip, l.tableBytes()>>10, (processorTime() - cpu).Seconds(),
+		what, f.took.Seconds(), f.elections, f.steps, f.gossip, l.tableBytes()>>10, (cpuTime() - cpu).Seconds(),
 		memory.HeapAlloc>>20)
 	return f
 }
@@ -319,47 +316,47 @@ func sizesOf(t *testing.T, text string) (sizes []int) {
 
 // A large cluster forms, loses a zone, grows by a third and shrinks again, and every object is
 // still there.
-func TestClusterBig(t *testing.T) {
+func TestLargeCluster(t *testing.T) {
 	if *scaleNodes == "" {
-		t.Skip("takes long: make scale")
+		t.Skip("slow; run make scale")
 	}
 	sizes := sizesOf(t, *scaleNodes)
 	nodes := sizes[len(sizes)-1]
 	more := nodes + max(1, nodes/3)
 	clustertest.Bubble(t, func(t *testing.T) {
-		l := newLarge(t, *scaleShards)
+		l := newLargeCluster(t, *scaleShards)
 		defer l.Close()
-		l.stage(fmt.Sprintf("%d nodes form a cluster", nodes), func() error { return errors.Join(l.form(nodes), l.placed(nodes)) })
-		l.stage(fmt.Sprintf("%d objects are written", *scaleObjects), func() error { return l.fill(*scaleObjects) })
+		l.measure(fmt.Sprintf("%d nodes form a cluster", nodes), func() error { return errors.Join(l.form(nodes), l.awaitBalanced(nodes)) })
+		l.measure(fmt.Sprintf("%d objects are written", *scaleObjects), func() error { return l.fill(*scaleObjects) })
 		var lost []string
 		for _, name := range machineNames(0, nodes) {
 			if number, _ := strconv.Atoi(name[1:]); number%scaleZones == 1 {
 				lost = append(lost, name)
 			}
 		}
-		l.stage(fmt.Sprintf("a zone with %d nodes loses its power", len(lost)), func() error {
+		l.measure(fmt.Sprintf("a zone with %d nodes loses its power", len(lost)), func() error {
 			for _, name := range lost {
 				l.Node(name).PowerOff()
 			}
-			return l.Eventually("owners of all shards", ownerless+time.Second, l.Owned)
+			return l.Eventually("owners of all shards", maxOwnerless+time.Second, l.Owned)
 		})
-		l.stage("others take its replicas", func() error {
-			return errors.Join(l.placed(nodes), l.whole(*scaleObjects))
+		l.measure("others take its replicas", func() error {
+			return errors.Join(l.awaitBalanced(nodes), l.checkObjects(*scaleObjects))
 		})
-		l.stage("the zone is back", func() error {
+		l.measure("the zone is back", func() error {
 			for _, name := range lost {
 				l.Node(name).StartAsync()
 			}
-			return errors.Join(l.started(lost), l.placed(nodes))
+			return errors.Join(l.started(lost), l.awaitBalanced(nodes))
 		})
-		l.stage(fmt.Sprintf("%d more join", more-nodes), func() error { return errors.Join(l.join(nodes, more), l.placed(more)) })
-		l.stage("they leave again", func() error { return errors.Join(l.leave(nodes, more), l.placed(nodes)) })
-		l.stage("all objects are there", func() error { return l.whole(*scaleObjects) })
+		l.measure(fmt.Sprintf("%d more join", more-nodes), func() error { return errors.Join(l.join(nodes, more), l.awaitBalanced(more)) })
+		l.measure("they leave again", func() error { return errors.Join(l.leave(nodes, more), l.awaitBalanced(nodes)) })
+		l.measure("all objects are there", func() error { return l.checkObjects(*scaleObjects) })
 	})
 }
 
-// leave lets nodes go for good.
-func (l *large) leave(from, to int) error {
+// leave decommissions and stops nodes.
+func (l *largeCluster) leave(from, to int) error {
 	names := machineNames(from, to)
 	for _, name := range names {
 		err := l.Eventually("decommission "+name, time.Minute, func() error {
@@ -384,10 +381,10 @@ func (l *large) leave(from, to int) error {
 	return err
 }
 
-// TestClusterScale prints how what a cluster does grows with its nodes.
+// TestClusterScale prints a table of control plane costs by cluster size.
 func TestClusterScale(t *testing.T) {
 	if *scaleNodes == "" {
-		t.Skip("takes long: make scale-table")
+		t.Skip("slow; run make scale-table")
 	}
 	const rest = 20 * time.Second
 	rows := []string{
@@ -396,18 +393,18 @@ func TestClusterScale(t *testing.T) {
 	}
 	for _, nodes := range sizesOf(t, *scaleNodes) {
 		clustertest.Bubble(t, func(t *testing.T) {
-			l := newLarge(t, *scaleShards)
+			l := newLargeCluster(t, *scaleShards)
 			defer l.Close()
-			formed := l.stage(fmt.Sprintf("%d nodes form", nodes), func() error { return errors.Join(l.form(nodes), l.placed(nodes)) })
-			idle := l.stage("they rest", func() error {
+			formed := l.measure(fmt.Sprintf("%d nodes form", nodes), func() error { return errors.Join(l.form(nodes), l.awaitBalanced(nodes)) })
+			idle := l.measure("they rest", func() error {
 				time.Sleep(rest)
 				return nil
 			})
 			table := l.tableBytes()
-			joined := l.stage("one more joins", func() error { return errors.Join(l.join(nodes, nodes+1), l.placed(nodes+1)) })
-			lost := l.stage("one is killed", func() error {
+			joined := l.measure("one more joins", func() error { return errors.Join(l.join(nodes, nodes+1), l.awaitBalanced(nodes+1)) })
+			lost := l.measure("one is killed", func() error {
 				l.Node(machineName(0)).Kill()
-				return l.Eventually("owners of all shards", ownerless, l.Owned)
+				return l.Eventually("owners of all shards", maxOwnerless, l.Owned)
 			})
 			rows = append(rows, fmt.Sprintf("| %d | %.1f s | %d | %d | %.1f KB/s | %d KB | %.1f s | %d | %.2f s | %d |", nodes,
 				formed.took.Seconds(), formed.elections, formed.steps, idle.gossip/1000, table/1000, joined.took.Seconds(), joined.steps,

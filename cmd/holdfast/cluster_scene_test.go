@@ -14,169 +14,169 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// Scenes are plots that lead straight to a moment which seeds meet too seldom.
+// Scenarios drive a cluster directly into states that random faults rarely reach.
 
-// cast is who plays in a scene around one object.
-type cast struct {
+// objectLocation is an object's shard, its owner and the other nodes.
+type objectLocation struct {
 	object string
 	shard  placement.ShardID
 	owner  string
 	others []string
 }
 
-// castAround forms a cluster of three and finds the owner of an object.
-func (p *plot) castAround(object string) (cast, error) {
+// formAndLocate forms a cluster of three and locates an object.
+func (p *simDriver) formAndLocate(object string) (objectLocation, error) {
 	if err := p.sim.Form("a", "b", "c"); err != nil {
-		return cast{}, err
+		return objectLocation{}, err
 	}
-	return p.castNow(object)
+	return p.locate(object)
 }
 
-// castNow finds the owner of an object as it is now.
-func (p *plot) castNow(object string) (cast, error) {
+// locate finds an object's current owner.
+func (p *simDriver) locate(object string) (objectLocation, error) {
 	class, name, _ := strings.Cut(object, "/")
-	p.pick() // for whoever knows what a seed plays
+	p.pick() // keeps the random sequence of known seeds
 	ids, _ := p.sim.Node(p.sim.Up()[0]).Internals().Host.IDs(class)
 	id, err := ids.Named(name)
 	if err != nil {
-		return cast{}, err
+		return objectLocation{}, err
 	}
-	who := cast{object: object, shard: placement.ShardID(shardOfObject(id))}
+	loc := objectLocation{object: object, shard: placement.ShardID(shardOfObject(id))}
 	err = p.sim.Eventually("an owner of "+object, 10*time.Second, func() error {
-		if who.owner = p.sim.OwnerOf(who.shard); who.owner == "" {
+		if loc.owner = p.sim.OwnerOf(loc.shard); loc.owner == "" {
 			return errors.New("nobody")
 		}
 		return nil
 	})
-	who.others = slices.DeleteFunc([]string{"a", "b", "c"}, func(name string) bool { return name == who.owner })
-	return who, err
+	loc.others = slices.DeleteFunc([]string{"a", "b", "c"}, func(name string) bool { return name == loc.owner })
+	return loc, err
 }
 
-// Paces of a scene's clients.
+// Client timing in scenarios.
 const (
-	sceneThink    = 12 * time.Millisecond
-	scenePatience = 100 * time.Millisecond // then a call that waits for a lost owner makes room for one to the next
+	scenarioThink   = 12 * time.Millisecond
+	scenarioTimeout = 100 * time.Millisecond // short, so that clients quickly try the next owner
 )
 
-// reader reads an object through one node.
-func reader(object, door string) habit {
-	return habit{sceneThink, scenePatience, func(c *simClient) { c.do(door, object, ask{verb: "get", key: "a"}) }}
+// readWorkload reads an object through one node.
+func readWorkload(object, gateway string) workload {
+	return workload{scenarioThink, scenarioTimeout, func(c *simClient) { c.do(gateway, object, opInput{verb: "get", key: "a"}) }}
 }
 
-// writer writes it through any of the doors that are open.
-func writer(object string) habit {
-	return habit{sceneThink, scenePatience, func(c *simClient) {
-		if door := c.door(); door != "" {
-			c.do(door, object, ask{"put", "a", c.newValue()})
+// writeWorkload writes an object through the current gateways.
+func writeWorkload(object string) workload {
+	return workload{scenarioThink, scenarioTimeout, func(c *simClient) {
+		if gateway := c.pickGateway(); gateway != "" {
+			c.do(gateway, object, opInput{"put", "a", c.newValue()})
 		}
 	}}
 }
 
-// audience reads an object through every node, and writes it through open doors.
-func (p *plot) audience(object string, doors ...string) {
-	habits := []habit{writer(object), writer(object), writer(object)}
-	for _, door := range []string{"a", "b", "c"} {
-		habits = append(habits, reader(object, door))
+// startReadersAndWriters reads an object through every node and writes it through gateways.
+func (p *simDriver) startReadersAndWriters(object string, gateways ...string) {
+	workloads := []workload{writeWorkload(object), writeWorkload(object), writeWorkload(object)}
+	for _, gateway := range []string{"a", "b", "c"} {
+		workloads = append(workloads, readWorkload(object, gateway))
 	}
-	p.load = p.sim.loadOf(doors, habits...)
+	p.load = p.sim.startLoad(gateways, workloads...)
 }
 
-// deposed cuts owners off in the middle of everything.
-func (p *plot) deposed() error {
-	who, err := p.castAround("Probe/0")
+// isolateOwner repeatedly isolates the owner under load.
+func (p *simDriver) isolateOwner() error {
+	loc, err := p.formAndLocate("Probe/0")
 	if err != nil {
 		return err
 	}
-	p.audience(who.object, "a", "b", "c")
+	p.startReadersAndWriters(loc.object, "a", "b", "c")
 	for range 6 {
-		if who, err = p.castNow(who.object); err != nil {
+		if loc, err = p.locate(loc.object); err != nil {
 			return err
 		}
 		time.Sleep(p.between(100*time.Millisecond, 400*time.Millisecond))
-		end := p.apart(who.owner)
+		end := p.isolate(loc.owner)
 		time.Sleep(p.between(1100*time.Millisecond, 1500*time.Millisecond))
 		end()
 	}
 	return nil
 }
 
-// lateAnswers has answers to an owner long on their way when it falls silent, so
-// that the others elect a new one while it still hears from them. Nobody writes
-// before: a read waits for every write that it has seen.
-func (p *plot) lateAnswers() error {
+// delayedResponses delays responses to the owner and then isolates it, so that it still receives
+// them while the others elect a successor. There are no writes until then, because reads would wait
+// for them.
+func (p *simDriver) delayedResponses() error {
 	const late = 440 * time.Millisecond
-	who, err := p.castAround("Probe/0")
+	loc, err := p.formAndLocate("Probe/0")
 	if err != nil {
 		return err
 	}
-	p.audience(who.object)
+	p.startReadersAndWriters(loc.object)
 	for range 3 {
-		if who, err = p.castNow(who.object); err != nil {
+		if loc, err = p.locate(loc.object); err != nil {
 			return err
 		}
-		p.tell("%s owns %s", who.owner, who.object)
-		end := p.weathered("hears late", who.owner, same, func(w *clustertest.LinkConfig) { w.Delay = late })
+		p.logf("%s owns %s", loc.owner, loc.object)
+		end := p.degradeLinks("has inbound latency", loc.owner, unchanged, func(w *clustertest.LinkConfig) { w.Delay = late })
 		time.Sleep(p.between(time.Second, 1500*time.Millisecond))
-		p.around(who.owner, cutOff, same)
+		p.setLinks(loc.owner, cutOff, unchanged)
 		time.Sleep(late - time.Millisecond)
-		p.around(who.owner, cutOff, cutOff)
-		p.tell("%s is cut off, the others are written to", who.owner)
-		p.load.ask(who.others...)
+		p.setLinks(loc.owner, cutOff, cutOff)
+		p.logf("%s is cut off; writes go to the others", loc.owner)
+		p.load.setGateways(loc.others...)
 		time.Sleep(p.between(time.Second, 1200*time.Millisecond))
-		p.load.ask()
+		p.load.setGateways()
 		end()
 		time.Sleep(time.Second)
 	}
 	return nil
 }
 
-// restartedVoter has one follower not hear of its leader, and then the other one
-// restart, which then knows of none either, while the leader is cut off.
-func (p *plot) restartedVoter() error {
-	who, err := p.castAround("Probe/0")
+// restartedVoter cuts one follower off from the leader, then isolates the leader and restarts the
+// other follower. Neither follower remembers the leader's lease.
+func (p *simDriver) restartedVoter() error {
+	loc, err := p.formAndLocate("Probe/0")
 	if err != nil {
 		return err
 	}
-	p.audience(who.object)
+	p.startReadersAndWriters(loc.object)
 	for range 6 {
-		if who, err = p.castNow(who.object); err != nil {
+		if loc, err = p.locate(loc.object); err != nil {
 			return err
 		}
-		candidate, voter := who.others[0], who.others[1]
+		candidate, voter := loc.others[0], loc.others[1]
 		if p.chance(2) {
 			candidate, voter = voter, candidate
 		}
-		p.tell("%s owns %s, and %s does not hear it", who.owner, who.object, candidate)
-		p.sim.Network.Cut(who.owner, candidate, true)
+		p.logf("%s owns %s and cannot reach %s", loc.owner, loc.object, candidate)
+		p.sim.Network.Cut(loc.owner, candidate, true)
 		time.Sleep(p.between(900*time.Millisecond, 1800*time.Millisecond))
-		p.around(who.owner, cutOff, cutOff)
-		p.crashed(voter, false)
+		p.setLinks(loc.owner, cutOff, cutOff)
+		p.crash(voter, false)
 		p.start(voter)
-		p.load.ask(candidate)
+		p.load.setGateways(candidate)
 		time.Sleep(p.between(1200*time.Millisecond, 1500*time.Millisecond))
-		p.load.ask()
-		if err := p.reach([]string{"a", "b", "c"}); err != nil {
+		p.load.setGateways()
+		if err := p.healAndSettle([]string{"a", "b", "c"}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// wipedVoter has a replica lose all that it had, so that only one of three has
-// what was acknowledged while the third was away, and takes that one away.
-func (p *plot) wipedVoter() error {
-	who, err := p.castAround("Probe/0")
+// wipedVoter commits writes on two replicas while the third is isolated, then wipes one of the two
+// and crashes the other.
+func (p *simDriver) wipedVoter() error {
+	loc, err := p.formAndLocate("Probe/0")
 	if err != nil {
 		return err
 	}
-	away, wiped := who.others[0], who.others[1] // a founded the groups: without a trace of one it would found it again
-	p.audience(who.object, "a", "b", "c")
+	away, wiped := loc.others[0], loc.others[1] // never wipe a: as the founder it would bootstrap again
+	p.startReadersAndWriters(loc.object, "a", "b", "c")
 	time.Sleep(time.Second)
-	p.tell("%s owns %s, %s is cut off", who.owner, who.object, away)
-	p.around(away, cutOff, cutOff)
+	p.logf("%s owns %s, %s is cut off", loc.owner, loc.object, away)
+	p.setLinks(away, cutOff, cutOff)
 	time.Sleep(2 * time.Second)
-	p.tell("%s crashes, %s loses its replicas, %s is back", who.owner, wiped, away)
-	p.sim.Node(who.owner).Crash(true)
+	p.logf("%s crashes, %s loses its replicas, %s is back", loc.owner, wiped, away)
+	p.sim.Node(loc.owner).Crash(true)
 	p.sim.Node(wiped).Crash(false)
 	if err := wipe(p.sim.Node(wiped).Disk); err != nil {
 		return err
@@ -184,13 +184,12 @@ func (p *plot) wipedVoter() error {
 	p.sim.Heal()
 	p.start(wiped)
 	time.Sleep(6 * time.Second)
-	p.start(who.owner)
+	p.start(loc.owner)
 	time.Sleep(2 * time.Second)
 	return nil
 }
 
-// wipe empties the replicas of a node that is down, logs and states. All else
-// that the node knows stays.
+// wipe deletes the shard logs and states of a stopped node and keeps its identity.
 func wipe(disk vfs.FS) error {
 	for dir, keys := range map[string][2]string{"/data/log": {"g", "h"}, "/data/state": {"", "\xff\xff"}} {
 		db, err := pebble.Open(dir, &pebble.Options{FS: disk, FormatMajorVersion: pebble.FormatNewest, Logger: quietPebble{}})
@@ -204,25 +203,24 @@ func wipe(disk vfs.FS) error {
 	return nil
 }
 
-// quietPebble says nothing.
 type quietPebble struct{}
 
 func (quietPebble) Infof(string, ...any)            {}
 func (quietPebble) Errorf(string, ...any)           {}
 func (quietPebble) Fatalf(text string, args ...any) { panic(fmt.Sprintf(text, args...)) }
 
-// crowd has many clients write at once, so that several entries are in flight.
-func (p *plot) crowd() error {
-	who, err := p.castAround("Probe/0")
+// concurrentWriters keeps several log entries in flight.
+func (p *simDriver) concurrentWriters() error {
+	loc, err := p.formAndLocate("Probe/0")
 	if err != nil {
 		return err
 	}
 	const writers = 12
-	var habits []habit
+	var workloads []workload
 	for range writers {
-		habits = append(habits, writer(who.object))
+		workloads = append(workloads, writeWorkload(loc.object))
 	}
-	p.load = p.sim.loadOf([]string{"a", "b", "c"}, habits...)
+	p.load = p.sim.startLoad([]string{"a", "b", "c"}, workloads...)
 	time.Sleep(6 * time.Second)
 	return nil
 }

@@ -13,115 +13,113 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 )
 
-// Which simulations run.
 var (
-	simSeeds = flag.Int("seeds", 12, "how many seeds the simulations of clusters run")
-	simFirst = flag.Uint64("seed", 0, "the first seed of the simulations of clusters")
-	days     = flag.Bool("days", false, "run the suite's cases in which days pass on clusters, too")
+	simSeeds = flag.Int("seeds", 12, "number of simulation runs")
+	simFirst = flag.Uint64("seed", 0, "first simulation seed")
+	days     = flag.Bool("days", false, "also run suite cases that cover days of virtual time on clusters")
 )
 
-// growthEvery is how many seeds there are for one that plays with a growing cluster.
+// One in growthEvery seeds resizes the cluster.
 const growthEvery = 8
 
-// fewSeeds run where everything is slow.
+// fewSeeds limits the runs under -short and -race.
 const fewSeeds = 3
 
-// played is what came of a play.
-type played struct {
-	err  error            // what the closing checks found
-	took time.Duration    // of the cluster's time
-	met  map[sequence]int // with the rounds in which it came first
+type runResult struct {
+	err   error             // from the final checks
+	took  time.Duration     // virtual time
+	pairs map[eventPair]int // with the round of first occurrence
 }
 
-// simulate plays what the plan says.
-func simulate(t *testing.T, by plan, f flaws) played {
+// simulate runs random faults according to a plan.
+func simulate(t *testing.T, plan simPlan, f injectedBugs) runResult {
 	t.Helper()
-	play := (*plot).threeNodes
-	if by.seed%growthEvery == 0 {
-		play = (*plot).growth
+	script := (*simDriver).threeNodes
+	if plan.seed%growthEvery == 0 {
+		script = (*simDriver).growth
 	}
-	r := stage(t, by, f, play)
+	r := runPlan(t, plan, f, script)
 	if r.err != nil {
-		r.err = fmt.Errorf("%w\nonce more: make sim PLAN=%s", r.err, by)
+		r.err = fmt.Errorf("%w\nto replay: make sim PLAN=%s", r.err, plan)
 	}
 	return r
 }
 
-// perform plays a plot and returns what the closing checks find.
-func perform(t *testing.T, seed uint64, f flaws, play func(*plot) error) error {
+// runScenario runs a script and returns the result of the final checks.
+func runScenario(t *testing.T, seed uint64, f injectedBugs, script func(*simDriver) error) error {
 	t.Helper()
-	return stage(t, plan{seed: seed}, f, play).err
+	return runPlan(t, simPlan{seed: seed}, f, script).err
 }
 
-// stage plays a plot by the dice of a plan.
-func stage(t *testing.T, by plan, f flaws, play func(*plot) error) (r played) {
+// runPlan runs a script in a new simulation with the plan's seeds.
+func runPlan(t *testing.T, plan simPlan, f injectedBugs, script func(*simDriver) error) (r runResult) {
 	t.Helper()
-	logs := &trace{}
+	logs := &simLog{}
 	w := newWatchdog(func() string {
-		return fmt.Sprintf("%s, seed %d, plan %s (node logs: %s)", t.Name(), by.seed, by, (&playError{trace: logs}).keep(t))
+		return fmt.Sprintf("%s, seed %d, plan %s (node logs: %s)", t.Name(), plan.seed, plan, (&runError{trace: logs}).saveLog(t))
 	})
 	defer w.watchOutside()()
 	clustertest.Bubble(t, func(t *testing.T) {
 		t.Cleanup(w.watchInside())
-		s := newSimulation(t, by.seed, f)
+		s := newSimulation(t, plan.seed, f)
 		s.trace = logs
 		defer s.Close()
-		p := &plot{sim: s, plan: by}
-		err := play(p)
+		p := &simDriver{sim: s, plan: plan}
+		err := script(p)
 		if p.load != nil {
-			err = errors.Join(err, s.closing(p.load))
+			err = errors.Join(err, s.finish(p.load))
 		}
-		known, refused, unknown := s.ledger.counts()
-		t.Logf("what happened:\n%s", p)
-		t.Logf("%d calls have known answers, %d were refused, %d are unknown", known, refused, unknown)
+		known, refused, unknown := s.history.counts()
+		t.Logf("fault log:\n%s", p)
+		t.Logf("%d operations succeeded, %d were rejected, %d are unknown", known, refused, unknown)
 		if err != nil {
-			err = &playError{fmt.Errorf("plan %s: %w\n%s", by, err, p), s.trace}
+			err = &runError{fmt.Errorf("plan %s: %w\n%s", plan, err, p), s.trace}
 		}
-		r = played{err: err, took: time.Since(s.begun), met: s.coverage.sequences()}
+		r = runResult{err: err, took: time.Since(s.begun), pairs: s.coverage.pairs()}
 	})
 	return r
 }
 
-// alone plays a plot without clients or closing checks, and returns its story.
-func alone(t *testing.T) (story string) {
+// faultLogOfSeed runs seed 0 without clients and returns its fault log.
+func faultLogOfSeed(t *testing.T) (text string) {
 	t.Helper()
-	if err := perform(t, 0, flaws{}, func(p *plot) error {
+	if err := runScenario(t, 0, injectedBugs{}, func(p *simDriver) error {
 		err := p.sim.Form("a", "b", "c")
-		p.troubles(p.plan.rounds(plotFaults))
-		story = p.String()
+		p.runFaults(p.plan.rounds(faultRounds))
+		text = p.String()
 		return err
 	}); err != nil {
 		t.Error(err)
 	}
-	return story
+	return text
 }
 
-// A seed repeats itself: the same happens to the same nodes at the same times.
+// A seed always injects the same faults into the same nodes at the same times.
 func TestClusterSeedRepeats(t *testing.T) {
 	t.Parallel()
-	if first, second := alone(t), alone(t); first != second {
-		t.Errorf("the same seed plays\n%s\nand then\n%s", first, second)
+	if first, second := faultLogOfSeed(t), faultLogOfSeed(t); first != second {
+		t.Errorf("the same seed produced\n%s\nand then\n%s", first, second)
 	}
 }
 
-// A play that fails tells how a shard lost its owner, and leaves what all nodes logged.
+// A failed run reports a timeline of the ownerless shard and saves the logs of all nodes.
 func TestClusterFailureIsExplained(t *testing.T) {
 	t.Parallel()
-	err := perform(t, 1, flaws{}, func(p *plot) error {
+	err := runScenario(t, 1, injectedBugs{}, func(p *simDriver) error {
 		if err := p.sim.Form("a", "b", "c"); err != nil {
 			return err
 		}
 		for _, name := range p.sim.Names() {
-			p.apart(name)
+			p.isolate(name)
 		}
-		time.Sleep(ownerless)
-		return p.sim.reowned()
+		time.Sleep(maxOwnerless)
+		return p.sim.awaitOwners()
 	})
-	failed, ok := errors.AsType[*playError](err)
+	failed, ok := errors.AsType[*runError](err)
 	if !ok {
-		t.Fatalf("a cluster without any connection: %v, want a playError", err)
+		t.Fatalf("a cluster without any connection: %v, want a runError", err)
 	}
-	file := failed.keep(t)
+	file := failed.saveLog(t)
 	defer os.Remove(file)
 	trace, err := os.ReadFile(file)
 	if err != nil {
@@ -139,20 +137,20 @@ func TestClusterFailureIsExplained(t *testing.T) {
 	}
 }
 
-// complain fails the test if there is an error, and leaves the trace of the play.
-func complain(t *testing.T, err error) {
+// reportRun fails the test and saves the run's logs if err is not nil.
+func reportRun(t *testing.T, err error) {
 	t.Helper()
 	if err == nil {
 		return
 	}
-	if failed, ok := errors.AsType[*playError](err); ok {
-		t.Errorf("%v\nwhat all nodes logged is in %s", err, failed.keep(t))
+	if failed, ok := errors.AsType[*runError](err); ok {
+		t.Errorf("%v\nnode logs: %s", err, failed.saveLog(t))
 		return
 	}
 	t.Error(err)
 }
 
-// Clusters in which something goes wrong all the time keep every promise.
+// All guarantees hold under continuous random faults.
 func TestClusterSeeds(t *testing.T) {
 	t.Parallel()
 	seeds := *simSeeds
@@ -163,7 +161,7 @@ func TestClusterSeeds(t *testing.T) {
 		seed := *simFirst + uint64(i)
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			complain(t, simulate(t, plan{seed: seed}, flaws{}).err)
+			reportRun(t, simulate(t, simPlan{seed: seed}, injectedBugs{}).err)
 		})
 	}
 }
@@ -172,11 +170,11 @@ func TestClusterSeeds(t *testing.T) {
 func TestClusterGrowth(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := newSimulation(t, 1, flaws{})
+		s := newSimulation(t, 1, injectedBugs{})
 		defer s.Close()
-		p := &plot{sim: s, quiet: true}
+		p := &simDriver{sim: s, faultFree: true}
 		err := p.growth()
-		if err = errors.Join(err, s.closing(p.load)); err != nil {
+		if err = errors.Join(err, s.finish(p.load)); err != nil {
 			t.Errorf("%v\n%s", err, p)
 		}
 		t.Log("took", time.Since(s.begun))

@@ -18,83 +18,82 @@ import (
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
-// simulation is a cluster in a bubble, with clients who write down what they are told.
+// simulation is a cluster in virtual time with the state of its checkers.
 type simulation struct {
 	*clustertest.Cluster
 
-	// Fixed after newSimulation.
-	t      *testing.T
-	begun  time.Time
-	ledger *callLedger
-	watch  *activations
-	lives  *lives
-	flaws  flaws
-	trace  *trace
+	// Immutable.
+	t           *testing.T
+	begun       time.Time
+	history     *opHistory
+	watch       *singleOwnerChecker
+	generations *hostGenerations
+	bugs        injectedBugs
+	trace       *simLog
 
-	coverage *coverage // of what happens at the shards
+	coverage *coverage
 
-	roomsAre atomic.Pointer[string] // new name of the class Room; nil: it has its old one
+	roomClass atomic.Pointer[string] // new name of class Room, if renamed
 
-	// Of the nodes that begin:
+	// Settings for nodes started from now on.
 	level   int                                         // feature level; 0: the newest
-	classes func(node string, c map[string]actor.Class) // changes what they have; nil: nothing
+	classes func(node string, c map[string]actor.Class) // modifies the classes; may be nil
 }
 
-// flaws are what a broken variant does wrong.
-type flaws struct {
+// injectedBugs are deliberate defects that test the checkers.
+type injectedBugs struct {
 	cluster []clusterfault.Fault
 	actor   []actorfault.Fault // of the host or of the relay
 	commit  func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
 }
 
-// needs skips a test whose nodes make deliberate mistakes, in a program that cannot make
-// any. It is called outside of the test's bubble, inside of which a skip ends the bubble only.
-func (f *flaws) needs(t *testing.T) {
+// requireBuildTag skips the test if its bugs are not compiled in. Call it outside the bubble, since
+// a skip inside ends only the bubble.
+func (f *injectedBugs) requireBuildTag(t *testing.T) {
 	t.Helper()
 	if len(f.cluster)+len(f.actor) > 0 && !actorfault.Enabled {
-		t.Skip("nodes with deliberate mistakes need -tags=faults")
+		t.Skip("injected bugs need -tags=faults")
 	}
 }
 
-func newSimulation(t *testing.T, seed uint64, f flaws) *simulation {
+func newSimulation(t *testing.T, seed uint64, f injectedBugs) *simulation {
 	t.Helper()
 	s := &simulation{
-		t: t, begun: time.Now(), ledger: &callLedger{}, watch: newActivations(), lives: newLives(), flaws: f,
-		trace: &trace{}, coverage: newCoverage(),
+		t: t, begun: time.Now(), history: &opHistory{}, watch: newSingleOwnerChecker(), generations: newHostGenerations(), bugs: f,
+		trace: &simLog{}, coverage: newCoverage(),
 	}
 	s.Cluster = clustertest.New(t, seed, s.configure)
 	s.Network.Interrupted = func(host string, off bool) {
-		s.lives.end(host, off)
+		s.generations.advance(host, off)
 		if off {
-			s.coverage.over(host)
+			s.coverage.nodeStopped(host)
 		}
 	}
 	return s
 }
 
-// configure has the nodes watched, and makes their mistakes.
+// configure installs the test classes, checkers and injected bugs on a starting node.
 func (s *simulation) configure(node string, c *holdfast.Config) {
 	c.FeatureLevel = cmp.Or(s.level, c.FeatureLevel)
-	// All nodes write into one trace, which a play that fails leaves.
 	c.Log = slog.New(slog.NewTextHandler(s.trace, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", node)
 	c.Classes = objects.Classes()
 	c.Classes["Probe"] = newProbe(s.watch, node)
-	c.Classes["Bomb"] = newBomb()
+	c.Classes["Crasher"] = newCrasher()
 	c.Classes["Room"] = actor.Class{New: newRoom}
 	c.Classes["Notes"] = actor.Class{New: newNotes}
-	c.Classes["Pair"] = actor.Class{New: newPair}
-	c.Classes["Errand"] = actor.Class{New: newErrand}
+	c.Classes["TwoStep"] = actor.Class{New: newTwoStepObject}
+	c.Classes["Caller"] = actor.Class{New: newCaller}
 	if s.classes != nil {
 		s.classes(node, c.Classes)
 	}
 	c.Platform.Hooks = internalnode.TestHooks{
 		Cluster: func(c *cluster.Config) {
-			s.flaws.breakCluster(c)
+			s.bugs.breakCluster(c)
 			s.coverage.watch(node, &c.Events)
 		},
-		Relay: s.flaws.breakRelay,
+		Relay: s.bugs.breakRelay,
 		Host: func(c *actor.Config) {
-			s.flaws.breakHost(c)
+			s.bugs.breakHost(c)
 			c.Committer = s.watched(node, c.Committer)
 		},
 	}
@@ -102,10 +101,10 @@ func (s *simulation) configure(node string, c *holdfast.Config) {
 
 func (s *simulation) watched(node string, c actor.Committer) actor.Committer {
 	watched := watchedCommitter{c, s.watch, node, shardOfObject}
-	if s.flaws.commit == nil {
+	if s.bugs.commit == nil {
 		return watched
 	}
-	return faultyCommitter{watched, s.flaws.commit}
+	return faultyCommitter{watched, s.bugs.commit}
 }
 
 func shardOfObject(object actor.ID) uint32 { return uint32(clustertest.ShardOf(object)) }

@@ -23,7 +23,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 )
 
-// newTable makes a class that inserts a row for each POST, and puts the call's name under a key.
+// newTable returns a class whose POST handler stores its query string both as a row and under a
+// key.
 func newTable() actor.Class {
 	return actor.Class{New: func(ctx context.Context, s *actor.State) (http.Handler, error) {
 		db := sqlite.Open(s)
@@ -42,17 +43,17 @@ func newTable() actor.Class {
 	}}
 }
 
-// TestSQLOverFailover: while nodes end, lose their power, restart and are replaced, rows and keys stay together, what was
-// acknowledged is there once, and all replicas have the same pages.
-func TestSQLOverFailover(t *testing.T) {
+// Across crashes, power losses, restarts and node replacement, rows and keys stay atomic,
+// acknowledged rows exist exactly once, and replicas have identical pages.
+func TestSQLFailover(t *testing.T) {
 	t.Parallel()
-	if err := playSQL(t, flaws{}); err != nil {
+	if err := runSQLFailover(t, injectedBugs{}); err != nil {
 		t.Error(err)
 	}
 }
 
 // A page that is missing from a batch is caught.
-func TestSQLOverFailoverCatches(t *testing.T) {
+func TestSQLFailoverCatchesLostPage(t *testing.T) {
 	t.Parallel()
 	var lost sync.Once
 	losePage := func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
@@ -64,29 +65,29 @@ func TestSQLOverFailoverCatches(t *testing.T) {
 		}
 		c.Commit(object, ownership, batch, done)
 	}
-	if err := playSQL(t, flaws{commit: losePage}); err == nil {
-		t.Error("nobody noticed that a page was lost")
+	if err := runSQLFailover(t, injectedBugs{commit: losePage}); err == nil {
+		t.Error("lost page not detected")
 	}
 }
 
-func playSQL(t *testing.T, f flaws) (err error) {
+func runSQLFailover(t *testing.T, f injectedBugs) (err error) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulation(t, 1, f)
 		defer s.Close()
 		s.classes = func(_ string, classes map[string]actor.Class) { classes["Table"] = newTable() }
-		if err = s.Form(every()...); err != nil {
+		if err = s.Form(scenarioNodes()...); err != nil {
 			return
 		}
-		w := &tableWriters{simulation: s, client: newClient(t, s.Network.Dial), nodes: every()}
+		w := &tableWriters{simulation: s, client: newClient(t, s.Network.Dial), nodes: scenarioNodes()}
 		defer w.client.CloseIdleConnections()
-		for _, scene := range []func(owner *clustertest.Node) error{
+		for _, inject := range []func(owner *clustertest.Node) error{
 			func(n *clustertest.Node) error { n.Kill(); return w.restart(n) },
 			func(n *clustertest.Node) error { n.PowerOff(); return w.restart(n) },
 			func(n *clustertest.Node) error { _ = n.Shutdown(); return w.restart(n) },
 			w.replace,
 		} {
-			if err = w.play(scene); err != nil {
+			if err = w.run(inject); err != nil {
 				return
 			}
 		}
@@ -94,10 +95,10 @@ func playSQL(t *testing.T, f flaws) (err error) {
 	return err
 }
 
-// ownerPatience is longer than any election takes.
-const ownerPatience = 10 * time.Second
+// electionTimeout is longer than any election takes.
+const electionTimeout = 10 * time.Second
 
-// tableWriters insert rows by way of any node, and know which were acknowledged.
+// tableWriters inserts rows through all nodes and records the acknowledged ones.
 type tableWriters struct {
 	*simulation
 
@@ -117,9 +118,9 @@ func (w *tableWriters) write(stop <-chan struct{}) {
 		default:
 		}
 		call := fmt.Sprint(w.calls.Add(1))
-		door := every()[n%len(every())]
+		gateway := scenarioNodes()[n%len(scenarioNodes())]
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		_, err := tryCall(ctx, w.client, http.MethodPost, "http://"+door+":80/objects/Table/x/?"+call, "")
+		_, err := tryHTTP(ctx, w.client, http.MethodPost, "http://"+gateway+":80/objects/Table/x/?"+call, "")
 		cancel()
 		if err == nil {
 			w.mu.Lock()
@@ -130,8 +131,8 @@ func (w *tableWriters) write(stop <-chan struct{}) {
 	}
 }
 
-// play does something to the owner while clients write, and checks all replicas afterwards.
-func (w *tableWriters) play(scene func(owner *clustertest.Node) error) error {
+// run applies a fault to the owner under load and then checks all replicas.
+func (w *tableWriters) run(inject func(owner *clustertest.Node) error) error {
 	before, stop := len(w.acknowledged), make(chan struct{})
 	var writers sync.WaitGroup
 	for range 4 {
@@ -140,10 +141,10 @@ func (w *tableWriters) play(scene func(owner *clustertest.Node) error) error {
 	time.Sleep(time.Second)
 	owner, err := w.owner()
 	if err == nil {
-		err = scene(owner)
+		err = inject(owner)
 	}
 	if err == nil {
-		err = w.Eventually("a whole cluster", w.Timeout(), func() error { return w.Settled(w.nodes...) })
+		err = w.Eventually("a settled cluster", w.Timeout(), func() error { return w.Settled(w.nodes...) })
 	}
 	close(stop)
 	writers.Wait()
@@ -165,7 +166,7 @@ func (w *tableWriters) restart(n *clustertest.Node) error {
 
 // replace moves the replicas of a node to a new one.
 func (w *tableWriters) replace(old *clustertest.Node) error {
-	fresh := w.Add("new", 0, every()...)
+	fresh := w.Add("new", 0, scenarioNodes()...)
 	fresh.Start()
 	w.nodes[slices.Index(w.nodes, old.Name())] = fresh.Name()
 	return w.Eventually("a decommission", w.Timeout(), func() error {
@@ -180,7 +181,7 @@ func (w *tableWriters) owner() (node *clustertest.Node, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = w.Eventually("an owner", ownerPatience, func() error {
+	err = w.Eventually("an owner", electionTimeout, func() error {
 		name := w.OwnerOf(clustertest.ShardOf(object))
 		if name == "" {
 			return errors.New("there is none")
@@ -196,7 +197,7 @@ func (w *tableWriters) object() (actor.ID, error) {
 	return ids.Named("x")
 }
 
-// check looks at the pages of each replica with SQLite itself.
+// check verifies each replica's pages with SQLite.
 func (w *tableWriters) check() error {
 	object, err := w.object()
 	if err != nil {
@@ -212,13 +213,13 @@ func (w *tableWriters) check() error {
 			first = database
 		}
 		if !bytes.Equal(first, database) {
-			return fmt.Errorf("node %s has other pages than %s", name, w.nodes[0])
+			return fmt.Errorf("pages differ between %s and %s", name, w.nodes[0])
 		}
 	}
 	return nil
 }
 
-// checkTable returns one replica's database of a table, which must be sound and have each acknowledged call once.
+// checkTable returns a replica's database after checking its integrity and its rows.
 func checkTable(state *store.Store, object actor.ID, acknowledged []string) (database []byte, err error) {
 	err = state.Pages(object, func(number uint32, page []byte) error {
 		end := int(number) * len(page)
@@ -231,7 +232,7 @@ func checkTable(state *store.Store, object actor.ID, acknowledged []string) (dat
 	}
 	last, ok, err := state.Get(object, "last")
 	if ok {
-		last = last[1:] // its tag
+		last = last[1:] // skip the type tag
 	}
 	return database, errors.Join(err, checkRows(database, string(last), acknowledged))
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 )
 
-// tableCluster runs a test on three nodes. The object Table x has a row, and the follower is not its owner.
+// tableCluster runs a test on three nodes with one row in object Table/x. follower does not own it.
 func tableCluster(t *testing.T, test func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node)) {
 	t.Helper()
 	clustertest.Run(t, 3, map[string]actor.Class{"Table": newTable()}, func(t *testing.T, c *clustertest.Cluster) {
@@ -29,7 +29,7 @@ func tableCluster(t *testing.T, test func(t *testing.T, c *clustertest.Cluster, 
 	})
 }
 
-// slowReader takes longer for a file than any time-out for a whole request.
+// slowReader makes an upload outlast every whole-request timeout.
 type slowReader struct{ io.Reader }
 
 func (r slowReader) Read(p []byte) (int, error) {
@@ -42,12 +42,12 @@ func TestSQLOperationsReachTheOwner(t *testing.T) {
 	tableCluster(t, func(t *testing.T, c *clustertest.Cluster, follower *clustertest.Node) {
 		t.Helper()
 		client, database := c.Client(), follower.AdminURL()+"/objects/Table/x/sql/"
-		file, err := tryCall(t.Context(), client, http.MethodPost, database+"export", "")
+		file, err := tryHTTP(t.Context(), client, http.MethodPost, database+"export", "")
 		if err != nil {
 			t.Fatal(err)
 		}
 		post(t, client, follower.URL()+"/objects/Table/x/?dropped")
-		_, err = tryCall(t.Context(), client, http.MethodPost, database+"import", string(file))
+		_, err = tryHTTP(t.Context(), client, http.MethodPost, database+"import", string(file))
 		if !strings.Contains(fmt.Sprint(err), "--replace") {
 			t.Errorf("an import over a database = %v, want the owner's refusal", err)
 		}
@@ -57,11 +57,11 @@ func TestSQLOperationsReachTheOwner(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Owner("Table", "x").Kill()
-		time.Sleep(ownerPatience)
+		time.Sleep(electionTimeout)
 		post(t, client, follower.URL()+"/objects/Table/x/?second")
 		for _, name := range c.Up() {
 			url := c.Node(name).AdminURL() + "/objects/Table/x/sql/query"
-			if rows, err := tryCall(t.Context(), client, http.MethodPost, url, "SELECT call FROM rows"); !bytes.Contains(rows, []byte(`[["first"],["second"]]`)) {
+			if rows, err := tryHTTP(t.Context(), client, http.MethodPost, url, "SELECT call FROM rows"); !bytes.Contains(rows, []byte(`[["first"],["second"]]`)) {
 				t.Errorf("after an import and a failover node %s gives %s, %v", name, rows, err)
 			}
 		}
@@ -83,7 +83,7 @@ func TestSQLDamageStopsTheReplica(t *testing.T) {
 		}
 		post(t, client, follower.URL()+"/objects/Table/x/?second")
 		err := c.Eventually("a stopped replica", c.Timeout(), func() error {
-			status, err := tryCall(t.Context(), client, http.MethodGet, follower.AdminURL()+"/node", "")
+			status, err := tryHTTP(t.Context(), client, http.MethodGet, follower.AdminURL()+"/node", "")
 			if !bytes.Contains(status, []byte(object.String())) || !bytes.Contains(status, []byte("page 2")) {
 				return fmt.Errorf("the status names no object and page: %s, %w", status, err)
 			}

@@ -11,16 +11,15 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/suite"
 )
 
-// The classes on three nodes, a cluster and a bubble for each case. Every
-// request goes to any of the nodes. Where days must pass, which they do only if
-// asked for, the cluster is one with a long heartbeat time-out.
+// Each suite case runs on its own simulated cluster, through random nodes. Cases that cover days
+// run only with -days, on a cluster with a long heartbeat timeout.
 func TestSuiteOnCluster(t *testing.T) {
 	t.Parallel()
 	for _, c := range suite.Cases() {
 		t.Run(c.Name, func(t *testing.T) {
 			t.Parallel()
 			if testing.Short() || underRace {
-				t.Skip("a cluster for each case takes long here")
+				t.Skip("slow: one cluster per case")
 			}
 			if needsTime := runOnCluster(t, c, 0, nil); needsTime && *days {
 				runOnCluster(t, c, 10*time.Minute, time.Sleep)
@@ -32,14 +31,14 @@ func TestSuiteOnCluster(t *testing.T) {
 // runOnCluster runs a case and reports whether it was skipped.
 func runOnCluster(t *testing.T, c suite.Case, heartbeat time.Duration, elapse func(time.Duration)) (skipped bool) {
 	t.Helper()
-	name := "at once"
+	name := "instant"
 	if elapse != nil {
-		name = "in time"
+		name = "with elapsed time"
 	}
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := newSimulation(t, rand.Uint64(), flaws{})
-			s.Network.Default, s.Heartbeat = clustertest.LinkConfig{}, heartbeat // no time shall pass but what a case lets pass
+			s := newSimulation(t, rand.Uint64(), injectedBugs{})
+			s.Network.Default, s.Heartbeat = clustertest.LinkConfig{}, heartbeat // no latency: cases compare times
 			defer s.Close()
 			defer func() { skipped = t.Skipped() }()
 			if err := s.Form("a", "b", "c"); err != nil {
@@ -61,7 +60,7 @@ func (s *simulation) anyURL() func() string {
 	}
 }
 
-// restart stops all nodes in order and starts them again.
+// restart gracefully stops all nodes and starts them again.
 func (s *simulation) restart() {
 	s.t.Helper()
 	var names []string
@@ -82,14 +81,14 @@ func (s *simulation) restart() {
 	}
 }
 
-// The classes on three processes of the binary, as far as no time must pass.
+// The suite cases that need no elapsed time run on three processes.
 func TestSuiteOnProcesses(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3)
 	defer func() {
 		if t.Failed() {
-			t.Log(c.words(-1))
+			t.Log(c.logs(-1))
 		}
 	}()
-	suite.Run(t, suite.Target{URL: func() string { return c.nodes[rand.IntN(len(c.nodes))].clients }, RetryNotOwner: true})
+	suite.Run(t, suite.Target{URL: func() string { return c.nodes[rand.IntN(len(c.nodes))].url }, RetryNotOwner: true})
 }

@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// nextRelease changes the classes of a program as its next release may: probes keep their
-// version elsewhere, rooms have another name, and there is a new class.
+// nextRelease simulates a new program version: it migrates Probe, renames Room and adds a class.
 func (s *simulation) nextRelease(node string, classes map[string]actor.Class) {
 	const key = "edition"
 	probe := newProbeWith(s.watch, node, key)
@@ -27,14 +26,14 @@ func (s *simulation) nextRelease(node string, classes map[string]actor.Class) {
 		return errors.Join(err, actor.Put(ctx, state.Storage(), key, version))
 	}
 	classes["Probe"] = probe
-	classes["Saloon"] = actor.Class{New: newRoom, IDName: "Room"}
+	classes["RenamedRoom"] = actor.Class{New: newRoom, IDName: "Room"}
 	delete(classes, "Room")
 	classes["Extra"] = classes["Counter"]
 }
 
-// path returns the path of an object as its class is called now.
+// path returns an object's path under its current class name.
 func (s *simulation) path(object string) string {
-	if name := s.roomsAre.Load(); name != nil {
+	if name := s.roomClass.Load(); name != nil {
 		if rest, isRoom := strings.CutPrefix(object, "Room/"); isRoom {
 			return *name + "/" + rest
 		}
@@ -42,34 +41,33 @@ func (s *simulation) path(object string) string {
 	return object
 }
 
-// A program is upgraded node by node under load, with sockets: it migrates a class, renames
-// one and adds one. Nothing is lost or done twice, and no node says that there is no such
-// class while another has it.
+// A rolling class upgrade under load loses and duplicates nothing, and no node reports a class as
+// unknown while another has it.
 func TestClusterClassUpgrade(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("takes long")
+		t.Skip("slow")
 	}
-	err := perform(t, 1, flaws{}, func(p *plot) error {
-		if err := p.sim.Form(every()...); err != nil {
+	err := runScenario(t, 1, injectedBugs{}, func(p *simDriver) error {
+		if err := p.sim.Form(scenarioNodes()...); err != nil {
 			return err
 		}
-		habits := []habit{returner("Room/0", simThink), returner("Room/0", simThink), talker("Room/1", simThink, simStay)}
+		workloads := []workload{sessionWorkload("Room/0", simThink), sessionWorkload("Room/0", simThink), chatWorkload("Room/1", simThink, simMessagesPerConn)}
 		for range simClients {
-			habits = append(habits, habit{simThink, simPatience, (*simClient).anything})
+			workloads = append(workloads, workload{simThink, simTimeout, (*simClient).randomOp})
 		}
-		p.load = p.sim.loadOf(every(), habits...)
+		p.load = p.sim.startLoad(scenarioNodes(), workloads...)
 		p.sim.classes = p.sim.nextRelease
-		for i, name := range every() {
+		for i, name := range scenarioNodes() {
 			time.Sleep(time.Second)
-			p.restarted(name)
-			if err := p.reach(every()); err != nil {
+			p.stopGracefully(name)
+			if err := p.healAndSettle(scenarioNodes()); err != nil {
 				return err
 			}
-			if i == 0 { // both names are good until the last node is upgraded
-				p.sim.roomsAre.Store(new("Saloon"))
+			if i == 0 { // both names work until the last node is upgraded
+				p.sim.roomClass.Store(new("RenamedRoom"))
 			}
-			if err := p.extra(i); err != nil {
+			if err := p.checkNewClass(i); err != nil {
 				return err
 			}
 		}
@@ -77,51 +75,49 @@ func TestClusterClassUpgrade(t *testing.T) {
 		return nil
 	})
 	if err != nil {
-		complain(t, err)
+		reportRun(t, err)
 	}
 }
 
-// extra calls objects of the class that is new. While old nodes own some of them those
-// calls did not run; once there are no old nodes all do.
-func (p *plot) extra(upgraded int) error {
-	c := p.load.client(100+upgraded, habit{simThink, simPatience, nil})
+// checkNewClass sends requests to the new class. They may get 503 only while old nodes remain.
+func (p *simDriver) checkNewClass(upgraded int) error {
+	c := p.load.client(100+upgraded, workload{simThink, simTimeout, nil})
 	defer c.http.CloseIdleConnections()
 	for i := range 3 {
-		door := every()[i%len(every())]
-		_, err := c.send(door, http.MethodPost, fmt.Sprintf("Extra/%d-%d/increment", upgraded, i), "")
-		if err != nil && (upgraded == len(every())-1 || !isStatus(err, http.StatusServiceUnavailable)) {
+		gateway := scenarioNodes()[i%len(scenarioNodes())]
+		_, err := c.send(gateway, http.MethodPost, fmt.Sprintf("Extra/%d-%d/increment", upgraded, i), "")
+		if err != nil && (upgraded == len(scenarioNodes())-1 || !isStatus(err, http.StatusServiceUnavailable)) {
 			return fmt.Errorf("with %d nodes upgraded: %w", upgraded+1, err)
 		}
 	}
 	return nil
 }
 
-// A cluster is upgraded node by node under load. As long as one of them reads only
-// what the first version wrote nothing else is written, and then it is.
+// In a rolling upgrade, new batch formats are written only after the last node supports them.
 func TestClusterUpgrade(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("takes long")
+		t.Skip("slow")
 	}
 	var versions [3]atomic.Int64 // batches by their first byte
 	count := func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
 		versions[batch[0]].Add(1)
 		c.Commit(object, ownership, batch, done)
 	}
-	err := perform(t, 1, flaws{commit: count}, func(p *plot) error {
+	err := runScenario(t, 1, injectedBugs{commit: count}, func(p *simDriver) error {
 		p.sim.level = 1
-		if err := p.sim.Form(every()...); err != nil {
+		if err := p.sim.Form(scenarioNodes()...); err != nil {
 			return err
 		}
-		p.load = p.sim.load(every()...)
+		p.load = p.sim.startDefaultLoad(scenarioNodes()...)
 		p.sim.level = 0
-		for _, name := range every() {
+		for _, name := range scenarioNodes() {
 			time.Sleep(2 * time.Second)
 			if old, now := versions[1].Load(), versions[2].Load(); old == 0 || now > 0 {
 				return errors.New("before the last node is upgraded there are batches that it cannot read, or none at all")
 			}
-			p.restarted(name)
-			if err := p.reach(every()); err != nil {
+			p.stopGracefully(name)
+			if err := p.healAndSettle(scenarioNodes()); err != nil {
 				return err
 			}
 		}

@@ -50,13 +50,13 @@ func (w *watchdog) watchInside() (stop func()) {
 // watchOutside detects a virtual clock that has stopped, which happens when a goroutine spins or
 // waits for a mutex. Call it outside the bubble.
 func (w *watchdog) watchOutside() (stop func()) {
-	ticks, cpu, blocked := w.ticks.Load(), processorTime(), 0
+	ticks, cpu, blocked := w.ticks.Load(), cpuTime(), 0
 	active := regexp.MustCompile(`(?m)^goroutine \d+ \[(running|runnable|preempted|GC )`)
 	return w.poll(w.interval, func() string {
 		switch now := w.ticks.Load(); {
 		case now != ticks:
-			ticks, cpu, blocked = now, processorTime(), 0
-		case processorTime()-cpu > w.maxCPU:
+			ticks, cpu, blocked = now, cpuTime(), 0
+		case cpuTime()-cpu > w.maxCPU:
 			return fmt.Sprintf("the virtual clock stood still for %v of CPU time", w.maxCPU)
 		case len(active.FindAllString(allStacks(), 2)) > 1: // the first match is this goroutine
 			blocked = 0

@@ -22,12 +22,11 @@ import (
 // Size of a counterLoad.
 const (
 	loadObjects = 200
-	loadPace    = 250 * time.Millisecond // of each object's client: two cores bear twice as many, also while nodes start
+	loadPace    = 250 * time.Millisecond // per client; half of what two cores sustain
 	loadShards  = 32
 )
 
-// counterLoad is a cluster of real processes, with a client for each of many
-// counters.
+// counterLoad runs one client per counter against a process cluster.
 type counterLoad struct {
 	t       *testing.T
 	cluster *processCluster
@@ -36,12 +35,12 @@ type counterLoad struct {
 	objects []string      // hexadecimal IDs
 	history *history.History
 
-	doors            atomic.Pointer[[]string] // base URLs of the nodes that clients talk to
-	planned          atomic.Bool              // nothing happens that a client may notice
+	gateways         atomic.Pointer[[]string] // base URLs of the nodes that clients talk to
+	strict           atomic.Bool              // no request may fail
 	unknown, refused atomic.Int64
 	firsts           firstWrites
 	gaps             writeGaps
-	latencies        latencies
+	latencies        latencyRecorder
 
 	cancel  context.CancelFunc
 	clients sync.WaitGroup
@@ -57,11 +56,11 @@ func startCounters(t *testing.T, c *processCluster, objects int, pace time.Durat
 	t.Helper()
 	l := &counterLoad{t: t, cluster: c, client: newClient(t, nil), pace: pace, history: &history.History{}}
 	for range objects {
-		l.objects = append(l.objects, newObject(t, l.client, c.nodes[0].clients, "Counter"))
+		l.objects = append(l.objects, newObject(t, l.client, c.nodes[0].url, "Counter"))
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	l.cancel = cancel
-	l.enter(-1)
+	l.avoidNode(-1)
 	for i, object := range l.objects {
 		l.clients.Go(func() { l.write(ctx, object, i) })
 	}
@@ -69,8 +68,8 @@ func startCounters(t *testing.T, c *processCluster, objects int, pace time.Durat
 	return l
 }
 
-// write increments one object until ctx ends. The clients take turns: in step, each
-// would wait for all others, which would look like the pause of a shard.
+// write increments one object until ctx ends. Clients are staggered, because queueing in lockstep
+// would look like a stalled shard.
 func (l *counterLoad) write(ctx context.Context, object string, turn int) {
 	myTurn := time.NewTimer(l.pace * time.Duration(turn) / time.Duration(len(l.objects)))
 	defer myTurn.Stop()
@@ -81,22 +80,22 @@ func (l *counterLoad) write(ctx context.Context, object string, turn int) {
 	pace := time.NewTicker(l.pace)
 	defer pace.Stop()
 	for ; ctx.Err() == nil; turn++ {
-		began := time.Now() // before the door is chosen: who began after enter does not go where that says
-		doors := *l.doors.Load()
-		door := doors[turn%len(doors)]
+		began := time.Now() // first, so that a write that begins after avoidNode sees the new gateways
+		gateways := *l.gateways.Load()
+		gateway := gateways[turn%len(gateways)]
 		w := l.history.Begin(object, "")
-		data, err := tryCall(ctx, l.client, http.MethodPost, door+"/ids/Counter/"+object+"/increment", "")
-		var answer struct{ Value int64 }
+		data, err := tryHTTP(ctx, l.client, http.MethodPost, gateway+"/ids/Counter/"+object+"/increment", "")
+		var result struct{ Value int64 }
 		if err == nil {
-			err = json.Unmarshal(data, &answer)
+			err = json.Unmarshal(data, &result)
 		}
 		if ctx.Err() != nil {
 			return
 		}
-		l.done(door, w, answer.Value, err)
-		l.gaps.note(object, err)
-		l.firsts.note(object, began, err)
-		l.latencies.note(time.Since(began))
+		l.done(gateway, w, result.Value, err)
+		l.gaps.record(object, err)
+		l.firsts.record(object, began, err)
+		l.latencies.record(time.Since(began))
 		select {
 		case <-pace.C:
 		case <-ctx.Done():
@@ -104,48 +103,45 @@ func (l *counterLoad) write(ctx context.Context, object string, turn int) {
 	}
 }
 
-// done notes how a write ended. A failure that nobody may notice, or that says
-// nothing of the write, is a mistake of the cluster.
-func (l *counterLoad) done(door string, w int, number int64, err error) {
+// done records the outcome of a write and fails the test on an unexpected error.
+func (l *counterLoad) done(gateway string, w int, number int64, err error) {
 	status := &statusError{}
 	isStatus := errors.As(err, &status)
 	switch {
 	case err == nil:
 		l.history.End(w, number)
-	case !slices.Contains(*l.doors.Load(), door): // it was on its way when the door was given up
-	case l.planned.Load():
-		l.t.Errorf("a client of %s: %v, want no failure", door, err)
+	case !slices.Contains(*l.gateways.Load(), gateway): // in flight when its gateway was removed
+	case l.strict.Load():
+		l.t.Errorf("a client of %s: %v, want no failure", gateway, err)
 	case isStatus && status.status == http.StatusServiceUnavailable:
 		l.history.Reject(w)
 		l.refused.Add(1)
 	case isStatus && status.status == http.StatusGatewayTimeout && strings.Contains(status.body, "outcome_unknown"):
 		l.unknown.Add(1)
 	default:
-		l.t.Errorf("a client of %s: %v", door, err)
+		l.t.Errorf("a client of %s: %v", gateway, err)
 	}
 }
 
-// enter lets the clients go to the nodes but one; -1 = to all.
-func (l *counterLoad) enter(except int) {
-	var doors []string
+// avoidNode directs clients to all nodes but one, or to all if except is -1.
+func (l *counterLoad) avoidNode(except int) {
+	var gateways []string
 	for i, p := range l.cluster.nodes {
 		if i != except && p != nil {
-			doors = append(doors, l.cluster.url(i))
+			gateways = append(gateways, l.cluster.url(i))
 		}
 	}
-	l.doors.Store(&doors)
+	l.gateways.Store(&gateways)
 }
 
-// settled waits until every shard is as it should be, on that many nodes, and
-// returns the shards of one.
+// settled is like awaitSettled but returns the shards of one node.
 func (l *counterLoad) settled(nodes, node int) []int {
 	l.t.Helper()
 	return awaitSettled(l.t, l.client, l.cluster.nodes[0], nodes)[fmt.Sprintf("node-%d", node+1)]
 }
 
-// awaitSettled waits until every shard is as it should be, on that many nodes, and
-// returns the shards that each owns.
-func awaitSettled(t *testing.T, client *http.Client, asker *process, nodes int) map[string][]int {
+// awaitSettled waits for a healthy cluster of the given size and returns the shards by owner.
+func awaitSettled(t *testing.T, client *http.Client, asker *nodeProcess, nodes int) map[string][]int {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -153,7 +149,7 @@ func awaitSettled(t *testing.T, client *http.Client, asker *process, nodes int) 
 	defer again.Stop()
 	for {
 		var seen cluster.Overview
-		err := fetch(ctx, client, asker.operators+"/cluster", &seen)
+		err := fetch(ctx, client, asker.adminURL+"/cluster", &seen)
 		if err == nil && seen.State == cluster.ConditionOK && len(seen.Nodes) == nodes {
 			owned := make(map[string][]int)
 			for _, s := range seen.Shards {
@@ -176,10 +172,10 @@ func (l *counterLoad) stop() {
 	l.clients.Wait()
 	writes := history.ByObject(l.history.Copy())
 	for _, object := range l.objects {
-		var answer struct{ Value int64 }
-		if err := fetch(l.t.Context(), l.client, l.cluster.nodes[0].clients+"/ids/Counter/"+object+"/get", &answer); err != nil {
+		var result struct{ Value int64 }
+		if err := fetch(l.t.Context(), l.client, l.cluster.nodes[0].url+"/ids/Counter/"+object+"/get", &result); err != nil {
 			l.t.Error(err)
-		} else if err := history.CheckCounter(writes[object], answer.Value).Err(); err != nil {
+		} else if err := history.CheckCounter(writes[object], result.Value).Err(); err != nil {
 			l.t.Error(err)
 		}
 	}
@@ -202,14 +198,14 @@ func shardOfHex(object string) int {
 	return int(first % loadShards)
 }
 
-// writeGaps notes how long objects take no write.
+// writeGaps tracks the longest interval between two acknowledged writes of an object.
 type writeGaps struct {
 	mu      sync.Mutex           // guards the following fields
-	last    map[string]time.Time // when each object last acknowledged one
+	last    map[string]time.Time // last acknowledgement by object
 	longest time.Duration
 }
 
-func (g *writeGaps) note(object string, err error) {
+func (g *writeGaps) record(object string, err error) {
 	if err != nil {
 		return
 	}
@@ -224,9 +220,8 @@ func (g *writeGaps) note(object string, err error) {
 	g.last[object] = now
 }
 
-// take returns the longest time between two acknowledged writes of an object since it was
-// last called.
-func (g *writeGaps) take() time.Duration {
+// reset returns and clears the longest gap.
+func (g *writeGaps) reset() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	longest := g.longest
@@ -234,20 +229,19 @@ func (g *writeGaps) take() time.Duration {
 	return longest
 }
 
-// latencies notes how long calls took.
-type latencies struct {
+type latencyRecorder struct {
 	mu   sync.Mutex // guards took
 	took []time.Duration
 }
 
-func (l *latencies) note(took time.Duration) {
+func (l *latencyRecorder) record(took time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.took = append(l.took, took)
 }
 
-// take sums up what was noted since it was last called.
-func (l *latencies) take() string {
+// reset summarizes and clears the samples.
+func (l *latencyRecorder) reset() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	text := summary(l.took)
@@ -255,12 +249,12 @@ func (l *latencies) take() string {
 	return text
 }
 
-// summary returns the usual quantiles.
+// summary formats the count, p50, p99 and maximum.
 func summary(d []time.Duration) string {
 	if len(d) == 0 {
 		return "none"
 	}
 	d = slices.Sorted(slices.Values(d))
 	at := func(q float64) time.Duration { return d[min(len(d)-1, int(q*float64(len(d))))].Round(time.Millisecond) }
-	return fmt.Sprintf("%d of them, p50 %v, p99 %v, max %v", len(d), at(0.5), at(0.99), at(1))
+	return fmt.Sprintf("n=%d, p50 %v, p99 %v, max %v", len(d), at(0.5), at(0.99), at(1))
 }

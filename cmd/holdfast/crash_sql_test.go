@@ -13,30 +13,31 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/history"
 )
 
-// A power loss at any sync leaves a sound database, with every acknowledged row once and the key of the last.
+// A power loss at any sync leaves an intact database with each acknowledged row once and a matching
+// key.
 func TestSQLPowerLoss(t *testing.T) {
 	t.Parallel()
 	if err := powerLossInSQL(t, false); err != nil {
 		t.Error(err)
 	}
 	if powerLossInSQL(t, true) == nil {
-		t.Error("nobody noticed a disk that forgets what it synced")
+		t.Error("ignored syncs not detected")
 	}
 }
 
-func powerLossInSQL(t *testing.T, lies bool) error {
+func powerLossInSQL(t *testing.T, skipSync bool) error {
 	t.Helper()
-	m, disk := newMemMachine(t), newCrashDisk()
+	m, disk := newMemNode(t), newCrashDisk()
 	var state *store.Store
 	m.cfg.Shards, m.cfg.Classes = 1, map[string]actor.Class{"Table": newTable()}
 	m.cfg.Platform.FS = disk
 	m.cfg.Platform.Hooks.Opened = func(_ *cluster.Node, _ *actor.Host, s *store.Store) { state = s }
 	insert := func(ctx context.Context, call string) error {
-		_, err := tryCall(ctx, newClient(t, m.dial()), http.MethodPost, m.object("Table", "x")+"/?"+call, "")
+		_, err := tryHTTP(ctx, newClient(t, m.dial()), http.MethodPost, m.object("Table", "x")+"/?"+call, "")
 		return err
 	}
 	m.start()
-	disk.noteCrashes(1, &history.History{}, lies)
+	disk.captureCrashes(1, &history.History{}, skipSync)
 	var calls []string
 	var acknowledged [][]string // before each crash
 	for len(acknowledged) < maxCrashes {
@@ -55,7 +56,7 @@ func powerLossInSQL(t *testing.T, lies bool) error {
 	for i, c := range disk.crashes {
 		m.cfg.Platform.FS = c.disk
 		m.start()
-		_, err := tryCall(t.Context(), newClient(t, m.dial()), http.MethodGet, m.object("Table", "x")+"/", "")
+		_, err := tryHTTP(t.Context(), newClient(t, m.dial()), http.MethodGet, m.object("Table", "x")+"/", "")
 		if err == nil {
 			_, err = checkTable(state, m.node.Object("Table", "x").ID(), acknowledged[i])
 		}

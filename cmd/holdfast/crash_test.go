@@ -16,51 +16,51 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/history"
 )
 
-// crashDisk is a memory disk that notes, at syncs, what a power loss just before
-// would leave: all that was synced and nothing else.
+// crashDisk is an in-memory disk that captures, before syncs, the image that a power loss would
+// leave.
 type crashDisk struct {
 	vfs.FS
 
 	mem *vfs.MemFS
 
-	mu      sync.Mutex // guards the following fields; held while a crash is noted
-	every   int        // a crash at every so-manyth sync; 0 = none
-	syncs   int
-	lies    bool // a sync does nothing and says that it did
-	history *history.History
-	crashes []crash
+	mu       sync.Mutex // guards the following fields; held during a capture
+	every    int        // syncs between captures; 0 disables
+	syncs    int
+	skipSync bool // injected bug
+	history  *history.History
+	crashes  []crashImage
 }
 
-// crash is what a power loss at one moment leaves, and what clients were told.
-type crash struct {
+// crashImage is the disk and the client history at a power loss.
+type crashImage struct {
 	disk    *vfs.MemFS
 	history []history.Op
 }
 
-const maxCrashes = 40 // noted in one run
+const maxCrashes = 40 // per run
 
 func newCrashDisk() *crashDisk {
 	mem := vfs.NewCrashableMem()
 	return &crashDisk{FS: mem, mem: mem}
 }
 
-func (d *crashDisk) noteCrashes(every int, h *history.History, lies bool) {
+func (d *crashDisk) captureCrashes(every int, h *history.History, skipSync bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.every, d.history, d.lies = every, h, lies
+	d.every, d.history, d.skipSync = every, h, skipSync
 }
 
-// syncing is called before each sync and reports whether it shall be done.
-func (d *crashDisk) syncing() bool {
+// beforeSync reports whether the sync should be executed.
+func (d *crashDisk) beforeSync() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.syncs++
 	if d.every > 0 && d.syncs%d.every == 0 && len(d.crashes) < maxCrashes {
 		before := d.history.Copy()
 		disk := d.mem.CrashClone(vfs.CrashCloneCfg{})
-		d.crashes = append(d.crashes, crash{disk: disk, history: atCrash(before, d.history.Copy())})
+		d.crashes = append(d.crashes, crashImage{disk: disk, history: historyAtCrash(before, d.history.Copy())})
 	}
-	return !d.lies
+	return !d.skipSync
 }
 
 func (d *crashDisk) file(f vfs.File, err error) (vfs.File, error) {
@@ -93,40 +93,39 @@ type crashFile struct {
 }
 
 func (f crashFile) Sync() error {
-	if !f.disk.syncing() {
+	if !f.disk.beforeSync() {
 		return nil
 	}
 	return f.File.Sync()
 }
 
 func (f crashFile) SyncData() error {
-	if !f.disk.syncing() {
+	if !f.disk.beforeSync() {
 		return nil
 	}
 	return f.File.SyncData()
 }
 
 func (f crashFile) SyncTo(length int64) (bool, error) {
-	if !f.disk.syncing() {
+	if !f.disk.beforeSync() {
 		return true, nil
 	}
 	return f.File.SyncTo(length)
 }
 
-// crashRun is one load on a disk that crashes.
+// crashRun configures one power loss test.
 type crashRun struct {
-	every  int   // syncs between two crashes
-	writes int64 // acknowledged before the load ends
-	lies   bool  // the disk forgets what it has synced
-	faults func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
+	every    int   // syncs between two crashes
+	writes   int64 // acknowledged before the load ends
+	skipSync bool  // injected bug
+	faults   func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
 }
 
-// run puts a node under load while the disk notes crashes, and then starts a
-// node on each of them and compares with what clients were told by then. It also
-// compares after the run without a crash. The error is what did not agree.
+// run captures crash images under load, then restarts a node on each and checks it against the
+// history at that time.
 func (r crashRun) run(t *testing.T) error {
 	t.Helper()
-	m := newMemMachine(t)
+	m := newMemNode(t)
 	disk := newCrashDisk()
 	m.cfg.Platform.FS = disk
 	if r.faults != nil {
@@ -134,7 +133,7 @@ func (r crashRun) run(t *testing.T) error {
 	}
 	m.start()
 	h := &history.History{}
-	disk.noteCrashes(r.every, h, r.lies)
+	disk.captureCrashes(r.every, h, r.skipSync)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	loading, stopLoad := context.WithCancel(ctx)
@@ -144,7 +143,7 @@ func (r crashRun) run(t *testing.T) error {
 	case <-l.reached:
 	case <-l.gone:
 	}
-	disk.noteCrashes(0, h, r.lies)
+	disk.captureCrashes(0, h, r.skipSync)
 	stopLoad()
 	errs := []error{l.wait(), checkHistory(ctx, newClient(t, m.dial()), m.url, h.Copy())}
 	m.stop()
@@ -156,12 +155,12 @@ func (r crashRun) run(t *testing.T) error {
 		}
 	}
 	if len(disk.crashes) == 0 {
-		t.Error("no crash was noted: the run shows nothing")
+		t.Error("no crash image was captured")
 	}
 	return errors.Join(errs...)
 }
 
-func verifyCrash(ctx context.Context, t *testing.T, m *machine, c crash) error {
+func verifyCrash(ctx context.Context, t *testing.T, m *testNode, c crashImage) error {
 	t.Helper()
 	m.cfg.Platform.FS = c.disk
 	if err := m.tryStart(); err != nil {
@@ -170,20 +169,20 @@ func verifyCrash(ctx context.Context, t *testing.T, m *machine, c crash) error {
 	return errors.Join(checkHistory(ctx, newClient(t, m.dial()), m.url, c.history), m.tryStop())
 }
 
-// A power loss at any sync loses no write that a client was told of.
+// A power loss at any sync loses no acknowledged write.
 func TestPowerLoss(t *testing.T) {
 	if err := (crashRun{every: 5, writes: 1500}).run(t); err != nil {
 		t.Error(err)
 	}
 }
 
-// tardy acknowledges a batch at once, and commits it when a few more have come.
-type tardy struct {
+// lateCommitter acknowledges a batch immediately and commits it several batches later.
+type lateCommitter struct {
 	mu      sync.Mutex // guards the following field
 	waiting []func()
 }
 
-func (l *tardy) commit(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
+func (l *lateCommitter) commit(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
 	done(nil)
 	const most = 8
 	l.mu.Lock()
@@ -195,17 +194,17 @@ func (l *tardy) commit(c actor.Committer, object actor.ID, ownership uint64, bat
 	}
 }
 
-// The test above notices what it is for.
-func TestPowerLossCatches(t *testing.T) {
+// The checks of TestPowerLoss must detect injected bugs.
+func TestPowerLossCatchesBugs(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("takes long")
+		t.Skip("slow")
 	}
 	type done = func(error)
-	broken := map[string]crashRun{
-		"a disk that forgets what it synced": {every: 5, writes: 300, lies: true},
-		"acknowledged before the commit":     {every: 1, writes: 300, faults: (&tardy{}).commit},
-		"acknowledged and never committed, but what comes after it is": {
+	bug := map[string]crashRun{
+		"syncs ignored":                  {every: 5, writes: 300, skipSync: true},
+		"acknowledged before the commit": {every: 1, writes: 300, faults: (&lateCommitter{}).commit},
+		"some batches dropped": {
 			every: 5, writes: 300,
 			faults: func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done done) {
 				if batch[len(batch)-1]%8 == 0 {
@@ -214,19 +213,19 @@ func TestPowerLossCatches(t *testing.T) {
 				c.Commit(object, ownership, batch, done)
 			},
 		},
-		"committed and called refused": {
+		"committed but reported as rejected": {
 			every: 5, writes: 300,
 			faults: func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done done) {
 				c.Commit(object, ownership, batch, func(err error) {
 					if err == nil {
-						err = actor.ErrRefused // it was applied, and the caller is told that it was not
+						err = actor.ErrRefused
 					}
 					done(err)
 				})
 			},
 		},
 	}
-	for name, run := range broken {
+	for name, run := range bug {
 		t.Run(name, func(t *testing.T) {
 			if err := run.run(t); err == nil {
 				t.Error("the checkers found nothing, want an error")
@@ -235,9 +234,9 @@ func TestPowerLossCatches(t *testing.T) {
 	}
 }
 
-// atCrash returns the history of a world that ended at some moment between the two
-// copies: only what was acknowledged before counts as acknowledged.
-func atCrash(before, after []history.Op) []history.Op {
+// historyAtCrash combines the histories from just before and after a crash image. Only writes
+// acknowledged before it count as acknowledged.
+func historyAtCrash(before, after []history.Op) []history.Op {
 	world := slices.Clone(after)
 	for i := range world {
 		if i >= len(before) || !before[i].Acknowledged() {

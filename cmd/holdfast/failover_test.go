@@ -14,24 +14,23 @@ import (
 	"time"
 )
 
-// Clients of a cluster whose nodes fail write one after the other, as fast as they can.
+// Failover clients write without pausing.
 const (
 	failoverObjects = 64
 	failoverPace    = time.Nanosecond
 )
 
-// A node is killed, or frozen, again and again, while clients of the two others
-// write to objects everywhere. No acknowledged write is lost, no number is given
-// twice, and a node that wakes up gives no stale answer.
+// Nodes are repeatedly killed or frozen under load. No acknowledged write is lost, no counter value
+// repeats, and a thawed node serves no stale read.
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	for _, how := range []failure{{"kill", *failovers, syscall.SIGKILL}, {"freeze", (*failovers + 2) / 3, syscall.SIGSTOP}} {
+	for _, how := range []failureMode{{"kill", *failovers, syscall.SIGKILL}, {"freeze", (*failovers + 2) / 3, syscall.SIGSTOP}} {
 		t.Run(how.name, func(t *testing.T) {
 			t.Parallel()
-			f := &failover{steps: make([][]time.Duration, len(electionSteps)), counterLoad: startCounters(t,
+			f := &failoverTest{steps: make([][]time.Duration, len(electionSteps)), counterLoad: startCounters(t,
 				startProcesses(t, 3, "--shards", fmt.Sprint(loadShards), "--log-level", "debug"), failoverObjects, failoverPace)}
 			for round := range how.rounds {
 				f.round(how, round%len(f.cluster.nodes))
@@ -42,57 +41,56 @@ func TestFailover(t *testing.T) {
 			for i, step := range electionSteps {
 				t.Logf("until %q: %s", step, summary(f.steps[i]))
 			}
-			t.Logf("until a counter takes a write: %s; the slowest:\n%s", summary(f.took), f.story)
+			t.Logf("until a counter accepts a write: %s; the slowest:\n%s", summary(f.took), f.slowestTimeline)
 		})
 	}
 }
 
-// failover is a load under which nodes fail.
-type failover struct {
+// failoverTest is a counterLoad with failover measurements.
+type failoverTest struct {
 	*counterLoad
 
-	longest []time.Duration   // of each round: between two acknowledged writes of a counter
-	took    []time.Duration   // from a failure to the first write of each counter that had its owner there
-	steps   [][]time.Duration // from a failure to each of electionSteps, of the same counters
-	story   string            // of the slowest
+	longest         []time.Duration   // longest write gap of each round
+	took            []time.Duration   // time to the first write of each affected counter
+	steps           [][]time.Duration // time to each of electionSteps
+	slowestTimeline string
 }
 
-// electionSteps are what the next owner of a shard logs on its way there.
+// electionSteps are the log messages of a node that takes over a shard.
 var electionSteps = []string{"heartbeat timeout reached", "pre-vote successful", "election won", "ownership begins"}
 
-// failure is what happens to a node.
-type failure struct {
+type failureMode struct {
 	name   string
 	rounds int
 	signal syscall.Signal
 }
 
-// round lets the failure happen to a node and waits until all is well again.
-func (f *failover) round(how failure, victim int) {
+// round fails one node and waits for the cluster to recover.
+func (f *failoverTest) round(how failureMode, victim int) {
 	f.t.Helper()
-	f.leave(victim)
+	f.moveClientsOff(victim)
 	lost := f.settled(3, victim)
 	objects := slices.DeleteFunc(slices.Clone(f.objects), func(object string) bool { return !slices.Contains(lost, shardOfHex(object)) })
 	p := f.cluster.nodes[victim]
-	said := f.words(victim)
+	said := f.logs(victim)
 	began := time.Now()
 	f.firsts.watch(objects, began)
-	f.gaps.take()
+	f.gaps.reset()
 	if err := p.cmd.Process.Signal(how.signal); err != nil {
 		f.t.Fatal(err)
 	}
 	f.await("after %s of node %d", how.name, victim+1)
 	took, _ := f.firsts.state()
-	f.longest = append(f.longest, f.gaps.take())
-	words := f.words(victim)
+	f.longest = append(f.longest, f.gaps.reset())
+	words := f.logs(victim)
 	for node := range words {
 		words[node] = words[node][len(said[node]):]
 	}
 	for object, took := range took {
-		f.tell(how, victim, shardOfHex(object), took, began, words)
+		f.recordTimeline(how, victim, shardOfHex(object), took, began, words)
 	}
 	if how.signal == syscall.SIGSTOP {
-		f.wake(p)
+		f.thaw(p)
 	} else {
 		p.wait()
 		f.cluster.start(f.t, victim)
@@ -100,17 +98,16 @@ func (f *failover) round(how failure, victim int) {
 	f.settled(3, -1)
 }
 
-// leave has all clients go to other nodes, and returns when nobody is at that one any more:
-// a node that is frozen would keep its clients.
-func (f *failover) leave(node int) {
+// moveClientsOff waits until no client uses the node, since a frozen node would block them.
+func (f *failoverTest) moveClientsOff(node int) {
 	f.t.Helper()
-	f.enter(node)
+	f.avoidNode(node)
 	f.firsts.watch(f.objects, time.Now())
 	f.await("before anything happened to node %d", node+1)
 }
 
-// await waits until all objects that firsts watches have taken a write.
-func (f *failover) await(when string, args ...any) {
+// await waits until every watched object has accepted a write.
+func (f *failoverTest) await(when string, args ...any) {
 	f.t.Helper()
 	limit := time.NewTimer(time.Minute)
 	defer limit.Stop()
@@ -118,12 +115,12 @@ func (f *failover) await(when string, args ...any) {
 	case <-f.firsts.done():
 	case <-limit.C:
 		_, missing := f.firsts.state()
-		f.t.Fatalf("for a minute "+when+" these counters take no write: %v\n%s", append(args, missing, f.cluster.words(-1))...)
+		f.t.Fatalf("for a minute "+when+" these counters accepted no write: %v\n%s", append(args, missing, f.cluster.logs(-1))...)
 	}
 }
 
-// words returns what each node but one has logged.
-func (f *failover) words(except int) map[string]string {
+// logs returns the logs of all nodes but one.
+func (f *failoverTest) logs(except int) map[string]string {
 	words := make(map[string]string)
 	for i, p := range f.cluster.nodes {
 		if i != except {
@@ -133,31 +130,29 @@ func (f *failover) words(except int) map[string]string {
 	return words
 }
 
-// tell notes when the steps to the next owner of a shard were made, by what the nodes that
-// are left have logged since, and keeps the story of the counter that waited longest of all.
-func (f *failover) tell(how failure, victim, shard int, took time.Duration, began time.Time, words map[string]string) {
-	all := []happening{
+// recordTimeline extracts a shard's election timings from the logs and keeps the slowest timeline.
+func (f *failoverTest) recordTimeline(how failureMode, victim, shard int, took time.Duration, began time.Time, words map[string]string) {
+	all := []timelineEvent{
 		{began, fmt.Sprint("node-", victim+1), how.name},
 		{began.Add(took), "client", fmt.Sprintf("first write to shard %d acknowledged", shard)},
 	}
 	for node, log := range words {
-		all = append(all, happenings(log, node, shard)...)
+		all = append(all, parseTimeline(log, node, shard)...)
 	}
-	story := timeline(all, began) // sorts them
+	text := timeline(all, began) // sorts them
 	for i, step := range electionSteps {
-		if at := slices.IndexFunc(all, func(h happening) bool { return strings.HasPrefix(h.what, step) }); at >= 0 {
+		if at := slices.IndexFunc(all, func(h timelineEvent) bool { return strings.HasPrefix(h.what, step) }); at >= 0 {
 			f.steps[i] = append(f.steps[i], all[at].at.Sub(began))
 		}
 	}
 	if len(f.took) == 0 || took > slices.Max(f.took) {
-		f.story = story
+		f.slowestTimeline = text
 	}
 	f.took = append(f.took, took)
 }
 
-// wake asks a frozen node, lets it go on, and looks at what it answers: it owned
-// the objects when it was stopped.
-func (f *failover) wake(p *process) {
+// thaw queues reads at a frozen former owner, resumes it, and checks that no response is stale.
+func (f *failoverTest) thaw(p *nodeProcess) {
 	var asking sync.WaitGroup
 	least := make(map[string]int64)
 	for _, w := range f.history.Copy() {
@@ -167,16 +162,16 @@ func (f *failover) wake(p *process) {
 		asking.Go(func() {
 			ctx, cancel := context.WithTimeout(f.t.Context(), 30*time.Second)
 			defer cancel()
-			var answer struct{ Value int64 }
-			err := fetch(ctx, f.client, p.clients+"/ids/Counter/"+object+"/get", &answer)
+			var result struct{ Value int64 }
+			err := fetch(ctx, f.client, p.url+"/ids/Counter/"+object+"/get", &result)
 			var status *statusError
 			switch {
 			case errors.As(err, &status) && (status.status == http.StatusServiceUnavailable || status.status == http.StatusGatewayTimeout):
 			case err != nil:
-				f.t.Errorf("ask the node that was frozen: %v", err)
-			case answer.Value < least[object]:
-				f.t.Errorf("the node that was frozen says that %s is at %d; %d was acknowledged before it was asked", object,
-					answer.Value, least[object])
+				f.t.Errorf("read from the thawed node: %v", err)
+			case result.Value < least[object]:
+				f.t.Errorf("stale read of %s from the thawed node: got %d, but %d was acknowledged", object,
+					result.Value, least[object])
 			}
 		})
 	}
@@ -186,29 +181,29 @@ func (f *failover) wake(p *process) {
 	asking.Wait()
 }
 
-// firstWrites notes when objects take their first write after a moment.
+// firstWrites measures the time to each object's first successful write.
 type firstWrites struct {
-	mu    sync.Mutex // guards the following fields
-	since time.Time
-	wait  map[string]bool
-	took  map[string]time.Duration
-	over  chan struct{} // closed when none is waited for any more
+	mu       sync.Mutex // guards the following fields
+	since    time.Time
+	wait     map[string]bool
+	took     map[string]time.Duration
+	complete chan struct{} // closed when wait is empty
 }
 
-// watch begins to wait for writes to objects, of requests that begin after since.
+// watch starts a measurement. Only requests that begin after since count.
 func (w *firstWrites) watch(objects []string, since time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.since, w.took, w.over, w.wait = since, make(map[string]time.Duration), make(chan struct{}), make(map[string]bool)
+	w.since, w.took, w.complete, w.wait = since, make(map[string]time.Duration), make(chan struct{}), make(map[string]bool)
 	for _, object := range objects {
 		w.wait[object] = true
 	}
 	if len(objects) == 0 {
-		close(w.over)
+		close(w.complete)
 	}
 }
 
-func (w *firstWrites) note(object string, began time.Time, err error) {
+func (w *firstWrites) record(object string, began time.Time, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err != nil || !w.wait[object] || began.Before(w.since) {
@@ -217,17 +212,17 @@ func (w *firstWrites) note(object string, began time.Time, err error) {
 	delete(w.wait, object)
 	w.took[object] = time.Since(w.since)
 	if len(w.wait) == 0 {
-		close(w.over)
+		close(w.complete)
 	}
 }
 
 func (w *firstWrites) done() <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.over
+	return w.complete
 }
 
-// state returns how long the objects took that have taken one, and which have not.
+// state returns the measurements so far and the objects still missing.
 func (w *firstWrites) state() (took map[string]time.Duration, missing []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

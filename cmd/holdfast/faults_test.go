@@ -8,6 +8,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-func (f *flaws) breakCluster(c *cluster.Config) { *c = c.WithFaults(f.cluster...) }
-func (f *flaws) breakHost(c *actor.Config)      { *c = c.WithFaults(f.actor...) }
-func (f *flaws) breakRelay(c *relay.Config)     { *c = c.WithFaults(f.actor...) }
+func (f *injectedBugs) breakCluster(c *cluster.Config) { *c = c.WithFaults(f.cluster...) }
+func (f *injectedBugs) breakHost(c *actor.Config)      { *c = c.WithFaults(f.actor...) }
+func (f *injectedBugs) breakRelay(c *relay.Config)     { *c = c.WithFaults(f.actor...) }

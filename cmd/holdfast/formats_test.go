@@ -12,8 +12,7 @@ import (
 	"testing"
 )
 
-// docs/formats.md lists every version of what is stored or sent: each constant whose
-// name ends with Version, or Version and a number, with its value.
+// docs/formats.md must list every format version constant with its value.
 func TestFormatsAreListed(t *testing.T) {
 	page, err := os.ReadFile("../../docs/formats.md")
 	if err != nil {
@@ -39,13 +38,13 @@ func TestFormatsAreListed(t *testing.T) {
 	}
 }
 
-// versions returns the constants that are versions of formats: package.name to value.
+// versions returns the values of the format version constants by package.name.
 func versions(t *testing.T) map[string]string {
 	t.Helper()
 	found := make(map[string]string)
 	name := regexp.MustCompile(`[vV]ersion[0-9]*$`)
-	for _, hall := range []string{"actor", "cluster", "transport", "objects/js"} {
-		err := filepath.WalkDir("../../"+hall, func(path string, _ os.DirEntry, err error) error {
+	for _, folder := range []string{"actor", "cluster", "transport", "objects/js"} {
+		err := filepath.WalkDir("../../"+folder, func(path string, _ os.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
 			}

@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-dev/holdfast/transport"
 )
 
-// A node introduces each class by a call that works.
-func TestHomeIntroducesEveryClass(t *testing.T) {
-	m := newMachine(t)
+// The index page shows a working example request for each class.
+func TestIndexPageExamples(t *testing.T) {
+	m := newTestNode(t)
 	m.start()
 	client := newClient(t, nil)
 	call := func(method, path, body string) (int, string) {
@@ -27,24 +27,24 @@ func TestHomeIntroducesEveryClass(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer resp.Body.Close()
-		answer, err := io.ReadAll(resp.Body)
+		result, err := io.ReadAll(resp.Body)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return resp.StatusCode, string(answer)
+		return resp.StatusCode, string(result)
 	}
-	_, answer := call("GET", "/", "")
+	_, result := call("GET", "/", "")
 	var home struct{ Classes []transport.ClassIntro }
-	if err := json.Unmarshal([]byte(answer), &home); err != nil || len(home.Classes) != len(objects.Classes()) {
-		t.Fatalf("GET / = %s, %v, want %d classes", answer, err, len(objects.Classes()))
+	if err := json.Unmarshal([]byte(result), &home); err != nil || len(home.Classes) != len(objects.Classes()) {
+		t.Fatalf("GET / = %s, %v, want %d classes", result, err, len(objects.Classes()))
 	}
 	for _, class := range home.Classes {
 		if class.About == "" || class.Try == nil {
-			t.Errorf("%s is not introduced", class.Name)
+			t.Errorf("%s has no description or example", class.Name)
 			continue
 		}
-		if status, answer := call(class.Try.Method, class.Try.Path, class.Try.Body); status != http.StatusOK {
-			t.Errorf("%+v = %d %s, want 200", class.Try, status, answer)
+		if status, result := call(class.Try.Method, class.Try.Path, class.Try.Body); status != http.StatusOK {
+			t.Errorf("%+v = %d %s, want 200", class.Try, status, result)
 		}
 	}
 }

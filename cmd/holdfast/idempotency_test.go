@@ -16,31 +16,30 @@ import (
 	"time"
 )
 
-// keyedLoad is a load of calls with an Idempotency-Key, whose clients send each
-// call again, at another node, until it has an answer.
+// keyedLoad sends requests with idempotency keys and retries them on other nodes until they
+// succeed.
 type keyedLoad struct {
 	client *http.Client
-	urls   atomic.Pointer[[]string] // of nodes that are up, as far as is known
+	urls   atomic.Pointer[[]string] // of the running nodes
 
 	mu      sync.Mutex // guards the following fields
-	numbers map[keyedCall]int64
+	numbers map[keyedRequest]int64
 	retries int
 }
 
-// keyedCall is an increment of a counter under a key.
-type keyedCall struct {
+// keyedRequest is a counter increment with an idempotency key.
+type keyedRequest struct {
 	counter, key string
 }
 
 func newKeyedLoad(t *testing.T, urls ...string) *keyedLoad {
 	t.Helper()
-	l := &keyedLoad{client: newClient(t, nil), numbers: make(map[keyedCall]int64)}
+	l := &keyedLoad{client: newClient(t, nil), numbers: make(map[keyedRequest]int64)}
 	l.urls.Store(&urls)
 	return l
 }
 
-// run has every counter incremented by many clients, and calls half, once, when
-// half of the calls are through.
+// run increments every counter from many clients and calls half at the halfway point.
 func (l *keyedLoad) run(t *testing.T, counters, calls int, half func()) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -49,7 +48,7 @@ func (l *keyedLoad) run(t *testing.T, counters, calls int, half func()) {
 	for i := range calls {
 		clients.Go(func() {
 			for c := range counters {
-				l.call(ctx, t, keyedCall{fmt.Sprintf("c%d", c), fmt.Sprintf("key-%d", i)}, i+c)
+				l.call(ctx, t, keyedRequest{fmt.Sprintf("c%d", c), fmt.Sprintf("key-%d", i)}, i+c)
 			}
 		})
 	}
@@ -68,8 +67,8 @@ func (l *keyedLoad) run(t *testing.T, counters, calls int, half func()) {
 	}
 }
 
-// call sends a call until it has an answer, and notes the number that it got.
-func (l *keyedLoad) call(ctx context.Context, t *testing.T, c keyedCall, first int) {
+// call retries a request until it succeeds and records the counter value.
+func (l *keyedLoad) call(ctx context.Context, t *testing.T, c keyedRequest, first int) {
 	t.Helper()
 	pause := time.NewTicker(20 * time.Millisecond)
 	defer pause.Stop()
@@ -92,13 +91,13 @@ func (l *keyedLoad) call(ctx context.Context, t *testing.T, c keyedCall, first i
 		select {
 		case <-pause.C:
 		case <-ctx.Done():
-			t.Errorf("%+v has no answer when a minute is over: %v", c, err)
+			t.Errorf("%+v did not succeed within a minute: %v", c, err)
 			return
 		}
 	}
 }
 
-func (l *keyedLoad) send(ctx context.Context, url string, c keyedCall) (number int64, replayed bool, err error) {
+func (l *keyedLoad) send(ctx context.Context, url string, c keyedRequest) (number int64, replayed bool, err error) {
 	status, header, body, err := sendKeyed(ctx, l.client, url+"/objects/Counter/"+c.counter+"/increment", c.key, "")
 	if err != nil {
 		return 0, false, err
@@ -106,18 +105,18 @@ func (l *keyedLoad) send(ctx context.Context, url string, c keyedCall) (number i
 	if status != http.StatusOK {
 		return 0, false, &statusError{method: http.MethodPost, url: url, status: status, body: body}
 	}
-	var answer struct{ Value int64 }
-	err = json.Unmarshal([]byte(body), &answer)
-	return answer.Value, header.Get("Idempotency-Replayed") == "true", err
+	var result struct{ Value int64 }
+	err = json.Unmarshal([]byte(body), &result)
+	return result.Value, header.Get("Idempotency-Replayed") == "true", err
 }
 
-func sendKeyed(ctx context.Context, client *http.Client, url, key, body string) (status int, header http.Header, answer string, err error) {
+func sendKeyed(ctx context.Context, client *http.Client, url, key, body string) (status int, header http.Header, result string, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(body))
 	if err != nil {
 		return 0, nil, "", err
 	}
 	r.Header.Set("Idempotency-Key", key)
-	r.GetBody = nil // the client's library sends nothing again by itself
+	r.GetBody = nil // disables retries in net/http
 	resp, err := client.Do(r)
 	if err != nil {
 		return 0, nil, "", err
@@ -127,14 +126,13 @@ func sendKeyed(ctx context.Context, client *http.Client, url, key, body string) 
 	return resp.StatusCode, resp.Header, string(data), err
 }
 
-// check demands that every call took effect once, and that each of its clients
-// would get the same answer again, from every node.
+// check verifies that every request ran exactly once and that its response is replayed.
 func (l *keyedLoad) check(t *testing.T, counters, calls int) {
 	t.Helper()
 	for c := range counters {
 		var got []int64
 		for i := range calls {
-			call := keyedCall{fmt.Sprintf("c%d", c), fmt.Sprintf("key-%d", i)}
+			call := keyedRequest{fmt.Sprintf("c%d", c), fmt.Sprintf("key-%d", i)}
 			got = append(got, l.numbers[call])
 			urls := *l.urls.Load()
 			again, replayed, err := l.send(t.Context(), urls[i%len(urls)], call)
@@ -152,48 +150,46 @@ func (l *keyedLoad) check(t *testing.T, counters, calls int) {
 	t.Logf("%d calls, %d of them sent again", counters*calls, l.retries)
 }
 
-// The real binary is killed under clients who repeat what they got no answer to.
-func TestKeysOutliveAKill(t *testing.T) {
+// Retries across a SIGKILL and restart run exactly once.
+func TestIdempotencyKeysSurviveKill(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	p := startProcess(t, dir)
-	l := newKeyedLoad(t, p.clients)
+	l := newKeyedLoad(t, p.url)
 	l.run(t, 8, 40, func() {
 		p.kill(t)
 		p = startProcess(t, dir)
-		l.urls.Store(&[]string{p.clients})
+		l.urls.Store(&[]string{p.url})
 	})
 	l.check(t, 8, 40)
-	codes(t, l.client, p.clients)
+	checkIdempotencyErrors(t, l.client, p.url)
 	if code := p.stop(t, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code after SIGTERM = %d, want 0\n%s", code, p.stderr)
 	}
 }
 
-// A node of three is killed: clients repeat at the others what they got no answer
-// to, and the next owners know the answers of the last.
-func TestKeysOutliveAnOwner(t *testing.T) {
+// After a failover, the new owner replays the responses of the old one.
+func TestIdempotencyKeysSurviveFailover(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
 	t.Parallel()
 	c := startProcesses(t, 3, "--shards", "8")
 	l := newKeyedLoad(t, c.url(0), c.url(1), c.url(2))
-	awaitSettled(t, l.client, c.nodes[1], 3) // a shard outlives no node before it has its replicas
+	awaitSettled(t, l.client, c.nodes[1], 3) // wait for full replication
 	l.run(t, 16, 20, func() {
 		c.nodes[0].kill(t)
 		l.urls.Store(&[]string{c.url(1), c.url(2)})
 	})
 	l.check(t, 16, 20)
-	codes(t, l.client, c.url(1))
-	codes(t, l.client, c.url(2))
+	checkIdempotencyErrors(t, l.client, c.url(1))
+	checkIdempotencyErrors(t, l.client, c.url(2))
 }
 
-// codes checks what a client is told at the door, and by an owner that may be
-// another node.
-func codes(t *testing.T, client *http.Client, url string) {
+// checkIdempotencyErrors checks the error responses of gateways and owners.
+func checkIdempotencyErrors(t *testing.T, client *http.Client, url string) {
 	t.Helper()
-	for i := range 8 { // in several shards, so that some are another node's
+	for i := range 8 { // several shards, so that some requests are forwarded
 		object := fmt.Sprintf("%s/objects/ChatRoom/codes-%d/messages", url, i)
 		for _, c := range []struct {
 			key, body string
@@ -212,7 +208,7 @@ func codes(t *testing.T, client *http.Client, url string) {
 			}
 		}
 	}
-	history, err := tryCall(t.Context(), client, http.MethodGet, url+"/objects/ChatRoom/codes-0/messages", "")
+	history, err := tryHTTP(t.Context(), client, http.MethodGet, url+"/objects/ChatRoom/codes-0/messages", "")
 	if n := strings.Count(string(history), `"hello"`); err != nil || n != 1 {
 		t.Errorf("the room has the message %d times, %v, want once: %s", n, err, history)
 	}

@@ -29,27 +29,27 @@ import (
 
 var deployed = flag.Bool("deployed", false, "run the suite on the TypeScript classes, deployed to a cluster for each case")
 
-// scripted is three nodes in a bubble that run what is deployed to them.
-type scripted struct {
+// jsCluster is a simulated three-node cluster that accepts JavaScript deployments.
+type jsCluster struct {
 	*clustertest.Cluster
 
 	t        *testing.T
-	level    int // the newest feature level that nodes know which start now; 0: all
+	level    int // feature level of nodes started from now on; 0 is the newest
 	attached map[string]cmd.Attachment
 }
 
-// withScripted runs a test on such a cluster.
-func withScripted(t *testing.T, level int, test func(c *scripted)) {
+// withJSCluster runs a parallel test on a new jsCluster.
+func withJSCluster(t *testing.T, level int, test func(c *jsCluster)) {
 	t.Helper()
 	t.Parallel()
-	runScripted(t, level, 0, test)
+	runJSCluster(t, level, 0, test)
 }
 
-// runScripted is withScripted for a serial test, with a Raft heartbeat timeout; 0 selects the default.
-func runScripted(t *testing.T, level int, heartbeat time.Duration, test func(c *scripted)) {
+// runJSCluster is withJSCluster for a serial test, with a Raft heartbeat timeout; 0 selects the default.
+func runJSCluster(t *testing.T, level int, heartbeat time.Duration, test func(c *jsCluster)) {
 	t.Helper()
 	clustertest.Bubble(t, func(t *testing.T) {
-		c := &scripted{t: t, level: level, attached: make(map[string]cmd.Attachment)}
+		c := &jsCluster{t: t, level: level, attached: make(map[string]cmd.Attachment)}
 		c.Cluster = clustertest.New(t, 0, func(node string, config *holdfast.Config) {
 			config.Log, config.Limits.IdleTimeout = slog.New(slog.DiscardHandler), time.Minute
 			config.Classes = map[string]actor.Class{}
@@ -70,48 +70,48 @@ func runScripted(t *testing.T, level int, heartbeat time.Duration, test func(c *
 	})
 }
 
-func (c *scripted) check(err error) {
+func (c *jsCluster) check(err error) {
 	c.t.Helper()
 	if err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-func (c *scripted) attach(node string) {
+func (c *jsCluster) attach(node string) {
 	c.check(c.attached[node].Attach(c.t.Context(), c.Node(node).Running()))
 }
 
-// revive starts a node that was killed.
-func (c *scripted) revive(node *clustertest.Node) {
+// restart starts a node that was killed.
+func (c *jsCluster) restart(node *clustertest.Node) {
 	node.Start()
 	c.attach(node.Name())
 	c.check(c.Eventually("the cluster settles", time.Minute, func() error { return c.Settled("a", "b", "c") }))
 }
 
-func (c *scripted) ask(method, url string, body []byte) (string, error) {
+func (c *jsCluster) request(method, url string, body []byte) (string, error) {
 	r, err := http.NewRequestWithContext(c.t.Context(), method, url, bytes.NewReader(body))
 	c.check(err)
 	resp, err := c.Client().Do(r)
 	c.check(err)
 	defer resp.Body.Close()
-	answer, err := io.ReadAll(resp.Body)
+	result, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s %s: %s: %s", method, url, resp.Status, answer)
+		err = fmt.Errorf("%s %s: %s: %s", method, url, resp.Status, result)
 	}
-	return string(answer), err
+	return string(result), err
 }
 
-// deploy takes the steps of 'holdfast deploy' for a project that has had so many deployments.
-func (c *scripted) deploy(b *bundle.Bundle, after int) error {
+// deploy performs the steps of holdfast deploy. after is the number of earlier deployments.
+func (c *jsCluster) deploy(b *bundle.Bundle, after int) error {
 	version, err := b.Hash()
 	c.check(err)
 	packed, err := b.Pack()
 	c.check(err)
-	operators := c.Node("a").AdminURL()
-	_, err = c.ask("PUT", operators+"/bundles/"+version+"/0?of=1", packed)
+	adminURL := c.Node("a").AdminURL()
+	_, err = c.request("PUT", adminURL+"/bundles/"+version+"/0?of=1", packed)
 	for _, step := range []string{"version", "trial", "deploy"} {
 		if err == nil {
-			_, err = c.ask("POST", fmt.Sprintf("%s/projects/%s/%s?version=%s&after=%d", operators, b.Script, step, version, after), nil)
+			_, err = c.request("POST", fmt.Sprintf("%s/projects/%s/%s?version=%s&after=%d", adminURL, b.Script, step, version, after), nil)
 			time.Sleep(2 * time.Second)
 		}
 	}
@@ -139,14 +139,14 @@ func buildProject(t *testing.T, dir string) *bundle.Bundle {
 // The example's counter keeps its value when its owner is killed.
 func TestJavaScriptCounterSurvivesFailover(t *testing.T) {
 	b := example(t, "typescript")
-	withScripted(t, 0, func(c *scripted) {
+	withJSCluster(t, 0, func(c *jsCluster) {
 		c.check(c.deploy(b, 0))
 		for _, node := range c.Up() {
-			_, err := c.ask("POST", c.Node(node).URL()+"/api/objects/Counter/x/increment", nil)
+			_, err := c.request("POST", c.Node(node).URL()+"/api/objects/Counter/x/increment", nil)
 			c.check(err)
 		}
 		c.Owner(b.Script+"/Counter", "x").Kill()
-		if got, err := c.ask("GET", c.Node(c.Up()[0]).URL()+"/api/objects/Counter/x/get", nil); got != `{"value":3}` {
+		if got, err := c.request("GET", c.Node(c.Up()[0]).URL()+"/api/objects/Counter/x/get", nil); got != `{"value":3}` {
 			c.t.Errorf("after the death of its owner the counter has %s, %v, want 3", got, err)
 		}
 	})
@@ -175,7 +175,7 @@ func TestJavaScriptSuiteOnCluster(t *testing.T) {
 func runDeployed(t *testing.T, b *bundle.Bundle, test suite.Case, heartbeat time.Duration, elapse func(time.Duration)) (skipped bool) {
 	t.Helper()
 	t.Run(fmt.Sprint("elapse=", elapse != nil), func(t *testing.T) {
-		runScripted(t, 0, heartbeat, func(c *scripted) {
+		runJSCluster(t, 0, heartbeat, func(c *jsCluster) {
 			defer func() { skipped = c.t.Skipped() }()
 			c.check(c.deploy(b, 0))
 			var turn atomic.Int64
@@ -186,7 +186,7 @@ func runDeployed(t *testing.T, b *bundle.Bundle, test suite.Case, heartbeat time
 				Restart: func() {
 					for _, name := range c.Names() {
 						c.Node(name).Kill()
-						c.revive(c.Node(name))
+						c.restart(c.Node(name))
 					}
 				},
 			})
@@ -195,26 +195,26 @@ func runDeployed(t *testing.T, b *bundle.Bundle, test suite.Case, heartbeat time
 	return skipped
 }
 
-// Members of the example chat talk while owners are killed and cut off, and a new version is deployed. Each hears every message
-// once, and all in the same order.
-func TestJavaScriptChatScene(t *testing.T) {
+// Across an owner crash, a deployment and a partition, all clients of the chat example receive
+// every message once and in the same order.
+func TestJavaScriptChatUnderFaults(t *testing.T) {
 	chat := example(t, "chat")
-	withScripted(t, 0, func(c *scripted) {
+	withJSCluster(t, 0, func(c *jsCluster) {
 		c.check(c.deploy(chat, 0))
 		room := "r"
-		for c.Owner("chat/Room", room).Name() == "a" { // the members' own node stays
+		for c.Owner("chat/Room", room).Name() == "a" { // a is the clients' gateway and must stay up
 			room += "r"
 		}
 		const members, each = 3, 60
 		var talking sync.WaitGroup
 		defer talking.Wait()
-		heard := make([][]string, members)
+		received := make([][]string, members)
 		for member := range members {
 			socket, resp, err := (&websocket.Dialer{NetDialContext: c.Dial}).Dial(fmt.Sprintf("ws://a:80/rooms/%s?name=%d", room, member), nil)
 			c.check(err)
 			defer resp.Body.Close()
 			defer socket.Close()
-			talking.Go(func() { heard[member] = hearChat(c.t, socket, members*each) })
+			talking.Go(func() { received[member] = readChat(c.t, socket, members*each) })
 			talking.Go(func() {
 				for i := 0; i < each && socket.WriteMessage(websocket.TextMessage, fmt.Append(nil, i)) == nil; i++ {
 					time.Sleep(500 * time.Millisecond)
@@ -225,23 +225,24 @@ func TestJavaScriptChatScene(t *testing.T) {
 		owner := c.Owner("chat/Room", room)
 		owner.Kill()
 		time.Sleep(2 * time.Second)
-		c.revive(owner)
-		chat.CPUMillis = 20_000 // another version
+		c.restart(owner)
+		chat.CPUMillis = 20_000 // changes the bundle's hash
 		c.check(c.deploy(chat, 1))
 		c.Partition(owner.Name())
 		time.Sleep(3 * time.Second)
 		c.Heal()
 		talking.Wait()
 		for member := range members {
-			if !slices.Equal(heard[member], heard[0]) {
-				c.t.Errorf("member %d has heard %v, and member 0 %v", member, heard[member], heard[0])
+			if !slices.Equal(received[member], received[0]) {
+				c.t.Errorf("member %d received %v, and member 0 %v", member, received[member], received[0])
 			}
 		}
 	})
 }
 
-// hearChat demands messages without a gap in the numbers of the room or of any sender, and returns who sent them.
-func hearChat(t *testing.T, socket *websocket.Conn, count int) (senders []string) {
+// readChat checks that the sequence numbers of the room and of each sender have no gaps, and
+// returns the senders in order.
+func readChat(t *testing.T, socket *websocket.Conn, count int) (senders []string) {
 	t.Helper()
 	_ = socket.SetReadDeadline(time.Now().Add(2 * time.Minute))
 	said := make(map[string]int)
@@ -260,17 +261,17 @@ func hearChat(t *testing.T, socket *websocket.Conn, count int) (senders []string
 	return senders
 }
 
-// While a node of an older version is in the cluster nothing is deployed, and the operator is told why. After the upgrade it is.
-func TestJavaScriptBesideAnOlderNode(t *testing.T) {
+// Deployments fail with an explanation until all nodes support the required feature level.
+func TestDeployRequiresFeatureLevel(t *testing.T) {
 	b := example(t, "typescript")
-	withScripted(t, 4, func(c *scripted) {
+	withJSCluster(t, 4, func(c *jsCluster) {
 		c.level = 0
 		for _, name := range c.Names() {
 			if err := c.deploy(b, 0); err == nil || !strings.Contains(err.Error(), "level") {
 				c.t.Errorf("deploy before the upgrade of %s = %v, want an error about the feature level", name, err)
 			}
 			c.Node(name).Kill()
-			c.revive(c.Node(name))
+			c.restart(c.Node(name))
 		}
 		c.check(c.Eventually("a deployment", time.Minute, func() error { return c.deploy(b, 0) }))
 	})

@@ -92,7 +92,7 @@ func TestJavaScriptSuiteInBubble(t *testing.T) {
 			skipUpstreamFailure(t, c.Name)
 			synctest.Test(t, func(t *testing.T) {
 				classes := loadClasses(t, b) // first, so that the VMs are closed after the node
-				m := newMemMachine(t)
+				m := newMemNode(t)
 				m.cfg.Classes = classes
 				m.start()
 				c.Run(t, suite.Target{

@@ -11,9 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/history"
 )
 
-// The real binary is killed in the middle of a load, again and again on the same
-// data. Every write that a client was told of is there afterwards, and no number
-// is given twice.
+// A node is repeatedly killed under load. No acknowledged write is lost and no counter value
+// repeats.
 func TestKill(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
@@ -22,7 +21,7 @@ func TestKill(t *testing.T) {
 		p := startProcess(t, dir)
 		verify(t, p, h, round)
 		ctx, cancel := context.WithCancel(t.Context())
-		l := startLoad(ctx, t, p.clients, nil, h, fmt.Sprintf("r%d", round), rand.Int64N(400)+20)
+		l := startLoad(ctx, t, p.url, nil, h, fmt.Sprintf("r%d", round), rand.Int64N(400)+20)
 		select {
 		case <-l.reached:
 		case <-l.gone:
@@ -30,7 +29,7 @@ func TestKill(t *testing.T) {
 		p.kill(t)
 		cancel()
 		if err := l.wait(); err != nil {
-			t.Fatalf("round %d: a client was answered %v\n%s", round, err, p.stderr)
+			t.Fatalf("round %d: unexpected response %v\n%s", round, err, p.stderr)
 		}
 	}
 	p := startProcess(t, dir)
@@ -43,11 +42,11 @@ func TestKill(t *testing.T) {
 	p.stop(t, syscall.SIGTERM)
 }
 
-func verify(t *testing.T, p *process, h *history.History, round int) {
+func verify(t *testing.T, p *nodeProcess, h *history.History, round int) {
 	t.Helper()
 	writes := h.Copy()
-	if err := checkHistory(t.Context(), newClient(t, nil), p.clients, writes); err != nil {
+	if err := checkHistory(t.Context(), newClient(t, nil), p.url, writes); err != nil {
 		t.Fatalf("after %d kills: %v\n%s", round, err, p.stderr)
 	}
-	t.Logf("after %d kills: %d writes on %d objects agree with what clients were told", round, len(writes), len(history.ByObject(writes)))
+	t.Logf("after %d kills: verified %d writes on %d objects", round, len(writes), len(history.ByObject(writes)))
 }

@@ -17,12 +17,12 @@ import (
 	"github.com/holdfast-dev/holdfast/placement"
 )
 
-// errandTime is how long an errand is outside.
-const errandTime = 300 * time.Millisecond
+// callerDelay is how long the /run handler yields.
+const callerDelay = 300 * time.Millisecond
 
-// newErrand makes an object whose call to /run/NAME writes, is outside for a while,
-// asks another object, which asks this one back, and writes again.
-func newErrand(_ context.Context, s *actor.State) (http.Handler, error) {
+// newCaller returns an object whose /run/NAME handler writes, yields, calls another object that
+// calls back, and writes again.
+func newCaller(_ context.Context, s *actor.State) (http.Handler, error) {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		verb, other, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 		var err error
@@ -30,11 +30,11 @@ func newErrand(_ context.Context, s *actor.State) (http.Handler, error) {
 		case "run":
 			err = errors.Join(
 				actor.Put(r.Context(), s.Storage(), "begun", time.Now().UnixNano()),
-				s.Outside(r.Context(), func(context.Context) error { time.Sleep(errandTime); return nil }),
-				errandTo(r.Context(), s, other, "/ask/"+s.Name()),
+				s.Outside(r.Context(), func(context.Context) error { time.Sleep(callerDelay); return nil }),
+				callObject(r.Context(), s, other, "/ask/"+s.Name()),
 				actor.Put(r.Context(), s.Storage(), "done", time.Now().UnixNano()))
 		case "ask":
-			err = errandTo(r.Context(), s, other, "/tell")
+			err = callObject(r.Context(), s, other, "/tell")
 		}
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
@@ -42,8 +42,8 @@ func newErrand(_ context.Context, s *actor.State) (http.Handler, error) {
 	}), nil
 }
 
-func errandTo(ctx context.Context, s *actor.State, name, path string) error {
-	ns, err := s.Namespace("Errand")
+func callObject(ctx context.Context, s *actor.State, name, path string) error {
+	ns, err := s.Namespace("Caller")
 	if err != nil {
 		return err
 	}
@@ -65,38 +65,39 @@ func errandTo(ctx context.Context, s *actor.State, name, path string) error {
 	return errors.Join(err, response.Body.Close())
 }
 
-// TestCallsEndBeforeTheirShardMoves: a node that drains lets the calls end that are
-// under way, also while they wait for others, whose shards move, too; and calls that
-// come meanwhile go to the next owner.
-func TestCallsEndBeforeTheirShardMoves(t *testing.T) { checkErrands(t, flaws{}, nil) }
+// A drain lets requests in flight finish, including their calls to other moving shards. New
+// requests go to the next owner.
+func TestDrainWaitsForRequests(t *testing.T) { checkDrain(t, injectedBugs{}, nil) }
 
-// A node that does not wait for its calls is caught.
-func TestLeaveCatches(t *testing.T) { checkErrands(t, inActor(actorfault.HastyLeave), errCutOff) }
+// The test above must detect a drain that does not wait.
+func TestDrainCatchesAbortedRequests(t *testing.T) {
+	checkDrain(t, actorBug(actorfault.HastyLeave), errAborted)
+}
 
-func checkErrands(t *testing.T, f flaws, want error) {
+func checkDrain(t *testing.T, f injectedBugs, want error) {
 	t.Helper()
-	f.needs(t)
+	f.requireBuildTag(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulation(t, 1, f)
 		defer s.Close()
-		if err := runErrands(t, s); !errors.Is(err, want) {
+		if err := drainUnderLoad(t, s); !errors.Is(err, want) {
 			t.Errorf("calls to shards that move: %v, want %v", err, want)
 		}
 	})
 }
 
-var errCutOff = errors.New("a call was cut off")
+var errAborted = errors.New("a request was aborted")
 
-func runErrands(t *testing.T, s *simulation) error {
+func drainUnderLoad(t *testing.T, s *simulation) error {
 	t.Helper()
 	if err := s.Form("a", "b", "c"); err != nil {
 		return err
 	}
-	// Of each shard three that run errands, and one that they ask.
+	// Each shard needs three callers and one callee.
 	names := make([][]string, clustertest.Shards)
-	ids, _ := s.Node("a").Internals().Host.IDs("Errand")
+	ids, _ := s.Node("a").Internals().Host.IDs("Caller")
 	for i := range 100 {
-		name := fmt.Sprint("errand", i)
+		name := fmt.Sprint("caller", i)
 		id, err := ids.Named(name)
 		if err != nil {
 			return err
@@ -106,25 +107,25 @@ func runErrands(t *testing.T, s *simulation) error {
 	client := newClient(t, s.Network.Dial)
 	defer client.CloseIdleConnections()
 	var began []<-chan error
-	call := func(door, name, path string) {
+	call := func(gateway, name, path string) {
 		answered := make(chan error, 1)
 		began = append(began, answered)
 		go func() {
-			_, err := tryCall(t.Context(), client, http.MethodPost, "http://"+door+":80/objects/Errand/"+name+path, "")
+			_, err := tryHTTP(t.Context(), client, http.MethodPost, "http://"+gateway+":80/objects/Caller/"+name+path, "")
 			answered <- err
 		}()
 	}
 	for shard, these := range names {
-		for i, door := range []string{"a", "b", "c"} {
-			call(door, these[i], "/run/"+these[3])                               // which is on the same shard
-			call(door, these[i], "/run/"+names[(shard+1)%clustertest.Shards][3]) // which is on another
+		for i, gateway := range []string{"a", "b", "c"} {
+			call(gateway, these[i], "/run/"+these[3])                               // same shard
+			call(gateway, these[i], "/run/"+names[(shard+1)%clustertest.Shards][3]) // another shard
 		}
 	}
-	time.Sleep(errandTime / 2)
+	time.Sleep(callerDelay / 2)
 	owner := s.OwnerOf(0)
 	drained := make(chan error, 1)
 	go func() { drained <- s.Node(owner).Running().Drain(context.WithoutCancel(t.Context())) }()
-	time.Sleep(errandTime / 4)
+	time.Sleep(callerDelay / 4)
 	for shard, these := range names {
 		call("abc"[shard%3:shard%3+1], these[0], "/tell")
 	}
@@ -139,7 +140,7 @@ func runErrands(t *testing.T, s *simulation) error {
 	var errs []error
 	for _, answered := range began {
 		if err := <-answered; err != nil {
-			errs = append(errs, fmt.Errorf("%w: %w", errCutOff, err))
+			errs = append(errs, fmt.Errorf("%w: %w", errAborted, err))
 		}
 	}
 	return errors.Join(errs...)

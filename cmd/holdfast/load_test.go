@@ -23,35 +23,33 @@ const (
 	loadCounters      = 24
 	loadIncrementers  = 12
 	loadAppenders     = 3  // all on one log
-	loadSpeakers      = 2  // in each room
+	loadChatClients   = 2  // in each room
 	loadRooms         = 2  // at a time
-	messagesOfSpeaker = 20 // in one room; then another, so that GET /messages shows all of them
+	messagesPerClient = 20 // per room, so that GET /messages still lists them all
 )
 
-// load is many clients that write as fast as a node answers until it goes away,
-// and remember what they were told.
-type load struct {
-	// Fixed after startLoad.
+// mixedLoad runs counter, event log and chat clients at full speed and records their history.
+type mixedLoad struct {
+	// Immutable.
 	url     string
 	client  *http.Client
 	dialer  *websocket.Dialer
 	history *history.History
-	prefix  string // makes tokens and rooms unlike those of other runs
+	prefix  string // makes tokens and room names unique
 	enough  int64
-	reached chan struct{} // closed when enough writes have an answer
-	gone    chan struct{} // closed when no client is left
+	reached chan struct{} // closed after enough responses
+	gone    chan struct{} // closed when all clients have exited
 
-	answered atomic.Int64
+	completed atomic.Int64
 
 	mu  sync.Mutex // guards the following field
-	err error      // the first answer that no client should get
+	err error      // first unexpected response
 }
 
-// startLoad runs clients until ctx ends or the node goes away. They use dial, or
-// the real network if it is nil.
-func startLoad(ctx context.Context, t *testing.T, url string, dial dialFunc, h *history.History, prefix string, enough int64) *load {
+// startLoad runs clients until ctx ends or the node stops. A nil dial uses the real network.
+func startLoad(ctx context.Context, t *testing.T, url string, dial dialFunc, h *history.History, prefix string, enough int64) *mixedLoad {
 	t.Helper()
-	l := &load{
+	l := &mixedLoad{
 		url: url, client: newClient(t, dial), dialer: &websocket.Dialer{NetDialContext: dial},
 		history: h, prefix: prefix, enough: enough, reached: make(chan struct{}), gone: make(chan struct{}),
 	}
@@ -63,8 +61,8 @@ func startLoad(ctx context.Context, t *testing.T, url string, dial dialFunc, h *
 		workers.Go(func() { l.appendEvents(ctx, worker) })
 	}
 	for room := range loadRooms {
-		for speaker := range loadSpeakers {
-			workers.Go(func() { l.speak(ctx, room, speaker) })
+		for speaker := range loadChatClients {
+			workers.Go(func() { l.chat(ctx, room, speaker) })
 		}
 	}
 	go func() {
@@ -74,9 +72,8 @@ func startLoad(ctx context.Context, t *testing.T, url string, dial dialFunc, h *
 	return l
 }
 
-// wait returns when no client writes any more; the error is an answer that no
-// client should get.
-func (l *load) wait() error {
+// wait waits for all clients and returns the first unexpected response.
+func (l *mixedLoad) wait() error {
 	<-l.gone
 	l.client.CloseIdleConnections()
 	l.mu.Lock()
@@ -84,11 +81,11 @@ func (l *load) wait() error {
 	return l.err
 }
 
-// done notes how a write ended and reports whether its client may go on.
-func (l *load) done(write int, number int64, err error) bool {
+// done records the outcome of a write and reports whether the client should continue.
+func (l *mixedLoad) done(write int, number int64, err error) bool {
 	var status *statusError
 	if err == nil || errors.As(err, &status) {
-		if l.answered.Add(1) == l.enough {
+		if l.completed.Add(1) == l.enough {
 			close(l.reached)
 		}
 	}
@@ -109,53 +106,53 @@ func (l *load) done(write int, number int64, err error) bool {
 		}
 		return false
 	default:
-		return false // the connection is gone, and nobody knows
+		return false // connection lost; unknown outcome
 	}
 }
 
-func (l *load) increment(ctx context.Context) {
+func (l *mixedLoad) increment(ctx context.Context) {
 	for ctx.Err() == nil {
 		object := "Counter/" + strconv.Itoa(rand.IntN(loadCounters))
 		write := l.history.Begin(object, "")
-		var answer struct{ Value int64 }
-		err := l.call(ctx, object+"/increment", "", &answer)
-		if !l.done(write, answer.Value, err) {
+		var result struct{ Value int64 }
+		err := l.call(ctx, object+"/increment", "", &result)
+		if !l.done(write, result.Value, err) {
 			return
 		}
 	}
 }
 
-func (l *load) appendEvents(ctx context.Context, worker int) {
+func (l *mixedLoad) appendEvents(ctx context.Context, worker int) {
 	for i := 0; ctx.Err() == nil; i++ {
 		const object = "EventStore/log"
 		token := fmt.Sprintf("%s-%d-%d", l.prefix, worker, i)
 		write := l.history.Begin(object, token)
-		var answer struct{ Version int64 }
-		err := l.call(ctx, object+"/events", fmt.Sprintf(`{"eventType":"load","data":%q}`, token), &answer)
-		if !l.done(write, answer.Version, err) {
+		var result struct{ Version int64 }
+		err := l.call(ctx, object+"/events", fmt.Sprintf(`{"eventType":"load","data":%q}`, token), &result)
+		if !l.done(write, result.Version, err) {
 			return
 		}
 	}
 }
 
-func (l *load) call(ctx context.Context, path, body string, answer any) error {
-	data, err := tryCall(ctx, l.client, http.MethodPost, l.url+"/objects/"+path, body)
+func (l *mixedLoad) call(ctx context.Context, path, body string, result any) error {
+	data, err := tryHTTP(ctx, l.client, http.MethodPost, l.url+"/objects/"+path, body)
 	if err != nil {
 		return err
 	}
-	return json.Unmarshal(data, answer)
+	return json.Unmarshal(data, result)
 }
 
-// speak goes from room to room and says a few things in each.
-func (l *load) speak(ctx context.Context, room, speaker int) {
+// chat sends a few messages to each of a series of rooms.
+func (l *mixedLoad) chat(ctx context.Context, room, speaker int) {
 	for i := 0; ctx.Err() == nil; i++ {
-		if !l.speakIn(ctx, fmt.Sprintf("ChatRoom/%s-%d-%d", l.prefix, room, i), speaker) {
+		if !l.chatIn(ctx, fmt.Sprintf("ChatRoom/%s-%d-%d", l.prefix, room, i), speaker) {
 			return
 		}
 	}
 }
 
-func (l *load) speakIn(ctx context.Context, object string, speaker int) bool {
+func (l *mixedLoad) chatIn(ctx context.Context, object string, speaker int) bool {
 	socket, response, err := l.dialer.DialContext(ctx, "ws"+strings.TrimPrefix(l.url, "http")+"/objects/"+object, nil)
 	if err != nil {
 		return false
@@ -164,34 +161,33 @@ func (l *load) speakIn(ctx context.Context, object string, speaker int) bool {
 	defer socket.Close()
 	stop := context.AfterFunc(ctx, func() { socket.Close() })
 	defer stop()
-	for i := range messagesOfSpeaker {
+	for i := range messagesPerClient {
 		token := fmt.Sprintf("%d-%d", speaker, i)
 		write := l.history.Begin(object, token)
-		if !l.done(write, 0, say(socket, token)) {
+		if !l.done(write, 0, sendChat(socket, token)) {
 			return false
 		}
 	}
 	return true
 }
 
-// say returns when the speaker hears itself.
-func say(socket *websocket.Conn, text string) error {
+// sendChat sends a message and waits for its echo.
+func sendChat(socket *websocket.Conn, text string) error {
 	if err := socket.WriteJSON(map[string]string{"type": "chat", "username": "load", "text": text}); err != nil {
 		return err
 	}
 	for {
-		var heard struct{ Type, Text string }
-		if err := socket.ReadJSON(&heard); err != nil {
+		var received struct{ Type, Text string }
+		if err := socket.ReadJSON(&received); err != nil {
 			return err
 		}
-		if heard.Type == "chat" && heard.Text == text {
+		if received.Type == "chat" && received.Text == text {
 			return nil
 		}
 	}
 }
 
-// checkHistory asks a node for all that clients have written and returns what does
-// not agree with what they were told.
+// checkHistory compares the stored state of all written objects with the history.
 func checkHistory(ctx context.Context, client *http.Client, url string, ops []history.Op) error {
 	var errs []error
 	for object, writes := range history.ByObject(ops) {
@@ -227,17 +223,17 @@ func checkHistory(ctx context.Context, client *http.Client, url string, ops []hi
 				err = history.CheckLog(writes, log).Err()
 			}
 		default:
-			err = fmt.Errorf("object %s: nobody knows how to check it", object)
+			err = fmt.Errorf("object %s: no checker for its class", object)
 		}
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
 }
 
-func fetch(ctx context.Context, client *http.Client, url string, answer any) error {
-	data, err := tryCall(ctx, client, http.MethodGet, url, "")
+func fetch(ctx context.Context, client *http.Client, url string, result any) error {
+	data, err := tryHTTP(ctx, client, http.MethodGet, url, "")
 	if err != nil {
 		return err
 	}
-	return json.Unmarshal(data, answer)
+	return json.Unmarshal(data, result)
 }

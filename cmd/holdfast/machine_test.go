@@ -19,57 +19,55 @@ import (
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
-// machine is what outlives a node in this process: a disk and a network.
-type machine struct {
+// testNode is a restartable in-process node with its disk and network.
+type testNode struct {
 	t   *testing.T
 	cfg holdfast.Config // without listeners
 
 	network *clustertest.Network // nil: loopback
 
-	node      *holdfast.Node
-	url       string
-	operators string
+	node     *holdfast.Node
+	url      string
+	adminURL string
 }
 
-// stopPatience is how long the calls of a test may keep its node from stopping.
-const stopPatience = 5 * time.Minute
+const stopTimeout = 5 * time.Minute
 
-// newMachine makes a machine with the real loopback network and disk.
-func newMachine(t *testing.T) *machine {
+// newTestNode uses loopback and the real file system.
+func newTestNode(t *testing.T) *testNode {
 	t.Helper()
-	m := &machine{t: t, cfg: holdfast.Config{
+	m := &testNode{t: t, cfg: holdfast.Config{
 		Dir: filepath.Join(t.TempDir(), "data"), Classes: objects.Classes(),
 		Log:    slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
-		Limits: holdfast.Limits{StopTimeout: stopPatience},
+		Limits: holdfast.Limits{StopTimeout: stopTimeout},
 	}}
 	t.Cleanup(m.stop)
 	return m
 }
 
-// newMemMachine makes a machine in memory, as a bubble needs it.
-func newMemMachine(t *testing.T) *machine {
+// newMemNode uses an in-memory network and disk, for synctest.
+func newMemNode(t *testing.T) *testNode {
 	t.Helper()
-	m := newMachine(t)
+	m := newTestNode(t)
 	m.network = clustertest.NewNetwork(0)
 	m.cfg.Dir = "/data"
-	m.cfg.Shards = 4 // enough to have several, and quick to start
+	m.cfg.Shards = 4 // for a quick start
 	m.cfg.Platform = holdfast.Platform{
 		FS: vfs.NewMem(), Control: cluster.NewMemoryControlStore(),
-		// In virtual time, in which days pass, every timer costs.
+		// Heartbeats would dominate days of virtual time.
 		Hooks: internalnode.TestHooks{Cluster: func(c *cluster.Config) { c.Bootstrap.HeartbeatTimeout = time.Hour }},
 	}
 	return m
 }
 
-// start starts the node on what is on the disk.
-func (m *machine) start() {
+func (m *testNode) start() {
 	m.t.Helper()
 	if err := m.tryStart(); err != nil {
 		m.t.Fatalf("Start() = %v", err)
 	}
 }
 
-func (m *machine) tryStart() error {
+func (m *testNode) tryStart() error {
 	cfg := m.cfg
 	on := &cfg.Platform
 	if m.network != nil {
@@ -81,7 +79,7 @@ func (m *machine) tryStart() error {
 	if err != nil {
 		return err
 	}
-	m.node, m.url, m.operators = node, "http://"+node.HTTPAddr().String(), "http://"+node.AdminAddr().String()
+	m.node, m.url, m.adminURL = node, "http://"+node.HTTPAddr().String(), "http://"+node.AdminAddr().String()
 	return nil
 }
 
@@ -95,32 +93,32 @@ func loopback(t *testing.T) net.Listener {
 }
 
 // stop stops the node gracefully, if there is one.
-func (m *machine) stop() {
+func (m *testNode) stop() {
 	m.t.Helper()
 	if err := m.tryStop(); err != nil {
 		m.t.Errorf("Close() = %v", err)
 	}
 }
 
-func (m *machine) tryStop() error {
+func (m *testNode) tryStop() error {
 	if m.node == nil {
 		return nil
 	}
 	node := m.node
 	m.node = nil
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(m.t.Context()), 2*stopPatience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(m.t.Context()), 2*stopTimeout)
 	defer cancel()
 	return node.Shutdown(ctx)
 }
 
-func (m *machine) restart() {
+func (m *testNode) restart() {
 	m.t.Helper()
 	m.stop()
 	m.start()
 }
 
-// dial reaches the machine's network; nil is the real one.
-func (m *machine) dial() dialFunc {
+// dial returns the node's dial function, or nil for the real network.
+func (m *testNode) dial() dialFunc {
 	if m.network == nil {
 		return nil
 	}
@@ -128,12 +126,11 @@ func (m *machine) dial() dialFunc {
 }
 
 // object returns the URL of an object.
-func (m *machine) object(class, name string) string {
+func (m *testNode) object(class, name string) string {
 	return fmt.Sprintf("%s/objects/%s/%s", m.url, class, name)
 }
 
-// faultyCommitter breaks a promise of the Committer on purpose, so that tests can
-// show that the checkers notice.
+// faultyCommitter injects a bug into a Committer.
 type faultyCommitter struct {
 	actor.Committer
 

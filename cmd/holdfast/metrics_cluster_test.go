@@ -14,31 +14,30 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 )
 
-// The metrics of three nodes while one of them, which owns a room with sockets at
-// another, loses its power.
-func TestMetricsOfACluster(t *testing.T) {
+// Metrics follow a power loss of a room's owner while another node holds its socket.
+func TestClusterMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSimulation(t, 1, flaws{})
+		s := newSimulation(t, 1, injectedBugs{})
 		defer s.Close()
 		if err := s.Form("a", "b", "c"); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(3 * time.Second) // until all are ready
 		client := newClient(t, s.Network.Dial)
-		scrapes := func(names ...string) (all []*scrape) {
+		scrapes := func(names ...string) (all []*metricsScrape) {
 			for _, name := range names {
 				all = append(all, scrapeOf(t, client, "http://"+name+":81"))
 			}
 			return all
 		}
-		sum := func(all []*scrape, sample string) (sum float64) {
+		sum := func(all []*metricsScrape, sample string) (sum float64) {
 			for _, one := range all {
 				sum += one.value(t, sample)
 			}
 			return sum
 		}
 
-		// A room that a does not own, and a socket of it at a.
+		// Open a socket on a to a room that another node owns.
 		room := ""
 		for i := 0; room == ""; i++ {
 			name := fmt.Sprint("r", i)
@@ -65,7 +64,7 @@ func TestMetricsOfACluster(t *testing.T) {
 			}
 		}()
 		messages := "http://a:80/objects/ChatRoom/" + room + "/messages"
-		if _, err := tryCall(t.Context(), client, http.MethodGet, messages, ""); err != nil {
+		if _, err := tryHTTP(t.Context(), client, http.MethodGet, messages, ""); err != nil {
 			t.Fatal(err)
 		}
 
@@ -89,7 +88,7 @@ func TestMetricsOfACluster(t *testing.T) {
 			`forwards_total{outcome="unknown"}`: 0,
 			"forward_duration_seconds_count":    2, "owner_wait_seconds_count": 0,
 		})
-		// One was alone before the others had their copies.
+		// Shards start on one node and are then replicated.
 		if sent, installed := sum(all, `rebalance_steps_total{outcome="ok",step="promote"}`), sum(all,
 			"ownerships_acquired_total"); sent < 2*clustertest.Shards || installed < clustertest.Shards {
 			t.Errorf("%v promotions and %v ownerships, want %v and %v at least", sent, installed, 2*clustertest.Shards, clustertest.Shards)
@@ -121,14 +120,14 @@ func TestMetricsOfACluster(t *testing.T) {
 		err = s.Eventually("the room answers again", time.Minute, func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			defer cancel()
-			_, err := tryCall(ctx, client, http.MethodGet, messages, "")
+			_, err := tryHTTP(ctx, client, http.MethodGet, messages, "")
 			return err
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		err = s.Eventually("metrics of two of three", time.Minute, func() error {
-			time.Sleep(time.Second) // reading a scrape takes longer than all else here
+			time.Sleep(time.Second) // scrapes are expensive
 			all := scrapes("a", left)
 			if got := sum(all, "shards_under_replicated"); got != clustertest.Shards {
 				return fmt.Errorf("%v shards are reduced, want %v", got, clustertest.Shards)

@@ -34,7 +34,7 @@ func readMetricsDoc(text string) (map[string]documentedMetric, error) {
 		}
 		name := strings.Trim(cells[0], "`")
 		if _, twice := rows[name]; twice {
-			errs = append(errs, fmt.Errorf("%s stands there twice", name))
+			errs = append(errs, fmt.Errorf("%s is listed twice", name))
 		}
 		row := documentedMetric{kind: cells[1], labels: make(map[string][]string), meaning: cells[3]}
 		for label := range strings.SplitSeq(strings.TrimSpace(cells[2]), "; ") {
@@ -52,8 +52,9 @@ func readMetricsDoc(text string) (map[string]documentedMetric, error) {
 	return rows, errors.Join(errs...)
 }
 
-// compareMetrics says where docs and node differ. What is not ours need not be in the docs.
-func compareMetrics(s *scrape, doc map[string]documentedMetric) error {
+// compareMetrics compares a scrape with the documentation. Only holdfast_ metrics must be
+// documented.
+func compareMetrics(s *metricsScrape, doc map[string]documentedMetric) error {
 	var errs []error
 	say := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	for _, name := range slices.Sorted(maps.Keys(doc)) {
@@ -69,7 +70,7 @@ func compareMetrics(s *scrape, doc map[string]documentedMetric) error {
 			continue
 		}
 		if row.meaning != f.help {
-			say("%s is documented as %q, and says of itself %q", name, row.meaning, f.help)
+			say("%s is documented as %q, but its help is %q", name, row.meaning, f.help)
 		}
 		if got, want := slices.Sorted(maps.Keys(f.labels)), slices.Sorted(maps.Keys(row.labels)); !slices.Equal(got, want) {
 			say("%s has labels %v, documented are %v", name, got, want)
@@ -99,15 +100,15 @@ func metricsDoc(t *testing.T) string {
 	return string(text)
 }
 
-// docs/metrics.md says of every metric of a running node what the node says, and of none more.
+// docs/metrics.md must match the metrics of a running node.
 func TestMetricsAreDocumented(t *testing.T) {
-	m := newMachine(t)
+	m := newTestNode(t)
 	m.start()
 	doc, err := readMetricsDoc(metricsDoc(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := compareMetrics(scrapeOf(t, newClient(t, nil), m.operators), doc); err != nil {
+	if err := compareMetrics(scrapeOf(t, newClient(t, nil), m.adminURL), doc); err != nil {
 		t.Error(err)
 	}
 	if len(doc) < 100 {
@@ -115,8 +116,8 @@ func TestMetricsAreDocumented(t *testing.T) {
 	}
 }
 
-// The comparison must notice whatever may differ.
-func TestMetricsDocsCatch(t *testing.T) {
+// The comparison must detect each kind of mismatch.
+func TestMetricsDocCheckerCatchesMismatches(t *testing.T) {
 	s, err := parseScrape("# HELP holdfast_a_total As.\n# TYPE holdfast_a_total counter\n" +
 		"holdfast_a_total{class=\"x\",kind=\"k1\"} 1\nholdfast_a_total{class=\"x\",kind=\"k2\"} 0\n" +
 		"# HELP holdfast_b_seconds Bs.\n# TYPE holdfast_b_seconds histogram\nholdfast_b_seconds_bucket{le=\"+Inf\"} " +
@@ -135,25 +136,25 @@ func TestMetricsDocsCatch(t *testing.T) {
 		t.Errorf("a doc that is right: %v", err)
 	}
 	for name, edit := range map[string][2]string{
-		"a metric that there is not": {"", "| `holdfast_z` | gauge |  | Zs. |\n"},
-		"one of the process":         {"", "| `process_z` | gauge |  | Zs. |\n"},
-		"a metric too few":           {"| `holdfast_b_seconds` | histogram |  | Bs. |\n", ""},
-		"a row twice":                {"", "| `holdfast_b_seconds` | histogram |  | Bs. |\n"},
-		"another type":               {"| counter |", "| gauge |"},
-		"another type of another's":  {"`go_c` | gauge", "`go_c` | counter"},
-		"another meaning":            {"Bs.", "Something else."},
-		"a label too few":            {"`class`; ", ""},
-		"a label too many":           {"| histogram |  |", "| histogram | `class` |"},
-		"a value too few":            {"`k1` `k2`", "`k1`"},
-		"a value too many":           {"`k1` `k2`", "`k1` `k2` `k3`"},
-		"a cell too few":             {"| As. |", "|"},
+		"nonexistent metric":             {"", "| `holdfast_z` | gauge |  | Zs. |\n"},
+		"nonexistent process metric":     {"", "| `process_z` | gauge |  | Zs. |\n"},
+		"a metric too few":               {"| `holdfast_b_seconds` | histogram |  | Bs. |\n", ""},
+		"a row twice":                    {"", "| `holdfast_b_seconds` | histogram |  | Bs. |\n"},
+		"another type":                   {"| counter |", "| gauge |"},
+		"wrong type of a runtime metric": {"`go_c` | gauge", "`go_c` | counter"},
+		"another meaning":                {"Bs.", "Something else."},
+		"a label too few":                {"`class`; ", ""},
+		"a label too many":               {"| histogram |  |", "| histogram | `class` |"},
+		"a value too few":                {"`k1` `k2`", "`k1`"},
+		"a value too many":               {"`k1` `k2`", "`k1` `k2` `k3`"},
+		"a cell too few":                 {"| As. |", "|"},
 	} {
 		doc := whole + edit[1]
 		if edit[0] != "" {
 			doc = strings.Replace(whole, edit[0], edit[1], 1)
 		}
 		if err := check(doc); err == nil {
-			t.Errorf("%s: nothing is noticed", name)
+			t.Errorf("%s: not detected", name)
 		}
 	}
 }

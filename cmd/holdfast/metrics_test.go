@@ -12,12 +12,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 )
 
-// Names, units and types of our metrics are those that Prometheus recommends.
+// Metrics follow the Prometheus naming conventions.
 func TestMetricsLint(t *testing.T) {
-	m := newMachine(t)
+	m := newTestNode(t)
 	m.start()
 	var ours strings.Builder
-	for line := range strings.Lines(get(t, newClient(t, nil), m.operators+"/metrics")) {
+	for line := range strings.Lines(get(t, newClient(t, nil), m.adminURL+"/metrics")) {
 		if strings.HasPrefix(strings.TrimPrefix(strings.TrimPrefix(line, "# HELP "), "# TYPE "), "holdfast_") {
 			ours.WriteString(line)
 		}
@@ -34,14 +34,13 @@ func TestMetricsLint(t *testing.T) {
 	}
 }
 
-// What a node does shows in its metrics, and nothing else does.
-func TestMetricsOfANode(t *testing.T) {
+func TestNodeMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMemMachine(t)
+		m := newMemNode(t)
 		m.cfg.Limits.ProcessBytes = 1 << 40
 		m.start()
 		client := newClient(t, m.dial())
-		before := scrapeOf(t, client, m.operators)
+		before := scrapeOf(t, client, m.adminURL)
 		before.want(t, "at first", map[string]float64{
 			"ready": 1, "started": 1, "draining": 0, "shards": 4, "shards_owned": 4, "shards_without_owner": 0, "shards_under_replicated": 0, "replicas": 4,
 			"nodes_up": 1, `nodes{state="in"}`: 1, "control_has_leader": 1, "control_leader": 1, "elections_won_total": 4,
@@ -50,13 +49,13 @@ func TestMetricsOfANode(t *testing.T) {
 			"requests_in_flight_limit": 16384, `requests_total{class="Counter",code="2xx"}`: 0, "storage_full": 0,
 		})
 		if free := before.value(t, "data_disk_free_bytes"); !math.IsNaN(free) {
-			t.Errorf("free bytes of a disk that does not tell = %v, want NaN", free)
+			t.Errorf("free bytes of a file system without usage data = %v, want NaN", free)
 		}
 
 		post(t, client, m.object("Counter", "a")+"/increment")
 		get(t, client, m.object("Counter", "a")+"/get")
-		tryCall(t.Context(), client, http.MethodGet, m.object("Nobody", "a"), "")
-		tryCall(t.Context(), client, http.MethodGet, m.url+"/elsewhere", "")
+		tryHTTP(t.Context(), client, http.MethodGet, m.object("Nobody", "a"), "")
+		tryHTTP(t.Context(), client, http.MethodGet, m.url+"/elsewhere", "")
 		for range 2 {
 			request, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, m.object("Counter", "b")+"/increment", http.NoBody)
 			request.Header.Set("Idempotency-Key", "k")
@@ -84,7 +83,7 @@ func TestMetricsOfANode(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
-		during := scrapeOf(t, client, m.operators)
+		during := scrapeOf(t, client, m.adminURL)
 		during.want(t, "with a socket", map[string]float64{
 			`requests_total{class="Counter",code="2xx"}`: 4, `requests_total{class="ChatRoom",code="1xx"}`: 1,
 			`requests_total{class="none",code="4xx"}`:         2,
@@ -107,14 +106,14 @@ func TestMetricsOfANode(t *testing.T) {
 			}
 		}
 		time.Sleep(10 * time.Minute)
-		scrapeOf(t, client, m.operators).want(t, "after a while", map[string]float64{
+		scrapeOf(t, client, m.adminURL).want(t, "after a while", map[string]float64{
 			"activations": 0, "hibernated_objects": 1, `activations_evicted_total{class="ChatRoom",hibernated="true"}`: 1,
 			`activations_evicted_total{class="Counter",hibernated="false"}`: 2,
 		})
 		socket.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""), time.Now().Add(time.Second))
 		<-closed
 		time.Sleep(10 * time.Minute)
-		scrapeOf(t, client, m.operators).want(t, "in the end", map[string]float64{
+		scrapeOf(t, client, m.adminURL).want(t, "in the end", map[string]float64{
 			`sockets{class="ChatRoom"}`: 0, `sockets_closed_total{code="1000"}`: 1, "hibernated_objects": 0, "requests_in_flight": 0,
 		})
 		client.CloseIdleConnections()

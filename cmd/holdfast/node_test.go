@@ -16,13 +16,13 @@ import (
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
-// Nothing of a node is global: two live side by side.
+// Nodes share no global state.
 func TestTwoNodesInOneProcess(t *testing.T) {
-	a, b := newMachine(t), newMachine(t)
+	a, b := newTestNode(t), newTestNode(t)
 	a.start()
 	b.start()
 	client := newClient(t, nil)
-	for want, m := range map[string]*machine{`{"value":2}`: a, `{"value":1}`: b} {
+	for want, m := range map[string]*testNode{`{"value":2}`: a, `{"value":1}`: b} {
 		if m == a {
 			post(t, client, m.object("Counter", "same")+"/increment")
 		}
@@ -37,9 +37,9 @@ func TestTwoNodesInOneProcess(t *testing.T) {
 
 // A start that fails leaves no goroutine, no listener and no lock.
 func TestStartFails(t *testing.T) {
-	m := newMachine(t)
+	m := newTestNode(t)
 	m.start()
-	other := newMachine(t)
+	other := newTestNode(t)
 	other.cfg.Dir = m.cfg.Dir
 	if err := other.tryStart(); err == nil {
 		t.Error("Start(directory in use) = nil, want an error")
@@ -53,8 +53,8 @@ func TestStartFails(t *testing.T) {
 	m.start()
 }
 
-// slow is a class whose calls wait outside for a minute.
-func slow(_ context.Context, state *actor.State) (http.Handler, error) {
+// newSlowObject returns an object whose handler yields for a minute.
+func newSlowObject(_ context.Context, state *actor.State) (http.Handler, error) {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if websocket.IsWebSocketUpgrade(r) {
 			if _, err := state.AcceptSocket(w, r, actor.SocketOptions{}); err != nil {
@@ -75,12 +75,12 @@ func slow(_ context.Context, state *actor.State) (http.Handler, error) {
 	}), nil
 }
 
-// A graceful stop lets a call end, tells operators, closes sockets as a server
-// that restarts does, and takes no new calls.
+// A graceful shutdown finishes running requests, rejects new ones, fails readiness, and closes
+// sockets with code 1012.
 func TestGracefulStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMemMachine(t)
-		m.cfg.Classes = map[string]actor.Class{"Slow": {New: slow}}
+		m := newMemNode(t)
+		m.cfg.Classes = map[string]actor.Class{"Slow": {New: newSlowObject}}
 		m.start()
 		client := newClient(t, m.dial())
 		dialer := websocket.Dialer{NetDialContext: m.dial()}
@@ -97,7 +97,7 @@ func TestGracefulStop(t *testing.T) {
 
 		answered := make(chan error, 1)
 		go func() {
-			_, err := tryCall(context.WithoutCancel(t.Context()), client, http.MethodPost, m.object("Slow", "b"), "")
+			_, err := tryHTTP(context.WithoutCancel(t.Context()), client, http.MethodPost, m.object("Slow", "b"), "")
 			answered <- err
 		}()
 		synctest.Wait()
@@ -109,13 +109,13 @@ func TestGracefulStop(t *testing.T) {
 		}()
 		synctest.Wait()
 
-		if _, err := tryCall(t.Context(), client, http.MethodGet, "http://node:81/readyz", ""); err == nil {
+		if _, err := tryHTTP(t.Context(), client, http.MethodGet, "http://node:81/readyz", ""); err == nil {
 			t.Error("a node that stops says that it is ready")
 		}
-		if _, err := tryCall(t.Context(), client, http.MethodGet, "http://node:81/livez", ""); err != nil {
+		if _, err := tryHTTP(t.Context(), client, http.MethodGet, "http://node:81/livez", ""); err != nil {
 			t.Errorf("a node that stops is not live: %v", err)
 		}
-		if _, err := tryCall(t.Context(), client, http.MethodPost, m.object("Slow", "c"), ""); err == nil {
+		if _, err := tryHTTP(t.Context(), client, http.MethodPost, m.object("Slow", "c"), ""); err == nil {
 			t.Error("a node that stops took a new call")
 		}
 		if err := <-answered; err != nil {
@@ -132,16 +132,16 @@ func TestGracefulStop(t *testing.T) {
 	})
 }
 
-// A stop that may not wait cuts off what is running, and loses nothing that was acknowledged.
-func TestStopIsBounded(t *testing.T) {
+// Shutdown aborts running requests when its context ends.
+func TestShutdownDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMemMachine(t)
-		m.cfg.Classes = map[string]actor.Class{"Slow": {New: slow}}
+		m := newMemNode(t)
+		m.cfg.Classes = map[string]actor.Class{"Slow": {New: newSlowObject}}
 		m.start()
 		client := newClient(t, m.dial())
 		answered := make(chan error, 1)
 		go func() {
-			_, err := tryCall(context.WithoutCancel(t.Context()), client, http.MethodPost, m.object("Slow", "b"), "")
+			_, err := tryHTTP(context.WithoutCancel(t.Context()), client, http.MethodPost, m.object("Slow", "b"), "")
 			answered <- err
 		}()
 		synctest.Wait()
@@ -160,11 +160,11 @@ func TestStopIsBounded(t *testing.T) {
 			t.Error("a call that was cut off was answered with 200")
 		}
 		client.CloseIdleConnections()
-		time.Sleep(time.Minute) // the handler comes back from outside and finds nothing to do
+		time.Sleep(time.Minute) // let the aborted handler return
 	})
 }
 
-// fullDisk is a disk of which a test says how much is free.
+// fullDisk is a file system with adjustable free space.
 type fullDisk struct {
 	vfs.FS
 
@@ -175,11 +175,10 @@ func (d *fullDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: d.free.Load()}, nil
 }
 
-// A full disk refuses calls with an error of its own until there is room again,
-// and nothing is damaged.
+// A full disk rejects writes with status 507 until space is freed.
 func TestFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newMemMachine(t)
+		m := newMemNode(t)
 		disk := &fullDisk{FS: m.cfg.Platform.FS}
 		disk.free.Store(1 << 40)
 		m.cfg.Platform.FS = disk
@@ -190,10 +189,10 @@ func TestFullDisk(t *testing.T) {
 
 		disk.free.Store(1 << 20)
 		time.Sleep(time.Minute)
-		// The node looks at the disk when something is written: this one may get through.
-		_, _ = tryCall(t.Context(), client, http.MethodPost, m.object("Counter", "b")+"/increment", "")
+		// This write triggers a measurement and may still succeed.
+		_, _ = tryHTTP(t.Context(), client, http.MethodPost, m.object("Counter", "b")+"/increment", "")
 		time.Sleep(time.Second)
-		_, err := tryCall(t.Context(), client, http.MethodPost, counter+"/increment", "")
+		_, err := tryHTTP(t.Context(), client, http.MethodPost, counter+"/increment", "")
 		var status *statusError
 		if !errors.As(err, &status) || status.status != http.StatusInsufficientStorage {
 			t.Errorf("increment on a full disk = %v, want status %d", err, http.StatusInsufficientStorage)
@@ -201,13 +200,13 @@ func TestFullDisk(t *testing.T) {
 		if got := get(t, client, counter+"/get"); got != `{"value":1}` {
 			t.Errorf("read on a full disk = %s, want 1: reads go on", got)
 		}
-		if _, err := tryCall(t.Context(), client, http.MethodGet, "http://node:81/livez", ""); err != nil {
+		if _, err := tryHTTP(t.Context(), client, http.MethodGet, "http://node:81/livez", ""); err != nil {
 			t.Errorf("livez on a full disk: %v", err)
 		}
 
 		disk.free.Store(1 << 40)
 		time.Sleep(time.Minute)
-		_, _ = tryCall(t.Context(), client, http.MethodPost, m.object("Counter", "b")+"/increment", "")
+		_, _ = tryHTTP(t.Context(), client, http.MethodPost, m.object("Counter", "b")+"/increment", "")
 		time.Sleep(time.Second)
 		if got := post(t, client, counter+"/increment"); got != `{"value":2}` {
 			t.Errorf("increment when there is room again = %s, want 2", got)

@@ -8,6 +8,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-func (f *flaws) breakCluster(*cluster.Config) {}
-func (f *flaws) breakHost(*actor.Config)      {}
-func (f *flaws) breakRelay(*relay.Config)     {}
+func (f *injectedBugs) breakCluster(*cluster.Config) {}
+func (f *injectedBugs) breakHost(*actor.Config)      {}
+func (f *injectedBugs) breakRelay(*relay.Config)     {}

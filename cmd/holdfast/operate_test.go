@@ -30,14 +30,14 @@ func await(t *testing.T, what string, f func() error) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: not after %v: %v", what, limit, err)
+			t.Fatalf("%s: timed out after %v: %v", what, limit, err)
 		}
 		<-ticker.C
 	}
 }
 
-// statusOf runs `status` and wants that exit code and that state.
-func statusOf(t *testing.T, environment map[string]string, code int, states ...cluster.Condition) error {
+// checkStatus runs the status command and checks its exit code and state.
+func checkStatus(t *testing.T, environment map[string]string, code int, states ...cluster.Condition) error {
 	t.Helper()
 	got, stdout, stderr := command(t, environment, "status", "-o", "json")
 	var s struct{ State cluster.Condition }
@@ -50,8 +50,8 @@ func statusOf(t *testing.T, environment map[string]string, code int, states ...c
 	return nil
 }
 
-// TestOperate does with three real processes what an operator does.
-func TestOperate(t *testing.T) {
+// TestAdminCommands runs the operator commands against three processes.
+func TestAdminCommands(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	token := filepath.Join(dir, "token")
@@ -59,12 +59,12 @@ func TestOperate(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := startProcesses(t, 3, "--admin-token-file", token)
-	admin := func(i int) string { return strings.TrimPrefix(c.nodes[i].operators, "http://") }
+	admin := func(i int) string { return strings.TrimPrefix(c.nodes[i].adminURL, "http://") }
 	environment := map[string]string{"HOLDFAST_ADMIN": admin(0), "HOLDFAST_ADMIN_TOKEN_FILE": token}
 	client := newClient(t, nil)
 
-	await(t, "a whole cluster", func() error { return statusOf(t, environment, 0, cluster.ConditionOK) })
-	await(t, "homes own", func() error {
+	await(t, "a healthy cluster", func() error { return checkStatus(t, environment, 0, cluster.ConditionOK) })
+	await(t, "all members up", func() error {
 		_, stdout, _ := command(t, environment, "members")
 		if lines := strings.Count(stdout, " up "); lines != 3 {
 			return fmt.Errorf("members:\n%s", stdout)
@@ -83,12 +83,12 @@ func TestOperate(t *testing.T) {
 	if code, _, stderr := command(t, environment, "drain", "--admin", admin(2)); code != 0 {
 		t.Fatalf("drain = %d, %s", code, stderr)
 	}
-	if _, err := tryCall(t.Context(), client, http.MethodGet, c.nodes[2].operators+"/readyz",
+	if _, err := tryHTTP(t.Context(), client, http.MethodGet, c.nodes[2].adminURL+"/readyz",
 		""); err == nil || !strings.Contains(err.Error(), "draining") {
 		t.Errorf("readyz of a drained node = %v, want it to be draining", err)
 	}
 	await(t, "a cluster with a drained node",
-		func() error { return statusOf(t, environment, 0, cluster.ConditionOK, cluster.ConditionMoving) })
+		func() error { return checkStatus(t, environment, 0, cluster.ConditionOK, cluster.ConditionMoving) })
 
 	for node, want := range map[string]string{"node-3": "force", "node-4": "node-4"} {
 		if code, _, stderr := command(t, environment, "decommission", node); code != exitFailure || !strings.Contains(stderr, want) {
@@ -100,22 +100,22 @@ func TestOperate(t *testing.T) {
 		t.Fatalf("decommission --force --wait = %d, %q, %q", code, stdout, stderr)
 	}
 	await(t, "the node knows that it is out", func() error {
-		_, err := tryCall(t.Context(), client, http.MethodGet, c.nodes[2].operators+"/readyz", "")
+		_, err := tryHTTP(t.Context(), client, http.MethodGet, c.nodes[2].adminURL+"/readyz", "")
 		if err == nil || !strings.Contains(err.Error(), "decommissioned") {
 			return fmt.Errorf("readyz = %w", err)
 		}
 		return nil
 	})
-	await(t, "a cluster of two", func() error { return statusOf(t, environment, 0, cluster.ConditionOK) })
+	await(t, "a cluster of two", func() error { return checkStatus(t, environment, 0, cluster.ConditionOK) })
 
-	// One of two holds the only vote of its shards: nobody can take them.
+	// In a two-node cluster each shard has one voter, so a drain has no successor.
 	if code, _, stderr := command(t, environment, "drain", "--admin",
 		admin(1)); code != exitFailure || !strings.Contains(stderr, "still owns") {
 		t.Errorf("drain of one of two = %d, %q, want %d and what it still owns", code, stderr, exitFailure)
 	}
 	c.nodes[1].kill(t)
 	await(t, "the loss is noticed", func() error {
-		return statusOf(t, environment, 3, cluster.ConditionUnknown, cluster.ConditionNoQuorum)
+		return checkStatus(t, environment, 3, cluster.ConditionUnknown, cluster.ConditionNoQuorum)
 	})
 	for _, i := range []int{0, 2} {
 		if code := c.nodes[i].stop(t, syscall.SIGTERM); code != 0 {
@@ -127,17 +127,17 @@ func TestOperate(t *testing.T) {
 		if strings.Contains(log, "an-admin-token") {
 			t.Errorf("the token is in the log of node %d", i+1)
 		}
-		if lines := strings.Count(log, "shard moves"); lines > 0 {
+		if lines := strings.Count(log, "msg=\"rebalance step\""); lines > 0 {
 			t.Errorf("the log of node %d has %d lines of single steps", i+1, lines)
 		}
 	}
 }
 
-// A node by itself answers its operator without further ado, on loopback.
-func TestOperateAlone(t *testing.T) {
+// A standalone node needs no admin token on loopback.
+func TestAdminCommandsStandalone(t *testing.T) {
 	p := startProcess(t, filepath.Join(t.TempDir(), "data"), "--name", "solo")
-	environment := map[string]string{"HOLDFAST_ADMIN": strings.TrimPrefix(p.operators, "http://")}
-	if err := statusOf(t, environment, 0, cluster.ConditionOK); err != nil {
+	environment := map[string]string{"HOLDFAST_ADMIN": strings.TrimPrefix(p.adminURL, "http://")}
+	if err := checkStatus(t, environment, 0, cluster.ConditionOK); err != nil {
 		t.Error(err)
 	}
 	code, stdout, stderr := command(t, environment, "members")
@@ -145,14 +145,14 @@ func TestOperateAlone(t *testing.T) {
 		t.Errorf("members = %d, %q,\n%swant %q", code, stderr, stdout, want)
 	}
 	client := newClient(t, nil)
-	post(t, client, p.clients+"/objects/Counter/a/increment")
+	post(t, client, p.url+"/objects/Counter/a/increment")
 	var v admin.NodeStatus
-	if err := json.Unmarshal([]byte(get(t, client, p.operators+"/node")),
+	if err := json.Unmarshal([]byte(get(t, client, p.adminURL+"/node")),
 		&v); err != nil || v.Name != "solo" || v.Ready != "ok" || v.Live != "ok" || v.Objects != 1 || len(v.Replicas) != 32 ||
 		v.Replicas[31].Ownership == 0 {
 		t.Errorf("GET /node = %+v, %v", v, err)
 	}
-	profile := get(t, client, p.operators+"/debug/pprof/heap")
+	profile := get(t, client, p.adminURL+"/debug/pprof/heap")
 	if !bytes.HasPrefix([]byte(profile), []byte{0x1f, 0x8b}) {
 		t.Errorf("GET /debug/pprof/heap = %.20q, want a profile", profile)
 	}
@@ -163,8 +163,8 @@ func TestOperateAlone(t *testing.T) {
 	if code, _, stderr := command(t, environment, "drain"); code != exitFailure || !strings.Contains(stderr, "still owns 32") {
 		t.Errorf("drain of the only node = %d, %q", code, stderr)
 	}
-	// What it has, it goes on serving.
-	if got := post(t, client, p.clients+"/objects/Counter/a/increment"); got != `{"value":2}` {
+	// The node keeps serving after the failed drain.
+	if got := post(t, client, p.url+"/objects/Counter/a/increment"); got != `{"value":2}` {
 		t.Errorf("increment = %s, want 2", got)
 	}
 	if code := p.stop(t, syscall.SIGTERM); code != 0 {

@@ -18,15 +18,14 @@ import (
 
 const module = "github.com/holdfast-dev/holdfast"
 
-var outside = flag.Bool("outside", false, "run TestModuleOfAUser, which compiles everything anew")
+var externalModule = flag.Bool("external-module", false, "run TestExternalModule, which rebuilds everything")
 
-// A module that depends on ours by its version only has a class of its own, tests it
-// with both harnesses, and is a program that stands where ours does.
-func TestModuleOfAUser(t *testing.T) {
-	if !*outside {
-		t.Skip("takes minutes: make outside")
+// A generated module that depends on Holdfast by version passes its tests and runs as a cluster.
+func TestExternalModule(t *testing.T) {
+	if !*externalModule {
+		t.Skip("slow; run make external-module")
 	}
-	version, proxy := pack(t)
+	version, proxy := makeModuleProxy(t)
 	for name, value := range map[string]string{
 		"GOPROXY": "file://" + proxy + "," + output(t, ".", "go", "env", "GOPROXY"), "GONOSUMDB": module, "GOFLAGS": "-buildvcs=false",
 	} {
@@ -52,7 +51,7 @@ func TestModuleOfAUser(t *testing.T) {
 
 	c := prepareProcesses(t, 3)
 	c.binary = filepath.Join(dir, "bin", "holdfast")
-	c.begin(t)
+	c.startAll(t)
 	client := newClient(t, nil)
 	for i, want := range []string{"1\n", "2\n", "3\n"} {
 		if got := post(t, client, c.url(i)+"/objects/Visits/front-page/visit"); got != want {
@@ -60,36 +59,36 @@ func TestModuleOfAUser(t *testing.T) {
 		}
 	}
 	awaitSettled(t, client, c.nodes[1], len(c.nodes))
-	operators := strings.TrimPrefix(c.nodes[1].operators, "http://")
-	if got := output(t, dir, c.binary, "members", "--admin", operators); !strings.Contains(got, "node-1") {
+	adminURL := strings.TrimPrefix(c.nodes[1].adminURL, "http://")
+	if got := output(t, dir, c.binary, "members", "--admin", adminURL); !strings.Contains(got, "node-1") {
 		t.Errorf("members = %q, want all nodes", got)
 	}
 	awaitReady(t, client, c.nodes[1])
-	if got := output(t, dir, c.binary, "health", "--admin", operators); !strings.HasPrefix(got, "ready: ok") {
+	if got := output(t, dir, c.binary, "health", "--admin", adminURL); !strings.HasPrefix(got, "ready: ok") {
 		t.Errorf("health = %q, want it to be ready", got)
 	}
 
 	c.nodes[0].kill(t)
-	// A keyed call is safe to repeat until somebody has taken over.
+	// The idempotency key makes retries during the failover safe.
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, c.url(1)+"/objects/Visits/front-page/visit", http.NoBody)
 	if err != nil {
 		t.Fatal(err)
 	}
 	request.Header.Set("Idempotency-Key", "fourth")
-	if got := insistently(t, client, request); got != "4\n" {
+	if got := retryUntilOK(t, client, request); got != "4\n" {
 		t.Errorf("visit after a node was killed = %q, want 4", got)
 	}
 }
 
-// awaitReady waits until clients may be sent to a node, half a minute at most.
-func awaitReady(t *testing.T, client *http.Client, p *process) {
+// awaitReady waits up to 30 s for a node's readiness.
+func awaitReady(t *testing.T, client *http.Client, p *nodeProcess) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	again := time.NewTicker(100 * time.Millisecond)
 	defer again.Stop()
 	for {
-		_, err := tryCall(ctx, client, http.MethodGet, p.operators+"/readyz", "")
+		_, err := tryHTTP(ctx, client, http.MethodGet, p.adminURL+"/readyz", "")
 		if err == nil {
 			return
 		}
@@ -101,11 +100,10 @@ func awaitReady(t *testing.T, client *http.Client, p *process) {
 	}
 }
 
-// pack makes a module proxy in a folder, which has the last commit as the proxies of the
-// world would.
-func pack(t *testing.T) (version, proxy string) {
+// makeModuleProxy creates a file-based module proxy that serves the last commit.
+func makeModuleProxy(t *testing.T) (version, proxy string) {
 	t.Helper()
-	root := filepath.Join(t.TempDir(), "clone") // the library does not know work trees
+	root := filepath.Join(t.TempDir(), "clone") // zip.CreateFromVCS does not support worktrees
 	output(t, ".", "git", "clone", "--quiet", output(t, ".", "git", "rev-parse", "--show-toplevel"), root)
 	version = "v0.0.0-" + output(t, root, "git", "log", "-1", "--date=format-local:%Y%m%d%H%M%S", "--format=%cd-%H")[:14+1+12]
 	proxy = t.TempDir()
@@ -135,7 +133,7 @@ func pack(t *testing.T) (version, proxy string) {
 	return version, proxy
 }
 
-// output runs a program, which has to succeed, and returns what it prints.
+// output runs a program and returns its output. The test fails on an error.
 func output(t *testing.T, dir, name string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)
@@ -147,15 +145,15 @@ func output(t *testing.T, dir, name string, args ...string) string {
 	return strings.TrimSpace(string(text))
 }
 
-// insistently asks until there is a 200, for ten seconds.
-func insistently(t *testing.T, client *http.Client, request *http.Request) string {
+// retryUntilOK retries a request for up to 10 s.
+func retryUntilOK(t *testing.T, client *http.Client, request *http.Request) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	for {
-		answer, err := tryRequest(client, request.Clone(ctx))
+		result, err := tryRequest(client, request.Clone(ctx))
 		if err == nil {
-			return string(answer)
+			return string(result)
 		}
 		if ctx.Err() != nil {
 			t.Fatal(err)

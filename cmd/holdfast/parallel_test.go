@@ -10,22 +10,22 @@ import (
 // 100 increments at the same time give exactly 1 to 100.
 func TestParallelIncrements(t *testing.T) {
 	const count = 100
-	m := newMachine(t)
+	m := newTestNode(t)
 	m.start()
 	client := newClient(t, nil)
 	numbers := make([]int, count)
 	var group sync.WaitGroup
 	for i := range count {
 		group.Go(func() {
-			data, err := tryCall(t.Context(), client, "POST", m.object("Counter", "parallel")+"/increment", "")
-			var answer struct{ Value int }
+			data, err := tryHTTP(t.Context(), client, "POST", m.object("Counter", "parallel")+"/increment", "")
+			var result struct{ Value int }
 			if err == nil {
-				err = json.Unmarshal(data, &answer)
+				err = json.Unmarshal(data, &result)
 			}
 			if err != nil {
 				t.Errorf("increment: %v", err)
 			}
-			numbers[i] = answer.Value
+			numbers[i] = result.Value
 		})
 	}
 	group.Wait()

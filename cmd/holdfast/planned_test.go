@@ -13,17 +13,16 @@ import (
 	"time"
 )
 
-// Every node is stopped and started again in turn, while clients of the two
-// others go on: none of them notices.
+// A rolling restart fails no request sent through the other nodes.
 func TestRollingRestart(t *testing.T) {
-	if !*planned {
-		t.Skip("takes a quiet machine: make planned")
+	if !*maintenance {
+		t.Skip("needs an idle machine; run make maintenance")
 	}
 	l := startCounterLoad(t, startProcesses(t, 3, "--shards", fmt.Sprint(loadShards)))
-	l.planned.Store(true)
+	l.strict.Store(true)
 	var pauses, others []time.Duration
 	for i := range l.cluster.nodes {
-		l.enter(i)
+		l.avoidNode(i)
 		moving := l.settled(3, i)
 		began := time.Now()
 		if code := l.cluster.nodes[i].stop(t, syscall.SIGTERM); code != 0 {
@@ -39,8 +38,7 @@ func TestRollingRestart(t *testing.T) {
 		summary(pauses), summary(others), len(l.history.Copy()))
 }
 
-// slowest returns the longest of the writes of each shard that had not ended at a
-// moment, for the shards of one kind.
+// slowest returns, for each selected shard, the slowest write that ended after since.
 func (l *counterLoad) slowest(since time.Time, kind func(shard int) bool) []time.Duration {
 	longest := make(map[int]time.Duration)
 	for _, w := range l.history.Copy() {
@@ -51,27 +49,26 @@ func (l *counterLoad) slowest(since time.Time, kind func(shard int) bool) []time
 	return slices.Collect(maps.Values(longest))
 }
 
-// A cluster grows from one node to three and five, and shrinks to three again,
-// while clients of the nodes that stay go on: none of them notices.
+// Scaling from 1 to 3 to 5 to 3 nodes fails no request.
 func TestGrowAndShrink(t *testing.T) {
-	if !*planned {
-		t.Skip("takes a quiet machine: make planned")
+	if !*maintenance {
+		t.Skip("needs an idle machine; run make maintenance")
 	}
 	c := prepareProcesses(t, 5, "--shards", fmt.Sprint(loadShards))
 	c.start(t, 0)
 	l := startCounterLoad(t, c)
-	l.planned.Store(true)
+	l.strict.Store(true)
 	for _, more := range [][]int{{1, 2}, {3, 4}} {
 		for _, i := range more {
 			c.start(t, i)
 		}
 		l.settled(more[1]+1, -1)
-		l.enter(-1)
+		l.avoidNode(-1)
 	}
 	for _, i := range []int{4, 3} {
-		l.enter(i)
+		l.avoidNode(i)
 		name := fmt.Sprintf("node-%d", i+1)
-		if _, err := tryCall(t.Context(), l.client, http.MethodPost, c.nodes[0].operators+"/nodes/"+name+"/decommission", ""); err != nil {
+		if _, err := tryHTTP(t.Context(), l.client, http.MethodPost, c.nodes[0].adminURL+"/nodes/"+name+"/decommission", ""); err != nil {
 			t.Fatal(err)
 		}
 		l.settled(i, -1)
@@ -84,15 +81,14 @@ func TestGrowAndShrink(t *testing.T) {
 	t.Logf("%d writes", len(l.history.Copy()))
 }
 
-// The cluster's key is replaced in three steps while clients go on: none of them
-// notices, not even when nodes start again in between.
-func TestReplaceClusterKey(t *testing.T) {
-	if !*planned {
-		t.Skip("takes a quiet machine: make planned")
+// The three-step cluster key rotation fails no request, even with restarts between the steps.
+func TestClusterKeyRotation(t *testing.T) {
+	if !*maintenance {
+		t.Skip("needs an idle machine; run make maintenance")
 	}
 	c := startProcesses(t, 3, "--shards", fmt.Sprint(loadShards))
 	l := startCounterLoad(t, c)
-	l.planned.Store(true)
+	l.strict.Store(true)
 	file := c.args[0][slices.Index(c.args[0], "--cluster-key-file")+1]
 	before, err := os.ReadFile(file)
 	if err != nil {
@@ -108,7 +104,7 @@ func TestReplaceClusterKey(t *testing.T) {
 		}
 	}
 	restart := func(i int) {
-		l.enter(i)
+		l.avoidNode(i)
 		l.settled(3, i)
 		if code := c.nodes[i].stop(t, syscall.SIGTERM); code != 0 {
 			t.Errorf("exit code of node %d after SIGTERM = %d, want 0\n%s", i+1, code, c.nodes[i].stderr)

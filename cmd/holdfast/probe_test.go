@@ -17,40 +17,40 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// alarmAfter is how long after a call the alarm of a probe is due.
+// alarmAfter is the delay of a probe's alarm.
 const alarmAfter = 300 * time.Millisecond
 
-// probe is a class that makes a second activation, a stale one and an early alarm
-// visible: it answers from memory, and each of its batches says whose it is.
+// probeObject is a class that exposes duplicate activations, stale reads and early alarms. It
+// serves reads from memory and tags each batch with its activation.
 //
 //	POST /put/{key}  value   {"version":n}
 //	GET  /get/{key}          {"version":n,"value":"…"}
 //	POST /alarm              {"due":ms}
-//	GET  /history            {"values":["…"]}: all that was ever put, in order
-//	GET  /rang               {"due":ms,"pending":bool}: of the last alarm that rang
-type probe struct {
+//	GET  /history            {"values":["…"]}: all written values, in order
+//	GET  /fired              {"due":ms,"pending":bool}: the last alarm that fired
+type probeObject struct {
 	storage *actor.Storage
-	watch   *activations
-	mark    string // of this activation
+	watch   *singleOwnerChecker
+	mark    string // identifies this activation
 	version int64
 	values  map[string]string
-	rang    int64
-	key     string // of the version
+	fired   int64
+	key     string // storage key of version
 }
 
-func newProbe(watch *activations, node string) actor.Class {
+func newProbe(watch *singleOwnerChecker, node string) actor.Class {
 	return newProbeWith(watch, node, "version")
 }
 
 // newProbeWith makes probes that keep their version under that key.
-func newProbeWith(watch *activations, node, key string) actor.Class {
+func newProbeWith(watch *singleOwnerChecker, node, key string) actor.Class {
 	return actor.Class{New: func(ctx context.Context, state *actor.State) (http.Handler, error) {
-		p := &probe{storage: state.Storage(), watch: watch, mark: watch.mark(node), values: make(map[string]string), key: key}
+		p := &probeObject{storage: state.Storage(), watch: watch, mark: watch.mark(node), values: make(map[string]string), key: key}
 		var err error
 		if p.version, _, err = actor.Get[int64](ctx, p.storage, key); err != nil {
 			return nil, err
 		}
-		if p.rang, _, err = actor.Get[int64](ctx, p.storage, "rang"); err != nil {
+		if p.fired, _, err = actor.Get[int64](ctx, p.storage, "fired"); err != nil {
 			return nil, err
 		}
 		entries, err := actor.List[string](ctx, p.storage, actor.ListOptions{Prefix: "value/"})
@@ -61,8 +61,7 @@ func newProbeWith(watch *activations, node, key string) actor.Class {
 	}}
 }
 
-// probeAnswer is any answer of a probe.
-type probeAnswer struct {
+type probeResponse struct {
 	Version int64
 	Value   string
 	Values  []string
@@ -71,133 +70,135 @@ type probeAnswer struct {
 }
 
 // ServeHTTP implements http.Handler.
-func (p *probe) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	answer, err := p.route(r)
+func (p *probeObject) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	result, err := p.route(r)
 	if err == nil {
-		err = json.NewEncoder(w).Encode(answer)
+		err = json.NewEncoder(w).Encode(result)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 	}
 }
 
-func (p *probe) route(r *http.Request) (answer probeAnswer, err error) {
+func (p *probeObject) route(r *http.Request) (result probeResponse, err error) {
 	ctx := r.Context()
 	verb, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	switch verb {
 	case "put":
 		value, err := io.ReadAll(r.Body)
 		if err != nil {
-			return answer, err
+			return result, err
 		}
 		p.version++
 		p.values[key] = string(value)
-		return probeAnswer{Version: p.version}, errors.Join(
+		return probeResponse{Version: p.version}, errors.Join(
 			actor.Put(ctx, p.storage, fmt.Sprintf("history/%09d", p.version), string(value)),
 			actor.Put(ctx, p.storage, "by", p.mark), actor.Put(ctx, p.storage, p.key, p.version),
 			actor.Put(ctx, p.storage, "value/"+key, string(value)))
 	case "get":
-		return probeAnswer{Version: p.version, Value: p.values[key]}, nil
+		return probeResponse{Version: p.version, Value: p.values[key]}, nil
 	case "history":
 		entries, err := actor.List[string](ctx, p.storage, actor.ListOptions{Prefix: "history/"})
 		for _, e := range entries {
-			answer.Values = append(answer.Values, e.Value)
+			result.Values = append(result.Values, e.Value)
 		}
-		return answer, err
+		return result, err
 	case "alarm":
 		due := time.Now().Add(alarmAfter)
-		return probeAnswer{Due: due.UnixMilli()}, errors.Join(actor.Put(ctx, p.storage, "by", p.mark), p.storage.SetAlarm(ctx, due))
-	case "rang":
+		return probeResponse{Due: due.UnixMilli()}, errors.Join(actor.Put(ctx, p.storage, "by", p.mark), p.storage.SetAlarm(ctx, due))
+	case "fired":
 		_, pending, err := p.storage.Alarm(ctx)
-		return probeAnswer{Due: p.rang, Pending: pending}, err
+		return probeResponse{Due: p.fired, Pending: pending}, err
 	}
-	return answer, fmt.Errorf("probe: no verb %q", verb)
+	return result, fmt.Errorf("probe: no verb %q", verb)
 }
 
 // Alarm implements actor.AlarmHandler.
-func (p *probe) Alarm(ctx context.Context, info actor.AlarmInfo) error {
+func (p *probeObject) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 	if time.Now().Before(info.Scheduled) {
-		p.watch.fault(fmt.Errorf("an alarm that was due at %v rang at %v", info.Scheduled, time.Now()))
+		p.watch.fault(fmt.Errorf("an alarm that was due at %v fired at %v", info.Scheduled, time.Now()))
 	}
-	p.rang = info.Scheduled.UnixMilli()
-	return errors.Join(actor.Put(ctx, p.storage, "by", p.mark), actor.Put(ctx, p.storage, "rang", p.rang))
+	p.fired = info.Scheduled.UnixMilli()
+	return errors.Join(actor.Put(ctx, p.storage, "by", p.mark), actor.Put(ctx, p.storage, "fired", p.fired))
 }
 
-// activations watches which node commits under which ownership, and whose
-// batches took effect.
-type activations struct {
+// singleOwnerChecker checks that each ownership epoch has one node, and that activations of an
+// object never overlap.
+type singleOwnerChecker struct {
 	last atomic.Int64 // number of the newest mark
 
 	mu     sync.Mutex // guards the following fields
-	owners map[ownedShard]string
-	acts   map[ownedObject][]string // marks in the order in which their batches took effect, without repetitions
+	owners map[shardEpoch]string
+	acts   map[objectEpoch][]string // activations in commit order
 	errs   []error
 }
 
-type ownedShard struct {
+type shardEpoch struct {
 	shard     uint32
 	ownership uint64
 }
 
-type ownedObject struct {
+type objectEpoch struct {
 	object    actor.ID
 	ownership uint64
 }
 
-func newActivations() *activations {
-	return &activations{owners: make(map[ownedShard]string), acts: make(map[ownedObject][]string)}
+func newSingleOwnerChecker() *singleOwnerChecker {
+	return &singleOwnerChecker{owners: make(map[shardEpoch]string), acts: make(map[objectEpoch][]string)}
 }
 
-// mark makes a name for an activation.
-func (a *activations) mark(node string) string { return fmt.Sprintf("%s-%d", node, a.last.Add(1)) }
+// mark returns a unique activation ID.
+func (a *singleOwnerChecker) mark(node string) string {
+	return fmt.Sprintf("%s-%d", node, a.last.Add(1))
+}
 
-func (a *activations) fault(err error) {
+func (a *singleOwnerChecker) fault(err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.errs = append(a.errs, err)
 }
 
-// owns notes that a node acts for a shard under that number.
-func (a *activations) owns(node string, shard uint32, ownership uint64) {
+// owns records that node committed in an ownership epoch.
+func (a *singleOwnerChecker) owns(node string, shard uint32, ownership uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	key := ownedShard{shard, ownership}
+	key := shardEpoch{shard, ownership}
 	if owner, ok := a.owners[key]; ok && owner != node {
 		a.errs = append(a.errs, fmt.Errorf("shard %d: %s and %s both have ownership %d", shard, owner, node, ownership))
 	}
 	a.owners[key] = node
 }
 
-// committed notes that a batch took effect. Of one object and ownership each
-// activation begins when the one before has ended.
-func (a *activations) committed(object actor.ID, ownership uint64, mark string) {
+// committed records a batch. Within an epoch, an activation must not commit after its successor
+// has.
+func (a *singleOwnerChecker) committed(object actor.ID, ownership uint64, mark string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	key := ownedObject{object, ownership}
+	key := objectEpoch{object, ownership}
 	marks := a.acts[key]
 	if len(marks) > 0 && marks[len(marks)-1] == mark {
 		return
 	}
 	if slices.Contains(marks, mark) {
 		a.errs = append(a.errs,
-			fmt.Errorf("object %v: activation %s of ownership %d acts while %s does", object, mark, ownership, marks[len(marks)-1]))
+			fmt.Errorf("object %v: activation %s of ownership %d overlaps with %s", object, mark, ownership, marks[len(marks)-1]))
 		return
 	}
 	a.acts[key] = append(marks, mark)
 }
 
-// check returns what was seen that must not be.
-func (a *activations) check() error {
+// check returns the violations.
+func (a *singleOwnerChecker) check() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return errors.Join(a.errs...)
 }
 
-// watchedCommitter tells what passes through it.
+// watchedCommitter reports commits to a singleOwnerChecker.
 type watchedCommitter struct {
 	actor.Committer
 
-	watch *activations
+	watch *singleOwnerChecker
 	node  string
 	shard func(actor.ID) uint32
 }
@@ -215,7 +216,7 @@ func (c watchedCommitter) Commit(object actor.ID, ownership uint64, data []byte,
 	})
 }
 
-// markOf returns the mark of a probe's batch.
+// markOf returns the activation ID in a probe's batch.
 func markOf(data []byte) (string, bool) {
 	batch, err := record.DecodeBatch(data)
 	if err != nil {

@@ -15,38 +15,37 @@ import (
 	"time"
 )
 
-// process is the real binary, running.
-type process struct {
-	cmd       *exec.Cmd
-	clients   string // base URL
-	operators string // base URL
-	data      string // as the node says
-	greeting  string // all that the node says of itself
-	stderr    *safeBuffer
-	drained   sync.WaitGroup // reading the rest of its output
+// nodeProcess is a running holdfast binary.
+type nodeProcess struct {
+	cmd      *exec.Cmd
+	url      string // base URL
+	adminURL string // base URL
+	data     string // data directory, from the banner
+	banner   string
+	stderr   *safeBuffer
+	drained  sync.WaitGroup // discards the remaining output
 }
 
 // startProcess runs the binary on ports that are free and waits until it is up.
-func startProcess(t *testing.T, dir string, flags ...string) *process {
+func startProcess(t *testing.T, dir string, flags ...string) *nodeProcess {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
-	p, err := tryProcess(t, append(soloFlags(dir), flags...)...)
+	p, err := tryProcess(t, append(standaloneFlags(dir), flags...)...)
 	if err != nil {
 		t.Fatalf("start the binary: %v", err)
 	}
 	return p
 }
 
-// soloFlags are those of a node alone, on ports that are free.
-func soloFlags(dir string) []string {
+// standaloneFlags configures a single node on free ports.
+func standaloneFlags(dir string) []string {
 	return []string{"--data", dir, "--http", "127.0.0.1:0", "--admin", "127.0.0.1:0"}
 }
 
-// startLimited is startProcess for a node that may take so many bytes of memory, as the node
-// itself finds out in a container.
-func startLimited(t *testing.T, memory int, flags ...string) *process {
+// startLimited is like startProcess with a memory limit in bytes.
+func startLimited(t *testing.T, memory int, flags ...string) *nodeProcess {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts real processes")
@@ -55,7 +54,7 @@ func startLimited(t *testing.T, memory int, flags ...string) *process {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(path, append(soloFlags(t.TempDir()), flags...)...)
+	cmd := exec.Command(path, append(standaloneFlags(t.TempDir()), flags...)...)
 	cmd.Env = append(os.Environ(), fmt.Sprint("GOMEMLIMIT=", memory))
 	p, err := runProcess(t, cmd)
 	if err != nil {
@@ -65,7 +64,7 @@ func startLimited(t *testing.T, memory int, flags ...string) *process {
 }
 
 // tryProcess runs the binary with exactly those arguments.
-func tryProcess(t *testing.T, args ...string) (*process, error) {
+func tryProcess(t *testing.T, args ...string) (*nodeProcess, error) {
 	t.Helper()
 	path, err := binary()
 	if err != nil {
@@ -74,10 +73,10 @@ func tryProcess(t *testing.T, args ...string) (*process, error) {
 	return runProcess(t, exec.Command(path, args...))
 }
 
-// runProcess runs a command that becomes the binary.
-func runProcess(t *testing.T, cmd *exec.Cmd) (*process, error) {
+// runProcess starts cmd and waits for the node's banner.
+func runProcess(t *testing.T, cmd *exec.Cmd) (*nodeProcess, error) {
 	t.Helper()
-	p := &process{cmd: cmd, stderr: &safeBuffer{}}
+	p := &nodeProcess{cmd: cmd, stderr: &safeBuffer{}}
 	p.cmd.Stderr = p.stderr
 	stdout, err := p.cmd.StdoutPipe()
 	if err != nil {
@@ -94,13 +93,13 @@ func runProcess(t *testing.T, cmd *exec.Cmd) (*process, error) {
 	lines := bufio.NewScanner(stdout)
 	up := false
 	for !up && lines.Scan() {
-		p.greeting += lines.Text() + "\n"
+		p.banner += lines.Text() + "\n"
 		key, value, _ := strings.Cut(strings.TrimSpace(lines.Text()), " ")
 		switch value = strings.TrimSpace(value); key {
 		case "clients":
-			p.clients = value
+			p.url = value
 		case "operators":
-			p.operators = value
+			p.adminURL = value
 		case "data":
 			p.data = value
 		case "try":
@@ -115,8 +114,8 @@ func runProcess(t *testing.T, cmd *exec.Cmd) (*process, error) {
 	return p, nil
 }
 
-// kill ends the process as a power switch would, but for the page cache.
-func (p *process) kill(t *testing.T) {
+// kill sends SIGKILL and waits for the exit.
+func (p *nodeProcess) kill(t *testing.T) {
 	t.Helper()
 	if err := p.cmd.Process.Signal(syscall.SIGKILL); err != nil {
 		t.Fatalf("kill: %v\n%s", err, p.stderr)
@@ -124,8 +123,8 @@ func (p *process) kill(t *testing.T) {
 	p.wait()
 }
 
-// stop asks the process to end and returns its exit code.
-func (p *process) stop(t *testing.T, signal syscall.Signal) int {
+// stop sends a signal and returns the exit code.
+func (p *nodeProcess) stop(t *testing.T, signal syscall.Signal) int {
 	t.Helper()
 	if err := p.cmd.Process.Signal(signal); err != nil {
 		t.Fatalf("signal %v: %v\n%s", signal, err, p.stderr)
@@ -133,13 +132,13 @@ func (p *process) stop(t *testing.T, signal syscall.Signal) int {
 	return p.wait()
 }
 
-func (p *process) wait() int {
+func (p *nodeProcess) wait() int {
 	p.drained.Wait()
 	p.cmd.Wait()
 	return p.cmd.ProcessState.ExitCode()
 }
 
-// safeBuffer may be written and read at the same time.
+// safeBuffer is a buffer that is safe for concurrent use.
 type safeBuffer struct {
 	mu    sync.Mutex // guards the following fields
 	data  bytes.Buffer
@@ -181,7 +180,7 @@ func (b *safeBuffer) await(t *testing.T, text string) {
 		select {
 		case <-grown:
 		case <-deadline.C:
-			t.Fatalf("nobody wrote %q:\n%s", text, b)
+			t.Fatalf("timed out waiting for %q:\n%s", text, b)
 		}
 	}
 }

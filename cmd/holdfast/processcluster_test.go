@@ -13,26 +13,25 @@ import (
 	"testing"
 )
 
-// processCluster is several real processes that form a cluster on loopback
-// addresses of their own.
+// processCluster is a cluster of processes, each on its own loopback address.
 type processCluster struct {
-	nodes []*process
+	nodes []*nodeProcess
 	args  [][]string // of each node, to start it again
-	seeds string     // where nodes look for others
+	seeds string     // value of --join
 
-	binary string // that they run; "": ours
+	binary string // defaults to this program
 }
 
 // startProcesses runs the binary n times and waits until all have formed a cluster.
 func startProcesses(t *testing.T, n int, flags ...string) *processCluster {
 	t.Helper()
 	c := prepareProcesses(t, n, flags...)
-	c.begin(t)
+	c.startAll(t)
 	return c
 }
 
-// begin starts all nodes and waits until they have formed a cluster.
-func (c *processCluster) begin(t *testing.T) {
+// startAll starts all nodes and waits until they have formed a cluster.
+func (c *processCluster) startAll(t *testing.T) {
 	t.Helper()
 	n := len(c.args)
 	for i := range c.args {
@@ -51,9 +50,8 @@ func (c *processCluster) begin(t *testing.T) {
 	}
 }
 
-// prepareProcesses makes n nodes to be started: the first forms a cluster of one,
-// which the others join. Each has an address of its own in 127/8, chosen at
-// random, so that ports which the others must know beforehand are free.
+// prepareProcesses configures n nodes without starting them. The first forms a cluster, and the
+// others join it. They use a random subnet of 127/8, so that their well-known ports are free.
 func prepareProcesses(t *testing.T, n int, flags ...string) *processCluster {
 	t.Helper()
 	if testing.Short() {
@@ -66,7 +64,7 @@ func prepareProcesses(t *testing.T, n int, flags ...string) *processCluster {
 	}
 	net := fmt.Sprintf("127.%d.%d", 1+rand.IntN(254), rand.IntN(255))
 	host := func(i int) string { return fmt.Sprintf("%s.%d", net, i+1) }
-	c := &processCluster{nodes: make([]*process, n), seeds: host(0) + "," + host(n/2) + "," + host(n-1)}
+	c := &processCluster{nodes: make([]*nodeProcess, n), seeds: host(0) + "," + host(n/2) + "," + host(n-1)}
 	for i := range n {
 		args := append([]string{
 			"--name", fmt.Sprintf("node-%d", i+1), "--data", filepath.Join(dir, fmt.Sprint(i+1)),
@@ -81,10 +79,10 @@ func prepareProcesses(t *testing.T, n int, flags ...string) *processCluster {
 	return c
 }
 
-// start starts a node, also again after it has ended.
+// start starts or restarts a node.
 func (c *processCluster) start(t *testing.T, i int) {
 	t.Helper()
-	var p *process
+	var p *nodeProcess
 	var err error
 	if c.binary != "" {
 		p, err = runProcess(t, exec.Command(c.binary, c.args[i]...))
@@ -103,8 +101,8 @@ func (c *processCluster) url(i int) string {
 	return "http://" + c.args[i][slices.Index(c.args[i], "--http")+1]
 }
 
-// words returns what the nodes but one have logged.
-func (c *processCluster) words(except int) string {
+// logs returns the logs of all nodes but one.
+func (c *processCluster) logs(except int) string {
 	var words strings.Builder
 	for i, p := range c.nodes {
 		if i != except && p != nil {
@@ -114,12 +112,12 @@ func (c *processCluster) words(except int) string {
 	return words.String()
 }
 
-// addresses puts the nodes' addresses in place of those of `make cluster`.
+// addresses maps the addresses of make cluster to those of the nodes.
 func (c *processCluster) addresses() *strings.Replacer {
 	var pairs []string
 	for i, p := range c.nodes {
-		pairs = append(pairs, fmt.Sprintf("http://127.0.0.1:%d", 8080+100*i), p.clients,
-			fmt.Sprintf("http://127.0.0.1:%d", 8081+100*i), p.operators)
+		pairs = append(pairs, fmt.Sprintf("http://127.0.0.1:%d", 8080+100*i), p.url,
+			fmt.Sprintf("http://127.0.0.1:%d", 8081+100*i), p.adminURL)
 	}
 	return strings.NewReplacer(pairs...)
 }

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// processorTime returns how much this process has used so far.
-func processorTime() time.Duration {
+// cpuTime returns the CPU time used by this process.
+func cpuTime() time.Duration {
 	var usage syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // which fails for wrong arguments only
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only on invalid arguments
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

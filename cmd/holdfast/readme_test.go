@@ -17,8 +17,7 @@ func readmeBlocks(t *testing.T, language string) []string {
 	return doctest.Blocks(t, "../../README.md", language)
 }
 
-// What the README says that commands print is what they print, also when the
-// node is killed before each block.
+// The README's commands print the documented output, even if the node is killed between blocks.
 func TestReadmeTour(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
@@ -28,10 +27,10 @@ func TestReadmeTour(t *testing.T) {
 			continue // TestReadmeClass, TestReadmeCluster
 		}
 		p := startProcess(t, dir, "--name", "laptop")
-		addresses := strings.NewReplacer("http://127.0.0.1:8080", p.clients, "http://127.0.0.1:8081", p.operators)
+		addresses := strings.NewReplacer("http://127.0.0.1:8080", p.url, "http://127.0.0.1:8081", p.adminURL)
 		if i == 0 {
 			want := strings.NewReplacer("/home/ada/holdfast/holdfast-data", dir).Replace(addresses.Replace(block))
-			if got := "$ go run ./cmd/holdfast\n" + p.greeting; got != want {
+			if got := "$ go run ./cmd/holdfast\n" + p.banner; got != want {
 				t.Errorf("the node says\n%s\nREADME has\n%s", got, want)
 			}
 		} else {
@@ -41,7 +40,7 @@ func TestReadmeTour(t *testing.T) {
 	}
 }
 
-// What the README says of three nodes is what three processes do.
+// The README's cluster commands work on three processes.
 func TestReadmeCluster(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3)
@@ -57,8 +56,7 @@ func TestReadmeCluster(t *testing.T) {
 	}
 }
 
-// The README's class is the one that `holdfast new` writes, and its program does what the
-// README says.
+// The README's class matches the template of holdfast new and behaves as documented.
 func TestReadmeClass(t *testing.T) {
 	t.Parallel()
 	source, err := os.ReadFile("../newmodule/visits.go")
@@ -81,7 +79,7 @@ func TestReadmeClass(t *testing.T) {
 	seen := 0
 	for _, block := range readmeBlocks(t, "console") {
 		if strings.Contains(block, "/objects/Visits/") {
-			doctest.Check(t, newClient(t, nil), strings.NewReplacer("http://127.0.0.1:8080", p.clients), block)
+			doctest.Check(t, newClient(t, nil), strings.NewReplacer("http://127.0.0.1:8080", p.url), block)
 			seen++
 		}
 	}
@@ -90,9 +88,9 @@ func TestReadmeClass(t *testing.T) {
 	}
 }
 
-// What docs/requests.md says of a call that is sent twice is so.
+// The commands on the page about requests print the documented output.
 func TestRequestsPage(t *testing.T) {
-	m, client := newMachine(t), newClient(t, nil)
+	m, client := newTestNode(t), newClient(t, nil)
 	m.start()
 	addresses := strings.NewReplacer("http://127.0.0.1:8080", m.url)
 	for before := range 3 {

@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// The program that users run cannot make any of the mistakes that tests of the
-// checkers build in. All that is left of them is a function that returns false.
+// A release build contains no injected bugs, only a Has method that returns false.
 func TestReleaseHasNoFaults(t *testing.T) {
 	t.Parallel()
 	path, err := binary()

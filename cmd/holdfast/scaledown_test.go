@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster"
 )
 
-// Five real processes become three, asked at an address of all of them, as a
-// Kubernetes service is: those that leave answer, too.
-func TestScaleDownOfProcesses(t *testing.T) {
+// Five processes scale down to three through a round-robin proxy that, like a Kubernetes service,
+// also routes to the leaving nodes.
+func TestScaleDownCommand(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 5, "--shards", "8")
 	turn := make(chan int, 1)
@@ -21,7 +21,7 @@ func TestScaleDownOfProcesses(t *testing.T) {
 	service := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		i := <-turn
 		turn <- i + 1
-		node, err := url.Parse(c.nodes[i%len(c.nodes)].operators)
+		node, err := url.Parse(c.nodes[i%len(c.nodes)].adminURL)
 		if err != nil {
 			t.Error(err)
 		}
@@ -29,7 +29,7 @@ func TestScaleDownOfProcesses(t *testing.T) {
 	}})
 	defer service.Close()
 	environment := map[string]string{"HOLDFAST_ADMIN": service.URL}
-	await(t, "a whole cluster", func() error { return statusOf(t, environment, 0, cluster.ConditionOK) })
+	await(t, "a healthy cluster", func() error { return checkStatus(t, environment, 0, cluster.ConditionOK) })
 	client := newClient(t, nil)
 	post(t, client, c.url(4)+"/objects/Counter/a/increment")
 

@@ -11,13 +11,12 @@ import (
 	"testing"
 )
 
-// scrape is what a node says under /metrics.
-type scrape struct {
+// metricsScrape is a parsed /metrics response.
+type metricsScrape struct {
 	families map[string]*metricFamily
 	samples  map[string]float64 // by name with labels, as written
 }
 
-// metricFamily is a metric as a scrape has it.
 type metricFamily struct {
 	kind   string
 	help   string
@@ -29,18 +28,18 @@ var (
 	labelPair  = regexp.MustCompile(`([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)"`)
 )
 
-// scrapeOf asks a node's operators' address.
-func scrapeOf(t *testing.T, client *http.Client, operators string) *scrape {
+// scrapeOf fetches the metrics from an admin listener.
+func scrapeOf(t *testing.T, client *http.Client, adminURL string) *metricsScrape {
 	t.Helper()
-	s, err := parseScrape(get(t, client, operators+"/metrics"))
+	s, err := parseScrape(get(t, client, adminURL+"/metrics"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return s
 }
 
-func parseScrape(text string) (*scrape, error) {
-	s := &scrape{families: make(map[string]*metricFamily), samples: make(map[string]float64)}
+func parseScrape(text string) (*metricsScrape, error) {
+	s := &metricsScrape{families: make(map[string]*metricFamily), samples: make(map[string]float64)}
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
 		if comment, ok := strings.CutPrefix(line, "# "); ok {
@@ -85,7 +84,7 @@ func parseScrape(text string) (*scrape, error) {
 }
 
 // family returns the metric that a sample belongs to.
-func (s *scrape) family(sample string) *metricFamily {
+func (s *metricsScrape) family(sample string) *metricFamily {
 	if f := s.families[sample]; f != nil {
 		return f
 	}
@@ -97,8 +96,8 @@ func (s *scrape) family(sample string) *metricFamily {
 	return nil
 }
 
-// value returns a sample of one of ours, which has to be there.
-func (s *scrape) value(t *testing.T, sample string) float64 {
+// value returns the sample holdfast_<sample>, which must exist.
+func (s *metricsScrape) value(t *testing.T, sample string) float64 {
 	t.Helper()
 	value, ok := s.samples["holdfast_"+sample]
 	if !ok {
@@ -107,8 +106,8 @@ func (s *scrape) value(t *testing.T, sample string) float64 {
 	return value
 }
 
-// want checks samples of ours.
-func (s *scrape) want(t *testing.T, when string, samples map[string]float64) {
+// want checks the values of several samples.
+func (s *metricsScrape) want(t *testing.T, when string, samples map[string]float64) {
 	t.Helper()
 	for _, sample := range slices.Sorted(maps.Keys(samples)) {
 		if got := s.value(t, sample); got != samples[sample] {

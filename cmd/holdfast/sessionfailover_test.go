@@ -14,10 +14,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// The node that holds a client's connection is killed, with the room's owner on it
-// and without. The client comes back at another node with its session key, and has
-// missed nothing.
-func TestSessionsOutliveTheGateway(t *testing.T) {
+// A client's gateway is killed, with or without the room's owner on it. The client resumes its
+// session on another node and misses nothing.
+func TestSessionsSurviveGatewayFailure(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts real processes")
@@ -34,39 +33,39 @@ func TestSessionsOutliveTheGateway(t *testing.T) {
 			stays := enterRoom(t, c.url(0), room, "")
 			leaves := enterRoom(t, c.url(2), room, "a-session-key-of-32-characters-x")
 			for i := range 5 {
-				stays.mustSay(t, i)
+				stays.mustSend(t, i)
 			}
-			leaves.mustHear(t, 5)
+			leaves.mustReceive(t, 5)
 			if err := c.nodes[2].cmd.Process.Signal(syscall.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
 			c.nodes[2].wait()
 			for i := range 5 {
-				stays.mustSay(t, 5+i)
+				stays.mustSend(t, 5+i)
 			}
 			back := enterRoom(t, c.url(1), room, "a-session-key-of-32-characters-x")
 			if back.session != "resumed" {
 				t.Errorf("%s = %q, want resumed", actor.SessionHeader, back.session)
 			}
-			stays.mustSay(t, 10)
-			back.heard = leaves.heard
-			back.mustHear(t, 11)
-			c.nodes[2] = nil // it is not to be stopped
+			stays.mustSend(t, 10)
+			back.received = leaves.received
+			back.mustReceive(t, 11)
+			c.nodes[2] = nil // already dead
 		})
 	}
 }
 
-// roomGuest is a socket in a room where somebody says "word 0", "word 1" and so on.
-type roomGuest struct {
-	socket  *websocket.Conn
-	session string
-	heard   int // words, from the first on
+// roomClient is a socket in a room whose messages are "word 0", "word 1" and so on.
+type roomClient struct {
+	socket   *websocket.Conn
+	session  string
+	received int // consecutive messages received
 }
 
-// enterRoom opens a socket, and tries for as long as no owner is there.
-func enterRoom(t *testing.T, door, room, key string) *roomGuest {
+// enterRoom opens a socket, retrying while the room has no owner.
+func enterRoom(t *testing.T, gateway, room, key string) *roomClient {
 	t.Helper()
-	url := "ws" + strings.TrimPrefix(door, "http") + "/ids/ChatRoom/" + room
+	url := "ws" + strings.TrimPrefix(gateway, "http") + "/ids/ChatRoom/" + room
 	if key != "" {
 		url += "?" + actor.SessionParameter + "=" + key
 	}
@@ -75,40 +74,40 @@ func enterRoom(t *testing.T, door, room, key string) *roomGuest {
 		switch {
 		case err == nil:
 			t.Cleanup(func() { socket.Close() })
-			return &roomGuest{socket: socket, session: response.Header.Get(actor.SessionHeader)}
+			return &roomClient{socket: socket, session: response.Header.Get(actor.SessionHeader)}
 		case response == nil || response.StatusCode != http.StatusServiceUnavailable || time.Now().After(deadline):
 			t.Fatalf("GET %s: %v, %v", url, response, err)
 		}
 	}
 }
 
-// mustSay says a word and waits to hear it.
-func (v *roomGuest) mustSay(t *testing.T, word int) {
+// mustSend sends a message and waits for its echo.
+func (v *roomClient) mustSend(t *testing.T, word int) {
 	t.Helper()
 	if err := v.socket.WriteJSON(map[string]string{"type": "chat", "username": "ada", "text": fmt.Sprint("word ", word)}); err != nil {
 		t.Fatal(err)
 	}
-	v.mustHear(t, word+1)
+	v.mustReceive(t, word+1)
 }
 
-// mustHear reads until so many words have come. Some may come again.
-func (v *roomGuest) mustHear(t *testing.T, words int) {
+// mustReceive reads until the given number of messages has arrived. Duplicates are allowed.
+func (v *roomClient) mustReceive(t *testing.T, words int) {
 	t.Helper()
 	if err := v.socket.SetReadDeadline(time.Now().Add(30 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	for v.heard < words {
+	for v.received < words {
 		var message struct{ Type, Text string }
 		if err := v.socket.ReadJSON(&message); err != nil {
-			t.Fatalf("after %d of %d words: %v", v.heard, words, err)
+			t.Fatalf("after %d of %d words: %v", v.received, words, err)
 		}
 		var word int
 		if _, err := fmt.Sscanf(message.Text, "word %d", &word); message.Type != "chat" || err != nil {
 			continue
 		}
-		if word > v.heard {
-			t.Fatalf("heard word %d after %d words", word, v.heard)
+		if word > v.received {
+			t.Fatalf("heard word %d after %d words", word, v.received)
 		}
-		v.heard = max(v.heard, word+1)
+		v.received = max(v.received, word+1)
 	}
 }

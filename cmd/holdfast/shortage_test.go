@@ -16,22 +16,20 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// Clients that hoard the memory of a node lose their sockets, and not the node its
-// life: it stays below the limit that the chart sets, which is twice
-// --max-memory-bytes, and calls of others go on. Measured from outside, because our
-// own counters may be wrong.
-func TestHoardersOfSocketsDoNotFillTheNode(t *testing.T) {
+// Sockets that exhaust the memory budget are closed. The node keeps serving other clients and stays
+// below twice --max-memory-bytes, the Helm chart's limit, as measured by the kernel.
+func TestSocketsStayWithinMemoryLimit(t *testing.T) {
 	t.Parallel()
 	const mib = 1 << 20
-	for name, hoard := range map[string]func(t *testing.T, p *process){
-		"unfinished messages": hoardMessages,
-		"frames not read":     hoardFrames,
+	for name, attack := range map[string]func(t *testing.T, p *nodeProcess){
+		"unfinished messages": sendPartialMessages,
+		"frames not read":     leaveFramesUnread,
 	} {
 		t.Run(name, func(t *testing.T) {
 			const held = 128 * mib
 			p := startLimited(t, 2*held/100*95, "--max-memory-bytes", fmt.Sprint(held), "--shards", "4")
-			others := callAllTheTime(t, p)
-			hoard(t, p)
+			others := startBackgroundClient(t, p)
+			attack(t, p)
 			others()
 			if peak := peakMemory(t, p); peak > 2*held {
 				t.Errorf("the node needed %d MiB, want at most %d", peak/mib, 2*held/mib)
@@ -42,9 +40,8 @@ func TestHoardersOfSocketsDoNotFillTheNode(t *testing.T) {
 	}
 }
 
-// peakMemory returns the most memory that the process has ever had, without the
-// pages of its program, which the kernel can take back.
-func peakMemory(t *testing.T, p *process) int {
+// peakMemory returns the process's peak resident memory, excluding file-backed pages.
+func peakMemory(t *testing.T, p *nodeProcess) int {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
 	if err != nil {
@@ -61,9 +58,8 @@ func peakMemory(t *testing.T, p *process) int {
 	return (sizes["VmHWM"] - sizes["RssFile"]) << 10
 }
 
-// callAllTheTime has a client call an object until the returned function is called,
-// which demands that every call was answered, and enough of them.
-func callAllTheTime(t *testing.T, p *process) func() {
+// startBackgroundClient sends requests until the returned function is called. All must succeed.
+func startBackgroundClient(t *testing.T, p *nodeProcess) func() {
 	t.Helper()
 	client := newClient(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -71,7 +67,7 @@ func callAllTheTime(t *testing.T, p *process) func() {
 	calls := 0
 	running.Go(func() {
 		for ; ctx.Err() == nil; calls++ {
-			if _, err := tryCall(t.Context(), client, http.MethodPost, p.clients+"/objects/Counter/others/increment", ""); err != nil {
+			if _, err := tryHTTP(t.Context(), client, http.MethodPost, p.url+"/objects/Counter/others/increment", ""); err != nil {
 				t.Errorf("call %d of another client: %v", calls, err)
 				return
 			}
@@ -87,9 +83,9 @@ func callAllTheTime(t *testing.T, p *process) func() {
 	}
 }
 
-// hoardMessages begins a message of 8 MiB at each of many sockets, and ends none. It
-// returns when the node has all that it was sent, or has ended some of them.
-func hoardMessages(t *testing.T, p *process) {
+// sendPartialMessages starts an 8 MiB message on many sockets and finishes none. It returns once
+// the node has read everything or closed some sockets.
+func sendPartialMessages(t *testing.T, p *nodeProcess) {
 	t.Helper()
 	const sockets = 70
 	part := make([]byte, 7<<20)
@@ -112,14 +108,14 @@ func hoardMessages(t *testing.T, p *process) {
 	running.Wait()
 }
 
-// hoardFrames has many sockets ask for a history of almost 4 MiB, and reads none.
-func hoardFrames(t *testing.T, p *process) {
+// leaveFramesUnread opens many sockets that are each sent almost 4 MiB, and reads nothing.
+func leaveFramesUnread(t *testing.T, p *nodeProcess) {
 	t.Helper()
 	const sockets = 90 // which would take 360 MiB
 	client := newClient(t, nil)
 	for range 2 {
 		body := `{"username":"u","text":"` + strings.Repeat("x", 1900<<10) + `"}`
-		if _, err := tryCall(t.Context(), client, http.MethodPost, p.clients+"/objects/ChatRoom/hoard/messages", body); err != nil {
+		if _, err := tryHTTP(t.Context(), client, http.MethodPost, p.url+"/objects/ChatRoom/hoard/messages", body); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -128,8 +124,8 @@ func hoardFrames(t *testing.T, p *process) {
 	}
 }
 
-// openSocket opens a WebSocket and returns the bare connection behind the handshake.
-func openSocket(t *testing.T, p *process, room string, readBuffer int) net.Conn {
+// openSocket opens a WebSocket and returns the underlying connection.
+func openSocket(t *testing.T, p *nodeProcess, room string, readBuffer int) net.Conn {
 	t.Helper()
 	dialer := websocket.Dialer{
 		HandshakeTimeout: time.Minute,
@@ -141,7 +137,7 @@ func openSocket(t *testing.T, p *process, room string, readBuffer int) net.Conn 
 			return conn, err
 		},
 	}
-	socket, response, err := dialer.DialContext(t.Context(), "ws"+strings.TrimPrefix(p.clients, "http")+"/objects/ChatRoom/"+room+"/ws", nil)
+	socket, response, err := dialer.DialContext(t.Context(), "ws"+strings.TrimPrefix(p.url, "http")+"/objects/ChatRoom/"+room+"/ws", nil)
 	if err != nil {
 		t.Fatalf("open a socket of %s: %v, %v", room, response, err)
 	}

@@ -16,16 +16,14 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// Size of the test of sockets.
 const (
 	roomMembers = 25
-	memberPace  = 5 * time.Millisecond // times the number of sockets: at which each member speaks
+	memberPace  = 5 * time.Millisecond // multiplied by the number of sockets, the send interval of each
 )
 
-// The owner of many rooms is killed, then another frozen, while their members
-// talk through the two other nodes. No socket closes, and whoever hears himself is
-// heard by all, once and in the same order.
-func TestSocketsOutliveTheOwner(t *testing.T) {
+// The owner of many rooms is killed or frozen while clients chat through the other nodes. No socket
+// closes, and all members receive messages once and in the same order.
+func TestSocketsSurviveFailover(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
@@ -36,14 +34,14 @@ func TestSocketsOutliveTheOwner(t *testing.T) {
 		victim int
 		signal syscall.Signal
 	}{{"kill", 2, syscall.SIGKILL}, {"freeze", 1, syscall.SIGSTOP}} {
-		p := &party{t: t, cluster: c, client: newClient(t, nil)}
+		p := &chatLoad{t: t, cluster: c, client: newClient(t, nil)}
 		p.open(failure.victim, max(1, *sockets/roomMembers))
-		p.talk(5) // everybody is heard before
+		p.chat(5)
 		victim := c.nodes[failure.victim]
 		if err := victim.cmd.Process.Signal(failure.signal); err != nil {
 			t.Fatal(err)
 		}
-		p.talk(5) // and after
+		p.chat(5)
 		if failure.signal == syscall.SIGSTOP {
 			if err := victim.cmd.Process.Signal(syscall.SIGCONT); err != nil {
 				t.Fatal(err)
@@ -52,7 +50,7 @@ func TestSocketsOutliveTheOwner(t *testing.T) {
 			victim.wait()
 			c.start(t, failure.victim)
 		}
-		p.talk(2) // and when the node is back
+		p.chat(2) // after recovery
 		p.check(failure.name)
 		awaitSettled(t, p.client, c.nodes[0], len(c.nodes))
 	}
@@ -63,52 +61,52 @@ func TestSocketsOutliveTheOwner(t *testing.T) {
 	}
 }
 
-// party is rooms full of members.
-type party struct {
+// chatLoad is a set of rooms with connected members.
+type chatLoad struct {
 	t       *testing.T
 	cluster *processCluster
 	client  *http.Client
-	members []*member
+	members []*chatMember
 	rooms   int
 }
 
-// member is one socket, and what came out of it.
-type member struct {
+// chatMember is one socket and the messages it received.
+type chatMember struct {
 	room   int
 	name   string
 	socket *websocket.Conn
 
-	mu    sync.Mutex // guards the following fields
-	said  int
-	heard []string
-	grown chan struct{} // closed at the next message
-	err   error         // how the socket ended
+	mu       sync.Mutex // guards the following fields
+	sent     int
+	received []string
+	grown    chan struct{} // closed at the next message
+	err      error         // how the socket ended
 }
 
-// open makes rooms that the victim owns, with members at the others.
-func (p *party) open(victim, rooms int) {
+// open creates rooms owned by victim, with members connected to the other nodes.
+func (p *chatLoad) open(victim, rooms int) {
 	p.t.Helper()
 	owned := awaitSettled(p.t, p.client, p.cluster.nodes[0], len(p.cluster.nodes))[fmt.Sprintf("node-%d", victim+1)]
-	var doors []string
+	var gateways []string
 	for i := range p.cluster.nodes {
 		if i != victim {
-			doors = append(doors, p.cluster.url(i))
+			gateways = append(gateways, p.cluster.url(i))
 		}
 	}
 	p.rooms = rooms
 	for room := range rooms {
-		id := newObject(p.t, p.client, doors[0], "ChatRoom")
+		id := newObject(p.t, p.client, gateways[0], "ChatRoom")
 		for !slices.Contains(owned, shardOfHex(id)) {
-			id = newObject(p.t, p.client, doors[0], "ChatRoom")
+			id = newObject(p.t, p.client, gateways[0], "ChatRoom")
 		}
 		for i := range roomMembers {
-			url := "ws" + strings.TrimPrefix(doors[i%len(doors)], "http") + "/ids/ChatRoom/" + id
+			url := "ws" + strings.TrimPrefix(gateways[i%len(gateways)], "http") + "/ids/ChatRoom/" + id
 			socket, response, err := websocket.DefaultDialer.DialContext(p.t.Context(), url, nil)
 			if err != nil {
 				p.t.Fatal(err)
 			}
 			response.Body.Close()
-			m := &member{room: room, name: fmt.Sprintf("%d-%d", room, i), socket: socket, grown: make(chan struct{})}
+			m := &chatMember{room: room, name: fmt.Sprintf("%d-%d", room, i), socket: socket, grown: make(chan struct{})}
 			p.members = append(p.members, m)
 			var reading sync.WaitGroup
 			reading.Go(m.read)
@@ -117,7 +115,7 @@ func (p *party) open(victim, rooms int) {
 	}
 }
 
-// newObject returns the ID of an object of that class that never was.
+// newObject returns a new random object ID.
 func newObject(t *testing.T, client *http.Client, url, class string) string {
 	t.Helper()
 	response, err := client.Post(url+"/ids/"+class, "", nil)
@@ -132,7 +130,7 @@ func newObject(t *testing.T, client *http.Client, url, class string) string {
 	return made.ID
 }
 
-func (m *member) read() {
+func (m *chatMember) read() {
 	for {
 		var message struct{ Type, Text string }
 		err := m.socket.ReadJSON(&message)
@@ -140,7 +138,7 @@ func (m *member) read() {
 		if err != nil {
 			m.err = err
 		} else if message.Type == "chat" {
-			m.heard = append(m.heard, message.Text)
+			m.received = append(m.received, message.Text)
 		}
 		close(m.grown)
 		m.grown = make(chan struct{})
@@ -151,8 +149,8 @@ func (m *member) read() {
 	}
 }
 
-// talk lets every member say some things; each waits to hear itself.
-func (p *party) talk(times int) {
+// chat makes every member send messages and wait for each echo.
+func (p *chatLoad) chat(times int) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), 3*time.Minute)
 	defer cancel()
@@ -162,7 +160,7 @@ func (p *party) talk(times int) {
 			pace := time.NewTicker(time.Duration(len(p.members)) * memberPace)
 			defer pace.Stop()
 			for range times {
-				if err := m.say(ctx); err != nil {
+				if err := m.send(ctx); err != nil {
 					p.t.Errorf("member %s: %v", m.name, err)
 					return
 				}
@@ -173,22 +171,22 @@ func (p *party) talk(times int) {
 	talking.Wait()
 }
 
-var errUnheard = errors.New("did not hear itself")
+var errNoEcho = errors.New("no echo received")
 
-func (m *member) say(ctx context.Context) error {
+func (m *chatMember) send(ctx context.Context) error {
 	m.mu.Lock()
-	m.said++
-	text := fmt.Sprintf("%s %d", m.name, m.said)
+	m.sent++
+	text := fmt.Sprintf("%s %d", m.name, m.sent)
 	m.mu.Unlock()
 	if err := m.socket.WriteJSON(map[string]string{"type": "chat", "username": m.name, "text": text}); err != nil {
 		return err
 	}
 	for {
 		m.mu.Lock()
-		heard, grown, err := slices.Contains(m.heard, text), m.grown, m.err
+		received, grown, err := slices.Contains(m.received, text), m.grown, m.err
 		m.mu.Unlock()
 		switch {
-		case heard:
+		case received:
 			return nil
 		case err != nil:
 			return err
@@ -196,15 +194,15 @@ func (m *member) say(ctx context.Context) error {
 		select {
 		case <-grown:
 		case <-ctx.Done():
-			return fmt.Errorf("%w: %q", errUnheard, text)
+			return fmt.Errorf("%w: %q", errNoEcho, text)
 		}
 	}
 }
 
-// check compares what the members of each room have heard.
-func (p *party) check(name string) {
+// check compares the messages received by the members of each room.
+func (p *chatLoad) check(name string) {
 	p.t.Helper()
-	last := make([]*member, p.rooms) // whoever has heard most in each room
+	last := make([]*chatMember, p.rooms) // by room, the member with the most messages
 	messages := 0
 	for _, m := range p.members {
 		m.mu.Lock()
@@ -212,21 +210,21 @@ func (p *party) check(name string) {
 		if m.err != nil {
 			p.t.Errorf("%s: the socket of %s has closed: %v", name, m.name, m.err)
 		}
-		messages += m.said
-		if last[m.room] == nil || len(m.heard) > len(last[m.room].heard) {
+		messages += m.sent
+		if last[m.room] == nil || len(m.received) > len(last[m.room].received) {
 			last[m.room] = m
 		}
 	}
 	for _, m := range p.members {
-		// Frames may still be on their way to some: what is there is a beginning.
-		want := last[m.room].heard
-		if !slices.Equal(m.heard, want[:len(m.heard)]) {
-			p.t.Errorf("%s: %s and %s heard things in another order, or not all:\n%q\n%q", name, m.name, last[m.room].name, m.heard, want)
+		// Frames may still be in flight, so compare prefixes.
+		want := last[m.room].received
+		if !slices.Equal(m.received, want[:len(m.received)]) {
+			p.t.Errorf("%s: %s and %s received different sequences:\n%q\n%q", name, m.name, last[m.room].name, m.received, want)
 		}
 		counts := make(map[string]int)
-		for _, text := range m.heard {
+		for _, text := range m.received {
 			if counts[text]++; counts[text] > 1 {
-				p.t.Errorf("%s: %s heard %q twice", name, m.name, text)
+				p.t.Errorf("%s: %s received %q twice", name, m.name, text)
 			}
 		}
 	}

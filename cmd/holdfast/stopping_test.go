@@ -13,19 +13,19 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Each part of a stop has a time of its own: calls that take all of theirs take
-// none from the sockets, and the whole ends within the sum that operators are told.
-func TestStopTimes(t *testing.T) {
+// Each shutdown phase has its own timeout. Slow requests do not shorten the socket phase, and the
+// total stays within the documented sum.
+func TestShutdownPhaseTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const sockets = 3
-		m := newMemMachine(t)
-		m.cfg.Classes = map[string]actor.Class{"Slow": {New: slow}}
+		m := newMemNode(t)
+		m.cfg.Classes = map[string]actor.Class{"Slow": {New: newSlowObject}}
 		m.cfg.Limits.StopTimeout, m.cfg.Limits.CloseSpread = 20*time.Second, 30*time.Second
 		m.start()
 		client := newClient(t, m.dial())
 		answered := make(chan error, 1)
 		go func() {
-			_, err := tryCall(context.WithoutCancel(t.Context()), client, http.MethodPost, m.object("Slow", "b"), "")
+			_, err := tryHTTP(context.WithoutCancel(t.Context()), client, http.MethodPost, m.object("Slow", "b"), "")
 			answered <- err
 		}()
 		dialer := websocket.Dialer{NetDialContext: m.dial()}
@@ -37,7 +37,7 @@ func TestStopTimes(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer socket.Close()
-			socket.SetCloseHandler(func(code int, _ string) error { // and does not answer
+			socket.SetCloseHandler(func(code int, _ string) error { // never replies
 				closed <- time.Since(began)
 				return nil
 			})
@@ -52,7 +52,7 @@ func TestStopTimes(t *testing.T) {
 			t.Errorf("Close() = %v, want %v: a call was cut off", err, context.DeadlineExceeded)
 		}
 		took := time.Since(began)
-		bound := 10*time.Second + m.cfg.Limits.StopTimeout + m.cfg.Limits.CloseSpread + 10*time.Second // as docs/operating.md has it
+		bound := 10*time.Second + m.cfg.Limits.StopTimeout + m.cfg.Limits.CloseSpread + 10*time.Second // the documented limit
 		if took < m.cfg.Limits.StopTimeout+m.cfg.Limits.CloseSpread*2/3 || took > bound {
 			t.Errorf("Close() took %v, want %v and the closes, and at most %v", took, m.cfg.Limits.StopTimeout, bound)
 		}
@@ -66,6 +66,6 @@ func TestStopTimes(t *testing.T) {
 			}
 		}
 		client.CloseIdleConnections()
-		time.Sleep(time.Minute) // the handler comes back from outside and finds nothing to do
+		time.Sleep(time.Minute) // let the aborted handler return
 	})
 }

@@ -8,15 +8,14 @@ import (
 	"time"
 )
 
-// Gossip's library keeps what a stream claims to carry before it can tell whether
-// the sender has the key.
-func TestStrangersDoNotFillMemoryThroughGossip(t *testing.T) {
+// memberlist buffers a stream's declared length before it can authenticate the sender.
+func TestUnauthenticatedGossipMemoryLimit(t *testing.T) {
 	t.Parallel()
 	const (
-		streams  = 60
-		claimed  = 19 << 20
-		most     = 200 << 20
-		patience = 20 * time.Second
+		streams = 60
+		claimed = 19 << 20
+		most    = 200 << 20
+		timeout = 20 * time.Second
 	)
 	c := prepareProcesses(t, 1)
 	c.start(t, 0)
@@ -35,20 +34,20 @@ func TestStrangersDoNotFillMemoryThroughGossip(t *testing.T) {
 				return
 			}
 			defer conn.Close()
-			if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+			if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 				t.Error(err)
 				return
 			}
-			const encrypted = 10 // the library's mark
+			const encrypted = 10 // memberlist's message type
 			junk := make([]byte, claimed)
 			copy(junk, []byte{encrypted, claimed >> 24, claimed >> 16 & 0xff, 0, 0})
-			conn.Write(junk) // it is to be cut off
+			conn.Write(junk) // expected to fail
 		})
 	}
 	sending.Wait()
 	grown := peakMemory(t, c.nodes[0]) - before
 	t.Logf("%d streams of %d MiB without the key took %d MiB", streams, claimed>>20, grown>>20)
 	if grown > most {
-		t.Errorf("strangers took %d MiB of memory, want at most %d", grown>>20, most>>20)
+		t.Errorf("unauthenticated streams took %d MiB of memory, want at most %d", grown>>20, most>>20)
 	}
 }

@@ -12,17 +12,17 @@ import (
 	"time"
 )
 
-// maxTrace bounds what a trace keeps in memory; the newest lines stay.
+// maxTrace limits the size of a simLog. The oldest lines are dropped.
 const maxTrace = 16 << 20
 
-// trace is what all nodes of a simulation have logged, down to the debug level.
-type trace struct {
+// simLog collects the debug logs of all nodes in a simulation.
+type simLog struct {
 	mu   sync.Mutex // guards the following field
 	data []byte
 }
 
 // Write implements io.Writer.
-func (t *trace) Write(line []byte) (int, error) {
+func (t *simLog) Write(line []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.data)+len(line) > maxTrace {
@@ -33,23 +33,23 @@ func (t *trace) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (t *trace) String() string {
+func (t *simLog) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return string(t.data)
 }
 
-// playError is what went wrong in a play, and its trace.
-type playError struct {
+// runError is the failure of a simulation run together with its logs.
+type runError struct {
 	error
 
-	trace *trace
+	trace *simLog
 }
 
-func (e *playError) Unwrap() error { return e.error }
+func (e *runError) Unwrap() error { return e.error }
 
-// keep writes the trace to a file that outlives the test and returns its name.
-func (e *playError) keep(t *testing.T) string {
+// saveLog writes the logs to a file that outlives the test and returns its name.
+func (e *runError) saveLog(t *testing.T) string {
 	t.Helper()
 	pattern := "holdfast-" + strings.ReplaceAll(t.Name(), "/", "-") + "-*.log"
 	file, err := os.CreateTemp("", pattern) //nolint:usetesting // it is read after the test
@@ -63,51 +63,50 @@ func (e *playError) keep(t *testing.T) string {
 	return file.Name()
 }
 
-// happening is a line of a log that tells something about who owns a shard.
-type happening struct {
+// timelineEvent is a log line about a shard's ownership.
+type timelineEvent struct {
 	at   time.Time
 	node string
 	what string
 }
 
-// Parts of a line of slog's text form.
+// Fields of slog's text format.
 var (
-	lineTime  = regexp.MustCompile(`time=(\S+)`)
-	lineNode  = regexp.MustCompile(` node=(\w[\w-]*)`)
-	lineWords = regexp.MustCompile(` (?:text|msg)=(?:"([^"]*)"|(\w+))`)
-	lineCause = regexp.MustCompile(` cause=(\w+)`)
-	linePeer  = regexp.MustCompile(` (?:from|server_id|target|peer)="?(?:\{Suffrage:\w+ ID:)?([\w-]+)`)
+	lineTime    = regexp.MustCompile(`time=(\S+)`)
+	lineNode    = regexp.MustCompile(` node=(\w[\w-]*)`)
+	lineMessage = regexp.MustCompile(` (?:text|msg)=(?:"([^"]*)"|(\w+))`)
+	lineCause   = regexp.MustCompile(` cause=(\w+)`)
+	linePeer    = regexp.MustCompile(` (?:from|server_id|target|peer)="?(?:\{Suffrage:\w+ ID:)?([\w-]+)`)
 )
 
-// telling are the beginnings of the words that belong into a timeline.
-var telling = []string{
+// timelineMessages are the message prefixes that a timeline includes.
+var timelineMessages = []string{
 	"heartbeat timeout reached", "entering candidate state", "pre-vote successful", "election won", "entering follower state",
 	"rejecting vote", "rejecting pre-vote", "duplicate requestVote", "newer term discovered", "Election timeout reached",
 	"failed to contact quorum", "starting leadership transfer", "leadership transfer timeout",
 	"ownership begins", "ownership ends", "peer unresponsive", "raft connection ended",
 }
 
-// happenings returns what lines of a log tell about a shard. node is whose they are, if
-// they do not say.
-func happenings(log, node string, shard int) []happening {
-	var all []happening
+// parseTimeline extracts a shard's events from a log. If node is empty, it is read from each line.
+func parseTimeline(log, node string, shard int) []timelineEvent {
+	var all []timelineEvent
 	mine := fmt.Sprintf(" shard=%d ", shard)
 	for line := range strings.Lines(log) {
 		words := ""
-		for _, m := range lineWords.FindAllStringSubmatch(line, -1) {
+		for _, m := range lineMessage.FindAllStringSubmatch(line, -1) {
 			words = m[1] + m[2]
 		}
-		told := slices.ContainsFunc(telling, func(s string) bool { return strings.HasPrefix(words, s) })
+		told := slices.ContainsFunc(timelineMessages, func(s string) bool { return strings.HasPrefix(words, s) })
 		if !told || !strings.Contains(line, mine) && strings.Contains(line, " shard=") || strings.Contains(line, "group=control") {
 			continue
 		}
-		at, err := time.Parse(time.RFC3339Nano, first(lineTime.FindStringSubmatch(line)))
+		at, err := time.Parse(time.RFC3339Nano, firstGroup(lineTime.FindStringSubmatch(line)))
 		if err != nil {
 			continue
 		}
-		h := happening{at: at, node: node, what: words}
+		h := timelineEvent{at: at, node: node, what: words}
 		if node == "" {
-			h.node = first(lineNode.FindStringSubmatch(line))
+			h.node = firstGroup(lineNode.FindStringSubmatch(line))
 		}
 		for _, more := range []*regexp.Regexp{lineCause, linePeer} {
 			if m := more.FindStringSubmatch(line); m != nil {
@@ -119,17 +118,17 @@ func happenings(log, node string, shard int) []happening {
 	return all
 }
 
-// first returns the first group of a match, or "".
-func first(match []string) string {
+// firstGroup returns the first group of a match, or "".
+func firstGroup(match []string) string {
 	if len(match) < 2 {
 		return ""
 	}
 	return match[1]
 }
 
-// timeline tells happenings in the order of time, from a moment on.
-func timeline(all []happening, from time.Time) string {
-	slices.SortStableFunc(all, func(a, b happening) int { return a.at.Compare(b.at) })
+// timeline sorts the events and formats those at or after from.
+func timeline(all []timelineEvent, from time.Time) string {
+	slices.SortStableFunc(all, func(a, b timelineEvent) int { return a.at.Compare(b.at) })
 	var text strings.Builder
 	for _, h := range all {
 		if !h.at.Before(from) {
@@ -139,7 +138,6 @@ func timeline(all []happening, from time.Time) string {
 	return text.String()
 }
 
-// A timeline has what belongs to the shard, from all nodes, in order.
 func TestTimeline(t *testing.T) {
 	const log = `time=2000-01-01T00:00:02.500Z level=DEBUG msg="ownership begins" node=b shard=3 ownership=7 term=2
 time=2000-01-01T00:00:01.000Z level=DEBUG msg="ownership ends" node=a shard=3 ownership=5 cause=closed
@@ -150,7 +148,7 @@ time=2000-01-01T00:00:00.100Z level=DEBUG msg="ownership begins" node=a shard=3 
 `
 	from := time.Date(2000, 1, 1, 0, 0, 1, 0, time.UTC)
 	const want = "  +0.000  a       ownership ends: closed\n  +1.000  b       election won\n  +1.500  b       ownership begins\n"
-	if got := timeline(happenings(log, "", 3), from); got != want {
+	if got := timeline(parseTimeline(log, "", 3), from); got != want {
 		t.Errorf("timeline =\n%swant\n%s", got, want)
 	}
 }
