@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"io"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -130,5 +131,33 @@ func TestSecondSignalAbortsShutdown(t *testing.T) {
 	p.stderr.await(t, "a second signal to exit immediately")
 	if code := p.stop(t, syscall.SIGTERM); code == 0 {
 		t.Error("exit code after a second signal = 0, want it to be an end by signal")
+	}
+}
+
+func TestCheckCommand(t *testing.T) {
+	p := startProcess(t, filepath.Join(t.TempDir(), "data"))
+	code, stdout, stderr := command(t, nil, "check", p.url)
+	if code != 0 || !strings.Contains(stdout, "read it through "+p.url) || !strings.Contains(stdout, "serve the same object") {
+		t.Errorf("check = %d, %q, %q", code, stdout, stderr)
+	}
+	if code := p.stop(t, syscall.SIGTERM); code != 0 {
+		t.Errorf("exit code = %d\n%s", code, p.stderr)
+	}
+}
+
+// Every file is private to its owner, in case the directory is copied or its mode relaxed.
+func TestDataFilesArePrivate(t *testing.T) {
+	p := startProcess(t, filepath.Join(t.TempDir(), "data"))
+	err := filepath.WalkDir(p.data, func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return nil //nolint:nilerr // it is gone already
+		}
+		if info, err := d.Info(); err == nil && info.Mode().Perm()&0o077 != 0 {
+			t.Errorf("%s has mode %v, want no group or other permissions", path, info.Mode())
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }

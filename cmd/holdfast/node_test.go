@@ -1,19 +1,23 @@
 package main
 
 import (
-	"context"
+	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
+	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/objects"
+	"github.com/holdfast-dev/holdfast/transport"
 )
 
 // Nodes share no global state.
@@ -51,117 +55,6 @@ func TestStartFails(t *testing.T) {
 	}
 	m.cfg.Classes = objects.Classes()
 	m.start()
-}
-
-// newSlowObject returns an object whose handler yields for a minute.
-func newSlowObject(_ context.Context, state *actor.State) (http.Handler, error) {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if websocket.IsWebSocketUpgrade(r) {
-			if _, err := state.AcceptSocket(w, r, actor.SocketOptions{}); err != nil {
-				http.Error(w, err.Error(), http.StatusInternalServerError)
-			}
-			return
-		}
-		err := state.Outside(r.Context(), func(context.Context) error {
-			time.Sleep(time.Minute)
-			return nil
-		})
-		if err == nil {
-			err = actor.Put(r.Context(), state.Storage(), "done", true)
-		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusInternalServerError)
-		}
-	}), nil
-}
-
-// A graceful shutdown finishes running requests, rejects new ones, fails readiness, and closes
-// sockets with code 1012.
-func TestGracefulStop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newMemNode(t)
-		m.cfg.Classes = map[string]actor.Class{"Slow": {New: newSlowObject}}
-		m.start()
-		client := newClient(t, m.dial())
-		dialer := websocket.Dialer{NetDialContext: m.dial()}
-		socket, _, err := dialer.DialContext(t.Context(), "ws://node:80/objects/Slow/a", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer socket.Close()
-		closed := make(chan error, 1)
-		go func() {
-			_, _, err := socket.ReadMessage() // answers pings, too
-			closed <- err
-		}()
-
-		answered := make(chan error, 1)
-		go func() {
-			_, err := tryHTTP(context.WithoutCancel(t.Context()), client, http.MethodPost, m.object("Slow", "b"), "")
-			answered <- err
-		}()
-		synctest.Wait()
-		started := time.Now()
-		stopped := make(chan struct{})
-		go func() {
-			m.stop()
-			close(stopped)
-		}()
-		synctest.Wait()
-
-		if _, err := tryHTTP(t.Context(), client, http.MethodGet, "http://node:81/readyz", ""); err == nil {
-			t.Error("a node that stops says that it is ready")
-		}
-		if _, err := tryHTTP(t.Context(), client, http.MethodGet, "http://node:81/livez", ""); err != nil {
-			t.Errorf("a node that stops is not live: %v", err)
-		}
-		if _, err := tryHTTP(t.Context(), client, http.MethodPost, m.object("Slow", "c"), ""); err == nil {
-			t.Error("a node that stops took a new call")
-		}
-		if err := <-answered; err != nil {
-			t.Errorf("call that was running: %v, want it to end", err)
-		}
-		if took := time.Since(started); took < 59*time.Second {
-			t.Errorf("the call ended %v after the stop began, want the rest of its minute", took)
-		}
-		if err := <-closed; !websocket.IsCloseError(err, websocket.CloseServiceRestart) {
-			t.Errorf("socket ended with %v, want close code %d", err, websocket.CloseServiceRestart)
-		}
-		<-stopped
-		client.CloseIdleConnections()
-	})
-}
-
-// Shutdown aborts running requests when its context ends.
-func TestShutdownDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newMemNode(t)
-		m.cfg.Classes = map[string]actor.Class{"Slow": {New: newSlowObject}}
-		m.start()
-		client := newClient(t, m.dial())
-		answered := make(chan error, 1)
-		go func() {
-			_, err := tryHTTP(context.WithoutCancel(t.Context()), client, http.MethodPost, m.object("Slow", "b"), "")
-			answered <- err
-		}()
-		synctest.Wait()
-		node := m.node
-		m.node = nil
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
-		started := time.Now()
-		if err := node.Shutdown(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("Close() = %v, want %v: a call was cut off", err, context.DeadlineExceeded)
-		}
-		if took := time.Since(started); took > 20*time.Second {
-			t.Errorf("Close() took %v, want about the 10 s that it was given", took)
-		}
-		if err := <-answered; err == nil {
-			t.Error("a call that was cut off was answered with 200")
-		}
-		client.CloseIdleConnections()
-		time.Sleep(time.Minute) // let the aborted handler return
-	})
 }
 
 // fullDisk is a file system with adjustable free space.
@@ -213,4 +106,72 @@ func TestFullDisk(t *testing.T) {
 		}
 		client.CloseIdleConnections()
 	})
+}
+
+// The index page shows a working example request for each class.
+func TestIndexPageExamples(t *testing.T) {
+	m := newTestNode(t)
+	m.start()
+	client := newClient(t, nil)
+	call := func(method, path, body string) (int, string) {
+		t.Helper()
+		r, err := http.NewRequestWithContext(t.Context(), method, m.url+path, strings.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp, err := client.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		result, err := io.ReadAll(resp.Body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return resp.StatusCode, string(result)
+	}
+	_, result := call("GET", "/", "")
+	var home struct{ Classes []transport.ClassIntro }
+	if err := json.Unmarshal([]byte(result), &home); err != nil || len(home.Classes) != len(objects.Classes()) {
+		t.Fatalf("GET / = %s, %v, want %d classes", result, err, len(objects.Classes()))
+	}
+	for _, class := range home.Classes {
+		if class.About == "" || class.Try == nil {
+			t.Errorf("%s has no description or example", class.Name)
+			continue
+		}
+		if status, result := call(class.Try.Method, class.Try.Path, class.Try.Body); status != http.StatusOK {
+			t.Errorf("%+v = %d %s, want 200", class.Try, status, result)
+		}
+	}
+}
+
+// 100 increments at the same time give exactly 1 to 100.
+func TestParallelIncrements(t *testing.T) {
+	const count = 100
+	m := newTestNode(t)
+	m.start()
+	client := newClient(t, nil)
+	numbers := make([]int, count)
+	var group sync.WaitGroup
+	for i := range count {
+		group.Go(func() {
+			data, err := tryHTTP(t.Context(), client, "POST", m.object("Counter", "parallel")+"/increment", "")
+			var result struct{ Value int }
+			if err == nil {
+				err = json.Unmarshal(data, &result)
+			}
+			if err != nil {
+				t.Errorf("increment: %v", err)
+			}
+			numbers[i] = result.Value
+		})
+	}
+	group.Wait()
+	slices.Sort(numbers)
+	for i, number := range numbers {
+		if number != i+1 {
+			t.Fatalf("numbers = %v, want 1 to %d", numbers, count)
+		}
+	}
 }

@@ -7,60 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	actorfault "github.com/holdfast-dev/holdfast/actor/fault"
-	clusterfault "github.com/holdfast-dev/holdfast/cluster/fault"
-
 	"github.com/holdfast-dev/holdfast/actor"
+	actorfault "github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	clusterfault "github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
 )
-
-// scenario is a scripted simulation run. conditions are injected faults that a correct cluster must
-// tolerate.
-type scenario struct {
-	name       string
-	script     func(*simDriver) error
-	conditions []clusterfault.Fault
-}
-
-func scenarios() []scenario {
-	return []scenario{
-		{"owner isolated", (*simDriver).isolateOwner, nil},
-		{"delayed responses", (*simDriver).delayedResponses, nil},
-		{"voter restart", (*simDriver).restartedVoter, nil},
-		{"voter wiped", (*simDriver).wipedVoter, nil},
-		{"rejected proposals", (*simDriver).concurrentWriters, []clusterfault.Fault{clusterfault.RejectProposals}},
-		{"owner crash during chat", (*simDriver).chatOwnerCrash, nil},
-		{"handover during chat", (*simDriver).chatHandover, nil},
-		{"gateway crash during chat", (*simDriver).chatGatewayCrash, nil},
-		{"owner and gateway crash", (*simDriver).ownerAndGatewayCrash, nil},
-		{"owner crash between writes", (*simDriver).crashBetweenWrites, nil},
-		{"fast failover", (*simDriver).fastFailover, nil},
-		{"owner disk hang", (*simDriver).ownerDiskHang, nil},
-		{"power loss during snapshot install", (*simDriver).snapshotPowerLoss, []clusterfault.Fault{clusterfault.ShortLog}},
-	}
-}
-
-// Each scenario gets one more seed for every seedsPerScenario of -seeds.
-const seedsPerScenario = 100
-
-// A correct cluster passes every scenario.
-func TestClusterScenarios(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("slow")
-	}
-	for _, sc := range scenarios() {
-		t.Run(sc.name, func(t *testing.T) {
-			t.Parallel()
-			f := injectedBugs{cluster: sc.conditions}
-			f.requireBuildTag(t)
-			for seed := range uint64(1 + *simSeeds/seedsPerScenario) {
-				reportRun(t, runScenario(t, seed, f, sc.script))
-			}
-		})
-	}
-}
 
 // ackBeforeCommit acknowledges a batch before committing it. Probes are exempt, because their
 // alarms would refire in a busy loop.

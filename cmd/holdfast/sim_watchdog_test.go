@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -130,4 +131,11 @@ func TestWatchdogReportsStuckRuns(t *testing.T) {
 			t.Errorf("want a report about %s, with stacks; got:\n%s", want, report)
 		}
 	}
+}
+
+// cpuTime returns the CPU time used by this process.
+func cpuTime() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only on invalid arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
