@@ -123,14 +123,10 @@ func (vm *VM) Drain() (err error) {
 
 func (vm *VM) runJobs() error {
 	_, err := vm.execute(func() lib.TJSValue {
-		for vm.turn.ended == nil {
-			done := lib.XJS_ExecutePendingJob(vm.c.tls, vm.c.runtime, 0)
-			if done < 0 {
+		for vm.turn.ended == nil && vm.HasJobs() {
+			if vm.enterNextJob() && lib.XJS_ExecutePendingJob(vm.c.tls, vm.c.runtime, 0) < 0 {
 				// What a job throws has nobody to go to, as an error in a FinalizationRegistry's callback.
 				vm.rejected = append(vm.rejected, rejection{reason: vm.value(lib.XJS_GetException(vm.c.tls, vm.c.context))})
-			}
-			if done == 0 {
-				break
 			}
 		}
 		return Undefined().js()
@@ -143,23 +139,13 @@ func (vm *VM) HasJobs() bool {
 	return vm.usable() && lib.XJS_IsJobPending(vm.c.tls, vm.c.runtime) != 0
 }
 
-// forgetJobs drops the jobs that wait. They belong to a turn that was ended, and must not run in another.
+// forgetJobs discards the queued jobs of an interrupted turn, except those that Config.Schedule takes.
 func (vm *VM) forgetJobs() {
-	if !vm.usable() {
-		return
-	}
-	head := vm.c.runtime + unsafe.Offsetof(lib.TJSRuntime{}.Fjob_list)
-	list := (*lib.Tlist_head)(pointer(head))
-	for list.Fnext != head {
-		address := list.Fnext
-		job := (*lib.TJSJobEntry)(pointer(address))
-		list.Fnext = job.Flink.Fnext
-		(*lib.Tlist_head)(pointer(job.Flink.Fnext)).Fprev = head
-		for i := range uintptr(job.Fargc) { // they follow the entry
-			vm.value(*(*lib.TJSValue)(pointer(address + unsafe.Sizeof(*job) + i*valueSize))).Free()
+	for vm.HasJobs() {
+		if job := (Job{vm, listNode(vm.jobList()).Fnext}); vm.enterNextJob() {
+			listRemove(job.address)
+			job.Free()
 		}
-		lib.XJS_FreeContext(vm.c.tls, job.Frealm)
-		lib.Xjs_free_rt(vm.c.tls, vm.c.runtime, address)
 	}
 }
 

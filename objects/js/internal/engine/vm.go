@@ -34,6 +34,10 @@ type Config struct {
 	Import func(importer, specifier string) (Code, error)
 	// Unhandled is told at the end of each Drain about promises that were rejected while nobody listened. It borrows reason.
 	Unhandled func(reason Value)
+	// Schedule is called before a promise job that was registered under another owner than the current
+	// one; see VM.SetOwner. If it returns true, the job runs now under the owner as. Otherwise
+	// Schedule has taken the job. It must not use the VM. If nil, every job runs under its own owner.
+	Schedule func(owner any, job Job) (as any, now bool)
 }
 
 // VM is one JavaScript heap with one global object. One goroutine at a time may use it and its values; only Memory can be
@@ -46,6 +50,7 @@ type VM struct {
 	hosts  hosts
 	turn   turn
 
+	contexts contextTracker
 	modules  modules
 	rejected []rejection
 	builtin  builtin
@@ -110,6 +115,9 @@ func (vm *VM) open() error {
 		return err
 	}
 	if err := vm.openStacks(); err != nil {
+		return err
+	}
+	if err := vm.openContexts(); err != nil {
 		return err
 	}
 	if err := vm.openClock(); err != nil {

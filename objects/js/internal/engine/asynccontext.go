@@ -1,0 +1,236 @@
+package engine
+
+import (
+	"unsafe"
+
+	lib "modernc.org/libquickjs"
+)
+
+// A promise job runs in the async context that was current when its await or then was evaluated.
+//
+// QuickJS has no hook for that moment. However, every reaction refers to an internal function that
+// was created for it, and the engine appends new objects to a list. So before the context changes,
+// the surviving functions at the end of that list are tagged with it. An untagged function belongs
+// to the current context, which makes awaits within one context free.
+
+// asyncContext is what a continuation inherits.
+type asyncContext struct {
+	owner any   // set by the host
+	frame Value // set by JavaScript, for AsyncLocalStorage
+}
+
+// contextTracker is the state of the tagging.
+type contextTracker struct {
+	current              asyncContext
+	ownerAtom, frameAtom lib.TJSAtom // private names, invisible to programs
+
+	// Objects before cursor in the engine's object list have been visited. Garbage collection may
+	// move old objects behind it, but never a new object before it.
+	cursor   uintptr
+	lastJob  uintptr // the last queued job that has been visited, or 0
+	untagged []Value // scratch space
+}
+
+// Argument counts of the engine's jobs.
+const (
+	reactionJobArgs = 5 // resolve, reject, handler, whether rejected, value
+	thenableJobArgs = 3 // promise, thenable, then
+)
+
+func (vm *VM) openContexts() error {
+	// The API cannot create private names, so they are taken from an object that is never freed.
+	sample, err := vm.Eval("holdfast:context", "new class { #owner; #frame }")
+	if err != nil {
+		return err
+	}
+	names := objectOf(sample).properties()
+	vm.contexts = contextTracker{ownerAtom: names[0].atom, frameAtom: names[1].atom, cursor: objectOf(sample).address}
+	vm.Promise() // never freed: once tagged, it keeps the shape of tagged functions alive
+	return nil
+}
+
+// SetOwner starts an async context without a frame. Continuations registered from now on are passed
+// to Config.Schedule with owner, which must be comparable.
+func (vm *VM) SetOwner(owner any) { vm.setContext(asyncContext{owner: owner}) }
+
+// SwapFrame replaces the value that the current async context carries for JavaScript, and returns
+// the previous one. It takes ownership of frame.
+func (vm *VM) SwapFrame(frame Value) Value {
+	previous := vm.Frame()
+	vm.setContext(asyncContext{vm.contexts.current.owner, frame})
+	return previous
+}
+
+// Frame returns the value set by SwapFrame in the current async context, or undefined.
+func (vm *VM) Frame() Value { return vm.contexts.current.frame.Dup() }
+
+// setContext takes ownership of next.frame.
+func (vm *VM) setContext(next asyncContext) {
+	previous := vm.contexts.current
+	if vm.usable() && (next.owner != previous.owner || next.frame.js() != previous.frame.js()) {
+		vm.tagContinuations()
+	}
+	vm.contexts.current = next
+	previous.frame.Free()
+}
+
+// tagContinuations binds the continuations registered since the previous call to the current context.
+func (vm *VM) tagContinuations() {
+	c := &vm.contexts
+	objects := vm.c.runtime + unsafe.Offsetof(lib.TJSRuntime{}.Fgc_obj_list)
+	for p := listNode(c.cursor).Fnext; p != objects; p = listNode(p).Fnext {
+		if v := (Value{vm, uint64(p), lib.EJS_TAG_OBJECT ^ lib.EJS_TAG_UNDEFINED}); isReactionFunction(p) {
+			if _, tagged := vm.contextOf(v); !tagged {
+				c.untagged = append(c.untagged, v.Dup())
+			}
+		}
+	}
+	listRemove(c.cursor)
+	listAppend(objects, c.cursor)
+
+	// A job that calls the then of a thenable has no function of its own; its promise is tagged.
+	jobs := vm.jobList()
+	for p := listNode(jobs).Fprev; p != jobs && p != c.lastJob; p = listNode(p).Fprev {
+		if args := (Job{vm, p}).args(); len(args) == thenableJobArgs {
+			c.untagged = append(c.untagged, vm.value(args[0]).Dup())
+		}
+	}
+	vm.markJobsVisited()
+	if len(c.untagged) == 0 {
+		return
+	}
+	owner := vm.Handle(c.current.owner, nil)
+	for _, v := range c.untagged {
+		vm.setPrivate(v, c.ownerAtom, owner)
+		if !c.current.frame.IsUndefined() || objectOf(v).Fclass_id == lib.EJS_CLASS_PROMISE { // which may have an old frame
+			vm.setPrivate(v, c.frameAtom, c.current.frame)
+		}
+		v.Free()
+	}
+	owner.Free()
+	c.untagged = c.untagged[:0]
+}
+
+func (vm *VM) markJobsVisited() {
+	if vm.contexts.lastJob = 0; vm.HasJobs() {
+		vm.contexts.lastJob = listNode(vm.jobList()).Fprev
+	}
+}
+
+// isReactionFunction reports whether an entry of the object list is a function that await, then or
+// an async generator may have created.
+func isReactionFunction(p uintptr) bool {
+	header := (*lib.TJSMallocBlockHeader)(pointer(p - unsafe.Sizeof(lib.TJSMallocBlockHeader{})))
+	if header.F__ccgo3&0x7f != lib.EJS_GC_OBJ_TYPE_JS_OBJECT { // the top bit is the collector's mark
+		return false
+	}
+	switch (*lib.TJSObject)(pointer(p)).Fclass_id {
+	case lib.EJS_CLASS_ASYNC_FUNCTION_RESOLVE, lib.EJS_CLASS_ASYNC_FUNCTION_REJECT,
+		lib.EJS_CLASS_PROMISE_RESOLVE_FUNCTION, lib.EJS_CLASS_C_FUNCTION_DATA:
+		return true
+	}
+	return false
+}
+
+func (vm *VM) setPrivate(object Value, name lib.TJSAtom, value Value) {
+	if lib.XJS_DefinePropertyValue(vm.c.tls, vm.c.context, object.js(), name, value.Dup().js(), lib.MJS_PROP_C_W_E) < 0 {
+		vm.lost()
+	}
+}
+
+// contextOf returns the context with which a value is tagged. The frame is borrowed.
+func (vm *VM) contextOf(v Value) (c asyncContext, tagged bool) {
+	if !v.IsObject() {
+		return c, false
+	}
+	o := objectOf(v)
+	for i, p := range o.properties() {
+		switch p.atom {
+		case vm.contexts.ownerAtom:
+			c.owner, tagged = vm.value(*o.slot(i)).Handled(), true
+		case vm.contexts.frameAtom:
+			c.frame = vm.value(*o.slot(i))
+		}
+	}
+	return c, tagged
+}
+
+// enterNextJob switches to the context of the first queued job. It reports false if Config.Schedule
+// has taken the job instead.
+func (vm *VM) enterNextJob() bool {
+	job := Job{vm, listNode(vm.jobList()).Fnext}
+	var carrier Value
+	switch args := job.args(); {
+	case len(args) == reactionJobArgs:
+		if carrier = vm.value(args[0]); carrier.IsUndefined() { // an await has no resulting promise
+			carrier = vm.value(args[2])
+		}
+	case len(args) == thenableJobArgs && vm.contexts.lastJob != 0: // else it was queued in this context
+		carrier = vm.value(args[0])
+	}
+	next, tagged := vm.contextOf(carrier)
+	run := true
+	if tagged && next.owner != vm.contexts.current.owner && vm.config.Schedule != nil {
+		next.owner, run = vm.config.Schedule(next.owner, job)
+	}
+	if !run {
+		listRemove(job.address)
+	} else if tagged {
+		vm.setContext(asyncContext{next.owner, next.frame.Dup()})
+	}
+	if vm.contexts.lastJob == job.address {
+		vm.contexts.lastJob = 0
+	}
+	return run
+}
+
+// A Job is a continuation that Config.Schedule has taken out of the queue. Either Requeue or Free
+// must be called once, after Schedule has returned, unless the VM is closed.
+type Job struct {
+	vm      *VM
+	address uintptr
+}
+
+func (j Job) args() []lib.TJSValue {
+	entry := (*lib.TJSJobEntry)(pointer(j.address))
+	return unsafe.Slice(valueAt(j.address+unsafe.Sizeof(*entry), 0), entry.Fargc)
+}
+
+// Requeue appends the job to the queue, for the next Drain.
+func (j Job) Requeue() {
+	if j.vm.usable() {
+		j.vm.tagContinuations()
+		listAppend(j.vm.jobList(), j.address)
+		j.vm.markJobsVisited()
+	}
+}
+
+// Free discards the job.
+func (j Job) Free() {
+	vm := j.vm
+	if !vm.usable() {
+		return
+	}
+	for _, arg := range j.args() {
+		vm.value(arg).Free()
+	}
+	lib.XJS_FreeContext(vm.c.tls, (*lib.TJSJobEntry)(pointer(j.address)).Frealm)
+	lib.Xjs_free_rt(vm.c.tls, vm.c.runtime, j.address)
+}
+
+// The engine's lists are circular and doubly linked, with the link at the start of each entry.
+
+func (vm *VM) jobList() uintptr { return vm.c.runtime + unsafe.Offsetof(lib.TJSRuntime{}.Fjob_list) }
+
+func listNode(p uintptr) *lib.Tlist_head { return (*lib.Tlist_head)(pointer(p)) }
+
+func listRemove(p uintptr) {
+	node := listNode(p)
+	listNode(node.Fprev).Fnext, listNode(node.Fnext).Fprev = node.Fnext, node.Fprev
+}
+
+func listAppend(list, p uintptr) {
+	last := listNode(list).Fprev
+	*listNode(p) = lib.Tlist_head{Fprev: last, Fnext: list}
+	listNode(last).Fnext, listNode(list).Fprev = p, p
+}
