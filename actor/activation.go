@@ -156,9 +156,8 @@ func (act *activation) enterLocked(ctx context.Context) (*event, error) {
 }
 
 // leave opens the gate for an outside wait: the batch is sealed, and others run
-// until event.comeBack. In BlockConcurrencyWhile the gate stays closed. effect says
-// that the wait does something that no refusal can take back.
-func (act *activation) leave(ctx context.Context, effect bool) (*event, error) {
+// until event.comeBack. In BlockConcurrencyWhile the gate stays closed.
+func (act *activation) leave(ctx context.Context) (*event, error) {
 	ev, err := act.sealFor(ctx)
 	if err != nil {
 		return nil, err
@@ -167,10 +166,6 @@ func (act *activation) leave(ctx context.Context, effect bool) (*event, error) {
 	if act.life.ended {
 		act.mu.Unlock()
 		return nil, ErrEnded
-	}
-	if effect {
-		ev.effects.outside = true
-		act.gate.share(0)
 	}
 	ev.progress.section = sectionOf(ctx).live()
 	ev.restLocked()

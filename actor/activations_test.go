@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -58,7 +59,7 @@ func TestActivationsOfAnObjectFollowEachOther(t *testing.T) {
 	if again, began, err := a.getOrBegin(idOf(1), class, nil); again != first || began || err != nil {
 		t.Errorf("while the first runs: another one is %v, began %v, %v, want the first", again != first, began, err)
 	}
-	first.life.ended, first.gate.stuck = true, &event{}
+	first.life.ended, first.gate.stuck = true, newEvent(events.Request, nil)
 	if _, _, err := a.getOrBegin(idOf(1), class, nil); !errors.Is(err, ErrStuck) {
 		t.Errorf("while a handler of the first does not return: %v, want ErrStuck", err)
 	}

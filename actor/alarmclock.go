@@ -127,7 +127,7 @@ func (c *alarmClock) reserve(shard uint32, object record.ID) (start, room bool) 
 func (c *alarmClock) run(object record.ID) {
 	var once sync.Once
 	done := func(err error) { once.Do(func() { c.finished(object, err) }) }
-	ev := &event{kind: events.Alarm, caller: caller{fail: done}}
+	ev := newEvent(events.Alarm, done)
 	ev.body = func(ctx context.Context, ev *event) { runAlarm(ctx, ev, done) }
 	if _, err := c.deliver(object, ev); err != nil {
 		done(err)

@@ -1,7 +1,6 @@
 package actor
 
 import (
-	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -32,7 +31,7 @@ func (a attachment) request() bool {
 // the gateway missed is known exactly.
 func (a attachment) answerLocked() {
 	act := a.act
-	act.emitLocked(output{ev: &event{kind: events.Task, act: act}, send: func(err error) {
+	act.emitLocked(output{ev: act.systemEvent(), send: func(err error) {
 		if err != nil {
 			return
 		}

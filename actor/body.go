@@ -232,7 +232,7 @@ func (b *streamedBody) Read(p []byte) (int, error) {
 	if more == nil {
 		return n, err
 	}
-	ev, err := b.act.leave(b.ctx, false)
+	ev, err := b.act.leave(b.ctx)
 	if err != nil {
 		return 0, err
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -47,6 +46,6 @@ func (act *activation) cutBoundLocked(cause error) (cut func()) {
 	if len(conns) == 0 || act.outputs.lost.covers(last) {
 		return all
 	}
-	act.outputs.queue.push(output{dep: last, ev: &event{kind: events.Task, act: act}, send: func(error) { all() }})
+	act.outputs.queue.push(output{dep: last, ev: act.systemEvent(), send: func(error) { all() }})
 	return func() {}
 }

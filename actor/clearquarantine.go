@@ -25,7 +25,8 @@ func (h *Host) ClearQuarantine(ctx context.Context, target record.Target) error 
 	for {
 		h.quarantines.forget(target.ID)
 		outcome := make(chan error, 2) // the activation can fail while the body runs
-		ev := &event{kind: events.ClearQuarantine, name: target.Name, caller: caller{fail: func(err error) { outcome <- err }}}
+		ev := newEvent(events.ClearQuarantine, func(err error) { outcome <- err })
+		ev.name = target.Name
 		ev.body = func(_ context.Context, ev *event) {
 			ev.act.suspect((*suspicion).clear)
 			outcome <- nil

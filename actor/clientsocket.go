@@ -115,7 +115,7 @@ func (c *ClientSocket) Receive(ctx context.Context) (Message, error) {
 	if more == nil {
 		return m, err
 	}
-	ev, err := c.act.leave(ctx, false)
+	ev, err := c.act.leave(ctx)
 	if err != nil {
 		return Message{}, err
 	}
@@ -165,7 +165,7 @@ func (c *ClientSocket) Drain(ctx context.Context) error {
 	if more == nil {
 		return nil
 	}
-	ev, err := c.act.leave(ctx, false)
+	ev, err := c.act.leave(ctx)
 	if err != nil {
 		return err
 	}
@@ -214,6 +214,7 @@ func (c *ClientSocket) emit(ctx context.Context, send func()) error {
 		return err
 	}
 	c.gated++
+	ev.beginSideEffectLocked()
 	c.act.emitLocked(output{ev: ev, acts: true, send: func(err error) {
 		if err == nil {
 			send()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -14,7 +13,9 @@ import (
 // roomLocked reports whether the current batch may grow by so much, and still has room for
 // the answer of the event that holds the gate.
 func (act *activation) roomLocked(growth int) bool {
-	return act.writes.Size()+growth+act.gate.holder.answerRoom() <= MaxBatchBytes
+	ev := act.gate.holder
+	numbers := len(ev.effects.writers) * record.SocketChangeBytes(&record.SocketChange{})
+	return act.writes.Size()+growth+numbers+ev.answerRoom() <= MaxBatchBytes
 }
 
 // sealFor seals what the event that ctx names has written until now.
@@ -38,8 +39,7 @@ func (act *activation) sealFor(ctx context.Context) (*event, error) {
 func (act *activation) seal(ev *event) {
 	act.mu.Lock()
 	if err := ev.checkDeferredLocked(); err != nil && !act.life.ended {
-		act.mu.Unlock()
-		act.end(act.fault("a deferred constraint does not hold", err.Error(), ""), ev)
+		act.endAndUnlock(act.fault("a deferred constraint does not hold", err.Error(), ""), blame{culprits: ev.effects.deferredBy})
 		return
 	}
 	if act.life.ended {
@@ -48,6 +48,7 @@ func (act *activation) seal(ev *event) {
 	}
 	if !act.writes.Unsealed() {
 		act.writes.Reset()
+		ev.effects.writers = nil
 		act.outputs.loosen(act.writes.Current())
 		act.pumpAndUnlock()
 		return
@@ -91,11 +92,14 @@ func (act *activation) seal(ev *event) {
 func (act *activation) takeLocked(ev *event) *record.Batch {
 	w := &act.writes
 	act.gate.share(w.Current())
-	first := ev.effects.batch == 0
-	if first {
-		ev.effects.batch = w.Current()
+	ev.addBatch(w.Current())
+	ev.attributeWritesLocked()
+	for _, inv := range ev.effects.writers {
+		inv.addBatch(w.Current())
+		act.markAppliedLocked(inv)
+		ev.acknowledgeLocked(inv)
 	}
-	ev.acknowledgeLocked()
+	ev.effects.writers = nil
 	// Frames were dropped for the gateways that are too far behind, and no client may go on
 	// with a gap. The batch that drops them also parts their sockets from their connections and
 	// sessions, so that neither a client that comes back nor the next owner can go on with them
@@ -109,9 +113,6 @@ func (act *activation) takeLocked(ev *event) *record.Batch {
 		}
 		act.host.events.OutboxOverrun(act.class.name, len(cut))
 		act.host.work.run(func() { act.host.sockets.cut(act.target.ID, cut) }) // an event is running, so Close still waits
-	}
-	if socket := act.sockets.byConn[ev.source.conn]; ev.kind == events.Message && socket != nil && first {
-		socket.storeLocked(record.SocketChange{Op: record.SocketMessage, Socket: socket.id, Number: ev.source.number})
 	}
 	object := record.Target{Class: act.target.Class, ID: act.target.ID, Name: act.name}
 	return w.Seal(object, act.class.Version, act.host.keys.limits.TTL, act.host.committer.marksGateways())

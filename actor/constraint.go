@@ -17,7 +17,7 @@ func (p Pages) Defer(ctx context.Context, check func(ctx context.Context) error)
 	if err != nil {
 		return err
 	}
-	ev.effects.deferred = check
+	ev.effects.deferred, ev.effects.deferredBy = check, ev.attributionLocked()
 	return nil
 }
 

@@ -133,7 +133,8 @@ func (d Databases) checkImport(object record.ID, class *hostClass, replace bool)
 // start activates the object and waits until its constructor has run.
 func (d Databases) start(ctx context.Context, target record.Target) error {
 	outcome := make(chan error, 2) // the activation can fail while the body runs
-	ev := &event{kind: events.Import, name: target.Name, caller: caller{fail: func(err error) { outcome <- err }}}
+	ev := newEvent(events.Import, func(err error) { outcome <- err })
+	ev.name = target.Name
 	ev.body = func(context.Context, *event) { outcome <- nil }
 	if _, err := d.host.deliver(target, ev); err != nil {
 		return err

@@ -124,10 +124,9 @@ func (c *posting) deliver(h *Host) (err error) {
 		return err
 	}
 	a, socket, pump := c.answer, c.socket, c.pump
-	ev := &event{
-		kind: events.Request, size: int64(len(whole)), held: c.body, name: c.target.Name, under: c.under, key: key,
-		caller: caller{fail: a.fail, skip: a.abandoned},
-	}
+	ev := newEvent(events.Request, a.fail)
+	ev.size, ev.held, ev.name, ev.under = int64(len(whole)), c.body, c.target.Name, c.under
+	ev.key, ev.caller.skip = key, a.abandoned
 	ev.body = func(ctx context.Context, ev *event) {
 		w := &responseWriter{
 			act: ev.act, ev: ev, ctx: ctx, answer: a, upgrade: socket, session: session, head: r.Method == http.MethodHead,
@@ -157,6 +156,11 @@ func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
 	if w.resume(r) {
 		return
 	}
+	defer func() {
+		if p := recover(); p != nil && (p != http.ErrAbortHandler || !w.abort()) { //nolint:errorlint // as net/http compares it
+			panic(p)
+		}
+	}()
 	w.act.object.ServeHTTP(w, r)
 	w.finish()
 }

@@ -18,14 +18,34 @@ import (
 // the next activation, in order, or fail with the cause if the object did not start.
 func (act *activation) end(cause error, culprit *event) {
 	act.mu.Lock()
-	if act.life.ended || (culprit != nil && culprit.progress.over) {
+	switch {
+	case culprit == nil:
+		act.endAndUnlock(cause, blame{})
+	case culprit.progress.over:
+		act.mu.Unlock()
+	default:
+		act.endAndUnlock(cause, blame{culprits: culprit.attributionLocked()})
+	}
+}
+
+var errInterrupted = errors.New("actor: activation interrupted")
+
+// blame says who caused the end of an activation. A blamed invocation has failed and is not
+// redelivered. The zero value blames nobody.
+type blame struct {
+	culprits attribution
+	reset    bool // the object reset itself: all open requests get the cause
+}
+
+// endAndUnlock is end for a caller that holds the lock.
+func (act *activation) endAndUnlock(cause error, b blame) {
+	if act.life.ended {
 		act.mu.Unlock()
 		return
 	}
-	blames := blaming(cause, culprit, act.gate.holder)
 	queued, dialled := act.closeLocked()
 	act.life.hold() // until all are told: the next activation reads state after that
-	didNotStart := act.object == nil &&
+	didNotStart := act.object == nil && !errors.Is(cause, errInterrupted) &&
 		!errors.Is(cause, record.ErrNotOwner) && !errors.Is(cause, ErrClosing) && !errors.Is(cause, errCleared) &&
 		!errors.Is(cause, errLocked)
 	var failed []*event
@@ -40,8 +60,8 @@ func (act *activation) end(cause error, culprit *event) {
 	if act.outputs.acts() {
 		act.gate.share(0)
 	}
-	tell := act.gate.failures(cause, blames, act.outputs.lost)
-	commit := act.faultsLocked(cause, blames, failed)
+	tell := act.gate.failures(cause, b, act.outputs.lost)
+	commit := act.faultsLocked(cause, b, failed)
 	cut := act.cutBoundLocked(cause)
 	act.sayEndLocked(cause)
 	act.mu.Unlock()
@@ -63,34 +83,20 @@ func (act *activation) end(cause error, culprit *event) {
 	act.letGo()
 }
 
-// blaming returns what reports whether an event is to blame for the end of its activation; for nil, whether the object as
-// a whole is. An event that is blamed is over; another one may be tried again. holder has the gate, or is nil.
-func blaming(cause error, culprit, holder *event) func(ev *event) bool {
-	switch {
-	case !errors.Is(cause, ErrAborted):
-		return func(ev *event) bool { return ev != nil && ev == culprit }
-	case culprit != nil: // with the handler that awaits it, which would abort again
-		return func(ev *event) bool {
-			return ev == nil || ev == culprit || ev == culprit.origin() && ev.progress.shares
-		}
-	default: // see breakOff. All are, but for other events of sockets: nobody would learn that they were dropped
-		return func(ev *event) bool { return ev == nil || ev.tellsFault() || holder == nil || ev == holder.origin() }
-	}
-}
-
-// faultsLocked returns what commits the fault batches of the open events that are to blame. blames(nil)
-// says that the object as a whole is.
-func (act *activation) faultsLocked(cause error, blames func(ev *event) bool, unstarted []*event) (commit func()) {
+// faultsLocked returns what commits the fault batches of the open events that are to blame.
+func (act *activation) faultsLocked(cause error, b blame, unstarted []*event) (commit func()) {
 	var blamed []*event
-	starts := act.object == nil && blames(nil) // and the constructor may have returned before
+	starts := act.object == nil && b != blame{} // and the constructor may have returned before
 	for ev := range act.gate.open.all() {
-		if blames(ev) {
+		if ev.isFirst() && b.culprits.has(ev.invocation) {
 			blamed = append(blamed, ev)
 			starts = starts && ev.kind != events.Start
 		}
 	}
 	if starts {
-		blamed = append(blamed, &event{kind: events.Start, act: act})
+		start := newEvent(events.Start, nil)
+		start.act = act
+		blamed = append(blamed, start)
 	}
 	batches := make(map[*event]*record.Batch)
 	for _, ev := range blamed {
@@ -106,11 +112,11 @@ func (act *activation) faultsLocked(cause error, blames func(ev *event) bool, un
 	}
 }
 
-// breakOff ends the activation for a reason of the object's own, for which no single event is
-// to blame: the callers of all that are open learn it.
-func (act *activation) breakOff(reason error) {
-	act.log().Warn("an object broke off its activation", "reason", reason)
-	act.end(aborted(reason), nil)
+// reset ends the activation at the object's own request.
+func (act *activation) reset(reason error, culprits attribution) {
+	act.log().Warn("object reset", "reason", reason)
+	act.mu.Lock()
+	act.endAndUnlock(aborted(reason), blame{culprits: culprits, reset: true})
 }
 
 // aborted returns ErrAborted with its reason, if there is one.

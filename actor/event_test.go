@@ -12,19 +12,19 @@ func TestTheFateOfAnEvent(t *testing.T) {
 	fault := errors.New("a fault")
 	lostThird := loss{cause: record.ErrRefused, batch: 3}
 	for name, tt := range map[string]struct {
-		effects effects
-		cause   error
-		lost    loss
-		want    error
+		inv   invocation
+		cause error
+		lost  loss
+		want  error
 	}{
-		"nothing was written":              {effects{}, fault, loss{}, record.ErrRefused},
-		"the cause says that nothing ran":  {effects{}, record.ErrNotOwner, loss{}, record.ErrNotOwner},
-		"a batch is under way":             {effects{batch: 2}, fault, loss{}, record.ErrOutcomeUnknown},
-		"all its batches are lost":         {effects{batch: 3}, fault, lostThird, record.ErrRefused},
-		"a batch before the loss is there": {effects{batch: 2}, fault, lostThird, record.ErrOutcomeUnknown},
-		"something left":                   {effects{outside: true}, record.ErrNotOwner, loss{}, record.ErrOutcomeUnknown},
+		"nothing was written":              {invocation{}, fault, loss{}, record.ErrRefused},
+		"the cause says that nothing ran":  {invocation{}, record.ErrNotOwner, loss{}, record.ErrNotOwner},
+		"a batch is under way":             {invocation{firstBatch: 2}, fault, loss{}, record.ErrOutcomeUnknown},
+		"all its batches are lost":         {invocation{firstBatch: 3}, fault, lostThird, record.ErrRefused},
+		"a batch before the loss is there": {invocation{firstBatch: 2}, fault, lostThird, record.ErrOutcomeUnknown},
+		"something left":                   {invocation{escaped: true}, record.ErrNotOwner, loss{}, record.ErrOutcomeUnknown},
 	} {
-		if got := tt.effects.fate(tt.cause, tt.lost); !errors.Is(got, tt.want) {
+		if got := tt.inv.outcome(tt.cause, tt.lost); !errors.Is(got, tt.want) {
 			t.Errorf("%s: %v, want %v", name, got, tt.want)
 		}
 	}

@@ -56,7 +56,7 @@ func (ev *event) faultCommitted(err error) {
 	act, source := ev.act, &ev.source
 	switch {
 	case err != nil:
-		ev.tell(err)
+		act.fail(ev.invocation, err)
 	case ev.kind == events.Message:
 		ack := record.Frame{Kind: record.FrameAck, Socket: source.conn, Number: source.number}
 		act.host.gateways.deliver(source.conn.Gateway(), act.target.ID, ack)

@@ -223,13 +223,12 @@ func (g *gate) any(began, waits func(ev *event) bool) bool {
 		g.mailbox.sections != nil && slices.ContainsFunc(g.mailbox.sections.held.all(), waits)
 }
 
-// failures returns what tells the callers of open events that no answer will come, because
-// the activation ends: those of events that are to blame learn the cause, the others what is known
-// of their events.
-func (g *gate) failures(cause error, blames func(ev *event) bool, lost loss) (tell []func()) {
+// failures returns functions that tell the callers of open invocations that the activation has
+// ended. Blamed invocations get the cause, the others their outcome.
+func (g *gate) failures(cause error, b blame, lost loss) (tell []func()) {
 	for ev := range g.open.all() {
-		blamed := blames(ev)
-		if blamed && !ev.tellsFault() {
+		blamed := b.culprits.has(ev.invocation)
+		if !ev.isFirst() || blamed && !ev.tellsFault() {
 			continue
 		}
 		fail := ev.caller.take()
@@ -237,8 +236,8 @@ func (g *gate) failures(cause error, blames func(ev *event) bool, lost loss) (te
 			continue
 		}
 		err := cause
-		if !blamed {
-			err = ev.effects.fate(cause, lost)
+		if !blamed && !(b.reset && ev.kind == events.Request) {
+			err = ev.outcome(cause, lost)
 		}
 		tell = append(tell, func() { fail(err) })
 	}

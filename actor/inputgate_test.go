@@ -41,7 +41,7 @@ func newTestGate(t *testing.T) *gate {
 
 func TestGateIsHeldByOneEventAtATime(t *testing.T) {
 	g := newTestGate(t)
-	first, second := &event{}, &event{}
+	first, second := newEvent(events.Request, nil), newEvent(events.Request, nil)
 	g.queue(first)
 	g.queue(second)
 	grantNext(t, g, first, true)
@@ -65,7 +65,7 @@ func TestGateIsHeldByOneEventAtATime(t *testing.T) {
 
 func TestGateAfterAnOutsideWait(t *testing.T) {
 	g := newTestGate(t)
-	waits, other, last := &event{}, &event{}, &event{}
+	waits, other, last := newEvent(events.Request, nil), newEvent(events.Request, nil), newEvent(events.Request, nil)
 	g.queue(waits)
 	g.queue(other)
 	grantNext(t, g, waits, true)
@@ -90,7 +90,7 @@ func TestGateAfterAnOutsideWait(t *testing.T) {
 
 func TestGateStaysClosedForAnEventThatBlocksOthers(t *testing.T) {
 	g := newTestGate(t)
-	start, other := &event{kind: events.Start}, &event{}
+	start, other := newEvent(events.Start, nil), newEvent(events.Request, nil)
 	g.start(start, 0, time.Hour)
 	g.queue(other)
 	g.leave(start)
@@ -103,7 +103,7 @@ func TestGateStaysClosedForAnEventThatBlocksOthers(t *testing.T) {
 
 func TestGateThatIsClosedReturnsWhatDidNotBegin(t *testing.T) {
 	g := newTestGate(t)
-	runs, away, waits := &event{}, &event{}, &event{}
+	runs, away, waits := newEvent(events.Request, nil), newEvent(events.Request, nil), newEvent(events.Request, nil)
 	for _, ev := range []*event{away, runs, waits} {
 		g.queue(ev)
 	}
@@ -125,7 +125,7 @@ func TestGateThatIsClosedReturnsWhatDidNotBegin(t *testing.T) {
 
 func TestGateTellsWhatIsToBeDoneAboutALongHandler(t *testing.T) {
 	g := newTestGate(t)
-	ev := &event{}
+	ev := newEvent(events.Request, nil)
 	g.queue(ev)
 	if next := g.next(); next == nil || !g.grant(0, time.Minute) {
 		t.Fatal("the event does not begin")
@@ -160,17 +160,17 @@ func TestGateTellsTheCallersOfOpenEventsOnce(t *testing.T) {
 	g := newTestGate(t)
 	cause := errors.New("a fault")
 	told := make(map[string]error)
-	newEvent := func(name string, kind events.Kind, batch uint64) *event {
-		ev := &event{kind: kind, effects: effects{batch: batch}}
-		ev.caller.fail = func(err error) { told[name] = err }
+	open := func(name string, kind events.Kind, batch uint64) *event {
+		ev := newEvent(kind, func(err error) { told[name] = err })
+		ev.firstBatch = batch
 		g.open.add(ev)
 		return ev
 	}
-	culprit := newEvent("culprit", events.Request, 0)
-	newEvent("wrote nothing", events.Request, 0)
-	newEvent("wrote", events.Request, 1)
-	newEvent("told before", events.Request, 0).caller.take()
-	blames := func(ev *event) bool { return ev == culprit }
+	culprit := open("culprit", events.Request, 0)
+	open("wrote nothing", events.Request, 0)
+	open("wrote", events.Request, 1)
+	open("told before", events.Request, 0).caller.take()
+	blames := blame{culprits: culprit.attributionLocked()}
 	for _, tell := range g.failures(cause, blames, loss{}) {
 		tell()
 	}
@@ -185,7 +185,8 @@ func TestGateTellsTheCallersOfOpenEventsOnce(t *testing.T) {
 
 func TestMailboxBoundsWhatDidNotBegin(t *testing.T) {
 	var m mailbox
-	small, large := &event{size: 1}, &event{size: maxMailboxBytes}
+	small, large := newEvent(events.Request, nil), newEvent(events.Request, nil)
+	small.size, large.size = 1, maxMailboxBytes
 	if m.full(maxMailboxBytes+1, 2) != nil {
 		t.Error("an event that is alone has no room")
 	}
@@ -194,7 +195,7 @@ func TestMailboxBoundsWhatDidNotBegin(t *testing.T) {
 	if room == nil {
 		t.Fatal("there is room for more bytes than a mailbox may have")
 	}
-	m.add(&event{})
+	m.add(newEvent(events.Request, nil))
 	if m.full(0, 2) == nil {
 		t.Error("there is room for more events than a mailbox may have")
 	}
@@ -212,7 +213,8 @@ func TestMailboxBoundsWhatDidNotBegin(t *testing.T) {
 func TestMailboxLetsMessagesOfASocketInOneByOne(t *testing.T) {
 	var m mailbox
 	socket := record.NewSocketID(1, 1)
-	first, second, other := &event{source: source{conn: socket}}, &event{source: source{conn: socket}}, &event{}
+	first, second, other := newEvent(events.Message, nil), newEvent(events.Message, nil), newEvent(events.Request, nil)
+	first.source.conn, second.source.conn = socket, socket
 	for _, ev := range []*event{first, second, other} {
 		m.add(ev)
 	}
@@ -222,7 +224,7 @@ func TestMailboxLetsMessagesOfASocketInOneByOne(t *testing.T) {
 	m.waiting.pop()
 	m.began(first)
 	m.ended(first)
-	lost := &event{}
+	lost := newEvent(events.Request, nil)
 	m.precede([]*event{lost})
 	if got := m.takeAll(); !slices.Equal(got, []*event{lost, other, second}) {
 		t.Errorf("takeAll returns %d events, want the lost socket's, the other one and the second message", len(got))

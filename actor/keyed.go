@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -88,10 +89,16 @@ func (l keyLookup) find() (*idempotency.Answer, error) {
 	act.mu.Lock()
 	call := act.writes.Keyed.Find(key.Text)
 	act.mu.Unlock()
-	if call != nil {
+	key.Spent = nil
+	switch {
+	case call == nil:
+	case call.State == writebuffer.CallReleased:
+		return nil, nil
+	case call.State == writebuffer.CallAborted:
+		return l.compare(call.Key.Fingerprint, nil, ErrPartiallyApplied)
+	default:
 		return l.compare(call.Key.Fingerprint, call.Answer, ErrKeyInProgress)
 	}
-	key.Spent = nil
 	record, ok, err := act.host.store.Keyed(act.target.ID, key.Text)
 	switch {
 	case err != nil:

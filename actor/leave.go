@@ -29,7 +29,8 @@ const (
 // runs by then would be cut off. It returns when no call is under way and the outputs
 // of all have left; new ones wait from then on until Stay, or the next SetOwnership,
 // and are refused if the shard is gone. A call that takes longer than until ctx ends
-// is not waited for, nor is anything but calls that takes longer than half a second.
+// is not waited for, nor is an alarm that takes longer than half a second. Socket messages and
+// closes count as calls, because a handler that has had an effect is not run again.
 func (s *Shards) Leave(ctx context.Context, shard uint32) {
 	if s.fault.Has(fault.HastyLeave) {
 		return
@@ -39,9 +40,11 @@ func (s *Shards) Leave(ctx context.Context, shard uint32) {
 		patient, cancel = context.WithDeadline(ctx, end.Add(-shutWait))
 	}
 	defer cancel()
+	returned := make(chan struct{})
+	defer close(returned)
 	for {
 		s.await(patient, shard, openLook, func(busy []*activation) []*activation {
-			return slices.DeleteFunc(busy, func(act *activation) bool { return !takesLong(act) })
+			return slices.DeleteFunc(busy, func(act *activation) bool { return !takesLong(act, returned) })
 		})
 		if s.empty(ctx, shard) || patient.Err() != nil {
 			return
@@ -124,13 +127,59 @@ func (s *Shards) enter(caller context.Context, object record.ID, client bool, cl
 	}
 }
 
-// takesLong reports whether a call of an activation has run, or waited for its turn,
-// for long.
-func takesLong(act *activation) bool {
-	return act.any(
-		func(ev *event) bool { return ev.kind == events.Request && time.Since(ev.progress.began) >= shutWait },
-		func(ev *event) bool { return ev.kind == events.Request && time.Since(ev.progress.posted) >= shutWait },
-	)
+// awaitHandover keeps the handler of a socket event from starting while its shard is about to
+// move. It returns ErrEnded if the shard has moved.
+func (s *Shards) awaitHandover(ctx context.Context, ev *event) error {
+	act := ev.act
+	for {
+		var wait <-chan struct{}
+		act.mu.Lock()
+		if socket := act.sockets.byConn[ev.source.conn]; socket != nil {
+			wait, socket.paused = socket.paused, nil
+		}
+		if wait == nil {
+			wait = s.bars(act.target.ID, true)
+		}
+		postponed := wait != nil && !act.host.work.isClosing()
+		if ev.progress.postponed {
+			ev.progress.began = time.Now()
+		}
+		ev.progress.postponed = postponed
+		act.mu.Unlock()
+		if !postponed {
+			return nil
+		}
+		err := act.state.Yield(ctx, func() {
+			select {
+			case <-wait:
+			case <-ctx.Done():
+			case <-act.host.work.closing:
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// blocksHandover reports whether the next owner might not run the event's handler again.
+func (ev *event) blocksHandover() bool {
+	return ev.kind == events.Request || (ev.kind == events.Message || ev.kind == events.Close) && !ev.progress.postponed
+}
+
+// takesLong reports whether a handler of the activation has run, or a request has waited, for
+// shutWait. It pauses the sockets of such handlers until resume is closed: otherwise a client that
+// keeps sending slow messages would never leave a moment for the handover.
+func takesLong(act *activation, resume <-chan struct{}) bool {
+	slow := func(ev *event) bool { return ev.blocksHandover() && time.Since(ev.progress.began) >= shutWait }
+	act.mu.Lock()
+	for ev := range act.gate.open.all() {
+		if slow(ev) && ev.source.socket != nil {
+			ev.source.socket.paused = resume
+		}
+	}
+	act.mu.Unlock()
+	return act.any(slow, func(ev *event) bool { return ev.kind == events.Request && time.Since(ev.progress.posted) >= shutWait })
 }
 
 // underWay reports whether something of an activation is under way that Leave waits for since the
@@ -139,7 +188,7 @@ func takesLong(act *activation) bool {
 func underWay(act *activation, shut time.Time) (waits, outside bool) {
 	counts := func(ev *event) bool {
 		began := ev.progress.began
-		return ev.kind == events.Request || ev.kind != events.Task && began.Before(shut) && time.Since(began) < shutWait
+		return ev.blocksHandover() || ev.isFirst() && !ev.progress.postponed && began.Before(shut) && time.Since(began) < shutWait
 	}
 	waits = act.any(counts, func(ev *event) bool { return ev.kind == events.Request })
 	outside = act.any(func(ev *event) bool { return ev.progress.outside && counts(ev) }, func(*event) bool { return false })

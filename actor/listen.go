@@ -42,13 +42,8 @@ func (c *ClientSocket) wakeListener() {
 	l.posted = true
 	c.mu.Unlock()
 
-	next := Pending{ev: &event{kind: events.Task, act: c.act}}
-	c.act.mu.Lock()
-	if !c.act.life.ended {
-		c.act.gate.park(next.ev, l.section.live())
-	}
-	c.act.mu.Unlock()
-	next.Resume(func(ctx context.Context) {
+	scope := Scope{act: c.act, inv: &invocation{trigger: events.Task, completed: true}, section: l.section}
+	scope.Post(func(ctx context.Context) {
 		m, _, err := c.next()
 		l.hear(ctx, m, err)
 		c.mu.Lock()

@@ -39,7 +39,7 @@ func (m *mailbox) full(size int64, most int) <-chan struct{} {
 
 // add takes in an event that did not begin.
 func (m *mailbox) add(ev *event) {
-	if l := m.lanes[ev.source.conn]; l == nil || !l.paused {
+	if l := m.lanes[ev.source.conn]; l == nil || !l.paused || !ev.isFirst() {
 		m.events++
 		m.bytes += ev.size
 	}

@@ -58,7 +58,7 @@ func (act *activation) multicastLocked(ev *event, message *record.Frame, opt Bro
 			gateways = append(gateways, gateway)
 		}
 	}
-	if act.writes.Unsealed() && !act.roomLocked(growth) {
+	if act.retainsFramesLocked() && !act.roomLocked(growth) {
 		return ErrBatchTooLarge
 	}
 	for i, gateway := range gateways {

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"context"
 	"math"
 
@@ -16,20 +17,39 @@ func (act *activation) emitLocked(o output) {
 	act.outputs.queue.push(o)
 }
 
-// emitSealed seals the event's writes and adds an output that waits for them
-// and for nothing later. acts says that it is an effect in itself.
-func (act *activation) emitSealed(ctx context.Context, acts bool, send func(err error)) error {
-	ev, err := act.sealFor(ctx)
+// emit queues an output behind the writes made so far. It does not seal the batch, so the output
+// also waits for the writes that follow before the next yield point. sideEffect says that sending
+// it is an outgoing call.
+func (act *activation) emit(ctx context.Context, sideEffect bool, send func(err error)) error {
+	act.mu.Lock()
+	defer act.pumpAndUnlock()
+	ev, err := act.enterLocked(ctx)
 	if err != nil {
 		return err
 	}
-	act.mu.Lock()
-	defer act.pumpAndUnlock()
-	if act.life.ended {
-		return ErrEnded
+	if ev.effects.whole() {
+		return ErrInTransaction
 	}
-	act.emitLocked(output{ev: ev, acts: acts, send: send})
+	if sideEffect {
+		ev.beginSideEffectLocked()
+	}
+	act.emitLocked(output{ev: ev, acts: sideEffect, send: send})
 	return nil
+}
+
+// yieldUntilCommitted opens the input gate, waits for the output gate, and then runs f.
+func (act *activation) yieldUntilCommitted(ctx context.Context, sideEffect bool, f func() error) error {
+	released := make(chan error, 1)
+	err := act.emit(ctx, sideEffect, func(err error) { released <- err })
+	if err != nil {
+		return err
+	}
+	ended := act.state.Yield(ctx, func() {
+		if err = <-released; err == nil {
+			err = f()
+		}
+	})
+	return cmp.Or(ended, err)
 }
 
 // pumpAndUnlock releases the outputs that may leave, in order, then mu, and takes a settled

@@ -217,12 +217,11 @@ func TestAnOutputWaitsForNoLaterWrite(t *testing.T) {
 		b.Committer.Step(1)
 		b.wantBody(call, "the stream", "a")
 
-		// The call leaves after a; its answer comes while b is not committed.
+		// Starting a call is not a yield point, so a and b are one batch.
 		call = b.begin("/call", "")
-		b.Committer.Step(1)
 		synctest.Wait()
 		if n := b.Committer.Waiting(); n != 1 {
-			t.Fatalf("%d batches wait, want the second one", n)
+			t.Fatalf("%d batches wait, want 1", n)
 		}
 		if call.Over() {
 			t.Error("the answer left before b was committed")

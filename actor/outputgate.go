@@ -50,7 +50,7 @@ func (g *outputGate) next(committed uint64) step {
 // take returns the first output, which is to be sent now.
 func (g *outputGate) take() output {
 	o := g.queue.pop()
-	o.ev.effects.outside = o.ev.effects.outside || o.acts
+	o.ev.escaped = o.ev.escaped || o.acts
 	return o
 }
 
@@ -108,7 +108,7 @@ func (g *outputGate) drop(current uint64) (dropped []output) {
 		if g.lost.covers(o.dep) || o.dep >= current {
 			dropped = append(dropped, o)
 		} else {
-			o.ev.effects.outside = o.ev.effects.outside || o.acts
+			o.ev.escaped = o.ev.escaped || o.acts
 			g.queue.push(o)
 		}
 	}

@@ -4,12 +4,13 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 func TestOutputsLeaveInOrderWhenTheirBatchIsCommitted(t *testing.T) {
 	var g outputGate
-	ev := &event{}
+	ev := newEvent(events.Request, nil)
 	wantStep := func(when string, committed uint64, l loss, want step) {
 		t.Helper()
 		g.lost = l
@@ -38,11 +39,11 @@ func TestOutputsLeaveInOrderWhenTheirBatchIsCommitted(t *testing.T) {
 
 func TestOutputsOfUnsealedWritesAreDropped(t *testing.T) {
 	var g outputGate
-	stays, goes := &event{}, &event{}
+	stays, goes := newEvent(events.Request, nil), newEvent(events.Request, nil)
 	g.queue.push(output{dep: 3, ev: stays, acts: true})
 	g.queue.push(output{dep: 4, ev: goes, acts: true})
-	if dropped := g.drop(4); len(dropped) != 1 || dropped[0].ev != goes || goes.effects.outside || !stays.effects.outside {
-		t.Errorf("drop = %d outputs, effects %v and %v, want the one of the current batch", len(dropped), stays.effects.outside, goes.effects.outside)
+	if dropped := g.drop(4); len(dropped) != 1 || dropped[0].ev != goes || goes.escaped || !stays.escaped {
+		t.Errorf("drop = %d outputs, effects %v and %v, want the one of the current batch", len(dropped), stays.escaped, goes.escaped)
 	}
 	if !g.lose(errors.New("lost"), 2) || g.lose(errors.New("lost again"), 3) {
 		t.Error("a loss is news once, or the later batches are not lost with the first")

@@ -3,8 +3,6 @@ package actor
 import (
 	"context"
 	"time"
-
-	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
 // MaxPending is how much pending work an object may have at a time, see [State.Pending].
@@ -32,7 +30,7 @@ func (s *State) Pending(ctx context.Context) (*Pending, error) {
 	if act.gate.parked >= MaxPending {
 		return nil, ErrTooMuchPending
 	}
-	ev := &event{kind: events.Task, act: act, root: by.origin()}
+	ev := by.running().continuation(act)
 	act.gate.park(ev, sectionOf(ctx).live())
 	return &Pending{ev: ev}, nil
 }
@@ -86,7 +84,7 @@ func (p *Pending) Await(ctx context.Context) error {
 	}
 	ev.progress.shares, act.gate.shared = true, true
 	act.mu.Unlock()
-	if _, err := act.leave(ctx, false); err != nil {
+	if _, err := act.leave(ctx); err != nil {
 		return err
 	}
 	select {
@@ -131,9 +129,9 @@ func (g *gate) share(batch uint64) {
 		}
 		g.shared = true
 		if batch == 0 {
-			ev.effects.outside = true
-		} else if ev.effects.batch == 0 {
-			ev.effects.batch = batch
+			ev.escaped = true
+		} else {
+			ev.addBatch(batch)
 		}
 	}
 }

@@ -110,10 +110,11 @@ func TestALateRefusalOfAProof(t *testing.T) {
 		"/write": put,
 	}.serve}.class()
 	inBubble(t, class, func(b *bubble) {
-		outside.open()
-		b.get("/read")
+		effect := b.begin("/effect", "")
 		b.Committer.HoldProofs()
-		read, effect := b.begin("/read", ""), b.begin("/effect", "")
+		read := b.begin("/read", "")
+		outside.open()
+		synctest.Wait()
 		wrote := b.begin("/write?key=k", "v") // its commit would prove it, but it keeps its place
 		want(t, "calls that are over before the proof", read.Over() || effect.Over() || wrote.Over(), false)
 		b.Committer.Unproved(record.ErrNotOwner)

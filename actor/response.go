@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -57,6 +58,10 @@ func (w *responseWriter) WriteHeader(status int) {
 func (w *responseWriter) Write(p []byte) (int, error) {
 	w.act.mu.Lock()
 	ev, err := w.act.enterLocked(w.ctx)
+	limit := answerBufferBytes
+	if w.act.writes.Unsealed() { // a flush would split the handler's writes into two batches
+		limit = MaxBatchBytes
+	}
 	w.act.mu.Unlock()
 	switch {
 	case err != nil:
@@ -71,7 +76,7 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 	if ev.key != nil && len(w.buffer)+len(p) > idempotency.MaxAnswerBytes {
 		return 0, w.tooLarge()
 	}
-	over := len(w.buffer) > 0 && len(w.buffer)+len(p) > answerBufferBytes
+	over := len(w.buffer) > 0 && len(w.buffer)+len(p) > limit
 	if over && ev.key == nil && !ev.effects.whole() { // a transaction keeps its batch open
 		if err := w.FlushError(); err != nil {
 			return 0, err
@@ -113,7 +118,7 @@ func (w *responseWriter) room(n int) error {
 	if full == nil {
 		return nil
 	}
-	ev, err := w.act.leave(w.ctx, false)
+	ev, err := w.act.leave(w.ctx)
 	if err != nil {
 		return err
 	}
@@ -162,11 +167,33 @@ func (w *responseWriter) emit(end bool) {
 	if w.act.life.ended {
 		return // the event was told
 	}
-	if end && w.ev.key != nil {
+	switch {
+	case !end || w.ev.key == nil:
+	case p.status == http.StatusServiceUnavailable && !w.ev.applied && !w.act.writes.ChangesObject():
+		w.act.writes.ReleaseCall(w.ev.key.Text) // 503 tells the client to retry
+	default:
 		kept := idempotency.Answer{Status: p.status, Header: p.header, Body: p.body}
 		w.act.writes.AnswerCall(w.ev.key.Text, kept.Append(nil))
 	}
 	w.act.emitLocked(output{ev: w.ev, send: func(err error) { w.release(p, err) }})
+}
+
+// abort fails the response of a handler that has panicked with http.ErrAbortHandler. Its writes
+// are committed and the activation continues. abort reports false if the panic has interrupted
+// something that must run to its end.
+func (w *responseWriter) abort() bool {
+	act, ev := w.act, w.ev
+	act.mu.Lock()
+	defer act.pumpAndUnlock()
+	if act.gate.enter(ev) != nil || ev.progress.block > 0 || w.accepted {
+		return false
+	}
+	if ev.key != nil {
+		act.writes.AbortCall(ev.key.Text)
+	}
+	failure := act.fault("handler aborted its response", http.ErrAbortHandler.Error(), "")
+	act.emitLocked(output{ev: ev, send: func(err error) { w.answer.fail(cmp.Or(err, failure)) }})
+	return true
 }
 
 func (w *responseWriter) release(p part, err error) {

@@ -30,7 +30,7 @@ func (w *responseWriter) resume(r *http.Request) bool {
 		if resumed, retry := w.tryResume(r); !retry || waited >= replayWait {
 			return resumed
 		}
-		ev, err := w.act.leave(w.ctx, false)
+		ev, err := w.act.leave(w.ctx)
 		if err == nil {
 			time.Sleep(replayPoll)
 			err = ev.comeBack()

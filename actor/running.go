@@ -33,7 +33,7 @@ func (ev *event) run() (next *event) {
 			next = nil
 		}
 	}()
-	if ev.caller.skip == nil || !ev.caller.skip() {
+	if !ev.isFirst() || ev.caller.skip == nil || !ev.caller.skip() {
 		ev.body(&eventContext{ev: ev, done: act.life.done}, ev)
 	}
 	returned = true
@@ -84,6 +84,13 @@ func (ev *event) abnormal(p any) {
 // finish ends the event: its batch is sealed and the gate goes on.
 func (ev *event) finish() (next *event) {
 	act := ev.act
+	if ev.kind == events.Close {
+		act.mu.Lock()
+		if !act.life.ended {
+			act.markAppliedLocked(ev.invocation)
+		}
+		act.mu.Unlock()
+	}
 	act.seal(ev)
 	act.mu.Lock()
 	ev.concludeLocked()
@@ -98,6 +105,7 @@ func (ev *event) finish() (next *event) {
 
 func (ev *event) overLocked() {
 	host := ev.act.host
+	ev.completed = ev.completed || ev.isFirst()
 	ev.restLocked()
 	host.work.begun(ev, -1)
 	if ev.act.gate.over(ev) {
@@ -180,18 +188,18 @@ func (ev *event) report(ran time.Duration, expired bool) {
 	act.host.events.Reported(act.class.name)
 }
 
-// fate is effects.fate for a caller without the lock.
+// fate is invocation.outcome for a caller without the lock.
 func (ev *event) fate(cause error) error {
 	ev.act.mu.Lock()
 	defer ev.act.mu.Unlock()
-	return ev.effects.fate(cause, ev.act.outputs.lost)
+	return ev.outcome(cause, ev.act.outputs.lost)
 }
 
-// tell lets the event's caller know, once, that no answer will come.
-func (ev *event) tell(err error) {
-	ev.act.mu.Lock()
-	fail := ev.caller.take()
-	ev.act.mu.Unlock()
+// fail tells the caller of an invocation, at most once, that there will be no result.
+func (act *activation) fail(inv *invocation, err error) {
+	act.mu.Lock()
+	fail := inv.caller.take()
+	act.mu.Unlock()
 	if fail != nil {
 		fail(err)
 	}

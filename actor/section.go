@@ -14,11 +14,12 @@ const MaxBlocks = 64
 // it. It may span many events. Sections that begin in one are its inner ones: while one of these
 // is open the outer one rests, like the object itself. It is guarded by activation.mu.
 type section struct {
-	outer *section // nil: it began in none
-	inner int      // open ones that began in it
-	over  bool
-	by    *event      // that began it
-	limit *time.Timer // ends the activation
+	outer    *section // nil: it began in none
+	inner    int      // open ones that began in it
+	over     bool
+	by       *event      // that began it
+	culprits attribution // blamed if it fails
+	limit    *time.Timer // ends the activation
 }
 
 // live returns the innermost section that is open, of this one and those around it; nil: none.
@@ -31,6 +32,7 @@ func (s *section) live() *section {
 
 func (s *section) depth() (depth int) {
 	for ; s != nil; s = s.outer {
+		s.outer = s.outer.live()
 		depth++
 	}
 	return depth
@@ -138,6 +140,7 @@ func (s *State) Block(ctx context.Context) (inside context.Context, end func(err
 		return nil, nil, ErrTooManyBlocks
 	}
 	begun := act.gate.mailbox.begin(ev, outer)
+	begun.culprits = ev.attributionLocked()
 	begun.limit = time.AfterFunc(blockTimeout, func() {
 		act.endSection(begun, fmt.Errorf("a section that blocks the object took too long: %w", ErrHandlerTimeout))
 	})
@@ -152,10 +155,9 @@ func (act *activation) endSection(s *section, failure error) {
 		return
 	}
 	if failure != nil {
-		s.over = true
 		act.mu.Unlock()
 		s.by.countFailure()
-		act.breakOff(failure)
+		act.reset(failure, s.culprits)
 		return
 	}
 	if started := act.gate.mailbox.end(s); started != nil {

@@ -19,7 +19,7 @@ func TestLeaveShutsTheDoorWhileCallsEnd(t *testing.T) {
 		s.activations = someActivations(new([]*activation), class)
 		s.activations.shardOf = s.of
 		act := mustBegin(t, s.activations, class, 1)
-		act.gate.open.add(&event{kind: events.Request, progress: progress{began: time.Now()}})
+		act.gate.open.add(&event{invocation: new(invocation), kind: events.Request, progress: progress{began: time.Now()}})
 		closing := make(chan struct{})
 		entered := make(chan error)
 		go func() {

@@ -28,8 +28,9 @@ type Socket struct {
 	conn       record.SocketID // by which the client is reached: id, until the client resumes its session by another one
 	session    record.Session  // zero: the client has none
 	attachment []byte
-	number     uint64 // of the last message of conn that took effect
-	recorded   uint64 // the highest number in a batch; a later message may still have to run again
+	number     uint64          // of the last message of conn that took effect
+	paused     <-chan struct{} // holds back new messages until closed; see Shards.Leave
+	recorded   uint64          // the highest number in a batch; a later message may still have to run again
 	closed     bool
 	superseded int32 // earlier connections that are still draining
 }
@@ -180,7 +181,7 @@ func (s *State) Broadcast(ctx context.Context, message Message, opt BroadcastOpt
 		}
 	}
 	gateways := act.sockets.gateways()
-	if act.writes.Unsealed() && !act.roomLocked(writebuffer.FrameGrowth(&frame, len(gateways))) {
+	if act.retainsFramesLocked() && !act.roomLocked(writebuffer.FrameGrowth(&frame, len(gateways))) {
 		return ErrBatchTooLarge
 	}
 	for _, gateway := range gateways {
@@ -256,7 +257,7 @@ func (s *Socket) Send(ctx context.Context, message Message) error {
 			return record.ErrOverloaded
 		}
 		frame := record.Frame{Kind: record.FrameMessage, Socket: s.conn, Message: message.Kind, Data: bytes.Clone(message.Data)}
-		if s.act.writes.Unsealed() && !s.act.roomLocked(writebuffer.FrameGrowth(&frame, 1)) {
+		if s.act.retainsFramesLocked() && !s.act.roomLocked(writebuffer.FrameGrowth(&frame, 1)) {
 			return ErrBatchTooLarge
 		}
 		s.act.frameLocked(ev, s.conn.Gateway(), frame)

@@ -322,7 +322,7 @@ func TestMessagesOfOneSocketComeOneByOne(t *testing.T) {
 		message: func(ctx context.Context, s *actor.State, socket *actor.Socket, text string) error {
 			d.add("%s", text)
 			if text == "slow" {
-				err := gate.outside(ctx, s)
+				err := s.Yield(ctx, gate.wait)
 				d.add("slow-end")
 				return err
 			}

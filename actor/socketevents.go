@@ -58,7 +58,7 @@ func handleClose(ctx context.Context, ev *event, id record.SocketID, info CloseI
 		return
 	}
 	ev.source.socket = socket
-	socket.removeLocked()
+	socket.hideLocked() // recorded with the first effect, so that an interrupted close is redelivered
 	object := made(act.object)
 	act.mu.Unlock()
 	if errorer, ok := object.(SocketErrorer); ok && cause != nil {

@@ -14,7 +14,7 @@ type lane struct {
 
 // admit reports whether ev may be queued for the gate now; otherwise its lane keeps it.
 func (l *lanes) admit(ev *event) bool {
-	if ev.source.conn == (record.SocketID{}) {
+	if !ev.isFirst() || ev.source.conn == (record.SocketID{}) {
 		return true
 	}
 	if busy, ok := (*l)[ev.source.conn]; ok {
@@ -31,7 +31,7 @@ func (l *lanes) admit(ev *event) bool {
 // next returns the event that follows ev, which is over, in its lane.
 func (l *lanes) next(ev *event) *event {
 	busy, ok := (*l)[ev.source.conn]
-	if !ok {
+	if !ok || !ev.isFirst() {
 		return nil
 	}
 	if follower := busy.waiting.pop(); follower != nil {
@@ -50,7 +50,7 @@ func (l *lanes) takeAll(queued []*event) []*event {
 			continue // it comes back from an outside wait, and learns from life.done
 		}
 		all = append(all, ev)
-		if busy, ok := (*l)[ev.source.conn]; ok {
+		if busy, ok := (*l)[ev.source.conn]; ok && ev.isFirst() {
 			all = append(all, busy.waiting.takeAll()...)
 		}
 	}

@@ -91,11 +91,12 @@ func (s *Sockets) Take(ctx context.Context, a record.Arrival) error {
 	if hold == nil && a.Socket.Gateway() == s.loop.start { // the gateways of clients count theirs
 		hold = func(n int64) { h.ledger.Add(membudget.Objects, n) }
 	}
-	ev := &event{
-		kind: events.Message, size: int64(len(a.Message.Data)), hold: hold, caller: caller{fail: a.Lost},
-		source: source{conn: a.Socket, number: a.Number},
-	}
+	ev := newEvent(events.Message, a.Lost)
+	ev.size, ev.hold, ev.source = int64(len(a.Message.Data)), hold, source{conn: a.Socket, number: a.Number}
 	ev.body = func(ctx context.Context, ev *event) {
+		if h.shards.awaitHandover(ctx, ev) != nil {
+			return // the gateway redelivers the message
+		}
 		if a.Stale != nil && a.Stale() {
 			ev.act.mu.Lock()
 			ev.source.acked = true // it is not acknowledged
@@ -125,6 +126,9 @@ func (s *Sockets) CloseSocket(c record.Closing) error {
 	ev := s.closeEvent(c.Object, c.Socket, c.Info, c.Cause)
 	tell := ev.body
 	ev.body = func(ctx context.Context, ev *event) {
+		if s.host.shards.awaitHandover(ctx, ev) != nil {
+			return // the gateway redelivers the close
+		}
 		if c.Stale != nil && c.Stale() {
 			ev.act.mu.Lock()
 			ev.source.acked = true // it is not reported as ended
@@ -196,9 +200,9 @@ func (s *Sockets) notTold(object record.ID, socket record.SocketID, info CloseIn
 }
 
 func (s *Sockets) closeEvent(object record.ID, socket record.SocketID, info CloseInfo, cause error) *event {
-	ev := &event{kind: events.Close, source: source{conn: socket}}
+	ev := newEvent(events.Close, func(error) { s.notTold(object, socket, info) })
+	ev.source.conn = socket
 	ev.body = func(ctx context.Context, ev *event) { handleClose(ctx, ev, socket, info, cause) }
-	ev.caller.fail = func(error) { s.notTold(object, socket, info) }
 	return ev
 }
 

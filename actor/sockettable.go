@@ -2,6 +2,7 @@ package actor
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor/record"
@@ -86,6 +87,19 @@ func (t *socketTable) depart(id record.SocketID, batch, committed uint64) {
 		done++
 	}
 	t.departing = append(t.departing[done:], departure{id, batch})
+}
+
+// unrecorded is the batch of a departure that no batch records yet.
+const unrecorded = math.MaxUint64
+
+// recordDeparture assigns a batch to the latest departure of a connection.
+func (t *socketTable) recordDeparture(id record.SocketID, batch uint64) {
+	for i, d := range slices.Backward(t.departing) {
+		if d.id == id {
+			t.departing[i].batch = batch
+			return
+		}
+	}
 }
 
 // isDeparting reports whether a connection is ended by a batch that is not committed

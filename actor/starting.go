@@ -28,7 +28,8 @@ type starting struct {
 // activation starts. The caller holds activations.mu.
 func newStarting(act, prev *activation, waiting []*event) *starting {
 	s := &starting{act: act, prev: prev, unlocked: act.host.activations.locks[act.target.ID]}
-	s.event = &event{kind: events.Start, act: act, body: s.construct}
+	s.event = newEvent(events.Start, nil)
+	s.event.act, s.event.body = act, s.construct
 	s.clears = slices.ContainsFunc(waiting, func(ev *event) bool { return ev.kind == events.ClearQuarantine })
 	act.host.work.add(1)
 	act.host.work.begun(s.event, 1)

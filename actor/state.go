@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"runtime"
 
-	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -37,27 +36,27 @@ func (s *State) Storage() *Storage { return &Storage{act: s.act} }
 // Log returns a logger whose lines name the object.
 func (s *State) Log() *slog.Logger { return s.act.log() }
 
-// Outside runs f with the gate open: other events of the object run meanwhile,
-// and everything that the event wrote so far becomes durable on its own. In f
-// the methods of storage, sockets and stubs return ErrNoGate. Outside returns f's
-// error, or ErrEnded if the activation ended meanwhile. In a call with an
-// Idempotency-Key f runs only when it is durable that the call has started, so
-// that no retry runs it again.
+// Outside runs f, which calls an external service, with the input gate open: other events run
+// meanwhile, and storage, sockets and stubs return ErrNoGate in f.
+//
+// f starts when all earlier writes have committed, together with the idempotency key or message
+// number of the invocation, so neither a retry nor a redelivery runs f again. Outside returns the
+// error of f, or ErrEnded if the activation has ended. For waits without side effects use
+// [State.Yield].
 func (s *State) Outside(ctx context.Context, f func(ctx context.Context) error) error {
-	if ev := eventOf(ctx); ev != nil && ev.key != nil {
-		if err := s.Storage().Sync(ctx); err != nil {
-			return err
-		}
-	}
-	ev, err := s.act.leave(ctx, true)
+	return s.act.yieldUntilCommitted(ctx, true, func() error { return f(ctx) })
+}
+
+// Yield runs wait with the input gate open, without waiting for earlier writes to commit. wait
+// must have no side effects: it may sleep, compute or read. A message whose handler has only
+// yielded is redelivered after a failover. Yield returns ErrEnded if the activation has ended.
+func (s *State) Yield(ctx context.Context, wait func()) error {
+	ev, err := s.act.leave(ctx)
 	if err != nil {
 		return err
 	}
-	err = f(ctx)
-	if back := ev.comeBack(); back != nil {
-		return errors.Join(err, back)
-	}
-	return err
+	wait()
+	return ev.comeBack()
 }
 
 // BlockConcurrencyWhile runs f while no other event of the object runs, not even
@@ -100,13 +99,14 @@ func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) erro
 	act.mu.Lock()
 	by, err := act.enterLocked(ctx)
 	if err == nil {
-		by.effects.outside = true
+		by.escaped = true
 	}
 	act.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	ev := &event{kind: events.Task, body: func(ctx context.Context, _ *event) { f(ctx) }}
+	ev := by.running().continuation(act)
+	ev.body = func(ctx context.Context, _ *event) { f(ctx) }
 	if _, err = act.post(ev); errors.Is(err, errPostEnded) {
 		return ErrEnded
 	}
@@ -142,7 +142,25 @@ func (s *State) Suspend(ctx context.Context, wait func()) error {
 // Break ends the activation from any goroutine, as one that finds the object's state broken: what was sealed is
 // still committed, callers get an ErrAborted that wraps reason, and the next event starts a new
 // activation. A handler that runs goes on without its storage. Sockets stay open.
-func (s *State) Break(reason error) { s.act.breakOff(reason) }
+//
+// The handler that holds the input gate counts as failed. Other messages and alarms are redelivered.
+func (s *State) Break(reason error) {
+	var culprits attribution
+	s.act.mu.Lock()
+	if holder := s.act.gate.holder; holder != nil {
+		culprits = holder.attributionLocked()
+	}
+	s.act.mu.Unlock()
+	s.act.reset(reason, culprits)
+}
+
+// Interrupt ends the activation from any goroutine, for a reason that is not the object's fault.
+// It acts like a failover: requests are rejected or have an unknown outcome, messages that have
+// had no effect are redelivered, and an alarm runs again without using a retry.
+func (s *State) Interrupt(reason error) {
+	s.act.log().Warn("activation interrupted", "reason", reason)
+	s.act.end(errInterrupted, nil)
+}
 
 // AbortOptions say how Abort ends the activation.
 type AbortOptions struct {
@@ -153,6 +171,9 @@ type AbortOptions struct {
 // Abort ends the activation at once: what the event wrote since its last outside
 // wait is dropped, callers get an error, the next event starts a new activation.
 // It does not return; deferred functions run, and cannot stop it. Sockets stay open.
+//
+// An object can delete itself with [Storage.DeleteAll] and Abort: the writes are committed if no
+// key or row was written after DeleteAll.
 func (s *State) Abort(ctx context.Context, opt AbortOptions) {
 	act := s.act
 	ev := eventOf(ctx)
@@ -164,12 +185,14 @@ func (s *State) Abort(ctx context.Context, opt AbortOptions) {
 		runtime.Goexit()
 	}
 	act.log().Warn("an object aborted its activation", "reason", fmt.Sprint(opt.Reason))
-	if opt.DropAlarm {
-		act.mu.Lock()
-		if run := act.writes.Alarm.Running(); run != nil {
-			run.GiveUp()
-		}
-		act.mu.Unlock()
+	act.mu.Lock()
+	if run := act.writes.Alarm.Running(); run != nil && opt.DropAlarm {
+		run.GiveUp()
+	}
+	deletesItself := act.gate.enter(ev) == nil && !ev.effects.whole() && act.writes.EndsEmpty()
+	act.mu.Unlock()
+	if deletesItself {
+		act.seal(ev)
 	}
 	act.end(aborted(opt.Reason), ev)
 	runtime.Goexit()

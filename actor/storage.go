@@ -183,32 +183,21 @@ func (s *Storage) DeleteAll(ctx context.Context) error {
 	return nil
 }
 
-// Sync returns when all writes that the object made before the call are
-// durable. It is an outside wait.
+// Sync returns when all earlier writes of the object have committed. It is a yield point.
 func (s *Storage) Sync(ctx context.Context) error {
-	durable := make(chan error, 1)
-	if err := s.act.emitSealed(ctx, false, func(err error) { durable <- err }); err != nil {
-		return err
-	}
-	ev, err := s.act.leave(ctx, false)
-	if err != nil {
-		return err
-	}
-	err = <-durable
-	if back := ev.comeBack(); back != nil {
-		return back
-	}
-	return err
+	return s.act.yieldUntilCommitted(ctx, false, func() error { return nil })
 }
 
-// Emit has f called when all writes that the object made before are durable, and it is proved that
-// this node still owned the object after the call: the moment at which an answer would leave.
-// So it is for whatever else lets the world know of these writes. It seals the event's writes and is no outside
-// wait. f must not block; it gets an error, which says what is known of the event, if that moment will never
-// come. Emit counts as something that the event did outside, since f is free to do it.
-func (s *Storage) Emit(ctx context.Context, f func(err error)) error {
-	return s.act.emitSealed(ctx, true, f)
+// OnSync is Sync with a callback, and is not a yield point. f must not block, and must have no
+// effect outside the object: use [Storage.Emit] for that.
+func (s *Storage) OnSync(ctx context.Context, f func(err error)) error {
+	return s.act.emit(ctx, false, f)
 }
+
+// Emit calls f when a response written now would be sent: all earlier writes have committed and
+// this node is confirmed as the owner. It counts as an outgoing call, and is not a yield point. f
+// must not block. If the writes are lost, f gets the outcome of the invocation.
+func (s *Storage) Emit(ctx context.Context, f func(err error)) error { return s.act.emit(ctx, true, f) }
 
 func (s *Storage) getTagged(ctx context.Context, key string) ([]byte, bool, error) {
 	if err := checkKey(key); err != nil {

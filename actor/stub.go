@@ -73,8 +73,8 @@ func (s *Stub) Do(ctx context.Context, r *http.Request) (*http.Response, error) 
 	return call.Response(ctx)
 }
 
-// Start starts a call. It seals the event's writes; the call leaves when they
-// are durable. The URL's host means nothing; path, query, header and body reach
+// Start starts a call. It is not a yield point: if the handler has written, the call leaves
+// when the writes up to the next yield point have committed. The URL's host means nothing; path, query, header and body reach
 // the object. A body whose length is known, up to 1 MiB, is read now; another one
 // is read while the object reads it, on another goroutine.
 func (s *Stub) Start(ctx context.Context, r *http.Request) (*Call, error) {
@@ -97,7 +97,7 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket record.SocketI
 		act: s.act, target: s.target, sequence: s.sequence, socket: socket, request: inner, whole: whole, pump: pump,
 		answer: newAnswer(),
 	}
-	err = s.act.emitSealed(ctx, true, c.send)
+	err = s.act.emit(ctx, true, c.send)
 	if err != nil {
 		c.close()
 		return nil, err

@@ -180,7 +180,7 @@ func (c *Call) response(head part, err error, left <-chan struct{}, wait func(fu
 
 // outside runs f with the gate open.
 func (c *Call) outside(ctx context.Context, f func()) error {
-	ev, err := c.act.leave(ctx, false)
+	ev, err := c.act.leave(ctx)
 	if err != nil {
 		return err
 	}

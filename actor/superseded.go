@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
@@ -92,7 +91,7 @@ func (s *Socket) requestCloseLocked(unreachable time.Duration) {
 	if s.closed || act.life.ended {
 		return
 	}
-	act.emitLocked(output{ev: &event{kind: events.Task, act: act}, send: func(err error) {
+	act.emitLocked(output{ev: act.systemEvent(), send: func(err error) {
 		if err == nil {
 			s.requestClose(unreachable)
 		}

@@ -61,7 +61,7 @@ func (act *activation) awaitSaved() error {
 // they are tried again by themselves, at a pace of their own.
 func (ev *event) countFailure() {
 	act, now := ev.act, time.Now()
-	strike := ev.kind != events.Alarm && act.host.quarantines.failed(act.target.ID, now)
+	strike := ev.trigger != events.Alarm && act.host.quarantines.failed(act.target.ID, now)
 	if !strike && !act.host.fault.Has(fault.EarlyStrike) {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -24,7 +25,7 @@ func (s *suspicion) store(t *testing.T, outcome error) record.Poison {
 
 func TestAnObjectIsMarkedWhileAHandlerRunsForLong(t *testing.T) {
 	var s suspicion
-	long, other := &event{}, &event{}
+	long, other := newEvent(events.Request, nil), newEvent(events.Request, nil)
 	mark := record.Poison{Class: "C", Marked: 3, Since: 5}
 	if s.mark(long, mark) || s.suspect != nil {
 		t.Error("an object is marked before it is judged")
@@ -52,7 +53,7 @@ func TestAnObjectIsMarkedWhileAHandlerRunsForLong(t *testing.T) {
 func TestAShardThatIsGivenAwayLeavesNoMarks(t *testing.T) {
 	for _, stuck := range []bool{false, true} {
 		var s suspicion
-		long := &event{}
+		long := newEvent(events.Request, nil)
 		s.judge(record.Poison{}, record.Poison{})
 		s.mark(long, record.Poison{Marked: 3})
 		s.store(t, nil)
@@ -63,7 +64,7 @@ func TestAShardThatIsGivenAwayLeavesNoMarks(t *testing.T) {
 		if s.yield(keeps); s.dirty() == stuck {
 			t.Errorf("a handler that is stuck (%v) keeps its mark: %v", stuck, !s.dirty())
 		}
-		if s.mark(&event{}, record.Poison{Marked: 3}) {
+		if s.mark(newEvent(events.Request, nil), record.Poison{Marked: 3}) {
 			t.Error("another handler is marked")
 		}
 	}

@@ -79,7 +79,7 @@ func (w *work) begun(ev *event, n int64) {
 // drop ends an event that was posted and did not begin.
 func (w *work) drop(ev *event, cause error) {
 	w.count(ev, -1)
-	if ev.caller.fail != nil {
+	if ev.isFirst() && ev.caller.fail != nil {
 		ev.caller.fail(cause)
 	}
 }

@@ -13,7 +13,7 @@ import (
 func TestWorkEndsInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWork()
-		call, task := &event{kind: events.Request}, &event{kind: events.Task}
+		call, task := newEvent(events.Request, nil), newEvent(events.Task, nil)
 		w.count(call, 1)
 		w.count(task, 1)
 		if !w.close() || w.close() || !w.isClosing() {
@@ -50,7 +50,8 @@ func TestWorkDropsWhatDidNotBegin(t *testing.T) {
 	w := newWork()
 	var held int64
 	var told error
-	ev := &event{kind: events.Message, size: 7, hold: func(n int64) { held += n }, caller: caller{fail: func(err error) { told = err }}}
+	ev := newEvent(events.Message, func(err error) { told = err })
+	ev.size, ev.hold = 7, func(n int64) { held += n }
 	w.count(ev, 1)
 	if held != 7 || w.pending.Load() != 1 {
 		t.Errorf("a posted message counts as %d events with %d bytes, want 1 with 7", w.pending.Load(), held)

@@ -2,6 +2,7 @@ package idempotency
 
 import (
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/binary"
 	"fmt"
 	"net/http"
@@ -39,8 +40,24 @@ func HasKey(r *http.Request, socket record.SocketID) bool {
 	case http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete:
 		return len(r.Header[headerKey]) > 0 && socket == record.SocketID{}
 	default:
-		return false
+		keys := r.Header[headerKey]
+		return len(keys) > 0 && strings.HasPrefix(keys[0], derivedPrefix) && socket == record.SocketID{}
 	}
+}
+
+// derivedPrefix starts the keys that Derive makes. They count with every HTTP method, because
+// programs often change an object with GET.
+const derivedPrefix = "derived:"
+
+// Derive gives call, which is made on behalf of a request with key k, a key of its own. name must
+// identify the call within that request, and be the same when the request is retried. A call for
+// which the program has chosen another key keeps it.
+func (k *Key) Derive(call *http.Request, name string) {
+	if own, ok := parse(call.Header.Get(headerKey)); ok && own != k.Text {
+		return
+	}
+	sum := sha256.Sum256([]byte(k.Text + "\x00" + name))
+	call.Header.Set(headerKey, derivedPrefix+base64.RawURLEncoding.EncodeToString(sum[:]))
 }
 
 // KeyOf returns the key of a call, nil if it has none.

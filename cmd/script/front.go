@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/objects/js"
+	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
 // front returns what answers a client's request: nil for one that is for an object of a
@@ -118,7 +119,12 @@ func (r *release) serve(w http.ResponseWriter, request *http.Request, objects js
 	r.calls.RLock()
 	defer r.calls.RUnlock()
 	if !r.closed {
-		r.script.ServeWorker(w, request, objects)
+		if err := r.script.ServeWorker(w, request, objects); err != nil {
+			p := problem.Of(err)
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(p.Status)
+			_, _ = w.Write(problem.Answer{Error: problem.Detail{Code: p.Code, Message: p.Message}}.JSON())
+		}
 	}
 	return !r.closed
 }

@@ -139,11 +139,13 @@ func (e *remoteError) value(vm *engine.VM) engine.Value {
 func (o *object) failStub(w http.ResponseWriter, method string, err error) {
 	thrown := thrownOf(err)
 	told := remoteError{Name: thrown.Name, Message: thrown.Message, Overloaded: errors.Is(err, ErrBusy)}
+	status := http.StatusServiceUnavailable // which releases an idempotency key
 	if !told.Overloaded {
+		status = http.StatusInternalServerError
 		o.class.script.report(o.origin(), method, err)
 	}
 	body, _ := json.Marshal(told) // strings and a bool
 	w.Header().Set(headerResult, resultException)
-	w.WriteHeader(http.StatusInternalServerError)
+	w.WriteHeader(status)
 	_, _ = w.Write(body) // it fails only if the caller has gone
 }

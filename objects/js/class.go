@@ -20,7 +20,6 @@ type class struct {
 	script *Script
 	name   string
 	number int  // among the script's targets
-	alarm  bool // it has an alarm()
 	alone  bool // each object has a VM of its own
 
 	privateTables []string

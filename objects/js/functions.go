@@ -35,7 +35,7 @@ func (a arguments) at(i int) engine.Value {
 func (v *vm) hostFunctions() engine.Value {
 	functions := v.js.Object()
 	for _, group := range []map[string]objectFunction{
-		storageFunctions(), sqlFunctions(), transactionFunctions(), gateFunctions(), socketFunctions(),
+		storageFunctions(), sqlFunctions(), exclusiveFunctions(), gateFunctions(), socketFunctions(),
 	} {
 		for name, f := range group {
 			functions.Set(name, v.js.Function(name, 0, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
@@ -44,12 +44,15 @@ func (v *vm) hostFunctions() engine.Value {
 					return engine.Undefined(), err
 				}
 				value, err := f(o, args[1:])
+				if errors.Is(err, actor.ErrBatchTooLarge) && o.exclusives.inTransaction() {
+					return value, engine.RangeError("A transaction cannot write more than %d bytes.", actor.MaxBatchBytes)
+				}
 				return value, hostError(err)
 			}))
 		}
 	}
 	for name, f := range map[string]func(args arguments) (engine.Value, error){
-		"missing": missing, "hold": v.hold, "stub": v.newStub, "id": v.idOf, "file": v.file,
+		"missing": missing, "hold": v.hold, "stub": v.newStub, "id": v.idOf, "file": v.file, "writeFailed": v.writeFailed,
 		"opaque": func(args arguments) (engine.Value, error) {
 			v.js.Opaque(args.at(0), args.at(1).Text())
 			return engine.Undefined(), nil
@@ -113,12 +116,12 @@ func hostError(err error) error {
 		return nil
 	case errors.Is(err, actor.ErrEnded), errors.Is(err, actor.ErrNoGate):
 		return engine.Abort(err)
+	case errors.Is(err, actor.ErrBatchTooLarge): // programs written for workerd do not expect it, and would commit half a turn
+		return engine.Abort(err)
 	case errors.Is(err, actor.ErrKey):
 		return engine.RangeError("Keys cannot be empty, larger than %d bytes, or have lone surrogates.", actor.MaxKeyBytes)
 	case errors.Is(err, actor.ErrValueTooLarge), errors.Is(err, engine.ErrTooLarge):
 		return engine.RangeError("Values cannot be larger than %d bytes.", actor.MaxValueBytes)
-	case errors.Is(err, actor.ErrTooManyKeys):
-		return engine.RangeError("Maximum number of keys is %d.", actor.MaxKeysPerCall)
 	case errors.Is(err, actor.ErrBadID):
 		return engine.TypeError("Invalid Durable Object ID: must be 64 hex digits that this namespace has made")
 	case errors.Is(err, actor.ErrBadName):

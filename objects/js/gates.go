@@ -1,7 +1,6 @@
 package js
 
 import (
-	"context"
 	"errors"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -9,7 +8,7 @@ import (
 )
 
 func gateFunctions() map[string]objectFunction {
-	return map[string]objectFunction{"abort": abort, "sync": synchronize, "block": block, "unblock": unblock}
+	return map[string]objectFunction{"abort": abort, "sync": synchronize}
 }
 
 // abort ends the activation. It does not return: the engine ends the JavaScript of the turn,
@@ -53,7 +52,7 @@ func synchronize(o *object, _ arguments) (engine.Value, error) {
 	}
 	promise, resolve, reject := o.vm.js.Promise()
 	reject.Free()
-	work.Emit(func(error) { // a loss ends the activation, and nobody waits any more
+	err = o.state.Storage().OnSync(o.vm.turn.ctx, func(error) { // a loss ends the activation, and nobody waits any more
 		work.Resume(func(ended error) {
 			if ended == nil {
 				done, _ := resolve.Call(engine.Undefined()) // it throws nothing
@@ -62,40 +61,11 @@ func synchronize(o *object, _ arguments) (engine.Value, error) {
 			resolve.Free()
 		})
 	})
-	return promise, nil
-}
-
-// section is a stretch of blockConcurrencyWhile: no event of the object runs but what began in it.
-type section struct {
-	outer  context.Context // of what comes after it
-	end    func(error)
-	over   bool
-	failed error
-}
-
-func block(o *object, _ arguments) (engine.Value, error) {
-	t := o.vm.turn
-	inside, end, err := o.state.Block(t.ctx)
 	if err != nil {
-		return engine.Undefined(), err
+		work.Drop()
+		free([]engine.Value{promise, resolve})
 	}
-	o.sections = append(o.sections, section{outer: t.ctx, end: end})
-	t.ctx = inside
-	return engine.Number(float64(len(o.sections) - 1)), nil
-}
-
-// unblock ends a section. One that began in it, and goes on, keeps it open.
-func unblock(o *object, args arguments) (engine.Value, error) {
-	s := &o.sections[args.at(0).Int()]
-	s.over = true
-	if !args.at(1).Truth() {
-		s.failed = o.class.script.reset(o.origin(), "blockConcurrencyWhile", thrown(args.at(2)))
-	}
-	for last := len(o.sections) - 1; last >= 0 && o.sections[last].over; last-- {
-		o.sections[last].end(o.sections[last].failed)
-		o.sections = o.sections[:last]
-	}
-	return engine.Undefined(), nil
+	return promise, err
 }
 
 // emit hands what the turn has written to streams to the output gate.

@@ -23,7 +23,9 @@ type invocation struct {
 	// Fixed once it has begun.
 	vm      *vm
 	objects Objects
-	ctx     context.Context // ends with the invocation
+	own     scope
+	keyed   *idempotentCalls // nil if the request has no idempotency key
+	ctx     context.Context  // ends with the invocation
 	cancel  context.CancelFunc
 
 	account account // changed only in turns
@@ -147,6 +149,9 @@ func (c *invocation) call(ctx context.Context, target known, r *http.Request, se
 		context.AfterFunc(signal, cancel)
 	}
 	err = target.(Object).Start(ctx, r, func(response *http.Response, err error) { //nolint:errcheck // Workers resolve to nothing else
+		if c.keyed != nil {
+			c.keyed.observe(err)
+		}
 		if c.enqueue(readAnswer(c.ctx, r, response, err).to(settle)) {
 			c.runResumed()
 		}

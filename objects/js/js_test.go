@@ -130,8 +130,7 @@ func TestStorageRefuses(t *testing.T) {
 		`storage.put("k", () => 1)`:                     "DataCloneError",
 		`storage.put("x".repeat(2049), 1)`:              "RangeError: Keys cannot be",
 		`storage.put("k", "x".repeat(3 << 20))`:         "RangeError: Values cannot be larger than 2097152 bytes.",
-		`storage.get(Array(129).fill("k"))`:             "RangeError: Maximum number of keys is 128.",
-		`storage.get(Array(1e4).fill("k".repeat(1e6)))`: "RangeError: Maximum number of keys is 128.",
+		`storage.get(Array(1e4).fill("k".repeat(1e6)))`: "RangeError: The keys of one call cannot be larger",
 		`storage.list({limit: 0})`:                      "TypeError: List limit must be positive.",
 		`storage.list({start: "a", startAfter: "a"})`:   "TypeError: list() cannot be called with both",
 		`storage.setAlarm(0)`:                           "TypeError: setAlarm() cannot be called with an alarm time <= 0",
@@ -172,7 +171,7 @@ func TestTransactions(t *testing.T) {
 				await txn.put("a", 1); await storage.transaction(async (inner) => { await inner.put("b", 2) }); throw new Error("no");
 			}).catch(() => {});
 			return (await storage.list()).size`: `0`,
-		`return storage.transaction(async () => { await new Promise(() => {}) }).catch((e) => e.message)`: `"The callback of transaction() waits for something that never comes. It was rolled back."`,
+		`return storage.transaction(async () => { await new Promise(() => {}) }).catch((e) => e.message)`: `"The transaction was rolled back: its callback may await only storage operations."`,
 		`try { storage.transactionSync(() => { storage.put("k", 1); throw new Error("no") }) } catch {}
 			return [(await storage.list()).size, storage.transactionSync(() => 7)]`: `[0,7]`,
 		`return storage.transaction(() => new Promise((r) => setTimeout(r, 1))).catch((e) => e.name)`: `"TypeError"`,

@@ -226,23 +226,13 @@ func (v *vm) inspectClass(name string) (*class, error) {
 		return nil, err
 	}
 	defer constructor.Free()
-	prototype, err := constructor.Get("prototype")
-	if err != nil {
-		return nil, err
-	}
-	defer prototype.Free()
-	alarm, err := prototype.Get("alarm")
-	if err != nil {
-		return nil, err
-	}
-	defer alarm.Free()
 	private, err := privateTables(constructor)
 	if err != nil {
 		return nil, fmt.Errorf("js: class %s: %w", name, err)
 	}
 	s := v.script
 	return &class{
-		script: s, name: name, number: s.target("", name), alarm: alarm.Type() == engine.TypeFunction, privateTables: private,
+		script: s, name: name, number: s.target("", name), privateTables: private,
 		alone: slices.ContainsFunc(s.bundle.Objects, func(b bundle.Binding) bool { return b.Class == name && b.OwnVM }),
 	}, nil
 }

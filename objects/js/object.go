@@ -20,15 +20,15 @@ type object struct {
 	state *actor.State
 	this  engine.Value
 
-	account      account
-	sections     []section // that are open, each in the one before
-	transactions transactions
-	database     *sqlite.DB // nil: not used yet
-	sockets      socketTable
-	works        works
-	sending      sending
-	waiting      int  // handlers whose promise is not settled
-	doubted      bool // the VM is about to look whether they hang
+	account    account
+	exclusives exclusives
+	postponed  map[actor.Scope][]engine.Job // see postpone; changed in any turn of the VM
+	database   *sqlite.DB                   // nil: not used yet
+	sockets    socketTable
+	works      works
+	sending    sending
+	waiting    int  // handlers whose promise is not settled
+	doubted    bool // the VM is about to look whether they hang
 }
 
 // books implements party.
@@ -39,20 +39,34 @@ func (o *object) run(ctx context.Context, f func() error) error {
 	return patiently(func() error { return o.try(ctx, f) })
 }
 
-// try runs f as a turn of the object, or returns ErrBusy. If the turn takes more than it may, the activation ends.
+// try runs f as a turn of the object, or returns ErrBusy. A turn that exceeds a limit ends the
+// activation, before any of its writes are sealed.
 func (o *object) try(ctx context.Context, f func() error) error {
+	own := o.state.Scope(ctx)
 	err := o.vm.do(ctx, o, func() error {
 		o.sockets.dropUnconnected()
 		err := f()
-		if drained := o.vm.js.Drain(); drained != nil {
+		if drained := o.exclusives.drain(o.vm); drained != nil {
 			return drained
 		}
-		err = errors.Join(err, o.transactions.finish(o.vm), o.sending.flush(o))
+		if lost := o.vm.turn.checkWrites(); lost != nil {
+			return lost
+		}
+		err = errors.Join(err, o.sending.flush(o))
 		o.emit()
+		for _, invocation := range o.vm.turn.completed {
+			invocation.Complete(ctx)
+		}
 		return err
 	})
-	if errors.Is(err, ErrCPU) || errors.Is(err, ErrMemory) || errors.Is(err, engine.ErrBroken) {
-		o.state.Break(err)
+	for _, fatal := range [...]error{ErrCPU, ErrMemory, engine.ErrBroken, actor.ErrBatchTooLarge, errLostWrite} {
+		if errors.Is(err, fatal) {
+			o.state.Break(err)
+			return err
+		}
+	}
+	if o.state.Scope(ctx) != own {
+		own.Enter(ctx)
 	}
 	return err
 }
@@ -83,7 +97,7 @@ func (o *object) hold(ctx context.Context) (release func(), err error) {
 }
 
 // fail implements party.
-func (o *object) fail(cause error) { o.state.Break(cause) }
+func (o *object) fail(cause error) { o.state.Interrupt(cause) }
 
 // failed reports the error of a handler that has no caller, and returns it for package actor. nil stays nil.
 func (o *object) failed(event string, err error) error {
@@ -101,6 +115,7 @@ func (o *object) End(error) {
 			f(errEnded)
 		}
 		o.sockets.free()
+		o.exclusives.free()
 		o.this.Free()
 	})
 	o.vm.part(o)
@@ -110,12 +125,15 @@ func (o *object) End(error) {
 // is read in the turn in which it comes. The gate is open while the handler waits for the outside.
 // After ErrBusy it has not run.
 func (o *object) handle(ctx context.Context, event string, start func(settled) error, take func(engine.Value) error) error {
-	c := &outcome{}
+	c, own := &outcome{}, o.state.Scope(ctx)
 	err := o.try(ctx, func() error {
 		o.account.open(event)
 		return start(func(value engine.Value, err error) {
 			if err == nil && take != nil {
 				err = take(value)
+			}
+			if t := o.vm.turn; t.party == party(o) { // a hung handler may be detected in any turn
+				t.completed = append(t.completed, own)
 			}
 			c.settle(err)
 		})

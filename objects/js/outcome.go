@@ -67,9 +67,12 @@ func (v *vm) call(function, this engine.Value, args []engine.Value, settled sett
 // await waits for a promise, which it takes over. Any other value is its own result.
 func (v *vm) await(promise engine.Value, settled settled) error {
 	defer promise.Free()
+	own := v.turn.scope
 	if err := v.js.Drain(); err != nil {
 		return err
 	}
+	v.turn.enter(own) // the jobs may have belonged to other invocations
+	v.js.SetOwner(v.turn.owner())
 	state, value := promise.State()
 	defer value.Free()
 	switch state {

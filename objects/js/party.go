@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
@@ -13,6 +14,11 @@ type party interface { //nolint:interfacebloat // it is all in which the two dif
 	books() *account
 	// origin says who it is.
 	origin() Origin
+	// scope returns the owner of the continuations that a turn with that context registers.
+	scope(ctx context.Context) *scope
+	// postpone arranges for a continuation to run in a later turn of the party. It is called in a turn
+	// of another party, and reports false if that one is to run it.
+	postpone(s *scope, job engine.Job) bool
 	// begin registers work outside of the VM; ctx is that of the turn.
 	begin(ctx context.Context, what string) (web.Work, error)
 	// resolve returns the object that has a name, or else an ID, or else one that never was.
@@ -23,6 +29,6 @@ type party interface { //nolint:interfacebloat // it is all in which the two dif
 	suspend(ctx context.Context, wait func()) error
 	// hold keeps it alive until release is called, in a turn.
 	hold(ctx context.Context) (release func(), err error)
-	// fail ends it. The caller is in no turn.
+	// fail ends it for a reason that is not its fault. The caller is in no turn.
 	fail(cause error)
 }

@@ -91,7 +91,7 @@ func (ws *works) end() (finish []func(error)) {
 
 // begin implements party.
 func (o *object) begin(ctx context.Context, what string) (web.Work, error) {
-	if len(o.transactions.open) > 0 {
+	if o.exclusives.inTransaction() {
 		return nil, engine.TypeError("Nothing may be waited for in a transaction but storage, and this is %s.", what)
 	}
 	pending, err := o.state.Pending(ctx)
@@ -124,13 +124,16 @@ func (w *work) Drop() {
 }
 
 // Resume implements web.Work.
-func (w *work) Resume(finish func(ended error)) {
+func (w *work) Resume(finish func(ended error)) { w.resume(w.pending.Resume, finish) }
+
+// resume runs finish in the event that post queues.
+func (w *work) resume(post func(func(context.Context)), finish func(ended error)) {
 	o := w.object
 	if !o.works.resumed(w, finish) {
 		o.vm.later(func() { finish(errEnded) })
 		return
 	}
-	w.pending.Resume(func(ctx context.Context) {
+	post(func(ctx context.Context) {
 		if !o.works.remove(w) {
 			return
 		}

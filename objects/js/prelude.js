@@ -19,6 +19,25 @@ export default function (host) {
 		}
 	}
 
+	// failWrite rejects the promise of a write. If nothing handles that, the object is reset.
+	function failWrite(error) {
+		host.writeFailed(error);
+		return reject.call(Promise, error);
+	}
+
+	// write is settle for an operation that changes storage.
+	function write(f) {
+		try {
+			return resolve.call(Promise, f());
+		} catch (error) {
+			return failWrite(error);
+		}
+	}
+
+	// exclusively runs f when no other code of the object is runnable, and no other transaction or
+	// critical section is in its way.
+	const exclusively = (object, f) => then.call(new Promise((start) => host.enqueue(object, start)), f);
+
 	function toMap(pairs) {
 		const map = new Map();
 		for (let i = 0; i < pairs.length; i += 2) map.set(pairs[i], pairs[i + 1]);
@@ -71,9 +90,9 @@ export default function (host) {
 			try {
 				if (typeof key === "string" && value !== undefined) return host.promisePut(this.#use("put()"), key, value);
 			} catch (error) {
-				return reject.call(Promise, error);
+				return failWrite(error);
 			}
-			return settle(() => {
+			return write(() => {
 				const object = this.#use("put()");
 				if (typeof key !== "object" || key === null) return put(object, key, value);
 				if (value !== undefined && typeof value !== "object") {
@@ -90,7 +109,7 @@ export default function (host) {
 		}
 
 		delete(key) {
-			return settle(() => {
+			return write(() => {
 				const object = this.#use("delete()");
 				if (isArray(key)) return host.deleteMany(object, key.map(String));
 				return remove(object, key);
@@ -106,7 +125,7 @@ export default function (host) {
 		}
 
 		setAlarm(time) {
-			return settle(() => {
+			return write(() => {
 				const object = this.#use("setAlarm()");
 				const at = time instanceof Date ? time.getTime() : Number(time);
 				if (!(at > 0)) throw new TypeError("setAlarm() cannot be called with an alarm time <= 0");
@@ -115,7 +134,7 @@ export default function (host) {
 		}
 
 		deleteAlarm() {
-			return settle(() => host.deleteAlarm(this.#use("deleteAlarm()")));
+			return write(() => host.deleteAlarm(this.#use("deleteAlarm()")));
 		}
 	}
 
@@ -297,7 +316,7 @@ export default function (host) {
 		}
 
 		deleteAll() {
-			return settle(() => host.deleteAll(this.#object));
+			return write(() => host.deleteAll(this.#object));
 		}
 
 		sync() {
@@ -309,14 +328,14 @@ export default function (host) {
 		transaction(callback) {
 			return settle(() => {
 				if (typeof callback !== "function") throw new TypeError("transaction() wants a function.");
-				return new Promise((resolve, reject) => {
-					const run = () => transact(this.#object, callback, reject);
-					// Not resolve(run()): Go could not refuse it any more.
-					host.transact(this.#object, () => void then.call(settle(run), resolve, reject));
-				});
+				return exclusively(this.#object, () => new Promise((resolve, reject) => {
+					// Not resolve(transact(...)): Go must remain able to reject the promise.
+					then.call(transact(this.#object, callback, reject), resolve, reject);
+				}));
 			});
 		}
 
+		// As in workerd, only the synchronous part of an async callback is in the transaction.
 		transactionSync(callback) {
 			if (typeof callback !== "function") throw new TypeError("transactionSync() wants a function.");
 			const object = this.#object;
@@ -324,9 +343,6 @@ export default function (host) {
 			let ok = false;
 			try {
 				const value = callback();
-				if (typeof value?.then === "function") {
-					throw new TypeError("transactionSync() wants a function that returns no promise: what it did is rolled back.");
-				}
 				ok = true;
 				return value;
 			} finally {
@@ -356,7 +372,7 @@ export default function (host) {
 	}
 
 	const stubs = stubClasses(host);
-	const state = stateClasses(host, { settle, section, DurableObjectStorage, DurableObjectId: stubs.DurableObjectId });
+	const state = stateClasses(host, { settle, section, exclusively, DurableObjectStorage, DurableObjectId: stubs.DurableObjectId });
 	for (const type of [
 		stubs.DurableObjectId, stubs.DurableObjectNamespace, stubs.DurableObjectStub, state.DurableObjectState, DurableObjectStorage,
 		DurableObjectTransaction,

@@ -11,18 +11,19 @@ import (
 type sending struct {
 	message actor.Message
 	to      []*actor.Socket
-	round   int // of the sockets that get this message
+	scope   *scope // of the sender
+	round   int    // of the sockets that get this message
 }
 
 func (s *sending) add(to *socket, message actor.Message) error {
 	again := to.round == s.round // it may not get the same message once for twice
-	if len(s.to) > 0 && (again || s.message.Kind != message.Kind || !bytes.Equal(s.message.Data, message.Data)) {
+	if len(s.to) > 0 && (again || s.scope != to.vm.turn.scope || s.message.Kind != message.Kind || !bytes.Equal(s.message.Data, message.Data)) {
 		if err := s.flush(to.owner); err != nil {
 			return err
 		}
 	}
 	if len(s.to) == 0 {
-		s.message = message
+		s.message, s.scope = message, to.vm.turn.scope
 		s.round++
 	}
 	s.to, to.round = append(s.to, to.live), s.round
@@ -35,6 +36,9 @@ func (s *sending) flush(o *object) error {
 		return nil
 	}
 	to := s.to
-	s.to = nil
+	t := o.vm.turn
+	defer t.enter(t.scope)
+	t.enter(s.scope)
+	s.to, s.scope = nil, nil
 	return hostError(o.state.Broadcast(o.vm.turn.ctx, s.message, actor.BroadcastOptions{Only: to}))
 }

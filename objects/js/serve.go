@@ -80,7 +80,7 @@ func (o *object) fetch(caller context.Context, w http.ResponseWriter, r *http.Re
 // outside returns what runs a read with the gate open.
 func (o *object) outside(ctx context.Context) func(read func()) error {
 	return func(read func()) error {
-		return o.state.Outside(ctx, func(context.Context) error { read(); return nil })
+		return o.state.Yield(ctx, read)
 	}
 }
 

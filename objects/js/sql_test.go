@@ -78,7 +78,7 @@ func sqlFacts() map[string]string {
 				thrown(() => storage.transactionSync(async () => add("promise"))).slice(0, 9),
 				await storage.transaction(async () => { add("later"); await storage.get("k"); throw new Error("no") }).catch((e) => e.message)];
 			add("last");
-			return [told, run("SELECT a FROM t").raw().toArray().flat(), [...storage.kv.list()].map(([k]) => k)]`: `[[7,"RangeError: no","TypeError","no"],["kept","last"],["kept","last"]]`,
+			return [told, run("SELECT a FROM t").raw().toArray().flat(), [...storage.kv.list()].map(([k]) => k)]`: `[[7,"RangeError: no","nothing","no"],["kept","promise","last"],["kept","last","promise"]]`,
 		`run("CREATE TABLE t (a)"); const before = storage.sql.databaseSize; await storage.deleteAll();
 			return [before, storage.sql.databaseSize, thrown(() => run("SELECT * FROM t"))]`: `[8192,0,"Error: no such table: t: SQLITE_ERROR"]`,
 		`run("CREATE TABLE p (id PRIMARY KEY); CREATE TABLE c (id REFERENCES p DEFERRABLE INITIALLY DEFERRED)");

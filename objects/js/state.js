@@ -1,5 +1,5 @@
 // What handlers get as ctx, the classes that programs extend, and the ways by which Go enters a program.
-function stateClasses(host, { settle, section, DurableObjectStorage, DurableObjectId }) {
+function stateClasses(host, { settle, section, exclusively, DurableObjectStorage, DurableObjectId }) {
 	const { Promise, WebSocketRequestResponsePair } = globalThis;
 	const { resolve } = Promise;
 	const { isArray } = Array;
@@ -33,8 +33,10 @@ function stateClasses(host, { settle, section, DurableObjectStorage, DurableObje
 			return settle(() => {
 				if (typeof callback !== "function") throw new TypeError("blockConcurrencyWhile() wants a function.");
 				const object = this.#object;
-				const number = host.block(object);
-				return section(callback, (ok, error) => host.unblock(object, number, ok, error));
+				return exclusively(object, () => {
+					const id = host.block(object);
+					return section(callback, (ok, error) => host.unblock(object, id, ok, error));
+				});
 			});
 		}
 

@@ -1,6 +1,7 @@
 package js
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -32,15 +33,16 @@ func getMany(o *object, args arguments) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	if len(keys) > actor.MaxKeysPerCall {
-		return engine.Undefined(), actor.ErrTooManyKeys
-	}
 	slices.Sort(keys)
 	var entries []actor.Entry
+	size := 0
 	for _, key := range slices.Compact(keys) {
 		value, ok, err := actor.GetStructured(o.vm.turn.ctx, o.state.Storage(), key)
 		if err != nil {
 			return engine.Undefined(), err
+		}
+		if size += len(value); size > actor.MaxListBytes {
+			return engine.Undefined(), engine.RangeError("One get() cannot return more than %d bytes.", actor.MaxListBytes)
 		}
 		if ok {
 			entries = append(entries, actor.Entry{Key: key, Value: value})
@@ -81,9 +83,6 @@ func putMany(o *object, args arguments) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	if len(pairs)/2 > actor.MaxKeysPerCall {
-		return engine.Undefined(), actor.ErrTooManyKeys
-	}
 	tx, err := o.state.Storage().Begin(o.vm.turn.ctx)
 	if err != nil {
 		return engine.Undefined(), err
@@ -106,8 +105,35 @@ func deleteMany(o *object, args arguments) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	existed, err := o.state.Storage().DeleteMany(o.vm.turn.ctx, keys)
+	existed := 0
+	err = o.state.Storage().Transaction(o.vm.turn.ctx, func(ctx context.Context, tx *actor.Transaction) error {
+		for chunk := range slices.Chunk(keys, actor.MaxKeysPerCall) {
+			n, err := tx.DeleteMany(ctx, chunk)
+			if existed += n; err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 	return engine.Number(float64(existed)), err
+}
+
+// writeFailed notes the error with which the promise of a write is rejected; see turn.checkWrites.
+func (v *vm) writeFailed(args arguments) (engine.Value, error) {
+	t := v.turn
+	t.failedWrites = append(t.failedWrites, failedWrite{args.at(0).Dup(), t.scope})
+	return engine.Undefined(), nil
+}
+
+// handlesAlarms reports whether the instance has an alarm handler, which may be a class field.
+// While the constructor runs that is not known yet.
+func (o *object) handlesAlarms() bool {
+	if o.this.IsUndefined() {
+		return true
+	}
+	handler, _ := o.this.Get("alarm") // undefined if a getter throws
+	defer handler.Free()
+	return handler.Type() == engine.TypeFunction
 }
 
 func list(o *object, args arguments) (engine.Value, error) {
@@ -157,7 +183,7 @@ func getAlarm(o *object, _ arguments) (engine.Value, error) {
 }
 
 func setAlarm(o *object, args arguments) (engine.Value, error) {
-	if !o.class.alarm {
+	if !o.handlesAlarms() {
 		return engine.Undefined(), &engine.Error{
 			Name:    "Error",
 			Message: "Your Durable Object class must have an alarm() handler in order to call setAlarm()",
@@ -171,22 +197,25 @@ func deleteAlarm(o *object, _ arguments) (engine.Value, error) {
 	return engine.Undefined(), o.state.Storage().DeleteAlarm(o.vm.turn.ctx)
 }
 
-// texts returns an array of keys or tags. It copies no more than it takes to see that they are too many, or one is too long.
+// texts copies an array of keys or tags. Their total size is limited, because the array may hold
+// one large string many times.
 func texts(array engine.Value) ([]string, error) {
 	length, err := array.Get("length")
 	if err != nil {
 		return nil, err
 	}
-	items := make([]string, min(length.Int(), actor.MaxKeysPerCall+1))
-	for i := range items {
+	const stringOverhead = 16
+	var items []string
+	size := 0
+	for i := range int(length.Int()) {
 		item, err := array.Index(i)
 		if err != nil {
 			return nil, err
 		}
-		items[i] = item.Text()
+		items = append(items, item.Text())
 		item.Free()
-		if len(items[i]) > actor.MaxKeyBytes {
-			break
+		if size += stringOverhead + len(items[i]); size > actor.MaxBatchBytes {
+			return nil, engine.RangeError("The keys of one call cannot be larger than %d bytes in total.", actor.MaxBatchBytes)
 		}
 	}
 	return items, nil

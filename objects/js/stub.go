@@ -54,18 +54,24 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 	}
 	var r *http.Request
 	var err error
-	read := v.result
-	switch method := args.at(0); {
-	case method.IsUndefined():
+	read, name := v.result, fetchMethod
+	if !args.at(0).IsUndefined() {
+		name = args.at(0).Text()
+	}
+	switch {
+	case args.at(0).IsUndefined():
 		r, err = v.fetchRequest(args.at(1), args.at(2))
 	case s.native:
-		r, err = v.typedRequest(method.Text(), args.at(1))
+		r, err = v.typedRequest(name, args.at(1))
 		read = v.typedResult
 	default:
-		r, err = v.rpcRequest(method.Text(), args.at(1))
+		r, err = v.rpcRequest(name, args.at(1))
 	}
 	if err != nil {
 		return engine.Undefined(), err
+	}
+	if c, ok := s.owner.(*invocation); ok && c.keyed != nil {
+		c.keyed.assignKey(s.target.ID(), name, r)
 	}
 	return s.start(r, read)
 }

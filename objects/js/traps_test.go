@@ -51,10 +51,3 @@ func TestJobsOfAnEndedTurnAreDropped(t *testing.T) {
 	calling(t, `end() { queueMicrotask(() => { globalThis.ran = true }); this.ctx.abort() }`,
 		`await stub.end().catch(() => {}); return globalThis.ran ?? false`, `false`)
 }
-
-// What follows a promise that another object resolves runs in that one's turn, and cannot write.
-func TestASharedPromiseFailsLoudly(t *testing.T) {
-	calling(t, `resolve() { globalThis.resolve() }`, `
-		await new Promise((resolve) => { globalThis.resolve = resolve; stub.resolve() });
-		return this.storage.put("k", 1).catch((e) => e.message.slice(0, 18))`, `"Cannot perform I/O"`)
-}

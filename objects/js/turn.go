@@ -39,6 +39,7 @@ var (
 type turn struct {
 	vm      *vm
 	party   party           // nil while the script is evaluated
+	scope   *scope          // of the running code; nil without a party
 	account *account        // of the party
 	ctx     context.Context // of the event that holds the gate
 	began   time.Duration   // by the VM's clock of execution
@@ -48,6 +49,38 @@ type turn struct {
 
 	emitted   []func(error)  // see host.Emit
 	unhandled []engine.Value // reasons of rejections that nobody has listened to
+
+	failedWrites []failedWrite
+	completed    []actor.Scope // invocations whose handlers have finished
+}
+
+// failedWrite is a storage write whose promise was rejected.
+type failedWrite struct {
+	reason engine.Value
+	scope  *scope
+}
+
+// errLostWrite resets an object that would otherwise carry on as if a write had succeeded.
+var errLostWrite = errors.New("a storage write failed and the error was not handled")
+
+// checkWrites returns an error if the rejection of a write has gone unhandled.
+func (t *turn) checkWrites() error {
+	for _, w := range t.failedWrites {
+		if slices.ContainsFunc(t.unhandled, w.reason.Is) {
+			t.enter(w.scope)
+			return fmt.Errorf("%w: %s", errLostWrite, thrown(w.reason).Error())
+		}
+	}
+	return nil
+}
+
+// free releases what the turn holds in the VM.
+func (t *turn) free() {
+	for _, w := range t.failedWrites {
+		w.reason.Free()
+	}
+	free(t.unhandled)
+	t.vm.js.SetOwner(nil)
 }
 
 // interrupt is the engine's question whether to end what runs. A turn that shares its processor with others that compute also ends
@@ -91,11 +124,13 @@ func (v *vm) do(ctx context.Context, p party, f func() error) error {
 	if p == nil {
 		t.account, t.limit = &account{event: "load"}, min(v.script.runtime.cfg.CPU, loadCPU)
 	} else {
-		t.account = p.books()
+		t.account, t.scope = p.books(), p.scope(ctx)
 	}
 	v.turn = t
 	var err error
 	v.js.Turn(func() {
+		v.js.SetOwner(t.owner())
+		defer func() { t.scope = nil }() // discarding the jobs of a failed turn must not shift the blame
 		err = f()
 		if drained := t.drain(); drained != nil {
 			err = drained

@@ -103,13 +103,16 @@ func (v *vm) leave(worn error) {
 		rt.heaps.count(v, size)
 	}
 	loads, condemned := v.turn.party == nil, v.js.Condemned()
+	if errors.Is(condemned, engine.ErrBroken) && !loads { // before the next party can enter and take the blame
+		v.condemn(fmt.Errorf("the VM of the script has failed: %w", condemned), v.turn.party)
+	}
+	v.turn.free()
 	v.turn = nil
 	v.busy.Store(0)
 	<-v.lock
 	switch {
 	case loads: // whoever loads closes it after an error
 	case errors.Is(condemned, engine.ErrBroken):
-		v.condemn(fmt.Errorf("the VM of the script has failed: %w", condemned))
 	case condemned != nil && worn == nil:
 		v.vacate()
 	}
@@ -138,10 +141,12 @@ func (v *vm) vacate() {
 	v.part(nil) // there may be nobody to close it
 }
 
-// condemn ends all that live in the VM.
-func (v *vm) condemn(cause error) {
+// condemn ends all parties of the VM except the culprit, which fails with the error of its turn.
+func (v *vm) condemn(cause error, culprit party) {
 	for _, member := range v.retire() {
-		member.fail(cause)
+		if member != culprit {
+			member.fail(cause)
+		}
 	}
 }
 
@@ -149,7 +154,7 @@ func (v *vm) condemn(cause error) {
 // engine's own functions cannot be interrupted.
 func (v *vm) condemnStuck() {
 	if v.busyFor() > 2*v.script.cpu()+grace {
-		v.condemn(ErrCPU)
+		v.condemn(ErrCPU, nil)
 	}
 }
 
@@ -222,7 +227,7 @@ func (s *Script) newVM(slot *atomic.Pointer[vm]) (*vm, error) {
 	var err error
 	v.js, err = engine.New(engine.Config{
 		MemoryLimit: s.runtime.cfg.MemoryBytes, Places: s.runtime.places,
-		Interrupt: v.interrupt, Import: s.find, Unhandled: v.unhandled,
+		Interrupt: v.interrupt, Import: s.find, Unhandled: v.unhandled, Schedule: v.schedule,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("js: make a VM for %s: %w", s.bundle.Script, err)

@@ -18,23 +18,34 @@ const wholeRequest = 16 << 10
 
 // ServeWorker answers a request by the Worker: the script's default export. The values of the request's context go with
 // the calls of objects, so that a client's request for a WebSocket can be passed on.
-func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects Objects) {
-	err := s.serveWorker(w, r, objects)
-	switch {
+//
+// An Idempotency-Key of the request covers each object call that the Worker makes. If the key is
+// malformed, or the Worker fails after such a call has failed, ServeWorker writes nothing and returns
+// that error of package actor, for the caller to report.
+func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects Objects) error {
+	keyed, err := newIdempotentCalls(r)
+	if err != nil {
+		return err
+	}
+	switch err := s.serveWorker(w, r, objects, keyed); {
 	case err == nil:
 	case r.Context().Err() != nil:
 		panic(http.ErrAbortHandler) // the client has left, which is nobody's fault
+	case keyed.err() != nil:
+		return keyed.err()
 	default:
 		s.fail(w, s.origin(), err)
 	}
+	return nil
 }
 
-func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Objects) (err error) {
+func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Objects, keyed *idempotentCalls) (err error) {
 	body, err := clientBodyOf(r)
 	if err != nil {
 		return err
 	}
-	c := &invocation{objects: objects, open: 1} // its first turn
+	c := &invocation{objects: objects, keyed: keyed, open: 1} // its first turn
+	c.own.party = c
 	c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(r.Context()))
 	s.background.Add(1)
 	if err := s.join(s.workerSlot(), c, &c.vm); err != nil {
@@ -51,6 +62,12 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	response, err := c.respond(incoming(client, r, stampClient(r), body))
 	if err != nil {
 		return err
+	}
+	if response.Status == http.StatusInternalServerError && keyed.err() != nil { // frameworks turn every exception into 500
+		if response.Body.Stream != nil {
+			_ = response.Body.Stream.Close() // it is not sent
+		}
+		return keyed.err()
 	}
 	if err := writeResponse(client, w, r, response, func(read func()) error { read(); return nil }); err != nil {
 		s.report(s.origin(), fetchMethod, err)

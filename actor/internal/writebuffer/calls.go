@@ -19,7 +19,21 @@ type Call struct {
 	Key    *idempotency.Key
 	Answer []byte // encoded; nil while the call runs
 	batch  uint64 // that records the answer, once it is sealed
+	State  CallState
+
+	expires int64 // of the stored record, in Unix milliseconds; 0 if no batch has recorded the call
 }
+
+// CallState is the progress of a Call.
+type CallState uint8
+
+// The states of a Call.
+const (
+	CallRunning  CallState = iota
+	CallAnswered           // retries get the stored response
+	CallAborted            // it ended without a response, and may have had effects
+	CallReleased           // it ended without effects, so a retry runs
+)
 
 // change returns what a batch says of the call.
 func (c *Call) change(op record.KeyedOp) *record.KeyedChange {
@@ -40,8 +54,9 @@ func (k *Calls) start(key *idempotency.Key) *Call {
 
 // seal notes the batch that records an answer.
 func (k *Calls) seal(change *record.KeyedChange, batch uint64) {
-	if change.Op == record.KeyedAnswered {
-		call := k.calls[change.Key]
+	call := k.calls[change.Key]
+	call.expires = change.Expires
+	if call.State != CallRunning {
 		call.batch = batch
 		k.sealed = append(k.sealed, call)
 	}
@@ -50,7 +65,9 @@ func (k *Calls) seal(change *record.KeyedChange, batch uint64) {
 // commit forgets the calls whose answer the Store has now.
 func (k *Calls) commit(number uint64) {
 	for len(k.sealed) > 0 && k.sealed[0].batch <= number {
-		delete(k.calls, k.sealed[0].Key.Text)
+		if call := k.sealed[0]; k.calls[call.Key.Text] == call { // else a retry has taken over a released key
+			delete(k.calls, call.Key.Text)
+		}
 		k.sealed = k.sealed[1:]
 	}
 	if len(k.sealed) == 0 {

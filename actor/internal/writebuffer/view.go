@@ -19,9 +19,10 @@ type view struct {
 	wiped uint64                // newest batch that deleted everything; hides the Store until it is committed
 
 	// Of the current batch.
-	keys  []string // keys that it writes; may name one twice, or one that was rolled back
-	bytes int      // that its writes take at most when they are encoded
-	wipe  bool
+	keys     []string // keys that it writes; may name one twice, or one that was rolled back
+	bytes    int      // that its writes take at most when they are encoded
+	wipe     bool
+	modified bool // see Writes.TakeModified
 
 	undone uint32 // times that pages were taken back: what somebody has kept of them is no more true
 
@@ -86,6 +87,7 @@ func (v *view) Set(key string, value []byte) { v.set(key, value, nil) }
 
 // set is Set with what a page was before, which counts if the current batch has not written it yet.
 func (v *view) set(key string, value, base []byte) {
+	v.modified = true
 	v.bytes += v.Growth(key, value)
 	old, had := v.dirty[key]
 	now := dirtyValue{value: value, batch: v.batch, base: base, saved: old.saved}

@@ -57,12 +57,13 @@ func (w *Writes) Load(object store.ObjectRecord, empty bool, kept []*outbox.Part
 func (w *Writes) Size() int { return batchOverhead + w.bytes + w.changes.bytes + w.Frames.bytes }
 
 // Unsealed reports whether the current batch has anything in it.
-func (w *Writes) Unsealed() bool { return w.changes.key != nil || w.changesObject() }
+func (w *Writes) Unsealed() bool { return w.changes.key != nil || w.ChangesObject() }
 
-// changesObject reports whether the current batch changes the object itself.
-func (w *Writes) changesObject() bool {
+// ChangesObject reports whether the current batch changes the object itself.
+func (w *Writes) ChangesObject() bool {
 	c := &w.changes
-	return w.bytes > 0 || w.wipe || c.alarm.Op != record.AlarmKeep || len(c.sockets) > 0 || c.auto != nil || c.migrated
+	return w.bytes > 0 || w.wipe || c.alarm.Op != record.AlarmKeep || len(c.sockets) > 0 || c.auto != nil || c.migrated ||
+		len(w.Frames.current) > 0
 }
 
 // Dependency returns the batch on which an output depends that is made now: the current one if
@@ -79,6 +80,7 @@ func (w *Writes) Auto() *record.AutoReply { return w.reply }
 
 // ChangeSocket adds a change of a socket to the current batch.
 func (w *Writes) ChangeSocket(change record.SocketChange) {
+	w.modified = true
 	w.changes.sockets = append(w.changes.sockets, change)
 	w.changes.bytes += record.SocketChangeBytes(&change)
 }
@@ -91,6 +93,7 @@ func (w *Writes) CloseSocket(socket record.SocketID) {
 
 // ChangeAlarm sets or deletes the object's alarm.
 func (w *Writes) ChangeAlarm(change record.AlarmChange) {
+	w.modified = true
 	w.changes.alarm = change
 	w.Alarm.change(change)
 	if change.Op == record.AlarmDelete {
@@ -100,6 +103,7 @@ func (w *Writes) ChangeAlarm(change record.AlarmChange) {
 
 // ChangeAuto sets the object's automatic reply; nil removes it.
 func (w *Writes) ChangeAuto(reply *record.AutoReply) {
+	w.modified = true
 	w.reply = reply
 	w.changes.auto = &record.AutoChange{Reply: reply}
 	if reply == nil {
@@ -160,9 +164,39 @@ func (w *Writes) StartCall(key *idempotency.Key) {
 // AnswerCall puts the answer of a call with a request key into the current batch.
 func (w *Writes) AnswerCall(key string, answer []byte) {
 	call := w.Keyed.Find(key)
-	call.Answer = answer
+	call.Answer, call.State = answer, CallAnswered
 	w.changes.key = call.change(record.KeyedAnswered)
 }
+
+// AbortCall ends a call without a response. Its record continues to say that it has started.
+func (w *Writes) AbortCall(key string) {
+	call := w.Keyed.Find(key)
+	call.State = CallAborted
+	w.changes.key = call.change(record.KeyedStarted)
+}
+
+// ReleaseCall ends a call that had no effect, and deletes its record.
+func (w *Writes) ReleaseCall(key string) {
+	call := w.Keyed.Find(key)
+	call.State = CallReleased
+	w.changes.key = &record.KeyedChange{Op: record.KeyedExpired, Key: key, Expires: call.expires}
+}
+
+// RetainFrame adds a frame to the current batch.
+func (w *Writes) RetainFrame(gateway uint64, frame *record.Frame) {
+	w.modified = true
+	w.Frames.Keep(gateway, frame)
+}
+
+// TakeModified reports whether the object was modified since the previous call.
+func (w *Writes) TakeModified() bool {
+	modified := w.modified
+	w.modified = false
+	return modified
+}
+
+// EndsEmpty reports whether the current batch deletes all keys and pages, and writes none after that.
+func (w *Writes) EndsEmpty() bool { return w.wipe && w.bytes == 0 }
 
 // NeedsMigration returns the version of the class that has written the object, and whether that
 // is older than the one given and something of it is left.
@@ -184,11 +218,13 @@ func (w *Writes) Seal(object record.Target, version int, keyTTL time.Duration, m
 	b := &record.Batch{Object: object.ID, Alarm: c.alarm, Sockets: c.sockets, Auto: c.auto}
 	b.Frame, b.Outbox = w.Frames.seal(marks)
 	if c.key != nil {
-		c.key.Expires = time.Now().Add(keyTTL).UnixMilli()
+		if c.key.Op != record.KeyedExpired {
+			c.key.Expires = time.Now().Add(keyTTL).UnixMilli()
+		}
 		b.Keyed = append(c.spent, *c.key)
 		w.Keyed.seal(c.key, w.batch)
 	}
-	if w.changesObject() || b.Frame > 0 { // what is kept under a request key alone needs no record of the object
+	if w.ChangesObject() { // what is kept under a request key alone needs no record of the object
 		w.stored.complete(b, object.Class, object.Name, version)
 	}
 	w.take(b)
@@ -199,7 +235,7 @@ func (w *Writes) Seal(object record.Target, version int, keyTTL time.Duration, m
 // Reset forgets what the current batch has besides keys. What is left of a batch whose writes
 // were all rolled back is no reason to seal it.
 func (w *Writes) Reset() {
-	w.changes = changes{}
+	w.changes, w.modified = changes{}, false
 	w.Frames.current = nil
 	w.Frames.bytes = 0
 }

@@ -22,7 +22,7 @@ func TestWritesMakeABatchOfAllThatTheyGathered(t *testing.T) {
 	w.ChangeAuto(&record.AutoReply{Request: "ping"})
 	w.CloseSocket(record.NewSocketID(1, 1))
 	w.Frames.Keep(7, &record.Frame{Kind: record.FrameMessage, Data: []byte("hello")})
-	if !w.Unsealed() || !w.changesObject() {
+	if !w.Unsealed() || !w.ChangesObject() {
 		t.Error("there is nothing to seal")
 	}
 	if behind := w.Frames.Post(); len(behind) > 0 {
@@ -73,20 +73,19 @@ func TestATransactionIsUndoneWithItsAlarm(t *testing.T) {
 	}
 }
 
-// A frame that was made after writes which are rolled back is not kept: its batch is never sealed.
-func TestWhatIsLeftOfARolledBackBatchIsForgotten(t *testing.T) {
+// Frames take no part in transactions.
+func TestRetainedFrameSurvivesRollback(t *testing.T) {
 	w := New(membudget.New(1))
 	begun := w.BeginTransaction()
 	w.Set("k", []byte("v"))
-	w.Frames.Keep(7, &record.Frame{Kind: record.FrameMessage})
+	w.RetainFrame(7, &record.Frame{Kind: record.FrameMessage})
 	w.EndTransaction(begun, false)
-	if w.Unsealed() {
-		t.Error("there is something to seal")
+	if !w.Unsealed() {
+		t.Error("there is nothing to seal")
 	}
-	w.Reset()
-	w.Set("k", []byte("v"))
-	if behind := w.Frames.Post(); len(behind) > 0 || w.Seal(record.Target{Class: "C"}, 0, time.Hour, true).Frame != 0 {
-		t.Error("the next batch keeps the frame")
+	w.Frames.Post()
+	if b := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true); b.Frame != 1 || len(b.Writes) > 0 {
+		t.Errorf("batch has %d frames and %d writes, want only the frame", b.Frame, len(b.Writes))
 	}
 }
 
@@ -107,7 +106,7 @@ func TestARequestKeyIsKnownUntilTheStoreHasItsAnswer(t *testing.T) {
 	w := New(membudget.New(1))
 	key := &idempotency.Key{Text: "k", Spent: []record.KeyedChange{{Op: record.KeyedExpired, Key: "old"}}}
 	w.StartCall(key)
-	if !w.Unsealed() || w.changesObject() {
+	if !w.Unsealed() || w.ChangesObject() {
 		t.Error("a call that has started is nothing to seal, or changes the object")
 	}
 	started := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)

@@ -1,0 +1,199 @@
+package js
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+)
+
+// exclusives serializes the transactions and critical sections of one object.
+//
+// A callback starts only when the turn has no other microtask, as in workerd. Otherwise unrelated
+// code would run inside it. From then on only the callback's own code runs, so whatever is requested
+// while it is open is nested in it, and the open ones form a stack.
+//
+// A transaction ends in the turn in which it starts, because it may await nothing but storage. A
+// critical section may span many turns.
+type exclusives struct {
+	open    []*exclusive
+	waiting []engine.Value // functions that start a callback, requested while none was open
+	// finished holds the ends of sections until the next section has begun, so that an object does
+	// not count as started between two sections of its constructor.
+	finished []func(error)
+	lastID   int64
+}
+
+// exclusive is an open transaction or critical section.
+type exclusive struct {
+	id      int64
+	waiting []engine.Value // like exclusives.waiting, requested while this was the innermost
+
+	tx     *actor.Transaction // nil for a section
+	reject engine.Value       // rejects the promise of transaction(); undefined if there is none
+
+	end func(error) // ends a section
+}
+
+func exclusiveFunctions() map[string]objectFunction {
+	return map[string]objectFunction{
+		"enqueue": enqueueExclusive, "begin": beginTransaction, "end": endTransaction, "block": beginSection, "unblock": endSection,
+	}
+}
+
+func enqueueExclusive(o *object, args arguments) (engine.Value, error) {
+	queue := o.exclusives.queueAt(len(o.exclusives.open))
+	*queue = append(*queue, args.at(0).Dup())
+	return engine.Undefined(), nil
+}
+
+// queueAt returns the callbacks that wait at a nesting depth.
+func (e *exclusives) queueAt(depth int) *[]engine.Value {
+	if depth == 0 {
+		return &e.waiting
+	}
+	return &e.open[depth-1].waiting
+}
+
+// push returns the ID by which JavaScript names x.
+func (e *exclusives) push(x *exclusive) engine.Value {
+	e.lastID++
+	x.id = e.lastID
+	e.open = append(e.open, x)
+	return engine.Number(float64(x.id))
+}
+
+func (e *exclusives) find(id engine.Value) int {
+	return slices.IndexFunc(e.open, func(x *exclusive) bool { return x.id == id.Int() })
+}
+
+// remove takes an entry off the stack. Callbacks that it has not awaited move to its parent.
+func (e *exclusives) remove(i int) {
+	parent := e.queueAt(i)
+	*parent = append(*parent, e.open[i].waiting...)
+	e.open[i].reject.Free()
+	e.open = slices.Delete(e.open, i, i+1)
+}
+
+// innermostTransaction returns an index into open, or -1.
+func (e *exclusives) innermostTransaction() int {
+	i := len(e.open) - 1
+	for i >= 0 && e.open[i].tx == nil {
+		i--
+	}
+	return i
+}
+
+func (e *exclusives) inTransaction() bool { return e.innermostTransaction() >= 0 }
+
+func beginTransaction(o *object, args arguments) (engine.Value, error) {
+	tx, err := o.state.Storage().Begin(o.vm.turn.ctx)
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	return o.exclusives.push(&exclusive{tx: tx, reject: args.at(0).Dup()}), nil
+}
+
+// endTransaction commits a transaction, or rolls it back with the transactions nested in it.
+func endTransaction(o *object, args arguments) (engine.Value, error) {
+	e := &o.exclusives
+	i := e.find(args.at(0))
+	if i < 0 {
+		return engine.Undefined(), actor.ErrRolledBack
+	}
+	var err error
+	if commit := args.at(1).Truth(); commit {
+		if err = e.open[i].tx.Commit(); errors.Is(err, actor.ErrInTransaction) { // it stays open
+			return engine.Undefined(), err
+		}
+	}
+	e.open[i].tx.Rollback()
+	for e.innermostTransaction() >= i {
+		e.remove(e.innermostTransaction())
+	}
+	return engine.Undefined(), err
+}
+
+func beginSection(o *object, _ arguments) (engine.Value, error) {
+	t := o.vm.turn
+	inside, end, err := o.state.Block(t.ctx)
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	o.exclusives.endFinished()
+	t.ctx, t.scope = inside, o.scope(inside)
+	frame := o.vm.js.Frame()
+	o.vm.js.SetOwner(t.scope)
+	o.vm.js.SwapFrame(frame).Free()
+	return o.exclusives.push(&exclusive{end: end}), nil
+}
+
+// endSection takes the ID of a section, whether its callback succeeded, and the error if not. A
+// failure resets the object.
+func endSection(o *object, args arguments) (engine.Value, error) {
+	e := &o.exclusives
+	i := e.find(args.at(0))
+	end := e.open[i].end
+	e.remove(i)
+	if !args.at(1).Truth() {
+		end(o.class.script.reset(o.origin(), "blockConcurrencyWhile", thrown(args.at(2))))
+		return engine.Undefined(), errEnded
+	}
+	e.finished = append(e.finished, end)
+	return engine.Undefined(), nil
+}
+
+func (e *exclusives) endFinished() {
+	for _, end := range e.finished {
+		end(nil)
+	}
+	e.finished = nil
+}
+
+// drain runs the microtasks of the turn, and starts waiting callbacks whenever there is none left.
+func (e *exclusives) drain(v *vm) error {
+	for {
+		err := v.js.Drain()
+		switch queue := e.queueAt(len(e.open)); {
+		case err != nil:
+		case len(*queue) > 0:
+			start := (*queue)[0]
+			*queue = (*queue)[1:]
+			_, err = start.Call(engine.Undefined())
+			start.Free()
+		case e.inTransaction():
+			err = e.abandonTransaction(v)
+		default:
+			e.endFinished()
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// abandonTransaction rolls back the innermost transaction, which cannot finish in this turn.
+func (e *exclusives) abandonTransaction(v *vm) error {
+	i := e.innermostTransaction()
+	e.open[i].tx.Rollback()
+	reject := e.open[i].reject.Dup()
+	defer reject.Free()
+	e.remove(i)
+	if reject.IsUndefined() {
+		return nil
+	}
+	reason := v.js.Error("Error", "The transaction was rolled back: its callback may await only storage operations.")
+	defer reason.Free()
+	_, err := reject.Call(engine.Undefined(), reason)
+	return err
+}
+
+// free releases the values of an ended activation.
+func (e *exclusives) free() {
+	for len(e.open) > 0 {
+		e.remove(len(e.open) - 1)
+	}
+	free(e.waiting)
+}

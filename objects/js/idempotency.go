@@ -1,0 +1,74 @@
+package js
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
+)
+
+// idempotentCalls extends the idempotency key of a client's request to the object calls that the
+// Worker makes for it. The Worker runs again on a retry, and the objects replay their responses.
+type idempotentCalls struct {
+	key    *idempotency.Key
+	counts map[string]int // calls so far, by object and method; used only in turns
+
+	mu      sync.Mutex // guards failure
+	failure error      // the first error of a call that the client can act on
+}
+
+// newIdempotentCalls returns nil for a request without a key.
+func newIdempotentCalls(r *http.Request) (*idempotentCalls, error) {
+	key, err := idempotency.KeyOf(r, actor.SocketID{}, nil)
+	if key == nil {
+		return nil, err
+	}
+	return &idempotentCalls{key: key, counts: make(map[string]int)}, nil
+}
+
+// assignKey numbers calls per object and method, so that a call keeps its key when a retry skips or
+// reorders other calls.
+func (c *idempotentCalls) assignKey(object actor.ID, method string, r *http.Request) {
+	name := object.String() + "/" + method
+	c.counts[name]++
+	if r.Header == nil {
+		r.Header = make(http.Header)
+	}
+	c.key.Derive(r, name+"/"+strconv.Itoa(c.counts[name]))
+}
+
+// observe notes the error of a call.
+func (c *idempotentCalls) observe(err error) {
+	is := func(target error) bool { return errors.Is(err, target) }
+	switch {
+	case slices.ContainsFunc([]error{
+		actor.ErrKeyInProgress, actor.ErrPartiallyApplied, actor.ErrKeyReused, actor.ErrTooManyRequestKeys, actor.ErrKeyedBody,
+		actor.ErrAnswerTooLarge,
+	}, is):
+	case slices.ContainsFunc([]error{
+		actor.ErrOutcomeUnknown, actor.ErrOverloaded, actor.ErrRefused, actor.ErrNotOwner, actor.ErrClosing,
+	}, is):
+		err = actor.ErrOutcomeUnknown // not a rejection: other calls of the request may have taken effect
+	default:
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failure == nil {
+		c.failure = err
+	}
+}
+
+// err returns the error that replaces a 500 from the Worker, or nil. c may be nil.
+func (c *idempotentCalls) err() error {
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.failure
+}

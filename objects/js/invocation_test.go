@@ -1,0 +1,406 @@
+package js
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// roomSource declares a class with helpers; %s is replaced by further members. The path of a request
+// names a method. globalThis survives failovers, because all objects share one VM.
+const roomSource = `import { DurableObject } from "cloudflare:workers";
+export class Room extends DurableObject {
+	storage = this.ctx.storage;
+	get other() { return this.env.ROOM.getByName("other") }
+	increment(key = "n") { const n = (this.storage.kv.get(key) ?? 0) + 1; this.storage.kv.put(key, n); return n }
+	dump() { return [...this.storage.kv.list()].map(([key, value]) => key + "=" + value).join(" ") }
+	size() { return [...this.storage.kv.list()].length }
+	runs() { return globalThis.runs }
+	socket() {
+		const [client, server] = new WebSocketPair();
+		this.ctx.acceptWebSocket(server);
+		return new Response(null, { status: 101, webSocket: client });
+	}
+	async fetch(request) {
+		const result = await this[new URL(request.url).pathname.slice(1)]();
+		return result instanceof Response ? result : new Response(String(result ?? ""));
+	}
+	%s
+}
+globalThis.runs = 0;
+export default { async fetch(request, env) {
+	const stub = env.ROOM.getByName("a");
+	switch (new URL(request.url).pathname) {
+	case "/rpc": { const key = await request.text(); return Response.json([await stub.increment(key), await stub.increment(key)]) }
+	case "/get": return stub.fetch("http://room/increment");
+	case "/caught": return stub.slow().then(() => new Response(), () => new Response(null, { status: 500 }));
+	default: return stub.fetch(request);
+	}
+} }`
+
+// roomNode is a node that serves the class of roomSource in virtual time.
+type roomNode struct {
+	*actortest.Node
+
+	t       *testing.T
+	script  *Script
+	gateway *actortest.Gateway
+	fetches atomic.Int32 // outgoing requests
+}
+
+func withRoom(t *testing.T, members string, test func(n *roomNode)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		n := &roomNode{t: t}
+		n.script = load(t, Config{Fetch: n}, fmt.Sprintf(roomSource, members), "Room")
+		class := n.script.Classes()["Room"]
+		class.IdleTimeout = time.Hour
+		n.Node = actortest.New(t, actor.Config{Classes: map[string]actor.Class{"Room": class}})
+		n.gateway = n.NewGateway()
+		test(n)
+	})
+}
+
+func (n *roomNode) RoundTrip(*http.Request) (*http.Response, error) {
+	n.fetches.Add(1)
+	return httptest.NewRecorder().Result(), nil
+}
+
+func (n *roomNode) start(object, path string) *actortest.Call {
+	defer synctest.Wait()
+	return n.Begin(n.Target("Room", object), "POST", path, "")
+}
+
+func (n *roomNode) expect(object, path, want string) {
+	n.t.Helper()
+	if _, got, err := n.start(object, path).Wait(); got != want || err != nil {
+		n.t.Errorf("%s%s = %q, %v, want %q", object, path, got, err, want)
+	}
+}
+
+func (n *roomNode) dial() *actortest.Socket { return n.gateway.Dial(n.Target("Room", "a"), "/socket") }
+
+// deliver hands over a socket's first message and lets time pass. Calling it again is a redelivery.
+func (n *roomNode) deliver(socket *actortest.Socket, text string, wait time.Duration) {
+	n.t.Helper()
+	err := n.Host.Sockets().Take(n.t.Context(), record.Arrival{
+		Object: n.Target("Room", "a").ID, Socket: socket.ID(), Number: 1, Message: actor.Message{Kind: actor.Text, Data: []byte(text)},
+	})
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	time.Sleep(wait)
+	synctest.Wait()
+}
+
+// failover ends all activations as a change of owner does.
+func (n *roomNode) failover() {
+	n.Committer.NextOwnership()
+	epoch, _ := n.Committer.Ownership(record.ID{})
+	for shard := range uint32(256) {
+		n.Host.Shards().SetOwnership(shard, epoch)
+	}
+	synctest.Wait()
+}
+
+// occupyVM blocks the VM as a neighbor in an uninterruptible built-in does.
+func (n *roomNode) occupyVM() (release func()) {
+	synctest.Wait()
+	v := n.script.objects[0].Load()
+	_ = v.enter(n.t.Context(), nil) // it is free
+	return func() { v.busy.Store(0); <-v.lock }
+}
+
+func TestRedeliveredMessageTakesEffectOnce(t *testing.T) {
+	for name, tt := range map[string]struct{ handler, own, other string }{
+		"write after a timer":    {`await scheduler.wait(1); this.increment(); socket.send("ok"); await scheduler.wait(1500)`, "n=1", ""},
+		"call only":              {`await this.other.increment()`, "", "n=1"},
+		"write after the return": {`setTimeout(() => this.increment(), 1)`, "n=1", ""},
+		"no effect yet":          {`await this.storage.sync(); await scheduler.wait(1500); this.increment()`, "n=1", ""},
+		"deferred constraint": {`await this.other.increment(); this.storage.sql.exec("CREATE TABLE p (id PRIMARY KEY);" +
+			"CREATE TABLE c (p REFERENCES p DEFERRABLE INITIALLY DEFERRED); INSERT INTO c VALUES (1)")`, "", "n=1"},
+		"write by a background consumer": {`await scheduler.wait(1); this.wake(); await scheduler.wait(1500)`, "n=1", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, `consumer = new Promise((wake) => { this.wake = wake }).then(() => this.increment());
+				async webSocketMessage(socket) {`+tt.handler+`}`, func(n *roomNode) {
+				socket := n.dial()
+				n.deliver(socket, "", time.Second)
+				n.failover()
+				n.deliver(socket, "", 5*time.Second)
+				n.expect("a", "/dump", tt.own)
+				n.expect("other", "/dump", tt.other)
+			})
+		})
+	}
+}
+
+// Of two messages that continue in one turn, only the one that writes counts as handled.
+func TestSharedTurnConsumesOnlyTheWriter(t *testing.T) {
+	withRoom(t, `async webSocketMessage(socket, text) {
+		await (this.ready ??= scheduler.wait(10));
+		if (text === "early") this.increment(text);
+		await scheduler.wait(1500);
+		if (text === "late") this.increment(text);
+	}`, func(n *roomNode) {
+		late, early := n.dial(), n.dial()
+		for _, wait := range []time.Duration{time.Second, 5 * time.Second} {
+			n.deliver(late, "late", 0)
+			n.deliver(early, "early", wait)
+			n.failover()
+		}
+		n.expect("a", "/dump", "early=1 late=1")
+	})
+}
+
+func TestInterruptedCloseIsRedelivered(t *testing.T) {
+	withRoom(t, `async webSocketClose() { await scheduler.wait(1500); this.increment() }`, func(n *roomNode) {
+		closing := record.Closing{Object: n.Target("Room", "a").ID, Socket: n.dial().ID()}
+		for _, wait := range []time.Duration{time.Second, 5 * time.Second, 5 * time.Second} {
+			if err := n.Host.Sockets().CloseSocket(closing); err != nil {
+				t.Error(err)
+			}
+			time.Sleep(wait)
+			n.failover()
+		}
+		n.expect("a", "/dump", "n=1")
+	})
+}
+
+func TestResetSparesUnrelatedMessages(t *testing.T) {
+	const members = `async webSocketMessage() { await scheduler.wait(10); this.increment() }
+		block() { return this.ctx.blockConcurrencyWhile(() => scheduler.wait(60000)) }`
+	t.Run("section timeout", func(t *testing.T) {
+		withRoom(t, members, func(n *roomNode) {
+			socket := n.dial()
+			n.deliver(socket, "", 0)
+			if n.start("a", "/block").Err() == nil {
+				t.Error("the section did not time out")
+			}
+			n.deliver(socket, "", time.Second)
+			n.expect("a", "/dump", "n=1")
+		})
+	})
+	t.Run("stuck neighbor", func(t *testing.T) {
+		withRoom(t, members, func(n *roomNode) {
+			socket := n.dial()
+			defer n.occupyVM()()
+			n.deliver(socket, "", 2*time.Minute)
+			n.deliver(socket, "", time.Second)
+			n.expect("a", "/dump", "n=1")
+		})
+	})
+}
+
+func TestTurnIsAtomic(t *testing.T) {
+	for name, tt := range map[string]struct{ code, keys string }{
+		"call, then abort":      {`storage.put("debit", 1); this.other.increment(); this.ctx.abort()`, "0"},
+		"fetch, then abort":     {`storage.put("debit", 1); fetch("http://example.com/"); this.ctx.abort()`, "0"},
+		"sync, then abort":      {`storage.put("debit", 1); storage.sync(); this.ctx.abort()`, "0"},
+		"200 keys":              {`storage.put(Object.fromEntries(keys(200).map((key) => [key, 1])))`, "200"},
+		"200 keys deleted":      {`for (const key of keys(201)) storage.put(key, 1); storage.delete([...(await storage.get(keys(200))).keys()])`, "1"},
+		"20 MB":                 {`for (const key of keys(20)) storage.put(key, "x".repeat(1e6))`, "0"},
+		"20 MB, caught":         {`await Promise.allSettled(keys(20).map((key) => storage.put(key, "x".repeat(1e6))))`, "0"},
+		"20 MB in transaction":  {`await storage.transaction(async () => { for (const key of keys(20)) storage.put(key, "x".repeat(1e6)) })`, "0"},
+		"unhandled large value": {`storage.put("debit", 1); storage.put("credit", "x".repeat(3e6))`, "0"},
+		"handled large value":   {`storage.put("debit", 1); await storage.put("credit", "x".repeat(3e6)).catch(() => {})`, "1"},
+		"async transactionSync": {`await storage.transactionSync(async () => { storage.put("debit", 1); await 0; storage.put("credit", 1) })`, "2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, `async run() { const { storage } = this, keys = (length) => Array.from({ length }, (_, i) => "k" + i);`+tt.code+`}`,
+				func(n *roomNode) {
+					resp, _, err := n.start("a", "/run").Wait()
+					if ok := err == nil && resp.StatusCode == http.StatusOK; ok != (tt.keys != "0") {
+						t.Errorf("request succeeded = %t (%v), with %s keys expected", ok, err, tt.keys)
+					}
+					n.expect("a", "/size", tt.keys)
+					n.expect("other", "/size", "0")
+					if n.fetches.Load() != 0 {
+						t.Error("a fetch left an aborted turn")
+					}
+				})
+		})
+	}
+}
+
+func TestSiblingSectionsAreSerialized(t *testing.T) {
+	withRoom(t, `async run() {
+		await (this.ready ??= scheduler.wait(10));
+		await this.ctx.blockConcurrencyWhile(async () => {
+			const n = await this.storage.get("n") ?? 0;
+			await this.ctx.blockConcurrencyWhile(() => scheduler.wait(1));
+			await this.storage.put("n", n + 1);
+		});
+	}`, func(n *roomNode) {
+		for range 100 { // more than sections may be nested
+			n.start("a", "/run")
+		}
+		time.Sleep(time.Second)
+		n.expect("a", "/dump", "n=100")
+	})
+}
+
+func TestSecondSectionFailsTheConstructor(t *testing.T) {
+	withRoom(t, `first = this.ctx.blockConcurrencyWhile(() => scheduler.wait(1));
+		second = this.ctx.blockConcurrencyWhile(() => { if (runs++ === 0) throw new Error("no") })`, func(n *roomNode) {
+		if n.start("a", "/dump").Err() == nil {
+			t.Error("the request outlived the failed constructor")
+		}
+	})
+}
+
+func TestSharedPromiseContinuesAsEachObject(t *testing.T) {
+	const body = `await (globalThis.cached ??= scheduler.wait(10)); this.storage.put("n", 1); await fetch("http://example.com/")`
+	for _, code := range []string{body, `await this.ctx.blockConcurrencyWhile(async () => {` + body + `})`} {
+		withRoom(t, `async run() {`+code+`}`, func(n *roomNode) {
+			n.Committer.Hold()
+			objects := []string{"a", "b", "c"}
+			for _, object := range objects {
+				n.start(object, "/run")
+			}
+			time.Sleep(time.Second)
+			for committed := range int32(len(objects)) {
+				if synctest.Wait(); n.fetches.Load() != committed {
+					t.Errorf("%d fetches have left after %d commits", n.fetches.Load(), committed)
+					break
+				}
+				n.Committer.Step(1)
+			}
+			n.Committer.Release()
+			for _, object := range objects {
+				n.expect(object, "/dump", "n=1")
+			}
+		})
+	}
+}
+
+func TestAbortSparesContinuationsOfOtherObjects(t *testing.T) {
+	withRoom(t, `async wait() { await new Promise((resolve) => { globalThis.wake = resolve }); return this.increment() }
+		abort() { wake(); this.ctx.abort() }`, func(n *roomNode) {
+		n.start("a", "/wait")
+		n.start("b", "/abort")
+		n.expect("a", "/dump", "n=1")
+	})
+}
+
+func TestContinuationOfEndedActivationIsDiscarded(t *testing.T) {
+	withRoom(t, `async wait() { await new Promise((resolve) => { globalThis.wake = resolve }); runs++ } wake() { wake() }`, func(n *roomNode) {
+		n.start("a", "/wait")
+		n.failover()
+		n.expect("b", "/wake", "")
+		n.expect("b", "/runs", "0")
+	})
+}
+
+func TestStreamErrorFailsOnlyItsResponse(t *testing.T) {
+	withRoom(t, `activation = ++runs;
+		stream() { return new Response(new ReadableStream({ async pull(c) { await scheduler.wait(1); c.error(new Error("no")) } })) }`,
+		func(n *roomNode) {
+			if n.start("a", "/stream").Err() == nil {
+				t.Error("the response looks complete")
+			}
+			n.expect("a", "/runs", "1")
+		})
+}
+
+func TestAlarmHandlers(t *testing.T) {
+	for name, tt := range map[string]struct{ member, stored string }{
+		"deletes its object": {`async alarm() { runs++; await this.storage.deleteAlarm(); await this.storage.deleteAll(); this.ctx.abort() }`, ""},
+		"class field":        {`alarm = () => { runs++ };`, "n=1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoom(t, tt.member+` set() { this.increment(); this.storage.setAlarm(Date.now() + 10) }`, func(n *roomNode) {
+				n.expect("a", "/set", "")
+				time.Sleep(10 * time.Minute)
+				n.expect("a", "/runs", "1")
+				n.expect("a", "/dump", tt.stored)
+			})
+		})
+	}
+}
+
+func keyedRequest(key, path, body string) *http.Request {
+	r := httptest.NewRequest("POST", path, strings.NewReader(body))
+	r.Header.Set("Idempotency-Key", key)
+	return r
+}
+
+func TestOverloadedResponseIsNotReplayed(t *testing.T) {
+	withRoom(t, "", func(n *roomNode) {
+		n.expect("a", "/dump", "")
+		try := func(want int) {
+			resp, _, err := n.BeginRequest(n.Target("Room", "a"), keyedRequest("k", "/increment", "")).Wait()
+			if err != nil || resp.StatusCode != want {
+				t.Errorf("response = %v, %v, want status %d", resp, err, want)
+			}
+		}
+		release := n.occupyVM()
+		try(http.StatusServiceUnavailable)
+		release()
+		try(http.StatusOK)
+		try(http.StatusOK)
+		n.expect("a", "/dump", "n=1")
+	})
+}
+
+// roomStub connects the Worker to an object of a roomNode.
+type roomStub struct {
+	node   *roomNode
+	target record.Target
+}
+
+func (n *roomNode) Object(class, name, _ string) (Object, error) {
+	return roomStub{n, n.Target(class, name)}, nil
+}
+
+func (s roomStub) ID() actor.ID { return s.target.ID }
+
+func (s roomStub) Start(_ context.Context, r *http.Request, done func(*http.Response, error)) error {
+	actor.CleanCallHeader(r.Header, r.Context())
+	go func() {
+		resp, body, err := s.node.BeginRequest(s.target, r).Wait()
+		if err == nil {
+			resp.Body = io.NopCloser(strings.NewReader(body))
+		}
+		done(resp, err)
+	}()
+	return nil
+}
+
+func TestIdempotencyKeyBehindWorker(t *testing.T) {
+	withRoom(t, `slow() { return scheduler.wait(1000) }`, func(n *roomNode) {
+		try := func(key, path, body, want string, wantErr error) {
+			w := httptest.NewRecorder()
+			err := n.script.ServeWorker(w, keyedRequest(key, path, body), n)
+			if !errors.Is(err, wantErr) || w.Body.String() != want {
+				t.Errorf("%s with key %s = %q, %v, want %q, %v", path, key, w.Body, err, want, wantErr)
+			}
+		}
+		for range 2 {
+			try("1", "/rpc", "n", "[1,2]", nil)
+			try("2", "/get", "", "3", nil)
+			try("3", "/increment", "", "4", nil)
+		}
+		try("1", "/rpc", "different", "", actor.ErrKeyReused)
+		try("3", "/increment", "different", "", actor.ErrKeyReused)
+		for _, path := range []string{"/slow", "/caught"} {
+			go try(path, path, "", "", nil)
+			synctest.Wait()
+			try(path, path, "", "", actor.ErrKeyInProgress)
+			time.Sleep(2 * time.Second)
+		}
+		n.expect("a", "/dump", "n=4")
+	})
+}
