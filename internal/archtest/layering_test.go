@@ -54,7 +54,7 @@ var rules = []rule{
 	// cover the rest.
 	{packages: "actor/record", only: nothing},
 	{packages: "actor/store actor/callorder actor/idempotency actor/internal/outbox", only: "actor/record"},
-	{packages: "cluster/internal/gossip cluster/internal", never: "cluster/group cluster/internal/control"},
+	{packages: "cluster/internal", except: "cluster/internal/control", never: "cluster/group"},
 	{packages: "transport/problem", only: "actor"},
 	{packages: "transport/admin transport/link", only: "actor placement transport/problem transport/internal"},
 	{packages: "transport/gateway transport/relay", only: "actor transport/problem transport/internal transport/link"},
