@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -107,5 +109,25 @@ func TestTableNeverRegresses(t *testing.T) {
 	}
 	if _, err := loadTable(g.dir); !errors.Is(err, codec.ErrCorrupt) {
 		t.Errorf("loadTable of a damaged file = %v, want ErrCorrupt", err)
+	}
+}
+
+// A node must be able to restart with as much metadata as the table accepts.
+func TestLoadLargestMetadata(t *testing.T) {
+	g := openStandalone(t, vfs.NewMem(), NewMemoryStore())
+	defer g.close(t)
+	want := table.MetadataSet{Revision: 1, ByName: make(map[string]table.Metadata)}
+	for i := range table.MaxMetadataEntries {
+		want.ByName[strconv.Itoa(i)] = table.Metadata{Revision: 1, Body: make([]byte, table.MaxMetadataBytes)}
+	}
+	if err := errors.Join(SaveMetadata(g.dir, want), SaveTable(g.dir, g.Table())); err != nil {
+		t.Fatal(err)
+	}
+	got, err := loadTable(g.dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !reflect.DeepEqual(got.Metadata, want) {
+		t.Error("loaded metadata differs from saved metadata")
 	}
 }

@@ -342,14 +342,11 @@ func WriteFile(fsys vfs.FS, path string, data []byte) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// maxSmallFile bounds what readFile takes, in bytes.
-const maxSmallFile = 1 << 20
-
 func readFile(fsys vfs.FS, path string) ([]byte, error) {
 	f, err := fsys.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	data, err := io.ReadAll(io.LimitReader(f, maxSmallFile))
+	data, err := io.ReadAll(f)
 	return data, errors.Join(err, f.Close())
 }
