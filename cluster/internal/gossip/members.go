@@ -290,7 +290,18 @@ func (m *Members) update(n *memberlist.Node, alive bool) {
 // notify logs and reports a change of member.
 func (m *Members) notify(wasAlive bool, member Member) {
 	if wasAlive != member.Alive && member.Node != m.cfg.Node {
-		m.cfg.Log.Info("a node comes or goes", "peer", member.Node, "alive", member.Alive, "start", member.Start, "address", member.PeerAddr)
+		m.mu.Lock()
+		restarted := m.supersededLocked(member)
+		m.mu.Unlock()
+		log := m.cfg.Log.With("peer", member.Node, "start", member.Start, "address", member.PeerAddr)
+		switch {
+		case member.Alive:
+			log.Info("peer up")
+		case restarted: // the peer restarted faster than its failure was detected
+			log.Debug("earlier run of peer expired")
+		default:
+			log.Warn("peer down")
+		}
 	}
 	m.cfg.Changed()
 }

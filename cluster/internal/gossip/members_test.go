@@ -7,10 +7,13 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/memberlist"
 
 	"github.com/holdfast-dev/holdfast/cluster/internal/memnet"
 	"github.com/holdfast-dev/holdfast/cluster/internal/replica"
@@ -334,6 +337,32 @@ func TestStartEnded(t *testing.T) {
 		}
 		if got := m.StartEnded("b", replica.DirectoryID{1}, 7, began.Add(test.after)); got != test.want {
 			t.Errorf("%s: startOver = %v, want %v", test.name, got, test.want)
+		}
+	}
+}
+
+func TestPeerEventLogLevels(t *testing.T) {
+	var log bytes.Buffer
+	m := &Members{
+		cfg:   Config{Node: "a", Changed: func() {}, Log: slog.New(slog.NewTextHandler(&log, nil))},
+		known: make(map[string]Member),
+	}
+	for _, event := range []struct {
+		name  string
+		alive bool
+		want  string
+	}{
+		{"a/1", true, ""},
+		{"b/1", true, `level=INFO msg="peer up" peer=b`},
+		{"b/1", true, ""},
+		{"b/2", true, `level=INFO msg="peer up" peer=b`},
+		{"b/1", false, ""}, // b has already restarted
+		{"b/2", false, `level=WARN msg="peer down" peer=b`},
+	} {
+		log.Reset()
+		m.update(&memberlist.Node{Name: event.name, Meta: Meta{Cluster: oneCluster}.append(nil)}, event.alive)
+		if got := log.String(); !strings.Contains(got, event.want) || event.want == "" && got != "" {
+			t.Errorf("%s alive=%v logged %q, want %q", event.name, event.alive, got, event.want)
 		}
 	}
 }
