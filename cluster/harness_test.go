@@ -171,7 +171,7 @@ func (m *testCluster) startAsync(name string, network Network) *clusterNode {
 	cfg.Name, cfg.Bootstrap.Shards, cfg.Network, cfg.faults = name, m.shards, &network, m.faults
 	cfg.snapshotEntries, cfg.Events, cfg.FeatureLevel = m.snapshotEntries, m.events, m.level
 	cfg.Clock = func() time.Duration { return time.Since(m.start) }
-	if os.Getenv("MESH_LOG") != "" {
+	if os.Getenv("CLUSTER_TEST_LOG") != "" {
 		cfg.Log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: testLogLevel()})).With("node", name)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -372,7 +372,7 @@ func (m *testCluster) put(shard placement.ShardID, batch string) error {
 // testLogLevel returns the slog level named by CLUSTER_TEST_LOG.
 func testLogLevel() slog.Level {
 	var level slog.Level
-	if level.UnmarshalText([]byte(os.Getenv("MESH_LOG"))) != nil {
+	if level.UnmarshalText([]byte(os.Getenv("CLUSTER_TEST_LOG"))) != nil {
 		return slog.LevelInfo
 	}
 	return level
