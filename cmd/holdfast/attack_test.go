@@ -255,7 +255,7 @@ func allAttacks() []clusterAttack {
 		{"idempotency keys", exhaustIdempotencyKeys},
 		{"silent connections", partialHeaders("http", 5000, 1)},
 		{"gossip without the key", gossipStreams},
-		{"silent peers", partialHeaders("internal", 300, 0)},
+		{"silent peers", partialHeaders("peer-addr", 300, 0)},
 		{"partial headers on the admin listener", partialHeaders("admin", 2000, 100)},
 	}
 }

@@ -9,6 +9,9 @@ import (
 // A release build contains no injected bugs, only a Has method that returns false.
 func TestReleaseHasNoFaults(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("builds the program")
+	}
 	path, err := binary()
 	if err != nil {
 		t.Fatal(err)

@@ -227,7 +227,10 @@ func (c *simClient) joinRoom(gateway, room string) *chatConn {
 		return nil
 	}
 	generations := c.load.sim.generations
-	s := &chatConn{generations: generations, name: c.newValue(), room: room, gateway: gateway, generation: generations.current(gateway), at: -1, done: make(chan struct{})}
+	s := &chatConn{
+		generations: generations, name: c.newValue(), room: room, gateway: gateway,
+		generation: generations.current(gateway), at: -1, done: make(chan struct{}),
+	}
 	ctx, cancel := context.WithTimeout(c.load.ctx, c.timeout)
 	defer cancel()
 	dialer := websocket.Dialer{NetDialContext: c.host.Dial}

@@ -52,7 +52,9 @@ func TestClusterClassUpgrade(t *testing.T) {
 		if err := p.sim.Form(scenarioNodes()...); err != nil {
 			return err
 		}
-		workloads := []workload{sessionWorkload("Room/0", simThink), sessionWorkload("Room/0", simThink), chatWorkload("Room/1", simThink, simMessagesPerConn)}
+		workloads := []workload{
+			sessionWorkload("Room/0", simThink), sessionWorkload("Room/0", simThink), chatWorkload("Room/1", simThink, simMessagesPerConn),
+		}
 		for range simClients {
 			workloads = append(workloads, workload{simThink, simTimeout, (*simClient).randomOp})
 		}
