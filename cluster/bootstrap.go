@@ -57,16 +57,16 @@ func (b *bootstrapper) notify() {
 func (b *bootstrapper) run(ctx context.Context) (bootstrapResult, error) {
 	due := time.Now().Add(waitLogDelay)
 	for {
-		a, waitingFor, err := b.attempt(ctx)
-		if err != nil || a != (bootstrapResult{}) {
-			return a, err
+		result, waitingFor, err := b.attempt(ctx)
+		if err != nil || result != (bootstrapResult{}) {
+			return result, err
 		}
 		if joinErr := b.joinError(); joinErr != "" {
 			waitingFor += "; " + joinErr
 		}
 		if now := time.Now(); !now.Before(due) {
 			due = now.Add(waitLogInterval)
-			b.log.Warn("waiting to form or join a cluster", "waits_for", waitingFor)
+			b.log.Warn("waiting to form or join a cluster", "waiting_for", waitingFor)
 		}
 		timer := time.NewTimer(bootstrapInterval/2 + rand.N(bootstrapInterval)) //nolint:gosec // jitter needs no secret
 		select {
@@ -82,7 +82,7 @@ func (b *bootstrapper) run(ctx context.Context) (bootstrapResult, error) {
 
 // attempt tries once to form or join a cluster. If it returns neither a result nor an error,
 // waitingFor describes the missing precondition.
-func (b *bootstrapper) attempt(ctx context.Context) (a bootstrapResult, waitingFor string, err error) {
+func (b *bootstrapper) attempt(ctx context.Context) (result bootstrapResult, waitingFor string, err error) {
 	if err := b.checkName(ctx); err != nil && b.network.WaitForName {
 		return bootstrapResult{}, err.Error(), nil
 	} else if err != nil {
@@ -93,8 +93,8 @@ func (b *bootstrapper) attempt(ctx context.Context) (a bootstrapResult, waitingF
 		if !m.Alive || m.Cluster == "" || string(m.Node) == b.dir.Name() {
 			continue
 		}
-		if a, waitingFor, err = b.join(ctx, string(m.Node)); err != nil || a != (bootstrapResult{}) {
-			return a, "", err
+		if result, waitingFor, err = b.join(ctx, string(m.Node)); err != nil || result != (bootstrapResult{}) {
+			return result, "", err
 		}
 	}
 	if waitingFor != "" {
@@ -125,7 +125,7 @@ func (b *bootstrapper) checkName(ctx context.Context) error {
 }
 
 // join sends a join request to the node via and follows one redirect to the control leader.
-func (b *bootstrapper) join(ctx context.Context, via string) (a bootstrapResult, waitingFor string, err error) {
+func (b *bootstrapper) join(ctx context.Context, via string) (result bootstrapResult, waitingFor string, err error) {
 	req := peerRequest{Join: &table.JoinNode{
 		Node: b.dir.Name(), DirectoryID: b.dir.Identity().DirectoryID,
 		Zone: b.network.Zone, FeatureLevel: b.level,
@@ -167,7 +167,7 @@ func (b *bootstrapper) checkPromise(members []gossip.Member) error {
 
 // campaign makes this node a candidate, if it is eligible, and collects promises. All candidates
 // ask their peers in name order, so one of two competing candidates gets ahead.
-func (b *bootstrapper) campaign(ctx context.Context, members []gossip.Member) (a bootstrapResult, waitingFor string, err error) {
+func (b *bootstrapper) campaign(ctx context.Context, members []gossip.Member) (result bootstrapResult, waitingFor string, err error) {
 	promise := b.promises.current()
 	mine := promise.Node == b.dir.Name() && promise.Directory == b.dir.Identity().DirectoryID
 	if promise.Node != "" && !mine {
@@ -195,7 +195,8 @@ func (b *bootstrapper) campaign(ctx context.Context, members []gossip.Member) (a
 
 // collectPromises requests a promise from each of others. mayWithdraw is true if no peer can have
 // given this node a promise yet.
-func (b *bootstrapper) collectPromises(ctx context.Context, others []string, mayWithdraw bool) (a bootstrapResult, waitingFor string, err error) {
+func (b *bootstrapper) collectPromises(ctx context.Context, others []string, mayWithdraw bool,
+) (result bootstrapResult, waitingFor string, err error) {
 	for _, node := range others {
 		resp, err := b.call(ctx, node, peerRequest{Promise: &promiseRequest{Node: b.dir.Name(), Directory: b.dir.Identity().DirectoryID}})
 		switch {
@@ -242,11 +243,11 @@ func (n *Node) bootstrap(ctx context.Context) (bootstrapResult, error) {
 		ping: n.peers.ping, log: n.cfg.Log,
 	}
 	n.rpc.bootstrap.Store(b)
-	a, err := b.run(ctx)
-	if err != nil || a.form {
-		return a, err
+	result, err := b.run(ctx)
+	if err != nil || result.form {
+		return result, err
 	}
-	return a, n.dir.SetJoining(a.clusterID, a.control)
+	return result, n.dir.SetJoining(result.clusterID, result.control)
 }
 
 // announceCluster deletes the fulfilled promise and gossips the cluster ID, which must be durable.

@@ -29,9 +29,9 @@ func (n *Node) Metadata() (entries map[string]Metadata, changed <-chan struct{})
 // WriteMetadata replaces the named entry if it has the given revision (0 if it must not exist). An
 // empty body deletes the entry.
 //
-// After ErrMetadataConflict or ErrMetadataRejected the write was not applied. If ctx ends, or no
-// control leader responds within 10 s, the error wraps the context error and the outcome is
-// unknown; the call is idempotent and can be retried.
+// It returns ErrMetadataConflict if the entry has another revision and value, and
+// ErrMetadataRejected if the write is not allowed. If ctx ends, or no control leader responds within
+// 10 s, the error wraps the context error and the outcome is unknown; the call can be retried.
 func (n *Node) WriteMetadata(ctx context.Context, name string, revision uint64, body []byte) error {
 	req := table.WriteMetadata{Name: name, Revision: revision, Body: body}
 	resp, err := n.callLeader(ctx, peerRequest{Write: &req}, func() control.Response { return n.control.WriteMetadata(req) })

@@ -249,7 +249,10 @@ func (n *Node) localView(ctx context.Context) nodeView {
 
 func newReplicaView(g *group.Group) replicaView {
 	s := g.Status()
-	h := replicaView{Shard: s.Shard, ID: g.ID().ServerID(), Term: s.Term, Applied: s.DispatchedIndex, Committed: s.CommitIndex, Stalled: s.Stalled}
+	h := replicaView{
+		Shard: s.Shard, ID: g.ID().ServerID(), Term: s.Term,
+		Applied: s.DispatchedIndex, Committed: s.CommitIndex, Stalled: s.Stalled,
+	}
 	if s.Stopped != nil {
 		h.Stopped = s.Stopped.Error()
 	}

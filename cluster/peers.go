@@ -86,7 +86,8 @@ func (p *peerNetwork) startGossip() (err error) {
 		Node: placement.NodeID(identity.Name), Start: p.cfg.start,
 		Meta: gossip.Meta{Cluster: identity.ClusterID, Directory: p.cfg.dir.ID(), Zone: network.Zone, PeerAddr: network.PeerAddr},
 		Bind: network.GossipBind, Advertise: network.GossipAdvertise, Keys: network.GossipKeys, Transport: network.GossipTransport,
-		Changed: p.onMembersChanged, OnUnverified: p.onUnverified, Hints: p.cfg.hints, Log: p.cfg.log, Slowdown: int(p.cfg.timeout / DefaultHeartbeatTimeout),
+		Changed: p.onMembersChanged, OnUnverified: p.onUnverified, Hints: p.cfg.hints, Log: p.cfg.log,
+		Slowdown: int(p.cfg.timeout / DefaultHeartbeatTimeout),
 	})
 	return err
 }

@@ -145,7 +145,9 @@ func (m *replicaManager) reconcile(t *table.Table) []error {
 		}
 		m.empty[id] = false
 		wg.Go(func() {
-			errs[i] = codec.RecoverCorrupt(m.dir.Join(datadir.LogDir), func() error { return m.reconcileShard(id, g, want, wanted, want.Number == shard.Founder) })
+			errs[i] = codec.RecoverCorrupt(m.dir.Join(datadir.LogDir), func() error {
+				return m.reconcileShard(id, g, want, wanted, want.Number == shard.Founder)
+			})
 		})
 	}
 	wg.Wait()

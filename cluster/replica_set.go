@@ -120,10 +120,6 @@ func (r *replicaSet) change(ctx context.Context, c group.Change) error {
 	return g.Change(ctx, c)
 }
 
-func (r *replicaSet) handOverAll(ctx context.Context) error {
-	return r.forEach(func(g *group.Group) error { return g.HandOverToAny(ctx) })
-}
-
 // close stops all replicas.
 func (r *replicaSet) close() {
 	var closing sync.WaitGroup
@@ -133,13 +129,13 @@ func (r *replicaSet) close() {
 	closing.Wait()
 }
 
-// forEach calls fn on all replicas concurrently.
-func (r *replicaSet) forEach(fn func(*group.Group) error) error {
+// handOverAll hands over all owned shards concurrently.
+func (r *replicaSet) handOverAll(ctx context.Context) error {
 	groups := r.all()
 	errs := make([]error, len(groups))
 	var wg sync.WaitGroup
 	for i, g := range groups {
-		wg.Go(func() { errs[i] = fn(g) })
+		wg.Go(func() { errs[i] = g.HandOverToAny(ctx) })
 	}
 	wg.Wait()
 	return errors.Join(errs...)

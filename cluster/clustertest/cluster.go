@@ -85,7 +85,10 @@ func NewRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x706c6
 // Add creates a stopped node with an empty disk. Once started, it contacts the nodes in join and
 // either joins their cluster or forms one of expect nodes.
 func (c *Cluster) Add(name string, expect int, join ...string) *Node {
-	n := &Node{cluster: c, name: name, Disk: NewDisk(), control: newControlStore(), join: join, expect: expect, proc: &process{}, stopped: true}
+	n := &Node{
+		cluster: c, name: name, Disk: NewDisk(), control: newControlStore(),
+		join: join, expect: expect, proc: &process{}, stopped: true,
+	}
 	c.nodes[name] = n
 	return n
 }

@@ -81,8 +81,9 @@ func (n *Node) StartAsync() {
 		Cluster: &holdfast.ClusterConfig{Insecure: true, BootstrapExpect: n.expect, GracePeriod: time.Hour},
 		Limits:  holdfast.Limits{IdleTimeout: 2 * time.Second},
 		Platform: holdfast.Platform{
-			HTTPListener: proc.host.Listen(n.name + ":80"), AdminListener: proc.host.Listen(n.name + ":81"), PeerListener: proc.host.Listen(n.name + ":7000"),
-			Dial: proc.host.DialPeer, Gossip: proc.host.Gossip(), FS: n.Disk, Control: n.control,
+			HTTPListener: proc.host.Listen(n.name + ":80"), AdminListener: proc.host.Listen(n.name + ":81"),
+			PeerListener: proc.host.Listen(n.name + ":7000"),
+			Dial:         proc.host.DialPeer, Gossip: proc.host.Gossip(), FS: n.Disk, Control: n.control,
 			Clock: func() time.Duration { return time.Since(c.started) },
 		},
 	}

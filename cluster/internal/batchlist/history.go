@@ -34,7 +34,10 @@ func NewHistory(rejected error) *History {
 func (h *History) Copy() *History {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return &History{rejected: h.rejected, Proposed: slices.Clone(h.Proposed), Results: maps.Clone(h.Results), duplicates: slices.Clone(h.duplicates)}
+	return &History{
+		rejected: h.rejected, Proposed: slices.Clone(h.Proposed),
+		Results: maps.Clone(h.Results), duplicates: slices.Clone(h.duplicates),
+	}
 }
 
 // Record records a proposal and returns its done function.

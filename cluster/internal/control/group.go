@@ -90,7 +90,8 @@ func Open(ctx context.Context, cfg Config) (*Group, error) {
 	g := &Group{
 		me: cfg.Me, close: func() error { return nil },
 		fsm: &fsm{
-			fatal: cfg.Fatal, node: dir.Name(), level: cfg.FeatureLevel, table: &table.Table{}, changed: cfg.Changed, metadataChanged: make(chan struct{}),
+			fatal: cfg.Fatal, node: dir.Name(), level: cfg.FeatureLevel, table: &table.Table{},
+			changed: cfg.Changed, metadataChanged: make(chan struct{}),
 		},
 	}
 	err := codec.RecoverCorrupt(dir.Join(datadir.ControlDir), func() error {
@@ -229,7 +230,7 @@ func (g *Group) awaitLeader(ctx context.Context, cfg Config) (leaderless bool, e
 		}
 		if cfg.DescribeWait != nil && !now.Before(report) {
 			report = now.Add(max(waitLogInterval, cfg.Timeout))
-			cfg.Log.Warn("waiting for the cluster", "waits_for", cfg.DescribeWait(g.Table()))
+			cfg.Log.Warn("waiting for the cluster", "waiting_for", cfg.DescribeWait(g.Table()))
 		}
 		timer := time.NewTimer(leaderPollInterval)
 		select {

@@ -24,7 +24,8 @@ type leaderState struct {
 
 func newLeaderState(term uint64) leaderState {
 	return leaderState{
-		round: group.Round{Term: term, Number: 1}, downSince: make(map[string]time.Time), fresh: make(map[uint64]bool), roundReports: newRoundReports(),
+		round: group.Round{Term: term, Number: 1}, downSince: make(map[string]time.Time),
+		fresh: make(map[uint64]bool), roundReports: newRoundReports(),
 	}
 }
 

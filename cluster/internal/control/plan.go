@@ -11,7 +11,9 @@ import (
 
 // planNodeStates returns the due state changes: to Gone after the grace period if enough nodes
 // remain, back to In on return, and to Left once a leaving node holds nothing.
-func planNodeStates(t *table.Table, alive map[string]bool, gone map[string]time.Time, now time.Time, grace time.Duration) (all []table.SetNodeState) {
+func planNodeStates(t *table.Table, alive map[string]bool, downSince map[string]time.Time, now time.Time,
+	grace time.Duration,
+) (all []table.SetNodeState) {
 	in := len(t.Members())
 	for _, name := range slices.Sorted(maps.Keys(t.Nodes)) {
 		node := t.Nodes[name]
@@ -19,7 +21,7 @@ func planNodeStates(t *table.Table, alive map[string]bool, gone map[string]time.
 		switch {
 		case node.State == table.Gone && alive[name]:
 			next = table.In
-		case node.State == table.In && !alive[name] && now.Sub(gone[name]) >= grace && in > placement.ReplicationFactor:
+		case node.State == table.In && !alive[name] && now.Sub(downSince[name]) >= grace && in > placement.ReplicationFactor:
 			next = table.Gone
 			in--
 		case node.State == table.Leaving && t.HoldsNothing(name):

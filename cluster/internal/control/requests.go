@@ -27,6 +27,21 @@ type Response struct {
 	FeatureLevel int `json:"feature_level,omitempty"`
 }
 
+// requireLeader reports whether this node is the leader and has applied all earlier entries, which
+// makes its table authoritative. Otherwise it returns a redirect or a retryable rejection.
+func (g *Group) requireLeader() (resp Response, ok bool) {
+	switch leader, isLeader := g.Leader(); {
+	case leader == "":
+		return Response{Rejected: ErrNoLeader.Error(), Retryable: true}, false
+	case !isLeader:
+		return Response{Leader: leader}, false
+	}
+	if err := g.barrier(); err != nil {
+		return Response{Rejected: err.Error(), Retryable: true}, false
+	}
+	return Response{}, true
+}
+
 // JoinResponse holds the settings that an accepted node needs to start.
 type JoinResponse struct {
 	ClusterID   string `json:"cluster_id"`
@@ -38,16 +53,8 @@ type JoinResponse struct {
 // Join adds a node to the cluster or redirects to the leader. It is idempotent for each data
 // directory.
 func (g *Group) Join(req *table.JoinNode, isAlive func(replica.DirectoryID) bool) Response {
-	leader, isLeader := g.Leader()
-	if !isLeader {
-		if leader == "" {
-			return Response{Rejected: "the control group has no leader"}
-		}
-		return Response{Leader: leader}
-	}
-	// The table is authoritative only after all earlier entries are applied.
-	if err := g.barrier(); err != nil {
-		return Response{Rejected: err.Error()}
+	if resp, ok := g.requireLeader(); !ok {
+		return resp
 	}
 	t := g.Table()
 	if !t.Formed() {
@@ -87,29 +94,19 @@ type MembershipResponse struct {
 
 // CheckMembership serves a MembershipRequest or redirects to the leader.
 func (g *Group) CheckMembership(req MembershipRequest) Response {
-	leader, isLeader := g.Leader()
-	if !isLeader {
-		return Response{Leader: leader}
-	}
-	if err := g.barrier(); err != nil {
-		return Response{Rejected: err.Error(), Retryable: true}
+	if resp, ok := g.requireLeader(); !ok {
+		return resp
 	}
 	t := g.Table()
 	node, ok := t.Nodes[req.Node]
-	return Response{Membership: &MembershipResponse{ClusterID: t.ClusterID, IsMember: ok && node.DirectoryID == req.Directory && node.State != table.Left}}
+	isMember := ok && node.DirectoryID == req.Directory && node.State != table.Left
+	return Response{Membership: &MembershipResponse{ClusterID: t.ClusterID, IsMember: isMember}}
 }
 
 // Decommission starts or cancels a node's decommission, or redirects to the leader.
 func (g *Group) Decommission(req DecommissionRequest) Response {
-	leader, isLeader := g.Leader()
-	if !isLeader {
-		if leader == "" {
-			return Response{Rejected: ErrNoLeader.Error(), Retryable: true}
-		}
-		return Response{Leader: leader}
-	}
-	if err := g.barrier(); err != nil {
-		return Response{Rejected: err.Error(), Retryable: true}
+	if resp, ok := g.requireLeader(); !ok {
+		return resp
 	}
 	t := g.Table()
 	node, ok := t.Nodes[string(req.Node)]
@@ -133,7 +130,8 @@ func (g *Group) Decommission(req DecommissionRequest) Response {
 		return Response{Rejected: "with two nodes each shard has one voter, and the loss of one node can stop or lose it: " +
 			"use force to proceed anyway"}
 	}
-	if err := g.propose(table.Command{SetState: &table.SetNodeState{Node: string(req.Node), DirectoryID: node.DirectoryID, State: state}}); err != nil {
+	cmd := &table.SetNodeState{Node: string(req.Node), DirectoryID: node.DirectoryID, State: state}
+	if err := g.propose(table.Command{SetState: cmd}); err != nil {
 		return Response{Rejected: err.Error(), Retryable: !errors.Is(err, errCommandRejected)}
 	}
 	return Response{}
@@ -156,15 +154,8 @@ func (g *Group) Metadata() (metadata table.MetadataSet, changed <-chan struct{})
 
 // WriteMetadata writes a metadata entry or redirects to the leader. It is idempotent.
 func (g *Group) WriteMetadata(req table.WriteMetadata) Response {
-	leader, isLeader := g.Leader()
-	if !isLeader {
-		if leader == "" {
-			return Response{Rejected: ErrNoLeader.Error(), Retryable: true}
-		}
-		return Response{Leader: leader}
-	}
-	if err := g.barrier(); err != nil {
-		return Response{Rejected: err.Error(), Retryable: true}
+	if resp, ok := g.requireLeader(); !ok {
+		return resp
 	}
 	t := g.Table()
 	if t.FeatureLevel < table.MetadataLevel {

@@ -205,12 +205,7 @@ func (t *Table) Members() []placement.Member {
 			members = append(members, placement.Member{ID: placement.NodeID(name), Zone: node.Zone})
 		}
 	}
-	slices.SortFunc(members, func(a, b placement.Member) int {
-		if a.ID < b.ID {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(members, func(a, b placement.Member) int { return cmp.Compare(a.ID, b.ID) })
 	return members
 }
 
