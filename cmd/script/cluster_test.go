@@ -22,12 +22,14 @@ type testCluster struct {
 	args  [][]string
 	stops []func()
 	stdin string // of commands
+
+	rotated chan struct{} // receives when a node reports a step of a key rotation
 }
 
 // startCluster starts so many nodes, beside other tests. They stop after the test.
 func startCluster(t *testing.T, nodes int) *testCluster {
 	t.Helper()
-	if testing.Short() && nodes > 1 {
+	if testing.Short() {
 		t.Skip("starts a whole cluster")
 	}
 	t.Parallel()
@@ -36,13 +38,13 @@ func startCluster(t *testing.T, nodes int) *testCluster {
 	if err := os.WriteFile(key, bytes.Repeat([]byte("k"), 32), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := &testCluster{t: t, stops: make([]func(), nodes)}
+	c := &testCluster{t: t, stops: make([]func(), nodes), rotated: make(chan struct{}, 16)}
 	// Addresses of their own, so that ports which others must know beforehand are free.
 	host := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(254), rand.IntN(255))
 	for i := range nodes {
 		own := host + fmt.Sprint(i+1)
 		c.args = append(c.args, []string{
-			"--name", fmt.Sprint("node-", i+1), "--data", filepath.Join(dir, fmt.Sprint(i+1)), "--shards", "8", "--log-level", "error",
+			"--name", fmt.Sprint("node-", i+1), "--data", filepath.Join(dir, fmt.Sprint(i+1)), "--shards", "8",
 			"--http", own + ":8080", "--admin", own + ":8081", "--peer-addr", own + ":7000", "--gossip", own + ":7946",
 			"--cluster-key-file", key, "--join", host + "1," + host + "2", "--bootstrap-expect", fmt.Sprint(nodes),
 		})
@@ -69,7 +71,7 @@ func (c *testCluster) start(i int) {
 	go func() {
 		defer close(over)
 		var log bytes.Buffer
-		if code := cmd.Run(ctx, testProgram(), c.args[i], surroundings(up, &log)); code != 0 {
+		if code := cmd.Run(ctx, testProgram(), c.args[i], surroundings(up, io.MultiWriter(&log, rotationWatcher(c.rotated)))); code != 0 {
 			c.t.Errorf("node %d ends with code %d:\n%s", i+1, code, &log)
 		}
 	}()
@@ -132,4 +134,14 @@ type firstWord struct {
 func (w *firstWord) Write(p []byte) (int, error) {
 	w.once.Do(func() { close(w.heard) })
 	return len(p), nil
+}
+
+// rotationWatcher reads a node's log, and receives a value for each reported change of keys.
+type rotationWatcher chan struct{}
+
+func (w rotationWatcher) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte(" accepted=")) {
+		w <- struct{}{}
+	}
+	return len(line), nil
 }

@@ -159,7 +159,8 @@ func TestDeployPercent(t *testing.T) {
 	c.must("deploy", dir)
 	renewed(objects, objects)
 	// A version with other classes is for all objects or none.
-	file := wranglerFile + "[[migrations]]\ntag = \"v1\"\nrenamed_classes = [{ from = \"Old\", to = \"Counter\" }]\n"
+	writeProject(t, dir, source("new ")+"\nexport class Added {}")
+	file := wranglerFile + "[[migrations]]\ntag = 'v1'\nnew_classes = ['Added']\n"
 	if err := os.WriteFile(filepath.Join(dir, "wrangler.toml"), []byte(file), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/objects/js"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+	"github.com/holdfast-dev/holdfast/objects/js/deployment"
 	"github.com/holdfast-dev/holdfast/objects/js/outbound"
 )
 
@@ -100,7 +101,7 @@ func (e *extension) newSite(config *holdfast.Config, allow []netip.Prefix) *site
 }
 
 // secretsKeys returns where the keys for secrets come from, which are none if the node has no key.
-func (e *extension) secretsKeys(config *holdfast.Config) (func() ([][]byte, error), error) {
+func (e *extension) secretsKeys(config *holdfast.Config) (*keyring, error) {
 	var key *holdfast.Key
 	if config.Cluster != nil {
 		key = config.Cluster.Key
@@ -117,10 +118,9 @@ func (e *extension) secretsKeys(config *holdfast.Config) (func() ([][]byte, erro
 			return nil, fmt.Errorf("--secrets-key-file %s: %w", e.keyFile, err)
 		}
 	}
-	if key == nil {
-		return func() ([][]byte, error) { return nil, nil }, nil
-	}
-	return func() ([][]byte, error) { return key.Derive("secrets") }, nil
+	ring := &keyring{source: key}
+	_, err := ring.keys() // remembers the initial keys
+	return ring, err
 }
 
 // newRuntime returns a runtime whose fetch reaches public addresses, and the networks that are allowed.
@@ -209,6 +209,9 @@ func (f *fileFollower) follow(ctx context.Context) {
 			continue // a file that is away is about to come back, or the last one stays good
 		}
 		b, err := f.read()
+		if err == nil {
+			err = deployment.CheckRollback((*f.site.now.Load())[0].release.bundle, b)
+		}
 		if err == nil {
 			err = f.site.run(ctx, b)
 		}

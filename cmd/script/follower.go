@@ -82,9 +82,9 @@ func (f *follower) look(ctx context.Context, documents map[string]holdfast.Metad
 		projects[name] = p
 	}
 	numbers, err := f.run(ctx, projects)
-	errs = append(errs, err)
+	errs = append(errs, err, f.registry.reencrypt(ctx))
 	for name, p := range projects {
-		errs = append(errs, f.try(ctx, name, p, numbers[name]), f.renewSecrets(ctx, name, p))
+		errs = append(errs, f.try(ctx, name, p, numbers[name]))
 	}
 	return errors.Join(errs...)
 }
@@ -195,22 +195,6 @@ func (f *follower) try(ctx context.Context, name string, p *deployment.Project, 
 	}
 	f.told[name] = report
 	return nil
-}
-
-// renewSecrets puts the secrets of a project under the keys that the cluster has now.
-func (f *follower) renewSecrets(ctx context.Context, name string, p *deployment.Project) error {
-	keys, err := f.registry.keys()
-	if err != nil {
-		return err
-	}
-	if old, err := p.Secrets.Renew(keys); err != nil || !old {
-		return err
-	}
-	_, err = f.registry.change(ctx, name, func(p *deployment.Project) error {
-		_, err := p.Secrets.Renew(keys)
-		return err
-	})
-	return err
 }
 
 // load returns a version that is ready to run.

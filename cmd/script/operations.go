@@ -80,6 +80,7 @@ func explain(err error) error {
 		{deployment.ErrAmbiguous, http.StatusConflict, "ambiguous"},
 		{deployment.ErrOvertaken, http.StatusConflict, "overtaken"},
 		{deployment.ErrPercent, http.StatusConflict, "percent"},
+		{deployment.ErrOrphanedObjects, http.StatusConflict, "lost_objects"},
 		{deployment.ErrNoBundle, http.StatusNotFound, "no_bundle"},
 		{holdfast.ErrMetadataRejected, http.StatusConflict, "refused"},
 		{actor.ErrNotOwner, http.StatusServiceUnavailable, "later"},
@@ -165,35 +166,29 @@ func (d *desk) evaluate(ctx context.Context, b *bundle.Bundle) error {
 	defer r.script.Close()
 	for _, running := range *d.site.now.Load() {
 		other := running.release
-		switch {
-		case other.bundle.Script == b.Script:
-			if lost := lostClasses(other.bundle, b); lost != "" {
-				return refused(http.StatusConflict, "lost_objects", "The objects of %s would be out of reach: the migrations that were deployed "+
-					"have to stay in the project file, and new ones come behind them.", lost)
-			}
-		case other.script.HasWorker() && r.script.HasWorker() && len(other.routes) == 0 && len(r.routes) == 0:
+		if other.bundle.Script != b.Script && other.script.HasWorker() && r.script.HasWorker() && len(other.routes) == 0 && len(r.routes) == 0 {
 			return refused(http.StatusConflict, "no_routes",
 				"The project %s gets all requests: say by 'routes' in the project file which are for %s.",
 				other.bundle.Script, b.Script)
 		}
 	}
-	return nil
+	current, err := d.deployedBundle(ctx, p)
+	if current == nil {
+		return err
+	}
+	return deployment.CheckMigrations(current, b)
 }
 
-// lostClasses returns a class whose objects the next bundle would not find any more, though
-// its migrations do not say so; "": there is none.
-func lostClasses(last, next *bundle.Bundle) string {
-	if len(next.Migrations) >= len(last.Migrations) && slices.EqualFunc(last.Migrations, next.Migrations[:len(last.Migrations)],
-		func(a, b bundle.Migration) bool { return a.Tag == b.Tag }) {
-		return ""
+// deployedBundle returns the bundle of the project's stable version. It returns nil if there is none
+// or it is lost, which must not prevent the next deployment.
+func (d *desk) deployedBundle(ctx context.Context, p *deployment.Project) (b *bundle.Bundle, err error) {
+	if p.Deployed.Version != "" {
+		b, err = d.registry.fetch(ctx, p.Deployed.Full())
 	}
-	before, after := last.IDNames(), next.IDNames()
-	for _, class := range next.Classes() {
-		if before[class] != "" && before[class] != after[class] {
-			return class
-		}
+	if errors.Is(err, deployment.ErrNoBundle) {
+		err = nil
 	}
-	return ""
+	return b, err
 }
 
 // begin asks all nodes to load a version.
@@ -249,15 +244,13 @@ func (d *desk) deploy(r *http.Request) (any, error) {
 	if err := errors.Join(err, err2); err != nil {
 		return nil, refused(http.StatusBadRequest, "bad_number", "after is the number of the deployment that runs now, and percent 1 to 100.")
 	}
-	if percent < 100 {
-		if err := d.checkMixed(r.Context(), r.PathValue("project"), query.Get("version")); err != nil {
-			return nil, err
-		}
-	}
 	p, err := d.registry.change(r.Context(), r.PathValue("project"), func(p *deployment.Project) error {
 		v, err := p.Find(query.Get("version"))
 		if err != nil || p.Deployed.Number == after+1 && p.Deployed.Version == v.ID {
 			return err // it is done: an answer was lost
+		}
+		if err := d.checkTransition(r.Context(), p, v.ID, percent); err != nil {
+			return err
 		}
 		return p.Deploy(v, percent, after, time.Now().UTC())
 	})
@@ -267,29 +260,23 @@ func (d *desk) deploy(r *http.Request) (any, error) {
 	return p.Deployed, nil
 }
 
-// checkMixed refuses a version that cannot run beside the one that all objects have: a class would have
-// two names, or be there for some of its objects only.
-func (d *desk) checkMixed(ctx context.Context, project, version string) error {
-	p, err := d.registry.project(project)
+// checkTransition rejects a version whose classes conflict with the deployed version, which may have
+// changed since the upload. Undoing the last deployment is always possible.
+func (d *desk) checkTransition(ctx context.Context, p *deployment.Project, version string, percent int) error {
+	if percent == 100 && (version == p.Before || version == p.Deployed.Full()) {
+		return nil
+	}
+	current, err := d.deployedBundle(ctx, p)
+	if current == nil {
+		return err
+	}
+	next, err := d.registry.fetch(ctx, version)
 	if err != nil {
 		return err
 	}
-	v, err := p.Find(version)
-	if err != nil || p.Deployed.Version == "" {
-		return err // change says what is wrong
-	}
-	next, err := d.registry.fetch(ctx, v.ID)
-	if err != nil {
-		return err
-	}
-	full, err := d.registry.fetch(ctx, p.Deployed.Full())
-	if err != nil {
-		return err
-	}
-	if !maps.Equal(next.IDNames(), full.IDNames()) {
+	if percent < 100 && !maps.Equal(next.IDNames(), current.IDNames()) {
 		return refused(http.StatusConflict, "migrations",
-			"This version has other classes than the one that runs. Deploy it for all objects, or first one "+
-				"that has these migrations and no other news.")
+			"This version has other classes than the deployed one. Deploy it without --percent, or deploy its migrations separately first.")
 	}
-	return nil
+	return deployment.CheckRollback(current, next)
 }

@@ -18,7 +18,7 @@ import (
 // registry is what a cluster keeps of projects: a document for each, and an object for each bundle.
 type registry struct {
 	site *site
-	keys func() ([][]byte, error) // for secrets, derived from those of the cluster
+	keys func() (deployment.Keys, error) // for secrets, derived from those of the cluster
 }
 
 // documentPrefix is before the names of projects among the documents of a cluster.
@@ -72,6 +72,25 @@ func (r registry) change(ctx context.Context, name string, change func(p *deploy
 			return p, heard
 		}
 	}
+}
+
+// reencrypt re-encrypts the secrets of all projects with the current keys, where necessary.
+func (r registry) reencrypt(ctx context.Context) error {
+	keys, err := r.keys()
+	if err != nil {
+		return err
+	}
+	for _, name := range r.names() {
+		p, failure := r.project(name)
+		if failure == nil && p.Secrets.Reencrypt(keys) {
+			_, failure = r.change(ctx, name, func(p *deployment.Project) error {
+				p.Secrets.Reencrypt(keys)
+				return nil
+			})
+		}
+		err = errors.Join(err, failure)
+	}
+	return err
 }
 
 // hearWithin is far more than a node takes to learn of what another one has written.

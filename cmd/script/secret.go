@@ -95,11 +95,13 @@ func readSecret(in io.Reader) ([]byte, error) {
 
 func (u *projectClient) changeSecret(ctx context.Context, method, name string, value []byte, done string) error {
 	path := "/projects/" + url.PathEscape(u.name) + "/secrets/" + url.PathEscape(name)
-	var now deployment.Deployment
+	var now secretResponse
 	if err := u.node.Send(ctx, method, path, value, &now); err != nil {
 		return err
 	}
-	if err := u.await(ctx, now.Number); err != nil {
+	if now.Warning != "" {
+		say(u.progress, "warning: %s\n", now.Warning)
+	} else if err := u.await(ctx, now.Number); err != nil {
 		return err
 	}
 	return u.node.Printf(now, "%s %s.\n", name, done)
@@ -114,12 +116,23 @@ func (d *desk) secrets(r *http.Request) (any, error) {
 	return append([]string{}, p.Secrets.Names()...), nil
 }
 
+// secretResponse is the result of changing a secret.
+type secretResponse struct {
+	deployment.Deployment
+
+	Warning string `json:"warning,omitempty"` // set if other secrets are still unreadable
+}
+
 // changeSecret sets a secret to what the body has, or takes it away. It returns what runs then.
 func (d *desk) changeSecret(r *http.Request) (any, error) {
 	value, err := io.ReadAll(io.LimitReader(r.Body, deployment.MaxSecretsBytes+1))
 	if err != nil {
 		return nil, err
 	}
+	if (r.Method == http.MethodPut) == (len(value) == 0) {
+		return nil, refused(http.StatusBadRequest, "secret", "Set a secret with PUT and a value, or remove it with DELETE and no body.")
+	}
+	var response secretResponse
 	keys, err := d.registry.keys()
 	if err != nil {
 		return nil, err
@@ -128,12 +141,18 @@ func (d *desk) changeSecret(r *http.Request) (any, error) {
 		if err := p.PutSecret(keys, r.PathValue("name"), string(value), time.Now().UTC()); err != nil {
 			return refused(http.StatusConflict, "secret", "%v", err)
 		}
+		response.Warning = ""
+		if _, unreadable := p.Secrets.Open(keys); unreadable != nil {
+			response.Warning = unreadable.Error()
+			return nil //nolint:nilerr // unreadable secrets are replaced one at a time
+		}
 		return d.loadsWith(r.Context(), p)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return p.Deployed, nil
+	response.Deployment = p.Deployed
+	return response, nil
 }
 
 // loadsWith refuses secrets with which what is deployed does not load: nodes would go on with the old ones, and could not restart.

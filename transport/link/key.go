@@ -26,8 +26,9 @@ const certificateHost = "node.holdfast.internal"
 
 // Key says how nodes prove to each other that they belong together.
 type Key struct {
-	files   Files                     // where it comes from; the zero value: it was derived and never changes
-	changed func(keys [][]byte) error // see OnGossipKeys; nil: nobody asks
+	files     Files                     // where it comes from; the zero value: it was derived and never changes
+	changed   func(keys [][]byte) error // see OnGossipKeys; nil: nobody asks
+	reencrypt func() error              // see OnRotation; may be nil
 
 	current atomic.Pointer[linkCredentials]
 	refused atomic.Bool // what is in the files now cannot be used
@@ -152,6 +153,11 @@ func (k *Key) Derive(purpose string) ([][]byte, error) {
 // OnGossipKeys has f called with the gossip keys when the file of the cluster's key has
 // changed. It has to be called before a Link follows the key.
 func (k *Key) OnGossipKeys(f func(keys [][]byte) error) { k.changed = f }
+
+// OnRotation registers a function that re-encrypts stored data after the keys of [Key.Derive] have
+// changed. It is retried until it succeeds, and only then does the node report the rotation step as
+// done. It must return within seconds, and be registered before a Link follows the key.
+func (k *Key) OnRotation(reencrypt func() error) { k.reencrypt = reencrypt }
 
 // use takes credentials for handshakes from now on, and their keys for gossip.
 func (k *Key) use(credentials *linkCredentials) error {

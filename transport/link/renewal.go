@@ -22,6 +22,8 @@ type renewal struct {
 	// Owned by run.
 	seen fileContent // by the look before
 	told fileContent // of which the log says that it cannot be used
+
+	rotating bool // new cluster keys are in use, and the step is not reported yet
 }
 
 func newRenewal(key *Key, log *slog.Logger) *renewal {
@@ -42,6 +44,7 @@ func (r *renewal) run(stop <-chan struct{}) {
 }
 
 func (r *renewal) look() {
+	defer r.finishRotation()
 	content := r.key.files.read()
 	settled := content == r.seen
 	r.seen = content
@@ -65,11 +68,26 @@ func (r *renewal) look() {
 	r.told = fileContent{}
 	r.key.refused.Store(false)
 	if r.key.files.ClusterKey != "" {
-		r.log.Info("the cluster's keys have changed", "file", r.key.files.ClusterKey,
-			"accepted", credentials.fingerprints(), "used", credentials.fingerprints()[0])
+		r.rotating = true
 		return
 	}
 	r.log.Info("the internal certificate is renewed", "file", r.key.files.Certificate, "expires", credentials.expires)
+}
+
+// finishRotation reports new cluster keys once stored data no longer needs the previous ones.
+func (r *renewal) finishRotation() {
+	if !r.rotating {
+		return
+	}
+	if r.key.reencrypt != nil {
+		if err := r.key.reencrypt(); err != nil {
+			r.log.Warn("key rotation step not finished: secrets are not re-encrypted yet; retrying", "error", err)
+			return
+		}
+	}
+	r.rotating = false
+	fingerprints := r.key.current.Load().fingerprints()
+	r.log.Info("the cluster's keys have changed", "file", r.key.files.ClusterKey, "accepted", fingerprints, "used", fingerprints[0])
 }
 
 // refuse keeps what is in use, and says so once for each content of the files.

@@ -44,13 +44,18 @@ type Report struct {
 // what nodes have said of it.
 func BundleClass() actor.Class {
 	return actor.ClassOf(
-		func(_ context.Context, state *actor.State) (*stored, error) { return &stored{state.Storage()}, nil },
+		func(_ context.Context, state *actor.State) (*stored, error) {
+			return &stored{state.Storage(), state.Name()}, nil
+		},
 		actor.Method("put", (*stored).Put), actor.Method("get", (*stored).Get),
 		actor.Method("delete", (*stored).Delete), actor.Method("report", (*stored).Report), actor.Method("reports", (*stored).Reports),
 	)
 }
 
-type stored struct{ storage *actor.Storage }
+type stored struct {
+	storage *actor.Storage
+	id      string
+}
 
 const reportPrefix = "report/"
 
@@ -64,6 +69,9 @@ func (s *stored) Put(ctx context.Context, p Part) (struct{}, error) {
 			Status: http.StatusBadRequest, Code: "bad_part",
 			Message: fmt.Sprintf("Want part 0 to %d, each of at most %d bytes.", maxParts-1, PartBytes),
 		}
+	}
+	if _, err := assemble(s.id, func(number int) (Part, error) { return s.Get(ctx, number) }); err == nil {
+		return struct{}{}, nil // a complete bundle may be deployed, so a repeated upload must not touch it
 	}
 	had, _, err := s.storage.Get(ctx, partKey(p.Number))
 	if err != nil {
@@ -124,9 +132,13 @@ func (s *stored) Reports(ctx context.Context, trial int) ([]Report, error) {
 
 // Fetch reads a bundle from its object, and checks that it is the one.
 func Fetch(ctx context.Context, object actor.Caller, id string) (*bundle.Bundle, error) {
+	return assemble(id, func(number int) (Part, error) { return actor.Invoke[Part](ctx, object, "get", number) })
+}
+
+func assemble(id string, get func(number int) (Part, error)) (*bundle.Bundle, error) {
 	var packed []byte
 	for number, of := 0, 1; number < of; number++ {
-		part, err := actor.Invoke[Part](ctx, object, "get", number)
+		part, err := get(number)
 		if told, ok := errors.AsType[*actor.Error](err); ok && told.Code == "no_bundle" {
 			return nil, fmt.Errorf("deployment: version %s: %w", id, ErrNoBundle)
 		}

@@ -125,7 +125,7 @@ func (p *Project) Deploy(v Version, percent, after int, now time.Time) error {
 }
 
 // PutSecret changes a secret, see Secrets.Put. What runs gets it as by a deployment.
-func (p *Project) PutSecret(keys [][]byte, name, value string, now time.Time) error {
+func (p *Project) PutSecret(keys Keys, name, value string, now time.Time) error {
 	if err := p.Secrets.Put(keys, name, value); err != nil {
 		return err
 	}

@@ -9,127 +9,147 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 )
 
-// MaxSecretsBytes bounds all secrets of a project together, with their names.
+// MaxSecretsBytes limits the total size of a project's secrets, including their names.
 const MaxSecretsBytes = 64 << 10
 
-const secretsKeyBytes = 32 // for AES-256
+const secretsKeyBytes = 32 // AES-256
 
-// ErrSecretsKey means that no key of this node opens the secrets of a project.
-var ErrSecretsKey = errors.New(
-	"no key of this node opens the secrets: it needs the cluster key under which they were put, or --secrets-key-file")
+// ErrSecretsKey means that this node has no key that decrypts a secret.
+var ErrSecretsKey = errors.New("this node has no key that decrypts the secrets")
 
-// Secrets are variables that are kept encrypted. All nodes have them in memory and on their disks, and only
-// with a key of the cluster can they be read. The zero value has none.
+// Keys are a node's key-encryption keys, 32 bytes each.
+type Keys struct {
+	Current [][]byte // two during a key rotation
+	Retired [][]byte // removed by a rotation since the node started
+}
+
+func (k Keys) all() [][]byte { return slices.Concat(k.Current, k.Retired) }
+
+// Secrets are the encrypted variables of a project. Values are encrypted with a random data key,
+// which is stored encrypted with each current key. The zero value is empty.
 type Secrets struct {
-	Revision int `json:"revision"` // greater with each change
-	// Keys is the key of Values, once under each key of the cluster: while that is replaced there are two.
+	Revision int `json:"revision"` // increases with each change
+	// Keys are the encrypted data keys. There is more than one data key only while some values are
+	// unreadable: those keep theirs, in case the missing key is restored.
 	Keys   [][]byte          `json:"keys,omitempty"`
 	Values map[string][]byte `json:"values,omitempty"`
 }
 
 var secretName = regexp.MustCompile(`^[A-Za-z_$][A-Za-z0-9_$]{0,127}$`)
 
-// Put changes a secret; an empty value takes it away. keys are those of the cluster, 32 bytes each.
-func (s *Secrets) Put(keys [][]byte, name, value string) error {
+// Put sets a secret, or deletes it if value is empty. The previous value need not be readable, and
+// other unreadable secrets are preserved.
+func (s *Secrets) Put(keys Keys, name, value string) error {
 	if !secretName.MatchString(name) {
-		return fmt.Errorf("a secret is called %q: want an identifier of JavaScript, of at most 128 letters, digits, _ and $", name)
+		return fmt.Errorf("invalid secret name %q: use a JavaScript identifier of at most 128 letters, digits, _ and $", name)
 	}
-	open, err := s.Open(keys)
-	if err != nil {
-		return err
+	if value != "" && len(keys.Current) == 0 {
+		return errors.New("this node cannot encrypt secrets: start it with --cluster-key-file or --secrets-key-file")
 	}
-	if open == nil {
-		open = make(map[string]string)
-	}
-	open[name] = value
-	if value == "" {
-		delete(open, name)
-	}
-	return s.seal(keys, open)
-}
-
-// Renew puts the secrets under the present keys of the cluster, if one of them does not open them yet. It reports
-// whether it has.
-func (s *Secrets) Renew(keys [][]byte) (bool, error) {
-	if len(s.Values) == 0 || !slices.ContainsFunc(keys, func(key []byte) bool { return s.valueKey([][]byte{key}) == nil }) {
-		return false, nil
-	}
-	open, err := s.Open(keys)
-	if err != nil {
-		return false, err
-	}
-	return true, s.seal(keys, open)
-}
-
-func (s *Secrets) seal(keys [][]byte, open map[string]string) error {
-	if len(keys) == 0 {
-		return ErrSecretsKey
+	plain, unreadable := s.decryptAll(keys.all())
+	delete(unreadable, name)
+	if plain[name] = value; value == "" {
+		delete(plain, name)
 	}
 	size := 0
-	for name, value := range open {
+	for name, value := range plain {
 		size += len(name) + len(value)
 	}
-	if size > MaxSecretsBytes {
-		return fmt.Errorf("the secrets of a project have %d bytes together, and may have %d", size, MaxSecretsBytes)
+	if value != "" && size > MaxSecretsBytes {
+		return fmt.Errorf("the project's secrets would total %d bytes; the limit is %d", size, MaxSecretsBytes)
 	}
-	valueKey := make([]byte, secretsKeyBytes)
-	_, _ = rand.Read(valueKey) // it never fails
-	next := Secrets{Revision: s.Revision + 1, Values: make(map[string][]byte, len(open))}
+	s.seal(keys.Current, plain, unreadable)
+	return nil
+}
+
+// Reencrypt ensures that each current key alone decrypts all readable secrets. It reports whether
+// that required a change.
+func (s *Secrets) Reencrypt(keys Keys) bool {
+	plain, unreadable := s.decryptAll(keys.all())
+	insufficient := 0
+	for _, key := range keys.Current {
+		if readable, _ := s.decryptAll([][]byte{key}); len(readable) < len(plain) {
+			insufficient++
+		}
+	}
+	switch insufficient {
+	case 0:
+		return false
+	case len(keys.Current): // the rotation skipped a step, so other nodes may have only a retired key
+		s.seal(keys.all(), plain, unreadable)
+	default:
+		s.seal(keys.Current, plain, unreadable)
+	}
+	return true
+}
+
+// seal replaces the secrets by plain, encrypted with a new data key, and the unreadable values.
+func (s *Secrets) seal(keys [][]byte, plain map[string]string, unreadable map[string][]byte) {
+	dataKey := make([]byte, secretsKeyBytes)
+	_, _ = rand.Read(dataKey) // never fails
+	next := Secrets{Revision: s.Revision + 1, Values: unreadable}
 	for _, key := range keys {
-		next.Keys = append(next.Keys, encrypt(key, valueKey, "key"))
+		next.Keys = append(next.Keys, encrypt(key, dataKey, "key"))
 	}
-	for name, value := range open {
-		next.Values[name] = encrypt(valueKey, []byte(value), name)
+	for _, sealed := range s.Keys {
+		if _, own := decrypt(keys, sealed, "key"); !own && len(unreadable) > 0 {
+			next.Keys = append(next.Keys, sealed)
+		}
+	}
+	for name, value := range plain {
+		next.Values[name] = encrypt(dataKey, []byte(value), name)
 	}
 	*s = next
-	return nil
 }
 
-// Open returns the secrets by their names. The error is ErrSecretsKey if no key fits.
-func (s *Secrets) Open(keys [][]byte) (map[string]string, error) {
-	if len(s.Values) == 0 {
-		return nil, nil
+// Open decrypts all secrets. If one is unreadable, the error is an ErrSecretsKey that names it.
+func (s *Secrets) Open(keys Keys) (map[string]string, error) {
+	plain, unreadable := s.decryptAll(keys.all())
+	if len(unreadable) > 0 {
+		return nil, fmt.Errorf("%w %s: restore the previous key as the second line of the key file, "+
+			"or run 'holdfast secret put' or 'holdfast secret delete' for each", ErrSecretsKey,
+			strings.Join(slices.Sorted(maps.Keys(unreadable)), ", "))
 	}
-	key := s.valueKey(keys)
-	if key == nil {
-		return nil, ErrSecretsKey
-	}
-	open := make(map[string]string, len(s.Values))
-	for name, sealed := range s.Values {
-		value, ok := decrypt(key, sealed, name)
-		if !ok {
-			return nil, fmt.Errorf("deployment: the secret %s is damaged", name)
-		}
-		open[name] = string(value)
-	}
-	return open, nil
+	return plain, nil
 }
 
-// Names returns the names of the secrets, sorted.
+// Names returns the sorted names of the secrets.
 func (s *Secrets) Names() []string { return slices.Sorted(maps.Keys(s.Values)) }
 
-// valueKey returns the key of the values; nil: none of the keys opens it.
-func (s *Secrets) valueKey(keys [][]byte) []byte {
-	for _, key := range keys {
-		for _, sealed := range s.Keys {
-			if open, ok := decrypt(key, sealed, "key"); ok && len(open) == secretsKeyBytes {
-				return open
-			}
+// decryptAll returns the values that keys decrypt, and the ciphertexts of the others.
+func (s *Secrets) decryptAll(keys [][]byte) (plain map[string]string, unreadable map[string][]byte) {
+	var dataKeys [][]byte
+	for _, sealed := range s.Keys {
+		if key, ok := decrypt(keys, sealed, "key"); ok && len(key) == secretsKeyBytes {
+			dataKeys = append(dataKeys, key)
 		}
 	}
-	return nil
+	plain, unreadable = make(map[string]string), make(map[string][]byte)
+	for name, sealed := range s.Values {
+		if value, ok := decrypt(dataKeys, sealed, name); ok {
+			plain[name] = string(value)
+		} else {
+			unreadable[name] = sealed
+		}
+	}
+	return plain, unreadable
 }
 
-// encrypt returns a random nonce and what AES-GCM makes of a value, which belongs to that name.
+// encrypt returns a random nonce followed by the AES-GCM ciphertext. The name is authenticated.
 func encrypt(key, value []byte, name string) []byte {
 	return newCipher(key).Seal(nil, nil, value, []byte(name))
 }
 
-func decrypt(key, sealed []byte, name string) ([]byte, bool) {
-	value, err := newCipher(key).Open(nil, nil, sealed, []byte(name))
-	return value, err == nil
+func decrypt(keys [][]byte, sealed []byte, name string) ([]byte, bool) {
+	for _, key := range keys {
+		if value, err := newCipher(key).Open(nil, nil, sealed, []byte(name)); err == nil {
+			return value, true
+		}
+	}
+	return nil, false
 }
 
 func newCipher(key []byte) cipher.AEAD {
