@@ -24,7 +24,10 @@ func newUnquarantineCommand(s IOStreams) *cobra.Command {
 An object is quarantined if its handlers were running when nodes crashed, or if they
 repeatedly panic or time out; see docs/operating.md. Fix its code first.
 
-Without arguments, list the quarantined objects in the shards that the node owns.`,
+A damaged object, one of whose writes could not be applied, resumes from its last applied
+write. Check its database first; see HoldfastDamagedObjects in docs/runbook.md.
+
+Without arguments, list the quarantined and damaged objects in the shards that the node owns.`,
 		Example: `  holdfast unquarantine
   holdfast unquarantine ChatRoom lobby
   holdfast unquarantine ChatRoom --id 3f0c...`,
@@ -58,7 +61,11 @@ func nameOrID(o admin.ObjectRef) string { return cmp.Or(o.Name, o.ID) }
 func quarantineTable(q admin.QuarantineList) (t texttable.Table) {
 	t.Add("CLASS", "NAME", "ID", "STRIKES", "UNTIL")
 	for _, o := range q.Objects {
-		t.Add(o.Class, o.Name, o.ID, o.Strikes, o.Until.Format(time.RFC3339))
+		until := o.Until.Format(time.RFC3339)
+		if o.Damaged {
+			until = "repaired (damaged)"
+		}
+		t.Add(o.Class, o.Name, o.ID, o.Strikes, until)
 	}
 	return t
 }

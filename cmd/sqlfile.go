@@ -50,8 +50,7 @@ first, which needs room for a copy in the temporary directory. Its tables must b
 of the class's current version.
 
 The object waits during the import and starts again after it; its keys and its alarm
-stay. Up to 4 MiB are imported in one step. If a larger import breaks off, the old
-database is gone and the object's SQL fails until the import is repeated.`,
+stay. The import is atomic: if it is interrupted, the old database is unchanged.`,
 		Example: `  holdfast sql import Club chess chess.sqlite --replace`,
 	}
 	replace := cmd.Flags().Bool("replace", false, "overwrite the object's existing database")

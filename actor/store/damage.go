@@ -26,6 +26,10 @@ type DamageMark struct {
 	Name  string
 }
 
+func appendDamageMark(dst []byte, mark DamageMark) []byte {
+	return record.AppendText(record.AppendText(append(dst, recordVersion), mark.Class), mark.Name)
+}
+
 func decodeDamageMark(data []byte) (DamageMark, error) {
 	r := newRecordReader(data)
 	mark := DamageMark{Class: r.Text(record.MaxTextBytes), Name: r.Text(record.MaxTextBytes)}
@@ -122,7 +126,7 @@ func (a *applier) markDamaged(e *objectEdit, cause error) error {
 	a.cacheMark(e.id, mark)
 	a.store.log.Error("object damaged: a committed write could not be applied; see HoldfastDamagedObjects in docs/runbook.md",
 		"class", mark.Class, "name", mark.Name, "object", e.id.String(), "shard", a.shard, "error", cause)
-	a.value = record.AppendText(record.AppendText(append(a.value[:0], recordVersion), mark.Class), mark.Name)
+	a.value = appendDamageMark(a.value[:0], mark)
 	return a.out.Set(a.objectKey(kindDamage, e.id), a.value, nil)
 }
 

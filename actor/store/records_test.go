@@ -40,7 +40,7 @@ func recordForms() map[string]func(data []byte) ([]byte, error) {
 		},
 		"damage": func(data []byte) ([]byte, error) {
 			mark, err := decodeDamageMark(data)
-			return record.AppendText(record.AppendText([]byte{recordVersion}, mark.Class), mark.Name), err
+			return appendDamageMark(nil, mark), err
 		},
 		"position": func(data []byte) ([]byte, error) {
 			index, header, err := decodePosition(data)
@@ -72,8 +72,10 @@ func recordSamples() map[string][]string {
 		},
 		"request key totals": {string(appendKeyedTotals(nil, record.KeyedTotals{Keys: 2, Bytes: 300})), "\x01\x02\xac\x02"},
 		"poison":             {string(record.AppendPoison([]byte{recordVersion}, &poison)), "\x01\x07Counter\x01a\xac\x02\x02\x02\x01\x01\x04"},
+		"damage":             {string(appendDamageMark(nil, DamageMark{Class: "C", Name: "a"})), "\x01\x01C\x01a"},
 		"object": {
 			string(appendObject(nil, &object)), "\x01\x07Counter\x01a\xac\x02\x03\x02\x00",
+			string(appendObject(nil, &objectRecord{ObjectRecord: ObjectRecord{Bank: 1, Staged: true}})), "\x03\x00\x03\x00\x00\x00\x00\x00\x00",
 			string(appendObject(nil, &withAuto)), "\x01\x00\x00\x00\x00\x00\x01\x01p\x01q",
 		},
 		"alarm": {string(

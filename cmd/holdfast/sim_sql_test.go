@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -68,6 +69,52 @@ func TestSQLFailoverCatchesLostPage(t *testing.T) {
 	if err := runSQLFailover(t, injectedBugs{commit: losePage}); err == nil {
 		t.Error("lost page not detected")
 	}
+}
+
+// A patch that no replica can apply damages one object. The mark survives a failover, which also shows
+// that the shard's replicas keep running.
+func TestSQLBadPatchDamagesOnlyItsObject(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var corrupt atomic.Bool
+		s := newSimulation(t, 1, injectedBugs{commit: func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
+			if b, err := record.DecodeBatch(batch); err == nil && len(b.Pages) > 0 && corrupt.Swap(false) {
+				b.Pages[0].Sum++
+				batch = b.Append(nil)
+			}
+			c.Commit(object, ownership, batch, done)
+		}})
+		defer s.Close()
+		s.classes = func(_ string, classes map[string]actor.Class) { classes["Table"] = newTable() }
+		if err := s.Form(scenarioNodes()...); err != nil {
+			t.Fatal(err)
+		}
+		client := s.Client()
+		expect := func(method, url, body, want string) {
+			t.Helper()
+			if got, err := tryHTTP(t.Context(), client, method, url, body); !strings.Contains(fmt.Sprint(string(got), err), want) {
+				t.Errorf("%s = %s, %v, want %q", url, got, err, want)
+			}
+		}
+		const object = "/objects/Table/x/"
+		post(t, client, s.Node("a").URL()+object+"?first")
+		corrupt.Store(true)
+		expect(http.MethodPost, s.Node("a").URL()+object+"?skipped", "", "outcome_unknown")
+		s.Owner("Table", "x").Kill()
+		time.Sleep(electionTimeout)
+		for _, name := range s.Up() {
+			expect(http.MethodPost, s.Node(name).URL()+object+"?rejected", "", "object_damaged")
+		}
+		owner := s.Owner("Table", "x")
+		for i := range 50 {
+			post(t, client, fmt.Sprintf("%s/objects/Table/other%d/", owner.URL(), i))
+		}
+		expect(http.MethodGet, owner.AdminURL()+"/metrics", "", "holdfast_damaged_objects 1")
+		expect(http.MethodGet, owner.AdminURL()+"/quarantine", "", `"damaged"`)
+		post(t, client, owner.AdminURL()+object+"clear-quarantine")
+		post(t, client, owner.URL()+object+"?second")
+		expect(http.MethodPost, owner.AdminURL()+object+"sql/query", "SELECT call FROM rows", `[["first"],["second"]]`)
+	})
 }
 
 func runSQLFailover(t *testing.T, f injectedBugs) (err error) {

@@ -120,6 +120,7 @@ func alertCases() map[string]alertCase {
 				series("holdfast_connections_rejected_total", nodeA, "0x90")), 0.02,
 		},
 		"HoldfastQuarantinedObjects": gauge("holdfast_quarantined_objects", "1x90", "0x90", 1),
+		"HoldfastDamagedObjects":     gauge("holdfast_damaged_objects", "1x90", "0x90", 1),
 		"HoldfastAlarmsLate": {
 			buckets("holdfast_alarm_delay_seconds", "", "0+40x90", "0+40x90") + lines("",
 				series("holdfast_alarm_delay_seconds_bucket", nodeB+`,le="0.8192"`, "0x90"),

@@ -46,7 +46,7 @@ func (a *API) Quarantine() (admin.QuarantineList, error) {
 	list := admin.QuarantineList{Objects: []admin.QuarantinedObject{}}
 	for _, q := range all {
 		list.Objects = append(list.Objects, admin.QuarantinedObject{
-			Class: q.Class, Name: q.Name, ID: q.ID.String(), Strikes: q.Strikes, Until: q.Until.UTC(),
+			Class: q.Class, Name: q.Name, ID: q.ID.String(), Strikes: q.Strikes, Until: q.Until.UTC(), Damaged: q.Damaged,
 		})
 	}
 	return list, nil

@@ -135,7 +135,7 @@ func commitOutcome(err error) string {
 // rejectReasons lists the results of rejectReason.
 func rejectReasons() []string {
 	return []string{
-		"quarantined", "class_outdated", "mailbox_full", "stuck", "class_missing", "not_owner", "overloaded",
+		"quarantined", "class_outdated", "object_damaged", "mailbox_full", "stuck", "class_missing", "not_owner", "overloaded",
 		"storage_full", "closing", "refused", "other",
 	}
 }
@@ -153,6 +153,7 @@ func rejectReason(err error) string {
 		name string
 	}{
 		{actor.ErrMailboxFull, "mailbox_full"},
+		{actor.ErrDamaged, "object_damaged"},
 		{actor.ErrStuck, "stuck"},
 		{actor.ErrClassMissing, "class_missing"},
 		{actor.ErrNotOwner, "not_owner"},
@@ -172,7 +173,7 @@ func rejectReason(err error) string {
 func endCauses() []string {
 	return []string{
 		"fault", "handler_timeout", "aborted", "answer_too_large", "outcome_unknown",
-		"quarantined", "class_outdated", "not_owner", "overloaded", "storage_full", "closing", "refused", "other",
+		"quarantined", "class_outdated", "object_damaged", "not_owner", "overloaded", "storage_full", "closing", "refused", "other",
 	}
 }
 

@@ -137,6 +137,8 @@ func (c *nodeCollector) addRuntime() {
 			"are counted only once they have been activated on this node.", func(p *Sample) float64 { return float64(p.Host.Hibernated) })
 	c.gauge("quarantined_objects", "Quarantined objects on this node.",
 		func(p *Sample) float64 { return float64(p.Host.Quarantined) })
+	c.gauge("damaged_objects", "Damaged objects in this node's replicas. They are rejected until an operator repairs them.",
+		func(p *Sample) float64 { return float64(p.Host.Damaged) })
 	c.gauge("stuck_handlers", "Handlers that timed out and have not returned.",
 		func(p *Sample) float64 { return float64(p.Host.Stuck) })
 	c.gauge("events_waiting", "Events waiting for an input gate.", func(p *Sample) float64 { return float64(p.Host.Waiting) })

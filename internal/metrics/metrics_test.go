@@ -80,7 +80,7 @@ func TestLabelsOfEvents(t *testing.T) {
 	}
 	for _, err := range []error{
 		actor.ErrMailboxFull, actor.ErrStuck, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRefused,
-		&actor.QuarantineError{}, &actor.VersionError{}, actor.ErrClassMissing, actor.ErrOutcomeUnknown, errors.New("anything"),
+		&actor.QuarantineError{}, &actor.VersionError{}, actor.ErrDamaged, actor.ErrClassMissing, actor.ErrOutcomeUnknown, errors.New("anything"),
 	} {
 		in("refusal", rejectReasons(), rejectReason(err))
 		in("commit", commitOutcomes(), commitOutcome(err))
@@ -88,7 +88,7 @@ func TestLabelsOfEvents(t *testing.T) {
 	}
 	for _, err := range []error{
 		&actor.FaultError{}, actor.ErrHandlerTimeout, actor.ErrAborted, actor.ErrAnswerTooLarge, actor.ErrOutcomeUnknown,
-		&actor.QuarantineError{}, &actor.VersionError{},
+		&actor.QuarantineError{}, &actor.VersionError{}, actor.ErrDamaged,
 		actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRefused, errors.New("anything"),
 	} {
 		in("end", endCauses(), endCause(err))

@@ -75,5 +75,6 @@ type QuarantinedObject struct {
 	Name    string    `json:"name"` // empty for an object with a unique ID
 	ID      string    `json:"id"`
 	Strikes int       `json:"strikes"`
-	Until   time.Time `json:"until"`
+	Until   time.Time `json:"until,omitzero"`
+	Damaged bool      `json:"damaged,omitempty"` // rejected until an operator repairs it
 }

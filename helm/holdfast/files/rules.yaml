@@ -277,6 +277,15 @@ groups:
           summary: '{{ $value }} objects on {{ $labels.instance }} are quarantined.'
           description: The objects are suspected of crashing nodes, or repeatedly panicked or timed out. Requests to them get 503.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastquarantinedobjects
+      - alert: HoldfastDamagedObjects
+        expr: holdfast_damaged_objects > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} objects in the replicas on {{ $labels.instance }} are damaged.'
+          description: A committed write could not be applied. Requests to these objects get 503 until an operator repairs them.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastdamagedobjects
       - alert: HoldfastAlarmsLate
         expr: histogram_quantile(0.99, sum by (namespace, job, le) (rate(holdfast_alarm_delay_seconds_bucket[10m]))) > 60
         for: 10m
