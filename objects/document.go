@@ -221,7 +221,8 @@ func editOf(parts []jsonSplice) Edit {
 // twice: as one replacement, for clients that only apply operations, and as "parts", for clients
 // that transform their own pending edits.
 func (op operation) withEdit(e Edit, text []uint16) jsonObject {
-	out := slices.Clone(op.fields)
+	// Other clients rely on "parts", so only the server may set it.
+	out := slices.DeleteFunc(slices.Clone(op.fields), func(m jsonMember) bool { return m.name == "parts" })
 	if len(e) == 1 {
 		if e[0].At != op.splice.At {
 			out.set("position", encode(e[0].At))

@@ -184,6 +184,10 @@ func documentParts(o *objectClient) {
 	o.operate(replaceOp(2, 4, "Z", 1), `{"type":"replace","position":1,"length":3,"content":"ZXY","version":1,`+
 		`"parts":[{"position":1,"length":0,"content":"Z"},{"position":3,"length":1,"content":""}]}`, 4)
 	o.document("aZXY", 4)
+
+	// Other clients apply "parts" in place of the operation, so a client must not be able to set it.
+	forged := `{"type":"insert","position":0,"content":"x","version":4,"parts":[{"position":0,"length":4,"content":""}]}`
+	o.operate(forged, insertOp(0, "x", 4), 5)
 }
 
 func documentUTF16(o *objectClient) {
