@@ -178,6 +178,7 @@ func runDeployed(t *testing.T, b *bundle.Bundle, test suite.Case, heartbeat time
 		runJSCluster(t, 0, heartbeat, func(c *jsCluster) {
 			defer func() { skipped = c.t.Skipped() }()
 			c.check(c.deploy(b, 0))
+			time.Sleep(heartbeat) // followers learn of the deployment with the next heartbeat
 			var turn atomic.Int64
 			test.Run(c.t, suite.Target{
 				URL:    func() string { return c.Node(c.Names()[turn.Add(1)%3]).URL() + "/api" },
@@ -188,6 +189,7 @@ func runDeployed(t *testing.T, b *bundle.Bundle, test suite.Case, heartbeat time
 						c.Node(name).Kill()
 						c.restart(c.Node(name))
 					}
+					time.Sleep(5 * time.Second) // owners close a node's old sockets once they learn of its restart
 				},
 			})
 		})
