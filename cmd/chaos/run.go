@@ -62,7 +62,8 @@ func run(ctx context.Context, p Program, o *options, out, progress io.Writer) er
 		return err
 	}
 	history := t.load.History()
-	if err := errors.Join(t.result.WriteText(out, history), writeArtifacts(o.output, dir, t.result, t.workloads, history, o.keepData)); err != nil {
+	printErr := t.result.WriteText(out, history)
+	if err := errors.Join(printErr, writeArtifacts(o.output, dir, t.result, t.workloads, history, o.keepData)); err != nil {
 		return err
 	}
 	return verdict(t.result)

@@ -73,7 +73,8 @@ func measureJSSpeed(ctx context.Context, o options, t *resultTable, servers []cl
 	if err := measureJSFanOut(ctx, o, t, servers); err != nil {
 		return err
 	}
-	rates, err := medianRates(ctx, o, []classServer{servers[serverWorker], servers[serverWorkerd]}, func(ctx context.Context, s classServer) (float64, error) {
+	workers := []classServer{servers[serverWorker], servers[serverWorkerd]}
+	rates, err := medianRates(ctx, o, workers, func(ctx context.Context, s classServer) (float64, error) {
 		words := httpLoad{addresses: []string{s.httpAddr}, clients: 1, path: func(int, int) string { return "/Words/count" }}
 		result, err := words.run(ctx, o.slice/4)
 		return result.rate, err
@@ -141,7 +142,9 @@ func packProject(ctx context.Context, dir, environment string) (string, error) {
 }
 
 // medianRates runs work on the servers in alternation and returns the median rate of each.
-func medianRates(ctx context.Context, o options, servers []classServer, work func(context.Context, classServer) (float64, error)) ([]float64, error) {
+func medianRates(
+	ctx context.Context, o options, servers []classServer, work func(context.Context, classServer) (float64, error),
+) ([]float64, error) {
 	rates := make([][]float64, len(servers))
 	for round := range o.rounds + 1 {
 		for i, s := range servers {

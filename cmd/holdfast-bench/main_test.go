@@ -50,14 +50,14 @@ func TestMeasure(t *testing.T) {
 
 // A load counts successful responses and fails on any other status, beyond its tolerance.
 func TestLoad(t *testing.T) {
-	answered := 0
+	responded := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/bad" {
 			http.Error(w, "no", http.StatusServiceUnavailable)
 			return
 		}
-		answered++
-		w.Write([]byte(strings.Repeat("x", answered)))
+		responded++
+		w.Write([]byte(strings.Repeat("x", responded)))
 	}))
 	defer server.Close()
 	address := server.Listener.Addr().String()
@@ -67,8 +67,8 @@ func TestLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(result.latencies) == 0 || len(result.latencies) != answered || result.rate <= 0 {
-		t.Errorf("%d latencies at %v/s, want %d", len(result.latencies), result.rate, answered)
+	if len(result.latencies) == 0 || len(result.latencies) != responded || result.rate <= 0 {
+		t.Errorf("%d latencies at %v/s, want %d", len(result.latencies), result.rate, responded)
 	}
 	bad := httpLoad{addresses: []string{address}, clients: 1, path: func(int, int) string { return "/bad" }}
 	if _, err := bad.run(t.Context(), time.Minute); err == nil || !strings.Contains(err.Error(), "503") {

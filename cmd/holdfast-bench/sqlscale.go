@@ -83,7 +83,7 @@ func measureManyDatabases(ctx context.Context, o options, dir string, t *resultT
 		{"selects from these", busy("select", hot)},
 		{"kill one node, until it serves again", func() (string, error) { return "", cluster[:1].restart(ctx) }},
 		{"kill all nodes, until they serve again", func() (string, error) { return "", cluster.restart(ctx) }},
-		{fmt.Sprintf("then until the %d have answered", hot), each("select", 0, hot)},
+		{fmt.Sprintf("then until the %d have responded", hot), each("select", 0, hot)},
 		{"selects from databases that are closed", busy("select", o.objects)},
 	}), cluster.stop())
 }

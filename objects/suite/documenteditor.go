@@ -60,7 +60,8 @@ const caret = `"cursor":{"line":0,"column":0},"selection":null`
 func (o *objectClient) joinDocument(content string, version int, others ...string) (*socket, string) {
 	o.t.Helper()
 	s := o.dial()
-	id := s.expect(fmt.Sprintf(`{"type":"document_state","document":{"content":%q,"version":%d},"collaboratorId":"$uuid"}`, content, version))[0]
+	id := s.expect(fmt.Sprintf(`{"type":"document_state","document":{"content":%q,"version":%d},"collaboratorId":"$uuid"}`,
+		content, version))[0]
 	s.expect(collaboratorList(append(others, member(id, caret))...))
 	return s, id
 }

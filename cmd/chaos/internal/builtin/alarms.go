@@ -25,7 +25,7 @@ type alarmWorkload struct{}
 
 func (alarmWorkload) Name() string { return "alarms" }
 
-// Guarantee implements workload.Promiser.
+// Guarantee implements workload.Guarantor.
 func (alarmWorkload) Guarantee() string {
 	return "Every alarm fires promptly, and never early."
 }
@@ -110,7 +110,7 @@ func (alarmWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 // requests failed.
 func tooLate(recorded []workload.Op, set workload.Op, late time.Duration) bool {
 	from, to := set.Start, set.End+maxAlarmDelay+late
-	answered, failing := from, false
+	responded, failing := from, false
 	for _, o := range recorded {
 		if late <= maxAlarmLateness {
 			break
@@ -120,9 +120,9 @@ func tooLate(recorded []workload.Op, set workload.Op, late time.Duration) bool {
 			continue
 		}
 		if failing {
-			late -= max(0, min(o.End, to)-answered)
+			late -= max(0, min(o.End, to)-responded)
 		}
-		answered, failing = max(answered, o.End), false
+		responded, failing = max(responded, o.End), false
 	}
 	return late > maxAlarmLateness
 }

@@ -35,7 +35,7 @@ type awaitWorkload struct{}
 
 func (awaitWorkload) Name() string { return "awaits" }
 
-// Guarantee implements workload.Promiser.
+// Guarantee implements workload.Guarantor.
 func (awaitWorkload) Guarantee() string {
 	return "A message or keyed request takes effect once, even if its handler waits before writing."
 }

@@ -16,7 +16,8 @@ import (
 // Workloads returns all built-in workloads.
 func Workloads() []workload.Workload {
 	return []workload.Workload{
-		counterWorkload{counters}, eventWorkload{logs}, registerWorkload{}, transferWorkload{}, stepWorkload{}, awaitWorkload{}, lockWorkload{}, chatWorkload{rooms}, documentWorkload{}, alarmWorkload{},
+		counterWorkload{counters}, eventWorkload{logs}, registerWorkload{}, transferWorkload{}, stepWorkload{},
+		awaitWorkload{}, lockWorkload{}, chatWorkload{rooms}, documentWorkload{}, alarmWorkload{},
 	}
 }
 
@@ -31,7 +32,11 @@ func Chat(rooms int) workload.Workload { return chatWorkload{rooms} }
 
 // Classes returns the classes that the workloads need in addition to the built-in classes.
 func Classes() map[string]actor.Class {
-	return map[string]actor.Class{classAlarms: {New: newAlarmClock}, classSteps: {New: newTwoStepObject}, classAwaits: {New: newDelayedCounters}}
+	return map[string]actor.Class{
+		classAlarms: {New: newAlarmClock},
+		classSteps:  {New: newTwoStepObject},
+		classAwaits: {New: newDelayedCounters},
+	}
 }
 
 // byObject groups operations by object, and returns the sorted object names.

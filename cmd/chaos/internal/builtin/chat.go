@@ -33,7 +33,7 @@ type chatWorkload struct{ rooms int }
 
 func (chatWorkload) Name() string { return "chat" }
 
-// Guarantee implements workload.Promiser.
+// Guarantee implements workload.Guarantor.
 func (chatWorkload) Guarantee() string {
 	return "Every member receives every message exactly once and in the same order, across reconnects."
 }
@@ -80,7 +80,8 @@ func (m *chatMember) connect(ctx context.Context) error {
 	begun := m.client.Now()
 	socket, response, err := dialer.DialContext(ctx, url, nil) //nolint:bodyclose // the library has closed it
 	if err != nil {
-		o := workload.Op{Object: m.room, Socket: true, Request: opJoin, Start: begun, Outcome: workload.Rejected, Cause: loadclient.CauseOfDial(err)}
+		o := workload.Op{Object: m.room, Socket: true, Request: opJoin, Start: begun, Outcome: workload.Rejected}
+		o.Cause = loadclient.CauseOfDial(err)
 		if response != nil {
 			o.Cause = response.Status
 		}
@@ -170,7 +171,8 @@ func (chatWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 				sent[o.Body] = o.Number
 			case opNewSession:
 				if resumable(opsOf[object], o) {
-					text := fmt.Sprintf("a member that was disconnected for at most %v could not resume its session", (o.End - o.Start).Round(time.Millisecond))
+					text := fmt.Sprintf("a member that was disconnected for at most %v could not resume its session",
+						(o.End - o.Start).Round(time.Millisecond))
 					found = append(found, workload.Anomaly{Object: object, Text: text, Ops: []int{o.Number}})
 				}
 			case opReceived:

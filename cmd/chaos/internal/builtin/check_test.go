@@ -16,7 +16,7 @@ type testOp struct {
 	outcome      workload.Outcome
 	status       int
 	call, body   string
-	answer       string
+	response     string
 	final        bool
 }
 
@@ -24,7 +24,7 @@ func historyOf(lines []testOp) []workload.Op {
 	all := make([]workload.Op, len(lines))
 	for i, l := range lines {
 		all[i] = workload.Op{
-			Number: i, Client: l.client, Object: "Class/1", Request: l.call, Body: l.body, Outcome: l.outcome, Status: l.status, Response: l.answer,
+			Number: i, Client: l.client, Object: "Class/1", Request: l.call, Body: l.body, Outcome: l.outcome, Status: l.status, Response: l.response,
 			Start: time.Duration(l.begun) * time.Second, End: time.Duration(l.ended) * time.Second, Final: l.final,
 		}
 	}
@@ -38,24 +38,24 @@ const (
 
 // Each check detects its violations and accepts valid histories.
 func TestChecks(t *testing.T) {
-	increment := func(begun int, outcome workload.Outcome, answer string) testOp {
-		return testOp{begun, begun + 1, 0, outcome, 200, "POST /increment", "", answer, false}
+	increment := func(begun int, outcome workload.Outcome, response string) testOp {
+		return testOp{begun, begun + 1, 0, outcome, 200, "POST /increment", "", response, false}
 	}
-	value := func(answer string) testOp { return testOp{90, 91, 9, done, 200, "GET /get", "", answer, true} }
-	event := func(begun int, outcome workload.Outcome, data, answer string) testOp {
-		return testOp{begun, begun + 1, 0, outcome, 200, "POST /events", `{"eventType":"x","data":` + data + `}`, answer, false}
+	value := func(response string) testOp { return testOp{90, 91, 9, done, 200, "GET /get", "", response, true} }
+	event := func(begun int, outcome workload.Outcome, data, response string) testOp {
+		return testOp{begun, begun + 1, 0, outcome, 200, "POST /events", `{"eventType":"x","data":` + data + `}`, response, false}
 	}
-	log := func(answer string) testOp {
-		return testOp{90, 91, 9, done, 200, "GET /events?from=1&to=1000", "", answer, true}
+	log := func(response string) testOp {
+		return testOp{90, 91, 9, done, 200, "GET /events?from=1&to=1000", "", response, true}
 	}
-	set := func(begun int, outcome workload.Outcome, status int, expected, answer string) testOp {
-		return testOp{begun, begun + 1, 0, outcome, status, "POST /events", `{"expectedVersion":` + expected + `}`, answer, false}
+	set := func(begun int, outcome workload.Outcome, status int, expected, response string) testOp {
+		return testOp{begun, begun + 1, 0, outcome, status, "POST /events", `{"expectedVersion":` + expected + `}`, response, false}
 	}
-	read := func(begun int, answer string) testOp {
-		return testOp{begun, begun + 1, 1, done, 200, "GET /events", "", answer, false}
+	read := func(begun int, response string) testOp {
+		return testOp{begun, begun + 1, 1, done, 200, "GET /events", "", response, false}
 	}
-	lock := func(client, begun int, answer string) testOp {
-		return testOp{begun, begun + 1, client, done, 200, "POST /lock", `{"key":"it","ttl":10000}`, answer, false}
+	lock := func(client, begun int, response string) testOp {
+		return testOp{begun, begun + 1, client, done, 200, "POST /lock", `{"key":"it","ttl":10000}`, response, false}
 	}
 	unlock := func(client, begun int) testOp {
 		return testOp{begun, begun + 1, client, done, 200, "DELETE /lock/it", "", `{"released":true}`, false}
@@ -66,8 +66,8 @@ func TestChecks(t *testing.T) {
 	walked := func(first, second int) testOp {
 		return testOp{90, 91, 9, done, 200, "GET /gone", "", fmt.Sprintf(`{"a":{"First":%d,"Second":%d}}`, first, second), true}
 	}
-	received := func(client int, answer string) testOp {
-		return testOp{80, 81, client, done, 0, opReceived, "", answer, false}
+	received := func(client int, response string) testOp {
+		return testOp{80, 81, client, done, 0, opReceived, "", response, false}
 	}
 	edit := func(outcome workload.Outcome, text string) testOp {
 		return testOp{1, 2, 0, outcome, 200, "POST /operations", `{"content":"` + text + `"}`, `{"version":1}`, false}

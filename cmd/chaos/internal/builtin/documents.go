@@ -20,7 +20,7 @@ type documentWorkload struct{}
 
 func (documentWorkload) Name() string { return "documents" }
 
-// Guarantee implements workload.Promiser.
+// Guarantee implements workload.Guarantor.
 func (documentWorkload) Guarantee() string {
 	return "Every acknowledged edit appears in the text intact and exactly once."
 }

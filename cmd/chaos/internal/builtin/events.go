@@ -21,7 +21,7 @@ type eventWorkload struct{ objects int }
 
 func (eventWorkload) Name() string { return "events" }
 
-// Guarantee implements workload.Promiser.
+// Guarantee implements workload.Guarantor.
 func (eventWorkload) Guarantee() string {
 	return "Every acknowledged event is stored exactly once, in order, under its version."
 }

@@ -22,10 +22,10 @@ type lockWorkload struct{}
 
 func (lockWorkload) Name() string { return "locks" }
 
-// CheckLive implements workload.Early.
+// CheckLive implements workload.LiveChecker.
 func (l lockWorkload) CheckLive(recorded []workload.Op) []workload.Anomaly { return l.Check(recorded) }
 
-// Guarantee implements workload.Promiser.
+// Guarantee implements workload.Guarantor.
 func (lockWorkload) Guarantee() string {
 	return "No two clients hold a lock at the same time, and fencing tokens grow."
 }

@@ -42,7 +42,7 @@ func (registerWorkload) CheckLive(recorded []workload.Op) (found []workload.Anom
 	return found
 }
 
-// Guarantee implements workload.Promiser.
+// Guarantee implements workload.Guarantor.
 func (registerWorkload) Guarantee() string {
 	return "All operations are linearizable."
 }
@@ -154,13 +154,13 @@ func checkLinearizable(recorded []workload.Op) []workload.Anomaly {
 		Step: func(state, input, output any) (bool, any) {
 			version, in := state.(int64), input.(registerInput) //nolint:errcheck // the types are of this model
 			fits := in.expected == version
-			out, answered := output.(registerOutput)
+			out, responded := output.(registerOutput)
 			switch {
 			case in.read:
-				return !answered || out.version == version, version
-			case !answered && fits:
+				return !responded || out.version == version, version
+			case !responded && fits:
 				return true, version + 1
-			case !answered:
+			case !responded:
 				return true, version
 			case out.conflict:
 				return !fits, version

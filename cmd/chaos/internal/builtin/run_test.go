@@ -14,6 +14,9 @@ import (
 
 // Without faults, every workload gets responses and finds no violation.
 func TestWorkloads(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for alarms in real time")
+	}
 	classes := objects.Classes()
 	maps.Copy(classes, Classes())
 	node, err := holdfast.Start(t.Context(), holdfast.Config{

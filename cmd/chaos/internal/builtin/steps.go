@@ -24,7 +24,7 @@ type stepWorkload struct{}
 
 func (stepWorkload) Name() string { return "steps" }
 
-// Guarantee implements workload.Promiser.
+// Guarantee implements workload.Guarantor.
 func (stepWorkload) Guarantee() string {
 	return "A request with an idempotency key starts at most once."
 }

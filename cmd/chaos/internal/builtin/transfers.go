@@ -28,7 +28,7 @@ type posting struct {
 
 func (transferWorkload) Name() string { return "transfers" }
 
-// Guarantee implements workload.Promiser.
+// Guarantee implements workload.Guarantor.
 func (transferWorkload) Guarantee() string {
 	return "A request with an idempotency key takes effect exactly once, however often it is sent."
 }

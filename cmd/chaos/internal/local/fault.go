@@ -57,7 +57,8 @@ func (c *Cluster) Supports(_ context.Context, kind plan.Kind) error {
 	switch {
 	case kind.Network && c.cfg.Network == nil && !c.cfg.Instrumented:
 		return errors.New("needs network namespaces when used with --binary or --upgrade-to")
-	case slices.Contains([]string{"disk-slow", "disk-hang", "disk-fail", "power", "clock-jump", "clock-drift"}, kind.Name) && !c.cfg.Instrumented:
+	case slices.Contains([]string{"disk-slow", "disk-hang", "disk-fail", "power", "clock-jump", "clock-drift"}, kind.Name) &&
+		!c.cfg.Instrumented:
 		return errors.New("not supported with --binary or --upgrade-to")
 	case kind.Name == "upgrade" && c.cfg.Upgrade == nil:
 		return errors.New("needs --upgrade-to")

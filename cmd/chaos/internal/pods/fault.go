@@ -75,7 +75,9 @@ func each(do func(*Cluster, context.Context, string) error) func(context.Context
 }
 
 func mayStop(ctx context.Context, c *Cluster) error {
-	return c.may(ctx, permission{verb: "get", resource: "pods", name: c.node(0)}, permission{verb: "delete", resource: "pods", name: c.node(0)})
+	return c.may(ctx,
+		permission{verb: "get", resource: "pods", name: c.node(0)},
+		permission{verb: "delete", resource: "pods", name: c.node(0)})
 }
 
 // replaceTimeout limits the wait for a replacement pod, in addition to the grace period.

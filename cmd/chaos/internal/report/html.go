@@ -271,7 +271,8 @@ func (r *Result) moveLane() timelineLane {
 		if len(moves) == 0 {
 			continue
 		}
-		b := timelineBox{X: r.x(s.At), W: 4, H: laneHeight - 2, Class: "moved", Title: fmt.Sprintf("%s: %s", brief(s.At), strings.Join(moves, ", "))}
+		b := timelineBox{X: r.x(s.At), W: 4, H: laneHeight - 2, Class: "moved"}
+		b.Title = fmt.Sprintf("%s: %s", brief(s.At), strings.Join(moves, ", "))
 		if elected {
 			b.Class = "elected"
 		}

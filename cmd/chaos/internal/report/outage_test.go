@@ -23,11 +23,11 @@ func TestOutages(t *testing.T) {
 		calls []workload.Op
 		want  []Outage
 	}{
-		{"answers", []workload.Op{call(0, 0, 1, done), call(0, 20, 21, done)}, nil},
-		{"a slow answer", []workload.Op{call(0, 0, 1, done), call(0, 5, 15, done)}, []Outage{{0, 5 * time.Second, 15 * time.Second}}},
-		{"others are answered meanwhile", []workload.Op{call(0, 0, 10, unknown), call(0, 4, 6, done), call(0, 9, 11, done)}, nil},
+		{"responses", []workload.Op{call(0, 0, 1, done), call(0, 20, 21, done)}, nil},
+		{"a slow response", []workload.Op{call(0, 0, 1, done), call(0, 5, 15, done)}, []Outage{{0, 5 * time.Second, 15 * time.Second}}},
+		{"others get responses meanwhile", []workload.Op{call(0, 0, 10, unknown), call(0, 4, 6, done), call(0, 9, 11, done)}, nil},
 		{"refusals", []workload.Op{call(0, 1, 2, refused), call(0, 3, 4, refused), call(0, 8, 9, done)}, []Outage{{0, 1 * time.Second, 9 * time.Second}}},
-		{"no answer any more", []workload.Op{call(1, 1, 2, done), call(1, 3, 13, unknown)}, []Outage{{1, 3 * time.Second, 13 * time.Second}}},
+		{"no response any more", []workload.Op{call(1, 1, 2, done), call(1, 3, 13, unknown)}, []Outage{{1, 3 * time.Second, 13 * time.Second}}},
 		{"another shard", []workload.Op{call(0, 0, 9, done), call(1, 1, 2, done)}, []Outage{{0, 0, 9 * time.Second}}},
 	}
 	for _, test := range tests {
