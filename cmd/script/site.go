@@ -73,7 +73,7 @@ func newSite(runtime *js.Runtime, native map[string]actor.Class, log *slog.Logge
 // attach gives the site its node, which has just started.
 func (s *site) attach(node *holdfast.Node) {
 	s.node = node
-	s.runtime.BoundHeaps(node.HeapLimit(), node.AddHeapBytes)
+	s.runtime.LimitHeaps(node.HeapLimit(), node.AddHeapBytes)
 }
 
 // opened lets clients in: it is known what runs, if only that nothing does.

@@ -11,54 +11,54 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// What JavaScript may do between the beginning of one event of its party and that of the next.
+// Limits that apply from the start of one handler of a tenant to the start of the next.
 const (
-	maxLines   = 256  // entries of the console
-	maxFetches = 1000 // requests to the outside, redirects included
-	maxHeads   = 6    // of those that wait for the head of their response at once; others queue
+	maxLines             = 256  // console entries
+	maxFetches           = 1000 // outgoing requests, including redirects
+	maxConcurrentFetches = 6    // requests waiting for response headers at once; further ones queue
 )
 
-// account is what a party has used since its last event began. Continuations are not traced back to their events, so each new
-// event clears it, as in the original. It is used in turns only.
-type account struct {
-	number  int64  // by which the classes of the prelude name the party
-	event   string // the name of the handler
-	cpu     time.Duration
-	lines   int
-	fetches *fetches // nil: there was none
+// usage counts the resources that a tenant has used since its latest handler started. As in
+// workerd, every new handler resets it. It is accessed only in turns.
+type usage struct {
+	tenantID int64  // identifies the tenant in the prelude
+	event    string // the name of the handler
+	cpu      time.Duration
+	lines    int
+	fetches  *fetchLimiter // nil until the first fetch
 }
 
-// open clears the account for a new event.
-func (a *account) open(event string) { *a = account{number: a.number, event: event} }
+// reset starts the count for a new handler.
+func (a *usage) reset(event string) { *a = usage{tenantID: a.tenantID, event: event} }
 
-// fetches bounds the requests of one event.
-type fetches struct {
+// fetchLimiter enforces maxFetches and maxConcurrentFetches.
+type fetchLimiter struct {
 	transport http.RoundTripper
-	heads     chan struct{}
+	slots     chan struct{}
 	sent      atomic.Int64
 }
 
 // RoundTrip implements http.RoundTripper.
-func (f *fetches) RoundTrip(r *http.Request) (*http.Response, error) {
+func (f *fetchLimiter) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := f.admit(r.Context()); err != nil {
 		if r.Body != nil {
-			_ = r.Body.Close() // it is not sent
+			_ = r.Body.Close()
 		}
 		return nil, err
 	}
-	defer func() { <-f.heads }()
+	defer func() { <-f.slots }()
 	return f.transport.RoundTrip(r)
 }
 
-func (f *fetches) admit(ctx context.Context) error {
+func (f *fetchLimiter) admit(ctx context.Context) error {
 	if f.transport == nil {
-		return errors.New("this node lets no script reach the network")
+		return errors.New("outbound requests are disabled on this node")
 	}
 	if f.sent.Add(1) > maxFetches {
-		return &engine.Error{Name: "Error", Message: fmt.Sprintf("Too many subrequests. An event may make %d: go on in an alarm.", maxFetches)}
+		return &engine.Error{Name: "Error", Message: fmt.Sprintf("Too many subrequests. An event may make %d: continue in an alarm.", maxFetches)}
 	}
 	select {
-	case f.heads <- struct{}{}:
+	case f.slots <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -14,89 +14,90 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// headerResult says what the answer to a stub has in its body; without it that is the body of a response. The runtime takes it
-// out of what programs answer.
+// headerResult marks a response to a stub that carries an RPC result or an exception. The runtime
+// removes it from responses that programs create.
 const headerResult = "Js-Result"
 
-// What the answer to a stub has.
+// Values of headerResult.
 const (
-	resultValue     = "value"     // a parcel
+	resultValue     = "value"     // an rpcPayload
 	resultException = "exception" // a remoteError, as JSON
 )
 
-// answer is what a call of an object comes to.
-type answer struct {
+// callResult is the result of an object call.
+type callResult struct {
 	response *http.Response
-	body     web.Body   // of response
-	parcel   *parcel    // in place of body
-	socket   web.Socket // of a response with status 101; nil: it is that of a Worker's client
-	err      error      // there is no response
-	ended    error      // nobody waits for it any more
+	body     web.Body
+	payload  *rpcPayload // set instead of body for RPC
+	socket   web.Socket  // for status 101; nil if the socket belongs to the Worker's client
+	err      error       // set if there is no response
+	ended    error       // set if the calling tenant has ended
 }
 
-// readAnswer reads as much of the response to r as JavaScript needs to go on. The rest is given up when life ends.
-func readAnswer(life context.Context, r *http.Request, response *http.Response, err error) answer {
-	a := answer{response: response, err: err}
+// readCallResult reads as much of the response to r as JavaScript needs to continue. A remaining
+// stream is closed when life ends.
+func readCallResult(life context.Context, r *http.Request, response *http.Response, err error) callResult {
+	a := callResult{response: response, err: err}
 	if err != nil {
 		return a
 	}
 	switch kind := response.Header.Get(headerResult); {
 	case kind == resultValue:
-		if a.parcel, a.err = readParcel(response.Body); a.err == nil && a.parcel.streams() {
-			a.parcel.stream = boundTo(life, response.Body)
+		if a.payload, a.err = readPayload(response.Body); a.err == nil && a.payload.streams() {
+			a.payload.stream = closeWithContext(life, response.Body)
 			return a
 		}
 	case slices.Contains([]int{http.StatusSwitchingProtocols, http.StatusNoContent, http.StatusResetContent, http.StatusNotModified},
 		response.StatusCode):
-		_, _ = response.Body.Read(make([]byte, 1)) // it waits for the end of the call, which Close would cut short
-	case response.ContentLength >= 0: // it is all here
+		_, _ = response.Body.Read(make([]byte, 1)) // wait for the end of the call, which Close would cancel
+	case response.ContentLength >= 0: // fully buffered
 		a.body.Bytes = make([]byte, response.ContentLength)
 		_, a.err = io.ReadFull(response.Body, a.body.Bytes)
 	case kind == resultException || r.Host == methodHost:
 		a.body.Bytes, a.err = io.ReadAll(io.LimitReader(response.Body, maxRPC))
 	default:
-		a.body.Stream = boundTo(life, response.Body)
+		a.body.Stream = closeWithContext(life, response.Body)
 		return a
 	}
-	_ = response.Body.Close() // all that counts was read
+	_ = response.Body.Close()
 	return a
 }
 
-// to returns the end of the call's work, which gives the answer to settle.
-func (a answer) to(settle func(answer)) func(ended error) {
+// completion returns a function for web.Work.Resume that passes the result to settle.
+func (a callResult) completion(settle func(callResult)) func(ended error) {
 	return func(ended error) {
 		a.ended = ended
 		settle(a)
 	}
 }
 
-// boundBody is a body that is closed when a context ends, unless its reader has done so.
-type boundBody struct {
+// contextBody is a body that is closed when a context ends.
+type contextBody struct {
 	io.ReadCloser
 
 	unbind func() bool
 }
 
-func boundTo(ctx context.Context, body io.ReadCloser) io.ReadCloser {
-	return &boundBody{body, context.AfterFunc(ctx, func() { _ = body.Close() })}
+func closeWithContext(ctx context.Context, body io.ReadCloser) io.ReadCloser {
+	return &contextBody{body, context.AfterFunc(ctx, func() { _ = body.Close() })}
 }
 
 // Close implements io.Closer.
-func (b *boundBody) Close() error {
+func (b *contextBody) Close() error {
 	b.unbind()
 	return b.ReadCloser.Close()
 }
 
-// result returns what fetch or a method in JavaScript has answered.
-func (v *vm) result(a answer) (engine.Value, error) {
+// result converts the response to a fetch or an RPC into a JavaScript value.
+func (v *vm) result(a callResult) (engine.Value, error) {
 	header := a.response.Header
 	switch header.Get(headerResult) {
 	case resultValue:
-		return v.unpack(a.parcel)
+		return v.unpack(a.payload)
 	case resultException:
 		thrown := new(remoteError)
 		if err := json.Unmarshal(a.body.Bytes, thrown); err != nil {
-			return engine.Undefined(), fmt.Errorf("js: read the error of an object: %w", err)
+			return engine.Undefined(), fmt.Errorf("js: decode remote exception: %w", err)
 		}
 		return engine.Undefined(), thrown
 	}
@@ -111,7 +112,7 @@ func (v *vm) result(a answer) (engine.Value, error) {
 	return v.web.NewResponse(response)
 }
 
-// remoteError is what a stub is told of an error of its object. The stack stays with the object.
+// remoteError is an exception on its way to a stub. The stack trace is not sent.
 type remoteError struct {
 	Name       string `json:"name"`
 	Message    string `json:"message"`
@@ -135,17 +136,17 @@ func (e *remoteError) value(vm *engine.VM) engine.Value {
 	return value
 }
 
-// failStub answers a stub with what a handler has thrown.
+// failStub responds to a stub with the exception of a handler.
 func (o *object) failStub(w http.ResponseWriter, method string, err error) {
 	thrown := thrownOf(err)
-	told := remoteError{Name: thrown.Name, Message: thrown.Message, Overloaded: errors.Is(err, ErrBusy)}
+	remote := remoteError{Name: thrown.Name, Message: thrown.Message, Overloaded: errors.Is(err, ErrBusy)}
 	status := http.StatusServiceUnavailable // which releases an idempotency key
-	if !told.Overloaded {
+	if !remote.Overloaded {
 		status = http.StatusInternalServerError
 		o.class.script.report(o.origin(), method, err)
 	}
-	body, _ := json.Marshal(told) // strings and a bool
+	body, _ := json.Marshal(remote) // strings and a bool
 	w.Header().Set(headerResult, resultException)
 	w.WriteHeader(status)
-	_, _ = w.Write(body) // it fails only if the caller has gone
+	_, _ = w.Write(body)
 }

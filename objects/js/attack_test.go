@@ -10,21 +10,21 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// listener is a server that tells what has arrived of a request's body.
-type listener chan string
+// bodyRecorder is a transport that reports each chunk of a request body.
+type bodyRecorder chan string
 
-func (l listener) RoundTrip(r *http.Request) (*http.Response, error) {
+func (l bodyRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, _ := io.ReadAll(r.Body)
 	l <- string(body)
 	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody, Request: r}, nil
 }
 
-// Each chunk of a body passes the output gate, not only the head of its request.
+// Each chunk of a body passes the output gate, not only the request headers.
 func TestStreamedBodiesPassTheOutputGate(t *testing.T) {
 	for lost, want := range map[bool]string{false: "paid", true: ""} {
 		synctest.Test(t, func(t *testing.T) {
-			server := make(listener, 1)
-			o := alone(t, Config{Fetch: server}, thing(`
+			server := make(bodyRecorder, 1)
+			o := startObject(t, Config{Fetch: server}, classWithFetch(`
 				if (path === "/open") {
 					const body = new ReadableStream({ start: (c) => void (this.body = c) });
 					fetch("http://bank/", { method: "POST", body }).catch(() => {});
@@ -34,7 +34,7 @@ func TestStreamedBodiesPassTheOutputGate(t *testing.T) {
 					this.body.close();
 				}
 				return new Response("");`))
-			answers(t, o, "/open", "")
+			expectResponse(t, o, "/open", "")
 			synctest.Wait()
 			if lost {
 				o.LoseNext()
@@ -47,21 +47,21 @@ func TestStreamedBodiesPassTheOutputGate(t *testing.T) {
 	}
 }
 
-func TestFieldsOfFormsAreBounded(t *testing.T) {
-	result(t, `const headers = { "Content-Type": "application/x-www-form-urlencoded" };
+func TestFormFieldLimit(t *testing.T) {
+	expectResult(t, `const headers = { "Content-Type": "application/x-www-form-urlencoded" };
 		return new Response("a&".repeat(1e5), { headers }).formData().catch((e) => e.name)`, `"RangeError"`)
 }
 
-// A socket that no response connects does not stay, and keeps no more than a bound meanwhile.
-func TestUnconnectedSocketsAreGivenUp(t *testing.T) {
-	o := alone(t, Config{}, thing(`
+// A socket whose upgrade never completes is discarded, and its buffer is limited.
+func TestUnconnectedSocketsAreDiscarded(t *testing.T) {
+	o := startObject(t, Config{}, classWithFetch(`
 		const socket = new WebSocketPair()[1];
 		this.ctx.acceptWebSocket(socket);
 		if (path === "/flood") for (let i = 0; i < 20; i++) socket.send(new ArrayBuffer(1 << 20));
 		return Response.json(this.ctx.getWebSockets().length);`))
-	answers(t, o, "/", "1")
-	answers(t, o, "/", "1")
-	answers(t, o, "/flood", "0")
+	expectResponse(t, o, "/", "1")
+	expectResponse(t, o, "/", "1")
+	expectResponse(t, o, "/flood", "0")
 }
 
 func TestRequestWithoutAHostKeepsItsPath(t *testing.T) {

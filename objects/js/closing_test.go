@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Who closes a socket gets a close event, too: programs forget their clients there.
-func TestAnObjectClosesASocket(t *testing.T) {
+// Programs rely on the close event to clean up, even after closing the socket themselves.
+func TestServerCloseFiresCloseEvent(t *testing.T) {
 	for kind, accept := range map[string]string{
 		"hibernates": `this.ctx.acceptWebSocket(server)`,
 		"listens": `server.accept();
@@ -16,7 +16,7 @@ func TestAnObjectClosesASocket(t *testing.T) {
 	} {
 		t.Run(kind, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				o := alone(t, Config{}, `export class Thing {
+				o := startObject(t, Config{}, `export class Thing {
 					constructor(ctx) { this.ctx = ctx }
 					async fetch(request) {
 						if (!request.headers.get("Upgrade")) return Response.json(await this.ctx.storage.get("closed") ?? []);
@@ -35,7 +35,7 @@ func TestAnObjectClosesASocket(t *testing.T) {
 					t.Fatal(err)
 				}
 				time.Sleep(time.Minute)
-				answers(t, o, "/", `[[4001,"enough",true]]`)
+				expectResponse(t, o, "/", `[[4001,"enough",true]]`)
 			})
 		})
 	}

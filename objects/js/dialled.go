@@ -11,73 +11,74 @@ import (
 
 // Close codes of RFC 6455.
 const (
-	closeLost     = 1006 // there was no Close frame, and none may have this code
+	closeLost     = 1006 // abnormal closure; never sent in a Close frame
 	closeInternal = 1011
 )
 
-// dialled is an object's end of a WebSocket that it has asked another object for. The object either accepts it, or passes it on
-// in a response. It ends with the activation. It implements web.Socket.
-type dialled struct {
+// outboundSocket is the client end of a WebSocket to another object. Its owner either accepts it or
+// returns it in a response. It closes with the activation and implements web.Socket.
+type outboundSocket struct {
 	owner    *object
 	live     *actor.ClientSocket
 	protocol string
 	state    int
-	taken    bool // accepted or passed on
+	taken    bool // accepted or proxied
 }
 
-// take has hear get all that comes from the other object.
-func (d *dialled) take(hear func(context.Context, actor.Message, error)) error {
-	if err := d.owner.hasTurn(); err != nil {
+// listen passes every message from the other object, and the close, to receive.
+func (d *outboundSocket) listen(receive func(context.Context, actor.Message, error)) error {
+	if err := d.owner.requireTurn(); err != nil {
 		return err
 	}
 	if d.taken {
 		return engine.TypeError("The WebSocket was accepted already.")
 	}
 	d.taken = true
-	return hostError(d.live.Listen(d.owner.vm.turn.ctx, hear))
+	return hostError(d.live.Listen(d.owner.vm.turn.ctx, receive))
 }
 
 // Accept implements web.Socket.
-func (d *dialled) Accept(self engine.Value) error {
-	if err := d.take(d.dispatch); err != nil {
+func (d *outboundSocket) Accept(self engine.Value) error {
+	if err := d.listen(d.dispatch); err != nil {
 		return err
 	}
 	sockets := &d.owner.sockets
-	if sockets.dialled == nil {
-		sockets.dialled = make(map[*dialled]engine.Value)
+	if sockets.outbound == nil {
+		sockets.outbound = make(map[*outboundSocket]engine.Value)
 	}
-	sockets.dialled[d] = self.Dup()
+	sockets.outbound[d] = self.Dup()
 	return nil
 }
 
-// dispatch has the listeners of an accepted socket get a message, or its end.
-func (d *dialled) dispatch(ctx context.Context, message actor.Message, end error) {
+// dispatch delivers a message or the close to the listeners of an accepted socket.
+func (d *outboundSocket) dispatch(ctx context.Context, message actor.Message, end error) {
 	const event = "webSocketMessage"
 	o := d.owner
 	_ = o.failed(event, o.run(ctx, func() error { // it is reported, and the event has no caller
-		o.account.open(event)
-		value := o.sockets.dialled[d]
+		o.usage.reset(event)
+		value := o.sockets.outbound[d]
 		code, reason, closed := actor.IsSocketClosed(end)
 		if !closed {
 			return o.vm.dispatchMessage(value, message)
 		}
 		d.state = stateClosed
-		delete(o.sockets.dialled, d)
+		delete(o.sockets.outbound, d)
 		defer value.Free()
 		return o.vm.web.DispatchClose(value, code, reason, code != closeLost)
 	}))
-	o.doubtHung(ctx)
+	o.checkHung(ctx)
 }
 
-// passOn accepts the socket of the object's own client, and carries messages and the close between the two.
-func (d *dialled) passOn(w http.ResponseWriter, r *http.Request, protocol string) error {
-	client := &socket{vm: d.owner.vm, owner: d.owner, onward: d.live}
-	err := d.take(func(ctx context.Context, message actor.Message, end error) {
-		// These fail only if the client has left, which is an event of its own.
+// proxy accepts the socket of the object's own client, and relays messages and the close in both
+// directions.
+func (d *outboundSocket) proxy(w http.ResponseWriter, r *http.Request, protocol string) error {
+	client := &socket{vm: d.owner.vm, owner: d.owner, upstream: d.live}
+	err := d.listen(func(ctx context.Context, message actor.Message, end error) {
+		// These fail only if the client has left, which causes a close event.
 		switch code, reason, closed := actor.IsSocketClosed(end); {
 		case client.live == nil:
 		case closed:
-			_ = closeAlike(ctx, client.live.Close, code, reason)
+			_ = forwardClose(ctx, client.live.Close, code, reason)
 			delete(d.owner.sockets.connected, client.live.ID())
 		default:
 			_ = client.live.Send(ctx, message)
@@ -89,12 +90,13 @@ func (d *dialled) passOn(w http.ResponseWriter, r *http.Request, protocol string
 	if client.live, err = d.owner.state.AcceptSocket(w, r, actor.SocketOptions{Protocol: protocol, Bound: true}); err != nil {
 		return errors.Join(err, unlessClosed(d.live.Close(r.Context(), closeInternal, "")))
 	}
-	d.owner.sockets.keep(client)
+	d.owner.sockets.add(client)
 	return nil
 }
 
-// closeAlike closes a socket in the way in which another one has ended, as far as a Close frame can say that.
-func closeAlike(ctx context.Context, closeWith func(context.Context, int, string) error, code int, reason string) error {
+// forwardClose closes a socket with another socket's code, or with 1011 if that code cannot be
+// sent.
+func forwardClose(ctx context.Context, closeWith func(context.Context, int, string) error, code int, reason string) error {
 	if code == noStatus {
 		code, reason = 0, ""
 	}
@@ -105,23 +107,23 @@ func closeAlike(ctx context.Context, closeWith func(context.Context, int, string
 	return unlessClosed(err)
 }
 
-// use runs f, which sends something, behind what the turn has sent before.
-func (d *dialled) use(f func(ctx context.Context) error) error {
+// use runs f, which sends something, after flushing the turn's earlier sends.
+func (d *outboundSocket) use(f func(ctx context.Context) error) error {
 	o := d.owner
-	if err := o.hasTurn(); err != nil {
+	if err := o.requireTurn(); err != nil {
 		return err
 	}
-	if _, accepted := o.sockets.dialled[d]; !accepted {
+	if _, accepted := o.sockets.outbound[d]; !accepted {
 		return errNotAccepted()
 	}
-	if err := o.sending.flush(o); err != nil {
+	if err := o.sends.flush(o); err != nil {
 		return err
 	}
 	return hostError(unlessClosed(f(o.vm.turn.ctx)))
 }
 
 // Send implements web.Socket.
-func (d *dialled) Send(text string, data []byte, binary bool) error {
+func (d *outboundSocket) Send(text string, data []byte, binary bool) error {
 	if d.state != stateOpen {
 		return errSendAfterClose()
 	}
@@ -129,7 +131,7 @@ func (d *dialled) Send(text string, data []byte, binary bool) error {
 }
 
 // Close implements web.Socket.
-func (d *dialled) Close(code int, reason string) error {
+func (d *outboundSocket) Close(code int, reason string) error {
 	if d.state != stateOpen {
 		return nil
 	}
@@ -141,15 +143,15 @@ func (d *dialled) Close(code int, reason string) error {
 }
 
 // Attach implements web.Socket.
-func (*dialled) Attach(engine.Value) error {
+func (*outboundSocket) Attach(engine.Value) error {
 	return engine.TypeError("A WebSocket to another object does not hibernate, and has no attachment.")
 }
 
 // Attachment implements web.Socket.
-func (*dialled) Attachment() (engine.Value, error) { return engine.Null(), nil }
+func (*outboundSocket) Attachment() (engine.Value, error) { return engine.Null(), nil }
 
 // ReadyState implements web.Socket.
-func (d *dialled) ReadyState() int { return d.state }
+func (d *outboundSocket) ReadyState() int { return d.state }
 
 // Protocol implements web.Socket.
-func (d *dialled) Protocol() string { return d.protocol }
+func (d *outboundSocket) Protocol() string { return d.protocol }

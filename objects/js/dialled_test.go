@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// echoRoom greets, repeats, closes when it is told to, and tells how its last socket was closed.
+// echoRoom greets, echoes, closes on request, and reports how its last socket was closed.
 const echoRoom = `export class Room {
 	constructor(ctx) { this.ctx = ctx }
 	async fetch(request) {
@@ -22,7 +22,7 @@ const echoRoom = `export class Room {
 	webSocketClose(ws, code) { this.ctx.storage.put("closed", code) }
 };`
 
-func TestAnObjectDialsAnother(t *testing.T) {
+func TestOutboundSocket(t *testing.T) {
 	const heardAll = `await new Promise((done) => ws.onclose = (e) => done(heard.push(e.code, e.reason, ws.readyState)));`
 	for program, want := range map[string]string{
 		`ws.accept(); ws.send("a"); ws.send(new Uint8Array(3)); ws.send("bye");` + heardAll:                `["hello","a",3,4000,"as you like",3]`,
@@ -32,7 +32,7 @@ func TestAnObjectDialsAnother(t *testing.T) {
 		`const r = await room.fetch("http://r/closed", upgrade); heard.push(r.status, r.webSocket);`:       `[200,null]`,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			answers(t, alone(t, Config{}, echoRoom+thing(`
+			expectResponse(t, startObject(t, Config{}, echoRoom+classWithFetch(`
 				const { ctx } = this, heard = [], room = this.env.ROOM.getByName("r"), upgrade = { headers: { Upgrade: "websocket" } };
 				const { webSocket: ws } = await room.fetch("http://r/", upgrade);
 				ws.binaryType = "arraybuffer";
@@ -42,9 +42,9 @@ func TestAnObjectDialsAnother(t *testing.T) {
 	}
 }
 
-func TestAnObjectPassesASocketOn(t *testing.T) {
+func TestProxiedSocket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lobby := alone(t, Config{}, echoRoom+thing(`if (path === "/abort") this.ctx.abort();
+		lobby := startObject(t, Config{}, echoRoom+classWithFetch(`if (path === "/abort") this.ctx.abort();
 			return this.env.ROOM.getByName("r").fetch(request)`), "Room")
 		socket := lobby.Dial("/")
 		for _, message := range []string{"a", "b", "bye"} {
@@ -59,7 +59,7 @@ func TestAnObjectPassesASocketOn(t *testing.T) {
 
 		lobby.Dial("/").Close(actor.CloseInfo{Code: 4002, Clean: true}, nil)
 		synctest.Wait()
-		answers(t, lobby, "/closed", "4002")
+		expectResponse(t, lobby, "/closed", "4002")
 
 		socket = lobby.Dial("/")
 		if _, _, err := lobby.Call("GET", "/abort", ""); err == nil {
@@ -69,6 +69,6 @@ func TestAnObjectPassesASocketOn(t *testing.T) {
 		if _, closed := socket.Closed(); !closed {
 			t.Error("the client's socket is open, and leads nowhere")
 		}
-		answers(t, lobby, "/closed", "1006")
+		expectResponse(t, lobby, "/closed", "1006")
 	})
 }

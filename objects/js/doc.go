@@ -1,16 +1,14 @@
-// Package js runs classes written in JavaScript for Cloudflare's Durable Objects, and the
-// Workers in front of them, under the contract of package actor.
+// Package js runs JavaScript classes written for Cloudflare Durable Objects, and the Workers in
+// front of them, with the guarantees of package actor. It is not a stable API.
 //
 //	runtime := js.New(js.Config{})
 //	script, err := runtime.Load(ctx, bundle, js.LoadOptions{})
-//	classes := script.Classes() // for the node's configuration, beside classes in Go
+//	classes := script.Classes() // for the node's configuration
 //
-// A [Script] is a bundle that was evaluated. Its objects live in VMs, many in each, and
-// its Worker in VMs of its own. DESIGN.md says how promises and the gates of package actor
-// fit together.
+// A [Script] is an evaluated bundle. Its objects share a pool of VMs, and its Worker has a separate
+// pool. An API that Holdfast lacks throws an error that names it. DESIGN.md explains how promises
+// map to the input and output gates.
 //
-// What code gets here is what it gets at Cloudflare, and what is missing throws with its
-// name. The VMs keep mistakes of one script from the others and from the node: endless
-// loops, memory without bound, deep recursion. They are no wall against an attacker:
-// scripts share the node's process.
+// VMs contain bugs such as endless loops, memory leaks and deep recursion. They are not a security
+// boundary: scripts run in the node's process.
 package js

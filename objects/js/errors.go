@@ -6,14 +6,14 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// maxCauses bounds how far the causes of an error are followed: they may form a circle.
+// maxCauses limits the length of a cause chain, which may be cyclic.
 const maxCauses = 5
 
-// thrownError is what a script has thrown, taken out of its VM.
+// thrownError is a copy of a JavaScript exception that is safe to use outside the VM.
 type thrownError struct {
-	Name    string // "" if it is no error
+	Name    string // empty if the value is not an Error
 	Message string
-	Stack   string // with places in the bundle
+	Stack   string // with positions in the bundle
 	Cause   *thrownError
 }
 
@@ -28,7 +28,7 @@ func (t *thrownError) Error() string {
 	return t.Name + ": " + t.Message
 }
 
-// thrown takes what was thrown out of the VM. It runs in a turn.
+// thrown copies an exception out of the VM. It must be called in a turn.
 func thrown(value engine.Value) *thrownError { return thrownWith(value, maxCauses) }
 
 func thrownWith(value engine.Value, causes int) *thrownError {
@@ -37,7 +37,7 @@ func thrownWith(value engine.Value, causes int) *thrownError {
 	}
 	t := &thrownError{Name: textOf(value, "name"), Message: textOf(value, "message"), Stack: textOf(value, "stack")}
 	if t.Name == "" && t.Message == "" {
-		t.Message = "an object that is no error was thrown"
+		t.Message = "a non-Error object was thrown"
 	}
 	cause, _ := value.Get("cause") // undefined if a getter throws
 	defer cause.Free()
@@ -57,7 +57,7 @@ func textOf(object engine.Value, name string) string {
 	return property.Text()
 }
 
-// thrownOf returns any error of a turn as one that was thrown.
+// thrownOf converts any error of a turn to a thrownError.
 func thrownOf(err error) *thrownError {
 	if t, ok := errors.AsType[*thrownError](err); ok {
 		return t
@@ -71,7 +71,7 @@ func thrownOf(err error) *thrownError {
 	return &thrownError{Name: "Error", Message: err.Error()}
 }
 
-// unavailable returns what is thrown where the original has more.
+// unavailable returns the exception for a Cloudflare API that Holdfast does not implement.
 func unavailable(what string) error {
-	return &engine.Error{Name: "Error", Message: what + " is not available yet in this version of Holdfast: docs/javascript.md lists what is"}
+	return &engine.Error{Name: "Error", Message: what + " is not available yet in this version of Holdfast: docs/javascript.md lists the supported APIs"}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// exclusives serializes the transactions and critical sections of one object.
+// exclusionStack serializes the transactions and critical sections of one object.
 //
 // A callback starts only when the turn has no other microtask, as in workerd. Otherwise unrelated
 // code would run inside it. From then on only the callback's own code runs, so whatever is requested
@@ -16,8 +16,8 @@ import (
 //
 // A transaction ends in the turn in which it starts, because it may await nothing but storage. A
 // critical section may span many turns.
-type exclusives struct {
-	open    []*exclusive
+type exclusionStack struct {
+	open    []*exclusiveRegion
 	waiting []engine.Value // functions that start a callback, requested while none was open
 	// finished holds the ends of sections until the next section has begun, so that an object does
 	// not count as started between two sections of its constructor.
@@ -25,8 +25,8 @@ type exclusives struct {
 	lastID   int64
 }
 
-// exclusive is an open transaction or critical section.
-type exclusive struct {
+// exclusiveRegion is an open transaction or critical section.
+type exclusiveRegion struct {
 	id      int64
 	waiting []engine.Value // like exclusives.waiting, requested while this was the innermost
 
@@ -49,7 +49,7 @@ func enqueueExclusive(o *object, args arguments) (engine.Value, error) {
 }
 
 // queueAt returns the callbacks that wait at a nesting depth.
-func (e *exclusives) queueAt(depth int) *[]engine.Value {
+func (e *exclusionStack) queueAt(depth int) *[]engine.Value {
 	if depth == 0 {
 		return &e.waiting
 	}
@@ -57,19 +57,19 @@ func (e *exclusives) queueAt(depth int) *[]engine.Value {
 }
 
 // push returns the ID by which JavaScript names x.
-func (e *exclusives) push(x *exclusive) engine.Value {
+func (e *exclusionStack) push(x *exclusiveRegion) engine.Value {
 	e.lastID++
 	x.id = e.lastID
 	e.open = append(e.open, x)
 	return engine.Number(float64(x.id))
 }
 
-func (e *exclusives) find(id engine.Value) int {
-	return slices.IndexFunc(e.open, func(x *exclusive) bool { return x.id == id.Int() })
+func (e *exclusionStack) find(id engine.Value) int {
+	return slices.IndexFunc(e.open, func(x *exclusiveRegion) bool { return x.id == id.Int() })
 }
 
 // remove takes an entry off the stack. Callbacks that it has not awaited move to its parent.
-func (e *exclusives) remove(i int) {
+func (e *exclusionStack) remove(i int) {
 	parent := e.queueAt(i)
 	*parent = append(*parent, e.open[i].waiting...)
 	e.open[i].reject.Free()
@@ -77,7 +77,7 @@ func (e *exclusives) remove(i int) {
 }
 
 // innermostTransaction returns an index into open, or -1.
-func (e *exclusives) innermostTransaction() int {
+func (e *exclusionStack) innermostTransaction() int {
 	i := len(e.open) - 1
 	for i >= 0 && e.open[i].tx == nil {
 		i--
@@ -85,14 +85,14 @@ func (e *exclusives) innermostTransaction() int {
 	return i
 }
 
-func (e *exclusives) inTransaction() bool { return e.innermostTransaction() >= 0 }
+func (e *exclusionStack) inTransaction() bool { return e.innermostTransaction() >= 0 }
 
 func beginTransaction(o *object, args arguments) (engine.Value, error) {
 	tx, err := o.state.Storage().Begin(o.vm.turn.ctx)
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	return o.exclusives.push(&exclusive{tx: tx, reject: args.at(0).Dup()}), nil
+	return o.exclusives.push(&exclusiveRegion{tx: tx, reject: args.at(0).Dup()}), nil
 }
 
 // endTransaction commits a transaction, or rolls it back with the transactions nested in it.
@@ -126,7 +126,7 @@ func beginSection(o *object, _ arguments) (engine.Value, error) {
 	frame := o.vm.js.Frame()
 	o.vm.js.SetOwner(t.scope)
 	o.vm.js.SwapFrame(frame).Free()
-	return o.exclusives.push(&exclusive{end: end}), nil
+	return o.exclusives.push(&exclusiveRegion{end: end}), nil
 }
 
 // endSection takes the ID of a section, whether its callback succeeded, and the error if not. A
@@ -144,7 +144,7 @@ func endSection(o *object, args arguments) (engine.Value, error) {
 	return engine.Undefined(), nil
 }
 
-func (e *exclusives) endFinished() {
+func (e *exclusionStack) endFinished() {
 	for _, end := range e.finished {
 		end(nil)
 	}
@@ -152,7 +152,7 @@ func (e *exclusives) endFinished() {
 }
 
 // drain runs the microtasks of the turn, and starts waiting callbacks whenever there is none left.
-func (e *exclusives) drain(v *vm) error {
+func (e *exclusionStack) drain(v *vm) error {
 	for {
 		err := v.js.Drain()
 		switch queue := e.queueAt(len(e.open)); {
@@ -175,7 +175,7 @@ func (e *exclusives) drain(v *vm) error {
 }
 
 // abandonTransaction rolls back the innermost transaction, which cannot finish in this turn.
-func (e *exclusives) abandonTransaction(v *vm) error {
+func (e *exclusionStack) abandonTransaction(v *vm) error {
 	i := e.innermostTransaction()
 	e.open[i].tx.Rollback()
 	reject := e.open[i].reject.Dup()
@@ -191,7 +191,7 @@ func (e *exclusives) abandonTransaction(v *vm) error {
 }
 
 // free releases the values of an ended activation.
-func (e *exclusives) free() {
+func (e *exclusionStack) free() {
 	for len(e.open) > 0 {
 		e.remove(len(e.open) - 1)
 	}

@@ -12,17 +12,18 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// What a node remembers of uncaught errors.
+// Limits of the history of uncaught exceptions.
 const (
-	keptFailures    = 100
-	maxFailureBytes = 16 << 10 // of a message, and of a stack
+	maxFailures     = 100
+	maxFailureBytes = 16 << 10 // per message and per stack trace
 )
 
-// Origin says whose JavaScript has run.
+// Origin identifies the script, and the object if there is one, that produced a log entry or
+// failure.
 type Origin struct {
 	Script  string `json:"script"`
 	Version string `json:"version,omitempty"`
-	Class   string `json:"class,omitempty"` // as the node knows it; "": the Worker
+	Class   string `json:"class,omitempty"` // the node's name for the class; empty for the Worker
 	Object  string `json:"object,omitempty"`
 }
 
@@ -30,15 +31,16 @@ type Origin struct {
 type Failure struct {
 	Origin
 
-	ID      string    `json:"id"` // which the client was told, and the log has
+	ID      string    `json:"id"` // appears in the response and in the log
 	Time    time.Time `json:"time"`
 	Event   string    `json:"event"`
 	Message string    `json:"message"`
-	// Stack has the message, the places in the sources with the first one's line, and the same for each cause.
+	// Stack holds the message, the source-mapped stack trace and the failing source line, repeated
+	// for each cause.
 	Stack string `json:"stack"`
 }
 
-// Failures returns those of a script among the last 100 of this node, the newest first.
+// Failures returns the script's entries among the node's last 100 failures, newest first.
 func (rt *Runtime) Failures(script string) []Failure {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -51,32 +53,32 @@ func (rt *Runtime) Failures(script string) []Failure {
 	return found
 }
 
-// report logs and remembers an error that nothing has caught.
+// report logs an uncaught exception and adds it to the history.
 func (s *Script) report(from Origin, event string, err error) Failure {
 	if errors.Is(err, actor.ErrEnded) {
-		return Failure{} // it is not the script's doing, and package actor has told the callers
+		return Failure{} // not the script's fault, and the callers already have an error
 	}
 	id := make([]byte, 8)
-	rand.Read(id) // never fails: it ends the process instead
+	rand.Read(id) // cannot fail
 	f := Failure{
-		Origin: from, ID: hex.EncodeToString(id), Time: time.Now(), Event: shortened(event, maxLineBytes),
-		Message: shortened(thrownOf(err).Error(), maxFailureBytes), Stack: shortened(s.stacks.describe(err), maxFailureBytes),
+		Origin: from, ID: hex.EncodeToString(id), Time: time.Now(), Event: truncate(event, maxLineBytes),
+		Message: truncate(thrownOf(err).Error(), maxFailureBytes), Stack: truncate(s.stacks.describe(err), maxFailureBytes),
 	}
 	rt := s.runtime
 	rt.log(from, f.Event).Error("uncaught exception", "fault", f.ID, "error", f.Stack)
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	rt.failures = append(rt.failures[max(0, len(rt.failures)+1-keptFailures):], f)
+	rt.failures = append(rt.failures[max(0, len(rt.failures)+1-maxFailures):], f)
 	return f
 }
 
-// reset reports an error that ends an activation, and returns the reason that its callers are told.
+// reset reports an error that ends an activation, and returns the reason to give to callers.
 func (s *Script) reset(from Origin, event string, err error) error {
 	s.report(from, event, err)
 	return errors.New(thrownOf(err).Message)
 }
 
-func shortened(text string, limit int) string {
+func truncate(text string, limit int) string {
 	if len(text) <= limit {
 		return text
 	}
@@ -85,7 +87,7 @@ func shortened(text string, limit int) string {
 
 func (s *Script) origin() Origin { return Origin{Script: s.bundle.Script, Version: s.options.Version} }
 
-// log returns the log of an event.
+// log returns the logger for a handler.
 func (rt *Runtime) log(from Origin, event string) *slog.Logger {
 	who := []any{"script", from.Script}
 	if from.Class != "" {

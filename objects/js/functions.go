@@ -8,20 +8,21 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// foreign is thrown when an object uses what belongs to another one, which it can only have
-// by way of a variable of the module.
-const foreign = "Cannot perform I/O on behalf of a different Durable Object. I/O objects (such as streams, request/response " +
+// foreignIOMessage is thrown when an object uses the storage, socket or stub of another object,
+// which it can obtain through a module variable.
+const foreignIOMessage = "Cannot perform I/O on behalf of a different Durable Object. I/O objects (such as streams, request/response " +
 	"bodies, and others) created in the context of one Durable Object cannot be accessed from a different Durable Object in the " +
 	"same isolate. This is a limitation of Cloudflare Workers which allows us to improve overall performance."
 
-// global is thrown when the script wants something from outside while it is loaded.
-const global = "Disallowed operation called within global scope. Asynchronous I/O (ex: fetch() or connect()), setting a timeout, " +
+// globalScopeMessage is thrown when the script starts I/O while the module is evaluated.
+const globalScopeMessage = "Disallowed operation called within global scope. Asynchronous I/O (ex: fetch() or connect()), setting a timeout, " +
 	"and generating random values are not allowed within global scope. To fix this error, perform this operation within a handler."
 
-// objectFunction is a Go function behind the classes of prelude.js. args has what follows the number of the object.
+// objectFunction is a Go function that prelude.js calls for an object. args excludes the object's
+// ID, which comes first.
 type objectFunction func(o *object, args arguments) (engine.Value, error)
 
-// arguments are those of a call from prelude.js, which may leave out the last ones.
+// arguments is an argument list whose missing entries read as undefined.
 type arguments []engine.Value
 
 func (a arguments) at(i int) engine.Value {
@@ -31,7 +32,7 @@ func (a arguments) at(i int) engine.Value {
 	return engine.Undefined()
 }
 
-// hostFunctions returns the functions that prelude.js is given.
+// hostFunctions returns the host object for prelude.js.
 func (v *vm) hostFunctions() engine.Value {
 	functions := v.js.Object()
 	for _, group := range []map[string]objectFunction{
@@ -52,7 +53,7 @@ func (v *vm) hostFunctions() engine.Value {
 		}
 	}
 	for name, f := range map[string]func(args arguments) (engine.Value, error){
-		"missing": missing, "hold": v.hold, "stub": v.newStub, "id": v.idOf, "file": v.file, "writeFailed": v.writeFailed,
+		"missing": missing, "hold": v.waitUntil, "stub": v.newStub, "id": v.idOf, "file": v.fetchAsset, "writeFailed": v.writeFailed,
 		"opaque": func(args arguments) (engine.Value, error) {
 			v.js.Opaque(args.at(0), args.at(1).Text())
 			return engine.Undefined(), nil
@@ -66,23 +67,24 @@ func (v *vm) hostFunctions() engine.Value {
 	return functions
 }
 
-// running returns the object with a number if it is the one whose turn it is.
+// running returns the object with the given tenant ID, or an error unless the current turn is that
+// object's.
 func (v *vm) running(number engine.Value) (*object, error) {
-	if v.turn == nil || v.turn.party == nil {
-		return nil, &engine.Error{Name: "Error", Message: global}
+	if v.turn == nil || v.turn.tenant == nil {
+		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
-	if o, ok := v.turn.party.(*object); ok && o.account.number == number.Int() {
+	if o, ok := v.turn.tenant.(*object); ok && o.usage.tenantID == number.Int() {
 		return o, nil
 	}
-	return nil, &engine.Error{Name: "Error", Message: foreign}
+	return nil, &engine.Error{Name: "Error", Message: foreignIOMessage}
 }
 
-// missing is what stands where the original has more.
+// missing throws the exception for an unimplemented API.
 func missing(args arguments) (engine.Value, error) {
 	return engine.Undefined(), unavailable(args.at(0).Text())
 }
 
-// promised returns f with a fulfilled promise in place of its result.
+// promised wraps the result of f in a fulfilled promise.
 func promised(f objectFunction) objectFunction {
 	return func(o *object, args arguments) (engine.Value, error) {
 		value, err := f(o, args)
@@ -93,7 +95,7 @@ func promised(f objectFunction) objectFunction {
 	}
 }
 
-// items returns what an array has.
+// items returns the elements of an array.
 func items(array engine.Value) ([]engine.Value, error) {
 	length, err := array.Get("length")
 	if err != nil {
@@ -108,8 +110,8 @@ func items(array engine.Value) ([]engine.Value, error) {
 	return list, nil
 }
 
-// hostError returns what JavaScript gets to see of an error of package actor. After the end
-// of an activation nothing that its code does has an effect, so it does not go on.
+// hostError converts an error of package actor to a JavaScript exception. If the activation has
+// ended it aborts the turn, which could have no further effect.
 func hostError(err error) error {
 	switch {
 	case err == nil:
@@ -125,7 +127,7 @@ func hostError(err error) error {
 	case errors.Is(err, actor.ErrBadID):
 		return engine.TypeError("Invalid Durable Object ID: must be 64 hex digits that this namespace has made")
 	case errors.Is(err, actor.ErrBadName):
-		return engine.TypeError("The name of an object has 1 to %d bytes.", actor.MaxNameBytes)
+		return engine.TypeError("An object name must be 1 to %d bytes long.", actor.MaxNameBytes)
 	case errors.Is(err, actor.ErrUnknownClass):
 		return &engine.Error{Name: "Error", Message: fmt.Sprintf("The node does not have the class of this binding: %v", err)}
 	}

@@ -11,8 +11,8 @@ func gateFunctions() map[string]objectFunction {
 	return map[string]objectFunction{"abort": abort, "sync": synchronize}
 }
 
-// abort ends the activation. It does not return: the engine ends the JavaScript of the turn,
-// which cannot catch it, before the event's goroutine ends.
+// abort ends the activation and does not return. The engine unwinds the turn, uncatchably, before
+// the event's goroutine exits.
 func abort(o *object, args arguments) (engine.Value, error) {
 	reason := "Application called abort() to reset Durable Object."
 	if !args.at(0).IsUndefined() {
@@ -22,15 +22,15 @@ func abort(o *object, args arguments) (engine.Value, error) {
 	return engine.Undefined(), nil
 }
 
-// hold keeps an activation in memory, or a call of the Worker alive, until a promise is settled. It takes the number of the party,
-// or undefined for whoever runs, and the promise.
-func (v *vm) hold(args arguments) (engine.Value, error) {
-	if v.turn == nil || v.turn.party == nil {
-		return engine.Undefined(), &engine.Error{Name: "Error", Message: global}
+// waitUntil keeps a tenant alive until a promise is settled. It takes the tenant's ID, or undefined
+// for the current tenant, and the promise.
+func (v *vm) waitUntil(args arguments) (engine.Value, error) {
+	if v.turn == nil || v.turn.tenant == nil {
+		return engine.Undefined(), &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
-	p := v.turn.party
-	if !args.at(0).IsUndefined() && args.at(0).Int() != p.books().number {
-		return engine.Undefined(), &engine.Error{Name: "Error", Message: foreign}
+	p := v.turn.tenant
+	if !args.at(0).IsUndefined() && args.at(0).Int() != p.currentUsage().tenantID {
+		return engine.Undefined(), &engine.Error{Name: "Error", Message: foreignIOMessage}
 	}
 	release, err := p.hold(v.turn.ctx)
 	if err != nil {
@@ -44,7 +44,7 @@ func (v *vm) hold(args arguments) (engine.Value, error) {
 	})
 }
 
-// synchronize returns a promise that is settled when all writes before it are durable.
+// synchronize returns a promise that is fulfilled when all earlier writes have committed.
 func synchronize(o *object, _ arguments) (engine.Value, error) {
 	work, err := o.begin(o.vm.turn.ctx, "sync()")
 	if err != nil {
@@ -52,10 +52,10 @@ func synchronize(o *object, _ arguments) (engine.Value, error) {
 	}
 	promise, resolve, reject := o.vm.js.Promise()
 	reject.Free()
-	err = o.state.Storage().OnSync(o.vm.turn.ctx, func(error) { // a loss ends the activation, and nobody waits any more
+	err = o.state.Storage().OnSync(o.vm.turn.ctx, func(error) { // an error ends the activation
 		work.Resume(func(ended error) {
 			if ended == nil {
-				done, _ := resolve.Call(engine.Undefined()) // it throws nothing
+				done, _ := resolve.Call(engine.Undefined()) // cannot throw
 				done.Free()
 			}
 			resolve.Free()
@@ -68,7 +68,7 @@ func synchronize(o *object, _ arguments) (engine.Value, error) {
 	return promise, err
 }
 
-// emit hands what the turn has written to streams to the output gate.
+// emit passes the turn's stream chunks to the output gate.
 func (o *object) emit() {
 	t := o.vm.turn
 	if len(t.emitted) == 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// socketFunctions are the methods of ctx for sockets that hibernate.
+// socketFunctions returns the WebSocket hibernation API.
 func socketFunctions() map[string]objectFunction {
 	return map[string]objectFunction{
 		"acceptWebSocket": acceptWebSocket, "getWebSockets": getWebSockets, "getTags": getTags,
@@ -17,7 +17,7 @@ func socketFunctions() map[string]objectFunction {
 }
 
 func acceptWebSocket(o *object, args arguments) (engine.Value, error) {
-	s, err := o.socketBehind(args.at(0))
+	s, err := o.unwrapSocket(args.at(0))
 	if err != nil {
 		return engine.Undefined(), err
 	}
@@ -50,8 +50,8 @@ func acceptWebSocket(o *object, args arguments) (engine.Value, error) {
 	return engine.Undefined(), nil
 }
 
-// socketBehind returns the socket of a JavaScript object.
-func (o *object) socketBehind(value engine.Value) (*socket, error) {
+// unwrapSocket returns the Go socket that backs a JavaScript WebSocket.
+func (o *object) unwrapSocket(value engine.Value) (*socket, error) {
 	behind, _ := o.vm.web.SocketOf(value)
 	s, ok := behind.(*socket)
 	if !ok {
@@ -60,7 +60,7 @@ func (o *object) socketBehind(value engine.Value) (*socket, error) {
 	return s, nil
 }
 
-// getWebSockets returns the sockets that hibernate, the newest first.
+// getWebSockets returns the hibernatable sockets, newest first.
 func getWebSockets(o *object, args arguments) (engine.Value, error) {
 	tag := ""
 	if !args.at(0).IsUndefined() {
@@ -92,7 +92,7 @@ func getWebSockets(o *object, args arguments) (engine.Value, error) {
 }
 
 func getTags(o *object, args arguments) (engine.Value, error) {
-	s, err := o.socketBehind(args.at(0))
+	s, err := o.unwrapSocket(args.at(0))
 	if err != nil {
 		return engine.Undefined(), err
 	}

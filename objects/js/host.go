@@ -9,22 +9,23 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// host implements web.Host: it knows whose turn it is.
-type host struct{ vm *vm }
+// webHost implements web.Host by delegating to the tenant of the current turn.
+type webHost struct{ vm *vm }
 
 // Begin implements web.Host.
-func (h host) Begin(what string) (web.Work, error) {
+func (h webHost) Begin(what string) (web.Work, error) {
 	t := h.vm.turn
-	if t == nil || t.party == nil {
-		return nil, &engine.Error{Name: "Error", Message: global}
+	if t == nil || t.tenant == nil {
+		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
-	return t.party.begin(t.ctx, what)
+	return t.tenant.begin(t.ctx, what)
 }
 
-// Emit implements web.Host. Nothing is emitted before the turn ends: that seals the batch, and the writes of a turn belong together.
-func (h host) Emit(f func(err error)) {
+// Emit implements web.Host. An object's stream chunks are collected and pass the output gate
+// together at the end of the turn.
+func (h webHost) Emit(f func(err error)) {
 	if t := h.vm.turn; t != nil {
-		if _, gated := t.party.(*object); gated {
+		if _, gated := t.tenant.(*object); gated {
 			t.emitted = append(t.emitted, f)
 			return
 		}
@@ -33,23 +34,23 @@ func (h host) Emit(f func(err error)) {
 }
 
 // Log implements web.Host.
-func (h host) Log(level slog.Level, text string) {
+func (h webHost) Log(level slog.Level, text string) {
 	if t := h.vm.turn; t != nil && t.mayLog() {
 		t.log().Log(t.ctx, level, text) //nolint:sloglint // the text is the program's
 	}
 }
 
 // Flag implements web.Host.
-func (h host) Flag(name string) bool { return h.vm.script.bundle.Has(name) }
+func (h webHost) Flag(name string) bool { return h.vm.script.bundle.Has(name) }
 
 // Now implements web.Host.
-func (h host) Now() time.Time { return time.Now() }
+func (h webHost) Now() time.Time { return time.Now() }
 
 // Fetch implements web.Host.
-func (h host) Fetch() http.RoundTripper {
-	account := h.vm.turn.account
+func (h webHost) Fetch() http.RoundTripper {
+	account := h.vm.turn.usage
 	if account.fetches == nil {
-		account.fetches = &fetches{transport: h.vm.script.runtime.cfg.Fetch, heads: make(chan struct{}, maxHeads)}
+		account.fetches = &fetchLimiter{transport: h.vm.script.runtime.cfg.Fetch, slots: make(chan struct{}, maxConcurrentFetches)}
 	}
 	return account.fetches
 }

@@ -5,29 +5,30 @@ import (
 	"time"
 )
 
-// hung is what a handler fails with when nothing that is alive could settle its promise.
-const hung = "The Workers runtime canceled this request because it detected that your Workers' code had hung and would never " +
+// hungMessage is the error of a handler whose promise can never be settled.
+const hungMessage = "The Workers runtime canceled this request because it detected that your Workers' code had hung and would never " +
 	"generate a response. Refer to: https://developers.cloudflare.com/workers/observability/errors/"
 
-// hungAfter is how long a handler waits for nothing before the VM looks whether it ever can end.
+// hungAfter is how long a handler waits without pending work before the VM checks whether it hangs.
 const hungAfter = 100 * time.Millisecond
 
-// doubtHung has the VM collect its garbage if handlers wait and no work is under way: a promise that goes with
-// it can never be settled. Others may wait for a later event, as those who poll do.
-func (o *object) doubtHung(ctx context.Context) {
-	if o.waiting == 0 || o.doubted || o.works.busy() {
+// checkHung schedules a garbage collection if handlers are waiting and no work is pending. A
+// promise that is collected can never be settled. Handlers that wait for a later event, such as
+// long polls, are unaffected.
+func (o *object) checkHung(ctx context.Context) {
+	if o.waiting == 0 || o.hungCheckScheduled || o.operations.busy() {
 		return
 	}
 	pending, err := o.state.Pending(ctx)
 	if err != nil {
-		return // the object has more to do than it can, and does not hang
+		return // an object with that much pending work does not hang
 	}
-	o.doubted = true
+	o.hungCheckScheduled = true
 	time.AfterFunc(hungAfter, func() {
 		pending.Resume(func(ctx context.Context) {
-			o.doubted = false
-			if o.waiting > 0 && !o.works.busy() {
-				_ = o.run(ctx, func() error { o.vm.js.CollectGarbage(); return nil }) // it runs nothing that could fail
+			o.hungCheckScheduled = false
+			if o.waiting > 0 && !o.operations.busy() {
+				_ = o.run(ctx, func() error { o.vm.js.CollectGarbage(); return nil }) // runs no JavaScript
 			}
 		})
 	})

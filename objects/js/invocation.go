@@ -11,51 +11,52 @@ import (
 )
 
 const (
-	// afterResponse is how long the work of a Worker may go on when its response is complete.
-	afterResponse = 30 * time.Second
-	// afterClient is how long it may when its client has left and it gave nothing to waitUntil: enough for listeners of the
-	// request's signal.
-	afterClient = 100 * time.Millisecond
+	// waitUntilTimeout is how long a Worker request may continue after its response is complete.
+	waitUntilTimeout = 30 * time.Second
+	// disconnectGrace is how long it may continue after the client has left, unless it called
+	// waitUntil. That is enough for listeners of the request's abort signal.
+	disconnectGrace = 100 * time.Millisecond
 )
 
-// invocation is a call of the Worker. It has no gate: calls of a VM interleave wherever they wait.
-type invocation struct {
-	// Fixed once it has begun.
+// workerRequest is one request to the Worker. It has no input gate: the requests of a VM interleave
+// at every await.
+type workerRequest struct {
+	// Immutable once the request has started.
 	vm      *vm
 	objects Objects
-	own     scope
+	own     continuationScope
 	keyed   *idempotentCalls // nil if the request has no idempotency key
-	ctx     context.Context  // ends with the invocation
+	ctx     context.Context  // ends with the request
 	cancel  context.CancelFunc
 
-	account account // changed only in turns
-	result  outcome
+	usage  usage // changed only in turns
+	result handlerResult
 
 	mu      sync.Mutex    // guards the following fields
 	open    int           // work that has not finished
 	held    int           // promises given to waitUntil that are not settled
-	resumed []func(error) // work whose turn is to come, the first of which runs
-	timer   *time.Timer   // ends the invocation; nil until the response is complete
-	over    bool
+	resumed []func(error) // completions waiting for a turn; the first is running
+	timer   *time.Timer   // ends the request; nil until the response is complete
+	ended   bool
 }
 
-// count notes work and promises that begin or are over.
-func (c *invocation) count(open, held int) {
+// count adjusts the numbers of pending operations and waitUntil promises.
+func (c *workerRequest) count(open, held int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.open += open
 	c.held += held
 	switch {
-	case c.open > 0 || c.over:
+	case c.open > 0 || c.ended:
 	case c.timer != nil && c.held == 0:
-		c.timer.Reset(0) // it cannot end within a turn
+		c.timer.Reset(0) // the request cannot end within a turn
 	case !c.result.isSettled() && open < 0:
-		time.AfterFunc(hungAfter, c.doubtHung)
+		time.AfterFunc(hungAfter, c.checkHung)
 	}
 }
 
-// doubtHung collects the garbage of the VM if the handler still waits without any work, as object.doubtHung does.
-func (c *invocation) doubtHung() {
+// checkHung is object.checkHung for a Worker request.
+func (c *workerRequest) checkHung() {
 	c.mu.Lock()
 	idle := c.open == 0
 	c.mu.Unlock()
@@ -68,14 +69,14 @@ func (c *invocation) doubtHung() {
 	}
 }
 
-// linger ends the invocation when its work is done, or has had its time.
-func (c *invocation) linger(clientLeft bool) {
+// linger ends the request when its pending work has finished or timed out.
+func (c *workerRequest) linger(clientLeft bool) {
 	c.mu.Lock()
-	busy := c.open+c.held > 0 && !c.over
+	busy := c.open+c.held > 0 && !c.ended
 	if busy {
-		limit := afterResponse
+		limit := waitUntilTimeout
 		if clientLeft && c.held == 0 {
-			limit = afterClient
+			limit = disconnectGrace
 		}
 		c.timer = time.AfterFunc(limit, func() { c.fail(errEnded) })
 	}
@@ -85,11 +86,11 @@ func (c *invocation) linger(clientLeft bool) {
 	}
 }
 
-// fail implements party. The client is told of cause unless it has its response.
-func (c *invocation) fail(cause error) {
+// fail implements tenant. The client gets cause unless it already has a response.
+func (c *workerRequest) fail(cause error) {
 	c.mu.Lock()
-	over := c.over
-	c.over = true
+	over := c.ended
+	c.ended = true
 	if c.timer != nil {
 		c.timer.Stop()
 	}
@@ -99,46 +100,46 @@ func (c *invocation) fail(cause error) {
 	}
 	c.result.settle(cause)
 	c.cancel()
-	c.vm.part(c)
+	c.vm.removeTenant(c)
 	c.vm.script.background.Done()
 }
 
-// books implements party.
-func (c *invocation) books() *account { return &c.account }
+// currentUsage implements tenant.
+func (c *workerRequest) currentUsage() *usage { return &c.usage }
 
-// origin implements party.
-func (c *invocation) origin() Origin { return c.vm.script.origin() }
+// origin implements tenant.
+func (c *workerRequest) origin() Origin { return c.vm.script.origin() }
 
-// resolve implements party.
-func (c *invocation) resolve(class, name, id string) (known, error) {
+// resolve implements tenant.
+func (c *workerRequest) resolve(class, name, id string) (callee, error) {
 	return c.objects.Object(class, name, id)
 }
 
-// suspend implements party.
-func (c *invocation) suspend(_ context.Context, wait func()) error {
+// suspend implements tenant.
+func (c *workerRequest) suspend(_ context.Context, wait func()) error {
 	wait()
 	return c.ctx.Err()
 }
 
-// hold implements party.
-func (c *invocation) hold(context.Context) (release func(), err error) {
+// hold implements tenant.
+func (c *workerRequest) hold(context.Context) (release func(), err error) {
 	c.count(0, 1)
 	return func() { c.count(0, -1) }, nil
 }
 
-// begin implements party.
-func (c *invocation) begin(context.Context, string) (web.Work, error) {
+// begin implements tenant.
+func (c *workerRequest) begin(context.Context, string) (web.Work, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open >= actor.MaxPending {
 		return nil, actor.ErrTooMuchPending
 	}
 	c.open++
-	return task{c}, nil
+	return workerOperation{c}, nil
 }
 
-// call implements party. The call leaves in this turn, so that those of a stub keep their order.
-func (c *invocation) call(ctx context.Context, target known, r *http.Request, settle func(answer)) error {
+// call implements tenant. The call starts in this turn, which keeps the calls of a stub in order.
+func (c *workerRequest) call(ctx context.Context, target callee, r *http.Request, settle func(callResult)) error {
 	work, err := c.begin(ctx, workCall)
 	if err != nil {
 		return err
@@ -152,22 +153,22 @@ func (c *invocation) call(ctx context.Context, target known, r *http.Request, se
 		if c.keyed != nil {
 			c.keyed.observe(err)
 		}
-		if c.enqueue(readAnswer(c.ctx, r, response, err).to(settle)) {
+		if c.enqueue(readCallResult(c.ctx, r, response, err).completion(settle)) {
 			c.runResumed()
 		}
 	})
 	if err != nil {
-		work.Resume(answer{err: err}.to(settle))
+		work.Resume(callResult{err: err}.completion(settle))
 	}
 	return nil
 }
 
-// enqueue adds the end of some work, and reports whether the caller has to call runResumed.
-func (c *invocation) enqueue(finish func(ended error)) bool {
+// enqueue queues a completion, and reports whether the caller must call runResumed.
+func (c *workerRequest) enqueue(finish func(ended error)) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.over {
-		c.vm.later(func() { finish(errEnded) })
+	if c.ended {
+		c.vm.deferCleanup(func() { finish(errEnded) })
 		return false
 	}
 	if c.resumed = append(c.resumed, finish); len(c.resumed) > 1 {
@@ -177,8 +178,8 @@ func (c *invocation) enqueue(finish func(ended error)) bool {
 	return true
 }
 
-// runResumed gives each piece of work that has ended a turn, in order.
-func (c *invocation) runResumed() {
+// runResumed runs each queued completion as a turn, in order.
+func (c *workerRequest) runResumed() {
 	defer c.vm.script.background.Done()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -191,10 +192,10 @@ func (c *invocation) runResumed() {
 	}
 }
 
-// run runs finish as a turn, or tells it that the invocation is over.
-func (c *invocation) run(finish func(ended error)) {
+// run runs finish as a turn, or passes it an error if the request has ended.
+func (c *workerRequest) run(finish func(ended error)) {
 	ran := false
-	err := patiently(func() error {
+	err := retryWhileBusy(func() error {
 		return c.vm.do(c.ctx, c, func() error {
 			ran = true
 			finish(c.ctx.Err())
@@ -202,7 +203,7 @@ func (c *invocation) run(finish func(ended error)) {
 		})
 	})
 	if !ran {
-		c.vm.later(func() { finish(errEnded) })
+		c.vm.deferCleanup(func() { finish(errEnded) })
 	}
 	if err == nil || c.ctx.Err() != nil {
 		return
@@ -213,21 +214,21 @@ func (c *invocation) run(finish func(ended error)) {
 	c.fail(err)
 }
 
-// task is work outside of the VM that a call of the Worker waits for.
-type task struct{ call *invocation }
+// workerOperation is an asynchronous operation of a Worker request.
+type workerOperation struct{ request *workerRequest }
 
 // Context implements web.Work.
-func (t task) Context() context.Context { return t.call.ctx }
+func (t workerOperation) Context() context.Context { return t.request.ctx }
 
 // Emit implements web.Work. A Worker writes nothing that could be lost.
-func (t task) Emit(f func(err error)) { f(nil) }
+func (t workerOperation) Emit(f func(err error)) { f(nil) }
 
 // Drop implements web.Work.
-func (t task) Drop() { t.call.count(-1, 0) }
+func (t workerOperation) Drop() { t.request.count(-1, 0) }
 
 // Resume implements web.Work.
-func (t task) Resume(finish func(ended error)) {
-	if t.call.enqueue(finish) {
-		go t.call.runResumed() // Script.Close waits for it
+func (t workerOperation) Resume(finish func(ended error)) {
+	if t.request.enqueue(finish) {
+		go t.request.runResumed() // Script.Close waits for it
 	}
 }

@@ -119,7 +119,7 @@ func (n *roomNode) failover() {
 func (n *roomNode) occupyVM() (release func()) {
 	synctest.Wait()
 	v := n.script.objects[0].Load()
-	_ = v.enter(n.t.Context(), nil) // it is free
+	_ = v.acquire(n.t.Context(), nil) // it is free
 	return func() { v.busy.Store(0); <-v.lock }
 }
 

@@ -49,16 +49,16 @@ func loadBundle(tb testing.TB, cfg Config, b *bundle.Bundle) *Script {
 	return script
 }
 
-// alone starts a node with an object of the class Thing, and the others.
-func alone(tb testing.TB, cfg Config, source string, others ...string) *actortest.Object {
+// startObject starts a node with an object of the class Thing, and the others.
+func startObject(tb testing.TB, cfg Config, source string, others ...string) *actortest.Object {
 	tb.Helper()
 	classes := load(tb, cfg, source, append(others, "Thing")...).Classes()
 	thing := classes["Thing"]
 	return actortest.Alone(tb, thing, classes)
 }
 
-// thing is the source of a class whose fetch is the body of an async function (path, request).
-func thing(body string) string {
+// classWithFetch is the source of a class whose fetch is the body of an async function (path, request).
+func classWithFetch(body string) string {
 	return `export class Thing {
 		constructor(ctx, env) { this.ctx = ctx; this.storage = ctx.storage; this.env = env }
 		async fetch(request) {
@@ -68,19 +68,19 @@ func thing(body string) string {
 	}`
 }
 
-// answers demands the text with which an object answers a call.
-func answers(t *testing.T, o *actortest.Object, path, want string) {
+// expectResponse checks the body of an object's response.
+func expectResponse(t *testing.T, o *actortest.Object, path, want string) {
 	t.Helper()
 	if status, got, err := o.Call("POST", path, ""); err != nil || got != want || status != http.StatusOK {
 		t.Errorf("%s = %d %q, %v, want %q", path, status, got, err, want)
 	}
 }
 
-// result evaluates a test program in an object and demands the JSON of its result.
-func result(t *testing.T, program, want string) {
+// expectResult evaluates a test program in an object and checks the JSON of its result.
+func expectResult(t *testing.T, program, want string) {
 	t.Helper()
-	o := alone(t, Config{}, thing("const { storage, ctx, env } = this; return Response.json(await (async () => {"+program+"})())"))
-	answers(t, o, "/", want)
+	o := startObject(t, Config{}, classWithFetch("const { storage, ctx, env } = this; return Response.json(await (async () => {"+program+"})())"))
+	expectResponse(t, o, "/", want)
 }
 
 // exampleObject starts an object of a class from the TypeScript example.
@@ -99,11 +99,11 @@ func exampleObject(tb testing.TB, class string) *actortest.Object {
 
 func TestCounter(t *testing.T) {
 	counter := exampleObject(t, "Counter")
-	answers(t, counter, "/increment", `{"value":1}`)
-	answers(t, counter, "/increment", `{"value":2}`)
+	expectResponse(t, counter, "/increment", `{"value":1}`)
+	expectResponse(t, counter, "/increment", `{"value":2}`)
 	counter.Crash()
-	answers(t, counter, "/get", `{"value":2}`)
-	answers(t, counter, "/reset", `{"value":0}`)
+	expectResponse(t, counter, "/get", `{"value":2}`)
+	expectResponse(t, counter, "/reset", `{"value":0}`)
 }
 
 func TestStorage(t *testing.T) {
@@ -120,11 +120,11 @@ func TestStorage(t *testing.T) {
 		`const o = {n: 1}; storage.put("k", o); o.n = 2; return storage.get("k")`:                  `{"n":1}`,
 		`await storage.put("k", 1); await storage.deleteAll(); return (await storage.list()).size`: `0`,
 	} {
-		result(t, program, want)
+		expectResult(t, program, want)
 	}
 }
 
-func TestStorageRefuses(t *testing.T) {
+func TestStorageErrors(t *testing.T) {
 	for call, want := range map[string]string{
 		`storage.put("k", undefined)`:                   "TypeError: put() called with undefined value.",
 		`storage.put("k", () => 1)`:                     "DataCloneError",
@@ -136,9 +136,9 @@ func TestStorageRefuses(t *testing.T) {
 		`storage.setAlarm(0)`:                           "TypeError: setAlarm() cannot be called with an alarm time <= 0",
 		`storage.setAlarm(Date.now())`:                  "Error: Your Durable Object class must have an alarm() handler",
 		`storage.getCurrentBookmark()`:                  "Error: storage.getCurrentBookmark() is not available yet in this version of Holdfast",
-		`fetch("http://example.com/")`:                  "this node lets no script reach the network",
+		`fetch("http://example.com/")`:                  "outbound requests are disabled on this node",
 	} {
-		o := alone(t, Config{}, thing(`const { storage } = this;
+		o := startObject(t, Config{}, classWithFetch(`const { storage } = this;
 			return new Response(await `+call+`.then(() => "nothing was thrown", (e) => e.name + ": " + e.message))`))
 		if _, got, err := o.Call("GET", "/", ""); err != nil || !strings.Contains(got, want) {
 			t.Errorf("%s = %q, %v, want %q", call, got, err, want)
@@ -154,19 +154,19 @@ func TestTransactions(t *testing.T) {
 		`const v = await storage.transaction(async (txn) => { await txn.put("k", 2); return 3 }); return [v, await storage.get("k")]`: `[3,2]`,
 		`let late; await storage.transaction(async (txn) => { await txn.put("k", 2); txn.rollback(); late = txn });
 			return [await storage.get("k") ?? null, await late.get("k").catch((e) => e.message)]`: `[null,"Cannot get() on rolled back transaction"]`,
-		// The second one waits for the first, whose failure takes nothing from it.
+		// The second one waits for the first, whose rollback does not affect it.
 		`const both = await Promise.allSettled([
 				storage.transaction(async (txn) => { await txn.put("a", 1); await txn.get("x"); throw new Error("no") }),
 				storage.transaction(async (txn) => { await txn.put("b", (await txn.get("a")) ?? "clean") }),
 			]);
 			return [both.map((r) => r.status), ...await storage.list()]`: `[["rejected","fulfilled"],["b","clean"]]`,
-		// Nor does it take anything from what is written, or begun, beside it.
+		// A rollback does not affect concurrent writes or transactions.
 		`await Promise.allSettled([storage.transaction(async (txn) => { await txn.get("a"); throw 1 }), storage.put("b", 1)]);
 			return storage.get("b")`: `1`,
 		`await Promise.allSettled([storage.transaction(() => new Promise(() => {})), storage.transaction((txn) => txn.put("b", 2))]);
 			return storage.get("b")`: `2`,
 		`return Promise.all([storage.transaction(async (txn) => txn.get("a")), scheduler.wait(1)])`: `[null,null]`,
-		// One in another's callback is its part.
+		// A transaction within a callback is nested.
 		`await storage.transaction(async (txn) => {
 				await txn.put("a", 1); await storage.transaction(async (inner) => { await inner.put("b", 2) }); throw new Error("no");
 			}).catch(() => {});
@@ -176,14 +176,14 @@ func TestTransactions(t *testing.T) {
 			return [(await storage.list()).size, storage.transactionSync(() => 7)]`: `[0,7]`,
 		`return storage.transaction(() => new Promise((r) => setTimeout(r, 1))).catch((e) => e.name)`: `"TypeError"`,
 	} {
-		result(t, program, want)
+		expectResult(t, program, want)
 	}
 }
 
-// What is awaited from outside opens the gate; storage does not.
+// Awaiting I/O opens the input gate; awaiting storage does not.
 func TestGates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := alone(t, Config{}, thing(`
+		o := startObject(t, Config{}, classWithFetch(`
 			if (path === "/stored") {
 				const n = (await this.storage.get("n")) ?? 0; await this.storage.put("n", n + 1); return new Response(String(n));
 			}
@@ -211,13 +211,13 @@ func TestGates(t *testing.T) {
 			calls.Go(func() { _, _, _ = o.Call("GET", "/waits", "") })
 		}
 		calls.Wait()
-		answers(t, o, "/log", "(())")
+		expectResponse(t, o, "/log", "(())")
 	})
 }
 
 func TestBlockConcurrencyWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := alone(t, Config{}, `export class Thing {
+		o := startObject(t, Config{}, `export class Thing {
 			constructor(ctx) {
 				this.ctx = ctx;
 				this.log = "";
@@ -231,35 +231,35 @@ func TestBlockConcurrencyWhile(t *testing.T) {
 				return new Response(this.log);
 			}
 		}`)
-		answers(t, o, "/", "ready ")
+		expectResponse(t, o, "/", "ready ")
 		var calls sync.WaitGroup
 		for range 3 {
 			calls.Go(func() { _, _, _ = o.Call("GET", "/blocks", "") })
 		}
 		calls.Wait()
-		answers(t, o, "/", "ready ()()()")
+		expectResponse(t, o, "/", "ready ()()()")
 		if _, _, err := o.Call("GET", "/fails", ""); err == nil {
 			t.Error("a call whose section failed was answered")
 		}
-		answers(t, o, "/", "ready ")
+		expectResponse(t, o, "/", "ready ")
 	})
 }
 
 func TestAbort(t *testing.T) {
-	o := alone(t, Config{}, thing(`
+	o := startObject(t, Config{}, classWithFetch(`
 		if (path === "/abort") { this.storage.put("k", 1); try { this.ctx.abort("enough") } catch {} finally { this.storage.put("k", 2) } }
 		this.calls = (this.calls ?? 0) + 1;
 		return Response.json([this.calls, (await this.storage.get("k")) ?? null]);`))
-	answers(t, o, "/", `[1,null]`)
+	expectResponse(t, o, "/", `[1,null]`)
 	if _, _, err := o.Call("GET", "/abort", ""); err == nil {
 		t.Error("a call that aborted was answered")
 	}
-	answers(t, o, "/", `[1,null]`)
+	expectResponse(t, o, "/", `[1,null]`)
 }
 
 func TestAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := alone(t, Config{}, `export class Thing {
+		o := startObject(t, Config{}, `export class Thing {
 			constructor(ctx) { this.storage = ctx.storage }
 			async fetch(request) {
 				if (request.url.endsWith("/set")) await this.storage.setAlarm(Date.now() + 60000);
@@ -271,9 +271,9 @@ func TestAlarm(t *testing.T) {
 				if (runs.length === 0) throw new Error("once more");
 			}
 		}`)
-		answers(t, o, "/set", `[true,[]]`)
+		expectResponse(t, o, "/set", `[true,[]]`)
 		time.Sleep(time.Hour)
-		answers(t, o, "/", `[false,[0,1]]`)
+		expectResponse(t, o, "/", `[false,[0,1]]`)
 	})
 }
 
@@ -290,7 +290,7 @@ func TestStubs(t *testing.T) {
 			alarm() {}
 		}
 		export class Plain { fetch() { return new Response("plain") } hello() {} }
-		` + thing(`
+		` + classWithFetch(`
 			const told = (e) => [e.name, e.message, e.remote ?? null];
 			const stub = this.env.CALLEE.getByName("ada");
 			const response = await stub.fetch("http://any/path", { method: "PUT", body: "hi" });
@@ -301,8 +301,8 @@ func TestStubs(t *testing.T) {
 				await stub.nothing().catch(told), await stub.own().catch(told), await stub.toString().catch(told), await stub.alarm().catch(told),
 				(await this.env.PLAIN.getByName("x").hello().catch(told))[0],
 			]);`)
-	o := alone(t, Config{VMs: 3}, source, "Callee", "Plain")
-	answers(t, o, "/", `[[201,"b","PUT hi"],{"sum":3,"name":"ada"},{"sum":7,"name":"ada"},`+
+	o := startObject(t, Config{VMs: 3}, source, "Callee", "Plain")
+	expectResponse(t, o, "/", `[[201,"b","PUT hi"],{"sum":3,"name":"ada"},{"sum":7,"name":"ada"},`+
 		`["RangeError","too much",true],["RangeError","too much",true],`+
 		`["TypeError","The RPC receiver does not implement the method \"nothing\".",true],`+
 		`["TypeError","The RPC receiver does not implement the method \"own\".",true],`+
@@ -311,8 +311,8 @@ func TestStubs(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	o := alone(t, Config{}, `export class Other {}
-		`+thing(`
+	o := startObject(t, Config{}, `export class Other {}
+		`+classWithFetch(`
 			const { THING, OTHER } = this.env;
 			const id = THING.idFromName("a"), thrown = (f) => { try { f(); return null } catch (e) { return e.name } };
 			return Response.json([
@@ -320,22 +320,22 @@ func TestNames(t *testing.T) {
 				THING.newUniqueId().equals(THING.newUniqueId()), thrown(() => OTHER.get(id)), thrown(() => OTHER.idFromString(String(id))),
 				thrown(() => THING.idFromString("x")), thrown(() => THING.get("a")),
 			]);`), "Other")
-	answers(t, o, "/", `[64,"a",true,null,false,"TypeError","TypeError","TypeError","TypeError"]`)
+	expectResponse(t, o, "/", `[64,"a",true,null,false,"TypeError","TypeError","TypeError","TypeError"]`)
 }
 
-// Objects of a VM share variables of the module, but not what belongs to an object.
+// Objects of a VM share module variables, but not storage.
 func TestForeignObjects(t *testing.T) {
-	o := alone(t, Config{}, `let taken;
+	o := startObject(t, Config{}, `let taken;
 		export class Other { constructor(ctx) { taken = ctx.storage } fetch() { return new Response("") } }
-		`+thing(`
+		`+classWithFetch(`
 			await (await this.env.OTHER.getByName("x").fetch("http://x/")).text();
 			return new Response(await taken.get("k").catch((e) => e.message.slice(0, 68)));`), "Other")
-	answers(t, o, "/", "Cannot perform I/O on behalf of a different Durable Object. I/O obje")
+	expectResponse(t, o, "/", "Cannot perform I/O on behalf of a different Durable Object. I/O obje")
 }
 
 func TestHungHandlersEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := alone(t, Config{}, thing(`
+		o := startObject(t, Config{}, classWithFetch(`
 			if (path === "/hangs") await new Promise(() => {});
 			if (path === "/polls") return new Response(await new Promise((resolve) => { this.tell = resolve }));
 			this.tell?.("news");
@@ -345,16 +345,16 @@ func TestHungHandlersEnd(t *testing.T) {
 			t.Errorf("a call that hangs = %d, %v after %v, want 500 at once", status, err, time.Since(began))
 		}
 		var poll sync.WaitGroup
-		poll.Go(func() { answers(t, o, "/polls", "news") })
+		poll.Go(func() { expectResponse(t, o, "/polls", "news") })
 		time.Sleep(time.Minute) // it may wait: a later call can answer it
-		answers(t, o, "/tell", "")
+		expectResponse(t, o, "/tell", "")
 		poll.Wait()
 	})
 }
 
-// A request that is made of another one has its body, as programs do who change the address.
-func TestARequestIsPassedOn(t *testing.T) {
-	o := alone(t, Config{VMs: 2}, `export class Echo { async fetch(request) { return new Response("<" + await request.text() + ">") } }`+thing(`
+// A request constructed from another one keeps its body.
+func TestCopiedRequestKeepsBody(t *testing.T) {
+	o := startObject(t, Config{VMs: 2}, `export class Echo { async fetch(request) { return new Response("<" + await request.text() + ">") } }`+classWithFetch(`
 		const stub = this.env.ECHO.getByName("x");
 		if (path === "/kept") return stub.fetch(new Request("http://other/", request));
 		if (path === "/read") return new Response(await new Request("http://other/", request).text());
@@ -367,11 +367,11 @@ func TestARequestIsPassedOn(t *testing.T) {
 	}
 }
 
-// What an object says is in the log of scripts, which developers see whole, and not in that of the node.
-func TestObjectsSpeakInTheLogOfScripts(t *testing.T) {
+// Console output goes to the script log, not the node log.
+func TestConsoleUsesScriptLog(t *testing.T) {
 	var said strings.Builder
 	log := slog.New(slog.NewTextHandler(&said, nil))
-	answers(t, alone(t, Config{Log: log}, thing(`console.log("hello", path); return new Response("")`)), "/x", "")
+	expectResponse(t, startObject(t, Config{Log: log}, classWithFetch(`console.log("hello", path); return new Response("")`)), "/x", "")
 	if !strings.Contains(said.String(), `msg="hello /x" class=Thing object=`) {
 		t.Errorf("the log has %q", said.String())
 	}

@@ -16,25 +16,25 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-// The time of all turns of an event adds up: a wait now and then does not lift the limit.
-func TestCPUOfAnEvent(t *testing.T) {
+// CPU time accumulates across awaits.
+func TestCPULimit(t *testing.T) {
 	const loop = `for (;;) { for (let i = 0; i < 2e4; i++); await scheduler.wait(0) }`
-	b := bundleOf(thing(loop)+`export default { async fetch() { `+loop+` } }`, "Thing")
+	b := bundleOf(classWithFetch(loop)+`export default { async fetch() { `+loop+` } }`, "Thing")
 	b.CPUMillis = 20
 	script := loadBundle(t, Config{ShowErrors: true}, b)
 	if _, _, err := actortest.Alone(t, script.Classes()["Thing"], nil).Call("GET", "/", ""); !errors.Is(err, ErrCPU) {
 		t.Errorf("the object ends with %v, want ErrCPU", err)
 	}
-	if got := ask(t, script, "/"); !strings.Contains(got, "CPU time limit") {
+	if got := workerResponse(t, script, "/"); !strings.Contains(got, "CPU time limit") {
 		t.Errorf("the Worker answers %q", got)
 	}
 }
 
-func TestLinesOfAnEvent(t *testing.T) {
+func TestConsoleLimit(t *testing.T) {
 	var said actortest.Log
-	o := alone(t, Config{Log: slog.New(slog.NewTextHandler(&said, nil))}, thing(`for (let i = 0; i < 300; i++) console.log("line"); return new Response("")`))
-	answers(t, o, "/", "")
-	answers(t, o, "/", "")
+	o := startObject(t, Config{Log: slog.New(slog.NewTextHandler(&said, nil))}, classWithFetch(`for (let i = 0; i < 300; i++) console.log("line"); return new Response("")`))
+	expectResponse(t, o, "/", "")
+	expectResponse(t, o, "/", "")
 	if lines, notes := strings.Count(said.String(), "msg=line"), strings.Count(said.String(), "too much"); lines != 2*maxLines || notes != 2 {
 		t.Errorf("two events have logged %d lines and %d notes, want %d and 2", lines, notes, 2*maxLines)
 	}
@@ -48,30 +48,30 @@ func (slowServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody, Request: r}, nil
 }
 
-func TestFetchesOfAnEvent(t *testing.T) {
+func TestSubrequestLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		answers(t, alone(t, Config{Fetch: slowServer{}}, thing(`const began = Date.now();
+		expectResponse(t, startObject(t, Config{Fetch: slowServer{}}, classWithFetch(`const began = Date.now();
 			const all = await Promise.allSettled(Array.from({ length: 1001 }, () => fetch("http://a/")));
 			return Response.json([(Date.now() - began) / 1000, ...all.flatMap((r) => r.reason?.message.slice(0, 20) ?? [])]);`)),
 			"/", `[167,"Too many subrequests"]`) // six a second
 	})
 }
 
-// hoarder is a class that counts its calls in memory and in storage, and keeps as many MiB as its path says.
-func hoarder() string {
-	return thing(`this.kept = new ArrayBuffer(Number(path.slice(1)) << 20);
+// leakingClass is a class that counts its calls in memory and in storage, and keeps as many MiB as its path says.
+func leakingClass() string {
+	return classWithFetch(`this.kept = new ArrayBuffer(Number(path.slice(1)) << 20);
 		this.storage.kv.put("n", (this.storage.kv.get("n") ?? 0) + 1);
 		return Response.json([globalThis.calls = (globalThis.calls ?? 0) + 1, this.storage.kv.get("n")]);`)
 }
 
-// Over the bound of all heaps the largest VM goes, and its objects go on with what they have stored.
-func TestHeapsAreBounded(t *testing.T) {
+// Above the heap limit the largest VM retires, and its objects restart from storage.
+func TestHeapBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := bundleOf(hoarder(), "Thing")
+		b := bundleOf(leakingClass(), "Thing")
 		b.Objects[0].OwnVM = true
 		script := loadBundle(t, Config{}, b)
 		var held atomic.Int64
-		script.runtime.BoundHeaps(16<<20, func(bytes int64) { held.Add(bytes) })
+		script.runtime.LimitHeaps(16<<20, func(bytes int64) { held.Add(bytes) })
 		n := actortest.New(t, actor.Config{Classes: script.Classes()})
 		for _, step := range []struct {
 			object, path, want string
@@ -93,7 +93,7 @@ func TestHeapsAreBounded(t *testing.T) {
 // A VM that has run out of memory is replaced also for its other objects.
 func TestAnExhaustedVMIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := actortest.New(t, actor.Config{Classes: load(t, Config{}, hoarder(), "Thing").Classes()})
+		n := actortest.New(t, actor.Config{Classes: load(t, Config{}, leakingClass(), "Thing").Classes()})
 		n.Must(n.Target("Thing", "good"), "GET", "/0", "")
 		if err := n.Begin(n.Target("Thing", "bad"), "GET", "/200", "").Err(); !errors.Is(err, ErrMemory) {
 			t.Errorf("200 MiB end with %v, want ErrMemory", err)
@@ -105,10 +105,10 @@ func TestAnExhaustedVMIsReplaced(t *testing.T) {
 	})
 }
 
-// Behind a turn that does not end requests are refused and messages wait. In the end the VM is given up.
-func TestABusyVM(t *testing.T) {
+// While a turn is stuck, requests are rejected and messages wait, until the VM is replaced.
+func TestBusyVM(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		script := load(t, Config{}, thing(`if (path === "/") return new Response("fine");
+		script := load(t, Config{}, classWithFetch(`if (path === "/") return new Response("fine");
 			const [client, server] = new WebSocketPair();
 			this.ctx.acceptWebSocket(server);
 			return new Response(null, { status: 101, webSocket: client });
@@ -122,7 +122,7 @@ func TestABusyVM(t *testing.T) {
 		occupy := func(d time.Duration) {
 			synctest.Wait()
 			v := script.objects[0].Load()
-			_ = v.enter(t.Context(), nil) // it is free
+			_ = v.acquire(t.Context(), nil) // it is free
 			turns.Go(func() { time.Sleep(d); v.busy.Store(0); <-v.lock })
 		}
 		occupy(25 * time.Second)
@@ -137,7 +137,7 @@ func TestABusyVM(t *testing.T) {
 		occupy(time.Hour)
 		time.Sleep(time.Minute)
 		_, _, _ = o.Call("GET", "/", "") // it finds the VM stuck
-		answers(t, o, "/", "fine")
+		expectResponse(t, o, "/", "fine")
 	})
 }
 
@@ -169,9 +169,9 @@ func TestBadScriptsAreRefused(t *testing.T) {
 	}
 }
 
-// What an object does to itself harms neither the others of its VM nor the node.
-func TestBadObjectsHarmNobodyElse(t *testing.T) {
-	b := bundleOf(thing(`
+// A misbehaving object affects neither its neighbors in the VM nor the node.
+func TestMisbehavingObjectIsContained(t *testing.T) {
+	b := bundleOf(classWithFetch(`
 		switch (path) {
 			case "/loop": while (true) {}
 			case "/async-loop": while (true) await null;

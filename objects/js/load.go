@@ -13,16 +13,16 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// load makes the world in which the script runs, and evaluates it.
+// load installs the global API and the bindings, and evaluates the script.
 func (v *vm) load() error {
 	var err error
-	v.web, err = v.script.runtime.web.Install(v.js, host{v})
+	v.web, err = v.script.runtime.web.Install(v.js, webHost{v})
 	if err != nil {
 		return fmt.Errorf("js: install the web API: %w", err)
 	}
 	classes, err := v.loadPrelude()
 	if err != nil {
-		return fmt.Errorf("js: install the classes of the runtime: %w", err)
+		return fmt.Errorf("js: install the prelude: %w", err)
 	}
 	defer classes.Free()
 	if err := v.makeEnv(); err != nil {
@@ -44,7 +44,7 @@ func (v *vm) evaluate(code engine.Code) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	failure := errors.New("a top-level await waits for something that never comes")
+	failure := errors.New("a top-level await never resolves")
 	if err = v.await(done, func(_ engine.Value, err error) { failure = err }); err == nil {
 		err = failure
 	}
@@ -55,8 +55,7 @@ func (v *vm) evaluate(code engine.Code) (engine.Value, error) {
 	return exports, nil
 }
 
-// loadPrelude gives the classes of the runtime their functions in Go, and returns all that
-// prelude.js does.
+// loadPrelude evaluates prelude.js with the host functions, and returns its result.
 func (v *vm) loadPrelude() (engine.Value, error) {
 	exports, err := v.evaluate(v.script.runtime.prelude)
 	if err != nil {
@@ -82,15 +81,15 @@ func (v *vm) loadPrelude() (engine.Value, error) {
 			return engine.Undefined(), err
 		}
 	}
-	if v.classes.context, err = moldOf(v.js, made, "context", "#invocation"); err != nil {
+	if v.classes.context, err = templateOf(v.js, made, "context", "#invocation"); err != nil {
 		return engine.Undefined(), err
 	}
-	v.classes.stub, err = moldOf(v.js, made, "stub", "#invoke", "#class", "#name", "#hex")
+	v.classes.stub, err = templateOf(v.js, made, "stub", "#invoke", "#class", "#name", "#hex")
 	return made, err
 }
 
-// moldOf returns a mold for one of the samples that the prelude has made.
-func moldOf(vm *engine.VM, made engine.Value, name string, fields ...string) (*engine.Mold, error) {
+// templateOf returns an object template made from one of the prelude's sample instances.
+func templateOf(vm *engine.VM, made engine.Value, name string, fields ...string) (*engine.Mold, error) {
 	sample, err := made.Get(name)
 	if err != nil {
 		return nil, err
@@ -98,8 +97,8 @@ func moldOf(vm *engine.VM, made engine.Value, name string, fields ...string) (*e
 	return vm.Mold(sample, fields...)
 }
 
-// makeEnv makes the bindings of the script. Those of objects share a number by class, so
-// that an ID of one binding can be used with another of the same class.
+// makeEnv creates the script's bindings. Bindings of the same class share a class number, so their
+// IDs are interchangeable.
 func (v *vm) makeEnv() error {
 	v.env = v.js.Object()
 	b := v.script.bundle
@@ -138,20 +137,20 @@ func (v *vm) makeEnv() error {
 	return nil
 }
 
-// variable returns the value of some JSON, frozen: all objects of the VM share it.
+// variable parses a JSON value and freezes it, because all objects of the VM share it.
 func (v *vm) variable(text string) (engine.Value, error) {
 	argument := v.js.String(text)
 	defer argument.Free()
 	return v.classes.parseJSON.Call(engine.Undefined(), argument, engine.Bool(true))
 }
 
-// namespace makes what stands for a class in JavaScript.
+// namespace creates the DurableObjectNamespace of a class.
 func (v *vm) namespace(script, class string) (engine.Value, error) {
-	number := v.script.target(script, class)
+	number := v.script.classNumber(script, class)
 	return v.classes.namespace.Call(engine.Undefined(), engine.Number(float64(number)))
 }
 
-// provide makes the modules that are no code of the script.
+// provide registers cloudflare:workers and the bundle's text and data modules.
 func (v *vm) provide(classes engine.Value) error {
 	runtime := map[string]engine.Value{"env": v.env.Dup()}
 	for _, name := range []string{"DurableObject", "WorkerEntrypoint", "RpcTarget", "waitUntil", "exports"} {
@@ -188,7 +187,7 @@ func (v *vm) provide(classes engine.Value) error {
 	return nil
 }
 
-// inspect looks for the classes that the bundle promises, and for the Worker.
+// inspect finds the Worker and the classes that the bundle declares.
 func (v *vm) inspect() error {
 	s := v.script
 	return v.do(context.Background(), nil, func() error {
@@ -218,7 +217,7 @@ func (v *vm) inspect() error {
 	})
 }
 
-// inspectClass returns what the runtime has to know of a class, and nil if there is none.
+// inspectClass describes an exported class. It returns nil if there is no such export.
 func (v *vm) inspectClass(name string) (*class, error) {
 	constructor, err := v.exports.Get(name)
 	if err != nil || constructor.Type() != engine.TypeFunction {
@@ -232,7 +231,7 @@ func (v *vm) inspectClass(name string) (*class, error) {
 	}
 	s := v.script
 	return &class{
-		script: s, name: name, number: s.target("", name), privateTables: private,
-		alone: slices.ContainsFunc(s.bundle.Objects, func(b bundle.Binding) bool { return b.Class == name && b.OwnVM }),
+		script: s, name: name, number: s.classNumber("", name), privateTables: private,
+		ownVM: slices.ContainsFunc(s.bundle.Objects, func(b bundle.Binding) bool { return b.Class == name && b.OwnVM }),
 	}, nil
 }

@@ -8,28 +8,28 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// Objects is how a Worker reaches objects.
+// Objects resolves the objects that a Worker calls.
 type Objects interface {
-	// Object returns the object of a class that has a name, or else an ID (64 hexadecimal
-	// digits), or else one that never was. class is the class's name at the node. The
-	// error is actor.ErrUnknownClass, ErrBadName or ErrBadID.
+	// Object returns the object with the given name, or else with the given ID (64 hexadecimal
+	// digits), or else a new unique object. class is the node's name for the class. It fails for an
+	// unknown class and for an invalid name or ID.
 	Object(class, name, id string) (Object, error)
 }
 
-// Object is an object as a Worker reaches it.
+// Object is a Worker's handle to an object.
 type Object interface {
-	known
+	callee
 
-	// Start starts a call and does not wait for it. Unless it fails, done is called once, on another goroutine. The object gets the
-	// calls of one Object in the order in which they were started.
+	// Start starts a call without waiting for it. Unless Start fails, done is called once, on
+	// another goroutine. Calls through one Object arrive in the order in which they were started.
 	Start(ctx context.Context, r *http.Request, done func(*http.Response, error)) error
 }
 
-// known is an object that a party can call.
-type known interface{ ID() actor.ID }
+// callee is an object that a tenant can call.
+type callee interface{ ID() actor.ID }
 
-// resolve implements party.
-func (o *object) resolve(class, name, id string) (known, error) {
+// resolve implements tenant.
+func (o *object) resolve(class, name, id string) (callee, error) {
 	namespace, err := o.state.Namespace(class)
 	if err != nil {
 		return nil, err
@@ -43,10 +43,10 @@ func (o *object) resolve(class, name, id string) (known, error) {
 	return namespace.Unique(), nil
 }
 
-// reach returns the object that a call of stubs.js means: it gives the number of a class, and a name, or else an ID, or neither.
-func (v *vm) reach(args arguments) (known, error) {
-	if v.turn == nil || v.turn.party == nil {
-		return nil, &engine.Error{Name: "Error", Message: global}
+// resolve returns the object that stubs.js names by a class number and a name, an ID or neither.
+func (v *vm) resolve(args arguments) (callee, error) {
+	if v.turn == nil || v.turn.tenant == nil {
+		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
 	var name, id string
 	switch {
@@ -59,12 +59,12 @@ func (v *vm) reach(args arguments) (known, error) {
 			return nil, actor.ErrBadID
 		}
 	}
-	return v.turn.party.resolve(v.script.targets[args.at(0).Int()].name, name, id)
+	return v.turn.tenant.resolve(v.script.targets[args.at(0).Int()].name, name, id)
 }
 
-// idOf returns the digits of that object's ID.
+// idOf takes the arguments of resolve and returns the object's ID in hexadecimal.
 func (v *vm) idOf(args arguments) (engine.Value, error) {
-	object, err := v.reach(args)
+	object, err := v.resolve(args)
 	if err != nil {
 		return engine.Undefined(), err
 	}

@@ -11,32 +11,32 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// object is an instance of a class in its VM, for one activation. Its fields change only in
-// turns of its own, or by the event that holds the gate.
+// object is the JavaScript instance of one activation. Its fields change only in its own turns, or
+// in the event that holds the input gate.
 type object struct {
-	// Fixed once it has started.
+	// Immutable once the object has started.
 	class *class
 	vm    *vm
 	state *actor.State
 	this  engine.Value
 
-	account    account
-	exclusives exclusives
-	postponed  map[actor.Scope][]engine.Job // see postpone; changed in any turn of the VM
-	database   *sqlite.DB                   // nil: not used yet
-	sockets    socketTable
-	works      works
-	sending    sending
-	waiting    int  // handlers whose promise is not settled
-	doubted    bool // the VM is about to look whether they hang
+	usage              usage
+	exclusives         exclusionStack
+	postponed          map[actor.Scope][]engine.Job // see postpone; changed in any turn of the VM
+	database           *sqlite.DB                   // nil until first use
+	sockets            socketTable
+	operations         operationSet
+	sends              sendBuffer
+	waiting            int  // handlers whose promise is not settled
+	hungCheckScheduled bool // a check for hung handlers is scheduled
 }
 
-// books implements party.
-func (o *object) books() *account { return &o.account }
+// currentUsage implements tenant.
+func (o *object) currentUsage() *usage { return &o.usage }
 
 // run runs f as a turn of the object, however long it has to wait for its VM.
 func (o *object) run(ctx context.Context, f func() error) error {
-	return patiently(func() error { return o.try(ctx, f) })
+	return retryWhileBusy(func() error { return o.try(ctx, f) })
 }
 
 // try runs f as a turn of the object, or returns ErrBusy. A turn that exceeds a limit ends the
@@ -52,7 +52,7 @@ func (o *object) try(ctx context.Context, f func() error) error {
 		if lost := o.vm.turn.checkWrites(); lost != nil {
 			return lost
 		}
-		err = errors.Join(err, o.sending.flush(o))
+		err = errors.Join(err, o.sends.flush(o))
 		o.emit()
 		for _, invocation := range o.vm.turn.completed {
 			invocation.Complete(ctx)
@@ -71,18 +71,18 @@ func (o *object) try(ctx context.Context, f func() error) error {
 	return err
 }
 
-// hasTurn refuses the use of what belongs to the object in a turn of anybody else.
-func (o *object) hasTurn() error {
-	if o.vm.turn == nil || o.vm.turn.party != party(o) {
-		return &engine.Error{Name: "Error", Message: foreign}
+// requireTurn returns an exception unless the current turn is the object's.
+func (o *object) requireTurn() error {
+	if o.vm.turn == nil || o.vm.turn.tenant != tenant(o) {
+		return &engine.Error{Name: "Error", Message: foreignIOMessage}
 	}
 	return nil
 }
 
-// suspend implements party.
+// suspend implements tenant.
 func (o *object) suspend(ctx context.Context, wait func()) error { return o.state.Suspend(ctx, wait) }
 
-// origin implements party.
+// origin implements tenant.
 func (o *object) origin() Origin {
 	s := o.class.script
 	from := s.origin()
@@ -90,16 +90,17 @@ func (o *object) origin() Origin {
 	return from
 }
 
-// hold implements party.
+// hold implements tenant.
 func (o *object) hold(ctx context.Context) (release func(), err error) {
 	pending, err := o.state.Pending(ctx)
 	return func() { pending.Resume(nil) }, err
 }
 
-// fail implements party.
+// fail implements tenant.
 func (o *object) fail(cause error) { o.state.Interrupt(cause) }
 
-// failed reports the error of a handler that has no caller, and returns it for package actor. nil stays nil.
+// failed reports the error, if any, of a handler that has no caller, and returns it with its fault
+// ID.
 func (o *object) failed(event string, err error) error {
 	if err == nil || errors.Is(err, actor.ErrEnded) {
 		return err
@@ -107,10 +108,10 @@ func (o *object) failed(event string, err error) error {
 	return fmt.Errorf("%s of %s failed (fault %s): %w", event, o.class.name, o.class.script.report(o.origin(), event, err).ID, err)
 }
 
-// End implements actor.Ender: it gives back what the object has in its VM.
+// End releases the object's values in its VM when the activation has ended.
 func (o *object) End(error) {
-	finish := o.works.end()
-	o.vm.later(func() {
+	finish := o.operations.end()
+	o.vm.deferCleanup(func() {
 		for _, f := range finish {
 			f(errEnded)
 		}
@@ -118,21 +119,21 @@ func (o *object) End(error) {
 		o.exclusives.free()
 		o.this.Free()
 	})
-	o.vm.part(o)
+	o.vm.removeTenant(o)
 }
 
-// handle has start call a handler within a turn, and returns when that is settled. With take the value
-// is read in the turn in which it comes. The gate is open while the handler waits for the outside.
-// After ErrBusy it has not run.
-func (o *object) handle(ctx context.Context, event string, start func(settled) error, take func(engine.Value) error) error {
-	c, own := &outcome{}, o.state.Scope(ctx)
+// handle runs start, which calls a handler, as a turn, and waits with the input gate open until the
+// handler has finished. consume, if not nil, reads the result in the turn that produces it. After
+// ErrBusy the handler has not run.
+func (o *object) handle(ctx context.Context, event string, start func(settleFunc) error, consume func(engine.Value) error) error {
+	c, own := &handlerResult{}, o.state.Scope(ctx)
 	err := o.try(ctx, func() error {
-		o.account.open(event)
+		o.usage.reset(event)
 		return start(func(value engine.Value, err error) {
-			if err == nil && take != nil {
-				err = take(value)
+			if err == nil && consume != nil {
+				err = consume(value)
 			}
-			if t := o.vm.turn; t.party == party(o) { // a hung handler may be detected in any turn
+			if t := o.vm.turn; t.tenant == tenant(o) { // a hung handler may be detected in any turn
 				t.completed = append(t.completed, own)
 			}
 			c.settle(err)
@@ -150,7 +151,7 @@ func (o *object) handle(ctx context.Context, event string, start func(settled) e
 	}
 	c.notify(func() { pending.Resume(nil) })
 	o.waiting++
-	o.doubtHung(ctx)
+	o.checkHung(ctx)
 	if err := pending.Await(ctx); err != nil {
 		return err
 	}
@@ -158,16 +159,16 @@ func (o *object) handle(ctx context.Context, event string, start func(settled) e
 	return c.err
 }
 
-// method returns a start for handle that calls a method of the object. args makes its arguments.
-func (o *object) method(name string, args func() ([]engine.Value, error)) func(settled) error {
-	return func(settled settled) error {
+// method returns a start function for handle that calls a method with the values from args.
+func (o *object) method(name string, args func() ([]engine.Value, error)) func(settleFunc) error {
+	return func(settled settleFunc) error {
 		function, err := o.this.Get(name)
 		if err != nil {
 			return err
 		}
 		defer function.Free()
 		if function.Type() != engine.TypeFunction {
-			if name == "webSocketClose" || name == "webSocketError" { // not every class wants to know
+			if name == "webSocketClose" || name == "webSocketError" { // optional handlers
 				settled(engine.Undefined(), nil)
 				return nil
 			}
@@ -182,9 +183,9 @@ func (o *object) method(name string, args func() ([]engine.Value, error)) func(s
 	}
 }
 
-// deliver has a method handle an event that has no caller, and so cannot be refused.
+// deliver runs a handler that has no caller to retry it, however long the VM is busy.
 func (o *object) deliver(ctx context.Context, method string, args func() ([]engine.Value, error)) error {
-	return o.failed(method, patiently(func() error { return o.handle(ctx, method, o.method(method, args), nil) }))
+	return o.failed(method, retryWhileBusy(func() error { return o.handle(ctx, method, o.method(method, args), nil) }))
 }
 
 func free(values []engine.Value) {
@@ -211,5 +212,5 @@ var _ interface {
 	actor.SocketErrorer
 } = (*object)(nil)
 
-// milliseconds returns a time as JavaScript has it.
+// milliseconds converts a time to a JavaScript timestamp.
 func milliseconds(t time.Time) engine.Value { return engine.Number(float64(t.UnixMilli())) }

@@ -7,20 +7,20 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// settled is told once what a handler has returned or thrown, or its promise has come to, in the turn in which that
-// happens. It borrows the value.
-type settled func(value engine.Value, err error)
+// settleFunc receives a handler's result or exception, once, in the turn that produces it. It
+// borrows the value.
+type settleFunc func(value engine.Value, err error)
 
-// outcome is what a handler has come to. Any turn of the VM may settle it, since parties can share promises.
-type outcome struct {
+// handlerResult passes the end of a handler from a turn to the goroutine that waits for it.
+type handlerResult struct {
 	mu      sync.Mutex // guards the following fields
 	settled bool
 	err     error  // fixed once settled
-	wake    func() // nil: nobody waits yet
+	wake    func() // nil until a goroutine waits
 }
 
-// settle sets the outcome. Only the first call counts.
-func (c *outcome) settle(err error) {
+// settle sets the result. Only the first call has an effect.
+func (c *handlerResult) settle(err error) {
 	c.mu.Lock()
 	wake := c.wake
 	if c.wake = nil; !c.settled {
@@ -32,14 +32,14 @@ func (c *outcome) settle(err error) {
 	}
 }
 
-func (c *outcome) isSettled() bool {
+func (c *handlerResult) isSettled() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.settled
 }
 
-// notify has wake called once the outcome is settled.
-func (c *outcome) notify(wake func()) {
+// notify calls wake as soon as the result is set.
+func (c *handlerResult) notify(wake func()) {
 	c.mu.Lock()
 	settled := c.settled
 	if !settled {
@@ -51,8 +51,8 @@ func (c *outcome) notify(wake func()) {
 	}
 }
 
-// call calls a handler.
-func (v *vm) call(function, this engine.Value, args []engine.Value, settled settled) error {
+// call calls a handler and passes its eventual result to settled.
+func (v *vm) call(function, this engine.Value, args []engine.Value, settled settleFunc) error {
 	promise, err := function.Call(this, args...)
 	if exception, ok := errors.AsType[*engine.Exception](err); ok {
 		settled(engine.Undefined(), thrown(exception.Value()))
@@ -64,8 +64,9 @@ func (v *vm) call(function, this engine.Value, args []engine.Value, settled sett
 	return v.await(promise, settled)
 }
 
-// await waits for a promise, which it takes over. Any other value is its own result.
-func (v *vm) await(promise engine.Value, settled settled) error {
+// await passes the eventual result of a promise to settled, and frees the promise. Any other value
+// is passed as it is.
+func (v *vm) await(promise engine.Value, settled settleFunc) error {
 	defer promise.Free()
 	own := v.turn.scope
 	if err := v.js.Drain(); err != nil {
@@ -89,14 +90,14 @@ func (v *vm) await(promise engine.Value, settled settled) error {
 	return nil
 }
 
-// watch takes what engine.Value.Watch tells.
-func (s settled) watch(state engine.PromiseState, value engine.Value) {
+// watch adapts s to engine.Value.Watch.
+func (s settleFunc) watch(state engine.PromiseState, value engine.Value) {
 	switch state {
 	case engine.Fulfilled:
 		s(value, nil)
 	case engine.Rejected:
 		s(engine.Undefined(), thrown(value))
 	default:
-		s(engine.Undefined(), &thrownError{Name: "Error", Message: hung})
+		s(engine.Undefined(), &thrownError{Name: "Error", Message: hungMessage})
 	}
 }

@@ -14,25 +14,26 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// maxRPC bounds the arguments of a call by name, and its result, in bytes. A stream does not count.
+// maxRPC limits the encoded arguments or result of an RPC, in bytes, excluding a stream.
 const maxRPC = 32 << 20
 
-// A parcel begins with its version and two lengths of four bytes, high byte first. Then come the structured value, the JSON of
-// the enclosures if there are any, and the bytes of the stream if there is one.
+// An encoded payload starts with a version byte and two big-endian 32-bit lengths. They are
+// followed by the structured-clone value, the web objects as JSON, and the bytes of the stream, if
+// any.
 const (
-	parcelVersion = 2 // 1 was a structured value alone
-	parcelHead    = 9
+	payloadVersion     = 2 // 1 was a structured value alone
+	payloadHeaderBytes = 9
 )
 
-// parcel is the arguments or the result of a call by name.
-type parcel struct {
+// rpcPayload holds the arguments or the result of an RPC.
+type rpcPayload struct {
 	value      []byte
-	enclosures []enclosure   // in the order of their placeholders in value
-	stream     io.ReadCloser // the body of the enclosure that streams
+	webObjects []encodedWebObject // in the order of their placeholders in value
+	stream     io.ReadCloser      // the body of the one web object that streams
 }
 
-// enclosure is a Request, Response, Headers or ReadableStream within a value.
-type enclosure struct {
+// encodedWebObject is a Request, Response, Headers or ReadableStream within an rpcPayload.
+type encodedWebObject struct {
 	Class      string              `json:"class"`
 	Method     string              `json:"method,omitempty"`
 	URL        string              `json:"url,omitempty"`
@@ -44,7 +45,7 @@ type enclosure struct {
 	Streams    bool                `json:"streams,omitempty"`
 }
 
-// The classes of enclosures.
+// Values of encodedWebObject.Class.
 const (
 	classRequest  = "Request"
 	classResponse = "Response"
@@ -52,72 +53,73 @@ const (
 	classStream   = "ReadableStream"
 )
 
-func (p *parcel) streams() bool {
-	return slices.ContainsFunc(p.enclosures, func(e enclosure) bool { return e.Streams })
+func (p *rpcPayload) streams() bool {
+	return slices.ContainsFunc(p.webObjects, func(e encodedWebObject) bool { return e.Streams })
 }
 
-// readParcel reads a parcel up to its stream.
-func readParcel(r io.Reader) (*parcel, error) {
-	var head [parcelHead]byte
+// readPayload reads a payload up to the start of its stream.
+func readPayload(r io.Reader) (*rpcPayload, error) {
+	var head [payloadHeaderBytes]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return nil, fmt.Errorf("js: read the values of a call: %w", err)
+		return nil, fmt.Errorf("js: read RPC payload: %w", err)
 	}
-	if head[0] != parcelVersion {
-		return nil, fmt.Errorf("js: read the values of a call: they have version %d, and this node reads %d: upgrade all nodes",
-			head[0], parcelVersion)
+	if head[0] != payloadVersion {
+		return nil, fmt.Errorf("js: read RPC payload: got version %d, want %d: upgrade all nodes",
+			head[0], payloadVersion)
 	}
-	value, enclosures := int64(binary.BigEndian.Uint32(head[1:])), int64(binary.BigEndian.Uint32(head[5:]))
-	if value+enclosures > maxRPC {
+	value, webObjects := int64(binary.BigEndian.Uint32(head[1:])), int64(binary.BigEndian.Uint32(head[5:]))
+	if value+webObjects > maxRPC {
 		return nil, errTooLargeForRPC()
 	}
-	data := make([]byte, value+enclosures)
+	data := make([]byte, value+webObjects)
 	_, err := io.ReadFull(r, data)
-	p := &parcel{value: data[:value]}
-	if err == nil && enclosures > 0 {
-		err = json.Unmarshal(data[value:], &p.enclosures)
+	p := &rpcPayload{value: data[:value]}
+	if err == nil && webObjects > 0 {
+		err = json.Unmarshal(data[value:], &p.webObjects)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("js: read the values of a call: %w", err)
+		return nil, fmt.Errorf("js: read RPC payload: %w", err)
 	}
 	return p, nil
 }
 
-// marshal is the reverse of readParcel.
-func (p *parcel) marshal() ([]byte, error) {
-	var enclosures []byte
-	if len(p.enclosures) > 0 {
-		enclosures, _ = json.Marshal(p.enclosures) // none of its types can fail
+// marshal is the inverse of readPayload.
+func (p *rpcPayload) marshal() ([]byte, error) {
+	var webObjects []byte
+	if len(p.webObjects) > 0 {
+		webObjects, _ = json.Marshal(p.webObjects) // cannot fail
 	}
-	size := len(p.value) + len(enclosures)
+	size := len(p.value) + len(webObjects)
 	if size > maxRPC {
 		return nil, errTooLargeForRPC()
 	}
-	data := append(make([]byte, 0, parcelHead+size), parcelVersion)
+	data := append(make([]byte, 0, payloadHeaderBytes+size), payloadVersion)
 	data = binary.BigEndian.AppendUint32(data, uint32(len(p.value)))
-	data = binary.BigEndian.AppendUint32(data, uint32(len(enclosures)))
-	return append(append(data, p.value...), enclosures...), nil
+	data = binary.BigEndian.AppendUint32(data, uint32(len(webObjects)))
+	return append(append(data, p.value...), webObjects...), nil
 }
 
 func errTooLargeForRPC() error {
 	return engine.RangeError("Serialized RPC arguments or return values are limited to %dMiB. Send more as a ReadableStream.", maxRPC>>20)
 }
 
-// pack returns the parcel of a value, and the stream that is to follow it or nil. The bodies in the value are used from then on.
+// pack encodes a value as a payload, and returns the stream that must follow it, if any. It
+// consumes the bodies within the value.
 func (v *vm) pack(value engine.Value) (head []byte, stream io.ReadCloser, err error) {
-	var p parcel
-	var enclosed []engine.Value
+	var p rpcPayload
+	var objects []engine.Value
 	p.value, err = value.Encode(engine.Encoding{Limit: maxRPC, Opaque: func(object engine.Value, class string) bool {
-		enclosed = append(enclosed, object.Dup())
-		p.enclosures = append(p.enclosures, enclosure{Class: class})
+		objects = append(objects, object.Dup())
+		p.webObjects = append(p.webObjects, encodedWebObject{Class: class})
 		return class == classRequest || class == classResponse || class == classHeaders || class == classStream
 	}})
-	defer free(enclosed)
+	defer free(objects)
 	if errors.Is(err, engine.ErrTooLarge) {
 		err = errTooLargeForRPC()
 	}
-	for i := 0; err == nil && i < len(enclosed); i++ {
-		if stream, err = p.enclosures[i].take(v.web, enclosed[i]); stream != nil && p.stream != nil {
-			_ = stream.Close() // it is not sent
+	for i := 0; err == nil && i < len(objects); i++ {
+		if stream, err = p.webObjects[i].encode(v.web, objects[i]); stream != nil && p.stream != nil {
+			_ = stream.Close()
 			err = unavailable("More than one stream in the arguments or the result of a call")
 		}
 		p.stream = cmp.Or(p.stream, stream)
@@ -126,13 +128,13 @@ func (v *vm) pack(value engine.Value) (head []byte, stream io.ReadCloser, err er
 		head, err = p.marshal()
 	}
 	if err != nil && p.stream != nil {
-		_ = p.stream.Close() // it is not sent
+		_ = p.stream.Close()
 	}
 	return head, p.stream, err
 }
 
-// take fills in the enclosure from an object of its class. It returns the body if that is a stream.
-func (e *enclosure) take(api *web.API, object engine.Value) (stream io.ReadCloser, err error) {
+// encode fills e from a JavaScript object of its class. It returns the body if that is a stream.
+func (e *encodedWebObject) encode(api *web.API, object engine.Value) (stream io.ReadCloser, err error) {
 	var header http.Header
 	var body web.Body
 	switch e.Class {
@@ -165,21 +167,21 @@ func (e *enclosure) take(api *web.API, object engine.Value) (stream io.ReadClose
 	return body.Stream, err
 }
 
-// unpack returns the value of a parcel.
-func (v *vm) unpack(p *parcel) (engine.Value, error) {
-	enclosed := make([]engine.Value, len(p.enclosures))
-	defer free(enclosed)
-	for i, e := range p.enclosures {
+// unpack decodes a payload.
+func (v *vm) unpack(p *rpcPayload) (engine.Value, error) {
+	objects := make([]engine.Value, len(p.webObjects))
+	defer free(objects)
+	for i, e := range p.webObjects {
 		var err error
-		if enclosed[i], err = e.open(v.web, p.stream); err != nil {
+		if objects[i], err = e.decode(v.web, p.stream); err != nil {
 			return engine.Undefined(), err
 		}
 	}
-	return v.js.Decode(p.value, enclosed...)
+	return v.js.Decode(p.value, objects...)
 }
 
-// open is the reverse of take.
-func (e *enclosure) open(api *web.API, stream io.ReadCloser) (engine.Value, error) {
+// decode is the inverse of encode.
+func (e *encodedWebObject) decode(api *web.API, stream io.ReadCloser) (engine.Value, error) {
 	header, body := convertHeader[string](e.Header), web.Body{Bytes: e.Body}
 	if e.Streams {
 		body = web.Body{Stream: stream}
@@ -194,7 +196,7 @@ func (e *enclosure) open(api *web.API, stream io.ReadCloser) (engine.Value, erro
 	case classStream:
 		return api.NewStream(body)
 	}
-	return engine.Undefined(), fmt.Errorf("js: read the values of a call: this node does not know the class %q: upgrade it", e.Class)
+	return engine.Undefined(), fmt.Errorf("js: read RPC payload: unknown class %q: upgrade this node", e.Class)
 }
 
 func convertHeader[To, From string | []byte](header map[string][]From) map[string][]To {

@@ -10,52 +10,52 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// errEnded is what becomes of work whose party has ended.
+// errEnded completes the operations of a tenant that has ended.
 var errEnded = fmt.Errorf("js: %w", actor.ErrEnded)
 
-// work is work outside of the VM that an object waits for. Its completion is an event of its
-// own, in whose turn it settles what waits for it.
-type work struct {
+// asyncOperation is a timer, fetch or other I/O of an object. Its completion is a separate event,
+// whose turn settles the waiting promise.
+type asyncOperation struct {
 	object  *object
 	ctx     context.Context // of the event that began it
 	pending *actor.Pending
-	finish  func(ended error) // set by Resume. Guarded by works.mu
+	finish  func(ended error) // set by Resume; guarded by operationSet.mu
 }
 
-// works are those of one activation that have not finished. Each is finished once: in a turn of the
-// object, or after its end, to free what belongs to it in the VM.
-type works struct {
+// operationSet holds the unfinished operations of an activation. Each is finished exactly once: in
+// a turn of the object or, to free its values, after the activation has ended.
+type operationSet struct {
 	life   context.Context // done when the activation has ended
 	cancel context.CancelFunc
 
 	mu    sync.Mutex // guards the following fields
-	open  map[*work]struct{}
+	open  map[*asyncOperation]struct{}
 	ended bool
 }
 
-func newWorks() works {
+func newOperationSet() operationSet {
 	life, cancel := context.WithCancel(context.Background())
-	return works{life: life, cancel: cancel}
+	return operationSet{life: life, cancel: cancel}
 }
 
-func (ws *works) add(w *work) {
+func (ws *operationSet) add(w *asyncOperation) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	if ws.open == nil {
-		ws.open = make(map[*work]struct{})
+		ws.open = make(map[*asyncOperation]struct{})
 	}
 	ws.open[w] = struct{}{}
 }
 
-// busy reports whether there is any.
-func (ws *works) busy() bool {
+// busy reports whether any operation is unfinished.
+func (ws *operationSet) busy() bool {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	return len(ws.open) > 0
 }
 
-// remove reports whether the work had not finished.
-func (ws *works) remove(w *work) bool {
+// remove reports whether the operation was in the set.
+func (ws *operationSet) remove(w *asyncOperation) bool {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	_, open := ws.open[w]
@@ -63,8 +63,8 @@ func (ws *works) remove(w *work) bool {
 	return open
 }
 
-// resumed reports whether the activation lives, so that an event will finish the work.
-func (ws *works) resumed(w *work, finish func(error)) bool {
+// resumed stores an operation's completion, and reports whether the activation is alive to run it.
+func (ws *operationSet) resumed(w *asyncOperation, finish func(error)) bool {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	w.finish = finish
@@ -74,8 +74,8 @@ func (ws *works) resumed(w *work, finish func(error)) bool {
 	return !ws.ended
 }
 
-// end returns what has to finish although its event will not come.
-func (ws *works) end() (finish []func(error)) {
+// end returns the completions whose events will never run.
+func (ws *operationSet) end() (finish []func(error)) {
 	ws.cancel()
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -89,26 +89,26 @@ func (ws *works) end() (finish []func(error)) {
 	return finish
 }
 
-// begin implements party.
+// begin implements tenant.
 func (o *object) begin(ctx context.Context, what string) (web.Work, error) {
 	if o.exclusives.inTransaction() {
-		return nil, engine.TypeError("Nothing may be waited for in a transaction but storage, and this is %s.", what)
+		return nil, engine.TypeError("A transaction may await only storage operations, not: %s.", what)
 	}
 	pending, err := o.state.Pending(ctx)
 	if err != nil {
 		return nil, hostError(err)
 	}
-	w := &work{object: o, ctx: ctx, pending: pending}
-	o.works.add(w)
+	w := &asyncOperation{object: o, ctx: ctx, pending: pending}
+	o.operations.add(w)
 	return w, nil
 }
 
 // Context implements web.Work.
-func (w *work) Context() context.Context { return w.object.works.life }
+func (w *asyncOperation) Context() context.Context { return w.object.operations.life }
 
 // Emit implements web.Work. It is called in the turn in which the work began.
-func (w *work) Emit(f func(err error)) {
-	err := w.object.sending.flush(w.object)
+func (w *asyncOperation) Emit(f func(err error)) {
+	err := w.object.sends.flush(w.object)
 	if err == nil {
 		err = w.object.state.Storage().Emit(w.ctx, f)
 	}
@@ -118,23 +118,23 @@ func (w *work) Emit(f func(err error)) {
 }
 
 // Drop implements web.Work.
-func (w *work) Drop() {
-	w.object.works.remove(w)
+func (w *asyncOperation) Drop() {
+	w.object.operations.remove(w)
 	w.pending.Resume(nil)
 }
 
 // Resume implements web.Work.
-func (w *work) Resume(finish func(ended error)) { w.resume(w.pending.Resume, finish) }
+func (w *asyncOperation) Resume(finish func(ended error)) { w.resume(w.pending.Resume, finish) }
 
 // resume runs finish in the event that post queues.
-func (w *work) resume(post func(func(context.Context)), finish func(ended error)) {
+func (w *asyncOperation) resume(post func(func(context.Context)), finish func(ended error)) {
 	o := w.object
-	if !o.works.resumed(w, finish) {
-		o.vm.later(func() { finish(errEnded) })
+	if !o.operations.resumed(w, finish) {
+		o.vm.deferCleanup(func() { finish(errEnded) })
 		return
 	}
 	post(func(ctx context.Context) {
-		if !o.works.remove(w) {
+		if !o.operations.remove(w) {
 			return
 		}
 		ran := false
@@ -144,9 +144,9 @@ func (w *work) resume(post func(func(context.Context)), finish func(ended error)
 			return nil
 		})
 		if !ran {
-			o.vm.later(func() { finish(errEnded) })
+			o.vm.deferCleanup(func() { finish(errEnded) })
 		}
-		_ = o.failed("continuation", err) // it has ended the activation, whose callers are told
-		o.doubtHung(ctx)
+		_ = o.failed("continuation", err) // the error has already ended the activation
+		o.checkHung(ctx)
 	})
 }

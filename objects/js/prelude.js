@@ -1,16 +1,15 @@
-// The classes by which JavaScript meets its object: storage here, the rest in state.js and stubs.js.
-// It runs once in each VM, before any code of a user. host has the functions behind
-// them, in Go; they are kept here and nowhere else, so user code cannot reach them.
+// The storage API. state.js and stubs.js hold the rest of the prelude, which runs once in each VM
+// before any user code. host holds the Go functions, which user code cannot reach.
 //
-// An object is known to Go by a number, which is in private fields only. Go compares
-// it with the object whose turn it is.
+// Go identifies an object by a number that is kept in private fields, and checks it against the
+// object of the current turn.
 export default function (host) {
 	const { resolve, reject } = Promise;
 	const then = Promise.prototype.then;
 	const isArray = Array.isArray;
 	const { apply } = Reflect;
 
-	// settle answers as an async function does, without the cost of one.
+	// settle calls f as if it were an async function, at a lower cost.
 	function settle(f) {
 		try {
 			return resolve.call(Promise, f());
@@ -66,8 +65,8 @@ export default function (host) {
 
 	const remove = (object, key) => host.deleteMany(object, [keyOf(key, "delete")]) === 1;
 
-	// What storage and a transaction have in common. use returns the object's number, or
-	// throws if the transaction is over.
+	// The methods shared by storage and transactions. use returns the object's number, or throws if
+	// the transaction has ended.
 	class Operations {
 		#use;
 
@@ -75,7 +74,7 @@ export default function (host) {
 			this.#use = use;
 		}
 
-		// get and put of one key are most of what programs do: they go to Go directly.
+		// Single-key get and put are the hot path, so Go creates their promises.
 		get(key) {
 			try {
 				const object = this.#use("get()");
@@ -162,7 +161,7 @@ export default function (host) {
 		}
 	}
 
-	// section runs f and calls end with its outcome, before anybody else learns of it.
+	// section runs f and calls end with its outcome before the returned promise settles.
 	function section(f, end) {
 		let promise;
 		try {
@@ -202,7 +201,7 @@ export default function (host) {
 		});
 	}
 
-	// The keys again, for code that does not want to wait.
+	// The synchronous key-value API.
 	class SyncKvStorage {
 		#object;
 
@@ -229,7 +228,7 @@ export default function (host) {
 
 	const iterator = (next) => Object.assign(Object.create(Iterator.prototype), { next });
 
-	// The rows of a statement, which has run to its end. All ways to read them share one position.
+	// The rows of a completed statement. All iterators share one position.
 	class SqlStorageCursor {
 		#rows;
 		#next = 0;
@@ -279,7 +278,7 @@ export default function (host) {
 		}
 	}
 
-	// toBinding returns what a statement takes: a number, a text, bytes or null.
+	// toBinding converts a parameter to a number, string, byte array or null.
 	function toBinding(value) {
 		if (value === undefined || value === null) return null;
 		if (typeof value === "bigint") throw new TypeError("Cannot convert a BigInt value to a number");
@@ -323,11 +322,11 @@ export default function (host) {
 			return settle(() => host.sync(this.#object));
 		}
 
-		// Transactions of an object run one after the other. One that begins in another's callback
-		// is its part: Go starts it when the outer one can only be waiting for it.
+		// Transactions run one at a time. One that is started within another's callback is nested
+		// in it.
 		transaction(callback) {
 			return settle(() => {
-				if (typeof callback !== "function") throw new TypeError("transaction() wants a function.");
+				if (typeof callback !== "function") throw new TypeError("transaction() requires a function.");
 				return exclusively(this.#object, () => new Promise((resolve, reject) => {
 					// Not resolve(transact(...)): Go must remain able to reject the promise.
 					then.call(transact(this.#object, callback, reject), resolve, reject);
@@ -337,7 +336,7 @@ export default function (host) {
 
 		// As in workerd, only the synchronous part of an async callback is in the transaction.
 		transactionSync(callback) {
-			if (typeof callback !== "function") throw new TypeError("transactionSync() wants a function.");
+			if (typeof callback !== "function") throw new TypeError("transactionSync() requires a function.");
 			const object = this.#object;
 			const transaction = host.begin(object);
 			let ok = false;

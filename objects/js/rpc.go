@@ -10,10 +10,12 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// methodHost stands in the URL of a call by name. The standard reserves its domain, so no fetch means it.
+// methodHost is the host in the URL of an RPC. RFC 2606 reserves the domain, so it cannot collide
+// with a fetch.
 const methodHost = "method.invalid"
 
-// rpcRequest returns the call of a method of a class in JavaScript. Without arguments it reads a property.
+// rpcRequest builds the request that calls a JavaScript method. Without arguments it reads a
+// property.
 func (v *vm) rpcRequest(method string, args engine.Value) (*http.Request, error) {
 	if _, fetches := fetchScheme(method); fetches || method == "" {
 		return nil, engine.TypeError("'%s' is a reserved method and cannot be called over RPC.", method)
@@ -32,7 +34,7 @@ func (v *vm) rpcRequest(method string, args engine.Value) (*http.Request, error)
 	return http.NewRequestWithContext(actor.WithRPC(context.Background(), method), http.MethodPost, "http://"+methodHost+"/", body)
 }
 
-// serveRPC answers such a call.
+// serveRPC serves a request built by rpcRequest.
 func (o *object) serveRPC(caller context.Context, w http.ResponseWriter, r *http.Request, method string) error {
 	args, err := o.readArguments(r)
 	if err != nil {
@@ -48,16 +50,16 @@ func (o *object) serveRPC(caller context.Context, w http.ResponseWriter, r *http
 		return err
 	}
 	w.Header().Set(headerResult, resultValue)
-	_, _ = w.Write(head) // it fails only if the caller has gone
+	_, _ = w.Write(head)
 	if stream != nil {
-		o.endStream(copyStream(caller, w, stream, o.outside(r.Context())))
+		o.endStream(copyStream(caller, w, stream, o.yielding(r.Context())))
 	}
 	return nil
 }
 
-// readArguments reads the parcel of a call. The gate stays closed while a long one arrives, so that the stub's next call does
-// not pass it; the caller had all but the stream at hand when it began.
-func (o *object) readArguments(r *http.Request) (*parcel, error) {
+// readArguments reads the payload of an RPC. The input gate stays closed meanwhile, so that the
+// stub's next call cannot overtake a large one.
+func (o *object) readArguments(r *http.Request) (*rpcPayload, error) {
 	whole, body, err := actor.BodyOf(r)
 	if err != nil {
 		return nil, err
@@ -65,16 +67,17 @@ func (o *object) readArguments(r *http.Request) (*parcel, error) {
 	if body == nil {
 		body = io.NopCloser(bytes.NewReader(whole))
 	}
-	args, err := readParcel(body)
+	args, err := readPayload(body)
 	if err == nil && args.streams() {
 		args.stream = body
 	}
 	return args, err
 }
 
-// callMethod calls a method that is open to other objects. args makes the array of its arguments, and take reads its result.
-func (o *object) callMethod(ctx context.Context, method string, args func() (engine.Value, error), take func(engine.Value) error) error {
-	return o.handle(ctx, method, func(settled settled) error {
+// callMethod calls an RPC method. args creates the array of arguments, and consume reads the
+// result.
+func (o *object) callMethod(ctx context.Context, method string, args func() (engine.Value, error), consume func(engine.Value) error) error {
+	return o.handle(ctx, method, func(settled settleFunc) error {
 		list, err := args()
 		if err != nil {
 			return err
@@ -83,5 +86,5 @@ func (o *object) callMethod(ctx context.Context, method string, args func() (eng
 		name := o.vm.js.String(method)
 		defer name.Free()
 		return o.vm.call(o.vm.classes.rpc, engine.Undefined(), []engine.Value{o.this, name, list}, settled)
-	}, take)
+	}, consume)
 }

@@ -15,18 +15,18 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// calling runs a program in an object that has a stub of a class with these methods, and demands the JSON of its result.
-func calling(t *testing.T, methods, program, want string) {
+// expectCallResult runs a program in an object that has a stub of a class with these methods, and checks the JSON of its result.
+func expectCallResult(t *testing.T, methods, program, want string) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		answers(t, alone(t, Config{}, `import { DurableObject } from "cloudflare:workers";
+		expectResponse(t, startObject(t, Config{}, `import { DurableObject } from "cloudflare:workers";
 			export class Callee extends DurableObject { `+methods+` }
-			`+thing(`const stub = this.env.CALLEE.getByName("x"); return Response.json(await (async () => {`+program+`})())`), "Callee"), "/", want)
+			`+classWithFetch(`const stub = this.env.CALLEE.getByName("x"); return Response.json(await (async () => {`+program+`})())`), "Callee"), "/", want)
 	})
 }
 
-func TestValuesOfCalls(t *testing.T) {
-	calling(t, `echo(value) { return value } async read(stream) { return (await new Response(stream).text()).length }`, `
+func TestRPCValues(t *testing.T) {
+	expectCallResult(t, `echo(value) { return value } async read(stream) { return (await new Response(stream).text()).length }`, `
 		const headers = new Headers({ a: "é" });
 		const back = await stub.echo({
 			map: new Map([[1n, headers]]), get again() { return headers },
@@ -45,7 +45,7 @@ func TestValuesOfCalls(t *testing.T) {
 
 // A piece of a response arrives before the next is made, and a caller that leaves cancels the stream.
 func TestResponsesOfObjectsStream(t *testing.T) {
-	calling(t, `
+	expectCallResult(t, `
 		fetch(request) {
 			const start = (c) => c.enqueue(new TextEncoder().encode(request.url + [...request.headers]));
 			return new Response(new ReadableStream({ start, cancel: () => { this.over = true } }));
@@ -59,7 +59,7 @@ func TestResponsesOfObjectsStream(t *testing.T) {
 }
 
 func TestASignalAbortsACall(t *testing.T) {
-	calling(t, `
+	expectCallResult(t, `
 		async fetch({ signal }) { await new Promise((r) => signal.addEventListener("abort", r)); this.left = true; return new Response("") }
 		knows() { return this.left }`, `
 		const name = await stub.fetch("http://a/", { signal: AbortSignal.timeout(100) }).catch((e) => e.name);
@@ -68,23 +68,23 @@ func TestASignalAbortsACall(t *testing.T) {
 }
 
 func TestAResetBreaksTheStub(t *testing.T) {
-	calling(t, `reset() { this.ctx.abort("enough") } hello() { return "hello" }`, `
+	expectCallResult(t, `reset() { this.ctx.abort("enough") } hello() { return "hello" }`, `
 		const told = (e) => [{ ...e }, e.message.includes("enough")];
 		return [await stub.reset().catch(told), await stub.hello().catch(told), await this.env.CALLEE.get(stub.id).hello()]`,
 		`[[{"durableObjectReset":true},true],[{"durableObjectReset":true},true],"hello"]`)
 }
 
-// failing is an object, and all others, whose calls fail.
-type failing struct{ err error }
+// failingObjects resolves every name to an object whose calls fail.
+type failingObjects struct{ err error }
 
-func (f failing) Object(_, _, _ string) (Object, error) { return f, nil }
-func (f failing) ID() actor.ID                          { return actor.ID{} }
+func (f failingObjects) Object(_, _, _ string) (Object, error) { return f, nil }
+func (f failingObjects) ID() actor.ID                          { return actor.ID{} }
 
-func (f failing) Start(context.Context, *http.Request, func(*http.Response, error)) error {
+func (f failingObjects) Start(context.Context, *http.Request, func(*http.Response, error)) error {
 	return f.err
 }
 
-func TestErrorsSayWhetherToTryAgain(t *testing.T) {
+func TestCallErrorProperties(t *testing.T) {
 	script := load(t, Config{}, `export class Thing {}
 		export default { fetch: (_, env) => env.THING.getByName("x").any().catch((e) => new Response(Object.keys(e).join())) }`, "Thing")
 	for err, want := range map[error]string{
@@ -92,7 +92,7 @@ func TestErrorsSayWhetherToTryAgain(t *testing.T) {
 		actor.ErrAborted: "durableObjectReset", actor.ErrOutcomeUnknown: "", io.ErrUnexpectedEOF: "",
 	} {
 		w := httptest.NewRecorder()
-		script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), failing{err})
+		script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), failingObjects{err})
 		if got := w.Body.String(); got != want {
 			t.Errorf("the error for %q has %q, want %q", err, got, want)
 		}
@@ -103,7 +103,7 @@ func TestErrorsSayWhetherToTryAgain(t *testing.T) {
 func TestGoAndJavaScriptCallEachOther(t *testing.T) {
 	b := bundleOf(`import { DurableObject } from "cloudflare:workers";
 		export class Callee extends DurableObject { double({ n }) { if (n < 0) throw new RangeError("negative"); return { n: 2 * n } } }
-		`+thing(`const stub = this.env.GO.getByName("x"), told = (e) => e.code ?? e.name;
+		`+classWithFetch(`const stub = this.env.GO.getByName("x"), told = (e) => e.code ?? e.name;
 			return Response.json([
 				await stub.relay({ n: 21 }), await stub.relay({ n: -1 }).catch((e) => [e.message, e.remote]), await stub.relay("text").catch(told),
 				await stub.other().catch(told), await stub.relay({ n: new Map() }).catch(told), await stub.relay(1, 2).catch(told),
@@ -121,22 +121,22 @@ func TestGoAndJavaScriptCallEachOther(t *testing.T) {
 		actor.Method("relay", func(callee *actor.Stub, ctx context.Context, in map[string]int) (map[string]int, error) {
 			return actor.Invoke[map[string]int](ctx, callee, "double", in)
 		}))
-	answers(t, actortest.Alone(t, classes["Thing"], classes), "/",
+	expectResponse(t, actortest.Alone(t, classes["Thing"], classes), "/",
 		`[{"n":42},["RangeError: negative",true],"bad_argument","unknown_method","TypeError","TypeError"]`)
 }
 
-func FuzzParcel(f *testing.F) {
-	for _, p := range []parcel{{value: []byte{1, 1}}, {value: []byte{1, 23}, enclosures: []enclosure{{Class: classStream, Streams: true}}}} {
+func FuzzRPCPayload(f *testing.F) {
+	for _, p := range []rpcPayload{{value: []byte{1, 1}}, {value: []byte{1, 23}, webObjects: []encodedWebObject{{Class: classStream, Streams: true}}}} {
 		data, _ := p.marshal()
 		f.Add(data)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		p, err := readParcel(bytes.NewReader(data))
+		p, err := readPayload(bytes.NewReader(data))
 		if err != nil {
 			return
 		}
 		data, _ = p.marshal()
-		if again, err := readParcel(bytes.NewReader(data)); err != nil || !bytes.Equal(again.value, p.value) || again.streams() != p.streams() {
+		if again, err := readPayload(bytes.NewReader(data)); err != nil || !bytes.Equal(again.value, p.value) || again.streams() != p.streams() {
 			t.Errorf("%+v comes back as %+v, %v", p, again, err)
 		}
 	})
@@ -148,9 +148,9 @@ func TestCallersLearnWhyAnObjectWasReset(t *testing.T) {
 		`constructor(ctx) { ctx.blockConcurrencyWhile(async () => { await scheduler.wait(1); throw new Error("not today") }) }`,
 		`constructor(ctx) { this.ctx = ctx } async fetch() { await scheduler.wait(1); this.ctx.abort("not today") }`,
 	} {
-		o := alone(t, Config{}, `export class Other {`+class+`};`+thing(`return this.env.OTHER.getByName("o").fetch(request)
+		o := startObject(t, Config{}, `export class Other {`+class+`};`+classWithFetch(`return this.env.OTHER.getByName("o").fetch(request)
 			.catch((e) => Response.json([e.message, e.durableObjectReset]))`), "Other")
-		answers(t, o, "/", `["not today",true]`)
+		expectResponse(t, o, "/", `["not today",true]`)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestTheReasonOfAResetIsTheSameFromAnotherNode(t *testing.T) {
 	script := load(t, Config{}, `export class Thing {}
 		export default { fetch: (_, env) => env.THING.getByName("x").any().catch((e) => new Response(e.message)) }`, "Thing")
 	w, remote := httptest.NewRecorder(), fmt.Errorf("transport: node b: %w: bye", actor.ErrAborted)
-	script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), failing{remote})
+	script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil), failingObjects{remote})
 	if got := w.Body.String(); got != "bye" {
 		t.Errorf("the message is %q, want bye", got)
 	}

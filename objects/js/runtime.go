@@ -21,32 +21,32 @@ const (
 	MaxCPU             = 5 * time.Minute
 )
 
-// Config says what JavaScript may use. Zero values are defaults.
+// Config sets the resources of the JavaScript runtime. Zero values select defaults.
 type Config struct {
 	// VMs is how many VMs the objects of a script share. Zero means four for each processor.
 	VMs int
 	// Workers is how many VMs the Worker of a script has. Zero means one for each processor.
 	Workers int
-	// MemoryBytes bounds the heap of each VM. Zero means DefaultMemoryBytes.
+	// MemoryBytes limits the heap of each VM. Zero means DefaultMemoryBytes.
 	MemoryBytes int64
-	// CPU bounds how long JavaScript may execute for one event, if its bundle does not say
-	// it. Zero means DefaultCPU.
+	// CPU limits the execution time per handler, unless the bundle sets its own limit. Zero means
+	// DefaultCPU.
 	CPU time.Duration
-	// Fetch makes requests to the outside. nil refuses them. It has to keep scripts from
-	// addresses that are not for them.
+	// Fetch sends outgoing requests, and must block addresses that scripts may not reach. If it is
+	// nil, fetch fails.
 	Fetch http.RoundTripper
-	// ShowErrors has clients see what was thrown, with the places in the sources: for development.
+	// ShowErrors sends exceptions with stack traces to clients. It is meant for development.
 	ShowErrors bool
-	// Log gets what scripts say, and what goes wrong outside of an object. nil means slog.Default.
+	// Log receives console output and uncaught exceptions. If it is nil, slog.Default is used.
 	Log *slog.Logger
 }
 
-// Runtime is what all scripts of a node share.
+// Runtime holds the state that all scripts of a node share.
 type Runtime struct {
 	cfg    Config
 	places *engine.Places // fewer than processors, so that the node is never starved
 	began  time.Time
-	heaps  heaps
+	heaps  heapBudget
 
 	mu       sync.Mutex // guards the following fields
 	scripts  map[*Script]struct{}
@@ -64,11 +64,11 @@ func New(cfg Config) *Runtime {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	return &Runtime{
 		cfg: cfg, places: engine.NewPlaces(0), began: time.Now(), scripts: make(map[*Script]struct{}),
-		heaps: heaps{of: make(map[*vm]heap), changed: func(int64) {}},
+		heaps: heapBudget{of: make(map[*vm]heapUsage), changed: func(int64) {}},
 	}
 }
 
-// age is a clock that is never set, and never 0.
+// age returns a monotonic, nonzero timestamp.
 func (rt *Runtime) age() time.Duration { return time.Since(rt.began) + 1 }
 
 // Close closes all scripts. The node must have stopped.
@@ -93,7 +93,7 @@ var (
 	stubsSource string
 )
 
-// compile makes what every VM gets before a script.
+// compile compiles the preludes, once.
 func (rt *Runtime) compile() error {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -102,7 +102,7 @@ func (rt *Runtime) compile() error {
 	}
 	var err error
 	if rt.prelude, err = engine.Compile("holdfast:objects", preludeSource+stateSource+stubsSource); err != nil {
-		return fmt.Errorf("js: compile the classes of the runtime: %w", err)
+		return fmt.Errorf("js: compile the prelude: %w", err)
 	}
 	rt.web, err = web.Compile()
 	return err

@@ -19,16 +19,16 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// LoadOptions say how a node knows the classes of a script.
+// LoadOptions configure a script on a node.
 type LoadOptions struct {
-	// Name returns the name under which the node serves a class of a script; nil: its own.
+	// Name returns the name under which the node serves a class. If it is nil, the exported name is
+	// used.
 	Name func(script, class string) string
-	// IDNames are the names from which IDs derive, by class. Without one it is the class's
-	// name at the node, see actor.Class.IDName.
+	// IDNames overrides actor.Class.IDName, by exported class name.
 	IDNames map[string]string
 	// Version names the bundle in logs.
 	Version string
-	// Secrets are further variables of env.
+	// Secrets are added to env.
 	Secrets map[string]string
 }
 
@@ -39,26 +39,26 @@ type Script struct {
 	bundle  *bundle.Bundle
 	options LoadOptions
 	modules map[string]engine.Code
-	targets []target // the classes that env reaches, and the script's own, by number
+	targets []boundClass // the bound and exported classes, by class number
 	classes map[string]*class
 	worker  bool         // it has a default export
-	files   *assets.Site // nil: there are none
-	stacks  *stacks
+	files   *assets.Site // nil without static files
+	stacks  *stackMapper
 
-	objects    []atomic.Pointer[vm] // where new objects live, by ID
-	workers    []atomic.Pointer[vm] // where calls of the Worker run
-	background sync.WaitGroup       // calls of the Worker, and VMs that are being closed
+	objects    []atomic.Pointer[vm] // the VMs for new activations, indexed by a hash of the ID
+	workers    []atomic.Pointer[vm] // the VMs for Worker requests
+	background sync.WaitGroup       // Worker requests, and VMs that are closing
 
 	mu     sync.Mutex // guards the following fields; held while a VM is made
-	all    []*vm      // that are not closed
+	all    []*vm      // the open VMs
 	closed bool
 }
 
-// errClosed is returned for a script whose node stops, or has given it up.
+// errClosed is returned after the script was closed or replaced.
 var errClosed = errors.New("js: the script is closed")
 
-// Load evaluates a bundle, and returns it ready to run. The error has what the script threw,
-// with the places in its sources, or names the classes that it does not export.
+// Load evaluates a bundle. The error holds the script's exception with a source-mapped stack trace,
+// or names the declared classes that it does not export.
 func (rt *Runtime) Load(ctx context.Context, b *bundle.Bundle, options LoadOptions) (*Script, error) {
 	if err := b.Check(); err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func (rt *Runtime) Load(ctx context.Context, b *bundle.Bundle, options LoadOptio
 	}
 	s := &Script{
 		runtime: rt, bundle: b, options: options, modules: make(map[string]engine.Code),
-		classes: make(map[string]*class), stacks: newStacks(b), files: assets.New(b),
+		classes: make(map[string]*class), stacks: newStackMapper(b), files: assets.New(b),
 		objects: make([]atomic.Pointer[vm], rt.cfg.VMs), workers: make([]atomic.Pointer[vm], rt.cfg.Workers),
 	}
 	for _, m := range b.Modules {
@@ -114,7 +114,7 @@ func (s *Script) Classes() map[string]actor.Class {
 	classes := make(map[string]actor.Class, len(s.classes))
 	for name, c := range s.classes {
 		class := c.actorClass(s.options.IDNames[name])
-		if !s.worker { // else the class trusts its Worker to be the only way in
+		if !s.worker { // with a Worker, clients must not bypass it
 			class.Alias = name
 		}
 		classes[s.nodeName("", name)] = class
@@ -133,7 +133,8 @@ func (s *Script) cpu() time.Duration {
 // HasWorker reports whether the script has a default export, which ServeWorker calls.
 func (s *Script) HasWorker() bool { return s.worker }
 
-// Files returns what answers a request by the static files of the script, and nil if it is for the Worker.
+// Files returns the handler that serves r from the script's static files, or nil if r is for the
+// Worker.
 func (s *Script) Files(r *http.Request) http.Handler {
 	if s.files == nil || !s.files.Claims(r) {
 		return nil
@@ -141,8 +142,8 @@ func (s *Script) Files(r *http.Request) http.Handler {
 	return s.files
 }
 
-// Close ends all VMs, after what the Worker has given to waitUntil. No object of the script may be in memory, and no call
-// under way.
+// Close waits for the Worker's waitUntil promises and closes all VMs. The script must have no
+// activation and no request in progress.
 func (s *Script) Close() {
 	s.mu.Lock()
 	all := s.all
@@ -157,21 +158,22 @@ func (s *Script) Close() {
 	s.runtime.mu.Unlock()
 }
 
-// abort ends what calls of the Worker have left.
+// abort cancels the background work of Worker requests.
 func (s *Script) abort() {
 	s.mu.Lock()
 	all := slices.Clone(s.all)
 	s.mu.Unlock()
 	for _, v := range all {
 		for _, member := range v.retire() {
-			if c, ok := member.(*invocation); ok {
+			if c, ok := member.(*workerRequest); ok {
 				c.fail(errClosed)
 			}
 		}
 	}
 }
 
-// discard closes a VM in which nothing lives. It does not wait, since a turn that cannot be interrupted may still run there.
+// discard closes an empty VM in the background, because an uninterruptible turn may still be
+// running there.
 func (s *Script) discard(v *vm) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -181,20 +183,20 @@ func (s *Script) discard(v *vm) {
 	}
 }
 
-// house gives an object that comes into memory its VM.
-func (s *Script) house(o *object, id actor.ID) error {
-	if !o.class.alone {
+// assignVM chooses the VM of a new activation.
+func (s *Script) assignVM(o *object, id actor.ID) error {
+	if !o.class.ownVM {
 		return s.join(&s.objects[binary.BigEndian.Uint32(id[len(id)-4:])%uint32(len(s.objects))], o, &o.vm)
 	}
 	own := new(atomic.Pointer[vm])
-	defer own.Store(nil) // so it is closed after the object
+	defer own.Store(nil) // the VM closes with the object
 	return s.join(own, o, &o.vm)
 }
 
-// join has a party live in the VM of a slot. home is set to that before others can find the party there.
-func (s *Script) join(slot *atomic.Pointer[vm], p party, home **vm) (err error) {
+// join adds a tenant to the VM in slot. It sets home before the tenant becomes visible there.
+func (s *Script) join(slot *atomic.Pointer[vm], p tenant, home **vm) (err error) {
 	for {
-		if *home, err = s.vmIn(slot); err != nil || (*home).join(p) {
+		if *home, err = s.vmIn(slot); err != nil || (*home).addTenant(p) {
 			return err
 		}
 	}
@@ -221,7 +223,7 @@ func (s *Script) vmIn(slot *atomic.Pointer[vm]) (*vm, error) {
 	return v, nil
 }
 
-// nodeName returns the name of a class at the node.
+// nodeName returns the node's name for a class.
 func (s *Script) nodeName(script, class string) string {
 	switch {
 	case script == bundle.NativeScript || s.options.Name == nil:
@@ -232,22 +234,23 @@ func (s *Script) nodeName(script, class string) string {
 	return s.options.Name(script, class)
 }
 
-// target is a class that a script reaches.
-type target struct {
-	name   string // at the node
+// boundClass is a class whose objects the script can call.
+type boundClass struct {
+	name   string // the node's name for it
 	native bool   // it is written in Go
 }
 
-// target returns the number of a class. The first VM, which Load makes, asks for all.
-func (s *Script) target(script, class string) int {
-	t := target{s.nodeName(script, class), script == bundle.NativeScript}
+// classNumber returns the index of a class in targets. Load registers all classes while it creates
+// the first VM.
+func (s *Script) classNumber(script, class string) int {
+	t := boundClass{s.nodeName(script, class), script == bundle.NativeScript}
 	if !slices.Contains(s.targets, t) {
 		s.targets = append(s.targets, t)
 	}
 	return slices.Index(s.targets, t)
 }
 
-// find returns the module that an import means.
+// find resolves an import.
 func (s *Script) find(importer, specifier string) (engine.Code, error) {
 	names := []string{specifier}
 	if strings.HasPrefix(specifier, ".") {

@@ -6,17 +6,17 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// sending is a message that a turn has sent to one socket after the other, as programs do to tell
-// all. It leaves as one frame for each gateway, before anything that the turn does next.
-type sending struct {
+// sendBuffer coalesces consecutive sends of the same message, as in a broadcast loop, into one
+// frame per gateway. It is flushed before the turn's next output.
+type sendBuffer struct {
 	message actor.Message
 	to      []*actor.Socket
-	scope   *scope // of the sender
-	round   int    // of the sockets that get this message
+	scope   *continuationScope // of the sender
+	round   int                // marks the sockets that are already in to
 }
 
-func (s *sending) add(to *socket, message actor.Message) error {
-	again := to.round == s.round // it may not get the same message once for twice
+func (s *sendBuffer) add(to *socket, message actor.Message) error {
+	again := to.round == s.round // a repeated send must not be merged
 	if len(s.to) > 0 && (again || s.scope != to.vm.turn.scope || s.message.Kind != message.Kind || !bytes.Equal(s.message.Data, message.Data)) {
 		if err := s.flush(to.owner); err != nil {
 			return err
@@ -30,8 +30,8 @@ func (s *sending) add(to *socket, message actor.Message) error {
 	return nil
 }
 
-// flush sends what was gathered.
-func (s *sending) flush(o *object) error {
+// flush sends the buffered message.
+func (s *sendBuffer) flush(o *object) error {
 	if len(s.to) == 0 {
 		return nil
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// ServeHTTP implements http.Handler: it is fetch(request), or for a stub any method.
+// ServeHTTP implements http.Handler by calling fetch or, for a stub, an RPC method.
 func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	caller, leave := context.WithCancelCause(context.Background())
 	defer leave(web.ErrAnswered)
@@ -31,7 +31,7 @@ func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case method == "":
-		if err := o.fetch(caller, w, r, stampClient(r)); err != nil {
+		if err := o.fetch(caller, w, r, setClientHeaders(r)); err != nil {
 			s.fail(w, o.origin(), err)
 		}
 	case fetches:
@@ -47,7 +47,7 @@ func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// fetch answers a request by the method fetch. caller ends when nobody waits for the answer.
+// fetch serves a request with the fetch handler. caller is done when the caller has left.
 func (o *object) fetch(caller context.Context, w http.ResponseWriter, r *http.Request, scheme string) error {
 	whole, stream, err := actor.BodyOf(r)
 	if err != nil {
@@ -73,18 +73,18 @@ func (o *object) fetch(caller context.Context, w http.ResponseWriter, r *http.Re
 	}
 	o.sockets.fetching.Add(-counted) // a stream may go on for hours
 	counted = 0
-	o.endStream(writeResponse(caller, w, r, response, o.outside(r.Context())))
+	o.endStream(writeResponse(caller, w, r, response, o.yielding(r.Context())))
 	return nil
 }
 
-// outside returns what runs a read with the gate open.
-func (o *object) outside(ctx context.Context) func(read func()) error {
+// yielding returns a function that runs a blocking read with the input gate open.
+func (o *object) yielding(ctx context.Context) func(read func()) error {
 	return func(read func()) error {
 		return o.state.Yield(ctx, read)
 	}
 }
 
-// endStream cuts off an answer whose body has failed, so that the caller does not take it for complete.
+// endStream aborts a response whose body has failed, so that it does not look complete.
 func (o *object) endStream(err error) {
 	if err != nil {
 		o.class.script.report(o.origin(), fetchMethod, err)
@@ -92,13 +92,13 @@ func (o *object) endStream(err error) {
 	}
 }
 
-// incoming returns a request as the web API takes it.
+// incoming converts a request for the web API.
 func incoming(caller context.Context, r *http.Request, scheme string, body web.Body) *web.Request {
-	host := cmp.Or(r.Host, "unknown.invalid") // without one the first part of the path would be taken for it
+	host := cmp.Or(r.Host, "unknown.invalid") // otherwise the first path segment would become the host
 	return &web.Request{Method: r.Method, URL: scheme + "://" + host + r.URL.RequestURI(), Header: r.Header, Body: body, Context: caller}
 }
 
-// writeResponse writes what a program has answered to r. The error is that of copyStream.
+// writeResponse writes a program's response to r. It returns the error of copyStream.
 func writeResponse(caller context.Context, w http.ResponseWriter, r *http.Request, response *web.Response, wait func(func()) error) error {
 	header := w.Header()
 	maps.Copy(header, response.Header)
@@ -116,36 +116,37 @@ func writeResponse(caller context.Context, w http.ResponseWriter, r *http.Reques
 	if response.Body.Stream != nil {
 		return copyStream(caller, w, response.Body.Stream, wait)
 	}
-	_, _ = w.Write(response.Body.Bytes) // it fails only if the caller has gone
+	_, _ = w.Write(response.Body.Bytes)
 	return nil
 }
 
-// copyStream sends each piece of a stream at once, until its end or the caller's, and closes it. wait runs each read. The
-// error says that the stream broke off.
+// copyStream flushes each chunk of a stream until it ends or the caller leaves, and closes it. wait
+// runs each read. An error means that the stream failed.
 func copyStream(caller context.Context, w http.ResponseWriter, stream io.ReadCloser, wait func(read func()) error) error {
 	defer stream.Close()
 	defer context.AfterFunc(caller, func() { _ = stream.Close() })()
 	control := http.NewResponseController(w)
-	piece := make([]byte, 32<<10)
+	chunk := make([]byte, 32<<10)
 	var n int
 	var err error
 	for taken := true; taken && err == nil; {
-		_ = control.Flush() // a writer that cannot does so at the end
-		if taken = wait(func() { n, err = stream.Read(piece) }) == nil; taken {
-			_, refused := w.Write(piece[:n])
+		_ = control.Flush() // flushing is optional
+		if taken = wait(func() { n, err = stream.Read(chunk) }) == nil; taken {
+			_, refused := w.Write(chunk[:n])
 			taken = refused == nil
 		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) && caller.Err() == nil {
-		return fmt.Errorf("the body of a response broke off: %w", err)
+		return fmt.Errorf("response body failed: %w", err)
 	}
 	return nil
 }
 
-// fail answers a client with what a handler has thrown. The details are for the log, unless clients are developers.
+// fail responds to a client whose handler has thrown. Details go only to the log unless
+// Config.ShowErrors is set.
 func (s *Script) fail(w http.ResponseWriter, from Origin, err error) {
-	if refusal := refusalOf(err); refusal != nil {
-		writeError(w, refusal)
+	if rejection := rejectionOf(err); rejection != nil {
+		writeError(w, rejection)
 		return
 	}
 	failure := s.report(from, fetchMethod, err)
@@ -162,18 +163,19 @@ func (s *Script) fail(w http.ResponseWriter, from Origin, err error) {
 // codeException tells clients and Go classes that a script has thrown.
 const codeException = "uncaught_exception"
 
-// refusalOf returns the answer to a request whose handler did not run, and nil for any other error.
-func refusalOf(err error) *actor.Error {
+// rejectionOf returns the response for a request whose handler did not run, and nil for any other
+// error.
+func rejectionOf(err error) *actor.Error {
 	switch {
 	case errors.Is(err, ErrBusy), errors.Is(err, errHeaps):
-		return &actor.Error{Status: http.StatusServiceUnavailable, Code: "overloaded", Message: "The script has too much to do. Try again later."}
+		return &actor.Error{Status: http.StatusServiceUnavailable, Code: "overloaded", Message: "The script is overloaded. Try again later."}
 	case errors.Is(err, actor.ErrBody):
 		return &actor.Error{Status: http.StatusBadRequest, Code: "bad_body", Message: "The body of the request did not arrive. Send it again."}
 	}
 	return nil
 }
 
-// writeError answers in the form of the node's own errors.
+// writeError writes an error in the node's JSON format.
 func writeError(w http.ResponseWriter, e *actor.Error) {
 	body, _ := json.Marshal(map[string]any{"error": map[string]string{"code": e.Code, "message": e.Message, "id": e.ID}}) // only strings
 	w.Header().Set("Content-Type", typeJSON)
@@ -181,5 +183,5 @@ func writeError(w http.ResponseWriter, e *actor.Error) {
 		w.Header().Set("Retry-After", "1")
 	}
 	w.WriteHeader(e.Status)
-	_, _ = w.Write(append(body, '\n')) // it fails only if the caller has gone
+	_, _ = w.Write(append(body, '\n'))
 }

@@ -12,7 +12,7 @@ import (
 
 func TestResumeHandlesQueuedMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := alone(t, Config{}, echoRoom+`export class Thing extends Room {
+		o := startObject(t, Config{}, echoRoom+`export class Thing extends Room {
 			async webSocketMessage(ws, message) { await scheduler.wait(200); ws.send(message) }
 		}`)
 		const path = "/?" + actor.SessionParameter + "=0123456789abcdef0123456789abcdef"
@@ -37,7 +37,7 @@ func TestResumeHandlesQueuedMessages(t *testing.T) {
 
 func TestBurstBetweenObjects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		answers(t, alone(t, Config{}, echoRoom+thing(`
+		expectResponse(t, startObject(t, Config{}, echoRoom+classWithFetch(`
 			const { webSocket: ws } = await this.env.ROOM.getByName("r").fetch("http://r/", { headers: { Upgrade: "websocket" } });
 			let next = 0;
 			ws.onmessage = ({ data }) => { if (data === String(next)) next++ };

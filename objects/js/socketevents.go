@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// socketOf returns the JavaScript side of a socket, and makes it after hibernation.
+// socketOf returns the JavaScript side of a socket, recreating it after hibernation.
 func (o *object) socketOf(ctx context.Context, live *actor.Socket) (*socket, error) {
 	if s := o.sockets.connected[live.ID()]; s != nil {
 		return s, nil
@@ -23,19 +23,19 @@ func (o *object) socketOf(ctx context.Context, live *actor.Socket) (*socket, err
 	if s.value, err = o.vm.web.NewSocket(s); err != nil {
 		return nil, err
 	}
-	o.sockets.keep(s)
+	o.sockets.add(s)
 	return s, nil
 }
 
-// connect gives the client that asked for a WebSocket the other end of the one that the object has accepted.
+// connect completes the upgrade for a response that carries a WebSocket.
 func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.Response) error {
 	return o.run(r.Context(), func() error {
 		defer response.Socket.Free()
 		behind, _ := o.vm.web.SocketOf(response.Socket)
 		protocol := response.Header.Get(headerProtocol)
-		if other, ok := behind.(*dialled); ok {
+		if other, ok := behind.(*outboundSocket); ok {
 			maps.Copy(w.Header(), response.Header)
-			return other.passOn(w, r, protocol)
+			return other.proxy(w, r, protocol)
 		}
 		client, ok := behind.(*clientEnd)
 		if !ok || client.server == nil || client.server.owner != o || client.server.live != nil {
@@ -43,7 +43,7 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 		}
 		s := client.server
 		if s.dropped {
-			return engine.TypeError("The response has a WebSocket that was given up: it is of an earlier request, or got over %d bytes before.",
+			return engine.TypeError("The response has a WebSocket that was discarded: it belongs to an earlier request, or over %d bytes were sent too early.",
 				maxEarlyBytes)
 		}
 		o.sockets.stopConnecting(s)
@@ -57,7 +57,7 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 			s.value.Free()
 			return err
 		}
-		o.sockets.keep(s)
+		o.sockets.add(s)
 		for _, f := range s.early {
 			if err := s.do(r.Context(), f); err != nil {
 				return err
@@ -70,11 +70,11 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 
 // SocketMessage implements actor.SocketMessenger.
 func (o *object) SocketMessage(ctx context.Context, live *actor.Socket, message actor.Message) error {
-	if onward := o.sockets.onward(live); onward != nil {
-		if err := onward.Send(ctx, message); err != nil {
+	if upstream := o.sockets.upstream(live); upstream != nil {
+		if err := upstream.Send(ctx, message); err != nil {
 			return unlessClosed(err)
 		}
-		return onward.Drain(ctx) // passes backpressure on to the client
+		return upstream.Drain(ctx) // passes backpressure on to the client
 	}
 	return o.socketEvent(ctx, live, "webSocketMessage", func() []engine.Value {
 		if message.Kind == actor.Binary {
@@ -93,9 +93,9 @@ func (v *vm) dispatchMessage(socket engine.Value, message actor.Message) error {
 
 // SocketClose implements actor.SocketCloser.
 func (o *object) SocketClose(ctx context.Context, live *actor.Socket, info actor.CloseInfo) error {
-	if onward := o.sockets.onward(live); onward != nil {
+	if upstream := o.sockets.upstream(live); upstream != nil {
 		delete(o.sockets.connected, live.ID())
-		return closeAlike(ctx, onward.Close, info.Code, info.Reason)
+		return forwardClose(ctx, upstream.Close, info.Code, info.Reason)
 	}
 	err := o.socketEvent(ctx, live, "webSocketClose", func() []engine.Value {
 		return []engine.Value{engine.Number(float64(info.Code)), o.vm.js.String(info.Reason), engine.Bool(info.Clean)}
@@ -105,14 +105,14 @@ func (o *object) SocketClose(ctx context.Context, live *actor.Socket, info actor
 	if s := o.sockets.connected[live.ID()]; s != nil {
 		s.closed = true
 		delete(o.sockets.connected, live.ID())
-		o.vm.later(s.value.Free)
+		o.vm.deferCleanup(s.value.Free)
 	}
 	return err
 }
 
 // SocketError implements actor.SocketErrorer.
 func (o *object) SocketError(ctx context.Context, live *actor.Socket, cause error) error {
-	if o.sockets.onward(live) != nil {
+	if o.sockets.upstream(live) != nil {
 		return nil // the close follows
 	}
 	return o.socketEvent(ctx, live, "webSocketError", func() []engine.Value {
@@ -120,14 +120,14 @@ func (o *object) SocketError(ctx context.Context, live *actor.Socket, cause erro
 	}, func(value engine.Value) error { return o.vm.web.DispatchError(value, cause.Error()) })
 }
 
-// socketEvent has the class handle an event of a socket that hibernates, or dispatches it to the
-// listeners of another one.
+// socketEvent calls the class's handler for a hibernatable socket, and the event listeners for any
+// other.
 func (o *object) socketEvent(
 	ctx context.Context, live *actor.Socket, method string, args func() []engine.Value, dispatch func(socket engine.Value) error,
 ) error {
 	if s := o.sockets.connected[live.ID()]; s != nil && !s.hibernates {
 		return o.run(ctx, func() error {
-			o.account.open(method)
+			o.usage.reset(method)
 			return dispatch(s.value)
 		})
 	}

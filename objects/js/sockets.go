@@ -10,17 +10,17 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// maxAttachment is how many bytes a socket keeps for its object, as the original counts them.
+// maxAttachment limits the encoded size of a socket's attachment, in bytes.
 const maxAttachment = actor.MaxAttachmentBytes
 
-// States of a WebSocket, as JavaScript has them.
+// Values of WebSocket.readyState.
 const (
 	stateOpen    = 1
 	stateClosing = 2
 	stateClosed  = 3
 )
 
-// What is sent to a socket before its response leaves is kept, up to a bound.
+// Messages sent before the upgrade completes are buffered, up to a limit.
 const (
 	maxEarlyBytes = 2 * actor.MaxFrameBytes
 	earlyOverhead = 100 // bytes of memory for each message
@@ -31,37 +31,37 @@ const headerProtocol = "Sec-Websocket-Protocol"
 // noStatus is the code of a Close frame that has none.
 const noStatus = 1005
 
-// socket is the object's end of a client's WebSocket: the server's end of a WebSocketPair, or one that
-// comes back after hibernation. It implements web.Socket.
+// socket is the server end of a client's WebSocket, created by WebSocketPair or restored after
+// hibernation. It implements web.Socket.
 type socket struct {
 	vm         *vm
-	owner      *object             // that has accepted it; nil: nobody yet
+	owner      *object             // nil until accepted
 	hibernates bool                // accepted by acceptWebSocket: handlers of the class get its events
 	value      engine.Value        // the JavaScript object: the same throughout an activation
-	live       *actor.Socket       // nil until the response with the other end has left
-	onward     *actor.ClientSocket // see dialled.passOn; such a socket has no JavaScript object
+	live       *actor.Socket       // nil until the upgrade completes
+	upstream   *actor.ClientSocket // see outboundSocket.proxy; such a socket has no JavaScript object
 
 	tags       []string
-	early      []func(ctx context.Context) error // what was sent before it was live
+	early      []func(ctx context.Context) error // operations buffered until the upgrade
 	earlyBytes int
-	dropped    bool // no response has given it to a client, and none will
+	dropped    bool // the upgrade will never complete
 	attachment []byte
 	closed     bool // by the object itself
-	round      int  // of the owner's sending
+	round      int  // see sendBuffer.round
 }
 
 // SocketPair implements web.Host.
-func (h host) SocketPair() (client, server web.Socket, err error) {
+func (h webHost) SocketPair() (client, server web.Socket, err error) {
 	s := &socket{vm: h.vm}
 	return &clientEnd{s}, s, nil
 }
 
-// own checks that it is the turn of the object that has accepted the socket.
-func (s *socket) own() error {
+// requireTurn returns an exception unless the current turn belongs to the socket's owner.
+func (s *socket) requireTurn() error {
 	if s.owner == nil {
 		return errNotAccepted()
 	}
-	return s.owner.hasTurn()
+	return s.owner.requireTurn()
 }
 
 func errNotAccepted() error {
@@ -70,7 +70,7 @@ func errNotAccepted() error {
 
 func errSendAfterClose() error { return engine.TypeError("Can't call WebSocket send() after close().") }
 
-// unlessClosed drops the error of a socket whose other end has gone: a sender cannot know that in time.
+// unlessClosed ignores the error for a closed peer, which a sender cannot foresee.
 func unlessClosed(err error) error {
 	if errors.Is(err, actor.ErrSocketClosed) {
 		return nil
@@ -90,10 +90,10 @@ func (s *socket) Accept(self engine.Value) error {
 	if s.owner != nil {
 		return engine.TypeError("The WebSocket was accepted already.")
 	}
-	if s.vm.turn == nil || s.vm.turn.party == nil {
-		return &engine.Error{Name: "Error", Message: global}
+	if s.vm.turn == nil || s.vm.turn.tenant == nil {
+		return &engine.Error{Name: "Error", Message: globalScopeMessage}
 	}
-	o, ok := s.vm.turn.party.(*object)
+	o, ok := s.vm.turn.tenant.(*object)
 	if !ok {
 		return &engine.Error{
 			Name:    "Error",
@@ -105,9 +105,9 @@ func (s *socket) Accept(self engine.Value) error {
 	return nil
 }
 
-// Send implements web.Socket. Whether the client is still there is not known, so that is no error.
+// Send implements web.Socket. Sending to a client that has left is not an error.
 func (s *socket) Send(text string, data []byte, binary bool) error {
-	if err := s.own(); err != nil {
+	if err := s.requireTurn(); err != nil {
 		return err
 	}
 	if s.closed {
@@ -118,7 +118,7 @@ func (s *socket) Send(text string, data []byte, binary bool) error {
 		return hostError(actor.ErrFrameTooLarge)
 	}
 	if s.live != nil {
-		return s.owner.sending.add(s, message)
+		return s.owner.sends.add(s, message)
 	}
 	if s.earlyBytes += len(message.Data) + earlyOverhead; s.earlyBytes > maxEarlyBytes && !s.dropped {
 		s.drop()
@@ -131,24 +131,24 @@ func (s *socket) Close(code int, reason string) error {
 	if s.closed {
 		return nil
 	}
-	if err := s.own(); err != nil {
+	if err := s.requireTurn(); err != nil {
 		return err
 	}
 	s.closed = true
-	if err := s.owner.sending.flush(s.owner); err != nil {
+	if err := s.owner.sends.flush(s.owner); err != nil {
 		return err
 	}
 	return s.do(s.vm.turn.ctx, func(ctx context.Context) error {
 		if err := s.live.Close(ctx, code, reason); err != nil {
 			return err
 		}
-		return s.owner.closed(ctx, s.live, code, reason)
+		return s.owner.queueCloseEvent(ctx, s.live, code, reason)
 	})
 }
 
-// closed has the object get a close event for a socket that it has closed itself, after the present
-// event. In the original that comes when the client has answered the Close frame.
-func (o *object) closed(ctx context.Context, live *actor.Socket, code int, reason string) error {
+// queueCloseEvent queues a close event for a socket that the object has closed itself. workerd
+// delivers one when the client echoes the Close frame.
+func (o *object) queueCloseEvent(ctx context.Context, live *actor.Socket, code int, reason string) error {
 	pending, err := o.state.Pending(ctx)
 	if err != nil {
 		return err
@@ -174,11 +174,11 @@ func (s *socket) do(ctx context.Context, f func(ctx context.Context) error) erro
 	return hostError(unlessClosed(f(ctx)))
 }
 
-// drop gives up a socket that is not connected, as if its client had left.
+// drop discards a socket whose upgrade will not complete.
 func (s *socket) drop() {
 	s.dropped, s.early = true, nil
 	s.owner.sockets.stopConnecting(s)
-	s.vm.later(s.value.Free)
+	s.vm.deferCleanup(s.value.Free)
 }
 
 // ReadyState implements web.Socket.
@@ -210,7 +210,7 @@ func (s *socket) Attach(value engine.Value) error {
 		return err
 	}
 	if s.live != nil && s.hibernates {
-		if err := s.own(); err != nil {
+		if err := s.requireTurn(); err != nil {
 			return err
 		}
 		if err := s.do(s.vm.turn.ctx, func(ctx context.Context) error { return s.live.SetAttachment(ctx, data) }); err != nil {
@@ -229,15 +229,15 @@ func (s *socket) Attachment() (engine.Value, error) {
 	return s.vm.js.Decode(s.attachment)
 }
 
-// clientEnd is the end of a pair that a response gives to the client. Without a server it is that of an object which
-// has answered a Worker.
+// clientEnd is the end of a WebSocketPair that goes into a response. server is nil in a Worker that
+// passes on an object's response.
 type clientEnd struct{ server *socket }
 
-// errClientEnd refuses what only makes sense in a program that is its own client.
+// errClientEnd is thrown when a program uses the client end itself.
 func errClientEnd() error {
 	return &engine.Error{
 		Name:    "Error",
-		Message: "This end of the WebSocketPair belongs to the client: give it to a Response. To use both ends is not possible yet.",
+		Message: "This end of the WebSocketPair belongs to the client: pass it to a Response. Using both ends is not supported.",
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // A socket of the hibernation API outlives its object in memory, with tags and attachment.
 func TestHibernation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := alone(t, Config{}, `export class Thing {
+		o := startObject(t, Config{}, `export class Thing {
 			constructor(ctx) { this.ctx = ctx; this.born = Math.random() }
 			async fetch(request) {
 				const [client, server] = Object.values(new WebSocketPair());
@@ -90,12 +90,12 @@ func TestDocumentEditor(t *testing.T) {
 	})
 }
 
-// A message that resets its object is over, like one that panics: its gateway would send it again and again. One of another
-// client that waits meanwhile is not, and has to come again.
+// A message that resets its object is consumed, or it would be redelivered forever. Another
+// client's waiting message is redelivered.
 func TestAResetConsumesOnlyTheMessageThatCausedIt(t *testing.T) {
 	for _, reset := range []string{`this.ctx.abort()`, `new ArrayBuffer(1 << 30)`} {
 		synctest.Test(t, func(t *testing.T) {
-			o := alone(t, Config{}, echoRoom+`export class Thing extends Room {
+			o := startObject(t, Config{}, echoRoom+`export class Thing extends Room {
 				async webSocketMessage(ws, delay) { await scheduler.wait(Number(delay)); `+reset+` }
 			}`)
 			innocent, guilty := o.Dial("/"), o.Dial("/")

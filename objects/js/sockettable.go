@@ -11,12 +11,12 @@ import (
 // socketTable has the WebSockets of an object, and keeps their JavaScript objects alive.
 type socketTable struct {
 	connected  map[actor.SocketID]*socket
-	connecting []*socket                 // that are accepted, and whose clients wait for their response
-	fetching   atomic.Int32              // requests whose response may still connect one of them
-	dialled    map[*dialled]engine.Value // that are accepted
+	connecting []*socket                        // accepted, but the upgrade is not complete
+	fetching   atomic.Int32                     // requests whose response may still connect one of them
+	outbound   map[*outboundSocket]engine.Value // accepted sockets to other objects
 }
 
-func (t *socketTable) keep(s *socket) {
+func (t *socketTable) add(s *socket) {
 	if t.connected == nil {
 		t.connected = make(map[actor.SocketID]*socket)
 	}
@@ -27,17 +27,18 @@ func (t *socketTable) stopConnecting(s *socket) {
 	t.connecting = slices.DeleteFunc(t.connecting, func(other *socket) bool { return other == s })
 }
 
-// dropUnconnected gives up the sockets whose requests have ended without them. They would keep every later broadcast.
+// dropUnconnected discards the sockets whose requests ended without an upgrade. They would
+// otherwise buffer every later broadcast.
 func (t *socketTable) dropUnconnected() {
 	for len(t.connecting) > 0 && t.fetching.Load() == 0 {
 		t.connecting[0].drop()
 	}
 }
 
-// onward returns the socket to which that of a client was passed on, or nil.
-func (t *socketTable) onward(live *actor.Socket) *actor.ClientSocket {
+// upstream returns the socket to which a client's socket is proxied, or nil.
+func (t *socketTable) upstream(live *actor.Socket) *actor.ClientSocket {
 	if s := t.connected[live.ID()]; s != nil {
-		return s.onward
+		return s.upstream
 	}
 	return nil
 }
@@ -49,7 +50,7 @@ func (t *socketTable) free() {
 	for _, s := range t.connecting {
 		s.value.Free()
 	}
-	for _, value := range t.dialled {
+	for _, value := range t.outbound {
 		value.Free()
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// sqlFunctions run SQL within the host call. What they write is in the batch of the turn, with its keys.
+// sqlFunctions returns the synchronous SQL API. Rows and keys written in a turn form one batch.
 func sqlFunctions() map[string]objectFunction {
 	return map[string]objectFunction{"execute": execute, "databaseSize": databaseSize}
 }
 
-// db returns the object's database, which costs something only once it is used.
+// db returns the object's database, opening it on first use.
 func (o *object) db() *sqlite.DB {
 	if o.database == nil {
 		o.database = sqlite.Open(o.state)
@@ -21,8 +21,8 @@ func (o *object) db() *sqlite.DB {
 	return o.database
 }
 
-// execute runs a query with its arguments, and returns what a cursor of prelude.js begins with: the names of the
-// columns, the rows, and how many rows were read and written.
+// execute runs a query and returns the arguments of SqlStorageCursor: column names, rows, rows read
+// and rows written.
 func execute(o *object, args arguments) (engine.Value, error) {
 	bindings := make([]any, len(args)-1)
 	for i, arg := range args[1:] {
@@ -32,8 +32,8 @@ func execute(o *object, args arguments) (engine.Value, error) {
 	if errors.Is(err, sqlite.ErrTransaction) {
 		return engine.Undefined(), &engine.Error{
 			Name: "Error",
-			Message: "Transactions are begun by state.storage.transaction() or state.storage.transactionSync(), and not by BEGIN TRANSACTION " +
-				"or SAVEPOINT in SQL: so they cover keys, too, and are rolled back when their function throws.",
+			Message: "Use state.storage.transaction() or state.storage.transactionSync() instead of BEGIN TRANSACTION " +
+				"or SAVEPOINT in SQL. They also cover keys, and roll back when the callback throws.",
 		}
 	}
 	if err != nil {
@@ -51,14 +51,14 @@ func execute(o *object, args arguments) (engine.Value, error) {
 			values[column] = o.vm.cell(value)
 		}
 		given[i] = js.Array(values...)
-		rows[i] = nil // large results are not twice in memory
+		rows[i] = nil // avoid holding a large result twice
 	}
 	return js.Array(js.Array(names...), js.Array(given...),
 		engine.Number(float64(result.Read)), engine.Number(float64(result.Written))), nil
 }
 
-// binding returns an argument as SQLite gets it. A number is a REAL, also if it is an integer; a column of
-// integers stores that as one.
+// binding converts a query parameter. Every number is bound as REAL; an INTEGER column converts
+// whole numbers.
 func binding(value engine.Value) any {
 	if value.IsNullish() {
 		return nil
@@ -72,7 +72,7 @@ func binding(value engine.Value) any {
 	return value.Text()
 }
 
-// cell returns a value of a row. An integer beyond 2^53 is rounded, as JavaScript has no other number.
+// cell converts a column value. Integers beyond 2^53 are rounded.
 func (v *vm) cell(value any) engine.Value {
 	switch value := value.(type) {
 	case int64:
@@ -93,10 +93,10 @@ func databaseSize(o *object, _ arguments) (engine.Value, error) {
 	return engine.Number(float64(size)), err
 }
 
-// maxPrivateTables bounds the list of a class.
+// maxPrivateTables limits the privateTables of a class.
 const maxPrivateTables = 1000
 
-// privateTables returns what a class says by `static privateTables = ["secrets"]`.
+// privateTables reads a declaration such as `static privateTables = ["secrets"]`.
 func privateTables(constructor engine.Value) (names []string, err error) {
 	list, err := constructor.Get("privateTables")
 	if err != nil || list.IsUndefined() {

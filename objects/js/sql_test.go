@@ -9,11 +9,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-// sqlFacts are programs and the JSON of what they return. Each begins with an empty object.
-func sqlFacts() map[string]string {
+// sqlCases are programs and the JSON of what they return. Each begins with an empty object.
+func sqlCases() map[string]string {
 	const affinity = `run("CREATE TABLE t (i INTEGER, r REAL, b BLOB)"); `
 	return map[string]string{
-		// What is bound.
+		// Parameters.
 		`return row("SELECT typeof(?), typeof(?), typeof(?), typeof(?), typeof(?)", 1, 1.5, "a", null, undefined)`:               `["real","real","text","null","null"]`,
 		affinity + `run("INSERT INTO t VALUES (?, ?, ?)", 1, 1, 1); return row("SELECT typeof(i), typeof(r), typeof(b) FROM t")`: `["integer","real","real"]`,
 		`return row("SELECT length(CAST(? AS BLOB)), ?", "a\0b", "a\0b")`:                                                        `[3,"a\u0000b"]`,
@@ -25,7 +25,7 @@ func sqlFacts() map[string]string {
 		`return [thrown(() => run("SELECT ?")), thrown(() => run("SELECT 1", 1))]`: `["Error: Wrong number of parameter bindings for SQL query.",` +
 			`"Error: Wrong number of parameter bindings for SQL query."]`,
 
-		// What comes back.
+		// Results.
 		`return row("SELECT 1, 0.5, 'a', NULL, 9007199254740993")`:                                     `[1,0.5,"a",null,9007199254740992]`,
 		`const [b] = row("SELECT x'0102'"); return [b instanceof ArrayBuffer, [...new Uint8Array(b)]]`: `[true,[1,2]]`,
 		`const c = run("SELECT 1 AS a, 2 AS a, 3 AS b"); return [c.columnNames, c.toArray()]`:          `[["a","a","b"],[{"a":2,"b":3}]]`,
@@ -51,7 +51,7 @@ func sqlFacts() map[string]string {
 		`return ["", " ", "-- a", ";", "SELECT 1;;"].map((q) => thrown(() => run(q)) === "Error: SQL code did not contain a statement.")`: `[true,true,true,true,true]`,
 		`return run("SELECT 1 AS a;\n").one()`:                                                                                            `{"a":1}`,
 
-		// Errors, and what is refused.
+		// Errors and rejected statements.
 		`return thrown(() => run("SELEC"))`: `"Error: near \"SELEC\": syntax error at offset 0: SQLITE_ERROR"`,
 		`run("CREATE TABLE q (a UNIQUE)"); run("INSERT INTO q VALUES (1)"); return thrown(() => run("INSERT INTO q VALUES (1)"))`:                              `"Error: UNIQUE constraint failed: q.a: SQLITE_CONSTRAINT (extended: SQLITE_CONSTRAINT_UNIQUE)"`,
 		`return ["BEGIN", "COMMIT", "ROLLBACK", "SAVEPOINT a"].map((q) => /storage.transaction\(\) .*storage.transactionSync\(\)/.test(thrown(() => run(q))))`: `[true,true,true,true]`,
@@ -71,7 +71,7 @@ func sqlFacts() map[string]string {
 			return /too many SQL variables/.test(thrown(() => run(many(101), ...ones(101))))`: `true`,
 		`run("CREATE TABLE t (a)"); run("INSERT INTO t VALUES (?)", "a".repeat(2 << 20)); return row("SELECT length(a) FROM t")`: `[2097152]`,
 
-		// Transactions. Keys and rows share their fate.
+		// Transactions. Keys and rows commit together.
 		`run("CREATE TABLE t (a)"); const add = (a) => { run("INSERT INTO t VALUES (?)", a); storage.kv.put(a, 1) };
 			const told = [storage.transactionSync(() => { add("kept"); thrown(() => storage.transactionSync(() => { add("inner"); throw new Error() })); return 7 }),
 				thrown(() => storage.transactionSync(() => { add("outer"); throw new RangeError("no") })),
@@ -92,7 +92,7 @@ func sqlFacts() map[string]string {
 			return [kv.get("a"), kv.get("x") === undefined, [...kv.list({ prefix: "b" })], kv.delete("a"), kv.delete("a"), await storage.get("a") ?? null]`: `[{"n":1},true,[["b",2]],true,false,null]`,
 		`return [thrown(() => storage.kv.put("a", undefined)), thrown(() => storage.kv.get())].map((e) => e.split(":")[0])`: `["TypeError","TypeError"]`,
 
-		// What SQLite has besides.
+		// SQLite extensions.
 		`run('CREATE TABLE t (_cf_a CHECK (_cf_a != "no")); INSERT INTO t VALUES ("yes")');
 			return [row("SELECT _cf_a FROM t"), row("PRAGMA page_size"), thrown(() => run("PRAGMA page_size = 512"))]`: `[["yes"],[4096],"Error: not authorized: SQLITE_AUTH"]`,
 		`run("CREATE VIRTUAL TABLE f USING fts5 (a); INSERT INTO f VALUES ('x'); CREATE VIEW v AS SELECT highlight(f, 0, '(', ')') FROM f('x')");
@@ -109,11 +109,11 @@ func sqlFacts() map[string]string {
 func TestSQL(t *testing.T) {
 	var programs strings.Builder
 	var wants []string
-	for program, want := range sqlFacts() {
+	for program, want := range sqlCases() {
 		fmt.Fprintf(&programs, "async () => {%s},\n", program)
 		wants = append(wants, want)
 	}
-	o := alone(t, Config{}, thing(`
+	o := startObject(t, Config{}, classWithFetch(`
 		const { storage } = this, run = (...args) => storage.sql.exec(...args), row = (...args) => run(...args).raw().next().value;
 		const thrown = (f) => { try { f(); return "nothing" } catch (e) { return e.name + ": " + e.message } };
 		const bytes = (...all) => new Uint8Array(all), three = "SELECT column1 AS n FROM (VALUES (1), (2), (3))";
@@ -128,10 +128,10 @@ func TestSQL(t *testing.T) {
 	}
 }
 
-// Rows that were acknowledged are there when the object is in memory again, and an activation that is
-// broken off leaves neither rows nor keys of its last batch.
+// Acknowledged rows survive eviction, and an aborted activation
+// leaves neither rows nor keys of its last batch.
 func TestSQLOutlivesTheObject(t *testing.T) {
-	o := alone(t, Config{}, `export class Thing {
+	o := startObject(t, Config{}, `export class Thing {
 		constructor(ctx) {
 			this.ctx = ctx;
 			ctx.storage.sql.exec("CREATE TABLE IF NOT EXISTS visits (path TEXT)");
@@ -144,18 +144,18 @@ func TestSQLOutlivesTheObject(t *testing.T) {
 			return Response.json([kv.get("visits"), ...sql.exec("SELECT path FROM visits").raw().toArray().flat()]);
 		}
 	}`)
-	answers(t, o, "/a", `[1,"/a"]`)
+	expectResponse(t, o, "/a", `[1,"/a"]`)
 	o.Crash()
-	answers(t, o, "/b", `[2,"/a","/b"]`)
+	expectResponse(t, o, "/b", `[2,"/a","/b"]`)
 	if _, _, err := o.Call("POST", "/abort", ""); err == nil {
 		t.Error("a call that aborted was answered")
 	}
-	answers(t, o, "/c", `[3,"/a","/b","/c"]`)
+	expectResponse(t, o, "/c", `[3,"/a","/b","/c"]`)
 }
 
-// The time of a statement is the script's, which shows that it gives way to other VMs as JavaScript does.
+// A statement is charged to the script's CPU limit, so it also yields to other VMs.
 func TestSQLCountsAsCPUTime(t *testing.T) {
-	b := bundleOf(thing(`try { this.storage.sql.exec("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT count(*) FROM n") } catch {}
+	b := bundleOf(classWithFetch(`try { this.storage.sql.exec("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT count(*) FROM n") } catch {}
 		return new Response()`), "Thing")
 	b.CPUMillis = 200 // Config.CPU would bound the load, too
 	o := actortest.Alone(t, loadBundle(t, Config{}, b).Classes()["Thing"], nil)

@@ -12,33 +12,33 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// stacks turns the places in a bundle into places in its sources.
-type stacks struct {
+// stackMapper applies a bundle's source map to stack traces.
+type stackMapper struct {
 	main string
 	read func() *sourcemap.Consumer // nil if the bundle has no map that can be read
 }
 
-func newStacks(b *bundle.Bundle) *stacks {
-	return &stacks{main: b.Main, read: sync.OnceValue(func() *sourcemap.Consumer {
+func newStackMapper(b *bundle.Bundle) *stackMapper {
+	return &stackMapper{main: b.Main, read: sync.OnceValue(func() *sourcemap.Consumer {
 		if len(b.SourceMap) == 0 {
 			return nil
 		}
 		consumer, err := sourcemap.Parse("", b.SourceMap)
 		if err != nil {
-			return nil // stacks then name places in the bundle, which is true as well
+			return nil // fall back to positions in the bundle
 		}
 		return consumer
 	})}
 }
 
-// place matches what a line of a stack says of a place: name:line:column.
-var place = regexp.MustCompile(`([^\s()]+):(\d+):(\d+)`) // a constant
+// framePosition matches name:line:column in a stack frame.
+var framePosition = regexp.MustCompile(`([^\s()]+):(\d+):(\d+)`)
 
-// maxLineBytes bounds a line of a source as it is shown.
+// maxLineBytes limits a quoted source line.
 const maxLineBytes = 200
 
-// describe returns an error for people: its message, the places in the sources with the line at the first, and its causes.
-func (s *stacks) describe(err error) string {
+// describe formats an error with its mapped stack trace, the failing source line and its causes.
+func (s *stackMapper) describe(err error) string {
 	var text strings.Builder
 	for t := thrownOf(err); t != nil; t = t.Cause {
 		if text.Len() > 0 {
@@ -46,7 +46,7 @@ func (s *stacks) describe(err error) string {
 		}
 		text.WriteString(t.Error())
 		quoted := false
-		for frame := range strings.SplitSeq(shortened(t.Stack, maxFailureBytes), "\n") {
+		for frame := range strings.SplitSeq(truncate(t.Stack, maxFailureBytes), "\n") {
 			if !strings.HasPrefix(frame, "    at ") || strings.Contains(frame, "holdfast:") {
 				continue // the message, or a function of the runtime
 			}
@@ -61,9 +61,10 @@ func (s *stacks) describe(err error) string {
 	return text.String()
 }
 
-// locate returns a line of a stack with its place in the sources. If that is not known it returns the line as it is, and no source.
-func (s *stacks) locate(frame string) (mapped, source string, line int) {
-	parts := place.FindStringSubmatch(frame)
+// locate maps a stack frame to its source. If there is no mapping it returns the frame unchanged
+// and an empty source.
+func (s *stackMapper) locate(frame string) (mapped, source string, line int) {
+	parts := framePosition.FindStringSubmatch(frame)
 	if parts == nil || parts[1] != s.main || s.read() == nil {
 		return frame, "", 0
 	}
@@ -76,12 +77,12 @@ func (s *stacks) locate(frame string) (mapped, source string, line int) {
 	return strings.Replace(frame, parts[0], fmt.Sprintf("%s:%d:%d", source, line, column+1), 1), source, line
 }
 
-// quote returns a line of a source as it stands below its place, or "" if the bundle does not have it.
-func (s *stacks) quote(source string, number int) string {
+// quote formats a source line, or returns "" if the source map lacks it.
+func (s *stackMapper) quote(source string, number int) string {
 	at := 0
 	for line := range strings.Lines(s.read().SourceContent(source)) {
 		if at++; at == number {
-			return fmt.Sprintf("\n      %d | %s", number, shortened(strings.TrimSpace(line), maxLineBytes))
+			return fmt.Sprintf("\n      %d | %s", number, truncate(strings.TrimSpace(line), maxLineBytes))
 		}
 	}
 	return ""

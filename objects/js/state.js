@@ -1,4 +1,4 @@
-// What handlers get as ctx, the classes that programs extend, and the ways by which Go enters a program.
+// The ctx objects, the base classes for programs, and the entry points that Go calls.
 function stateClasses(host, { settle, section, exclusively, DurableObjectStorage, DurableObjectId }) {
 	const { Promise, WebSocketRequestResponsePair } = globalThis;
 	const { resolve } = Promise;
@@ -31,7 +31,7 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 
 		blockConcurrencyWhile(callback) {
 			return settle(() => {
-				if (typeof callback !== "function") throw new TypeError("blockConcurrencyWhile() wants a function.");
+				if (typeof callback !== "function") throw new TypeError("blockConcurrencyWhile() requires a function.");
 				const object = this.#object;
 				return exclusively(object, () => {
 					const id = host.block(object);
@@ -45,7 +45,7 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 		}
 
 		acceptWebSocket(socket, tags) {
-			if (tags !== undefined && !isArray(tags)) throw new TypeError("acceptWebSocket() wants an array of tags.");
+			if (tags !== undefined && !isArray(tags)) throw new TypeError("acceptWebSocket() requires an array of tags.");
 			host.acceptWebSocket(this.#object, socket, (tags ?? []).map(String));
 		}
 
@@ -63,7 +63,7 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 				return;
 			}
 			if (!(pair instanceof WebSocketRequestResponsePair)) {
-				throw new TypeError("setWebSocketAutoResponse() wants a WebSocketRequestResponsePair.");
+				throw new TypeError("setWebSocketAutoResponse() requires a WebSocketRequestResponsePair.");
 			}
 			host.setAutoResponse(this.#object, pair.request, pair.response);
 		}
@@ -77,7 +77,7 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 			return host.missing("getWebSocketAutoResponseTimestamp()");
 		}
 
-		// The node bounds every handler, so this is only remembered.
+		// Stored but not enforced: the node has its own handler timeout.
 		#eventTimeout = null;
 
 		setHibernatableWebSocketEventTimeout(milliseconds) {
@@ -90,7 +90,7 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 		}
 	}
 
-	// What user classes extend. RPC reaches only objects that do.
+	// The base class of objects that accept RPC.
 	class DurableObject {
 		constructor(ctx, env) {
 			this.ctx = ctx;
@@ -111,7 +111,7 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 	// The script's own classes, by their names.
 	const own = {};
 
-	// What the binding of static files is.
+	// The assets binding.
 	class Fetcher {
 		fetch(input, init) {
 			return settle(() => host.file(input, init));
@@ -136,13 +136,13 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 		}
 	}
 
-	// keep has the activation, or the call of the Worker, go on until a promise is settled.
-	// undefined is whoever runs.
-	function keep(party, promise) {
-		host.hold(party, resolve.call(Promise, promise));
+	// keep keeps an object or Worker request alive until a promise is settled. undefined means the
+	// current one.
+	function keep(tenant, promise) {
+		host.hold(tenant, resolve.call(Promise, promise));
 	}
 
-	// fitsJSON is a replacer that refuses what JSON would drop, or turn into an empty object.
+	// fitsJSON is a replacer that rejects values that JSON would drop or turn into an empty object.
 	function fitsJSON(key, value) {
 		const type = typeof value === "function" ? "function" : value?.[Symbol.toStringTag];
 		if (type === undefined) return value;
@@ -166,8 +166,8 @@ function stateClasses(host, { settle, section, exclusively, DurableObjectStorage
 			if (typeof worker.fetch !== "function") throw new TypeError("Handler does not export a fetch() function.");
 			return worker === exported ? worker.fetch(request, env, ctx) : worker.fetch(request);
 		},
-		// rpc calls a method for a stub, or reads a property if there are no arguments: one of the class, and none that the
-		// runtime calls by itself.
+		// rpc calls a method for a stub or, without arguments, reads a property. Only prototype
+		// members are reachable, and handlers such as alarm are not.
 		rpc(object, name, args) {
 			if (!(object instanceof DurableObject)) {
 				throw new TypeError('The receiving Durable Object does not support RPC, because its class was not declared with ' +

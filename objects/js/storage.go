@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// storageFunctions answer within the turn: a promise of the storage is settled when
-// JavaScript gets it, so no other event comes between it and what awaits it.
+// storageFunctions returns the key-value API. Its promises are already settled when JavaScript gets
+// them, so awaiting one lets no other event in.
 func storageFunctions() map[string]objectFunction {
 	return map[string]objectFunction{
 		"get": get, "getMany": getMany, "put": put, "putMany": putMany, "deleteMany": deleteMany, "list": list, "deleteAll": deleteAll,
@@ -51,7 +51,7 @@ func getMany(o *object, args arguments) (engine.Value, error) {
 	return o.vm.pairs(entries)
 }
 
-// pairs returns keys and values one after the other, of which prelude.js makes a Map.
+// pairs returns an array of alternating keys and values, from which prelude.js builds a Map.
 func (v *vm) pairs(entries []actor.Entry) (engine.Value, error) {
 	items := make([]engine.Value, 0, 2*len(entries))
 	for _, entry := range entries {
@@ -65,11 +65,13 @@ func (v *vm) pairs(entries []actor.Entry) (engine.Value, error) {
 	return v.js.Array(items...), nil
 }
 
-// stored is how values are encoded that stay with the object.
-func stored() engine.Encoding { return engine.Encoding{Limit: actor.MaxValueBytes, Stacks: true} }
+// storageEncoding returns the options for encoding stored values.
+func storageEncoding() engine.Encoding {
+	return engine.Encoding{Limit: actor.MaxValueBytes, Stacks: true}
+}
 
 func put(o *object, args arguments) (engine.Value, error) {
-	value, err := args.at(1).Encode(stored())
+	value, err := args.at(1).Encode(storageEncoding())
 	if err != nil {
 		return engine.Undefined(), err
 	}
@@ -89,7 +91,7 @@ func putMany(o *object, args arguments) (engine.Value, error) {
 	}
 	defer tx.Rollback()
 	for i := 0; i < len(pairs); i += 2 {
-		value, err := pairs[i+1].Encode(stored())
+		value, err := pairs[i+1].Encode(storageEncoding())
 		if err != nil {
 			return engine.Undefined(), err
 		}
@@ -144,7 +146,7 @@ func list(o *object, args arguments) (engine.Value, error) {
 		return args.at(i).Text()
 	}
 	if !args.at(2).IsUndefined() && text(2) == "" {
-		return o.vm.js.Array(), nil // every key is behind this end
+		return o.vm.js.Array(), nil // no key sorts before the empty string
 	}
 	entries, err := actor.ListStructured(o.vm.turn.ctx, o.state.Storage(), actor.ListOptions{
 		Start: text(0), StartAfter: text(1), End: text(2), Prefix: text(3), Reverse: args.at(4).Truth(), Limit: int(args.at(5).Int()),
@@ -155,7 +157,7 @@ func list(o *object, args arguments) (engine.Value, error) {
 	return o.vm.pairs(entries)
 }
 
-// deleteAll keeps the alarm for scripts from before the day on which that changed.
+// deleteAll keeps the alarm unless the compatibility flag delete_all_deletes_alarm is set.
 func deleteAll(o *object, _ arguments) (engine.Value, error) {
 	storage, ctx := o.state.Storage(), o.vm.turn.ctx
 	at, set, err := storage.Alarm(ctx)

@@ -12,11 +12,11 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// workCall names a call among the kinds of work.
-const workCall = "a call of an object"
+// workCall names object calls in error messages.
+const workCall = "object call"
 
-// fetchMethod is the name under which stubs call fetch, so that the object knows that it is no client and may be told what was
-// thrown. A scheme other than http follows after a colon.
+// fetchMethod is the RPC name of a stub's fetch. It tells the object that the caller is not a
+// client and may see exceptions. A scheme other than http follows after a colon.
 const fetchMethod = "fetch"
 
 // fetchScheme reports whether a method is fetch, and returns the scheme of the request's URL.
@@ -27,30 +27,30 @@ func fetchScheme(method string) (scheme string, ok bool) {
 	return strings.CutPrefix(method, fetchMethod+":")
 }
 
-// stub is what stands behind a DurableObjectStub. It is used in turns of its owner only.
+// stub backs a DurableObjectStub. Only turns of its owner may use it.
 type stub struct {
 	vm     *vm
-	owner  party
-	target known
+	owner  tenant
+	target callee
 	native bool  // the class is written in Go
-	broken error // of a call that was lost: later ones fail, too, so that none takes effect behind a gap
+	broken error // set after a lost call, so that no later call takes effect out of order
 }
 
 // newStub takes the number of a class and a name or else an ID, and returns a DurableObjectStub.
 func (v *vm) newStub(args arguments) (engine.Value, error) {
-	target, err := v.reach(args)
+	target, err := v.resolve(args)
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	s := &stub{vm: v, owner: v.turn.party, target: target, native: v.script.targets[args.at(0).Int()].native}
+	s := &stub{vm: v, owner: v.turn.tenant, target: target, native: v.script.targets[args.at(0).Int()].native}
 	return v.classes.stub.New(v.js.Handle(s, s.invoke), args.at(0), args.at(1).Dup(), args.at(2).Dup())
 }
 
 // invoke takes a method and an array of arguments, or undefined and the arguments of fetch. It returns a promise.
 func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error) {
 	v, args := s.vm, arguments(list)
-	if v.turn == nil || v.turn.party != s.owner {
-		return engine.Undefined(), &engine.Error{Name: "Error", Message: foreign}
+	if v.turn == nil || v.turn.tenant != s.owner {
+		return engine.Undefined(), &engine.Error{Name: "Error", Message: foreignIOMessage}
 	}
 	var r *http.Request
 	var err error
@@ -70,17 +70,18 @@ func (s *stub) invoke(_ engine.Value, list []engine.Value) (engine.Value, error)
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	if c, ok := s.owner.(*invocation); ok && c.keyed != nil {
+	if c, ok := s.owner.(*workerRequest); ok && c.keyed != nil {
 		c.keyed.assignKey(s.target.ID(), name, r)
 	}
 	return s.start(r, read)
 }
 
-// start starts a call and returns the promise of what read makes of its answer. The request's context aborts it.
-func (s *stub) start(r *http.Request, read func(answer) (engine.Value, error)) (engine.Value, error) {
+// start starts a call and returns a promise for the value that read extracts from its result. The
+// request's context cancels the call.
+func (s *stub) start(r *http.Request, read func(callResult) (engine.Value, error)) (engine.Value, error) {
 	v := s.vm
 	promise, resolve, reject := v.js.Promise()
-	settle := func(a answer) {
+	settle := func(a callResult) {
 		defer resolve.Free()
 		defer reject.Free()
 		if a.ended != nil {
@@ -91,12 +92,12 @@ func (s *stub) start(r *http.Request, read func(answer) (engine.Value, error)) (
 		if !ok {
 			function = reject
 		}
-		_, _ = function.Call(engine.Undefined(), value) // it returns and throws nothing
+		_, _ = function.Call(engine.Undefined(), value) // cannot throw
 		value.Free()
 	}
 	if s.broken != nil {
-		_ = r.Body.Close() // it is not sent
-		settle(answer{err: s.broken})
+		_ = r.Body.Close()
+		settle(callResult{err: s.broken})
 	} else if err := s.owner.call(v.turn.ctx, s.target, r, settle); err != nil {
 		free([]engine.Value{promise, resolve, reject})
 		return engine.Undefined(), hostError(err)
@@ -104,8 +105,8 @@ func (s *stub) start(r *http.Request, read func(answer) (engine.Value, error)) (
 	return promise, nil
 }
 
-// outcome returns what a call's promise is fulfilled with, or else rejected.
-func (s *stub) outcome(signal context.Context, a answer, read func(answer) (engine.Value, error)) (value engine.Value, ok bool) {
+// outcome returns the value that fulfills or, if ok is false, rejects the promise of a call.
+func (s *stub) outcome(signal context.Context, a callResult, read func(callResult) (engine.Value, error)) (value engine.Value, ok bool) {
 	switch {
 	case a.err != nil && signal.Err() != nil:
 		return s.vm.js.ErrorOf(context.Cause(signal)), false
@@ -125,10 +126,11 @@ func (s *stub) outcome(signal context.Context, a answer, read func(answer) (engi
 	return value, true
 }
 
-// callError returns the error of a call without an answer, with the properties by which programs decide whether to try again.
+// callError returns the exception for a call without a response, with the properties that programs
+// use to decide on a retry.
 func (v *vm) callError(err error) engine.Value {
 	message := err.Error()
-	if _, reason, ok := strings.Cut(message, actor.ErrAborted.Error()+": "); ok { // from another node it has that one's name before
+	if _, reason, ok := strings.Cut(message, actor.ErrAborted.Error()+": "); ok { // a remote error has a prefix
 		message = reason
 	}
 	value := v.js.Error("Error", message)
@@ -173,13 +175,13 @@ func (v *vm) fetchRequest(input, init engine.Value) (*http.Request, error) {
 	return r, nil
 }
 
-// call implements party. The call leaves when the writes before it are durable, in the order of its stub.
-func (o *object) call(ctx context.Context, target known, r *http.Request, settle func(answer)) error {
+// call implements tenant. The call is sent, in stub order, when the turn's writes have committed.
+func (o *object) call(ctx context.Context, target callee, r *http.Request, settle func(callResult)) error {
 	work, err := o.begin(ctx, workCall)
 	if err != nil {
 		return err
 	}
-	if err := o.sending.flush(o); err != nil {
+	if err := o.sends.flush(o); err != nil {
 		work.Drop()
 		return err
 	}
@@ -192,16 +194,16 @@ func (o *object) call(ctx context.Context, target known, r *http.Request, settle
 		context.AfterFunc(signal, call.Cancel)
 	}
 	call.Notify(func(response *http.Response, err error) {
-		a := readAnswer(work.Context(), r, response, err)
+		a := readCallResult(work.Context(), r, response, err)
 		if socket != nil && err == nil {
-			a.socket = &dialled{owner: o, live: socket, protocol: response.Header.Get(headerProtocol), state: stateOpen}
+			a.socket = &outboundSocket{owner: o, live: socket, protocol: response.Header.Get(headerProtocol), state: stateOpen}
 		}
-		work.Resume(a.to(settle))
+		work.Resume(a.completion(settle))
 	})
 	return nil
 }
 
-// startCall starts a call, and returns the socket for which it asks, if it does.
+// startCall starts a call. For a WebSocket upgrade it also returns the socket.
 func startCall(ctx context.Context, stub *actor.Stub, r *http.Request) (*actor.ClientSocket, *actor.Call, error) {
 	if r.Method == http.MethodGet && strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {
 		return stub.StartDial(ctx, r)

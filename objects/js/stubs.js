@@ -1,4 +1,5 @@
-// Namespaces, IDs and stubs. Go knows a class by its number, and an object by its name or else by the digits of its ID.
+// Namespaces, IDs and stubs. Go identifies a class by number, and an object by name or hexadecimal
+// ID.
 function stubClasses(host) {
 	const { Promise } = globalThis;
 	const { reject, prototype: { then } } = Promise;
@@ -8,7 +9,7 @@ function stubClasses(host) {
 	class DurableObjectId {
 		#class;
 		#name;
-		#hex; // of an ID with a name: undefined until somebody asks
+		#hex; // computed on demand for a named ID
 
 		constructor(classNumber, name, hex) {
 			this.#class = classNumber;
@@ -18,7 +19,7 @@ function stubClasses(host) {
 
 		static {
 			stubOf = (classNumber, id) => {
-				if (typeof id !== "object" || id === null || !(#hex in id)) throw new TypeError("get() wants a DurableObjectId, as idFromName() returns one.");
+				if (typeof id !== "object" || id === null || !(#hex in id)) throw new TypeError("get() requires a DurableObjectId, such as the result of idFromName().");
 				if (id.#class !== classNumber) throw new TypeError("get called with an object ID that is for a different Durable Object namespace.");
 				return host.stub(classNumber, id.#name, id.#hex);
 			};
@@ -33,7 +34,7 @@ function stubClasses(host) {
 		}
 
 		equals(other) {
-			if (!(other instanceof DurableObjectId)) throw new TypeError("equals() wants a DurableObjectId.");
+			if (!(other instanceof DurableObjectId)) throw new TypeError("equals() requires a DurableObjectId.");
 			return other.toString() === this.toString();
 		}
 	}
@@ -66,7 +67,7 @@ function stubClasses(host) {
 			return call(this.#invoke, undefined, input, init);
 		}
 
-		// Each name that a stub does not have is a method of its object.
+		// Any other property of a stub is an RPC method.
 		static {
 			Object.setPrototypeOf(this.prototype, new Proxy({ __proto__: null }, {
 				__proto__: null,
@@ -74,7 +75,7 @@ function stubClasses(host) {
 					// A stub must not look like a promise.
 					if (typeof name === "symbol" || name === "then" || !(#invoke in stub)) return undefined;
 					const method = (...args) => call(stub.#invoke, name, args);
-					// To await a name without calling it reads a property.
+					// Awaiting a member without calling it reads a property.
 					method.then = (done, failed) => then.call(call(stub.#invoke, name), done, failed);
 					return method;
 				},

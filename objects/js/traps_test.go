@@ -8,11 +8,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-// These are mistakes that a host of JavaScript makes easily.
+// These tests cover common bugs of JavaScript hosts.
 
 func TestSendAndCloseBeforeTheUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		socket := alone(t, Config{}, thing(`const [client, server] = Object.values(new WebSocketPair());
+		socket := startObject(t, Config{}, classWithFetch(`const [client, server] = Object.values(new WebSocketPair());
 			server.accept(); server.send("one"); server.send("two"); server.close(4001, "full");
 			return new Response(null, { status: 101, webSocket: client });`)).Dial("/")
 		synctest.Wait()
@@ -23,7 +23,7 @@ func TestSendAndCloseBeforeTheUpgrade(t *testing.T) {
 }
 
 func TestValuesKeepTheirMeaning(t *testing.T) {
-	result(t, `
+	expectResult(t, `
 		class Point { x = 1 }
 		await storage.put({ lone: "\ud800x", point: new Point(), bytes: new ArrayBuffer(1) });
 		return [
@@ -38,16 +38,16 @@ func TestCompatibilityFlags(t *testing.T) {
 	for want, flags := range map[string][]string{
 		`[true,"arraybuffer"]`: nil, `[false,"blob"]`: {"delete_all_deletes_alarm", "websocket_standard_binary_type"},
 	} {
-		b := bundleOf(thing(`await this.storage.setAlarm(Date.now() + 1e9); await this.storage.deleteAll();
+		b := bundleOf(classWithFetch(`await this.storage.setAlarm(Date.now() + 1e9); await this.storage.deleteAll();
 			return Response.json([await this.storage.getAlarm() !== null, new WebSocketPair()[1].binaryType]);
 			} alarm() {`), "Thing")
 		b.Flags = flags
-		answers(t, actortest.Alone(t, loadBundle(t, Config{}, b).Classes()["Thing"], nil), "/", want)
+		expectResponse(t, actortest.Alone(t, loadBundle(t, Config{}, b).Classes()["Thing"], nil), "/", want)
 	}
 }
 
 // The jobs that an ended turn leaves do not run in the turn of another object.
 func TestJobsOfAnEndedTurnAreDropped(t *testing.T) {
-	calling(t, `end() { queueMicrotask(() => { globalThis.ran = true }); this.ctx.abort() }`,
+	expectCallResult(t, `end() { queueMicrotask(() => { globalThis.ran = true }); this.ctx.abort() }`,
 		`await stub.end().catch(() => {}); return globalThis.ran ?? false`, `false`)
 }

@@ -12,43 +12,43 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// patience is how long an event waits for its VM. Others of the VM compute meanwhile.
-const patience = 10 * time.Second
+// vmWaitTimeout is how long an event waits for a VM in which another tenant is running.
+const vmWaitTimeout = 10 * time.Second
 
 // loadCPU is how long the top level of a script may execute.
 const loadCPU = 5 * time.Second
 
-// A turn that has executed for longTurn offers its processor to other threads every yieldEvery.
+// A turn that has run for longTurn yields its processor to other threads every yieldEvery.
 const (
 	longTurn   = 50 * time.Millisecond
 	yieldEvery = 500 * time.Microsecond
 )
 
-// Errors of turns, as callers see them.
+// Errors that end or prevent a turn.
 var (
-	// ErrCPU ends an event that has executed for as long as it may.
+	// ErrCPU reports that a handler has exceeded its CPU limit.
 	ErrCPU = errors.New("Durable Object exceeded its CPU time limit and was reset.") //nolint:staticcheck,revive // the original's text
-	// ErrMemory ends an event that wanted more memory than its VM may have.
+	// ErrMemory reports that a VM has exceeded its memory limit.
 	ErrMemory = errors.New("Durable Object's isolate exceeded its memory limit and was reset.") //nolint:staticcheck,revive // likewise
-	// ErrBusy refuses an event whose VM had no time for it.
-	ErrBusy = fmt.Errorf("%w: other objects of its VM compute", actor.ErrOverloaded)
+	// ErrBusy rejects an event that timed out waiting for its VM.
+	ErrBusy = fmt.Errorf("%w: the JavaScript VM is busy", actor.ErrOverloaded)
 )
 
-// turn is one entry into JavaScript: one handler, or one promise that is settled, and all
-// that follows from it without a wait. Only the goroutine that holds the VM knows it.
+// A turn is one entry into JavaScript: a handler call or the completion of an operation, with all
+// microtasks that follow. Only the goroutine that holds the VM may access it.
 type turn struct {
 	vm      *vm
-	party   party           // nil while the script is evaluated
-	scope   *scope          // of the running code; nil without a party
-	account *account        // of the party
+	tenant  tenant             // nil while the script is evaluated
+	scope   *continuationScope // of the running code; nil without a tenant
+	usage   *usage
 	ctx     context.Context // of the event that holds the gate
-	began   time.Duration   // by the VM's clock of execution
-	limit   time.Duration   // of the account's time
-	yielded time.Duration   // when it last offered its processor, by the VM's clock
+	began   time.Duration   // in the VM's CPU time
+	limit   time.Duration   // for usage.cpu
+	yielded time.Duration   // the VM's CPU time at the last yield
 	ended   error           // why it was interrupted
 
-	emitted   []func(error)  // see host.Emit
-	unhandled []engine.Value // reasons of rejections that nobody has listened to
+	emitted   []func(error)  // see webHost.Emit
+	unhandled []engine.Value // reasons of unhandled rejections
 
 	failedWrites []failedWrite
 	completed    []actor.Scope // invocations whose handlers have finished
@@ -57,7 +57,7 @@ type turn struct {
 // failedWrite is a storage write whose promise was rejected.
 type failedWrite struct {
 	reason engine.Value
-	scope  *scope
+	scope  *continuationScope
 }
 
 // errLostWrite resets an object that would otherwise carry on as if a write had succeeded.
@@ -83,25 +83,25 @@ func (t *turn) free() {
 	t.vm.js.SetOwner(nil)
 }
 
-// interrupt is the engine's question whether to end what runs. A turn that shares its processor with others that compute also ends
-// before the node would take its handler for stuck.
+// interrupt implements engine.Config.Interrupt. Besides the CPU limit it enforces a wall-clock
+// limit, so that a turn on a contended processor ends before the handler timeout.
 func (v *vm) interrupt() bool {
 	t := v.turn
 	switch {
 	case t == nil:
 		return false
-	case t.account.cpu+v.js.CPU()-t.began >= t.limit, t.party != nil && v.busyFor() >= v.script.cpu()+grace/2:
+	case t.usage.cpu+v.js.CPU()-t.began >= t.limit, t.tenant != nil && v.busyFor() >= v.script.cpu()+handlerGrace/2:
 		t.ended = ErrCPU
 	case t.ctx.Err() != nil:
 		t.ended = errEnded
-	case t.party != nil:
+	case t.tenant != nil:
 		t.yield()
 	}
 	return t.ended != nil
 }
 
-// yield keeps a long turn from delaying other processes. Places leave a processor free only if the node has the machine to
-// itself; where nodes share one, each thread that wakes would wait for the system to preempt a loop. See `make hogs`.
+// yield keeps a long turn from delaying other processes on the machine, whose threads would
+// otherwise wait for the kernel to preempt it. See `make hogs`.
 func (t *turn) yield() {
 	now := t.vm.js.CPU()
 	if now-t.began < longTurn || now-t.yielded < yieldEvery {
@@ -109,22 +109,21 @@ func (t *turn) yield() {
 	}
 	yieldThread()
 	t.yielded = t.vm.js.CPU()
-	t.began += t.yielded - now // the time of others is not the script's
+	t.began += t.yielded - now // not charged to the script
 }
 
-// do runs f, and the jobs that it leaves, as one turn. An error of f or of the engine that
-// is no exception of the script's has ended the turn. After ErrBusy f has not run.
-func (v *vm) do(ctx context.Context, p party, f func() error) error {
-	if err := v.enter(ctx, p); err != nil {
+// do runs f and the resulting microtasks as one turn. After ErrBusy, f has not run.
+func (v *vm) do(ctx context.Context, p tenant, f func() error) error {
+	if err := v.acquire(ctx, p); err != nil {
 		return err
 	}
-	worn := v.js.Condemned()
-	defer v.leave(worn)
-	t := &turn{vm: v, party: p, ctx: ctx, began: v.js.CPU(), limit: v.script.cpu()}
+	exhausted := v.js.Condemned()
+	defer v.release(exhausted)
+	t := &turn{vm: v, tenant: p, ctx: ctx, began: v.js.CPU(), limit: v.script.cpu()}
 	if p == nil {
-		t.account, t.limit = &account{event: "load"}, min(v.script.runtime.cfg.CPU, loadCPU)
+		t.usage, t.limit = &usage{event: "load"}, min(v.script.runtime.cfg.CPU, loadCPU)
 	} else {
-		t.account, t.scope = p.books(), p.scope(ctx)
+		t.usage, t.scope = p.currentUsage(), p.scope(ctx)
 	}
 	v.turn = t
 	var err error
@@ -136,18 +135,18 @@ func (v *vm) do(ctx context.Context, p party, f func() error) error {
 			err = drained
 		}
 	})
-	t.account.cpu += v.js.CPU() - t.began
+	t.usage.cpu += v.js.CPU() - t.began
 	switch {
 	case t.ended != nil:
 		return t.ended
-	case errors.Is(err, engine.ErrMemory), worn == nil && errors.Is(v.js.Condemned(), engine.ErrMemory):
-		return ErrMemory // also if the script has caught it: nobody knows what it left undone
+	case errors.Is(err, engine.ErrMemory), exhausted == nil && errors.Is(v.js.Condemned(), engine.ErrMemory):
+		return ErrMemory // even if the script caught it: its state may be inconsistent
 	}
 	return err
 }
 
-// patiently tries a turn until it gets its VM. It is for what no caller could send again.
-func patiently(try func() error) error {
+// retryWhileBusy repeats try until it gets the VM. It is for events that no caller could retry.
+func retryWhileBusy(try func() error) error {
 	for {
 		if err := try(); !errors.Is(err, ErrBusy) {
 			return err
@@ -155,7 +154,8 @@ func patiently(try func() error) error {
 	}
 }
 
-// drain runs the jobs of the turn and reports its rejections, whose getters may leave more of both.
+// drain runs the turn's microtasks and reports unhandled rejections. It loops because reading a
+// rejection's reason may run getters.
 func (t *turn) drain() error {
 	for {
 		err := t.vm.js.Drain()
@@ -173,8 +173,8 @@ func (t *turn) drain() error {
 	}
 }
 
-// unhandled keeps the reason of a rejection until the end of the turn: it may be the
-// promise of a handler, which the runtime looks at itself.
+// unhandled keeps a rejection until the end of the turn, because it may belong to a handler's own
+// promise.
 func (v *vm) unhandled(reason engine.Value) {
 	if v.turn != nil {
 		v.turn.unhandled = append(v.turn.unhandled, reason.Dup())
@@ -193,18 +193,18 @@ func (t *turn) handled(reason engine.Value) {
 }
 
 func (t *turn) origin() Origin {
-	if t.party == nil {
+	if t.tenant == nil {
 		return t.vm.script.origin()
 	}
-	return t.party.origin()
+	return t.tenant.origin()
 }
 
-func (t *turn) log() *slog.Logger { return t.vm.script.runtime.log(t.origin(), t.account.event) }
+func (t *turn) log() *slog.Logger { return t.vm.script.runtime.log(t.origin(), t.usage.event) }
 
-// mayLog counts an entry of the log, and reports whether it is within the bound.
+// mayLog counts a log entry and reports whether it is within the limit.
 func (t *turn) mayLog() bool {
-	if t.account.lines++; t.account.lines == maxLines+1 {
-		t.log().Warn("the script has logged too much: the rest is dropped until its next event", "entries", maxLines)
+	if t.usage.lines++; t.usage.lines == maxLines+1 {
+		t.log().Warn("console output limit reached; dropping entries until the next event", "entries", maxLines)
 	}
-	return t.account.lines <= maxLines
+	return t.usage.lines <= maxLines
 }

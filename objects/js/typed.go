@@ -13,11 +13,12 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// Typed methods of Go and methods of JavaScript call each other in the form of the former: one argument and one result, as JSON.
+// Calls between Go and JavaScript use the format of Go's typed methods: one argument and one
+// result, as JSON.
 
 const typeJSON = "application/json"
 
-// typedRequest returns the call of a method of a class in Go.
+// typedRequest builds the request that calls a method of a Go class.
 func (v *vm) typedRequest(method string, args engine.Value) (*http.Request, error) {
 	if args.IsUndefined() {
 		return nil, engine.TypeError("A class in Go has no properties: call %s() as a method.", method)
@@ -38,21 +39,21 @@ func (v *vm) typedRequest(method string, args engine.Value) (*http.Request, erro
 	return http.NewRequestWithContext(context.Background(), http.MethodPost, address, strings.NewReader(body))
 }
 
-// typedResult returns what it has answered.
-func (v *vm) typedResult(a answer) (engine.Value, error) {
+// typedResult decodes the response of a Go method.
+func (v *vm) typedResult(a callResult) (engine.Value, error) {
 	if a.response.StatusCode == http.StatusOK {
 		return v.parseJSON(string(a.body.Bytes))
 	}
-	var told struct {
+	var remote struct {
 		Error *remoteError `json:"error"`
 	}
-	if json.Unmarshal(a.body.Bytes, &told) != nil || told.Error == nil {
-		told.Error = &remoteError{Message: fmt.Sprintf("The object answered with status %d: is this one of its methods?", a.response.StatusCode)}
+	if json.Unmarshal(a.body.Bytes, &remote) != nil || remote.Error == nil {
+		remote.Error = &remoteError{Message: fmt.Sprintf("The object responded with status %d. Check that its class has this method.", a.response.StatusCode)}
 	}
-	return engine.Undefined(), told.Error
+	return engine.Undefined(), remote.Error
 }
 
-// serveTyped answers a call by actor.Invoke.
+// serveTyped serves a call made by actor.Invoke.
 func (o *object) serveTyped(w http.ResponseWriter, r *http.Request, method string) {
 	var reply string
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRPC))
@@ -63,19 +64,19 @@ func (o *object) serveTyped(w http.ResponseWriter, r *http.Request, method strin
 			return err
 		})
 	}
-	switch refusal := refusalOf(err); {
-	case refusal != nil:
-		writeError(w, refusal)
+	switch rejection := rejectionOf(err); {
+	case rejection != nil:
+		writeError(w, rejection)
 	case err != nil:
 		failure := o.class.script.report(o.origin(), method, err)
 		writeError(w, &actor.Error{Status: http.StatusInternalServerError, Code: codeException, Message: failure.Message, ID: failure.ID})
 	default:
 		w.Header().Set("Content-Type", typeJSON)
-		_, _ = io.WriteString(w, reply) // it fails only if the caller has gone
+		_, _ = io.WriteString(w, reply)
 	}
 }
 
-// toJSON refuses what JSON would lose without a word, such as a Map.
+// toJSON encodes a value, and rejects types that JSON would silently lose, such as Map.
 func (v *vm) toJSON(value engine.Value) (string, error) {
 	text, err := v.classes.toJSON.Call(engine.Undefined(), value)
 	defer text.Free()

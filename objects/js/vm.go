@@ -14,66 +14,67 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// vm is one JavaScript heap with a script in it, and the objects or calls that live there.
-// Whoever has entered it may use the fields below lock.
+// vm is a JavaScript heap with an evaluated script and its tenants. The goroutine that has acquired
+// it may use the fields from js to counted.
 type vm struct {
 	script *Script
-	slot   *atomic.Pointer[vm] // from which new objects take it; empty once it is to be replaced
-	lock   chan struct{}       // one slot: taken by the turn that runs
-	busy   atomic.Int64        // when the turn that runs began, by Runtime.age; 0: none runs
+	slot   *atomic.Pointer[vm] // the pool entry; cleared when the VM retires
+	lock   chan struct{}       // held during a turn
+	busy   atomic.Int64        // the start of the current turn as Runtime.age, or 0
 
-	js      *engine.VM
-	web     *web.API
-	classes prelude
-	exports engine.Value
-	env     engine.Value
-	turn    *turn
-	last    int64 // the newest number of a party
-	counted int64 // the size of the heap, as the runtime knows it
+	js           *engine.VM
+	web          *web.API
+	classes      prelude
+	exports      engine.Value
+	env          engine.Value
+	turn         *turn
+	lastTenantID int64 // the last tenant ID issued
+	counted      int64 // the heap size last reported to the budget
 
-	mu      sync.Mutex // guards the following fields
-	members map[party]struct{}
-	over    bool     // nobody may join any more
-	left    []func() // that free what parties have left, before the next turn
+	mu       sync.Mutex // guards the following fields
+	tenants  map[tenant]struct{}
+	closing  bool     // no tenant may join
+	cleanups []func() // run before the next turn
 }
 
-// prelude has what prelude.js returns.
+// prelude holds the entry points that prelude.js returns.
 type prelude struct {
 	construct, serve, namespace, files, rpc, toJSON, parseJSON engine.Value
 
 	context, stub *engine.Mold
 }
 
-func (v *vm) nextNumber() int64 {
-	v.last++
-	return v.last
+func (v *vm) nextTenantID() int64 {
+	v.lastTenantID++
+	return v.lastTenantID
 }
 
-// enter takes the VM. A wait for others does not count as time of the party's event. Without a party there are no others yet.
-func (v *vm) enter(ctx context.Context, p party) error {
+// acquire locks the VM for a turn. Waiting does not count against the handler timeout. p may be nil
+// only while the VM loads.
+func (v *vm) acquire(ctx context.Context, p tenant) error {
 	select {
 	case v.lock <- struct{}{}:
 	default:
 		entered := false
-		if err := p.suspend(ctx, func() { entered = v.queue() }); err != nil {
+		if err := p.suspend(ctx, func() { entered = v.awaitLock() }); err != nil {
 			if entered {
 				<-v.lock
 			}
 			return err
 		}
 		if !entered {
-			v.condemnStuck()
+			v.terminateIfStuck()
 			return ErrBusy
 		}
 	}
 	v.busy.Store(int64(v.script.runtime.age()))
-	v.freeLeft()
+	v.runCleanups()
 	return nil
 }
 
-// queue waits for the VM, and reports whether it has got it.
-func (v *vm) queue() bool {
-	late := time.NewTimer(patience)
+// awaitLock reports whether it got the lock within vmWaitTimeout.
+func (v *vm) awaitLock() bool {
+	late := time.NewTimer(vmWaitTimeout)
 	defer late.Stop()
 	select {
 	case v.lock <- struct{}{}:
@@ -83,66 +84,67 @@ func (v *vm) queue() bool {
 	}
 }
 
-// tidy frees what parties have left, unless somebody uses the VM and will do so.
-func (v *vm) tidy() {
+// tryCleanup runs the queued cleanups unless a turn holds the VM.
+func (v *vm) tryCleanup() {
 	select {
 	case v.lock <- struct{}{}:
-		v.freeLeft() // of a closed VM that does nothing
+		v.runCleanups() // harmless in a closed VM
 		<-v.lock
 	default:
 	}
 }
 
-// leave lets the next turn in. It also runs when the goroutine ends, by State.Abort. worn is what was wrong with the VM
-// before the turn.
-func (v *vm) leave(worn error) {
+// release ends a turn. It also runs when State.Abort exits the goroutine. exhausted is the VM's
+// failure, if any, from before the turn.
+func (v *vm) release(exhausted error) {
 	rt, size := v.script.runtime, v.js.Memory()
-	changed := v.turn.party != nil && max(size-v.counted, v.counted-size) >= heapStep
+	changed := v.turn.tenant != nil && max(size-v.counted, v.counted-size) >= heapStep
 	if changed {
 		v.counted = size
 		rt.heaps.count(v, size)
 	}
-	loads, condemned := v.turn.party == nil, v.js.Condemned()
-	if errors.Is(condemned, engine.ErrBroken) && !loads { // before the next party can enter and take the blame
-		v.condemn(fmt.Errorf("the VM of the script has failed: %w", condemned), v.turn.party)
+	loads, condemned := v.turn.tenant == nil, v.js.Condemned()
+	if errors.Is(condemned, engine.ErrBroken) && !loads { // before the next tenant can enter and take the blame
+		v.terminate(fmt.Errorf("the VM of the script has failed: %w", condemned), v.turn.tenant)
 	}
 	v.turn.free()
 	v.turn = nil
 	v.busy.Store(0)
 	<-v.lock
 	switch {
-	case loads: // whoever loads closes it after an error
+	case loads: // newVM closes it after an error
 	case errors.Is(condemned, engine.ErrBroken):
-	case condemned != nil && worn == nil:
-		v.vacate()
+	case condemned != nil && exhausted == nil:
+		v.drain()
 	}
 	if changed {
 		rt.shed()
 	}
 }
 
-// retire has new parties live in another VM, and returns those that live here. The last of them closes it.
-func (v *vm) retire() []party {
+// retire removes the VM from the pool and returns its tenants. It closes when the last of them
+// leaves.
+func (v *vm) retire() []tenant {
 	v.slot.CompareAndSwap(v, nil)
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return slices.Collect(maps.Keys(v.members))
+	return slices.Collect(maps.Keys(v.tenants))
 }
 
-// vacate retires a VM that works, and has its objects move out when what they do is done.
-func (v *vm) vacate() {
+// drain retires a working VM and restarts its objects once their running handlers finish.
+func (v *vm) drain() {
 	for _, member := range v.retire() {
 		if o, ok := member.(*object); ok {
 			o.state.Renew()
 		} else {
-			time.AfterFunc(afterResponse, func() { member.fail(ErrMemory) }) // it may stream for ever
+			time.AfterFunc(waitUntilTimeout, func() { member.fail(ErrMemory) }) // it may stream forever
 		}
 	}
-	v.part(nil) // there may be nobody to close it
+	v.removeTenant(nil) // closes the VM if it is already empty
 }
 
-// condemn ends all parties of the VM except the culprit, which fails with the error of its turn.
-func (v *vm) condemn(cause error, culprit party) {
+// terminate ends all tenants of the VM except the culprit, which fails with the error of its turn.
+func (v *vm) terminate(cause error, culprit tenant) {
 	for _, member := range v.retire() {
 		if member != culprit {
 			member.fail(cause)
@@ -150,15 +152,15 @@ func (v *vm) condemn(cause error, culprit party) {
 	}
 }
 
-// condemnStuck condemns a VM whose turn goes on although it was told to end: a few of the
-// engine's own functions cannot be interrupted.
-func (v *vm) condemnStuck() {
-	if v.busyFor() > 2*v.script.cpu()+grace {
-		v.condemn(ErrCPU, nil)
+// terminateIfStuck terminates a VM whose turn has ignored its interrupt, as a few built-in
+// functions do.
+func (v *vm) terminateIfStuck() {
+	if v.busyFor() > 2*v.script.cpu()+handlerGrace {
+		v.terminate(ErrCPU, nil)
 	}
 }
 
-// busyFor returns for how long the present turn has run, and 0 if there is none.
+// busyFor returns how long the current turn has run, or 0.
 func (v *vm) busyFor() time.Duration {
 	if began := v.busy.Load(); began != 0 {
 		return v.script.runtime.age() - time.Duration(began)
@@ -166,48 +168,48 @@ func (v *vm) busyFor() time.Duration {
 	return 0
 }
 
-// join has a party live here until it parts. It reports false if the VM is about to be closed.
-func (v *vm) join(p party) bool {
+// addTenant reports false if the VM is about to close.
+func (v *vm) addTenant(p tenant) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if !v.over {
-		v.members[p] = struct{}{}
+	if !v.closing {
+		v.tenants[p] = struct{}{}
 	}
-	return !v.over
+	return !v.closing
 }
 
-// part notes that a party has ended. A VM that gets no new ones is closed after the last.
-func (v *vm) part(p party) {
+// removeTenant closes a retired VM after its last tenant.
+func (v *vm) removeTenant(p tenant) {
 	v.mu.Lock()
-	delete(v.members, p)
-	v.over = v.over || len(v.members) == 0 && v.slot.Load() != v
-	over, untidy := v.over, len(v.left) > 0
+	delete(v.tenants, p)
+	v.closing = v.closing || len(v.tenants) == 0 && v.slot.Load() != v
+	over, dirty := v.closing, len(v.cleanups) > 0
 	v.mu.Unlock()
 	if over {
 		v.script.discard(v)
-	} else if untidy {
-		v.tidy()
+	} else if dirty {
+		v.tryCleanup()
 	}
 }
 
-// later has f run when the VM is next used. It may only free values.
-func (v *vm) later(f func()) {
+// deferCleanup runs f, which may only free values, when the VM is next acquired.
+func (v *vm) deferCleanup(f func()) {
 	v.mu.Lock()
-	v.left = append(v.left, f)
+	v.cleanups = append(v.cleanups, f)
 	v.mu.Unlock()
 }
 
-func (v *vm) freeLeft() {
+func (v *vm) runCleanups() {
 	v.mu.Lock()
-	left := v.left
-	v.left = nil
+	left := v.cleanups
+	v.cleanups = nil
 	v.mu.Unlock()
 	for _, f := range left {
 		f()
 	}
 }
 
-// close ends a VM in which nothing lives any more.
+// close frees a VM without tenants.
 func (v *vm) close() {
 	v.lock <- struct{}{}
 	defer func() { <-v.lock }()
@@ -223,7 +225,7 @@ func (s *Script) newVM(slot *atomic.Pointer[vm]) (*vm, error) {
 	if s.runtime.heaps.full() {
 		return nil, errHeaps
 	}
-	v := &vm{script: s, slot: slot, lock: make(chan struct{}, 1), members: make(map[party]struct{})}
+	v := &vm{script: s, slot: slot, lock: make(chan struct{}, 1), tenants: make(map[tenant]struct{})}
 	var err error
 	v.js, err = engine.New(engine.Config{
 		MemoryLimit: s.runtime.cfg.MemoryBytes, Places: s.runtime.places,

@@ -13,15 +13,15 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
-// wholeRequest is the length up to which a client's body is read before the Worker runs.
-const wholeRequest = 16 << 10
+// maxBufferedBody is the largest request body that is read before the Worker runs.
+const maxBufferedBody = 16 << 10
 
-// ServeWorker answers a request by the Worker: the script's default export. The values of the request's context go with
-// the calls of objects, so that a client's request for a WebSocket can be passed on.
+// ServeWorker serves a request with the script's default export. Object calls inherit the values of
+// the request's context, so that a WebSocket upgrade can be passed on.
 //
 // An Idempotency-Key of the request covers each object call that the Worker makes. If the key is
-// malformed, or the Worker fails after such a call has failed, ServeWorker writes nothing and returns
-// that error of package actor, for the caller to report.
+// malformed, or the Worker fails after such a call has failed, ServeWorker writes nothing and
+// returns that error for the caller to report.
 func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects Objects) error {
 	keyed, err := newIdempotentCalls(r)
 	if err != nil {
@@ -30,7 +30,7 @@ func (s *Script) ServeWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	switch err := s.serveWorker(w, r, objects, keyed); {
 	case err == nil:
 	case r.Context().Err() != nil:
-		panic(http.ErrAbortHandler) // the client has left, which is nobody's fault
+		panic(http.ErrAbortHandler) // the client has left
 	case keyed.err() != nil:
 		return keyed.err()
 	default:
@@ -44,8 +44,8 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	if err != nil {
 		return err
 	}
-	c := &invocation{objects: objects, keyed: keyed, open: 1} // its first turn
-	c.own.party = c
+	c := &workerRequest{objects: objects, keyed: keyed, open: 1} // its first turn
+	c.own.tenant = c
 	c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(r.Context()))
 	s.background.Add(1)
 	if err := s.join(s.workerSlot(), c, &c.vm); err != nil {
@@ -59,13 +59,13 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 		answered(web.ErrAnswered)
 		c.linger(left)
 	}()
-	response, err := c.respond(incoming(client, r, stampClient(r), body))
+	response, err := c.respond(incoming(client, r, setClientHeaders(r), body))
 	if err != nil {
 		return err
 	}
 	if response.Status == http.StatusInternalServerError && keyed.err() != nil { // frameworks turn every exception into 500
 		if response.Body.Stream != nil {
-			_ = response.Body.Stream.Close() // it is not sent
+			_ = response.Body.Stream.Close()
 		}
 		return keyed.err()
 	}
@@ -76,8 +76,8 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	return nil
 }
 
-// workerSlot returns where the next call of the Worker runs: in the first VM that is free, which keeps few heaps in the
-// processor's cache, or else in the one whose turn began last, so not behind one that computes for long.
+// workerSlot chooses the VM for a Worker request: the first idle one, which keeps few heaps in the
+// CPU cache, or else the one whose turn started last.
 func (s *Script) workerSlot() (slot *atomic.Pointer[vm]) {
 	var latest int64
 	for i := range s.workers {
@@ -96,10 +96,10 @@ func (s *Script) workerSlot() (slot *atomic.Pointer[vm]) {
 }
 
 // respond runs the handler and waits for its response.
-func (c *invocation) respond(request *web.Request) (*web.Response, error) {
+func (c *workerRequest) respond(request *web.Request) (*web.Response, error) {
 	var response *web.Response
 	err := c.vm.do(c.ctx, c, func() error {
-		c.account = account{number: c.vm.nextNumber(), event: fetchMethod}
+		c.usage = usage{tenantID: c.vm.nextTenantID(), event: fetchMethod}
 		return c.fetch(request, func(value engine.Value, err error) {
 			if err == nil {
 				response, err = c.vm.web.ReadResponse(value)
@@ -129,9 +129,9 @@ func (c *invocation) respond(request *web.Request) (*web.Response, error) {
 }
 
 // fetch calls the default export, an object or a class with a method fetch. It runs in a turn.
-func (c *invocation) fetch(incoming *web.Request, settled settled) error {
+func (c *workerRequest) fetch(incoming *web.Request, settled settleFunc) error {
 	v := c.vm
-	about, err := v.classes.context.New(engine.Number(float64(c.account.number)))
+	about, err := v.classes.context.New(engine.Number(float64(c.usage.tenantID)))
 	if err != nil {
 		return err
 	}
@@ -144,15 +144,16 @@ func (c *invocation) fetch(incoming *web.Request, settled settled) error {
 	return v.call(v.classes.serve, engine.Undefined(), []engine.Value{v.exports, request, v.env, about}, settled)
 }
 
-// stampClient sets the headers by which programs tell their clients apart, so that no client can choose them, and returns
-// the scheme of the request. The door has put the client of a trusted proxy into RemoteAddr.
-func stampClient(r *http.Request) (scheme string) {
+// setClientHeaders overwrites the client address headers, so that clients cannot forge them, and
+// returns the request's scheme. Behind a trusted reverse proxy, RemoteAddr already holds the real
+// client.
+func setClientHeaders(r *http.Request) (scheme string) {
 	address, _, _ := net.SplitHostPort(r.RemoteAddr)
 	scheme = "http"
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
 		scheme = "https"
 	}
-	if address == "" { // a class in Go calls
+	if address == "" { // the caller is a Go class
 		return scheme
 	}
 	r.Header["Cf-Connecting-Ip"] = []string{address}
@@ -161,9 +162,9 @@ func stampClient(r *http.Request) (scheme string) {
 	return scheme
 }
 
-// clientBodyOf reads a short body, and leaves any other to whoever wants it.
+// clientBodyOf buffers a short request body and streams any other.
 func clientBodyOf(r *http.Request) (web.Body, error) {
-	if r.ContentLength < 0 || r.ContentLength > wholeRequest {
+	if r.ContentLength < 0 || r.ContentLength > maxBufferedBody {
 		return web.Body{Stream: &clientBody{io.NopCloser(r.Body), r.ContentLength}}, nil
 	}
 	whole := make([]byte, r.ContentLength)
@@ -173,9 +174,9 @@ func clientBodyOf(r *http.Request) (web.Body, error) {
 	return web.Body{Bytes: whole}, nil
 }
 
-// clientBody is a body on its way from a client. Passed on to an object, it keeps its length.
+// clientBody is a streamed request body that keeps its length when it is passed to an object.
 type clientBody struct {
 	io.ReadCloser
 
-	length int64 // -1: unknown
+	length int64 // -1 if unknown
 }

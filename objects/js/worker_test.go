@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// ask returns what the Worker answers.
-func ask(t *testing.T, script *Script, path string) string {
+// workerResponse returns the body of the Worker's response.
+func workerResponse(t *testing.T, script *Script, path string) string {
 	t.Helper()
 	w := httptest.NewRecorder()
 	script.ServeWorker(w, httptest.NewRequestWithContext(t.Context(), "GET", path, nil), nil)
@@ -30,14 +30,14 @@ func TestHungWorkersEnd(t *testing.T) {
 			return new Response(circle);
 		} }`)
 		for _, path := range []string{"/plain", "/circle", "/later"} {
-			if got := ask(t, script, path); !strings.Contains(got, "had hung") {
+			if got := workerResponse(t, script, path); !strings.Contains(got, "had hung") {
 				t.Errorf("%s = %q", path, got)
 			}
 		}
 	})
 }
 
-// What is given to waitUntil outlives the client, but not its 30 s.
+// Promises passed to waitUntil outlive the client, for up to 30 s.
 func TestWaitUntilOfAWorker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		script := load(t, Config{}, `const seen = [], never = new Promise(() => {});
@@ -54,7 +54,7 @@ func TestWaitUntilOfAWorker(t *testing.T) {
 			t.Error("a client that left was answered")
 		}
 		time.Sleep(time.Minute)
-		if got := ask(t, script, "/seen"); got != "left,20" {
+		if got := workerResponse(t, script, "/seen"); got != "left,20" {
 			t.Errorf("the Worker has seen %q, want left,20", got)
 		}
 		script.Close() // it would wait for an invocation that is not over
@@ -86,7 +86,7 @@ func TestWorker(t *testing.T) {
 }
 
 // A client that leaves while the Worker waits is no error of the Worker's.
-func TestAClientLeavesAWorker(t *testing.T) {
+func TestWorkerClientDisconnect(t *testing.T) {
 	var log bytes.Buffer
 	runtime := New(Config{VMs: 1, Workers: 1, Log: slog.New(slog.NewTextHandler(&log, nil))})
 	defer runtime.Close()

@@ -2,5 +2,5 @@
 
 package js
 
-// yieldThread leaves it to the system to share its processors.
+// yieldThread does nothing on this platform.
 func yieldThread() {}
