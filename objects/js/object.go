@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"sync"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -214,3 +216,279 @@ var _ interface {
 
 // milliseconds converts a time to a JavaScript timestamp.
 func milliseconds(t time.Time) engine.Value { return engine.Number(float64(t.UnixMilli())) }
+
+// handlerGrace is added to the CPU limit to get the handler timeout.
+const handlerGrace = 5 * time.Second
+
+// objectBytes estimates the memory of an instance, without the fields that its class adds.
+const objectBytes = 8 << 10
+
+// class is a class that the script exports.
+type class struct {
+	script *Script
+	name   string
+	number int  // index into Script.targets
+	ownVM  bool // each object has a VM of its own
+
+	privateTables []string
+}
+
+func (c *class) actorClass(idName string) actor.Class {
+	return actor.Class{
+		IDName: idName, HandlerTimeout: c.script.cpu() + handlerGrace, MemoryBytes: objectBytes, PrivateTables: c.privateTables,
+		New: func(ctx context.Context, state *actor.State) (http.Handler, error) { return c.start(ctx, state) },
+	}
+}
+
+// start runs the constructor. Critical sections that the constructor opens finish before the first
+// event.
+func (c *class) start(ctx context.Context, state *actor.State) (*object, error) {
+	o := &object{class: c, state: state, operations: newOperationSet()}
+	if heaps := &c.script.runtime.heaps; heaps.full() {
+		if err := state.Suspend(ctx, func() { heaps.awaitRoom(ctx) }); err != nil {
+			return nil, err
+		}
+	}
+	if err := c.script.assignVM(o, state.ID()); err != nil {
+		return nil, err
+	}
+	started := false
+	defer func() {
+		if !started { // also after abort(), which does not return
+			o.End(nil)
+		}
+	}()
+	const event = "constructor"
+	err := o.run(ctx, func() (err error) {
+		o.usage = usage{tenantID: o.vm.nextTenantID(), event: event}
+		o.this, err = o.construct()
+		return err
+	})
+	if err != nil {
+		state.Break(o.class.script.reset(o.origin(), event, err)) // unlike a returned error, this tells callers the message
+		return nil, errEnded
+	}
+	started = true
+	return o, nil
+}
+
+func (o *object) construct() (engine.Value, error) {
+	v := o.vm
+	constructor, err := v.exports.Get(o.class.name)
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	defer constructor.Free()
+	name := engine.Undefined()
+	if text := o.state.Name(); text != "" {
+		name = v.js.String(text)
+		defer name.Free()
+	}
+	id := v.js.String(o.state.ID().String())
+	defer id.Free()
+	return v.classes.construct.Call(
+		engine.Undefined(), constructor, engine.Number(float64(o.usage.tenantID)), id, name, engine.Number(float64(o.class.number)), v.env,
+	)
+}
+
+func gateFunctions() map[string]objectFunction {
+	return map[string]objectFunction{"abort": abort, "sync": synchronize}
+}
+
+// abort ends the activation and does not return. The engine unwinds the turn, uncatchably, before
+// the event's goroutine exits.
+func abort(o *object, args arguments) (engine.Value, error) {
+	reason := "Application called abort() to reset Durable Object."
+	if !args.at(0).IsUndefined() {
+		reason = args.at(0).Text()
+	}
+	o.state.Abort(o.vm.turn.ctx, actor.AbortOptions{Reason: errors.New(reason), DropAlarm: !args.at(1).Truth()})
+	return engine.Undefined(), nil
+}
+
+// waitUntil keeps a tenant alive until a promise is settled. It takes the tenant's ID, or undefined
+// for the current tenant, and the promise.
+func (v *vm) waitUntil(args arguments) (engine.Value, error) {
+	if v.turn == nil || v.turn.tenant == nil {
+		return engine.Undefined(), &engine.Error{Name: "Error", Message: globalScopeMessage}
+	}
+	p := v.turn.tenant
+	if !args.at(0).IsUndefined() && args.at(0).Int() != p.currentUsage().tenantID {
+		return engine.Undefined(), &engine.Error{Name: "Error", Message: foreignIOMessage}
+	}
+	release, err := p.hold(v.turn.ctx)
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	return engine.Undefined(), args.at(1).Watch(func(state engine.PromiseState, reason engine.Value) {
+		if state == engine.Rejected && v.turn.mayLog() {
+			v.script.report(p.origin(), "waitUntil", thrown(reason))
+		}
+		release()
+	})
+}
+
+// synchronize returns a promise that is fulfilled when all earlier writes have committed.
+func synchronize(o *object, _ arguments) (engine.Value, error) {
+	work, err := o.begin(o.vm.turn.ctx, "sync()")
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	promise, resolve, reject := o.vm.js.Promise()
+	reject.Free()
+	err = o.state.Storage().OnSync(o.vm.turn.ctx, func(error) { // an error ends the activation
+		work.Resume(func(ended error) {
+			if ended == nil {
+				done, _ := resolve.Call(engine.Undefined()) // cannot throw
+				done.Free()
+			}
+			resolve.Free()
+		})
+	})
+	if err != nil {
+		work.Drop()
+		free([]engine.Value{promise, resolve})
+	}
+	return promise, err
+}
+
+// emit passes the turn's stream chunks to the output gate.
+func (o *object) emit() {
+	t := o.vm.turn
+	if len(t.emitted) == 0 {
+		return
+	}
+	all := t.emitted
+	release := func(err error) {
+		for _, f := range all {
+			f(err)
+		}
+	}
+	if err := o.state.Storage().Emit(t.ctx, release); err != nil {
+		release(err)
+	}
+}
+
+// hungMessage is the error of a handler whose promise can never be settled.
+const hungMessage = "The Workers runtime canceled this request because it detected that your Workers' code had hung and would never " +
+	"generate a response. Refer to: https://developers.cloudflare.com/workers/observability/errors/"
+
+// hungAfter is how long a handler waits without pending work before the VM checks whether it hangs.
+const hungAfter = 100 * time.Millisecond
+
+// checkHung schedules a garbage collection if handlers are waiting and no work is pending. A
+// promise that is collected can never be settled. Handlers that wait for a later event, such as
+// long polls, are unaffected.
+func (o *object) checkHung(ctx context.Context) {
+	if o.waiting == 0 || o.hungCheckScheduled || o.operations.busy() {
+		return
+	}
+	pending, err := o.state.Pending(ctx)
+	if err != nil {
+		return // an object with that much pending work does not hang
+	}
+	o.hungCheckScheduled = true
+	time.AfterFunc(hungAfter, func() {
+		pending.Resume(func(ctx context.Context) {
+			o.hungCheckScheduled = false
+			if o.waiting > 0 && !o.operations.busy() {
+				_ = o.run(ctx, func() error { o.vm.js.CollectGarbage(); return nil }) // runs no JavaScript
+			}
+		})
+	})
+}
+
+// settleFunc receives a handler's result or exception, once, in the turn that produces it. It
+// borrows the value.
+type settleFunc func(value engine.Value, err error)
+
+// handlerResult passes the end of a handler from a turn to the goroutine that waits for it.
+type handlerResult struct {
+	mu      sync.Mutex // guards the following fields
+	settled bool
+	err     error  // fixed once settled
+	wake    func() // nil until a goroutine waits
+}
+
+// settle sets the result. Only the first call has an effect.
+func (c *handlerResult) settle(err error) {
+	c.mu.Lock()
+	wake := c.wake
+	if c.wake = nil; !c.settled {
+		c.settled, c.err = true, err
+	}
+	c.mu.Unlock()
+	if wake != nil {
+		wake()
+	}
+}
+
+func (c *handlerResult) isSettled() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.settled
+}
+
+// notify calls wake as soon as the result is set.
+func (c *handlerResult) notify(wake func()) {
+	c.mu.Lock()
+	settled := c.settled
+	if !settled {
+		c.wake = wake
+	}
+	c.mu.Unlock()
+	if settled {
+		wake()
+	}
+}
+
+// call calls a handler and passes its eventual result to settled.
+func (v *vm) call(function, this engine.Value, args []engine.Value, settled settleFunc) error {
+	promise, err := function.Call(this, args...)
+	if exception, ok := errors.AsType[*engine.Exception](err); ok {
+		settled(engine.Undefined(), thrown(exception.Value()))
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return v.await(promise, settled)
+}
+
+// await passes the eventual result of a promise to settled, and frees the promise. Any other value
+// is passed as it is.
+func (v *vm) await(promise engine.Value, settled settleFunc) error {
+	defer promise.Free()
+	own := v.turn.scope
+	if err := v.js.Drain(); err != nil {
+		return err
+	}
+	v.turn.enter(own) // the jobs may have belonged to other invocations
+	v.js.SetOwner(v.turn.owner())
+	state, value := promise.State()
+	defer value.Free()
+	switch state {
+	case engine.NoPromise:
+		settled(promise, nil)
+	case engine.Fulfilled:
+		settled(value, nil)
+	case engine.Rejected:
+		v.turn.handled(value)
+		settled(engine.Undefined(), thrown(value))
+	case engine.Pending:
+		return promise.Watch(settled.watch)
+	}
+	return nil
+}
+
+// watch adapts s to engine.Value.Watch.
+func (s settleFunc) watch(state engine.PromiseState, value engine.Value) {
+	switch state {
+	case engine.Fulfilled:
+		s(value, nil)
+	case engine.Rejected:
+		s(engine.Undefined(), thrown(value))
+	default:
+		s(engine.Undefined(), &thrownError{Name: "Error", Message: hungMessage})
+	}
+}

@@ -1,9 +1,12 @@
 package js
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
@@ -261,3 +264,87 @@ func (*clientEnd) ReadyState() int { return stateOpen }
 
 // Protocol implements web.Socket.
 func (*clientEnd) Protocol() string { return "" }
+
+// socketTable has the WebSockets of an object, and keeps their JavaScript objects alive.
+type socketTable struct {
+	connected  map[actor.SocketID]*socket
+	connecting []*socket                        // accepted, but the upgrade is not complete
+	fetching   atomic.Int32                     // requests whose response may still connect one of them
+	outbound   map[*outboundSocket]engine.Value // accepted sockets to other objects
+}
+
+func (t *socketTable) add(s *socket) {
+	if t.connected == nil {
+		t.connected = make(map[actor.SocketID]*socket)
+	}
+	t.connected[s.live.ID()] = s
+}
+
+func (t *socketTable) stopConnecting(s *socket) {
+	t.connecting = slices.DeleteFunc(t.connecting, func(other *socket) bool { return other == s })
+}
+
+// dropUnconnected discards the sockets whose requests ended without an upgrade. They would
+// otherwise buffer every later broadcast.
+func (t *socketTable) dropUnconnected() {
+	for len(t.connecting) > 0 && t.fetching.Load() == 0 {
+		t.connecting[0].drop()
+	}
+}
+
+// upstream returns the socket to which a client's socket is proxied, or nil.
+func (t *socketTable) upstream(live *actor.Socket) *actor.ClientSocket {
+	if s := t.connected[live.ID()]; s != nil {
+		return s.upstream
+	}
+	return nil
+}
+
+func (t *socketTable) free() {
+	for _, s := range t.connected {
+		s.value.Free()
+	}
+	for _, s := range t.connecting {
+		s.value.Free()
+	}
+	for _, value := range t.outbound {
+		value.Free()
+	}
+}
+
+// sendBuffer coalesces consecutive sends of the same message, as in a broadcast loop, into one
+// frame per gateway. It is flushed before the turn's next output.
+type sendBuffer struct {
+	message actor.Message
+	to      []*actor.Socket
+	scope   *continuationScope // of the sender
+	round   int                // marks the sockets that are already in to
+}
+
+func (s *sendBuffer) add(to *socket, message actor.Message) error {
+	again := to.round == s.round // a repeated send must not be merged
+	if len(s.to) > 0 && (again || s.scope != to.vm.turn.scope || s.message.Kind != message.Kind || !bytes.Equal(s.message.Data, message.Data)) {
+		if err := s.flush(to.owner); err != nil {
+			return err
+		}
+	}
+	if len(s.to) == 0 {
+		s.message, s.scope = message, to.vm.turn.scope
+		s.round++
+	}
+	s.to, to.round = append(s.to, to.live), s.round
+	return nil
+}
+
+// flush sends the buffered message.
+func (s *sendBuffer) flush(o *object) error {
+	if len(s.to) == 0 {
+		return nil
+	}
+	to := s.to
+	t := o.vm.turn
+	defer t.enter(t.scope)
+	t.enter(s.scope)
+	s.to, s.scope = nil, nil
+	return hostError(o.state.Broadcast(o.vm.turn.ctx, s.message, actor.BroadcastOptions{Only: to}))
+}

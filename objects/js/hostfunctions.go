@@ -1,11 +1,16 @@
 package js
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
+	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
 
 // foreignIOMessage is thrown when an object uses the storage, socket or stub of another object,
@@ -133,3 +138,80 @@ func hostError(err error) error {
 	}
 	return err
 }
+
+// webHost implements web.Host by delegating to the tenant of the current turn.
+type webHost struct{ vm *vm }
+
+// Begin implements web.Host.
+func (h webHost) Begin(what string) (web.Work, error) {
+	t := h.vm.turn
+	if t == nil || t.tenant == nil {
+		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
+	}
+	return t.tenant.begin(t.ctx, what)
+}
+
+// Emit implements web.Host. An object's stream chunks are collected and pass the output gate
+// together at the end of the turn.
+func (h webHost) Emit(f func(err error)) {
+	if t := h.vm.turn; t != nil {
+		if _, gated := t.tenant.(*object); gated {
+			t.emitted = append(t.emitted, f)
+			return
+		}
+	}
+	f(nil)
+}
+
+// Log implements web.Host.
+func (h webHost) Log(level slog.Level, text string) {
+	if t := h.vm.turn; t != nil && t.mayLog() {
+		t.log().Log(t.ctx, level, text) //nolint:sloglint // the text is the program's
+	}
+}
+
+// Flag implements web.Host.
+func (h webHost) Flag(name string) bool { return h.vm.script.bundle.Has(name) }
+
+// Now implements web.Host.
+func (h webHost) Now() time.Time { return time.Now() }
+
+// Fetch implements web.Host.
+func (h webHost) Fetch() http.RoundTripper {
+	account := h.vm.turn.usage
+	if account.fetches == nil {
+		account.fetches = &fetchLimiter{transport: h.vm.script.runtime.cfg.Fetch, slots: make(chan struct{}, maxConcurrentFetches)}
+	}
+	return account.fetches
+}
+
+// fetchAsset serves a request to the assets binding from the bundle's static files.
+func (v *vm) fetchAsset(args arguments) (engine.Value, error) {
+	if v.turn == nil || v.turn.tenant == nil {
+		return engine.Undefined(), &engine.Error{Name: "Error", Message: globalScopeMessage}
+	}
+	r, err := v.fetchRequest(args.at(0), args.at(1))
+	if err != nil {
+		return engine.Undefined(), err
+	}
+	defer r.Body.Close()
+	w := responseBuffer{header: make(http.Header), status: http.StatusOK}
+	v.script.files.ServeHTTP(&w, r)
+	return v.web.NewResponse(&web.Response{Status: w.status, Header: w.header, Body: web.Body{Bytes: w.body.Bytes()}})
+}
+
+// responseBuffer is an http.ResponseWriter that collects the response in memory.
+type responseBuffer struct {
+	header http.Header
+	status int
+	body   bytes.Buffer
+}
+
+// Header implements http.ResponseWriter.
+func (k *responseBuffer) Header() http.Header { return k.header }
+
+// WriteHeader implements http.ResponseWriter.
+func (k *responseBuffer) WriteHeader(status int) { k.status = status }
+
+// Write implements http.ResponseWriter.
+func (k *responseBuffer) Write(p []byte) (int, error) { return k.body.Write(p) }
