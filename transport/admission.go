@@ -10,19 +10,17 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// bodiesPart is the part of the requests under way, one of so many, that may wait
-// for their bodies.
+// One in bodyQuotaDivisor in-flight requests may be waiting for its body.
 const bodiesPart = 4
 
-// admission bounds the requests under way, and knows when the last one has ended.
+// requestLimiter limits and tracks the requests in flight.
 type admission struct {
-	// Fixed after newAdmission.
 	ledger   *membudget.Ledger
 	events   *Events
 	requests *connlimit.Shares
-	bodies   *connlimit.Shares // those requests whose body has not come yet
+	bodies   *connlimit.Shares // requests whose body is still arriving
 
-	mu      sync.Mutex // guards stopped, and Add of running against Wait
+	mu      sync.Mutex // guards stopped, and orders running.Add before Wait
 	stopped bool
 	running sync.WaitGroup
 }
@@ -34,9 +32,9 @@ func newAdmission(requests int, l *membudget.Ledger, events *Events) *admission 
 	}
 }
 
-// enter takes a place for a request, and one for its body until that has come: those
-// who only say that they will send one cannot use up the places of the others. After nil
-// leave has to be called.
+// acquire reserves a slot for a request, and a second one until its body has arrived, so that
+// clients which withhold their bodies cannot occupy every slot. On success the caller must call
+// release.
 func (a *admission) enter(from netip.Addr, body *httpcall.Body) error {
 	if err := a.requests.Take(from); err != nil {
 		return err
@@ -70,12 +68,12 @@ func (a *admission) leave(from netip.Addr) {
 	a.running.Done()
 }
 
-// stop refuses requests from now on.
+// stop rejects all further requests.
 func (a *admission) stop() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.stopped = true
 }
 
-// wait returns when no request is under way any more. It is called after stop.
+// wait blocks until no request is in flight. It must be called after stop.
 func (a *admission) wait() { a.running.Wait() }

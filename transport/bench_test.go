@@ -15,13 +15,10 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-// fanoutSockets is the size of the room of BenchmarkFanout.
 const fanoutSockets = 2000
 
-// BenchmarkFanout compares one broadcast with a bare loop that writes the same
-// frame to the same number of connections. Both are timed from the first write
-// until every client has the whole frame, in turn, in one run; share is the bare
-// loop's time over the gateway's.
+// BenchmarkFanout compares a broadcast with a bare loop that writes the same frame to as many
+// connections. The share metric is the loop's time divided by the gateway's.
 func BenchmarkFanout(b *testing.B) {
 	s := &script{}
 	x := newSite(b, s, loopback, ServerConfig{}, gateway.Config{PingInterval: time.Hour}, Events{})
@@ -77,9 +74,7 @@ func BenchmarkFanout(b *testing.B) {
 	closeAll(far)
 }
 
-// BenchmarkIdleSocket measures the memory of an idle socket: heap and stacks
-// that 1,000 more of them need, without what their clients' ends need, which are
-// in the same process.
+// BenchmarkIdleSocket measures the heap and stack of an idle socket, excluding the client's end.
 func BenchmarkIdleSocket(b *testing.B) {
 	const sockets = 1000
 	s := &script{}
@@ -107,14 +102,14 @@ func BenchmarkIdleSocket(b *testing.B) {
 
 func memoryInUse() int64 {
 	for range 3 {
-		runtime.GC() // pools need two to be empty
+		runtime.GC() // emptying a sync.Pool takes two cycles
 	}
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc + m.StackInuse)
 }
 
-// openRaw opens a WebSocket and returns the bare connection behind the handshake.
+// openRaw completes a WebSocket handshake and returns the raw connection.
 func openRaw(b *testing.B, x *site, path string) net.Conn {
 	b.Helper()
 	c, br := x.raw(b, fmt.Sprintf("GET %s HTTP/1.1\r\nHost: n\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"+

@@ -14,19 +14,18 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// streamedBodyBytes is the size from which on a body of known length is not read
-// whole before the object runs, so that the object may answer while it arrives.
+// streamedBodyBytes is the size above which a body is streamed to the object instead of buffered.
 const streamedBodyBytes = 1 << 20
 
-// clientCall is a client's request on its way through the door.
+// clientRequest is the state of one request on the public listener.
 type clientCall struct {
 	httpcall.Answer
 
 	server  *Server
-	request *http.Request // as it came
-	class   string        // "" until it is known that there is one of that name
-	problem string        // code of the error that the runtime answered with; "": it did not
-	program bool          // in front of the objects, which answers
+	request *http.Request // as received
+	class   string        // empty until the class is known to exist
+	problem string        // the runtime's error code, if it responded with an error
+	program bool          // a middleware handles the request
 }
 
 func (s *Server) newCall(w http.ResponseWriter, r *http.Request) *clientCall {
@@ -38,20 +37,18 @@ func (s *Server) newCall(w http.ResponseWriter, r *http.Request) *clientCall {
 	return c
 }
 
-// body bounds the request's body in size and in silence. Every body is bounded,
-// also that of a request which is refused, because net/http reads some of it
-// before it writes the answer.
+// body applies the size limit and stall timeout. Rejected requests need them too, because net/http
+// reads part of the body before it writes the response.
 func (s *Server) body(w http.ResponseWriter, r *http.Request) *httpcall.Body {
 	rc := http.NewResponseController(w)
 	if r.ContentLength < 0 || r.ContentLength > streamedBodyBytes {
-		// Otherwise net/http would read the body to its end before the first byte
-		// of the answer. Where it is not supported that is what happens.
+		// Without full duplex, net/http reads the whole body before it writes the response.
 		_ = rc.EnableFullDuplex()
 	}
 	return httpcall.NewBody(http.MaxBytesReader(w, r.Body, s.cfg.BodyBytes), rc, s.cfg.BodyStall, r.Trailer)
 }
 
-// Dress implements httpcall.Dresser.
+// FinishHeaders implements httpio.HeaderHook.
 func (c *clientCall) Dress(h http.Header) (last bool) {
 	if !c.program {
 		c.server.doorman.dress(h, c.request)
@@ -59,15 +56,13 @@ func (c *clientCall) Dress(h http.Header) (last bool) {
 	return c.server.farewell.isSaid()
 }
 
-// fail answers with an error.
 func (c *clientCall) fail(r *http.Request, err error) problem.Problem {
 	p := writeError(&c.Answer, r, c.server.log, c.server.refused, err)
 	c.problem = p.Code
 	return p
 }
 
-// serve finds out what a request is for and has it answered. After an error nothing has
-// been written.
+// serve routes and handles the request. If it returns an error, nothing has been written.
 func (c *clientCall) serve(r *http.Request) error {
 	s := c.server
 	if err := s.doorman.admit(r); err != nil {
@@ -107,7 +102,7 @@ func (c *clientCall) serve(r *http.Request) error {
 	return c.run(r, rt, ids)
 }
 
-// idsOf finds a class by its name, on this node or another.
+// lookupClass finds a class by name, on this node or a peer.
 func (s *Server) idsOf(ctx context.Context, class string) (record.IDSource, error) {
 	if ids, ok := s.dispatcher.IDs(class); ok {
 		return ids, nil
@@ -125,21 +120,20 @@ func (s *Server) idsOf(ctx context.Context, class string) (record.IDSource, erro
 	return record.IDSource{}, err
 }
 
-// newID answers POST /ids/{class}. The object exists from its first write on.
+// newID handles POST /ids/{class}. The object is created by its first write.
 func (c *clientCall) newID(r *http.Request, ids record.IDSource) error {
 	if r.Method != http.MethodPost {
 		return problem.ErrMethod
 	}
-	body, _ := json.Marshal(struct { // one string always marshals
+	body, _ := json.Marshal(struct { // cannot fail
 		ID string `json:"id"`
 	}{ids.Unique().String()})
 	c.Header().Set("Content-Type", "application/json")
 	c.WriteHeader(http.StatusCreated)
-	_, _ = c.Write(append(body, '\n')) // a client that has gone does not want it
+	_, _ = c.Write(append(body, '\n')) // fails only if the client is gone
 	return nil
 }
 
-// run brings a request to its object.
 func (c *clientCall) run(r *http.Request, rt route, ids record.IDSource) error {
 	s := c.server
 	target, err := rt.target(ids)
@@ -161,7 +155,6 @@ func (c *clientCall) run(r *http.Request, rt route, ids record.IDSource) error {
 	return c.conclude(r, err, "object", target.ID.String())
 }
 
-// pass has a program answer a request.
 func (c *clientCall) pass(r *http.Request, program http.Handler) (err error) {
 	if r.ContentLength > c.server.cfg.BodyBytes {
 		return problem.ErrBodyLarge
@@ -180,20 +173,20 @@ func (c *clientCall) pass(r *http.Request, program http.Handler) (err error) {
 	return c.conclude(r, err, "path", r.URL.Path)
 }
 
-// conclude returns the error with which the call is to be answered. What has begun to answer is cut off.
+// finish returns the error to respond with. If the response has already begun, it aborts it.
 func (c *clientCall) conclude(r *http.Request, err error, key, by string) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, actor.ErrCallerLeft):
-		panic(http.ErrAbortHandler) // else net/http would answer for the object
+		panic(http.ErrAbortHandler) // otherwise net/http would send a 200
 	case c.Status != 0:
-		c.server.log.ErrorContext(r.Context(), "answer cut off", key, by, "error", err)
+		c.server.log.ErrorContext(r.Context(), "response aborted", key, by, "error", err)
 		panic(http.ErrAbortHandler)
 	}
 	c.Switched = false
 	if c.Body != nil {
-		c.Body.Finish() // before the answer, which waits for a Read that is under way
+		c.Body.Finish() // a pending Read would block the response
 	}
 	return err
 }

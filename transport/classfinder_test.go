@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-// someClasses finds Room, whose IDs are those of a Hall, and says of others what err is.
+// fakeClassFinder finds the class Room, whose ID name is Hall, and returns err for all others.
 type someClasses struct{ err error }
 
 func (c *someClasses) Find(_ context.Context, class string) (record.IDSource, error) {
@@ -21,7 +21,7 @@ func (c *someClasses) Find(_ context.Context, class string) (record.IDSource, er
 	return record.IDSource{}, c.err
 }
 
-// The door sends calls of a class on that only another node has, and never answers 404 for it.
+// A class that only a peer has must not produce a 404.
 func TestTheDoorDoesNotDenyClasses(t *testing.T) {
 	others := &someClasses{err: actor.ErrUnknownClass}
 	var got record.Target
@@ -36,7 +36,7 @@ func TestTheDoorDoesNotDenyClasses(t *testing.T) {
 	}
 	if resp, body := x.do(t, "GET", "/objects/None/a/",
 		nil); resp.StatusCode != http.StatusNotFound || !strings.Contains(body, "unknown_class") {
-		t.Errorf("a call of nobody's class = %d %s, want 404 unknown_class", resp.StatusCode, body)
+		t.Errorf("unknown class = %d %s, want 404 unknown_class", resp.StatusCode, body)
 	}
 	others.err = actor.ErrClassMissing
 	if resp, body := x.do(t, "GET", "/objects/None/a/",

@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
-// proxies are the addresses of those whose word on the client counts.
+// trustedProxies lists the reverse proxies whose forwarding headers are believed.
 type proxies []netip.Prefix
 
-// newProxies takes networks as in 10.0.0.0/8, and single addresses.
+// parseTrustedProxies parses CIDR ranges and IP addresses.
 func newProxies(networks []string) (p proxies, _ error) {
 	var errs []error
 	for _, text := range networks {
@@ -24,7 +24,7 @@ func newProxies(networks []string) (p proxies, _ error) {
 			network, err = netip.PrefixFrom(ip, ip.BitLen()), nil
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("transport: trusted proxy %q: want a network as in 10.0.0.0/8, or an address", text))
+			errs = append(errs, fmt.Errorf("transport: trusted proxy %q: want an IP address or a CIDR range such as 10.0.0.0/8", text))
 		}
 		p = append(p, network.Masked())
 	}
@@ -40,12 +40,11 @@ func (p proxies) include(ip netip.Addr) bool {
 	return false
 }
 
-// client returns the address that the last of the proxies which a request came
-// through saw: whatever stands before it the client may have made up. It is the
-// zero value if they do not tell.
+// clientIP returns the rightmost forwarded address that is not a trusted proxy, or the zero value.
+// Addresses further left may be forged.
 //
-// Of X-Forwarded-For and Forwarded the first counts if it is there. Most proxies
-// write it, and pass on a Forwarded that the client sent.
+// X-Forwarded-For takes precedence, because most proxies set it and pass a client's Forwarded
+// header through unchanged.
 func (p proxies) client(h http.Header) netip.Addr {
 	hops, read := h["X-Forwarded-For"], connlimit.ParseAddress
 	if len(hops) == 0 {
@@ -78,8 +77,7 @@ func parseForwarded(hop string) netip.Addr {
 	return netip.Addr{}
 }
 
-// named returns the request as one of the client for which a trusted proxy has sent
-// it, or as it is.
+// withClientIP attributes a request from a trusted proxy to the original client.
 func (p proxies) named(r *http.Request) *http.Request {
 	if len(p) == 0 || !p.include(connlimit.ParseAddress(r.RemoteAddr)) {
 		return r
@@ -89,6 +87,6 @@ func (p proxies) named(r *http.Request) *http.Request {
 		return r
 	}
 	r = r.WithContext(actor.WithClient(r.Context(), connlimit.ClientAddress(ip)))
-	r.RemoteAddr = netip.AddrPortFrom(ip, 0).String() // nobody tells the port
+	r.RemoteAddr = netip.AddrPortFrom(ip, 0).String() // the port is unknown
 	return r
 }

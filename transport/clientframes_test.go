@@ -16,11 +16,11 @@ import (
 const handshakeHead = "GET " + lobbyPath + " HTTP/1.1\r\nHost: n\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
 	"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
 
-// TestFramesBehindTheHandshake: a client that does not wait for the answer is served as any other.
+// A client may send frames before it has received the 101.
 func TestFramesBehindTheHandshake(t *testing.T) {
 	s := &script{}
 	x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
-	const messages = 10 // together more than a socket reads at once
+	const messages = 10 // exceeds the read buffer
 	frames := repeat(string(maskedFrame(0x81, repeat("x", 100))), messages) + string(maskedFrame(0x88, "\x03\xe8"))
 	_, br := x.raw(t, handshakeHead+frames)
 	resp, err := http.ReadResponse(br, nil)
@@ -33,8 +33,7 @@ func TestFramesBehindTheHandshake(t *testing.T) {
 	}
 }
 
-// FuzzClientFrames sends any bytes as a client's frames. The object gets what is a
-// message and hears of one end, whose code can be sent.
+// For any input, the object receives only valid messages and exactly one close with a valid code.
 func FuzzClientFrames(f *testing.F) {
 	s := &script{}
 	x := newSite(f, s, memory, ServerConfig{}, gateway.Config{MessageBytes: 5000}, Events{})

@@ -11,8 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-// A stopping gateway closes a few sockets as evenly as it closes many, and those
-// whose turn has not come go on as before.
+// Shutdown spreads out even a few closes, and each socket keeps working until it is closed.
 func TestCloseSpread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n, spread = 4, 40 * time.Second
@@ -47,7 +46,7 @@ func TestCloseSpread(t *testing.T) {
 		time.Sleep(spread / n / 2) // the first is closed
 		s.gateway.Deliver(lobby(), text("still here"))
 		for _, c := range clients {
-			// The one that is closed says nothing more.
+			// The closed socket sends nothing more.
 			_ = c.WriteMessage(websocket.TextMessage, []byte("I, too"))
 		}
 		synctest.Wait()
@@ -73,7 +72,7 @@ func TestCloseSpread(t *testing.T) {
 	})
 }
 
-// Nobody waits for the turns of clients that have gone by themselves.
+// Shutdown does not wait for sockets that are already closed.
 func TestCloseSpreadOfThoseWhoLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n, spread = 8, 80 * time.Second

@@ -11,71 +11,63 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
-// ServerConfig bounds what clients may cost. A zero field means its default.
+// ServerConfig configures the public listener. Zero values select the defaults.
 type ServerConfig struct {
-	// HeaderBytes bounds the request line and the headers; beyond it 431. Default 64 KiB.
+	// HeaderBytes limits the request line and headers (status 431). Default 64 KiB.
 	HeaderBytes int
-	// BodyBytes bounds a request body, streamed ones too; beyond it 413. Default 1 GiB.
+	// BodyBytes limits a request body, including a streamed one (status 413). Default 1 GiB.
 	BodyBytes int64
-	// Connections bounds open connections, sockets included; beyond it new ones
-	// are answered 503 and closed, or cut if there are very many. Default 65,536.
-	// More than the process may have open files helps nobody.
+	// Connections limits open connections, including WebSockets. Excess connections get a 503, or
+	// are simply closed during a flood. It should be below the open file limit. Default 65,536.
 	Connections int
-	// Requests bounds requests under way, whatever they wait for, sockets not
-	// included; beyond it 503 at once. A quarter of them may wait for their bodies.
-	// Default 16,384.
+	// Requests limits requests in flight, excluding WebSockets (status 503). A quarter of them may
+	// be waiting for their bodies. Default 16,384.
 	Requests int
-	// TrustedProxies are networks, as in 10.0.0.0/8, and addresses of proxies that
-	// tell in X-Forwarded-For or Forwarded for whom they ask. Default none: whoever
-	// has the connection is the client.
+	// TrustedProxies lists the IP addresses and CIDR ranges of reverse proxies that report the
+	// client IP in X-Forwarded-For or Forwarded. By default these headers are ignored.
 	TrustedProxies []string
 
-	// HeaderTimeout bounds the arrival of the headers. Default 10 s.
+	// HeaderTimeout limits the time to read the request headers. Default 10 s.
 	HeaderTimeout time.Duration
-	// IdleTimeout bounds how long a connection waits for its next request. Default 2 min.
+	// IdleTimeout limits how long a connection waits for its next request. Default 2 min.
 	IdleTimeout time.Duration
-	// BodyStall bounds how long a body may send nothing while somebody reads it; beyond it 408. Default 30 s.
+	// BodyStall limits how long a read of the body may wait for data (status 408). Default 30 s.
 	BodyStall time.Duration
-	// WriteStall bounds how long a client may take for the next 64 KiB of an
-	// answer or of frames; beyond it the connection is cut. Default 30 s.
+	// WriteStall is how long a client may take to read 64 KiB before its connection is closed.
+	// Default 30 s.
 	WriteStall time.Duration
-	// FarewellWait is how long a server that stops waits for clients with quiet
-	// connections to ask for something, so that it can tell them to go. Counts from
-	// SayFarewell on. Default 2 s.
+	// DrainWait is how long idle connections stay open after StartDrain. Default 2 s.
 	FarewellWait time.Duration
 
-	// Hosts lists the names under which clients are served, besides those of this
-	// machine and, if others can reach the listener, those that no stranger can have:
-	// "example.com", "*.example.com", or "*" for all.
+	// Hosts lists the allowed Host names: "example.com", "*.example.com" or "*". Loopback names are
+	// always allowed. So are IP addresses and private names, unless the listener is on loopback.
 	Hosts []string
-	// Origins lists the web origins ("https://app.example.com"), besides the
-	// server's own, whose pages may call objects, read their answers and open sockets;
-	// "*" allows all.
+	// Origins lists the other web origins, such as "https://app.example.com", whose pages may call
+	// objects and open WebSockets. "*" allows all.
 	Origins []string
-	// Home is what is told at / and /objects, and to who asks for a class that there is not.
+	// Index is the content of / and /objects.
 	Home Home
-	// Front returns the program that answers a client's request in place of an object; nil: none, and the
-	// path says which object does. It is asked once the request is let in. Pages of all origins may call the
-	// program: it answers preflights, and says who may read its answers. A request for a WebSocket can pass
-	// through the program to an object, see gateway.ServeThrough. Without Front there are no programs.
+	// Middleware, if set, returns a handler that serves the request, or nil to route it to an
+	// object by its path. The handler receives requests from all origins and is responsible for
+	// CORS. It can pass a WebSocket request on to an object; see [gateway.Gateway.ServeMiddleware].
 	Front func(r *http.Request) http.Handler
-	// Classes finds those that only other nodes have. nil: there are no other nodes.
+	// Classes finds classes that only peers have. It is nil on a single node.
 	Classes ClassFinder
 
 	Events Events
 
-	// Ledger counts what clients make the server hold. nil: one of its own.
+	// Budget is the node's memory budget. If nil, the server creates its own.
 	Ledger *membudget.Ledger
 }
 
-// ClassFinder finds classes that this node does not have; Classes is one.
+// ClassFinder finds classes that this node does not have. peers.Classes implements it.
 type ClassFinder interface {
-	// Find returns what makes and checks the IDs of a class. The error is
-	// actor.ErrUnknownClass only if no node that runs has it.
+	// Find returns the ID source of a class. It returns actor.ErrUnknownClass only if no running
+	// node has the class.
 	Find(ctx context.Context, class string) (record.IDSource, error)
 }
 
-// Validate fills in defaults and reports every mistake.
+// Validate fills in defaults and reports all invalid fields.
 func (c *ServerConfig) Validate() error {
 	c.Events = c.Events.orNothing()
 	connlimit.OwnLedger(&c.Ledger)

@@ -9,24 +9,23 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// A socket is heard although its gateway has lost a message to the same owner
-// before, and has had no socket of the object since.
+// A new socket works even if its stream was interrupted by an earlier socket's lost message.
 func TestSocketAfterALostMessageIsHeard(t *testing.T) {
-	for _, holder := range []string{"a", "b"} { // the owner's own, and another's
+	for _, holder := range []string{"a", "b"} { // local and remote gateway
 		t.Run(holder, func(t *testing.T) {
 			inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 				watcher := newMember(f.nodes["c"].open("r", ""))
 				one := f.nodes[holder].open("r", "")
 				f.lose(lostDropped)
 				say(t, one, "put one:0")
-				synctest.Wait() // it is lost, and the gateway looks for the owner in a moment
+				synctest.Wait() // the message is lost, and the stream is about to reattach
 				f.own("c")
 				f.lose(lostNot)
 				time.Sleep(time.Second)
 				one.Close()
 				time.Sleep(time.Second)
 				f.own("a")
-				time.Sleep(time.Second) // until all have heard of it
+				time.Sleep(time.Second) // let the close propagate
 				two := f.nodes[holder].open("r", "")
 				say(t, two, "put two:0")
 				time.Sleep(time.Minute)

@@ -5,10 +5,10 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-// Dispatcher runs events on objects, and knows the classes; forward.Router is one.
+// Dispatcher delivers requests and messages to objects. forward.Router implements it.
 type Dispatcher interface {
 	gateway.Dispatcher
 
-	// IDs returns what makes and checks the IDs of a class; false if there is no such class.
+	// IDs returns the ID source of a class, or false if the class is unknown.
 	IDs(class string) (record.IDSource, bool)
 }

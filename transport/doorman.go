@@ -14,18 +14,18 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// doorman looks at a request before anything is looked up or woken for it. Objects
-// ask nobody who they are, so it keeps out what a browser sends for pages of others:
-// they would act with the user's place in the network, and with the user's cookies.
+// browserPolicy checks a request's method, host and origin before any object is activated. It
+// prevents cross-site request forgery, in which a foreign page uses a visitor's network position
+// and cookies.
 type doorman struct {
 	hosts   hostNames
-	origins map[string]struct{} // trusted ones
+	origins map[string]struct{} // trusted origins
 	all     bool                // every origin is trusted
 	writes  *http.CrossOriginProtection
-	shares  *cors.Cors // nil: no other origin is trusted
+	shares  *cors.Cors // nil if no other origin is trusted
 }
 
-// corsMaxAge is how long browsers may remember a preflight, in seconds. They take no more.
+// corsMaxAge is the preflight cache time in seconds. Chromium allows no more.
 const corsMaxAge = 7200
 
 func newDoorman(cfg *ServerConfig) (*doorman, error) {
@@ -57,8 +57,8 @@ func newDoorman(cfg *ServerConfig) (*doorman, error) {
 			AllowedOrigins: origins,
 			AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
 			AllowedHeaders: []string{"*"},
-			ExposedHeaders: []string{"*", "Retry-After", "Idempotency-Replayed"}, // with credentials * is no wildcard
-			// Named pages may use the cookies of what stands in front.
+			ExposedHeaders: []string{"*", "Retry-After", "Idempotency-Replayed"}, // * is literal when credentials are allowed
+			// Listed origins may send cookies, for example to an authenticating proxy.
 			AllowCredentials:    !d.all,
 			AllowPrivateNetwork: true,
 			MaxAge:              corsMaxAge,
@@ -67,8 +67,7 @@ func newDoorman(cfg *ServerConfig) (*doorman, error) {
 	return d, nil
 }
 
-// admit returns why a request is refused. One that is let in has lost what only nodes
-// may say.
+// checkRequest validates the method and host, and strips the headers reserved for peers.
 func (d *doorman) admit(r *http.Request) error {
 	switch r.Method {
 	case http.MethodConnect, http.MethodTrace, "TRACK":
@@ -83,8 +82,7 @@ func (d *doorman) admit(r *http.Request) error {
 	return nil
 }
 
-// admitPage returns why a request for an object is refused because of the page that sent it. A
-// program in front of the objects is not asked for: it knows by itself whose pages may call it.
+// checkOrigin rejects a cross-origin request to an object. It does not apply to middleware.
 func (d *doorman) admitPage(r *http.Request) error {
 	if !d.all && !d.originAllowed(r) {
 		return problem.ErrOrigin
@@ -92,10 +90,9 @@ func (d *doorman) admitPage(r *http.Request) error {
 	return nil
 }
 
-// originAllowed reports whether a request comes from a page of this server, from one of
-// a trusted origin, or from no page. A page of anybody else may only lead its user here,
-// by a link: it may neither write nor have anything loaded or framed in silence, and
-// it opens no socket.
+// originAllowed reports whether a request is same-origin, from a trusted origin, or not from a
+// browser. Other sites may only link here; they may not write, embed a resource or open a
+// WebSocket.
 func (d *doorman) originAllowed(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
 	if _, ok := d.origins[strings.ToLower(origin)]; ok {
@@ -106,7 +103,7 @@ func (d *doorman) originAllowed(r *http.Request) bool {
 	}
 	switch r.Header.Get("Sec-Fetch-Site") {
 	case "same-origin", "none":
-		return true // the browser knows better than a comparison of hosts, which a proxy may have changed
+		return true // more reliable than Host, which a proxy may rewrite
 	case "cross-site":
 		wholePage := r.Header.Get("Sec-Fetch-Mode") == "navigate" && r.Header.Get("Sec-Fetch-Dest") == "document"
 		return wholePage || origin == "" && d.refersToTrusted(r)
@@ -114,8 +111,8 @@ func (d *doorman) originAllowed(r *http.Request) bool {
 	return origin == "" || isOwnOrigin(r, origin)
 }
 
-// refersToTrusted reports whether a trusted page loads what it does not read, such as
-// an image: that comes without Origin. No page can name another one as its referrer.
+// refersToTrusted reports whether the Referer is a trusted origin. Requests for embedded resources
+// have no Origin header, and a page cannot forge its Referer.
 func (d *doorman) refersToTrusted(r *http.Request) bool {
 	u, err := url.Parse(r.Referer())
 	if err != nil {
@@ -125,8 +122,8 @@ func (d *doorman) refersToTrusted(r *http.Request) bool {
 	return ok
 }
 
-// isOwnOrigin reports whether a page of that origin came from here. The scheme is
-// compared if it is known: a proxy that ends TLS may not tell.
+// isOwnOrigin reports whether origin is this server. It compares the scheme only if a proxy reports
+// it.
 func isOwnOrigin(r *http.Request, origin string) bool {
 	u, err := url.Parse(origin)
 	if err != nil || u.Host == "" || !strings.EqualFold(u.Host, r.Host) {
@@ -136,14 +133,13 @@ func isOwnOrigin(r *http.Request, origin string) bool {
 	return scheme == "" || strings.EqualFold(u.Scheme, scheme)
 }
 
-// forwardedScheme returns the scheme that the client used, as a proxy tells it, or "".
-// No page of another origin can have its browser send this header.
+// forwardedScheme returns X-Forwarded-Proto, or "". A foreign page cannot set this header.
 func forwardedScheme(r *http.Request) string {
 	scheme, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Proto"), ",")
 	return strings.TrimSpace(scheme)
 }
 
-// canonicalOrigin returns an origin as browsers write it.
+// canonicalOrigin returns origin in the format that browsers send.
 func canonicalOrigin(origin string) (string, error) {
 	u, err := url.Parse(origin)
 	if err != nil || u.Scheme == "" || u.Host == "" || u.User != nil ||
@@ -160,15 +156,13 @@ func canonicalOrigin(origin string) (string, error) {
 	return u.Scheme + "://" + host, nil
 }
 
-// isPreflight reports whether a browser asks what a page may send. The answer is the
-// door's, which knows the trusted origins, and no object is woken for it.
+// isPreflight reports whether r is a CORS preflight, which the server handles without an object.
 func isPreflight(r *http.Request) bool {
 	return r.Method == http.MethodOptions && r.Header.Get("Origin") != "" && r.Header.Get("Access-Control-Request-Method") != ""
 }
 
-// dress adds to the head of an answer what browsers have to know: that its type is no
-// guess, and whether the page that asked may read it. The object may expose headers of
-// its own; who reads them is for the operator to say.
+// setHeaders adds nosniff and the CORS headers to a response. An object may expose more headers,
+// but only the operator decides which origins are allowed.
 func (d *doorman) dress(h http.Header, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	if d.shares == nil {
@@ -184,7 +178,7 @@ func (d *doorman) dress(h http.Header, r *http.Request) {
 	}
 }
 
-// headerWriter is a ResponseWriter that takes nothing but a header.
+// headerWriter is a ResponseWriter that discards everything except headers.
 type headerWriter http.Header
 
 func (h headerWriter) Header() http.Header       { return http.Header(h) }

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
-// asked is a request as a browser would send it, or somebody who plays one.
+// browserRequest is a test request with browser headers.
 type asked struct {
 	name   string
 	method string
@@ -23,8 +23,7 @@ type asked struct {
 	status int
 }
 
-// TestPagesOfOthers sends what browsers send for the pages of this server, of a trusted
-// origin and of strangers. What is refused must not reach the object.
+// Rejected cross-origin requests must not reach the object.
 func TestPagesOfOthers(t *testing.T) {
 	ran := false
 	x := newSite(t, &script{call: func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
@@ -107,8 +106,8 @@ func (x *site) ask(tb testing.TB, a asked, path string) (*http.Response, string)
 	return resp, string(body)
 }
 
-// TestPreflight checks that browsers' questions are answered at the door, and that a
-// page of a trusted origin can read what it gets, errors included.
+// The server handles preflights itself, and trusted origins can read all responses, including
+// errors.
 func TestPreflight(t *testing.T) {
 	s := &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		w.Header().Set("Access-Control-Allow-Origin", "https://evil.example")
@@ -164,7 +163,6 @@ func TestPreflight(t *testing.T) {
 	}
 }
 
-// TestRebinding sends requests under names that a stranger's page could have.
 func TestRebinding(t *testing.T) {
 	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{Hosts: []string{"chat.example.com"}}, gateway.Config{}, Events{})
 	for host, status := range map[string]int{
@@ -224,7 +222,7 @@ func TestHostNames(t *testing.T) {
 	}
 }
 
-// TestTunnels: a proxy that sees a 2xx to CONNECT takes the rest for a tunnel.
+// A proxy treats a 2xx response to CONNECT as the start of a tunnel.
 func TestTunnels(t *testing.T) {
 	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
 	for _, method := range []string{"CONNECT", "TRACE", "TRACK"} {
@@ -245,7 +243,7 @@ func TestTunnels(t *testing.T) {
 	}
 }
 
-// TestReservedHeaders: what nodes vouch for comes from no client, in the head or behind the body.
+// Reserved headers are stripped from both headers and trailers.
 func TestReservedHeaders(t *testing.T) {
 	x := newSite(t, &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		if _, err := io.ReadAll(r.Body); err != nil {
@@ -269,7 +267,7 @@ func TestReservedHeaders(t *testing.T) {
 	}
 }
 
-// TestNothingIsGuessed: a user's text that looks like a page must not become one.
+// User text that looks like HTML must not be served as HTML.
 func TestNothingIsGuessed(t *testing.T) {
 	page := func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		if r.URL.Path == "/typed" {
@@ -287,8 +285,7 @@ func TestNothingIsGuessed(t *testing.T) {
 	}
 }
 
-// FuzzDoorman sends any words as the headers by which a browser is known. Whatever they
-// are, a node on loopback serves no name of a stranger, and a page of another origin writes nothing.
+// For any headers, a loopback listener rejects public host names and cross-origin writes.
 func FuzzDoorman(f *testing.F) {
 	d, err := newDoorman(&ServerConfig{Hosts: []string{"*.example.com"}, Origins: []string{"https://app.example.com"}})
 	if err != nil {

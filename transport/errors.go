@@ -12,10 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// writeError answers with what the error's problem says and logs the error, which the
-// client does not see, under the same ID. Nothing may have been written before. A client
-// can cause very many of those that are not about its object's code: refused has them in
-// few lines; nil: each has its line.
+// writeError sends the problem response for err, and logs the details under the same error ID.
+// Nothing must have been written to w. If rejections is not nil, it rate-limits the log lines of
+// errors that a client can provoke at will.
 func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, refused *connlimit.Refusals, err error) problem.Problem {
 	p := problem.Of(err)
 	id := problem.NewID()
@@ -31,19 +30,19 @@ func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, refuse
 		refused.Note(r.RemoteAddr, line...)
 		level = slog.LevelDebug
 	}
-	log.Log(r.Context(), level, "request refused or failed", append(line, "remote", r.RemoteAddr)...)
+	log.Log(r.Context(), level, "request rejected or failed", append(line, "remote", r.RemoteAddr)...)
 
 	h := w.Header()
-	clear(h) // what the object has set is not part of this answer
+	clear(h) // drop any headers that the object has set
 	h.Set("Content-Type", "application/json")
 	explain(h, p.Status, err)
 	w.WriteHeader(p.Status)
 	answer := problem.Answer{Error: problem.Detail{Code: p.Code, Message: p.Message, ID: id}}
-	_, _ = w.Write(answer.JSON()) // a client that has gone learns nothing more
+	_, _ = w.Write(answer.JSON()) // fails only if the client is gone
 	return p
 }
 
-// explain sets the fields that HTTP asks for with a status.
+// setStatusHeaders sets the headers that HTTP requires with a status.
 func explain(h http.Header, status int, err error) {
 	switch status {
 	case http.StatusServiceUnavailable:
@@ -58,7 +57,7 @@ func explain(h http.Header, status int, err error) {
 			h.Set("Allow", "GET, HEAD")
 		default:
 			h.Set("Allow", "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS")
-			h.Set("Connection", "close") // what follows may be meant for the other end of a tunnel
+			h.Set("Connection", "close") // the following bytes may be tunnel data
 		}
 	case http.StatusUpgradeRequired:
 		h.Set("Upgrade", "websocket")
@@ -67,11 +66,11 @@ func explain(h http.Header, status int, err error) {
 		h.Set("Connection", "close") // the rest of the body is not worth reading
 	}
 	if errors.Is(err, problem.ErrHandshake) || errors.Is(err, problem.ErrVersion) {
-		h.Set("Sec-Websocket-Version", "13") // RFC 6455 4.4: tell the version that is spoken here
+		h.Set("Sec-Websocket-Version", "13") // required by RFC 6455 4.4
 	}
 }
 
-// retryAfter returns the seconds after which a refused call may be tried again.
+// retryAfter returns the Retry-After seconds for status 503.
 func retryAfter(err error) int64 {
 	if q, ok := errors.AsType[*actor.QuarantineError](err); ok {
 		return max(1, int64(math.Ceil(q.Wait.Seconds())))
@@ -79,8 +78,8 @@ func retryAfter(err error) int64 {
 	return 1
 }
 
-// tooManyRetry returns what Retry-After says to one who has too much of something.
-// Answers that are kept expire slowly, requests under way do not.
+// retryAfterTooMany returns Retry-After for status 429. Requests finish quickly, but idempotency
+// keys expire slowly.
 func tooManyRetry(err error) string {
 	if errors.Is(err, problem.ErrGreedy) {
 		return "1"
@@ -88,7 +87,7 @@ func tooManyRetry(err error) string {
 	return "60"
 }
 
-// shed reports whether err is a refusal at the door, of which there may be many.
+// isLoadShedding reports whether err comes from the request limits.
 func shed(err error) bool {
 	return errors.Is(err, problem.ErrBusy) || errors.Is(err, problem.ErrGreedy)
 }

@@ -74,7 +74,7 @@ func TestFaultKeepsItsID(t *testing.T) {
 	}
 }
 
-// One client that meets a full disk, or an overloaded node, must not fill the log.
+// One client must not be able to flood the log.
 func TestRefusalsOfOneClientAreOneLine(t *testing.T) {
 	var logs bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&logs, nil))
@@ -85,7 +85,7 @@ func TestRefusalsOfOneClientAreOneLine(t *testing.T) {
 		}
 	}
 	if lines := strings.Count(logs.String(), "\n"); lines != 1 {
-		t.Errorf("300 connlimit.Refusals have %d lines, want 1\n%s", lines, &logs)
+		t.Errorf("300 rejections logged %d lines, want 1\n%s", lines, &logs)
 	}
 	logs.Reset()
 	for range 3 {

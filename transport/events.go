@@ -2,21 +2,18 @@ package transport
 
 import "time"
 
-// Events are optional functions that a Server calls as things happen: the seam for
-// metrics. They must not block.
+// Events are optional hooks for metrics. They must not block.
 type Events struct {
-	ConnOpened  func() // a client's connection was accepted
+	ConnOpened  func()
 	ConnClosed  func()
-	ConnRefused func()           // there was no room for one
-	Requests    func(change int) // under way: one more or less
-	// RequestDone tells of a request. class is "" where the request named none that exists,
-	// so that the number of its values is bounded; status is 101 for a socket, 0 for an
-	// answer that was cut off; code is one of problem.Codes if the runtime answered, and
-	// not the object, else "".
+	ConnRefused func()           // the connection limit was reached
+	Requests    func(change int) // requests in flight changed by +1 or -1
+	// RequestDone reports a finished request. class is empty unless it exists, which limits label
+	// cardinality. status is 101 for a WebSocket and 0 for an aborted response. code is one of
+	// problem.Codes, or empty if the object responded.
 	RequestDone func(class string, status int, code string, took time.Duration)
 }
 
-// orNothing returns e with functions that do nothing in the place of those that are missing.
 func (e Events) orNothing() Events {
 	nothing := func() {}
 	if e.ConnOpened == nil {

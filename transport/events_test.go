@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// told is what events said.
 type told struct {
 	mu    sync.Mutex
 	words []string
@@ -25,7 +24,7 @@ func (d *told) add(format string, args ...any) {
 	d.words = append(d.words, fmt.Sprintf(format, args...))
 }
 
-// want checks what was said since the last call.
+// want checks the events recorded since the last call.
 func (d *told) want(t *testing.T, what string, words ...string) {
 	t.Helper()
 	d.mu.Lock()
@@ -36,8 +35,6 @@ func (d *told) want(t *testing.T, what string, words ...string) {
 	d.words = nil
 }
 
-// Sockets whose object has no owner count as parked, until there is one or they are
-// given up.
 func TestParkedSocketsAreCounted(t *testing.T) {
 	d := &told{}
 	inFleet(t, relay.Config{Events: relay.Events{

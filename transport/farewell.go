@@ -8,21 +8,18 @@ import (
 	"time"
 )
 
-// farewell is how a server parts from clients that keep their connections. A
-// connection that is closed while a request is on its way leaves its client
-// without an answer, and nobody could tell it that nothing ran. So before it
-// closes those that are quiet, a server tells each client with its next answer to
-// come back over another connection, and gives it some time to ask.
+// connDrainer closes keep-alive connections gracefully. Closing an idle connection races with the
+// client's next request, whose outcome would then be unknown. The server therefore first adds
+// "Connection: close" to every response, and gives idle clients time to make a request.
 type farewell struct {
 	wait time.Duration
 
-	said  atomic.Pointer[time.Time] // nil: not yet
+	said  atomic.Pointer[time.Time] // nil until start
 	quiet atomic.Int64              // connections without a request
 }
 
 const farewellPoll = 20 * time.Millisecond
 
-// say makes each answer from now on the last of its connection.
 func (f *farewell) say() {
 	now := time.Now()
 	f.said.CompareAndSwap(nil, &now)
@@ -30,8 +27,7 @@ func (f *farewell) say() {
 
 func (f *farewell) isSaid() bool { return f.said.Load() != nil }
 
-// connState counts quiet connections. net/http calls it for one connection after
-// another state, never for two at a time.
+// connState counts idle connections. net/http serializes the calls for each connection.
 func (f *farewell) connState(c net.Conn, state http.ConnState) {
 	edge, ok := c.(*edgeConn)
 	if !ok {
@@ -47,8 +43,7 @@ func (f *farewell) connState(c net.Conn, state http.ConnState) {
 	edge.quiet = quiet
 }
 
-// settle returns when no connection is quiet any more, when those that are have
-// had their time, or when ctx ends.
+// awaitIdle waits until no connection is idle, the grace period is over, or ctx is done.
 func (f *farewell) settle(ctx context.Context) {
 	said := f.said.Load()
 	if said == nil {

@@ -15,12 +15,11 @@ import (
 
 const askAgain = "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\n"
 
-// A server that stops tells every client that asks in time to go, and closes no
-// connection of theirs while it is quiet: a request could be on its way.
+// A draining server sends "Connection: close" instead of closing idle connections at once.
 func TestFarewell(t *testing.T) {
 	tests := []struct {
 		name string
-		asks []time.Duration // when clients with a connection ask again after the farewell; 0 = never
+		asks []time.Duration // delay of each client's next request; 0 means never
 		took time.Duration   // until the requests are finished
 	}{
 		{"nobody", nil, 0},
@@ -61,7 +60,7 @@ func checkFarewell(t *testing.T, asks []time.Duration, want time.Duration) {
 			clients <- err
 		}()
 	}
-	synctest.Wait() // the server knows that its connections are quiet
+	synctest.Wait() // the connections are now idle
 	x.server.SayFarewell()
 	began := time.Now()
 	close(said)
@@ -78,7 +77,7 @@ func checkFarewell(t *testing.T, asks []time.Duration, want time.Duration) {
 	}
 }
 
-// readDone reads a whole answer.
+// readDone reads a complete response.
 func readDone(t *testing.T, from *bufio.Reader) *http.Response {
 	t.Helper()
 	response, err := http.ReadResponse(from, nil)

@@ -6,10 +6,10 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/fault"
 )
 
-// needsFaults skips the test of a broken variant in a program that has none.
+// needsFaults skips the test unless bug injection is compiled in.
 func needsFaults(t *testing.T) {
 	t.Helper()
 	if !fault.Enabled {
-		t.Skip("a broken variant needs -tags=faults")
+		t.Skip("injected bugs need -tags=faults")
 	}
 }

@@ -7,5 +7,5 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// broken returns the configuration as it is: this program has no broken variants.
+// withBug has no effect without the faults build tag.
 func broken(cfg relay.Config, _ fault.Fault) relay.Config { return cfg }

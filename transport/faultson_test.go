@@ -7,5 +7,5 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// broken returns the configuration of a relay that makes that mistake.
+// withBug injects a bug into the relay.
 func broken(cfg relay.Config, mistake fault.Fault) relay.Config { return cfg.WithFaults(mistake) }

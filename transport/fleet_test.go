@@ -33,9 +33,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// fleet is some nodes with runtime, gateway and relay, on links in memory. They
-// share one state database, which takes the place of replication: what one
-// commits the others can read. Ownership is what the fleet says.
+// testCluster is a set of nodes on an in-memory network. A shared state store replaces replication,
+// and the test assigns ownership.
 type fleet struct {
 	t     *testing.T
 	store *store.Store
@@ -54,7 +53,7 @@ type fleet struct {
 	variant variant
 }
 
-// loss says what becomes of batches.
+// commitFault selects how commits fail.
 type loss int
 
 const (
@@ -63,16 +62,16 @@ const (
 	lostApplied      // applied, their outcome unknown
 )
 
-// variant is a broken runtime.
+// hostBug is a bug injected into the runtime.
 type variant int
 
 const (
 	variantNone     variant = iota
-	variantNoOutbox         // kept frames are not sent again
+	variantNoOutbox         // retained frames are not replayed
 	variantNoEpoch          // messages take effect although one before them was lost
 )
 
-// fleetHost is the runtime as a relay sees it.
+// testHost wraps a node's runtime to inject bugs.
 type fleetHost struct {
 	*actor.Sockets
 	fleet *fleet
@@ -100,7 +99,6 @@ func (h *fleetHost) Take(ctx context.Context, a record.Arrival) error {
 	return h.Sockets.Take(ctx, a)
 }
 
-// fleetNetwork is the fleet as a node's runtime sees it.
 type fleetNetwork struct{ *fleetNode }
 
 // Dispatch implements record.Router.
@@ -121,12 +119,10 @@ func (n fleetNetwork) SocketClosed(object record.ID, socket record.SocketID, inf
 // GatewayOver implements record.Network.
 func (n fleetNetwork) GatewayOver(start uint64) bool { return n.fleet.gatewayOver(start) }
 
-// fleetShards is the number of shards.
 const fleetShards = 2
 
 func fleetShard(id actor.ID) uint32 { return uint32(id[0] % fleetShards) }
 
-// fleetNode is one node.
 type fleetNode struct {
 	fleet  *fleet
 	name   string
@@ -146,7 +142,7 @@ type fleetNode struct {
 
 	mu      sync.Mutex // guards the following fields
 	conns   []*fleetConn
-	belief  string // who it thinks is the owner; "" = the truth
+	belief  string // overrides the owner that this node resolves
 	down    bool   // cannot be dialled
 	stopped bool
 }
@@ -174,7 +170,7 @@ func (c *frameCount) of(kind record.FrameKind) int {
 // smallBudget configures nodes whose frame limits are at their minimums.
 func smallBudget() relay.Config { return relay.Config{Ledger: membudget.New(64 << 20)} }
 
-// inFleet runs a test in a bubble with nodes of those names; the first owns everything.
+// inCluster runs a test in a synctest bubble with the named nodes. The first owns all shards.
 func inFleet(t *testing.T, cfg relay.Config, gateway gateway.Config, names string, test func(f *fleet)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -288,8 +284,7 @@ func (n *fleetNode) stop() {
 	n.wg.Wait()
 }
 
-// kill ends a node as a crash does: its connections break, and nothing that it
-// still does has an effect.
+// kill simulates a crash.
 func (n *fleetNode) kill() {
 	n.mu.Lock()
 	n.down = true
@@ -298,7 +293,6 @@ func (n *fleetNode) kill() {
 	n.stop()
 }
 
-// dialFor reaches another node.
 func (n *fleetNode) dialFor(use link.Use) func(ctx context.Context, node string) (net.Conn, error) {
 	return func(ctx context.Context, node string) (net.Conn, error) {
 		to := n.fleet.nodes[node]
@@ -329,7 +323,7 @@ func (n *fleetNode) dialFor(use link.Use) func(ctx context.Context, node string)
 	}
 }
 
-// fleetConn is a connection that can freeze.
+// faultyConn is a connection that can freeze or stall.
 type fleetConn struct {
 	net.Conn
 
@@ -355,7 +349,7 @@ func (c *fleetConn) SetDeadline(t time.Time) error {
 	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
 }
 
-// Read implements net.Conn: what a frozen connection carries is lost.
+// Read implements net.Conn. A frozen connection discards its data.
 func (c *fleetConn) Read(p []byte) (int, error) {
 	for {
 		c.mu.Lock()
@@ -399,7 +393,7 @@ func (c *fleetConn) stall(stalled bool) {
 	c.stalled = stalled
 }
 
-// stall has the node's socket links stand still, or go on.
+// stall blocks or unblocks the node's socket links.
 func (n *fleetNode) stall(stalled bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -479,7 +473,7 @@ func (f *fleet) ownShard(shard uint32, name string) {
 	close(f.changed)
 	f.changed = make(chan struct{})
 	f.mu.Unlock()
-	if n := f.nodes[old]; n != nil && !n.isDown() { // one that is cut off does not know
+	if n := f.nodes[old]; n != nil && !n.isDown() { // a partitioned node does not notice
 		n.host.Shards().SetOwnership(shard, 0)
 	}
 	if n := f.nodes[name]; n != nil {
@@ -493,7 +487,7 @@ func (f *fleet) gatewayOver(start uint64) bool {
 	return f.over[start>>1]
 }
 
-// fleetCommitter is a node's way to the shared state.
+// testCommitter applies batches to the shared store.
 type fleetCommitter struct {
 	node *fleetNode
 }
@@ -545,21 +539,21 @@ func (c *fleetCommitter) apply(object actor.ID, ownership uint64, batch []byte) 
 	return nil
 }
 
-// lose makes every batch be lost, with an unknown outcome.
+// lose makes all commits fail with an unknown outcome.
 func (f *fleet) lose(how loss) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.loss = how
 }
 
-// hear notes what the class saw.
+// record logs an event seen by the class.
 func (f *fleet) hear(format string, args ...any) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.heard = append(f.heard, fmt.Sprintf(format, args...))
 }
 
-// saw returns what the class saw, except what it got.
+// saw returns the recorded events that start with prefix.
 func (f *fleet) saw(prefix string) []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -572,9 +566,7 @@ func (f *fleet) saw(prefix string) []string {
 	return all
 }
 
-// chat is the class of the fleet's objects. A message tells it what to do:
-// "all TEXT" broadcasts, "put TEXT" stores and broadcasts, "tag T TEXT" broadcasts
-// to those with the tag, "me TEXT" answers, "bye" closes the socket.
+// chat is the test class. Its messages are commands; see SocketMessage.
 type chat struct {
 	fleet *fleet
 	state *actor.State
@@ -611,7 +603,7 @@ func (c *chat) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.fleet.hear("open")
 }
 
-// dial joins another room, says so many words there, and answers with what it heard.
+// dial opens a socket to another room, sends messages, and responds with the replies.
 func (c *chat) dial(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	rooms, err := c.state.Namespace("ChatRoom")
@@ -725,7 +717,7 @@ func (n *fleetNode) tryOpen(room, query string) (*websocket.Conn, *http.Response
 	return c, resp, err
 }
 
-// get makes a call through a node and returns the answer.
+// get sends a request through the node and returns the response body.
 func (n *fleetNode) get(path string) string {
 	n.fleet.t.Helper()
 	client := &http.Client{Transport: &http.Transport{

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-// A program in front of the objects answers for itself, or passes a client's socket on.
+// A middleware can respond itself or pass a WebSocket on to an object.
 func TestAProgramInFrontOfObjects(t *testing.T) {
 	s := &script{}
 	passes := func(w http.ResponseWriter, r *http.Request) {
@@ -73,7 +73,7 @@ func TestAProgramInFrontOfObjects(t *testing.T) {
 	}
 }
 
-// A program knows by itself whose pages may call it; objects ask nobody.
+// A middleware is responsible for its own origin checks.
 func TestPagesOfOthersCallAProgram(t *testing.T) {
 	program := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-// script is a Dispatcher whose objects do what a test says.
+// fakeDispatcher is a Dispatcher controlled by the test.
 type script struct {
 	gateway *gateway.Gateway
 	call    func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error
@@ -66,7 +66,7 @@ func (s *script) Dispatch(w http.ResponseWriter, r *http.Request, target record.
 	return s.accept(w, target, record.Frame{Socket: socket})
 }
 
-// accept is what the runtime does for an object that accepts a socket.
+// accept accepts a socket as the runtime would.
 func (s *script) accept(w http.ResponseWriter, target record.Target, open record.Frame) error {
 	open.Kind = record.FrameOpen
 	s.gateway.Deliver(target.ID, open)
@@ -118,7 +118,7 @@ func (s *script) until(tb testing.TB, what string, ok func() bool) {
 		select {
 		case <-change:
 		case <-deadline.C:
-			tb.Fatalf("waited in vain until %s", what)
+			tb.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func (s *script) socket(tb testing.TB, n int) actor.SocketID {
 	return s.opened[n]
 }
 
-// end waits for the n-th reported end, from 0.
+// end waits for the n-th reported close, from 0.
 func (s *script) end(tb testing.TB, n int) ended {
 	tb.Helper()
 	s.until(tb, "an end was reported", func() bool { return len(s.ends) > n })
@@ -141,7 +141,7 @@ func (s *script) end(tb testing.TB, n int) ended {
 	return s.ends[n]
 }
 
-// site is a server with its script on a network.
+// testServer is a running Server with a fakeDispatcher.
 type site struct {
 	*script
 
@@ -149,10 +149,10 @@ type site struct {
 	dial   func(ctx context.Context) (net.Conn, error)
 	client *http.Client
 	log    *logBuffer
-	stop   func() // shuts down and waits; called again it does nothing
+	stop   func() // idempotent
 }
 
-// network returns a listener and what reaches it.
+// network returns a listener and its dial function.
 type network func(tb testing.TB) (net.Listener, func(ctx context.Context) (net.Conn, error))
 
 func loopback(tb testing.TB) (net.Listener, func(ctx context.Context) (net.Conn, error)) {
@@ -166,7 +166,7 @@ func loopback(tb testing.TB) (net.Listener, func(ctx context.Context) (net.Conn,
 	}
 }
 
-// memory is a network without buffers, for bubbles.
+// memory is an unbuffered network for synctest.
 func memory(testing.TB) (net.Listener, func(ctx context.Context) (net.Conn, error)) {
 	l := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	return l, l.dial
@@ -255,7 +255,7 @@ func newSite(tb testing.TB, s *script, network network, server ServerConfig, soc
 		DisableCompression: true,
 	}
 	x := &site{script: s, server: srv, dial: dial, client: &http.Client{Transport: transport}, log: logs}
-	begun, stopped := make(chan struct{}, 1), make(chan struct{}) // not a sync.Once, whose lock a bubble's clock would wait for
+	begun, stopped := make(chan struct{}, 1), make(chan struct{}) // blocking on a sync.Once would stall the fake clock
 	x.stop = func() {
 		select {
 		case begun <- struct{}{}:
@@ -278,7 +278,7 @@ func newSite(tb testing.TB, s *script, network network, server ServerConfig, soc
 	return x
 }
 
-// do sends a request and returns the answer with its body read.
+// do sends a request and reads the whole response.
 func (x *site) do(tb testing.TB, method, path string, body io.Reader) (*http.Response, string) {
 	tb.Helper()
 	r, err := http.NewRequestWithContext(tb.Context(), method, "http://node"+path, body)

@@ -8,23 +8,21 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// freeHeadBytes is how much of a head is part of what every connection costs: the
-// buffer that net/http reads it with.
+// freeHeaderBytes is the size of net/http's read buffer, which ConnectionBytes already includes.
 const freeHeadBytes = 4 << 10
 
-// headCount counts the head of the request that a connection carries, from its first
-// byte until the answer is complete. What comes while the request runs is body, and
-// counted by who reads it; what comes after a handshake are messages.
+// headerAccount counts a request's headers against the memory budget, from their first byte until
+// the response is complete. Bodies and WebSocket messages are counted elsewhere.
 type headCount struct {
-	running atomic.Bool // a request, or the connection has become a socket
+	running atomic.Bool // a handler is running, or the connection was upgraded
 
 	mu      sync.Mutex // guards the following fields
 	bytes   int64
-	account *membudget.Account // nil: the head is short
+	account *membudget.Account // nil while the headers are small
 	closed  bool
 }
 
-// read is called with each piece that has come.
+// read records n bytes read from the connection.
 func (h *headCount) read(c *edgeConn, n int) {
 	if n <= 0 || h.running.Load() {
 		return
@@ -42,7 +40,6 @@ func (h *headCount) read(c *edgeConn, n int) {
 	h.account.Add(int64(n))
 }
 
-// over forgets the head of a request that is over.
 func (h *headCount) over() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -60,8 +57,7 @@ func (h *headCount) close() {
 	h.over()
 }
 
-// headRead notes that a request runs, and returns what is to be called at its end;
-// not if the connection has become a socket.
+// headersDone stops counting the bytes read from the request's connection.
 func headRead(ctx context.Context) *headCount {
 	edge, ok := ctx.Value(connKey{}).(*edgeConn)
 	if !ok {
@@ -71,7 +67,7 @@ func headRead(ctx context.Context) *headCount {
 	return &edge.head
 }
 
-// answered notes that the request is over and the next head may come.
+// requestDone releases the headers and, unless the connection was upgraded, resumes counting.
 func (h *headCount) answered(switched bool) {
 	h.over()
 	h.running.Store(switched)

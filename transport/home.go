@@ -13,24 +13,24 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Home is what a server says of itself to a client that comes without the path of an object.
+// Index is the content of the server's index page.
 type Home struct {
 	Classes   []ClassIntro // sorted by name
 	Docs      string       // URL
-	Operators string       // URL of the operators' address; "" = it is nobody's business
+	Operators string       // URL of the admin listener; empty to omit it
 }
 
-// ClassIntro introduces a class. All but the name may be missing.
+// ClassSummary describes a class on the index page. Only Name is required.
 type ClassIntro struct {
 	Name  string     `json:"name"`
 	About string     `json:"about,omitempty"`
 	Try   *FirstCall `json:"try,omitempty"`
 }
 
-// FirstCall is a call that works on an object that was never used.
+// ExampleRequest is a request that works on a new object.
 type FirstCall struct {
 	Method string `json:"method"`
-	Path   string `json:"path"` // from /objects/ on
+	Path   string `json:"path"` // begins with /objects/
 	Body   string `json:"body,omitempty"`
 }
 
@@ -46,7 +46,7 @@ func (h *Home) Names() []string {
 //go:embed home.html
 var homeSource string
 
-// homePage answers at / and /objects.
+// indexPage serves / and /objects.
 type homePage struct {
 	home   Home
 	page   *template.Template
@@ -54,21 +54,20 @@ type homePage struct {
 }
 
 func newHomePage(home Home) *homePage {
-	home.Classes = append([]ClassIntro{}, home.Classes...) // none is [] in JSON
+	home.Classes = append([]ClassIntro{}, home.Classes...) // encodes as [] instead of null
 	_, rest, _ := strings.Cut(homeSource, "<style>")
 	style, _, _ := strings.Cut(rest, "</style>")
 	hash := sha256.Sum256([]byte(style))
 	return &homePage{
 		home: home,
 		page: template.Must(template.New("home").Parse(homeSource)),
-		// Nothing is loaded, no script runs, nobody frames it. connect-src is for those who
-		// talk to an object from the browser's console.
+		// connect-src lets developers call objects from the browser console.
 		policy: "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'; img-src data:; " +
 			"connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
 	}
 }
 
-// serve answers a person with a page, and a program with JSON.
+// serve responds with HTML or JSON, depending on the Accept header.
 func (p *homePage) serve(w http.ResponseWriter, r *http.Request, kind routeKind) error {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return problem.ErrReadOnly
@@ -97,7 +96,7 @@ func (p *homePage) serve(w http.ResponseWriter, r *http.Request, kind routeKind)
 			Operators string       `json:"operators,omitempty"`
 		}{"holdfast", "/objects/{class}/{name}/{path}", p.home.Classes, p.home.Docs, p.home.Operators})
 	}
-	_, _ = w.Write(body) // a client that has gone does not want it
+	_, _ = w.Write(body) // fails only if the client is gone
 	return nil
 }
 
@@ -113,7 +112,7 @@ func (p *homePage) render(r *http.Request) []byte {
 		Base string
 	}{p.home, scheme + "://" + r.Host})
 	if err != nil {
-		panic(err) // the template and its data are of one piece
+		panic(err) // the template is embedded, so this is a bug
 	}
 	return page.Bytes()
 }
@@ -122,6 +121,6 @@ func encodeLine(v any) []byte {
 	var line bytes.Buffer
 	encoder := json.NewEncoder(&line)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(v) // strings always encode
+	_ = encoder.Encode(v) // cannot fail
 	return line.Bytes()
 }

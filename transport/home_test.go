@@ -57,7 +57,7 @@ func TestHome(t *testing.T) {
 	}
 }
 
-// The page's policy allows its own style and nothing else that the page could hold.
+// The Content-Security-Policy allows only the page's own style.
 func TestHomePolicy(t *testing.T) {
 	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
 	resp, body := x.ask(t, asked{method: "GET", header: "Accept: text/html"}, "/")

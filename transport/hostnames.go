@@ -10,18 +10,16 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
-// hostNames are the names under which a server serves clients. A page can make its
-// own name mean any address, also 127.0.0.1 or one in a private network, and is
-// then of the same origin as what answers there (DNS rebinding). Only the name in
-// Host gives it away.
+// hostAllowlist protects against DNS rebinding. An attacker can point a domain at a private
+// address, which makes the attacker's page same-origin with this server. Only the Host header
+// reveals that.
 type hostNames struct {
 	any    bool
 	exact  map[string]struct{}
 	within []string // ".example.com"
 }
 
-// newHostNames takes names as in --public-host: "example.com", "*.example.com" for all
-// below it, or "*".
+// newHostAllowlist parses --public-host values: "example.com", "*.example.com" or "*".
 func newHostNames(names []string) (h hostNames, _ error) {
 	var errs []error
 	h.exact = make(map[string]struct{}, len(names))
@@ -33,8 +31,8 @@ func newHostNames(names []string) (h hostNames, _ error) {
 		plain := strings.ToLower(name)
 		domain, wild := strings.CutPrefix(plain, "*.")
 		if _, err := netip.ParseAddr(plain); err != nil && !isDomain(domain) {
-			errs = append(errs, fmt.Errorf("transport: host %q: want a name without scheme and port as in app.example.com, one for "+
-				"all below it as in *.example.com, an IP address, or *", name))
+			errs = append(errs, fmt.Errorf("transport: host %q: want a name without scheme and port (app.example.com), "+
+				"a wildcard (*.example.com), an IP address, or *", name))
 		}
 		if wild {
 			h.within = append(h.within, "."+domain)
@@ -45,8 +43,8 @@ func newHostNames(names []string) (h hostNames, _ error) {
 	return h, errors.Join(errs...)
 }
 
-// serve reports whether a listener serves requests for hostPort. A request without a
-// host comes from no browser, and a listener that is not TCP is of this process.
+// allows reports whether a listener serves hostPort. Requests without a host do not come from
+// browsers, and listeners other than TCP are in-process, so both are allowed.
 func (h *hostNames) serve(hostPort string, listener net.Addr) bool {
 	tcp, network := listener.(*net.TCPAddr)
 	if h.any || !network || hostPort == "" || connlimit.IsLocalHost(hostPort) {
@@ -64,9 +62,8 @@ func (h *hostNames) serve(hostPort string, listener net.Addr) bool {
 	return !tcp.IP.IsLoopback() && isPrivateName(host)
 }
 
-// isPrivateName reports whether no stranger can have the name: it is an address, has
-// one label only, or is in a domain that is given to nobody in the public DNS. Kubernetes
-// has its services under svc and cluster.local.
+// isPrivateName reports whether host cannot be registered in the public DNS. That includes IP
+// addresses, single labels and Kubernetes service names.
 func isPrivateName(host string) bool {
 	if _, err := netip.ParseAddr(host); err == nil || !strings.Contains(host, ".") {
 		return true
@@ -79,8 +76,7 @@ func isPrivateName(host string) bool {
 	return false
 }
 
-// canonicalHost returns the host of a Host header in the one form in which hosts are
-// compared.
+// canonicalHost normalizes a Host header for comparison.
 func canonicalHost(hostPort string) string {
 	host := hostPort
 	if h, _, err := net.SplitHostPort(hostPort); err == nil {
@@ -89,7 +85,7 @@ func canonicalHost(hostPort string) string {
 	return strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
 }
 
-// isDomain reports whether s can stand in a Host header as a name.
+// isDomain reports whether s is a valid lowercase domain name.
 func isDomain(s string) bool {
 	for label := range strings.SplitSeq(s, ".") {
 		if label == "" || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-_") != "" {

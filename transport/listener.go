@@ -14,23 +14,22 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
-// What each connection costs about, be it a socket or silent, and what a request under
-// way costs besides, also one that does nothing. The ledger counts it.
+// Estimated fixed costs of a connection and of a request in flight. Both count against the memory
+// budget.
 const (
 	ConnectionBytes = 8 << 10
 	RequestBytes    = 16 << 10
 )
 
-// writeChunkBytes is how much must move within one write time-out.
+// writeChunkBytes is how much a client must read within WriteStall.
 const writeChunkBytes = 64 << 10
 
-// boundedListener accepts at most a fixed number of connections at a time. Those
-// beyond it learn at once that there is no room.
+// limitListener limits the number of open connections and rejects the excess immediately.
 type boundedListener struct {
 	net.Listener
 
 	open    *connlimit.Shares
-	proxies proxies // whose connections are many clients'
+	proxies proxies // exempt from the per-IP quota
 	stall   time.Duration
 	events  Events
 	refuser *refuser
@@ -80,23 +79,22 @@ func (l *boundedListener) Close() error {
 	return err
 }
 
-// edgeConn is a client's connection. Each chunk of a Write must be taken within
-// the listener's write time-out, so a client that stops reading cannot hold a
-// goroutine and its buffers for ever, while a slow one that reads can.
+// clientConn is a client's connection. Its write timeout applies to each chunk, so a slow reader is
+// tolerated but a stalled one is disconnected.
 type edgeConn struct {
 	net.Conn
 
 	listener *boundedListener
-	from     netip.Addr // the client's, see actor.ClientOf
+	from     netip.Addr // client IP
 	head     headCount
-	cut      atomic.Bool // nothing more is written
+	cut      atomic.Bool // all further writes fail
 	once     sync.Once
-	quiet    bool // no request is under way; of farewell.connState
+	quiet    bool // owned by connDrainer.connState
 }
 
 type connKey struct{}
 
-// connContext tells all requests of a connection whose they are.
+// connContext adds the connection and the client IP to ctx.
 func connContext(ctx context.Context, c net.Conn) context.Context {
 	if edge, ok := c.(*edgeConn); ok && edge.from.IsValid() {
 		ctx = actor.WithClient(ctx, edge.from)
@@ -123,8 +121,8 @@ func (c *edgeConn) Write(p []byte) (int, error) {
 	}
 }
 
-// SetWriteDeadline implements net.Conn. One that has passed ends the connection's
-// writes for good, also the one under way; any other is replaced with the next chunk.
+// SetWriteDeadline implements net.Conn. A past deadline fails the current and all later writes. Any
+// other deadline is replaced at the next chunk.
 func (c *edgeConn) SetWriteDeadline(t time.Time) error {
 	if !t.IsZero() && !t.After(time.Now()) {
 		c.cut.Store(true)
@@ -139,8 +137,8 @@ func (c *edgeConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// CloseWrite ends the connection in one direction where the network can, so
-// that net/http's last answer on a connection is not lost in a reset.
+// CloseWrite half-closes the connection if possible, so that a TCP reset does not discard the last
+// response.
 func (c *edgeConn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()

@@ -8,13 +8,11 @@ import (
 )
 
 const (
-	// goodbyes bounds the connections beyond the listener's bound that are told
-	// why; the others are cut.
-	goodbyes = 64
-	// goodbyeTime bounds one of them.
+	// maxRejecting limits the excess connections that are being sent a 503. Others are just closed.
+	goodbyes    = 64
 	goodbyeTime = time.Second
-	// goodbyeBytes is how much of its request is read, so that the answer is not
-	// lost in a reset.
+	// rejectDrainBytes is how much of the request is read, so that a reset does not discard the
+	// 503.
 	goodbyeBytes = 64 << 10
 )
 
@@ -23,7 +21,7 @@ const busyAnswer = "HTTP/1.1 503 Service Unavailable\r\n" +
 	"Retry-After: 1\r\nConnection: close\r\nContent-Length: 109\r\n\r\n" +
 	`{"error":{"code":"overloaded","message":"The node has too many connections. Nothing was done; try again."}}` + "\r\n"
 
-// refuser answers connections for which there is no room.
+// connRejecter sends a 503 on connections that exceed the limit.
 type refuser struct {
 	running sync.WaitGroup
 
@@ -36,7 +34,7 @@ func newRefuser() *refuser {
 	return &refuser{conns: make(map[net.Conn]struct{})}
 }
 
-// refuse does not block.
+// reject takes ownership of c. It does not block.
 func (f *refuser) refuse(c net.Conn) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -66,7 +64,7 @@ func sayGoodbye(c net.Conn) {
 	}
 }
 
-// close cuts off those that are being told, and waits for them.
+// close aborts the pending responses and waits for their goroutines.
 func (f *refuser) close() {
 	f.mu.Lock()
 	f.closed = true

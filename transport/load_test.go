@@ -14,8 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-// TestFloodOfRequests: the node works on as many as it may, all others are refused
-// while those still run, and each that was taken gets its answer.
+// Excess requests are rejected immediately, and all admitted requests complete.
 func TestFloodOfRequests(t *testing.T) {
 	const bound, flood = 8, 200
 	var underWay, most, ran atomic.Int32
@@ -62,7 +61,7 @@ func TestFloodOfRequests(t *testing.T) {
 			}
 		})
 	}
-	refused.Wait() // before anything that was taken has ended
+	refused.Wait() // before any admitted request has finished
 	if n := ran.Load(); n != bound {
 		t.Errorf("%d requests run, want %d", n, bound)
 	}
@@ -73,8 +72,7 @@ func TestFloodOfRequests(t *testing.T) {
 	}
 }
 
-// TestFloodOfConnections: beyond the bound a connection is told so or cut, and
-// those that are open go on.
+// Excess connections get a 503 or are closed, and existing ones keep working.
 func TestFloodOfConnections(t *testing.T) {
 	const bound, flood = 4, 150
 	var refused atomic.Int32

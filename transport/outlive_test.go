@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// member is a client of a room that says numbered words and keeps what it hears.
+// member is a chat client that records the messages it receives.
 type member struct {
 	conn *websocket.Conn
 
@@ -56,8 +56,7 @@ func (m *member) words() []string {
 	return append([]string(nil), m.heard...)
 }
 
-// checkRoom checks what members of a room have heard of a number of stored
-// messages: all of them, once and in the object's order, and each sender's in its own.
+// checkRoom verifies that every member received all stored messages exactly once and in order.
 func checkRoom(members []*member, messages int) error {
 	var errs []error
 	for i, m := range members {
@@ -86,7 +85,7 @@ func checkRoom(members []*member, messages int) error {
 	return errors.Join(errs...)
 }
 
-// talk has members say words for a while, and harm done in the middle of it.
+// chatDuring runs a conversation and injects a fault in the middle.
 func talk(f *fleet, harm func(f *fleet)) ([]*member, int) {
 	const words = 60
 	var members []*member
@@ -110,7 +109,7 @@ func talk(f *fleet, harm func(f *fleet)) ([]*member, int) {
 	return members, words * len(members)
 }
 
-// harms are what may happen to an owner while others hold its sockets.
+// ownerFaults are the failures that sockets must survive.
 var harms = []struct {
 	name string
 	do   func(f *fleet)
@@ -178,7 +177,7 @@ func TestSocketsOutliveTheOwner(t *testing.T) {
 	}
 }
 
-// The check of TestSocketsOutliveTheOwner finds relays and runtimes that are broken.
+// The failover test must detect injected bugs.
 func TestOutliveCatches(t *testing.T) {
 	needsFaults(t)
 	if testing.Short() {
@@ -190,7 +189,7 @@ func TestOutliveCatches(t *testing.T) {
 		variant variant
 	}{
 		{name: "no message is sent again", relays: fault.NoResend},
-		{name: "no frame is known to have come", relays: fault.NoFilter},
+		{name: "duplicate frames are not filtered", relays: fault.NoFilter},
 		{name: "frames of any owner count", relays: fault.AnySender},
 		{name: "no frame is sent again", variant: variantNoOutbox},
 		{name: "messages overtake one that was lost", variant: variantNoEpoch},
@@ -213,8 +212,7 @@ func TestOutliveCatches(t *testing.T) {
 	}
 }
 
-// A client that says a last word and closes is heard, although the word was lost
-// with its batch first: the close waits for it.
+// A close waits for the client's last message, even if that has to be resent.
 func TestLastWordComesBeforeTheClose(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		watcher := newMember(f.nodes["c"].open("r", ""))

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// What was said before a new ownership of the same node, and is still on its way, does
-// not pass what was lost with the old one, whoever else has come meanwhile.
+// When a node regains ownership, messages in transit must not overtake those lost in the previous
+// epoch.
 func TestNoMessagePassesOneThatWasLost(t *testing.T) {
 	inFleet(t, relay.Config{Beat: 10 * time.Second}, gateway.Config{}, "a b", func(f *fleet) {
 		b := f.nodes["b"]
@@ -23,14 +23,14 @@ func TestNoMessagePassesOneThatWasLost(t *testing.T) {
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
-		b.stall(true) // b hears nothing of its owner but the next thing, and the owner hears b
+		b.stall(true) // b can send to the owner, but receives nothing
 		say("first")
 		f.own("a")
-		say("second") // comes to nothing: its stream has ended
+		say("second") // dropped, because its stream has ended
 		answered := make(chan struct{})
 		go func() {
 			defer close(answered)
-			_, _, _ = b.tryOpen("r", "") // the object accepts it, whatever its client hears
+			_, _, _ = b.tryOpen("r", "") // the object accepts it even if the handshake fails
 		}()
 		time.Sleep(100 * time.Millisecond)
 		say("third")

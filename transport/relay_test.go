@@ -128,7 +128,6 @@ func TestOrderAcrossNodes(t *testing.T) {
 	})
 }
 
-// A gateway that believes in a stale owner finds the right one, for sockets that it opens.
 func TestOpenWithAStaleHint(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		n := f.nodes["b"]
@@ -148,7 +147,6 @@ func TestOpenWithAStaleHint(t *testing.T) {
 	})
 }
 
-// Links that nobody uses are closed, and made again.
 func TestIdleLinkIsClosed(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
 		b := f.nodes["b"]
@@ -174,8 +172,7 @@ func TestIdleLinkIsClosed(t *testing.T) {
 	})
 }
 
-// A message of the largest size goes through, and small ones of other objects
-// do not wait for it.
+// A maximum-size message is delivered without blocking other objects' small messages.
 func TestLargeMessagesAcrossNodes(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{MessageBytes: link.MaxMessageBytes}, "a b", func(f *fleet) {
 		large, small := f.nodes["b"].open("large", ""), f.nodes["b"].open("small", "")
@@ -196,8 +193,7 @@ func TestLargeMessagesAcrossNodes(t *testing.T) {
 	})
 }
 
-// A gateway that takes too little of its link loses the link, and nobody else
-// waits for it. It comes back, and gets what is kept.
+// A slow gateway does not block others, and receives the retained frames after it reattaches.
 func TestGatewayThatIsBehind(t *testing.T) {
 	inFleet(t, relay.Config{QueueBytes: 9 << 20}, gateway.Config{}, "a b c", func(f *fleet) {
 		slow, quick := newMember(f.nodes["b"].open("r", "")), f.nodes["c"].open("r", "")
@@ -221,8 +217,7 @@ func TestGatewayThatIsBehind(t *testing.T) {
 	})
 }
 
-// What is kept for a gateway that does not come for it is bounded: beyond that its
-// sockets end, on both sides, instead of going on with a gap.
+// When the outbox overflows, the lagging gateway's sockets are closed on both sides.
 func TestOutboxIsBounded(t *testing.T) {
 	inFleet(t, smallBudget(), gateway.Config{}, "a b c", func(f *fleet) {
 		slow, quick := newMember(f.nodes["b"].open("r", "")), f.nodes["c"].open("r", "")
@@ -256,7 +251,6 @@ func TestOutboxIsBounded(t *testing.T) {
 	})
 }
 
-// While no owner can be found the sockets stay open for a bounded time.
 func TestPatienceIsBounded(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
 		c := newMember(f.nodes["b"].open("r", ""))
@@ -282,8 +276,7 @@ func TestPatienceIsBounded(t *testing.T) {
 	})
 }
 
-// While its socket is parked a client may say as much as its window has room
-// for; then it waits. Nothing of it is lost.
+// Without an owner, a client can fill its window and then blocks. No message is lost.
 func TestParkedSocketStopsReading(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{WindowMessages: 8}, "a b c", func(f *fleet) {
 		c := newMember(f.nodes["b"].open("r", ""))
@@ -307,8 +300,7 @@ func TestParkedSocketStopsReading(t *testing.T) {
 	})
 }
 
-// An object that has left memory and whose owner changes while nothing is sent:
-// its sockets do not stay open and deaf.
+// The sockets of a hibernating object keep working after its owner changes.
 func TestMoveOfAHibernatedObject(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		c := f.nodes["b"].open("r", "")
@@ -330,8 +322,7 @@ func TestMoveOfAHibernatedObject(t *testing.T) {
 	})
 }
 
-// A gateway whose node has died: the object hears of its sockets when the start
-// is known to be over, and not before.
+// A dead gateway's sockets are closed only once the cluster has declared it dead.
 func TestGatewayDeath(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		f.nodes["b"].open("r", "")
@@ -350,7 +341,7 @@ func TestGatewayDeath(t *testing.T) {
 	})
 }
 
-// The same while the object is out of memory: it hears before its next event.
+// A hibernating object learns of the closes before its next event.
 func TestGatewayDeathOfAHibernatedObject(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		go f.nodes["b"].open("r", "").ReadMessage()
@@ -372,7 +363,7 @@ func TestGatewayDeathOfAHibernatedObject(t *testing.T) {
 	})
 }
 
-// A client that leaves while nobody owns its object: the class hears of it later.
+// A close during an ownership gap is delivered to the next owner.
 func TestCloseWithoutAnOwner(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		c := f.nodes["b"].open("r", "")
@@ -388,7 +379,6 @@ func TestCloseWithoutAnOwner(t *testing.T) {
 	})
 }
 
-// The close of a socket whose batch was lost with its owner is told again.
 func TestCloseThatIsLostIsToldAgain(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		c := f.nodes["b"].open("r", "")
@@ -405,8 +395,7 @@ func TestCloseThatIsLostIsToldAgain(t *testing.T) {
 	})
 }
 
-// Sockets between objects work across nodes like those of clients, and outlive
-// the owner of the object that they lead to.
+// Sockets between objects work across nodes and survive a failover of the receiver.
 func TestSocketsBetweenObjects(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		// Two rooms of different shards, which different nodes own.
@@ -437,8 +426,7 @@ func TestSocketsBetweenObjects(t *testing.T) {
 	})
 }
 
-// A search that has come to a node which stands still turns to the owner as soon as
-// there is one.
+// A search that is waiting for a frozen node switches to the new owner immediately.
 func TestSearchLeavesANodeThatStandsStill(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		f.own("c")

@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// routeKind says what a path leads to.
 type routeKind uint8
 
 const (
@@ -22,12 +21,12 @@ const (
 	routeClasses                      // /objects
 )
 
-// route is a path that was understood but not yet checked against the classes.
+// route is a parsed path. Its class may not exist.
 type route struct {
 	kind   routeKind
-	class  string // "" at home; as it was sent: a class has one spelling, by which proxies can tell it
+	class  string // not unescaped, so that proxy rules need to match only one spelling
 	object string // name or hexadecimal ID, decoded; "" with routeNewID
-	rest   string // what the object sees: begins with a slash, still escaped
+	rest   string // the escaped path that the object sees
 }
 
 // parseRoute splits an escaped path. It neither cleans nor redirects: a name may
@@ -71,8 +70,7 @@ func parseRoute(escaped string) (route, error) {
 	return rt, nil
 }
 
-// target makes the object's ID. This is the only place that checks names and
-// IDs of requests; behind it they are trusted.
+// target derives the object's ID. This is the only place that validates a client's names and IDs.
 func (rt route) target(ids record.IDSource) (record.Target, error) {
 	t := record.Target{Class: ids.IDName()}
 	var err error
@@ -88,8 +86,7 @@ func (rt route) target(ids record.IDSource) (record.Target, error) {
 	return t, err
 }
 
-// objectRequest returns the request as the object sees it: the same but for the
-// URL, which has only rest and the query.
+// objectRequest returns a copy of r whose URL is relative to the object.
 func (rt route) objectRequest(r *http.Request) (*http.Request, error) {
 	decoded, err := url.PathUnescape(rt.rest)
 	if err != nil {

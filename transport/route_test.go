@@ -78,8 +78,7 @@ func TestTarget(t *testing.T) {
 	}
 }
 
-// FuzzRoute checks that whatever a client sends after a name reaches the object
-// as it was sent, and that a name survives its encoding.
+// The rest of the path reaches the object unchanged, and names survive percent-encoding.
 func FuzzRoute(f *testing.F) {
 	for _, path := range []string{
 		"/objects/ChatRoom/lobby/a%2Fb?x=1&y=%20", "/objects/ChatRoom/..//%2e%2E/?", "/ids/ChatRoom/00/x%zz",

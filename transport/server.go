@@ -16,7 +16,6 @@ import (
 
 // Server is the public HTTP server of a node.
 type Server struct {
-	// Fixed after NewServer.
 	cfg        ServerConfig
 	dispatcher Dispatcher
 	gateway    *gateway.Gateway
@@ -26,14 +25,12 @@ type Server struct {
 	doorman    *doorman
 	home       *homePage
 	farewell   *farewell
-	cancel     context.CancelFunc // ends the context of every request
+	cancel     context.CancelFunc // cancels all requests
 	proxies    proxies
 	admission  *admission
 }
 
-// NewServer makes a server that serves nothing until Serve. It gives the gateway
-// its dispatcher, so there is one server for a gateway. Shutdown also closes
-// the gateway.
+// NewServer returns a server. It takes ownership of the gateway and sets its dispatcher.
 func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway, log *slog.Logger) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -50,7 +47,7 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 	s := &Server{
 		cfg: cfg, dispatcher: dispatcher, gateway: gateway, log: log,
 		doorman: doorman, home: newHomePage(cfg.Home), farewell: &farewell{wait: cfg.FarewellWait}, cancel: cancel,
-		proxies: trusted, refused: connlimit.NewRefusals(log, slog.LevelWarn, "request refused or failed", nil),
+		proxies: trusted, refused: connlimit.NewRefusals(log, slog.LevelWarn, "request rejected or failed", nil),
 	}
 	s.admission = newAdmission(cfg.Requests, cfg.Ledger, &s.cfg.Events)
 	s.http = &http.Server{
@@ -78,29 +75,27 @@ func (s *Server) Serve(l net.Listener) error {
 	return fmt.Errorf("transport: serve clients on %s: %w", l.Addr(), err)
 }
 
-// Shutdown is FinishRequests, and then closes all sockets, see gateway.Gateway.Close.
+// Shutdown calls FinishRequests and then closes all WebSockets.
 func (s *Server) Shutdown(ctx context.Context) error {
 	err := s.FinishRequests(ctx)
 	s.gateway.Close()
 	return err
 }
 
-// SayFarewell makes each answer from now on the last of its connection, so that
-// clients who keep theirs go to another node before this one stops.
+// StartDrain adds "Connection: close" to all further responses, so that keep-alive clients move to
+// another node before this one stops.
 func (s *Server) SayFarewell() { s.farewell.say() }
 
-// FinishRequests gives clients to whom SayFarewell has not been passed on the rest
-// of FarewellWait to ask for something. Then it stops accepting, lets requests under way finish until ctx ends,
-// cuts off the rest and returns when none is left. The error says that something
-// had to be cut off. Sockets stay open; who wants a new one is refused, or finds
-// nobody listening, and goes to another node.
+// FinishRequests waits out DrainWait for idle connections, closes the listener, and waits for the
+// requests in flight. If ctx is done first, it aborts them and returns an error. Open WebSockets
+// are not affected.
 func (s *Server) FinishRequests(ctx context.Context) error {
 	s.farewell.settle(ctx)
 	err := s.http.Shutdown(ctx)
 	s.admission.stop()
 	if err != nil {
 		s.cancel()
-		err = errors.Join(fmt.Errorf("transport: let requests finish: %w", err), s.http.Close())
+		err = errors.Join(fmt.Errorf("transport: wait for requests to finish: %w", err), s.http.Close())
 	}
 	s.admission.wait()
 	s.cancel()

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/httpcall"
 )
 
-// echoCall tells what the object saw.
+// echoCall responds with the request as the object saw it.
 func echoCall(w http.ResponseWriter, r *http.Request, target record.Target, _ actor.SocketID) error {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -86,7 +86,7 @@ func TestNewID(t *testing.T) {
 	}
 }
 
-// TestRawRequests sends what Go's client would not send.
+// TestRawRequests sends requests that net/http's client cannot produce.
 func TestRawRequests(t *testing.T) {
 	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{HeaderBytes: 8 << 10}, gateway.Config{}, Events{})
 	for _, tc := range []struct {
@@ -113,7 +113,7 @@ func TestRawRequests(t *testing.T) {
 	}
 }
 
-// TestStreaming holds a conversation: each part of the body is answered before the next is sent.
+// TestStreaming echoes each part of the body before the next is sent.
 func TestStreaming(t *testing.T) {
 	x := newSite(t, &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		buf := make([]byte, 64)
@@ -244,7 +244,6 @@ func TestDispatchFailures(t *testing.T) {
 	}
 }
 
-// TestStalls runs the time-outs of a connection on a fake clock.
 func TestStalls(t *testing.T) {
 	const head = "POST /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\nContent-Length: 2000000\r\n\r\n"
 	for _, tc := range []struct {
@@ -252,7 +251,7 @@ func TestStalls(t *testing.T) {
 		send    string
 		call    func(w http.ResponseWriter, r *http.Request) error
 		after   time.Duration // the connection must end then, not before
-		expects string        // part of what came
+		expects string        // expected substring of the response
 	}{
 		{"headers", "GET / HT", nil, 10 * time.Second, ""},
 		{"idle", "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\n", func(w http.ResponseWriter, _ *http.Request) error {
@@ -315,8 +314,7 @@ func TestStalls(t *testing.T) {
 	}
 }
 
-// TestSlowReaderOfAnswer checks that a client that takes nothing is cut off, and
-// one that takes a little now and then is not.
+// A stalled client is disconnected, but a slow one is not.
 func TestSlowReaderOfAnswer(t *testing.T) {
 	const size = 10 * writeChunkBytes
 	for _, tc := range []struct {
@@ -450,8 +448,7 @@ func TestConnectionBound(t *testing.T) {
 	})
 }
 
-// TestEarlyAnswerEndsItsConnection: the rest of a body that nobody read would
-// come before the next request.
+// An unread body would be mistaken for the next request.
 func TestEarlyAnswerEndsItsConnection(t *testing.T) {
 	x := newSite(t, &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		if r.URL.Path == "/gone" {

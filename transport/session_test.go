@@ -19,15 +19,15 @@ import (
 
 const sessionQuery = "?" + actor.SessionParameter + "=0123456789abcdef0123456789abcdef"
 
-// guest is a client with a session key: it comes back whenever its connection ends.
+// sessionClient is a chat client with a session key.
 type guest struct {
 	f       *fleet
-	key     string // what its session key has more than that of others
+	key     string // suffix of the session key
 	now     *member
-	earlier []string // what its connections before this one brought
+	earlier []string // messages received on earlier connections
 }
 
-// come opens the guest's socket through a node, and forgets the connection before.
+// connect opens or resumes the session through a node.
 func (g *guest) come(node string) {
 	g.f.t.Helper()
 	if g.now != nil {
@@ -51,8 +51,7 @@ func (g *guest) come(node string) {
 	g.now = newMember(conn)
 }
 
-// check says what the guest has missed of a number of stored messages, or got in
-// another order. What comes twice counts once.
+// check verifies that the client received all stored messages in order. It allows duplicates.
 func (g *guest) check(messages int) error {
 	next := 1
 	for _, word := range append(slices.Clone(g.earlier), g.now.words()...) {
@@ -68,8 +67,7 @@ func (g *guest) check(messages int) error {
 	return nil
 }
 
-// departures are ways in which a client with a session loses its connection to b
-// while others talk, and comes back elsewhere.
+// disconnects are the ways in which a client loses its connection to b and resumes.
 var departures = []struct {
 	name string
 	do   func(f *fleet, g *guest)
@@ -121,14 +119,14 @@ var departures = []struct {
 	}},
 }
 
-// deafen has the client read nothing any more: what is on its way to it is lost.
+// stopReading simulates a dead connection.
 func (m *member) deafen() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.deaf = true
 }
 
-// visit has a guest lose its connection while two members talk.
+// resumeDuringChat disconnects a session while two members are sending.
 func visit(f *fleet, depart func(f *fleet, g *guest)) error {
 	const words = 60
 	g := &guest{f: f}
@@ -155,8 +153,7 @@ func visit(f *fleet, depart func(f *fleet, g *guest)) error {
 	return errors.Join(checkRoom(members, words*len(members)), g.check(words*len(members)))
 }
 
-// A client that comes back with its session key has missed nothing, and its object
-// has not noticed.
+// A resumed client misses nothing, and the object sees no close.
 func TestSessionsOutliveConnections(t *testing.T) {
 	for _, departure := range departures {
 		t.Run(departure.name, func(t *testing.T) {
@@ -175,7 +172,7 @@ func TestSessionsOutliveConnections(t *testing.T) {
 	}
 }
 
-// The check finds a gateway that acknowledges what its clients have not confirmed.
+// The resume test must detect a gateway that acknowledges unconfirmed frames.
 func TestSessionsCatches(t *testing.T) {
 	needsFaults(t)
 	found := 0
@@ -191,8 +188,7 @@ func TestSessionsCatches(t *testing.T) {
 	}
 }
 
-// Clients that come back together, each with more to hear than its socket's queue takes, are
-// not behind for that, nor is who was there all the time.
+// Large replays must not make any client count as lagging.
 func TestSessionsComeBackToABusyRoom(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		stays := &guest{f: f}
@@ -224,13 +220,12 @@ func TestSessionsComeBackToABusyRoom(t *testing.T) {
 	})
 }
 
-// Who does not come back in time has left, and the object hears it once.
 func TestSessionEndsWhenNobodyComesBack(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		g := &guest{f: f}
 		g.come("b")
 		g.now.conn.NetConn().Close()
-		const lingerTime = 30 * time.Second // for which a client may stay away
+		const lingerTime = 30 * time.Second // the resume timeout
 		time.Sleep(lingerTime - time.Second)
 		if got := f.saw("close"); len(got) > 0 {
 			t.Errorf("the class heard %q before the time was up, want nothing", got)
@@ -242,7 +237,6 @@ func TestSessionEndsWhenNobodyComesBack(t *testing.T) {
 	})
 }
 
-// A client that closes has closed.
 func TestSessionEndsWithAClose(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
 		g := &guest{f: f}
@@ -258,8 +252,7 @@ func TestSessionEndsWithAClose(t *testing.T) {
 	})
 }
 
-// A client that confirms nothing is let go before the object keeps too much for it;
-// others hear everything.
+// A client that never confirms is closed before the outbox overflows. Others are unaffected.
 func TestSessionThatConfirmsNothingEnds(t *testing.T) {
 	inFleet(t, smallBudget(), gateway.Config{QueueFrames: 1 << 20}, "a b c", func(f *fleet) {
 		g := &guest{f: f}
@@ -281,7 +274,7 @@ func TestSessionThatConfirmsNothingEnds(t *testing.T) {
 	})
 }
 
-// A malformed key is refused before the object is asked.
+// A malformed key is rejected before the object runs.
 func TestBadSessionKey(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
 		_, resp, err := f.nodes["b"].tryOpen("r", "?"+actor.SessionParameter+"=short")

@@ -22,17 +22,17 @@ func TestTheClientBehindProxies(t *testing.T) {
 	for _, tc := range []struct {
 		remote string
 		header http.Header
-		client string // "" = the one of the connection, of whom nothing more is known
+		client string // empty if no client IP is derived
 		seen   string // RemoteAddr
 	}{
-		{"198.51.100.1:5", http.Header{"X-Forwarded-For": {"203.0.113.9"}}, "", "198.51.100.1:5"}, // nobody trusts him
+		{"198.51.100.1:5", http.Header{"X-Forwarded-For": {"203.0.113.9"}}, "", "198.51.100.1:5"}, // untrusted proxy
 		{"10.1.2.3:5", nil, "", "10.1.2.3:5"},
 		{"10.1.2.3:5", http.Header{"X-Forwarded-For": {"203.0.113.9"}}, "203.0.113.9", "203.0.113.9:0"},
 		{"10.1.2.3:5", http.Header{"X-Forwarded-For": {"203.0.113.9, 198.51.100.1, 10.9.9.9", "192.0.2.7"}}, "198.51.100.1", "198.51.100.1:0"},
 		{"[::ffff:10.1.2.3]:5", http.Header{"X-Forwarded-For": {"203.0.113.9:4711"}}, "203.0.113.9", "203.0.113.9:0"},
 		{"[2001:db8:1::1]:5", http.Header{"X-Forwarded-For": {"2001:db8:2:3:4:5:6:7"}}, "2001:db8:2:3::", "[2001:db8:2:3:4:5:6:7]:0"},
 		{"10.1.2.3:5", http.Header{"X-Forwarded-For": {"10.4.4.4"}}, "", "10.1.2.3:5"},
-		{"10.1.2.3:5", http.Header{"X-Forwarded-For": {"203.0.113.9, nonsense"}}, "", "10.1.2.3:5"}, // the last one does not tell
+		{"10.1.2.3:5", http.Header{"X-Forwarded-For": {"203.0.113.9, nonsense"}}, "", "10.1.2.3:5"}, // the last hop is not an address
 		{
 			"10.1.2.3:5",
 			http.Header{"Forwarded": {`for=203.0.113.9, For="[2001:db8:2:3::4]:5";proto=https`}},
@@ -41,7 +41,7 @@ func TestTheClientBehindProxies(t *testing.T) {
 		},
 		{"10.1.2.3:5", http.Header{"Forwarded": {"proto=https;for=203.0.113.9,for=10.4.4.4"}}, "203.0.113.9", "203.0.113.9:0"},
 		{"10.1.2.3:5", http.Header{"Forwarded": {"for=_hidden"}}, "", "10.1.2.3:5"},
-		// The client has made up a Forwarded, which his proxy passes on.
+		// The proxy passes on a forged Forwarded header.
 		{"10.1.2.3:5", http.Header{"Forwarded": {"for=198.51.100.1"}, "X-Forwarded-For": {"203.0.113.9"}}, "203.0.113.9", "203.0.113.9:0"},
 	} {
 		r := trusted.named((&http.Request{RemoteAddr: tc.remote, Header: tc.header}).WithContext(t.Context()))
@@ -73,7 +73,6 @@ func FuzzTheClientBehindProxies(f *testing.F) {
 	})
 }
 
-// TestTheClientIsKnown: to the object's code, as a trusted proxy names it.
 func TestTheClientIsKnown(t *testing.T) {
 	x := newSite(t, &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		_, err := fmt.Fprint(w, actor.ClientOf(r.Context()), r.RemoteAddr)
@@ -85,8 +84,7 @@ func TestTheClientIsKnown(t *testing.T) {
 	}
 }
 
-// TestWaitingBodiesLeaveRoom: however many say that they will send a body, calls of
-// others run.
+// Requests that withhold their bodies cannot block other requests.
 func TestWaitingBodiesLeaveRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const requests = 40

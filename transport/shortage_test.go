@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// beginMessage sends the head of a message of size bytes, and as much of it as there is in part.
+// beginMessage sends the header of a message of size bytes, followed by part.
 func beginMessage(t *testing.T, conn net.Conn, size int, part string) {
 	t.Helper()
 	head := binary.BigEndian.AppendUint64([]byte{0x80 | websocket.BinaryMessage, 0x80 | 127}, uint64(size))
@@ -31,7 +31,6 @@ func beginMessage(t *testing.T, conn net.Conn, size int, part string) {
 	}
 }
 
-// What clients make the gateway hold is in the ledger for as long as it is held, and not longer.
 func TestSocketsAreInTheLedger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := membudget.New(64 << 20)
@@ -60,7 +59,7 @@ func TestSocketsAreInTheLedger(t *testing.T) {
 		s.gateway.Deliver(lobby(), record.Frame{Kind: record.FrameAck, Socket: s.socket(t, 0), Number: 1})
 		want("acknowledged", 0, 0)
 
-		// Nobody reads: a broadcast counts once, what is for one counts for it.
+		// No client reads. A broadcast is counted once, a direct frame per socket.
 		s.gateway.Deliver(lobby(), text(strings.Repeat("b", 100_000)))
 		want("a broadcast", 0, 100_010)
 		s.gateway.Deliver(lobby(), record.Frame{
@@ -79,7 +78,6 @@ func TestSocketsAreInTheLedger(t *testing.T) {
 	})
 }
 
-// At the limit those go whose address holds most, with a word, and others go on.
 func TestShortageEndsTheGreedy(t *testing.T) {
 	for _, what := range []string{"messages", "frames"} {
 		t.Run(what, func(t *testing.T) {
@@ -94,7 +92,7 @@ func TestShortageEndsTheGreedy(t *testing.T) {
 					beginMessage(t, greedy.NetConn(), 2<<20, strings.Repeat("a", 1<<20))
 					continue
 				}
-				// More than the buffers between the two take, so that some wait.
+				// Exceed the network buffers, so that frames are queued.
 				for range 16 {
 					s.gateway.Deliver(lobby(), record.Frame{
 						Kind: record.FrameMessage, Message: actor.Text, Socket: s.socket(t, i+1),
@@ -111,7 +109,7 @@ func TestShortageEndsTheGreedy(t *testing.T) {
 	}
 }
 
-// A message has to come to its end, or go on. Whoever sends a byte now and then is let go.
+// A client that trickles a message is closed.
 func TestMessageThatDoesNotEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stalled := 0
@@ -121,7 +119,7 @@ func TestMessageThatDoesNotEnd(t *testing.T) {
 		slow, steady := x.open(t, lobbyPath, nil), x.open(t, lobbyPath, nil)
 		const size = 8 << 20
 		drip := func(conn net.Conn, bytes int) {
-			go func() { _, _ = io.Copy(io.Discard, conn) }() // pings want to be read
+			go func() { _, _ = io.Copy(io.Discard, conn) }() // consume the pings
 			beginMessage(t, conn, size, "")
 			for sent := 0; sent < size; sent += bytes {
 				time.Sleep(10 * time.Second)
@@ -141,8 +139,7 @@ func TestMessageThatDoesNotEnd(t *testing.T) {
 	})
 }
 
-// Whoever says more than the owner takes waits at the gateway. The link goes on, and
-// small messages of others, too.
+// Excess messages wait at the gateway, so the link stays usable for other objects.
 func TestManyLargeMessagesDoNotFillALink(t *testing.T) {
 	var ended atomic.Int32
 	events := relay.Events{LinkEnded: func(relay.End) { ended.Add(1) }}
@@ -153,7 +150,7 @@ func TestManyLargeMessagesDoNotFillALink(t *testing.T) {
 			greedy[i] = b.open(fmt.Sprint("greedy-", i), "")
 		}
 		b.stall(true)
-		const linkWindow = 16 << 20 // what may be on its way to one node
+		const linkWindow = 16 << 20 // the link's window
 		data := repeat("x", 4<<20)
 		for _, c := range greedy {
 			say(t, c, "nothing %s", data)

@@ -59,7 +59,7 @@ func TestSocketMessages(t *testing.T) {
 	if err != nil || kind != websocket.BinaryMessage || string(data) != big {
 		t.Errorf("ReadMessage = %d %d bytes %v, want the frame", kind, len(data), err)
 	}
-	// A frame of another object or gateway that names this socket reaches nobody.
+	// Frames with the wrong object or gateway are dropped.
 	stray := text("stray")
 	stray.Socket = id
 	s.gateway.Deliver(objectOf("ChatRoom", "other"), stray)
@@ -152,7 +152,7 @@ func TestBroadcast(t *testing.T) {
 		}
 	}
 
-	// A socket that has gone gets nothing, and leaves no trace in the index.
+	// A closed socket receives nothing and is removed from the index.
 	conns[1].Close()
 	s.end(t, 0)
 	f := text("after")
@@ -211,7 +211,7 @@ func TestFramesBeforeHandshake(t *testing.T) {
 	if ce := closeError(t, closing); ce.Code != 4000 || ce.Text != "full" {
 		t.Errorf("close = %v, want 4000 full", ce)
 	}
-	// The first client has seen the other's frames, and what came after its close.
+	// The first client receives the broadcasts from before and after the second one's close.
 	for _, want := range []string{"for those who were there before", "second", "for those who stay"} {
 		if got := mustRead(t, c); got != want {
 			t.Errorf("ReadMessage = %q, want %q", got, want)
@@ -266,7 +266,7 @@ func TestHandshakeRefused(t *testing.T) {
 			t.Errorf("%s %v = %d %q, want %d %q", tc.path, tc.header, resp.StatusCode, body, tc.status, tc.body)
 		}
 	}
-	// Only the object that believed its socket to be open hears of its end.
+	// A close is reported only for a socket that the object accepted.
 	if e := s.end(t, 0); e.info.Code != websocket.CloseAbnormalClosure || e.info.Clean || e.object != lobby() {
 		t.Errorf("end = %+v, want 1006, not clean", e)
 	}
@@ -329,7 +329,7 @@ func TestLateAcceptance(t *testing.T) {
 	if e := s.end(t, 0); e.socket != id || e.info.Code != websocket.CloseAbnormalClosure {
 		t.Errorf("end = %+v, want 1006 of %v", e, id)
 	}
-	// A socket of a gateway that is no more is not this one's business.
+	// Sockets of an earlier gateway are ignored.
 	s.gateway.Deliver(lobby(), record.Frame{Kind: record.FrameOpen, Socket: record.NewSocketID(testStart-1, 1)})
 	x.stop()
 	if len(s.ends) != 1 {
@@ -337,7 +337,6 @@ func TestLateAcceptance(t *testing.T) {
 	}
 }
 
-// TestEnds lets sockets end in every way that a client can choose.
 func TestEnds(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
@@ -377,7 +376,7 @@ func TestEnds(t *testing.T) {
 			s := &script{}
 			x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{MessageBytes: 5000}, Events{})
 			c := x.open(t, lobbyPath, nil)
-			c.SetCloseHandler(func(int, string) error { return nil }) // the answer is not needed: this side hangs up
+			c.SetCloseHandler(func(int, string) error { return nil }) // this side disconnects without reading the reply
 			if err := c.WriteMessage(websocket.TextMessage, []byte("before")); err != nil {
 				t.Fatal(err)
 			}
@@ -430,8 +429,7 @@ func sendClose(code int, reason string) func(*testing.T, *websocket.Conn) {
 	return sendRaw(maskedFrame(0x88, string(websocket.FormatCloseMessage(code, reason))))
 }
 
-// TestCloseByObject checks that the client gets what was sent before, then the
-// Close frame, and that the object hears no more of the socket.
+// The client receives the queued frames and then the Close frame. The object gets no close event.
 func TestCloseByObject(t *testing.T) {
 	for _, tc := range []struct {
 		code   int
@@ -508,8 +506,7 @@ func TestAutoReply(t *testing.T) {
 	}
 }
 
-// TestWindowStopsReading checks that a client cannot send more than the window
-// ahead of its object, and that a close gets through to a reader that waits.
+// A full window blocks the client, but does not block a close.
 func TestWindowStopsReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &script{receive: func(context.Context, incoming) error { return nil }}
@@ -550,7 +547,6 @@ func TestWindowStopsReading(t *testing.T) {
 	})
 }
 
-// TestMessageRefused checks what becomes of a socket whose object takes no more.
 func TestMessageRefused(t *testing.T) {
 	for _, tc := range []struct {
 		err  error
@@ -628,7 +624,7 @@ func TestSlowReader(t *testing.T) {
 				}
 				told.want(t, "one frame more", "overrun")
 				s.gateway.Deliver(lobby(), text("for the quick one"))
-				// It wakes up in time to read what was on its way and then why it was closed.
+				// The client resumes reading in time to see the Close frame.
 				time.Sleep(3 * time.Second)
 				if ce := closeError(t, slow); ce.Code != websocket.CloseTryAgainLater {
 					t.Errorf("close = %v, want 1013", ce)
@@ -644,7 +640,7 @@ func TestSlowReader(t *testing.T) {
 	}
 }
 
-// TestPings checks that an idle peer that answers stays, and one that does not goes.
+// An idle client stays connected only if it replies to pings.
 func TestPings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &script{}
@@ -705,7 +701,7 @@ func (s *script) endWithin(t *testing.T, n int) ended {
 	return ended{}
 }
 
-// TestStalledClose checks that a client that does not answer a close is gone in time.
+// A client that never completes the close handshake is disconnected after CloseWait.
 func TestStalledClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &script{}
@@ -779,7 +775,7 @@ func TestGatewayClose(t *testing.T) {
 	})
 }
 
-// lost is what an object learns of a client that went without a Close frame.
+// lost describes a disconnect without a Close frame.
 func lost(reason string) actor.CloseInfo {
 	return actor.CloseInfo{Code: websocket.CloseAbnormalClosure, Reason: reason}
 }

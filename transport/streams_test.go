@@ -11,12 +11,11 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-// streams counts what the intakes of a node know of sockets at its objects.
 func (n *fleetNode) streams() int {
 	return n.relay.Stats().Streams
 }
 
-// What an owner knows of the sockets of gateways goes with them, and with the ownership.
+// An owner drops a stream's state when its sockets close or the ownership ends.
 func TestIntakesForgetWhatHasEnded(t *testing.T) {
 	inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
 		f.own("a")

@@ -6,11 +6,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unsentBytes bounds what the kernel holds for a client besides what is on its way:
-// otherwise it takes up to 4 MiB for each who reads nothing, outside of the ledger.
+// unsentBytes limits a connection's unsent data in the kernel. By default Linux buffers up to 4 MiB
+// for a stalled client, outside the memory budget.
 const unsentBytes = 256 << 10
 
-// boundUnsent sets that bound. A connection without it works as well.
+// limitSendBuffer applies unsentBytes, on a best-effort basis.
 func boundUnsent(c net.Conn) {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {

@@ -4,5 +4,5 @@ package transport
 
 import "net"
 
-// boundUnsent leaves it to the kernel how much it holds for a client.
+// limitSendBuffer is implemented only on Linux.
 func boundUnsent(net.Conn) {}

@@ -17,42 +17,39 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
-// Limits of the operator's server. Its answers are small and its clients few.
 const (
 	headerBytes  = 16 << 10
 	readTimeout  = 10 * time.Second
-	writeTimeout = 30 * time.Second // profiles have that and what they were asked to take
-	maxScrapes   = 4                // at a time; beyond it 503
+	writeTimeout = 30 * time.Second // pprof adds the profile's duration
+	maxScrapes   = 4                // concurrent; more get a 503
 )
 
-// Health answers the operator's questions. Each function returns nil for yes and
-// otherwise the reason, which the operator sees; ctx ends with the question.
+// Health holds the health checks. Each returns nil, or an error whose text becomes the response.
 type Health struct {
-	Live    func(ctx context.Context) error // the node's loops turn; no means: restart it
-	Ready   func(ctx context.Context) error // clients should be sent here
-	Started func(ctx context.Context) error // the start is over; until then Live is not asked
+	Live    func(ctx context.Context) error // failure means that the node needs a restart
+	Ready   func(ctx context.Context) error // the node should receive traffic
+	Started func(ctx context.Context) error // startup has finished
 }
 
-// Config says what an operator's server serves.
+// Config configures a Server.
 type Config struct {
 	Health  Health
 	Metrics prometheus.Gatherer
-	// Operations by their pattern for http.ServeMux, as "POST /drain".
+	// Operations maps http.ServeMux patterns, such as "POST /drain", to handlers.
 	Operations map[string]Operation
-	// Token has to come with everything but health and metrics. If it is empty,
-	// they are served on loopback only.
+	// Token is the bearer token for operations and profiles. If it is empty, they are served only
+	// on loopback.
 	Token string
-	// Refused, if not nil, is called for each request that is refused to strangers.
+	// Rejected, if not nil, is called for each request that is rejected before authentication.
 	Refused func()
 }
 
-// Server is the operator's HTTP server: health, metrics, operations and profiles.
-// Health and metrics are for everybody who reaches it.
+// Server serves the admin listener.
 type Server struct {
 	http *http.Server
 }
 
-// New makes a server that serves nothing until Serve.
+// New returns a server.
 func New(cfg Config, log *slog.Logger) *Server {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", answerHealth(cfg.Health.Live))
@@ -67,7 +64,7 @@ func New(cfg Config, log *slog.Logger) *Server {
 		mux.Handle(pattern, door.protect(Handler(operation, log)))
 	}
 	for path, profile := range map[string]http.HandlerFunc{
-		"":        pprof.Index, // and all profiles by their names
+		"":        pprof.Index, // also serves the named profiles
 		"cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
 		mux.Handle("GET /debug/pprof/"+path, door.protect(profile))
@@ -92,13 +89,13 @@ func (a *Server) Serve(l net.Listener) error {
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
-	return fmt.Errorf("transport: serve operators on %s: %w", l.Addr(), err)
+	return fmt.Errorf("transport: serve admin listener on %s: %w", l.Addr(), err)
 }
 
-// Shutdown lets questions under way finish until ctx ends and cuts off the rest.
+// Shutdown waits for the requests in flight, and aborts them when ctx is done.
 func (a *Server) Shutdown(ctx context.Context) error {
 	if err := a.http.Shutdown(ctx); err != nil {
-		return errors.Join(fmt.Errorf("transport: let operators finish: %w", err), a.http.Close())
+		return errors.Join(fmt.Errorf("transport: wait for admin requests to finish: %w", err), a.http.Close())
 	}
 	return nil
 }
@@ -109,9 +106,9 @@ func answerHealth(check func(ctx context.Context) error) http.HandlerFunc {
 		w.Header().Set("Cache-Control", "no-store")
 		if err := check(r.Context()); err != nil {
 			w.WriteHeader(http.StatusServiceUnavailable)
-			_, _ = io.WriteString(w, err.Error()+"\n") // the operator has gone
+			_, _ = io.WriteString(w, err.Error()+"\n") // fails only if the client is gone
 			return
 		}
-		_, _ = io.WriteString(w, "ok\n") // the operator has gone
+		_, _ = io.WriteString(w, "ok\n")
 	}
 }

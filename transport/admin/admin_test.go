@@ -19,7 +19,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// scene is an operator's server that serves until the test ends.
 type scene struct {
 	t    *testing.T
 	http *http.Transport
@@ -28,7 +27,7 @@ type scene struct {
 
 const testToken = "a token of 24 characters"
 
-// newScene serves on a network with a token, or without.
+// newTestServer starts an admin server. token may be empty.
 func newScene(t *testing.T, where network, token string) *scene {
 	t.Helper()
 	registry := prometheus.NewRegistry()
@@ -126,7 +125,7 @@ func TestAdmin(t *testing.T) {
 			t.Errorf("%s %s = %q: what is for the log is in the answer", tc.method, tc.path, body)
 		}
 	}
-	// Who reads an error finds it in the log by its ID.
+	// The error ID must appear in the log.
 	_, body := s.call("POST", "/fail")
 	var e problem.Answer
 	if err := json.Unmarshal([]byte(body), &e); err != nil || e.Error.ID == "" || !strings.Contains(s.log.String(), e.Error.ID) {
@@ -137,8 +136,7 @@ func TestAdmin(t *testing.T) {
 	}
 }
 
-// Whoever holds connections open must keep neither operators nor health checks
-// outside, nor use up the files of the process.
+// Idle connections must neither block other clients nor exhaust file descriptors.
 func TestAdminConnectionsAreBounded(t *testing.T) {
 	var address string
 	s := newScene(t, func(tb testing.TB) (net.Listener, func(context.Context) (net.Conn, error)) {
@@ -156,7 +154,7 @@ func TestAdminConnectionsAreBounded(t *testing.T) {
 		}
 		t.Cleanup(func() { conn.Close() })
 		if _, err := io.WriteString(conn, "GET /livez HTTP/1.1\r\nHost: x\r\nX-"); err != nil {
-			continue // it had to go already
+			continue // already evicted
 		}
 		held = append(held, conn)
 	}
@@ -178,7 +176,7 @@ func TestAdminConnectionsAreBounded(t *testing.T) {
 }
 
 func TestGuessesAtTheTokenAreSlow(t *testing.T) {
-	const burst = 50 // refusals of one address at once, see guard.Refusals
+	const burst = 50 // the burst of connlimit.RejectionLog
 	s := newScene(t, loopback, testToken)
 	compared := 0
 	for i := range 5 * burst {
@@ -190,7 +188,7 @@ func TestGuessesAtTheTokenAreSlow(t *testing.T) {
 			t.Fatalf("GET /show with a wrong token = %d %q, want 401 or 429", resp.StatusCode, body)
 		}
 	}
-	if compared > 3*burst { // in a second or ten
+	if compared > 3*burst { // allow for refills on a slow machine
 		t.Errorf("%d of %d guesses were looked at, want about %d", compared, 5*burst, burst)
 	}
 	if got := strings.Count(s.log.String(), "\n"); got > 2 {

@@ -10,17 +10,15 @@ import (
 )
 
 const (
-	// maxConnections bounds the operators' connections on which no request is being
-	// answered, maxPerAddress those of one address.
+	// Limits on idle connections, in total and per IP address.
 	maxConnections = 64
 	maxPerAddress  = 32
-	// maxRequests bounds the requests that are being answered.
+	// maxRequests limits requests in flight.
 	maxRequests = 64
 )
 
-// listener bounds the operators' connections. One on which a head does not come,
-// or nothing more, makes room for the next, so a client that holds them open keeps
-// neither operators nor health checks outside.
+// listener evicts the oldest idle connection at the limit, so that a client cannot lock out
+// operators and health checks by holding connections open.
 type listener struct {
 	net.Listener
 
@@ -42,18 +40,17 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// operatorConn is an operator's connection.
 type operatorConn struct {
 	net.Conn
 
 	quiet *connlimit.Strangers
 
 	mu     sync.Mutex          // guards the following fields
-	guest  *connlimit.Stranger // nil while a request is being answered
+	guest  *connlimit.Stranger // nil while a request is in flight
 	closed bool
 }
 
-// rest says that no request is being answered: the connection may have to go.
+// markIdle makes the connection evictable. It reports false if the connection is closed.
 func (c *operatorConn) rest() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,7 +62,7 @@ func (c *operatorConn) rest() bool {
 	return ok
 }
 
-// work says that a request has come: the connection is left alone.
+// markActive protects the connection from eviction.
 func (c *operatorConn) work() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -84,14 +81,13 @@ func (c *operatorConn) Close() error {
 	return c.Conn.Close()
 }
 
-// connKey is of the connection that a request came on.
 type connKey struct{}
 
 func withConn(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, conn)
 }
 
-// bounded serves at most maxRequests at a time, and lets none of their connections go.
+// limitRequests serves at most maxRequests at a time, and marks their connections active.
 func bounded(h http.Handler) http.Handler {
 	slots := make(chan struct{}, maxRequests)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -100,7 +96,7 @@ func bounded(h http.Handler) http.Handler {
 			defer func() { <-slots }()
 		default:
 			w.Header().Set("Connection", "close")
-			http.Error(w, "too many requests of operators", http.StatusServiceUnavailable)
+			http.Error(w, "too many admin requests", http.StatusServiceUnavailable)
 			return
 		}
 		if conn, ok := r.Context().Value(connKey{}).(*operatorConn); ok {

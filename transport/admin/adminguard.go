@@ -14,26 +14,26 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// MinTokenBytes is the length below which a token is too easy to guess.
+// MinTokenBytes is the minimum length of an admin token.
 const MinTokenBytes = 16
 
-// maxTokenBytes is more than fits into a header beside others.
+// maxTokenBytes leaves room for the other request headers.
 const maxTokenBytes = 4 << 10
 
-// ParseToken makes a token of the content of a file. White space around it
-// does not count. The error does not tell what the file holds.
+// ParseToken returns the token in a file's content, without surrounding white space. Errors never
+// include the content.
 func ParseToken(content []byte) (string, error) {
 	token := strings.TrimSpace(string(content))
 	if len(token) < MinTokenBytes || len(token) > maxTokenBytes {
 		return "", fmt.Errorf("transport: admin token of %d bytes, want %d to %d", len(token), MinTokenBytes, maxTokenBytes)
 	}
 	if strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", errors.New("transport: admin token: want printable ASCII without spaces, as a header can carry it")
+		return "", errors.New("transport: admin token: want printable ASCII without spaces")
 	}
 	return token, nil
 }
 
-// tokenGuard keeps everybody but the operator from operations.
+// authenticator restricts access to operations and profiles.
 type tokenGuard struct {
 	token   string
 	origin  *http.CrossOriginProtection
@@ -43,21 +43,21 @@ type tokenGuard struct {
 func newTokenGuard(token string, log *slog.Logger, count func()) *tokenGuard {
 	g := &tokenGuard{
 		token: token, origin: http.NewCrossOriginProtection(),
-		refused: connlimit.NewRefusals(log, slog.LevelInfo, "a stranger's request to the operators' address was refused", count),
+		refused: connlimit.NewRefusals(log, slog.LevelInfo, "unauthenticated admin request rejected", count),
 	}
 	g.origin.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		g.turnAway(w, r, &Error{
 			Status: http.StatusForbidden, Code: "origin_not_allowed",
-			Message: "Pages of other origins may not change anything here. Use the command line, or curl.",
+			Message: "Cross-origin admin requests are not allowed. Use the holdfast command or curl.",
 		})
 	}))
 	return g
 }
 
-// sameOrigin refuses changes that a browser makes for a page of somebody else.
+// sameOrigin rejects state-changing cross-origin browser requests.
 func (g *tokenGuard) sameOrigin(h http.Handler) http.Handler { return g.origin.Handler(h) }
 
-// protect serves operators only.
+// protect wraps h so that it requires authentication.
 func (g *tokenGuard) protect(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := g.admit(r); err != nil {
@@ -72,8 +72,7 @@ func (g *tokenGuard) protect(h http.Handler) http.Handler {
 	})
 }
 
-// turnAway refuses a request of somebody who has proved nothing. There may be very
-// many of them, so not each has its line in the log.
+// reject responds to an unauthenticated request, with rate-limited logging.
 func (g *tokenGuard) turnAway(w http.ResponseWriter, r *http.Request, err *Error) {
 	id := problem.NewID()
 	g.refused.Note(r.RemoteAddr, "error_id", id, "status", err.Status, "code", err.Code, "method", r.Method, "path", r.URL.Path)
@@ -84,46 +83,46 @@ func (g *tokenGuard) admit(r *http.Request) *Error {
 	if g.token == "" {
 		return g.admitLocal(r)
 	}
-	// A client that guesses is slowed down: the token is not even looked at.
+	// Throttle guessing: after too many failures the token is not checked at all.
 	if g.refused.Often(r.RemoteAddr) {
 		return &Error{
 			Status: http.StatusTooManyRequests, Code: "too_many_refusals",
-			Message: "Too many requests from your address were refused. Wait some seconds, and give the token of this node's " +
+			Message: "Too many failed requests from your IP address. Wait a few seconds, then send the token from the node's " +
 				"--admin-token-file.",
 		}
 	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	// Of equal lengths, so that the comparison does not tell that of the token.
+	// Comparing hashes does not leak the token's length.
 	want, got := sha256.Sum256([]byte(g.token)), sha256.Sum256([]byte(strings.TrimSpace(token)))
 	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare(want[:], got[:]) != 1 {
 		return &Error{
 			Status: http.StatusUnauthorized, Code: "token_wanted",
-			Message: "This needs the token of this node's --admin-token-file: use holdfast --admin-token-file FILE, or send it as " +
+			Message: "The admin token is missing or wrong. Pass --admin-token-file FILE to holdfast, or send the header " +
 				"\"Authorization: Bearer TOKEN\".",
 		}
 	}
 	return nil
 }
 
-// admitLocal lets in who is on this machine. The host must be this machine, too:
-// otherwise a page whose name was made to mean 127.0.0.1 would be of the same origin.
+// authenticateLocal accepts requests on a loopback listener. It also checks Host, to prevent DNS
+// rebinding.
 func (g *tokenGuard) admitLocal(r *http.Request) *Error {
 	address := connlimit.ListenerOf(r.Context())
 	tcp, ok := address.(*net.TCPAddr)
 	if !ok {
-		return nil // a network of this process
+		return nil // an in-process network
 	}
 	if !tcp.IP.IsLoopback() {
 		return &Error{
 			Status: http.StatusForbidden, Code: "token_not_set",
-			Message: "Other machines can reach this port and no token guards it: start the node with --admin-token-file, or with " +
+			Message: "The admin listener is reachable from other machines and has no token. Start the node with --admin-token-file, or with " +
 				"--admin on 127.0.0.1.",
 		}
 	}
 	if !connlimit.IsLocalHost(r.Host) {
 		return &Error{
 			Status: http.StatusForbidden, Code: "host_not_allowed",
-			Message: "Without a token this is served under the names 127.0.0.1 and localhost only: use one of them, or start the " +
+			Message: "Without a token, the admin listener accepts only the hosts 127.0.0.1 and localhost. Use one of them, or start the " +
 				"node with --admin-token-file.",
 		}
 	}

@@ -60,7 +60,7 @@ func TestAdminToken(t *testing.T) {
 	}
 }
 
-// openListener is a listener on loopback that says that others reach it, too.
+// openListener is a loopback listener that reports a public address.
 type openListener struct{ net.Listener }
 
 func (openListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4zero, Port: 8081} }
@@ -131,7 +131,7 @@ func TestParseAdminToken(t *testing.T) {
 	}
 }
 
-// FuzzParseAdminToken: whatever is taken for a token can be sent, and opens.
+// Every token that parses can be sent in a header and authenticates.
 func FuzzParseAdminToken(f *testing.F) {
 	for _, content := range []string{testToken, " " + testToken + "\r\n", "0123456789 abcdef", "0123456789abcd\x7f!", ""} {
 		f.Add([]byte(content))

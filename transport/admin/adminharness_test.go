@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// network returns a listener and what reaches it.
+// network returns a listener and its dial function.
 type network func(tb testing.TB) (net.Listener, func(ctx context.Context) (net.Conn, error))
 
 func loopback(tb testing.TB) (net.Listener, func(ctx context.Context) (net.Conn, error)) {

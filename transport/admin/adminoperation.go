@@ -9,12 +9,12 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Operation does or shows what an operator asks for. What it returns is sent as JSON, unless it is a [Stream].
+// Operation handles an admin request. Its result is sent as JSON, unless it is a [Stream].
 type Operation func(r *http.Request) (any, error)
 
-// Error says to an operator why an operation was not done, and what to do.
+// Error is an error response. Its Message should tell the operator what to do.
 type Error struct {
-	Status  int // of HTTP
+	Status  int // HTTP status
 	Code    string
 	Message string
 	Err     error // for the log; may be nil
@@ -29,11 +29,11 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// Handler serves an operation. Those that change something are in the log.
+// Handler serves an operation. It logs all requests except GET and HEAD.
 func Handler(do Operation, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
-			log.Info("an operator asks", "method", r.Method, "path", r.URL.Path, "query", r.URL.RawQuery, "remote", r.RemoteAddr)
+			log.Info("admin request", "method", r.Method, "path", r.URL.Path, "query", r.URL.RawQuery, "remote", r.RemoteAddr)
 		}
 		answer, err := do(r)
 		if err != nil {
@@ -50,12 +50,12 @@ func Handler(do Operation, log *slog.Logger) http.Handler {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(append(body, '\n')) // the operator has gone
+		_, _ = w.Write(append(body, '\n')) // fails only if the client is gone
 	})
 }
 
-// refuse answers an operator with an error of the same shape as clients get, and
-// logs it under the same ID. Nothing may have been written before.
+// fail sends an error response and logs err under the same error ID. Nothing must have been
+// written.
 func refuse(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error) {
 	id := problem.NewID()
 	told, ok := errors.AsType[*Error](err)
@@ -63,19 +63,18 @@ func refuse(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error)
 	if !ok {
 		told = &Error{
 			Status: http.StatusInternalServerError, Code: "internal",
-			Message: "The node failed. Its log has the details under this id.",
+			Message: "Internal error. Search the node's log for this error ID.",
 		}
 		level = slog.LevelError
 	}
-	log.Log(r.Context(), level, "operation refused or failed", "error_id", id, "status", told.Status, "code", told.Code,
+	log.Log(r.Context(), level, "admin request failed", "error_id", id, "status", told.Status, "code", told.Code,
 		"method", r.Method, "path", r.URL.Path, "remote", r.RemoteAddr, "error", err)
 	answerRefusal(w, told, id)
 }
 
-// answerRefusal says to an operator why nothing was done.
 func answerRefusal(w http.ResponseWriter, told *Error, id string) {
 	answer := problem.Answer{Error: problem.Detail{Code: told.Code, Message: told.Message, ID: id}}
-	body, _ := json.MarshalIndent(answer, "", "  ") // three strings always marshal
+	body, _ := json.MarshalIndent(answer, "", "  ") // cannot fail
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
 	h.Set("Cache-Control", "no-store")
@@ -84,10 +83,10 @@ func answerRefusal(w http.ResponseWriter, told *Error, id string) {
 		h.Set("Retry-After", "1")
 	}
 	w.WriteHeader(told.Status)
-	_, _ = w.Write(append(body, '\n')) // the operator has gone
+	_, _ = w.Write(append(body, '\n')) // fails only if the client is gone
 }
 
-// explainMisses answers for the paths and methods that the mux does not have.
+// jsonNotFound replaces the mux's plain-text 404 and 405 responses with JSON errors.
 func explainMisses(mux *http.ServeMux, guard *tokenGuard) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		miss, pattern := mux.Handler(r)
@@ -99,19 +98,19 @@ func explainMisses(mux *http.ServeMux, guard *tokenGuard) http.Handler {
 		miss.ServeHTTP(verdict, r)
 		err := &Error{
 			Status: http.StatusNotFound, Code: "not_found",
-			Message: "There is nothing here. See docs/operating.md for what there is; objects are on the clients' address.",
+			Message: "No such admin endpoint. Objects are served on the public listener.",
 		}
 		if verdict.status == http.StatusMethodNotAllowed {
 			err = &Error{
 				Status: verdict.status, Code: "method_not_allowed",
-				Message: "This path takes " + w.Header().Get("Allow") + " only.",
+				Message: "This path supports " + w.Header().Get("Allow") + " only.",
 			}
 		}
 		guard.turnAway(w, r, err)
 	})
 }
 
-// missWriter keeps the header and the status of the mux's own answer and drops the text.
+// statusRecorder records the status of a response and discards its body.
 type missWriter struct {
 	header http.Header
 	status int

@@ -1,4 +1,6 @@
-// Package admin is the operators' address of a node: health, metrics, operations and
-// profiles. Health and metrics are for all who reach it; the rest is for those who have the
-// token, or are on the same machine if there is none.
+// Package admin serves a node's admin listener: health checks, metrics, operations and profiles. It
+// is not a stable API.
+//
+// Health checks and metrics need no authentication. Everything else requires the admin token, or a
+// loopback listener if there is no token.
 package admin

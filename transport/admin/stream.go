@@ -7,36 +7,36 @@ import (
 	"time"
 )
 
-// streamSilence bounds each read and each write of a Stream.
+// streamTimeout limits each read and write of a Stream.
 const streamSilence = 20 * time.Second
 
-// Stream is what an Operation returns if it reads its request and writes its answer by itself. It may take
-// any time while the other side keeps up. An error after it has begun to answer breaks the connection.
+// Stream is an Operation result that reads the request and writes the response itself. It has no
+// overall deadline. If it fails after the response has begun, the connection is aborted.
 type Stream func(w http.ResponseWriter, r *http.Request) error
 
 func (s Stream) serve(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
 	t := &transfer{ResponseWriter: w, ReadCloser: r.Body, conn: http.NewResponseController(w)}
-	r = r.WithContext(r.Context()) // a copy: the server looks at the body that it made
+	r = r.WithContext(r.Context()) // copy: net/http inspects the original's Body
 	r.Body = t
-	_ = t.conn.SetWriteDeadline(time.Time{}) // errors of deadlines are those of the next read or write
-	defer t.allowWrite()                     // of what the server has buffered
+	_ = t.conn.SetWriteDeadline(time.Time{}) // a failure shows up in the next write
+	defer t.allowWrite()                     // for the final flush
 	switch err := s(t, r); {
 	case err != nil && t.begun:
-		log.Warn("an answer to an operator broke off", "path", r.URL.Path, "remote", r.RemoteAddr, "error", err)
+		log.Warn("admin response aborted", "path", r.URL.Path, "remote", r.RemoteAddr, "error", err)
 		panic(http.ErrAbortHandler)
 	case err != nil:
 		refuse(t, r, log, err)
 	}
 }
 
-// transfer is the body of a request and its answer, with a deadline for each step in place of one for all.
+// streamIO wraps a request body and response, and renews the deadline before each read and write.
 type transfer struct {
 	http.ResponseWriter
 	io.ReadCloser
 
 	conn  *http.ResponseController
-	begun bool // to answer
-	read  bool // the body to its end; a deadline would now end the request
+	begun bool // the response has begun
+	read  bool // a read deadline would now cancel the request
 }
 
 // Read implements io.Reader.

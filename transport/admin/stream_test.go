@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// A part of an export must not look like all of it.
+// A truncated export must not look complete.
 func TestAStreamThatFailsBreaksItsAnswer(t *testing.T) {
 	server := httptest.NewServer(Handler(func(*http.Request) (any, error) {
 		return Stream(func(w http.ResponseWriter, _ *http.Request) error {

@@ -10,7 +10,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// TestTheOwnerKnowsTheClient: also where a call is forwarded.
 func TestTheOwnerKnowsTheClient(t *testing.T) {
 	for remote, want := range map[string]string{"203.0.113.9:5": "203.0.113.9", "[2001:db8:2:3:4::5]:6": "2001:db8:2:3::", "": "invalid IP"} {
 		h := newHop(t)
@@ -35,8 +34,7 @@ func TestTheOwnerKnowsTheClient(t *testing.T) {
 	}
 }
 
-// TestForwardLeavesNothingToGuess: a user's text that looks like a page must not become
-// one, also when it comes from another node.
+// User text that looks like HTML must not be served as HTML.
 func TestForwardLeavesNothingToGuess(t *testing.T) {
 	h := newHop(t)
 	h.there.dispatch = func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {

@@ -116,7 +116,7 @@ func newForwardBench(b *testing.B) func() {
 	}
 }
 
-// countingWriter is an answer that only its length is kept of.
+// countingWriter records only the length of a response.
 type countingWriter struct {
 	header http.Header
 	bytes  int
@@ -131,7 +131,7 @@ func (w *countingWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// processorTime is what the process has used of the processors.
+// processorTime returns the CPU time of the process.
 func processorTime(b *testing.B) time.Duration {
 	b.Helper()
 	var usage syscall.Rusage

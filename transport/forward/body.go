@@ -8,13 +8,12 @@ import (
 	"strconv"
 )
 
-// bodySender sends a body that does not go with the head, on a goroutine of its
-// own. Its end is no end of the call: the owner may have answered and closed the
-// connection without the body.
+// bodySender streams a large request body on its own goroutine. A write error does not fail the
+// request, because the owner may respond without reading the body.
 type bodySender struct {
 	conn *peerConn
 	out  *outgoing
-	done chan struct{} // closed at the end
+	done chan struct{}
 
 	err error // read only after done
 }
@@ -31,8 +30,8 @@ func (s *bodySender) run() {
 	}
 }
 
-// succeeded reports whether the whole body has been sent. It does not wait: who
-// sends may be waiting for a client whose body nobody wants any more.
+// succeeded reports whether the whole body has been sent. It does not wait, because the sender may
+// be blocked on a slow client.
 func (s *bodySender) succeeded() bool {
 	if s == nil {
 		return false
@@ -45,16 +44,13 @@ func (s *bodySender) succeeded() bool {
 	}
 }
 
-// sourceError is a failure of the body, not of the connection.
+// sourceError is an error from reading the client's body, as opposed to writing to the peer.
 type sourceError struct{ cause error }
 
-// Error implements error.
 func (e *sourceError) Error() string { return fmt.Sprintf("transport: read the body: %v", e.cause) }
 
-// Unwrap implements errors.Unwrap.
 func (e *sourceError) Unwrap() error { return e.cause }
 
-// whole sends a body of known length.
 func (s *bodySender) whole() error {
 	buf := make([]byte, min(copyBytes, s.out.length))
 	for left := s.out.length; left > 0; {
@@ -66,16 +62,16 @@ func (s *bodySender) whole() error {
 			left -= int64(n)
 		}
 		if err != nil && left > 0 {
-			return &sourceError{fmt.Errorf("%d bytes before its end: %w", left, err)}
+			return &sourceError{fmt.Errorf("%d bytes missing: %w", left, err)}
 		}
 	}
 	return nil
 }
 
-// chunkRoom is left before a chunk for its length in hexadecimal and the line's end.
+// chunkRoom is the space reserved before a chunk for its length line.
 const chunkRoom = 8
 
-// chunks sends a body of unknown length, and its trailers.
+// sendChunked sends a body of unknown length, and its trailers.
 func (s *bodySender) chunks() error {
 	buf := make([]byte, chunkRoom+copyBytes+2)
 	for {

@@ -16,8 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// An owner that does not have the class, as in the middle of an upgrade, has not run
-// the call: it is sent again, whole, until the owner has it.
+// During a rolling upgrade, a request is retried until the owner has the class.
 func TestACallWaitsForTheClass(t *testing.T) {
 	for _, local := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -46,8 +45,7 @@ func TestACallWaitsForTheClass(t *testing.T) {
 	}
 }
 
-// A node of before Holdfast knew of this says that there is no such class. It does not have
-// it yet, so the call waits as well.
+// Older nodes report an unknown class, which is also retried.
 func TestACallWaitsForAnOlderHoldfast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, upgraded := newHop(t), time.Now().Add(time.Second)
@@ -63,8 +61,7 @@ func TestACallWaitsForAnOlderHoldfast(t *testing.T) {
 	})
 }
 
-// A class that stays away is a refusal that says so, whatever nodes that do not own the
-// object say after the owner.
+// The owner's ErrClassMissing takes precedence over later errors from other nodes.
 func TestACallOfAMissingClassIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)

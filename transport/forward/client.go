@@ -19,16 +19,16 @@ import (
 // copyBytes is how much of a body is copied at once.
 const copyBytes = 32 << 10
 
-// Client sends calls to other nodes.
+// Client forwards requests to peers.
 type Client struct {
 	pool    pool
-	buffers sync.Pool       // of *[]byte, for calls that are being written
-	senders sync.WaitGroup  // of bodies and questions
-	ctx     context.Context // of questions; ends with Close
+	buffers sync.Pool       // *[]byte for encoding requests
+	senders sync.WaitGroup  // body senders and liveness probes
+	ctx     context.Context // for probes; canceled by Close
 	stop    context.CancelFunc
 }
 
-// NewClient makes Client that dial nodes by name.
+// NewClient returns a client that dials nodes by name.
 func NewClient(dial func(ctx context.Context, node string) (net.Conn, error)) *Client {
 	ctx, stop := context.WithCancel(context.Background())
 	return &Client{
@@ -38,28 +38,26 @@ func NewClient(dial func(ctx context.Context, node string) (net.Conn, error)) *C
 	}
 }
 
-// Close closes the connections. It is called when no call is under way any more.
+// Close closes all connections. No request may be in flight.
 func (p *Client) Close() {
 	p.stop()
 	p.pool.close()
 	p.senders.Wait()
 }
 
-// refusal says that a call certainly did not run, so that it may be sent again.
+// rejectedError means that a request certainly did not run and can be retried.
 type refusal struct {
 	cause error
-	hint  link.Hint // the owner that the asked node knows of; zero = none
+	hint  link.Hint // the owner according to the peer; may be zero
 }
 
-// Error implements error.
 func (r *refusal) Error() string { return r.cause.Error() }
 
-// Unwrap implements errors.Unwrap.
 func (r *refusal) Unwrap() error { return r.cause }
 
-// forward sends a call to its owner and copies the answer to w. It is sent once.
-// Until the first byte is written the call certainly did not run; after that only
-// the owner's own word proves it. answered is called when the object's answer begins.
+// forward sends a request to node once and copies the response to w. After the first byte is
+// written, only an explicit rejection proves that the request did not run. responded is called when
+// the object's response begins.
 func (p *Client) forward(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID,
 	node string, answered func(),
 ) error {
@@ -96,13 +94,11 @@ func (p *Client) forward(w http.ResponseWriter, r *http.Request, target record.T
 	return copyAnswer(w, resp)
 }
 
-// notReached returns the error of a call that was not sent because its node could
-// not be reached.
 func notReached(ctx context.Context, node string, err error) error {
-	return unlessLeft(ctx, &refusal{cause: fmt.Errorf("%w: node %s cannot be reached: %w", actor.ErrNotOwner, node, err)})
+	return unlessLeft(ctx, &refusal{cause: fmt.Errorf("%w: node %s is unreachable: %w", actor.ErrNotOwner, node, err)})
 }
 
-// unlessLeft returns the error of a call that was not sent.
+// unlessCanceled returns err, or actor.ErrCallerLeft if the client has disconnected.
 func unlessLeft(ctx context.Context, err error) error {
 	if ctx.Err() != nil && !errors.Is(context.Cause(ctx), errOvertaken) {
 		return actor.ErrCallerLeft
@@ -110,7 +106,7 @@ func unlessLeft(ctx context.Context, err error) error {
 	return err
 }
 
-// refusalOf returns the owner's error, as a refusal if another node may be asked after it. One that is stopping gives its shards away.
+// asRejection wraps a peer's error in a rejectedError if another node may accept the request.
 func refusalOf(err error, h http.Header) error {
 	if !errors.Is(err, actor.ErrNotOwner) && !errors.Is(err, actor.ErrClosing) {
 		return err
@@ -119,12 +115,11 @@ func refusalOf(err error, h http.Header) error {
 	return &refusal{cause: err, hint: hint}
 }
 
-// copyAnswer writes the owner's answer as it comes. A break after the head
-// aborts the client's connection, so that the client sees it too.
+// copyResponse streams the owner's response. If that breaks off, it aborts the client's connection.
 func copyAnswer(w http.ResponseWriter, resp *http.Response) error {
 	h := w.Header()
 	maps.Copy(h, resp.Header)
-	h.Del("Connection") // it is about the connection between the nodes
+	h.Del("Connection") // hop-by-hop
 	if h.Get(headerSwitch) != "" {
 		h.Del(headerSwitch)
 		w.WriteHeader(http.StatusSwitchingProtocols)

@@ -11,27 +11,26 @@ import (
 )
 
 const (
-	// headBytes bounds the head of an answer, with all that come before it.
+	// maxHeaderBytes limits the headers of a response, including those of 1xx responses.
 	headBytes = 10 << 20
-	// readBytes is how much is read at once, and what an idle connection costs.
+	// readBytes is the size of a connection's read buffer.
 	readBytes = 4 << 10
 )
 
-var errHeadLarge = errors.New("transport: the head of a forwarded call's answer is too large")
+var errHeadLarge = errors.New("transport: response headers from peer are too large")
 
-// peerConn is a connection to another node. It carries one call at a time, and
-// the goroutine of that call reads it.
+// peerConn is a connection to a peer. It carries one request at a time and has no goroutine of its
+// own.
 type peerConn struct {
 	net.Conn
 
-	// Fixed.
 	node   string
-	signs  *lifeSigns      // of the node
-	reader *bufio.Reader   // of the connection
-	raw    net.Conn        // what is below the encryption
-	socket syscall.RawConn // nil: raw is no socket
+	signs  *lifeSigns
+	reader *bufio.Reader
+	raw    net.Conn        // the connection beneath TLS
+	socket syscall.RawConn // nil if raw is not an OS socket
 
-	// Touched only by the goroutine of the call.
+	// Owned by the current request.
 	limit int64 // bytes that may still be read
 	ended bool  // a Read has failed
 
@@ -44,13 +43,13 @@ func newPeerConn(conn net.Conn, node string, signs *lifeSigns) *peerConn {
 		c.raw = secure.NetConn()
 	}
 	if socket, ok := c.raw.(syscall.Conn); ok {
-		c.socket, _ = socket.SyscallConn() // fails on a connection that is closed, which the first write finds
+		c.socket, _ = socket.SyscallConn() // fails only if closed, which the first write detects
 	}
 	c.reader = bufio.NewReaderSize(c, readBytes)
 	return c
 }
 
-// Read implements net.Conn within the limit.
+// Read implements net.Conn and enforces limit.
 func (c *peerConn) Read(p []byte) (int, error) {
 	if c.limit <= 0 {
 		return 0, errHeadLarge
@@ -64,12 +63,10 @@ func (c *peerConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// silent reports whether nothing has been read that no call has asked for.
+// clean reports whether the connection has seen no read error and no unsolicited data.
 func (c *peerConn) silent() bool { return !c.ended && c.reader.Buffered() == 0 }
 
-// stands reports whether neither the end of the connection nor a byte has come
-// while it was idle. It does not block. A peer that closes the connection just
-// then is noticed by the next call that uses it.
+// reusable reports, without blocking, whether an idle connection is still open and clean.
 func (c *peerConn) stands() bool {
 	if !c.silent() {
 		return false
@@ -85,13 +82,12 @@ func (c *peerConn) stands() bool {
 	return n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && c.SetReadDeadline(time.Time{}) == nil
 }
 
-// interrupt ends reads and writes. It may be called while others use the connection.
+// interrupt aborts pending reads and writes. It is safe for concurrent use.
 func (c *peerConn) interrupt() {
-	_ = c.SetDeadline(longAgo()) // fails on a connection that is closed, where they end as well
+	_ = c.SetDeadline(longAgo()) // fails only if already closed
 }
 
-// drop closes the connection at once. No word of farewell is sent, which could
-// take a while on one that is stuck.
+// drop closes the connection without a TLS close_notify, which could block.
 func (c *peerConn) drop() {
 	if c.raw != c.Conn {
 		c.raw.Close() //nolint:errcheck // nothing on it is wanted
@@ -99,5 +95,4 @@ func (c *peerConn) drop() {
 	c.Close() //nolint:errcheck // nothing on it is wanted
 }
 
-// longAgo is a deadline that has passed.
 func longAgo() time.Time { return time.Unix(1, 0) }

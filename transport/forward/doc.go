@@ -1,6 +1,6 @@
-// Package forward brings calls to the owners of their objects. A [Router] runs a call here
-// or sends it to the owner, one hop, and sends it again only if it certainly did not run. A
-// [Client] sends calls to other nodes; a [Server] runs those that come from them.
+// Package forward routes requests to the owners of their objects. It is not a stable API.
 //
-// DESIGN.md tells how a call travels, and why not by net/http's client.
+// A [Router] runs a request locally or forwards it in one hop, and retries it only if it certainly
+// did not run. A [Client] sends forwarded requests and a [Server] receives them. DESIGN.md explains
+// why the package has its own HTTP client.
 package forward

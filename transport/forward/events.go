@@ -7,15 +7,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Events are optional functions that a Router calls as things happen: the seam for
-// metrics. They must not block.
+// Events are optional hooks for metrics. They must not block.
 type Events struct {
-	Forwarded   func(end End, took time.Duration) // a call was sent to another node, once
-	Retried     func()                            // a call that did not run was sent again
-	OwnerWaited func(took time.Duration)          // a call was not served at its first try: for so long it looked for an owner
+	Forwarded   func(end End, took time.Duration) // one attempt on a peer has finished
+	Retried     func()                            // a rejected request was sent again
+	OwnerWaited func(took time.Duration)          // a request had to wait for an owner
 }
 
-// orNothing returns e with functions that do nothing in the place of those that are missing.
 func (e Events) orNothing() Events {
 	if e.Forwarded == nil {
 		e.Forwarded = func(End, time.Duration) {}
@@ -29,30 +27,29 @@ func (e Events) orNothing() Events {
 	return e
 }
 
-// End is how a call to another node ended.
+// Outcome is the result of one forwarding attempt.
 type End uint8
 
-// Ends of a call to another node.
+// The possible outcomes.
 const (
 	Answered End = iota
-	Refused      // it certainly did not run, and may be sent again
-	Failed       // the owner answered with an error of its own
-	Unknown      // it is not known whether it ran
-	Cut          // the answer broke off after its head
-	Left         // the caller left
+	Refused      // certainly not run; can be retried
+	Failed       // the owner's runtime returned an error
+	Unknown      // may or may not have run
+	Cut          // the response broke off after its headers
+	Left         // the client disconnected
 )
 
-// String returns the end's name as it stands in metrics.
+// String returns the metric label.
 func (e End) String() string {
 	return [...]string{"answered", "refused", "failed", "unknown", "cut", "caller_left"}[e]
 }
 
-// Ends returns all of them.
+// Outcomes returns all outcomes.
 func Ends() []End {
 	return []End{Answered, Refused, Failed, Unknown, Cut, Left}
 }
 
-// endOf returns how a call ended that has returned err.
 func endOf(err error) End {
 	_, refused := errors.AsType[*refusal](err)
 	switch {

@@ -17,7 +17,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// told is what events of calls said.
 type told struct {
 	mu    sync.Mutex
 	words []string
@@ -29,7 +28,7 @@ func (d *told) add(format string, args ...any) {
 	d.words = append(d.words, fmt.Sprintf(format, args...))
 }
 
-// want checks what was said since the last call.
+// want checks the events recorded since the last call.
 func (d *told) want(t *testing.T, what string, words ...string) {
 	t.Helper()
 	d.mu.Lock()
@@ -48,7 +47,7 @@ func (d *told) forwardEvents() Events {
 	}
 }
 
-// What becomes of a call on its way to the owner is told, each try for itself.
+// Each attempt reports its own outcome.
 func TestForwardsAreTold(t *testing.T) {
 	const running = 3 * time.Second
 	run := func(err error) func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
@@ -85,7 +84,7 @@ func TestForwardsAreTold(t *testing.T) {
 	}
 }
 
-// A call that finds no owner at first tells how long it looked, and not how long it ran.
+// The reported wait excludes the time spent running the request.
 func TestSearchesForAnOwnerAreTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, d := newHop(t), &told{}

@@ -12,22 +12,20 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// exchange is one call on its connection, from the first byte that is written to
-// the last of the answer. Its goroutine writes and reads; a long body has
-// another one, and the answer is read whatever becomes of that.
+// roundTrip is one request and its response on a peerConn.
 type exchange struct {
 	conn    *peerConn
 	out     *outgoing
 	senders *sync.WaitGroup
-	unwatch func() bool // ends the watch for the end of the call's context
+	unwatch func() bool // stops watching the request's context
 
-	sender *bodySender // nil: the body went with the head, or is not wanted yet
-	sent   bool        // the whole call went with the head
+	sender *bodySender // nil unless the body is being streamed
+	sent   bool        // the first write held the whole request
 	answer *http.Response
-	body   *endNoter // of the answer
+	body   *endNoter // the response body
 }
 
-// send writes the call and reads the head of the answer.
+// send writes the request and reads the response headers.
 func (e *exchange) send(call []byte, whole bool) (*http.Response, error) {
 	e.sent = whole
 	e.conn.signs.sent()
@@ -60,9 +58,8 @@ func (e *exchange) sendBody() {
 	e.senders.Go(e.sender.run)
 }
 
-// over ends the exchange and reports whether the connection can carry another call:
-// all was sent and all was read, and the owner does not close it, which one that
-// has not read the body does.
+// finish reports whether the connection can be reused: both bodies are complete, and the peer keeps
+// the connection open.
 func (e *exchange) over() bool {
 	if !e.unwatch() || e.answer == nil || e.answer.Close || !e.body.ended || !e.conn.silent() {
 		return false
@@ -70,19 +67,18 @@ func (e *exchange) over() bool {
 	return e.sent || e.sender.succeeded()
 }
 
-// unknown returns the error of a call of which something may have been written and
-// that has no answer.
+// unknown returns the error for a request that may have been sent but got no response.
 func (e *exchange) unknown(ctx context.Context, node string, err error) error {
 	switch {
 	case errors.Is(context.Cause(ctx), errOvertaken):
-		return fmt.Errorf("%w: node %s did not answer: %w", actor.ErrOutcomeUnknown, node, errOvertaken)
+		return fmt.Errorf("%w: node %s did not respond: %w", actor.ErrOutcomeUnknown, node, errOvertaken)
 	case ctx.Err() != nil:
 		return actor.ErrCallerLeft
 	}
-	return fmt.Errorf("%w: the link to node %s broke: %w", actor.ErrOutcomeUnknown, node, err)
+	return fmt.Errorf("%w: connection to node %s failed: %w", actor.ErrOutcomeUnknown, node, err)
 }
 
-// endNoter notes that a body was read to its end.
+// eofTracker records whether a body was read to EOF.
 type endNoter struct {
 	io.ReadCloser
 	ended bool

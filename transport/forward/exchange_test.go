@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// headOnly is a connection that takes one write.
+// singleWriteConn fails all writes after the first.
 type headOnly struct {
 	net.Conn
 	writes atomic.Int64
@@ -37,7 +37,6 @@ func (c *headOnly) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// The answer is read, and later calls work, although the body could not be sent.
 func TestForwardReadsTheAnswerOfAnOwnerThatDoesNotTakeTheBody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
@@ -59,7 +58,7 @@ func TestForwardReadsTheAnswerOfAnOwnerThatDoesNotTakeTheBody(t *testing.T) {
 	})
 }
 
-// A body that fails ends its call; the owner would wait for the rest.
+// A failing body aborts the request, because the owner would wait for the rest.
 func TestForwardedBodyThatFails(t *testing.T) {
 	for name, length := range map[string]int64{"with the head": 100, "after the head": 100_000, "in chunks": -1} {
 		t.Run(name, func(t *testing.T) {
@@ -88,7 +87,6 @@ func TestForwardedBodyThatFails(t *testing.T) {
 	}
 }
 
-// One connection carries calls of all kinds one after the other.
 func TestForwardUsesAConnectionAgain(t *testing.T) {
 	h := newHop(t)
 	h.there.dispatch = func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
@@ -130,7 +128,7 @@ func TestForwardUsesAConnectionAgain(t *testing.T) {
 			t.Errorf("call = %v, want ErrMailboxFull", err)
 		}
 		leaving := httptest.NewRequest("GET", "/", http.NoBody)
-		leaving.Header.Set("Connection", "close") // it is about the client's connection
+		leaving.Header.Set("Connection", "close") // hop-by-hop
 		if _, err := h.call(leaving); err != nil {
 			t.Error(err)
 		}
@@ -140,7 +138,7 @@ func TestForwardUsesAConnectionAgain(t *testing.T) {
 		t.Errorf("%d connections were dialled for 18 calls in turn, want 1", dialled)
 	}
 	h.mu.Unlock()
-	for range 3 { // a sender that is scheduled late costs a connection, and nothing else
+	for range 3 { // a sender that finishes late prevents reuse
 		post("/", 10_000)
 		post("/streams", 10_000)
 		chunked := httptest.NewRequest("POST", "/streams", io.NopCloser(strings.NewReader("b")))
@@ -151,7 +149,7 @@ func TestForwardUsesAConnectionAgain(t *testing.T) {
 	}
 }
 
-// A body that is too long to be kept is not gone when its call is refused.
+// A body too large to buffer must not be consumed by an attempt that is rejected.
 func TestForwardSendsALongBodyOnlyToWhoWantsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
@@ -181,13 +179,12 @@ func TestForwardSendsALongBodyOnlyToWhoWantsIt(t *testing.T) {
 	})
 }
 
-// failingWriter is the answer to a client that has gone.
+// failingWriter simulates a disconnected client.
 type failingWriter struct{ http.ResponseWriter }
 
 func (failingWriter) Write([]byte) (int, error) { return 0, net.ErrClosed }
 
-// What is left of one call's answer is never taken for another's, and a
-// connection that the owner is about to close carries no other call.
+// A connection is not reused if it has unread data or the owner is about to close it.
 func TestForwardLeavesConnectionsThatAreNotClean(t *testing.T) {
 	for name, answer := range map[string]string{
 		"a part is to come":       "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\npart",
@@ -227,7 +224,6 @@ func TestForwardLeavesConnectionsThatAreNotClean(t *testing.T) {
 	}
 }
 
-// An answer whose head has no end is not kept in memory.
 func TestForwardBoundsTheHeadOfAnAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sent := 0
@@ -254,7 +250,7 @@ func TestForwardBoundsTheHeadOfAnAnswer(t *testing.T) {
 	})
 }
 
-// gentle is a connection that notes whether it was closed for writing first.
+// halfCloseConn records whether CloseWrite was called.
 type gentle struct {
 	net.Conn
 	half *atomic.Bool
@@ -265,8 +261,7 @@ func (c *gentle) CloseWrite() error {
 	return nil
 }
 
-// A connection that ends since much of a body is left ends so that the answer is
-// not lost: with bytes unread a plain close would overtake it.
+// Closing a connection with unread data would send a reset and lose the response.
 func TestPeerServerClosesGentlyWhatItHasNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
@@ -288,7 +283,7 @@ func TestPeerServerClosesGentlyWhatItHasNotRead(t *testing.T) {
 	})
 }
 
-// rawSecureOwner is Client whose every connection, over TLS and TCP, is served once and closed.
+// rawSecureOwner returns a client for a TLS peer that closes each connection after one request.
 func rawSecureOwner(t *testing.T, runs *atomic.Int64, closed chan<- struct{}) *Client {
 	t.Helper()
 	key, err := link.NewKey(bytes.Repeat([]byte{1}, link.MinClusterKeyBytes))
@@ -321,7 +316,7 @@ func rawSecureOwner(t *testing.T, runs *atomic.Int64, closed chan<- struct{}) *C
 	return peers
 }
 
-// The end of a connection that nobody reads is seen through its encryption.
+// The peer's close of an idle TLS connection is detected before reuse.
 func TestForwardLooksAtAnIdleSocket(t *testing.T) {
 	var runs atomic.Int64
 	closed := make(chan struct{}, 1)

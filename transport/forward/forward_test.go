@@ -37,7 +37,7 @@ type hop struct {
 	down  bool
 }
 
-// funcLocal is a node's runtime made of a function.
+// funcLocal is a Host backed by a function.
 type funcLocal struct {
 	ids      record.IDSource
 	dispatch func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error
@@ -57,7 +57,7 @@ func (l *funcLocal) Message(context.Context, actor.ID, actor.SocketID, uint64, a
 
 func (l *funcLocal) SocketClosed(actor.ID, actor.SocketID, actor.CloseInfo, error) {}
 
-// fixedResolver says what it was told.
+// fixedResolver returns the owner that the test sets.
 type fixedResolver struct {
 	holders []string // fixed before the first call
 
@@ -65,7 +65,7 @@ type fixedResolver struct {
 	owner   link.Owner
 	ok      bool
 	changed chan struct{}
-	number  uint64 // of the ownership, one more each time that it is told of an owner
+	number  uint64 // ownership epoch; incremented by set
 }
 
 // Hint implements Hints.
@@ -288,7 +288,7 @@ func TestForwardWaitsForAnOwnerAndGivesUp(t *testing.T) {
 	})
 }
 
-// A guess that stays wrong does not keep a call from the owner.
+// A request reaches the owner even if the resolver stays wrong.
 func TestForwardAsksTheHoldersInTheEnd(t *testing.T) {
 	for _, known := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -308,7 +308,6 @@ func TestForwardAsksTheHoldersInTheEnd(t *testing.T) {
 	}
 }
 
-// What an object says in its head is never taken for the word of its node.
 func TestForwardedAnswerIsNoRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)

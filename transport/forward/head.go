@@ -15,20 +15,20 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// wholeBytes bounds a call that is sent in one write, body included. The
-// owner's server takes that much in with the head, whatever it makes of the body.
+// singleWriteBytes is the largest request that is sent in one write. It matches the server's read
+// buffer, so the write succeeds even if the handler ignores the body.
 const wholeBytes = 4 << 10
 
-var errForm = fmt.Errorf("%w: transport: the call cannot be written as an HTTP request", actor.ErrRefused)
+var errForm = fmt.Errorf("%w: transport: invalid method, URL or header", actor.ErrRefused)
 
-// outgoing is a call as it goes to another node.
+// requestEncoder encodes a forwarded request as HTTP/1.1.
 type outgoing struct {
 	request *http.Request
 	target  record.Target
-	socket  actor.SocketID // zero: none is asked for
+	socket  actor.SocketID // zero unless this is a WebSocket request
 
-	length int64 // of the body, 0: there is none, negative: unknown
-	asks   bool  // the body is sent only if the owner wants it
+	length int64 // body length; negative if unknown
+	asks   bool  // send the body only after 100 Continue
 }
 
 func newOutgoing(r *http.Request, target record.Target, socket actor.SocketID) outgoing {
@@ -36,12 +36,12 @@ func newOutgoing(r *http.Request, target record.Target, socket actor.SocketID) o
 	if r.Body == nil || r.Body == http.NoBody {
 		out.length = 0
 	}
-	out.asks = out.length < 0 || out.length > replayBytes // a refusal must come before the body is gone
+	out.asks = out.length < 0 || out.length > replayBytes // too large to replay after a rejection
 	return out
 }
 
-// compose appends the call as far as it is sent in one write. whole says that
-// this is all of it. Nothing has been sent, so after an error it did not run.
+// encode appends the headers and, if it is small, the body. whole reports that nothing is left to
+// send.
 func (out *outgoing) compose(buf []byte) (_ []byte, whole bool, err error) {
 	if buf, err = out.appendHead(buf); err != nil {
 		return buf, false, err
@@ -57,7 +57,7 @@ func (out *outgoing) compose(buf []byte) (_ []byte, whole bool, err error) {
 	return buf, true, nil
 }
 
-// appendHead appends the head. Path and query are those that the object sees.
+// appendHeaders appends the request line, relative to the object, and the headers.
 func (out *outgoing) appendHead(buf []byte) ([]byte, error) {
 	r := out.request
 	method, uri := r.Method, r.URL.RequestURI()
@@ -79,8 +79,7 @@ func (out *outgoing) appendHead(buf []byte) ([]byte, error) {
 	return append(buf, "\r\n"...), nil
 }
 
-// appendClientFields appends what the client sent, except what is about its own
-// connection and what only nodes may say.
+// appendClientFields appends the client's headers, except hop-by-hop and reserved ones.
 func (out *outgoing) appendClientFields(buf []byte) ([]byte, error) {
 	for key, values := range out.request.Header {
 		if !isToken(key) || !allText(values) {
@@ -120,7 +119,7 @@ func (out *outgoing) appendOwnFields(buf []byte) []byte {
 		buf = appendField(buf, link.HeaderName, url.PathEscape(out.target.Name))
 	}
 	if out.socket != (actor.SocketID{}) {
-		// The link's connection stays HTTP; the socket's messages go another way.
+		// This connection is not upgraded. Messages travel over the socket link.
 		buf = appendField(buf, headerSocket, out.socket.String())
 		buf = appendField(buf, headerSwitch, out.request.Header.Get("Upgrade"))
 	}
@@ -146,8 +145,7 @@ func (out *outgoing) appendBodyFields(buf []byte) []byte {
 	return buf
 }
 
-// hasBodyByNature reports whether a request of the method says how long its body is
-// even if it has none.
+// needsContentLength reports whether the method requires Content-Length even for an empty body.
 func hasBodyByNature(method string) bool {
 	return method == http.MethodPost || method == http.MethodPut || method == http.MethodPatch
 }
@@ -157,8 +155,7 @@ func appendField(buf []byte, key, value string) []byte {
 	return append(append(buf, value...), "\r\n"...)
 }
 
-// hostField returns the host as servers take it. One that an object has made up
-// may be anything.
+// hostField returns a valid Host value. Objects may use any string as the host of their calls.
 func hostField(host string) string {
 	for i := range len(host) {
 		switch c := host[i]; {
@@ -170,8 +167,8 @@ func hostField(host string) string {
 	return host
 }
 
-// isToken reports whether s can be a method or the name of a field. An object's own
-// calls may have any; one with a line break would forge fields or calls.
+// isToken reports whether s is a valid method or header name. Objects construct their own requests,
+// so this check prevents header injection.
 func isToken(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; c <= ' ' || c >= 0x7f || strings.IndexByte(`"(),/:;<=>?@[\]{}`, c) >= 0 {
@@ -188,7 +185,7 @@ func allText(values []string) bool {
 	return !slices.ContainsFunc(values, func(value string) bool { return !isText(value) })
 }
 
-// isText reports whether s can be the value of a field.
+// isText reports whether s is a valid header value.
 func isText(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' && c != '\t' || c == 0x7f {

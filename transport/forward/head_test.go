@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// composed writes a call as it is sent and reads it as the owner does. sent is
-// false if it was refused.
+// encodeAndParse encodes a request and parses it as the owner would. sent is false if it was
+// rejected.
 func composed(t *testing.T, r *http.Request) (got *http.Request, sent bool) {
 	t.Helper()
 	out := newOutgoing(r, record.Target{Class: "C", Name: "ä/b"}, actor.SocketID{})
@@ -42,8 +42,7 @@ func composed(t *testing.T, r *http.Request) (got *http.Request, sent bool) {
 	return got, true
 }
 
-// What an object puts into a call of its own never becomes another call, or a
-// field that only nodes may send.
+// An object's request can never smuggle a second request or a reserved header.
 func FuzzForwardedCallIsOneCall(f *testing.F) {
 	f.Add("POST", "/a%2Fb?x=1;2", "chat.example:80", "X", "p", "body")
 	f.Add("", "//a", "", "holdfast-place", "1 2 3 3", "")
@@ -84,7 +83,6 @@ func FuzzForwardedCallIsOneCall(f *testing.F) {
 	})
 }
 
-// A call that is not a request of HTTP is refused where it is made.
 func TestForwardRefusesWhatIsNoRequest(t *testing.T) {
 	for name, spoil := range map[string]func(r *http.Request){
 		"a value with a line break":    func(r *http.Request) { r.Header["X"] = []string{"p\r\nHoldfast-Name: forged"} },
@@ -100,7 +98,7 @@ func TestForwardRefusesWhatIsNoRequest(t *testing.T) {
 		}
 	}
 	r := httptest.NewRequest("GET", "/", nil)
-	r.Header.Set("X-Ä", "ü\tü") // bytes above ASCII are text in a value, and none in a name
+	r.Header.Set("X-Ä", "ü\tü") // non-ASCII bytes are valid in values but not in names
 	if _, sent := composed(t, r); sent {
 		t.Error("a field name beyond ASCII is sent, want ErrRefused")
 	}

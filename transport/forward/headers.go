@@ -10,19 +10,18 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// Header fields of a forwarded call, besides those that name its object. A client's own
-// fields of these names never pass the door.
+// Headers of forwarded requests and their responses. The public listener strips them from clients'
+// requests.
 const (
-	headerSocket = "Holdfast-Socket" // 32 hex digits; absent where none is asked for
+	headerSocket = "Holdfast-Socket" // socket ID in hex; WebSocket requests only
 	headerClient = "Holdfast-Client" // address of the client
 	headerSwitch = "Holdfast-Switch" // the object accepted the socket
-	headerPlace  = "Holdfast-Place"  // of a stub's call, see formatPlace; absent in others
-	headerOwner  = "Holdfast-Owner"  // with an error: who owns the object instead, see formatHint
+	headerPlace  = "Holdfast-Place"  // position in a stub's call order
+	headerOwner  = "Holdfast-Owner"  // owner hint in a rejection
 )
 
-var errHeader = fmt.Errorf("%w: transport: a header between nodes that this version does not know", actor.ErrRefused)
+var errHeader = fmt.Errorf("%w: transport: malformed header from peer", actor.ErrRefused)
 
-// formatPlace returns start number, stub, number and base, in decimal.
 func formatPlace(p callorder.Place) string {
 	return fmt.Sprintf("%d %d %d %d", p.Start, p.Stub, p.Number, p.Base)
 }
@@ -44,10 +43,10 @@ func parsePlace(text string) (p callorder.Place, err error) {
 	return p, nil
 }
 
-// formatHint returns the ownership in decimal and the name of the node.
+// formatHint encodes the ownership epoch and the node name.
 func formatHint(h link.Hint) string { return strconv.FormatUint(h.Ownership, 10) + " " + h.Node }
 
-// parseHint returns no hint for what it cannot read: a hint is never needed.
+// parseHint ignores malformed hints, since hints are only an optimization.
 func parseHint(text string) (link.Hint, bool) {
 	number, node, ok := strings.Cut(text, " ")
 	ownership, err := strconv.ParseUint(number, 10, 64)

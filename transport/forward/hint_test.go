@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// mapHints is what a node knows of owners.
 type mapHints struct {
 	own   string // the node's name
 	hint  link.Hint
@@ -32,7 +31,7 @@ func (m *mapHints) Learn(_ actor.ID, hint link.Hint) (link.Owner, bool) {
 	return link.Owner{Node: hint.Node, Local: hint.Node == m.own}, true
 }
 
-// A stale hint costs one more try, and no time, if the asked node knows better.
+// A stale owner costs one immediate retry if that node knows the new owner.
 func TestAStaleHintCostsOneTry(t *testing.T) {
 	for name, closing := range map[string]error{"another's": actor.ErrNotOwner, "of a node that stops": actor.ErrClosing} {
 		t.Run(name, func(t *testing.T) {
@@ -62,7 +61,7 @@ func TestAStaleHintCostsOneTry(t *testing.T) {
 	}
 }
 
-// Two nodes that each take the other for the owner are not asked in turn without end.
+// Two nodes that name each other as the owner must not cause a busy loop.
 func TestHintsThatPointAtEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)

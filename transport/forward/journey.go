@@ -5,18 +5,16 @@ import (
 	"time"
 )
 
-// errCutOff means that an answer broke off after its head.
-var errCutOff = errors.New("transport: the answer broke off")
+var errCutOff = errors.New("transport: response aborted")
 
-// journey is what a router tells of a call's way to the owner of its object.
+// retryTracker reports a request's retries and its wait for an owner.
 type journey struct {
 	events *Events
 	sends  int
-	astray time.Time // since when it looks for an owner that takes it; zero: it never had to
-	sent   time.Time // when it was sent last, if it went astray before
+	astray time.Time // start of the first wait; zero if none
+	sent   time.Time // the last attempt after a wait
 }
 
-// send notes that the call is given to a node that may be the owner.
 func (j *journey) send() {
 	if j.sends++; j.sends > 1 {
 		j.events.Retried()
@@ -26,15 +24,13 @@ func (j *journey) send() {
 	}
 }
 
-// wait notes that nobody has taken the call, and that it waits for better news.
 func (j *journey) wait() {
 	if j.astray.IsZero() {
 		j.astray = time.Now()
 	}
 }
 
-// over tells how long the call looked for an owner, until it found the one who has
-// taken it or gave up. One that was served at once tells nothing.
+// finish reports the time spent waiting for an owner, if any.
 func (j *journey) over() {
 	if j.astray.IsZero() {
 		return

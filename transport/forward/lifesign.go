@@ -11,69 +11,66 @@ import (
 	"time"
 )
 
-// A process that stands still keeps its connections, and its kernel goes on taking
-// what is sent to it. Nobody can say what becomes of a call that got there. So a
-// node that may stand still is asked for a sign of life before it is sent a call.
+// A frozen process keeps its connections, and its kernel keeps accepting data. Any request sent to
+// it has an unknown outcome. A peer that may be frozen is therefore probed before it gets a
+// request.
 
 const (
-	// signWait is how long a node may take to send anything at all. One that owes
-	// something for longer is asked, and one that takes as long to answer is silent.
+	// probeWait is how long a peer may stay silent before it is probed, and how long the probe may
+	// take before the peer counts as unresponsive.
 	signWait = 100 * time.Millisecond
-	// signLimit is after how long a question is asked again, by another connection.
+	// probeTimeout is the time after which a probe is repeated on another connection.
 	signLimit = time.Second
-	// signQuestion is answered by net/http's server itself, whatever the node's version.
+	// probeRequest is handled by net/http itself.
 	signQuestion = "OPTIONS * HTTP/1.1\r\nHost: node\r\n\r\n"
 )
 
-// errSilent means that a node has not answered a question in time.
-var errSilent = errors.New("transport: the node gives no sign of life")
+var errSilent = errors.New("transport: liveness probe timed out")
 
-// lifeSigns is what is known of whether a node runs.
+// peerLiveness tracks whether a peer is responding.
 type lifeSigns struct {
-	epoch time.Time    // fixed; before the first moment, so that none is 0
-	owes  atomic.Int64 // since when something was sent that no byte has followed, from epoch on; 0: there is nothing
+	epoch time.Time    // base of awaitingSince; in the past, so no offset is 0
+	owes  atomic.Int64 // time of the first send since the last received byte; 0 if none
 
-	mu       sync.Mutex // guards question
-	question *question  // under way; nil: none is
+	mu       sync.Mutex // guards probe
+	question *question  // nil unless one is running
 }
 
-// question asks a node for a sign of life, until there is one or the node cannot be reached.
+// livenessProbe runs until the peer responds or turns out to be unreachable.
 type question struct {
 	asked time.Time
-	over  chan struct{} // closed at the end
-	err   error         // fixed when over is closed; nil: the node has answered
+	over  chan struct{}
+	err   error // valid after done is closed
 }
 
 func newLifeSigns() *lifeSigns { return &lifeSigns{epoch: time.Now().Add(-1)} }
 
-// sent notes that something is about to be sent to the node.
 func (s *lifeSigns) sent() {
 	if s.owes.Load() == 0 {
 		s.owes.CompareAndSwap(0, int64(time.Since(s.epoch)))
 	}
 }
 
-// heard notes that the node has sent something.
 func (s *lifeSigns) heard() {
 	if s.owes.Load() != 0 {
 		s.owes.Store(0)
 	}
 }
 
-// overdue reports whether the node owes something for so long that it may stand still.
+// overdue reports whether the peer has been silent for long enough to be probed.
 func (s *lifeSigns) overdue() bool {
 	owes := s.owes.Load()
 	return owes != 0 && time.Since(s.epoch)-time.Duration(owes) >= signWait
 }
 
-// old reports whether they say nothing of today: nothing is awaited, or in vain for long.
+// expired reports whether the state can be discarded.
 func (s *lifeSigns) old() bool {
 	owes := s.owes.Load()
 	return owes == 0 || time.Since(s.epoch)-time.Duration(owes) >= idleTime
 }
 
-// awake returns nil if the node runs. It asks only where there is reason for doubt,
-// or if the caller wants to be sure.
+// checkAlive returns nil if the node is responsive. It probes only if the node is overdue or force
+// is set.
 func (p *Client) awake(ctx context.Context, node string, sure bool) error {
 	signs := p.pool.signsOf(node)
 	if !sure && !signs.overdue() {
@@ -92,15 +89,14 @@ func (p *Client) awake(ctx context.Context, node string, sure bool) error {
 	}
 }
 
-// silent reports whether a question to the node has gone unanswered for too long. It
-// does not wait: where none is under way it asks, and has the result the next time. It
-// asks only where there is reason for doubt, or if the caller wants to be sure.
+// unresponsive is the non-blocking form of checkAlive. It starts a probe if needed, and reports
+// whether that probe has been running for probeWait.
 func (p *Client) silent(node string, sure bool) bool {
 	signs := p.pool.signsOf(node)
 	return (sure || signs.overdue()) && time.Since(p.ask(node, signs).asked) >= signWait
 }
 
-// ask returns the question under way, and begins one if there is none.
+// startProbe returns the running probe, or starts one.
 func (p *Client) ask(node string, signs *lifeSigns) *question {
 	signs.mu.Lock()
 	defer signs.mu.Unlock()
@@ -122,7 +118,7 @@ func (p *Client) ask(node string, signs *lifeSigns) *question {
 	return q
 }
 
-// exchangeSign asks once. The error is errSilent if it is worth to ask again.
+// probeOnce sends one probe. It returns errUnresponsive if the probe should be repeated.
 func (p *Client) exchangeSign(node string) error {
 	ctx, cancel := context.WithTimeout(p.ctx, signLimit)
 	defer cancel()

@@ -19,8 +19,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// freezer is a Router to a node that can be stopped like a process: its connections
-// stay, take everything and answer nothing, and new ones do not get through their handshake.
+// freezablePeer is a Router whose peer can be frozen like a stopped process: its connections accept
+// data but never respond.
 type freezer struct {
 	*Router
 
@@ -28,7 +28,7 @@ type freezer struct {
 	here   *funcLocal // this node's own objects
 	target record.Target
 	frozen atomic.Bool
-	sent   atomic.Int64 // calls that came to the node while it stood still
+	sent   atomic.Int64 // requests received while frozen
 }
 
 func newFreezer(t *testing.T) *freezer {
@@ -73,14 +73,14 @@ func (f *freezer) serve(conn net.Conn) {
 	}
 }
 
-// call calls the object, with a client that has a minute.
+// call sends a request with a one-minute timeout.
 func (f *freezer) call() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	return f.Dispatch(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "POST", "/", nil), f.target, actor.SocketID{})
 }
 
-// freeze stops the node while it has as many idle connections as calls were made at once.
+// freeze fills the connection pool and then freezes the peer.
 func (f *freezer) freeze(t *testing.T, conns int) {
 	t.Helper()
 	var calling sync.WaitGroup
@@ -95,9 +95,8 @@ func (f *freezer) freeze(t *testing.T, conns int) {
 	f.frozen.Store(true)
 }
 
-// A node stands still, and another becomes the owner. Only the calls of the first
-// moments were sent there: they are unknown as soon as there is a new owner. Those that
-// come later wait for it and run there.
+// Only the first requests reach a frozen owner and get an unknown outcome. Later ones wait for the
+// new owner.
 func TestCallsKeepAwayFromAFrozenOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFreezer(t)
@@ -136,8 +135,7 @@ func TestCallsKeepAwayFromAFrozenOwner(t *testing.T) {
 	})
 }
 
-// A call that nobody takes asks the shard's nodes in turn. One that stands still does
-// not get it.
+// Retries on the shard's replicas skip a frozen node.
 func TestARefusedCallKeepsAwayFromAFrozenNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFreezer(t)
@@ -160,7 +158,6 @@ func TestARefusedCallKeepsAwayFromAFrozenNode(t *testing.T) {
 	})
 }
 
-// A node that only takes its time is sent calls all the while.
 func TestCallsGoToANodeThatIsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
@@ -187,7 +184,6 @@ func TestCallsGoToANodeThatIsSlow(t *testing.T) {
 	})
 }
 
-// A node that goes on gets calls again.
 func TestCallsComeBackToANodeThatWakesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFreezer(t)

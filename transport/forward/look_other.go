@@ -4,5 +4,5 @@ package forward
 
 import "syscall"
 
-// nothingArrived cannot look here without taking, so no connection of a socket is used twice.
+// nothingArrived cannot peek on this platform, so connections are never reused.
 func nothingArrived(syscall.RawConn) bool { return false }

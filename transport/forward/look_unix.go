@@ -7,8 +7,7 @@ import (
 	"syscall"
 )
 
-// nothingArrived reports whether a socket that nobody reads has neither ended nor
-// got a byte.
+// nothingArrived reports whether an idle socket has received neither data nor EOF.
 func nothingArrived(socket syscall.RawConn) bool {
 	var one [1]byte
 	var failure error

@@ -58,7 +58,7 @@ func readCall(t *testing.T, r *bufio.Reader) bool {
 
 const plainAnswer = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
 
-// calls that net/http holds for idempotent, and by itself sends again.
+// idempotentCalls returns requests that net/http's client would retry by itself.
 func idempotentCalls() map[string]*http.Request {
 	keyed := httptest.NewRequest("POST", "/", http.NoBody)
 	keyed.Header.Set("Idempotency-Key", "k")
@@ -71,8 +71,8 @@ func idempotentCalls() map[string]*http.Request {
 	}
 }
 
-// A call that was sent on a connection that had carried others, and whose answer
-// is lost with it, ran once and is unknown.
+// If a reused connection breaks before the response, the request runs once and its outcome is
+// unknown.
 func TestForwardNeverSendsTwice(t *testing.T) {
 	for name, r := range idempotentCalls() {
 		t.Run(name, func(t *testing.T) {
@@ -104,7 +104,7 @@ func TestForwardNeverSendsTwice(t *testing.T) {
 	}
 }
 
-// Connections that the owner closed while nothing was under way cost a call nothing.
+// Idle connections that the owner has closed do not fail or delay requests.
 func TestForwardOverConnectionsThatWereClosed(t *testing.T) {
 	for _, method := range []string{"GET", "POST"} {
 		t.Run(method, func(t *testing.T) {
@@ -147,8 +147,7 @@ func (c *deadConn) Write(p []byte) (int, error) {
 	}
 }
 
-// A write that fails may have sent something, so the call is unknown; a
-// connection that is found dead before the first write is no reason to fail.
+// A failed write has an unknown outcome. A connection found dead before the write is replaced.
 func TestForwardOverADeadConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		answered := make(chan struct{})
@@ -182,7 +181,7 @@ func TestForwardOverADeadConnection(t *testing.T) {
 	})
 }
 
-// A refusal that comes before the body was read races with whoever still sends it.
+// An early rejection races with the goroutine that is still sending the body.
 func TestForwardSendsABodyAgainThatIsStillBeingSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
@@ -214,7 +213,7 @@ func TestForwardSendsABodyAgainThatIsStillBeingSent(t *testing.T) {
 	})
 }
 
-// What an object leaves of a body unread is never taken for another call.
+// An unread body must never be parsed as another request.
 func TestForwardedBodyThatIsNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)

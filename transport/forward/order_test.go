@@ -21,8 +21,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// moving is three nodes: "a" has the object that calls, "b" and "c" have the one
-// that is called in turn. Connections between them take a random time for each write.
+// movingCluster has the caller on node a, and moves the callee between b and c. Writes have random
+// delays.
 type moving struct {
 	t     *testing.T
 	rand  *rand.Rand
@@ -35,7 +35,6 @@ type moving struct {
 	runs    []movingRun
 }
 
-// movingRun is one run of a call, which is known by its number.
 type movingRun struct {
 	ownership uint64
 	call      int
@@ -48,7 +47,6 @@ type movingNode struct {
 	peers  *Client
 }
 
-// resolved finds owners as a node of moving sees them.
 type resolved struct {
 	m    *moving
 	name string
@@ -78,7 +76,7 @@ func (c *slowConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// placeless is a Router that forgets the places of calls: a broken variant.
+// unorderedRouter is an injected bug: it drops the ordering information of calls.
 type placeless struct{ *Router }
 
 func (p placeless) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
@@ -168,7 +166,7 @@ func (m *moving) callee() http.Handler {
 	})
 }
 
-// asker makes calls in groups, each group at once and the groups in a random time.
+// caller sends groups of concurrent calls at random intervals.
 func (m *moving) asker(s *actor.State) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ns, _ := s.Namespace("Callee")
@@ -198,8 +196,8 @@ func (m *moving) asker(s *actor.State) http.Handler {
 
 var errOrder = errors.New("calls of a stub passed each other")
 
-// check reports whether the calls that were answered took effect in their order.
-// One that was refused without an effect may have run before.
+// check verifies that successful calls took effect in order. Rejected attempts may have run
+// earlier.
 func (m *moving) check(answers string) error {
 	last := make(map[int]int) // the last run of a call, in the list of runs
 	for i, run := range m.runs {
@@ -228,7 +226,6 @@ func (m *moving) check(answers string) error {
 	return nil
 }
 
-// Conformance case 25
 func TestStubsKeepTheirOrderWhileTheObjectMoves(t *testing.T) {
 	for name, broken := range map[string]bool{"sound": false, "without numbers": true} {
 		t.Run(name, func(t *testing.T) {

@@ -13,26 +13,22 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// overtakenLook is how often the calls that wait for another node are looked
-// through. A call whose object has another owner by then is given up, because the
-// node that was asked can commit and release nothing any more: at once if that node
-// is silent, else at the second look in a row, when what it released before has
-// arrived. A node that is frozen or cut off says nothing itself, and its connections
-// look healthy. An answer that has begun was released while the node was the owner, and
-// may be long: it is given up only if the node is silent.
+// Forwarded requests are checked every ownerCheckInterval. If the object has a new owner, the old
+// one can no longer commit or respond, but its connections may still look healthy. The request is
+// then canceled: immediately if the old owner is unresponsive, otherwise after ownerChecks
+// consecutive checks, which lets a response in transit arrive. A response that has begun is valid,
+// and is canceled only if the node is unresponsive.
 const (
 	overtakenLook  = 250 * time.Millisecond
 	overtakenLooks = 2
 )
 
-// errOvertaken ends the wait for a node that is the owner no more.
-var errOvertaken = errors.New("transport: another node has become the owner meanwhile")
+var errOvertaken = errors.New("transport: ownership moved to another node")
 
-// overtaken watches the calls that this node has sent to owners. While there are
-// none it has no goroutine.
+// failoverMonitor cancels forwarded requests that are waiting for a deposed owner.
 type overtaken struct {
 	resolver link.Resolver
-	hints    link.Hints // nil: none, so that only silent nodes are given up
+	hints    link.Hints // if nil, only requests to unresponsive nodes are canceled
 	peers    *Client
 
 	mu      sync.Mutex // guards the following fields
@@ -40,19 +36,18 @@ type overtaken struct {
 	looking bool
 }
 
-// sentCall is a call that waits for an owner.
 type sentCall struct {
 	object   actor.ID
-	node     string // that was asked
-	newest   uint64 // ownership that this node knew of when it was asked
+	node     string
+	newest   uint64 // newest known ownership epoch when it was sent
 	cancel   context.CancelCauseFunc
-	replaced int // looks in a row at which there was another owner; look's own
+	replaced int // consecutive checks that found another owner
 
-	answered atomic.Bool // the answer has begun
+	answered atomic.Bool // the response has begun
 }
 
-// watch returns the context for a call to a node. answered is called when its answer has
-// begun, and done must be called when it is over.
+// watch returns the context for a request to node. The caller calls responded when the response
+// begins, and done at the end.
 func (o *overtaken) watch(ctx context.Context, object actor.ID, node string) (_ context.Context, answered, done func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	call := &sentCall{object: object, node: node, newest: o.newest(object), cancel: cancel}
@@ -74,8 +69,7 @@ func (o *overtaken) watch(ctx context.Context, object actor.ID, node string) (_ 
 	}
 }
 
-// look goes through all calls, and comes back as long as there are any. Only one
-// look runs at a time.
+// check examines all requests, and reschedules itself while there are any.
 func (o *overtaken) look() {
 	o.mu.Lock()
 	waiting := slices.Collect(maps.Keys(o.calls))
@@ -96,10 +90,9 @@ func (o *overtaken) look() {
 	}
 }
 
-// replaced reports whether the call waits in vain: another node owns the object, by
-// an ownership that began after the call was sent. A call that went on looking after
-// a refusal may have found an owner that this node has not heard of. While that one
-// gives signs of life an older ownership says nothing against it.
+// replaced reports whether the request should be canceled. A retry may have found an owner that
+// this node's resolver does not know yet, so a different owner counts only if its epoch is newer
+// than the request or the contacted node is unresponsive.
 func (o *overtaken) replaced(call *sentCall, silent bool) bool {
 	owner, ok, _ := o.resolver.Owner(call.object)
 	newer := o.newest(call.object) > call.newest
@@ -114,7 +107,7 @@ func (o *overtaken) replaced(call *sentCall, silent bool) bool {
 	return newer && silent || call.replaced >= overtakenLooks
 }
 
-// newest returns the newest ownership of the object's shard that this node knows of.
+// newest returns the newest known ownership epoch of the object's shard.
 func (o *overtaken) newest(object actor.ID) uint64 {
 	if o.hints == nil {
 		return 0

@@ -18,9 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// A node that has not noticed that it lost an object, as its disk hangs say, answers
-// nothing. Its callers are told that nobody knows, soon after another node has become
-// the owner, and not before.
+// Requests to a deposed owner that hangs get an unknown outcome once there is a new owner.
 func TestCallEndsWithTheOwnership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
@@ -34,7 +32,7 @@ func TestCallEndsWithTheOwnership(t *testing.T) {
 			return actor.ErrCallerLeft
 		}
 		frozen := 10 * time.Second
-		time.AfterFunc(frozen-5*time.Second, func() { h.owners.set(link.Owner{}, false) }) // alone it proves nothing
+		time.AfterFunc(frozen-5*time.Second, func() { h.owners.set(link.Owner{}, false) }) // having no owner is not enough
 		time.AfterFunc(frozen, func() { h.owners.set(link.Owner{Node: "c"}, true) })
 		began := time.Now()
 		_, err := h.call(httptest.NewRequest("POST", "/", nil))
@@ -47,14 +45,14 @@ func TestCallEndsWithTheOwnership(t *testing.T) {
 	})
 }
 
-// An owner that has come back is waited for.
+// A request survives a brief change of the resolved owner.
 func TestCallOutlastsADoubtAboutItsOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.router.useHints(h.owners)
 		h.there.dispatch = func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 			time.Sleep(overtakenLook / 2)
-			for range 4 { // each look finds another owner than the one before
+			for range 4 { // the owner alternates between checks
 				h.owners.set(link.Owner{Node: "c"}, true)
 				time.Sleep(overtakenLook)
 				h.owners.set(link.Owner{Node: "b"}, true)
@@ -69,8 +67,7 @@ func TestCallOutlastsADoubtAboutItsOwner(t *testing.T) {
 	})
 }
 
-// A call that went on looking after a refusal may have found an owner that this node
-// has not heard of. What it has heard before is no reason to give up.
+// Older ownership information must not cancel a request that has found a newer owner.
 func TestCallOutlastsAnOlderGuess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
@@ -88,7 +85,7 @@ func TestCallOutlastsAnOlderGuess(t *testing.T) {
 	})
 }
 
-// What an owner has released while it was one goes on to the client, however slow that is.
+// A response that has begun is completed even if the ownership ends.
 func TestAnswerOutlastsTheOwnership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
@@ -113,7 +110,6 @@ func TestAnswerOutlastsTheOwnership(t *testing.T) {
 	})
 }
 
-// An owner that stands still in the middle of its answer does not keep the client for ever.
 func TestAnswerEndsWithAFrozenOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)

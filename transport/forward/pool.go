@@ -9,25 +9,22 @@ import (
 	"time"
 )
 
-// Bounds of the connections that calls are forwarded on.
 const (
 	maxIdle   = 256
 	idleTime  = 90 * time.Second
-	sweepTime = idleTime / 3 // an idle connection is closed at most that much later
+	sweepTime = idleTime / 3 // interval between checks for expired connections
 )
 
-var errPoolClosed = errors.New("transport: no calls are forwarded any more")
+var errPoolClosed = errors.New("transport: connection pool closed")
 
-// pool keeps the connections to other nodes that carry no call. Such a
-// connection has no goroutine: whether it still stands is looked at when it is
-// taken, and those that nobody takes are closed by a timer.
+// connPool holds idle peer connections. They have no goroutine; get checks their health.
 type pool struct {
 	dial func(ctx context.Context, node string) (net.Conn, error)
 
 	mu     sync.Mutex             // guards the following fields
-	idle   map[string][]*peerConn // by node, the one used last at the end
-	signs  map[string]*lifeSigns  // by node; forgotten when it has no idle connection and they are old
-	sweep  *time.Timer            // nil: none is idle
+	idle   map[string][]*peerConn // by node, most recently used last
+	signs  map[string]*lifeSigns  // by node
+	sweep  *time.Timer            // nil if no connection is idle
 	closed bool
 }
 
@@ -42,8 +39,7 @@ func (p *pool) signsOf(node string) *lifeSigns {
 	return signs
 }
 
-// take returns a connection that carries no call. Nothing was written to it for
-// the call, so after an error the call certainly did not run.
+// get returns an idle or new connection. After an error, the request certainly did not run.
 func (p *pool) take(ctx context.Context, node string) (*peerConn, error) {
 	for {
 		c, err := p.pop(node)
@@ -52,7 +48,7 @@ func (p *pool) take(ctx context.Context, node string) (*peerConn, error) {
 			return nil, err
 		case c == nil:
 			signs := p.signsOf(node)
-			signs.sent() // a node that stands still does not answer the handshake
+			signs.sent() // a frozen node does not complete the handshake
 			conn, err := p.dial(ctx, node)
 			if err != nil {
 				return nil, err
@@ -82,7 +78,7 @@ func (p *pool) pop(node string) (*peerConn, error) {
 	return c, nil
 }
 
-// put takes a connection back whose call is over to the last byte.
+// put returns a reusable connection to the pool.
 func (p *pool) put(c *peerConn) {
 	if !p.keep(c) {
 		c.drop()
@@ -127,7 +123,7 @@ func (p *pool) expire() {
 	}
 }
 
-// close closes the idle connections, and each other one when its call is over.
+// close closes the idle connections. The others are closed by put.
 func (p *pool) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

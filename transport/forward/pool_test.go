@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// openConns says which connections of a pool, by number, are open.
+// openConns tracks which of a pool's connections are open.
 type openConns struct {
 	mu   sync.Mutex // guards open
 	open []bool
@@ -74,7 +74,7 @@ func TestPeerPoolClosesWhatNobodyUses(t *testing.T) {
 		for _, c := range conns {
 			p.put(c)
 		}
-		for range 10 { // the one that was used last is used again, the others never
+		for range 10 { // only the most recently used connection is reused
 			time.Sleep(idleTime / 5)
 			p.put(takeAll(t, p, 1)[0])
 		}

@@ -10,24 +10,23 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// replayBytes bounds what is kept of a body so that a refused call can be sent
-// again.
+// replayBytes limits how much of a body is buffered for a retry.
 const replayBytes = 1 << 20
 
-var errReplayed = errors.New("transport: the call is being sent again")
+var errReplayed = errors.New("transport: request is being retried")
 
-// replayBody keeps what was read of a body, up to replayBytes, or until the node needs
-// the room. The sender before may still be reading when it is sent again.
+// replayBody buffers a request body for retries, up to replayBytes or until the memory budget
+// evicts it. The previous attempt may still be reading when the next one starts.
 type replayBody struct {
 	src     io.ReadCloser
-	reading chan struct{} // one slot: taken while src is read
+	reading chan struct{} // semaphore for src
 	account *membudget.Account
 
 	mu      sync.Mutex // guards the following fields
 	kept    []byte
 	current *replayReader
-	lost    bool // more was read than is kept
-	closed  bool // nobody sends the call any more
+	lost    bool // the buffer is incomplete
+	closed  bool // there will be no further attempt
 }
 
 func newReplayBody(r *http.Request, l *membudget.Ledger) *replayBody {
@@ -39,8 +38,7 @@ func newReplayBody(r *http.Request, l *membudget.Ledger) *replayBody {
 	return b
 }
 
-// drop gives up the kept part, after which the call cannot be sent again. While it
-// is being sent again the sender needs that part.
+// drop discards the buffer, unless a retry is reading it. No further retry is possible.
 func (b *replayBody) drop() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -54,7 +52,7 @@ func (b *replayBody) dropLocked() {
 	b.lost, b.kept = b.lost || len(b.kept) > 0, nil
 }
 
-// close ends the body when its call is over. A sender may still read what comes.
+// close releases the buffer. The last attempt may continue reading from src.
 func (b *replayBody) close() {
 	if b == nil {
 		return
@@ -65,8 +63,8 @@ func (b *replayBody) close() {
 	b.closed = true
 }
 
-// attach returns the request with the body from its beginning. It is not ok if that
-// is gone: the sender before may have read on since anybody looked.
+// rewind returns a copy of r that reads the body from the start, or false if that is no longer
+// possible.
 func (b *replayBody) attach(r *http.Request) (_ *http.Request, ok bool) {
 	if b == nil {
 		return r, true
@@ -82,7 +80,6 @@ func (b *replayBody) attach(r *http.Request) (_ *http.Request, ok bool) {
 	return r, true
 }
 
-// whole reports whether the body can be given from its beginning.
 func (b *replayBody) whole() bool {
 	if b == nil {
 		return true
@@ -92,13 +89,13 @@ func (b *replayBody) whole() bool {
 	return !b.lost
 }
 
-// replayReader is the body as it is sent once.
+// replayReader reads the body for one attempt.
 type replayReader struct {
 	body *replayBody
-	at   int // next byte of kept to give; guarded by body.mu
+	at   int // offset in the buffer; guarded by body.mu
 }
 
-// Read implements io.Reader. It fails once the call is being sent again.
+// Read implements io.Reader. It fails once a later attempt has started.
 func (r *replayReader) Read(p []byte) (int, error) {
 	b := r.body
 	b.reading <- struct{}{}

@@ -14,45 +14,41 @@ import (
 )
 
 const (
-	// ownerTries is after how many vain tries a call does not trust the guess any
-	// more: every second try then goes to one of the shard's nodes.
+	// After ownerTries failed attempts, every second attempt goes to one of the shard's replicas
+	// instead of the presumed owner.
 	ownerTries = 4
 )
 
-// Router is the way to all objects of a cluster: it runs events on this node
-// where it owns the object, and sends them to the owner otherwise, one hop. It
-// sends a call again only if it certainly did not run.
+// Router delivers requests and messages to objects anywhere in the cluster. It retries a request
+// only if that request certainly did not run.
 type Router struct {
 	Config
 
-	overtaken overtaken // calls whose owner may have been replaced
+	overtaken overtaken
 }
 
-// Host runs events on objects of this node; actor.Host is one. For its methods see
-// gateway.Dispatcher.
+// Host runs this node's objects. See gateway.Dispatcher for the methods.
 type Host interface {
 	IDs(class string) (record.IDSource, bool)
-	// IDsFrom returns what makes and checks the IDs that derive from that name
-	// (record.IDSource.IDName), whether or not there is such a class here.
+	// IDsFrom returns the ID source for an ID name, even if this node has no such class.
 	IDsFrom(idName string) record.IDSource
 	Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error
 	Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, m actor.Message) error
 	SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error)
 }
 
-// Config says where a Router sends what it is given.
+// Config configures a Router.
 type Config struct {
-	Local    Host // of this node's own objects
+	Local    Host
 	Resolver link.Resolver
-	Client   *Client           // nil: there are none, and all objects are this node's
-	Hints    link.Hints        // in refusals, which the router follows; nil: none
-	Relay    *relay.Relay      // the way of sockets; nil: they reach objects of this node only
-	Ledger   *membudget.Ledger // of the bodies that are kept to be sent again; nil: one of its own
+	Client   *Client           // nil on a single node
+	Hints    link.Hints        // optional
+	Relay    *relay.Relay      // if nil, WebSockets reach only local objects
+	Ledger   *membudget.Ledger // counts buffered bodies; if nil, the router creates its own
 	Events   Events
 }
 
-// NewRouter makes a router. Without peers it leaves calls to Local, and what it is
-// for are sockets.
+// NewRouter returns a router.
 func NewRouter(cfg Config) *Router {
 	cfg.Events = cfg.Events.orNothing()
 	if cfg.Ledger == nil {
@@ -75,17 +71,17 @@ func (rt *Router) Dispatch(w http.ResponseWriter, r *http.Request, target record
 	return rt.Relay.Open(w, r, target, socket, func(w http.ResponseWriter) error { return rt.route(w, r, target, socket) })
 }
 
-// route finds the owner and has it run the call.
+// route sends the request to the owner, and retries rejections for up to link.OwnerWait.
 func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 	body := newReplayBody(r, rt.Ledger)
 	defer body.close()
 	patience := time.NewTimer(link.OwnerWait)
 	defer patience.Stop()
-	var newest uint64 // ownership in the newest hint that was followed
+	var newest uint64 // epoch of the newest hint followed
 	way := journey{events: &rt.Events}
 	defer way.over()
 	err := actor.ErrNotOwner
-	var missing error // the owner could not run the class: that says more than what others say after it
+	var missing error // more informative than any later rejection
 	for try := 0; ; try++ {
 		owner, ok, changed := rt.Resolver.Owner(target.ID)
 		if holders := rt.Resolver.Holders(target.ID); try >= ownerTries && try%2 == 0 && len(holders) > 0 {
@@ -119,8 +115,8 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 	}
 }
 
-// awake returns nil if the owner runs, as far as anybody can tell. A call that was
-// refused before has the time to ask, and may be on its way to one that stands still.
+// checkAlive returns an error if the owner appears frozen. A retry always probes, because it
+// suggests that a failover is in progress.
 func (rt *Router) awake(ctx context.Context, owner link.Owner, refused bool) error {
 	if owner.Local {
 		return nil
@@ -152,14 +148,13 @@ func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Tar
 		return rt.Local.Dispatch(w, r, target, socket)
 	}
 	began := time.Now()
-	err := errCutOff // stands if the answer breaks off after its head, with a panic
+	err := errCutOff // reported if forward panics
 	defer func() { rt.Events.Forwarded(endOf(err), time.Since(began)) }()
 	err = rt.Client.forward(w, r, target, socket, owner.Node, answered)
 	return err
 }
 
-// better says whom to ask at once after a refusal: another node, if the refusal
-// names one that this call did not know of.
+// followHint returns the node to try immediately, if the rejection names a newer owner.
 func (rt *Router) better(object actor.ID, asked link.Owner, r *refusal, newest *uint64) (link.Owner, bool) {
 	if r == nil || rt.Hints == nil || r.hint.Ownership <= *newest {
 		return link.Owner{}, false
@@ -169,8 +164,8 @@ func (rt *Router) better(object actor.ID, asked link.Owner, r *refusal, newest *
 	return owner, ok && owner != asked
 }
 
-// pause waits for a better answer of the resolver, or until it is time to ask
-// again; false when patience or the client is gone.
+// pause waits for an owner change or the retry interval. It reports false on timeout or
+// cancellation.
 func (rt *Router) pause(ctx context.Context, patience *time.Timer, changed <-chan struct{}) bool {
 	again := time.NewTimer(link.OwnerPause)
 	defer again.Stop()

@@ -20,31 +20,28 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// headerTimeout bounds the arrival of a forwarded call's head.
 const headerTimeout = 10 * time.Second
 
-// bodyStall bounds the silence in a forwarded body. The gateway has a bound of
-// its own, which is for the client and normally the lower one.
+// bodyStall limits a wait for body data. The gateway's own limit is normally lower.
 const bodyStall = time.Minute
 
-// Server runs the calls that other nodes forward, on objects of this node
-// only: a call that is not for this node is refused, never forwarded again.
+// Server runs forwarded requests on local objects. It rejects requests for other objects and never
+// forwards them again.
 type Server struct {
-	local    Host // of this node's own objects
+	local    Host
 	log      *slog.Logger
 	http     *http.Server
 	incoming *link.Listener
-	hints    link.Hints // nil: none
+	hints    link.Hints // optional
 }
 
-// NewServer makes a server for the connections that Accept is given. Its refusals name
-// the owner that hints knows of; nil: none.
+// NewServer returns a server. If hints is not nil, rejections name the current owner.
 func NewServer(local Host, hints link.Hints, log *slog.Logger) *Server {
 	s := &Server{local: local, hints: hints, log: log, incoming: link.NewListener()}
 	s.http = &http.Server{
 		Handler:           s,
 		ReadHeaderTimeout: headerTimeout,
-		IdleTimeout:       2 * idleTime, // the caller closes first, so that it never sends into a closed connection
+		IdleTimeout:       2 * idleTime, // the client must close first, or a request could race with the close
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	return s
@@ -61,10 +58,10 @@ func (s *Server) Serve() error {
 	return nil
 }
 
-// Shutdown lets calls under way end until ctx does, and cuts off the rest.
+// Shutdown waits for the requests in flight, and aborts them when ctx is done.
 func (s *Server) Shutdown(ctx context.Context) error {
 	if err := s.http.Shutdown(ctx); err != nil {
-		return errors.Join(fmt.Errorf("transport: let peers' calls finish: %w", err), s.http.Close())
+		return errors.Join(fmt.Errorf("transport: wait for forwarded requests to finish: %w", err), s.http.Close())
 	}
 	return nil
 }
@@ -77,12 +74,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Body != nil && r.Body != http.NoBody {
 		a.Body = httpcall.NewBody(r.Body, rc, bodyStall, nil)
 		defer a.Body.Finish()
-		r = r.WithContext(r.Context()) // on its own request net/http finds its own body, and closes gently what was left of it
+		r = r.WithContext(r.Context()) // copy: net/http needs the original Body to close gracefully
 		r.Body = a.Body
 	}
 	target, socket, err := s.incomingCall(r)
 	if err != nil {
-		s.log.Warn("a peer sent a call that this version does not understand", "error", err)
+		s.log.Warn("malformed request from peer", "error", err)
 		s.refuse(a, target.ID, err)
 		return
 	}
@@ -109,10 +106,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// refuse answers with an error instead of an answer.
 func (s *Server) refuse(w *peerAnswer, object actor.ID, err error) {
 	if w.Body != nil {
-		w.Body.Finish() // before the answer, which waits for a Read that is under way
+		w.Body.Finish() // a pending Read would block the response
 	}
 	clear(w.Header())
 	w.refused = true
@@ -125,7 +121,7 @@ func (s *Server) refuse(w *peerAnswer, object actor.ID, err error) {
 	w.WriteHeader(http.StatusServiceUnavailable)
 }
 
-// incomingCall reads what outgoing wrote, and makes the request what the client sent.
+// decodeRequest extracts the forwarding headers and restores the client's request.
 func (s *Server) incomingCall(r *http.Request) (target record.Target, socket actor.SocketID, err error) {
 	h := r.Header
 	target.Class = h.Get(link.HeaderClass)
@@ -151,20 +147,18 @@ func (s *Server) incomingCall(r *http.Request) (target record.Target, socket act
 	return target, socket, nil
 }
 
-// peerAnswer is an answer that turns a 101 into what the link can carry. If the
-// call's body was not read to its end the connection ends with the answer:
-// otherwise what is left of it would be taken for the next call.
+// peerResponse encodes status 101 as a 200 with a header, because the peer connection is not
+// upgraded.
 type peerAnswer struct {
 	httpcall.Answer
 
-	refused bool // the head is the node's own word, not the object's
+	refused bool // the response comes from the runtime, not the object
 }
 
 // WriteHeader implements http.ResponseWriter.
 func (a *peerAnswer) WriteHeader(status int) {
 	if !a.refused {
-		// An object that says these, perhaps copied from elsewhere, must not be taken
-		// for its node.
+		// An object must not be able to fake a rejection, which would cause a retry.
 		for _, own := range []string{problem.HeaderError, problem.HeaderReason, headerOwner, headerSwitch} {
 			a.Header().Del(own)
 		}

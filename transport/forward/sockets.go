@@ -6,8 +6,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Message implements gateway.Dispatcher. It does not wait for anything: what is on its
-// way is bounded by the gateway's windows.
+// Message implements gateway.Dispatcher.
 func (rt *Router) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, m actor.Message) error {
 	if rt.Relay == nil {
 		return rt.Local.Message(ctx, object, socket, number, m)
@@ -16,7 +15,7 @@ func (rt *Router) Message(ctx context.Context, object actor.ID, socket actor.Soc
 	return nil
 }
 
-// SocketLeft implements gateway.Sessions.
+// SocketDetached implements gateway.Sessions.
 func (rt *Router) SocketLeft(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
 	if rt.Relay == nil {
 		rt.Local.SocketClosed(object, socket, info, nil)
@@ -32,7 +31,7 @@ func (rt *Router) Confirmed(object actor.ID, socket actor.SocketID, number uint6
 	}
 }
 
-// SocketClosed implements gateway.Dispatcher: it is told until the object knows.
+// SocketClosed implements gateway.Dispatcher.
 func (rt *Router) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
 	if rt.Relay == nil {
 		rt.Local.SocketClosed(object, socket, info, cause)

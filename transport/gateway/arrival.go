@@ -12,29 +12,27 @@ import (
 )
 
 const (
-	// scratchBytes is the size up to which a message is read without growing a buffer.
-	// So much a connection may have without being counted.
+	// scratchBytes is the size of the pooled buffer for small messages. It is not counted against
+	// the memory budget.
 	scratchBytes = 4096
-	// maxPartSize is by how much a message that comes in grows at a time.
+	// maxPartSize is the largest step by which a message buffer grows.
 	maxPartSize = 256 << 10
-	// leastArrival is how much of a message has to come between two pings, unless it
-	// comes to its end.
+	// minProgressBytes is how much of an unfinished message must arrive per ping interval.
 	leastArrival = maxPartSize
 )
 
-// arrivals reads the messages of all clients into memory, no more than they have sent.
+// messageBuffers reads client messages into memory.
 type arrivals struct {
-	ctx     context.Context // ends waits for memory
-	most    int             // bytes of a message
-	scratch sync.Pool       // *[]byte of scratchBytes
+	ctx     context.Context // cancels waits for memory
+	most    int
+	scratch sync.Pool // *[]byte of scratchBytes
 }
 
 func newArrivals(ctx context.Context, most int) *arrivals {
 	return &arrivals{ctx: ctx, most: most, scratch: sync.Pool{New: func() any { b := make([]byte, scratchBytes); return &b }}}
 }
 
-// read reads r to its end into memory of its own, no more than the bound. The client's
-// account has what has come, and keeps it when the message is whole.
+// read returns the whole message. On success its size stays charged to account.
 func (a *arrivals) read(r io.Reader, account *membudget.Account, p *pulse) ([]byte, error) {
 	p.moves()
 	defer p.ends()
@@ -54,12 +52,12 @@ func (a *arrivals) read(r io.Reader, account *membudget.Account, p *pulse) ([]by
 	return a.readParts(r, data, account, p)
 }
 
-// readParts reads the rest of a message in parts, each no larger than what has come
-// before it: nobody gets memory for what it only announces.
+// readParts reads the rest of a large message. It at most doubles the buffer in each step, so a
+// client cannot claim memory by merely announcing a length.
 func (a *arrivals) readParts(r io.Reader, first []byte, account *membudget.Account, p *pulse) ([]byte, error) {
 	parts := [][]byte{first}
 	size := len(first)
-	seen := 0 // of size, when p last heard of it
+	seen := 0 // size at the last progress report
 	counted := int64(size)
 	account.Add(counted)
 	defer func() { account.Add(-counted) }()

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// A message arrives whole, and the account has it and nothing else.
+// The account is charged exactly the size of the message.
 func TestArrivals(t *testing.T) {
 	const most = 1 << 20
 	l := membudget.New(membudget.DefaultLimit)

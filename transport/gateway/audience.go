@@ -9,17 +9,17 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// audienceTable finds the audience of an object.
+// groupTable maps objects to their broadcast groups.
 type audienceTable struct {
 	slots [tableSlots]audienceSlot
 }
 
 type audienceSlot struct {
-	mu        sync.RWMutex // guards audiences, and which of them may be joined
+	mu        sync.RWMutex // guards groups and their membership
 	audiences map[actor.ID]*audience
 }
 
-// slot takes a byte of the ID, which is random in every one.
+// slot relies on object IDs being uniformly distributed.
 func (t *audienceTable) slot(object actor.ID) *audienceSlot {
 	return &t.slots[object[0]%tableSlots]
 }
@@ -31,8 +31,8 @@ func (t *audienceTable) get(object actor.ID) *audience {
 	return slot.audiences[object]
 }
 
-// join opens a pending socket and puts it into its object's audience. It is
-// false if the socket has ended.
+// join opens a pending socket and adds it to its object's group. It reports false if the socket is
+// closed.
 func (t *audienceTable) join(s *socket, frame record.Frame) bool {
 	slot := t.slot(s.object)
 	slot.mu.Lock()
@@ -53,7 +53,7 @@ func (t *audienceTable) join(s *socket, frame record.Frame) bool {
 	return true
 }
 
-// leave removes a socket that has joined, and its audience if it was the last.
+// leave removes a socket, and deletes its group if that becomes empty.
 func (t *audienceTable) leave(s *socket) {
 	slot := t.slot(s.object)
 	slot.mu.Lock()
@@ -63,27 +63,24 @@ func (t *audienceTable) leave(s *socket) {
 	}
 }
 
-// member is a socket's place in the audience of its object, and what the object said when
-// it accepted the socket.
+// groupMember holds the state of a socket that its object has accepted.
 type member struct {
 	audience *audience
 	tags     []string
 	protocol string
-	index    int // in audience.sockets; guarded by audience.mu
+	index    int // in group.sockets; guarded by group.mu
 }
 
-// audience is the sockets of one object at this gateway. It exists while there
-// is one.
+// broadcastGroup is the set of one object's sockets at this gateway.
 type audience struct {
-	auto atomic.Pointer[actor.AutoReply] // nil: none
+	auto atomic.Pointer[actor.AutoReply] // may be nil
 
 	mu       sync.Mutex // guards the following fields
 	sockets  []*socket
 	tagged   map[string]map[*socket]struct{}
-	sessions map[*socket]struct{} // those with a session
+	sessions map[*socket]struct{} // sockets with a session key
 }
 
-// join adds a socket with its tags.
 func (a *audience) join(s *socket) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -126,7 +123,7 @@ func (a *audience) leave(s *socket) bool {
 	return last == 0
 }
 
-// broadcast queues one frame, shared, on every socket that the filter takes.
+// broadcast queues a shared frame on every socket that matches the filter.
 func (a *audience) broadcast(f frame, tag string, except []actor.SocketID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

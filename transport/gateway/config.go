@@ -10,15 +10,14 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// Config bounds what sockets may cost. A zero field means its default.
+// Config configures a Gateway. Zero values select the defaults.
 type Config struct {
-	// MessageBytes bounds a message from a client; a larger one closes its socket
-	// with 1009. Default 8 MiB, at most MaxMessageBytes.
+	// MessageBytes limits a client's message (close code 1009). Default 8 MiB, at most
+	// link.MaxMessageBytes.
 	MessageBytes int
-	// WindowMessages and WindowBytes bound the messages of one socket that the
-	// object has not acknowledged; at the bound the gateway stops reading from
-	// the socket. They are kept until then, also while the object has no owner. One
-	// message may be larger than WindowBytes. Defaults 128 and 256 KiB.
+	// WindowMessages and WindowBytes limit a socket's unacknowledged messages. At the limit the
+	// gateway stops reading, which applies backpressure. A single message may exceed WindowBytes.
+	// Defaults 128 and 256 KiB.
 	WindowMessages int
 	WindowBytes    int
 	// QueueFrames, QueueBytes and StallTimeout define a slow consumer: a client that has more than
@@ -29,23 +28,23 @@ type Config struct {
 	QueueBytes   int
 	StallTimeout time.Duration
 
-	// PingInterval is the time between two pings to each socket. A peer from
-	// which nothing comes between two pings is taken for lost. Default 30 s.
+	// PingInterval is the time between pings. A client that sends nothing between two pings is
+	// disconnected. Default 30 s.
 	PingInterval time.Duration
-	// CloseWait bounds a close from its start to the end of the connection: the
-	// frames that still wait, the Close frame and the peer's answer. Default 5 s.
+	// CloseWait is how long a closing socket may go without progress before its connection is
+	// closed. During shutdown it limits the total time. Default 5 s.
 	CloseWait time.Duration
-	// CloseSpread is the time over which a stopping gateway spreads the closes
-	// of its sockets, so that not all clients come back at once. Default 1 s.
+	// CloseSpread is the period over which Close spreads its closes, so that clients do not all
+	// reconnect at once. Default 1 s.
 	CloseSpread time.Duration
 
 	Events Events
 
-	// Ledger counts what clients make the gateway hold. nil: one of its own.
+	// Budget is the node's memory budget. If nil, the gateway creates its own.
 	Ledger *membudget.Ledger
 }
 
-// Validate fills in defaults and reports every mistake.
+// Validate fills in defaults and reports all invalid fields.
 func (c *Config) Validate() error {
 	c.Events = c.Events.orNothing()
 	connlimit.OwnLedger(&c.Ledger)

@@ -1,8 +1,5 @@
-// Package gateway holds the clients' ends of WebSockets. A [Gateway] hands the messages
-// of clients to a [Dispatcher], in order and no more than it has room for, and the frames
-// of objects to their clients. It satisfies record.Gateway.
+// Package gateway terminates clients' WebSocket connections. It is not a stable API.
 //
-// An audience is the sockets that one object has at a gateway. The window of a socket is
-// what its client has said and the object has not acknowledged. For the rest see
-// DESIGN.md of package transport.
+// A [Gateway] passes client messages to a [Dispatcher], in order and with backpressure, and writes
+// the objects' frames to their clients. See ../DESIGN.md.
 package gateway

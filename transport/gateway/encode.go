@@ -9,12 +9,12 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// finalBit marks the last frame of a message, RFC 6455 5.2. Every message that
-// leaves here is one frame, not masked and not compressed.
+// finalBit marks the last frame of a message (RFC 6455 5.2). Outgoing messages are never
+// fragmented, masked or compressed.
 const finalBit = 0x80
 
-// encodeFrame returns the bytes of one message, which are the same for every
-// receiver: a broadcast is encoded once and shared by all sockets.
+// encodeFrame encodes a message. The result does not depend on the receiver, so broadcasts share
+// it.
 func encodeFrame(opcode byte, data []byte) []byte {
 	frame := make([]byte, 0, 10+len(data))
 	frame = append(frame, finalBit|opcode)
@@ -29,8 +29,8 @@ func encodeFrame(opcode byte, data []byte) []byte {
 	return append(frame, data...)
 }
 
-// encodeClose returns a Close frame. Codes 0 and 1005 mean one without a status. A
-// reason that is too long for a control frame is cut between two characters.
+// encodeClose returns a Close frame. Codes 0 and 1005 omit the status. A long reason is truncated
+// at a rune boundary.
 func encodeClose(code int, reason string) []byte {
 	if code == 0 || code == websocket.CloseNoStatusReceived {
 		return encodeFrame(websocket.CloseMessage, nil)
@@ -45,7 +45,7 @@ func encodeClose(code int, reason string) []byte {
 	return encodeFrame(websocket.CloseMessage, websocket.FormatCloseMessage(code, reason))
 }
 
-// closeOf reads back a Close frame that gorilla made: its code and reason.
+// decodeClose parses a Close frame written by gorilla.
 func closeOf(frame []byte) (code int, reason string, ok bool) {
 	if len(frame) < 4 || frame[0] != finalBit|websocket.CloseMessage || int(frame[1]) != len(frame)-2 {
 		return 0, "", false

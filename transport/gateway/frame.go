@@ -6,21 +6,20 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// frame is the bytes of one or more WebSocket frames that leave together. A
-// broadcast is encoded once, and shared by all sockets that it is for.
+// frame is an encoded WebSocket frame.
 type frame struct {
 	bytes []byte
-	all   *broadcast // nil: it is for one socket, which answers for it alone
+	all   *broadcast // nil unless the frame is a broadcast
 }
 
-// broadcast is what the ledger counts once for all sockets for which it waits.
+// broadcast is a reference count that charges a shared frame to the memory budget once.
 type broadcast struct {
 	ledger  *membudget.Ledger
 	bytes   int64
-	waiting atomic.Int32 // queues that it is in, and one for the part that hands it out
+	waiting atomic.Int32 // one per queue, plus one for the creator
 }
 
-// newBroadcast returns a frame for many sockets. Its maker lets it go when all have it.
+// newBroadcast returns a shared frame. The caller must release it after queueing it.
 func newBroadcast(l *membudget.Ledger, bytes []byte) frame {
 	b := &broadcast{ledger: l, bytes: int64(len(bytes))}
 	b.waiting.Store(1)
@@ -28,7 +27,6 @@ func newBroadcast(l *membudget.Ledger, bytes []byte) frame {
 	return frame{bytes, b}
 }
 
-// letGo is called once by each who had the frame.
 func (b *broadcast) letGo() {
 	if b.waiting.Add(-1) == 0 {
 		b.ledger.Add(membudget.Frames, -b.bytes)

@@ -6,17 +6,16 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// frameWatch follows a client's frames and finds the one breach of RFC 6455 that gorilla
-// does not tell from its opposite: a Close frame with half a status is to it one without.
+// frameScanner detects a Close frame with a one-byte payload. That violates RFC 6455, but gorilla
+// reports it as a valid close without a status.
 type frameWatch struct {
-	head [10]byte // of the next frame, without its mask
-	have int      // bytes of head
-	skip uint64   // bytes of mask and payload before the next head
+	head [10]byte // of the next frame, without the mask
+	have int      // valid bytes in header
+	skip uint64   // bytes until the next header
 
 	halfStatus bool // a Close frame had a body of one byte
 }
 
-// see takes the next bytes that came.
 func (f *frameWatch) see(p []byte) {
 	for len(p) > 0 {
 		if f.skip > 0 {
@@ -44,7 +43,7 @@ const (
 	maskBytes = 4
 )
 
-// length returns that of the payload once the head is complete.
+// length returns the payload length once the header is complete.
 func (f *frameWatch) length() (n uint64, ok bool) {
 	if f.have < 2 {
 		return 0, false

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// FuzzFrameWatch checks that it does not matter in which pieces frames come.
+// The result must not depend on how the input is split.
 func FuzzFrameWatch(f *testing.F) {
 	f.Add(append(clientFrame(0x81, strings.Repeat("x", 200)), clientFrame(0x88, "\x03")...), uint8(3))
 	f.Add(append([]byte{0x81, 1, 'x'}, 0x88, 0x81, 1, 2, 3, 4, 5), uint8(1))

@@ -15,18 +15,16 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Gateway holds the clients' ends of WebSockets and satisfies record.Gateway.
+// Gateway holds clients' WebSocket connections. It implements record.Gateway.
 //
-// Locks are taken in the order audienceSlot.mu, audience.mu, socket.mu, sender.mu, and
-// Gateway.mu before pinger.mu; the others are held alone. None is held over I/O or a call
-// of the dispatcher.
+// The lock order is groupSlot.mu, broadcastGroup.mu, socket.mu, sender.mu; and Gateway.mu before
+// pinger.mu. No lock is held during I/O or a dispatcher call.
 type Gateway struct {
-	// Fixed after New; dispatcher after DispatchTo.
 	start      uint64
 	cfg        Config
 	dispatcher Dispatcher
 	log        *slog.Logger
-	ctx        context.Context // of Message calls and the pinger; ended by Close
+	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
 
 	sockets   socketTable
@@ -41,8 +39,7 @@ type Gateway struct {
 	closing bool
 }
 
-// New makes a gateway without sockets. start is its start number, which
-// no gateway of the cluster has had before.
+// New returns a gateway. Its start number must be unique over the life of the cluster.
 func New(start uint64, cfg Config, log *slog.Logger) (*Gateway, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -55,12 +52,11 @@ func New(start uint64, cfg Config, log *slog.Logger) (*Gateway, error) {
 	return g, nil
 }
 
-// DispatchTo has the sockets' messages and ends handed to d. It is called before the
-// first Serve: the dispatcher needs the gateway, too.
+// SetDispatcher must be called before Serve. It is separate from New because the dispatcher depends
+// on the gateway.
 func (g *Gateway) DispatchTo(d Dispatcher) { g.dispatcher = d }
 
-// Deliver implements record.Gateway. Frames for a socket that has gone are
-// dropped: its SocketClosed is on its way.
+// Deliver implements record.Gateway. It drops frames for closed sockets.
 func (g *Gateway) Deliver(object actor.ID, frame record.Frame) {
 	switch frame.Kind {
 	case record.FrameOpen:
@@ -81,21 +77,19 @@ func (g *Gateway) Deliver(object actor.ID, frame record.Frame) {
 		if s := g.find(object, frame.Socket); s != nil {
 			s.ack(frame.Number)
 		}
-	case record.FrameGone, record.FrameAttached: // for a relay
+	case record.FrameGone, record.FrameAttached: // handled by the relay
 	}
 }
 
-// Close closes every socket with 1012 and returns when all have gone: after
-// CloseSpread and CloseWait at the latest, if the dispatcher takes what it is
-// given. New sockets are refused from now on; those that are open work until
-// their turn comes.
+// Close rejects new sockets, closes the open ones with 1012, and waits for them. It takes at most
+// CloseSpread plus CloseWait, unless the dispatcher blocks.
 func (g *Gateway) Close() {
 	g.mu.Lock()
 	g.closing = true
 	g.mu.Unlock()
 	g.closeSpread()
 
-	// A reader that still waits in Message past the bound is let go.
+	// Unblock readers that are still waiting for their object.
 	hard := time.AfterFunc(g.cfg.CloseWait, g.cancel)
 	g.running.Wait()
 	hard.Stop()
@@ -109,9 +103,8 @@ func (g *Gateway) isClosing() bool {
 	return g.closing
 }
 
-// closeSpread closes the sockets at equal distances over CloseSpread, however few
-// they are: a client's return may be dear to its object. Nobody waits for the turn
-// of one that has gone.
+// closeSpread closes the sockets evenly over CloseSpread. It does so even for a few sockets,
+// because a reconnect may be expensive for the object.
 func (g *Gateway) closeSpread() {
 	var all []*socket
 	for slot := range g.sockets.slots {
@@ -138,8 +131,8 @@ func wait(ctx context.Context, d time.Duration) {
 	}
 }
 
-// register makes a pending socket: frames for it are kept from now on. It must
-// be ended by retire.
+// register creates a pending socket, which can already queue frames. It must be paired with
+// unregister.
 func (g *Gateway) register(target record.Target, class string, session bool, from netip.Addr) (*socket, error) {
 	g.mu.Lock()
 	if g.closing {
@@ -157,7 +150,6 @@ func (g *Gateway) register(target record.Target, class string, session bool, fro
 	return s, nil
 }
 
-// retire forgets a socket. Its reader, if it had one, is about to end.
 func (g *Gateway) retire(s *socket) {
 	g.sockets.remove(s)
 	if s.member != nil {
@@ -167,11 +159,11 @@ func (g *Gateway) retire(s *socket) {
 	g.running.Done()
 }
 
-// accept opens a pending socket. If the client left before the object accepted
-// it, the object must hear of the end of a socket that it believes to be open.
+// accept handles FrameOpen. If the client has already disconnected, it reports the close to the
+// object.
 func (g *Gateway) accept(object actor.ID, frame record.Frame) {
 	if frame.Socket.Gateway() != g.start {
-		return // of a gateway that is no more; the runtime ends its sockets itself
+		return // belongs to an earlier gateway, whose sockets the runtime closes
 	}
 	if s := g.find(object, frame.Socket); s != nil && g.audiences.join(s, frame) {
 		return
@@ -179,14 +171,14 @@ func (g *Gateway) accept(object actor.ID, frame record.Frame) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.closing {
-		return // the start number is over, which ends the socket
+		return // the runtime closes all sockets of a stopped gateway
 	}
 	g.running.Go(func() {
-		g.dispatcher.SocketClosed(object, frame.Socket, lostInfo("the client left during the handshake"), nil)
+		g.dispatcher.SocketClosed(object, frame.Socket, lostInfo("client disconnected during the handshake"), nil)
 	})
 }
 
-// message queues a message on one socket or on all that its filter takes.
+// message queues a direct message or a broadcast.
 func (g *Gateway) message(object actor.ID, m record.Frame) {
 	if m.Socket != (actor.SocketID{}) {
 		if s := g.find(object, m.Socket); s != nil {
@@ -201,7 +193,7 @@ func (g *Gateway) message(object actor.ID, m record.Frame) {
 	}
 }
 
-// find returns the object's socket, or nil if it has gone.
+// find returns the object's socket, or nil.
 func (g *Gateway) find(object actor.ID, id actor.SocketID) *socket {
 	if id.Gateway() != g.start {
 		return nil

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// ends is a dispatcher that is told of the ends of sockets only.
+// closeRecorder is a dispatcher that only records closes.
 type ends []actor.SocketID
 
 func (*ends) Dispatch(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
@@ -31,7 +31,7 @@ func (e *ends) SocketClosed(_ actor.ID, socket actor.SocketID, _ actor.CloseInfo
 	*e = append(*e, socket)
 }
 
-// A gateway keeps nothing of sockets that have gone, and takes none after its end.
+// A gateway releases closed sockets, and rejects new ones after Close.
 func TestGatewayForgetsSockets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, err := New(7, Config{}, slog.New(slog.DiscardHandler))

@@ -18,18 +18,17 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// readBufferBytes is what each socket keeps for reading. It must hold a control
-// frame; larger reads go past it.
+// readBufferBytes is the size of each socket's read buffer. It must fit a control frame; larger
+// reads bypass it.
 const readBufferBytes = 512
 
 // handshakeHeaders belong to the handshake and may not come from an object.
 const handshakeHeaders = "Connection,Upgrade,Content-Type,Content-Length,Transfer-Encoding,Trailer," +
 	"Sec-Websocket-Accept,Sec-Websocket-Extensions,Sec-Websocket-Protocol"
 
-// Serve asks the object for a WebSocket. The socket is registered before the object
-// runs, so that frames that follow at once on its acceptance are kept. class is the name
-// by which the client calls the object's. After an error nothing has been written, unless
-// the answer has a status: then it has to be cut off.
+// Serve handles a WebSocket request for an object. class is the public class name, for metrics.
+// After an error nothing has been written, unless a.Status is set; then the caller must abort the
+// response.
 func (g *Gateway) Serve(a *httpcall.Answer, r *http.Request, target record.Target, class string) error {
 	if err := checkHandshake(r); err != nil {
 		return err
@@ -59,8 +58,8 @@ func (g *Gateway) Serve(a *httpcall.Answer, r *http.Request, target record.Targe
 	return err
 }
 
-// upgrade writes the handshake and takes over the connection. When it returns,
-// net/http's goroutine and buffers of the connection are free.
+// upgrade completes the handshake and hijacks the connection, which frees net/http's goroutine and
+// buffers.
 func (g *Gateway) upgrade(a *httpcall.Answer, r *http.Request, s *socket) (connected bool, _ error) {
 	header := a.Header().Clone()
 	for name := range strings.SplitSeq(handshakeHeaders, ",") {
@@ -77,7 +76,7 @@ func (g *Gateway) upgrade(a *httpcall.Answer, r *http.Request, s *socket) (conne
 	upgrader := websocket.Upgrader{
 		ReadBufferSize:  readBufferBytes,
 		WriteBufferPool: &g.headers,
-		CheckOrigin:     func(*http.Request) bool { return true }, // the doorman did
+		CheckOrigin:     func(*http.Request) bool { return true }, // already checked by the server
 		Error:           func(http.ResponseWriter, *http.Request, int, error) { refused = true },
 	}
 	ws, err := upgrader.Upgrade(&hijacker{ResponseWriter: a.ResponseWriter, wire: w}, r, header)
@@ -86,7 +85,7 @@ func (g *Gateway) upgrade(a *httpcall.Answer, r *http.Request, s *socket) (conne
 		if refused {
 			return false, problem.ErrHandshake
 		}
-		return false, nil // the connection has been taken over, and broke
+		return false, nil // the connection failed after it was hijacked
 	}
 	a.Status = http.StatusSwitchingProtocols
 	w.upgraded = true
@@ -107,8 +106,7 @@ func (g *Gateway) upgrade(a *httpcall.Answer, r *http.Request, s *socket) (conne
 	return true, nil
 }
 
-// checkHandshake refuses what cannot become a socket before an object is woken. A
-// body has no place in a handshake, where nothing would bound it.
+// checkHandshake rejects an invalid handshake before the object is activated.
 func checkHandshake(r *http.Request) error {
 	version := r.Header.Get("Sec-Websocket-Version")
 	key, err := base64.StdEncoding.DecodeString(r.Header.Get("Sec-Websocket-Key"))
@@ -121,7 +119,7 @@ func checkHandshake(r *http.Request) error {
 	return nil
 }
 
-// hijacker hands gorilla our wire in place of the connection itself.
+// hijacker makes gorilla use an upgradedConn.
 type hijacker struct {
 	http.ResponseWriter
 
@@ -134,7 +132,7 @@ func (h *hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	// A client that does not wait for the answer has sent its first frames already.
+	// The client may have sent frames without waiting for the response.
 	h.wire.early = make([]byte, rw.Reader.Buffered())
 	if _, err := io.ReadFull(rw.Reader, h.wire.early); err != nil {
 		return nil, nil, errors.Join(err, conn.Close())
@@ -143,10 +141,9 @@ func (h *hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return h.wire, rw, nil
 }
 
-// wire is the connection as gorilla sees it. gorilla writes the handshake and
-// reads; all that it would write later, which is only the Close frame after a
-// protocol error, goes through the socket's queue, so that one writer decides
-// the order of all bytes.
+// upgradedConn is the connection that gorilla uses. After the handshake, gorilla writes only the
+// Close frame for a protocol error. That write is redirected to the send queue, so the connection
+// has a single writer.
 type wire struct {
 	net.Conn
 
@@ -154,11 +151,11 @@ type wire struct {
 	upgraded bool // set before the reader starts
 
 	// Owned by the reader.
-	early  []byte // came with the handshake
+	early  []byte // bytes buffered during the handshake
 	frames frameWatch
 }
 
-// Read implements net.Conn and notes that the peer lives.
+// Read implements net.Conn and records that the client is alive.
 func (w *wire) Read(p []byte) (int, error) {
 	var n int
 	var err error
@@ -184,5 +181,5 @@ func (w *wire) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// SetWriteDeadline implements net.Conn. The writer sets its own.
+// SetWriteDeadline implements net.Conn. It ignores gorilla's deadlines.
 func (w *wire) SetWriteDeadline(time.Time) error { return nil }

@@ -5,14 +5,13 @@ import (
 	"time"
 )
 
-// hangup closes a client's connection when both sides have sent their Close frames, as
-// RFC 6455 7.1.1 wants it of a server, or when the time for that is over. It is guarded by
-// socket.mu.
+// closeHandshake closes the connection once both Close frames have been sent (RFC 6455 7.1.1), or
+// on timeout. It is guarded by socket.mu.
 type hangup struct {
 	conn  net.Conn    // nil while the socket is pending
 	timer *time.Timer // closes conn; nil until begin
-	got   bool        // the peer's Close frame came
-	sent  bool        // ours has left
+	got   bool        // the client's Close frame has arrived
+	sent  bool        // our Close frame has been written
 	final bool        // the deadline is no longer extended
 }
 
@@ -21,12 +20,12 @@ func (h *hangup) begin(limit time.Duration, extended func() bool) {
 	conn := h.conn
 	h.timer = time.AfterFunc(limit, func() {
 		if !extended() {
-			_ = conn.Close() // it is over either way
+			_ = conn.Close()
 		}
 	})
 }
 
-// within changes that bound, if there is one.
+// closeWithin sets a final deadline, if begin has been called.
 func (h *hangup) within(limit time.Duration) {
 	if h.timer != nil {
 		h.final = true
@@ -34,7 +33,6 @@ func (h *hangup) within(limit time.Duration) {
 	}
 }
 
-// peerClosed notes the peer's Close frame.
 func (h *hangup) peerClosed() {
 	h.got = true
 	if h.sent {
@@ -42,7 +40,6 @@ func (h *hangup) peerClosed() {
 	}
 }
 
-// closeSent notes that ours has left.
 func (h *hangup) closeSent() {
 	h.sent = true
 	if h.got {
@@ -50,8 +47,8 @@ func (h *hangup) closeSent() {
 	}
 }
 
-// finish returns the connection, which is to be closed now if nobody has yet. That is done
-// without the lock: over TLS it writes to the client.
+// finish returns the connection. The caller closes it without the lock, because closing TLS can
+// block.
 func (h *hangup) finish() net.Conn {
 	h.timer.Stop()
 	return h.conn

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// A connection is closed as soon as both sides have sent their Close frames, in whatever
-// order, and otherwise when the time is over.
+// The connection closes after both Close frames, in either order, or on timeout.
 func TestHangup(t *testing.T) {
 	const limit = time.Second
 	for name, tt := range map[string]struct {

@@ -9,19 +9,19 @@ import (
 // idleQueueFrames is the capacity that an empty queue may keep.
 const idleQueueFrames = 4
 
-// outgoing is what waits to be written to one client, and what of it the ledger knows. It
-// is guarded by sender.mu; what it has given to the writer counts until letGo.
+// sendQueue holds the frames for one client. They count against the memory budget until they are
+// written and released. It is guarded by sender.mu.
 type outgoing struct {
-	account *membudget.Account // of the socket
+	account *membudget.Account
 
 	frames   []frame
-	bytes    int    // of frames and of what the writer has in hand
-	shared   int    // those of them that are of broadcasts
-	weighed  int    // of shared, as the account has it
+	bytes    int    // queued or being written
+	shared   int    // the part of bytes that belongs to broadcasts
+	weighed  int    // shared, as last reported to the account
 	advanced bool   // frames is the tail of a possibly large array
 	ping     bool   // a ping is due
-	pong     []byte // the frame that answers the peer's last ping
-	last     []byte // our Close frame, behind all others
+	pong     []byte // reply to the client's last ping
+	last     []byte // the Close frame
 }
 
 // exceeds reports whether more than maxFrames or maxBytes are queued.
@@ -39,22 +39,19 @@ func (o *outgoing) setFrames(frames []frame) {
 	o.frames = frames
 }
 
-// waits reports whether there is anything to write.
 func (o *outgoing) waits() bool {
 	return len(o.frames) > 0 || o.ping || o.pong != nil || o.last != nil
 }
 
-// answer has the peer's last ping answered.
 func (o *outgoing) answer(ping string) { o.pong = encodeFrame(websocket.PongMessage, []byte(ping)) }
 
-// push adds a frame.
 func (o *outgoing) push(f frame) {
 	o.setFrames(append(o.frames, f))
 	o.hold(f)
 }
 
-// next returns the frames for the next write: a pong and a ping before all others, our
-// Close frame after all others. They take the place of those in batch, which have left.
+// next appends the frames for one write to batch: first pong and ping, then data, and finally the
+// Close frame.
 func (o *outgoing) next(batch []frame) (next []frame, bytes int, last bool) {
 	own := func(control []byte) {
 		f := frame{bytes: control}
@@ -85,7 +82,7 @@ func (o *outgoing) next(batch []frame) (next []frame, bytes int, last bool) {
 	return batch, bytes, last
 }
 
-// take removes the first n frames from the queue. They stay on the account.
+// dequeue removes the first n frames without releasing them.
 func (o *outgoing) take(n int) {
 	clear(o.frames[:n])
 	switch {
@@ -100,13 +97,13 @@ func (o *outgoing) take(n int) {
 	}
 }
 
-// drop lets go all frames that the writer does not have in hand, but for our Close frame.
+// drop discards the queued frames, except the Close frame.
 func (o *outgoing) drop() {
 	o.letGo(o.frames)
 	o.setFrames(nil)
 }
 
-// hold puts a frame on the account.
+// charge counts a frame against the memory budget.
 func (o *outgoing) hold(f frame) {
 	o.bytes += len(f.bytes)
 	if f.all == nil {
@@ -118,7 +115,7 @@ func (o *outgoing) hold(f frame) {
 	o.weigh()
 }
 
-// letGo takes frames off the account.
+// release undoes charge.
 func (o *outgoing) letGo(frames []frame) {
 	own := 0
 	for _, f := range frames {
@@ -137,11 +134,11 @@ func (o *outgoing) letGo(frames []frame) {
 	clear(frames)
 }
 
-// weighStep is how much a socket's share of broadcasts may change unnoticed. Most of
-// them are gone before the ledger could ask.
+// shareStep is the granularity of reportShare. Most broadcasts are written too soon to be worth
+// reporting.
 const weighStep = 16 << 10
 
-// weigh tells the account of the broadcasts that wait for the socket.
+// reportShare tells the account how many broadcast bytes are queued.
 func (o *outgoing) weigh() {
 	if change := o.shared - o.weighed; change >= weighStep || change <= -weighStep || o.shared == 0 && change != 0 {
 		o.account.Share(int64(change))

@@ -7,8 +7,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// What waits for a client leaves in order, control frames first and our Close frame
-// last, and the ledger has each byte until it has left.
+// Pongs and pings are written first and the Close frame last. All bytes are released afterwards.
 func TestOutgoingOrder(t *testing.T) {
 	l := membudget.New(membudget.DefaultLimit)
 	account := l.Open(membudget.Messages, netip.Addr{}, func() {})
@@ -47,8 +46,6 @@ func TestOutgoingOrder(t *testing.T) {
 	}
 }
 
-// A client is lost after a ping without an answer, but not while the object is awaited;
-// a message has to grow between two looks.
 func TestPulse(t *testing.T) {
 	var p pulse
 	look := func(want verdict, when string) {

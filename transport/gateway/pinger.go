@@ -6,23 +6,21 @@ import (
 	"time"
 )
 
-// pinger looks at the sockets of a table, one slot after the other, each once in every
-// interval: so no socket needs a timer, and the pings of many are spread out. Its goroutine
-// runs while there is a socket.
+// pinger checks every socket once per interval, one table slot at a time. This spreads out the
+// pings and needs no timer per socket. Its goroutine runs only while there are sockets.
 type pinger struct {
-	// Fixed after New.
-	ctx      context.Context // ends it
+	ctx      context.Context
 	interval time.Duration
 	table    *socketTable
 
 	running sync.WaitGroup
 
 	mu   sync.Mutex // guards the following fields
-	open int        // sockets that are there
+	open int        // number of sockets
 	runs bool
 }
 
-// opened counts a socket. It is not called after wait.
+// opened counts a socket. It must not be called after wait.
 func (p *pinger) opened() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -33,7 +31,6 @@ func (p *pinger) opened() {
 	}
 }
 
-// closed counts one that has gone.
 func (p *pinger) closed() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -58,7 +55,7 @@ func (p *pinger) run() {
 	}
 }
 
-// rests reports whether there is no socket; then run ends.
+// stopIfIdle reports whether run should return because there are no sockets.
 func (p *pinger) rests() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -66,5 +63,4 @@ func (p *pinger) rests() bool {
 	return !p.runs
 }
 
-// wait returns when run has ended, after ctx.
 func (p *pinger) wait() { p.running.Wait() }

@@ -2,52 +2,46 @@ package gateway
 
 import "sync/atomic"
 
-// pulse tells whether a client lives, and whether its message comes to an end. The reader
-// notes what it sees, the pinger looks; neither needs the socket's lock for it.
+// liveness detects dead clients and stalled messages. The reader updates it and the pinger checks
+// it, without a lock.
 type pulse struct {
-	arrives atomic.Int32 // how a message comes in
-	heard   atomic.Bool  // something came from the client since the last look
+	arrives atomic.Int32 // state of the incoming message
+	heard   atomic.Bool  // the client was active since the last check
 	busy    atomic.Bool  // the reader waits for the object, not for the client
 
-	pinged bool // owned by the pinger: it has looked before, and sent a ping
+	pinged bool // owned by the pinger
 }
 
-// How a message comes in. The pinger makes arrivalSeen of arrivalMoves, the reader
-// the reverse when enough has come since.
+// States of the incoming message.
 const (
-	arrivalNone  = iota // no message has begun
-	arrivalMoves        // it has begun, or gone on, since the pinger last looked
-	arrivalSeen         // it was like that when the pinger last looked, and has not gone on
+	arrivalNone  = iota
+	arrivalMoves // made progress since the last check
+	arrivalSeen  // no progress since the last check
 )
 
-// verdict is what a look at a client has found.
 type verdict uint8
 
 const (
-	alive   verdict = iota // ping it
-	stalled                // its message has hardly grown since the last look
-	silent                 // nothing came since the ping of the last look
+	alive   verdict = iota
+	stalled         // its message made too little progress
+	silent          // nothing received since the last ping
 )
 
-// moves notes that a message has begun, or that enough of it has come.
 func (p *pulse) moves() { p.arrives.Store(arrivalMoves) }
 
-// ends notes that no message is under way.
 func (p *pulse) ends() { p.arrives.Store(arrivalNone) }
 
-// beat notes that something came.
 func (p *pulse) beat() { p.heard.Store(true) }
 
-// pause notes that the reader waits for the object: silence means nothing until resume.
+// pause suspends the checks while the reader waits for the object.
 func (p *pulse) pause() { p.busy.Store(true) }
 
-// resume notes that the reader listens again.
 func (p *pulse) resume() {
 	p.heard.Store(true) // before busy, so that the pinger does not count the wait as silence
 	p.busy.Store(false)
 }
 
-// look is the pinger's, once in each interval while the reader listens.
+// check is called once per ping interval, unless paused.
 func (p *pulse) look() verdict {
 	if !p.arrives.CompareAndSwap(arrivalMoves, arrivalSeen) && p.arrives.Load() == arrivalSeen {
 		return stalled

@@ -15,17 +15,15 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// reader takes a client's messages until its connection ends. It is the only caller of
-// Message and SocketClosed for its socket, so the object hears everything in order. All
-// that it has belongs to its goroutine.
+// reader is the goroutine that reads a socket. It reports both the messages and the close, which
+// keeps them in order.
 type reader struct {
 	socket   *socket
 	ws       *websocket.Conn
 	conn     net.Conn
-	reported bool // the dispatcher knows of the end, or does not want to
+	reported bool // the close has been reported
 }
 
-// run is the life of the reader, and of its socket.
 func (r *reader) run() {
 	s := r.socket
 	for {
@@ -45,12 +43,12 @@ func (r *reader) run() {
 			s.finish()
 			return
 		}
-		r.report() // the end may have begun while the reader was busy
+		r.report() // the socket may have started closing meanwhile
 	}
 }
 
-// next reads a whole message. After problem.ErrMessageTooLarge and problem.ErrNotText reading
-// can go on, which is how the peer's Close frame is found.
+// next reads a message. Reading can continue after problem.ErrMessageTooLarge and
+// problem.ErrNotText, to find the client's Close frame.
 func (r *reader) next() (actor.Message, error) {
 	opcode, body, err := r.ws.NextReader()
 	if err != nil {
@@ -68,8 +66,8 @@ func (r *reader) next() (actor.Message, error) {
 	return actor.Message{Kind: record.MessageKind(opcode), Data: data}, nil
 }
 
-// take hands a message to the object, or answers it here. A message that comes
-// after the socket began to end is dropped: nobody was told that it arrived.
+// dispatch passes a message to the object or sends the auto-reply. A closing socket drops the
+// message, unless it is draining.
 func (r *reader) take(m actor.Message) {
 	s, g := r.socket, r.socket.gateway
 	if auto := s.member.audience.auto.Load(); auto != nil && m.Kind == actor.Text && string(m.Data) == auto.Request {
@@ -88,12 +86,12 @@ func (r *reader) take(m actor.Message) {
 	}
 	g.cfg.Events.MessageIn(len(m.Data))
 	if err := g.dispatcher.Message(g.ctx, s.object, s.id, number, m); err != nil {
-		code, reason := websocket.CloseInternalServerErr, "the message could not be taken"
+		code, reason := websocket.CloseInternalServerErr, "message delivery failed"
 		if certainlyLater(err) {
 			code, reason = websocket.CloseTryAgainLater, "try again later"
 		}
 		s.closeByGateway(code, reason, nil)
-		g.log.Debug("socket message refused", "object", s.object.String(), "socket", s.id.String(), "error", err)
+		g.log.Debug("socket message rejected", "object", s.object.String(), "socket", s.id.String(), "error", err)
 	}
 }
 
@@ -102,23 +100,22 @@ func certainlyLater(err error) bool {
 		errors.Is(err, actor.ErrClosing) || errors.Is(err, context.Canceled)
 }
 
-// stopped finds out why nothing more can be parsed. Close frames and protocol
-// errors have set the ending already; anything else is a lost link.
+// readFailed handles the final read error. Unless a Close frame or protocol error explains it, the
+// connection was lost.
 func (r *reader) stopped(err error) {
 	s := r.socket
 	if errors.Is(err, websocket.ErrReadLimit) {
-		// gorilla's answer to a length with the highest bit set, the one breach
-		// of the protocol for which it makes no Close frame.
+		// A frame length has its top bit set. gorilla writes no Close frame for this violation.
 		s.refuse(encodeClose(websocket.CloseProtocolError, "bad length"))
 	}
 	if s.explained() {
 		return
 	}
-	s.lost("the link broke without a Close frame")
+	s.lost("connection lost without a Close frame")
 	s.gateway.log.Debug("socket lost", "object", s.object.String(), "socket", s.id.String(), "error", err)
 }
 
-// report tells the dispatcher of the end, once, if the socket is ending.
+// report tells the dispatcher, once, that the socket has closed.
 func (r *reader) report() {
 	if r.reported {
 		return
@@ -135,10 +132,9 @@ func (r *reader) report() {
 	s.gateway.cfg.Events.SocketClosed(s.class, e.info.Code)
 }
 
-// drain reads what is still coming until the connection is closed, by the peer
-// or by the timer: a connection that is closed with unread bytes is reset, and
-// the reset would overtake our Close frame.
+// discard reads until the connection closes. Closing it with unread data would send a TCP reset,
+// which could overtake the Close frame.
 func (r *reader) drain() {
 	_ = r.conn.SetReadDeadline(time.Time{})
-	_, _ = io.Copy(io.Discard, r.conn) // ends with an error or EOF, which is all that is awaited
+	_, _ = io.Copy(io.Discard, r.conn)
 }

@@ -9,11 +9,9 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// sender is the way to one client: what waits for it, and the goroutine that writes, which
-// runs only while there is something to write. The client gets what was sent from the
-// first frame on without a gap, and our Close frame last.
+// sender writes frames to one client, in order and without gaps. Its goroutine runs only while the
+// queue is not empty.
 type sender struct {
-	// Fixed after register.
 	writers *writers
 	hears   sendingEnds
 	cfg     *Config
@@ -24,29 +22,28 @@ type sender struct {
 	out     outgoing
 	conn    net.Conn // nil while the socket is pending
 	state   sendState
-	writing bool // write runs
+	writing bool // the writer goroutine is running
 	watched bool // a stall check is scheduled
 }
 
-// sendingEnds is what a sender tells its socket, each at most once.
+// sendObserver receives a sender's notifications.
 type sendingEnds interface {
-	closeSent() // our Close frame has left
+	closeSent()
 	writeFailed(err error)
 	stalled() // the client is a slow consumer
 	reading() // the client has read part of a large frame
 }
 
-// sendState says what a sender still does. It only grows.
+// sendState only ever increases.
 type sendState uint8
 
 const (
 	sendsAll      sendState = iota
-	sendsRest               // takes no more frames; those that wait leave, and then our Close frame
-	sendsNothing            // the Close frame has left, or the connection is lost
-	sendsReleased           // the socket has ended; the account is closed when the writer has nothing in hand
+	sendsRest               // writes the queued frames and the Close frame
+	sendsNothing            // the Close frame was written, or the connection is lost
+	sendsReleased           // the account is closed when the writer exits
 )
 
-// reasonSlow is what a client hears that is too far behind.
 const reasonSlow = "the client reads too slowly"
 
 // send queues one frame, unless the socket is closing.
@@ -99,7 +96,7 @@ func (s *sender) Write(p []byte) (written int, err error) {
 	}
 }
 
-// ping sends a ping, ahead of what waits.
+// ping sends a ping ahead of the queued frames.
 func (s *sender) ping() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,8 +104,8 @@ func (s *sender) ping() {
 	s.startLocked()
 }
 
-// answerPing is the peer's ping, seen by the reader. Only the last one needs an
-// answer (RFC 6455 5.5.3), so a peer cannot fill a queue with pings.
+// handlePing queues a pong. Only the latest ping needs one (RFC 6455 5.5.3), so pings cannot fill
+// the queue.
 func (s *sender) answerPing(payload string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,7 +114,6 @@ func (s *sender) answerPing(payload string) error {
 	return nil
 }
 
-// connect gives the sender its connection.
 func (s *sender) connect(conn net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,8 +123,7 @@ func (s *sender) connect(conn net.Conn) {
 	}
 }
 
-// end takes no more frames, and has last, our Close frame, leave behind those that
-// wait. Only the first end counts.
+// close queues the Close frame last and accepts no further frames. Later calls have no effect.
 func (s *sender) end(last []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,7 +137,7 @@ func (s *sender) endLocked(last []byte) {
 	}
 }
 
-// cut is end, but drops what waits.
+// abort is like close, but drops the queued frames.
 func (s *sender) cut(last []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,7 +145,7 @@ func (s *sender) cut(last []byte) {
 	s.endLocked(last)
 }
 
-// stop sends nothing more: the connection is lost.
+// stop discards everything, because the connection is lost.
 func (s *sender) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -158,7 +153,7 @@ func (s *sender) stop() {
 	s.out.drop()
 }
 
-// release is the end of the sender, and of the socket's account.
+// release stops the sender and closes the socket's memory account.
 func (s *sender) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -169,8 +164,8 @@ func (s *sender) release() {
 	}
 }
 
-// startLocked starts the writer unless it runs. The socket has not been released, so the
-// gateway waits for it, and may be given more to wait for.
+// startLocked starts the writer if needed. The socket still counts in the WaitGroup, so adding to
+// it is safe.
 func (s *sender) startLocked() {
 	if !s.writing && s.conn != nil && s.state < sendsNothing {
 		s.writing = true
@@ -178,8 +173,7 @@ func (s *sender) startLocked() {
 	}
 }
 
-// write writes what is queued and ends. Only one writer of a socket runs at a
-// time, and nobody else writes to the connection.
+// write is the writer goroutine. It exits when the queue is empty.
 func (s *sender) write() {
 	var room [coalesceFrames]frame
 	for batch := room[:0]; ; {
@@ -189,7 +183,7 @@ func (s *sender) write() {
 		}
 		if err := s.writers.write(s, batch); err != nil {
 			s.hears.writeFailed(err)
-			s.stop() // after part of a frame nothing else can follow
+			s.stop() // nothing can follow a partial frame
 			s.next(batch)
 			return
 		}
@@ -202,8 +196,7 @@ func (s *sender) write() {
 	}
 }
 
-// next takes the next frames from the queue, see outgoing.next. None means that the
-// writer ends. They take the place of those in batch, which have left.
+// next releases the written batch and returns the next one. If that is empty, the writer must exit.
 func (s *sender) next(batch []frame) (next []frame, bytes int, last bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// toldEnds is what a sender has told.
 type toldEnds struct {
 	sent bool
 	gone bool
@@ -27,8 +26,7 @@ func (e *toldEnds) writeFailed(error) { e.gone = true }
 func (e *toldEnds) stalled()          { e.slow = true }
 func (e *toldEnds) reading()          {}
 
-// withSender runs f with a sender of at most 3 frames that is not connected yet, and finds
-// out whether the ledger has anything left of it.
+// withSender runs f with an unconnected sender, and checks that it releases all memory.
 func withSender(t *testing.T, f func(s *sender, told *toldEnds)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -46,7 +44,7 @@ func withSender(t *testing.T, f func(s *sender, told *toldEnds)) {
 	})
 }
 
-// connected connects the sender, and returns what has come after its end.
+// connected connects the sender. The returned function disconnects it and returns its output.
 func connected(t *testing.T, s *sender) func() string {
 	t.Helper()
 	near, far := net.Pipe()
@@ -62,7 +60,6 @@ func connected(t *testing.T, s *sender) func() string {
 	}
 }
 
-// What was sent before the end leaves, the Close frame behind it, and nothing else.
 func TestSenderEndsWithItsCloseFrame(t *testing.T) {
 	withSender(t, func(s *sender, told *toldEnds) {
 		s.send(frame{bytes: []byte("a")})
@@ -80,7 +77,7 @@ func TestSenderEndsWithItsCloseFrame(t *testing.T) {
 	})
 }
 
-// A client that is too far behind gets none of what comes after a gap.
+// A slow consumer receives only the Close frame after dropped frames.
 func TestSenderLeavesNoGap(t *testing.T) {
 	withSender(t, func(s *sender, told *toldEnds) {
 		for range 4 {
@@ -92,7 +89,7 @@ func TestSenderLeavesNoGap(t *testing.T) {
 			t.Error("the stall was not reported")
 		}
 		s.send(frame{bytes: []byte("after the gap")})
-		s.end(encodeClose(websocket.CloseNormalClosure, "the object has said all")) // which it has not heard
+		s.end(encodeClose(websocket.CloseNormalClosure, "the object has said all")) // must be ignored
 		want := string(encodeClose(websocket.CloseTryAgainLater, reasonSlow))
 		if got := connected(t, s)(); got != want {
 			t.Errorf("sent %q, want %q", got, want)

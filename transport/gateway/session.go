@@ -8,19 +8,16 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Sessions is what a Dispatcher is, too, if clients may come back to their sockets
-// by another connection. Without it every end is told by SocketClosed.
+// Sessions is an optional interface of a Dispatcher that lets clients resume their sockets.
 type Sessions interface {
-	// SocketLeft tells that the connection of a socket with a session is gone, but
-	// that its client may come back: once, in place of SocketClosed.
+	// SocketDetached replaces SocketClosed when the client may still resume its session.
 	SocketLeft(object actor.ID, socket actor.SocketID, info actor.CloseInfo)
-	// Confirmed tells that the client has got every kept frame up to that number.
+	// Confirmed reports that the client has received all retained frames up to number.
 	Confirmed(object actor.ID, socket actor.SocketID, number uint64)
 }
 
-// Probe asks the clients with sessions of an object to confirm what they got: by a
-// ping behind the frames, which every browser answers by itself when it has read
-// what came before. The number comes back in the pong.
+// Probe asks an object's clients with sessions to confirm the frames up to number. It queues a ping
+// with that number, which every client echoes after reading the frames before it.
 func (g *Gateway) Probe(object actor.ID, number uint64) {
 	if a := g.audiences.get(object); a != nil {
 		a.probe(frame{bytes: encodeFrame(websocket.PingMessage, binary.BigEndian.AppendUint64(nil, number))})
@@ -35,8 +32,7 @@ func (a *audience) probe(ping frame) {
 	}
 }
 
-// confirmed takes the pong that answers a probe. Others mean nothing more than that the
-// client lives.
+// confirmed handles a pong, which may be the reply to a probe.
 func (g *Gateway) confirmed(s *socket, payload string) {
 	sessions, ok := g.dispatcher.(Sessions)
 	if ok && s.session && len(payload) == 8 {
@@ -44,8 +40,7 @@ func (g *Gateway) confirmed(s *socket, payload string) {
 	}
 }
 
-// ended lets the object know of the end of a socket, unless its client may come
-// back: its connection broke, or this node stops.
+// reportClose tells the dispatcher that a socket has closed or detached.
 func (g *Gateway) ended(s *socket, e *ending) {
 	if sessions, ok := g.dispatcher.(Sessions); ok && s.session && e.back {
 		sessions.SocketLeft(s.object, s.id, e.info)

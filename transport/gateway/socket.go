@@ -17,55 +17,51 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// socket is one client's WebSocket. It is pending from register until connect
-// or abandon; then its reader runs until the connection ends. An idle socket has
-// that one goroutine and no timer.
+// socket is one client's WebSocket. It is pending from register until connect or abandon. An idle
+// socket has one goroutine, its reader, and no timer.
 //
-// It ends in steps: ending says why, and no message or frame is taken from then
-// on. What was queued, then the Close frame, still leaves. When both sides have
-// sent theirs, or CloseWait is over, the connection is closed, and its reader,
-// which has reported the end, is the last to go.
+// Once closing is set, the socket accepts no new frames. It writes the queued frames and the Close
+// frame, and closes the connection after the client's Close frame or a timeout.
 type socket struct {
-	// Fixed after register.
 	gateway *Gateway
 	id      actor.SocketID
 	object  actor.ID
 	class   string
-	session bool // the client may come back to it by another connection
+	session bool // the client has a session key
 	account *membudget.Account
 
-	member *member // nil until open, which comes before everything that reads it
-	pulse  pulse   // whether the client lives; has no lock
-	out    sender  // has a lock of its own, which is taken after mu
+	member *member // set by open, before any use
+	pulse  pulse
+	out    sender // its lock is acquired after mu
 
 	mu     sync.Mutex // guards the following fields
-	done   bool       // the reader has ended, or there will be none
+	done   bool       // the reader has exited or will never start
 	ending *ending    // nil while the socket is open
 	hangup hangup
 	window window
 }
 
-// ending says why a socket ends.
+// closeReason describes why and how a socket closes.
 type ending struct {
 	info     actor.CloseInfo
 	cause    error
-	byObject bool // the object closed it and hears no more of it
-	back     bool // its client may come back: the connection broke, or this node stops
-	deaf     bool // the reader cannot or need not find the peer's Close frame
+	byObject bool // the object needs no notification
+	back     bool // the connection broke, or the node is stopping
+	deaf     bool // do not wait for the client's Close frame
 	draining bool // messages that the client sent before it saw the Close frame are still forwarded
 }
 
-// lostInfo is what an object learns of a client that went without a Close frame.
+// abnormalClose describes a disconnect without a Close frame.
 func lostInfo(reason string) actor.CloseInfo {
 	return actor.CloseInfo{Code: websocket.CloseAbnormalClosure, Reason: reason}
 }
 
-// tryLater is the end of a socket that costs too much now: its client may come back.
+// tryLater is the close reason for a socket that uses too many resources.
 func tryLater(reason string) *ending {
 	return &ending{info: actor.CloseInfo{Code: websocket.CloseTryAgainLater, Reason: reason}, deaf: true}
 }
 
-// open marks a pending socket as accepted by its object. It is false if the socket has ended.
+// open marks a pending socket as accepted. It reports false if the socket is no longer pending.
 func (s *socket) open(a *audience, frame record.Frame) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -76,7 +72,7 @@ func (s *socket) open(a *audience, frame record.Frame) bool {
 	return true
 }
 
-// accepted reports whether the object's FrameOpen has come.
+// accepted reports whether FrameOpen has arrived.
 func (s *socket) accepted() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,7 +93,7 @@ func (s *socket) connect(ws *websocket.Conn, conn net.Conn) {
 	go r.run() // counted in gateway.running since register
 }
 
-// abandon ends a pending socket that gets no connection.
+// abandon releases a pending socket whose handshake failed.
 func (s *socket) abandon() {
 	s.mu.Lock()
 	s.done = true
@@ -110,14 +106,14 @@ func (s *socket) abandon() {
 	s.gateway.retire(s)
 }
 
-// finish is the last act of the reader.
+// finish releases the socket when its reader exits.
 func (s *socket) finish() {
 	s.mu.Lock()
 	s.done = true
 	s.out.release()
 	conn := s.hangup.finish()
 	s.mu.Unlock()
-	_ = conn.Close() // closed before in most cases
+	_ = conn.Close() // usually closed already
 	s.gateway.retire(s)
 }
 
@@ -174,8 +170,8 @@ func (s *socket) stalled() {
 	}
 }
 
-// reserve waits until the window has room and returns the number of the message. It
-// is false if the socket ends meanwhile.
+// reserve waits for room in the window and returns the message's sequence number. It reports false
+// if the socket closes first.
 func (s *socket) reserve(size int) (number uint64, ok bool) {
 	cfg := &s.gateway.cfg
 	for {
@@ -211,7 +207,6 @@ func (s *socket) ack(number uint64) {
 	s.window.wake()
 }
 
-// closeByObject ends the socket as its object wants.
 func (s *socket) closeByObject(code int, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -222,14 +217,14 @@ func (s *socket) closeByObject(code int, reason string) {
 	}
 	if !s.done {
 		last := encodeClose(code, reason)
-		if code == websocket.CloseAbnormalClosure { // which is the end without a Close frame
+		if code == websocket.CloseAbnormalClosure { // 1006 means no Close frame
 			last = nil
 		}
 		s.endLocked(&ending{info: actor.CloseInfo{Code: code, Reason: reason}, byObject: true}, last)
 	}
 }
 
-// closeByGateway ends the socket for a reason of this node or for the client's mistake.
+// closeByGateway closes the socket because of a node condition or a client error.
 func (s *socket) closeByGateway(code int, reason string, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -241,13 +236,12 @@ func (s *socket) closeByGateway(code int, reason string, cause error) {
 	}
 }
 
-// shortageWait is CloseWait for a socket that has to give memory back.
+// evictionWait replaces CloseWait for an evicted socket.
 const shortageWait = time.Second
 
-// giveWay ends the socket because the node has no more memory for its clients, and
-// the socket's address holds most of it. See membudget.Open.
+// evict closes the socket when the memory budget selects it.
 func (s *socket) giveWay() {
-	const reason = "the node is short of memory"
+	const reason = "memory budget exceeded"
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.done {
@@ -259,17 +253,16 @@ func (s *socket) giveWay() {
 	if s.ending == nil {
 		s.endLocked(tryLater(reason), last)
 	}
-	s.hangup.within(shortageWait) // the writer may have a frame in hand that the client does not take
+	s.hangup.within(shortageWait) // the writer may be blocked on the client
 }
 
-// isOpen reports whether nothing has ended the socket yet.
 func (s *socket) isOpen() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.ending == nil && !s.done
 }
 
-// end returns why the socket ends; false while it is open.
+// closeState returns the close reason, or false while the socket is open.
 func (s *socket) end() (e ending, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -279,14 +272,14 @@ func (s *socket) end() (e ending, ok bool) {
 	return *s.ending, true
 }
 
-// explained reports whether it is known why the client says nothing more.
+// readErrorExpected reports whether a Close frame or a forced close explains a read error.
 func (s *socket) explained() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.hangup.got || s.ending != nil && s.ending.deaf
 }
 
-// look pings a client, or ends its socket if that has shown no life since the last look.
+// checkLiveness pings the client, or closes the socket if the client is dead or stalled.
 func (s *socket) look() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -295,17 +288,17 @@ func (s *socket) look() {
 	}
 	switch s.pulse.look() {
 	case stalled:
-		const reason = "the message takes too long to come"
+		const reason = "message arrived too slowly"
 		s.gateway.cfg.Events.SocketStalled()
 		s.endLocked(tryLater(reason), encodeClose(websocket.CloseTryAgainLater, reason))
 	case silent:
-		s.endLocked(&ending{info: lostInfo("no answer to a ping"), back: true}, nil)
+		s.endLocked(&ending{info: lostInfo("ping timeout"), back: true}, nil)
 	case alive:
 		s.out.ping()
 	}
 }
 
-// peerClosed is the peer's Close frame, seen by the reader.
+// peerClosed handles the client's Close frame.
 func (s *socket) peerClosed(code int, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -316,8 +309,7 @@ func (s *socket) peerClosed(code int, reason string) {
 	s.hangup.peerClosed()
 }
 
-// refuse is what gorilla would have written to the peer after a protocol error:
-// a Close frame. See wire.
+// protocolError closes the socket with the given Close frame.
 func (s *socket) refuse(frame []byte) {
 	code, reason, ok := closeOf(frame)
 	if !ok {
@@ -336,14 +328,13 @@ func (s *socket) refuse(frame []byte) {
 	}, bytes.Clone(frame))
 }
 
-// closeSent is our Close frame on its way.
 func (s *socket) closeSent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.hangup.closeSent()
 }
 
-// lost is the end of the link: nothing more can be sent, or come.
+// lost handles a broken connection.
 func (s *socket) lost(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -357,8 +348,8 @@ func (s *socket) lost(reason string) {
 	}
 }
 
-// endLocked begins the end. last is our Close frame; without one the connection
-// is closed at once.
+// closeLocked starts closing. last is the Close frame; if it is nil, the connection is closed
+// immediately.
 func (s *socket) endLocked(e *ending, last []byte) {
 	s.ending = e
 	s.window.wake()
@@ -374,8 +365,8 @@ func (s *socket) endLocked(e *ending, last []byte) {
 	}
 }
 
-// hangUpLocked closes the connection once it has made no progress for limit. A gateway that is
-// shutting down grants no extension.
+// armCloseTimerLocked closes the connection once it has made no progress for limit. A gateway that
+// is shutting down grants no extension.
 func (s *socket) hangUpLocked(limit time.Duration) {
 	writes, received := s.out.writes.Load(), s.window.last()
 	s.hangup.begin(limit, func() bool {
@@ -393,6 +384,6 @@ func (s *socket) hangUpLocked(limit time.Duration) {
 		return true
 	})
 	if s.ending.deaf {
-		_ = s.hangup.conn.SetReadDeadline(time.Now()) // lets the reader report at once
+		_ = s.hangup.conn.SetReadDeadline(time.Now()) // wakes the reader
 	}
 }

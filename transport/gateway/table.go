@@ -8,11 +8,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// tableSlots is how many parts a socketTable has.
 const tableSlots = 32
 
-// socketTable finds sockets by their numbers. Its parts have locks of their own,
-// and are what the pinger and Close take one at a time.
+// socketTable maps socket numbers to sockets. It is split into slots to reduce lock contention.
 type socketTable struct {
 	newest atomic.Uint64 // number of the last socket
 	slots  [tableSlots]socketSlot
@@ -28,7 +26,6 @@ func (t *socketTable) slot(id actor.SocketID) (*socketSlot, uint64) {
 	return &t.slots[number%tableSlots], number
 }
 
-// number returns one that no socket has had.
 func (t *socketTable) number() uint64 { return t.newest.Add(1) }
 
 func (t *socketTable) add(s *socket) {
@@ -55,7 +52,6 @@ func (t *socketTable) get(id actor.SocketID) *socket {
 	return slot.sockets[number]
 }
 
-// list returns the sockets of a slot at this moment.
 func (slot *socketSlot) list() []*socket {
 	slot.mu.Lock()
 	defer slot.mu.Unlock()

@@ -11,22 +11,20 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// ticket is a client's handshake on its way through a program that answers requests in place of
-// an object. The first object of which the program asks a WebSocket on the client's behalf gets it.
+// pendingUpgrade is a WebSocket handshake that a middleware may pass on to one object.
 type ticket struct {
 	gateway *Gateway
 
 	mu     sync.Mutex // guards the following fields
-	over   bool       // the program has returned, or the ticket is taken
-	socket *socket    // nil: it was not taken
+	over   bool       // claimed, or the middleware has returned
+	socket *socket    // nil unless claimed
 }
 
 type ticketKey struct{}
 
-// ServeThrough has a program answer a client's request for a WebSocket. If the program passes the
-// request on to an object, see Redeem, and the object's answer back to the client, the socket is one
-// between client and object like any other: the program is out of its way. Errors are those of Serve;
-// a program that answers otherwise has refused the socket.
+// ServeMiddleware is like Serve, but lets a middleware choose the object; see [ClaimUpgrade]. If
+// the middleware relays the object's 101, the client is connected directly to the object. Any other
+// response declines the WebSocket.
 func (g *Gateway) ServeThrough(a *httpcall.Answer, r *http.Request, program http.Handler) error {
 	if err := checkHandshake(r); err != nil {
 		return err
@@ -51,10 +49,9 @@ func (g *Gateway) ServeThrough(a *httpcall.Answer, r *http.Request, program http
 	return err
 }
 
-// Redeem returns the socket for which a request asks that a program makes of an object, if the program
-// answers a client who wants one and no request before this one has got it. The request's context is that
-// of the client's, or one made of it. class is the name by which the program calls the object's. Without
-// a socket the object sees a request like any other, and cannot accept one.
+// ClaimUpgrade assigns a client's handshake to target and returns the socket ID. r's context must
+// derive from the request passed to the middleware. The ID is zero if that request was not a
+// handshake or has been claimed already. class is the public class name, for metrics.
 func Redeem(r *http.Request, target record.Target, class string) (actor.SocketID, error) {
 	t, ok := r.Context().Value(ticketKey{}).(*ticket)
 	if !ok {
@@ -77,7 +74,7 @@ func Redeem(r *http.Request, target record.Target, class string) (actor.SocketID
 	return s.id, nil
 }
 
-// close returns the socket that the ticket was taken for, and lets nobody take it any more.
+// close prevents further claims and returns the claimed socket, if any.
 func (t *ticket) close() *socket {
 	t.mu.Lock()
 	defer t.mu.Unlock()

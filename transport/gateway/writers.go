@@ -5,16 +5,16 @@ import (
 	"sync"
 )
 
-// Bounds of one write.
+// Limits for coalescing frames into one write.
 const (
 	coalesceFrames = 16
 	coalesceBytes  = 32 << 10
 )
 
-// writers is what the writers of all sockets share.
+// writerPool holds the resources that all senders share.
 type writers struct {
-	running *sync.WaitGroup         // waits for them
-	wrote   func(frames, bytes int) // to one socket, in one write
+	running *sync.WaitGroup
+	wrote   func(frames, bytes int) // metrics hook
 	buffers sync.Pool               // *[]byte of coalesceBytes
 }
 
@@ -25,8 +25,7 @@ func newWriters(running *sync.WaitGroup, wrote func(frames, bytes int)) *writers
 	}
 }
 
-// write writes small frames together, so that a socket that is behind costs one
-// system call for many of them.
+// write coalesces small frames to save system calls.
 func (w *writers) write(conn io.Writer, frames []frame) error {
 	if len(frames) == 1 {
 		_, err := conn.Write(frames[0].bytes)

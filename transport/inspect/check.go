@@ -15,22 +15,21 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// listedAtOnce is how many objects are listed at a time: an open iterator keeps old files on the disk.
+// listBatchSize keeps iterators short-lived, because an open iterator pins obsolete files.
 const listedAtOnce = 256
 
-// Checked is what a check has found of one database. Its JSON form is stable.
+// CheckResult is the result of checking one database. Its JSON encoding is stable.
 type Checked struct {
 	Class   string `json:"class"`
 	Name    string `json:"name"`
 	ID      string `json:"id"`
 	Shard   uint32 `json:"shard"`
 	Bytes   int64  `json:"bytes"`
-	SHA256  string `json:"sha256"`  // of its export; the same on all replicas that have applied the same writes
-	Problem string `json:"problem"` // "": it is sound
+	SHA256  string `json:"sha256"`  // of the export; equal on replicas that applied the same writes
+	Problem string `json:"problem"` // empty if the database is intact
 }
 
-// Check returns what checks this node's copy of every database, owned or not, and answers with a line of
-// JSON for each, a [Checked].
+// Check verifies this node's replica of every database, and streams one [CheckResult] per line.
 func (s *Service) Check() admin.Stream {
 	return s.bounded(func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Content-Type", "application/jsonl")

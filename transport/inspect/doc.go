@@ -1,4 +1,6 @@
-// Package inspect answers operators about the SQL databases of objects: tables, read-only queries,
-// export and import at an object's owner, wherever that is, and a check of all copies on this node.
-// actor/sqlite/DESIGN.md has the decisions.
+// Package inspect implements the admin operations on objects' SQL databases. It is not a stable
+// API.
+//
+// Table listings, read-only queries, exports and imports run on the object's owner. Integrity
+// checks run on the local replicas. See actor/sqlite/DESIGN.md.
 package inspect

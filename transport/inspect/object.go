@@ -12,21 +12,20 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// Schema is the answer to tables. Its JSON form is stable.
+// Schema is the response to the tables operation. Its JSON encoding is stable.
 type Schema struct {
 	Bytes  int64          `json:"bytes"`
 	Tables []sqlite.Table `json:"tables"`
 }
 
-// Transfer is the answer to import. Its JSON form is stable.
+// ImportResult is the response to the import operation. Its JSON encoding is stable.
 type Transfer struct {
 	Bytes int64 `json:"bytes"`
 }
 
-// reading is an operation that reads a database of that size.
 type reading func(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, size int64) error
 
-// local returns what runs an operation on an object of this node.
+// local runs an operation on an object that this node owns.
 func (s *Service) local(target record.Target, operation string) admin.Stream {
 	return s.bounded(func(w http.ResponseWriter, r *http.Request) error {
 		switch operation {
@@ -39,7 +38,7 @@ func (s *Service) local(target record.Target, operation string) admin.Stream {
 		case "import":
 			return s.importFile(w, r, target)
 		default:
-			return refusal(http.StatusNotFound, "not_found", "There is no operation %q, only tables, query, export and import.", operation)
+			return refusal(http.StatusNotFound, "not_found", "Unknown operation %q. Use tables, query, export or import.", operation)
 		}
 	})
 }
@@ -56,7 +55,7 @@ func (s *Service) read(w http.ResponseWriter, r *http.Request, target record.Tar
 		return failed(err)
 	}
 	if size == 0 {
-		return refusal(http.StatusNotFound, "no_database", "The object has no SQL database. Are its class and its name right?")
+		return refusal(http.StatusNotFound, "no_database", "The object has no SQL database. Check its class and name.")
 	}
 	return operation(w, r, db, size)
 }
@@ -75,7 +74,7 @@ func export(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, _ int64)
 			"The file would contain the private tables %q. If that is intended, add --include-private, which the node logs.", db.Private)
 	}
 	w.Header().Set("Content-Type", "application/vnd.sqlite3")
-	out := bufio.NewWriterSize(w, 256<<10) // each write is a chunk, and between nodes a flush
+	out := bufio.NewWriterSize(w, 256<<10) // each write becomes an HTTP chunk
 	if err := db.Export(r.Context(), out); err != nil {
 		return err
 	}
@@ -102,7 +101,7 @@ func (s *Service) importFile(w http.ResponseWriter, r *http.Request, target reco
 	return writeJSON(w, Transfer{Bytes: r.ContentLength})
 }
 
-// failed tells the operator what SQLite said.
+// sqlError converts an SQLite error to an error response.
 func failed(err error) error {
 	if errors.Is(err, sqlite.ErrPrivate) {
 		return refusal(http.StatusForbidden, "private", "%v.", err)

@@ -12,13 +12,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
-// How many rows a query returns.
+// Default and maximum row limits of a query.
 const (
 	DefaultRows = 100
 	MaxRows     = 10_000
 )
 
-// Rows is the answer to query. Its JSON form is stable.
+// Rows is the response to the query operation. Its JSON encoding is stable.
 type Rows struct {
 	Columns []string `json:"columns"`
 	// A value is null, a number, a string, or {"hex": "..."} for a blob. Infinity is 9e999, as in SQLite's JSON.
@@ -29,11 +29,11 @@ type Rows struct {
 func query(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, _ int64) error {
 	limit, err := strconv.Atoi(cmp.Or(r.URL.Query().Get("limit"), strconv.Itoa(DefaultRows)))
 	if err != nil || limit < 1 || limit > MaxRows {
-		return refusal(http.StatusBadRequest, "bad_limit", "The limit is a number of rows from 1 to %d. For more, export the database.", MaxRows)
+		return refusal(http.StatusBadRequest, "bad_limit", "The limit must be 1 to %d rows. To read more, export the database.", MaxRows)
 	}
-	text, err := io.ReadAll(io.LimitReader(r.Body, sqlite.MaxStatementBytes+1)) // a text that is cut off is too long to run
+	text, err := io.ReadAll(io.LimitReader(r.Body, sqlite.MaxStatementBytes+1)) // Query rejects a truncated statement as too long
 	if err != nil {
-		return refusal(http.StatusBadRequest, "bad_query", "The statement did not arrive: %v.", err)
+		return refusal(http.StatusBadRequest, "bad_query", "Could not read the statement: %v.", err)
 	}
 	columns, rows, err := db.Query(r.Context(), string(text), limit+1)
 	if err != nil {

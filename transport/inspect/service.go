@@ -19,31 +19,32 @@ import (
 )
 
 const (
-	// maxRunning bounds the operations that run on a node; one more is refused.
+	// maxRunning limits concurrent operations per node.
 	maxRunning = 4
-	// peerPath is where other nodes ask; the name of the operation follows.
+	// peerPath is the path prefix of forwarded operations.
 	peerPath = "/sql/"
 )
 
-// Config says what a Service works on.
+// Config configures a Service.
 type Config struct {
 	Host   *actor.Host
 	Store  *store.Store
 	Shards int
 	Owners link.Resolver
-	Peers  *peers.Link // nil: the node is alone
+	Peers  *peers.Link // nil on a single node
 	Log    *slog.Logger
-	// Context returns a context that also ends when the node stops. The Store waits for its snapshots.
+	// Context derives a context that is also canceled at shutdown, because open snapshots block
+	// closing the Store.
 	Context func(context.Context) (context.Context, context.CancelFunc)
 }
 
 // Service runs the operations of one node.
 type Service struct {
 	cfg     Config
-	running chan struct{} // one element for each operation
+	running chan struct{} // semaphore
 }
 
-// New also answers other nodes. It is called before Peers is served.
+// New returns a service and registers its peer handler. Call it before Peers.Serve.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, running: make(chan struct{}, maxRunning)}
 	if cfg.Peers != nil {
@@ -55,7 +56,7 @@ func New(cfg Config) *Service {
 	return s
 }
 
-// Object returns what runs an operation at the owner of an object: tables, query, export or import.
+// Object runs tables, query, export or import on the object's owner.
 func (s *Service) Object(target record.Target, operation string) admin.Stream {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		owner, err := s.owner(r.Context(), target.ID)
@@ -79,7 +80,7 @@ func (s *Service) Object(target record.Target, operation string) admin.Stream {
 	}
 }
 
-// owner waits, for a bounded time, until the object has an owner.
+// owner waits up to link.OwnerWait for the object to have an owner.
 func (s *Service) owner(ctx context.Context, object record.ID) (link.Owner, error) {
 	limit := time.NewTimer(link.OwnerWait)
 	defer limit.Stop()
@@ -98,14 +99,14 @@ func (s *Service) owner(ctx context.Context, object record.ID) (link.Owner, erro
 	}
 }
 
-// bounded lets an operation run if there is room, and until the node stops.
+// limit applies the concurrency limit and cancels the operation at shutdown.
 func (s *Service) bounded(operation admin.Stream) admin.Stream {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		select {
 		case s.running <- struct{}{}:
 			defer func() { <-s.running }()
 		default:
-			return refusal(http.StatusTooManyRequests, "busy", "The node runs %d SQL commands already. Try again later.", maxRunning)
+			return refusal(http.StatusTooManyRequests, "busy", "The node is already running %d SQL commands. Try again later.", maxRunning)
 		}
 		ctx, cancel := s.cfg.Context(r.Context())
 		defer cancel()
@@ -120,5 +121,5 @@ func refusal(status int, code, format string, args ...any) error {
 }
 
 func unavailable(err error) error {
-	return refusal(http.StatusServiceUnavailable, "unavailable", "The object's owner could not do it: %v. Try again.", err)
+	return refusal(http.StatusServiceUnavailable, "unavailable", "The object is unavailable: %v. Try again.", err)
 }

@@ -79,8 +79,7 @@ func (a *authority) issue(t *testing.T, serial int64, change func(*x509.Certific
 	return certificate, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 }
 
-// secretVolume is a directory as Kubernetes keeps the files of a secret in it: each
-// is a link into what ..data leads to, and ..data is what turns.
+// secretVolume mimics a Kubernetes secret volume, which is updated by swapping the ..data symlink.
 type secretVolume struct {
 	dir    string
 	writes int
@@ -126,7 +125,6 @@ func (v *secretVolume) files() Files {
 	}
 }
 
-// load is LoadKey of the files.
 func (v *secretVolume) load(t *testing.T) *Key {
 	t.Helper()
 	key, err := LoadKey(v.files())

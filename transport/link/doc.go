@@ -1,8 +1,5 @@
-// Package link makes and accepts the connections between the nodes of a cluster. Both ends
-// of each prove that they belong to it, by the cluster's key or by certificates, and the
-// dialling end says what the connection is for ([Use]). The package also has what nodes say
-// to each other about objects, whatever the connection: who owns one ([Owner], [Resolver],
-// [Hints]) and how it is named.
+// Package link provides mutually authenticated connections between nodes. It is not a stable API.
 //
-// Strangers are those who have connected and proved nothing yet.
+// Peers authenticate with the cluster key or with certificates, and the dialer selects a
+// [Protocol]. The package also declares the owner lookup interfaces that those protocols share.
 package link

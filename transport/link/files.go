@@ -11,24 +11,21 @@ import (
 	"strings"
 )
 
-// maxFileBytes bounds what is read of a file with certificates or a key.
 const maxFileBytes = 1 << 20
 
-// Files say where a node's credentials for its peers are: in a file with the cluster's
-// key, or in the others, which are PEM.
+// Files locates a node's peer credentials: either a cluster key, or PEM certificates and a key.
 type Files struct {
 	ClusterKey string // see parseClusterKeys
 
-	Certificate string // the node's own, and behind it those that lead to an authority
+	Certificate string // the node's certificate, followed by any intermediates
 	Key         string // private key of the certificate
-	Authorities string // that all nodes' certificates come from
-	Host        string // name in every node's certificate
+	Authorities string // CA certificates
+	Host        string // DNS name in every node's certificate
 }
 
-// LoadKey takes the credentials from files. Peers of the same configuration
-// would accept them, else it is an error: the certificate fits its key, comes from
-// one of the authorities, bears the host name, is for servers and clients, and is
-// valid now. A Link with this key follows the files.
+// LoadCredentials reads credentials from files, which a Link then watches for changes. It fails
+// unless peers would accept the certificate: that must match its key, chain to a CA, name Host,
+// allow both server and client use, and be valid now.
 func LoadKey(files Files) (*Key, error) {
 	credentials, err := files.read().credentials(files.Host)
 	if err != nil {
@@ -39,11 +36,11 @@ func LoadKey(files Files) (*Key, error) {
 	return k, nil
 }
 
-// fileContent is what the files held at a moment.
+// fileContent is a comparable snapshot of the files.
 type fileContent struct {
 	clusterKey                    string
 	certificate, key, authorities string
-	unreadable                    string // why, if so
+	unreadable                    string // the read error, if any
 }
 
 func (f Files) read() (c fileContent) {
@@ -77,10 +74,10 @@ func readFile(path string) (string, error) {
 	return string(text), nil
 }
 
-// credentials makes of the files what handshakes use, if peers would accept it.
+// parse validates the content and builds the TLS configurations.
 func (c fileContent) credentials(host string) (*linkCredentials, error) {
 	if c.unreadable != "" {
-		return nil, fmt.Errorf("transport: load link key: %s", c.unreadable)
+		return nil, fmt.Errorf("transport: load peer credentials: %s", c.unreadable)
 	}
 	if c.certificate == "" && c.key == "" && c.authorities == "" {
 		credentials, err := deriveCredentials([]byte(c.clusterKey))
@@ -91,22 +88,21 @@ func (c fileContent) credentials(host string) (*linkCredentials, error) {
 	}
 	certificate, err := tls.X509KeyPair([]byte(c.certificate), []byte(c.key))
 	if err != nil {
-		return nil, fmt.Errorf("transport: load link certificate: %w", err)
+		return nil, fmt.Errorf("transport: load peer certificate: %w", err)
 	}
 	pool, err := parseAuthorities(c.authorities)
 	if err != nil {
-		return nil, fmt.Errorf("transport: load link authorities: %w", err)
+		return nil, fmt.Errorf("transport: load peer CA certificates: %w", err)
 	}
 	if err := acceptable(certificate, pool, host); err != nil {
-		return nil, fmt.Errorf("transport: peers would not accept the link certificate: %w", err)
+		return nil, fmt.Errorf("transport: peers would not accept the certificate: %w", err)
 	}
 	credentials := newLinkCredentials(certificate, pool, host)
 	credentials.content = c
 	return credentials, nil
 }
 
-// parseAuthorities is strict, unlike AppendCertsFromPEM: of a file that is not
-// written to its end it must not take the first half.
+// parseAuthorities rejects a partially written file, unlike AppendCertsFromPEM.
 func parseAuthorities(text string) (*x509.CertPool, error) {
 	pool := x509.NewCertPool()
 	rest := []byte(text)
@@ -118,7 +114,7 @@ func parseAuthorities(text string) (*x509.CertPool, error) {
 		}
 		rest = after
 		if block.Type != "CERTIFICATE" {
-			return nil, fmt.Errorf("a %s among them", block.Type)
+			return nil, fmt.Errorf("unexpected PEM block %s", block.Type)
 		}
 		authority, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
@@ -127,17 +123,16 @@ func parseAuthorities(text string) (*x509.CertPool, error) {
 		pool.AddCert(authority)
 		found++
 	}
-	if begun := strings.Count(text, "-----BEGIN"); begun != found { // Decode leaves out what is broken
-		return nil, fmt.Errorf("%d of %d PEM blocks are broken", begun-found, begun)
+	if begun := strings.Count(text, "-----BEGIN"); begun != found { // Decode skips malformed blocks
+		return nil, fmt.Errorf("%d of %d PEM blocks are malformed", begun-found, begun)
 	}
 	if found == 0 {
-		return nil, errors.New("no PEM certificate in them")
+		return nil, errors.New("no PEM certificate found")
 	}
 	return pool, nil
 }
 
-// acceptable verifies this node's certificate as a peer of the same configuration
-// would, at either end.
+// verifyOwn verifies this node's certificate as a peer would, for both server and client use.
 func acceptable(certificate tls.Certificate, pool *x509.CertPool, host string) error {
 	options := x509.VerifyOptions{DNSName: host, Roots: pool, Intermediates: x509.NewCertPool()}
 	for _, der := range certificate.Certificate[1:] {

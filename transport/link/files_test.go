@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// FuzzParseAuthorities: a file that is not written to its end is never taken for a whole one.
+// A truncated file must never parse.
 func FuzzParseAuthorities(f *testing.F) {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), IsCA: true, BasicConstraintsValid: true, NotAfter: time.Unix(1<<32, 0)}

@@ -11,35 +11,31 @@ import (
 )
 
 const (
-	// gossipStreams bounds the accepted streams that are open, streamsPerStranger
-	// those of one address from which no peer has proved anything yet.
+	// Limits on inbound gossip streams, in total and per unknown address.
 	gossipStreams      = 32
 	streamsPerStranger = 4
-	// maxGossipStream bounds the bytes of one. What a node tells of 255 nodes with the
-	// longest names and addresses, and of all shards, is less than 200 KiB.
+	// maxGossipStream limits the size of a stream. The full state of 255 nodes is under 200 KiB.
 	maxGossipStream = 512 << 10
 )
 
-var errGossipStream = fmt.Errorf("transport: more than %d bytes in one stream of gossip", maxGossipStream)
+var errGossipStream = fmt.Errorf("transport: gossip stream exceeds %d bytes", maxGossipStream)
 
-// GossipGuard bounds what strangers can cost with streams to the port of gossip. The
-// library that reads them keeps all of a stream in memory before it can tell whether
-// the sender has the cluster key, up to 20 MB for each, and takes as many as come.
-// What is sent stays the same, so nodes of earlier versions notice nothing.
+// GossipLimiter limits the number and size of gossip streams. memberlist accepts any number of
+// streams, and buffers up to 20 MB of each before it authenticates the sender.
 type GossipGuard struct {
 	strangers *connlimit.Strangers
 	refused   *connlimit.Refusals
 }
 
-// GuardGossip makes the guard. Peers that have used the link before have places of their own.
+// GossipLimiter returns a limiter that reserves capacity for this link's known peers.
 func (l *Link) GuardGossip() *GossipGuard {
 	return &GossipGuard{
 		strangers: connlimit.NewStrangers(gossipStreams, streamsPerStranger, l.known),
-		refused:   connlimit.NewRefusals(l.log, slog.LevelWarn, "cut off a stream of gossip", func() { l.count("gossip") }),
+		refused:   connlimit.NewRefusals(l.log, slog.LevelWarn, "gossip stream rejected", func() { l.count("gossip") }),
 	}
 }
 
-// Accepted gives an accepted stream its bounds. After Close it takes none.
+// Accepted applies the limits to an inbound stream. It reports false after Close.
 func (g *GossipGuard) Accepted(conn net.Conn) (net.Conn, bool) {
 	guest, ok := g.strangers.Admit(conn)
 	if !ok {
@@ -57,8 +53,7 @@ func (g *GossipGuard) Accepted(conn net.Conn) (net.Conn, bool) {
 	return stream, true
 }
 
-// Dialled bounds the answer on a stream that this node has opened: who is at a
-// seed's address may be anybody.
+// Dialled applies the size limit to an outbound stream, whose remote end is not trusted either.
 func (g *GossipGuard) Dialled(conn net.Conn) net.Conn {
 	return &gossipStream{Conn: conn, left: maxGossipStream, closed: func() {}}
 }
@@ -66,11 +61,11 @@ func (g *GossipGuard) Dialled(conn net.Conn) net.Conn {
 // Close closes the accepted streams.
 func (g *GossipGuard) Close() { g.strangers.Close() }
 
-// gossipStream is a stream of which so many bytes may still be read.
+// gossipStream is a connection with a read limit.
 type gossipStream struct {
 	net.Conn
 
-	left   int // owned by the goroutine that reads, and closes
+	left   int // owned by the goroutine that reads and closes
 	once   sync.Once
 	closed func()
 }
@@ -90,7 +85,7 @@ func (s *gossipStream) Close() error {
 	err := s.Conn.Close()
 	s.once.Do(s.closed)
 	if errors.Is(err, net.ErrClosed) {
-		return nil // it had to go for another one
+		return nil // already evicted
 	}
 	return err
 }

@@ -16,37 +16,34 @@ import (
 	"time"
 )
 
-// MinClusterKeyBytes is how long a cluster key must be: as long as the keys
-// that are derived from it are strong.
+// MinClusterKeyBytes is the minimum length of a cluster key. It equals that of the derived keys.
 const MinClusterKeyBytes = 32
 
-// certificateHost is the name that every node's certificate bears. Nodes are not told
-// apart by certificates: anyone who has the cluster key is one.
+// certificateHost is the name in every derived certificate. Certificates prove membership, not
+// identity.
 const certificateHost = "node.holdfast.internal"
 
-// Key says how nodes prove to each other that they belong together.
+// Credentials authenticate a node to its peers.
 type Key struct {
-	files     Files                     // where it comes from; the zero value: it was derived and never changes
-	changed   func(keys [][]byte) error // see OnGossipKeys; nil: nobody asks
+	files     Files                     // zero if the credentials never change
+	changed   func(keys [][]byte) error // optional; see OnGossipKeys
 	reencrypt func() error              // see OnRotation; may be nil
 
 	current atomic.Pointer[linkCredentials]
-	refused atomic.Bool // what is in the files now cannot be used
+	refused atomic.Bool // the files currently have invalid content
 }
 
-// linkCredentials are what one handshake uses.
+// keyMaterial is an immutable version of the credentials.
 type linkCredentials struct {
-	content         fileContent // of the files that they come from
+	content         fileContent
 	server          *tls.Config
 	client          *tls.Config
 	gossip          [][]byte // derived from the cluster's keys, 32 bytes each; the first encrypts
 	issued, expires time.Time
 }
 
-// NewKey derives the link's credentials from the cluster key: a certificate
-// authority that every holder of the key can derive, and a certificate of this
-// start under it. Both ends must show one, over TLS 1.3; the key itself never
-// travels and stands in no error.
+// NewCredentials derives a certificate authority from the cluster key, and issues this process a
+// certificate for mutual TLS 1.3. The key is never transmitted or included in errors.
 func NewKey(clusterKey []byte) (*Key, error) {
 	credentials, err := deriveCredentials(clusterKey)
 	if err != nil {
@@ -57,7 +54,7 @@ func NewKey(clusterKey []byte) (*Key, error) {
 	return k, nil
 }
 
-// deriveCredentials accepts peers with any of the keys, and shows them the first.
+// deriveKeyMaterial trusts all keys in content and signs with the first.
 func deriveCredentials(content []byte) (*linkCredentials, error) {
 	keys, err := parseClusterKeys(content)
 	if err != nil {
@@ -84,7 +81,7 @@ func deriveCredentials(content []byte) (*linkCredentials, error) {
 	}
 	_, leafKey, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("transport: make link key: %w", err)
+		return nil, fmt.Errorf("transport: generate peer key: %w", err)
 	}
 	leaf, err := makeCertificate(first, leafKey, signer)
 	if err != nil {
@@ -96,11 +93,11 @@ func deriveCredentials(content []byte) (*linkCredentials, error) {
 	return credentials, nil
 }
 
-// deriveAuthority makes the authority that every holder of a key can make.
+// deriveAuthority derives a CA deterministically from a cluster key.
 func deriveAuthority(clusterKey []byte) (*x509.Certificate, ed25519.PrivateKey, error) {
 	seed, err := hkdf.Key(sha256.New, clusterKey, nil, "holdfast link authority", ed25519.SeedSize)
 	if err != nil {
-		return nil, nil, fmt.Errorf("transport: derive link authority: %w", err)
+		return nil, nil, fmt.Errorf("transport: derive peer CA: %w", err)
 	}
 	key := ed25519.NewKeyFromSeed(seed)
 	authority, err := makeCertificate(nil, key, key)
@@ -114,10 +111,8 @@ const (
 	wrappedLine = 76
 )
 
-// parseClusterKeys takes what a file with the cluster's key holds: one, or two on a
-// line each, while the first takes the place of the second or the other way round.
-// Lines that are no keys by themselves, because they are too short or were broken by
-// base64, are one key together.
+// parseClusterKeys parses a key file. It holds one key or, during a key rotation, two keys on
+// separate lines. Short lines and wrapped base64 count as a single key.
 func parseClusterKeys(content []byte) ([][]byte, error) {
 	content = bytes.TrimSpace(content)
 	if len(content) < MinClusterKeyBytes {
@@ -132,12 +127,11 @@ func parseClusterKeys(content []byte) ([][]byte, error) {
 	return [][]byte{first, second}, nil
 }
 
-// GossipKeys returns the keys that gossip is encrypted with, 32 bytes each: the first
-// is used, all are accepted. There are none if the key does not come from a cluster's.
+// GossipKeys returns the 32-byte gossip keys, primary first. It returns none without a cluster key.
 func (k *Key) GossipKeys() [][]byte { return k.current.Load().gossip }
 
-// Derive returns a key for a purpose from each of the cluster's keys, 32 bytes each, the one in use first. There are
-// none if the key does not come from a cluster's.
+// Derive returns a 32-byte key for purpose from each cluster key, primary first. It returns none
+// without a cluster key.
 func (k *Key) Derive(purpose string) ([][]byte, error) {
 	var derived [][]byte
 	for _, key := range k.GossipKeys() {
@@ -150,8 +144,8 @@ func (k *Key) Derive(purpose string) ([][]byte, error) {
 	return derived, nil
 }
 
-// OnGossipKeys has f called with the gossip keys when the file of the cluster's key has
-// changed. It has to be called before a Link follows the key.
+// OnGossipKeys registers f to receive the new gossip keys when the key file changes. Call it before
+// a Link watches the credentials.
 func (k *Key) OnGossipKeys(f func(keys [][]byte) error) { k.changed = f }
 
 // OnRotation registers a function that re-encrypts stored data after the keys of [Key.Derive] have
@@ -159,7 +153,7 @@ func (k *Key) OnGossipKeys(f func(keys [][]byte) error) { k.changed = f }
 // done. It must return within seconds, and be registered before a Link follows the key.
 func (k *Key) OnRotation(reencrypt func() error) { k.reencrypt = reencrypt }
 
-// use takes credentials for handshakes from now on, and their keys for gossip.
+// install switches gossip and future handshakes to new key material.
 func (k *Key) use(credentials *linkCredentials) error {
 	if k.changed != nil {
 		if err := k.changed(credentials.gossip); err != nil {
@@ -170,7 +164,7 @@ func (k *Key) use(credentials *linkCredentials) error {
 	return nil
 }
 
-// fingerprints tells the cluster's keys apart without telling them.
+// fingerprints returns key identifiers that are safe to log.
 func (c *linkCredentials) fingerprints() []string {
 	prints := make([]string, 0, len(c.gossip))
 	for _, key := range c.gossip {
@@ -188,8 +182,8 @@ func newLinkCredentials(certificate tls.Certificate, pool *x509.CertPool, host s
 	server, client := base.Clone(), base
 	server.ClientAuth = tls.RequireAndVerifyClientCert
 	server.ClientCAs = pool
-	// The library looks at the name of the dialled end only. Another service that has a
-	// certificate of the authorities is no node.
+	// crypto/tls checks only the server's name. Check the client's too, because the CA may issue
+	// certificates to other services.
 	server.VerifyConnection = func(state tls.ConnectionState) error {
 		return state.PeerCertificates[0].VerifyHostname(host)
 	}
@@ -198,28 +192,25 @@ func newLinkCredentials(certificate tls.Certificate, pool *x509.CertPool, host s
 	return &linkCredentials{server: server, client: client, issued: certificate.Leaf.NotBefore, expires: certificate.Leaf.NotAfter}
 }
 
-// Expires returns the time after which peers refuse this node's certificate. One that
-// was derived from a cluster key does not expire for as long as X.509 can say.
+// Expires returns the end of the certificate's validity. Derived certificates last until 9999.
 func (k *Key) Expires() time.Time { return k.current.Load().expires }
 
-// Issued returns the time from which peers accept this node's certificate.
+// Issued returns the start of the certificate's validity.
 func (k *Key) Issued() time.Time { return k.current.Load().issued }
 
-// Refused reports whether the files of the key hold something that cannot be used, so
-// that the certificate from before is kept.
+// ReloadFailed reports whether the files are invalid, so that the previous credentials remain in
+// use.
 func (k *Key) Refused() bool { return k.refused.Load() }
 
-// makeCertificate makes the authority's certificate (nil authority) or one that
-// it signs.
+// makeCertificate creates a leaf certificate, or a CA certificate if authority is nil.
 func makeCertificate(authority *x509.Certificate, key, signer ed25519.PrivateKey) (*x509.Certificate, error) {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120))
 	if err != nil {
-		return nil, fmt.Errorf("transport: make link certificate: %w", err)
+		return nil, fmt.Errorf("transport: create peer certificate: %w", err)
 	}
 	template := &x509.Certificate{
 		SerialNumber: serial, BasicConstraintsValid: true,
-		// Made again at each start. A clock that is wrong must not keep a node
-		// outside, so it is valid for as long as X.509 can say.
+		// The validity is effectively unlimited, so that a wrong clock cannot lock a node out.
 		NotBefore: time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC),
 		NotAfter:  time.Date(9999, time.December, 31, 0, 0, 0, 0, time.UTC),
 	}
@@ -235,7 +226,7 @@ func makeCertificate(authority *x509.Certificate, key, signer ed25519.PrivateKey
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, authority, key.Public(), signer)
 	if err != nil {
-		return nil, fmt.Errorf("transport: make link certificate: %w", err)
+		return nil, fmt.Errorf("transport: create peer certificate: %w", err)
 	}
 	return x509.ParseCertificate(der)
 }

@@ -100,8 +100,7 @@ func (n *keyedNode) reaches(t *testing.T, peer *keyedNode) bool {
 	return false
 }
 
-// The cluster's key is replaced in three steps, each on one node after the other.
-// At no moment does one refuse the other, and in the end the old key is worth nothing.
+// Nodes accept each other throughout a three-step key rotation, and reject the old key afterwards.
 func TestClusterKeyIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC))) // the certificates are not valid before 2020

@@ -14,63 +14,55 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
-// Use says what a connection between two nodes carries. The dialling end
-// says it in the first bytes.
+// Protocol identifies what a peer connection carries. The dialer sends it in the preface.
 type Use byte
 
-// What connections between nodes carry.
+// The protocols.
 const (
-	UseRaft    Use = 1 // frames of Raft groups
-	UseHTTP    Use = 2 // forwarded calls and the cluster's own
-	UseSockets Use = 3 // frames between gateways and owners
+	UseRaft    Use = 1 // Raft messages
+	UseHTTP    Use = 2 // forwarded requests
+	UseSockets Use = 3 // socket links
 
-	UseOperators Use = 4 // what operators ask of an object's owner
+	UseOperators Use = 4 // admin RPCs
 )
 
 const (
-	// strangerPlaces bounds the connections to the internal port whose peers have
-	// proved nothing yet, strangersPerAddress those of one address.
+	// Limits on unauthenticated connections, in total and per address.
 	strangerPlaces      = 256
 	strangersPerAddress = 8
 )
 
 const (
-	// prefaceVersion is the newest form of the preface.
 	prefaceVersion = 1
-	// handshakeWait bounds TLS handshake and preface together.
+	// handshakeWait limits the TLS handshake and preface together.
 	handshakeWait = 5 * time.Second
 )
 
-// magic begins every connection; a byte for the version and one for the use
-// follow. The accepting end answers with accepted when somebody serves that use:
-// what was sent before would have an unknown fate.
+// The preface consists of magic, a version byte and a protocol byte. The dialer waits for accepted
+// before it sends data, so that a rejection never leaves an outcome unknown.
 const (
 	magic    = "HFLK"
 	accepted = 'S'
 )
 
 var (
-	// errPreface refuses a connection that is not from a node that we understand.
-	errPreface = errors.New("transport: not a link of a node that this one understands")
-	// errEarly refuses what this node does not serve yet: the peer dials again.
-	errEarly = errors.New("transport: the node is not up yet")
+	errPreface = errors.New("transport: invalid peer preface")
+	// errNotReady means that the protocol has no handler yet. The peer will redial.
+	errEarly = errors.New("transport: node is not ready")
 )
 
-// Link accepts and makes the connections between this node and its peers. All
-// are mutually authenticated and encrypted, unless the key is nil, which an
-// operator has to ask for. A key that was loaded from files is followed: what they
-// hold later is for handshakes from then on, and cuts no connection.
+// Link dials and accepts peer connections. They use mutual TLS unless the credentials are nil.
+// Credential files are reloaded when they change, without affecting established connections.
 type Link struct {
-	// Fixed after New.
 	key       *Key
 	dial      func(ctx context.Context, address string) (net.Conn, error)
 	log       *slog.Logger
 	known     *connlimit.Known
-	strangers *connlimit.Strangers // in their handshake
+	strangers *connlimit.Strangers
 	refused   *connlimit.Refusals
 	stop      chan struct{} // closed by Close
 
-	count func(port string) // see CountRefusals
+	count func(port string) // see OnReject
 
 	wg sync.WaitGroup
 
@@ -80,7 +72,7 @@ type Link struct {
 	closed   bool
 }
 
-// New makes a link that dials with dial; nil dials TCP. It has to be closed.
+// New returns a link, which must be closed. If dial is nil, it uses TCP.
 func New(key *Key, dial func(ctx context.Context, address string) (net.Conn, error), log *slog.Logger) *Link {
 	if dial == nil {
 		dial = func(ctx context.Context, address string) (net.Conn, error) {
@@ -93,27 +85,24 @@ func New(key *Key, dial func(ctx context.Context, address string) (net.Conn, err
 		key: key, dial: dial, log: log, known: known, strangers: connlimit.NewStrangers(strangerPlaces, strangersPerAddress, known),
 		stop: make(chan struct{}), handlers: make(map[Use]func(net.Conn)), count: func(string) {},
 	}
-	l.refused = connlimit.NewRefusals(log, slog.LevelWarn, "refused a connection on the internal port", func() { l.count("peer") })
+	l.refused = connlimit.NewRefusals(log, slog.LevelWarn, "peer connection rejected", func() { l.count("peer") })
 	l.Follow(key)
 	return l
 }
 
-// Follow takes over what is new in the files of a key, until Close. A link does so for
-// its own key; one that is for gossip only has to be told. It is called before Close.
+// Watch reloads credentials from their files until Close. The link's own are watched automatically.
 func (l *Link) Follow(key *Key) {
 	if key != nil && key.files != (Files{}) {
 		l.wg.Go(func() { newRenewal(key, l.log).run(l.stop) })
 	}
 }
 
-// CountRefusals has f called for each connection that is refused or dropped because
-// its peer has not proved to be a node, with the port that it came to: internal or
-// gossip. It has to be called before Serve and GuardGossip.
+// OnReject registers f to be called for each connection that fails to authenticate, with the
+// listener's name: "peer" or "gossip". Call it before Serve and GossipLimiter.
 func (l *Link) CountRefusals(f func(port string)) { l.count = f }
 
-// Handle passes connections of one use to f, which owns them from then on and is
-// called on the accepting goroutine of the connection. Until it is called, and
-// after it is called with nil, such connections are refused.
+// Handle registers the handler of a protocol. f runs on the connection's goroutine and owns the
+// connection. Without a handler, connections are rejected.
 func (l *Link) Handle(use Use, f func(net.Conn)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -135,9 +124,9 @@ func (l *Link) Serve(listener net.Listener) error {
 		if errors.Is(err, net.ErrClosed) {
 			return nil
 		}
-		if temporary(err) { // too many open files, or a peer that left: as net/http does
+		if temporary(err) { // for example, too many open files
 			pause = min(max(2*pause, minAcceptPause), maxAcceptPause)
-			l.log.Warn("a peer's connection was not accepted", "error", err, "pause", pause)
+			l.log.Warn("accept failed on peer listener; retrying", "error", err, "pause", pause)
 			again := time.NewTimer(pause)
 			<-again.C
 			continue
@@ -150,12 +139,11 @@ func (l *Link) Serve(listener net.Listener) error {
 	}
 }
 
-// take begins the handshake of an accepted connection.
 func (l *Link) take(conn net.Conn) {
 	l.mu.Lock()
 	guest, ok := l.strangers.Admit(conn)
 	if ok {
-		l.wg.Add(1) // under the lock, since Close may wait already
+		l.wg.Add(1) // under the lock, to order it before Close's Wait
 	}
 	l.mu.Unlock()
 	if !ok {
@@ -168,7 +156,7 @@ func (l *Link) take(conn net.Conn) {
 	}()
 }
 
-// Pauses after an Accept that failed for a reason that passes.
+// Backoff after a temporary Accept error.
 const (
 	minAcceptPause = 5 * time.Millisecond
 	maxAcceptPause = time.Second
@@ -183,7 +171,7 @@ func temporary(err error) bool {
 	return ok && passing.Temporary()
 }
 
-// welcome finds out what an accepted connection is for and hands it over.
+// serveConn authenticates a connection and passes it to its handler.
 func (l *Link) welcome(guest *connlimit.Stranger) {
 	conn, serve, err := l.receive(guest.Conn)
 	dropped := l.strangers.Release(guest, err == nil)
@@ -203,7 +191,6 @@ func (l *Link) welcome(guest *connlimit.Stranger) {
 	l.refused.Note(connlimit.PeerOf(guest.Conn), "error", err)
 }
 
-// receive does the accepting end's part of the handshake.
 func (l *Link) receive(raw net.Conn) (_ net.Conn, serve func(net.Conn), _ error) {
 	if err := raw.SetDeadline(time.Now().Add(handshakeWait)); err != nil {
 		return nil, nil, err
@@ -235,7 +222,6 @@ func (l *Link) receive(raw net.Conn) (_ net.Conn, serve func(net.Conn), _ error)
 	return conn, serve, raw.SetDeadline(time.Time{})
 }
 
-// handler returns what serves a use.
 func (l *Link) handler(use Use) (func(net.Conn), error) {
 	if use < UseRaft || use > UseOperators {
 		return nil, fmt.Errorf("%w: use %d", errPreface, use)
@@ -248,8 +234,7 @@ func (l *Link) handler(use Use) (func(net.Conn), error) {
 	return nil, errEarly
 }
 
-// Dial connects to the peer at address for one use. A peer with another key is
-// an error, whichever end notices first.
+// Dial connects and authenticates to the peer at address.
 func (l *Link) Dial(ctx context.Context, address string, use Use) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeWait)
 	defer cancel()
@@ -284,7 +269,7 @@ func (l *Link) introduce(ctx context.Context, raw net.Conn, use Use) (net.Conn, 
 	}
 	var served [1]byte
 	if _, err := io.ReadFull(conn, served[:]); err != nil {
-		return nil, fmt.Errorf("it does not serve that: %w", err)
+		return nil, fmt.Errorf("peer rejected the connection: %w", err)
 	}
 	if served[0] != accepted {
 		return nil, errPreface
@@ -292,8 +277,8 @@ func (l *Link) introduce(ctx context.Context, raw net.Conn, use Use) (net.Conn, 
 	return conn, conn.SetDeadline(time.Time{})
 }
 
-// Close stops accepting, and following the key's files, and returns when no
-// connection is in its handshake any more. Connections that were handed over belong to their handlers.
+// Close stops the listener and the file watchers, and waits for the connections' goroutines. It
+// does not close connections that handlers own.
 func (l *Link) Close() error {
 	l.mu.Lock()
 	if l.closed {

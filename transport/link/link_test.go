@@ -54,7 +54,7 @@ func linkPair(t *testing.T, served, dialled []byte) (server, client *Link, addre
 }
 
 type lockedBuffer struct {
-	wrote chan struct{} // one element for each line; nil: nobody waits for one
+	wrote chan struct{} // receives one value per line; may be nil
 
 	mu sync.Mutex // guards b
 	b  bytes.Buffer
@@ -75,7 +75,7 @@ func (l *lockedBuffer) String() string {
 	return l.b.String()
 }
 
-// echo reports whether a connection for that use gives back what was written.
+// echo checks that a connection with the given protocol echoes data.
 func echo(ctx context.Context, l *Link, address string, use Use) error {
 	conn, err := l.Dial(ctx, address, use)
 	if err != nil {

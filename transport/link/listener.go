@@ -5,19 +5,19 @@ import (
 	"sync"
 )
 
-// Listener is a listener for connections that a Link accepted.
+// Listener adapts the connections that a Link accepts to net.Listener.
 type Listener struct {
 	conns chan net.Conn
 	done  chan struct{}
 	once  sync.Once
 }
 
-// NewListener makes one that has no connections yet.
+// NewListener returns a listener.
 func NewListener() *Listener {
 	return &Listener{conns: make(chan net.Conn), done: make(chan struct{})}
 }
 
-// Hand passes a connection to the server of the listener, or closes it if that has ended.
+// Push passes conn to Accept, or closes it if the listener is closed.
 func (l *Listener) Hand(conn net.Conn) {
 	select {
 	case l.conns <- conn:

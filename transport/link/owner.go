@@ -7,47 +7,46 @@ import (
 )
 
 const (
-	// OwnerWait bounds how long something waits for an object that has no owner.
+	// OwnerWait limits how long a request waits for its object to have an owner.
 	OwnerWait = 5 * time.Second
-	// OwnerPause is how long it waits before it asks again a node that refused it, if
-	// the resolver knows nothing better before.
+	// OwnerPause is the delay before retrying a rejected request, unless the owner changes sooner.
 	OwnerPause = 25 * time.Millisecond
 )
 
-// Owner is the node that owned a shard when this node last heard. It may be
-// stale: a node refuses what is not its own.
+// Owner is the last known owner of a shard. It may be stale, in which case that node rejects
+// requests.
 type Owner struct {
 	Node  string
-	Local bool // it is this node
+	Local bool
 }
 
-// Hint is what a node that was asked for an object of another's says of its owner.
+// Hint is a peer's information about the owner of a shard.
 type Hint struct {
 	Node      string
-	Ownership uint64 // of the hint with the greater number the other is outdated
+	Ownership uint64 // ownership epoch; the higher one wins
 }
 
 // Resolver finds the owner of an object.
 type Resolver interface { //nolint:iface // other packages use it
-	// Owner returns the owner of the object's shard, if one is known, and a channel
-	// that is closed when something better may be known.
+	// Owner returns the owner of the object's shard, if known, and a channel that is closed when
+	// that may have changed.
 	Owner(object actor.ID) (owner Owner, ok bool, changed <-chan struct{})
-	// Holders returns the other nodes that should know the object's owner.
+	// Replicas returns the other nodes that replicate the object's shard.
 	Holders(object actor.ID) []string
 }
 
-// Hints are what nodes tell each other of owners besides.
+// Hints exchanges owner hints with peers.
 type Hints interface { //nolint:iface // other packages use it
 	// Hint returns the newest hint that this node has.
 	Hint(object actor.ID) (Hint, bool)
-	// Learn takes a hint and returns the owner that it names; false if there is no such node.
+	// Learn records a hint and returns its owner, or false if the node is unknown.
 	Learn(object actor.ID, hint Hint) (Owner, bool)
 }
 
-// Header fields by which one node names an object to another. A client's own fields of
-// these names never pass the door.
+// Headers that identify an object between peers. The public listener strips them from clients'
+// requests.
 const (
 	HeaderClass  = "Holdfast-Class"
 	HeaderObject = "Holdfast-Object" // 64 hex digits
-	HeaderName   = "Holdfast-Name"   // percent-encoded; absent where there is none
+	HeaderName   = "Holdfast-Name"   // percent-encoded; optional
 )

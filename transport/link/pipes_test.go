@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// pipes returns a listener in memory and what dials it, for bubbles.
+// pipes returns an in-memory listener and its dial function.
 func pipes() (net.Listener, func(ctx context.Context) (net.Conn, error)) {
 	l := &pipeNet{conns: make(chan net.Conn), closed: make(chan struct{})}
 	return l, l.dial

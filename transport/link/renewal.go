@@ -5,23 +5,20 @@ import (
 	"time"
 )
 
-// lookPause is how often the files of a key are looked at.
 const lookPause = 2 * time.Second
 
-// renewal takes over what is new in the files of a key.
+// reloader polls credential files for changes.
 //
-// It reads them, since neither times nor inodes tell of every way in which files are
-// replaced: renamed over, written in place, or behind a link that turns, as with
-// volumes of Kubernetes. What is new counts only when two looks have seen the same:
-// the first one may have come while they were being written, or between two of them.
+// It compares contents, because timestamps and inodes miss some kinds of replacement, such as the
+// symlink swap of a Kubernetes volume. New content must be seen twice in a row, in case the first
+// poll caught a partial update.
 type renewal struct {
-	// Fixed after newRenewal.
 	key *Key
 	log *slog.Logger
 
 	// Owned by run.
-	seen fileContent // by the look before
-	told fileContent // of which the log says that it cannot be used
+	seen fileContent // at the previous poll
+	told fileContent // invalid content that has been logged
 
 	rotating bool // new cluster keys are in use, and the step is not reported yet
 }
@@ -56,7 +53,7 @@ func (r *renewal) look() {
 	if !settled {
 		return
 	}
-	// What was refused is tried again: it may become valid later.
+	// Invalid content is retried, because a certificate may become valid later.
 	credentials, err := content.credentials(r.key.files.Host)
 	if err == nil {
 		err = r.key.use(credentials)
@@ -71,7 +68,7 @@ func (r *renewal) look() {
 		r.rotating = true
 		return
 	}
-	r.log.Info("the internal certificate is renewed", "file", r.key.files.Certificate, "expires", credentials.expires)
+	r.log.Info("peer certificate reloaded", "file", r.key.files.Certificate, "expires", credentials.expires)
 }
 
 // finishRotation reports new cluster keys once stored data no longer needs the previous ones.
@@ -87,10 +84,10 @@ func (r *renewal) finishRotation() {
 	}
 	r.rotating = false
 	fingerprints := r.key.current.Load().fingerprints()
-	r.log.Info("the cluster's keys have changed", "file", r.key.files.ClusterKey, "accepted", fingerprints, "used", fingerprints[0])
+	r.log.Info("cluster keys reloaded", "file", r.key.files.ClusterKey, "accepted", fingerprints, "used", fingerprints[0])
 }
 
-// refuse keeps what is in use, and says so once for each content of the files.
+// reportFailure logs an error once for each distinct content.
 func (r *renewal) refuse(content fileContent, err error) {
 	r.key.refused.Store(true)
 	if content == r.told {
@@ -98,10 +95,10 @@ func (r *renewal) refuse(content fileContent, err error) {
 	}
 	r.told = content
 	if r.key.files.ClusterKey != "" {
-		r.log.Error("what is new in the file of the cluster's key cannot be used; the old one is kept",
+		r.log.Error("invalid cluster key file; keeping the previous keys",
 			"error", err, "file", r.key.files.ClusterKey)
 		return
 	}
-	r.log.Error("what is new in the files of the internal certificate cannot be used; the old one is kept",
+	r.log.Error("invalid peer certificate files; keeping the previous certificate",
 		"error", err, "file", r.key.files.Certificate, "expires", r.key.Expires())
 }

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// linkAtWork is a link with files that are followed, on a network in memory.
+// reloadingLink is a link on an in-memory network that watches its credential files.
 type linkAtWork struct {
 	link   *Link
 	key    *Key
@@ -39,7 +39,7 @@ func newLinkAtWork(t *testing.T, volume *secretVolume, dial func(context.Context
 // linkedNodes is two nodes of which one dials the other, each with files of its own.
 type linkedNodes struct {
 	server, client *linkAtWork
-	shown          chan *x509.Certificate // what the client showed, for each connection
+	shown          chan *x509.Certificate // the client's certificate for each connection
 }
 
 func linkNodes(t *testing.T, server, client *secretVolume) *linkedNodes {
@@ -98,7 +98,7 @@ func ping(conn net.Conn) error {
 	return nil
 }
 
-// renewalWait is how long after a change at most it counts.
+// reloadWait is the longest time until a change takes effect.
 const renewalWait = 2*lookPause + time.Second
 
 func TestLinkFollowsItsFiles(t *testing.T) {
@@ -137,7 +137,7 @@ func TestLinkFollowsItsFiles(t *testing.T) {
 		time.Sleep(10 * time.Minute) // the first ones have expired
 		n.wantConnect(t, 103, 104)
 
-		// A new authority: it is added everywhere, certificates come from it, the old one goes.
+		// Rotate the CA: add the new one, reissue the certificates, and remove the old one.
 		both := first.pem + "\n# the new one\n" + second.pem
 		n.server.volume.replace(t, cert3, key3, both)
 		time.Sleep(renewalWait)
@@ -157,7 +157,7 @@ func TestLinkFollowsItsFiles(t *testing.T) {
 		time.Sleep(renewalWait)
 		n.wantConnect(t, 106, 105)
 
-		// Whoever still comes with the old authority is no node any more.
+		// Certificates from the old CA are now rejected.
 		cert7, key7 := issue(first, 107)
 		stranger := newSecretVolume(t, cert7, key7, both)
 		n.client.link.key = stranger.load(t)
@@ -166,7 +166,7 @@ func TestLinkFollowsItsFiles(t *testing.T) {
 			t.Error("a certificate of the old authority is accepted, want an error")
 		}
 
-		// All that has not touched the connection that was open all the time.
+		// The established connection was not affected.
 		if err := ping(old); err != nil {
 			t.Errorf("the connection from before the renewals: %v", err)
 		}
@@ -177,11 +177,11 @@ func TestLinkFollowsItsFiles(t *testing.T) {
 	})
 }
 
-// spoiling is what a mistake in the files is made of.
+// badFilesFixture provides the material for invalid credential files.
 type spoiling struct {
 	t          *testing.T
 	volume     *secretVolume
-	own, other *authority // that the nodes' certificates come from, and another one
+	own, other *authority // the nodes' CA and an unrelated one
 }
 
 func TestLinkKeepsWhatItHas(t *testing.T) {
@@ -278,7 +278,7 @@ func keepsWhatItHas(t *testing.T, spoil func(spoiling), want string) {
 		t.Errorf("the log is %q, want one line with %q", said, want)
 	}
 
-	// Repaired, it counts; and a mistake that comes back is told of again.
+	// Repaired files are loaded, and a repeated error is logged again.
 	if err := os.RemoveAll(v.files().Key); err != nil {
 		t.Fatal(err)
 	}
@@ -300,7 +300,6 @@ func keepsWhatItHas(t *testing.T, spoil func(spoiling), want string) {
 	}
 }
 
-// What the old files held is not refused when it comes back.
 func TestLinkTakesBackARollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAuthority(t, "nodes")
@@ -319,7 +318,7 @@ func TestLinkTakesBackARollback(t *testing.T) {
 	})
 }
 
-// A certificate of tomorrow is taken when tomorrow comes.
+// A certificate that is not yet valid is loaded once it becomes valid.
 func TestLinkWaitsForValidity(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAuthority(t, "nodes")
@@ -341,14 +340,14 @@ func TestLinkWaitsForValidity(t *testing.T) {
 	})
 }
 
-// While files are being written nothing is taken from them, and nothing is told.
+// Files that are still changing are neither loaded nor reported.
 func TestLinkLeavesWhatIsBeingWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := newAuthority(t, "first"), newAuthority(t, "second")
 		certificate, key := first.issue(t, 1, nil)
 		l := newLinkAtWork(t, newSecretVolume(t, certificate, key, first.pem), nil)
 		expires := l.key.Expires()
-		time.Sleep(lookPause / 2) // from here on writes lie between looks
+		time.Sleep(lookPause / 2) // write between polls
 		bundle := first.pem + second.pem
 		newer, newerKey := first.issue(t, 2, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(48 * time.Hour) })
 		for _, part := range []string{"", bundle[:100], first.pem, bundle[:len(first.pem)+100]} {
@@ -367,7 +366,7 @@ func TestLinkLeavesWhatIsBeingWritten(t *testing.T) {
 	})
 }
 
-// An authority that signs for a whole company makes no node of its other services.
+// Other services with certificates from the same CA are not peers.
 func TestLinkRefusesOtherNamesOfItsAuthority(t *testing.T) {
 	ca := newAuthority(t, "company")
 	certificate, key := ca.issue(t, 1, nil)

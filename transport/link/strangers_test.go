@@ -7,7 +7,6 @@ import (
 	"testing"
 )
 
-// caller is a connection from an address, open until somebody closes it.
 type caller struct {
 	net.Conn
 	address net.Addr
@@ -22,7 +21,7 @@ func (c *caller) Close() error {
 	return nil
 }
 
-// dialFrom dials from an address of this machine's own.
+// dialFrom dials from the given local address.
 func dialFrom(t *testing.T, ip, address string) net.Conn {
 	t.Helper()
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(ip)}}
@@ -34,11 +33,10 @@ func dialFrom(t *testing.T, ip, address string) net.Conn {
 	return conn
 }
 
-// Whoever says nothing must not keep out a node that starts again.
 func TestSilentConnectionsKeepNobodyOutside(t *testing.T) {
 	_, client, address, log := linkPair(t, clusterKey(1), clusterKey(1))
 	log.mu.Lock()
-	log.wrote = nil // nobody waits for lines
+	log.wrote = nil
 	log.mu.Unlock()
 	for i := range strangerPlaces + 2*strangersPerAddress {
 		dialFrom(t, fmt.Sprintf("127.0.1.%d", 1+i%40), address)

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// classesWait bounds how long a call waits for what another node says of its classes.
+	// classesTimeout limits a request for a peer's class list.
 	classesWait = time.Second
-	// classesRest is how long a node that did not say it is not asked again.
+	// classesBackoff is how long a failure of that request is cached.
 	classesRest = time.Second
 
 	classesPath = "/classes"
@@ -24,15 +24,14 @@ const (
 	deletePath  = "/classes/delete"
 )
 
-// Member is a node of the cluster that runs.
+// Member identifies one run of a node.
 type Member struct {
 	Node      string
-	Directory string // its data, which a node may lose
-	Start     uint64 // of the directory: another number each time
+	Directory string // data directory ID
+	Start     uint64 // start number within that directory
 }
 
-// ClassHost has the classes of this node, and what is stored of any class in the shards
-// that it owns; actor.Classes is one.
+// ClassHost provides this node's classes and the stored objects of the shards that it owns.
 type ClassHost interface {
 	IDsFrom(idName string) record.IDSource
 	List() []record.ClassInfo
@@ -40,38 +39,36 @@ type ClassHost interface {
 	DeleteObjects(ctx context.Context, idName string) (deleted int, err error)
 }
 
-// Cluster is the cluster as Classes sees it.
+// Cluster provides the membership information that Classes needs.
 type Cluster struct {
-	Node   string          // this one
-	Shards int             // of the cluster
-	Others func() []Member // the other nodes that run, as far as this one knows
-	Absent func() []string // those that belong to the cluster and do not run
+	Node   string // this node
+	Shards int
+	Others func() []Member // running peers
+	Absent func() []string // members that are down
 }
 
-// Classes knows which classes the nodes of the cluster have. They differ in the middle
-// of an upgrade, and then a node must not say that there is no such class because it
-// does not have it. A node's classes are the same until it ends, so each start of a
-// node is asked once, when a client first names a class that is not here.
+// Classes tracks the classes of all nodes. They differ during a rolling upgrade, so a class that is
+// missing locally may still exist. A peer's list is fetched on demand and cached until it restarts.
 type Classes struct {
 	host  ClassHost
 	fleet Cluster
-	link  *Link // nil: there are no other nodes
+	link  *Link // nil on a single node
 
 	mu    sync.Mutex // guards the following field
 	known map[string]*nodeClasses
 }
 
-// nodeClasses is what a node has said of its classes.
+// nodeClasses caches one peer's class list.
 type nodeClasses struct {
-	mu      sync.Mutex // guards the following fields; held while the node is asked
-	said    Member     // who it was when it said so; the zero value: it has said nothing
+	mu      sync.Mutex // guards the following fields; held during the RPC
+	said    Member     // the run that classes belongs to
 	classes []record.ClassInfo
-	failure error // why it did not; for classesRest
+	failure error // cached for classesBackoff
 	failed  time.Time
 }
 
-// NewClasses makes a Classes that asks other nodes over link, and answers them; nil: there
-// are none. It is called before Link.Serve.
+// NewClasses returns a Classes and registers its handlers. Call it before RPC.Serve. rpc is nil on
+// a single node.
 func NewClasses(peerLink *Link, host ClassHost, fleet Cluster) *Classes {
 	c := &Classes{host: host, fleet: fleet, link: peerLink, known: make(map[string]*nodeClasses)}
 	if peerLink == nil {
@@ -85,7 +82,6 @@ func NewClasses(peerLink *Link, host ClassHost, fleet Cluster) *Classes {
 	return c
 }
 
-// others returns the other nodes that run.
 func (c *Classes) others() []Member {
 	if c.link == nil {
 		return nil
@@ -93,9 +89,8 @@ func (c *Classes) others() []Member {
 	return c.fleet.Others()
 }
 
-// Find returns what makes and checks the IDs of a class that this node does not have. The
-// error is ErrUnknownClass only if no node that runs has it, and ErrClassMissing if one
-// does not say.
+// Find returns the ID source of a class that a peer has. It returns ErrUnknownClass only if no
+// running node has the class, and ErrClassMissing if a peer did not respond.
 func (c *Classes) Find(ctx context.Context, class string) (record.IDSource, error) {
 	var silent error
 	for _, r := range ofEach(c.others(), func(m Member) ([]record.ClassInfo, error) { return c.of(ctx, m) }) {
@@ -107,20 +102,19 @@ func (c *Classes) Find(ctx context.Context, class string) (record.IDSource, erro
 		silent = cmp.Or(silent, r.err)
 	}
 	if silent != nil {
-		return record.IDSource{}, fmt.Errorf("%w: this node does not have class %q, and another does not say whether it has: %s",
+		return record.IDSource{}, fmt.Errorf("%w: class %q is not on this node, and a peer did not respond: %s",
 			actor.ErrClassMissing, class, silent.Error())
 	}
 	return record.IDSource{}, actor.ErrUnknownClass
 }
 
-// reply is what a node has answered.
 type reply[T any] struct {
 	node   string
 	answer T
 	err    error
 }
 
-// ofEach asks nodes at the same time and waits for all.
+// fanOut calls all nodes concurrently and waits for the results.
 func ofEach[T any](nodes []Member, ask func(m Member) (T, error)) []reply[T] {
 	replies := make([]reply[T], len(nodes))
 	var asked sync.WaitGroup
@@ -134,7 +128,7 @@ func ofEach[T any](nodes []Member, ask func(m Member) (T, error)) []reply[T] {
 	return replies
 }
 
-// of returns the classes of a node, which it asks if it has not said them since its start.
+// classesOf returns a peer's classes, from the cache if possible.
 func (c *Classes) of(ctx context.Context, m Member) ([]record.ClassInfo, error) {
 	c.mu.Lock()
 	n := c.known[m.Node]
@@ -151,7 +145,7 @@ func (c *Classes) of(ctx context.Context, m Member) ([]record.ClassInfo, error) 
 	if n.failure != nil && time.Since(n.failed) < classesRest {
 		return nil, n.failure
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), classesWait) // others wait for it, too
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), classesWait) // other callers share the result
 	defer cancel()
 	var classes []record.ClassInfo
 	if n.failure = c.link.ask(ctx, m.Node, http.MethodGet, classesPath, nil, &classes); n.failure != nil {

@@ -23,7 +23,7 @@ import (
 type classNode struct {
 	classes []record.ClassInfo
 	objects map[string]int
-	slow    time.Duration // with what it says of its classes
+	slow    time.Duration // when listing its classes
 	asked   int
 	absent  bool
 	taken   int // shards of others
@@ -56,7 +56,6 @@ func (n *classNode) DeleteObjects(_ context.Context, idName string) (int, error)
 	return deleted, nil
 }
 
-// classFleet is nodes that ask each other for their classes.
 type classFleet struct {
 	nodes map[string]*classNode
 	of    map[string]*Classes
@@ -120,7 +119,7 @@ func newClassFleet(t *testing.T, nodes map[string]*classNode) *classFleet {
 	return f
 }
 
-// A node says that there is no such class only if no node that runs has it.
+// A class is unknown only if no running node has it.
 func TestAClassOfAnotherNodeIsFound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newClassFleet(t, map[string]*classNode{
@@ -139,18 +138,18 @@ func TestAClassOfAnotherNodeIsFound(t *testing.T) {
 		if asked := f.nodes["b"].asked + f.nodes["c"].asked; asked != 2 {
 			t.Errorf("two nodes were asked %d times, want once each", asked)
 		}
-		// One that starts again may have other classes.
+		// A restarted node may have different classes.
 		f.nodes["c"].start, f.nodes["c"].classes = 2, named("Hut=Hall")
 		find("Hut", nil)
-		// So may one that has lost its disk, and counts its starts again.
+		// So may a node with a new data directory, whose start numbers begin again.
 		f.nodes["c"].directory, f.nodes["c"].classes = "new", named("Den=Hall")
 		find("Den", nil)
-		// One that runs and says nothing may have the class.
+		// An unresponsive node may have the class.
 		f.nodes["c"].start, f.nodes["c"].down = 3, true
 		find("None", actor.ErrClassMissing)
 		find("Room", nil)
 		f.nodes["c"].down = false
-		find("None", actor.ErrClassMissing) // it is not asked all the time
+		find("None", actor.ErrClassMissing) // the failure is cached
 		time.Sleep(classesRest)
 		find("None", actor.ErrUnknownClass)
 		f.nodes["b"].start, f.nodes["b"].slow = 2, time.Minute
@@ -163,7 +162,6 @@ func TestAClassOfAnotherNodeIsFound(t *testing.T) {
 	})
 }
 
-// What operators see of classes, and how they delete what is left of one.
 func TestOperatorsListAndDeleteClasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newClassFleet(t, map[string]*classNode{
@@ -205,7 +203,7 @@ func TestOperatorsListAndDeleteClasses(t *testing.T) {
 		f.nodes["a"].down = true
 		remove("Gone", "?objects=15", "not_all_answered")
 		f.nodes["a"].down = false
-		// A node that does not run may have the class: others own its shards meanwhile.
+		// A node that is down may have the class.
 		f.nodes["a"].absent, f.nodes["b"].taken, f.nodes["b"].objects["Gone"] = true, 2, 15
 		remove("Gone", "?objects=15", "not_all_answered")
 		f.nodes["a"].absent, f.nodes["b"].taken, f.nodes["b"].objects["Gone"] = false, 0, 3

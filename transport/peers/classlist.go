@@ -15,33 +15,32 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// Bounds of what an operator waits for: together less than writeTimeout.
+// The sum of these timeouts must stay below the admin server's write timeout.
 const (
 	countTime = 15 * time.Second
-	// deleteTime is how long one request deletes. The asker goes on until nothing is left.
+	// deleteTime limits one delete request. The client repeats it until nothing is left.
 	deleteTime = 10 * time.Second
 )
 
-// ClassList is what an operator sees of the classes of a cluster. Its JSON form is stable.
+// ClassList lists the classes of a cluster. Its JSON encoding is stable.
 type ClassList struct {
 	Classes []ClassView `json:"classes"`
-	// Silent are the nodes that did not answer, because they do not run or for another reason.
+	// Unreachable lists the nodes that did not respond.
 	Silent []string `json:"silent"`
-	// Uncounted is how many shards have objects that are not counted, because none of the
-	// nodes that answered owns them.
+	// Uncounted is the number of shards whose owner did not respond.
 	Uncounted int `json:"uncounted_shards"`
 }
 
-// ClassView is a class that a node has, or of which something is stored.
+// ClassStatus describes a class that is deployed or has stored objects.
 type ClassView struct {
 	Name    string   `json:"name"`    // IDName, if no node has it
 	IDName  string   `json:"id_name"` // from which IDs derive
-	Version int      `json:"version"` // the newest that a node has
-	Objects int      `json:"objects"` // that have something stored
-	Nodes   []string `json:"nodes"`   // that have the class; none: only its data is left
+	Version int      `json:"version"` // highest on any node
+	Objects int      `json:"objects"` // objects with stored data
+	Nodes   []string `json:"nodes"`   // nodes that have the class
 }
 
-// classCount is what a node says of itself for a ClassList.
+// classCount is one node's contribution to a ClassList.
 type classCount struct {
 	Classes []record.ClassInfo `json:"classes"`
 	Objects map[string]int     `json:"objects"` // by IDName, in the shards that it owns
@@ -53,7 +52,7 @@ func (c *Classes) count(ctx context.Context) (classCount, error) {
 	return classCount{Classes: c.host.List(), Objects: objects, Shards: shards}, err
 }
 
-// List asks all nodes.
+// List collects the classes and object counts of all nodes.
 func (c *Classes) List(ctx context.Context) (ClassList, error) {
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
@@ -106,7 +105,7 @@ func (l *ClassList) merge(counts map[string]classCount) {
 		}
 		l.Uncounted -= of.Shards
 	}
-	l.Uncounted = max(l.Uncounted, 0) // one may have moved between two answers
+	l.Uncounted = max(l.Uncounted, 0) // a moving shard may be counted twice
 	for idName := range objects {
 		if !served[idName] {
 			views[key{idName, idName}] = &ClassView{Name: idName, IDName: idName, Nodes: []string{}}
@@ -122,23 +121,22 @@ func (l *ClassList) merge(counts map[string]classCount) {
 	})
 }
 
-// Deletion is how far the deletion of a class's data is.
+// DeleteProgress reports the progress of deleting a class's data.
 type Deletion struct {
 	Class   string `json:"class"` // its IDName
 	Deleted int    `json:"deleted"`
-	Left    int    `json:"left"` // ask again until it is 0
+	Left    int    `json:"left"` // repeat the request until this is 0
 }
 
-// Delete is the operation POST /classes/{class}/delete. It deletes for some seconds what
-// is stored of a class that no node has. The operator proves to know what that is by the
-// number of objects.
+// Delete handles POST /classes/{class}/delete. For up to deleteTime, it deletes the objects of a
+// class that no node has. The operator must confirm the number of objects.
 func (c *Classes) Delete(r *http.Request) (any, error) {
 	idName := r.PathValue("class")
 	expected, err := strconv.Atoi(r.URL.Query().Get("objects"))
 	if err != nil {
 		return nil, &admin.Error{
 			Status: http.StatusBadRequest, Code: "bad_objects",
-			Message: "Say how many objects are to be deleted, as GET /classes counts them: objects=N.",
+			Message: "Confirm the deletion with objects=N, where N is the count from GET /classes.",
 		}
 	}
 	list, err := c.List(r.Context())
@@ -162,8 +160,8 @@ func (c *Classes) Delete(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, &admin.Error{
 			Status: http.StatusServiceUnavailable, Code: "not_deleted", Err: err,
-			Message: fmt.Sprintf("Not all was deleted, but at least %d objects. Look again with GET /classes, and go on with the "+
-				"number that is left.", done.Deleted),
+			Message: fmt.Sprintf("Deletion stopped after at least %d objects. Get the remaining count from GET /classes, "+
+				"and retry with it.", done.Deleted),
 		}
 	}
 	done.Left = max(expected-done.Deleted, 0)
@@ -177,36 +175,36 @@ func (c *Classes) deleteHere(ctx context.Context, idName string) (Deletion, erro
 	return Deletion{Class: idName, Deleted: deleted}, err
 }
 
-// deletable says why the data of a class must not be deleted, or not yet.
+// checkDeletable returns an error if the class's data must not be deleted now.
 func (l *ClassList) deletable(idName string, expected int) error {
 	i := slices.IndexFunc(l.Classes, func(v ClassView) bool { return v.IDName == idName })
 	switch {
 	case i >= 0 && len(l.Classes[i].Nodes) > 0:
 		return &admin.Error{
 			Status: http.StatusConflict, Code: "class_served",
-			Message: fmt.Sprintf("Nodes still have the class: %q. Only what is left of a class that no node has can be deleted.",
+			Message: fmt.Sprintf("Nodes still have the class: %q. Remove it from all nodes before deleting its data.",
 				l.Classes[i].Nodes),
 		}
 	case len(l.Silent) > 0:
 		return &admin.Error{
 			Status: http.StatusServiceUnavailable, Code: "not_all_answered",
-			Message: fmt.Sprintf("Nothing was deleted: these nodes did not say whether they have the class: %q. Try again when they "+
-				"run, or decommission those that never will.", l.Silent),
+			Message: fmt.Sprintf("Nothing was deleted: nodes %q are unreachable and may still have the class. Try again when they "+
+				"are up, or decommission them.", l.Silent),
 		}
 	case l.Uncounted > 0:
 		return &admin.Error{
 			Status: http.StatusServiceUnavailable, Code: "not_all_answered",
-			Message: fmt.Sprintf("Nothing was deleted: %d shards have no owner that could say what is in them. Try again.", l.Uncounted),
+			Message: fmt.Sprintf("Nothing was deleted: %d shards have no reachable owner. Try again.", l.Uncounted),
 		}
 	case i < 0:
 		return &admin.Error{
 			Status: http.StatusNotFound, Code: "unknown_class",
-			Message: fmt.Sprintf("Nothing is stored of a class %q.", idName),
+			Message: fmt.Sprintf("Class %q has no stored objects.", idName),
 		}
 	case l.Classes[i].Objects != expected:
 		return &admin.Error{
 			Status: http.StatusConflict, Code: "other_number",
-			Message: fmt.Sprintf("Nothing was deleted: the class has %d objects, not %d. Look whether it is the one that you mean.",
+			Message: fmt.Sprintf("Nothing was deleted: the class has %d objects, not %d. Check the class name and the count.",
 				l.Classes[i].Objects, expected),
 		}
 	}

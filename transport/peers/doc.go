@@ -1,4 +1,5 @@
-// Package peers has what nodes ask each other besides calls: which classes they have, for
-// the door ([Classes]), and changes to an object that an operator wants, at its owner
-// ([Objects]). The questions go over a [Link].
+// Package peers implements administrative RPCs between nodes. It is not a stable API.
+//
+// [Classes] discovers, lists and deletes classes across the cluster. [Objects] runs admin
+// operations on an object's owner. Both use an [RPC] endpoint.
 package peers

@@ -20,18 +20,16 @@ import (
 )
 
 const (
-	// questionTimeout bounds one question to one node: it has to commit something.
+	// requestTimeout limits one RPC, which may include a commit.
 	questionTimeout = 5 * time.Second
-	// operatorTimeout bounds an answer between nodes that an operator waits for.
 	operatorTimeout = 20 * time.Second
-	// forwardTimeout bounds the wait for the head of an answer once the whole request is sent.
-	forwardTimeout = 2 * time.Minute
-	// maxOperatorAnswer bounds the answer.
+	// forwardTimeout limits the wait for response headers after the request has been sent.
+	forwardTimeout    = 2 * time.Minute
 	maxOperatorAnswer = 16 << 20
 )
 
-// Link carries the questions of nodes to each other, and the answers. Questions are
-// rare, so each has a connection of its own.
+// RPC is the HTTP client and server for admin requests between nodes. These are rare, so each uses
+// a new connection.
 type Link struct {
 	client   *http.Transport
 	server   *http.Server
@@ -39,8 +37,7 @@ type Link struct {
 	mux      *http.ServeMux
 }
 
-// NewLink makes a link. dial reaches other nodes by their names for UseOperators,
-// whose accepted connections go to Accept.
+// NewRPC returns an endpoint. dial connects to a node by name, with link.ProtocolAdmin.
 func NewLink(dial func(ctx context.Context, node string) (net.Conn, error), log *slog.Logger) *Link {
 	l := &Link{incoming: link.NewListener(), mux: http.NewServeMux()}
 	l.client = &http.Transport{
@@ -63,27 +60,27 @@ func NewLink(dial func(ctx context.Context, node string) (net.Conn, error), log 
 // Accept takes over a connection from a peer.
 func (l *Link) Accept(conn net.Conn) { l.incoming.Hand(conn) }
 
-// Serve answers other nodes until Shutdown. NewObjects and NewClasses come before it.
+// Serve handles requests until Shutdown. Register all handlers first.
 func (l *Link) Serve() error {
 	if err := l.server.Serve(l.incoming); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("transport: serve what operators ask of other nodes: %w", err)
+		return fmt.Errorf("transport: serve peer RPCs: %w", err)
 	}
 	return nil
 }
 
-// Shutdown lets questions under way end until ctx does.
+// Shutdown waits for the requests in flight, and aborts them when ctx is done.
 func (l *Link) Shutdown(ctx context.Context) error {
 	if err := l.server.Shutdown(ctx); err != nil {
-		return errors.Join(fmt.Errorf("transport: let what operators ask of other nodes finish: %w", err), l.server.Close())
+		return errors.Join(fmt.Errorf("transport: wait for peer RPCs to finish: %w", err), l.server.Close())
 	}
 	return nil
 }
 
-// Handle answers what other nodes send by Forward. It is called before Serve.
+// Handle registers a handler for requests sent by Forward.
 func (l *Link) Handle(pattern string, h http.Handler) { l.mux.Handle(pattern, h) }
 
-// Forward sends query and body of an operator's request about an object to a path of another node, once.
-// There [TargetOf] returns the object.
+// Forward sends the query and body of r to a path on node, without retrying. The handler gets the
+// object from [TargetOf].
 func (l *Link) Forward(r *http.Request, node, path string, target record.Target) (*http.Response, error) {
 	out := &http.Request{
 		Method: r.Method, Header: targetHeader(target), ContentLength: r.ContentLength,
@@ -95,39 +92,39 @@ func (l *Link) Forward(r *http.Request, node, path string, target record.Target)
 	}
 	resp, err := l.client.RoundTrip(out.WithContext(r.Context()))
 	if err != nil {
-		return nil, fmt.Errorf("%w: the link to node %s broke: %w", actor.ErrOutcomeUnknown, node, err)
+		return nil, fmt.Errorf("%w: connection to node %s failed: %w", actor.ErrOutcomeUnknown, node, err)
 	}
 	return resp, nil
 }
 
-// ask asks a node. into takes the answer; nil: there is none but that it was done.
+// call sends a request and decodes the JSON response into into, unless that is nil.
 func (l *Link) ask(ctx context.Context, node, method, path string, header http.Header, into any) error {
 	r, err := http.NewRequestWithContext(ctx, method, "http://"+net.JoinHostPort(node, "0")+path, http.NoBody)
 	if err != nil {
-		return fmt.Errorf("transport: ask node %q for %s: %w", node, path, err)
+		return fmt.Errorf("transport: create request to node %q for %s: %w", node, path, err)
 	}
 	maps.Copy(r.Header, header)
 	resp, err := l.client.RoundTrip(r)
 	if err != nil {
-		return fmt.Errorf("%w: the link to node %s broke: %w", actor.ErrOutcomeUnknown, node, err)
+		return fmt.Errorf("%w: connection to node %s failed: %w", actor.ErrOutcomeUnknown, node, err)
 	}
 	defer resp.Body.Close()
 	if err := problem.FromHeader(resp.Header); err != nil {
 		return fmt.Errorf("transport: node %s: %w", node, err)
 	}
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusNoContent {
-		return fmt.Errorf("%w: node %s answers with status %d", actor.ErrOutcomeUnknown, node, resp.StatusCode)
+		return fmt.Errorf("%w: node %s returned status %d", actor.ErrOutcomeUnknown, node, resp.StatusCode)
 	}
 	if into == nil {
 		return nil
 	}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxOperatorAnswer)).Decode(into); err != nil {
-		return fmt.Errorf("%w: transport: read the answer of node %s to %s: %w", actor.ErrOutcomeUnknown, node, path, err)
+		return fmt.Errorf("%w: transport: read response from node %s for %s: %w", actor.ErrOutcomeUnknown, node, path, err)
 	}
 	return nil
 }
 
-// answerPeer serves a peer's question with what do returns, as JSON unless it is nil.
+// jsonHandler responds with the result of do, or with 204 if the result is nil.
 func answerPeer(do func(r *http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		answer, err := do(r)
@@ -141,6 +138,6 @@ func answerPeer(do func(r *http.Request) (any, error)) http.HandlerFunc {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(answer) // the node that asked has gone
+		_ = json.NewEncoder(w).Encode(answer) // fails only if the peer is gone
 	}
 }

@@ -13,28 +13,28 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Questions of nodes to the owners of objects.
+// These paths are part of the peer protocol.
 const (
 	clearQuarantinePath = "/pardon"
 	clearKeysPath       = "/clear-request-keys"
 )
 
-// LocalObjects does to objects of this node what operators may want; actor.Host is one.
+// LocalObjects runs admin operations on this node's objects.
 type LocalObjects interface {
 	IDsFrom(idName string) record.IDSource
 	ClearQuarantine(ctx context.Context, target record.Target) error
 	ClearRequestKeys(ctx context.Context, target record.Target) error
 }
 
-// Objects does to an object what an operator wants, at its owner, wherever that is. It
-// may be done twice, so whatever fails is tried again.
+// Objects runs admin operations on an object's owner. They are idempotent, so unknown outcomes are
+// retried.
 type Objects struct {
 	local    LocalObjects
 	resolver link.Resolver
 	link     *Link
 }
 
-// NewObjects also answers other nodes on that link. It is called before Link.Serve.
+// NewObjects returns an Objects and registers its handlers. Call it before RPC.Serve.
 func NewObjects(link *Link, local LocalObjects, resolver link.Resolver) *Objects {
 	o := &Objects{local: local, resolver: resolver, link: link}
 	link.mux.Handle(clearQuarantinePath, o.serveOwner(local.ClearQuarantine))
@@ -42,18 +42,17 @@ func NewObjects(link *Link, local LocalObjects, resolver link.Resolver) *Objects
 	return o
 }
 
-// ClearQuarantine forgets the failures of an object, so that it runs again at once. It
-// waits (bounded) while the object has no owner.
+// ClearQuarantine releases an object from quarantine and resets its failure count.
 func (o *Objects) ClearQuarantine(ctx context.Context, target record.Target) error {
 	return o.atOwner(ctx, target, o.local.ClearQuarantine, clearQuarantinePath)
 }
 
-// ClearRequestKeys forgets the Idempotency-Keys of an object, likewise.
+// ClearRequestKeys deletes an object's idempotency keys.
 func (o *Objects) ClearRequestKeys(ctx context.Context, target record.Target) error {
 	return o.atOwner(ctx, target, o.local.ClearRequestKeys, clearKeysPath)
 }
 
-// atOwner does something to an object here, or asks its owner at path.
+// atOwner runs do locally or calls path on the owner, retrying for up to link.OwnerWait.
 func (o *Objects) atOwner(ctx context.Context, target record.Target, do func(context.Context, record.Target) error, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, link.OwnerWait)
 	defer cancel()
@@ -89,7 +88,6 @@ func (o *Objects) ask(ctx context.Context, node string, target record.Target, pa
 	return o.link.ask(ctx, node, http.MethodPost, path, targetHeader(target), nil)
 }
 
-// serveOwner answers peers, which must have asked the owner.
 func (o *Objects) serveOwner(do func(context.Context, record.Target) error) http.Handler {
 	return answerPeer(func(r *http.Request) (any, error) {
 		if r.Method != http.MethodPost {
@@ -111,7 +109,7 @@ func targetHeader(target record.Target) http.Header {
 	return header
 }
 
-// TargetOf returns the object that a peer asks about.
+// TargetOf returns the object named in a peer's request.
 func TargetOf(r *http.Request, local LocalObjects) (target record.Target, err error) {
 	target.Class = r.Header.Get(link.HeaderClass)
 	if target.ID, err = local.IDsFrom(target.Class).Parse(r.Header.Get(link.HeaderObject)); err != nil {

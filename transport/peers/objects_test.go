@@ -20,7 +20,6 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// operatedNode is a node that owns what its flag says.
 type operatedNode struct {
 	ids     record.IDSource
 	owns    atomic.Bool
@@ -47,14 +46,13 @@ func (n *operatedNode) ClearRequestKeys(_ context.Context, target record.Target)
 	return nil
 }
 
-// resolverFunc says who owns everything.
 type resolverFunc func() (link.Owner, bool, <-chan struct{})
 
 func (f resolverFunc) Owner(actor.ID) (link.Owner, bool, <-chan struct{}) { return f() }
 
 func (f resolverFunc) Holders(actor.ID) []string { return nil }
 
-// TestObjectsAreChangedAtTheirOwner: the first answer of the resolver is wrong.
+// The resolver names the wrong owner at first.
 func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 	ids := record.NewIDSource(make([]byte, record.IDSecretBytes), "Counter")
 	id, err := ids.Named("größe")
@@ -109,8 +107,7 @@ func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 	}
 }
 
-// FuzzObjectsRequest: what a peer asks for is one object of this node, or is refused
-// with a word that the peer understands.
+// A peer's request either affects one valid object or fails with a known wire code.
 func FuzzObjectsRequest(f *testing.F) {
 	ids := record.NewIDSource(make([]byte, record.IDSecretBytes), "Counter")
 	id, err := ids.Named("größe")

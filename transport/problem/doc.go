@@ -1,8 +1,5 @@
-// Package problem has the one table of what becomes of an error that a call of an
-// object ends with: the HTTP status, code and message that a client gets, the word by
-// which nodes tell each other of it, and the label by which metrics count it, which is
-// the code. The servers of transport and the packages below it use it.
+// Package problem maps errors to HTTP error responses. It is not a stable API.
 //
-// The package also declares the errors that transport itself makes: they stand in the
-// same table as those of actor.
+// One table gives each error its status, code and message for clients, and its encoding between
+// nodes. The package also declares the transport's own errors.
 package problem

@@ -6,27 +6,27 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// mistakes are of requests that will never be served as they are.
+// clientErrors lists the errors that a retry cannot fix.
 func mistakes() []row {
 	return append(requestMistakes(), addressMistakes()...)
 }
 
-// requestMistakes are about headers and bodies.
+// requestErrors concern headers and bodies.
 func requestMistakes() []row {
-	const tooLarge = "The request body is larger than this node takes."
+	const tooLarge = "The request body exceeds the node's size limit."
 	const tooSlow = "The request body did not arrive in time."
 	return []row{
 		{
 			err: actor.ErrKeyReused, status: http.StatusUnprocessableEntity, code: "idempotency_key_reused", word: "key_reused",
-			message: "This Idempotency-Key belongs to a call with another method, path or body. Nothing was done.",
+			message: "This Idempotency-Key was used with a different method, path or body. Use a new key.",
 		},
 		{
 			err: actor.ErrRequestKey, status: http.StatusBadRequest, code: "bad_idempotency_key", word: "bad_key",
-			message: "An Idempotency-Key is one string of 1 to 255 visible ASCII characters, in quotes or without.",
+			message: "Idempotency-Key must be a single value of 1 to 255 visible ASCII characters, optionally quoted.",
 		},
 		{
 			err: actor.ErrKeyedBody, status: http.StatusRequestEntityTooLarge, code: "body_too_large", word: "keyed_body",
-			message: "A call with an Idempotency-Key has a body of at most 1 MiB.",
+			message: "The body of a request with an Idempotency-Key must not exceed 1 MiB.",
 		},
 		{err: actor.ErrBodyTimeout, status: http.StatusRequestTimeout, code: "body_timeout", word: "body_timeout", message: tooSlow},
 		{err: ErrBodySlow, status: http.StatusRequestTimeout, code: "body_timeout", message: tooSlow},
@@ -38,58 +38,58 @@ func requestMistakes() []row {
 		},
 		{
 			err: actor.ErrSession, status: http.StatusBadRequest, code: "bad_session_key", word: "bad_session",
-			message: "A session key is 22 to 64 letters, digits, '-' or '_': 128 random bits, given once. " +
-				"As a subprotocol it stands beside another one, such as holdfast.v1.",
+			message: "Send one random session key of 22 to 64 letters, digits, '-' or '_'. " +
+				"If it is a subprotocol, also offer another one, such as holdfast.v1.",
 		},
 		{
 			err: ErrVersion, status: http.StatusUpgradeRequired, code: "websocket_version",
-			message: "Version 13 of the WebSocket protocol is spoken here (RFC 6455).",
+			message: "Only WebSocket version 13 (RFC 6455) is supported.",
 		},
 		{
 			err: ErrHandshake, status: http.StatusBadRequest, code: "bad_handshake",
-			message: "A WebSocket opens with GET, no body, Sec-WebSocket-Version 13 and a Sec-WebSocket-Key of 16 bytes.",
+			message: "A WebSocket handshake needs GET, no body, Sec-WebSocket-Version 13 and a 16-byte Sec-WebSocket-Key.",
 		},
 	}
 }
 
-// addressMistakes are about methods, paths and the names of things.
+// routingErrors concern methods, paths, hosts and origins.
 func addressMistakes() []row {
 	const method = http.StatusMethodNotAllowed
 	return []row{
 		{
 			err: actor.ErrUnknownClass, status: http.StatusNotFound, code: "unknown_class", word: "unknown_class",
-			message: "There is no class of that name.",
+			message: "Unknown class.",
 		},
 		{
 			err: actor.ErrObjectsOnly, status: http.StatusForbidden, code: "objects_only", word: "objects_only",
-			message: "Only other objects may call this.",
+			message: "This class or method is internal. Only other objects may call it.",
 		},
 		{
 			err: actor.ErrBadName, status: http.StatusBadRequest, code: "bad_name",
-			message: "An object's name is 1 to 1024 bytes of valid UTF-8, percent-encoded.",
+			message: "An object name must be 1 to 1024 bytes of valid UTF-8, percent-encoded.",
 		},
 		{
 			err: actor.ErrBadID, status: http.StatusBadRequest, code: "bad_id", word: "bad_id",
-			message: "That is not the ID of an object of this class in this cluster.",
+			message: "The object ID is not valid for this class and cluster.",
 		},
 		{
 			err: ErrNoRoute, status: http.StatusNotFound, code: "not_found",
 			message: "Objects are at /objects/{class}/{name}/ and /ids/{class}/{id}/.",
 		},
-		{err: ErrMethod, status: method, code: "method_not_allowed", message: "POST here makes a new ID."},
+		{err: ErrMethod, status: method, code: "method_not_allowed", message: "Use POST to create a new ID."},
 		{
 			err: ErrReadOnly, status: method, code: "method_not_allowed",
-			message: "This can be read only. Objects are at /objects/{class}/{name}/.",
+			message: "This path is read-only. Objects are at /objects/{class}/{name}/.",
 		},
-		{err: ErrTunnel, status: method, code: "method_not_allowed", message: "CONNECT, TRACE and TRACK are not served."},
+		{err: ErrTunnel, status: method, code: "method_not_allowed", message: "CONNECT, TRACE and TRACK are not supported."},
 		{
 			err: ErrHost, status: http.StatusMisdirectedRequest, code: "host_not_allowed",
-			message: "The node is not served under the name in Host. Use its address, or have its operator add the name with " +
+			message: "The Host header is not allowed. Use the node's IP address, or add the name with " +
 				"--public-host.",
 		},
 		{
 			err: ErrOrigin, status: http.StatusForbidden, code: "origin_not_allowed",
-			message: "Pages of other origins may not call objects here. The node's operator can allow an origin with --origin.",
+			message: "Cross-origin requests are not allowed. The operator can allow an origin with --origin.",
 		},
 	}
 }

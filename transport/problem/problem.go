@@ -11,20 +11,19 @@ import (
 	"strings"
 )
 
-// Problem is what a client learns of an error.
+// Problem is the client-visible form of an error.
 type Problem struct {
-	Status  int // of HTTP
+	Status  int // HTTP status
 	Code    string
 	Message string
 }
 
-// internal is the code of errors that have no row.
+// internal is the code of errors that are not in the table.
 const internal = "internal"
 
-// Of returns what a client learns of an error. Three promises hold: a 503 or 507 certainly
-// changed nothing and may be tried again; a 504 may or may not have taken effect; any other
-// status says nothing about it, but that the codes about an Idempotency-Key,
-// answer_too_large excepted, mean that this call did nothing.
+// Of returns the problem for err. Statuses 503 and 507 guarantee that the request had no effect, as
+// do the idempotency key errors other than response_too_large. Status 504 means that the outcome is
+// unknown. Other statuses make no promise.
 func Of(err error) Problem {
 	for _, part := range tables() {
 		for _, r := range part() {
@@ -33,7 +32,7 @@ func Of(err error) Problem {
 			}
 		}
 	}
-	return Problem{http.StatusInternalServerError, internal, "The node failed. Its log has the details under this id."}
+	return Problem{http.StatusInternalServerError, internal, "Internal error. Search the node's log for this error ID."}
 }
 
 func (r *row) fits(err error) bool {
@@ -43,16 +42,16 @@ func (r *row) fits(err error) bool {
 	return errors.Is(err, r.err)
 }
 
-// known names the classes that there are to a client that has asked for another.
+// availableClasses returns the message suffix for an UnknownClassError.
 func known(err error) string {
 	unknown, ok := errors.AsType[*UnknownClassError](err)
 	if !ok || len(unknown.Names) == 0 {
 		return ""
 	}
-	return " There are " + strings.Join(unknown.Names, ", ") + "."
+	return " Available classes: " + strings.Join(unknown.Names, ", ") + "."
 }
 
-// Codes returns all codes that Of may return, each once: the labels of metrics.
+// Codes returns the distinct codes that Of can return.
 func Codes() []string {
 	codes := []string{internal}
 	for _, part := range tables() {
@@ -65,7 +64,7 @@ func Codes() []string {
 	return codes
 }
 
-// Level is low for what clients cause and high only for what an operator must look at.
+// Level returns the log level. Client errors are logged at debug level.
 func (p Problem) Level() slog.Level {
 	switch p.Status {
 	case http.StatusInternalServerError, http.StatusInsufficientStorage:
@@ -76,27 +75,27 @@ func (p Problem) Level() slog.Level {
 	return slog.LevelDebug
 }
 
-// Answer is the JSON form of every error that the runtime answers with.
+// Response is the JSON body of every error response.
 type Answer struct {
 	Error Detail `json:"error"`
 }
 
-// Detail is what an Answer says.
+// Detail describes the error in a Response.
 type Detail struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
-	ID      string `json:"id"` // under which the node's log has the error
+	ID      string `json:"id"` // error_id in the node's log
 }
 
-// JSON returns the answer's body, which ends with a line break.
+// JSON returns the encoded body, with a trailing newline.
 func (a Answer) JSON() []byte {
-	body, _ := json.Marshal(a) // three strings always marshal
+	body, _ := json.Marshal(a) // cannot fail
 	return append(body, '\n')
 }
 
-// NewID returns an ID by which an operator finds the log line of an error.
+// NewID returns a random ID that links an error response to its log line.
 func NewID() string {
 	var id [8]byte
-	rand.Read(id[:]) // never fails: it ends the process instead
+	rand.Read(id[:]) // never returns an error
 	return hex.EncodeToString(id[:])
 }

@@ -15,8 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Each error that a caller of an object can meet has a row: those that actor declares for
-// callers, and those that this package declares for answers.
+// Every error that can reach a client must be in the table.
 func TestEverySentinelHasARow(t *testing.T) {
 	inTable := make(map[string]bool)
 	for _, file := range []string{"table.go", "mistakes.go"} {
@@ -57,7 +56,7 @@ func TestEverySentinelHasARow(t *testing.T) {
 	}
 }
 
-// sentinels returns the errors that a file declares in groups whose comment begins like that.
+// sentinels returns the errors that a file declares in groups whose comment has the given prefix.
 func sentinels(t *testing.T, file, pkg, comment string) (names []string) {
 	t.Helper()
 	tree, err := parser.ParseFile(token.NewFileSet(), filepath.FromSlash(file), nil, parser.ParseComments)
@@ -81,7 +80,6 @@ func sentinels(t *testing.T, file, pkg, comment string) (names []string) {
 	return names
 }
 
-// What a node says of an error is what another one reads.
 func TestErrorsAmongNodes(t *testing.T) {
 	for _, part := range tables() {
 		for _, r := range part() {

@@ -12,17 +12,16 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Header fields by which a node says an error instead of an answer. A client's own fields
-// of these names never pass the door.
+// Response headers that carry a runtime error between nodes.
 const (
-	HeaderError  = "Holdfast-Error"  // a word of the table; the call has no answer
-	HeaderReason = "Holdfast-Reason" // says more than the word
+	HeaderError  = "Holdfast-Error"  // the wire code
+	HeaderReason = "Holdfast-Reason" // optional detail
 )
 
-// maxReasonBytes bounds what travels of the reason for which an object has aborted.
+// maxReasonBytes limits the transmitted reason of an abort.
 const maxReasonBytes = 512
 
-// SetHeader puts an error into the header of an answer between nodes.
+// SetHeader encodes err in the headers of a response to a peer.
 func SetHeader(h http.Header, err error) {
 	for _, part := range tables() {
 		for _, r := range part() {
@@ -45,8 +44,8 @@ func SetHeader(h http.Header, err error) {
 	h.Set(HeaderError, internal)
 }
 
-// FromHeader returns the error that another node says in the header of its answer, or nil.
-// Only nodes of an older Holdfast say that they do not know a class: another node has it.
+// FromHeader decodes the error in a peer's response, or returns nil. Older nodes report an unknown
+// class where ErrClassMissing is meant.
 func FromHeader(h http.Header) error {
 	word := h.Get(HeaderError)
 	if word == "" {
@@ -62,8 +61,8 @@ func FromHeader(h http.Header) error {
 	return err
 }
 
-// FromWord returns the error that a word stands for; a reason that is not known says
-// nothing more. A word that is not known proves nothing, so the outcome is unknown.
+// FromWireCode decodes an error. It ignores an unrecognized reason, and maps an unrecognized code
+// to an unknown outcome.
 func FromWord(word, reason string) error {
 	if word == internal {
 		return ErrPeer
@@ -93,18 +92,16 @@ func faultDetails(err error) string {
 
 func parseFault(id string) error { return &actor.FaultError{ID: id} }
 
-// quarantineDetails says for how long, in milliseconds.
 func quarantineDetails(err error) string {
 	q, _ := errors.AsType[*actor.QuarantineError](err)
 	return strconv.FormatInt(q.Wait.Milliseconds(), 10)
 }
 
 func parseQuarantine(text string) error {
-	wait, _ := strconv.ParseInt(text, 10, 32) // whatever it says, the object is refused
+	wait, _ := strconv.ParseInt(text, 10, 32) // the rejection holds even if this is malformed
 	return &actor.QuarantineError{Wait: time.Duration(wait) * time.Millisecond}
 }
 
-// versionDetails says the stored version and the known one, in decimal.
 func versionDetails(err error) string {
 	v, _ := errors.AsType[*actor.VersionError](err)
 	return fmt.Sprintf("%d %d", v.Stored, v.Known)
@@ -112,6 +109,6 @@ func versionDetails(err error) string {
 
 func parseVersion(text string) error {
 	newer := new(actor.VersionError)
-	_, _ = fmt.Sscanf(text, "%d %d", &newer.Stored, &newer.Known) // whatever it says, the object is refused
+	_, _ = fmt.Sscanf(text, "%d %d", &newer.Stored, &newer.Known) // the rejection holds even if this is malformed
 	return newer
 }

@@ -6,18 +6,18 @@ import (
 )
 
 const (
-	// ackDelay is how long the acknowledgement of a frame may wait for others.
-	ackDelay = 50 * time.Millisecond
-	// ackFrames and ackBytes are how much may be waiting for one.
+	// Retained frames are acknowledged after ackDelay, ackFrames or ackBytes, whichever comes
+	// first.
+	ackDelay  = 50 * time.Millisecond
 	ackFrames = 64
 	ackBytes  = 128 << 10
 )
 
-// acks tells owners, soon but not for each frame, how far their frames have come.
+// ackScheduler sends delayed acknowledgements.
 type acks struct {
 	relay *Relay
 
-	mu   sync.Mutex // guards due
+	mu   sync.Mutex // guards the following fields
 	due  map[*room]struct{}
 	runs bool
 }
@@ -26,7 +26,7 @@ func newAcks(rl *Relay) *acks {
 	return &acks{relay: rl, due: make(map[*room]struct{})}
 }
 
-// later has the room acknowledged within ackDelay.
+// schedule acknowledges the stream's frames within ackDelay.
 func (a *acks) later(r *room) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -36,7 +36,6 @@ func (a *acks) later(r *room) {
 	}
 }
 
-// run acknowledges until nothing is due.
 func (a *acks) run() {
 	timer := time.NewTimer(ackDelay)
 	defer timer.Stop()

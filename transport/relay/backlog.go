@@ -2,27 +2,24 @@ package relay
 
 import "github.com/holdfast-dev/holdfast/actor"
 
-// backlogs are what waits for objects whose mailboxes are full, in order. It is guarded by
-// intake.mu.
+// backlogs queues messages for objects whose mailboxes are full. It is guarded by receiver.mu.
 type backlogs struct {
 	limit  int
-	guests *guests // see intake
+	guests *guests // may be nil
 
-	of    map[actor.ID]*[]arrival // of an object until nothing is left, and the last is handed over
-	bytes int                     // of all messages
+	of    map[actor.ID]*[]arrival // an entry stays until its last message has been submitted
+	bytes int
 }
 
 func newBacklogs(limit int, g *guests) backlogs {
 	return backlogs{limit: limit, guests: g, of: make(map[actor.ID]*[]arrival)}
 }
 
-// has reports whether an object has a backlog: what comes for it has to wait.
 func (b *backlogs) has(object actor.ID) bool { return b.of[object] != nil }
 
-// full reports whether a message of that size is too much.
 func (b *backlogs) full(size int) bool { return b.bytes+size > b.limit }
 
-// keep adds to a backlog, which is there after the first.
+// push appends a message and reports whether it started a new backlog.
 func (b *backlogs) keep(a arrival) (first bool) {
 	backlog := b.of[a.id.Object]
 	if first = backlog == nil; first {
@@ -34,8 +31,8 @@ func (b *backlogs) keep(a arrival) (first bool) {
 	return first
 }
 
-// next takes the oldest of a backlog. Its bytes are the guests' until it is handed over.
-// False means that nothing is left, and that the object has no backlog any more.
+// next removes the oldest message; the caller must release its bytes from accounts. If the backlog
+// is empty, next deletes it and reports false.
 func (b *backlogs) next(object actor.ID) (a arrival, ok bool) {
 	backlog := b.of[object]
 	if len(*backlog) == 0 {
@@ -49,7 +46,6 @@ func (b *backlogs) next(object actor.ID) (a arrival, ok bool) {
 	return a, true
 }
 
-// drop forgets a backlog.
 func (b *backlogs) drop(object actor.ID) {
 	for _, a := range *b.of[object] {
 		b.count(a, -len(a.m.Data))
@@ -57,7 +53,7 @@ func (b *backlogs) drop(object actor.ID) {
 	delete(b.of, object)
 }
 
-// empty drops the data of the messages of an object that do not count any more.
+// discardData frees the payloads of the messages that stale selects.
 func (b *backlogs) empty(object actor.ID, void func(a arrival) bool) {
 	if !b.has(object) {
 		return
@@ -71,7 +67,6 @@ func (b *backlogs) empty(object actor.ID, void func(a arrival) bool) {
 	}
 }
 
-// count counts bytes more, or fewer.
 func (b *backlogs) count(a arrival, bytes int) {
 	b.bytes += bytes
 	b.guests.hold(a.id, a.socket, int64(bytes))

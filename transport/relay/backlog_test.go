@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// A backlog keeps its order, and each byte is counted until it is handed over or dropped.
+// A backlog preserves order, and counts bytes until they are submitted or dropped.
 func TestBacklogs(t *testing.T) {
 	l := membudget.New(membudget.DefaultLimit)
 	b := newBacklogs(100, newGuests(l))

@@ -9,18 +9,17 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// clientSide is the gateway of a room. It is given one thing after the other, so that the
-// frames of one way come after those of the way before.
+// frameSink serializes deliveries to a stream's gateway, so that frames stay in order when the
+// owner changes.
 type clientSide struct {
-	// Fixed after Relay.newRoom.
 	object  actor.ID
 	gateway record.Gateway
-	clients ClientGateway // gateway, if it is one; else nil
+	clients ClientGateway // nil unless gateway is a ClientGateway
 
-	order sync.Mutex // held while the gateway is given something; taken before room.mu
+	order sync.Mutex // held during a delivery; acquired before stream.mu
 }
 
-// close ends the clients' sides of sockets that cannot go on.
+// close closes sockets at the gateway with 1013.
 func (c *clientSide) close(sockets []actor.SocketID, reason string) {
 	if len(sockets) == 0 {
 		return
@@ -30,7 +29,6 @@ func (c *clientSide) close(sockets []actor.SocketID, reason string) {
 	c.closeInOrder(sockets, reason)
 }
 
-// closeInOrder is close for a caller that holds order.
 func (c *clientSide) closeInOrder(sockets []actor.SocketID, reason string) {
 	for _, socket := range sockets {
 		c.gateway.Deliver(c.object, record.Frame{
@@ -39,8 +37,8 @@ func (c *clientSide) closeInOrder(sockets []actor.SocketID, reason string) {
 	}
 }
 
-// probe asks the clients with sessions whether they have got the frames up to that number,
-// which is called when the gateway has all of them.
+// probe asks clients to confirm their frames. It calls number under the lock, when the gateway has
+// received all frames up to the result.
 func (c *clientSide) probe(number func() uint64) {
 	if c.clients == nil {
 		return
@@ -50,7 +48,7 @@ func (c *clientSide) probe(number func() uint64) {
 	c.clients.Probe(c.object, number())
 }
 
-// settle returns when the gateway has what is being given to it.
+// wait blocks until any delivery in progress has finished.
 func (c *clientSide) settle() {
 	c.order.Lock()
 	defer c.order.Unlock()

@@ -8,41 +8,39 @@ import (
 )
 
 const (
-	// linkWindow is how many bytes of messages may be on their way to the objects of
-	// another node, or wait there for their object. One message may be larger.
+	// linkWindow limits the bytes of unacknowledged messages on a link. One message may exceed it.
 	linkWindow = 16 << 20
-	// creditPatience is how long objects that do not get on may hold up others.
+	// windowStallTimeout is how long stalled objects may block other objects' messages.
 	creditPatience = time.Second
 )
 
-// credit bounds what a node sends to the owner at the other end of a link: without
-// it all that its clients say would wait in the link's queue or at the owner, and
-// everything at once after a break. What an object acknowledges makes room for more.
+// flowControl limits the unacknowledged messages on a link, so that neither the link's queue nor
+// the owner fills up.
 //
-// Rooms take turns, a message each. The bound is no promise: when nothing was
-// acknowledged for a while, what is under way does not count any more.
+// Waiting streams take turns, one message each. The limit is soft: it is reset if nothing has been
+// acknowledged for windowStallTimeout.
 type credit struct {
-	spawn func(func()) bool // of the relay's tasks
+	spawn func(func()) bool
 
 	mu      sync.Mutex // guards the following fields
-	used    int        // bytes under way
-	waiting []borrower // in the order of their turns
+	used    int        // bytes in flight
+	waiting []borrower // FIFO
 	waits   map[borrower]struct{}
-	turn    borrower    // may go before those that wait
-	waking  bool        // wake runs
-	moved   bool        // something was given back since the timer was set
-	timer   *time.Timer // nil: nobody waits
+	turn    borrower    // may bypass the waiting streams
+	waking  bool        // wake is running
+	moved   bool        // bytes were released since the timer was set
+	timer   *time.Timer // nil if no stream is waiting
 }
 
-// borrower is a room that wants to send. pump has it send what it has, as far as it may.
+// flusher is a stream that waits for the window.
 type borrower interface{ pump() }
 
 func newCredit(spawn func(func()) bool) *credit {
 	return &credit{spawn: spawn, waits: make(map[borrower]struct{})}
 }
 
-// lend reports whether a room may send a message of size bytes now, besides those
-// that it has under way. If not, the room is pumped when it is its turn.
+// acquire reports whether a stream with inFlight bytes outstanding may send size more. If not, the
+// stream is flushed when its turn comes.
 func (c *credit) lend(r borrower, size, underWay int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -64,7 +62,6 @@ func (c *credit) lend(r borrower, size, underWay int) bool {
 	return true
 }
 
-// repay takes back what is not under way any more.
 func (c *credit) repay(size int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +75,7 @@ func (c *credit) wakeLocked() {
 	}
 }
 
-// wake has those who wait send for as long as there is credit.
+// wake flushes waiting streams while the window has room.
 func (c *credit) wake() {
 	for {
 		c.mu.Lock()
@@ -96,7 +93,7 @@ func (c *credit) wake() {
 	}
 }
 
-// losePatience runs once in creditPatience while somebody waits.
+// checkStall runs every windowStallTimeout while a stream is waiting.
 func (c *credit) losePatience() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,14 +109,13 @@ func (c *credit) losePatience() {
 	c.wakeLocked()
 }
 
-// underWay returns the bytes that were lent and not repaid.
 func (c *credit) underWay() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.used
 }
 
-// close lets go those who wait: their way is over, and they look for another.
+// close drops the waiting streams, which will reattach elsewhere.
 func (c *credit) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

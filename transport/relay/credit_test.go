@@ -6,12 +6,11 @@ import (
 	"time"
 )
 
-// idleBorrower has nothing more to send.
-type idleBorrower struct{ _ byte } // so that two are not the same
+type idleBorrower struct{ _ byte } // makes values distinct
 
 func (*idleBorrower) pump() {}
 
-// Objects that acknowledge nothing hold up others for a moment only.
+// Objects that acknowledge nothing block others only briefly.
 func TestCreditIsNotLostToThoseWhoDoNotGetOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pumped := 0

@@ -11,22 +11,19 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// Bounds of what a gateway holds open for clients that have not confirmed it.
 const (
-	// detachedTime is how long a client with a session may stay away when its connection is gone.
+	// resumeTimeout is how long a disconnected client has to resume its session.
 	detachedTime = 30 * time.Second
-	// maxDetached is how many of them there may be; beyond it the first that left is given up.
+	// maxDetached limits detached sessions. At the limit the oldest expires early.
 	maxDetached = 65_536
-	// probePause is the time between two questions to the same clients, unless
-	// probeFrames have come since.
+	// Clients are probed after probePause, probeFrames or probeBytes, whichever comes first.
 	probePause  = 250 * time.Millisecond
 	probeFrames = 256
 	probeBytes  = 512 << 10
 )
 
-// SocketLeft tells that a client has left that may come back, see gateway.Sessions. Its
-// object hears nothing for detachedTime; until then, or until the client has come back
-// here or elsewhere, frames that it has not confirmed are not acknowledged.
+// SocketDetached implements gateway.Sessions. Until the client resumes or resumeTimeout passes, the
+// object is not notified and the client's unconfirmed frames are not acknowledged.
 func (rl *Relay) SocketLeft(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
 	id := wire.StreamID{Gateway: socket.Gateway(), Object: object}
 	detached := false
@@ -36,7 +33,7 @@ func (rl *Relay) SocketLeft(object actor.ID, socket actor.SocketID, info actor.C
 	}
 }
 
-// Confirmed takes a client's confirmation, see gateway.Sessions.
+// Confirmed implements gateway.Sessions.
 func (rl *Relay) Confirmed(object actor.ID, socket actor.SocketID, number uint64) {
 	rl.rooms.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, nil, func(r *room) {
 		if s := r.seats[socket]; s != nil && number > s.confirmed {
@@ -46,15 +43,15 @@ func (rl *Relay) Confirmed(object actor.ID, socket actor.SocketID, number uint64
 	})
 }
 
-// detachLocked keeps the socket of a client that may come back. It is false for one that
-// has no session, or none any more.
+// detachLocked keeps a socket for a resume. If it has no session, detachLocked closes it and
+// reports false.
 func (r *room) detachLocked(socket actor.SocketID, info actor.CloseInfo) bool {
 	s := r.seats[socket]
 	if s == nil || !s.session || s.closing != nil {
 		r.closeLocked(socket, wire.Closing{Info: info})
 		return false
 	}
-	if s.opening != nil { // it may have been accepted, or will be
+	if s.opening != nil { // the object may still accept it
 		s.opening, s.confirmed = nil, r.progress.frame
 		r.progress.sessions = true
 	}
@@ -63,7 +60,7 @@ func (r *room) detachLocked(socket actor.SocketID, info actor.CloseInfo) bool {
 	return true
 }
 
-// settledLocked returns the number up to which the owner may forget what it keeps.
+// deliveredLocked returns the number up to which the owner may discard retained frames.
 func (r *room) settledLocked() uint64 {
 	if r.relay.cfg.fault.Has(fault.Unconfirmed) {
 		return r.progress.settle(nil)
@@ -71,11 +68,10 @@ func (r *room) settledLocked() uint64 {
 	return r.progress.settle(r.seats)
 }
 
-// reasonBehind is what a client hears that does not confirm what it got.
 const reasonBehind = "the client is too far behind"
 
-// tooFarLocked takes the sockets that have confirmed too little, and ends them:
-// nobody may go on with a gap.
+// closeLaggingLocked closes the sessions with too many unconfirmed frames. It returns those that
+// are still connected.
 func (r *room) tooFarLocked() (ended []actor.SocketID) {
 	half, behind := r.progress.behind(r.relay.cfg.Ledger.UnconfirmedLimit())
 	if !behind {
@@ -93,8 +89,8 @@ func (r *room) tooFarLocked() (ended []actor.SocketID) {
 	return ended
 }
 
-// retire forgets detached sockets, because this node stops: their owners find that
-// the gateway is over. What they have not confirmed is never acknowledged.
+// retire drops detached sockets at shutdown without notifying the object, so that they can resume
+// elsewhere. Their unconfirmed frames are never acknowledged.
 func (r *room) retire() {
 	r.relay.rooms.within(r, func() {
 		for _, s := range r.seats {
@@ -114,17 +110,15 @@ func (r *room) retireLocked(s *seat) {
 	}
 }
 
-// detached are the sockets with sessions whose connections are gone. It ends, in time, those
-// to which no client comes back.
+// sessionExpiry closes detached sockets that are not resumed in time.
 type detached struct {
 	relay *Relay
 
 	mu    sync.Mutex // guards the following fields
-	queue []absent   // in the order in which their time is up
+	queue []absent   // ordered by deadline
 	runs  bool
 }
 
-// absent is a client that has left.
 type absent struct {
 	id     wire.StreamID
 	socket actor.SocketID
@@ -148,7 +142,6 @@ func (d *detached) add(id wire.StreamID, socket actor.SocketID) {
 	}
 }
 
-// run waits for one after the other until nobody is away.
 func (d *detached) run() {
 	for {
 		d.mu.Lock()
@@ -175,7 +168,7 @@ func (d *detached) run() {
 	}
 }
 
-// giveUpOn tells the object that a client has left for good.
+// expireSession closes a socket if it is still detached.
 func (rl *Relay) giveUpOn(a absent) {
 	rl.rooms.with(a.id, nil, func(r *room) {
 		if s := r.seats[a.socket]; s != nil && s.left != nil && s.closing == nil {

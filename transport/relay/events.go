@@ -8,15 +8,13 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Events are optional functions that a Relay calls as things happen: the seam for
-// metrics. They must not block.
+// Events are optional hooks for metrics. They must not block.
 type Events struct {
-	SocketsGivenUp func(sockets int) // no owner was found for their object: they are closed
-	LinkEnded      func(end End)     // either end of a socket link that was up
-	StreamsCut     func(streams int) // a gateway is so far behind objects here that it has to attach them again
+	SocketsGivenUp func(sockets int) // sockets were closed because their object had no owner
+	LinkEnded      func(end End)     // an established link closed, at either end
+	StreamsCut     func(streams int) // a link's queue overflowed
 }
 
-// orNothing returns e with functions that do nothing in the place of those that are missing.
 func (e Events) orNothing() Events {
 	if e.SocketsGivenUp == nil {
 		e.SocketsGivenUp = func(int) {}
@@ -30,32 +28,30 @@ func (e Events) orNothing() Events {
 	return e
 }
 
-// End is why a socket link ended.
+// CloseCause is the reason that a socket link closed.
 type End uint8
 
-// Ends of a socket link.
+// The possible causes.
 const (
 	Idle    End = iota // no socket needed it
-	Closing            // this node stops
-	Silent             // nothing came for several beats, or nothing could be sent
-	Broken             // the peer closed it, or the network did
-	Garbled            // it carried what this version does not understand
+	Closing            // this node is shutting down
+	Silent             // missed heartbeats or a blocked write
+	Broken             // closed by the peer or the network
+	Garbled            // malformed or unsupported data
 )
 
-// String returns the end's name as it stands in metrics.
+// String returns the metric label.
 func (e End) String() string {
 	return [...]string{"idle", "closing", "silent", "broken", "garbled"}[e]
 }
 
-// Ends returns all of them.
+// CloseCauses returns all causes.
 func Ends() []End {
 	return []End{Idle, Closing, Silent, Broken, Garbled}
 }
 
-// errLinkIdle ends links that no socket needs.
-var errLinkIdle = errors.New("transport: the socket link is not used")
+var errLinkIdle = errors.New("transport: socket link is idle")
 
-// endOf returns why a socket link ended that broke for that cause.
 func endOf(cause error) End {
 	switch {
 	case errors.Is(cause, errLinkIdle):

@@ -11,10 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// gatewayLink is the owner's end of a socket link: the gateways of another node,
-// as this node's runtime sees them.
+// inboundLink is the owner's end of a socket link.
 type gatewayLink struct {
-	// Fixed after Accept.
 	*wire.Link
 
 	relay    *Relay
@@ -22,14 +20,13 @@ type gatewayLink struct {
 	intake   *intake
 }
 
-// remoteGateway is one gateway of another node.
+// remoteGateway represents a peer's gateway to the local runtime.
 type remoteGateway struct {
 	link  *gatewayLink
 	start uint64
 }
 
-// Accept takes over a connection that another node's relay has made. It returns
-// when the connection has ended.
+// Accept serves a socket link from a peer until it closes.
 func (rl *Relay) Accept(conn net.Conn) {
 	l := &gatewayLink{relay: rl}
 	l.Link = wire.NewLink(conn, rl.cfg.QueueBytes, rl.cfg.Beat, rl.cfg.Ledger, rl.cfg.Events.StreamsCut)
@@ -41,7 +38,7 @@ func (rl *Relay) Accept(conn net.Conn) {
 	defer rl.tasks.leave()
 	rl.mu.Lock()
 	rl.inbound[l] = struct{}{}
-	if rl.tasks.ctx.Err() != nil { // Close may have looked before
+	if rl.tasks.ctx.Err() != nil { // Close may have missed this link
 		l.BreakOff(problem.ErrClosed)
 	}
 	rl.mu.Unlock()
@@ -51,11 +48,11 @@ func (rl *Relay) Accept(conn net.Conn) {
 	rl.mu.Unlock()
 }
 
-// serve is the life of a link. The gateways are known to the runtime before the
-// hello is answered, and hence before any object is asked for a socket of theirs.
+// serve registers the gateways before it replies to the hello, so they are reachable before any of
+// their WebSocket requests arrives.
 func (l *gatewayLink) serve() {
 	if err := l.welcome(); err != nil {
-		l.relay.log.Warn("a socket link was refused", "peer", l.Conn.RemoteAddr().String(), "error", err)
+		l.relay.log.Warn("socket link rejected", "peer", l.Conn.RemoteAddr().String(), "error", err)
 		l.Conn.Close() //nolint:errcheck // the refusal is what counts
 		return
 	}
@@ -67,7 +64,7 @@ func (l *gatewayLink) serve() {
 	for _, g := range l.gateways {
 		l.relay.host.RemoveGateway(g.start, g)
 	}
-	l.relay.log.Debug("socket link of a gateway ended", "cause", l.Cause)
+	l.relay.log.Debug("inbound socket link closed", "cause", l.Cause)
 	l.relay.cfg.Events.LinkEnded(endOf(l.Cause))
 }
 
@@ -85,7 +82,7 @@ func (l *gatewayLink) welcome() error {
 	return nil
 }
 
-// answerHello says yes, and goes on as the link's writer.
+// writeLoop replies to the hello and then sends queued messages.
 func (l *gatewayLink) answerHello() {
 	_ = l.Conn.SetWriteDeadline(time.Now().Add(helloWait))
 	if _, err := l.Conn.Write([]byte{wire.SocketVersion}); err != nil {
@@ -95,7 +92,6 @@ func (l *gatewayLink) answerHello() {
 	l.SendLoop()
 }
 
-// take takes a message of the gateway.
 func (l *gatewayLink) take(id wire.StreamID, message []byte) error {
 	body := message[1:]
 	switch message[0] {
@@ -124,22 +120,20 @@ func (l *gatewayLink) take(id wire.StreamID, message []byte) error {
 		}
 		l.intake.closed(id, socket, c)
 	default:
-		return fmt.Errorf("%w: message %d of a gateway", wire.ErrGarbled, message[0])
+		return fmt.Errorf("%w: unknown message kind %d from gateway", wire.ErrGarbled, message[0])
 	}
 	return nil
 }
 
 func (l *gatewayLink) moved(id wire.StreamID) { l.Send(id, []byte{wire.KindMoved}) }
 
-// deliver sends a frame; a broadcast is one message, whatever the number of sockets.
 func (l *gatewayLink) deliver(id wire.StreamID, f record.Frame) {
 	l.intake.passed(id, f)
 	dst := make([]byte, 0, 64+len(f.Data))
 	l.Send(id, wire.AppendFrame(dst, id.Gateway, f))
 }
 
-// Deliver implements record.Gateway. It does not block; see SocketConn.send for a
-// gateway that is behind.
+// Deliver implements record.Gateway.
 func (g *remoteGateway) Deliver(object actor.ID, f record.Frame) {
 	g.link.deliver(wire.StreamID{Gateway: g.start, Object: object}, f)
 }

@@ -9,22 +9,21 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// guests counts what the sockets of another node make this one hold: messages that have
-// come and that their objects are not done with. Who their clients are is not known
-// here, so they all count as one. A nil one counts nothing.
+// remoteAccounts counts the unhandled messages of a peer's sockets against the memory budget. Their
+// client IPs are unknown here, so they count as one client. A nil value counts nothing.
 type guests struct {
 	ledger *membudget.Ledger
-	end    func(id wire.StreamID, socket actor.SocketID) // the socket has to give way; it must not block
+	end    func(id wire.StreamID, socket actor.SocketID) // must not block
 
 	mu   sync.Mutex                            // guards the following field
-	held map[actor.SocketID]*membudget.Account // of those that have something
+	held map[actor.SocketID]*membudget.Account // only non-empty accounts
 }
 
 func newGuests(l *membudget.Ledger) *guests {
 	return &guests{ledger: l, held: make(map[actor.SocketID]*membudget.Account)}
 }
 
-// hold counts bytes more, or fewer, of a socket.
+// add adjusts a socket's account by bytes, which may be negative.
 func (g *guests) hold(id wire.StreamID, socket actor.SocketID, bytes int64) {
 	if g == nil || bytes == 0 {
 		return

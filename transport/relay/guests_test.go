@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// What another node's sockets say is in the ledger until their objects are done with
-// it, and the socket that has most of it gives way when there is too much.
+// Remote messages count against the memory budget until handled, and the largest socket is evicted.
 func TestMessagesFromOtherNodesAreInTheLedger(t *testing.T) {
 	inRoom(t, func(c *roomCase) {
 		const mib = 1 << 20
@@ -72,8 +71,7 @@ func TestMessagesFromOtherNodesAreInTheLedger(t *testing.T) {
 	})
 }
 
-// A gateway that has not heard yet that a socket has to give way may attach it, and send
-// again what it says. That is heard whole, or not at all.
+// A gateway may resend a message before it learns of the eviction. That message must stay intact.
 func TestASocketThatGivesWayIsHeardWhole(t *testing.T) {
 	inRoom(t, func(c *roomCase) {
 		l := membudget.New(1 << 20)
@@ -112,10 +110,9 @@ func TestASocketThatGivesWayIsHeardWhole(t *testing.T) {
 	})
 }
 
-// What an object says over a socket that it dialled is in the ledger until the other
-// object has acknowledged it.
+// Messages between objects count against the memory budget until acknowledged.
 func TestMessagesOfObjectsAreInTheLedger(t *testing.T) {
-	inRoom(t, func(c *roomCase) { // whose gateway counts nothing itself, as that of objects
+	inRoom(t, func(c *roomCase) { // not a ClientGateway
 		c.host.take = func(record.Arrival) error { return nil }
 		l := c.relay.cfg.Ledger
 		c.relay.Message(c.id.Object, c.socket, 1, actor.Message{Kind: actor.Text, Data: make([]byte, 1000)})

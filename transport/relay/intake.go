@@ -12,23 +12,21 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// intake hands what one gateway node sends to the runtime, without ever blocking
-// a gateway that brings it: messages for an object whose mailbox is full wait in a
-// backlog, and behind them whatever else comes for the same object.
+// receiver passes one node's messages to the local runtime without blocking. Messages for an object
+// whose mailbox is full wait in a backlog.
 type intake struct {
-	// Fixed after newIntake.
 	relay  *Relay
-	moved  func(id wire.StreamID)                 // this node does not own the object, or has to be asked again
-	answer func(id wire.StreamID, f record.Frame) // to the gateway
-	now    context.Context                        // has ended
-	guests *guests                                // nil: the gateways are this node's, and have their messages in the ledger
+	moved  func(id wire.StreamID)                 // tells the gateway to reattach
+	answer func(id wire.StreamID, f record.Frame) // sends a frame to the gateway
+	now    context.Context                        // already canceled, for non-blocking calls
+	guests *guests                                // nil for local gateways, which count their own messages
 
 	mu       sync.Mutex // guards the following fields
 	streams  streams
 	backlogs backlogs
 }
 
-// arrival is a message for an object, or the end of a socket.
+// inboundMessage is a message or a close from a gateway.
 type arrival struct {
 	id     wire.StreamID
 	socket actor.SocketID
@@ -51,7 +49,6 @@ func newIntake(rl *Relay, g *guests, moved func(id wire.StreamID), answer func(i
 	return in
 }
 
-// message takes the next message of a socket.
 func (in *intake) message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message) {
 	in.mu.Lock()
 	a := arrival{id: id, socket: socket, number: number, m: m, epoch: in.streams.epoch(id)}
@@ -79,7 +76,7 @@ func (in *intake) message(id wire.StreamID, socket actor.SocketID, number uint64
 	}
 }
 
-// closed takes the end of a socket, which comes after its last message.
+// closed handles a socket's close, in order with its messages.
 func (in *intake) closed(id wire.StreamID, socket actor.SocketID, c wire.Closing) {
 	in.mu.Lock()
 	a := arrival{id: id, socket: socket, closed: &c, epoch: in.streams.epoch(id)}
@@ -95,30 +92,26 @@ func (in *intake) closed(id wire.StreamID, socket actor.SocketID, c wire.Closing
 	}
 }
 
-// unknown has the gateway attach a stream of which nothing is known here any more, or
-// which has the end of a socket to tell that is not known here: it may have been asked
-// for and never opened.
+// requestAttach tells the gateway to reattach if the stream is unknown here. It also does so for
+// the close of an unknown socket, whose handshake may have failed.
 func (in *intake) unknown(a arrival) {
 	if a.epoch.number == 0 || a.closed != nil && !a.epoch.told {
 		in.moved(a.id)
 	}
 }
 
-// passed notes what a frame on its way to the gateway says of sockets.
 func (in *intake) passed(id wire.StreamID, f record.Frame) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.streams.passed(id, f)
 }
 
-// disowned forgets the streams of objects that have another owner now, and returns them.
 func (in *intake) disowned(gateway uint64, of func(actor.ID) bool) (ended []wire.StreamID) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return in.streams.disowned(gateway, of)
 }
 
-// attach takes a gateway's wish to attach an object's sockets.
 func (in *intake) attach(id wire.StreamID, a wire.Attach) {
 	in.mu.Lock()
 	in.streams.attached(id, a.Sockets)
@@ -131,7 +124,7 @@ func (in *intake) attach(id wire.StreamID, a wire.Attach) {
 	}
 }
 
-// offer hands a message over.
+// submit passes a message to the runtime.
 func (in *intake) offer(ctx context.Context, a arrival) error {
 	return in.relay.host.Take(ctx, record.Arrival{
 		Object: a.id.Object, Socket: a.socket, Number: a.number, Message: a.m,
@@ -141,14 +134,13 @@ func (in *intake) offer(ctx context.Context, a arrival) error {
 	})
 }
 
-// stale reports whether a message must not take effect any more.
 func (in *intake) stale(a arrival) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return in.streams.stale(a)
 }
 
-// close tells the object that the client's side has ended.
+// submitClose passes a close to the runtime.
 func (in *intake) close(a arrival) {
 	err := in.relay.host.CloseSocket(record.Closing{
 		Object: a.id.Object, Socket: a.socket, Info: a.closed.Info, Cause: a.closed.Cause,
@@ -164,7 +156,7 @@ func (in *intake) close(a arrival) {
 	}
 }
 
-// keep has a message for an object wait, the first or behind others.
+// enqueue adds a message to its object's backlog.
 func (in *intake) keep(a arrival) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -173,7 +165,7 @@ func (in *intake) keep(a arrival) {
 	}
 }
 
-// work hands over the backlog of an object as its mailbox has room.
+// drainBacklog submits an object's backlog as its mailbox frees up.
 func (in *intake) work(object actor.ID) {
 	ctx := in.relay.tasks.ctx
 	for {
@@ -199,8 +191,8 @@ func (in *intake) work(object actor.ID) {
 	}
 }
 
-// lost says what becomes of a socket whose message may have had no effect. As a
-// rule the gateway sends it again; where that would not help the socket ends.
+// lost handles a message that may not have taken effect. Normally the gateway resends it. If a
+// retry would not help, the socket is closed.
 func (in *intake) lost(a arrival, err error) {
 	in.relay.log.Debug("socket message lost", "object", a.id.Object.String(), "socket", a.socket.String(), "number", a.number, "error", err)
 	f := record.Frame{Kind: record.FrameClose, Socket: a.socket}
@@ -224,7 +216,7 @@ func (in *intake) lost(a arrival, err error) {
 	in.answer(a.id, f)
 }
 
-// interrupt has a stream attached again, unless that has happened since a came.
+// interrupt tells the gateway to reattach, unless the epoch has changed since a arrived.
 func (in *intake) interrupt(a arrival) {
 	in.mu.Lock()
 	interrupted := in.streams.interrupt(a)
@@ -234,20 +226,18 @@ func (in *intake) interrupt(a arrival) {
 	}
 }
 
-// giveWay ends a socket of another node, because this one is short of memory.
+// evict closes a peer's socket when the memory budget selects it.
 func (in *intake) giveWay(id wire.StreamID, socket actor.SocketID) {
 	in.lost(arrival{id: id, socket: socket}, actor.ErrOverloaded)
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	now, open := in.streams.hearing(id, socket)
 	in.backlogs.empty(id.Object, func(a arrival) bool {
-		// Nothing more of it counts but its end, and what has come again since: the gateway
-		// may have attached it before it heard of this.
+		// Keep resent messages: the gateway may have reattached before it saw the close.
 		return a.socket == socket && (!open || now.deaf || !in.streams.current(a))
 	})
 }
 
-// known returns how many streams have a socket now.
 func (in *intake) known() int {
 	in.mu.Lock()
 	defer in.mu.Unlock()

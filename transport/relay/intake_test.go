@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// busyHost has no room for the first message, and keeps those that follow waiting.
+// busyHost rejects the first message and queues the rest.
 type busyHost struct {
 	Host
 
@@ -31,8 +31,7 @@ func (h *busyHost) Take(_ context.Context, a record.Arrival) error {
 	return nil
 }
 
-// A message that waits in the mailbox behind one that was refused has no effect, also
-// when the client's side has ended because of that.
+// Messages queued behind a rejected one have no effect, even after the socket has closed.
 func TestNoMessagePassesOneThatWasRefused(t *testing.T) {
 	host := &busyHost{}
 	rl, err := New(Config{}, host, nil, nil, slog.New(slog.DiscardHandler))
@@ -51,7 +50,7 @@ func TestNoMessagePassesOneThatWasRefused(t *testing.T) {
 	}
 }
 
-// Sent again, the message would start the object again, without an end or a pause.
+// Resending the message would restart the object in an endless loop.
 func TestSocketsOfAnObjectThatDoesNotStartAreClosed(t *testing.T) {
 	rl, err := New(Config{}, &busyHost{}, nil, nil, slog.New(slog.DiscardHandler))
 	if err != nil {

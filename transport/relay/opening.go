@@ -14,20 +14,17 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// openWait bounds how long FrameOpen may take after the answer 101: they come on
-// different connections.
+// openWait limits the wait for FrameOpen after the 101, which arrives on a different connection.
 const openWait = 5 * time.Second
 
-// opening is the time of a socket from the request that asks for it until its
-// object's FrameOpen.
+// pendingOpen is the state of a socket between its request and FrameOpen.
 type opening struct {
-	// Of the last way that the request went; guarded by room.mu, and result fixed
-	// when the request has been answered.
+	// Both belong to the latest attempt, and are guarded by stream.mu until the response arrives.
 	by     way
-	result chan error // one slot
+	result chan error // buffered
 }
 
-// finish says how the opening ended; only the first counts.
+// finish records the result. Only the first call has an effect.
 func (o *opening) finish(err error) {
 	select {
 	case o.result <- err:
@@ -35,9 +32,8 @@ func (o *opening) finish(err error) {
 	}
 }
 
-// Prepare makes ready to send a request for a socket to that owner: the owner's
-// runtime knows the socket's gateway when it returns nil. An error means that
-// certainly nothing ran.
+// Prepare connects the socket's gateway to owner, before the WebSocket request is sent there. After
+// an error the request certainly did not run.
 func (rl *Relay) Prepare(ctx context.Context, object actor.ID, socket actor.SocketID, session bool, owner link.Owner) error {
 	to, err := rl.wayTo(ctx, owner)
 	if err != nil {
@@ -53,7 +49,7 @@ func (rl *Relay) Prepare(ctx context.Context, object actor.ID, socket actor.Sock
 			}
 		}
 		if s.opening != nil {
-			s.opening.by, s.opening.result = to, make(chan error, 1) // the way before did not own the object
+			s.opening.by, s.opening.result = to, make(chan error, 1) // any earlier attempt was rejected
 		}
 		if to.broken() {
 			err = fmt.Errorf("%w: the socket link broke", actor.ErrNotOwner)
@@ -62,8 +58,8 @@ func (rl *Relay) Prepare(ctx context.Context, object actor.ID, socket actor.Sock
 	return err
 }
 
-// Open runs a request for a socket by dispatch, which calls Prepare before it sends
-// the request anywhere. The 101 is passed on when FrameOpen has come.
+// Open runs a WebSocket request through dispatch, which must call Prepare before each attempt. It
+// withholds the 101 until FrameOpen has arrived.
 func (rl *Relay) Open(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID,
 	dispatch func(w http.ResponseWriter) error,
 ) error {
@@ -71,7 +67,7 @@ func (rl *Relay) Open(w http.ResponseWriter, r *http.Request, target record.Targ
 	held := &heldSwitch{ResponseWriter: w}
 	answered := false
 	defer func() {
-		if !answered { // the answer broke off with a panic, and it was none that opens a socket
+		if !answered { // dispatch panicked during an ordinary response
 			rl.rooms.with(id, nil, func(r *room) { r.removeLocked(socket) })
 		}
 	}()
@@ -85,7 +81,7 @@ func (rl *Relay) Open(w http.ResponseWriter, r *http.Request, target record.Targ
 		err = rl.awaitOpen(r.Context(), id, socket)
 	}
 	if err != nil {
-		// Nobody knows whether the object has accepted it, or will.
+		// The object may have accepted the socket, or may still do so.
 		rl.SocketLeft(target.ID, socket, lostClient("the handshake could not be completed"))
 		return err
 	}
@@ -93,7 +89,7 @@ func (rl *Relay) Open(w http.ResponseWriter, r *http.Request, target record.Targ
 	return nil
 }
 
-// awaitOpen waits until the object's FrameOpen was given to the gateway.
+// awaitOpen waits until the gateway has received FrameOpen.
 func (rl *Relay) awaitOpen(ctx context.Context, id wire.StreamID, socket actor.SocketID) error {
 	var o *opening
 	r := rl.rooms.with(id, nil, func(r *room) {
@@ -104,7 +100,7 @@ func (rl *Relay) awaitOpen(ctx context.Context, id wire.StreamID, socket actor.S
 	if r == nil {
 		return nil
 	}
-	if o == nil { // it is open, or has ended; at the latest when the frame in hand is with the gateway
+	if o == nil { // already open or closed, but the frame may still be in delivery
 		r.client.settle()
 		return nil
 	}
@@ -135,7 +131,7 @@ func certainlyNotRun(err error) bool {
 	return false
 }
 
-// heldSwitch holds back a 101.
+// upgradeInterceptor withholds status 101.
 type heldSwitch struct {
 	http.ResponseWriter
 

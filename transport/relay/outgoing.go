@@ -7,24 +7,23 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// outgoing is what a room has to send to the owner of its object. One goroutine at a time
-// sends, in the order of each socket, and none while a way is being asked to attach: a message
-// would come under the attachment, ahead of those that the attachment has sent again. It is
-// guarded by room.mu.
+// sendQueue orders a stream's messages to the owner. One goroutine sends at a time. Sending pauses
+// during an attach request, or a message could enter the new epoch ahead of the resent ones. It is
+// guarded by stream.mu.
 type outgoing struct {
-	ready    []*seat // those that have something to send
-	underWay int     // bytes of messages that were sent and are not acknowledged
+	ready    []*seat // sockets with something to send
+	underWay int     // bytes sent but not acknowledged
 
-	held    bool // nothing is sent
+	held    bool
 	sending bool
-	rested  sync.Cond // sending has become false
+	rested  sync.Cond // signaled when sending becomes false
 }
 
-// parcel is what is sent next: a message of a socket, or its end.
+// outboundMessage is a message or a close for the owner.
 type parcel struct {
 	socket  actor.SocketID
 	message pending
-	closing *wire.Closing // nil: it is the message
+	closing *wire.Closing // nil for a message
 }
 
 func (p parcel) send(to way, id wire.StreamID) {
@@ -35,10 +34,9 @@ func (p parcel) send(to way, id wire.StreamID) {
 	to.message(id, p.socket, p.message.number, p.message.message)
 }
 
-// add notes that a seat has something to send.
 func (o *outgoing) add(s *seat) { o.ready = append(o.ready, s) }
 
-// again has everything sent that was not acknowledged: there is another way.
+// requeue schedules everything unacknowledged for a new route.
 func (o *outgoing) again(all seats) {
 	o.ready = nil
 	for _, s := range all {
@@ -49,8 +47,8 @@ func (o *outgoing) again(all seats) {
 	}
 }
 
-// next returns what is to be sent next. It is false if there is nothing, or if the way takes
-// nothing now; then it has who sends begin again when it does.
+// next returns the next item to send. It reports false if there is none or the link's window is
+// full; in the latter case waiter is flushed later.
 func (o *outgoing) next(to way, who borrower) (p parcel, ok bool) {
 	for !o.held && len(o.ready) > 0 {
 		s := o.ready[0]
@@ -74,8 +72,8 @@ func (o *outgoing) next(to way, who borrower) (p parcel, ok bool) {
 	return parcel{}, false
 }
 
-// arrived notes that so much is not under way any more on a way; nil: there is none. What
-// was sent on a way before this one does not count.
+// release returns size bytes to the window of the route, which may be nil. Bytes sent on earlier
+// routes are ignored.
 func (o *outgoing) arrived(on way, size int) {
 	if size = min(size, o.underWay); size > 0 && on != nil {
 		o.underWay -= size
@@ -83,13 +81,12 @@ func (o *outgoing) arrived(on way, size int) {
 	}
 }
 
-// ended notes that the room does not use that way any more.
 func (o *outgoing) ended(on way) {
 	o.arrived(on, o.underWay)
 	o.underWay = 0
 }
 
-// enter is false if another goroutine sends; it looks again before each message.
+// trySend makes the caller the sender, unless another goroutine already is.
 func (o *outgoing) enter() bool {
 	if o.sending {
 		return false
@@ -103,7 +100,7 @@ func (o *outgoing) leave() {
 	o.rested.Broadcast()
 }
 
-// hold keeps everything back until release, and returns when what is in hand has left.
+// pause stops sending until resume, and waits for a send in progress.
 func (o *outgoing) hold() {
 	o.held = true
 	for o.sending {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// stingyWay takes what a test lets it take, and remembers it.
+// limitedRoute records messages and has a window set by the test.
 type stingyWay struct {
 	way
 
@@ -38,8 +38,7 @@ func (w *stingyWay) closed(wire.StreamID, actor.SocketID, wire.Closing) {
 	w.sent = append(w.sent, "closed")
 }
 
-// A socket's messages are sent in order and its end behind them, as far as the way takes them,
-// and all that was not acknowledged again on the next way.
+// Messages are sent in order before the close, and are resent on a new route unless acknowledged.
 func TestOutgoing(t *testing.T) {
 	s := &seat{id: record.NewSocketID(2, 1)}
 	var o outgoing
@@ -74,7 +73,6 @@ func TestOutgoing(t *testing.T) {
 	send(&stingyWay{credit: 100}, "2", "3", "closed")
 }
 
-// Nobody sends while a way is asked to attach the room, also not who has begun before.
 func TestOutgoingIsHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex

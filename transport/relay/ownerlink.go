@@ -16,27 +16,23 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// helloWait bounds the hello of a link and its answer.
+// helloWait limits the hello exchange.
 const helloWait = 5 * time.Second
 
-// ownerLink is the gateway's end of a socket link: the way to the objects that
-// another node owns. It is dialled on demand, lives until it breaks or has not
-// been used for a while, and carries all gateways of this node.
+// outboundLink is the gateway's end of a socket link. All local gateways share it.
 type ownerLink struct {
-	*credit    // fixed after ownerLinks.get
-	*wire.Link // set before ready is closed, and so is err
+	*credit
+	*wire.Link // set, like err, before ready is closed
 
 	err error
 
-	// Fixed after ownerLinks.get.
 	relay *Relay
 	node  string
 	ready chan struct{} // closed when the link is up, or has failed
 
-	used time.Time // last asked for; guarded by ownerLinks.mu
+	used time.Time // guarded by linkPool.mu
 }
 
-// run is the life of a link.
 func (l *ownerLink) run() {
 	rl := l.relay
 	conn, err := l.open()
@@ -46,20 +42,20 @@ func (l *ownerLink) run() {
 		close(l.ready)
 		return
 	}
-	c := wire.NewLink(conn, 0, rl.cfg.Beat, rl.cfg.Ledger, rl.cfg.Events.StreamsCut) // credit bounds what is sent
+	c := wire.NewLink(conn, 0, rl.cfg.Beat, rl.cfg.Ledger, rl.cfg.Events.StreamsCut) // flowControl limits the queue
 	rl.links.connected(l, c)
 	close(l.ready)
 	rl.tasks.also(c.SendLoop)
 	c.ReceiveLoop(l.take)
-	rl.log.Debug("socket link ended", "node", l.node, "cause", c.Cause)
+	rl.log.Debug("outbound socket link closed", "node", l.node, "cause", c.Cause)
 	rl.cfg.Events.LinkEnded(endOf(c.Cause))
 	rl.links.forget(l)
 	l.credit.close()
 	rl.lost(l)
 }
 
-// open dials and says hello: the version, and the starts of this node's gateways.
-// Once the owner has answered its runtime knows the gateways.
+// open dials the peer and exchanges hellos. On success, the peer's runtime knows the local
+// gateways.
 func (l *ownerLink) open() (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(l.relay.tasks.ctx, helloWait)
 	defer cancel()
@@ -92,7 +88,6 @@ func (l *ownerLink) greet(conn net.Conn) error {
 	return nil
 }
 
-// take takes a message of the owner.
 func (l *ownerLink) take(id wire.StreamID, message []byte) error {
 	switch message[0] {
 	case wire.KindFrame:
@@ -104,7 +99,7 @@ func (l *ownerLink) take(id wire.StreamID, message []byte) error {
 	case wire.KindMoved:
 		l.relay.moved(l, id)
 	default:
-		return fmt.Errorf("%w: message %d of an owner", wire.ErrGarbled, message[0])
+		return fmt.Errorf("%w: unknown message kind %d from owner", wire.ErrGarbled, message[0])
 	}
 	return nil
 }
@@ -128,7 +123,7 @@ func (l *ownerLink) broken() bool { return l.Broken() }
 
 func (l *ownerLink) leadsTo(owner link.Owner) bool { return !owner.Local && owner.Node == l.node }
 
-// breakOff breaks a link that is up.
+// abort breaks the link if it is established.
 func (l *ownerLink) breakOff(cause error) {
 	if l.Link != nil {
 		l.Link.BreakOff(cause)

@@ -10,18 +10,17 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// ownerLinks are the links from this node's gateways to owners on other nodes: one to each,
-// made when it is first needed and closed when no room has used it for a while.
+// linkPool keeps one outbound link per peer. It dials on demand and closes idle links.
 type ownerLinks struct {
 	relay *Relay
 	dial  func(ctx context.Context, node string) (net.Conn, error)
 
-	mu     sync.Mutex            // guards the following fields, and ownerLink.used
-	byNode map[string]*ownerLink // also those that are not up yet
-	tended bool                  // tend runs
+	mu     sync.Mutex            // guards the following fields and outboundLink.used
+	byNode map[string]*ownerLink // includes links that are still connecting
+	tended bool                  // reap is running
 }
 
-// to returns the link to a node when it is up. ctx ends the wait, not the dialling.
+// connect returns an established link to node. Canceling ctx does not abort the dial.
 func (ls *ownerLinks) to(ctx context.Context, node string) (*ownerLink, error) {
 	l := ls.get(node)
 	if l == nil {
@@ -35,8 +34,8 @@ func (ls *ownerLinks) to(ctx context.Context, node string) (*ownerLink, error) {
 	}
 }
 
-// get returns the link to a node, which it begins to make if there is none; nil if the
-// relay is closed.
+// get returns the link to node, and starts dialing if needed. It returns nil if the relay is
+// closed.
 func (ls *ownerLinks) get(node string) *ownerLink {
 	tasks := ls.relay.tasks
 	ls.mu.Lock()
@@ -56,8 +55,7 @@ func (ls *ownerLinks) get(node string) *ownerLink {
 	return l
 }
 
-// connected gives a link its connection, unless the relay has been closed meanwhile:
-// then it breaks at once.
+// connected installs a link's connection, and aborts it if the relay has been closed meanwhile.
 func (ls *ownerLinks) connected(l *ownerLink, c *wire.Link) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -75,7 +73,7 @@ func (ls *ownerLinks) forget(l *ownerLink) {
 	}
 }
 
-// BreakOff breaks all links. It is called when the relay's tasks have been stopped.
+// abort breaks all links. The relay's tasks must already be stopped.
 func (ls *ownerLinks) breakOff() {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -84,7 +82,7 @@ func (ls *ownerLinks) breakOff() {
 	}
 }
 
-// tend closes links that are not used, until there are none or the relay is closed.
+// reap closes idle links until none is left or the relay is closed.
 func (ls *ownerLinks) tend() {
 	idle := ls.relay.cfg.Idle
 	tick := time.NewTicker(idle)
@@ -105,7 +103,7 @@ func (ls *ownerLinks) tend() {
 	}
 }
 
-// closeIdle reports whether there are links left to tend.
+// closeIdle reports whether any links remain.
 func (ls *ownerLinks) closeIdle(busy map[way]bool, idle time.Duration) bool {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -118,7 +116,6 @@ func (ls *ownerLinks) closeIdle(busy map[way]bool, idle time.Duration) bool {
 	return ls.tended
 }
 
-// count adds the links that are up to the relay's statistics.
 func (ls *ownerLinks) count(s *Stats) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// A link that cannot be made is forgotten, and none is made after the end.
+// A failed link is dropped, and no link is dialed after Close.
 func TestOwnerLinksEnd(t *testing.T) {
 	rl := &Relay{tasks: newTasks()}
 	if err := rl.cfg.Validate(); err != nil {
@@ -36,7 +36,6 @@ func TestOwnerLinksEnd(t *testing.T) {
 	}
 }
 
-// Nothing begins after stop, and wait waits for what has begun.
 func TestTasks(t *testing.T) {
 	tasks, ended := newTasks(), false
 	if !tasks.spawn(func() { <-tasks.ctx.Done(); ended = true }) {

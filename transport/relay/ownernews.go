@@ -2,20 +2,19 @@ package relay
 
 import "sync"
 
-// maxSearches bounds the searches for owners that run at once, so that the
-// objects of a node that died come back at a bounded rate.
+// maxSearches limits concurrent attach attempts, and thus the rate of activations after a failover.
 const maxSearches = 64
 
-// ownerNews has rooms look for another owner when there is one: an object may move while
-// nothing is sent. Rooms of one shard share a channel, and a goroutine.
+// ownerWatcher makes streams reattach when their owner changes, even if they are idle. The streams
+// of a shard share one goroutine.
 type ownerNews struct {
 	relay *Relay
 
-	mu    sync.Mutex // guards the following field, and room.watched
+	mu    sync.Mutex // guards streams and stream.watched
 	rooms map[<-chan struct{}]map[*room]struct{}
 }
 
-// watch has the room told from now on, and looks once itself.
+// watch checks the stream's owner now and after each change.
 func (n *ownerNews) watch(r *room) {
 	owner, ok, changed := n.relay.resolver.Owner(r.id.Object)
 	n.relay.rooms.within(r, func() {
@@ -40,7 +39,6 @@ func (n *ownerNews) register(r *room, changed <-chan struct{}) {
 	r.watched = changed
 }
 
-// await looks at the rooms again when there is news.
 func (n *ownerNews) await(changed <-chan struct{}) {
 	ctx := n.relay.tasks.ctx
 	select {
@@ -62,7 +60,6 @@ func (n *ownerNews) await(changed <-chan struct{}) {
 	}
 }
 
-// forget tells the room nothing any more.
 func (n *ownerNews) forget(r *room) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

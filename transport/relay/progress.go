@@ -6,24 +6,23 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// progress is how far the kept frames of an object have come at a gateway, and how much of
-// that the owner knows. It is guarded by room.mu.
+// frameTracker tracks which retained frames have been received, confirmed by clients, and
+// acknowledged to the owner. It is guarded by stream.mu.
 type progress struct {
-	frame    uint64 // number of the last kept frame that the gateway got
-	due      int    // kept frames that came since the owner was last told
-	dueBytes int    // of those
-	acked    uint64 // number of the frame that the owner was told
-	silent   bool   // nothing is acknowledged any more
+	frame    uint64 // last frame received
+	due      int    // frames received since the last acknowledgement
+	dueBytes int
+	acked    uint64 // last frame acknowledged
+	silent   bool   // shutting down: acknowledge nothing more
 
-	sessions      bool        // there may be clients that have to confirm what they got
-	held          []heldFrame // frames that not all of them have confirmed, but for missed ones, ascending
-	heldBytes     int         // of those
-	probed        uint64      // number of the last frame of which they were asked
+	sessions      bool        // some sockets may have sessions
+	held          []heldFrame // in ascending order; excludes replayed frames
+	heldBytes     int
+	probed        uint64 // last frame covered by a probe
 	probedAt      time.Time
 	unprobedBytes int // of the frames after probed
 }
 
-// heldFrame is a kept frame that a client with a session has not confirmed.
 type heldFrame struct {
 	number uint64
 	bytes  int
@@ -38,8 +37,8 @@ func retainedBytes(f record.Frame) int {
 	return len(f.Data) + 256
 }
 
-// advance takes the next kept frame. confirm: clients with sessions have to confirm it. The
-// owner is to be told at once, or with others if this is the first of which it is not.
+// advance records a retained frame, which clients must confirm if confirm is set. It reports
+// whether to acknowledge now or to schedule an acknowledgement.
 func (p *progress) advance(number uint64, bytes int, confirm bool) (now, later bool) {
 	p.frame = number
 	p.due++
@@ -53,8 +52,8 @@ func (p *progress) advance(number uint64, bytes int, confirm bool) (now, later b
 	return now, !now && p.due == 1
 }
 
-// settle returns the number up to which the gateway has all kept frames for good: it has
-// put them into its sockets' queues, and clients with a session have confirmed them.
+// delivered returns the last frame that has been queued for all sockets and confirmed by all
+// clients with sessions.
 func (p *progress) settle(all seats) (settled uint64) {
 	if p.sessions {
 		settled, p.sessions = all.confirmed(p.frame)
@@ -67,7 +66,7 @@ func (p *progress) settle(all seats) (settled uint64) {
 	return settled
 }
 
-// release forgets the held frames up to number: all clients have confirmed them.
+// release drops the unconfirmed frames up to number.
 func (p *progress) release(number uint64) {
 	n := 0
 	for n < len(p.held) && p.held[n].number <= number {
@@ -77,7 +76,7 @@ func (p *progress) release(number uint64) {
 	p.held = p.held[n:]
 }
 
-// tell reports whether the owner is to be told that all is settled up to number.
+// shouldAck resets the counters and reports whether number needs to be acknowledged.
 func (p *progress) tell(number uint64) bool {
 	p.due, p.dueBytes = 0, 0
 	if p.silent || number <= p.acked {
@@ -86,8 +85,8 @@ func (p *progress) tell(number uint64) bool {
 	return true
 }
 
-// behind returns the number of the frame that all clients must have confirmed, because too
-// much is held for them.
+// behind reports whether the unconfirmed frames exceed limit. If so, clients that have not
+// confirmed the returned frame must be closed.
 func (p *progress) behind(limit int) (number uint64, ok bool) {
 	if p.heldBytes <= limit {
 		return 0, false
@@ -95,7 +94,7 @@ func (p *progress) behind(limit int) (number uint64, ok bool) {
 	return p.held[len(p.held)/2].number, true
 }
 
-// probe reports whether clients are to be asked now what they have got, or later.
+// probe reports whether to probe the clients now or to check again later.
 func (p *progress) probe() (now, later bool) {
 	if !p.sessions || p.probed >= p.frame {
 		return false, false

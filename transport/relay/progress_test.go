@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// An owner is told of many frames together, of nothing twice, and of none that a client
-// has not confirmed for too long without the client being named.
+// Acknowledgements are batched and never repeated, and lagging clients are detected.
 func TestProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 2048

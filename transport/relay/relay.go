@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// Host is what a relay needs of its node's runtime, which is an *actor.Sockets.
+// Host is the socket interface of the local object runtime.
 type Host interface {
 	Take(ctx context.Context, a record.Arrival) error
 	CloseSocket(c record.Closing) error
@@ -29,48 +29,44 @@ type Host interface {
 	RemoveGateway(start uint64, gateway record.Gateway)
 }
 
-// ClientGateway is a gateway whose sockets are clients'. It counts the messages of its
-// sockets in the ledger itself, until the socket has gone.
+// ClientGateway is a gateway for external clients. It counts the messages of its connected sockets
+// against the memory budget itself.
 type ClientGateway interface {
 	record.Gateway
-	// Probe asks the clients with sessions of an object to confirm the kept frames up
-	// to that number, which comes back through Relay.Confirmed.
+	// Probe asks the clients with sessions to confirm the frames up to number, through
+	// Relay.Confirmed.
 	Probe(object actor.ID, number uint64)
 }
 
-// Config bounds what socket links may cost. A zero field means its default.
+// Config configures a Relay. Zero values select the defaults.
 type Config struct {
-	// Gateways are those of this node, by their start numbers: that of clients' sockets,
-	// and on a node that has others that of the sockets which objects have dialled. The relay
-	// stands between them and the owners of their sockets' objects.
+	// Gateways holds the local gateways by start number: one for clients and, in a cluster, one for
+	// sockets between objects.
 	Gateways map[uint64]record.Gateway
 
-	// Beat is the time after which an end of a link that has nothing to send says
-	// that it is there; a peer that is silent for three beats is taken for frozen.
-	// Default 1 s.
+	// Heartbeat is the heartbeat interval of a link. Three silent intervals break the link. Default
+	// 1 s.
 	Beat time.Duration
-	// QueueBytes bounds the frames that wait for the gateways of one node. At the bound
-	// the object with the most has to be attached again. One frame may be larger.
+	// QueueBytes limits the frames queued for one peer. At the limit the largest stream is reset.
 	// Default: an eighth of the memory budget, at least 16 MiB.
 	QueueBytes int
-	// BacklogBytes bounds the messages that an owner holds for objects whose
-	// mailboxes are full, for each gateway node; at the bound sockets are closed
-	// with 1013. Default 64 MiB.
+	// BacklogBytes limits one node's messages that wait for full mailboxes. At the limit sockets
+	// are closed with 1013. Default 64 MiB.
 	BacklogBytes int
-	// Idle is the time after which a link without sockets is closed. Default 1 min.
+	// IdleTimeout is the time after which an unused link is closed. Default 1 min.
 	Idle time.Duration
-	// Patience bounds the search for an object's owner. Default 30 s.
+	// OwnerTimeout is how long sockets stay open while their object has no owner. Default 30 s.
 	Patience time.Duration
 
 	Events Events
 
-	// Ledger counts what waits for other nodes or came from them. nil: one of its own.
+	// Budget is the node's memory budget. If nil, the relay creates its own.
 	Ledger *membudget.Ledger
 
-	fault fault.Set // of a broken variant that only tests build
+	fault fault.Set // injected bugs
 }
 
-// Validate fills in defaults, also for missing events.
+// Validate fills in defaults and reports the first invalid field.
 func (c *Config) Validate() error {
 	c.Events = c.Events.orNothing()
 	connlimit.OwnLedger(&c.Ledger)
@@ -88,23 +84,20 @@ func (c *Config) Validate() error {
 	return nil
 }
 
-// Relay joins the gateways of this node with the owners of the objects whose
-// sockets they hold, wherever those are, and this node's objects with the
-// gateways of other nodes. It is the gateways' dispatcher of messages and closes,
-// and the runtime's gateway of every start number.
+// Relay connects local gateways to the owners of their objects, and local objects to remote
+// gateways.
 //
-// Locks are taken in the order roomSlot.mu, clientSide.order, room.mu, then those of Relay,
-// ownerLinks or ownerNews; behind them are those of queues, credits and intakes, and last
-// that of tasks. clientSide.order alone is held while a gateway is given a
-// frame; no lock is held over I/O or a call of the host.
+// The lock order is frameSink.mu, streamSlot.mu, stream.mu; then the locks of Relay, linkPool or
+// ownerWatcher; then those of queues, flow control and receivers; and taskGroup.mu last. Only
+// frameSink.mu is held while a gateway receives a frame. No lock is held during I/O or a call to
+// the host.
 type Relay struct {
-	// Fixed after New.
 	host     Host
 	resolver link.Resolver
 	cfg      Config
 	log      *slog.Logger
 	local    *localOwner
-	search   chan struct{} // one element for each search that is looking now
+	search   chan struct{} // semaphore for maxSearches
 	tasks    *tasks
 	links    *ownerLinks
 	news     *ownerNews
@@ -117,8 +110,7 @@ type Relay struct {
 	inbound map[*gatewayLink]struct{}
 }
 
-// New makes a relay. dial reaches another node for UseSockets, whose accepted
-// connections go to Accept.
+// New returns a relay. dial connects to a node by name, with link.ProtocolSockets.
 func New(cfg Config, host Host, resolver link.Resolver,
 	dial func(ctx context.Context, node string) (net.Conn, error), log *slog.Logger,
 ) (*Relay, error) {
@@ -140,8 +132,8 @@ func New(cfg Config, host Host, resolver link.Resolver,
 	return rl, nil
 }
 
-// Message takes a message of a socket, see Dispatcher. It does not block: the
-// gateway's window bounds what is not acknowledged.
+// Message sends a socket's message to its object, and keeps it until it is acknowledged. It does
+// not block; the caller must limit its unacknowledged messages.
 func (rl *Relay) Message(object actor.ID, socket actor.SocketID, number uint64, m actor.Message) {
 	stream := wire.StreamID{Gateway: socket.Gateway(), Object: object}
 	if r := rl.rooms.with(stream, nil, func(r *room) { r.messageLocked(socket, number, m) }); r != nil {
@@ -149,19 +141,17 @@ func (rl *Relay) Message(object actor.ID, socket actor.SocketID, number uint64, 
 	}
 }
 
-// SocketClosed tells the object of the end of a socket, see Dispatcher. It tells
-// again until the object knows.
+// SocketClosed reports a close to the object, and retries until that is durable.
 func (rl *Relay) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
 	rl.rooms.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, rl.newRoom, func(r *room) {
 		r.closeLocked(socket, wire.Closing{Info: info, Cause: cause})
 	})
 }
 
-// lastWords bounds how long Close waits until all objects know of the closed sockets.
 const lastWords = 3 * time.Second
 
-// Close breaks all links and returns when nothing runs any more. The gateways are
-// closed before; what their sockets have to tell gets a moment, and until ctx ends.
+// Close waits up to closeTimeout for pending messages and closes, then breaks all links and waits
+// for all goroutines. Close the gateways first.
 func (rl *Relay) Close(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lastWords)
 	defer cancel()
@@ -187,7 +177,7 @@ func (rl *Relay) newRoom(id wire.StreamID) *room {
 	return r
 }
 
-// deliver takes a frame that from has sent on a stream.
+// deliver handles a frame from an owner.
 func (rl *Relay) deliver(from way, id wire.StreamID, f record.Frame) {
 	if f.Kind == record.FrameGone {
 		rl.gone(id, f.Socket)
@@ -198,17 +188,16 @@ func (rl *Relay) deliver(from way, id wire.StreamID, f record.Frame) {
 		return
 	}
 	if f.Kind == record.FrameOpen {
-		// The request for the socket is gone, and the object must hear it.
-		rl.SocketClosed(id.Object, f.Socket, lostClient("the client left during the handshake"), nil)
+		// The handshake was abandoned, but the object considers the socket open.
+		rl.SocketClosed(id.Object, f.Socket, lostClient("client disconnected during the handshake"), nil)
 	}
 	if f.Supersedes() {
 		rl.SocketClosed(id.Object, f.Socket, lostClient(f.Reason), nil)
 	}
 }
 
-// gone is the word of an owner that an object does not have a socket any more. It
-// counts from any way. The object's own close may have come while the room had
-// none, and was dropped: then the client must hear it from here.
+// gone handles FrameGone, which is valid from any route. It also closes the client's side, because
+// the FrameClose may have been dropped while the stream had no route.
 func (rl *Relay) gone(id wire.StreamID, socket actor.SocketID) {
 	open := false
 	r := rl.rooms.with(id, nil, func(r *room) {
@@ -217,23 +206,23 @@ func (rl *Relay) gone(id wire.StreamID, socket actor.SocketID) {
 		r.removeLocked(socket)
 	})
 	if open {
-		r.client.close([]actor.SocketID{socket}, "the object has ended this socket")
+		r.client.close([]actor.SocketID{socket}, "closed by the object")
 	}
 }
 
-// moved is the word of an owner that it does not own an object any more.
+// moved handles an owner's request to reattach.
 func (rl *Relay) moved(from way, id wire.StreamID) {
 	rl.rooms.with(id, nil, func(r *room) { r.lostLocked(from) })
 }
 
-// lost is the end of a way.
+// lost handles a broken link.
 func (rl *Relay) lost(from way) {
 	for _, r := range rl.rooms.all() {
 		rl.rooms.with(r.id, nil, func(r *room) { r.lostLocked(from) })
 	}
 }
 
-// localGateway is a gateway of this node as this node's runtime sees it.
+// localGateway represents a local gateway to the local runtime.
 type localGateway struct {
 	relay *Relay
 	start uint64
@@ -256,7 +245,7 @@ func (g *localGateway) OwnershipEnded(of func(actor.ID) bool) {
 	}
 }
 
-// lostClient is what an object learns of a client that went without a Close frame.
+// abnormalClose describes a disconnect without a Close frame.
 func lostClient(reason string) actor.CloseInfo {
 	return actor.CloseInfo{Code: websocket.CloseAbnormalClosure, Reason: reason}
 }

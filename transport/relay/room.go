@@ -13,38 +13,32 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// errLinkBroke ends openings whose way to the owner is gone.
-var errLinkBroke = errors.New("transport: the link to the object's owner broke")
+var errLinkBroke = errors.New("transport: socket link to the owner failed")
 
-// room is what this node knows of an object whose sockets one of its gateways
-// holds: the sockets, and the way to the owner.
+// stream is the gateway's side of the traffic between one gateway and one object.
 //
-// A room has at most one way, and frames from any other are dropped: one that
-// does not own the object any more has nothing to say. The way changes only
-// when somebody has proven to be the owner, by FrameAttached; until then the room
-// keeps the old one, or none if that is known to be over, and is parked: its
-// sockets stay open, and what they say is kept.
+// A stream has at most one route, and drops frames from any other, which fences deposed owners. It
+// switches routes only when a node proves its ownership with FrameAttached. Without a route, its
+// sockets stay open and their messages are buffered.
 type room struct {
-	// Fixed after Relay.newRoom.
 	relay *Relay
 	id    wire.StreamID
 
-	client clientSide // has a lock of its own, which is taken before mu
+	client clientSide
 
 	mu       sync.Mutex // guards the following fields
-	dead     bool       // not in the table any more
+	dead     bool       // removed from the table
 	seats    seats
-	way      way             // nil: nobody is known to be the owner
-	settled  time.Time       // when way was found
-	restless time.Time       // since when each way was lost as soon as it was found
-	asked    question        // to attach the room
-	search   bool            // a search is under way
-	watched  <-chan struct{} // what the room is registered under; guarded by ownerNews.mu
-	out      outgoing        // to the owner
-	progress progress        // of kept frames
+	way      way // nil while the owner is unknown
+	settled  time.Time
+	restless time.Time // since when every attach has failed again immediately
+	asked    question
+	search   bool
+	watched  <-chan struct{} // guarded by ownerWatcher.mu
+	out      outgoing
+	progress progress
 }
 
-// messageLocked takes a message to be sent, and keeps it until it is acknowledged.
 func (r *room) messageLocked(socket actor.SocketID, number uint64, m actor.Message) {
 	if s := r.seats[socket]; s != nil && !s.gone { // otherwise the gateway is about to close it
 		s.add(pending{number, m})
@@ -52,7 +46,7 @@ func (r *room) messageLocked(socket actor.SocketID, number uint64, m actor.Messa
 	}
 }
 
-// closeLocked notes that the client's side of a socket has ended.
+// closeLocked queues a socket's close for the owner, after its messages.
 func (r *room) closeLocked(socket actor.SocketID, c wire.Closing) {
 	s := r.seats[socket]
 	if s == nil {
@@ -69,11 +63,10 @@ func (r *room) closeLocked(socket actor.SocketID, c wire.Closing) {
 		return
 	}
 	r.out.add(s)
-	r.relay.tasks.spawn(r.pump) // the caller may be in the middle of a frame
+	r.relay.tasks.spawn(r.pump) // the caller may hold frameSink.mu
 }
 
-// pump sends what waits, unless another goroutine does, and looks again before each
-// message whether it is still wanted.
+// flush sends queued messages, unless another goroutine is already doing so.
 func (r *room) pump() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -93,14 +86,13 @@ func (r *room) pump() {
 	r.out.leave()
 }
 
-// take hands a frame to the gateway if it comes from the owner.
+// handleFrame passes a frame to the gateway if it comes from the owner.
 func (r *room) take(from way, f record.Frame) {
 	if ack := r.pass(from, f); ack {
 		r.acknowledge()
 	}
 }
 
-// pass is take but for the acknowledgement.
 func (r *room) pass(from way, f record.Frame) (ack bool) {
 	r.client.order.Lock()
 	defer r.client.order.Unlock()
@@ -115,15 +107,15 @@ func (r *room) pass(from way, f record.Frame) (ack bool) {
 	return v.ack
 }
 
-// verdict is what becomes of a frame.
+// frameAction is the work that a frame causes outside stream.mu.
 type verdict struct {
-	wanted bool             // the gateway gets it
-	ended  []actor.SocketID // have ended because of it
-	opened *opening         // is over with it
-	ack    bool             // the owner shall know at once
+	wanted bool             // pass the frame to the gateway
+	ended  []actor.SocketID // sockets to close
+	opened *opening         // handshake to complete
+	ack    bool             // acknowledge immediately
 }
 
-// admit says what becomes of a frame. The caller holds client.order.
+// applyFrame updates the stream's state. The caller holds sink.mu.
 func (r *room) admit(from way, f record.Frame) (v verdict) {
 	r.relay.rooms.within(r, func() {
 		if f.Kind == record.FrameAttached {
@@ -140,7 +132,7 @@ func (r *room) admit(from way, f record.Frame) (v verdict) {
 			return
 		}
 		if f.Kind == record.FrameAck && s != nil {
-			r.out.arrived(r.way, s.acknowledge(f.Number)) // here, so that the gateway's window gets it too, or neither does
+			r.out.arrived(r.way, s.acknowledge(f.Number)) // in step with the gateway's window
 			if r.progress.silent {
 				r.retireLocked(s)
 			}
@@ -159,9 +151,9 @@ func (r *room) admit(from way, f record.Frame) (v verdict) {
 	return v
 }
 
-// beginLocked takes FrameOpen, which only an owner sends, from another than the
-// room's way. The first socket of a room makes it the way. Where others may have
-// missed frames they are attached first, and the frame comes again then.
+// adoptRouteLocked handles FrameOpen from a new route. The stream's first socket adopts that route,
+// since only an owner sends FrameOpen. If there are other sockets, they may have missed frames, so
+// the stream reattaches and the frame is replayed.
 func (r *room) beginLocked(from way) bool {
 	if r.way == nil && !r.seats.needOwner() {
 		r.settleLocked(from)
@@ -171,8 +163,7 @@ func (r *room) beginLocked(from way) bool {
 	return false
 }
 
-// seenLocked reports whether a kept frame has come before, from this way or one
-// before it, and counts those that have not.
+// seenLocked reports whether a retained frame is a duplicate, and records it otherwise.
 func (r *room) seenLocked(f record.Frame, v *verdict) bool {
 	if f.Number == 0 || f.Kind == record.FrameAck {
 		return false
@@ -181,7 +172,7 @@ func (r *room) seenLocked(f record.Frame, v *verdict) bool {
 		return !r.relay.cfg.fault.Has(fault.NoFilter)
 	}
 	s := r.seats[f.Socket]
-	missed := s != nil && s.catchesUp(f.Number) // however many come at once, they do not say that a client is behind
+	missed := s != nil && s.catchesUp(f.Number) // a replay does not count as lag
 	now, later := r.progress.advance(f.Number, retainedBytes(f), r.progress.sessions && !missed)
 	if later {
 		r.relay.acks.later(r)
@@ -190,7 +181,7 @@ func (r *room) seenLocked(f record.Frame, v *verdict) bool {
 	return false
 }
 
-// acknowledge tells the owner up to which kept frame the gateway has all for good.
+// acknowledge reports delivered frames to the owner, probes clients, and closes lagging sessions.
 func (r *room) acknowledge() {
 	var to way
 	var frame uint64
@@ -215,18 +206,17 @@ func (r *room) acknowledge() {
 	r.client.close(ended, reasonBehind)
 }
 
-// got returns the number of the last kept frame that the gateway got.
 func (r *room) got() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.progress.frame
 }
 
-// openLocked is the acceptance of a socket by its object.
+// openLocked handles FrameOpen.
 func (r *room) openLocked(s *seat, f record.Frame) (wanted bool, opened *opening) {
 	if s == nil {
-		// The request for the socket is gone, and the object must hear it.
-		r.closeLocked(f.Socket, wire.Closing{Info: lostClient("the client left during the handshake")})
+		// The handshake was abandoned, but the object considers the socket open.
+		r.closeLocked(f.Socket, wire.Closing{Info: lostClient("client disconnected during the handshake")})
 		return false, nil
 	}
 	opened, s.opening = s.opening, nil
@@ -237,8 +227,8 @@ func (r *room) openLocked(s *seat, f record.Frame) (wanted bool, opened *opening
 	return opened != nil, opened
 }
 
-// endLocked ends a socket by the will of its object, which knows it then, or of
-// the runtime, and then the object has to be told.
+// closedByOwnerLocked handles FrameClose. A close without a number may come from the runtime, so
+// the object still has to be notified.
 func (r *room) endLocked(s *seat, f record.Frame) (ok bool) {
 	ok = !s.gone
 	if f.Number > 0 {
@@ -263,7 +253,8 @@ func (r *room) supersedeLocked(s *seat, f record.Frame) bool {
 	return connected
 }
 
-// attachedLocked is the answer of an owner: it knows all sockets but those that are gone.
+// attachedLocked handles FrameAttached. It returns the connected sockets that the object does not
+// know.
 func (r *room) attachedLocked(from way, gone []actor.SocketID) (ended []actor.SocketID) {
 	for _, id := range gone {
 		s := r.seats[id]
@@ -279,12 +270,11 @@ func (r *room) attachedLocked(from way, gone []actor.SocketID) (ended []actor.So
 	return ended
 }
 
-// settleLocked makes from the way, on which everything is sent again that was not
-// acknowledged.
+// setRouteLocked switches to a route and resends everything unacknowledged.
 func (r *room) settleLocked(from way) {
 	r.out.ended(r.way)
 	r.way, r.settled = from, time.Now()
-	r.progress.acked = 0 // whatever the one before was told
+	r.progress.acked = 0 // the new owner has not seen earlier acknowledgements
 	r.relay.acks.later(r)
 	r.asked.answered()
 	if !r.relay.cfg.fault.Has(fault.NoResend) {
@@ -299,10 +289,8 @@ func (r *room) settleLocked(from way) {
 	})
 }
 
-// lostLocked notes that from does not lead to the owner any more, or has to attach the
-// room again. Sockets that are being opened wait on, unless from is broken and FrameOpen
-// with it: the request tells whether it reached the owner, and one that ended a moment
-// before is reason enough to say that a room has to be attached.
+// lostLocked invalidates a route. Pending handshakes fail only if its link broke; otherwise their
+// own responses decide the outcome.
 func (r *room) lostLocked(from way) {
 	if r.asked.to == from {
 		r.asked.answered()
@@ -319,19 +307,18 @@ func (r *room) lostLocked(from way) {
 	}
 }
 
-// searchLocked makes sure that somebody looks for the room's owner.
+// searchLocked starts an owner search unless one is running.
 func (r *room) searchLocked() {
 	if !r.search {
 		r.search = r.relay.tasks.spawn((&search{room: r, relay: r.relay}).run)
 	}
 }
 
-// answerLocked makes the room answer for the messages of a socket.
+// chargeLocked counts a socket's buffered messages against the memory budget from now on.
 func (r *room) answerLocked(s *seat) {
 	s.answer(r.relay.cfg.Ledger, func() { r.forgo(s.id) })
 }
 
-// removeLocked forgets a socket.
 func (r *room) removeLocked(id actor.SocketID) {
 	if s := r.seats[id]; s != nil {
 		r.out.arrived(r.way, s.forget())
@@ -342,10 +329,9 @@ func (r *room) removeLocked(id actor.SocketID) {
 	}
 }
 
-// forgo drops what a socket has said and the object has not acknowledged, because the
-// node is short of memory. It is as if the client had gone before it said so.
+// evict closes a socket and drops its unacknowledged messages when the memory budget selects it.
 func (r *room) forgo(id actor.SocketID) {
-	const reason = "the node is short of memory"
+	const reason = "memory budget exceeded"
 	open := false
 	r.relay.rooms.within(r, func() {
 		s := r.seats[id]
@@ -362,7 +348,7 @@ func (r *room) forgo(id actor.SocketID) {
 	}
 }
 
-// uses notes the ways that the room uses or may be about to use.
+// markRoutes adds the routes that the stream uses or is about to use to busy.
 func (r *room) uses(busy map[way]bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -375,7 +361,7 @@ func (r *room) uses(busy map[way]bool) {
 	}
 }
 
-// parked returns how many of the room's sockets wait for an owner.
+// awaitingOwner returns the number of connected sockets that have no route.
 func (r *room) parked() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// scriptedHost is a runtime that owns everything and takes messages as told.
+// scriptedHost is a Host controlled by the test.
 type scriptedHost struct {
 	gateway record.Gateway // the relay's
 	take    func(record.Arrival) error
@@ -42,7 +42,6 @@ func (h *scriptedHost) Acknowledge(actor.ID, uint64, uint64)     {}
 func (h *scriptedHost) AddGateway(_ uint64, g record.Gateway)    { h.gateway = g }
 func (h *scriptedHost) RemoveGateway(_ uint64, _ record.Gateway) {}
 
-// heardGateway remembers the kinds of what it is given.
 type heardGateway struct {
 	mu   sync.Mutex // guards the following field
 	made []record.Frame
@@ -60,7 +59,7 @@ func (g *heardGateway) heard(kind record.FrameKind) bool {
 	return slices.ContainsFunc(g.made, func(f record.Frame) bool { return f.Kind == kind })
 }
 
-// here is a resolver to which all objects are this node's.
+// localResolver resolves every object to this node.
 type here struct{}
 
 func (here) Owner(actor.ID) (link.Owner, bool, <-chan struct{}) {
@@ -68,7 +67,7 @@ func (here) Owner(actor.ID) (link.Owner, bool, <-chan struct{}) {
 }
 func (here) Holders(actor.ID) []string { return nil }
 
-// roomCase is a room with one open socket at a scripted host, in a bubble.
+// streamFixture is a stream with one open socket on a scriptedHost.
 type roomCase struct {
 	relay   *Relay
 	host    *scriptedHost
@@ -92,7 +91,7 @@ func inRoom(t *testing.T, f func(c *roomCase)) {
 			t.Fatal(err)
 		}
 		c.deliver(record.Frame{Kind: record.FrameOpen, Socket: c.socket, Number: 1})
-		time.Sleep(time.Second) // a way that is found is kept for a moment
+		time.Sleep(time.Second) // wait out the reattach backoff
 		f(c)
 		c.relay.Close(t.Context())
 	})
@@ -100,8 +99,7 @@ func inRoom(t *testing.T, f func(c *roomCase)) {
 
 func (c *roomCase) deliver(f record.Frame) { c.host.gateway.Deliver(c.id.Object, f) }
 
-// A message that was lost comes again before those that were sent behind it,
-// however slow their sender is.
+// A lost message is resent before later ones, even if their sender is slow.
 func TestRoomSendsNothingAheadOfWhatComesAgain(t *testing.T) {
 	inRoom(t, func(c *roomCase) {
 		var mu sync.Mutex
@@ -122,7 +120,7 @@ func TestRoomSendsNothingAheadOfWhatComesAgain(t *testing.T) {
 			if a.Stale() {
 				return nil
 			}
-			if a.Number > last { // as the runtime: what is not above the last is a duplicate
+			if a.Number > last { // filter duplicates as the runtime does
 				last = a.Number
 				effect = append(effect, a.Number)
 			}
@@ -144,8 +142,7 @@ func TestRoomSendsNothingAheadOfWhatComesAgain(t *testing.T) {
 	})
 }
 
-// The runtime's own close of a socket may come while the room has no way. The
-// client hears of it all the same.
+// The client is closed even if the FrameClose arrives while the stream has no route.
 func TestRoomTellsTheClientOfASocketThatIsGone(t *testing.T) {
 	inRoom(t, func(c *roomCase) {
 		c.relay.moved(c.relay.local, c.id)
@@ -159,14 +156,13 @@ func TestRoomTellsTheClientOfASocketThatIsGone(t *testing.T) {
 	})
 }
 
-// Either both the room and the gateway's window forget a message, or neither does.
+// The stream and the gateway's window must release a message together.
 func TestRoomForgetsAMessageTogetherWithItsGateway(t *testing.T) {
 	inRoom(t, func(c *roomCase) {
 		c.host.take = func(record.Arrival) error { return nil }
 		c.relay.Message(c.id.Object, c.socket, 1, actor.Message{Kind: actor.Text})
 		r := c.relay.rooms.get(c.id)
-		// A large audience is being given a frame; meanwhile an acknowledgement comes, and
-		// the way goes. (A lock that is waited for blocks no bubble's clock.)
+		// An acknowledgement arrives and the route is lost during a long broadcast.
 		r.client.order.Lock()
 		var acked sync.WaitGroup
 		started := make(chan struct{})
@@ -186,7 +182,6 @@ func TestRoomForgetsAMessageTogetherWithItsGateway(t *testing.T) {
 	})
 }
 
-// A request for a socket whose answer breaks off leaves nothing behind.
 func TestRoomOfARequestThatBrokeOff(t *testing.T) {
 	inRoom(t, func(c *roomCase) {
 		target := record.Target{ID: actor.ID{9}}
@@ -212,8 +207,7 @@ func TestRoomOfARequestThatBrokeOff(t *testing.T) {
 	})
 }
 
-// The end of a socket may reach an owner that has just forgotten the stream, or never
-// knew the socket: it wants the room attached. A handshake that is under way goes on.
+// The close of an unknown socket triggers a reattach, which must not fail a pending handshake.
 func TestHandshakeOutlivesTheEndOfAnotherSocket(t *testing.T) {
 	for name, others := range map[string]bool{"the last one": false, "others are open": true} {
 		t.Run(name, func(t *testing.T) {
@@ -230,7 +224,7 @@ func TestHandshakeOutlivesTheEndOfAnotherSocket(t *testing.T) {
 					}
 					c.relay.local.closed(c.id, record.NewSocketID(2, 6), wire.Closing{})
 					w.WriteHeader(http.StatusSwitchingProtocols)
-					// As over a link, which is not the way of the answer.
+					// As on a link, the frame arrives separately from the response.
 					time.AfterFunc(time.Second, func() { c.deliver(record.Frame{Kind: record.FrameOpen, Socket: socket, Number: 3}) })
 					return nil
 				})

@@ -7,10 +7,10 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// roomSlots is how many parts a roomTable has, each with a lock of its own.
 const roomSlots = 32
 
-// roomTable finds rooms. A room is there as long as it has a seat.
+// streamTable holds the streams that have sockets. It is split into slots to reduce lock
+// contention.
 type roomTable struct {
 	slots [roomSlots]roomSlot
 }
@@ -18,7 +18,7 @@ type roomTable struct {
 type roomSlot struct {
 	mu    sync.Mutex // guards the following fields
 	rooms map[wire.StreamID]*room
-	empty chan struct{} // not nil: closed when the last room has gone
+	empty chan struct{} // if not nil, closed when the slot becomes empty
 }
 
 func (t *roomTable) slot(id wire.StreamID) *roomSlot { return &t.slots[id.Object[0]%roomSlots] }
@@ -30,8 +30,8 @@ func (t *roomTable) get(id wire.StreamID) *room {
 	return slot.rooms[id]
 }
 
-// with calls f with the room and its lock held, unless there is none and create
-// is nil. A room that has no seat afterwards is forgotten.
+// with calls f on the locked stream. If the stream does not exist, it calls create, or returns nil
+// if create is nil. A stream left without sockets is removed.
 func (t *roomTable) with(id wire.StreamID, create func(wire.StreamID) *room, f func(r *room)) *room {
 	slot := t.slot(id)
 	for {
@@ -64,7 +64,7 @@ func (t *roomTable) with(id wire.StreamID, create func(wire.StreamID) *room, f f
 	}
 }
 
-// within calls f with the room's lock held, unless the room is forgotten.
+// withLocked calls f with r locked, unless r has been removed.
 func (t *roomTable) within(r *room, f func()) {
 	t.with(r.id, nil, func(now *room) {
 		if now == r {
@@ -90,7 +90,6 @@ func (slot *roomSlot) forget(r *room) {
 	}
 }
 
-// all returns the rooms of this moment.
 func (t *roomTable) all() []*room {
 	var all []*room
 	for i := range t.slots {
@@ -104,7 +103,7 @@ func (t *roomTable) all() []*room {
 	return all
 }
 
-// drained waits until no room is left, or ctx has ended.
+// awaitEmpty waits until no stream is left or ctx is done.
 func (t *roomTable) drained(ctx context.Context) {
 	for i := range t.slots {
 		slot := &t.slots[i]

@@ -12,27 +12,26 @@ import (
 )
 
 const (
-	// attachWait bounds how long an owner may take to prove that it is the owner.
+	// attachWait limits the wait for FrameAttached.
 	attachWait = 5 * time.Second
-	// searchPause is the time between two attempts, at first; it doubles up to maxSearchPause.
+	// Exponential backoff between attempts.
 	searchPause    = 25 * time.Millisecond
 	maxSearchPause = time.Second
 )
 
-// question is which way was asked to attach a room. It is guarded by room.mu.
+// pendingAttach is an outstanding attach request. It is guarded by stream.mu.
 type question struct {
-	to     way           // nil: none, or it has answered
-	answer chan struct{} // closed when it has answered, or need not any more
+	to     way           // nil if there is none
+	answer chan struct{} // closed on reply or cancellation
 }
 
-// ask notes that a way is asked, in place of any other.
+// start replaces any outstanding request.
 func (q *question) ask(to way) (answer <-chan struct{}) {
 	q.answered()
 	q.to, q.answer = to, make(chan struct{})
 	return q.answer
 }
 
-// answered ends the wait for an answer.
 func (q *question) answered() {
 	if q.to != nil {
 		q.to = nil
@@ -40,15 +39,14 @@ func (q *question) answered() {
 	}
 }
 
-// search looks for the owner of a room's object, on a goroutine of its own.
+// ownerSearch is the goroutine that finds a stream's owner and attaches to it.
 type search struct {
 	room  *room
 	relay *Relay
 }
 
-// run asks the nodes that may be the owner to attach the room's sockets until one
-// proves that it is. When the relay's patience is over the clients are let go; the
-// search goes on, because the object has to hear of it.
+// run tries presumed owners until one attaches the stream. After OwnerTimeout it closes the sockets
+// but keeps searching, because the object must learn of the closes.
 func (s *search) run() {
 	patience := time.NewTimer(s.relay.cfg.Patience)
 	defer patience.Stop()
@@ -75,8 +73,8 @@ func (s *search) run() {
 	}
 }
 
-// calm keeps a way that is lost again as soon as it is found from being asked
-// without a pause. The pause grows while that goes on, as when a close cannot be told to an object whose start fails.
+// backOff delays the search while routes keep failing right after the attach, for example because
+// the object's constructor fails.
 func (s *search) calm() {
 	r := s.room
 	r.mu.Lock()
@@ -88,8 +86,8 @@ func (s *search) calm() {
 	sleep(s.relay.tasks.ctx, again)
 }
 
-// try asks one node, until another one is named as the owner: this one may stand
-// still. It returns true when the search is over.
+// try attaches to one node, and reports whether the search is done. It gives up early if the
+// resolver names another owner, since this one may be frozen.
 func (s *search) try(owner link.Owner, changed <-chan struct{}) bool {
 	r, tasks := s.room, s.relay.tasks
 	select {
@@ -106,7 +104,7 @@ func (s *search) try(owner link.Owner, changed <-chan struct{}) bool {
 	})
 	to, err := s.relay.wayTo(ctx, owner)
 	if err != nil {
-		s.relay.log.Debug("an owner of sockets cannot be reached", "object", r.id.Object.String(), "owner", owner.Node, "error", err)
+		s.relay.log.Debug("socket owner unreachable", "object", r.id.Object.String(), "owner", owner.Node, "error", err)
 		return false
 	}
 	answer, a := s.ask(to)
@@ -114,7 +112,7 @@ func (s *search) try(owner link.Owner, changed <-chan struct{}) bool {
 		return s.over()
 	}
 	s.attach(to, a)
-	if to.broken() { // it may have been told of that before it was asked
+	if to.broken() { // it may have broken before the request was registered
 		s.relay.rooms.within(r, func() { r.lostLocked(to) })
 	}
 	timer := time.NewTimer(attachWait)
@@ -133,7 +131,7 @@ func (s *search) try(owner link.Owner, changed <-chan struct{}) bool {
 	return tasks.ctx.Err() != nil || s.over()
 }
 
-// awaitOther returns when another node than this one is named as the owner, or when ctx ends.
+// awaitOther waits until the resolver names a different owner or ctx is done.
 func (s *search) awaitOther(ctx context.Context, owner link.Owner, changed <-chan struct{}) {
 	for now, ok := owner, true; !ok || now == owner; now, ok, changed = s.relay.resolver.Owner(s.room.id.Object) {
 		select {
@@ -144,8 +142,7 @@ func (s *search) awaitOther(ctx context.Context, owner link.Owner, changed <-cha
 	}
 }
 
-// ask notes that this way is asked to attach the room; there is nothing to wait
-// for if it is the room's way already.
+// prepare registers an attach request. The channel is nil if no attach is needed.
 func (s *search) ask(to way) (answer <-chan struct{}, a wire.Attach) {
 	r := s.room
 	s.relay.rooms.within(r, func() {
@@ -161,7 +158,7 @@ func (s *search) ask(to way) (answer <-chan struct{}, a wire.Attach) {
 	return answer, a
 }
 
-// attach asks a way to attach the room, if that is still to be asked.
+// attach sends the request, unless it has been canceled.
 func (s *search) attach(to way, a wire.Attach) {
 	r := s.room
 	r.mu.Lock()
@@ -177,8 +174,8 @@ func (s *search) attach(to way, a wire.Attach) {
 	r.pump()
 }
 
-// over reports whether the search is over: there is a way, which is not known to be
-// wrong, or nothing to look for.
+// finished reports whether the stream has a plausible route or needs none, and if so ends the
+// search.
 func (s *search) over() (over bool) {
 	r := s.room
 	owner, ok, _ := s.relay.resolver.Owner(r.id.Object)
@@ -192,7 +189,7 @@ func (s *search) over() (over bool) {
 	return over
 }
 
-// giveUp ends the room's sockets, unless there is a way, which is as good as any.
+// giveUp closes the connected sockets if the stream still has no route.
 func (s *search) giveUp() {
 	const code, reason = websocket.CloseTryAgainLater, "the object has no owner"
 	r := s.room
@@ -212,7 +209,7 @@ func (s *search) giveUp() {
 	r.client.close(ended, reason)
 }
 
-// wayTo returns the way to a node, which it makes if need be.
+// routeTo returns the route to a node, and dials it if necessary.
 func (rl *Relay) wayTo(ctx context.Context, owner link.Owner) (way, error) {
 	if owner.Local {
 		return rl.local, nil

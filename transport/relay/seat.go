@@ -8,35 +8,32 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// seat is a socket of a room, from the request that asks for it until its object
-// knows of its end.
+// socketState tracks a socket from its handshake until the object has recorded its close.
 type seat struct {
 	id      actor.SocketID
-	opening *opening      // not nil: the object has not accepted it yet
-	gone    bool          // its gateway knows that it has ended
-	unacked []pending     // messages that the object has not acknowledged
-	bytes   int           // of unacked
-	sent    int           // of unacked, on the way that the room has now
-	closing *wire.Closing // the client's side is gone, which the object does not know yet
-	told    bool          // closing is on its way
+	opening *opening // nil once the object has accepted it
+	gone    bool     // closed at the gateway
+	unacked []pending
+	bytes   int           // total size of unacked
+	sent    int           // how many of unacked were sent on the current route
+	closing *wire.Closing // a close that the object has not confirmed
+	told    bool
 
-	session   bool          // the client may come back by another connection
-	confirmed uint64        // number of the last kept frame that it has got for certain
-	missed    uint64        // number of the last frame that it got because it had missed it, or of its FrameOpen
-	left      *wire.Closing // its connection is gone, and the object hears so if it does not come back in time
+	session   bool          // the client has a session key
+	confirmed uint64        // last retained frame that the client confirmed
+	missed    uint64        // number of FrameOpen or of the last replayed frame
+	left      *wire.Closing // the close to report unless the client resumes
 
-	// account has the messages of a socket that nobody else answers for: its client
-	// has gone, or is an object. nil: the gateway's socket has them.
+	// account counts unacked if the client is disconnected or is an object. Otherwise it is nil,
+	// and the gateway counts the messages.
 	account *membudget.Account
 }
 
-// pending is a message that may have to be sent again.
 type pending struct {
 	number  uint64
 	message actor.Message
 }
 
-// add takes in the next message.
 func (s *seat) add(p pending) {
 	size := len(p.message.Data)
 	s.unacked = append(s.unacked, p)
@@ -46,8 +43,8 @@ func (s *seat) add(p pending) {
 	}
 }
 
-// acknowledge lets go the messages up to number: those of one socket take effect in
-// order. It returns the bytes of those that are on the way that the room has now.
+// acknowledge drops the messages up to number. It returns the size of those that were sent on the
+// current route.
 func (s *seat) acknowledge(number uint64) (arrived int) {
 	n, freed := 0, 0
 	for n < len(s.unacked) && s.unacked[n].number <= number {
@@ -72,8 +69,7 @@ func (s *seat) acknowledge(number uint64) (arrived int) {
 	return arrived
 }
 
-// forget lets go all messages, and returns the bytes of those that are on the way that the
-// room has now.
+// dropAll is acknowledge for all messages.
 func (s *seat) forget() (arrived int) {
 	if len(s.unacked) == 0 {
 		return 0
@@ -81,7 +77,7 @@ func (s *seat) forget() (arrived int) {
 	return s.acknowledge(s.unacked[len(s.unacked)-1].number)
 }
 
-// answer makes the seat answer for the messages of its socket; forgo has to let them go.
+// openAccount starts counting unacked against the memory budget.
 func (s *seat) answer(l *membudget.Ledger, forgo func()) {
 	if s.account == nil {
 		s.account = l.Open(membudget.Messages, netip.Addr{}, forgo)
@@ -89,7 +85,6 @@ func (s *seat) answer(l *membudget.Ledger, forgo func()) {
 	}
 }
 
-// end notes that the client's side has ended, which the object has to hear.
 func (s *seat) end(c *wire.Closing) {
 	s.closing = c
 	s.told = false
@@ -97,11 +92,11 @@ func (s *seat) end(c *wire.Closing) {
 	s.opening = nil
 }
 
-// confirms reports whether the client has a session, and so has to confirm what it got.
+// confirms reports whether acknowledgements must wait for this client's confirmation.
 func (s *seat) confirms() bool { return s.session && s.opening == nil && s.closing == nil }
 
-// catchesUp reports whether a kept frame is one that the client missed while it was away.
-// They follow its FrameOpen number by number, because one batch has them all.
+// advanceReplay reports whether a frame belongs to the socket's replay. Replayed frames share a
+// batch with FrameOpen, so their numbers follow it consecutively.
 func (s *seat) catchesUp(number uint64) bool {
 	if !s.session || number != s.missed+1 {
 		return false

@@ -2,10 +2,10 @@ package relay
 
 import "github.com/holdfast-dev/holdfast/actor"
 
-// seats are the sockets of a room. They are guarded by room.mu.
+// socketSet holds a stream's sockets. It is guarded by stream.mu.
 type seats map[actor.SocketID]*seat
 
-// accepted returns those that the object has accepted, or may have: they need an owner.
+// accepted returns the sockets that the object has or may have accepted.
 func (all seats) accepted() (ids []actor.SocketID) {
 	for id, s := range all {
 		if s.opening == nil {
@@ -15,7 +15,7 @@ func (all seats) accepted() (ids []actor.SocketID) {
 	return ids
 }
 
-// needOwner reports whether there is such a socket.
+// needOwner reports whether any socket is past its handshake.
 func (all seats) needOwner() bool {
 	for _, s := range all {
 		if s.opening == nil {
@@ -25,7 +25,7 @@ func (all seats) needOwner() bool {
 	return false
 }
 
-// talking returns those whose clients can still say and hear something.
+// connected returns the sockets that are open at the gateway.
 func (all seats) talking() (ids []actor.SocketID) {
 	for id, s := range all {
 		if s.opening == nil && !s.gone {
@@ -35,8 +35,8 @@ func (all seats) talking() (ids []actor.SocketID) {
 	return ids
 }
 
-// confirmed returns the number of the last kept frame that all clients with sessions have
-// got for certain, at most that one; false if there is no such client.
+// confirmed returns the last frame, up to limit, that all clients with sessions have confirmed, and
+// whether there are any such clients.
 func (all seats) confirmed(most uint64) (number uint64, some bool) {
 	for _, s := range all {
 		if s.confirms() {
@@ -47,7 +47,7 @@ func (all seats) confirmed(most uint64) (number uint64, some bool) {
 	return most, some
 }
 
-// behind returns the sockets of those clients with sessions that have not got that frame.
+// behind returns the sockets with sessions that have not confirmed the given frame.
 func (all seats) behind(number uint64) (late []*seat) {
 	for _, s := range all {
 		if s.confirms() && s.confirmed < number {

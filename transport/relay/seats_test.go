@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// Only clients with sessions that are there, or may come back, have to confirm what they got.
+// Only connected or detached sessions have to confirm frames.
 func TestSeats(t *testing.T) {
 	all := seats{}
 	for i, s := range []*seat{

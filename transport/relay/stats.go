@@ -1,18 +1,17 @@
 package relay
 
-// Stats is a snapshot of a node's sockets and their ways to owners. Its parts
-// are of slightly different moments.
+// Stats describes a relay's current state. The fields are not read atomically.
 type Stats struct {
-	Rooms         int // objects whose sockets this node holds
-	ParkedSockets int // sockets of clients that have no way to an owner now
-	OwnerLinks    int // socket links to owners on other nodes
-	GatewayLinks  int // socket links of gateways on other nodes
-	QueuedBytes   int // that wait at this node's ends of all links
-	UnderWayBytes int // of messages that objects on other nodes have not acknowledged
-	Streams       int // of gateways anywhere that have sockets at this node's objects
+	Rooms         int // from local gateways
+	ParkedSockets int // connected sockets without a route
+	OwnerLinks    int // links to owners on other nodes
+	GatewayLinks  int // links from gateways on other nodes
+	QueuedBytes   int // in the send queues of all links
+	UnderWayBytes int // messages that remote objects have not acknowledged
+	Streams       int // to local objects
 }
 
-// Stats goes through all rooms, so ask seldom.
+// Stats returns the current statistics. Its cost is linear in the number of streams.
 func (rl *Relay) Stats() (s Stats) {
 	for _, r := range rl.rooms.all() {
 		s.Rooms++

@@ -6,48 +6,41 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// streams is what an intake knows of the sockets that gateways have at objects of this node,
-// and which of their messages count. It is guarded by intake.mu.
+// epochTable keeps messages in order after a loss. It is guarded by receiver.mu.
 //
-// After a message or the end of a socket that was not taken or was lost with its
-// activation, nothing later of its stream takes effect until the gateway attaches the
-// object again and sends both. What comes before that is dropped; what is under way
-// is known by the epoch of the stream in which it came.
+// When a message or close is lost, its stream is interrupted: nothing later takes effect until the
+// gateway reattaches and resends. Each message carries the epoch in which it arrived, so queued
+// messages from an earlier epoch are recognized as stale.
 type streams struct {
-	of     map[wire.StreamID]*stream // that have a socket, under this ownership of their object
-	newest uint64                    // of all numbers of epochs
+	of     map[wire.StreamID]*stream // streams with a socket, under the current ownership
+	newest uint64                    // highest epoch number assigned
 }
 
-// stream is what is known of the sockets that a gateway has at an object. It is
-// there from the first FrameOpen or attachment to the end of the last socket, or of the
-// ownership.
+// inboundStream is the owner's side of a stream. It lasts from the first FrameOpen or attach until
+// the last socket closes or the ownership ends.
 type stream struct {
 	epoch   epoch
 	sockets map[actor.SocketID]hearing
 }
 
-// hearing reports whether the messages of an open socket count.
 type hearing struct {
-	deaf    bool   // the runtime is closing it
-	younger uint64 // it was opened in the interrupted epoch of that number
+	deaf    bool   // the runtime is closing it; its messages are stale
+	younger uint64 // the interrupted epoch in which it was opened, if any
 }
 
-// epoch is the time of a stream between two interruptions or attachments. No two have
-// the same number.
+// epoch is a period between interruptions or attaches. Its number is unique.
 //
-// A stream that begins without an attachment is interrupted, too: the gateway may have
-// sent something under an ownership before this one, and does not know yet that what
-// came before it is lost.
+// A stream that starts without an attach is interrupted, because the gateway may not know yet that
+// a previous owner lost its messages.
 type epoch struct {
 	number      uint64
-	interrupted bool // nothing is taken until the stream is attached, but from younger sockets
-	told        bool // the gateway knows that it has to attach
+	interrupted bool // only sockets opened in this epoch may deliver messages
+	told        bool // the gateway was told to reattach
 }
 
 func newStreams() streams { return streams{of: make(map[wire.StreamID]*stream)} }
 
-// epoch returns the present epoch of a stream. One that is not known has ended,
-// here or for good: what still comes of it is to come again.
+// epoch returns a stream's current epoch. An unknown stream is interrupted.
 func (all *streams) epoch(id wire.StreamID) epoch {
 	if s := all.of[id]; s != nil {
 		return s.epoch
@@ -62,7 +55,6 @@ func (all *streams) hearing(id wire.StreamID, socket actor.SocketID) (now hearin
 	return now, open
 }
 
-// begun returns a stream that has a socket now.
 func (all *streams) begun(id wire.StreamID) *stream {
 	s := all.of[id]
 	if s == nil {
@@ -73,7 +65,7 @@ func (all *streams) begun(id wire.StreamID) *stream {
 	return s
 }
 
-// passed notes what a frame on its way to the gateway says of sockets.
+// observe updates the set of sockets from an outgoing frame.
 func (all *streams) passed(id wire.StreamID, f record.Frame) {
 	switch f.Kind {
 	case record.FrameOpen:
@@ -83,16 +75,15 @@ func (all *streams) passed(id wire.StreamID, f record.Frame) {
 	case record.FrameAttached:
 		all.ended(id, f.Except...)
 	case record.FrameClose:
-		if f.Number > 0 { // else the gateway still tells the object
+		if f.Number > 0 { // otherwise the gateway will still report the close
 			all.ended(id, f.Socket)
 		}
 	case record.FrameMessage, record.FrameAutoReply, record.FrameAck:
 	}
 }
 
-// opened notes that a socket was opened. If its stream is interrupted, nothing of
-// the socket was lost: it need not wait for an attachment, and its gateway, which
-// may have had no other socket since, has no reason to attach.
+// opened adds a socket. A new socket has lost nothing, so it need not wait for an attach. Its
+// gateway may have no reason to send one.
 func (all *streams) opened(id wire.StreamID, socket actor.SocketID) {
 	s, now := all.begun(id), hearing{}
 	if s.epoch.interrupted {
@@ -114,7 +105,7 @@ func (all *streams) ended(id wire.StreamID, sockets ...actor.SocketID) {
 	}
 }
 
-// disowned forgets the streams of objects that have another owner now, and returns them.
+// disowned removes and returns the streams of objects that this node no longer owns.
 func (all *streams) disowned(gateway uint64, of func(actor.ID) bool) (ended []wire.StreamID) {
 	for id := range all.of {
 		if id.Gateway == gateway && of(id.Object) {
@@ -125,8 +116,7 @@ func (all *streams) disowned(gateway uint64, of func(actor.ID) bool) (ended []wi
 	return ended
 }
 
-// attached begins an epoch in which everything counts: the gateway sends again
-// whatever it sent of those sockets before.
+// attached starts an uninterrupted epoch, in which the gateway resends its messages.
 func (all *streams) attached(id wire.StreamID, sockets []actor.SocketID) {
 	s := all.begun(id)
 	all.newest++
@@ -136,7 +126,7 @@ func (all *streams) attached(id wire.StreamID, sockets []actor.SocketID) {
 	}
 }
 
-// interrupt has a stream attached again, unless that has happened since a came.
+// interrupt starts an interrupted epoch. It reports false if the epoch has changed since a arrived.
 func (all *streams) interrupt(a arrival) bool {
 	s := all.of[a.id]
 	if s == nil || s.epoch != a.epoch {
@@ -147,8 +137,7 @@ func (all *streams) interrupt(a arrival) bool {
 	return true
 }
 
-// deafen has nothing more of an open socket take effect: not even what waits in the
-// object's mailbox when the client's side has ended.
+// mute makes all of a socket's messages stale, including those in the mailbox.
 func (all *streams) deafen(id wire.StreamID, socket actor.SocketID) {
 	if now, open := all.hearing(id, socket); open {
 		now.deaf = true
@@ -156,7 +145,7 @@ func (all *streams) deafen(id wire.StreamID, socket actor.SocketID) {
 	}
 }
 
-// awaited reports whether what has come is to come again, behind what was lost.
+// needsResend reports whether a must be dropped because an earlier message may be missing.
 func (all *streams) awaited(a arrival) bool {
 	if !a.epoch.interrupted {
 		return false
@@ -165,10 +154,10 @@ func (all *streams) awaited(a arrival) bool {
 	return a.epoch.number == 0 || now.younger != a.epoch.number
 }
 
-// current reports whether the stream has been neither interrupted nor attached since a came.
+// current reports whether a arrived in the current epoch.
 func (all *streams) current(a arrival) bool { return all.epoch(a.id) == a.epoch }
 
-// stale reports whether a message must not take effect any more.
+// stale reports whether a must not take effect.
 func (all *streams) stale(a arrival) bool {
 	now, _ := all.hearing(a.id, a.socket)
 	return now.deaf || !all.current(a)

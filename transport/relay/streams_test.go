@@ -8,8 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-// After a loss nothing of a stream counts until its gateway has attached it, but what is said
-// on sockets that were opened since.
+// After a loss, only new sockets may deliver messages until the gateway reattaches.
 func TestStreamsAfterALoss(t *testing.T) {
 	all := newStreams()
 	id := wire.StreamID{Gateway: 2, Object: actor.ID{1}}
@@ -57,7 +56,7 @@ func TestStreamsEnd(t *testing.T) {
 		"the object did not know it": {Kind: record.FrameAttached, Except: []actor.SocketID{socket}},
 	} {
 		all.passed(id, record.Frame{Kind: record.FrameOpen, Socket: socket})
-		all.passed(id, record.Frame{Kind: record.FrameClose, Socket: socket}) // the runtime's, of which the object hears later
+		all.passed(id, record.Frame{Kind: record.FrameClose, Socket: socket}) // an unnumbered close keeps the socket
 		if len(all.of) != 1 {
 			t.Errorf("%s: %d streams are known before, want 1", name, len(all.of))
 		}

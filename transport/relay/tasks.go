@@ -5,13 +5,12 @@ import (
 	"sync"
 )
 
-// tasks are the goroutines of a relay, which end with it. Its lock is a leaf, so that a
-// task can be begun under any other.
+// taskGroup owns the relay's goroutines. Tasks may be started under any other lock.
 type tasks struct {
-	ctx    context.Context // ends with stop
+	ctx    context.Context // canceled by stop
 	cancel context.CancelFunc
 
-	mu      sync.Mutex // guards stopped, and the begin of tasks against wait
+	mu      sync.Mutex // guards stopped, and orders running.Add before Wait
 	stopped bool
 	running sync.WaitGroup
 }
@@ -21,7 +20,7 @@ func newTasks() *tasks {
 	return &tasks{ctx: ctx, cancel: cancel}
 }
 
-// spawn runs f on a goroutine that wait waits for; false after stop.
+// spawn runs f in a new goroutine. It reports false after stop.
 func (t *tasks) spawn(f func()) bool {
 	if !t.enter() {
 		return false
@@ -33,7 +32,7 @@ func (t *tasks) spawn(f func()) bool {
 	return true
 }
 
-// enter makes the caller's goroutine a task until leave; false after stop.
+// add registers the calling goroutine until done. It reports false after stop.
 func (t *tasks) enter() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -46,10 +45,10 @@ func (t *tasks) enter() bool {
 
 func (t *tasks) leave() { t.running.Done() }
 
-// also runs f on a goroutine of its own, also after stop. The caller is a task.
+// spawnChild runs f in a new goroutine, even after stop. The caller must be a task.
 func (t *tasks) also(f func()) { t.running.Go(f) }
 
-// stop ends the context of all tasks, and lets none begin.
+// stop cancels ctx and rejects new tasks.
 func (t *tasks) stop() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -57,5 +56,5 @@ func (t *tasks) stop() {
 	t.cancel()
 }
 
-// wait returns when no task runs any more. It is called after stop.
+// wait blocks until all tasks have exited. It must be called after stop.
 func (t *tasks) wait() { t.running.Wait() }

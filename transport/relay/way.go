@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-// way leads to the owner of objects. Its methods do not block, and are called
-// without a lock, but for lend and repay; what becomes of what they take is told by
-// deliver, moved and lost.
+// ownerRoute is a connection to a presumed owner: the local runtime or a socket link. Its methods
+// do not block, and those that send must be called without locks. Results arrive through
+// Relay.deliver, moved and lost.
 type way interface { //nolint:interfacebloat // what a gateway and an owner say to each other, here and over a link
 	attach(id wire.StreamID, a wire.Attach)
 	message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message)
@@ -18,13 +18,12 @@ type way interface { //nolint:interfacebloat // what a gateway and an owner say 
 	broken() bool
 	leadsTo(owner link.Owner) bool
 
-	// lend reports whether a message of that size may be sent now, besides what its room
-	// has under way; repay takes back what is not under way any more. See credit.
+	// See flowControl.
 	lend(who borrower, size, underWay int) bool
 	repay(size int)
 }
 
-// localOwner is the way to objects of this node.
+// localRoute is the route to local objects.
 type localOwner struct {
 	relay  *Relay
 	intake *intake
@@ -54,7 +53,7 @@ func (o *localOwner) broken() bool { return false }
 
 func (o *localOwner) leadsTo(owner link.Owner) bool { return owner.Local }
 
-// lend lets everything pass: what waits for this node's objects is where it was before.
+// acquire always succeeds, because local delivery does not copy messages.
 func (o *localOwner) lend(borrower, int, int) bool { return true }
 
 func (o *localOwner) repay(int) {}

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// ClientAddress returns the address by which a client is counted, see actor.ClientOf.
+// ClientAddress returns the key for per-client limits: the IPv4 address or the IPv6 /64 prefix.
 func ClientAddress(ip netip.Addr) netip.Addr {
 	ip = ip.Unmap().WithZone("")
 	if !ip.Is6() {
 		return ip
 	}
 	const network = 64
-	prefix, _ := ip.Prefix(network) // a valid length
+	prefix, _ := ip.Prefix(network) // cannot fail
 	return prefix.Addr()
 }
 
@@ -26,8 +26,7 @@ func AddressOf(a net.Addr) netip.Addr {
 	return ParseAddress(a.String())
 }
 
-// ParseAddress reads an address as it stands in headers and in Request.RemoteAddr,
-// with a port or without.
+// ParseAddress parses an IP address with an optional port. It returns the zero value on failure.
 func ParseAddress(text string) netip.Addr {
 	text = strings.TrimSpace(text)
 	if both, err := netip.ParseAddrPort(text); err == nil {
@@ -40,7 +39,7 @@ func ParseAddress(text string) netip.Addr {
 	return ip.Unmap()
 }
 
-// PeerOf returns the address of a connection's other end, "" if it has none.
+// RemoteAddr returns the connection's remote address, or "".
 func PeerOf(conn net.Conn) string {
 	if a := conn.RemoteAddr(); a != nil {
 		return a.String()

@@ -7,8 +7,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// Default fills in a bound of a configuration that is not set, and refuses one that
-// makes no sense.
+// Default sets a zero limit to def, and rejects a negative one.
 func Default[T int | int64 | time.Duration](v *T, def T, name string) error {
 	if *v == 0 {
 		*v = def
@@ -19,7 +18,7 @@ func Default[T int | int64 | time.Duration](v *T, def T, name string) error {
 	return nil
 }
 
-// OwnLedger makes a ledger where a configuration has none.
+// DefaultBudget creates a memory budget if *l is nil.
 func OwnLedger(l **membudget.Ledger) {
 	if *l == nil {
 		*l = membudget.New(membudget.DefaultLimit)

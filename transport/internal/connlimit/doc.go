@@ -1,7 +1,4 @@
-// Package connlimit keeps those who prove nothing from costing a node too much. It counts by
-// address: how many of something an address may have while it is scarce ([Shares]), which
-// connection goes when too many have said nothing yet ([Strangers]), and how many lines
-// of the log refusals get ([Refusals]).
-//
-// The servers for clients, operators and other nodes use it.
+// Package connlimit limits the resources that unauthenticated clients can use, by IP address.
+// [Quota] shares a fixed number of slots fairly, [PendingConns] limits connections that have not
+// authenticated, and [RejectionLog] rate-limits log lines.
 package connlimit

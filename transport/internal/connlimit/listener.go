@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// IsLocalHost reports whether the host of a Host header is this machine.
+// IsLocalHost reports whether a Host header names localhost or a loopback address.
 func IsLocalHost(hostPort string) bool {
 	host := hostPort
 	if h, _, err := net.SplitHostPort(hostPort); err == nil {
@@ -21,16 +21,14 @@ func IsLocalHost(hostPort string) bool {
 	return err == nil && ip.IsLoopback()
 }
 
-// listenerKey is of the address that a request's connection was accepted on.
 type listenerKey struct{}
 
-// WithListener returns the context of requests that are accepted on that address.
+// WithListener stores the listener's address in ctx.
 func WithListener(ctx context.Context, address net.Addr) context.Context {
 	return context.WithValue(ctx, listenerKey{}, address)
 }
 
-// ListenerOf returns the address that a request's connection was accepted on. A server
-// that is not ours, and has ours as a handler, tells the connection's own end.
+// ListenerOf returns the address stored by WithListener, or else the connection's local address.
 func ListenerOf(ctx context.Context) net.Addr {
 	if address, ok := ctx.Value(listenerKey{}).(net.Addr); ok {
 		return address

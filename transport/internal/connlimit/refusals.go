@@ -11,39 +11,34 @@ import (
 )
 
 const (
-	// refusalPause is the time between two lines about one address.
+	// logInterval is the minimum time between log lines for one address.
 	refusalPause = time.Minute
-	// maxRefused bounds the addresses that are told apart; the rest share lines.
+	// maxTracked limits the tracked addresses. All others share one entry.
 	maxRefused = 1024
-	// refusalRate is how often an address may be refused in a second, and refusalBurst
-	// how often at once, before Often says so.
+	// An address is throttled above rejectionRate rejections per second, after a burst.
 	refusalRate  = 10
 	refusalBurst = 50
 )
 
-// Refusals writes down what strangers were refused for. They can come as often as
-// they like, so each address gets one line a minute, which says how many more there
-// were since the last. All are counted.
+// RejectionLog counts rejections and logs at most one per address per minute, with the number of
+// suppressed lines.
 type Refusals struct {
-	// Fixed after NewRefusals.
 	log     *slog.Logger
 	level   slog.Level
 	message string
-	count   func() // is called for each refusal
+	count   func()
 
 	mu        sync.Mutex // guards addresses
 	addresses map[netip.Addr]*refused
 }
 
-// refused is what is known of an address.
 type refused struct {
 	told time.Time
-	more int // since then
+	more int
 	rate *rate.Limiter
 }
 
-// NewRefusals makes one that logs message at that level. count is called for each refusal;
-// nil: it is not counted.
+// NewRejectionLog returns a log for one message. count, if not nil, is called for every rejection.
 func NewRefusals(log *slog.Logger, level slog.Level, message string, count func()) *Refusals {
 	if count == nil {
 		count = func() {}
@@ -51,8 +46,8 @@ func NewRefusals(log *slog.Logger, level slog.Level, message string, count func(
 	return &Refusals{log: log, level: level, message: message, count: count, addresses: make(map[netip.Addr]*refused)}
 }
 
-// Note counts a refusal, and logs it with args if it is time for a line about that
-// peer, which is an address with its port.
+// Record counts a rejection of peer (host:port), and logs it with args unless the line is
+// suppressed.
 func (r *Refusals) Note(peer string, args ...any) {
 	r.count()
 	more, due := r.due(ClientAddress(ParseAddress(peer)), time.Now())
@@ -66,7 +61,7 @@ func (r *Refusals) Note(peer string, args ...any) {
 	r.log.Log(context.Background(), r.level, r.message, append(line, args...)...) //nolint:sloglint // it is a constant where it is made
 }
 
-// Often reports whether an address has been refused more often than it may.
+// Throttled reports whether peer has exceeded the rejection rate.
 func (r *Refusals) Often(peer string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,7 +72,7 @@ func (r *Refusals) Often(peer string) bool {
 	return ok && of.rate.Tokens() < 1
 }
 
-// due reports whether a line is due, and how many Refusals had none since the last.
+// due reports whether to log now, and how many lines were suppressed.
 func (r *Refusals) due(address netip.Addr, now time.Time) (more int, due bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -106,7 +101,7 @@ func (r *Refusals) due(address netip.Addr, now time.Time) (more int, due bool) {
 	return more, true
 }
 
-// forgetLocked makes room: an address that was quiet for a while begins again.
+// forgetLocked removes inactive addresses.
 func (r *Refusals) forgetLocked(now time.Time) {
 	for address, of := range r.addresses {
 		if now.Sub(of.told) >= 2*refusalPause {

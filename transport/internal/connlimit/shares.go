@@ -8,35 +8,30 @@ import (
 )
 
 const (
-	// scarcePercent is the part of a bound from which on places are scarce.
+	// Per-address limits apply once scarcePercent of the slots are in use.
 	scarcePercent = 80
 	percent       = 100
-	// fairShare is the part of a bound, one of so many, that one address may have
-	// while places are scarce, and leastShare what it may have in any case.
+	// An address may then hold 1/fairShare of the slots, but at least minShare.
 	fairShare  = 16
 	leastShare = 64
 )
 
-// Shares bounds how many of something there may be at a time, and keeps one address
-// from having them all. As long as there is room no address is counted, so that
-// one that stands for many, a router of an office or a proxy, does not notice.
-// When four fifths are taken, an address that has more than a sixteenth gets no more.
-// No address loses a place that it has.
+// Quota is a semaphore that one IP address cannot exhaust. The per-address limit applies only when
+// slots are scarce, so that clients behind a NAT are normally unaffected. Slots are never revoked.
 type Shares struct {
-	bound int // fixed
+	bound int
 
 	mu    sync.Mutex // guards the following fields
 	taken int
-	by    map[netip.Addr]int // those that have a place; none with 0
+	by    map[netip.Addr]int // has no zero entries
 }
 
-// NewShares makes so many places.
+// NewQuota returns a quota with limit slots.
 func NewShares(bound int) *Shares {
 	return &Shares{bound: bound, by: make(map[netip.Addr]int)}
 }
 
-// Take takes a place for an address, or returns why there is none. The zero address
-// is that of clients of which no more is known: it has no share.
+// Acquire reserves a slot without blocking. The zero address is exempt from the per-address limit.
 func (s *Shares) Take(from netip.Addr) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -53,7 +48,7 @@ func (s *Shares) Take(from netip.Addr) error {
 	return nil
 }
 
-// Give returns a place.
+// Release frees a slot.
 func (s *Shares) Give(from netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 )
 
 func TestNoAddressHasAllPlaces(t *testing.T) {
-	const bound = 1600 // 1,280 until places are scarce, 100 for each then
+	const bound = 1600 // scarce from 1,280 slots, then 100 per address
 	s := NewShares(bound)
 	fill := func(address string, want int) {
 		t.Helper()
@@ -29,7 +29,7 @@ func TestNoAddressHasAllPlaces(t *testing.T) {
 	if err := s.Take(netip.MustParseAddr("192.0.2.1")); !errors.Is(err, problem.ErrGreedy) {
 		t.Errorf("one more for the first = %v, want problem.ErrGreedy", err)
 	}
-	for s.Take(netip.Addr{}) == nil { // has no share
+	for s.Take(netip.Addr{}) == nil { // exempt from the per-address limit
 	}
 	if err := s.Take(netip.MustParseAddr("192.0.2.4")); !errors.Is(err, problem.ErrBusy) {
 		t.Errorf("one beyond the bound = %v, want problem.ErrBusy", err)

@@ -8,20 +8,16 @@ import (
 	"sync"
 )
 
-// maxKnown bounds the addresses that are remembered.
 const maxKnown = 1024
 
-// ErrCrowded ends a connection that was the oldest when another came.
-var ErrCrowded = errors.New("transport: too many connections that prove nothing: the oldest went")
+// ErrEvicted means that a pending connection was closed to make room for a newer one.
+var ErrCrowded = errors.New("transport: too many unauthenticated connections; closed the oldest")
 
-// Strangers are the accepted connections whose peers have proved nothing yet.
+// PendingConns limits connections that have not authenticated yet.
 //
-// There is always room for one more: at a bound the oldest goes, so a stranger that holds
-// connections open and says nothing keeps nobody outside. An address that has never
-// proved anything has only a few places. Addresses that have, because a peer is or
-// was there, have places of their own that others cannot take.
+// At a limit it closes the oldest connection, so an attacker cannot lock others out by holding
+// connections open. Addresses of known peers have a separate pool, without a per-address limit.
 type Strangers struct {
-	// Fixed after NewStrangers.
 	places, perAddress int
 	known              *Known
 
@@ -30,22 +26,20 @@ type Strangers struct {
 	closed  bool
 }
 
-// Stranger is one of them, until Release.
+// PendingConn is an entry in PendingConns.
 type Stranger struct {
 	Conn    net.Conn
 	address netip.Addr
 	known   bool
-	dropped bool // it had to go for another; guarded by Strangers.mu
+	dropped bool // guarded by PendingConns.mu
 }
 
-// NewStrangers makes room for so many connections, and so many of each address that is
-// not known.
+// NewPendingConns returns a set with limit connections per pool and perAddress per unknown address.
 func NewStrangers(places, perAddress int, known *Known) *Strangers {
 	return &Strangers{places: places, perAddress: perAddress, known: known}
 }
 
-// Admit takes a connection in, and closes the one that has to go for it. After
-// Close it takes none.
+// Admit adds a connection, evicting another if necessary. It reports false after Close.
 func (s *Strangers) Admit(conn net.Conn) (next *Stranger, ok bool) {
 	next = &Stranger{Conn: conn, address: ClientAddress(ParseAddress(PeerOf(conn)))}
 	next.known = s.known.has(next.address)
@@ -67,7 +61,7 @@ func (s *Strangers) Admit(conn net.Conn) (next *Stranger, ok bool) {
 	return next, true
 }
 
-// surplusLocked returns the connection that has to go so that next has a place, or nil.
+// victimLocked returns the connection to evict in favor of next, or nil.
 func (s *Strangers) surplusLocked(next *Stranger) *Stranger {
 	var alike, neighbours []*Stranger
 	for _, w := range s.waiting {
@@ -94,9 +88,8 @@ func (s *Strangers) removeLocked(w *Stranger) {
 	}
 }
 
-// Release returns the place: the connection is closed, or its peer has proved
-// what it is, which is remembered. It reports whether the connection had been
-// dropped for another one.
+// Release removes a connection and reports whether it had been evicted. If it authenticated, its
+// address becomes a known peer.
 func (s *Strangers) Release(w *Stranger, proved bool) (dropped bool) {
 	if proved {
 		s.known.Add(w.address)
@@ -107,7 +100,7 @@ func (s *Strangers) Release(w *Stranger, proved bool) (dropped bool) {
 	return w.dropped
 }
 
-// Close closes those that still wait, and takes no more.
+// Close closes all pending connections and rejects new ones.
 func (s *Strangers) Close() {
 	s.mu.Lock()
 	waiting := s.waiting
@@ -118,15 +111,15 @@ func (s *Strangers) Close() {
 	}
 }
 
-// Known are the addresses from which, or at which, a peer has proved what it is.
+// KnownPeers is an LRU set of addresses that have authenticated.
 type Known struct {
 	mu        sync.Mutex   // guards addresses
-	addresses []netip.Addr // the one that proved it last is last
+	addresses []netip.Addr // most recent last
 }
 
 func (a *Known) has(address netip.Addr) bool {
 	if !address.IsValid() {
-		return true // a network of this process
+		return true // an in-process network
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -6,7 +6,6 @@ import (
 	"testing"
 )
 
-// caller is a connection from an address, open until somebody closes it.
 type caller struct {
 	net.Conn
 	address net.Addr
@@ -45,16 +44,16 @@ func TestStrangersMakeRoom(t *testing.T) {
 	}
 	for _, step := range []struct {
 		ip   string
-		gone string // the calls that are closed by then
+		gone string // connections closed so far
 	}{
-		{"10.0.0.1", ""}, // has proved itself
+		{"10.0.0.1", ""}, // a known peer
 		{"10.9.0.1", ""},
 		{"10.9.0.1", ""},
-		{"10.9.0.1", "1 "}, // an address has two places
+		{"10.9.0.1", "1 "}, // two per address
 		{"10.9.0.2", "1 "},
 		{"10.9.0.3", "1 "},
-		{"10.9.0.4", "1 2 "}, // strangers have four
-		{"10.0.0.1", "1 2 "}, // those who are known have their own
+		{"10.9.0.4", "1 2 "}, // four for all unknown addresses
+		{"10.0.0.1", "1 2 "}, // known peers have their own pool
 		{"10.0.0.1", "1 2 "},
 		{"10.0.0.1", "1 2 "},
 		{"10.0.0.1", "0 1 2 "},

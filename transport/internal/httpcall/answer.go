@@ -6,25 +6,23 @@ import (
 	"time"
 )
 
-var errHandedOver = errors.New("transport: the connection has become a WebSocket")
+var errHandedOver = errors.New("transport: connection was upgraded to a WebSocket")
 
-// Answer is the ResponseWriter that the runtime writes to. It remembers the status, and
-// keeps a 101 to itself: the handshake of a WebSocket is written when the runtime has
-// returned, or goes another way.
+// Response is the ResponseWriter passed to the runtime. It records the status and intercepts 101,
+// because the WebSocket handshake is written later.
 type Answer struct {
 	http.ResponseWriter
 
-	// Fixed before the first use.
-	Body    *Body   // nil: the request has none
-	Dresser Dresser // nil: nothing is added
+	Body    *Body   // the request body, or nil
+	Dresser Dresser // optional
 
-	Status   int  // of the final head; 0 until it is written
-	Switched bool // 101 was asked for
+	Status   int  // 0 until the final headers are written
+	Switched bool // WriteHeader(101) was called
 }
 
-// Dresser adds to the head of an answer what those who get it have to know.
+// HeaderHook edits the headers of a response just before they are written.
 type Dresser interface {
-	// Dress reports whether the connection ends with this answer.
+	// FinishHeaders reports whether to close the connection after the response.
 	Dress(h http.Header) (last bool)
 }
 
@@ -47,13 +45,12 @@ func (a *Answer) WriteHeader(status int) {
 func (a *Answer) finishHead(status int) {
 	h := a.Header()
 	if h.Get("Content-Type") == "" && status != http.StatusNoContent && status != http.StatusNotModified {
-		// No browser may guess what it is: a user's text that begins like a page would
-		// become one, of the origin that all objects share.
+		// Prevent content sniffing, which could turn user text into HTML on the origin that all
+		// objects share.
 		h.Set("Content-Type", "text/plain; charset=utf-8")
 	}
 	last := a.Dresser != nil && a.Dresser.Dress(h)
-	// The rest of a body would come before the next request, and it is not settled who
-	// reads it.
+	// An unread body would be mistaken for the next request.
 	if last || a.Body != nil && !a.Body.complete() {
 		h.Set("Connection", "close")
 	}
@@ -81,12 +78,10 @@ func (a *Answer) FlushError() error {
 	return http.NewResponseController(a.ResponseWriter).Flush()
 }
 
-// Flush implements http.Flusher. An error comes back with the next Write.
+// Flush implements http.Flusher. The next Write reports any error.
 func (a *Answer) Flush() { _ = a.FlushError() }
 
-// SetReadDeadline bounds the reading of the request's body. It is found by
-// http.ResponseController, and goes through the body because that has a deadline
-// of its own.
+// SetReadDeadline supports http.ResponseController. It combines t with the body's stall timeout.
 func (a *Answer) SetReadDeadline(t time.Time) error {
 	if a.Body == nil {
 		return http.ErrNotSupported

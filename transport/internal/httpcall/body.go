@@ -14,39 +14,33 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// BodyRest bounds the reading of what is left of a body that was not wanted. It is
-// read only so that the client sees the answer before the end of the connection.
+// DiscardTimeout limits the time spent discarding an unread body, which is done so that the client
+// sees the response instead of a reset.
 const BodyRest = 2 * time.Second
 
-// Body is a request body whose Read fails when no byte has come for a while, or at a
-// time that the runtime has set through Answer.SetReadDeadline, whichever is first.
-// The connection has a deadline only during a Read, since net/http goes on reading
-// after the body's end to see the client leave.
+// Body is a request body with a stall timeout and an optional deadline. The connection has a
+// deadline only during Read, because net/http keeps reading after the body to detect a disconnect.
 type Body struct {
-	// Fixed after NewBody.
 	body    io.ReadCloser
 	conn    *http.ResponseController
 	stall   time.Duration
 	trailer http.Header
 
 	mu      sync.Mutex        // guards the following fields and the order of deadlines
-	limit   time.Time         // the runtime's deadline; zero: none
-	began   time.Time         // of the Read under way; zero: none
+	limit   time.Time         // set by Response.SetReadDeadline; may be zero
+	began   time.Time         // start of the pending Read; zero if none
 	ended   bool              // the body was read to its end, or failed
 	stopped bool              // Finish was called
-	waits   *connlimit.Shares // where the body has a place until it has come; nil: nowhere
-	from    netip.Addr        // whose place it is
+	waits   *connlimit.Shares // non-nil while the body holds a slot
+	from    netip.Addr
 }
 
-// NewBody makes a body of one that may be silent for stall at most. trailer is that of a
-// client's request, which is complete at the body's end and then loses what only nodes
-// may say; nil: there is none to check.
+// NewBody wraps body. At EOF it strips the reserved headers from trailer, which may be nil.
 func NewBody(body io.ReadCloser, conn *http.ResponseController, stall time.Duration, trailer http.Header) *Body {
 	return &Body{body: body, conn: conn, stall: stall, trailer: trailer}
 }
 
-// TakePlace takes a place for the body until it has been read, or Finish is called. A nil
-// body needs none.
+// AcquireSlot holds a slot of quota until the body has been read or Finish is called. b may be nil.
 func (b *Body) TakePlace(places *connlimit.Shares, from netip.Addr) error {
 	if b == nil {
 		return nil
@@ -116,7 +110,7 @@ func (b *Body) complete() bool {
 // Close implements io.Closer.
 func (b *Body) Close() error { return b.body.Close() }
 
-// setLimit is the runtime's SetReadDeadline. A Read under way ends by it too.
+// setLimit sets the deadline, which also applies to a pending Read.
 func (b *Body) setLimit(t time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -126,10 +120,8 @@ func (b *Body) setLimit(t time.Time) {
 	}
 }
 
-// Finish is called when the answer is complete or has failed. A Read that is
-// still under way on another goroutine is ended at once, because net/http waits
-// for it before it writes the answer; a rest that was not read gets a last
-// deadline, because net/http reads some of it before the next request.
+// Finish ends the use of the body. It interrupts a pending Read, for which net/http would wait
+// before responding. Otherwise it limits how long net/http may spend discarding the rest.
 func (b *Body) Finish() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -152,5 +144,5 @@ func (b *Body) applyLocked() {
 	b.setLocked(deadline)
 }
 
-// setLocked fails only on a connection that is gone, where Read fails too.
+// setLocked ignores errors, which occur only on a closed connection.
 func (b *Body) setLocked(t time.Time) { _ = b.conn.SetReadDeadline(t) }

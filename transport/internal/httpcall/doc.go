@@ -1,4 +1,3 @@
-// Package httpcall is a server's side of one HTTP call of an object: the body as it comes
-// in, bounded in its silence, and the answer as it leaves. The server for clients and the
-// one for other nodes share it.
+// Package httpio wraps the request body and response writer of a request to an object. The public
+// and peer servers share it.
 package httpcall

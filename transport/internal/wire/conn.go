@@ -15,39 +15,35 @@ import (
 )
 
 const (
-	// maxSocketMessage bounds one message of a socket link.
 	maxSocketMessage = link.MaxMessageBytes + 1<<20
-	// maxPartBytes bounds all messages of a link that have not come whole.
+	// maxPartialBytes limits the total size of a link's partially received messages.
 	maxPartBytes = 256 << 20
 )
 
-// Reasons for which a socket link ends.
+// ErrProtocol means that the peer sent malformed or unsupported data.
 var (
-	ErrGarbled = errors.New("transport: a socket link carries what this version does not understand")
+	ErrGarbled = errors.New("transport: socket link protocol error")
 )
 
-// Link is one connection of a socket link, as both of its ends see it:
-// pieces of messages, and a beat when there is nothing else to send. A peer
-// from which nothing comes for three beats is taken for frozen.
+// Link is one end of a socket link. It multiplexes messages in chunks and sends heartbeats while
+// idle.
 type Link struct {
-	// Fixed after NewLink.
 	Conn  net.Conn
 	Queue *turnQueue
 	beat  time.Duration
-	cut   func(streams int) // told of streams that were cut
-	gone  chan struct{}     // closed when the connection is broken
+	cut   func(streams int)
+	gone  chan struct{} // closed when the connection is broken
 
-	parts *parts // owned by read
+	parts *parts // owned by ReceiveLoop
 
 	once  sync.Once
-	Cause error // why it broke; set before gone is closed
+	Cause error // set before done is closed
 }
 
-// silentBeats is how many beats a peer may miss.
+// missedHeartbeats is the number of silent intervals after which the peer is considered dead.
 const silentBeats = 3
 
-// NewLink makes one end of a link. queueBytes bounds what waits there, and cut is told
-// of the streams that were cut for that.
+// NewLink wraps conn. If more than queueBytes are queued, it resets streams and calls onReset.
 func NewLink(conn net.Conn, queueBytes int, beat time.Duration, l *membudget.Ledger, cut func(streams int)) *Link {
 	return &Link{
 		Conn: conn, Queue: newTurnQueue(queueBytes, l), parts: newParts(l),
@@ -55,15 +51,15 @@ func NewLink(conn net.Conn, queueBytes int, beat time.Duration, l *membudget.Led
 	}
 }
 
-// Send queues a message. It does not block, see turnQueue.
+// Send queues a message without blocking.
 func (c *Link) Send(id StreamID, message []byte) {
 	if cut := c.Queue.push(id, message); cut > 0 {
 		c.cut(cut)
 	}
 }
 
-// BreakOff ends the connection; only the first cause counts. It does not block, as
-// Close could: the reader closes.
+// Abort breaks the link and records the first cause. ReceiveLoop closes the connection, since that
+// can block.
 func (c *Link) BreakOff(cause error) {
 	c.once.Do(func() {
 		c.Cause = cause
@@ -72,7 +68,7 @@ func (c *Link) BreakOff(cause error) {
 	})
 }
 
-// Broken reports whether the connection has ended.
+// Broken reports whether Abort has been called.
 func (c *Link) Broken() bool {
 	select {
 	case <-c.gone:
@@ -82,7 +78,7 @@ func (c *Link) Broken() bool {
 	}
 }
 
-// SendLoop sends what is queued until the connection ends.
+// SendLoop writes queued messages until the link breaks.
 func (c *Link) SendLoop() {
 	tick := time.NewTicker(c.beat)
 	defer tick.Stop()
@@ -98,7 +94,7 @@ func (c *Link) SendLoop() {
 		}
 		buf = c.Queue.take(buf[:0])
 		if len(buf) == 0 && beat {
-			buf = append(buf, 0, 0, 0, 0) // an empty piece of no stream
+			buf = append(buf, 0, 0, 0, 0) // a heartbeat
 		}
 		if len(buf) == 0 {
 			continue
@@ -114,8 +110,8 @@ func (c *Link) SendLoop() {
 	}
 }
 
-// ReceiveLoop hands every message to take, which may keep it, until the connection ends
-// or take does not understand one. It closes the connection.
+// ReceiveLoop passes each message to handle, which may retain it, until the link breaks or handle
+// fails. It then closes the connection.
 func (c *Link) ReceiveLoop(take func(id StreamID, message []byte) error) {
 	r := bufio.NewReaderSize(c.Conn, turnBytes)
 	var watched time.Time
@@ -141,25 +137,23 @@ func (c *Link) ReceiveLoop(take func(id StreamID, message []byte) error) {
 	}
 }
 
-// parts puts pieces together to messages.
+// reassembler joins chunks into messages.
 type parts struct {
 	ledger *membudget.Ledger
 	begun  map[StreamID][]byte
-	bytes  int // of begun
+	bytes  int
 }
 
 func newParts(l *membudget.Ledger) *parts { return &parts{ledger: l, begun: make(map[StreamID][]byte)} }
 
-// hold counts bytes more, or fewer, that wait for the rest of their message.
 func (p *parts) hold(bytes int) {
 	p.bytes += bytes
 	p.ledger.Add(membudget.Links, int64(bytes))
 }
 
-// close forgets what has not come whole.
 func (p *parts) close() { p.hold(-p.bytes) }
 
-// next reads a piece; the message is nil unless the piece was its last.
+// next reads one chunk. It returns a message if that chunk completed one.
 func (p *parts) next(r io.Reader) (id StreamID, message []byte, err error) {
 	var head [pieceHead]byte
 	if _, err := io.ReadFull(r, head[:4]); err != nil {
@@ -170,9 +164,9 @@ func (p *parts) next(r io.Reader) (id StreamID, message []byte, err error) {
 	length &^= moreBit
 	switch {
 	case length == 0 && !more:
-		return id, nil, nil // a beat
+		return id, nil, nil // a heartbeat
 	case length == 0 || length > pieceBytes:
-		return id, nil, fmt.Errorf("%w: a piece of %d bytes", ErrGarbled, length)
+		return id, nil, fmt.Errorf("%w: invalid chunk length %d", ErrGarbled, length)
 	}
 	if _, err := io.ReadFull(r, head[4:]); err != nil {
 		return id, nil, err
@@ -181,7 +175,7 @@ func (p *parts) next(r io.Reader) (id StreamID, message []byte, err error) {
 	copy(id.Object[:], head[12:])
 	begun := p.begun[id]
 	if len(begun)+int(length) > maxSocketMessage || p.bytes+int(length) > maxPartBytes {
-		return id, nil, fmt.Errorf("%w: a message that is too long", ErrGarbled)
+		return id, nil, fmt.Errorf("%w: message too long", ErrGarbled)
 	}
 	message = append(begun, make([]byte, length)...)
 	if _, err := io.ReadFull(r, message[len(begun):]); err != nil {

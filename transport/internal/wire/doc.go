@@ -1,4 +1,3 @@
-// Package wire is the connection between a gateway's node and the owner of objects: who says
-// hello how, the forms of messages, and how they share a connection in pieces, so that a large
-// one does not keep small ones of other objects waiting.
+// Package wire implements the encoding and multiplexing of socket links, which connect gateways to
+// the owners of objects. See ../../relay/DESIGN.md.
 package wire

@@ -7,14 +7,12 @@ import (
 )
 
 const (
-	// SocketVersion is the newest form of the socket link.
+	// SocketVersion is the protocol version of the socket link.
 	SocketVersion = 1
-	// maxGateways bounds the gateways of one node.
-	maxGateways = 16
+	maxGateways   = 16
 )
 
-// AppendHello adds the first bytes of a link to dst: the version, and the start numbers of the
-// gateways that a node brings.
+// AppendHello encodes the first message of a link: the version and the gateways' start numbers.
 func AppendHello(dst []byte, starts []uint64) []byte {
 	dst = append(dst, SocketVersion, byte(len(starts)))
 	for _, start := range starts {
@@ -23,7 +21,7 @@ func AppendHello(dst []byte, starts []uint64) []byte {
 	return dst
 }
 
-// ReadHello returns the starts of the gateways that a node brings.
+// ReadHello reads a hello and returns the start numbers.
 func ReadHello(r io.Reader) ([]uint64, error) {
 	var head [2]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

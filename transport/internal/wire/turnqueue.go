@@ -9,56 +9,51 @@ import (
 )
 
 const (
-	// pieceBytes is how much of one message goes before the next stream has its turn.
+	// chunkBytes is how much a stream sends before the next one has its turn.
 	pieceBytes = 16 << 10
-	// turnBytes is about how much is written to the connection at once.
+	// writeBytes is the approximate size of one write.
 	turnBytes = 64 << 10
-	// RoomWindow is what each room may have on its way at any rate, so that small
-	// messages do not wait for the large ones of others.
+	// MinStreamWindow is how much each stream may always have in flight, so that small messages
+	// never wait for other streams' large ones.
 	RoomWindow = 64 << 10
-	// pieceHead is the length of a piece with moreBit, and its stream.
+	// chunkHeaderBytes covers the length and the stream ID.
 	pieceHead = 4 + 8 + len(actor.ID{})
-	// moreBit says that the message goes on in another piece.
+	// moreBit in the length marks a chunk that is not the last of its message.
 	moreBit = 1 << 31
 )
 
-// StreamID names one ordered stream: what an object and one gateway say to each other.
+// StreamID identifies the ordered stream between one object and one gateway.
 type StreamID struct {
 	Gateway uint64 // start number
 	Object  actor.ID
 }
 
-// turnQueue holds the messages that wait for a connection. Those of one stream
-// leave in order; streams take turns, a piece each, so that a large message
-// does not keep small ones of other objects waiting.
+// fairQueue schedules streams round-robin, one chunk at a time, to avoid head-of-line blocking.
 type turnQueue struct {
-	limit  int // bytes; 0: what is pushed has a bound elsewhere
+	limit  int // in bytes; 0 means unlimited
 	ledger *membudget.Ledger
-	ready  chan struct{} // one slot: there is something to send
+	ready  chan struct{} // signals that the queue is not empty
 
 	mu      sync.Mutex // guards the following fields
 	streams map[StreamID]*turn
-	turns   []*turn // those that have something, in the order of their turns
-	bytes   int     // that were not taken
+	turns   []*turn // non-empty streams in round-robin order
+	bytes   int
 	closed  bool
 }
 
-// turn is one stream's part of the queue.
 type turn struct {
 	id       StreamID
 	messages [][]byte
-	bytes    int // of messages
-	sent     int // bytes of the first message that were taken
+	bytes    int
+	sent     int // offset in the first message
 }
 
 func newTurnQueue(limit int, l *membudget.Ledger) *turnQueue {
 	return &turnQueue{limit: limit, ledger: l, ready: make(chan struct{}, 1), streams: make(map[StreamID]*turn)}
 }
 
-// push adds a message, which the queue keeps. Beyond the bound the stream with the
-// most is cut: what waits of it is dropped, its gateway is told that it has to attach
-// the object again, and others go on. A message that is larger than the whole queue
-// passes if it is alone.
+// push takes ownership of message. While the queue exceeds its limit, it resets the largest stream.
+// It returns the number of resets.
 func (q *turnQueue) push(id StreamID, message []byte) (cut int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -89,8 +84,8 @@ func (q *turnQueue) addLocked(t *turn, message []byte) {
 	q.ledger.Add(membudget.Links, int64(len(message)))
 }
 
-// cutLocked cuts the stream of which most waits. It is false if there is nothing to
-// be had: little waits of each but what has begun to leave or is alone.
+// resetLargestLocked drops the unsent messages of the largest stream and tells its gateway to
+// reattach. It reports false if all streams are small or only one message is queued.
 func (q *turnQueue) cutLocked() bool {
 	var most *turn
 	for _, t := range q.turns {
@@ -115,7 +110,7 @@ func (q *turnQueue) cutLocked() bool {
 	return true
 }
 
-// droppable returns the bytes of the messages of which nothing has left yet.
+// droppable returns the size of the messages whose transmission has not begun.
 func (t *turn) droppable() int {
 	if t.sent > 0 {
 		return t.bytes - len(t.messages[0])
@@ -123,7 +118,7 @@ func (t *turn) droppable() int {
 	return t.bytes
 }
 
-// close drops everything, and what comes later.
+// close discards all current and future messages.
 func (q *turnQueue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -136,7 +131,7 @@ func (q *turnQueue) close() {
 	q.bytes = 0
 }
 
-// take appends the next pieces, about turnBytes of them, to buf.
+// dequeue appends about writeBytes of chunks to buf.
 func (q *turnQueue) take(buf []byte) []byte {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -181,14 +176,14 @@ func (q *turnQueue) takePiece(buf []byte, t *turn) []byte {
 	return buf
 }
 
-// Empty reports whether everything was taken.
+// Empty reports whether nothing is queued.
 func (q *turnQueue) Empty() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.turns) == 0
 }
 
-// Size returns the bytes that wait.
+// Size returns the number of queued bytes.
 func (q *turnQueue) Size() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()

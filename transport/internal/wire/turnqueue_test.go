@@ -14,7 +14,6 @@ import (
 
 func testStream(n byte) StreamID { return StreamID{Gateway: uint64(n), Object: actor.ID{n}} }
 
-// Whatever is pushed comes out whole and in the order of its stream.
 func TestTurnQueueKeepsStreams(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	q := newTurnQueue(1<<30, membudget.New(1<<30))
@@ -65,7 +64,7 @@ func TestTurnQueueIsFair(t *testing.T) {
 	}
 }
 
-// Beyond the bound those give way of whom most waits, and hear so; others lose nothing.
+// At the limit the largest stream is reset, and the others lose nothing.
 func TestTurnQueueIsBounded(t *testing.T) {
 	l := membudget.New(1 << 30)
 	q := newTurnQueue(300_000, l)
@@ -73,7 +72,7 @@ func TestTurnQueueIsBounded(t *testing.T) {
 		t.Error("a message that is alone does not pass")
 	}
 	var wire bytes.Buffer
-	wire.Write(q.take(nil)) // it has begun to leave
+	wire.Write(q.take(nil)) // partially sent
 	cut := 0
 	for range 100 {
 		cut += q.push(testStream(2), make([]byte, 10))

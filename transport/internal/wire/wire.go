@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// What a message of a socket link is: its first byte. Gateways send those below
-// 16, owners the others.
+// Message kinds. The kind is a message's first byte, and the Decode functions take the bytes after
+// it. Gateways send kinds below 16 and owners the rest.
 const (
 	KindAttach  = 1
 	KindMessage = 2
@@ -22,20 +22,20 @@ const (
 	KindMoved   = 17
 )
 
-// Attach asks the owner for an object's sockets: frames after the last one that
-// the gateway has, and which of its sockets the object does not know.
+// Attach asks an owner to replay the retained frames after Last, and to report which of Sockets it
+// does not know.
 type Attach struct {
 	Last    uint64
 	Sockets []actor.SocketID
 }
 
-// Closing is the end of a client's side, to be told to the object.
+// Closing reports to the object that a socket has closed.
 type Closing struct {
 	Info  actor.CloseInfo
 	Cause error
 }
 
-// Causes of a closing on the wire.
+// Encodings of Closing.Cause.
 const (
 	causeNone = iota
 	causeTooLarge
@@ -43,14 +43,14 @@ const (
 	causeProtocol
 )
 
-// AppendAttach adds a wish to attach to dst.
+// AppendAttach encodes a KindAttach message.
 func AppendAttach(dst []byte, a Attach) []byte {
 	dst = append(dst, KindAttach)
 	dst = binary.AppendUvarint(dst, a.Last)
 	return appendSockets(dst, a.Sockets)
 }
 
-// DecodeAttach reads it, as the following read theirs, behind its first byte.
+// DecodeAttach decodes a KindAttach message.
 func DecodeAttach(body []byte) (a Attach, err error) {
 	r := wireReader{rest: body}
 	a.Last = r.uvarint()
@@ -58,7 +58,7 @@ func DecodeAttach(body []byte) (a Attach, err error) {
 	return a, r.end()
 }
 
-// AppendMessage adds a message of a socket to dst.
+// AppendMessage encodes a KindMessage message.
 func AppendMessage(dst []byte, socket actor.SocketID, number uint64, m actor.Message) []byte {
 	dst = append(dst, KindMessage)
 	dst = append(dst, socket[:]...)
@@ -67,7 +67,7 @@ func AppendMessage(dst []byte, socket actor.SocketID, number uint64, m actor.Mes
 	return append(dst, m.Data...)
 }
 
-// DecodeMessage returns a message whose data is part of body.
+// DecodeMessage decodes a KindMessage message. The data aliases body.
 func DecodeMessage(body []byte) (socket actor.SocketID, number uint64, m actor.Message, err error) {
 	r := wireReader{rest: body}
 	socket, number = r.socket(), r.uvarint()
@@ -79,19 +79,19 @@ func DecodeMessage(body []byte) (socket actor.SocketID, number uint64, m actor.M
 	return socket, number, m, r.end()
 }
 
-// AppendAck adds how far kept frames have come to dst.
+// AppendAck encodes a KindAck message.
 func AppendAck(dst []byte, frame uint64) []byte {
 	return binary.AppendUvarint(append(dst, KindAck), frame)
 }
 
-// DecodeAck reads that number.
+// DecodeAck decodes a KindAck message.
 func DecodeAck(body []byte) (frame uint64, err error) {
 	r := wireReader{rest: body}
 	frame = r.uvarint()
 	return frame, r.end()
 }
 
-// AppendClosed adds the end of a client's side to dst.
+// AppendClosed encodes a KindClosed message.
 func AppendClosed(dst []byte, socket actor.SocketID, c Closing) []byte {
 	dst = append(dst, KindClosed)
 	dst = append(dst, socket[:]...)
@@ -113,7 +113,7 @@ func AppendClosed(dst []byte, socket actor.SocketID, c Closing) []byte {
 	return appendText(append(dst, kind), text)
 }
 
-// DecodeClosed reads it.
+// DecodeClosed decodes a KindClosed message.
 func DecodeClosed(body []byte) (socket actor.SocketID, c Closing, err error) {
 	r := wireReader{rest: body}
 	socket = r.socket()
@@ -135,7 +135,7 @@ func DecodeClosed(body []byte) (socket actor.SocketID, c Closing, err error) {
 	return socket, c, r.end()
 }
 
-// AppendFrame adds all that the gateway of that start needs of a frame.
+// AppendFrame encodes a KindFrame message, omitting exclusions that concern other gateways.
 func AppendFrame(dst []byte, gateway uint64, f record.Frame) []byte {
 	if f.Kind == record.FrameMessage && len(f.Except) > 0 {
 		f.Except = slices.DeleteFunc(slices.Clone(f.Except), func(id actor.SocketID) bool { return id.Gateway() != gateway })
@@ -162,8 +162,7 @@ func truth(b bool) byte {
 	return 0
 }
 
-// wireReader takes fields off a message. After the first that is not there all
-// are zero, and end says so.
+// decoder reads fields from a message. After an error it returns zero values, and end fails.
 type wireReader struct {
 	rest []byte
 	bad  bool
@@ -213,7 +212,7 @@ func (r *wireReader) code() int {
 	return int(v)
 }
 
-// count reads the number of parts that follow, of at least that many bytes each.
+// count reads an element count and checks it against the remaining input.
 func (r *wireReader) count(bytes int) int {
 	v := r.uvarint()
 	if v > uint64(len(r.rest)/bytes) {

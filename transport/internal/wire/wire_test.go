@@ -63,8 +63,7 @@ func TestClosingsOnTheWire(t *testing.T) {
 	}
 }
 
-// Whatever a decoder takes it would send in the same way, so nothing is taken
-// that means something else.
+// Every message that decodes survives a round trip.
 func FuzzSocketWire(f *testing.F) {
 	socket := record.NewSocketID(7, 9)
 	for _, frame := range testFrames() {
@@ -122,7 +121,7 @@ func FuzzSocketWire(f *testing.F) {
 	})
 }
 
-// Nothing that a peer sends as pieces makes more of them than it sent.
+// Reassembly never produces more bytes than it received.
 func FuzzSocketPieces(f *testing.F) {
 	q := newTurnQueue(1<<20, membudget.New(1<<30))
 	q.push(testStream(1), make([]byte, 20<<10))
