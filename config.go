@@ -253,11 +253,11 @@ func hostNodeName() string {
 
 // Key is the credential with which nodes authenticate each other and encrypt their traffic. Create
 // one with [NewKey], or with [link.LoadKey] to reload it from a file.
-type Key = link.Key
+type Key = link.Credentials
 
 // NewKey derives a key from a shared secret of at least 32 bytes. For key rotation, secret may hold
 // two secrets on separate lines: the first is used and both are accepted.
-func NewKey(secret []byte) (*Key, error) { return link.NewKey(secret) }
+func NewKey(secret []byte) (*Key, error) { return link.NewCredentials(secret) }
 
 // FieldError reports an invalid [Config] field.
 type FieldError struct {
@@ -382,5 +382,5 @@ func (c Config) nodeConfig() *node.Config {
 }
 
 func (c HTTPConfig) serverConfig() transport.ServerConfig {
-	return transport.ServerConfig{TrustedProxies: c.TrustedProxies, Hosts: c.Hosts, Origins: c.Origins, Front: c.Middleware}
+	return transport.ServerConfig{TrustedProxies: c.TrustedProxies, Hosts: c.Hosts, Origins: c.Origins, Middleware: c.Middleware}
 }

@@ -51,8 +51,8 @@ func writeClasses(list peers.ClassList, w, notes io.Writer) error {
 	if err := t.Write(w); err != nil {
 		return err
 	}
-	if len(list.Silent) > 0 {
-		if _, err := fmt.Fprintf(notes, "No response from %s.\n", strings.Join(list.Silent, ", ")); err != nil {
+	if len(list.Unreachable) > 0 {
+		if _, err := fmt.Fprintf(notes, "No response from %s.\n", strings.Join(list.Unreachable, ", ")); err != nil {
 			return err
 		}
 	}
@@ -91,10 +91,10 @@ that any node still runs cannot be deleted.`,
 
 // deleteClass repeats the request until no objects remain, because the node deletes them in
 // batches.
-func deleteClass(ctx context.Context, node *AdminClient, class string, objects int) (peers.Deletion, error) {
-	total := peers.Deletion{Class: class, Left: objects}
+func deleteClass(ctx context.Context, node *AdminClient, class string, objects int) (peers.DeleteProgress, error) {
+	total := peers.DeleteProgress{Class: class, Left: objects}
 	for {
-		var done peers.Deletion
+		var done peers.DeleteProgress
 		path := "/classes/" + url.PathEscape(class) + "/delete?objects=" + strconv.Itoa(total.Left)
 		if err := node.Call(ctx, http.MethodPost, path, &done); err != nil {
 			if total.Deleted > 0 {

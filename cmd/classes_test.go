@@ -11,11 +11,11 @@ import (
 
 func TestClasses(t *testing.T) {
 	node := newFakeNode(t, http.StatusOK, peers.ClassList{
-		Classes: []peers.ClassView{
+		Classes: []peers.ClassStatus{
 			{Name: "Member", IDName: "Profile", Version: 1, Objects: 1204, Nodes: []string{"a", "b"}},
 			{Name: "Visits", IDName: "Visits", Objects: 87, Nodes: []string{}},
 		},
-		Silent: []string{"c"}, Uncounted: 2,
+		Unreachable: []string{"c"}, Uncounted: 2,
 	})
 	const want = `NAME    VERSION  OBJECTS  NODES
 Member  1        1204     a,b
@@ -33,8 +33,8 @@ Visits  -        87       -
 
 // Each request carries the remaining count from the previous response.
 func TestDeleteClass(t *testing.T) {
-	node := newFakeNode(t, http.StatusOK, peers.Deletion{Class: "Visits", Deleted: 80, Left: 7},
-		peers.Deletion{Class: "Visits", Deleted: 7})
+	node := newFakeNode(t, http.StatusOK, peers.DeleteProgress{Class: "Visits", Deleted: 80, Left: 7},
+		peers.DeleteProgress{Class: "Visits", Deleted: 7})
 	code, stdout, stderr := runCommand(t, nil, "classes", "delete", "Visits", "--objects", "87", "--admin", node.address())
 	if want := "Visits: deleted all 87 objects.\n"; code != 0 || stdout != want {
 		t.Errorf("classes delete = %d, %q, %q; want %q", code, stdout, stderr, want)

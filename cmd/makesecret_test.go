@@ -136,7 +136,7 @@ func TestMakeSecret(t *testing.T) {
 	if key == token || len(secret.Data) != 2 || secret.Type != "Opaque" {
 		t.Errorf("the Secret is %+v, want two different values", secret)
 	}
-	if _, err := link.NewKey([]byte(key)); err != nil {
+	if _, err := link.NewCredentials([]byte(key)); err != nil {
 		t.Errorf("invalid cluster key: %v", err)
 	}
 	if _, err := admin.ParseToken([]byte(token)); err != nil {

@@ -166,11 +166,11 @@ const maxProblemsShown = 1000
 
 // sqlCheckResult is the JSON output of the sql check command.
 type sqlCheckResult struct {
-	Databases int               `json:"databases"`
-	Bytes     int64             `json:"bytes"`
-	SHA256    string            `json:"sha256"` // of all databases together
-	Failed    int               `json:"failed"`
-	Problems  []inspect.Checked `json:"problems"`
+	Databases int                   `json:"databases"`
+	Bytes     int64                 `json:"bytes"`
+	SHA256    string                `json:"sha256"` // of all databases together
+	Failed    int                   `json:"failed"`
+	Problems  []inspect.CheckResult `json:"problems"`
 }
 
 func newSQLCheckCommand(s IOStreams) *cobra.Command {
@@ -185,8 +185,8 @@ In the absence of writes, nodes that hold the same shards print the same checksu
 		Args:    command.NoArgs,
 	}
 	return AdminCommand(s, cmd, func(ctx context.Context, node *AdminClient, _ []string) error {
-		found, all := sqlCheckResult{Problems: []inspect.Checked{}}, sha256.New()
-		err := node.CheckDatabases(ctx, func(c inspect.Checked) {
+		found, all := sqlCheckResult{Problems: []inspect.CheckResult{}}, sha256.New()
+		err := node.CheckDatabases(ctx, func(c inspect.CheckResult) {
 			found.Databases++
 			found.Bytes += c.Bytes
 			all.Write([]byte(c.ID + c.SHA256))

@@ -37,7 +37,7 @@ running. Its key-value data and alarm are not exported.`,
 		if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
 			return errors.Join(fmt.Errorf("the export was interrupted after %d bytes: %w; try again", size, err), os.Remove(args[0]))
 		}
-		return node.Printf(inspect.Transfer{Bytes: size}, "Exported %d bytes to %s.\n", size, args[0])
+		return node.Printf(inspect.ImportResult{Bytes: size}, "Exported %d bytes to %s.\n", size, args[0])
 	})
 }
 
@@ -68,7 +68,7 @@ stay. The import is atomic: if it is interrupted, the old database is unchanged.
 		if err != nil {
 			return err
 		}
-		return node.Printf(inspect.Transfer{Bytes: size}, "Imported %d bytes from %s.\n", size, args[0])
+		return node.Printf(inspect.ImportResult{Bytes: size}, "Imported %d bytes from %s.\n", size, args[0])
 	})
 }
 

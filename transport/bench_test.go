@@ -20,8 +20,8 @@ const fanoutSockets = 2000
 // BenchmarkFanout compares a broadcast with a bare loop that writes the same frame to as many
 // connections. The share metric is the loop's time divided by the gateway's.
 func BenchmarkFanout(b *testing.B) {
-	s := &script{}
-	x := newSite(b, s, loopback, ServerConfig{}, gateway.Config{PingInterval: time.Hour}, Events{})
+	s := &fakeDispatcher{}
+	x := newTestServer(b, s, loopback, ServerConfig{}, gateway.Config{PingInterval: time.Hour}, Events{})
 	x.server.log = slog.New(slog.DiscardHandler)
 	frame := text(strings.Repeat("m", 200))
 	wire := append([]byte{0x81, 126, 0, 200}, frame.Data...)
@@ -77,8 +77,8 @@ func BenchmarkFanout(b *testing.B) {
 // BenchmarkIdleSocket measures the heap and stack of an idle socket, excluding the client's end.
 func BenchmarkIdleSocket(b *testing.B) {
 	const sockets = 1000
-	s := &script{}
-	x := newSite(b, s, loopback, ServerConfig{}, gateway.Config{PingInterval: time.Hour}, Events{})
+	s := &fakeDispatcher{}
+	x := newTestServer(b, s, loopback, ServerConfig{}, gateway.Config{PingInterval: time.Hour}, Events{})
 	x.server.log = slog.New(slog.DiscardHandler)
 	for b.Loop() {
 		before := memoryInUse()
@@ -110,7 +110,7 @@ func memoryInUse() int64 {
 }
 
 // openRaw completes a WebSocket handshake and returns the raw connection.
-func openRaw(b *testing.B, x *site, path string) net.Conn {
+func openRaw(b *testing.B, x *testServer, path string) net.Conn {
 	b.Helper()
 	c, br := x.raw(b, fmt.Sprintf("GET %s HTTP/1.1\r\nHost: n\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"+
 		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n", path))

@@ -18,19 +18,19 @@ import (
 const streamedBodyBytes = 1 << 20
 
 // clientRequest is the state of one request on the public listener.
-type clientCall struct {
-	httpcall.Answer
+type clientRequest struct {
+	httpcall.Response
 
-	server  *Server
-	request *http.Request // as received
-	class   string        // empty until the class is known to exist
-	problem string        // the runtime's error code, if it responded with an error
-	program bool          // a middleware handles the request
+	server     *Server
+	request    *http.Request // as received
+	class      string        // empty until the class is known to exist
+	problem    string        // the runtime's error code, if it responded with an error
+	middleware bool          // a middleware handles the request
 }
 
-func (s *Server) newCall(w http.ResponseWriter, r *http.Request) *clientCall {
-	c := &clientCall{server: s, request: r, Answer: httpcall.Answer{ResponseWriter: w}}
-	c.Dresser = c
+func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *clientRequest {
+	c := &clientRequest{server: s, request: r, Response: httpcall.Response{ResponseWriter: w}}
+	c.Hook = c
 	if r.Body != nil && r.Body != http.NoBody {
 		c.Body = s.body(w, r)
 	}
@@ -49,32 +49,32 @@ func (s *Server) body(w http.ResponseWriter, r *http.Request) *httpcall.Body {
 }
 
 // FinishHeaders implements httpio.HeaderHook.
-func (c *clientCall) Dress(h http.Header) (last bool) {
-	if !c.program {
-		c.server.doorman.dress(h, c.request)
+func (c *clientRequest) FinishHeaders(h http.Header) (last bool) {
+	if !c.middleware {
+		c.server.policy.setHeaders(h, c.request)
 	}
-	return c.server.farewell.isSaid()
+	return c.server.drainer.started()
 }
 
-func (c *clientCall) fail(r *http.Request, err error) problem.Problem {
-	p := writeError(&c.Answer, r, c.server.log, c.server.refused, err)
+func (c *clientRequest) fail(r *http.Request, err error) problem.Problem {
+	p := writeError(&c.Response, r, c.server.log, c.server.rejections, err)
 	c.problem = p.Code
 	return p
 }
 
 // serve routes and handles the request. If it returns an error, nothing has been written.
-func (c *clientCall) serve(r *http.Request) error {
+func (c *clientRequest) serve(r *http.Request) error {
 	s := c.server
-	if err := s.doorman.admit(r); err != nil {
+	if err := s.policy.checkRequest(r); err != nil {
 		return err
 	}
-	if s.cfg.Front != nil {
-		if program := s.cfg.Front(r); program != nil {
-			c.program = true
-			return c.pass(r, program)
+	if s.cfg.Middleware != nil {
+		if handler := s.cfg.Middleware(r); handler != nil {
+			c.middleware = true
+			return c.serveMiddleware(r, handler)
 		}
 	}
-	if err := s.doorman.admitPage(r); err != nil {
+	if err := s.policy.checkOrigin(r); err != nil {
 		return err
 	}
 	if isPreflight(r) {
@@ -86,9 +86,9 @@ func (c *clientCall) serve(r *http.Request) error {
 		return err
 	}
 	if rt.class == "" {
-		return s.home.serve(&c.Answer, r, rt.kind)
+		return s.index.serve(&c.Response, r, rt.kind)
 	}
-	ids, err := s.idsOf(r.Context(), rt.class)
+	ids, err := s.lookupClass(r.Context(), rt.class)
 	if err != nil {
 		return err
 	}
@@ -99,11 +99,11 @@ func (c *clientCall) serve(r *http.Request) error {
 	if rt.kind == routeNewID {
 		return c.newID(r, ids)
 	}
-	return c.run(r, rt, ids)
+	return c.serveObject(r, rt, ids)
 }
 
 // lookupClass finds a class by name, on this node or a peer.
-func (s *Server) idsOf(ctx context.Context, class string) (record.IDSource, error) {
+func (s *Server) lookupClass(ctx context.Context, class string) (record.IDSource, error) {
 	if ids, ok := s.dispatcher.IDs(class); ok {
 		return ids, nil
 	}
@@ -115,13 +115,13 @@ func (s *Server) idsOf(ctx context.Context, class string) (record.IDSource, erro
 		}
 	}
 	if errors.Is(err, actor.ErrUnknownClass) {
-		err = &problem.UnknownClassError{Names: s.cfg.Home.Names()}
+		err = &problem.UnknownClassError{Names: s.cfg.Index.Names()}
 	}
 	return record.IDSource{}, err
 }
 
 // newID handles POST /ids/{class}. The object is created by its first write.
-func (c *clientCall) newID(r *http.Request, ids record.IDSource) error {
+func (c *clientRequest) newID(r *http.Request, ids record.IDSource) error {
 	if r.Method != http.MethodPost {
 		return problem.ErrMethod
 	}
@@ -134,7 +134,7 @@ func (c *clientCall) newID(r *http.Request, ids record.IDSource) error {
 	return nil
 }
 
-func (c *clientCall) run(r *http.Request, rt route, ids record.IDSource) error {
+func (c *clientRequest) serveObject(r *http.Request, rt route, ids record.IDSource) error {
 	s := c.server
 	target, err := rt.target(ids)
 	if err != nil {
@@ -148,55 +148,55 @@ func (c *clientCall) run(r *http.Request, rt route, ids record.IDSource) error {
 		return err
 	}
 	if websocket.IsWebSocketUpgrade(r) {
-		err = s.gateway.Serve(&c.Answer, or, target, rt.class)
+		err = s.gateway.Serve(&c.Response, or, target, rt.class)
 	} else {
 		err = c.dispatch(or, target)
 	}
-	return c.conclude(r, err, "object", target.ID.String())
+	return c.finish(r, err, "object", target.ID.String())
 }
 
-func (c *clientCall) pass(r *http.Request, program http.Handler) (err error) {
+func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (err error) {
 	if r.ContentLength > c.server.cfg.BodyBytes {
 		return problem.ErrBodyLarge
 	}
 	if websocket.IsWebSocketUpgrade(r) {
-		err = c.server.gateway.ServeThrough(&c.Answer, r, program)
+		err = c.server.gateway.ServeMiddleware(&c.Response, r, handler)
 	} else {
 		r = r.WithContext(r.Context())
 		if c.Body != nil {
 			r.Body = c.Body
 		}
-		if program.ServeHTTP(&c.Answer, r); c.Switched {
+		if handler.ServeHTTP(&c.Response, r); c.Upgraded {
 			err = problem.ErrNoUpgrade
 		}
 	}
-	return c.conclude(r, err, "path", r.URL.Path)
+	return c.finish(r, err, "path", r.URL.Path)
 }
 
 // finish returns the error to respond with. If the response has already begun, it aborts it.
-func (c *clientCall) conclude(r *http.Request, err error, key, by string) error {
+func (c *clientRequest) finish(r *http.Request, err error, key, value string) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, actor.ErrCallerLeft):
 		panic(http.ErrAbortHandler) // otherwise net/http would send a 200
 	case c.Status != 0:
-		c.server.log.ErrorContext(r.Context(), "response aborted", key, by, "error", err)
+		c.server.log.ErrorContext(r.Context(), "response aborted", key, value, "error", err)
 		panic(http.ErrAbortHandler)
 	}
-	c.Switched = false
+	c.Upgraded = false
 	if c.Body != nil {
 		c.Body.Finish() // a pending Read would block the response
 	}
 	return err
 }
 
-func (c *clientCall) dispatch(r *http.Request, target record.Target) error {
+func (c *clientRequest) dispatch(r *http.Request, target record.Target) error {
 	if c.Body != nil {
 		r.Body = c.Body
 	}
-	err := c.server.dispatcher.Dispatch(&c.Answer, r, target, actor.SocketID{})
-	if err == nil && c.Switched {
+	err := c.server.dispatcher.Dispatch(&c.Response, r, target, actor.SocketID{})
+	if err == nil && c.Upgraded {
 		err = problem.ErrNoUpgrade
 	}
 	return err

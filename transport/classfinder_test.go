@@ -12,9 +12,9 @@ import (
 )
 
 // fakeClassFinder finds the class Room, whose ID name is Hall, and returns err for all others.
-type someClasses struct{ err error }
+type fakeClassFinder struct{ err error }
 
-func (c *someClasses) Find(_ context.Context, class string) (record.IDSource, error) {
+func (c *fakeClassFinder) Find(_ context.Context, class string) (record.IDSource, error) {
 	if class == "Room" {
 		return record.NewIDSource(testSecret, "Hall"), nil
 	}
@@ -22,14 +22,14 @@ func (c *someClasses) Find(_ context.Context, class string) (record.IDSource, er
 }
 
 // A class that only a peer has must not produce a 404.
-func TestTheDoorDoesNotDenyClasses(t *testing.T) {
-	others := &someClasses{err: actor.ErrUnknownClass}
+func TestClassOnPeerIsRouted(t *testing.T) {
+	others := &fakeClassFinder{err: actor.ErrUnknownClass}
 	var got record.Target
-	s := &script{call: func(_ http.ResponseWriter, _ *http.Request, target record.Target, _ actor.SocketID) error {
+	s := &fakeDispatcher{call: func(_ http.ResponseWriter, _ *http.Request, target record.Target, _ actor.SocketID) error {
 		got = target
 		return nil
 	}}
-	x := newSite(t, s, loopback, ServerConfig{Classes: others}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{Classes: others}, gateway.Config{}, Events{})
 	if resp, _ := x.do(t, "GET", "/objects/Room/a/",
 		nil); resp.StatusCode != http.StatusOK || got.Class != "Hall" || got.ID != objectOf("Hall", "a") {
 		t.Errorf("a call of another node's class = %d, for %+v; want 200 for a Hall", resp.StatusCode, got)

@@ -13,10 +13,10 @@ import (
 )
 
 // trustedProxies lists the reverse proxies whose forwarding headers are believed.
-type proxies []netip.Prefix
+type trustedProxies []netip.Prefix
 
 // parseTrustedProxies parses CIDR ranges and IP addresses.
-func newProxies(networks []string) (p proxies, _ error) {
+func parseTrustedProxies(networks []string) (p trustedProxies, _ error) {
 	var errs []error
 	for _, text := range networks {
 		network, err := netip.ParsePrefix(text)
@@ -31,7 +31,7 @@ func newProxies(networks []string) (p proxies, _ error) {
 	return p, errors.Join(errs...)
 }
 
-func (p proxies) include(ip netip.Addr) bool {
+func (p trustedProxies) contains(ip netip.Addr) bool {
 	for _, network := range p {
 		if network.Contains(ip) {
 			return true
@@ -45,7 +45,7 @@ func (p proxies) include(ip netip.Addr) bool {
 //
 // X-Forwarded-For takes precedence, because most proxies set it and pass a client's Forwarded
 // header through unchanged.
-func (p proxies) client(h http.Header) netip.Addr {
+func (p trustedProxies) clientIP(h http.Header) netip.Addr {
 	hops, read := h["X-Forwarded-For"], connlimit.ParseAddress
 	if len(hops) == 0 {
 		hops, read = h["Forwarded"], parseForwarded
@@ -58,7 +58,7 @@ func (p proxies) client(h http.Header) netip.Addr {
 			} else {
 				more = false
 			}
-			if ip := read(hop); !p.include(ip) {
+			if ip := read(hop); !p.contains(ip) {
 				return ip
 			}
 		}
@@ -78,11 +78,11 @@ func parseForwarded(hop string) netip.Addr {
 }
 
 // withClientIP attributes a request from a trusted proxy to the original client.
-func (p proxies) named(r *http.Request) *http.Request {
-	if len(p) == 0 || !p.include(connlimit.ParseAddress(r.RemoteAddr)) {
+func (p trustedProxies) withClientIP(r *http.Request) *http.Request {
+	if len(p) == 0 || !p.contains(connlimit.ParseAddress(r.RemoteAddr)) {
 		return r
 	}
-	ip := p.client(r.Header)
+	ip := p.clientIP(r.Header)
 	if !ip.IsValid() {
 		return r
 	}

@@ -17,9 +17,9 @@ const handshakeHead = "GET " + lobbyPath + " HTTP/1.1\r\nHost: n\r\nConnection: 
 	"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
 
 // A client may send frames before it has received the 101.
-func TestFramesBehindTheHandshake(t *testing.T) {
-	s := &script{}
-	x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+func TestPipelinedFrames(t *testing.T) {
+	s := &fakeDispatcher{}
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
 	const messages = 10 // exceeds the read buffer
 	frames := repeat(string(maskedFrame(0x81, repeat("x", 100))), messages) + string(maskedFrame(0x88, "\x03\xe8"))
 	_, br := x.raw(t, handshakeHead+frames)
@@ -35,8 +35,8 @@ func TestFramesBehindTheHandshake(t *testing.T) {
 
 // For any input, the object receives only valid messages and exactly one close with a valid code.
 func FuzzClientFrames(f *testing.F) {
-	s := &script{}
-	x := newSite(f, s, memory, ServerConfig{}, gateway.Config{MessageBytes: 5000}, Events{})
+	s := &fakeDispatcher{}
+	x := newTestServer(f, s, memory, ServerConfig{}, gateway.Config{MessageBytes: 5000}, Events{})
 	f.Add(maskedFrame(0x81, "text"))
 	f.Add(append(maskedFrame(0x01, "in "), maskedFrame(0x80, "parts")...))
 	f.Add(append(maskedFrame(0x89, "ping"), maskedFrame(0x88, "\x03")...))

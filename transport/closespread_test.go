@@ -15,8 +15,8 @@ import (
 func TestCloseSpread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n, spread = 4, 40 * time.Second
-		s := &script{}
-		x := newSite(t, s, memory, ServerConfig{}, gateway.Config{CloseSpread: spread}, Events{})
+		s := &fakeDispatcher{}
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{CloseSpread: spread}, Events{})
 		clients := make([]*websocket.Conn, n)
 		for i := range clients {
 			clients[i] = x.open(t, lobbyPath, nil)
@@ -73,11 +73,11 @@ func TestCloseSpread(t *testing.T) {
 }
 
 // Shutdown does not wait for sockets that are already closed.
-func TestCloseSpreadOfThoseWhoLeft(t *testing.T) {
+func TestCloseSpreadSkipsClosedSockets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n, spread = 8, 80 * time.Second
-		s := &script{}
-		x := newSite(t, s, memory, ServerConfig{}, gateway.Config{CloseSpread: spread}, Events{})
+		s := &fakeDispatcher{}
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{CloseSpread: spread}, Events{})
 		for range n {
 			c := x.open(t, lobbyPath, nil)
 			time.AfterFunc(time.Second, func() { c.NetConn().Close() })

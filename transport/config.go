@@ -37,7 +37,7 @@ type ServerConfig struct {
 	// Default 30 s.
 	WriteStall time.Duration
 	// DrainWait is how long idle connections stay open after StartDrain. Default 2 s.
-	FarewellWait time.Duration
+	DrainWait time.Duration
 
 	// Hosts lists the allowed Host names: "example.com", "*.example.com" or "*". Loopback names are
 	// always allowed. So are IP addresses and private names, unless the listener is on loopback.
@@ -46,18 +46,18 @@ type ServerConfig struct {
 	// objects and open WebSockets. "*" allows all.
 	Origins []string
 	// Index is the content of / and /objects.
-	Home Home
+	Index Index
 	// Middleware, if set, returns a handler that serves the request, or nil to route it to an
 	// object by its path. The handler receives requests from all origins and is responsible for
 	// CORS. It can pass a WebSocket request on to an object; see [gateway.Gateway.ServeMiddleware].
-	Front func(r *http.Request) http.Handler
+	Middleware func(r *http.Request) http.Handler
 	// Classes finds classes that only peers have. It is nil on a single node.
 	Classes ClassFinder
 
 	Events Events
 
 	// Budget is the node's memory budget. If nil, the server creates its own.
-	Ledger *membudget.Ledger
+	Budget *membudget.Ledger
 }
 
 // ClassFinder finds classes that this node does not have. peers.Classes implements it.
@@ -70,11 +70,11 @@ type ClassFinder interface {
 // Validate fills in defaults and reports all invalid fields.
 func (c *ServerConfig) Validate() error {
 	c.Events = c.Events.orNothing()
-	connlimit.OwnLedger(&c.Ledger)
-	_, proxies := newProxies(c.TrustedProxies)
-	_, doorman := newDoorman(c)
+	connlimit.DefaultBudget(&c.Budget)
+	_, proxies := parseTrustedProxies(c.TrustedProxies)
+	_, policy := newBrowserPolicy(c)
 	return errors.Join(
-		proxies, doorman,
+		proxies, policy,
 		connlimit.Default(&c.HeaderBytes, 64<<10, "HeaderBytes"),
 		connlimit.Default(&c.BodyBytes, 1<<30, "BodyBytes"),
 		connlimit.Default(&c.Connections, 65536, "Connections"),
@@ -83,6 +83,6 @@ func (c *ServerConfig) Validate() error {
 		connlimit.Default(&c.IdleTimeout, 2*time.Minute, "IdleTimeout"),
 		connlimit.Default(&c.BodyStall, 30*time.Second, "BodyStall"),
 		connlimit.Default(&c.WriteStall, 30*time.Second, "WriteStall"),
-		connlimit.Default(&c.FarewellWait, 2*time.Second, "FarewellWait"),
+		connlimit.Default(&c.DrainWait, 2*time.Second, "FarewellWait"),
 	)
 }

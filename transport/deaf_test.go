@@ -10,14 +10,14 @@ import (
 )
 
 // A new socket works even if its stream was interrupted by an earlier socket's lost message.
-func TestSocketAfterALostMessageIsHeard(t *testing.T) {
+func TestNewSocketOnInterruptedStream(t *testing.T) {
 	for _, holder := range []string{"a", "b"} { // local and remote gateway
 		t.Run(holder, func(t *testing.T) {
-			inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+			inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 				watcher := newMember(f.nodes["c"].open("r", ""))
 				one := f.nodes[holder].open("r", "")
 				f.lose(lostDropped)
-				say(t, one, "put one:0")
+				send(t, one, "put one:0")
 				synctest.Wait() // the message is lost, and the stream is about to reattach
 				f.own("c")
 				f.lose(lostNot)
@@ -27,10 +27,10 @@ func TestSocketAfterALostMessageIsHeard(t *testing.T) {
 				f.own("a")
 				time.Sleep(time.Second) // let the close propagate
 				two := f.nodes[holder].open("r", "")
-				say(t, two, "put two:0")
+				send(t, two, "put two:0")
 				time.Sleep(time.Minute)
-				if words := watcher.words(); len(words) != 2 {
-					t.Errorf("another member heard %q, want both words", words)
+				if texts := watcher.messages(); len(texts) != 2 {
+					t.Errorf("another member heard %q, want both words", texts)
 				}
 			})
 		})

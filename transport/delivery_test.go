@@ -29,30 +29,34 @@ func sendSlowMessages(t *testing.T, conn *websocket.Conn, n int) {
 // Messages that reached the old connection's gateway are handled once, in order, and before
 // those of the new connection.
 func TestResumeHandlesQueuedMessages(t *testing.T) {
-	drop := func(g *guest) { g.now.conn.NetConn().Close() }
-	for name, resume := range map[string]func(f *fleet, g *guest){
-		"same node":           func(_ *fleet, g *guest) { drop(g); g.come("b") },
-		"owner":               func(_ *fleet, g *guest) { drop(g); g.come("a") },
-		"third node":          func(_ *fleet, g *guest) { drop(g); g.come("c") },
-		"takeover":            func(_ *fleet, g *guest) { g.come("c") },
-		"half-open":           func(_ *fleet, g *guest) { g.now.deafen(); time.Sleep(300 * time.Millisecond); g.come("c") },
-		"gateway stops":       func(f *fleet, g *guest) { f.nodes["b"].stop(); g.come("c") },
-		"link breaks":         func(f *fleet, g *guest) { drop(g); f.nodes["b"].cut("a"); g.come("a") },
-		"failover before":     func(f *fleet, g *guest) { drop(g); f.own("c"); g.come("c") },
-		"failover after":      func(f *fleet, g *guest) { drop(g); g.come("c"); f.own("c"); f.nodes["a"].kill() },
-		"twice, and failover": func(f *fleet, g *guest) { drop(g); g.come("c"); drop(g); g.come("a"); f.own("b") },
+	drop := func(g *sessionClient) { g.current.conn.NetConn().Close() }
+	for name, resume := range map[string]func(f *testCluster, g *sessionClient){
+		"same node":  func(_ *testCluster, g *sessionClient) { drop(g); g.connect("b") },
+		"owner":      func(_ *testCluster, g *sessionClient) { drop(g); g.connect("a") },
+		"third node": func(_ *testCluster, g *sessionClient) { drop(g); g.connect("c") },
+		"takeover":   func(_ *testCluster, g *sessionClient) { g.connect("c") },
+		"half-open": func(_ *testCluster, g *sessionClient) {
+			g.current.stopReading()
+			time.Sleep(300 * time.Millisecond)
+			g.connect("c")
+		},
+		"gateway stops":       func(f *testCluster, g *sessionClient) { f.nodes["b"].stop(); g.connect("c") },
+		"link breaks":         func(f *testCluster, g *sessionClient) { drop(g); f.nodes["b"].cut("a"); g.connect("a") },
+		"failover before":     func(f *testCluster, g *sessionClient) { drop(g); f.own("c"); g.connect("c") },
+		"failover after":      func(f *testCluster, g *sessionClient) { drop(g); g.connect("c"); f.own("c"); f.nodes["a"].kill() },
+		"twice, and failover": func(f *testCluster, g *sessionClient) { drop(g); g.connect("c"); drop(g); g.connect("a"); f.own("b") },
 	} {
 		for _, window := range []int{2, 128} {
 			t.Run(fmt.Sprintf("%s/window=%d", name, window), func(t *testing.T) {
-				inFleet(t, relay.Config{}, gateway.Config{WindowMessages: window}, "a b c", func(f *fleet) {
+				inCluster(t, relay.Config{}, gateway.Config{WindowMessages: window}, "a b c", func(f *testCluster) {
 					const queued = 10
 					observer := newMember(f.nodes["c"].open("r", ""))
-					g := &guest{f: f}
-					g.come("b")
-					sendSlowMessages(t, g.now.conn, queued)
+					g := &sessionClient{f: f}
+					g.connect("b")
+					sendSlowMessages(t, g.current.conn, queued)
 					time.Sleep(450 * time.Millisecond)
 					resume(f, g)
-					say(t, g.now.conn, "put m0:%d", queued)
+					send(t, g.current.conn, "put m0:%d", queued)
 					time.Sleep(4 * time.Second)
 					if err := checkRoom([]*member{observer}, queued+1); err != nil {
 						t.Error(err)
@@ -72,7 +76,7 @@ func TestResumeHandlesQueuedMessages(t *testing.T) {
 
 // A failed write must not discard the messages that the client sent before it disconnected.
 func TestMessagesBeforeDisconnectAreHandled(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{WindowMessages: 2}, "a b", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{WindowMessages: 2}, "a b", func(f *testCluster) {
 		observer := newMember(f.nodes["a"].open("r", ""))
 		conn := f.nodes["b"].open("r", "")
 		sendSlowMessages(t, conn, 10)
@@ -94,12 +98,12 @@ func TestBurstReachesReadingClient(t *testing.T) {
 		for _, query := range []string{"", sessionQuery} {
 			for _, burst := range []struct{ frames, size int }{{10_000, 100}, {10, 1 << 20}} {
 				t.Run(fmt.Sprintf("%s/session=%t/%d", node, query != "", burst.frames), func(t *testing.T) {
-					inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
+					inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
 						conn := f.nodes[node].open("r", query)
-						say(t, conn, "burst %d %d", burst.frames, burst.size)
+						send(t, conn, "burst %d %d", burst.frames, burst.size)
 						for i := range burst.frames {
 							if i == burst.frames/2 {
-								say(t, conn, "bye")
+								send(t, conn, "bye")
 							}
 							time.Sleep(20 * time.Second / time.Duration(burst.frames))
 							if _, _, err := conn.ReadMessage(); err != nil {
@@ -125,22 +129,22 @@ func TestManyClientsResumeAtOnce(t *testing.T) {
 		{"b", "b", 12},
 		{"b", "a", 40}, // the replays exceed the outbox, so some handshakes have to wait
 	} {
-		inFleet(t, smallBudget(), gateway.Config{}, "a b", func(f *fleet) {
+		inCluster(t, smallBudget(), gateway.Config{}, "a b", func(f *testCluster) {
 			const missed = 1000
-			var clients []*guest
+			var clients []*sessionClient
 			for i := range tc.clients {
-				g := &guest{f: f, key: fmt.Sprint(i)}
-				g.come(tc.from)
-				g.now.conn.NetConn().Close()
+				g := &sessionClient{f: f, key: fmt.Sprint(i)}
+				g.connect(tc.from)
+				g.current.conn.NetConn().Close()
 				clients = append(clients, g)
 			}
 			sender := newMember(f.nodes["a"].open("r", ""))
 			for n := range missed {
-				say(t, sender.conn, "put m0:%d", n)
+				send(t, sender.conn, "put m0:%d", n)
 			}
 			time.Sleep(time.Second)
 			for _, g := range clients {
-				g.come(tc.to)
+				g.connect(tc.to)
 			}
 			time.Sleep(time.Second)
 			for i, g := range clients {
@@ -157,7 +161,7 @@ func TestManyClientsResumeAtOnce(t *testing.T) {
 
 // An object sends more messages than a mailbox holds, and closes the socket at once.
 func TestBurstBetweenObjects(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
 		f.ownShard(1, "b")
 		for _, room := range []string{"p", "q", "r"} {
 			observer := newMember(f.nodes["a"].open(room, ""))

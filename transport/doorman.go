@@ -17,20 +17,20 @@ import (
 // browserPolicy checks a request's method, host and origin before any object is activated. It
 // prevents cross-site request forgery, in which a foreign page uses a visitor's network position
 // and cookies.
-type doorman struct {
-	hosts   hostNames
+type browserPolicy struct {
+	hosts   hostAllowlist
 	origins map[string]struct{} // trusted origins
 	all     bool                // every origin is trusted
-	writes  *http.CrossOriginProtection
-	shares  *cors.Cors // nil if no other origin is trusted
+	csrf    *http.CrossOriginProtection
+	cors    *cors.Cors // nil if no other origin is trusted
 }
 
 // corsMaxAge is the preflight cache time in seconds. Chromium allows no more.
 const corsMaxAge = 7200
 
-func newDoorman(cfg *ServerConfig) (*doorman, error) {
-	hosts, err := newHostNames(cfg.Hosts)
-	d := &doorman{hosts: hosts, origins: make(map[string]struct{}), writes: http.NewCrossOriginProtection()}
+func newBrowserPolicy(cfg *ServerConfig) (*browserPolicy, error) {
+	hosts, err := newHostAllowlist(cfg.Hosts)
+	d := &browserPolicy{hosts: hosts, origins: make(map[string]struct{}), csrf: http.NewCrossOriginProtection()}
 	errs := []error{err}
 	var origins []string
 	for _, origin := range cfg.Origins {
@@ -40,7 +40,7 @@ func newDoorman(cfg *ServerConfig) (*doorman, error) {
 		}
 		origin, err := canonicalOrigin(origin)
 		if err == nil {
-			err = d.writes.AddTrustedOrigin(origin)
+			err = d.csrf.AddTrustedOrigin(origin)
 		}
 		errs = append(errs, err)
 		d.origins[origin] = struct{}{}
@@ -53,7 +53,7 @@ func newDoorman(cfg *ServerConfig) (*doorman, error) {
 		origins = []string{"*"}
 	}
 	if len(origins) > 0 {
-		d.shares = cors.New(cors.Options{
+		d.cors = cors.New(cors.Options{
 			AllowedOrigins: origins,
 			AllowedMethods: []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"},
 			AllowedHeaders: []string{"*"},
@@ -68,13 +68,13 @@ func newDoorman(cfg *ServerConfig) (*doorman, error) {
 }
 
 // checkRequest validates the method and host, and strips the headers reserved for peers.
-func (d *doorman) admit(r *http.Request) error {
+func (p *browserPolicy) checkRequest(r *http.Request) error {
 	switch r.Method {
 	case http.MethodConnect, http.MethodTrace, "TRACK":
 		return problem.ErrTunnel
 	}
 	listener := connlimit.ListenerOf(r.Context())
-	if !d.hosts.serve(r.Host, listener) {
+	if !p.hosts.allows(r.Host, listener) {
 		return problem.ErrHost
 	}
 	actor.DropReservedHeaders(r.Header)
@@ -83,8 +83,8 @@ func (d *doorman) admit(r *http.Request) error {
 }
 
 // checkOrigin rejects a cross-origin request to an object. It does not apply to middleware.
-func (d *doorman) admitPage(r *http.Request) error {
-	if !d.all && !d.originAllowed(r) {
+func (p *browserPolicy) checkOrigin(r *http.Request) error {
+	if !p.all && !p.originAllowed(r) {
 		return problem.ErrOrigin
 	}
 	return nil
@@ -93,12 +93,12 @@ func (d *doorman) admitPage(r *http.Request) error {
 // originAllowed reports whether a request is same-origin, from a trusted origin, or not from a
 // browser. Other sites may only link here; they may not write, embed a resource or open a
 // WebSocket.
-func (d *doorman) originAllowed(r *http.Request) bool {
+func (p *browserPolicy) originAllowed(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
-	if _, ok := d.origins[strings.ToLower(origin)]; ok {
+	if _, ok := p.origins[strings.ToLower(origin)]; ok {
 		return true
 	}
-	if d.writes.Check(r) != nil {
+	if p.csrf.Check(r) != nil {
 		return false
 	}
 	switch r.Header.Get("Sec-Fetch-Site") {
@@ -106,19 +106,19 @@ func (d *doorman) originAllowed(r *http.Request) bool {
 		return true // more reliable than Host, which a proxy may rewrite
 	case "cross-site":
 		wholePage := r.Header.Get("Sec-Fetch-Mode") == "navigate" && r.Header.Get("Sec-Fetch-Dest") == "document"
-		return wholePage || origin == "" && d.refersToTrusted(r)
+		return wholePage || origin == "" && p.refersToTrusted(r)
 	}
 	return origin == "" || isOwnOrigin(r, origin)
 }
 
 // refersToTrusted reports whether the Referer is a trusted origin. Requests for embedded resources
 // have no Origin header, and a page cannot forge its Referer.
-func (d *doorman) refersToTrusted(r *http.Request) bool {
+func (p *browserPolicy) refersToTrusted(r *http.Request) bool {
 	u, err := url.Parse(r.Referer())
 	if err != nil {
 		return false
 	}
-	_, ok := d.origins[u.Scheme+"://"+u.Host]
+	_, ok := p.origins[u.Scheme+"://"+u.Host]
 	return ok
 }
 
@@ -163,16 +163,16 @@ func isPreflight(r *http.Request) bool {
 
 // setHeaders adds nosniff and the CORS headers to a response. An object may expose more headers,
 // but only the operator decides which origins are allowed.
-func (d *doorman) dress(h http.Header, r *http.Request) {
+func (p *browserPolicy) setHeaders(h http.Header, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
-	if d.shares == nil {
+	if p.cors == nil {
 		return
 	}
 	exposed := h.Values("Access-Control-Expose-Headers")
 	h.Del("Access-Control-Expose-Headers")
 	h.Del("Access-Control-Allow-Origin")
 	h.Del("Access-Control-Allow-Credentials")
-	d.shares.HandlerFunc(headerWriter(h), r)
+	p.cors.HandlerFunc(headerWriter(h), r)
 	for _, names := range exposed {
 		h.Add("Access-Control-Expose-Headers", names)
 	}

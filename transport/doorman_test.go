@@ -16,7 +16,7 @@ import (
 )
 
 // browserRequest is a test request with browser headers.
-type asked struct {
+type browserRequest struct {
 	name   string
 	method string
 	header string // "Name: value" in lines
@@ -24,9 +24,9 @@ type asked struct {
 }
 
 // Rejected cross-origin requests must not reach the object.
-func TestPagesOfOthers(t *testing.T) {
+func TestCrossOriginRequests(t *testing.T) {
 	ran := false
-	x := newSite(t, &script{call: func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
+	x := newTestServer(t, &fakeDispatcher{call: func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 		ran = true
 		return nil
 	}}, loopback, ServerConfig{Origins: []string{"https://App.example.com:443"}}, gateway.Config{}, Events{})
@@ -43,7 +43,7 @@ func TestPagesOfOthers(t *testing.T) {
 		framed   = "Sec-Fetch-Mode: navigate\nSec-Fetch-Dest: iframe\n"
 		behind   = "X-Forwarded-Proto: https\n"
 	)
-	for _, tc := range []asked{
+	for _, tc := range []browserRequest{
 		{"no browser", "POST", "", 200},
 		{"no browser", "GET", "", 200},
 		{"own page writes", "POST", same + own + fetched, 200},
@@ -74,14 +74,14 @@ func TestPagesOfOthers(t *testing.T) {
 		{"own host and scheme", "POST", behind + "Origin: https://node\n", 200},
 	} {
 		ran = false
-		resp, body := x.ask(t, tc, "/objects/ChatRoom/lobby/")
+		resp, body := x.browse(t, tc, "/objects/ChatRoom/lobby/")
 		if resp.StatusCode != tc.status || ran != (tc.status == 200) || tc.status == 403 && !strings.Contains(body, "origin_not_allowed") {
 			t.Errorf("%s: %s = %d %q, ran: %v, want %d", tc.name, tc.method, resp.StatusCode, body, ran, tc.status)
 		}
 	}
 }
 
-func (x *site) ask(tb testing.TB, a asked, path string) (*http.Response, string) {
+func (x *testServer) browse(tb testing.TB, a browserRequest, path string) (*http.Response, string) {
 	tb.Helper()
 	r, err := http.NewRequestWithContext(tb.Context(), a.method, "http://node"+path, http.NoBody)
 	if err != nil {
@@ -109,7 +109,7 @@ func (x *site) ask(tb testing.TB, a asked, path string) (*http.Response, string)
 // The server handles preflights itself, and trusted origins can read all responses, including
 // errors.
 func TestPreflight(t *testing.T) {
-	s := &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+	s := &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		w.Header().Set("Access-Control-Allow-Origin", "https://evil.example")
 		w.Header().Set("Access-Control-Expose-Headers", "X-Total")
 		if r.URL.Path == "/full" {
@@ -118,30 +118,30 @@ func TestPreflight(t *testing.T) {
 		_, err := io.WriteString(w, r.Method)
 		return err
 	}}
-	x := newSite(t, s, loopback, ServerConfig{Origins: []string{"https://app.example.com"}}, gateway.Config{}, Events{})
-	anybody := newSite(t, &script{call: s.call}, loopback, ServerConfig{Origins: []string{"*"}}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{Origins: []string{"https://app.example.com"}}, gateway.Config{}, Events{})
+	anybody := newTestServer(t, &fakeDispatcher{call: s.call}, loopback, ServerConfig{Origins: []string{"*"}}, gateway.Config{}, Events{})
 	const (
 		trusted = "Origin: https://app.example.com\n"
 		evil    = "Origin: https://evil.example\n"
 		asks    = "Access-Control-Request-Method: PUT\nAccess-Control-Request-Headers: idempotency-key,x-a\n"
 	)
 	for _, tc := range []struct {
-		asked
-		site  *site
+		browserRequest
+		site  *testServer
 		path  string
 		allow string // Access-Control-Allow-Origin
 		body  string
 	}{
-		{asked{"preflight", "OPTIONS", trusted + asks, 204}, x, "/", "https://app.example.com", ""},
-		{asked{"preflight of a connlimit.Stranger", "OPTIONS", evil + asks, 403}, x, "/", "", "origin_not_allowed"},
-		{asked{"any preflight", "OPTIONS", evil + asks, 204}, anybody, "/", "*", ""},
-		{asked{"no preflight", "OPTIONS", trusted, 200}, x, "/", "https://app.example.com", "OPTIONS"},
-		{asked{"the object's own", "OPTIONS", "", 200}, x, "/", "", "OPTIONS"},
-		{asked{"answer", "GET", trusted, 200}, x, "/", "https://app.example.com", "GET"},
-		{asked{"error", "GET", trusted, 503}, x, "/full", "https://app.example.com", "mailbox_full"},
-		{asked{"answer to anybody", "GET", evil, 200}, anybody, "/", "*", "GET"},
+		{browserRequest{"preflight", "OPTIONS", trusted + asks, 204}, x, "/", "https://app.example.com", ""},
+		{browserRequest{"preflight of a connlimit.Stranger", "OPTIONS", evil + asks, 403}, x, "/", "", "origin_not_allowed"},
+		{browserRequest{"any preflight", "OPTIONS", evil + asks, 204}, anybody, "/", "*", ""},
+		{browserRequest{"no preflight", "OPTIONS", trusted, 200}, x, "/", "https://app.example.com", "OPTIONS"},
+		{browserRequest{"the object's own", "OPTIONS", "", 200}, x, "/", "", "OPTIONS"},
+		{browserRequest{"answer", "GET", trusted, 200}, x, "/", "https://app.example.com", "GET"},
+		{browserRequest{"error", "GET", trusted, 503}, x, "/full", "https://app.example.com", "mailbox_full"},
+		{browserRequest{"answer to anybody", "GET", evil, 200}, anybody, "/", "*", "GET"},
 	} {
-		resp, body := tc.site.ask(t, tc.asked, "/objects/ChatRoom/lobby"+tc.path)
+		resp, body := tc.site.browse(t, tc.browserRequest, "/objects/ChatRoom/lobby"+tc.path)
 		h := resp.Header
 		if resp.StatusCode != tc.status || h.Get("Access-Control-Allow-Origin") != tc.allow || !strings.Contains(body, tc.body) {
 			t.Errorf("%s = %d %v %q, want %d for %q, %q", tc.name, resp.StatusCode, h, body, tc.status, tc.allow, tc.body)
@@ -163,14 +163,14 @@ func TestPreflight(t *testing.T) {
 	}
 }
 
-func TestRebinding(t *testing.T) {
-	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{Hosts: []string{"chat.example.com"}}, gateway.Config{}, Events{})
+func TestDNSRebinding(t *testing.T) {
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{Hosts: []string{"chat.example.com"}}, gateway.Config{}, Events{})
 	for host, status := range map[string]int{
 		"127.0.0.1:8080": 200, "localhost:8080": 200, "LOCALHOST": 200, "[::1]:8080": 200, "chat.example.com": 200, "Chat.example.com.:443": 200,
 		"evil.example:8080": 421, "127.0.0.1.evil.example": 421, "localhost.evil.example:8080": 421, "node": 421,
 		"10.0.0.1": 421, "x.chat.example.com": 421,
 	} {
-		resp, body := x.ask(t, asked{method: "GET", header: "Host: " + host + "\nOrigin: http://" + host}, "/objects/ChatRoom/lobby")
+		resp, body := x.browse(t, browserRequest{method: "GET", header: "Host: " + host + "\nOrigin: http://" + host}, "/objects/ChatRoom/lobby")
 		if resp.StatusCode != status || status == 421 && !strings.Contains(body, "host_not_allowed") {
 			t.Errorf("Host %s = %d %q, want %d", host, resp.StatusCode, body, status)
 		}
@@ -208,7 +208,7 @@ func TestHostNames(t *testing.T) {
 		{"10.1.2.3 ::2", loopback, "10.1.2.3:80", true},
 		{"10.1.2.3 ::2", loopback, "[::2]:80", true},
 	} {
-		h, err := newHostNames(strings.Fields(tc.hosts))
+		h, err := newHostAllowlist(strings.Fields(tc.hosts))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -216,7 +216,7 @@ func TestHostNames(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := h.serve(tc.host, address); got != tc.want {
+		if got := h.allows(tc.host, address); got != tc.want {
 			t.Errorf("with %q, %q on %s: served = %v, want %v", tc.hosts, tc.host, tc.listen, got, tc.want)
 		}
 	}
@@ -224,7 +224,7 @@ func TestHostNames(t *testing.T) {
 
 // A proxy treats a 2xx response to CONNECT as the start of a tunnel.
 func TestTunnels(t *testing.T) {
-	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
 	for _, method := range []string{"CONNECT", "TRACE", "TRACK"} {
 		_, br := x.raw(t, method+" /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\nGET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\n")
 		resp, err := http.ReadResponse(br, nil)
@@ -245,7 +245,7 @@ func TestTunnels(t *testing.T) {
 
 // Reserved headers are stripped from both headers and trailers.
 func TestReservedHeaders(t *testing.T) {
-	x := newSite(t, &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		if _, err := io.ReadAll(r.Body); err != nil {
 			return err
 		}
@@ -268,7 +268,7 @@ func TestReservedHeaders(t *testing.T) {
 }
 
 // User text that looks like HTML must not be served as HTML.
-func TestNothingIsGuessed(t *testing.T) {
+func TestNoContentSniffing(t *testing.T) {
 	page := func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		if r.URL.Path == "/typed" {
 			w.Header().Set("Content-Type", "text/html")
@@ -276,7 +276,7 @@ func TestNothingIsGuessed(t *testing.T) {
 		_, err := io.WriteString(w, "<html><script>alert(1)</script>")
 		return err
 	}
-	x := newSite(t, &script{call: page}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: page}, loopback, ServerConfig{}, gateway.Config{}, Events{})
 	for path, want := range map[string]string{"/": "text/plain; charset=utf-8", "/typed": "text/html"} {
 		resp, _ := x.do(t, http.MethodGet, "/objects/ChatRoom/x"+path, nil)
 		if got := resp.Header; got.Get("Content-Type") != want || got.Get("X-Content-Type-Options") != "nosniff" {
@@ -286,8 +286,8 @@ func TestNothingIsGuessed(t *testing.T) {
 }
 
 // For any headers, a loopback listener rejects public host names and cross-origin writes.
-func FuzzDoorman(f *testing.F) {
-	d, err := newDoorman(&ServerConfig{Hosts: []string{"*.example.com"}, Origins: []string{"https://app.example.com"}})
+func FuzzBrowserPolicy(f *testing.F) {
+	d, err := newBrowserPolicy(&ServerConfig{Hosts: []string{"*.example.com"}, Origins: []string{"https://app.example.com"}})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -302,13 +302,13 @@ func FuzzDoorman(f *testing.F) {
 			Method: http.MethodPost, Host: host,
 			Header: http.Header{"Origin": {origin}, "Sec-Fetch-Site": {site}, "X-Forwarded-Proto": {proto}},
 		}).WithContext(ctx)
-		if d.admit(r) != nil {
+		if d.checkRequest(r) != nil {
 			return
 		}
 		if name := canonicalHost(host); host != "" && !connlimit.IsLocalHost(host) && !strings.HasSuffix(name, ".example.com") {
 			t.Errorf("Host %q is served", host)
 		}
-		if d.admitPage(r) != nil {
+		if d.checkOrigin(r) != nil {
 			return
 		}
 		u, err := url.Parse(origin)

@@ -15,19 +15,19 @@ import (
 // writeError sends the problem response for err, and logs the details under the same error ID.
 // Nothing must have been written to w. If rejections is not nil, it rate-limits the log lines of
 // errors that a client can provoke at will.
-func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, refused *connlimit.Refusals, err error) problem.Problem {
+func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, rejections *connlimit.RejectionLog, err error) problem.Problem {
 	p := problem.Of(err)
 	id := problem.NewID()
 	if fault, ok := errors.AsType[*actor.FaultError](err); ok {
 		id = fault.ID
 	}
 	level := p.Level()
-	if shed(err) {
+	if isLoadShedding(err) {
 		level = slog.LevelDebug
 	}
 	line := []any{"error_id", id, "status", p.Status, "code", p.Code, "method", r.Method, "error", err}
-	if refused != nil && level > slog.LevelDebug && p.Status != http.StatusInternalServerError {
-		refused.Note(r.RemoteAddr, line...)
+	if rejections != nil && level > slog.LevelDebug && p.Status != http.StatusInternalServerError {
+		rejections.Record(r.RemoteAddr, line...)
 		level = slog.LevelDebug
 	}
 	log.Log(r.Context(), level, "request rejected or failed", append(line, "remote", r.RemoteAddr)...)
@@ -35,20 +35,20 @@ func writeError(w http.ResponseWriter, r *http.Request, log *slog.Logger, refuse
 	h := w.Header()
 	clear(h) // drop any headers that the object has set
 	h.Set("Content-Type", "application/json")
-	explain(h, p.Status, err)
+	setStatusHeaders(h, p.Status, err)
 	w.WriteHeader(p.Status)
-	answer := problem.Answer{Error: problem.Detail{Code: p.Code, Message: p.Message, ID: id}}
-	_, _ = w.Write(answer.JSON()) // fails only if the client is gone
+	response := problem.Response{Error: problem.Detail{Code: p.Code, Message: p.Message, ID: id}}
+	_, _ = w.Write(response.JSON()) // fails only if the client is gone
 	return p
 }
 
 // setStatusHeaders sets the headers that HTTP requires with a status.
-func explain(h http.Header, status int, err error) {
+func setStatusHeaders(h http.Header, status int, err error) {
 	switch status {
 	case http.StatusServiceUnavailable:
 		h.Set("Retry-After", strconv.FormatInt(retryAfter(err), 10))
 	case http.StatusTooManyRequests:
-		h.Set("Retry-After", tooManyRetry(err))
+		h.Set("Retry-After", retryAfterTooMany(err))
 	case http.StatusMethodNotAllowed:
 		switch {
 		case errors.Is(err, problem.ErrMethod):
@@ -80,14 +80,14 @@ func retryAfter(err error) int64 {
 
 // retryAfterTooMany returns Retry-After for status 429. Requests finish quickly, but idempotency
 // keys expire slowly.
-func tooManyRetry(err error) string {
-	if errors.Is(err, problem.ErrGreedy) {
+func retryAfterTooMany(err error) string {
+	if errors.Is(err, problem.ErrClientQuota) {
 		return "1"
 	}
 	return "60"
 }
 
 // isLoadShedding reports whether err comes from the request limits.
-func shed(err error) bool {
-	return errors.Is(err, problem.ErrBusy) || errors.Is(err, problem.ErrGreedy)
+func isLoadShedding(err error) bool {
+	return errors.Is(err, problem.ErrBusy) || errors.Is(err, problem.ErrClientQuota)
 }

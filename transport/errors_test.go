@@ -27,7 +27,7 @@ func TestWriteError(t *testing.T) {
 		{actor.ErrOutcomeUnknown, http.Header{"Retry-After": nil}},
 		{actor.ErrStorageFull, http.Header{"Retry-After": nil}},
 		{actor.ErrTooManyRequestKeys, http.Header{"Retry-After": {"60"}}},
-		{problem.ErrGreedy, http.Header{"Retry-After": {"1"}}},
+		{problem.ErrClientQuota, http.Header{"Retry-After": {"1"}}},
 		{actor.ErrKeyedBody, http.Header{"Connection": {"close"}}},
 		{problem.ErrMethod, http.Header{"Allow": {"POST"}}},
 		{problem.ErrHandshake, http.Header{"Sec-Websocket-Version": {"13"}}},
@@ -40,7 +40,7 @@ func TestWriteError(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, "/objects/C/n", http.NoBody)
 		writeError(w, r, slog.New(slog.NewTextHandler(&logs, &slog.HandlerOptions{Level: slog.LevelDebug})), nil, tc.err)
 
-		var body problem.Answer
+		var body problem.Response
 		if err := json.Unmarshal(w.Body.Bytes(), &body); err != nil {
 			t.Fatalf("body for %v = %q: %v", tc.err, w.Body, err)
 		}
@@ -75,10 +75,10 @@ func TestFaultKeepsItsID(t *testing.T) {
 }
 
 // One client must not be able to flood the log.
-func TestRefusalsOfOneClientAreOneLine(t *testing.T) {
+func TestRejectionLogIsRateLimited(t *testing.T) {
 	var logs bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&logs, nil))
-	refused := connlimit.NewRefusals(log, slog.LevelWarn, "request refused or failed", nil)
+	refused := connlimit.NewRejectionLog(log, slog.LevelWarn, "request refused or failed", nil)
 	for _, err := range []error{actor.ErrStorageFull, actor.ErrMailboxFull, actor.ErrOutcomeUnknown} {
 		for range 100 {
 			writeError(httptest.NewRecorder(), httptest.NewRequest("POST", "/", nil), log, refused, err)

@@ -13,53 +13,53 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-type told struct {
+type eventLog struct {
 	mu    sync.Mutex
 	words []string
 }
 
-func (d *told) add(format string, args ...any) {
+func (d *eventLog) add(format string, args ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.words = append(d.words, fmt.Sprintf(format, args...))
 }
 
 // want checks the events recorded since the last call.
-func (d *told) want(t *testing.T, what string, words ...string) {
+func (d *eventLog) want(t *testing.T, what string, texts ...string) {
 	t.Helper()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !slices.Equal(d.words, words) {
-		t.Errorf("%s: events %q, want %q", what, d.words, words)
+	if !slices.Equal(d.words, texts) {
+		t.Errorf("%s: events %q, want %q", what, d.words, texts)
 	}
 	d.words = nil
 }
 
-func TestParkedSocketsAreCounted(t *testing.T) {
-	d := &told{}
-	inFleet(t, relay.Config{Events: relay.Events{
-		SocketsGivenUp: func(sockets int) { d.add("gave up %d", sockets) },
-		LinkEnded:      func(end relay.End) { d.add("link %s", end) },
-	}}, gateway.Config{}, "a b", func(f *fleet) {
+func TestSocketsAwaitingOwnerAreCounted(t *testing.T) {
+	d := &eventLog{}
+	inCluster(t, relay.Config{Events: relay.Events{
+		OwnerTimedOut: func(sockets int) { d.add("gave up %d", sockets) },
+		LinkClosed:    func(end relay.CloseCause) { d.add("link %s", end) },
+	}}, gateway.Config{}, "a b", func(f *testCluster) {
 		wantStats := func(when string, want relay.Stats) {
 			t.Helper()
 			got := f.nodes["b"].relay.Stats()
-			got.QueuedBytes, got.UnderWayBytes, got.Streams = 0, 0, 0
+			got.QueuedBytes, got.InFlightBytes, got.InboundStreams = 0, 0, 0
 			if got != want {
 				t.Errorf("%s: %+v, want %+v", when, got, want)
 			}
 		}
 		members := []*member{newMember(f.nodes["b"].open("r", "")), newMember(f.nodes["b"].open("r", "")), newMember(f.nodes["b"].open("s", ""))}
-		wantStats("with an owner", relay.Stats{Rooms: 2, OwnerLinks: 1})
-		if got := f.nodes["a"].relay.Stats(); got.GatewayLinks != 1 || got.Rooms != 0 {
+		wantStats("with an owner", relay.Stats{OutboundStreams: 2, OwnerLinks: 1})
+		if got := f.nodes["a"].relay.Stats(); got.GatewayLinks != 1 || got.OutboundStreams != 0 {
 			t.Errorf("the owner has %+v, want one link of a gateway", got)
 		}
 		f.own("")
 		time.Sleep(time.Second)
-		wantStats("without an owner", relay.Stats{Rooms: 2, ParkedSockets: 3, OwnerLinks: 1})
+		wantStats("without an owner", relay.Stats{OutboundStreams: 2, SocketsAwaitingOwner: 3, OwnerLinks: 1})
 		f.own("b")
 		time.Sleep(2 * time.Second)
-		wantStats("with one again", relay.Stats{Rooms: 2, OwnerLinks: 1})
+		wantStats("with one again", relay.Stats{OutboundStreams: 2, OwnerLinks: 1})
 		time.Sleep(5 * time.Minute)
 		d.mu.Lock()
 		if !slices.Equal(d.words, []string{"link idle", "link broken"}) && !slices.Equal(d.words, []string{"link broken", "link idle"}) {
@@ -80,10 +80,10 @@ func TestParkedSocketsAreCounted(t *testing.T) {
 			}
 			m.mu.Unlock()
 		}
-		wantStats("after that", relay.Stats{Rooms: 2})
+		wantStats("after that", relay.Stats{OutboundStreams: 2})
 		f.own("a")
 		time.Sleep(5 * time.Second)
-		if got := f.nodes["b"].relay.Stats(); got.Rooms != 0 {
+		if got := f.nodes["b"].relay.Stats(); got.OutboundStreams != 0 {
 			t.Errorf("%+v when the objects know, want no rooms", got)
 		}
 	})

@@ -11,49 +11,49 @@ import (
 // connDrainer closes keep-alive connections gracefully. Closing an idle connection races with the
 // client's next request, whose outcome would then be unknown. The server therefore first adds
 // "Connection: close" to every response, and gives idle clients time to make a request.
-type farewell struct {
+type connDrainer struct {
 	wait time.Duration
 
-	said  atomic.Pointer[time.Time] // nil until start
-	quiet atomic.Int64              // connections without a request
+	startedAt atomic.Pointer[time.Time] // nil until start
+	idle      atomic.Int64              // connections without a request
 }
 
-const farewellPoll = 20 * time.Millisecond
+const drainPoll = 20 * time.Millisecond
 
-func (f *farewell) say() {
+func (d *connDrainer) start() {
 	now := time.Now()
-	f.said.CompareAndSwap(nil, &now)
+	d.startedAt.CompareAndSwap(nil, &now)
 }
 
-func (f *farewell) isSaid() bool { return f.said.Load() != nil }
+func (d *connDrainer) started() bool { return d.startedAt.Load() != nil }
 
 // connState counts idle connections. net/http serializes the calls for each connection.
-func (f *farewell) connState(c net.Conn, state http.ConnState) {
-	edge, ok := c.(*edgeConn)
+func (d *connDrainer) connState(c net.Conn, state http.ConnState) {
+	client, ok := c.(*clientConn)
 	if !ok {
 		return
 	}
-	quiet := state == http.StateNew || state == http.StateIdle
+	idle := state == http.StateNew || state == http.StateIdle
 	switch {
-	case quiet && !edge.quiet:
-		f.quiet.Add(1)
-	case !quiet && edge.quiet:
-		f.quiet.Add(-1)
+	case idle && !client.idle:
+		d.idle.Add(1)
+	case !idle && client.idle:
+		d.idle.Add(-1)
 	}
-	edge.quiet = quiet
+	client.idle = idle
 }
 
 // awaitIdle waits until no connection is idle, the grace period is over, or ctx is done.
-func (f *farewell) settle(ctx context.Context) {
-	said := f.said.Load()
-	if said == nil {
+func (d *connDrainer) awaitIdle(ctx context.Context) {
+	startedAt := d.startedAt.Load()
+	if startedAt == nil {
 		return
 	}
-	ctx, cancel := context.WithDeadline(ctx, said.Add(f.wait))
+	ctx, cancel := context.WithDeadline(ctx, startedAt.Add(d.wait))
 	defer cancel()
-	poll := time.NewTicker(farewellPoll)
+	poll := time.NewTicker(drainPoll)
 	defer poll.Stop()
-	for f.quiet.Load() > 0 {
+	for d.idle.Load() > 0 {
 		select {
 		case <-poll.C:
 		case <-ctx.Done():

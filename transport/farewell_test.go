@@ -16,7 +16,7 @@ import (
 const askAgain = "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\n"
 
 // A draining server sends "Connection: close" instead of closing idle connections at once.
-func TestFarewell(t *testing.T) {
+func TestDrain(t *testing.T) {
 	tests := []struct {
 		name string
 		asks []time.Duration // delay of each client's next request; 0 means never
@@ -28,19 +28,19 @@ func TestFarewell(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { checkFarewell(t, test.asks, test.took) })
+			synctest.Test(t, func(t *testing.T) { checkDrain(t, test.asks, test.took) })
 		})
 	}
 }
 
-func checkFarewell(t *testing.T, asks []time.Duration, want time.Duration) {
+func checkDrain(t *testing.T, asks []time.Duration, want time.Duration) {
 	t.Helper()
-	x := newSite(t, &script{call: func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
+	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 		_, err := io.WriteString(w, "done")
 		return err
 	}}, memory, ServerConfig{}, gateway.Config{}, Events{})
 	clients := make(chan error, len(asks))
-	said := make(chan struct{})
+	startedAt := make(chan struct{})
 	for _, after := range asks {
 		conn, br := x.raw(t, askAgain)
 		if readDone(t, br).Close {
@@ -51,7 +51,7 @@ func checkFarewell(t *testing.T, asks []time.Duration, want time.Duration) {
 			continue
 		}
 		go func() {
-			<-said
+			<-startedAt
 			time.Sleep(after)
 			_, err := io.WriteString(conn, askAgain)
 			if err == nil && !readDone(t, br).Close {
@@ -61,9 +61,9 @@ func checkFarewell(t *testing.T, asks []time.Duration, want time.Duration) {
 		}()
 	}
 	synctest.Wait() // the connections are now idle
-	x.server.SayFarewell()
+	x.server.StartDrain()
 	began := time.Now()
-	close(said)
+	close(startedAt)
 	if err := x.server.FinishRequests(t.Context()); err != nil {
 		t.Error(err)
 	}

@@ -8,4 +8,4 @@ import (
 )
 
 // withBug has no effect without the faults build tag.
-func broken(cfg relay.Config, _ fault.Fault) relay.Config { return cfg }
+func withBug(cfg relay.Config, _ fault.Fault) relay.Config { return cfg }

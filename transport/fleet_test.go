@@ -35,56 +35,56 @@ import (
 
 // testCluster is a set of nodes on an in-memory network. A shared state store replaces replication,
 // and the test assigns ownership.
-type fleet struct {
-	t     *testing.T
-	store *store.Store
-	nodes map[string]*fleetNode
-	unfit atomic.Bool // objects fail to start
+type testCluster struct {
+	t         *testing.T
+	store     *store.Store
+	nodes     map[string]*testNode
+	failStart atomic.Bool // objects fail to start
 
-	mu      sync.Mutex          // guards the following fields
-	owners  [fleetShards]string // "" = none
-	number  uint64              // of the newest ownership
-	numbers [fleetShards]uint64 // of each shard's ownership
+	mu      sync.Mutex         // guards the following fields
+	owners  [testShards]string // "" = none
+	number  uint64             // of the newest ownership
+	numbers [testShards]uint64 // of each shard's ownership
 	index   uint64
 	changed chan struct{}
-	heard   []string // what the class saw, in order: "open", "close CODE", "got TEXT"
+	events  []string // what the class saw, in order: "open", "close CODE", "got TEXT"
 	over    map[uint64]bool
-	loss    loss
-	variant variant
+	loss    commitFault
+	variant hostBug
 }
 
 // commitFault selects how commits fail.
-type loss int
+type commitFault int
 
 const (
-	lostNot     loss = iota
-	lostDropped      // not applied, their outcome unknown
-	lostApplied      // applied, their outcome unknown
+	lostNot     commitFault = iota
+	lostDropped             // not applied, their outcome unknown
+	lostApplied             // applied, their outcome unknown
 )
 
 // hostBug is a bug injected into the runtime.
-type variant int
+type hostBug int
 
 const (
-	variantNone     variant = iota
+	variantNone     hostBug = iota
 	variantNoOutbox         // retained frames are not replayed
 	variantNoEpoch          // messages take effect although one before them was lost
 )
 
 // testHost wraps a node's runtime to inject bugs.
-type fleetHost struct {
+type testHost struct {
 	*actor.Sockets
-	fleet *fleet
+	cluster *testCluster
 }
 
-func (h *fleetHost) is(v variant) bool {
-	h.fleet.mu.Lock()
-	defer h.fleet.mu.Unlock()
-	return h.fleet.variant == v
+func (h *testHost) is(v hostBug) bool {
+	h.cluster.mu.Lock()
+	defer h.cluster.mu.Unlock()
+	return h.cluster.variant == v
 }
 
 // Attach implements relay.Host.
-func (h *fleetHost) Attach(object actor.ID, gateway uint64, sockets []actor.SocketID, last uint64) error {
+func (h *testHost) Attach(object actor.ID, gateway uint64, sockets []actor.SocketID, last uint64) error {
 	if h.is(variantNoOutbox) {
 		last = math.MaxUint64
 	}
@@ -92,59 +92,59 @@ func (h *fleetHost) Attach(object actor.ID, gateway uint64, sockets []actor.Sock
 }
 
 // Take implements relay.Host.
-func (h *fleetHost) Take(ctx context.Context, a record.Arrival) error {
+func (h *testHost) Take(ctx context.Context, a record.Arrival) error {
 	if h.is(variantNoEpoch) {
 		a.Stale = nil
 	}
 	return h.Sockets.Take(ctx, a)
 }
 
-type fleetNetwork struct{ *fleetNode }
+type testNetwork struct{ *testNode }
 
 // Dispatch implements record.Router.
-func (n fleetNetwork) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket record.SocketID) error {
+func (n testNetwork) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket record.SocketID) error {
 	return n.router.Dispatch(w, r, target, socket)
 }
 
 // Message implements record.Router.
-func (n fleetNetwork) Message(ctx context.Context, object record.ID, socket record.SocketID, number uint64, m record.Message) error {
+func (n testNetwork) Message(ctx context.Context, object record.ID, socket record.SocketID, number uint64, m record.Message) error {
 	return n.router.Message(ctx, object, socket, number, m)
 }
 
 // SocketClosed implements record.Router.
-func (n fleetNetwork) SocketClosed(object record.ID, socket record.SocketID, info record.CloseInfo, cause error) {
+func (n testNetwork) SocketClosed(object record.ID, socket record.SocketID, info record.CloseInfo, cause error) {
 	n.router.SocketClosed(object, socket, info, cause)
 }
 
 // GatewayOver implements record.Network.
-func (n fleetNetwork) GatewayOver(start uint64) bool { return n.fleet.gatewayOver(start) }
+func (n testNetwork) GatewayOver(start uint64) bool { return n.cluster.gatewayOver(start) }
 
-const fleetShards = 2
+const testShards = 2
 
-func fleetShard(id actor.ID) uint32 { return uint32(id[0] % fleetShards) }
+func testShard(id actor.ID) uint32 { return uint32(id[0] % testShards) }
 
-type fleetNode struct {
-	fleet  *fleet
-	name   string
-	start  uint64
-	host   *actor.Host
-	relay  *relay.Relay
-	router *forward.Router
-	peers  *forward.Client
-	inner  *forward.Server
-	server *Server
-	door   *pipeListener
-	lists  *link.Link
-	inside *pipeListener
-	frames frameCount
-	ledger *membudget.Ledger
-	wg     sync.WaitGroup
+type testNode struct {
+	cluster        *testCluster
+	name           string
+	start          uint64
+	host           *actor.Host
+	relay          *relay.Relay
+	router         *forward.Router
+	peers          *forward.Client
+	inner          *forward.Server
+	server         *Server
+	publicListener *pipeListener
+	link           *link.Link
+	peerListener   *pipeListener
+	frames         frameCount
+	budget         *membudget.Ledger
+	wg             sync.WaitGroup
 
-	mu      sync.Mutex // guards the following fields
-	conns   []*fleetConn
-	belief  string // overrides the owner that this node resolves
-	down    bool   // cannot be dialled
-	stopped bool
+	mu         sync.Mutex // guards the following fields
+	conns      []*faultyConn
+	staleOwner string // overrides the owner that this node resolves
+	down       bool   // cannot be dialled
+	stopped    bool
 }
 
 type frameCount struct {
@@ -168,15 +168,15 @@ func (c *frameCount) of(kind record.FrameKind) int {
 }
 
 // smallBudget configures nodes whose frame limits are at their minimums.
-func smallBudget() relay.Config { return relay.Config{Ledger: membudget.New(64 << 20)} }
+func smallBudget() relay.Config { return relay.Config{Budget: membudget.New(64 << 20)} }
 
 // inCluster runs a test in a synctest bubble with the named nodes. The first owns all shards.
-func inFleet(t *testing.T, cfg relay.Config, gateway gateway.Config, names string, test func(f *fleet)) {
+func inCluster(t *testing.T, cfg relay.Config, gateway gateway.Config, names string, test func(f *testCluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{t: t, nodes: make(map[string]*fleetNode), changed: make(chan struct{}), over: make(map[uint64]bool)}
+		f := &testCluster{t: t, nodes: make(map[string]*testNode), changed: make(chan struct{}), over: make(map[uint64]bool)}
 		store, err := store.Open(store.Config{
-			Dir: "state", FS: vfs.NewMem(), ShardOf: fleetShard, Log: slog.New(slog.DiscardHandler),
+			Dir: "state", FS: vfs.NewMem(), ShardOf: testShard, Log: slog.New(slog.DiscardHandler),
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -198,13 +198,13 @@ func inFleet(t *testing.T, cfg relay.Config, gateway gateway.Config, names strin
 	})
 }
 
-func (f *fleet) newNode(name string, start uint64, cfg relay.Config, sockets gateway.Config) *fleetNode {
+func (f *testCluster) newNode(name string, start uint64, cfg relay.Config, sockets gateway.Config) *testNode {
 	limit := int64(membudget.DefaultLimit)
-	if cfg.Ledger != nil { // each node gets its own budget of that size
-		limit = cfg.Ledger.Limit()
+	if cfg.Budget != nil { // each node gets its own budget of that size
+		limit = cfg.Budget.Limit()
 	}
-	n := &fleetNode{fleet: f, name: name, start: start, ledger: membudget.New(limit)}
-	cfg.Ledger = n.ledger
+	n := &testNode{cluster: f, name: name, start: start, budget: membudget.New(limit)}
+	cfg.Budget = n.budget
 	log := slog.New(slog.DiscardHandler)
 	if os.Getenv("FLEET_LOG") != "" {
 		log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", name)
@@ -217,8 +217,8 @@ func (f *fleet) newNode(name string, start uint64, cfg relay.Config, sockets gat
 	var err error
 	n.host, err = actor.NewHost(actor.Config{
 		Classes: map[string]actor.Class{"ChatRoom": {New: f.newChat}}, Secret: testSecret, Store: f.store,
-		Committer: &fleetCommitter{node: n}, ShardOf: fleetShard, Start: start, Log: log,
-		Network: fleetNetwork{n}, Ledger: membudget.New(limit),
+		Committer: &testCommitter{node: n}, ShardOf: testShard, Start: start, Log: log,
+		Network: testNetwork{n}, Ledger: membudget.New(limit),
 		Events: events.Hooks{Frames: n.frames.add},
 	})
 	must(err)
@@ -226,21 +226,21 @@ func (f *fleet) newNode(name string, start uint64, cfg relay.Config, sockets gat
 	must(err)
 	loop, dialled := n.host.Sockets().Loop()
 	cfg.Gateways = map[uint64]record.Gateway{start << 1: g, loop: dialled}
-	n.relay, err = relay.New(cfg, &fleetHost{Sockets: n.host.Sockets(), fleet: f}, n, n.dialFor(link.UseSockets), log)
+	n.relay, err = relay.New(cfg, &testHost{Sockets: n.host.Sockets(), cluster: f}, n, n.dialFor(link.ProtocolSockets), log)
 	must(err)
-	n.peers = forward.NewClient(n.dialFor(link.UseHTTP))
+	n.peers = forward.NewClient(n.dialFor(link.ProtocolHTTP))
 	n.router = forward.NewRouter(forward.Config{Local: n.host, Resolver: n, Client: n.peers, Relay: n.relay})
 	n.inner = forward.NewServer(n.host, nil, log)
 	n.server, err = NewServer(ServerConfig{}, n.router, g, log)
 	must(err)
-	n.door = &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
-	n.inside = &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
-	n.lists = link.New(nil, n.inside.dialAddress, log)
-	n.lists.Handle(link.UseHTTP, n.inner.Accept)
-	n.lists.Handle(link.UseSockets, n.relay.Accept)
-	n.serve(func() error { return n.lists.Serve(n.inside) })
+	n.publicListener = &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
+	n.peerListener = &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
+	n.link = link.New(nil, n.peerListener.dialAddress, log)
+	n.link.Handle(link.ProtocolHTTP, n.inner.Accept)
+	n.link.Handle(link.ProtocolSockets, n.relay.Accept)
+	n.serve(func() error { return n.link.Serve(n.peerListener) })
 	n.serve(n.inner.Serve)
-	n.serve(func() error { return n.server.Serve(n.door) })
+	n.serve(func() error { return n.server.Serve(n.publicListener) })
 	return n
 }
 
@@ -248,16 +248,16 @@ func (l *pipeListener) dialAddress(ctx context.Context, _ string) (net.Conn, err
 	return l.dial(ctx)
 }
 
-func (n *fleetNode) serve(f func() error) {
+func (n *testNode) serve(f func() error) {
 	n.wg.Go(func() {
 		if err := f(); err != nil {
-			n.fleet.t.Errorf("%s: %v", n.name, err)
+			n.cluster.t.Errorf("%s: %v", n.name, err)
 		}
 	})
 }
 
 // stop stops a node gracefully.
-func (n *fleetNode) stop() {
+func (n *testNode) stop() {
 	n.mu.Lock()
 	stopped := n.stopped
 	n.stopped = true
@@ -268,24 +268,24 @@ func (n *fleetNode) stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	if err := n.server.Shutdown(ctx); err != nil {
-		n.fleet.t.Errorf("%s: %v", n.name, err)
+		n.cluster.t.Errorf("%s: %v", n.name, err)
 	}
 	n.relay.Close(ctx)
 	if err := n.host.Close(ctx); err != nil {
-		n.fleet.t.Errorf("%s: %v", n.name, err)
+		n.cluster.t.Errorf("%s: %v", n.name, err)
 	}
 	n.peers.Close()
 	if err := n.inner.Shutdown(ctx); err != nil {
-		n.fleet.t.Errorf("%s: %v", n.name, err)
+		n.cluster.t.Errorf("%s: %v", n.name, err)
 	}
-	if err := n.lists.Close(); err != nil {
-		n.fleet.t.Errorf("%s: %v", n.name, err)
+	if err := n.link.Close(); err != nil {
+		n.cluster.t.Errorf("%s: %v", n.name, err)
 	}
 	n.wg.Wait()
 }
 
 // kill simulates a crash.
-func (n *fleetNode) kill() {
+func (n *testNode) kill() {
 	n.mu.Lock()
 	n.down = true
 	n.mu.Unlock()
@@ -293,9 +293,9 @@ func (n *fleetNode) kill() {
 	n.stop()
 }
 
-func (n *fleetNode) dialFor(use link.Use) func(ctx context.Context, node string) (net.Conn, error) {
+func (n *testNode) dialFor(use link.Protocol) func(ctx context.Context, node string) (net.Conn, error) {
 	return func(ctx context.Context, node string) (net.Conn, error) {
-		to := n.fleet.nodes[node]
+		to := n.cluster.nodes[node]
 		if to == nil {
 			return nil, errors.New("no such node")
 		}
@@ -308,11 +308,11 @@ func (n *fleetNode) dialFor(use link.Use) func(ctx context.Context, node string)
 		if down {
 			return nil, errors.New("no route")
 		}
-		conn, err := to.lists.Dial(ctx, node, use)
+		conn, err := to.link.Dial(ctx, node, use)
 		if err != nil {
 			return nil, err
 		}
-		c := &fleetConn{Conn: conn, use: use, to: node}
+		c := &faultyConn{Conn: conn, use: use, to: node}
 		n.mu.Lock()
 		n.conns = append(n.conns, c)
 		n.mu.Unlock()
@@ -324,10 +324,10 @@ func (n *fleetNode) dialFor(use link.Use) func(ctx context.Context, node string)
 }
 
 // faultyConn is a connection that can freeze or stall.
-type fleetConn struct {
+type faultyConn struct {
 	net.Conn
 
-	use link.Use
+	use link.Protocol
 	to  string
 
 	mu      sync.Mutex // guards the following fields
@@ -337,7 +337,7 @@ type fleetConn struct {
 }
 
 // SetReadDeadline implements net.Conn.
-func (c *fleetConn) SetReadDeadline(t time.Time) error {
+func (c *faultyConn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	c.until = t
 	c.mu.Unlock()
@@ -345,12 +345,12 @@ func (c *fleetConn) SetReadDeadline(t time.Time) error {
 }
 
 // SetDeadline implements net.Conn.
-func (c *fleetConn) SetDeadline(t time.Time) error {
+func (c *faultyConn) SetDeadline(t time.Time) error {
 	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
 }
 
 // Read implements net.Conn. A frozen connection discards its data.
-func (c *fleetConn) Read(p []byte) (int, error) {
+func (c *faultyConn) Read(p []byte) (int, error) {
 	for {
 		c.mu.Lock()
 		stalled := c.stalled
@@ -376,7 +376,7 @@ func (c *fleetConn) Read(p []byte) (int, error) {
 }
 
 // Write implements net.Conn.
-func (c *fleetConn) Write(p []byte) (int, error) {
+func (c *faultyConn) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	frozen := c.frozen
 	c.mu.Unlock()
@@ -387,25 +387,25 @@ func (c *fleetConn) Write(p []byte) (int, error) {
 }
 
 // stall makes reads wait until it is called with false; the peer cannot write any more.
-func (c *fleetConn) stall(stalled bool) {
+func (c *faultyConn) stall(stalled bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stalled = stalled
 }
 
 // stall blocks or unblocks the node's socket links.
-func (n *fleetNode) stall(stalled bool) {
+func (n *testNode) stall(stalled bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, c := range n.conns {
-		if c.use == link.UseSockets {
+		if c.use == link.ProtocolSockets {
 			c.stall(stalled)
 		}
 	}
 }
 
 // cut breaks the node's connections to one node, or to all.
-func (n *fleetNode) cut(to string) {
+func (n *testNode) cut(to string) {
 	n.mu.Lock()
 	conns := n.conns
 	n.mu.Unlock()
@@ -417,7 +417,7 @@ func (n *fleetNode) cut(to string) {
 }
 
 // freeze makes the node's connections silent.
-func (n *fleetNode) freeze() {
+func (n *testNode) freeze() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.down = true
@@ -428,42 +428,42 @@ func (n *fleetNode) freeze() {
 	}
 }
 
-func (n *fleetNode) isDown() bool {
+func (n *testNode) isDown() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.down
 }
 
 // links counts the socket links that the node has dialled to another.
-func (n *fleetNode) links() int {
+func (n *testNode) links() int {
 	return n.relay.Stats().OwnerLinks
 }
 
-// Holders implements Resolver.
-func (*fleetNode) Holders(actor.ID) []string { return nil }
+// Replicas implements Resolver.
+func (*testNode) Replicas(actor.ID) []string { return nil }
 
 // Owner implements Resolver.
-func (n *fleetNode) Owner(object actor.ID) (link.Owner, bool, <-chan struct{}) {
-	f := n.fleet
+func (n *testNode) Owner(object actor.ID) (link.Owner, bool, <-chan struct{}) {
+	f := n.cluster
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	owner := f.owners[fleetShard(object)]
+	owner := f.owners[testShard(object)]
 	n.mu.Lock()
-	if n.belief != "" {
-		owner = n.belief
+	if n.staleOwner != "" {
+		owner = n.staleOwner
 	}
 	n.mu.Unlock()
 	return link.Owner{Node: owner, Local: owner == n.name}, owner != "", f.changed
 }
 
 // own makes a node the owner of everything, or none.
-func (f *fleet) own(name string) {
-	for shard := range uint32(fleetShards) {
+func (f *testCluster) own(name string) {
+	for shard := range uint32(testShards) {
 		f.ownShard(shard, name)
 	}
 }
 
-func (f *fleet) ownShard(shard uint32, name string) {
+func (f *testCluster) ownShard(shard uint32, name string) {
 	f.mu.Lock()
 	old := f.owners[shard]
 	f.owners[shard] = name
@@ -481,23 +481,23 @@ func (f *fleet) ownShard(shard uint32, name string) {
 	}
 }
 
-func (f *fleet) gatewayOver(start uint64) bool {
+func (f *testCluster) gatewayOver(start uint64) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.over[start>>1]
 }
 
 // testCommitter applies batches to the shared store.
-type fleetCommitter struct {
-	node *fleetNode
+type testCommitter struct {
+	node *testNode
 }
 
 // Ownership implements actor.Committer.
-func (c *fleetCommitter) Ownership(object actor.ID) (uint64, error) {
-	f := c.node.fleet
+func (c *testCommitter) Ownership(object actor.ID) (uint64, error) {
+	f := c.node.cluster
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	shard := fleetShard(object)
+	shard := testShard(object)
 	if f.owners[shard] != c.node.name {
 		return 0, actor.ErrNotOwner
 	}
@@ -505,7 +505,7 @@ func (c *fleetCommitter) Ownership(object actor.ID) (uint64, error) {
 }
 
 // Prove implements actor.Committer.
-func (c *fleetCommitter) Prove(object actor.ID, ownership uint64, done func(error)) {
+func (c *testCommitter) Prove(object actor.ID, ownership uint64, done func(error)) {
 	now, err := c.Ownership(object)
 	if err == nil && now != ownership {
 		err = actor.ErrNotOwner
@@ -514,12 +514,12 @@ func (c *fleetCommitter) Prove(object actor.ID, ownership uint64, done func(erro
 }
 
 // Commit implements actor.Committer.
-func (c *fleetCommitter) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
+func (c *testCommitter) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
 	done(c.apply(object, ownership, batch))
 }
 
-func (c *fleetCommitter) apply(object actor.ID, ownership uint64, batch []byte) error {
-	f := c.node.fleet
+func (c *testCommitter) apply(object actor.ID, ownership uint64, batch []byte) error {
+	f := c.node.cluster
 	now, err := c.Ownership(object)
 	if err != nil || now != ownership {
 		return actor.ErrNotOwner
@@ -530,7 +530,7 @@ func (c *fleetCommitter) apply(object actor.ID, ownership uint64, batch []byte) 
 		return actor.ErrOutcomeUnknown
 	}
 	f.index++
-	if err := f.store.Apply(fleetShard(object), [][]byte{batch}, f.index, nil); err != nil {
+	if err := f.store.Apply(testShard(object), [][]byte{batch}, f.index, nil); err != nil {
 		return err
 	}
 	if f.loss == lostApplied {
@@ -540,25 +540,25 @@ func (c *fleetCommitter) apply(object actor.ID, ownership uint64, batch []byte) 
 }
 
 // lose makes all commits fail with an unknown outcome.
-func (f *fleet) lose(how loss) {
+func (f *testCluster) lose(how commitFault) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.loss = how
 }
 
 // record logs an event seen by the class.
-func (f *fleet) hear(format string, args ...any) {
+func (f *testCluster) record(format string, args ...any) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.heard = append(f.heard, fmt.Sprintf(format, args...))
+	f.events = append(f.events, fmt.Sprintf(format, args...))
 }
 
 // saw returns the recorded events that start with prefix.
-func (f *fleet) saw(prefix string) []string {
+func (f *testCluster) saw(prefix string) []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var all []string
-	for _, line := range f.heard {
+	for _, line := range f.events {
 		if strings.HasPrefix(line, prefix) {
 			all = append(all, line)
 		}
@@ -568,16 +568,16 @@ func (f *fleet) saw(prefix string) []string {
 
 // chat is the test class. Its messages are commands; see SocketMessage.
 type chat struct {
-	fleet *fleet
-	state *actor.State
+	cluster *testCluster
+	state   *actor.State
 }
 
-func (f *fleet) newChat(_ context.Context, s *actor.State) (http.Handler, error) {
-	if f.unfit.Load() {
-		f.hear("failed start")
+func (f *testCluster) newChat(_ context.Context, s *actor.State) (http.Handler, error) {
+	if f.failStart.Load() {
+		f.record("failed start")
 		return nil, errors.New("on purpose")
 	}
-	return &chat{fleet: f, state: s}, nil
+	return &chat{cluster: f, state: s}, nil
 }
 
 func (c *chat) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -600,7 +600,7 @@ func (c *chat) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, err.Error())
 		return
 	}
-	c.fleet.hear("open")
+	c.cluster.record("open")
 }
 
 // dial opens a socket to another room, sends messages, and responds with the replies.
@@ -626,8 +626,8 @@ func (c *chat) dial(w http.ResponseWriter, r *http.Request) {
 			fmt.Fprintf(w, "send: %v\n", err)
 		}
 	}
-	words, _ := strconv.Atoi(r.URL.Query().Get("words"))
-	for n := range words {
+	texts, _ := strconv.Atoi(r.URL.Query().Get("words"))
+	for n := range texts {
 		if err := socket.Send(ctx, actor.Message{Kind: actor.Text, Data: fmt.Appendf(nil, "put m0:%d", n)}); err != nil {
 			fmt.Fprintf(w, "send: %v\n", err)
 			return
@@ -649,7 +649,7 @@ func (c *chat) dial(w http.ResponseWriter, r *http.Request) {
 
 func (c *chat) SocketMessage(ctx context.Context, socket *actor.Socket, m actor.Message) error {
 	word, text, _ := strings.Cut(string(m.Data), " ")
-	c.fleet.hear("got %s", m.Data[:min(len(m.Data), 40)])
+	c.cluster.record("got %s", m.Data[:min(len(m.Data), 40)])
 	out := actor.Message{Kind: m.Kind, Data: []byte(text)}
 	switch word {
 	case "burst":
@@ -694,49 +694,49 @@ func (c *chat) SocketMessage(ctx context.Context, socket *actor.Socket, m actor.
 }
 
 func (c *chat) SocketClose(_ context.Context, _ *actor.Socket, info actor.CloseInfo) error {
-	c.fleet.hear("close %d %v", info.Code, info.Clean)
+	c.cluster.record("close %d %v", info.Code, info.Clean)
 	return nil
 }
 
 // open opens a socket to the room of that name through a node.
-func (n *fleetNode) open(room, query string) *websocket.Conn {
-	n.fleet.t.Helper()
+func (n *testNode) open(room, query string) *websocket.Conn {
+	n.cluster.t.Helper()
 	c, resp, err := n.tryOpen(room, query)
 	if err != nil {
-		n.fleet.t.Fatalf("open %s through %s: %v, %v", room, n.name, err, resp)
+		n.cluster.t.Fatalf("open %s through %s: %v, %v", room, n.name, err, resp)
 	}
 	return c
 }
 
-func (n *fleetNode) tryOpen(room, query string) (*websocket.Conn, *http.Response, error) {
-	d := websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return n.door.dial(ctx) }}
-	c, resp, err := d.DialContext(n.fleet.t.Context(), "ws://node/objects/ChatRoom/"+room+"/socket"+query, nil)
+func (n *testNode) tryOpen(room, query string) (*websocket.Conn, *http.Response, error) {
+	d := websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return n.publicListener.dial(ctx) }}
+	c, resp, err := d.DialContext(n.cluster.t.Context(), "ws://node/objects/ChatRoom/"+room+"/socket"+query, nil)
 	if err == nil {
-		n.fleet.t.Cleanup(func() { c.Close() })
+		n.cluster.t.Cleanup(func() { c.Close() })
 	}
 	return c, resp, err
 }
 
 // get sends a request through the node and returns the response body.
-func (n *fleetNode) get(path string) string {
-	n.fleet.t.Helper()
+func (n *testNode) get(path string) string {
+	n.cluster.t.Helper()
 	client := &http.Client{Transport: &http.Transport{
-		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return n.door.dial(ctx) },
+		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return n.publicListener.dial(ctx) },
 		DisableKeepAlives: true,
 	}}
 	resp, err := client.Get("http://node" + path)
 	if err != nil {
-		n.fleet.t.Fatalf("get %s through %s: %v", path, n.name, err)
+		n.cluster.t.Fatalf("get %s through %s: %v", path, n.name, err)
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusOK {
-		n.fleet.t.Fatalf("get %s through %s = %d %q, %v, want 200", path, n.name, resp.StatusCode, body, err)
+		n.cluster.t.Fatalf("get %s through %s = %d %q, %v, want 200", path, n.name, resp.StatusCode, body, err)
 	}
 	return string(body)
 }
 
-func say(t *testing.T, c *websocket.Conn, format string, args ...any) {
+func send(t *testing.T, c *websocket.Conn, format string, args ...any) {
 	t.Helper()
 	if err := c.WriteMessage(websocket.TextMessage, fmt.Appendf(nil, format, args...)); err != nil {
 		t.Fatalf("write: %v", err)

@@ -15,13 +15,13 @@ import (
 )
 
 // A middleware can respond itself or pass a WebSocket on to an object.
-func TestAProgramInFrontOfObjects(t *testing.T) {
-	s := &script{}
+func TestMiddleware(t *testing.T) {
+	s := &fakeDispatcher{}
 	passes := func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Set("Upgrade", "websocket")
 		target := record.Target{Class: "ChatRoom", ID: lobby()}
-		first, err := gateway.Redeem(r, target, "ChatRoom")
-		second, again := gateway.Redeem(r, target, "ChatRoom")
+		first, err := gateway.ClaimUpgrade(r, target, "ChatRoom")
+		second, again := gateway.ClaimUpgrade(r, target, "ChatRoom")
 		if err != nil || again != nil || first == (actor.SocketID{}) || second != (actor.SocketID{}) {
 			t.Errorf("Redeem = %v, %v, then %v, %v, want one socket", first, err, second, again)
 		}
@@ -29,7 +29,7 @@ func TestAProgramInFrontOfObjects(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	program := func(w http.ResponseWriter, r *http.Request) {
+	handler := func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/worker/pass":
 			passes(w, r)
@@ -44,9 +44,9 @@ func TestAProgramInFrontOfObjects(t *testing.T) {
 		if !strings.HasPrefix(r.URL.Path, "/worker/") {
 			return nil
 		}
-		return http.HandlerFunc(program)
+		return http.HandlerFunc(handler)
 	}
-	x := newSite(t, s, loopback, ServerConfig{Front: front}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{Middleware: front}, gateway.Config{}, Events{})
 	if resp, body := x.do(t, "POST", "/worker/a%2Fb//c?d", strings.NewReader("text")); body != "/worker/a%2Fb//c?d text" {
 		t.Errorf("the program answers %d %q", resp.StatusCode, body)
 	}
@@ -74,8 +74,8 @@ func TestAProgramInFrontOfObjects(t *testing.T) {
 }
 
 // A middleware is responsible for its own origin checks.
-func TestPagesOfOthersCallAProgram(t *testing.T) {
-	program := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+func TestMiddlewareReceivesCrossOriginRequests(t *testing.T) {
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
 		w.WriteHeader(http.StatusAccepted)
 	})
@@ -83,17 +83,17 @@ func TestPagesOfOthersCallAProgram(t *testing.T) {
 		if strings.HasPrefix(r.URL.Path, "/objects/") {
 			return nil
 		}
-		return program
+		return handler
 	}
-	cfg := ServerConfig{Front: front, Origins: []string{"https://trusted.example"}}
-	x := newSite(t, &script{}, loopback, cfg, gateway.Config{}, Events{})
+	cfg := ServerConfig{Middleware: front, Origins: []string{"https://trusted.example"}}
+	x := newTestServer(t, &fakeDispatcher{}, loopback, cfg, gateway.Config{}, Events{})
 	const stranger = "Sec-Fetch-Site: cross-site\nOrigin: https://page.example\nAccess-Control-Request-Method: POST\n"
 	for _, method := range []string{"OPTIONS", "POST", "GET"} {
-		resp, _ := x.ask(t, asked{method: method, header: stranger}, "/worker")
+		resp, _ := x.browse(t, browserRequest{method: method, header: stranger}, "/worker")
 		if got := resp.Header.Get("Access-Control-Allow-Origin"); resp.StatusCode != http.StatusAccepted || got != "https://page.example" {
 			t.Errorf("%s of a page of another origin = %d, which %q may read; want the program's answer", method, resp.StatusCode, got)
 		}
-		if resp, _ := x.ask(t, asked{method: method, header: stranger}, "/objects/ChatRoom/lobby/"); resp.StatusCode != http.StatusForbidden {
+		if resp, _ := x.browse(t, browserRequest{method: method, header: stranger}, "/objects/ChatRoom/lobby/"); resp.StatusCode != http.StatusForbidden {
 			t.Errorf("%s for an object by such a page = %d, want 403", method, resp.StatusCode)
 		}
 	}

@@ -22,19 +22,19 @@ import (
 )
 
 // fakeDispatcher is a Dispatcher controlled by the test.
-type script struct {
+type fakeDispatcher struct {
 	gateway *gateway.Gateway
 	call    func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error
-	receive func(ctx context.Context, in incoming) error // nil: acknowledge at once
+	receive func(ctx context.Context, in receivedMessage) error // nil: acknowledge at once
 
 	mu     sync.Mutex
 	opened []actor.SocketID
-	in     []incoming
-	ends   []ended
+	in     []receivedMessage
+	ends   []reportedClose
 	change chan struct{} // closed and replaced at each change
 }
 
-type incoming struct {
+type receivedMessage struct {
 	actor.Message
 
 	object actor.ID
@@ -42,7 +42,7 @@ type incoming struct {
 	number uint64
 }
 
-type ended struct {
+type reportedClose struct {
 	object actor.ID
 	socket actor.SocketID
 	info   actor.CloseInfo
@@ -51,15 +51,15 @@ type ended struct {
 
 var testSecret = bytes.Repeat([]byte{7}, record.IDSecretBytes)
 
-func (s *script) IDs(class string) (record.IDSource, bool) {
+func (s *fakeDispatcher) IDs(class string) (record.IDSource, bool) {
 	return record.NewIDSource(testSecret, class), class == "ChatRoom" || class == "Counter"
 }
 
-func (s *script) IDsFrom(idName string) record.IDSource {
+func (s *fakeDispatcher) IDsFrom(idName string) record.IDSource {
 	return record.NewIDSource(testSecret, idName)
 }
 
-func (s *script) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
+func (s *fakeDispatcher) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 	if s.call != nil {
 		return s.call(w, r, target, socket)
 	}
@@ -67,7 +67,7 @@ func (s *script) Dispatch(w http.ResponseWriter, r *http.Request, target record.
 }
 
 // accept accepts a socket as the runtime would.
-func (s *script) accept(w http.ResponseWriter, target record.Target, open record.Frame) error {
+func (s *fakeDispatcher) accept(w http.ResponseWriter, target record.Target, open record.Frame) error {
 	open.Kind = record.FrameOpen
 	s.gateway.Deliver(target.ID, open)
 	s.note(func() { s.opened = append(s.opened, open.Socket) })
@@ -75,8 +75,8 @@ func (s *script) accept(w http.ResponseWriter, target record.Target, open record
 	return nil
 }
 
-func (s *script) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, m actor.Message) error {
-	in := incoming{m, object, socket, number}
+func (s *fakeDispatcher) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, m actor.Message) error {
+	in := receivedMessage{m, object, socket, number}
 	s.note(func() { s.in = append(s.in, in) })
 	if s.receive != nil {
 		return s.receive(ctx, in)
@@ -85,11 +85,11 @@ func (s *script) Message(ctx context.Context, object actor.ID, socket actor.Sock
 	return nil
 }
 
-func (s *script) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
-	s.note(func() { s.ends = append(s.ends, ended{object, socket, info, cause}) })
+func (s *fakeDispatcher) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
+	s.note(func() { s.ends = append(s.ends, reportedClose{object, socket, info, cause}) })
 }
 
-func (s *script) note(f func()) {
+func (s *fakeDispatcher) note(f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f()
@@ -100,7 +100,7 @@ func (s *script) note(f func()) {
 }
 
 // until waits until ok, which is called with the lock held.
-func (s *script) until(tb testing.TB, what string, ok func() bool) {
+func (s *fakeDispatcher) until(tb testing.TB, what string, ok func() bool) {
 	tb.Helper()
 	deadline := time.NewTimer(20 * time.Second)
 	defer deadline.Stop()
@@ -124,7 +124,7 @@ func (s *script) until(tb testing.TB, what string, ok func() bool) {
 }
 
 // socket waits for the n-th accepted socket, from 0.
-func (s *script) socket(tb testing.TB, n int) actor.SocketID {
+func (s *fakeDispatcher) socket(tb testing.TB, n int) actor.SocketID {
 	tb.Helper()
 	s.until(tb, "a socket was accepted", func() bool { return len(s.opened) > n })
 	s.mu.Lock()
@@ -133,7 +133,7 @@ func (s *script) socket(tb testing.TB, n int) actor.SocketID {
 }
 
 // end waits for the n-th reported close, from 0.
-func (s *script) end(tb testing.TB, n int) ended {
+func (s *fakeDispatcher) end(tb testing.TB, n int) reportedClose {
 	tb.Helper()
 	s.until(tb, "an end was reported", func() bool { return len(s.ends) > n })
 	s.mu.Lock()
@@ -142,8 +142,8 @@ func (s *script) end(tb testing.TB, n int) ended {
 }
 
 // testServer is a running Server with a fakeDispatcher.
-type site struct {
-	*script
+type testServer struct {
+	*fakeDispatcher
 
 	server *Server
 	dial   func(ctx context.Context) (net.Conn, error)
@@ -230,7 +230,7 @@ func (b *logBuffer) String() string {
 
 const testStart = 42
 
-func newSite(tb testing.TB, s *script, network network, server ServerConfig, sockets gateway.Config, events Events) *site {
+func newTestServer(tb testing.TB, s *fakeDispatcher, network network, server ServerConfig, sockets gateway.Config, events Events) *testServer {
 	tb.Helper()
 	if server.Hosts == nil {
 		server.Hosts = []string{"*"}
@@ -254,7 +254,7 @@ func newSite(tb testing.TB, s *script, network network, server ServerConfig, soc
 		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
 		DisableCompression: true,
 	}
-	x := &site{script: s, server: srv, dial: dial, client: &http.Client{Transport: transport}, log: logs}
+	x := &testServer{fakeDispatcher: s, server: srv, dial: dial, client: &http.Client{Transport: transport}, log: logs}
 	begun, stopped := make(chan struct{}, 1), make(chan struct{}) // blocking on a sync.Once would stall the fake clock
 	x.stop = func() {
 		select {
@@ -279,7 +279,7 @@ func newSite(tb testing.TB, s *script, network network, server ServerConfig, soc
 }
 
 // do sends a request and reads the whole response.
-func (x *site) do(tb testing.TB, method, path string, body io.Reader) (*http.Response, string) {
+func (x *testServer) do(tb testing.TB, method, path string, body io.Reader) (*http.Response, string) {
 	tb.Helper()
 	r, err := http.NewRequestWithContext(tb.Context(), method, "http://node"+path, body)
 	if err != nil {
@@ -298,7 +298,7 @@ func (x *site) do(tb testing.TB, method, path string, body io.Reader) (*http.Res
 }
 
 // raw sends bytes on a connection of its own and returns the connection.
-func (x *site) raw(tb testing.TB, request string) (net.Conn, *bufio.Reader) {
+func (x *testServer) raw(tb testing.TB, request string) (net.Conn, *bufio.Reader) {
 	tb.Helper()
 	c, err := x.dial(tb.Context())
 	if err != nil {
@@ -312,7 +312,7 @@ func (x *site) raw(tb testing.TB, request string) (net.Conn, *bufio.Reader) {
 }
 
 // open opens a WebSocket.
-func (x *site) open(tb testing.TB, path string, header http.Header) *websocket.Conn {
+func (x *testServer) open(tb testing.TB, path string, header http.Header) *websocket.Conn {
 	tb.Helper()
 	c, resp, err := x.tryOpen(tb, path, header)
 	if err != nil {
@@ -322,7 +322,7 @@ func (x *site) open(tb testing.TB, path string, header http.Header) *websocket.C
 	return c
 }
 
-func (x *site) tryOpen(tb testing.TB, path string, header http.Header) (*websocket.Conn, *http.Response, error) {
+func (x *testServer) tryOpen(tb testing.TB, path string, header http.Header) (*websocket.Conn, *http.Response, error) {
 	tb.Helper()
 	d := websocket.Dialer{NetDialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return x.dial(ctx) }}
 	c, resp, err := d.DialContext(tb.Context(), "ws://node"+path, header)

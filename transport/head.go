@@ -9,11 +9,11 @@ import (
 )
 
 // freeHeaderBytes is the size of net/http's read buffer, which ConnectionBytes already includes.
-const freeHeadBytes = 4 << 10
+const freeHeaderBytes = 4 << 10
 
 // headerAccount counts a request's headers against the memory budget, from their first byte until
 // the response is complete. Bodies and WebSocket messages are counted elsewhere.
-type headCount struct {
+type headerAccount struct {
 	running atomic.Bool // a handler is running, or the connection was upgraded
 
 	mu      sync.Mutex // guards the following fields
@@ -23,24 +23,24 @@ type headCount struct {
 }
 
 // read records n bytes read from the connection.
-func (h *headCount) read(c *edgeConn, n int) {
+func (h *headerAccount) read(c *clientConn, n int) {
 	if n <= 0 || h.running.Load() {
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.bytes += int64(n)
-	if h.bytes <= freeHeadBytes || h.closed {
+	if h.bytes <= freeHeaderBytes || h.closed {
 		return
 	}
 	if h.account == nil {
-		h.account = c.listener.ledger.Open(membudget.Heads, c.from, func() { _ = c.Conn.Close() })
+		h.account = c.listener.budget.Open(membudget.Heads, c.from, func() { _ = c.Conn.Close() })
 		n = int(h.bytes)
 	}
 	h.account.Add(int64(n))
 }
 
-func (h *headCount) over() {
+func (h *headerAccount) reset() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.bytes = 0
@@ -50,25 +50,25 @@ func (h *headCount) over() {
 	}
 }
 
-func (h *headCount) close() {
+func (h *headerAccount) close() {
 	h.mu.Lock()
 	h.closed = true
 	h.mu.Unlock()
-	h.over()
+	h.reset()
 }
 
 // headersDone stops counting the bytes read from the request's connection.
-func headRead(ctx context.Context) *headCount {
-	edge, ok := ctx.Value(connKey{}).(*edgeConn)
+func headersDone(ctx context.Context) *headerAccount {
+	client, ok := ctx.Value(connKey{}).(*clientConn)
 	if !ok {
-		return &headCount{}
+		return &headerAccount{}
 	}
-	edge.head.running.Store(true)
-	return &edge.head
+	client.headers.running.Store(true)
+	return &client.headers
 }
 
 // requestDone releases the headers and, unless the connection was upgraded, resumes counting.
-func (h *headCount) answered(switched bool) {
-	h.over()
+func (h *headerAccount) requestDone(switched bool) {
+	h.reset()
 	h.running.Store(switched)
 }

@@ -14,28 +14,28 @@ import (
 )
 
 // Index is the content of the server's index page.
-type Home struct {
-	Classes   []ClassIntro // sorted by name
-	Docs      string       // URL
-	Operators string       // URL of the admin listener; empty to omit it
+type Index struct {
+	Classes  []ClassSummary // sorted by name
+	Docs     string         // URL
+	AdminURL string         // URL of the admin listener; empty to omit it
 }
 
 // ClassSummary describes a class on the index page. Only Name is required.
-type ClassIntro struct {
-	Name  string     `json:"name"`
-	About string     `json:"about,omitempty"`
-	Try   *FirstCall `json:"try,omitempty"`
+type ClassSummary struct {
+	Name  string          `json:"name"`
+	About string          `json:"about,omitempty"`
+	Try   *ExampleRequest `json:"try,omitempty"`
 }
 
 // ExampleRequest is a request that works on a new object.
-type FirstCall struct {
+type ExampleRequest struct {
 	Method string `json:"method"`
 	Path   string `json:"path"` // begins with /objects/
 	Body   string `json:"body,omitempty"`
 }
 
 // Names returns the names of the classes.
-func (h *Home) Names() []string {
+func (h *Index) Names() []string {
 	names := make([]string, len(h.Classes))
 	for i, class := range h.Classes {
 		names[i] = class.Name
@@ -44,23 +44,23 @@ func (h *Home) Names() []string {
 }
 
 //go:embed home.html
-var homeSource string
+var indexSource string
 
 // indexPage serves / and /objects.
-type homePage struct {
-	home   Home
+type indexPage struct {
+	index  Index
 	page   *template.Template
 	policy string // Content-Security-Policy of the page
 }
 
-func newHomePage(home Home) *homePage {
-	home.Classes = append([]ClassIntro{}, home.Classes...) // encodes as [] instead of null
-	_, rest, _ := strings.Cut(homeSource, "<style>")
+func newIndexPage(index Index) *indexPage {
+	index.Classes = append([]ClassSummary{}, index.Classes...) // encodes as [] instead of null
+	_, rest, _ := strings.Cut(indexSource, "<style>")
 	style, _, _ := strings.Cut(rest, "</style>")
 	hash := sha256.Sum256([]byte(style))
-	return &homePage{
-		home: home,
-		page: template.Must(template.New("home").Parse(homeSource)),
+	return &indexPage{
+		index: index,
+		page:  template.Must(template.New("home").Parse(indexSource)),
 		// connect-src lets developers call objects from the browser console.
 		policy: "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'; img-src data:; " +
 			"connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -68,7 +68,7 @@ func newHomePage(home Home) *homePage {
 }
 
 // serve responds with HTML or JSON, depending on the Accept header.
-func (p *homePage) serve(w http.ResponseWriter, r *http.Request, kind routeKind) error {
+func (p *indexPage) serve(w http.ResponseWriter, r *http.Request, kind routeKind) error {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return problem.ErrReadOnly
 	}
@@ -80,7 +80,7 @@ func (p *homePage) serve(w http.ResponseWriter, r *http.Request, kind routeKind)
 		h.Set("Content-Type", "application/json")
 		body = encodeLine(struct {
 			Classes []string `json:"classes"`
-		}{p.home.Names()})
+		}{p.index.Names()})
 	case strings.Contains(r.Header.Get("Accept"), "text/html"):
 		h.Set("Content-Type", "text/html; charset=utf-8")
 		h.Set("Content-Security-Policy", p.policy)
@@ -89,28 +89,28 @@ func (p *homePage) serve(w http.ResponseWriter, r *http.Request, kind routeKind)
 	default:
 		h.Set("Content-Type", "application/json")
 		body = encodeLine(struct {
-			Service   string       `json:"service"`
-			Call      string       `json:"call"`
-			Classes   []ClassIntro `json:"classes"`
-			Docs      string       `json:"docs,omitempty"`
-			Operators string       `json:"operators,omitempty"`
-		}{"holdfast", "/objects/{class}/{name}/{path}", p.home.Classes, p.home.Docs, p.home.Operators})
+			Service   string         `json:"service"`
+			Call      string         `json:"call"`
+			Classes   []ClassSummary `json:"classes"`
+			Docs      string         `json:"docs,omitempty"`
+			Operators string         `json:"operators,omitempty"`
+		}{"holdfast", "/objects/{class}/{name}/{path}", p.index.Classes, p.index.Docs, p.index.AdminURL})
 	}
 	_, _ = w.Write(body) // fails only if the client is gone
 	return nil
 }
 
-func (p *homePage) render(r *http.Request) []byte {
+func (p *indexPage) render(r *http.Request) []byte {
 	scheme := forwardedScheme(r)
 	if scheme != "https" {
 		scheme = "http"
 	}
 	var page bytes.Buffer
 	err := p.page.Execute(&page, struct {
-		Home
+		Index
 
 		Base string
-	}{p.home, scheme + "://" + r.Host})
+	}{p.index, scheme + "://" + r.Host})
 	if err != nil {
 		panic(err) // the template is embedded, so this is a bug
 	}

@@ -11,40 +11,40 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-func TestHome(t *testing.T) {
-	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{Home: Home{
-		Classes: []ClassIntro{
+func TestIndexPage(t *testing.T) {
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{Index: Index{
+		Classes: []ClassSummary{
 			{
 				Name: "ChatRoom", About: "Rooms <b>",
-				Try: &FirstCall{Method: "POST", Path: "/objects/ChatRoom/lobby/messages", Body: `{"text":"hello"}`},
+				Try: &ExampleRequest{Method: "POST", Path: "/objects/ChatRoom/lobby/messages", Body: `{"text":"hello"}`},
 			},
 			{Name: "Counter"},
 		},
-		Docs: "https://docs.example", Operators: "http://127.0.0.1:8081",
+		Docs: "https://docs.example", AdminURL: "http://127.0.0.1:8081",
 	}}, gateway.Config{}, Events{})
 	const browser = "Accept: text/html,application/xhtml+xml,*/*;q=0.8\nSec-Fetch-Site: none"
 	for _, tc := range []struct {
-		asked
+		browserRequest
 		path string
 		kind string
 		want string // of the body
 	}{
-		{asked{"a person", "GET", browser, 200}, "/", "text/html; charset=utf-8", "http://node/objects/ChatRoom/lobby/messages"},
+		{browserRequest{"a person", "GET", browser, 200}, "/", "text/html; charset=utf-8", "http://node/objects/ChatRoom/lobby/messages"},
 		{
-			asked{"behind TLS", "GET", browser + "\nX-Forwarded-Proto: https", 200},
+			browserRequest{"behind TLS", "GET", browser + "\nX-Forwarded-Proto: https", 200},
 			"/", "text/html; charset=utf-8",
 			"https://node/objects/ChatRoom/lobby/messages",
 		},
-		{asked{"text", "GET", browser, 200}, "/", "text/html; charset=utf-8", "Rooms &lt;b&gt;"},
-		{asked{"a program", "GET", "", 200}, "/", "application/json", `"operators":"http://127.0.0.1:8081"`},
-		{asked{"its head", "HEAD", "", 200}, "/", "application/json", ""},
-		{asked{"the classes", "GET", browser, 200}, "/objects", "application/json", `{"classes":["ChatRoom","Counter"]}`},
-		{asked{"the classes", "GET", "", 200}, "/objects/", "application/json", `{"classes":["ChatRoom","Counter"]}`},
-		{asked{"a mistake", "POST", "", 405}, "/", "application/json", "method_not_allowed"},
-		{asked{"no such class", "GET", "", 404}, "/objects/Chatroom/lobby", "application/json", "There are ChatRoom, Counter."},
-		{asked{"no such class", "POST", "", 404}, "/ids/Chatroom", "application/json", "There are ChatRoom, Counter."},
+		{browserRequest{"text", "GET", browser, 200}, "/", "text/html; charset=utf-8", "Rooms &lt;b&gt;"},
+		{browserRequest{"a program", "GET", "", 200}, "/", "application/json", `"operators":"http://127.0.0.1:8081"`},
+		{browserRequest{"its head", "HEAD", "", 200}, "/", "application/json", ""},
+		{browserRequest{"the classes", "GET", browser, 200}, "/objects", "application/json", `{"classes":["ChatRoom","Counter"]}`},
+		{browserRequest{"the classes", "GET", "", 200}, "/objects/", "application/json", `{"classes":["ChatRoom","Counter"]}`},
+		{browserRequest{"a mistake", "POST", "", 405}, "/", "application/json", "method_not_allowed"},
+		{browserRequest{"no such class", "GET", "", 404}, "/objects/Chatroom/lobby", "application/json", "There are ChatRoom, Counter."},
+		{browserRequest{"no such class", "POST", "", 404}, "/ids/Chatroom", "application/json", "There are ChatRoom, Counter."},
 	} {
-		resp, body := x.ask(t, tc.asked, tc.path)
+		resp, body := x.browse(t, tc.browserRequest, tc.path)
 		if resp.StatusCode != tc.status || resp.Header.Get("Content-Type") != tc.kind || !strings.Contains(body, tc.want) {
 			t.Errorf("%s: %s = %d %v %q, want %d %s with %s", tc.name, tc.path, resp.StatusCode, resp.Header, body, tc.status, tc.kind, tc.want)
 		}
@@ -58,9 +58,9 @@ func TestHome(t *testing.T) {
 }
 
 // The Content-Security-Policy allows only the page's own style.
-func TestHomePolicy(t *testing.T) {
-	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
-	resp, body := x.ask(t, asked{method: "GET", header: "Accept: text/html"}, "/")
+func TestIndexPageCSP(t *testing.T) {
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	resp, body := x.browse(t, browserRequest{method: "GET", header: "Accept: text/html"}, "/")
 	_, rest, _ := strings.Cut(body, "<style>")
 	style, _, ok := strings.Cut(rest, "</style>")
 	hash := sha256.Sum256([]byte(style))

@@ -13,14 +13,14 @@ import (
 // hostAllowlist protects against DNS rebinding. An attacker can point a domain at a private
 // address, which makes the attacker's page same-origin with this server. Only the Host header
 // reveals that.
-type hostNames struct {
-	any    bool
-	exact  map[string]struct{}
-	within []string // ".example.com"
+type hostAllowlist struct {
+	any      bool
+	exact    map[string]struct{}
+	suffixes []string // ".example.com"
 }
 
 // newHostAllowlist parses --public-host values: "example.com", "*.example.com" or "*".
-func newHostNames(names []string) (h hostNames, _ error) {
+func newHostAllowlist(names []string) (h hostAllowlist, _ error) {
 	var errs []error
 	h.exact = make(map[string]struct{}, len(names))
 	for _, name := range names {
@@ -35,7 +35,7 @@ func newHostNames(names []string) (h hostNames, _ error) {
 				"a wildcard (*.example.com), an IP address, or *", name))
 		}
 		if wild {
-			h.within = append(h.within, "."+domain)
+			h.suffixes = append(h.suffixes, "."+domain)
 		} else {
 			h.exact[plain] = struct{}{}
 		}
@@ -45,7 +45,7 @@ func newHostNames(names []string) (h hostNames, _ error) {
 
 // allows reports whether a listener serves hostPort. Requests without a host do not come from
 // browsers, and listeners other than TCP are in-process, so both are allowed.
-func (h *hostNames) serve(hostPort string, listener net.Addr) bool {
+func (h *hostAllowlist) allows(hostPort string, listener net.Addr) bool {
 	tcp, network := listener.(*net.TCPAddr)
 	if h.any || !network || hostPort == "" || connlimit.IsLocalHost(hostPort) {
 		return true
@@ -54,7 +54,7 @@ func (h *hostNames) serve(hostPort string, listener net.Addr) bool {
 	if _, ok := h.exact[host]; ok {
 		return true
 	}
-	for _, domain := range h.within {
+	for _, domain := range h.suffixes {
 		if strings.HasSuffix(host, domain) {
 			return true
 		}

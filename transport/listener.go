@@ -25,92 +25,92 @@ const (
 const writeChunkBytes = 64 << 10
 
 // limitListener limits the number of open connections and rejects the excess immediately.
-type boundedListener struct {
+type limitListener struct {
 	net.Listener
 
-	open    *connlimit.Shares
-	proxies proxies // exempt from the per-IP quota
-	stall   time.Duration
-	events  Events
-	refuser *refuser
-	ledger  *membudget.Ledger
+	open     *connlimit.Quota
+	proxies  trustedProxies // exempt from the per-IP quota
+	stall    time.Duration
+	events   Events
+	rejecter *connRejecter
+	budget   *membudget.Ledger
 }
 
-func newBoundedListener(l net.Listener, cfg ServerConfig, trusted proxies) *boundedListener {
-	return &boundedListener{
+func newLimitListener(l net.Listener, cfg ServerConfig, trusted trustedProxies) *limitListener {
+	return &limitListener{
 		Listener: l,
-		open:     connlimit.NewShares(cfg.Connections),
+		open:     connlimit.NewQuota(cfg.Connections),
 		proxies:  trusted,
 		stall:    cfg.WriteStall,
 		events:   cfg.Events,
-		refuser:  newRefuser(),
-		ledger:   cfg.Ledger,
+		rejecter: newConnRejecter(),
+		budget:   cfg.Budget,
 	}
 }
 
 // Accept implements net.Listener.
-func (l *boundedListener) Accept() (net.Conn, error) {
+func (l *limitListener) Accept() (net.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
 		from := connlimit.AddressOf(c.RemoteAddr())
-		if l.proxies.include(from) {
+		if l.proxies.contains(from) {
 			from = netip.Addr{}
 		}
 		from = connlimit.ClientAddress(from)
-		if l.open.Take(from) != nil {
-			l.events.ConnRefused()
-			l.refuser.refuse(c)
+		if l.open.Acquire(from) != nil {
+			l.events.ConnRejected()
+			l.rejecter.reject(c)
 			continue
 		}
-		boundUnsent(c)
-		l.ledger.Add(membudget.Heads, ConnectionBytes)
+		limitSendBuffer(c)
+		l.budget.Add(membudget.Heads, ConnectionBytes)
 		l.events.ConnOpened()
-		return &edgeConn{Conn: c, listener: l, from: from}, nil
+		return &clientConn{Conn: c, listener: l, from: from}, nil
 	}
 }
 
 // Close implements net.Listener. Accepted connections stay open.
-func (l *boundedListener) Close() error {
+func (l *limitListener) Close() error {
 	err := l.Listener.Close()
-	l.refuser.close()
+	l.rejecter.close()
 	return err
 }
 
 // clientConn is a client's connection. Its write timeout applies to each chunk, so a slow reader is
 // tolerated but a stalled one is disconnected.
-type edgeConn struct {
+type clientConn struct {
 	net.Conn
 
-	listener *boundedListener
+	listener *limitListener
 	from     netip.Addr // client IP
-	head     headCount
-	cut      atomic.Bool // all further writes fail
+	headers  headerAccount
+	aborted  atomic.Bool // all further writes fail
 	once     sync.Once
-	quiet    bool // owned by connDrainer.connState
+	idle     bool // owned by connDrainer.connState
 }
 
 type connKey struct{}
 
 // connContext adds the connection and the client IP to ctx.
 func connContext(ctx context.Context, c net.Conn) context.Context {
-	if edge, ok := c.(*edgeConn); ok && edge.from.IsValid() {
-		ctx = actor.WithClient(ctx, edge.from)
+	if client, ok := c.(*clientConn); ok && client.from.IsValid() {
+		ctx = actor.WithClient(ctx, client.from)
 	}
 	return context.WithValue(ctx, connKey{}, c)
 }
 
 // Write implements net.Conn.
-func (c *edgeConn) Write(p []byte) (int, error) {
+func (c *clientConn) Write(p []byte) (int, error) {
 	written := 0
 	for {
 		chunk := p[written:min(len(p), written+writeChunkBytes)]
 		if err := c.Conn.SetWriteDeadline(time.Now().Add(c.listener.stall)); err != nil {
 			return written, err
 		}
-		if c.cut.Load() {
+		if c.aborted.Load() {
 			return written, os.ErrDeadlineExceeded
 		}
 		n, err := c.Conn.Write(chunk)
@@ -123,23 +123,23 @@ func (c *edgeConn) Write(p []byte) (int, error) {
 
 // SetWriteDeadline implements net.Conn. A past deadline fails the current and all later writes. Any
 // other deadline is replaced at the next chunk.
-func (c *edgeConn) SetWriteDeadline(t time.Time) error {
+func (c *clientConn) SetWriteDeadline(t time.Time) error {
 	if !t.IsZero() && !t.After(time.Now()) {
-		c.cut.Store(true)
+		c.aborted.Store(true)
 	}
 	return c.Conn.SetWriteDeadline(t)
 }
 
 // Read implements net.Conn.
-func (c *edgeConn) Read(p []byte) (int, error) {
+func (c *clientConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	c.head.read(c, n)
+	c.headers.read(c, n)
 	return n, err
 }
 
 // CloseWrite half-closes the connection if possible, so that a TCP reset does not discard the last
 // response.
-func (c *edgeConn) CloseWrite() error {
+func (c *clientConn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
@@ -147,12 +147,12 @@ func (c *edgeConn) CloseWrite() error {
 }
 
 // Close implements net.Conn; it frees the listener's slot once.
-func (c *edgeConn) Close() error {
+func (c *clientConn) Close() error {
 	err := c.Conn.Close()
 	c.once.Do(func() {
-		c.head.close()
-		c.listener.ledger.Add(membudget.Heads, -ConnectionBytes)
-		c.listener.open.Give(c.from)
+		c.headers.close()
+		c.listener.budget.Add(membudget.Heads, -ConnectionBytes)
+		c.listener.open.Release(c.from)
 		c.listener.events.ConnClosed()
 	})
 	return err

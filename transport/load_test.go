@@ -19,7 +19,7 @@ func TestFloodOfRequests(t *testing.T) {
 	const bound, flood = 8, 200
 	var underWay, most, ran atomic.Int32
 	release := make(chan struct{})
-	x := newSite(t, &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		ran.Add(1)
 		select {
 		case <-release:
@@ -76,8 +76,8 @@ func TestFloodOfRequests(t *testing.T) {
 func TestFloodOfConnections(t *testing.T) {
 	const bound, flood = 4, 150
 	var refused atomic.Int32
-	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{Connections: bound}, gateway.Config{}, Events{
-		ConnRefused: func() { refused.Add(1) },
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{Connections: bound}, gateway.Config{}, Events{
+		ConnRejected: func() { refused.Add(1) },
 	})
 	const request = "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: node\r\n\r\n"
 	ask := func(r *bufio.Reader) int {
@@ -101,7 +101,7 @@ func TestFloodOfConnections(t *testing.T) {
 		}
 		taken = append(taken, open{c, r})
 	}
-	told := 0
+	events := 0
 	for range flood {
 		c, err := x.dial(t.Context())
 		if err != nil {
@@ -110,15 +110,15 @@ func TestFloodOfConnections(t *testing.T) {
 		_, _ = io.WriteString(c, request) // it may be cut already
 		switch status := ask(bufio.NewReader(c)); status {
 		case http.StatusServiceUnavailable:
-			told++
+			events++
 		case 0:
 		default:
 			t.Errorf("answer beyond the bound = %d, want 503", status)
 		}
 		c.Close()
 	}
-	if n := refused.Load(); n != flood || told == 0 {
-		t.Errorf("%d connections were refused and %d told so, want %d and some", n, told, flood)
+	if n := refused.Load(); n != flood || events == 0 {
+		t.Errorf("%d connections were refused and %d told so, want %d and some", n, events, flood)
 	}
 	for _, c := range taken {
 		if _, err := io.WriteString(c.w, request); err != nil {

@@ -20,10 +20,10 @@ import (
 type member struct {
 	conn *websocket.Conn
 
-	mu    sync.Mutex // guards the following fields
-	heard []string
-	ended error
-	deaf  bool
+	mu       sync.Mutex // guards the following fields
+	received []string
+	ended    error
+	stopped  bool
 }
 
 func newMember(conn *websocket.Conn) *member {
@@ -31,7 +31,7 @@ func newMember(conn *websocket.Conn) *member {
 	go func() {
 		for {
 			m.mu.Lock()
-			deaf := m.deaf
+			deaf := m.stopped
 			m.mu.Unlock()
 			if deaf {
 				return
@@ -43,17 +43,17 @@ func newMember(conn *websocket.Conn) *member {
 				m.mu.Unlock()
 				return
 			}
-			m.heard = append(m.heard, string(data))
+			m.received = append(m.received, string(data))
 			m.mu.Unlock()
 		}
 	}()
 	return m
 }
 
-func (m *member) words() []string {
+func (m *member) messages() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return append([]string(nil), m.heard...)
+	return append([]string(nil), m.received...)
 }
 
 // checkRoom verifies that every member received all stored messages exactly once and in order.
@@ -66,9 +66,9 @@ func checkRoom(members []*member, messages int) error {
 		if ended != nil {
 			errs = append(errs, fmt.Errorf("member %d was closed: %w", i, ended))
 		}
-		words := m.words()
+		texts := m.messages()
 		next := make(map[string]int)
-		for n, word := range words {
+		for n, word := range texts {
 			var number, count int
 			var sender string
 			if _, err := fmt.Sscanf(strings.Replace(word, ":", " ", 1), "%d %s %d", &number, &sender,
@@ -78,16 +78,16 @@ func checkRoom(members []*member, messages int) error {
 			}
 			next[sender]++
 		}
-		if len(words) != messages {
-			errs = append(errs, fmt.Errorf("member %d heard %d of %d messages", i, len(words), messages))
+		if len(texts) != messages {
+			errs = append(errs, fmt.Errorf("member %d heard %d of %d messages", i, len(texts), messages))
 		}
 	}
 	return errors.Join(errs...)
 }
 
 // chatDuring runs a conversation and injects a fault in the middle.
-func talk(f *fleet, harm func(f *fleet)) ([]*member, int) {
-	const words = 60
+func chatDuring(f *testCluster, inject func(f *testCluster)) ([]*member, int) {
+	const texts = 60
 	var members []*member
 	for _, name := range []string{"b", "c", "b", "c"} {
 		members = append(members, newMember(f.nodes[name].open("r", "")))
@@ -95,56 +95,56 @@ func talk(f *fleet, harm func(f *fleet)) ([]*member, int) {
 	var wg sync.WaitGroup
 	for i, m := range members {
 		wg.Go(func() {
-			for n := range words {
-				say(f.t, m.conn, "put m%d:%d", i, n)
+			for n := range texts {
+				send(f.t, m.conn, "put m%d:%d", i, n)
 				time.Sleep(time.Duration(3+i) * time.Millisecond)
 			}
 		})
 	}
 	time.Sleep(100 * time.Millisecond)
-	harm(f)
+	inject(f)
 	wg.Wait()
 	time.Sleep(40 * time.Second)
 	synctest.Wait()
-	return members, words * len(members)
+	return members, texts * len(members)
 }
 
 // ownerFaults are the failures that sockets must survive.
-var harms = []struct {
+var ownerFaults = []struct {
 	name string
-	do   func(f *fleet)
+	do   func(f *testCluster)
 }{
-	{"the links break", func(f *fleet) { f.nodes["b"].cut("a"); f.nodes["c"].cut("a") }},
-	{"the owner dies", func(f *fleet) { f.nodes["a"].kill(); f.own("c") }},
-	{"the owner freezes", func(f *fleet) { f.nodes["a"].freeze(); time.Sleep(time.Second); f.own("c") }},
-	{"the owner freezes, and nobody takes over for long", func(f *fleet) { f.nodes["a"].freeze(); time.Sleep(20 * time.Second); f.own("c") }},
-	{"the object moves", func(f *fleet) { f.own("c") }},
-	{"the object moves to a gateway and back", func(f *fleet) { f.own("b"); time.Sleep(20 * time.Millisecond); f.own("a") }},
-	{"the object moves all the time", func(f *fleet) {
+	{"the links break", func(f *testCluster) { f.nodes["b"].cut("a"); f.nodes["c"].cut("a") }},
+	{"the owner dies", func(f *testCluster) { f.nodes["a"].kill(); f.own("c") }},
+	{"the owner freezes", func(f *testCluster) { f.nodes["a"].freeze(); time.Sleep(time.Second); f.own("c") }},
+	{"the owner freezes, and nobody takes over for long", func(f *testCluster) { f.nodes["a"].freeze(); time.Sleep(20 * time.Second); f.own("c") }},
+	{"the object moves", func(f *testCluster) { f.own("c") }},
+	{"the object moves to a gateway and back", func(f *testCluster) { f.own("b"); time.Sleep(20 * time.Millisecond); f.own("a") }},
+	{"the object moves all the time", func(f *testCluster) {
 		for i := range 60 {
 			f.own([]string{"a", "b", "c"}[i%3])
 			time.Sleep(time.Duration(i%7) * time.Millisecond)
 		}
 	}},
-	{"the ownership ends and begins anew", func(f *fleet) {
+	{"the ownership ends and begins anew", func(f *testCluster) {
 		f.own("")
 		time.Sleep(time.Second)
 		f.own("a")
 	}},
-	{"batches are lost", func(f *fleet) {
+	{"batches are lost", func(f *testCluster) {
 		f.lose(lostDropped)
 		time.Sleep(50 * time.Millisecond)
 		f.own("")
 		f.lose(lostNot)
 		f.own("a")
 	}},
-	{"batches are lost, and the object moves", func(f *fleet) {
+	{"batches are lost, and the object moves", func(f *testCluster) {
 		f.lose(lostDropped)
 		time.Sleep(50 * time.Millisecond)
 		f.own("c")
 		f.lose(lostNot)
 	}},
-	{"the owner never hears that its batches were applied", func(f *fleet) {
+	{"the owner never hears that its batches were applied", func(f *testCluster) {
 		for i := range 8 {
 			f.lose(lostApplied)
 			time.Sleep(20 * time.Millisecond)
@@ -153,7 +153,7 @@ var harms = []struct {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}},
-	{"the object is evicted for want of room", func(f *fleet) {
+	{"the object is evicted for want of room", func(f *testCluster) {
 		for i := range 20 {
 			f.nodes["a"].get(fmt.Sprintf("/objects/ChatRoom/other%d/count", i))
 			time.Sleep(10 * time.Millisecond)
@@ -161,11 +161,11 @@ var harms = []struct {
 	}},
 }
 
-func TestSocketsOutliveTheOwner(t *testing.T) {
-	for _, harm := range harms {
-		t.Run(harm.name, func(t *testing.T) {
-			inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
-				members, messages := talk(f, harm.do)
+func TestSocketsSurviveFailover(t *testing.T) {
+	for _, inject := range ownerFaults {
+		t.Run(inject.name, func(t *testing.T) {
+			inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
+				members, messages := chatDuring(f, inject.do)
 				if err := checkRoom(members, messages); err != nil {
 					t.Error(err)
 				}
@@ -178,7 +178,7 @@ func TestSocketsOutliveTheOwner(t *testing.T) {
 }
 
 // The failover test must detect injected bugs.
-func TestOutliveCatches(t *testing.T) {
+func TestFailoverDetectsInjectedBugs(t *testing.T) {
 	needsFaults(t)
 	if testing.Short() {
 		t.Skip("takes long")
@@ -186,7 +186,7 @@ func TestOutliveCatches(t *testing.T) {
 	for _, variant := range []struct {
 		name    string
 		relays  fault.Fault
-		variant variant
+		variant hostBug
 	}{
 		{name: "no message is sent again", relays: fault.NoResend},
 		{name: "duplicate frames are not filtered", relays: fault.NoFilter},
@@ -196,10 +196,10 @@ func TestOutliveCatches(t *testing.T) {
 	} {
 		t.Run(variant.name, func(t *testing.T) {
 			found := 0
-			for _, harm := range harms {
-				inFleet(t, broken(relay.Config{Patience: 5 * time.Second}, variant.relays), gateway.Config{}, "a b c", func(f *fleet) {
+			for _, inject := range ownerFaults {
+				inCluster(t, withBug(relay.Config{OwnerTimeout: 5 * time.Second}, variant.relays), gateway.Config{}, "a b c", func(f *testCluster) {
 					f.variant = variant.variant
-					members, messages := talk(f, harm.do)
+					members, messages := chatDuring(f, inject.do)
 					if checkRoom(members, messages) != nil {
 						found++
 					}
@@ -213,13 +213,13 @@ func TestOutliveCatches(t *testing.T) {
 }
 
 // A close waits for the client's last message, even if that has to be resent.
-func TestLastWordComesBeforeTheClose(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+func TestLastMessagePrecedesClose(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		watcher := newMember(f.nodes["c"].open("r", ""))
 		one := f.nodes["b"].open("r", "")
 		time.Sleep(time.Second)
 		f.lose(lostDropped)
-		say(t, one, "put last:0")
+		send(t, one, "put last:0")
 		if err := one.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(4001, "bye"), time.Now().Add(time.Second)); err != nil {
 			t.Fatal(err)
 		}
@@ -228,8 +228,8 @@ func TestLastWordComesBeforeTheClose(t *testing.T) {
 		f.lose(lostNot)
 		f.own("a")
 		time.Sleep(40 * time.Second)
-		if words := watcher.words(); len(words) != 1 {
-			t.Errorf("the other member heard %q, want the last word once", words)
+		if texts := watcher.messages(); len(texts) != 1 {
+			t.Errorf("the other member heard %q, want the last word once", texts)
 		}
 		if saw := f.saw(""); len(saw) == 0 || saw[len(saw)-1] != "close 4001 true" {
 			t.Errorf("the class saw %q, want the close last", saw)

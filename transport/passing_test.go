@@ -13,8 +13,8 @@ import (
 
 // When a node regains ownership, messages in transit must not overtake those lost in the previous
 // epoch.
-func TestNoMessagePassesOneThatWasLost(t *testing.T) {
-	inFleet(t, relay.Config{Beat: 10 * time.Second}, gateway.Config{}, "a b", func(f *fleet) {
+func TestNoReorderingAfterLoss(t *testing.T) {
+	inCluster(t, relay.Config{Heartbeat: 10 * time.Second}, gateway.Config{}, "a b", func(f *testCluster) {
 		b := f.nodes["b"]
 		c := b.open("r", "")
 		say := func(text string) {

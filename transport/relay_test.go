@@ -19,22 +19,22 @@ import (
 )
 
 func TestChatAcrossNodes(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		var all []*websocket.Conn
 		for _, name := range []string{"a", "b", "c", "b"} {
 			all = append(all, f.nodes[name].open("r", "?tag="+name))
 		}
 		for i, c := range all {
-			say(t, c, "all from %d", i)
+			send(t, c, "all from %d", i)
 			for j, other := range all {
 				if got := mustRead(t, other); got != fmt.Sprintf("from %d", i) {
 					t.Errorf("socket %d got %q, want from %d", j, got, i)
 				}
 			}
 		}
-		say(t, all[0], "tag b only b")
-		say(t, all[0], "others not me")
-		say(t, all[0], "me last")
+		send(t, all[0], "tag b only b")
+		send(t, all[0], "others not me")
+		send(t, all[0], "me last")
 		want := map[int][]string{0: {"last"}, 1: {"only b", "not me"}, 2: {"not me"}, 3: {"only b", "not me"}}
 		for i, texts := range want {
 			for _, text := range texts {
@@ -46,7 +46,7 @@ func TestChatAcrossNodes(t *testing.T) {
 		if got := f.nodes["c"].get("/objects/ChatRoom/r/count"); got != "4" {
 			t.Errorf("the object has %s sockets, want 4", got)
 		}
-		say(t, all[1], "bye")
+		send(t, all[1], "bye")
 		if ce := closeError(t, all[1]); ce.Code != 4000 || ce.Text != "bye" {
 			t.Errorf("the object's close arrived as %v", ce)
 		}
@@ -60,7 +60,7 @@ func TestChatAcrossNodes(t *testing.T) {
 			t.Errorf("the object has %s sockets, want 2", got)
 		}
 		for _, n := range f.nodes {
-			if rooms := n.relay.Stats().Rooms; (rooms == 0) != (n.name == "c") {
+			if rooms := n.relay.Stats().OutboundStreams; (rooms == 0) != (n.name == "c") {
 				t.Errorf("%s has %d rooms", n.name, rooms)
 			}
 		}
@@ -69,13 +69,13 @@ func TestChatAcrossNodes(t *testing.T) {
 
 // A broadcast costs one frame for each gateway that has sockets of the object.
 func TestBroadcastIsOneFrameForEachGateway(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		var all []*websocket.Conn
 		for i := range 30 {
 			all = append(all, f.nodes[[]string{"b", "c"}[i%2]].open("r", ""))
 		}
 		before := f.nodes["a"].frames.of(record.FrameMessage)
-		say(t, all[0], "all x")
+		send(t, all[0], "all x")
 		for _, c := range all {
 			if got := mustRead(t, c); got != "x" {
 				t.Errorf("got %q, want x", got)
@@ -90,7 +90,7 @@ func TestBroadcastIsOneFrameForEachGateway(t *testing.T) {
 // The frames of an object have one order at all sockets; the messages of a
 // socket arrive once and in order.
 func TestOrderAcrossNodes(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{WindowMessages: 4}, "a b c", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{WindowMessages: 4}, "a b c", func(f *testCluster) {
 		const messages = 50
 		var all []*websocket.Conn
 		for _, name := range []string{"a", "b", "c"} {
@@ -129,18 +129,18 @@ func TestOrderAcrossNodes(t *testing.T) {
 }
 
 func TestOpenWithAStaleHint(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		n := f.nodes["b"]
 		n.mu.Lock()
-		n.belief = "c"
+		n.staleOwner = "c"
 		n.mu.Unlock()
 		time.AfterFunc(time.Second, func() {
 			n.mu.Lock()
-			n.belief = ""
+			n.staleOwner = ""
 			n.mu.Unlock()
 		})
 		c := n.open("r", "")
-		say(t, c, "me hello")
+		send(t, c, "me hello")
 		if got := mustRead(t, c); got != "hello" {
 			t.Errorf("got %q, want hello", got)
 		}
@@ -148,7 +148,7 @@ func TestOpenWithAStaleHint(t *testing.T) {
 }
 
 func TestIdleLinkIsClosed(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
 		b := f.nodes["b"]
 		c := b.open("r", "")
 		go c.ReadMessage() // answers pings
@@ -165,7 +165,7 @@ func TestIdleLinkIsClosed(t *testing.T) {
 			t.Errorf("the class heard %q, want one close 1006", got)
 		}
 		c = b.open("r", "")
-		say(t, c, "me hello")
+		send(t, c, "me hello")
 		if got := mustRead(t, c); got != "hello" {
 			t.Errorf("got %q, want hello", got)
 		}
@@ -174,19 +174,19 @@ func TestIdleLinkIsClosed(t *testing.T) {
 
 // A maximum-size message is delivered without blocking other objects' small messages.
 func TestLargeMessagesAcrossNodes(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{MessageBytes: link.MaxMessageBytes}, "a b", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{MessageBytes: link.MaxMessageBytes}, "a b", func(f *testCluster) {
 		large, small := f.nodes["b"].open("large", ""), f.nodes["b"].open("small", "")
 		data := repeat("x", actor.MaxFrameBytes)
 		go large.WriteMessage(websocket.TextMessage, []byte("me "+data))
-		say(t, small, "me hello")
+		send(t, small, "me hello")
 		if got := mustRead(t, small); got != "hello" {
 			t.Errorf("got %q, want hello", got)
 		}
 		if got := mustRead(t, large); got != data {
 			t.Errorf("got %d bytes, want %d", len(got), len(data))
 		}
-		say(t, large, "nothing %s", repeat("x", link.MaxMessageBytes-8))
-		say(t, large, "me again")
+		send(t, large, "nothing %s", repeat("x", link.MaxMessageBytes-8))
+		send(t, large, "me again")
 		if got := mustRead(t, large); got != "again" {
 			t.Errorf("got %q, want again", got)
 		}
@@ -194,13 +194,13 @@ func TestLargeMessagesAcrossNodes(t *testing.T) {
 }
 
 // A slow gateway does not block others, and receives the retained frames after it reattaches.
-func TestGatewayThatIsBehind(t *testing.T) {
-	inFleet(t, relay.Config{QueueBytes: 9 << 20}, gateway.Config{}, "a b c", func(f *fleet) {
+func TestSlowGateway(t *testing.T) {
+	inCluster(t, relay.Config{QueueBytes: 9 << 20}, gateway.Config{}, "a b c", func(f *testCluster) {
 		slow, quick := newMember(f.nodes["b"].open("r", "")), f.nodes["c"].open("r", "")
 		f.nodes["b"].stall(true)
 		began := time.Now()
 		for range 100 {
-			say(t, quick, "all %s", repeat("x", 100<<10))
+			send(t, quick, "all %s", repeat("x", 100<<10))
 			if got := mustRead(t, quick); len(got) != 100<<10 {
 				t.Fatalf("got %d bytes", len(got))
 			}
@@ -208,18 +208,18 @@ func TestGatewayThatIsBehind(t *testing.T) {
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("the others waited %v for the gateway that is behind", took)
 		}
-		say(t, quick, "put last")
+		send(t, quick, "put last")
 		time.Sleep(10 * time.Second)
-		words := slow.words()
-		if n := len(words); n == 0 || words[n-1] != "1 last" || n > 100 {
+		texts := slow.messages()
+		if n := len(texts); n == 0 || texts[n-1] != "1 last" || n > 100 {
 			t.Errorf("the gateway that was behind got %d messages, want some, and what is kept at last", n)
 		}
 	})
 }
 
 // When the outbox overflows, the lagging gateway's sockets are closed on both sides.
-func TestOutboxIsBounded(t *testing.T) {
-	inFleet(t, smallBudget(), gateway.Config{}, "a b c", func(f *fleet) {
+func TestOutboxLimit(t *testing.T) {
+	inCluster(t, smallBudget(), gateway.Config{}, "a b c", func(f *testCluster) {
 		slow, quick := newMember(f.nodes["b"].open("r", "")), f.nodes["c"].open("r", "")
 		b := f.nodes["b"]
 		b.mu.Lock()
@@ -227,7 +227,7 @@ func TestOutboxIsBounded(t *testing.T) {
 		b.mu.Unlock()
 		b.cut("")
 		for i := range 100 {
-			say(t, quick, "put %s", repeat("x", 100<<10))
+			send(t, quick, "put %s", repeat("x", 100<<10))
 			if got := mustRead(t, quick); !strings.HasPrefix(got, fmt.Sprint(i+1, " ")) {
 				t.Fatalf("message %d is %.20q", i+1, got)
 			}
@@ -242,8 +242,8 @@ func TestOutboxIsBounded(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		slow.mu.Lock()
 		defer slow.mu.Unlock()
-		if !websocket.IsCloseError(slow.ended, websocket.CloseTryAgainLater) || len(slow.heard) > 0 {
-			t.Errorf("the socket that was behind got %d messages and ended with %v, want none, and 1013", len(slow.heard), slow.ended)
+		if !websocket.IsCloseError(slow.ended, websocket.CloseTryAgainLater) || len(slow.received) > 0 {
+			t.Errorf("the socket that was behind got %d messages and ended with %v, want none, and 1013", len(slow.received), slow.ended)
 		}
 		if got := f.nodes["a"].get("/objects/ChatRoom/r/count"); got != "1" {
 			t.Errorf("the object has %s sockets, want 1", got)
@@ -251,11 +251,11 @@ func TestOutboxIsBounded(t *testing.T) {
 	})
 }
 
-func TestPatienceIsBounded(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
+func TestOwnerTimeout(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
 		c := newMember(f.nodes["b"].open("r", ""))
 		f.own("")
-		say(t, c.conn, "put x")
+		send(t, c.conn, "put x")
 		time.Sleep(25 * time.Second)
 		c.mu.Lock()
 		if c.ended != nil {
@@ -277,19 +277,19 @@ func TestPatienceIsBounded(t *testing.T) {
 }
 
 // Without an owner, a client can fill its window and then blocks. No message is lost.
-func TestParkedSocketStopsReading(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{WindowMessages: 8}, "a b c", func(f *fleet) {
+func TestBackpressureWithoutOwner(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{WindowMessages: 8}, "a b c", func(f *testCluster) {
 		c := newMember(f.nodes["b"].open("r", ""))
 		f.own("")
-		var said atomic.Int32
+		var startedAt atomic.Int32
 		go func() {
 			for n := range 20 {
 				c.conn.WriteMessage(websocket.TextMessage, fmt.Appendf(nil, "put m0:%d", n))
-				said.Add(1)
+				startedAt.Add(1)
 			}
 		}()
 		time.Sleep(10 * time.Second)
-		if n := said.Load(); n > 12 {
+		if n := startedAt.Load(); n > 12 {
 			t.Errorf("the client could send %d messages, want no more than the window and what is in the connection", n)
 		}
 		f.own("c")
@@ -302,7 +302,7 @@ func TestParkedSocketStopsReading(t *testing.T) {
 
 // The sockets of a hibernating object keep working after its owner changes.
 func TestMoveOfAHibernatedObject(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		c := f.nodes["b"].open("r", "")
 		got := make(chan string, 1)
 		go func() { got <- mustRead(t, c) }()
@@ -324,7 +324,7 @@ func TestMoveOfAHibernatedObject(t *testing.T) {
 
 // A dead gateway's sockets are closed only once the cluster has declared it dead.
 func TestGatewayDeath(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		f.nodes["b"].open("r", "")
 		f.nodes["b"].kill()
 		time.Sleep(20 * time.Second)
@@ -343,7 +343,7 @@ func TestGatewayDeath(t *testing.T) {
 
 // A hibernating object learns of the closes before its next event.
 func TestGatewayDeathOfAHibernatedObject(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		go f.nodes["b"].open("r", "").ReadMessage()
 		time.Sleep(10 * time.Minute)
 		f.nodes["b"].kill()
@@ -365,7 +365,7 @@ func TestGatewayDeathOfAHibernatedObject(t *testing.T) {
 
 // A close during an ownership gap is delivered to the next owner.
 func TestCloseWithoutAnOwner(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		c := f.nodes["b"].open("r", "")
 		f.own("")
 		c.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(4001, ""), time.Now().Add(time.Second))
@@ -379,8 +379,8 @@ func TestCloseWithoutAnOwner(t *testing.T) {
 	})
 }
 
-func TestCloseThatIsLostIsToldAgain(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+func TestLostCloseIsResent(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		c := f.nodes["b"].open("r", "")
 		f.lose(lostDropped)
 		c.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(4001, ""), time.Now().Add(time.Second))
@@ -397,12 +397,12 @@ func TestCloseThatIsLostIsToldAgain(t *testing.T) {
 
 // Sockets between objects work across nodes and survive a failover of the receiver.
 func TestSocketsBetweenObjects(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		// Two rooms of different shards, which different nodes own.
 		dialler, room := "", ""
 		for n := 0; dialler == "" || room == ""; n++ {
 			name := fmt.Sprint("room", n)
-			if fleetShard(objectOf("ChatRoom", name)) == 0 {
+			if testShard(objectOf("ChatRoom", name)) == 0 {
 				dialler = name
 			} else {
 				room = name
@@ -411,13 +411,13 @@ func TestSocketsBetweenObjects(t *testing.T) {
 		f.ownShard(0, "b")
 		f.ownShard(1, "a")
 		time.AfterFunc(20*time.Millisecond, func() { f.nodes["a"].kill(); f.ownShard(1, "c") })
-		answer := f.nodes["c"].get("/objects/ChatRoom/" + dialler + "/dial?words=200&room=" + room)
+		response := f.nodes["c"].get("/objects/ChatRoom/" + dialler + "/dial?words=200&room=" + room)
 		var want strings.Builder
 		for n := range 200 {
 			fmt.Fprintf(&want, "%d m0:%d\n", n+1, n)
 		}
-		if answer != want.String() {
-			t.Errorf("the dialling object heard\n%s", answer)
+		if response != want.String() {
+			t.Errorf("the dialling object heard\n%s", response)
 		}
 		time.Sleep(time.Second)
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 4002 true"}) {
@@ -427,11 +427,11 @@ func TestSocketsBetweenObjects(t *testing.T) {
 }
 
 // A search that is waiting for a frozen node switches to the new owner immediately.
-func TestSearchLeavesANodeThatStandsStill(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
+func TestSearchSkipsFrozenNode(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
 		f.own("c")
 		conn := f.nodes["b"].open("r", "")
-		say(t, conn, "me one")
+		send(t, conn, "me one")
 		if got := mustRead(t, conn); got != "one" {
 			t.Fatalf("got %q, want one", got)
 		}
@@ -443,7 +443,7 @@ func TestSearchLeavesANodeThatStandsStill(t *testing.T) {
 		time.Sleep(500 * time.Millisecond)
 		f.own("a")
 		began := time.Now()
-		say(t, conn, "me two")
+		send(t, conn, "me two")
 		if got := mustRead(t, conn); got != "two" || time.Since(began) > 100*time.Millisecond {
 			t.Errorf("got %q after %v, want two as soon as there is an owner", got, time.Since(began))
 		}
@@ -451,21 +451,21 @@ func TestSearchLeavesANodeThatStandsStill(t *testing.T) {
 }
 
 func TestSocketsBetweenObjectsOfOneNode(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
 		if got := f.nodes["a"].get("/objects/ChatRoom/dialler/dial?words=1&room=r"); got != "1 m0:0\n" {
 			t.Errorf("the dialling object heard %q", got)
 		}
 	})
 }
 
-func TestACloseWaitsCalmlyForAnObjectThatDoesNotStart(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
+func TestCloseBacksOffWhileActivationFails(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
 		conn := f.nodes["b"].open("r", "")
-		f.unfit.Store(true)
+		f.failStart.Store(true)
 		f.own("b")
 		conn.Close()
 		time.Sleep(time.Minute)
-		f.unfit.Store(false)
+		f.failStart.Store(false)
 		time.Sleep(2 * time.Second)
 		if starts, closes := len(f.saw("failed start")), f.saw("close"); starts > 250 || len(closes) != 1 {
 			t.Errorf("%d starts failed in a minute, and then the class heard %q; want a few each second, and one close", starts, closes)

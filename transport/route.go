@@ -17,7 +17,7 @@ const (
 	routeNamed   routeKind = iota + 1 // /objects/{class}/{name}/{rest...}
 	routeID                           // /ids/{class}/{hex}/{rest...}
 	routeNewID                        // /ids/{class}
-	routeHome                         // /
+	routeIndex                        // /
 	routeClasses                      // /objects
 )
 
@@ -36,7 +36,7 @@ func parseRoute(escaped string) (route, error) {
 	var rt route
 	switch {
 	case escaped == "/":
-		return route{kind: routeHome}, nil
+		return route{kind: routeIndex}, nil
 	case escaped == "/objects", escaped == "/objects/":
 		return route{kind: routeClasses}, nil
 	case strings.HasPrefix(escaped, "/objects/"):

@@ -37,7 +37,7 @@ func TestParseRoute(t *testing.T) {
 		{"/objects", route{kind: routeClasses}, nil},
 		{"/ids", route{}, problem.ErrNoRoute},
 		{"/ids/", route{}, problem.ErrNoRoute},
-		{"/", route{kind: routeHome}, nil},
+		{"/", route{kind: routeIndex}, nil},
 		{"", route{}, problem.ErrNoRoute},
 		{"*", route{}, problem.ErrNoRoute},
 		{"/Objects/ChatRoom/x", route{}, problem.ErrNoRoute},

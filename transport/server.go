@@ -20,14 +20,14 @@ type Server struct {
 	dispatcher Dispatcher
 	gateway    *gateway.Gateway
 	log        *slog.Logger
-	refused    *connlimit.Refusals
+	rejections *connlimit.RejectionLog
 	http       *http.Server
-	doorman    *doorman
-	home       *homePage
-	farewell   *farewell
+	policy     *browserPolicy
+	index      *indexPage
+	drainer    *connDrainer
 	cancel     context.CancelFunc // cancels all requests
-	proxies    proxies
-	admission  *admission
+	proxies    trustedProxies
+	limiter    *requestLimiter
 }
 
 // NewServer returns a server. It takes ownership of the gateway and sets its dispatcher.
@@ -35,21 +35,21 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	trusted, err := newProxies(cfg.TrustedProxies)
+	trusted, err := parseTrustedProxies(cfg.TrustedProxies)
 	if err != nil {
 		return nil, err
 	}
-	doorman, err := newDoorman(&cfg)
+	policy, err := newBrowserPolicy(&cfg)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Server{
 		cfg: cfg, dispatcher: dispatcher, gateway: gateway, log: log,
-		doorman: doorman, home: newHomePage(cfg.Home), farewell: &farewell{wait: cfg.FarewellWait}, cancel: cancel,
-		proxies: trusted, refused: connlimit.NewRefusals(log, slog.LevelWarn, "request rejected or failed", nil),
+		policy: policy, index: newIndexPage(cfg.Index), drainer: &connDrainer{wait: cfg.DrainWait}, cancel: cancel,
+		proxies: trusted, rejections: connlimit.NewRejectionLog(log, slog.LevelWarn, "request rejected or failed", nil),
 	}
-	s.admission = newAdmission(cfg.Requests, cfg.Ledger, &s.cfg.Events)
+	s.limiter = newRequestLimiter(cfg.Requests, cfg.Budget, &s.cfg.Events)
 	s.http = &http.Server{
 		Handler:                      s,
 		ReadHeaderTimeout:            cfg.HeaderTimeout,
@@ -59,16 +59,16 @@ func NewServer(cfg ServerConfig, dispatcher Dispatcher, gateway *gateway.Gateway
 		ErrorLog:                     slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 		BaseContext:                  func(l net.Listener) context.Context { return connlimit.WithListener(ctx, l.Addr()) },
 		ConnContext:                  connContext,
-		ConnState:                    s.farewell.connState,
+		ConnState:                    s.drainer.connState,
 	}
-	gateway.DispatchTo(dispatcher)
+	gateway.SetDispatcher(dispatcher)
 	return s, nil
 }
 
 // Serve accepts connections from l until Shutdown, which makes it return nil. It
 // closes l.
 func (s *Server) Serve(l net.Listener) error {
-	err := s.http.Serve(newBoundedListener(l, s.cfg, s.proxies))
+	err := s.http.Serve(newLimitListener(l, s.cfg, s.proxies))
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
@@ -84,40 +84,40 @@ func (s *Server) Shutdown(ctx context.Context) error {
 
 // StartDrain adds "Connection: close" to all further responses, so that keep-alive clients move to
 // another node before this one stops.
-func (s *Server) SayFarewell() { s.farewell.say() }
+func (s *Server) StartDrain() { s.drainer.start() }
 
 // FinishRequests waits out DrainWait for idle connections, closes the listener, and waits for the
 // requests in flight. If ctx is done first, it aborts them and returns an error. Open WebSockets
 // are not affected.
 func (s *Server) FinishRequests(ctx context.Context) error {
-	s.farewell.settle(ctx)
+	s.drainer.awaitIdle(ctx)
 	err := s.http.Shutdown(ctx)
-	s.admission.stop()
+	s.limiter.stop()
 	if err != nil {
 		s.cancel()
 		err = errors.Join(fmt.Errorf("transport: wait for requests to finish: %w", err), s.http.Close())
 	}
-	s.admission.wait()
+	s.limiter.wait()
 	s.cancel()
 	return err
 }
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	c := s.newCall(w, r)
+	c := s.newRequest(w, r)
 	if c.Body != nil {
 		defer c.Body.Finish()
 	}
-	head := headRead(r.Context())
-	defer func() { head.answered(c.Switched) }()
-	r = s.proxies.named(r)
+	headers := headersDone(r.Context())
+	defer func() { headers.requestDone(c.Upgraded) }()
+	r = s.proxies.withClientIP(r)
 	from := actor.ClientOf(r.Context())
-	if err := s.admission.enter(from, c.Body); err != nil {
+	if err := s.limiter.acquire(from, c.Body); err != nil {
 		p := c.fail(r, err)
 		s.cfg.Events.RequestDone("", p.Status, p.Code, 0)
 		return
 	}
-	defer s.admission.leave(from)
+	defer s.limiter.release(from)
 
 	started := time.Now()
 	defer func() { s.cfg.Events.RequestDone(c.class, c.Status, c.problem, time.Since(started)) }()

@@ -31,7 +31,7 @@ func echoCall(w http.ResponseWriter, r *http.Request, target record.Target, _ ac
 }
 
 func TestRouteToObject(t *testing.T) {
-	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
 	id := objectOf("ChatRoom", "lobby").String()
 	foreign := objectOf("Counter", "lobby").String()
 	for _, tc := range []struct {
@@ -68,7 +68,7 @@ func TestRouteToObject(t *testing.T) {
 }
 
 func TestNewID(t *testing.T) {
-	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{}, gateway.Config{}, Events{})
 	seen := map[string]bool{}
 	for range 3 {
 		resp, body := x.do(t, http.MethodPost, "/ids/Counter", nil)
@@ -88,7 +88,7 @@ func TestNewID(t *testing.T) {
 
 // TestRawRequests sends requests that net/http's client cannot produce.
 func TestRawRequests(t *testing.T) {
-	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{HeaderBytes: 8 << 10}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{HeaderBytes: 8 << 10}, gateway.Config{}, Events{})
 	for _, tc := range []struct {
 		request string
 		status  int
@@ -115,7 +115,7 @@ func TestRawRequests(t *testing.T) {
 
 // TestStreaming echoes each part of the body before the next is sent.
 func TestStreaming(t *testing.T) {
-	x := newSite(t, &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		buf := make([]byte, 64)
 		for {
 			n, err := r.Body.Read(buf)
@@ -168,7 +168,7 @@ func TestStreaming(t *testing.T) {
 }
 
 func TestBodyTooLarge(t *testing.T) {
-	x := newSite(t, &script{call: echoCall}, loopback, ServerConfig{BodyBytes: 1000}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{BodyBytes: 1000}, gateway.Config{}, Events{})
 	for _, tc := range []struct {
 		name   string
 		body   io.Reader
@@ -186,7 +186,7 @@ func TestBodyTooLarge(t *testing.T) {
 }
 
 func TestDispatchFailures(t *testing.T) {
-	s := &script{call: func(w http.ResponseWriter, _ *http.Request, target record.Target, _ actor.SocketID) error {
+	s := &fakeDispatcher{call: func(w http.ResponseWriter, _ *http.Request, target record.Target, _ actor.SocketID) error {
 		switch target.Name {
 		case "refused":
 			w.Header().Set("X-Object", "1")
@@ -210,7 +210,7 @@ func TestDispatchFailures(t *testing.T) {
 		}
 	}}
 	seen := make(chan string, 10)
-	x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{
 		RequestDone: func(class string, status int, problem string, _ time.Duration) {
 			if class != "ChatRoom" {
 				t.Errorf("RequestDone(%q), want ChatRoom", class)
@@ -244,7 +244,7 @@ func TestDispatchFailures(t *testing.T) {
 	}
 }
 
-func TestStalls(t *testing.T) {
+func TestConnectionTimeouts(t *testing.T) {
 	const head = "POST /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\nContent-Length: 2000000\r\n\r\n"
 	for _, tc := range []struct {
 		name    string
@@ -282,16 +282,16 @@ func TestStalls(t *testing.T) {
 		}, 3 * time.Second, "body_timeout"},
 		{
 			"body of a refused request",
-			strings.Replace(strings.Replace(head, "2000000", "2000", 1), "ChatRoom", "Nothing", 1) + "abc", nil, httpcall.BodyRest, "unknown_class",
+			strings.Replace(strings.Replace(head, "2000000", "2000", 1), "ChatRoom", "Nothing", 1) + "abc", nil, httpcall.DiscardTimeout, "unknown_class",
 		},
 		{"small body not wanted", strings.Replace(head, "2000000", "2000", 1) + "abc", func(w http.ResponseWriter, _ *http.Request) error {
 			_, err := io.WriteString(w, "enough")
 			return err
-		}, httpcall.BodyRest, "enough"},
+		}, httpcall.DiscardTimeout, "enough"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				x := newSite(t, &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+				x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 					return tc.call(w, r)
 				}}, memory, ServerConfig{}, gateway.Config{}, Events{})
 				c, br := x.raw(t, tc.send)
@@ -315,7 +315,7 @@ func TestStalls(t *testing.T) {
 }
 
 // A stalled client is disconnected, but a slow one is not.
-func TestSlowReaderOfAnswer(t *testing.T) {
+func TestSlowResponseReader(t *testing.T) {
 	const size = 10 * writeChunkBytes
 	for _, tc := range []struct {
 		name  string
@@ -324,7 +324,7 @@ func TestSlowReaderOfAnswer(t *testing.T) {
 	}{{"stalled", 31 * time.Second, false}, {"slow", 14 * time.Second, true}} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				x := newSite(t, &script{call: func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
+				x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 					_, err := w.Write(make([]byte, size))
 					if err != nil {
 						panic(http.ErrAbortHandler)
@@ -357,7 +357,7 @@ func TestSlowReaderOfAnswer(t *testing.T) {
 func TestShutdownFinishesRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		started := make(chan struct{})
-		x := newSite(t, &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+		x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 			close(started)
 			pause(r.Context(), 5*time.Second)
 			if r.Context().Err() != nil {
@@ -383,15 +383,15 @@ func TestShutdownFinishesRequests(t *testing.T) {
 	})
 }
 
-func TestShutdownCutsOff(t *testing.T) {
+func TestShutdownDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		started := make(chan struct{})
-		s := &script{call: func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+		s := &fakeDispatcher{call: func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 			close(started)
 			<-r.Context().Done()
 			return context.Cause(r.Context())
 		}}
-		x := newSite(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
 		c, _ := x.raw(t, "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\n\r\n")
 		<-started
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
@@ -408,10 +408,10 @@ func TestShutdownCutsOff(t *testing.T) {
 	})
 }
 
-func TestConnectionBound(t *testing.T) {
+func TestConnectionLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var open atomic.Int32
-		x := newSite(t, &script{call: echoCall}, memory, ServerConfig{Connections: 2}, gateway.Config{}, Events{
+		x := newTestServer(t, &fakeDispatcher{call: echoCall}, memory, ServerConfig{Connections: 2}, gateway.Config{}, Events{
 			ConnOpened: func() { open.Add(1) },
 			ConnClosed: func() { open.Add(-1) },
 		})
@@ -449,8 +449,8 @@ func TestConnectionBound(t *testing.T) {
 }
 
 // An unread body would be mistaken for the next request.
-func TestEarlyAnswerEndsItsConnection(t *testing.T) {
-	x := newSite(t, &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+func TestUnreadBodyClosesConnection(t *testing.T) {
+	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		if r.URL.Path == "/gone" {
 			return actor.ErrCallerLeft
 		}

@@ -20,18 +20,18 @@ import (
 const sessionQuery = "?" + actor.SessionParameter + "=0123456789abcdef0123456789abcdef"
 
 // sessionClient is a chat client with a session key.
-type guest struct {
-	f       *fleet
+type sessionClient struct {
+	f       *testCluster
 	key     string // suffix of the session key
-	now     *member
+	current *member
 	earlier []string // messages received on earlier connections
 }
 
 // connect opens or resumes the session through a node.
-func (g *guest) come(node string) {
+func (g *sessionClient) connect(node string) {
 	g.f.t.Helper()
-	if g.now != nil {
-		g.earlier = append(g.earlier, g.now.words()...)
+	if g.current != nil {
+		g.earlier = append(g.earlier, g.current.messages()...)
 	}
 	conn, resp, err := g.f.nodes[node].tryOpen("r", sessionQuery+g.key)
 	for try := 0; err != nil && resp != nil && resp.StatusCode >= 500 && try < 20; try++ { // as clients do
@@ -42,19 +42,19 @@ func (g *guest) come(node string) {
 		g.f.t.Fatalf("open with a session through %s: %v, %v", node, err, resp)
 	}
 	want := "resumed"
-	if g.now == nil {
+	if g.current == nil {
 		want = "new"
 	}
 	if got := resp.Header.Get(actor.SessionHeader); got != want {
 		g.f.t.Errorf("%s = %q, want %q", actor.SessionHeader, got, want)
 	}
-	g.now = newMember(conn)
+	g.current = newMember(conn)
 }
 
 // check verifies that the client received all stored messages in order. It allows duplicates.
-func (g *guest) check(messages int) error {
+func (g *sessionClient) check(messages int) error {
 	next := 1
-	for _, word := range append(slices.Clone(g.earlier), g.now.words()...) {
+	for _, word := range append(slices.Clone(g.earlier), g.current.messages()...) {
 		var number int
 		if _, err := fmt.Sscanf(word, "%d", &number); err != nil || number > next {
 			return fmt.Errorf("the guest got %q, and number %d never", word, next)
@@ -68,69 +68,69 @@ func (g *guest) check(messages int) error {
 }
 
 // disconnects are the ways in which a client loses its connection to b and resumes.
-var departures = []struct {
+var disconnects = []struct {
 	name string
-	do   func(f *fleet, g *guest)
+	do   func(f *testCluster, g *sessionClient)
 }{
-	{"its connection breaks", func(_ *fleet, g *guest) {
-		g.now.conn.NetConn().Close()
+	{"its connection breaks", func(_ *testCluster, g *sessionClient) {
+		g.current.conn.NetConn().Close()
 		time.Sleep(100 * time.Millisecond)
-		g.come("c")
+		g.connect("c")
 	}},
-	{"its connection breaks, and it comes back to the same node", func(_ *fleet, g *guest) {
-		g.now.conn.NetConn().Close()
+	{"its connection breaks, and it comes back to the same node", func(_ *testCluster, g *sessionClient) {
+		g.current.conn.NetConn().Close()
 		time.Sleep(100 * time.Millisecond)
-		g.come("b")
+		g.connect("b")
 	}},
-	{"it is away for long", func(_ *fleet, g *guest) {
-		g.now.conn.NetConn().Close()
+	{"it is away for long", func(_ *testCluster, g *sessionClient) {
+		g.current.conn.NetConn().Close()
 		time.Sleep(25 * time.Second)
-		g.come("c")
+		g.connect("c")
 	}},
-	{"nobody notices that it is gone", func(_ *fleet, g *guest) {
-		g.now.deafen()
+	{"nobody notices that it is gone", func(_ *testCluster, g *sessionClient) {
+		g.current.stopReading()
 		time.Sleep(500 * time.Millisecond)
-		g.come("c")
+		g.connect("c")
 	}},
-	{"its node stops", func(f *fleet, g *guest) {
+	{"its node stops", func(f *testCluster, g *sessionClient) {
 		f.nodes["b"].stop()
-		g.come("c")
+		g.connect("c")
 	}},
-	{"its node dies", func(f *fleet, g *guest) {
-		g.now.deafen()
+	{"its node dies", func(f *testCluster, g *sessionClient) {
+		g.current.stopReading()
 		f.nodes["b"].kill()
 		time.Sleep(3 * time.Second)
-		g.come("c")
+		g.connect("c")
 	}},
-	{"its node and the owner die", func(f *fleet, g *guest) {
-		g.now.deafen()
+	{"its node and the owner die", func(f *testCluster, g *sessionClient) {
+		g.current.stopReading()
 		f.nodes["b"].kill()
 		f.nodes["a"].kill()
 		f.own("c")
 		time.Sleep(3 * time.Second)
-		g.come("c")
+		g.connect("c")
 	}},
-	{"the object moves meanwhile", func(f *fleet, g *guest) {
-		g.now.conn.NetConn().Close()
+	{"the object moves meanwhile", func(f *testCluster, g *sessionClient) {
+		g.current.conn.NetConn().Close()
 		f.own("c")
 		time.Sleep(100 * time.Millisecond)
 		f.own("a")
-		g.come("c")
+		g.connect("c")
 	}},
 }
 
 // stopReading simulates a dead connection.
-func (m *member) deafen() {
+func (m *member) stopReading() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.deaf = true
+	m.stopped = true
 }
 
 // resumeDuringChat disconnects a session while two members are sending.
-func visit(f *fleet, depart func(f *fleet, g *guest)) error {
-	const words = 60
-	g := &guest{f: f}
-	g.come("b")
+func resumeDuringChat(f *testCluster, disconnect func(f *testCluster, g *sessionClient)) error {
+	const texts = 60
+	g := &sessionClient{f: f}
+	g.connect("b")
 	var members []*member
 	for range 2 {
 		members = append(members, newMember(f.nodes["c"].open("r", "")))
@@ -138,27 +138,27 @@ func visit(f *fleet, depart func(f *fleet, g *guest)) error {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for n := range words {
+		for n := range texts {
 			for i, m := range members {
-				say(f.t, m.conn, "put m%d:%d", i, n)
+				send(f.t, m.conn, "put m%d:%d", i, n)
 			}
 			time.Sleep(5 * time.Millisecond)
 		}
 	}()
 	time.Sleep(100 * time.Millisecond)
-	depart(f, g)
+	disconnect(f, g)
 	<-done
 	time.Sleep(40 * time.Second)
 	synctest.Wait()
-	return errors.Join(checkRoom(members, words*len(members)), g.check(words*len(members)))
+	return errors.Join(checkRoom(members, texts*len(members)), g.check(texts*len(members)))
 }
 
 // A resumed client misses nothing, and the object sees no close.
-func TestSessionsOutliveConnections(t *testing.T) {
-	for _, departure := range departures {
-		t.Run(departure.name, func(t *testing.T) {
-			inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
-				if err := visit(f, departure.do); err != nil {
+func TestResume(t *testing.T) {
+	for _, disconnect := range disconnects {
+		t.Run(disconnect.name, func(t *testing.T) {
+			inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
+				if err := resumeDuringChat(f, disconnect.do); err != nil {
 					t.Error(err)
 				}
 				if got := f.saw("close"); len(got) > 0 {
@@ -173,12 +173,12 @@ func TestSessionsOutliveConnections(t *testing.T) {
 }
 
 // The resume test must detect a gateway that acknowledges unconfirmed frames.
-func TestSessionsCatches(t *testing.T) {
+func TestResumeDetectsInjectedBug(t *testing.T) {
 	needsFaults(t)
 	found := 0
-	for _, departure := range departures {
-		inFleet(t, broken(relay.Config{}, fault.Unconfirmed), gateway.Config{}, "a b c", func(f *fleet) {
-			if visit(f, departure.do) != nil {
+	for _, disconnect := range disconnects {
+		inCluster(t, withBug(relay.Config{}, fault.Unconfirmed), gateway.Config{}, "a b c", func(f *testCluster) {
+			if resumeDuringChat(f, disconnect.do) != nil {
 				found++
 			}
 		})
@@ -189,28 +189,28 @@ func TestSessionsCatches(t *testing.T) {
 }
 
 // Large replays must not make any client count as lagging.
-func TestSessionsComeBackToABusyRoom(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
-		stays := &guest{f: f}
-		stays.come("c")
-		guests := []*guest{{f: f}, {f: f}, {f: f}}
-		for i, g := range guests {
+func TestResumeWithLargeReplay(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
+		stays := &sessionClient{f: f}
+		stays.connect("c")
+		clients := []*sessionClient{{f: f}, {f: f}, {f: f}}
+		for i, g := range clients {
 			g.key = fmt.Sprint(i)
-			g.come("b")
+			g.connect("b")
 		}
 		f.nodes["b"].kill()
 		speaker := newMember(f.nodes["c"].open("r", ""))
-		const words = 1500
-		for n := range words {
-			say(t, speaker.conn, "put m0:%d", n)
+		const texts = 1500
+		for n := range texts {
+			send(t, speaker.conn, "put m0:%d", n)
 			time.Sleep(time.Millisecond)
 		}
-		for _, g := range guests {
-			g.come("c")
+		for _, g := range clients {
+			g.connect("c")
 		}
 		time.Sleep(5 * time.Second)
-		for i, g := range append(guests, stays) {
-			if err := g.check(words); err != nil {
+		for i, g := range append(clients, stays) {
+			if err := g.check(texts); err != nil {
 				t.Errorf("guest %d: %v", i, err)
 			}
 		}
@@ -220,11 +220,11 @@ func TestSessionsComeBackToABusyRoom(t *testing.T) {
 	})
 }
 
-func TestSessionEndsWhenNobodyComesBack(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
-		g := &guest{f: f}
-		g.come("b")
-		g.now.conn.NetConn().Close()
+func TestSessionExpires(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
+		g := &sessionClient{f: f}
+		g.connect("b")
+		g.current.conn.NetConn().Close()
 		const lingerTime = 30 * time.Second // the resume timeout
 		time.Sleep(lingerTime - time.Second)
 		if got := f.saw("close"); len(got) > 0 {
@@ -238,10 +238,10 @@ func TestSessionEndsWhenNobodyComesBack(t *testing.T) {
 }
 
 func TestSessionEndsWithAClose(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b c", func(f *fleet) {
-		g := &guest{f: f}
-		g.come("b")
-		if err := g.now.conn.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(1000, ""),
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b c", func(f *testCluster) {
+		g := &sessionClient{f: f}
+		g.connect("b")
+		if err := g.current.conn.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(1000, ""),
 			time.Now().Add(time.Second)); err != nil {
 			t.Fatal(err)
 		}
@@ -253,19 +253,19 @@ func TestSessionEndsWithAClose(t *testing.T) {
 }
 
 // A client that never confirms is closed before the outbox overflows. Others are unaffected.
-func TestSessionThatConfirmsNothingEnds(t *testing.T) {
-	inFleet(t, smallBudget(), gateway.Config{QueueFrames: 1 << 20}, "a b c", func(f *fleet) {
-		g := &guest{f: f}
-		g.come("b")
+func TestUnconfirmedFrameLimit(t *testing.T) {
+	inCluster(t, smallBudget(), gateway.Config{QueueFrames: 1 << 20}, "a b c", func(f *testCluster) {
+		g := &sessionClient{f: f}
+		g.connect("b")
 		other := newMember(f.nodes["b"].open("r", ""))
-		g.now.deafen()
-		const words = 2048 + 500 // more than a client may leave unconfirmed
-		for n := range words {
-			say(t, other.conn, "put m0:%d", n)
+		g.current.stopReading()
+		const texts = 2048 + 500 // more than a client may leave unconfirmed
+		for n := range texts {
+			send(t, other.conn, "put m0:%d", n)
 			time.Sleep(time.Millisecond)
 		}
 		time.Sleep(5 * time.Second)
-		if err := checkRoom([]*member{other}, words); err != nil {
+		if err := checkRoom([]*member{other}, texts); err != nil {
 			t.Error(err)
 		}
 		if got := f.saw("close"); len(got) != 1 || !strings.HasPrefix(got[0], "close 1013") {
@@ -276,7 +276,7 @@ func TestSessionThatConfirmsNothingEnds(t *testing.T) {
 
 // A malformed key is rejected before the object runs.
 func TestBadSessionKey(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
 		_, resp, err := f.nodes["b"].tryOpen("r", "?"+actor.SessionParameter+"=short")
 		if err == nil || resp == nil || resp.StatusCode != 400 {
 			t.Errorf("a short session key: %v, %v, want 400", resp, err)

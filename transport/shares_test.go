@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
-func TestTheClientBehindProxies(t *testing.T) {
-	trusted, err := newProxies([]string{"10.0.0.0/8", "192.0.2.7", "2001:db8:1::/48"})
+func TestClientIPBehindProxies(t *testing.T) {
+	trusted, err := parseTrustedProxies([]string{"10.0.0.0/8", "192.0.2.7", "2001:db8:1::/48"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestTheClientBehindProxies(t *testing.T) {
 		// The proxy passes on a forged Forwarded header.
 		{"10.1.2.3:5", http.Header{"Forwarded": {"for=198.51.100.1"}, "X-Forwarded-For": {"203.0.113.9"}}, "203.0.113.9", "203.0.113.9:0"},
 	} {
-		r := trusted.named((&http.Request{RemoteAddr: tc.remote, Header: tc.header}).WithContext(t.Context()))
+		r := trusted.withClientIP((&http.Request{RemoteAddr: tc.remote, Header: tc.header}).WithContext(t.Context()))
 		got := ""
 		if client := actor.ClientOf(r.Context()); client.IsValid() {
 			got = client.String()
@@ -53,28 +53,28 @@ func TestTheClientBehindProxies(t *testing.T) {
 			t.Errorf("a request of %s with %v is from %q and %q, want %q and %q", tc.remote, tc.header, got, r.RemoteAddr, tc.client, tc.seen)
 		}
 	}
-	if _, err := newProxies([]string{"10.0.0.0/8", "proxy.example.com"}); err == nil || !strings.Contains(err.Error(), "proxy.example.com") {
+	if _, err := parseTrustedProxies([]string{"10.0.0.0/8", "proxy.example.com"}); err == nil || !strings.Contains(err.Error(), "proxy.example.com") {
 		t.Errorf("newProxies of a name = %v, want an error that names it", err)
 	}
 }
 
-func FuzzTheClientBehindProxies(f *testing.F) {
+func FuzzClientIPBehindProxies(f *testing.F) {
 	f.Add("10.0.0.1, 203.0.113.9", `for="[2001:db8::1]:5";proto=https`)
-	trusted, err := newProxies([]string{"10.0.0.0/8"})
+	trusted, err := parseTrustedProxies([]string{"10.0.0.0/8"})
 	if err != nil {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, plain, standard string) {
 		for _, h := range []http.Header{{"X-Forwarded-For": {plain}}, {"Forwarded": {standard}}} {
-			if ip := trusted.client(h); trusted.include(ip) || ip.Is4In6() {
+			if ip := trusted.clientIP(h); trusted.contains(ip) || ip.Is4In6() {
 				t.Errorf("%v names %v", h, ip)
 			}
 		}
 	})
 }
 
-func TestTheClientIsKnown(t *testing.T) {
-	x := newSite(t, &script{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+func TestObjectSeesClientIP(t *testing.T) {
+	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		_, err := fmt.Fprint(w, actor.ClientOf(r.Context()), r.RemoteAddr)
 		return err
 	}}, loopback, ServerConfig{TrustedProxies: []string{"127.0.0.1"}}, gateway.Config{}, Events{})
@@ -85,15 +85,15 @@ func TestTheClientIsKnown(t *testing.T) {
 }
 
 // Requests that withhold their bodies cannot block other requests.
-func TestWaitingBodiesLeaveRoom(t *testing.T) {
+func TestPendingBodyQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const requests = 40
-		x := newSite(t, &script{call: echoCall}, memory, ServerConfig{Requests: requests}, gateway.Config{}, Events{})
+		x := newTestServer(t, &fakeDispatcher{call: echoCall}, memory, ServerConfig{Requests: requests}, gateway.Config{}, Events{})
 		defer x.stop()
 		for i := range 2 * requests {
 			c, br := x.raw(t, "POST /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\nContent-Length: 10\r\n\r\n")
 			synctest.Wait()
-			if i < requests/bodiesPart {
+			if i < requests/bodyQuotaDivisor {
 				defer c.Close()
 				continue
 			}

@@ -31,11 +31,11 @@ func beginMessage(t *testing.T, conn net.Conn, size int, part string) {
 	}
 }
 
-func TestSocketsAreInTheLedger(t *testing.T) {
+func TestSocketMemoryAccounting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := membudget.New(64 << 20)
-		s := &script{receive: func(context.Context, incoming) error { return nil }} // acknowledged below
-		x := newSite(t, s, memory, ServerConfig{}, gateway.Config{Ledger: l}, Events{})
+		s := &fakeDispatcher{receive: func(context.Context, receivedMessage) error { return nil }} // acknowledged below
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{Budget: l}, Events{})
 		defer x.stop()
 		want := func(what string, messages, frames int64) {
 			t.Helper()
@@ -78,14 +78,14 @@ func TestSocketsAreInTheLedger(t *testing.T) {
 	})
 }
 
-func TestShortageEndsTheGreedy(t *testing.T) {
+func TestMemoryLimitEvictsLargestConsumer(t *testing.T) {
 	for _, what := range []string{"messages", "frames"} {
 		t.Run(what, func(t *testing.T) {
 			l := membudget.New(4 << 20)
-			s := &script{}
-			x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{Ledger: l, QueueBytes: 1 << 30, CloseWait: 100 * time.Millisecond}, Events{})
+			s := &fakeDispatcher{}
+			x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{Budget: l, QueueBytes: 1 << 30, CloseWait: 100 * time.Millisecond}, Events{})
 			defer x.stop()
-			quiet := x.open(t, lobbyPath, nil)
+			idle := x.open(t, lobbyPath, nil)
 			for i := range 8 {
 				greedy := x.open(t, lobbyPath, nil)
 				if what == "messages" {
@@ -103,18 +103,18 @@ func TestShortageEndsTheGreedy(t *testing.T) {
 			if end := s.end(t, 0); end.info.Code != websocket.CloseTryAgainLater || end.info.Reason != "the node is short of memory" {
 				t.Errorf("end = %+v, want 1013 for want of memory", end.info)
 			}
-			say(t, quiet, "hello")
+			send(t, idle, "hello")
 			s.until(t, "the quiet one is heard", func() bool { return len(s.in) > 0 })
 		})
 	}
 }
 
 // A client that trickles a message is closed.
-func TestMessageThatDoesNotEnd(t *testing.T) {
+func TestStalledMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stalled := 0
-		s := &script{}
-		x := newSite(t, s, memory, ServerConfig{}, gateway.Config{Events: gateway.Events{SocketStalled: func() { stalled++ }}}, Events{})
+		s := &fakeDispatcher{}
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{Events: gateway.Events{SocketStalled: func() { stalled++ }}}, Events{})
 		defer x.stop()
 		slow, steady := x.open(t, lobbyPath, nil), x.open(t, lobbyPath, nil)
 		const size = 8 << 20
@@ -142,10 +142,10 @@ func TestMessageThatDoesNotEnd(t *testing.T) {
 // Excess messages wait at the gateway, so the link stays usable for other objects.
 func TestManyLargeMessagesDoNotFillALink(t *testing.T) {
 	var ended atomic.Int32
-	events := relay.Events{LinkEnded: func(relay.End) { ended.Add(1) }}
-	inFleet(t, relay.Config{QueueBytes: 9 << 20, Events: events}, gateway.Config{}, "a b", func(f *fleet) {
+	events := relay.Events{LinkClosed: func(relay.CloseCause) { ended.Add(1) }}
+	inCluster(t, relay.Config{QueueBytes: 9 << 20, Events: events}, gateway.Config{}, "a b", func(f *testCluster) {
 		b := f.nodes["b"]
-		quiet, greedy := b.open("quiet", ""), make([]*websocket.Conn, 12)
+		idle, greedy := b.open("quiet", ""), make([]*websocket.Conn, 12)
 		for i := range greedy {
 			greedy[i] = b.open(fmt.Sprint("greedy-", i), "")
 		}
@@ -153,20 +153,20 @@ func TestManyLargeMessagesDoNotFillALink(t *testing.T) {
 		const linkWindow = 16 << 20 // the link's window
 		data := repeat("x", 4<<20)
 		for _, c := range greedy {
-			say(t, c, "nothing %s", data)
+			send(t, c, "nothing %s", data)
 		}
 		time.Sleep(time.Second / 2)
-		if used := b.relay.Stats().UnderWayBytes; used < linkWindow || used > linkWindow+5<<20 {
+		if used := b.relay.Stats().InFlightBytes; used < linkWindow || used > linkWindow+5<<20 {
 			t.Errorf("%d bytes are under way although nothing is acknowledged, want about %d", used, linkWindow)
 		}
 		b.stall(false)
 		began := time.Now()
-		say(t, quiet, "me hello")
-		if got := mustRead(t, quiet); got != "hello" || time.Since(began) > time.Second {
+		send(t, idle, "me hello")
+		if got := mustRead(t, idle); got != "hello" || time.Since(began) > time.Second {
 			t.Errorf("got %q after %v, want hello soon", got, time.Since(began))
 		}
 		for i, c := range greedy {
-			say(t, c, "me %d", i)
+			send(t, c, "me %d", i)
 			if got := mustRead(t, c); got != fmt.Sprint(i) {
 				t.Errorf("got %q, want %d", got, i)
 			}
@@ -175,11 +175,11 @@ func TestManyLargeMessagesDoNotFillALink(t *testing.T) {
 			t.Errorf("%d ends of links were lost", n)
 		}
 		time.Sleep(time.Second)
-		if used := b.relay.Stats().UnderWayBytes; used > 0 {
+		if used := b.relay.Stats().InFlightBytes; used > 0 {
 			t.Errorf("%d bytes are said to be under way after all is acknowledged", used)
 		}
 		for name, n := range f.nodes {
-			if held := n.ledger.Total(); held > 0 {
+			if held := n.budget.Total(); held > 0 {
 				t.Errorf("%d bytes are counted at node %s at the end, want 0", held, name)
 			}
 		}

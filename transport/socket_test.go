@@ -25,8 +25,8 @@ const lobbyPath = "/objects/ChatRoom/lobby"
 func lobby() actor.ID { return objectOf("ChatRoom", "lobby") }
 
 func TestSocketMessages(t *testing.T) {
-	s := &script{}
-	x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	s := &fakeDispatcher{}
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
 	c := x.open(t, lobbyPath+"/ws?user=1", nil)
 	id := s.socket(t, 0)
 	if id.Gateway() != testStart {
@@ -73,8 +73,8 @@ func TestSocketMessages(t *testing.T) {
 
 // TestFragments sends one message in three frames with a ping between them.
 func TestFragments(t *testing.T) {
-	s := &script{}
-	x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{MessageBytes: 6}, Events{})
+	s := &fakeDispatcher{}
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{MessageBytes: 6}, Events{})
 	c := x.open(t, lobbyPath, nil)
 	ponged := make(chan string, 1)
 	c.SetPongHandler(func(data string) error { ponged <- data; return nil })
@@ -103,11 +103,11 @@ func maskedFrame(first byte, data string) []byte {
 }
 
 func TestBroadcast(t *testing.T) {
-	s := &script{}
+	s := &fakeDispatcher{}
 	s.call = func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 		return s.accept(w, target, record.Frame{Socket: socket, Tags: r.URL.Query()["tag"]})
 	}
-	x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
 	var conns []*websocket.Conn
 	var ids []actor.SocketID
 	for i, path := range []string{lobbyPath + "?tag=red", lobbyPath + "?tag=red&tag=blue", lobbyPath, "/objects/ChatRoom/other?tag=red"} {
@@ -170,7 +170,7 @@ func TestBroadcast(t *testing.T) {
 
 // TestFramesBeforeHandshake delivers frames between the acceptance and the 101.
 func TestFramesBeforeHandshake(t *testing.T) {
-	s := &script{}
+	s := &fakeDispatcher{}
 	s.call = func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 		s.gateway.Deliver(target.ID, text("for those who were there before"))
 		w.Header().Set("Set-Cookie", "a=b")
@@ -187,7 +187,7 @@ func TestFramesBeforeHandshake(t *testing.T) {
 		w.WriteHeader(http.StatusSwitchingProtocols)
 		return nil
 	}
-	x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
 	c, resp, err := x.tryOpen(t, lobbyPath, http.Header{"Sec-Websocket-Protocol": {"chat, superchat"}})
 	if err != nil {
 		t.Fatal(err)
@@ -219,8 +219,8 @@ func TestFramesBeforeHandshake(t *testing.T) {
 	}
 }
 
-func TestHandshakeRefused(t *testing.T) {
-	s := &script{}
+func TestHandshakeRejected(t *testing.T) {
+	s := &fakeDispatcher{}
 	s.call = func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 		switch r.URL.Path {
 		case "/plain":
@@ -238,7 +238,7 @@ func TestHandshakeRefused(t *testing.T) {
 		}
 		return s.accept(w, target, record.Frame{Socket: socket})
 	}
-	x := newSite(t, s, loopback, ServerConfig{Origins: []string{"https://app.example.com"}}, gateway.Config{}, Events{})
+	x := newTestServer(t, s, loopback, ServerConfig{Origins: []string{"https://app.example.com"}}, gateway.Config{}, Events{})
 	for _, tc := range []struct {
 		path   string
 		header http.Header
@@ -296,7 +296,7 @@ func TestHandshakeRefused(t *testing.T) {
 
 // TestLateAcceptance accepts a socket whose client has gone.
 func TestLateAcceptance(t *testing.T) {
-	s := &script{}
+	s := &fakeDispatcher{}
 	socket := make(chan actor.SocketID, 1)
 	s.call = func(_ http.ResponseWriter, r *http.Request, _ record.Target, id actor.SocketID) error {
 		socket <- id
@@ -304,7 +304,7 @@ func TestLateAcceptance(t *testing.T) {
 		return actor.ErrOutcomeUnknown
 	}
 	over := make(chan struct{}) // the handshake has been given up
-	x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{
 		RequestDone: func(string, int, string, time.Duration) { close(over) },
 	})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -337,7 +337,7 @@ func TestLateAcceptance(t *testing.T) {
 	}
 }
 
-func TestEnds(t *testing.T) {
+func TestCloseByClient(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
 		end   func(t *testing.T, c *websocket.Conn)
@@ -373,8 +373,8 @@ func TestEnds(t *testing.T) {
 		{"reserved close code", sendClose(1004, ""), 1002, actor.CloseInfo{Code: 1002, Reason: "bad close code 1004"}, problem.ErrProtocol},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			s := &script{}
-			x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{MessageBytes: 5000}, Events{})
+			s := &fakeDispatcher{}
+			x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{MessageBytes: 5000}, Events{})
 			c := x.open(t, lobbyPath, nil)
 			c.SetCloseHandler(func(int, string) error { return nil }) // this side disconnects without reading the reply
 			if err := c.WriteMessage(websocket.TextMessage, []byte("before")); err != nil {
@@ -440,8 +440,8 @@ func TestCloseByObject(t *testing.T) {
 		{0, "", websocket.CloseError{Code: 1005}},
 		{1000, repeat("é", 100), websocket.CloseError{Code: 1000, Text: repeat("é", 61)}},
 	} {
-		s := &script{}
-		x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+		s := &fakeDispatcher{}
+		x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
 		c := x.open(t, lobbyPath, nil)
 		id := s.socket(t, 0)
 		for range 3 {
@@ -471,11 +471,11 @@ func TestCloseByObject(t *testing.T) {
 
 func TestAutoReply(t *testing.T) {
 	replied := make(chan struct{}, 10)
-	s := &script{}
+	s := &fakeDispatcher{}
 	s.call = func(w http.ResponseWriter, _ *http.Request, target record.Target, socket actor.SocketID) error {
 		return s.accept(w, target, record.Frame{Socket: socket, Auto: &actor.AutoReply{Request: "ping", Reply: "pong"}})
 	}
-	x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{
+	x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{
 		Events: gateway.Events{AutoReplied: func() { replied <- struct{}{} }},
 	}, Events{})
 	c := x.open(t, lobbyPath, nil)
@@ -509,8 +509,8 @@ func TestAutoReply(t *testing.T) {
 // A full window blocks the client, but does not block a close.
 func TestWindowStopsReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &script{receive: func(context.Context, incoming) error { return nil }}
-		x := newSite(t, s, memory, ServerConfig{}, gateway.Config{WindowMessages: 4}, Events{})
+		s := &fakeDispatcher{receive: func(context.Context, receivedMessage) error { return nil }}
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{WindowMessages: 4}, Events{})
 		c := x.open(t, lobbyPath, nil)
 		id := s.socket(t, 0)
 		sent := make(chan struct{})
@@ -547,13 +547,13 @@ func TestWindowStopsReading(t *testing.T) {
 	})
 }
 
-func TestMessageRefused(t *testing.T) {
+func TestMessageRejected(t *testing.T) {
 	for _, tc := range []struct {
 		err  error
 		code int
 	}{{actor.ErrClosing, 1013}, {actor.ErrNotOwner, 1013}, {errors.New("broken"), 1011}} {
-		s := &script{receive: func(context.Context, incoming) error { return tc.err }}
-		x := newSite(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
+		s := &fakeDispatcher{receive: func(context.Context, receivedMessage) error { return tc.err }}
+		x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{}, Events{})
 		c := x.open(t, lobbyPath, nil)
 		for range 3 {
 			if err := c.WriteMessage(websocket.TextMessage, []byte("m")); err != nil {
@@ -587,9 +587,9 @@ func TestSlowReader(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, told := &script{}, &told{}
-				tc.cfg.Events.SocketOverrun = func() { told.add("overrun") }
-				x := newSite(t, s, memory, ServerConfig{}, tc.cfg, Events{})
+				s, events := &fakeDispatcher{}, &eventLog{}
+				tc.cfg.Events.SlowConsumer = func() { events.add("overrun") }
+				x := newTestServer(t, s, memory, ServerConfig{}, tc.cfg, Events{})
 				slow, quick := x.open(t, lobbyPath, nil), x.open(t, lobbyPath, nil)
 				id := s.socket(t, 0)
 				got := make(chan int)
@@ -615,14 +615,14 @@ func TestSlowReader(t *testing.T) {
 				if len(s.ends) != 0 {
 					t.Fatalf("ends = %+v while the queue is just full, want none", s.ends)
 				}
-				told.want(t, "a full queue")
+				events.want(t, "a full queue")
 				s.gateway.Deliver(lobby(), frame)
 				time.Sleep(10 * time.Second)
 				synctest.Wait()
 				if e := s.end(t, 0); e.socket != id || e.info.Code != websocket.CloseTryAgainLater {
 					t.Errorf("end = %+v, want 1013 of the slow one", e)
 				}
-				told.want(t, "one frame more", "overrun")
+				events.want(t, "one frame more", "overrun")
 				s.gateway.Deliver(lobby(), text("for the quick one"))
 				// The client resumes reading in time to see the Close frame.
 				time.Sleep(3 * time.Second)
@@ -643,8 +643,8 @@ func TestSlowReader(t *testing.T) {
 // An idle client stays connected only if it replies to pings.
 func TestPings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &script{}
-		x := newSite(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
+		s := &fakeDispatcher{}
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
 		alive, dead := x.open(t, lobbyPath, nil), x.open(t, lobbyPath, nil)
 		deadID := s.socket(t, 1)
 		pings := 0
@@ -685,7 +685,7 @@ func TestPings(t *testing.T) {
 }
 
 // endWithin is end on a fake clock, where the wait may be long.
-func (s *script) endWithin(t *testing.T, n int) ended {
+func (s *fakeDispatcher) endWithin(t *testing.T, n int) reportedClose {
 	t.Helper()
 	for range 600 {
 		synctest.Wait()
@@ -698,14 +698,14 @@ func (s *script) endWithin(t *testing.T, n int) ended {
 		time.Sleep(time.Second)
 	}
 	t.Fatal("no end was reported in 10 minutes")
-	return ended{}
+	return reportedClose{}
 }
 
 // A client that never completes the close handshake is disconnected after CloseWait.
 func TestStalledClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &script{}
-		x := newSite(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
+		s := &fakeDispatcher{}
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
 		c := x.open(t, lobbyPath, nil)
 		id := s.socket(t, 0)
 		c.SetCloseHandler(func(int, string) error { return nil })
@@ -727,8 +727,8 @@ func TestStalledClose(t *testing.T) {
 func TestGatewayClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 100
-		s := &script{}
-		x := newSite(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
+		s := &fakeDispatcher{}
+		x := newTestServer(t, s, memory, ServerConfig{}, gateway.Config{}, Events{})
 		type result struct {
 			code  int
 			after time.Duration

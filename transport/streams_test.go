@@ -11,13 +11,13 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
 
-func (n *fleetNode) streams() int {
-	return n.relay.Stats().Streams
+func (n *testNode) streams() int {
+	return n.relay.Stats().InboundStreams
 }
 
 // An owner drops a stream's state when its sockets close or the ownership ends.
-func TestIntakesForgetWhatHasEnded(t *testing.T) {
-	inFleet(t, relay.Config{}, gateway.Config{}, "a b", func(f *fleet) {
+func TestInboundStreamsAreReleased(t *testing.T) {
+	inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
 		f.own("a")
 		for round := range 4 {
 			const rooms = 10

@@ -11,7 +11,7 @@ import (
 const unsentBytes = 256 << 10
 
 // limitSendBuffer applies unsentBytes, on a best-effort basis.
-func boundUnsent(c net.Conn) {
+func limitSendBuffer(c net.Conn) {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {
 		return

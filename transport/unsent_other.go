@@ -5,4 +5,4 @@ package transport
 import "net"
 
 // limitSendBuffer is implemented only on Linux.
-func boundUnsent(net.Conn) {}
+func limitSendBuffer(net.Conn) {}

@@ -131,7 +131,7 @@ func TestIndexPageExamples(t *testing.T) {
 		return resp.StatusCode, string(result)
 	}
 	_, result := call("GET", "/", "")
-	var home struct{ Classes []transport.ClassIntro }
+	var home struct{ Classes []transport.ClassSummary }
 	if err := json.Unmarshal([]byte(result), &home); err != nil || len(home.Classes) != len(objects.Classes()) {
 		t.Fatalf("GET / = %s, %v, want %d classes", result, err, len(objects.Classes()))
 	}

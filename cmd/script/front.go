@@ -123,7 +123,7 @@ func (r *release) serve(w http.ResponseWriter, request *http.Request, objects js
 			p := problem.Of(err)
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(p.Status)
-			_, _ = w.Write(problem.Answer{Error: problem.Detail{Code: p.Code, Message: p.Message}}.JSON())
+			_, _ = w.Write(problem.Response{Error: problem.Detail{Code: p.Code, Message: p.Message}}.JSON())
 		}
 	}
 	return !r.closed

@@ -44,12 +44,12 @@ func (m *Registry) addHealth(cfg Config) {
 	gauge("peer_certificate_invalid",
 		"1 while the peer certificate files are invalid and the previous certificate remains in use.",
 		func() float64 {
-			return boolValue(certificate != nil && certificate.Refused())
+			return boolValue(certificate != nil && certificate.ReloadFailed())
 		})
 }
 
 // certificateExpiry is +Inf for a node that has no certificate.
-func certificateExpiry(certificate *link.Key) float64 {
+func certificateExpiry(certificate *link.Credentials) float64 {
 	if certificate == nil {
 		return math.Inf(1)
 	}
@@ -166,7 +166,7 @@ func (c *nodeCollector) addMemory() {
 
 func (c *nodeCollector) addSockets() {
 	c.gauge("sockets_awaiting_owner", "Client WebSockets waiting for their object's shard to have an owner.",
-		func(p *Sample) float64 { return float64(p.Relay.ParkedSockets) })
+		func(p *Sample) float64 { return float64(p.Relay.SocketsAwaitingOwner) })
 	c.labelled("socket_links", "Open socket links to other nodes, by the role of the remote node.", "to",
 		map[string]func(p *Sample) float64{
 			"owner":   func(p *Sample) float64 { return float64(p.Relay.OwnerLinks) },

@@ -58,7 +58,7 @@ func TestEventsDoNotAllocate(t *testing.T) {
 		"Requests":    func() { w.Requests(1) },
 		"RequestDone": func() { w.RequestDone("Counter", http.StatusOK, "", some) },
 		"refusal":     func() { w.RequestDone("", http.StatusNotFound, "not_found", some) },
-		"Forwarded":   func() { f.Forwarded(forward.Answered, some) },
+		"Forwarded":   func() { f.Forwarded(forward.Responded, some) },
 		"MessageIn":   func() { g.MessageIn(10) },
 		"FramesOut":   func() { g.FramesOut(2, 100) },
 		"Answered":    func() { c.EntryResolved(1, 2, 100, some, nil) },

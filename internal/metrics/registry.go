@@ -19,8 +19,8 @@ type Config struct {
 	Classes     []string              // values of the class label
 	External    prometheus.Registerer // optional second registry
 	Health      *health.Monitor
-	MemoryLimit uint64    // of the process; 0 if there is none
-	Certificate *link.Key // nil if peer traffic is not encrypted
+	MemoryLimit uint64            // of the process; 0 if there is none
+	Certificate *link.Credentials // nil if peer traffic is not encrypted
 }
 
 // Registry creates and holds the metrics of one node.

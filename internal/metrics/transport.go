@@ -26,7 +26,7 @@ func (m *Registry) ServerEvents() (e transport.Events) {
 
 	e.ConnOpened = connections.Inc
 	e.ConnClosed = connections.Dec
-	e.ConnRefused = rejected.Inc
+	e.ConnRejected = rejected.Inc
 	e.Requests = func(change int) { inFlight.Add(float64(change)) }
 	e.RequestDone = func(class string, status int, code string, duration time.Duration) {
 		if class == "" {
@@ -45,14 +45,14 @@ func (m *Registry) ServerEvents() (e transport.Events) {
 func (m *Registry) ForwardEvents() (e forward.Events) {
 	forwards := m.counters("forwards_total",
 		"Attempts to forward a request to the owner of its object, by outcome.", "outcome",
-		labelValues(forward.Ends()))
+		labelValues(forward.Outcomes()))
 	took := m.histogram("forward_duration_seconds",
 		"Duration of forwarded requests, until the end of the response.", latencyBuckets())
 	retries := m.counter("request_retries_total", "Requests retried, locally or on another node, after a rejection.")
 	waited := m.histogram("owner_wait_seconds",
 		"Time that initially rejected requests spent finding their object's owner.", latencyBuckets())
 
-	e.Forwarded = func(end forward.End, duration time.Duration) {
+	e.Forwarded = func(end forward.Outcome, duration time.Duration) {
 		forwards.of(end.String()).Inc()
 		took.Observe(duration.Seconds())
 	}
@@ -84,20 +84,20 @@ func (m *Registry) addSockets(e *gateway.Events) {
 		open.of(class).Dec()
 		closed.of(closeCode(code)).Inc()
 	}
-	e.SocketOverrun = overruns.Inc
+	e.SlowConsumer = overruns.Inc
 	e.SocketStalled = stalled.Inc
 }
 
 // RelayEvents returns hooks that record failures between gateways and owners.
 func (m *Registry) RelayEvents() (e relay.Events) {
 	givenUp := m.counter("socket_owner_timeouts_total", "WebSockets closed because their object's owner was not found in time.")
-	links := m.counters("socket_links_ended_total", "Socket links to other nodes that closed, by cause.", "cause", labelValues(relay.Ends()))
+	links := m.counters("socket_links_ended_total", "Socket links to other nodes that closed, by cause.", "cause", labelValues(relay.CloseCauses()))
 	cuts := m.counter("socket_stream_resets_total",
 		"Times that a socket link's queue overflowed, so that the stream of the object with the most queued frames was reset.")
 
-	e.SocketsGivenUp = func(sockets int) { givenUp.Add(float64(sockets)) }
-	e.StreamsCut = func(streams int) { cuts.Add(float64(streams)) }
-	e.LinkEnded = func(end relay.End) { links.of(end.String()).Inc() }
+	e.OwnerTimedOut = func(sockets int) { givenUp.Add(float64(sockets)) }
+	e.StreamsReset = func(streams int) { cuts.Add(float64(streams)) }
+	e.LinkClosed = func(end relay.CloseCause) { links.of(end.String()).Inc() }
 	return e
 }
 

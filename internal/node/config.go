@@ -43,8 +43,8 @@ type Config struct {
 
 // ClusterConfig mirrors holdfast.ClusterConfig.
 type ClusterConfig struct {
-	Key             *link.Key
-	Certificates    *link.Key
+	Key             *link.Credentials
+	Certificates    *link.Credentials
 	Insecure        bool
 	Join            []string
 	BootstrapExpect int
@@ -57,7 +57,7 @@ type ClusterConfig struct {
 }
 
 // certificate returns the key that authenticates the node to its peers, or nil.
-func (c *ClusterConfig) certificate() *link.Key {
+func (c *ClusterConfig) certificate() *link.Credentials {
 	if c == nil {
 		return nil
 	}

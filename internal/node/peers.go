@@ -28,23 +28,23 @@ type peerNetwork struct {
 	// Set by open.
 	forwardClient *forward.Client // sends requests to the owners of objects
 	forwardServer *forward.Server // serves requests forwarded by peers
-	rpc           *peers.Link     // administrative RPCs
+	rpc           *peers.RPC      // administrative RPCs
 	objects       *peers.Objects
 }
 
 // open starts accepting forwarded requests and socket links.
 func (p *peerNetwork) open(host *actor.Host, sockets *relay.Relay, owners ownerResolver, log *slog.Logger) {
-	p.link.Handle(link.UseSockets, sockets.Accept)
-	p.forwardClient = forward.NewClient(p.dial(link.UseHTTP))
+	p.link.Handle(link.ProtocolSockets, sockets.Accept)
+	p.forwardClient = forward.NewClient(p.dial(link.ProtocolHTTP))
 	p.forwardServer = forward.NewServer(host, owners, log)
-	p.link.Handle(link.UseHTTP, p.forwardServer.Accept)
-	p.rpc = peers.NewLink(p.dial(link.UseOperators), log)
+	p.link.Handle(link.ProtocolHTTP, p.forwardServer.Accept)
+	p.rpc = peers.NewRPC(p.dial(link.ProtocolAdmin), log)
 	p.objects = peers.NewObjects(p.rpc, host, owners)
 }
 
 // dial returns a function that connects to a peer by name. On a standalone node p is nil and the
 // function always fails.
-func (p *peerNetwork) dial(use link.Use) func(ctx context.Context, node string) (net.Conn, error) {
+func (p *peerNetwork) dial(use link.Protocol) func(ctx context.Context, node string) (net.Conn, error) {
 	return func(ctx context.Context, node string) (net.Conn, error) {
 		if p == nil {
 			return nil, errors.New("the node is not part of a cluster")
@@ -62,7 +62,7 @@ func (p *peerNetwork) finishRequests(ctx context.Context) error {
 	if p.forwardServer == nil {
 		return nil
 	}
-	p.link.Handle(link.UseHTTP, nil)
+	p.link.Handle(link.ProtocolHTTP, nil)
 	err := errors.Join(p.forwardServer.Shutdown(ctx), p.rpc.Shutdown(ctx))
 	p.forwardClient.Close()
 	return err
@@ -102,9 +102,9 @@ func clusterNetwork(cfg *ClusterConfig, peerLink *link.Link, address net.Addr, m
 		GossipKeys:      keys,
 		GossipTransport: members,
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
-			return peerLink.Dial(ctx, address, link.UseRaft)
+			return peerLink.Dial(ctx, address, link.ProtocolRaft)
 		},
-		Handle: func(accept func(net.Conn)) { peerLink.Handle(link.UseRaft, accept) },
+		Handle: func(accept func(net.Conn)) { peerLink.Handle(link.ProtocolRaft, accept) },
 	}, nil
 }
 

@@ -27,8 +27,8 @@ func (r ownerResolver) Owner(object actor.ID) (link.Owner, bool, <-chan struct{}
 	return link.Owner{Node: owner.Node, Local: owner.Local}, owner.Node != "", owner.Changed
 }
 
-// Holders implements link.Resolver.
-func (r ownerResolver) Holders(object actor.ID) []string {
+// Replicas implements link.Resolver.
+func (r ownerResolver) Replicas(object actor.ID) []string {
 	return r.owners.Holders(placement.ShardOf(object, r.node.Shards()))
 }
 

@@ -38,7 +38,7 @@ func (n *Node) Shutdown(ctx context.Context) error {
 func (n *Node) shutdown(ctx context.Context) error {
 	n.health.Stopping()
 	if n.server != nil && n.peers != nil { // clients of a standalone node have no other node to reconnect to
-		n.server.SayFarewell()
+		n.server.StartDrain()
 	}
 	if n.health.Startup() == nil {
 		if err := n.handOver(ctx); err != nil {

@@ -43,7 +43,7 @@ func (n *builder) run(ctx context.Context) error {
 			Started: func(context.Context) error { return n.health.Startup() },
 		},
 		Metrics: m.Gatherer(), Operations: n.api.Handlers(cfg.AdminHandlers), Token: cfg.AdminToken,
-		Refused: func() { m.CountUnauthenticated("admin") },
+		Rejected: func() { m.CountUnauthenticated("admin") },
 	}, n.log)
 	n.servers.serve(n.servers.listeners.admin, n.admin.Serve)
 	if err := n.openCluster(ctx); err != nil {
@@ -136,14 +136,14 @@ func (n *builder) openLink() (*cluster.Network, error) {
 	key := cfg.Cluster.certificate()
 	peerLink := link.New(key, cfg.Platform.Dial, n.log)
 	n.peers = &peerNetwork{link: peerLink}
-	peerLink.CountRefusals(n.metrics.CountUnauthenticated)
+	peerLink.OnReject(n.metrics.CountUnauthenticated)
 	if cfg.Cluster.Key != key {
-		peerLink.Follow(cfg.Cluster.Key)
+		peerLink.Watch(cfg.Cluster.Key)
 	}
 	n.servers.serve(n.servers.listeners.peer, n.peers.link.Serve)
 	members := cfg.Platform.Gossip
 	if members == nil {
-		if n.peers.gossip, err = cluster.ListenGossip(cfg.Cluster.GossipAddr, peerLink.GuardGossip()); err != nil {
+		if n.peers.gossip, err = cluster.ListenGossip(cfg.Cluster.GossipAddr, peerLink.GossipLimiter()); err != nil {
 			return nil, bindError("Cluster.GossipAddr", err)
 		}
 		members = n.peers.gossip
@@ -195,7 +195,7 @@ func (n *builder) openServer() (err error) {
 	cfg, m := n.cfg, n.metrics
 	start := record.ClientGateway(n.cluster.StartID())
 	sockets, public := cfg.gatewayConfig(), cfg.serverConfig()
-	sockets.Ledger, public.Ledger = n.budget, n.budget
+	sockets.Budget, public.Budget = n.budget, n.budget
 	sockets.Events, public.Events = m.GatewayEvents(), m.ServerEvents()
 	n.gateway, err = gateway.New(start, sockets, n.log)
 	if err != nil {
@@ -207,13 +207,13 @@ func (n *builder) openServer() (err error) {
 		loop, dialled := n.host.Sockets().Loop()
 		gateways[loop] = dialled
 	}
-	relaying := applyHook(relay.Config{Gateways: gateways, Events: m.RelayEvents(), Ledger: n.budget}, cfg.Platform.Hooks.Relay)
-	n.relay, err = relay.New(relaying, n.host.Sockets(), owners, n.peers.dial(link.UseSockets), n.log)
+	relaying := applyHook(relay.Config{Gateways: gateways, Events: m.RelayEvents(), Budget: n.budget}, cfg.Platform.Hooks.Relay)
+	n.relay, err = relay.New(relaying, n.host.Sockets(), owners, n.peers.dial(link.ProtocolSockets), n.log)
 	if err != nil {
 		return err
 	}
-	router := forward.Config{Local: n.host, Resolver: owners, Relay: n.relay, Ledger: n.budget, Events: m.ForwardEvents()}
-	var rpc *peers.Link
+	router := forward.Config{Local: n.host, Resolver: owners, Relay: n.relay, Budget: n.budget, Events: m.ForwardEvents()}
+	var rpc *peers.RPC
 	if n.peers != nil {
 		n.peers.open(n.host, n.relay, owners, n.log)
 		router.Client, router.Hints, rpc = n.peers.forwardClient, owners, n.peers.rpc
@@ -231,9 +231,9 @@ func (n *builder) openServer() (err error) {
 	if n.peers != nil { // all RPC handlers are registered by now
 		n.servers.run(n.peers.forwardServer.Serve)
 		n.servers.run(rpc.Serve)
-		n.peers.link.Handle(link.UseOperators, rpc.Accept)
+		n.peers.link.Handle(link.ProtocolAdmin, rpc.Accept)
 	}
-	public.Home, public.Classes = homePage(cfg, n.servers.listeners.admin), n.api.Classes
+	public.Index, public.Classes = homePage(cfg, n.servers.listeners.admin), n.api.Classes
 	n.server, err = transport.NewServer(public, n.router, n.gateway, n.log)
 	return err
 }
@@ -245,21 +245,21 @@ func (n *builder) shardOf(id actor.ID) uint32 {
 const documentation = "https://github.com/holdfast-dev/holdfast#readme"
 
 // homePage returns the content of the page served at the root of the public listener.
-func homePage(cfg *Config, adminListener net.Listener) transport.Home {
-	home := transport.Home{Docs: documentation}
+func homePage(cfg *Config, adminListener net.Listener) transport.Index {
+	home := transport.Index{Docs: documentation}
 	if adminListener != nil {
 		if tcp, ok := adminListener.Addr().(*net.TCPAddr); ok && tcp.IP.IsLoopback() {
-			home.Operators = "http://" + tcp.String() // only a loopback address is safe to disclose
+			home.AdminURL = "http://" + tcp.String() // only a loopback address is safe to disclose
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(cfg.Classes)) {
 		if cfg.Classes[name].ObjectsOnly {
 			continue
 		}
-		class := transport.ClassIntro{Name: name}
+		class := transport.ClassSummary{Name: name}
 		if intro := cfg.Classes[name].Intro; intro != nil {
 			class.About = intro.About
-			class.Try = &transport.FirstCall{Method: intro.Method, Path: "/objects/" + name + "/" + intro.Path, Body: intro.Body}
+			class.Try = &transport.ExampleRequest{Method: intro.Method, Path: "/objects/" + name + "/" + intro.Path, Body: intro.Body}
 		}
 		home.Classes = append(home.Classes, class)
 	}

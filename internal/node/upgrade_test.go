@@ -136,7 +136,7 @@ func TestRollingClassUpgrade(t *testing.T) {
 		if want := map[string]string{
 			"New": "4 3", "Old": "4 0", "Same": "4 3",
 			"Sweets": "4 3",
-		}; !maps.Equal(objects, want) || len(list.Silent) > 0 || list.Uncounted > 0 {
+		}; !maps.Equal(objects, want) || len(list.Unreachable) > 0 || list.Uncounted > 0 {
 			t.Errorf("Classes() = %+v, want objects and nodes %v", list, want)
 		}
 		if status, response := send("a", "POST", c.Node("a").AdminURL()+"/classes/Old/delete?objects=4",

@@ -98,5 +98,5 @@ func (o *Object) socketFor(r *http.Request) (actor.SocketID, error) {
 	if !websocket.IsWebSocketUpgrade(r) {
 		return actor.SocketID{}, nil
 	}
-	return gateway.Redeem(r, o.Target, o.Class)
+	return gateway.ClaimUpgrade(r, o.Target, o.Class)
 }

@@ -41,7 +41,7 @@ type Config struct {
 	// on loopback.
 	Token string
 	// Rejected, if not nil, is called for each request that is rejected before authentication.
-	Refused func()
+	Rejected func()
 }
 
 // Server serves the admin listener.
@@ -52,25 +52,25 @@ type Server struct {
 // New returns a server.
 func New(cfg Config, log *slog.Logger) *Server {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /livez", answerHealth(cfg.Health.Live))
-	mux.HandleFunc("GET /readyz", answerHealth(cfg.Health.Ready))
-	mux.HandleFunc("GET /startupz", answerHealth(cfg.Health.Started))
+	mux.HandleFunc("GET /livez", healthHandler(cfg.Health.Live))
+	mux.HandleFunc("GET /readyz", healthHandler(cfg.Health.Ready))
+	mux.HandleFunc("GET /startupz", healthHandler(cfg.Health.Started))
 	mux.Handle("GET /metrics", promhttp.HandlerFor(cfg.Metrics, promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(log.Handler(), slog.LevelError),
 		MaxRequestsInFlight: maxScrapes,
 	}))
-	door := newTokenGuard(cfg.Token, log, cfg.Refused)
+	auth := newAuthenticator(cfg.Token, log, cfg.Rejected)
 	for pattern, operation := range cfg.Operations {
-		mux.Handle(pattern, door.protect(Handler(operation, log)))
+		mux.Handle(pattern, auth.protect(Handler(operation, log)))
 	}
 	for path, profile := range map[string]http.HandlerFunc{
 		"":        pprof.Index, // also serves the named profiles
 		"cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
-		mux.Handle("GET /debug/pprof/"+path, door.protect(profile))
+		mux.Handle("GET /debug/pprof/"+path, auth.protect(profile))
 	}
 	return &Server{http: &http.Server{
-		Handler:           bounded(door.sameOrigin(explainMisses(mux, door))),
+		Handler:           limitRequests(auth.sameOrigin(jsonNotFound(mux, auth))),
 		ConnContext:       withConn,
 		BaseContext:       func(l net.Listener) context.Context { return connlimit.WithListener(context.Background(), l.Addr()) },
 		ReadHeaderTimeout: readTimeout,
@@ -85,7 +85,7 @@ func New(cfg Config, log *slog.Logger) *Server {
 // Serve accepts connections from l until Shutdown, which makes it return nil. It
 // closes l.
 func (a *Server) Serve(l net.Listener) error {
-	err := a.http.Serve(&listener{Listener: l, quiet: connlimit.NewStrangers(maxConnections, maxPerAddress, &connlimit.Known{})})
+	err := a.http.Serve(&listener{Listener: l, idle: connlimit.NewPendingConns(maxConnections, maxPerAddress, &connlimit.KnownPeers{})})
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
@@ -100,7 +100,7 @@ func (a *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-func answerHealth(check func(ctx context.Context) error) http.HandlerFunc {
+func healthHandler(check func(ctx context.Context) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		w.Header().Set("Cache-Control", "no-store")

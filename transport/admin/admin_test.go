@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-type scene struct {
+type testServer struct {
 	t    *testing.T
 	http *http.Transport
 	log  *logBuffer
@@ -28,14 +28,14 @@ type scene struct {
 const testToken = "a token of 24 characters"
 
 // newTestServer starts an admin server. token may be empty.
-func newScene(t *testing.T, where network, token string) *scene {
+func newTestServer(t *testing.T, where network, token string) *testServer {
 	t.Helper()
 	registry := prometheus.NewRegistry()
 	counter := prometheus.NewCounter(prometheus.CounterOpts{Name: "holdfast_test_total", Help: "A test."})
 	registry.MustRegister(counter)
 	counter.Add(3)
 	yes := func(context.Context) error { return nil }
-	s := &scene{t: t, log: &logBuffer{}}
+	s := &testServer{t: t, log: &logBuffer{}}
 	a := New(Config{
 		Health: Health{
 			Live:    yes,
@@ -69,7 +69,7 @@ func newScene(t *testing.T, where network, token string) *scene {
 }
 
 // call makes a request with header fields in pairs of name and value. Host is one of them.
-func (s *scene) call(method, path string, header ...string) (*http.Response, string) {
+func (s *testServer) call(method, path string, header ...string) (*http.Response, string) {
 	s.t.Helper()
 	r, err := http.NewRequestWithContext(s.t.Context(), method, "http://127.0.0.1"+path, http.NoBody)
 	if err != nil {
@@ -94,7 +94,7 @@ func (s *scene) call(method, path string, header ...string) (*http.Response, str
 }
 
 func TestAdmin(t *testing.T) {
-	s := newScene(t, loopback, "")
+	s := newTestServer(t, loopback, "")
 	for _, tc := range []struct {
 		method, path string
 		status       int
@@ -127,7 +127,7 @@ func TestAdmin(t *testing.T) {
 	}
 	// The error ID must appear in the log.
 	_, body := s.call("POST", "/fail")
-	var e problem.Answer
+	var e problem.Response
 	if err := json.Unmarshal([]byte(body), &e); err != nil || e.Error.ID == "" || !strings.Contains(s.log.String(), e.Error.ID) {
 		t.Errorf("POST /fail = %q, %v, want an ID that is in the log\n%s", body, err, s.log)
 	}
@@ -137,9 +137,9 @@ func TestAdmin(t *testing.T) {
 }
 
 // Idle connections must neither block other clients nor exhaust file descriptors.
-func TestAdminConnectionsAreBounded(t *testing.T) {
+func TestAdminConnectionLimit(t *testing.T) {
 	var address string
-	s := newScene(t, func(tb testing.TB) (net.Listener, func(context.Context) (net.Conn, error)) {
+	s := newTestServer(t, func(tb testing.TB) (net.Listener, func(context.Context) (net.Conn, error)) {
 		tb.Helper()
 		l, dial := loopback(tb)
 		address = l.Addr().String()
@@ -175,9 +175,9 @@ func TestAdminConnectionsAreBounded(t *testing.T) {
 	}
 }
 
-func TestGuessesAtTheTokenAreSlow(t *testing.T) {
+func TestTokenGuessingIsThrottled(t *testing.T) {
 	const burst = 50 // the burst of connlimit.RejectionLog
-	s := newScene(t, loopback, testToken)
+	s := newTestServer(t, loopback, testToken)
 	compared := 0
 	for i := range 5 * burst {
 		switch resp, body := s.call("GET", "/show", "Authorization", fmt.Sprint("Bearer ", i)); resp.StatusCode {

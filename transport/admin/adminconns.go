@@ -22,7 +22,7 @@ const (
 type listener struct {
 	net.Listener
 
-	quiet *connlimit.Strangers
+	idle *connlimit.PendingConns
 }
 
 // Accept implements net.Listener.
@@ -32,49 +32,49 @@ func (l *listener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		c := &operatorConn{Conn: conn, quiet: l.quiet}
-		if c.rest() {
+		c := &adminConn{Conn: conn, idle: l.idle}
+		if c.markIdle() {
 			return c, nil
 		}
 		conn.Close() //nolint:errcheck // the server is closing
 	}
 }
 
-type operatorConn struct {
+type adminConn struct {
 	net.Conn
 
-	quiet *connlimit.Strangers
+	idle *connlimit.PendingConns
 
-	mu     sync.Mutex          // guards the following fields
-	guest  *connlimit.Stranger // nil while a request is in flight
+	mu     sync.Mutex             // guards the following fields
+	entry  *connlimit.PendingConn // nil while a request is in flight
 	closed bool
 }
 
 // markIdle makes the connection evictable. It reports false if the connection is closed.
-func (c *operatorConn) rest() bool {
+func (c *adminConn) markIdle() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return false
 	}
 	var ok bool
-	c.guest, ok = c.quiet.Admit(c.Conn)
+	c.entry, ok = c.idle.Admit(c.Conn)
 	return ok
 }
 
 // markActive protects the connection from eviction.
-func (c *operatorConn) work() {
+func (c *adminConn) markActive() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.guest != nil {
-		c.quiet.Release(c.guest, false)
-		c.guest = nil
+	if c.entry != nil {
+		c.idle.Release(c.entry, false)
+		c.entry = nil
 	}
 }
 
 // Close implements net.Conn.
-func (c *operatorConn) Close() error {
-	c.work()
+func (c *adminConn) Close() error {
+	c.markActive()
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
@@ -88,7 +88,7 @@ func withConn(ctx context.Context, conn net.Conn) context.Context {
 }
 
 // limitRequests serves at most maxRequests at a time, and marks their connections active.
-func bounded(h http.Handler) http.Handler {
+func limitRequests(h http.Handler) http.Handler {
 	slots := make(chan struct{}, maxRequests)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
@@ -99,9 +99,9 @@ func bounded(h http.Handler) http.Handler {
 			http.Error(w, "too many admin requests", http.StatusServiceUnavailable)
 			return
 		}
-		if conn, ok := r.Context().Value(connKey{}).(*operatorConn); ok {
-			conn.work()
-			defer conn.rest()
+		if conn, ok := r.Context().Value(connKey{}).(*adminConn); ok {
+			conn.markActive()
+			defer conn.markIdle()
 		}
 		h.ServeHTTP(w, r)
 	})

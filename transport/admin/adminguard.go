@@ -34,19 +34,19 @@ func ParseToken(content []byte) (string, error) {
 }
 
 // authenticator restricts access to operations and profiles.
-type tokenGuard struct {
-	token   string
-	origin  *http.CrossOriginProtection
-	refused *connlimit.Refusals
+type authenticator struct {
+	token      string
+	origin     *http.CrossOriginProtection
+	rejections *connlimit.RejectionLog
 }
 
-func newTokenGuard(token string, log *slog.Logger, count func()) *tokenGuard {
-	g := &tokenGuard{
+func newAuthenticator(token string, log *slog.Logger, count func()) *authenticator {
+	g := &authenticator{
 		token: token, origin: http.NewCrossOriginProtection(),
-		refused: connlimit.NewRefusals(log, slog.LevelInfo, "unauthenticated admin request rejected", count),
+		rejections: connlimit.NewRejectionLog(log, slog.LevelInfo, "unauthenticated admin request rejected", count),
 	}
 	g.origin.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		g.turnAway(w, r, &Error{
+		g.reject(w, r, &Error{
 			Status: http.StatusForbidden, Code: "origin_not_allowed",
 			Message: "Cross-origin admin requests are not allowed. Use the holdfast command or curl.",
 		})
@@ -55,16 +55,16 @@ func newTokenGuard(token string, log *slog.Logger, count func()) *tokenGuard {
 }
 
 // sameOrigin rejects state-changing cross-origin browser requests.
-func (g *tokenGuard) sameOrigin(h http.Handler) http.Handler { return g.origin.Handler(h) }
+func (a *authenticator) sameOrigin(h http.Handler) http.Handler { return a.origin.Handler(h) }
 
 // protect wraps h so that it requires authentication.
-func (g *tokenGuard) protect(h http.Handler) http.Handler {
+func (a *authenticator) protect(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := g.admit(r); err != nil {
+		if err := a.authenticate(r); err != nil {
 			if err.Status == http.StatusUnauthorized {
 				w.Header().Set("WWW-Authenticate", `Bearer realm="holdfast"`)
 			}
-			g.turnAway(w, r, err)
+			a.reject(w, r, err)
 			return
 		}
 		w.Header().Set("Cache-Control", "no-store")
@@ -73,18 +73,18 @@ func (g *tokenGuard) protect(h http.Handler) http.Handler {
 }
 
 // reject responds to an unauthenticated request, with rate-limited logging.
-func (g *tokenGuard) turnAway(w http.ResponseWriter, r *http.Request, err *Error) {
+func (a *authenticator) reject(w http.ResponseWriter, r *http.Request, err *Error) {
 	id := problem.NewID()
-	g.refused.Note(r.RemoteAddr, "error_id", id, "status", err.Status, "code", err.Code, "method", r.Method, "path", r.URL.Path)
-	answerRefusal(w, err, id)
+	a.rejections.Record(r.RemoteAddr, "error_id", id, "status", err.Status, "code", err.Code, "method", r.Method, "path", r.URL.Path)
+	writeError(w, err, id)
 }
 
-func (g *tokenGuard) admit(r *http.Request) *Error {
-	if g.token == "" {
-		return g.admitLocal(r)
+func (a *authenticator) authenticate(r *http.Request) *Error {
+	if a.token == "" {
+		return a.authenticateLocal(r)
 	}
 	// Throttle guessing: after too many failures the token is not checked at all.
-	if g.refused.Often(r.RemoteAddr) {
+	if a.rejections.Throttled(r.RemoteAddr) {
 		return &Error{
 			Status: http.StatusTooManyRequests, Code: "too_many_refusals",
 			Message: "Too many failed requests from your IP address. Wait a few seconds, then send the token from the node's " +
@@ -93,7 +93,7 @@ func (g *tokenGuard) admit(r *http.Request) *Error {
 	}
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	// Comparing hashes does not leak the token's length.
-	want, got := sha256.Sum256([]byte(g.token)), sha256.Sum256([]byte(strings.TrimSpace(token)))
+	want, got := sha256.Sum256([]byte(a.token)), sha256.Sum256([]byte(strings.TrimSpace(token)))
 	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare(want[:], got[:]) != 1 {
 		return &Error{
 			Status: http.StatusUnauthorized, Code: "token_wanted",
@@ -106,7 +106,7 @@ func (g *tokenGuard) admit(r *http.Request) *Error {
 
 // authenticateLocal accepts requests on a loopback listener. It also checks Host, to prevent DNS
 // rebinding.
-func (g *tokenGuard) admitLocal(r *http.Request) *Error {
+func (a *authenticator) authenticateLocal(r *http.Request) *Error {
 	address := connlimit.ListenerOf(r.Context())
 	tcp, ok := address.(*net.TCPAddr)
 	if !ok {

@@ -12,7 +12,7 @@ import (
 )
 
 func TestAdminToken(t *testing.T) {
-	s := newScene(t, loopback, testToken)
+	s := newTestServer(t, loopback, testToken)
 	type call struct {
 		path   string
 		header []string
@@ -66,7 +66,7 @@ type openListener struct{ net.Listener }
 func (openListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4zero, Port: 8081} }
 
 func TestAdminWithoutToken(t *testing.T) {
-	open := newScene(t, func(tb testing.TB) (net.Listener, func(context.Context) (net.Conn, error)) {
+	open := newTestServer(t, func(tb testing.TB) (net.Listener, func(context.Context) (net.Conn, error)) {
 		tb.Helper()
 		l, dial := loopback(tb)
 		return openListener{l}, dial
@@ -77,7 +77,7 @@ func TestAdminWithoutToken(t *testing.T) {
 		}
 	}
 
-	local := newScene(t, loopback, "")
+	local := newTestServer(t, loopback, "")
 	for host, want := range map[string]int{
 		"localhost:8081": 200, "127.0.0.1": 200, "[::1]:8081": 200, "127.5.6.7:1": 200, "LOCALHOST": 200,
 		"evil.example": 403, "evil.example:8081": 403, "127.0.0.1.evil.example": 403, "10.0.0.1": 403,
@@ -88,8 +88,8 @@ func TestAdminWithoutToken(t *testing.T) {
 	}
 }
 
-func TestAdminRefusesOtherOrigins(t *testing.T) {
-	s := newScene(t, loopback, "")
+func TestAdminRejectsCrossOrigin(t *testing.T) {
+	s := newTestServer(t, loopback, "")
 	for _, tc := range []struct {
 		method string
 		header []string
@@ -150,8 +150,8 @@ func FuzzParseAdminToken(f *testing.F) {
 			t.Fatalf("a request with the token %q: %v", token, err)
 		}
 		served := httptest.NewRecorder()
-		guard := newTokenGuard(token, slog.New(slog.DiscardHandler), nil)
-		guard.protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(served, r)
+		auth := newAuthenticator(token, slog.New(slog.DiscardHandler), nil)
+		auth.protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(served, r)
 		if served.Code != http.StatusOK {
 			t.Errorf("whoever sends the token %q gets %d", token, served.Code)
 		}

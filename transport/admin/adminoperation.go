@@ -35,18 +35,18 @@ func Handler(do Operation, log *slog.Logger) http.Handler {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			log.Info("admin request", "method", r.Method, "path", r.URL.Path, "query", r.URL.RawQuery, "remote", r.RemoteAddr)
 		}
-		answer, err := do(r)
+		response, err := do(r)
 		if err != nil {
-			refuse(w, r, log, err)
+			fail(w, r, log, err)
 			return
 		}
-		if stream, ok := answer.(Stream); ok {
+		if stream, ok := response.(Stream); ok {
 			stream.serve(w, r, log)
 			return
 		}
-		body, err := json.MarshalIndent(answer, "", "  ")
+		body, err := json.MarshalIndent(response, "", "  ")
 		if err != nil {
-			refuse(w, r, log, err)
+			fail(w, r, log, err)
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
@@ -56,66 +56,66 @@ func Handler(do Operation, log *slog.Logger) http.Handler {
 
 // fail sends an error response and logs err under the same error ID. Nothing must have been
 // written.
-func refuse(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error) {
+func fail(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error) {
 	id := problem.NewID()
-	told, ok := errors.AsType[*Error](err)
+	adminErr, ok := errors.AsType[*Error](err)
 	level := slog.LevelInfo
 	if !ok {
-		told = &Error{
+		adminErr = &Error{
 			Status: http.StatusInternalServerError, Code: "internal",
 			Message: "Internal error. Search the node's log for this error ID.",
 		}
 		level = slog.LevelError
 	}
-	log.Log(r.Context(), level, "admin request failed", "error_id", id, "status", told.Status, "code", told.Code,
+	log.Log(r.Context(), level, "admin request failed", "error_id", id, "status", adminErr.Status, "code", adminErr.Code,
 		"method", r.Method, "path", r.URL.Path, "remote", r.RemoteAddr, "error", err)
-	answerRefusal(w, told, id)
+	writeError(w, adminErr, id)
 }
 
-func answerRefusal(w http.ResponseWriter, told *Error, id string) {
-	answer := problem.Answer{Error: problem.Detail{Code: told.Code, Message: told.Message, ID: id}}
-	body, _ := json.MarshalIndent(answer, "", "  ") // cannot fail
+func writeError(w http.ResponseWriter, adminErr *Error, id string) {
+	response := problem.Response{Error: problem.Detail{Code: adminErr.Code, Message: adminErr.Message, ID: id}}
+	body, _ := json.MarshalIndent(response, "", "  ") // cannot fail
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Content-Type-Options", "nosniff")
-	if told.Status == http.StatusServiceUnavailable || told.Status == http.StatusTooManyRequests {
+	if adminErr.Status == http.StatusServiceUnavailable || adminErr.Status == http.StatusTooManyRequests {
 		h.Set("Retry-After", "1")
 	}
-	w.WriteHeader(told.Status)
+	w.WriteHeader(adminErr.Status)
 	_, _ = w.Write(append(body, '\n')) // fails only if the client is gone
 }
 
 // jsonNotFound replaces the mux's plain-text 404 and 405 responses with JSON errors.
-func explainMisses(mux *http.ServeMux, guard *tokenGuard) http.Handler {
+func jsonNotFound(mux *http.ServeMux, auth *authenticator) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		miss, pattern := mux.Handler(r)
 		if pattern != "" {
 			mux.ServeHTTP(w, r)
 			return
 		}
-		verdict := &missWriter{header: w.Header()}
-		miss.ServeHTTP(verdict, r)
+		recorder := &statusRecorder{header: w.Header()}
+		miss.ServeHTTP(recorder, r)
 		err := &Error{
 			Status: http.StatusNotFound, Code: "not_found",
 			Message: "No such admin endpoint. Objects are served on the public listener.",
 		}
-		if verdict.status == http.StatusMethodNotAllowed {
+		if recorder.status == http.StatusMethodNotAllowed {
 			err = &Error{
-				Status: verdict.status, Code: "method_not_allowed",
+				Status: recorder.status, Code: "method_not_allowed",
 				Message: "This path supports " + w.Header().Get("Allow") + " only.",
 			}
 		}
-		guard.turnAway(w, r, err)
+		auth.reject(w, r, err)
 	})
 }
 
 // statusRecorder records the status of a response and discards its body.
-type missWriter struct {
+type statusRecorder struct {
 	header http.Header
 	status int
 }
 
-func (m *missWriter) Header() http.Header         { return m.header }
-func (m *missWriter) Write(p []byte) (int, error) { return len(p), nil }
-func (m *missWriter) WriteHeader(status int)      { m.status = status }
+func (m *statusRecorder) Header() http.Header         { return m.header }
+func (m *statusRecorder) Write(p []byte) (int, error) { return len(p), nil }
+func (m *statusRecorder) WriteHeader(status int)      { m.status = status }

@@ -10,7 +10,7 @@ import (
 )
 
 // A truncated export must not look complete.
-func TestAStreamThatFailsBreaksItsAnswer(t *testing.T) {
+func TestStreamErrorAbortsResponse(t *testing.T) {
 	server := httptest.NewServer(Handler(func(*http.Request) (any, error) {
 		return Stream(func(w http.ResponseWriter, _ *http.Request) error {
 			w.Write(make([]byte, 1<<16))
@@ -18,10 +18,10 @@ func TestAStreamThatFailsBreaksItsAnswer(t *testing.T) {
 		}), nil
 	}, slog.New(slog.DiscardHandler)))
 	defer server.Close()
-	answer, err := server.Client().Get(server.URL)
+	response, err := server.Client().Get(server.URL)
 	if err == nil {
-		defer answer.Body.Close()
-		_, err = io.ReadAll(answer.Body)
+		defer response.Body.Close()
+		_, err = io.ReadAll(response.Body)
 	}
 	if err == nil {
 		t.Error("the answer has a regular end")

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-func TestTheOwnerKnowsTheClient(t *testing.T) {
+func TestForwardPreservesClientIP(t *testing.T) {
 	for remote, want := range map[string]string{"203.0.113.9:5": "203.0.113.9", "[2001:db8:2:3:4::5]:6": "2001:db8:2:3::", "": "invalid IP"} {
 		h := newHop(t)
 		h.there.dispatch = func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
@@ -35,7 +35,7 @@ func TestTheOwnerKnowsTheClient(t *testing.T) {
 }
 
 // User text that looks like HTML must not be served as HTML.
-func TestForwardLeavesNothingToGuess(t *testing.T) {
+func TestForwardPreventsContentSniffing(t *testing.T) {
 	h := newHop(t)
 	h.there.dispatch = func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		if r.URL.Path == "/typed" {

@@ -56,7 +56,7 @@ func BenchmarkForward(b *testing.B) {
 // newForwardBench returns a function that forwards one call.
 func newForwardBench(b *testing.B) func() {
 	b.Helper()
-	key, err := link.NewKey(bytes.Repeat([]byte{1}, link.MinClusterKeyBytes))
+	key, err := link.NewCredentials(bytes.Repeat([]byte{1}, link.MinClusterKeyBytes))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func newForwardBench(b *testing.B) func() {
 		return err
 	}}
 	server, peerLink := NewServer(owner, nil, log), link.New(key, nil, log)
-	peerLink.Handle(link.UseHTTP, server.Accept)
+	peerLink.Handle(link.ProtocolHTTP, server.Accept)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		b.Fatal(err)
@@ -84,7 +84,7 @@ func newForwardBench(b *testing.B) func() {
 	wg.Go(func() { _ = peerLink.Serve(listener) })
 	wg.Go(func() { _ = server.Serve() })
 	peers := NewClient(func(ctx context.Context, _ string) (net.Conn, error) {
-		return peerLink.Dial(ctx, listener.Addr().String(), link.UseHTTP)
+		return peerLink.Dial(ctx, listener.Addr().String(), link.ProtocolHTTP)
 	})
 	b.Cleanup(func() {
 		peers.Close()

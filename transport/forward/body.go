@@ -12,7 +12,7 @@ import (
 // request, because the owner may respond without reading the body.
 type bodySender struct {
 	conn *peerConn
-	out  *outgoing
+	out  *requestEncoder
 	done chan struct{}
 
 	err error // read only after done
@@ -21,9 +21,9 @@ type bodySender struct {
 func (s *bodySender) run() {
 	defer close(s.done)
 	if s.out.length < 0 {
-		s.err = s.chunks()
+		s.err = s.sendChunked()
 	} else {
-		s.err = s.whole()
+		s.err = s.sendFixed()
 	}
 	if _, ok := errors.AsType[*sourceError](s.err); ok {
 		s.conn.interrupt() // the owner would wait for the rest
@@ -51,7 +51,7 @@ func (e *sourceError) Error() string { return fmt.Sprintf("transport: read the b
 
 func (e *sourceError) Unwrap() error { return e.cause }
 
-func (s *bodySender) whole() error {
+func (s *bodySender) sendFixed() error {
 	buf := make([]byte, min(copyBytes, s.out.length))
 	for left := s.out.length; left > 0; {
 		n, err := s.out.request.Body.Read(buf[:min(left, int64(len(buf)))])
@@ -72,7 +72,7 @@ func (s *bodySender) whole() error {
 const chunkRoom = 8
 
 // sendChunked sends a body of unknown length, and its trailers.
-func (s *bodySender) chunks() error {
+func (s *bodySender) sendChunked() error {
 	buf := make([]byte, chunkRoom+copyBytes+2)
 	for {
 		n, err := s.out.request.Body.Read(buf[chunkRoom : chunkRoom+copyBytes])

@@ -17,7 +17,7 @@ import (
 )
 
 // During a rolling upgrade, a request is retried until the owner has the class.
-func TestACallWaitsForTheClass(t *testing.T) {
+func TestMissingClassIsRetried(t *testing.T) {
 	for _, local := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			h := newHop(t)
@@ -46,7 +46,7 @@ func TestACallWaitsForTheClass(t *testing.T) {
 }
 
 // Older nodes report an unknown class, which is also retried.
-func TestACallWaitsForAnOlderHoldfast(t *testing.T) {
+func TestUnknownClassFromOlderNodeIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, upgraded := newHop(t), time.Now().Add(time.Second)
 		h.there.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
@@ -62,7 +62,7 @@ func TestACallWaitsForAnOlderHoldfast(t *testing.T) {
 }
 
 // The owner's ErrClassMissing takes precedence over later errors from other nodes.
-func TestACallOfAMissingClassIsRefused(t *testing.T) {
+func TestMissingClassTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.there.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {

@@ -21,7 +21,7 @@ const copyBytes = 32 << 10
 
 // Client forwards requests to peers.
 type Client struct {
-	pool    pool
+	pool    connPool
 	buffers sync.Pool       // *[]byte for encoding requests
 	senders sync.WaitGroup  // body senders and liveness probes
 	ctx     context.Context // for probes; canceled by Close
@@ -32,8 +32,8 @@ type Client struct {
 func NewClient(dial func(ctx context.Context, node string) (net.Conn, error)) *Client {
 	ctx, stop := context.WithCancel(context.Background())
 	return &Client{
-		pool:    pool{dial: dial, idle: make(map[string][]*peerConn), signs: make(map[string]*lifeSigns)},
-		buffers: sync.Pool{New: func() any { return new(make([]byte, 0, wholeBytes)) }},
+		pool:    connPool{dial: dial, idle: make(map[string][]*peerConn), liveness: make(map[string]*peerLiveness)},
+		buffers: sync.Pool{New: func() any { return new(make([]byte, 0, singleWriteBytes)) }},
 		ctx:     ctx, stop: stop,
 	}
 }
@@ -46,38 +46,38 @@ func (p *Client) Close() {
 }
 
 // rejectedError means that a request certainly did not run and can be retried.
-type refusal struct {
+type rejectedError struct {
 	cause error
 	hint  link.Hint // the owner according to the peer; may be zero
 }
 
-func (r *refusal) Error() string { return r.cause.Error() }
+func (r *rejectedError) Error() string { return r.cause.Error() }
 
-func (r *refusal) Unwrap() error { return r.cause }
+func (r *rejectedError) Unwrap() error { return r.cause }
 
 // forward sends a request to node once and copies the response to w. After the first byte is
 // written, only an explicit rejection proves that the request did not run. responded is called when
 // the object's response begins.
 func (p *Client) forward(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID,
-	node string, answered func(),
+	node string, responded func(),
 ) error {
 	ctx := r.Context()
-	out := newOutgoing(r, target, socket)
+	out := newRequestEncoder(r, target, socket)
 	buf := p.buffers.Get().(*[]byte) //nolint:errcheck // it holds nothing else
 	defer p.buffers.Put(buf)
-	call, whole, err := out.compose((*buf)[:0])
+	call, whole, err := out.encode((*buf)[:0])
 	*buf = call
 	if err != nil {
-		return unlessLeft(ctx, err)
+		return unlessCanceled(ctx, err)
 	}
-	conn, err := p.pool.take(ctx, node)
+	conn, err := p.pool.get(ctx, node)
 	if err != nil {
-		return notReached(ctx, node, err)
+		return unreachableError(ctx, node, err)
 	}
-	e := &exchange{conn: conn, out: &out, senders: &p.senders}
+	e := &roundTrip{conn: conn, out: &out, senders: &p.senders}
 	e.unwatch = context.AfterFunc(ctx, conn.interrupt)
 	defer func() {
-		if e.over() {
+		if e.finish() {
 			p.pool.put(conn)
 		} else {
 			conn.drop()
@@ -88,35 +88,35 @@ func (p *Client) forward(w http.ResponseWriter, r *http.Request, target record.T
 		return e.unknown(ctx, node, err)
 	}
 	if err := problem.FromHeader(resp.Header); err != nil {
-		return refusalOf(fmt.Errorf("transport: node %s: %w", node, err), resp.Header)
+		return asRejection(fmt.Errorf("transport: node %s: %w", node, err), resp.Header)
 	}
-	answered()
-	return copyAnswer(w, resp)
+	responded()
+	return copyResponse(w, resp)
 }
 
-func notReached(ctx context.Context, node string, err error) error {
-	return unlessLeft(ctx, &refusal{cause: fmt.Errorf("%w: node %s is unreachable: %w", actor.ErrNotOwner, node, err)})
+func unreachableError(ctx context.Context, node string, err error) error {
+	return unlessCanceled(ctx, &rejectedError{cause: fmt.Errorf("%w: node %s is unreachable: %w", actor.ErrNotOwner, node, err)})
 }
 
 // unlessCanceled returns err, or actor.ErrCallerLeft if the client has disconnected.
-func unlessLeft(ctx context.Context, err error) error {
-	if ctx.Err() != nil && !errors.Is(context.Cause(ctx), errOvertaken) {
+func unlessCanceled(ctx context.Context, err error) error {
+	if ctx.Err() != nil && !errors.Is(context.Cause(ctx), errOwnerChanged) {
 		return actor.ErrCallerLeft
 	}
 	return err
 }
 
 // asRejection wraps a peer's error in a rejectedError if another node may accept the request.
-func refusalOf(err error, h http.Header) error {
+func asRejection(err error, h http.Header) error {
 	if !errors.Is(err, actor.ErrNotOwner) && !errors.Is(err, actor.ErrClosing) {
 		return err
 	}
 	hint, _ := parseHint(h.Get(headerOwner))
-	return &refusal{cause: err, hint: hint}
+	return &rejectedError{cause: err, hint: hint}
 }
 
 // copyResponse streams the owner's response. If that breaks off, it aborts the client's connection.
-func copyAnswer(w http.ResponseWriter, resp *http.Response) error {
+func copyResponse(w http.ResponseWriter, resp *http.Response) error {
 	h := w.Header()
 	maps.Copy(h, resp.Header)
 	h.Del("Connection") // hop-by-hop

@@ -12,23 +12,23 @@ import (
 
 const (
 	// maxHeaderBytes limits the headers of a response, including those of 1xx responses.
-	headBytes = 10 << 20
+	maxHeaderBytes = 10 << 20
 	// readBytes is the size of a connection's read buffer.
 	readBytes = 4 << 10
 )
 
-var errHeadLarge = errors.New("transport: response headers from peer are too large")
+var errHeadersTooLarge = errors.New("transport: response headers from peer are too large")
 
 // peerConn is a connection to a peer. It carries one request at a time and has no goroutine of its
 // own.
 type peerConn struct {
 	net.Conn
 
-	node   string
-	signs  *lifeSigns
-	reader *bufio.Reader
-	raw    net.Conn        // the connection beneath TLS
-	socket syscall.RawConn // nil if raw is not an OS socket
+	node     string
+	liveness *peerLiveness
+	reader   *bufio.Reader
+	raw      net.Conn        // the connection beneath TLS
+	socket   syscall.RawConn // nil if raw is not an OS socket
 
 	// Owned by the current request.
 	limit int64 // bytes that may still be read
@@ -37,8 +37,8 @@ type peerConn struct {
 	since time.Time // when it became idle; guarded by the pool's mu
 }
 
-func newPeerConn(conn net.Conn, node string, signs *lifeSigns) *peerConn {
-	c := &peerConn{Conn: conn, node: node, signs: signs, raw: conn, limit: math.MaxInt64}
+func newPeerConn(conn net.Conn, node string, liveness *peerLiveness) *peerConn {
+	c := &peerConn{Conn: conn, node: node, liveness: liveness, raw: conn, limit: math.MaxInt64}
 	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		c.raw = secure.NetConn()
 	}
@@ -52,11 +52,11 @@ func newPeerConn(conn net.Conn, node string, signs *lifeSigns) *peerConn {
 // Read implements net.Conn and enforces limit.
 func (c *peerConn) Read(p []byte) (int, error) {
 	if c.limit <= 0 {
-		return 0, errHeadLarge
+		return 0, errHeadersTooLarge
 	}
 	n, err := c.Conn.Read(p)
 	if n > 0 {
-		c.signs.heard()
+		c.liveness.received()
 	}
 	c.limit -= int64(n)
 	c.ended = c.ended || err != nil
@@ -64,11 +64,11 @@ func (c *peerConn) Read(p []byte) (int, error) {
 }
 
 // clean reports whether the connection has seen no read error and no unsolicited data.
-func (c *peerConn) silent() bool { return !c.ended && c.reader.Buffered() == 0 }
+func (c *peerConn) clean() bool { return !c.ended && c.reader.Buffered() == 0 }
 
 // reusable reports, without blocking, whether an idle connection is still open and clean.
-func (c *peerConn) stands() bool {
-	if !c.silent() {
+func (c *peerConn) reusable() bool {
+	if !c.clean() {
 		return false
 	}
 	if c.socket != nil {

@@ -9,14 +9,14 @@ import (
 
 // Events are optional hooks for metrics. They must not block.
 type Events struct {
-	Forwarded   func(end End, took time.Duration) // one attempt on a peer has finished
-	Retried     func()                            // a rejected request was sent again
-	OwnerWaited func(took time.Duration)          // a request had to wait for an owner
+	Forwarded   func(end Outcome, took time.Duration) // one attempt on a peer has finished
+	Retried     func()                                // a rejected request was sent again
+	OwnerWaited func(took time.Duration)              // a request had to wait for an owner
 }
 
 func (e Events) orNothing() Events {
 	if e.Forwarded == nil {
-		e.Forwarded = func(End, time.Duration) {}
+		e.Forwarded = func(Outcome, time.Duration) {}
 	}
 	if e.Retried == nil {
 		e.Retried = func() {}
@@ -28,41 +28,41 @@ func (e Events) orNothing() Events {
 }
 
 // Outcome is the result of one forwarding attempt.
-type End uint8
+type Outcome uint8
 
 // The possible outcomes.
 const (
-	Answered End = iota
-	Refused      // certainly not run; can be retried
-	Failed       // the owner's runtime returned an error
-	Unknown      // may or may not have run
-	Cut          // the response broke off after its headers
-	Left         // the client disconnected
+	Responded Outcome = iota
+	Rejected          // certainly not run; can be retried
+	Failed            // the owner's runtime returned an error
+	Unknown           // may or may not have run
+	Aborted           // the response broke off after its headers
+	Canceled          // the client disconnected
 )
 
 // String returns the metric label.
-func (e End) String() string {
+func (e Outcome) String() string {
 	return [...]string{"answered", "refused", "failed", "unknown", "cut", "caller_left"}[e]
 }
 
 // Outcomes returns all outcomes.
-func Ends() []End {
-	return []End{Answered, Refused, Failed, Unknown, Cut, Left}
+func Outcomes() []Outcome {
+	return []Outcome{Responded, Rejected, Failed, Unknown, Aborted, Canceled}
 }
 
-func endOf(err error) End {
-	_, refused := errors.AsType[*refusal](err)
+func outcomeOf(err error) Outcome {
+	_, rejected := errors.AsType[*rejectedError](err)
 	switch {
 	case err == nil:
-		return Answered
-	case errors.Is(err, errCutOff):
-		return Cut
+		return Responded
+	case errors.Is(err, errResponseAborted):
+		return Aborted
 	case errors.Is(err, actor.ErrCallerLeft):
-		return Left
+		return Canceled
 	case errors.Is(err, actor.ErrOutcomeUnknown):
 		return Unknown
-	case refused:
-		return Refused
+	case rejected:
+		return Rejected
 	default:
 		return Failed
 	}

@@ -17,19 +17,19 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
-type told struct {
+type eventLog struct {
 	mu    sync.Mutex
 	words []string
 }
 
-func (d *told) add(format string, args ...any) {
+func (d *eventLog) add(format string, args ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.words = append(d.words, fmt.Sprintf(format, args...))
 }
 
 // want checks the events recorded since the last call.
-func (d *told) want(t *testing.T, what string, words ...string) {
+func (d *eventLog) want(t *testing.T, what string, words ...string) {
 	t.Helper()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -39,16 +39,16 @@ func (d *told) want(t *testing.T, what string, words ...string) {
 	d.words = nil
 }
 
-func (d *told) forwardEvents() Events {
+func (d *eventLog) forwardEvents() Events {
 	return Events{
-		Forwarded:   func(end End, took time.Duration) { d.add("%s %v", end, took) },
+		Forwarded:   func(end Outcome, took time.Duration) { d.add("%s %v", end, took) },
 		Retried:     func() { d.add("again") },
 		OwnerWaited: func(took time.Duration) { d.add("waited %v", took) },
 	}
 }
 
 // Each attempt reports its own outcome.
-func TestForwardsAreTold(t *testing.T) {
+func TestForwardEvents(t *testing.T) {
 	const running = 3 * time.Second
 	run := func(err error) func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 		return func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
@@ -71,7 +71,7 @@ func TestForwardsAreTold(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h, d := newHop(t), &told{}
+				h, d := newHop(t), &eventLog{}
 				h.router.Events = d.forwardEvents()
 				h.there.dispatch = tc.there
 				func() {
@@ -85,9 +85,9 @@ func TestForwardsAreTold(t *testing.T) {
 }
 
 // The reported wait excludes the time spent running the request.
-func TestSearchesForAnOwnerAreTold(t *testing.T) {
+func TestOwnerWaitEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h, d := newHop(t), &told{}
+		h, d := newHop(t), &eventLog{}
 		h.router.Events = d.forwardEvents()
 		h.here.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 			time.Sleep(time.Hour)

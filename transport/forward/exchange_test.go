@@ -25,19 +25,19 @@ import (
 )
 
 // singleWriteConn fails all writes after the first.
-type headOnly struct {
+type singleWriteConn struct {
 	net.Conn
 	writes atomic.Int64
 }
 
-func (c *headOnly) Write(p []byte) (int, error) {
+func (c *singleWriteConn) Write(p []byte) (int, error) {
 	if c.writes.Add(1) > 1 {
 		return 0, net.ErrClosed
 	}
 	return c.Conn.Write(p)
 }
 
-func TestForwardReadsTheAnswerOfAnOwnerThatDoesNotTakeTheBody(t *testing.T) {
+func TestResponseIsReadAfterBodyWriteFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.there.dispatch = func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
@@ -47,7 +47,7 @@ func TestForwardReadsTheAnswerOfAnOwnerThatDoesNotTakeTheBody(t *testing.T) {
 		dial := h.router.Client.pool.dial
 		h.router.Client.pool.dial = func(ctx context.Context, node string) (net.Conn, error) {
 			conn, err := dial(ctx, node)
-			return &headOnly{Conn: conn}, err
+			return &singleWriteConn{Conn: conn}, err
 		}
 		for range 3 {
 			r := httptest.NewRequest("POST", "/", strings.NewReader(strings.Repeat("b", 100_000)))
@@ -87,7 +87,7 @@ func TestForwardedBodyThatFails(t *testing.T) {
 	}
 }
 
-func TestForwardUsesAConnectionAgain(t *testing.T) {
+func TestConnectionReuse(t *testing.T) {
 	h := newHop(t)
 	h.there.dispatch = func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 		body, err := io.ReadAll(r.Body)
@@ -150,7 +150,7 @@ func TestForwardUsesAConnectionAgain(t *testing.T) {
 }
 
 // A body too large to buffer must not be consumed by an attempt that is rejected.
-func TestForwardSendsALongBodyOnlyToWhoWantsIt(t *testing.T) {
+func TestLargeBodyWaitsForContinue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.there.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
@@ -185,7 +185,7 @@ type failingWriter struct{ http.ResponseWriter }
 func (failingWriter) Write([]byte) (int, error) { return 0, net.ErrClosed }
 
 // A connection is not reused if it has unread data or the owner is about to close it.
-func TestForwardLeavesConnectionsThatAreNotClean(t *testing.T) {
+func TestDirtyConnectionIsNotReused(t *testing.T) {
 	for name, answer := range map[string]string{
 		"a part is to come":       "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\npart",
 		"the owner will close it": "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n",
@@ -224,7 +224,7 @@ func TestForwardLeavesConnectionsThatAreNotClean(t *testing.T) {
 	}
 }
 
-func TestForwardBoundsTheHeadOfAnAnswer(t *testing.T) {
+func TestResponseHeaderLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sent := 0
 		router, target := rawOwner(t, func(_ int, conn net.Conn, r *bufio.Reader) {
@@ -240,36 +240,36 @@ func TestForwardBoundsTheHeadOfAnAnswer(t *testing.T) {
 			}
 		})
 		err := router.Dispatch(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), target, actor.SocketID{})
-		if !errors.Is(err, actor.ErrOutcomeUnknown) || !errors.Is(err, errHeadLarge) {
+		if !errors.Is(err, actor.ErrOutcomeUnknown) || !errors.Is(err, errHeadersTooLarge) {
 			t.Errorf("call = %v, want ErrOutcomeUnknown and errHeadLarge", err)
 		}
 		synctest.Wait()
-		if sent > headBytes+readBytes {
-			t.Errorf("%d bytes of the head were read, want at most %d", sent, headBytes)
+		if sent > maxHeaderBytes+readBytes {
+			t.Errorf("%d bytes of the head were read, want at most %d", sent, maxHeaderBytes)
 		}
 	})
 }
 
 // halfCloseConn records whether CloseWrite was called.
-type gentle struct {
+type halfCloseConn struct {
 	net.Conn
 	half *atomic.Bool
 }
 
-func (c *gentle) CloseWrite() error {
+func (c *halfCloseConn) CloseWrite() error {
 	c.half.Store(true)
 	return nil
 }
 
 // Closing a connection with unread data would send a reset and lose the response.
-func TestPeerServerClosesGentlyWhatItHasNotRead(t *testing.T) {
+func TestUnreadBodyHalfCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.there.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error { return nil }
 		var half atomic.Bool
 		h.router.Client.pool.dial = func(context.Context, string) (net.Conn, error) {
 			mine, theirs := net.Pipe()
-			h.server.Accept(&gentle{theirs, &half})
+			h.server.Accept(&halfCloseConn{theirs, &half})
 			return mine, nil
 		}
 		r := httptest.NewRequest("POST", "/", strings.NewReader(strings.Repeat("b", replayBytes)))
@@ -286,12 +286,12 @@ func TestPeerServerClosesGentlyWhatItHasNotRead(t *testing.T) {
 // rawSecureOwner returns a client for a TLS peer that closes each connection after one request.
 func rawSecureOwner(t *testing.T, runs *atomic.Int64, closed chan<- struct{}) *Client {
 	t.Helper()
-	key, err := link.NewKey(bytes.Repeat([]byte{1}, link.MinClusterKeyBytes))
+	key, err := link.NewCredentials(bytes.Repeat([]byte{1}, link.MinClusterKeyBytes))
 	if err != nil {
 		t.Fatal(err)
 	}
 	peerLink := link.New(key, nil, slog.New(slog.DiscardHandler))
-	peerLink.Handle(link.UseHTTP, func(conn net.Conn) {
+	peerLink.Handle(link.ProtocolHTTP, func(conn net.Conn) {
 		if readCall(t, bufio.NewReader(conn)) {
 			runs.Add(1)
 			io.WriteString(conn, plainAnswer)
@@ -306,7 +306,7 @@ func rawSecureOwner(t *testing.T, runs *atomic.Int64, closed chan<- struct{}) *C
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = peerLink.Serve(listener) })
 	peers := NewClient(func(ctx context.Context, _ string) (net.Conn, error) {
-		return peerLink.Dial(ctx, listener.Addr().String(), link.UseHTTP)
+		return peerLink.Dial(ctx, listener.Addr().String(), link.ProtocolHTTP)
 	})
 	t.Cleanup(func() {
 		peers.Close()
@@ -317,7 +317,7 @@ func rawSecureOwner(t *testing.T, runs *atomic.Int64, closed chan<- struct{}) *C
 }
 
 // The peer's close of an idle TLS connection is detected before reuse.
-func TestForwardLooksAtAnIdleSocket(t *testing.T) {
+func TestClosedIdleConnectionIsDetected(t *testing.T) {
 	var runs atomic.Int64
 	closed := make(chan struct{}, 1)
 	peers := rawSecureOwner(t, &runs, closed)
@@ -332,7 +332,7 @@ func TestForwardLooksAtAnIdleSocket(t *testing.T) {
 		peers.pool.mu.Lock()
 		idle := peers.pool.idle["b"]
 		peers.pool.mu.Unlock()
-		for late := time.Now().Add(10 * time.Second); len(idle) > 0 && idle[len(idle)-1].stands(); runtime.Gosched() {
+		for late := time.Now().Add(10 * time.Second); len(idle) > 0 && idle[len(idle)-1].reusable(); runtime.Gosched() {
 			if time.Now().After(late) {
 				t.Fatal("the end of the connection is not seen")
 			}

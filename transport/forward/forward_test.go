@@ -78,7 +78,7 @@ func (f *fixedResolver) Hint(actor.ID) (link.Hint, bool) {
 // Learn implements Hints.
 func (f *fixedResolver) Learn(actor.ID, link.Hint) (link.Owner, bool) { return link.Owner{}, false }
 
-func (f *fixedResolver) Holders(actor.ID) []string { return f.holders }
+func (f *fixedResolver) Replicas(actor.ID) []string { return f.holders }
 
 func (f *fixedResolver) Owner(actor.ID) (link.Owner, bool, <-chan struct{}) {
 	f.mu.Lock()
@@ -97,7 +97,7 @@ func (f *fixedResolver) set(owner link.Owner, ok bool) {
 	f.changed = make(chan struct{})
 }
 
-func (rt *Router) useHints(h link.Hints) { rt.Hints, rt.overtaken.hints = h, h }
+func (rt *Router) useHints(h link.Hints) { rt.Hints, rt.failovers.hints = h, h }
 
 func (s *Server) useHints(h link.Hints) { s.hints = h }
 
@@ -160,7 +160,7 @@ func (h *hop) call(r *http.Request) (*http.Response, error) {
 	return w.Result(), err
 }
 
-func TestForwardCarriesTheWholeCall(t *testing.T) {
+func TestForwardPreservesRequest(t *testing.T) {
 	h := newHop(t)
 	h.there.dispatch = func(w http.ResponseWriter, r *http.Request, target record.Target, _ actor.SocketID) error {
 		body, err := io.ReadAll(r.Body)
@@ -246,7 +246,7 @@ func TestForwardStreamsBothWays(t *testing.T) {
 	}
 }
 
-func TestForwardSendsAgainWhatCertainlyDidNotRun(t *testing.T) {
+func TestRejectedRequestIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		refusals := 3
@@ -289,7 +289,7 @@ func TestForwardWaitsForAnOwnerAndGivesUp(t *testing.T) {
 }
 
 // A request reaches the owner even if the resolver stays wrong.
-func TestForwardAsksTheHoldersInTheEnd(t *testing.T) {
+func TestFallbackToReplicas(t *testing.T) {
 	for _, known := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			h := newHop(t)
@@ -308,7 +308,7 @@ func TestForwardAsksTheHoldersInTheEnd(t *testing.T) {
 	}
 }
 
-func TestForwardedAnswerIsNoRefusal(t *testing.T) {
+func TestObjectCannotFakeRejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		runs := 0
@@ -365,7 +365,7 @@ func TestForwardCarriesErrors(t *testing.T) {
 	}
 }
 
-func TestForwardedSocketIsAnsweredWith101(t *testing.T) {
+func TestForwardedUpgrade(t *testing.T) {
 	h := newHop(t)
 	socket := record.NewSocketID(7, 9)
 	h.there.dispatch = func(w http.ResponseWriter, r *http.Request, _ record.Target, got actor.SocketID) error {
@@ -380,12 +380,12 @@ func TestForwardedSocketIsAnsweredWith101(t *testing.T) {
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("Upgrade", "websocket")
 	r.Header.Set("Connection", "Upgrade")
-	a := &httpcall.Answer{ResponseWriter: httptest.NewRecorder()}
+	a := &httpcall.Response{ResponseWriter: httptest.NewRecorder()}
 	if err := h.router.Dispatch(a, r, record.Target{Class: "C", ID: id}, socket); err != nil {
 		t.Fatal(err)
 	}
-	if !a.Switched || a.Header().Get("Sec-Websocket-Protocol") != "chat" {
-		t.Errorf("switched %v, header %v, want true and the protocol", a.Switched, a.Header())
+	if !a.Upgraded || a.Header().Get("Sec-Websocket-Protocol") != "chat" {
+		t.Errorf("switched %v, header %v, want true and the protocol", a.Upgraded, a.Header())
 	}
 }
 

@@ -17,36 +17,36 @@ import (
 
 // singleWriteBytes is the largest request that is sent in one write. It matches the server's read
 // buffer, so the write succeeds even if the handler ignores the body.
-const wholeBytes = 4 << 10
+const singleWriteBytes = 4 << 10
 
-var errForm = fmt.Errorf("%w: transport: invalid method, URL or header", actor.ErrRefused)
+var errInvalidRequest = fmt.Errorf("%w: transport: invalid method, URL or header", actor.ErrRefused)
 
 // requestEncoder encodes a forwarded request as HTTP/1.1.
-type outgoing struct {
+type requestEncoder struct {
 	request *http.Request
 	target  record.Target
 	socket  actor.SocketID // zero unless this is a WebSocket request
 
-	length int64 // body length; negative if unknown
-	asks   bool  // send the body only after 100 Continue
+	length         int64 // body length; negative if unknown
+	expectContinue bool  // send the body only after 100 Continue
 }
 
-func newOutgoing(r *http.Request, target record.Target, socket actor.SocketID) outgoing {
-	out := outgoing{request: r, target: target, socket: socket, length: r.ContentLength}
+func newRequestEncoder(r *http.Request, target record.Target, socket actor.SocketID) requestEncoder {
+	out := requestEncoder{request: r, target: target, socket: socket, length: r.ContentLength}
 	if r.Body == nil || r.Body == http.NoBody {
 		out.length = 0
 	}
-	out.asks = out.length < 0 || out.length > replayBytes // too large to replay after a rejection
+	out.expectContinue = out.length < 0 || out.length > replayBytes // too large to replay after a rejection
 	return out
 }
 
 // encode appends the headers and, if it is small, the body. whole reports that nothing is left to
 // send.
-func (out *outgoing) compose(buf []byte) (_ []byte, whole bool, err error) {
-	if buf, err = out.appendHead(buf); err != nil {
+func (out *requestEncoder) encode(buf []byte) (_ []byte, whole bool, err error) {
+	if buf, err = out.appendHeaders(buf); err != nil {
 		return buf, false, err
 	}
-	if out.length == 0 || out.length < 0 || int64(len(buf))+out.length > wholeBytes {
+	if out.length == 0 || out.length < 0 || int64(len(buf))+out.length > singleWriteBytes {
 		return buf, out.length == 0, nil
 	}
 	head := len(buf)
@@ -58,14 +58,14 @@ func (out *outgoing) compose(buf []byte) (_ []byte, whole bool, err error) {
 }
 
 // appendHeaders appends the request line, relative to the object, and the headers.
-func (out *outgoing) appendHead(buf []byte) ([]byte, error) {
+func (out *requestEncoder) appendHeaders(buf []byte) ([]byte, error) {
 	r := out.request
 	method, uri := r.Method, r.URL.RequestURI()
 	if method == "" {
 		method = http.MethodGet
 	}
 	if !isToken(method) || !strings.HasPrefix(uri, "/") || !isWord(uri) || !isText(r.RemoteAddr) {
-		return buf, errForm
+		return buf, errInvalidRequest
 	}
 	buf = append(append(append(buf, method...), ' '), uri...)
 	buf = append(buf, " HTTP/1.1\r\n"...)
@@ -80,10 +80,10 @@ func (out *outgoing) appendHead(buf []byte) ([]byte, error) {
 }
 
 // appendClientFields appends the client's headers, except hop-by-hop and reserved ones.
-func (out *outgoing) appendClientFields(buf []byte) ([]byte, error) {
+func (out *requestEncoder) appendClientFields(buf []byte) ([]byte, error) {
 	for key, values := range out.request.Header {
 		if !isToken(key) || !allText(values) {
-			return buf, errForm
+			return buf, errInvalidRequest
 		}
 		if actor.IsReservedHeader(key) && key != actor.HeaderRPC {
 			continue
@@ -97,7 +97,7 @@ func (out *outgoing) appendClientFields(buf []byte) ([]byte, error) {
 				continue
 			}
 		case "Expect":
-			if out.asks {
+			if out.expectContinue {
 				continue
 			}
 		}
@@ -108,7 +108,7 @@ func (out *outgoing) appendClientFields(buf []byte) ([]byte, error) {
 	return buf, nil
 }
 
-func (out *outgoing) appendOwnFields(buf []byte) []byte {
+func (out *requestEncoder) appendOwnFields(buf []byte) []byte {
 	buf = appendField(buf, link.HeaderClass, out.target.Class)
 	buf = appendField(buf, link.HeaderObject, out.target.ID.String())
 	buf = appendField(buf, headerClient, out.request.RemoteAddr)
@@ -126,9 +126,9 @@ func (out *outgoing) appendOwnFields(buf []byte) []byte {
 	return buf
 }
 
-func (out *outgoing) appendBodyFields(buf []byte) []byte {
+func (out *requestEncoder) appendBodyFields(buf []byte) []byte {
 	switch {
-	case out.length > 0 || out.length == 0 && hasBodyByNature(out.request.Method):
+	case out.length > 0 || out.length == 0 && needsContentLength(out.request.Method):
 		buf = append(buf, "Content-Length: "...)
 		buf = append(strconv.AppendInt(buf, out.length, 10), "\r\n"...)
 	case out.length < 0:
@@ -139,14 +139,14 @@ func (out *outgoing) appendBodyFields(buf []byte) []byte {
 			}
 		}
 	}
-	if out.asks {
+	if out.expectContinue {
 		buf = append(buf, "Expect: 100-continue\r\n"...)
 	}
 	return buf
 }
 
 // needsContentLength reports whether the method requires Content-Length even for an empty body.
-func hasBodyByNature(method string) bool {
+func needsContentLength(method string) bool {
 	return method == http.MethodPost || method == http.MethodPut || method == http.MethodPatch
 }
 

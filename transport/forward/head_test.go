@@ -19,10 +19,10 @@ import (
 
 // encodeAndParse encodes a request and parses it as the owner would. sent is false if it was
 // rejected.
-func composed(t *testing.T, r *http.Request) (got *http.Request, sent bool) {
+func encodeAndParse(t *testing.T, r *http.Request) (got *http.Request, sent bool) {
 	t.Helper()
-	out := newOutgoing(r, record.Target{Class: "C", Name: "ä/b"}, actor.SocketID{})
-	buf, whole, err := out.compose(nil)
+	out := newRequestEncoder(r, record.Target{Class: "C", Name: "ä/b"}, actor.SocketID{})
+	buf, whole, err := out.encode(nil)
 	if errors.Is(err, actor.ErrRefused) {
 		return nil, false
 	}
@@ -43,7 +43,7 @@ func composed(t *testing.T, r *http.Request) (got *http.Request, sent bool) {
 }
 
 // An object's request can never smuggle a second request or a reserved header.
-func FuzzForwardedCallIsOneCall(f *testing.F) {
+func FuzzRequestSmuggling(f *testing.F) {
 	f.Add("POST", "/a%2Fb?x=1;2", "chat.example:80", "X", "p", "body")
 	f.Add("", "//a", "", "holdfast-place", "1 2 3 3", "")
 	f.Add("GET", "/", "bücher.example", "transfer-encoding", "chunked", "0\r\n\r\nGET / HTTP/1.1\r\n\r\n")
@@ -57,7 +57,7 @@ func FuzzForwardedCallIsOneCall(f *testing.F) {
 		}
 		u.Scheme, u.Host = "", ""
 		r.Method, r.URL, r.Host, r.RemoteAddr, r.Header = method, u, host, "192.0.2.1:5", http.Header{key: {value}}
-		got, sent := composed(t, r)
+		got, sent := encodeAndParse(t, r)
 		if !sent {
 			return
 		}
@@ -83,7 +83,7 @@ func FuzzForwardedCallIsOneCall(f *testing.F) {
 	})
 }
 
-func TestForwardRefusesWhatIsNoRequest(t *testing.T) {
+func TestInvalidRequestIsRejected(t *testing.T) {
 	for name, spoil := range map[string]func(r *http.Request){
 		"a value with a line break":    func(r *http.Request) { r.Header["X"] = []string{"p\r\nHoldfast-Name: forged"} },
 		"a field name with a colon":    func(r *http.Request) { r.Header["X:"] = []string{"p"} },
@@ -93,18 +93,18 @@ func TestForwardRefusesWhatIsNoRequest(t *testing.T) {
 	} {
 		r := httptest.NewRequest("GET", "/", nil)
 		spoil(r)
-		if _, sent := composed(t, r); sent {
+		if _, sent := encodeAndParse(t, r); sent {
 			t.Errorf("%s is sent, want ErrRefused", name)
 		}
 	}
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("X-Ä", "ü\tü") // non-ASCII bytes are valid in values but not in names
-	if _, sent := composed(t, r); sent {
+	if _, sent := encodeAndParse(t, r); sent {
 		t.Error("a field name beyond ASCII is sent, want ErrRefused")
 	}
 	delete(r.Header, "X-Ä")
 	r.Header.Set("X", "ü\tü")
-	if got, sent := composed(t, r); !sent || got.Header.Get("X") != "ü\tü" {
+	if got, sent := encodeAndParse(t, r); !sent || got.Header.Get("X") != "ü\tü" {
 		t.Errorf("a value beyond ASCII is not sent: %v", got)
 	}
 }

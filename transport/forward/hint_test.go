@@ -84,7 +84,7 @@ func TestHintsThatPointAtEachOther(t *testing.T) {
 	})
 }
 
-func TestNoOwnerIsAnswered503(t *testing.T) {
+func TestNoOwnerReturns503(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.owners.set(link.Owner{}, false)

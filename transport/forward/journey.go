@@ -5,39 +5,39 @@ import (
 	"time"
 )
 
-var errCutOff = errors.New("transport: response aborted")
+var errResponseAborted = errors.New("transport: response aborted")
 
 // retryTracker reports a request's retries and its wait for an owner.
-type journey struct {
-	events *Events
-	sends  int
-	astray time.Time // start of the first wait; zero if none
-	sent   time.Time // the last attempt after a wait
+type retryTracker struct {
+	events    *Events
+	sends     int
+	waitStart time.Time // start of the first wait; zero if none
+	sent      time.Time // the last attempt after a wait
 }
 
-func (j *journey) send() {
-	if j.sends++; j.sends > 1 {
-		j.events.Retried()
+func (t *retryTracker) send() {
+	if t.sends++; t.sends > 1 {
+		t.events.Retried()
 	}
-	if !j.astray.IsZero() {
-		j.sent = time.Now()
+	if !t.waitStart.IsZero() {
+		t.sent = time.Now()
 	}
 }
 
-func (j *journey) wait() {
-	if j.astray.IsZero() {
-		j.astray = time.Now()
+func (t *retryTracker) wait() {
+	if t.waitStart.IsZero() {
+		t.waitStart = time.Now()
 	}
 }
 
 // finish reports the time spent waiting for an owner, if any.
-func (j *journey) over() {
-	if j.astray.IsZero() {
+func (t *retryTracker) finish() {
+	if t.waitStart.IsZero() {
 		return
 	}
-	found := j.sent
+	found := t.sent
 	if found.IsZero() {
 		found = time.Now()
 	}
-	j.events.OwnerWaited(found.Sub(j.astray))
+	t.events.OwnerWaited(found.Sub(t.waitStart))
 }

@@ -18,72 +18,72 @@ import (
 const (
 	// probeWait is how long a peer may stay silent before it is probed, and how long the probe may
 	// take before the peer counts as unresponsive.
-	signWait = 100 * time.Millisecond
+	probeWait = 100 * time.Millisecond
 	// probeTimeout is the time after which a probe is repeated on another connection.
-	signLimit = time.Second
+	probeTimeout = time.Second
 	// probeRequest is handled by net/http itself.
-	signQuestion = "OPTIONS * HTTP/1.1\r\nHost: node\r\n\r\n"
+	probeRequest = "OPTIONS * HTTP/1.1\r\nHost: node\r\n\r\n"
 )
 
-var errSilent = errors.New("transport: liveness probe timed out")
+var errUnresponsive = errors.New("transport: liveness probe timed out")
 
 // peerLiveness tracks whether a peer is responding.
-type lifeSigns struct {
-	epoch time.Time    // base of awaitingSince; in the past, so no offset is 0
-	owes  atomic.Int64 // time of the first send since the last received byte; 0 if none
+type peerLiveness struct {
+	epoch         time.Time    // base of awaitingSince; in the past, so no offset is 0
+	awaitingSince atomic.Int64 // time of the first send since the last received byte; 0 if none
 
-	mu       sync.Mutex // guards probe
-	question *question  // nil unless one is running
+	mu    sync.Mutex     // guards probe
+	probe *livenessProbe // nil unless one is running
 }
 
 // livenessProbe runs until the peer responds or turns out to be unreachable.
-type question struct {
-	asked time.Time
-	over  chan struct{}
-	err   error // valid after done is closed
+type livenessProbe struct {
+	started time.Time
+	done    chan struct{}
+	err     error // valid after done is closed
 }
 
-func newLifeSigns() *lifeSigns { return &lifeSigns{epoch: time.Now().Add(-1)} }
+func newPeerLiveness() *peerLiveness { return &peerLiveness{epoch: time.Now().Add(-1)} }
 
-func (s *lifeSigns) sent() {
-	if s.owes.Load() == 0 {
-		s.owes.CompareAndSwap(0, int64(time.Since(s.epoch)))
+func (s *peerLiveness) sent() {
+	if s.awaitingSince.Load() == 0 {
+		s.awaitingSince.CompareAndSwap(0, int64(time.Since(s.epoch)))
 	}
 }
 
-func (s *lifeSigns) heard() {
-	if s.owes.Load() != 0 {
-		s.owes.Store(0)
+func (s *peerLiveness) received() {
+	if s.awaitingSince.Load() != 0 {
+		s.awaitingSince.Store(0)
 	}
 }
 
 // overdue reports whether the peer has been silent for long enough to be probed.
-func (s *lifeSigns) overdue() bool {
-	owes := s.owes.Load()
-	return owes != 0 && time.Since(s.epoch)-time.Duration(owes) >= signWait
+func (s *peerLiveness) overdue() bool {
+	since := s.awaitingSince.Load()
+	return since != 0 && time.Since(s.epoch)-time.Duration(since) >= probeWait
 }
 
 // expired reports whether the state can be discarded.
-func (s *lifeSigns) old() bool {
-	owes := s.owes.Load()
-	return owes == 0 || time.Since(s.epoch)-time.Duration(owes) >= idleTime
+func (s *peerLiveness) expired() bool {
+	since := s.awaitingSince.Load()
+	return since == 0 || time.Since(s.epoch)-time.Duration(since) >= idleTime
 }
 
 // checkAlive returns nil if the node is responsive. It probes only if the node is overdue or force
 // is set.
-func (p *Client) awake(ctx context.Context, node string, sure bool) error {
-	signs := p.pool.signsOf(node)
-	if !sure && !signs.overdue() {
+func (p *Client) checkAlive(ctx context.Context, node string, force bool) error {
+	liveness := p.pool.livenessOf(node)
+	if !force && !liveness.overdue() {
 		return nil
 	}
-	q := p.ask(node, signs)
-	limit := time.NewTimer(signWait - time.Since(q.asked))
+	q := p.startProbe(node, liveness)
+	limit := time.NewTimer(probeWait - time.Since(q.started))
 	defer limit.Stop()
 	select {
-	case <-q.over:
+	case <-q.done:
 		return q.err
 	case <-limit.C:
-		return errSilent
+		return errUnresponsive
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -91,57 +91,57 @@ func (p *Client) awake(ctx context.Context, node string, sure bool) error {
 
 // unresponsive is the non-blocking form of checkAlive. It starts a probe if needed, and reports
 // whether that probe has been running for probeWait.
-func (p *Client) silent(node string, sure bool) bool {
-	signs := p.pool.signsOf(node)
-	return (sure || signs.overdue()) && time.Since(p.ask(node, signs).asked) >= signWait
+func (p *Client) unresponsive(node string, force bool) bool {
+	liveness := p.pool.livenessOf(node)
+	return (force || liveness.overdue()) && time.Since(p.startProbe(node, liveness).started) >= probeWait
 }
 
 // startProbe returns the running probe, or starts one.
-func (p *Client) ask(node string, signs *lifeSigns) *question {
-	signs.mu.Lock()
-	defer signs.mu.Unlock()
-	if signs.question != nil {
-		return signs.question
+func (p *Client) startProbe(node string, liveness *peerLiveness) *livenessProbe {
+	liveness.mu.Lock()
+	defer liveness.mu.Unlock()
+	if liveness.probe != nil {
+		return liveness.probe
 	}
-	q := &question{asked: time.Now(), over: make(chan struct{})}
-	signs.question = q
+	q := &livenessProbe{started: time.Now(), done: make(chan struct{})}
+	liveness.probe = q
 	p.senders.Go(func() {
-		q.err = errSilent
-		for errors.Is(q.err, errSilent) {
-			q.err = p.exchangeSign(node)
+		q.err = errUnresponsive
+		for errors.Is(q.err, errUnresponsive) {
+			q.err = p.probeOnce(node)
 		}
-		signs.mu.Lock()
-		signs.question = nil
-		signs.mu.Unlock()
-		close(q.over)
+		liveness.mu.Lock()
+		liveness.probe = nil
+		liveness.mu.Unlock()
+		close(q.done)
 	})
 	return q
 }
 
 // probeOnce sends one probe. It returns errUnresponsive if the probe should be repeated.
-func (p *Client) exchangeSign(node string) error {
-	ctx, cancel := context.WithTimeout(p.ctx, signLimit)
+func (p *Client) probeOnce(node string) error {
+	ctx, cancel := context.WithTimeout(p.ctx, probeTimeout)
 	defer cancel()
-	conn, err := p.pool.take(ctx, node)
+	conn, err := p.pool.get(ctx, node)
 	if err == nil {
 		unwatch := context.AfterFunc(ctx, conn.interrupt)
-		err = conn.askSign()
-		if unwatch() && err == nil && conn.silent() {
+		err = conn.probe()
+		if unwatch() && err == nil && conn.clean() {
 			p.pool.put(conn)
 		} else {
 			conn.drop()
 		}
 	}
 	if err != nil && ctx.Err() != nil && p.ctx.Err() == nil {
-		return errSilent
+		return errUnresponsive
 	}
 	return err
 }
 
-func (c *peerConn) askSign() error {
-	c.limit = headBytes
-	c.signs.sent()
-	if _, err := c.Conn.Write([]byte(signQuestion)); err != nil {
+func (c *peerConn) probe() error {
+	c.limit = maxHeaderBytes
+	c.liveness.sent()
+	if _, err := c.Conn.Write([]byte(probeRequest)); err != nil {
 		return err
 	}
 	resp, err := http.ReadResponse(c.reader, &http.Request{Method: http.MethodOptions})

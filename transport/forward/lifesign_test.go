@@ -21,7 +21,7 @@ import (
 
 // freezablePeer is a Router whose peer can be frozen like a stopped process: its connections accept
 // data but never respond.
-type freezer struct {
+type freezablePeer struct {
 	*Router
 
 	owners *fixedResolver
@@ -31,9 +31,9 @@ type freezer struct {
 	sent   atomic.Int64 // requests received while frozen
 }
 
-func newFreezer(t *testing.T) *freezer {
+func newFreezablePeer(t *testing.T) *freezablePeer {
 	t.Helper()
-	f := &freezer{}
+	f := &freezablePeer{}
 	peers := NewClient(func(ctx context.Context, _ string) (net.Conn, error) {
 		if f.frozen.Load() {
 			<-ctx.Done()
@@ -56,7 +56,7 @@ func newFreezer(t *testing.T) *freezer {
 	return f
 }
 
-func (f *freezer) serve(conn net.Conn) {
+func (f *freezablePeer) serve(conn net.Conn) {
 	defer conn.Close()
 	for r := bufio.NewReader(conn); ; {
 		req, err := http.ReadRequest(r)
@@ -74,14 +74,14 @@ func (f *freezer) serve(conn net.Conn) {
 }
 
 // call sends a request with a one-minute timeout.
-func (f *freezer) call() error {
+func (f *freezablePeer) call() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	return f.Dispatch(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "POST", "/", nil), f.target, actor.SocketID{})
 }
 
 // freeze fills the connection pool and then freezes the peer.
-func (f *freezer) freeze(t *testing.T, conns int) {
+func (f *freezablePeer) freeze(t *testing.T, conns int) {
 	t.Helper()
 	var calling sync.WaitGroup
 	for range conns {
@@ -97,9 +97,9 @@ func (f *freezer) freeze(t *testing.T, conns int) {
 
 // Only the first requests reach a frozen owner and get an unknown outcome. Later ones wait for the
 // new owner.
-func TestCallsKeepAwayFromAFrozenOwner(t *testing.T) {
+func TestRequestsAvoidFrozenOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFreezer(t)
+		f := newFreezablePeer(t)
 		var ran, unknown atomic.Int64
 		f.here.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 			ran.Add(1)
@@ -119,14 +119,14 @@ func TestCallsKeepAwayFromAFrozenOwner(t *testing.T) {
 				case err != nil:
 					t.Errorf("call = %v, want it to run or to be unknown", err)
 				}
-				if took := time.Since(began); took < failover || took > failover+overtakenLook {
-					t.Errorf("a call ended %v after the node stopped, want %v to %v", took, failover, failover+overtakenLook)
+				if took := time.Since(began); took < failover || took > failover+ownerCheckInterval {
+					t.Errorf("a call ended %v after the node stopped, want %v to %v", took, failover, failover+ownerCheckInterval)
 				}
 			})
 			time.Sleep(failover / calls)
 		}
 		calling.Wait()
-		sent, most := f.sent.Load(), int64(calls*signWait/failover)
+		sent, most := f.sent.Load(), int64(calls*probeWait/failover)
 		if sent > most || unknown.Load() != sent || ran.Load() != calls-sent {
 			t.Errorf("%d calls were sent to the node that stood still, %d are unknown and %d ran at the new owner, want at most "+
 				"%d, the same and the rest",
@@ -136,9 +136,9 @@ func TestCallsKeepAwayFromAFrozenOwner(t *testing.T) {
 }
 
 // Retries on the shard's replicas skip a frozen node.
-func TestARefusedCallKeepsAwayFromAFrozenNode(t *testing.T) {
+func TestRetriesAvoidFrozenNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFreezer(t)
+		f := newFreezablePeer(t)
 		f.owners.holders = []string{"b"}
 		f.freeze(t, 5)
 		time.Sleep(time.Minute)
@@ -151,14 +151,14 @@ func TestARefusedCallKeepsAwayFromAFrozenNode(t *testing.T) {
 			return nil
 		}
 		err := f.call()
-		if late := time.Since(ready); err != nil || f.sent.Load() != 0 || late > 2*signWait {
+		if late := time.Since(ready); err != nil || f.sent.Load() != 0 || late > 2*probeWait {
 			t.Errorf("call = %v, %v after its owner was ready, sent %d times to a node that stands still; want an answer within %v, never",
-				err, late, f.sent.Load(), 2*signWait)
+				err, late, f.sent.Load(), 2*probeWait)
 		}
 	})
 }
 
-func TestCallsGoToANodeThatIsSlow(t *testing.T) {
+func TestSlowNodeStillGetsRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.there.dispatch = func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
@@ -174,7 +174,7 @@ func TestCallsGoToANodeThatIsSlow(t *testing.T) {
 			}
 		})
 		for range 10 {
-			time.Sleep(10 * signWait)
+			time.Sleep(10 * probeWait)
 			began := time.Now()
 			if _, err := h.call(httptest.NewRequest("GET", "/", nil)); err != nil || time.Since(began) > 0 {
 				t.Errorf("call beside a slow one = %v after %v, want an answer at once", err, time.Since(began))
@@ -184,9 +184,9 @@ func TestCallsGoToANodeThatIsSlow(t *testing.T) {
 	})
 }
 
-func TestCallsComeBackToANodeThatWakesUp(t *testing.T) {
+func TestThawedNodeGetsRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFreezer(t)
+		f := newFreezablePeer(t)
 		f.freeze(t, 5)
 		time.Sleep(time.Minute)
 		const frozen = 3 * time.Second
@@ -196,11 +196,11 @@ func TestCallsComeBackToANodeThatWakesUp(t *testing.T) {
 				t.Errorf("call to a node that stands still = %v, want ErrOutcomeUnknown: nobody doubted it yet", err)
 			}
 		})
-		time.Sleep(2 * signWait)
+		time.Sleep(2 * probeWait)
 		time.AfterFunc(frozen, func() { f.frozen.Store(false) })
 		began := time.Now()
 		err := f.call()
-		if took := time.Since(began); err != nil || took < frozen || took > frozen+signLimit+2*link.OwnerPause {
+		if took := time.Since(began); err != nil || took < frozen || took > frozen+probeTimeout+2*link.OwnerPause {
 			t.Errorf("call = %v after %v, want an answer when the node goes on, after %v", err, took, frozen)
 		}
 		f.owners.set(link.Owner{Node: "a", Local: true}, true)

@@ -150,7 +150,7 @@ func (c *deadConn) Write(p []byte) (int, error) {
 // A failed write has an unknown outcome. A connection found dead before the write is replaced.
 func TestForwardOverADeadConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		answered := make(chan struct{})
+		responded := make(chan struct{})
 		ids := record.NewIDSource([]byte("secret"), "C")
 		id, _ := ids.Named("x")
 		peers := NewClient(func(context.Context, string) (net.Conn, error) {
@@ -161,7 +161,7 @@ func TestForwardOverADeadConnection(t *testing.T) {
 					io.WriteString(theirs, plainAnswer)
 				}
 			}()
-			return &deadConn{mine, answered}, nil
+			return &deadConn{mine, responded}, nil
 		})
 		defer peers.Close()
 		owners := &fixedResolver{owner: link.Owner{Node: "b"}, ok: true, changed: make(chan struct{})}
@@ -174,7 +174,7 @@ func TestForwardOverADeadConnection(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		close(answered)
+		close(responded)
 		if err := call(); !errors.Is(err, actor.ErrOutcomeUnknown) {
 			t.Errorf("call whose write failed = %v, want ErrOutcomeUnknown", err)
 		}
@@ -182,7 +182,7 @@ func TestForwardOverADeadConnection(t *testing.T) {
 }
 
 // An early rejection races with the goroutine that is still sending the body.
-func TestForwardSendsABodyAgainThatIsStillBeingSent(t *testing.T) {
+func TestRetryWhileBodyIsInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.there.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {

@@ -23,7 +23,7 @@ import (
 
 // movingCluster has the caller on node a, and moves the callee between b and c. Writes have random
 // delays.
-type moving struct {
+type movingCluster struct {
 	t     *testing.T
 	rand  *rand.Rand
 	nodes map[string]*movingNode
@@ -32,10 +32,10 @@ type moving struct {
 	owner   string     // of the called object; "" = none
 	number  uint64     // of its ownership
 	changed chan struct{}
-	runs    []movingRun
+	runs    []callExecution
 }
 
-type movingRun struct {
+type callExecution struct {
 	ownership uint64
 	call      int
 }
@@ -47,15 +47,15 @@ type movingNode struct {
 	peers  *Client
 }
 
-type resolved struct {
-	m    *moving
+type movingResolver struct {
+	m    *movingCluster
 	name string
 	fix  actor.ID // the calling object
 }
 
-func (resolved) Holders(actor.ID) []string { return nil }
+func (movingResolver) Replicas(actor.ID) []string { return nil }
 
-func (r resolved) Owner(object actor.ID) (link.Owner, bool, <-chan struct{}) {
+func (r movingResolver) Owner(object actor.ID) (link.Owner, bool, <-chan struct{}) {
 	r.m.mu.Lock()
 	defer r.m.mu.Unlock()
 	owner := r.m.owner
@@ -77,9 +77,9 @@ func (c *slowConn) Write(p []byte) (int, error) {
 }
 
 // unorderedRouter is an injected bug: it drops the ordering information of calls.
-type placeless struct{ *Router }
+type unorderedRouter struct{ *Router }
 
-func (p placeless) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
+func (p unorderedRouter) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 	return p.Router.Dispatch(w, r.WithContext(bare{r.Context()}), target, socket)
 }
 
@@ -87,11 +87,11 @@ type bare struct{ context.Context }
 
 func (bare) Value(any) any { return nil }
 
-func newMoving(t *testing.T, seed uint64, broken bool) *moving {
+func newMovingCluster(t *testing.T, seed uint64, broken bool) *movingCluster {
 	t.Helper()
-	m := &moving{t: t, rand: rand.New(rand.NewPCG(seed, 1)), nodes: make(map[string]*movingNode), changed: make(chan struct{})}
+	m := &movingCluster{t: t, rand: rand.New(rand.NewPCG(seed, 1)), nodes: make(map[string]*movingNode), changed: make(chan struct{})}
 	classes := map[string]actor.Class{
-		"Asker":  {New: func(_ context.Context, s *actor.State) (http.Handler, error) { return m.asker(s), nil }},
+		"Asker":  {New: func(_ context.Context, s *actor.State) (http.Handler, error) { return m.caller(s), nil }},
 		"Callee": {New: func(context.Context, *actor.State) (http.Handler, error) { return m.callee(), nil }},
 	}
 	for i, name := range []string{"a", "b", "c"} {
@@ -105,10 +105,10 @@ func newMoving(t *testing.T, seed uint64, broken bool) *moving {
 			return &slowConn{mine, m.delay}, nil
 		})
 		asker := n.Target("Asker", "a").ID
-		router := NewRouter(Config{Local: n.Host, Resolver: resolved{m, name, asker}, Client: n.peers})
+		router := NewRouter(Config{Local: n.Host, Resolver: movingResolver{m, name, asker}, Client: n.peers})
 		network.Others = router
 		if broken {
-			network.Others = placeless{router}
+			network.Others = unorderedRouter{router}
 		}
 		n.Committer.Own(func(id actor.ID) bool { return name == "a" && id == asker })
 		m.nodes[name] = n
@@ -123,14 +123,14 @@ func newMoving(t *testing.T, seed uint64, broken bool) *moving {
 	return m
 }
 
-func (m *moving) delay() time.Duration {
+func (m *movingCluster) delay() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return time.Duration(m.rand.IntN(3000)) * time.Microsecond
 }
 
 // move takes the called object from its owner and, after a while, gives it to the other.
-func (m *moving) move(to string) {
+func (m *movingCluster) move(to string) {
 	if from := m.nodes[m.setOwner("")]; from != nil {
 		from.Committer.Own(func(actor.ID) bool { return false })
 		for shard := range uint32(4) {
@@ -145,7 +145,7 @@ func (m *moving) move(to string) {
 	m.setOwner(to)
 }
 
-func (m *moving) setOwner(name string) (old string) {
+func (m *movingCluster) setOwner(name string) (old string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	old, m.owner = m.owner, name
@@ -157,17 +157,17 @@ func (m *moving) setOwner(name string) (old string) {
 	return old
 }
 
-func (m *moving) callee() http.Handler {
+func (m *movingCluster) callee() http.Handler {
 	return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		call, _ := strconv.Atoi(r.URL.Query().Get("n"))
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.runs = append(m.runs, movingRun{m.number, call})
+		m.runs = append(m.runs, callExecution{m.number, call})
 	})
 }
 
 // caller sends groups of concurrent calls at random intervals.
-func (m *moving) asker(s *actor.State) http.Handler {
+func (m *movingCluster) caller(s *actor.State) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ns, _ := s.Namespace("Callee")
 		stub, _ := ns.Named("x")
@@ -198,12 +198,12 @@ var errOrder = errors.New("calls of a stub passed each other")
 
 // check verifies that successful calls took effect in order. Rejected attempts may have run
 // earlier.
-func (m *moving) check(answers string) error {
+func (m *movingCluster) check(answers string) error {
 	last := make(map[int]int) // the last run of a call, in the list of runs
 	for i, run := range m.runs {
 		last[run.call] = i
 	}
-	before, answered := -1, 0
+	before, responded := -1, 0
 	for line := range strings.Lines(answers) {
 		var n int
 		var ok bool
@@ -218,10 +218,10 @@ func (m *moving) check(answers string) error {
 			return fmt.Errorf("%w: call %d ran last at %d, one before it at %d: %v", errOrder, n, at, before, m.runs)
 		}
 		before = at
-		answered++
+		responded++
 	}
-	if answered < 30 {
-		return fmt.Errorf("only %d of 60 calls were answered", answered)
+	if responded < 30 {
+		return fmt.Errorf("only %d of 60 calls were answered", responded)
 	}
 	return nil
 }
@@ -232,7 +232,7 @@ func TestStubsKeepTheirOrderWhileTheObjectMoves(t *testing.T) {
 			caught := 0
 			for seed := range uint64(20) {
 				synctest.Test(t, func(t *testing.T) {
-					m := newMoving(t, seed, broken)
+					m := newMovingCluster(t, seed, broken)
 					m.move("b")
 					a := m.nodes["a"]
 					call := a.Begin(a.Target("Asker", "a"), "GET", "/", "")

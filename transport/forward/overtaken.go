@@ -19,99 +19,99 @@ import (
 // consecutive checks, which lets a response in transit arrive. A response that has begun is valid,
 // and is canceled only if the node is unresponsive.
 const (
-	overtakenLook  = 250 * time.Millisecond
-	overtakenLooks = 2
+	ownerCheckInterval = 250 * time.Millisecond
+	ownerChecks        = 2
 )
 
-var errOvertaken = errors.New("transport: ownership moved to another node")
+var errOwnerChanged = errors.New("transport: ownership moved to another node")
 
 // failoverMonitor cancels forwarded requests that are waiting for a deposed owner.
-type overtaken struct {
+type failoverMonitor struct {
 	resolver link.Resolver
 	hints    link.Hints // if nil, only requests to unresponsive nodes are canceled
 	peers    *Client
 
-	mu      sync.Mutex // guards the following fields
-	calls   map[*sentCall]struct{}
-	looking bool
+	mu        sync.Mutex // guards the following fields
+	requests  map[*inFlightRequest]struct{}
+	scheduled bool
 }
 
-type sentCall struct {
+type inFlightRequest struct {
 	object   actor.ID
 	node     string
 	newest   uint64 // newest known ownership epoch when it was sent
 	cancel   context.CancelCauseFunc
 	replaced int // consecutive checks that found another owner
 
-	answered atomic.Bool // the response has begun
+	responded atomic.Bool // the response has begun
 }
 
 // watch returns the context for a request to node. The caller calls responded when the response
 // begins, and done at the end.
-func (o *overtaken) watch(ctx context.Context, object actor.ID, node string) (_ context.Context, answered, done func()) {
+func (m *failoverMonitor) watch(ctx context.Context, object actor.ID, node string) (_ context.Context, responded, done func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	call := &sentCall{object: object, node: node, newest: o.newest(object), cancel: cancel}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.calls == nil {
-		o.calls = make(map[*sentCall]struct{})
+	call := &inFlightRequest{object: object, node: node, newest: m.newest(object), cancel: cancel}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.requests == nil {
+		m.requests = make(map[*inFlightRequest]struct{})
 	}
-	o.calls[call] = struct{}{}
-	if !o.looking {
-		o.looking = true
-		time.AfterFunc(overtakenLook, o.look)
+	m.requests[call] = struct{}{}
+	if !m.scheduled {
+		m.scheduled = true
+		time.AfterFunc(ownerCheckInterval, m.check)
 	}
-	return ctx, func() { call.answered.Store(true) }, func() {
-		o.mu.Lock()
-		delete(o.calls, call)
-		o.mu.Unlock()
+	return ctx, func() { call.responded.Store(true) }, func() {
+		m.mu.Lock()
+		delete(m.requests, call)
+		m.mu.Unlock()
 		cancel(nil)
 	}
 }
 
 // check examines all requests, and reschedules itself while there are any.
-func (o *overtaken) look() {
-	o.mu.Lock()
-	waiting := slices.Collect(maps.Keys(o.calls))
-	o.mu.Unlock()
+func (m *failoverMonitor) check() {
+	m.mu.Lock()
+	waiting := slices.Collect(maps.Keys(m.requests))
+	m.mu.Unlock()
 	silent := make(map[string]bool)
 	for _, call := range waiting {
 		if _, asked := silent[call.node]; !asked {
-			silent[call.node] = o.peers.silent(call.node, false)
+			silent[call.node] = m.peers.unresponsive(call.node, false)
 		}
-		if o.replaced(call, silent[call.node]) {
-			call.cancel(errOvertaken)
+		if m.replaced(call, silent[call.node]) {
+			call.cancel(errOwnerChanged)
 		}
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.looking = len(o.calls) > 0; o.looking {
-		time.AfterFunc(overtakenLook, o.look)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.scheduled = len(m.requests) > 0; m.scheduled {
+		time.AfterFunc(ownerCheckInterval, m.check)
 	}
 }
 
 // replaced reports whether the request should be canceled. A retry may have found an owner that
 // this node's resolver does not know yet, so a different owner counts only if its epoch is newer
 // than the request or the contacted node is unresponsive.
-func (o *overtaken) replaced(call *sentCall, silent bool) bool {
-	owner, ok, _ := o.resolver.Owner(call.object)
-	newer := o.newest(call.object) > call.newest
+func (m *failoverMonitor) replaced(call *inFlightRequest, silent bool) bool {
+	owner, ok, _ := m.resolver.Owner(call.object)
+	newer := m.newest(call.object) > call.newest
 	if !ok || !owner.Local && owner.Node == call.node || !newer && !silent {
 		call.replaced = 0
 		return false
 	}
-	if call.answered.Load() {
-		return newer && o.peers.silent(call.node, true)
+	if call.responded.Load() {
+		return newer && m.peers.unresponsive(call.node, true)
 	}
 	call.replaced++
-	return newer && silent || call.replaced >= overtakenLooks
+	return newer && silent || call.replaced >= ownerChecks
 }
 
 // newest returns the newest known ownership epoch of the object's shard.
-func (o *overtaken) newest(object actor.ID) uint64 {
-	if o.hints == nil {
+func (m *failoverMonitor) newest(object actor.ID) uint64 {
+	if m.hints == nil {
 		return 0
 	}
-	hint, _ := o.hints.Hint(object)
+	hint, _ := m.hints.Hint(object)
 	return hint.Ownership
 }

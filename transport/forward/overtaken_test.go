@@ -19,7 +19,7 @@ import (
 )
 
 // Requests to a deposed owner that hangs get an unknown outcome once there is a new owner.
-func TestCallEndsWithTheOwnership(t *testing.T) {
+func TestFailoverCancelsRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.router.useHints(h.owners)
@@ -38,25 +38,25 @@ func TestCallEndsWithTheOwnership(t *testing.T) {
 		_, err := h.call(httptest.NewRequest("POST", "/", nil))
 		took := time.Since(began)
 		synctest.Wait()
-		if !errors.Is(err, actor.ErrOutcomeUnknown) || runs.Load() != 1 || took < frozen+overtakenLook || took > frozen+2*overtakenLook {
+		if !errors.Is(err, actor.ErrOutcomeUnknown) || runs.Load() != 1 || took < frozen+ownerCheckInterval || took > frozen+2*ownerCheckInterval {
 			t.Errorf("call = %v after %v and %d runs, want ErrOutcomeUnknown %v to %v after the new owner, at %v, and 1 run",
-				err, took, runs.Load(), overtakenLook, 2*overtakenLook, frozen)
+				err, took, runs.Load(), ownerCheckInterval, 2*ownerCheckInterval, frozen)
 		}
 	})
 }
 
 // A request survives a brief change of the resolved owner.
-func TestCallOutlastsADoubtAboutItsOwner(t *testing.T) {
+func TestRequestSurvivesFlappingResolver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.router.useHints(h.owners)
 		h.there.dispatch = func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
-			time.Sleep(overtakenLook / 2)
+			time.Sleep(ownerCheckInterval / 2)
 			for range 4 { // the owner alternates between checks
 				h.owners.set(link.Owner{Node: "c"}, true)
-				time.Sleep(overtakenLook)
+				time.Sleep(ownerCheckInterval)
 				h.owners.set(link.Owner{Node: "b"}, true)
-				time.Sleep(overtakenLook)
+				time.Sleep(ownerCheckInterval)
 			}
 			w.WriteHeader(http.StatusNoContent)
 			return nil
@@ -68,7 +68,7 @@ func TestCallOutlastsADoubtAboutItsOwner(t *testing.T) {
 }
 
 // Older ownership information must not cancel a request that has found a newer owner.
-func TestCallOutlastsAnOlderGuess(t *testing.T) {
+func TestRequestSurvivesStaleResolver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.router.useHints(h.owners)
@@ -86,7 +86,7 @@ func TestCallOutlastsAnOlderGuess(t *testing.T) {
 }
 
 // A response that has begun is completed even if the ownership ends.
-func TestAnswerOutlastsTheOwnership(t *testing.T) {
+func TestResponseSurvivesHandover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		h.router.useHints(h.owners)
@@ -96,7 +96,7 @@ func TestAnswerOutlastsTheOwnership(t *testing.T) {
 				io.WriteString(w, "piece")
 				http.NewResponseController(w).Flush()
 				h.owners.set(link.Owner{Node: "c"}, true)
-				time.Sleep(overtakenLook)
+				time.Sleep(ownerCheckInterval)
 			}
 			return nil
 		}
@@ -110,7 +110,7 @@ func TestAnswerOutlastsTheOwnership(t *testing.T) {
 	})
 }
 
-func TestAnswerEndsWithAFrozenOwner(t *testing.T) {
+func TestFrozenOwnerAbortsResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHop(t)
 		var dialled atomic.Bool
@@ -136,8 +136,8 @@ func TestAnswerEndsWithAFrozenOwner(t *testing.T) {
 		began := time.Now()
 		defer func() {
 			cause, _ := recover().(error)
-			if took := time.Since(began); !errors.Is(cause, http.ErrAbortHandler) || took < replaced || took > replaced+2*overtakenLook {
-				t.Errorf("the answer ended after %v with %v, want it cut off at most %v after %v", took, cause, 2*overtakenLook, replaced)
+			if took := time.Since(began); !errors.Is(cause, http.ErrAbortHandler) || took < replaced || took > replaced+2*ownerCheckInterval {
+				t.Errorf("the answer ended after %v with %v, want it cut off at most %v after %v", took, cause, 2*ownerCheckInterval, replaced)
 			}
 		}()
 		_, err := h.call(httptest.NewRequest("GET", "/", nil))

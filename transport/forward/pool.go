@@ -18,51 +18,51 @@ const (
 var errPoolClosed = errors.New("transport: connection pool closed")
 
 // connPool holds idle peer connections. They have no goroutine; get checks their health.
-type pool struct {
+type connPool struct {
 	dial func(ctx context.Context, node string) (net.Conn, error)
 
-	mu     sync.Mutex             // guards the following fields
-	idle   map[string][]*peerConn // by node, most recently used last
-	signs  map[string]*lifeSigns  // by node
-	sweep  *time.Timer            // nil if no connection is idle
-	closed bool
+	mu       sync.Mutex               // guards the following fields
+	idle     map[string][]*peerConn   // by node, most recently used last
+	liveness map[string]*peerLiveness // by node
+	sweep    *time.Timer              // nil if no connection is idle
+	closed   bool
 }
 
-func (p *pool) signsOf(node string) *lifeSigns {
+func (p *connPool) livenessOf(node string) *peerLiveness {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	signs := p.signs[node]
-	if signs == nil {
-		signs = newLifeSigns()
-		p.signs[node] = signs
+	liveness := p.liveness[node]
+	if liveness == nil {
+		liveness = newPeerLiveness()
+		p.liveness[node] = liveness
 	}
-	return signs
+	return liveness
 }
 
 // get returns an idle or new connection. After an error, the request certainly did not run.
-func (p *pool) take(ctx context.Context, node string) (*peerConn, error) {
+func (p *connPool) get(ctx context.Context, node string) (*peerConn, error) {
 	for {
 		c, err := p.pop(node)
 		switch {
 		case err != nil:
 			return nil, err
 		case c == nil:
-			signs := p.signsOf(node)
-			signs.sent() // a frozen node does not complete the handshake
+			liveness := p.livenessOf(node)
+			liveness.sent() // a frozen node does not complete the handshake
 			conn, err := p.dial(ctx, node)
 			if err != nil {
 				return nil, err
 			}
-			signs.heard()
-			return newPeerConn(conn, node, signs), nil
-		case c.stands():
+			liveness.received()
+			return newPeerConn(conn, node, liveness), nil
+		case c.reusable():
 			return c, nil
 		}
 		c.drop()
 	}
 }
 
-func (p *pool) pop(node string) (*peerConn, error) {
+func (p *connPool) pop(node string) (*peerConn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -79,13 +79,13 @@ func (p *pool) pop(node string) (*peerConn, error) {
 }
 
 // put returns a reusable connection to the pool.
-func (p *pool) put(c *peerConn) {
+func (p *connPool) put(c *peerConn) {
 	if !p.keep(c) {
 		c.drop()
 	}
 }
 
-func (p *pool) keep(c *peerConn) bool {
+func (p *connPool) keep(c *peerConn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	idle := p.idle[c.node]
@@ -101,7 +101,7 @@ func (p *pool) keep(c *peerConn) bool {
 }
 
 // expire closes the connections that have been idle for long, before the peer does.
-func (p *pool) expire() {
+func (p *connPool) expire() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.sweep = nil
@@ -117,14 +117,14 @@ func (p *pool) expire() {
 		}
 		p.idle[node] = append([]*peerConn(nil), idle[old:]...)
 	}
-	maps.DeleteFunc(p.signs, func(node string, s *lifeSigns) bool { return len(p.idle[node]) == 0 && s.old() })
+	maps.DeleteFunc(p.liveness, func(node string, s *peerLiveness) bool { return len(p.idle[node]) == 0 && s.expired() })
 	if len(p.idle) > 0 && !p.closed {
 		p.sweep = time.AfterFunc(sweepTime, p.expire)
 	}
 }
 
 // close closes the idle connections. The others are closed by put.
-func (p *pool) close() {
+func (p *connPool) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed = true

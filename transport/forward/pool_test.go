@@ -36,10 +36,10 @@ func (o *openConns) now() (numbers []int) {
 	return numbers
 }
 
-func pipePool(t *testing.T) (*pool, *openConns) {
+func pipePool(t *testing.T) (*connPool, *openConns) {
 	t.Helper()
 	o := &openConns{}
-	p := &pool{idle: make(map[string][]*peerConn), signs: make(map[string]*lifeSigns), dial: func(context.Context, string) (net.Conn, error) {
+	p := &connPool{idle: make(map[string][]*peerConn), liveness: make(map[string]*peerLiveness), dial: func(context.Context, string) (net.Conn, error) {
 		mine, theirs := net.Pipe()
 		n := len(o.open) // only the test itself dials
 		o.mu.Lock()
@@ -55,10 +55,10 @@ func pipePool(t *testing.T) (*pool, *openConns) {
 	return p, o
 }
 
-func takeAll(t *testing.T, p *pool, n int) (conns []*peerConn) {
+func takeAll(t *testing.T, p *connPool, n int) (conns []*peerConn) {
 	t.Helper()
 	for range n {
-		c, err := p.take(t.Context(), "b")
+		c, err := p.get(t.Context(), "b")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +67,7 @@ func takeAll(t *testing.T, p *pool, n int) (conns []*peerConn) {
 	return conns
 }
 
-func TestPeerPoolClosesWhatNobodyUses(t *testing.T) {
+func TestPoolClosesIdleConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, open := pipePool(t)
 		conns := takeAll(t, p, 3)
@@ -88,7 +88,7 @@ func TestPeerPoolClosesWhatNobodyUses(t *testing.T) {
 	})
 }
 
-func TestPeerPoolIsBounded(t *testing.T) {
+func TestPoolLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, open := pipePool(t)
 		for _, c := range takeAll(t, p, maxIdle+5) {
@@ -103,7 +103,7 @@ func TestPeerPoolIsBounded(t *testing.T) {
 		if n := len(open.now()); n != 0 {
 			t.Errorf("%d connections are open after close, want 0", n)
 		}
-		if _, err := p.take(t.Context(), "b"); err == nil {
+		if _, err := p.get(t.Context(), "b"); err == nil {
 			t.Error("take after close = nil, want an error")
 		}
 	})

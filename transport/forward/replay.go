@@ -23,7 +23,7 @@ type replayBody struct {
 	account *membudget.Account
 
 	mu      sync.Mutex // guards the following fields
-	kept    []byte
+	buffer  []byte
 	current *replayReader
 	lost    bool // the buffer is incomplete
 	closed  bool // there will be no further attempt
@@ -42,14 +42,14 @@ func newReplayBody(r *http.Request, l *membudget.Ledger) *replayBody {
 func (b *replayBody) drop() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.current == nil || b.current.at == len(b.kept) {
+	if b.current == nil || b.current.at == len(b.buffer) {
 		b.dropLocked()
 	}
 }
 
 func (b *replayBody) dropLocked() {
-	b.account.Add(-int64(len(b.kept)))
-	b.lost, b.kept = b.lost || len(b.kept) > 0, nil
+	b.account.Add(-int64(len(b.buffer)))
+	b.lost, b.buffer = b.lost || len(b.buffer) > 0, nil
 }
 
 // close releases the buffer. The last attempt may continue reading from src.
@@ -65,7 +65,7 @@ func (b *replayBody) close() {
 
 // rewind returns a copy of r that reads the body from the start, or false if that is no longer
 // possible.
-func (b *replayBody) attach(r *http.Request) (_ *http.Request, ok bool) {
+func (b *replayBody) rewind(r *http.Request) (_ *http.Request, ok bool) {
 	if b == nil {
 		return r, true
 	}
@@ -80,7 +80,7 @@ func (b *replayBody) attach(r *http.Request) (_ *http.Request, ok bool) {
 	return r, true
 }
 
-func (b *replayBody) whole() bool {
+func (b *replayBody) canRewind() bool {
 	if b == nil {
 		return true
 	}
@@ -101,7 +101,7 @@ func (r *replayReader) Read(p []byte) (int, error) {
 	b.reading <- struct{}{}
 	defer func() { <-b.reading }()
 	b.mu.Lock()
-	kept := b.kept[min(r.at, len(b.kept)):]
+	kept := b.buffer[min(r.at, len(b.buffer)):]
 	stale := b.current != r
 	if len(kept) > 0 {
 		r.at += copy(p, kept)
@@ -116,14 +116,14 @@ func (r *replayReader) Read(p []byte) (int, error) {
 	n, err := b.src.Read(p)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.current == r && len(b.kept)+n > replayBytes {
+	if b.current == r && len(b.buffer)+n > replayBytes {
 		b.dropLocked()
 		b.lost = true
 	}
 	if !b.lost && !b.closed {
-		b.kept = append(b.kept, p[:n]...)
+		b.buffer = append(b.buffer, p[:n]...)
 		b.account.Add(int64(n))
-		r.at = len(b.kept)
+		r.at = len(b.buffer)
 	}
 	return n, err
 }

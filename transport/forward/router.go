@@ -24,7 +24,7 @@ const (
 type Router struct {
 	Config
 
-	overtaken overtaken
+	failovers failoverMonitor
 }
 
 // Host runs this node's objects. See gateway.Dispatcher for the methods.
@@ -44,17 +44,17 @@ type Config struct {
 	Client   *Client           // nil on a single node
 	Hints    link.Hints        // optional
 	Relay    *relay.Relay      // if nil, WebSockets reach only local objects
-	Ledger   *membudget.Ledger // counts buffered bodies; if nil, the router creates its own
+	Budget   *membudget.Ledger // counts buffered bodies; if nil, the router creates its own
 	Events   Events
 }
 
 // NewRouter returns a router.
 func NewRouter(cfg Config) *Router {
 	cfg.Events = cfg.Events.orNothing()
-	if cfg.Ledger == nil {
-		cfg.Ledger = membudget.New(membudget.DefaultLimit)
+	if cfg.Budget == nil {
+		cfg.Budget = membudget.New(membudget.DefaultLimit)
 	}
-	return &Router{Config: cfg, overtaken: overtaken{resolver: cfg.Resolver, hints: cfg.Hints, peers: cfg.Client}}
+	return &Router{Config: cfg, failovers: failoverMonitor{resolver: cfg.Resolver, hints: cfg.Hints, peers: cfg.Client}}
 }
 
 // IDs implements gateway.Dispatcher.
@@ -73,40 +73,40 @@ func (rt *Router) Dispatch(w http.ResponseWriter, r *http.Request, target record
 
 // route sends the request to the owner, and retries rejections for up to link.OwnerWait.
 func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
-	body := newReplayBody(r, rt.Ledger)
+	body := newReplayBody(r, rt.Budget)
 	defer body.close()
-	patience := time.NewTimer(link.OwnerWait)
-	defer patience.Stop()
+	timeout := time.NewTimer(link.OwnerWait)
+	defer timeout.Stop()
 	var newest uint64 // epoch of the newest hint followed
-	way := journey{events: &rt.Events}
-	defer way.over()
+	retries := retryTracker{events: &rt.Events}
+	defer retries.finish()
 	err := actor.ErrNotOwner
 	var missing error // more informative than any later rejection
 	for try := 0; ; try++ {
 		owner, ok, changed := rt.Resolver.Owner(target.ID)
-		if holders := rt.Resolver.Holders(target.ID); try >= ownerTries && try%2 == 0 && len(holders) > 0 {
-			owner, ok = link.Owner{Node: holders[try/2%len(holders)]}, true
+		if replicas := rt.Resolver.Replicas(target.ID); try >= ownerTries && try%2 == 0 && len(replicas) > 0 {
+			owner, ok = link.Owner{Node: replicas[try/2%len(replicas)]}, true
 		}
 		for follow := ok; follow; {
-			again, whole := body.attach(r)
+			again, whole := body.rewind(r)
 			if !whole {
 				return err
 			}
-			way.send()
-			if err = rt.awake(r.Context(), owner, way.sends > 1); err == nil {
+			retries.send()
+			if err = rt.checkAlive(r.Context(), owner, retries.sends > 1); err == nil {
 				err = rt.send(w, again, target, socket, owner)
 			}
-			refusal, refused := errors.AsType[*refusal](err)
-			if !refused && !errors.Is(err, actor.ErrNotOwner) || !body.whole() {
+			rejection, rejected := errors.AsType[*rejectedError](err)
+			if !rejected && !errors.Is(err, actor.ErrNotOwner) || !body.canRewind() {
 				return err
 			}
 			if errors.Is(err, actor.ErrClassMissing) {
 				missing = err
 			}
-			owner, follow = rt.better(target.ID, owner, refusal, &newest)
+			owner, follow = rt.followHint(target.ID, owner, rejection, &newest)
 		}
-		way.wait()
-		if !rt.pause(r.Context(), patience, changed) {
+		retries.wait()
+		if !rt.pause(r.Context(), timeout, changed) {
 			if missing != nil {
 				return missing
 			}
@@ -117,22 +117,22 @@ func (rt *Router) route(w http.ResponseWriter, r *http.Request, target record.Ta
 
 // checkAlive returns an error if the owner appears frozen. A retry always probes, because it
 // suggests that a failover is in progress.
-func (rt *Router) awake(ctx context.Context, owner link.Owner, refused bool) error {
+func (rt *Router) checkAlive(ctx context.Context, owner link.Owner, rejected bool) error {
 	if owner.Local {
 		return nil
 	}
-	if err := rt.Client.awake(ctx, owner.Node, refused); err != nil {
-		return notReached(ctx, owner.Node, err)
+	if err := rt.Client.checkAlive(ctx, owner.Node, rejected); err != nil {
+		return unreachableError(ctx, owner.Node, err)
 	}
 	return nil
 }
 
 func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID, owner link.Owner) error {
-	var answered func()
+	var responded func()
 	if !owner.Local {
-		ctx, begun, done := rt.overtaken.watch(r.Context(), target.ID, owner.Node)
+		ctx, begun, done := rt.failovers.watch(r.Context(), target.ID, owner.Node)
 		defer done()
-		answered = begun
+		responded = begun
 		r = r.WithContext(ctx)
 	}
 	if socket != (actor.SocketID{}) && rt.Relay != nil {
@@ -148,14 +148,14 @@ func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Tar
 		return rt.Local.Dispatch(w, r, target, socket)
 	}
 	began := time.Now()
-	err := errCutOff // reported if forward panics
-	defer func() { rt.Events.Forwarded(endOf(err), time.Since(began)) }()
-	err = rt.Client.forward(w, r, target, socket, owner.Node, answered)
+	err := errResponseAborted // reported if forward panics
+	defer func() { rt.Events.Forwarded(outcomeOf(err), time.Since(began)) }()
+	err = rt.Client.forward(w, r, target, socket, owner.Node, responded)
 	return err
 }
 
 // followHint returns the node to try immediately, if the rejection names a newer owner.
-func (rt *Router) better(object actor.ID, asked link.Owner, r *refusal, newest *uint64) (link.Owner, bool) {
+func (rt *Router) followHint(object actor.ID, asked link.Owner, r *rejectedError, newest *uint64) (link.Owner, bool) {
 	if r == nil || rt.Hints == nil || r.hint.Ownership <= *newest {
 		return link.Owner{}, false
 	}
@@ -166,13 +166,13 @@ func (rt *Router) better(object actor.ID, asked link.Owner, r *refusal, newest *
 
 // pause waits for an owner change or the retry interval. It reports false on timeout or
 // cancellation.
-func (rt *Router) pause(ctx context.Context, patience *time.Timer, changed <-chan struct{}) bool {
+func (rt *Router) pause(ctx context.Context, timeout *time.Timer, changed <-chan struct{}) bool {
 	again := time.NewTimer(link.OwnerPause)
 	defer again.Stop()
 	select {
 	case <-changed:
 	case <-again.C:
-	case <-patience.C:
+	case <-timeout.C:
 		return false
 	case <-ctx.Done():
 		return false

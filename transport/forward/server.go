@@ -48,7 +48,7 @@ func NewServer(local Host, hints link.Hints, log *slog.Logger) *Server {
 }
 
 // Accept takes over a connection from a peer.
-func (s *Server) Accept(conn net.Conn) { s.incoming.Hand(conn) }
+func (s *Server) Accept(conn net.Conn) { s.incoming.Push(conn) }
 
 // Serve serves until Shutdown.
 func (s *Server) Serve() error {
@@ -70,23 +70,23 @@ func (s *Server) Shutdown(ctx context.Context) error {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rc := http.NewResponseController(w)
 	_ = rc.EnableFullDuplex() // always possible with HTTP/1.1
-	a := &peerAnswer{Answer: httpcall.Answer{ResponseWriter: w}}
+	a := &peerResponse{Response: httpcall.Response{ResponseWriter: w}}
 	if r.Body != nil && r.Body != http.NoBody {
 		a.Body = httpcall.NewBody(r.Body, rc, bodyStall, nil)
 		defer a.Body.Finish()
 		r = r.WithContext(r.Context()) // copy: net/http needs the original Body to close gracefully
 		r.Body = a.Body
 	}
-	target, socket, err := s.incomingCall(r)
+	target, socket, err := s.decodeRequest(r)
 	if err != nil {
 		s.log.Warn("malformed request from peer", "error", err)
-		s.refuse(a, target.ID, err)
+		s.writeError(a, target.ID, err)
 		return
 	}
 	if text := r.Header.Get(headerPlace); text != "" {
 		place, err := parsePlace(text)
 		if err != nil {
-			s.refuse(a, target.ID, err)
+			s.writeError(a, target.ID, err)
 			return
 		}
 		r = r.WithContext(callorder.WithPlace(r.Context(), func() callorder.Place { return place }))
@@ -100,18 +100,18 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case err != nil:
-		s.refuse(a, target.ID, err)
+		s.writeError(a, target.ID, err)
 	case a.Status == 0:
 		a.WriteHeader(http.StatusOK)
 	}
 }
 
-func (s *Server) refuse(w *peerAnswer, object actor.ID, err error) {
+func (s *Server) writeError(w *peerResponse, object actor.ID, err error) {
 	if w.Body != nil {
 		w.Body.Finish() // a pending Read would block the response
 	}
 	clear(w.Header())
-	w.refused = true
+	w.runtimeError = true
 	problem.SetHeader(w.Header(), err)
 	if s.hints != nil && (errors.Is(err, actor.ErrNotOwner) || errors.Is(err, actor.ErrClosing)) {
 		if hint, ok := s.hints.Hint(object); ok {
@@ -122,7 +122,7 @@ func (s *Server) refuse(w *peerAnswer, object actor.ID, err error) {
 }
 
 // decodeRequest extracts the forwarding headers and restores the client's request.
-func (s *Server) incomingCall(r *http.Request) (target record.Target, socket actor.SocketID, err error) {
+func (s *Server) decodeRequest(r *http.Request) (target record.Target, socket actor.SocketID, err error) {
 	h := r.Header
 	target.Class = h.Get(link.HeaderClass)
 	if target.ID, err = s.local.IDsFrom(target.Class).Parse(h.Get(link.HeaderObject)); err != nil {
@@ -149,15 +149,15 @@ func (s *Server) incomingCall(r *http.Request) (target record.Target, socket act
 
 // peerResponse encodes status 101 as a 200 with a header, because the peer connection is not
 // upgraded.
-type peerAnswer struct {
-	httpcall.Answer
+type peerResponse struct {
+	httpcall.Response
 
-	refused bool // the response comes from the runtime, not the object
+	runtimeError bool // the response comes from the runtime, not the object
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (a *peerAnswer) WriteHeader(status int) {
-	if !a.refused {
+func (a *peerResponse) WriteHeader(status int) {
+	if !a.runtimeError {
 		// An object must not be able to fake a rejection, which would cause a retry.
 		for _, own := range []string{problem.HeaderError, problem.HeaderReason, headerOwner, headerSwitch} {
 			a.Header().Del(own)
@@ -167,5 +167,5 @@ func (a *peerAnswer) WriteHeader(status int) {
 		a.Header().Set(headerSwitch, "websocket")
 		status = http.StatusOK
 	}
-	a.Answer.WriteHeader(status)
+	a.Response.WriteHeader(status)
 }

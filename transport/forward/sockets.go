@@ -16,12 +16,12 @@ func (rt *Router) Message(ctx context.Context, object actor.ID, socket actor.Soc
 }
 
 // SocketDetached implements gateway.Sessions.
-func (rt *Router) SocketLeft(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
+func (rt *Router) SocketDetached(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
 	if rt.Relay == nil {
 		rt.Local.SocketClosed(object, socket, info, nil)
 		return
 	}
-	rt.Relay.SocketLeft(object, socket, info)
+	rt.Relay.SocketDetached(object, socket, info)
 }
 
 // Confirmed implements gateway.Sessions.

@@ -18,30 +18,30 @@ const (
 	// maxPartSize is the largest step by which a message buffer grows.
 	maxPartSize = 256 << 10
 	// minProgressBytes is how much of an unfinished message must arrive per ping interval.
-	leastArrival = maxPartSize
+	minProgressBytes = maxPartSize
 )
 
 // messageBuffers reads client messages into memory.
-type arrivals struct {
-	ctx     context.Context // cancels waits for memory
-	most    int
-	scratch sync.Pool // *[]byte of scratchBytes
+type messageBuffers struct {
+	ctx      context.Context // cancels waits for memory
+	maxBytes int
+	scratch  sync.Pool // *[]byte of scratchBytes
 }
 
-func newArrivals(ctx context.Context, most int) *arrivals {
-	return &arrivals{ctx: ctx, most: most, scratch: sync.Pool{New: func() any { b := make([]byte, scratchBytes); return &b }}}
+func newMessageBuffers(ctx context.Context, maxBytes int) *messageBuffers {
+	return &messageBuffers{ctx: ctx, maxBytes: maxBytes, scratch: sync.Pool{New: func() any { b := make([]byte, scratchBytes); return &b }}}
 }
 
 // read returns the whole message. On success its size stays charged to account.
-func (a *arrivals) read(r io.Reader, account *membudget.Account, p *pulse) ([]byte, error) {
-	p.moves()
-	defer p.ends()
+func (a *messageBuffers) read(r io.Reader, account *membudget.Account, p *liveness) ([]byte, error) {
+	p.messageProgressed()
+	defer p.messageDone()
 	scratch, _ := a.scratch.Get().(*[]byte)
 	n, err := io.ReadFull(r, *scratch)
 	data := slices.Clone((*scratch)[:n])
 	a.scratch.Put(scratch)
 	switch {
-	case n > a.most:
+	case n > a.maxBytes:
 		return nil, problem.ErrMessageTooLarge
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		account.Add(int64(n))
@@ -54,7 +54,7 @@ func (a *arrivals) read(r io.Reader, account *membudget.Account, p *pulse) ([]by
 
 // readParts reads the rest of a large message. It at most doubles the buffer in each step, so a
 // client cannot claim memory by merely announcing a length.
-func (a *arrivals) readParts(r io.Reader, first []byte, account *membudget.Account, p *pulse) ([]byte, error) {
+func (a *messageBuffers) readParts(r io.Reader, first []byte, account *membudget.Account, p *liveness) ([]byte, error) {
 	parts := [][]byte{first}
 	size := len(first)
 	seen := 0 // size at the last progress report
@@ -63,14 +63,14 @@ func (a *arrivals) readParts(r io.Reader, first []byte, account *membudget.Accou
 	defer func() { account.Add(-counted) }()
 	for {
 		account.Wait(a.ctx)
-		part := make([]byte, min(size, maxPartSize, a.most-size+1))
+		part := make([]byte, min(size, maxPartSize, a.maxBytes-size+1))
 		account.Add(int64(len(part)))
 		counted += int64(len(part))
 		n, err := io.ReadFull(r, part)
 		parts = append(parts, part[:n])
 		size += n
 		switch {
-		case size > a.most:
+		case size > a.maxBytes:
 			return nil, problem.ErrMessageTooLarge
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			account.Add(int64(size))
@@ -78,9 +78,9 @@ func (a *arrivals) readParts(r io.Reader, first []byte, account *membudget.Accou
 		case err != nil:
 			return nil, err
 		}
-		if size-seen >= leastArrival {
+		if size-seen >= minProgressBytes {
 			seen = size
-			p.moves()
+			p.messageProgressed()
 		}
 	}
 }

@@ -10,69 +10,69 @@ import (
 )
 
 // groupTable maps objects to their broadcast groups.
-type audienceTable struct {
-	slots [tableSlots]audienceSlot
+type groupTable struct {
+	slots [tableSlots]groupSlot
 }
 
-type audienceSlot struct {
-	mu        sync.RWMutex // guards groups and their membership
-	audiences map[actor.ID]*audience
+type groupSlot struct {
+	mu     sync.RWMutex // guards groups and their membership
+	groups map[actor.ID]*broadcastGroup
 }
 
 // slot relies on object IDs being uniformly distributed.
-func (t *audienceTable) slot(object actor.ID) *audienceSlot {
+func (t *groupTable) slot(object actor.ID) *groupSlot {
 	return &t.slots[object[0]%tableSlots]
 }
 
-func (t *audienceTable) get(object actor.ID) *audience {
+func (t *groupTable) get(object actor.ID) *broadcastGroup {
 	slot := t.slot(object)
 	slot.mu.RLock()
 	defer slot.mu.RUnlock()
-	return slot.audiences[object]
+	return slot.groups[object]
 }
 
 // join opens a pending socket and adds it to its object's group. It reports false if the socket is
 // closed.
-func (t *audienceTable) join(s *socket, frame record.Frame) bool {
+func (t *groupTable) join(s *socket, frame record.Frame) bool {
 	slot := t.slot(s.object)
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	a := slot.audiences[s.object]
+	a := slot.groups[s.object]
 	if a == nil {
-		a = new(audience)
+		a = new(broadcastGroup)
 	}
 	if !s.open(a, frame) {
 		return false
 	}
-	if slot.audiences == nil {
-		slot.audiences = make(map[actor.ID]*audience)
+	if slot.groups == nil {
+		slot.groups = make(map[actor.ID]*broadcastGroup)
 	}
-	slot.audiences[s.object] = a
+	slot.groups[s.object] = a
 	a.auto.Store(frame.Auto)
 	a.join(s)
 	return true
 }
 
 // leave removes a socket, and deletes its group if that becomes empty.
-func (t *audienceTable) leave(s *socket) {
+func (t *groupTable) leave(s *socket) {
 	slot := t.slot(s.object)
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	if s.member.audience.leave(s) {
-		delete(slot.audiences, s.object)
+	if s.member.group.leave(s) {
+		delete(slot.groups, s.object)
 	}
 }
 
 // groupMember holds the state of a socket that its object has accepted.
-type member struct {
-	audience *audience
+type groupMember struct {
+	group    *broadcastGroup
 	tags     []string
 	protocol string
 	index    int // in group.sockets; guarded by group.mu
 }
 
 // broadcastGroup is the set of one object's sockets at this gateway.
-type audience struct {
+type broadcastGroup struct {
 	auto atomic.Pointer[actor.AutoReply] // may be nil
 
 	mu       sync.Mutex // guards the following fields
@@ -81,7 +81,7 @@ type audience struct {
 	sessions map[*socket]struct{} // sockets with a session key
 }
 
-func (a *audience) join(s *socket) {
+func (a *broadcastGroup) join(s *socket) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s.member.index = len(a.sockets)
@@ -104,7 +104,7 @@ func (a *audience) join(s *socket) {
 }
 
 // leave removes a socket and reports whether it was the last.
-func (a *audience) leave(s *socket) bool {
+func (a *broadcastGroup) leave(s *socket) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	last := len(a.sockets) - 1
@@ -124,7 +124,7 @@ func (a *audience) leave(s *socket) bool {
 }
 
 // broadcast queues a shared frame on every socket that matches the filter.
-func (a *audience) broadcast(f frame, tag string, except []actor.SocketID) {
+func (a *broadcastGroup) broadcast(f frame, tag string, except []actor.SocketID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if tag != "" {

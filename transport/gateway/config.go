@@ -41,13 +41,13 @@ type Config struct {
 	Events Events
 
 	// Budget is the node's memory budget. If nil, the gateway creates its own.
-	Ledger *membudget.Ledger
+	Budget *membudget.Ledger
 }
 
 // Validate fills in defaults and reports all invalid fields.
 func (c *Config) Validate() error {
 	c.Events = c.Events.orNothing()
-	connlimit.OwnLedger(&c.Ledger)
+	connlimit.DefaultBudget(&c.Budget)
 	errs := []error{
 		connlimit.Default(&c.MessageBytes, 8<<20, "MessageBytes"),
 		connlimit.Default(&c.WindowMessages, 128, "WindowMessages"),

@@ -46,7 +46,7 @@ func encodeClose(code int, reason string) []byte {
 }
 
 // decodeClose parses a Close frame written by gorilla.
-func closeOf(frame []byte) (code int, reason string, ok bool) {
+func decodeClose(frame []byte) (code int, reason string, ok bool) {
 	if len(frame) < 4 || frame[0] != finalBit|websocket.CloseMessage || int(frame[1]) != len(frame)-2 {
 		return 0, "", false
 	}

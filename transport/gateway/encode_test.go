@@ -78,11 +78,11 @@ func (c *tapConn) Write(p []byte) (int, error)      { return c.out.Write(p) }
 func (c *tapConn) SetDeadline(time.Time) error      { return nil }
 func (c *tapConn) SetWriteDeadline(time.Time) error { return nil }
 
-func FuzzCloseOf(f *testing.F) {
+func FuzzDecodeClose(f *testing.F) {
 	f.Add([]byte{0x88, 2, 3, 0xe8}, 1000, "bye")
 	f.Add([]byte{}, 0, strings.Repeat("ü", 100))
 	f.Fuzz(func(t *testing.T, frame []byte, code int, reason string) {
-		if _, reason, ok := closeOf(frame); ok && len(reason) > 123 && frame[1] < 126 {
+		if _, reason, ok := decodeClose(frame); ok && len(reason) > 123 && frame[1] < 126 {
 			t.Fatalf("closeOf(%x) gives a reason of %d bytes", frame, len(reason))
 		}
 		code = 1000 + (code&0x7fffffff)%4000
@@ -94,7 +94,7 @@ func FuzzCloseOf(f *testing.F) {
 			}
 			return
 		}
-		gotCode, gotReason, ok := closeOf(enc)
+		gotCode, gotReason, ok := decodeClose(enc)
 		if !ok || gotCode != code || !strings.HasPrefix(reason, gotReason) || !utf8.ValidString(gotReason) {
 			t.Fatalf("closeOf(encodeClose(%d, %q)) = %d, %q, %v", code, reason, gotCode, gotReason, ok)
 		}

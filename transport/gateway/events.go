@@ -4,7 +4,7 @@ package gateway
 type Events struct {
 	SocketOpened  func(class string)
 	SocketClosed  func(class string, code int) // the code received or sent, or 1006
-	SocketOverrun func()                       // closed because the client stopped reading
+	SlowConsumer  func()                       // closed because the client stopped reading
 	SocketStalled func()                       // closed because a message arrived too slowly
 	MessageIn     func(bytes int)              // passed to the object
 	AutoReplied   func()
@@ -19,8 +19,8 @@ func (e Events) orNothing() Events {
 	if e.SocketClosed == nil {
 		e.SocketClosed = func(string, int) {}
 	}
-	if e.SocketOverrun == nil {
-		e.SocketOverrun = nothing
+	if e.SlowConsumer == nil {
+		e.SlowConsumer = nothing
 	}
 	if e.SocketStalled == nil {
 		e.SocketStalled = nothing

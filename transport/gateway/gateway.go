@@ -27,13 +27,13 @@ type Gateway struct {
 	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
 
-	sockets   socketTable
-	audiences audienceTable
-	pinger    *pinger
-	arrivals  *arrivals
-	writers   *writers
-	headers   sync.Pool      // gorilla's write buffers; only handshakes use them
-	running   sync.WaitGroup // readers, writers, pending handshakes, late closes
+	sockets socketTable
+	groups  groupTable
+	pinger  *pinger
+	buffers *messageBuffers
+	writers *writerPool
+	headers sync.Pool      // gorilla's write buffers; only handshakes use them
+	running sync.WaitGroup // readers, writers, pending handshakes, late closes
 
 	mu      sync.Mutex // guards the following field
 	closing bool
@@ -47,14 +47,14 @@ func New(start uint64, cfg Config, log *slog.Logger) (*Gateway, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	g := &Gateway{start: start, cfg: cfg, log: log, ctx: ctx, cancel: cancel}
 	g.pinger = &pinger{ctx: ctx, interval: cfg.PingInterval, table: &g.sockets}
-	g.arrivals = newArrivals(ctx, cfg.MessageBytes)
-	g.writers = newWriters(&g.running, cfg.Events.FramesOut)
+	g.buffers = newMessageBuffers(ctx, cfg.MessageBytes)
+	g.writers = newWriterPool(&g.running, cfg.Events.FramesOut)
 	return g, nil
 }
 
 // SetDispatcher must be called before Serve. It is separate from New because the dispatcher depends
 // on the gateway.
-func (g *Gateway) DispatchTo(d Dispatcher) { g.dispatcher = d }
+func (g *Gateway) SetDispatcher(d Dispatcher) { g.dispatcher = d }
 
 // Deliver implements record.Gateway. It drops frames for closed sockets.
 func (g *Gateway) Deliver(object actor.ID, frame record.Frame) {
@@ -70,7 +70,7 @@ func (g *Gateway) Deliver(object actor.ID, frame record.Frame) {
 			s.closeByObject(frame.Code, frame.Reason)
 		}
 	case record.FrameAutoReply:
-		if a := g.audiences.get(object); a != nil {
+		if a := g.groups.get(object); a != nil {
 			a.auto.Store(frame.Auto)
 		}
 	case record.FrameAck:
@@ -142,18 +142,18 @@ func (g *Gateway) register(target record.Target, class string, session bool, fro
 	g.running.Add(1)
 	g.pinger.opened()
 	g.mu.Unlock()
-	id := record.NewSocketID(g.start, g.sockets.number())
+	id := record.NewSocketID(g.start, g.sockets.nextNumber())
 	s := &socket{gateway: g, id: id, object: target.ID, class: class, session: session}
-	s.account = g.cfg.Ledger.Open(membudget.Messages, from, s.giveWay)
-	s.out = sender{writers: g.writers, hears: s, cfg: &g.cfg, out: outgoing{account: s.account}}
+	s.account = g.cfg.Budget.Open(membudget.Messages, from, s.evict)
+	s.out = sender{writers: g.writers, observer: s, cfg: &g.cfg, queue: sendQueue{account: s.account}}
 	g.sockets.add(s)
 	return s, nil
 }
 
-func (g *Gateway) retire(s *socket) {
+func (g *Gateway) unregister(s *socket) {
 	g.sockets.remove(s)
 	if s.member != nil {
-		g.audiences.leave(s)
+		g.groups.leave(s)
 	}
 	g.pinger.closed()
 	g.running.Done()
@@ -165,7 +165,7 @@ func (g *Gateway) accept(object actor.ID, frame record.Frame) {
 	if frame.Socket.Gateway() != g.start {
 		return // belongs to an earlier gateway, whose sockets the runtime closes
 	}
-	if s := g.find(object, frame.Socket); s != nil && g.audiences.join(s, frame) {
+	if s := g.find(object, frame.Socket); s != nil && g.groups.join(s, frame) {
 		return
 	}
 	g.mu.Lock()
@@ -174,7 +174,7 @@ func (g *Gateway) accept(object actor.ID, frame record.Frame) {
 		return // the runtime closes all sockets of a stopped gateway
 	}
 	g.running.Go(func() {
-		g.dispatcher.SocketClosed(object, frame.Socket, lostInfo("client disconnected during the handshake"), nil)
+		g.dispatcher.SocketClosed(object, frame.Socket, abnormalClose("client disconnected during the handshake"), nil)
 	})
 }
 
@@ -186,10 +186,10 @@ func (g *Gateway) message(object actor.ID, m record.Frame) {
 		}
 		return
 	}
-	if a := g.audiences.get(object); a != nil {
-		f := newBroadcast(g.cfg.Ledger, encodeFrame(byte(m.Message), m.Data))
+	if a := g.groups.get(object); a != nil {
+		f := newBroadcast(g.cfg.Budget, encodeFrame(byte(m.Message), m.Data))
 		a.broadcast(f, m.Tag, m.Except)
-		f.all.letGo()
+		f.shared.release()
 	}
 }
 

@@ -17,17 +17,17 @@ import (
 )
 
 // closeRecorder is a dispatcher that only records closes.
-type ends []actor.SocketID
+type closeRecorder []actor.SocketID
 
-func (*ends) Dispatch(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
+func (*closeRecorder) Dispatch(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 	return nil
 }
 
-func (*ends) Message(context.Context, actor.ID, actor.SocketID, uint64, actor.Message) error {
+func (*closeRecorder) Message(context.Context, actor.ID, actor.SocketID, uint64, actor.Message) error {
 	return nil
 }
 
-func (e *ends) SocketClosed(_ actor.ID, socket actor.SocketID, _ actor.CloseInfo, _ error) {
+func (e *closeRecorder) SocketClosed(_ actor.ID, socket actor.SocketID, _ actor.CloseInfo, _ error) {
 	*e = append(*e, socket)
 }
 
@@ -38,24 +38,24 @@ func TestGatewayForgetsSockets(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		told := new(ends)
-		g.DispatchTo(told)
+		observer := new(closeRecorder)
+		g.SetDispatcher(observer)
 		s, err := g.register(record.Target{}, "ChatRoom", false, netip.Addr{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		g.Deliver(actor.ID{}, record.Frame{Kind: record.FrameOpen, Socket: s.id, Tags: []string{"red"}})
-		if g.audiences.get(actor.ID{}) == nil || g.find(actor.ID{}, s.id) != s || !g.pinger.runs {
+		if g.groups.get(actor.ID{}) == nil || g.find(actor.ID{}, s.id) != s || !g.pinger.active {
 			t.Error("an accepted socket has no audience, is not found or not looked after")
 		}
 		s.abandon()
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if g.audiences.get(actor.ID{}) != nil || g.find(actor.ID{}, s.id) != nil || g.pinger.open != 0 || g.pinger.runs {
+		if g.groups.get(actor.ID{}) != nil || g.find(actor.ID{}, s.id) != nil || g.pinger.open != 0 || g.pinger.active {
 			t.Errorf("the gateway keeps %d sockets, or looks after some, want none", g.pinger.open)
 		}
-		if len(*told) != 1 || (*told)[0] != s.id {
-			t.Errorf("the object hears of the ends of %v, want %v", *told, s.id)
+		if len(*observer) != 1 || (*observer)[0] != s.id {
+			t.Errorf("the object hears of the ends of %v, want %v", *observer, s.id)
 		}
 		g.Close()
 		if _, err := g.register(record.Target{}, "", false, netip.Addr{}); !errors.Is(err, problem.ErrClosed) {
@@ -83,8 +83,8 @@ func TestAConnectionIsClosedWithoutTheLock(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.hangup.conn = slowConn{}
-		s.hangup.begin(time.Minute, func() bool { return false })
+		s.closer.conn = slowConn{}
+		s.closer.begin(time.Minute, func() bool { return false })
 		go s.finish()
 		synctest.Wait()
 		if s.mu.TryLock() {

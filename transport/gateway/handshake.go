@@ -29,7 +29,7 @@ const handshakeHeaders = "Connection,Upgrade,Content-Type,Content-Length,Transfe
 // Serve handles a WebSocket request for an object. class is the public class name, for metrics.
 // After an error nothing has been written, unless a.Status is set; then the caller must abort the
 // response.
-func (g *Gateway) Serve(a *httpcall.Answer, r *http.Request, target record.Target, class string) error {
+func (g *Gateway) Serve(a *httpcall.Response, r *http.Request, target record.Target, class string) error {
 	if err := checkHandshake(r); err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (g *Gateway) Serve(a *httpcall.Answer, r *http.Request, target record.Targe
 	}()
 	err = g.dispatcher.Dispatch(a, r, target, s.id)
 	switch {
-	case err != nil || !a.Switched:
+	case err != nil || !a.Upgraded:
 		return err
 	case !s.accepted():
 		return problem.ErrNotOpened
@@ -60,7 +60,7 @@ func (g *Gateway) Serve(a *httpcall.Answer, r *http.Request, target record.Targe
 
 // upgrade completes the handshake and hijacks the connection, which frees net/http's goroutine and
 // buffers.
-func (g *Gateway) upgrade(a *httpcall.Answer, r *http.Request, s *socket) (connected bool, _ error) {
+func (g *Gateway) upgrade(a *httpcall.Response, r *http.Request, s *socket) (connected bool, _ error) {
 	header := a.Header().Clone()
 	for name := range strings.SplitSeq(handshakeHeaders, ",") {
 		header.Del(name)
@@ -71,18 +71,18 @@ func (g *Gateway) upgrade(a *httpcall.Answer, r *http.Request, s *socket) (conne
 	case actor.OffersPlainProtocol(r):
 		header.Set("Sec-Websocket-Protocol", actor.PlainProtocol)
 	}
-	w := &wire{socket: s}
-	refused := false
+	w := &upgradedConn{socket: s}
+	rejected := false
 	upgrader := websocket.Upgrader{
 		ReadBufferSize:  readBufferBytes,
 		WriteBufferPool: &g.headers,
 		CheckOrigin:     func(*http.Request) bool { return true }, // already checked by the server
-		Error:           func(http.ResponseWriter, *http.Request, int, error) { refused = true },
+		Error:           func(http.ResponseWriter, *http.Request, int, error) { rejected = true },
 	}
-	ws, err := upgrader.Upgrade(&hijacker{ResponseWriter: a.ResponseWriter, wire: w}, r, header)
+	ws, err := upgrader.Upgrade(&hijacker{ResponseWriter: a.ResponseWriter, conn: w}, r, header)
 	if err != nil {
 		g.log.DebugContext(r.Context(), "handshake failed", "socket", s.id.String(), "error", err)
-		if refused {
+		if rejected {
 			return false, problem.ErrHandshake
 		}
 		return false, nil // the connection failed after it was hijacked
@@ -91,13 +91,13 @@ func (g *Gateway) upgrade(a *httpcall.Answer, r *http.Request, s *socket) (conne
 	w.upgraded = true
 	ws.SetCloseHandler(func(code int, reason string) error {
 		if w.frames.halfStatus {
-			s.refuse(encodeClose(websocket.CloseProtocolError, "bad close payload"))
+			s.protocolError(encodeClose(websocket.CloseProtocolError, "bad close payload"))
 			return nil
 		}
 		s.peerClosed(code, reason)
 		return nil
 	})
-	ws.SetPingHandler(s.out.answerPing)
+	ws.SetPingHandler(s.out.handlePing)
 	ws.SetPongHandler(func(payload string) error {
 		g.confirmed(s, payload)
 		return nil
@@ -123,7 +123,7 @@ func checkHandshake(r *http.Request) error {
 type hijacker struct {
 	http.ResponseWriter
 
-	wire *wire
+	conn *upgradedConn
 }
 
 // Hijack implements http.Hijacker.
@@ -133,18 +133,18 @@ func (h *hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 		return nil, nil, err
 	}
 	// The client may have sent frames without waiting for the response.
-	h.wire.early = make([]byte, rw.Reader.Buffered())
-	if _, err := io.ReadFull(rw.Reader, h.wire.early); err != nil {
+	h.conn.early = make([]byte, rw.Reader.Buffered())
+	if _, err := io.ReadFull(rw.Reader, h.conn.early); err != nil {
 		return nil, nil, errors.Join(err, conn.Close())
 	}
-	h.wire.Conn = conn
-	return h.wire, rw, nil
+	h.conn.Conn = conn
+	return h.conn, rw, nil
 }
 
 // upgradedConn is the connection that gorilla uses. After the handshake, gorilla writes only the
 // Close frame for a protocol error. That write is redirected to the send queue, so the connection
 // has a single writer.
-type wire struct {
+type upgradedConn struct {
 	net.Conn
 
 	socket   *socket
@@ -152,11 +152,11 @@ type wire struct {
 
 	// Owned by the reader.
 	early  []byte // bytes buffered during the handshake
-	frames frameWatch
+	frames frameScanner
 }
 
 // Read implements net.Conn and records that the client is alive.
-func (w *wire) Read(p []byte) (int, error) {
+func (w *upgradedConn) Read(p []byte) (int, error) {
 	var n int
 	var err error
 	if len(w.early) > 0 {
@@ -166,20 +166,20 @@ func (w *wire) Read(p []byte) (int, error) {
 		n, err = w.Conn.Read(p)
 	}
 	if n > 0 {
-		w.socket.pulse.beat()
-		w.frames.see(p[:n])
+		w.socket.liveness.touch()
+		w.frames.scan(p[:n])
 	}
 	return n, err
 }
 
 // Write implements net.Conn.
-func (w *wire) Write(p []byte) (int, error) {
+func (w *upgradedConn) Write(p []byte) (int, error) {
 	if !w.upgraded {
 		return w.Conn.Write(p)
 	}
-	w.socket.refuse(p)
+	w.socket.protocolError(p)
 	return len(p), nil
 }
 
 // SetWriteDeadline implements net.Conn. It ignores gorilla's deadlines.
-func (w *wire) SetWriteDeadline(time.Time) error { return nil }
+func (w *upgradedConn) SetWriteDeadline(time.Time) error { return nil }

@@ -8,22 +8,22 @@ import (
 )
 
 // The connection closes after both Close frames, in either order, or on timeout.
-func TestHangup(t *testing.T) {
+func TestCloseHandshake(t *testing.T) {
 	const limit = time.Second
 	for name, tt := range map[string]struct {
-		steps []func(h *hangup)
+		steps []func(h *closeHandshake)
 		want  time.Duration
 	}{
-		"both, the peer first":  {[]func(h *hangup){(*hangup).peerClosed, (*hangup).closeSent}, 0},
-		"both, this side first": {[]func(h *hangup){(*hangup).closeSent, (*hangup).peerClosed}, 0},
-		"the peer alone":        {[]func(h *hangup){(*hangup).peerClosed}, limit},
-		"this side alone":       {[]func(h *hangup){(*hangup).closeSent}, limit},
-		"memory is short":       {[]func(h *hangup){func(h *hangup) { h.within(limit / 2) }}, limit / 2},
+		"both, the peer first":  {[]func(h *closeHandshake){(*closeHandshake).peerClosed, (*closeHandshake).closeSent}, 0},
+		"both, this side first": {[]func(h *closeHandshake){(*closeHandshake).closeSent, (*closeHandshake).peerClosed}, 0},
+		"the peer alone":        {[]func(h *closeHandshake){(*closeHandshake).peerClosed}, limit},
+		"this side alone":       {[]func(h *closeHandshake){(*closeHandshake).closeSent}, limit},
+		"memory is short":       {[]func(h *closeHandshake){func(h *closeHandshake) { h.closeWithin(limit / 2) }}, limit / 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				near, far := net.Pipe()
-				h := hangup{conn: near}
+				h := closeHandshake{conn: near}
 				began := time.Now()
 				h.begin(limit, func() bool { return false })
 				for _, step := range tt.steps {

@@ -8,11 +8,11 @@ import (
 )
 
 // Pongs and pings are written first and the Close frame last. All bytes are released afterwards.
-func TestOutgoingOrder(t *testing.T) {
+func TestSendQueueOrder(t *testing.T) {
 	l := membudget.New(membudget.DefaultLimit)
 	account := l.Open(membudget.Messages, netip.Addr{}, func() {})
 	defer account.Close()
-	o := outgoing{account: account, ping: true, pong: []byte("pong"), last: []byte("close")}
+	o := sendQueue{account: account, ping: true, pong: []byte("pong"), last: []byte("close")}
 	for _, text := range []string{"a", "b", "c"} {
 		o.push(frame{bytes: []byte(text)})
 	}
@@ -26,7 +26,7 @@ func TestOutgoingOrder(t *testing.T) {
 		for _, f := range next {
 			got = append(got, string(f.bytes))
 		}
-		o.letGo(next)
+		o.release(next)
 		batch = next
 		if last {
 			break
@@ -46,30 +46,30 @@ func TestOutgoingOrder(t *testing.T) {
 	}
 }
 
-func TestPulse(t *testing.T) {
-	var p pulse
-	look := func(want verdict, when string) {
+func TestLiveness(t *testing.T) {
+	var p liveness
+	look := func(want livenessResult, when string) {
 		t.Helper()
-		if got := p.look(); got != want {
+		if got := p.check(); got != want {
 			t.Errorf("%s: look = %d, want %d", when, got, want)
 		}
 	}
 	look(alive, "at first")
 	look(silent, "without an answer to the ping")
-	p.beat()
+	p.touch()
 	look(alive, "after an answer")
 	p.pause()
 	p.resume()
 	look(alive, "after the object was awaited")
-	p.beat()
-	p.moves()
+	p.touch()
+	p.messageProgressed()
 	look(alive, "with a message that has begun")
-	p.beat()
+	p.touch()
 	look(stalled, "with one that has not grown")
-	p.moves()
-	p.beat()
+	p.messageProgressed()
+	p.touch()
 	look(alive, "with one that has")
-	p.ends()
-	p.beat()
+	p.messageDone()
+	p.touch()
 	look(alive, "after its end")
 }

@@ -15,9 +15,9 @@ type pinger struct {
 
 	running sync.WaitGroup
 
-	mu   sync.Mutex // guards the following fields
-	open int        // number of sockets
-	runs bool
+	mu     sync.Mutex // guards the following fields
+	open   int        // number of sockets
+	active bool
 }
 
 // opened counts a socket. It must not be called after wait.
@@ -25,8 +25,8 @@ func (p *pinger) opened() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.open++
-	if !p.runs {
-		p.runs = true
+	if !p.active {
+		p.active = true
 		p.running.Go(p.run)
 	}
 }
@@ -46,21 +46,21 @@ func (p *pinger) run() {
 		case <-p.ctx.Done():
 			return
 		}
-		if p.rests() {
+		if p.stopIfIdle() {
 			return
 		}
 		for _, s := range p.table.slots[slot].list() {
-			s.look()
+			s.checkLiveness()
 		}
 	}
 }
 
 // stopIfIdle reports whether run should return because there are no sockets.
-func (p *pinger) rests() bool {
+func (p *pinger) stopIfIdle() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.runs = p.open > 0
-	return !p.runs
+	p.active = p.open > 0
+	return !p.active
 }
 
 func (p *pinger) wait() { p.running.Wait() }

@@ -8,7 +8,7 @@ import (
 )
 
 // The pinger runs while there is a socket, and again for the next one.
-func TestPingerRests(t *testing.T) {
+func TestPingerStopsWhenIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		p := pinger{ctx: ctx, interval: time.Second, table: new(socketTable)}
@@ -18,13 +18,13 @@ func TestPingerRests(t *testing.T) {
 			p.closed()
 			time.Sleep(time.Minute)
 			synctest.Wait()
-			if !p.runs {
+			if !p.active {
 				t.Error("nobody looks at the socket that is left")
 			}
 			p.closed()
 			time.Sleep(time.Second)
 			synctest.Wait()
-			if p.runs {
+			if p.active {
 				t.Error("the pinger runs without sockets")
 			}
 		}

@@ -4,9 +4,9 @@ import "sync/atomic"
 
 // liveness detects dead clients and stalled messages. The reader updates it and the pinger checks
 // it, without a lock.
-type pulse struct {
-	arrives atomic.Int32 // state of the incoming message
-	heard   atomic.Bool  // the client was active since the last check
+type liveness struct {
+	message atomic.Int32 // state of the incoming message
+	active  atomic.Bool  // the client was active since the last check
 	busy    atomic.Bool  // the reader waits for the object, not for the client
 
 	pinged bool // owned by the pinger
@@ -14,39 +14,39 @@ type pulse struct {
 
 // States of the incoming message.
 const (
-	arrivalNone  = iota
-	arrivalMoves // made progress since the last check
-	arrivalSeen  // no progress since the last check
+	messageNone        = iota
+	messageProgressing // made progress since the last check
+	messageUnchanged   // no progress since the last check
 )
 
-type verdict uint8
+type livenessResult uint8
 
 const (
-	alive   verdict = iota
-	stalled         // its message made too little progress
-	silent          // nothing received since the last ping
+	alive   livenessResult = iota
+	stalled                // its message made too little progress
+	silent                 // nothing received since the last ping
 )
 
-func (p *pulse) moves() { p.arrives.Store(arrivalMoves) }
+func (p *liveness) messageProgressed() { p.message.Store(messageProgressing) }
 
-func (p *pulse) ends() { p.arrives.Store(arrivalNone) }
+func (p *liveness) messageDone() { p.message.Store(messageNone) }
 
-func (p *pulse) beat() { p.heard.Store(true) }
+func (p *liveness) touch() { p.active.Store(true) }
 
 // pause suspends the checks while the reader waits for the object.
-func (p *pulse) pause() { p.busy.Store(true) }
+func (p *liveness) pause() { p.busy.Store(true) }
 
-func (p *pulse) resume() {
-	p.heard.Store(true) // before busy, so that the pinger does not count the wait as silence
+func (p *liveness) resume() {
+	p.active.Store(true) // before busy, so that the pinger does not count the wait as silence
 	p.busy.Store(false)
 }
 
 // check is called once per ping interval, unless paused.
-func (p *pulse) look() verdict {
-	if !p.arrives.CompareAndSwap(arrivalMoves, arrivalSeen) && p.arrives.Load() == arrivalSeen {
+func (p *liveness) check() livenessResult {
+	if !p.message.CompareAndSwap(messageProgressing, messageUnchanged) && p.message.Load() == messageUnchanged {
 		return stalled
 	}
-	if heard := p.heard.Swap(false); p.pinged && !heard {
+	if heard := p.active.Swap(false); p.pinged && !heard {
 		return silent
 	}
 	p.pinged = true

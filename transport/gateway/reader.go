@@ -30,16 +30,16 @@ func (r *reader) run() {
 		m, err := r.next()
 		switch {
 		case err == nil:
-			r.take(m)
+			r.dispatch(m)
 		case errors.Is(err, problem.ErrMessageTooLarge):
 			s.closeByGateway(websocket.CloseMessageTooBig, "message too large", err)
 		case errors.Is(err, problem.ErrNotText):
 			s.closeByGateway(websocket.CloseInvalidFramePayloadData, "text is not UTF-8", err)
 		default:
-			r.stopped(err)
+			r.readFailed(err)
 			s.stopDraining()
 			r.report()
-			r.drain()
+			r.discard()
 			s.finish()
 			return
 		}
@@ -55,7 +55,7 @@ func (r *reader) next() (actor.Message, error) {
 		return actor.Message{}, err
 	}
 	s := r.socket
-	data, err := s.gateway.arrivals.read(body, s.account, &s.pulse)
+	data, err := s.gateway.buffers.read(body, s.account, &s.liveness)
 	if err != nil {
 		return actor.Message{}, err
 	}
@@ -68,17 +68,17 @@ func (r *reader) next() (actor.Message, error) {
 
 // dispatch passes a message to the object or sends the auto-reply. A closing socket drops the
 // message, unless it is draining.
-func (r *reader) take(m actor.Message) {
+func (r *reader) dispatch(m actor.Message) {
 	s, g := r.socket, r.socket.gateway
-	if auto := s.member.audience.auto.Load(); auto != nil && m.Kind == actor.Text && string(m.Data) == auto.Request {
+	if auto := s.member.group.auto.Load(); auto != nil && m.Kind == actor.Text && string(m.Data) == auto.Request {
 		s.account.Add(-int64(len(m.Data)))
 		s.out.send(frame{bytes: encodeFrame(websocket.TextMessage, []byte(auto.Reply))})
 		g.cfg.Events.AutoReplied()
 		return
 	}
 
-	s.pulse.pause()
-	defer s.pulse.resume()
+	s.liveness.pause()
+	defer s.liveness.resume()
 	number, ok := s.reserve(len(m.Data))
 	if !ok {
 		s.account.Add(-int64(len(m.Data)))
@@ -87,7 +87,7 @@ func (r *reader) take(m actor.Message) {
 	g.cfg.Events.MessageIn(len(m.Data))
 	if err := g.dispatcher.Message(g.ctx, s.object, s.id, number, m); err != nil {
 		code, reason := websocket.CloseInternalServerErr, "message delivery failed"
-		if certainlyLater(err) {
+		if isRetryable(err) {
 			code, reason = websocket.CloseTryAgainLater, "try again later"
 		}
 		s.closeByGateway(code, reason, nil)
@@ -95,20 +95,20 @@ func (r *reader) take(m actor.Message) {
 	}
 }
 
-func certainlyLater(err error) bool {
+func isRetryable(err error) bool {
 	return errors.Is(err, actor.ErrOverloaded) || errors.Is(err, actor.ErrNotOwner) ||
 		errors.Is(err, actor.ErrClosing) || errors.Is(err, context.Canceled)
 }
 
 // readFailed handles the final read error. Unless a Close frame or protocol error explains it, the
 // connection was lost.
-func (r *reader) stopped(err error) {
+func (r *reader) readFailed(err error) {
 	s := r.socket
 	if errors.Is(err, websocket.ErrReadLimit) {
 		// A frame length has its top bit set. gorilla writes no Close frame for this violation.
-		s.refuse(encodeClose(websocket.CloseProtocolError, "bad length"))
+		s.protocolError(encodeClose(websocket.CloseProtocolError, "bad length"))
 	}
-	if s.explained() {
+	if s.readErrorExpected() {
 		return
 	}
 	s.lost("connection lost without a Close frame")
@@ -121,20 +121,20 @@ func (r *reader) report() {
 		return
 	}
 	s := r.socket
-	e, ok := s.end()
+	e, ok := s.closeState()
 	if !ok || e.draining {
 		return
 	}
 	r.reported = true
 	if !e.byObject {
-		s.gateway.ended(s, &e)
+		s.gateway.reportClose(s, &e)
 	}
 	s.gateway.cfg.Events.SocketClosed(s.class, e.info.Code)
 }
 
 // discard reads until the connection closes. Closing it with unread data would send a TCP reset,
 // which could overtake the Close frame.
-func (r *reader) drain() {
+func (r *reader) discard() {
 	_ = r.conn.SetReadDeadline(time.Time{})
 	_, _ = io.Copy(io.Discard, r.conn)
 }

@@ -12,14 +12,14 @@ import (
 // sender writes frames to one client, in order and without gaps. Its goroutine runs only while the
 // queue is not empty.
 type sender struct {
-	writers *writers
-	hears   sendingEnds
-	cfg     *Config
+	writers  *writerPool
+	observer sendObserver
+	cfg      *Config
 
 	writes atomic.Uint32 // counts completed writes before the Close frame, to detect progress
 
 	mu      sync.Mutex // guards the following fields
-	out     outgoing
+	queue   sendQueue
 	conn    net.Conn // nil while the socket is pending
 	state   sendState
 	writing bool // the writer goroutine is running
@@ -27,7 +27,7 @@ type sender struct {
 }
 
 // sendObserver receives a sender's notifications.
-type sendingEnds interface {
+type sendObserver interface {
 	closeSent()
 	writeFailed(err error)
 	stalled() // the client is a slow consumer
@@ -38,10 +38,10 @@ type sendingEnds interface {
 type sendState uint8
 
 const (
-	sendsAll      sendState = iota
-	sendsRest               // writes the queued frames and the Close frame
-	sendsNothing            // the Close frame was written, or the connection is lost
-	sendsReleased           // the account is closed when the writer exits
+	sendOpen     sendState = iota
+	sendClosing            // writes the queued frames and the Close frame
+	sendStopped            // the Close frame was written, or the connection is lost
+	sendReleased           // the account is closed when the writer exits
 )
 
 const reasonSlow = "the client reads too slowly"
@@ -50,8 +50,8 @@ const reasonSlow = "the client reads too slowly"
 func (s *sender) send(f frame) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.state == sendsAll {
-		s.out.push(f)
+	if s.state == sendOpen {
+		s.queue.push(f)
 		s.startLocked()
 		s.watchLocked()
 	}
@@ -59,7 +59,7 @@ func (s *sender) send(f frame) {
 
 // watchLocked schedules a stall check while the queue is long.
 func (s *sender) watchLocked() {
-	if !s.watched && s.out.exceeds(s.cfg.QueueFrames, s.cfg.QueueBytes) {
+	if !s.watched && s.queue.exceeds(s.cfg.QueueFrames, s.cfg.QueueBytes) {
 		s.watched = true
 		writes := s.writes.Load()
 		time.AfterFunc(s.cfg.StallTimeout, func() { s.checkStall(writes) })
@@ -71,15 +71,15 @@ func (s *sender) watchLocked() {
 func (s *sender) checkStall(writes uint32) {
 	s.mu.Lock()
 	s.watched = false
-	stalled := s.state == sendsAll && s.writes.Load() == writes
+	stalled := s.state == sendOpen && s.writes.Load() == writes
 	if stalled {
-		s.out.drop()
-		s.endLocked(encodeClose(websocket.CloseTryAgainLater, reasonSlow))
+		s.queue.drop()
+		s.closeLocked(encodeClose(websocket.CloseTryAgainLater, reasonSlow))
 	}
 	s.watchLocked()
 	s.mu.Unlock()
 	if stalled {
-		s.hears.stalled()
+		s.observer.stalled()
 	}
 }
 
@@ -92,7 +92,7 @@ func (s *sender) Write(p []byte) (written int, err error) {
 			return written, err
 		}
 		s.writes.Add(1)
-		s.hears.reading()
+		s.observer.reading()
 	}
 }
 
@@ -100,16 +100,16 @@ func (s *sender) Write(p []byte) (written int, err error) {
 func (s *sender) ping() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.out.ping = true
+	s.queue.ping = true
 	s.startLocked()
 }
 
 // handlePing queues a pong. Only the latest ping needs one (RFC 6455 5.5.3), so pings cannot fill
 // the queue.
-func (s *sender) answerPing(payload string) error {
+func (s *sender) handlePing(payload string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.out.answer(payload)
+	s.queue.setPong(payload)
 	s.startLocked()
 	return nil
 }
@@ -118,56 +118,56 @@ func (s *sender) connect(conn net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.conn = conn
-	if s.out.waits() {
+	if s.queue.pending() {
 		s.startLocked()
 	}
 }
 
 // close queues the Close frame last and accepts no further frames. Later calls have no effect.
-func (s *sender) end(last []byte) {
+func (s *sender) close(last []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.endLocked(last)
+	s.closeLocked(last)
 }
 
-func (s *sender) endLocked(last []byte) {
-	if s.state == sendsAll {
-		s.state, s.out.last = sendsRest, last
+func (s *sender) closeLocked(last []byte) {
+	if s.state == sendOpen {
+		s.state, s.queue.last = sendClosing, last
 		s.startLocked()
 	}
 }
 
 // abort is like close, but drops the queued frames.
-func (s *sender) cut(last []byte) {
+func (s *sender) abort(last []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.out.drop()
-	s.endLocked(last)
+	s.queue.drop()
+	s.closeLocked(last)
 }
 
 // stop discards everything, because the connection is lost.
 func (s *sender) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.state = max(s.state, sendsNothing)
-	s.out.drop()
+	s.state = max(s.state, sendStopped)
+	s.queue.drop()
 }
 
 // release stops the sender and closes the socket's memory account.
 func (s *sender) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.state = sendsReleased
-	s.out.drop()
+	s.state = sendReleased
+	s.queue.drop()
 	if !s.writing {
-		s.out.account.Close()
+		s.queue.account.Close()
 	}
 }
 
 // startLocked starts the writer if needed. The socket still counts in the WaitGroup, so adding to
 // it is safe.
 func (s *sender) startLocked() {
-	if !s.writing && s.conn != nil && s.state < sendsNothing {
+	if !s.writing && s.conn != nil && s.state < sendStopped {
 		s.writing = true
 		s.writers.running.Go(s.write)
 	}
@@ -182,14 +182,14 @@ func (s *sender) write() {
 			return
 		}
 		if err := s.writers.write(s, batch); err != nil {
-			s.hears.writeFailed(err)
+			s.observer.writeFailed(err)
 			s.stop() // nothing can follow a partial frame
 			s.next(batch)
 			return
 		}
 		s.writers.wrote(len(batch), bytes)
 		if last {
-			s.hears.closeSent()
+			s.observer.closeSent()
 		} else {
 			s.writes.Add(1)
 		}
@@ -200,18 +200,18 @@ func (s *sender) write() {
 func (s *sender) next(batch []frame) (next []frame, bytes int, last bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.out.letGo(batch)
+	s.queue.release(batch)
 	batch = batch[:0]
-	if s.state < sendsNothing {
-		batch, bytes, last = s.out.next(batch)
+	if s.state < sendStopped {
+		batch, bytes, last = s.queue.next(batch)
 	}
 	if last {
-		s.state = sendsNothing
+		s.state = sendStopped
 	}
 	if len(batch) == 0 {
 		s.writing = false
-		if s.state == sendsReleased {
-			s.out.account.Close()
+		if s.state == sendReleased {
+			s.queue.account.Close()
 		}
 	}
 	return batch, bytes, last

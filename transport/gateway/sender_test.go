@@ -15,27 +15,27 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-type toldEnds struct {
+type fakeObserver struct {
 	sent bool
 	gone bool
 	slow bool
 }
 
-func (e *toldEnds) closeSent()        { e.sent = true }
-func (e *toldEnds) writeFailed(error) { e.gone = true }
-func (e *toldEnds) stalled()          { e.slow = true }
-func (e *toldEnds) reading()          {}
+func (e *fakeObserver) closeSent()        { e.sent = true }
+func (e *fakeObserver) writeFailed(error) { e.gone = true }
+func (e *fakeObserver) stalled()          { e.slow = true }
+func (e *fakeObserver) reading()          {}
 
 // withSender runs f with an unconnected sender, and checks that it releases all memory.
-func withSender(t *testing.T, f func(s *sender, told *toldEnds)) {
+func withSender(t *testing.T, f func(s *sender, observer *fakeObserver)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var running sync.WaitGroup
-		l, told := membudget.New(membudget.DefaultLimit), new(toldEnds)
+		l, observer := membudget.New(membudget.DefaultLimit), new(fakeObserver)
 		cfg := &Config{QueueFrames: 3, QueueBytes: 1000, StallTimeout: time.Second}
-		s := &sender{writers: newWriters(&running, func(int, int) {}), hears: told, cfg: cfg}
-		s.out.account = l.Open(membudget.Messages, netip.Addr{}, func() {})
-		f(s, told)
+		s := &sender{writers: newWriterPool(&running, func(int, int) {}), observer: observer, cfg: cfg}
+		s.queue.account = l.Open(membudget.Messages, netip.Addr{}, func() {})
+		f(s, observer)
 		s.release()
 		running.Wait()
 		if held := l.Total(); held != 0 {
@@ -61,35 +61,35 @@ func connected(t *testing.T, s *sender) func() string {
 }
 
 func TestSenderEndsWithItsCloseFrame(t *testing.T) {
-	withSender(t, func(s *sender, told *toldEnds) {
+	withSender(t, func(s *sender, observer *fakeObserver) {
 		s.send(frame{bytes: []byte("a")})
 		s.send(frame{bytes: []byte("b")})
 		all := connected(t, s)
 		synctest.Wait()
-		s.end([]byte("close"))
-		s.end([]byte("again"))
+		s.close([]byte("close"))
+		s.close([]byte("again"))
 		s.send(frame{bytes: []byte("late")})
 		synctest.Wait()
 		s.ping()
-		if got := all(); got != "abclose" || !told.sent || told.gone {
-			t.Errorf("sent %q, told %+v, want abclose, and that it was sent", got, *told)
+		if got := all(); got != "abclose" || !observer.sent || observer.gone {
+			t.Errorf("sent %q, told %+v, want abclose, and that it was sent", got, *observer)
 		}
 	})
 }
 
 // A slow consumer receives only the Close frame after dropped frames.
 func TestSenderLeavesNoGap(t *testing.T) {
-	withSender(t, func(s *sender, told *toldEnds) {
+	withSender(t, func(s *sender, observer *fakeObserver) {
 		for range 4 {
 			s.send(frame{bytes: []byte("x")})
 		}
 		time.Sleep(time.Second)
 		synctest.Wait()
-		if !told.slow {
+		if !observer.slow {
 			t.Error("the stall was not reported")
 		}
 		s.send(frame{bytes: []byte("after the gap")})
-		s.end(encodeClose(websocket.CloseNormalClosure, "the object has said all")) // must be ignored
+		s.close(encodeClose(websocket.CloseNormalClosure, "the object has said all")) // must be ignored
 		want := string(encodeClose(websocket.CloseTryAgainLater, reasonSlow))
 		if got := connected(t, s)(); got != want {
 			t.Errorf("sent %q, want %q", got, want)
@@ -98,15 +98,15 @@ func TestSenderLeavesNoGap(t *testing.T) {
 }
 
 // After a write that failed nothing is written.
-func TestSenderLosesItsClient(t *testing.T) {
-	withSender(t, func(s *sender, told *toldEnds) {
+func TestSenderStopsAfterWriteError(t *testing.T) {
+	withSender(t, func(s *sender, observer *fakeObserver) {
 		near, far := net.Pipe()
 		far.Close()
 		s.connect(near)
 		s.send(frame{bytes: []byte("a")})
 		synctest.Wait()
-		if !told.gone || s.state != sendsNothing || s.writing {
-			t.Errorf("after a failed write: told %+v, state %d, writing %t", *told, s.state, s.writing)
+		if !observer.gone || s.state != sendStopped || s.writing {
+			t.Errorf("after a failed write: told %+v, state %d, writing %t", *observer, s.state, s.writing)
 		}
 		near.Close()
 	})

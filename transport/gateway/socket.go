@@ -30,45 +30,45 @@ type socket struct {
 	session bool // the client has a session key
 	account *membudget.Account
 
-	member *member // set by open, before any use
-	pulse  pulse
-	out    sender // its lock is acquired after mu
+	member   *groupMember // set by open, before any use
+	liveness liveness
+	out      sender // its lock is acquired after mu
 
-	mu     sync.Mutex // guards the following fields
-	done   bool       // the reader has exited or will never start
-	ending *ending    // nil while the socket is open
-	hangup hangup
-	window window
+	mu      sync.Mutex   // guards the following fields
+	done    bool         // the reader has exited or will never start
+	closing *closeReason // nil while the socket is open
+	closer  closeHandshake
+	window  window
 }
 
 // closeReason describes why and how a socket closes.
-type ending struct {
-	info     actor.CloseInfo
-	cause    error
-	byObject bool // the object needs no notification
-	back     bool // the connection broke, or the node is stopping
-	deaf     bool // do not wait for the client's Close frame
-	draining bool // messages that the client sent before it saw the Close frame are still forwarded
+type closeReason struct {
+	info      actor.CloseInfo
+	cause     error
+	byObject  bool // the object needs no notification
+	resumable bool // the connection broke, or the node is stopping
+	forced    bool // do not wait for the client's Close frame
+	draining  bool // messages that the client sent before it saw the Close frame are still forwarded
 }
 
 // abnormalClose describes a disconnect without a Close frame.
-func lostInfo(reason string) actor.CloseInfo {
+func abnormalClose(reason string) actor.CloseInfo {
 	return actor.CloseInfo{Code: websocket.CloseAbnormalClosure, Reason: reason}
 }
 
 // tryLater is the close reason for a socket that uses too many resources.
-func tryLater(reason string) *ending {
-	return &ending{info: actor.CloseInfo{Code: websocket.CloseTryAgainLater, Reason: reason}, deaf: true}
+func tryLater(reason string) *closeReason {
+	return &closeReason{info: actor.CloseInfo{Code: websocket.CloseTryAgainLater, Reason: reason}, forced: true}
 }
 
 // open marks a pending socket as accepted. It reports false if the socket is no longer pending.
-func (s *socket) open(a *audience, frame record.Frame) bool {
+func (s *socket) open(a *broadcastGroup, frame record.Frame) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.done || s.member != nil {
 		return false
 	}
-	s.member = &member{audience: a, tags: frame.Tags, protocol: frame.Protocol}
+	s.member = &groupMember{group: a, tags: frame.Tags, protocol: frame.Protocol}
 	return true
 }
 
@@ -82,9 +82,9 @@ func (s *socket) accepted() bool {
 // connect gives a pending socket its connection and starts its reader.
 func (s *socket) connect(ws *websocket.Conn, conn net.Conn) {
 	s.mu.Lock()
-	s.hangup.conn = conn
-	if s.ending != nil {
-		s.hangUpLocked(s.gateway.cfg.CloseWait)
+	s.closer.conn = conn
+	if s.closing != nil {
+		s.armCloseTimerLocked(s.gateway.cfg.CloseWait)
 	}
 	s.out.connect(conn)
 	s.mu.Unlock()
@@ -98,12 +98,12 @@ func (s *socket) abandon() {
 	s.mu.Lock()
 	s.done = true
 	s.out.release()
-	report := s.member != nil && (s.ending == nil || !s.ending.byObject)
+	report := s.member != nil && (s.closing == nil || !s.closing.byObject)
 	s.mu.Unlock()
 	if report {
-		s.gateway.ended(s, &ending{info: lostInfo("the handshake could not be completed"), back: true})
+		s.gateway.reportClose(s, &closeReason{info: abnormalClose("the handshake could not be completed"), resumable: true})
 	}
-	s.gateway.retire(s)
+	s.gateway.unregister(s)
 }
 
 // finish releases the socket when its reader exits.
@@ -111,19 +111,19 @@ func (s *socket) finish() {
 	s.mu.Lock()
 	s.done = true
 	s.out.release()
-	conn := s.hangup.finish()
+	conn := s.closer.finish()
 	s.mu.Unlock()
 	_ = conn.Close() // usually closed already
-	s.gateway.retire(s)
+	s.gateway.unregister(s)
 }
 
 // reading records that the client is alive, although a large frame delays its ping.
-func (s *socket) reading() { s.pulse.beat() }
+func (s *socket) reading() { s.liveness.touch() }
 
 // writeFailed handles a failed write. If the client has disconnected, its last messages may still
 // be unread, so the reader is left to reach the end of the connection.
 func (s *socket) writeFailed(err error) {
-	if e, closing := s.end(); errors.Is(err, os.ErrDeadlineExceeded) || closing && !e.draining {
+	if e, closing := s.closeState(); errors.Is(err, os.ErrDeadlineExceeded) || closing && !e.draining {
 		s.lost("the client stopped reading")
 	}
 }
@@ -136,13 +136,13 @@ const supersededWait = 500 * time.Millisecond
 func (s *socket) supersede(code int, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ending != nil || s.done {
+	if s.closing != nil || s.done {
 		return
 	}
-	s.ending = &ending{info: actor.CloseInfo{Code: code, Reason: reason}, draining: true}
-	s.out.cut(encodeClose(code, reason)) // retained frames are replayed on the new connection
-	if s.hangup.conn != nil {
-		s.hangUpLocked(supersededWait)
+	s.closing = &closeReason{info: actor.CloseInfo{Code: code, Reason: reason}, draining: true}
+	s.out.abort(encodeClose(code, reason)) // retained frames are replayed on the new connection
+	if s.closer.conn != nil {
+		s.armCloseTimerLocked(supersededWait)
 	}
 }
 
@@ -154,19 +154,19 @@ func (s *socket) stopDraining() {
 }
 
 func (s *socket) stopDrainingLocked() {
-	if s.ending != nil {
-		s.ending.draining = false
+	if s.closing != nil {
+		s.closing.draining = false
 		s.window.wake()
 	}
 }
 
 // stalled closes a slow consumer with 1013.
 func (s *socket) stalled() {
-	s.gateway.cfg.Events.SocketOverrun()
+	s.gateway.cfg.Events.SlowConsumer()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ending == nil && !s.done {
-		s.endLocked(tryLater(reasonSlow), encodeClose(websocket.CloseTryAgainLater, reasonSlow))
+	if s.closing == nil && !s.done {
+		s.closeLocked(tryLater(reasonSlow), encodeClose(websocket.CloseTryAgainLater, reasonSlow))
 	}
 }
 
@@ -176,7 +176,7 @@ func (s *socket) reserve(size int) (number uint64, ok bool) {
 	cfg := &s.gateway.cfg
 	for {
 		s.mu.Lock()
-		if s.ending != nil && !s.ending.draining {
+		if s.closing != nil && !s.closing.draining {
 			s.mu.Unlock()
 			return 0, false
 		}
@@ -210,8 +210,8 @@ func (s *socket) ack(number uint64) {
 func (s *socket) closeByObject(code int, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ending != nil {
-		s.ending.byObject = true
+	if s.closing != nil {
+		s.closing.byObject = true
 		s.stopDrainingLocked()
 		return
 	}
@@ -220,7 +220,7 @@ func (s *socket) closeByObject(code int, reason string) {
 		if code == websocket.CloseAbnormalClosure { // 1006 means no Close frame
 			last = nil
 		}
-		s.endLocked(&ending{info: actor.CloseInfo{Code: code, Reason: reason}, byObject: true}, last)
+		s.closeLocked(&closeReason{info: actor.CloseInfo{Code: code, Reason: reason}, byObject: true}, last)
 	}
 }
 
@@ -229,18 +229,18 @@ func (s *socket) closeByGateway(code int, reason string, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stopDrainingLocked()
-	if s.ending == nil && !s.done {
+	if s.closing == nil && !s.done {
 		restart := code == websocket.CloseServiceRestart
-		e := &ending{info: actor.CloseInfo{Code: code, Reason: reason}, cause: cause, back: restart, draining: restart}
-		s.endLocked(e, encodeClose(code, reason))
+		e := &closeReason{info: actor.CloseInfo{Code: code, Reason: reason}, cause: cause, resumable: restart, draining: restart}
+		s.closeLocked(e, encodeClose(code, reason))
 	}
 }
 
 // evictionWait replaces CloseWait for an evicted socket.
-const shortageWait = time.Second
+const evictionWait = time.Second
 
 // evict closes the socket when the memory budget selects it.
-func (s *socket) giveWay() {
+func (s *socket) evict() {
 	const reason = "memory budget exceeded"
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -248,51 +248,51 @@ func (s *socket) giveWay() {
 		return
 	}
 	last := encodeClose(websocket.CloseTryAgainLater, reason)
-	s.out.cut(last)
+	s.out.abort(last)
 	s.stopDrainingLocked()
-	if s.ending == nil {
-		s.endLocked(tryLater(reason), last)
+	if s.closing == nil {
+		s.closeLocked(tryLater(reason), last)
 	}
-	s.hangup.within(shortageWait) // the writer may be blocked on the client
+	s.closer.closeWithin(evictionWait) // the writer may be blocked on the client
 }
 
 func (s *socket) isOpen() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.ending == nil && !s.done
+	return s.closing == nil && !s.done
 }
 
 // closeState returns the close reason, or false while the socket is open.
-func (s *socket) end() (e ending, ok bool) {
+func (s *socket) closeState() (e closeReason, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ending == nil {
-		return ending{}, false
+	if s.closing == nil {
+		return closeReason{}, false
 	}
-	return *s.ending, true
+	return *s.closing, true
 }
 
 // readErrorExpected reports whether a Close frame or a forced close explains a read error.
-func (s *socket) explained() bool {
+func (s *socket) readErrorExpected() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.hangup.got || s.ending != nil && s.ending.deaf
+	return s.closer.received || s.closing != nil && s.closing.forced
 }
 
 // checkLiveness pings the client, or closes the socket if the client is dead or stalled.
-func (s *socket) look() {
+func (s *socket) checkLiveness() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.hangup.conn == nil || s.ending != nil || s.pulse.busy.Load() {
+	if s.closer.conn == nil || s.closing != nil || s.liveness.busy.Load() {
 		return
 	}
-	switch s.pulse.look() {
+	switch s.liveness.check() {
 	case stalled:
 		const reason = "message arrived too slowly"
 		s.gateway.cfg.Events.SocketStalled()
-		s.endLocked(tryLater(reason), encodeClose(websocket.CloseTryAgainLater, reason))
+		s.closeLocked(tryLater(reason), encodeClose(websocket.CloseTryAgainLater, reason))
 	case silent:
-		s.endLocked(&ending{info: lostInfo("ping timeout"), back: true}, nil)
+		s.closeLocked(&closeReason{info: abnormalClose("ping timeout"), resumable: true}, nil)
 	case alive:
 		s.out.ping()
 	}
@@ -302,36 +302,36 @@ func (s *socket) look() {
 func (s *socket) peerClosed(code int, reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ending == nil {
-		s.endLocked(&ending{info: actor.CloseInfo{Code: code, Reason: reason}}, encodeClose(code, ""))
+	if s.closing == nil {
+		s.closeLocked(&closeReason{info: actor.CloseInfo{Code: code, Reason: reason}}, encodeClose(code, ""))
 	}
-	s.ending.info.Clean = !s.ending.draining
-	s.hangup.peerClosed()
+	s.closing.info.Clean = !s.closing.draining
+	s.closer.peerClosed()
 }
 
 // protocolError closes the socket with the given Close frame.
-func (s *socket) refuse(frame []byte) {
-	code, reason, ok := closeOf(frame)
+func (s *socket) protocolError(frame []byte) {
+	code, reason, ok := decodeClose(frame)
 	if !ok {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ending != nil {
-		s.ending.deaf = true
+	if s.closing != nil {
+		s.closing.forced = true
 		return
 	}
-	s.endLocked(&ending{
-		info:  actor.CloseInfo{Code: code, Reason: reason},
-		cause: fmt.Errorf("%w: %s", problem.ErrProtocol, reason),
-		deaf:  true,
+	s.closeLocked(&closeReason{
+		info:   actor.CloseInfo{Code: code, Reason: reason},
+		cause:  fmt.Errorf("%w: %s", problem.ErrProtocol, reason),
+		forced: true,
 	}, bytes.Clone(frame))
 }
 
 func (s *socket) closeSent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.hangup.closeSent()
+	s.closer.closeSent()
 }
 
 // lost handles a broken connection.
@@ -340,50 +340,50 @@ func (s *socket) lost(reason string) {
 	defer s.mu.Unlock()
 	switch {
 	case s.done:
-	case s.ending == nil:
-		s.endLocked(&ending{info: lostInfo(reason), back: true}, nil)
+	case s.closing == nil:
+		s.closeLocked(&closeReason{info: abnormalClose(reason), resumable: true}, nil)
 	default:
 		s.out.stop()
-		s.hangup.within(0)
+		s.closer.closeWithin(0)
 	}
 }
 
 // closeLocked starts closing. last is the Close frame; if it is nil, the connection is closed
 // immediately.
-func (s *socket) endLocked(e *ending, last []byte) {
-	s.ending = e
+func (s *socket) closeLocked(e *closeReason, last []byte) {
+	s.closing = e
 	s.window.wake()
 	limit := s.gateway.cfg.CloseWait
 	if last != nil {
-		s.out.end(last)
+		s.out.close(last)
 	} else {
 		s.out.stop()
 		limit = 0
 	}
-	if s.hangup.conn != nil {
-		s.hangUpLocked(limit)
+	if s.closer.conn != nil {
+		s.armCloseTimerLocked(limit)
 	}
 }
 
 // armCloseTimerLocked closes the connection once it has made no progress for limit. A gateway that
 // is shutting down grants no extension.
-func (s *socket) hangUpLocked(limit time.Duration) {
+func (s *socket) armCloseTimerLocked(limit time.Duration) {
 	writes, received := s.out.writes.Load(), s.window.last()
-	s.hangup.begin(limit, func() bool {
+	s.closer.begin(limit, func() bool {
 		if limit == 0 || s.gateway.isClosing() {
 			return false
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		progress := s.out.writes.Load() != writes || s.ending.draining && (s.pulse.busy.Load() || s.window.last() != received)
-		if !progress || s.done || s.hangup.final {
+		progress := s.out.writes.Load() != writes || s.closing.draining && (s.liveness.busy.Load() || s.window.last() != received)
+		if !progress || s.done || s.closer.final {
 			return false
 		}
 		writes, received = s.out.writes.Load(), s.window.last()
-		s.hangup.timer.Reset(limit)
+		s.closer.timer.Reset(limit)
 		return true
 	})
-	if s.ending.deaf {
-		_ = s.hangup.conn.SetReadDeadline(time.Now()) // wakes the reader
+	if s.closing.forced {
+		_ = s.closer.conn.SetReadDeadline(time.Now()) // wakes the reader
 	}
 }

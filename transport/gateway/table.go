@@ -26,7 +26,7 @@ func (t *socketTable) slot(id actor.SocketID) (*socketSlot, uint64) {
 	return &t.slots[number%tableSlots], number
 }
 
-func (t *socketTable) number() uint64 { return t.newest.Add(1) }
+func (t *socketTable) nextNumber() uint64 { return t.newest.Add(1) }
 
 func (t *socketTable) add(s *socket) {
 	slot, number := t.slot(s.id)

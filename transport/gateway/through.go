@@ -12,34 +12,34 @@ import (
 )
 
 // pendingUpgrade is a WebSocket handshake that a middleware may pass on to one object.
-type ticket struct {
+type pendingUpgrade struct {
 	gateway *Gateway
 
 	mu     sync.Mutex // guards the following fields
-	over   bool       // claimed, or the middleware has returned
+	closed bool       // claimed, or the middleware has returned
 	socket *socket    // nil unless claimed
 }
 
-type ticketKey struct{}
+type pendingUpgradeKey struct{}
 
 // ServeMiddleware is like Serve, but lets a middleware choose the object; see [ClaimUpgrade]. If
 // the middleware relays the object's 101, the client is connected directly to the object. Any other
 // response declines the WebSocket.
-func (g *Gateway) ServeThrough(a *httpcall.Answer, r *http.Request, program http.Handler) error {
+func (g *Gateway) ServeMiddleware(a *httpcall.Response, r *http.Request, middleware http.Handler) error {
 	if err := checkHandshake(r); err != nil {
 		return err
 	}
-	t := &ticket{gateway: g}
+	t := &pendingUpgrade{gateway: g}
 	connected := false
 	defer func() {
 		if s := t.close(); s != nil && !connected {
 			s.abandon()
 		}
 	}()
-	program.ServeHTTP(a, r.WithContext(context.WithValue(r.Context(), ticketKey{}, t)))
+	middleware.ServeHTTP(a, r.WithContext(context.WithValue(r.Context(), pendingUpgradeKey{}, t)))
 	s := t.close()
 	switch {
-	case !a.Switched:
+	case !a.Upgraded:
 		return nil
 	case s == nil || !s.accepted():
 		return problem.ErrNotOpened
@@ -52,8 +52,8 @@ func (g *Gateway) ServeThrough(a *httpcall.Answer, r *http.Request, program http
 // ClaimUpgrade assigns a client's handshake to target and returns the socket ID. r's context must
 // derive from the request passed to the middleware. The ID is zero if that request was not a
 // handshake or has been claimed already. class is the public class name, for metrics.
-func Redeem(r *http.Request, target record.Target, class string) (actor.SocketID, error) {
-	t, ok := r.Context().Value(ticketKey{}).(*ticket)
+func ClaimUpgrade(r *http.Request, target record.Target, class string) (actor.SocketID, error) {
+	t, ok := r.Context().Value(pendingUpgradeKey{}).(*pendingUpgrade)
 	if !ok {
 		return actor.SocketID{}, nil
 	}
@@ -63,21 +63,21 @@ func Redeem(r *http.Request, target record.Target, class string) (actor.SocketID
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.over {
+	if t.closed {
 		return actor.SocketID{}, nil
 	}
 	s, err := t.gateway.register(target, class, session, actor.ClientOf(r.Context()))
 	if err != nil {
 		return actor.SocketID{}, err
 	}
-	t.over, t.socket = true, s
+	t.closed, t.socket = true, s
 	return s.id, nil
 }
 
 // close prevents further claims and returns the claimed socket, if any.
-func (t *ticket) close() *socket {
+func (t *pendingUpgrade) close() *socket {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.over = true
+	t.closed = true
 	return t.socket
 }

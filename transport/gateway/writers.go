@@ -12,21 +12,21 @@ const (
 )
 
 // writerPool holds the resources that all senders share.
-type writers struct {
+type writerPool struct {
 	running *sync.WaitGroup
 	wrote   func(frames, bytes int) // metrics hook
 	buffers sync.Pool               // *[]byte of coalesceBytes
 }
 
-func newWriters(running *sync.WaitGroup, wrote func(frames, bytes int)) *writers {
-	return &writers{
+func newWriterPool(running *sync.WaitGroup, wrote func(frames, bytes int)) *writerPool {
+	return &writerPool{
 		running: running, wrote: wrote,
 		buffers: sync.Pool{New: func() any { b := make([]byte, 0, coalesceBytes); return &b }},
 	}
 }
 
 // write coalesces small frames to save system calls.
-func (w *writers) write(conn io.Writer, frames []frame) error {
+func (w *writerPool) write(conn io.Writer, frames []frame) error {
 	if len(frames) == 1 {
 		_, err := conn.Write(frames[0].bytes)
 		return err

@@ -16,10 +16,10 @@ import (
 )
 
 // listBatchSize keeps iterators short-lived, because an open iterator pins obsolete files.
-const listedAtOnce = 256
+const listBatchSize = 256
 
 // CheckResult is the result of checking one database. Its JSON encoding is stable.
-type Checked struct {
+type CheckResult struct {
 	Class   string `json:"class"`
 	Name    string `json:"name"`
 	ID      string `json:"id"`
@@ -31,7 +31,7 @@ type Checked struct {
 
 // Check verifies this node's replica of every database, and streams one [CheckResult] per line.
 func (s *Service) Check() admin.Stream {
-	return s.bounded(func(w http.ResponseWriter, r *http.Request) error {
+	return s.limit(func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Content-Type", "application/jsonl")
 		for shard := range uint32(s.cfg.Shards) {
 			if err := s.checkShard(r.Context(), shard, json.NewEncoder(w)); err != nil {
@@ -47,7 +47,7 @@ func (s *Service) checkShard(ctx context.Context, shard uint32, lines *json.Enco
 		var objects []record.Target
 		more = false
 		err := s.cfg.Store.Objects(shard, from, func(id record.ID, o store.ObjectRecord) bool {
-			if from, more = id, len(objects) == listedAtOnce; !more {
+			if from, more = id, len(objects) == listBatchSize; !more {
 				objects = append(objects, record.Target{Class: o.Class, Name: o.Name, ID: id})
 			}
 			return !more
@@ -56,7 +56,7 @@ func (s *Service) checkShard(ctx context.Context, shard uint32, lines *json.Enco
 			return err
 		}
 		for _, o := range objects {
-			found := Checked{Class: o.Class, Name: o.Name, ID: o.ID.String(), Shard: shard}
+			found := CheckResult{Class: o.Class, Name: o.Name, ID: o.ID.String(), Shard: shard}
 			if found.Bytes, found.SHA256, err = s.checkObject(ctx, o.ID); err != nil {
 				found.Problem = err.Error()
 			}

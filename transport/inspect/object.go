@@ -19,15 +19,15 @@ type Schema struct {
 }
 
 // ImportResult is the response to the import operation. Its JSON encoding is stable.
-type Transfer struct {
+type ImportResult struct {
 	Bytes int64 `json:"bytes"`
 }
 
-type reading func(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, size int64) error
+type readOperation func(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, size int64) error
 
 // local runs an operation on an object that this node owns.
 func (s *Service) local(target record.Target, operation string) admin.Stream {
-	return s.bounded(func(w http.ResponseWriter, r *http.Request) error {
+	return s.limit(func(w http.ResponseWriter, r *http.Request) error {
 		switch operation {
 		case "tables":
 			return s.read(w, r, target, tables)
@@ -38,12 +38,12 @@ func (s *Service) local(target record.Target, operation string) admin.Stream {
 		case "import":
 			return s.importFile(w, r, target)
 		default:
-			return refusal(http.StatusNotFound, "not_found", "Unknown operation %q. Use tables, query, export or import.", operation)
+			return errorResponse(http.StatusNotFound, "not_found", "Unknown operation %q. Use tables, query, export or import.", operation)
 		}
 	})
 }
 
-func (s *Service) read(w http.ResponseWriter, r *http.Request, target record.Target, operation reading) (err error) {
+func (s *Service) read(w http.ResponseWriter, r *http.Request, target record.Target, operation readOperation) (err error) {
 	pages, private, err := s.cfg.Host.Databases().Snapshot(r.Context(), target)
 	if err != nil {
 		return unavailable(err)
@@ -52,10 +52,10 @@ func (s *Service) read(w http.ResponseWriter, r *http.Request, target record.Tar
 	db := sqlite.Snapshot{Page: pages.Page, Pool: s.pool(), Private: private}
 	size, err := db.Size()
 	if err != nil {
-		return failed(err)
+		return sqlError(err)
 	}
 	if size == 0 {
-		return refusal(http.StatusNotFound, "no_database", "The object has no SQL database. Check its class and name.")
+		return errorResponse(http.StatusNotFound, "no_database", "The object has no SQL database. Check its class and name.")
 	}
 	return operation(w, r, db, size)
 }
@@ -63,14 +63,14 @@ func (s *Service) read(w http.ResponseWriter, r *http.Request, target record.Tar
 func tables(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, size int64) error {
 	all, err := db.Tables(r.Context())
 	if err != nil {
-		return failed(err)
+		return sqlError(err)
 	}
 	return writeJSON(w, Schema{Bytes: size, Tables: all})
 }
 
 func export(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, _ int64) error {
 	if len(db.Private) > 0 && r.URL.Query().Get("include-private") != "true" {
-		return refusal(http.StatusForbidden, "private",
+		return errorResponse(http.StatusForbidden, "private",
 			"The file would contain the private tables %q. If that is intended, add --include-private, which the node logs.", db.Private)
 	}
 	w.Header().Set("Content-Type", "application/vnd.sqlite3")
@@ -83,33 +83,33 @@ func export(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, _ int64)
 
 func (s *Service) importFile(w http.ResponseWriter, r *http.Request, target record.Target) error {
 	if r.ContentLength < 0 {
-		return refusal(http.StatusLengthRequired, "bad_file", "Send the file with a Content-Length.")
+		return errorResponse(http.StatusLengthRequired, "bad_file", "Send the file with a Content-Length.")
 	}
 	batches := sqlite.ImportBatches(r.Body, r.ContentLength)
 	err := s.cfg.Host.Databases().Import(r.Context(), target, r.URL.Query().Get("replace") == "true", batches)
 	switch {
 	case errors.Is(err, actor.ErrHasPages):
-		return refusal(http.StatusConflict, "exists", "The object has a database. To replace it, add --replace.")
+		return errorResponse(http.StatusConflict, "exists", "The object has a database. To replace it, add --replace.")
 	case errors.Is(err, sqlite.ErrFile):
-		return refusal(http.StatusBadRequest, "bad_file", "%v.", err)
+		return errorResponse(http.StatusBadRequest, "bad_file", "%v.", err)
 	case errors.Is(err, actor.ErrOutcomeUnknown):
-		return refusal(http.StatusServiceUnavailable, "not_imported",
+		return errorResponse(http.StatusServiceUnavailable, "not_imported",
 			"The import was interrupted: %v. The object has either its old database or all of the new one; check before you retry.", err)
 	case err != nil:
-		return refusal(http.StatusServiceUnavailable, "not_imported", "The import failed: %v. The object's database is unchanged.", err)
+		return errorResponse(http.StatusServiceUnavailable, "not_imported", "The import failed: %v. The object's database is unchanged.", err)
 	}
-	return writeJSON(w, Transfer{Bytes: r.ContentLength})
+	return writeJSON(w, ImportResult{Bytes: r.ContentLength})
 }
 
 // sqlError converts an SQLite error to an error response.
-func failed(err error) error {
+func sqlError(err error) error {
 	if errors.Is(err, sqlite.ErrPrivate) {
-		return refusal(http.StatusForbidden, "private", "%v.", err)
+		return errorResponse(http.StatusForbidden, "private", "%v.", err)
 	}
-	return refusal(http.StatusUnprocessableEntity, "sql_failed", "%v", err)
+	return errorResponse(http.StatusUnprocessableEntity, "sql_failed", "%v", err)
 }
 
-func writeJSON(w http.ResponseWriter, answer any) error {
+func writeJSON(w http.ResponseWriter, response any) error {
 	w.Header().Set("Content-Type", "application/json")
-	return json.NewEncoder(w).Encode(answer)
+	return json.NewEncoder(w).Encode(response)
 }

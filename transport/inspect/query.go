@@ -29,28 +29,28 @@ type Rows struct {
 func query(w http.ResponseWriter, r *http.Request, db sqlite.Snapshot, _ int64) error {
 	limit, err := strconv.Atoi(cmp.Or(r.URL.Query().Get("limit"), strconv.Itoa(DefaultRows)))
 	if err != nil || limit < 1 || limit > MaxRows {
-		return refusal(http.StatusBadRequest, "bad_limit", "The limit must be 1 to %d rows. To read more, export the database.", MaxRows)
+		return errorResponse(http.StatusBadRequest, "bad_limit", "The limit must be 1 to %d rows. To read more, export the database.", MaxRows)
 	}
 	text, err := io.ReadAll(io.LimitReader(r.Body, sqlite.MaxStatementBytes+1)) // Query rejects a truncated statement as too long
 	if err != nil {
-		return refusal(http.StatusBadRequest, "bad_query", "Could not read the statement: %v.", err)
+		return errorResponse(http.StatusBadRequest, "bad_query", "Could not read the statement: %v.", err)
 	}
 	columns, rows, err := db.Query(r.Context(), string(text), limit+1)
 	if err != nil {
-		return failed(err)
+		return sqlError(err)
 	}
-	answer := Rows{Columns: columns, Rows: make([][]json.RawMessage, min(len(rows), limit)), Truncated: len(rows) > limit}
+	response := Rows{Columns: columns, Rows: make([][]json.RawMessage, min(len(rows), limit)), Truncated: len(rows) > limit}
 	bytes := 0
-	for i := range answer.Rows {
+	for i := range response.Rows {
 		for _, value := range rows[i] {
 			cell := encode(value)
 			if bytes += len(cell); bytes > sqlite.MaxResultBytes {
-				return failed(sqlite.ErrResultTooLarge)
+				return sqlError(sqlite.ErrResultTooLarge)
 			}
-			answer.Rows[i] = append(answer.Rows[i], cell)
+			response.Rows[i] = append(response.Rows[i], cell)
 		}
 	}
-	return writeJSON(w, answer)
+	return writeJSON(w, response)
 }
 
 func encode(value any) json.RawMessage {

@@ -31,7 +31,7 @@ type Config struct {
 	Store  *store.Store
 	Shards int
 	Owners link.Resolver
-	Peers  *peers.Link // nil on a single node
+	Peers  *peers.RPC // nil on a single node
 	Log    *slog.Logger
 	// Context derives a context that is also canceled at shutdown, because open snapshots block
 	// closing the Store.
@@ -68,14 +68,14 @@ func (s *Service) Object(target record.Target, operation string) admin.Stream {
 		}
 		ctx, cancel := s.cfg.Context(r.Context())
 		defer cancel()
-		answer, err := s.cfg.Peers.Forward(r.WithContext(ctx), owner.Node, peerPath+operation, target)
+		response, err := s.cfg.Peers.Forward(r.WithContext(ctx), owner.Node, peerPath+operation, target)
 		if err != nil {
 			return unavailable(err)
 		}
-		defer answer.Body.Close()
-		w.Header().Set("Content-Type", answer.Header.Get("Content-Type"))
-		w.WriteHeader(answer.StatusCode)
-		_, err = io.Copy(w, answer.Body)
+		defer response.Body.Close()
+		w.Header().Set("Content-Type", response.Header.Get("Content-Type"))
+		w.WriteHeader(response.StatusCode)
+		_, err = io.Copy(w, response.Body)
 		return err
 	}
 }
@@ -100,13 +100,13 @@ func (s *Service) owner(ctx context.Context, object record.ID) (link.Owner, erro
 }
 
 // limit applies the concurrency limit and cancels the operation at shutdown.
-func (s *Service) bounded(operation admin.Stream) admin.Stream {
+func (s *Service) limit(operation admin.Stream) admin.Stream {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		select {
 		case s.running <- struct{}{}:
 			defer func() { <-s.running }()
 		default:
-			return refusal(http.StatusTooManyRequests, "busy", "The node is already running %d SQL commands. Try again later.", maxRunning)
+			return errorResponse(http.StatusTooManyRequests, "busy", "The node is already running %d SQL commands. Try again later.", maxRunning)
 		}
 		ctx, cancel := s.cfg.Context(r.Context())
 		defer cancel()
@@ -116,10 +116,10 @@ func (s *Service) bounded(operation admin.Stream) admin.Stream {
 
 func (s *Service) pool() *compute.Pool { return s.cfg.Host.Databases().Pool() }
 
-func refusal(status int, code, format string, args ...any) error {
+func errorResponse(status int, code, format string, args ...any) error {
 	return &admin.Error{Status: status, Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
 func unavailable(err error) error {
-	return refusal(http.StatusServiceUnavailable, "unavailable", "The object is unavailable: %v. Try again.", err)
+	return errorResponse(http.StatusServiceUnavailable, "unavailable", "The object is unavailable: %v. Try again.", err)
 }

@@ -125,9 +125,9 @@ func (v *secretVolume) files() Files {
 	}
 }
 
-func (v *secretVolume) load(t *testing.T) *Key {
+func (v *secretVolume) load(t *testing.T) *Credentials {
 	t.Helper()
-	key, err := LoadKey(v.files())
+	key, err := LoadCredentials(v.files())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,12 +26,12 @@ type Files struct {
 // LoadCredentials reads credentials from files, which a Link then watches for changes. It fails
 // unless peers would accept the certificate: that must match its key, chain to a CA, name Host,
 // allow both server and client use, and be valid now.
-func LoadKey(files Files) (*Key, error) {
-	credentials, err := files.read().credentials(files.Host)
+func LoadCredentials(files Files) (*Credentials, error) {
+	credentials, err := files.read().parse(files.Host)
 	if err != nil {
 		return nil, err
 	}
-	k := &Key{files: files}
+	k := &Credentials{files: files}
 	k.current.Store(credentials)
 	return k, nil
 }
@@ -75,12 +75,12 @@ func readFile(path string) (string, error) {
 }
 
 // parse validates the content and builds the TLS configurations.
-func (c fileContent) credentials(host string) (*linkCredentials, error) {
+func (c fileContent) parse(host string) (*keyMaterial, error) {
 	if c.unreadable != "" {
 		return nil, fmt.Errorf("transport: load peer credentials: %s", c.unreadable)
 	}
 	if c.certificate == "" && c.key == "" && c.authorities == "" {
-		credentials, err := deriveCredentials([]byte(c.clusterKey))
+		credentials, err := deriveKeyMaterial([]byte(c.clusterKey))
 		if err == nil {
 			credentials.content = c
 		}
@@ -94,10 +94,10 @@ func (c fileContent) credentials(host string) (*linkCredentials, error) {
 	if err != nil {
 		return nil, fmt.Errorf("transport: load peer CA certificates: %w", err)
 	}
-	if err := acceptable(certificate, pool, host); err != nil {
+	if err := verifyOwn(certificate, pool, host); err != nil {
 		return nil, fmt.Errorf("transport: peers would not accept the certificate: %w", err)
 	}
-	credentials := newLinkCredentials(certificate, pool, host)
+	credentials := newKeyMaterial(certificate, pool, host)
 	credentials.content = c
 	return credentials, nil
 }
@@ -133,14 +133,14 @@ func parseAuthorities(text string) (*x509.CertPool, error) {
 }
 
 // verifyOwn verifies this node's certificate as a peer would, for both server and client use.
-func acceptable(certificate tls.Certificate, pool *x509.CertPool, host string) error {
+func verifyOwn(certificate tls.Certificate, pool *x509.CertPool, host string) error {
 	options := x509.VerifyOptions{DNSName: host, Roots: pool, Intermediates: x509.NewCertPool()}
 	for _, der := range certificate.Certificate[1:] {
-		between, err := x509.ParseCertificate(der)
+		intermediate, err := x509.ParseCertificate(der)
 		if err != nil {
 			return err
 		}
-		options.Intermediates.AddCert(between)
+		options.Intermediates.AddCert(intermediate)
 	}
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		options.KeyUsages = []x509.ExtKeyUsage{usage}

@@ -12,8 +12,8 @@ import (
 
 const (
 	// Limits on inbound gossip streams, in total and per unknown address.
-	gossipStreams      = 32
-	streamsPerStranger = 4
+	gossipStreams     = 32
+	streamsPerAddress = 4
 	// maxGossipStream limits the size of a stream. The full state of 255 nodes is under 200 KiB.
 	maxGossipStream = 512 << 10
 )
@@ -22,44 +22,44 @@ var errGossipStream = fmt.Errorf("transport: gossip stream exceeds %d bytes", ma
 
 // GossipLimiter limits the number and size of gossip streams. memberlist accepts any number of
 // streams, and buffers up to 20 MB of each before it authenticates the sender.
-type GossipGuard struct {
-	strangers *connlimit.Strangers
-	refused   *connlimit.Refusals
+type GossipLimiter struct {
+	pending    *connlimit.PendingConns
+	rejections *connlimit.RejectionLog
 }
 
 // GossipLimiter returns a limiter that reserves capacity for this link's known peers.
-func (l *Link) GuardGossip() *GossipGuard {
-	return &GossipGuard{
-		strangers: connlimit.NewStrangers(gossipStreams, streamsPerStranger, l.known),
-		refused:   connlimit.NewRefusals(l.log, slog.LevelWarn, "gossip stream rejected", func() { l.count("gossip") }),
+func (l *Link) GossipLimiter() *GossipLimiter {
+	return &GossipLimiter{
+		pending:    connlimit.NewPendingConns(gossipStreams, streamsPerAddress, l.known),
+		rejections: connlimit.NewRejectionLog(l.log, slog.LevelWarn, "gossip stream rejected", func() { l.count("gossip") }),
 	}
 }
 
 // Accepted applies the limits to an inbound stream. It reports false after Close.
-func (g *GossipGuard) Accepted(conn net.Conn) (net.Conn, bool) {
-	guest, ok := g.strangers.Admit(conn)
+func (g *GossipLimiter) Accepted(conn net.Conn) (net.Conn, bool) {
+	entry, ok := g.pending.Admit(conn)
 	if !ok {
 		return nil, false
 	}
 	stream := &gossipStream{Conn: conn, left: maxGossipStream}
 	stream.closed = func() {
-		switch dropped := g.strangers.Release(guest, false); {
+		switch dropped := g.pending.Release(entry, false); {
 		case dropped:
-			g.refused.Note(connlimit.PeerOf(conn), "error", connlimit.ErrCrowded)
+			g.rejections.Record(connlimit.RemoteAddr(conn), "error", connlimit.ErrEvicted)
 		case stream.left <= 0:
-			g.refused.Note(connlimit.PeerOf(conn), "error", errGossipStream)
+			g.rejections.Record(connlimit.RemoteAddr(conn), "error", errGossipStream)
 		}
 	}
 	return stream, true
 }
 
 // Dialled applies the size limit to an outbound stream, whose remote end is not trusted either.
-func (g *GossipGuard) Dialled(conn net.Conn) net.Conn {
+func (g *GossipLimiter) Dialled(conn net.Conn) net.Conn {
 	return &gossipStream{Conn: conn, left: maxGossipStream, closed: func() {}}
 }
 
 // Close closes the accepted streams.
-func (g *GossipGuard) Close() { g.strangers.Close() }
+func (g *GossipLimiter) Close() { g.pending.Close() }
 
 // gossipStream is a connection with a read limit.
 type gossipStream struct {

@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-func TestGossipStreamsHaveAnEnd(t *testing.T) {
+func TestGossipStreamSizeLimit(t *testing.T) {
 	link := New(nil, nil, slog.New(slog.DiscardHandler))
 	defer link.Close()
-	guard := link.GuardGossip()
+	guard := link.GossipLimiter()
 	read := map[string]func(net.Conn) net.Conn{
 		"dialled": guard.Dialled,
 		"accepted": func(conn net.Conn) net.Conn {
@@ -37,7 +37,7 @@ func TestGossipStreamsHaveAnEnd(t *testing.T) {
 		}
 	}
 	guard.Close()
-	if _, ok := guard.Accepted(callFrom("10.0.0.1")); ok {
+	if _, ok := guard.Accepted(connFrom("10.0.0.1")); ok {
 		t.Error("Accepted after Close = true, want false")
 	}
 }

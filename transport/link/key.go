@@ -24,17 +24,17 @@ const MinClusterKeyBytes = 32
 const certificateHost = "node.holdfast.internal"
 
 // Credentials authenticate a node to its peers.
-type Key struct {
+type Credentials struct {
 	files     Files                     // zero if the credentials never change
 	changed   func(keys [][]byte) error // optional; see OnGossipKeys
 	reencrypt func() error              // see OnRotation; may be nil
 
-	current atomic.Pointer[linkCredentials]
-	refused atomic.Bool // the files currently have invalid content
+	current      atomic.Pointer[keyMaterial]
+	reloadFailed atomic.Bool // the files currently have invalid content
 }
 
 // keyMaterial is an immutable version of the credentials.
-type linkCredentials struct {
+type keyMaterial struct {
 	content         fileContent
 	server          *tls.Config
 	client          *tls.Config
@@ -44,18 +44,18 @@ type linkCredentials struct {
 
 // NewCredentials derives a certificate authority from the cluster key, and issues this process a
 // certificate for mutual TLS 1.3. The key is never transmitted or included in errors.
-func NewKey(clusterKey []byte) (*Key, error) {
-	credentials, err := deriveCredentials(clusterKey)
+func NewCredentials(clusterKey []byte) (*Credentials, error) {
+	credentials, err := deriveKeyMaterial(clusterKey)
 	if err != nil {
 		return nil, err
 	}
-	k := &Key{}
+	k := &Credentials{}
 	k.current.Store(credentials)
 	return k, nil
 }
 
 // deriveKeyMaterial trusts all keys in content and signs with the first.
-func deriveCredentials(content []byte) (*linkCredentials, error) {
+func deriveKeyMaterial(content []byte) (*keyMaterial, error) {
 	keys, err := parseClusterKeys(content)
 	if err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func deriveCredentials(content []byte) (*linkCredentials, error) {
 		return nil, err
 	}
 	certificate := tls.Certificate{Certificate: [][]byte{leaf.Raw}, PrivateKey: leafKey, Leaf: leaf}
-	credentials := newLinkCredentials(certificate, pool, certificateHost)
+	credentials := newKeyMaterial(certificate, pool, certificateHost)
 	credentials.gossip = gossip
 	return credentials, nil
 }
@@ -128,11 +128,11 @@ func parseClusterKeys(content []byte) ([][]byte, error) {
 }
 
 // GossipKeys returns the 32-byte gossip keys, primary first. It returns none without a cluster key.
-func (k *Key) GossipKeys() [][]byte { return k.current.Load().gossip }
+func (k *Credentials) GossipKeys() [][]byte { return k.current.Load().gossip }
 
 // Derive returns a 32-byte key for purpose from each cluster key, primary first. It returns none
 // without a cluster key.
-func (k *Key) Derive(purpose string) ([][]byte, error) {
+func (k *Credentials) Derive(purpose string) ([][]byte, error) {
 	var derived [][]byte
 	for _, key := range k.GossipKeys() {
 		next, err := hkdf.Key(sha256.New, key, nil, "holdfast "+purpose, sha256.Size)
@@ -146,15 +146,15 @@ func (k *Key) Derive(purpose string) ([][]byte, error) {
 
 // OnGossipKeys registers f to receive the new gossip keys when the key file changes. Call it before
 // a Link watches the credentials.
-func (k *Key) OnGossipKeys(f func(keys [][]byte) error) { k.changed = f }
+func (k *Credentials) OnGossipKeys(f func(keys [][]byte) error) { k.changed = f }
 
 // OnRotation registers a function that re-encrypts stored data after the keys of [Key.Derive] have
 // changed. It is retried until it succeeds, and only then does the node report the rotation step as
 // done. It must return within seconds, and be registered before a Link follows the key.
-func (k *Key) OnRotation(reencrypt func() error) { k.reencrypt = reencrypt }
+func (k *Credentials) OnRotation(reencrypt func() error) { k.reencrypt = reencrypt }
 
 // install switches gossip and future handshakes to new key material.
-func (k *Key) use(credentials *linkCredentials) error {
+func (k *Credentials) install(credentials *keyMaterial) error {
 	if k.changed != nil {
 		if err := k.changed(credentials.gossip); err != nil {
 			return err
@@ -165,7 +165,7 @@ func (k *Key) use(credentials *linkCredentials) error {
 }
 
 // fingerprints returns key identifiers that are safe to log.
-func (c *linkCredentials) fingerprints() []string {
+func (c *keyMaterial) fingerprints() []string {
 	prints := make([]string, 0, len(c.gossip))
 	for _, key := range c.gossip {
 		sum := sha256.Sum256(key)
@@ -174,7 +174,7 @@ func (c *linkCredentials) fingerprints() []string {
 	return prints
 }
 
-func newLinkCredentials(certificate tls.Certificate, pool *x509.CertPool, host string) *linkCredentials {
+func newKeyMaterial(certificate tls.Certificate, pool *x509.CertPool, host string) *keyMaterial {
 	base := &tls.Config{
 		MinVersion:   tls.VersionTLS13,
 		Certificates: []tls.Certificate{certificate},
@@ -189,18 +189,18 @@ func newLinkCredentials(certificate tls.Certificate, pool *x509.CertPool, host s
 	}
 	client.RootCAs = pool
 	client.ServerName = host
-	return &linkCredentials{server: server, client: client, issued: certificate.Leaf.NotBefore, expires: certificate.Leaf.NotAfter}
+	return &keyMaterial{server: server, client: client, issued: certificate.Leaf.NotBefore, expires: certificate.Leaf.NotAfter}
 }
 
 // Expires returns the end of the certificate's validity. Derived certificates last until 9999.
-func (k *Key) Expires() time.Time { return k.current.Load().expires }
+func (k *Credentials) Expires() time.Time { return k.current.Load().expires }
 
 // Issued returns the start of the certificate's validity.
-func (k *Key) Issued() time.Time { return k.current.Load().issued }
+func (k *Credentials) Issued() time.Time { return k.current.Load().issued }
 
 // ReloadFailed reports whether the files are invalid, so that the previous credentials remain in
 // use.
-func (k *Key) Refused() bool { return k.refused.Load() }
+func (k *Credentials) ReloadFailed() bool { return k.reloadFailed.Load() }
 
 // makeCertificate creates a leaf certificate, or a CA certificate if authority is nil.
 func makeCertificate(authority *x509.Certificate, key, signer ed25519.PrivateKey) (*x509.Certificate, error) {

@@ -39,7 +39,7 @@ func TestParseClusterKeys(t *testing.T) {
 // keyedNode is a node whose key comes from a file of its own.
 type keyedNode struct {
 	file string
-	key  *Key
+	key  *Credentials
 	link *Link
 	dial func(context.Context) (net.Conn, error)
 }
@@ -49,11 +49,11 @@ func newKeyedNode(t *testing.T, content string, peer *func(context.Context) (net
 	n := &keyedNode{file: filepath.Join(t.TempDir(), "cluster.key")}
 	n.write(t, content)
 	var err error
-	if n.key, err = LoadKey(Files{ClusterKey: n.file}); err != nil {
+	if n.key, err = LoadCredentials(Files{ClusterKey: n.file}); err != nil {
 		t.Fatal(err)
 	}
 	n.link = New(n.key, func(ctx context.Context, _ string) (net.Conn, error) { return (*peer)(ctx) }, slog.New(slog.DiscardHandler))
-	n.link.Handle(UseRaft, func(c net.Conn) {
+	n.link.Handle(ProtocolRaft, func(c net.Conn) {
 		defer c.Close()
 		io.Copy(c, c)
 	})
@@ -84,7 +84,7 @@ func (n *keyedNode) write(t *testing.T, content string) {
 // reaches reports whether a peer accepts the node's connections and reads its gossip.
 func (n *keyedNode) reaches(t *testing.T, peer *keyedNode) bool {
 	t.Helper()
-	conn, err := n.link.Dial(t.Context(), "peer", UseRaft)
+	conn, err := n.link.Dial(t.Context(), "peer", ProtocolRaft)
 	if err != nil {
 		return false
 	}
@@ -101,7 +101,7 @@ func (n *keyedNode) reaches(t *testing.T, peer *keyedNode) bool {
 }
 
 // Nodes accept each other throughout a three-step key rotation, and reject the old key afterwards.
-func TestClusterKeyIsReplaced(t *testing.T) {
+func TestClusterKeyRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC))) // the certificates are not valid before 2020
 		before, after := strings.Repeat("o", 44), strings.Repeat("n", 44)
@@ -111,7 +111,7 @@ func TestClusterKeyIsReplaced(t *testing.T) {
 		for _, step := range []string{before + "\n" + after, after + "\n" + before, after} {
 			for _, n := range []*keyedNode{a, b} {
 				n.write(t, step)
-				time.Sleep(renewalWait)
+				time.Sleep(reloadWait)
 				if !a.reaches(t, b) || !b.reaches(t, a) {
 					t.Fatalf("two nodes refuse each other in step %.3q…", step)
 				}
@@ -125,8 +125,8 @@ func TestClusterKeyIsReplaced(t *testing.T) {
 			t.Error("the old key is accepted in the end")
 		}
 		a.write(t, "too short")
-		time.Sleep(renewalWait)
-		if !a.key.Refused() || !b.reaches(t, a) {
+		time.Sleep(reloadWait)
+		if !a.key.ReloadFailed() || !b.reaches(t, a) {
 			t.Error("a file that holds no key has to be refused, and the old one kept")
 		}
 	})

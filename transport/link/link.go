@@ -15,21 +15,21 @@ import (
 )
 
 // Protocol identifies what a peer connection carries. The dialer sends it in the preface.
-type Use byte
+type Protocol byte
 
 // The protocols.
 const (
-	UseRaft    Use = 1 // Raft messages
-	UseHTTP    Use = 2 // forwarded requests
-	UseSockets Use = 3 // socket links
+	ProtocolRaft    Protocol = 1 // Raft messages
+	ProtocolHTTP    Protocol = 2 // forwarded requests
+	ProtocolSockets Protocol = 3 // socket links
 
-	UseOperators Use = 4 // admin RPCs
+	ProtocolAdmin Protocol = 4 // admin RPCs
 )
 
 const (
 	// Limits on unauthenticated connections, in total and per address.
-	strangerPlaces      = 256
-	strangersPerAddress = 8
+	maxPending           = 256
+	maxPendingPerAddress = 8
 )
 
 const (
@@ -48,65 +48,65 @@ const (
 var (
 	errPreface = errors.New("transport: invalid peer preface")
 	// errNotReady means that the protocol has no handler yet. The peer will redial.
-	errEarly = errors.New("transport: node is not ready")
+	errNotReady = errors.New("transport: node is not ready")
 )
 
 // Link dials and accepts peer connections. They use mutual TLS unless the credentials are nil.
 // Credential files are reloaded when they change, without affecting established connections.
 type Link struct {
-	key       *Key
-	dial      func(ctx context.Context, address string) (net.Conn, error)
-	log       *slog.Logger
-	known     *connlimit.Known
-	strangers *connlimit.Strangers
-	refused   *connlimit.Refusals
-	stop      chan struct{} // closed by Close
+	credentials *Credentials
+	dial        func(ctx context.Context, address string) (net.Conn, error)
+	log         *slog.Logger
+	known       *connlimit.KnownPeers
+	pending     *connlimit.PendingConns
+	rejections  *connlimit.RejectionLog
+	stop        chan struct{} // closed by Close
 
 	count func(port string) // see OnReject
 
 	wg sync.WaitGroup
 
 	mu       sync.Mutex // guards the following fields
-	handlers map[Use]func(net.Conn)
+	handlers map[Protocol]func(net.Conn)
 	listener net.Listener
 	closed   bool
 }
 
 // New returns a link, which must be closed. If dial is nil, it uses TCP.
-func New(key *Key, dial func(ctx context.Context, address string) (net.Conn, error), log *slog.Logger) *Link {
+func New(key *Credentials, dial func(ctx context.Context, address string) (net.Conn, error), log *slog.Logger) *Link {
 	if dial == nil {
 		dial = func(ctx context.Context, address string) (net.Conn, error) {
 			var d net.Dialer
 			return d.DialContext(ctx, "tcp", address)
 		}
 	}
-	known := &connlimit.Known{}
+	known := &connlimit.KnownPeers{}
 	l := &Link{
-		key: key, dial: dial, log: log, known: known, strangers: connlimit.NewStrangers(strangerPlaces, strangersPerAddress, known),
-		stop: make(chan struct{}), handlers: make(map[Use]func(net.Conn)), count: func(string) {},
+		credentials: key, dial: dial, log: log, known: known, pending: connlimit.NewPendingConns(maxPending, maxPendingPerAddress, known),
+		stop: make(chan struct{}), handlers: make(map[Protocol]func(net.Conn)), count: func(string) {},
 	}
-	l.refused = connlimit.NewRefusals(log, slog.LevelWarn, "peer connection rejected", func() { l.count("peer") })
-	l.Follow(key)
+	l.rejections = connlimit.NewRejectionLog(log, slog.LevelWarn, "peer connection rejected", func() { l.count("peer") })
+	l.Watch(key)
 	return l
 }
 
 // Watch reloads credentials from their files until Close. The link's own are watched automatically.
-func (l *Link) Follow(key *Key) {
+func (l *Link) Watch(key *Credentials) {
 	if key != nil && key.files != (Files{}) {
-		l.wg.Go(func() { newRenewal(key, l.log).run(l.stop) })
+		l.wg.Go(func() { newReloader(key, l.log).run(l.stop) })
 	}
 }
 
 // OnReject registers f to be called for each connection that fails to authenticate, with the
 // listener's name: "peer" or "gossip". Call it before Serve and GossipLimiter.
-func (l *Link) CountRefusals(f func(port string)) { l.count = f }
+func (l *Link) OnReject(f func(port string)) { l.count = f }
 
 // Handle registers the handler of a protocol. f runs on the connection's goroutine and owns the
 // connection. Without a handler, connections are rejected.
-func (l *Link) Handle(use Use, f func(net.Conn)) {
+func (l *Link) Handle(protocol Protocol, f func(net.Conn)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.handlers[use] = f
+	l.handlers[protocol] = f
 }
 
 // Serve accepts connections until Close. It owns the listener.
@@ -135,13 +135,13 @@ func (l *Link) Serve(listener net.Listener) error {
 			return fmt.Errorf("transport: accept peers: %w", err)
 		}
 		pause = 0
-		l.take(conn)
+		l.accept(conn)
 	}
 }
 
-func (l *Link) take(conn net.Conn) {
+func (l *Link) accept(conn net.Conn) {
 	l.mu.Lock()
-	guest, ok := l.strangers.Admit(conn)
+	entry, ok := l.pending.Admit(conn)
 	if ok {
 		l.wg.Add(1) // under the lock, to order it before Close's Wait
 	}
@@ -152,7 +152,7 @@ func (l *Link) take(conn net.Conn) {
 	}
 	go func() {
 		defer l.wg.Done()
-		l.welcome(guest)
+		l.serveConn(entry)
 	}()
 }
 
@@ -172,32 +172,32 @@ func temporary(err error) bool {
 }
 
 // serveConn authenticates a connection and passes it to its handler.
-func (l *Link) welcome(guest *connlimit.Stranger) {
-	conn, serve, err := l.receive(guest.Conn)
-	dropped := l.strangers.Release(guest, err == nil)
+func (l *Link) serveConn(entry *connlimit.PendingConn) {
+	conn, serve, err := l.serverHandshake(entry.Conn)
+	dropped := l.pending.Release(entry, err == nil)
 	if err == nil {
 		serve(conn)
 		return
 	}
-	guest.Conn.Close() //nolint:errcheck // the refusal is what counts
+	entry.Conn.Close() //nolint:errcheck // the refusal is what counts
 	switch {
-	case errors.Is(err, errEarly):
+	case errors.Is(err, errNotReady):
 		return
 	case dropped:
-		err = connlimit.ErrCrowded
+		err = connlimit.ErrEvicted
 	case errors.Is(err, net.ErrClosed):
 		return // the link is closing
 	}
-	l.refused.Note(connlimit.PeerOf(guest.Conn), "error", err)
+	l.rejections.Record(connlimit.RemoteAddr(entry.Conn), "error", err)
 }
 
-func (l *Link) receive(raw net.Conn) (_ net.Conn, serve func(net.Conn), _ error) {
+func (l *Link) serverHandshake(raw net.Conn) (_ net.Conn, serve func(net.Conn), _ error) {
 	if err := raw.SetDeadline(time.Now().Add(handshakeWait)); err != nil {
 		return nil, nil, err
 	}
 	conn := raw
-	if l.key != nil {
-		secure := tls.Server(raw, l.key.current.Load().server)
+	if l.credentials != nil {
+		secure := tls.Server(raw, l.credentials.current.Load().server)
 		ctx, cancel := context.WithTimeout(context.Background(), handshakeWait)
 		defer cancel()
 		if err := secure.HandshakeContext(ctx); err != nil {
@@ -212,7 +212,7 @@ func (l *Link) receive(raw net.Conn) (_ net.Conn, serve func(net.Conn), _ error)
 	if string(preface[:len(magic)]) != magic || preface[len(magic)] != prefaceVersion {
 		return nil, nil, errPreface
 	}
-	serve, err := l.handler(Use(preface[len(magic)+1]))
+	serve, err := l.handler(Protocol(preface[len(magic)+1]))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -222,38 +222,38 @@ func (l *Link) receive(raw net.Conn) (_ net.Conn, serve func(net.Conn), _ error)
 	return conn, serve, raw.SetDeadline(time.Time{})
 }
 
-func (l *Link) handler(use Use) (func(net.Conn), error) {
-	if use < UseRaft || use > UseOperators {
-		return nil, fmt.Errorf("%w: use %d", errPreface, use)
+func (l *Link) handler(protocol Protocol) (func(net.Conn), error) {
+	if protocol < ProtocolRaft || protocol > ProtocolAdmin {
+		return nil, fmt.Errorf("%w: use %d", errPreface, protocol)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if serve := l.handlers[use]; serve != nil {
+	if serve := l.handlers[protocol]; serve != nil {
 		return serve, nil
 	}
-	return nil, errEarly
+	return nil, errNotReady
 }
 
 // Dial connects and authenticates to the peer at address.
-func (l *Link) Dial(ctx context.Context, address string, use Use) (net.Conn, error) {
+func (l *Link) Dial(ctx context.Context, address string, protocol Protocol) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeWait)
 	defer cancel()
 	raw, err := l.dial(ctx, address)
 	if err != nil {
 		return nil, fmt.Errorf("transport: dial peer %s: %w", address, err)
 	}
-	conn, err := l.introduce(ctx, raw, use)
+	conn, err := l.clientHandshake(ctx, raw, protocol)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("transport: dial peer %s: %w", address, err), raw.Close())
 	}
-	l.known.Add(connlimit.ClientAddress(connlimit.ParseAddress(connlimit.PeerOf(raw))))
+	l.known.Add(connlimit.ClientAddress(connlimit.ParseAddress(connlimit.RemoteAddr(raw))))
 	return conn, nil
 }
 
-func (l *Link) introduce(ctx context.Context, raw net.Conn, use Use) (net.Conn, error) {
+func (l *Link) clientHandshake(ctx context.Context, raw net.Conn, protocol Protocol) (net.Conn, error) {
 	conn := raw
-	if l.key != nil {
-		secure := tls.Client(raw, l.key.current.Load().client)
+	if l.credentials != nil {
+		secure := tls.Client(raw, l.credentials.current.Load().client)
 		if err := secure.HandshakeContext(ctx); err != nil {
 			return nil, err
 		}
@@ -263,7 +263,7 @@ func (l *Link) introduce(ctx context.Context, raw net.Conn, use Use) (net.Conn, 
 	if err := conn.SetDeadline(deadline); err != nil {
 		return nil, err
 	}
-	preface := append([]byte(magic), prefaceVersion, byte(use))
+	preface := append([]byte(magic), prefaceVersion, byte(protocol))
 	if _, err := conn.Write(preface); err != nil {
 		return nil, err
 	}
@@ -291,7 +291,7 @@ func (l *Link) Close() error {
 	if l.listener != nil {
 		err = l.listener.Close()
 	}
-	l.strangers.Close()
+	l.pending.Close()
 	l.mu.Unlock()
 	l.wg.Wait()
 	return err

@@ -22,7 +22,7 @@ func linkPair(t *testing.T, served, dialled []byte) (server, client *Link, addre
 		if key == nil {
 			return New(nil, nil, log)
 		}
-		k, err := NewKey(key)
+		k, err := NewCredentials(key)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -41,7 +41,7 @@ func linkPair(t *testing.T, served, dialled []byte) (server, client *Link, addre
 		}
 		wg.Wait()
 	})
-	server.Handle(UseRaft, func(c net.Conn) {
+	server.Handle(ProtocolRaft, func(c net.Conn) {
 		defer c.Close()
 		io.Copy(c, c)
 	})
@@ -76,8 +76,8 @@ func (l *lockedBuffer) String() string {
 }
 
 // echo checks that a connection with the given protocol echoes data.
-func echo(ctx context.Context, l *Link, address string, use Use) error {
-	conn, err := l.Dial(ctx, address, use)
+func echo(ctx context.Context, l *Link, address string, protocol Protocol) error {
+	conn, err := l.Dial(ctx, address, protocol)
 	if err != nil {
 		return err
 	}
@@ -95,12 +95,12 @@ func echo(ctx context.Context, l *Link, address string, use Use) error {
 
 func TestLinkCarriesBytesUnderOneKey(t *testing.T) {
 	_, client, address, _ := linkPair(t, clusterKey(1), append(clusterKey(1), '\n'))
-	if err := echo(t.Context(), client, address, UseRaft); err != nil {
+	if err := echo(t.Context(), client, address, ProtocolRaft); err != nil {
 		t.Errorf("echo = %v, want nil", err)
 	}
 }
 
-func TestLinkRefuses(t *testing.T) {
+func TestLinkRejects(t *testing.T) {
 	for name, keys := range map[string][2][]byte{
 		"another key":             {clusterKey(1), clusterKey(2)},
 		"plain text at a secured": {clusterKey(1), nil},
@@ -108,7 +108,7 @@ func TestLinkRefuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, client, address, log := linkPair(t, keys[0], keys[1])
-			if err := echo(t.Context(), client, address, UseRaft); err == nil {
+			if err := echo(t.Context(), client, address, ProtocolRaft); err == nil {
 				t.Error("echo = nil, want an error")
 			}
 			<-log.wrote
@@ -123,14 +123,14 @@ func TestLinkRefuses(t *testing.T) {
 	}
 	t.Run("another use", func(t *testing.T) {
 		_, client, address, _ := linkPair(t, clusterKey(1), clusterKey(1))
-		if err := echo(t.Context(), client, address, UseSockets); err == nil {
+		if err := echo(t.Context(), client, address, ProtocolSockets); err == nil {
 			t.Error("echo = nil, want an error")
 		}
 	})
 }
 
-func TestNewLinkKeyRefusesAShortKey(t *testing.T) {
-	_, err := NewKey([]byte("too short"))
+func TestShortClusterKeyIsRejected(t *testing.T) {
+	_, err := NewCredentials([]byte("too short"))
 	if err == nil || strings.Contains(err.Error(), "too short") {
 		t.Errorf("NewLinkKey = %v, want an error without the key", err)
 	}

@@ -18,7 +18,7 @@ func NewListener() *Listener {
 }
 
 // Push passes conn to Accept, or closes it if the listener is closed.
-func (l *Listener) Hand(conn net.Conn) {
+func (l *Listener) Push(conn net.Conn) {
 	select {
 	case l.conns <- conn:
 	case <-l.done:

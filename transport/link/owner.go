@@ -32,7 +32,7 @@ type Resolver interface { //nolint:iface // other packages use it
 	// that may have changed.
 	Owner(object actor.ID) (owner Owner, ok bool, changed <-chan struct{})
 	// Replicas returns the other nodes that replicate the object's shard.
-	Holders(object actor.ID) []string
+	Replicas(object actor.ID) []string
 }
 
 // Hints exchanges owner hints with peers.

@@ -17,16 +17,16 @@ import (
 )
 
 // reloadingLink is a link on an in-memory network that watches its credential files.
-type linkAtWork struct {
+type reloadingLink struct {
 	link   *Link
-	key    *Key
+	key    *Credentials
 	volume *secretVolume
 	log    lockedBuffer
 }
 
-func newLinkAtWork(t *testing.T, volume *secretVolume, dial func(context.Context, string) (net.Conn, error)) *linkAtWork {
+func newReloadingLink(t *testing.T, volume *secretVolume, dial func(context.Context, string) (net.Conn, error)) *reloadingLink {
 	t.Helper()
-	l := &linkAtWork{volume: volume, key: volume.load(t)}
+	l := &reloadingLink{volume: volume, key: volume.load(t)}
 	l.link = New(l.key, dial, slog.New(slog.NewTextHandler(&l.log, nil)))
 	t.Cleanup(func() {
 		if err := l.link.Close(); err != nil {
@@ -38,7 +38,7 @@ func newLinkAtWork(t *testing.T, volume *secretVolume, dial func(context.Context
 
 // linkedNodes is two nodes of which one dials the other, each with files of its own.
 type linkedNodes struct {
-	server, client *linkAtWork
+	server, client *reloadingLink
 	shown          chan *x509.Certificate // the client's certificate for each connection
 }
 
@@ -46,9 +46,9 @@ func linkNodes(t *testing.T, server, client *secretVolume) *linkedNodes {
 	t.Helper()
 	listener, dial := pipes()
 	n := &linkedNodes{shown: make(chan *x509.Certificate, 1)}
-	n.server = newLinkAtWork(t, server, nil)
-	n.client = newLinkAtWork(t, client, func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx) })
-	n.server.link.Handle(UseRaft, func(c net.Conn) {
+	n.server = newReloadingLink(t, server, nil)
+	n.client = newReloadingLink(t, client, func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx) })
+	n.server.link.Handle(ProtocolRaft, func(c net.Conn) {
 		defer c.Close()
 		n.shown <- c.(*tls.Conn).ConnectionState().PeerCertificates[0]
 		io.Copy(c, c)
@@ -67,7 +67,7 @@ func linkNodes(t *testing.T, server, client *secretVolume) *linkedNodes {
 // connect dials, and returns the serial numbers that both ends showed.
 func (n *linkedNodes) connect(t *testing.T) (conn net.Conn, server, client int64, err error) {
 	t.Helper()
-	conn, err = n.client.link.Dial(t.Context(), "server", UseRaft)
+	conn, err = n.client.link.Dial(t.Context(), "server", ProtocolRaft)
 	if err != nil {
 		return nil, 0, 0, err
 	}
@@ -99,9 +99,9 @@ func ping(conn net.Conn) error {
 }
 
 // reloadWait is the longest time until a change takes effect.
-const renewalWait = 2*lookPause + time.Second
+const reloadWait = 2*pollInterval + time.Second
 
-func TestLinkFollowsItsFiles(t *testing.T) {
+func TestCertificateReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := newAuthority(t, "first"), newAuthority(t, "second")
 		issue := func(a *authority, serial int64) (string, string) { return a.issue(t, serial, nil) }
@@ -125,11 +125,11 @@ func TestLinkFollowsItsFiles(t *testing.T) {
 		time.Sleep(2*time.Hour - 5*time.Minute)
 		cert3, key3 := issue(first, 103)
 		n.server.volume.replace(t, cert3, key3, first.pem)
-		time.Sleep(renewalWait)
+		time.Sleep(reloadWait)
 		n.wantConnect(t, 103, 102)
 		cert4, key4 := issue(first, 104)
 		n.client.volume.replace(t, cert4, key4, first.pem)
-		time.Sleep(renewalWait)
+		time.Sleep(reloadWait)
 		n.wantConnect(t, 103, 104)
 		if left := time.Until(n.server.key.Expires()); left < 2*time.Hour-time.Minute {
 			t.Errorf("the renewed certificate expires in %v, want about 2 h", left)
@@ -140,27 +140,27 @@ func TestLinkFollowsItsFiles(t *testing.T) {
 		// Rotate the CA: add the new one, reissue the certificates, and remove the old one.
 		both := first.pem + "\n# the new one\n" + second.pem
 		n.server.volume.replace(t, cert3, key3, both)
-		time.Sleep(renewalWait)
+		time.Sleep(reloadWait)
 		n.wantConnect(t, 103, 104)
 		n.client.volume.replace(t, cert4, key4, both)
-		time.Sleep(renewalWait)
+		time.Sleep(reloadWait)
 		n.wantConnect(t, 103, 104)
 		cert5, key5 := issue(second, 105)
 		n.client.volume.replace(t, cert5, key5, both)
-		time.Sleep(renewalWait)
+		time.Sleep(reloadWait)
 		n.wantConnect(t, 103, 105)
 		cert6, key6 := issue(second, 106)
 		n.server.volume.replace(t, cert6, key6, second.pem)
-		time.Sleep(renewalWait)
+		time.Sleep(reloadWait)
 		n.wantConnect(t, 106, 105)
 		n.client.volume.replace(t, cert5, key5, second.pem)
-		time.Sleep(renewalWait)
+		time.Sleep(reloadWait)
 		n.wantConnect(t, 106, 105)
 
 		// Certificates from the old CA are now rejected.
 		cert7, key7 := issue(first, 107)
 		stranger := newSecretVolume(t, cert7, key7, both)
-		n.client.link.key = stranger.load(t)
+		n.client.link.credentials = stranger.load(t)
 		if conn, _, _, err := n.connect(t); err == nil {
 			conn.Close()
 			t.Error("a certificate of the old authority is accepted, want an error")
@@ -178,84 +178,84 @@ func TestLinkFollowsItsFiles(t *testing.T) {
 }
 
 // badFilesFixture provides the material for invalid credential files.
-type spoiling struct {
+type badFilesFixture struct {
 	t          *testing.T
 	volume     *secretVolume
 	own, other *authority // the nodes' CA and an unrelated one
 }
 
-func TestLinkKeepsWhatItHas(t *testing.T) {
+func TestInvalidFilesAreIgnored(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
-		spoil func(s spoiling)
+		spoil func(s badFilesFixture)
 		want  string // in the log
 	}{
-		{"a key that does not fit", func(s spoiling) {
+		{"a key that does not fit", func(s badFilesFixture) {
 			certificate, _ := s.own.issue(s.t, 2, nil)
 			_, key := s.own.issue(s.t, 3, nil)
 			s.volume.replace(s.t, certificate, key, s.own.pem)
 		}, "does not match"},
-		{"no certificate", func(s spoiling) {
+		{"no certificate", func(s badFilesFixture) {
 			_, key := s.own.issue(s.t, 2, nil)
 			s.volume.replace(s.t, "", key, s.own.pem)
 		}, "failed to find"},
-		{"half a certificate", func(s spoiling) {
+		{"half a certificate", func(s badFilesFixture) {
 			certificate, key := s.own.issue(s.t, 2, nil)
 			s.volume.replace(s.t, certificate[:len(certificate)/2], key, s.own.pem)
 		}, "failed to find"},
-		{"no authorities", func(s spoiling) {
+		{"no authorities", func(s badFilesFixture) {
 			certificate, key := s.own.issue(s.t, 2, nil)
 			s.volume.replace(s.t, certificate, key, "none\n")
 		}, "no PEM certificate"},
-		{"authorities that break off", func(s spoiling) {
+		{"authorities that break off", func(s badFilesFixture) {
 			certificate, key := s.own.issue(s.t, 2, nil)
 			s.volume.replace(s.t, certificate, key, s.own.pem+s.other.pem[:len(s.other.pem)/2])
 		}, "1 of 2 PEM blocks"},
-		{"a key among the authorities", func(s spoiling) {
+		{"a key among the authorities", func(s badFilesFixture) {
 			certificate, key := s.own.issue(s.t, 2, nil)
 			s.volume.replace(s.t, certificate, key, s.own.pem+key)
 		}, "PRIVATE KEY"},
-		{"another authority", func(s spoiling) {
+		{"another authority", func(s badFilesFixture) {
 			certificate, key := s.other.issue(s.t, 2, nil)
 			s.volume.replace(s.t, certificate, key, s.own.pem)
 		}, "unknown authority"},
-		{"another host", func(s spoiling) {
+		{"another host", func(s badFilesFixture) {
 			certificate, key := s.own.issue(s.t, 2, func(c *x509.Certificate) { c.DNSNames = []string{"www.example.com"} })
 			s.volume.replace(s.t, certificate, key, s.own.pem)
 		}, "www.example.com"},
-		{"not for clients", func(s spoiling) {
+		{"not for clients", func(s badFilesFixture) {
 			certificate, key := s.own.issue(s.t, 2, func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] })
 			s.volume.replace(s.t, certificate, key, s.own.pem)
 		}, "key usage"},
-		{"not for servers", func(s spoiling) {
+		{"not for servers", func(s badFilesFixture) {
 			certificate, key := s.own.issue(s.t, 2, func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[1:] })
 			s.volume.replace(s.t, certificate, key, s.own.pem)
 		}, "key usage"},
-		{"expired", func(s spoiling) {
+		{"expired", func(s badFilesFixture) {
 			certificate, key := s.own.issue(s.t, 2, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Second) })
 			s.volume.replace(s.t, certificate, key, s.own.pem)
 		}, "expired"},
-		{"not valid yet", func(s spoiling) {
+		{"not valid yet", func(s badFilesFixture) {
 			certificate, key := s.own.issue(s.t, 2, func(c *x509.Certificate) { c.NotBefore = time.Now().Add(time.Hour) })
 			s.volume.replace(s.t, certificate, key, s.own.pem)
 		}, "not yet valid"},
-		{"a file that is gone", func(s spoiling) {
+		{"a file that is gone", func(s badFilesFixture) {
 			if err := os.Remove(s.volume.files().Key); err != nil {
 				s.t.Fatal(err)
 			}
 		}, "tls.key"},
-		{"a file without an end", func(s spoiling) {
+		{"a file without an end", func(s badFilesFixture) {
 			certificate, key := s.own.issue(s.t, 2, nil)
 			s.volume.replace(s.t, certificate, key, strings.Repeat(s.own.pem, maxFileBytes/len(s.own.pem)+1))
 		}, "more than"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { keepsWhatItHas(t, tc.spoil, tc.want) })
+			synctest.Test(t, func(t *testing.T) { checkInvalidFiles(t, tc.spoil, tc.want) })
 		})
 	}
 }
 
-func keepsWhatItHas(t *testing.T, spoil func(spoiling), want string) {
+func checkInvalidFiles(t *testing.T, spoil func(badFilesFixture), want string) {
 	t.Helper()
 	a, other := newAuthority(t, "nodes"), newAuthority(t, "other")
 	certificate, key := a.issue(t, 1, nil)
@@ -264,14 +264,14 @@ func keepsWhatItHas(t *testing.T, spoil func(spoiling), want string) {
 	n := linkNodes(t, newSecretVolume(t, peer, peerKey, a.pem), v)
 	expires := n.client.key.Expires()
 
-	spoil(spoiling{t, v, a, other})
-	if _, err := LoadKey(v.files()); err == nil || !strings.Contains(err.Error(), want) {
+	spoil(badFilesFixture{t, v, a, other})
+	if _, err := LoadCredentials(v.files()); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("LoadLinkKey = %v, want an error with %q", err, want)
 	}
 	time.Sleep(10 * time.Minute)
 	n.wantConnect(t, 9, 1)
-	if !n.client.key.Refused() || n.client.key.Expires() != expires || n.server.key.Refused() {
-		t.Errorf("Refused() = %v, Expires() = %v, want true and what it was, %v", n.client.key.Refused(), n.client.key.Expires(), expires)
+	if !n.client.key.ReloadFailed() || n.client.key.Expires() != expires || n.server.key.ReloadFailed() {
+		t.Errorf("Refused() = %v, Expires() = %v, want true and what it was, %v", n.client.key.ReloadFailed(), n.client.key.Expires(), expires)
 	}
 	if said := n.client.log.String(); strings.Count(said, "\n") != 1 || !strings.Contains(said,
 		"the old one is kept") || !strings.Contains(said, want) {
@@ -287,32 +287,32 @@ func keepsWhatItHas(t *testing.T, spoil func(spoiling), want string) {
 	}
 	certificate, key = a.issue(t, 4, nil)
 	v.replace(t, certificate, key, a.pem)
-	time.Sleep(renewalWait)
+	time.Sleep(reloadWait)
 	n.wantConnect(t, 9, 4)
-	if n.client.key.Refused() {
+	if n.client.key.ReloadFailed() {
 		t.Error("Refused() = true of files that are in use")
 	}
-	spoil(spoiling{t, v, a, other})
-	time.Sleep(renewalWait)
+	spoil(badFilesFixture{t, v, a, other})
+	time.Sleep(reloadWait)
 	n.wantConnect(t, 9, 4)
 	if said := strings.Count(n.client.log.String(), "the old one is kept"); said != 2 {
 		t.Errorf("the log tells %d times of what cannot be used, want 2", said)
 	}
 }
 
-func TestLinkTakesBackARollback(t *testing.T) {
+func TestRollbackClearsReloadFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAuthority(t, "nodes")
 		certificate, key := a.issue(t, 1, nil)
-		l := newLinkAtWork(t, newSecretVolume(t, certificate, key, a.pem), nil)
+		l := newReloadingLink(t, newSecretVolume(t, certificate, key, a.pem), nil)
 		l.volume.replace(t, certificate, "nonsense", a.pem)
-		time.Sleep(renewalWait)
-		if !l.key.Refused() {
+		time.Sleep(reloadWait)
+		if !l.key.ReloadFailed() {
 			t.Error("Refused() = false, want true")
 		}
 		l.volume.replace(t, certificate, key, a.pem)
-		time.Sleep(renewalWait)
-		if l.key.Refused() {
+		time.Sleep(reloadWait)
+		if l.key.ReloadFailed() {
 			t.Error("Refused() = true after the old files came back")
 		}
 	})
@@ -323,43 +323,43 @@ func TestLinkWaitsForValidity(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAuthority(t, "nodes")
 		certificate, key := a.issue(t, 1, nil)
-		l := newLinkAtWork(t, newSecretVolume(t, certificate, key, a.pem), nil)
+		l := newReloadingLink(t, newSecretVolume(t, certificate, key, a.pem), nil)
 		later, laterKey := a.issue(t, 2, func(c *x509.Certificate) {
 			c.NotBefore = time.Now().Add(time.Hour)
 			c.NotAfter = time.Now().Add(48 * time.Hour)
 		})
 		l.volume.replace(t, later, laterKey, a.pem)
 		time.Sleep(time.Hour - time.Minute)
-		if !l.key.Refused() || time.Until(l.key.Expires()) > 24*time.Hour {
-			t.Errorf("Refused() = %v, Expires() = %v before it is valid", l.key.Refused(), l.key.Expires())
+		if !l.key.ReloadFailed() || time.Until(l.key.Expires()) > 24*time.Hour {
+			t.Errorf("Refused() = %v, Expires() = %v before it is valid", l.key.ReloadFailed(), l.key.Expires())
 		}
 		time.Sleep(2 * time.Minute)
-		if l.key.Refused() || time.Until(l.key.Expires()) < 24*time.Hour {
-			t.Errorf("Refused() = %v, Expires() = %v after it is valid", l.key.Refused(), l.key.Expires())
+		if l.key.ReloadFailed() || time.Until(l.key.Expires()) < 24*time.Hour {
+			t.Errorf("Refused() = %v, Expires() = %v after it is valid", l.key.ReloadFailed(), l.key.Expires())
 		}
 	})
 }
 
 // Files that are still changing are neither loaded nor reported.
-func TestLinkLeavesWhatIsBeingWritten(t *testing.T) {
+func TestPartialWriteIsIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := newAuthority(t, "first"), newAuthority(t, "second")
 		certificate, key := first.issue(t, 1, nil)
-		l := newLinkAtWork(t, newSecretVolume(t, certificate, key, first.pem), nil)
+		l := newReloadingLink(t, newSecretVolume(t, certificate, key, first.pem), nil)
 		expires := l.key.Expires()
-		time.Sleep(lookPause / 2) // write between polls
+		time.Sleep(pollInterval / 2) // write between polls
 		bundle := first.pem + second.pem
 		newer, newerKey := first.issue(t, 2, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(48 * time.Hour) })
 		for _, part := range []string{"", bundle[:100], first.pem, bundle[:len(first.pem)+100]} {
 			l.volume.replace(t, newer, newerKey, part)
-			time.Sleep(lookPause)
-			if l.key.Expires() != expires || l.key.Refused() || l.log.String() != "" {
+			time.Sleep(pollInterval)
+			if l.key.Expires() != expires || l.key.ReloadFailed() || l.log.String() != "" {
 				t.Fatalf("with %d bytes of %d: Expires() = %v, Refused() = %v, log %q, want nothing", len(part), len(bundle),
-					l.key.Expires(), l.key.Refused(), l.log.String())
+					l.key.Expires(), l.key.ReloadFailed(), l.log.String())
 			}
 		}
 		l.volume.replace(t, newer, newerKey, bundle)
-		time.Sleep(renewalWait)
+		time.Sleep(reloadWait)
 		if l.key.Expires().Equal(expires) {
 			t.Error("the finished files are not taken")
 		}
@@ -367,7 +367,7 @@ func TestLinkLeavesWhatIsBeingWritten(t *testing.T) {
 }
 
 // Other services with certificates from the same CA are not peers.
-func TestLinkRefusesOtherNamesOfItsAuthority(t *testing.T) {
+func TestClientCertificateNameIsChecked(t *testing.T) {
 	ca := newAuthority(t, "company")
 	certificate, key := ca.issue(t, 1, nil)
 	volume := newSecretVolume(t, certificate, key, ca.pem)
@@ -385,7 +385,7 @@ func TestLinkRefusesOtherNamesOfItsAuthority(t *testing.T) {
 		defer raw.Close()
 		conn := tls.Client(raw,
 			&tls.Config{Certificates: []tls.Certificate{shown}, InsecureSkipVerify: true}) //nolint:gosec // it is the server that is tested
-		_, err = conn.Write(append([]byte(magic), prefaceVersion, byte(UseRaft)))
+		_, err = conn.Write(append([]byte(magic), prefaceVersion, byte(ProtocolRaft)))
 		if err == nil {
 			_, err = io.ReadFull(conn, make([]byte, 1))
 		}

@@ -7,16 +7,18 @@ import (
 	"testing"
 )
 
-type caller struct {
+type fakeConn struct {
 	net.Conn
 	address net.Addr
 	closed  bool
 }
 
-func callFrom(ip string) *caller { return &caller{address: &net.TCPAddr{IP: net.ParseIP(ip), Port: 1}} }
+func connFrom(ip string) *fakeConn {
+	return &fakeConn{address: &net.TCPAddr{IP: net.ParseIP(ip), Port: 1}}
+}
 
-func (c *caller) RemoteAddr() net.Addr { return c.address }
-func (c *caller) Close() error {
+func (c *fakeConn) RemoteAddr() net.Addr { return c.address }
+func (c *fakeConn) Close() error {
 	c.closed = true
 	return nil
 }
@@ -33,17 +35,17 @@ func dialFrom(t *testing.T, ip, address string) net.Conn {
 	return conn
 }
 
-func TestSilentConnectionsKeepNobodyOutside(t *testing.T) {
+func TestIdleConnectionsDoNotBlockPeers(t *testing.T) {
 	_, client, address, log := linkPair(t, clusterKey(1), clusterKey(1))
 	log.mu.Lock()
 	log.wrote = nil
 	log.mu.Unlock()
-	for i := range strangerPlaces + 2*strangersPerAddress {
+	for i := range maxPending + 2*maxPendingPerAddress {
 		dialFrom(t, fmt.Sprintf("127.0.1.%d", 1+i%40), address)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), handshakeWait)
 	defer cancel()
-	if err := echo(ctx, client, address, UseRaft); err != nil {
+	if err := echo(ctx, client, address, ProtocolRaft); err != nil {
 		t.Errorf("a peer's call beside silent connections = %v, want nil\n%s", err, log)
 	}
 }

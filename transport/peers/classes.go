@@ -15,9 +15,9 @@ import (
 
 const (
 	// classesTimeout limits a request for a peer's class list.
-	classesWait = time.Second
+	classesTimeout = time.Second
 	// classesBackoff is how long a failure of that request is cached.
-	classesRest = time.Second
+	classesBackoff = time.Second
 
 	classesPath = "/classes"
 	countPath   = "/classes/count"
@@ -50,9 +50,9 @@ type Cluster struct {
 // Classes tracks the classes of all nodes. They differ during a rolling upgrade, so a class that is
 // missing locally may still exist. A peer's list is fetched on demand and cached until it restarts.
 type Classes struct {
-	host  ClassHost
-	fleet Cluster
-	link  *Link // nil on a single node
+	host    ClassHost
+	cluster Cluster
+	rpc     *RPC // nil on a single node
 
 	mu    sync.Mutex // guards the following field
 	known map[string]*nodeClasses
@@ -61,7 +61,7 @@ type Classes struct {
 // nodeClasses caches one peer's class list.
 type nodeClasses struct {
 	mu      sync.Mutex // guards the following fields; held during the RPC
-	said    Member     // the run that classes belongs to
+	member  Member     // the run that classes belongs to
 	classes []record.ClassInfo
 	failure error // cached for classesBackoff
 	failed  time.Time
@@ -69,32 +69,32 @@ type nodeClasses struct {
 
 // NewClasses returns a Classes and registers its handlers. Call it before RPC.Serve. rpc is nil on
 // a single node.
-func NewClasses(peerLink *Link, host ClassHost, fleet Cluster) *Classes {
-	c := &Classes{host: host, fleet: fleet, link: peerLink, known: make(map[string]*nodeClasses)}
-	if peerLink == nil {
+func NewClasses(rpc *RPC, host ClassHost, cluster Cluster) *Classes {
+	c := &Classes{host: host, cluster: cluster, rpc: rpc, known: make(map[string]*nodeClasses)}
+	if rpc == nil {
 		return c
 	}
-	c.link.mux.Handle(classesPath, answerPeer(func(*http.Request) (any, error) { return host.List(), nil }))
-	c.link.mux.Handle(countPath, answerPeer(func(r *http.Request) (any, error) { return c.count(r.Context()) }))
-	c.link.mux.Handle(deletePath, answerPeer(func(r *http.Request) (any, error) {
-		return c.deleteHere(r.Context(), r.Header.Get(link.HeaderClass))
+	c.rpc.mux.Handle(classesPath, jsonHandler(func(*http.Request) (any, error) { return host.List(), nil }))
+	c.rpc.mux.Handle(countPath, jsonHandler(func(r *http.Request) (any, error) { return c.count(r.Context()) }))
+	c.rpc.mux.Handle(deletePath, jsonHandler(func(r *http.Request) (any, error) {
+		return c.deleteLocal(r.Context(), r.Header.Get(link.HeaderClass))
 	}))
 	return c
 }
 
 func (c *Classes) others() []Member {
-	if c.link == nil {
+	if c.rpc == nil {
 		return nil
 	}
-	return c.fleet.Others()
+	return c.cluster.Others()
 }
 
 // Find returns the ID source of a class that a peer has. It returns ErrUnknownClass only if no
 // running node has the class, and ErrClassMissing if a peer did not respond.
 func (c *Classes) Find(ctx context.Context, class string) (record.IDSource, error) {
 	var silent error
-	for _, r := range ofEach(c.others(), func(m Member) ([]record.ClassInfo, error) { return c.of(ctx, m) }) {
-		for _, info := range r.answer {
+	for _, r := range fanOut(c.others(), func(m Member) ([]record.ClassInfo, error) { return c.classesOf(ctx, m) }) {
+		for _, info := range r.value {
 			if info.Name == class {
 				return c.host.IDsFrom(info.IDName), nil
 			}
@@ -108,20 +108,20 @@ func (c *Classes) Find(ctx context.Context, class string) (record.IDSource, erro
 	return record.IDSource{}, actor.ErrUnknownClass
 }
 
-type reply[T any] struct {
-	node   string
-	answer T
-	err    error
+type nodeResult[T any] struct {
+	node  string
+	value T
+	err   error
 }
 
 // fanOut calls all nodes concurrently and waits for the results.
-func ofEach[T any](nodes []Member, ask func(m Member) (T, error)) []reply[T] {
-	replies := make([]reply[T], len(nodes))
+func fanOut[T any](nodes []Member, ask func(m Member) (T, error)) []nodeResult[T] {
+	replies := make([]nodeResult[T], len(nodes))
 	var asked sync.WaitGroup
 	for i, m := range nodes {
 		asked.Go(func() {
-			answer, err := ask(m)
-			replies[i] = reply[T]{m.Node, answer, err}
+			response, err := ask(m)
+			replies[i] = nodeResult[T]{m.Node, response, err}
 		})
 	}
 	asked.Wait()
@@ -129,7 +129,7 @@ func ofEach[T any](nodes []Member, ask func(m Member) (T, error)) []reply[T] {
 }
 
 // classesOf returns a peer's classes, from the cache if possible.
-func (c *Classes) of(ctx context.Context, m Member) ([]record.ClassInfo, error) {
+func (c *Classes) classesOf(ctx context.Context, m Member) ([]record.ClassInfo, error) {
 	c.mu.Lock()
 	n := c.known[m.Node]
 	if n == nil {
@@ -139,19 +139,19 @@ func (c *Classes) of(ctx context.Context, m Member) ([]record.ClassInfo, error) 
 	c.mu.Unlock()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.said == m {
+	if n.member == m {
 		return n.classes, nil
 	}
-	if n.failure != nil && time.Since(n.failed) < classesRest {
+	if n.failure != nil && time.Since(n.failed) < classesBackoff {
 		return nil, n.failure
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), classesWait) // other callers share the result
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), classesTimeout) // other callers share the result
 	defer cancel()
 	var classes []record.ClassInfo
-	if n.failure = c.link.ask(ctx, m.Node, http.MethodGet, classesPath, nil, &classes); n.failure != nil {
+	if n.failure = c.rpc.call(ctx, m.Node, http.MethodGet, classesPath, nil, &classes); n.failure != nil {
 		n.failed = time.Now()
 		return nil, n.failure
 	}
-	n.said, n.classes = m, classes
+	n.member, n.classes = m, classes
 	return classes, nil
 }

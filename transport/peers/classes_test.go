@@ -56,7 +56,7 @@ func (n *classNode) DeleteObjects(_ context.Context, idName string) (int, error)
 	return deleted, nil
 }
 
-type classFleet struct {
+type classCluster struct {
 	nodes map[string]*classNode
 	of    map[string]*Classes
 }
@@ -72,10 +72,10 @@ func named(names ...string) (all []record.ClassInfo) {
 	return all
 }
 
-func newClassFleet(t *testing.T, nodes map[string]*classNode) *classFleet {
+func newClassCluster(t *testing.T, nodes map[string]*classNode) *classCluster {
 	t.Helper()
-	f := &classFleet{nodes: nodes, of: make(map[string]*Classes)}
-	links := make(map[string]*Link)
+	f := &classCluster{nodes: nodes, of: make(map[string]*Classes)}
+	links := make(map[string]*RPC)
 	dial := func(_ context.Context, node string) (net.Conn, error) {
 		if nodes[node].down {
 			return nil, errors.New("no route")
@@ -86,7 +86,7 @@ func newClassFleet(t *testing.T, nodes map[string]*classNode) *classFleet {
 	}
 	for name, node := range nodes {
 		node.start = 1
-		links[name] = NewLink(dial, slog.New(slog.DiscardHandler))
+		links[name] = NewRPC(dial, slog.New(slog.DiscardHandler))
 		others := func() (all []Member) {
 			for other, n := range nodes {
 				if other != name && !n.absent {
@@ -122,7 +122,7 @@ func newClassFleet(t *testing.T, nodes map[string]*classNode) *classFleet {
 // A class is unknown only if no running node has it.
 func TestAClassOfAnotherNodeIsFound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newClassFleet(t, map[string]*classNode{
+		f := newClassCluster(t, map[string]*classNode{
 			"a": {classes: named("Chat")}, "b": {classes: named("Chat", "Room=Hall")},
 			"c": {classes: named("Chat")},
 		})
@@ -150,13 +150,13 @@ func TestAClassOfAnotherNodeIsFound(t *testing.T) {
 		find("Room", nil)
 		f.nodes["c"].down = false
 		find("None", actor.ErrClassMissing) // the failure is cached
-		time.Sleep(classesRest)
+		time.Sleep(classesBackoff)
 		find("None", actor.ErrUnknownClass)
 		f.nodes["b"].start, f.nodes["b"].slow = 2, time.Minute
 		began := time.Now()
 		find("None", actor.ErrClassMissing)
-		if took := time.Since(began); took != classesWait {
-			t.Errorf("a node that does not answer took %v, want %v", took, classesWait)
+		if took := time.Since(began); took != classesTimeout {
+			t.Errorf("a node that does not answer took %v, want %v", took, classesTimeout)
 		}
 		time.Sleep(time.Minute)
 	})
@@ -164,7 +164,7 @@ func TestAClassOfAnotherNodeIsFound(t *testing.T) {
 
 func TestOperatorsListAndDeleteClasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newClassFleet(t, map[string]*classNode{
+		f := newClassCluster(t, map[string]*classNode{
 			"a": {classes: named("Chat"), objects: map[string]int{"Chat": 1, "Gone": 12}},
 			"b": {classes: named("Talk=Chat"), objects: map[string]int{"Chat": 2, "Gone": 3}},
 		})

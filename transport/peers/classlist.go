@@ -24,15 +24,15 @@ const (
 
 // ClassList lists the classes of a cluster. Its JSON encoding is stable.
 type ClassList struct {
-	Classes []ClassView `json:"classes"`
+	Classes []ClassStatus `json:"classes"`
 	// Unreachable lists the nodes that did not respond.
-	Silent []string `json:"silent"`
+	Unreachable []string `json:"silent"`
 	// Uncounted is the number of shards whose owner did not respond.
 	Uncounted int `json:"uncounted_shards"`
 }
 
 // ClassStatus describes a class that is deployed or has stored objects.
-type ClassView struct {
+type ClassStatus struct {
 	Name    string   `json:"name"`    // IDName, if no node has it
 	IDName  string   `json:"id_name"` // from which IDs derive
 	Version int      `json:"version"` // highest on any node
@@ -60,55 +60,55 @@ func (c *Classes) List(ctx context.Context) (ClassList, error) {
 	if err != nil {
 		return ClassList{}, err
 	}
-	counts := map[string]classCount{c.fleet.Node: own}
-	list := ClassList{Classes: []ClassView{}, Silent: []string{}, Uncounted: c.fleet.Shards}
-	for _, r := range ofEach(c.others(), func(m Member) (of classCount, err error) {
-		err = c.link.ask(ctx, m.Node, http.MethodGet, countPath, nil, &of)
-		return of, err
+	counts := map[string]classCount{c.cluster.Node: own}
+	list := ClassList{Classes: []ClassStatus{}, Unreachable: []string{}, Uncounted: c.cluster.Shards}
+	for _, r := range fanOut(c.others(), func(m Member) (result classCount, err error) {
+		err = c.rpc.call(ctx, m.Node, http.MethodGet, countPath, nil, &result)
+		return result, err
 	}) {
 		if r.err != nil {
-			list.Silent = append(list.Silent, r.node)
+			list.Unreachable = append(list.Unreachable, r.node)
 		} else {
-			counts[r.node] = r.answer
+			counts[r.node] = r.value
 		}
 	}
-	if c.link != nil {
-		for _, node := range c.fleet.Absent() {
+	if c.rpc != nil {
+		for _, node := range c.cluster.Absent() {
 			if _, answered := counts[node]; !answered {
-				list.Silent = append(list.Silent, node)
+				list.Unreachable = append(list.Unreachable, node)
 			}
 		}
 	}
-	slices.Sort(list.Silent)
-	list.Silent = slices.Compact(list.Silent)
+	slices.Sort(list.Unreachable)
+	list.Unreachable = slices.Compact(list.Unreachable)
 	list.merge(counts)
 	return list, nil
 }
 
 func (l *ClassList) merge(counts map[string]classCount) {
 	type key struct{ name, idName string }
-	views := make(map[key]*ClassView)
+	views := make(map[key]*ClassStatus)
 	objects := make(map[string]int)
 	served := make(map[string]bool) // by IDName
-	for node, of := range counts {
-		for _, info := range of.Classes {
+	for node, result := range counts {
+		for _, info := range result.Classes {
 			served[info.IDName] = true
 			k := key{info.Name, info.IDName}
 			if views[k] == nil {
-				views[k] = &ClassView{Name: info.Name, IDName: info.IDName}
+				views[k] = &ClassStatus{Name: info.Name, IDName: info.IDName}
 			}
 			views[k].Version = max(views[k].Version, info.Version)
 			views[k].Nodes = append(views[k].Nodes, node)
 		}
-		for idName, n := range of.Objects {
+		for idName, n := range result.Objects {
 			objects[idName] += n
 		}
-		l.Uncounted -= of.Shards
+		l.Uncounted -= result.Shards
 	}
 	l.Uncounted = max(l.Uncounted, 0) // a moving shard may be counted twice
 	for idName := range objects {
 		if !served[idName] {
-			views[key{idName, idName}] = &ClassView{Name: idName, IDName: idName, Nodes: []string{}}
+			views[key{idName, idName}] = &ClassStatus{Name: idName, IDName: idName, Nodes: []string{}}
 		}
 	}
 	for _, v := range views {
@@ -116,13 +116,13 @@ func (l *ClassList) merge(counts map[string]classCount) {
 		slices.Sort(v.Nodes)
 		l.Classes = append(l.Classes, *v)
 	}
-	slices.SortFunc(l.Classes, func(a, b ClassView) int {
+	slices.SortFunc(l.Classes, func(a, b ClassStatus) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.IDName, b.IDName))
 	})
 }
 
 // DeleteProgress reports the progress of deleting a class's data.
-type Deletion struct {
+type DeleteProgress struct {
 	Class   string `json:"class"` // its IDName
 	Deleted int    `json:"deleted"`
 	Left    int    `json:"left"` // repeat the request until this is 0
@@ -143,19 +143,19 @@ func (c *Classes) Delete(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := list.deletable(idName, expected); err != nil {
+	if err := list.checkDeletable(idName, expected); err != nil {
 		return nil, err
 	}
-	done := Deletion{Class: idName}
-	for _, of := range ofEach(append(c.others(), Member{Node: c.fleet.Node}), func(m Member) (of Deletion, err error) {
-		if m.Node == c.fleet.Node {
-			return c.deleteHere(r.Context(), idName)
+	done := DeleteProgress{Class: idName}
+	for _, result := range fanOut(append(c.others(), Member{Node: c.cluster.Node}), func(m Member) (result DeleteProgress, err error) {
+		if m.Node == c.cluster.Node {
+			return c.deleteLocal(r.Context(), idName)
 		}
-		err = c.link.ask(r.Context(), m.Node, http.MethodPost, deletePath, http.Header{link.HeaderClass: {idName}}, &of)
-		return of, err
+		err = c.rpc.call(r.Context(), m.Node, http.MethodPost, deletePath, http.Header{link.HeaderClass: {idName}}, &result)
+		return result, err
 	}) {
-		done.Deleted += of.answer.Deleted
-		err = errors.Join(err, of.err)
+		done.Deleted += result.value.Deleted
+		err = errors.Join(err, result.err)
 	}
 	if err != nil {
 		return nil, &admin.Error{
@@ -168,16 +168,16 @@ func (c *Classes) Delete(r *http.Request) (any, error) {
 	return done, nil
 }
 
-func (c *Classes) deleteHere(ctx context.Context, idName string) (Deletion, error) {
+func (c *Classes) deleteLocal(ctx context.Context, idName string) (DeleteProgress, error) {
 	ctx, cancel := context.WithTimeout(ctx, deleteTime)
 	defer cancel()
 	deleted, err := c.host.DeleteObjects(ctx, idName)
-	return Deletion{Class: idName, Deleted: deleted}, err
+	return DeleteProgress{Class: idName, Deleted: deleted}, err
 }
 
 // checkDeletable returns an error if the class's data must not be deleted now.
-func (l *ClassList) deletable(idName string, expected int) error {
-	i := slices.IndexFunc(l.Classes, func(v ClassView) bool { return v.IDName == idName })
+func (l *ClassList) checkDeletable(idName string, expected int) error {
+	i := slices.IndexFunc(l.Classes, func(v ClassStatus) bool { return v.IDName == idName })
 	switch {
 	case i >= 0 && len(l.Classes[i].Nodes) > 0:
 		return &admin.Error{
@@ -185,11 +185,11 @@ func (l *ClassList) deletable(idName string, expected int) error {
 			Message: fmt.Sprintf("Nodes still have the class: %q. Remove it from all nodes before deleting its data.",
 				l.Classes[i].Nodes),
 		}
-	case len(l.Silent) > 0:
+	case len(l.Unreachable) > 0:
 		return &admin.Error{
 			Status: http.StatusServiceUnavailable, Code: "not_all_answered",
 			Message: fmt.Sprintf("Nothing was deleted: nodes %q are unreachable and may still have the class. Try again when they "+
-				"are up, or decommission them.", l.Silent),
+				"are up, or decommission them.", l.Unreachable),
 		}
 	case l.Uncounted > 0:
 		return &admin.Error{

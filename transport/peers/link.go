@@ -21,16 +21,16 @@ import (
 
 const (
 	// requestTimeout limits one RPC, which may include a commit.
-	questionTimeout = 5 * time.Second
-	operatorTimeout = 20 * time.Second
+	requestTimeout  = 5 * time.Second
+	responseTimeout = 20 * time.Second
 	// forwardTimeout limits the wait for response headers after the request has been sent.
-	forwardTimeout    = 2 * time.Minute
-	maxOperatorAnswer = 16 << 20
+	forwardTimeout   = 2 * time.Minute
+	maxResponseBytes = 16 << 20
 )
 
 // RPC is the HTTP client and server for admin requests between nodes. These are rare, so each uses
 // a new connection.
-type Link struct {
+type RPC struct {
 	client   *http.Transport
 	server   *http.Server
 	incoming *link.Listener
@@ -38,10 +38,10 @@ type Link struct {
 }
 
 // NewRPC returns an endpoint. dial connects to a node by name, with link.ProtocolAdmin.
-func NewLink(dial func(ctx context.Context, node string) (net.Conn, error), log *slog.Logger) *Link {
-	l := &Link{incoming: link.NewListener(), mux: http.NewServeMux()}
+func NewRPC(dial func(ctx context.Context, node string) (net.Conn, error), log *slog.Logger) *RPC {
+	l := &RPC{incoming: link.NewListener(), mux: http.NewServeMux()}
 	l.client = &http.Transport{
-		DisableKeepAlives: true, ExpectContinueTimeout: operatorTimeout, ResponseHeaderTimeout: forwardTimeout,
+		DisableKeepAlives: true, ExpectContinueTimeout: responseTimeout, ResponseHeaderTimeout: forwardTimeout,
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			node, _, err := net.SplitHostPort(address)
 			if err != nil {
@@ -51,17 +51,17 @@ func NewLink(dial func(ctx context.Context, node string) (net.Conn, error), log 
 		},
 	}
 	l.server = &http.Server{
-		Handler: l.mux, ReadTimeout: questionTimeout, WriteTimeout: operatorTimeout,
+		Handler: l.mux, ReadTimeout: requestTimeout, WriteTimeout: responseTimeout,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	return l
 }
 
 // Accept takes over a connection from a peer.
-func (l *Link) Accept(conn net.Conn) { l.incoming.Hand(conn) }
+func (l *RPC) Accept(conn net.Conn) { l.incoming.Push(conn) }
 
 // Serve handles requests until Shutdown. Register all handlers first.
-func (l *Link) Serve() error {
+func (l *RPC) Serve() error {
 	if err := l.server.Serve(l.incoming); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("transport: serve peer RPCs: %w", err)
 	}
@@ -69,7 +69,7 @@ func (l *Link) Serve() error {
 }
 
 // Shutdown waits for the requests in flight, and aborts them when ctx is done.
-func (l *Link) Shutdown(ctx context.Context) error {
+func (l *RPC) Shutdown(ctx context.Context) error {
 	if err := l.server.Shutdown(ctx); err != nil {
 		return errors.Join(fmt.Errorf("transport: wait for peer RPCs to finish: %w", err), l.server.Close())
 	}
@@ -77,11 +77,11 @@ func (l *Link) Shutdown(ctx context.Context) error {
 }
 
 // Handle registers a handler for requests sent by Forward.
-func (l *Link) Handle(pattern string, h http.Handler) { l.mux.Handle(pattern, h) }
+func (l *RPC) Handle(pattern string, h http.Handler) { l.mux.Handle(pattern, h) }
 
 // Forward sends the query and body of r to a path on node, without retrying. The handler gets the
 // object from [TargetOf].
-func (l *Link) Forward(r *http.Request, node, path string, target record.Target) (*http.Response, error) {
+func (l *RPC) Forward(r *http.Request, node, path string, target record.Target) (*http.Response, error) {
 	out := &http.Request{
 		Method: r.Method, Header: targetHeader(target), ContentLength: r.ContentLength,
 		URL: &url.URL{Scheme: "http", Host: net.JoinHostPort(node, "0"), Path: path, RawQuery: r.URL.RawQuery},
@@ -98,7 +98,7 @@ func (l *Link) Forward(r *http.Request, node, path string, target record.Target)
 }
 
 // call sends a request and decodes the JSON response into into, unless that is nil.
-func (l *Link) ask(ctx context.Context, node, method, path string, header http.Header, into any) error {
+func (l *RPC) call(ctx context.Context, node, method, path string, header http.Header, into any) error {
 	r, err := http.NewRequestWithContext(ctx, method, "http://"+net.JoinHostPort(node, "0")+path, http.NoBody)
 	if err != nil {
 		return fmt.Errorf("transport: create request to node %q for %s: %w", node, path, err)
@@ -118,26 +118,26 @@ func (l *Link) ask(ctx context.Context, node, method, path string, header http.H
 	if into == nil {
 		return nil
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxOperatorAnswer)).Decode(into); err != nil {
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponseBytes)).Decode(into); err != nil {
 		return fmt.Errorf("%w: transport: read response from node %s for %s: %w", actor.ErrOutcomeUnknown, node, path, err)
 	}
 	return nil
 }
 
 // jsonHandler responds with the result of do, or with 204 if the result is nil.
-func answerPeer(do func(r *http.Request) (any, error)) http.HandlerFunc {
+func jsonHandler(do func(r *http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		answer, err := do(r)
+		response, err := do(r)
 		if err != nil {
 			problem.SetHeader(w.Header(), err)
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		if answer == nil {
+		if response == nil {
 			w.WriteHeader(http.StatusNoContent)
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(answer) // fails only if the peer is gone
+		_ = json.NewEncoder(w).Encode(response) // fails only if the peer is gone
 	}
 }

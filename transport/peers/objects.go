@@ -31,14 +31,14 @@ type LocalObjects interface {
 type Objects struct {
 	local    LocalObjects
 	resolver link.Resolver
-	link     *Link
+	rpc      *RPC
 }
 
 // NewObjects returns an Objects and registers its handlers. Call it before RPC.Serve.
-func NewObjects(link *Link, local LocalObjects, resolver link.Resolver) *Objects {
-	o := &Objects{local: local, resolver: resolver, link: link}
-	link.mux.Handle(clearQuarantinePath, o.serveOwner(local.ClearQuarantine))
-	link.mux.Handle(clearKeysPath, o.serveOwner(local.ClearRequestKeys))
+func NewObjects(rpc *RPC, local LocalObjects, resolver link.Resolver) *Objects {
+	o := &Objects{local: local, resolver: resolver, rpc: rpc}
+	rpc.mux.Handle(clearQuarantinePath, o.serveOwner(local.ClearQuarantine))
+	rpc.mux.Handle(clearKeysPath, o.serveOwner(local.ClearRequestKeys))
 	return o
 }
 
@@ -64,7 +64,7 @@ func (o *Objects) atOwner(ctx context.Context, target record.Target, do func(con
 		case owner.Local:
 			err = do(ctx, target)
 		default:
-			err = o.ask(ctx, owner.Node, target, path)
+			err = o.call(ctx, owner.Node, target, path)
 		}
 		if err == nil || !errors.Is(err, actor.ErrNotOwner) && !errors.Is(err, actor.ErrClosing) &&
 			!errors.Is(err, actor.ErrOutcomeUnknown) {
@@ -82,14 +82,14 @@ func (o *Objects) atOwner(ctx context.Context, target record.Target, do func(con
 	}
 }
 
-func (o *Objects) ask(ctx context.Context, node string, target record.Target, path string) error {
-	ctx, cancel := context.WithTimeout(ctx, questionTimeout)
+func (o *Objects) call(ctx context.Context, node string, target record.Target, path string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return o.link.ask(ctx, node, http.MethodPost, path, targetHeader(target), nil)
+	return o.rpc.call(ctx, node, http.MethodPost, path, targetHeader(target), nil)
 }
 
 func (o *Objects) serveOwner(do func(context.Context, record.Target) error) http.Handler {
-	return answerPeer(func(r *http.Request) (any, error) {
+	return jsonHandler(func(r *http.Request) (any, error) {
 		if r.Method != http.MethodPost {
 			return nil, problem.ErrMethod
 		}

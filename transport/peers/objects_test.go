@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-type operatedNode struct {
+type fakeLocalObjects struct {
 	ids     record.IDSource
 	owns    atomic.Bool
 	answer  error
@@ -28,9 +28,9 @@ type operatedNode struct {
 	cleared []record.Target
 }
 
-func (n *operatedNode) IDsFrom(string) record.IDSource { return n.ids }
+func (n *fakeLocalObjects) IDsFrom(string) record.IDSource { return n.ids }
 
-func (n *operatedNode) ClearQuarantine(_ context.Context, target record.Target) error {
+func (n *fakeLocalObjects) ClearQuarantine(_ context.Context, target record.Target) error {
 	if !n.owns.Load() {
 		return actor.ErrNotOwner
 	}
@@ -38,7 +38,7 @@ func (n *operatedNode) ClearQuarantine(_ context.Context, target record.Target) 
 	return n.answer
 }
 
-func (n *operatedNode) ClearRequestKeys(_ context.Context, target record.Target) error {
+func (n *fakeLocalObjects) ClearRequestKeys(_ context.Context, target record.Target) error {
 	if !n.owns.Load() {
 		return actor.ErrNotOwner
 	}
@@ -50,7 +50,7 @@ type resolverFunc func() (link.Owner, bool, <-chan struct{})
 
 func (f resolverFunc) Owner(actor.ID) (link.Owner, bool, <-chan struct{}) { return f() }
 
-func (f resolverFunc) Holders(actor.ID) []string { return nil }
+func (f resolverFunc) Replicas(actor.ID) []string { return nil }
 
 // The resolver names the wrong owner at first.
 func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
@@ -60,15 +60,15 @@ func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 		t.Fatal(err)
 	}
 	target := record.Target{Class: "Counter", ID: id, Name: "größe"}
-	here, there := &operatedNode{ids: ids}, &operatedNode{ids: ids}
+	here, there := &fakeLocalObjects{ids: ids}, &fakeLocalObjects{ids: ids}
 	log := slog.New(slog.DiscardHandler)
-	remote := NewLink(nil, log)
+	remote := NewRPC(nil, log)
 	NewObjects(remote, there, nil)
 	served := make(chan error, 1)
 	go func() { served <- remote.Serve() }()
 	asked := 0
 	never := make(chan struct{})
-	peerLink := NewLink(func(_ context.Context, node string) (net.Conn, error) {
+	rpc := NewRPC(func(_ context.Context, node string) (net.Conn, error) {
 		if node != "there" {
 			return nil, fmt.Errorf("no node %s", node)
 		}
@@ -76,7 +76,7 @@ func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 		remote.Accept(server)
 		return client, nil
 	}, log)
-	local := NewObjects(peerLink, here, resolverFunc(func() (link.Owner, bool, <-chan struct{}) {
+	local := NewObjects(rpc, here, resolverFunc(func() (link.Owner, bool, <-chan struct{}) {
 		asked++
 		if asked == 3 {
 			there.owns.Store(true)
@@ -120,23 +120,23 @@ func FuzzObjectsRequest(f *testing.F) {
 	f.Add(http.MethodPost, "Room", id.String(), "")
 	f.Add(http.MethodGet, "Counter", id.String(), "")
 	f.Fuzz(func(t *testing.T, method, class, object, name string) {
-		node := &operatedNode{ids: ids}
+		node := &fakeLocalObjects{ids: ids}
 		node.owns.Store(true)
-		objects := NewObjects(NewLink(nil, slog.New(slog.DiscardHandler)), node, nil)
-		answer := httptest.NewRecorder()
-		objects.serveOwner(node.ClearQuarantine).ServeHTTP(answer, &http.Request{
+		objects := NewObjects(NewRPC(nil, slog.New(slog.DiscardHandler)), node, nil)
+		response := httptest.NewRecorder()
+		objects.serveOwner(node.ClearQuarantine).ServeHTTP(response, &http.Request{
 			Method: method, Header: http.Header{link.HeaderClass: {class}, link.HeaderObject: {object}, link.HeaderName: {name}},
 		})
-		word := answer.Header().Get(problem.HeaderError)
+		word := response.Header().Get(problem.HeaderError)
 		switch {
-		case answer.Code == http.StatusNoContent && word == "" && len(node.freed) == 1:
+		case response.Code == http.StatusNoContent && word == "" && len(node.freed) == 1:
 			got := node.freed[0]
 			if got.Class != class || !strings.EqualFold(got.ID.String(), object) || method != http.MethodPost {
 				t.Errorf("%s for %s/%s clears %+v", method, class, object, got)
 			}
-		case answer.Code == http.StatusServiceUnavailable && problem.FromWord(word, "") != nil && len(node.freed) == 0:
+		case response.Code == http.StatusServiceUnavailable && problem.FromWireCode(word, "") != nil && len(node.freed) == 0:
 		default:
-			t.Errorf("%s for %s/%s = %d %q, and %v are cleared", method, class, object, answer.Code, word, node.freed)
+			t.Errorf("%s for %s/%s = %d %q, and %v are cleared", method, class, object, response.Code, word, node.freed)
 		}
 	})
 }

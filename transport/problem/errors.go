@@ -10,9 +10,9 @@ import (
 
 // Errors that the transport returns for a request.
 var (
-	ErrClosed = errors.New("transport: shutting down")
-	ErrBusy   = fmt.Errorf("%w: too many requests in flight", actor.ErrOverloaded)
-	ErrGreedy = fmt.Errorf("%w: too many requests from one IP address", actor.ErrOverloaded)
+	ErrClosed      = errors.New("transport: shutting down")
+	ErrBusy        = fmt.Errorf("%w: too many requests in flight", actor.ErrOverloaded)
+	ErrClientQuota = fmt.Errorf("%w: too many requests from one IP address", actor.ErrOverloaded)
 
 	ErrNoRoute   = errors.New("transport: no such path")
 	ErrMethod    = errors.New("transport: path supports only POST")

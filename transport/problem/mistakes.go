@@ -7,37 +7,37 @@ import (
 )
 
 // clientErrors lists the errors that a retry cannot fix.
-func mistakes() []row {
-	return append(requestMistakes(), addressMistakes()...)
+func clientErrors() []errorMapping {
+	return append(requestErrors(), routingErrors()...)
 }
 
 // requestErrors concern headers and bodies.
-func requestMistakes() []row {
+func requestErrors() []errorMapping {
 	const tooLarge = "The request body exceeds the node's size limit."
 	const tooSlow = "The request body did not arrive in time."
-	return []row{
+	return []errorMapping{
 		{
-			err: actor.ErrKeyReused, status: http.StatusUnprocessableEntity, code: "idempotency_key_reused", word: "key_reused",
+			err: actor.ErrKeyReused, status: http.StatusUnprocessableEntity, code: "idempotency_key_reused", wireCode: "key_reused",
 			message: "This Idempotency-Key was used with a different method, path or body. Use a new key.",
 		},
 		{
-			err: actor.ErrRequestKey, status: http.StatusBadRequest, code: "bad_idempotency_key", word: "bad_key",
+			err: actor.ErrRequestKey, status: http.StatusBadRequest, code: "bad_idempotency_key", wireCode: "bad_key",
 			message: "Idempotency-Key must be a single value of 1 to 255 visible ASCII characters, optionally quoted.",
 		},
 		{
-			err: actor.ErrKeyedBody, status: http.StatusRequestEntityTooLarge, code: "body_too_large", word: "keyed_body",
+			err: actor.ErrKeyedBody, status: http.StatusRequestEntityTooLarge, code: "body_too_large", wireCode: "keyed_body",
 			message: "The body of a request with an Idempotency-Key must not exceed 1 MiB.",
 		},
-		{err: actor.ErrBodyTimeout, status: http.StatusRequestTimeout, code: "body_timeout", word: "body_timeout", message: tooSlow},
+		{err: actor.ErrBodyTimeout, status: http.StatusRequestTimeout, code: "body_timeout", wireCode: "body_timeout", message: tooSlow},
 		{err: ErrBodySlow, status: http.StatusRequestTimeout, code: "body_timeout", message: tooSlow},
 		{match: is[*http.MaxBytesError], status: http.StatusRequestEntityTooLarge, code: "body_too_large", message: tooLarge},
 		{err: ErrBodyLarge, status: http.StatusRequestEntityTooLarge, code: "body_too_large", message: tooLarge},
 		{
-			err: actor.ErrBody, status: http.StatusBadRequest, code: "bad_body", word: "bad_body",
+			err: actor.ErrBody, status: http.StatusBadRequest, code: "bad_body", wireCode: "bad_body",
 			message: "The request body could not be read.",
 		},
 		{
-			err: actor.ErrSession, status: http.StatusBadRequest, code: "bad_session_key", word: "bad_session",
+			err: actor.ErrSession, status: http.StatusBadRequest, code: "bad_session_key", wireCode: "bad_session",
 			message: "Send one random session key of 22 to 64 letters, digits, '-' or '_'. " +
 				"If it is a subprotocol, also offer another one, such as holdfast.v1.",
 		},
@@ -53,15 +53,15 @@ func requestMistakes() []row {
 }
 
 // routingErrors concern methods, paths, hosts and origins.
-func addressMistakes() []row {
+func routingErrors() []errorMapping {
 	const method = http.StatusMethodNotAllowed
-	return []row{
+	return []errorMapping{
 		{
-			err: actor.ErrUnknownClass, status: http.StatusNotFound, code: "unknown_class", word: "unknown_class",
+			err: actor.ErrUnknownClass, status: http.StatusNotFound, code: "unknown_class", wireCode: "unknown_class",
 			message: "Unknown class.",
 		},
 		{
-			err: actor.ErrObjectsOnly, status: http.StatusForbidden, code: "objects_only", word: "objects_only",
+			err: actor.ErrObjectsOnly, status: http.StatusForbidden, code: "objects_only", wireCode: "objects_only",
 			message: "This class or method is internal. Only other objects may call it.",
 		},
 		{
@@ -69,7 +69,7 @@ func addressMistakes() []row {
 			message: "An object name must be 1 to 1024 bytes of valid UTF-8, percent-encoded.",
 		},
 		{
-			err: actor.ErrBadID, status: http.StatusBadRequest, code: "bad_id", word: "bad_id",
+			err: actor.ErrBadID, status: http.StatusBadRequest, code: "bad_id", wireCode: "bad_id",
 			message: "The object ID is not valid for this class and cluster.",
 		},
 		{

@@ -27,15 +27,15 @@ const internal = "internal"
 func Of(err error) Problem {
 	for _, part := range tables() {
 		for _, r := range part() {
-			if r.fits(err) {
-				return Problem{r.status, r.code, r.message + known(err)}
+			if r.matches(err) {
+				return Problem{r.status, r.code, r.message + availableClasses(err)}
 			}
 		}
 	}
 	return Problem{http.StatusInternalServerError, internal, "Internal error. Search the node's log for this error ID."}
 }
 
-func (r *row) fits(err error) bool {
+func (r *errorMapping) matches(err error) bool {
 	if r.match != nil {
 		return r.match(err)
 	}
@@ -43,7 +43,7 @@ func (r *row) fits(err error) bool {
 }
 
 // availableClasses returns the message suffix for an UnknownClassError.
-func known(err error) string {
+func availableClasses(err error) string {
 	unknown, ok := errors.AsType[*UnknownClassError](err)
 	if !ok || len(unknown.Names) == 0 {
 		return ""
@@ -76,7 +76,7 @@ func (p Problem) Level() slog.Level {
 }
 
 // Response is the JSON body of every error response.
-type Answer struct {
+type Response struct {
 	Error Detail `json:"error"`
 }
 
@@ -88,7 +88,7 @@ type Detail struct {
 }
 
 // JSON returns the encoded body, with a trailing newline.
-func (a Answer) JSON() []byte {
+func (a Response) JSON() []byte {
 	body, _ := json.Marshal(a) // cannot fail
 	return append(body, '\n')
 }

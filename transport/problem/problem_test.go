@@ -28,7 +28,7 @@ func TestOf(t *testing.T) {
 		{ErrBusy, 503, "overloaded"},
 		{&actor.VersionError{Stored: 2, Known: 1}, 503, "class_outdated"},
 		{actor.ErrDamaged, 503, "object_damaged"},
-		{ErrGreedy, 429, "too_many_requests"},
+		{ErrClientQuota, 429, "too_many_requests"},
 		{actor.ErrOverloaded, 503, "overloaded"},
 		{actor.ErrClassMissing, 503, "class_missing"},
 		{actor.ErrNotOwner, 503, "not_owner"},

@@ -8,7 +8,7 @@ import (
 )
 
 // errorMapping is one row of the error table.
-type row struct {
+type errorMapping struct {
 	err   error            // matched with errors.Is
 	match func(error) bool // replaces err for error types
 
@@ -16,8 +16,8 @@ type row struct {
 	code    string // stable; also a metric label
 	message string
 
-	word   string // sent between nodes; empty if only a gateway produces the error
-	reason string // refines wireCode; older nodes ignore it
+	wireCode string // sent between nodes; empty if only a gateway produces the error
+	reason   string // refines wireCode; older nodes ignore it
 	// These encode and decode the fields of an error type, which follow wireCode.
 	details func(error) string
 	parse   func(details string) error
@@ -25,35 +25,37 @@ type row struct {
 
 // tables returns the sections of the table. The first match wins, so unknown outcomes come first,
 // and specific errors precede the errors that they wrap.
-func tables() [3]func() []row { return [...]func() []row{outcomes, refusals, mistakes} }
+func tables() [3]func() []errorMapping {
+	return [...]func() []errorMapping{failures, rejections, clientErrors}
+}
 
 // failures lists the errors of requests that ran or may have run.
-func outcomes() []row {
-	return []row{
+func failures() []errorMapping {
+	return []errorMapping{
 		{
-			err: actor.ErrOutcomeUnknown, status: http.StatusGatewayTimeout, code: "outcome_unknown", word: "outcome_unknown",
+			err: actor.ErrOutcomeUnknown, status: http.StatusGatewayTimeout, code: "outcome_unknown", wireCode: "outcome_unknown",
 			message: "The request may or may not have taken effect. Check before you retry, or use an Idempotency-Key.",
 		},
 		{
 			match: is[*actor.FaultError], status: http.StatusInternalServerError, code: "object_failed",
-			word: "fault:", details: faultDetails, parse: parseFault,
+			wireCode: "fault:", details: faultDetails, parse: parseFault,
 			message: "The object's handler failed. Search the node's log for this error ID.",
 		},
 		{
-			err: actor.ErrHandlerTimeout, status: http.StatusInternalServerError, code: "handler_timeout", word: "handler_timeout",
+			err: actor.ErrHandlerTimeout, status: http.StatusInternalServerError, code: "handler_timeout", wireCode: "handler_timeout",
 			message: "The object's handler timed out.",
 		},
 		{
-			err: actor.ErrAborted, status: http.StatusInternalServerError, code: "aborted", word: "aborted",
+			err: actor.ErrAborted, status: http.StatusInternalServerError, code: "aborted", wireCode: "aborted",
 			message: "The object was reset while it handled the request.",
 		},
 		{
-			err: actor.ErrAnswerTooLarge, status: http.StatusInternalServerError, code: "answer_too_large", word: "answer_too_large",
+			err: actor.ErrAnswerTooLarge, status: http.StatusInternalServerError, code: "answer_too_large", wireCode: "answer_too_large",
 			message: "The response is too large to store for an Idempotency-Key, so the request's last writes were discarded. " +
 				"Request less data, or omit the key.",
 		},
 		{
-			err: actor.ErrPartiallyApplied, status: http.StatusConflict, code: "partially_applied", word: "partially_applied",
+			err: actor.ErrPartiallyApplied, status: http.StatusConflict, code: "partially_applied", wireCode: "partially_applied",
 			message: "An earlier request with this Idempotency-Key was interrupted and may have partly taken effect. " +
 				"Check the object's state, and use a new key for the remaining work.",
 		},
@@ -63,62 +65,62 @@ func outcomes() []row {
 const overloaded = "The node is overloaded. Nothing was done; try again."
 
 // rejections lists the temporary errors of requests that certainly had no effect.
-func refusals() []row {
+func rejections() []errorMapping {
 	const later = http.StatusServiceUnavailable
-	return []row{
+	return []errorMapping{
 		{
-			err: actor.ErrMailboxFull, status: later, code: "mailbox_full", word: "mailbox_full",
+			err: actor.ErrMailboxFull, status: later, code: "mailbox_full", wireCode: "mailbox_full",
 			message: "The object has too many queued requests. Nothing was done; try again.",
 		},
 		{
 			match: is[*actor.QuarantineError], status: later, code: "quarantined",
-			word: "quarantined:", details: quarantineDetails, parse: parseQuarantine,
+			wireCode: "quarantined:", details: quarantineDetails, parse: parseQuarantine,
 			message: "The object is quarantined because it repeatedly crashed or blocked its node. " +
 				"Nothing was done; try again after Retry-After.",
 		},
 		{
 			match: is[*actor.VersionError], status: later, code: "class_outdated",
-			word: "newer_version:", details: versionDetails, parse: parseVersion,
+			wireCode: "newer_version:", details: versionDetails, parse: parseVersion,
 			message: "The object was written by a newer version of its class than its owner runs. " +
 				"Nothing was done. Upgrade all nodes to that version.",
 		},
 		{
-			err: actor.ErrDamaged, status: later, code: "object_damaged", word: "overloaded", reason: "object_damaged",
+			err: actor.ErrDamaged, status: later, code: "object_damaged", wireCode: "overloaded", reason: "object_damaged",
 			message: "The object is damaged: one of its writes could not be applied. Nothing was done. An operator has to repair it.",
 		},
 		{
-			err: ErrGreedy, status: http.StatusTooManyRequests, code: "too_many_requests",
+			err: ErrClientQuota, status: http.StatusTooManyRequests, code: "too_many_requests",
 			message: "The node is near capacity and your IP address has too many requests in flight. Nothing was done; try again.",
 		},
 		{err: ErrBusy, status: later, code: "overloaded", message: overloaded},
-		{err: actor.ErrStuck, status: later, code: "overloaded", word: "stuck", message: overloaded},
-		{err: actor.ErrOverloaded, status: later, code: "overloaded", word: "overloaded", message: overloaded},
+		{err: actor.ErrStuck, status: later, code: "overloaded", wireCode: "stuck", message: overloaded},
+		{err: actor.ErrOverloaded, status: later, code: "overloaded", wireCode: "overloaded", message: overloaded},
 		{
 			// Older nodes ignore the reason and retry, which is correct.
-			err: actor.ErrClassMissing, status: later, code: "class_missing", word: "not_owner", reason: "class_missing",
+			err: actor.ErrClassMissing, status: later, code: "class_missing", wireCode: "not_owner", reason: "class_missing",
 			message: "Some nodes do not have this class, possibly during a rolling upgrade. Nothing was done; try again. " +
 				"If this persists, deploy the same program to all nodes.",
 		},
 		{
-			err: actor.ErrNotOwner, status: later, code: "not_owner", word: "not_owner",
+			err: actor.ErrNotOwner, status: later, code: "not_owner", wireCode: "not_owner",
 			message: "No node owns the object right now. Nothing was done; try again.",
 		},
-		{err: actor.ErrClosing, status: later, code: "closing", word: "closing", message: closing},
+		{err: actor.ErrClosing, status: later, code: "closing", wireCode: "closing", message: closing},
 		{err: ErrClosed, status: later, code: "closing", message: closing},
 		{
-			err: actor.ErrStorageFull, status: http.StatusInsufficientStorage, code: "storage_full", word: "storage_full",
+			err: actor.ErrStorageFull, status: http.StatusInsufficientStorage, code: "storage_full", wireCode: "storage_full",
 			message: "The node's disk is full. Nothing was done.",
 		},
 		{
-			err: actor.ErrRefused, status: later, code: "refused", word: "refused",
+			err: actor.ErrRefused, status: later, code: "refused", wireCode: "refused",
 			message: "The request's writes were rejected. Nothing was done; try again.",
 		},
 		{
-			err: actor.ErrKeyInProgress, status: http.StatusConflict, code: "idempotency_in_progress", word: "key_in_progress",
+			err: actor.ErrKeyInProgress, status: http.StatusConflict, code: "idempotency_in_progress", wireCode: "key_in_progress",
 			message: "A request with this Idempotency-Key is still running. Retry to get its response.",
 		},
 		{
-			err: actor.ErrTooManyRequestKeys, status: http.StatusTooManyRequests, code: "too_many_idempotency_keys", word: "too_many_keys",
+			err: actor.ErrTooManyRequestKeys, status: http.StatusTooManyRequests, code: "too_many_idempotency_keys", wireCode: "too_many_keys",
 			message: "The object has reached its limit of stored idempotency keys. Nothing was done; try again when some have " +
 				"expired.",
 		},

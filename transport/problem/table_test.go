@@ -80,32 +80,32 @@ func sentinels(t *testing.T, file, pkg, comment string) (names []string) {
 	return names
 }
 
-func TestErrorsAmongNodes(t *testing.T) {
+func TestWireRoundTrip(t *testing.T) {
 	for _, part := range tables() {
 		for _, r := range part() {
-			if r.word == "" || r.err == nil {
+			if r.wireCode == "" || r.err == nil {
 				continue
 			}
 			h := make(http.Header)
 			SetHeader(h, r.err)
-			if h.Get(HeaderError) != r.word || h.Get(HeaderReason) != r.reason || !errors.Is(FromWord(r.word, r.reason), r.err) {
-				t.Errorf("%v is said as %v and read as %v", r.err, h, FromWord(r.word, r.reason))
+			if h.Get(HeaderError) != r.wireCode || h.Get(HeaderReason) != r.reason || !errors.Is(FromWireCode(r.wireCode, r.reason), r.err) {
+				t.Errorf("%v is said as %v and read as %v", r.err, h, FromWireCode(r.wireCode, r.reason))
 			}
 		}
 	}
-	for word, want := range map[string]error{
+	for wireCode, want := range map[string]error{
 		"a word of a later version": actor.ErrOutcomeUnknown, "internal": ErrPeer, "unknown_class": actor.ErrClassMissing,
 	} {
-		if got := FromHeader(http.Header{HeaderError: {word}}); !errors.Is(got, want) {
-			t.Errorf("%q is read as %v, want %v", word, got, want)
+		if got := FromHeader(http.Header{HeaderError: {wireCode}}); !errors.Is(got, want) {
+			t.Errorf("%q is read as %v, want %v", wireCode, got, want)
 		}
 	}
-	if got := FromWord("not_owner", "a reason of a later version"); !errors.Is(got, actor.ErrNotOwner) {
+	if got := FromWireCode("not_owner", "a reason of a later version"); !errors.Is(got, actor.ErrNotOwner) {
 		t.Errorf("not_owner for an unknown reason is read as %v, want ErrNotOwner", got)
 	}
 }
 
-func TestTheReasonOfAnAbortTravels(t *testing.T) {
+func TestAbortReasonRoundTrip(t *testing.T) {
 	sent, h := fmt.Errorf("%w: %s", actor.ErrAborted, "zu spät\n"), http.Header{}
 	SetHeader(h, sent)
 	if got := FromHeader(h); !errors.Is(got, actor.ErrAborted) || got.Error() != sent.Error() {

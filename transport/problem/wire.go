@@ -25,14 +25,14 @@ const maxReasonBytes = 512
 func SetHeader(h http.Header, err error) {
 	for _, part := range tables() {
 		for _, r := range part() {
-			if r.word == "" || !r.fits(err) {
+			if r.wireCode == "" || !r.matches(err) {
 				continue
 			}
-			word := r.word
+			wireCode := r.wireCode
 			if r.details != nil {
-				word += r.details(err)
+				wireCode += r.details(err)
 			}
-			h.Set(HeaderError, word)
+			h.Set(HeaderError, wireCode)
 			if r.reason != "" {
 				h.Set(HeaderReason, r.reason)
 			} else if _, reason, ok := strings.Cut(err.Error(), actor.ErrAborted.Error()+": "); ok {
@@ -47,11 +47,11 @@ func SetHeader(h http.Header, err error) {
 // FromHeader decodes the error in a peer's response, or returns nil. Older nodes report an unknown
 // class where ErrClassMissing is meant.
 func FromHeader(h http.Header) error {
-	word := h.Get(HeaderError)
-	if word == "" {
+	wireCode := h.Get(HeaderError)
+	if wireCode == "" {
 		return nil
 	}
-	err := FromWord(word, h.Get(HeaderReason))
+	err := FromWireCode(wireCode, h.Get(HeaderReason))
 	if errors.Is(err, actor.ErrUnknownClass) {
 		return actor.ErrClassMissing
 	}
@@ -63,16 +63,16 @@ func FromHeader(h http.Header) error {
 
 // FromWireCode decodes an error. It ignores an unrecognized reason, and maps an unrecognized code
 // to an unknown outcome.
-func FromWord(word, reason string) error {
-	if word == internal {
+func FromWireCode(wireCode, reason string) error {
+	if wireCode == internal {
 		return ErrPeer
 	}
 	found := actor.ErrOutcomeUnknown
 	for _, part := range tables() {
 		for _, r := range part() {
-			details, begins := strings.CutPrefix(word, r.word)
+			details, begins := strings.CutPrefix(wireCode, r.wireCode)
 			switch {
-			case r.word == "" || !begins:
+			case r.wireCode == "" || !begins:
 			case r.parse != nil:
 				return r.parse(details)
 			case details == "" && r.reason == reason:

@@ -14,29 +14,29 @@ const (
 )
 
 // ackScheduler sends delayed acknowledgements.
-type acks struct {
+type ackScheduler struct {
 	relay *Relay
 
-	mu   sync.Mutex // guards the following fields
-	due  map[*room]struct{}
-	runs bool
+	mu      sync.Mutex // guards the following fields
+	due     map[*stream]struct{}
+	running bool
 }
 
-func newAcks(rl *Relay) *acks {
-	return &acks{relay: rl, due: make(map[*room]struct{})}
+func newAckScheduler(rl *Relay) *ackScheduler {
+	return &ackScheduler{relay: rl, due: make(map[*stream]struct{})}
 }
 
 // schedule acknowledges the stream's frames within ackDelay.
-func (a *acks) later(r *room) {
+func (a *ackScheduler) schedule(st *stream) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.due[r] = struct{}{}
-	if !a.runs {
-		a.runs = a.relay.tasks.spawn(a.run)
+	a.due[st] = struct{}{}
+	if !a.running {
+		a.running = a.relay.tasks.spawn(a.run)
 	}
 }
 
-func (a *acks) run() {
+func (a *ackScheduler) run() {
 	timer := time.NewTimer(ackDelay)
 	defer timer.Stop()
 	for {
@@ -47,14 +47,14 @@ func (a *acks) run() {
 		}
 		a.mu.Lock()
 		due := a.due
-		a.due = make(map[*room]struct{})
-		a.runs = len(due) > 0
+		a.due = make(map[*stream]struct{})
+		a.running = len(due) > 0
 		a.mu.Unlock()
 		if len(due) == 0 {
 			return
 		}
-		for r := range due {
-			r.acknowledge()
+		for st := range due {
+			st.acknowledge()
 		}
 		timer.Reset(ackDelay)
 	}

@@ -11,25 +11,25 @@ import (
 
 // frameSink serializes deliveries to a stream's gateway, so that frames stay in order when the
 // owner changes.
-type clientSide struct {
+type frameSink struct {
 	object  actor.ID
 	gateway record.Gateway
 	clients ClientGateway // nil unless gateway is a ClientGateway
 
-	order sync.Mutex // held during a delivery; acquired before stream.mu
+	mu sync.Mutex // held during a delivery; acquired before stream.mu
 }
 
 // close closes sockets at the gateway with 1013.
-func (c *clientSide) close(sockets []actor.SocketID, reason string) {
+func (c *frameSink) close(sockets []actor.SocketID, reason string) {
 	if len(sockets) == 0 {
 		return
 	}
-	c.order.Lock()
-	defer c.order.Unlock()
-	c.closeInOrder(sockets, reason)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closeLocked(sockets, reason)
 }
 
-func (c *clientSide) closeInOrder(sockets []actor.SocketID, reason string) {
+func (c *frameSink) closeLocked(sockets []actor.SocketID, reason string) {
 	for _, socket := range sockets {
 		c.gateway.Deliver(c.object, record.Frame{
 			Kind: record.FrameClose, Socket: socket, Code: websocket.CloseTryAgainLater, Reason: reason,
@@ -39,17 +39,17 @@ func (c *clientSide) closeInOrder(sockets []actor.SocketID, reason string) {
 
 // probe asks clients to confirm their frames. It calls number under the lock, when the gateway has
 // received all frames up to the result.
-func (c *clientSide) probe(number func() uint64) {
+func (c *frameSink) probe(number func() uint64) {
 	if c.clients == nil {
 		return
 	}
-	c.order.Lock()
-	defer c.order.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.clients.Probe(c.object, number())
 }
 
 // wait blocks until any delivery in progress has finished.
-func (c *clientSide) settle() {
-	c.order.Lock()
-	defer c.order.Unlock()
+func (c *frameSink) wait() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 }

@@ -11,7 +11,7 @@ const (
 	// linkWindow limits the bytes of unacknowledged messages on a link. One message may exceed it.
 	linkWindow = 16 << 20
 	// windowStallTimeout is how long stalled objects may block other objects' messages.
-	creditPatience = time.Second
+	windowStallTimeout = time.Second
 )
 
 // flowControl limits the unacknowledged messages on a link, so that neither the link's queue nor
@@ -19,64 +19,64 @@ const (
 //
 // Waiting streams take turns, one message each. The limit is soft: it is reset if nothing has been
 // acknowledged for windowStallTimeout.
-type credit struct {
+type flowControl struct {
 	spawn func(func()) bool
 
-	mu      sync.Mutex // guards the following fields
-	used    int        // bytes in flight
-	waiting []borrower // FIFO
-	waits   map[borrower]struct{}
-	turn    borrower    // may bypass the waiting streams
-	waking  bool        // wake is running
-	moved   bool        // bytes were released since the timer was set
-	timer   *time.Timer // nil if no stream is waiting
+	mu         sync.Mutex // guards the following fields
+	used       int        // bytes in flight
+	waiting    []flusher  // FIFO
+	waits      map[flusher]struct{}
+	turn       flusher     // may bypass the waiting streams
+	waking     bool        // wake is running
+	progressed bool        // bytes were released since the timer was set
+	timer      *time.Timer // nil if no stream is waiting
 }
 
 // flusher is a stream that waits for the window.
-type borrower interface{ pump() }
+type flusher interface{ flush() }
 
-func newCredit(spawn func(func()) bool) *credit {
-	return &credit{spawn: spawn, waits: make(map[borrower]struct{})}
+func newFlowControl(spawn func(func()) bool) *flowControl {
+	return &flowControl{spawn: spawn, waits: make(map[flusher]struct{})}
 }
 
 // acquire reports whether a stream with inFlight bytes outstanding may send size more. If not, the
 // stream is flushed when its turn comes.
-func (c *credit) lend(r borrower, size, underWay int) bool {
+func (c *flowControl) acquire(st flusher, size, inFlight int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if underWay+size > wire.RoomWindow && (c.used >= linkWindow || len(c.waiting) > 0 && c.turn != r) {
-		if _, waits := c.waits[r]; !waits {
-			c.waits[r] = struct{}{}
-			c.waiting = append(c.waiting, r)
+	if inFlight+size > wire.MinStreamWindow && (c.used >= linkWindow || len(c.waiting) > 0 && c.turn != st) {
+		if _, waits := c.waits[st]; !waits {
+			c.waits[st] = struct{}{}
+			c.waiting = append(c.waiting, st)
 		}
 		if c.timer == nil {
-			c.moved = false
-			c.timer = time.AfterFunc(creditPatience, c.losePatience)
+			c.progressed = false
+			c.timer = time.AfterFunc(windowStallTimeout, c.checkStall)
 		}
 		return false
 	}
-	if c.turn == r {
+	if c.turn == st {
 		c.turn = nil
 	}
 	c.used += size
 	return true
 }
 
-func (c *credit) repay(size int) {
+func (c *flowControl) release(size int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.used, c.moved = max(0, c.used-size), true
+	c.used, c.progressed = max(0, c.used-size), true
 	c.wakeLocked()
 }
 
-func (c *credit) wakeLocked() {
+func (c *flowControl) wakeLocked() {
 	if !c.waking && len(c.waiting) > 0 && c.used < linkWindow {
 		c.waking = c.spawn(c.wake)
 	}
 }
 
 // wake flushes waiting streams while the window has room.
-func (c *credit) wake() {
+func (c *flowControl) wake() {
 	for {
 		c.mu.Lock()
 		if len(c.waiting) == 0 || c.used >= linkWindow {
@@ -84,39 +84,39 @@ func (c *credit) wake() {
 			c.mu.Unlock()
 			return
 		}
-		r := c.waiting[0]
+		st := c.waiting[0]
 		c.waiting[0], c.waiting = nil, c.waiting[1:]
-		delete(c.waits, r)
-		c.turn = r
+		delete(c.waits, st)
+		c.turn = st
 		c.mu.Unlock()
-		r.pump()
+		st.flush()
 	}
 }
 
 // checkStall runs every windowStallTimeout while a stream is waiting.
-func (c *credit) losePatience() {
+func (c *flowControl) checkStall() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.waiting) == 0 {
 		c.timer = nil
 		return
 	}
-	if !c.moved {
+	if !c.progressed {
 		c.used = 0
 	}
-	c.moved = false
-	c.timer.Reset(creditPatience)
+	c.progressed = false
+	c.timer.Reset(windowStallTimeout)
 	c.wakeLocked()
 }
 
-func (c *credit) underWay() int {
+func (c *flowControl) inFlight() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.used
 }
 
 // close drops the waiting streams, which will reattach elsewhere.
-func (c *credit) close() {
+func (c *flowControl) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.waiting = nil

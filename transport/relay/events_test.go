@@ -11,19 +11,19 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-func TestLinkEnds(t *testing.T) {
+func TestCloseCauses(t *testing.T) {
 	for _, tc := range []struct {
 		cause error
-		want  End
+		want  CloseCause
 	}{
 		{errLinkIdle, Idle},
 		{problem.ErrClosed, Closing},
-		{fmt.Errorf("read: %w", os.ErrDeadlineExceeded), Silent},
-		{fmt.Errorf("%w: version 9", wire.ErrGarbled), Garbled},
+		{fmt.Errorf("read: %w", os.ErrDeadlineExceeded), TimedOut},
+		{fmt.Errorf("%w: version 9", wire.ErrProtocol), ProtocolError},
 		{io.EOF, Broken},
 		{context.Canceled, Broken},
 	} {
-		if got := endOf(tc.cause); got != tc.want {
+		if got := closeCauseOf(tc.cause); got != tc.want {
 			t.Errorf("linkEndOf(%v) = %s, want %s", tc.cause, got, tc.want)
 		}
 	}

@@ -12,34 +12,34 @@ import (
 )
 
 // inboundLink is the owner's end of a socket link.
-type gatewayLink struct {
+type inboundLink struct {
 	*wire.Link
 
 	relay    *Relay
 	gateways []*remoteGateway
-	intake   *intake
+	receiver *receiver
 }
 
 // remoteGateway represents a peer's gateway to the local runtime.
 type remoteGateway struct {
-	link  *gatewayLink
+	link  *inboundLink
 	start uint64
 }
 
 // Accept serves a socket link from a peer until it closes.
 func (rl *Relay) Accept(conn net.Conn) {
-	l := &gatewayLink{relay: rl}
-	l.Link = wire.NewLink(conn, rl.cfg.QueueBytes, rl.cfg.Beat, rl.cfg.Ledger, rl.cfg.Events.StreamsCut)
-	l.intake = newIntake(rl, newGuests(rl.cfg.Ledger), l.moved, l.deliver)
-	if !rl.tasks.enter() {
+	l := &inboundLink{relay: rl}
+	l.Link = wire.NewLink(conn, rl.cfg.QueueBytes, rl.cfg.Heartbeat, rl.cfg.Budget, rl.cfg.Events.StreamsReset)
+	l.receiver = newReceiver(rl, newRemoteAccounts(rl.cfg.Budget), l.moved, l.deliver)
+	if !rl.tasks.add() {
 		conn.Close() //nolint:errcheck // it is not served any more
 		return
 	}
-	defer rl.tasks.leave()
+	defer rl.tasks.done()
 	rl.mu.Lock()
 	rl.inbound[l] = struct{}{}
 	if rl.tasks.ctx.Err() != nil { // Close may have missed this link
-		l.BreakOff(problem.ErrClosed)
+		l.Abort(problem.ErrClosed)
 	}
 	rl.mu.Unlock()
 	l.serve()
@@ -50,8 +50,8 @@ func (rl *Relay) Accept(conn net.Conn) {
 
 // serve registers the gateways before it replies to the hello, so they are reachable before any of
 // their WebSocket requests arrives.
-func (l *gatewayLink) serve() {
-	if err := l.welcome(); err != nil {
+func (l *inboundLink) serve() {
+	if err := l.readHello(); err != nil {
 		l.relay.log.Warn("socket link rejected", "peer", l.Conn.RemoteAddr().String(), "error", err)
 		l.Conn.Close() //nolint:errcheck // the refusal is what counts
 		return
@@ -59,16 +59,16 @@ func (l *gatewayLink) serve() {
 	for _, g := range l.gateways {
 		l.relay.host.AddGateway(g.start, g)
 	}
-	l.relay.tasks.also(l.answerHello)
-	l.ReceiveLoop(l.take)
+	l.relay.tasks.spawnChild(l.writeLoop)
+	l.ReceiveLoop(l.handleMessage)
 	for _, g := range l.gateways {
 		l.relay.host.RemoveGateway(g.start, g)
 	}
 	l.relay.log.Debug("inbound socket link closed", "cause", l.Cause)
-	l.relay.cfg.Events.LinkEnded(endOf(l.Cause))
+	l.relay.cfg.Events.LinkClosed(closeCauseOf(l.Cause))
 }
 
-func (l *gatewayLink) welcome() error {
+func (l *inboundLink) readHello() error {
 	if err := l.Conn.SetReadDeadline(time.Now().Add(helloWait)); err != nil {
 		return err
 	}
@@ -83,16 +83,16 @@ func (l *gatewayLink) welcome() error {
 }
 
 // writeLoop replies to the hello and then sends queued messages.
-func (l *gatewayLink) answerHello() {
+func (l *inboundLink) writeLoop() {
 	_ = l.Conn.SetWriteDeadline(time.Now().Add(helloWait))
 	if _, err := l.Conn.Write([]byte{wire.SocketVersion}); err != nil {
-		l.BreakOff(err)
+		l.Abort(err)
 		return
 	}
 	l.SendLoop()
 }
 
-func (l *gatewayLink) take(id wire.StreamID, message []byte) error {
+func (l *inboundLink) handleMessage(id wire.StreamID, message []byte) error {
 	body := message[1:]
 	switch message[0] {
 	case wire.KindAttach:
@@ -100,13 +100,13 @@ func (l *gatewayLink) take(id wire.StreamID, message []byte) error {
 		if err != nil {
 			return err
 		}
-		l.intake.attach(id, a)
+		l.receiver.attach(id, a)
 	case wire.KindMessage:
 		socket, number, m, err := wire.DecodeMessage(body)
 		if err != nil {
 			return err
 		}
-		l.intake.message(id, socket, number, m)
+		l.receiver.message(id, socket, number, m)
 	case wire.KindAck:
 		frame, err := wire.DecodeAck(body)
 		if err != nil {
@@ -118,17 +118,17 @@ func (l *gatewayLink) take(id wire.StreamID, message []byte) error {
 		if err != nil {
 			return err
 		}
-		l.intake.closed(id, socket, c)
+		l.receiver.closed(id, socket, c)
 	default:
-		return fmt.Errorf("%w: unknown message kind %d from gateway", wire.ErrGarbled, message[0])
+		return fmt.Errorf("%w: unknown message kind %d from gateway", wire.ErrProtocol, message[0])
 	}
 	return nil
 }
 
-func (l *gatewayLink) moved(id wire.StreamID) { l.Send(id, []byte{wire.KindMoved}) }
+func (l *inboundLink) moved(id wire.StreamID) { l.Send(id, []byte{wire.KindMoved}) }
 
-func (l *gatewayLink) deliver(id wire.StreamID, f record.Frame) {
-	l.intake.passed(id, f)
+func (l *inboundLink) deliver(id wire.StreamID, f record.Frame) {
+	l.receiver.observe(id, f)
 	dst := make([]byte, 0, 64+len(f.Data))
 	l.Send(id, wire.AppendFrame(dst, id.Gateway, f))
 }
@@ -140,7 +140,7 @@ func (g *remoteGateway) Deliver(object actor.ID, f record.Frame) {
 
 // OwnershipEnded implements record.Attacher.
 func (g *remoteGateway) OwnershipEnded(of func(actor.ID) bool) {
-	for _, id := range g.link.intake.disowned(g.start, of) {
+	for _, id := range g.link.receiver.disowned(g.start, of) {
 		g.link.moved(id)
 	}
 }

@@ -14,8 +14,8 @@ import (
 )
 
 // Remote messages count against the memory budget until handled, and the largest socket is evicted.
-func TestMessagesFromOtherNodesAreInTheLedger(t *testing.T) {
-	inRoom(t, func(c *roomCase) {
+func TestRemoteMessageAccounting(t *testing.T) {
+	withStream(t, func(c *streamFixture) {
 		const mib = 1 << 20
 		l := membudget.New(10 * mib)
 		defer l.Close()
@@ -33,15 +33,15 @@ func TestMessagesFromOtherNodesAreInTheLedger(t *testing.T) {
 		}
 		var mu sync.Mutex
 		closed := make(map[actor.SocketID]int)
-		in := newIntake(c.relay, newGuests(l), func(wire.StreamID) {}, func(_ wire.StreamID, f record.Frame) {
+		in := newReceiver(c.relay, newRemoteAccounts(l), func(wire.StreamID) {}, func(_ wire.StreamID, f record.Frame) {
 			mu.Lock()
 			defer mu.Unlock()
 			closed[f.Socket] = f.Code
 		})
 		id := wire.StreamID{Gateway: 4, Object: actor.ID{1}}
 		greedy, modest := record.NewSocketID(4, 1), record.NewSocketID(4, 2)
-		in.passed(id, record.Frame{Kind: record.FrameOpen, Socket: greedy})
-		in.passed(id, record.Frame{Kind: record.FrameOpen, Socket: modest})
+		in.observe(id, record.Frame{Kind: record.FrameOpen, Socket: greedy})
+		in.observe(id, record.Frame{Kind: record.FrameOpen, Socket: modest})
 		want := func(what string, bytes int64) {
 			t.Helper()
 			synctest.Wait()
@@ -72,8 +72,8 @@ func TestMessagesFromOtherNodesAreInTheLedger(t *testing.T) {
 }
 
 // A gateway may resend a message before it learns of the eviction. That message must stay intact.
-func TestASocketThatGivesWayIsHeardWhole(t *testing.T) {
-	inRoom(t, func(c *roomCase) {
+func TestEvictionKeepsResentMessages(t *testing.T) {
+	withStream(t, func(c *streamFixture) {
 		l := membudget.New(1 << 20)
 		defer l.Close()
 		refused, free, heard := false, make(chan struct{}), 0
@@ -89,17 +89,17 @@ func TestASocketThatGivesWayIsHeardWhole(t *testing.T) {
 			return nil
 		}
 		id, socket := wire.StreamID{Gateway: 4, Object: actor.ID{1}}, record.NewSocketID(4, 1)
-		var in *intake
+		var in *receiver
 		say := func(size int) {
 			in.message(id, socket, 1, actor.Message{Kind: actor.Binary, Data: make([]byte, size)})
 		}
-		in = newIntake(c.relay, newGuests(l), func(wire.StreamID) {}, func(_ wire.StreamID, f record.Frame) {
+		in = newReceiver(c.relay, newRemoteAccounts(l), func(wire.StreamID) {}, func(_ wire.StreamID, f record.Frame) {
 			if f.Kind == record.FrameClose {
 				in.attach(id, wire.Attach{Sockets: []actor.SocketID{socket}})
 				say(1000)
 			}
 		})
-		in.passed(id, record.Frame{Kind: record.FrameOpen, Socket: socket})
+		in.observe(id, record.Frame{Kind: record.FrameOpen, Socket: socket})
 		say(2 << 20)
 		synctest.Wait()
 		close(free)
@@ -111,10 +111,10 @@ func TestASocketThatGivesWayIsHeardWhole(t *testing.T) {
 }
 
 // Messages between objects count against the memory budget until acknowledged.
-func TestMessagesOfObjectsAreInTheLedger(t *testing.T) {
-	inRoom(t, func(c *roomCase) { // not a ClientGateway
+func TestObjectMessageAccounting(t *testing.T) {
+	withStream(t, func(c *streamFixture) { // not a ClientGateway
 		c.host.take = func(record.Arrival) error { return nil }
-		l := c.relay.cfg.Ledger
+		l := c.relay.cfg.Budget
 		c.relay.Message(c.id.Object, c.socket, 1, actor.Message{Kind: actor.Text, Data: make([]byte, 1000)})
 		if got := l.Total(); got != 1000 {
 			t.Errorf("%d bytes are counted, want 1000", got)

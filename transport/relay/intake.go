@@ -14,20 +14,20 @@ import (
 
 // receiver passes one node's messages to the local runtime without blocking. Messages for an object
 // whose mailbox is full wait in a backlog.
-type intake struct {
-	relay  *Relay
-	moved  func(id wire.StreamID)                 // tells the gateway to reattach
-	answer func(id wire.StreamID, f record.Frame) // sends a frame to the gateway
-	now    context.Context                        // already canceled, for non-blocking calls
-	guests *guests                                // nil for local gateways, which count their own messages
+type receiver struct {
+	relay    *Relay
+	moved    func(id wire.StreamID)                 // tells the gateway to reattach
+	reply    func(id wire.StreamID, f record.Frame) // sends a frame to the gateway
+	noWait   context.Context                        // already canceled, for non-blocking calls
+	accounts *remoteAccounts                        // nil for local gateways, which count their own messages
 
 	mu       sync.Mutex // guards the following fields
-	streams  streams
+	epochs   epochTable
 	backlogs backlogs
 }
 
 // inboundMessage is a message or a close from a gateway.
-type arrival struct {
+type inboundMessage struct {
 	id     wire.StreamID
 	socket actor.SocketID
 	number uint64
@@ -36,40 +36,40 @@ type arrival struct {
 	closed *wire.Closing
 }
 
-func newIntake(rl *Relay, g *guests, moved func(id wire.StreamID), answer func(id wire.StreamID, f record.Frame)) *intake {
+func newReceiver(rl *Relay, g *remoteAccounts, moved func(id wire.StreamID), reply func(id wire.StreamID, f record.Frame)) *receiver {
 	now, cancel := context.WithCancel(context.Background())
 	cancel()
-	in := &intake{
-		relay: rl, moved: moved, answer: answer, now: now, guests: g,
-		streams: newStreams(), backlogs: newBacklogs(rl.cfg.BacklogBytes, g),
+	in := &receiver{
+		relay: rl, moved: moved, reply: reply, noWait: now, accounts: g,
+		epochs: newEpochTable(), backlogs: newBacklogs(rl.cfg.BacklogBytes, g),
 	}
 	if g != nil {
-		g.end = in.giveWay
+		g.evict = in.evict
 	}
 	return in
 }
 
-func (in *intake) message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message) {
+func (in *receiver) message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message) {
 	in.mu.Lock()
-	a := arrival{id: id, socket: socket, number: number, m: m, epoch: in.streams.epoch(id)}
-	if in.streams.awaited(a) {
+	a := inboundMessage{id: id, socket: socket, number: number, m: m, epoch: in.epochs.epoch(id)}
+	if in.epochs.needsResend(a) {
 		in.mu.Unlock()
-		in.unknown(a)
+		in.requestAttach(a)
 		return
 	}
 	behind := in.backlogs.has(id.Object)
 	full := behind && in.backlogs.full(len(m.Data))
 	if behind && !full {
-		in.backlogs.keep(a)
+		in.backlogs.push(a)
 	}
 	in.mu.Unlock()
 	switch {
 	case full:
 		in.lost(a, actor.ErrOverloaded)
 	case !behind:
-		err := in.offer(in.now, a)
+		err := in.submit(in.noWait, a)
 		if errors.Is(err, actor.ErrMailboxFull) {
-			in.keep(a)
+			in.enqueue(a)
 		} else if err != nil {
 			in.lost(a, err)
 		}
@@ -77,77 +77,77 @@ func (in *intake) message(id wire.StreamID, socket actor.SocketID, number uint64
 }
 
 // closed handles a socket's close, in order with its messages.
-func (in *intake) closed(id wire.StreamID, socket actor.SocketID, c wire.Closing) {
+func (in *receiver) closed(id wire.StreamID, socket actor.SocketID, c wire.Closing) {
 	in.mu.Lock()
-	a := arrival{id: id, socket: socket, closed: &c, epoch: in.streams.epoch(id)}
-	behind, awaited := in.backlogs.has(id.Object), in.streams.awaited(a)
-	if behind && !awaited {
-		in.backlogs.keep(a)
+	a := inboundMessage{id: id, socket: socket, closed: &c, epoch: in.epochs.epoch(id)}
+	behind, resend := in.backlogs.has(id.Object), in.epochs.needsResend(a)
+	if behind && !resend {
+		in.backlogs.push(a)
 	}
 	in.mu.Unlock()
-	if awaited {
-		in.unknown(a)
+	if resend {
+		in.requestAttach(a)
 	} else if !behind {
-		in.close(a)
+		in.submitClose(a)
 	}
 }
 
 // requestAttach tells the gateway to reattach if the stream is unknown here. It also does so for
 // the close of an unknown socket, whose handshake may have failed.
-func (in *intake) unknown(a arrival) {
-	if a.epoch.number == 0 || a.closed != nil && !a.epoch.told {
+func (in *receiver) requestAttach(a inboundMessage) {
+	if a.epoch.number == 0 || a.closed != nil && !a.epoch.notified {
 		in.moved(a.id)
 	}
 }
 
-func (in *intake) passed(id wire.StreamID, f record.Frame) {
+func (in *receiver) observe(id wire.StreamID, f record.Frame) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.streams.passed(id, f)
+	in.epochs.observe(id, f)
 }
 
-func (in *intake) disowned(gateway uint64, of func(actor.ID) bool) (ended []wire.StreamID) {
+func (in *receiver) disowned(gateway uint64, of func(actor.ID) bool) (ended []wire.StreamID) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	return in.streams.disowned(gateway, of)
+	return in.epochs.disowned(gateway, of)
 }
 
-func (in *intake) attach(id wire.StreamID, a wire.Attach) {
+func (in *receiver) attach(id wire.StreamID, a wire.Attach) {
 	in.mu.Lock()
-	in.streams.attached(id, a.Sockets)
+	in.epochs.attached(id, a.Sockets)
 	in.mu.Unlock()
 	if err := in.relay.host.Attach(id.Object, id.Gateway, a.Sockets, a.Last); err != nil {
 		in.mu.Lock()
-		in.streams.ended(id, a.Sockets...)
+		in.epochs.remove(id, a.Sockets...)
 		in.mu.Unlock()
 		in.moved(id)
 	}
 }
 
 // submit passes a message to the runtime.
-func (in *intake) offer(ctx context.Context, a arrival) error {
+func (in *receiver) submit(ctx context.Context, a inboundMessage) error {
 	return in.relay.host.Take(ctx, record.Arrival{
 		Object: a.id.Object, Socket: a.socket, Number: a.number, Message: a.m,
 		Stale: func() bool { return in.stale(a) },
 		Lost:  func(err error) { in.lost(a, err) },
-		Hold:  func(bytes int64) { in.guests.hold(a.id, a.socket, bytes) },
+		Hold:  func(bytes int64) { in.accounts.add(a.id, a.socket, bytes) },
 	})
 }
 
-func (in *intake) stale(a arrival) bool {
+func (in *receiver) stale(a inboundMessage) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	return in.streams.stale(a)
+	return in.epochs.stale(a)
 }
 
 // submitClose passes a close to the runtime.
-func (in *intake) close(a arrival) {
+func (in *receiver) submitClose(a inboundMessage) {
 	err := in.relay.host.CloseSocket(record.Closing{
 		Object: a.id.Object, Socket: a.socket, Info: a.closed.Info, Cause: a.closed.Cause,
 		Stale: func() bool {
 			in.mu.Lock()
 			defer in.mu.Unlock()
-			return !in.streams.current(a)
+			return !in.epochs.current(a)
 		},
 		Lost: func(error) { in.interrupt(a) },
 	})
@@ -157,16 +157,16 @@ func (in *intake) close(a arrival) {
 }
 
 // enqueue adds a message to its object's backlog.
-func (in *intake) keep(a arrival) {
+func (in *receiver) enqueue(a inboundMessage) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if first := in.backlogs.keep(a); first {
-		in.relay.tasks.spawn(func() { in.work(a.id.Object) })
+	if first := in.backlogs.push(a); first {
+		in.relay.tasks.spawn(func() { in.drainBacklog(a.id.Object) })
 	}
 }
 
 // drainBacklog submits an object's backlog as its mailbox frees up.
-func (in *intake) work(object actor.ID) {
+func (in *receiver) drainBacklog(object actor.ID) {
 	ctx := in.relay.tasks.ctx
 	for {
 		in.mu.Lock()
@@ -181,19 +181,19 @@ func (in *intake) work(object actor.ID) {
 			return
 		}
 		if a.closed != nil {
-			in.close(a)
+			in.submitClose(a)
 		} else if !in.stale(a) {
-			if err := in.offer(ctx, a); err != nil {
+			if err := in.submit(ctx, a); err != nil {
 				in.lost(a, err)
 			}
 		}
-		in.guests.hold(a.id, a.socket, -int64(len(a.m.Data))) // the runtime has counted it by now
+		in.accounts.add(a.id, a.socket, -int64(len(a.m.Data))) // the runtime has counted it by now
 	}
 }
 
 // lost handles a message that may not have taken effect. Normally the gateway resends it. If a
 // retry would not help, the socket is closed.
-func (in *intake) lost(a arrival, err error) {
+func (in *receiver) lost(a inboundMessage, err error) {
 	in.relay.log.Debug("socket message lost", "object", a.id.Object.String(), "socket", a.socket.String(), "number", a.number, "error", err)
 	f := record.Frame{Kind: record.FrameClose, Socket: a.socket}
 	fault, broken := errors.AsType[*actor.FaultError](err)
@@ -211,15 +211,15 @@ func (in *intake) lost(a arrival, err error) {
 		return
 	}
 	in.mu.Lock()
-	in.streams.deafen(a.id, a.socket)
+	in.epochs.mute(a.id, a.socket)
 	in.mu.Unlock()
-	in.answer(a.id, f)
+	in.reply(a.id, f)
 }
 
 // interrupt tells the gateway to reattach, unless the epoch has changed since a arrived.
-func (in *intake) interrupt(a arrival) {
+func (in *receiver) interrupt(a inboundMessage) {
 	in.mu.Lock()
-	interrupted := in.streams.interrupt(a)
+	interrupted := in.epochs.interrupt(a)
 	in.mu.Unlock()
 	if interrupted {
 		in.moved(a.id)
@@ -227,19 +227,19 @@ func (in *intake) interrupt(a arrival) {
 }
 
 // evict closes a peer's socket when the memory budget selects it.
-func (in *intake) giveWay(id wire.StreamID, socket actor.SocketID) {
-	in.lost(arrival{id: id, socket: socket}, actor.ErrOverloaded)
+func (in *receiver) evict(id wire.StreamID, socket actor.SocketID) {
+	in.lost(inboundMessage{id: id, socket: socket}, actor.ErrOverloaded)
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	now, open := in.streams.hearing(id, socket)
-	in.backlogs.empty(id.Object, func(a arrival) bool {
+	now, open := in.epochs.socket(id, socket)
+	in.backlogs.discardData(id.Object, func(a inboundMessage) bool {
 		// Keep resent messages: the gateway may have reattached before it saw the close.
-		return a.socket == socket && (!open || now.deaf || !in.streams.current(a))
+		return a.socket == socket && (!open || now.muted || !in.epochs.current(a))
 	})
 }
 
-func (in *intake) known() int {
+func (in *receiver) streamCount() int {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	return len(in.streams.of)
+	return len(in.epochs.streams)
 }

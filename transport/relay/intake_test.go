@@ -32,16 +32,16 @@ func (h *busyHost) Take(_ context.Context, a record.Arrival) error {
 }
 
 // Messages queued behind a rejected one have no effect, even after the socket has closed.
-func TestNoMessagePassesOneThatWasRefused(t *testing.T) {
+func TestNoDeliveryAfterRejectedMessage(t *testing.T) {
 	host := &busyHost{}
 	rl, err := New(Config{}, host, nil, nil, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer rl.Close(t.Context())
-	in := newIntake(rl, nil, func(wire.StreamID) {}, func(wire.StreamID, record.Frame) {})
+	in := newReceiver(rl, nil, func(wire.StreamID) {}, func(wire.StreamID, record.Frame) {})
 	id, socket := wire.StreamID{Gateway: 2}, record.NewSocketID(2, 1)
-	in.passed(id, record.Frame{Kind: record.FrameOpen, Socket: socket})
+	in.observe(id, record.Frame{Kind: record.FrameOpen, Socket: socket})
 	in.message(id, socket, 1, actor.Message{})
 	in.message(id, socket, 2, actor.Message{})
 	in.closed(id, socket, wire.Closing{})
@@ -51,18 +51,18 @@ func TestNoMessagePassesOneThatWasRefused(t *testing.T) {
 }
 
 // Resending the message would restart the object in an endless loop.
-func TestSocketsOfAnObjectThatDoesNotStartAreClosed(t *testing.T) {
+func TestFailedActivationClosesSockets(t *testing.T) {
 	rl, err := New(Config{}, &busyHost{}, nil, nil, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer rl.Close(t.Context())
 	for _, cause := range []error{&actor.FaultError{}, actor.ErrAborted} {
-		var answer record.Frame
-		in := newIntake(rl, nil, func(wire.StreamID) {}, func(_ wire.StreamID, f record.Frame) { answer = f })
-		in.lost(arrival{}, cause)
-		if answer.Kind != record.FrameClose || answer.Code != 1011 {
-			t.Errorf("after %q the gateway gets %+v, want a close with 1011", cause, answer)
+		var reply record.Frame
+		in := newReceiver(rl, nil, func(wire.StreamID) {}, func(_ wire.StreamID, f record.Frame) { reply = f })
+		in.lost(inboundMessage{}, cause)
+		if reply.Kind != record.FrameClose || reply.Code != 1011 {
+			t.Errorf("after %q the gateway gets %+v, want a close with 1011", cause, reply)
 		}
 	}
 }

@@ -18,14 +18,14 @@ import (
 const openWait = 5 * time.Second
 
 // pendingOpen is the state of a socket between its request and FrameOpen.
-type opening struct {
+type pendingOpen struct {
 	// Both belong to the latest attempt, and are guarded by stream.mu until the response arrives.
-	by     way
+	route  ownerRoute
 	result chan error // buffered
 }
 
 // finish records the result. Only the first call has an effect.
-func (o *opening) finish(err error) {
+func (o *pendingOpen) finish(err error) {
 	select {
 	case o.result <- err:
 	default:
@@ -35,21 +35,21 @@ func (o *opening) finish(err error) {
 // Prepare connects the socket's gateway to owner, before the WebSocket request is sent there. After
 // an error the request certainly did not run.
 func (rl *Relay) Prepare(ctx context.Context, object actor.ID, socket actor.SocketID, session bool, owner link.Owner) error {
-	to, err := rl.wayTo(ctx, owner)
+	to, err := rl.routeTo(ctx, owner)
 	if err != nil {
 		return fmt.Errorf("%w: %w", actor.ErrNotOwner, err)
 	}
-	rl.rooms.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, rl.newRoom, func(r *room) {
-		s := r.seats[socket]
+	rl.streams.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, rl.newStream, func(st *stream) {
+		s := st.sockets[socket]
 		if s == nil {
-			s = &seat{id: socket, opening: new(opening), session: session}
-			r.seats[socket] = s
-			if r.client.clients == nil {
-				r.answerLocked(s)
+			s = &socketState{id: socket, opening: new(pendingOpen), session: session}
+			st.sockets[socket] = s
+			if st.sink.clients == nil {
+				st.chargeLocked(s)
 			}
 		}
 		if s.opening != nil {
-			s.opening.by, s.opening.result = to, make(chan error, 1) // any earlier attempt was rejected
+			s.opening.route, s.opening.result = to, make(chan error, 1) // any earlier attempt was rejected
 		}
 		if to.broken() {
 			err = fmt.Errorf("%w: the socket link broke", actor.ErrNotOwner)
@@ -60,29 +60,29 @@ func (rl *Relay) Prepare(ctx context.Context, object actor.ID, socket actor.Sock
 
 // Open runs a WebSocket request through dispatch, which must call Prepare before each attempt. It
 // withholds the 101 until FrameOpen has arrived.
-func (rl *Relay) Open(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID,
+func (rl *Relay) Open(w http.ResponseWriter, st *http.Request, target record.Target, socket actor.SocketID,
 	dispatch func(w http.ResponseWriter) error,
 ) error {
 	id := wire.StreamID{Gateway: socket.Gateway(), Object: target.ID}
-	held := &heldSwitch{ResponseWriter: w}
-	answered := false
+	held := &upgradeInterceptor{ResponseWriter: w}
+	returned := false
 	defer func() {
-		if !answered { // dispatch panicked during an ordinary response
-			rl.rooms.with(id, nil, func(r *room) { r.removeLocked(socket) })
+		if !returned { // dispatch panicked during an ordinary response
+			rl.streams.with(id, nil, func(st *stream) { st.removeLocked(socket) })
 		}
 	}()
 	err := dispatch(held)
-	answered = true
-	if err != nil && certainlyNotRun(err) || err == nil && !held.switched {
-		rl.rooms.with(id, nil, func(r *room) { r.removeLocked(socket) })
+	returned = true
+	if err != nil && isRejection(err) || err == nil && !held.switched {
+		rl.streams.with(id, nil, func(st *stream) { st.removeLocked(socket) })
 		return err
 	}
 	if err == nil {
-		err = rl.awaitOpen(r.Context(), id, socket)
+		err = rl.awaitOpen(st.Context(), id, socket)
 	}
 	if err != nil {
 		// The object may have accepted the socket, or may still do so.
-		rl.SocketLeft(target.ID, socket, lostClient("the handshake could not be completed"))
+		rl.SocketDetached(target.ID, socket, abnormalClose("the handshake could not be completed"))
 		return err
 	}
 	w.WriteHeader(http.StatusSwitchingProtocols)
@@ -91,17 +91,17 @@ func (rl *Relay) Open(w http.ResponseWriter, r *http.Request, target record.Targ
 
 // awaitOpen waits until the gateway has received FrameOpen.
 func (rl *Relay) awaitOpen(ctx context.Context, id wire.StreamID, socket actor.SocketID) error {
-	var o *opening
-	r := rl.rooms.with(id, nil, func(r *room) {
-		if s := r.seats[socket]; s != nil {
+	var o *pendingOpen
+	st := rl.streams.with(id, nil, func(st *stream) {
+		if s := st.sockets[socket]; s != nil {
 			o = s.opening
 		}
 	})
-	if r == nil {
+	if st == nil {
 		return nil
 	}
 	if o == nil { // already open or closed, but the frame may still be in delivery
-		r.client.settle()
+		st.sink.wait()
 		return nil
 	}
 	timer := time.NewTimer(openWait)
@@ -119,12 +119,12 @@ func (rl *Relay) awaitOpen(ctx context.Context, id wire.StreamID, socket actor.S
 	}
 }
 
-func certainlyNotRun(err error) bool {
-	for _, refusal := range []error{
+func isRejection(err error) bool {
+	for _, rejection := range []error{
 		actor.ErrRefused, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing,
 		actor.ErrUnknownClass, actor.ErrObjectsOnly,
 	} {
-		if errors.Is(err, refusal) && !errors.Is(err, actor.ErrOutcomeUnknown) {
+		if errors.Is(err, rejection) && !errors.Is(err, actor.ErrOutcomeUnknown) {
 			return true
 		}
 	}
@@ -132,14 +132,14 @@ func certainlyNotRun(err error) bool {
 }
 
 // upgradeInterceptor withholds status 101.
-type heldSwitch struct {
+type upgradeInterceptor struct {
 	http.ResponseWriter
 
 	switched bool
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (h *heldSwitch) WriteHeader(status int) {
+func (h *upgradeInterceptor) WriteHeader(status int) {
 	if status == http.StatusSwitchingProtocols {
 		h.switched = true
 		return
@@ -148,7 +148,7 @@ func (h *heldSwitch) WriteHeader(status int) {
 }
 
 // Flush implements http.Flusher.
-func (h *heldSwitch) Flush() { _ = http.NewResponseController(h.ResponseWriter).Flush() }
+func (h *upgradeInterceptor) Flush() { _ = http.NewResponseController(h.ResponseWriter).Flush() }
 
 // Unwrap lets http.ResponseController reach the connection.
-func (h *heldSwitch) Unwrap() http.ResponseWriter { return h.ResponseWriter }
+func (h *upgradeInterceptor) Unwrap() http.ResponseWriter { return h.ResponseWriter }

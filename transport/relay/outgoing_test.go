@@ -13,14 +13,14 @@ import (
 )
 
 // limitedRoute records messages and has a window set by the test.
-type stingyWay struct {
-	way
+type limitedRoute struct {
+	ownerRoute
 
 	credit int
 	sent   []string
 }
 
-func (w *stingyWay) lend(_ borrower, size, _ int) bool {
+func (w *limitedRoute) acquire(_ flusher, size, _ int) bool {
 	if size > w.credit {
 		return false
 	}
@@ -28,27 +28,27 @@ func (w *stingyWay) lend(_ borrower, size, _ int) bool {
 	return true
 }
 
-func (w *stingyWay) repay(size int) { w.credit += size }
+func (w *limitedRoute) release(size int) { w.credit += size }
 
-func (w *stingyWay) message(_ wire.StreamID, _ actor.SocketID, number uint64, _ actor.Message) {
+func (w *limitedRoute) message(_ wire.StreamID, _ actor.SocketID, number uint64, _ actor.Message) {
 	w.sent = append(w.sent, fmt.Sprint(number))
 }
 
-func (w *stingyWay) closed(wire.StreamID, actor.SocketID, wire.Closing) {
+func (w *limitedRoute) closed(wire.StreamID, actor.SocketID, wire.Closing) {
 	w.sent = append(w.sent, "closed")
 }
 
 // Messages are sent in order before the close, and are resent on a new route unless acknowledged.
-func TestOutgoing(t *testing.T) {
-	s := &seat{id: record.NewSocketID(2, 1)}
-	var o outgoing
+func TestSendQueue(t *testing.T) {
+	s := &socketState{id: record.NewSocketID(2, 1)}
+	var o sendQueue
 	for number := range uint64(3) {
-		s.add(pending{number + 1, actor.Message{Data: make([]byte, 10)}})
+		s.add(unackedMessage{number + 1, actor.Message{Data: make([]byte, 10)}})
 		o.add(s)
 	}
-	s.end(&wire.Closing{})
+	s.markClosed(&wire.Closing{})
 	o.add(s)
-	send := func(w *stingyWay, want ...string) {
+	send := func(w *limitedRoute, want ...string) {
 		t.Helper()
 		for p, ok := o.next(w, nil); ok; p, ok = o.next(w, nil) {
 			p.send(w, wire.StreamID{})
@@ -57,36 +57,36 @@ func TestOutgoing(t *testing.T) {
 			t.Errorf("sent %v, want %v", w.sent, want)
 		}
 	}
-	first := &stingyWay{credit: 25}
+	first := &limitedRoute{credit: 25}
 	send(first, "1", "2")
-	o.arrived(first, s.acknowledge(1))
+	o.release(first, s.acknowledge(1))
 	send(first, "1", "2", "3", "closed")
-	if o.underWay != 20 || first.credit != 5 {
-		t.Errorf("%d bytes are under way, and %d may follow, want 20 and 5", o.underWay, first.credit)
+	if o.inFlight != 20 || first.credit != 5 {
+		t.Errorf("%d bytes are under way, and %d may follow, want 20 and 5", o.inFlight, first.credit)
 	}
-	o.ended(first)
-	if o.underWay != 0 || first.credit != 25 {
-		t.Errorf("after the end of the way %d bytes are under way, and %d may follow, want 0 and 25", o.underWay, first.credit)
+	o.releaseAll(first)
+	if o.inFlight != 0 || first.credit != 25 {
+		t.Errorf("after the end of the way %d bytes are under way, and %d may follow, want 0 and 25", o.inFlight, first.credit)
 	}
 	s.sent = 0
-	o.again(seats{s.id: s})
-	send(&stingyWay{credit: 100}, "2", "3", "closed")
+	o.requeue(socketSet{s.id: s})
+	send(&limitedRoute{credit: 100}, "2", "3", "closed")
 }
 
-func TestOutgoingIsHeld(t *testing.T) {
+func TestSendQueuePause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
-		var o outgoing
-		o.rested.L = &mu
-		o.add(&seat{closing: &wire.Closing{}})
-		if !o.enter() || o.enter() {
+		var o sendQueue
+		o.idle.L = &mu
+		o.add(&socketState{closing: &wire.Closing{}})
+		if !o.trySend() || o.trySend() {
 			t.Error("two may send at a time, or none")
 		}
 		held := false
 		go func() {
 			mu.Lock()
 			defer mu.Unlock()
-			o.hold()
+			o.pause()
 			held = true
 		}()
 		synctest.Wait()
@@ -94,14 +94,14 @@ func TestOutgoingIsHeld(t *testing.T) {
 			t.Error("hold did not wait for who sends")
 		}
 		mu.Lock()
-		if _, ok := o.next(new(stingyWay), nil); ok {
+		if _, ok := o.next(new(limitedRoute), nil); ok {
 			t.Error("something more is sent")
 		}
-		o.leave()
+		o.doneSending()
 		mu.Unlock()
 		synctest.Wait()
-		o.release()
-		if _, ok := o.next(new(stingyWay), nil); !held || !ok {
+		o.resume()
+		if _, ok := o.next(new(limitedRoute), nil); !held || !ok {
 			t.Errorf("held = %t, and something is sent after that: %t", held, ok)
 		}
 	})

@@ -20,8 +20,8 @@ import (
 const helloWait = 5 * time.Second
 
 // outboundLink is the gateway's end of a socket link. All local gateways share it.
-type ownerLink struct {
-	*credit
+type outboundLink struct {
+	*flowControl
 	*wire.Link // set, like err, before ready is closed
 
 	err error
@@ -33,7 +33,7 @@ type ownerLink struct {
 	used time.Time // guarded by linkPool.mu
 }
 
-func (l *ownerLink) run() {
+func (l *outboundLink) run() {
 	rl := l.relay
 	conn, err := l.open()
 	if err != nil {
@@ -42,21 +42,21 @@ func (l *ownerLink) run() {
 		close(l.ready)
 		return
 	}
-	c := wire.NewLink(conn, 0, rl.cfg.Beat, rl.cfg.Ledger, rl.cfg.Events.StreamsCut) // flowControl limits the queue
+	c := wire.NewLink(conn, 0, rl.cfg.Heartbeat, rl.cfg.Budget, rl.cfg.Events.StreamsReset) // flowControl limits the queue
 	rl.links.connected(l, c)
 	close(l.ready)
-	rl.tasks.also(c.SendLoop)
-	c.ReceiveLoop(l.take)
+	rl.tasks.spawnChild(c.SendLoop)
+	c.ReceiveLoop(l.handleMessage)
 	rl.log.Debug("outbound socket link closed", "node", l.node, "cause", c.Cause)
-	rl.cfg.Events.LinkEnded(endOf(c.Cause))
+	rl.cfg.Events.LinkClosed(closeCauseOf(c.Cause))
 	rl.links.forget(l)
-	l.credit.close()
+	l.flowControl.close()
 	rl.lost(l)
 }
 
 // open dials the peer and exchanges hellos. On success, the peer's runtime knows the local
 // gateways.
-func (l *ownerLink) open() (net.Conn, error) {
+func (l *outboundLink) open() (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(l.relay.tasks.ctx, helloWait)
 	defer cancel()
 	conn, err := l.relay.links.dial(ctx, l.node)
@@ -64,7 +64,7 @@ func (l *ownerLink) open() (net.Conn, error) {
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() }) //nolint:errcheck // it is given up
-	err = l.greet(conn)
+	err = l.hello(conn)
 	if !stop() {
 		err = errors.Join(err, context.Cause(ctx))
 	}
@@ -74,21 +74,21 @@ func (l *ownerLink) open() (net.Conn, error) {
 	return conn, nil
 }
 
-func (l *ownerLink) greet(conn net.Conn) error {
+func (l *outboundLink) hello(conn net.Conn) error {
 	if _, err := conn.Write(wire.AppendHello(nil, slices.Collect(maps.Keys(l.relay.cfg.Gateways)))); err != nil {
 		return err
 	}
-	var answer [1]byte
-	if _, err := io.ReadFull(conn, answer[:]); err != nil {
+	var reply [1]byte
+	if _, err := io.ReadFull(conn, reply[:]); err != nil {
 		return err
 	}
-	if answer[0] != wire.SocketVersion {
-		return fmt.Errorf("%w: version %d", wire.ErrGarbled, answer[0])
+	if reply[0] != wire.SocketVersion {
+		return fmt.Errorf("%w: version %d", wire.ErrProtocol, reply[0])
 	}
 	return nil
 }
 
-func (l *ownerLink) take(id wire.StreamID, message []byte) error {
+func (l *outboundLink) handleMessage(id wire.StreamID, message []byte) error {
 	switch message[0] {
 	case wire.KindFrame:
 		f, err := record.DecodeFrame(message[1:])
@@ -99,33 +99,33 @@ func (l *ownerLink) take(id wire.StreamID, message []byte) error {
 	case wire.KindMoved:
 		l.relay.moved(l, id)
 	default:
-		return fmt.Errorf("%w: unknown message kind %d from owner", wire.ErrGarbled, message[0])
+		return fmt.Errorf("%w: unknown message kind %d from owner", wire.ErrProtocol, message[0])
 	}
 	return nil
 }
 
-func (l *ownerLink) attach(id wire.StreamID, a wire.Attach) { l.Send(id, wire.AppendAttach(nil, a)) }
+func (l *outboundLink) attach(id wire.StreamID, a wire.Attach) { l.Send(id, wire.AppendAttach(nil, a)) }
 
-func (l *ownerLink) message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message) {
+func (l *outboundLink) message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message) {
 	dst := make([]byte, 0, 32+len(m.Data))
 	l.Send(id, wire.AppendMessage(dst, socket, number, m))
 }
 
-func (l *ownerLink) acknowledge(id wire.StreamID, frame uint64) {
+func (l *outboundLink) acknowledge(id wire.StreamID, frame uint64) {
 	l.Send(id, wire.AppendAck(nil, frame))
 }
 
-func (l *ownerLink) closed(id wire.StreamID, socket actor.SocketID, c wire.Closing) {
+func (l *outboundLink) closed(id wire.StreamID, socket actor.SocketID, c wire.Closing) {
 	l.Send(id, wire.AppendClosed(nil, socket, c))
 }
 
-func (l *ownerLink) broken() bool { return l.Broken() }
+func (l *outboundLink) broken() bool { return l.Broken() }
 
-func (l *ownerLink) leadsTo(owner link.Owner) bool { return !owner.Local && owner.Node == l.node }
+func (l *outboundLink) leadsTo(owner link.Owner) bool { return !owner.Local && owner.Node == l.node }
 
 // abort breaks the link if it is established.
-func (l *ownerLink) breakOff(cause error) {
+func (l *outboundLink) abort(cause error) {
 	if l.Link != nil {
-		l.Link.BreakOff(cause)
+		l.Link.Abort(cause)
 	}
 }

@@ -11,18 +11,18 @@ import (
 )
 
 // linkPool keeps one outbound link per peer. It dials on demand and closes idle links.
-type ownerLinks struct {
+type linkPool struct {
 	relay *Relay
 	dial  func(ctx context.Context, node string) (net.Conn, error)
 
-	mu     sync.Mutex            // guards the following fields and outboundLink.used
-	byNode map[string]*ownerLink // includes links that are still connecting
-	tended bool                  // reap is running
+	mu      sync.Mutex               // guards the following fields and outboundLink.used
+	byNode  map[string]*outboundLink // includes links that are still connecting
+	reaping bool                     // reap is running
 }
 
 // connect returns an established link to node. Canceling ctx does not abort the dial.
-func (ls *ownerLinks) to(ctx context.Context, node string) (*ownerLink, error) {
-	l := ls.get(node)
+func (p *linkPool) connect(ctx context.Context, node string) (*outboundLink, error) {
+	l := p.get(node)
 	if l == nil {
 		return nil, problem.ErrClosed
 	}
@@ -36,19 +36,19 @@ func (ls *ownerLinks) to(ctx context.Context, node string) (*ownerLink, error) {
 
 // get returns the link to node, and starts dialing if needed. It returns nil if the relay is
 // closed.
-func (ls *ownerLinks) get(node string) *ownerLink {
-	tasks := ls.relay.tasks
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	l := ls.byNode[node]
+func (p *linkPool) get(node string) *outboundLink {
+	tasks := p.relay.tasks
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l := p.byNode[node]
 	if l == nil {
-		l = &ownerLink{relay: ls.relay, node: node, ready: make(chan struct{}), credit: newCredit(tasks.spawn)}
+		l = &outboundLink{relay: p.relay, node: node, ready: make(chan struct{}), flowControl: newFlowControl(tasks.spawn)}
 		if !tasks.spawn(l.run) {
 			return nil
 		}
-		ls.byNode[node] = l
-		if !ls.tended {
-			ls.tended = tasks.spawn(ls.tend)
+		p.byNode[node] = l
+		if !p.reaping {
+			p.reaping = tasks.spawn(p.reap)
 		}
 	}
 	l.used = time.Now()
@@ -56,73 +56,73 @@ func (ls *ownerLinks) get(node string) *ownerLink {
 }
 
 // connected installs a link's connection, and aborts it if the relay has been closed meanwhile.
-func (ls *ownerLinks) connected(l *ownerLink, c *wire.Link) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
+func (p *linkPool) connected(l *outboundLink, c *wire.Link) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	l.Link = c
-	if ls.relay.tasks.ctx.Err() != nil {
-		c.BreakOff(problem.ErrClosed)
+	if p.relay.tasks.ctx.Err() != nil {
+		c.Abort(problem.ErrClosed)
 	}
 }
 
-func (ls *ownerLinks) forget(l *ownerLink) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	if ls.byNode[l.node] == l {
-		delete(ls.byNode, l.node)
+func (p *linkPool) forget(l *outboundLink) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byNode[l.node] == l {
+		delete(p.byNode, l.node)
 	}
 }
 
 // abort breaks all links. The relay's tasks must already be stopped.
-func (ls *ownerLinks) breakOff() {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	for _, l := range ls.byNode {
-		l.breakOff(problem.ErrClosed)
+func (p *linkPool) abort() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, l := range p.byNode {
+		l.abort(problem.ErrClosed)
 	}
 }
 
 // reap closes idle links until none is left or the relay is closed.
-func (ls *ownerLinks) tend() {
-	idle := ls.relay.cfg.Idle
+func (p *linkPool) reap() {
+	idle := p.relay.cfg.IdleTimeout
 	tick := time.NewTicker(idle)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-		case <-ls.relay.tasks.ctx.Done():
+		case <-p.relay.tasks.ctx.Done():
 			return
 		}
-		busy := make(map[way]bool)
-		for _, r := range ls.relay.rooms.all() {
-			r.uses(busy)
+		busy := make(map[ownerRoute]bool)
+		for _, st := range p.relay.streams.all() {
+			st.markRoutes(busy)
 		}
-		if !ls.closeIdle(busy, idle) {
+		if !p.closeIdle(busy, idle) {
 			return
 		}
 	}
 }
 
 // closeIdle reports whether any links remain.
-func (ls *ownerLinks) closeIdle(busy map[way]bool, idle time.Duration) bool {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	for _, l := range ls.byNode {
+func (p *linkPool) closeIdle(busy map[ownerRoute]bool, idle time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, l := range p.byNode {
 		if l.Link != nil && !busy[l] && time.Since(l.used) >= idle && l.Queue.Empty() {
-			l.breakOff(errLinkIdle)
+			l.abort(errLinkIdle)
 		}
 	}
-	ls.tended = len(ls.byNode) > 0
-	return ls.tended
+	p.reaping = len(p.byNode) > 0
+	return p.reaping
 }
 
-func (ls *ownerLinks) count(s *Stats) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	for _, l := range ls.byNode {
+func (p *linkPool) addStats(s *Stats) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, l := range p.byNode {
 		if l.Link != nil && !l.Broken() {
 			s.OwnerLinks++
-			s.UnderWayBytes += l.credit.underWay()
+			s.InFlightBytes += l.flowControl.inFlight()
 			s.QueuedBytes += l.Queue.Size()
 		}
 	}

@@ -7,68 +7,68 @@ const maxSearches = 64
 
 // ownerWatcher makes streams reattach when their owner changes, even if they are idle. The streams
 // of a shard share one goroutine.
-type ownerNews struct {
+type ownerWatcher struct {
 	relay *Relay
 
-	mu    sync.Mutex // guards streams and stream.watched
-	rooms map[<-chan struct{}]map[*room]struct{}
+	mu      sync.Mutex // guards streams and stream.watched
+	streams map[<-chan struct{}]map[*stream]struct{}
 }
 
 // watch checks the stream's owner now and after each change.
-func (n *ownerNews) watch(r *room) {
-	owner, ok, changed := n.relay.resolver.Owner(r.id.Object)
-	n.relay.rooms.within(r, func() {
-		n.register(r, changed)
-		if r.way != nil && ok && !r.way.leadsTo(owner) {
-			r.searchLocked()
+func (w *ownerWatcher) watch(st *stream) {
+	owner, ok, changed := w.relay.resolver.Owner(st.id.Object)
+	w.relay.streams.withLocked(st, func() {
+		w.register(st, changed)
+		if st.route != nil && ok && !st.route.leadsTo(owner) {
+			st.searchLocked()
 		}
 	})
 }
 
-func (n *ownerNews) register(r *room, changed <-chan struct{}) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.forgetLocked(r)
-	if n.rooms[changed] == nil {
-		if !n.relay.tasks.spawn(func() { n.await(changed) }) {
+func (w *ownerWatcher) register(st *stream, changed <-chan struct{}) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.forgetLocked(st)
+	if w.streams[changed] == nil {
+		if !w.relay.tasks.spawn(func() { w.await(changed) }) {
 			return
 		}
-		n.rooms[changed] = make(map[*room]struct{})
+		w.streams[changed] = make(map[*stream]struct{})
 	}
-	n.rooms[changed][r] = struct{}{}
-	r.watched = changed
+	w.streams[changed][st] = struct{}{}
+	st.watched = changed
 }
 
-func (n *ownerNews) await(changed <-chan struct{}) {
-	ctx := n.relay.tasks.ctx
+func (w *ownerWatcher) await(changed <-chan struct{}) {
+	ctx := w.relay.tasks.ctx
 	select {
 	case <-changed:
 	case <-ctx.Done():
 	}
-	n.mu.Lock()
-	rooms := n.rooms[changed]
-	delete(n.rooms, changed)
-	for r := range rooms {
-		r.watched = nil
+	w.mu.Lock()
+	streams := w.streams[changed]
+	delete(w.streams, changed)
+	for st := range streams {
+		st.watched = nil
 	}
-	n.mu.Unlock()
+	w.mu.Unlock()
 	if ctx.Err() != nil {
 		return
 	}
-	for r := range rooms {
-		n.watch(r)
+	for st := range streams {
+		w.watch(st)
 	}
 }
 
-func (n *ownerNews) forget(r *room) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.forgetLocked(r)
+func (w *ownerWatcher) forget(st *stream) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.forgetLocked(st)
 }
 
-func (n *ownerNews) forgetLocked(r *room) {
-	if r.watched != nil {
-		delete(n.rooms[r.watched], r)
-		r.watched = nil
+func (w *ownerWatcher) forgetLocked(st *stream) {
+	if st.watched != nil {
+		delete(w.streams[st.watched], st)
+		st.watched = nil
 	}
 }

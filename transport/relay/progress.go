@@ -8,22 +8,22 @@ import (
 
 // frameTracker tracks which retained frames have been received, confirmed by clients, and
 // acknowledged to the owner. It is guarded by stream.mu.
-type progress struct {
-	frame    uint64 // last frame received
+type frameTracker struct {
+	last     uint64 // last frame received
 	due      int    // frames received since the last acknowledgement
 	dueBytes int
 	acked    uint64 // last frame acknowledged
-	silent   bool   // shutting down: acknowledge nothing more
+	stopped  bool   // shutting down: acknowledge nothing more
 
-	sessions      bool        // some sockets may have sessions
-	held          []heldFrame // in ascending order; excludes replayed frames
-	heldBytes     int
-	probed        uint64 // last frame covered by a probe
-	probedAt      time.Time
-	unprobedBytes int // of the frames after probed
+	sessions         bool               // some sockets may have sessions
+	unconfirmed      []unconfirmedFrame // in ascending order; excludes replayed frames
+	unconfirmedBytes int
+	probed           uint64 // last frame covered by a probe
+	probedAt         time.Time
+	unprobedBytes    int // of the frames after probed
 }
 
-type heldFrame struct {
+type unconfirmedFrame struct {
 	number uint64
 	bytes  int
 }
@@ -39,14 +39,14 @@ func retainedBytes(f record.Frame) int {
 
 // advance records a retained frame, which clients must confirm if confirm is set. It reports
 // whether to acknowledge now or to schedule an acknowledgement.
-func (p *progress) advance(number uint64, bytes int, confirm bool) (now, later bool) {
-	p.frame = number
+func (p *frameTracker) advance(number uint64, bytes int, confirm bool) (now, later bool) {
+	p.last = number
 	p.due++
 	p.unprobedBytes += bytes
 	p.dueBytes += bytes
 	if confirm {
-		p.held = append(p.held, heldFrame{number, bytes})
-		p.heldBytes += bytes
+		p.unconfirmed = append(p.unconfirmed, unconfirmedFrame{number, bytes})
+		p.unconfirmedBytes += bytes
 	}
 	now = p.due >= ackFrames || p.dueBytes >= ackBytes
 	return now, !now && p.due == 1
@@ -54,32 +54,32 @@ func (p *progress) advance(number uint64, bytes int, confirm bool) (now, later b
 
 // delivered returns the last frame that has been queued for all sockets and confirmed by all
 // clients with sessions.
-func (p *progress) settle(all seats) (settled uint64) {
+func (p *frameTracker) delivered(all socketSet) (settled uint64) {
 	if p.sessions {
-		settled, p.sessions = all.confirmed(p.frame)
+		settled, p.sessions = all.confirmed(p.last)
 		p.release(settled)
 	}
 	if !p.sessions {
-		p.held, p.heldBytes = nil, 0
-		return p.frame
+		p.unconfirmed, p.unconfirmedBytes = nil, 0
+		return p.last
 	}
 	return settled
 }
 
 // release drops the unconfirmed frames up to number.
-func (p *progress) release(number uint64) {
+func (p *frameTracker) release(number uint64) {
 	n := 0
-	for n < len(p.held) && p.held[n].number <= number {
-		p.heldBytes -= p.held[n].bytes
+	for n < len(p.unconfirmed) && p.unconfirmed[n].number <= number {
+		p.unconfirmedBytes -= p.unconfirmed[n].bytes
 		n++
 	}
-	p.held = p.held[n:]
+	p.unconfirmed = p.unconfirmed[n:]
 }
 
 // shouldAck resets the counters and reports whether number needs to be acknowledged.
-func (p *progress) tell(number uint64) bool {
+func (p *frameTracker) shouldAck(number uint64) bool {
 	p.due, p.dueBytes = 0, 0
-	if p.silent || number <= p.acked {
+	if p.stopped || number <= p.acked {
 		return false
 	}
 	return true
@@ -87,20 +87,20 @@ func (p *progress) tell(number uint64) bool {
 
 // behind reports whether the unconfirmed frames exceed limit. If so, clients that have not
 // confirmed the returned frame must be closed.
-func (p *progress) behind(limit int) (number uint64, ok bool) {
-	if p.heldBytes <= limit {
+func (p *frameTracker) behind(limit int) (number uint64, ok bool) {
+	if p.unconfirmedBytes <= limit {
 		return 0, false
 	}
-	return p.held[len(p.held)/2].number, true
+	return p.unconfirmed[len(p.unconfirmed)/2].number, true
 }
 
 // probe reports whether to probe the clients now or to check again later.
-func (p *progress) probe() (now, later bool) {
-	if !p.sessions || p.probed >= p.frame {
+func (p *frameTracker) probe() (now, later bool) {
+	if !p.sessions || p.probed >= p.last {
 		return false, false
 	}
-	if t := time.Now(); t.Sub(p.probedAt) >= probePause || p.frame-p.probed >= probeFrames || p.unprobedBytes >= probeBytes {
-		p.probed, p.probedAt, p.unprobedBytes = p.frame, t, 0
+	if t := time.Now(); t.Sub(p.probedAt) >= probePause || p.last-p.probed >= probeFrames || p.unprobedBytes >= probeBytes {
+		p.probed, p.probedAt, p.unprobedBytes = p.last, t, 0
 		return true, false
 	}
 	return false, true

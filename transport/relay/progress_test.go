@@ -7,21 +7,21 @@ import (
 )
 
 // Acknowledgements are batched and never repeated, and lagging clients are detected.
-func TestProgress(t *testing.T) {
+func TestFrameTracker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 2048
-		p := progress{sessions: true}
+		p := frameTracker{sessions: true}
 		for number := uint64(1); number <= ackFrames; number++ {
 			now, later := p.advance(number, 10, true)
 			if now != (number == ackFrames) || later != (number == 1) {
 				t.Errorf("frame %d: tell now %t, later %t", number, now, later)
 			}
 		}
-		if !p.tell(ackFrames) || p.due != 0 {
+		if !p.shouldAck(ackFrames) || p.due != 0 {
 			t.Errorf("the owner is not told of %d frames", ackFrames)
 		}
 		p.acked = ackFrames
-		if p.tell(ackFrames) {
+		if p.shouldAck(ackFrames) {
 			t.Error("the owner is told twice")
 		}
 		if now, _ := p.probe(); !now {
@@ -36,8 +36,8 @@ func TestProgress(t *testing.T) {
 			t.Error("clients are not asked again after a while")
 		}
 		p.release(ackFrames + 1)
-		if len(p.held) != 0 || p.heldBytes != 0 {
-			t.Errorf("%d frames of %d bytes are held when all are confirmed", len(p.held), p.heldBytes)
+		if len(p.unconfirmed) != 0 || p.unconfirmedBytes != 0 {
+			t.Errorf("%d frames of %d bytes are held when all are confirmed", len(p.unconfirmed), p.unconfirmedBytes)
 		}
 		if _, behind := p.behind(limit); behind {
 			t.Error("a client is behind when nothing is held")

@@ -46,7 +46,7 @@ type Config struct {
 
 	// Heartbeat is the heartbeat interval of a link. Three silent intervals break the link. Default
 	// 1 s.
-	Beat time.Duration
+	Heartbeat time.Duration
 	// QueueBytes limits the frames queued for one peer. At the limit the largest stream is reset.
 	// Default: an eighth of the memory budget, at least 16 MiB.
 	QueueBytes int
@@ -54,14 +54,14 @@ type Config struct {
 	// are closed with 1013. Default 64 MiB.
 	BacklogBytes int
 	// IdleTimeout is the time after which an unused link is closed. Default 1 min.
-	Idle time.Duration
+	IdleTimeout time.Duration
 	// OwnerTimeout is how long sockets stay open while their object has no owner. Default 30 s.
-	Patience time.Duration
+	OwnerTimeout time.Duration
 
 	Events Events
 
 	// Budget is the node's memory budget. If nil, the relay creates its own.
-	Ledger *membudget.Ledger
+	Budget *membudget.Ledger
 
 	fault fault.Set // injected bugs
 }
@@ -69,13 +69,13 @@ type Config struct {
 // Validate fills in defaults and reports the first invalid field.
 func (c *Config) Validate() error {
 	c.Events = c.Events.orNothing()
-	connlimit.OwnLedger(&c.Ledger)
+	connlimit.DefaultBudget(&c.Budget)
 	for _, err := range []error{
-		connlimit.Default(&c.Beat, time.Second, "Beat"),
-		connlimit.Default(&c.QueueBytes, c.Ledger.LinkQueueLimit(), "QueueBytes"),
+		connlimit.Default(&c.Heartbeat, time.Second, "Beat"),
+		connlimit.Default(&c.QueueBytes, c.Budget.LinkQueueLimit(), "QueueBytes"),
 		connlimit.Default(&c.BacklogBytes, 64<<20, "BacklogBytes"),
-		connlimit.Default(&c.Idle, time.Minute, "Idle"),
-		connlimit.Default(&c.Patience, 30*time.Second, "Patience"),
+		connlimit.Default(&c.IdleTimeout, time.Minute, "Idle"),
+		connlimit.Default(&c.OwnerTimeout, 30*time.Second, "Patience"),
 	} {
 		if err != nil {
 			return err
@@ -92,22 +92,22 @@ func (c *Config) Validate() error {
 // frameSink.mu is held while a gateway receives a frame. No lock is held during I/O or a call to
 // the host.
 type Relay struct {
-	host     Host
-	resolver link.Resolver
-	cfg      Config
-	log      *slog.Logger
-	local    *localOwner
-	search   chan struct{} // semaphore for maxSearches
-	tasks    *tasks
-	links    *ownerLinks
-	news     *ownerNews
+	host        Host
+	resolver    link.Resolver
+	cfg         Config
+	log         *slog.Logger
+	local       *localRoute
+	searchSlots chan struct{} // semaphore for maxSearches
+	tasks       *taskGroup
+	links       *linkPool
+	watcher     *ownerWatcher
 
-	rooms    roomTable
-	acks     *acks
-	detached *detached
+	streams streamTable
+	acks    *ackScheduler
+	expiry  *sessionExpiry
 
 	mu      sync.Mutex // guards the following field
-	inbound map[*gatewayLink]struct{}
+	inbound map[*inboundLink]struct{}
 }
 
 // New returns a relay. dial connects to a node by name, with link.ProtocolSockets.
@@ -118,14 +118,14 @@ func New(cfg Config, host Host, resolver link.Resolver,
 		return nil, err
 	}
 	rl := &Relay{
-		host: host, resolver: resolver, cfg: cfg, log: log, tasks: newTasks(),
-		search: make(chan struct{}, maxSearches), inbound: make(map[*gatewayLink]struct{}),
+		host: host, resolver: resolver, cfg: cfg, log: log, tasks: newTaskGroup(),
+		searchSlots: make(chan struct{}, maxSearches), inbound: make(map[*inboundLink]struct{}),
 	}
-	rl.links = &ownerLinks{relay: rl, dial: dial, byNode: make(map[string]*ownerLink)}
-	rl.news = &ownerNews{relay: rl, rooms: make(map[<-chan struct{}]map[*room]struct{})}
-	rl.local = newLocalOwner(rl)
-	rl.acks = newAcks(rl)
-	rl.detached = &detached{relay: rl}
+	rl.links = &linkPool{relay: rl, dial: dial, byNode: make(map[string]*outboundLink)}
+	rl.watcher = &ownerWatcher{relay: rl, streams: make(map[<-chan struct{}]map[*stream]struct{})}
+	rl.local = newLocalRoute(rl)
+	rl.acks = newAckScheduler(rl)
+	rl.expiry = &sessionExpiry{relay: rl}
 	for start := range cfg.Gateways {
 		host.AddGateway(start, &localGateway{relay: rl, start: start})
 	}
@@ -135,64 +135,64 @@ func New(cfg Config, host Host, resolver link.Resolver,
 // Message sends a socket's message to its object, and keeps it until it is acknowledged. It does
 // not block; the caller must limit its unacknowledged messages.
 func (rl *Relay) Message(object actor.ID, socket actor.SocketID, number uint64, m actor.Message) {
-	stream := wire.StreamID{Gateway: socket.Gateway(), Object: object}
-	if r := rl.rooms.with(stream, nil, func(r *room) { r.messageLocked(socket, number, m) }); r != nil {
-		r.pump()
+	id := wire.StreamID{Gateway: socket.Gateway(), Object: object}
+	if st := rl.streams.with(id, nil, func(st *stream) { st.messageLocked(socket, number, m) }); st != nil {
+		st.flush()
 	}
 }
 
 // SocketClosed reports a close to the object, and retries until that is durable.
 func (rl *Relay) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
-	rl.rooms.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, rl.newRoom, func(r *room) {
-		r.closeLocked(socket, wire.Closing{Info: info, Cause: cause})
+	rl.streams.with(wire.StreamID{Gateway: socket.Gateway(), Object: object}, rl.newStream, func(st *stream) {
+		st.closeLocked(socket, wire.Closing{Info: info, Cause: cause})
 	})
 }
 
-const lastWords = 3 * time.Second
+const closeTimeout = 3 * time.Second
 
 // Close waits up to closeTimeout for pending messages and closes, then breaks all links and waits
 // for all goroutines. Close the gateways first.
 func (rl *Relay) Close(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, lastWords)
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
-	for _, r := range rl.rooms.all() {
-		r.retire()
+	for _, st := range rl.streams.all() {
+		st.retire()
 	}
-	rl.rooms.drained(ctx)
+	rl.streams.awaitEmpty(ctx)
 	rl.tasks.stop()
-	rl.links.breakOff()
+	rl.links.abort()
 	rl.mu.Lock()
 	for l := range rl.inbound {
-		l.BreakOff(problem.ErrClosed)
+		l.Abort(problem.ErrClosed)
 	}
 	rl.mu.Unlock()
 	rl.tasks.wait()
 }
 
-func (rl *Relay) newRoom(id wire.StreamID) *room {
+func (rl *Relay) newStream(id wire.StreamID) *stream {
 	gateway := rl.cfg.Gateways[id.Gateway]
-	r := &room{relay: rl, id: id, seats: make(seats), client: clientSide{object: id.Object, gateway: gateway}}
-	r.client.clients, _ = gateway.(ClientGateway)
-	r.out.rested.L = &r.mu
-	return r
+	st := &stream{relay: rl, id: id, sockets: make(socketSet), sink: frameSink{object: id.Object, gateway: gateway}}
+	st.sink.clients, _ = gateway.(ClientGateway)
+	st.out.idle.L = &st.mu
+	return st
 }
 
 // deliver handles a frame from an owner.
-func (rl *Relay) deliver(from way, id wire.StreamID, f record.Frame) {
+func (rl *Relay) deliver(from ownerRoute, id wire.StreamID, f record.Frame) {
 	if f.Kind == record.FrameGone {
 		rl.gone(id, f.Socket)
 		return
 	}
-	if r := rl.rooms.get(id); r != nil {
-		r.take(from, f)
+	if st := rl.streams.get(id); st != nil {
+		st.handleFrame(from, f)
 		return
 	}
 	if f.Kind == record.FrameOpen {
 		// The handshake was abandoned, but the object considers the socket open.
-		rl.SocketClosed(id.Object, f.Socket, lostClient("client disconnected during the handshake"), nil)
+		rl.SocketClosed(id.Object, f.Socket, abnormalClose("client disconnected during the handshake"), nil)
 	}
 	if f.Supersedes() {
-		rl.SocketClosed(id.Object, f.Socket, lostClient(f.Reason), nil)
+		rl.SocketClosed(id.Object, f.Socket, abnormalClose(f.Reason), nil)
 	}
 }
 
@@ -200,25 +200,25 @@ func (rl *Relay) deliver(from way, id wire.StreamID, f record.Frame) {
 // the FrameClose may have been dropped while the stream had no route.
 func (rl *Relay) gone(id wire.StreamID, socket actor.SocketID) {
 	open := false
-	r := rl.rooms.with(id, nil, func(r *room) {
-		s := r.seats[socket]
-		open = s != nil && !s.gone
-		r.removeLocked(socket)
+	st := rl.streams.with(id, nil, func(st *stream) {
+		s := st.sockets[socket]
+		open = s != nil && !s.disconnected
+		st.removeLocked(socket)
 	})
 	if open {
-		r.client.close([]actor.SocketID{socket}, "closed by the object")
+		st.sink.close([]actor.SocketID{socket}, "closed by the object")
 	}
 }
 
 // moved handles an owner's request to reattach.
-func (rl *Relay) moved(from way, id wire.StreamID) {
-	rl.rooms.with(id, nil, func(r *room) { r.lostLocked(from) })
+func (rl *Relay) moved(from ownerRoute, id wire.StreamID) {
+	rl.streams.with(id, nil, func(st *stream) { st.lostLocked(from) })
 }
 
 // lost handles a broken link.
-func (rl *Relay) lost(from way) {
-	for _, r := range rl.rooms.all() {
-		rl.rooms.with(r.id, nil, func(r *room) { r.lostLocked(from) })
+func (rl *Relay) lost(from ownerRoute) {
+	for _, st := range rl.streams.all() {
+		rl.streams.with(st.id, nil, func(st *stream) { st.lostLocked(from) })
 	}
 }
 
@@ -231,22 +231,22 @@ type localGateway struct {
 // Deliver implements record.Gateway.
 func (g *localGateway) Deliver(object actor.ID, f record.Frame) {
 	id := wire.StreamID{Gateway: g.start, Object: object}
-	g.relay.local.intake.passed(id, f)
+	g.relay.local.receiver.observe(id, f)
 	g.relay.deliver(g.relay.local, id, f)
 }
 
 // OwnershipEnded implements record.Attacher.
 func (g *localGateway) OwnershipEnded(of func(actor.ID) bool) {
-	g.relay.local.intake.disowned(g.start, of)
-	for _, r := range g.relay.rooms.all() {
-		if r.id.Gateway == g.start && of(r.id.Object) {
-			g.relay.moved(g.relay.local, r.id)
+	g.relay.local.receiver.disowned(g.start, of)
+	for _, st := range g.relay.streams.all() {
+		if st.id.Gateway == g.start && of(st.id.Object) {
+			g.relay.moved(g.relay.local, st.id)
 		}
 	}
 }
 
 // abnormalClose describes a disconnect without a Close frame.
-func lostClient(reason string) actor.CloseInfo {
+func abnormalClose(reason string) actor.CloseInfo {
 	return actor.CloseInfo{Code: websocket.CloseAbnormalClosure, Reason: reason}
 }
 

@@ -20,86 +20,86 @@ var errLinkBroke = errors.New("transport: socket link to the owner failed")
 // A stream has at most one route, and drops frames from any other, which fences deposed owners. It
 // switches routes only when a node proves its ownership with FrameAttached. Without a route, its
 // sockets stay open and their messages are buffered.
-type room struct {
+type stream struct {
 	relay *Relay
 	id    wire.StreamID
 
-	client clientSide
+	sink frameSink
 
-	mu       sync.Mutex // guards the following fields
-	dead     bool       // removed from the table
-	seats    seats
-	way      way // nil while the owner is unknown
-	settled  time.Time
-	restless time.Time // since when every attach has failed again immediately
-	asked    question
-	search   bool
-	watched  <-chan struct{} // guarded by ownerWatcher.mu
-	out      outgoing
-	progress progress
+	mu            sync.Mutex // guards the following fields
+	dead          bool       // removed from the table
+	sockets       socketSet
+	route         ownerRoute // nil while the owner is unknown
+	attachedAt    time.Time
+	flappingSince time.Time // since when every attach has failed again immediately
+	attaching     pendingAttach
+	searching     bool
+	watched       <-chan struct{} // guarded by ownerWatcher.mu
+	out           sendQueue
+	frames        frameTracker
 }
 
-func (r *room) messageLocked(socket actor.SocketID, number uint64, m actor.Message) {
-	if s := r.seats[socket]; s != nil && !s.gone { // otherwise the gateway is about to close it
-		s.add(pending{number, m})
-		r.out.add(s)
+func (st *stream) messageLocked(socket actor.SocketID, number uint64, m actor.Message) {
+	if s := st.sockets[socket]; s != nil && !s.disconnected { // otherwise the gateway is about to close it
+		s.add(unackedMessage{number, m})
+		st.out.add(s)
 	}
 }
 
 // closeLocked queues a socket's close for the owner, after its messages.
-func (r *room) closeLocked(socket actor.SocketID, c wire.Closing) {
-	s := r.seats[socket]
+func (st *stream) closeLocked(socket actor.SocketID, c wire.Closing) {
+	s := st.sockets[socket]
 	if s == nil {
-		s = &seat{id: socket}
-		r.seats[socket] = s
+		s = &socketState{id: socket}
+		st.sockets[socket] = s
 	}
 	if s.closing != nil {
 		return
 	}
-	s.end(&c)
-	r.answerLocked(s)
-	if r.way == nil {
-		r.searchLocked()
+	s.markClosed(&c)
+	st.chargeLocked(s)
+	if st.route == nil {
+		st.searchLocked()
 		return
 	}
-	r.out.add(s)
-	r.relay.tasks.spawn(r.pump) // the caller may hold frameSink.mu
+	st.out.add(s)
+	st.relay.tasks.spawn(st.flush) // the caller may hold frameSink.mu
 }
 
 // flush sends queued messages, unless another goroutine is already doing so.
-func (r *room) pump() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.out.enter() {
+func (st *stream) flush() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if !st.out.trySend() {
 		return
 	}
-	for r.way != nil {
-		to := r.way
-		next, ok := r.out.next(to, r)
+	for st.route != nil {
+		to := st.route
+		next, ok := st.out.next(to, st)
 		if !ok {
 			break
 		}
-		r.mu.Unlock()
-		next.send(to, r.id)
-		r.mu.Lock()
+		st.mu.Unlock()
+		next.send(to, st.id)
+		st.mu.Lock()
 	}
-	r.out.leave()
+	st.out.doneSending()
 }
 
 // handleFrame passes a frame to the gateway if it comes from the owner.
-func (r *room) take(from way, f record.Frame) {
-	if ack := r.pass(from, f); ack {
-		r.acknowledge()
+func (st *stream) handleFrame(from ownerRoute, f record.Frame) {
+	if ack := st.deliver(from, f); ack {
+		st.acknowledge()
 	}
 }
 
-func (r *room) pass(from way, f record.Frame) (ack bool) {
-	r.client.order.Lock()
-	defer r.client.order.Unlock()
-	v := r.admit(from, f)
-	r.client.closeInOrder(v.ended, "the object does not know this socket")
-	if v.wanted {
-		r.client.gateway.Deliver(r.id.Object, f)
+func (st *stream) deliver(from ownerRoute, f record.Frame) (ack bool) {
+	st.sink.mu.Lock()
+	defer st.sink.mu.Unlock()
+	v := st.applyFrame(from, f)
+	st.sink.closeLocked(v.ended, "the object does not know this socket")
+	if v.deliver {
+		st.sink.gateway.Deliver(st.id.Object, f)
 	}
 	if v.opened != nil {
 		v.opened.finish(nil)
@@ -108,44 +108,44 @@ func (r *room) pass(from way, f record.Frame) (ack bool) {
 }
 
 // frameAction is the work that a frame causes outside stream.mu.
-type verdict struct {
-	wanted bool             // pass the frame to the gateway
-	ended  []actor.SocketID // sockets to close
-	opened *opening         // handshake to complete
-	ack    bool             // acknowledge immediately
+type frameAction struct {
+	deliver bool             // pass the frame to the gateway
+	ended   []actor.SocketID // sockets to close
+	opened  *pendingOpen     // handshake to complete
+	ack     bool             // acknowledge immediately
 }
 
 // applyFrame updates the stream's state. The caller holds sink.mu.
-func (r *room) admit(from way, f record.Frame) (v verdict) {
-	r.relay.rooms.within(r, func() {
+func (st *stream) applyFrame(from ownerRoute, f record.Frame) (v frameAction) {
+	st.relay.streams.withLocked(st, func() {
 		if f.Kind == record.FrameAttached {
-			if r.asked.to == from {
-				v.ended = r.attachedLocked(from, f.Except)
+			if st.attaching.to == from {
+				v.ended = st.attachedLocked(from, f.Except)
 			}
 			return
 		}
-		s := r.seats[f.Socket]
-		if f.Kind == record.FrameOpen && from != r.way && !r.beginLocked(from) {
+		s := st.sockets[f.Socket]
+		if f.Kind == record.FrameOpen && from != st.route && !st.adoptRouteLocked(from) {
 			return
 		}
-		if from != r.way && !r.relay.cfg.fault.Has(fault.AnySender) || r.seenLocked(f, &v) {
+		if from != st.route && !st.relay.cfg.fault.Has(fault.AnySender) || st.seenLocked(f, &v) {
 			return
 		}
 		if f.Kind == record.FrameAck && s != nil {
-			r.out.arrived(r.way, s.acknowledge(f.Number)) // in step with the gateway's window
-			if r.progress.silent {
-				r.retireLocked(s)
+			st.out.release(st.route, s.acknowledge(f.Number)) // in step with the gateway's window
+			if st.frames.stopped {
+				st.retireLocked(s)
 			}
 		}
 		switch {
 		case f.Kind == record.FrameOpen:
-			v.wanted, v.opened = r.openLocked(s, f)
+			v.deliver, v.opened = st.openLocked(s, f)
 		case f.Supersedes():
-			v.wanted = r.supersedeLocked(s, f)
+			v.deliver = st.supersedeLocked(s, f)
 		case f.Kind == record.FrameClose && s != nil:
-			v.wanted = r.endLocked(s, f)
+			v.deliver = st.closedByOwnerLocked(s, f)
 		default:
-			v.wanted = f.Socket == (actor.SocketID{}) || s != nil && !s.gone
+			v.deliver = f.Socket == (actor.SocketID{}) || s != nil && !s.disconnected
 		}
 	})
 	return v
@@ -154,219 +154,219 @@ func (r *room) admit(from way, f record.Frame) (v verdict) {
 // adoptRouteLocked handles FrameOpen from a new route. The stream's first socket adopts that route,
 // since only an owner sends FrameOpen. If there are other sockets, they may have missed frames, so
 // the stream reattaches and the frame is replayed.
-func (r *room) beginLocked(from way) bool {
-	if r.way == nil && !r.seats.needOwner() {
-		r.settleLocked(from)
+func (st *stream) adoptRouteLocked(from ownerRoute) bool {
+	if st.route == nil && !st.sockets.needOwner() {
+		st.setRouteLocked(from)
 		return true
 	}
-	r.searchLocked()
+	st.searchLocked()
 	return false
 }
 
 // seenLocked reports whether a retained frame is a duplicate, and records it otherwise.
-func (r *room) seenLocked(f record.Frame, v *verdict) bool {
+func (st *stream) seenLocked(f record.Frame, v *frameAction) bool {
 	if f.Number == 0 || f.Kind == record.FrameAck {
 		return false
 	}
-	if f.Number <= r.progress.frame {
-		return !r.relay.cfg.fault.Has(fault.NoFilter)
+	if f.Number <= st.frames.last {
+		return !st.relay.cfg.fault.Has(fault.NoFilter)
 	}
-	s := r.seats[f.Socket]
-	missed := s != nil && s.catchesUp(f.Number) // a replay does not count as lag
-	now, later := r.progress.advance(f.Number, retainedBytes(f), r.progress.sessions && !missed)
+	s := st.sockets[f.Socket]
+	missed := s != nil && s.advanceReplay(f.Number) // a replay does not count as lag
+	now, later := st.frames.advance(f.Number, retainedBytes(f), st.frames.sessions && !missed)
 	if later {
-		r.relay.acks.later(r)
+		st.relay.acks.schedule(st)
 	}
 	v.ack = now
 	return false
 }
 
 // acknowledge reports delivered frames to the owner, probes clients, and closes lagging sessions.
-func (r *room) acknowledge() {
-	var to way
+func (st *stream) acknowledge() {
+	var to ownerRoute
 	var frame uint64
 	var ended []actor.SocketID
 	var ask, later bool
-	r.relay.rooms.within(r, func() {
-		frame = r.settledLocked()
-		if r.progress.tell(frame) && r.way != nil {
-			to, r.progress.acked = r.way, frame
+	st.relay.streams.withLocked(st, func() {
+		frame = st.deliveredLocked()
+		if st.frames.shouldAck(frame) && st.route != nil {
+			to, st.frames.acked = st.route, frame
 		}
-		ended = r.tooFarLocked()
-		if ask, later = r.progress.probe(); later {
-			r.relay.acks.later(r)
+		ended = st.closeLaggingLocked()
+		if ask, later = st.frames.probe(); later {
+			st.relay.acks.schedule(st)
 		}
 	})
 	if to != nil {
-		to.acknowledge(r.id, frame)
+		to.acknowledge(st.id, frame)
 	}
 	if ask {
-		r.client.probe(r.got)
+		st.sink.probe(st.lastFrame)
 	}
-	r.client.close(ended, reasonBehind)
+	st.sink.close(ended, reasonBehind)
 }
 
-func (r *room) got() uint64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.progress.frame
+func (st *stream) lastFrame() uint64 {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.frames.last
 }
 
 // openLocked handles FrameOpen.
-func (r *room) openLocked(s *seat, f record.Frame) (wanted bool, opened *opening) {
+func (st *stream) openLocked(s *socketState, f record.Frame) (wanted bool, opened *pendingOpen) {
 	if s == nil {
 		// The handshake was abandoned, but the object considers the socket open.
-		r.closeLocked(f.Socket, wire.Closing{Info: lostClient("client disconnected during the handshake")})
+		st.closeLocked(f.Socket, wire.Closing{Info: abnormalClose("client disconnected during the handshake")})
 		return false, nil
 	}
 	opened, s.opening = s.opening, nil
 	if s.session && opened != nil {
-		s.confirmed, s.missed = r.progress.frame, f.Number
-		r.progress.sessions = true
+		s.confirmed, s.replayed = st.frames.last, f.Number
+		st.frames.sessions = true
 	}
 	return opened != nil, opened
 }
 
 // closedByOwnerLocked handles FrameClose. A close without a number may come from the runtime, so
 // the object still has to be notified.
-func (r *room) endLocked(s *seat, f record.Frame) (ok bool) {
-	ok = !s.gone
+func (st *stream) closedByOwnerLocked(s *socketState, f record.Frame) (ok bool) {
+	ok = !s.disconnected
 	if f.Number > 0 {
-		r.removeLocked(s.id)
+		st.removeLocked(s.id)
 		return ok
 	}
-	r.closeLocked(s.id, wire.Closing{Info: actor.CloseInfo{Code: f.Code, Reason: f.Reason}})
+	st.closeLocked(s.id, wire.Closing{Info: actor.CloseInfo{Code: f.Code, Reason: f.Reason}})
 	return ok
 }
 
 // supersedeLocked handles a connection whose session was resumed elsewhere, and reports whether the
 // gateway gets the frame. A client gateway that still reads from the connection reports the close
 // itself, after the last message.
-func (r *room) supersedeLocked(s *seat, f record.Frame) bool {
-	connected := s != nil && !s.gone
-	if connected && s.opening == nil && r.client.clients != nil {
+func (st *stream) supersedeLocked(s *socketState, f record.Frame) bool {
+	connected := s != nil && !s.disconnected
+	if connected && s.opening == nil && st.sink.clients != nil {
 		s.session = false
 	} else {
-		r.closeLocked(f.Socket, wire.Closing{Info: lostClient(f.Reason)})
+		st.closeLocked(f.Socket, wire.Closing{Info: abnormalClose(f.Reason)})
 	}
-	r.relay.acks.later(r) // the connection no longer holds back acknowledgements
+	st.relay.acks.schedule(st) // the connection no longer holds back acknowledgements
 	return connected
 }
 
 // attachedLocked handles FrameAttached. It returns the connected sockets that the object does not
 // know.
-func (r *room) attachedLocked(from way, gone []actor.SocketID) (ended []actor.SocketID) {
+func (st *stream) attachedLocked(from ownerRoute, gone []actor.SocketID) (ended []actor.SocketID) {
 	for _, id := range gone {
-		s := r.seats[id]
+		s := st.sockets[id]
 		if s == nil || s.opening != nil {
 			continue
 		}
-		if !s.gone {
+		if !s.disconnected {
 			ended = append(ended, id)
 		}
-		r.removeLocked(id)
+		st.removeLocked(id)
 	}
-	r.settleLocked(from)
+	st.setRouteLocked(from)
 	return ended
 }
 
 // setRouteLocked switches to a route and resends everything unacknowledged.
-func (r *room) settleLocked(from way) {
-	r.out.ended(r.way)
-	r.way, r.settled = from, time.Now()
-	r.progress.acked = 0 // the new owner has not seen earlier acknowledgements
-	r.relay.acks.later(r)
-	r.asked.answered()
-	if !r.relay.cfg.fault.Has(fault.NoResend) {
-		for _, s := range r.seats {
+func (st *stream) setRouteLocked(from ownerRoute) {
+	st.out.releaseAll(st.route)
+	st.route, st.attachedAt = from, time.Now()
+	st.frames.acked = 0 // the new owner has not seen earlier acknowledgements
+	st.relay.acks.schedule(st)
+	st.attaching.finish()
+	if !st.relay.cfg.fault.Has(fault.NoResend) {
+		for _, s := range st.sockets {
 			s.sent = 0
 		}
 	}
-	r.out.again(r.seats)
-	r.relay.tasks.spawn(func() {
-		r.pump()
-		r.relay.news.watch(r)
+	st.out.requeue(st.sockets)
+	st.relay.tasks.spawn(func() {
+		st.flush()
+		st.relay.watcher.watch(st)
 	})
 }
 
 // lostLocked invalidates a route. Pending handshakes fail only if its link broke; otherwise their
 // own responses decide the outcome.
-func (r *room) lostLocked(from way) {
-	if r.asked.to == from {
-		r.asked.answered()
+func (st *stream) lostLocked(from ownerRoute) {
+	if st.attaching.to == from {
+		st.attaching.finish()
 	}
-	for _, s := range r.seats {
-		if s.opening != nil && s.opening.by == from && from.broken() {
+	for _, s := range st.sockets {
+		if s.opening != nil && s.opening.route == from && from.broken() {
 			s.opening.finish(errLinkBroke)
 		}
 	}
-	if r.way == from {
-		r.out.ended(from)
-		r.way = nil
-		r.searchLocked()
+	if st.route == from {
+		st.out.releaseAll(from)
+		st.route = nil
+		st.searchLocked()
 	}
 }
 
 // searchLocked starts an owner search unless one is running.
-func (r *room) searchLocked() {
-	if !r.search {
-		r.search = r.relay.tasks.spawn((&search{room: r, relay: r.relay}).run)
+func (st *stream) searchLocked() {
+	if !st.searching {
+		st.searching = st.relay.tasks.spawn((&ownerSearch{stream: st, relay: st.relay}).run)
 	}
 }
 
 // chargeLocked counts a socket's buffered messages against the memory budget from now on.
-func (r *room) answerLocked(s *seat) {
-	s.answer(r.relay.cfg.Ledger, func() { r.forgo(s.id) })
+func (st *stream) chargeLocked(s *socketState) {
+	s.openAccount(st.relay.cfg.Budget, func() { st.evict(s.id) })
 }
 
-func (r *room) removeLocked(id actor.SocketID) {
-	if s := r.seats[id]; s != nil {
-		r.out.arrived(r.way, s.forget())
+func (st *stream) removeLocked(id actor.SocketID) {
+	if s := st.sockets[id]; s != nil {
+		st.out.release(st.route, s.dropAll())
 		if s.account != nil {
 			s.account.Close()
 		}
-		delete(r.seats, id)
+		delete(st.sockets, id)
 	}
 }
 
 // evict closes a socket and drops its unacknowledged messages when the memory budget selects it.
-func (r *room) forgo(id actor.SocketID) {
+func (st *stream) evict(id actor.SocketID) {
 	const reason = "memory budget exceeded"
 	open := false
-	r.relay.rooms.within(r, func() {
-		s := r.seats[id]
+	st.relay.streams.withLocked(st, func() {
+		s := st.sockets[id]
 		if s == nil {
 			return
 		}
-		r.out.arrived(r.way, s.forget())
-		open = !s.gone
+		st.out.release(st.route, s.dropAll())
+		open = !s.disconnected
 		// This also ends a detached session, which must not be resumed with a gap.
-		r.closeLocked(id, wire.Closing{Info: actor.CloseInfo{Code: websocket.CloseTryAgainLater, Reason: reason}})
+		st.closeLocked(id, wire.Closing{Info: actor.CloseInfo{Code: websocket.CloseTryAgainLater, Reason: reason}})
 	})
 	if open {
-		r.client.close([]actor.SocketID{id}, reason)
+		st.sink.close([]actor.SocketID{id}, reason)
 	}
 }
 
 // markRoutes adds the routes that the stream uses or is about to use to busy.
-func (r *room) uses(busy map[way]bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	busy[r.way] = true
-	busy[r.asked.to] = true
-	for _, s := range r.seats {
+func (st *stream) markRoutes(busy map[ownerRoute]bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	busy[st.route] = true
+	busy[st.attaching.to] = true
+	for _, s := range st.sockets {
 		if s.opening != nil {
-			busy[s.opening.by] = true
+			busy[s.opening.route] = true
 		}
 	}
 }
 
 // awaitingOwner returns the number of connected sockets that have no route.
-func (r *room) parked() int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.way != nil {
+func (st *stream) awaitingOwner() int {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.route != nil {
 		return 0
 	}
-	return len(r.seats.talking())
+	return len(st.sockets.connected())
 }

@@ -42,45 +42,45 @@ func (h *scriptedHost) Acknowledge(actor.ID, uint64, uint64)     {}
 func (h *scriptedHost) AddGateway(_ uint64, g record.Gateway)    { h.gateway = g }
 func (h *scriptedHost) RemoveGateway(_ uint64, _ record.Gateway) {}
 
-type heardGateway struct {
+type recordingGateway struct {
 	mu   sync.Mutex // guards the following field
 	made []record.Frame
 }
 
-func (g *heardGateway) Deliver(_ actor.ID, f record.Frame) {
+func (g *recordingGateway) Deliver(_ actor.ID, f record.Frame) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.made = append(g.made, f)
 }
 
-func (g *heardGateway) heard(kind record.FrameKind) bool {
+func (g *recordingGateway) received(kind record.FrameKind) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.ContainsFunc(g.made, func(f record.Frame) bool { return f.Kind == kind })
 }
 
 // localResolver resolves every object to this node.
-type here struct{}
+type localResolver struct{}
 
-func (here) Owner(actor.ID) (link.Owner, bool, <-chan struct{}) {
+func (localResolver) Owner(actor.ID) (link.Owner, bool, <-chan struct{}) {
 	return link.Owner{Local: true}, true, nil
 }
-func (here) Holders(actor.ID) []string { return nil }
+func (localResolver) Replicas(actor.ID) []string { return nil }
 
 // streamFixture is a stream with one open socket on a scriptedHost.
-type roomCase struct {
+type streamFixture struct {
 	relay   *Relay
 	host    *scriptedHost
-	gateway *heardGateway
+	gateway *recordingGateway
 	id      wire.StreamID
 	socket  actor.SocketID
 }
 
-func inRoom(t *testing.T, f func(c *roomCase)) {
+func withStream(t *testing.T, f func(c *streamFixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := &roomCase{host: new(scriptedHost), gateway: new(heardGateway), id: wire.StreamID{Gateway: 2}, socket: record.NewSocketID(2, 1)}
-		owners := here{}
+		c := &streamFixture{host: new(scriptedHost), gateway: new(recordingGateway), id: wire.StreamID{Gateway: 2}, socket: record.NewSocketID(2, 1)}
+		owners := localResolver{}
 		dial := func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }
 		var err error
 		cfg := Config{Gateways: map[uint64]record.Gateway{2: c.gateway}}
@@ -97,11 +97,11 @@ func inRoom(t *testing.T, f func(c *roomCase)) {
 	})
 }
 
-func (c *roomCase) deliver(f record.Frame) { c.host.gateway.Deliver(c.id.Object, f) }
+func (c *streamFixture) deliver(f record.Frame) { c.host.gateway.Deliver(c.id.Object, f) }
 
 // A lost message is resent before later ones, even if their sender is slow.
-func TestRoomSendsNothingAheadOfWhatComesAgain(t *testing.T) {
-	inRoom(t, func(c *roomCase) {
+func TestResendPreservesOrder(t *testing.T) {
+	withStream(t, func(c *streamFixture) {
 		var mu sync.Mutex
 		var last uint64
 		var effect []uint64
@@ -127,12 +127,12 @@ func TestRoomSendsNothingAheadOfWhatComesAgain(t *testing.T) {
 			go c.deliver(record.Frame{Kind: record.FrameAck, Socket: c.socket, Number: a.Number})
 			return nil
 		}
-		r := c.relay.rooms.with(c.id, nil, func(r *room) {
+		st := c.relay.streams.with(c.id, nil, func(st *stream) {
 			for n := uint64(1); n <= 3; n++ {
-				r.messageLocked(c.socket, n, actor.Message{Kind: actor.Text})
+				st.messageLocked(c.socket, n, actor.Message{Kind: actor.Text})
 			}
 		})
-		r.pump()
+		st.flush()
 		time.Sleep(10 * time.Second)
 		mu.Lock()
 		defer mu.Unlock()
@@ -143,27 +143,27 @@ func TestRoomSendsNothingAheadOfWhatComesAgain(t *testing.T) {
 }
 
 // The client is closed even if the FrameClose arrives while the stream has no route.
-func TestRoomTellsTheClientOfASocketThatIsGone(t *testing.T) {
-	inRoom(t, func(c *roomCase) {
+func TestFrameGoneClosesClient(t *testing.T) {
+	withStream(t, func(c *streamFixture) {
 		c.relay.moved(c.relay.local, c.id)
 		c.deliver(record.Frame{Kind: record.FrameClose, Socket: c.socket, Code: websocket.CloseTryAgainLater})
 		time.Sleep(time.Second)
 		c.deliver(record.Frame{Kind: record.FrameGone, Socket: c.socket})
 		time.Sleep(time.Minute)
-		if c.relay.rooms.get(c.id) != nil || !c.gateway.heard(record.FrameClose) {
-			t.Errorf("room %v, close heard: %v, want no room and a close", c.relay.rooms.get(c.id), c.gateway.heard(record.FrameClose))
+		if c.relay.streams.get(c.id) != nil || !c.gateway.received(record.FrameClose) {
+			t.Errorf("room %v, close heard: %v, want no room and a close", c.relay.streams.get(c.id), c.gateway.received(record.FrameClose))
 		}
 	})
 }
 
 // The stream and the gateway's window must release a message together.
-func TestRoomForgetsAMessageTogetherWithItsGateway(t *testing.T) {
-	inRoom(t, func(c *roomCase) {
+func TestAckReachesStreamAndGateway(t *testing.T) {
+	withStream(t, func(c *streamFixture) {
 		c.host.take = func(record.Arrival) error { return nil }
 		c.relay.Message(c.id.Object, c.socket, 1, actor.Message{Kind: actor.Text})
-		r := c.relay.rooms.get(c.id)
+		st := c.relay.streams.get(c.id)
 		// An acknowledgement arrives and the route is lost during a long broadcast.
-		r.client.order.Lock()
+		st.sink.mu.Lock()
 		var acked sync.WaitGroup
 		started := make(chan struct{})
 		acked.Go(func() {
@@ -172,18 +172,18 @@ func TestRoomForgetsAMessageTogetherWithItsGateway(t *testing.T) {
 		})
 		<-started
 		c.relay.moved(c.relay.local, c.id)
-		r.client.order.Unlock()
+		st.sink.mu.Unlock()
 		acked.Wait()
 		left := 0
-		c.relay.rooms.with(c.id, nil, func(r *room) { left = len(r.seats[c.socket].unacked) })
-		if forgotten := left == 0; forgotten != c.gateway.heard(record.FrameAck) {
+		c.relay.streams.with(c.id, nil, func(st *stream) { left = len(st.sockets[c.socket].unacked) })
+		if forgotten := left == 0; forgotten != c.gateway.received(record.FrameAck) {
 			t.Errorf("the room forgot the message: %v, the gateway: %v, want the same", forgotten, !forgotten)
 		}
 	})
 }
 
-func TestRoomOfARequestThatBrokeOff(t *testing.T) {
-	inRoom(t, func(c *roomCase) {
+func TestAbortedHandshakeReleasesStream(t *testing.T) {
+	withStream(t, func(c *streamFixture) {
 		target := record.Target{ID: actor.ID{9}}
 		socket := record.NewSocketID(2, 7)
 		func() {
@@ -192,31 +192,31 @@ func TestRoomOfARequestThatBrokeOff(t *testing.T) {
 					t.Error("the panic that ends a connection was swallowed")
 				}
 			}()
-			r := httptest.NewRequest(http.MethodGet, "/", nil)
-			_ = c.relay.Open(httptest.NewRecorder(), r, target, socket, func(w http.ResponseWriter) error {
-				if err := c.relay.Prepare(r.Context(), target.ID, socket, false, link.Owner{Local: true}); err != nil {
+			st := httptest.NewRequest(http.MethodGet, "/", nil)
+			_ = c.relay.Open(httptest.NewRecorder(), st, target, socket, func(w http.ResponseWriter) error {
+				if err := c.relay.Prepare(st.Context(), target.ID, socket, false, link.Owner{Local: true}); err != nil {
 					t.Error(err)
 				}
 				w.WriteHeader(http.StatusOK)
 				panic(http.ErrAbortHandler)
 			})
 		}()
-		if r := c.relay.rooms.get(wire.StreamID{Gateway: 2, Object: target.ID}); r != nil {
-			t.Errorf("room = %v, want none", r)
+		if st := c.relay.streams.get(wire.StreamID{Gateway: 2, Object: target.ID}); st != nil {
+			t.Errorf("room = %v, want none", st)
 		}
 	})
 }
 
 // The close of an unknown socket triggers a reattach, which must not fail a pending handshake.
-func TestHandshakeOutlivesTheEndOfAnotherSocket(t *testing.T) {
+func TestHandshakeSurvivesReattach(t *testing.T) {
 	for name, others := range map[string]bool{"the last one": false, "others are open": true} {
 		t.Run(name, func(t *testing.T) {
-			inRoom(t, func(c *roomCase) {
-				r := httptest.NewRequest(http.MethodGet, "/", nil)
+			withStream(t, func(c *streamFixture) {
+				st := httptest.NewRequest(http.MethodGet, "/", nil)
 				target, socket := record.Target{ID: c.id.Object}, record.NewSocketID(2, 7)
-				answer := httptest.NewRecorder()
-				err := c.relay.Open(answer, r, target, socket, func(w http.ResponseWriter) error {
-					if err := c.relay.Prepare(r.Context(), target.ID, socket, false, link.Owner{Local: true}); err != nil {
+				reply := httptest.NewRecorder()
+				err := c.relay.Open(reply, st, target, socket, func(w http.ResponseWriter) error {
+					if err := c.relay.Prepare(st.Context(), target.ID, socket, false, link.Owner{Local: true}); err != nil {
 						t.Error(err)
 					}
 					if !others { // the object closes it, and so does its client
@@ -228,8 +228,8 @@ func TestHandshakeOutlivesTheEndOfAnotherSocket(t *testing.T) {
 					time.AfterFunc(time.Second, func() { c.deliver(record.Frame{Kind: record.FrameOpen, Socket: socket, Number: 3}) })
 					return nil
 				})
-				if err != nil || answer.Code != http.StatusSwitchingProtocols {
-					t.Errorf("the handshake ended with %d, %v, want 101", answer.Code, err)
+				if err != nil || reply.Code != http.StatusSwitchingProtocols {
+					t.Errorf("the handshake ended with %d, %v, want 101", reply.Code, err)
 				}
 			})
 		})

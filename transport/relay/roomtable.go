@@ -7,96 +7,96 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/internal/wire"
 )
 
-const roomSlots = 32
+const streamSlots = 32
 
 // streamTable holds the streams that have sockets. It is split into slots to reduce lock
 // contention.
-type roomTable struct {
-	slots [roomSlots]roomSlot
+type streamTable struct {
+	slots [streamSlots]streamSlot
 }
 
-type roomSlot struct {
-	mu    sync.Mutex // guards the following fields
-	rooms map[wire.StreamID]*room
-	empty chan struct{} // if not nil, closed when the slot becomes empty
+type streamSlot struct {
+	mu      sync.Mutex // guards the following fields
+	streams map[wire.StreamID]*stream
+	empty   chan struct{} // if not nil, closed when the slot becomes empty
 }
 
-func (t *roomTable) slot(id wire.StreamID) *roomSlot { return &t.slots[id.Object[0]%roomSlots] }
+func (t *streamTable) slot(id wire.StreamID) *streamSlot { return &t.slots[id.Object[0]%streamSlots] }
 
-func (t *roomTable) get(id wire.StreamID) *room {
+func (t *streamTable) get(id wire.StreamID) *stream {
 	slot := t.slot(id)
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	return slot.rooms[id]
+	return slot.streams[id]
 }
 
 // with calls f on the locked stream. If the stream does not exist, it calls create, or returns nil
 // if create is nil. A stream left without sockets is removed.
-func (t *roomTable) with(id wire.StreamID, create func(wire.StreamID) *room, f func(r *room)) *room {
+func (t *streamTable) with(id wire.StreamID, create func(wire.StreamID) *stream, f func(st *stream)) *stream {
 	slot := t.slot(id)
 	for {
 		slot.mu.Lock()
-		r := slot.rooms[id]
-		if r == nil {
+		st := slot.streams[id]
+		if st == nil {
 			if create == nil {
 				slot.mu.Unlock()
 				return nil
 			}
-			r = create(id)
-			if slot.rooms == nil {
-				slot.rooms = make(map[wire.StreamID]*room)
+			st = create(id)
+			if slot.streams == nil {
+				slot.streams = make(map[wire.StreamID]*stream)
 			}
-			slot.rooms[id] = r
+			slot.streams[id] = st
 		}
 		slot.mu.Unlock()
-		r.mu.Lock()
-		if r.dead {
-			r.mu.Unlock()
+		st.mu.Lock()
+		if st.dead {
+			st.mu.Unlock()
 			continue
 		}
-		f(r)
-		empty := len(r.seats) == 0
-		r.mu.Unlock()
+		f(st)
+		empty := len(st.sockets) == 0
+		st.mu.Unlock()
 		if empty {
-			slot.forget(r)
+			slot.forget(st)
 		}
-		return r
+		return st
 	}
 }
 
 // withLocked calls f with r locked, unless r has been removed.
-func (t *roomTable) within(r *room, f func()) {
-	t.with(r.id, nil, func(now *room) {
-		if now == r {
+func (t *streamTable) withLocked(st *stream, f func()) {
+	t.with(st.id, nil, func(now *stream) {
+		if now == st {
 			f()
 		}
 	})
 }
 
-func (slot *roomSlot) forget(r *room) {
+func (slot *streamSlot) forget(st *stream) {
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.seats) > 0 || r.dead {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if len(st.sockets) > 0 || st.dead {
 		return
 	}
-	r.dead = true
-	delete(slot.rooms, r.id)
-	r.relay.news.forget(r)
-	if len(slot.rooms) == 0 && slot.empty != nil {
+	st.dead = true
+	delete(slot.streams, st.id)
+	st.relay.watcher.forget(st)
+	if len(slot.streams) == 0 && slot.empty != nil {
 		close(slot.empty)
 		slot.empty = nil
 	}
 }
 
-func (t *roomTable) all() []*room {
-	var all []*room
+func (t *streamTable) all() []*stream {
+	var all []*stream
 	for i := range t.slots {
 		slot := &t.slots[i]
 		slot.mu.Lock()
-		for _, r := range slot.rooms {
-			all = append(all, r)
+		for _, st := range slot.streams {
+			all = append(all, st)
 		}
 		slot.mu.Unlock()
 	}
@@ -104,11 +104,11 @@ func (t *roomTable) all() []*room {
 }
 
 // awaitEmpty waits until no stream is left or ctx is done.
-func (t *roomTable) drained(ctx context.Context) {
+func (t *streamTable) awaitEmpty(ctx context.Context) {
 	for i := range t.slots {
 		slot := &t.slots[i]
 		slot.mu.Lock()
-		if len(slot.rooms) == 0 {
+		if len(slot.streams) == 0 {
 			slot.mu.Unlock()
 			continue
 		}

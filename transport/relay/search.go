@@ -20,50 +20,50 @@ const (
 )
 
 // pendingAttach is an outstanding attach request. It is guarded by stream.mu.
-type question struct {
-	to     way           // nil if there is none
-	answer chan struct{} // closed on reply or cancellation
+type pendingAttach struct {
+	to   ownerRoute    // nil if there is none
+	done chan struct{} // closed on reply or cancellation
 }
 
 // start replaces any outstanding request.
-func (q *question) ask(to way) (answer <-chan struct{}) {
-	q.answered()
-	q.to, q.answer = to, make(chan struct{})
-	return q.answer
+func (q *pendingAttach) start(to ownerRoute) (reply <-chan struct{}) {
+	q.finish()
+	q.to, q.done = to, make(chan struct{})
+	return q.done
 }
 
-func (q *question) answered() {
+func (q *pendingAttach) finish() {
 	if q.to != nil {
 		q.to = nil
-		close(q.answer)
+		close(q.done)
 	}
 }
 
 // ownerSearch is the goroutine that finds a stream's owner and attaches to it.
-type search struct {
-	room  *room
-	relay *Relay
+type ownerSearch struct {
+	stream *stream
+	relay  *Relay
 }
 
 // run tries presumed owners until one attaches the stream. After OwnerTimeout it closes the sockets
 // but keeps searching, because the object must learn of the closes.
-func (s *search) run() {
-	patience := time.NewTimer(s.relay.cfg.Patience)
-	defer patience.Stop()
-	s.calm()
+func (s *ownerSearch) run() {
+	timeout := time.NewTimer(s.relay.cfg.OwnerTimeout)
+	defer timeout.Stop()
+	s.backOff()
 	for pause := searchPause; ; pause = min(2*pause, maxSearchPause) {
-		owner, ok, changed := s.relay.resolver.Owner(s.room.id.Object)
+		owner, ok, changed := s.relay.resolver.Owner(s.stream.id.Object)
 		if ok && s.try(owner, changed) {
 			return
 		}
-		if s.over() {
+		if s.finished() {
 			return
 		}
 		again := time.NewTimer(pause)
 		select {
 		case <-changed:
 		case <-again.C:
-		case <-patience.C:
+		case <-timeout.C:
 			s.giveUp()
 		case <-s.relay.tasks.ctx.Done():
 			again.Stop()
@@ -75,24 +75,24 @@ func (s *search) run() {
 
 // backOff delays the search while routes keep failing right after the attach, for example because
 // the object's constructor fails.
-func (s *search) calm() {
-	r := s.room
-	r.mu.Lock()
-	if time.Since(r.settled) > 4*searchPause || r.restless.IsZero() {
-		r.restless = time.Now()
+func (s *ownerSearch) backOff() {
+	st := s.stream
+	st.mu.Lock()
+	if time.Since(st.attachedAt) > 4*searchPause || st.flappingSince.IsZero() {
+		st.flappingSince = time.Now()
 	}
-	again := time.Until(r.settled.Add(min(max(searchPause, time.Since(r.restless)/10), maxSearchPause)))
-	r.mu.Unlock()
+	again := time.Until(st.attachedAt.Add(min(max(searchPause, time.Since(st.flappingSince)/10), maxSearchPause)))
+	st.mu.Unlock()
 	sleep(s.relay.tasks.ctx, again)
 }
 
 // try attaches to one node, and reports whether the search is done. It gives up early if the
 // resolver names another owner, since this one may be frozen.
-func (s *search) try(owner link.Owner, changed <-chan struct{}) bool {
-	r, tasks := s.room, s.relay.tasks
+func (s *ownerSearch) try(owner link.Owner, changed <-chan struct{}) bool {
+	st, tasks := s.stream, s.relay.tasks
 	select {
-	case s.relay.search <- struct{}{}:
-		defer func() { <-s.relay.search }()
+	case s.relay.searchSlots <- struct{}{}:
+		defer func() { <-s.relay.searchSlots }()
 	case <-tasks.ctx.Done():
 		return true
 	}
@@ -102,38 +102,38 @@ func (s *search) try(owner link.Owner, changed <-chan struct{}) bool {
 		s.awaitOther(ctx, owner, changed)
 		cancel()
 	})
-	to, err := s.relay.wayTo(ctx, owner)
+	to, err := s.relay.routeTo(ctx, owner)
 	if err != nil {
-		s.relay.log.Debug("socket owner unreachable", "object", r.id.Object.String(), "owner", owner.Node, "error", err)
+		s.relay.log.Debug("socket owner unreachable", "object", st.id.Object.String(), "owner", owner.Node, "error", err)
 		return false
 	}
-	answer, a := s.ask(to)
-	if answer == nil {
-		return s.over()
+	reply, a := s.prepare(to)
+	if reply == nil {
+		return s.finished()
 	}
 	s.attach(to, a)
 	if to.broken() { // it may have broken before the request was registered
-		s.relay.rooms.within(r, func() { r.lostLocked(to) })
+		s.relay.streams.withLocked(st, func() { st.lostLocked(to) })
 	}
 	timer := time.NewTimer(attachWait)
 	defer timer.Stop()
 	select {
-	case <-answer:
-		return s.over()
+	case <-reply:
+		return s.finished()
 	case <-timer.C:
 	case <-ctx.Done():
 	}
-	s.relay.rooms.within(r, func() {
-		if r.asked.to == to {
-			r.asked.answered()
+	s.relay.streams.withLocked(st, func() {
+		if st.attaching.to == to {
+			st.attaching.finish()
 		}
 	})
-	return tasks.ctx.Err() != nil || s.over()
+	return tasks.ctx.Err() != nil || s.finished()
 }
 
 // awaitOther waits until the resolver names a different owner or ctx is done.
-func (s *search) awaitOther(ctx context.Context, owner link.Owner, changed <-chan struct{}) {
-	for now, ok := owner, true; !ok || now == owner; now, ok, changed = s.relay.resolver.Owner(s.room.id.Object) {
+func (s *ownerSearch) awaitOther(ctx context.Context, owner link.Owner, changed <-chan struct{}) {
+	for now, ok := owner, true; !ok || now == owner; now, ok, changed = s.relay.resolver.Owner(s.stream.id.Object) {
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -143,76 +143,76 @@ func (s *search) awaitOther(ctx context.Context, owner link.Owner, changed <-cha
 }
 
 // prepare registers an attach request. The channel is nil if no attach is needed.
-func (s *search) ask(to way) (answer <-chan struct{}, a wire.Attach) {
-	r := s.room
-	s.relay.rooms.within(r, func() {
-		r.asked.answered()
-		if r.way == to {
+func (s *ownerSearch) prepare(to ownerRoute) (reply <-chan struct{}, a wire.Attach) {
+	st := s.stream
+	s.relay.streams.withLocked(st, func() {
+		st.attaching.finish()
+		if st.route == to {
 			return
 		}
-		a.Last, a.Sockets = r.settledLocked(), r.seats.accepted()
+		a.Last, a.Sockets = st.deliveredLocked(), st.sockets.accepted()
 		if len(a.Sockets) > 0 {
-			answer = r.asked.ask(to)
+			reply = st.attaching.start(to)
 		}
 	})
-	return answer, a
+	return reply, a
 }
 
 // attach sends the request, unless it has been canceled.
-func (s *search) attach(to way, a wire.Attach) {
-	r := s.room
-	r.mu.Lock()
-	r.out.hold()
-	wanted := r.asked.to == to
-	r.mu.Unlock()
+func (s *ownerSearch) attach(to ownerRoute, a wire.Attach) {
+	st := s.stream
+	st.mu.Lock()
+	st.out.pause()
+	wanted := st.attaching.to == to
+	st.mu.Unlock()
 	if wanted {
-		to.attach(r.id, a)
+		to.attach(st.id, a)
 	}
-	r.mu.Lock()
-	r.out.release()
-	r.mu.Unlock()
-	r.pump()
+	st.mu.Lock()
+	st.out.resume()
+	st.mu.Unlock()
+	st.flush()
 }
 
 // finished reports whether the stream has a plausible route or needs none, and if so ends the
 // search.
-func (s *search) over() (over bool) {
-	r := s.room
-	owner, ok, _ := s.relay.resolver.Owner(r.id.Object)
+func (s *ownerSearch) finished() (over bool) {
+	st := s.stream
+	owner, ok, _ := s.relay.resolver.Owner(st.id.Object)
 	over = true
-	s.relay.rooms.within(r, func() {
-		over = r.way != nil && (!ok || r.way.leadsTo(owner)) || !r.seats.needOwner()
+	s.relay.streams.withLocked(st, func() {
+		over = st.route != nil && (!ok || st.route.leadsTo(owner)) || !st.sockets.needOwner()
 		if over {
-			r.search = false
+			st.searching = false
 		}
 	})
 	return over
 }
 
 // giveUp closes the connected sockets if the stream still has no route.
-func (s *search) giveUp() {
+func (s *ownerSearch) giveUp() {
 	const code, reason = websocket.CloseTryAgainLater, "the object has no owner"
-	r := s.room
+	st := s.stream
 	var ended []actor.SocketID
-	s.relay.rooms.within(r, func() {
-		if r.way != nil {
+	s.relay.streams.withLocked(st, func() {
+		if st.route != nil {
 			return
 		}
-		ended = r.seats.talking()
+		ended = st.sockets.connected()
 		for _, id := range ended {
-			r.closeLocked(id, wire.Closing{Info: actor.CloseInfo{Code: code, Reason: reason}})
+			st.closeLocked(id, wire.Closing{Info: actor.CloseInfo{Code: code, Reason: reason}})
 		}
 	})
 	if len(ended) > 0 {
-		s.relay.cfg.Events.SocketsGivenUp(len(ended))
+		s.relay.cfg.Events.OwnerTimedOut(len(ended))
 	}
-	r.client.close(ended, reason)
+	st.sink.close(ended, reason)
 }
 
 // routeTo returns the route to a node, and dials it if necessary.
-func (rl *Relay) wayTo(ctx context.Context, owner link.Owner) (way, error) {
+func (rl *Relay) routeTo(ctx context.Context, owner link.Owner) (ownerRoute, error) {
 	if owner.Local {
 		return rl.local, nil
 	}
-	return rl.links.to(ctx, owner.Node)
+	return rl.links.connect(ctx, owner.Node)
 }

@@ -9,32 +9,32 @@ import (
 )
 
 // socketState tracks a socket from its handshake until the object has recorded its close.
-type seat struct {
-	id      actor.SocketID
-	opening *opening // nil once the object has accepted it
-	gone    bool     // closed at the gateway
-	unacked []pending
-	bytes   int           // total size of unacked
-	sent    int           // how many of unacked were sent on the current route
-	closing *wire.Closing // a close that the object has not confirmed
-	told    bool
+type socketState struct {
+	id           actor.SocketID
+	opening      *pendingOpen // nil once the object has accepted it
+	disconnected bool         // closed at the gateway
+	unacked      []unackedMessage
+	bytes        int           // total size of unacked
+	sent         int           // how many of unacked were sent on the current route
+	closing      *wire.Closing // a close that the object has not confirmed
+	closeSent    bool
 
 	session   bool          // the client has a session key
 	confirmed uint64        // last retained frame that the client confirmed
-	missed    uint64        // number of FrameOpen or of the last replayed frame
-	left      *wire.Closing // the close to report unless the client resumes
+	replayed  uint64        // number of FrameOpen or of the last replayed frame
+	detached  *wire.Closing // the close to report unless the client resumes
 
 	// account counts unacked if the client is disconnected or is an object. Otherwise it is nil,
 	// and the gateway counts the messages.
 	account *membudget.Account
 }
 
-type pending struct {
+type unackedMessage struct {
 	number  uint64
 	message actor.Message
 }
 
-func (s *seat) add(p pending) {
+func (s *socketState) add(p unackedMessage) {
 	size := len(p.message.Data)
 	s.unacked = append(s.unacked, p)
 	s.bytes += size
@@ -45,7 +45,7 @@ func (s *seat) add(p pending) {
 
 // acknowledge drops the messages up to number. It returns the size of those that were sent on the
 // current route.
-func (s *seat) acknowledge(number uint64) (arrived int) {
+func (s *socketState) acknowledge(number uint64) (arrived int) {
 	n, freed := 0, 0
 	for n < len(s.unacked) && s.unacked[n].number <= number {
 		size := len(s.unacked[n].message.Data)
@@ -70,7 +70,7 @@ func (s *seat) acknowledge(number uint64) (arrived int) {
 }
 
 // dropAll is acknowledge for all messages.
-func (s *seat) forget() (arrived int) {
+func (s *socketState) dropAll() (arrived int) {
 	if len(s.unacked) == 0 {
 		return 0
 	}
@@ -78,29 +78,29 @@ func (s *seat) forget() (arrived int) {
 }
 
 // openAccount starts counting unacked against the memory budget.
-func (s *seat) answer(l *membudget.Ledger, forgo func()) {
+func (s *socketState) openAccount(l *membudget.Ledger, evict func()) {
 	if s.account == nil {
-		s.account = l.Open(membudget.Messages, netip.Addr{}, forgo)
+		s.account = l.Open(membudget.Messages, netip.Addr{}, evict)
 		s.account.Add(int64(s.bytes))
 	}
 }
 
-func (s *seat) end(c *wire.Closing) {
+func (s *socketState) markClosed(c *wire.Closing) {
 	s.closing = c
-	s.told = false
-	s.gone = true
+	s.closeSent = false
+	s.disconnected = true
 	s.opening = nil
 }
 
 // confirms reports whether acknowledgements must wait for this client's confirmation.
-func (s *seat) confirms() bool { return s.session && s.opening == nil && s.closing == nil }
+func (s *socketState) confirms() bool { return s.session && s.opening == nil && s.closing == nil }
 
 // advanceReplay reports whether a frame belongs to the socket's replay. Replayed frames share a
 // batch with FrameOpen, so their numbers follow it consecutively.
-func (s *seat) catchesUp(number uint64) bool {
-	if !s.session || number != s.missed+1 {
+func (s *socketState) advanceReplay(number uint64) bool {
+	if !s.session || number != s.replayed+1 {
 		return false
 	}
-	s.missed = number
+	s.replayed = number
 	return true
 }

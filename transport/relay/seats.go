@@ -3,10 +3,10 @@ package relay
 import "github.com/holdfast-dev/holdfast/actor"
 
 // socketSet holds a stream's sockets. It is guarded by stream.mu.
-type seats map[actor.SocketID]*seat
+type socketSet map[actor.SocketID]*socketState
 
 // accepted returns the sockets that the object has or may have accepted.
-func (all seats) accepted() (ids []actor.SocketID) {
+func (all socketSet) accepted() (ids []actor.SocketID) {
 	for id, s := range all {
 		if s.opening == nil {
 			ids = append(ids, id)
@@ -16,7 +16,7 @@ func (all seats) accepted() (ids []actor.SocketID) {
 }
 
 // needOwner reports whether any socket is past its handshake.
-func (all seats) needOwner() bool {
+func (all socketSet) needOwner() bool {
 	for _, s := range all {
 		if s.opening == nil {
 			return true
@@ -26,9 +26,9 @@ func (all seats) needOwner() bool {
 }
 
 // connected returns the sockets that are open at the gateway.
-func (all seats) talking() (ids []actor.SocketID) {
+func (all socketSet) connected() (ids []actor.SocketID) {
 	for id, s := range all {
-		if s.opening == nil && !s.gone {
+		if s.opening == nil && !s.disconnected {
 			ids = append(ids, id)
 		}
 	}
@@ -37,18 +37,18 @@ func (all seats) talking() (ids []actor.SocketID) {
 
 // confirmed returns the last frame, up to limit, that all clients with sessions have confirmed, and
 // whether there are any such clients.
-func (all seats) confirmed(most uint64) (number uint64, some bool) {
+func (all socketSet) confirmed(limit uint64) (number uint64, some bool) {
 	for _, s := range all {
 		if s.confirms() {
 			some = true
-			most = min(most, s.confirmed)
+			limit = min(limit, s.confirmed)
 		}
 	}
-	return most, some
+	return limit, some
 }
 
 // behind returns the sockets with sessions that have not confirmed the given frame.
-func (all seats) behind(number uint64) (late []*seat) {
+func (all socketSet) behind(number uint64) (late []*socketState) {
 	for _, s := range all {
 		if s.confirms() && s.confirmed < number {
 			late = append(late, s)

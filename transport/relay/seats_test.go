@@ -8,13 +8,13 @@ import (
 )
 
 // Only connected or detached sessions have to confirm frames.
-func TestSeats(t *testing.T) {
-	all := seats{}
-	for i, s := range []*seat{
+func TestSocketSet(t *testing.T) {
+	all := socketSet{}
+	for i, s := range []*socketState{
 		{session: true, confirmed: 5},
-		{session: true, confirmed: 3, gone: true, left: &wire.Closing{}},
-		{session: true, confirmed: 1, closing: &wire.Closing{}, gone: true},
-		{session: true, opening: new(opening)},
+		{session: true, confirmed: 3, disconnected: true, detached: &wire.Closing{}},
+		{session: true, confirmed: 1, closing: &wire.Closing{}, disconnected: true},
+		{session: true, opening: new(pendingOpen)},
 		{},
 	} {
 		s.id = record.NewSocketID(1, uint64(i))
@@ -26,10 +26,10 @@ func TestSeats(t *testing.T) {
 	if late := all.behind(5); len(late) != 1 || late[0].confirmed != 3 {
 		t.Errorf("%d sockets are behind, want the one that has got 3 frames", len(late))
 	}
-	if accepted, talking := len(all.accepted()), len(all.talking()); accepted != 4 || talking != 2 || !all.needOwner() {
+	if accepted, talking := len(all.accepted()), len(all.connected()); accepted != 4 || talking != 2 || !all.needOwner() {
 		t.Errorf("%d sockets were accepted and %d talk, want 4 and 2", accepted, talking)
 	}
-	if _, some := (seats{}).confirmed(9); some || (seats{}).needOwner() {
+	if _, some := (socketSet{}).confirmed(9); some || (socketSet{}).needOwner() {
 		t.Error("a room without sockets waits for somebody")
 	}
 }

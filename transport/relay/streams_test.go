@@ -9,15 +9,17 @@ import (
 )
 
 // After a loss, only new sockets may deliver messages until the gateway reattaches.
-func TestStreamsAfterALoss(t *testing.T) {
-	all := newStreams()
+func TestEpochAfterLoss(t *testing.T) {
+	all := newEpochTable()
 	id := wire.StreamID{Gateway: 2, Object: actor.ID{1}}
 	old, young := record.NewSocketID(2, 1), record.NewSocketID(2, 2)
-	comes := func(socket actor.SocketID) arrival { return arrival{id: id, socket: socket, epoch: all.epoch(id)} }
-	check := func(when string, a arrival, awaited bool) {
+	comes := func(socket actor.SocketID) inboundMessage {
+		return inboundMessage{id: id, socket: socket, epoch: all.epoch(id)}
+	}
+	check := func(when string, a inboundMessage, resend bool) {
 		t.Helper()
-		if got := all.awaited(a); got != awaited {
-			t.Errorf("%s: awaited = %t, want %t", when, got, awaited)
+		if got := all.needsResend(a); got != resend {
+			t.Errorf("%s: awaited = %t, want %t", when, got, resend)
 		}
 	}
 	check("an unknown stream", comes(old), true)
@@ -39,15 +41,15 @@ func TestStreamsAfterALoss(t *testing.T) {
 	if all.stale(again) {
 		t.Error("what comes again does not count")
 	}
-	all.deafen(id, old)
+	all.mute(id, old)
 	if !all.stale(again) || all.stale(comes(young)) {
 		t.Error("a socket that is being closed is heard, or another is not")
 	}
 }
 
 // A stream is known as long as it has a socket and this node owns its object.
-func TestStreamsEnd(t *testing.T) {
-	all := newStreams()
+func TestInboundStreamLifetime(t *testing.T) {
+	all := newEpochTable()
 	id, other := wire.StreamID{Gateway: 2, Object: actor.ID{1}}, wire.StreamID{Gateway: 3, Object: actor.ID{1}}
 	socket := record.NewSocketID(2, 1)
 	for name, f := range map[string]record.Frame{
@@ -55,19 +57,19 @@ func TestStreamsEnd(t *testing.T) {
 		"the object knows the end":   {Kind: record.FrameGone, Socket: socket},
 		"the object did not know it": {Kind: record.FrameAttached, Except: []actor.SocketID{socket}},
 	} {
-		all.passed(id, record.Frame{Kind: record.FrameOpen, Socket: socket})
-		all.passed(id, record.Frame{Kind: record.FrameClose, Socket: socket}) // an unnumbered close keeps the socket
-		if len(all.of) != 1 {
-			t.Errorf("%s: %d streams are known before, want 1", name, len(all.of))
+		all.observe(id, record.Frame{Kind: record.FrameOpen, Socket: socket})
+		all.observe(id, record.Frame{Kind: record.FrameClose, Socket: socket}) // an unnumbered close keeps the socket
+		if len(all.streams) != 1 {
+			t.Errorf("%s: %d streams are known before, want 1", name, len(all.streams))
 		}
-		if all.passed(id, f); len(all.of) != 0 {
+		if all.observe(id, f); len(all.streams) != 0 {
 			t.Errorf("%s: the stream is still known", name)
 		}
 	}
 	all.opened(id, socket)
 	all.opened(other, socket)
 	ended := all.disowned(2, func(actor.ID) bool { return true })
-	if len(ended) != 1 || ended[0] != id || len(all.of) != 1 {
+	if len(ended) != 1 || ended[0] != id || len(all.streams) != 1 {
 		t.Errorf("streams %v were disowned, want that of gateway 2", ended)
 	}
 }

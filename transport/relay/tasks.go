@@ -6,7 +6,7 @@ import (
 )
 
 // taskGroup owns the relay's goroutines. Tasks may be started under any other lock.
-type tasks struct {
+type taskGroup struct {
 	ctx    context.Context // canceled by stop
 	cancel context.CancelFunc
 
@@ -15,25 +15,25 @@ type tasks struct {
 	running sync.WaitGroup
 }
 
-func newTasks() *tasks {
+func newTaskGroup() *taskGroup {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &tasks{ctx: ctx, cancel: cancel}
+	return &taskGroup{ctx: ctx, cancel: cancel}
 }
 
 // spawn runs f in a new goroutine. It reports false after stop.
-func (t *tasks) spawn(f func()) bool {
-	if !t.enter() {
+func (t *taskGroup) spawn(f func()) bool {
+	if !t.add() {
 		return false
 	}
 	go func() {
-		defer t.leave()
+		defer t.done()
 		f()
 	}()
 	return true
 }
 
 // add registers the calling goroutine until done. It reports false after stop.
-func (t *tasks) enter() bool {
+func (t *taskGroup) add() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.stopped {
@@ -43,13 +43,13 @@ func (t *tasks) enter() bool {
 	return true
 }
 
-func (t *tasks) leave() { t.running.Done() }
+func (t *taskGroup) done() { t.running.Done() }
 
 // spawnChild runs f in a new goroutine, even after stop. The caller must be a task.
-func (t *tasks) also(f func()) { t.running.Go(f) }
+func (t *taskGroup) spawnChild(f func()) { t.running.Go(f) }
 
 // stop cancels ctx and rejects new tasks.
-func (t *tasks) stop() {
+func (t *taskGroup) stop() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.stopped = true
@@ -57,4 +57,4 @@ func (t *tasks) stop() {
 }
 
 // wait blocks until all tasks have exited. It must be called after stop.
-func (t *tasks) wait() { t.running.Wait() }
+func (t *taskGroup) wait() { t.running.Wait() }

@@ -40,7 +40,7 @@ func ParseAddress(text string) netip.Addr {
 }
 
 // RemoteAddr returns the connection's remote address, or "".
-func PeerOf(conn net.Conn) string {
+func RemoteAddr(conn net.Conn) string {
 	if a := conn.RemoteAddr(); a != nil {
 		return a.String()
 	}

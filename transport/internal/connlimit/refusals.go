@@ -12,99 +12,99 @@ import (
 
 const (
 	// logInterval is the minimum time between log lines for one address.
-	refusalPause = time.Minute
+	logInterval = time.Minute
 	// maxTracked limits the tracked addresses. All others share one entry.
-	maxRefused = 1024
+	maxTracked = 1024
 	// An address is throttled above rejectionRate rejections per second, after a burst.
-	refusalRate  = 10
-	refusalBurst = 50
+	rejectionRate  = 10
+	rejectionBurst = 50
 )
 
 // RejectionLog counts rejections and logs at most one per address per minute, with the number of
 // suppressed lines.
-type Refusals struct {
+type RejectionLog struct {
 	log     *slog.Logger
 	level   slog.Level
 	message string
 	count   func()
 
 	mu        sync.Mutex // guards addresses
-	addresses map[netip.Addr]*refused
+	addresses map[netip.Addr]*addressState
 }
 
-type refused struct {
-	told time.Time
-	more int
-	rate *rate.Limiter
+type addressState struct {
+	loggedAt   time.Time
+	suppressed int
+	rate       *rate.Limiter
 }
 
 // NewRejectionLog returns a log for one message. count, if not nil, is called for every rejection.
-func NewRefusals(log *slog.Logger, level slog.Level, message string, count func()) *Refusals {
+func NewRejectionLog(log *slog.Logger, level slog.Level, message string, count func()) *RejectionLog {
 	if count == nil {
 		count = func() {}
 	}
-	return &Refusals{log: log, level: level, message: message, count: count, addresses: make(map[netip.Addr]*refused)}
+	return &RejectionLog{log: log, level: level, message: message, count: count, addresses: make(map[netip.Addr]*addressState)}
 }
 
 // Record counts a rejection of peer (host:port), and logs it with args unless the line is
 // suppressed.
-func (r *Refusals) Note(peer string, args ...any) {
+func (r *RejectionLog) Record(peer string, args ...any) {
 	r.count()
-	more, due := r.due(ClientAddress(ParseAddress(peer)), time.Now())
+	suppressed, due := r.due(ClientAddress(ParseAddress(peer)), time.Now())
 	if !due {
 		return
 	}
 	line := []any{"peer", peer}
-	if more > 0 {
-		line = append(line, "more_since_last", more)
+	if suppressed > 0 {
+		line = append(line, "more_since_last", suppressed)
 	}
 	r.log.Log(context.Background(), r.level, r.message, append(line, args...)...) //nolint:sloglint // it is a constant where it is made
 }
 
 // Throttled reports whether peer has exceeded the rejection rate.
-func (r *Refusals) Often(peer string) bool {
+func (r *RejectionLog) Throttled(peer string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	of, ok := r.addresses[ClientAddress(ParseAddress(peer))]
+	state, ok := r.addresses[ClientAddress(ParseAddress(peer))]
 	if !ok {
-		of, ok = r.addresses[netip.Addr{}]
+		state, ok = r.addresses[netip.Addr{}]
 	}
-	return ok && of.rate.Tokens() < 1
+	return ok && state.rate.Tokens() < 1
 }
 
 // due reports whether to log now, and how many lines were suppressed.
-func (r *Refusals) due(address netip.Addr, now time.Time) (more int, due bool) {
+func (r *RejectionLog) due(address netip.Addr, now time.Time) (suppressed int, due bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	of, ok := r.addresses[address]
-	if !ok && len(r.addresses) >= maxRefused {
+	state, ok := r.addresses[address]
+	if !ok && len(r.addresses) >= maxTracked {
 		r.forgetLocked(now)
-		if len(r.addresses) >= maxRefused {
+		if len(r.addresses) >= maxTracked {
 			address = netip.Addr{}
-			of, ok = r.addresses[address]
+			state, ok = r.addresses[address]
 		}
 	}
 	if !ok {
-		of = &refused{told: now, rate: rate.NewLimiter(refusalRate, refusalBurst)}
-		of.rate.Allow()
-		r.addresses[address] = of
+		state = &addressState{loggedAt: now, rate: rate.NewLimiter(rejectionRate, rejectionBurst)}
+		state.rate.Allow()
+		r.addresses[address] = state
 		return 0, true
 	}
-	of.rate.Allow()
-	if now.Sub(of.told) < refusalPause {
-		of.more++
+	state.rate.Allow()
+	if now.Sub(state.loggedAt) < logInterval {
+		state.suppressed++
 		return 0, false
 	}
-	more = of.more
-	of.told = now
-	of.more = 0
-	return more, true
+	suppressed = state.suppressed
+	state.loggedAt = now
+	state.suppressed = 0
+	return suppressed, true
 }
 
 // forgetLocked removes inactive addresses.
-func (r *Refusals) forgetLocked(now time.Time) {
-	for address, of := range r.addresses {
-		if now.Sub(of.told) >= 2*refusalPause {
+func (r *RejectionLog) forgetLocked(now time.Time) {
+	for address, state := range r.addresses {
+		if now.Sub(state.loggedAt) >= 2*logInterval {
 			delete(r.addresses, address)
 		}
 	}

@@ -12,51 +12,51 @@ const (
 	scarcePercent = 80
 	percent       = 100
 	// An address may then hold 1/fairShare of the slots, but at least minShare.
-	fairShare  = 16
-	leastShare = 64
+	fairShare = 16
+	minShare  = 64
 )
 
 // Quota is a semaphore that one IP address cannot exhaust. The per-address limit applies only when
 // slots are scarce, so that clients behind a NAT are normally unaffected. Slots are never revoked.
-type Shares struct {
-	bound int
+type Quota struct {
+	limit int
 
-	mu    sync.Mutex // guards the following fields
-	taken int
-	by    map[netip.Addr]int // has no zero entries
+	mu        sync.Mutex // guards the following fields
+	used      int
+	byAddress map[netip.Addr]int // has no zero entries
 }
 
 // NewQuota returns a quota with limit slots.
-func NewShares(bound int) *Shares {
-	return &Shares{bound: bound, by: make(map[netip.Addr]int)}
+func NewQuota(limit int) *Quota {
+	return &Quota{limit: limit, byAddress: make(map[netip.Addr]int)}
 }
 
 // Acquire reserves a slot without blocking. The zero address is exempt from the per-address limit.
-func (s *Shares) Take(from netip.Addr) error {
+func (s *Quota) Acquire(from netip.Addr) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.taken >= s.bound:
+	case s.used >= s.limit:
 		return problem.ErrBusy
-	case from.IsValid() && s.taken >= s.bound*scarcePercent/percent && s.by[from] >= max(s.bound/fairShare, leastShare):
-		return problem.ErrGreedy
+	case from.IsValid() && s.used >= s.limit*scarcePercent/percent && s.byAddress[from] >= max(s.limit/fairShare, minShare):
+		return problem.ErrClientQuota
 	}
-	s.taken++
+	s.used++
 	if from.IsValid() {
-		s.by[from]++
+		s.byAddress[from]++
 	}
 	return nil
 }
 
 // Release frees a slot.
-func (s *Shares) Give(from netip.Addr) {
+func (s *Quota) Release(from netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.taken--
+	s.used--
 	if !from.IsValid() {
 		return
 	}
-	if s.by[from]--; s.by[from] == 0 {
-		delete(s.by, from)
+	if s.byAddress[from]--; s.byAddress[from] == 0 {
+		delete(s.byAddress, from)
 	}
 }

@@ -11,78 +11,78 @@ import (
 const maxKnown = 1024
 
 // ErrEvicted means that a pending connection was closed to make room for a newer one.
-var ErrCrowded = errors.New("transport: too many unauthenticated connections; closed the oldest")
+var ErrEvicted = errors.New("transport: too many unauthenticated connections; closed the oldest")
 
 // PendingConns limits connections that have not authenticated yet.
 //
 // At a limit it closes the oldest connection, so an attacker cannot lock others out by holding
 // connections open. Addresses of known peers have a separate pool, without a per-address limit.
-type Strangers struct {
-	places, perAddress int
-	known              *Known
+type PendingConns struct {
+	limit, perAddress int
+	known             *KnownPeers
 
-	mu      sync.Mutex  // guards the following fields
-	waiting []*Stranger // the oldest first
+	mu      sync.Mutex     // guards the following fields
+	waiting []*PendingConn // the oldest first
 	closed  bool
 }
 
 // PendingConn is an entry in PendingConns.
-type Stranger struct {
+type PendingConn struct {
 	Conn    net.Conn
 	address netip.Addr
 	known   bool
-	dropped bool // guarded by PendingConns.mu
+	evicted bool // guarded by PendingConns.mu
 }
 
 // NewPendingConns returns a set with limit connections per pool and perAddress per unknown address.
-func NewStrangers(places, perAddress int, known *Known) *Strangers {
-	return &Strangers{places: places, perAddress: perAddress, known: known}
+func NewPendingConns(limit, perAddress int, known *KnownPeers) *PendingConns {
+	return &PendingConns{limit: limit, perAddress: perAddress, known: known}
 }
 
 // Admit adds a connection, evicting another if necessary. It reports false after Close.
-func (s *Strangers) Admit(conn net.Conn) (next *Stranger, ok bool) {
-	next = &Stranger{Conn: conn, address: ClientAddress(ParseAddress(PeerOf(conn)))}
+func (s *PendingConns) Admit(conn net.Conn) (next *PendingConn, ok bool) {
+	next = &PendingConn{Conn: conn, address: ClientAddress(ParseAddress(RemoteAddr(conn)))}
 	next.known = s.known.has(next.address)
 	s.mu.Lock()
 	if s.closed {
 		s.mu.Unlock()
 		return nil, false
 	}
-	surplus := s.surplusLocked(next)
-	if surplus != nil {
-		s.removeLocked(surplus)
-		surplus.dropped = true
+	victim := s.victimLocked(next)
+	if victim != nil {
+		s.removeLocked(victim)
+		victim.evicted = true
 	}
 	s.waiting = append(s.waiting, next)
 	s.mu.Unlock()
-	if surplus != nil {
-		surplus.Conn.Close() //nolint:errcheck // a peer will dial again
+	if victim != nil {
+		victim.Conn.Close() //nolint:errcheck // a peer will dial again
 	}
 	return next, true
 }
 
 // victimLocked returns the connection to evict in favor of next, or nil.
-func (s *Strangers) surplusLocked(next *Stranger) *Stranger {
-	var alike, neighbours []*Stranger
+func (s *PendingConns) victimLocked(next *PendingConn) *PendingConn {
+	var samePool, sameAddress []*PendingConn
 	for _, w := range s.waiting {
 		if w.known != next.known {
 			continue
 		}
-		alike = append(alike, w)
+		samePool = append(samePool, w)
 		if w.address == next.address {
-			neighbours = append(neighbours, w)
+			sameAddress = append(sameAddress, w)
 		}
 	}
 	switch {
-	case !next.known && len(neighbours) >= s.perAddress:
-		return neighbours[0]
-	case len(alike) >= s.places:
-		return alike[0]
+	case !next.known && len(sameAddress) >= s.perAddress:
+		return sameAddress[0]
+	case len(samePool) >= s.limit:
+		return samePool[0]
 	}
 	return nil
 }
 
-func (s *Strangers) removeLocked(w *Stranger) {
+func (s *PendingConns) removeLocked(w *PendingConn) {
 	if i := slices.Index(s.waiting, w); i >= 0 {
 		s.waiting = slices.Delete(s.waiting, i, i+1)
 	}
@@ -90,18 +90,18 @@ func (s *Strangers) removeLocked(w *Stranger) {
 
 // Release removes a connection and reports whether it had been evicted. If it authenticated, its
 // address becomes a known peer.
-func (s *Strangers) Release(w *Stranger, proved bool) (dropped bool) {
-	if proved {
+func (s *PendingConns) Release(w *PendingConn, authenticated bool) (dropped bool) {
+	if authenticated {
 		s.known.Add(w.address)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.removeLocked(w)
-	return w.dropped
+	return w.evicted
 }
 
 // Close closes all pending connections and rejects new ones.
-func (s *Strangers) Close() {
+func (s *PendingConns) Close() {
 	s.mu.Lock()
 	waiting := s.waiting
 	s.waiting, s.closed = nil, true
@@ -112,12 +112,12 @@ func (s *Strangers) Close() {
 }
 
 // KnownPeers is an LRU set of addresses that have authenticated.
-type Known struct {
+type KnownPeers struct {
 	mu        sync.Mutex   // guards addresses
 	addresses []netip.Addr // most recent last
 }
 
-func (a *Known) has(address netip.Addr) bool {
+func (a *KnownPeers) has(address netip.Addr) bool {
 	if !address.IsValid() {
 		return true // an in-process network
 	}
@@ -127,7 +127,7 @@ func (a *Known) has(address netip.Addr) bool {
 }
 
 // Add remembers an address.
-func (a *Known) Add(address netip.Addr) {
+func (a *KnownPeers) Add(address netip.Addr) {
 	if !address.IsValid() {
 		return
 	}

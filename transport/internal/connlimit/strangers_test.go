@@ -6,28 +6,30 @@ import (
 	"testing"
 )
 
-type caller struct {
+type fakeConn struct {
 	net.Conn
 	address net.Addr
 	closed  bool
 }
 
-func callFrom(ip string) *caller { return &caller{address: &net.TCPAddr{IP: net.ParseIP(ip), Port: 1}} }
+func connFrom(ip string) *fakeConn {
+	return &fakeConn{address: &net.TCPAddr{IP: net.ParseIP(ip), Port: 1}}
+}
 
-func (c *caller) RemoteAddr() net.Addr { return c.address }
-func (c *caller) Close() error {
+func (c *fakeConn) RemoteAddr() net.Addr { return c.address }
+func (c *fakeConn) Close() error {
 	c.closed = true
 	return nil
 }
 
-func TestStrangersMakeRoom(t *testing.T) {
-	known := &Known{}
+func TestPendingConnsEvictOldest(t *testing.T) {
+	known := &KnownPeers{}
 	known.Add(ClientAddress(ParseAddress("10.0.0.1:1")))
-	s := NewStrangers(4, 2, known)
-	var calls []*caller
-	admit := func(ip string) *Stranger {
+	s := NewPendingConns(4, 2, known)
+	var calls []*fakeConn
+	admit := func(ip string) *PendingConn {
 		t.Helper()
-		calls = append(calls, callFrom(ip))
+		calls = append(calls, connFrom(ip))
 		guest, ok := s.Admit(calls[len(calls)-1])
 		if !ok {
 			t.Fatalf("Admit(%s) = false, want a place", ip)
@@ -79,13 +81,13 @@ func TestStrangersMakeRoom(t *testing.T) {
 			t.Errorf("call %d is open after Close", i)
 		}
 	}
-	if _, ok := s.Admit(callFrom("10.9.0.1")); ok {
+	if _, ok := s.Admit(connFrom("10.9.0.1")); ok {
 		t.Error("Admit after Close = true, want false")
 	}
 }
 
-func TestKnownAddressesAreBounded(t *testing.T) {
-	known := &Known{}
+func TestKnownPeersLimit(t *testing.T) {
+	known := &KnownPeers{}
 	address := func(i int) string { return fmt.Sprintf("10.0.%d.%d:1", i>>8, i&255) }
 	for i := range maxKnown + 1 {
 		known.Add(ClientAddress(ParseAddress(address(i))))

@@ -16,7 +16,7 @@ import (
 
 // DiscardTimeout limits the time spent discarding an unread body, which is done so that the client
 // sees the response instead of a reset.
-const BodyRest = 2 * time.Second
+const DiscardTimeout = 2 * time.Second
 
 // Body is a request body with a stall timeout and an optional deadline. The connection has a
 // deadline only during Read, because net/http keeps reading after the body to detect a disconnect.
@@ -26,12 +26,12 @@ type Body struct {
 	stall   time.Duration
 	trailer http.Header
 
-	mu      sync.Mutex        // guards the following fields and the order of deadlines
-	limit   time.Time         // set by Response.SetReadDeadline; may be zero
-	began   time.Time         // start of the pending Read; zero if none
-	ended   bool              // the body was read to its end, or failed
-	stopped bool              // Finish was called
-	waits   *connlimit.Shares // non-nil while the body holds a slot
+	mu      sync.Mutex       // guards the following fields and the order of deadlines
+	limit   time.Time        // set by Response.SetReadDeadline; may be zero
+	began   time.Time        // start of the pending Read; zero if none
+	ended   bool             // the body was read to its end, or failed
+	stopped bool             // Finish was called
+	quota   *connlimit.Quota // non-nil while the body holds a slot
 	from    netip.Addr
 }
 
@@ -41,23 +41,23 @@ func NewBody(body io.ReadCloser, conn *http.ResponseController, stall time.Durat
 }
 
 // AcquireSlot holds a slot of quota until the body has been read or Finish is called. b may be nil.
-func (b *Body) TakePlace(places *connlimit.Shares, from netip.Addr) error {
+func (b *Body) AcquireSlot(quota *connlimit.Quota, from netip.Addr) error {
 	if b == nil {
 		return nil
 	}
-	if err := places.Take(from); err != nil {
+	if err := quota.Acquire(from); err != nil {
 		return err
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.waits, b.from = places, from
+	b.quota, b.from = quota, from
 	return nil
 }
 
-func (b *Body) arrivedLocked() {
-	if b.waits != nil {
-		b.waits.Give(b.from)
-		b.waits = nil
+func (b *Body) releaseSlotLocked() {
+	if b.quota != nil {
+		b.quota.Release(b.from)
+		b.quota = nil
 	}
 }
 
@@ -93,7 +93,7 @@ func (b *Body) end(err error) {
 	defer b.mu.Unlock()
 	b.began = time.Time{}
 	if b.ended = b.ended || err != nil; b.ended {
-		b.arrivedLocked()
+		b.releaseSlotLocked()
 	}
 	if !b.stopped {
 		b.setLocked(time.Time{})
@@ -126,13 +126,13 @@ func (b *Body) Finish() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.stopped = true
-	b.arrivedLocked()
+	b.releaseSlotLocked()
 	switch {
 	case b.ended:
 	case !b.began.IsZero():
 		b.setLocked(time.Now())
 	default:
-		b.setLocked(time.Now().Add(BodyRest))
+		b.setLocked(time.Now().Add(DiscardTimeout))
 	}
 }
 

@@ -17,53 +17,53 @@ import (
 const (
 	maxSocketMessage = link.MaxMessageBytes + 1<<20
 	// maxPartialBytes limits the total size of a link's partially received messages.
-	maxPartBytes = 256 << 20
+	maxPartialBytes = 256 << 20
 )
 
 // ErrProtocol means that the peer sent malformed or unsupported data.
 var (
-	ErrGarbled = errors.New("transport: socket link protocol error")
+	ErrProtocol = errors.New("transport: socket link protocol error")
 )
 
 // Link is one end of a socket link. It multiplexes messages in chunks and sends heartbeats while
 // idle.
 type Link struct {
-	Conn  net.Conn
-	Queue *turnQueue
-	beat  time.Duration
-	cut   func(streams int)
-	gone  chan struct{} // closed when the connection is broken
+	Conn      net.Conn
+	Queue     *fairQueue
+	heartbeat time.Duration
+	onReset   func(streams int)
+	done      chan struct{} // closed when the connection is broken
 
-	parts *parts // owned by ReceiveLoop
+	incoming *reassembler // owned by ReceiveLoop
 
 	once  sync.Once
 	Cause error // set before done is closed
 }
 
 // missedHeartbeats is the number of silent intervals after which the peer is considered dead.
-const silentBeats = 3
+const missedHeartbeats = 3
 
 // NewLink wraps conn. If more than queueBytes are queued, it resets streams and calls onReset.
-func NewLink(conn net.Conn, queueBytes int, beat time.Duration, l *membudget.Ledger, cut func(streams int)) *Link {
+func NewLink(conn net.Conn, queueBytes int, heartbeat time.Duration, l *membudget.Ledger, onReset func(streams int)) *Link {
 	return &Link{
-		Conn: conn, Queue: newTurnQueue(queueBytes, l), parts: newParts(l),
-		beat: beat, cut: cut, gone: make(chan struct{}),
+		Conn: conn, Queue: newFairQueue(queueBytes, l), incoming: newReassembler(l),
+		heartbeat: heartbeat, onReset: onReset, done: make(chan struct{}),
 	}
 }
 
 // Send queues a message without blocking.
 func (c *Link) Send(id StreamID, message []byte) {
-	if cut := c.Queue.push(id, message); cut > 0 {
-		c.cut(cut)
+	if resets := c.Queue.push(id, message); resets > 0 {
+		c.onReset(resets)
 	}
 }
 
 // Abort breaks the link and records the first cause. ReceiveLoop closes the connection, since that
 // can block.
-func (c *Link) BreakOff(cause error) {
+func (c *Link) Abort(cause error) {
 	c.once.Do(func() {
 		c.Cause = cause
-		close(c.gone)
+		close(c.done)
 		_ = c.Conn.SetDeadline(time.Unix(1, 0)) // wakes reader and writer
 	})
 }
@@ -71,7 +71,7 @@ func (c *Link) BreakOff(cause error) {
 // Broken reports whether Abort has been called.
 func (c *Link) Broken() bool {
 	select {
-	case <-c.gone:
+	case <-c.done:
 		return true
 	default:
 		return false
@@ -80,31 +80,31 @@ func (c *Link) Broken() bool {
 
 // SendLoop writes queued messages until the link breaks.
 func (c *Link) SendLoop() {
-	tick := time.NewTicker(c.beat)
+	tick := time.NewTicker(c.heartbeat)
 	defer tick.Stop()
-	buf := make([]byte, 0, turnBytes+pieceHead+pieceBytes)
+	buf := make([]byte, 0, writeBytes+chunkHeaderBytes+chunkBytes)
 	for {
-		beat := false
+		heartbeat := false
 		select {
 		case <-c.Queue.ready:
 		case <-tick.C:
-			beat = true
-		case <-c.gone:
+			heartbeat = true
+		case <-c.done:
 			return
 		}
-		buf = c.Queue.take(buf[:0])
-		if len(buf) == 0 && beat {
+		buf = c.Queue.dequeue(buf[:0])
+		if len(buf) == 0 && heartbeat {
 			buf = append(buf, 0, 0, 0, 0) // a heartbeat
 		}
 		if len(buf) == 0 {
 			continue
 		}
-		_ = c.Conn.SetWriteDeadline(time.Now().Add(silentBeats * c.beat))
+		_ = c.Conn.SetWriteDeadline(time.Now().Add(missedHeartbeats * c.heartbeat))
 		if c.Broken() {
 			return
 		}
 		if _, err := c.Conn.Write(buf); err != nil {
-			c.BreakOff(fmt.Errorf("transport: write to a socket link: %w", err))
+			c.Abort(fmt.Errorf("transport: write to a socket link: %w", err))
 			return
 		}
 	}
@@ -112,81 +112,83 @@ func (c *Link) SendLoop() {
 
 // ReceiveLoop passes each message to handle, which may retain it, until the link breaks or handle
 // fails. It then closes the connection.
-func (c *Link) ReceiveLoop(take func(id StreamID, message []byte) error) {
-	r := bufio.NewReaderSize(c.Conn, turnBytes)
+func (c *Link) ReceiveLoop(handle func(id StreamID, message []byte) error) {
+	r := bufio.NewReaderSize(c.Conn, writeBytes)
 	var watched time.Time
 	defer c.Conn.Close() //nolint:errcheck // it is over either way
 	defer c.Queue.close()
-	defer c.parts.close()
+	defer c.incoming.close()
 	for {
-		if now := time.Now(); now.Sub(watched) > c.beat/4 {
+		if now := time.Now(); now.Sub(watched) > c.heartbeat/4 {
 			watched = now
-			_ = c.Conn.SetReadDeadline(now.Add(silentBeats * c.beat))
+			_ = c.Conn.SetReadDeadline(now.Add(missedHeartbeats * c.heartbeat))
 		}
 		if c.Broken() {
 			return
 		}
-		id, message, err := c.parts.next(r)
+		id, message, err := c.incoming.next(r)
 		if err == nil && message != nil {
-			err = take(id, message)
+			err = handle(id, message)
 		}
 		if err != nil {
-			c.BreakOff(fmt.Errorf("transport: read from a socket link: %w", err))
+			c.Abort(fmt.Errorf("transport: read from a socket link: %w", err))
 			return
 		}
 	}
 }
 
 // reassembler joins chunks into messages.
-type parts struct {
-	ledger *membudget.Ledger
-	begun  map[StreamID][]byte
-	bytes  int
+type reassembler struct {
+	budget  *membudget.Ledger
+	partial map[StreamID][]byte
+	bytes   int
 }
 
-func newParts(l *membudget.Ledger) *parts { return &parts{ledger: l, begun: make(map[StreamID][]byte)} }
+func newReassembler(l *membudget.Ledger) *reassembler {
+	return &reassembler{budget: l, partial: make(map[StreamID][]byte)}
+}
 
-func (p *parts) hold(bytes int) {
+func (p *reassembler) charge(bytes int) {
 	p.bytes += bytes
-	p.ledger.Add(membudget.Links, int64(bytes))
+	p.budget.Add(membudget.Links, int64(bytes))
 }
 
-func (p *parts) close() { p.hold(-p.bytes) }
+func (p *reassembler) close() { p.charge(-p.bytes) }
 
 // next reads one chunk. It returns a message if that chunk completed one.
-func (p *parts) next(r io.Reader) (id StreamID, message []byte, err error) {
-	var head [pieceHead]byte
-	if _, err := io.ReadFull(r, head[:4]); err != nil {
+func (p *reassembler) next(r io.Reader) (id StreamID, message []byte, err error) {
+	var header [chunkHeaderBytes]byte
+	if _, err := io.ReadFull(r, header[:4]); err != nil {
 		return id, nil, err
 	}
-	length := binary.BigEndian.Uint32(head[:4])
+	length := binary.BigEndian.Uint32(header[:4])
 	more := length&moreBit != 0
 	length &^= moreBit
 	switch {
 	case length == 0 && !more:
 		return id, nil, nil // a heartbeat
-	case length == 0 || length > pieceBytes:
-		return id, nil, fmt.Errorf("%w: invalid chunk length %d", ErrGarbled, length)
+	case length == 0 || length > chunkBytes:
+		return id, nil, fmt.Errorf("%w: invalid chunk length %d", ErrProtocol, length)
 	}
-	if _, err := io.ReadFull(r, head[4:]); err != nil {
+	if _, err := io.ReadFull(r, header[4:]); err != nil {
 		return id, nil, err
 	}
-	id.Gateway = binary.BigEndian.Uint64(head[4:])
-	copy(id.Object[:], head[12:])
-	begun := p.begun[id]
-	if len(begun)+int(length) > maxSocketMessage || p.bytes+int(length) > maxPartBytes {
-		return id, nil, fmt.Errorf("%w: message too long", ErrGarbled)
+	id.Gateway = binary.BigEndian.Uint64(header[4:])
+	copy(id.Object[:], header[12:])
+	partial := p.partial[id]
+	if len(partial)+int(length) > maxSocketMessage || p.bytes+int(length) > maxPartialBytes {
+		return id, nil, fmt.Errorf("%w: message too long", ErrProtocol)
 	}
-	message = append(begun, make([]byte, length)...)
-	if _, err := io.ReadFull(r, message[len(begun):]); err != nil {
+	message = append(partial, make([]byte, length)...)
+	if _, err := io.ReadFull(r, message[len(partial):]); err != nil {
 		return id, nil, err
 	}
 	if more {
-		p.begun[id] = message
-		p.hold(int(length))
+		p.partial[id] = message
+		p.charge(int(length))
 		return id, nil, nil
 	}
-	p.hold(-len(begun))
-	delete(p.begun, id)
+	p.charge(-len(partial))
+	delete(p.partial, id)
 	return id, message, nil
 }

@@ -23,13 +23,13 @@ func AppendHello(dst []byte, starts []uint64) []byte {
 
 // ReadHello reads a hello and returns the start numbers.
 func ReadHello(r io.Reader) ([]uint64, error) {
-	var head [2]byte
-	if _, err := io.ReadFull(r, head[:]); err != nil {
+	var header [2]byte
+	if _, err := io.ReadFull(r, header[:]); err != nil {
 		return nil, err
 	}
-	if head[0] != SocketVersion || head[1] == 0 || head[1] > maxGateways {
-		return nil, fmt.Errorf("%w: hello of version %d with %d gateways", ErrGarbled, head[0], head[1])
+	if header[0] != SocketVersion || header[1] == 0 || header[1] > maxGateways {
+		return nil, fmt.Errorf("%w: hello of version %d with %d gateways", ErrProtocol, header[0], header[1])
 	}
-	starts := make([]uint64, head[1])
+	starts := make([]uint64, header[1])
 	return starts, binary.Read(r, binary.BigEndian, starts)
 }

@@ -14,26 +14,26 @@ import (
 
 func testStream(n byte) StreamID { return StreamID{Gateway: uint64(n), Object: actor.ID{n}} }
 
-func TestTurnQueueKeepsStreams(t *testing.T) {
+func TestFairQueuePreservesOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	q := newTurnQueue(1<<30, membudget.New(1<<30))
+	q := newFairQueue(1<<30, membudget.New(1<<30))
 	var wire bytes.Buffer
 	sent, got := make(map[StreamID][]string), make(map[StreamID][]string)
 	for i := range 300 {
 		id := testStream(byte(random.IntN(5)))
-		message := fmt.Sprint(i, " ", strings.Repeat("x", random.IntN(3*pieceBytes)))
+		message := fmt.Sprint(i, " ", strings.Repeat("x", random.IntN(3*chunkBytes)))
 		sent[id] = append(sent[id], message)
 		if q.push(id, []byte(message)) > 0 {
 			t.Fatal("the queue is full")
 		}
 		if random.IntN(10) == 0 {
-			wire.Write(q.take(nil))
+			wire.Write(q.dequeue(nil))
 		}
 	}
 	for !q.Empty() {
-		wire.Write(q.take(nil))
+		wire.Write(q.dequeue(nil))
 	}
-	parts := newParts(membudget.New(1 << 30))
+	parts := newReassembler(membudget.New(1 << 30))
 	for wire.Len() > 0 {
 		id, message, err := parts.next(&wire)
 		if err != nil {
@@ -54,25 +54,25 @@ func TestTurnQueueKeepsStreams(t *testing.T) {
 }
 
 // A large message does not keep a small one of another object waiting.
-func TestTurnQueueIsFair(t *testing.T) {
-	q := newTurnQueue(64<<20, membudget.New(1<<30))
+func TestFairQueueInterleavesStreams(t *testing.T) {
+	q := newFairQueue(64<<20, membudget.New(1<<30))
 	q.push(testStream(1), make([]byte, 32<<20))
-	q.take(nil)
+	q.dequeue(nil)
 	q.push(testStream(2), []byte("small"))
-	if buf := q.take(nil); !bytes.Contains(buf, []byte("small")) {
+	if buf := q.dequeue(nil); !bytes.Contains(buf, []byte("small")) {
 		t.Errorf("the small message is not among the next %d bytes", len(buf))
 	}
 }
 
 // At the limit the largest stream is reset, and the others lose nothing.
-func TestTurnQueueIsBounded(t *testing.T) {
+func TestFairQueueLimit(t *testing.T) {
 	l := membudget.New(1 << 30)
-	q := newTurnQueue(300_000, l)
+	q := newFairQueue(300_000, l)
 	if cut := q.push(testStream(1), make([]byte, 400_000)); cut > 0 {
 		t.Error("a message that is alone does not pass")
 	}
 	var wire bytes.Buffer
-	wire.Write(q.take(nil)) // partially sent
+	wire.Write(q.dequeue(nil)) // partially sent
 	cut := 0
 	for range 100 {
 		cut += q.push(testStream(2), make([]byte, 10))
@@ -82,9 +82,9 @@ func TestTurnQueueIsBounded(t *testing.T) {
 		t.Errorf("%d streams were cut, and %d bytes are held", cut, held)
 	}
 	for !q.Empty() {
-		wire.Write(q.take(nil))
+		wire.Write(q.dequeue(nil))
 	}
-	parts, got := newParts(l), make(map[StreamID][][]byte)
+	parts, got := newReassembler(l), make(map[StreamID][][]byte)
 	for wire.Len() > 0 {
 		id, message, err := parts.next(&wire)
 		if err != nil {

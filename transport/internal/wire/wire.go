@@ -52,7 +52,7 @@ func AppendAttach(dst []byte, a Attach) []byte {
 
 // DecodeAttach decodes a KindAttach message.
 func DecodeAttach(body []byte) (a Attach, err error) {
-	r := wireReader{rest: body}
+	r := decoder{rest: body}
 	a.Last = r.uvarint()
 	a.Sockets = r.sockets()
 	return a, r.end()
@@ -69,7 +69,7 @@ func AppendMessage(dst []byte, socket actor.SocketID, number uint64, m actor.Mes
 
 // DecodeMessage decodes a KindMessage message. The data aliases body.
 func DecodeMessage(body []byte) (socket actor.SocketID, number uint64, m actor.Message, err error) {
-	r := wireReader{rest: body}
+	r := decoder{rest: body}
 	socket, number = r.socket(), r.uvarint()
 	m.Kind = record.MessageKind(r.byte())
 	m.Data, r.rest = r.rest, nil
@@ -86,7 +86,7 @@ func AppendAck(dst []byte, frame uint64) []byte {
 
 // DecodeAck decodes a KindAck message.
 func DecodeAck(body []byte) (frame uint64, err error) {
-	r := wireReader{rest: body}
+	r := decoder{rest: body}
 	frame = r.uvarint()
 	return frame, r.end()
 }
@@ -96,7 +96,7 @@ func AppendClosed(dst []byte, socket actor.SocketID, c Closing) []byte {
 	dst = append(dst, KindClosed)
 	dst = append(dst, socket[:]...)
 	dst = binary.AppendUvarint(dst, uint64(c.Info.Code))
-	dst = append(dst, truth(c.Info.Clean))
+	dst = append(dst, boolByte(c.Info.Clean))
 	dst = appendText(dst, c.Info.Reason)
 	kind, text := byte(causeNone), ""
 	if c.Cause != nil {
@@ -115,7 +115,7 @@ func AppendClosed(dst []byte, socket actor.SocketID, c Closing) []byte {
 
 // DecodeClosed decodes a KindClosed message.
 func DecodeClosed(body []byte) (socket actor.SocketID, c Closing, err error) {
-	r := wireReader{rest: body}
+	r := decoder{rest: body}
 	socket = r.socket()
 	c.Info.Code = r.code()
 	c.Info.Clean = r.byte() == 1
@@ -155,7 +155,7 @@ func appendSockets(dst []byte, sockets []actor.SocketID) []byte {
 	return dst
 }
 
-func truth(b bool) byte {
+func boolByte(b bool) byte {
 	if b {
 		return 1
 	}
@@ -163,19 +163,19 @@ func truth(b bool) byte {
 }
 
 // decoder reads fields from a message. After an error it returns zero values, and end fails.
-type wireReader struct {
+type decoder struct {
 	rest []byte
 	bad  bool
 }
 
-func (r *wireReader) end() error {
+func (r *decoder) end() error {
 	if r.bad || len(r.rest) > 0 {
-		return ErrGarbled
+		return ErrProtocol
 	}
 	return nil
 }
 
-func (r *wireReader) bytes(n int) []byte {
+func (r *decoder) bytes(n int) []byte {
 	if r.bad || n > len(r.rest) {
 		r.bad, r.rest = true, nil
 		return nil
@@ -185,14 +185,14 @@ func (r *wireReader) bytes(n int) []byte {
 	return b
 }
 
-func (r *wireReader) byte() byte {
+func (r *decoder) byte() byte {
 	if b := r.bytes(1); b != nil {
 		return b[0]
 	}
 	return 0
 }
 
-func (r *wireReader) uvarint() uint64 {
+func (r *decoder) uvarint() uint64 {
 	v, n := binary.Uvarint(r.rest)
 	if n <= 0 {
 		r.bad, r.rest = true, nil
@@ -203,7 +203,7 @@ func (r *wireReader) uvarint() uint64 {
 }
 
 // code reads a close code.
-func (r *wireReader) code() int {
+func (r *decoder) code() int {
 	v := r.uvarint()
 	if v > 0xffff {
 		r.bad = true
@@ -213,7 +213,7 @@ func (r *wireReader) code() int {
 }
 
 // count reads an element count and checks it against the remaining input.
-func (r *wireReader) count(bytes int) int {
+func (r *decoder) count(bytes int) int {
 	v := r.uvarint()
 	if v > uint64(len(r.rest)/bytes) {
 		r.bad, r.rest = true, nil
@@ -222,14 +222,14 @@ func (r *wireReader) count(bytes int) int {
 	return int(v)
 }
 
-func (r *wireReader) text() string { return string(r.bytes(r.count(1))) }
+func (r *decoder) text() string { return string(r.bytes(r.count(1))) }
 
-func (r *wireReader) socket() (id actor.SocketID) {
+func (r *decoder) socket() (id actor.SocketID) {
 	copy(id[:], r.bytes(len(id)))
 	return id
 }
 
-func (r *wireReader) sockets() []actor.SocketID {
+func (r *decoder) sockets() []actor.SocketID {
 	n := r.count(len(actor.SocketID{}))
 	if n == 0 {
 		return nil

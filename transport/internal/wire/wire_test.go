@@ -122,16 +122,16 @@ func FuzzSocketWire(f *testing.F) {
 }
 
 // Reassembly never produces more bytes than it received.
-func FuzzSocketPieces(f *testing.F) {
-	q := newTurnQueue(1<<20, membudget.New(1<<30))
+func FuzzReassembly(f *testing.F) {
+	q := newFairQueue(1<<20, membudget.New(1<<30))
 	q.push(testStream(1), make([]byte, 20<<10))
 	q.push(testStream(2), []byte("x"))
-	f.Add(q.take(nil))
+	f.Add(q.dequeue(nil))
 	f.Add([]byte{0, 0, 0, 0})
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff, 1, 2, 3})
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		r := bytes.NewReader(stream)
-		parts, total := newParts(membudget.New(1<<30)), 0
+		parts, total := newReassembler(membudget.New(1<<30)), 0
 		for {
 			_, message, err := parts.next(r)
 			total += len(message)

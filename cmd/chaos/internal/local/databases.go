@@ -16,7 +16,7 @@ import (
 const applyDelay = 10 * time.Second
 
 // databaseReplicas maps an object ID to the check results of its database's replicas.
-type databaseReplicas map[string][]inspect.Checked
+type databaseReplicas map[string][]inspect.CheckResult
 
 // CheckDatabases has each node check its SQL databases, and compares the replicas. No client may write meanwhile.
 func (c *Cluster) CheckDatabases(ctx context.Context) ([]workload.Anomaly, error) {
@@ -32,7 +32,7 @@ func (c *Cluster) CheckDatabases(ctx context.Context) ([]workload.Anomaly, error
 func (c *Cluster) checkReplicas(ctx context.Context) (databaseReplicas, error) {
 	all := make(databaseReplicas)
 	for _, node := range c.adminClients() {
-		if err := node.CheckDatabases(ctx, func(db inspect.Checked) { all[db.ID] = append(all[db.ID], db) }); err != nil {
+		if err := node.CheckDatabases(ctx, func(db inspect.CheckResult) { all[db.ID] = append(all[db.ID], db) }); err != nil {
 			return nil, err
 		}
 	}
