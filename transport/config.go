@@ -69,7 +69,7 @@ type ClassFinder interface {
 
 // Validate fills in defaults and reports all invalid fields.
 func (c *ServerConfig) Validate() error {
-	c.Events = c.Events.orNothing()
+	c.Events = c.Events.withDefaults()
 	connlimit.DefaultBudget(&c.Budget)
 	_, proxies := parseTrustedProxies(c.TrustedProxies)
 	_, policy := newBrowserPolicy(c)

@@ -78,7 +78,7 @@ func TestFaultKeepsItsID(t *testing.T) {
 func TestRejectionLogIsRateLimited(t *testing.T) {
 	var logs bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&logs, nil))
-	refused := connlimit.NewRejectionLog(log, slog.LevelWarn, "request refused or failed", nil)
+	refused := connlimit.NewRejectionLog(log, slog.LevelWarn, "request rejected or failed", nil)
 	for _, err := range []error{actor.ErrStorageFull, actor.ErrMailboxFull, actor.ErrOutcomeUnknown} {
 		for range 100 {
 			writeError(httptest.NewRecorder(), httptest.NewRequest("POST", "/", nil), log, refused, err)

@@ -14,7 +14,7 @@ type Events struct {
 	RequestDone func(class string, status int, code string, took time.Duration)
 }
 
-func (e Events) orNothing() Events {
+func (e Events) withDefaults() Events {
 	nothing := func() {}
 	if e.ConnOpened == nil {
 		e.ConnOpened = nothing

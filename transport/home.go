@@ -3,7 +3,7 @@ package transport
 import (
 	"bytes"
 	"crypto/sha256"
-	_ "embed" // home.html
+	_ "embed" // index.html
 	"encoding/base64"
 	"encoding/json"
 	"html/template"
@@ -60,7 +60,7 @@ func newIndexPage(index Index) *indexPage {
 	hash := sha256.Sum256([]byte(style))
 	return &indexPage{
 		index: index,
-		page:  template.Must(template.New("home").Parse(indexSource)),
+		page:  template.Must(template.New("index").Parse(indexSource)),
 		// connect-src lets developers call objects from the browser console.
 		policy: "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'; img-src data:; " +
 			"connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -89,11 +89,11 @@ func (p *indexPage) serve(w http.ResponseWriter, r *http.Request, kind routeKind
 	default:
 		h.Set("Content-Type", "application/json")
 		body = encodeLine(struct {
-			Service   string         `json:"service"`
-			Call      string         `json:"call"`
-			Classes   []ClassSummary `json:"classes"`
-			Docs      string         `json:"docs,omitempty"`
-			Operators string         `json:"operators,omitempty"`
+			Service string         `json:"service"`
+			Call    string         `json:"call"`
+			Classes []ClassSummary `json:"classes"`
+			Docs    string         `json:"docs,omitempty"`
+			Admin   string         `json:"admin,omitempty"`
 		}{"holdfast", "/objects/{class}/{name}/{path}", p.index.Classes, p.index.Docs, p.index.AdminURL})
 	}
 	_, _ = w.Write(body) // fails only if the client is gone

@@ -41,8 +41,8 @@ func TestIndexPage(t *testing.T) {
 		{browserRequest{"the classes", "GET", browser, 200}, "/objects", "application/json", `{"classes":["ChatRoom","Counter"]}`},
 		{browserRequest{"the classes", "GET", "", 200}, "/objects/", "application/json", `{"classes":["ChatRoom","Counter"]}`},
 		{browserRequest{"a mistake", "POST", "", 405}, "/", "application/json", "method_not_allowed"},
-		{browserRequest{"no such class", "GET", "", 404}, "/objects/Chatroom/lobby", "application/json", "There are ChatRoom, Counter."},
-		{browserRequest{"no such class", "POST", "", 404}, "/ids/Chatroom", "application/json", "There are ChatRoom, Counter."},
+		{browserRequest{"no such class", "GET", "", 404}, "/objects/Chatroom/lobby", "application/json", "Available classes: ChatRoom, Counter."},
+		{browserRequest{"no such class", "POST", "", 404}, "/ids/Chatroom", "application/json", "Available classes: ChatRoom, Counter."},
 	} {
 		resp, body := x.browse(t, tc.browserRequest, tc.path)
 		if resp.StatusCode != tc.status || resp.Header.Get("Content-Type") != tc.kind || !strings.Contains(body, tc.want) {

@@ -39,7 +39,7 @@ func (f *connRejecter) reject(c net.Conn) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed || len(f.conns) >= maxRejecting {
-		c.Close() //nolint:errcheck // it is cut off
+		c.Close() //nolint:errcheck // the connection is being discarded
 		return
 	}
 	f.conns[c] = struct{}{}
@@ -52,7 +52,7 @@ func (f *connRejecter) reject(c net.Conn) {
 }
 
 func writeBusy(c net.Conn) {
-	defer c.Close() //nolint:errcheck // nothing was taken from it
+	defer c.Close() //nolint:errcheck // the connection is being discarded
 	if err := c.SetDeadline(time.Now().Add(rejectTimeout)); err != nil {
 		return
 	}
@@ -69,7 +69,7 @@ func (f *connRejecter) close() {
 	f.mu.Lock()
 	f.closed = true
 	for c := range f.conns {
-		c.Close() //nolint:errcheck // it is cut off
+		c.Close() //nolint:errcheck // the connection is being discarded
 	}
 	f.mu.Unlock()
 	f.running.Wait()

@@ -100,7 +100,7 @@ func TestMemoryLimitEvictsLargestConsumer(t *testing.T) {
 					})
 				}
 			}
-			if end := s.end(t, 0); end.info.Code != websocket.CloseTryAgainLater || end.info.Reason != "the node is short of memory" {
+			if end := s.end(t, 0); end.info.Code != websocket.CloseTryAgainLater || end.info.Reason != "memory budget exceeded" {
 				t.Errorf("end = %+v, want 1013 for want of memory", end.info)
 			}
 			send(t, idle, "hello")

@@ -348,8 +348,8 @@ func TestCloseByClient(t *testing.T) {
 		{"code and reason", sendClose(1000, "bye"), 1000, actor.CloseInfo{Code: 1000, Reason: "bye", Clean: true}, nil},
 		{"application code", sendClose(4999, ""), 4999, actor.CloseInfo{Code: 4999, Clean: true}, nil},
 		{"empty", sendRaw(maskedFrame(0x88, "")), 1005, actor.CloseInfo{Code: 1005, Clean: true}, nil},
-		{"lost", hangUp(nil), 0, lost("the link broke without a Close frame"), nil},
-		{"lost inside a frame", hangUp(maskedFrame(0x81, "hello")[:8]), 0, lost("the link broke without a Close frame"), nil},
+		{"lost", hangUp(nil), 0, lost("connection lost without a Close frame"), nil},
+		{"lost inside a frame", hangUp(maskedFrame(0x81, "hello")[:8]), 0, lost("connection lost without a Close frame"), nil},
 		{"not UTF-8", sendRaw(maskedFrame(0x81, "\xff")), 1007, actor.CloseInfo{Code: 1007, Reason: "text is not UTF-8"}, problem.ErrNotText},
 		{"too large", sendText(repeat("x", 5001)), 1009, actor.CloseInfo{Code: 1009, Reason: "message too large"}, problem.ErrMessageTooLarge},
 		{

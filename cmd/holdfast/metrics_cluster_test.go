@@ -84,7 +84,7 @@ func TestClusterMetrics(t *testing.T) {
 			}
 		}
 		all[0].want(t, "the node with the socket", map[string]float64{
-			`sockets{class="ChatRoom"}`: 1, `socket_links{to="owner"}`: 1, `forwards_total{outcome="answered"}`: 2,
+			`sockets{class="ChatRoom"}`: 1, `socket_links{to="owner"}`: 1, `forwards_total{outcome="responded"}`: 2,
 			`forwards_total{outcome="unknown"}`: 0,
 			"forward_duration_seconds_count":    2, "owner_wait_seconds_count": 0,
 		})

@@ -172,7 +172,7 @@ func rejectReason(err error) string {
 // endCauses lists the results of endCause.
 func endCauses() []string {
 	return []string{
-		"fault", "handler_timeout", "aborted", "answer_too_large", "outcome_unknown",
+		"fault", "handler_timeout", "aborted", "response_too_large", "outcome_unknown",
 		"quarantined", "class_outdated", "object_damaged", "not_owner", "overloaded", "storage_full", "closing", "refused", "other",
 	}
 }
@@ -187,7 +187,7 @@ func endCause(err error) string {
 	case errors.Is(err, actor.ErrAborted):
 		return "aborted"
 	case errors.Is(err, actor.ErrAnswerTooLarge):
-		return "answer_too_large"
+		return "response_too_large"
 	case errors.Is(err, actor.ErrOutcomeUnknown):
 		return "outcome_unknown"
 	default:

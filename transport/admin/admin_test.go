@@ -131,7 +131,7 @@ func TestAdmin(t *testing.T) {
 	if err := json.Unmarshal([]byte(body), &e); err != nil || e.Error.ID == "" || !strings.Contains(s.log.String(), e.Error.ID) {
 		t.Errorf("POST /fail = %q, %v, want an ID that is in the log\n%s", body, err, s.log)
 	}
-	if !strings.Contains(s.log.String(), "detail for the log") || !strings.Contains(s.log.String(), "an operator asks") {
+	if !strings.Contains(s.log.String(), "detail for the log") || !strings.Contains(s.log.String(), "admin request") {
 		t.Errorf("the log lacks details, or who asked:\n%s", s.log)
 	}
 }

@@ -86,7 +86,7 @@ func (a *authenticator) authenticate(r *http.Request) *Error {
 	// Throttle guessing: after too many failures the token is not checked at all.
 	if a.rejections.Throttled(r.RemoteAddr) {
 		return &Error{
-			Status: http.StatusTooManyRequests, Code: "too_many_refusals",
+			Status: http.StatusTooManyRequests, Code: "too_many_failures",
 			Message: "Too many failed requests from your IP address. Wait a few seconds, then send the token from the node's " +
 				"--admin-token-file.",
 		}
@@ -96,7 +96,7 @@ func (a *authenticator) authenticate(r *http.Request) *Error {
 	want, got := sha256.Sum256([]byte(a.token)), sha256.Sum256([]byte(strings.TrimSpace(token)))
 	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare(want[:], got[:]) != 1 {
 		return &Error{
-			Status: http.StatusUnauthorized, Code: "token_wanted",
+			Status: http.StatusUnauthorized, Code: "token_required",
 			Message: "The admin token is missing or wrong. Pass --admin-token-file FILE to holdfast, or send the header " +
 				"\"Authorization: Bearer TOKEN\".",
 		}

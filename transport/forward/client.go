@@ -63,7 +63,7 @@ func (p *Client) forward(w http.ResponseWriter, r *http.Request, target record.T
 ) error {
 	ctx := r.Context()
 	out := newRequestEncoder(r, target, socket)
-	buf := p.buffers.Get().(*[]byte) //nolint:errcheck // it holds nothing else
+	buf := p.buffers.Get().(*[]byte) //nolint:errcheck // the pool holds only this type
 	defer p.buffers.Put(buf)
 	call, whole, err := out.encode((*buf)[:0])
 	*buf = call
@@ -83,7 +83,7 @@ func (p *Client) forward(w http.ResponseWriter, r *http.Request, target record.T
 			conn.drop()
 		}
 	}()
-	resp, err := e.send(call, whole) //nolint:bodyclose // Close would wait for the rest; over decides what is left
+	resp, err := e.send(call, whole) //nolint:bodyclose // Close would wait for the rest; finish handles the connection
 	if err != nil {
 		return e.unknown(ctx, node, err)
 	}

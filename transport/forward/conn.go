@@ -90,9 +90,9 @@ func (c *peerConn) interrupt() {
 // drop closes the connection without a TLS close_notify, which could block.
 func (c *peerConn) drop() {
 	if c.raw != c.Conn {
-		c.raw.Close() //nolint:errcheck // nothing on it is wanted
+		c.raw.Close() //nolint:errcheck // the connection is being discarded
 	}
-	c.Close() //nolint:errcheck // nothing on it is wanted
+	c.Close() //nolint:errcheck // the connection is being discarded
 }
 
 func longAgo() time.Time { return time.Unix(1, 0) }

@@ -14,7 +14,7 @@ type Events struct {
 	OwnerWaited func(took time.Duration)              // a request had to wait for an owner
 }
 
-func (e Events) orNothing() Events {
+func (e Events) withDefaults() Events {
 	if e.Forwarded == nil {
 		e.Forwarded = func(Outcome, time.Duration) {}
 	}
@@ -42,7 +42,7 @@ const (
 
 // String returns the metric label.
 func (e Outcome) String() string {
-	return [...]string{"answered", "refused", "failed", "unknown", "cut", "caller_left"}[e]
+	return [...]string{"responded", "rejected", "failed", "unknown", "aborted", "canceled"}[e]
 }
 
 // Outcomes returns all outcomes.

@@ -60,14 +60,14 @@ func TestForwardEvents(t *testing.T) {
 		there func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error
 		want  []string
 	}{
-		"answered": {run(nil), []string{"answered 3s"}},
+		"answered": {run(nil), []string{"responded 3s"}},
 		"failed":   {run(actor.ErrOverloaded), []string{"failed 3s"}},
 		"unknown":  {run(actor.ErrOutcomeUnknown), []string{"unknown 3s"}},
 		"cut": {func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 			io.WriteString(w, "some")
 			w.(http.Flusher).Flush() //nolint:forcetypeassert // that it is one is what is tested
 			panic(http.ErrAbortHandler)
-		}, []string{"cut 0s"}},
+		}, []string{"aborted 0s"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -117,6 +117,6 @@ func TestOwnerWaitEvents(t *testing.T) {
 		if _, err := h.call(httptest.NewRequest("GET", "/", http.NoBody)); err != nil {
 			t.Fatal(err)
 		}
-		d.want(t, "another owner", "refused 0s", "again", "waited 0s")
+		d.want(t, "another owner", "rejected 0s", "again", "waited 0s")
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/relay"
 )
@@ -50,10 +51,8 @@ type Config struct {
 
 // NewRouter returns a router.
 func NewRouter(cfg Config) *Router {
-	cfg.Events = cfg.Events.orNothing()
-	if cfg.Budget == nil {
-		cfg.Budget = membudget.New(membudget.DefaultLimit)
-	}
+	cfg.Events = cfg.Events.withDefaults()
+	connlimit.DefaultBudget(&cfg.Budget)
 	return &Router{Config: cfg, failovers: failoverMonitor{resolver: cfg.Resolver, hints: cfg.Hints, peers: cfg.Client}}
 }
 

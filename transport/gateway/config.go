@@ -46,7 +46,7 @@ type Config struct {
 
 // Validate fills in defaults and reports all invalid fields.
 func (c *Config) Validate() error {
-	c.Events = c.Events.orNothing()
+	c.Events = c.Events.withDefaults()
 	connlimit.DefaultBudget(&c.Budget)
 	errs := []error{
 		connlimit.Default(&c.MessageBytes, 8<<20, "MessageBytes"),

@@ -11,7 +11,7 @@ type Events struct {
 	FramesOut     func(frames, bytes int) // written to one socket, in one write
 }
 
-func (e Events) orNothing() Events {
+func (e Events) withDefaults() Events {
 	nothing := func() {}
 	if e.SocketOpened == nil {
 		e.SocketOpened = func(string) {}

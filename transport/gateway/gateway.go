@@ -113,21 +113,9 @@ func (g *Gateway) closeSpread() {
 	began := time.Now()
 	for i, s := range all {
 		if s.isOpen() {
-			wait(g.ctx, g.cfg.CloseSpread*time.Duration(i)/time.Duration(len(all))-time.Since(began))
+			<-time.After(g.cfg.CloseSpread*time.Duration(i)/time.Duration(len(all)) - time.Since(began))
 			s.closeByGateway(websocket.CloseServiceRestart, "the server is restarting", nil)
 		}
-	}
-}
-
-func wait(ctx context.Context, d time.Duration) {
-	if d <= 0 {
-		return
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
 	}
 }
 

@@ -2,6 +2,8 @@ package gateway
 
 import (
 	"encoding/binary"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -55,9 +57,5 @@ func (t *socketTable) get(id actor.SocketID) *socket {
 func (slot *socketSlot) list() []*socket {
 	slot.mu.Lock()
 	defer slot.mu.Unlock()
-	list := make([]*socket, 0, len(slot.sockets))
-	for _, s := range slot.sockets {
-		list = append(list, s)
-	}
-	return list
+	return slices.Collect(maps.Values(slot.sockets))
 }

@@ -127,8 +127,7 @@ func (l *Link) Serve(listener net.Listener) error {
 		if temporary(err) { // for example, too many open files
 			pause = min(max(2*pause, minAcceptPause), maxAcceptPause)
 			l.log.Warn("accept failed on peer listener; retrying", "error", err, "pause", pause)
-			again := time.NewTimer(pause)
-			<-again.C
+			<-time.After(pause)
 			continue
 		}
 		if err != nil {
@@ -179,7 +178,7 @@ func (l *Link) serveConn(entry *connlimit.PendingConn) {
 		serve(conn)
 		return
 	}
-	entry.Conn.Close() //nolint:errcheck // the refusal is what counts
+	entry.Conn.Close() //nolint:errcheck // the connection is being discarded
 	switch {
 	case errors.Is(err, errNotReady):
 		return

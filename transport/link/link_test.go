@@ -113,7 +113,7 @@ func TestLinkRejects(t *testing.T) {
 			}
 			<-log.wrote
 			text := log.String()
-			if !strings.Contains(text, "refused a connection on the internal port") {
+			if !strings.Contains(text, "peer connection rejected") {
 				t.Errorf("log is %q, want the refusal", text)
 			}
 			if strings.Contains(text, string(clusterKey(1))) || strings.Contains(text, string(clusterKey(2))) {

@@ -22,7 +22,7 @@ func (l *Listener) Push(conn net.Conn) {
 	select {
 	case l.conns <- conn:
 	case <-l.done:
-		conn.Close() //nolint:errcheck // it is not served any more
+		conn.Close() //nolint:errcheck // the connection is being discarded
 	}
 }
 

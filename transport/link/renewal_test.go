@@ -171,7 +171,7 @@ func TestCertificateReload(t *testing.T) {
 			t.Errorf("the connection from before the renewals: %v", err)
 		}
 		if said, want := strings.Count(n.client.log.String(),
-			"the internal certificate is renewed"), 4; said != want || strings.Contains(n.client.log.String(), "kept") {
+			"peer certificate reloaded"), 4; said != want || strings.Contains(n.client.log.String(), "keeping") {
 			t.Errorf("the log tells of %d renewals, want %d:\n%s", said, want, n.client.log.String())
 		}
 	})
@@ -274,7 +274,7 @@ func checkInvalidFiles(t *testing.T, spoil func(badFilesFixture), want string) {
 		t.Errorf("Refused() = %v, Expires() = %v, want true and what it was, %v", n.client.key.ReloadFailed(), n.client.key.Expires(), expires)
 	}
 	if said := n.client.log.String(); strings.Count(said, "\n") != 1 || !strings.Contains(said,
-		"the old one is kept") || !strings.Contains(said, want) {
+		"keeping the previous") || !strings.Contains(said, want) {
 		t.Errorf("the log is %q, want one line with %q", said, want)
 	}
 
@@ -295,7 +295,7 @@ func checkInvalidFiles(t *testing.T, spoil func(badFilesFixture), want string) {
 	spoil(badFilesFixture{t, v, a, other})
 	time.Sleep(reloadWait)
 	n.wantConnect(t, 9, 4)
-	if said := strings.Count(n.client.log.String(), "the old one is kept"); said != 2 {
+	if said := strings.Count(n.client.log.String(), "keeping the previous"); said != 2 {
 		t.Errorf("the log tells %d times of what cannot be used, want 2", said)
 	}
 }

@@ -179,7 +179,7 @@ func TestOperatorsListAndDeleteClasses(t *testing.T) {
 		}
 		want := `{"classes":[{"name":"Chat","id_name":"Chat","version":4,"objects":3,"nodes":["a"]},` +
 			`{"name":"Gone","id_name":"Gone","version":0,"objects":15,"nodes":[]},` +
-			`{"name":"Talk","id_name":"Chat","version":4,"objects":3,"nodes":["b"]}],"silent":[],"uncounted_shards":0}`
+			`{"name":"Talk","id_name":"Chat","version":4,"objects":3,"nodes":["b"]}],"unreachable":[],"uncounted_shards":0}`
 		if got := list(); got != want {
 			t.Errorf("List() = %s\nwant %s", got, want)
 		}
@@ -197,15 +197,15 @@ func TestOperatorsListAndDeleteClasses(t *testing.T) {
 			}
 		}
 		remove("Gone", "", "bad_objects")
-		remove("Gone", "?objects=14", "other_number")
+		remove("Gone", "?objects=14", "count_mismatch")
 		remove("Chat", "?objects=3", "class_served")
 		remove("None", "?objects=0", "unknown_class")
 		f.nodes["a"].down = true
-		remove("Gone", "?objects=15", "not_all_answered")
+		remove("Gone", "?objects=15", "cluster_incomplete")
 		f.nodes["a"].down = false
 		// A node that is down may have the class.
 		f.nodes["a"].absent, f.nodes["b"].taken, f.nodes["b"].objects["Gone"] = true, 2, 15
-		remove("Gone", "?objects=15", "not_all_answered")
+		remove("Gone", "?objects=15", "cluster_incomplete")
 		f.nodes["a"].absent, f.nodes["b"].taken, f.nodes["b"].objects["Gone"] = false, 0, 3
 		remove("Gone", "?objects=15", "{Gone 13 2}")
 		remove("Gone", "?objects=2", "{Gone 2 0}")

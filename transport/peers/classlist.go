@@ -26,7 +26,7 @@ const (
 type ClassList struct {
 	Classes []ClassStatus `json:"classes"`
 	// Unreachable lists the nodes that did not respond.
-	Unreachable []string `json:"silent"`
+	Unreachable []string `json:"unreachable"`
 	// Uncounted is the number of shards whose owner did not respond.
 	Uncounted int `json:"uncounted_shards"`
 }
@@ -187,13 +187,13 @@ func (l *ClassList) checkDeletable(idName string, expected int) error {
 		}
 	case len(l.Unreachable) > 0:
 		return &admin.Error{
-			Status: http.StatusServiceUnavailable, Code: "not_all_answered",
+			Status: http.StatusServiceUnavailable, Code: "cluster_incomplete",
 			Message: fmt.Sprintf("Nothing was deleted: nodes %q are unreachable and may still have the class. Try again when they "+
 				"are up, or decommission them.", l.Unreachable),
 		}
 	case l.Uncounted > 0:
 		return &admin.Error{
-			Status: http.StatusServiceUnavailable, Code: "not_all_answered",
+			Status: http.StatusServiceUnavailable, Code: "cluster_incomplete",
 			Message: fmt.Sprintf("Nothing was deleted: %d shards have no reachable owner. Try again.", l.Uncounted),
 		}
 	case i < 0:
@@ -203,7 +203,7 @@ func (l *ClassList) checkDeletable(idName string, expected int) error {
 		}
 	case l.Classes[i].Objects != expected:
 		return &admin.Error{
-			Status: http.StatusConflict, Code: "other_number",
+			Status: http.StatusConflict, Code: "count_mismatch",
 			Message: fmt.Sprintf("Nothing was deleted: the class has %d objects, not %d. Check the class name and the count.",
 				l.Classes[i].Objects, expected),
 		}

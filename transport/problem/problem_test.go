@@ -36,7 +36,7 @@ func TestOf(t *testing.T) {
 		{ErrClosed, 503, "closing"},
 		{actor.ErrRefused, 503, "refused"},
 		{actor.ErrStorageFull, 507, "storage_full"},
-		{actor.ErrAnswerTooLarge, 500, "answer_too_large"},
+		{actor.ErrAnswerTooLarge, 500, "response_too_large"},
 		{actor.ErrPartiallyApplied, 409, "partially_applied"},
 		{actor.ErrKeyInProgress, 409, "idempotency_in_progress"},
 		{actor.ErrKeyReused, 422, "idempotency_key_reused"},

@@ -50,7 +50,7 @@ func failures() []errorMapping {
 			message: "The object was reset while it handled the request.",
 		},
 		{
-			err: actor.ErrAnswerTooLarge, status: http.StatusInternalServerError, code: "answer_too_large", wireCode: "answer_too_large",
+			err: actor.ErrAnswerTooLarge, status: http.StatusInternalServerError, code: "response_too_large", wireCode: "answer_too_large",
 			message: "The response is too large to store for an Idempotency-Key, so the request's last writes were discarded. " +
 				"Request less data, or omit the key.",
 		},

@@ -15,7 +15,7 @@ type Events struct {
 	StreamsReset  func(streams int)    // a link's queue overflowed
 }
 
-func (e Events) orNothing() Events {
+func (e Events) withDefaults() Events {
 	if e.OwnerTimedOut == nil {
 		e.OwnerTimedOut = func(int) {}
 	}
@@ -42,7 +42,7 @@ const (
 
 // String returns the metric label.
 func (e CloseCause) String() string {
-	return [...]string{"idle", "closing", "silent", "broken", "garbled"}[e]
+	return [...]string{"idle", "closing", "timeout", "broken", "protocol_error"}[e]
 }
 
 // CloseCauses returns all causes.

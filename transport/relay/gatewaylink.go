@@ -32,7 +32,7 @@ func (rl *Relay) Accept(conn net.Conn) {
 	l.Link = wire.NewLink(conn, rl.cfg.QueueBytes, rl.cfg.Heartbeat, rl.cfg.Budget, rl.cfg.Events.StreamsReset)
 	l.receiver = newReceiver(rl, newRemoteAccounts(rl.cfg.Budget), l.moved, l.deliver)
 	if !rl.tasks.add() {
-		conn.Close() //nolint:errcheck // it is not served any more
+		conn.Close() //nolint:errcheck // the connection is being discarded
 		return
 	}
 	defer rl.tasks.done()
@@ -53,7 +53,7 @@ func (rl *Relay) Accept(conn net.Conn) {
 func (l *inboundLink) serve() {
 	if err := l.readHello(); err != nil {
 		l.relay.log.Warn("socket link rejected", "peer", l.Conn.RemoteAddr().String(), "error", err)
-		l.Conn.Close() //nolint:errcheck // the refusal is what counts
+		l.Conn.Close() //nolint:errcheck // the connection is being discarded
 		return
 	}
 	for _, g := range l.gateways {

@@ -63,7 +63,7 @@ func (l *outboundLink) open() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	stop := context.AfterFunc(ctx, func() { conn.Close() }) //nolint:errcheck // it is given up
+	stop := context.AfterFunc(ctx, func() { conn.Close() }) //nolint:errcheck // the connection is being discarded
 	err = l.hello(conn)
 	if !stop() {
 		err = errors.Join(err, context.Cause(ctx))

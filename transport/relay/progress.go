@@ -79,10 +79,7 @@ func (p *frameTracker) release(number uint64) {
 // shouldAck resets the counters and reports whether number needs to be acknowledged.
 func (p *frameTracker) shouldAck(number uint64) bool {
 	p.due, p.dueBytes = 0, 0
-	if p.stopped || number <= p.acked {
-		return false
-	}
-	return true
+	return !p.stopped && number > p.acked
 }
 
 // behind reports whether the unconfirmed frames exceed limit. If so, clients that have not

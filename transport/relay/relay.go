@@ -68,7 +68,7 @@ type Config struct {
 
 // Validate fills in defaults and reports the first invalid field.
 func (c *Config) Validate() error {
-	c.Events = c.Events.orNothing()
+	c.Events = c.Events.withDefaults()
 	connlimit.DefaultBudget(&c.Budget)
 	for _, err := range []error{
 		connlimit.Default(&c.Heartbeat, time.Second, "Beat"),

@@ -64,7 +64,7 @@ func (t *streamTable) with(id wire.StreamID, create func(wire.StreamID) *stream,
 	}
 }
 
-// withLocked calls f with r locked, unless r has been removed.
+// withLocked calls f with st locked, unless st has been removed.
 func (t *streamTable) withLocked(st *stream, f func()) {
 	t.with(st.id, nil, func(now *stream) {
 		if now == st {

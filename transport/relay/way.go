@@ -10,7 +10,7 @@ import (
 // ownerRoute is a connection to a presumed owner: the local runtime or a socket link. Its methods
 // do not block, and those that send must be called without locks. Results arrive through
 // Relay.deliver, moved and lost.
-type ownerRoute interface { //nolint:interfacebloat // what a gateway and an owner say to each other, here and over a link
+type ownerRoute interface {
 	attach(id wire.StreamID, a wire.Attach)
 	message(id wire.StreamID, socket actor.SocketID, number uint64, m actor.Message)
 	acknowledge(id wire.StreamID, frame uint64)

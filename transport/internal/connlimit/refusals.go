@@ -56,9 +56,9 @@ func (r *RejectionLog) Record(peer string, args ...any) {
 	}
 	line := []any{"peer", peer}
 	if suppressed > 0 {
-		line = append(line, "more_since_last", suppressed)
+		line = append(line, "suppressed", suppressed)
 	}
-	r.log.Log(context.Background(), r.level, r.message, append(line, args...)...) //nolint:sloglint // it is a constant where it is made
+	r.log.Log(context.Background(), r.level, r.message, append(line, args...)...) //nolint:sloglint // callers pass a constant
 }
 
 // Throttled reports whether peer has exceeded the rejection rate.

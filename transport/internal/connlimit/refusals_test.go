@@ -24,7 +24,7 @@ func TestRejectionLogRate(t *testing.T) {
 		if got := strings.Count(log.String(), "\n"); got != 6 {
 			t.Errorf("%d lines for 2 addresses in 3 minutes, want 6\n%s", got, log)
 		}
-		if got := strings.Count(log.String(), "more_since_last=999"); got != 2 {
+		if got := strings.Count(log.String(), "suppressed=999"); got != 2 {
 			t.Errorf("%d lines tell how many more there were, want 2\n%s", got, log)
 		}
 		for i := range 2 * maxTracked {

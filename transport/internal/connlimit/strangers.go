@@ -107,7 +107,7 @@ func (s *PendingConns) Close() {
 	s.waiting, s.closed = nil, true
 	s.mu.Unlock()
 	for _, w := range waiting {
-		w.Conn.Close() //nolint:errcheck // it is being refused
+		w.Conn.Close() //nolint:errcheck // the connection is being discarded
 	}
 }
 

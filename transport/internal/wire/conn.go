@@ -21,9 +21,7 @@ const (
 )
 
 // ErrProtocol means that the peer sent malformed or unsupported data.
-var (
-	ErrProtocol = errors.New("transport: socket link protocol error")
-)
+var ErrProtocol = errors.New("transport: socket link protocol error")
 
 // Link is one end of a socket link. It multiplexes messages in chunks and sends heartbeats while
 // idle.
@@ -115,7 +113,7 @@ func (c *Link) SendLoop() {
 func (c *Link) ReceiveLoop(handle func(id StreamID, message []byte) error) {
 	r := bufio.NewReaderSize(c.Conn, writeBytes)
 	var watched time.Time
-	defer c.Conn.Close() //nolint:errcheck // it is over either way
+	defer c.Conn.Close() //nolint:errcheck // the connection is being discarded
 	defer c.Queue.close()
 	defer c.incoming.close()
 	for {

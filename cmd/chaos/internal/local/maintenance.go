@@ -119,7 +119,7 @@ func (c *Cluster) setKey(ctx context.Context, path, content string) error {
 		return err
 	}
 	for _, n := range c.all() {
-		for !bytes.Contains(n.readLog(from[n]), []byte("the cluster's keys have changed")) {
+		for !bytes.Contains(n.readLog(from[n]), []byte("cluster keys reloaded")) {
 			if !loadclient.Pause(ctx, logPollInterval) {
 				return fmt.Errorf("%s did not reload the cluster key", n.name)
 			}
