@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
@@ -124,4 +125,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := c.serve(r); err != nil {
 		c.fail(r, err)
 	}
+}
+
+// Dispatcher delivers requests and messages to objects. forward.Router implements it.
+type Dispatcher interface {
+	gateway.Dispatcher
+
+	// IDs returns the ID source of a class, or false if the class is unknown.
+	IDs(class string) (record.IDSource, bool)
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
-	"github.com/holdfast-dev/holdfast/transport/internal/httpcall"
+	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 )
 
 // echoCall responds with the request as the object saw it.
@@ -282,12 +282,12 @@ func TestConnectionTimeouts(t *testing.T) {
 		}, 3 * time.Second, "body_timeout"},
 		{
 			"body of a refused request",
-			strings.Replace(strings.Replace(head, "2000000", "2000", 1), "ChatRoom", "Nothing", 1) + "abc", nil, httpcall.DiscardTimeout, "unknown_class",
+			strings.Replace(strings.Replace(head, "2000000", "2000", 1), "ChatRoom", "Nothing", 1) + "abc", nil, httpio.DiscardTimeout, "unknown_class",
 		},
 		{"small body not wanted", strings.Replace(head, "2000000", "2000", 1) + "abc", func(w http.ResponseWriter, _ *http.Request) error {
 			_, err := io.WriteString(w, "enough")
 			return err
-		}, httpcall.DiscardTimeout, "enough"},
+		}, httpio.DiscardTimeout, "enough"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

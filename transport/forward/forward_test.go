@@ -19,7 +19,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
-	"github.com/holdfast-dev/holdfast/transport/internal/httpcall"
+	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -380,7 +380,7 @@ func TestForwardedUpgrade(t *testing.T) {
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("Upgrade", "websocket")
 	r.Header.Set("Connection", "Upgrade")
-	a := &httpcall.Response{ResponseWriter: httptest.NewRecorder()}
+	a := &httpio.Response{ResponseWriter: httptest.NewRecorder()}
 	if err := h.router.Dispatch(a, r, record.Target{Class: "C", ID: id}, socket); err != nil {
 		t.Fatal(err)
 	}

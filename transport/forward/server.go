@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
-	"github.com/holdfast-dev/holdfast/transport/internal/httpcall"
+	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -70,9 +70,9 @@ func (s *Server) Shutdown(ctx context.Context) error {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rc := http.NewResponseController(w)
 	_ = rc.EnableFullDuplex() // always possible with HTTP/1.1
-	a := &peerResponse{Response: httpcall.Response{ResponseWriter: w}}
+	a := &peerResponse{Response: httpio.Response{ResponseWriter: w}}
 	if r.Body != nil && r.Body != http.NoBody {
-		a.Body = httpcall.NewBody(r.Body, rc, bodyStall, nil)
+		a.Body = httpio.NewBody(r.Body, rc, bodyStall, nil)
 		defer a.Body.Finish()
 		r = r.WithContext(r.Context()) // copy: net/http needs the original Body to close gracefully
 		r.Body = a.Body
@@ -150,7 +150,7 @@ func (s *Server) decodeRequest(r *http.Request) (target record.Target, socket ac
 // peerResponse encodes status 101 as a 200 with a header, because the peer connection is not
 // upgraded.
 type peerResponse struct {
-	httpcall.Response
+	httpio.Response
 
 	runtimeError bool // the response comes from the runtime, not the object
 }

@@ -3,6 +3,8 @@ package relay
 import (
 	"sync"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 const (
@@ -58,4 +60,101 @@ func (a *ackScheduler) run() {
 		}
 		timer.Reset(ackDelay)
 	}
+}
+
+// frameTracker tracks which retained frames have been received, confirmed by clients, and
+// acknowledged to the owner. It is guarded by stream.mu.
+type frameTracker struct {
+	last     uint64 // last frame received
+	due      int    // frames received since the last acknowledgement
+	dueBytes int
+	acked    uint64 // last frame acknowledged
+	stopped  bool   // shutting down: acknowledge nothing more
+
+	sessions         bool               // some sockets may have sessions
+	unconfirmed      []unconfirmedFrame // in ascending order; excludes replayed frames
+	unconfirmedBytes int
+	probed           uint64 // last frame covered by a probe
+	probedAt         time.Time
+	unprobedBytes    int // of the frames after probed
+}
+
+type unconfirmedFrame struct {
+	number uint64
+	bytes  int
+}
+
+// retainedBytes estimates the memory that the owner uses to retain a frame. A broadcast is retained
+// once for each gateway.
+func retainedBytes(f record.Frame) int {
+	if f.Socket == (record.SocketID{}) {
+		return len(f.Data) + 1024
+	}
+	return len(f.Data) + 256
+}
+
+// advance records a retained frame, which clients must confirm if confirm is set. It reports
+// whether to acknowledge now or to schedule an acknowledgement.
+func (p *frameTracker) advance(number uint64, bytes int, confirm bool) (now, later bool) {
+	p.last = number
+	p.due++
+	p.unprobedBytes += bytes
+	p.dueBytes += bytes
+	if confirm {
+		p.unconfirmed = append(p.unconfirmed, unconfirmedFrame{number, bytes})
+		p.unconfirmedBytes += bytes
+	}
+	now = p.due >= ackFrames || p.dueBytes >= ackBytes
+	return now, !now && p.due == 1
+}
+
+// delivered returns the last frame that has been queued for all sockets and confirmed by all
+// clients with sessions.
+func (p *frameTracker) delivered(all socketSet) (settled uint64) {
+	if p.sessions {
+		settled, p.sessions = all.confirmed(p.last)
+		p.release(settled)
+	}
+	if !p.sessions {
+		p.unconfirmed, p.unconfirmedBytes = nil, 0
+		return p.last
+	}
+	return settled
+}
+
+// release drops the unconfirmed frames up to number.
+func (p *frameTracker) release(number uint64) {
+	n := 0
+	for n < len(p.unconfirmed) && p.unconfirmed[n].number <= number {
+		p.unconfirmedBytes -= p.unconfirmed[n].bytes
+		n++
+	}
+	p.unconfirmed = p.unconfirmed[n:]
+}
+
+// shouldAck resets the counters and reports whether number needs to be acknowledged.
+func (p *frameTracker) shouldAck(number uint64) bool {
+	p.due, p.dueBytes = 0, 0
+	return !p.stopped && number > p.acked
+}
+
+// behind reports whether the unconfirmed frames exceed limit. If so, clients that have not
+// confirmed the returned frame must be closed.
+func (p *frameTracker) behind(limit int) (number uint64, ok bool) {
+	if p.unconfirmedBytes <= limit {
+		return 0, false
+	}
+	return p.unconfirmed[len(p.unconfirmed)/2].number, true
+}
+
+// probe reports whether to probe the clients now or to check again later.
+func (p *frameTracker) probe() (now, later bool) {
+	if !p.sessions || p.probed >= p.last {
+		return false, false
+	}
+	if t := time.Now(); t.Sub(p.probedAt) >= probePause || p.last-p.probed >= probeFrames || p.unprobedBytes >= probeBytes {
+		p.probed, p.probedAt, p.unprobedBytes = p.last, t, 0
+		return true, false
+	}
+	return false, true
 }

@@ -1,0 +1,181 @@
+package admin
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/transport/problem"
+)
+
+// Operation handles an admin request. Its result is sent as JSON, unless it is a [Stream].
+type Operation func(r *http.Request) (any, error)
+
+// Error is an error response. Its Message should tell the operator what to do.
+type Error struct {
+	Status  int // HTTP status
+	Code    string
+	Message string
+	Err     error // for the log; may be nil
+}
+
+func (e *Error) Error() string {
+	if e.Err != nil {
+		return e.Err.Error()
+	}
+	return e.Message
+}
+
+func (e *Error) Unwrap() error { return e.Err }
+
+// Handler serves an operation. It logs all requests except GET and HEAD.
+func Handler(do Operation, log *slog.Logger) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet && r.Method != http.MethodHead {
+			log.Info("admin request", "method", r.Method, "path", r.URL.Path, "query", r.URL.RawQuery, "remote", r.RemoteAddr)
+		}
+		response, err := do(r)
+		if err != nil {
+			fail(w, r, log, err)
+			return
+		}
+		if stream, ok := response.(Stream); ok {
+			stream.serve(w, r, log)
+			return
+		}
+		body, err := json.MarshalIndent(response, "", "  ")
+		if err != nil {
+			fail(w, r, log, err)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write(append(body, '\n')) // fails only if the client is gone
+	})
+}
+
+// fail sends an error response and logs err under the same error ID. Nothing must have been
+// written.
+func fail(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error) {
+	id := problem.NewID()
+	adminErr, ok := errors.AsType[*Error](err)
+	level := slog.LevelInfo
+	if !ok {
+		adminErr = &Error{
+			Status: http.StatusInternalServerError, Code: "internal",
+			Message: "Internal error. Search the node's log for this error ID.",
+		}
+		level = slog.LevelError
+	}
+	log.Log(r.Context(), level, "admin request failed", "error_id", id, "status", adminErr.Status, "code", adminErr.Code,
+		"method", r.Method, "path", r.URL.Path, "remote", r.RemoteAddr, "error", err)
+	writeError(w, adminErr, id)
+}
+
+func writeError(w http.ResponseWriter, adminErr *Error, id string) {
+	response := problem.Response{Error: problem.Detail{Code: adminErr.Code, Message: adminErr.Message, ID: id}}
+	body, _ := json.MarshalIndent(response, "", "  ") // cannot fail
+	h := w.Header()
+	h.Set("Content-Type", "application/json")
+	h.Set("Cache-Control", "no-store")
+	h.Set("X-Content-Type-Options", "nosniff")
+	if adminErr.Status == http.StatusServiceUnavailable || adminErr.Status == http.StatusTooManyRequests {
+		h.Set("Retry-After", "1")
+	}
+	w.WriteHeader(adminErr.Status)
+	_, _ = w.Write(append(body, '\n')) // fails only if the client is gone
+}
+
+// jsonNotFound replaces the mux's plain-text 404 and 405 responses with JSON errors.
+func jsonNotFound(mux *http.ServeMux, auth *authenticator) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		miss, pattern := mux.Handler(r)
+		if pattern != "" {
+			mux.ServeHTTP(w, r)
+			return
+		}
+		recorder := &statusRecorder{header: w.Header()}
+		miss.ServeHTTP(recorder, r)
+		err := &Error{
+			Status: http.StatusNotFound, Code: "not_found",
+			Message: "No such admin endpoint. Objects are served on the public listener.",
+		}
+		if recorder.status == http.StatusMethodNotAllowed {
+			err = &Error{
+				Status: recorder.status, Code: "method_not_allowed",
+				Message: "This path supports " + w.Header().Get("Allow") + " only.",
+			}
+		}
+		auth.reject(w, r, err)
+	})
+}
+
+// statusRecorder records the status of a response and discards its body.
+type statusRecorder struct {
+	header http.Header
+	status int
+}
+
+func (m *statusRecorder) Header() http.Header         { return m.header }
+func (m *statusRecorder) Write(p []byte) (int, error) { return len(p), nil }
+func (m *statusRecorder) WriteHeader(status int)      { m.status = status }
+
+// streamTimeout limits each read and write of a Stream.
+const streamTimeout = 20 * time.Second
+
+// Stream is an Operation result that reads the request and writes the response itself. It has no
+// overall deadline. If it fails after the response has begun, the connection is aborted.
+type Stream func(w http.ResponseWriter, r *http.Request) error
+
+func (s Stream) serve(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
+	t := &streamIO{ResponseWriter: w, ReadCloser: r.Body, conn: http.NewResponseController(w)}
+	r = r.WithContext(r.Context()) // copy: net/http inspects the original's Body
+	r.Body = t
+	_ = t.conn.SetWriteDeadline(time.Time{}) // a failure shows up in the next write
+	defer t.allowWrite()                     // for the final flush
+	switch err := s(t, r); {
+	case err != nil && t.begun:
+		log.Warn("admin response aborted", "path", r.URL.Path, "remote", r.RemoteAddr, "error", err)
+		panic(http.ErrAbortHandler)
+	case err != nil:
+		fail(t, r, log, err)
+	}
+}
+
+// streamIO wraps a request body and response, and renews the deadline before each read and write.
+type streamIO struct {
+	http.ResponseWriter
+	io.ReadCloser
+
+	conn  *http.ResponseController
+	begun bool // the response has begun
+	eof   bool // a read deadline would now cancel the request
+}
+
+// Read implements io.Reader.
+func (t *streamIO) Read(p []byte) (int, error) {
+	if t.eof || t.ReadCloser == http.NoBody {
+		return 0, io.EOF
+	}
+	_ = t.conn.SetReadDeadline(time.Now().Add(streamTimeout))
+	n, err := t.ReadCloser.Read(p)
+	t.eof = err == io.EOF
+	return n, err
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (t *streamIO) WriteHeader(status int) {
+	t.begun = true
+	t.ResponseWriter.WriteHeader(status)
+}
+
+// Write implements http.ResponseWriter.
+func (t *streamIO) Write(p []byte) (int, error) {
+	t.begun = true
+	t.allowWrite()
+	return t.ResponseWriter.Write(p)
+}
+
+func (t *streamIO) allowWrite() { _ = t.conn.SetWriteDeadline(time.Now().Add(streamTimeout)) }

@@ -1,0 +1,181 @@
+package gateway
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// groupTable maps objects to their broadcast groups.
+type groupTable struct {
+	slots [tableSlots]groupSlot
+}
+
+type groupSlot struct {
+	mu     sync.RWMutex // guards groups and their membership
+	groups map[actor.ID]*broadcastGroup
+}
+
+// slot relies on object IDs being uniformly distributed.
+func (t *groupTable) slot(object actor.ID) *groupSlot {
+	return &t.slots[object[0]%tableSlots]
+}
+
+func (t *groupTable) get(object actor.ID) *broadcastGroup {
+	slot := t.slot(object)
+	slot.mu.RLock()
+	defer slot.mu.RUnlock()
+	return slot.groups[object]
+}
+
+// join opens a pending socket and adds it to its object's group. It reports false if the socket is
+// closed.
+func (t *groupTable) join(s *socket, frame record.Frame) bool {
+	slot := t.slot(s.object)
+	slot.mu.Lock()
+	defer slot.mu.Unlock()
+	a := slot.groups[s.object]
+	if a == nil {
+		a = new(broadcastGroup)
+	}
+	if !s.open(a, frame) {
+		return false
+	}
+	if slot.groups == nil {
+		slot.groups = make(map[actor.ID]*broadcastGroup)
+	}
+	slot.groups[s.object] = a
+	a.auto.Store(frame.Auto)
+	a.join(s)
+	return true
+}
+
+// leave removes a socket, and deletes its group if that becomes empty.
+func (t *groupTable) leave(s *socket) {
+	slot := t.slot(s.object)
+	slot.mu.Lock()
+	defer slot.mu.Unlock()
+	if s.member.group.leave(s) {
+		delete(slot.groups, s.object)
+	}
+}
+
+// groupMember holds the state of a socket that its object has accepted.
+type groupMember struct {
+	group    *broadcastGroup
+	tags     []string
+	protocol string
+	index    int // in group.sockets; guarded by group.mu
+}
+
+// broadcastGroup is the set of one object's sockets at this gateway.
+type broadcastGroup struct {
+	auto atomic.Pointer[actor.AutoReply] // may be nil
+
+	mu       sync.Mutex // guards the following fields
+	sockets  []*socket
+	tagged   map[string]map[*socket]struct{}
+	sessions map[*socket]struct{} // sockets with a session key
+}
+
+func (a *broadcastGroup) join(s *socket) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s.member.index = len(a.sockets)
+	a.sockets = append(a.sockets, s)
+	if s.session {
+		if a.sessions == nil {
+			a.sessions = make(map[*socket]struct{})
+		}
+		a.sessions[s] = struct{}{}
+	}
+	for _, tag := range s.member.tags {
+		if a.tagged == nil {
+			a.tagged = make(map[string]map[*socket]struct{})
+		}
+		if a.tagged[tag] == nil {
+			a.tagged[tag] = make(map[*socket]struct{})
+		}
+		a.tagged[tag][s] = struct{}{}
+	}
+}
+
+// leave removes a socket and reports whether it was the last.
+func (a *broadcastGroup) leave(s *socket) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	last := len(a.sockets) - 1
+	index := s.member.index
+	a.sockets[index] = a.sockets[last]
+	a.sockets[index].member.index = index
+	a.sockets[last] = nil
+	a.sockets = a.sockets[:last]
+	delete(a.sessions, s)
+	for _, tag := range s.member.tags {
+		delete(a.tagged[tag], s)
+		if len(a.tagged[tag]) == 0 {
+			delete(a.tagged, tag)
+		}
+	}
+	return last == 0
+}
+
+// broadcast queues a shared frame on every socket that matches the filter.
+func (a *broadcastGroup) broadcast(f frame, tag string, except []actor.SocketID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if tag != "" {
+		for s := range a.tagged[tag] {
+			if !slices.Contains(except, s.id) {
+				s.out.send(f)
+			}
+		}
+		return
+	}
+	if len(except) == 0 {
+		for _, s := range a.sockets {
+			s.out.send(f)
+		}
+		return
+	}
+	skip := make(map[actor.SocketID]struct{}, len(except))
+	for _, id := range except {
+		skip[id] = struct{}{}
+	}
+	for _, s := range a.sockets {
+		if _, ok := skip[s.id]; !ok {
+			s.out.send(f)
+		}
+	}
+}
+
+// frame is an encoded WebSocket frame.
+type frame struct {
+	bytes  []byte
+	shared *broadcast // nil unless the frame is a broadcast
+}
+
+// broadcast is a reference count that charges a shared frame to the memory budget once.
+type broadcast struct {
+	budget *membudget.Ledger
+	bytes  int64
+	refs   atomic.Int32 // one per queue, plus one for the creator
+}
+
+// newBroadcast returns a shared frame. The caller must release it after queueing it.
+func newBroadcast(l *membudget.Ledger, bytes []byte) frame {
+	b := &broadcast{budget: l, bytes: int64(len(bytes))}
+	b.refs.Store(1)
+	l.Add(membudget.Frames, b.bytes)
+	return frame{bytes, b}
+}
+
+func (b *broadcast) release() {
+	if b.refs.Add(-1) == 0 {
+		b.budget.Add(membudget.Frames, -b.bytes)
+	}
+}

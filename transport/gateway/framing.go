@@ -1,0 +1,106 @@
+package gateway
+
+import (
+	"encoding/binary"
+	"unicode/utf8"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+// finalBit marks the last frame of a message (RFC 6455 5.2). Outgoing messages are never
+// fragmented, masked or compressed.
+const finalBit = 0x80
+
+// encodeFrame encodes a message. The result does not depend on the receiver, so broadcasts share
+// it.
+func encodeFrame(opcode byte, data []byte) []byte {
+	frame := make([]byte, 0, 10+len(data))
+	frame = append(frame, finalBit|opcode)
+	switch n := len(data); {
+	case n <= 125:
+		frame = append(frame, byte(n))
+	case n <= 0xffff:
+		frame = binary.BigEndian.AppendUint16(append(frame, 126), uint16(n))
+	default:
+		frame = binary.BigEndian.AppendUint64(append(frame, 127), uint64(n))
+	}
+	return append(frame, data...)
+}
+
+// encodeClose returns a Close frame. Codes 0 and 1005 omit the status. A long reason is truncated
+// at a rune boundary.
+func encodeClose(code int, reason string) []byte {
+	if code == 0 || code == websocket.CloseNoStatusReceived {
+		return encodeFrame(websocket.CloseMessage, nil)
+	}
+	if len(reason) > actor.MaxReasonBytes {
+		end := actor.MaxReasonBytes
+		for end > 0 && !utf8.RuneStart(reason[end]) {
+			end--
+		}
+		reason = reason[:end]
+	}
+	return encodeFrame(websocket.CloseMessage, websocket.FormatCloseMessage(code, reason))
+}
+
+// decodeClose parses a Close frame written by gorilla.
+func decodeClose(frame []byte) (code int, reason string, ok bool) {
+	if len(frame) < 4 || frame[0] != finalBit|websocket.CloseMessage || int(frame[1]) != len(frame)-2 {
+		return 0, "", false
+	}
+	return int(binary.BigEndian.Uint16(frame[2:4])), string(frame[4:]), true
+}
+
+// frameScanner detects a Close frame with a one-byte payload. That violates RFC 6455, but gorilla
+// reports it as a valid close without a status.
+type frameScanner struct {
+	header [10]byte // of the next frame, without the mask
+	have   int      // valid bytes in header
+	skip   uint64   // bytes until the next header
+
+	halfStatus bool // a Close frame had a body of one byte
+}
+
+func (f *frameScanner) scan(p []byte) {
+	for len(p) > 0 {
+		if f.skip > 0 {
+			n := min(f.skip, uint64(len(p)))
+			f.skip -= n
+			p = p[n:]
+			continue
+		}
+		f.header[f.have] = p[0]
+		f.have++
+		p = p[1:]
+		if length, ok := f.length(); ok {
+			f.halfStatus = f.halfStatus || f.header[0]&0xf == websocket.CloseMessage && length == 1
+			f.skip, f.have = length, 0
+			if f.header[1]&maskBit != 0 {
+				f.skip += maskBytes
+			}
+		}
+	}
+}
+
+// Mask of a client's frame, RFC 6455 5.2.
+const (
+	maskBit   = 0x80
+	maskBytes = 4
+)
+
+// length returns the payload length once the header is complete.
+func (f *frameScanner) length() (n uint64, ok bool) {
+	if f.have < 2 {
+		return 0, false
+	}
+	switch short := f.header[1] &^ maskBit; short {
+	case 126:
+		return uint64(binary.BigEndian.Uint16(f.header[2:4])), f.have == 4
+	case 127:
+		return binary.BigEndian.Uint64(f.header[2:10]), f.have == 10
+	default:
+		return uint64(short), true
+	}
+}

@@ -1,0 +1,148 @@
+package httpio
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"net/netip"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
+	"github.com/holdfast-dev/holdfast/transport/problem"
+)
+
+// DiscardTimeout limits the time spent discarding an unread body, which is done so that the client
+// sees the response instead of a reset.
+const DiscardTimeout = 2 * time.Second
+
+// Body is a request body with a stall timeout and an optional deadline. The connection has a
+// deadline only during Read, because net/http keeps reading after the body to detect a disconnect.
+type Body struct {
+	body    io.ReadCloser
+	conn    *http.ResponseController
+	stall   time.Duration
+	trailer http.Header
+
+	mu      sync.Mutex       // guards the following fields and the order of deadlines
+	limit   time.Time        // set by Response.SetReadDeadline; may be zero
+	began   time.Time        // start of the pending Read; zero if none
+	ended   bool             // the body was read to its end, or failed
+	stopped bool             // Finish was called
+	quota   *connlimit.Quota // non-nil while the body holds a slot
+	from    netip.Addr
+}
+
+// NewBody wraps body. At EOF it strips the reserved headers from trailer, which may be nil.
+func NewBody(body io.ReadCloser, conn *http.ResponseController, stall time.Duration, trailer http.Header) *Body {
+	return &Body{body: body, conn: conn, stall: stall, trailer: trailer}
+}
+
+// AcquireSlot holds a slot of quota until the body has been read or Finish is called. b may be nil.
+func (b *Body) AcquireSlot(quota *connlimit.Quota, from netip.Addr) error {
+	if b == nil {
+		return nil
+	}
+	if err := quota.Acquire(from); err != nil {
+		return err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.quota, b.from = quota, from
+	return nil
+}
+
+func (b *Body) releaseSlotLocked() {
+	if b.quota != nil {
+		b.quota.Release(b.from)
+		b.quota = nil
+	}
+}
+
+// Read implements io.Reader.
+func (b *Body) Read(p []byte) (int, error) {
+	if !b.begin() {
+		return 0, http.ErrBodyReadAfterClose
+	}
+	n, err := b.body.Read(p)
+	if errors.Is(err, io.EOF) {
+		actor.DropReservedHeaders(b.trailer)
+	}
+	b.end(err)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		err = problem.ErrBodySlow
+	}
+	return n, err
+}
+
+func (b *Body) begin() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.stopped {
+		return false
+	}
+	b.began = time.Now()
+	b.applyLocked()
+	return true
+}
+
+func (b *Body) end(err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.began = time.Time{}
+	if b.ended = b.ended || err != nil; b.ended {
+		b.releaseSlotLocked()
+	}
+	if !b.stopped {
+		b.setLocked(time.Time{})
+	}
+}
+
+// complete reports whether the body was read to its end, or cannot be read further.
+func (b *Body) complete() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.ended
+}
+
+// Close implements io.Closer.
+func (b *Body) Close() error { return b.body.Close() }
+
+// setLimit sets the deadline, which also applies to a pending Read.
+func (b *Body) setLimit(t time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.limit = t
+	if !b.began.IsZero() && !b.stopped {
+		b.applyLocked()
+	}
+}
+
+// Finish ends the use of the body. It interrupts a pending Read, for which net/http would wait
+// before responding. Otherwise it limits how long net/http may spend discarding the rest.
+func (b *Body) Finish() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.stopped = true
+	b.releaseSlotLocked()
+	switch {
+	case b.ended:
+	case !b.began.IsZero():
+		b.setLocked(time.Now())
+	default:
+		b.setLocked(time.Now().Add(DiscardTimeout))
+	}
+}
+
+func (b *Body) applyLocked() {
+	deadline := b.began.Add(b.stall)
+	if !b.limit.IsZero() && b.limit.Before(deadline) {
+		deadline = b.limit
+	}
+	b.setLocked(deadline)
+}
+
+// setLocked ignores errors, which occur only on a closed connection.
+func (b *Body) setLocked(t time.Time) { _ = b.conn.SetReadDeadline(t) }

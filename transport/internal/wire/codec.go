@@ -1,0 +1,271 @@
+package wire
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/problem"
+)
+
+// Message kinds. The kind is a message's first byte, and the Decode functions take the bytes after
+// it. Gateways send kinds below 16 and owners the rest.
+const (
+	KindAttach  = 1
+	KindMessage = 2
+	KindAck     = 3
+	KindClosed  = 4
+	KindFrame   = 16
+	KindMoved   = 17
+)
+
+// Attach asks an owner to replay the retained frames after Last, and to report which of Sockets it
+// does not know.
+type Attach struct {
+	Last    uint64
+	Sockets []actor.SocketID
+}
+
+// Closing reports to the object that a socket has closed.
+type Closing struct {
+	Info  actor.CloseInfo
+	Cause error
+}
+
+// Encodings of Closing.Cause.
+const (
+	causeNone = iota
+	causeTooLarge
+	causeNotText
+	causeProtocol
+)
+
+// AppendAttach encodes a KindAttach message.
+func AppendAttach(dst []byte, a Attach) []byte {
+	dst = append(dst, KindAttach)
+	dst = binary.AppendUvarint(dst, a.Last)
+	return appendSockets(dst, a.Sockets)
+}
+
+// DecodeAttach decodes a KindAttach message.
+func DecodeAttach(body []byte) (a Attach, err error) {
+	r := decoder{rest: body}
+	a.Last = r.uvarint()
+	a.Sockets = r.sockets()
+	return a, r.end()
+}
+
+// AppendMessage encodes a KindMessage message.
+func AppendMessage(dst []byte, socket actor.SocketID, number uint64, m actor.Message) []byte {
+	dst = append(dst, KindMessage)
+	dst = append(dst, socket[:]...)
+	dst = binary.AppendUvarint(dst, number)
+	dst = append(dst, byte(m.Kind))
+	return append(dst, m.Data...)
+}
+
+// DecodeMessage decodes a KindMessage message. The data aliases body.
+func DecodeMessage(body []byte) (socket actor.SocketID, number uint64, m actor.Message, err error) {
+	r := decoder{rest: body}
+	socket, number = r.socket(), r.uvarint()
+	m.Kind = record.MessageKind(r.byte())
+	m.Data, r.rest = r.rest, nil
+	if m.Kind != actor.Text && m.Kind != actor.Binary {
+		r.bad = true
+	}
+	return socket, number, m, r.end()
+}
+
+// AppendAck encodes a KindAck message.
+func AppendAck(dst []byte, frame uint64) []byte {
+	return binary.AppendUvarint(append(dst, KindAck), frame)
+}
+
+// DecodeAck decodes a KindAck message.
+func DecodeAck(body []byte) (frame uint64, err error) {
+	r := decoder{rest: body}
+	frame = r.uvarint()
+	return frame, r.end()
+}
+
+// AppendClosed encodes a KindClosed message.
+func AppendClosed(dst []byte, socket actor.SocketID, c Closing) []byte {
+	dst = append(dst, KindClosed)
+	dst = append(dst, socket[:]...)
+	dst = binary.AppendUvarint(dst, uint64(c.Info.Code))
+	dst = append(dst, boolByte(c.Info.Clean))
+	dst = appendText(dst, c.Info.Reason)
+	kind, text := byte(causeNone), ""
+	if c.Cause != nil {
+		text = c.Cause.Error()
+		switch {
+		case errors.Is(c.Cause, problem.ErrMessageTooLarge):
+			kind = causeTooLarge
+		case errors.Is(c.Cause, problem.ErrNotText):
+			kind = causeNotText
+		default:
+			kind = causeProtocol
+		}
+	}
+	return appendText(append(dst, kind), text)
+}
+
+// DecodeClosed decodes a KindClosed message.
+func DecodeClosed(body []byte) (socket actor.SocketID, c Closing, err error) {
+	r := decoder{rest: body}
+	socket = r.socket()
+	c.Info.Code = r.code()
+	c.Info.Clean = r.byte() == 1
+	c.Info.Reason = r.text()
+	kind, text := r.byte(), r.text()
+	switch kind {
+	case causeNone:
+	case causeTooLarge:
+		c.Cause = problem.ErrMessageTooLarge
+	case causeNotText:
+		c.Cause = problem.ErrNotText
+	case causeProtocol:
+		c.Cause = fmt.Errorf("%w: on another node: %s", problem.ErrProtocol, text)
+	default:
+		r.bad = true
+	}
+	return socket, c, r.end()
+}
+
+// AppendFrame encodes a KindFrame message, omitting exclusions that concern other gateways.
+func AppendFrame(dst []byte, gateway uint64, f record.Frame) []byte {
+	if f.Kind == record.FrameMessage && len(f.Except) > 0 {
+		f.Except = slices.DeleteFunc(slices.Clone(f.Except), func(id actor.SocketID) bool { return id.Gateway() != gateway })
+	}
+	return f.Append(append(dst, KindFrame))
+}
+
+func appendText(dst []byte, text string) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
+}
+
+func appendSockets(dst []byte, sockets []actor.SocketID) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(sockets)))
+	for _, socket := range sockets {
+		dst = append(dst, socket[:]...)
+	}
+	return dst
+}
+
+func boolByte(b bool) byte {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// decoder reads fields from a message. After an error it returns zero values, and end fails.
+type decoder struct {
+	rest []byte
+	bad  bool
+}
+
+func (r *decoder) end() error {
+	if r.bad || len(r.rest) > 0 {
+		return ErrProtocol
+	}
+	return nil
+}
+
+func (r *decoder) bytes(n int) []byte {
+	if r.bad || n > len(r.rest) {
+		r.bad, r.rest = true, nil
+		return nil
+	}
+	b := r.rest[:n]
+	r.rest = r.rest[n:]
+	return b
+}
+
+func (r *decoder) byte() byte {
+	if b := r.bytes(1); b != nil {
+		return b[0]
+	}
+	return 0
+}
+
+func (r *decoder) uvarint() uint64 {
+	v, n := binary.Uvarint(r.rest)
+	if n <= 0 {
+		r.bad, r.rest = true, nil
+		return 0
+	}
+	r.rest = r.rest[n:]
+	return v
+}
+
+// code reads a close code.
+func (r *decoder) code() int {
+	v := r.uvarint()
+	if v > 0xffff {
+		r.bad = true
+		return 0
+	}
+	return int(v)
+}
+
+// count reads an element count and checks it against the remaining input.
+func (r *decoder) count(bytes int) int {
+	v := r.uvarint()
+	if v > uint64(len(r.rest)/bytes) {
+		r.bad, r.rest = true, nil
+		return 0
+	}
+	return int(v)
+}
+
+func (r *decoder) text() string { return string(r.bytes(r.count(1))) }
+
+func (r *decoder) socket() (id actor.SocketID) {
+	copy(id[:], r.bytes(len(id)))
+	return id
+}
+
+func (r *decoder) sockets() []actor.SocketID {
+	n := r.count(len(actor.SocketID{}))
+	if n == 0 {
+		return nil
+	}
+	all := make([]actor.SocketID, n)
+	for i := range all {
+		all[i] = r.socket()
+	}
+	return all
+}
+
+const (
+	// SocketVersion is the protocol version of the socket link.
+	SocketVersion = 1
+	maxGateways   = 16
+)
+
+// AppendHello encodes the first message of a link: the version and the gateways' start numbers.
+func AppendHello(dst []byte, starts []uint64) []byte {
+	dst = append(dst, SocketVersion, byte(len(starts)))
+	for _, start := range starts {
+		dst = binary.BigEndian.AppendUint64(dst, start)
+	}
+	return dst
+}
+
+// ReadHello reads a hello and returns the start numbers.
+func ReadHello(r io.Reader) ([]uint64, error) {
+	var header [2]byte
+	if _, err := io.ReadFull(r, header[:]); err != nil {
+		return nil, err
+	}
+	if header[0] != SocketVersion || header[1] == 0 || header[1] > maxGateways {
+		return nil, fmt.Errorf("%w: hello of version %d with %d gateways", ErrProtocol, header[0], header[1])
+	}
+	starts := make([]uint64, header[1])
+	return starts, binary.Read(r, binary.BigEndian, starts)
+}

@@ -1,0 +1,99 @@
+package relay
+
+import (
+	"errors"
+	"os"
+
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
+	"github.com/holdfast-dev/holdfast/transport/problem"
+)
+
+// Events are optional hooks for metrics. They must not block.
+type Events struct {
+	OwnerTimedOut func(sockets int)    // sockets were closed because their object had no owner
+	LinkClosed    func(end CloseCause) // an established link closed, at either end
+	StreamsReset  func(streams int)    // a link's queue overflowed
+}
+
+func (e Events) withDefaults() Events {
+	if e.OwnerTimedOut == nil {
+		e.OwnerTimedOut = func(int) {}
+	}
+	if e.LinkClosed == nil {
+		e.LinkClosed = func(CloseCause) {}
+	}
+	if e.StreamsReset == nil {
+		e.StreamsReset = func(int) {}
+	}
+	return e
+}
+
+// CloseCause is the reason that a socket link closed.
+type CloseCause uint8
+
+// The possible causes.
+const (
+	Idle          CloseCause = iota // no socket needed it
+	Closing                         // this node is shutting down
+	TimedOut                        // missed heartbeats or a blocked write
+	Broken                          // closed by the peer or the network
+	ProtocolError                   // malformed or unsupported data
+)
+
+// String returns the metric label.
+func (e CloseCause) String() string {
+	return [...]string{"idle", "closing", "timeout", "broken", "protocol_error"}[e]
+}
+
+// CloseCauses returns all causes.
+func CloseCauses() []CloseCause {
+	return []CloseCause{Idle, Closing, TimedOut, Broken, ProtocolError}
+}
+
+var errLinkIdle = errors.New("transport: socket link is idle")
+
+func closeCauseOf(cause error) CloseCause {
+	switch {
+	case errors.Is(cause, errLinkIdle):
+		return Idle
+	case errors.Is(cause, problem.ErrClosed):
+		return Closing
+	case errors.Is(cause, os.ErrDeadlineExceeded):
+		return TimedOut
+	case errors.Is(cause, wire.ErrProtocol):
+		return ProtocolError
+	default:
+		return Broken
+	}
+}
+
+// Stats describes a relay's current state. The fields are not read atomically.
+type Stats struct {
+	OutboundStreams      int // from local gateways
+	SocketsAwaitingOwner int // connected sockets without a route
+	OwnerLinks           int // links to owners on other nodes
+	GatewayLinks         int // links from gateways on other nodes
+	QueuedBytes          int // in the send queues of all links
+	InFlightBytes        int // messages that remote objects have not acknowledged
+	InboundStreams       int // to local objects
+}
+
+// Stats returns the current statistics. Its cost is linear in the number of streams.
+func (rl *Relay) Stats() (s Stats) {
+	for _, st := range rl.streams.all() {
+		s.OutboundStreams++
+		s.SocketsAwaitingOwner += st.awaitingOwner()
+	}
+	s.InboundStreams = rl.local.receiver.streamCount()
+	rl.links.addStats(&s)
+	rl.mu.Lock()
+	defer rl.mu.Unlock()
+	for l := range rl.inbound {
+		if !l.Broken() {
+			s.GatewayLinks++
+			s.InboundStreams += l.receiver.streamCount()
+			s.QueuedBytes += l.Queue.Size()
+		}
+	}
+	return s
+}

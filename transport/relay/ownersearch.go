@@ -1,0 +1,290 @@
+package relay
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
+	"github.com/holdfast-dev/holdfast/transport/link"
+)
+
+const (
+	// attachWait limits the wait for FrameAttached.
+	attachWait = 5 * time.Second
+	// Exponential backoff between attempts.
+	searchPause    = 25 * time.Millisecond
+	maxSearchPause = time.Second
+)
+
+// pendingAttach is an outstanding attach request. It is guarded by stream.mu.
+type pendingAttach struct {
+	to   ownerRoute    // nil if there is none
+	done chan struct{} // closed on reply or cancellation
+}
+
+// start replaces any outstanding request.
+func (q *pendingAttach) start(to ownerRoute) (reply <-chan struct{}) {
+	q.finish()
+	q.to, q.done = to, make(chan struct{})
+	return q.done
+}
+
+func (q *pendingAttach) finish() {
+	if q.to != nil {
+		q.to = nil
+		close(q.done)
+	}
+}
+
+// ownerSearch is the goroutine that finds a stream's owner and attaches to it.
+type ownerSearch struct {
+	stream *stream
+	relay  *Relay
+}
+
+// run tries presumed owners until one attaches the stream. After OwnerTimeout it closes the sockets
+// but keeps searching, because the object must learn of the closes.
+func (s *ownerSearch) run() {
+	timeout := time.NewTimer(s.relay.cfg.OwnerTimeout)
+	defer timeout.Stop()
+	s.backOff()
+	for pause := searchPause; ; pause = min(2*pause, maxSearchPause) {
+		owner, ok, changed := s.relay.resolver.Owner(s.stream.id.Object)
+		if ok && s.try(owner, changed) {
+			return
+		}
+		if s.finished() {
+			return
+		}
+		again := time.NewTimer(pause)
+		select {
+		case <-changed:
+		case <-again.C:
+		case <-timeout.C:
+			s.giveUp()
+		case <-s.relay.tasks.ctx.Done():
+			again.Stop()
+			return
+		}
+		again.Stop()
+	}
+}
+
+// backOff delays the search while routes keep failing right after the attach, for example because
+// the object's constructor fails.
+func (s *ownerSearch) backOff() {
+	st := s.stream
+	st.mu.Lock()
+	if time.Since(st.attachedAt) > 4*searchPause || st.flappingSince.IsZero() {
+		st.flappingSince = time.Now()
+	}
+	again := time.Until(st.attachedAt.Add(min(max(searchPause, time.Since(st.flappingSince)/10), maxSearchPause)))
+	st.mu.Unlock()
+	sleep(s.relay.tasks.ctx, again)
+}
+
+// try attaches to one node, and reports whether the search is done. It gives up early if the
+// resolver names another owner, since this one may be frozen.
+func (s *ownerSearch) try(owner link.Owner, changed <-chan struct{}) bool {
+	st, tasks := s.stream, s.relay.tasks
+	select {
+	case s.relay.searchSlots <- struct{}{}:
+		defer func() { <-s.relay.searchSlots }()
+	case <-tasks.ctx.Done():
+		return true
+	}
+	ctx, cancel := context.WithCancel(tasks.ctx)
+	defer cancel()
+	tasks.spawn(func() {
+		s.awaitOther(ctx, owner, changed)
+		cancel()
+	})
+	to, err := s.relay.routeTo(ctx, owner)
+	if err != nil {
+		s.relay.log.Debug("socket owner unreachable", "object", st.id.Object.String(), "owner", owner.Node, "error", err)
+		return false
+	}
+	reply, a := s.prepare(to)
+	if reply == nil {
+		return s.finished()
+	}
+	s.attach(to, a)
+	if to.broken() { // it may have broken before the request was registered
+		s.relay.streams.withLocked(st, func() { st.lostLocked(to) })
+	}
+	timer := time.NewTimer(attachWait)
+	defer timer.Stop()
+	select {
+	case <-reply:
+		return s.finished()
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	s.relay.streams.withLocked(st, func() {
+		if st.attaching.to == to {
+			st.attaching.finish()
+		}
+	})
+	return tasks.ctx.Err() != nil || s.finished()
+}
+
+// awaitOther waits until the resolver names a different owner or ctx is done.
+func (s *ownerSearch) awaitOther(ctx context.Context, owner link.Owner, changed <-chan struct{}) {
+	for now, ok := owner, true; !ok || now == owner; now, ok, changed = s.relay.resolver.Owner(s.stream.id.Object) {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// prepare registers an attach request. The channel is nil if no attach is needed.
+func (s *ownerSearch) prepare(to ownerRoute) (reply <-chan struct{}, a wire.Attach) {
+	st := s.stream
+	s.relay.streams.withLocked(st, func() {
+		st.attaching.finish()
+		if st.route == to {
+			return
+		}
+		a.Last, a.Sockets = st.deliveredLocked(), st.sockets.accepted()
+		if len(a.Sockets) > 0 {
+			reply = st.attaching.start(to)
+		}
+	})
+	return reply, a
+}
+
+// attach sends the request, unless it has been canceled.
+func (s *ownerSearch) attach(to ownerRoute, a wire.Attach) {
+	st := s.stream
+	st.mu.Lock()
+	st.out.pause()
+	wanted := st.attaching.to == to
+	st.mu.Unlock()
+	if wanted {
+		to.attach(st.id, a)
+	}
+	st.mu.Lock()
+	st.out.resume()
+	st.mu.Unlock()
+	st.flush()
+}
+
+// finished reports whether the stream has a plausible route or needs none, and if so ends the
+// search.
+func (s *ownerSearch) finished() (over bool) {
+	st := s.stream
+	owner, ok, _ := s.relay.resolver.Owner(st.id.Object)
+	over = true
+	s.relay.streams.withLocked(st, func() {
+		over = st.route != nil && (!ok || st.route.leadsTo(owner)) || !st.sockets.needOwner()
+		if over {
+			st.searching = false
+		}
+	})
+	return over
+}
+
+// giveUp closes the connected sockets if the stream still has no route.
+func (s *ownerSearch) giveUp() {
+	const code, reason = websocket.CloseTryAgainLater, "the object has no owner"
+	st := s.stream
+	var ended []actor.SocketID
+	s.relay.streams.withLocked(st, func() {
+		if st.route != nil {
+			return
+		}
+		ended = st.sockets.connected()
+		for _, id := range ended {
+			st.closeLocked(id, wire.Closing{Info: actor.CloseInfo{Code: code, Reason: reason}})
+		}
+	})
+	if len(ended) > 0 {
+		s.relay.cfg.Events.OwnerTimedOut(len(ended))
+	}
+	st.sink.close(ended, reason)
+}
+
+// routeTo returns the route to a node, and dials it if necessary.
+func (rl *Relay) routeTo(ctx context.Context, owner link.Owner) (ownerRoute, error) {
+	if owner.Local {
+		return rl.local, nil
+	}
+	return rl.links.connect(ctx, owner.Node)
+}
+
+// maxSearches limits concurrent attach attempts, and thus the rate of activations after a failover.
+const maxSearches = 64
+
+// ownerWatcher makes streams reattach when their owner changes, even if they are idle. The streams
+// of a shard share one goroutine.
+type ownerWatcher struct {
+	relay *Relay
+
+	mu      sync.Mutex // guards streams and stream.watched
+	streams map[<-chan struct{}]map[*stream]struct{}
+}
+
+// watch checks the stream's owner now and after each change.
+func (w *ownerWatcher) watch(st *stream) {
+	owner, ok, changed := w.relay.resolver.Owner(st.id.Object)
+	w.relay.streams.withLocked(st, func() {
+		w.register(st, changed)
+		if st.route != nil && ok && !st.route.leadsTo(owner) {
+			st.searchLocked()
+		}
+	})
+}
+
+func (w *ownerWatcher) register(st *stream, changed <-chan struct{}) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.forgetLocked(st)
+	if w.streams[changed] == nil {
+		if !w.relay.tasks.spawn(func() { w.await(changed) }) {
+			return
+		}
+		w.streams[changed] = make(map[*stream]struct{})
+	}
+	w.streams[changed][st] = struct{}{}
+	st.watched = changed
+}
+
+func (w *ownerWatcher) await(changed <-chan struct{}) {
+	ctx := w.relay.tasks.ctx
+	select {
+	case <-changed:
+	case <-ctx.Done():
+	}
+	w.mu.Lock()
+	streams := w.streams[changed]
+	delete(w.streams, changed)
+	for st := range streams {
+		st.watched = nil
+	}
+	w.mu.Unlock()
+	if ctx.Err() != nil {
+		return
+	}
+	for st := range streams {
+		w.watch(st)
+	}
+}
+
+func (w *ownerWatcher) forget(st *stream) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.forgetLocked(st)
+}
+
+func (w *ownerWatcher) forgetLocked(st *stream) {
+	if st.watched != nil {
+		delete(w.streams[st.watched], st)
+		st.watched = nil
+	}
+}

@@ -1,0 +1,161 @@
+package relay
+
+import (
+	"net/netip"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/transport/internal/wire"
+)
+
+// socketState tracks a socket from its handshake until the object has recorded its close.
+type socketState struct {
+	id           actor.SocketID
+	opening      *pendingOpen // nil once the object has accepted it
+	disconnected bool         // closed at the gateway
+	unacked      []unackedMessage
+	bytes        int           // total size of unacked
+	sent         int           // how many of unacked were sent on the current route
+	closing      *wire.Closing // a close that the object has not confirmed
+	closeSent    bool
+
+	session   bool          // the client has a session key
+	confirmed uint64        // last retained frame that the client confirmed
+	replayed  uint64        // number of FrameOpen or of the last replayed frame
+	detached  *wire.Closing // the close to report unless the client resumes
+
+	// account counts unacked if the client is disconnected or is an object. Otherwise it is nil,
+	// and the gateway counts the messages.
+	account *membudget.Account
+}
+
+type unackedMessage struct {
+	number  uint64
+	message actor.Message
+}
+
+func (s *socketState) add(p unackedMessage) {
+	size := len(p.message.Data)
+	s.unacked = append(s.unacked, p)
+	s.bytes += size
+	if s.account != nil {
+		s.account.Add(int64(size))
+	}
+}
+
+// acknowledge drops the messages up to number. It returns the size of those that were sent on the
+// current route.
+func (s *socketState) acknowledge(number uint64) (arrived int) {
+	n, freed := 0, 0
+	for n < len(s.unacked) && s.unacked[n].number <= number {
+		size := len(s.unacked[n].message.Data)
+		if freed += size; n < s.sent {
+			arrived += size
+		}
+		n++
+	}
+	s.bytes -= freed
+	if s.account != nil {
+		s.account.Add(-int64(freed))
+	}
+	if n == len(s.unacked) {
+		s.unacked = nil
+	} else {
+		rest := copy(s.unacked, s.unacked[n:])
+		clear(s.unacked[rest:])
+		s.unacked = s.unacked[:rest]
+	}
+	s.sent = max(0, s.sent-n)
+	return arrived
+}
+
+// dropAll is acknowledge for all messages.
+func (s *socketState) dropAll() (arrived int) {
+	if len(s.unacked) == 0 {
+		return 0
+	}
+	return s.acknowledge(s.unacked[len(s.unacked)-1].number)
+}
+
+// openAccount starts counting unacked against the memory budget.
+func (s *socketState) openAccount(l *membudget.Ledger, evict func()) {
+	if s.account == nil {
+		s.account = l.Open(membudget.Messages, netip.Addr{}, evict)
+		s.account.Add(int64(s.bytes))
+	}
+}
+
+func (s *socketState) markClosed(c *wire.Closing) {
+	s.closing = c
+	s.closeSent = false
+	s.disconnected = true
+	s.opening = nil
+}
+
+// confirms reports whether acknowledgements must wait for this client's confirmation.
+func (s *socketState) confirms() bool { return s.session && s.opening == nil && s.closing == nil }
+
+// advanceReplay reports whether a frame belongs to the socket's replay. Replayed frames share a
+// batch with FrameOpen, so their numbers follow it consecutively.
+func (s *socketState) advanceReplay(number uint64) bool {
+	if !s.session || number != s.replayed+1 {
+		return false
+	}
+	s.replayed = number
+	return true
+}
+
+// socketSet holds a stream's sockets. It is guarded by stream.mu.
+type socketSet map[actor.SocketID]*socketState
+
+// accepted returns the sockets that the object has or may have accepted.
+func (all socketSet) accepted() (ids []actor.SocketID) {
+	for id, s := range all {
+		if s.opening == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// needOwner reports whether any socket is past its handshake.
+func (all socketSet) needOwner() bool {
+	for _, s := range all {
+		if s.opening == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// connected returns the sockets that are open at the gateway.
+func (all socketSet) connected() (ids []actor.SocketID) {
+	for id, s := range all {
+		if s.opening == nil && !s.disconnected {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// confirmed returns the last frame, up to limit, that all clients with sessions have confirmed, and
+// whether there are any such clients.
+func (all socketSet) confirmed(limit uint64) (number uint64, some bool) {
+	for _, s := range all {
+		if s.confirms() {
+			some = true
+			limit = min(limit, s.confirmed)
+		}
+	}
+	return limit, some
+}
+
+// behind returns the sockets with sessions that have not confirmed the given frame.
+func (all socketSet) behind(number uint64) (late []*socketState) {
+	for _, s := range all {
+		if s.confirms() && s.confirmed < number {
+			late = append(late, s)
+		}
+	}
+	return late
+}

@@ -1,0 +1,203 @@
+package transport
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
+	"github.com/holdfast-dev/holdfast/transport/problem"
+)
+
+// streamedBodyBytes is the size above which a body is streamed to the object instead of buffered.
+const streamedBodyBytes = 1 << 20
+
+// clientRequest is the state of one request on the public listener.
+type clientRequest struct {
+	httpio.Response
+
+	server     *Server
+	request    *http.Request // as received
+	class      string        // empty until the class is known to exist
+	problem    string        // the runtime's error code, if it responded with an error
+	middleware bool          // a middleware handles the request
+}
+
+func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *clientRequest {
+	c := &clientRequest{server: s, request: r, Response: httpio.Response{ResponseWriter: w}}
+	c.Hook = c
+	if r.Body != nil && r.Body != http.NoBody {
+		c.Body = s.body(w, r)
+	}
+	return c
+}
+
+// body applies the size limit and stall timeout. Rejected requests need them too, because net/http
+// reads part of the body before it writes the response.
+func (s *Server) body(w http.ResponseWriter, r *http.Request) *httpio.Body {
+	rc := http.NewResponseController(w)
+	if r.ContentLength < 0 || r.ContentLength > streamedBodyBytes {
+		// Without full duplex, net/http reads the whole body before it writes the response.
+		_ = rc.EnableFullDuplex()
+	}
+	return httpio.NewBody(http.MaxBytesReader(w, r.Body, s.cfg.BodyBytes), rc, s.cfg.BodyStall, r.Trailer)
+}
+
+// FinishHeaders implements httpio.HeaderHook.
+func (c *clientRequest) FinishHeaders(h http.Header) (last bool) {
+	if !c.middleware {
+		c.server.policy.setHeaders(h, c.request)
+	}
+	return c.server.drainer.started()
+}
+
+func (c *clientRequest) fail(r *http.Request, err error) problem.Problem {
+	p := writeError(&c.Response, r, c.server.log, c.server.rejections, err)
+	c.problem = p.Code
+	return p
+}
+
+// serve routes and handles the request. If it returns an error, nothing has been written.
+func (c *clientRequest) serve(r *http.Request) error {
+	s := c.server
+	if err := s.policy.checkRequest(r); err != nil {
+		return err
+	}
+	if s.cfg.Middleware != nil {
+		if handler := s.cfg.Middleware(r); handler != nil {
+			c.middleware = true
+			return c.serveMiddleware(r, handler)
+		}
+	}
+	if err := s.policy.checkOrigin(r); err != nil {
+		return err
+	}
+	if isPreflight(r) {
+		c.WriteHeader(http.StatusNoContent)
+		return nil
+	}
+	rt, err := parseRoute(r.URL.EscapedPath())
+	if err != nil {
+		return err
+	}
+	if rt.class == "" {
+		return s.index.serve(&c.Response, r, rt.kind)
+	}
+	ids, err := s.lookupClass(r.Context(), rt.class)
+	if err != nil {
+		return err
+	}
+	if ids.ObjectsOnly() {
+		return actor.ErrObjectsOnly
+	}
+	c.class = rt.class
+	if rt.kind == routeNewID {
+		return c.newID(r, ids)
+	}
+	return c.serveObject(r, rt, ids)
+}
+
+// lookupClass finds a class by name, on this node or a peer.
+func (s *Server) lookupClass(ctx context.Context, class string) (record.IDSource, error) {
+	if ids, ok := s.dispatcher.IDs(class); ok {
+		return ids, nil
+	}
+	err := actor.ErrUnknownClass
+	if s.cfg.Classes != nil {
+		var ids record.IDSource
+		if ids, err = s.cfg.Classes.Find(ctx, class); err == nil {
+			return ids, nil
+		}
+	}
+	if errors.Is(err, actor.ErrUnknownClass) {
+		err = &problem.UnknownClassError{Names: s.cfg.Index.Names()}
+	}
+	return record.IDSource{}, err
+}
+
+// newID handles POST /ids/{class}. The object is created by its first write.
+func (c *clientRequest) newID(r *http.Request, ids record.IDSource) error {
+	if r.Method != http.MethodPost {
+		return problem.ErrMethod
+	}
+	body, _ := json.Marshal(struct { // cannot fail
+		ID string `json:"id"`
+	}{ids.Unique().String()})
+	c.Header().Set("Content-Type", "application/json")
+	c.WriteHeader(http.StatusCreated)
+	_, _ = c.Write(append(body, '\n')) // fails only if the client is gone
+	return nil
+}
+
+func (c *clientRequest) serveObject(r *http.Request, rt route, ids record.IDSource) error {
+	s := c.server
+	target, err := rt.target(ids)
+	if err != nil {
+		return err
+	}
+	if r.ContentLength > s.cfg.BodyBytes {
+		return problem.ErrBodyLarge
+	}
+	or, err := rt.objectRequest(r)
+	if err != nil {
+		return err
+	}
+	if websocket.IsWebSocketUpgrade(r) {
+		err = s.gateway.Serve(&c.Response, or, target, rt.class)
+	} else {
+		err = c.dispatch(or, target)
+	}
+	return c.finish(r, err, "object", target.ID.String())
+}
+
+func (c *clientRequest) serveMiddleware(r *http.Request, handler http.Handler) (err error) {
+	if r.ContentLength > c.server.cfg.BodyBytes {
+		return problem.ErrBodyLarge
+	}
+	if websocket.IsWebSocketUpgrade(r) {
+		err = c.server.gateway.ServeMiddleware(&c.Response, r, handler)
+	} else {
+		r = r.WithContext(r.Context())
+		if c.Body != nil {
+			r.Body = c.Body
+		}
+		if handler.ServeHTTP(&c.Response, r); c.Upgraded {
+			err = problem.ErrNoUpgrade
+		}
+	}
+	return c.finish(r, err, "path", r.URL.Path)
+}
+
+// finish returns the error to respond with. If the response has already begun, it aborts it.
+func (c *clientRequest) finish(r *http.Request, err error, key, value string) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, actor.ErrCallerLeft):
+		panic(http.ErrAbortHandler) // otherwise net/http would send a 200
+	case c.Status != 0:
+		c.server.log.ErrorContext(r.Context(), "response aborted", key, value, "error", err)
+		panic(http.ErrAbortHandler)
+	}
+	c.Upgraded = false
+	if c.Body != nil {
+		c.Body.Finish() // a pending Read would block the response
+	}
+	return err
+}
+
+func (c *clientRequest) dispatch(r *http.Request, target record.Target) error {
+	if c.Body != nil {
+		r.Body = c.Body
+	}
+	err := c.server.dispatcher.Dispatch(&c.Response, r, target, actor.SocketID{})
+	if err == nil && c.Upgraded {
+		err = problem.ErrNoUpgrade
+	}
+	return err
+}
