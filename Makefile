@@ -1,13 +1,11 @@
-# Every target is a line that a person could type. Only Go and make are needed
-# for `build` and `test`; what else a target needs it installs or fetches by a
-# pinned version.
+# Run `make help` for the targets. `build` and `test` need only Go; tools are fetched at pinned versions.
 
 GO            ?= go
-# What is shipped is built by the Go that go.mod names, which has no known
-# vulnerability, even where GOTOOLCHAIN=local keeps an older one for everything else.
+# Shipped binaries use the toolchain in go.mod, even if GOTOOLCHAIN=local selects an older one.
 TOOLCHAIN     ?= $(shell sed -n 's/^toolchain //p' go.mod)
 GOLANGCI_LINT ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 HELM_DOCS     ?= $(GO) run github.com/norwoodj/helm-docs/cmd/helm-docs@v1.14.2
+GORELEASER    ?= $(GO) run github.com/goreleaser/goreleaser/v2@v2.11.2
 FUZZTIME      ?= 20s
 KILLS         ?= 20
 SEEDS         ?= 2000
@@ -28,84 +26,92 @@ IMAGE         ?= localhost/$(PROGRAM):$(VERSION)
 
 .DEFAULT_GOAL := help
 
+##@ Build and run
+
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@ /{print gap substr($$0, 5); gap = "\n"} /^[a-z0-9-]+:.*## /{printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+# Without -trimpath, so that `holdfast new` can find this checkout from anywhere.
+.PHONY: build
+build: ## build bin/holdfast
+	GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 $(GO) build -o bin/holdfast ./cmd/holdfast
 
 .PHONY: run
 run: ## start a node on 127.0.0.1:8080 with its data in ./holdfast-data
 	$(GO) run ./cmd/holdfast
 
 .PHONY: cluster
-cluster: build ## start three nodes on 127.0.0.1:8080, :8180 and :8280 with their data in ./holdfast-cluster
+cluster: build ## start three nodes on 127.0.0.1:8080, :8180 and :8280 (data in ./holdfast-cluster)
 	deploy/local-cluster bin/holdfast ./holdfast-cluster 3
 
-.PHONY: build
-build: ## build bin/holdfast
-	GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 $(GO) build -trimpath -o bin/holdfast ./cmd/holdfast
-
 .PHONY: image
-image: ## make a container image without a container engine: bin/holdfast-image-ARCH.tar; PROGRAM=holdfast-chaos: one that breaks nodes
+image: ## build a container image of PROGRAM for ARCH in bin/, without Docker
 	GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X main.release=$(VERSION)' -o bin/$(PROGRAM)-linux-$(ARCH) ./cmd/$(PROGRAM)
 	$(GO) run ./deploy/image -binary bin/$(PROGRAM)-linux-$(ARCH) -arch $(ARCH) -version '$(VERSION)' -name '$(IMAGE)' -o bin/$(PROGRAM)-image-$(ARCH).tar
 
-.PHONY: test
-test: ## run all tests
-	$(GO) test ./...
+.PHONY: release
+release: ## build Linux and macOS archives with checksums in bin/release
+	GOTOOLCHAIN=$(TOOLCHAIN) $(GORELEASER) release --snapshot --clean
 
-# One processor for each package's tests, of which several run at once: in Go 1.26 two
-# that run timers of one synctest bubble share its context of the race detector
-# (runtime.(*timer).unlockAndRun), which crashes in one of some twenty runs.
+##@ Test and lint
+
+.PHONY: test
+test: ## run the fast tests (needs only Go)
+	CGO_ENABLED=0 $(GO) test -short ./...
+
+.PHONY: test-all
+test-all: npm-packages ## run the full suite, including real processes and injected bugs (needs npm)
+	CGO_ENABLED=0 $(GO) test -tags=faults -timeout=20m ./...
+
+# -cpu=1 avoids an intermittent crash in Go 1.26: two threads that run timers of one synctest
+# bubble share its race detector context (runtime.(*timer).unlockAndRun).
 RACED ?= ./...
 RACE = CGO_ENABLED=1 $(GO) test -race -short -cpu=1
 
-.PHONY: broken
-broken: ## run all tests, and those that break each promise on purpose to see that they notice
-	$(GO) test -tags=faults ./...
-
 .PHONY: race
-race: gcc ## run the tests under the race detector: few seeds, and no processes, which it does not see into
+race: gcc ## run the fast tests under the race detector
 	$(RACE) -timeout=20m $(RACED)
 
 .PHONY: race10
-race10: gcc ## the race run, ten times in a row
+race10: gcc ## run the race tests ten times
 	$(RACE) -count=10 -timeout=120m ./...
 
-.PHONY: kill
-kill: ## SIGKILL the real binary under load, KILLS times
-	$(GO) test -count=1 -timeout=30m -run=TestKill ./cmd/holdfast -kills=$(KILLS) -v
+.PHONY: fuzz
+fuzz: ## run each fuzz target for FUZZTIME
+	.ci/fuzz $(FUZZTIME)
 
-.PHONY: deploys
-deploys: ## deploy JavaScript under load to a cluster with SOCKETS hibernating sockets, of which none may close
-	$(GO) test -count=1 -timeout=20m -run=TestDeployKeepsSockets ./cmd/script -sockets=$(SOCKETS) -v
-
-.PHONY: wpt
-wpt: ## run web-platform-tests and compare with the expected results; WPT=their directory
-	$(GO) test -count=1 -run=TestPlatformFiles ./objects/js/internal/web -wpt='$(abspath $(or $(WPT),wpt))'
-
-.PHONY: npm-packages
-npm-packages: ## install the pinned npm packages that the JavaScript test programs import
-	cd cmd/script/testdata/programs && npm ci --no-audit --no-fund
-
-.PHONY: suite-js
-suite-js: ## run the conformance suite on the TypeScript classes (or on UPSTREAM=DIR), on three simulated nodes
-	$(GO) test -count=1 -run=TestJavaScriptSuiteOnCluster ./cmd/holdfast -deployed -upstream=$(abspath $(UPSTREAM))
-
-.PHONY: hogs
-hogs: ## have all VMs of three real nodes loop without end: no shard may change hands, and a class in Go is timed
-	$(GO) run ./cmd/holdfast-bench hogs
-
-.PHONY: failover
-failover: ## SIGKILL and SIGSTOP nodes of a cluster of real processes under load, ROUNDS times
-	$(GO) test -count=1 -timeout=60m -parallel=1 -run=TestFailover ./cmd/holdfast -failovers=$(ROUNDS) -v
-
-.PHONY: attacks
-attacks: ## run denial-of-service attacks against a cluster under load, each for ATTACK
-	$(GO) test -count=1 -timeout=60m -run=TestAttacks ./cmd/holdfast -attacks=$(ATTACK) -v
+.PHONY: examples
+examples: ## vet and test the example module in deploy/examples
+	cd deploy/examples/quiz && $(GO) vet ./... && $(GO) test ./...
 
 .PHONY: external-module
-external-module: ## generate a module that depends on the last commit by version, test it and run it as a cluster
+external-module: ## test a generated module that depends on the last commit by version
 	$(GO) test -count=1 -timeout=20m -run=TestExternalModule ./cmd/holdfast -external-module -v
+
+.PHONY: lint
+lint: ## run gofmt, go vet and golangci-lint
+	test -z "$$(gofmt -l .)"
+	$(GO) vet ./...
+	$(GOLANGCI_LINT) run
+
+.PHONY: fmt
+fmt: ## format the code
+	$(GOLANGCI_LINT) fmt
+
+.PHONY: vuln
+vuln: ## check for known vulnerabilities
+	.ci/vuln
+
+.PHONY: npm-packages
+npm-packages: ## install the pinned npm packages that the JavaScript tests import
+	cd cmd/script/testdata/programs && npm ci --no-audit --no-fund
+
+.PHONY: gcc
+gcc:
+	.ci/need-gcc
+
+##@ Simulation and model checking
 
 # Run the test binary directly, because go test buffers its progress output.
 SIM = $(GO) test -tags=faults -c -o bin/sim.test ./cmd/holdfast && cd cmd/holdfast && ../../bin/sim.test -test.timeout=120m
@@ -123,7 +129,7 @@ sim-efficiency: ## count the simulation runs needed to detect BUGS, with and wit
 	$(SIM) -test.run='TestExplorerEfficiency/($(BUGS))' -efficiency-runs=$(RUNS)
 
 .PHONY: scale
-scale: ## NODES nodes with SHARDS shards and OBJECTS idle objects lose a zone, grow and shrink, in virtual time
+scale: ## simulate zone loss and resizing with NODES, SHARDS and OBJECTS
 	$(SIM) -test.run='TestLargeCluster$$' -nodes=$(NODES) -shards=$(SHARDS) -objects=$(OBJECTS)
 
 .PHONY: scale-table
@@ -131,118 +137,129 @@ scale-table: ## measure control plane costs by cluster size
 	$(SIM) -test.run='TestClusterScale$$' -nodes=3,5,10,20,30,40 -shards=$(SHARDS)
 
 .PHONY: spec
-spec: ## visit every state of the model of ownership, and see that each rule is needed
+spec: ## model-check the ownership protocol in Go
 	$(GO) test -count=1 -run=. ./cluster/internal/spec -exhaustive -v
 
 .PHONY: tla
-tla: ## have TLC visit the same states, and miss the same rules; needs Java, and TLA_JAR=path of tla2tools.jar
+tla: ## model-check it with TLC (needs Java and TLA_JAR)
 	$(GO) test -count=1 -timeout=30m -run='TestTLA$$' ./cluster/internal/spec -tla='$(abspath $(TLA_JAR))' -v
 
+##@ Fault injection on real processes
+
 .PHONY: chaos
-chaos: ## break a cluster of real processes in every way that this machine allows, and check every promise
+chaos: ## inject every available fault under load and check the guarantees
 	$(GO) build -o bin/holdfast-chaos ./cmd/holdfast-chaos
 	bin/holdfast-chaos --duration 0 --output bin/chaos-report $(CHAOS)
 
-.PHONY: soak
-soak: ## twenty seeds of chaos, ten minutes each
-	for seed in $$(seq 20); do $(MAKE) chaos CHAOS="--seed $$seed --duration 10m --output bin/soak/$$seed $(CHAOS)" || exit; done
-
 .PHONY: chaos-js
-chaos-js: ## the same to nodes whose classes are in JavaScript, with keys and SQL
+chaos-js: ## run chaos with JavaScript classes
 	$(GO) build -o bin/holdfast-chaos ./cmd/holdfast-chaos
 	$(GO) build -o bin/scriptnode ./cmd/holdfast-chaos/scriptnode
 	bin/scriptnode build cmd/holdfast-chaos/scriptnode/project --output bin/chaos.bundle
 	bin/holdfast-chaos --binary bin/scriptnode --node-flag=--script=bin/chaos.bundle --duration 0 --output bin/chaos-js-report $(CHAOS)
+
+.PHONY: soak
+soak: ## run chaos with twenty seeds for ten minutes each
+	for seed in $$(seq 20); do $(MAKE) chaos CHAOS="--seed $$seed --duration 10m --output bin/soak/$$seed $(CHAOS)" || exit; done
 
 .PHONY: injected-bugs
 injected-bugs: ## report how quickly chaos and simulation detect each injected bug
 	$(GO) run -tags=faults ./cmd/holdfast-chaos injected-bugs
 	$(SIM) -test.run='TestClusterCatchesBugs$$' -bug-report
 
+.PHONY: kill
+kill: ## SIGKILL a node under load, KILLS times
+	$(GO) test -count=1 -timeout=30m -run=TestKill ./cmd/holdfast -kills=$(KILLS) -v
+
+.PHONY: failover
+failover: ## SIGKILL and SIGSTOP cluster nodes under load, ROUNDS times
+	$(GO) test -count=1 -timeout=60m -parallel=1 -run=TestFailover ./cmd/holdfast -failovers=$(ROUNDS) -v
+
 .PHONY: sockets
-sockets: ## kill and freeze the owner of rooms with 1,000 sockets at other nodes
+sockets: ## kill and freeze the owner of objects with 1,000 relayed WebSockets
 	$(GO) test -count=1 -timeout=30m -run=TestSocketsOutliveTheOwner ./cmd/holdfast -sockets=1000 -v
 
 .PHONY: maintenance
 maintenance: ## rolling restart, resize and key rotation under load, with no failed request
 	$(GO) test -count=1 -timeout=30m -run='TestRollingRestart|TestGrowAndShrink|TestClusterKeyRotation' ./cmd/holdfast -maintenance -v
 
-.PHONY: fuzz
-fuzz: ## run every fuzz target for FUZZTIME; CI does for 200 inputs
-	.ci/fuzz $(FUZZTIME)
+.PHONY: deploys
+deploys: ## deploy under load and check that none of SOCKETS WebSockets closes
+	$(GO) test -count=1 -timeout=20m -run=TestDeployKeepsSockets ./cmd/script -sockets=$(SOCKETS) -v
+
+.PHONY: attacks
+attacks: ## run denial-of-service attacks against a cluster under load, each for ATTACK
+	$(GO) test -count=1 -timeout=60m -run=TestAttacks ./cmd/holdfast -attacks=$(ATTACK) -v
+
+##@ Conformance
+
+.PHONY: suite-js
+suite-js: ## run the conformance suite on the TypeScript classes (or on UPSTREAM=DIR), on three simulated nodes
+	$(GO) test -count=1 -run=TestJavaScriptSuiteOnCluster ./cmd/holdfast -deployed -upstream=$(abspath $(UPSTREAM))
+
+.PHONY: wpt
+wpt: ## run web-platform-tests from the directory WPT
+	$(GO) test -count=1 -run=TestPlatformFiles ./objects/js/internal/web -wpt='$(abspath $(or $(WPT),wpt))'
+
+# These scripts use temporary views or expressions nested over 100 deep, which objects reject.
+UNSUPPORTED := TestLogic/evidence/slt_lang_createview|TestLogic/index/between/1000/_0.test
+UNSUPPORTED := $(UNSUPPORTED)|TestLogic/index/between/^10$$/_2.test|TestLogic/index/commute/^10$$/_1.test
+
+.PHONY: sql-logic
+sql-logic: ## run sqllogictest scripts from the directory LOGIC
+	$(GO) test -count=1 -timeout=120m -run='TestLogic$$' -skip='$(UNSUPPORTED)' ./actor/sqlite -logic='$(abspath $(or $(LOGIC),sqllogictest))' -v
+
+##@ Benchmarks
 
 .PHONY: bench
-bench: ## measure throughput, latency, fan-out and memory as ratios
+bench: ## measure throughput, latency, fan-out and memory on one node
 	$(GO) run ./cmd/holdfast-bench
 
 .PHONY: bench-cluster
-bench-cluster: ## measure three nodes against three members of etcd (Debian: apt-get install etcd-server)
+bench-cluster: ## compare three nodes with three etcd members (needs etcd)
 	$(GO) run ./cmd/holdfast-bench cluster
 
 .PHONY: bench-idle
-bench-idle: ## measure CPU and memory of three nodes that nobody uses
+bench-idle: ## measure the CPU and memory of an idle cluster
 	$(GO) run ./cmd/holdfast-bench idle
 
+.PHONY: bench-js
+bench-js: ## compare JavaScript classes with Go and workerd (WORKERD=path)
+	$(GO) run ./cmd/holdfast-bench js -workerd "$(or $(WORKERD),workerd)"
+
 .PHONY: bench-sql
-bench-sql: ## measure the SQL databases of objects against keys, plain SQLite and workerd (npm install workerd; WORKERD=its path)
+bench-sql: ## compare SQL with key-value storage, plain SQLite and workerd (WORKERD=path)
 	$(GO) run ./cmd/holdfast-bench sql -workerd "$(or $(WORKERD),workerd)"
 
 .PHONY: sql-many
-sql-many: ## measure memory, latency and restarts of three nodes with 100,000 databases
+sql-many: ## measure memory, latency and restart time with 100,000 databases
 	$(GO) run ./cmd/holdfast-bench sql-many
 
 .PHONY: sql-large
-sql-large: ## take a database of more than 1 GiB through a crash, an export, an import and a check; needs 10 GB of disk
+sql-large: ## crash, export, import and check a database over 1 GiB (needs 10 GB of disk)
 	$(GO) run ./cmd/holdfast-bench sql-large
 
-# These scripts have what objects refuse: temporary views, or expressions that are more than 100 deep.
-REFUSED := TestLogic/evidence/slt_lang_createview|TestLogic/index/between/1000/_0.test
-REFUSED := $(REFUSED)|TestLogic/index/between/^10$$/_2.test|TestLogic/index/commute/^10$$/_1.test
+.PHONY: hogs
+hogs: ## measure Go latency and shard stability while all JavaScript VMs spin
+	$(GO) run ./cmd/holdfast-bench hogs
 
-.PHONY: sql-logic
-sql-logic: ## run scripts in the format of sqllogictest through an object; LOGIC=their directory
-	$(GO) test -count=1 -timeout=120m -run='TestLogic$$' -skip='$(REFUSED)' ./actor/sqlite -logic='$(abspath $(or $(LOGIC),sqllogictest))' -v
+##@ Kubernetes
 
-.PHONY: bench-js
-bench-js: ## measure classes in JavaScript against the same in Go and against workerd (npm install workerd; WORKERD=its path)
-	$(GO) run ./cmd/holdfast-bench js -workerd "$(or $(WORKERD),workerd)"
-
-.PHONY: examples
-examples: ## vet and test what is in deploy/examples, which are modules of their own
-	cd deploy/examples/quiz && $(GO) vet ./... && $(GO) test ./...
-
+# -count=1 because the test cache does not track files outside the module.
 .PHONY: chart
-chart: ## check the Helm chart: schema, templates, Kubernetes' own schemas, rules, README (files outside the module: no test cache)
+chart: ## test the Helm chart, alert rules and dashboard
 	cd helm/checks && $(GO) test -count=1 ./...
 	$(HELM_DOCS) --chart-search-root helm/holdfast --log-level warning
 	git diff --exit-code -- helm/holdfast/README.md
 
 .PHONY: manifests
-manifests: ## write deploy/kubernetes anew, from the chart
+manifests: ## regenerate deploy/kubernetes from the chart
 	cd helm/checks && $(GO) test -count=1 -run=TestManifests . -update
 
 .PHONY: k8s-test
-k8s-test: ## install the chart on the cluster that kubectl points at, and do to it under load what happens to clusters
+k8s-test: ## test the chart under load in the current kubectl context
 	deploy/k8s-test
 
 .PHONY: k8s-chaos
-k8s-chaos: ## break a release on the cluster that kubectl points at, from within; then one of broken nodes, which has to be noticed
+k8s-chaos: ## run chaos against a release in the current kubectl context
 	deploy/k8s-chaos
-
-.PHONY: lint
-lint: ## gofmt, go vet and golangci-lint
-	test -z "$$(gofmt -l .)"
-	$(GO) vet ./...
-	$(GOLANGCI_LINT) run
-
-.PHONY: fmt
-fmt: ## rewrite the code in the project's format
-	$(GOLANGCI_LINT) fmt
-
-.PHONY: vuln
-vuln: ## look for known vulnerabilities that the code reaches
-	.ci/vuln
-
-.PHONY: gcc
-gcc:
-	.ci/need-gcc
