@@ -1,7 +1,6 @@
 package web
 
 import (
-	"log/slog"
 	"net/http"
 	"testing"
 	"time"
@@ -37,7 +36,7 @@ func BenchmarkCompile(b *testing.B) {
 	}
 }
 
-// BenchmarkHandler is what a small request costs beyond the program's own work.
+// BenchmarkHandler measures the web API's overhead for a small request.
 func BenchmarkHandler(b *testing.B) {
 	w := newWorld(b)
 	handler, err := w.vm.Eval("handler.js", `(async (request) => {
@@ -70,7 +69,6 @@ func BenchmarkHandler(b *testing.B) {
 
 func BenchmarkLog(b *testing.B) {
 	w := newWorld(b)
-	_ = slog.LevelInfo
 	f, err := w.vm.Eval("log.js", `() => { console.log('user', { id: 1, tags: ['a', 'b'] }); }`)
 	if err != nil {
 		b.Fatal(err)

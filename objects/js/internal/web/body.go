@@ -9,23 +9,24 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// maxWhole bounds the bodies that are being read as a whole for one VM, together, in bytes. chunkSize is how much of a stream a
-// program gets at once at most.
+// maxBufferedBytes limits the total size of the bodies that one VM is buffering at a time.
+// chunkSize is the largest chunk of a stream that is passed to JavaScript.
 const (
 	maxWhole  = 128 << 20
 	chunkSize = 64 << 10
 )
 
-// Body is what a request or response carries. The zero Body is none.
+// Body is the body of a request or response. The zero value means no body.
 type Body struct {
-	// Bytes, if not nil, is the whole body. Programs get it within their turn.
+	// Bytes, if not nil, is the complete body. JavaScript can read it without waiting.
 	Bytes []byte
-	// Stream is read by goroutines of the API. If a program makes the body, any goroutine may read and close it; reading has the
-	// program go on, in turns of its own.
+	// Stream is a streamed body. The API reads an incoming stream on its own goroutines. A stream
+	// produced by JavaScript may be read and closed on any goroutine; reading it schedules the
+	// turns that produce more data.
 	Stream io.ReadCloser
 }
 
-// What the prelude asks a body for; see body.js.
+// Operations of a body handle; keep in sync with prelude/body.js.
 const (
 	wantText = iota
 	wantBytes
@@ -38,12 +39,12 @@ func (a *API) bodyFunctions() map[string]engine.HostFunction {
 	return map[string]engine.HostFunction{"pipe": a.newBody, "parseBody": a.parseBody}
 }
 
-// bodyValue returns the function that stands for a body in JavaScript; undefined for none.
+// bodyHandle returns the JavaScript handle of a body, or undefined if there is no body.
 func (a *API) bodyValue(b Body) engine.Value {
 	if b.Bytes == nil && b.Stream == nil {
 		return engine.Undefined()
 	}
-	read := 0 // of Bytes, chunk by chunk
+	read := 0 // offset of the next chunk in Bytes
 	return a.vm.Handle(&b, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 		want := arg(args, 0).Int()
 		if b.Bytes == nil {
@@ -70,7 +71,7 @@ func (a *API) bodyValue(b Body) engine.Value {
 func bodyText(b []byte) string { return decodeUTF8(bytes.TrimPrefix(b, []byte("\xEF\xBB\xBF"))) }
 
 func (a *API) readStream(stream io.ReadCloser, want int64) (engine.Value, error) {
-	abandon := func() { _ = stream.Close() } // nobody wants the rest, nor its errors
+	abandon := func() { _ = stream.Close() } // the rest is discarded, so errors do not matter
 	switch want {
 	case wantText, wantBytes:
 		return a.outside(WorkBody, func(ctx context.Context) (func() (engine.Value, error), error) {
@@ -106,7 +107,7 @@ func (a *API) readStream(stream io.ReadCloser, want int64) (engine.Value, error)
 	return engine.Undefined(), nil
 }
 
-// readWhole reads a stream to its end and closes it.
+// readAll reads a stream to its end and closes it.
 func (a *API) readWhole(stream io.ReadCloser) ([]byte, error) {
 	defer stream.Close()
 	var data bytes.Buffer
@@ -119,12 +120,12 @@ func (a *API) readWhole(stream io.ReadCloser) ([]byte, error) {
 		case n < chunkSize:
 			return data.Bytes(), nil
 		case all > maxWhole:
-			return nil, engine.RangeError("The bodies that are being read have more than %d bytes. Read them as streams.", maxWhole)
+			return nil, engine.RangeError("The bodies being buffered exceed %d bytes in total. Read them as streams.", maxWhole)
 		}
 	}
 }
 
-// readChunk returns nil at the end of the stream, which it closes then.
+// readChunk returns the next chunk. At the end of the stream it closes it and returns nil.
 func readChunk(stream io.ReadCloser) ([]byte, error) {
 	buffer := make([]byte, chunkSize)
 	for {
@@ -141,7 +142,7 @@ func readChunk(stream io.ReadCloser) ([]byte, error) {
 	}
 }
 
-// lost is the error of a body whose rest did not come.
+// bodyReadError converts a read error to the error that JavaScript sees.
 func lost(err error) error {
 	if known, ok := errors.AsType[*engine.Error](err); ok {
 		return known
@@ -149,7 +150,7 @@ func lost(err error) error {
 	return &engine.Error{Name: "Error", Message: "Network connection lost: " + err.Error()}
 }
 
-// bodyOf returns what a body that left JavaScript has: a string, an ArrayBuffer or a function of bodyValue.
+// bodyOf converts a string, an ArrayBuffer or a body handle to a Body.
 func (a *API) bodyOf(source engine.Value) (Body, error) {
 	switch source.Type() {
 	case engine.TypeUndefined:
@@ -174,7 +175,7 @@ func (a *API) bodyOf(source engine.Value) (Body, error) {
 // NewStream returns a ReadableStream with the bytes of a body.
 func (a *API) NewStream(b Body) (engine.Value, error) { return a.call("streamOf", a.bodyValue(b)) }
 
-// ReadStream returns what a ReadableStream of bytes will have. The stream is locked from then on.
+// ReadStream locks a ReadableStream of bytes and returns it as a Body.
 func (a *API) ReadStream(v engine.Value) (Body, error) {
 	source, err := a.call("readStream", v.Dup())
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// codecAPI is behind the streams that compress and decompress.
+// compressionAPI provides the host functions of CompressionStream and DecompressionStream.
 type codecAPI struct{ vm *engine.VM }
 
 func (a codecAPI) functions() map[string]engine.HostFunction {
@@ -24,7 +24,7 @@ func (a codecAPI) functions() map[string]engine.HostFunction {
 			return a.vm.Function("compress", 1, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 				data, more := arg(args, 0).Data()
 				if !more {
-					_ = w.Close() // a Buffer takes everything
+					_ = w.Close() // writing to a bytes.Buffer cannot fail
 				} else {
 					_, _ = w.Write(data)
 				}

@@ -64,7 +64,7 @@ func TestGlobals(t *testing.T) {
 	`)
 }
 
-// TestTimers runs in a bubble, where time stands still while JavaScript runs.
+// TestTimers uses virtual time, which does not advance while JavaScript runs.
 func TestTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -75,7 +75,7 @@ func TestTimers(t *testing.T) {
 			await new Promise((r) => AbortSignal.any([AbortSignal.timeout(1)]).addEventListener('abort', (e) => r(e.target.reason.name))) ⇒ TimeoutError
 		`)
 		if w.pending != 0 {
-			t.Errorf("%d Works are still begun, want 0", w.pending)
+			t.Errorf("%d operations are still pending, want 0", w.pending)
 		}
 	})
 }
@@ -93,7 +93,7 @@ func TestStructuredClone(t *testing.T) {
 	`)
 }
 
-// TestSpoiledBuiltIns has a program do its worst to what the prelude is written in.
+// The prelude keeps working after user code replaces globals and pollutes Object.prototype.
 func TestSpoiledBuiltIns(t *testing.T) {
 	w := newWorld(t)
 	if _, err := w.run(`

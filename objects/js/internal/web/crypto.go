@@ -12,13 +12,14 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/webcrypto"
 )
 
-// maxAtOnce is up to how many bytes crypto.subtle works within the call. More, and what takes long by nature, is done outside.
+// maxInlineBytes is the largest input that crypto.subtle processes within the turn. Larger inputs
+// and slow operations run on another goroutine.
 const maxAtOnce = 64 << 10
 
-// cryptoAPI is behind crypto and crypto.subtle.
+// cryptoAPI provides the host functions of crypto and crypto.subtle.
 type cryptoAPI struct {
 	vm      *engine.VM
-	outside func(what string, work job) (engine.Value, error) // see API.outside
+	outside func(what string, work job) (engine.Value, error) // API.runAsync
 }
 
 func (a cryptoAPI) functions() map[string]engine.HostFunction {
@@ -72,7 +73,7 @@ func dataOf(v engine.Value) []byte {
 	return data
 }
 
-// compute returns bytes, or a promise for them if they take long.
+// compute returns the result of work as an ArrayBuffer, or as a promise for one if slow is set.
 func (a cryptoAPI) compute(long bool, work func() ([]byte, error)) (engine.Value, error) {
 	return a.computeValue(long, func() (func() engine.Value, error) {
 		data, err := work()
@@ -104,7 +105,7 @@ func cryptoError(err error) error {
 	return err
 }
 
-// withKey returns the function for what takes an algorithm, a key and data.
+// withKey adapts an operation on an algorithm, a key and data to a host function.
 func (a cryptoAPI) withKey(f func(webcrypto.Algorithm, *webcrypto.Key, []byte) ([]byte, error)) engine.HostFunction {
 	return func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 		algorithm, err := a.algorithm(arg(args, 0))
@@ -128,7 +129,7 @@ func (a cryptoAPI) verify(_ engine.Value, args []engine.Value) (engine.Value, er
 	})
 }
 
-// maxIterations is up to how many iterations PBKDF2 runs within the call: about 0.2 ms.
+// maxInlineIterations is the most PBKDF2 iterations that run within the turn, about 0.2 ms.
 const maxIterations = 1000
 
 func (a cryptoAPI) derive(_ engine.Value, args []engine.Value) (engine.Value, error) {
@@ -164,7 +165,7 @@ func (a cryptoAPI) generateKey(_ engine.Value, args []engine.Value) (engine.Valu
 	})
 }
 
-// keyValue returns what the prelude makes a CryptoKey of: a function that stands for the key, its kind and its length in bits.
+// keyValue returns [handle, kind, bits], from which the prelude creates a CryptoKey.
 func (a cryptoAPI) keyValue(key *webcrypto.Key) engine.Value {
 	handle := a.vm.Handle(key, func(engine.Value, []engine.Value) (engine.Value, error) {
 		return engine.Undefined(), nil
@@ -175,12 +176,12 @@ func (a cryptoAPI) keyValue(key *webcrypto.Key) engine.Value {
 func (a cryptoAPI) keyOf(handle engine.Value) *webcrypto.Key {
 	key, _ := handle.Handled().(*webcrypto.Key)
 	if key == nil {
-		return &webcrypto.Key{} // fits no algorithm
+		return &webcrypto.Key{} // valid for no algorithm
 	}
 	return key
 }
 
-// algorithm reads what the prelude made of a program's algorithm: an object without getters.
+// algorithm converts the result of the prelude's normalizeAlgorithm, which has no getters.
 func (a cryptoAPI) algorithm(v engine.Value) (webcrypto.Algorithm, error) {
 	var result webcrypto.Algorithm
 	for name, set := range map[string]func(engine.Value){

@@ -13,20 +13,20 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// inflater turns the pull of Go's decoders into the push of streams: the decoder runs in a coroutine, which yields what it has and
-// what it lacks.
+// inflater adapts Go's pull-based decompressors to a push-based stream. The decompressor runs in a
+// coroutine that yields when it has output or needs input.
 type inflater struct {
-	next func() ([]byte, bool) // goes on until there is output, or nil if the input is used up; false at the end
+	next func() ([]byte, bool) // returns output, nil if input is needed, or false at the end
 	stop func()
 	feed *feed
 }
 
-// feed is the input of the coroutine.
+// inflaterInput is the reader from which the coroutine takes its input.
 type feed struct {
 	data  []byte
 	ended bool
-	lack  func() bool // yields until there is more; false: stop
-	err   error       // of the decoder
+	lack  func() bool // yields until more data arrives; false if the inflater was stopped
+	err   error       // the decompressor's error
 }
 
 func (f *feed) Read(b []byte) (int, error) {
@@ -43,7 +43,7 @@ func (f *feed) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// ReadByte keeps decoders from reading ahead of what they need.
+// ReadByte implements io.ByteReader, which keeps the decompressors from reading ahead.
 func (f *feed) ReadByte() (byte, error) {
 	var b [1]byte
 	_, err := f.Read(b[:])
@@ -55,7 +55,7 @@ func newInflater(format string) (*inflater, error) {
 		"gzip": func(r io.Reader) (io.Reader, error) {
 			z, err := gzip.NewReader(r)
 			if err == nil {
-				z.Multistream(false) // what follows the first member is an error
+				z.Multistream(false) // data after the first member is an error
 			}
 			return z, err
 		},
@@ -81,12 +81,12 @@ func newInflater(format string) (*inflater, error) {
 		}
 	})
 	z := &inflater{next: next, stop: stop, feed: in}
-	// A program may leave a stream in the middle. The coroutine does not know z, so the collector finds out.
+	// Stop the coroutine of an abandoned stream. It does not reference z, so z can be collected.
 	runtime.AddCleanup(z, func(stop func()) { stop() }, stop)
 	return z, nil
 }
 
-// write returns what follows from data. With ended there must be nothing missing.
+// write decompresses data and returns the output. If ended is set, truncated input is an error.
 func (z *inflater) write(data []byte, ended bool) ([]byte, error) {
 	z.feed.data, z.feed.ended = data, ended
 	var out bytes.Buffer

@@ -1,9 +1,11 @@
-// Package web is the web API that programs for Cloudflare Workers expect: Request, Response, fetch, URL, streams, timers, crypto
-// and what belongs to them, for a VM of package engine.
+// Package web implements the web APIs of Cloudflare Workers for an [engine.VM]: Request, Response,
+// fetch, URL, streams, timers, crypto and others.
 //
-// Its larger half is JavaScript, the files of folder prelude; doing what is slow or impossible there is the smaller half, in Go.
-// Compile makes bytecode of it once per process, Prelude.Install gives it to a VM before any program runs there. Parts that few
-// programs need, such as streams, are compiled and loaded at the first use of one of their globals.
+// Most of the implementation is JavaScript, in the prelude directory. Go host functions do the I/O
+// and the work that is slow in JavaScript. [Compile] compiles the prelude once per process, and
+// [Prelude.Install] loads it into a VM before user code runs. Rarely used APIs are loaded on first
+// use.
 //
-// The package knows no objects. Whatever must wait for the world outside goes through a Host, which knows whose turn it is.
+// The package is independent of durable objects. It registers every asynchronous operation with a
+// [Host], which attributes it to an object. See DESIGN.md.
 package web

@@ -18,11 +18,11 @@ import (
 
 const (
 	maxRedirects = 20
-	bodyIdle     = time.Minute // without a byte, a response has failed
+	bodyIdle     = time.Minute // a response body fails after this long without data
 )
 
-// fetch takes a method, URL, headers, body and redirect mode. It returns a promise for the fields of a response and a function
-// that ends the request, also while its body is read.
+// fetch takes a method, URL, headers, body and redirect mode. It returns a promise for the
+// response's fields, and a function that cancels the request or the reading of its body.
 func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	body, err := a.bodyOf(arg(args, 3))
 	if err != nil {
@@ -50,7 +50,7 @@ func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 			if ended != nil {
 				cancel()
 				if response != nil {
-					_ = response.Body.Close() // nobody is left for its errors
+					_ = response.Body.Close() // the activation has ended
 				}
 				settle.drop()
 				return
@@ -65,7 +65,7 @@ func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	return a.vm.Array(promise, stop), nil
 }
 
-// outgoing returns the request as it leaves. Headers that belong to a connection are the transport's.
+// outgoingRequest builds the request to send, without hop-by-hop headers.
 func outgoing(method, address string, header http.Header, body Body) (*http.Request, error) {
 	var reader io.Reader
 	switch {
@@ -90,13 +90,14 @@ func outgoing(method, address string, header http.Header, body Body) (*http.Requ
 		header.Set("Accept-Encoding", "gzip, br")
 	}
 	if header.Get("User-Agent") == "" {
-		header["User-Agent"] = nil // none, and not Go's
+		header["User-Agent"] = nil // suppress Go's default
 	}
 	request.Header = header
 	return request, nil
 }
 
-// redirects returns what a client asks before it follows. It sends no Referer of its own.
+// redirectPolicy returns the CheckRedirect function for a redirect mode. It also removes the
+// Referer header that net/http adds.
 func redirects(mode, referer string) func(next *http.Request, via []*http.Request) error {
 	return func(next *http.Request, via []*http.Request) error {
 		switch {
@@ -115,7 +116,7 @@ func redirects(mode, referer string) func(next *http.Request, via []*http.Reques
 	}
 }
 
-// send sends the request once everything that it could reveal is durable.
+// send waits for the output gate and then sends the request.
 func send(client *http.Client, request *http.Request, released <-chan error) (*http.Response, error) {
 	select {
 	case err := <-released:
@@ -135,7 +136,7 @@ func send(client *http.Client, request *http.Request, released <-chan error) (*h
 	return response, nil
 }
 
-// answer returns the fields of a response for responseOf of the prelude.
+// responseFields returns the argument of the prelude's responseOf.
 func (a *API) answer(request *http.Request, response *http.Response, cancel func()) (engine.Value, error) {
 	body := Body{}
 	if response.Body != http.NoBody && request.Method != http.MethodHead && !nullBody(response.StatusCode) {
@@ -155,7 +156,8 @@ func nullBody(status int) bool {
 		status == http.StatusNotModified
 }
 
-// watched ends a response of which nothing comes for too long, and what belongs to it when it is closed.
+// idleTimeoutBody cancels its request when a read takes longer than bodyIdleTimeout, or when it is
+// closed.
 type watched struct {
 	body   io.ReadCloser
 	cancel func()
@@ -175,7 +177,7 @@ func (w *watched) Close() error {
 	return w.body.Close()
 }
 
-// decoded returns the body without its Content-Encoding, and takes that from the header.
+// decodeBody decompresses a gzip or Brotli body and removes the headers that no longer apply.
 func decoded(response *http.Response, body io.ReadCloser) io.ReadCloser {
 	var decoder io.Reader
 	switch strings.ToLower(response.Header.Get("Content-Encoding")) {
@@ -194,7 +196,7 @@ func decoded(response *http.Response, body io.ReadCloser) io.ReadCloser {
 	}{decoder, body}
 }
 
-// lazyGzip reads the head of a gzip stream at the first Read, since that waits for the network.
+// lazyGzip defers gzip.NewReader, which blocks on the network, until the first Read.
 type lazyGzip struct {
 	source io.Reader
 	reader *gzip.Reader

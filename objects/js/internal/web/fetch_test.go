@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/outbound"
 )
 
-// server answers what the tests of fetch ask for.
+// startServer starts the HTTP server of the fetch tests and returns its URL.
 func server(t *testing.T) string {
 	t.Helper()
 	mux := http.NewServeMux()
@@ -82,7 +82,6 @@ func TestFetch(t *testing.T) {
 	`)
 }
 
-// TestForgedRequests has a program fetch what only the node may reach.
 func TestForgedRequests(t *testing.T) {
 	w, address := fetchWorld(t)
 	for _, url := range []string{address + "/echo", strings.Replace(address, "127.0.0.1", "localhost", 1) + "/to", "http://169.254.169.254/latest/meta-data/"} {
@@ -92,11 +91,11 @@ func TestForgedRequests(t *testing.T) {
 	}
 }
 
-// TestOutputGate has a fetch leave only when the writes before it are durable.
+// A fetch is not sent if the writes before it fail to commit.
 func TestOutputGate(t *testing.T) {
 	w, _ := fetchWorld(t, netip.MustParsePrefix("127.0.0.0/8"))
 	w.emitted = errors.New("the writes were lost")
 	if got, err := w.run(`return (await fetch(base + '/echo')).text()`); err == nil || !strings.Contains(err.Error(), "the writes were lost") {
-		t.Errorf("fetch = %q, %v, want the loss of the writes", got, err)
+		t.Errorf("fetch = %q, %v, want the commit error", got, err)
 	}
 }

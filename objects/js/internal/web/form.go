@@ -11,23 +11,25 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// maxForm bounds a body that is read as a form, in bytes.
+// maxFormBytes limits the size of a body that is parsed as a form.
 const maxForm = 8 << 20
 
-// maxFields bounds the fields of a form or a query, as package net/url does: two bytes of a client's make hundreds here.
+// maxFields limits the number of fields in a form or query, because two bytes of input can allocate
+// hundreds.
 const maxFields = 10_000
 
 func errFields() error {
 	return engine.RangeError("The form or query has more than %d fields.", maxFields)
 }
 
-// field is a field of a form. A file has a type.
+// formField is one entry of a form. Only files have a filename and a contentType.
 type field struct {
 	name, value, filename, kind string
 	file                        bool
 }
 
-// parseBody returns the fields of a form, four items for each: name, value, file name, type. The last two are undefined if it is no file.
+// parseBody returns four items for each form field: name, value, file name and content type. The
+// last two are undefined unless the field is a file.
 func (a *API) parseBody(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	data, _ := arg(args, 0).Data()
 	fields, err := formOf(data, arg(args, 1).Text())
@@ -47,7 +49,7 @@ func (a *API) parseBody(_ engine.Value, args []engine.Value) (engine.Value, erro
 
 func formOf(data []byte, contentType string) ([]field, error) {
 	if len(data) > maxForm {
-		return nil, engine.RangeError("The form has %d bytes, more than %d.", len(data), maxForm)
+		return nil, engine.RangeError("The form is %d bytes, which exceeds the limit of %d.", len(data), maxForm)
 	}
 	kind, parameters, err := mime.ParseMediaType(contentType)
 	if err != nil {
@@ -96,7 +98,7 @@ func multipartOf(data []byte, boundary string) ([]field, error) {
 			return nil, engine.TypeError("A part of the form has no name.")
 		}
 		f := field{name: unquoted(part.FormName()), value: string(value)}
-		_, parameters, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // FormName has read it
+		_, parameters, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // FormName has validated the header
 		if f.filename, f.file = parameters["filename"]; f.file {
 			f.filename = unquoted(f.filename)
 			f.kind = part.Header.Get("Content-Type")
@@ -110,7 +112,8 @@ func multipartOf(data []byte, boundary string) ([]field, error) {
 	}
 }
 
-// unquoted undoes what forms do to names that would end their header: other escapes belong to the name.
+// unescapeName reverses the escaping of newlines and quotes in multipart names. Other percent signs
+// are literal.
 func unquoted(name string) string {
 	return strings.NewReplacer("%0D", "\r", "%0A", "\n", "%22", `"`).Replace(name)
 }

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// FuzzDecoder decodes bytes at once and in two parts.
+// FuzzDecoder checks that splitting the input does not change the output.
 func FuzzDecoder(f *testing.F) {
 	for _, name := range []string{"utf-8", "utf-16le", "shift_jis", "windows-1252", "gb18030"} {
 		f.Add(name, []byte("a\xe4\xf0\x9f\x98\x80\xff\xed\xa0\x80"), 3)
@@ -19,7 +19,7 @@ func FuzzDecoder(f *testing.F) {
 		if err != nil || !utf8.ValidString(want) {
 			t.Fatalf("decode(%q) = %q, %v, want text", data, want, err)
 		}
-		if name != "utf-8" { // others count a broken character at the cut as they like
+		if name != "utf-8" { // other encodings may differ on invalid sequences at the split
 			return
 		}
 		at = min(max(at, 0), len(data))
@@ -27,12 +27,11 @@ func FuzzDecoder(f *testing.F) {
 		first, _ := parts.decode(data[:at], true)
 		second, _ := parts.decode(data[at:], false)
 		if first+second != want {
-			t.Errorf("in parts %q and %q, at once %q", first, second, want)
+			t.Errorf("split input gives %q and %q, whole input %q", first, second, want)
 		}
 	})
 }
 
-// FuzzForm reads any body as a form.
 func FuzzForm(f *testing.F) {
 	f.Add("application/x-www-form-urlencoded", []byte("a=b&c=%ff+%"))
 	f.Add("multipart/form-data; boundary=x", []byte("--x\r\nContent-Disposition: form-data; name=\"a\"; filename=\"b\"\r\n\r\nc\r\n--x--\r\n"))
@@ -46,7 +45,6 @@ func FuzzForm(f *testing.F) {
 	})
 }
 
-// FuzzInflate pushes any bytes through the decoders of compressed streams.
 func FuzzInflate(f *testing.F) {
 	f.Add("gzip", []byte("\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xffK\x04\x00C\xbe\xb7\xe8\x01\x00\x00\x00"), 5)
 	f.Fuzz(func(t *testing.T, format string, data []byte, at int) {
@@ -63,7 +61,7 @@ func FuzzInflate(f *testing.F) {
 	})
 }
 
-// The short way to the parts of a URL agrees with the standard's parser.
+// FuzzSplitURL checks that the fast path agrees with the full parser.
 func FuzzPlainURL(f *testing.F) {
 	for _, text := range []string{
 		"http://127.0.0.1:8080/a/b?c=d?e", "https://a-b.example/%41//x", "http://a:80/", "http://0x7f.1/", "http://a/b/%2e%2E/c", "http://a/?",
@@ -77,7 +75,7 @@ func FuzzPlainURL(f *testing.F) {
 			return
 		}
 		if u := parseURL(text, "", false); u == nil || partsOf(u) != got {
-			t.Errorf("plainURL(%q) = %q, want the parts of %v", text, got, u)
+			t.Errorf("splitURL(%q) = %q, want the parts of %v", text, got, u)
 		}
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// maxLine bounds what the console logs at once, in bytes.
+// maxLogBytes limits the size of one console entry.
 const maxLine = 16 << 10
 
 func (a *API) generalFunctions() map[string]engine.HostFunction {
@@ -44,7 +44,7 @@ func (a *API) generalFunctions() map[string]engine.HostFunction {
 	}
 }
 
-// part returns the function that makes a part's globals.
+// loadModule evaluates a lazy module and returns its default export.
 func (a *API) part(name string) (engine.Value, error) {
 	code, err := a.prelude.part(name)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// headerText returns the header as the prelude takes it: names in lower case and values in turn, each on a line.
+// headerText serializes headers for the prelude as alternating lines of lower-case name and value.
 func headerText(h http.Header) string {
 	var b strings.Builder
 	for name, values := range h {
@@ -23,25 +23,25 @@ func headerText(h http.Header) string {
 	return b.String()
 }
 
-// headerOf is the reverse of headerText.
+// headerOf parses the output of headerText.
 func headerOf(text string) http.Header {
 	h := http.Header{}
 	for text != "" {
 		var name, value string
 		name, text, _ = strings.Cut(text, "\n")
 		value, text, _ = strings.Cut(text, "\n")
-		data, _ := toLatin1(value) // the prelude refuses others
+		data, _ := toLatin1(value) // the prelude accepts only Latin-1
 		h.Add(name, string(data))
 	}
 	return h
 }
 
-// NewHeaders returns a Headers object that programs may change.
+// NewHeaders returns a mutable Headers object.
 func (a *API) NewHeaders(h http.Header) (engine.Value, error) {
 	return a.call("headersOf", a.vm.String(headerText(h)), engine.Bool(false))
 }
 
-// ReadHeaders returns what a Headers object has. Anything else is a TypeError.
+// ReadHeaders converts a Headers object. Any other value is a TypeError.
 func (a *API) ReadHeaders(v engine.Value) (http.Header, error) {
 	text, err := a.call("headerText", v.Dup())
 	defer text.Free()

@@ -9,23 +9,25 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// Host is how the JavaScript of one VM reaches the world outside. Its methods are called on the goroutine that uses the VM.
+// Host connects a VM to the runtime. Its methods are called on the goroutine that is using the VM.
 type Host interface { //nolint:interfacebloat // it is all that lies outside of the VM
-	// Begin registers work outside of the VM, for which the object whose turn it is waits. what is one of the constants
-	// below. An error is thrown at the caller.
+	// Begin registers an asynchronous operation of the current object. An error is thrown in
+	// JavaScript.
 	Begin(what string) (Work, error)
-	// Emit has f run, on any goroutine, when all writes up to the end of this turn are durable. With an error they are lost; if the
-	// activation ends in this turn f may never run.
+	// AfterCommit calls f, on any goroutine, once all writes up to the end of this turn are
+	// durable, or with an error if they did not commit. If the activation ends in this turn, f may
+	// never run.
 	Emit(f func(err error))
-	// Log takes an entry of the console: at most 16 KiB of text, perhaps with several lines.
+	// Log records a console entry of at most 16 KiB, which may span several lines.
 	Log(level slog.Level, text string)
-	// Flag reports whether a compatibility flag is in force for the program.
+	// Flag reports whether a compatibility flag is enabled.
 	Flag(name string) bool
 	// Now is the clock of performance.now.
 	Now() time.Time
-	// SocketPair makes what is behind the two ends of a new WebSocketPair.
+	// SocketPair creates the two ends of a WebSocketPair.
 	SocketPair() (client, server Socket, err error)
-	// Fetch returns what sends the outgoing requests of this turn, each one hop. It must be safe for many goroutines, and guard the network.
+	// Fetch returns the transport for this turn's outgoing requests. It must be safe for concurrent
+	// use and must block forbidden addresses.
 	Fetch() http.RoundTripper
 }
 
@@ -39,34 +41,37 @@ const (
 	WorkSignal   = "signal" // the client of a request whose signal a program uses
 )
 
-// Work is work outside of a VM that one object waits for.
+// AsyncOp is an asynchronous operation that an object waits for. It must be ended by exactly one
+// call of Cancel or Resume.
 type Work interface {
 	// Context is done when the object's activation has ended.
 	Context() context.Context
-	// Emit has f run, on any goroutine, when all writes that the object made before Begin are durable. With an error they are
-	// lost, and nothing that follows from them may leave.
+	// AfterCommit calls f, on any goroutine, once the object's writes before Begin are durable.
+	// After an error, no output that depends on those writes may be sent.
 	Emit(f func(err error))
-	// Drop ends work that has become pointless, without a turn. It is called on the goroutine that uses the VM.
+	// Cancel ends the operation without a turn. It must be called on the goroutine that is using
+	// the VM.
 	Drop()
-	// Resume has f run in a turn of the object, and does not wait for that. Each Work is ended by one call of Drop or, from any
-	// goroutine, of Resume. Of two calls one after the other the first f runs first. If the activation has ended, f gets an error and may
-	// only free values; if the VM is closed, f never runs.
+	// Resume schedules f in a turn of the object and returns immediately. It may be called on any
+	// goroutine; callbacks run in the order of the calls. If the activation has ended, f receives
+	// an error and may only free values. If the VM is closed, f never runs.
 	Resume(f func(ended error))
 }
 
-// Socket is what stands behind a JavaScript WebSocket. Errors are thrown at the program.
+// Socket implements a JavaScript WebSocket. Errors are thrown in JavaScript.
 type Socket interface { //nolint:interfacebloat // it is what a WebSocket is
-	// Accept begins delivery to the listeners of self, the JavaScript object, which it borrows.
+	// Accept starts delivering events to self, the borrowed JavaScript object.
 	Accept(self engine.Value) error
-	// Send sends text, or data if binary is true, which it may keep.
+	// Send sends text, or data if binary is true. It may retain data.
 	Send(text string, data []byte, binary bool) error
-	// Close begins to close the socket. Both values are checked; code 0 is none.
+	// Close starts the closing handshake. The arguments are already validated; code 0 means no
+	// code.
 	Close(code int, reason string) error
-	// Attach keeps a copy of v, which it borrows, as long as the socket is open; Attachment returns it.
+	// Attach stores a copy of the borrowed value v while the socket is open. Attachment returns it.
 	Attach(v engine.Value) error
 	Attachment() (engine.Value, error)
-	// ReadyState is 0 to 3, as the constants of WebSocket are.
+	// ReadyState returns WebSocket.readyState, from 0 to 3.
 	ReadyState() int
-	// Protocol is the subprotocol that was agreed on, or "".
+	// Protocol returns the negotiated subprotocol, or "".
 	Protocol() string
 }

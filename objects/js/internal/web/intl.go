@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// intlAPI is behind Intl.
+// intlAPI provides the host functions of Intl.
 type intlAPI struct {
 	vm        *engine.VM
 	collators map[string]*collate.Collator
@@ -47,7 +47,7 @@ func (a intlAPI) functions() map[string]engine.HostFunction {
 	}
 }
 
-// zoneOf finds a time zone whatever the case of its name.
+// zoneOf loads an IANA time zone. The machine's local zone is not available.
 func zoneOf(name string) (*time.Location, error) {
 	if strings.EqualFold(name, "UTC") || strings.EqualFold(name, "GMT") || name == "" {
 		return time.UTC, nil
@@ -59,7 +59,8 @@ func zoneOf(name string) (*time.Location, error) {
 	return zone, nil
 }
 
-// fixed returns the number with so many digits behind the point, and rounds half up as its shortest decimal form says: 1.005 is 1.01.
+// formatFixed formats f with the given number of decimals. It rounds the shortest decimal
+// representation half up, so 1.005 becomes 1.01.
 func fixed(f float64, digits int) string {
 	text := strconv.FormatFloat(f, 'f', -1, 64)
 	whole, fraction, _ := strings.Cut(text, ".")
@@ -84,7 +85,7 @@ func fixed(f float64, digits int) string {
 	return string(number[:len(number)-digits]) + "." + string(number[len(number)-digits:])
 }
 
-// collator returns what orders as English dictionaries do. To make one takes longer than to sort a list.
+// collator returns an English collator. Collators are cached because they are expensive to create.
 func (a intlAPI) collator(sensitivity string, numeric bool) *collate.Collator {
 	key := sensitivity + strconv.FormatBool(numeric)
 	if c := a.collators[key]; c != nil {

@@ -8,21 +8,22 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// Request is a request on its way into or out of JavaScript.
+// Request is an HTTP request passed to or from JavaScript.
 type Request struct {
 	Method string
 	URL    string
-	Header http.Header // shared with JavaScript in both directions: nobody may change it
+	Header http.Header // shared with JavaScript; must not be modified
 	Body   Body
-	// Context aborts request.signal when it is canceled, unless the cause is ErrAnswered. It may be nil. On the way out it is canceled
-	// when the program aborts the signal that it gave.
+	// Context corresponds to request.signal and may be nil. For an incoming request, canceling it
+	// aborts the signal unless the cause is ErrResponded. For an outgoing request, aborting the
+	// signal cancels it.
 	Context context.Context
 }
 
-// ErrAnswered is the cause with which the context of a request ends whose answer is complete.
-var ErrAnswered = errors.New("web: the request was answered")
+// ErrResponded is the cause for canceling a request's context after its response is complete.
+var ErrAnswered = errors.New("web: response complete")
 
-// NewRequest returns a Request object, such as a handler's fetch gets. Its headers cannot be changed. An empty body is none, as in HTTP.
+// NewRequest returns a Request object with immutable headers. An empty body becomes null.
 func (a *API) NewRequest(r *Request) (engine.Value, error) {
 	body := r.Body
 	if len(body.Bytes) == 0 {
@@ -40,7 +41,8 @@ func (a *API) NewRequest(r *Request) (engine.Value, error) {
 	return a.request.New(a.bodyValue(body), origin.Dup(), a.vm.String(r.Method), a.vm.String(r.URL), origin)
 }
 
-// watch has abort, which it takes over, called when ctx is canceled before the answer.
+// abortOnCancel calls abort if ctx is canceled before the response is complete. It takes ownership
+// of abort.
 func (a *API) watch(ctx context.Context, abort engine.Value) error {
 	work, err := a.host.Begin(WorkSignal)
 	if err != nil {
@@ -51,7 +53,7 @@ func (a *API) watch(ctx context.Context, abort engine.Value) error {
 		work.Resume(func(ended error) {
 			defer abort.Free()
 			if ended == nil && !errors.Is(context.Cause(ctx), ErrAnswered) {
-				result, _ := abort.Call(engine.Undefined()) // the prelude's: it reports what listeners throw
+				result, _ := abort.Call(engine.Undefined()) // the prelude reports exceptions of listeners
 				result.Free()
 			}
 		})
@@ -59,8 +61,7 @@ func (a *API) watch(ctx context.Context, abort engine.Value) error {
 	return nil
 }
 
-// ReadRequest makes a Request as its constructor does, of an object or URL and of options, and takes it apart. The body of an
-// object is used from then on.
+// ReadRequest converts the equivalent of new Request(input, init) and consumes its body.
 func (a *API) ReadRequest(input, init engine.Value) (*Request, error) {
 	if init.IsUndefined() {
 		if r := a.plainRequest(input); r != nil {
@@ -85,7 +86,8 @@ func (a *API) ReadRequest(input, init engine.Value) (*Request, error) {
 	}, nil
 }
 
-// contextOf returns a context that is canceled with an AbortSignal. Without one it is parent.
+// contextOf returns a context that is canceled when signal aborts, or parent if signal is
+// undefined.
 func (a *API) contextOf(parent context.Context, signal engine.Value) (context.Context, error) {
 	if signal.IsUndefined() {
 		return parent, nil
@@ -100,7 +102,7 @@ func (a *API) contextOf(parent context.Context, signal engine.Value) (context.Co
 	return ctx, err
 }
 
-// Response is a response on its way into or out of JavaScript.
+// Response is an HTTP response passed to or from JavaScript.
 type Response struct {
 	Status     int
 	StatusText string
@@ -108,13 +110,15 @@ type Response struct {
 	Header     http.Header
 	Body       Body
 	Redirected bool
-	// Socket is a WebSocket object or undefined. It is borrowed on the way in; on the way out the receiver owns it.
+	// Socket is a WebSocket object or undefined. NewResponse borrows it; the caller of ReadResponse
+	// owns it.
 	Socket engine.Value
-	// Encoded says that the program has encoded the body as its Content-Encoding tells: nobody may do it again.
+	// Encoded reports that the body already has its Content-Encoding and must not be compressed
+	// again.
 	Encoded bool
 }
 
-// NewResponse returns a Response object, such as a fetch results in. Its headers cannot be changed.
+// NewResponse returns a Response object with immutable headers.
 func (a *API) NewResponse(r *Response) (engine.Value, error) {
 	if r.StatusText == "" && r.URL == "" && !r.Redirected && !r.Encoded && r.Socket.IsUndefined() {
 		headers := a.vm.Handle(r.Header, func(engine.Value, []engine.Value) (engine.Value, error) {
@@ -127,7 +131,7 @@ func (a *API) NewResponse(r *Response) (engine.Value, error) {
 		engine.Bool(r.Redirected), r.Socket.Dup(), engine.Bool(r.Encoded)))
 }
 
-// ReadResponse takes a Response object apart, whose body is used from then on. An error is a TypeError for the program to see.
+// ReadResponse converts a Response object and consumes its body. Errors are JavaScript TypeErrors.
 func (a *API) ReadResponse(v engine.Value) (*Response, error) {
 	if r := a.plainResponse(v); r != nil {
 		return r, nil

@@ -70,7 +70,7 @@ func TestHeaders(t *testing.T) {
 	`)
 }
 
-// TestHandler takes a request and a response over the border as the runtime does.
+// TestHandler passes requests to JavaScript and reads the responses, as the runtime does.
 func TestHandler(t *testing.T) {
 	w := newWorld(t)
 	for _, test := range []struct {
@@ -80,10 +80,10 @@ func TestHandler(t *testing.T) {
 	}{
 		{"text", `async (r) => new Response(r.method + ' ' + r.url + ' ' + r.headers.get('x-a') + ' ' + await r.text() + ' ' + Object.keys(r.cf))`, Body{Bytes: []byte("äb")}, "200 POST http://a/b ä äb "},
 		{"bytes", `async (r) => new Response(await r.arrayBuffer())`, Body{Bytes: []byte("\xff\x00")}, "200 \xff\x00"},
-		{"a stream that is passed on", `(r) => new Response(r.body, { status: 201 })`, Body{Stream: io.NopCloser(strings.NewReader("streamed"))}, "201 streamed"},
-		{"a stream that is read", `async (r) => new Response(await r.text())`, Body{Stream: io.NopCloser(strings.NewReader("streamed"))}, "200 streamed"},
+		{"forwarded stream", `(r) => new Response(r.body, { status: 201 })`, Body{Stream: io.NopCloser(strings.NewReader("streamed"))}, "201 streamed"},
+		{"buffered stream", `async (r) => new Response(await r.text())`, Body{Stream: io.NopCloser(strings.NewReader("streamed"))}, "200 streamed"},
 		{"no body", `(r) => new Response(r.body)`, Body{}, "200 "},
-		{"an empty body is none", `(r) => new Response(String(r.body) + new Request(r, { method: 'GET' }).body)`, Body{Bytes: []byte{}}, "200 nullnull"},
+		{"empty body is null", `(r) => new Response(String(r.body) + new Request(r, { method: 'GET' }).body)`, Body{Bytes: []byte{}}, "200 nullnull"},
 		{"headers cannot be changed", `(r) => { r.headers.set('a', 'b'); }`, Body{}, "TypeError: Can't modify immutable headers."},
 		{"not a response", `(r) => 'text'`, Body{}, "TypeError: Incorrect type for Promise: the Promise did not resolve to 'Response'."},
 	} {
@@ -93,7 +93,7 @@ func TestHandler(t *testing.T) {
 				got, _, _ = strings.Cut(err.Error(), "\n")
 			}
 			if got != test.want {
-				t.Errorf("the answer is %q, want %q", got, test.want)
+				t.Errorf("response = %q, want %q", got, test.want)
 			}
 		})
 	}
@@ -130,7 +130,7 @@ func (w *world) handle(handler string, r *Request) (string, error) {
 	return fmt.Sprintf("%d %s", response.Status, body), nil
 }
 
-// read reads a stream behind which JavaScript may be, and has its turns run meanwhile.
+// read reads a stream to its end while running the turns that produce it.
 func (w *world) read(stream io.ReadCloser) ([]byte, error) {
 	type result struct {
 		data []byte
@@ -174,7 +174,7 @@ func TestSignalOfRequest(t *testing.T) {
 		cancel(test.cause)
 		got, err := w.run(`return Promise.race([told, scheduler.wait(50).then(() => 'quiet')])`)
 		if got != test.want || err != nil {
-			t.Errorf("after %v the signal says %q, %v, want %q", test.cause, got, err, test.want)
+			t.Errorf("after %v: abort reason = %q, %v, want %q", test.cause, got, err, test.want)
 		}
 	}
 }

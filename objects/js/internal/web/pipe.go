@@ -10,18 +10,18 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// pipe is a body that JavaScript makes piece by piece and Go reads. JavaScript may be chunkSize bytes ahead; then its next write
-// waits, which is a Work of its own, until a reader has caught up. What it writes may reveal what its object has stored, so the reader
-// gets it only when the output gate has released it.
+// bodyPipe is a streamed body that JavaScript writes and Go reads. Once chunkSize bytes are
+// buffered, the writer waits for the reader. The data may depend on uncommitted writes, so the
+// reader sees only the bytes that the output gate has released.
 type pipe struct {
 	mu       sync.Mutex
 	more     *sync.Cond
 	data     []byte
-	read     int64  // bytes before data
-	released int64  // bytes that the reader may have, with those
-	err      error  // after what is released: io.EOF, or why the rest does not come
+	read     int64  // stream offset of data[0]
+	released int64  // stream offset up to which the reader may read
+	err      error  // returned after the released bytes; io.EOF on success
 	closed   bool   // by the reader
-	ready    func() // the writer waits for it; nil if it does not
+	ready    func() // wakes the writer; nil unless it is waiting
 	gone     func(reason string)
 }
 
@@ -31,7 +31,7 @@ func newPipe() *pipe {
 	return p
 }
 
-// Read waits until JavaScript has given something.
+// Read blocks until data is released or the stream ends.
 func (p *pipe) Read(b []byte) (int, error) {
 	p.mu.Lock()
 	for p.read == p.released && p.err == nil && !p.closed {
@@ -57,13 +57,13 @@ func (p *pipe) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Close has the JavaScript stream canceled, unless it has ended.
+// Close cancels the JavaScript stream unless it has already ended.
 func (p *pipe) Close() error {
-	p.end(nil, true, "The reader of this body has left.")
+	p.end(nil, true, "The reader of this body has disconnected.")
 	return nil
 }
 
-// end is called when either side is done. Those who wait learn of it.
+// end finishes the pipe from either side and wakes all waiters.
 func (p *pipe) end(err error, closed bool, reason string) {
 	p.mu.Lock()
 	p.closed = p.closed || closed
@@ -82,7 +82,7 @@ func (p *pipe) end(err error, closed bool, reason string) {
 	}
 }
 
-// write returns how many bytes were written so far, and whether the writer is far enough ahead to wait.
+// write buffers data. It returns the new end offset and whether the writer should wait.
 func (p *pipe) write(data []byte) (written int64, full bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -93,7 +93,7 @@ func (p *pipe) write(data []byte) (written int64, full bool) {
 	return p.read + int64(len(p.data)), len(p.data) >= chunkSize
 }
 
-// release lets the reader have the first so many bytes.
+// release makes the bytes up to the offset written readable.
 func (p *pipe) release(written int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -101,7 +101,7 @@ func (p *pipe) release(written int64) {
 	p.more.Broadcast()
 }
 
-// wait has ready called when the reader has caught up.
+// wait calls ready once the buffer is empty or the pipe has ended.
 func (p *pipe) wait(ready func()) {
 	p.mu.Lock()
 	waits := len(p.data) > 0 && !p.closed && p.err == nil
@@ -114,7 +114,8 @@ func (p *pipe) wait(ready func()) {
 	}
 }
 
-// newBody returns to JavaScript a body, a function to write to it, and a promise for the reason if its reader leaves before the end.
+// newBody returns a body handle, a write function, and a promise that resolves when the pipe ends.
+// The promise's value is a message if the reader closed the pipe early.
 func (a *API) newBody(engine.Value, []engine.Value) (engine.Value, error) {
 	work, err := a.host.Begin(WorkResponse)
 	if err != nil {
@@ -137,7 +138,8 @@ func (a *API) newBody(engine.Value, []engine.Value) (engine.Value, error) {
 	return a.vm.Array(a.bodyValue(Body{Stream: p}), write, closed), nil
 }
 
-// writeBody takes a chunk; nothing: the end; an error's text as second argument: an end before the end.
+// writeBody implements write(chunk), write() to end the body, and write(undefined, message) to fail
+// it.
 func (a *API) writeBody(p *pipe, args []engine.Value) (engine.Value, error) {
 	var end error
 	data, ok := arg(args, 0).Data()
@@ -169,5 +171,5 @@ func (a *API) writeBody(p *pipe, args []engine.Value) (engine.Value, error) {
 	return promise, nil
 }
 
-// errEnded is what a reader sees when the program behind its body is gone.
+// errEnded is returned to the reader of a body whose object was deactivated.
 var errEnded = errors.New("web: the object's activation has ended")

@@ -10,10 +10,11 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// Most requests and responses are only passed on, or are made of a string and a few headers. Go makes and reads those directly
-// in their private fields, see http.js. All others take the way through the prelude, with the same result.
+// Most requests and responses are forwarded unchanged, or consist of a string and a few headers.
+// The fast path creates and reads those through their private fields (see prelude/http.js) without
+// running JavaScript. All others go through the prelude, with the same result.
 
-// The fields that Request and Response both have, and then those of each.
+// Indexes of the private fields: the common ones, then those of Request, then those of Response.
 const (
 	fieldPayload = iota
 	fieldHeaders
@@ -38,7 +39,7 @@ func (a *API) makeMolds() (err error) {
 func (a *API) mold(class string, fields ...string) (*engine.Mold, error) {
 	sample, err := a.call("sample", a.vm.String(class))
 	if err != nil {
-		return nil, fmt.Errorf("web: make a %s: %w", class, err)
+		return nil, fmt.Errorf("web: create template for %s: %w", class, err)
 	}
 	return a.vm.Mold(sample, fields...)
 }
@@ -61,10 +62,10 @@ func (a *API) messageFunctions() map[string]engine.HostFunction {
 	}
 }
 
-// plainHeaderText returns names and values as headerText does, with a content type unless they have one or it is "". It
-// reports false if they need to be checked, trimmed or combined.
+// plainHeaderText serializes name/value pairs like headerText, with contentType as the default
+// content type. It returns false if the pairs need validating, trimming or combining.
 func plainHeaderText(pairs []string, contentType string) (string, bool) {
-	const most = 32 // more are rare, and the search for repeated names is quadratic
+	const most = 32 // the search for duplicate names is quadratic
 	if len(pairs) > 2*most {
 		return "", false
 	}
@@ -84,7 +85,8 @@ func plainHeaderText(pairs []string, contentType string) (string, bool) {
 	return strings.Join(pairs, "\n"), true
 }
 
-// plainRequest takes a request that came from Go apart. It returns nil, and changes nothing, for any other value.
+// readRequestFast converts an unmodified request that NewRequest created. For any other value it
+// returns nil and has no effect.
 func (a *API) plainRequest(v engine.Value) *Request {
 	m := a.request
 	if !m.Fits(v) || !m.Field(v, fieldSignal).IsUndefined() {
@@ -103,7 +105,7 @@ func (a *API) plainRequest(v engine.Value) *Request {
 	}
 }
 
-// plainResponse is plainRequest for a response at whose headers no program has looked.
+// readResponseFast is like readRequestFast, for a response whose headers were never accessed.
 func (a *API) plainResponse(v engine.Value) *Response {
 	m := a.response
 	if !m.Fits(v) || !m.Field(v, fieldMore).IsUndefined() {
@@ -123,7 +125,7 @@ func (a *API) plainResponse(v engine.Value) *Response {
 	return &Response{Status: int(m.Field(v, fieldStatus).Int()), Header: header, Body: body}
 }
 
-// takePlainBody takes out a body that no program has touched, and marks it as used.
+// consumeBodyFast returns a body that JavaScript never accessed, and marks it as used.
 func (a *API) takePlainBody(m *engine.Mold, v engine.Value) (Body, bool) {
 	source := m.Field(v, fieldPayload)
 	if source.Type() != engine.TypeString && source.Handled() == nil {

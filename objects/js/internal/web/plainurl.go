@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// plainURL splits an HTTP URL that is in its normal form already, as those of requests nearly always are. It reports false
-// for all of which it is not sure: those are for the standard's parser, which is many times slower.
+// splitURL is the fast path for HTTP URLs that are already normalized, as nearly all request URLs
+// are. When in doubt it returns false, and the caller uses the much slower full parser.
 func plainURL(text string) (urlParts, bool) {
 	scheme, rest, _ := strings.Cut(text, "://")
 	slash := strings.IndexByte(rest, '/')
@@ -27,7 +27,7 @@ func plainURL(text string) (urlParts, bool) {
 
 func plainHost(name string) bool {
 	last := name[strings.LastIndexByte(name, '.')+1:]
-	if last == "" || last[0] <= '9' { // the standard reads it as an address, in any of several notations
+	if last == "" || last[0] <= '9' { // the URL Standard parses such a host as IPv4, in several notations
 		address, err := netip.ParseAddr(name)
 		return err == nil && address.Is4()
 	}
@@ -39,7 +39,7 @@ func plainPort(port string) bool {
 	return err == nil && port[0] != '0' && n != 80 && n != 443
 }
 
-// consistsOf reports whether s has only ASCII letters, digits and the given signs.
+// consistsOf reports whether s contains only ASCII letters, digits and the given punctuation.
 func consistsOf(s, signs string) bool {
 	for i := range len(s) {
 		if c := s[i]; (c|0x20 < 'a' || c|0x20 > 'z') && (c < '0' || c > '9') && strings.IndexByte(signs, c) < 0 {

@@ -9,12 +9,12 @@ import (
 	"testing"
 )
 
-// platformData reads a file of web-platform-tests that comes with the URL parser's module.
+// readURLTestData reads web-platform-tests data from the URL parser's Go module.
 func platformData(t *testing.T, name string, into any) {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/nlnwa/whatwg-url").Output()
 	if err != nil {
-		t.Fatalf("where is the parser's module: %v", err)
+		t.Fatalf("locate the URL parser's module: %v", err)
 	}
 	data, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(out)), "testdata", name))
 	if err != nil {
@@ -23,30 +23,6 @@ func platformData(t *testing.T, name string, into any) {
 	if err := json.Unmarshal(data, into); err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
-}
-
-// knownFailures are inputs of web-platform-tests that the parser below gets wrong, and how. One that passes must leave the list.
-func knownFailures() map[string]string {
-	return map[string]string{}
-}
-
-// checkKnown compares what failed with what is known to.
-func checkKnown(t *testing.T, name string, failed map[string]string, total int) {
-	t.Helper()
-	known := 0
-	for input, how := range failed {
-		if _, ok := knownFailures()[name+" "+input]; ok {
-			known++
-			continue
-		}
-		t.Errorf("%s: %q: %s", name, input, how)
-	}
-	for key, why := range knownFailures() {
-		if input, ok := strings.CutPrefix(key, name+" "); ok && failed[input] == "" {
-			t.Errorf("%s: %q passes: take it from knownFailures (%s)", name, input, why)
-		}
-	}
-	t.Logf("%s: %d of %d pass, %d are known to fail", name, total-len(failed), total, known)
 }
 
 func TestPlatformURLs(t *testing.T) {
@@ -66,7 +42,7 @@ func TestPlatformURLs(t *testing.T) {
 				if (!test.failure) failed[name] = String(error);
 				continue;
 			}
-			if (test.failure) { failed[name] = 'is taken for ' + url; continue; }
+			if (test.failure) { failed[name] = 'parsed as ' + url; continue; }
 			for (const part of ['href', 'origin', 'protocol', 'username', 'password', 'host', 'hostname', 'port', 'pathname', 'search', 'hash']) {
 				if (part in test && url[part] !== test[part]) failed[name] = part + ' is ' + url[part] + ', want ' + test[part];
 			}
@@ -118,5 +94,10 @@ func checkResults(t *testing.T, name, got string, err error) {
 	if err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
-	checkKnown(t, name, results.Failed, results.Total)
+	if results.Total == 0 {
+		t.Errorf("%s: no test cases", name)
+	}
+	for input, failure := range results.Failed {
+		t.Errorf("%s: %q: %s", name, input, failure)
+	}
 }

@@ -12,7 +12,7 @@ import (
 //go:embed prelude
 var sources embed.FS
 
-// Prelude is the JavaScript half of this package, compiled. Any number of VMs of the process can use one at once.
+// Prelude is the compiled JavaScript of this package. It is safe for concurrent use by many VMs.
 type Prelude struct {
 	core engine.Code
 
@@ -20,7 +20,7 @@ type Prelude struct {
 	parts map[string]engine.Code
 }
 
-// core are the files of the module that each VM gets, in the order in which they are joined.
+// coreFiles returns the files of the module that every VM loads, in order of concatenation.
 func coreFiles() []string {
 	return []string{
 		"prelude/errors.js", "prelude/base.js", "prelude/events.js", "prelude/url.js", "prelude/encoding.js", "prelude/headers.js",
@@ -29,7 +29,7 @@ func coreFiles() []string {
 	}
 }
 
-// partFiles returns the files of a part that is loaded at first use.
+// moduleFiles returns the files of a lazy module, in order of concatenation.
 func partFiles(name string) []string {
 	switch name {
 	case "streams":
@@ -50,7 +50,7 @@ func partFiles(name string) []string {
 	return nil
 }
 
-// Compile compiles the prelude, which takes some 10 ms.
+// Compile compiles the core module, which takes about 10 ms.
 func Compile() (*Prelude, error) {
 	core, err := compile("holdfast:web", coreFiles())
 	if err != nil {
@@ -76,7 +76,7 @@ func compile(name string, files []string) (engine.Code, error) {
 	return code, nil
 }
 
-// part returns a part's code, and compiles it if no VM has asked for it before.
+// module returns the code of a lazy module, compiling it on first use.
 func (p *Prelude) part(name string) (engine.Code, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

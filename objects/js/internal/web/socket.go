@@ -4,7 +4,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// What the prelude asks a socket for; see socket.js.
+// Operations of a socket handle; keep in sync with prelude/socket.js.
 const (
 	socketState = iota
 	socketAccept
@@ -23,7 +23,7 @@ func (a *API) socketPair(engine.Value, []engine.Value) (engine.Value, error) {
 	return a.vm.Array(a.link(client), a.link(server)), nil
 }
 
-// link returns the function that stands for a socket in JavaScript.
+// socketHandle returns the JavaScript handle of a socket.
 func (a *API) link(s Socket) engine.Value {
 	return a.vm.Handle(s, func(this engine.Value, args []engine.Value) (engine.Value, error) {
 		switch arg(args, 0).Int() {
@@ -49,11 +49,11 @@ func (a *API) link(s Socket) engine.Value {
 	})
 }
 
-// NewSocket returns a WebSocket object with s behind it, such as a handler gets. A program may compare it: keep the value to give the
-// same object each time.
+// NewSocket returns a new WebSocket object for s. Scripts compare sockets by identity, so the
+// caller should reuse the value.
 func (a *API) NewSocket(s Socket) (engine.Value, error) { return a.call("newSocket", a.link(s)) }
 
-// SocketOf returns what is behind a WebSocket object, and false for anything else.
+// SocketOf returns the Socket of a WebSocket object, or false for any other value.
 func (a *API) SocketOf(v engine.Value) (Socket, bool) {
 	link, err := a.call("linkOf", v.Dup())
 	defer link.Free()
@@ -64,8 +64,8 @@ func (a *API) SocketOf(v engine.Value) (Socket, bool) {
 	return socket, ok
 }
 
-// DispatchMessage has the listeners of an accepted socket get text, or data if binary is true. They run in this turn; what they throw
-// is logged.
+// DispatchMessage fires a message event with text, or with data if binary is true. Listeners run in
+// this turn, and their exceptions are logged.
 func (a *API) DispatchMessage(socket engine.Value, text string, data []byte, binary bool) error {
 	message := a.vm.String(text)
 	if binary {
@@ -74,12 +74,12 @@ func (a *API) DispatchMessage(socket engine.Value, text string, data []byte, bin
 	return a.dispatch(socket, "message", message)
 }
 
-// DispatchClose has the listeners learn that the socket is closed.
+// DispatchClose fires a close event.
 func (a *API) DispatchClose(socket engine.Value, code int, reason string, wasClean bool) error {
 	return a.dispatch(socket, "close", engine.Number(float64(code)), a.vm.String(reason), engine.Bool(wasClean))
 }
 
-// DispatchError has the listeners learn that the socket failed.
+// DispatchError fires an error event.
 func (a *API) DispatchError(socket engine.Value, message string) error {
 	return a.dispatch(socket, "error", a.vm.String(message))
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// testSocket writes down what a program does with it.
+// testSocket records the calls to it.
 type testSocket struct {
 	name     string
 	calls    []string
@@ -57,7 +57,7 @@ func TestSockets(t *testing.T) {
 		pair[1].serializeAttachment({ a: 1 }); return pair[1].deserializeAttachment() ⇒ { a: 1 }
 	`)
 	if got, want := strings.Join(server.calls, ", "), `accept, send "hi"  false, send "" 0102 true, close 1000 "bye"`; got != want {
-		t.Errorf("the server's end was asked for %s, want %s", got, want)
+		t.Errorf("server socket calls = %s, want %s", got, want)
 	}
 	value, err := w.vm.Eval("response", "response")
 	if err != nil {
@@ -68,10 +68,10 @@ func TestSockets(t *testing.T) {
 		t.Fatal(err)
 	}
 	if socket, ok := w.api.SocketOf(response.Socket); !ok || socket != Socket(client) {
-		t.Errorf("behind the response's socket is %v, want the client's end", socket)
+		t.Errorf("SocketOf(response.Socket) = %v, want the client socket", socket)
 	}
 	if _, ok := w.api.SocketOf(value); ok {
-		t.Error("a Response is taken for a WebSocket")
+		t.Error("SocketOf accepted a Response")
 	}
 }
 
@@ -102,6 +102,6 @@ func TestSocketEvents(t *testing.T) {
 	}
 	w.want(`events ⇒ [ 'text', 2, 'lost', 1006, 'gone', false ]`)
 	if len(w.logged) != 2 || !strings.Contains(w.logged[0], "harmless") {
-		t.Errorf("the log has %q, want what the listener threw, twice", w.logged)
+		t.Errorf("log = %q, want the listener's exception twice", w.logged)
 	}
 }

@@ -26,7 +26,7 @@ func TestStreams(t *testing.T) {
 	`)
 }
 
-// TestEvents sends a body as server-sent events do, of which the client leaves in the middle.
+// The client of a server-sent event stream disconnects, which cancels the stream.
 func TestEvents(t *testing.T) {
 	w := newWorld(t)
 	f, err := w.vm.Eval("events.js", `() => {
@@ -58,12 +58,12 @@ func TestEvents(t *testing.T) {
 	if err := response.Body.Stream.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := w.run(`while (left === undefined) await scheduler.wait(1); return left`); got != "The reader of this body has left." || err != nil {
-		t.Errorf("cancel was told %q, %v", got, err)
+	if got, err := w.run(`while (left === undefined) await scheduler.wait(1); return left`); got != "The reader of this body has disconnected." || err != nil {
+		t.Errorf("cancel reason = %q, %v", got, err)
 	}
 }
 
-// TestBackPressure has a program that could give more than anybody takes.
+// An endless source stays only a few chunks ahead of its reader.
 func TestBackPressure(t *testing.T) {
 	w := newWorld(t)
 	f, err := w.vm.Eval("much.js", `() => { globalThis.given = 0; return new Response(new ReadableStream({ pull(c) { given++; c.enqueue(new Uint8Array(16384)); } })); }`)
@@ -79,7 +79,7 @@ func TestBackPressure(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := w.run(`await scheduler.wait(20); return given <= 6`); got != "true" || err != nil {
-		t.Errorf("the program is at most 6 chunks ahead of its reader: %s, %v", got, err)
+		t.Errorf("at most 6 chunks pulled before reading = %s, %v", got, err)
 	}
 	if _, err := w.read(struct {
 		io.Reader
@@ -88,7 +88,7 @@ func TestBackPressure(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := w.run(`await scheduler.wait(20); return given >= 12 && given <= 18`); got != "true" || err != nil {
-		t.Errorf("it goes on with its reader: %s, %v", got, err)
+		t.Errorf("12 to 18 chunks pulled after reading = %s, %v", got, err)
 	}
 	_ = response.Body.Stream.Close()
 }

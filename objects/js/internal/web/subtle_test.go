@@ -36,6 +36,6 @@ func TestSubtle(t *testing.T) {
 		const back = await crypto.subtle.unwrapKey('jwk', wrapped, shared, aes, { name: 'HMAC', hash: 'SHA-256' }, true, ['sign']);
 		return new TextDecoder().decode(opened) + hex(await crypto.subtle.exportKey('raw', back));`)
 	if want := "secret4a656665"; got != want || err != nil {
-		t.Errorf("a derived key opens and unwraps %q, %v, want %q", got, err, want)
+		t.Errorf("decrypt and unwrap with a derived key = %q, %v, want %q", got, err, want)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// textAPI is behind the encodings of text.
+// textAPI provides the host functions of TextEncoder, TextDecoder, atob and btoa.
 type textAPI struct{ vm *engine.VM }
 
 func (a textAPI) functions() map[string]engine.HostFunction {
@@ -71,16 +71,16 @@ func (a textAPI) decode(d *decoder, input engine.Value, more bool) (engine.Value
 	return a.vm.String(text), nil
 }
 
-// decoder turns bytes into text as the Encoding Standard says. The zero coding is UTF-8.
+// textDecoder implements a decoder of the Encoding Standard.
 type decoder struct {
 	coding  *encoding.Decoder
-	bytes   *charmap.Charmap // of an encoding with one byte for each character
+	bytes   *charmap.Charmap // set for single-byte encodings
 	utf8    bool
 	keepBOM bool
 	fatal   bool
-	begun   bool   // something was returned: a BOM is a character from here on
-	failed  bool   // the input had what is no character
-	rest    []byte // the beginning of a character whose end is to come
+	begun   bool   // text was returned, so a BOM is no longer stripped
+	failed  bool   // the input contained an invalid sequence
+	rest    []byte // an incomplete character at the end of the previous input
 }
 
 func newDecoder(name string, keepBOM, fatal bool) (*decoder, error) {
@@ -93,15 +93,15 @@ func newDecoder(name string, keepBOM, fatal bool) (*decoder, error) {
 		return nil, engine.RangeError("%q is not a valid encoding.", name)
 	}
 	d.bytes, _ = coding.(*charmap.Charmap)
-	if name == "iso-8859-8-i" { // the same characters in another order of writing
+	if name == "iso-8859-8-i" { // differs from ISO-8859-8 only in text direction
 		d.bytes = charmap.ISO8859_8
 	}
 	d.coding = coding.NewDecoder()
 	return d, nil
 }
 
-// decode returns the text of data and of what was left before. With more, an incomplete character at the end is left for the next
-// call.
+// decode returns the text of data. If more is set, an incomplete character at the end is kept for
+// the next call.
 func (d *decoder) decode(data []byte, more bool) (string, error) {
 	if len(d.rest) > 0 {
 		data = append(d.rest, data...)
@@ -142,8 +142,8 @@ func (d *decoder) decodeUTF8(data []byte, more bool) string {
 	return decodeUTF8(data)
 }
 
-// decodeBytes knows what the library does not: where an encoding has no character from 0x80 to 0x9F, the standard has the control
-// character of that number.
+// decodeBytes decodes a single-byte encoding. Unlike x/text, the standard maps unassigned bytes
+// from 0x80 to 0x9F to the control characters with those values.
 func (d *decoder) decodeBytes(data []byte) string {
 	var text strings.Builder
 	for _, b := range data {
@@ -179,7 +179,7 @@ func (d *decoder) decodeOther(data []byte, more bool) string {
 	return text.String()
 }
 
-// incomplete returns how many bytes at the end begin a character that may go on.
+// incompleteSuffix returns the length of an unfinished UTF-8 sequence at the end of b.
 func incomplete(b []byte) int {
 	for n := 1; n <= min(3, len(b)); n++ {
 		if tail := b[len(b)-n:]; utf8.RuneStart(tail[0]) {
@@ -192,7 +192,8 @@ func incomplete(b []byte) int {
 	return 0
 }
 
-// decodeUTF8 returns the text with one U+FFFD for each part of an impossible sequence that the Encoding Standard counts as one.
+// decodeUTF8 replaces each maximal invalid subsequence with one U+FFFD, as the Encoding Standard
+// requires.
 func decodeUTF8(b []byte) string {
 	if utf8.Valid(b) {
 		return string(b)
@@ -209,7 +210,7 @@ func decodeUTF8(b []byte) string {
 	return text.String()
 }
 
-// subpart returns the length of the longest beginning of b that could have become a character.
+// maximalSubpart returns the length of the longest prefix of b that starts a valid sequence.
 func subpart(b []byte) int {
 	for n := min(3, len(b)); n > 1; n-- {
 		if !utf8.FullRune(b[:n]) {
@@ -219,11 +220,11 @@ func subpart(b []byte) int {
 	return 1
 }
 
-// encodingOf returns the name in lower case of the encoding that the label means, and "" if there is none.
+// encodingOf returns the canonical name for an encoding label, or "" if the label is unknown.
 func encodingOf(label string) string {
 	label = strings.ToLower(strings.Trim(label, "\t\n\f\r "))
 	coding, err := htmlindex.Get(label)
-	if err != nil || strings.TrimSpace(label) != label { // it would forgive other white space, too
+	if err != nil || strings.TrimSpace(label) != label { // htmlindex also trims non-ASCII white space
 		return ""
 	}
 	name, err := htmlindex.Name(coding)
@@ -233,7 +234,8 @@ func encodingOf(label string) string {
 	return name
 }
 
-// atob decodes base64 as the Infra Standard does: white space is skipped, padding may be left out.
+// atob implements the Infra Standard's forgiving base64: white space is ignored and padding is
+// optional.
 func atob(s string) ([]byte, bool) {
 	s = strings.NewReplacer("\t", "", "\n", "", "\f", "", "\r", "", " ", "").Replace(s)
 	if len(s)%4 == 0 {
@@ -243,7 +245,7 @@ func atob(s string) ([]byte, bool) {
 	return data, err == nil
 }
 
-// fromLatin1 returns the text whose characters have the values of the bytes.
+// fromLatin1 decodes ISO-8859-1.
 func fromLatin1(b []byte) string {
 	ascii := true
 	for _, c := range b {
@@ -259,7 +261,7 @@ func fromLatin1(b []byte) string {
 	return s.String()
 }
 
-// toLatin1 is the reverse of fromLatin1. It reports whether each character is a byte.
+// toLatin1 encodes s as ISO-8859-1. It returns false if s has a character above U+00FF.
 func toLatin1(s string) ([]byte, bool) {
 	b := make([]byte, 0, len(s))
 	for _, r := range s {

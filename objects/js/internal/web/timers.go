@@ -9,18 +9,19 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// timers has a VM's timers fire in the order of their times, and of their calls if those are equal: a goroutine for each would not.
+// timerScheduler fires a VM's timers in order of deadline, and then of creation. Separate Go timers
+// would not guarantee that order.
 type timers struct {
 	host Host
 
-	waiting map[int64]*timer // by number; only the VM's goroutine uses it
+	waiting map[int64]*timer // by ID; used only on the VM's goroutine
 	last    int64
 
 	mu     sync.Mutex
 	queue  timerQueue
 	order  int64
 	alarm  *time.Timer
-	firing bool // a call of fire is under way, and looks at the queue again before it ends
+	firing bool // fire is running and will check the queue again
 	closed bool
 }
 
@@ -28,11 +29,11 @@ type timer struct {
 	id       int64
 	work     Work
 	callback engine.Value
-	forget   func() bool // stops waiting for the end of the activation
+	forget   func() bool // unregisters the callback for the end of the activation
 
 	at    time.Time
 	order int64
-	index int // in the queue; −1: not there any more
+	index int // position in the queue, or -1 once removed
 }
 
 func (ts *timers) set(_ engine.Value, args []engine.Value) (engine.Value, error) {
@@ -73,7 +74,7 @@ func (ts *timers) clear(_ engine.Value, args []engine.Value) (engine.Value, erro
 	return engine.Undefined(), nil
 }
 
-// ring is called when a timer's time has come or its activation has ended.
+// dispatch schedules the turn for a timer that is due or whose activation has ended.
 func (ts *timers) ring(t *timer) {
 	t.work.Resume(func(ended error) {
 		defer t.callback.Free()
@@ -85,12 +86,11 @@ func (ts *timers) ring(t *timer) {
 		if ended != nil || cleared {
 			return
 		}
-		result, _ := t.callback.Call(engine.Undefined()) // the prelude's: it reports what the program throws
+		result, _ := t.callback.Call(engine.Undefined()) // the prelude reports exceptions
 		result.Free()
 	})
 }
 
-// add has ring called at the timer's time.
 func (ts *timers) add(t *timer) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -107,7 +107,7 @@ func (ts *timers) add(t *timer) {
 	ts.alarm.Reset(time.Until(t.at))
 }
 
-// remove reports whether the timer was still waiting.
+// remove dequeues t and reports whether it was still queued.
 func (ts *timers) remove(t *timer) bool {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -118,7 +118,7 @@ func (ts *timers) remove(t *timer) bool {
 	return true
 }
 
-// fire is what the alarm calls. If one was set while another rang, a single call goes on, so that the order is kept.
+// fire dispatches all due timers. Only one call proceeds at a time, which preserves their order.
 func (ts *timers) fire() {
 	ts.mu.Lock()
 	busy := ts.firing
@@ -134,14 +134,15 @@ func (ts *timers) fire() {
 	}
 }
 
-// due takes out the timers whose time has come. If there is none it sets the alarm for the next.
+// popDue removes and returns the due timers. If there are none, it sets the wakeup for the next
+// one.
 func (ts *timers) due() []*timer {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	var due []*timer
 	now := time.Now()
 	for len(ts.queue) > 0 && !ts.queue[0].at.After(now) && !ts.closed {
-		due = append(due, heap.Pop(&ts.queue).(*timer)) //nolint:errcheck // the queue has nothing else
+		due = append(due, heap.Pop(&ts.queue).(*timer)) //nolint:errcheck // the queue holds only timers
 	}
 	ts.firing = due != nil
 	if due == nil && len(ts.queue) > 0 && !ts.closed {
@@ -159,7 +160,7 @@ func (ts *timers) close() {
 	}
 }
 
-// timerQueue is a heap of timers; each knows its place in it.
+// timerQueue implements heap.Interface.
 type timerQueue []*timer
 
 func (q timerQueue) Len() int { return len(q) }
@@ -177,7 +178,7 @@ func (q timerQueue) Swap(i, j int) {
 }
 
 func (q *timerQueue) Push(x any) {
-	t := x.(*timer) //nolint:errcheck // the queue has nothing else
+	t := x.(*timer) //nolint:errcheck // the queue holds only timers
 	t.index = len(*q)
 	*q = append(*q, t)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// urlAPI is behind URL and URLSearchParams.
+// urlAPI provides the host functions of URL and URLSearchParams.
 type urlAPI struct{ vm *engine.VM }
 
 func (a urlAPI) functions() map[string]engine.HostFunction {
@@ -40,7 +40,7 @@ func (a urlAPI) functions() map[string]engine.HostFunction {
 	}
 }
 
-// parseURL returns nil if the text is no URL.
+// parseURL returns nil if text is not a valid URL.
 func parseURL(text, base string, hasBase bool) *url.Url {
 	var u *url.Url
 	var err error
@@ -93,7 +93,8 @@ func origin(u *url.Url) string {
 	return "null"
 }
 
-// changeURL returns nil if the text is to be the whole URL, and is none. A part that cannot be as wanted stays as it was.
+// changeURL applies the setter of a URL component. An invalid value is ignored, except for href,
+// where the result is nil.
 func changeURL(href, part, value string) *url.Url {
 	if part == "href" {
 		return parseURL(value, "", false)
@@ -112,7 +113,7 @@ func changeURL(href, part, value string) *url.Url {
 	return u
 }
 
-// parseForm returns names and values in turn of what is encoded as application/x-www-form-urlencoded.
+// parseForm decodes application/x-www-form-urlencoded into alternating names and values.
 func parseForm(query string) ([]string, error) {
 	var list []string
 	for pair := range strings.SplitSeq(query, "&") {

@@ -10,22 +10,22 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// API is the web API of one VM. As the VM, it belongs to one goroutine at a time.
+// API is the web API of one VM. Like the VM, it must be used by one goroutine at a time.
 type API struct {
 	vm      *engine.VM
 	host    Host
 	prelude *Prelude
 
-	functions         map[string]engine.Value // what the prelude lets Go call
+	functions         map[string]engine.Value // the prelude functions that Go calls
 	timers            timers
 	request, response *engine.Mold
 
-	background sync.WaitGroup // goroutines of work outside
-	gathered   atomic.Int64   // bytes that those have read of whole bodies
+	background sync.WaitGroup // goroutines of asynchronous operations
+	gathered   atomic.Int64   // bytes held by calls of readAll
 }
 
-// Install gives the VM the web API. It must come before any program of the user: what those change later does not matter then.
-// The API must be closed before the VM.
+// Install defines the web API's globals in vm. It must be called before user code runs, and the API
+// must be closed before the VM.
 func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
 	a := &API{vm: vm, host: host, prelude: p, functions: map[string]engine.Value{}, timers: timers{host: host}}
 	exports, err := a.load(p.core)
@@ -54,7 +54,7 @@ func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
 	return a, a.makeMolds()
 }
 
-// functionNames are those of the prelude's functions that Go calls.
+// functionNames lists the prelude functions that Go calls.
 func functionNames() []string {
 	return []string{
 		"sample", "responseOf", "streamOf", "readStream", "headersOf", "headerText", "readRequest", "readResponse", "onAbort",
@@ -79,7 +79,8 @@ func (a *API) load(code engine.Code) (engine.Value, error) {
 	return exports, nil
 }
 
-// Close waits until no goroutine of the API is left: the contexts of all its Work must be done by then. Timers are forgotten.
+// Close stops the timers and waits for the API's goroutines. The contexts of all pending operations
+// must already be canceled.
 func (a *API) Close() {
 	a.timers.close()
 	a.background.Wait()
@@ -100,7 +101,7 @@ func free(values ...engine.Value) {
 	}
 }
 
-// hostObject has the functions by which the prelude reaches Go.
+// hostObject returns the host functions that the prelude calls.
 func (a *API) hostObject() engine.Value {
 	object := a.vm.Object()
 	for _, group := range []map[string]engine.HostFunction{
@@ -115,7 +116,7 @@ func (a *API) hostObject() engine.Value {
 	return object
 }
 
-// arg returns an argument, or undefined if there are fewer.
+// arg returns args[i], or undefined if it is absent.
 func arg(args []engine.Value, i int) engine.Value {
 	if i < len(args) {
 		return args[i]

@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// world is a Host for tests: one object, whose turns run in the goroutine of the test.
+// testHost is a Host with one object, whose turns run on the test's goroutine.
 type world struct {
 	t       testing.TB
 	vm      *engine.VM
@@ -26,9 +26,9 @@ type world struct {
 	end     context.CancelFunc
 	fetch   http.RoundTripper
 	now     func() time.Time
-	emitted error     // what becomes of writes before a request
-	pending int       // Works that are neither resumed nor dropped; the VM's goroutine
-	sockets [2]Socket // what SocketPair returns
+	emitted error     // passed to the callbacks of AsyncOp.AfterCommit
+	pending int       // operations not yet ended; used only on the VM's goroutine
+	sockets [2]Socket // returned by SocketPair
 
 	mu       sync.Mutex
 	resumed  []func(error)
@@ -134,12 +134,12 @@ func (w *world) settle(promise engine.Value) (engine.Value, error) {
 		select {
 		case <-w.wake:
 		case <-deadline:
-			return engine.Undefined(), errors.New("time is over")
+			return engine.Undefined(), errors.New("timed out")
 		}
 	}
 }
 
-// turns runs what was resumed, each in a turn, and reports whether there was anything.
+// runTurns runs each resumed callback in its own turn and reports whether there were any.
 func (w *world) turns() bool {
 	w.mu.Lock()
 	resumed := w.resumed
@@ -171,7 +171,7 @@ func (w *world) run(source string) (string, error) {
 	return w.inspect(value), nil
 }
 
-// want compares what JavaScript returns, line by line: source ⇒ result.
+// want evaluates each line of the form "source ⇒ result" and checks the result.
 func (w *world) want(table string) {
 	w.t.Helper()
 	for line := range strings.Lines(table) {

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
-// settler settles a promise once, in a turn, and frees what belongs to it.
+// promiseResolver settles a promise once, within a turn, and then frees its functions.
 type settler struct{ resolve, reject engine.Value }
 
 func (a *API) promise() (engine.Value, settler) {
@@ -14,20 +14,20 @@ func (a *API) promise() (engine.Value, settler) {
 	return promise, settler{resolve, reject}
 }
 
-// fulfil settles the promise with value, which it takes over.
+// fulfill resolves the promise and takes ownership of value.
 func (s settler) fulfil(value engine.Value) { s.settle(s.resolve, value) }
 
 // fail rejects the promise with the error.
 func (s settler) fail(vm *engine.VM, err error) { s.settle(s.reject, vm.ErrorOf(err)) }
 
 func (s settler) settle(function, value engine.Value) {
-	// Without a promise's own then nothing of a program runs here, and an error can only be the end of the VM: nobody waits then.
+	// The call fails only if the VM is being terminated, and then nothing waits for the promise.
 	result, _ := function.Call(engine.Undefined(), value)
 	free(result, value)
 	s.drop()
 }
 
-// unless fulfils the promise, or only frees it if the object's activation has ended. It takes value over.
+// fulfillUnless is like fulfill, but only frees the values if the activation has ended.
 func (s settler) unless(ended error, value engine.Value) {
 	if ended != nil {
 		value.Free()
@@ -39,10 +39,11 @@ func (s settler) unless(ended error, value engine.Value) {
 
 func (s settler) drop() { free(s.resolve, s.reject) }
 
-// job is work outside of the VM. Its result runs in a turn.
+// asyncFunc runs outside the VM. The function that it returns runs in a turn and creates the
+// result.
 type job func(ctx context.Context) (result func() (engine.Value, error), err error)
 
-// outside has work done by a goroutine of its own, and returns a promise for what its result returns in the object's turn afterwards.
+// runAsync runs work on a new goroutine and returns a promise for its result.
 func (a *API) outside(what string, work job) (engine.Value, error) {
 	pending, err := a.host.Begin(what)
 	if err != nil {
@@ -74,7 +75,7 @@ func (a *API) settle(settle settler, result func() (engine.Value, error), err er
 	settle.fulfil(value)
 }
 
-// thrown returns what a promise was rejected with as an error.
+// rejectionError converts the reason of a rejected promise to an error.
 func (a *API) thrown(reason engine.Value) error {
 	text, err := a.call("inspect", reason.Dup())
 	defer text.Free()

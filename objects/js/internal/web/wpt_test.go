@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 )
 
-// platformTest is one result of a file of web-platform-tests.
+// wptResult is the result of one web-platform-test.
 type platformTest struct {
 	Name    string
 	Status  int // 0: passed
@@ -37,7 +37,7 @@ globalThis.platformResults = new Promise((resolve) => add_completion_callback((t
 	...tests.map((t) => ({Name: t.name, Status: t.status, Message: t.message ?? ''}))]))));
 `
 
-// runPlatformTest runs one file of web-platform-tests, as a worker does, and returns the results of its tests.
+// runWPTFile runs one test file in a worker-like scope and returns its results.
 func runPlatformTest(tb testing.TB, prelude *Prelude, root, file string) ([]platformTest, error) {
 	tb.Helper()
 	w := newWorldOf(tb, prelude)
@@ -70,7 +70,7 @@ func runPlatformTest(tb testing.TB, prelude *Prelude, root, file string) ([]plat
 	return results, json.Unmarshal([]byte(value.Text()), &results)
 }
 
-// servedFrom answers requests in memory.
+// handlerTransport serves requests in memory.
 type servedFrom struct{ http.Handler }
 
 func (s servedFrom) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -81,7 +81,7 @@ func (s servedFrom) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// platformScripts returns the scripts of a test: those that it names, and its own.
+// wptScripts returns the sources of a test file's META dependencies, followed by its own.
 func platformScripts(root, file string) ([]string, error) {
 	source, err := os.ReadFile(filepath.Join(root, file))
 	if err != nil {
@@ -109,11 +109,11 @@ func platformScripts(root, file string) ([]string, error) {
 
 var wpt = flag.String("wpt", "", "run the web-platform-tests in this `directory`")
 
-// TestPlatformFiles runs the files of web-platform-tests that testdata/platform.txt lists, in virtual time, and compares how many
-// tests of each pass and fail. A test that passes unexpectedly is a difference, too.
+// TestWPT runs the files listed in testdata/wpt-expected.txt in virtual time and compares the
+// numbers of passes and failures. An unexpected pass is also an error.
 func TestPlatformFiles(t *testing.T) {
 	if *wpt == "" {
-		t.Skip("make wpt runs it")
+		t.Skip("run with make wpt")
 	}
 	if _, err := os.Stat(filepath.Join(*wpt, "resources/testharness.js")); err != nil {
 		t.Fatalf("%v: run make wpt WPT=DIR; testdata/README.md describes the directory", err)

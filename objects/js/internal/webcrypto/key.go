@@ -15,8 +15,6 @@ type Key struct {
 	Kind string
 	// Bits is the length of a secret key or an RSA modulus.
 	Bits int
-	// Exponent is the public exponent of an RSA key.
-	Exponent int
 
 	// material is []byte, or a key of crypto/rsa, ecdsa, ed25519 or ecdh (X25519 only).
 	material any
@@ -28,9 +26,9 @@ func secretKey(b []byte) *Key { return &Key{Kind: "secret", Bits: 8 * len(b), ma
 func newKey(material any) *Key {
 	switch k := material.(type) {
 	case *rsa.PublicKey:
-		return &Key{Kind: "public", Bits: k.N.BitLen(), Exponent: k.E, material: k}
+		return &Key{Kind: "public", Bits: k.N.BitLen(), material: k}
 	case *rsa.PrivateKey:
-		return &Key{Kind: "private", Bits: k.N.BitLen(), Exponent: k.E, material: k}
+		return &Key{Kind: "private", Bits: k.N.BitLen(), material: k}
 	case *ecdsa.PublicKey, ed25519.PublicKey, *ecdh.PublicKey:
 		return &Key{Kind: "public", material: k}
 	case *ecdsa.PrivateKey, ed25519.PrivateKey, *ecdh.PrivateKey:
@@ -47,7 +45,7 @@ func (k *Key) public() *Key {
 	case *ecdsa.PrivateKey:
 		return newKey(&private.PublicKey)
 	case ed25519.PrivateKey:
-		return newKey(private.Public().(ed25519.PublicKey)) //nolint:errcheck // it is documented
+		return newKey(private.Public().(ed25519.PublicKey)) //nolint:errcheck // the type is documented
 	case *ecdh.PrivateKey:
 		return newKey(private.PublicKey())
 	}
@@ -123,12 +121,4 @@ func macBits(a Algorithm) int {
 		return 1024
 	}
 	return 512
-}
-
-// DerivedBits returns the required length of a key derived for a, or 0 if any length is valid.
-func DerivedBits(a Algorithm) int {
-	if a.Name == "HMAC" {
-		return macBits(a)
-	}
-	return a.Length
 }
