@@ -246,7 +246,7 @@ func (n *Node) Ownership(shard placement.ShardID) (uint64, error) {
 // is not applied, no later one is.
 //
 // done is called exactly once, on any goroutine, possibly before Propose returns, and must not
-// block. It receives nil after the state machine has applied the batch, group.ErrRefused if the
+// block. It receives nil after the state machine has applied the batch, group.ErrRejected if the
 // batch will never be applied, and group.ErrUnknown if the outcome is unknown.
 func (n *Node) Propose(shard placement.ShardID, ownership uint64, batch []byte, done func(error)) {
 	g := n.replicas.get(shard)

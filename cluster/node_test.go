@@ -163,7 +163,7 @@ func TestProposeRejections(t *testing.T) {
 				t.Errorf("Propose = %v, want %v", err, tt.want)
 			}
 			if tt.want != nil && !errors.Is(err, group.ErrRejected) {
-				t.Errorf("Propose = %v, want an ErrRefused", err)
+				t.Errorf("Propose = %v, want an ErrRejected", err)
 			}
 		})
 	}
