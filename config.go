@@ -367,7 +367,8 @@ func checkName(name string) error {
 		return nil
 	}
 	if len(name) > maxNodeNameBytes || strings.Trim(name, nameCharacters) != "" || strings.ContainsAny(name[:1], ".-_") {
-		return fieldError("Name", "is %q: want 1 to %d letters, digits, '.', '-' or '_', beginning with a letter or digit", name, maxNodeNameBytes)
+		return fieldError("Name", "is %q: want 1 to %d letters, digits, '.', '-' or '_', beginning with a letter or digit",
+			name, maxNodeNameBytes)
 	}
 	return nil
 }

@@ -250,13 +250,12 @@ func setFromEnvironment(flags *pflag.FlagSet, lookupEnv func(string) (string, bo
 	return errors.Join(errs...)
 }
 
-// flagsByField maps holdfast.Config fields to the flags that set them.
+// flagsByField maps the fields that a holdfast.FieldError can name to their flags.
 func flagsByField() map[string]string {
 	return map[string]string{
 		"HTTPAddr":                "http",
 		"AdminAddr":               "admin",
 		"Name":                    "name",
-		"Dir":                     "data",
 		"Shards":                  "shards",
 		"FeatureLevel":            "feature-level",
 		"Limits.IdleTimeout":      "idle-timeout",
@@ -265,18 +264,12 @@ func flagsByField() map[string]string {
 		"Limits.MemoryBytes":      "max-memory-bytes",
 		"Limits.BodyBytes":        "max-body-bytes",
 		"Limits.MessageBytes":     "max-message-bytes",
-		"HTTP.Hosts":              "public-host",
-		"HTTP.Origins":            "origin",
-		"HTTP.TrustedProxies":     "trusted-proxies",
 		"Limits.StopTimeout":      "stop-timeout",
 		"Limits.CloseSpread":      "close-spread",
-		"Cluster.Join":            "join",
 		"Cluster.BootstrapExpect": "bootstrap-expect",
-		"Cluster.WaitForName":     "wait-for-name",
 		"Cluster.PeerAddr":        "peer-addr",
 		"Cluster.GossipAddr":      "gossip",
 		"Cluster.AdvertiseHost":   "advertise",
-		"Cluster.Zone":            "zone",
 		"Cluster.GracePeriod":     "grace-period",
 		"Cluster.Insecure":        "insecure-peers",
 	}

@@ -20,6 +20,9 @@ import (
 // buildBinary builds a small static program for Linux.
 func buildBinary(t *testing.T, arch string, environment ...string) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("cross-compiles a program")
+	}
 	dir := t.TempDir()
 	source := filepath.Join(dir, "main.go")
 	if err := os.WriteFile(source, []byte("package main\n\nfunc main() { println(\"hello from the image\") }\n"), 0o600); err != nil {

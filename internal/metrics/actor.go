@@ -93,7 +93,8 @@ func (m *Registry) addFrames(e *events.Hooks) {
 }
 
 func (m *Registry) addHandlers(e *events.Hooks) {
-	timeouts := m.counters("handler_timeouts_total", "Handlers that held the input gate for longer than their class allows.", "class", m.classes)
+	timeouts := m.counters("handler_timeouts_total", "Handlers that held the input gate for longer than their class allows.",
+		"class", m.classes)
 	marked := m.counters("slow_handlers_total",
 		"Handlers that ran for 250 ms, after which a node crash counts as a strike against their object.", "class", m.classes)
 	reported := m.counters("slow_handler_reports_total", "Slow handlers whose stacks were logged.",
@@ -119,14 +120,14 @@ func (m *Registry) addPages(e *events.Hooks) {
 	}
 }
 
-func commitOutcomes() []string { return []string{"committed", "refused", "unknown"} }
+func commitOutcomes() []string { return []string{"committed", "rejected", "unknown"} }
 
 func commitOutcome(err error) string {
 	switch {
 	case err == nil:
 		return "committed"
 	case rejectReason(err) != "other":
-		return "refused"
+		return "rejected"
 	default:
 		return "unknown"
 	}

@@ -51,7 +51,7 @@ func (m *Registry) addOwnership(e *cluster.Events) {
 func (m *Registry) addLog(e *cluster.Events) {
 	entryBytes := m.histogram("log_entry_bytes", "Bytes of write batches per Raft log entry.", sizeBuckets())
 	entryBatches := m.histogram("log_entry_batches", "Write batches per Raft log entry.", batchBuckets())
-	answered := m.histograms("proposal_duration_seconds", "Time from proposing a Raft log entry to learning its outcome.", latencyBuckets(),
+	resolved := m.histograms("proposal_duration_seconds", "Time from proposing a Raft log entry to learning its outcome.", latencyBuckets(),
 		"outcome", commitOutcomes())
 	stored := m.histogram("log_sync_duration_seconds", "Duration of Raft log writes, including queueing and fsync.", latencyBuckets())
 	storedBytes := m.counter("log_written_bytes_total", "Bytes of entries written to the Raft log.")
@@ -59,7 +59,7 @@ func (m *Registry) addLog(e *cluster.Events) {
 	e.EntryResolved = func(_ placement.ShardID, batches, bytes int, latency time.Duration, err error) {
 		entryBatches.Observe(float64(batches))
 		entryBytes.Observe(float64(bytes))
-		answered.of(proposalOutcome(err)).Observe(latency.Seconds())
+		resolved.of(proposalOutcome(err)).Observe(latency.Seconds())
 	}
 	e.LogStored = func(_, bytes int, latency time.Duration) {
 		stored.Observe(latency.Seconds())
@@ -68,7 +68,8 @@ func (m *Registry) addLog(e *cluster.Events) {
 }
 
 func (m *Registry) addSnapshots(e *cluster.Events) {
-	taken := m.counters("snapshots_taken_total", "Shard snapshots taken. A snapshot makes the state durable and truncates the log.", "outcome", outcomes())
+	taken := m.counters("snapshots_taken_total", "Shard snapshots taken. A snapshot makes the state durable and truncates the log.",
+		"outcome", outcomes())
 	took := m.histogram("snapshot_duration_seconds", "Time to take a shard snapshot and truncate the log.", latencyBuckets())
 	sent := m.counters("snapshots_sent_total", "Shard snapshots sent to lagging followers.", "outcome", outcomes())
 	sentBytes := m.counter("snapshot_sent_bytes_total", "Bytes of snapshots that followers installed.")
@@ -111,7 +112,7 @@ func proposalOutcome(err error) string {
 	case err == nil:
 		return "committed"
 	case errors.Is(err, group.ErrRejected):
-		return "refused"
+		return "rejected"
 	default:
 		return "unknown"
 	}

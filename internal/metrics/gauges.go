@@ -239,7 +239,8 @@ func (c *nodeCollector) addCluster() {
 	c.gauge("draining", "1 once the node has started draining.", func(p *Sample) float64 { return boolValue(p.Draining) })
 	c.gauge("control_has_leader", "1 while this node knows the leader of the control group.",
 		func(p *Sample) float64 { return boolValue(p.Cluster.ControlLeader != "") })
-	c.gauge("control_leader", "1 while this node leads the control group.", func(p *Sample) float64 { return boolValue(p.Cluster.LeadsControl) })
+	c.gauge("control_leader", "1 while this node leads the control group.",
+		func(p *Sample) float64 { return boolValue(p.Cluster.LeadsControl) })
 	c.gauge("shards_without_owner", "Shards without a confirmed owner. Reported by the control leader; 0 on other nodes.",
 		func(p *Sample) float64 { return float64(p.ownerless()) })
 	c.gauge("shards_moving",

@@ -106,8 +106,8 @@ func TestLabelsOfEvents(t *testing.T) {
 		in("step", stepNames(), step.String())
 	}
 	for _, err := range []error{group.ErrNotOwner, group.ErrOverloaded, group.ErrStorageFull, group.ErrTooLarge} {
-		if got := proposalOutcome(fmt.Errorf("x: %w", err)); got != "refused" {
-			t.Errorf("proposalOutcome(%v) = %s, want refused", err, got)
+		if got := proposalOutcome(fmt.Errorf("x: %w", err)); got != "rejected" {
+			t.Errorf("proposalOutcome(%v) = %s, want rejected", err, got)
 		}
 	}
 	if got := statusClass(204) + statusClass(0) + statusClass(999); got != "2xxaborted5xx" {

@@ -18,7 +18,8 @@ func (m *Registry) ServerEvents() (e transport.Events) {
 	inFlight := m.gauge("requests_in_flight", "Client requests in flight, excluding WebSockets.")
 	classes := append([]string{noClass}, m.classes...) // otherClass stays last, as the fallback
 	requests := m.counters2("requests_total",
-		"Client requests, by class and status code class. The code is aborted if the response was cut off.", "class", classes, "code", statusClasses())
+		"Client requests, by class and status code class. The code is aborted if the response was cut off.",
+		"class", classes, "code", statusClasses())
 	took := m.histograms("request_duration_seconds",
 		"Time from receiving the request headers to the end of the response or WebSocket handshake.", latencyBuckets(), "class", classes)
 	problems := m.counters("request_errors_total",
@@ -91,7 +92,8 @@ func (m *Registry) addSockets(e *gateway.Events) {
 // RelayEvents returns hooks that record failures between gateways and owners.
 func (m *Registry) RelayEvents() (e relay.Events) {
 	givenUp := m.counter("socket_owner_timeouts_total", "WebSockets closed because their object's owner was not found in time.")
-	links := m.counters("socket_links_ended_total", "Socket links to other nodes that closed, by cause.", "cause", labelValues(relay.CloseCauses()))
+	links := m.counters("socket_links_ended_total", "Socket links to other nodes that closed, by cause.",
+		"cause", labelValues(relay.CloseCauses()))
 	cuts := m.counter("socket_stream_resets_total",
 		"Times that a socket link's queue overflowed, so that the stream of the object with the most queued frames was reset.")
 

@@ -33,7 +33,7 @@ func TestToActorError(t *testing.T) {
 				t.Errorf("toActorError(%v) = %v, want it to wrap the cause", err, got)
 			}
 			for _, sentinel := range all {
-				if is, want := errors.Is(got, sentinel), sentinel == test.want; is != want { //nolint:errorlint // sentinels are compared with themselves
+				if is, want := errors.Is(got, sentinel), sentinel == test.want; is != want { //nolint:errorlint // identity is intended
 					t.Errorf("errors.Is(toActorError(%v), %v) = %v, want %v", err, sentinel, is, want)
 				}
 			}
