@@ -25,7 +25,7 @@ func TestReleaseHasNoFaults(t *testing.T) {
 		if hasFalse.MatchString(line) {
 			continue
 		}
-		if strings.Contains(line, "/fault.") || strings.Contains(line, "WithFaults") || strings.Contains(line, "turningDown") {
+		if strings.Contains(line, "/fault.") || strings.Contains(line, "WithFaults") || strings.Contains(line, "rejectingProposer") {
 			t.Errorf("the program contains %s", strings.TrimSpace(line))
 		}
 	}
