@@ -43,7 +43,7 @@ func (h *Index) Names() []string {
 	return names
 }
 
-//go:embed home.html
+//go:embed index.html
 var indexSource string
 
 // indexPage serves / and /objects.
