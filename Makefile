@@ -199,7 +199,7 @@ suite-js: ## run the conformance suite on the TypeScript classes (or on UPSTREAM
 
 .PHONY: wpt
 wpt: ## run web-platform-tests from the directory WPT
-	$(GO) test -count=1 -run=TestPlatformFiles ./objects/js/internal/web -wpt='$(abspath $(or $(WPT),wpt))'
+	$(GO) test -count=1 -run=TestWPT ./objects/js/internal/web -wpt='$(abspath $(or $(WPT),wpt))'
 
 # These scripts use temporary views or expressions nested over 100 deep, which objects reject.
 UNSUPPORTED := TestLogic/evidence/slt_lang_createview|TestLogic/index/between/1000/_0.test

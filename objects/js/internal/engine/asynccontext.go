@@ -134,7 +134,7 @@ func isReactionFunction(p uintptr) bool {
 
 func (vm *VM) setPrivate(object Value, name lib.TJSAtom, value Value) {
 	if lib.XJS_DefinePropertyValue(vm.c.tls, vm.c.context, object.js(), name, value.Dup().js(), lib.MJS_PROP_C_W_E) < 0 {
-		vm.lost()
+		vm.recordOutOfMemory()
 	}
 }
 

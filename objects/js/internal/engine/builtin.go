@@ -2,30 +2,30 @@ package engine
 
 import lib "modernc.org/libquickjs"
 
-// builtin are functions of the language as they were before any program could change them.
-type builtin struct {
-	mapping, mapSet, set, setAdd, dataView, object, failure, then Value
+// intrinsics holds built-in functions, captured before user code can replace them.
+type intrinsics struct {
+	mapClass, mapSet, setClass, setAdd, dataView, object, errorClass, then Value
 
-	opaque map[uintptr]string // the classes of the host, by the addresses of their prototypes
+	opaque map[uintptr]string // host class names by prototype address
 }
 
-func (vm *VM) learn() error {
+func (vm *VM) captureIntrinsics() error {
 	global := vm.Global()
 	defer global.Free()
-	b := &vm.builtin
+	b := &vm.intrinsics
 	b.opaque = make(map[uintptr]string)
 	for _, function := range []struct {
 		to     *Value
 		name   string
 		method string
 	}{
-		{&b.mapping, "Map", ""},
+		{&b.mapClass, "Map", ""},
 		{&b.mapSet, "Map", "set"},
-		{&b.set, "Set", ""},
+		{&b.setClass, "Set", ""},
 		{&b.setAdd, "Set", "add"},
 		{&b.dataView, "DataView", ""},
 		{&b.object, "Object", ""},
-		{&b.failure, "Error", ""},
+		{&b.errorClass, "Error", ""},
 		{&b.then, "Promise", "then"},
 	} {
 		v := vm.peek(global, function.name)
@@ -37,22 +37,23 @@ func (vm *VM) learn() error {
 		}
 		*function.to = v
 	}
-	vm.keepShapes()
-	return vm.takeFault()
+	vm.pinShapes()
+	return vm.takeDeferredError()
 }
 
-// keepShapes makes objects that are never freed. The engine drops a shape with its last object, and these are the shapes
-// through which each new promise, function and object passes: each would make and drop them again.
-func (vm *VM) keepShapes() {
+// pinShapes deliberately leaks a few objects. QuickJS frees a shape with its last object, and every
+// new promise, function and object passes through these shapes, which would otherwise be recreated
+// each time.
+func (vm *VM) pinShapes() {
 	vm.Object()
 	vm.Promise()
-	vm.bare(host{})
-	vm.bare(host{}).define("length", Number(0), lib.MJS_PROP_CONFIGURABLE)
+	vm.newHostObject(hostEntry{})
+	vm.newHostObject(hostEntry{}).define("length", Number(0), lib.MJS_PROP_CONFIGURABLE)
 }
 
-// peek returns a property of an object that no program has seen.
+// peek reads a property of an object that user code cannot have modified, so no getter runs.
 func (vm *VM) peek(o Value, name string) Value {
 	atom := vm.atom(name)
 	defer lib.XJS_FreeAtom(vm.c.tls, vm.c.context, atom)
-	return vm.made(lib.XGetProperty(vm.c.tls, vm.c.context, o.js(), atom))
+	return vm.adopt(lib.XGetProperty(vm.c.tls, vm.c.context, o.js(), atom))
 }

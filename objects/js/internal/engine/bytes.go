@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"math/big"
+	"slices"
 
 	lib "modernc.org/libquickjs"
 )
@@ -13,25 +14,26 @@ func (vm *VM) Bytes(b []byte) Value {
 		return Value{}
 	}
 	if len(b) == 0 {
-		return vm.made(lib.XJS_NewArrayBufferCopy(vm.c.tls, vm.c.context, vm.c.scratch, 0))
+		return vm.adopt(lib.XJS_NewArrayBufferCopy(vm.c.tls, vm.c.context, vm.c.scratch, 0))
 	}
 	p := lib.Xjs_malloc(vm.c.tls, vm.c.context, lib.Tsize_t(len(b)))
 	if p == 0 {
-		vm.lost()
+		vm.recordOutOfMemory()
 		return Value{}
 	}
 	copy(vm.bytes(p, len(b)), b)
-	return vm.made(lib.XJS_NewArrayBuffer(vm.c.tls, vm.c.context, p, lib.Tsize_t(len(b)), vm.hosts.freeBuffer, 0, 0))
+	return vm.adopt(lib.XJS_NewArrayBuffer(vm.c.tls, vm.c.context, p, lib.Tsize_t(len(b)), vm.hosts.freeBuffer, 0, 0))
 }
 
-// Data returns a copy of what an ArrayBuffer, a typed array or a DataView holds, and reports whether the value is one.
+// Data returns a copy of the contents of an ArrayBuffer, typed array or DataView. It returns false
+// for other values.
 func (v Value) Data() ([]byte, bool) {
 	b, ok := v.View()
 	return bytes.Clone(b), ok
 }
 
-// View is Data without the copy. The bytes are the VM's own: they are valid until the VM is used in any way, and in a host
-// function at most until it returns.
+// View is like Data but does not copy. The slice is valid until the VM is next used or the current
+// host function returns.
 func (v Value) View() ([]byte, bool) {
 	if !v.IsObject() || !v.vm.usable() {
 		return nil, false
@@ -56,21 +58,21 @@ func (v Value) View() ([]byte, bool) {
 	return nil, false
 }
 
-// BigInt returns a BigInt. JavaScript allows 2^20 bits; more is a failure as if there were no memory.
+// BigInt returns a new BigInt. More than 2^20 bits cause a deferred RangeError.
 func (vm *VM) BigInt(i *big.Int) Value {
 	if !vm.usable() {
 		return Value{}
 	}
 	if i.IsInt64() {
-		return vm.made(lib.XJS_NewBigInt64(vm.c.tls, vm.c.context, i.Int64()))
+		return vm.adopt(lib.XJS_NewBigInt64(vm.c.tls, vm.c.context, i.Int64()))
 	}
-	// The engine has 32-bit limbs in two's complement, as few as keep the sign.
+	// QuickJS stores 32-bit limbs in two's complement, using the fewest that preserve the sign.
 	words := i.BitLen()/32 + 1
 	if i.Sign() < 0 && i.BitLen()%32 == 0 && i.TrailingZeroBits() == uint(i.BitLen()-1) {
 		words--
 	}
 	if words > lib.MJS_BIGINT_MAX_SIZE {
-		vm.turn.fault = &Error{"RangeError", "Maximum BigInt size exceeded"}
+		vm.turn.deferredErr = &Error{"RangeError", "Maximum BigInt size exceeded"}
 		return Value{}
 	}
 	if i.Sign() < 0 {
@@ -78,18 +80,18 @@ func (vm *VM) BigInt(i *big.Int) Value {
 	}
 	p := lib.Xjs_malloc(vm.c.tls, vm.c.context, lib.Tsize_t(4+4*words))
 	if p == 0 {
-		vm.lost()
+		vm.recordOutOfMemory()
 		return Value{}
 	}
 	(*lib.TJSRefCountHeader)(pointer(p - 4)).Fref_count = 1
 	(*lib.TJSBigInt)(pointer(p)).Flen1 = lib.Tuint32_t(words)
 	limbs := vm.bytes(p+4, 4*words)
 	i.FillBytes(limbs)
-	reverse(limbs)
+	slices.Reverse(limbs)
 	return Value{vm, uint64(p), lib.EJS_TAG_BIG_INT ^ lib.EJS_TAG_UNDEFINED}
 }
 
-// BigInt returns a BigInt, and nil for anything else.
+// BigInt returns the value of a BigInt, or nil for other types.
 func (v Value) BigInt() *big.Int {
 	switch v.kind() {
 	case lib.EJS_TAG_SHORT_BIG_INT:
@@ -100,16 +102,10 @@ func (v Value) BigInt() *big.Int {
 	}
 	p := uintptr(v.bits)
 	limbs := bytes.Clone(v.vm.bytes(p+4, 4*int((*lib.TJSBigInt)(pointer(p)).Flen1)))
-	reverse(limbs)
+	slices.Reverse(limbs)
 	i := new(big.Int).SetBytes(limbs)
 	if limbs[0]&0x80 != 0 {
 		i.Sub(i, new(big.Int).Lsh(big.NewInt(1), uint(len(limbs))*8))
 	}
 	return i
-}
-
-func reverse(b []byte) {
-	for i, j := 0, len(b)-1; i < j; i, j = i+1, j-1 {
-		b[i], b[j] = b[j], b[i]
-	}
 }

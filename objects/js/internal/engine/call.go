@@ -6,9 +6,9 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-const valueSize = unsafe.Sizeof(raw{})
+const valueSize = unsafe.Sizeof(rawValue{})
 
-// execute has JavaScript run, takes its result out of the engine, and returns what became of it.
+// execute runs javascript on the fiber and converts its result or exception.
 func (vm *VM) execute(javascript func() lib.TJSValue) (Value, error) {
 	if vm == nil {
 		return Value{}, TypeError("not a function")
@@ -16,30 +16,30 @@ func (vm *VM) execute(javascript func() lib.TJSValue) (Value, error) {
 	if !vm.usable() {
 		return Value{}, vm.unusable()
 	}
-	vm.enter()
-	defer vm.leave()
-	if err := vm.takeFault(); err != nil {
+	vm.enterTurn()
+	defer vm.leaveTurn()
+	if err := vm.takeDeferredError(); err != nil {
 		return Value{}, err
 	}
-	if vm.turn.ended != nil {
-		return Value{}, vm.turn.ended
+	if vm.turn.terminated != nil {
+		return Value{}, vm.turn.terminated
 	}
 	var result Value
 	var err error
 	vm.run(func() {
 		v := javascript()
 		if int32(v.Ftag) == lib.EJS_TAG_EXCEPTION {
-			err = vm.caught()
+			err = vm.takeException()
 		} else {
 			result = vm.value(v)
 		}
 	})
-	if vm.condemned != nil {
-		return Value{}, vm.condemned
+	if vm.broken != nil {
+		return Value{}, vm.broken
 	}
-	if vm.turn.ended != nil { // also if JavaScript swallowed it, as a promise does
+	if vm.turn.terminated != nil { // even if a promise absorbed the exception
 		result.Free()
-		return Value{}, vm.turn.ended
+		return Value{}, vm.turn.terminated
 	}
 	return result, err
 }
@@ -48,17 +48,18 @@ func (vm *VM) unusable() error {
 	if vm.closed {
 		return ErrClosed
 	}
-	return vm.condemned
+	return vm.broken
 }
 
-// Call calls a function. An error is an *Exception, ErrInterrupted, what a host function gave to Abort, or ErrBroken.
+// Call calls a function. The error is an *Exception, ErrInterrupted, ErrBroken, or the cause that a
+// host function passed to Abort.
 func (v Value) Call(this Value, args ...Value) (Value, error) {
 	return v.withArgs(args, func(argc int32, argv uintptr) lib.TJSValue {
 		return lib.XJS_Call(v.vm.c.tls, v.vm.c.context, v.js(), this.js(), argc, argv)
 	})
 }
 
-// New calls a constructor. Errors are as those of Call.
+// New calls a constructor. It returns the same errors as Call.
 func (v Value) New(args ...Value) (Value, error) {
 	return v.withArgs(args, func(argc int32, argv uintptr) lib.TJSValue {
 		return lib.XJS_CallConstructor(v.vm.c.tls, v.vm.c.context, v.js(), argc, argv)
@@ -77,8 +78,8 @@ func (v Value) withArgs(args []Value, call func(argc int32, argv uintptr) lib.TJ
 	})
 }
 
-// Get returns a property, also an inherited one. It is undefined if there is none. It fails if a getter or a proxy does, or
-// if the value is undefined or null.
+// Get returns an own or inherited property, or undefined. It fails if a getter or proxy trap
+// throws, or if v is undefined or null.
 func (v Value) Get(name string) (Value, error) {
 	if v.vm == nil {
 		return Value{}, TypeError("cannot read properties of %s", v.Text())
@@ -90,7 +91,7 @@ func (v Value) Get(name string) (Value, error) {
 	})
 }
 
-// Index returns an item of an array, or the property with that number.
+// Index returns v[i].
 func (v Value) Index(i int) (Value, error) {
 	if v.vm == nil {
 		return Value{}, TypeError("cannot read properties of %s", v.Text())
@@ -105,11 +106,11 @@ func (v Value) Index(i int) (Value, error) {
 	})
 }
 
-// Set gives an object the property name with the value w, which it takes over. It calls no setter: it is meant for objects that
-// the caller made. On a frozen object it does nothing.
+// Set defines a property and takes ownership of w. It calls no setter, so it is meant for objects
+// that the caller created. It has no effect on a frozen object.
 func (v Value) Set(name string, w Value) { v.define(name, w, lib.MJS_PROP_C_W_E) }
 
-// Hide is Set for a property that is not enumerable, as methods of classes are.
+// SetHidden is like Set, but the property is not enumerable.
 func (v Value) Hide(name string, w Value) {
 	v.define(name, w, lib.MJS_PROP_WRITABLE|lib.MJS_PROP_CONFIGURABLE)
 }
@@ -122,14 +123,14 @@ func (v Value) define(name string, w Value, flags int32) {
 	atom := v.vm.atom(name)
 	defer lib.XJS_FreeAtom(v.vm.c.tls, v.vm.c.context, atom)
 	if lib.XJS_DefinePropertyValue(v.vm.c.tls, v.vm.c.context, v.js(), atom, w.js(), flags) < 0 {
-		v.vm.lost()
+		v.vm.recordOutOfMemory()
 	}
 }
 
-// atom returns the engine's number for a property's name; 0 if there is no memory.
+// atom interns a property name. It returns 0 if out of memory.
 func (vm *VM) atom(name string) lib.TJSAtom {
 	name = wellFormed(name)
-	p, free := vm.copyIn(name)
+	p, free := vm.cString(name)
 	if p == 0 {
 		return lib.MJS_ATOM_NULL
 	}
@@ -143,12 +144,12 @@ func (vm *VM) Eval(name, source string) (Value, error) {
 }
 
 func (vm *VM) evaluate(name, source string, flags int32) lib.TJSValue {
-	input, freeInput := vm.copyLong(source)
+	input, freeInput := vm.allocCString(source)
 	if input == 0 {
 		return lib.XJS_ThrowOutOfMemory(vm.c.tls, vm.c.context)
 	}
 	defer freeInput()
-	file, freeFile := vm.copyLong(name)
+	file, freeFile := vm.allocCString(name)
 	if file == 0 {
 		return lib.XJS_ThrowOutOfMemory(vm.c.tls, vm.c.context)
 	}

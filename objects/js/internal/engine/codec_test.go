@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// describe tells everything about a value that a clone must keep, and which objects are the same.
+// describe formats everything that a clone must preserve, including object identity.
 const describe = `(function describe(v, seen = new Map()) {
 	if (typeof v === 'bigint') return v + 'n'
 	if (typeof v === 'string') return JSON.stringify(v)
@@ -60,7 +60,7 @@ func cloneable() []string {
 
 func TestClone(t *testing.T) {
 	vm := newVM(t, Config{})
-	tell := eval(t, vm, describe)
+	format := eval(t, vm, describe)
 	for _, source := range cloneable() {
 		// A value with getters is described after they ran.
 		v := eval(t, vm, "{"+source+"}")
@@ -69,16 +69,16 @@ func TestClone(t *testing.T) {
 			t.Errorf("%s: %v", source, err)
 			continue
 		}
-		got, err := tell.Call(Value{}, clone)
+		got, err := format.Call(Value{}, clone)
 		if err != nil {
 			t.Fatalf("%s: %v", source, err)
 		}
-		want, err := tell.Call(Value{}, v)
+		want, err := format.Call(Value{}, v)
 		if err != nil {
 			t.Fatal(err)
 		}
 		wanted := want.Text()
-		switch { // what the clone is meant to change
+		switch { // intended differences between a value and its clone
 		case strings.Contains(source, "arguments"):
 			wanted = `Object{0:1,1:2}`
 		case strings.Contains(source, "Mine"):
@@ -92,7 +92,7 @@ func TestClone(t *testing.T) {
 	}
 }
 
-func TestCloneRefuses(t *testing.T) {
+func TestCloneErrors(t *testing.T) {
 	vm := newVM(t, Config{})
 	for source, want := range map[string]string{
 		"a => a":             "a => a could not be cloned.",
@@ -113,7 +113,7 @@ func TestCloneRefuses(t *testing.T) {
 		t.Errorf("a getter that throws: %v", err)
 	}
 	if _, err := eval(t, vm, "let deep = []; for (let i = 0; i < 5e3; i++) deep = [deep]; deep").Clone(); err == nil {
-		t.Error("a value without end was cloned")
+		t.Error("Clone of a too deeply nested value succeeded")
 	}
 	if _, err := eval(t, vm, "const large = 'x'.repeat(1e6); Array(1e3).fill(large)").Encode(Encoding{Limit: 1 << 20}); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("a value of 1 GB: %v", err)
@@ -123,24 +123,25 @@ func TestCloneRefuses(t *testing.T) {
 	}
 }
 
-// What an earlier version stored must stay readable: the file holds what version 1 wrote. A new line is added for a new kind of value.
-func TestFormatIsKept(t *testing.T) {
+// Stored values must stay readable. The golden file holds the output of format version 1; add a
+// line for each new kind of value.
+func TestFormatCompatibility(t *testing.T) {
 	vm := newVM(t, Config{})
-	tell := eval(t, vm, describe)
+	format := eval(t, vm, describe)
 	path := filepath.Join("testdata", "format1.txt")
 	if os.Getenv("WRITE_FORMAT") != "" {
 		var lines strings.Builder
 		for _, source := range cloneable() {
 			v := eval(t, vm, "{"+source+"}")
 			if b, err := v.Encode(Encoding{}); err == nil && len(b) < 200 {
-				told, err := tell.Call(Value{}, v)
+				got, err := format.Call(Value{}, v)
 				if err != nil {
 					t.Fatal(err)
 				}
 				if clone, err := vm.Decode(b); err == nil {
-					told, _ = tell.Call(Value{}, clone)
+					got, _ = format.Call(Value{}, clone)
 				}
-				lines.WriteString(hex.EncodeToString(b) + " " + told.Text() + "\n")
+				lines.WriteString(hex.EncodeToString(b) + " " + got.Text() + "\n")
 			}
 		}
 		if err := os.WriteFile(path, []byte(lines.String()), 0o600); err != nil {
@@ -152,8 +153,8 @@ func TestFormatIsKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(stored)) {
-		form, want, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-		b, err := hex.DecodeString(form)
+		encoded, want, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		b, err := hex.DecodeString(encoded)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -162,13 +163,13 @@ func TestFormatIsKept(t *testing.T) {
 			t.Errorf("%s: %v", want, err)
 			continue
 		}
-		if got, err := tell.Call(Value{}, v); err != nil || got.Text() != want {
-			t.Errorf("%s is read as %s, want %s (%v)", form, got.Text(), want, err)
+		if got, err := format.Call(Value{}, v); err != nil || got.Text() != want {
+			t.Errorf("%s is read as %s, want %s (%v)", encoded, got.Text(), want, err)
 		}
 	}
 }
 
-// Whatever the bytes are, Decode neither panics nor breaks the VM, and what it accepts can be written again.
+// Decode never panics or breaks the VM, and every value that it accepts can be encoded again.
 func FuzzDecode(f *testing.F) {
 	vm := newVM(f, Config{MemoryLimit: 64 << 20})
 	for _, source := range cloneable() {
@@ -181,11 +182,11 @@ func FuzzDecode(f *testing.F) {
 		before := vm.Memory()
 		v, err := vm.Decode(b)
 		if used := vm.Memory() - before; used > int64(len(b))*400+64<<10 {
-			t.Errorf("%d bytes took %d", len(b), used)
+			t.Errorf("decoding %d bytes allocated %d", len(b), used)
 		}
 		if err == nil {
 			if _, err := v.Encode(Encoding{}); err != nil {
-				t.Errorf("what was read cannot be written: %v", err)
+				t.Errorf("Encode after Decode: %v", err)
 			}
 			v.Free()
 		}
@@ -201,12 +202,12 @@ const records = `Array.from({length: 100}, (_, i) => ({id: i, name: 'name ' + i,
 func BenchmarkCodec(b *testing.B) {
 	vm := newVM(b, Config{})
 	v := eval(b, vm, records)
-	form, err := v.Encode(Encoding{})
+	encoded, err := v.Encode(Encoding{})
 	if err != nil {
 		b.Fatal(err)
 	}
 	text := eval(b, vm, "globalThis.r = "+records+"; globalThis.s = JSON.stringify(r); s")
-	b.Logf("%d bytes, as JSON %d", len(form), len(text.Text()))
+	b.Logf("%d bytes, as JSON %d", len(encoded), len(text.Text()))
 	b.Run("encode", func(b *testing.B) {
 		for b.Loop() {
 			if _, err := v.Encode(Encoding{}); err != nil {
@@ -216,7 +217,7 @@ func BenchmarkCodec(b *testing.B) {
 	})
 	b.Run("decode", func(b *testing.B) {
 		for b.Loop() {
-			v, err := vm.Decode(form)
+			v, err := vm.Decode(encoded)
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -235,8 +236,8 @@ func BenchmarkCodec(b *testing.B) {
 	}
 }
 
-// Damaged values are refused or read as others; the VM goes on either way.
-func TestDamagedValues(t *testing.T) {
+// Corrupt input is rejected or decodes to some value, and the VM stays usable.
+func TestDecodeCorruptInput(t *testing.T) {
 	vm := newVM(t, Config{MemoryLimit: 64 << 20})
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, source := range cloneable() {
@@ -249,7 +250,7 @@ func TestDamagedValues(t *testing.T) {
 			for range 1 + random.IntN(3) {
 				switch i := random.IntN(len(b)); random.IntN(4) {
 				case 0:
-					b[i] = byte(random.IntN(24)) // another kind of value
+					b[i] = byte(random.IntN(24)) // a different tag
 				case 1:
 					b[i] = byte(random.IntN(256))
 				case 2:

@@ -10,17 +10,18 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// ErrMalformed says that bytes are no value that Encode wrote.
+// ErrMalformed is returned by Decode for input that Encode cannot have produced.
 var ErrMalformed = errors.New("engine: malformed value")
 
-// Decode returns the value that Encode wrote. Whatever the bytes are, it runs no program and takes memory only in proportion
-// to them. opaque stands in for the objects that Encoding.Opaque has accepted, in their order.
+// Decode deserializes the output of Encode. It is safe for untrusted input: it runs no user code
+// and allocates in proportion to len(b). The opaque values replace, in order, the objects that
+// EncodeOptions.Opaque accepted.
 func (vm *VM) Decode(b []byte, opaque ...Value) (Value, error) {
 	if len(b) == 0 {
-		return Value{}, fmt.Errorf("%w: it is empty", ErrMalformed)
+		return Value{}, fmt.Errorf("%w: empty input", ErrMalformed)
 	}
 	if b[0] != formatVersion {
-		return Value{}, fmt.Errorf("%w: version %d is unknown here; a newer program wrote it", ErrMalformed, b[0])
+		return Value{}, fmt.Errorf("%w: unknown format version %d, probably written by a newer release", ErrMalformed, b[0])
 	}
 	d := decoder{vm: vm, in: b[1:], opaque: opaque}
 	v, err := vm.execute(func() lib.TJSValue {
@@ -29,7 +30,7 @@ func (vm *VM) Decode(b []byte, opaque ...Value) (Value, error) {
 		v, err := d.value()
 		if err == nil && len(d.in) > 0 {
 			v.Free()
-			err = d.malformed("bytes are left")
+			err = d.malformed("trailing bytes")
 		}
 		if err != nil {
 			d.failed = err
@@ -43,7 +44,7 @@ func (vm *VM) Decode(b []byte, opaque ...Value) (Value, error) {
 	return v, err
 }
 
-// Clone returns a structured clone of the value: what Decode makes of what Encode writes.
+// Clone returns a structured clone of v.
 func (v Value) Clone() (Value, error) {
 	b, err := v.Encode(Encoding{Limit: maxClone, Stacks: true})
 	switch {
@@ -55,24 +56,25 @@ func (v Value) Clone() (Value, error) {
 	return v.vm.Decode(b)
 }
 
-const maxClone = 1 << 30 // the VM's own bound comes before
+const maxClone = 1 << 30 // in practice the VM's memory limit applies first
 
-// decoder makes values of the engine. Objects are made before what is in them, so that references find them.
+// decoder deserializes one value. It creates each object before its contents, so that cyclic
+// references resolve.
 type decoder struct {
 	vm      *VM
 	in      []byte
 	depth   int
-	objects []Value // held until the end: a later pair with the same key could take them out of where they are
-	opaque  []Value // that no placeholder has taken yet
-	shapes  []*keys
+	objects []Value // by object number; retained because a duplicate key could otherwise free one
+	opaque  []Value // not yet used by a placeholder
+	shapes  []*decodedShape
 	empty   Value
 	failed  error
 }
 
-// keys are the properties of objects that look the same.
-type keys struct {
+// decodedShape is a list of property names shared by several objects.
+type decodedShape struct {
 	atoms []lib.TJSAtom
-	first Value // an object that has them; undefined: none can be copied
+	first Value // the object to copy the shape from; undefined if the shape cannot be shared
 }
 
 func (d *decoder) release() {
@@ -87,13 +89,13 @@ func (d *decoder) release() {
 }
 
 func (d *decoder) malformed(what string) error {
-	return fmt.Errorf("%w: %s, %d bytes before its end", ErrMalformed, what, len(d.in))
+	return fmt.Errorf("%w: %s, %d bytes before the end", ErrMalformed, what, len(d.in))
 }
 
 // bytes returns the next n bytes.
 func (d *decoder) bytes(n uint64) ([]byte, error) {
 	if n > uint64(len(d.in)) {
-		return nil, d.malformed("it ends too early")
+		return nil, d.malformed("unexpected end of input")
 	}
 	b := d.in[:n]
 	d.in = d.in[n:]
@@ -108,20 +110,20 @@ func (d *decoder) byte() (byte, error) {
 	return b[0], nil
 }
 
-func (d *decoder) number() (uint64, error) {
+func (d *decoder) uvarint() (uint64, error) {
 	n, size := binary.Uvarint(d.in)
 	if size <= 0 || size > 1 && d.in[size-1] == 0 {
-		return 0, d.malformed("no number in its shortest form")
+		return 0, d.malformed("invalid varint")
 	}
 	d.in = d.in[size:]
 	return n, nil
 }
 
-// count returns a number of things of which each takes at least one byte.
+// count reads a number of items, each of which occupies at least one byte.
 func (d *decoder) count() (int, error) {
-	n, err := d.number()
+	n, err := d.uvarint()
 	if err == nil && n > uint64(len(d.in)) {
-		err = d.malformed("a count is too large")
+		err = d.malformed("count exceeds the input")
 	}
 	return int(n), err
 }
@@ -155,7 +157,7 @@ func (d *decoder) value() (Value, error) {
 	case tagInt:
 		i, size := binary.Varint(d.in)
 		if size <= 0 || size > 1 && d.in[size-1] == 0 || int64(int32(i)) != i {
-			return Value{}, d.malformed("no 32-bit number")
+			return Value{}, d.malformed("invalid int32")
 		}
 		d.in = d.in[size:]
 		return Number(float64(i)), nil
@@ -167,20 +169,20 @@ func (d *decoder) value() (Value, error) {
 	case tagBigInt:
 		return d.bigInt()
 	case tagLatin, tagWide:
-		n, err := d.number()
+		n, err := d.uvarint()
 		if err != nil {
 			return Value{}, err
 		}
 		return d.text(n, tag == tagWide)
 	case tagReference:
-		n, err := d.number()
+		n, err := d.uvarint()
 		if err != nil || n >= uint64(len(d.objects)) || d.objects[n].IsUndefined() {
-			return Value{}, errors.Join(err, d.malformed("a reference to nothing"))
+			return Value{}, errors.Join(err, d.malformed("invalid object reference"))
 		}
 		return d.objects[n].Dup(), nil
 	}
 	if d.depth++; d.depth > maxDepth {
-		return Value{}, d.malformed("too many levels")
+		return Value{}, d.malformed("nesting too deep")
 	}
 	defer func() { d.depth-- }()
 	return d.object(tag)
@@ -189,7 +191,7 @@ func (d *decoder) value() (Value, error) {
 func (d *decoder) text(n uint64, wide bool) (Value, error) {
 	if wide {
 		if n > uint64(len(d.in)) {
-			return Value{}, d.malformed("it ends too early")
+			return Value{}, d.malformed("unexpected end of input")
 		}
 		n *= 2
 	}
@@ -197,12 +199,12 @@ func (d *decoder) text(n uint64, wide bool) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	v, err := d.vm.stringOf(characters{b, wide})
+	v, err := d.vm.stringOf(stringData{b, wide})
 	return d.vm.value(v), err
 }
 
 func (d *decoder) bigInt() (Value, error) {
-	n, err := d.number()
+	n, err := d.uvarint()
 	if err != nil {
 		return Value{}, err
 	}
@@ -215,14 +217,14 @@ func (d *decoder) bigInt() (Value, error) {
 		i.Neg(i)
 	}
 	v := d.vm.BigInt(i)
-	return v, d.vm.takeFault()
+	return v, d.vm.takeDeferredError()
 }
 
-// object reads an object behind its tag. It has the next number, whatever is in it.
+// object reads the object that follows tag. Its number is assigned before those of its contents.
 func (d *decoder) object(tag byte) (Value, error) {
 	number := len(d.objects)
 	d.objects = append(d.objects, Value{})
-	begin := func(v Value) Value { // v can be referred to from here on
+	begin := func(v Value) Value { // makes v available to references
 		d.objects[number] = v.Dup()
 		return v
 	}
@@ -231,13 +233,13 @@ func (d *decoder) object(tag byte) (Value, error) {
 	switch tag {
 	case tagObject:
 		return d.shaped(begin)
-	case tagLooseObject:
+	case tagPairsObject:
 		v = begin(d.vm.Object())
 		err = d.pairs(v)
 	case tagArray:
 		return d.array(begin)
-	case tagLooseArray:
-		return d.looseArray(begin)
+	case tagSparseArray:
+		return d.sparseArray(begin)
 	case tagMap, tagSet:
 		return d.collection(tag == tagMap, begin)
 	case tagError:
@@ -249,10 +251,10 @@ func (d *decoder) object(tag byte) (Value, error) {
 	return d.finish(v, err)
 }
 
-// finish returns v, or gives it up if something in it is wrong.
+// finish returns v, or frees it if decoding its contents failed.
 func (d *decoder) finish(v Value, err error) (Value, error) {
 	if err == nil {
-		err = d.vm.takeFault()
+		err = d.vm.takeDeferredError()
 	}
 	if err != nil {
 		v.Free()

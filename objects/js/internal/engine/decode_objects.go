@@ -6,14 +6,14 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// shaped reads an object whose keys are those of a shape, which is told at its first object.
+// shaped reads an object that refers to a shape. The first object of each shape includes the keys.
 func (d *decoder) shaped(begin func(Value) Value) (Value, error) {
-	number, err := d.number()
+	number, err := d.uvarint()
 	if err != nil {
 		return Value{}, err
 	}
 	if number > uint64(len(d.shapes)) {
-		return Value{}, d.malformed("an unknown shape")
+		return Value{}, d.malformed("unknown shape")
 	}
 	if number == uint64(len(d.shapes)) {
 		if err := d.shape(); err != nil {
@@ -22,14 +22,14 @@ func (d *decoder) shaped(begin func(Value) Value) (Value, error) {
 	}
 	s := d.shapes[number]
 	if len(s.atoms) > len(d.in) {
-		return Value{}, d.malformed("an object is too large")
+		return Value{}, d.malformed("object exceeds the input")
 	}
 	var v Value
 	switch {
 	case s.first.IsUndefined():
 		v, err = d.withKeys(s)
 	default:
-		v, err = d.vm.another(template{objectOf(s.first), d.empty})
+		v, err = d.vm.newWithShape(shapeSource{objectOf(s.first), d.empty})
 	}
 	if err != nil {
 		return Value{}, err
@@ -56,7 +56,7 @@ func (d *decoder) shape() error {
 	if err != nil {
 		return err
 	}
-	s := &keys{}
+	s := &decodedShape{}
 	d.shapes = append(d.shapes, s)
 	for range n {
 		atom, err := d.key()
@@ -76,23 +76,24 @@ func (d *decoder) key() (lib.TJSAtom, error) {
 	}
 	defer name.Free()
 	if name.Type() != TypeString {
-		return 0, d.malformed("a key is no string")
+		return 0, d.malformed("key is not a string")
 	}
 	atom := lib.XJS_ValueToAtom(d.vm.c.tls, d.vm.c.context, name.js())
 	if atom == lib.MJS_ATOM_NULL {
-		d.vm.lost()
-		return 0, d.vm.takeFault()
+		d.vm.recordOutOfMemory()
+		return 0, d.vm.takeDeferredError()
 	}
 	return atom, nil
 }
 
-// withKeys returns the first object of a shape. Others are copied from it if the engine lets objects share its shape.
-func (d *decoder) withKeys(s *keys) (Value, error) {
+// withKeys creates the first object of a shape. Later objects reuse its QuickJS shape if that can
+// be shared.
+func (d *decoder) withKeys(s *decodedShape) (Value, error) {
 	v := d.vm.Object()
 	for _, atom := range s.atoms {
 		d.vm.put(v, atom, Undefined())
 	}
-	if err := d.vm.takeFault(); err != nil {
+	if err := d.vm.takeDeferredError(); err != nil {
 		v.Free()
 		return Value{}, err
 	}
@@ -103,14 +104,14 @@ func (d *decoder) withKeys(s *keys) (Value, error) {
 	return v, nil
 }
 
-// put gives an object that no program has seen a property, and takes w over.
+// put defines a property on an object that user code has not seen, and takes ownership of w.
 func (vm *VM) put(v Value, atom lib.TJSAtom, w Value) {
 	if v.IsUndefined() {
 		w.Free()
 		return
 	}
 	if lib.XJS_DefinePropertyValue(vm.c.tls, vm.c.context, v.js(), atom, w.js(), lib.MJS_PROP_C_W_E) < 0 {
-		vm.lost()
+		vm.recordOutOfMemory()
 	}
 }
 
@@ -158,28 +159,29 @@ func (d *decoder) array(begin func(Value) Value) (Value, error) {
 	if err == nil {
 		for _, i := range holes {
 			if lib.XJS_DeletePropertyInt64(d.vm.c.tls, d.vm.c.context, v.js(), int64(i), 0) < 0 {
-				d.vm.lost()
+				d.vm.recordOutOfMemory()
 			}
 		}
 	}
 	return d.finish(v, err)
 }
 
-// looseArray reads an array with holes. Its length takes no memory: the engine keeps only the items that are there.
-func (d *decoder) looseArray(begin func(Value) Value) (Value, error) {
-	n, err := d.number()
+// sparseArray reads an array with holes or named properties. QuickJS allocates only the elements
+// that are present.
+func (d *decoder) sparseArray(begin func(Value) Value) (Value, error) {
+	n, err := d.uvarint()
 	if err != nil {
 		return Value{}, err
 	}
 	if n > math.MaxUint32 {
-		return Value{}, d.malformed("an array is too long")
+		return Value{}, d.malformed("array too long")
 	}
 	v := begin(d.vm.Array())
 	if v.IsUndefined() {
 		return d.finish(v, nil)
 	}
 	if lib.XSetProperty(d.vm.c.tls, d.vm.c.context, v.js(), lib.EJS_ATOM_length, Number(float64(n)).js()) < 0 {
-		d.vm.lost()
+		d.vm.recordOutOfMemory()
 	}
 	return d.finish(v, d.pairs(v))
 }
@@ -189,9 +191,9 @@ func (d *decoder) collection(isMap bool, begin func(Value) Value) (Value, error)
 	if err != nil {
 		return Value{}, err
 	}
-	constructor, add, args := d.vm.builtin.set, d.vm.builtin.setAdd, 1
+	constructor, add, args := d.vm.intrinsics.setClass, d.vm.intrinsics.setAdd, 1
 	if isMap {
-		constructor, add, args = d.vm.builtin.mapping, d.vm.builtin.mapSet, 2
+		constructor, add, args = d.vm.intrinsics.mapClass, d.vm.intrinsics.mapSet, 2
 	}
 	v, err := constructor.New()
 	if err != nil {
@@ -224,7 +226,7 @@ func (d *decoder) error(begin func(Value) Value) (Value, error) {
 	}
 	names := errorNames()
 	if int(kind) >= len(names) {
-		return Value{}, d.malformed("an unknown kind of error")
+		return Value{}, d.malformed("unknown error type")
 	}
 	v := begin(d.vm.newNativeError(names[kind]))
 	for _, name := range []string{"message", "stack", "cause"} {
@@ -241,7 +243,7 @@ func (d *decoder) error(begin func(Value) Value) (Value, error) {
 	return d.finish(v, nil)
 }
 
-// leaf reads an object that others can refer to only when it is complete.
+// leaf reads an object that cannot contain a reference to itself.
 func (d *decoder) leaf(tag byte) (Value, error) {
 	vm := d.vm
 	switch tag {
@@ -250,9 +252,9 @@ func (d *decoder) leaf(tag byte) (Value, error) {
 		if err != nil {
 			return Value{}, err
 		}
-		return vm.made(lib.XJS_NewDate(vm.c.tls, vm.c.context, f)), nil
+		return vm.adopt(lib.XJS_NewDate(vm.c.tls, vm.c.context, f)), nil
 	case tagBuffer:
-		n, err := d.number()
+		n, err := d.uvarint()
 		if err != nil {
 			return Value{}, err
 		}
@@ -268,15 +270,15 @@ func (d *decoder) leaf(tag byte) (Value, error) {
 		}
 		defer primitive.Free()
 		if primitive.IsNullish() || primitive.IsObject() {
-			return Value{}, d.malformed("nothing that has an object")
+			return Value{}, d.malformed("boxed value is not a primitive")
 		}
-		return vm.builtin.object.Call(Value{}, primitive)
+		return vm.intrinsics.object.Call(Value{}, primitive)
 	case tagRegExp:
 		return d.regexp()
 	case tagView:
 		return d.view()
 	}
-	return Value{}, d.malformed("an unknown kind of value")
+	return Value{}, d.malformed("unknown tag")
 }
 
 func (d *decoder) regexp() (Value, error) {
@@ -291,7 +293,7 @@ func (d *decoder) regexp() (Value, error) {
 	}
 	defer flags.Free()
 	if source.Type() != TypeString || flags.Type() != TypeString {
-		return Value{}, d.malformed("a regular expression is no string")
+		return Value{}, d.malformed("RegExp source or flags are not strings")
 	}
 	constructor := d.vm.value((*lib.TJSContext)(pointer(d.vm.c.context)).Fregexp_ctor)
 	return constructor.New(source, flags)
@@ -303,13 +305,13 @@ func (d *decoder) view() (Value, error) {
 		return Value{}, err
 	}
 	if kind > lib.EJS_CLASS_DATAVIEW-lib.EJS_CLASS_UINT8C_ARRAY {
-		return Value{}, d.malformed("an unknown kind of view")
+		return Value{}, d.malformed("unknown view type")
 	}
-	offset, err := d.number()
+	offset, err := d.uvarint()
 	if err != nil {
 		return Value{}, err
 	}
-	length, err := d.number()
+	length, err := d.uvarint()
 	if err != nil {
 		return Value{}, err
 	}
@@ -321,20 +323,20 @@ func (d *decoder) view() (Value, error) {
 	b, ok := buffer.View()
 	size := uint64(len(b))
 	if !ok || objectOf(buffer).Fclass_id != lib.EJS_CLASS_ARRAY_BUFFER || offset > size || length > size-offset {
-		return Value{}, d.malformed("a view of bytes that are not there")
+		return Value{}, d.malformed("view out of bounds")
 	}
 	if kind == lib.EJS_CLASS_DATAVIEW-lib.EJS_CLASS_UINT8C_ARRAY {
-		return d.vm.builtin.dataView.New(buffer, Number(float64(offset)), Number(float64(length)))
+		return d.vm.intrinsics.dataView.New(buffer, Number(float64(offset)), Number(float64(length)))
 	}
 	width := elementSize(kind)
 	if offset%width != 0 || length%width != 0 {
-		return Value{}, d.malformed("a view that is not aligned")
+		return Value{}, d.malformed("misaligned view")
 	}
 	args := d.vm.c.tls.Alloc(3 * int(valueSize))
 	defer d.vm.c.tls.Free(3 * int(valueSize))
 	*valueAt(args, 0), *valueAt(args, 1) = buffer.js(), Number(float64(offset)).js()
 	*valueAt(args, 2) = Number(float64(length / width)).js()
-	return d.vm.made(lib.XJS_NewTypedArray(d.vm.c.tls, d.vm.c.context, 3, args, lib.TJSTypedArrayEnum(kind))), nil
+	return d.vm.adopt(lib.XJS_NewTypedArray(d.vm.c.tls, d.vm.c.context, 3, args, lib.TJSTypedArrayEnum(kind))), nil
 }
 
 // elementSize returns the size of an element of a typed array. The kinds are in the engine's order: uint8 clamped, int8, uint8,

@@ -1,5 +1,6 @@
-// Package engine runs JavaScript: a thin wrapper of modernc.org/libquickjs, which is QuickJS translated to Go. It knows
-// heaps, values, functions, promises, modules and bytes, and nothing of objects, networks or the web's API.
+// Package engine runs JavaScript. It wraps modernc.org/libquickjs, a translation of QuickJS to Go,
+// and provides values, functions, promises, modules, serialization and resource limits. It is
+// independent of durable objects and of the web API.
 //
 //	vm, err := engine.New(engine.Config{})
 //	if err != nil {
@@ -11,5 +12,5 @@
 //	}))
 //	v, err := vm.Eval("main.js", "double(21)") // v.Int() == 42
 //
-// DESIGN.md says why it is built as it is.
+// DESIGN.md explains the design and specifies the serialization format.
 package engine

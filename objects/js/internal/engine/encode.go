@@ -8,12 +8,13 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// The form of a structured value, version 1: the version's byte, then one value. DESIGN.md has the whole.
+// formatVersion is the first byte of a serialized value. DESIGN.md specifies the format.
 const formatVersion = 1
 
-// What a value begins with. 0x80 to 0xBF is a short Latin-1 string, 0xC0 to 0xFF a number from 0 to 63.
+// Each value starts with a tag. Tags are stored on disk and must not change. 0x80 to 0xBF start a
+// short Latin-1 string, and 0xC0 to 0xFF are the integers 0 to 63.
 const (
-	tagAbsent = iota // the end of pairs; a field that is not there
+	tagAbsent = iota // the end of a list of pairs, or a missing field
 	tagUndefined
 	tagNull
 	tagFalse
@@ -25,9 +26,9 @@ const (
 	tagWide
 	tagReference
 	tagObject      // a shape, then its values
-	tagLooseObject // pairs of key and value
+	tagPairsObject // pairs of key and value
 	tagArray       // a length, then as many values
-	tagLooseArray  // a length, then pairs of key and value: an array with holes or names
+	tagSparseArray // a length, then pairs of key and value
 	tagDate
 	tagRegExp
 	tagMap
@@ -36,73 +37,75 @@ const (
 	tagView
 	tagError
 	tagBoxed
-	tagOpaque // the next of the objects that travel beside the value
+	tagOpaque // a placeholder for a host object that is passed separately
 
 	tagShortLatin = 0x80
 	tagShortInt   = 0xC0
 	shortLimit    = 64
 )
 
-// maxDepth bounds how deep values may be in each other.
+// maxDepth limits the nesting of a value.
 const maxDepth = 4000
 
-// Encoding says how Value.Encode works.
+// EncodeOptions configures Value.Encode.
 type Encoding struct {
-	Limit  int  // of the result, in bytes; 0 is 64 MiB
-	Stacks bool // errors keep their stacks; leave them out of what others get to see
-	// Opaque is offered each object of a class given to VM.Opaque, and reports whether the caller will send it by other means.
-	// It borrows v and must not run JavaScript. nil refuses them all.
+	Limit  int  // maximum size of the result in bytes; 0 means 64 MiB
+	Stacks bool // include stack traces of errors; disable for untrusted recipients
+	// Opaque is called for each instance of a class registered with VM.MarkOpaque, and reports
+	// whether the caller will pass it separately. It borrows v and must not run JavaScript. If it
+	// is nil, all such instances are rejected.
 	Opaque func(v Value, class string) bool
 }
 
-// ErrTooLarge says that an encoded value would be larger than Encoding.Limit.
+// ErrTooLarge is returned if the encoded value would exceed EncodeOptions.Limit.
 var ErrTooLarge = errors.New("engine: the value is too large")
 
-// Encode returns the value in the form that VM.Decode reads, of this and of all later versions. It takes what the structured
-// clone algorithm takes, and fails for the rest with an Error named DataCloneError. Prototypes are lost: an instance of
-// a class becomes a plain object.
-func (v Value) Encode(how Encoding) ([]byte, error) {
-	if how.Limit <= 0 {
-		how.Limit = 64 << 20
+// Encode serializes v in a format that VM.Decode of this and every later release can read. It
+// accepts the same values as the structured clone algorithm and returns a DataCloneError for
+// others. Class instances become plain objects.
+func (v Value) Encode(options Encoding) ([]byte, error) {
+	if options.Limit <= 0 {
+		options.Limit = 64 << 20
 	}
-	e := encoder{vm: v.vm, how: how}
-	if !v.IsObject() { // nothing in it can run
+	e := encoder{vm: v.vm, options: options}
+	if !v.IsObject() { // a primitive cannot run JavaScript
 		return e.encode(v)
 	}
 	out, err := e.encode(v)
-	if !errors.Is(err, errCareful) {
+	if !errors.Is(err, errNeedsSlowPath) {
 		return out, err
 	}
-	// A getter, or something else that runs JavaScript, is in the value. Nothing ran yet.
-	careful := encoder{vm: v.vm, how: how, careful: true}
-	defer careful.release()
+	// The fast path stopped before running any JavaScript, so it is safe to start over.
+	slow := encoder{vm: v.vm, options: options, slowPath: true}
+	defer slow.release()
 	_, failed := v.vm.execute(func() lib.TJSValue {
-		out, err = careful.encode(v)
+		out, err = slow.encode(v)
 		return Undefined().js()
 	})
 	return out, errors.Join(failed, err)
 }
 
-// errCareful ends a fast walk at what may run JavaScript.
-var errCareful = errors.New("engine: the value has getters")
+// errNeedsSlowPath stops the fast path at anything that could run JavaScript.
+var errNeedsSlowPath = errors.New("engine: the value has getters")
 
-// encoder walks through a value. A fast walk reads the engine's memory, which nothing changes meanwhile. A careful walk asks the
-// engine for each property, and keeps each object that it met, so that none can be mistaken for another at the same address.
+// encoder serializes one value. The fast path reads QuickJS memory directly, which is safe while no
+// JavaScript runs. The slow path uses the QuickJS API and retains every visited object, so that no
+// address is reused during the walk.
 type encoder struct {
-	vm      *VM
-	how     Encoding
-	out     []byte
-	depth   int
-	careful bool
-	held    []Value
+	vm       *VM
+	options  Encoding
+	out      []byte
+	depth    int
+	slowPath bool
+	held     []Value
 
-	objects uint64             // numbered in the order in which they begin
-	seen    map[uintptr]uint64 // those that can be met again
-	shapes  map[uintptr]*shape
+	objects uint64             // the next object number, assigned in preorder
+	seen    map[uintptr]uint64 // object numbers by address
+	shapes  map[uintptr]*encodedShape
 }
 
-// shape is what objects with the same properties have in common.
-type shape struct {
+// encodedShape is a shape whose keys have already been written.
+type encodedShape struct {
 	number uint64
 	slots  []int32 // of the properties to be written
 }
@@ -128,7 +131,7 @@ func (e *encoder) float(f float64) {
 }
 
 func (e *encoder) value(v Value) error {
-	if len(e.out) > e.how.Limit {
+	if len(e.out) > e.options.Limit {
 		return ErrTooLarge
 	}
 	switch v.kind() {
@@ -165,8 +168,8 @@ func (e *encoder) value(v Value) error {
 	return nil
 }
 
-func (e *encoder) text(c characters) error {
-	if len(e.out)+len(c.bytes) > e.how.Limit {
+func (e *encoder) text(c stringData) error {
+	if len(e.out)+len(c.bytes) > e.options.Limit {
 		return ErrTooLarge
 	}
 	switch n := len(c.bytes); {
@@ -183,11 +186,11 @@ func (e *encoder) text(c characters) error {
 	return nil
 }
 
-// object writes an object, or a reference to it if it was there before. On a fast walk an object that only one reference leads
-// to needs no place in the table.
+// object writes an object, or a reference if it was already written. The fast path does not record
+// objects with a reference count of 1, which cannot occur twice.
 func (e *encoder) object(v Value) error {
 	o := objectOf(v)
-	if e.careful || o.shared() {
+	if e.slowPath || o.shared() {
 		if number, ok := e.seen[o.address]; ok {
 			e.tag(tagReference)
 			e.count(number)
@@ -197,13 +200,13 @@ func (e *encoder) object(v Value) error {
 			e.seen = map[uintptr]uint64{}
 		}
 		e.seen[o.address] = e.objects
-		if e.careful {
+		if e.slowPath {
 			e.held = append(e.held, v.Dup())
 		}
 	}
 	e.objects++
 	if e.depth++; e.depth > maxDepth {
-		return RangeError("The value has more than %d levels", maxDepth)
+		return RangeError("The value is nested more than %d levels deep", maxDepth)
 	}
 	err := e.content(v, o)
 	e.depth--
@@ -235,7 +238,7 @@ func (e *encoder) content(v Value, o object) error {
 		if class >= lib.EJS_CLASS_UINT8C_ARRAY && class <= lib.EJS_CLASS_DATAVIEW {
 			return e.view(v, o)
 		}
-		return e.refuse(v, o)
+		return e.cloneError(v, o)
 	}
 }
 
@@ -247,12 +250,12 @@ func (e *encoder) plain(v Value, o object) error {
 			return e.opaque(v, class)
 		}
 	}
-	if e.careful {
-		e.tag(tagLooseObject)
+	if e.slowPath {
+		e.tag(tagPairsObject)
 		return e.pairs(v)
 	}
-	if o.Fclass_id != lib.EJS_CLASS_OBJECT { // arguments are not among the properties
-		return errCareful
+	if o.Fclass_id != lib.EJS_CLASS_OBJECT { // an arguments object stores its elements separately
+		return errNeedsSlowPath
 	}
 	if ok {
 		e.tag(tagObject)
@@ -271,23 +274,23 @@ func (e *encoder) plain(v Value, o object) error {
 	return nil
 }
 
-// newShape writes an object's head with its keys, for the objects behind it, too.
-func (e *encoder) newShape(o object) (*shape, error) {
-	s := &shape{number: uint64(len(e.shapes))}
+// newShape writes the header and keys of the first object of a shape.
+func (e *encoder) newShape(o object) (*encodedShape, error) {
+	s := &encodedShape{number: uint64(len(e.shapes))}
 	properties := o.properties()
 	for i, p := range properties {
 		if p.atom == 0 || !p.is(lib.MJS_PROP_ENUMERABLE) {
 			continue
 		}
 		if p.is(lib.MJS_PROP_TMASK) {
-			return nil, errCareful
+			return nil, errNeedsSlowPath
 		}
 		if _, isString := e.vm.atomCharacters(p.atom); isString {
 			s.slots = append(s.slots, int32(i))
 		}
 	}
 	if e.shapes == nil {
-		e.shapes = map[uintptr]*shape{}
+		e.shapes = map[uintptr]*encodedShape{}
 	}
 	e.shapes[o.Fshape] = s
 	e.tag(tagObject)
@@ -316,15 +319,15 @@ func (e *encoder) array(v Value, o object) error {
 		}
 		return nil
 	}
-	if !e.careful {
-		return errCareful
+	if !e.slowPath {
+		return errNeedsSlowPath
 	}
-	e.tag(tagLooseArray)
+	e.tag(tagSparseArray)
 	e.count(uint64(length))
 	return e.pairs(v)
 }
 
-// item writes an item of an array that was dense when it began. It may be gone by now.
+// item writes an element of a dense array. A getter may have removed it in the meantime.
 func (e *encoder) item(o object, i int) error {
 	items := *o.items()
 	if uint32(i) >= items.count {
@@ -332,13 +335,13 @@ func (e *encoder) item(o object, i int) error {
 		return nil
 	}
 	v := e.vm.value(*valueAt(items.values, i))
-	if e.careful {
+	if e.slowPath {
 		e.held = append(e.held, v.Dup())
 	}
 	return e.value(v)
 }
 
-// pairs writes the properties of an object as the engine gives them: each may run JavaScript that removes the next.
+// pairs writes an object's properties on the slow path. Each getter may delete later properties.
 func (e *encoder) pairs(v Value) error {
 	names, err := v.keys()
 	if err != nil {
@@ -348,14 +351,14 @@ func (e *encoder) pairs(v Value) error {
 	for _, atom := range names {
 		descriptor := lib.XJS_GetOwnProperty(e.vm.c.tls, e.vm.c.context, 0, v.js(), atom)
 		if descriptor < 0 {
-			return e.vm.caught()
+			return e.vm.takeException()
 		}
 		if descriptor == 0 {
 			continue
 		}
 		property := lib.XGetProperty(e.vm.c.tls, e.vm.c.context, v.js(), atom)
 		if int32(property.Ftag) == lib.EJS_TAG_EXCEPTION {
-			return e.vm.caught()
+			return e.vm.takeException()
 		}
 		w := e.vm.value(property)
 		e.held = append(e.held, w)

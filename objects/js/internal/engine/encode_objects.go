@@ -7,7 +7,7 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// contentOf returns where the content of an object is that the engine keeps beside its properties.
+// contentOf returns the address of an object's class-specific data.
 func contentOf(o object) uintptr { return o.address + unsafe.Offsetof(lib.TJSObject{}.Fu) }
 
 func (e *encoder) regexp(o object) error {
@@ -16,14 +16,14 @@ func (e *encoder) regexp(o object) error {
 	if err := e.text(e.vm.charactersAt(r.Fpattern)); err != nil {
 		return err
 	}
-	flags := lib.Xlre_get_flags(e.vm.c.tls, r.Fbytecode+stringHead)
+	flags := lib.Xlre_get_flags(e.vm.c.tls, r.Fbytecode+stringHeaderSize)
 	var letters []byte
 	for _, f := range regexpFlags() {
 		if flags&f.bit != 0 {
 			letters = append(letters, f.letter)
 		}
 	}
-	return e.text(characters{bytes: letters})
+	return e.text(stringData{bytes: letters})
 }
 
 type regexpFlag struct {
@@ -44,14 +44,14 @@ func regexpFlags() []regexpFlag {
 	}
 }
 
-// collection writes a Map or a Set as it is now: what a getter in it adds or removes later does not matter.
+// collection writes a snapshot of a Map or Set, so changes made by getters have no effect.
 func (e *encoder) collection(o object, isMap bool) error {
 	state := (*lib.TJSMapState)(pointer(o.Fu.Fopaque))
 	head := o.Fu.Fopaque + unsafe.Offsetof(state.Frecords)
 	var content []Value
 	for link := state.Frecords.Fnext; link != head; link = (*lib.Tlist_head)(pointer(link)).Fnext {
 		record := (*lib.TJSMapRecord)(pointer(link - unsafe.Offsetof(lib.TJSMapRecord{}.Flink)))
-		if record.F__ccgo4 != 0 { // deleted, but an iterator is there
+		if record.F__ccgo4 != 0 { // deleted, but still referenced by an iterator
 			continue
 		}
 		content = append(content, e.vm.value(record.Fkey))
@@ -59,7 +59,7 @@ func (e *encoder) collection(o object, isMap bool) error {
 			content = append(content, e.vm.value(record.Fvalue))
 		}
 	}
-	if e.careful {
+	if e.slowPath {
 		for _, v := range content {
 			e.held = append(e.held, v.Dup())
 		}
@@ -84,7 +84,7 @@ func (e *encoder) buffer(v Value, o object) error {
 		return &Error{"DataCloneError", "An ArrayBuffer is detached and could not be cloned."}
 	}
 	b, _ := v.View()
-	if len(e.out)+len(b) > e.how.Limit {
+	if len(e.out)+len(b) > e.options.Limit {
 		return ErrTooLarge
 	}
 	e.tag(tagBuffer)
@@ -93,7 +93,7 @@ func (e *encoder) buffer(v Value, o object) error {
 	return nil
 }
 
-// view writes a typed array or DataView: its kind, its buffer, and which part of it. Two views of a buffer stay so.
+// view writes a typed array or DataView. Views that share a buffer still do after decoding.
 func (e *encoder) view(v Value, o object) error {
 	view := (*lib.TJSTypedArray)(pointer(o.Fu.Fopaque))
 	b, _ := v.View()
@@ -107,7 +107,8 @@ func (e *encoder) view(v Value, o object) error {
 	return e.value(Value{e.vm, uint64(view.Fbuffer), lib.EJS_TAG_OBJECT ^ lib.EJS_TAG_UNDEFINED})
 }
 
-// errorNames returns the names that errors keep, in the order of the format. Others become Error.
+// errorNames returns the error names that are preserved; others become Error. The order is part of
+// the format.
 func errorNames() []string {
 	return []string{"Error", "EvalError", "RangeError", "ReferenceError", "SyntaxError", "TypeError", "URIError"}
 }
@@ -124,12 +125,12 @@ func (e *encoder) error(v Value) error {
 		return err
 	}
 	stack := Value{}
-	if e.how.Stacks {
+	if e.options.Stacks {
 		if stack, err = e.field(v, e.vm.c.stack, false); err != nil {
 			return err
 		}
 		if lines, ok := v.backtrace(); ok && stack.vm == nil {
-			stack = e.vm.String(headline(given(name), given(message)) + lines)
+			stack = e.vm.String(headline(optionalText(name), optionalText(message)) + lines)
 			defer stack.Free()
 		}
 	}
@@ -142,7 +143,7 @@ func (e *encoder) error(v Value) error {
 		case field.vm == nil:
 			e.tag(tagAbsent)
 			continue
-		case i < 2 && field.Type() != TypeString: // they are strings, whatever a program made of them
+		case i < 2 && field.Type() != TypeString: // message and stack are always stored as strings
 			field = e.vm.String(field.Text())
 			defer field.Free()
 		}
@@ -153,14 +154,15 @@ func (e *encoder) error(v Value) error {
 	return nil
 }
 
-func given(v Value) string {
+func optionalText(v Value) string {
 	if v.vm == nil {
 		return ""
 	}
 	return v.Text()
 }
 
-// field returns a property of an error, with its inherited ones if asked; a Value without a VM if there is none.
+// field returns a property of an error, optionally searching its prototypes. If there is none, the
+// result has a nil vm.
 func (e *encoder) field(v Value, atom uint32, inherited bool) (Value, error) {
 	for o := objectOf(v); ; {
 		for i, p := range o.properties() {
@@ -170,12 +172,12 @@ func (e *encoder) field(v Value, atom uint32, inherited bool) (Value, error) {
 			if !p.is(lib.MJS_PROP_TMASK) {
 				return e.vm.value(*o.slot(i)), nil
 			}
-			if !e.careful {
-				return Value{}, errCareful
+			if !e.slowPath {
+				return Value{}, errNeedsSlowPath
 			}
 			property := lib.XGetProperty(e.vm.c.tls, e.vm.c.context, v.js(), atom)
 			if int32(property.Ftag) == lib.EJS_TAG_EXCEPTION {
-				return Value{}, e.vm.caught()
+				return Value{}, e.vm.takeException()
 			}
 			w := e.vm.value(property)
 			e.held = append(e.held, w)
@@ -189,8 +191,8 @@ func (e *encoder) field(v Value, atom uint32, inherited bool) (Value, error) {
 	}
 }
 
-// refuse returns the error for an object that cannot be cloned, in the words of V8.
-func (e *encoder) refuse(v Value, o object) error {
+// cloneError returns the error for an object that cannot be cloned, with the same message as V8.
+func (e *encoder) cloneError(v Value, o object) error {
 	if v.Type() != TypeFunction {
 		name := "Object"
 		if class := uintptr(o.Fclass_id); class != lib.EJS_CLASS_PROXY && class != lib.EJS_CLASS_GLOBAL_OBJECT {
@@ -201,12 +203,12 @@ func (e *encoder) refuse(v Value, o object) error {
 		}
 		return notCloned("#<" + name + ">")
 	}
-	if !e.careful {
-		return errCareful // its text is asked for
+	if !e.slowPath {
+		return errNeedsSlowPath // the message needs toString
 	}
 	text := lib.XJS_ToString(e.vm.c.tls, e.vm.c.context, v.js())
 	if int32(text.Ftag) == lib.EJS_TAG_EXCEPTION {
-		return e.vm.caught()
+		return e.vm.takeException()
 	}
 	source := e.vm.value(text)
 	defer source.Free()

@@ -45,12 +45,13 @@ func BenchmarkCalls(b *testing.B) {
 	})
 }
 
-// BenchmarkBesideHogs shows how long a goroutine that sleeps for a millisecond waits beside 16 VMs in endless loops.
-func BenchmarkBesideHogs(b *testing.B) {
+// BenchmarkLatencyWithBusyVMs measures the worst duration of a 1 ms sleep while 16 VMs run endless
+// loops.
+func BenchmarkLatencyWithBusyVMs(b *testing.B) {
 	for _, with := range []struct {
 		name   string
 		places *Places
-	}{{"no places", nil}, {"places", NewPlaces(0)}} {
+	}{{"no scheduler", nil}, {"places", NewPlaces(0)}} {
 		b.Run(with.name, func(b *testing.B) {
 			var over atomic.Bool
 			var hogs sync.WaitGroup

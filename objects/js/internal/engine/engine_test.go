@@ -50,7 +50,7 @@ func TestValues(t *testing.T) {
 	}
 	v := vm.String("a\xff\xc3b")
 	if got := v.Text(); got != "a��b" {
-		t.Errorf("bytes that are no text became %q", got)
+		t.Errorf("invalid UTF-8 became %q", got)
 	}
 	for _, f := range []float64{0, math.Copysign(0, -1), 1, -1, 1.5, math.MaxInt32, math.MinInt32, 1 << 40, math.Inf(1)} {
 		if got := Number(f).Float(); math.Float64bits(got) != math.Float64bits(f) {
@@ -77,7 +77,7 @@ func TestBigInt(t *testing.T) {
 				}
 				same := eval(t, vm, "(x, s) => x === BigInt(s)")
 				if yes, err := same.Call(Value{}, v, vm.String(i.String())); err != nil || !yes.Truth() {
-					t.Errorf("%x is not itself: %v", i, err)
+					t.Errorf("%x differs from the same BigInt created in JavaScript: %v", i, err)
 				}
 			}
 		}
@@ -108,15 +108,15 @@ func TestHostFunctions(t *testing.T) {
 	if !errors.As(err, &e) || e.Name != "TypeError" || e.Message != "no 0" || !strings.Contains(e.Stack, "x.js:1") {
 		t.Errorf("error %#v", err)
 	}
-	// The very object comes through Go and back.
+	// A thrown object keeps its identity when it passes through Go.
 	global.Set("thrower", eval(t, vm, "globalThis.thing = {}; () => { throw thing }"))
 	if v := eval(t, vm, "try { apply(thrower) } catch (e) { e === thing }"); !v.Truth() {
-		t.Error("a thrown object changed on its way")
+		t.Error("the thrown object lost its identity")
 	}
-	// Functions that nobody uses give their place back.
+	// Unreachable functions release their table entries.
 	eval(t, vm, "apply = add = fail = 1")
 	if free := len(vm.hosts.free); free != 3 {
-		t.Errorf("%d functions were given back, want 3", free)
+		t.Errorf("%d entries were released, want 3", free)
 	}
 }
 
@@ -139,11 +139,11 @@ func TestInterrupt(t *testing.T) {
 	polls = 0
 	eval(t, vm, "Promise.resolve().then(function f() { return Promise.resolve().then(f) })")
 	if err := vm.Drain(); !errors.Is(err, ErrInterrupted) || vm.HasJobs() {
-		t.Errorf("Drain of jobs without end: %v, jobs are left: %v", err, vm.HasJobs())
+		t.Errorf("Drain of endless microtasks = %v, HasJobs = %v", err, vm.HasJobs())
 	}
 	polls = -1000
 	if v := eval(t, vm, "1+1"); v.Int() != 2 {
-		t.Error("the VM does not go on after an interrupt")
+		t.Error("the VM is unusable after an interrupt")
 	}
 }
 
@@ -177,7 +177,7 @@ func TestUnwinding(t *testing.T) {
 			t.Errorf("%s: %v, want %q", mode, err, want)
 		}
 		if v := eval(t, vm, "seen"); v.Int() != 0 {
-			t.Errorf("%s: JavaScript went on %d times", mode, v.Int())
+			t.Errorf("%s: %d statements ran after termination", mode, v.Int())
 		}
 		if vm.Condemned() != nil {
 			t.Fatalf("%s: %v", mode, vm.Condemned())
@@ -206,7 +206,7 @@ func TestMemoryAndStack(t *testing.T) {
 	}
 	_, err := vm.Eval("large.js", "const all = []; for (;;) all.push('x'.repeat(1000) + all.length)")
 	if !errors.Is(err, ErrMemory) || !errors.Is(vm.Condemned(), ErrMemory) {
-		t.Errorf("endless memory: %v, condemned: %v", err, vm.Condemned())
+		t.Errorf("endless allocation: %v, Err() = %v", err, vm.Condemned())
 	}
 	if got := vm.Memory(); got > 2<<20 || got < 1<<20 {
 		t.Errorf("Memory() = %d", got)
@@ -286,7 +286,7 @@ func TestModules(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, _, err := vm.Load(missing); err == nil || !strings.Contains(err.Error(), "no nowhere") {
-		t.Errorf("an import of nothing: %v", err)
+		t.Errorf("import of a missing module: %v", err)
 	}
 }
 
@@ -318,11 +318,11 @@ func TestBytes(t *testing.T) {
 		t.Errorf("transferred: %q", data)
 	}
 	if _, ok := eval(t, vm, "({})").Data(); ok {
-		t.Error("an object has data")
+		t.Error("Data accepted a plain object")
 	}
 }
 
-// Objects that refer to each other are garbage that only a collection finds. It must come before the heap is full.
+// Reference cycles are collected before the heap reaches its limit.
 func TestGarbageNearLimit(t *testing.T) {
 	vm := newVM(t, Config{MemoryLimit: 8 << 20})
 	eval(t, vm, "globalThis.kept = Array.from({length: 11}, (_, i) => 'x'.repeat(500000) + i); kept.forEach(s => s.charCodeAt(0)); 0")
@@ -333,24 +333,24 @@ func TestGarbageNearLimit(t *testing.T) {
 	}
 }
 
-// A failure of the engine ends the VM, not the process, also under a host function.
-func TestEngineFails(t *testing.T) {
+// A panic in QuickJS breaks only the VM, even inside a host function.
+func TestPanicBreaksOnlyTheVM(t *testing.T) {
 	for _, nested := range []bool{false, true} {
 		vm := newVM(t, Config{})
 		fail := func() { vm.run(func() { panic("the engine fails") }) }
 		if nested {
 			vm.Global().Set("host", vm.Function("host", 0, func(Value, []Value) (Value, error) { fail(); return Value{}, nil }))
 			if _, err := vm.Eval("broken.js", "try { host() } finally { host() }"); !errors.Is(err, ErrBroken) {
-				t.Errorf("the call under which it failed: %v", err)
+				t.Errorf("the failing call returned %v", err)
 			}
 		} else {
 			fail()
 		}
 		if _, err := vm.Eval("later.js", "1"); !errors.Is(err, ErrBroken) || !errors.Is(vm.Condemned(), ErrBroken) {
-			t.Errorf("a later call: %v; condemned: %v", err, vm.Condemned())
+			t.Errorf("a later call returned %v, Err() = %v", err, vm.Condemned())
 		}
 		if v := vm.String("x"); !v.IsUndefined() {
-			t.Error("a broken VM makes values")
+			t.Error("a broken VM created a value")
 		}
 		vm.Close()
 		if vm.Memory() != 0 {

@@ -8,11 +8,11 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// Exception is what JavaScript threw.
-type Exception struct { //nolint:errname // as JavaScript calls it
-	Name    string // such as TypeError; "" if no error was thrown but another value
-	Message string // of a value that is no error: its text
-	Stack   string // name and message, then a line for each call, innermost first; "" if there is none
+// Exception is a value thrown by JavaScript.
+type Exception struct { //nolint:errname // the JavaScript term
+	Name    string // such as TypeError; empty if the value is not an error
+	Message string // the error's message, or the value as text
+	Stack   string // name and message, then one line per frame, innermost first; may be empty
 	value   Value
 }
 
@@ -26,16 +26,17 @@ func (e *Exception) Error() string {
 	return e.Name + ": " + e.Message
 }
 
-// Value returns what was thrown. It is borrowed: valid as long as the Exception is in use and the VM open. Dup it to keep it.
+// Value returns the thrown value. It is borrowed, and valid while the Exception is reachable and
+// the VM is open.
 func (e *Exception) Value() Value { return e.value }
 
-// Is reports whether memory was the cause.
+// Is matches ErrMemory if the exception is an out-of-memory error.
 func (e *Exception) Is(target error) bool {
 	return target == ErrMemory && e.Name == "InternalError" && e.Message == "out of memory"
 }
 
-// Error is an error that a host function has JavaScript throw. Names that JavaScript has constructors for, such as TypeError,
-// give such an error; others are left to VM.NewErrors.
+// Error is an error for a host function to throw. A standard name such as TypeError selects that
+// class; for other names see VM.SetErrorFactory.
 type Error struct{ Name, Message string }
 
 func (e *Error) Error() string { return e.Name + ": " + e.Message }
@@ -50,17 +51,17 @@ func RangeError(format string, args ...any) error {
 	return &Error{"RangeError", fmt.Sprintf(format, args...)}
 }
 
-// Abort returns an error with which a host function ends all JavaScript of the turn, uncatchably. The call from Go returns
-// cause.
-func Abort(cause error) error { return &abort{cause} }
+// Abort returns an error with which a host function terminates the turn. JavaScript cannot catch
+// it, and the call from Go returns cause.
+func Abort(cause error) error { return &abortError{cause} }
 
-type abort struct{ cause error }
+type abortError struct{ cause error }
 
-func (a *abort) Error() string { return a.cause.Error() }
-func (a *abort) Unwrap() error { return a.cause }
+func (a *abortError) Error() string { return a.cause.Error() }
+func (a *abortError) Unwrap() error { return a.cause }
 
-// NewErrors has f, which it borrows, make the errors whose names are not the language's own: f(message, name), as
-// DOMException takes them. Without it they are an Error with that name.
+// SetErrorFactory sets the function f(message, name) that creates errors with non-standard names,
+// such as DOMExceptions. It borrows f. By default they are instances of Error with that name.
 func (vm *VM) NewErrors(f Value) {
 	vm.newError.Free()
 	vm.newError = f.Dup()
@@ -88,14 +89,14 @@ func (vm *VM) Error(name, message string) Value {
 	return v
 }
 
-// newNativeError returns an error without a message. A name that the language does not have gives an Error.
+// newNativeError returns an error object without a message. A non-standard name yields an Error.
 func (vm *VM) newNativeError(name string) Value {
 	number := nativeError(name)
 	if number < 0 {
-		return vm.made(lib.XJS_NewError(vm.c.tls, vm.c.context))
+		return vm.adopt(lib.XJS_NewError(vm.c.tls, vm.c.context))
 	}
 	prototype := (*lib.TJSContext)(pointer(vm.c.context)).Fnative_error_proto[number]
-	return vm.made(lib.XJS_NewObjectProtoClass(vm.c.tls, vm.c.context, prototype, lib.EJS_CLASS_ERROR))
+	return vm.adopt(lib.XJS_NewObjectProtoClass(vm.c.tls, vm.c.context, prototype, lib.EJS_CLASS_ERROR))
 }
 
 func nativeError(name string) int {
@@ -118,7 +119,7 @@ func nativeError(name string) int {
 	return -1
 }
 
-// ErrorOf returns the JavaScript value for err, as a host function that returned it would throw.
+// ErrorOf returns the value that a host function throws when it returns err.
 func (vm *VM) ErrorOf(err error) Value {
 	var exception *Exception
 	if errors.As(err, &exception) && exception.value.vm == vm {
@@ -137,12 +138,13 @@ func (vm *VM) throw(err error) lib.TJSValue {
 	return lib.XJS_Throw(vm.c.tls, vm.c.context, vm.ErrorOf(err).js())
 }
 
-// caught takes the exception out of the engine. It runs on the fiber: an error's properties may be getters.
-func (vm *VM) caught() error {
+// takeException clears and returns the pending exception. It must run on the fiber, because the
+// error's properties may be getters.
+func (vm *VM) takeException() error {
 	thrown := vm.value(lib.XJS_GetException(vm.c.tls, vm.c.context))
-	if vm.turn.ended != nil {
+	if vm.turn.terminated != nil {
 		thrown.Free()
-		return vm.turn.ended
+		return vm.turn.terminated
 	}
 	e := &Exception{value: thrown}
 	if thrown.IsObject() {
@@ -151,25 +153,25 @@ func (vm *VM) caught() error {
 	if !thrown.IsObject() || lib.XJS_IsError(vm.c.tls, vm.c.context, thrown.js()) == 0 && e.Stack == "" {
 		e.Name = ""
 		if e.Message = thrown.Text(); thrown.IsObject() {
-			e.Message = "an object that is no error"
+			e.Message = "an object that is not an Error"
 		}
 	}
 	if thrown.kind() < 0 {
-		runtime.AddCleanup(e, vm.dropped.add, thrown)
+		runtime.AddCleanup(e, vm.freeQueue.add, thrown)
 	}
 	return e
 }
 
-// property returns a property's text, and "" if there is none or it cannot be read.
+// property returns a property as text, or "" if it is missing or throws.
 func (vm *VM) property(o Value, name string) string {
-	p, free := vm.copyIn(name)
+	p, free := vm.cString(name)
 	if p == 0 {
 		return ""
 	}
 	defer free()
 	v := lib.XJS_GetPropertyStr(vm.c.tls, vm.c.context, o.js(), p)
 	if int32(v.Ftag) == lib.EJS_TAG_EXCEPTION {
-		vm.forgetException()
+		vm.clearException()
 		return ""
 	}
 	value := vm.value(v)
@@ -180,8 +182,8 @@ func (vm *VM) property(o Value, name string) string {
 	return value.Text()
 }
 
-func (vm *VM) takeFault() error {
-	err := vm.turn.fault
-	vm.turn.fault = nil
+func (vm *VM) takeDeferredError() error {
+	err := vm.turn.deferredErr
+	vm.turn.deferredErr = nil
 	return err
 }

@@ -6,28 +6,27 @@ import (
 	"runtime/debug"
 )
 
-// fiber is the goroutine on which the engine executes. Whoever calls JavaScript switches to it, which takes about 0.1 µs,
-// and host functions are called on the goroutine that called JavaScript. So a panic in a host function, or
-// runtime.Goexit, finds no frame of the engine in its way: serve lets JavaScript end first, and then the panic goes on. It also
-// keeps one deep stack for each VM, where each event's goroutine would have to grow its own.
+// fiber is the coroutine on which QuickJS executes. A call into JavaScript switches to it, and a
+// host function switches back to the caller's goroutine. A panic or runtime.Goexit in a host
+// function therefore never unwinds QuickJS frames. See DESIGN.md.
 type fiber struct {
 	next  func() (struct{}, bool) // switches to the fiber until it yields
 	stop  func()
 	yield func(struct{}) bool // switches back
 
-	inside  bool   // the fiber executes; else whoever uses the VM
-	task    func() // what the fiber is to do next
-	request func() // what the fiber wants done outside
-	refused bool   // the answer to request: it did not return
+	inside  bool   // control is on the fiber
+	task    func() // the next function to run on the fiber
+	request func() // the next function to run on the caller's goroutine
+	unwound bool   // request panicked or exited instead of returning
 }
 
 func (f *fiber) start(vm *VM) {
 	f.next, f.stop = iter.Pull(func(yield func(struct{}) bool) {
-		// An address that the engine should not have used is the end of the VM, not of the process.
+		// An invalid memory access in QuickJS breaks the VM instead of crashing the process.
 		debug.SetPanicOnFault(true)
 		f.yield = yield
 		for {
-			vm.perform()
+			vm.runTask()
 			if !yield(struct{}{}) {
 				return
 			}
@@ -35,11 +34,11 @@ func (f *fiber) start(vm *VM) {
 	})
 }
 
-// perform does the task. A panic can only come from the engine itself, whose state is lost then.
-func (vm *VM) perform() {
+// runTask runs the fiber's task. A panic can only come from QuickJS and leaves the VM broken.
+func (vm *VM) runTask() {
 	defer func() {
-		if cause := recover(); cause != nil && vm.condemned == nil {
-			vm.condemned = fmt.Errorf("%w: %v\n%s", ErrBroken, cause, debug.Stack())
+		if cause := recover(); cause != nil && vm.broken == nil {
+			vm.broken = fmt.Errorf("%w: %v\n%s", ErrBroken, cause, debug.Stack())
 		}
 	}()
 	task := vm.fiber.task
@@ -47,10 +46,10 @@ func (vm *VM) perform() {
 	task()
 }
 
-// run performs task on the fiber and serves what it wants from outside. If that panics or calls runtime.Goexit, the
-// engine ends what it executes before run does.
+// run executes task on the fiber and serves its requests. If a request panics or calls
+// runtime.Goexit, JavaScript is terminated before the unwinding continues.
 func (vm *VM) run(task func()) {
-	if vm.fiber.inside { // a host function's error is made into a JavaScript one
+	if vm.fiber.inside { // for example while converting a host function's error
 		task()
 		return
 	}
@@ -60,7 +59,8 @@ func (vm *VM) run(task func()) {
 	}
 }
 
-// step reports whether the fiber wants something; else the task is done.
+// step resumes the fiber. It returns true if the fiber has a request, and false if the task is
+// done.
 func (vm *VM) step() bool {
 	vm.fiber.inside = true
 	vm.fiber.next()
@@ -76,19 +76,19 @@ func (vm *VM) serve() {
 		if returned {
 			return
 		}
-		vm.end(errUnwound)
-		for refuse := true; refuse; refuse = vm.step() {
+		vm.terminate(errUnwound)
+		for more := true; more; more = vm.step() {
 			vm.fiber.request = nil
-			vm.fiber.refused = true
+			vm.fiber.unwound = true
 		}
 	}()
 	request()
 	returned = true
 }
 
-// outside has the goroutine that called JavaScript do f, and reports whether f returned. If not, JavaScript must end.
-// Meanwhile f may use the VM.
-func (vm *VM) outside(f func()) bool {
+// runOnCaller runs f on the goroutine that called JavaScript; f may use the VM. If f does not
+// return normally, the result is false and JavaScript must terminate.
+func (vm *VM) runOnCaller(f func()) bool {
 	vm.fiber.request = f
 	for {
 		if !vm.fiber.yield(struct{}{}) {
@@ -97,12 +97,12 @@ func (vm *VM) outside(f func()) bool {
 		if vm.fiber.task == nil {
 			break
 		}
-		vm.perform() // f calls JavaScript again
+		vm.runTask() // f calls JavaScript again
 	}
-	if vm.condemned != nil {
-		panic(vm.condemned) // the engine failed under f: its frames below must not go on
+	if vm.broken != nil {
+		panic(vm.broken) // QuickJS failed during f, so its outer frames must not continue
 	}
-	refused := vm.fiber.refused
-	vm.fiber.refused = false
-	return !refused
+	unwound := vm.fiber.unwound
+	vm.fiber.unwound = false
+	return !unwound
 }

@@ -8,21 +8,21 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// heap is the memory of one VM, outside of Go's heap. It knows its blocks, so that all can be given back at once: also those
-// of a VM whose engine failed, and those that references left behind keep alive.
+// heap is the allocator of one VM, outside the Go heap. It tracks every block so that Close can
+// free them all, even after a QuickJS failure or a leaked reference.
 type heap struct {
 	blocks    map[uintptr]int64 // address to size
 	limit     int64
-	exhausted bool // more was wanted than limit allows
+	exhausted bool // an allocation has failed
 	size      atomic.Int64
 }
 
-// blockCost is what a block takes beside its content.
-const blockCost = 16
+// blockOverhead is the bookkeeping cost charged for each block, in bytes.
+const blockOverhead = 16
 
 func newHeap(limit int64) *heap { return &heap{blocks: map[uintptr]int64{}, limit: limit} }
 
-func (h *heap) take(tls *libc.TLS, size int64) uintptr {
+func (h *heap) alloc(tls *libc.TLS, size int64) uintptr {
 	if h.size.Load()+size > h.limit {
 		h.exhausted = true
 		return 0
@@ -33,20 +33,20 @@ func (h *heap) take(tls *libc.TLS, size int64) uintptr {
 		return 0
 	}
 	h.blocks[p] = size
-	h.size.Add(size + blockCost)
+	h.size.Add(size + blockOverhead)
 	return p
 }
 
-func (h *heap) give(tls *libc.TLS, p uintptr) {
+func (h *heap) free(tls *libc.TLS, p uintptr) {
 	if p == 0 {
 		return
 	}
-	h.size.Add(-h.blocks[p] - blockCost)
+	h.size.Add(-h.blocks[p] - blockOverhead)
 	delete(h.blocks, p)
 	libc.Xfree(tls, p)
 }
 
-func (h *heap) resize(tls *libc.TLS, p uintptr, size int64) uintptr {
+func (h *heap) realloc(tls *libc.TLS, p uintptr, size int64) uintptr {
 	old := h.blocks[p]
 	if h.size.Load()+size-old > h.limit {
 		h.exhausted = true
@@ -63,7 +63,7 @@ func (h *heap) resize(tls *libc.TLS, p uintptr, size int64) uintptr {
 	return q
 }
 
-func (h *heap) free(tls *libc.TLS) {
+func (h *heap) freeAll(tls *libc.TLS) {
 	for p := range h.blocks {
 		libc.Xfree(tls, p)
 	}
@@ -71,46 +71,46 @@ func (h *heap) free(tls *libc.TLS) {
 	h.size.Store(0)
 }
 
-// heapFunctions returns the address of the engine's table of allocation functions. The engine takes small objects out of
-// blocks of 4 KiB by itself; only these blocks and larger objects come here.
+// heapFunctions returns the address of a JSMallocFunctions table. QuickJS allocates small objects
+// from 4 KiB arenas, so only arenas and large objects reach these functions.
 func (vm *VM) heapFunctions() uintptr {
 	h := vm.heap
-	// The engine decides by malloc_size when to look for garbage.
+	// QuickJS triggers garbage collection based on malloc_size.
 	count := func(state uintptr) {
 		(*lib.TJSMallocState)(pointer(state)).Fmalloc_size = lib.Tsize_t(h.size.Load())
 	}
 	functions := (*lib.TJSMallocFunctions)(pointer(vm.c.scratch))
-	functions.Fjs_malloc = vm.address(func(tls *libc.TLS, state uintptr, size lib.Tsize_t) uintptr {
+	functions.Fjs_malloc = vm.funcPointer(func(tls *libc.TLS, state uintptr, size lib.Tsize_t) uintptr {
 		defer count(state)
-		vm.collectInTime()
-		return h.take(tls, int64(size))
+		vm.capGCThreshold()
+		return h.alloc(tls, int64(size))
 	})
-	functions.Fjs_free = vm.address(func(tls *libc.TLS, state, p uintptr) {
-		h.give(tls, p)
+	functions.Fjs_free = vm.funcPointer(func(tls *libc.TLS, state, p uintptr) {
+		h.free(tls, p)
 		count(state)
 	})
-	functions.Fjs_realloc = vm.address(func(tls *libc.TLS, state, p uintptr, size lib.Tsize_t) uintptr {
+	functions.Fjs_realloc = vm.funcPointer(func(tls *libc.TLS, state, p uintptr, size lib.Tsize_t) uintptr {
 		defer count(state)
 		switch {
 		case p == 0 && size == 0:
 			return 0
 		case p == 0:
-			return h.take(tls, int64(size))
+			return h.alloc(tls, int64(size))
 		case size == 0:
-			h.give(tls, p)
+			h.free(tls, p)
 			return 0
 		}
-		return h.resize(tls, p, int64(size))
+		return h.realloc(tls, p, int64(size))
 	})
-	functions.Fjs_malloc_usable_size = vm.address(func(_ *libc.TLS, p uintptr) lib.Tsize_t {
+	functions.Fjs_malloc_usable_size = vm.funcPointer(func(_ *libc.TLS, p uintptr) lib.Tsize_t {
 		return lib.Tsize_t(h.blocks[p])
 	})
 	return vm.c.scratch
 }
 
-// collectInTime has the engine look for garbage before the heap is full. By itself it waits until the heap is half as large
-// again as after the last time, which may be more than the limit.
-func (vm *VM) collectInTime() {
+// capGCThreshold makes garbage collection run before the heap is full. By default QuickJS waits for
+// 50% growth since the last collection, which may exceed the limit.
+func (vm *VM) capGCThreshold() {
 	if vm.c.runtime == 0 {
 		return
 	}
@@ -120,12 +120,13 @@ func (vm *VM) collectInTime() {
 	}
 }
 
-// address returns where the engine finds f, a Go function of the type that the engine expects, and keeps f alive as long as
-// the VM. A Go function is the address of its closure, so f can know the VM, and no table of VMs is needed.
-func (vm *VM) address(f any) uintptr {
+// funcPointer returns f as a function pointer for QuickJS and keeps it alive as long as the VM. f
+// must have the signature that QuickJS expects. It may be a closure, so no global table of VMs is
+// needed.
+func (vm *VM) funcPointer(f any) uintptr {
 	vm.c.keep = append(vm.c.keep, f)
 	return (*[2]uintptr)(unsafe.Pointer(&f))[1]
 }
 
-// pointer returns the pointer to an address outside of Go's heap.
+// pointer converts an address outside the Go heap to a pointer.
 func pointer(address uintptr) unsafe.Pointer { return unsafe.Add(nil, address) }

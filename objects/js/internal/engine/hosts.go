@@ -7,28 +7,30 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// HostFunction is a Go function that JavaScript calls. It runs on the goroutine that called JavaScript, borrows this and args
-// until it returns, and may use the VM. Its result is taken over, and ignored beside an error. An error is thrown: an
-// *Exception as what it was, an *Error as an error of that name, any other as an Error with its message; Abort ends
-// JavaScript instead.
+// HostFunction is a Go function that JavaScript calls. It runs on the goroutine that called
+// JavaScript and may use the VM. It borrows this and args, and passes ownership of its result.
+//
+// If it returns an error, the result is ignored and the error is thrown: an *Exception as its
+// original value, an *Error under its name, and any other as an Error. An error from Abort
+// terminates the turn instead.
 type HostFunction func(this Value, args []Value) (Value, error)
 
-type host struct {
+type hostEntry struct {
 	call   HostFunction
-	inline bool // it runs on the fiber: it is ours, and always returns
-	data   any  // what a handle stands for
+	inline bool // runs on the fiber; only for this package's functions, which always return
+	data   any  // the Go value of a handle
 }
 
-// classHost is the engine's number for the class of host functions. Numbers are per VM; the engine's own end below it.
+// classHost is the QuickJS class ID of host functions: the first after the built-in classes.
 const classHost = lib.EJS_CLASS_INIT_COUNT
 
-// hosts are the Go functions that JavaScript objects of a VM refer to, by index.
-type hosts struct {
-	functions  []host
+// hostTable holds the Go functions of a VM. Their JavaScript objects refer to them by index.
+type hostTable struct {
+	functions  []hostEntry
 	free       []int
-	freeBuffer uintptr     // the engine's function that frees the memory of an ArrayBuffer
-	calls      []*hostCall // that are over, for the next ones
-	orphans    []*watcher  // of promises that were freed while they were pending, until the next Drain
+	freeBuffer uintptr           // the QuickJS function that frees an ArrayBuffer's memory
+	calls      []*hostCall       // free list
+	orphans    []*promiseWatcher // watchers of promises freed while pending; notified by Drain
 }
 
 // hostCall is a call of a host function. It is reused, so that a call allocates nothing.
@@ -41,7 +43,7 @@ type hostCall struct {
 	run      func()
 }
 
-func (h *hosts) newCall() *hostCall {
+func (h *hostTable) newCall() *hostCall {
 	if n := len(h.calls); n > 0 {
 		c := h.calls[n-1]
 		h.calls = h.calls[:n-1]
@@ -52,20 +54,20 @@ func (h *hosts) newCall() *hostCall {
 	return c
 }
 
-// endCall returns the outcome of a call, which must not be used any more.
-func (h *hosts) endCall(c *hostCall) (Value, error) {
+// endCall returns the outcome of c and recycles it.
+func (h *hostTable) endCall(c *hostCall) (Value, error) {
 	result, err := c.result, c.err
 	*c = hostCall{args: c.args[:0], run: c.run}
 	h.calls = append(h.calls, c)
 	return result, err
 }
 
-// register makes the class of host functions known to the engine.
-func (h *hosts) register(vm *VM) error {
-	name, free := vm.copyIn("Function")
+// register defines the class of host functions.
+func (h *hostTable) register(vm *VM) error {
+	name, free := vm.cString("Function")
 	defer free()
 	class := (*lib.TJSClassDef)(pointer(vm.c.out))
-	*class = lib.TJSClassDef{Fclass_name: name, Ffinalizer: vm.address(vm.finalize), Fcall: vm.address(vm.callHost)}
+	*class = lib.TJSClassDef{Fclass_name: name, Ffinalizer: vm.funcPointer(vm.finalize), Fcall: vm.funcPointer(vm.callHost)}
 	if lib.XJS_NewClass(vm.c.tls, vm.c.runtime, classHost, vm.c.out) < 0 {
 		return ErrMemory
 	}
@@ -79,21 +81,22 @@ func (h *hosts) register(vm *VM) error {
 	return nil
 }
 
-// Function returns a JavaScript function that calls f. name and length are its properties. f is kept as long as the
-// function is in use.
+// Function returns a JavaScript function with the given name and length that calls f.
 func (vm *VM) Function(name string, length int, f HostFunction) Value {
-	return vm.function(name, length, host{call: f})
+	return vm.function(name, length, hostEntry{call: f})
 }
 
 func (vm *VM) inline(name string, length int, f HostFunction) Value {
-	return vm.function(name, length, host{call: f, inline: true})
+	return vm.function(name, length, hostEntry{call: f, inline: true})
 }
 
-// Handle returns a function without properties that calls f and stands for data, a value in Go. When JavaScript drops it
-// both are released.
-func (vm *VM) Handle(data any, f HostFunction) Value { return vm.bare(host{call: f, data: data}) }
+// Handle returns a JavaScript function that calls f and carries the Go value data. Both are
+// released when the function is garbage collected.
+func (vm *VM) Handle(data any, f HostFunction) Value {
+	return vm.newHostObject(hostEntry{call: f, data: data})
+}
 
-// Handled returns what a handle stands for, and nil for any other value.
+// HandleData returns the Go value of a handle, or nil if v is not a handle.
 func (v Value) Handled() any {
 	if !v.IsObject() || !v.vm.usable() || objectOf(v).Fclass_id != classHost {
 		return nil
@@ -101,19 +104,19 @@ func (v Value) Handled() any {
 	return v.vm.hosts.functions[objectOf(v).Fu.Fopaque-1].data
 }
 
-func (vm *VM) function(name string, length int, f host) Value {
-	v := vm.bare(f)
+func (vm *VM) function(name string, length int, f hostEntry) Value {
+	v := vm.newHostObject(f)
 	v.define("length", Number(float64(length)), lib.MJS_PROP_CONFIGURABLE)
 	v.define("name", vm.String(name), lib.MJS_PROP_CONFIGURABLE)
 	return v
 }
 
-func (vm *VM) bare(f host) Value {
+func (vm *VM) newHostObject(f hostEntry) Value {
 	if !vm.usable() {
 		return Value{}
 	}
 	prototype := (*lib.TJSContext)(pointer(vm.c.context)).Ffunction_proto
-	v := vm.made(lib.XJS_NewObjectProtoClass(vm.c.tls, vm.c.context, prototype, classHost))
+	v := vm.adopt(lib.XJS_NewObjectProtoClass(vm.c.tls, vm.c.context, prototype, classHost))
 	if v.IsUndefined() {
 		return v
 	}
@@ -131,18 +134,18 @@ func (vm *VM) bare(f host) Value {
 
 func (vm *VM) finalize(tls *libc.TLS, _ uintptr, v lib.TJSValue) {
 	if index := int(lib.XJS_GetOpaque(tls, v, classHost)); index > 0 {
-		if w, ok := vm.hosts.functions[index-1].data.(*watcher); ok && w.release() {
+		if w, ok := vm.hosts.functions[index-1].data.(*promiseWatcher); ok && w.release() {
 			vm.hosts.orphans = append(vm.hosts.orphans, w)
 		}
-		vm.hosts.functions[index-1] = host{}
+		vm.hosts.functions[index-1] = hostEntry{}
 		vm.hosts.free = append(vm.hosts.free, index-1)
 	}
 }
 
-// callHost is what the engine calls for a host function.
+// callHost is the QuickJS call callback of classHost.
 func (vm *VM) callHost(tls *libc.TLS, _ uintptr, function, this lib.TJSValue, argc int32, argv uintptr, _ int32) lib.TJSValue {
-	if vm.turn.ended != nil {
-		return vm.throwEnd()
+	if vm.turn.terminated != nil {
+		return vm.throwUncatchable()
 	}
 	f := vm.hosts.functions[lib.XJS_GetOpaque(tls, function, classHost)-1]
 	c := vm.hosts.newCall()
@@ -154,22 +157,22 @@ func (vm *VM) callHost(tls *libc.TLS, _ uintptr, function, this lib.TJSValue, ar
 	if f.inline {
 		c.run()
 	} else {
-		returned = vm.outside(c.run)
+		returned = vm.runOnCaller(c.run)
 	}
 	result, err := vm.hosts.endCall(c)
 	if err == nil {
-		if err = vm.takeFault(); err != nil {
+		if err = vm.takeDeferredError(); err != nil {
 			result.Free()
 		}
 	}
-	if aborted, ok := errors.AsType[*abort](err); ok {
-		vm.end(aborted.cause)
+	if aborted, ok := errors.AsType[*abortError](err); ok {
+		vm.terminate(aborted.cause)
 	}
-	if err == nil && vm.turn.ended != nil {
+	if err == nil && vm.turn.terminated != nil {
 		result.Free()
 	}
-	if !returned || vm.turn.ended != nil {
-		return vm.throwEnd()
+	if !returned || vm.turn.terminated != nil {
+		return vm.throwUncatchable()
 	}
 	if err != nil {
 		return vm.throw(err)
@@ -177,9 +180,9 @@ func (vm *VM) callHost(tls *libc.TLS, _ uintptr, function, this lib.TJSValue, ar
 	return result.js()
 }
 
-// throwEnd throws what no JavaScript can catch.
-func (vm *VM) throwEnd() lib.TJSValue {
-	vm.hurry()
+// throwUncatchable throws the exception that terminates the turn.
+func (vm *VM) throwUncatchable() lib.TJSValue {
+	vm.pollNextStep()
 	exception := lib.XJS_Throw(vm.c.tls, vm.c.context, Null().js())
 	lib.XJS_SetUncatchableException(vm.c.tls, vm.c.context, 1)
 	return exception

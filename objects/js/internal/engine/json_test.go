@@ -2,7 +2,8 @@ package engine
 
 import "testing"
 
-// Ours and the engine's must agree on everything. A replacer and a reviver that change nothing have the engine do it.
+// compareJSON checks the fast paths against QuickJS. An identity replacer or reviver forces the
+// fallback.
 const compareJSON = `(function () {
 	let seed = 42
 	const random = n => (seed = (seed * 1103515245 + 12345) % 2147483648) % n
@@ -40,7 +41,7 @@ const compareJSON = `(function () {
 		const s = same(value(0), [undefined, 2, '\t', 'ü', 20, 'Ω', ''][random(7)])
 		if (s === undefined) continue
 		read(s)
-		const at = random(s.length + 1) // a mistake somewhere
+		const at = random(s.length + 1) // corrupt the text at a random position
 		read(s.slice(0, at) + ['', ',', '}', '"', '\\', '\n', '0', '\\u12', ' '][random(9)] + s.slice(at + random(2)))
 	}
 	const cycle = {}; cycle.c = cycle

@@ -23,13 +23,14 @@ func (v Value) Keys() ([]string, error) {
 	return names, err
 }
 
-// keys is Keys on the fiber, with the engine's numbers for names: each is a reference, to be given to freeAtoms.
+// keys is like Keys but returns atoms, which the caller must pass to freeAtoms. It must run on the
+// fiber.
 func (v Value) keys() ([]lib.TJSAtom, error) {
 	vm := v.vm
 	table, length := vm.c.out, vm.c.out+8
 	const which = lib.MJS_GPN_STRING_MASK | lib.MJS_GPN_ENUM_ONLY
 	if lib.XJS_GetOwnPropertyNames(vm.c.tls, vm.c.context, table, length, v.js(), which) < 0 {
-		return nil, vm.caught()
+		return nil, vm.takeException()
 	}
 	first, n := *(*uintptr)(pointer(table)), *(*uint32)(pointer(length))
 	atoms := make([]lib.TJSAtom, n)
@@ -47,8 +48,8 @@ func (vm *VM) freeAtoms(atoms []lib.TJSAtom) {
 	}
 }
 
-// Record returns names and values in turn of an object literal whose properties are all strings. It runs no JavaScript, and
-// reports false for any other value.
+// Record returns the alternating names and values of a plain object whose values are all strings,
+// and false for any other value. It runs no JavaScript.
 func (v Value) Record() ([]string, bool) {
 	if !v.IsObject() || !v.vm.usable() {
 		return nil, false

@@ -9,11 +9,12 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// This file knows how the engine lays out its objects in memory. What reads and writes whole values goes there directly, since a
-// call of the engine's API costs more than the property that it returns. Each use holds only while no JavaScript runs. The
-// engine's version is pinned in go.mod, and the tests of Encode and Decode find any difference.
+// This file depends on the memory layout of QuickJS objects. Serialization and JSON access that
+// memory directly, because an API call per property would dominate their cost. Pointers obtained
+// here are valid only until JavaScript runs. The QuickJS version is pinned in go.mod, and the tests
+// of Encode and Decode detect a changed layout.
 
-// object is an object of the engine.
+// object is a JSObject with its address.
 type object struct {
 	*lib.TJSObject
 	address uintptr
@@ -27,17 +28,17 @@ func objectOf(v Value) object {
 // shared reports whether more than one reference to the object exists.
 func (o object) shared() bool { return (*lib.TJSRefCountHeader)(pointer(o.address-4)).Fref_count > 1 }
 
-// items is the part of an array whose items lie side by side.
-type items struct {
-	size   uint32 // how many values have room
+// denseArray is the element storage of an array without holes.
+type denseArray struct {
+	size   uint32 // capacity
 	_      uint32
 	values uintptr
 	count  uint32
 }
 
-func (o object) items() *items { return (*items)(unsafe.Pointer(&o.Fu)) }
+func (o object) items() *denseArray { return (*denseArray)(unsafe.Pointer(&o.Fu)) }
 
-// slot returns where property i is.
+// slot returns the location of the value of property i.
 func (o object) slot(i int) *lib.TJSValue {
 	return (*lib.TJSValue)(pointer(o.Fprop + uintptr(i)*unsafe.Sizeof(lib.TJSProperty{})))
 }
@@ -46,44 +47,46 @@ func valueAt(p uintptr, i int) *lib.TJSValue {
 	return (*lib.TJSValue)(pointer(p + uintptr(i)*valueSize))
 }
 
-// property is a property's place in its shape: flags in the upper six bits, then the atom.
-type property struct{ flags, atom uint32 }
+// shapeProperty mirrors JSShapeProperty. Only the upper six bits of flags are property flags.
+type shapeProperty struct{ flags, atom uint32 }
 
-func (p property) is(flag uint32) bool { return p.flags>>26&flag != 0 }
+func (p shapeProperty) is(flag uint32) bool { return p.flags>>26&flag != 0 }
 
-// properties returns the names and flags of an object's own properties. An atom 0 was deleted.
-func (o object) properties() []property {
+// properties returns the names and flags of an object's own properties. Deleted ones have atom 0.
+func (o object) properties() []shapeProperty {
 	shape := (*lib.TJSShape)(pointer(o.Fshape))
 	first := o.Fshape + unsafe.Sizeof(*shape) + (uintptr(shape.Fprop_hash_mask)+1)*4
-	return unsafe.Slice((*property)(pointer(first)), int(shape.Fprop_count))
+	return unsafe.Slice((*shapeProperty)(pointer(first)), int(shape.Fprop_count))
 }
 
-// characters are what a string consists of: Latin-1, or UTF-16 as two bytes each, low byte first.
-type characters struct {
+// stringData is the content of a string: Latin-1, or little-endian UTF-16 if wide.
+type stringData struct {
 	bytes []byte
 	wide  bool
 }
 
-// charactersAt returns the characters of the string at p, as strings, symbols' descriptions and property names are kept.
-func (vm *VM) charactersAt(p uintptr) characters {
+// charactersAt returns the content of the JSString at p, which can also be a symbol or property
+// name.
+func (vm *VM) charactersAt(p uintptr) stringData {
 	head := *(*uint32)(pointer(p))
 	n := int(head & 0x7fffffff)
 	if head>>31 != 0 {
-		return characters{vm.bytes(p+stringHead, 2*n), true}
+		return stringData{vm.bytes(p+stringHeaderSize, 2*n), true}
 	}
-	return characters{vm.bytes(p+stringHead, n), false}
+	return stringData{vm.bytes(p+stringHeaderSize, n), false}
 }
 
-const stringHead = unsafe.Sizeof(lib.TJSString{})
+const stringHeaderSize = unsafe.Sizeof(lib.TJSString{})
 
-// characters returns the characters of a string. Those of a rope, which a concatenation leaves, are a copy.
-func (v Value) characters() characters {
+// characters returns the content of a string. For a rope, the result of a concatenation, it returns
+// a flattened copy.
+func (v Value) characters() stringData {
 	if v.kind() == lib.EJS_TAG_STRING {
 		return v.vm.charactersAt(uintptr(v.bits))
 	}
 	rope := (*lib.TJSStringRope)(pointer(uintptr(v.bits)))
-	all := characters{wide: rope.Fis_wide_char != 0}
-	// A rope is as deep as the engine lets it, some 60 levels; the right side waits while the left is read.
+	all := stringData{wide: rope.Fis_wide_char != 0}
+	// Traverse from left to right. QuickJS limits ropes to about 60 levels.
 	for pending := []Value{v}; len(pending) > 0; {
 		part := pending[len(pending)-1]
 		pending = pending[:len(pending)-1]
@@ -104,20 +107,20 @@ func (v Value) characters() characters {
 	return all
 }
 
-// stringOf returns a new string of the characters.
-func (vm *VM) stringOf(c characters) (lib.TJSValue, error) {
-	if c.wide && isLatin(c.bytes) { // the engine compares strings of the same width only
+// stringOf returns a new string with the content c.
+func (vm *VM) stringOf(c stringData) (lib.TJSValue, error) {
+	if c.wide && isLatin(c.bytes) { // QuickJS expects equal strings to have the same width
 		narrow := make([]byte, len(c.bytes)/2)
 		for i := range narrow {
 			narrow[i] = c.bytes[2*i]
 		}
-		c = characters{bytes: narrow}
+		c = stringData{bytes: narrow}
 	}
 	n := len(c.bytes)
 	if n == 0 {
 		return lib.XJS_AtomToString(vm.c.tls, vm.c.context, lib.EJS_ATOM_empty_string), nil
 	}
-	p := lib.Xjs_malloc_rt(vm.c.tls, vm.c.runtime, lib.Tsize_t(stringHead)+lib.Tsize_t(n)+1)
+	p := lib.Xjs_malloc_rt(vm.c.tls, vm.c.runtime, lib.Tsize_t(stringHeaderSize)+lib.Tsize_t(n)+1)
 	if p == 0 {
 		return lib.TJSValue{}, ErrMemory
 	}
@@ -125,15 +128,15 @@ func (vm *VM) stringOf(c characters) (lib.TJSValue, error) {
 	if c.wide {
 		head = uint32(n/2) | 1<<31
 	} else {
-		vm.bytes(p+stringHead, n+1)[n] = 0
+		vm.bytes(p+stringHeaderSize, n+1)[n] = 0
 	}
 	(*lib.TJSRefCountHeader)(pointer(p - 4)).Fref_count = 1
 	*(*[3]uint32)(pointer(p)) = [3]uint32{head}
-	copy(vm.bytes(p+stringHead, n), c.bytes)
+	copy(vm.bytes(p+stringHeaderSize, n), c.bytes)
 	return Value{vm, uint64(p), lib.EJS_TAG_STRING ^ lib.EJS_TAG_UNDEFINED}.js(), nil
 }
 
-// isLatin reports whether UTF-16 has only characters of Latin-1.
+// isLatin reports whether a UTF-16 string contains only Latin-1 characters.
 func isLatin(utf16 []byte) bool {
 	for i := 1; i < len(utf16); i += 2 {
 		if utf16[i] != 0 {
@@ -143,11 +146,11 @@ func isLatin(utf16 []byte) bool {
 	return true
 }
 
-// atomCharacters returns the name that an atom stands for, and whether it is a string and no symbol. Small numbers are atoms
-// without an entry in the table.
-func (vm *VM) atomCharacters(atom uint32) (characters, bool) {
+// atomCharacters returns the name of an atom, and false if it is a symbol. Small integers are atoms
+// without a table entry.
+func (vm *VM) atomCharacters(atom uint32) (stringData, bool) {
 	if atom&lib.MJS_ATOM_TAG_INT != 0 {
-		return characters{bytes: strconv.AppendUint(nil, uint64(atom&^lib.MJS_ATOM_TAG_INT), 10)}, true
+		return stringData{bytes: strconv.AppendUint(nil, uint64(atom&^lib.MJS_ATOM_TAG_INT), 10)}, true
 	}
 	table := (*lib.TJSRuntime)(pointer(vm.c.runtime)).Fatom_array
 	p := *(*uintptr)(pointer(table + uintptr(atom)*unsafe.Sizeof(uintptr(0))))
@@ -155,7 +158,7 @@ func (vm *VM) atomCharacters(atom uint32) (characters, bool) {
 	return vm.charactersAt(p), kind == lib.EJS_ATOM_TYPE_STRING
 }
 
-// fillArray gives an empty array n items, all undefined, and returns where they are.
+// fillArray grows an empty array to n undefined elements and returns their address.
 func (vm *VM) fillArray(array Value, n int) (uintptr, error) {
 	if n == 0 {
 		return 0, nil
@@ -168,22 +171,22 @@ func (vm *VM) fillArray(array Value, n int) (uintptr, error) {
 		*valueAt(p, i) = Undefined().js()
 	}
 	o := objectOf(array)
-	*o.items() = items{size: uint32(n), values: p, count: uint32(n)}
+	*o.items() = denseArray{size: uint32(n), values: p, count: uint32(n)}
 	*o.slot(0) = Number(float64(n)).js() // an array's first property is its length
 	return p, nil
 }
 
-// template is an object whose shape others are to have, too. While it lives, so does its shape.
-type template struct {
+// shapeSource is an object whose shape is reused for new objects. It keeps that shape alive.
+type shapeSource struct {
 	object object
-	empty  Value // an object without properties, which keeps the shape that all objects begin with
+	empty  Value // keeps the initial shape of all objects alive
 }
 
-// another returns a new object with the template's properties, all undefined.
-func (vm *VM) another(t template) (Value, error) {
-	v := vm.made(lib.XJS_NewObject(vm.c.tls, vm.c.context))
+// newWithShape returns a new object with the properties of t, all undefined.
+func (vm *VM) newWithShape(t shapeSource) (Value, error) {
+	v := vm.adopt(lib.XJS_NewObject(vm.c.tls, vm.c.context))
 	if v.IsUndefined() {
-		return v, vm.takeFault()
+		return v, vm.takeDeferredError()
 	}
 	shape := (*lib.TJSShape)(pointer(t.object.Fshape))
 	properties := lib.Xjs_malloc_rt(vm.c.tls, vm.c.runtime, lib.Tsize_t(shape.Fprop_size)*lib.Tsize_t(valueSize))
@@ -205,7 +208,7 @@ func (vm *VM) another(t template) (Value, error) {
 const propertyEnumSize = unsafe.Sizeof(lib.TJSPropertyEnum{})
 
 // utf8Of returns the characters as WTF-8.
-func utf8Of(c characters) string {
+func utf8Of(c stringData) string {
 	var units []uint16
 	if !c.wide {
 		runes := make([]rune, len(c.bytes))

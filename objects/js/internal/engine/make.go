@@ -17,20 +17,20 @@ func (vm *VM) Object() Value {
 	if !vm.usable() {
 		return Value{}
 	}
-	return vm.made(lib.XJS_NewObject(vm.c.tls, vm.c.context))
+	return vm.adopt(lib.XJS_NewObject(vm.c.tls, vm.c.context))
 }
 
-// Array returns a new array of the items, which it takes over.
+// Array returns a new array and takes ownership of the items.
 func (vm *VM) Array(items ...Value) Value {
 	if !vm.usable() {
 		return Value{}
 	}
-	a := vm.made(lib.XJS_NewArray(vm.c.tls, vm.c.context))
+	a := vm.adopt(lib.XJS_NewArray(vm.c.tls, vm.c.context))
 	var values uintptr
 	if !a.IsUndefined() {
 		var err error
 		if values, err = vm.fillArray(a, len(items)); err != nil {
-			vm.turn.fault = err
+			vm.turn.deferredErr = err
 		}
 	}
 	for i, item := range items {
@@ -43,8 +43,8 @@ func (vm *VM) Array(items ...Value) Value {
 	return a
 }
 
-// lost records that something could not be made for want of memory.
-func (vm *VM) lost() {
-	vm.forgetException()
-	vm.turn.fault = ErrMemory
+// recordOutOfMemory replaces the pending exception with a deferred ErrMemory.
+func (vm *VM) recordOutOfMemory() {
+	vm.clearException()
+	vm.turn.deferredErr = ErrMemory
 }

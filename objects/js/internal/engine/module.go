@@ -9,17 +9,18 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// Code is a compiled ES module. It can be loaded into any VM of this process, by many goroutines at once. It is never to be
-// stored or sent: the engine believes whatever it finds in it, and each version of the engine has its own form.
+// Code is a compiled ES module. Any number of VMs in this process may load it concurrently. It must
+// never be stored or sent, because QuickJS does not validate bytecode and its format changes
+// between versions.
 type Code struct {
-	Name     string // by which imports find the module; it is in stacks, too
+	Name     string // identifies the module in imports and stack traces
 	bytecode []byte
 }
 
 // Size returns the size of the code, in bytes.
 func (c Code) Size() int { return len(c.bytecode) }
 
-// Compile compiles an ES module. A mistake in it is an *Exception whose Stack names the place.
+// Compile compiles an ES module. A syntax error is an *Exception whose Stack has the position.
 func Compile(name, source string) (Code, error) {
 	vm, err := New(Config{MemoryLimit: 1 << 30})
 	if err != nil {
@@ -41,29 +42,29 @@ func Compile(name, source string) (Code, error) {
 		return module
 	})
 	result.Free()
-	return code, forgetValue(err)
+	return code, withoutValue(err)
 }
 
-// forgetValue takes the value from an exception that outlives its VM.
-func forgetValue(err error) error {
+// withoutValue strips the thrown value from an exception that outlives its VM.
+func withoutValue(err error) error {
 	if e := (*Exception)(nil); errors.As(err, &e) {
 		return &Exception{Name: e.Name, Message: e.Message, Stack: e.Stack}
 	}
 	return err
 }
 
-// modules is what a VM knows about modules that are yet to be loaded.
-type modules struct {
-	found     map[string]Code // by Config.Import, until the engine asks for them
+// moduleRegistry is the state of a VM's module loader.
+type moduleRegistry struct {
+	found     map[string]Code // results of Config.Import, by name
 	provided  map[string]bool
-	compiling bool // imports are to be written down and not to be followed
+	compiling bool // imports resolve to an empty module
 }
 
-// Load runs a module and those that it imports. Its namespace object has its exports. done is a promise, settled when top-level
-// awaits are over: call Drain and look at its State.
+// Load evaluates a module and its imports, and returns its namespace object. done is a promise that
+// settles after any top-level await; call Drain before checking its State.
 func (vm *VM) Load(code Code) (namespace, done Value, err error) {
 	done, err = vm.execute(func() lib.TJSValue {
-		module := vm.read(code)
+		module := vm.readModule(code)
 		if int32(module.Ftag) == lib.EJS_TAG_EXCEPTION {
 			return module
 		}
@@ -74,7 +75,7 @@ func (vm *VM) Load(code Code) (namespace, done Value, err error) {
 		address := uintptr(vm.value(module).bits)
 		promise := lib.XJS_EvalFunction(vm.c.tls, vm.c.context, module)
 		if int32(promise.Ftag) != lib.EJS_TAG_EXCEPTION {
-			namespace = vm.made(lib.XJS_GetModuleNamespace(vm.c.tls, vm.c.context, address))
+			namespace = vm.adopt(lib.XJS_GetModuleNamespace(vm.c.tls, vm.c.context, address))
 		}
 		return promise
 	})
@@ -87,29 +88,30 @@ func (vm *VM) Load(code Code) (namespace, done Value, err error) {
 
 func exception() lib.TJSValue { return lib.TJSValue{Ftag: lib.EJS_TAG_EXCEPTION} }
 
-// read makes a module of bytecode.
-func (vm *VM) read(code Code) lib.TJSValue {
-	p := vm.heap.take(vm.c.tls, int64(len(code.bytecode))+1)
+// readModule creates a module from bytecode.
+func (vm *VM) readModule(code Code) lib.TJSValue {
+	p := vm.heap.alloc(vm.c.tls, int64(len(code.bytecode))+1)
 	if p == 0 {
 		return lib.XJS_ThrowOutOfMemory(vm.c.tls, vm.c.context)
 	}
-	defer vm.heap.give(vm.c.tls, p)
+	defer vm.heap.free(vm.c.tls, p)
 	copy(vm.bytes(p, len(code.bytecode)), code.bytecode)
 	module := lib.XJS_ReadObject(vm.c.tls, vm.c.context, p, lib.Tsize_t(len(code.bytecode)), lib.MJS_READ_OBJ_BYTECODE)
 	if int32(module.Ftag) != lib.EJS_TAG_MODULE {
 		return module
 	}
-	meta := vm.made(lib.XJS_GetImportMeta(vm.c.tls, vm.c.context, uintptr(vm.value(module).bits)))
+	meta := vm.adopt(lib.XJS_GetImportMeta(vm.c.tls, vm.c.context, uintptr(vm.value(module).bits)))
 	meta.Set("url", vm.String(code.Name))
 	meta.Free()
 	return module
 }
 
-// Provide makes a module of values, which it takes over. Whatever imports name gets it; Config.Import is not asked.
+// Provide defines a module and takes ownership of its exports. It takes precedence over
+// Config.Import.
 func (vm *VM) Provide(name string, exports map[string]Value) error {
 	fill := func(_ *libc.TLS, _, module uintptr) int32 {
 		for export, v := range exports {
-			p, free := vm.copyIn(export)
+			p, free := vm.cString(export)
 			if p == 0 || lib.XJS_SetModuleExport(vm.c.tls, vm.c.context, module, p, v.Dup().js()) < 0 {
 				return -1
 			}
@@ -120,21 +122,21 @@ func (vm *VM) Provide(name string, exports map[string]Value) error {
 	if !vm.usable() {
 		return vm.unusable()
 	}
-	p, free := vm.copyIn(name)
+	p, free := vm.cString(name)
 	if p == 0 {
-		return vm.takeFault()
+		return vm.takeDeferredError()
 	}
 	defer free()
-	module := lib.XJS_NewCModule(vm.c.tls, vm.c.context, p, vm.address(fill))
+	module := lib.XJS_NewCModule(vm.c.tls, vm.c.context, p, vm.funcPointer(fill))
 	if module == 0 {
-		vm.lost()
-		return vm.takeFault()
+		vm.recordOutOfMemory()
+		return vm.takeDeferredError()
 	}
 	for _, export := range slices.Sorted(maps.Keys(exports)) {
-		p, free := vm.copyIn(export)
+		p, free := vm.cString(export)
 		if p == 0 || lib.XJS_AddModuleExport(vm.c.tls, vm.c.context, module, p) < 0 {
-			vm.lost()
-			return vm.takeFault()
+			vm.recordOutOfMemory()
+			return vm.takeDeferredError()
 		}
 		free()
 	}
@@ -145,8 +147,8 @@ func (vm *VM) Provide(name string, exports map[string]Value) error {
 	return nil
 }
 
-// normalize is the engine's question for the name of the module that importer means by specifier.
-func (vm *VM) normalize(_ *libc.TLS, _, importer, specifier, _ uintptr) uintptr {
+// resolveModule is the QuickJS callback that maps an import specifier to a module name.
+func (vm *VM) resolveModule(_ *libc.TLS, _, importer, specifier, _ uintptr) uintptr {
 	from, wanted := libc.GoString(importer), libc.GoString(specifier)
 	switch {
 	case vm.modules.compiling:
@@ -158,8 +160,8 @@ func (vm *VM) normalize(_ *libc.TLS, _, importer, specifier, _ uintptr) uintptr 
 	default:
 		var code Code
 		var err error
-		if !vm.outside(func() { code, err = vm.config.Import(from, wanted) }) {
-			vm.throwEnd()
+		if !vm.runOnCaller(func() { code, err = vm.config.Import(from, wanted) }) {
+			vm.throwUncatchable()
 			return 0
 		}
 		if err != nil {
@@ -179,16 +181,16 @@ func (vm *VM) normalize(_ *libc.TLS, _, importer, specifier, _ uintptr) uintptr 
 	return p
 }
 
-// load is the engine's question for a module that it does not have yet.
-func (vm *VM) load(_ *libc.TLS, _, name, _ uintptr) uintptr {
+// loadModule is the QuickJS callback that loads a resolved module.
+func (vm *VM) loadModule(_ *libc.TLS, _, name, _ uintptr) uintptr {
 	if vm.modules.compiling {
 		return lib.XJS_NewCModule(vm.c.tls, vm.c.context, name, 0)
 	}
-	module := vm.read(vm.modules.found[libc.GoString(name)])
+	module := vm.readModule(vm.modules.found[libc.GoString(name)])
 	if int32(module.Ftag) != lib.EJS_TAG_MODULE {
 		return 0
 	}
 	v := vm.value(module)
-	v.Free() // the engine's list of modules has a reference
+	v.Free() // the context's module list keeps a reference
 	return uintptr(v.bits)
 }

@@ -8,64 +8,65 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// Mold makes and reads instances of a class without running JavaScript.
-// It is for classes of the host whose state is all in private fields. It lasts as long as its VM.
+// InstanceTemplate creates and inspects instances of a class without running JavaScript. The class
+// must keep all its state in private fields. A template is valid as long as its VM.
 type Mold struct {
 	vm       *VM
-	template template
-	fields   []field
+	template shapeSource
+	fields   []privateField
 }
 
-// field is a private field, and where instances have it.
-type field struct {
+// privateField is the name and property slot of a private field.
+type privateField struct {
 	atom uint32
 	slot int
 }
 
-// Mold returns a mold for objects like sample, which it takes over and no program may have seen. Its fields are numbered in the
-// order of names, such as "#url".
+// NewInstanceTemplate returns a template for objects like sample. It takes ownership of sample,
+// which user code must not have seen. Fields are numbered in the order of names, such as "#url".
 func (vm *VM) Mold(sample Value, names ...string) (*Mold, error) {
 	if !sample.IsObject() || objectOf(sample).Fclass_id != lib.EJS_CLASS_OBJECT {
-		return nil, errors.New("engine: make a mold: the sample is no ordinary object")
+		return nil, errors.New("engine: create instance template: the sample is not an ordinary object")
 	}
-	m := &Mold{vm: vm, template: template{objectOf(sample), vm.Object()}}
-	properties := m.template.object.properties()
+	t := &Mold{vm: vm, template: shapeSource{objectOf(sample), vm.Object()}}
+	properties := t.template.object.properties()
 	for _, name := range names {
-		slot := slices.IndexFunc(properties, func(p property) bool {
+		slot := slices.IndexFunc(properties, func(p shapeProperty) bool {
 			text, isString := vm.atomCharacters(p.atom)
 			return !isString && utf8Of(text) == name
 		})
 		if slot < 0 {
-			return nil, fmt.Errorf("engine: make a mold: the sample has no private field %s", name)
+			return nil, fmt.Errorf("engine: create instance template: the sample has no private field %s", name)
 		}
-		m.fields = append(m.fields, field{properties[slot].atom, slot})
+		t.fields = append(t.fields, privateField{properties[slot].atom, slot})
 	}
-	return m, vm.takeFault()
+	return t, vm.takeDeferredError()
 }
 
-// New returns an instance whose first fields have these values, which it takes over. All others are undefined.
-func (m *Mold) New(values ...Value) (Value, error) {
-	if !m.vm.usable() {
-		return Value{}, m.vm.unusable()
+// New returns an instance whose first fields are set to values, and takes ownership of them. The
+// other fields are undefined.
+func (t *Mold) New(values ...Value) (Value, error) {
+	if !t.vm.usable() {
+		return Value{}, t.vm.unusable()
 	}
-	v, err := m.vm.another(m.template)
+	v, err := t.vm.newWithShape(t.template)
 	for i, value := range values {
 		if err != nil {
 			value.Free()
 		} else {
-			*objectOf(v).slot(m.fields[i].slot) = value.js()
+			*objectOf(v).slot(t.fields[i].slot) = value.js()
 		}
 	}
 	return v, err
 }
 
-// Fits reports whether v has the fields, as instances of the class and of its subclasses do.
-func (m *Mold) Fits(v Value) bool {
-	if !v.IsObject() || !m.vm.usable() {
+// Matches reports whether v is an instance of the class or of a subclass.
+func (t *Mold) Fits(v Value) bool {
+	if !v.IsObject() || !t.vm.usable() {
 		return false
 	}
 	properties := objectOf(v).properties()
-	for _, f := range m.fields {
+	for _, f := range t.fields {
 		if f.slot >= len(properties) || properties[f.slot].atom != f.atom {
 			return false
 		}
@@ -73,14 +74,14 @@ func (m *Mold) Fits(v Value) bool {
 	return true
 }
 
-// Field returns a field of a value that fits. It is borrowed until JavaScript runs.
-func (m *Mold) Field(v Value, number int) Value {
-	return m.vm.value(*objectOf(v).slot(m.fields[number].slot))
+// Field returns a field of a matching value. The result is borrowed until JavaScript runs.
+func (t *Mold) Field(v Value, number int) Value {
+	return t.vm.value(*objectOf(v).slot(t.fields[number].slot))
 }
 
-// SetField sets a field of a value that fits, and takes w over.
-func (m *Mold) SetField(v Value, number int, w Value) {
-	old := m.Field(v, number)
-	*objectOf(v).slot(m.fields[number].slot) = w.js()
+// SetField sets a field of a matching value and takes ownership of w.
+func (t *Mold) SetField(v Value, number int, w Value) {
+	old := t.Field(v, number)
+	*objectOf(v).slot(t.fields[number].slot) = w.js()
 	old.Free()
 }

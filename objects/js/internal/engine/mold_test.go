@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// evaluating returns a VM and a function that evaluates a script in it.
-func evaluating(t *testing.T) (*VM, func(source string) Value) {
+// newEvaluator returns a VM and a function that evaluates a script and drains its microtasks.
+func newEvaluator(t *testing.T) (*VM, func(source string) Value) {
 	t.Helper()
 	vm, err := New(Config{})
 	if err != nil {
@@ -24,8 +24,8 @@ func evaluating(t *testing.T) (*VM, func(source string) Value) {
 	}
 }
 
-func TestMold(t *testing.T) {
-	vm, eval := evaluating(t)
+func TestInstanceTemplate(t *testing.T) {
+	vm, eval := newEvaluator(t)
 	m, err := vm.Mold(eval(`class Pair { #a; #b = "b"; toString() { return this.#a + " " + this.#b } }; new Pair()`), "#b", "#a")
 	if err != nil {
 		t.Fatal(err)
@@ -45,24 +45,24 @@ func TestMold(t *testing.T) {
 		"x": true, "new (class extends Pair { c })": true, "new (class { #a; #b })": false, "new Proxy(x, {})": false, "Object.create(x)": false, "1": false,
 	} {
 		if got := m.Fits(eval(source)); got != want {
-			t.Errorf("Fits(%s) = %v, want %v", source, got, want)
+			t.Errorf("Matches(%s) = %v, want %v", source, got, want)
 		}
 	}
 }
 
 func TestWatch(t *testing.T) {
-	vm, eval := evaluating(t)
+	vm, eval := newEvaluator(t)
 	vm.Global().Set("seven", vm.Resolved(Number(7)))
 	for end, want := range map[string]string{"p.resolve(seven)": "[2 7]", "p.reject(1)": "[3 1]", "p = 0": "[1 undefined]"} {
-		var told []any
+		var got []any
 		promise := eval("var p = Promise.withResolvers(); p.promise")
-		if err := promise.Watch(func(state PromiseState, v Value) { told = append(told, state, v.Text()) }); err != nil {
+		if err := promise.Watch(func(state PromiseState, v Value) { got = append(got, state, v.Text()) }); err != nil {
 			t.Fatal(err)
 		}
 		promise.Free()
 		eval(end + "; p = 0")
-		if got := fmt.Sprint(told); got != want {
-			t.Errorf("after %s the watcher is told %s, want %s", end, got, want)
+		if got := fmt.Sprint(got); got != want {
+			t.Errorf("after %s: notified with %s, want %s", end, got, want)
 		}
 	}
 }

@@ -7,40 +7,40 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// parser makes values from JSON text of one- or two-byte characters, in the engine's memory. At anything that is not JSON it
-// gives up, and the engine finds the words for it.
-type parser[C uint8 | uint16] struct {
+// jsonParser is the fast path of JSON.parse for Latin-1 or UTF-16 text. On invalid or unusual input
+// it gives up, and QuickJS parses the text or reports the error.
+type jsonParser[C uint8 | uint16] struct {
 	vm    *VM
 	text  []C
-	at    int
+	pos   int
 	depth int
-	known map[string]*record // by the first key
+	known map[string]*parsedShape // by the first key
 	empty Value
 }
 
-// record is what was learned of objects with the same keys in the same order.
-type record struct {
-	names []string // as they are in the text
-	first Value    // an object that has them
+// parsedShape is a sequence of keys that an earlier object had.
+type parsedShape struct {
+	names []string // raw, as in the input
+	first Value    // the object to copy the shape from
 }
 
 func (vm *VM) parse(text Value) (Value, bool) {
-	c := text.characters() // the caller's reference keeps them where they are
+	c := text.characters() // kept alive by the caller's reference
 	if len(c.bytes) == 0 {
 		return Value{}, false
 	}
 	if !c.wide {
-		return parseText(&parser[uint8]{vm: vm, text: c.bytes})
+		return parseText(&jsonParser[uint8]{vm: vm, text: c.bytes})
 	}
-	// The characters of a string begin at a multiple of four.
-	return parseText(&parser[uint16]{vm: vm, text: unsafe.Slice((*uint16)(unsafe.Pointer(&c.bytes[0])), len(c.bytes)/2)})
+	// String data is 4-byte aligned.
+	return parseText(&jsonParser[uint16]{vm: vm, text: unsafe.Slice((*uint16)(unsafe.Pointer(&c.bytes[0])), len(c.bytes)/2)})
 }
 
-func parseText[C uint8 | uint16](p *parser[C]) (Value, bool) {
+func parseText[C uint8 | uint16](p *jsonParser[C]) (Value, bool) {
 	p.empty = p.vm.Object()
 	v, ok := p.value()
-	p.space()
-	if ok && p.at < len(p.text) {
+	p.skipSpace()
+	if ok && p.pos < len(p.text) {
 		v.Free()
 		ok = false
 	}
@@ -48,44 +48,44 @@ func parseText[C uint8 | uint16](p *parser[C]) (Value, bool) {
 		r.first.Free()
 	}
 	p.empty.Free()
-	if p.vm.takeFault() != nil && ok {
+	if p.vm.takeDeferredError() != nil && ok {
 		v.Free()
 		ok = false
 	}
 	return v, ok
 }
 
-func (p *parser[C]) space() {
-	for p.at < len(p.text) {
-		switch p.text[p.at] {
+func (p *jsonParser[C]) skipSpace() {
+	for p.pos < len(p.text) {
+		switch p.text[p.pos] {
 		case ' ', '\t', '\n', '\r':
-			p.at++
+			p.pos++
 		default:
 			return
 		}
 	}
 }
 
-// next skips spaces and returns the character there, without taking it; 0 at the end.
-func (p *parser[C]) next() C {
-	p.space()
-	if p.at == len(p.text) {
+// peek skips white space and returns the next character, or 0 at the end.
+func (p *jsonParser[C]) peek() C {
+	p.skipSpace()
+	if p.pos == len(p.text) {
 		return 0
 	}
-	return p.text[p.at]
+	return p.text[p.pos]
 }
 
-// take takes c if it is the next character.
-func (p *parser[C]) take(c C) bool {
-	if p.next() != c || c == 0 {
+// accept consumes the next character if it is c.
+func (p *jsonParser[C]) accept(c C) bool {
+	if p.peek() != c || c == 0 {
 		return false
 	}
-	p.at++
+	p.pos++
 	return true
 }
 
-func (p *parser[C]) value() (Value, bool) {
-	switch c := p.next(); c {
+func (p *jsonParser[C]) value() (Value, bool) {
+	switch c := p.peek(); c {
 	case '"':
 		name, plain, ok := p.quoted()
 		if !ok {
@@ -96,7 +96,7 @@ func (p *parser[C]) value() (Value, bool) {
 		if p.depth++; p.depth > maxJSONDepth {
 			return Value{}, false
 		}
-		p.at++
+		p.pos++
 		var v Value
 		var ok bool
 		if c == '{' {
@@ -116,107 +116,107 @@ func (p *parser[C]) value() (Value, bool) {
 	return p.number()
 }
 
-func (p *parser[C]) word(w string) bool {
-	if len(p.text)-p.at < len(w) {
+func (p *jsonParser[C]) word(w string) bool {
+	if len(p.text)-p.pos < len(w) {
 		return false
 	}
 	for i := range len(w) {
-		if p.text[p.at+i] != C(w[i]) {
+		if p.text[p.pos+i] != C(w[i]) {
 			return false
 		}
 	}
-	p.at += len(w)
+	p.pos += len(w)
 	return true
 }
 
-func (p *parser[C]) digits() bool {
-	from := p.at
-	for p.at < len(p.text) && p.text[p.at] >= '0' && p.text[p.at] <= '9' {
-		p.at++
+func (p *jsonParser[C]) digits() bool {
+	from := p.pos
+	for p.pos < len(p.text) && p.text[p.pos] >= '0' && p.text[p.pos] <= '9' {
+		p.pos++
 	}
-	return p.at > from
+	return p.pos > from
 }
 
-func (p *parser[C]) is(a, b C) bool {
-	return p.at < len(p.text) && (p.text[p.at] == a || p.text[p.at] == b)
+func (p *jsonParser[C]) is(a, b C) bool {
+	return p.pos < len(p.text) && (p.text[p.pos] == a || p.text[p.pos] == b)
 }
 
-func (p *parser[C]) number() (Value, bool) {
-	from := p.at
+func (p *jsonParser[C]) number() (Value, bool) {
+	from := p.pos
 	if p.is('-', '-') {
-		p.at++
+		p.pos++
 	}
 	zero := p.is('0', '0')
-	first := p.at
-	if !p.digits() || zero && p.at > first+1 {
+	first := p.pos
+	if !p.digits() || zero && p.pos > first+1 {
 		return Value{}, false
 	}
 	whole := true
 	if p.is('.', '.') {
-		p.at++
+		p.pos++
 		if whole = false; !p.digits() {
 			return Value{}, false
 		}
 	}
 	if p.is('e', 'E') {
-		p.at++
+		p.pos++
 		if p.is('+', '-') {
-			p.at++
+			p.pos++
 		}
 		if whole = false; !p.digits() {
 			return Value{}, false
 		}
 	}
-	if whole && p.at-first < 10 && first == from {
+	if whole && p.pos-first < 10 && first == from {
 		i := 0
-		for _, c := range p.text[from:p.at] {
+		for _, c := range p.text[from:p.pos] {
 			i = i*10 + int(c-'0')
 		}
 		return Number(float64(i)), true
 	}
 	var short [32]byte
 	digits := short[:0]
-	for _, c := range p.text[from:p.at] {
+	for _, c := range p.text[from:p.pos] {
 		digits = append(digits, byte(c))
 	}
-	f, _ := strconv.ParseFloat(string(digits), 64) // a number that is too large is infinite, as in JavaScript
+	f, _ := strconv.ParseFloat(string(digits), 64) // overflow yields infinity, as in JavaScript
 	return Number(f), true
 }
 
-// quoted reads a string as it is in the text, without its quotes, and reports whether it says plainly what it is.
-func (p *parser[C]) quoted() (name []C, plain, ok bool) {
-	p.at++
-	from := p.at
+// quoted returns the raw content of a string literal. plain reports that it has no escapes.
+func (p *jsonParser[C]) quoted() (name []C, plain, ok bool) {
+	p.pos++
+	from := p.pos
 	plain = true
-	for ; p.at < len(p.text); p.at++ {
-		switch c := p.text[p.at]; {
+	for ; p.pos < len(p.text); p.pos++ {
+		switch c := p.text[p.pos]; {
 		case c == '"':
-			p.at++
-			return p.text[from : p.at-1], plain, true
+			p.pos++
+			return p.text[from : p.pos-1], plain, true
 		case c < ' ':
 			return nil, false, false
 		case c == '\\':
 			plain = false
-			p.at++
+			p.pos++
 		}
 	}
 	return nil, false, false
 }
 
-func (p *parser[C]) string(name []C, plain bool) (Value, bool) {
+func (p *jsonParser[C]) string(name []C, plain bool) (Value, bool) {
 	if !plain {
 		var ok bool
 		if name, ok = p.unescape(name); !ok {
 			return Value{}, false
 		}
 	}
-	c := characters{bytes: bytesOf(name), wide: p.width() == 2}
+	c := stringData{bytes: bytesOf(name), wide: p.width() == 2}
 	v, err := p.vm.stringOf(c)
 	return p.vm.value(v), err == nil
 }
 
-// unescape returns a string with its escapes replaced, and false if one is wrong or does not fit into C.
-func (p *parser[C]) unescape(name []C) ([]C, bool) {
+// unescape decodes escape sequences. It returns false if one is invalid or does not fit in C.
+func (p *jsonParser[C]) unescape(name []C) ([]C, bool) {
 	out := make([]C, 0, len(name))
 	for i := 0; i < len(name); i++ {
 		if name[i] != '\\' {
@@ -268,10 +268,10 @@ func bytesOf[C uint8 | uint16](name []C) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(&name[0])), len(name)*int(unsafe.Sizeof(name[0])))
 }
 
-func (p *parser[C]) array() (Value, bool) {
+func (p *jsonParser[C]) array() (Value, bool) {
 	var items []Value
-	for !p.take(']') {
-		if len(items) > 0 && !p.take(',') {
+	for !p.accept(']') {
+		if len(items) > 0 && !p.accept(',') {
 			return p.giveUp(items)
 		}
 		v, ok := p.value()
@@ -295,31 +295,31 @@ func (p *parser[C]) array() (Value, bool) {
 	return v, true
 }
 
-func (p *parser[C]) giveUp(items []Value) (Value, bool) {
+func (p *jsonParser[C]) giveUp(items []Value) (Value, bool) {
 	for _, item := range items {
 		item.Free()
 	}
 	return Value{}, false
 }
 
-// object reads an object behind its bracket. If one with the same first key was there before, it takes that for its model, as long
-// as the keys agree.
-func (p *parser[C]) object() (Value, bool) {
-	if p.take('}') {
+// object parses an object after its opening brace. It reuses the shape of the last object with the
+// same first key if all keys match.
+func (p *jsonParser[C]) object() (Value, bool) {
+	if p.accept('}') {
 		return p.vm.Object(), true
 	}
 	var names []string
 	var values []Value
-	var model *record
+	var model *parsedShape
 	for i := 0; ; i++ {
-		if p.next() != '"' {
+		if p.peek() != '"' {
 			return p.giveUp(values)
 		}
 		name, plain, ok := p.quoted()
-		if !ok || !plain || !p.take(':') {
+		if !ok || !plain || !p.accept(':') {
 			return p.giveUp(values)
 		}
-		key := unsafe.String(unsafe.SliceData(bytesOf(name)), len(bytesOf(name))) // as long as the text
+		key := unsafe.String(unsafe.SliceData(bytesOf(name)), len(bytesOf(name))) // aliases the input
 		if i == 0 {
 			model = p.known[key]
 		}
@@ -335,25 +335,25 @@ func (p *parser[C]) object() (Value, bool) {
 			return p.giveUp(values)
 		}
 		values = append(values, v)
-		if p.take('}') {
+		if p.accept('}') {
 			break
 		}
-		if !p.take(',') {
+		if !p.accept(',') {
 			return p.giveUp(values)
 		}
 	}
 	if model != nil && len(values) == len(model.names) {
-		return p.like(model, values)
+		return p.withKnownShape(model, values)
 	}
 	if model != nil {
 		names = model.names[:len(values)]
 	}
-	return p.fresh(names, values)
+	return p.withNewShape(names, values)
 }
 
-// like returns an object that has the keys of a record.
-func (p *parser[C]) like(model *record, values []Value) (Value, bool) {
-	v, err := p.vm.another(template{objectOf(model.first), p.empty})
+// withKnownShape returns an object with the shape of model.
+func (p *jsonParser[C]) withKnownShape(model *parsedShape, values []Value) (Value, bool) {
+	v, err := p.vm.newWithShape(shapeSource{objectOf(model.first), p.empty})
 	if err != nil {
 		return p.giveUp(values)
 	}
@@ -364,13 +364,13 @@ func (p *parser[C]) like(model *record, values []Value) (Value, bool) {
 	return v, true
 }
 
-// fresh returns an object, property by property, and makes it the model for those to come.
-func (p *parser[C]) fresh(names []string, values []Value) (Value, bool) {
+// withNewShape builds an object one property at a time and remembers its shape.
+func (p *jsonParser[C]) withNewShape(names []string, values []Value) (Value, bool) {
 	v := p.vm.Object()
 	for i, name := range names {
-		text, err := p.vm.stringOf(characters{[]byte(name), p.width() == 2})
+		text, err := p.vm.stringOf(stringData{[]byte(name), p.width() == 2})
 		if err != nil {
-			p.vm.turn.fault = err
+			p.vm.turn.deferredErr = err
 		}
 		atom := lib.XJS_ValueToAtom(p.vm.c.tls, p.vm.c.context, text)
 		p.vm.value(text).Free()
@@ -382,16 +382,16 @@ func (p *parser[C]) fresh(names []string, values []Value) (Value, bool) {
 	}
 	o := objectOf(v)
 	if (*lib.TJSShape)(pointer(o.Fshape)).Fis_hashed == 0 || len(o.properties()) != len(names) {
-		return v, true // its keys are not all different
+		return v, true // duplicate keys, or a shape that cannot be shared
 	}
 	if p.known == nil {
-		p.known = map[string]*record{}
+		p.known = map[string]*parsedShape{}
 	}
 	if old := p.known[names[0]]; old != nil {
 		old.first.Free()
 	}
-	p.known[names[0]] = &record{names, v.Dup()}
+	p.known[names[0]] = &parsedShape{names, v.Dup()}
 	return v, true
 }
 
-func (p *parser[C]) width() int { return int(unsafe.Sizeof(C(0))) }
+func (p *jsonParser[C]) width() int { return int(unsafe.Sizeof(C(0))) }

@@ -8,161 +8,165 @@ import (
 )
 
 const (
-	// slice is how long a VM executes before another gets its place.
-	slice = 5 * time.Millisecond
-	// freshInRow is how many turns that begin go before one VM that has used up a slice.
-	freshInRow = 8
-	// overtaken is how long a turn that begins may find its place taken by others that came later.
-	overtaken = time.Millisecond
-	// overdue is after how long a VM that keeps its place is taken to be in a built-in that cannot be interrupted.
-	overdue = 250 * time.Millisecond
-	// sparesPerPlace bounds the places that are lent meanwhile: with many more the node's own work would wait.
-	sparesPerPlace = 2
+	// timeSlice is how long a VM executes before it gives up its slot.
+	timeSlice = 5 * time.Millisecond
+	// maxStartingStreak is how many new turns may go ahead of a preempted VM.
+	maxStartingStreak = 8
+	// starvationThreshold is how long a new turn can wait before a slot is handed directly to it.
+	starvationThreshold = time.Millisecond
+	// stallTimeout is how long all slots can be held before their VMs are assumed to be in an
+	// uninterruptible built-in.
+	stallTimeout = 250 * time.Millisecond
+	// sparesPerSlot limits the extra slots lent during stalls, so that the node's own work still
+	// runs.
+	sparesPerSlot = 2
 )
 
-// Places bound how many VMs execute at once. To Go's scheduler a VM that computes is a goroutine like any other: sixteen of
-// them stand in the way of heartbeats for a third of a second. With places there is always a processor that runs no JavaScript.
+// Scheduler limits how many VMs execute at once, so that busy scripts cannot delay heartbeats and
+// other work of the node. A VM must hold a slot to execute.
 //
-// As with a sync.Mutex, a place that is given back is free for whoever runs just then, and the first in the queue is only
-// woken. Kept for the one who waits, it would be idle until that has a processor: a quarter of the time under load.
+// As with sync.Mutex, a released slot goes to any running goroutine that asks for it, and the first
+// waiter is only woken to compete. Reserving the slot would leave it idle until the waiter is
+// scheduled, about a quarter of the time under load.
 //
-// While all holders are overdue a spare place is lent, so that one script cannot stop the others.
+// While all slot holders are stalled, spare slots are lent so that one script cannot block the
+// others.
 type Places struct {
-	mu    sync.Mutex
-	free  int
-	fresh []*waiter // turns that begin
-	spent []*waiter // VMs that have used up a slice
-	row   int       // of fresh ones that went before a spent one
+	mu        sync.Mutex
+	free      int
+	starting  []*slotWaiter // new turns
+	preempted []*slotWaiter // VMs that used up their time slice
+	streak    int           // new turns served since the last preempted VM
 
-	spares  int  // that may still be lent
-	lent    int  // to be paid back by VMs that were overdue
-	era     int  // counts the loans: whoever has a place of an earlier one was overdue
-	watched bool // the timer of watchLocked runs
-	moved   bool // a place was given back since it began
+	spares     int  // slots that can still be lent
+	lent       int  // slots that stalled VMs will repay on release
+	epoch      int  // incremented by each loan; holders from earlier epochs had stalled
+	watched    bool // the stall timer is running
+	progressed bool // a slot was released since the timer started
 }
 
-type waiter struct {
+type slotWaiter struct {
 	since time.Time
-	era   int       // in which it was woken
-	woken chan bool // true: with a place; false: there was one a moment ago
+	epoch int       // set when woken
+	woken chan bool // true if handed a slot, false if it must compete for one
 }
 
-// NewPlaces returns n places for the VMs of a process; 0 is one less than there are processors for Go, and at least one.
+// NewScheduler returns a scheduler with n slots. Zero means GOMAXPROCS-1, but at least one.
 func NewPlaces(n int) *Places {
 	if n <= 0 {
 		n = max(1, runtime.GOMAXPROCS(0)-1)
 	}
-	return &Places{free: n, spares: sparesPerPlace * n}
+	return &Places{free: n, spares: sparesPerSlot * n}
 }
 
-// take waits for a place, and returns what give needs.
-func (p *Places) take(fresh bool) (era int) {
-	queue := &p.spent
-	if fresh {
-		queue = &p.fresh
+// acquire waits for a slot and returns the epoch to pass to release.
+func (s *Places) acquire(starting bool) (epoch int) {
+	queue := &s.preempted
+	if starting {
+		queue = &s.starting
 	}
-	var w *waiter
+	var w *slotWaiter
 	for {
-		p.mu.Lock()
-		if p.free > 0 && (fresh || len(p.fresh) == 0) {
-			p.free--
-			era = p.era
-			p.mu.Unlock()
-			return era
+		s.mu.Lock()
+		if s.free > 0 && (starting || len(s.starting) == 0) {
+			s.free--
+			epoch = s.epoch
+			s.mu.Unlock()
+			return epoch
 		}
 		if w == nil {
-			w = &waiter{since: time.Now(), woken: make(chan bool, 1)}
+			w = &slotWaiter{since: time.Now(), woken: make(chan bool, 1)}
 			*queue = append(*queue, w)
-		} else { // it was the first
+		} else { // it lost the race and keeps its position
 			*queue = slices.Insert(*queue, 0, w)
 		}
-		p.watchLocked()
-		p.mu.Unlock()
+		s.watchLocked()
+		s.mu.Unlock()
 		if <-w.woken {
-			return w.era
+			return w.epoch
 		}
 	}
 }
 
-// watchLocked looks after a while whether the queue has moved.
-func (p *Places) watchLocked() {
-	if p.watched {
+// watchLocked starts the timer that detects a stall.
+func (s *Places) watchLocked() {
+	if s.watched {
 		return
 	}
-	p.watched, p.moved = true, false
-	time.AfterFunc(overdue, func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if p.watched = false; len(p.fresh)+len(p.spent) == 0 {
+	s.watched, s.progressed = true, false
+	time.AfterFunc(stallTimeout, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.watched = false; len(s.starting)+len(s.preempted) == 0 {
 			return
 		}
-		if !p.moved && p.free == 0 && p.spares > 0 {
-			p.spares--
-			p.lent++
-			p.era++
-			p.passLocked()
+		if !s.progressed && s.free == 0 && s.spares > 0 {
+			s.spares--
+			s.lent++
+			s.epoch++
+			s.wakeNextLocked()
 		}
-		p.watchLocked()
+		s.watchLocked()
 	})
 }
 
-// give gives back a place that was taken in that era.
-func (p *Places) give(era int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.moved = true
-	if p.lent > 0 && era < p.era {
-		p.lent--
-		p.spares++
+// release returns a slot that was acquired in the given epoch.
+func (s *Places) release(epoch int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.progressed = true
+	if s.lent > 0 && epoch < s.epoch {
+		s.lent--
+		s.spares++
 		return
 	}
-	p.passLocked()
+	s.wakeNextLocked()
 }
 
-// passLocked has a place go to whoever is next.
-func (p *Places) passLocked() {
-	queue := &p.fresh
+// wakeNextLocked makes a slot available to the next waiter.
+func (s *Places) wakeNextLocked() {
+	queue := &s.starting
 	switch {
-	case len(p.fresh) == 0 && len(p.spent) == 0:
-		p.free++
+	case len(s.starting) == 0 && len(s.preempted) == 0:
+		s.free++
 		return
-	case len(p.fresh) == 0 || len(p.spent) > 0 && p.row >= freshInRow:
-		queue = &p.spent
-		p.row = 0
+	case len(s.starting) == 0 || len(s.preempted) > 0 && s.streak >= maxStartingStreak:
+		queue = &s.preempted
+		s.streak = 0
 	default:
-		p.row++
+		s.streak++
 	}
 	next := (*queue)[0]
 	*queue = slices.Delete(*queue, 0, 1)
-	kept := queue == &p.spent || time.Since(next.since) > overtaken
-	if !kept {
-		p.free++
+	handOff := queue == &s.preempted || time.Since(next.since) > starvationThreshold
+	if !handOff {
+		s.free++
 	}
-	next.era = p.era
-	next.woken <- kept
+	next.epoch = s.epoch
+	next.woken <- handOff
 }
 
-// begin starts the clock of a turn, when the VM has a place.
-func (vm *VM) begin(fresh bool) {
+// acquireSlot waits for a slot and starts measuring execution time.
+func (vm *VM) acquireSlot(starting bool) {
 	if vm.config.Places != nil {
-		vm.turn.era = vm.config.Places.take(fresh)
+		vm.turn.epoch = vm.config.Places.acquire(starting)
 	}
-	vm.turn.begun = time.Now()
+	vm.turn.sliceStart = time.Now()
 }
 
-func (vm *VM) pause() {
-	vm.turn.spent += time.Since(vm.turn.begun)
+func (vm *VM) releaseSlot() {
+	vm.turn.spent += time.Since(vm.turn.sliceStart)
 	if vm.config.Places != nil {
-		vm.config.Places.give(vm.turn.era)
+		vm.config.Places.release(vm.turn.epoch)
 	}
 }
 
-// share lets others execute if the VM has done so for long.
-func (vm *VM) share() {
-	if time.Since(vm.turn.begun) < slice {
+// preempt lets other VMs run if this one has used up its time slice.
+func (vm *VM) preempt() {
+	if time.Since(vm.turn.sliceStart) < timeSlice {
 		return
 	}
-	vm.pause()
+	vm.releaseSlot()
 	runtime.Gosched()
-	vm.begin(false)
+	vm.acquireSlot(false)
 }

@@ -14,10 +14,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// However many VMs compute, no more than there are places do so at once, and each gets on.
-func TestPlacesBound(t *testing.T) {
-	const places, vms, turns = 2, 6, 20
-	shared := NewPlaces(places)
+func TestSchedulerLimitsConcurrency(t *testing.T) {
+	const slots, vms, turns = 2, 6, 20
+	shared := NewPlaces(slots)
 	var executing, most atomic.Int32
 	var over sync.WaitGroup
 	for range vms {
@@ -38,70 +37,70 @@ func TestPlacesBound(t *testing.T) {
 		})
 	}
 	over.Wait()
-	if most.Load() > places || shared.free != places {
-		t.Errorf("%d VMs executed at once in %d places, of which %d are free afterwards", most.Load(), places, shared.free)
+	if most.Load() > slots || shared.free != slots {
+		t.Errorf("%d VMs executed at once with %d slots, of which %d are free afterwards", most.Load(), slots, shared.free)
 	}
 }
 
-// Turns that begin go first, but do not keep the others out.
-func TestPlacesOrder(t *testing.T) {
+// New turns have priority but do not starve preempted VMs.
+func TestSchedulerOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		places := NewPlaces(1)
-		places.take(true)
+		slots := NewPlaces(1)
+		slots.acquire(true)
 		var got []bool
-		for _, fresh := range slices.Concat(slices.Repeat([]bool{false}, 2), slices.Repeat([]bool{true}, freshInRow+2)) {
+		for _, starting := range slices.Concat(slices.Repeat([]bool{false}, 2), slices.Repeat([]bool{true}, maxStartingStreak+2)) {
 			go func() {
-				places.take(fresh)
-				got = append(got, fresh) // whoever has the place
-				places.give(0)
+				slots.acquire(starting)
+				got = append(got, starting) // protected by the slot
+				slots.release(0)
 			}()
 			synctest.Wait()
 		}
-		places.give(0)
+		slots.release(0)
 		synctest.Wait()
-		want := slices.Concat(slices.Repeat([]bool{true}, freshInRow), []bool{false, true, true, false})
+		want := slices.Concat(slices.Repeat([]bool{true}, maxStartingStreak), []bool{false, true, true, false})
 		if !slices.Equal(got, want) {
-			t.Errorf("places went to %v, want %v", got, want)
+			t.Errorf("order of acquisition = %v, want %v", got, want)
 		}
 	})
 }
 
-// VMs in built-ins that never poll do not stop the others, up to a bound, and afterwards there are as many places as before.
-func TestPlacesAreLentForThoseThatAreOverdue(t *testing.T) {
+// Stalled VMs cause a limited number of spare slots to be lent, and all are repaid.
+func TestSchedulerLendsSlotsDuringStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		places, taken := NewPlaces(1), make(chan int, 10)
+		slots, taken := NewPlaces(1), make(chan int, 10)
 		for range cap(taken) {
-			go func() { taken <- places.take(true) }()
+			go func() { taken <- slots.acquire(true) }()
 		}
-		if time.Sleep(overdue / 2); len(taken) != 1 {
-			t.Errorf("%d VMs execute before one is overdue, want 1", len(taken))
+		if time.Sleep(stallTimeout / 2); len(taken) != 1 {
+			t.Errorf("%d VMs execute before the stall timeout, want 1", len(taken))
 		}
-		if time.Sleep(time.Minute); len(taken) != 1+sparesPerPlace {
-			t.Errorf("%d VMs execute while none gives its place back, want %d", len(taken), 1+sparesPerPlace)
+		if time.Sleep(time.Minute); len(taken) != 1+sparesPerSlot {
+			t.Errorf("%d VMs execute while all are stalled, want %d", len(taken), 1+sparesPerSlot)
 		}
 		for range cap(taken) {
-			places.give(<-taken)
+			slots.release(<-taken)
 		}
-		if places.free != 1 {
-			t.Errorf("%d places are free in the end, want 1", places.free)
+		if slots.free != 1 {
+			t.Errorf("%d slots are free at the end, want 1", slots.free)
 		}
 	})
 }
 
-// A VM in an endless loop hands its place on: with one place the other VM could not run else.
-func TestHogHandsOn(t *testing.T) {
-	places := NewPlaces(1)
+// A VM in an endless loop shares the only slot with another VM.
+func TestBusyVMIsPreempted(t *testing.T) {
+	slots := NewPlaces(1)
 	var over atomic.Bool
 	started := make(chan struct{})
 	var once sync.Once
-	hog := newVM(t, Config{Places: places, Interrupt: func() bool { once.Do(func() { close(started) }); return over.Load() }})
+	hog := newVM(t, Config{Places: slots, Interrupt: func() bool { once.Do(func() { close(started) }); return over.Load() }})
 	ended := make(chan error)
 	go func() {
 		_, err := hog.Eval("hog.js", "for (;;) ;")
 		ended <- err
 	}()
 	<-started
-	vm := newVM(t, Config{Places: places})
+	vm := newVM(t, Config{Places: slots})
 	for range 3 {
 		if v := eval(t, vm, "1+1"); v.Int() != 2 {
 			t.Error(v.Text())
@@ -112,11 +111,11 @@ func TestHogHandsOn(t *testing.T) {
 		t.Error(err)
 	}
 	if hog.CPU() <= 0 {
-		t.Error("the hog used no time")
+		t.Error("the busy VM reports no CPU time")
 	}
 }
 
-func TestStacks(t *testing.T) {
+func TestStackTraces(t *testing.T) {
 	vm := newVM(t, Config{})
 	for source, want := range map[string]string{
 		"function f() { return new TypeError('t') }; f().stack":                                              "TypeError: t\n    at f (test.js:1:37)\n    at <eval> (test.js:1:47)",

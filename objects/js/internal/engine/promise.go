@@ -14,7 +14,7 @@ func (vm *VM) Promise() (promise, resolve, reject Value) {
 		return promise, resolve, reject
 	}
 	functions := vm.c.out
-	promise = vm.made(lib.XJS_NewPromiseCapability(vm.c.tls, vm.c.context, functions))
+	promise = vm.adopt(lib.XJS_NewPromiseCapability(vm.c.tls, vm.c.context, functions))
 	if promise.IsUndefined() {
 		return promise, resolve, reject
 	}
@@ -23,13 +23,13 @@ func (vm *VM) Promise() (promise, resolve, reject Value) {
 	return promise, resolve, reject
 }
 
-// Resolved returns a promise that is fulfilled with value, which it takes over. Unlike Promise.resolve it does not look for a
-// method then, and makes no functions to settle it.
+// Resolved returns a promise fulfilled with value, and takes ownership of value. Unlike
+// Promise.resolve, it does not follow thenables or allocate resolving functions.
 func (vm *VM) Resolved(value Value) Value {
 	if !vm.usable() {
 		return Value{}
 	}
-	promise := vm.made(lib.XJS_NewObjectClass(vm.c.tls, vm.c.context, lib.EJS_CLASS_PROMISE))
+	promise := vm.adopt(lib.XJS_NewObjectClass(vm.c.tls, vm.c.context, lib.EJS_CLASS_PROMISE))
 	address := uintptr(0)
 	if !promise.IsUndefined() {
 		address = lib.Xjs_malloc_rt(vm.c.tls, vm.c.runtime, lib.Tsize_t(unsafe.Sizeof(lib.TJSPromiseData{})))
@@ -37,7 +37,7 @@ func (vm *VM) Resolved(value Value) Value {
 	if address == 0 {
 		promise.Free()
 		value.Free()
-		vm.turn.fault = ErrMemory
+		vm.turn.deferredErr = ErrMemory
 		return Value{}
 	}
 	data := (*lib.TJSPromiseData)(pointer(address))
@@ -50,43 +50,43 @@ func (vm *VM) Resolved(value Value) Value {
 	return promise
 }
 
-// watcher waits for a promise by two handles, one for each outcome.
-type watcher struct {
-	tell    func(PromiseState, Value) // nil once it was called
-	handles int                       // that the engine has not freed
+// promiseWatcher observes a promise through two handles, one for each outcome.
+type promiseWatcher struct {
+	notify  func(PromiseState, Value) // nil once it was called
+	handles int                       // not yet garbage collected
 }
 
-// release notes that a handle is gone, and reports whether that leaves the watcher waiting for ever.
-func (w *watcher) release() bool {
+// release records that a handle was freed, and reports whether the promise can no longer settle.
+func (w *promiseWatcher) release() bool {
 	w.handles--
-	return w.handles == 0 && w.tell != nil
+	return w.handles == 0 && w.notify != nil
 }
 
-func (w *watcher) handle(vm *VM, state PromiseState) Value {
+func (w *promiseWatcher) handle(vm *VM, state PromiseState) Value {
 	return vm.Handle(w, func(_ Value, args []Value) (Value, error) {
-		tell := w.tell
-		w.tell = nil
-		tell(state, args[0])
+		notify := w.notify
+		w.notify = nil
+		notify(state, args[0])
 		return Value{}, nil
 	})
 }
 
-// Watch has tell called once, during a later Drain, with the outcome of a promise; it borrows the value. The state is Pending if
-// the promise was freed, since nothing was left that could settle it.
-func (v Value) Watch(tell func(PromiseState, Value)) error {
-	w := &watcher{tell: tell, handles: 2}
+// Watch calls notify once, during a later Drain, with the outcome of a promise. notify borrows the
+// value. The state is Pending if the promise was garbage collected without settling.
+func (v Value) Watch(notify func(PromiseState, Value)) error {
+	w := &promiseWatcher{notify: notify, handles: 2}
 	fulfilled, rejected := w.handle(v.vm, Fulfilled), w.handle(v.vm, Rejected)
-	derived, err := v.vm.builtin.then.Call(v, fulfilled, rejected)
+	derived, err := v.vm.intrinsics.then.Call(v, fulfilled, rejected)
 	derived.Free()
 	fulfilled.Free()
 	rejected.Free()
 	return err
 }
 
-// PromiseState is how far a promise is.
+// PromiseState is the state of a promise.
 type PromiseState int
 
-// The states.
+// The states of a promise. NoPromise stands for any other value.
 const (
 	NoPromise PromiseState = iota
 	Pending
@@ -106,27 +106,27 @@ func (v Value) State() (PromiseState, Value) {
 	return state, v.vm.value(lib.XJS_PromiseResult(v.vm.c.tls, v.vm.c.context, v.js()))
 }
 
-// Drain runs the jobs that wait, such as what follows an await, and those that they leave, until there is none. Then it tells
-// Config.Unhandled about rejections. If JavaScript is ended meanwhile, the jobs left are dropped: they never run.
+// Drain runs microtasks until none is left, and then reports unhandled rejections. If the turn is
+// terminated, the remaining microtasks are discarded.
 func (vm *VM) Drain() (err error) {
-	if !vm.usable() || vm.turn.ended != nil || vm.turn.fault != nil || vm.HasJobs() {
+	if !vm.usable() || vm.turn.terminated != nil || vm.turn.deferredErr != nil || vm.HasJobs() {
 		err = vm.runJobs()
 	}
-	vm.tellRejected()
+	vm.reportRejections()
 	for err == nil && len(vm.hosts.orphans) > 0 {
 		orphan := vm.hosts.orphans[0]
 		vm.hosts.orphans = vm.hosts.orphans[1:]
-		orphan.tell(Pending, Value{})
+		orphan.notify(Pending, Value{})
 	}
 	return err
 }
 
 func (vm *VM) runJobs() error {
 	_, err := vm.execute(func() lib.TJSValue {
-		for vm.turn.ended == nil && vm.HasJobs() {
+		for vm.turn.terminated == nil && vm.HasJobs() {
 			if vm.enterNextJob() && lib.XJS_ExecutePendingJob(vm.c.tls, vm.c.runtime, 0) < 0 {
-				// What a job throws has nobody to go to, as an error in a FinalizationRegistry's callback.
-				vm.rejected = append(vm.rejected, rejection{reason: vm.value(lib.XJS_GetException(vm.c.tls, vm.c.context))})
+				// A job, such as a FinalizationRegistry callback, has no caller to throw to.
+				vm.rejected = append(vm.rejected, unhandledRejection{reason: vm.value(lib.XJS_GetException(vm.c.tls, vm.c.context))})
 			}
 		}
 		return Undefined().js()
@@ -134,13 +134,13 @@ func (vm *VM) runJobs() error {
 	return err
 }
 
-// HasJobs reports whether Drain has something to do.
+// HasJobs reports whether microtasks are pending.
 func (vm *VM) HasJobs() bool {
 	return vm.usable() && lib.XJS_IsJobPending(vm.c.tls, vm.c.runtime) != 0
 }
 
-// forgetJobs discards the queued jobs of an interrupted turn, except those that Config.Schedule takes.
-func (vm *VM) forgetJobs() {
+// discardJobs drops the microtasks of a terminated turn, which must not run in another turn.
+func (vm *VM) discardJobs() {
 	for vm.HasJobs() {
 		if job := (Job{vm, listNode(vm.jobList()).Fnext}); vm.enterNextJob() {
 			listRemove(job.address)
@@ -149,17 +149,18 @@ func (vm *VM) forgetJobs() {
 	}
 }
 
-// rejection is a promise that was rejected while nobody listened.
-type rejection struct{ promise, reason Value }
+// unhandledRejection is a promise that was rejected without a handler.
+type unhandledRejection struct{ promise, reason Value }
 
-// track is told by the engine when a promise is rejected without a handler, and when it gets one later.
-func (vm *VM) track(_ *libc.TLS, _ uintptr, promise, reason lib.TJSValue, handled int32, _ uintptr) {
+// trackRejection is the QuickJS callback for a promise that is rejected without a handler, or that
+// gets one afterwards.
+func (vm *VM) trackRejection(_ *libc.TLS, _ uintptr, promise, reason lib.TJSValue, handled int32, _ uintptr) {
 	p := vm.value(promise)
 	if handled == 0 {
-		vm.rejected = append(vm.rejected, rejection{p.Dup(), vm.value(reason).Dup()})
+		vm.rejected = append(vm.rejected, unhandledRejection{p.Dup(), vm.value(reason).Dup()})
 		return
 	}
-	vm.rejected = slices.DeleteFunc(vm.rejected, func(r rejection) bool {
+	vm.rejected = slices.DeleteFunc(vm.rejected, func(r unhandledRejection) bool {
 		if !r.promise.Is(p) {
 			return false
 		}
@@ -169,11 +170,11 @@ func (vm *VM) track(_ *libc.TLS, _ uintptr, promise, reason lib.TJSValue, handle
 	})
 }
 
-func (vm *VM) tellRejected() {
+func (vm *VM) reportRejections() {
 	rejected := vm.rejected
 	vm.rejected = nil
 	for _, r := range rejected {
-		if vm.config.Unhandled != nil && vm.turn.ended == nil {
+		if vm.config.Unhandled != nil && vm.turn.terminated == nil {
 			vm.config.Unhandled(r.reason)
 		}
 		r.promise.Free()

@@ -6,10 +6,10 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// The engine gives each error an own property stack with a line for each call, and nothing else. Programs expect its first line
-// to be the name and message. So the engine's property gets a name that no program can say, as that of a private member,
-// and Error.prototype.stack is an accessor that joins the two.
-func (vm *VM) openStacks() error {
+// installStackTraces makes error.stack start with the name and message, as in V8. QuickJS stores
+// only the frames, in an own property. That property's name is made private, and an accessor on
+// Error.prototype adds the first line.
+func (vm *VM) installStackTraces() error {
 	table := (*lib.TJSRuntime)(pointer(vm.c.runtime)).Fatom_array
 	name := *(*uintptr)(pointer(table + lib.EJS_ATOM_stack*8))
 	*(*uint32)(pointer(name + 4)) = symbolType<<30 | lib.MJS_ATOM_HASH_PRIVATE
@@ -31,24 +31,24 @@ func (vm *VM) openStacks() error {
 	})
 	vm.c.stack = vm.atom("stack")
 	if lib.XJS_DefinePropertyGetSet(vm.c.tls, vm.c.context, prototype.js(), vm.c.stack, get.js(), set.js(), lib.MJS_PROP_CONFIGURABLE) < 0 {
-		vm.lost()
+		vm.recordOutOfMemory()
 	}
 	global := vm.Global()
 	defer global.Free()
 	constructor := vm.peek(global, "Error")
 	defer constructor.Free()
 	constructor.Hide("captureStackTrace", vm.inline("captureStackTrace", 2, vm.captureStackTrace))
-	return vm.takeFault()
+	return vm.takeDeferredError()
 }
 
-const symbolType = 3 // of an atom, in its upper two bits
+const symbolType = 3 // the atom type, stored in the upper two bits
 
-// captureStackTrace gives args[0] a stack, without the calls above the function args[1].
+// captureStackTrace implements Error.captureStackTrace(object, constructor).
 func (vm *VM) captureStackTrace(_ Value, args []Value) (Value, error) {
 	if len(args) == 0 || !args[0].IsObject() {
 		return Value{}, TypeError("Invalid object passed to captureStackTrace")
 	}
-	probe, err := vm.builtin.failure.New()
+	probe, err := vm.intrinsics.errorClass.New()
 	if err != nil {
 		return Value{}, err
 	}
@@ -68,7 +68,7 @@ func (vm *VM) captureStackTrace(_ Value, args []Value) (Value, error) {
 	return Value{}, nil
 }
 
-// backtrace returns the engine's lines.
+// backtrace returns the frames that QuickJS recorded.
 func (v Value) backtrace() (string, bool) {
 	if !v.IsObject() {
 		return "", false

@@ -8,10 +8,11 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// The engine's own JSON functions are the slowest thing that programs do often. Ours read and write its memory directly, as
-// Encode does, and leave to the engine whatever could run a program or is a mistake: then nothing has happened yet.
+// QuickJS's JSON functions are slow, and scripts call them often. The replacements access its
+// memory directly. They fall back to QuickJS, before any side effect, for input that is invalid or
+// could run user code.
 
-// installJSON puts our functions in the place of the engine's.
+// installJSON replaces JSON.stringify and JSON.parse.
 func (vm *VM) installJSON() error {
 	global := vm.Global()
 	defer global.Free()
@@ -34,10 +35,10 @@ func (vm *VM) installJSON() error {
 		}
 		return parse.Call(this, args...)
 	}))
-	return vm.takeFault()
+	return vm.takeDeferredError()
 }
 
-// indentOf returns what JSON.stringify is to indent with, and false if its arguments are not the plain ones.
+// indentOf returns the indentation for JSON.stringify, or false if the arguments need the fallback.
 func indentOf(args []Value) (string, bool) {
 	if len(args) == 0 || len(args) > 1 && !args[1].IsNullish() {
 		return "", false
@@ -56,8 +57,9 @@ func indentOf(args []Value) (string, bool) {
 	}
 }
 
-// writer writes JSON as Latin-1, or as UTF-16 when it is begun anew for a character that needs it.
-type writer struct {
+// jsonWriter is the fast path of JSON.stringify. It writes Latin-1, and is restarted in UTF-16 if a
+// string requires it.
+type jsonWriter struct {
 	vm     *VM
 	out    []byte
 	wide   bool
@@ -66,40 +68,40 @@ type writer struct {
 	shapes map[uintptr]*jsonShape
 }
 
-// jsonShape is what objects of a shape have in common: their properties' places, and the names in quotes, ready to be written.
+// jsonShape caches the property slots and quoted names of a shape.
 type jsonShape struct {
 	slots []int32
 	names [][]byte
 }
 
-type verdict int
+type writeResult int
 
 const (
-	written verdict = iota
-	nothing         // undefined, which an object leaves out
-	foreign         // the engine must do it
-	tooWide         // a character is not in Latin-1
+	written       writeResult = iota
+	omitted                   // the value is undefined
+	needsFallback             // QuickJS must serialize the value
+	tooWide                   // a character is not in Latin-1
 )
 
-// maxJSONDepth is where the engine takes over: it tells a cycle from a deep value.
+// maxJSONDepth is the depth at which the fast path falls back to QuickJS, which detects cycles.
 const maxJSONDepth = 500
 
 func (vm *VM) stringify(v Value, indent string) (Value, bool) {
-	w := writer{vm: vm, indent: indent, out: make([]byte, 0, 256)}
+	w := jsonWriter{vm: vm, indent: indent, out: make([]byte, 0, 256)}
 	result := w.value(v)
 	if result == tooWide {
-		w = writer{vm: vm, indent: indent, out: make([]byte, 0, 2*len(w.out)+256), wide: true}
+		w = jsonWriter{vm: vm, indent: indent, out: make([]byte, 0, 2*len(w.out)+256), wide: true}
 		result = w.value(v)
 	}
 	if result != written {
 		return Value{}, false
 	}
-	text, err := vm.stringOf(characters{w.out, w.wide})
+	text, err := vm.stringOf(stringData{w.out, w.wide})
 	return vm.value(text), err == nil
 }
 
 // put writes Latin-1.
-func (w *writer) put(s string) {
+func (w *jsonWriter) put(s string) {
 	if !w.wide {
 		w.out = append(w.out, s...)
 		return
@@ -109,10 +111,10 @@ func (w *writer) put(s string) {
 	}
 }
 
-func (w *writer) value(v Value) verdict {
+func (w *jsonWriter) value(v Value) writeResult {
 	switch v.kind() {
 	case lib.EJS_TAG_UNDEFINED:
-		return nothing
+		return omitted
 	case lib.EJS_TAG_NULL, lib.EJS_TAG_BOOL:
 		w.put(v.Text())
 	case lib.EJS_TAG_INT:
@@ -131,31 +133,31 @@ func (w *writer) value(v Value) verdict {
 		}
 	case lib.EJS_TAG_OBJECT:
 		if w.depth++; w.depth > maxJSONDepth {
-			return foreign
+			return needsFallback
 		}
 		result := w.object(objectOf(v))
 		w.depth--
 		return result
 	default: // symbols and BigInts
-		return foreign
+		return needsFallback
 	}
 	return written
 }
 
-func (w *writer) object(o object) verdict {
+func (w *jsonWriter) object(o object) writeResult {
 	switch o.Fclass_id {
 	case lib.EJS_CLASS_OBJECT:
 		return w.plain(o)
 	case lib.EJS_CLASS_ARRAY:
 		return w.array(o)
 	}
-	return foreign
+	return needsFallback
 }
 
-func (w *writer) plain(o object) verdict {
+func (w *jsonWriter) plain(o object) writeResult {
 	s, ok := w.shapes[o.Fshape]
 	if !ok {
-		var result verdict
+		var result writeResult
 		if s, result = w.shape(o); result != written {
 			return result
 		}
@@ -181,10 +183,10 @@ func (w *writer) plain(o object) verdict {
 	return written
 }
 
-func (w *writer) array(o object) verdict {
+func (w *jsonWriter) array(o object) writeResult {
 	items := *o.items()
-	if w.vm.value(*o.slot(0)).Float() != float64(items.count) || !w.harmless(o) {
-		return foreign
+	if w.vm.value(*o.slot(0)).Float() != float64(items.count) || !w.lacksToJSON(o) {
+		return needsFallback
 	}
 	w.put("[")
 	before := len(w.out)
@@ -194,7 +196,7 @@ func (w *writer) array(o object) verdict {
 		}
 		w.line()
 		result := w.value(w.vm.value(*valueAt(items.values, i)))
-		if result == nothing {
+		if result == omitted {
 			w.put("null")
 		} else if result != written {
 			return result
@@ -205,8 +207,8 @@ func (w *writer) array(o object) verdict {
 	return written
 }
 
-// line begins a line within an object or array, if there is an indent.
-func (w *writer) line() {
+// line starts an indented line, if indentation is enabled.
+func (w *jsonWriter) line() {
 	if w.indent != "" {
 		w.put("\n")
 		for range w.depth {
@@ -215,8 +217,8 @@ func (w *writer) line() {
 	}
 }
 
-// end begins the line of a closing bracket, unless there is nothing in it.
-func (w *writer) end(before int) {
+// end starts the line of a closing bracket, unless the container is empty.
+func (w *jsonWriter) end(before int) {
 	if len(w.out) > before {
 		w.depth--
 		w.line()
@@ -224,8 +226,9 @@ func (w *writer) end(before int) {
 	}
 }
 
-// harmless reports whether an object's toJSON is none: neither its own nor inherited. It is asked once for each shape.
-func (w *writer) harmless(o object) bool {
+// lacksToJSON reports whether o has no own or inherited toJSON. A positive result is cached per
+// shape.
+func (w *jsonWriter) lacksToJSON(o object) bool {
 	if _, ok := w.shapes[o.Fshape]; ok {
 		return true
 	}
@@ -251,9 +254,9 @@ func (w *writer) harmless(o object) bool {
 	return true
 }
 
-func (w *writer) shape(o object) (*jsonShape, verdict) {
-	if !w.harmless(o) {
-		return nil, foreign
+func (w *jsonWriter) shape(o object) (*jsonShape, writeResult) {
+	if !w.lacksToJSON(o) {
+		return nil, needsFallback
 	}
 	s := w.shapes[o.Fshape]
 	for i, p := range o.properties() {
@@ -264,10 +267,10 @@ func (w *writer) shape(o object) (*jsonShape, verdict) {
 		if !isString {
 			continue
 		}
-		if p.is(lib.MJS_PROP_TMASK) || p.atom&lib.MJS_ATOM_TAG_INT != 0 { // a getter, or a number, which goes before names
-			return nil, foreign
+		if p.is(lib.MJS_PROP_TMASK) || p.atom&lib.MJS_ATOM_TAG_INT != 0 { // a getter, or an integer key, which must be sorted first
+			return nil, needsFallback
 		}
-		quoted := writer{vm: w.vm, wide: w.wide}
+		quoted := jsonWriter{vm: w.vm, wide: w.wide}
 		if !quoted.quote(name) {
 			return nil, tooWide
 		}
@@ -281,8 +284,8 @@ func (w *writer) shape(o object) (*jsonShape, verdict) {
 	return s, written
 }
 
-// quote writes a string, and reports false if it has characters that the output cannot have.
-func (w *writer) quote(c characters) bool {
+// quote writes a string literal. It returns false if the string needs UTF-16 output.
+func (w *jsonWriter) quote(c stringData) bool {
 	if c.wide && !w.wide {
 		return false
 	}
@@ -296,7 +299,7 @@ func (w *writer) quote(c characters) bool {
 	return true
 }
 
-func (w *writer) quoteLatin(b []byte) {
+func (w *jsonWriter) quoteLatin(b []byte) {
 	from := 0
 	for i, c := range b {
 		if c >= ' ' && c != '"' && c != '\\' {
@@ -313,7 +316,7 @@ func (w *writer) quoteLatin(b []byte) {
 	}
 }
 
-func (w *writer) quoteWide(b []byte) {
+func (w *jsonWriter) quoteWide(b []byte) {
 	unit := func(i int) uint16 {
 		if i+1 >= len(b) {
 			return 0
@@ -323,7 +326,7 @@ func (w *writer) quoteWide(b []byte) {
 	for i := 0; i < len(b); i += 2 {
 		c := unit(i)
 		switch {
-		case c >= 0xD800 && c < 0xDC00 && unit(i+2)>>10 == 0xDC00>>10: // a pair
+		case c >= 0xD800 && c < 0xDC00 && unit(i+2)>>10 == 0xDC00>>10: // a surrogate pair
 			w.out = append(w.out, b[i:i+4]...)
 			i += 2
 		case c < ' ' || c == '"' || c == '\\' || c >= 0xD800 && c < 0xE000:

@@ -16,20 +16,20 @@ func (vm *VM) String(s string) Value {
 		return Value{}
 	}
 	if isASCII(s) && len(s) < scratchSize {
-		v, err := vm.stringOf(characters{bytes: unsafe.Slice(unsafe.StringData(s), len(s))})
+		v, err := vm.stringOf(stringData{bytes: unsafe.Slice(unsafe.StringData(s), len(s))})
 		if err != nil {
-			vm.turn.fault = err
+			vm.turn.deferredErr = err
 			return Value{}
 		}
 		return vm.value(v)
 	}
 	s = wellFormed(s)
-	p, free := vm.copyIn(s)
+	p, free := vm.cString(s)
 	if p == 0 {
 		return Value{}
 	}
 	defer free()
-	return vm.made(lib.XJS_NewStringLen(vm.c.tls, vm.c.context, p, lib.Tsize_t(len(s))))
+	return vm.adopt(lib.XJS_NewStringLen(vm.c.tls, vm.c.context, p, lib.Tsize_t(len(s))))
 }
 
 func isASCII[T string | []byte](s T) bool {
@@ -41,23 +41,24 @@ func isASCII[T string | []byte](s T) bool {
 	return true
 }
 
-// copyIn returns where the engine finds s with a zero byte behind it, until free is called or copyIn anew. 0: no memory.
-func (vm *VM) copyIn(s string) (p uintptr, free func()) {
+// cString copies s into VM memory with a NUL terminator. The copy is valid until free or the next
+// cString call. The address is 0 if out of memory.
+func (vm *VM) cString(s string) (p uintptr, free func()) {
 	if len(s) < scratchSize {
 		vm.write(vm.c.scratch, s)
 		return vm.c.scratch, func() {}
 	}
-	return vm.copyLong(s)
+	return vm.allocCString(s)
 }
 
-// copyLong is copyIn for what must last while others are copied, too.
-func (vm *VM) copyLong(s string) (p uintptr, free func()) {
-	if p = vm.heap.take(vm.c.tls, int64(len(s))+1); p == 0 {
-		vm.turn.fault = ErrMemory
+// allocCString is like cString, but the copy stays valid until free is called.
+func (vm *VM) allocCString(s string) (p uintptr, free func()) {
+	if p = vm.heap.alloc(vm.c.tls, int64(len(s))+1); p == 0 {
+		vm.turn.deferredErr = ErrMemory
 		return 0, nil
 	}
 	vm.write(p, s)
-	return p, func() { vm.heap.give(vm.c.tls, p) }
+	return p, func() { vm.heap.free(vm.c.tls, p) }
 }
 
 func (vm *VM) write(p uintptr, s string) {
@@ -66,21 +67,20 @@ func (vm *VM) write(p uintptr, s string) {
 	b[len(s)] = 0
 }
 
-// bytes returns memory of the engine as a slice, which is valid until the engine does anything.
+// bytes returns VM memory as a slice that is valid until the next QuickJS call.
 func (vm *VM) bytes(p uintptr, n int) []byte { return unsafe.Slice((*byte)(pointer(p)), n) }
 
-// made takes what the engine made. It fails only for want of memory: whoever makes values need not check each, since the
-// failure stays until JavaScript is to go on, and is thrown or returned there.
-func (vm *VM) made(v lib.TJSValue) Value {
+// adopt wraps a value that QuickJS created. Creation fails only when out of memory. That error is
+// deferred until control next enters JavaScript, so callers need not check each value.
+func (vm *VM) adopt(v lib.TJSValue) Value {
 	if int32(v.Ftag) == lib.EJS_TAG_EXCEPTION {
-		vm.forgetException()
-		vm.turn.fault = ErrMemory
+		vm.recordOutOfMemory()
 		return Value{}
 	}
 	return vm.value(v)
 }
 
-func (vm *VM) forgetException() {
+func (vm *VM) clearException() {
 	vm.value(lib.XJS_GetException(vm.c.tls, vm.c.context)).Free()
 }
 
@@ -110,7 +110,7 @@ func surrogate(s string) bool {
 	return len(s) >= 3 && s[0] == 0xED && s[1] >= 0xA0 && s[1] <= 0xBF && s[2] >= 0x80 && s[2] <= 0xBF
 }
 
-// numberText returns the number as JavaScript writes it.
+// numberText formats f like JavaScript's Number.prototype.toString.
 func numberText(f float64) string {
 	switch {
 	case f != f:

@@ -8,85 +8,86 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// turn is what lasts from the first call into JavaScript until that call is over, with all calls that host functions make
-// meanwhile.
-type turn struct {
-	depth int
-	ended error         // why no more JavaScript may run in this turn
-	fault error         // what could not be made since JavaScript last ran
-	begun time.Time     // when it last got a place
-	era   int           // of that place
-	spent time.Duration // until begun
+// turnState describes the outermost call into JavaScript, including nested calls from host
+// functions.
+type turnState struct {
+	depth       int
+	terminated  error         // if set, no more JavaScript may run in this turn
+	deferredErr error         // a failure to create a value, not yet reported
+	sliceStart  time.Time     // when the VM last acquired a slot
+	epoch       int           // the scheduler epoch of that slot
+	spent       time.Duration // total execution time before sliceStart
 }
 
-// errUnwound ends JavaScript under a host function that does not return.
+// errUnwound terminates the turn when a host function panics or exits.
 var errUnwound = errors.New("engine: a host function did not return")
 
-// Turn calls f, within which the VM counts as executing: calls into JavaScript need not prepare each for itself.
+// Turn runs f as one turn. All calls into JavaScript within f share one scheduler slot.
 func (vm *VM) Turn(f func()) {
-	vm.enter()
-	defer vm.leave()
+	vm.enterTurn()
+	defer vm.leaveTurn()
 	f()
 }
 
-// CPU returns for how long the VM has executed, in all, host functions included. Time without a place does not count.
+// CPU returns the VM's total execution time. It includes host functions and excludes waiting for a
+// slot.
 func (vm *VM) CPU() time.Duration {
 	if vm.turn.depth > 0 {
-		return vm.turn.spent + time.Since(vm.turn.begun)
+		return vm.turn.spent + time.Since(vm.turn.sliceStart)
 	}
 	return vm.turn.spent
 }
 
-func (vm *VM) enter() {
+func (vm *VM) enterTurn() {
 	vm.turn.depth++
 	if vm.turn.depth > 1 {
 		return
 	}
-	vm.begin(true)
-	vm.turn.ended = nil
-	vm.dropped.free()
+	vm.acquireSlot(true)
+	vm.turn.terminated = nil
+	vm.freeQueue.free()
 }
 
-func (vm *VM) leave() {
+func (vm *VM) leaveTurn() {
 	if vm.turn.depth == 1 {
-		if vm.turn.ended != nil {
-			vm.forgetJobs()
+		if vm.turn.terminated != nil {
+			vm.discardJobs()
 		}
-		vm.pause()
+		vm.releaseSlot()
 	}
 	vm.turn.depth--
 }
 
-// end stops the JavaScript of this turn. The engine asks poll only now and then, so it has to ask at once from here on:
-// code that calls async functions in a loop gets each end as a rejected promise and would go on.
-func (vm *VM) end(cause error) {
-	if vm.turn.ended == nil {
-		vm.turn.ended = cause
+// terminate stops the turn. From now on QuickJS must poll at every step, because an async function
+// converts the exception to a rejected promise, and its caller would continue.
+func (vm *VM) terminate(cause error) {
+	if vm.turn.terminated == nil {
+		vm.turn.terminated = cause
 	}
-	vm.hurry()
+	vm.pollNextStep()
 }
 
-func (vm *VM) hurry() { (*lib.TJSContext)(pointer(vm.c.context)).Finterrupt_counter = 1 }
+func (vm *VM) pollNextStep() { (*lib.TJSContext)(pointer(vm.c.context)).Finterrupt_counter = 1 }
 
-// poll is the engine's question whether to go on.
+// poll is the QuickJS interrupt handler. A non-zero result interrupts JavaScript.
 func (vm *VM) poll(*libc.TLS, uintptr, uintptr) int32 {
-	if vm.turn.depth == 0 { // making a promise polls, too; outside a turn there is no place to give back, and no clock runs
+	if vm.turn.depth == 0 { // creating a promise also polls, even outside a turn
 		return 0
 	}
-	if vm.turn.ended == nil && vm.config.Interrupt != nil && vm.config.Interrupt() {
-		vm.turn.ended = ErrInterrupted
+	if vm.turn.terminated == nil && vm.config.Interrupt != nil && vm.config.Interrupt() {
+		vm.turn.terminated = ErrInterrupted
 	}
-	if vm.turn.ended == nil {
-		vm.share()
+	if vm.turn.terminated == nil {
+		vm.preempt()
 		return 0
 	}
-	vm.hurry()
+	vm.pollNextStep()
 	return 1
 }
 
-// Yield does for a host function that computes for long what the engine does for JavaScript: it lets other VMs
-// execute. After an error the function should return, since the turn has been ended.
+// Yield lets other VMs run during a long host function. An error means that the turn was terminated
+// and the function should return.
 func (vm *VM) Yield() error {
 	vm.poll(nil, 0, 0)
-	return vm.turn.ended
+	return vm.turn.terminated
 }

@@ -9,28 +9,28 @@ import (
 
 // Value is a JavaScript value. The zero Value is undefined.
 //
-// Objects, strings, symbols and large BigInts are references. Whoever gets one from a function of this package owns it and
-// must Free it exactly once; to free another value does nothing. A function borrows the values that it is given, but those that
-// it puts into an object or array: Set, VM.Array and the result of a host function take them over.
+// Objects, strings, symbols and large BigInts are reference counted. The caller owns the values
+// that this package returns and must Free each exactly once; freeing other types has no effect.
+// Functions borrow their arguments unless they are documented to take ownership.
 type Value struct {
 	vm   *VM
 	bits uint64
-	tag  int64 // as the engine's, but 0 is undefined
+	tag  int64 // the QuickJS tag, XORed so that 0 is undefined
 }
 
-// raw is lib.TJSValue with a union that has a name on all systems.
-type raw struct {
+// rawValue has the layout of lib.TJSValue, whose union field is named differently on each platform.
+type rawValue struct {
 	bits uint64
 	tag  int64
 }
 
 func (v Value) js() lib.TJSValue {
-	r := raw{v.bits, v.tag ^ lib.EJS_TAG_UNDEFINED}
+	r := rawValue{v.bits, v.tag ^ lib.EJS_TAG_UNDEFINED}
 	return *(*lib.TJSValue)(unsafe.Pointer(&r))
 }
 
 func (vm *VM) value(v lib.TJSValue) Value {
-	r := *(*raw)(unsafe.Pointer(&v))
+	r := *(*rawValue)(unsafe.Pointer(&v))
 	return Value{vm, r.bits, int64(int32(r.tag)) ^ lib.EJS_TAG_UNDEFINED}
 }
 
@@ -59,7 +59,7 @@ func Number(f float64) Value {
 	return Value{bits: math.Float64bits(f), tag: lib.EJS_TAG_FLOAT64 ^ lib.EJS_TAG_UNDEFINED}
 }
 
-// Free gives the reference back.
+// Free releases the reference.
 func (v Value) Free() {
 	if v.kind() >= 0 || !v.vm.usable() {
 		return
@@ -71,7 +71,7 @@ func (v Value) Free() {
 	lib.XFreeValue(v.vm.c.tls, v.vm.c.context, v.js())
 }
 
-// Dup returns a further reference to the same value.
+// Dup returns a new reference to the same value.
 func (v Value) Dup() Value {
 	if v.kind() < 0 && v.vm.usable() {
 		(*lib.TJSRefCountHeader)(pointer(uintptr(v.bits)-4)).Fref_count++
@@ -79,7 +79,7 @@ func (v Value) Dup() Value {
 	return v
 }
 
-// Type is what typeof says, with null and arrays told apart.
+// Type is the result of typeof, except that null has its own type.
 type Type string
 
 // The types.
@@ -128,7 +128,7 @@ func (v Value) IsNullish() bool { return v.IsUndefined() || v.kind() == lib.EJS_
 // IsObject reports whether the value is an object, array or function.
 func (v Value) IsObject() bool { return v.kind() == lib.EJS_TAG_OBJECT }
 
-// Is reports whether both are the same: ===, but NaN is itself and 0 is not -0.
+// Is reports whether v and w are the same value, like Object.is.
 func (v Value) Is(w Value) bool {
 	if v.kind() >= 0 && w.kind() >= 0 {
 		return v.tag == w.tag && v.bits == w.bits
@@ -140,7 +140,7 @@ func (v Value) Is(w Value) bool {
 	return lib.XJS_SameValue(vm.c.tls, vm.c.context, v.js(), w.js()) != 0
 }
 
-// Float returns a number, and NaN for anything else. It converts nothing.
+// Float returns the value of a number, or NaN for other types.
 func (v Value) Float() float64 {
 	switch v.kind() {
 	case lib.EJS_TAG_INT:
@@ -151,8 +151,8 @@ func (v Value) Float() float64 {
 	return math.NaN()
 }
 
-// Int returns a number without its fraction, the nearest int64 if it is too large, and 0 for NaN and anything that is no
-// number.
+// Int truncates a number and clamps it to the range of int64. It returns 0 for NaN and for other
+// types.
 func (v Value) Int() int64 {
 	f := v.Float()
 	switch {
@@ -166,7 +166,7 @@ func (v Value) Int() int64 {
 	return int64(f)
 }
 
-// Truth returns what JavaScript takes the value for in a condition.
+// Truthy converts v to a boolean as JavaScript does.
 func (v Value) Truth() bool {
 	switch v.kind() {
 	case lib.EJS_TAG_UNDEFINED, lib.EJS_TAG_NULL:
@@ -182,9 +182,9 @@ func (v Value) Truth() bool {
 	return lib.XJS_ToBool(v.vm.c.tls, v.vm.c.context, v.Dup().js()) != 0
 }
 
-// Text returns a string as UTF-8, in which a lone surrogate is the three bytes of its code point (WTF-8). Other
-// primitives are converted as by String(). Of objects and symbols it returns "": to convert them may run a program, so do
-// that in JavaScript.
+// Text returns a string as WTF-8, which is UTF-8 that allows lone surrogates. Other primitives are
+// converted as by String(). Objects and symbols yield "", because converting an object could run
+// user code.
 func (v Value) Text() string {
 	switch v.kind() {
 	case lib.EJS_TAG_UNDEFINED:
@@ -212,7 +212,7 @@ func (v Value) Text() string {
 	}
 	p := lib.XJS_ToCStringLen2(vm.c.tls, vm.c.context, vm.c.out, v.js(), 0)
 	if p == 0 {
-		vm.forgetException()
+		vm.clearException()
 		return ""
 	}
 	defer lib.XJS_FreeCString(vm.c.tls, vm.c.context, p)

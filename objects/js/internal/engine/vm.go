@@ -17,22 +17,25 @@ const (
 	scratchSize = 4096
 )
 
-// Config says what a VM may use and whom it asks. The zero Config is a usable one.
+// Config holds the limits and callbacks of a VM. The zero value is usable.
 type Config struct {
-	// MemoryLimit bounds the heap, in bytes; 0 is 128 MiB. JavaScript that wants more gets an InternalError, and the VM
-	// is worn out from then on: see VM.Condemned.
+	// MemoryLimit is the maximum heap size in bytes; 0 means 128 MiB. Exceeding it throws an
+	// InternalError, after which the VM should be replaced; see VM.Err.
 	MemoryLimit int64
-	// StackSize bounds how deep JavaScript may call; 0 is 1,000. A call takes one to nine. Above 30,000 Go ends the process.
+	// StackSize limits the call depth; 0 means 1,000. A call uses one to nine units. Values above
+	// 30,000 can overflow the Go stack and crash the process.
 	StackSize int
-	// Places are shared by the VMs of a process, so that JavaScript leaves a processor to the rest. nil: each VM executes at once.
+	// Scheduler is shared by the VMs of a process. If nil, the VM executes without waiting for a
+	// slot.
 	Places *Places
-	// Interrupt is asked about every 10,000 steps of JavaScript, by the goroutine that executes it. True ends what runs:
-	// no catch and no finally sees it, and the call from Go returns ErrInterrupted. It must not use the VM.
+	// Interrupt is called about every 10,000 steps on the executing goroutine, and must not use the
+	// VM. Returning true terminates the turn without running catch or finally blocks, and the call
+	// from Go returns ErrInterrupted.
 	Interrupt func() bool
-	// Import finds the module that importer means by specifier. Two answers with the same Name are the same module, which
-	// is made once. Without it a module can import only what Provide gave. It must not use the VM.
+	// Import resolves an import and must not use the VM. Results with the same Name are one module,
+	// evaluated once. If nil, only modules defined by Provide can be imported.
 	Import func(importer, specifier string) (Code, error)
-	// Unhandled is told at the end of each Drain about promises that were rejected while nobody listened. It borrows reason.
+	// Unhandled is called at the end of Drain for each unhandled rejection. It borrows reason.
 	Unhandled func(reason Value)
 	// Schedule is called before a promise job that was registered under another owner than the current
 	// one; see VM.SetOwner. If it returns true, the job runs now under the owner as. Otherwise
@@ -40,39 +43,39 @@ type Config struct {
 	Schedule func(owner any, job Job) (as any, now bool)
 }
 
-// VM is one JavaScript heap with one global object. One goroutine at a time may use it and its values; only Memory can be
-// called at any time. Whoever made it must close it.
+// VM is a JavaScript heap with one global object. The VM and its values must be used by one
+// goroutine at a time, except for Memory. The caller must close it.
 type VM struct {
 	config Config
-	c      handles
+	c      nativeState
 	heap   *heap
 	fiber  fiber
-	hosts  hosts
-	turn   turn
+	hosts  hostTable
+	turn   turnState
 
-	contexts contextTracker
-	modules  modules
-	rejected []rejection
-	builtin  builtin
-	newError Value // makes errors that are not the language's; undefined: none
-	dropped  dropped
+	contexts   contextTracker
+	modules    moduleRegistry
+	rejected   []unhandledRejection
+	intrinsics intrinsics
+	newError   Value // see SetErrorFactory
+	freeQueue  freeQueue
 
-	condemned error // not nil: the engine must run no more
-	closed    bool
+	broken error // set after a QuickJS failure; nothing may run afterwards
+	closed bool
 }
 
-// handles are the engine's own: addresses outside of Go's heap.
-type handles struct {
+// nativeState holds the QuickJS runtime and the buffers used to call it, outside the Go heap.
+type nativeState struct {
 	tls     *libc.TLS
 	runtime uintptr
 	context uintptr
-	scratch uintptr // scratchSize bytes for short strings on their way in
-	out     uintptr // a few words into which the engine writes results
-	stack   uint32  // the atom of the name stack, as programs say it
-	keep    []any   // Go functions that the engine knows by address only
+	scratch uintptr // scratchSize bytes for short string arguments
+	out     uintptr // a few words for output parameters
+	stack   uint32  // the atom of the public name "stack"
+	keep    []any   // keeps the results of funcPointer alive
 }
 
-// New makes a VM. It takes about 0.3 ms and 150 KiB.
+// New creates a VM, which takes about 0.3 ms and 150 KiB.
 func New(config Config) (*VM, error) {
 	if config.MemoryLimit <= 0 {
 		config.MemoryLimit = defaultMemory
@@ -84,14 +87,14 @@ func New(config Config) (*VM, error) {
 	vm.c.tls = libc.NewTLS()
 	if err := vm.open(); err != nil {
 		vm.Close()
-		return nil, fmt.Errorf("engine: make a VM with %d bytes: %w", config.MemoryLimit, err)
+		return nil, fmt.Errorf("engine: create a VM with a memory limit of %d bytes: %w", config.MemoryLimit, err)
 	}
 	return vm, nil
 }
 
 func (vm *VM) open() error {
-	vm.c.scratch = vm.heap.take(vm.c.tls, scratchSize)
-	vm.c.out = vm.heap.take(vm.c.tls, 64)
+	vm.c.scratch = vm.heap.alloc(vm.c.tls, scratchSize)
+	vm.c.out = vm.heap.alloc(vm.c.tls, 64)
 	if vm.c.scratch == 0 || vm.c.out == 0 {
 		return ErrMemory
 	}
@@ -104,82 +107,82 @@ func (vm *VM) open() error {
 	if vm.c.context == 0 {
 		return ErrMemory
 	}
-	lib.XJS_SetInterruptHandler(vm.c.tls, vm.c.runtime, vm.address(vm.poll), 0)
-	lib.XJS_SetHostPromiseRejectionTracker(vm.c.tls, vm.c.runtime, vm.address(vm.track), 0)
-	lib.XJS_SetModuleLoaderFunc(vm.c.tls, vm.c.runtime, vm.address(vm.normalize), vm.address(vm.load), 0)
+	lib.XJS_SetInterruptHandler(vm.c.tls, vm.c.runtime, vm.funcPointer(vm.poll), 0)
+	lib.XJS_SetHostPromiseRejectionTracker(vm.c.tls, vm.c.runtime, vm.funcPointer(vm.trackRejection), 0)
+	lib.XJS_SetModuleLoaderFunc(vm.c.tls, vm.c.runtime, vm.funcPointer(vm.resolveModule), vm.funcPointer(vm.loadModule), 0)
 	vm.fiber.start(vm)
 	if err := vm.hosts.register(vm); err != nil {
 		return err
 	}
-	if err := vm.learn(); err != nil {
+	if err := vm.captureIntrinsics(); err != nil {
 		return err
 	}
-	if err := vm.openStacks(); err != nil {
+	if err := vm.installStackTraces(); err != nil {
 		return err
 	}
 	if err := vm.openContexts(); err != nil {
 		return err
 	}
-	if err := vm.openClock(); err != nil {
+	if err := vm.installClock(); err != nil {
 		return err
 	}
-	// The engine takes the time for its seed: VMs made in the same microsecond would have the same random numbers.
+	// QuickJS seeds Math.random with the time, which can be equal for two VMs.
 	(*lib.TJSContext)(pointer(vm.c.context)).Frandom_state = rand.Uint64() | 1
 	return vm.installJSON()
 }
 
-// Close ends the VM and gives back all its memory, whatever references are left. Its values must not be used any more, but
-// for Free, which does nothing then. It must not be called from a host function.
+// Close frees all memory of the VM, regardless of remaining references. Afterwards, Free has no
+// effect and no other use of its values is allowed. Close must not be called from a host function.
 func (vm *VM) Close() {
 	if vm.closed {
 		return
 	}
 	if vm.turn.depth > 0 {
-		panic("engine: Close of a VM by a function that it called")
+		panic("engine: VM.Close called during a turn")
 	}
 	vm.closed = true
 	if vm.fiber.stop != nil {
 		vm.fiber.stop()
 	}
-	vm.heap.free(vm.c.tls) // not by the engine: it aborts the process over a reference too many
+	vm.heap.freeAll(vm.c.tls) // JS_FreeRuntime would abort the process on a leaked reference
 	vm.c.tls.Close()
 	vm.c.keep = nil
 }
 
-// Memory returns the size of the VM's heap, in bytes. Any goroutine may ask.
+// Memory returns the size of the VM's heap in bytes. It is safe for concurrent use.
 func (vm *VM) Memory() int64 { return vm.heap.size.Load() }
 
-// Condemned returns why the VM must be replaced, or nil. ErrMemory: its memory was exhausted once, and nobody knows what
-// its programs left undone then; it still works. ErrBroken: it does not.
+// Err returns the reason why the VM must be replaced, or nil. After ErrMemory the VM still runs,
+// but its scripts may be in an inconsistent state. After ErrBroken it can only be closed.
 func (vm *VM) Condemned() error {
-	if vm.condemned == nil && vm.heap.exhausted {
+	if vm.broken == nil && vm.heap.exhausted {
 		return ErrMemory
 	}
-	return vm.condemned
+	return vm.broken
 }
 
-// CollectGarbage frees objects that only refer to each other. The engine does it by itself as the heap grows.
+// CollectGarbage frees reference cycles. QuickJS also does so automatically as the heap grows.
 func (vm *VM) CollectGarbage() {
 	if vm.usable() {
 		lib.XJS_RunGC(vm.c.tls, vm.c.runtime)
 	}
 }
 
-func (vm *VM) usable() bool { return !vm.closed && vm.condemned == nil }
+func (vm *VM) usable() bool { return !vm.closed && vm.broken == nil }
 
-// dropped are references of values that Go's collector found, to be freed when the VM is next used.
-type dropped struct {
+// freeQueue holds references released by Go's garbage collector until the next turn frees them.
+type freeQueue struct {
 	mu     sync.Mutex
 	values []Value
 }
 
-func (d *dropped) add(v Value) {
+func (d *freeQueue) add(v Value) {
 	d.mu.Lock()
 	d.values = append(d.values, v)
 	d.mu.Unlock()
 }
 
-func (d *dropped) free() {
+func (d *freeQueue) free() {
 	d.mu.Lock()
 	values := d.values
 	d.values = nil
@@ -190,12 +193,12 @@ func (d *dropped) free() {
 }
 
 var (
-	// ErrInterrupted is returned by a call whose JavaScript was ended by Config.Interrupt.
+	// ErrInterrupted is returned by a call that Config.Interrupt terminated.
 	ErrInterrupted = errors.New("engine: JavaScript was interrupted")
-	// ErrMemory says that JavaScript wanted more than Config.MemoryLimit.
+	// ErrMemory is returned when Config.MemoryLimit is exceeded.
 	ErrMemory = errors.New("engine: JavaScript is out of memory")
-	// ErrBroken is returned by each call of a VM whose engine failed. It can only be closed.
+	// ErrBroken is returned by every call after an internal failure of QuickJS.
 	ErrBroken = errors.New("engine: the JavaScript VM is broken")
-	// ErrClosed is returned by each call of a closed VM.
+	// ErrClosed is returned by every call after Close.
 	ErrClosed = errors.New("engine: the JavaScript VM is closed")
 )

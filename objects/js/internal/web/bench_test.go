@@ -18,7 +18,7 @@ func BenchmarkInstall(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		api, err := prelude.Install(vm, &world{t: b, now: time.Now})
+		api, err := prelude.Install(vm, &testHost{t: b, now: time.Now})
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -38,7 +38,7 @@ func BenchmarkCompile(b *testing.B) {
 
 // BenchmarkHandler measures the web API's overhead for a small request.
 func BenchmarkHandler(b *testing.B) {
-	w := newWorld(b)
+	w := newTestHost(b)
 	handler, err := w.vm.Eval("handler.js", `(async (request) => {
 		const url = new URL(request.url);
 		return new Response(JSON.stringify({ path: url.pathname }), { headers: { 'content-type': 'application/json' } });
@@ -68,7 +68,7 @@ func BenchmarkHandler(b *testing.B) {
 }
 
 func BenchmarkLog(b *testing.B) {
-	w := newWorld(b)
+	w := newTestHost(b)
 	f, err := w.vm.Eval("log.js", `() => { console.log('user', { id: 1, tags: ['a', 'b'] }); }`)
 	if err != nil {
 		b.Fatal(err)

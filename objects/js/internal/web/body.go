@@ -12,8 +12,8 @@ import (
 // maxBufferedBytes limits the total size of the bodies that one VM is buffering at a time.
 // chunkSize is the largest chunk of a stream that is passed to JavaScript.
 const (
-	maxWhole  = 128 << 20
-	chunkSize = 64 << 10
+	maxBufferedBytes = 128 << 20
+	chunkSize        = 64 << 10
 )
 
 // Body is the body of a request or response. The zero value means no body.
@@ -28,11 +28,11 @@ type Body struct {
 
 // Operations of a body handle; keep in sync with prelude/body.js.
 const (
-	wantText = iota
-	wantBytes
-	wantChunk
-	wantEnd
-	wantCopy
+	opText = iota
+	opBytes
+	opChunk
+	opCancel
+	opClone
 )
 
 func (a *API) bodyFunctions() map[string]engine.HostFunction {
@@ -40,24 +40,24 @@ func (a *API) bodyFunctions() map[string]engine.HostFunction {
 }
 
 // bodyHandle returns the JavaScript handle of a body, or undefined if there is no body.
-func (a *API) bodyValue(b Body) engine.Value {
+func (a *API) bodyHandle(b Body) engine.Value {
 	if b.Bytes == nil && b.Stream == nil {
 		return engine.Undefined()
 	}
 	read := 0 // offset of the next chunk in Bytes
 	return a.vm.Handle(&b, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
-		want := arg(args, 0).Int()
+		op := arg(args, 0).Int()
 		if b.Bytes == nil {
-			return a.readStream(b.Stream, want)
+			return a.readStream(b.Stream, op)
 		}
-		switch want {
-		case wantText:
+		switch op {
+		case opText:
 			return a.vm.String(bodyText(b.Bytes)), nil
-		case wantBytes:
+		case opBytes:
 			return a.vm.Bytes(b.Bytes), nil
-		case wantCopy:
-			return a.bodyValue(b), nil
-		case wantChunk:
+		case opClone:
+			return a.bodyHandle(b), nil
+		case opChunk:
 			chunk := b.Bytes[read:min(read+chunkSize, len(b.Bytes))]
 			read += len(chunk)
 			if len(chunk) > 0 {
@@ -70,29 +70,29 @@ func (a *API) bodyValue(b Body) engine.Value {
 
 func bodyText(b []byte) string { return decodeUTF8(bytes.TrimPrefix(b, []byte("\xEF\xBB\xBF"))) }
 
-func (a *API) readStream(stream io.ReadCloser, want int64) (engine.Value, error) {
+func (a *API) readStream(stream io.ReadCloser, op int64) (engine.Value, error) {
 	abandon := func() { _ = stream.Close() } // the rest is discarded, so errors do not matter
-	switch want {
-	case wantText, wantBytes:
-		return a.outside(WorkBody, func(ctx context.Context) (func() (engine.Value, error), error) {
+	switch op {
+	case opText, opBytes:
+		return a.runAsync(WorkBody, func(ctx context.Context) (func() (engine.Value, error), error) {
 			defer context.AfterFunc(ctx, abandon)()
-			data, err := a.readWhole(stream)
+			data, err := a.readAll(stream)
 			if err != nil {
 				return nil, err
 			}
 			return func() (engine.Value, error) {
-				if want == wantText {
+				if op == opText {
 					return a.vm.String(bodyText(data)), nil
 				}
 				return a.vm.Bytes(data), nil
 			}, nil
 		})
-	case wantChunk:
-		return a.outside(WorkBody, func(ctx context.Context) (func() (engine.Value, error), error) {
+	case opChunk:
+		return a.runAsync(WorkBody, func(ctx context.Context) (func() (engine.Value, error), error) {
 			defer context.AfterFunc(ctx, abandon)()
 			chunk, err := readChunk(stream)
 			if err != nil {
-				return nil, lost(err)
+				return nil, bodyReadError(err)
 			}
 			return func() (engine.Value, error) {
 				if chunk == nil {
@@ -101,26 +101,26 @@ func (a *API) readStream(stream io.ReadCloser, want int64) (engine.Value, error)
 				return a.vm.Bytes(chunk), nil
 			}, nil
 		})
-	case wantEnd:
+	case opCancel:
 		a.background.Go(abandon)
 	}
 	return engine.Undefined(), nil
 }
 
 // readAll reads a stream to its end and closes it.
-func (a *API) readWhole(stream io.ReadCloser) ([]byte, error) {
+func (a *API) readAll(stream io.ReadCloser) ([]byte, error) {
 	defer stream.Close()
 	var data bytes.Buffer
-	defer func() { a.gathered.Add(-int64(data.Len())) }()
+	defer func() { a.buffered.Add(-int64(data.Len())) }()
 	for {
 		n, err := data.ReadFrom(io.LimitReader(stream, chunkSize))
-		switch all := a.gathered.Add(n); {
+		switch all := a.buffered.Add(n); {
 		case err != nil:
-			return nil, lost(err)
+			return nil, bodyReadError(err)
 		case n < chunkSize:
 			return data.Bytes(), nil
-		case all > maxWhole:
-			return nil, engine.RangeError("The bodies being buffered exceed %d bytes in total. Read them as streams.", maxWhole)
+		case all > maxBufferedBytes:
+			return nil, engine.RangeError("The bodies being buffered exceed %d bytes in total. Read them as streams.", maxBufferedBytes)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func readChunk(stream io.ReadCloser) ([]byte, error) {
 }
 
 // bodyReadError converts a read error to the error that JavaScript sees.
-func lost(err error) error {
+func bodyReadError(err error) error {
 	if known, ok := errors.AsType[*engine.Error](err); ok {
 		return known
 	}
@@ -173,7 +173,7 @@ func (a *API) bodyOf(source engine.Value) (Body, error) {
 }
 
 // NewStream returns a ReadableStream with the bytes of a body.
-func (a *API) NewStream(b Body) (engine.Value, error) { return a.call("streamOf", a.bodyValue(b)) }
+func (a *API) NewStream(b Body) (engine.Value, error) { return a.call("streamOf", a.bodyHandle(b)) }
 
 // ReadStream locks a ReadableStream of bytes and returns it as a Body.
 func (a *API) ReadStream(v engine.Value) (Body, error) {

@@ -11,9 +11,9 @@ import (
 )
 
 // compressionAPI provides the host functions of CompressionStream and DecompressionStream.
-type codecAPI struct{ vm *engine.VM }
+type compressionAPI struct{ vm *engine.VM }
 
-func (a codecAPI) functions() map[string]engine.HostFunction {
+func (a compressionAPI) functions() map[string]engine.HostFunction {
 	return map[string]engine.HostFunction{
 		"compressor": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 			var out bytes.Buffer

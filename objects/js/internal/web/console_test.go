@@ -7,7 +7,7 @@ import (
 )
 
 func TestConsole(t *testing.T) {
-	w := newWorld(t)
+	w := newTestHost(t)
 	for source, want := range map[string]string{
 		`console.log('a', 1, { b: [1, 'c'] })`:                                               "INFO a 1 { b: [ 1, 'c' ] }",
 		`console.warn('%s is %d%%', 'x', 5, null)`:                                           "WARN x is 5% null",
@@ -39,7 +39,7 @@ func TestConsole(t *testing.T) {
 }
 
 func TestGlobals(t *testing.T) {
-	w := newWorld(t)
+	w := newTestHost(t)
 	w.want(`
 		btoa('aÿ') ⇒ Yf8=
 		atob(' Yf8 ') ⇒ aÿ
@@ -67,7 +67,7 @@ func TestGlobals(t *testing.T) {
 // TestTimers uses virtual time, which does not advance while JavaScript runs.
 func TestTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newTestHost(t)
 		w.want(`
 			const order = []; setTimeout(() => order.push(3), 2); setTimeout(() => order.push(1), 0); setTimeout(() => order.push(2), 0); const gone = setTimeout(() => order.push(0), 1); clearTimeout(gone); await scheduler.wait(10); return order.join() ⇒ 1,2,3
 			let n = 0; await new Promise((done) => { const id = setInterval(() => { if (++n === 3) { clearInterval(id); done(); } }, 1); }); return n ⇒ 3
@@ -81,7 +81,7 @@ func TestTimers(t *testing.T) {
 }
 
 func TestStructuredClone(t *testing.T) {
-	newWorld(t).want(`
+	newTestHost(t).want(`
 		structuredClone({ a: [1, , 'x'], b: new Date(0), c: /a/g, d: new Map([[1, new Set([2])]]), e: 1n, f: undefined, g: -0 }) ⇒ {
 		const a = { n: 1 }; a.self = a; a.list = [a]; const b = structuredClone(a); return b !== a && b.self === b && b.list[0] === b ⇒ true
 		const buffer = new ArrayBuffer(8); const [x, y] = structuredClone([new Uint8Array(buffer, 1, 2), new DataView(buffer)]); x[0] = 7; return [y.getUint8(1), x.length] ⇒ [ 7, 2 ]
@@ -94,8 +94,8 @@ func TestStructuredClone(t *testing.T) {
 }
 
 // The prelude keeps working after user code replaces globals and pollutes Object.prototype.
-func TestSpoiledBuiltIns(t *testing.T) {
-	w := newWorld(t)
+func TestTamperedBuiltins(t *testing.T) {
+	w := newTestHost(t)
 	if _, err := w.run(`
 		const bad = () => { throw new RangeError('spoiled'); };
 		for (const name of ['get', 'set', 'value', 'enumerable', 'configurable', 'writable', 'used', 'signal', 'source', 'body', 'once', 'payload', 'type', 'watch']) {

@@ -14,12 +14,12 @@ import (
 
 // maxInlineBytes is the largest input that crypto.subtle processes within the turn. Larger inputs
 // and slow operations run on another goroutine.
-const maxAtOnce = 64 << 10
+const maxInlineBytes = 64 << 10
 
 // cryptoAPI provides the host functions of crypto and crypto.subtle.
 type cryptoAPI struct {
-	vm      *engine.VM
-	outside func(what string, work job) (engine.Value, error) // API.runAsync
+	vm       *engine.VM
+	runAsync func(what string, work asyncFunc) (engine.Value, error) // API.runAsync
 }
 
 func (a cryptoAPI) functions() map[string]engine.HostFunction {
@@ -32,7 +32,7 @@ func (a cryptoAPI) functions() map[string]engine.HostFunction {
 		"uuid": func(engine.Value, []engine.Value) (engine.Value, error) { return a.vm.String(uuid.NewString()), nil },
 		"digest": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 			name, data := arg(args, 0).Text(), dataOf(arg(args, 1))
-			return a.compute(len(data) > maxAtOnce, func() ([]byte, error) { return webcrypto.Digest(name, data) })
+			return a.compute(len(data) > maxInlineBytes, func() ([]byte, error) { return webcrypto.Digest(name, data) })
 		},
 		"sign":        a.withKey(webcrypto.Sign),
 		"encrypt":     a.withKey(webcrypto.Encrypt),
@@ -74,22 +74,22 @@ func dataOf(v engine.Value) []byte {
 }
 
 // compute returns the result of work as an ArrayBuffer, or as a promise for one if slow is set.
-func (a cryptoAPI) compute(long bool, work func() ([]byte, error)) (engine.Value, error) {
-	return a.computeValue(long, func() (func() engine.Value, error) {
+func (a cryptoAPI) compute(slow bool, work func() ([]byte, error)) (engine.Value, error) {
+	return a.computeValue(slow, func() (func() engine.Value, error) {
 		data, err := work()
 		return func() engine.Value { return a.vm.Bytes(data) }, err
 	})
 }
 
-func (a cryptoAPI) computeValue(long bool, work func() (func() engine.Value, error)) (engine.Value, error) {
-	if !long {
+func (a cryptoAPI) computeValue(slow bool, work func() (func() engine.Value, error)) (engine.Value, error) {
+	if !slow {
 		result, err := work()
 		if err != nil {
 			return engine.Undefined(), cryptoError(err)
 		}
 		return result(), nil
 	}
-	return a.outside(WorkCrypto, func(context.Context) (func() (engine.Value, error), error) {
+	return a.runAsync(WorkCrypto, func(context.Context) (func() (engine.Value, error), error) {
 		result, err := work()
 		if err != nil {
 			return nil, cryptoError(err)
@@ -113,7 +113,7 @@ func (a cryptoAPI) withKey(f func(webcrypto.Algorithm, *webcrypto.Key, []byte) (
 			return engine.Undefined(), err
 		}
 		key, data := a.keyOf(arg(args, 1)), dataOf(arg(args, 2))
-		return a.compute(len(data) > maxAtOnce, func() ([]byte, error) { return f(algorithm, key, data) })
+		return a.compute(len(data) > maxInlineBytes, func() ([]byte, error) { return f(algorithm, key, data) })
 	}
 }
 
@@ -123,14 +123,14 @@ func (a cryptoAPI) verify(_ engine.Value, args []engine.Value) (engine.Value, er
 		return engine.Undefined(), err
 	}
 	key, data, signature := a.keyOf(arg(args, 1)), dataOf(arg(args, 2)), dataOf(arg(args, 3))
-	return a.computeValue(len(data) > maxAtOnce, func() (func() engine.Value, error) {
+	return a.computeValue(len(data) > maxInlineBytes, func() (func() engine.Value, error) {
 		ok, err := webcrypto.Verify(algorithm, key, signature, data)
 		return func() engine.Value { return engine.Bool(ok) }, err
 	})
 }
 
 // maxInlineIterations is the most PBKDF2 iterations that run within the turn, about 0.2 ms.
-const maxIterations = 1000
+const maxInlineIterations = 1000
 
 func (a cryptoAPI) derive(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	algorithm, err := a.algorithm(arg(args, 0))
@@ -143,7 +143,7 @@ func (a cryptoAPI) derive(_ engine.Value, args []engine.Value) (engine.Value, er
 		}
 	}
 	key, length := a.keyOf(arg(args, 1)), int(arg(args, 2).Int())
-	return a.compute(algorithm.Iterations > maxIterations || length > 8*maxAtOnce, func() ([]byte, error) {
+	return a.compute(algorithm.Iterations > maxInlineIterations || length > 8*maxInlineBytes, func() ([]byte, error) {
 		return webcrypto.DeriveBits(algorithm, key, length)
 	})
 }

@@ -16,25 +16,25 @@ import (
 // inflater adapts Go's pull-based decompressors to a push-based stream. The decompressor runs in a
 // coroutine that yields when it has output or needs input.
 type inflater struct {
-	next func() ([]byte, bool) // returns output, nil if input is needed, or false at the end
-	stop func()
-	feed *feed
+	next  func() ([]byte, bool) // returns output, nil if input is needed, or false at the end
+	stop  func()
+	input *inflaterInput
 }
 
 // inflaterInput is the reader from which the coroutine takes its input.
-type feed struct {
-	data  []byte
-	ended bool
-	lack  func() bool // yields until more data arrives; false if the inflater was stopped
-	err   error       // the decompressor's error
+type inflaterInput struct {
+	data        []byte
+	ended       bool
+	waitForData func() bool // yields until more data arrives; false if the inflater was stopped
+	err         error       // the decompressor's error
 }
 
-func (f *feed) Read(b []byte) (int, error) {
+func (f *inflaterInput) Read(b []byte) (int, error) {
 	for len(f.data) == 0 {
 		if f.ended {
 			return 0, io.ErrUnexpectedEOF
 		}
-		if !f.lack() {
+		if !f.waitForData() {
 			return 0, io.ErrClosedPipe
 		}
 	}
@@ -44,7 +44,7 @@ func (f *feed) Read(b []byte) (int, error) {
 }
 
 // ReadByte implements io.ByteReader, which keeps the decompressors from reading ahead.
-func (f *feed) ReadByte() (byte, error) {
+func (f *inflaterInput) ReadByte() (byte, error) {
 	var b [1]byte
 	_, err := f.Read(b[:])
 	return b[0], err
@@ -65,9 +65,9 @@ func newInflater(format string) (*inflater, error) {
 	if open == nil {
 		return nil, errFormat()
 	}
-	in := &feed{}
+	in := &inflaterInput{}
 	next, stop := iter.Pull(func(yield func([]byte) bool) {
-		in.lack = func() bool { return yield(nil) }
+		in.waitForData = func() bool { return yield(nil) }
 		decoder, err := open(in)
 		buffer := make([]byte, chunkSize)
 		for err == nil {
@@ -80,7 +80,7 @@ func newInflater(format string) (*inflater, error) {
 			in.err = err
 		}
 	})
-	z := &inflater{next: next, stop: stop, feed: in}
+	z := &inflater{next: next, stop: stop, input: in}
 	// Stop the coroutine of an abandoned stream. It does not reference z, so z can be collected.
 	runtime.AddCleanup(z, func(stop func()) { stop() }, stop)
 	return z, nil
@@ -88,25 +88,25 @@ func newInflater(format string) (*inflater, error) {
 
 // write decompresses data and returns the output. If ended is set, truncated input is an error.
 func (z *inflater) write(data []byte, ended bool) ([]byte, error) {
-	z.feed.data, z.feed.ended = data, ended
+	z.input.data, z.input.ended = data, ended
 	var out bytes.Buffer
 	for {
 		piece, more := z.next()
 		switch {
-		case !more && z.feed.err != nil:
-			return nil, engine.TypeError("The compressed data was not valid: %s.", z.feed.err)
-		case !more && len(z.feed.data) > 0:
+		case !more && z.input.err != nil:
+			return nil, engine.TypeError("The compressed data was not valid: %s.", z.input.err)
+		case !more && len(z.input.data) > 0:
 			return nil, engine.TypeError("Trailing bytes after end of compressed data.")
 		case !more || piece == nil:
 			return out.Bytes(), nil
-		case out.Len() > maxWhole:
-			return nil, engine.RangeError("A chunk decompresses to more than %d bytes.", maxWhole)
+		case out.Len() > maxBufferedBytes:
+			return nil, engine.RangeError("A chunk decompresses to more than %d bytes.", maxBufferedBytes)
 		}
 		out.Write(piece)
 	}
 }
 
-func (a codecAPI) decompressor(format string) (engine.Value, error) {
+func (a compressionAPI) decompressor(format string) (engine.Value, error) {
 	z, err := newInflater(format)
 	if err != nil {
 		return engine.Undefined(), err

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	maxRedirects = 20
-	bodyIdle     = time.Minute // a response body fails after this long without data
+	maxRedirects    = 20
+	bodyIdleTimeout = time.Minute // a response body fails after this long without data
 )
 
 // fetch takes a method, URL, headers, body and redirect mode. It returns a promise for the
@@ -28,7 +28,7 @@ func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	request, err := outgoing(arg(args, 0).Text(), arg(args, 1).Text(), headerOf(arg(args, 2).Text()), body)
+	request, err := outgoingRequest(arg(args, 0).Text(), arg(args, 1).Text(), headerOf(arg(args, 2).Text()), body)
 	if err != nil {
 		return engine.Undefined(), err
 	}
@@ -40,7 +40,7 @@ func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	released := make(chan error, 1)
 	work.Emit(func(err error) { released <- err })
 	promise, settle := a.promise()
-	client := &http.Client{Transport: a.host.Fetch(), CheckRedirect: redirects(arg(args, 4).Text(), request.Header.Get("Referer"))}
+	client := &http.Client{Transport: a.host.Fetch(), CheckRedirect: redirectPolicy(arg(args, 4).Text(), request.Header.Get("Referer"))}
 	a.background.Go(func() {
 		response, err := send(client, request.WithContext(ctx), released)
 		if err != nil {
@@ -55,7 +55,7 @@ func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 				settle.drop()
 				return
 			}
-			a.settle(settle, func() (engine.Value, error) { return a.answer(request, response, cancel) }, err)
+			a.settle(settle, func() (engine.Value, error) { return a.responseFields(request, response, cancel) }, err)
 		})
 	})
 	stop := a.vm.Function("cancel", 0, func(engine.Value, []engine.Value) (engine.Value, error) {
@@ -66,7 +66,7 @@ func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 }
 
 // outgoingRequest builds the request to send, without hop-by-hop headers.
-func outgoing(method, address string, header http.Header, body Body) (*http.Request, error) {
+func outgoingRequest(method, address string, header http.Header, body Body) (*http.Request, error) {
 	var reader io.Reader
 	switch {
 	case body.Bytes != nil:
@@ -98,7 +98,7 @@ func outgoing(method, address string, header http.Header, body Body) (*http.Requ
 
 // redirectPolicy returns the CheckRedirect function for a redirect mode. It also removes the
 // Referer header that net/http adds.
-func redirects(mode, referer string) func(next *http.Request, via []*http.Request) error {
+func redirectPolicy(mode, referer string) func(next *http.Request, via []*http.Request) error {
 	return func(next *http.Request, via []*http.Request) error {
 		switch {
 		case mode == "manual":
@@ -137,10 +137,10 @@ func send(client *http.Client, request *http.Request, released <-chan error) (*h
 }
 
 // responseFields returns the argument of the prelude's responseOf.
-func (a *API) answer(request *http.Request, response *http.Response, cancel func()) (engine.Value, error) {
+func (a *API) responseFields(request *http.Request, response *http.Response, cancel func()) (engine.Value, error) {
 	body := Body{}
 	if response.Body != http.NoBody && request.Method != http.MethodHead && !nullBody(response.StatusCode) {
-		body.Stream = decoded(response, &watched{body: response.Body, cancel: cancel})
+		body.Stream = decodeBody(response, &idleTimeoutBody{body: response.Body, cancel: cancel})
 	} else {
 		cancel()
 	}
@@ -148,7 +148,7 @@ func (a *API) answer(request *http.Request, response *http.Response, cancel func
 	final := response.Request.URL.String()
 	return a.vm.Array(
 		engine.Number(float64(response.StatusCode)), a.vm.String(text), a.vm.String(final), a.vm.String(headerText(response.Header)),
-		a.bodyValue(body), engine.Bool(response.Request.Response != nil)), nil
+		a.bodyHandle(body), engine.Bool(response.Request.Response != nil)), nil
 }
 
 func nullBody(status int) bool {
@@ -158,27 +158,27 @@ func nullBody(status int) bool {
 
 // idleTimeoutBody cancels its request when a read takes longer than bodyIdleTimeout, or when it is
 // closed.
-type watched struct {
+type idleTimeoutBody struct {
 	body   io.ReadCloser
 	cancel func()
 }
 
-func (w *watched) Read(b []byte) (int, error) {
-	idle := time.AfterFunc(bodyIdle, w.cancel)
+func (w *idleTimeoutBody) Read(b []byte) (int, error) {
+	idle := time.AfterFunc(bodyIdleTimeout, w.cancel)
 	n, err := w.body.Read(b)
 	if !idle.Stop() && err != nil && !errors.Is(err, io.EOF) {
-		err = fmt.Errorf("no data for %s: %w", bodyIdle, err)
+		err = fmt.Errorf("no data for %s: %w", bodyIdleTimeout, err)
 	}
 	return n, err
 }
 
-func (w *watched) Close() error {
+func (w *idleTimeoutBody) Close() error {
 	w.cancel()
 	return w.body.Close()
 }
 
 // decodeBody decompresses a gzip or Brotli body and removes the headers that no longer apply.
-func decoded(response *http.Response, body io.ReadCloser) io.ReadCloser {
+func decodeBody(response *http.Response, body io.ReadCloser) io.ReadCloser {
 	var decoder io.Reader
 	switch strings.ToLower(response.Header.Get("Content-Encoding")) {
 	case "gzip":

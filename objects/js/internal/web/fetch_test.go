@@ -16,7 +16,7 @@ import (
 )
 
 // startServer starts the HTTP server of the fetch tests and returns its URL.
-func server(t *testing.T) string {
+func startServer(t *testing.T) string {
 	t.Helper()
 	mux := http.NewServeMux()
 	mux.HandleFunc("/echo", func(w http.ResponseWriter, r *http.Request) {
@@ -50,12 +50,12 @@ func server(t *testing.T) string {
 	return s.URL
 }
 
-func fetchWorld(t *testing.T, allow ...netip.Prefix) (w *world, address string) {
+func newFetchHost(t *testing.T, allow ...netip.Prefix) (w *testHost, address string) {
 	t.Helper()
-	address = server(t)
+	address = startServer(t)
 	transport := outbound.New(outbound.Config{Allow: allow})
 	t.Cleanup(transport.CloseIdleConnections)
-	w = newWorld(t)
+	w = newTestHost(t)
 	w.fetch = transport
 	if _, err := w.run(`globalThis.base = '` + address + `'`); err != nil {
 		t.Fatal(err)
@@ -64,7 +64,7 @@ func fetchWorld(t *testing.T, allow ...netip.Prefix) (w *world, address string) 
 }
 
 func TestFetch(t *testing.T) {
-	w, _ := fetchWorld(t, netip.MustParsePrefix("127.0.0.0/8"))
+	w, _ := newFetchHost(t, netip.MustParsePrefix("127.0.0.0/8"))
 	w.want(`
 		await (await fetch(base + '/echo', { method: 'POST', body: 'hi' })).text() ⇒ hi text/plain;charset=UTF-8 
 		const r = await fetch(new Request(base + '/echo', { method: 'PUT', body: new Uint8Array([104]) })); return [r.status, r.ok, r.headers.get('x-method'), r.headers.getSetCookie()] ⇒ [ 200, true, 'PUT', [ 'a=1', 'b=2' ] ]
@@ -82,8 +82,8 @@ func TestFetch(t *testing.T) {
 	`)
 }
 
-func TestForgedRequests(t *testing.T) {
-	w, address := fetchWorld(t)
+func TestFetchBlocksPrivateAddresses(t *testing.T) {
+	w, address := newFetchHost(t)
 	for _, url := range []string{address + "/echo", strings.Replace(address, "127.0.0.1", "localhost", 1) + "/to", "http://169.254.169.254/latest/meta-data/"} {
 		if got, err := w.run(`return (await fetch('` + url + `')).text()`); err == nil || !strings.Contains(err.Error(), "address refused") {
 			t.Errorf("fetch(%s) = %q, %v, want a refusal", url, got, err)
@@ -92,9 +92,9 @@ func TestForgedRequests(t *testing.T) {
 }
 
 // A fetch is not sent if the writes before it fail to commit.
-func TestOutputGate(t *testing.T) {
-	w, _ := fetchWorld(t, netip.MustParsePrefix("127.0.0.0/8"))
-	w.emitted = errors.New("the writes were lost")
+func TestFetchWaitsForOutputGate(t *testing.T) {
+	w, _ := newFetchHost(t, netip.MustParsePrefix("127.0.0.0/8"))
+	w.commitErr = errors.New("the writes were lost")
 	if got, err := w.run(`return (await fetch(base + '/echo')).text()`); err == nil || !strings.Contains(err.Error(), "the writes were lost") {
 		t.Errorf("fetch = %q, %v, want the commit error", got, err)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // maxFormBytes limits the size of a body that is parsed as a form.
-const maxForm = 8 << 20
+const maxFormBytes = 8 << 20
 
 // maxFields limits the number of fields in a form or query, because two bytes of input can allocate
 // hundreds.
@@ -23,9 +23,9 @@ func errFields() error {
 }
 
 // formField is one entry of a form. Only files have a filename and a contentType.
-type field struct {
-	name, value, filename, kind string
-	file                        bool
+type formField struct {
+	name, value, filename, contentType string
+	file                               bool
 }
 
 // parseBody returns four items for each form field: name, value, file name and content type. The
@@ -39,7 +39,7 @@ func (a *API) parseBody(_ engine.Value, args []engine.Value) (engine.Value, erro
 	var items []engine.Value
 	for _, f := range fields {
 		if f.file {
-			items = append(items, a.vm.String(f.name), a.vm.Bytes([]byte(f.value)), a.vm.String(f.filename), a.vm.String(f.kind))
+			items = append(items, a.vm.String(f.name), a.vm.Bytes([]byte(f.value)), a.vm.String(f.filename), a.vm.String(f.contentType))
 			continue
 		}
 		items = append(items, a.vm.String(f.name), a.vm.String(f.value), engine.Undefined(), engine.Undefined())
@@ -47,9 +47,9 @@ func (a *API) parseBody(_ engine.Value, args []engine.Value) (engine.Value, erro
 	return a.vm.Array(items...), nil
 }
 
-func formOf(data []byte, contentType string) ([]field, error) {
-	if len(data) > maxForm {
-		return nil, engine.RangeError("The form is %d bytes, which exceeds the limit of %d.", len(data), maxForm)
+func formOf(data []byte, contentType string) ([]formField, error) {
+	if len(data) > maxFormBytes {
+		return nil, engine.RangeError("The form is %d bytes, which exceeds the limit of %d.", len(data), maxFormBytes)
 	}
 	kind, parameters, err := mime.ParseMediaType(contentType)
 	if err != nil {
@@ -57,10 +57,10 @@ func formOf(data []byte, contentType string) ([]field, error) {
 	}
 	switch kind {
 	case "application/x-www-form-urlencoded":
-		var fields []field
+		var fields []formField
 		list, err := parseForm(decodeUTF8(data))
 		for i := 0; i < len(list); i += 2 {
-			fields = append(fields, field{name: list[i], value: list[i+1]})
+			fields = append(fields, formField{name: list[i], value: list[i+1]})
 		}
 		return fields, err
 	case "multipart/form-data":
@@ -73,11 +73,11 @@ func formOf(data []byte, contentType string) ([]field, error) {
 		"multipart/form-data, application/x-www-form-urlencoded.")
 }
 
-func multipartOf(data []byte, boundary string) ([]field, error) {
+func multipartOf(data []byte, boundary string) ([]formField, error) {
 	if !bytes.Contains(data, []byte("--"+boundary)) {
 		return nil, engine.TypeError("The form cannot be read: it does not contain its boundary.")
 	}
-	var fields []field
+	var fields []formField
 	reader := multipart.NewReader(bytes.NewReader(data), boundary)
 	for {
 		part, err := reader.NextRawPart()
@@ -97,13 +97,13 @@ func multipartOf(data []byte, boundary string) ([]field, error) {
 		if part.FormName() == "" {
 			return nil, engine.TypeError("A part of the form has no name.")
 		}
-		f := field{name: unquoted(part.FormName()), value: string(value)}
+		f := formField{name: unescapeName(part.FormName()), value: string(value)}
 		_, parameters, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // FormName has validated the header
 		if f.filename, f.file = parameters["filename"]; f.file {
-			f.filename = unquoted(f.filename)
-			f.kind = part.Header.Get("Content-Type")
-			if f.kind == "" {
-				f.kind = "text/plain"
+			f.filename = unescapeName(f.filename)
+			f.contentType = part.Header.Get("Content-Type")
+			if f.contentType == "" {
+				f.contentType = "text/plain"
 			}
 		} else {
 			f.value = decodeUTF8(value)
@@ -114,6 +114,6 @@ func multipartOf(data []byte, boundary string) ([]field, error) {
 
 // unescapeName reverses the escaping of newlines and quotes in multipart names. Other percent signs
 // are literal.
-func unquoted(name string) string {
+func unescapeName(name string) string {
 	return strings.NewReplacer("%0D", "\r", "%0A", "\n", "%22", `"`).Replace(name)
 }

@@ -62,7 +62,7 @@ func FuzzInflate(f *testing.F) {
 }
 
 // FuzzSplitURL checks that the fast path agrees with the full parser.
-func FuzzPlainURL(f *testing.F) {
+func FuzzSplitURL(f *testing.F) {
 	for _, text := range []string{
 		"http://127.0.0.1:8080/a/b?c=d?e", "https://a-b.example/%41//x", "http://a:80/", "http://0x7f.1/", "http://a/b/%2e%2E/c", "http://a/?",
 		"http://A/", "http://a/b/../c", "http://a:01/", "http://u@a/", "http://a/#b", "http://a..b/%",
@@ -70,7 +70,7 @@ func FuzzPlainURL(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		got, ok := plainURL(text)
+		got, ok := splitURL(text)
 		if !ok {
 			return
 		}

@@ -10,17 +10,19 @@ import (
 )
 
 // maxLogBytes limits the size of one console entry.
-const maxLine = 16 << 10
+const maxLogBytes = 16 << 10
 
-func (a *API) generalFunctions() map[string]engine.HostFunction {
+func (a *API) globalFunctions() map[string]engine.HostFunction {
 	started := a.host.Now()
 	return map[string]engine.HostFunction{
-		"part": func(_ engine.Value, args []engine.Value) (engine.Value, error) { return a.part(arg(args, 0).Text()) },
+		"part": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			return a.loadModule(arg(args, 0).Text())
+		},
 		"now": func(engine.Value, []engine.Value) (engine.Value, error) {
 			return engine.Number(float64(a.host.Now().Sub(started)) / float64(time.Millisecond)), nil
 		},
 		"log": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
-			a.host.Log(levelOf(arg(args, 0).Text()), cut(arg(args, 1).Text()))
+			a.host.Log(levelOf(arg(args, 0).Text()), truncateLog(arg(args, 1).Text()))
 			return engine.Undefined(), nil
 		},
 		"clone": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
@@ -45,8 +47,8 @@ func (a *API) generalFunctions() map[string]engine.HostFunction {
 }
 
 // loadModule evaluates a lazy module and returns its default export.
-func (a *API) part(name string) (engine.Value, error) {
-	code, err := a.prelude.part(name)
+func (a *API) loadModule(name string) (engine.Value, error) {
+	code, err := a.prelude.module(name)
 	if err != nil {
 		return engine.Undefined(), err
 	}
@@ -70,10 +72,10 @@ func levelOf(name string) slog.Level {
 	return slog.LevelInfo
 }
 
-func cut(text string) string {
+func truncateLog(text string) string {
 	const note = " … (cut at 16 KiB)"
-	if len(text) > maxLine {
-		end := maxLine - len(note)
+	if len(text) > maxLogBytes {
+		end := maxLogBytes - len(note)
 		for !utf8.RuneStart(text[end]) {
 			end--
 		}

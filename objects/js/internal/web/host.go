@@ -10,10 +10,10 @@ import (
 )
 
 // Host connects a VM to the runtime. Its methods are called on the goroutine that is using the VM.
-type Host interface { //nolint:interfacebloat // it is all that lies outside of the VM
+type Host interface {
 	// Begin registers an asynchronous operation of the current object. An error is thrown in
 	// JavaScript.
-	Begin(what string) (Work, error)
+	Begin(kind string) (Work, error)
 	// AfterCommit calls f, on any goroutine, once all writes up to the end of this turn are
 	// durable, or with an error if they did not commit. If the activation ends in this turn, f may
 	// never run.
@@ -31,14 +31,14 @@ type Host interface { //nolint:interfacebloat // it is all that lies outside of 
 	Fetch() http.RoundTripper
 }
 
-// Kinds of work, as Host.Begin is told.
+// Kinds of operations, passed to Host.Begin for use in error messages.
 const (
 	WorkFetch    = "fetch"
 	WorkTimer    = "timer"
-	WorkBody     = "body"     // the next piece of a body that comes in
-	WorkResponse = "response" // a body that JavaScript makes piece by piece
+	WorkBody     = "body"     // reading an incoming body
+	WorkResponse = "response" // streaming a body that JavaScript produces
 	WorkCrypto   = "crypto"
-	WorkSignal   = "signal" // the client of a request whose signal a program uses
+	WorkSignal   = "signal" // waiting for a client to disconnect
 )
 
 // AsyncOp is an asynchronous operation that an object waits for. It must be ended by exactly one
@@ -59,7 +59,7 @@ type Work interface {
 }
 
 // Socket implements a JavaScript WebSocket. Errors are thrown in JavaScript.
-type Socket interface { //nolint:interfacebloat // it is what a WebSocket is
+type Socket interface {
 	// Accept starts delivering events to self, the borrowed JavaScript object.
 	Accept(self engine.Value) error
 	// Send sends text, or data if binary is true. It may retain data.

@@ -38,7 +38,7 @@ func (a intlAPI) functions() map[string]engine.HostFunction {
 			return a.vm.Array(engine.Number(float64(offset)), a.vm.String(name)), nil
 		},
 		"fixed": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
-			return a.vm.String(fixed(arg(args, 0).Float(), int(arg(args, 1).Int()))), nil
+			return a.vm.String(formatFixed(arg(args, 0).Float(), int(arg(args, 1).Int()))), nil
 		},
 		"collate": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 			order := a.collator(arg(args, 2).Text(), arg(args, 3).Truth()).CompareString(arg(args, 0).Text(), arg(args, 1).Text())
@@ -61,7 +61,7 @@ func zoneOf(name string) (*time.Location, error) {
 
 // formatFixed formats f with the given number of decimals. It rounds the shortest decimal
 // representation half up, so 1.005 becomes 1.01.
-func fixed(f float64, digits int) string {
+func formatFixed(f float64, digits int) string {
 	text := strconv.FormatFloat(f, 'f', -1, 64)
 	whole, fraction, _ := strings.Cut(text, ".")
 	if len(fraction) <= digits {

@@ -3,7 +3,7 @@ package web
 import "testing"
 
 func TestIntl(t *testing.T) {
-	newWorld(t).want(`
+	newTestHost(t).want(`
 		new Date(0).toLocaleString() ⇒ 1/1/1970, 12:00:00 AM
 		new Date(0).toLocaleDateString('en-US', { timeZone: 'America/New_York', dateStyle: 'full' }) ⇒ Wednesday, December 31, 1969
 		new Date(0).toLocaleTimeString('en-US', { timeZone: 'Asia/Kolkata', hour12: false, timeZoneName: 'short' }) ⇒ 05:30:00 IST

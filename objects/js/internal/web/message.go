@@ -36,14 +36,14 @@ func (a *API) NewRequest(r *Request) (engine.Value, error) {
 		case r.Context == nil:
 			return engine.Undefined(), nil
 		}
-		return engine.Undefined(), a.watch(r.Context, args[0].Dup())
+		return engine.Undefined(), a.abortOnCancel(r.Context, args[0].Dup())
 	})
-	return a.request.New(a.bodyValue(body), origin.Dup(), a.vm.String(r.Method), a.vm.String(r.URL), origin)
+	return a.request.New(a.bodyHandle(body), origin.Dup(), a.vm.String(r.Method), a.vm.String(r.URL), origin)
 }
 
 // abortOnCancel calls abort if ctx is canceled before the response is complete. It takes ownership
 // of abort.
-func (a *API) watch(ctx context.Context, abort engine.Value) error {
+func (a *API) abortOnCancel(ctx context.Context, abort engine.Value) error {
 	work, err := a.host.Begin(WorkSignal)
 	if err != nil {
 		abort.Free()
@@ -64,7 +64,7 @@ func (a *API) watch(ctx context.Context, abort engine.Value) error {
 // ReadRequest converts the equivalent of new Request(input, init) and consumes its body.
 func (a *API) ReadRequest(input, init engine.Value) (*Request, error) {
 	if init.IsUndefined() {
-		if r := a.plainRequest(input); r != nil {
+		if r := a.readRequestFast(input); r != nil {
 			return r, nil
 		}
 	}
@@ -97,8 +97,8 @@ func (a *API) contextOf(parent context.Context, signal engine.Value) (context.Co
 		cancel(&engine.Error{Name: "AbortError", Message: "The operation was aborted"})
 		return engine.Undefined(), nil
 	})
-	forget, err := a.call("onAbort", signal.Dup(), action)
-	forget.Free()
+	unregister, err := a.call("onAbort", signal.Dup(), action)
+	unregister.Free()
 	return ctx, err
 }
 
@@ -124,16 +124,16 @@ func (a *API) NewResponse(r *Response) (engine.Value, error) {
 		headers := a.vm.Handle(r.Header, func(engine.Value, []engine.Value) (engine.Value, error) {
 			return a.vm.String(headerText(r.Header)), nil
 		})
-		return a.response.New(a.bodyValue(r.Body), headers, engine.Number(float64(r.Status)))
+		return a.response.New(a.bodyHandle(r.Body), headers, engine.Number(float64(r.Status)))
 	}
 	return a.call("responseOf", a.vm.Array(
-		engine.Number(float64(r.Status)), a.vm.String(r.StatusText), a.vm.String(r.URL), a.vm.String(headerText(r.Header)), a.bodyValue(r.Body),
+		engine.Number(float64(r.Status)), a.vm.String(r.StatusText), a.vm.String(r.URL), a.vm.String(headerText(r.Header)), a.bodyHandle(r.Body),
 		engine.Bool(r.Redirected), r.Socket.Dup(), engine.Bool(r.Encoded)))
 }
 
 // ReadResponse converts a Response object and consumes its body. Errors are JavaScript TypeErrors.
 func (a *API) ReadResponse(v engine.Value) (*Response, error) {
-	if r := a.plainResponse(v); r != nil {
+	if r := a.readResponseFast(v); r != nil {
 		return r, nil
 	}
 	fields, err := a.fields("readResponse", 6, v.Dup())

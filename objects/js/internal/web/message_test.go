@@ -12,7 +12,7 @@ import (
 )
 
 func TestResponse(t *testing.T) {
-	newWorld(t).want(`
+	newTestHost(t).want(`
 		new Response('a').headers.get('content-type') ⇒ text/plain;charset=UTF-8
 		new Response('a', { headers: { 'Content-Type': 'x/y' } }).headers.get('content-type') ⇒ x/y
 		Response.json({ a: 1 }, { status: 201 }) ⇒ Response {
@@ -41,7 +41,7 @@ func TestResponse(t *testing.T) {
 }
 
 func TestRequest(t *testing.T) {
-	newWorld(t).want(`
+	newTestHost(t).want(`
 		new Request('http://a/b?c#d').url ⇒ http://a/b?c#d
 		new Request('/b') ⇒ TypeError: Invalid URL: /b
 		new Request('http://a', { method: 'post' }).method ⇒ POST
@@ -57,7 +57,7 @@ func TestRequest(t *testing.T) {
 }
 
 func TestHeaders(t *testing.T) {
-	newWorld(t).want(`
+	newTestHost(t).want(`
 		const h = new Headers([['B', '1'], ['a', ' 2 '], ['b', '3']]); return [...h] ⇒ [ [ 'a', '2' ], [ 'b', '1, 3' ] ]
 		const h = new Headers(); h.append('Set-Cookie', 'a=1'); h.append('set-cookie', 'b=2'); return [h.getSetCookie(), h.get('set-cookie'), [...h].length] ⇒ [ [ 'a=1', 'b=2' ], 'a=1, b=2', 2 ]
 		new Headers().getAll('Set-Cookie') ⇒ []
@@ -72,7 +72,7 @@ func TestHeaders(t *testing.T) {
 
 // TestHandler passes requests to JavaScript and reads the responses, as the runtime does.
 func TestHandler(t *testing.T) {
-	w := newWorld(t)
+	w := newTestHost(t)
 	for _, test := range []struct {
 		name, handler string
 		body          Body
@@ -100,7 +100,7 @@ func TestHandler(t *testing.T) {
 }
 
 // handle calls a handler and returns status and body of its response.
-func (w *world) handle(handler string, r *Request) (string, error) {
+func (w *testHost) handle(handler string, r *Request) (string, error) {
 	f, err := w.vm.Eval("handler.js", "("+handler+")")
 	if err != nil {
 		return "", err
@@ -131,7 +131,7 @@ func (w *world) handle(handler string, r *Request) (string, error) {
 }
 
 // read reads a stream to its end while running the turns that produce it.
-func (w *world) read(stream io.ReadCloser) ([]byte, error) {
+func (w *testHost) read(stream io.ReadCloser) ([]byte, error) {
 	type result struct {
 		data []byte
 		err  error
@@ -149,17 +149,17 @@ func (w *world) read(stream io.ReadCloser) ([]byte, error) {
 		case r := <-done:
 			return r.data, r.err
 		case <-w.wake:
-			w.turns()
+			w.runTurns()
 		}
 	}
 }
 
-func TestSignalOfRequest(t *testing.T) {
+func TestRequestSignal(t *testing.T) {
 	for _, test := range []struct {
 		cause error
 		want  string
 	}{{context.Canceled, "The client disconnected"}, {ErrAnswered, "quiet"}} {
-		w := newWorld(t)
+		w := newTestHost(t)
 		ctx, cancel := context.WithCancelCause(t.Context())
 		request, err := w.api.NewRequest(&Request{Method: "GET", URL: "http://a/", Context: ctx})
 		if err != nil {

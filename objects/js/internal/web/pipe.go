@@ -13,7 +13,7 @@ import (
 // bodyPipe is a streamed body that JavaScript writes and Go reads. Once chunkSize bytes are
 // buffered, the writer waits for the reader. The data may depend on uncommitted writes, so the
 // reader sees only the bytes that the output gate has released.
-type pipe struct {
+type bodyPipe struct {
 	mu       sync.Mutex
 	more     *sync.Cond
 	data     []byte
@@ -22,17 +22,17 @@ type pipe struct {
 	err      error  // returned after the released bytes; io.EOF on success
 	closed   bool   // by the reader
 	ready    func() // wakes the writer; nil unless it is waiting
-	gone     func(reason string)
+	onEnd    func(reason string)
 }
 
-func newPipe() *pipe {
-	p := &pipe{}
+func newBodyPipe() *bodyPipe {
+	p := &bodyPipe{}
 	p.more = sync.NewCond(&p.mu)
 	return p
 }
 
 // Read blocks until data is released or the stream ends.
-func (p *pipe) Read(b []byte) (int, error) {
+func (p *bodyPipe) Read(b []byte) (int, error) {
 	p.mu.Lock()
 	for p.read == p.released && p.err == nil && !p.closed {
 		p.more.Wait()
@@ -58,32 +58,32 @@ func (p *pipe) Read(b []byte) (int, error) {
 }
 
 // Close cancels the JavaScript stream unless it has already ended.
-func (p *pipe) Close() error {
+func (p *bodyPipe) Close() error {
 	p.end(nil, true, "The reader of this body has disconnected.")
 	return nil
 }
 
 // end finishes the pipe from either side and wakes all waiters.
-func (p *pipe) end(err error, closed bool, reason string) {
+func (p *bodyPipe) end(err error, closed bool, reason string) {
 	p.mu.Lock()
 	p.closed = p.closed || closed
 	if p.err == nil {
 		p.err = err
 	}
-	ready, gone := p.ready, p.gone
-	p.ready, p.gone = nil, nil
+	ready, onEnd := p.ready, p.onEnd
+	p.ready, p.onEnd = nil, nil
 	p.more.Broadcast()
 	p.mu.Unlock()
 	if ready != nil {
 		ready()
 	}
-	if gone != nil {
-		gone(reason)
+	if onEnd != nil {
+		onEnd(reason)
 	}
 }
 
 // write buffers data. It returns the new end offset and whether the writer should wait.
-func (p *pipe) write(data []byte) (written int64, full bool) {
+func (p *bodyPipe) write(data []byte) (written int64, full bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed || p.err != nil {
@@ -94,7 +94,7 @@ func (p *pipe) write(data []byte) (written int64, full bool) {
 }
 
 // release makes the bytes up to the offset written readable.
-func (p *pipe) release(written int64) {
+func (p *bodyPipe) release(written int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.released = max(p.released, written)
@@ -102,7 +102,7 @@ func (p *pipe) release(written int64) {
 }
 
 // wait calls ready once the buffer is empty or the pipe has ended.
-func (p *pipe) wait(ready func()) {
+func (p *bodyPipe) wait(ready func()) {
 	p.mu.Lock()
 	waits := len(p.data) > 0 && !p.closed && p.err == nil
 	if waits {
@@ -121,26 +121,26 @@ func (a *API) newBody(engine.Value, []engine.Value) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	p := newPipe()
-	forget := context.AfterFunc(work.Context(), func() { p.end(errEnded, false, "") })
+	p := newBodyPipe()
+	unregister := context.AfterFunc(work.Context(), func() { p.end(errEnded, false, "") })
 	closed, settle := a.promise()
-	p.gone = func(reason string) {
-		forget()
+	p.onEnd = func(reason string) {
+		unregister()
 		work.Resume(func(ended error) {
 			value := engine.Undefined()
 			if reason != "" {
 				value = a.vm.String(reason)
 			}
-			settle.unless(ended, value)
+			settle.fulfillUnless(ended, value)
 		})
 	}
 	write := a.vm.Function("write", 2, func(_ engine.Value, args []engine.Value) (engine.Value, error) { return a.writeBody(p, args) })
-	return a.vm.Array(a.bodyValue(Body{Stream: p}), write, closed), nil
+	return a.vm.Array(a.bodyHandle(Body{Stream: p}), write, closed), nil
 }
 
 // writeBody implements write(chunk), write() to end the body, and write(undefined, message) to fail
 // it.
-func (a *API) writeBody(p *pipe, args []engine.Value) (engine.Value, error) {
+func (a *API) writeBody(p *bodyPipe, args []engine.Value) (engine.Value, error) {
 	var end error
 	data, ok := arg(args, 0).Data()
 	if reason := arg(args, 1); !reason.IsUndefined() {
@@ -149,11 +149,11 @@ func (a *API) writeBody(p *pipe, args []engine.Value) (engine.Value, error) {
 		end = io.EOF
 	}
 	written, full := p.write(data)
-	a.host.Emit(func(lost error) {
-		if lost == nil {
+	a.host.Emit(func(commitErr error) {
+		if commitErr == nil {
 			p.release(written)
 		}
-		if err := cmp.Or(lost, end); err != nil {
+		if err := cmp.Or(commitErr, end); err != nil {
 			p.end(err, false, "")
 		}
 	})
@@ -166,7 +166,7 @@ func (a *API) writeBody(p *pipe, args []engine.Value) (engine.Value, error) {
 	}
 	promise, settle := a.promise()
 	p.wait(func() {
-		work.Resume(func(ended error) { settle.unless(ended, engine.Undefined()) })
+		work.Resume(func(ended error) { settle.fulfillUnless(ended, engine.Undefined()) })
 	})
 	return promise, nil
 }

@@ -25,18 +25,18 @@ const (
 	fieldSignal = 5
 
 	fieldStatus = 2
-	fieldMore   = 3
+	fieldExtras = 3
 )
 
-func (a *API) makeMolds() (err error) {
-	if a.request, err = a.mold("Request", "#payload", "#headers", "#method", "#url", "#origin", "#signal"); err != nil {
+func (a *API) initTemplates() (err error) {
+	if a.request, err = a.newTemplate("Request", "#payload", "#headers", "#method", "#url", "#origin", "#signal"); err != nil {
 		return err
 	}
-	a.response, err = a.mold("Response", "#payload", "#headers", "#status", "#extras")
+	a.response, err = a.newTemplate("Response", "#payload", "#headers", "#status", "#extras")
 	return err
 }
 
-func (a *API) mold(class string, fields ...string) (*engine.Mold, error) {
+func (a *API) newTemplate(class string, fields ...string) (*engine.Mold, error) {
 	sample, err := a.call("sample", a.vm.String(class))
 	if err != nil {
 		return nil, fmt.Errorf("web: create template for %s: %w", class, err)
@@ -65,8 +65,8 @@ func (a *API) messageFunctions() map[string]engine.HostFunction {
 // plainHeaderText serializes name/value pairs like headerText, with contentType as the default
 // content type. It returns false if the pairs need validating, trimming or combining.
 func plainHeaderText(pairs []string, contentType string) (string, bool) {
-	const most = 32 // the search for duplicate names is quadratic
-	if len(pairs) > 2*most {
+	const maxHeaders = 32 // the search for duplicate names is quadratic
+	if len(pairs) > 2*maxHeaders {
 		return "", false
 	}
 	for i := 0; i < len(pairs); i += 2 {
@@ -87,7 +87,7 @@ func plainHeaderText(pairs []string, contentType string) (string, bool) {
 
 // readRequestFast converts an unmodified request that NewRequest created. For any other value it
 // returns nil and has no effect.
-func (a *API) plainRequest(v engine.Value) *Request {
+func (a *API) readRequestFast(v engine.Value) *Request {
 	m := a.request
 	if !m.Fits(v) || !m.Field(v, fieldSignal).IsUndefined() {
 		return nil
@@ -96,7 +96,7 @@ func (a *API) plainRequest(v engine.Value) *Request {
 	if !ok {
 		return nil
 	}
-	body, ok := a.takePlainBody(m, v)
+	body, ok := a.consumeBodyFast(m, v)
 	if !ok {
 		return nil
 	}
@@ -106,9 +106,9 @@ func (a *API) plainRequest(v engine.Value) *Request {
 }
 
 // readResponseFast is like readRequestFast, for a response whose headers were never accessed.
-func (a *API) plainResponse(v engine.Value) *Response {
+func (a *API) readResponseFast(v engine.Value) *Response {
 	m := a.response
-	if !m.Fits(v) || !m.Field(v, fieldMore).IsUndefined() {
+	if !m.Fits(v) || !m.Field(v, fieldExtras).IsUndefined() {
 		return nil
 	}
 	headers := m.Field(v, fieldHeaders)
@@ -118,7 +118,7 @@ func (a *API) plainResponse(v engine.Value) *Response {
 	} else if !ok {
 		return nil
 	}
-	body, ok := a.takePlainBody(m, v)
+	body, ok := a.consumeBodyFast(m, v)
 	if !ok {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (a *API) plainResponse(v engine.Value) *Response {
 }
 
 // consumeBodyFast returns a body that JavaScript never accessed, and marks it as used.
-func (a *API) takePlainBody(m *engine.Mold, v engine.Value) (Body, bool) {
+func (a *API) consumeBodyFast(m *engine.Mold, v engine.Value) (Body, bool) {
 	source := m.Field(v, fieldPayload)
 	if source.Type() != engine.TypeString && source.Handled() == nil {
 		return Body{}, source.IsUndefined()

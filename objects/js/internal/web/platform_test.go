@@ -10,7 +10,7 @@ import (
 )
 
 // readURLTestData reads web-platform-tests data from the URL parser's Go module.
-func platformData(t *testing.T, name string, into any) {
+func readURLTestData(t *testing.T, name string, into any) {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "github.com/nlnwa/whatwg-url").Output()
 	if err != nil {
@@ -25,10 +25,10 @@ func platformData(t *testing.T, name string, into any) {
 	}
 }
 
-func TestPlatformURLs(t *testing.T) {
+func TestWPTURLParser(t *testing.T) {
 	var tests []json.RawMessage
-	platformData(t, "urltestdata.json", &tests)
-	w := newWorld(t)
+	readURLTestData(t, "urltestdata.json", &tests)
+	w := newTestHost(t)
 	got, err := w.run(`
 		const tests = ` + string(mustJSON(t, tests)) + `;
 		const failed = {};
@@ -51,10 +51,10 @@ func TestPlatformURLs(t *testing.T) {
 	checkResults(t, "urls", got, err)
 }
 
-func TestPlatformSetters(t *testing.T) {
+func TestWPTURLSetters(t *testing.T) {
 	var tests map[string]json.RawMessage
-	platformData(t, "setters_tests.json", &tests)
-	w := newWorld(t)
+	readURLTestData(t, "setters_tests.json", &tests)
+	w := newTestHost(t)
 	got, err := w.run(`
 		const failed = {};
 		let total = 0;

@@ -16,8 +16,8 @@ var sources embed.FS
 type Prelude struct {
 	core engine.Code
 
-	mu    sync.Mutex
-	parts map[string]engine.Code
+	mu      sync.Mutex
+	modules map[string]engine.Code
 }
 
 // coreFiles returns the files of the module that every VM loads, in order of concatenation.
@@ -30,7 +30,7 @@ func coreFiles() []string {
 }
 
 // moduleFiles returns the files of a lazy module, in order of concatenation.
-func partFiles(name string) []string {
+func moduleFiles(name string) []string {
 	switch name {
 	case "streams":
 		return []string{
@@ -56,7 +56,7 @@ func Compile() (*Prelude, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Prelude{core: core, parts: map[string]engine.Code{}}, nil
+	return &Prelude{core: core, modules: map[string]engine.Code{}}, nil
 }
 
 func compile(name string, files []string) (engine.Code, error) {
@@ -77,16 +77,16 @@ func compile(name string, files []string) (engine.Code, error) {
 }
 
 // module returns the code of a lazy module, compiling it on first use.
-func (p *Prelude) part(name string) (engine.Code, error) {
+func (p *Prelude) module(name string) (engine.Code, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	code, ok := p.parts[name]
+	code, ok := p.modules[name]
 	if ok {
 		return code, nil
 	}
-	code, err := compile("holdfast:web/"+name, partFiles(name))
+	code, err := compile("holdfast:web/"+name, moduleFiles(name))
 	if err == nil {
-		p.parts[name] = code
+		p.modules[name] = code
 	}
 	return code, err
 }

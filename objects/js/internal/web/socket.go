@@ -20,11 +20,11 @@ func (a *API) socketPair(engine.Value, []engine.Value) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	return a.vm.Array(a.link(client), a.link(server)), nil
+	return a.vm.Array(a.socketHandle(client), a.socketHandle(server)), nil
 }
 
 // socketHandle returns the JavaScript handle of a socket.
-func (a *API) link(s Socket) engine.Value {
+func (a *API) socketHandle(s Socket) engine.Value {
 	return a.vm.Handle(s, func(this engine.Value, args []engine.Value) (engine.Value, error) {
 		switch arg(args, 0).Int() {
 		case socketState:
@@ -51,16 +51,18 @@ func (a *API) link(s Socket) engine.Value {
 
 // NewSocket returns a new WebSocket object for s. Scripts compare sockets by identity, so the
 // caller should reuse the value.
-func (a *API) NewSocket(s Socket) (engine.Value, error) { return a.call("newSocket", a.link(s)) }
+func (a *API) NewSocket(s Socket) (engine.Value, error) {
+	return a.call("newSocket", a.socketHandle(s))
+}
 
 // SocketOf returns the Socket of a WebSocket object, or false for any other value.
 func (a *API) SocketOf(v engine.Value) (Socket, bool) {
-	link, err := a.call("linkOf", v.Dup())
-	defer link.Free()
-	if err != nil || link.IsUndefined() {
+	handle, err := a.call("linkOf", v.Dup())
+	defer handle.Free()
+	if err != nil || handle.IsUndefined() {
 		return nil, false
 	}
-	socket, ok := link.Handled().(Socket)
+	socket, ok := handle.Handled().(Socket)
 	return socket, ok
 }
 

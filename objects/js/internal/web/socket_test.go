@@ -40,7 +40,7 @@ func (s *testSocket) Attach(v engine.Value) error {
 func (s *testSocket) Attachment() (engine.Value, error) { return s.attached.Dup(), nil }
 
 func TestSockets(t *testing.T) {
-	w := newWorld(t)
+	w := newTestHost(t)
 	client, server := &testSocket{name: "client"}, &testSocket{name: "server"}
 	w.sockets = [2]Socket{client, server}
 	w.want(`
@@ -76,7 +76,7 @@ func TestSockets(t *testing.T) {
 }
 
 func TestSocketEvents(t *testing.T) {
-	w := newWorld(t)
+	w := newTestHost(t)
 	ws, err := w.api.NewSocket(&testSocket{})
 	if err != nil {
 		t.Fatal(err)

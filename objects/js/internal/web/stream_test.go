@@ -8,7 +8,7 @@ import (
 )
 
 func TestStreams(t *testing.T) {
-	w := newWorld(t)
+	w := newTestHost(t)
 	if _, err := w.run(`globalThis.letters = (...list) => new ReadableStream({ start(c) { for (const l of list) c.enqueue(new TextEncoder().encode(l)); c.close(); } });`); err != nil {
 		t.Fatal(err)
 	}
@@ -27,8 +27,8 @@ func TestStreams(t *testing.T) {
 }
 
 // The client of a server-sent event stream disconnects, which cancels the stream.
-func TestEvents(t *testing.T) {
-	w := newWorld(t)
+func TestDisconnectCancelsStream(t *testing.T) {
+	w := newTestHost(t)
 	f, err := w.vm.Eval("events.js", `() => {
 		let n = 0;
 		globalThis.left = undefined;
@@ -64,8 +64,8 @@ func TestEvents(t *testing.T) {
 }
 
 // An endless source stays only a few chunks ahead of its reader.
-func TestBackPressure(t *testing.T) {
-	w := newWorld(t)
+func TestBackpressure(t *testing.T) {
+	w := newTestHost(t)
 	f, err := w.vm.Eval("much.js", `() => { globalThis.given = 0; return new Response(new ReadableStream({ pull(c) { given++; c.enqueue(new Uint8Array(16384)); } })); }`)
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,7 @@ package web
 import "testing"
 
 func TestSubtle(t *testing.T) {
-	w := newWorld(t)
+	w := newTestHost(t)
 	if _, err := w.run(`
 		globalThis.hex = (b) => Array.from(new Uint8Array(b), (x) => x.toString(16).padStart(2, '0')).join('');
 		globalThis.utf8 = (s) => new TextEncoder().encode(s);

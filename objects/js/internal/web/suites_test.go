@@ -19,7 +19,7 @@ func TestSuites(t *testing.T) {
 
 func runSuite(t *testing.T, file string) {
 	t.Helper()
-	w := newWorld(t)
+	w := newTestHost(t)
 	for _, name := range []string{"testdata/assert.js", file} {
 		source, err := os.ReadFile(name)
 		if err != nil {

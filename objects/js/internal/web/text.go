@@ -62,7 +62,7 @@ func (a textAPI) functions() map[string]engine.HostFunction {
 	}
 }
 
-func (a textAPI) decode(d *decoder, input engine.Value, more bool) (engine.Value, error) {
+func (a textAPI) decode(d *textDecoder, input engine.Value, more bool) (engine.Value, error) {
 	data, _ := input.View()
 	text, err := d.decode(data, more)
 	if err != nil {
@@ -72,7 +72,7 @@ func (a textAPI) decode(d *decoder, input engine.Value, more bool) (engine.Value
 }
 
 // textDecoder implements a decoder of the Encoding Standard.
-type decoder struct {
+type textDecoder struct {
 	coding  *encoding.Decoder
 	bytes   *charmap.Charmap // set for single-byte encodings
 	utf8    bool
@@ -83,8 +83,8 @@ type decoder struct {
 	rest    []byte // an incomplete character at the end of the previous input
 }
 
-func newDecoder(name string, keepBOM, fatal bool) (*decoder, error) {
-	d := &decoder{utf8: name == "utf-8", keepBOM: keepBOM, fatal: fatal}
+func newDecoder(name string, keepBOM, fatal bool) (*textDecoder, error) {
+	d := &textDecoder{utf8: name == "utf-8", keepBOM: keepBOM, fatal: fatal}
 	if d.utf8 {
 		return d, nil
 	}
@@ -102,7 +102,7 @@ func newDecoder(name string, keepBOM, fatal bool) (*decoder, error) {
 
 // decode returns the text of data. If more is set, an incomplete character at the end is kept for
 // the next call.
-func (d *decoder) decode(data []byte, more bool) (string, error) {
+func (d *textDecoder) decode(data []byte, more bool) (string, error) {
 	if len(d.rest) > 0 {
 		data = append(d.rest, data...)
 		d.rest = nil
@@ -132,9 +132,9 @@ func (d *decoder) decode(data []byte, more bool) (string, error) {
 	return text, nil
 }
 
-func (d *decoder) decodeUTF8(data []byte, more bool) string {
+func (d *textDecoder) decodeUTF8(data []byte, more bool) string {
 	if more {
-		n := len(data) - incomplete(data)
+		n := len(data) - incompleteSuffix(data)
 		d.rest = append(d.rest, data[n:]...)
 		data = data[:n]
 	}
@@ -144,7 +144,7 @@ func (d *decoder) decodeUTF8(data []byte, more bool) string {
 
 // decodeBytes decodes a single-byte encoding. Unlike x/text, the standard maps unassigned bytes
 // from 0x80 to 0x9F to the control characters with those values.
-func (d *decoder) decodeBytes(data []byte) string {
+func (d *textDecoder) decodeBytes(data []byte) string {
 	var text strings.Builder
 	for _, b := range data {
 		r := d.bytes.DecodeByte(b)
@@ -157,7 +157,7 @@ func (d *decoder) decodeBytes(data []byte) string {
 	return text.String()
 }
 
-func (d *decoder) decodeOther(data []byte, more bool) string {
+func (d *textDecoder) decodeOther(data []byte, more bool) string {
 	var text strings.Builder
 	buffer := make([]byte, 4096)
 	for {
@@ -180,7 +180,7 @@ func (d *decoder) decodeOther(data []byte, more bool) string {
 }
 
 // incompleteSuffix returns the length of an unfinished UTF-8 sequence at the end of b.
-func incomplete(b []byte) int {
+func incompleteSuffix(b []byte) int {
 	for n := 1; n <= min(3, len(b)); n++ {
 		if tail := b[len(b)-n:]; utf8.RuneStart(tail[0]) {
 			if tail[0] >= 0xC2 && !utf8.FullRune(tail) {
@@ -202,7 +202,7 @@ func decodeUTF8(b []byte) string {
 	for len(b) > 0 {
 		r, n := utf8.DecodeRune(b)
 		if r == utf8.RuneError && n == 1 {
-			n = max(1, subpart(b))
+			n = max(1, maximalSubpart(b))
 		}
 		text.WriteRune(r)
 		b = b[n:]
@@ -211,7 +211,7 @@ func decodeUTF8(b []byte) string {
 }
 
 // maximalSubpart returns the length of the longest prefix of b that starts a valid sequence.
-func subpart(b []byte) int {
+func maximalSubpart(b []byte) int {
 	for n := min(3, len(b)); n > 1; n-- {
 		if !utf8.FullRune(b[:n]) {
 			return n

@@ -11,7 +11,7 @@ import (
 
 // timerScheduler fires a VM's timers in order of deadline, and then of creation. Separate Go timers
 // would not guarantee that order.
-type timers struct {
+type timerScheduler struct {
 	host Host
 
 	waiting map[int64]*timer // by ID; used only on the VM's goroutine
@@ -20,23 +20,23 @@ type timers struct {
 	mu     sync.Mutex
 	queue  timerQueue
 	order  int64
-	alarm  *time.Timer
+	wakeup *time.Timer
 	firing bool // fire is running and will check the queue again
 	closed bool
 }
 
 type timer struct {
-	id       int64
-	work     Work
-	callback engine.Value
-	forget   func() bool // unregisters the callback for the end of the activation
+	id         int64
+	work       Work
+	callback   engine.Value
+	unregister func() bool // unregisters the callback for the end of the activation
 
 	at    time.Time
 	order int64
 	index int // position in the queue, or -1 once removed
 }
 
-func (ts *timers) set(_ engine.Value, args []engine.Value) (engine.Value, error) {
+func (ts *timerScheduler) set(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	delay := time.Duration(max(0, arg(args, 0).Float()) * float64(time.Millisecond))
 	work, err := ts.host.Begin(WorkTimer)
 	if err != nil {
@@ -52,22 +52,22 @@ func (ts *timers) set(_ engine.Value, args []engine.Value) (engine.Value, error)
 	}
 	ts.waiting[t.id] = t
 	ts.add(t)
-	t.forget = context.AfterFunc(work.Context(), func() {
+	t.unregister = context.AfterFunc(work.Context(), func() {
 		if ts.remove(t) {
-			ts.ring(t)
+			ts.dispatch(t)
 		}
 	})
 	return engine.Number(float64(t.id)), nil
 }
 
-func (ts *timers) clear(_ engine.Value, args []engine.Value) (engine.Value, error) {
+func (ts *timerScheduler) clear(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	t := ts.waiting[arg(args, 0).Int()]
 	if t == nil {
 		return engine.Undefined(), nil
 	}
 	delete(ts.waiting, t.id)
 	if ts.remove(t) {
-		t.forget()
+		t.unregister()
 		t.work.Drop()
 		t.callback.Free()
 	}
@@ -75,10 +75,10 @@ func (ts *timers) clear(_ engine.Value, args []engine.Value) (engine.Value, erro
 }
 
 // dispatch schedules the turn for a timer that is due or whose activation has ended.
-func (ts *timers) ring(t *timer) {
+func (ts *timerScheduler) dispatch(t *timer) {
 	t.work.Resume(func(ended error) {
 		defer t.callback.Free()
-		t.forget()
+		t.unregister()
 		cleared := ts.waiting[t.id] != t
 		if !cleared {
 			delete(ts.waiting, t.id)
@@ -91,7 +91,7 @@ func (ts *timers) ring(t *timer) {
 	})
 }
 
-func (ts *timers) add(t *timer) {
+func (ts *timerScheduler) add(t *timer) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	ts.order++
@@ -100,15 +100,15 @@ func (ts *timers) add(t *timer) {
 	if t.index > 0 || ts.firing || ts.closed {
 		return
 	}
-	if ts.alarm == nil {
-		ts.alarm = time.AfterFunc(time.Until(t.at), ts.fire)
+	if ts.wakeup == nil {
+		ts.wakeup = time.AfterFunc(time.Until(t.at), ts.fire)
 		return
 	}
-	ts.alarm.Reset(time.Until(t.at))
+	ts.wakeup.Reset(time.Until(t.at))
 }
 
 // remove dequeues t and reports whether it was still queued.
-func (ts *timers) remove(t *timer) bool {
+func (ts *timerScheduler) remove(t *timer) bool {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	if t.index < 0 {
@@ -119,7 +119,7 @@ func (ts *timers) remove(t *timer) bool {
 }
 
 // fire dispatches all due timers. Only one call proceeds at a time, which preserves their order.
-func (ts *timers) fire() {
+func (ts *timerScheduler) fire() {
 	ts.mu.Lock()
 	busy := ts.firing
 	ts.firing = true
@@ -127,16 +127,16 @@ func (ts *timers) fire() {
 	if busy {
 		return
 	}
-	for due := ts.due(); due != nil; due = ts.due() {
+	for due := ts.popDue(); due != nil; due = ts.popDue() {
 		for _, t := range due {
-			ts.ring(t)
+			ts.dispatch(t)
 		}
 	}
 }
 
 // popDue removes and returns the due timers. If there are none, it sets the wakeup for the next
 // one.
-func (ts *timers) due() []*timer {
+func (ts *timerScheduler) popDue() []*timer {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	var due []*timer
@@ -146,17 +146,17 @@ func (ts *timers) due() []*timer {
 	}
 	ts.firing = due != nil
 	if due == nil && len(ts.queue) > 0 && !ts.closed {
-		ts.alarm.Reset(ts.queue[0].at.Sub(now))
+		ts.wakeup.Reset(ts.queue[0].at.Sub(now))
 	}
 	return due
 }
 
-func (ts *timers) close() {
+func (ts *timerScheduler) close() {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	ts.closed = true
-	if ts.alarm != nil {
-		ts.alarm.Stop()
+	if ts.wakeup != nil {
+		ts.wakeup.Stop()
 	}
 }
 

@@ -15,7 +15,7 @@ func (a urlAPI) functions() map[string]engine.HostFunction {
 	return map[string]engine.HostFunction{
 		"parseURL": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 			text, base := arg(args, 0).Text(), arg(args, 1)
-			if parts, ok := plainURL(text); ok && base.IsUndefined() {
+			if parts, ok := splitURL(text); ok && base.IsUndefined() {
 				return a.partsValue(&parts), nil
 			}
 			return a.urlValue(parseURL(text, base.Text(), !base.IsUndefined())), nil

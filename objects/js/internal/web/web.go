@@ -17,17 +17,17 @@ type API struct {
 	prelude *Prelude
 
 	functions         map[string]engine.Value // the prelude functions that Go calls
-	timers            timers
+	timers            timerScheduler
 	request, response *engine.Mold
 
 	background sync.WaitGroup // goroutines of asynchronous operations
-	gathered   atomic.Int64   // bytes held by calls of readAll
+	buffered   atomic.Int64   // bytes held by calls of readAll
 }
 
 // Install defines the web API's globals in vm. It must be called before user code runs, and the API
 // must be closed before the VM.
 func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
-	a := &API{vm: vm, host: host, prelude: p, functions: map[string]engine.Value{}, timers: timers{host: host}}
+	a := &API{vm: vm, host: host, prelude: p, functions: map[string]engine.Value{}, timers: timerScheduler{host: host}}
 	exports, err := a.load(p.core)
 	if err != nil {
 		return nil, err
@@ -38,9 +38,9 @@ func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
 		return nil, fmt.Errorf("web: install: %w", err)
 	}
 	defer install.Free()
-	host0 := a.hostObject()
-	defer host0.Free()
-	functions, err := install.Call(engine.Undefined(), host0)
+	hostFunctions := a.hostObject()
+	defer hostFunctions.Free()
+	functions, err := install.Call(engine.Undefined(), hostFunctions)
 	if err != nil {
 		return nil, fmt.Errorf("web: install: %w", err)
 	}
@@ -51,7 +51,7 @@ func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
 		}
 	}
 	vm.NewErrors(a.functions["newError"])
-	return a, a.makeMolds()
+	return a, a.initTemplates()
 }
 
 // functionNames lists the prelude functions that Go calls.
@@ -72,7 +72,7 @@ func (a *API) load(code engine.Code) (engine.Value, error) {
 	state, reason := done.State()
 	defer reason.Free()
 	if state == engine.Rejected {
-		err := fmt.Errorf("web: load %s: %w", code.Name, a.thrown(reason))
+		err := fmt.Errorf("web: load %s: %w", code.Name, a.rejectionError(reason))
 		exports.Free()
 		return engine.Undefined(), err
 	}
@@ -105,8 +105,8 @@ func free(values ...engine.Value) {
 func (a *API) hostObject() engine.Value {
 	object := a.vm.Object()
 	for _, group := range []map[string]engine.HostFunction{
-		a.generalFunctions(), a.bodyFunctions(), a.messageFunctions(),
-		urlAPI{a.vm}.functions(), textAPI{a.vm}.functions(), codecAPI{a.vm}.functions(), cryptoAPI{a.vm, a.outside}.functions(),
+		a.globalFunctions(), a.bodyFunctions(), a.messageFunctions(),
+		urlAPI{a.vm}.functions(), textAPI{a.vm}.functions(), compressionAPI{a.vm}.functions(), cryptoAPI{a.vm, a.runAsync}.functions(),
 		intlAPI{a.vm, map[string]*collate.Collator{}}.functions(),
 	} {
 		for name, f := range group {

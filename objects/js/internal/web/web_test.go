@@ -18,17 +18,17 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testHost is a Host with one object, whose turns run on the test's goroutine.
-type world struct {
-	t       testing.TB
-	vm      *engine.VM
-	api     *API
-	context context.Context
-	end     context.CancelFunc
-	fetch   http.RoundTripper
-	now     func() time.Time
-	emitted error     // passed to the callbacks of AsyncOp.AfterCommit
-	pending int       // operations not yet ended; used only on the VM's goroutine
-	sockets [2]Socket // returned by SocketPair
+type testHost struct {
+	t         testing.TB
+	vm        *engine.VM
+	api       *API
+	context   context.Context
+	end       context.CancelFunc
+	fetch     http.RoundTripper
+	now       func() time.Time
+	commitErr error     // passed to the callbacks of AsyncOp.AfterCommit
+	pending   int       // operations not yet ended; used only on the VM's goroutine
+	sockets   [2]Socket // returned by SocketPair
 
 	mu       sync.Mutex
 	resumed  []func(error)
@@ -37,18 +37,18 @@ type world struct {
 	rejected []string
 }
 
-func newWorld(tb testing.TB) *world {
+func newTestHost(tb testing.TB) *testHost {
 	tb.Helper()
 	prelude, err := Compile()
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return newWorldOf(tb, prelude)
+	return newTestHostWith(tb, prelude)
 }
 
-func newWorldOf(tb testing.TB, prelude *Prelude) *world {
+func newTestHostWith(tb testing.TB, prelude *Prelude) *testHost {
 	tb.Helper()
-	w := &world{t: tb, now: time.Now, wake: make(chan struct{}, 1)}
+	w := &testHost{t: tb, now: time.Now, wake: make(chan struct{}, 1)}
 	w.context, w.end = context.WithCancel(tb.Context())
 	var err error
 	w.vm, err = engine.New(engine.Config{Unhandled: func(reason engine.Value) { w.rejected = append(w.rejected, w.inspect(reason)) }})
@@ -66,7 +66,7 @@ func newWorldOf(tb testing.TB, prelude *Prelude) *world {
 	return w
 }
 
-func (w *world) inspect(v engine.Value) string {
+func (w *testHost) inspect(v engine.Value) string {
 	text, err := w.api.call("inspect", v.Dup())
 	if err != nil {
 		return err.Error()
@@ -75,28 +75,28 @@ func (w *world) inspect(v engine.Value) string {
 	return text.Text()
 }
 
-func (w *world) Begin(string) (Work, error) {
+func (w *testHost) Begin(string) (Work, error) {
 	w.pending++
-	return &testWork{w: w}, nil
+	return &testOp{w: w}, nil
 }
 
-func (w *world) Log(level slog.Level, text string) {
+func (w *testHost) Log(level slog.Level, text string) {
 	w.logged = append(w.logged, level.String()+" "+text)
 }
-func (w *world) Flag(string) bool                    { return true }
-func (w *world) Now() time.Time                      { return w.now() }
-func (w *world) SocketPair() (Socket, Socket, error) { return w.sockets[0], w.sockets[1], nil }
-func (w *world) Fetch() http.RoundTripper            { return w.fetch }
+func (w *testHost) Flag(string) bool                    { return true }
+func (w *testHost) Now() time.Time                      { return w.now() }
+func (w *testHost) SocketPair() (Socket, Socket, error) { return w.sockets[0], w.sockets[1], nil }
+func (w *testHost) Fetch() http.RoundTripper            { return w.fetch }
 
-type testWork struct{ w *world }
+type testOp struct{ w *testHost }
 
-func (t *testWork) Context() context.Context { return t.w.context }
-func (t *testWork) Emit(f func(error))       { f(t.w.emitted) }
-func (t *testWork) Drop()                    { t.w.pending-- }
+func (t *testOp) Context() context.Context { return t.w.context }
+func (t *testOp) Emit(f func(error))       { f(t.w.commitErr) }
+func (t *testOp) Drop()                    { t.w.pending-- }
 
-func (w *world) Emit(f func(error)) { f(nil) }
+func (w *testHost) Emit(f func(error)) { f(nil) }
 
-func (t *testWork) Resume(f func(error)) {
+func (t *testOp) Resume(f func(error)) {
 	t.w.mu.Lock()
 	t.w.resumed = append(t.w.resumed, f)
 	t.w.mu.Unlock()
@@ -107,7 +107,7 @@ func (t *testWork) Resume(f func(error)) {
 }
 
 // settle runs turns until the promise is settled, and returns its value.
-func (w *world) settle(promise engine.Value) (engine.Value, error) {
+func (w *testHost) settle(promise engine.Value) (engine.Value, error) {
 	late := time.NewTimer(20 * time.Second)
 	defer late.Stop()
 	deadline := late.C
@@ -125,7 +125,7 @@ func (w *world) settle(promise engine.Value) (engine.Value, error) {
 			return engine.Undefined(), errors.New(w.inspect(value))
 		case engine.Pending:
 		}
-		if w.turns() {
+		if w.runTurns() {
 			continue
 		}
 		if w.pending == 0 {
@@ -140,7 +140,7 @@ func (w *world) settle(promise engine.Value) (engine.Value, error) {
 }
 
 // runTurns runs each resumed callback in its own turn and reports whether there were any.
-func (w *world) turns() bool {
+func (w *testHost) runTurns() bool {
 	w.mu.Lock()
 	resumed := w.resumed
 	w.resumed = nil
@@ -156,7 +156,7 @@ func (w *world) turns() bool {
 }
 
 // run runs the body of an async function and returns the text of its result.
-func (w *world) run(source string) (string, error) {
+func (w *testHost) run(source string) (string, error) {
 	promise, err := w.vm.Eval("test.js", "(async () => {"+source+"\n})()")
 	if err != nil {
 		return "", err
@@ -172,7 +172,7 @@ func (w *world) run(source string) (string, error) {
 }
 
 // want evaluates each line of the form "source ⇒ result" and checks the result.
-func (w *world) want(table string) {
+func (w *testHost) want(table string) {
 	w.t.Helper()
 	for line := range strings.Lines(table) {
 		source, want, ok := strings.Cut(strings.TrimLeft(strings.TrimSuffix(line, "\n"), "\t"), " ⇒ ")
@@ -197,7 +197,7 @@ func (w *world) want(table string) {
 }
 
 func TestBasics(t *testing.T) {
-	w := newWorld(t)
+	w := newTestHost(t)
 	w.want(`
 		new URL('../a?b=1#c', 'https://x.example:443/d/e').href ⇒ https://x.example/a?b=1#c
 		await new Response('hello').text() ⇒ hello

@@ -7,20 +7,20 @@ import (
 )
 
 // promiseResolver settles a promise once, within a turn, and then frees its functions.
-type settler struct{ resolve, reject engine.Value }
+type promiseResolver struct{ resolve, reject engine.Value }
 
-func (a *API) promise() (engine.Value, settler) {
+func (a *API) promise() (engine.Value, promiseResolver) {
 	promise, resolve, reject := a.vm.Promise()
-	return promise, settler{resolve, reject}
+	return promise, promiseResolver{resolve, reject}
 }
 
 // fulfill resolves the promise and takes ownership of value.
-func (s settler) fulfil(value engine.Value) { s.settle(s.resolve, value) }
+func (s promiseResolver) fulfill(value engine.Value) { s.settle(s.resolve, value) }
 
 // fail rejects the promise with the error.
-func (s settler) fail(vm *engine.VM, err error) { s.settle(s.reject, vm.ErrorOf(err)) }
+func (s promiseResolver) fail(vm *engine.VM, err error) { s.settle(s.reject, vm.ErrorOf(err)) }
 
-func (s settler) settle(function, value engine.Value) {
+func (s promiseResolver) settle(function, value engine.Value) {
 	// The call fails only if the VM is being terminated, and then nothing waits for the promise.
 	result, _ := function.Call(engine.Undefined(), value)
 	free(result, value)
@@ -28,23 +28,23 @@ func (s settler) settle(function, value engine.Value) {
 }
 
 // fulfillUnless is like fulfill, but only frees the values if the activation has ended.
-func (s settler) unless(ended error, value engine.Value) {
+func (s promiseResolver) fulfillUnless(ended error, value engine.Value) {
 	if ended != nil {
 		value.Free()
 		s.drop()
 		return
 	}
-	s.fulfil(value)
+	s.fulfill(value)
 }
 
-func (s settler) drop() { free(s.resolve, s.reject) }
+func (s promiseResolver) drop() { free(s.resolve, s.reject) }
 
 // asyncFunc runs outside the VM. The function that it returns runs in a turn and creates the
 // result.
-type job func(ctx context.Context) (result func() (engine.Value, error), err error)
+type asyncFunc func(ctx context.Context) (result func() (engine.Value, error), err error)
 
 // runAsync runs work on a new goroutine and returns a promise for its result.
-func (a *API) outside(what string, work job) (engine.Value, error) {
+func (a *API) runAsync(what string, work asyncFunc) (engine.Value, error) {
 	pending, err := a.host.Begin(what)
 	if err != nil {
 		return engine.Undefined(), err
@@ -63,7 +63,7 @@ func (a *API) outside(what string, work job) (engine.Value, error) {
 	return promise, nil
 }
 
-func (a *API) settle(settle settler, result func() (engine.Value, error), err error) {
+func (a *API) settle(settle promiseResolver, result func() (engine.Value, error), err error) {
 	value := engine.Undefined()
 	if err == nil {
 		value, err = result()
@@ -72,11 +72,11 @@ func (a *API) settle(settle settler, result func() (engine.Value, error), err er
 		settle.fail(a.vm, err)
 		return
 	}
-	settle.fulfil(value)
+	settle.fulfill(value)
 }
 
 // rejectionError converts the reason of a rejected promise to an error.
-func (a *API) thrown(reason engine.Value) error {
+func (a *API) rejectionError(reason engine.Value) error {
 	text, err := a.call("inspect", reason.Dup())
 	defer text.Free()
 	if err != nil || text.Type() != engine.TypeString {

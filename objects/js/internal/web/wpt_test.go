@@ -16,7 +16,7 @@ import (
 )
 
 // wptResult is the result of one web-platform-test.
-type platformTest struct {
+type wptResult struct {
 	Name    string
 	Status  int // 0: passed
 	Message string
@@ -38,11 +38,11 @@ globalThis.platformResults = new Promise((resolve) => add_completion_callback((t
 `
 
 // runWPTFile runs one test file in a worker-like scope and returns its results.
-func runPlatformTest(tb testing.TB, prelude *Prelude, root, file string) ([]platformTest, error) {
+func runWPTFile(tb testing.TB, prelude *Prelude, root, file string) ([]wptResult, error) {
 	tb.Helper()
-	w := newWorldOf(tb, prelude)
-	w.fetch = servedFrom{http.FileServer(http.Dir(root))}
-	scripts, err := platformScripts(root, file)
+	w := newTestHostWith(tb, prelude)
+	w.fetch = handlerTransport{http.FileServer(http.Dir(root))}
+	scripts, err := wptScripts(root, file)
 	if err != nil {
 		return nil, err
 	}
@@ -66,14 +66,14 @@ func runPlatformTest(tb testing.TB, prelude *Prelude, root, file string) ([]plat
 	if err != nil {
 		return nil, err
 	}
-	var results []platformTest
+	var results []wptResult
 	return results, json.Unmarshal([]byte(value.Text()), &results)
 }
 
 // handlerTransport serves requests in memory.
-type servedFrom struct{ http.Handler }
+type handlerTransport struct{ http.Handler }
 
-func (s servedFrom) RoundTrip(r *http.Request) (*http.Response, error) {
+func (s handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	recorder := httptest.NewRecorder()
 	s.ServeHTTP(recorder, r)
 	response := recorder.Result()
@@ -82,7 +82,7 @@ func (s servedFrom) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // wptScripts returns the sources of a test file's META dependencies, followed by its own.
-func platformScripts(root, file string) ([]string, error) {
+func wptScripts(root, file string) ([]string, error) {
 	source, err := os.ReadFile(filepath.Join(root, file))
 	if err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ var wpt = flag.String("wpt", "", "run the web-platform-tests in this `directory`
 
 // TestWPT runs the files listed in testdata/wpt-expected.txt in virtual time and compares the
 // numbers of passes and failures. An unexpected pass is also an error.
-func TestPlatformFiles(t *testing.T) {
+func TestWPT(t *testing.T) {
 	if *wpt == "" {
 		t.Skip("run with make wpt")
 	}
@@ -137,7 +137,7 @@ func TestPlatformFiles(t *testing.T) {
 		}
 		t.Run(file, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				passed, failed := countPlatform(t, prelude, *wpt, file)
+				passed, failed := countWPTResults(t, prelude, *wpt, file)
 				if passed != wantPassed || len(failed) != wantFailed {
 					t.Errorf("%d pass and %d fail, want %d and %d:\n\t%s", passed, len(failed), wantPassed, wantFailed, strings.Join(failed, "\n\t"))
 				}
@@ -146,9 +146,9 @@ func TestPlatformFiles(t *testing.T) {
 	}
 }
 
-func countPlatform(t *testing.T, prelude *Prelude, root, file string) (passed int, failed []string) {
+func countWPTResults(t *testing.T, prelude *Prelude, root, file string) (passed int, failed []string) {
 	t.Helper()
-	results, err := runPlatformTest(t, prelude, root, file)
+	results, err := runWPTFile(t, prelude, root, file)
 	if err != nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")
 		return 0, []string{first}
