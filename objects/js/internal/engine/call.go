@@ -78,66 +78,6 @@ func (v Value) withArgs(args []Value, call func(argc int32, argv uintptr) lib.TJ
 	})
 }
 
-// Get returns an own or inherited property, or undefined. It fails if a getter or proxy trap
-// throws, or if v is undefined or null.
-func (v Value) Get(name string) (Value, error) {
-	if v.vm == nil {
-		return Value{}, TypeError("cannot read properties of %s", v.Text())
-	}
-	return v.vm.execute(func() lib.TJSValue {
-		atom := v.vm.atom(name)
-		defer lib.XJS_FreeAtom(v.vm.c.tls, v.vm.c.context, atom)
-		return lib.XGetProperty(v.vm.c.tls, v.vm.c.context, v.js(), atom)
-	})
-}
-
-// Index returns v[i].
-func (v Value) Index(i int) (Value, error) {
-	if v.vm == nil {
-		return Value{}, TypeError("cannot read properties of %s", v.Text())
-	}
-	if v.IsObject() && v.vm.usable() {
-		if o := objectOf(v); o.Fclass_id == lib.EJS_CLASS_ARRAY && uint(i) < uint(o.items().count) {
-			return v.vm.value(*valueAt(o.items().values, i)).Dup(), nil
-		}
-	}
-	return v.vm.execute(func() lib.TJSValue {
-		return lib.XJS_GetPropertyUint32(v.vm.c.tls, v.vm.c.context, v.js(), lib.Tuint32_t(i))
-	})
-}
-
-// Set defines a property and takes ownership of w. It calls no setter, so it is meant for objects
-// that the caller created. It has no effect on a frozen object.
-func (v Value) Set(name string, w Value) { v.define(name, w, lib.MJS_PROP_C_W_E) }
-
-// SetHidden is like Set, but the property is not enumerable.
-func (v Value) Hide(name string, w Value) {
-	v.define(name, w, lib.MJS_PROP_WRITABLE|lib.MJS_PROP_CONFIGURABLE)
-}
-
-func (v Value) define(name string, w Value, flags int32) {
-	if !v.IsObject() || !v.vm.usable() {
-		w.Free()
-		return
-	}
-	atom := v.vm.atom(name)
-	defer lib.XJS_FreeAtom(v.vm.c.tls, v.vm.c.context, atom)
-	if lib.XJS_DefinePropertyValue(v.vm.c.tls, v.vm.c.context, v.js(), atom, w.js(), flags) < 0 {
-		v.vm.recordOutOfMemory()
-	}
-}
-
-// atom interns a property name. It returns 0 if out of memory.
-func (vm *VM) atom(name string) lib.TJSAtom {
-	name = wellFormed(name)
-	p, free := vm.cString(name)
-	if p == 0 {
-		return lib.MJS_ATOM_NULL
-	}
-	defer free()
-	return lib.XJS_NewAtomLen(vm.c.tls, vm.c.context, p, lib.Tsize_t(len(name)))
-}
-
 // Eval runs a script in the global scope and returns the value of its last expression. name appears in stacks.
 func (vm *VM) Eval(name, source string) (Value, error) {
 	return vm.execute(func() lib.TJSValue { return vm.evaluate(name, source, lib.MJS_EVAL_TYPE_GLOBAL) })

@@ -114,19 +114,3 @@ func TestBusyVMIsPreempted(t *testing.T) {
 		t.Error("the busy VM reports no CPU time")
 	}
 }
-
-func TestStackTraces(t *testing.T) {
-	vm := newVM(t, Config{})
-	for source, want := range map[string]string{
-		"function f() { return new TypeError('t') }; f().stack":                                              "TypeError: t\n    at f (test.js:1:37)\n    at <eval> (test.js:1:47)",
-		"try { null.x } catch (e) { e.stack.split('\\n')[0] }":                                               "TypeError: cannot read property 'x' of null",
-		"const o = {name: 'N', message: 'm'}; Error.captureStackTrace(o); o.stack.slice(0, 9)":               "N: m\n    ",
-		"function g(o) { Error.captureStackTrace(o, g); return o.stack }; (function h() { return g({}) })()": "Error\n    at h (test.js:1:83)\n    at <eval> (test.js:1:98)",
-		"const e = new Error; e.stack = 'mine'; e.stack + Object.getOwnPropertyNames(e)":                     "minestack",
-		"Object.getOwnPropertyNames(new Error('x')) + JSON.stringify(new Error('x'))":                        "message{}",
-	} {
-		if got := eval(t, vm, "{"+source+"}").Text(); got != want {
-			t.Errorf("%s:\n got %q\nwant %q", source, got, want)
-		}
-	}
-}
