@@ -69,7 +69,7 @@ func build(ctx context.Context, out io.Writer, dir, output string, options proje
 	if err := writeFile(output, data); err != nil {
 		return err
 	}
-	for _, note := range append(p.Notes(), built.Notes...) {
+	for _, note := range append(p.Warnings(), built.Warnings...) {
 		say(out, "note: %s\n", note)
 	}
 	hash, err := built.Bundle.Hash()
@@ -102,7 +102,7 @@ func place(args []string) (dir, main string) {
 	}
 	if info, err := os.Stat(args[0]); err == nil && !info.IsDir() {
 		if file, err := filepath.Abs(args[0]); err == nil {
-			return project.Above(file)
+			return project.FindRoot(file)
 		}
 	}
 	return args[0], ""

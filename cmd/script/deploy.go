@@ -80,7 +80,7 @@ func (d *deploying) run(ctx context.Context, node *cmd.AdminClient, dir string) 
 	if err != nil {
 		return err
 	}
-	for _, note := range append(p.Notes(), built.Notes...) {
+	for _, note := range append(p.Warnings(), built.Warnings...) {
 		say(d.surroundings.Stderr, "note: %s\n", note)
 	}
 	version, err := built.Bundle.Hash()

@@ -168,7 +168,7 @@ func (d *development) reload(ctx context.Context, t target) {
 }
 
 // build builds the project, and returns the files after whose change that has to be done again.
-func (d *development) build(ctx context.Context) (*project.Built, files, error) {
+func (d *development) build(ctx context.Context) (*project.BuildResult, files, error) {
 	before := look(filesBelow(d.dir)) // all of them count after an error: esbuild does not say which it has read then
 	p, err := project.Read(d.dir, d.options)
 	if err != nil {
@@ -184,7 +184,7 @@ func (d *development) build(ctx context.Context) (*project.Built, files, error) 
 	if err != nil {
 		return nil, before, err
 	}
-	for _, note := range append(p.Notes(), built.Notes...) {
+	for _, note := range append(p.Warnings(), built.Warnings...) {
 		say(d.out, "note: %s\n", note)
 	}
 	read := look(append(built.Files, filesBelow(watched...)...))

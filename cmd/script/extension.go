@@ -94,7 +94,7 @@ func (e *extension) Configure(config *holdfast.Config) (cmd.Attachment, error) {
 }
 
 func (e *extension) newSite(config *holdfast.Config, allow []netip.Prefix) *site {
-	runtime := newRuntime(js.Config{Log: config.Log}, outbound.Config{Allow: allow, Own: ownAddresses(config, allow)})
+	runtime := newRuntime(js.Config{Log: config.Log}, outbound.Config{Allow: allow, IsSelf: ownAddresses(config, allow)})
 	s := newSite(runtime, config.Classes, config.Log)
 	s.renewWithin = e.renewWithin
 	return s

@@ -90,7 +90,7 @@ func (ws *operationSet) end() (finish []func(error)) {
 }
 
 // begin implements tenant.
-func (o *object) begin(ctx context.Context, what string) (web.Work, error) {
+func (o *object) begin(ctx context.Context, what string) (web.AsyncOp, error) {
 	if o.exclusives.inTransaction() {
 		return nil, engine.TypeError("A transaction may await only storage operations, not: %s.", what)
 	}
@@ -103,11 +103,11 @@ func (o *object) begin(ctx context.Context, what string) (web.Work, error) {
 	return w, nil
 }
 
-// Context implements web.Work.
+// Context implements web.AsyncOp.
 func (w *asyncOperation) Context() context.Context { return w.object.operations.life }
 
-// Emit implements web.Work. It is called in the turn in which the work began.
-func (w *asyncOperation) Emit(f func(err error)) {
+// AfterCommit implements web.AsyncOp. It is called in the turn in which the work began.
+func (w *asyncOperation) AfterCommit(f func(err error)) {
 	err := w.object.sends.flush(w.object)
 	if err == nil {
 		err = w.object.state.Storage().Emit(w.ctx, f)
@@ -117,13 +117,13 @@ func (w *asyncOperation) Emit(f func(err error)) {
 	}
 }
 
-// Drop implements web.Work.
-func (w *asyncOperation) Drop() {
+// Cancel implements web.AsyncOp.
+func (w *asyncOperation) Cancel() {
 	w.object.operations.remove(w)
 	w.pending.Resume(nil)
 }
 
-// Resume implements web.Work.
+// Resume implements web.AsyncOp.
 func (w *asyncOperation) Resume(finish func(ended error)) { w.resume(w.pending.Resume, finish) }
 
 // resume runs finish in the event that post queues.

@@ -103,7 +103,7 @@ func endTransaction(o *object, args arguments) (engine.Value, error) {
 		return engine.Undefined(), actor.ErrRolledBack
 	}
 	var err error
-	if commit := args.at(1).Truth(); commit {
+	if commit := args.at(1).Truthy(); commit {
 		if err = e.open[i].tx.Commit(); errors.Is(err, actor.ErrInTransaction) { // it stays open
 			return engine.Undefined(), err
 		}
@@ -136,7 +136,7 @@ func endSection(o *object, args arguments) (engine.Value, error) {
 	i := e.find(args.at(0))
 	end := e.open[i].end
 	e.remove(i)
-	if !args.at(1).Truth() {
+	if !args.at(1).Truthy() {
 		end(o.class.script.reset(o.origin(), "blockConcurrencyWhile", thrown(args.at(2))))
 		return engine.Undefined(), errEnded
 	}

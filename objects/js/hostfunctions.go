@@ -60,7 +60,7 @@ func (v *vm) hostFunctions() engine.Value {
 	for name, f := range map[string]func(args arguments) (engine.Value, error){
 		"missing": missing, "hold": v.waitUntil, "stub": v.newStub, "id": v.idOf, "file": v.fetchAsset, "writeFailed": v.writeFailed,
 		"opaque": func(args arguments) (engine.Value, error) {
-			v.js.Opaque(args.at(0), args.at(1).Text())
+			v.js.MarkOpaque(args.at(0), args.at(1).Text())
 			return engine.Undefined(), nil
 		},
 	} {
@@ -143,7 +143,7 @@ func hostError(err error) error {
 type webHost struct{ vm *vm }
 
 // Begin implements web.Host.
-func (h webHost) Begin(what string) (web.Work, error) {
+func (h webHost) Begin(what string) (web.AsyncOp, error) {
 	t := h.vm.turn
 	if t == nil || t.tenant == nil {
 		return nil, &engine.Error{Name: "Error", Message: globalScopeMessage}
@@ -151,9 +151,9 @@ func (h webHost) Begin(what string) (web.Work, error) {
 	return t.tenant.begin(t.ctx, what)
 }
 
-// Emit implements web.Host. An object's stream chunks are collected and pass the output gate
+// AfterCommit implements web.Host. An object's stream chunks are collected and pass the output gate
 // together at the end of the turn.
-func (h webHost) Emit(f func(err error)) {
+func (h webHost) AfterCommit(f func(err error)) {
 	if t := h.vm.turn; t != nil {
 		if _, gated := t.tenant.(*object); gated {
 			t.emitted = append(t.emitted, f)
@@ -171,7 +171,7 @@ func (h webHost) Log(level slog.Level, text string) {
 }
 
 // Flag implements web.Host.
-func (h webHost) Flag(name string) bool { return h.vm.script.bundle.Has(name) }
+func (h webHost) Flag(name string) bool { return h.vm.script.bundle.HasFlag(name) }
 
 // Now implements web.Host.
 func (h webHost) Now() time.Time { return time.Now() }

@@ -89,12 +89,12 @@ func (v *vm) loadPrelude() (engine.Value, error) {
 }
 
 // templateOf returns an object template made from one of the prelude's sample instances.
-func templateOf(vm *engine.VM, made engine.Value, name string, fields ...string) (*engine.Mold, error) {
+func templateOf(vm *engine.VM, made engine.Value, name string, fields ...string) (*engine.InstanceTemplate, error) {
 	sample, err := made.Get(name)
 	if err != nil {
 		return nil, err
 	}
-	return vm.Mold(sample, fields...)
+	return vm.NewInstanceTemplate(sample, fields...)
 }
 
 // makeEnv creates the script's bindings. Bindings of the same class share a class number, so their

@@ -302,7 +302,7 @@ func abort(o *object, args arguments) (engine.Value, error) {
 	if !args.at(0).IsUndefined() {
 		reason = args.at(0).Text()
 	}
-	o.state.Abort(o.vm.turn.ctx, actor.AbortOptions{Reason: errors.New(reason), DropAlarm: !args.at(1).Truth()})
+	o.state.Abort(o.vm.turn.ctx, actor.AbortOptions{Reason: errors.New(reason), DropAlarm: !args.at(1).Truthy()})
 	return engine.Undefined(), nil
 }
 
@@ -346,7 +346,7 @@ func synchronize(o *object, _ arguments) (engine.Value, error) {
 		})
 	})
 	if err != nil {
-		work.Drop()
+		work.Cancel()
 		free([]engine.Value{promise, resolve})
 	}
 	return promise, err

@@ -108,7 +108,7 @@ func errTooLargeForRPC() error {
 func (v *vm) pack(value engine.Value) (head []byte, stream io.ReadCloser, err error) {
 	var p rpcPayload
 	var objects []engine.Value
-	p.value, err = value.Encode(engine.Encoding{Limit: maxRPC, Opaque: func(object engine.Value, class string) bool {
+	p.value, err = value.Encode(engine.EncodeOptions{Limit: maxRPC, Opaque: func(object engine.Value, class string) bool {
 		objects = append(objects, object.Dup())
 		p.webObjects = append(p.webObjects, encodedWebObject{Class: class})
 		return class == classRequest || class == classResponse || class == classHeaders || class == classStream

@@ -43,10 +43,10 @@ type Config struct {
 
 // Runtime holds the state that all scripts of a node share.
 type Runtime struct {
-	cfg    Config
-	places *engine.Places // fewer than processors, so that the node is never starved
-	began  time.Time
-	heaps  heapBudget
+	cfg       Config
+	scheduler *engine.Scheduler // fewer than processors, so that the node is never starved
+	began     time.Time
+	heaps     heapBudget
 
 	mu       sync.Mutex // guards the following fields
 	scripts  map[*Script]struct{}
@@ -63,7 +63,7 @@ func New(cfg Config) *Runtime {
 	cfg.CPU = min(cmp.Or(cfg.CPU, DefaultCPU), MaxCPU)
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	return &Runtime{
-		cfg: cfg, places: engine.NewPlaces(0), began: time.Now(), scripts: make(map[*Script]struct{}),
+		cfg: cfg, scheduler: engine.NewScheduler(0), began: time.Now(), scripts: make(map[*Script]struct{}),
 		heaps: heapBudget{of: make(map[*vm]heapUsage), changed: func(int64) {}},
 	}
 }

@@ -60,7 +60,7 @@ var errClosed = errors.New("js: the script is closed")
 // Load evaluates a bundle. The error holds the script's exception with a source-mapped stack trace,
 // or names the declared classes that it does not export.
 func (rt *Runtime) Load(ctx context.Context, b *bundle.Bundle, options LoadOptions) (*Script, error) {
-	if err := b.Check(); err != nil {
+	if err := b.Validate(); err != nil {
 		return nil, err
 	}
 	if err := rt.compile(); err != nil {
@@ -124,7 +124,7 @@ func (s *Script) Classes() map[string]actor.Class {
 
 // cpu returns how long an event may execute.
 func (s *Script) cpu() time.Duration {
-	if limit := s.bundle.CPU(); limit > 0 {
+	if limit := s.bundle.CPULimit(); limit > 0 {
 		return min(limit, MaxCPU)
 	}
 	return s.runtime.cfg.CPU
@@ -136,7 +136,7 @@ func (s *Script) HasWorker() bool { return s.worker }
 // Files returns the handler that serves r from the script's static files, or nil if r is for the
 // Worker.
 func (s *Script) Files(r *http.Request) http.Handler {
-	if s.files == nil || !s.files.Claims(r) {
+	if s.files == nil || !s.files.Handles(r) {
 		return nil
 	}
 	return s.files

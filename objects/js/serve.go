@@ -19,7 +19,7 @@ import (
 // ServeHTTP implements http.Handler by calling fetch or, for a stub, an RPC method.
 func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	caller, leave := context.WithCancelCause(context.Background())
-	defer leave(web.ErrAnswered)
+	defer leave(web.ErrResponded)
 	actor.WhenCallerLeaves(w, func() { leave(actor.ErrCallerLeft) })
 	s := o.class.script
 	method := actor.RPCOf(r)

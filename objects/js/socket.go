@@ -205,7 +205,7 @@ func (s *socket) Protocol() string {
 
 // Attach implements web.Socket.
 func (s *socket) Attach(value engine.Value) error {
-	data, err := value.Encode(engine.Encoding{Limit: maxAttachment, Stacks: true})
+	data, err := value.Encode(engine.EncodeOptions{Limit: maxAttachment, Stacks: true})
 	if errors.Is(err, engine.ErrTooLarge) {
 		return &engine.Error{Name: "Error", Message: fmt.Sprintf("A WebSocket 'attachment' cannot be larger than %d bytes.", maxAttachment)}
 	}

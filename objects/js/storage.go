@@ -66,8 +66,8 @@ func (v *vm) pairs(entries []actor.Entry) (engine.Value, error) {
 }
 
 // storageEncoding returns the options for encoding stored values.
-func storageEncoding() engine.Encoding {
-	return engine.Encoding{Limit: actor.MaxValueBytes, Stacks: true}
+func storageEncoding() engine.EncodeOptions {
+	return engine.EncodeOptions{Limit: actor.MaxValueBytes, Stacks: true}
 }
 
 func put(o *object, args arguments) (engine.Value, error) {
@@ -149,7 +149,7 @@ func list(o *object, args arguments) (engine.Value, error) {
 		return o.vm.js.Array(), nil // no key sorts before the empty string
 	}
 	entries, err := actor.ListStructured(o.vm.turn.ctx, o.state.Storage(), actor.ListOptions{
-		Start: text(0), StartAfter: text(1), End: text(2), Prefix: text(3), Reverse: args.at(4).Truth(), Limit: int(args.at(5).Int()),
+		Start: text(0), StartAfter: text(1), End: text(2), Prefix: text(3), Reverse: args.at(4).Truthy(), Limit: int(args.at(5).Int()),
 	})
 	if err != nil {
 		return engine.Undefined(), err
@@ -170,7 +170,7 @@ func deleteAll(o *object, _ arguments) (engine.Value, error) {
 		}
 		return engine.Undefined(), err
 	}
-	if set && !o.class.script.bundle.Has("delete_all_deletes_alarm") {
+	if set && !o.class.script.bundle.HasFlag("delete_all_deletes_alarm") {
 		err = storage.SetAlarm(ctx, at)
 	}
 	return engine.Undefined(), err

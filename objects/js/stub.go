@@ -187,12 +187,12 @@ func (o *object) call(ctx context.Context, target callee, r *http.Request, settl
 		return err
 	}
 	if err := o.sends.flush(o); err != nil {
-		work.Drop()
+		work.Cancel()
 		return err
 	}
 	socket, call, err := startCall(ctx, target.(*actor.Stub), r) //nolint:errcheck // objects resolve to nothing else
 	if err != nil {
-		work.Drop()
+		work.Cancel()
 		return err
 	}
 	if signal := r.Context(); signal.Done() != nil {
@@ -329,7 +329,7 @@ func readCallResult(life context.Context, r *http.Request, response *http.Respon
 	return a
 }
 
-// completion returns a function for web.Work.Resume that passes the result to settle.
+// completion returns a function for web.AsyncOp.Resume that passes the result to settle.
 func (a callResult) completion(settle func(callResult)) func(ended error) {
 	return func(ended error) {
 		a.ended = ended

@@ -25,7 +25,7 @@ type tenant interface {
 	// of another tenant, and reports false if that one is to run it.
 	postpone(s *continuationScope, job engine.Job) bool
 	// begin registers an asynchronous operation. ctx is the turn's context.
-	begin(ctx context.Context, what string) (web.Work, error)
+	begin(ctx context.Context, what string) (web.AsyncOp, error)
 	// resolve is Objects.Object for this tenant.
 	resolve(class, name, id string) (callee, error)
 	// call calls an object, and passes the result to settle in a later turn.

@@ -117,7 +117,7 @@ func (v *vm) do(ctx context.Context, p tenant, f func() error) error {
 	if err := v.acquire(ctx, p); err != nil {
 		return err
 	}
-	exhausted := v.js.Condemned()
+	exhausted := v.js.Err()
 	defer v.release(exhausted)
 	t := &turn{vm: v, tenant: p, ctx: ctx, began: v.js.CPU(), limit: v.script.cpu()}
 	if p == nil {
@@ -139,7 +139,7 @@ func (v *vm) do(ctx context.Context, p tenant, f func() error) error {
 	switch {
 	case t.ended != nil:
 		return t.ended
-	case errors.Is(err, engine.ErrMemory), exhausted == nil && errors.Is(v.js.Condemned(), engine.ErrMemory):
+	case errors.Is(err, engine.ErrMemory), exhausted == nil && errors.Is(v.js.Err(), engine.ErrMemory):
 		return ErrMemory // even if the script caught it: its state may be inconsistent
 	}
 	return err

@@ -41,7 +41,7 @@ type vm struct {
 type prelude struct {
 	construct, serve, namespace, files, rpc, toJSON, parseJSON engine.Value
 
-	context, stub *engine.Mold
+	context, stub *engine.InstanceTemplate
 }
 
 func (v *vm) nextTenantID() int64 {
@@ -103,7 +103,7 @@ func (v *vm) release(exhausted error) {
 		v.counted = size
 		rt.heaps.count(v, size)
 	}
-	loads, condemned := v.turn.tenant == nil, v.js.Condemned()
+	loads, condemned := v.turn.tenant == nil, v.js.Err()
 	if errors.Is(condemned, engine.ErrBroken) && !loads { // before the next tenant can enter and take the blame
 		v.terminate(fmt.Errorf("the VM of the script has failed: %w", condemned), v.turn.tenant)
 	}
@@ -228,7 +228,7 @@ func (s *Script) newVM(slot *atomic.Pointer[vm]) (*vm, error) {
 	v := &vm{script: s, slot: slot, lock: make(chan struct{}, 1), tenants: make(map[tenant]struct{})}
 	var err error
 	v.js, err = engine.New(engine.Config{
-		MemoryLimit: s.runtime.cfg.MemoryBytes, Places: s.runtime.places,
+		MemoryLimit: s.runtime.cfg.MemoryBytes, Scheduler: s.runtime.scheduler,
 		Interrupt: v.interrupt, Import: s.find, Unhandled: v.unhandled, Schedule: v.schedule,
 	})
 	if err != nil {

@@ -56,7 +56,7 @@ func (s *Script) serveWorker(w http.ResponseWriter, r *http.Request, objects Obj
 	client, answered := context.WithCancelCause(r.Context())
 	defer func() {
 		left := client.Err() != nil
-		answered(web.ErrAnswered)
+		answered(web.ErrResponded)
 		c.linger(left)
 	}()
 	response, err := c.respond(incoming(client, r, setClientHeaders(r), body))

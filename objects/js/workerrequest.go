@@ -128,7 +128,7 @@ func (c *workerRequest) hold(context.Context) (release func(), err error) {
 }
 
 // begin implements tenant.
-func (c *workerRequest) begin(context.Context, string) (web.Work, error) {
+func (c *workerRequest) begin(context.Context, string) (web.AsyncOp, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open >= actor.MaxPending {
@@ -217,16 +217,16 @@ func (c *workerRequest) run(finish func(ended error)) {
 // workerOperation is an asynchronous operation of a Worker request.
 type workerOperation struct{ request *workerRequest }
 
-// Context implements web.Work.
+// Context implements web.AsyncOp.
 func (t workerOperation) Context() context.Context { return t.request.ctx }
 
-// Emit implements web.Work. A Worker writes nothing that could be lost.
-func (t workerOperation) Emit(f func(err error)) { f(nil) }
+// AfterCommit implements web.AsyncOp. A Worker writes nothing that could be lost.
+func (t workerOperation) AfterCommit(f func(err error)) { f(nil) }
 
-// Drop implements web.Work.
-func (t workerOperation) Drop() { t.request.count(-1, 0) }
+// Cancel implements web.AsyncOp.
+func (t workerOperation) Cancel() { t.request.count(-1, 0) }
 
-// Resume implements web.Work.
+// Resume implements web.AsyncOp.
 func (t workerOperation) Resume(finish func(ended error)) {
 	if t.request.enqueue(finish) {
 		go t.request.runResumed() // Script.Close waits for it

@@ -84,13 +84,13 @@ type Rename struct {
 }
 
 // HasFlag reports whether a compatibility flag is enabled.
-func (b *Bundle) Has(flag string) bool {
+func (b *Bundle) HasFlag(flag string) bool {
 	_, found := slices.BinarySearch(b.Flags, flag)
 	return found
 }
 
 // CPULimit returns CPUMillis as a duration.
-func (b *Bundle) CPU() time.Duration { return time.Duration(b.CPUMillis) * time.Millisecond }
+func (b *Bundle) CPULimit() time.Duration { return time.Duration(b.CPUMillis) * time.Millisecond }
 
 // Classes returns the sorted names of the classes that Main must export. A class is required if a
 // binding to this script names it, or if a migration created it and none deleted it.

@@ -99,7 +99,7 @@ func TestValidate(t *testing.T) {
 	} {
 		b := sample()
 		change(b)
-		if err := b.Check(); err == nil || !strings.Contains(err.Error(), want) {
+		if err := b.Validate(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Validate() = %v, want an error with %q", err, want)
 		}
 		if _, err := b.Pack(); err == nil {

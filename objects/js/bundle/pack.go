@@ -51,7 +51,7 @@ func (b *Bundle) Hash() (string, error) {
 // Pack validates the bundle and returns it as gzip-compressed JSON. The error wraps ErrTooLarge if
 // a size limit is exceeded.
 func (b *Bundle) Pack() ([]byte, error) {
-	if err := b.Check(); err != nil {
+	if err := b.Validate(); err != nil {
 		return nil, err
 	}
 	if size := b.size(); size > MaxBytes {
@@ -121,7 +121,7 @@ func Open(data []byte) (*Bundle, error) {
 	if err := d.Decode(&p); err != nil {
 		return nil, fmt.Errorf("bundle: decode: %w", err)
 	}
-	if err := p.Check(); err != nil {
+	if err := p.Validate(); err != nil {
 		return nil, err
 	}
 	return p.Bundle, nil

@@ -11,7 +11,7 @@ import (
 
 // Validate checks names, modules, bindings and settings, and returns all errors joined. It does not
 // parse the code.
-func (b *Bundle) Check() error {
+func (b *Bundle) Validate() error {
 	errs := []error{checkName("script", b.Script), b.checkModules(), b.checkBindings(), b.Assets.check()}
 	if _, err := time.Parse(time.DateOnly, b.CompatibilityDate); err != nil {
 		errs = append(errs, fmt.Errorf("invalid compatibility date %q: want YYYY-MM-DD", b.CompatibilityDate))

@@ -28,7 +28,7 @@ type Config struct {
 	Allow []netip.Prefix
 	// IsSelf reports whether an address is one of the node's own listeners, which are blocked
 	// regardless of Allow. It may be nil.
-	Own func(netip.AddrPort) bool
+	IsSelf func(netip.AddrPort) bool
 }
 
 // Transport is an [http.RoundTripper] that blocks non-public addresses. It is safe for concurrent
@@ -80,7 +80,7 @@ func (t *Transport) checkAddress(_ context.Context, _, address string, _ syscall
 		return fmt.Errorf("%w: %s: %w", ErrRefused, address, err)
 	}
 	target = netip.AddrPortFrom(target.Addr().Unmap().WithZone(""), target.Port())
-	if t.config.Own != nil && t.config.Own(target) {
+	if t.config.IsSelf != nil && t.config.IsSelf(target) {
 		return fmt.Errorf("%w: %s is this node", ErrRefused, target)
 	}
 	for _, network := range t.config.Allow {

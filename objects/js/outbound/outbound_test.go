@@ -53,7 +53,7 @@ func TestBlockedAddresses(t *testing.T) {
 		{"IPv4 in IPv6", Config{}, strings.Replace(server.URL, "127.0.0.1", "[::ffff:127.0.0.1]", 1), false},
 		{"allowed", Config{Allow: loopback}, server.URL, true},
 		{"allowed, in IPv6", Config{Allow: loopback}, strings.Replace(server.URL, "127.0.0.1", "[::ffff:127.0.0.1]", 1), true},
-		{"allowed, but the node itself", Config{Allow: loopback, Own: func(a netip.AddrPort) bool { return a == address }}, server.URL, false},
+		{"allowed, but the node itself", Config{Allow: loopback, IsSelf: func(a netip.AddrPort) bool { return a == address }}, server.URL, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			requests = 0

@@ -17,7 +17,7 @@ import (
 )
 
 // collectAssets adds the static files to the bundle.
-func (p *Project) collectAssets(built *Built) error {
+func (p *Project) collectAssets(built *BuildResult) error {
 	s := p.settings.Assets
 	if s == nil {
 		return nil
@@ -28,14 +28,14 @@ func (p *Project) collectAssets(built *Built) error {
 	}
 	built.Bundle.Assets = a
 	if s.Directory == "" {
-		built.Notes = append(built.Notes,
+		built.Warnings = append(built.Warnings,
 			"assets.directory is not set, so no static files are served; if a build tool generates them, run that tool first")
 		return nil
 	}
 	return p.addAssets(built, filepath.Join(p.dir, filepath.FromSlash(s.Directory)))
 }
 
-func (p *Project) addAssets(built *Built, root string) error {
+func (p *Project) addAssets(built *BuildResult, root string) error {
 	ignored, err := readIgnored(root)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (p *Project) addAssets(built *Built, root string) error {
 		case entry.IsDir():
 			return nil
 		case name == "_headers" || name == "_redirects":
-			built.Notes = append(built.Notes, filepath.Join(p.settings.Assets.Directory, name)+" has no effect here")
+			built.Warnings = append(built.Warnings, filepath.Join(p.settings.Assets.Directory, name)+" has no effect here")
 			return nil
 		}
 		body, err := os.ReadFile(file)

@@ -41,8 +41,8 @@ assets = { directory = "./public", binding = "FILES", run_worker_first = true }`
 	if a.Binding != "FILES" || a.HTML != bundle.HTMLAutoSlash || !slices.Equal(a.WorkerFirst, []string{"/*"}) {
 		t.Errorf("assets = %+v", a)
 	}
-	if len(built.Notes) != 1 || !strings.Contains(built.Notes[0], "_headers has no effect") {
-		t.Errorf("warnings = %q", built.Notes)
+	if len(built.Warnings) != 1 || !strings.Contains(built.Warnings[0], "_headers has no effect") {
+		t.Errorf("warnings = %q", built.Warnings)
 	}
 	if len(built.Bundle.Modules) != 2 || !strings.HasSuffix(built.Bundle.Modules[0].Name, "index.html") {
 		t.Errorf("got %d modules, want the main module and index.html", len(built.Bundle.Modules))
@@ -52,7 +52,7 @@ assets = { directory = "./public", binding = "FILES", run_worker_first = true }`
 // Some projects name the main module on the command line only.
 func TestFindRoot(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"wrangler.toml": `name = "x"`, "src/index.js": "export default {}"})
-	at, main := Above(dir + "/src/index.js")
+	at, main := FindRoot(dir + "/src/index.js")
 	if at != dir || main != "src/index.js" {
 		t.Errorf("FindRoot() = %s, %s", at, main)
 	}

@@ -23,10 +23,10 @@ import (
 const mainModule = "index.js"
 
 // BuildResult is the output of [Project.Build].
-type Built struct {
+type BuildResult struct {
 	Bundle *bundle.Bundle
 	// Warnings are messages to show to the user.
-	Notes []string
+	Warnings []string
 	// Files are the absolute, sorted paths of the build's inputs. A change to any of them requires
 	// a rebuild.
 	Files []string
@@ -38,11 +38,11 @@ type BuildError struct{ Text string }
 func (e *BuildError) Error() string { return "project: build failed:\n" + e.Text }
 
 // Build runs the project's build command, if any, and bundles the sources.
-func (p *Project) Build(ctx context.Context) (*Built, error) {
+func (p *Project) Build(ctx context.Context) (*BuildResult, error) {
 	if err := p.runCommand(ctx); err != nil {
 		return nil, err
 	}
-	built := &Built{Bundle: &bundle.Bundle{Main: mainModule}, Files: []string{p.file}}
+	built := &BuildResult{Bundle: &bundle.Bundle{Main: mainModule}, Files: []string{p.file}}
 	p.applySettings(built.Bundle)
 	for _, name := range p.varFiles() {
 		built.Files = append(built.Files, filepath.Join(p.dir, name))
@@ -59,10 +59,10 @@ func (p *Project) Build(ctx context.Context) (*Built, error) {
 	if err := p.collectAssets(built); err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
-	built.Notes = append(built.Notes, lint(built.Bundle)...)
+	built.Warnings = append(built.Warnings, lint(built.Bundle)...)
 	slices.Sort(built.Files)
 	built.Files = slices.Compact(built.Files)
-	if err := built.Bundle.Check(); err != nil {
+	if err := built.Bundle.Validate(); err != nil {
 		return nil, fmt.Errorf("project: %w", err)
 	}
 	return built, nil
@@ -100,10 +100,10 @@ func (p *Project) binDirs() []string {
 }
 
 // bundle combines the sources into one module with esbuild.
-func (p *Project) bundle(built *Built) error {
+func (p *Project) bundle(built *BuildResult) error {
 	imports := &importResolver{project: p, built: built}
 	options := p.buildOptions(imports)
-	if built.Bundle.Has("nodejs_compat") {
+	if built.Bundle.HasFlag("nodejs_compat") {
 		options.Inject = []string{nodeGlobals}
 	}
 	result := api.Build(options)
@@ -114,7 +114,7 @@ func (p *Project) bundle(built *Built) error {
 	if err := buildError(result.Errors); err != nil {
 		return err
 	}
-	built.Notes = append(built.Notes, formatMessages(result.Warnings, api.WarningMessage)...)
+	built.Warnings = append(built.Warnings, formatMessages(result.Warnings, api.WarningMessage)...)
 	for _, file := range result.OutputFiles {
 		if strings.HasSuffix(file.Path, ".map") {
 			built.Bundle.SourceMap = file.Contents
@@ -192,7 +192,7 @@ var errMainNotJS = errors.New("with no_bundle, the main module must be a .js or 
 
 // collectModules implements no_bundle. It adds the main module and the other modules under the base
 // directory without transforming them.
-func (p *Project) collectModules(built *Built) error {
+func (p *Project) collectModules(built *BuildResult) error {
 	s := &p.settings
 	entry := filepath.Join(p.dir, filepath.FromSlash(s.Main))
 	base := filepath.Dir(entry)
@@ -238,7 +238,7 @@ func (p *Project) collectModules(built *Built) error {
 	})
 }
 
-func (p *Project) addModule(built *Built, base, name string, kind bundle.ModuleKind) error {
+func (p *Project) addModule(built *BuildResult, base, name string, kind bundle.ModuleKind) error {
 	file := filepath.Join(base, name)
 	info, err := os.Stat(file)
 	if err != nil {

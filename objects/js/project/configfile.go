@@ -82,7 +82,7 @@ func generatedConfigDir(dir string) (string, error) {
 
 // FindRoot returns the nearest ancestor directory of file that has a configuration file, and the
 // path of file relative to it. If there is none, it uses the file's own directory.
-func Above(file string) (dir, main string) {
+func FindRoot(file string) (dir, main string) {
 	dir = filepath.Dir(file)
 	for at := dir; ; at = filepath.Dir(at) {
 		for _, name := range configFileNames() {

@@ -65,7 +65,7 @@ type importResolver struct {
 	project *Project
 
 	mu    sync.Mutex // esbuild resolves imports concurrently
-	built *Built
+	built *BuildResult
 	hooks bool // one is of node:async_hooks
 }
 
@@ -133,8 +133,8 @@ func (i *importResolver) resolveUnsupported(args api.OnResolveArgs) api.OnResolv
 	warning := fmt.Sprintf("%s imports %s, which Holdfast does not support: its first use will throw", filepath.ToSlash(importer), args.Path)
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if !slices.Contains(i.built.Notes, warning) {
-		i.built.Notes = append(i.built.Notes, warning)
+	if !slices.Contains(i.built.Warnings, warning) {
+		i.built.Warnings = append(i.built.Warnings, warning)
 	}
 	return api.OnResolveResult{Path: args.Path, Namespace: unsupportedNamespace}
 }

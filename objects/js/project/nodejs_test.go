@@ -16,7 +16,7 @@ func TestPolyfillsComeFromProject(t *testing.T) {
 		{`export default {}`, ""},
 	} {
 		files := map[string]string{"wrangler.toml": baseConfig + "compatibility_flags = ['nodejs_compat']", "src/index.ts": tc.source}
-		build := func() (*Built, error) {
+		build := func() (*BuildResult, error) {
 			p, err := Read(writeFiles(t, files), Options{})
 			if err != nil {
 				t.Fatal(err)

@@ -87,7 +87,7 @@ func (p *Project) Name() string { return p.settings.Name }
 func (p *Project) Dir() string { return p.dir }
 
 // Warnings returns messages about the configuration to show to the user.
-func (p *Project) Notes() []string { return p.warnings }
+func (p *Project) Warnings() []string { return p.warnings }
 
 func (p *Project) validate(d *configFile) error {
 	s := &p.settings

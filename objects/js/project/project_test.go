@@ -80,8 +80,8 @@ func TestTOMLAndJSONAreEquivalent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if want := []string{"compatibility flag something_else has no effect here"}; !slices.Equal(p.Notes(), want) {
-			t.Errorf("%s: Warnings() = %q, want %q", name, p.Notes(), want)
+		if want := []string{"compatibility flag something_else has no effect here"}; !slices.Equal(p.Warnings(), want) {
+			t.Errorf("%s: Warnings() = %q, want %q", name, p.Warnings(), want)
 		}
 		built, err := p.Build(t.Context())
 		if err != nil {
@@ -181,8 +181,8 @@ export class Quiz extends DurableObject { level: string = LEVEL; rules() { retur
 			t.Errorf("output\n%s\ndoes not contain %q", modules["js"], want)
 		}
 	}
-	if want := "src/index.ts imports node:fs, which Holdfast does not support: its first use will throw"; !slices.Contains(built.Notes, want) {
-		t.Errorf("warnings = %q, want %q", built.Notes, want)
+	if want := "src/index.ts imports node:fs, which Holdfast does not support: its first use will throw"; !slices.Contains(built.Warnings, want) {
+		t.Errorf("warnings = %q, want %q", built.Warnings, want)
 	}
 	for _, name := range []string{"wrangler.toml", ".dev.vars", "src/index.ts", "src/made.ts", "src/rules.txt"} {
 		if !slices.Contains(built.Files, filepath.Join(dir, name)) {
@@ -267,8 +267,8 @@ export class Quiz { async fetch() { await channel("x").publish(new AsyncLocalSto
 	if body := string(built.Bundle.Modules[0].Body); strings.Contains(body, "await ") {
 		t.Errorf("the sources have an await that no code can see:\n%s", body)
 	}
-	if len(built.Notes) != 1 || !strings.Contains(built.Notes[0], "imports node:fs") {
-		t.Errorf("warnings = %q, want one about node:fs", built.Notes)
+	if len(built.Warnings) != 1 || !strings.Contains(built.Warnings[0], "imports node:fs") {
+		t.Errorf("warnings = %q, want one about node:fs", built.Warnings)
 	}
 }
 

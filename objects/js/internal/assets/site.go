@@ -41,12 +41,12 @@ func New(b *bundle.Bundle) *Site {
 		all[i] = &file{File: f, etag: `"` + hex.EncodeToString(sum[:16]) + `"`}
 	}
 	return &Site{
-		config: *b.Assets, routes: newRouteTable(all, b.Assets.HTML), navigationFallback: b.Has("assets_navigation_prefers_asset_serving"),
+		config: *b.Assets, routes: newRouteTable(all, b.Assets.HTML), navigationFallback: b.HasFlag("assets_navigation_prefers_asset_serving"),
 	}
 }
 
 // Handles reports whether a request should go to the site instead of the Worker.
-func (s *Site) Claims(r *http.Request) bool {
+func (s *Site) Handles(r *http.Request) bool {
 	if routed := s.config.WorkerFirst; len(routed) > 0 {
 		if matches(routed, "!", r.URL.Path) {
 			return true

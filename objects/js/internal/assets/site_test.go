@@ -75,7 +75,7 @@ func TestHandles(t *testing.T) {
 		s := siteOf(bundle.Assets{HTML: bundle.HTMLAutoSlash, NotFound: bundle.NotFoundApp, WorkerFirst: test.first}, "/index.html", "/x.css")
 		r := httptest.NewRequest("GET", test.path, nil)
 		r.Header.Set("Sec-Fetch-Mode", test.mode)
-		if got := s.Claims(r); got != test.want {
+		if got := s.Handles(r); got != test.want {
 			t.Errorf("WorkerFirst %q: Handles(%s, mode %q) = %v", test.first, test.path, test.mode, got)
 		}
 	}

@@ -147,7 +147,7 @@ func (vm *VM) contextOf(v Value) (c asyncContext, tagged bool) {
 	for i, p := range o.properties() {
 		switch p.atom {
 		case vm.contexts.ownerAtom:
-			c.owner, tagged = vm.value(*o.slot(i)).Handled(), true
+			c.owner, tagged = vm.value(*o.slot(i)).HandleData(), true
 		case vm.contexts.frameAtom:
 			c.frame = vm.value(*o.slot(i))
 		}

@@ -50,13 +50,13 @@ func BenchmarkCalls(b *testing.B) {
 func BenchmarkLatencyWithBusyVMs(b *testing.B) {
 	for _, with := range []struct {
 		name   string
-		places *Places
-	}{{"no scheduler", nil}, {"places", NewPlaces(0)}} {
+		places *Scheduler
+	}{{"no scheduler", nil}, {"places", NewScheduler(0)}} {
 		b.Run(with.name, func(b *testing.B) {
 			var over atomic.Bool
 			var hogs sync.WaitGroup
 			for range 16 {
-				vm := newVM(b, Config{Places: with.places, Interrupt: over.Load})
+				vm := newVM(b, Config{Scheduler: with.places, Interrupt: over.Load})
 				hogs.Go(func() { _, _ = vm.Eval("hog.js", "for (;;) ;") })
 			}
 			var worst time.Duration

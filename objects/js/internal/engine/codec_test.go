@@ -115,11 +115,11 @@ func TestCloneErrors(t *testing.T) {
 	if _, err := eval(t, vm, "let deep = []; for (let i = 0; i < 5e3; i++) deep = [deep]; deep").Clone(); err == nil {
 		t.Error("Clone of a too deeply nested value succeeded")
 	}
-	if _, err := eval(t, vm, "const large = 'x'.repeat(1e6); Array(1e3).fill(large)").Encode(Encoding{Limit: 1 << 20}); !errors.Is(err, ErrTooLarge) {
+	if _, err := eval(t, vm, "const large = 'x'.repeat(1e6); Array(1e3).fill(large)").Encode(EncodeOptions{Limit: 1 << 20}); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("a value of 1 GB: %v", err)
 	}
-	if vm.Condemned() != nil {
-		t.Error(vm.Condemned())
+	if vm.Err() != nil {
+		t.Error(vm.Err())
 	}
 }
 
@@ -133,7 +133,7 @@ func TestFormatCompatibility(t *testing.T) {
 		var lines strings.Builder
 		for _, source := range cloneable() {
 			v := eval(t, vm, "{"+source+"}")
-			if b, err := v.Encode(Encoding{}); err == nil && len(b) < 200 {
+			if b, err := v.Encode(EncodeOptions{}); err == nil && len(b) < 200 {
 				got, err := format.Call(Value{}, v)
 				if err != nil {
 					t.Fatal(err)
@@ -173,7 +173,7 @@ func TestFormatCompatibility(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	vm := newVM(f, Config{MemoryLimit: 64 << 20})
 	for _, source := range cloneable() {
-		if b, err := eval(f, vm, "{"+source+"}").Encode(Encoding{Stacks: true}); err == nil && len(b) < 10_000 {
+		if b, err := eval(f, vm, "{"+source+"}").Encode(EncodeOptions{Stacks: true}); err == nil && len(b) < 10_000 {
 			f.Add(b)
 		}
 	}
@@ -185,14 +185,14 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("decoding %d bytes allocated %d", len(b), used)
 		}
 		if err == nil {
-			if _, err := v.Encode(Encoding{}); err != nil {
+			if _, err := v.Encode(EncodeOptions{}); err != nil {
 				t.Errorf("Encode after Decode: %v", err)
 			}
 			v.Free()
 		}
 		vm.CollectGarbage()
-		if v, err := vm.Eval("", "1+1"); err != nil || v.Int() != 2 || vm.Condemned() != nil {
-			t.Errorf("afterwards: %v, %v", err, vm.Condemned())
+		if v, err := vm.Eval("", "1+1"); err != nil || v.Int() != 2 || vm.Err() != nil {
+			t.Errorf("afterwards: %v, %v", err, vm.Err())
 		}
 	})
 }
@@ -202,7 +202,7 @@ const records = `Array.from({length: 100}, (_, i) => ({id: i, name: 'name ' + i,
 func BenchmarkCodec(b *testing.B) {
 	vm := newVM(b, Config{})
 	v := eval(b, vm, records)
-	encoded, err := v.Encode(Encoding{})
+	encoded, err := v.Encode(EncodeOptions{})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -210,7 +210,7 @@ func BenchmarkCodec(b *testing.B) {
 	b.Logf("%d bytes, as JSON %d", len(encoded), len(text.Text()))
 	b.Run("encode", func(b *testing.B) {
 		for b.Loop() {
-			if _, err := v.Encode(Encoding{}); err != nil {
+			if _, err := v.Encode(EncodeOptions{}); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -241,7 +241,7 @@ func TestDecodeCorruptInput(t *testing.T) {
 	vm := newVM(t, Config{MemoryLimit: 64 << 20})
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, source := range cloneable() {
-		whole, err := eval(t, vm, "{"+source+"}").Encode(Encoding{Stacks: true})
+		whole, err := eval(t, vm, "{"+source+"}").Encode(EncodeOptions{Stacks: true})
 		if err != nil || len(whole) > 5000 {
 			continue
 		}
@@ -264,13 +264,13 @@ func TestDecodeCorruptInput(t *testing.T) {
 			}
 			v, err := vm.Decode(b)
 			if err == nil {
-				if _, err := v.Encode(Encoding{}); err != nil {
+				if _, err := v.Encode(EncodeOptions{}); err != nil {
 					t.Errorf("%s: %x was read and cannot be written: %v", source, b, err)
 				}
 			}
 			v.Free()
-			if vm.Condemned() != nil {
-				t.Fatalf("%s: %x: %v", source, b, vm.Condemned())
+			if vm.Err() != nil {
+				t.Fatalf("%s: %x: %v", source, b, vm.Err())
 			}
 		}
 		vm.CollectGarbage()

@@ -46,7 +46,7 @@ func (vm *VM) Decode(b []byte, opaque ...Value) (Value, error) {
 
 // Clone returns a structured clone of v.
 func (v Value) Clone() (Value, error) {
-	b, err := v.Encode(Encoding{Limit: maxClone, Stacks: true})
+	b, err := v.Encode(EncodeOptions{Limit: maxClone, Stacks: true})
 	switch {
 	case err != nil:
 		return Value{}, err
@@ -495,7 +495,7 @@ func (d *decoder) error(begin func(Value) Value) (Value, error) {
 		if err != nil {
 			return d.finish(v, err)
 		}
-		v.Hide(name, field)
+		v.SetHidden(name, field)
 	}
 	return d.finish(v, nil)
 }

@@ -50,7 +50,7 @@ const (
 const maxDepth = 4000
 
 // EncodeOptions configures Value.Encode.
-type Encoding struct {
+type EncodeOptions struct {
 	Limit  int  // maximum size of the result in bytes; 0 means 64 MiB
 	Stacks bool // include stack traces of errors; disable for untrusted recipients
 	// Opaque is called for each instance of a class registered with VM.MarkOpaque, and reports
@@ -65,7 +65,7 @@ var ErrTooLarge = errors.New("engine: the value is too large")
 // Encode serializes v in a format that VM.Decode of this and every later release can read. It
 // accepts the same values as the structured clone algorithm and returns a DataCloneError for
 // others. Class instances become plain objects.
-func (v Value) Encode(options Encoding) ([]byte, error) {
+func (v Value) Encode(options EncodeOptions) ([]byte, error) {
 	if options.Limit <= 0 {
 		options.Limit = 64 << 20
 	}
@@ -95,7 +95,7 @@ var errNeedsSlowPath = errors.New("engine: the value has getters")
 // address is reused during the walk.
 type encoder struct {
 	vm       *VM
-	options  Encoding
+	options  EncodeOptions
 	out      []byte
 	depth    int
 	slowPath bool
@@ -588,7 +588,7 @@ func notCloned(what string) error { return &Error{"DataCloneError", what + " cou
 
 // MarkOpaque registers prototype as a host class, such as Request. The state of its instances is
 // not in their properties, so Encode rejects them or passes them to EncodeOptions.Opaque.
-func (vm *VM) Opaque(prototype Value, class string) {
+func (vm *VM) MarkOpaque(prototype Value, class string) {
 	if prototype.IsObject() {
 		vm.intrinsics.opaque[objectOf(prototype.Dup()).address] = class
 	}

@@ -76,7 +76,7 @@ func TestBigInt(t *testing.T) {
 					t.Errorf("%x became %s and %x (%v)", i, s.Text(), v.BigInt(), err)
 				}
 				same := eval(t, vm, "(x, s) => x === BigInt(s)")
-				if yes, err := same.Call(Value{}, v, vm.String(i.String())); err != nil || !yes.Truth() {
+				if yes, err := same.Call(Value{}, v, vm.String(i.String())); err != nil || !yes.Truthy() {
 					t.Errorf("%x differs from the same BigInt created in JavaScript: %v", i, err)
 				}
 			}
@@ -110,7 +110,7 @@ func TestHostFunctions(t *testing.T) {
 	}
 	// A thrown object keeps its identity when it passes through Go.
 	global.Set("thrower", eval(t, vm, "globalThis.thing = {}; () => { throw thing }"))
-	if v := eval(t, vm, "try { apply(thrower) } catch (e) { e === thing }"); !v.Truth() {
+	if v := eval(t, vm, "try { apply(thrower) } catch (e) { e === thing }"); !v.Truthy() {
 		t.Error("the thrown object lost its identity")
 	}
 	// Unreachable functions release their table entries.
@@ -179,8 +179,8 @@ func TestUnwinding(t *testing.T) {
 		if v := eval(t, vm, "seen"); v.Int() != 0 {
 			t.Errorf("%s: %d statements ran after termination", mode, v.Int())
 		}
-		if vm.Condemned() != nil {
-			t.Fatalf("%s: %v", mode, vm.Condemned())
+		if vm.Err() != nil {
+			t.Fatalf("%s: %v", mode, vm.Err())
 		}
 	}
 	mode = ""
@@ -201,12 +201,12 @@ func TestMemoryAndStack(t *testing.T) {
 	if _, err := vm.Eval("deep.js", "(function f() { return f() + 1 })()"); err == nil || !strings.Contains(err.Error(), "stack") {
 		t.Errorf("endless recursion: %v", err)
 	}
-	if vm.Condemned() != nil {
-		t.Fatal(vm.Condemned())
+	if vm.Err() != nil {
+		t.Fatal(vm.Err())
 	}
 	_, err := vm.Eval("large.js", "const all = []; for (;;) all.push('x'.repeat(1000) + all.length)")
-	if !errors.Is(err, ErrMemory) || !errors.Is(vm.Condemned(), ErrMemory) {
-		t.Errorf("endless allocation: %v, Err() = %v", err, vm.Condemned())
+	if !errors.Is(err, ErrMemory) || !errors.Is(vm.Err(), ErrMemory) {
+		t.Errorf("endless allocation: %v, Err() = %v", err, vm.Err())
 	}
 	if got := vm.Memory(); got > 2<<20 || got < 1<<20 {
 		t.Errorf("Memory() = %d", got)
@@ -328,7 +328,7 @@ func TestGarbageNearLimit(t *testing.T) {
 	eval(t, vm, "globalThis.kept = Array.from({length: 11}, (_, i) => 'x'.repeat(500000) + i); kept.forEach(s => s.charCodeAt(0)); 0")
 	vm.CollectGarbage()
 	eval(t, vm, "for (let i = 0; i < 30000; i++) { const a = {}, b = {a}; a.b = b }")
-	if err := vm.Condemned(); err != nil {
+	if err := vm.Err(); err != nil {
 		t.Errorf("with %d bytes in use: %v", vm.Memory(), err)
 	}
 }
@@ -346,8 +346,8 @@ func TestPanicBreaksOnlyTheVM(t *testing.T) {
 		} else {
 			fail()
 		}
-		if _, err := vm.Eval("later.js", "1"); !errors.Is(err, ErrBroken) || !errors.Is(vm.Condemned(), ErrBroken) {
-			t.Errorf("a later call returned %v, Err() = %v", err, vm.Condemned())
+		if _, err := vm.Eval("later.js", "1"); !errors.Is(err, ErrBroken) || !errors.Is(vm.Err(), ErrBroken) {
+			t.Errorf("a later call returned %v, Err() = %v", err, vm.Err())
 		}
 		if v := vm.String("x"); !v.IsUndefined() {
 			t.Error("a broken VM created a value")

@@ -62,7 +62,7 @@ func (a *abortError) Unwrap() error { return a.cause }
 
 // SetErrorFactory sets the function f(message, name) that creates errors with non-standard names,
 // such as DOMExceptions. It borrows f. By default they are instances of Error with that name.
-func (vm *VM) NewErrors(f Value) {
+func (vm *VM) SetErrorFactory(f Value) {
 	vm.newError.Free()
 	vm.newError = f.Dup()
 }
@@ -82,9 +82,9 @@ func (vm *VM) Error(name, message string) Value {
 		}
 	}
 	v := vm.newNativeError(name)
-	v.Hide("message", vm.String(message))
+	v.SetHidden("message", vm.String(message))
 	if foreign {
-		v.Hide("name", vm.String(name))
+		v.SetHidden("name", vm.String(name))
 	}
 	return v
 }

@@ -97,7 +97,7 @@ func (vm *VM) Handle(data any, f HostFunction) Value {
 }
 
 // HandleData returns the Go value of a handle, or nil if v is not a handle.
-func (v Value) Handled() any {
+func (v Value) HandleData() any {
 	if !v.IsObject() || !v.vm.usable() || objectOf(v).Fclass_id != classHost {
 		return nil
 	}

@@ -26,7 +26,7 @@ func newEvaluator(t *testing.T) (*VM, func(source string) Value) {
 
 func TestInstanceTemplate(t *testing.T) {
 	vm, eval := newEvaluator(t)
-	m, err := vm.Mold(eval(`class Pair { #a; #b = "b"; toString() { return this.#a + " " + this.#b } }; new Pair()`), "#b", "#a")
+	m, err := vm.NewInstanceTemplate(eval(`class Pair { #a; #b = "b"; toString() { return this.#a + " " + this.#b } }; new Pair()`), "#b", "#a")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestInstanceTemplate(t *testing.T) {
 	for source, want := range map[string]bool{
 		"x": true, "new (class extends Pair { c })": true, "new (class { #a; #b })": false, "new Proxy(x, {})": false, "Object.create(x)": false, "1": false,
 	} {
-		if got := m.Fits(eval(source)); got != want {
+		if got := m.Matches(eval(source)); got != want {
 			t.Errorf("Matches(%s) = %v, want %v", source, got, want)
 		}
 	}

@@ -19,7 +19,7 @@ func (vm *VM) installJSON() error {
 	object := vm.peek(global, "JSON")
 	defer object.Free()
 	stringify, parse := vm.peek(object, "stringify"), vm.peek(object, "parse")
-	object.Hide("stringify", vm.inline("stringify", 3, func(this Value, args []Value) (Value, error) {
+	object.SetHidden("stringify", vm.inline("stringify", 3, func(this Value, args []Value) (Value, error) {
 		if indent, ok := indentOf(args); ok {
 			if v, ok := vm.stringify(args[0], indent); ok {
 				return v, nil
@@ -27,7 +27,7 @@ func (vm *VM) installJSON() error {
 		}
 		return stringify.Call(this, args...)
 	}))
-	object.Hide("parse", vm.inline("parse", 2, func(this Value, args []Value) (Value, error) {
+	object.SetHidden("parse", vm.inline("parse", 2, func(this Value, args []Value) (Value, error) {
 		if len(args) == 1 && args[0].Type() == TypeString {
 			if v, ok := vm.parse(args[0]); ok {
 				return v, nil

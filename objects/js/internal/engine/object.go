@@ -154,7 +154,7 @@ func (v Value) Index(i int) (Value, error) {
 func (v Value) Set(name string, w Value) { v.define(name, w, lib.MJS_PROP_C_W_E) }
 
 // SetHidden is like Set, but the property is not enumerable.
-func (v Value) Hide(name string, w Value) {
+func (v Value) SetHidden(name string, w Value) {
 	v.define(name, w, lib.MJS_PROP_WRITABLE|lib.MJS_PROP_CONFIGURABLE)
 }
 

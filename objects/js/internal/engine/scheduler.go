@@ -31,7 +31,7 @@ const (
 //
 // While all slot holders are stalled, spare slots are lent so that one script cannot block the
 // others.
-type Places struct {
+type Scheduler struct {
 	mu        sync.Mutex
 	free      int
 	starting  []*slotWaiter // new turns
@@ -52,15 +52,15 @@ type slotWaiter struct {
 }
 
 // NewScheduler returns a scheduler with n slots. Zero means GOMAXPROCS-1, but at least one.
-func NewPlaces(n int) *Places {
+func NewScheduler(n int) *Scheduler {
 	if n <= 0 {
 		n = max(1, runtime.GOMAXPROCS(0)-1)
 	}
-	return &Places{free: n, spares: sparesPerSlot * n}
+	return &Scheduler{free: n, spares: sparesPerSlot * n}
 }
 
 // acquire waits for a slot and returns the epoch to pass to release.
-func (s *Places) acquire(starting bool) (epoch int) {
+func (s *Scheduler) acquire(starting bool) (epoch int) {
 	queue := &s.preempted
 	if starting {
 		queue = &s.starting
@@ -89,7 +89,7 @@ func (s *Places) acquire(starting bool) (epoch int) {
 }
 
 // watchLocked starts the timer that detects a stall.
-func (s *Places) watchLocked() {
+func (s *Scheduler) watchLocked() {
 	if s.watched {
 		return
 	}
@@ -111,7 +111,7 @@ func (s *Places) watchLocked() {
 }
 
 // release returns a slot that was acquired in the given epoch.
-func (s *Places) release(epoch int) {
+func (s *Scheduler) release(epoch int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.progressed = true
@@ -124,7 +124,7 @@ func (s *Places) release(epoch int) {
 }
 
 // wakeNextLocked makes a slot available to the next waiter.
-func (s *Places) wakeNextLocked() {
+func (s *Scheduler) wakeNextLocked() {
 	queue := &s.starting
 	switch {
 	case len(s.starting) == 0 && len(s.preempted) == 0:
@@ -148,16 +148,16 @@ func (s *Places) wakeNextLocked() {
 
 // acquireSlot waits for a slot and starts measuring execution time.
 func (vm *VM) acquireSlot(starting bool) {
-	if vm.config.Places != nil {
-		vm.turn.epoch = vm.config.Places.acquire(starting)
+	if vm.config.Scheduler != nil {
+		vm.turn.epoch = vm.config.Scheduler.acquire(starting)
 	}
 	vm.turn.sliceStart = time.Now()
 }
 
 func (vm *VM) releaseSlot() {
 	vm.turn.spent += time.Since(vm.turn.sliceStart)
-	if vm.config.Places != nil {
-		vm.config.Places.release(vm.turn.epoch)
+	if vm.config.Scheduler != nil {
+		vm.config.Scheduler.release(vm.turn.epoch)
 	}
 }
 

@@ -16,11 +16,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestSchedulerLimitsConcurrency(t *testing.T) {
 	const slots, vms, turns = 2, 6, 20
-	shared := NewPlaces(slots)
+	shared := NewScheduler(slots)
 	var executing, most atomic.Int32
 	var over sync.WaitGroup
 	for range vms {
-		vm := newVM(t, Config{Places: shared})
+		vm := newVM(t, Config{Scheduler: shared})
 		vm.Global().Set("within", vm.Function("within", 0, func(Value, []Value) (Value, error) {
 			n := executing.Add(1)
 			for old := most.Load(); n > old && !most.CompareAndSwap(old, n); old = most.Load() {
@@ -45,7 +45,7 @@ func TestSchedulerLimitsConcurrency(t *testing.T) {
 // New turns have priority but do not starve preempted VMs.
 func TestSchedulerOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		slots := NewPlaces(1)
+		slots := NewScheduler(1)
 		slots.acquire(true)
 		var got []bool
 		for _, starting := range slices.Concat(slices.Repeat([]bool{false}, 2), slices.Repeat([]bool{true}, maxStartingStreak+2)) {
@@ -68,7 +68,7 @@ func TestSchedulerOrder(t *testing.T) {
 // Stalled VMs cause a limited number of spare slots to be lent, and all are repaid.
 func TestSchedulerLendsSlotsDuringStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		slots, taken := NewPlaces(1), make(chan int, 10)
+		slots, taken := NewScheduler(1), make(chan int, 10)
 		for range cap(taken) {
 			go func() { taken <- slots.acquire(true) }()
 		}
@@ -89,18 +89,18 @@ func TestSchedulerLendsSlotsDuringStall(t *testing.T) {
 
 // A VM in an endless loop shares the only slot with another VM.
 func TestBusyVMIsPreempted(t *testing.T) {
-	slots := NewPlaces(1)
+	slots := NewScheduler(1)
 	var over atomic.Bool
 	started := make(chan struct{})
 	var once sync.Once
-	hog := newVM(t, Config{Places: slots, Interrupt: func() bool { once.Do(func() { close(started) }); return over.Load() }})
+	hog := newVM(t, Config{Scheduler: slots, Interrupt: func() bool { once.Do(func() { close(started) }); return over.Load() }})
 	ended := make(chan error)
 	go func() {
 		_, err := hog.Eval("hog.js", "for (;;) ;")
 		ended <- err
 	}()
 	<-started
-	vm := newVM(t, Config{Places: slots})
+	vm := newVM(t, Config{Scheduler: slots})
 	for range 3 {
 		if v := eval(t, vm, "1+1"); v.Int() != 2 {
 			t.Error(v.Text())

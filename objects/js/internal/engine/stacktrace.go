@@ -25,7 +25,7 @@ func (vm *VM) installStackTraces() error {
 	})
 	set := vm.inline("set stack", 1, func(this Value, args []Value) (Value, error) {
 		if len(args) > 0 {
-			this.Hide("stack", args[0].Dup())
+			this.SetHidden("stack", args[0].Dup())
 		}
 		return Value{}, nil
 	})
@@ -37,7 +37,7 @@ func (vm *VM) installStackTraces() error {
 	defer global.Free()
 	constructor := vm.peek(global, "Error")
 	defer constructor.Free()
-	constructor.Hide("captureStackTrace", vm.inline("captureStackTrace", 2, vm.captureStackTrace))
+	constructor.SetHidden("captureStackTrace", vm.inline("captureStackTrace", 2, vm.captureStackTrace))
 	return vm.takeDeferredError()
 }
 
@@ -64,7 +64,7 @@ func (vm *VM) captureStackTrace(_ Value, args []Value) (Value, error) {
 			_, lines, _ = strings.Cut(below, "\n")
 		}
 	}
-	args[0].Hide("stack", vm.String(args[0].headline()+lines))
+	args[0].SetHidden("stack", vm.String(args[0].headline()+lines))
 	return Value{}, nil
 }
 

@@ -167,7 +167,7 @@ func (v Value) Int() int64 {
 }
 
 // Truthy converts v to a boolean as JavaScript does.
-func (v Value) Truth() bool {
+func (v Value) Truthy() bool {
 	switch v.kind() {
 	case lib.EJS_TAG_UNDEFINED, lib.EJS_TAG_NULL:
 		return false

@@ -27,7 +27,7 @@ type Config struct {
 	StackSize int
 	// Scheduler is shared by the VMs of a process. If nil, the VM executes without waiting for a
 	// slot.
-	Places *Places
+	Scheduler *Scheduler
 	// Interrupt is called about every 10,000 steps on the executing goroutine, and must not use the
 	// VM. Returning true terminates the turn without running catch or finally blocks, and the call
 	// from Go returns ErrInterrupted.
@@ -154,7 +154,7 @@ func (vm *VM) Memory() int64 { return vm.heap.size.Load() }
 
 // Err returns the reason why the VM must be replaced, or nil. After ErrMemory the VM still runs,
 // but its scripts may be in an inconsistent state. After ErrBroken it can only be closed.
-func (vm *VM) Condemned() error {
+func (vm *VM) Err() error {
 	if vm.broken == nil && vm.heap.exhausted {
 		return ErrMemory
 	}

@@ -44,8 +44,8 @@ func (s promiseResolver) drop() { free(s.resolve, s.reject) }
 type asyncFunc func(ctx context.Context) (result func() (engine.Value, error), err error)
 
 // runAsync runs work on a new goroutine and returns a promise for its result.
-func (a *API) runAsync(what string, work asyncFunc) (engine.Value, error) {
-	pending, err := a.host.Begin(what)
+func (a *API) runAsync(kind string, work asyncFunc) (engine.Value, error) {
+	pending, err := a.host.Begin(kind)
 	if err != nil {
 		return engine.Undefined(), err
 	}

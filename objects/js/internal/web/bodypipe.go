@@ -117,7 +117,7 @@ func (p *bodyPipe) wait(ready func()) {
 // newBody returns a body handle, a write function, and a promise that resolves when the pipe ends.
 // The promise's value is a message if the reader closed the pipe early.
 func (a *API) newBody(engine.Value, []engine.Value) (engine.Value, error) {
-	work, err := a.host.Begin(WorkResponse)
+	work, err := a.host.Begin(OpResponse)
 	if err != nil {
 		return engine.Undefined(), err
 	}
@@ -149,7 +149,7 @@ func (a *API) writeBody(p *bodyPipe, args []engine.Value) (engine.Value, error) 
 		end = io.EOF
 	}
 	written, full := p.write(data)
-	a.host.Emit(func(commitErr error) {
+	a.host.AfterCommit(func(commitErr error) {
 		if commitErr == nil {
 			p.release(written)
 		}
@@ -160,7 +160,7 @@ func (a *API) writeBody(p *bodyPipe, args []engine.Value) (engine.Value, error) 
 	if !full || len(data) == 0 {
 		return engine.Undefined(), nil
 	}
-	work, err := a.host.Begin(WorkResponse)
+	work, err := a.host.Begin(OpResponse)
 	if err != nil {
 		return engine.Undefined(), err
 	}

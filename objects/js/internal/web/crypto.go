@@ -19,7 +19,7 @@ const maxInlineBytes = 64 << 10
 // cryptoAPI provides the host functions of crypto and crypto.subtle.
 type cryptoAPI struct {
 	vm       *engine.VM
-	runAsync func(what string, work asyncFunc) (engine.Value, error) // API.runAsync
+	runAsync func(kind string, work asyncFunc) (engine.Value, error) // API.runAsync
 }
 
 func (a cryptoAPI) functions() map[string]engine.HostFunction {
@@ -89,7 +89,7 @@ func (a cryptoAPI) computeValue(slow bool, work func() (func() engine.Value, err
 		}
 		return result(), nil
 	}
-	return a.runAsync(WorkCrypto, func(context.Context) (func() (engine.Value, error), error) {
+	return a.runAsync(OpCrypto, func(context.Context) (func() (engine.Value, error), error) {
 		result, err := work()
 		if err != nil {
 			return nil, cryptoError(err)
@@ -174,7 +174,7 @@ func (a cryptoAPI) keyValue(key *webcrypto.Key) engine.Value {
 }
 
 func (a cryptoAPI) keyOf(handle engine.Value) *webcrypto.Key {
-	key, _ := handle.Handled().(*webcrypto.Key)
+	key, _ := handle.HandleData().(*webcrypto.Key)
 	if key == nil {
 		return &webcrypto.Key{} // valid for no algorithm
 	}

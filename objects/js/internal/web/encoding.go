@@ -23,19 +23,19 @@ func (a textAPI) functions() map[string]engine.HostFunction {
 			return a.vm.Bytes([]byte(arg(args, 0).Text())), nil // the prelude has made the text well-formed
 		},
 		"decode": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
-			d, err := newDecoder(arg(args, 1).Text(), arg(args, 2).Truth(), arg(args, 3).Truth())
+			d, err := newDecoder(arg(args, 1).Text(), arg(args, 2).Truthy(), arg(args, 3).Truthy())
 			if err != nil {
 				return engine.Undefined(), err
 			}
 			return a.decode(d, arg(args, 0), false)
 		},
 		"decoder": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
-			d, err := newDecoder(arg(args, 0).Text(), arg(args, 1).Truth(), arg(args, 2).Truth())
+			d, err := newDecoder(arg(args, 0).Text(), arg(args, 1).Truthy(), arg(args, 2).Truthy())
 			if err != nil {
 				return engine.Undefined(), err
 			}
 			return a.vm.Function("decode", 2, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
-				return a.decode(d, arg(args, 0), arg(args, 1).Truth())
+				return a.decode(d, arg(args, 0), arg(args, 1).Truthy())
 			}), nil
 		},
 		"encodingOf": func(_ engine.Value, args []engine.Value) (engine.Value, error) {

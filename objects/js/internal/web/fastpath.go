@@ -38,12 +38,12 @@ func (a *API) initTemplates() (err error) {
 	return err
 }
 
-func (a *API) newTemplate(class string, fields ...string) (*engine.Mold, error) {
+func (a *API) newTemplate(class string, fields ...string) (*engine.InstanceTemplate, error) {
 	sample, err := a.call("sample", a.vm.String(class))
 	if err != nil {
 		return nil, fmt.Errorf("web: create template for %s: %w", class, err)
 	}
-	return a.vm.Mold(sample, fields...)
+	return a.vm.NewInstanceTemplate(sample, fields...)
 }
 
 func (a *API) messageFunctions() map[string]engine.HostFunction {
@@ -91,10 +91,10 @@ func plainHeaderText(pairs []string, contentType string) (string, bool) {
 // returns nil and has no effect.
 func (a *API) readRequestFast(v engine.Value) *Request {
 	m := a.request
-	if !m.Fits(v) || !m.Field(v, fieldSignal).IsUndefined() {
+	if !m.Matches(v) || !m.Field(v, fieldSignal).IsUndefined() {
 		return nil
 	}
-	header, ok := m.Field(v, fieldOrigin).Handled().(http.Header)
+	header, ok := m.Field(v, fieldOrigin).HandleData().(http.Header)
 	if !ok {
 		return nil
 	}
@@ -110,11 +110,11 @@ func (a *API) readRequestFast(v engine.Value) *Request {
 // readResponseFast is like readRequestFast, for a response whose headers were never accessed.
 func (a *API) readResponseFast(v engine.Value) *Response {
 	m := a.response
-	if !m.Fits(v) || !m.Field(v, fieldExtras).IsUndefined() {
+	if !m.Matches(v) || !m.Field(v, fieldExtras).IsUndefined() {
 		return nil
 	}
 	headers := m.Field(v, fieldHeaders)
-	header, ok := headers.Handled().(http.Header)
+	header, ok := headers.HandleData().(http.Header)
 	if headers.Type() == engine.TypeString {
 		header = headerOf(headers.Text())
 	} else if !ok {
@@ -128,9 +128,9 @@ func (a *API) readResponseFast(v engine.Value) *Response {
 }
 
 // consumeBodyFast returns a body that JavaScript never accessed, and marks it as used.
-func (a *API) consumeBodyFast(m *engine.Mold, v engine.Value) (Body, bool) {
+func (a *API) consumeBodyFast(m *engine.InstanceTemplate, v engine.Value) (Body, bool) {
 	source := m.Field(v, fieldPayload)
-	if source.Type() != engine.TypeString && source.Handled() == nil {
+	if source.Type() != engine.TypeString && source.HandleData() == nil {
 		return Body{}, source.IsUndefined()
 	}
 	body, err := a.bodyOf(source)

@@ -32,13 +32,13 @@ func (a *API) fetch(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	work, err := a.host.Begin(WorkFetch)
+	work, err := a.host.Begin(OpFetch)
 	if err != nil {
 		return engine.Undefined(), err
 	}
 	ctx, cancel := context.WithCancel(work.Context())
 	released := make(chan error, 1)
-	work.Emit(func(err error) { released <- err })
+	work.AfterCommit(func(err error) { released <- err })
 	promise, settle := a.promise()
 	client := &http.Client{Transport: a.host.Fetch(), CheckRedirect: redirectPolicy(arg(args, 4).Text(), request.Header.Get("Referer"))}
 	a.background.Go(func() {

@@ -33,7 +33,7 @@ func (a *API) globalFunctions() map[string]engine.HostFunction {
 			return copied, nil
 		},
 		"opaque": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
-			a.vm.Opaque(arg(args, 0), arg(args, 1).Text())
+			a.vm.MarkOpaque(arg(args, 0), arg(args, 1).Text())
 			return engine.Undefined(), nil
 		},
 		"flag": func(_ engine.Value, args []engine.Value) (engine.Value, error) {

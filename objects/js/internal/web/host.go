@@ -13,11 +13,11 @@ import (
 type Host interface {
 	// Begin registers an asynchronous operation of the current object. An error is thrown in
 	// JavaScript.
-	Begin(kind string) (Work, error)
+	Begin(kind string) (AsyncOp, error)
 	// AfterCommit calls f, on any goroutine, once all writes up to the end of this turn are
 	// durable, or with an error if they did not commit. If the activation ends in this turn, f may
 	// never run.
-	Emit(f func(err error))
+	AfterCommit(f func(err error))
 	// Log records a console entry of at most 16 KiB, which may span several lines.
 	Log(level slog.Level, text string)
 	// Flag reports whether a compatibility flag is enabled.
@@ -33,25 +33,25 @@ type Host interface {
 
 // Kinds of operations, passed to Host.Begin for use in error messages.
 const (
-	WorkFetch    = "fetch"
-	WorkTimer    = "timer"
-	WorkBody     = "body"     // reading an incoming body
-	WorkResponse = "response" // streaming a body that JavaScript produces
-	WorkCrypto   = "crypto"
-	WorkSignal   = "signal" // waiting for a client to disconnect
+	OpFetch    = "fetch"
+	OpTimer    = "timer"
+	OpBody     = "body"     // reading an incoming body
+	OpResponse = "response" // streaming a body that JavaScript produces
+	OpCrypto   = "crypto"
+	OpSignal   = "signal" // waiting for a client to disconnect
 )
 
 // AsyncOp is an asynchronous operation that an object waits for. It must be ended by exactly one
 // call of Cancel or Resume.
-type Work interface {
+type AsyncOp interface {
 	// Context is done when the object's activation has ended.
 	Context() context.Context
 	// AfterCommit calls f, on any goroutine, once the object's writes before Begin are durable.
 	// After an error, no output that depends on those writes may be sent.
-	Emit(f func(err error))
+	AfterCommit(f func(err error))
 	// Cancel ends the operation without a turn. It must be called on the goroutine that is using
 	// the VM.
-	Drop()
+	Cancel()
 	// Resume schedules f in a turn of the object and returns immediately. It may be called on any
 	// goroutine; callbacks run in the order of the calls. If the activation has ended, f receives
 	// an error and may only free values. If the VM is closed, f never runs.

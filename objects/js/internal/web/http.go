@@ -22,7 +22,7 @@ type Request struct {
 }
 
 // ErrResponded is the cause for canceling a request's context after its response is complete.
-var ErrAnswered = errors.New("web: response complete")
+var ErrResponded = errors.New("web: response complete")
 
 // NewRequest returns a Request object with immutable headers. An empty body becomes null.
 func (a *API) NewRequest(r *Request) (engine.Value, error) {
@@ -45,7 +45,7 @@ func (a *API) NewRequest(r *Request) (engine.Value, error) {
 // abortOnCancel calls abort if ctx is canceled before the response is complete. It takes ownership
 // of abort.
 func (a *API) abortOnCancel(ctx context.Context, abort engine.Value) error {
-	work, err := a.host.Begin(WorkSignal)
+	work, err := a.host.Begin(OpSignal)
 	if err != nil {
 		abort.Free()
 		return err
@@ -53,7 +53,7 @@ func (a *API) abortOnCancel(ctx context.Context, abort engine.Value) error {
 	context.AfterFunc(ctx, func() {
 		work.Resume(func(ended error) {
 			defer abort.Free()
-			if ended == nil && !errors.Is(context.Cause(ctx), ErrAnswered) {
+			if ended == nil && !errors.Is(context.Cause(ctx), ErrResponded) {
 				result, _ := abort.Call(engine.Undefined()) // the prelude reports exceptions of listeners
 				result.Free()
 			}
@@ -148,7 +148,7 @@ func (a *API) ReadResponse(v engine.Value) (*Response, error) {
 	}
 	return &Response{
 		Status: int(fields[0].Int()), StatusText: fields[1].Text(), Header: headerOf(fields[2].Text()), Body: body, Socket: fields[4].Dup(),
-		Encoded: !fields[5].Truth(),
+		Encoded: !fields[5].Truthy(),
 	}, nil
 }
 

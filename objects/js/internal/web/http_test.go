@@ -158,7 +158,7 @@ func TestRequestSignal(t *testing.T) {
 	for _, test := range []struct {
 		cause error
 		want  string
-	}{{context.Canceled, "The client disconnected"}, {ErrAnswered, "quiet"}} {
+	}{{context.Canceled, "The client disconnected"}, {ErrResponded, "quiet"}} {
 		w := newTestHost(t)
 		ctx, cancel := context.WithCancelCause(t.Context())
 		request, err := w.api.NewRequest(&Request{Method: "GET", URL: "http://a/", Context: ctx})

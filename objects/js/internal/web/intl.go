@@ -41,7 +41,7 @@ func (a intlAPI) functions() map[string]engine.HostFunction {
 			return a.vm.String(formatFixed(arg(args, 0).Float(), int(arg(args, 1).Int()))), nil
 		},
 		"collate": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
-			order := a.collator(arg(args, 2).Text(), arg(args, 3).Truth()).CompareString(arg(args, 0).Text(), arg(args, 1).Text())
+			order := a.collator(arg(args, 2).Text(), arg(args, 3).Truthy()).CompareString(arg(args, 0).Text(), arg(args, 1).Text())
 			return engine.Number(float64(order)), nil
 		},
 	}

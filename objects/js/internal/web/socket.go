@@ -62,7 +62,7 @@ func (a *API) SocketOf(v engine.Value) (Socket, bool) {
 	if err != nil || handle.IsUndefined() {
 		return nil, false
 	}
-	socket, ok := handle.Handled().(Socket)
+	socket, ok := handle.HandleData().(Socket)
 	return socket, ok
 }
 

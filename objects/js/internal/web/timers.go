@@ -27,7 +27,7 @@ type timerScheduler struct {
 
 type timer struct {
 	id         int64
-	work       Work
+	work       AsyncOp
 	callback   engine.Value
 	unregister func() bool // unregisters the callback for the end of the activation
 
@@ -38,7 +38,7 @@ type timer struct {
 
 func (ts *timerScheduler) set(_ engine.Value, args []engine.Value) (engine.Value, error) {
 	delay := time.Duration(max(0, arg(args, 0).Float()) * float64(time.Millisecond))
-	work, err := ts.host.Begin(WorkTimer)
+	work, err := ts.host.Begin(OpTimer)
 	if err != nil {
 		return engine.Undefined(), err
 	}
@@ -68,7 +68,7 @@ func (ts *timerScheduler) clear(_ engine.Value, args []engine.Value) (engine.Val
 	delete(ts.waiting, t.id)
 	if ts.remove(t) {
 		t.unregister()
-		t.work.Drop()
+		t.work.Cancel()
 		t.callback.Free()
 	}
 	return engine.Undefined(), nil

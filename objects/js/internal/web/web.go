@@ -18,7 +18,7 @@ type API struct {
 
 	functions         map[string]engine.Value // the prelude functions that Go calls
 	timers            timerScheduler
-	request, response *engine.Mold
+	request, response *engine.InstanceTemplate
 
 	background sync.WaitGroup // goroutines of asynchronous operations
 	buffered   atomic.Int64   // bytes held by calls of readAll
@@ -50,7 +50,7 @@ func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
 			return nil, fmt.Errorf("web: install: %w", err)
 		}
 	}
-	vm.NewErrors(a.functions["newError"])
+	vm.SetErrorFactory(a.functions["newError"])
 	return a, a.initTemplates()
 }
 

@@ -75,7 +75,7 @@ func (w *testHost) inspect(v engine.Value) string {
 	return text.Text()
 }
 
-func (w *testHost) Begin(string) (Work, error) {
+func (w *testHost) Begin(string) (AsyncOp, error) {
 	w.pending++
 	return &testOp{w: w}, nil
 }
@@ -90,11 +90,11 @@ func (w *testHost) Fetch() http.RoundTripper            { return w.fetch }
 
 type testOp struct{ w *testHost }
 
-func (t *testOp) Context() context.Context { return t.w.context }
-func (t *testOp) Emit(f func(error))       { f(t.w.commitErr) }
-func (t *testOp) Drop()                    { t.w.pending-- }
+func (t *testOp) Context() context.Context  { return t.w.context }
+func (t *testOp) AfterCommit(f func(error)) { f(t.w.commitErr) }
+func (t *testOp) Cancel()                   { t.w.pending-- }
 
-func (w *testHost) Emit(f func(error)) { f(nil) }
+func (w *testHost) AfterCommit(f func(error)) { f(nil) }
 
 func (t *testOp) Resume(f func(error)) {
 	t.w.mu.Lock()
