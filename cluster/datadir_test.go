@@ -40,6 +40,9 @@ func TestHelperHoldDirectory(t *testing.T) {
 }
 
 func TestDirectoryLock(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a process")
+	}
 	path := t.TempDir() + "/data"
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHelperHoldDirectory$")
 	cmd.Env = append(os.Environ(), holdEnv+"="+path)

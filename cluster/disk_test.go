@@ -116,6 +116,9 @@ func TestHelperFailingDisk(t *testing.T) {
 
 // A failed log write calls Fatal and is not acknowledged. Earlier writes survive the restart.
 func TestFailedSyncIsFatal(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a process")
+	}
 	for _, cause := range []syscall.Errno{syscall.ENOSPC, syscall.EIO} {
 		t.Run(cause.Error(), func(t *testing.T) {
 			dir := t.TempDir() + "/data"

@@ -223,7 +223,11 @@ func TestDecommissionedNodeWithoutPeers(t *testing.T) {
 			m.nodes[name].halt()
 		}
 		d = m.startAsync("d", Network{Join: []string{"10.0.0.99:7946"}})
-		time.Sleep(time.Hour)
+		wait := time.Hour
+		if testing.Short() {
+			wait = 2 * time.Minute // other nodes start from their saved table after 20 s
+		}
+		time.Sleep(wait)
 		select {
 		case err := <-d.opened:
 			t.Fatalf("a decommissioned node that meets nobody has started, with error %v", err)

@@ -107,6 +107,9 @@ func TestGateways(t *testing.T) {
 
 // Nodes join and leave at random, in even and uneven zones, up to twice as many nodes as shards.
 func TestWantedUnderChurn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, run := range []struct {
 		shards, events int
 		seeds          uint64

@@ -124,6 +124,9 @@ func describe(s Step) string {
 // Every step is safe under random failures, disk losses and placement changes, and the group
 // converges once the faults stop.
 func TestStepsUnderFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	arrived, lost, longest := 0, 0, 0
 	for seed := range uint64(3000) {
 		w := newGroupModel(seed)

@@ -44,6 +44,9 @@ func TestClusterQuarantine(t *testing.T) { checkQuarantine(t, injectedBugs{}, ni
 
 // The test above must detect lost crash marks.
 func TestQuarantineCatchesBugs(t *testing.T) {
+	if testing.Short() && !underRace {
+		t.Skip("slow")
+	}
 	t.Parallel()
 	for name, f := range map[string]injectedBugs{
 		"marks lost":        {commit: loseMarks},

@@ -47,6 +47,9 @@ func newTable() actor.Class {
 // Across crashes, power losses, restarts and node replacement, rows and keys stay atomic,
 // acknowledged rows exist exactly once, and replicas have identical pages.
 func TestSQLFailover(t *testing.T) {
+	if testing.Short() && !underRace {
+		t.Skip("slow")
+	}
 	t.Parallel()
 	if err := runSQLFailover(t, injectedBugs{}); err != nil {
 		t.Error(err)

@@ -123,8 +123,8 @@ var (
 // One in growthEvery seeds resizes the cluster.
 const growthEvery = 8
 
-// fewSeeds limits the runs under -short and -race.
-const fewSeeds = 3
+// raceSeeds limits the runs under the race detector.
+const raceSeeds = 3
 
 type runResult struct {
 	err   error             // from the final checks
@@ -255,8 +255,10 @@ func reportRun(t *testing.T, err error) {
 func TestClusterSeeds(t *testing.T) {
 	t.Parallel()
 	seeds := *simSeeds
-	if testing.Short() || underRace {
-		seeds = min(seeds, fewSeeds)
+	if underRace {
+		seeds = min(seeds, raceSeeds)
+	} else if testing.Short() {
+		seeds = 1
 	}
 	for i := range seeds {
 		seed := *simFirst + uint64(i)
@@ -269,6 +271,9 @@ func TestClusterSeeds(t *testing.T) {
 
 // A cluster that grows and shrinks under load fails no request.
 func TestClusterGrowth(t *testing.T) {
+	if testing.Short() && !underRace {
+		t.Skip("slow")
+	}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulation(t, 1, injectedBugs{})
