@@ -178,7 +178,7 @@ func TestBootstrapRaces(t *testing.T) {
 
 func TestBootstrapTwoCandidates(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes long")
+		t.Skip("slow")
 	}
 	if ids := raceCandidates(t, fault.Set{}); len(ids) != 1 {
 		t.Errorf("%d clusters formed, want 1", len(ids))
@@ -189,7 +189,7 @@ func TestBootstrapTwoCandidates(t *testing.T) {
 func TestBootstrapCatchesDoublePromise(t *testing.T) {
 	requireFaults(t)
 	if testing.Short() {
-		t.Skip("takes long")
+		t.Skip("slow")
 	}
 	if ids := raceCandidates(t, fault.Of(fault.PromiseAll)); len(ids) != 2 {
 		t.Errorf("%d clusters formed with the injected bug, want 2", len(ids))

@@ -57,10 +57,10 @@ func TestDiskFull(t *testing.T) {
 			t.Errorf("write to a full disk = %v, want ErrStorageFull", err)
 		}
 		if now, err := n.Ownership(0); err != nil || now != number {
-			t.Errorf("Ownership with a full disk = %d, %v, want %d: reads go on", now, err, number)
+			t.Errorf("Ownership with a full disk = %d, %v, want %d: reads must continue", now, err, number)
 		}
 		if err := n.Confirm(0, number); err != nil {
-			t.Errorf("Confirm with a full disk = %v: reads go on", err)
+			t.Errorf("Confirm with a full disk = %v: reads must continue", err)
 		}
 		if !n.Status().StorageFull {
 			t.Error("Status: StorageFull = false")
@@ -157,10 +157,10 @@ func TestDiskTooSmall(t *testing.T) {
 		return n.Close()
 	}
 	if err := open(disk.MinBytes-1, disk.MinBytes-1); err == nil || !strings.Contains(err.Error(), "needs at least 512 MiB") {
-		t.Errorf("start on a small disk = %v, want to be told how large it has to be", err)
+		t.Errorf("start on a small disk = %v, want the minimum size", err)
 	}
 	if err := open(disk.MinBytes, disk.MinBytes/2-1); err == nil || !strings.Contains(err.Error(), "free") {
-		t.Errorf("start of a new node on a full disk = %v, want to be told how much has to be free", err)
+		t.Errorf("start of a new node on a full disk = %v, want the minimum free space", err)
 	}
 	if err := open(disk.MinBytes, disk.MinBytes/2); err != nil {
 		t.Errorf("start on a disk that suffices = %v", err)

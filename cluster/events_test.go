@@ -135,7 +135,7 @@ func TestReplicationStatus(t *testing.T) {
 			m.run(name, m.join())
 		}
 		m.eventually("five nodes", 2*time.Minute, func() error { return m.settled(names...) })
-		m.eventually("homes", time.Minute, func() error { return m.checkUnderReplicated(0) })
+		m.eventually("full replication", time.Minute, func() error { return m.checkUnderReplicated(0) })
 
 		table := a.Node.control.Table()
 		gone := table.Shards[0].Wanted[:2] // a majority of at least one shard

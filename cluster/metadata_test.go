@@ -64,7 +64,7 @@ func TestMetadataRequiresFeatureLevel(t *testing.T) {
 		m.formThree()
 		err := m.nodes["a"].WriteMetadata(t.Context(), "d", 0, []byte("one"))
 		if err == nil || !strings.Contains(err.Error(), "upgrade all nodes first") {
-			t.Errorf("write while nodes may be old: %v, want a refusal", err)
+			t.Errorf("write while nodes may be old: %v, want a rejection", err)
 		}
 	})
 }

@@ -253,7 +253,7 @@ func TestCloseCompletesProposals(t *testing.T) {
 	close(stop)
 	running.Wait()
 	if len(h.Results) != len(h.Proposed) {
-		t.Errorf("%d of %d proposals have an answer after Close", len(h.Results), len(h.Proposed))
+		t.Errorf("%d of %d proposals completed after Close", len(h.Results), len(h.Proposed))
 	}
 	mu.Lock()
 	var own []change
@@ -417,7 +417,7 @@ func TestInFlightLimits(t *testing.T) {
 			}
 		}
 		if err := n.writeAs(0, number, string(big)); err != nil {
-			t.Errorf("write after the disk goes on = %v", err)
+			t.Errorf("write after the disk recovers = %v", err)
 		}
 		if used := n.Status().InFlightBytes; used != 0 {
 			t.Errorf("InFlightBytes = %d at the end", used)

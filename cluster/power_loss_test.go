@@ -169,7 +169,7 @@ func TestPowerLossDuringBootstrap(t *testing.T) {
 func TestPowerLossCatchesBugs(t *testing.T) {
 	requireFaults(t)
 	if testing.Short() {
-		t.Skip("takes long")
+		t.Skip("slow")
 	}
 	for _, tt := range []struct {
 		name   string

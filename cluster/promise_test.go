@@ -54,7 +54,7 @@ func TestPromiseStore(t *testing.T) {
 		t.Fatalf("stand = %v, %v", candidate, err)
 	}
 	if promise, err := p.grant(c); err != nil || promise.Node != "c" {
-		t.Errorf("a candidate whom nobody has promised gives its promise to %+v, %v, want c", promise, err)
+		t.Errorf("a candidate without promises gives its promise to %+v, %v, want c", promise, err)
 	}
 	if promise := crash().current(); promise.Node != "c" || promise.Directory != c.Directory {
 		t.Errorf("promise after a crash = %+v, want c", promise)

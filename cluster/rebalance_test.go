@@ -62,7 +62,7 @@ func TestGrowAndShrink(t *testing.T) {
 func TestRebalanceCatchesEarlyDrop(t *testing.T) {
 	requireFaults(t)
 	if testing.Short() {
-		t.Skip("takes long")
+		t.Skip("slow")
 	}
 	for range 10 {
 		if dropAtOnce(t) {
@@ -230,7 +230,7 @@ func TestDecommissionedNodeWithoutPeers(t *testing.T) {
 		time.Sleep(wait)
 		select {
 		case err := <-d.opened:
-			t.Fatalf("a decommissioned node that meets nobody has started, with error %v", err)
+			t.Fatalf("a decommissioned node without peers has started, with error %v", err)
 		default:
 		}
 		for _, name := range []string{"a", "b", "c"} {

@@ -31,7 +31,7 @@ func TestDuplicateNodeName(t *testing.T) {
 	_, err := tryProcess(t, withFlag(c.args[1], "--name", "node-1")...)
 	address := c.args[0][slices.Index(c.args[0], "--peer-addr")+1]
 	if err == nil || !strings.Contains(err.Error(), "name is already in use") || !strings.Contains(err.Error(), address) {
-		t.Errorf("a second node-1 ends with %v, want to be told that the name is taken by the one at %s", err, address)
+		t.Errorf("a second node-1 ends with %v, want a name conflict with the node at %s", err, address)
 	}
 }
 

@@ -91,7 +91,7 @@ func TestFullDisk(t *testing.T) {
 			t.Errorf("increment on a full disk = %v, want status %d", err, http.StatusInsufficientStorage)
 		}
 		if got := get(t, client, counter+"/get"); got != `{"value":1}` {
-			t.Errorf("read on a full disk = %s, want 1: reads go on", got)
+			t.Errorf("read on a full disk = %s, want 1: reads must continue", got)
 		}
 		if _, err := tryHTTP(t.Context(), client, http.MethodGet, "http://node:81/livez", ""); err != nil {
 			t.Errorf("livez on a full disk: %v", err)

@@ -285,7 +285,7 @@ func TestLinearizabilityChecker(t *testing.T) {
 		{"log", []opRecord{call("EventStore/l", add, 1, 2, 1, ""), call("EventStore/l", list, 3, 4, 1, "x ")}, ""},
 		{"log that lost an entry", []opRecord{call("EventStore/l", add, 1, 2, 1, ""), call("EventStore/l", list, 3, 4, 0, "")}, "EventStore/l"},
 		{"log that forgot and went on", []opRecord{call("EventStore/l", add, 1, 2, 1, ""), call("EventStore/l", add, 3, 4, 1, "")}, "EventStore/l"},
-		{"nobody's", []opRecord{call("Clock/x", get, 1, 2, 1, "")}, "no model"},
+		{"unknown class", []opRecord{call("Clock/x", get, 1, 2, 1, "")}, "no model"},
 	}
 	for _, test := range tests {
 		checkVerdict(t, test.name, (&opHistory{clock: 9, ops: test.ops}).check(), test.want)

@@ -207,7 +207,7 @@ func (b *quarantineTest) tick(gateway string) (over <-chan struct{}) {
 func (b *quarantineTest) ownerAndOther() (owner, other string, err error) {
 	err = b.Eventually("an owner", b.Timeout(), func() error {
 		if owner = b.OwnerOf(placement.ShardID(shardOfObject(b.target.ID))); owner == "" {
-			return errors.New("nobody")
+			return errors.New("no owner")
 		}
 		return nil
 	})

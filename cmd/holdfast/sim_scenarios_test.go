@@ -93,7 +93,7 @@ func (p *simDriver) locate(object string) (objectLocation, error) {
 	loc := objectLocation{object: object, shard: placement.ShardID(shardOfObject(id))}
 	err = p.sim.Eventually("an owner of "+object, 10*time.Second, func() error {
 		if loc.owner = p.sim.OwnerOf(loc.shard); loc.owner == "" {
-			return errors.New("nobody")
+			return errors.New("no owner")
 		}
 		return nil
 	})

@@ -30,6 +30,6 @@ func TestRaiseLevel(t *testing.T) {
 	}
 	if reason := (&JoinNode{Node: "b", DirectoryID: strings.Repeat("0", len(directory))}).apply(table); !strings.Contains(reason,
 		"reads feature level 1") {
-		t.Errorf("the join of a node that says no level: %q, want a refusal", reason)
+		t.Errorf("the join of a node without a level: %q, want a rejection", reason)
 	}
 }

@@ -57,7 +57,7 @@ func TestWriteMetadata(t *testing.T) {
 		}
 	}
 	if before.Metadata.ByName != nil || table.Metadata.Revision != 20 {
-		t.Errorf("documents = %+v, and an earlier table has %+v", table.Metadata, before.Metadata)
+		t.Errorf("metadata = %+v, and an earlier table has %+v", table.Metadata, before.Metadata)
 	}
 	for i := range MaxMetadataEntries - 1 {
 		if reason := write(uint64(30+i), fmt.Sprint("n", i), 0, "x"); reason != "" {
@@ -65,13 +65,13 @@ func TestWriteMetadata(t *testing.T) {
 		}
 	}
 	if reason := write(200, "one more", 0, "x"); !strings.Contains(reason, "limit of") {
-		t.Errorf("document %d: %q, want a refusal", MaxMetadataEntries+1, reason)
+		t.Errorf("entry %d: %q, want a rejection", MaxMetadataEntries+1, reason)
 	}
 	data, err := table.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if again, err := Decode(data); err != nil || !bytes.Equal(again.Metadata.ByName["a"].Body, []byte("three")) {
-		t.Errorf("a table with documents is read as %+v, %v", again.Metadata, err)
+		t.Errorf("a table with metadata is read as %+v, %v", again.Metadata, err)
 	}
 }
