@@ -50,7 +50,7 @@ const (
 	// ConditionNoOwner means that the shard has no owner, but has a quorum to elect one.
 	ConditionNoOwner Condition = "no_owner"
 	// ConditionNoQuorum means that the shard has no owner and too few replicas to elect one.
-	ConditionNoQuorum Condition = "no_majority"
+	ConditionNoQuorum Condition = "no_quorum"
 )
 
 // Conditions returns all conditions from best to worst.
@@ -72,14 +72,14 @@ type NodeOverview struct {
 	State string `json:"state"`
 	// Alive is the node's state in gossip. Responded reports whether it returned its view.
 	Alive     bool `json:"alive"`
-	Responded bool `json:"answered"`
+	Responded bool `json:"responded"`
 	// Start is the node's start number and Address its peer address. Both are zero if gossip does
 	// not know the node.
 	Start   uint64 `json:"start"`
 	Address string `json:"address"`
 	// Preferred counts the shards whose preferred owner is this node, and Replicas the replicas
 	// assigned to it.
-	Preferred int `json:"homes"`
+	Preferred int `json:"preferred"`
 	Replicas  int `json:"replicas"`
 
 	Owned        *int  `json:"owned"`

@@ -119,10 +119,10 @@ n1    z     up           3      127.0.0.1:7000  2      1          3
 n2    -     unreachable  1      127.0.0.1:7001  ?      1          3
 n3    -     down         0      -               ?      1          3
 `,
-		"shards": `SHARD  STATE        OWNER  TERM  PREFERRED  REPLICAS     LAG  MOVE
-0      ok           n1     2     n1         n1           7    -
-1      moving       n1     5     n2         n1,n2+!,n3~  ?    promote n2
-2      no_majority  -      ?     n3         -            0    -
+		"shards": `SHARD  STATE      OWNER  TERM  PREFERRED  REPLICAS     LAG  MOVE
+0      ok         n1     2     n1         n1           7    -
+1      moving     n1     5     n2         n1,n2+!,n3~  ?    promote n2
+2      no_quorum  -      ?     n3         -            0    -
 `,
 	} {
 		code, stdout, stderr := runCommand(t, map[string]string{"HOLDFAST_ADMIN": node.address()}, name)
@@ -152,7 +152,7 @@ func TestOverviewJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := `{"cluster_id":"c0ffee","seen_by":"n1","state":"ok",` +
-		`"nodes":[{"name":"n3","zone":"","state":"in","alive":false,"answered":false,"start":0,"address":"","homes":1,"replicas":3,"owned":null,"draining":null,"storage_full":null,"log_stalled":null,"leads_control":null}],` +
+		`"nodes":[{"name":"n3","zone":"","state":"in","alive":false,"responded":false,"start":0,"address":"","preferred":1,"replicas":3,"owned":null,"draining":null,"storage_full":null,"log_stalled":null,"leads_control":null}],` +
 		`"shards":[{"shard":1,"state":"moving","owner":"n1","ownership":4,"term":5,"wanted":["n2","n1"],` +
 		`"replicas":[{"node":"n2","number":0,"role":"non_voter","healthy":false,"applied":null,"lag":null,"stopped":"","stalled":false}],"step":{"step":"promote","node":"n2"}}]}`
 	if string(got) != want {

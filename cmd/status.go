@@ -227,7 +227,7 @@ func newShardsCommand(s IOStreams) *cobra.Command {
 		Long: `List the shards with their owners, replicas and rebalance steps, as seen from one node.
 
 STATE is ok, moving, reduced (available, but a replica is missing), unknown, no_owner or
-no_majority (quorum lost). PREFERRED is the preferred owner. LAG is the number of committed
+no_quorum. PREFERRED is the preferred owner. LAG is the number of committed
 log entries that the slowest replica has not applied. Unknown values are shown as ?.
 
 Replicas are voters unless marked:
