@@ -374,3 +374,28 @@ func TestStackTraces(t *testing.T) {
 		}
 	}
 }
+
+func TestTruthyDoesNotLeak(t *testing.T) {
+	vm := newVM(t, Config{})
+	before := vm.Memory()
+	v := vm.String(strings.Repeat("x", 1<<20))
+	if !v.Truthy() {
+		t.Error("a non-empty string is falsy")
+	}
+	v.Free()
+	if leaked := vm.Memory() - before; leaked >= 1<<20 {
+		t.Errorf("%d bytes leaked", leaked)
+	}
+}
+
+// A small value that repeats one string has a huge JSON text, which must not be built in the Go heap.
+func TestStringifyRespectsMemoryLimit(t *testing.T) {
+	vm := newVM(t, Config{MemoryLimit: 1 << 20})
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := vm.Eval("large.js", "JSON.stringify(Array.from({length: 500}).fill('x'.repeat(1e5)))")
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, ErrMemory) || allocated > 20<<20 {
+		t.Errorf("stringify = %v after allocating %d MiB in Go, want ErrMemory near the limit of 1 MiB", err, allocated>>20)
+	}
+}

@@ -112,6 +112,9 @@ func (w *jsonWriter) put(s string) {
 }
 
 func (w *jsonWriter) value(v Value) writeResult {
+	if int64(len(w.out)) > w.vm.heap.limit { // the buffer is in the Go heap, outside the VM's memory limit
+		return needsFallback
+	}
 	switch v.kind() {
 	case lib.EJS_TAG_UNDEFINED:
 		return omitted

@@ -139,7 +139,7 @@ func (vm *VM) HasJobs() bool {
 	return vm.usable() && lib.XJS_IsJobPending(vm.c.tls, vm.c.runtime) != 0
 }
 
-// discardJobs drops the microtasks of a terminated turn, which must not run in another turn.
+// discardJobs drops the jobs of a terminated turn, except those that Config.Schedule takes.
 func (vm *VM) discardJobs() {
 	for vm.HasJobs() {
 		if job := (Job{vm, listNode(vm.jobList()).Fnext}); vm.enterNextJob() {

@@ -179,7 +179,7 @@ func (v Value) Truthy() bool {
 	case lib.EJS_TAG_OBJECT, lib.EJS_TAG_SYMBOL:
 		return true
 	}
-	return lib.XJS_ToBool(v.vm.c.tls, v.vm.c.context, v.Dup().js()) != 0
+	return lib.XJS_ToBool(v.vm.c.tls, v.vm.c.context, v.js()) != 0
 }
 
 // Text returns a string as WTF-8, which is UTF-8 that allows lone surrogates. Other primitives are
