@@ -55,3 +55,62 @@ export default { fetch: () => new Promise((resolve) => {
 	expect(t, output, "clicks runs")
 	asks(t, "GET", address, "", `["aGk=",true]`)
 }
+
+// Importing node:async_hooks must not change how async functions are compiled: libraries compare
+// constructors to decide whether a method is async.
+func TestAsyncHooksKeepFunctionTypes(t *testing.T) {
+	dir := t.TempDir()
+	writeProject(t, dir, `import { AsyncLocalStorage } from "node:async_hooks"
+export class Counter {}
+export default { fetch: () => new AsyncLocalStorage().run(1, () =>
+	new Response([() => {}, async () => {}, async function* () {}].map((f) => f.constructor.name).join())) }`)
+	address, output := startDev(t, dir)
+	expect(t, output, "clicks runs")
+	if got, want := get(t, address), "Function,AsyncFunction,AsyncGeneratorFunction"; got != want {
+		t.Errorf("constructors = %s, want %s", got, want)
+	}
+}
+
+func TestAsyncLocalStorageReachesCallbacks(t *testing.T) {
+	dir := t.TempDir()
+	writeProject(t, dir, `import { DurableObject } from "cloudflare:workers"
+const { AsyncLocalStorage, AsyncResource } = require("async_hooks")
+const als = new AsyncLocalStorage()
+const now = () => als.getStore()
+const later = async () => { await null; return now() }
+export class Counter extends DurableObject {
+	async check() {
+		const shared = scheduler.wait(1), lost = []
+		const cases = {
+			sharedPromise: () => shared.then(now),
+			thenable: async () => await { then: (done) => done(now()) },
+			rejection: async () => { try { await Promise.reject() } catch { return now() } },
+			microtask: () => new Promise((done) => queueMicrotask(() => done(now()))),
+			immediate: () => new Promise((done) => setImmediate(() => done(now()))),
+			interval: () => new Promise((done) => {
+				let n = 0
+				const id = setInterval(() => { if (++n === 2) { clearInterval(id); done(now()) } }, 1)
+			}),
+			nested: async () => { await als.run("inner", later); return now() },
+			thrown: () => { try { als.run("inner", () => { throw 0 }) } catch { return now() } },
+			bound: () => als.exit(AsyncResource.bind(later)),
+			snapshot: () => als.exit(AsyncLocalStorage.snapshot(), later),
+			storage: () => this.ctx.storage.get("k").then(now),
+			transaction: () => this.ctx.storage.transaction(later),
+			criticalSection: () => this.ctx.blockConcurrencyWhile(later),
+		}
+		for (const [name, f] of Object.entries(cases)) {
+			const seen = await Promise.all([als.run("a", f), als.run("b", f), f()])
+			if (seen.join() !== "a,b,") lost.push(name + ": " + seen)
+		}
+		return lost
+	}
+}
+export default { fetch: (request, env, ctx) =>
+	als.run("caller", async () => Response.json(await ctx.exports.Counter.getByName("x").check())) }`)
+	address, output := startDev(t, dir)
+	expect(t, output, "clicks runs")
+	if got := get(t, address); got != "[]" {
+		t.Errorf("wrong stores: %s", got)
+	}
+}

@@ -107,10 +107,6 @@ func (p *Project) bundle(built *BuildResult) error {
 		options.Inject = []string{nodeGlobals}
 	}
 	result := api.Build(options)
-	if imports.hooks {
-		options.Supported = lowered()
-		result = api.Build(options)
-	}
 	if err := buildError(result.Errors); err != nil {
 		return err
 	}
@@ -168,8 +164,9 @@ func (p *Project) buildOptions(imports *importResolver) api.BuildOptions {
 		KeepNames: s.KeepNames == nil || *s.KeepNames,
 		Define:    define, Alias: s.Alias, Tsconfig: s.TSConfig, JSXFactory: s.JSXFactory, JSXFragment: s.JSXFragment,
 		MinifySyntax: s.Minify, MinifyWhitespace: s.Minify, MinifyIdentifiers: s.Minify,
-		Loader:  map[string]api.Loader{".js": api.LoaderJSX, ".mjs": api.LoaderJSX, ".cjs": api.LoaderJSX},
-		Plugins: []api.Plugin{imports.plugin()},
+		Loader:   map[string]api.Loader{".js": api.LoaderJSX, ".mjs": api.LoaderJSX, ".cjs": api.LoaderJSX},
+		External: []string{"holdfast:async-context"}, // provided by the runtime
+		Plugins:  []api.Plugin{imports.plugin()},
 	}
 }
 

@@ -66,7 +66,6 @@ type importResolver struct {
 
 	mu    sync.Mutex // esbuild resolves imports concurrently
 	built *BuildResult
-	hooks bool // one is of node:async_hooks
 }
 
 func (i *importResolver) plugin() api.Plugin {
@@ -106,9 +105,6 @@ func (i *importResolver) resolveNode(build api.PluginBuild, args api.OnResolveAr
 		return i.resolvePolyfill(build, args, name)
 	}
 	if _, ok := nodeSource(name); ok {
-		i.mu.Lock()
-		defer i.mu.Unlock()
-		i.hooks = i.hooks || name == "async_hooks"
 		return api.OnResolveResult{Path: "node:" + name, Namespace: builtinNamespace}
 	}
 	return i.resolveUnsupported(args)

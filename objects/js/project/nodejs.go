@@ -59,9 +59,3 @@ func (i *importResolver) resolvePolyfill(build api.PluginBuild, args api.OnResol
 func polyfillNotInstalled(feature, name string) api.Message {
 	return api.Message{Text: fmt.Sprintf(`%s needs a polyfill that is not installed: run "npm install %s" in the project`, feature, name)}
 }
-
-// lowered has await call then(), which the engine otherwise does by itself. So node:async_hooks can see it. It makes an
-// await about twice as slow: only who imports that module pays for it.
-func lowered() map[string]bool {
-	return map[string]bool{"async-await": false, "async-generator": false, "for-await": false}
-}

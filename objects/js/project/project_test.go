@@ -264,8 +264,8 @@ export class Quiz { async fetch() { await channel("x").publish(new AsyncLocalSto
 	if err != nil {
 		t.Fatal(err)
 	}
-	if body := string(built.Bundle.Modules[0].Body); strings.Contains(body, "await ") {
-		t.Errorf("the sources have an await that no code can see:\n%s", body)
+	if body := string(built.Bundle.Modules[0].Body); !strings.Contains(body, "async fetch(") {
+		t.Errorf("the async method was transformed:\n%s", body)
 	}
 	if len(built.Warnings) != 1 || !strings.Contains(built.Warnings[0], "imports node:fs") {
 		t.Errorf("warnings = %q, want one about node:fs", built.Warnings)

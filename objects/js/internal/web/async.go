@@ -84,3 +84,16 @@ func (a *API) rejectionError(reason engine.Value) error {
 	}
 	return &engine.Error{Name: "Error", Message: text.Text()}
 }
+
+// provideAsyncContext defines the module on which node:async_hooks is built. Stored bundles import
+// it, so its name and exports must not change.
+func provideAsyncContext(vm *engine.VM) error {
+	return vm.Provide("holdfast:async-context", map[string]engine.Value{
+		"currentFrame": vm.Function("currentFrame", 0, func(engine.Value, []engine.Value) (engine.Value, error) {
+			return vm.Frame(), nil
+		}),
+		"swapFrame": vm.Function("swapFrame", 1, func(_ engine.Value, args []engine.Value) (engine.Value, error) {
+			return vm.SwapFrame(arg(args, 0).Dup()), nil
+		}),
+	})
+}

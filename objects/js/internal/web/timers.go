@@ -12,6 +12,7 @@ import (
 // timerScheduler fires a VM's timers in order of deadline, and then of creation. Separate Go timers
 // would not guarantee that order.
 type timerScheduler struct {
+	vm   *engine.VM
 	host Host
 
 	waiting map[int64]*timer // by ID; used only on the VM's goroutine
@@ -29,7 +30,8 @@ type timer struct {
 	id         int64
 	work       AsyncOp
 	callback   engine.Value
-	unregister func() bool // unregisters the callback for the end of the activation
+	frame      engine.Value // the AsyncLocalStorage frame in which the timer was set
+	unregister func() bool  // unregisters the callback for the end of the activation
 
 	at    time.Time
 	order int64
@@ -42,7 +44,7 @@ func (ts *timerScheduler) set(_ engine.Value, args []engine.Value) (engine.Value
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	t := &timer{id: arg(args, 2).Int(), work: work, callback: arg(args, 1).Dup(), at: time.Now().Add(delay)}
+	t := &timer{id: arg(args, 2).Int(), work: work, callback: arg(args, 1).Dup(), frame: ts.vm.Frame(), at: time.Now().Add(delay)}
 	if t.id == 0 {
 		ts.last++
 		t.id = ts.last
@@ -69,7 +71,7 @@ func (ts *timerScheduler) clear(_ engine.Value, args []engine.Value) (engine.Val
 	if ts.remove(t) {
 		t.unregister()
 		t.work.Cancel()
-		t.callback.Free()
+		free(t.callback, t.frame)
 	}
 	return engine.Undefined(), nil
 }
@@ -77,7 +79,7 @@ func (ts *timerScheduler) clear(_ engine.Value, args []engine.Value) (engine.Val
 // dispatch schedules the turn for a timer that is due or whose activation has ended.
 func (ts *timerScheduler) dispatch(t *timer) {
 	t.work.Resume(func(ended error) {
-		defer t.callback.Free()
+		defer free(t.callback, t.frame)
 		t.unregister()
 		cleared := ts.waiting[t.id] != t
 		if !cleared {
@@ -86,8 +88,9 @@ func (ts *timerScheduler) dispatch(t *timer) {
 		if ended != nil || cleared {
 			return
 		}
+		previous := ts.vm.SwapFrame(t.frame.Dup())
 		result, _ := t.callback.Call(engine.Undefined()) // the prelude reports exceptions
-		result.Free()
+		free(result, ts.vm.SwapFrame(previous))
 	})
 }
 

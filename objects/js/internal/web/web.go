@@ -27,7 +27,10 @@ type API struct {
 // Install defines the web API's globals in vm. It must be called before user code runs, and the API
 // must be closed before the VM.
 func (p *Prelude) Install(vm *engine.VM, host Host) (*API, error) {
-	a := &API{vm: vm, host: host, prelude: p, functions: map[string]engine.Value{}, timers: timerScheduler{host: host}}
+	a := &API{vm: vm, host: host, prelude: p, functions: map[string]engine.Value{}, timers: timerScheduler{vm: vm, host: host}}
+	if err := provideAsyncContext(vm); err != nil {
+		return nil, fmt.Errorf("web: install: %w", err)
+	}
 	exports, err := a.load(p.core)
 	if err != nil {
 		return nil, err

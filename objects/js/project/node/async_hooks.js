@@ -1,30 +1,20 @@
-// node:async_hooks, as far as Workers have it: what code stores for a call follows the call over
-// every await, since the sources are built such that await calls then().
-let current; // what is stored for the code that runs: a Map by storage. undefined: nothing
+// The subset of node:async_hooks that Cloudflare Workers support.
+//
+// A frame is an immutable Map from AsyncLocalStorage to store, or undefined. The runtime carries the
+// current frame across await, then and timers.
+import { currentFrame, swapFrame } from "holdfast:async-context";
 
+// inFrame returns a function that calls f with frame as the current frame.
 function inFrame(frame, f) {
 	if (typeof f !== "function") return f;
 	return function (...args) {
-		const before = current;
-		current = frame;
+		const previous = swapFrame(frame);
 		try {
 			return f.apply(this, args);
 		} finally {
-			current = before;
+			swapFrame(previous);
 		}
 	};
-}
-
-const { then } = Promise.prototype;
-Promise.prototype.then = function (done, failed) {
-	// Without a frame nothing has to be restored: each job begins without one.
-	if (current === undefined) return then.call(this, done, failed);
-	return then.call(this, inFrame(current, done), inFrame(current, failed));
-};
-
-for (const name of ["setTimeout", "setInterval", "queueMicrotask"]) {
-	const original = globalThis[name];
-	globalThis[name] = (f, ...rest) => original(inFrame(current, f), ...rest);
 }
 
 class AsyncLocalStorage {
@@ -36,19 +26,20 @@ class AsyncLocalStorage {
 	}
 
 	static bind(f) {
-		return inFrame(current, f);
+		return inFrame(currentFrame(), f);
 	}
 
 	static snapshot() {
-		return inFrame(current, (f, ...args) => f(...args));
+		return inFrame(currentFrame(), (f, ...args) => f(...args));
 	}
 
 	getStore() {
-		return current?.has(this) ? current.get(this) : this.#fallback;
+		const frame = currentFrame();
+		return frame?.has(this) ? frame.get(this) : this.#fallback;
 	}
 
 	run(store, f, ...args) {
-		return inFrame(new Map(current).set(this, store), f)(...args);
+		return inFrame(new Map(currentFrame()).set(this, store), f)(...args);
 	}
 
 	exit(f, ...args) {
@@ -65,14 +56,14 @@ class AsyncLocalStorage {
 }
 
 class AsyncResource {
-	#frame = current;
+	#frame = currentFrame();
 
 	constructor(type) {
 		this.type = type;
 	}
 
 	static bind(f) {
-		return inFrame(current, f);
+		return inFrame(currentFrame(), f);
 	}
 
 	bind(f) {
