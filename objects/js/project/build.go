@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -77,11 +76,7 @@ func (p *Project) runCommand(ctx context.Context) error {
 	c.Dir = filepath.Join(p.dir, build.Dir)
 	// Put the executables of installed packages on the PATH, as npm run does.
 	c.Env = append(os.Environ(), "PATH="+strings.Join(append(p.binDirs(), os.Getenv("PATH")), string(os.PathListSeparator)))
-	out := p.options.Output
-	if out == nil {
-		out = io.Discard
-	}
-	c.Stdout, c.Stderr = out, out
+	c.Stdout, c.Stderr = p.options.Output, p.options.Output
 	if err := c.Run(); err != nil {
 		return fmt.Errorf("project: build.command %q: %w", build.Command, err)
 	}

@@ -114,7 +114,7 @@ func (p *Project) validate(d *configFile) error {
 			errs = append(errs, d.errorAt(fmt.Sprintf("migrations.%d.tag", i), "is missing"))
 		}
 		if len(m.Transferred) > 0 {
-			errs = append(errs, d.errorAt(fmt.Sprintf("migrations.%d.transferred_classes", i), "transferring classes between scripts is not supported"))
+			errs = append(errs, d.errorAt(fmt.Sprintf("migrations.%d.transferred_classes", i), "classes cannot move between scripts"))
 		}
 	}
 	for i, b := range s.DurableObjects.Bindings {

@@ -58,7 +58,8 @@ func (s *Site) Handles(r *http.Request) bool {
 	if s.find(r.URL.Path) != (route{}) {
 		return true
 	}
-	return s.fallback(r.URL.Path) != nil && (len(s.config.WorkerFirst) > 0 || s.navigationFallback && r.Header.Get("Sec-Fetch-Mode") == "navigate")
+	navigation := s.navigationFallback && r.Header.Get("Sec-Fetch-Mode") == "navigate"
+	return s.fallback(r.URL.Path) != nil && (len(s.config.WorkerFirst) > 0 || navigation)
 }
 
 // matches reports whether name matches a pattern such as /api/*. It considers only negated patterns

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 
 	lib "modernc.org/libquickjs"
 )
@@ -100,23 +101,11 @@ func (vm *VM) newNativeError(name string) Value {
 }
 
 func nativeError(name string) int {
-	switch name {
-	case "EvalError":
-		return lib.EJS_EVAL_ERROR
-	case "RangeError":
-		return lib.EJS_RANGE_ERROR
-	case "ReferenceError":
-		return lib.EJS_REFERENCE_ERROR
-	case "SyntaxError":
-		return lib.EJS_SYNTAX_ERROR
-	case "TypeError":
-		return lib.EJS_TYPE_ERROR
-	case "URIError":
-		return lib.EJS_URI_ERROR
-	case "InternalError":
-		return lib.EJS_INTERNAL_ERROR
-	}
-	return -1
+	return slices.Index([]string{
+		lib.EJS_EVAL_ERROR: "EvalError", lib.EJS_RANGE_ERROR: "RangeError", lib.EJS_REFERENCE_ERROR: "ReferenceError",
+		lib.EJS_SYNTAX_ERROR: "SyntaxError", lib.EJS_TYPE_ERROR: "TypeError", lib.EJS_URI_ERROR: "URIError",
+		lib.EJS_INTERNAL_ERROR: "InternalError",
+	}, name)
 }
 
 // ErrorOf returns the value that a host function throws when it returns err.

@@ -17,9 +17,6 @@ type Code struct {
 	bytecode []byte
 }
 
-// Size returns the size of the code, in bytes.
-func (c Code) Size() int { return len(c.bytecode) }
-
 // Compile compiles an ES module. A syntax error is an *Exception whose Stack has the position.
 func Compile(name, source string) (Code, error) {
 	vm, err := New(Config{MemoryLimit: 1 << 30})

@@ -12,7 +12,7 @@ import (
 
 const (
 	defaultMemory = 128 << 20
-	defaultStack  = 1000
+	stackLimit    = 1000 // limits the call depth; a call uses one to nine units
 
 	scratchSize = 4096
 )
@@ -22,9 +22,6 @@ type Config struct {
 	// MemoryLimit is the maximum heap size in bytes; 0 means 128 MiB. Exceeding it throws an
 	// InternalError, after which the VM should be replaced; see VM.Err.
 	MemoryLimit int64
-	// StackSize limits the call depth; 0 means 1,000. A call uses one to nine units. Values above
-	// 30,000 can overflow the Go stack and crash the process.
-	StackSize int
 	// Scheduler is shared by the VMs of a process. If nil, the VM executes without waiting for a
 	// slot.
 	Scheduler *Scheduler
@@ -80,9 +77,6 @@ func New(config Config) (*VM, error) {
 	if config.MemoryLimit <= 0 {
 		config.MemoryLimit = defaultMemory
 	}
-	if config.StackSize <= 0 {
-		config.StackSize = defaultStack
-	}
 	vm := &VM{config: config, heap: newHeap(config.MemoryLimit)}
 	vm.c.tls = libc.NewTLS()
 	if err := vm.open(); err != nil {
@@ -102,7 +96,7 @@ func (vm *VM) open() error {
 	if vm.c.runtime == 0 {
 		return ErrMemory
 	}
-	lib.XJS_SetMaxStackSize(vm.c.tls, vm.c.runtime, lib.Tsize_t(vm.config.StackSize))
+	lib.XJS_SetMaxStackSize(vm.c.tls, vm.c.runtime, stackLimit)
 	vm.c.context = lib.XJS_NewContext(vm.c.tls, vm.c.runtime)
 	if vm.c.context == 0 {
 		return ErrMemory
@@ -114,17 +108,10 @@ func (vm *VM) open() error {
 	if err := vm.hosts.register(vm); err != nil {
 		return err
 	}
-	if err := vm.captureIntrinsics(); err != nil {
-		return err
-	}
-	if err := vm.installStackTraces(); err != nil {
-		return err
-	}
-	if err := vm.openContexts(); err != nil {
-		return err
-	}
-	if err := vm.installClock(); err != nil {
-		return err
+	for _, install := range []func() error{vm.captureIntrinsics, vm.installStackTraces, vm.openContexts, vm.installClock} {
+		if err := install(); err != nil {
+			return err
+		}
 	}
 	// QuickJS seeds Math.random with the time, which can be equal for two VMs.
 	(*lib.TJSContext)(pointer(vm.c.context)).Frandom_state = rand.Uint64() | 1

@@ -22,15 +22,13 @@ func (a *API) globalFunctions() map[string]engine.HostFunction {
 			return engine.Number(float64(a.host.Now().Sub(started)) / float64(time.Millisecond)), nil
 		},
 		"log": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
-			a.host.Log(levelOf(arg(args, 0).Text()), truncateLog(arg(args, 1).Text()))
+			var level slog.Level
+			_ = level.UnmarshalText([]byte(arg(args, 0).Text())) // the prelude passes valid names
+			a.host.Log(level, truncateLog(arg(args, 1).Text()))
 			return engine.Undefined(), nil
 		},
 		"clone": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
-			copied, err := arg(args, 0).Clone()
-			if err != nil {
-				return engine.Undefined(), err
-			}
-			return copied, nil
+			return arg(args, 0).Clone()
 		},
 		"opaque": func(_ engine.Value, args []engine.Value) (engine.Value, error) {
 			a.vm.MarkOpaque(arg(args, 0), arg(args, 1).Text())
@@ -58,18 +56,6 @@ func (a *API) loadModule(name string) (engine.Value, error) {
 	}
 	defer exports.Free()
 	return exports.Get("default")
-}
-
-func levelOf(name string) slog.Level {
-	switch name {
-	case "debug":
-		return slog.LevelDebug
-	case "warn":
-		return slog.LevelWarn
-	case "error":
-		return slog.LevelError
-	}
-	return slog.LevelInfo
 }
 
 func truncateLog(text string) string {

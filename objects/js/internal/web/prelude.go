@@ -23,31 +23,20 @@ type Prelude struct {
 // coreFiles returns the files of the module that every VM loads, in order of concatenation.
 func coreFiles() []string {
 	return []string{
-		"prelude/errors.js", "prelude/base.js", "prelude/events.js", "prelude/url.js", "prelude/encoding.js", "prelude/headers.js",
-		"prelude/body.js", "prelude/http.js", "prelude/fetch.js", "prelude/globals.js", "prelude/crypto.js", "prelude/inspect.js",
-		"prelude/console.js", "prelude/socket.js", "prelude/locale.js", "prelude/install.js",
+		"errors", "base", "events", "url", "encoding", "headers", "body", "http", "fetch",
+		"globals", "crypto", "inspect", "console", "socket", "locale", "install",
 	}
 }
 
 // moduleFiles returns the files of a lazy module, in order of concatenation.
 func moduleFiles(name string) []string {
-	switch name {
-	case "streams":
-		return []string{
-			"prelude/streams/support.js", "prelude/streams/readable.js", "prelude/streams/bytes.js", "prelude/streams/writable.js",
-			"prelude/streams/transform.js", "prelude/streams/pipe.js", "prelude/streams/body.js", "prelude/streams/codecs.js",
-			"prelude/streams/module.js",
-		}
-	case "form":
-		return []string{"prelude/form.js"}
-	case "subtle":
-		return []string{"prelude/subtle.js"}
-	case "intl":
-		return []string{"prelude/intl.js"}
-	case "urlpattern":
-		return []string{"prelude/urlpattern.js"}
+	if name != "streams" {
+		return []string{name}
 	}
-	return nil
+	return []string{
+		"streams/support", "streams/readable", "streams/bytes", "streams/writable", "streams/transform",
+		"streams/pipe", "streams/body", "streams/codecs", "streams/module",
+	}
 }
 
 // Compile compiles the core module, which takes about 10 ms.
@@ -62,7 +51,7 @@ func Compile() (*Prelude, error) {
 func compile(name string, files []string) (engine.Code, error) {
 	var source strings.Builder
 	for _, file := range files {
-		text, err := sources.ReadFile(file)
+		text, err := sources.ReadFile("prelude/" + file + ".js")
 		if err != nil {
 			return engine.Code{}, fmt.Errorf("web: compile %s: %w", name, err)
 		}

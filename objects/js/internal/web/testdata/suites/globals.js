@@ -7,9 +7,9 @@ test('Headers combine, sort and validate', async () => {
 
 test('URLSearchParams update their URL', () => {
 	const url = new URL('https://host/?b=1&a=%C3%A4&b=2');
-	url.searchParams.set('b', 'x y&');
+	url.searchParams.set('b', 'x y&~*');
 	url.searchParams.sort();
-	equal([url.search, url.searchParams.get('a')], ['?a=%C3%A4&b=x+y%26', 'ä']);
+	equal([url.search, url.searchParams.get('a')], ['?a=%C3%A4&b=x+y%26%7E*', 'ä']);
 });
 
 test('TextDecoder streams and validates', async () => {
