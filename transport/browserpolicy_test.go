@@ -50,17 +50,17 @@ func TestCrossOriginRequests(t *testing.T) {
 		{"own page behind a proxy that changes Host", "POST", same + evil + fetched, 200},
 		{"own page of an old browser", "POST", own, 200},
 		{"address typed", "GET", "Sec-Fetch-Site: none\n" + followed, 200},
-		{"link of a connlimit.Stranger", "GET", cross + followed, 200},
-		{"image of a connlimit.Stranger", "GET", cross + image, 403},
-		{"image of a connlimit.Stranger with a referrer", "GET", cross + image + "Referer: https://evil.example/\n", 403},
-		{"frame of a connlimit.Stranger", "GET", cross + framed, 403},
-		{"connlimit.Stranger reads", "GET", cross + evil + fetched, 403},
-		{"connlimit.Stranger reads with an old browser", "GET", evil, 403},
-		{"connlimit.Stranger writes", "POST", cross + evil + fetched, 403},
-		{"connlimit.Stranger writes by a form", "POST", cross + evil + followed, 403},
-		{"connlimit.Stranger writes with an old browser", "POST", evil, 403},
-		{"connlimit.Stranger without an origin writes", "POST", cross + "Origin: null\n", 403},
-		{"connlimit.Stranger without an origin reads", "GET", "Origin: null\n", 403},
+		{"link of a foreign site", "GET", cross + followed, 200},
+		{"image of a foreign site", "GET", cross + image, 403},
+		{"image of a foreign site with a referrer", "GET", cross + image + "Referer: https://evil.example/\n", 403},
+		{"frame of a foreign site", "GET", cross + framed, 403},
+		{"foreign site reads", "GET", cross + evil + fetched, 403},
+		{"foreign site reads with an old browser", "GET", evil, 403},
+		{"foreign site writes", "POST", cross + evil + fetched, 403},
+		{"foreign site writes by a form", "POST", cross + evil + followed, 403},
+		{"foreign site writes with an old browser", "POST", evil, 403},
+		{"foreign site without an origin writes", "POST", cross + "Origin: null\n", 403},
+		{"foreign site without an origin reads", "GET", "Origin: null\n", 403},
 		{"image of a sibling", "GET", sibling + image, 200},
 		{"sibling writes", "POST", sibling + "Origin: http://other\n" + fetched, 403},
 		{"sibling reads", "GET", sibling + "Origin: http://other\n" + fetched, 403},
@@ -133,13 +133,13 @@ func TestPreflight(t *testing.T) {
 		body  string
 	}{
 		{browserRequest{"preflight", "OPTIONS", trusted + asks, 204}, x, "/", "https://app.example.com", ""},
-		{browserRequest{"preflight of a connlimit.Stranger", "OPTIONS", evil + asks, 403}, x, "/", "", "origin_not_allowed"},
+		{browserRequest{"preflight of a foreign site", "OPTIONS", evil + asks, 403}, x, "/", "", "origin_not_allowed"},
 		{browserRequest{"any preflight", "OPTIONS", evil + asks, 204}, anybody, "/", "*", ""},
 		{browserRequest{"no preflight", "OPTIONS", trusted, 200}, x, "/", "https://app.example.com", "OPTIONS"},
 		{browserRequest{"the object's own", "OPTIONS", "", 200}, x, "/", "", "OPTIONS"},
 		{browserRequest{"answer", "GET", trusted, 200}, x, "/", "https://app.example.com", "GET"},
 		{browserRequest{"error", "GET", trusted, 503}, x, "/full", "https://app.example.com", "mailbox_full"},
-		{browserRequest{"answer to anybody", "GET", evil, 200}, anybody, "/", "*", "GET"},
+		{browserRequest{"response to anybody", "GET", evil, 200}, anybody, "/", "*", "GET"},
 	} {
 		resp, body := tc.site.browse(t, tc.browserRequest, "/objects/ChatRoom/lobby"+tc.path)
 		h := resp.Header
@@ -164,7 +164,8 @@ func TestPreflight(t *testing.T) {
 }
 
 func TestDNSRebinding(t *testing.T) {
-	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback, ServerConfig{Hosts: []string{"chat.example.com"}}, gateway.Config{}, Events{})
+	x := newTestServer(t, &fakeDispatcher{call: echoCall}, loopback,
+		ServerConfig{Hosts: []string{"chat.example.com"}}, gateway.Config{}, Events{})
 	for host, status := range map[string]int{
 		"127.0.0.1:8080": 200, "localhost:8080": 200, "LOCALHOST": 200, "[::1]:8080": 200, "chat.example.com": 200, "Chat.example.com.:443": 200,
 		"evil.example:8080": 421, "127.0.0.1.evil.example": 421, "localhost.evil.example:8080": 421, "node": 421,

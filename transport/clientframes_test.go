@@ -25,11 +25,11 @@ func TestPipelinedFrames(t *testing.T) {
 	_, br := x.raw(t, handshakeHead+frames)
 	resp, err := http.ReadResponse(br, nil)
 	if err != nil || resp.StatusCode != http.StatusSwitchingProtocols {
-		t.Fatalf("answer = %v, %v, want 101", resp, err)
+		t.Fatalf("response = %v, %v, want 101", resp, err)
 	}
 	resp.Body.Close()
 	if e := s.end(t, 0); e.info.Code != 1000 || len(s.in) != messages {
-		t.Errorf("end = %+v after %d messages, want 1000 after %d", e.info, len(s.in), messages)
+		t.Errorf("close = %+v after %d messages, want 1000 after %d", e.info, len(s.in), messages)
 	}
 }
 
@@ -57,7 +57,7 @@ func FuzzClientFrames(f *testing.F) {
 			_, _ = conn.Write(data)
 		}()
 		if _, err := http.ReadResponse(br, nil); err != nil {
-			t.Fatalf("answer to the handshake: %v", err)
+			t.Fatalf("response to the handshake: %v", err)
 		}
 		go func() { _, _ = io.Copy(io.Discard, br) }()
 		<-wrote
@@ -65,7 +65,7 @@ func FuzzClientFrames(f *testing.F) {
 		e := s.end(t, 0)
 		if code := e.info.Code; code != websocket.CloseAbnormalClosure && code != websocket.CloseNoStatusReceived &&
 			len(websocket.FormatCloseMessage(code, "")) != 2 {
-			t.Errorf("end = %+v", e.info)
+			t.Errorf("close = %+v", e.info)
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()

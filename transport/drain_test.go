@@ -44,7 +44,7 @@ func checkDrain(t *testing.T, asks []time.Duration, want time.Duration) {
 	for _, after := range asks {
 		conn, br := x.raw(t, askAgain)
 		if readDone(t, br).Close {
-			t.Error("an answer before the farewell is the last of its connection")
+			t.Error("a response before StartDrain is the last of its connection")
 		}
 		if after == 0 {
 			clients <- nil
@@ -55,7 +55,7 @@ func checkDrain(t *testing.T, asks []time.Duration, want time.Duration) {
 			time.Sleep(after)
 			_, err := io.WriteString(conn, askAgain)
 			if err == nil && !readDone(t, br).Close {
-				t.Errorf("the answer %v after the farewell does not end its connection", after)
+				t.Errorf("the response %v after StartDrain does not end its connection", after)
 			}
 			clients <- err
 		}()
@@ -87,7 +87,7 @@ func readDone(t *testing.T, from *bufio.Reader) *http.Response {
 	}
 	defer response.Body.Close()
 	if body, err := io.ReadAll(response.Body); err != nil || string(body) != "done" {
-		t.Errorf("answer = %q, %v, want done", body, err)
+		t.Errorf("response = %q, %v, want done", body, err)
 	}
 	return response
 }

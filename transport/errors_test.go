@@ -45,7 +45,7 @@ func TestWriteError(t *testing.T) {
 			t.Fatalf("body for %v = %q: %v", tc.err, w.Body, err)
 		}
 		if p := problem.Of(tc.err); w.Code != p.Status || body.Error.Code != p.Code {
-			t.Errorf("answer to %v = %d %s, want %d %s", tc.err, w.Code, body.Error.Code, p.Status, p.Code)
+			t.Errorf("response to %v = %d %s, want %d %s", tc.err, w.Code, body.Error.Code, p.Status, p.Code)
 		}
 		if id := body.Error.ID; len(id) != 16 || !strings.Contains(logs.String(),
 			"error_id="+id) || !strings.Contains(logs.String(), tc.err.Error()) {

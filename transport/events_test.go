@@ -72,7 +72,7 @@ func TestSocketsAwaitingOwnerAreCounted(t *testing.T) {
 		d.mu.Lock()
 		slices.Sort(d.words)
 		d.mu.Unlock()
-		d.want(t, "no owner for longer than the patience", "gave up 1", "gave up 2")
+		d.want(t, "no owner for longer than OwnerTimeout", "gave up 1", "gave up 2")
 		for _, m := range members {
 			m.mu.Lock()
 			if !websocket.IsCloseError(m.ended, websocket.CloseTryAgainLater) {
@@ -84,7 +84,7 @@ func TestSocketsAwaitingOwnerAreCounted(t *testing.T) {
 		f.own("a")
 		time.Sleep(5 * time.Second)
 		if got := f.nodes["b"].relay.Stats(); got.OutboundStreams != 0 {
-			t.Errorf("%+v when the objects know, want no rooms", got)
+			t.Errorf("%+v when the objects know, want no streams", got)
 		}
 	})
 }

@@ -74,13 +74,13 @@ func checkRoom(members []*member, messages int) error {
 			var sender string
 			if _, err := fmt.Sscanf(strings.Replace(word, ":", " ", 1), "%d %s %d", &number, &sender,
 				&count); err != nil || number != n+1 || count != next[sender] {
-				errs = append(errs, fmt.Errorf("member %d heard %q as number %d, after %d of that sender", i, word, n+1, next[sender]))
+				errs = append(errs, fmt.Errorf("member %d received %q as number %d, after %d of that sender", i, word, n+1, next[sender]))
 				break
 			}
 			next[sender]++
 		}
 		if len(texts) != messages {
-			errs = append(errs, fmt.Errorf("member %d heard %d of %d messages", i, len(texts), messages))
+			errs = append(errs, fmt.Errorf("member %d received %d of %d messages", i, len(texts), messages))
 		}
 	}
 	return errors.Join(errs...)
@@ -118,7 +118,11 @@ var ownerFaults = []struct {
 	{"the links break", func(f *testCluster) { f.nodes["b"].cut("a"); f.nodes["c"].cut("a") }},
 	{"the owner dies", func(f *testCluster) { f.nodes["a"].kill(); f.own("c") }},
 	{"the owner freezes", func(f *testCluster) { f.nodes["a"].freeze(); time.Sleep(time.Second); f.own("c") }},
-	{"the owner freezes, and nobody takes over for long", func(f *testCluster) { f.nodes["a"].freeze(); time.Sleep(20 * time.Second); f.own("c") }},
+	{"the owner freezes, and nobody takes over for long", func(f *testCluster) {
+		f.nodes["a"].freeze()
+		time.Sleep(20 * time.Second)
+		f.own("c")
+	}},
 	{"the object moves", func(f *testCluster) { f.own("c") }},
 	{"the object moves to a gateway and back", func(f *testCluster) { f.own("b"); time.Sleep(20 * time.Millisecond); f.own("a") }},
 	{"the object moves all the time", func(f *testCluster) {
@@ -171,7 +175,7 @@ func TestSocketsSurviveFailover(t *testing.T) {
 					t.Error(err)
 				}
 				if got := f.saw("close"); len(got) > 0 {
-					t.Errorf("the class heard %q, want nothing", got)
+					t.Errorf("the object saw %q, want nothing", got)
 				}
 			})
 		})
@@ -207,7 +211,7 @@ func TestFailoverDetectsInjectedBugs(t *testing.T) {
 				})
 			}
 			if found == 0 {
-				t.Error("the check finds nothing")
+				t.Error("the injected bug was not detected")
 			}
 		})
 	}
@@ -230,7 +234,7 @@ func TestLastMessagePrecedesClose(t *testing.T) {
 		f.own("a")
 		time.Sleep(40 * time.Second)
 		if texts := watcher.messages(); len(texts) != 1 {
-			t.Errorf("the other member heard %q, want the last word once", texts)
+			t.Errorf("the other member received %q, want the last word once", texts)
 		}
 		if saw := f.saw(""); len(saw) == 0 || saw[len(saw)-1] != "close 4001 true" {
 			t.Errorf("the class saw %q, want the close last", saw)
@@ -259,7 +263,7 @@ func TestNewSocketOnInterruptedStream(t *testing.T) {
 				send(t, two, "put two:0")
 				time.Sleep(time.Minute)
 				if texts := watcher.messages(); len(texts) != 2 {
-					t.Errorf("another member heard %q, want both words", texts)
+					t.Errorf("another member received %q, want both words", texts)
 				}
 			})
 		})
@@ -293,7 +297,7 @@ func TestNoReorderingAfterLoss(t *testing.T) {
 		<-answered
 		time.Sleep(5 * time.Second)
 		if got, want := f.saw("got "), []string{"got first", "got second", "got third"}; !slices.Equal(got, want) {
-			t.Errorf("the object heard %q, want %q", got, want)
+			t.Errorf("the object saw %q, want %q", got, want)
 		}
 	})
 }

@@ -230,7 +230,9 @@ func (b *logBuffer) String() string {
 
 const testStart = 42
 
-func newTestServer(tb testing.TB, s *fakeDispatcher, network network, server ServerConfig, sockets gateway.Config, events Events) *testServer {
+func newTestServer(
+	tb testing.TB, s *fakeDispatcher, network network, server ServerConfig, sockets gateway.Config, events Events,
+) *testServer {
 	tb.Helper()
 	if server.Hosts == nil {
 		server.Hosts = []string{"*"}

@@ -83,7 +83,8 @@ func TestMemoryLimitEvictsLargestConsumer(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			l := membudget.New(4 << 20)
 			s := &fakeDispatcher{}
-			x := newTestServer(t, s, loopback, ServerConfig{}, gateway.Config{Budget: l, QueueBytes: 1 << 30, CloseWait: 100 * time.Millisecond}, Events{})
+			x := newTestServer(t, s, loopback,
+				ServerConfig{}, gateway.Config{Budget: l, QueueBytes: 1 << 30, CloseWait: 100 * time.Millisecond}, Events{})
 			defer x.stop()
 			idle := x.open(t, lobbyPath, nil)
 			for i := range 8 {
@@ -101,7 +102,7 @@ func TestMemoryLimitEvictsLargestConsumer(t *testing.T) {
 				}
 			}
 			if end := s.end(t, 0); end.info.Code != websocket.CloseTryAgainLater || end.info.Reason != "memory budget exceeded" {
-				t.Errorf("end = %+v, want 1013 for want of memory", end.info)
+				t.Errorf("close = %+v, want 1013 for want of memory", end.info)
 			}
 			send(t, idle, "hello")
 			s.until(t, "the quiet one is heard", func() bool { return len(s.in) > 0 })
@@ -132,7 +133,7 @@ func TestStalledMessage(t *testing.T) {
 		go drip(steady.NetConn(), size/64)
 		time.Sleep(2 * time.Minute)
 		if end := s.end(t, 0); end.socket != s.socket(t, 0) || end.info.Code != websocket.CloseTryAgainLater || stalled != 1 {
-			t.Errorf("end = %+v, told %d times, want that of the slow one with 1013, once", end, stalled)
+			t.Errorf("close = %+v, told %d times, want that of the slow one with 1013, once", end, stalled)
 		}
 		time.Sleep(10 * time.Minute)
 		s.until(t, "the steady one is heard", func() bool { return len(s.in) == 1 })
@@ -157,7 +158,7 @@ func TestManyLargeMessagesDoNotFillALink(t *testing.T) {
 		}
 		time.Sleep(time.Second / 2)
 		if used := b.relay.Stats().InFlightBytes; used < linkWindow || used > linkWindow+5<<20 {
-			t.Errorf("%d bytes are under way although nothing is acknowledged, want about %d", used, linkWindow)
+			t.Errorf("%d bytes are in flight although nothing is acknowledged, want about %d", used, linkWindow)
 		}
 		b.stall(false)
 		began := time.Now()
@@ -176,7 +177,7 @@ func TestManyLargeMessagesDoNotFillALink(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		if used := b.relay.Stats().InFlightBytes; used > 0 {
-			t.Errorf("%d bytes are said to be under way after all is acknowledged", used)
+			t.Errorf("%d bytes are said to be in flight after all is acknowledged", used)
 		}
 		for name, n := range f.nodes {
 			if held := n.budget.Total(); held > 0 {

@@ -23,7 +23,7 @@ func TestMiddleware(t *testing.T) {
 		first, err := gateway.ClaimUpgrade(r, target, "ChatRoom")
 		second, again := gateway.ClaimUpgrade(r, target, "ChatRoom")
 		if err != nil || again != nil || first == (actor.SocketID{}) || second != (actor.SocketID{}) {
-			t.Errorf("Redeem = %v, %v, then %v, %v, want one socket", first, err, second, again)
+			t.Errorf("ClaimUpgrade = %v, %v, then %v, %v, want one socket", first, err, second, again)
 		}
 		if err := s.Dispatch(w, r, target, first); err != nil {
 			t.Error(err)
@@ -48,7 +48,7 @@ func TestMiddleware(t *testing.T) {
 	}
 	x := newTestServer(t, s, loopback, ServerConfig{Middleware: front}, gateway.Config{}, Events{})
 	if resp, body := x.do(t, "POST", "/worker/a%2Fb//c?d", strings.NewReader("text")); body != "/worker/a%2Fb//c?d text" {
-		t.Errorf("the program answers %d %q", resp.StatusCode, body)
+		t.Errorf("the middleware answers %d %q", resp.StatusCode, body)
 	}
 	c := x.open(t, "/worker/pass", nil)
 	if err := c.WriteMessage(websocket.TextMessage, []byte("hello")); err != nil {
@@ -91,9 +91,10 @@ func TestMiddlewareReceivesCrossOriginRequests(t *testing.T) {
 	for _, method := range []string{"OPTIONS", "POST", "GET"} {
 		resp, _ := x.browse(t, browserRequest{method: method, header: stranger}, "/worker")
 		if got := resp.Header.Get("Access-Control-Allow-Origin"); resp.StatusCode != http.StatusAccepted || got != "https://page.example" {
-			t.Errorf("%s of a page of another origin = %d, which %q may read; want the program's answer", method, resp.StatusCode, got)
+			t.Errorf("%s of a page of another origin = %d, which %q may read; want the middleware's answer", method, resp.StatusCode, got)
 		}
-		if resp, _ := x.browse(t, browserRequest{method: method, header: stranger}, "/objects/ChatRoom/lobby/"); resp.StatusCode != http.StatusForbidden {
+		resp, _ = x.browse(t, browserRequest{method: method, header: stranger}, "/objects/ChatRoom/lobby/")
+		if resp.StatusCode != http.StatusForbidden {
 			t.Errorf("%s for an object by such a page = %d, want 403", method, resp.StatusCode)
 		}
 	}

@@ -57,7 +57,7 @@ func TestFloodOfRequests(t *testing.T) {
 				strings.Contains(string(body), "overloaded"):
 				refused.Done()
 			default:
-				t.Errorf("answer = %d %v %q, want 200 or 503 with Retry-After", resp.StatusCode, resp.Header, body)
+				t.Errorf("response = %d %v %q, want 200 or 503 with Retry-After", resp.StatusCode, resp.Header, body)
 			}
 		})
 	}
@@ -68,7 +68,7 @@ func TestFloodOfRequests(t *testing.T) {
 	close(release)
 	clients.Wait()
 	if a, m, u := answered.Load(), most.Load(), underWay.Load(); a != bound || m != bound || u != 0 {
-		t.Errorf("answered %d, at most %d under way, %d at the end, want %d, %d and none", a, m, u, bound, bound)
+		t.Errorf("answered %d, at most %d in flight, %d at the end, want %d, %d and none", a, m, u, bound, bound)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestFloodOfConnections(t *testing.T) {
 	for range bound {
 		c, r := x.raw(t, request)
 		if status := ask(r); status != http.StatusOK {
-			t.Fatalf("answer = %d, want 200", status)
+			t.Fatalf("response = %d, want 200", status)
 		}
 		taken = append(taken, open{c, r})
 	}
@@ -113,7 +113,7 @@ func TestFloodOfConnections(t *testing.T) {
 			events++
 		case 0:
 		default:
-			t.Errorf("answer beyond the bound = %d, want 503", status)
+			t.Errorf("response beyond the limit = %d, want 503", status)
 		}
 		c.Close()
 	}
@@ -124,7 +124,7 @@ func TestFloodOfConnections(t *testing.T) {
 		if _, err := io.WriteString(c.w, request); err != nil {
 			t.Error(err)
 		} else if status := ask(c.r); status != http.StatusOK {
-			t.Errorf("answer on a connection that was there before = %d, want 200", status)
+			t.Errorf("response on a connection that was there before = %d, want 200", status)
 		}
 	}
 }

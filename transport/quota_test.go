@@ -53,8 +53,9 @@ func TestClientIPBehindProxies(t *testing.T) {
 			t.Errorf("a request of %s with %v is from %q and %q, want %q and %q", tc.remote, tc.header, got, r.RemoteAddr, tc.client, tc.seen)
 		}
 	}
-	if _, err := parseTrustedProxies([]string{"10.0.0.0/8", "proxy.example.com"}); err == nil || !strings.Contains(err.Error(), "proxy.example.com") {
-		t.Errorf("newProxies of a name = %v, want an error that names it", err)
+	if _, err := parseTrustedProxies([]string{"10.0.0.0/8", "proxy.example.com"}); err == nil ||
+		!strings.Contains(err.Error(), "proxy.example.com") {
+		t.Errorf("parseTrustedProxies of a name = %v, want an error that names it", err)
 	}
 }
 
@@ -80,7 +81,7 @@ func TestObjectSeesClientIP(t *testing.T) {
 	}}, loopback, ServerConfig{TrustedProxies: []string{"127.0.0.1"}}, gateway.Config{}, Events{})
 	_, br := x.raw(t, "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\nX-Forwarded-For: 203.0.113.9\r\nConnection: close\r\n\r\n")
 	if got, err := io.ReadAll(br); err != nil || !strings.HasSuffix(string(got), "203.0.113.9203.0.113.9:0") {
-		t.Errorf("the answer at the gateway = %q, %v, want the client's address", got, err)
+		t.Errorf("the response at the gateway = %q, %v, want the client's address", got, err)
 	}
 }
 
@@ -104,7 +105,7 @@ func TestPendingBodyQuota(t *testing.T) {
 			}
 			resp.Body.Close()
 			if resp.StatusCode != http.StatusServiceUnavailable || !resp.Close || time.Since(began) != 0 {
-				t.Fatalf("a body beyond the bound = %d after %v, closed: %t, want 503 at once", resp.StatusCode, time.Since(began), resp.Close)
+				t.Fatalf("a body beyond the limit = %d after %v, closed: %t, want 503 at once", resp.StatusCode, time.Since(began), resp.Close)
 			}
 		}
 		if resp, got := x.do(t, http.MethodGet, "/objects/ChatRoom/x", nil); resp.StatusCode != http.StatusOK {

@@ -54,14 +54,14 @@ func TestChatAcrossNodes(t *testing.T) {
 		closeError(t, all[2])
 		synctest.Wait()
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 4001 true"}) {
-			t.Errorf("the class heard %q, want the client's close once", got)
+			t.Errorf("the object saw %q, want the client's close once", got)
 		}
 		if got := f.nodes["c"].get("/objects/ChatRoom/r/count"); got != "2" {
 			t.Errorf("the object has %s sockets, want 2", got)
 		}
 		for _, n := range f.nodes {
 			if rooms := n.relay.Stats().OutboundStreams; (rooms == 0) != (n.name == "c") {
-				t.Errorf("%s has %d rooms", n.name, rooms)
+				t.Errorf("%s has %d streams", n.name, rooms)
 			}
 		}
 	})
@@ -162,7 +162,7 @@ func TestIdleLinkIsClosed(t *testing.T) {
 			t.Fatalf("%d links without a socket, want 0", b.links())
 		}
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 1006 false"}) {
-			t.Errorf("the class heard %q, want one close 1006", got)
+			t.Errorf("the object saw %q, want one close 1006", got)
 		}
 		c = b.open("r", "")
 		send(t, c, "me hello")
@@ -234,7 +234,7 @@ func TestOutboxLimit(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 1013 false"}) {
-			t.Errorf("the class heard %q, want a close 1013 of the socket that is behind", got)
+			t.Errorf("the object saw %q, want a close 1013 of the socket that is behind", got)
 		}
 		b.mu.Lock()
 		b.down = false
@@ -271,7 +271,7 @@ func TestOwnerTimeout(t *testing.T) {
 		f.own("a")
 		time.Sleep(5 * time.Second)
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 1013 false"}) {
-			t.Errorf("the class heard %q, want a close 1013", got)
+			t.Errorf("the object saw %q, want a close 1013", got)
 		}
 	})
 }
@@ -317,7 +317,7 @@ func TestMoveOfAHibernatedObject(t *testing.T) {
 			t.Errorf("got %q, want hello", text)
 		}
 		if got := f.saw("close"); len(got) > 0 {
-			t.Errorf("the class heard %q, want nothing", got)
+			t.Errorf("the object saw %q, want nothing", got)
 		}
 	})
 }
@@ -329,14 +329,14 @@ func TestGatewayDeath(t *testing.T) {
 		f.nodes["b"].kill()
 		time.Sleep(20 * time.Second)
 		if got := f.saw("close"); len(got) > 0 {
-			t.Errorf("the class heard %q although the start may go on", got)
+			t.Errorf("the object saw %q although the start may go on", got)
 		}
 		f.mu.Lock()
 		f.over[f.nodes["b"].start] = true
 		f.mu.Unlock()
 		time.Sleep(2 * time.Second)
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 1006 false"}) {
-			t.Errorf("the class heard %q, want one close 1006", got)
+			t.Errorf("the object saw %q, want one close 1006", got)
 		}
 	})
 }
@@ -358,7 +358,7 @@ func TestGatewayDeathOfAHibernatedObject(t *testing.T) {
 			t.Errorf("%s sockets after the start was over, want 0", got)
 		}
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 1006 false"}) {
-			t.Errorf("the class heard %q, want one close 1006", got)
+			t.Errorf("the object saw %q, want one close 1006", got)
 		}
 	})
 }
@@ -374,7 +374,7 @@ func TestCloseWithoutAnOwner(t *testing.T) {
 		f.own("c")
 		time.Sleep(5 * time.Second)
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 4001 true"}) {
-			t.Errorf("the class heard %q, want the client's close once", got)
+			t.Errorf("the object saw %q, want the client's close once", got)
 		}
 	})
 }
@@ -421,7 +421,7 @@ func TestSocketsBetweenObjects(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 4002 true"}) {
-			t.Errorf("the class heard %q, want one close 4002", got)
+			t.Errorf("the object saw %q, want one close 4002", got)
 		}
 	})
 }
@@ -453,7 +453,7 @@ func TestSearchSkipsFrozenNode(t *testing.T) {
 func TestSocketsBetweenObjectsOfOneNode(t *testing.T) {
 	inCluster(t, relay.Config{}, gateway.Config{}, "a b", func(f *testCluster) {
 		if got := f.nodes["a"].get("/objects/ChatRoom/dialler/dial?words=1&room=r"); got != "1 m0:0\n" {
-			t.Errorf("the dialling object heard %q", got)
+			t.Errorf("the dialling object received %q", got)
 		}
 	})
 }
@@ -468,7 +468,7 @@ func TestCloseBacksOffWhileActivationFails(t *testing.T) {
 		f.failStart.Store(false)
 		time.Sleep(2 * time.Second)
 		if starts, closes := len(f.saw("failed start")), f.saw("close"); starts > 250 || len(closes) != 1 {
-			t.Errorf("%d starts failed in a minute, and then the class heard %q; want a few each second, and one close", starts, closes)
+			t.Errorf("%d starts failed in a minute, and then the object saw %q; want a few each second, and one close", starts, closes)
 		}
 	})
 }

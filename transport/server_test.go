@@ -162,7 +162,7 @@ func TestStreaming(t *testing.T) {
 		}
 		got := make([]byte, len(part)+2)
 		if _, err := io.ReadFull(resp.Body, got); err != nil || string(got) != "<"+part+">" {
-			t.Fatalf("answer to %q = %q, %v", part, got, err)
+			t.Fatalf("response to %q = %q, %v", part, got, err)
 		}
 	}
 }
@@ -174,9 +174,9 @@ func TestBodyTooLarge(t *testing.T) {
 		body   io.Reader
 		status int
 	}{
-		{"known, at the bound", strings.NewReader(repeat("x", 1000)), 200},
+		{"known, at the limit", strings.NewReader(repeat("x", 1000)), 200},
 		{"known, over it", strings.NewReader(repeat("x", 1001)), 413},
-		{"unknown, at the bound", io.LimitReader(strings.NewReader(repeat("x", 1000)), 5000), 200},
+		{"unknown, at the limit", io.LimitReader(strings.NewReader(repeat("x", 1000)), 5000), 200},
 		{"unknown, over it", io.LimitReader(strings.NewReader(repeat("x", 1001)), 5000), 413},
 	} {
 		if resp, body := x.do(t, http.MethodPost, "/objects/ChatRoom/x", tc.body); resp.StatusCode != tc.status {
@@ -205,7 +205,7 @@ func TestDispatchFailures(t *testing.T) {
 			w.WriteHeader(http.StatusEarlyHints)
 			w.WriteHeader(http.StatusTeapot)
 			fmt.Fprint(w, "part")
-			w.(http.Flusher).Flush() //nolint:forcetypeassert // that it is one is what is tested
+			w.(http.Flusher).Flush() //nolint:forcetypeassert // the assertion is the test
 			panic(http.ErrAbortHandler)
 		}
 	}}
@@ -233,7 +233,7 @@ func TestDispatchFailures(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := io.ReadAll(resp.Body); err == nil || string(got) != "part" {
-			t.Errorf("%s: body = %q, %v, want an answer that is cut off after part", name, got, err)
+			t.Errorf("%s: body = %q, %v, want a response that is cut off after part", name, got, err)
 		}
 		resp.Body.Close()
 	}
@@ -282,7 +282,8 @@ func TestConnectionTimeouts(t *testing.T) {
 		}, 3 * time.Second, "body_timeout"},
 		{
 			"body of a refused request",
-			strings.Replace(strings.Replace(head, "2000000", "2000", 1), "ChatRoom", "Nothing", 1) + "abc", nil, httpio.DiscardTimeout, "unknown_class",
+			strings.Replace(strings.Replace(head, "2000000", "2000", 1), "ChatRoom", "Nothing", 1) + "abc",
+			nil, httpio.DiscardTimeout, "unknown_class",
 		},
 		{"small body not wanted", strings.Replace(head, "2000000", "2000", 1) + "abc", func(w http.ResponseWriter, _ *http.Request) error {
 			_, err := io.WriteString(w, "enough")
@@ -298,14 +299,14 @@ func TestConnectionTimeouts(t *testing.T) {
 				began := time.Now()
 				got, err := io.ReadAll(br)
 				if err != nil {
-					t.Fatalf("read the answer: %v", err)
+					t.Fatalf("read the response: %v", err)
 				}
 				// net/http lingers for half a second on a connection with unread bytes.
 				if took := time.Since(began); took < tc.after || took > tc.after+time.Second {
 					t.Errorf("the connection ended after %v, want %v", took, tc.after)
 				}
 				if !strings.Contains(string(got), tc.expects) {
-					t.Errorf("answer = %q, want %q in it", got, tc.expects)
+					t.Errorf("response = %q, want %q in it", got, tc.expects)
 				}
 				c.Close()
 				x.stop()
@@ -373,7 +374,7 @@ func TestShutdownFinishesRequests(t *testing.T) {
 			t.Fatal(err)
 		}
 		if body, err := io.ReadAll(resp.Body); err != nil || string(body) != "done" {
-			t.Errorf("answer = %q, %v, want done", body, err)
+			t.Errorf("response = %q, %v, want done", body, err)
 		}
 		resp.Body.Close()
 		x.stop()
@@ -423,12 +424,13 @@ func TestConnectionLimit(t *testing.T) {
 		}
 		resp, err := http.ReadResponse(bufio.NewReader(refused), nil)
 		if err != nil {
-			t.Fatalf("answer to a third connection: %v", err)
+			t.Fatalf("response to a third connection: %v", err)
 		}
 		body, err := io.ReadAll(resp.Body)
 		if want := `"code":"overloaded"`; err != nil || resp.StatusCode != http.StatusServiceUnavailable ||
 			resp.Header.Get("Retry-After") != "1" || !strings.Contains(string(body), want) {
-			t.Errorf("answer to a third connection = %d %v %q, %v, want 503 with Retry-After and %s", resp.StatusCode, resp.Header, body, err, want)
+			t.Errorf("response to a third connection = %d %v %q, %v, want 503 with Retry-After and %s",
+				resp.StatusCode, resp.Header, body, err, want)
 		}
 		resp.Body.Close()
 		refused.Close()

@@ -57,12 +57,12 @@ func (g *sessionClient) check(messages int) error {
 	for _, word := range append(slices.Clone(g.earlier), g.current.messages()...) {
 		var number int
 		if _, err := fmt.Sscanf(word, "%d", &number); err != nil || number > next {
-			return fmt.Errorf("the guest got %q, and number %d never", word, next)
+			return fmt.Errorf("the client got %q, and number %d never", word, next)
 		}
 		next = max(next, number+1)
 	}
 	if next != messages+1 {
-		return fmt.Errorf("the guest got %d of %d messages", next-1, messages)
+		return fmt.Errorf("the client got %d of %d messages", next-1, messages)
 	}
 	return nil
 }
@@ -162,7 +162,7 @@ func TestResume(t *testing.T) {
 					t.Error(err)
 				}
 				if got := f.saw("close"); len(got) > 0 {
-					t.Errorf("the class heard %q, want nothing", got)
+					t.Errorf("the object saw %q, want nothing", got)
 				}
 				if got := f.saw("open"); len(got) != 3 {
 					t.Errorf("the class accepted %d sockets, want 3", len(got))
@@ -184,7 +184,7 @@ func TestResumeDetectsInjectedBug(t *testing.T) {
 		})
 	}
 	if found == 0 {
-		t.Error("the check finds nothing")
+		t.Error("the injected bug was not detected")
 	}
 }
 
@@ -211,11 +211,11 @@ func TestResumeWithLargeReplay(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		for i, g := range append(clients, stays) {
 			if err := g.check(texts); err != nil {
-				t.Errorf("guest %d: %v", i, err)
+				t.Errorf("client %d: %v", i, err)
 			}
 		}
 		if got := f.saw("close"); len(got) > 0 {
-			t.Errorf("the class heard %q, want nothing", got)
+			t.Errorf("the object saw %q, want nothing", got)
 		}
 	})
 }
@@ -228,11 +228,11 @@ func TestSessionExpires(t *testing.T) {
 		const lingerTime = 30 * time.Second // the resume timeout
 		time.Sleep(lingerTime - time.Second)
 		if got := f.saw("close"); len(got) > 0 {
-			t.Errorf("the class heard %q before the time was up, want nothing", got)
+			t.Errorf("the object saw %q before the time was up, want nothing", got)
 		}
 		time.Sleep(2 * time.Second)
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 1006 false"}) {
-			t.Errorf("the class heard %q, want one 1006", got)
+			t.Errorf("the object saw %q, want one 1006", got)
 		}
 	})
 }
@@ -247,7 +247,7 @@ func TestSessionEndsWithAClose(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		if got := f.saw("close"); !slices.Equal(got, []string{"close 1000 true"}) {
-			t.Errorf("the class heard %q, want one 1000", got)
+			t.Errorf("the object saw %q, want one 1000", got)
 		}
 	})
 }
@@ -269,7 +269,7 @@ func TestUnconfirmedFrameLimit(t *testing.T) {
 			t.Error(err)
 		}
 		if got := f.saw("close"); len(got) != 1 || !strings.HasPrefix(got[0], "close 1013") {
-			t.Errorf("the class heard %q, want one 1013", got)
+			t.Errorf("the object saw %q, want one 1013", got)
 		}
 	})
 }

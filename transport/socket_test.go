@@ -268,7 +268,7 @@ func TestHandshakeRejected(t *testing.T) {
 	}
 	// A close is reported only for a socket that the object accepted.
 	if e := s.end(t, 0); e.info.Code != websocket.CloseAbnormalClosure || e.info.Clean || e.object != lobby() {
-		t.Errorf("end = %+v, want 1006, not clean", e)
+		t.Errorf("close = %+v, want 1006, not clean", e)
 	}
 	for head, status := range map[string]int{
 		"POST " + lobbyPath +
@@ -327,13 +327,13 @@ func TestLateAcceptance(t *testing.T) {
 	<-over
 	s.gateway.Deliver(lobby(), record.Frame{Kind: record.FrameOpen, Socket: id})
 	if e := s.end(t, 0); e.socket != id || e.info.Code != websocket.CloseAbnormalClosure {
-		t.Errorf("end = %+v, want 1006 of %v", e, id)
+		t.Errorf("close = %+v, want 1006 of %v", e, id)
 	}
 	// Sockets of an earlier gateway are ignored.
 	s.gateway.Deliver(lobby(), record.Frame{Kind: record.FrameOpen, Socket: record.NewSocketID(testStart-1, 1)})
 	x.stop()
 	if len(s.ends) != 1 {
-		t.Errorf("ends = %+v, want one", s.ends)
+		t.Errorf("closes = %+v, want one", s.ends)
 	}
 }
 
@@ -383,7 +383,7 @@ func TestCloseByClient(t *testing.T) {
 			tc.end(t, c)
 			e := s.end(t, 0)
 			if e.info != tc.want || !errors.Is(e.cause, tc.cause) || (tc.cause == nil) != (e.cause == nil) {
-				t.Errorf("end = %+v, %v, want %+v, %v", e.info, e.cause, tc.want, tc.cause)
+				t.Errorf("close = %+v, %v, want %+v, %v", e.info, e.cause, tc.want, tc.cause)
 			}
 			if tc.echo != 0 {
 				if ce := closeError(t, c); ce.Code != tc.echo {
@@ -464,7 +464,7 @@ func TestCloseByObject(t *testing.T) {
 		}
 		x.stop()
 		if len(s.ends) != 0 {
-			t.Errorf("ends = %+v, want none", s.ends)
+			t.Errorf("closes = %+v, want none", s.ends)
 		}
 	}
 }
@@ -487,7 +487,7 @@ func TestAutoReply(t *testing.T) {
 	}
 	say(websocket.TextMessage, "ping")
 	if got := mustRead(t, c); got != "pong" {
-		t.Errorf("answer = %q, want pong", got)
+		t.Errorf("response = %q, want pong", got)
 	}
 	say(websocket.BinaryMessage, "ping")
 	say(websocket.TextMessage, "ping ")
@@ -496,7 +496,7 @@ func TestAutoReply(t *testing.T) {
 	s.gateway.Deliver(lobby(), record.Frame{Kind: record.FrameAutoReply, Auto: &actor.AutoReply{Request: "hi", Reply: "ho"}})
 	say(websocket.TextMessage, "hi")
 	if got := mustRead(t, c); got != "ho" {
-		t.Errorf("answer = %q, want ho", got)
+		t.Errorf("response = %q, want ho", got)
 	}
 	s.gateway.Deliver(lobby(), record.Frame{Kind: record.FrameAutoReply})
 	say(websocket.TextMessage, "hi")
@@ -535,7 +535,7 @@ func TestWindowStopsReading(t *testing.T) {
 		time.Sleep(10 * time.Minute) // the reader waits for the object: silence means nothing
 		synctest.Wait()
 		if len(s.ends) != 0 {
-			t.Errorf("ends = %+v, want none while the object is busy", s.ends)
+			t.Errorf("closes = %+v, want none while the object is busy", s.ends)
 		}
 		s.gateway.Deliver(lobby(), record.Frame{Kind: record.FrameClose, Socket: id, Code: 4000})
 		if ce := closeError(t, c); ce.Code != 4000 {
@@ -613,14 +613,14 @@ func TestSlowReader(t *testing.T) {
 				time.Sleep(11 * time.Second)
 				synctest.Wait()
 				if len(s.ends) != 0 {
-					t.Fatalf("ends = %+v while the queue is just full, want none", s.ends)
+					t.Fatalf("closes = %+v while the queue is just full, want none", s.ends)
 				}
 				events.want(t, "a full queue")
 				s.gateway.Deliver(lobby(), frame)
 				time.Sleep(10 * time.Second)
 				synctest.Wait()
 				if e := s.end(t, 0); e.socket != id || e.info.Code != websocket.CloseTryAgainLater {
-					t.Errorf("end = %+v, want 1013 of the slow one", e)
+					t.Errorf("close = %+v, want 1013 of the slow one", e)
 				}
 				events.want(t, "one frame more", "overrun")
 				s.gateway.Deliver(lobby(), text("for the quick one"))
@@ -666,7 +666,7 @@ func TestPings(t *testing.T) {
 		began := time.Now()
 		e := s.endWithin(t, 0)
 		if took := time.Since(began); e.socket != deadID || e.info.Code != 1006 || took < 30*time.Second || took > 61*time.Second {
-			t.Errorf("end = %+v after %v, want 1006 of the silent one within a minute", e, took)
+			t.Errorf("close = %+v after %v, want 1006 of the silent one within a minute", e, took)
 		}
 		<-deaf
 		time.Sleep(time.Hour)
@@ -764,11 +764,11 @@ func TestGatewayClose(t *testing.T) {
 			t.Errorf("the last close came after %v, want the closes spread over a second", last)
 		}
 		if len(s.ends) != n+1 {
-			t.Errorf("ends = %d, want %d", len(s.ends), n+1)
+			t.Errorf("closes = %d, want %d", len(s.ends), n+1)
 		}
 		for _, e := range s.ends {
 			if e.info.Code != websocket.CloseServiceRestart {
-				t.Errorf("end = %+v, want 1012", e.info)
+				t.Errorf("close = %+v, want 1012", e.info)
 			}
 		}
 		mute.Close()

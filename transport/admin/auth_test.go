@@ -49,7 +49,7 @@ func TestAdminToken(t *testing.T) {
 			t.Errorf("GET %s = %v %q, want to be told what to do", c.path, resp.Header, body)
 		}
 		if strings.Contains(body, testToken) {
-			t.Errorf("GET %s = %q: the token is in the answer", c.path, body)
+			t.Errorf("GET %s = %q: the token is in the response", c.path, body)
 		}
 	}
 	if resp, _ := s.call("POST", "/do/x/it"); resp.StatusCode != 401 {
@@ -123,10 +123,10 @@ func TestParseAdminToken(t *testing.T) {
 	} {
 		got, err := ParseToken([]byte(content))
 		if got != want || (err == nil) != (want != "") {
-			t.Errorf("ParseAdminToken(%.30q) = %.30q, %v, want %.30q", content, got, err, want)
+			t.Errorf("ParseToken(%.30q) = %.30q, %v, want %.30q", content, got, err, want)
 		}
 		if err != nil && content != "" && strings.TrimSpace(content) != "" && strings.Contains(err.Error(), strings.TrimSpace(content)) {
-			t.Errorf("ParseAdminToken(%.30q) = %v: the error tells the secret", content, err)
+			t.Errorf("ParseToken(%.30q) = %v: the error tells the secret", content, err)
 		}
 	}
 }
@@ -140,7 +140,7 @@ func FuzzParseAdminToken(f *testing.F) {
 		token, err := ParseToken(content)
 		if err != nil {
 			if token != "" {
-				t.Errorf("ParseAdminToken(%q) = %q with an error", content, token)
+				t.Errorf("ParseToken(%q) = %q with an error", content, token)
 			}
 			return
 		}

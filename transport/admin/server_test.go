@@ -109,8 +109,8 @@ func TestAdmin(t *testing.T) {
 		{"POST", "/do/a%20b/it", 200, `"a b"`},
 		{"POST", "/refuse", 503, `"code": "later"`},
 		{"POST", "/fail", 500, `"code": "internal"`},
-		{"POST", "/livez", 405, `takes GET, HEAD only`},
-		{"GET", "/refuse", 405, `takes POST only`},
+		{"POST", "/livez", 405, `supports GET, HEAD only`},
+		{"GET", "/refuse", 405, `supports POST only`},
 		{"GET", "/", 404, `"code": "not_found"`},
 		{"GET", "/debug/pprof/", 200, "goroutine"},
 		{"GET", "/debug/pprof/heap?debug=1", 200, "heap profile"},
@@ -122,7 +122,7 @@ func TestAdmin(t *testing.T) {
 			t.Errorf("%s %s = %d %q, want %d %q", tc.method, tc.path, resp.StatusCode, body, tc.status, tc.want)
 		}
 		if strings.Contains(body, "detail for the log") {
-			t.Errorf("%s %s = %q: what is for the log is in the answer", tc.method, tc.path, body)
+			t.Errorf("%s %s = %q: what is for the log is in the response", tc.method, tc.path, body)
 		}
 	}
 	// The error ID must appear in the log.

@@ -24,6 +24,6 @@ func TestStreamErrorAbortsResponse(t *testing.T) {
 		_, err = io.ReadAll(response.Body)
 	}
 	if err == nil {
-		t.Error("the answer has a regular end")
+		t.Error("the response has a regular end")
 	}
 }

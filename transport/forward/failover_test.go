@@ -38,7 +38,8 @@ func TestFailoverCancelsRequest(t *testing.T) {
 		_, err := h.call(httptest.NewRequest("POST", "/", nil))
 		took := time.Since(began)
 		synctest.Wait()
-		if !errors.Is(err, actor.ErrOutcomeUnknown) || runs.Load() != 1 || took < frozen+ownerCheckInterval || took > frozen+2*ownerCheckInterval {
+		if !errors.Is(err, actor.ErrOutcomeUnknown) || runs.Load() != 1 || took < frozen+ownerCheckInterval ||
+			took > frozen+2*ownerCheckInterval {
 			t.Errorf("call = %v after %v and %d runs, want ErrOutcomeUnknown %v to %v after the new owner, at %v, and 1 run",
 				err, took, runs.Load(), ownerCheckInterval, 2*ownerCheckInterval, frozen)
 		}
@@ -105,7 +106,7 @@ func TestResponseSurvivesHandover(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := io.ReadAll(resp.Body); err != nil || len(got) != pieces*len("piece") {
-			t.Errorf("the answer has %d bytes, %v, want %d", len(got), err, pieces*len("piece"))
+			t.Errorf("the response has %d bytes, %v, want %d", len(got), err, pieces*len("piece"))
 		}
 	})
 }
@@ -137,10 +138,10 @@ func TestFrozenOwnerAbortsResponse(t *testing.T) {
 		defer func() {
 			cause, _ := recover().(error)
 			if took := time.Since(began); !errors.Is(cause, http.ErrAbortHandler) || took < replaced || took > replaced+2*ownerCheckInterval {
-				t.Errorf("the answer ended after %v with %v, want it cut off at most %v after %v", took, cause, 2*ownerCheckInterval, replaced)
+				t.Errorf("the response ended after %v with %v, want it cut off at most %v after %v", took, cause, 2*ownerCheckInterval, replaced)
 			}
 		}()
 		_, err := h.call(httptest.NewRequest("GET", "/", nil))
-		t.Errorf("half an answer was taken for a whole one: %v", err)
+		t.Errorf("half a response was taken for a whole one: %v", err)
 	})
 }

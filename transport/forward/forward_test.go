@@ -194,7 +194,7 @@ func TestForwardPreservesRequest(t *testing.T) {
 		t.Errorf("the owner saw %s, want %s", body, want)
 	}
 	if resp.StatusCode != http.StatusTeapot || !slices.Equal(resp.Header["X-Answer"], []string{"1", "2"}) {
-		t.Errorf("answer = %d %v, want 418 and X-Answer 1, 2", resp.StatusCode, resp.Header)
+		t.Errorf("response = %d %v, want 418 and X-Answer 1, 2", resp.StatusCode, resp.Header)
 	}
 	if resp.Trailer.Get("T") != "end" {
 		t.Errorf("trailer = %v, want T: end", resp.Trailer)
@@ -225,7 +225,7 @@ func TestForwardStreamsBothWays(t *testing.T) {
 	defer front.Close()
 	in, out := io.Pipe()
 	req, _ := http.NewRequestWithContext(t.Context(), "POST", front.URL, in)
-	go out.Write([]byte("ping")) // read by the client's transport before it has an answer
+	go out.Write([]byte("ping")) // read by the client's transport before it has a response
 	resp, err := front.Client().Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -301,7 +301,7 @@ func TestFallbackToReplicas(t *testing.T) {
 			}
 			began := time.Now()
 			if resp, err := h.call(httptest.NewRequest("GET", "/", nil)); err != nil || time.Since(began) > link.OwnerWait/10 {
-				t.Errorf("owner guessed: %v: %v, %v after %v, want an answer of b within %v", known, resp.StatusCode, err,
+				t.Errorf("owner guessed: %v: %v, %v after %v, want a response of b within %v", known, resp.StatusCode, err,
 					time.Since(began), link.OwnerWait/10)
 			}
 		})

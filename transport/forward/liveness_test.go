@@ -128,7 +128,7 @@ func TestRequestsAvoidFrozenOwner(t *testing.T) {
 		calling.Wait()
 		sent, most := f.sent.Load(), int64(calls*probeWait/failover)
 		if sent > most || unknown.Load() != sent || ran.Load() != calls-sent {
-			t.Errorf("%d calls were sent to the node that stood still, %d are unknown and %d ran at the new owner, want at most "+
+			t.Errorf("%d calls were sent to the node that was frozen, %d are unknown and %d ran at the new owner, want at most "+
 				"%d, the same and the rest",
 				sent, unknown.Load(), ran.Load(), most)
 		}
@@ -152,7 +152,7 @@ func TestRetriesAvoidFrozenNode(t *testing.T) {
 		}
 		err := f.call()
 		if late := time.Since(ready); err != nil || f.sent.Load() != 0 || late > 2*probeWait {
-			t.Errorf("call = %v, %v after its owner was ready, sent %d times to a node that stands still; want an answer within %v, never",
+			t.Errorf("call = %v, %v after its owner was ready, sent %d times to a node that is frozen; want a response within %v, never",
 				err, late, f.sent.Load(), 2*probeWait)
 		}
 	})
@@ -170,14 +170,14 @@ func TestSlowNodeStillGetsRequests(t *testing.T) {
 		var slow sync.WaitGroup
 		slow.Go(func() {
 			if _, err := h.call(httptest.NewRequest("POST", "/", nil)); err != nil {
-				t.Errorf("slow call = %v, want an answer", err)
+				t.Errorf("slow call = %v, want a response", err)
 			}
 		})
 		for range 10 {
 			time.Sleep(10 * probeWait)
 			began := time.Now()
 			if _, err := h.call(httptest.NewRequest("GET", "/", nil)); err != nil || time.Since(began) > 0 {
-				t.Errorf("call beside a slow one = %v after %v, want an answer at once", err, time.Since(began))
+				t.Errorf("call beside a slow one = %v after %v, want a response at once", err, time.Since(began))
 			}
 		}
 		slow.Wait()
@@ -193,7 +193,7 @@ func TestThawedNodeGetsRequests(t *testing.T) {
 		var lost sync.WaitGroup
 		lost.Go(func() {
 			if err := f.call(); !errors.Is(err, actor.ErrOutcomeUnknown) {
-				t.Errorf("call to a node that stands still = %v, want ErrOutcomeUnknown: nobody doubted it yet", err)
+				t.Errorf("call to a node that is frozen = %v, want ErrOutcomeUnknown: nobody doubted it yet", err)
 			}
 		})
 		time.Sleep(2 * probeWait)
@@ -201,7 +201,7 @@ func TestThawedNodeGetsRequests(t *testing.T) {
 		began := time.Now()
 		err := f.call()
 		if took := time.Since(began); err != nil || took < frozen || took > frozen+probeTimeout+2*link.OwnerPause {
-			t.Errorf("call = %v after %v, want an answer when the node goes on, after %v", err, took, frozen)
+			t.Errorf("call = %v after %v, want a response when the node goes on, after %v", err, took, frozen)
 		}
 		f.owners.set(link.Owner{Node: "a", Local: true}, true)
 		lost.Wait()

@@ -65,7 +65,7 @@ func TestForwardEvents(t *testing.T) {
 		"unknown":  {run(actor.ErrOutcomeUnknown), []string{"unknown 3s"}},
 		"cut": {func(w http.ResponseWriter, _ *http.Request, _ record.Target, _ actor.SocketID) error {
 			io.WriteString(w, "some")
-			w.(http.Flusher).Flush() //nolint:forcetypeassert // that it is one is what is tested
+			w.(http.Flusher).Flush() //nolint:forcetypeassert // the assertion is the test
 			panic(http.ErrAbortHandler)
 		}, []string{"aborted 0s"}},
 	} {

@@ -254,7 +254,7 @@ func TestStubsKeepTheirOrderWhileTheObjectMoves(t *testing.T) {
 				})
 			}
 			if broken && caught == 0 {
-				t.Error("the checker did not catch the broken variant")
+				t.Error("the checker did not catch the injected bug")
 			}
 		})
 	}

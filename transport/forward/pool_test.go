@@ -39,7 +39,8 @@ func (o *openConns) now() (numbers []int) {
 func pipePool(t *testing.T) (*connPool, *openConns) {
 	t.Helper()
 	o := &openConns{}
-	p := &connPool{idle: make(map[string][]*peerConn), liveness: make(map[string]*peerLiveness), dial: func(context.Context, string) (net.Conn, error) {
+	liveness := make(map[string]*peerLiveness)
+	p := &connPool{idle: make(map[string][]*peerConn), liveness: liveness, dial: func(context.Context, string) (net.Conn, error) {
 		mine, theirs := net.Pipe()
 		n := len(o.open) // only the test itself dials
 		o.mu.Lock()

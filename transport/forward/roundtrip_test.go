@@ -241,7 +241,7 @@ func TestResponseHeaderLimit(t *testing.T) {
 		})
 		err := router.Dispatch(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), target, actor.SocketID{})
 		if !errors.Is(err, actor.ErrOutcomeUnknown) || !errors.Is(err, errHeadersTooLarge) {
-			t.Errorf("call = %v, want ErrOutcomeUnknown and errHeadLarge", err)
+			t.Errorf("call = %v, want ErrOutcomeUnknown and errHeadersTooLarge", err)
 		}
 		synctest.Wait()
 		if sent > maxHeaderBytes+readBytes {

@@ -84,7 +84,7 @@ func FuzzDecodeClose(f *testing.F) {
 	f.Add([]byte{}, 0, strings.Repeat("ü", 100))
 	f.Fuzz(func(t *testing.T, frame []byte, code int, reason string) {
 		if _, reason, ok := decodeClose(frame); ok && len(reason) > 123 && frame[1] < 126 {
-			t.Fatalf("closeOf(%x) gives a reason of %d bytes", frame, len(reason))
+			t.Fatalf("decodeClose(%x) gives a reason of %d bytes", frame, len(reason))
 		}
 		code = 1000 + (code&0x7fffffff)%4000
 		reason = strings.ToValidUTF8(reason, "?")
@@ -97,7 +97,7 @@ func FuzzDecodeClose(f *testing.F) {
 		}
 		gotCode, gotReason, ok := decodeClose(enc)
 		if !ok || gotCode != code || !strings.HasPrefix(reason, gotReason) || !utf8.ValidString(gotReason) {
-			t.Fatalf("closeOf(encodeClose(%d, %q)) = %d, %q, %v", code, reason, gotCode, gotReason, ok)
+			t.Fatalf("decodeClose(encodeClose(%d, %q)) = %d, %q, %v", code, reason, gotCode, gotReason, ok)
 		}
 		if len(reason) <= actor.MaxReasonBytes && gotReason != reason {
 			t.Fatalf("reason %q became %q", reason, gotReason)

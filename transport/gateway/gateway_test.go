@@ -46,7 +46,7 @@ func TestGatewayForgetsSockets(t *testing.T) {
 		}
 		g.Deliver(actor.ID{}, record.Frame{Kind: record.FrameOpen, Socket: s.id, Tags: []string{"red"}})
 		if g.groups.get(actor.ID{}) == nil || g.find(actor.ID{}, s.id) != s || !g.pinger.active {
-			t.Error("an accepted socket has no audience, is not found or not looked after")
+			t.Error("an accepted socket has no group, is not found or is not pinged")
 		}
 		s.abandon()
 		time.Sleep(time.Minute)

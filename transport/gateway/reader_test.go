@@ -25,7 +25,7 @@ func TestMessageBuffers(t *testing.T) {
 			t.Errorf("a message of %d bytes arrives with %d, %v", size, len(got), err)
 		}
 		if held := l.Total(); held != int64(size) {
-			t.Errorf("the ledger has %d bytes of a message of %d", held, size)
+			t.Errorf("the memory budget has %d bytes of a message of %d", held, size)
 		}
 		account.Add(-int64(size))
 	}

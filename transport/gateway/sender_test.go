@@ -39,7 +39,7 @@ func withSender(t *testing.T, f func(s *sender, observer *fakeObserver)) {
 		s.release()
 		running.Wait()
 		if held := l.Total(); held != 0 {
-			t.Errorf("the ledger has %d bytes when the sender has ended", held)
+			t.Errorf("the memory budget has %d bytes when the sender has ended", held)
 		}
 	})
 }

@@ -42,7 +42,7 @@ func TestSendQueueOrder(t *testing.T) {
 		}
 	}
 	if held := l.Total(); held != 0 || o.bytes != 0 {
-		t.Errorf("the ledger has %d bytes and the queue %d when all have left, want none", held, o.bytes)
+		t.Errorf("the memory budget has %d bytes and the queue %d when all have left, want none", held, o.bytes)
 	}
 }
 
@@ -55,9 +55,9 @@ func TestLiveness(t *testing.T) {
 		}
 	}
 	look(alive, "at first")
-	look(silent, "without an answer to the ping")
+	look(silent, "without a response to the ping")
 	p.touch()
-	look(alive, "after an answer")
+	look(alive, "after a response")
 	p.pause()
 	p.resume()
 	look(alive, "after the object was awaited")

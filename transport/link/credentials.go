@@ -148,9 +148,9 @@ func (k *Credentials) Derive(purpose string) ([][]byte, error) {
 // a Link watches the credentials.
 func (k *Credentials) OnGossipKeys(f func(keys [][]byte) error) { k.changed = f }
 
-// OnRotation registers a function that re-encrypts stored data after the keys of [Key.Derive] have
+// OnRotation registers a function that re-encrypts stored data after the keys of [Credentials.Derive] have
 // changed. It is retried until it succeeds, and only then does the node report the rotation step as
-// done. It must return within seconds, and be registered before a Link follows the key.
+// done. It must return within seconds, and be registered before a Link watches the files.
 func (k *Credentials) OnRotation(reencrypt func() error) { k.reencrypt = reencrypt }
 
 // install switches gossip and future handshakes to new key material.

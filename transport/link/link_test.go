@@ -132,7 +132,7 @@ func TestLinkRejects(t *testing.T) {
 func TestShortClusterKeyIsRejected(t *testing.T) {
 	_, err := NewCredentials([]byte("too short"))
 	if err == nil || strings.Contains(err.Error(), "too short") {
-		t.Errorf("NewLinkKey = %v, want an error without the key", err)
+		t.Errorf("NewCredentials = %v, want an error without the key", err)
 	}
 }
 

@@ -266,12 +266,13 @@ func checkInvalidFiles(t *testing.T, spoil func(badFilesFixture), want string) {
 
 	spoil(badFilesFixture{t, v, a, other})
 	if _, err := LoadCredentials(v.files()); err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("LoadLinkKey = %v, want an error with %q", err, want)
+		t.Errorf("LoadCredentials = %v, want an error with %q", err, want)
 	}
 	time.Sleep(10 * time.Minute)
 	n.wantConnect(t, 9, 1)
 	if !n.client.key.ReloadFailed() || n.client.key.Expires() != expires || n.server.key.ReloadFailed() {
-		t.Errorf("Refused() = %v, Expires() = %v, want true and what it was, %v", n.client.key.ReloadFailed(), n.client.key.Expires(), expires)
+		t.Errorf("ReloadFailed() = %v, Expires() = %v, want true and what it was, %v",
+			n.client.key.ReloadFailed(), n.client.key.Expires(), expires)
 	}
 	if said := n.client.log.String(); strings.Count(said, "\n") != 1 || !strings.Contains(said,
 		"keeping the previous") || !strings.Contains(said, want) {
@@ -290,7 +291,7 @@ func checkInvalidFiles(t *testing.T, spoil func(badFilesFixture), want string) {
 	time.Sleep(reloadWait)
 	n.wantConnect(t, 9, 4)
 	if n.client.key.ReloadFailed() {
-		t.Error("Refused() = true of files that are in use")
+		t.Error("ReloadFailed() = true of files that are in use")
 	}
 	spoil(badFilesFixture{t, v, a, other})
 	time.Sleep(reloadWait)
@@ -308,12 +309,12 @@ func TestRollbackClearsReloadFailure(t *testing.T) {
 		l.volume.replace(t, certificate, "nonsense", a.pem)
 		time.Sleep(reloadWait)
 		if !l.key.ReloadFailed() {
-			t.Error("Refused() = false, want true")
+			t.Error("ReloadFailed() = false, want true")
 		}
 		l.volume.replace(t, certificate, key, a.pem)
 		time.Sleep(reloadWait)
 		if l.key.ReloadFailed() {
-			t.Error("Refused() = true after the old files came back")
+			t.Error("ReloadFailed() = true after the old files came back")
 		}
 	})
 }
@@ -331,11 +332,11 @@ func TestLinkWaitsForValidity(t *testing.T) {
 		l.volume.replace(t, later, laterKey, a.pem)
 		time.Sleep(time.Hour - time.Minute)
 		if !l.key.ReloadFailed() || time.Until(l.key.Expires()) > 24*time.Hour {
-			t.Errorf("Refused() = %v, Expires() = %v before it is valid", l.key.ReloadFailed(), l.key.Expires())
+			t.Errorf("ReloadFailed() = %v, Expires() = %v before it is valid", l.key.ReloadFailed(), l.key.Expires())
 		}
 		time.Sleep(2 * time.Minute)
 		if l.key.ReloadFailed() || time.Until(l.key.Expires()) < 24*time.Hour {
-			t.Errorf("Refused() = %v, Expires() = %v after it is valid", l.key.ReloadFailed(), l.key.Expires())
+			t.Errorf("ReloadFailed() = %v, Expires() = %v after it is valid", l.key.ReloadFailed(), l.key.Expires())
 		}
 	})
 }
@@ -354,7 +355,7 @@ func TestPartialWriteIsIgnored(t *testing.T) {
 			l.volume.replace(t, newer, newerKey, part)
 			time.Sleep(pollInterval)
 			if l.key.Expires() != expires || l.key.ReloadFailed() || l.log.String() != "" {
-				t.Fatalf("with %d bytes of %d: Expires() = %v, Refused() = %v, log %q, want nothing", len(part), len(bundle),
+				t.Fatalf("with %d bytes of %d: Expires() = %v, ReloadFailed() = %v, log %q, want nothing", len(part), len(bundle),
 					l.key.Expires(), l.key.ReloadFailed(), l.log.String())
 			}
 		}

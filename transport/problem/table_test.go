@@ -18,35 +18,33 @@ import (
 // Every error that can reach a client must be in the table.
 func TestEverySentinelHasARow(t *testing.T) {
 	inTable := make(map[string]bool)
-	for _, file := range []string{"table.go", "mistakes.go"} {
-		tree, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ast.Inspect(tree, func(n ast.Node) bool {
-			pair, ok := n.(*ast.KeyValueExpr)
-			if !ok {
-				return true
-			}
-			if key, ok := pair.Key.(*ast.Ident); ok && key.Name == "err" {
-				switch value := pair.Value.(type) {
-				case *ast.Ident:
-					inTable["problem."+value.Name] = true
-				case *ast.SelectorExpr:
-					inTable["actor."+value.Sel.Name] = true
-				}
-			}
-			return true
-		})
+	tree, err := parser.ParseFile(token.NewFileSet(), "table.go", nil, 0)
+	if err != nil {
+		t.Fatal(err)
 	}
+	ast.Inspect(tree, func(n ast.Node) bool {
+		pair, ok := n.(*ast.KeyValueExpr)
+		if !ok {
+			return true
+		}
+		if key, ok := pair.Key.(*ast.Ident); ok && key.Name == "err" {
+			switch value := pair.Value.(type) {
+			case *ast.Ident:
+				inTable["problem."+value.Name] = true
+			case *ast.SelectorExpr:
+				inTable["actor."+value.Sel.Name] = true
+			}
+		}
+		return true
+	})
 	without := map[string]string{
-		"problem.ErrMessageTooLarge": "a cause for which a socket is closed",
-		"problem.ErrNotText":         "a cause for which a socket is closed",
-		"problem.ErrProtocol":        "a cause for which a socket is closed",
-		"problem.ErrPeer":            "says nothing but internal",
-		"problem.ErrNoUpgrade":       "a mistake of the class, which is internal to a client",
-		"problem.ErrNotOpened":       "a mistake of the class, which is internal to a client",
-		"actor.ErrCallerLeft":        "nobody is there to be answered",
+		"problem.ErrMessageTooLarge": "closes a socket",
+		"problem.ErrNotText":         "closes a socket",
+		"problem.ErrProtocol":        "closes a socket",
+		"problem.ErrPeer":            "internal error",
+		"problem.ErrNoUpgrade":       "a bug in the class",
+		"problem.ErrNotOpened":       "a bug in the class",
+		"actor.ErrCallerLeft":        "the client is gone",
 	}
 	for _, name := range append(sentinels(t, "errors.go", "problem", ""),
 		sentinels(t, "../../actor/errors.go", "actor", "Errors that a caller of an object meets")...) {
@@ -69,7 +67,7 @@ func sentinels(t *testing.T, file, pkg, comment string) (names []string) {
 			continue
 		}
 		for _, spec := range group.Specs {
-			for _, name := range spec.(*ast.ValueSpec).Names { //nolint:forcetypeassert // a var has no other
+			for _, name := range spec.(*ast.ValueSpec).Names { //nolint:forcetypeassert // a var declaration has no other kind
 				names = append(names, pkg+"."+name.Name)
 			}
 		}

@@ -30,7 +30,7 @@ func TestEpochAfterLoss(t *testing.T) {
 		t.Error("a loss interrupts its stream not at all, or twice")
 	}
 	if !all.stale(lost) || all.current(lost) {
-		t.Error("what was under way at a loss still counts")
+		t.Error("what was in flight at a loss still counts")
 	}
 	check("after a loss", comes(old), true)
 	all.opened(id, young)

@@ -20,7 +20,7 @@ func TestStalledWindowIsReset(t *testing.T) {
 			pumped++
 		}
 		if pumped != linkWindow>>20 {
-			t.Errorf("%d MiB were lent, want %d", pumped, linkWindow>>20)
+			t.Errorf("%d MiB were admitted, want %d", pumped, linkWindow>>20)
 		}
 		if c.acquire(other, 1<<20, 0) || !c.acquire(other, 1000, 0) {
 			t.Error("a large message passes, or a small one does not")

@@ -24,7 +24,7 @@ func TestCloseCauses(t *testing.T) {
 		{context.Canceled, Broken},
 	} {
 		if got := closeCauseOf(tc.cause); got != tc.want {
-			t.Errorf("linkEndOf(%v) = %s, want %s", tc.cause, got, tc.want)
+			t.Errorf("closeCauseOf(%v) = %s, want %s", tc.cause, got, tc.want)
 		}
 	}
 }

@@ -103,7 +103,7 @@ func TestBacklogs(t *testing.T) {
 	b.push(inboundMessage{id: id, socket: socket, m: actor.Message{Data: make([]byte, 30)}})
 	b.drop(id.Object)
 	if b.bytes != 0 || l.Held(membudget.Links) != 0 || b.has(id.Object) {
-		t.Errorf("%d bytes are left, %d in the ledger", b.bytes, l.Held(membudget.Links))
+		t.Errorf("%d bytes are left, %d in the memory budget", b.bytes, l.Held(membudget.Links))
 	}
 }
 

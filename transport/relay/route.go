@@ -31,7 +31,8 @@ type localRoute struct {
 
 func newLocalRoute(rl *Relay) *localRoute {
 	o := &localRoute{relay: rl}
-	o.receiver = newReceiver(rl, nil, func(id wire.StreamID) { rl.moved(o, id) }, func(id wire.StreamID, f record.Frame) { rl.deliver(o, id, f) })
+	o.receiver = newReceiver(rl, nil, func(id wire.StreamID) { rl.moved(o, id) },
+		func(id wire.StreamID, f record.Frame) { rl.deliver(o, id, f) })
 	return o
 }
 

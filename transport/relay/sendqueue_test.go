@@ -62,11 +62,11 @@ func TestSendQueue(t *testing.T) {
 	o.release(first, s.acknowledge(1))
 	send(first, "1", "2", "3", "closed")
 	if o.inFlight != 20 || first.credit != 5 {
-		t.Errorf("%d bytes are under way, and %d may follow, want 20 and 5", o.inFlight, first.credit)
+		t.Errorf("%d bytes are in flight, and %d may follow, want 20 and 5", o.inFlight, first.credit)
 	}
 	o.releaseAll(first)
 	if o.inFlight != 0 || first.credit != 25 {
-		t.Errorf("after the end of the way %d bytes are under way, and %d may follow, want 0 and 25", o.inFlight, first.credit)
+		t.Errorf("after the end of the route %d bytes are in flight, and %d may follow, want 0 and 25", o.inFlight, first.credit)
 	}
 	s.sent = 0
 	o.requeue(socketSet{s.id: s})

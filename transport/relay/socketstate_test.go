@@ -30,6 +30,6 @@ func TestSocketSet(t *testing.T) {
 		t.Errorf("%d sockets were accepted and %d talk, want 4 and 2", accepted, talking)
 	}
 	if _, some := (socketSet{}).confirmed(9); some || (socketSet{}).needOwner() {
-		t.Error("a room without sockets waits for somebody")
+		t.Error("an empty set awaits a confirmation")
 	}
 }

@@ -79,7 +79,9 @@ type streamFixture struct {
 func withStream(t *testing.T, f func(c *streamFixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := &streamFixture{host: new(scriptedHost), gateway: new(recordingGateway), id: wire.StreamID{Gateway: 2}, socket: record.NewSocketID(2, 1)}
+		c := &streamFixture{
+			host: new(scriptedHost), gateway: new(recordingGateway), id: wire.StreamID{Gateway: 2}, socket: record.NewSocketID(2, 1),
+		}
 		owners := localResolver{}
 		dial := func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }
 		var err error
@@ -177,7 +179,7 @@ func TestAckReachesStreamAndGateway(t *testing.T) {
 		left := 0
 		c.relay.streams.with(c.id, nil, func(st *stream) { left = len(st.sockets[c.socket].unacked) })
 		if forgotten := left == 0; forgotten != c.gateway.received(record.FrameAck) {
-			t.Errorf("the room forgot the message: %v, the gateway: %v, want the same", forgotten, !forgotten)
+			t.Errorf("the stream released the message: %v, the gateway: %v, want the same", forgotten, !forgotten)
 		}
 	})
 }

@@ -27,12 +27,12 @@ func TestQuotaPerAddress(t *testing.T) {
 	fill("192.0.2.2", 100)
 	fill("192.0.2.3", 100)
 	if err := s.Acquire(netip.MustParseAddr("192.0.2.1")); !errors.Is(err, problem.ErrClientQuota) {
-		t.Errorf("one more for the first = %v, want problem.ErrGreedy", err)
+		t.Errorf("one more for the first = %v, want problem.ErrClientQuota", err)
 	}
 	for s.Acquire(netip.Addr{}) == nil { // exempt from the per-address limit
 	}
 	if err := s.Acquire(netip.MustParseAddr("192.0.2.4")); !errors.Is(err, problem.ErrBusy) {
-		t.Errorf("one beyond the bound = %v, want problem.ErrBusy", err)
+		t.Errorf("one beyond the limit = %v, want problem.ErrBusy", err)
 	}
 	for range 1280 {
 		s.Release(netip.MustParseAddr("192.0.2.1"))

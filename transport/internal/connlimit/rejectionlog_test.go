@@ -34,7 +34,7 @@ func TestRejectionLogRate(t *testing.T) {
 			t.Errorf("%d addresses are kept, want at most %d", len(r.addresses), maxTracked+1)
 		}
 		if total != 3*1001+2*maxTracked {
-			t.Errorf("%d Refusals are counted, want all %d", total, 3*1001+2*maxTracked)
+			t.Errorf("%d rejections are counted, want all %d", total, 3*1001+2*maxTracked)
 		}
 	})
 }
