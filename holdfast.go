@@ -134,7 +134,7 @@ func (n *Node) SetClasses(classes map[string]actor.Class) error {
 // Storage, alarms and hibernatable WebSockets are preserved. Reload returns when all objects have
 // switched, or with [actor.ErrClosing] if the node stops first.
 func (n *Node) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
-	return n.node.Host().Renew(ctx, class, match)
+	return n.node.Host().Reload(ctx, class, match)
 }
 
 // HeapLimit returns the bytes available to interpreter heaps: half of Limits.MemoryBytes.

@@ -147,7 +147,7 @@ func (act *activation) grantOutsideAndUnlock() {
 func (act *activation) enterLocked(ctx context.Context) (*event, error) {
 	ev := eventOf(ctx)
 	if ev == nil || ev.act != act {
-		return nil, ErrNoGate
+		return nil, ErrNotInHandler
 	}
 	if err := act.gate.enter(ev); err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ type answerReader struct {
 // newClientAnswer returns the answer to a call that came over a network.
 func newClientAnswer(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) *answer {
 	a := newAnswer()
-	a.reader = &answerReader{ledger: l, client: ClientOf(r.Context()), w: w, cut: a.cut}
+	a.reader = &answerReader{ledger: l, client: ClientIP(r.Context()), w: w, cut: a.cut}
 	return a
 }
 

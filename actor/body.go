@@ -50,7 +50,7 @@ func prepareBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) (w
 }
 
 func newHeldBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) *heldBody {
-	return &heldBody{ledger: l, client: ClientOf(r.Context()), conn: http.NewResponseController(w)}
+	return &heldBody{ledger: l, client: ClientIP(r.Context()), conn: http.NewResponseController(w)}
 }
 
 // prepareCallBody is prepareBody for the call of a stub: it is ready at once, or
@@ -103,7 +103,7 @@ func startPump(body io.ReadCloser, conn *http.ResponseController) *bodyPump {
 // startClientPump reads the body of a call that came over a network.
 func startClientPump(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) *bodyPump {
 	p := &bodyPump{body: r.Body, conn: http.NewResponseController(w), over: make(chan struct{})}
-	p.account = l.Open(membudget.Bodies, ClientOf(r.Context()), func() { _ = p.conn.SetReadDeadline(time.Now()) })
+	p.account = l.Open(membudget.Bodies, ClientIP(r.Context()), func() { _ = p.conn.SetReadDeadline(time.Now()) })
 	go p.run()
 	return p
 }

@@ -400,7 +400,7 @@ func TestAHoardersBodiesGiveWay(t *testing.T) {
 	cfg := actor.Config{Classes: map[string]actor.Class{"Thing": class}, Ledger: membudget.New(2 << 20)}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		send := func(from string, length int64, body io.Reader) *actortest.Call {
-			r := httptest.NewRequest(http.MethodPost, "/", body).WithContext(actor.WithClient(context.Background(), netip.MustParseAddr(from)))
+			r := httptest.NewRequest(http.MethodPost, "/", body).WithContext(actor.WithClientIP(context.Background(), netip.MustParseAddr(from)))
 			r.ContentLength = length
 			c := b.BeginRequest(b.thing, r)
 			pass(2 * time.Second) // the last ones have to wait for room

@@ -54,7 +54,7 @@ func TestAnObjectRenewsItself(t *testing.T) {
 			calls := 0
 			return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 				if calls++; calls == 2 {
-					state.Renew()
+					state.Reload()
 					time.Sleep(time.Second)
 				}
 				fmt.Fprint(w, calls)

@@ -45,9 +45,9 @@ type Class struct {
 	// another class has that name, or that alias and a name that sorts first.
 	Alias string
 
-	// ObjectsOnly refuses clients with ErrObjectsOnly: only other objects may call.
-	// [MethodOf.ObjectsOnly] does that for one method.
-	ObjectsOnly bool
+	// Internal refuses clients with ErrInternalOnly: only other objects may call.
+	// [MethodOf.Internal] does that for one method.
+	Internal bool
 
 	// KeepInMemory keeps an activation in memory while a socket is open; without
 	// it an idle object hibernates: the sockets stay open, the memory goes.
@@ -81,20 +81,20 @@ type Class struct {
 	// An export has to ask for them explicitly.
 	PrivateTables []string
 
-	// Intro introduces the class at the node's home page. nil: only its name is there.
-	Intro *Intro
+	// Example introduces the class at the node's home page. nil: only its name is there.
+	Example *Example
 
 	private map[string]bool // names of the methods that only objects may call
 	mistake error           // in the arguments of ClassOf; told by NewHost
 }
 
-// Intro introduces a class to people: what its objects are, and a first call to one that
+// Example introduces a class to people: what its objects are, and a first call to one that
 // works on an object which was never used.
-type Intro struct {
-	About  string // a sentence
-	Method string
-	Path   string // of the object: its name and what follows
-	Body   string
+type Example struct {
+	Description string // a sentence
+	Method      string
+	Path        string // of the object: its name and what follows
+	Body        string
 }
 
 // maxClassMailbox bounds the mailbox that a class may ask for.
@@ -167,5 +167,5 @@ func (c *hostClass) fill(cfg *Config) {
 
 // forClient reports whether a client may make that call.
 func (c *hostClass) forClient(r *http.Request) bool {
-	return !c.ObjectsOnly && !(r.Method == http.MethodPost && c.private[strings.TrimPrefix(r.URL.EscapedPath(), "/")])
+	return !c.Internal && !(r.Method == http.MethodPost && c.private[strings.TrimPrefix(r.URL.EscapedPath(), "/")])
 }

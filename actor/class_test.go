@@ -34,7 +34,7 @@ func TestAHostNamesEveryMistake(t *testing.T) {
 		"Light":   with(func(c *actor.Class) { c.MemoryBytes = -1 }),
 		"Twin":    with(func(c *actor.Class) { c.IDName = "Late" }),
 	}
-	_, err := actor.NewHost(actor.Config{Secret: make([]byte, 3), Classes: classes})
+	_, err := actor.New(actor.Config{Secret: make([]byte, 3), Classes: classes})
 	if err == nil {
 		t.Fatal("NewHost = nil, want an error")
 	}
@@ -78,9 +78,9 @@ func TestWhatOnlyObjectsMayCall(t *testing.T) {
 	type quiz struct{}
 	start := func(context.Context, *actor.State) (*quiz, error) { return &quiz{}, nil }
 	say := func(*quiz, context.Context, string) (string, error) { return "done", nil }
-	class := actor.ClassOf(start, actor.Method("ask", say), actor.Method("grade", say).ObjectsOnly())
+	class := actor.ClassOf(start, actor.Method("ask", say), actor.Method("grade", say).Internal())
 	closed := class
-	closed.ObjectsOnly = true
+	closed.Internal = true
 	for name, test := range map[string]struct {
 		class actor.Class
 		path  string
@@ -93,7 +93,7 @@ func TestWhatOnlyObjectsMayCall(t *testing.T) {
 	} {
 		o := actortest.Alone(t, test.class, nil)
 		status, _, err := o.Call("POST", test.path, `"x"`)
-		if refused := errors.Is(err, actor.ErrObjectsOnly); refused == test.open && status != http.StatusNotFound {
+		if refused := errors.Is(err, actor.ErrInternalOnly); refused == test.open && status != http.StatusNotFound {
 			t.Errorf("%s, called by a client: %d, %v, want it open: %t", name, status, err, test.open)
 		}
 		if strings.Contains(test.path, "%") {

@@ -88,7 +88,7 @@ func (s *classSet) add(cfg *Config, c *hostClass) error {
 		mistakes = append(mistakes, c.check(c.name))
 		c.fill(cfg)
 		c.ids = record.NewIDSource(cfg.Secret, c.IDName)
-		if c.ObjectsOnly {
+		if c.Internal {
 			c.ids = c.ids.WithoutClients()
 		}
 		c.lru.init()
@@ -133,7 +133,7 @@ func (t *Classes) List() []record.ClassInfo {
 	all := make([]record.ClassInfo, 0, len(byName))
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		c := byName[name]
-		all = append(all, record.ClassInfo{Name: name, IDName: c.IDName, Version: c.Version, ObjectsOnly: c.ObjectsOnly})
+		all = append(all, record.ClassInfo{Name: name, IDName: c.IDName, Version: c.Version, Internal: c.Internal})
 	}
 	return all
 }

@@ -34,7 +34,7 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 	}
 	ownership, class, err := h.admit(target)
 	if err == nil && !fromObject && !class.forClient(r) {
-		err = ErrObjectsOnly
+		err = ErrInternalOnly
 	}
 	if err != nil {
 		return h.refused(err)

@@ -5,24 +5,24 @@ import (
 	"runtime/debug"
 )
 
-// Ender is an object that learns that its activation is over, to let go of what it has outside of
+// Deactivator is an object that learns that its activation is over, to let go of what it has outside of
 // itself. End is called once, when no event of the activation runs any more; nil means that the
 // object was idle. The next activation may have begun. End can neither read nor write storage.
 // It is not called if the process ends, or a handler never returns.
-type Ender interface {
-	End(cause error)
+type Deactivator interface {
+	Deactivate(cause error)
 }
 
-// sayEndLocked tells an Ender that the activation has ended, when no event runs any more.
+// sayEndLocked tells an Deactivator that the activation has ended, when no event runs any more.
 func (act *activation) sayEndLocked(cause error) {
-	if ender, ok := made(act.object).(Ender); ok {
+	if ender, ok := made(act.object).(Deactivator); ok {
 		act.life.last = func() {
 			defer func() {
 				if p := recover(); p != nil {
 					_ = act.fault("panic in End", fmt.Sprint(p), string(debug.Stack()))
 				}
 			}()
-			ender.End(cause)
+			ender.Deactivate(cause)
 		}
 	}
 	act.lastLocked()

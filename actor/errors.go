@@ -10,9 +10,9 @@ import (
 
 // Errors that a class meets.
 var (
-	// ErrNoGate means that the context does not name an event that holds the
+	// ErrNotInHandler means that the context does not name an event that holds the
 	// object's gate: the event has ended, waits outside, or belongs to another object.
-	ErrNoGate = errors.New("actor: this event does not hold the object's gate; use the context of the running event, outside of Outside")
+	ErrNotInHandler = errors.New("actor: this event does not hold the object's gate; use the context of the running event, outside of Outside")
 	// ErrEnded means that the activation is over; nothing that its events still do has an effect.
 	ErrEnded = errors.New("actor: the activation has ended")
 	// ErrInTransaction refuses an outside wait in a transaction.
@@ -25,8 +25,8 @@ var (
 	ErrValueTooLarge = fmt.Errorf("actor: value larger than %d bytes", MaxValueBytes)
 	// ErrBatchTooLarge refuses a write that would make the event's batch too large.
 	ErrBatchTooLarge = fmt.Errorf("actor: more than %d bytes written between two outside waits", MaxBatchBytes)
-	// ErrPagesLevel refuses to write a database as long as some node of the cluster could not read it.
-	ErrPagesLevel = errors.New("actor: no SQL before all nodes of the cluster run this version, and its feature level is 4")
+	// ErrSQLFeatureLevel refuses to write a database as long as some node of the cluster could not read it.
+	ErrSQLFeatureLevel = errors.New("actor: no SQL before all nodes of the cluster run this version, and its feature level is 4")
 	// ErrTooManyKeys refuses a multi-key call.
 	ErrTooManyKeys = fmt.Errorf("actor: more than %d keys in one call", MaxKeysPerCall)
 	// ErrListTooLarge refuses a list whose result would not fit.
@@ -76,8 +76,8 @@ var (
 	// ErrClassMissing is an ErrNotOwner: the node that owns the object cannot run its class
 	// yet, or not any more, because the nodes of the cluster run different programs.
 	ErrClassMissing = fmt.Errorf("%w: it owns it, and cannot run its class", record.ErrNotOwner)
-	// ErrObjectsOnly refuses a client's call of what only other objects may call; nothing ran.
-	ErrObjectsOnly = errors.New("actor: only other objects may call this")
+	// ErrInternalOnly refuses a client's call of what only other objects may call; nothing ran.
+	ErrInternalOnly = errors.New("actor: only other objects may call this")
 	// ErrMailboxFull is an ErrOverloaded: the object has too much to do.
 	ErrMailboxFull = fmt.Errorf("%w: the object's mailbox is full", record.ErrOverloaded)
 	// ErrStuck is an ErrOverloaded: a handler of the object ran into its time limit and has not returned since.
@@ -102,14 +102,14 @@ var (
 	// ErrPartiallyApplied refuses a call because the one with its key has begun and
 	// broke off: some of its writes may have taken effect. Nothing ran now.
 	ErrPartiallyApplied = errors.New("actor: a call with this Idempotency-Key broke off after it had begun")
-	// ErrTooManyRequestKeys refuses a call because the object keeps as many answers as it may; nothing ran.
-	ErrTooManyRequestKeys = fmt.Errorf(
+	// ErrTooManyIdempotencyKeys refuses a call because the object keeps as many answers as it may; nothing ran.
+	ErrTooManyIdempotencyKeys = fmt.Errorf(
 		"actor: the object keeps the answers of %d calls with an Idempotency-Key, or %d bytes of them", idempotency.MaxKeys,
 		idempotency.MaxBytes,
 	)
-	// ErrAnswerTooLarge means that the answer to a call with a key cannot be kept.
+	// ErrResponseTooLarge means that the answer to a call with a key cannot be kept.
 	// What the call had written since its last outside wait is dropped.
-	ErrAnswerTooLarge = fmt.Errorf(
+	ErrResponseTooLarge = fmt.Errorf(
 		"actor: the answer to a call with an Idempotency-Key is larger than %d bytes, or its header larger than %d",
 		idempotency.MaxAnswerBytes, idempotency.MaxHeaderBytes,
 	)
@@ -132,7 +132,7 @@ func (e *FaultError) Error() string { return "actor: the object failed, fault " 
 
 // isRefusal says that an error means: certainly not applied, certainly not run.
 func isRefusal(err error) bool {
-	for _, refusal := range []error{record.ErrRefused, record.ErrNotOwner, record.ErrOverloaded, record.ErrStorageFull, ErrClosing} {
+	for _, refusal := range []error{record.ErrRejected, record.ErrNotOwner, record.ErrOverloaded, record.ErrStorageFull, ErrClosing} {
 		if errors.Is(err, refusal) {
 			return true
 		}

@@ -10,17 +10,17 @@ import (
 // A caller is told of a refusal only if certainly nothing of its event took effect.
 func TestTheFateOfAnEvent(t *testing.T) {
 	fault := errors.New("a fault")
-	lostThird := loss{cause: record.ErrRefused, batch: 3}
+	lostThird := loss{cause: record.ErrRejected, batch: 3}
 	for name, tt := range map[string]struct {
 		inv   invocation
 		cause error
 		lost  loss
 		want  error
 	}{
-		"nothing was written":              {invocation{}, fault, loss{}, record.ErrRefused},
+		"nothing was written":              {invocation{}, fault, loss{}, record.ErrRejected},
 		"the cause says that nothing ran":  {invocation{}, record.ErrNotOwner, loss{}, record.ErrNotOwner},
 		"a batch is under way":             {invocation{firstBatch: 2}, fault, loss{}, record.ErrOutcomeUnknown},
-		"all its batches are lost":         {invocation{firstBatch: 3}, fault, lostThird, record.ErrRefused},
+		"all its batches are lost":         {invocation{firstBatch: 3}, fault, lostThird, record.ErrRejected},
 		"a batch before the loss is there": {invocation{firstBatch: 2}, fault, lostThird, record.ErrOutcomeUnknown},
 		"something left":                   {invocation{escaped: true}, record.ErrNotOwner, loss{}, record.ErrOutcomeUnknown},
 	} {

@@ -28,9 +28,9 @@ func TestALostBatchIsSeenByNobody(t *testing.T) {
 		after := b.begin("/put?key=k2", "lost too")
 		b.Committer.SetFate(func(*actortest.Commit) actortest.Fate { return actortest.Refuse })
 		b.Committer.Release()
-		b.wantErr(lost, "the lost write", record.ErrRefused)
-		b.wantErr(reader, "the read of it", record.ErrRefused)
-		b.wantErr(after, "the write after it", record.ErrRefused)
+		b.wantErr(lost, "the lost write", record.ErrRejected)
+		b.wantErr(reader, "the read of it", record.ErrRejected)
+		b.wantErr(after, "the write after it", record.ErrRejected)
 		b.Committer.SetFate(nil)
 		b.Committer.NextOwnership()
 		b.wantBody(b.begin("/value?key=k", ""), "the value", "before")
@@ -85,7 +85,7 @@ func TestWhatACallerLearnsOfALostBatch(t *testing.T) {
 			return s.Storage().Put(r.Context(), "b", nil)
 		},
 	}.serve}.class()
-	refused, unknown := record.ErrRefused, record.ErrOutcomeUnknown
+	refused, unknown := record.ErrRejected, record.ErrOutcomeUnknown
 	for _, c := range []fateCase{
 		{"the only batch", "/put?key=k", 1, refused, unknown},
 		{"the first batch of two", "/flush", 1, refused, unknown},
@@ -117,7 +117,7 @@ func TestWhatACallerLearnsOfALostBatch(t *testing.T) {
 				}
 				if c.path == "/put?key=k" {
 					// It changed nothing, so trying it again is safe, whatever became of the write.
-					b.wantErr(reader, "the read on top of "+c.name, record.ErrRefused)
+					b.wantErr(reader, "the read on top of "+c.name, record.ErrRejected)
 				}
 				b.Committer.SetFate(nil)
 				b.Committer.NextOwnership()
@@ -153,7 +153,7 @@ func TestAnAnswerBehindAnotherEventsLostBatchIsUnknownIfItWrote(t *testing.T) {
 		other := b.begin("/put?key=k", "v") // its batch is sealed while the first one syncs
 		b.Committer.SetFate(loseBatch(2, actortest.Refuse))
 		b.Committer.Step(2)
-		b.wantErr(other, "the refused write", record.ErrRefused)
+		b.wantErr(other, "the refused write", record.ErrRejected)
 		// The synced write is committed, and the answer came after the other's batch.
 		b.wantErr(syncing, "the call with a committed write", record.ErrOutcomeUnknown)
 		if v := b.stored("a"); v != "v" {

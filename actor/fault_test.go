@@ -168,7 +168,7 @@ func TestOtherOpenEventsOfABrokenActivation(t *testing.T) {
 		syncing := b.begin("/read-and-wait", "")
 		b.wantFault(b.begin("/panic", ""), "the panicking call")
 		b.wantErr(waiting, "a call that had done something outside", record.ErrOutcomeUnknown)
-		b.wantErr(syncing, "a call that had done nothing", record.ErrRefused)
+		b.wantErr(syncing, "a call that had done nothing", record.ErrRejected)
 		gate.open()
 	})
 }

@@ -29,11 +29,11 @@ type gate struct {
 func (g *gate) enter(ev *event) error {
 	switch {
 	case ev.progress.over:
-		return ErrNoGate
+		return ErrNotInHandler
 	case g.closed:
 		return ErrEnded
 	case g.holder != ev || ev.progress.outside:
-		return ErrNoGate
+		return ErrNotInHandler
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (g *gate) comeBack(ev *event, now time.Duration) (resume <-chan struct{}, e
 		g.watch.restart(now)
 		return nil, nil
 	case p.over:
-		return nil, ErrNoGate
+		return nil, ErrNotInHandler
 	}
 	if p.resume == nil {
 		p.resume = make(chan struct{}, 1)

@@ -147,23 +147,23 @@ func TestNothingWorksWithoutTheGate(t *testing.T) {
 			return nil
 		},
 		"/try": func(s *actor.State, w http.ResponseWriter, r *http.Request) error {
-			wantAll(t, "with the context of an event that is over", gated(old, s, socket), actor.ErrNoGate)
-			wantAll(t, "without a context of an event", gated(context.Background(), s, socket), actor.ErrNoGate)
-			wantAll(t, "with another object's context", gated(r.Context(), other, nil), actor.ErrNoGate)
+			wantAll(t, "with the context of an event that is over", gated(old, s, socket), actor.ErrNotInHandler)
+			wantAll(t, "without a context of an event", gated(context.Background(), s, socket), actor.ErrNotInHandler)
+			wantAll(t, "with another object's context", gated(r.Context(), other, nil), actor.ErrNotInHandler)
 			err := s.Outside(r.Context(), func(ctx context.Context) error {
-				wantAll(t, "in Outside", gated(ctx, s, socket), actor.ErrNoGate)
-				if _, err := w.Write([]byte("x")); !errors.Is(err, actor.ErrNoGate) {
-					t.Errorf("Write in Outside = %v, want ErrNoGate", err)
+				wantAll(t, "in Outside", gated(ctx, s, socket), actor.ErrNotInHandler)
+				if _, err := w.Write([]byte("x")); !errors.Is(err, actor.ErrNotInHandler) {
+					t.Errorf("Write in Outside = %v, want ErrNotInHandler", err)
 				}
-				if err := http.NewResponseController(w).Flush(); !errors.Is(err, actor.ErrNoGate) {
-					t.Errorf("Flush in Outside = %v, want ErrNoGate", err)
+				if err := http.NewResponseController(w).Flush(); !errors.Is(err, actor.ErrNotInHandler) {
+					t.Errorf("Flush in Outside = %v, want ErrNotInHandler", err)
 				}
 				return nil
 			})
 			wantErr(t, "Outside", err, nil)
 			err = s.BlockConcurrencyWhile(r.Context(), func(ctx context.Context) error {
 				return s.Outside(ctx, func(ctx context.Context) error {
-					wantAll(t, "in Outside with the gate closed", gated(ctx, s, socket), actor.ErrNoGate)
+					wantAll(t, "in Outside with the gate closed", gated(ctx, s, socket), actor.ErrNotInHandler)
 					return nil
 				})
 			})

@@ -98,8 +98,8 @@ func (c *Config) fill() {
 	}
 }
 
-// NewHost starts a host. It owns no shard until Shards.SetOwnership says so.
-func NewHost(cfg Config) (*Host, error) {
+// New starts a host. It owns no shard until Shards.SetOwnership says so.
+func New(cfg Config) (*Host, error) {
 	cfg.fill()
 	alarms, expiries := newTimetable(), newTimetable()
 	committer := &committer{cfg.Committer, cfg.FeatureLevel, cfg.Store}

@@ -82,7 +82,7 @@ func TestARefusedBatchIsARefusalAndLeavesNothing(t *testing.T) {
 	node, a := counter(t)
 	node.Must(a, "POST", "/increment", "")
 	for fate, want := range map[actortest.Fate]error{
-		actortest.Refuse:      record.ErrRefused,
+		actortest.Refuse:      record.ErrRejected,
 		actortest.LoseDropped: record.ErrOutcomeUnknown,
 	} {
 		node.Committer.SetFate(func(*actortest.Commit) actortest.Fate { return fate })

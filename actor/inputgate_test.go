@@ -46,13 +46,13 @@ func TestGateIsHeldByOneEventAtATime(t *testing.T) {
 	g.queue(second)
 	grantNext(t, g, first, true)
 	wantEnter(t, "the first", g, first, nil)
-	wantEnter(t, "the second", g, second, ErrNoGate)
+	wantEnter(t, "the second", g, second, ErrNotInHandler)
 	grantNext(t, g, nil, false)
 	if g.release(second) || !g.release(first) {
 		t.Error("the gate was not released by the event that held it")
 	}
 	g.over(first)
-	wantEnter(t, "an event that is over", g, first, ErrNoGate)
+	wantEnter(t, "an event that is over", g, first, ErrNotInHandler)
 	grantNext(t, g, second, true)
 	if g.idle() {
 		t.Error("the gate is idle while an event runs")
@@ -70,7 +70,7 @@ func TestGateAfterAnOutsideWait(t *testing.T) {
 	g.queue(other)
 	grantNext(t, g, waits, true)
 	g.leave(waits)
-	wantEnter(t, "outside", g, waits, ErrNoGate)
+	wantEnter(t, "outside", g, waits, ErrNotInHandler)
 	grantNext(t, g, other, true)
 	resume, err := g.comeBack(waits, 0)
 	if err != nil || resume == nil {
@@ -174,7 +174,7 @@ func TestGateTellsTheCallersOfOpenEventsOnce(t *testing.T) {
 	for _, tell := range g.failures(cause, blames, loss{}) {
 		tell()
 	}
-	if len(told) != 3 || !errors.Is(told["culprit"], cause) || !errors.Is(told["wrote nothing"], record.ErrRefused) ||
+	if len(told) != 3 || !errors.Is(told["culprit"], cause) || !errors.Is(told["wrote nothing"], record.ErrRejected) ||
 		!errors.Is(told["wrote"], record.ErrOutcomeUnknown) {
 		t.Errorf("callers are told %v", told)
 	}

@@ -55,7 +55,7 @@ func (inv *invocation) outcome(cause error, lost loss) error {
 	case inv.firstBatch == 0 && isRefusal(cause):
 		return cause
 	case inv.firstBatch == 0:
-		return record.ErrRefused
+		return record.ErrRejected
 	case lost.batch != 0 && inv.firstBatch >= lost.batch:
 		return lost.cause // no batch after a lost one is applied
 	default:

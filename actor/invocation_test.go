@@ -75,7 +75,7 @@ func TestOutputsDoNotSplitBatch(t *testing.T) {
 	for name, output := range map[string]func(context.Context, *actor.State, http.ResponseWriter){
 		"call": func(ctx context.Context, s *actor.State, _ http.ResponseWriter) { notifyOther(ctx, s) },
 		"callback": func(ctx context.Context, s *actor.State, _ http.ResponseWriter) {
-			s.Storage().Emit(ctx, func(error) {})
+			s.Storage().AfterCommit(ctx, func(error) {})
 		},
 		"large response": func(_ context.Context, _ *actor.State, w http.ResponseWriter) {
 			w.Write(make([]byte, 60<<10))

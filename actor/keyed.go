@@ -68,7 +68,7 @@ func keyedVerdict(replayed bool, err error) events.KeyedVerdict {
 		return events.KeyedPartial
 	case errors.Is(err, ErrKeyReused):
 		return events.KeyedReused
-	case errors.Is(err, ErrTooManyRequestKeys):
+	case errors.Is(err, ErrTooManyIdempotencyKeys):
 		return events.KeyedNoRoom
 	default:
 		return events.KeyedUnknown
@@ -140,8 +140,8 @@ func answerEarly(act *activation, b *record.Batch) {
 // what it wrote since its last outside wait is dropped, as after a panic, since a
 // retry must not find the writes without the answer.
 func (w *responseWriter) tooLarge() error {
-	w.act.end(ErrAnswerTooLarge, w.ev)
-	return ErrAnswerTooLarge
+	w.act.end(ErrResponseTooLarge, w.ev)
+	return ErrResponseTooLarge
 }
 
 func headerBytes(h http.Header) (n int) {

@@ -359,7 +359,7 @@ func (c lossCase) check(b *bubble, breaks func(h *actor.Host)) (err error) {
 		broken("the retries differ: %v", outcomes)
 	case first == nil && retry != nil:
 		broken("an answer was given, and not again: %v", outcomes)
-	case errors.Is(first, record.ErrRefused) && retry != nil:
+	case errors.Is(first, record.ErrRejected) && retry != nil:
 		broken("after a refusal: %v", outcomes)
 	case retry == nil && (b.stored("a") != "1" || c.path == "/two" && b.stored("b") != "1"):
 		broken("an answer without its writes: a is %s, b %s", b.stored("a"), b.stored("b"))
@@ -493,13 +493,13 @@ func TestAnAnswerThatIsTooLargeToKeep(t *testing.T) {
 		for range 2 {
 			b.wantErr(
 				b.beginKeyed("more", http.MethodPost, fmt.Sprint("/body?n=", idempotency.MaxAnswerBytes+1), ""),
-				"an answer with a byte more", actor.ErrAnswerTooLarge,
+				"an answer with a byte more", actor.ErrResponseTooLarge,
 			)
-			b.wantErr(b.beginKeyed("header", http.MethodPost, "/header", ""), "an answer with a long header", actor.ErrAnswerTooLarge)
+			b.wantErr(b.beginKeyed("header", http.MethodPost, "/header", ""), "an answer with a long header", actor.ErrResponseTooLarge)
 		}
 		want(t, "the count", b.stored("a"), "1")
 		late := fmt.Sprint("/body?late&n=", idempotency.MaxAnswerBytes+1)
-		b.wantErr(b.beginKeyed("late", http.MethodPost, late, ""), "a long answer after a batch", actor.ErrAnswerTooLarge)
+		b.wantErr(b.beginKeyed("late", http.MethodPost, late, ""), "a long answer after a batch", actor.ErrResponseTooLarge)
 		b.wantErr(b.beginKeyed("late", http.MethodPost, late, ""), "its retry", actor.ErrPartiallyApplied)
 		want(t, "the count", b.stored("a"), "2")
 	})
@@ -671,7 +671,7 @@ func TestTheBoundOfRequestKeys(t *testing.T) {
 		for i := range 3 {
 			b.wantAnswer(fmt.Sprint(i), "/add", fmt.Sprint(i+1), false)
 		}
-		b.wantErr(b.beginKeyed("more", http.MethodPost, "/add", ""), "one key more", actor.ErrTooManyRequestKeys)
+		b.wantErr(b.beginKeyed("more", http.MethodPost, "/add", ""), "one key more", actor.ErrTooManyIdempotencyKeys)
 		b.wantBody(b.begin("/add", ""), "a call without a key", "4")
 		for i := range 3 {
 			b.wantAnswer(fmt.Sprint(i), "/add", fmt.Sprint(i+1), true)
@@ -679,7 +679,7 @@ func TestTheBoundOfRequestKeys(t *testing.T) {
 		pass(time.Hour + time.Second)
 		b.wantAnswer("more", "/add", "5", false)
 		b.Host.BoundRequestKeys(3, 10)
-		b.wantErr(b.beginKeyed("bytes", http.MethodPost, "/add", ""), "a key beyond the bound of bytes", actor.ErrTooManyRequestKeys)
+		b.wantErr(b.beginKeyed("bytes", http.MethodPost, "/add", ""), "a key beyond the bound of bytes", actor.ErrTooManyIdempotencyKeys)
 		b.wantAnswer("more", "/add", "5", true)
 	})
 }

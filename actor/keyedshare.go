@@ -40,7 +40,7 @@ func (l keyLookup) room() error {
 		return act.fault("could not read a client's request keys", err.Error(), "")
 	}
 	if len(oldest) == 0 {
-		return ErrTooManyRequestKeys
+		return ErrTooManyIdempotencyKeys
 	}
 	for _, k := range oldest {
 		key.Spent = append(key.Spent, record.KeyedChange{Op: record.KeyedExpired, Key: k.Key, Expires: k.Expires})

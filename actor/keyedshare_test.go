@@ -36,7 +36,7 @@ func TestClearRequestKeys(t *testing.T) {
 		if err := errors.Join(call(other, "a"), call(b.thing, "0")); err != nil {
 			t.Fatal(err)
 		}
-		if err := call(b.thing, "new"); !errors.Is(err, actor.ErrTooManyRequestKeys) {
+		if err := call(b.thing, "new"); !errors.Is(err, actor.ErrTooManyIdempotencyKeys) {
 			t.Fatalf("a new key: %v, want no room", err)
 		}
 		before := b.stored("a")
@@ -71,13 +71,13 @@ func TestClientsShareRequestKeys(t *testing.T) {
 		b.Host.BoundRequestKeys(most, idempotency.MaxBytes)
 		call := func(client int, key string) error {
 			from := netip.AddrFrom4([4]byte{10, 0, 0, byte(client)})
-			r := httptest.NewRequestWithContext(actor.WithClient(context.Background(), from), http.MethodPost, "/add", http.NoBody)
+			r := httptest.NewRequestWithContext(actor.WithClientIP(context.Background(), from), http.MethodPost, "/add", http.NoBody)
 			r.Header.Set("Idempotency-Key", key)
 			return b.BeginRequest(b.thing, r).Err()
 		}
 		use := func(client int) (keys int) {
 			for ; keys < 2*most; keys++ {
-				if err := call(client, fmt.Sprint(client, "-", time.Now().Unix(), "-", keys)); errors.Is(err, actor.ErrTooManyRequestKeys) {
+				if err := call(client, fmt.Sprint(client, "-", time.Now().Unix(), "-", keys)); errors.Is(err, actor.ErrTooManyIdempotencyKeys) {
 					return keys
 				} else if err != nil {
 					t.Fatal(err)

@@ -392,7 +392,7 @@ func TestAHostNeedsAWholeConfig(t *testing.T) {
 			"a short secret": {Secret: make([]byte, 31)},
 			"no constructor": {Secret: make([]byte, 32), Classes: map[string]actor.Class{"Thing": {}}},
 		} {
-			if _, err := actor.NewHost(cfg); err == nil {
+			if _, err := actor.New(cfg); err == nil {
 				t.Errorf("NewHost with %s = nil, want an error", name)
 			}
 		}

@@ -16,7 +16,7 @@ import (
 func TestALossAndTheAnswersOfItsBatches(t *testing.T) {
 	// The fate of the second of three batches, and what its caller is told if the answer comes first.
 	fates := map[actortest.Fate]error{
-		actortest.Apply: nil, actortest.Refuse: record.ErrRefused,
+		actortest.Apply: nil, actortest.Refuse: record.ErrRejected,
 		actortest.LoseApplied: record.ErrOutcomeUnknown, actortest.LoseDropped: record.ErrOutcomeUnknown,
 	}
 	for fate, told := range fates {

@@ -16,9 +16,9 @@ type MethodOf[T any] struct {
 	private bool
 }
 
-// ObjectsOnly returns the method for calls of other objects: a client that tries gets
-// ErrObjectsOnly, which is a 403.
-func (m MethodOf[T]) ObjectsOnly() MethodOf[T] {
+// Internal returns the method for calls of other objects: a client that tries gets
+// ErrInternalOnly, which is a 403.
+func (m MethodOf[T]) Internal() MethodOf[T] {
 	m.private = true
 	return m
 }

@@ -181,7 +181,7 @@ func TestWhatIsNoMethodGoesToTheHandler(t *testing.T) {
 func TestMistakesInMethodsAreFoundAtTheStart(t *testing.T) {
 	start := func(context.Context, *actor.State) (page, error) { return page{}, nil }
 	class := actor.ClassOf(start, actor.Method("title", page.title), actor.Method("title", page.title), actor.Method("a/b", page.title))
-	_, err := actor.NewHost(actor.Config{Classes: map[string]actor.Class{"Page": class}, Secret: make([]byte, record.IDSecretBytes)})
+	_, err := actor.New(actor.Config{Classes: map[string]actor.Class{"Page": class}, Secret: make([]byte, record.IDSecretBytes)})
 	if err == nil || !strings.Contains(err.Error(), `"title" is there twice`) || !strings.Contains(err.Error(), `"a/b"`) {
 		t.Errorf("NewHost = %v, want both mistakes", err)
 	}

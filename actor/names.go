@@ -34,16 +34,16 @@ const MaxNameBytes = record.MaxNameBytes
 
 // Errors of names, IDs and keys that a client gave.
 var (
-	ErrBadName    = record.ErrBadName
-	ErrBadID      = record.ErrBadID
-	ErrRequestKey = idempotency.ErrKey
+	ErrBadName        = record.ErrBadName
+	ErrBadID          = record.ErrBadID
+	ErrIdempotencyKey = idempotency.ErrKey
 )
 
 // Outcomes of a call or a write, see package record: refused means that it certainly had
 // no effect, unknown that it cannot be known yet. ErrNotOwner, ErrOverloaded and ErrStorageFull
 // are refusals with a reason.
 var (
-	ErrRefused        = record.ErrRefused
+	ErrRejected       = record.ErrRejected
 	ErrNotOwner       = record.ErrNotOwner
 	ErrOverloaded     = record.ErrOverloaded
 	ErrStorageFull    = record.ErrStorageFull

@@ -58,7 +58,7 @@ func (act *activation) endForOperator(ctx context.Context, graceful bool) error 
 	started := act.object != nil
 	act.mu.Unlock()
 	if graceful && started {
-		act.state.Renew()
+		act.state.Reload()
 	} else if err := act.host.work.background(func() { act.end(errLocked, nil) }); err != nil {
 		return err
 	}

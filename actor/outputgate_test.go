@@ -23,8 +23,8 @@ func TestOutputsLeaveInOrderWhenTheirBatchIsCommitted(t *testing.T) {
 	g.queue.push(output{dep: 2, ev: ev, acts: true})
 	wantStep("before the commit", 1, loss{}, stepNone)
 	wantStep("after the commit", 2, loss{}, stepSend)
-	wantStep("after a loss of the batch", 2, loss{cause: record.ErrRefused, batch: 2}, stepNone)
-	wantStep("after a loss of a later batch", 2, loss{cause: record.ErrRefused, batch: 3}, stepSend)
+	wantStep("after a loss of the batch", 2, loss{cause: record.ErrRejected, batch: 2}, stepNone)
+	wantStep("after a loss of a later batch", 2, loss{cause: record.ErrRejected, batch: 3}, stepSend)
 	g.queue.pop()
 	wantStep("an output that reads", 2, loss{}, stepProve)
 	g.proving = 1

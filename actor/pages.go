@@ -62,7 +62,7 @@ func (p Pages) Read(ctx context.Context, number uint32) ([]byte, error) {
 func (p Pages) Write(ctx context.Context, pages []Page) error {
 	act := p.act
 	if !act.host.committer.hasPages() {
-		return act.storageFailed(ErrPagesLevel)
+		return act.storageFailed(ErrSQLFeatureLevel)
 	}
 	before := make([][]byte, len(pages)) // read without the lock
 	for i, page := range pages {

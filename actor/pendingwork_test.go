@@ -278,7 +278,7 @@ func TestEmitWaitsForWhatWasWritten(t *testing.T) {
 	var d diary
 	class := behavior{serve: func(s *actor.State, _ http.ResponseWriter, r *http.Request) {
 		wantErr(t, "Put", s.Storage().Put(r.Context(), "k", []byte("v")), nil)
-		wantErr(t, "Emit", s.Storage().Emit(r.Context(), func(err error) { d.add("refused:%t", errors.Is(err, actor.ErrRefused)) }), nil)
+		wantErr(t, "Emit", s.Storage().AfterCommit(r.Context(), func(err error) { d.add("refused:%t", errors.Is(err, actor.ErrRejected)) }), nil)
 	}}.class()
 	inBubble(t, class, func(b *bubble) {
 		b.Committer.Hold()
@@ -298,7 +298,7 @@ type ending struct {
 	end func(cause error)
 }
 
-func (e *ending) End(cause error) { e.end(cause) }
+func (e *ending) Deactivate(cause error) { e.end(cause) }
 
 func TestEndIsToldWhenNothingRunsAnyMore(t *testing.T) {
 	var d diary
@@ -347,14 +347,14 @@ func TestBreakEndsTheActivationFromAnyGoroutine(t *testing.T) {
 		b.get("/value?key=k")
 		b.Committer.Hold()
 		sealed, waits := b.begin("/put?key=k", "v"), b.begin("/wait", "")
-		b.state().Break(reason)
+		b.state().Reset(reason)
 		b.wantErr(waits, "the call that waits outside", actor.ErrAborted)
 		b.wantErr(waits, "the call that waits outside", reason)
 		b.Committer.Release()
 		b.wantBody(sealed, "the call whose batch was sealed", "")
 		want(t, "what it wrote", b.get("/value?key=k"), "v")
 		waits = b.begin("/wait", "")
-		b.state().Break(fmt.Errorf("of another object: %w", actor.ErrOverloaded))
+		b.state().Reset(fmt.Errorf("of another object: %w", actor.ErrOverloaded))
 		b.wantErr(waits, "a call, for a reason that is a refusal elsewhere", actor.ErrAborted)
 		want(t, "the call counts as refused", errors.Is(waits.Err(), actor.ErrOverloaded), false)
 		gate.open()
@@ -365,11 +365,11 @@ func TestSuspendStopsTheClock(t *testing.T) {
 	class := behavior{serve: routes{
 		"/": func(s *actor.State, _ http.ResponseWriter, r *http.Request) error {
 			sleep(20 * time.Second)
-			return s.Suspend(r.Context(), func() { sleep(time.Hour) })
+			return s.PauseTimeout(r.Context(), func() { sleep(time.Hour) })
 		},
 		"/late": func(s *actor.State, _ http.ResponseWriter, r *http.Request) error {
 			sleep(20 * time.Second)
-			err := s.Suspend(r.Context(), func() { sleep(time.Hour) })
+			err := s.PauseTimeout(r.Context(), func() { sleep(time.Hour) })
 			sleep(11 * time.Second)
 			return err
 		},

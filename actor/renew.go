@@ -18,14 +18,14 @@ const (
 
 var errRenewed = errors.New("actor: the activation has ended to be renewed")
 
-// Renew ends the activations of a class whose objects are in memory now and for whose IDs of returns
+// Reload ends the activations of a class whose objects are in memory now and for whose IDs of returns
 // true, so that the next event of each starts one with the newest code. It does so when nothing of
 // the object is under way, but tells no object to wait for that before ctx ends. Then new events wait,
 // those that began and pending work have 10 s, and the rest breaks off: its callers are told what is
 // known, as if the owner was lost. Events that wait go to the next activation, in order. Sockets stay open,
 // but for those that are bound to the activation: they are closed with 1012. At most 1,000 activations
 // are renewed in a second. Renew returns when all are; the error is ErrClosing if the node stops first.
-func (h *Host) Renew(ctx context.Context, class string, of func(ID) bool) error {
+func (h *Host) Reload(ctx context.Context, class string, of func(ID) bool) error {
 	var waiting queue[*renewal]
 	for _, act := range h.activations.all() {
 		if act.class.name == class && of(act.target.ID) {
@@ -49,9 +49,9 @@ func (h *Host) Renew(ctx context.Context, class string, of func(ID) bool) error 
 	return nil
 }
 
-// Renew has the activation end as by [Host.Renew] when its time is up: new events wait for the next one, and those that began
+// Reload has the activation end as by [Host.Renew] when its time is up: new events wait for the next one, and those that began
 // have 10 s. Any goroutine may call it; it does not wait.
-func (s *State) Renew() {
+func (s *State) Reload() {
 	work := s.act.host.work
 	_ = work.background(func() { // it fails when the node stops, which ends the activation, too
 		pause := time.NewTicker(renewPause)

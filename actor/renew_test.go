@@ -25,7 +25,7 @@ func versioned(version string, gate *door) actor.Class {
 		},
 		"/socket": accept,
 		"/bound": func(s *actor.State, w http.ResponseWriter, r *http.Request) error {
-			_, err := s.AcceptSocket(w, r, actor.SocketOptions{Bound: true})
+			_, err := s.AcceptSocket(w, r, actor.SocketOptions{NoHibernate: true})
 			return err
 		},
 	}.serve}.class()
@@ -68,7 +68,7 @@ func TestRenew(t *testing.T) {
 			go func() {
 				ctx, cancel := context.WithTimeout(b.t.Context(), within)
 				defer cancel()
-				over <- b.Host.Renew(ctx, "New", func(record.ID) bool { return true })
+				over <- b.Host.Reload(ctx, "New", func(record.ID) bool { return true })
 			}()
 			synctest.Wait()
 			return over
@@ -115,7 +115,7 @@ func TestRenewEndsWhatDoesNotEnd(t *testing.T) {
 		began := time.Now()
 		ctx, cancel := context.WithCancel(b.t.Context())
 		cancel()
-		wantErr(t, "Renew", b.Host.Renew(ctx, "Thing", func(record.ID) bool { return true }), nil)
+		wantErr(t, "Renew", b.Host.Reload(ctx, "Thing", func(record.ID) bool { return true }), nil)
 		want(t, "what runs had 10 s", time.Since(began).Round(time.Second), 10*time.Second)
 		b.wantErr(waiting, "the call that did not end", actor.ErrOutcomeUnknown) // it waited for something outside
 		gate.open()
@@ -127,7 +127,7 @@ func TestABoundSocketEndsWithItsActivation(t *testing.T) {
 	var d diary
 	class := chatty(&d, behavior{serve: routes{
 		"/socket": func(s *actor.State, w http.ResponseWriter, r *http.Request) error {
-			_, err := s.AcceptSocket(w, r, actor.SocketOptions{Bound: true, Attachment: []byte("a")})
+			_, err := s.AcceptSocket(w, r, actor.SocketOptions{NoHibernate: true, Attachment: []byte("a")})
 			return err
 		},
 		"/put": put, "/value": value,
@@ -140,7 +140,7 @@ func TestABoundSocketEndsWithItsActivation(t *testing.T) {
 		pass(time.Hour)
 		want(t, "activations while the socket is open", b.Host.Stats().Activations, 1)
 		want(t, "acknowledged", fmt.Sprint(s.Acked()), "[1]")
-		b.state().Break(errors.New("on purpose"))
+		b.state().Reset(errors.New("on purpose"))
 		synctest.Wait()
 		info, _ := s.Closed()
 		want(t, "the code at the end of the activation", info.Code, 1006)

@@ -43,7 +43,7 @@ func (k *requestKeys) start() { k.times.start(k.sweep) }
 
 // clientOf returns as whom a caller shares the bounds of the keys with others.
 func (k *requestKeys) clientOf(r *http.Request) record.ClientID {
-	return idempotency.ClientOf(k.secret, ClientOf(r.Context()))
+	return idempotency.ClientOf(k.secret, ClientIP(r.Context()))
 }
 
 // sweep proposes to remove what has expired and says how long to wait until the

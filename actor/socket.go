@@ -41,11 +41,11 @@ type SocketOptions struct {
 	Protocol   string   // the subprotocol chosen from those that the client offered; "" = none
 	Attachment []byte   // see Socket.SetAttachment
 
-	// Bound binds the socket to the activation, for objects that keep in memory what it is about. The
+	// NoHibernate binds the socket to the activation, for objects that keep in memory what it is about. The
 	// activation stays in memory while the socket is open. When it ends all the same, as when
 	// the object moves to another node, the client sees the connection break (1006), and the next
 	// activation hears nothing of the socket. A client cannot resume it.
-	Bound bool
+	NoHibernate bool
 }
 
 // AcceptSocket accepts the WebSocket that r asks for. The client's handshake is
@@ -81,7 +81,7 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt SocketO
 		return nil, ErrSocketClosed
 	}
 	socket := &Socket{
-		act: act, id: rw.upgrade, conn: rw.upgrade, tags: tags, protocol: opt.Protocol, bound: opt.Bound, attachment: bytes.Clone(opt.Attachment),
+		act: act, id: rw.upgrade, conn: rw.upgrade, tags: tags, protocol: opt.Protocol, bound: opt.NoHibernate, attachment: bytes.Clone(opt.Attachment),
 	}
 	open := record.SocketChange{Op: record.SocketOpen, Socket: socket.id, Tags: tags, Protocol: opt.Protocol}
 	attach := record.SocketChange{Op: record.SocketAttach, Socket: socket.id, Attachment: socket.attachment}
@@ -91,7 +91,7 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt SocketO
 	act.sockets.add(socket)
 	socket.storeLocked(open)
 	session := ""
-	if rw.session != (record.Session{}) && !opt.Bound {
+	if rw.session != (record.Session{}) && !opt.NoHibernate {
 		socket.beginSessionLocked(rw.session)
 		session = "new"
 	}

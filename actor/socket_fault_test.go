@@ -35,7 +35,7 @@ func TestAFailureAfterAcceptIsSeenByTheClient(t *testing.T) {
 		b.wantFault(call, "the panicking request")
 		b.Committer.SetFate(func(*actortest.Commit) actortest.Fate { return actortest.Refuse })
 		_, call = g.Begin(b.thing, "/socket", nil)
-		b.wantErr(call, "a request whose accept is refused", record.ErrRefused)
+		b.wantErr(call, "a request whose accept is refused", record.ErrRejected)
 		b.Committer.SetFate(nil)
 		b.Committer.NextOwnership()
 		want(t, "frames", len(g.Frames()), 0)

@@ -37,7 +37,7 @@ func (s *State) Storage() *Storage { return &Storage{act: s.act} }
 func (s *State) Log() *slog.Logger { return s.act.log() }
 
 // Outside runs f, which calls an external service, with the input gate open: other events run
-// meanwhile, and storage, sockets and stubs return ErrNoGate in f.
+// meanwhile, and storage, sockets and stubs return ErrNotInHandler in f.
 //
 // f starts when all earlier writes have committed, together with the idempotency key or message
 // number of the invocation, so neither a retry nor a redelivery runs f again. Outside returns the
@@ -113,11 +113,11 @@ func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) erro
 	return err
 }
 
-// Suspend runs wait, which waits for something that is not the object's fault, such as a turn at an
+// PauseTimeout runs wait, which waits for something that is not the object's fault, such as a turn at an
 // interpreter that many objects share. The gate stays closed, and the clock stops that bounds how long a
 // handler may hold it. So wait must be sure to return. It returns ErrEnded if the
 // activation has ended meanwhile.
-func (s *State) Suspend(ctx context.Context, wait func()) error {
+func (s *State) PauseTimeout(ctx context.Context, wait func()) error {
 	act := s.act
 	act.mu.Lock()
 	ev, err := act.enterLocked(ctx)
@@ -139,12 +139,12 @@ func (s *State) Suspend(ctx context.Context, wait func()) error {
 	return nil
 }
 
-// Break ends the activation from any goroutine, as one that finds the object's state broken: what was sealed is
+// Reset ends the activation from any goroutine, as one that finds the object's state broken: what was sealed is
 // still committed, callers get an ErrAborted that wraps reason, and the next event starts a new
 // activation. A handler that runs goes on without its storage. Sockets stay open.
 //
 // The handler that holds the input gate counts as failed. Other messages and alarms are redelivered.
-func (s *State) Break(reason error) {
+func (s *State) Reset(reason error) {
 	var culprits attribution
 	s.act.mu.Lock()
 	if holder := s.act.gate.holder; holder != nil {

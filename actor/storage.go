@@ -21,7 +21,7 @@ const (
 // of the keys, and one alarm. Writes take effect in the object's view at once;
 // all writes between two outside waits are committed together or not at all.
 // Every method takes the context of the event that holds the gate, and returns
-// ErrNoGate otherwise. A method that returns an error has written nothing.
+// ErrNotInHandler otherwise. A method that returns an error has written nothing.
 type Storage struct {
 	act *activation
 }
@@ -59,7 +59,7 @@ type Entry struct {
 type ListOptions struct {
 	Start      string // first key that may be given
 	StartAfter string // last key that may not be given; not with Start
-	End        string // first key after the range; "" = no end
+	Deactivate string // first key after the range; "" = no end
 	Prefix     string
 	Reverse    bool
 	Limit      int // most entries; 0 = no limit
@@ -194,10 +194,12 @@ func (s *Storage) OnSync(ctx context.Context, f func(err error)) error {
 	return s.act.emit(ctx, false, f)
 }
 
-// Emit calls f when a response written now would be sent: all earlier writes have committed and
+// AfterCommit calls f when a response written now would be sent: all earlier writes have committed and
 // this node is confirmed as the owner. It counts as an outgoing call, and is not a yield point. f
 // must not block. If the writes are lost, f gets the outcome of the invocation.
-func (s *Storage) Emit(ctx context.Context, f func(err error)) error { return s.act.emit(ctx, true, f) }
+func (s *Storage) AfterCommit(ctx context.Context, f func(err error)) error {
+	return s.act.emit(ctx, true, f)
+}
 
 func (s *Storage) getTagged(ctx context.Context, key string) ([]byte, bool, error) {
 	if err := checkKey(key); err != nil {
@@ -279,7 +281,7 @@ func (o ListOptions) bounds() (store.Range, error) {
 	if o.Start != "" && o.StartAfter != "" || o.Limit < 0 {
 		return store.Range{}, ErrListOptions
 	}
-	r := store.Range{From: o.Start, To: o.End, HasTo: o.End != "", Reverse: o.Reverse}
+	r := store.Range{From: o.Start, To: o.Deactivate, HasTo: o.Deactivate != "", Reverse: o.Reverse}
 	if o.StartAfter != "" {
 		r.From = o.StartAfter + "\x00"
 	}

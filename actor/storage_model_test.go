@@ -22,7 +22,7 @@ func (m model) list(o actor.ListOptions) []actor.Entry {
 		slices.Reverse(keys)
 	}
 	for _, key := range keys {
-		inside := key >= o.Start && (o.StartAfter == "" || key > o.StartAfter) && (o.End == "" || key < o.End) && strings.HasPrefix(key, o.Prefix)
+		inside := key >= o.Start && (o.StartAfter == "" || key > o.StartAfter) && (o.Deactivate == "" || key < o.Deactivate) && strings.HasPrefix(key, o.Prefix)
 		if inside && (o.Limit == 0 || len(entries) < o.Limit) {
 			entries = append(entries, actor.Entry{Key: key, Value: []byte(m[key])})
 		}
@@ -47,7 +47,7 @@ func randomOptions(rng *rand.Rand, keys []string) actor.ListOptions {
 		}
 		return keys[rng.IntN(len(keys))]
 	}
-	o := actor.ListOptions{End: pick(), Prefix: pick(), Reverse: rng.IntN(2) == 0}
+	o := actor.ListOptions{Deactivate: pick(), Prefix: pick(), Reverse: rng.IntN(2) == 0}
 	if rng.IntN(2) == 0 {
 		o.Start = pick()
 	} else {

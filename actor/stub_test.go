@@ -96,7 +96,7 @@ func TestAStubOfABrokenActivationFails(t *testing.T) {
 		"/panic": func(*actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") },
 		"/use": func(s *actor.State, _ http.ResponseWriter, r *http.Request) error {
 			_, err := kept.Do(r.Context(), request("GET", "/ok", nil))
-			wantErr(t, "Do of a stub of an activation that is over", err, actor.ErrNoGate)
+			wantErr(t, "Do of a stub of an activation that is over", err, actor.ErrNotInHandler)
 			_, err = stub(t, s, "callee").Do(r.Context(), request("GET", "/ok", nil))
 			return err
 		},

@@ -52,7 +52,7 @@ func (act *activation) awaitSaved() error {
 		select {
 		case <-saving:
 		case <-act.life.done:
-			return record.ErrRefused // what ended the activation is known there, and was told
+			return record.ErrRejected // what ended the activation is known there, and was told
 		}
 	}
 }

@@ -136,5 +136,5 @@ func (s *suspicion) stored() (wait <-chan struct{}, err error) {
 	case isRefusal(s.failure):
 		return nil, s.failure
 	}
-	return nil, record.ErrRefused // nothing of what waits for it ran
+	return nil, record.ErrRejected // nothing of what waits for it ran
 }

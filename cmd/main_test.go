@@ -136,7 +136,7 @@ func TestHelp(t *testing.T) {
 }
 
 func TestHelpExampleUsesProgramClasses(t *testing.T) {
-	classes := map[string]actor.Class{"Lobby": {Intro: &actor.Intro{Method: "GET", Path: "main/"}}}
+	classes := map[string]actor.Class{"Lobby": {Example: &actor.Example{Method: "GET", Path: "main/"}}}
 	if help := newServeCommand(IOStreams{}, Program{Classes: classes}).Long; !strings.Contains(help,
 		"curl -X GET http://127.0.0.1:8080/objects/Lobby/main/\n") {
 		t.Errorf("help = %q, want a call to a lobby", help)

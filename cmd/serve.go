@@ -153,7 +153,7 @@ func printBanner(w io.Writer, cfg holdfast.Config, node *holdfast.Node) error {
 // exampleRequest returns curl arguments for the first class that has an example without a body.
 func exampleRequest(cfg holdfast.Config, clients string) string {
 	for _, name := range slices.Sorted(maps.Keys(cfg.Classes)) {
-		if intro := cfg.Classes[name].Intro; intro != nil && intro.Body == "" {
+		if intro := cfg.Classes[name].Example; intro != nil && intro.Body == "" {
 			return "-X " + intro.Method + " " + clients + "/objects/" + name + "/" + intro.Path
 		}
 	}

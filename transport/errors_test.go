@@ -26,7 +26,7 @@ func TestWriteError(t *testing.T) {
 		{&actor.QuarantineError{Wait: 29100 * time.Millisecond}, http.Header{"Retry-After": {"30"}}},
 		{actor.ErrOutcomeUnknown, http.Header{"Retry-After": nil}},
 		{actor.ErrStorageFull, http.Header{"Retry-After": nil}},
-		{actor.ErrTooManyRequestKeys, http.Header{"Retry-After": {"60"}}},
+		{actor.ErrTooManyIdempotencyKeys, http.Header{"Retry-After": {"60"}}},
 		{problem.ErrClientQuota, http.Header{"Retry-After": {"1"}}},
 		{actor.ErrKeyedBody, http.Header{"Connection": {"close"}}},
 		{problem.ErrMethod, http.Header{"Allow": {"POST"}}},

@@ -98,7 +98,7 @@ type connKey struct{}
 // connContext adds the connection and the client IP to ctx.
 func connContext(ctx context.Context, c net.Conn) context.Context {
 	if client, ok := c.(*clientConn); ok && client.from.IsValid() {
-		ctx = actor.WithClient(ctx, client.from)
+		ctx = actor.WithClientIP(ctx, client.from)
 	}
 	return context.WithValue(ctx, connKey{}, c)
 }

@@ -86,7 +86,7 @@ func (p trustedProxies) withClientIP(r *http.Request) *http.Request {
 	if !ip.IsValid() {
 		return r
 	}
-	r = r.WithContext(actor.WithClient(r.Context(), connlimit.ClientAddress(ip)))
+	r = r.WithContext(actor.WithClientIP(r.Context(), connlimit.ClientAddress(ip)))
 	r.RemoteAddr = netip.AddrPortFrom(ip, 0).String() // the port is unknown
 	return r
 }

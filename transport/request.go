@@ -92,8 +92,8 @@ func (c *clientRequest) serve(r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if ids.ObjectsOnly() {
-		return actor.ErrObjectsOnly
+	if ids.Internal() {
+		return actor.ErrInternalOnly
 	}
 	c.class = rt.class
 	if rt.kind == routeNewID {

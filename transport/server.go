@@ -112,7 +112,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	headers := headersDone(r.Context())
 	defer func() { headers.requestDone(c.Upgraded) }()
 	r = s.proxies.withClientIP(r)
-	from := actor.ClientOf(r.Context())
+	from := actor.ClientIP(r.Context())
 	if err := s.limiter.acquire(from, c.Body); err != nil {
 		p := c.fail(r, err)
 		s.cfg.Events.RequestDone("", p.Status, p.Code, 0)

@@ -215,7 +215,7 @@ func (f *testCluster) newNode(name string, start uint64, cfg relay.Config, socke
 		}
 	}
 	var err error
-	n.host, err = actor.NewHost(actor.Config{
+	n.host, err = actor.New(actor.Config{
 		Classes: map[string]actor.Class{"ChatRoom": {New: f.newChat}}, Secret: testSecret, Store: f.store,
 		Committer: &testCommitter{node: n}, ShardOf: testShard, Start: start, Log: log,
 		Network: testNetwork{n}, Ledger: membudget.New(limit),

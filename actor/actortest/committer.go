@@ -167,7 +167,7 @@ func (c *Committer) fateLocked(next *Commit) Fate {
 func (c *Committer) execute(next *Commit, fate Fate) error {
 	switch fate {
 	case Refuse:
-		return record.ErrRefused
+		return record.ErrRejected
 	case LoseDropped:
 		return record.ErrOutcomeUnknown
 	case AckUnapplied:

@@ -71,7 +71,7 @@ func (n *Node) start() {
 	n.cfg.Store = store
 	n.cfg.Committer = n.Committer
 	n.cfg.Log = slog.New(slog.NewTextHandler(n.Log, nil))
-	if host, err = actor.NewHost(n.cfg); err != nil {
+	if host, err = actor.New(n.cfg); err != nil {
 		n.tb.Fatal(err)
 	}
 	n.Host, n.running = host, true

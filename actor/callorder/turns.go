@@ -22,7 +22,7 @@ const (
 
 var (
 	errTurn   = fmt.Errorf("%w: a call of the same stub that goes before this one did not arrive in time", record.ErrNotOwner)
-	errPassed = fmt.Errorf("%w: a later call of the same stub was admitted before", record.ErrRefused)
+	errPassed = fmt.Errorf("%w: a later call of the same stub was admitted before", record.ErrRejected)
 )
 
 // Table numbers the stubs of a node's objects, and admits the calls of each stub, whatever

@@ -54,7 +54,7 @@ func TestTurnsOfALostCall(t *testing.T) {
 			t.Errorf("take(2) without 1 = %v after %v, want ErrNotOwner after %v", err, time.Since(began), turnWait)
 		}
 		mustTake(t, turns, place(2, 2), 1).Pass(true) // the caller has given up 1
-		if _, err := turns.Take(t.Context(), place(1, 1), 1); !errors.Is(err, record.ErrRefused) {
+		if _, err := turns.Take(t.Context(), place(1, 1), 1); !errors.Is(err, record.ErrRejected) {
 			t.Errorf("take(1) after 2 = %v, want ErrRefused", err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())

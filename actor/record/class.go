@@ -5,5 +5,5 @@ type ClassInfo struct {
 	Name        string `json:"name"`
 	IDName      string `json:"id_name"`
 	Version     int    `json:"version"`
-	ObjectsOnly bool   `json:"objects_only"`
+	Internal bool   `json:"objects_only"`
 }

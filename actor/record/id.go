@@ -52,8 +52,8 @@ func NewIDSource(secret []byte, idName string) IDSource {
 // objects: Class.IDName, or else the name of the class.
 func (s IDSource) IDName() string { return s.idName }
 
-// ObjectsOnly reports whether the class refuses clients.
-func (s IDSource) ObjectsOnly() bool { return s.closed }
+// Internal reports whether the class refuses clients.
+func (s IDSource) Internal() bool { return s.closed }
 
 // WithoutClients returns the source for a class that refuses clients.
 func (s IDSource) WithoutClients() IDSource {

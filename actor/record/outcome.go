@@ -5,8 +5,8 @@ import "errors"
 // Outcomes of a commit. An error that is neither of the first three is unknown
 // too: without a proof that a batch was not applied, nothing may say so.
 var (
-	// ErrRefused means that the batch was certainly not applied and never will be.
-	ErrRefused = errors.New("actor: batch refused, certainly not applied")
+	// ErrRejected means that the batch was certainly not applied and never will be.
+	ErrRejected = errors.New("actor: batch refused, certainly not applied")
 	// ErrNotOwner is a refusal because this node does not own the object's shard now.
 	ErrNotOwner = errors.New("actor: this node does not own the object's shard")
 	// ErrOverloaded is a refusal because a named bound was reached; nothing ran.

@@ -12,7 +12,7 @@ import (
 )
 
 // DB is the database of an object, for as long as one activation lives. Its methods take the context
-// of the event that holds the gate, and return [actor.ErrNoGate] otherwise. A statement that fails has written
+// of the event that holds the gate, and return [actor.ErrNotInHandler] otherwise. A statement that fails has written
 // nothing, unless it says OR FAIL; those before it in the same call have.
 type DB struct {
 	pages   actor.Pages

@@ -59,8 +59,8 @@ func TestDatabaseSQL(t *testing.T) {
 		if _, ok, _ := s.Storage().Get(ctx, "undone"); ok {
 			t.Error("the key that was written in a transaction of database/sql is there after its end")
 		}
-		if _, err := pool.Exec(`DELETE FROM t`); !errors.Is(err, actor.ErrNoGate) {
-			t.Errorf("a call without the event's context = %v, want ErrNoGate", err)
+		if _, err := pool.Exec(`DELETE FROM t`); !errors.Is(err, actor.ErrNotInHandler) {
+			t.Errorf("a call without the event's context = %v, want ErrNotInHandler", err)
 		}
 	})
 }

@@ -221,7 +221,7 @@ func TestPowerLossCatchesBugs(t *testing.T) {
 			faults: func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done done) {
 				c.Commit(object, ownership, batch, func(err error) {
 					if err == nil {
-						err = actor.ErrRefused
+						err = actor.ErrRejected
 					}
 					done(err)
 				})

@@ -161,7 +161,7 @@ func rejectReason(err error) string {
 		{actor.ErrOverloaded, "overloaded"},
 		{actor.ErrStorageFull, "storage_full"},
 		{actor.ErrClosing, "closing"},
-		{actor.ErrRefused, "refused"},
+		{actor.ErrRejected, "refused"},
 	} {
 		if errors.Is(err, r.is) {
 			return r.name
@@ -187,7 +187,7 @@ func endCause(err error) string {
 		return "handler_timeout"
 	case errors.Is(err, actor.ErrAborted):
 		return "aborted"
-	case errors.Is(err, actor.ErrAnswerTooLarge):
+	case errors.Is(err, actor.ErrResponseTooLarge):
 		return "response_too_large"
 	case errors.Is(err, actor.ErrOutcomeUnknown):
 		return "outcome_unknown"

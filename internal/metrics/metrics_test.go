@@ -79,7 +79,7 @@ func TestLabelsOfEvents(t *testing.T) {
 		}
 	}
 	for _, err := range []error{
-		actor.ErrMailboxFull, actor.ErrStuck, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRefused,
+		actor.ErrMailboxFull, actor.ErrStuck, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRejected,
 		&actor.QuarantineError{}, &actor.VersionError{}, actor.ErrDamaged, actor.ErrClassMissing, actor.ErrOutcomeUnknown, errors.New("anything"),
 	} {
 		in("refusal", rejectReasons(), rejectReason(err))
@@ -87,9 +87,9 @@ func TestLabelsOfEvents(t *testing.T) {
 		in("proposal", commitOutcomes(), proposalOutcome(err))
 	}
 	for _, err := range []error{
-		&actor.FaultError{}, actor.ErrHandlerTimeout, actor.ErrAborted, actor.ErrAnswerTooLarge, actor.ErrOutcomeUnknown,
+		&actor.FaultError{}, actor.ErrHandlerTimeout, actor.ErrAborted, actor.ErrResponseTooLarge, actor.ErrOutcomeUnknown,
 		&actor.QuarantineError{}, &actor.VersionError{}, actor.ErrDamaged,
-		actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRefused, errors.New("anything"),
+		actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRejected, errors.New("anything"),
 	} {
 		in("end", endCauses(), endCause(err))
 	}

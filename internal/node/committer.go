@@ -58,7 +58,7 @@ func toActorError(err error) error {
 	case errors.Is(err, group.ErrStorageFull):
 		sentinel = actor.ErrStorageFull
 	case errors.Is(err, group.ErrRejected):
-		sentinel = actor.ErrRefused
+		sentinel = actor.ErrRejected
 	}
 	return fmt.Errorf("%w: %w", sentinel, err)
 }

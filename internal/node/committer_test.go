@@ -12,7 +12,7 @@ import (
 )
 
 func TestToActorError(t *testing.T) {
-	all := []error{actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrRefused, actor.ErrOutcomeUnknown}
+	all := []error{actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrRejected, actor.ErrOutcomeUnknown}
 	tests := []struct {
 		err  error
 		want error
@@ -20,8 +20,8 @@ func TestToActorError(t *testing.T) {
 		{group.ErrNotOwner, actor.ErrNotOwner},
 		{group.ErrOverloaded, actor.ErrOverloaded},
 		{group.ErrStorageFull, actor.ErrStorageFull},
-		{group.ErrRejected, actor.ErrRefused},
-		{group.ErrTooLarge, actor.ErrRefused},
+		{group.ErrRejected, actor.ErrRejected},
+		{group.ErrTooLarge, actor.ErrRejected},
 		{group.ErrUnknown, actor.ErrOutcomeUnknown},
 		{cluster.ErrClosed, actor.ErrOutcomeUnknown},
 		{errors.New("anything else"), actor.ErrOutcomeUnknown},
@@ -93,7 +93,7 @@ func TestCommitterWithoutALeaseWaitsForAProof(t *testing.T) {
 	}
 	node.asked[0](nil)
 	node.asked[1](group.ErrRejected)
-	if len(answers) != 2 || answers[0] != nil || !errors.Is(answers[1], actor.ErrRefused) {
+	if len(answers) != 2 || answers[0] != nil || !errors.Is(answers[1], actor.ErrRejected) {
 		t.Errorf("answers %v, want nil and ErrRefused", answers)
 	}
 }

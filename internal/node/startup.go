@@ -171,7 +171,7 @@ func (n *builder) openHost() (err error) {
 	if n.peers != nil {
 		network = remoteRouter{n.Node}
 	}
-	n.host, err = actor.NewHost(applyHook(actor.Config{
+	n.host, err = actor.New(applyHook(actor.Config{
 		Classes:        cfg.Classes,
 		Secret:         n.cluster.IDSecret(),
 		Store:          n.store,
@@ -253,12 +253,12 @@ func homePage(cfg *Config, adminListener net.Listener) transport.Index {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(cfg.Classes)) {
-		if cfg.Classes[name].ObjectsOnly {
+		if cfg.Classes[name].Internal {
 			continue
 		}
 		class := transport.ClassSummary{Name: name}
-		if intro := cfg.Classes[name].Intro; intro != nil {
-			class.About = intro.About
+		if intro := cfg.Classes[name].Example; intro != nil {
+			class.About = intro.Description
 			class.Try = &transport.ExampleRequest{Method: intro.Method, Path: "/objects/" + name + "/" + intro.Path, Body: intro.Body}
 		}
 		home.Classes = append(home.Classes, class)

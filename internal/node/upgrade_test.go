@@ -152,7 +152,7 @@ func TestRollingClassUpgrade(t *testing.T) {
 
 func TestInternalClassRejectsClients(t *testing.T) {
 	class := actor.ClassOf(newJar, actor.Method("add", add("count")))
-	class.ObjectsOnly = true
+	class.Internal = true
 	clustertest.Run(t, 1, map[string]actor.Class{"Jar": class}, func(t *testing.T, c *clustertest.Cluster) {
 		for method, path := range map[string]string{"POST": "/ids/Jar", "GET": "/objects/Jar/a/"} {
 			r, err := http.NewRequestWithContext(t.Context(), method, c.Node("a").URL()+path, http.NoBody)

@@ -110,7 +110,7 @@ func (w *asyncOperation) Context() context.Context { return w.object.operations.
 func (w *asyncOperation) AfterCommit(f func(err error)) {
 	err := w.object.sends.flush(w.object)
 	if err == nil {
-		err = w.object.state.Storage().Emit(w.ctx, f)
+		err = w.object.state.Storage().AfterCommit(w.ctx, f)
 	}
 	if err != nil {
 		f(err)

@@ -121,7 +121,7 @@ func hostError(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, actor.ErrEnded), errors.Is(err, actor.ErrNoGate):
+	case errors.Is(err, actor.ErrEnded), errors.Is(err, actor.ErrNotInHandler):
 		return engine.Abort(err)
 	case errors.Is(err, actor.ErrBatchTooLarge): // programs written for workerd do not expect it, and would commit half a turn
 		return engine.Abort(err)

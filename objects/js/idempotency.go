@@ -46,11 +46,11 @@ func (c *idempotentCalls) observe(err error) {
 	is := func(target error) bool { return errors.Is(err, target) }
 	switch {
 	case slices.ContainsFunc([]error{
-		actor.ErrKeyInProgress, actor.ErrPartiallyApplied, actor.ErrKeyReused, actor.ErrTooManyRequestKeys, actor.ErrKeyedBody,
-		actor.ErrAnswerTooLarge,
+		actor.ErrKeyInProgress, actor.ErrPartiallyApplied, actor.ErrKeyReused, actor.ErrTooManyIdempotencyKeys, actor.ErrKeyedBody,
+		actor.ErrResponseTooLarge,
 	}, is):
 	case slices.ContainsFunc([]error{
-		actor.ErrOutcomeUnknown, actor.ErrOverloaded, actor.ErrRefused, actor.ErrNotOwner, actor.ErrClosing,
+		actor.ErrOutcomeUnknown, actor.ErrOverloaded, actor.ErrRejected, actor.ErrNotOwner, actor.ErrClosing,
 	}, is):
 		err = actor.ErrOutcomeUnknown // not a rejection: other calls of the request may have taken effect
 	default:

@@ -63,7 +63,7 @@ func (o *object) try(ctx context.Context, f func() error) error {
 	})
 	for _, fatal := range [...]error{ErrCPU, ErrMemory, engine.ErrBroken, actor.ErrBatchTooLarge, errLostWrite} {
 		if errors.Is(err, fatal) {
-			o.state.Break(err)
+			o.state.Reset(err)
 			return err
 		}
 	}
@@ -82,7 +82,9 @@ func (o *object) requireTurn() error {
 }
 
 // suspend implements tenant.
-func (o *object) suspend(ctx context.Context, wait func()) error { return o.state.Suspend(ctx, wait) }
+func (o *object) suspend(ctx context.Context, wait func()) error {
+	return o.state.PauseTimeout(ctx, wait)
+}
 
 // origin implements tenant.
 func (o *object) origin() Origin {
@@ -110,8 +112,8 @@ func (o *object) failed(event string, err error) error {
 	return fmt.Errorf("%s of %s failed (fault %s): %w", event, o.class.name, o.class.script.report(o.origin(), event, err).ID, err)
 }
 
-// End releases the object's values in its VM when the activation has ended.
-func (o *object) End(error) {
+// Deactivate releases the object's values in its VM when the activation has ended.
+func (o *object) Deactivate(error) {
 	finish := o.operations.end()
 	o.vm.deferCleanup(func() {
 		for _, f := range finish {
@@ -245,7 +247,7 @@ func (c *class) actorClass(idName string) actor.Class {
 func (c *class) start(ctx context.Context, state *actor.State) (*object, error) {
 	o := &object{class: c, state: state, operations: newOperationSet()}
 	if heaps := &c.script.runtime.heaps; heaps.full() {
-		if err := state.Suspend(ctx, func() { heaps.awaitRoom(ctx) }); err != nil {
+		if err := state.PauseTimeout(ctx, func() { heaps.awaitRoom(ctx) }); err != nil {
 			return nil, err
 		}
 	}
@@ -255,7 +257,7 @@ func (c *class) start(ctx context.Context, state *actor.State) (*object, error) 
 	started := false
 	defer func() {
 		if !started { // also after abort(), which does not return
-			o.End(nil)
+			o.Deactivate(nil)
 		}
 	}()
 	const event = "constructor"
@@ -265,7 +267,7 @@ func (c *class) start(ctx context.Context, state *actor.State) (*object, error) 
 		return err
 	})
 	if err != nil {
-		state.Break(o.class.script.reset(o.origin(), event, err)) // unlike a returned error, this tells callers the message
+		state.Reset(o.class.script.reset(o.origin(), event, err)) // unlike a returned error, this tells callers the message
 		return nil, errEnded
 	}
 	started = true
@@ -364,7 +366,7 @@ func (o *object) emit() {
 			f(err)
 		}
 	}
-	if err := o.state.Storage().Emit(t.ctx, release); err != nil {
+	if err := o.state.Storage().AfterCommit(t.ctx, release); err != nil {
 		release(err)
 	}
 }

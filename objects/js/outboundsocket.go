@@ -87,7 +87,7 @@ func (d *outboundSocket) proxy(w http.ResponseWriter, r *http.Request, protocol 
 	if err != nil {
 		return err
 	}
-	if client.live, err = d.owner.state.AcceptSocket(w, r, actor.SocketOptions{Protocol: protocol, Bound: true}); err != nil {
+	if client.live, err = d.owner.state.AcceptSocket(w, r, actor.SocketOptions{Protocol: protocol, NoHibernate: true}); err != nil {
 		return errors.Join(err, unlessClosed(d.live.Close(r.Context(), closeInternal, "")))
 	}
 	d.owner.sockets.add(client)

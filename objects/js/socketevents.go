@@ -48,7 +48,7 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 		}
 		o.sockets.stopConnecting(s)
 		maps.Copy(w.Header(), response.Header)
-		options := actor.SocketOptions{Tags: s.tags, Protocol: protocol, Bound: !s.hibernates}
+		options := actor.SocketOptions{Tags: s.tags, Protocol: protocol, NoHibernate: !s.hibernates}
 		if s.hibernates {
 			options.Attachment = s.attachment
 		}

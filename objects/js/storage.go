@@ -149,7 +149,7 @@ func list(o *object, args arguments) (engine.Value, error) {
 		return o.vm.js.Array(), nil // no key sorts before the empty string
 	}
 	entries, err := actor.ListStructured(o.vm.turn.ctx, o.state.Storage(), actor.ListOptions{
-		Start: text(0), StartAfter: text(1), End: text(2), Prefix: text(3), Reverse: args.at(4).Truthy(), Limit: int(args.at(5).Int()),
+		Start: text(0), StartAfter: text(1), Deactivate: text(2), Prefix: text(3), Reverse: args.at(4).Truthy(), Limit: int(args.at(5).Int()),
 	})
 	if err != nil {
 		return engine.Undefined(), err

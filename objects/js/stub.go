@@ -146,7 +146,7 @@ func (v *vm) callError(err error) engine.Value {
 	case errors.Is(err, actor.ErrOutcomeUnknown): // it may have run
 	case errors.Is(err, actor.ErrOverloaded):
 		value.Set("overloaded", engine.Bool(true))
-	case errors.Is(err, actor.ErrRefused), errors.Is(err, actor.ErrNotOwner),
+	case errors.Is(err, actor.ErrRejected), errors.Is(err, actor.ErrNotOwner),
 		errors.Is(err, actor.ErrStorageFull), errors.Is(err, actor.ErrClosing):
 		value.Set("retryable", engine.Bool(true))
 	}

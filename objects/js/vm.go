@@ -135,7 +135,7 @@ func (v *vm) retire() []tenant {
 func (v *vm) drain() {
 	for _, member := range v.retire() {
 		if o, ok := member.(*object); ok {
-			o.state.Renew()
+			o.state.Reload()
 		} else {
 			time.AfterFunc(waitUntilTimeout, func() { member.fail(ErrMemory) }) // it may stream forever
 		}

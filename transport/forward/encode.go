@@ -19,7 +19,7 @@ import (
 // buffer, so the write succeeds even if the handler ignores the body.
 const singleWriteBytes = 4 << 10
 
-var errInvalidRequest = fmt.Errorf("%w: transport: invalid method, URL or header", actor.ErrRefused)
+var errInvalidRequest = fmt.Errorf("%w: transport: invalid method, URL or header", actor.ErrRejected)
 
 // requestEncoder encodes a forwarded request as HTTP/1.1.
 type requestEncoder struct {

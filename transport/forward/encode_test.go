@@ -23,7 +23,7 @@ func encodeAndParse(t *testing.T, r *http.Request) (got *http.Request, sent bool
 	t.Helper()
 	out := newRequestEncoder(r, record.Target{Class: "C", Name: "ä/b"}, actor.SocketID{})
 	buf, whole, err := out.encode(nil)
-	if errors.Is(err, actor.ErrRefused) {
+	if errors.Is(err, actor.ErrRejected) {
 		return nil, false
 	}
 	if err != nil || !whole {

@@ -345,9 +345,9 @@ func TestForwardCarriesErrors(t *testing.T) {
 	h := newHop(t)
 	for _, want := range []error{
 		actor.ErrOutcomeUnknown, actor.ErrHandlerTimeout, actor.ErrAborted, actor.ErrMailboxFull, actor.ErrStuck, actor.ErrOverloaded,
-		actor.ErrStorageFull, actor.ErrRefused, actor.ErrAnswerTooLarge, actor.ErrPartiallyApplied, actor.ErrKeyInProgress,
-		actor.ErrKeyReused, actor.ErrTooManyRequestKeys, actor.ErrRequestKey, actor.ErrSession, actor.ErrKeyedBody, actor.ErrBodyTimeout,
-		actor.ErrBody, actor.ErrBadID, actor.ErrObjectsOnly, &actor.FaultError{ID: "0123"},
+		actor.ErrStorageFull, actor.ErrRejected, actor.ErrResponseTooLarge, actor.ErrPartiallyApplied, actor.ErrKeyInProgress,
+		actor.ErrKeyReused, actor.ErrTooManyIdempotencyKeys, actor.ErrIdempotencyKey, actor.ErrSession, actor.ErrKeyedBody, actor.ErrBodyTimeout,
+		actor.ErrBody, actor.ErrBadID, actor.ErrInternalOnly, &actor.FaultError{ID: "0123"},
 	} {
 		h.there.dispatch = func(http.ResponseWriter, *http.Request, record.Target, actor.SocketID) error {
 			return fmt.Errorf("%w: somewhere", want)

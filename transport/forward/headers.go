@@ -20,7 +20,7 @@ const (
 	headerOwner  = "Holdfast-Owner"  // owner hint in a rejection
 )
 
-var errHeader = fmt.Errorf("%w: transport: malformed header from peer", actor.ErrRefused)
+var errHeader = fmt.Errorf("%w: transport: malformed header from peer", actor.ErrRejected)
 
 func formatPlace(p callorder.Place) string {
 	return fmt.Sprintf("%d %d %d %d", p.Start, p.Stub, p.Number, p.Base)

@@ -104,7 +104,7 @@ func FuzzPeerHeaders(f *testing.F) {
 			if again, err := parsePlace(formatPlace(p)); err != nil || again != p {
 				t.Errorf("parsePlace(formatPlace(%+v)) = %+v, %v", p, again, err)
 			}
-		} else if !errors.Is(err, actor.ErrRefused) {
+		} else if !errors.Is(err, actor.ErrRejected) {
 			t.Errorf("parsePlace(%q) = %v, want ErrRefused", text, err)
 		}
 		if h, ok := parseHint(text); ok {

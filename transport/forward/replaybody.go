@@ -34,7 +34,7 @@ func newReplayBody(r *http.Request, l *membudget.Ledger) *replayBody {
 		return nil
 	}
 	b := &replayBody{src: r.Body, reading: make(chan struct{}, 1)}
-	b.account = l.Open(membudget.Bodies, actor.ClientOf(r.Context()), b.drop)
+	b.account = l.Open(membudget.Bodies, actor.ClientIP(r.Context()), b.drop)
 	return b
 }
 

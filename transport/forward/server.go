@@ -92,7 +92,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r = r.WithContext(callorder.WithPlace(r.Context(), func() callorder.Place { return place }))
 		r.Header.Del(headerPlace)
 	} else if from := connlimit.ParseAddress(r.RemoteAddr); from.IsValid() {
-		r = r.WithContext(actor.WithClient(r.Context(), connlimit.ClientAddress(from)))
+		r = r.WithContext(actor.WithClientIP(r.Context(), connlimit.ClientAddress(from)))
 	}
 	err = s.local.Dispatch(a, r, target, socket)
 	if errors.Is(err, actor.ErrCallerLeft) {

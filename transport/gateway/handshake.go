@@ -39,7 +39,7 @@ func (g *Gateway) Serve(a *httpio.Response, r *http.Request, target record.Targe
 	if err != nil {
 		return err
 	}
-	s, err := g.register(target, class, session, actor.ClientOf(r.Context()))
+	s, err := g.register(target, class, session, actor.ClientIP(r.Context()))
 	if err != nil {
 		return err
 	}
@@ -241,7 +241,7 @@ func ClaimUpgrade(r *http.Request, target record.Target, class string) (actor.So
 	if t.closed {
 		return actor.SocketID{}, nil
 	}
-	s, err := t.gateway.register(target, class, session, actor.ClientOf(r.Context()))
+	s, err := t.gateway.register(target, class, session, actor.ClientIP(r.Context()))
 	if err != nil {
 		return actor.SocketID{}, err
 	}

@@ -50,7 +50,7 @@ func failures() []errorMapping {
 			message: "The object was reset while it handled the request.",
 		},
 		{
-			err: actor.ErrAnswerTooLarge, status: http.StatusInternalServerError, code: "response_too_large", wireCode: "answer_too_large",
+			err: actor.ErrResponseTooLarge, status: http.StatusInternalServerError, code: "response_too_large", wireCode: "answer_too_large",
 			message: "The response is too large to store for an Idempotency-Key, so the request's last writes were discarded. " +
 				"Request less data, or omit the key.",
 		},
@@ -112,7 +112,7 @@ func rejections() []errorMapping {
 			message: "The node's disk is full. Nothing was done.",
 		},
 		{
-			err: actor.ErrRefused, status: later, code: "refused", wireCode: "refused",
+			err: actor.ErrRejected, status: later, code: "refused", wireCode: "refused",
 			message: "The request's writes were rejected. Nothing was done; try again.",
 		},
 		{
@@ -120,7 +120,7 @@ func rejections() []errorMapping {
 			message: "A request with this Idempotency-Key is still running. Retry to get its response.",
 		},
 		{
-			err: actor.ErrTooManyRequestKeys, status: http.StatusTooManyRequests, code: "too_many_idempotency_keys", wireCode: "too_many_keys",
+			err: actor.ErrTooManyIdempotencyKeys, status: http.StatusTooManyRequests, code: "too_many_idempotency_keys", wireCode: "too_many_keys",
 			message: "The object has reached its limit of stored idempotency keys. Nothing was done; try again when some have " +
 				"expired.",
 		},
@@ -149,7 +149,7 @@ func requestErrors() []errorMapping {
 			message: "This Idempotency-Key was used with a different method, path or body. Use a new key.",
 		},
 		{
-			err: actor.ErrRequestKey, status: http.StatusBadRequest, code: "bad_idempotency_key", wireCode: "bad_key",
+			err: actor.ErrIdempotencyKey, status: http.StatusBadRequest, code: "bad_idempotency_key", wireCode: "bad_key",
 			message: "Idempotency-Key must be a single value of 1 to 255 visible ASCII characters, optionally quoted.",
 		},
 		{
@@ -189,7 +189,7 @@ func routingErrors() []errorMapping {
 			message: "Unknown class.",
 		},
 		{
-			err: actor.ErrObjectsOnly, status: http.StatusForbidden, code: "objects_only", wireCode: "objects_only",
+			err: actor.ErrInternalOnly, status: http.StatusForbidden, code: "objects_only", wireCode: "objects_only",
 			message: "This class or method is internal. Only other objects may call it.",
 		},
 		{

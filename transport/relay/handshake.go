@@ -121,8 +121,8 @@ func (rl *Relay) awaitOpen(ctx context.Context, id wire.StreamID, socket actor.S
 
 func isRejection(err error) bool {
 	for _, rejection := range []error{
-		actor.ErrRefused, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing,
-		actor.ErrUnknownClass, actor.ErrObjectsOnly,
+		actor.ErrRejected, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing,
+		actor.ErrUnknownClass, actor.ErrInternalOnly,
 	} {
 		if errors.Is(err, rejection) && !errors.Is(err, actor.ErrOutcomeUnknown) {
 			return true

@@ -14,12 +14,12 @@ func main() { cmd.Main(cmd.Program{Name: "quiz", Classes: classes()}) }
 // classes returns what the objects run, by the names in their addresses.
 func classes() map[string]actor.Class {
 	return map[string]actor.Class{
-		"Lobby": {New: NewLobby, Intro: &actor.Intro{
-			About: "Where players meet. Open it in a browser to play.", Method: http.MethodGet, Path: "main/",
+		"Lobby": {New: NewLobby, Example: &actor.Example{
+			Description: "Where players meet. Open it in a browser to play.", Method: http.MethodGet, Path: "main/",
 		}},
 		"Room": {New: NewRoom},
 		"Leaderboard": actor.ClassOf(NewLeaderboard,
-			actor.Method("record", (*Leaderboard).Record).ObjectsOnly(), // or players would write it themselves
+			actor.Method("record", (*Leaderboard).Record).Internal(), // or players would write it themselves
 			actor.Method("top", (*Leaderboard).Top),
 			actor.Method("history", (*Leaderboard).History)),
 	}

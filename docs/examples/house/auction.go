@@ -36,7 +36,7 @@ func Classes(appraiser string) map[string]actor.Class {
 	return map[string]actor.Class{
 		"Auction": actor.ClassOf(start, actor.Method("open", (*Auction).Open), actor.Method("bid", (*Auction).Bid),
 			actor.Method("bids", (*Auction).Bids), actor.Method("appraise", (*Auction).Appraise)),
-		"Wallet": actor.ClassOf(NewWallet, actor.Method("fill", (*Wallet).Fill), actor.Method("pay", (*Wallet).Pay).ObjectsOnly()),
+		"Wallet": actor.ClassOf(NewWallet, actor.Method("fill", (*Wallet).Fill), actor.Method("pay", (*Wallet).Pay).Internal()),
 	}
 }
 
