@@ -15,11 +15,12 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
 
-// BenchmarkIncrement has many clients increment one counter: through a Worker, and one in Go. The client's share is in it, too.
+// BenchmarkIncrement increments one counter from many clients, through a Worker and in Go. The time
+// includes the clients.
 func BenchmarkIncrement(b *testing.B) {
 	dir := b.TempDir()
 	file := filepath.Join(dir, "clicks.bundle")
-	writeProject(b, dir, source(""))
+	writeProject(b, dir, counterSource(""))
 	if err := build(b.Context(), io.Discard, dir, file, project.Options{}); err != nil {
 		b.Fatal(err)
 	}

@@ -32,18 +32,18 @@ func newBuildCommand(s cmd.IOStreams) *cobra.Command {
 	var output string
 	c := &cobra.Command{
 		Use:   "build [DIR|FILE]",
-		Short: "Make a bundle of a project in JavaScript",
+		Short: "Build a JavaScript project into a bundle file",
 		Long:  buildHelp,
-		Args:  oneDirectory,
+		Args:  optionalProjectArg,
 		RunE: func(c *cobra.Command, args []string) error {
 			options.Output = s.Stderr
 			var dir string
-			dir, options.Main = place(args)
+			dir, options.Main = projectPath(args)
 			return build(c.Context(), s.Stdout, dir, output, options)
 		},
 	}
-	c.Flags().StringVarP(&output, "output", "o", "", "file for the bundle; default: the project's name and .bundle")
-	c.Flags().StringVarP(&options.Environment, "env", "e", "", "environment of the project file")
+	c.Flags().StringVarP(&output, "output", "o", "", "bundle file to write (default PROJECT.bundle)")
+	c.Flags().StringVarP(&options.Environment, "env", "e", "", "environment in the Wrangler configuration")
 	return c
 }
 
@@ -56,7 +56,7 @@ func build(ctx context.Context, out io.Writer, dir, output string, options proje
 	if err != nil {
 		return err
 	}
-	if err := evaluate(ctx, built.Bundle); err != nil {
+	if err := Validate(ctx, built.Bundle); err != nil {
 		return err
 	}
 	data, err := built.Bundle.Pack()
@@ -66,11 +66,11 @@ func build(ctx context.Context, out io.Writer, dir, output string, options proje
 	if output == "" {
 		output = p.Name() + ".bundle"
 	}
-	if err := writeFile(output, data); err != nil {
+	if err := WriteFile(output, data); err != nil {
 		return err
 	}
 	for _, note := range append(p.Warnings(), built.Warnings...) {
-		say(out, "note: %s\n", note)
+		printf(out, "note: %s\n", note)
 	}
 	hash, err := built.Bundle.Hash()
 	if err != nil {
@@ -80,23 +80,23 @@ func build(ctx context.Context, out io.Writer, dir, output string, options proje
 	return err
 }
 
-// evaluate runs what a bundle does when it is loaded, away from any node.
-func evaluate(ctx context.Context, b *bundle.Bundle) error {
+// Validate evaluates the top-level code of a bundle in a temporary runtime, without a node.
+func Validate(ctx context.Context, b *bundle.Bundle) error {
 	runtime := js.New(js.Config{VMs: 1, Workers: 1})
 	defer runtime.Close()
-	_, err := runtime.Load(ctx, b, js.LoadOptions{Name: nodeName, IDNames: b.IDNames()})
+	_, err := runtime.Load(ctx, b, js.LoadOptions{Name: qualifiedClassName, IDNames: b.IDNames()})
 	return err
 }
 
-func oneDirectory(_ *cobra.Command, args []string) error {
+func optionalProjectArg(_ *cobra.Command, args []string) error {
 	if len(args) > 1 {
-		return command.Usage(fmt.Errorf("one project at a time, and got %q", args))
+		return command.Usage(fmt.Errorf("want at most one project, got %q", args))
 	}
 	return nil
 }
 
-// place returns the directory of a project, and its main module if a file is named.
-func place(args []string) (dir, main string) {
+// projectPath returns the project directory, and the main module if the argument is a file.
+func projectPath(args []string) (dir, main string) {
 	if len(args) == 0 {
 		return ".", ""
 	}

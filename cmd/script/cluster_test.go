@@ -16,17 +16,17 @@ import (
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
-// testCluster is nodes in this process, each as its own command line runs it.
+// testCluster runs nodes in this process through the command line.
 type testCluster struct {
 	t     *testing.T
 	args  [][]string
 	stops []func()
-	stdin string // of commands
+	stdin string // for commands
 
 	rotated chan struct{} // receives when a node reports a step of a key rotation
 }
 
-// startCluster starts so many nodes, beside other tests. They stop after the test.
+// startCluster marks the test as parallel and starts nodes, which stop with the test.
 func startCluster(t *testing.T, nodes int) *testCluster {
 	t.Helper()
 	if testing.Short() {
@@ -39,7 +39,7 @@ func startCluster(t *testing.T, nodes int) *testCluster {
 		t.Fatal(err)
 	}
 	c := &testCluster{t: t, stops: make([]func(), nodes), rotated: make(chan struct{}, 16)}
-	// Addresses of their own, so that ports which others must know beforehand are free.
+	// A random loopback subnet keeps the well-known ports free.
 	host := fmt.Sprintf("127.%d.%d.", 1+rand.IntN(254), rand.IntN(255))
 	for i := range nodes {
 		own := host + fmt.Sprint(i+1)
@@ -67,22 +67,22 @@ func startCluster(t *testing.T, nodes int) *testCluster {
 // start returns when the node is up, or has failed.
 func (c *testCluster) start(i int) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.t.Context()))
-	up, over := &firstWord{heard: make(chan struct{})}, make(chan struct{})
+	up, over := &writeSignal{written: make(chan struct{})}, make(chan struct{})
 	go func() {
 		defer close(over)
 		var log bytes.Buffer
-		if code := cmd.Run(ctx, testProgram(), c.args[i], surroundings(up, io.MultiWriter(&log, rotationWatcher(c.rotated)))); code != 0 {
-			c.t.Errorf("node %d ends with code %d:\n%s", i+1, code, &log)
+		if code := cmd.Run(ctx, testProgram(), c.args[i], testStreams(up, io.MultiWriter(&log, rotationWatcher(c.rotated)))); code != 0 {
+			c.t.Errorf("node %d exits with code %d:\n%s", i+1, code, &log)
 		}
 	}()
 	select {
-	case <-up.heard:
+	case <-up.written:
 	case <-over:
 	}
 	c.stops[i] = func() { cancel(); <-over }
 }
 
-// stop has a node hand everything over and end. It may be started again.
+// stop stops a node gracefully. It can be started again.
 func (c *testCluster) stop(i int) { c.stops[i]() }
 
 func (c *testCluster) address(i int, flag string) string {
@@ -96,43 +96,43 @@ func (c *testCluster) address(i int, flag string) string {
 
 func (c *testCluster) url(i int) string { return "http://" + c.address(i, "--http") }
 
-// holdfast runs a command that asks the first node, and returns its exit code and what it says.
+// holdfast runs a command against the first node.
 func (c *testCluster) holdfast(args ...string) (code int, out, errs string) {
 	c.t.Helper()
 	var stdout, stderr bytes.Buffer
 	args = append(args, "--admin", c.address(0, "--admin"))
-	s := surroundings(&stdout, &stderr)
+	s := testStreams(&stdout, &stderr)
 	s.Stdin = strings.NewReader(c.stdin)
 	code = cmd.Run(c.t.Context(), testProgram(), args, s)
 	return code, stdout.String(), stderr.String()
 }
 
-// must is holdfast for what has to succeed.
+// must is like holdfast, but fails the test if the command fails.
 func (c *testCluster) must(args ...string) string {
 	c.t.Helper()
 	code, out, errs := c.holdfast(args...)
 	if code != 0 {
-		c.t.Fatalf("holdfast %s ends with %d:\n%s", strings.Join(args, " "), code, errs)
+		c.t.Fatalf("holdfast %s exits with %d:\n%s", strings.Join(args, " "), code, errs)
 	}
 	return out
 }
 
 func testProgram() cmd.Program { return cmd.Program{Classes: objects.Classes(), Extend: Extend} }
 
-func surroundings(out, errs io.Writer) cmd.IOStreams {
+func testStreams(out, errs io.Writer) cmd.IOStreams {
 	return cmd.IOStreams{
 		LookupEnv: func(string) (string, bool) { return "", false }, Stdout: out, Stderr: errs, Die: func() { panic("a node ends at once") },
 	}
 }
 
-// firstWord closes heard when somebody says something.
-type firstWord struct {
-	once  sync.Once
-	heard chan struct{}
+// writeSignal closes written on the first write.
+type writeSignal struct {
+	once    sync.Once
+	written chan struct{}
 }
 
-func (w *firstWord) Write(p []byte) (int, error) {
-	w.once.Do(func() { close(w.heard) })
+func (w *writeSignal) Write(p []byte) (int, error) {
+	w.once.Do(func() { close(w.written) })
 	return len(p), nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// What is stored for a call follows it over every wait, and is not seen by others.
+// A store follows its async call chain across every await, and no other chain sees it.
 func TestAsyncLocalStorage(t *testing.T) {
 	dir := t.TempDir()
 	writeProject(t, dir, `import { AsyncLocalStorage } from "node:async_hooks"
@@ -32,7 +32,7 @@ export default {
 	}
 }`)
 	address, output := startDev(t, dir)
-	expect(t, output, "clicks runs")
+	expectLine(t, output, "clicks runs")
 	if got := get(t, address); got != "aaa,bbb,ccc," {
 		t.Errorf("calls see %q", got)
 	}
@@ -52,8 +52,8 @@ export default { fetch: () => new Promise((resolve) => {
 		t.Fatal(err)
 	}
 	address, output := startDev(t, dir)
-	expect(t, output, "clicks runs")
-	asks(t, "GET", address, "", `["aGk=",true]`)
+	expectLine(t, output, "clicks runs")
+	expectResponse(t, "GET", address, "", `["aGk=",true]`)
 }
 
 // Importing node:async_hooks must not change how async functions are compiled: libraries compare
@@ -65,7 +65,7 @@ export class Counter {}
 export default { fetch: () => new AsyncLocalStorage().run(1, () =>
 	new Response([() => {}, async () => {}, async function* () {}].map((f) => f.constructor.name).join())) }`)
 	address, output := startDev(t, dir)
-	expect(t, output, "clicks runs")
+	expectLine(t, output, "clicks runs")
 	if got, want := get(t, address), "Function,AsyncFunction,AsyncGeneratorFunction"; got != want {
 		t.Errorf("constructors = %s, want %s", got, want)
 	}
@@ -109,7 +109,7 @@ export class Counter extends DurableObject {
 export default { fetch: (request, env, ctx) =>
 	als.run("caller", async () => Response.json(await ctx.exports.Counter.getByName("x").check())) }`)
 	address, output := startDev(t, dir)
-	expect(t, output, "clicks runs")
+	expectLine(t, output, "clicks runs")
 	if got := get(t, address); got != "[]" {
 		t.Errorf("wrong stores: %s", got)
 	}

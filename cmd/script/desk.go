@@ -12,23 +12,24 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/deployment"
 )
 
-// desk serves those who deploy to a cluster, and runs what keeps its node up with them.
-type desk struct {
-	site     *site
-	registry registry
-	follower *follower
-	sessions sessions
+// Controller serves the deployment endpoints of the admin API and keeps its node running the
+// projects that are deployed to the cluster.
+type Controller struct {
+	host       *ScriptHost
+	registry   registry
+	reconciler *reconciler
+	tail       tailService
 
 	hasNode atomic.Bool        // Attach was called
-	stop    context.CancelFunc // of what runs since Attach
-	running sync.WaitGroup
+	stop    context.CancelFunc // cancels the goroutines that Attach started
+	wg      sync.WaitGroup
 }
 
-func newDesk(s *site, ring *keyring, listening *tap) *desk {
-	s.own = map[string]actor.Class{deployment.BundleClassName: deployment.BundleClass(), sessionClass: newSessionClass()}
+func newDesk(s *ScriptHost, ring *keyring, capture *logCapture) *Controller {
+	s.systemClasses = map[string]actor.Class{deployment.BundleClassName: deployment.BundleClass(), tailBufferClass: newTailBufferClass()}
 	r := registry{s, ring.keys}
-	f := &follower{site: s, registry: r, tap: listening, loaded: make(map[edition]*release), told: make(map[string]deployment.Report)}
-	d := &desk{site: s, registry: r, follower: f, sessions: sessions{s, listening}}
+	f := &reconciler{host: s, registry: r, capture: capture, loaded: make(map[releaseKey]*release), lastReport: make(map[string]deployment.TrialReport)}
+	d := &Controller{host: s, registry: r, reconciler: f, tail: tailService{s, capture}}
 	if ring.source != nil {
 		ring.source.OnRotation(d.reencrypt)
 	}
@@ -38,41 +39,41 @@ func newDesk(s *site, ring *keyring, listening *tap) *desk {
 // reencryptTimeout limits one attempt, since the node's shutdown waits for it.
 const reencryptTimeout = 3 * time.Second
 
-func (d *desk) reencrypt() error {
-	if !d.hasNode.Load() {
+func (c *Controller) reencrypt() error {
+	if !c.hasNode.Load() {
 		return errors.New("the node is starting")
 	}
-	ctx, cancel := context.WithTimeout(d.site.ctx, reencryptTimeout)
+	ctx, cancel := context.WithTimeout(c.host.ctx, reencryptTimeout)
 	defer cancel()
-	return d.registry.reencrypt(ctx)
+	return c.registry.reencrypt(ctx)
 }
 
-// Attach implements cmd.Attachment. It waits a while for the scripts.
-func (d *desk) Attach(ctx context.Context, node *holdfast.Node) error {
-	d.site.attach(node)
-	d.hasNode.Store(true)
-	// Other nodes may need the bundles of which this one now owns the objects.
-	if err := node.SetClasses(d.site.own); err != nil {
+// Attach starts the controller and waits up to 10 s for the deployed projects to load.
+func (c *Controller) Attach(ctx context.Context, node *holdfast.Node) error {
+	c.host.Attach(node)
+	c.hasNode.Store(true)
+	// Other nodes may need the bundles that are stored in this node's shards.
+	if err := node.SetClasses(c.host.systemClasses); err != nil {
 		return err
 	}
 	working, stop := context.WithCancel(context.WithoutCancel(ctx))
-	d.stop = stop
-	d.running.Go(func() { d.follower.follow(working) })
-	d.running.Go(func() { d.sessions.send(working) })
-	if !d.site.awaitOpen(ctx) {
-		d.site.log.Warn("this node serves clients without its scripts: it cannot read them yet")
+	c.stop = stop
+	c.wg.Go(func() { c.reconciler.run(working) })
+	c.wg.Go(func() { c.tail.forward(working) })
+	if !c.host.awaitReady(ctx) {
+		c.host.log.Warn("deployed projects are not loaded yet; their requests get 503 until they are")
 	}
-	if err := d.reencrypt(); err != nil { // the keys may have been changed while the node was down
-		d.site.log.Warn("key rotation step not finished: secrets are not re-encrypted yet; retrying", "error", err)
+	if err := c.reencrypt(); err != nil { // the keys may have been changed while the node was down
+		c.host.log.Warn("key rotation step not finished: secrets are not re-encrypted yet; retrying", "error", err)
 	}
 	return ctx.Err()
 }
 
-// Close implements cmd.Attachment.
-func (d *desk) Close() {
-	if d.stop != nil {
-		d.stop()
-		d.running.Wait()
+// Close stops the controller. The node must have stopped.
+func (c *Controller) Close() {
+	if c.stop != nil {
+		c.stop()
+		c.wg.Wait()
 	}
-	d.site.close()
+	c.host.Close()
 }

@@ -31,89 +31,87 @@ one that cannot be built leaves the last version running.
 With --nodes 3 there are three nodes, each a process of its own. Type a node's number to kill
 it, as kill -9 does, and again to start it: clients of the others go on.`
 
-// development is the command dev.
-type development struct {
+type Server struct {
 	program cmd.Program
-	out     io.Writer
-	log     io.Writer
+	Stdout  io.Writer
+	Stderr  io.Writer
 
-	dir     string
-	address string
-	fresh   bool
-	nodes   int
-	repeats bool // the next build is for what changed while the build command ran
-	allow   []string
-	options project.Options
+	Dir        string
+	HTTPAddr   string
+	Fresh      bool
+	Nodes      int
+	rebuilding bool // the next build is for files that changed during the build command
+	FetchAllow []string
+	Project    project.Options
 }
 
 func newDevCommand(p cmd.Program, s cmd.IOStreams) *cobra.Command {
-	d := &development{program: p, out: s.Stdout, log: s.Stderr, options: project.Options{Development: true, Output: s.Stderr}}
+	d := &Server{program: p, Stdout: s.Stdout, Stderr: s.Stderr, Project: project.Options{Development: true, Output: s.Stderr}}
 	c := &cobra.Command{
 		Use:   "dev [DIR|FILE]",
-		Short: "Run a project in JavaScript here, and reload it with each change",
+		Short: "Run a JavaScript project locally and reload it on every change",
 		Long:  devHelp,
-		Args:  oneDirectory,
+		Args:  optionalProjectArg,
 		RunE: func(c *cobra.Command, args []string) error {
-			d.dir, d.options.Main = place(args)
-			if err := command.CheckAddress("http", d.address); err != nil {
+			d.Dir, d.Project.Main = projectPath(args)
+			if err := command.CheckAddress("http", d.HTTPAddr); err != nil {
 				return command.Usage(err)
 			}
-			if d.nodes < 1 || d.nodes > maxDevNodes {
-				return command.Usage(fmt.Errorf("--nodes is %d: want 1 to %d", d.nodes, maxDevNodes))
+			if d.Nodes < 1 || d.Nodes > MaxNodes {
+				return command.Usage(fmt.Errorf("--nodes is %d: want 1 to %d", d.Nodes, MaxNodes))
 			}
-			return d.run(c.Context())
+			return d.Run(c.Context())
 		},
 	}
 	flags := c.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&d.address, "http", "127.0.0.1:8787", "address for clients; further nodes take the ports behind it")
-	flags.StringVarP(&d.options.Environment, "env", "e", "", "environment of the project file")
-	flags.IntVar(&d.nodes, "nodes", 1, "nodes of the cluster")
-	flags.BoolVar(&d.fresh, "fresh", false, "begin without data")
-	addFetchFlag(flags, &d.allow)
+	flags.StringVar(&d.HTTPAddr, "http", "127.0.0.1:8787", "address of the public listener; further nodes use the following ports")
+	flags.StringVarP(&d.Project.Environment, "env", "e", "", "environment in the Wrangler configuration")
+	flags.IntVar(&d.Nodes, "nodes", 1, "number of nodes")
+	flags.BoolVar(&d.Fresh, "fresh", false, "delete the data of earlier runs")
+	addFetchFlag(flags, &d.FetchAllow)
 	return c
 }
 
-// target is what runs the bundles of a developer.
-type target interface {
-	// run has a bundle take the place of the one before. After an error that one goes on.
-	run(ctx context.Context, b *bundle.Bundle) error
+// bundleRunner is a single in-process node or a localCluster.
+type bundleRunner interface {
+	// Run replaces the running bundle. After an error the previous one keeps running.
+	Run(ctx context.Context, b *bundle.Bundle) error
 }
 
-func (d *development) run(ctx context.Context) error {
-	allow, err := parseNetworks(d.allow)
+func (d *Server) Run(ctx context.Context) error {
+	allow, err := parseNetworks(d.FetchAllow)
 	if err != nil {
 		return command.Usage(err)
 	}
-	data, err := d.prepare()
+	data, err := d.prepareDataDir()
 	if err != nil {
 		return err
 	}
-	if d.nodes > 1 {
-		f, err := newFleet(d, data)
+	if d.Nodes > 1 {
+		f, err := newLocalCluster(d, data)
 		if err != nil {
 			return err
 		}
 		defer f.close()
-		go f.obey(os.Stdin) // until the process ends
-		d.reload(ctx, f)
+		go f.readCommands(os.Stdin) // a read of the terminal cannot be canceled, so this ends with the process
+		d.watch(ctx, f)
 		return nil
 	}
 	s, stop, err := d.start(ctx, data, append(allow, netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")))
 	if err != nil {
 		return err
 	}
-	d.reload(ctx, s)
+	d.watch(ctx, s)
 	return stop()
 }
 
-// prepare makes the directory of what is kept between runs.
-func (d *development) prepare() (string, error) {
-	data := filepath.Join(d.dir, ".holdfast")
-	if _, err := project.Read(d.dir, d.options); err != nil {
-		return "", err // a directory without a project gets nothing
+func (s *Server) prepareDataDir() (string, error) {
+	data := filepath.Join(s.Dir, ".holdfast")
+	if _, err := project.Read(s.Dir, s.Project); err != nil {
+		return "", err // leave a directory that is not a project untouched
 	}
-	if d.fresh {
+	if s.Fresh {
 		if err := os.RemoveAll(data); err != nil {
 			return "", fmt.Errorf("remove the data of earlier runs: %w", err)
 		}
@@ -124,72 +122,72 @@ func (d *development) prepare() (string, error) {
 	return data, os.WriteFile(filepath.Join(data, ".gitignore"), []byte("*\n"), 0o600)
 }
 
-// start runs a node in this process.
-func (d *development) start(ctx context.Context, data string, allow []netip.Prefix) (*site, func() error, error) {
-	log := newDevLog(d.log)
+func (d *Server) start(ctx context.Context, data string, allow []netip.Prefix) (*ScriptHost, func() error, error) {
+	log := NewConsoleLogger(d.Stderr)
 	s := newSite(newRuntime(js.Config{Log: log, ShowErrors: true}, outbound.Config{Allow: allow}), d.program.Classes, log)
 	node, err := holdfast.Start(ctx, holdfast.Config{
-		Dir: filepath.Join(data, "node"), Name: "dev", Classes: d.program.Classes, HTTPAddr: d.address, Shards: devShards,
-		HTTP: holdfast.HTTPConfig{Middleware: s.front}, Log: quiet(log),
+		Dir: filepath.Join(data, "node"), Name: "dev", Classes: d.program.Classes, HTTPAddr: d.HTTPAddr, Shards: singleNodeShards,
+		HTTP: holdfast.HTTPConfig{Middleware: s.route}, Log: warningsOnly(log),
 	})
 	if err != nil {
-		s.close()
+		s.Close()
 		return nil, nil, err
 	}
-	s.attach(node)
-	say(d.out, "http://%s  (Ctrl-C ends it)\n", node.HTTPAddr())
+	s.Attach(node)
+	printf(d.Stdout, "http://%s  (Ctrl-C ends it)\n", node.HTTPAddr())
 	return s, func() error {
 		err := node.Close()
-		s.close()
+		s.Close()
 		return err
 	}, nil
 }
 
-// devShards are enough for a developer's data, and quick to start.
-const devShards = 4
+// singleNodeShards is small so that the node starts quickly.
+const singleNodeShards = 4
 
-// reload has the target run what the sources say, now and after each change, until ctx ends.
-func (d *development) reload(ctx context.Context, t target) {
+// watch builds and runs the project, and again after every change, until ctx ends.
+func (s *Server) watch(ctx context.Context, t bundleRunner) {
 	for ctx.Err() == nil {
 		began := time.Now()
-		built, read, err := d.build(ctx)
+		built, read, err := s.build(ctx)
 		if err == nil {
-			err = t.run(ctx, built.Bundle)
+			err = t.Run(ctx, built.Bundle)
 		}
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
-			say(d.out, "\n%v\n\nwaiting for a change\n", err)
+			printf(s.Stdout, "\n%v\n\nwaiting for a change\n", err)
 		default:
-			say(d.out, "%s runs, after %d ms\n", built.Bundle.Script, time.Since(began).Milliseconds())
+			printf(s.Stdout, "%s runs, after %d ms\n", built.Bundle.Script, time.Since(began).Milliseconds())
 		}
 		read.awaitChange(ctx)
 	}
 }
 
-// build builds the project, and returns the files after whose change that has to be done again.
-func (d *development) build(ctx context.Context) (*project.BuildResult, files, error) {
-	before := look(filesBelow(d.dir)) // all of them count after an error: esbuild does not say which it has read then
-	p, err := project.Read(d.dir, d.options)
+// build builds the project and returns the files to watch.
+func (s *Server) build(ctx context.Context) (*project.BuildResult, watchSet, error) {
+	before := newWatchSet(listFiles(s.Dir)) // after an error all files are watched: esbuild does not report its inputs then
+	p, err := project.Read(s.Dir, s.Project)
 	if err != nil {
 		return nil, before, err
 	}
 	watched := p.WatchDirs()
-	inputs := look(filesBelow(watched...))
+	inputs := newWatchSet(listFiles(watched...))
 	built, err := p.Build(ctx)
-	// What changed meanwhile may be the command's own output, so that is a reason to run it again only once.
-	if d.repeats = !d.repeats && !maps.Equal(inputs, look(filesBelow(watched...))); len(watched) > 0 && !d.repeats {
-		before = look(filesBelow(d.dir))
+	// A file that changed during the build may be the command's own output, so it triggers only one
+	// rebuild.
+	if s.rebuilding = !s.rebuilding && !maps.Equal(inputs, newWatchSet(listFiles(watched...))); len(watched) > 0 && !s.rebuilding {
+		before = newWatchSet(listFiles(s.Dir))
 	}
 	if err != nil {
 		return nil, before, err
 	}
 	for _, note := range append(p.Warnings(), built.Warnings...) {
-		say(d.out, "note: %s\n", note)
+		printf(s.Stdout, "note: %s\n", note)
 	}
-	read := look(append(built.Files, filesBelow(watched...)...))
+	read := newWatchSet(append(built.Files, listFiles(watched...)...))
 	for name := range read {
-		if state, ok := before[name]; ok { // it may have been saved again since it was read
+		if state, ok := before[name]; ok { // the file may have been saved again during the build
 			read[name] = state
 		}
 	}

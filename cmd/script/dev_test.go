@@ -25,8 +25,8 @@ name = "COUNTER"
 class_name = "Counter"
 `
 
-// source is a counter whose answers begin with a word, so that versions can be told apart.
-func source(word string) string {
+// counterSource returns a project whose responses begin with word, to tell versions apart.
+func counterSource(word string) string {
 	return fmt.Sprintf(`
 export class Counter {
 	constructor(state) { this.state = state }
@@ -72,91 +72,90 @@ func get(t *testing.T, url string) string {
 	return string(body)
 }
 
-// until asks again until the answer begins with a word, and returns the rest of it.
-func until(t *testing.T, url, word string) string {
+// awaitPrefix polls url until the response begins with word, and returns the remainder.
+func awaitPrefix(t *testing.T, url, word string) string {
 	t.Helper()
 	for began := time.Now(); time.Since(began) < 20*time.Second; {
-		if answer, ok := strings.CutPrefix(get(t, url), word); ok {
-			return answer
+		if response, ok := strings.CutPrefix(get(t, url), word); ok {
+			return response
 		}
 	}
 	t.Fatalf("no answer of %s begins with %q, the last one is %q", url, word, get(t, url))
 	return ""
 }
 
-// startDev runs the command dev, and returns its address and what it prints after that.
+// startDev runs 'holdfast dev' and returns its URL and its further output.
 func startDev(t *testing.T, dir string) (address string, output *bufio.Scanner) {
 	t.Helper()
 	read, write := io.Pipe()
 	ctx, cancel := context.WithCancel(t.Context())
-	d := &development{
-		program: cmd.Program{Classes: objects.Classes()}, out: write, log: io.Discard, dir: dir, address: "127.0.0.1:0", nodes: 1,
-		options: project.Options{Development: true},
+	d := &Server{
+		program: cmd.Program{Classes: objects.Classes()}, Stdout: write, Stderr: io.Discard, Dir: dir, HTTPAddr: "127.0.0.1:0", Nodes: 1,
+		Project: project.Options{Development: true},
 	}
 	over := make(chan error, 1)
-	go func() { over <- d.run(ctx) }()
+	go func() { over <- d.Run(ctx) }()
 	t.Cleanup(func() {
 		cancel()
-		go func() { _, _ = io.Copy(io.Discard, read) }() // what it says in the end
+		go func() { _, _ = io.Copy(io.Discard, read) }() // unblock the remaining output
 		if err := <-over; err != nil {
-			t.Errorf("dev ends with %v", err)
+			t.Errorf("dev exits with %v", err)
 		}
 		write.Close()
 	})
 	output = bufio.NewScanner(read)
 	if !output.Scan() {
-		t.Fatal("dev says nothing")
+		t.Fatal("dev printed nothing")
 	}
 	address, _, _ = strings.Cut(output.Text(), " ")
 	return address, output
 }
 
-func expect(t *testing.T, output *bufio.Scanner, text string) {
+func expectLine(t *testing.T, output *bufio.Scanner, text string) {
 	t.Helper()
 	for output.Scan() {
 		if strings.Contains(output.Text(), text) {
 			return
 		}
 	}
-	t.Fatalf("dev does not say %q", text)
+	t.Fatalf("the output lacks %q", text)
 }
 
-// A change reaches objects that are in memory, with what they store; one that does not
-// build changes nothing.
+// A change reaches active objects and keeps their data. A failed build changes nothing.
 func TestDevReloads(t *testing.T) {
 	dir := t.TempDir()
-	writeProject(t, dir, source("first "))
+	writeProject(t, dir, counterSource("first "))
 	address, output := startDev(t, dir)
-	expect(t, output, "clicks runs")
+	expectLine(t, output, "clicks runs")
 	for want := range 3 {
 		if got := get(t, address+"/?id=a"); got != fmt.Sprint("first ", want+1) {
 			t.Fatalf("call %d is answered %q", want+1, got)
 		}
 	}
-	writeProject(t, dir, source("second "))
-	expect(t, output, "clicks runs")
-	if n := until(t, address+"/?id=a", "second "); n < "4" {
+	writeProject(t, dir, counterSource("second "))
+	expectLine(t, output, "clicks runs")
+	if n := awaitPrefix(t, address+"/?id=a", "second "); n < "4" {
 		t.Errorf("after the change the counter is at %s, want at least 4", n)
 	}
 	writeProject(t, dir, "export default {")
-	expect(t, output, "index.js:1:16")
-	expect(t, output, "waiting for a change")
+	expectLine(t, output, "index.js:1:16")
+	expectLine(t, output, "waiting for a change")
 	if got := get(t, address+"/?id=b"); got != "second 1" {
-		t.Errorf("with a mistake in the sources the answer is %q, want that of the last version", got)
+		t.Errorf("with a mistake in the sources the response is %q, want that of the last version", got)
 	}
-	writeProject(t, dir, source("third "))
-	expect(t, output, "clicks runs")
-	until(t, address+"/?id=b", "third ")
-	// The classes that are compiled in are there, too.
+	writeProject(t, dir, counterSource("third "))
+	expectLine(t, output, "clicks runs")
+	awaitPrefix(t, address+"/?id=b", "third ")
+	// Go classes are served too.
 	if got := get(t, address+"/objects/Counter/x/get"); !strings.Contains(got, `"value":0`) {
-		t.Errorf("the compiled Counter answers %q", got)
+		t.Errorf("the compiled Counter responds %q", got)
 	}
 }
 
-func TestDevRefusesWhatIsNoProject(t *testing.T) {
+func TestDevRejectsNonProject(t *testing.T) {
 	dir := t.TempDir()
-	d := &development{out: io.Discard, log: io.Discard, dir: dir, address: "127.0.0.1:0", nodes: 1}
-	if err := d.run(t.Context()); err == nil || !strings.Contains(err.Error(), "is not a Wrangler project") {
+	d := &Server{Stdout: io.Discard, Stderr: io.Discard, Dir: dir, HTTPAddr: "127.0.0.1:0", Nodes: 1}
+	if err := d.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "is not a Wrangler project") {
 		t.Errorf("dev in an empty directory: %v", err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
@@ -164,10 +163,10 @@ func TestDevRefusesWhatIsNoProject(t *testing.T) {
 	}
 }
 
-func TestDevWatchesWhatABuildCommandReads(t *testing.T) {
+func TestDevWatchesBuildInputs(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) {
-		if err := writeFile(filepath.Join(dir, name), []byte(text)); err != nil {
+		if err := WriteFile(filepath.Join(dir, name), []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -175,17 +174,17 @@ func TestDevWatchesWhatABuildCommandReads(t *testing.T) {
 		t.Fatal(err)
 	}
 	write("wrangler.toml", wranglerFile+"[build]\ncommand = 'cp $(ls src/* | tail -1) index.js'\n")
-	write("src/1", source("first "))
+	write("src/1", counterSource("first "))
 	address, output := startDev(t, dir)
 	if got := get(t, address+"/?id=a"); got != "first 1" { // it waits for the first build
-		t.Errorf("as soon as dev has an address it answers %q", got)
+		t.Errorf("as soon as dev has an address it responds %q", got)
 	}
-	expect(t, output, "clicks runs")
+	expectLine(t, output, "clicks runs")
 	go func() { // until dev ends; it may build more than once
 		for output.Scan() {
 			continue
 		}
 	}()
-	write("src/2", source("second "))
-	until(t, address+"/?id=a", "second ")
+	write("src/2", counterSource("second "))
+	awaitPrefix(t, address+"/?id=a", "second ")
 }

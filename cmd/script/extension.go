@@ -22,100 +22,100 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/outbound"
 )
 
-// Extend adds JavaScript to a program, as cmd.Program.Extend.
+// Extend adds the JavaScript commands and flags to a program. Assign it to [cmd.Program.Extend].
 func Extend(p cmd.Program, s cmd.IOStreams) cmd.Extension {
-	return &extension{program: p, surroundings: s, renewWithin: defaultRenewWithin}
+	return &extension{program: p, streams: s, reloadTimeout: DefaultReloadTimeout}
 }
 
 type extension struct {
-	program      cmd.Program
-	surroundings cmd.IOStreams
+	program cmd.Program
+	streams cmd.IOStreams
 
-	file        string   // that has the bundle; "": the node runs what is deployed
-	allow       []string // networks that fetch reaches although they are not public
-	keyFile     string   // of secrets, where there is no cluster key
-	renewWithin time.Duration
+	bundleFile     string
+	fetchAllow     []string
+	secretsKeyFile string
+	reloadTimeout  time.Duration
 }
 
 // Commands implements cmd.Extension.
 func (e *extension) Commands() []*cobra.Command {
 	return []*cobra.Command{
-		newBuildCommand(e.surroundings), newDevCommand(e.program, e.surroundings), newDeployCommand(e.surroundings),
-		newVersionsCommand(e.surroundings), newRollbackCommand(e.surroundings), newSecretCommand(e.surroundings), newTailCommand(e.surroundings),
+		newBuildCommand(e.streams), newDevCommand(e.program, e.streams), newDeployCommand(e.streams),
+		newVersionsCommand(e.streams), newRollbackCommand(e.streams), newSecretCommand(e.streams), newTailCommand(e.streams),
 	}
 }
 
 // AddFlags implements cmd.Extension.
 func (e *extension) AddFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&e.file, "script", "",
-		"file with a bundle of JavaScript, as 'holdfast build' writes it; the node runs it, and whatever takes its place in the file, "+
-			"and not what is deployed to the cluster")
-	addFetchFlag(flags, &e.allow)
-	flags.DurationVar(&e.renewWithin, "js-renew-within", e.renewWithin,
-		"how long a busy object may go on with the old code after a deployment; at most 5m")
-	flags.StringVar(&e.keyFile, "secrets-key-file", "",
-		"file with at least 32 bytes that encrypt what 'holdfast secret' puts, on a node without --cluster-key-file")
+	flags.StringVar(&e.bundleFile, "script", "",
+		"bundle file from 'holdfast build' to run and reload on change, "+
+			"instead of the projects deployed to the cluster")
+	addFetchFlag(flags, &e.fetchAllow)
+	flags.DurationVar(&e.reloadTimeout, "js-renew-within", e.reloadTimeout,
+		"how long a busy object may keep running old code after a deployment (at most 5m)")
+	flags.StringVar(&e.secretsKeyFile, "secrets-key-file", "",
+		"file with a key of at least 32 bytes that encrypts secrets, for a node without --cluster-key-file")
 }
 
 func addFetchFlag(flags *pflag.FlagSet, allow *[]string) {
 	flags.StringSliceVar(allow, "js-fetch-allow", nil,
-		"network, as 10.1.0.0/16, that fetch in JavaScript may reach although it is not public; may be repeated")
+		"private network, such as 10.1.0.0/16, that JavaScript fetch may reach (repeatable)")
 }
 
 // Configure implements cmd.Extension.
 func (e *extension) Configure(config *holdfast.Config) (cmd.Attachment, error) {
-	allow, err := parseNetworks(e.allow)
+	allow, err := parseNetworks(e.fetchAllow)
 	if err != nil {
 		return nil, err
 	}
-	if e.renewWithin < 0 || e.renewWithin > maxRenewWithin {
-		return nil, fmt.Errorf("--js-renew-within is %v: want 0 to %v", e.renewWithin, maxRenewWithin)
+	if e.reloadTimeout < 0 || e.reloadTimeout > MaxReloadTimeout {
+		return nil, fmt.Errorf("--js-renew-within is %v: want 0 to %v", e.reloadTimeout, MaxReloadTimeout)
 	}
-	if e.file == "" {
-		keys, err := e.secretsKeys(config)
+	if e.bundleFile == "" {
+		keys, err := e.secretsKey(config)
 		if err != nil {
 			return nil, err
 		}
-		listening := new(tap)
-		config.Log = listening.on(cmp.Or(config.Log, slog.Default()))
-		d := newDesk(e.newSite(config, allow), keys, listening)
-		config.HTTP.Middleware, config.AdminHandlers = d.site.front, d.operations()
-		maps.Copy(config.AdminHandlers, d.site.inspections(d.registry.stored))
+		capture := new(logCapture)
+		config.Log = capture.wrap(cmp.Or(config.Log, slog.Default()))
+		d := newDesk(e.newSite(config, allow), keys, capture)
+		config.HTTP.Middleware, config.AdminHandlers = d.host.route, d.adminHandlers()
+		maps.Copy(config.AdminHandlers, d.host.inspectHandlers(d.registry.fetchByPrefix))
 		return d, nil
 	}
-	f := &fileFollower{file: e.file}
+	f := &FileWatcher{file: e.bundleFile}
 	// A file that cannot run is told before the node joins a cluster.
 	if f.first, err = f.read(); err != nil {
 		return nil, err
 	}
-	f.site = e.newSite(config, allow)
-	config.HTTP.Middleware, config.AdminHandlers = f.site.front, f.site.inspections(nil)
+	f.host = e.newSite(config, allow)
+	config.HTTP.Middleware, config.AdminHandlers = f.host.route, f.host.inspectHandlers(nil)
 	return f, nil
 }
 
-func (e *extension) newSite(config *holdfast.Config, allow []netip.Prefix) *site {
+func (e *extension) newSite(config *holdfast.Config, allow []netip.Prefix) *ScriptHost {
 	runtime := newRuntime(js.Config{Log: config.Log}, outbound.Config{Allow: allow, IsSelf: ownAddresses(config, allow)})
 	s := newSite(runtime, config.Classes, config.Log)
-	s.renewWithin = e.renewWithin
+	s.reloadTimeout = e.reloadTimeout
 	return s
 }
 
-// secretsKeys returns where the keys for secrets come from, which are none if the node has no key.
-func (e *extension) secretsKeys(config *holdfast.Config) (*keyring, error) {
+// secretsKey returns the key that protects secrets, or nil if the node has none.
+func (e *extension) secretsKey(config *holdfast.Config) (*keyring, error) {
 	var key *holdfast.Key
 	if config.Cluster != nil {
 		key = config.Cluster.Key
 	}
-	if e.keyFile != "" {
+	if e.secretsKeyFile != "" {
 		if key != nil {
-			return nil, errors.New("--secrets-key-file is for nodes without --cluster-key-file, which encrypts secrets, too")
+			return nil, errors.New("--secrets-key-file cannot be combined with --cluster-key-file, which already encrypts secrets")
 		}
-		secret, err := os.ReadFile(e.keyFile)
+		secret, err := os.ReadFile(e.secretsKeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("--secrets-key-file: %w", err)
 		}
 		if key, err = holdfast.NewKey(secret); err != nil {
-			return nil, fmt.Errorf("--secrets-key-file %s: %w", e.keyFile, err)
+			return nil, fmt.Errorf("--secrets-key-file %s: %w", e.secretsKeyFile, err)
 		}
 	}
 	ring := &keyring{source: key}
@@ -139,7 +139,7 @@ func parseNetworks(texts []string) ([]netip.Prefix, error) {
 	for _, text := range texts {
 		network, err := netip.ParsePrefix(text)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("--js-fetch-allow is %q: want a network as 10.1.0.0/16", text))
+			errs = append(errs, fmt.Errorf("--js-fetch-allow is %q: want a network such as 10.1.0.0/16", text))
 			continue
 		}
 		networks = append(networks, network)
@@ -147,57 +147,56 @@ func parseNetworks(texts []string) ([]netip.Prefix, error) {
 	return networks, errors.Join(errs...)
 }
 
-// fileFollower keeps a site at what a file has.
-type fileFollower struct {
-	site  *site
+// FileWatcher runs the bundle in a file, and reloads it when the file changes.
+type FileWatcher struct {
+	host  *ScriptHost
 	file  string
 	first *bundle.Bundle
-	seen  state // of the file when it was read last
+	stamp FileStamp // when the file was last read
 
 	stop context.CancelFunc
-	over chan struct{}
+	done chan struct{}
 }
 
-func (f *fileFollower) read() (*bundle.Bundle, error) {
-	seen, err := stateOf(f.file)
+func (f *FileWatcher) read() (*bundle.Bundle, error) {
+	seen, err := StatFile(f.file)
 	if err != nil {
 		return nil, fmt.Errorf("--script: %w", err)
 	}
 	if seen.size > bundle.MaxPackedBytes {
 		return nil, fmt.Errorf("--script %s has %d bytes: %w", f.file, seen.size, bundle.ErrTooLarge)
 	}
-	f.seen = seen
+	f.stamp = seen
 	data, err := os.ReadFile(f.file)
 	if err != nil {
 		return nil, fmt.Errorf("--script: %w", err)
 	}
 	b, err := bundle.Open(data)
 	if err != nil {
-		return nil, fmt.Errorf("--script %s: make one by 'holdfast build': %w", f.file, err)
+		return nil, fmt.Errorf("--script %s: create the file with 'holdfast build': %w", f.file, err)
 	}
 	return b, nil
 }
 
-// Attach implements cmd.Attachment.
-func (f *fileFollower) Attach(ctx context.Context, node *holdfast.Node) error {
-	f.site.attach(node)
-	if err := f.site.run(ctx, f.first); err != nil {
+// Attach runs the bundle on the node and starts to watch the file.
+func (f *FileWatcher) Attach(ctx context.Context, node *holdfast.Node) error {
+	f.host.Attach(node)
+	if err := f.host.Run(ctx, f.first); err != nil {
 		return err
 	}
 	ctx, f.stop = context.WithCancel(context.WithoutCancel(ctx))
-	f.over = make(chan struct{})
+	f.done = make(chan struct{})
 	go func() {
-		defer close(f.over)
-		f.follow(ctx)
+		defer close(f.done)
+		f.watch(ctx)
 	}()
 	return nil
 }
 
-// followEvery is how often the file is looked at.
-const followEvery = 200 * time.Millisecond
+const filePollInterval = 200 * time.Millisecond
 
-func (f *fileFollower) follow(ctx context.Context) {
-	tick := time.NewTicker(followEvery)
+func (f *FileWatcher) watch(ctx context.Context) {
+	tick := time.NewTicker(filePollInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -205,27 +204,27 @@ func (f *fileFollower) follow(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		if now, err := stateOf(f.file); err != nil || now == f.seen {
-			continue // a file that is away is about to come back, or the last one stays good
+		if now, err := StatFile(f.file); err != nil || now == f.stamp {
+			continue // a missing file is probably being replaced
 		}
 		b, err := f.read()
 		if err == nil {
-			err = deployment.CheckRollback((*f.site.now.Load())[0].release.bundle, b)
+			err = deployment.CheckRollback((*f.host.active.Load())[0].release.bundle, b)
 		}
 		if err == nil {
-			err = f.site.run(ctx, b)
+			err = f.host.Run(ctx, b)
 		}
 		if err != nil {
-			f.site.log.Error("the new script does not run; the last one goes on", "file", f.file, "error", err)
+			f.host.log.Error("could not load the changed bundle; the previous version keeps running", "file", f.file, "error", err)
 		}
 	}
 }
 
-// Close implements cmd.Attachment.
-func (f *fileFollower) Close() {
+// Close stops the watcher. The node must have stopped.
+func (f *FileWatcher) Close() {
 	if f.stop != nil {
 		f.stop()
-		<-f.over
+		<-f.done
 	}
-	f.site.close()
+	f.host.Close()
 }

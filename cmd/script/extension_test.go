@@ -16,12 +16,11 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
 
-// A node runs the bundle of a file, and what takes its place there.
-func TestNodeFollowsItsFile(t *testing.T) {
+func TestNodeReloadsBundleFile(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "clicks.bundle")
 	write := func(word string) {
-		writeProject(t, dir, source(word))
+		writeProject(t, dir, counterSource(word))
 		if err := build(t.Context(), io.Discard, dir, file, project.Options{}); err != nil {
 			t.Fatal(err)
 		}
@@ -51,17 +50,17 @@ func TestNodeFollowsItsFile(t *testing.T) {
 	}
 	address := "http://" + node.HTTPAddr().String()
 	if got := get(t, address+"/?id=a"); got != "first 1" {
-		t.Errorf("the first answer is %q", got)
+		t.Errorf("the first response is %q", got)
 	}
 	write("second ")
-	until(t, address+"/?id=a", "second ")
+	awaitPrefix(t, address+"/?id=a", "second ")
 }
 
-func TestConfigureRefuses(t *testing.T) {
+func TestConfigureRejectsInvalidFlags(t *testing.T) {
 	for want, args := range map[string][]string{
-		"no such file":            {"--script", filepath.Join(t.TempDir(), "nothing")},
-		"want a network as":       {"--script", "x", "--js-fetch-allow", "localhost"},
-		"make one by 'holdfast b": {"--script", "doc.go"},
+		"no such file":           {"--script", filepath.Join(t.TempDir(), "nothing")},
+		"want a network such as": {"--script", "x", "--js-fetch-allow", "localhost"},
+		"holdfast build":         {"--script", "doc.go"},
 	} {
 		e := Extend(cmd.Program{}, cmd.IOStreams{})
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
@@ -75,7 +74,7 @@ func TestConfigureRefuses(t *testing.T) {
 	}
 }
 
-func TestBuildRefusesWhatDoesNotLoad(t *testing.T) {
+func TestBuildRejectsUnloadableBundle(t *testing.T) {
 	dir := t.TempDir()
 	writeProject(t, dir, "throw new Error('not today')")
 	file := filepath.Join(dir, "x.bundle")
@@ -83,17 +82,17 @@ func TestBuildRefusesWhatDoesNotLoad(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "not today") {
 		t.Errorf("build = %v, want what the module threw", err)
 	}
-	if _, err := stateOf(file); err == nil {
+	if _, err := StatFile(file); err == nil {
 		t.Error("build has written a bundle that does not load")
 	}
 }
 
-func TestDevLog(t *testing.T) {
+func TestConsoleLogger(t *testing.T) {
 	var out bytes.Buffer
-	log := newDevLog(&out)
+	log := NewConsoleLogger(&out)
 	log.With("class", "chat/Room", "object", strings.Repeat("ab", 32)).Info("hello", "n", 1)
-	quiet(log).Info("nobody wants to know")
-	quiet(log).Warn("trouble")
+	warningsOnly(log).Info("nobody wants to know")
+	warningsOnly(log).Warn("trouble")
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	if len(lines) != 2 || !strings.HasSuffix(lines[0], "  chat/Room abababab  hello  n=1") || !strings.HasSuffix(lines[1], "WARN  trouble") {
 		t.Errorf("the log is %q", lines)

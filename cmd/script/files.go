@@ -9,38 +9,37 @@ import (
 	"time"
 )
 
-// state is by what a change to a file is seen. The zero state is that of none.
-type state struct {
+// FileStamp changes when a file is modified. The zero value stands for a missing file.
+type FileStamp struct {
 	changed time.Time
 	size    int64
 }
 
-func stateOf(file string) (state, error) {
+func StatFile(file string) (FileStamp, error) {
 	info, err := os.Stat(file)
 	if err != nil {
-		return state{}, err
+		return FileStamp{}, err
 	}
-	return state{info.ModTime(), info.Size()}, nil
+	return FileStamp{info.ModTime(), info.Size()}, nil
 }
 
-// files are what a build was made from.
-type files map[string]state
+// watchSet holds the stamps of the files that a build read.
+type watchSet map[string]FileStamp
 
-func look(names []string) files {
-	all := make(files, len(names))
+func newWatchSet(names []string) watchSet {
+	all := make(watchSet, len(names))
 	for _, name := range names {
-		all[name], _ = stateOf(name) // one that is not there may come
+		all[name], _ = StatFile(name) // a missing file may be created later
 	}
 	return all
 }
 
-// maxSources bounds what is watched of a directory that is more than a project.
-const maxSources = 5000
+const maxWatchedFiles = 5000
 
-// filesBelow returns the absolute names of the files in directories, without packages and hidden directories.
-func filesBelow(dirs ...string) (names []string) {
+// listFiles returns the absolute paths below dirs, except in node_modules and hidden directories.
+func listFiles(dirs ...string) (names []string) {
 	for _, dir := range dirs {
-		dir, _ = filepath.Abs(dir) // without a working directory nothing is found
+		dir, _ = filepath.Abs(dir) // on failure the walk finds nothing
 		_ = filepath.WalkDir(dir, func(name string, entry os.DirEntry, err error) error {
 			if err != nil {
 				return nil //nolint:nilerr // what cannot be read is not watched
@@ -48,7 +47,7 @@ func filesBelow(dirs ...string) (names []string) {
 			if base := entry.Name(); entry.IsDir() && name != dir && (base == "node_modules" || base[0] == '.') {
 				return filepath.SkipDir
 			}
-			if len(names) < maxSources { // a directory changes when a file is added
+			if len(names) < maxWatchedFiles { // includes directories, whose stamp changes when a file is added
 				names = append(names, name)
 			}
 			return nil
@@ -57,13 +56,13 @@ func filesBelow(dirs ...string) (names []string) {
 	return names
 }
 
-// awaitChange returns when one of the files has changed since the look, or ctx ends. Looking
-// takes a tenth of the time at most, and costs no descriptors.
-func (all files) awaitChange(ctx context.Context) {
+// awaitChange returns when a file has changed or ctx ends. It polls, which needs no file
+// descriptors, for at most a tenth of the time.
+func (all watchSet) awaitChange(ctx context.Context) {
 	for {
 		began := time.Now()
 		for name, before := range all {
-			if now, _ := stateOf(name); now != before {
+			if now, _ := StatFile(name); now != before {
 				return
 			}
 		}
@@ -77,22 +76,22 @@ func (all files) awaitChange(ctx context.Context) {
 	}
 }
 
-// say tells the developer something. If nobody reads it, the work goes on.
-func say(out io.Writer, format string, args ...any) { _, _ = fmt.Fprintf(out, format, args...) }
+// printf prints progress. A closed output does not stop the work.
+func printf(out io.Writer, format string, args ...any) { _, _ = fmt.Fprintf(out, format, args...) }
 
-// writeFile replaces a file at once, so that who follows it never reads half of one.
-func writeFile(name string, data []byte) error {
+// WriteFile replaces a file atomically, so that a FileWatcher never reads a partial bundle.
+func WriteFile(name string, data []byte) error {
 	temporary, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-")
 	if err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
-	defer func() { _ = os.Remove(temporary.Name()) }() // it has its name by then, or is of no use
+	defer func() { _ = os.Remove(temporary.Name()) }() // fails after a successful rename
 	_, err = temporary.Write(data)
 	if closed := temporary.Close(); err == nil {
 		err = closed
 	}
 	if err == nil {
-		err = os.Chmod(temporary.Name(), 0o644) // nodes run as somebody else
+		err = os.Chmod(temporary.Name(), 0o644) // nodes may run as another user
 	}
 	if err == nil {
 		err = os.Rename(temporary.Name(), name)

@@ -19,155 +19,153 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-const maxDevNodes = 9
+const MaxNodes = 9
 
-// fleet is a cluster on the developer's machine: processes of this program, which follow
-// one file. Nodes have numbers from 1 on.
-type fleet struct {
-	out  io.Writer
-	file string
-	node func(number int) *exec.Cmd // makes a process that has not started
+// localCluster runs nodes as child processes that watch one bundle file. Nodes are numbered from 1.
+type localCluster struct {
+	out        io.Writer
+	file       string
+	newCommand func(number int) *exec.Cmd
 
 	mu      sync.Mutex  // guards the following fields
-	running []*exec.Cmd // by number
-	begun   bool
+	running []*exec.Cmd // by node number
+	started bool
 	closing bool
-	over    sync.WaitGroup
+	wg      sync.WaitGroup
 }
 
-// newFleet prepares the nodes. They start with the first bundle.
-func newFleet(d *development, data string) (*fleet, error) {
+// newLocalCluster prepares the nodes. They start with the first bundle.
+func newLocalCluster(d *Server, data string) (*localCluster, error) {
 	program, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find this program: %w", err)
+		return nil, fmt.Errorf("locate the executable: %w", err)
 	}
 	key := filepath.Join(data, "cluster.key")
-	if err := makeKey(key); err != nil {
+	if err := ensureClusterKey(key); err != nil {
 		return nil, err
 	}
-	host, port, _ := net.SplitHostPort(d.address) // checked before
+	host, port, _ := net.SplitHostPort(d.HTTPAddr)
 	first, err := strconv.Atoi(port)
 	if err != nil || first == 0 {
-		return nil, fmt.Errorf("--http is %s: several nodes need a port that is known", d.address)
+		return nil, fmt.Errorf("--http is %s: several nodes need a port that is known", d.HTTPAddr)
 	}
-	// Clients' ports are next to each other; what nodes need among themselves is behind.
 	address := func(use, number int) string {
-		return net.JoinHostPort(host, strconv.Itoa(first+use*maxDevNodes+number-1))
+		return net.JoinHostPort(host, strconv.Itoa(first+use*MaxNodes+number-1))
 	}
 	var members []string
-	for i := range d.nodes {
+	for i := range d.Nodes {
 		members = append(members, address(3, i+1))
 	}
-	f := &fleet{out: d.out, file: filepath.Join(data, "script.bundle"), running: make([]*exec.Cmd, d.nodes+1)}
-	f.node = func(number int) *exec.Cmd {
+	f := &localCluster{out: d.Stdout, file: filepath.Join(data, "script.bundle"), running: make([]*exec.Cmd, d.Nodes+1)}
+	f.newCommand = func(number int) *exec.Cmd {
 		name := strconv.Itoa(number)
 		c := exec.Command(program, "serve", "--name", "node-"+name, //nolint:noctx // it ends by a signal
 			"--data", filepath.Join(data, "cluster", name), "--shards", "16", "--log-format", "json",
 			"--http", address(0, number), "--admin", address(1, number), "--peer-addr", address(2, number), "--gossip", address(3, number),
-			"--cluster-key-file", key, "--join", strings.Join(members, ","), "--bootstrap-expect", strconv.Itoa(d.nodes),
-			"--script", f.file, "--js-fetch-allow", strings.Join(append(d.allow, "127.0.0.0/8"), ","))
-		c.Stderr, c.SysProcAttr = newNodeLog(d.log, "node "+name), ownGroup()
+			"--cluster-key-file", key, "--join", strings.Join(members, ","), "--bootstrap-expect", strconv.Itoa(d.Nodes),
+			"--script", f.file, "--js-fetch-allow", strings.Join(append(d.FetchAllow, "127.0.0.0/8"), ","))
+		c.Stderr, c.SysProcAttr = newChildLogWriter(d.Stderr, "node "+name), childProcAttr()
 		return c
 	}
-	for i := range d.nodes {
-		say(d.out, "node %d  http://%s\n", i+1, address(0, i+1))
+	for i := range d.Nodes {
+		printf(d.Stdout, "node %d  http://%s\n", i+1, address(0, i+1))
 	}
-	say(d.out, "type a node's number and Enter to kill it, and again to start it; Ctrl-C ends all\n")
+	printf(d.Stdout, "Enter a node's number to kill it, and again to restart it. Ctrl-C stops all nodes.\n")
 	return f, nil
 }
 
-// makeKey writes a cluster's key, unless there is one.
-func makeKey(file string) error {
+// ensureClusterKey creates the key file if it does not exist.
+func ensureClusterKey(file string) error {
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	secret := make([]byte, 32)
-	_, _ = rand.Read(secret) // it never fails
+	_, _ = rand.Read(secret) // never fails
 	return os.WriteFile(file, []byte(base64.StdEncoding.EncodeToString(secret)), 0o600)
 }
 
-// run implements target.
-func (f *fleet) run(ctx context.Context, b *bundle.Bundle) error {
-	if err := evaluate(ctx, b); err != nil {
+// Run implements bundleRunner.
+func (lc *localCluster) Run(ctx context.Context, b *bundle.Bundle) error {
+	if err := Validate(ctx, b); err != nil {
 		return err
 	}
 	data, err := b.Pack()
 	if err != nil {
 		return err
 	}
-	if err := writeFile(f.file, data); err != nil {
+	if err := WriteFile(lc.file, data); err != nil {
 		return err
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.begun {
-		return nil // they follow the file
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	if lc.started {
+		return nil // the nodes reload the file
 	}
-	f.begun = true
-	for number := 1; number < len(f.running); number++ {
-		if err := f.startLocked(number); err != nil {
+	lc.started = true
+	for number := 1; number < len(lc.running); number++ {
+		if err := lc.startLocked(number); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (f *fleet) startLocked(number int) error {
-	c := f.node(number)
+func (lc *localCluster) startLocked(number int) error {
+	c := lc.newCommand(number)
 	if err := c.Start(); err != nil {
 		return fmt.Errorf("start node %d: %w", number, err)
 	}
-	f.running[number] = c
-	f.over.Go(func() {
+	lc.running[number] = c
+	lc.wg.Go(func() {
 		err := c.Wait()
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.running[number] = nil
-		if !f.closing {
-			say(f.out, "node %d has ended: %v\n", number, err)
+		lc.mu.Lock()
+		defer lc.mu.Unlock()
+		lc.running[number] = nil
+		if !lc.closing {
+			printf(lc.out, "node %d exited: %v\n", number, err)
 		}
 	})
 	return nil
 }
 
-// toggle kills a node that runs, and starts one that does not.
-func (f *fleet) toggle(number int) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	switch c := f.running[number]; {
-	case f.closing || !f.begun:
+// toggle kills a running node, or starts a stopped one.
+func (lc *localCluster) toggle(number int) error {
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	switch c := lc.running[number]; {
+	case lc.closing || !lc.started:
 		return nil
 	case c != nil:
 		return c.Process.Kill()
 	}
-	say(f.out, "node %d starts\n", number)
-	return f.startLocked(number)
+	printf(lc.out, "starting node %d\n", number)
+	return lc.startLocked(number)
 }
 
-// close kills all nodes. Those that stop together have nobody to hand their objects over to,
-// and what they have confirmed is on their disks.
-func (f *fleet) close() {
-	f.mu.Lock()
-	f.closing = true
-	for _, c := range f.running {
+// close kills all nodes. A graceful stop would find no node to hand shards over to, and
+// acknowledged writes are already on disk.
+func (lc *localCluster) close() {
+	lc.mu.Lock()
+	lc.closing = true
+	for _, c := range lc.running {
 		if c != nil {
-			_ = c.Process.Kill() // it may have ended
+			_ = c.Process.Kill() // it may have exited
 		}
 	}
-	f.mu.Unlock()
-	f.over.Wait()
+	lc.mu.Unlock()
+	lc.wg.Wait()
 }
 
-// obey kills and starts nodes as the developer types their numbers.
-func (f *fleet) obey(in io.Reader) {
+// readCommands toggles the node whose number is on each input line.
+func (lc *localCluster) readCommands(in io.Reader) {
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		number, err := strconv.Atoi(strings.TrimSpace(lines.Text()))
-		if err != nil || number < 1 || number >= len(f.running) {
-			say(f.out, "want the number of a node, 1 to %d\n", len(f.running)-1)
+		if err != nil || number < 1 || number >= len(lc.running) {
+			printf(lc.out, "enter a node number from 1 to %d\n", len(lc.running)-1)
 			continue
 		}
-		if err := f.toggle(number); err != nil {
-			say(f.out, "%v\n", err)
+		if err := lc.toggle(number); err != nil {
+			printf(lc.out, "%v\n", err)
 		}
 	}
 }

@@ -8,22 +8,22 @@ import (
 	"testing"
 )
 
-// fakeFleet has processes that do nothing.
-func fakeFleet(t *testing.T, out io.Writer) (f *fleet, started *atomic.Int32) {
+// sleepingCluster returns a cluster whose processes do nothing.
+func sleepingCluster(t *testing.T, out io.Writer) (f *localCluster, started *atomic.Int32) {
 	t.Helper()
 	started = new(atomic.Int32)
-	f = &fleet{out: out, running: make([]*exec.Cmd, 3)}
-	f.node = func(int) *exec.Cmd {
+	f = &localCluster{out: out, running: make([]*exec.Cmd, 3)}
+	f.newCommand = func(int) *exec.Cmd {
 		started.Add(1)
 		return exec.Command("sleep", "600")
 	}
 	return f, started
 }
 
-func TestFleetKillsAndStartsByNumber(t *testing.T) {
+func TestClusterTogglesNodeByNumber(t *testing.T) {
 	read, write := io.Pipe()
-	f, started := fakeFleet(t, write)
-	f.begun = true
+	f, started := sleepingCluster(t, write)
+	f.started = true
 	said := make(chan string)
 	go func() {
 		defer close(said)
@@ -36,19 +36,19 @@ func TestFleetKillsAndStartsByNumber(t *testing.T) {
 			said <- string(buffer[:n])
 		}
 	}()
-	go f.obey(strings.NewReader("2\nx\n"))
-	for _, want := range []string{"node 2 starts", "want the number of a node, 1 to 2"} {
+	go f.readCommands(strings.NewReader("2\nx\n"))
+	for _, want := range []string{"starting node 2", "node number from 1 to 2"} {
 		if got := <-said; !strings.Contains(got, want) {
-			t.Errorf("the fleet says %q, want %q", got, want)
+			t.Errorf("the cluster printed %q, want %q", got, want)
 		}
 	}
-	go f.obey(strings.NewReader("2\n"))
-	if got := <-said; !strings.Contains(got, "node 2 has ended: signal: killed") {
-		t.Errorf("the fleet says %q, want that node 2 was killed", got)
+	go f.readCommands(strings.NewReader("2\n"))
+	if got := <-said; !strings.Contains(got, "node 2 exited: signal: killed") {
+		t.Errorf("the cluster printed %q, want that node 2 was killed", got)
 	}
-	go f.obey(strings.NewReader("2\n"))
-	if got := <-said; !strings.Contains(got, "node 2 starts") {
-		t.Errorf("the fleet says %q, want that node 2 starts again", got)
+	go f.readCommands(strings.NewReader("2\n"))
+	if got := <-said; !strings.Contains(got, "starting node 2") {
+		t.Errorf("the cluster printed %q, want that node 2 starts again", got)
 	}
 	f.close()
 	write.Close()

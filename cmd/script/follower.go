@@ -15,45 +15,44 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/deployment"
 )
 
-// follower keeps a node at what is deployed to its cluster.
-type follower struct {
-	site     *site
+// reconciler makes a node run the versions that the cluster metadata lists as deployed.
+type reconciler struct {
+	host     *ScriptHost
 	registry registry
-	tap      *tap
+	capture  *logCapture
 
-	unfit atomic.Bool // something that is deployed did not load here: waiting does not help, an operator has to
+	loadFailed atomic.Bool // a deployed version does not load here, and only an operator can fix that
 
-	// Owned by follow.
-	loaded map[edition]*release         // what runs, and what is tried
-	told   map[string]deployment.Report // by project: what this node has said last
+	// Owned by run.
+	loaded     map[releaseKey]*release           // running and trial versions
+	lastReport map[string]deployment.TrialReport // by project
 }
 
-// edition is a version with the secrets of a moment.
-type edition struct {
+// releaseKey identifies a release: a version loaded with one revision of the secrets.
+type releaseKey struct {
 	version string
-	secrets int // their revision
+	secrets int
 }
 
 const (
-	// again is after which a node tries again what failed, as reading a bundle whose shard has no owner.
-	again = 500 * time.Millisecond
-	// atLast is the longest pause between two tries.
-	atLast = 10 * time.Second
-	// idleLook is after which it looks although nothing has changed: the keys of the cluster may have.
-	idleLook = time.Minute
+	// Backoff after a failure, such as reading a bundle whose shard has no owner.
+	minRetryDelay = 500 * time.Millisecond
+	maxRetryDelay = 10 * time.Second
+	// resyncInterval is the time between passes while the metadata does not change.
+	resyncInterval = time.Minute
 )
 
-func (f *follower) follow(ctx context.Context) {
-	retry := again
+func (rc *reconciler) run(ctx context.Context) {
+	retry := minRetryDelay
 	for ctx.Err() == nil {
-		documents, changed := f.site.node.Metadata()
-		f.tap.listen(listeners(documents))
-		pause := idleLook
-		if err := f.look(ctx, documents); err == nil {
-			retry = again
+		metadata, changed := rc.host.node.Metadata()
+		rc.capture.setSubscriptions(activeSubscriptions(metadata))
+		pause := resyncInterval
+		if err := rc.reconcile(ctx, metadata); err == nil {
+			retry = minRetryDelay
 		} else if ctx.Err() == nil {
-			f.site.log.Error("this node does not run all that is deployed, and tries again", "error", err)
-			pause, retry = retry, min(2*retry, atLast)
+			rc.host.log.Error("could not apply the deployed projects; retrying", "error", err)
+			pause, retry = retry, min(2*retry, maxRetryDelay)
 		}
 		timer := time.NewTimer(pause)
 		select {
@@ -65,57 +64,56 @@ func (f *follower) follow(ctx context.Context) {
 	}
 }
 
-// look does what the documents say.
-func (f *follower) look(ctx context.Context, documents map[string]holdfast.Metadata) error {
+func (rc *reconciler) reconcile(ctx context.Context, metadata map[string]holdfast.Metadata) error {
 	projects := make(map[string]*deployment.Project)
 	var errs []error
-	for name, document := range documents {
-		name, ok := strings.CutPrefix(name, documentPrefix)
+	for name, item := range metadata {
+		name, ok := strings.CutPrefix(name, projectPrefix)
 		if !ok {
 			continue
 		}
-		p, err := deployment.Decode(document.Body)
+		p, err := deployment.Decode(item.Body)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("project %s: %w", name, err))
 			continue
 		}
 		projects[name] = p
 	}
-	numbers, err := f.run(ctx, projects)
-	errs = append(errs, err, f.registry.reencrypt(ctx))
+	numbers, err := rc.applyDeployments(ctx, projects)
+	errs = append(errs, err, rc.registry.reencrypt(ctx))
 	for name, p := range projects {
-		errs = append(errs, f.try(ctx, name, p, numbers[name]))
+		errs = append(errs, rc.reportTrial(ctx, name, p, numbers[name]))
 	}
 	return errors.Join(errs...)
 }
 
-// run has the site show what is deployed, and returns the numbers of the deployments that now run. A project
-// of which a version does not load goes on as it was.
-func (f *follower) run(ctx context.Context, projects map[string]*deployment.Project) (map[string]int, error) {
-	last := make(map[string]running)
-	for _, r := range *f.site.now.Load() {
+// applyDeployments activates the deployed versions and returns the deployment number of each
+// project that is up to date. A project whose version does not load keeps its previous one.
+func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]*deployment.Project) (map[string]int, error) {
+	last := make(map[string]rollout)
+	for _, r := range *rc.host.active.Load() {
 		last[r.release.bundle.Script] = r
 	}
 	numbers := make(map[string]int)
-	var next []running
-	var withheld []claim
+	var next []rollout
+	var reserved []routeReservation
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(projects)) {
 		p := projects[name]
 		if p.Deployed.Version == "" {
 			continue
 		}
-		r, err := f.prepare(ctx, p)
+		r, err := rc.loadRollout(ctx, p)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("project %s: %w", name, err))
 			r = last[name]
-			if unfit, ok := errors.AsType[*unfitError](err); ok {
-				f.unfit.Store(true)
+			if failed, ok := errors.AsType[*loadError](err); ok {
+				rc.loadFailed.Store(true)
 				if r.release == nil {
-					withheld = append(withheld, unfit.claim)
+					reserved = append(reserved, failed.reservation)
 				}
 			} else if len(last) == 0 {
-				return nil, errors.Join(errs...) // its routes are not known yet, and their requests must not go to another project
+				return nil, errors.Join(errs...) // its routes are unknown, and its requests must not reach another project
 			}
 		} else {
 			numbers[name] = p.Deployed.Number
@@ -125,102 +123,102 @@ func (f *follower) run(ctx context.Context, projects map[string]*deployment.Proj
 		}
 	}
 	if len(errs) > 0 && len(next) == 0 {
-		return nil, errors.Join(errs...) // clients go on waiting
+		return nil, errors.Join(errs...) // the host stays unready
 	}
-	f.site.withheld.Store(new(slices.Concat(withheld, *f.site.withheld.Load()))) // the old ones until their project is shown
-	defer f.site.withheld.Store(&withheld)
-	if err := f.site.show(next); err != nil {
+	rc.host.reserved.Store(new(slices.Concat(reserved, *rc.host.reserved.Load()))) // keep the old reservations until their projects are active
+	defer rc.host.reserved.Store(&reserved)
+	if err := rc.host.activate(next); err != nil {
 		return nil, errors.Join(append(errs, err)...)
 	}
-	f.forget(projects, last, next)
+	rc.prune(projects, last, next)
 	return numbers, errors.Join(errs...)
 }
 
-// prepare loads what is deployed of a project.
-func (f *follower) prepare(ctx context.Context, p *deployment.Project) (r running, err error) {
-	if r.release, err = f.load(ctx, p, p.Deployed.Version); err != nil || p.Deployed.Rest == "" {
+func (rc *reconciler) loadRollout(ctx context.Context, p *deployment.Project) (r rollout, err error) {
+	if r.release, err = rc.load(ctx, p, p.Deployed.Version); err != nil || p.Deployed.Rest == "" {
 		return r, err
 	}
 	r.percent = p.Deployed.Percent
-	r.rest, err = f.load(ctx, p, p.Deployed.Rest)
+	r.stable, err = rc.load(ctx, p, p.Deployed.Rest)
 	return r, err
 }
 
-// forget gives up the releases that are neither shown nor tried. Those that were shown are the site's to close.
-func (f *follower) forget(projects map[string]*deployment.Project, last map[string]running, next []running) {
-	wanted, shown := make(map[edition]bool), make(map[*release]bool)
+// prune drops the releases that are neither active nor on trial. The host closes those that were
+// active.
+func (rc *reconciler) prune(projects map[string]*deployment.Project, last map[string]rollout, next []rollout) {
+	wanted, active := make(map[releaseKey]bool), make(map[*release]bool)
 	for _, p := range projects {
-		wanted[edition{p.Trial.Version, p.Secrets.Revision}] = true
+		wanted[releaseKey{p.Trial.Version, p.Secrets.Revision}] = true
 	}
 	for _, r := range next {
-		shown[r.release], shown[r.rest] = true, true
+		active[r.release], active[r.stable] = true, true
 	}
-	were := make(map[*release]bool)
+	wasActive := make(map[*release]bool)
 	for _, r := range last {
-		were[r.release], were[r.rest] = true, true
+		wasActive[r.release], wasActive[r.stable] = true, true
 	}
-	for e, r := range f.loaded {
+	for e, r := range rc.loaded {
 		switch {
-		case shown[r]:
-		case were[r]:
-			delete(f.loaded, e)
+		case active[r]:
+		case wasActive[r]:
+			delete(rc.loaded, e)
 		case !wanted[e]:
-			delete(f.loaded, e)
+			delete(rc.loaded, e)
 			r.script.Close()
 		}
 	}
 }
 
-// try loads the version that is tried, and tells whoever deploys how that went, and what runs.
-func (f *follower) try(ctx context.Context, name string, p *deployment.Project, runs int) error {
+// reportTrial loads the trial version and reports the result, along with the running deployment.
+func (rc *reconciler) reportTrial(ctx context.Context, name string, p *deployment.Project, runs int) error {
 	if p.Trial.Version == "" {
 		return nil
 	}
-	last := f.told[name]
-	report := deployment.Report{Node: f.site.node.Name(), Trial: p.Trial.Number, Deployment: runs}
+	last := rc.lastReport[name]
+	report := deployment.TrialReport{Node: rc.host.node.Name(), Trial: p.Trial.Number, Deployment: runs}
 	if report.Trial == last.Trial {
 		report.Error = last.Error
-	} else if _, err := f.load(ctx, p, p.Trial.Version); err != nil {
-		unfit, ok := errors.AsType[*unfitError](err)
+	} else if _, err := rc.load(ctx, p, p.Trial.Version); err != nil {
+		failed, ok := errors.AsType[*loadError](err)
 		if !ok {
-			return err // it is not the version's fault
+			return err // transient, and not the version's fault
 		}
-		report.Error = unfit.Error()
+		report.Error = failed.Error()
 	}
 	if report == last {
 		return nil
 	}
-	if _, err := actor.Invoke[struct{}](ctx, f.registry.bundle(p.Trial.Version), "report", report); err != nil {
-		return fmt.Errorf("say that version %s was tried: %w", p.Trial.Version, err)
+	if _, err := actor.Invoke[struct{}](ctx, rc.registry.bundle(p.Trial.Version), "report", report); err != nil {
+		return fmt.Errorf("report the trial of version %s: %w", p.Trial.Version, err)
 	}
-	f.told[name] = report
+	rc.lastReport[name] = report
 	return nil
 }
 
-// load returns a version that is ready to run.
-func (f *follower) load(ctx context.Context, p *deployment.Project, version string) (*release, error) {
-	e := edition{version, p.Secrets.Revision}
-	if r := f.loaded[e]; r != nil {
+// load returns the cached release of a version, or fetches and evaluates its bundle.
+func (rc *reconciler) load(ctx context.Context, p *deployment.Project, version string) (*release, error) {
+	e := releaseKey{version, p.Secrets.Revision}
+	if r := rc.loaded[e]; r != nil {
 		return r, nil
 	}
-	b, err := f.registry.fetch(ctx, version)
+	b, err := rc.registry.fetch(ctx, version)
 	if err != nil {
 		return nil, err
 	}
-	r, err := f.registry.loadBundle(ctx, p, b)
+	r, err := rc.registry.loadBundle(ctx, p, b)
 	if err != nil {
-		return nil, &unfitError{err, claim{newRoutes(b.Routes), b.Classes()}}
+		return nil, &loadError{err, routeReservation{newRoutes(b.Routes), b.Classes()}}
 	}
-	f.loaded[e] = r
+	rc.loaded[e] = r
 	return r, nil
 }
 
-// unfitError means that a version was read, and cannot run here.
-type unfitError struct {
+// loadError means that a bundle was fetched but cannot run on this node.
+type loadError struct {
 	error
 
-	claim claim
+	reservation routeReservation
 }
 
-// Unwrap returns the reason.
-func (e *unfitError) Unwrap() error { return e.error }
+// Unwrap returns the cause.
+func (e *loadError) Unwrap() error { return e.error }

@@ -15,74 +15,74 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
-// front returns what answers a client's request: nil for one that is for an object of a
-// class that is compiled in or has no Worker, and for all that no Worker wants.
-func (s *site) front(r *http.Request) http.Handler {
+// route returns the handler for a request on the public listener. It returns nil, which leaves the
+// request to the node, if the request addresses a Go class or a class without a Worker, or matches
+// no Worker's routes.
+func (h *ScriptHost) route(r *http.Request) http.Handler {
 	class := objectClass(r.URL.EscapedPath())
-	if _, native := s.native[class]; native {
+	if _, native := h.goClasses[class]; native {
 		return nil
 	}
-	if !s.awaitOpen(r.Context()) {
-		return http.HandlerFunc(notOpen)
+	if !h.awaitReady(r.Context()) {
+		return http.HandlerFunc(serveNotReady)
 	}
-	withheld := *s.withheld.Load() // before match: a project is shown before it leaves these
-	now, length := s.match(r)
+	reserved := *h.reserved.Load() // load before match: a project becomes active before its reservation ends
+	now, length := h.match(r)
 	switch {
-	case class != "" && s.atDoor(class):
+	case class != "" && h.exposesClass(class):
 		return nil
-	case slices.ContainsFunc(withheld, func(c claim) bool { return c.beats(r, length) }):
-		return http.HandlerFunc(notOpen) // another project must not see it
+	case slices.ContainsFunc(reserved, func(c routeReservation) bool { return c.covers(r, length) }):
+		return http.HandlerFunc(serveNotReady) // another project must not see the request
 	case length < 0:
 		return nil
 	}
-	key := keyOf(r)
-	if files := now.of(key).script.Files(r); files != nil {
+	key := rolloutKey(r)
+	if files := now.releaseFor(key).script.Files(r); files != nil {
 		return files
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serveWorker(w, r, key) })
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.serveWorker(w, r, key) })
 }
 
-// atDoor reports whether a script without a Worker has a class of that name.
-func (s *site) atDoor(class string) bool {
-	return slices.ContainsFunc(*s.now.Load(), func(r running) bool {
+// exposesClass reports whether a project without a Worker has the class.
+func (h *ScriptHost) exposesClass(class string) bool {
+	return slices.ContainsFunc(*h.active.Load(), func(r rollout) bool {
 		return !r.release.script.HasWorker() && slices.Contains(r.release.bundle.Classes(), class)
 	})
 }
 
-// awaitOpen reports whether it is known what runs. It waits for that for a while.
-func (s *site) awaitOpen(ctx context.Context) bool {
+// awaitReady waits up to readyTimeout for the first projects to be activated.
+func (h *ScriptHost) awaitReady(ctx context.Context) bool {
 	select {
-	case <-s.open:
+	case <-h.ready:
 		return true
 	default:
 	}
-	patience := time.NewTimer(openWithin)
-	defer patience.Stop()
+	timeout := time.NewTimer(readyTimeout)
+	defer timeout.Stop()
 	select {
-	case <-s.open:
+	case <-h.ready:
 		return true
-	case <-patience.C:
+	case <-timeout.C:
 	case <-ctx.Done():
 	}
 	return false
 }
 
-// notOpen answers a request that did not run.
-func notOpen(w http.ResponseWriter, _ *http.Request) {
+func serveNotReady(w http.ResponseWriter, _ *http.Request) {
 	body, _ := json.Marshal(map[string]any{"error": map[string]string{ // strings always marshal
-		"code": "starting", "message": "This node has not loaded the script yet. The request did not run: send it again.",
+		"code": "starting", "message": "This node has not loaded the script yet. The request did not run; retry it.",
 	}})
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Retry-After", "1")
 	w.WriteHeader(http.StatusServiceUnavailable)
-	_, _ = w.Write(append(body, '\n')) // the client has gone
+	_, _ = w.Write(append(body, '\n')) // the client may have disconnected
 }
 
-// match returns the project whose Worker answers a request: the one with the longest route
-// that fits, or one without routes if there is none. length is that of routes.match.
-func (s *site) match(r *http.Request) (best running, length int) {
+// match returns the project whose Worker has the longest matching route, and that length as defined
+// by routes.match.
+func (h *ScriptHost) match(r *http.Request) (best rollout, length int) {
 	length = -1
-	for _, candidate := range *s.now.Load() {
+	for _, candidate := range *h.active.Load() {
 		if n := candidate.release.routes.match(r); candidate.release.script.HasWorker() && n > length {
 			best, length = candidate, n
 		}
@@ -90,34 +90,34 @@ func (s *site) match(r *http.Request) (best running, length int) {
 	return best, length
 }
 
-// versionKey is the header by which a client gets the same version each time.
-const versionKey = "Cloudflare-Workers-Version-Key"
+// versionKeyHeader pins a client to one version during a gradual rollout.
+const versionKeyHeader = "Cloudflare-Workers-Version-Key"
 
-// keyOf returns what decides which version answers a request, while there are two.
-func keyOf(r *http.Request) []byte {
-	if key := r.Header.Get(versionKey); key != "" {
+// rolloutKey returns the key that selects the version for a request.
+func rolloutKey(r *http.Request) []byte {
+	if key := r.Header.Get(versionKeyHeader); key != "" {
 		return []byte(key)
 	}
 	return binary.BigEndian.AppendUint64(nil, rand.Uint64())
 }
 
-func (s *site) serveWorker(w http.ResponseWriter, r *http.Request, key []byte) {
+func (h *ScriptHost) serveWorker(w http.ResponseWriter, r *http.Request, key []byte) {
 	for {
-		now, length := s.match(r)
-		if length < 0 { // it went just now
-			notOpen(w, r)
+		now, length := h.match(r)
+		if length < 0 { // a deployment has just removed the route
+			serveNotReady(w, r)
 			return
 		}
-		if now.of(key).serve(w, r, reach{s.node}) {
+		if now.releaseFor(key).serve(w, r, objectResolver{h.node}) {
 			return
 		}
 	}
 }
 
-// serve reports whether it has answered: a release that is closed does not.
+// serve passes a request to the Worker. It returns false if the release is closed.
 func (r *release) serve(w http.ResponseWriter, request *http.Request, objects js.Objects) bool {
-	r.calls.RLock()
-	defer r.calls.RUnlock()
+	r.requests.RLock()
+	defer r.requests.RUnlock()
 	if !r.closed {
 		if err := r.script.ServeWorker(w, request, objects); err != nil {
 			p := problem.Of(err)
@@ -129,7 +129,7 @@ func (r *release) serve(w http.ResponseWriter, request *http.Request, objects js
 	return !r.closed
 }
 
-// objectClass returns the class of an object's address, and "" for any other path.
+// objectClass returns the class in an object's URL path, or "" for any other path.
 func objectClass(path string) string {
 	for _, prefix := range []string{"/objects/", "/ids/"} {
 		if rest, ok := strings.CutPrefix(path, prefix); ok {
@@ -140,11 +140,11 @@ func objectClass(path string) string {
 	return ""
 }
 
-// reach is how a Worker reaches the objects of its node's cluster.
-type reach struct{ node *holdfast.Node }
+// objectResolver gives Workers access to the cluster's objects.
+type objectResolver struct{ node *holdfast.Node }
 
 // Object implements js.Objects.
-func (o reach) Object(class, name, id string) (js.Object, error) {
+func (o objectResolver) Object(class, name, id string) (js.Object, error) {
 	var object *holdfast.Object
 	switch {
 	case name != "":

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/doctest"
 )
 
-// What the page for newcomers shows is what happens.
+// The example in the JavaScript guide produces the documented output.
 func TestGuide(t *testing.T) {
 	const page = "../../docs/javascript.md"
 	dir := t.TempDir()
@@ -20,7 +20,7 @@ func TestGuide(t *testing.T) {
 		}
 	}
 	address, output := startDev(t, dir)
-	expect(t, output, "clicks runs")
+	expectLine(t, output, "clicks runs")
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	doctest.Check(t, client, strings.NewReplacer("http://localhost:8787", address), doctest.Blocks(t, page, "console")[0])
 }

@@ -12,20 +12,20 @@ import (
 	"time"
 )
 
-// nodeLog prints what one of several nodes logs, as JSON, in the way in which a lone one speaks to its developer: all that
-// scripts say, and of the node itself only trouble.
-type nodeLog struct {
+// childLogWriter converts the JSON log of a child process to console output. It keeps everything
+// that scripts log, but only warnings and errors of the node itself.
+type childLogWriter struct {
 	to   io.Writer
 	log  slog.Handler
-	part []byte // of a line whose end has not come
+	part []byte // an incomplete line
 }
 
-func newNodeLog(to io.Writer, name string) *nodeLog {
-	return &nodeLog{to: to, log: newDevLog(to).With("speaker", name).Handler()}
+func newChildLogWriter(to io.Writer, name string) *childLogWriter {
+	return &childLogWriter{to: to, log: NewConsoleLogger(to).With("speaker", name).Handler()}
 }
 
 // Write implements io.Writer.
-func (l *nodeLog) Write(p []byte) (int, error) {
+func (l *childLogWriter) Write(p []byte) (int, error) {
 	l.part = append(l.part, p...)
 	for {
 		line, rest, whole := bytes.Cut(l.part, []byte("\n"))
@@ -39,7 +39,7 @@ func (l *nodeLog) Write(p []byte) (int, error) {
 	}
 }
 
-func (l *nodeLog) print(line []byte) error {
+func (l *childLogWriter) print(line []byte) error {
 	var entry map[string]any
 	var level slog.Level
 	d := json.NewDecoder(bytes.NewReader(line))
@@ -49,7 +49,7 @@ func (l *nodeLog) print(line []byte) error {
 		return s
 	}
 	if err := d.Decode(&entry); err != nil || level.UnmarshalText([]byte(text("level"))) != nil {
-		_, err := l.to.Write(append(slices.Clone(line), '\n')) // a panic, say
+		_, err := l.to.Write(append(slices.Clone(line), '\n')) // not a log record; for example, a panic
 		return err
 	}
 	if level < slog.LevelWarn && entry["script"] == nil && !strings.Contains(text("class"), "/") {
@@ -60,7 +60,7 @@ func (l *nodeLog) print(line []byte) error {
 		at = time.Now()
 	}
 	record := slog.NewRecord(at.Local(), level, text("msg"), 0)
-	for _, key := range slices.Sorted(maps.Keys(entry)) { // class comes before object
+	for _, key := range slices.Sorted(maps.Keys(entry)) { // sorts class before object
 		if !slices.Contains([]string{"time", "level", "msg"}, key) {
 			record.Add(key, entry[key])
 		}

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-func TestNodeLog(t *testing.T) {
+func TestChildLogWriter(t *testing.T) {
 	var out strings.Builder
-	l := newNodeLog(&out, "node 2")
+	l := newChildLogWriter(&out, "node 2")
 	for _, part := range []string{
 		`{"time":"2026-12-24T21:52:37Z","level":"INFO","msg":"node is up"}` + "\n" + `{"time":"2026-12-24T21:52:38.5Z","level":"INFO","msg":"hel`,
 		`lo","class":"chat/Room","object":"0123456789ab"}` + "\n",

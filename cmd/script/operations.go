@@ -19,59 +19,59 @@ import (
 	"github.com/holdfast-dev/holdfast/transport/admin"
 )
 
-// operations are what 'holdfast deploy' and its kin ask of a node. Any node may be asked.
-func (d *desk) operations() map[string]admin.Operation {
+// adminHandlers returns the deployment endpoints. Every node serves them.
+func (c *Controller) adminHandlers() map[string]admin.Operation {
 	return map[string]admin.Operation{
-		"PUT /bundles/{version}/{part}":    d.attached(d.store),
-		"GET /projects":                    d.attached(func(*http.Request) (any, error) { return d.registry.names(), nil }),
-		"GET /projects/{project}":          d.attached(d.show),
-		"POST /projects/{project}/version": d.attached(d.record),
-		"POST /projects/{project}/trial":   d.attached(d.begin),
-		"GET /projects/{project}/trial":    d.attached(d.progress),
-		"POST /projects/{project}/deploy":  d.attached(d.deploy),
+		"PUT /bundles/{version}/{part}":    c.whenReady(c.putBundlePart),
+		"GET /projects":                    c.whenReady(func(*http.Request) (any, error) { return c.registry.names(), nil }),
+		"GET /projects/{project}":          c.whenReady(c.getProject),
+		"POST /projects/{project}/version": c.whenReady(c.createVersion),
+		"POST /projects/{project}/trial":   c.whenReady(c.startTrial),
+		"GET /projects/{project}/trial":    c.whenReady(c.getTrial),
+		"POST /projects/{project}/deploy":  c.whenReady(c.deploy),
 
-		"POST /projects/{project}/log":             d.attached(d.sessions.listen),
-		"GET /projects/{project}/log/{session}":    d.attached(d.sessions.hearMore),
-		"DELETE /projects/{project}/log/{session}": d.attached(d.sessions.hangUp),
+		"POST /projects/{project}/log":             c.whenReady(c.tail.subscribe),
+		"GET /projects/{project}/log/{session}":    c.whenReady(c.tail.poll),
+		"DELETE /projects/{project}/log/{session}": c.whenReady(c.tail.unsubscribe),
 
-		"GET /projects/{project}/secrets":           d.attached(d.secrets),
-		"PUT /projects/{project}/secrets/{name}":    d.attached(d.changeSecret),
-		"DELETE /projects/{project}/secrets/{name}": d.attached(d.changeSecret),
+		"GET /projects/{project}/secrets":           c.whenReady(c.listSecrets),
+		"PUT /projects/{project}/secrets/{name}":    c.whenReady(c.changeSecret),
+		"DELETE /projects/{project}/secrets/{name}": c.whenReady(c.changeSecret),
 	}
 }
 
-// attached refuses an operation while the node is starting.
-func (d *desk) attached(operation admin.Operation) admin.Operation {
+// whenReady rejects requests while the node is loading its projects, and translates errors.
+func (c *Controller) whenReady(operation admin.Operation) admin.Operation {
 	return func(r *http.Request) (any, error) {
 		select {
-		case <-d.site.open:
+		case <-c.host.ready:
 		default:
-			if !d.follower.unfit.Load() {
+			if !c.reconciler.loadFailed.Load() {
 				return nil, errStarting()
 			}
 		}
-		answer, err := operation(r)
-		if told := explain(err); told != nil {
-			return nil, told
+		response, err := operation(r)
+		if known := toAdminError(err); known != nil {
+			return nil, known
 		}
-		return answer, err
+		return response, err
 	}
 }
 
 func errStarting() error {
-	return refused(http.StatusServiceUnavailable, "starting", "The node does not have its scripts yet. Try again, or ask another node.")
+	return adminError(http.StatusServiceUnavailable, "starting", "The node has not loaded its projects yet. Retry, or use another node.")
 }
 
-func refused(status int, code, format string, args ...any) *admin.Error {
+func adminError(status int, code, format string, args ...any) *admin.Error {
 	return &admin.Error{Status: status, Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// explain says to an operator what went wrong; nil: nothing that one could help.
-func explain(err error) error {
-	if told, ok := errors.AsType[*admin.Error](err); ok {
-		return told
+// toAdminError returns the admin API error for err, or nil if err is nil or unexpected.
+func toAdminError(err error) error {
+	if known, ok := errors.AsType[*admin.Error](err); ok {
+		return known
 	}
-	for _, mistake := range []struct {
+	for _, mapping := range []struct {
 		err    error
 		status int
 		code   string
@@ -87,16 +87,16 @@ func explain(err error) error {
 		{actor.ErrOutcomeUnknown, http.StatusServiceUnavailable, "unknown"},
 		{context.DeadlineExceeded, http.StatusServiceUnavailable, "unknown"},
 	} {
-		if errors.Is(err, mistake.err) {
-			return &admin.Error{Status: mistake.status, Code: mistake.code, Message: err.Error(), Err: err}
+		if errors.Is(err, mapping.err) {
+			return &admin.Error{Status: mapping.status, Code: mapping.code, Message: err.Error(), Err: err}
 		}
 	}
 	return nil
 }
 
-// show returns what is known of a project, but for its secrets.
-func (d *desk) show(r *http.Request) (any, error) {
-	p, err := d.registry.project(r.PathValue("project"))
+// getProject returns a project without its secrets.
+func (c *Controller) getProject(r *http.Request) (any, error) {
+	p, err := c.registry.project(r.PathValue("project"))
 	if err != nil {
 		return nil, err
 	}
@@ -104,75 +104,74 @@ func (d *desk) show(r *http.Request) (any, error) {
 	return p, nil
 }
 
-// store keeps a part of a bundle.
-func (d *desk) store(r *http.Request) (any, error) {
+func (c *Controller) putBundlePart(r *http.Request) (any, error) {
 	version := r.PathValue("version")
 	number, err := strconv.Atoi(r.PathValue("part"))
 	of, err2 := strconv.Atoi(r.URL.Query().Get("of"))
 	if err := errors.Join(err, err2); err != nil || !deployment.ValidID(version) {
-		return nil, refused(http.StatusBadRequest, "bad_part", "Want PUT /bundles/VERSION/0?of=3.")
+		return nil, adminError(http.StatusBadRequest, "bad_part", "Invalid bundle part. Use PUT /bundles/VERSION/PART?of=PARTS.")
 	}
 	body, err := io.ReadAll(io.LimitReader(r.Body, deployment.PartBytes+1))
 	if err != nil {
 		return nil, err
 	}
-	_, err = actor.Invoke[struct{}](r.Context(), d.registry.bundle(version), "put", deployment.Part{Number: number, Of: of, Body: body})
-	if told, ok := errors.AsType[*actor.Error](err); ok {
-		return nil, refused(told.Status, told.Code, "%s", told.Message)
+	_, err = actor.Invoke[struct{}](r.Context(), c.registry.bundle(version), "put", deployment.Part{Number: number, Of: of, Body: body})
+	if known, ok := errors.AsType[*actor.Error](err); ok {
+		return nil, adminError(known.Status, known.Code, "%s", known.Message)
 	}
 	return struct{}{}, err
 }
 
-// record evaluates a bundle that was stored, and makes it a version of its project.
-func (d *desk) record(r *http.Request) (any, error) {
+// createVersion validates an uploaded bundle and adds it to the project's versions.
+func (c *Controller) createVersion(r *http.Request) (any, error) {
 	project, version, message := r.PathValue("project"), r.URL.Query().Get("version"), r.URL.Query().Get("message")
 	if !deployment.ValidID(version) || len(message) > deployment.MaxMessageBytes {
-		return nil, refused(http.StatusBadRequest, "bad_version", "Want a version of 64 hexadecimal digits, and a message of at most %d bytes.",
+		return nil, adminError(http.StatusBadRequest, "bad_version", "The version must be 64 hexadecimal digits, and the message at most %d bytes.",
 			deployment.MaxMessageBytes)
 	}
-	b, err := d.registry.fetch(r.Context(), version)
+	b, err := c.registry.fetch(r.Context(), version)
 	if err != nil {
 		return nil, err
 	}
 	if b.Script != project {
-		return nil, refused(http.StatusConflict, "other_project", "The bundle is of the project %q, not of %q.", b.Script, project)
+		return nil, adminError(http.StatusConflict, "other_project", "The bundle belongs to project %q, not %q.", b.Script, project)
 	}
-	if err := d.evaluate(r.Context(), b); err != nil {
-		d.registry.drop(r.Context(), project, version)
+	if err := c.checkBundle(r.Context(), b); err != nil {
+		c.registry.deleteUnused(r.Context(), project, version)
 		return nil, err
 	}
 	recorded := deployment.Version{ID: version, Created: time.Now().UTC(), Message: message}
 	forgotten := ""
-	_, err = d.registry.change(r.Context(), project, func(p *deployment.Project) error {
+	_, err = c.registry.update(r.Context(), project, func(p *deployment.Project) error {
 		forgotten = p.Record(recorded)
 		return nil
 	})
 	if err == nil && forgotten != "" {
-		d.registry.drop(r.Context(), project, forgotten)
+		c.registry.deleteUnused(r.Context(), project, forgotten)
 	}
 	return recorded, err
 }
 
-// evaluate refuses a bundle that does not load, or would not go with what runs.
-func (d *desk) evaluate(ctx context.Context, b *bundle.Bundle) error {
-	p, err := d.registry.project(b.Script)
+// checkBundle rejects a bundle that does not load or conflicts with the deployed projects.
+func (c *Controller) checkBundle(ctx context.Context, b *bundle.Bundle) error {
+	p, err := c.registry.project(b.Script)
 	if err != nil {
 		return err
 	}
-	r, err := d.registry.loadBundle(ctx, p, b)
+	r, err := c.registry.loadBundle(ctx, p, b)
 	if err != nil {
-		return refused(http.StatusUnprocessableEntity, "does_not_load", "%v", err)
+		return adminError(http.StatusUnprocessableEntity, "does_not_load", "%v", err)
 	}
 	defer r.script.Close()
-	for _, running := range *d.site.now.Load() {
+	for _, running := range *c.host.active.Load() {
 		other := running.release
 		if other.bundle.Script != b.Script && other.script.HasWorker() && r.script.HasWorker() && len(other.routes) == 0 && len(r.routes) == 0 {
-			return refused(http.StatusConflict, "no_routes",
-				"The project %s gets all requests: say by 'routes' in the project file which are for %s.",
+			return adminError(http.StatusConflict, "no_routes",
+				"Project %s already gets all requests. Add 'routes' to the Wrangler configuration of %s.",
 				other.bundle.Script, b.Script)
 		}
 	}
-	current, err := d.deployedBundle(ctx, p)
+	current, err := c.deployedBundle(ctx, p)
 	if current == nil {
 		return err
 	}
@@ -181,9 +180,9 @@ func (d *desk) evaluate(ctx context.Context, b *bundle.Bundle) error {
 
 // deployedBundle returns the bundle of the project's stable version. It returns nil if there is none
 // or it is lost, which must not prevent the next deployment.
-func (d *desk) deployedBundle(ctx context.Context, p *deployment.Project) (b *bundle.Bundle, err error) {
+func (c *Controller) deployedBundle(ctx context.Context, p *deployment.Project) (b *bundle.Bundle, err error) {
 	if p.Deployed.Version != "" {
-		b, err = d.registry.fetch(ctx, p.Deployed.Full())
+		b, err = c.registry.fetch(ctx, p.Deployed.Full())
 	}
 	if errors.Is(err, deployment.ErrNoBundle) {
 		err = nil
@@ -191,9 +190,8 @@ func (d *desk) deployedBundle(ctx context.Context, p *deployment.Project) (b *bu
 	return b, err
 }
 
-// begin asks all nodes to load a version.
-func (d *desk) begin(r *http.Request) (any, error) {
-	p, err := d.registry.change(r.Context(), r.PathValue("project"), func(p *deployment.Project) error {
+func (c *Controller) startTrial(r *http.Request) (any, error) {
+	p, err := c.registry.update(r.Context(), r.PathValue("project"), func(p *deployment.Project) error {
 		v, err := p.Find(r.URL.Query().Get("version"))
 		if err == nil {
 			p.Try(v)
@@ -206,50 +204,49 @@ func (d *desk) begin(r *http.Request) (any, error) {
 	return p.Trial, nil
 }
 
-// trial is how far the nodes are with a version that they are to load.
-type trial struct {
+// TrialStatus is the progress of a trial across the nodes.
+type TrialStatus struct {
 	deployment.Trial
 
-	Reports []deployment.Report `json:"reports"`
-	Silent  []string            `json:"silent"` // nodes that run and have said nothing
+	Reports []deployment.TrialReport `json:"reports"`
+	Silent  []string                 `json:"silent"` // live nodes that have not reported
 }
 
-func (d *desk) progress(r *http.Request) (any, error) {
-	p, err := d.registry.project(r.PathValue("project"))
+func (c *Controller) getTrial(r *http.Request) (any, error) {
+	p, err := c.registry.project(r.PathValue("project"))
 	if err != nil {
 		return nil, err
 	}
-	t := trial{Trial: p.Trial, Reports: []deployment.Report{}, Silent: []string{}}
+	t := TrialStatus{Trial: p.Trial, Reports: []deployment.TrialReport{}, Silent: []string{}}
 	if t.Version == "" {
 		return t, nil
 	}
-	t.Reports, err = actor.Invoke[[]deployment.Report](r.Context(), d.registry.bundle(t.Version), "reports", t.Number)
+	t.Reports, err = actor.Invoke[[]deployment.TrialReport](r.Context(), c.registry.bundle(t.Version), "reports", t.Number)
 	if err != nil {
 		return nil, err
 	}
-	for _, node := range d.site.node.Overview(r.Context()).Nodes {
+	for _, node := range c.host.node.Overview(r.Context()).Nodes {
 		name := string(node.Name)
-		if node.Alive && !slices.ContainsFunc(t.Reports, func(r deployment.Report) bool { return r.Node == name }) {
+		if node.Alive && !slices.ContainsFunc(t.Reports, func(r deployment.TrialReport) bool { return r.Node == name }) {
 			t.Silent = append(t.Silent, name)
 		}
 	}
 	return t, nil
 }
 
-// deploy has a version run from now on.
-func (d *desk) deploy(r *http.Request) (any, error) {
+func (c *Controller) deploy(r *http.Request) (any, error) {
 	query := r.URL.Query()
 	after, err := strconv.Atoi(query.Get("after"))
 	percent, err2 := strconv.Atoi(cmp.Or(query.Get("percent"), "100"))
 	if err := errors.Join(err, err2); err != nil {
-		return nil, refused(http.StatusBadRequest, "bad_number", "after is the number of the deployment that runs now, and percent 1 to 100.")
+		return nil, adminError(http.StatusBadRequest, "bad_number", "'after' must be the current deployment number, and 'percent' 1 to 100.")
 	}
-	p, err := d.registry.change(r.Context(), r.PathValue("project"), func(p *deployment.Project) error {
+	p, err := c.registry.update(r.Context(), r.PathValue("project"), func(p *deployment.Project) error {
 		v, err := p.Find(query.Get("version"))
 		if err != nil || p.Deployed.Number == after+1 && p.Deployed.Version == v.ID {
-			return err // it is done: an answer was lost
+			return err // nil for the retry of a request that took effect
 		}
-		if err := d.checkTransition(r.Context(), p, v.ID, percent); err != nil {
+		if err := c.checkTransition(r.Context(), p, v.ID, percent); err != nil {
 			return err
 		}
 		return p.Deploy(v, percent, after, time.Now().UTC())
@@ -262,21 +259,21 @@ func (d *desk) deploy(r *http.Request) (any, error) {
 
 // checkTransition rejects a version whose classes conflict with the deployed version, which may have
 // changed since the upload. Undoing the last deployment is always possible.
-func (d *desk) checkTransition(ctx context.Context, p *deployment.Project, version string, percent int) error {
-	if percent == 100 && (version == p.Before || version == p.Deployed.Full()) {
+func (c *Controller) checkTransition(ctx context.Context, p *deployment.Project, version string, percent int) error {
+	if percent == 100 && (version == p.Previous || version == p.Deployed.Full()) {
 		return nil
 	}
-	current, err := d.deployedBundle(ctx, p)
+	current, err := c.deployedBundle(ctx, p)
 	if current == nil {
 		return err
 	}
-	next, err := d.registry.fetch(ctx, version)
+	next, err := c.registry.fetch(ctx, version)
 	if err != nil {
 		return err
 	}
 	if percent < 100 && !maps.Equal(next.IDNames(), current.IDNames()) {
-		return refused(http.StatusConflict, "migrations",
-			"This version has other classes than the deployed one. Deploy it without --percent, or deploy its migrations separately first.")
+		return adminError(http.StatusConflict, "migrations",
+			"A gradual rollout cannot change classes. Deploy this version without --percent, or deploy its migrations separately first.")
 	}
 	return deployment.CheckRollback(current, next)
 }

@@ -2,8 +2,8 @@ package script
 
 import "syscall"
 
-// ownGroup keeps the terminal's signals from a node, and has the kernel end it if this process
-// is killed.
-func ownGroup() *syscall.SysProcAttr {
+// childProcAttr shields a child from the terminal's signals, and has the kernel kill it when this
+// process dies.
+func childProcAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

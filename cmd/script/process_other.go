@@ -4,5 +4,5 @@ package script
 
 import "syscall"
 
-// ownGroup is for systems whose kernel does not end a node if this process is killed.
+// childProcAttr returns nil: only Linux can tie a child's lifetime to its parent.
 func ownGroup() *syscall.SysProcAttr { return nil }

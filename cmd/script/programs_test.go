@@ -11,17 +11,17 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// program starts one of the projects in testdata/programs, and returns its address.
-func program(t *testing.T, name string) string {
+// startProgram runs a project from testdata/programs and returns its URL.
+func startProgram(t *testing.T, name string) string {
 	t.Helper()
-	// Nothing is written into the sources.
+	// A copy keeps the source tree clean.
 	dir := t.TempDir()
 	if err := os.CopyFS(filepath.Join(dir, name), os.DirFS("testdata/programs/"+name)); err != nil {
 		t.Fatal(err)
 	}
 	linkPackages(t, dir)
 	address, output := startDev(t, filepath.Join(dir, name))
-	expect(t, output, name+" runs")
+	expectLine(t, output, name+" runs")
 	return address
 }
 
@@ -41,8 +41,7 @@ func linkPackages(t *testing.T, dir string) {
 	}
 }
 
-// asks demands the answer to a request. body is "" for none.
-func asks(t *testing.T, method, url, body, want string) {
+func expectResponse(t *testing.T, method, url, body, want string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	if err != nil {
@@ -60,7 +59,7 @@ func asks(t *testing.T, method, url, body, want string) {
 	}
 }
 
-// dial connects a WebSocket, and hears what the program says first.
+// dial opens a WebSocket and expects the given first messages.
 func dial(t *testing.T, url string, first ...string) *websocket.Conn {
 	t.Helper()
 	socket, resp, err := websocket.DefaultDialer.DialContext(t.Context(), strings.Replace(url, "http", "ws", 1), nil)
@@ -69,20 +68,20 @@ func dial(t *testing.T, url string, first ...string) *websocket.Conn {
 	}
 	resp.Body.Close()
 	t.Cleanup(func() { socket.Close() })
-	hears(t, socket, first...)
+	expectMessages(t, socket, first...)
 	return socket
 }
 
-func hears(t *testing.T, socket *websocket.Conn, want ...string) {
+func expectMessages(t *testing.T, socket *websocket.Conn, want ...string) {
 	t.Helper()
 	for _, want := range want {
 		if _, got, err := socket.ReadMessage(); err != nil || string(got) != want {
-			t.Fatalf("a socket hears %q, %v, want %q", got, err, want)
+			t.Fatalf("the socket received %q, %v, want %q", got, err, want)
 		}
 	}
 }
 
-func says(t *testing.T, socket *websocket.Conn, text string) {
+func sendMessage(t *testing.T, socket *websocket.Conn, text string) {
 	t.Helper()
 	if err := socket.WriteMessage(websocket.TextMessage, []byte(text)); err != nil {
 		t.Fatal(err)
@@ -90,9 +89,9 @@ func says(t *testing.T, socket *websocket.Conn, text string) {
 }
 
 func TestBoard(t *testing.T) {
-	address := program(t, "board")
-	asks(t, "GET", address, "", "<!doctype html>\n<title>Board</title>")
-	asks(t, "POST", address+"/boards/x", `{"text":""}`, `{"error":"text"}`)
+	address := startProgram(t, "board")
+	expectResponse(t, "GET", address, "", "<!doctype html>\n<title>Board</title>")
+	expectResponse(t, "POST", address+"/boards/x", `{"text":""}`, `{"error":"text"}`)
 	if note := get(t, address+"/boards/x"); note != "[]" {
 		t.Errorf("a new board has %s", note)
 	}
@@ -101,41 +100,41 @@ func TestBoard(t *testing.T) {
 		t.Fatalf("a note = %v, %v", r, err)
 	}
 	r.Body.Close()
-	asks(t, "GET", address+"/boards/x", "", `["milk true"]`)
-	asks(t, "DELETE", address+"/boards/x/nothing", "", "false")
+	expectResponse(t, "GET", address+"/boards/x", "", `["milk true"]`)
+	expectResponse(t, "DELETE", address+"/boards/x/nothing", "", "false")
 }
 
 func TestParty(t *testing.T) {
-	address := program(t, "party")
+	address := startProgram(t, "party")
 	ada := dial(t, address+"/parties/room/blue?who=ada", "[]")
 	bob := dial(t, address+"/parties/room/blue?who=bob", "[]")
-	says(t, ada, "hello")
-	hears(t, bob, "ada: hello")
-	says(t, bob, "bye")
-	hears(t, ada, "bob: bye")
+	sendMessage(t, ada, "hello")
+	expectMessages(t, bob, "ada: hello")
+	sendMessage(t, bob, "bye")
+	expectMessages(t, ada, "bob: bye")
 	dial(t, address+"/parties/room/blue", `["ada: hello","bob: bye"]`)
 	echo := dial(t, address+"/parties/echo/deep")
-	says(t, echo, "hello")
-	hears(t, echo, "deep hello")
-	asks(t, "GET", address+"/other", "", "not here")
+	sendMessage(t, echo, "hello")
+	expectMessages(t, echo, "deep hello")
+	expectResponse(t, "GET", address+"/other", "", "not here")
 }
 
 func TestShelf(t *testing.T) {
-	address := program(t, "shelf")
-	asks(t, "PUT", address+"/shelf/sea/Moby%20Dick", "", `["Moby Dick"]`)
-	asks(t, "PUT", address+"/shelf/sea/Typee", "", `["Moby Dick","Typee"]`)
-	asks(t, "GET", address+"/shelf/sea/", "", `["Moby Dick","Typee"]`)
-	asks(t, "GET", address+"/elsewhere", "", `{"status":404,"error":"Not Found"}`)
+	address := startProgram(t, "shelf")
+	expectResponse(t, "PUT", address+"/shelf/sea/Moby%20Dick", "", `["Moby Dick"]`)
+	expectResponse(t, "PUT", address+"/shelf/sea/Typee", "", `["Moby Dick","Typee"]`)
+	expectResponse(t, "GET", address+"/shelf/sea/", "", `["Moby Dick","Typee"]`)
+	expectResponse(t, "GET", address+"/elsewhere", "", `{"status":404,"error":"Not Found"}`)
 }
 
 func TestChat(t *testing.T) {
-	address := program(t, "chat")
-	asks(t, "GET", address, "", "<!doctype html>\n<title>Chat</title>")
+	address := startProgram(t, "chat")
+	expectResponse(t, "GET", address, "", "<!doctype html>\n<title>Chat</title>")
 	ada, bob := dial(t, address+"/room"), dial(t, address+"/room")
 	for _, text := range []string{"one", "two", "three"} {
-		says(t, ada, text)
-		hears(t, bob, text)
+		sendMessage(t, ada, text)
+		expectMessages(t, bob, text)
 	}
-	says(t, bob, "four")
-	hears(t, bob, "slow down")
+	sendMessage(t, bob, "four")
+	expectMessages(t, bob, "slow down")
 }

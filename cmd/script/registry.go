@@ -15,27 +15,27 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/deployment"
 )
 
-// registry is what a cluster keeps of projects: a document for each, and an object for each bundle.
+// registry reads and writes the stored state of projects: a metadata entry for each project, and an
+// object for each bundle.
 type registry struct {
-	site *site
-	keys func() (deployment.Keys, error) // for secrets, derived from those of the cluster
+	host *ScriptHost
+	keys func() (deployment.Keys, error)
 }
 
-// documentPrefix is before the names of projects among the documents of a cluster.
-const documentPrefix = "project/"
+// projectPrefix precedes a project's name in the cluster metadata.
+const projectPrefix = "project/"
 
-// project returns what the cluster knows of a project.
 func (r registry) project(name string) (*deployment.Project, error) {
-	documents, _ := r.site.node.Metadata()
-	return deployment.Decode(documents[documentPrefix+name].Body)
+	metadata, _ := r.host.node.Metadata()
+	return deployment.Decode(metadata[projectPrefix+name].Body)
 }
 
-// names returns the projects of which the cluster knows, sorted.
+// names returns the sorted names of all projects.
 func (r registry) names() []string {
 	names := []string{}
-	documents, _ := r.site.node.Metadata()
-	for name := range documents {
-		if project, ok := strings.CutPrefix(name, documentPrefix); ok {
+	metadata, _ := r.host.node.Metadata()
+	for name := range metadata {
+		if project, ok := strings.CutPrefix(name, projectPrefix); ok {
 			names = append(names, project)
 		}
 	}
@@ -43,14 +43,13 @@ func (r registry) names() []string {
 	return names
 }
 
-// change changes what the cluster knows of a project, with change, which is called again if somebody else
-// was faster. After an error of change nothing has changed. When it returns this node knows the change, too, so that
-// whoever asks it next meets that.
-func (r registry) change(ctx context.Context, name string, change func(p *deployment.Project) error) (*deployment.Project, error) {
+// update applies change to a project with compare-and-swap, and calls it again after a conflict. If
+// change fails, nothing is written. Reads on this node see the update once it has returned.
+func (r registry) update(ctx context.Context, name string, change func(p *deployment.Project) error) (*deployment.Project, error) {
 	for {
-		documents, _ := r.site.node.Metadata()
-		document := documents[documentPrefix+name]
-		p, err := deployment.Decode(document.Body)
+		metadata, _ := r.host.node.Metadata()
+		item := metadata[projectPrefix+name]
+		p, err := deployment.Decode(item.Body)
 		if err != nil {
 			return nil, err
 		}
@@ -61,15 +60,15 @@ func (r registry) change(ctx context.Context, name string, change func(p *deploy
 		if err != nil {
 			return nil, err
 		}
-		if bytes.Equal(body, document.Body) {
+		if bytes.Equal(body, item.Body) {
 			return p, nil
 		}
-		err = r.site.node.PutMetadata(ctx, documentPrefix+name, document.Revision, body)
+		err = r.host.node.PutMetadata(ctx, projectPrefix+name, item.Revision, body)
 		if err != nil && !errors.Is(err, holdfast.ErrMetadataConflict) {
 			return nil, err
 		}
-		if heard := r.hear(ctx, name, document.Revision); err == nil || heard != nil {
-			return p, heard
+		if waitErr := r.awaitNewer(ctx, name, item.Revision); err == nil || waitErr != nil {
+			return p, waitErr
 		}
 	}
 }
@@ -83,7 +82,7 @@ func (r registry) reencrypt(ctx context.Context) error {
 	for _, name := range r.names() {
 		p, failure := r.project(name)
 		if failure == nil && p.Secrets.Reencrypt(keys) {
-			_, failure = r.change(ctx, name, func(p *deployment.Project) error {
+			_, failure = r.update(ctx, name, func(p *deployment.Project) error {
 				p.Secrets.Reencrypt(keys)
 				return nil
 			})
@@ -93,37 +92,35 @@ func (r registry) reencrypt(ctx context.Context) error {
 	return err
 }
 
-// hearWithin is far more than a node takes to learn of what another one has written.
-const hearWithin = 10 * time.Second
+const propagationTimeout = 10 * time.Second
 
-// hear returns when this node knows a later revision of a project than that.
-func (r registry) hear(ctx context.Context, name string, revision uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, hearWithin)
+// awaitNewer waits until this node sees a later revision of the project.
+func (r registry) awaitNewer(ctx context.Context, name string, revision uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, propagationTimeout)
 	defer cancel()
 	for {
-		documents, changed := r.site.node.Metadata()
-		if documents[documentPrefix+name].Revision != revision {
+		metadata, changed := r.host.node.Metadata()
+		if metadata[projectPrefix+name].Revision != revision {
 			return nil
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return refused(http.StatusServiceUnavailable, "behind",
-				"This node does not hear what the others agree on. Ask another one what is deployed.")
+			return adminError(http.StatusServiceUnavailable, "behind",
+				"This node's view of the cluster is stale. Check the deployment on another node.")
 		}
 	}
 }
 
-// bundle returns the object that has the bundle of a version.
+// bundle returns the object that stores a version's bundle.
 func (r registry) bundle(version string) *holdfast.Object {
-	return r.site.node.Object(deployment.BundleClassName, version)
+	return r.host.node.Object(deployment.BundleClassName, version)
 }
 
-// fetchWithin bounds reading a bundle.
-const fetchWithin = 20 * time.Second
+const fetchTimeout = 20 * time.Second
 
 func (r registry) fetch(ctx context.Context, version string) (*bundle.Bundle, error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	return deployment.Fetch(ctx, r.bundle(version), version)
 }
@@ -138,13 +135,13 @@ func (r registry) loadBundle(ctx context.Context, p *deployment.Project, b *bund
 	if err != nil {
 		return nil, err
 	}
-	return r.site.load(ctx, b, secrets)
+	return r.host.load(ctx, b, secrets)
 }
 
-// stored returns a version of a project, by its first digits.
-func (r registry) stored(ctx context.Context, project, version string) (*bundle.Bundle, error) {
+// fetchByPrefix returns the bundle of the version with the given ID prefix.
+func (r registry) fetchByPrefix(ctx context.Context, project, version string) (*bundle.Bundle, error) {
 	select {
-	case <-r.site.open:
+	case <-r.host.ready:
 	default:
 		return nil, errStarting()
 	}
@@ -159,9 +156,9 @@ func (r registry) stored(ctx context.Context, project, version string) (*bundle.
 	return r.fetch(ctx, v.ID)
 }
 
-// drop deletes the bundle of what is no version of the project. It may fail: then the bundle takes its place on
-// the disks until it is uploaded and refused again.
-func (r registry) drop(ctx context.Context, project, version string) {
+// deleteUnused deletes a bundle unless it is a version of the project. A failure only wastes disk
+// space.
+func (r registry) deleteUnused(ctx context.Context, project, version string) {
 	p, err := r.project(project)
 	if err == nil {
 		if _, err = p.Find(version); errors.Is(err, deployment.ErrNoVersion) {
@@ -169,6 +166,6 @@ func (r registry) drop(ctx context.Context, project, version string) {
 		}
 	}
 	if err != nil {
-		r.site.log.Warn("a bundle that nobody needs was not deleted", "script", project, "version", version, "error", err)
+		r.host.log.Warn("could not delete an unused bundle", "script", project, "version", version, "error", err)
 	}
 }

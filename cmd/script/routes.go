@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// routes are the patterns of the requests that a Worker gets. None means all.
-type routes []pattern
+// routes select the requests that a Worker gets. An empty list matches all requests.
+type routes []routePattern
 
-// pattern is a route as wrangler files have them: example.com/chat/*, *.example.com/*.
-type pattern struct {
+// routePattern is a Wrangler route, such as example.com/chat/* or *.example.com/*.
+type routePattern struct {
 	host, path string
 }
 
@@ -19,7 +19,7 @@ func newRoutes(patterns []string) routes {
 	all := make(routes, len(patterns))
 	for i, p := range patterns {
 		host, path, found := strings.Cut(p, "/")
-		all[i] = pattern{host: strings.ToLower(host), path: "/" + path}
+		all[i] = routePattern{host: strings.ToLower(host), path: "/" + path}
 		if !found { // a custom domain
 			all[i].path = "/*"
 		}
@@ -27,8 +27,8 @@ func newRoutes(patterns []string) routes {
 	return all
 }
 
-// match returns how long the longest route is that fits a request: 0 if there are no routes,
-// which fits all, and -1 if none fits.
+// match returns the length of the longest matching route, 0 if there are no routes, or -1 if none
+// matches.
 func (all routes) match(r *http.Request) int {
 	if len(all) == 0 {
 		return 0
@@ -46,9 +46,9 @@ func (all routes) match(r *http.Request) int {
 	return longest
 }
 
-// matchHost compares as Cloudflare does: *example.com is the domain and all below it, and
-// *.example.com only those below.
-func (p pattern) matchHost(host string) bool {
+// matchHost follows Cloudflare: *example.com matches the domain and its subdomains, *.example.com
+// only the subdomains.
+func (p routePattern) matchHost(host string) bool {
 	suffix, wild := strings.CutPrefix(p.host, "*")
 	if !wild {
 		return host == p.host
@@ -56,21 +56,23 @@ func (p pattern) matchHost(host string) bool {
 	return strings.HasSuffix(host, suffix) && (suffix == "" || suffix[0] == '.' || host == suffix || strings.HasSuffix(host, "."+suffix))
 }
 
-func (p pattern) matchPath(path string) bool {
+func (p routePattern) matchPath(path string) bool {
 	if prefix, wild := strings.CutSuffix(p.path, "*"); wild {
 		return strings.HasPrefix(path, prefix)
 	}
 	return path == p.path
 }
 
-// claim is which requests a project may want that has not loaded: whether it has a Worker is not known.
-type claim struct {
+// routeReservation holds the routes and classes of a project that failed to load, so that no other
+// project gets its requests. Whether the project has a Worker is unknown.
+type routeReservation struct {
 	routes  routes
 	classes []string
 }
 
-// beats reports whether the request may be the project's, if another one has a route of that length for it.
-func (c claim) beats(r *http.Request, length int) bool {
+// covers reports whether the request may belong to the project, given that another project matches
+// it with a route of that length.
+func (c routeReservation) covers(r *http.Request, length int) bool {
 	own := c.routes.match(r)
 	return own > length || own == length && own > 0 || slices.Contains(c.classes, objectClass(r.URL.EscapedPath()))
 }

@@ -35,9 +35,9 @@ func TestRoutes(t *testing.T) {
 	}
 }
 
-func TestAClaimHasItsClasses(t *testing.T) {
+func TestReservationCoversClasses(t *testing.T) {
 	for path, want := range map[string]bool{"/objects/Room/a": true, "/objects/Other/a": false, "/": false} {
-		if got := (claim{classes: []string{"Room"}}).beats(httptest.NewRequestWithContext(t.Context(), "GET", path, nil), 0); got != want {
+		if got := (routeReservation{classes: []string{"Room"}}).covers(httptest.NewRequestWithContext(t.Context(), "GET", path, nil), 0); got != want {
 			t.Errorf("beside a Worker without routes %s is withheld: %v, want %v", path, got, want)
 		}
 	}

@@ -9,44 +9,44 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// running is what runs of a project: one release, or two while a newer one has a part of the
-// objects only. Both have the same classes then.
-type running struct {
+// rollout is the running code of a project: one release, or two with the same classes during a
+// gradual rollout.
+type rollout struct {
 	release *release
-	rest    *release // of the other objects; nil: all run release
-	percent int      // of the objects that run release, if others do not
+	stable  *release // nil unless the rollout is gradual
+	percent int      // share of release in a gradual rollout
 }
 
-// of returns the release that an object runs, by its ID, and likewise a request of a Worker. As the percentage grows
-// none goes back.
-func (r running) of(key []byte) *release {
-	if r.rest == nil {
+// releaseFor selects the release for an object ID or a request key. Raising the percentage never
+// moves a key back to the stable release.
+func (r rollout) releaseFor(key []byte) *release {
+	if r.stable == nil {
 		return r.release
 	}
 	h := fnv.New64a()
-	_, _ = h.Write(key) // it never fails
+	_, _ = h.Write(key) // never fails
 	if int(h.Sum64()%100) < r.percent {
 		return r.release
 	}
-	return r.rest
+	return r.stable
 }
 
-// classes returns the classes by the names under which the node serves them.
-func (r running) classes() map[string]actor.Class {
+// classes returns the project's classes by their qualified names.
+func (r rollout) classes() map[string]actor.Class {
 	classes := r.release.script.Classes()
-	if r.rest == nil {
+	if r.stable == nil {
 		return classes
 	}
-	for name, older := range r.rest.script.Classes() {
+	for name, older := range r.stable.script.Classes() {
 		newer := classes[name]
 		either := newer
 		either.HandlerTimeout = max(newer.HandlerTimeout, older.HandlerTimeout)
 		either.PrivateTables = slices.Concat(newer.PrivateTables, older.PrivateTables)
-		if older.Alias == "" { // some objects still trust a Worker
+		if older.Alias == "" { // the stable version relies on its Worker for access control
 			either.Alias = ""
 		}
 		either.New = func(ctx context.Context, state *actor.State) (http.Handler, error) {
-			if id := state.ID(); r.of(id[:]) == r.rest {
+			if id := state.ID(); r.releaseFor(id[:]) == r.stable {
 				return older.New(ctx, state)
 			}
 			return newer.New(ctx, state)

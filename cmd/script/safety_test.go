@@ -31,7 +31,7 @@ func (c *testCluster) writeKeys(letters string) {
 func (c *testCluster) deployWithSecret() (dir string) {
 	c.t.Helper()
 	dir = c.t.TempDir()
-	writeProject(c.t, dir, strings.ReplaceAll(telling(""), "constructor(state) {", "constructor(state, env) { this.env = env;"))
+	writeProject(c.t, dir, strings.ReplaceAll(secretSource(""), "constructor(state) {", "constructor(state, env) { this.env = env;"))
 	c.must("deploy", dir)
 	c.stdin = "hunter2"
 	c.must("secret", "put", "TOKEN")
@@ -77,7 +77,7 @@ func TestUnreadableSecretsCanBeReplaced(t *testing.T) {
 		t.Fatalf("secret put = %d, %q, want success and a note on OTHER", code, errs)
 	}
 	c.must("secret", "delete", "OTHER")
-	until(t, c.url(0)+"/?id=a", "replaced ")
+	awaitPrefix(t, c.url(0)+"/?id=a", "replaced ")
 	c.must("deploy", dir)
 }
 
@@ -85,7 +85,7 @@ func TestEditOfAppliedMigrationIsRejected(t *testing.T) {
 	c := startCluster(t, 1)
 	dir := t.TempDir()
 	write := func(class, migrations string) {
-		writeProject(t, dir, strings.ReplaceAll(source(""), "Counter", class))
+		writeProject(t, dir, strings.ReplaceAll(counterSource(""), "Counter", class))
 		writeTestFile(t, filepath.Join(dir, "wrangler.toml"), strings.ReplaceAll(wranglerFile, "Counter", class)+migrations)
 	}
 	const applied = "[[migrations]]\ntag = 'v1'\nnew_classes = ['Counter']\n"
@@ -139,7 +139,7 @@ func TestStrayPutDestroysNothing(t *testing.T) {
 func TestDeleteClassWhileObjectsWrite(t *testing.T) {
 	c := startCluster(t, 1)
 	dir := t.TempDir()
-	writeProject(t, dir, strings.Replace(source(""), "env.COUNTER.get(env.COUNTER.", "env.TICKER.get(env.TICKER.", 1)+`
+	writeProject(t, dir, strings.Replace(counterSource(""), "env.COUNTER.get(env.COUNTER.", "env.TICKER.get(env.TICKER.", 1)+`
 export class Ticker {
 	constructor({ storage: { sql } }) {
 		sql.exec("CREATE TABLE IF NOT EXISTS t (a)")
@@ -153,7 +153,7 @@ export class Ticker {
 	for _, id := range "abcd" {
 		get(t, c.url(0)+"/?id="+string(id))
 	}
-	writeProject(t, dir, source(""))
+	writeProject(t, dir, counterSource(""))
 	writeTestFile(t, file, wranglerFile+v1+"[[migrations]]\ntag = 'v2'\ndeleted_classes = ['Ticker']\n")
 	c.must("deploy", dir)
 	c.must("classes", "delete", "clicks/Ticker", "--objects", "4")

@@ -20,7 +20,7 @@ import (
 func newSecretCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "secret",
-		Short: "Change the secrets of a project that is deployed",
+		Short: "Manage the secrets of a deployed project",
 		Long: `Secrets are variables of env that are in no file of the project and in no bundle. The
 cluster keeps them encrypted by a key that is derived from its own.`,
 	}
@@ -31,11 +31,11 @@ cluster keeps them encrypted by a key that is derived from its own.`,
 func newSecretPutCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "put NAME",
-		Short: "Set a secret to what comes from standard input",
+		Short: "Set a secret from standard input",
 		Long: `Set a secret to what comes from standard input, without the line break at its end. Objects
 and Workers have it in env from then on; they are renewed as by a deployment.`,
 		Example: "  holdfast secret put API_TOKEN < token.txt",
-		Args:    oneSecret,
+		Args:    secretNameArg,
 	}
 	return projectCommand(s, c, func(ctx context.Context, p *projectClient, args []string) error {
 		value, err := readSecret(s.Stdin)
@@ -47,9 +47,9 @@ and Workers have it in env from then on; they are renewed as by a deployment.`,
 }
 
 func newSecretDeleteCommand(s cmd.IOStreams) *cobra.Command {
-	c := &cobra.Command{Use: "delete NAME", Short: "Delete a secret", Args: oneSecret}
+	c := &cobra.Command{Use: "delete NAME", Short: "Delete a secret", Args: secretNameArg}
 	return projectCommand(s, c, func(ctx context.Context, p *projectClient, args []string) error {
-		return p.changeSecret(ctx, http.MethodDelete, args[0], nil, "is gone")
+		return p.changeSecret(ctx, http.MethodDelete, args[0], nil, "is deleted")
 	})
 }
 
@@ -71,9 +71,9 @@ func newSecretListCommand(s cmd.IOStreams) *cobra.Command {
 	})
 }
 
-func oneSecret(_ *cobra.Command, args []string) error {
+func secretNameArg(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return command.Usage(fmt.Errorf("want the NAME of one secret, and got %q", args))
+		return command.Usage(fmt.Errorf("want one secret NAME, got %q", args))
 	}
 	return nil
 }
@@ -88,65 +88,64 @@ func readSecret(in io.Reader) ([]byte, error) {
 	}
 	text := strings.TrimSuffix(strings.TrimSuffix(string(value), "\n"), "\r")
 	if text == "" {
-		return nil, errors.New("standard input is empty; 'holdfast secret delete' takes a secret away")
+		return nil, errors.New("standard input is empty; to remove a secret, use 'holdfast secret delete'")
 	}
 	return []byte(text), nil
 }
 
-func (u *projectClient) changeSecret(ctx context.Context, method, name string, value []byte, done string) error {
-	path := "/projects/" + url.PathEscape(u.name) + "/secrets/" + url.PathEscape(name)
-	var now secretResponse
-	if err := u.node.Send(ctx, method, path, value, &now); err != nil {
+func (pc *projectClient) changeSecret(ctx context.Context, method, name string, value []byte, done string) error {
+	path := "/projects/" + url.PathEscape(pc.name) + "/secrets/" + url.PathEscape(name)
+	var now SecretResponse
+	if err := pc.node.Send(ctx, method, path, value, &now); err != nil {
 		return err
 	}
 	if now.Warning != "" {
-		say(u.progress, "warning: %s\n", now.Warning)
-	} else if err := u.await(ctx, now.Number); err != nil {
+		printf(pc.progress, "warning: %s\n", now.Warning)
+	} else if err := pc.awaitRollout(ctx, now.Number); err != nil {
 		return err
 	}
-	return u.node.Printf(now, "%s %s.\n", name, done)
+	return pc.node.Printf(now, "%s %s.\n", name, done)
 }
 
-// secrets returns the names of a project's secrets.
-func (d *desk) secrets(r *http.Request) (any, error) {
-	p, err := d.registry.project(r.PathValue("project"))
+func (c *Controller) listSecrets(r *http.Request) (any, error) {
+	p, err := c.registry.project(r.PathValue("project"))
 	if err != nil {
 		return nil, err
 	}
 	return append([]string{}, p.Secrets.Names()...), nil
 }
 
-// secretResponse is the result of changing a secret.
-type secretResponse struct {
+// SecretResponse is the result of changing a secret.
+type SecretResponse struct {
 	deployment.Deployment
 
 	Warning string `json:"warning,omitempty"` // set if other secrets are still unreadable
 }
 
-// changeSecret sets a secret to what the body has, or takes it away. It returns what runs then.
-func (d *desk) changeSecret(r *http.Request) (any, error) {
+// changeSecret sets a secret to the request body, or deletes it.
+func (c *Controller) changeSecret(r *http.Request) (any, error) {
 	value, err := io.ReadAll(io.LimitReader(r.Body, deployment.MaxSecretsBytes+1))
 	if err != nil {
 		return nil, err
 	}
 	if (r.Method == http.MethodPut) == (len(value) == 0) {
-		return nil, refused(http.StatusBadRequest, "secret", "Set a secret with PUT and a value, or remove it with DELETE and no body.")
+		return nil, adminError(http.StatusBadRequest, "secret", "Set a secret with PUT and a value, or remove it with DELETE and no body.")
 	}
-	var response secretResponse
-	keys, err := d.registry.keys()
+	var response SecretResponse
+	keys, err := c.registry.keys()
 	if err != nil {
 		return nil, err
 	}
-	p, err := d.registry.change(r.Context(), r.PathValue("project"), func(p *deployment.Project) error {
+	p, err := c.registry.update(r.Context(), r.PathValue("project"), func(p *deployment.Project) error {
 		if err := p.PutSecret(keys, r.PathValue("name"), string(value), time.Now().UTC()); err != nil {
-			return refused(http.StatusConflict, "secret", "%v", err)
+			return adminError(http.StatusConflict, "secret", "%v", err)
 		}
 		response.Warning = ""
 		if _, unreadable := p.Secrets.Open(keys); unreadable != nil {
 			response.Warning = unreadable.Error()
 			return nil //nolint:nilerr // unreadable secrets are replaced one at a time
 		}
-		return d.loadsWith(r.Context(), p)
+		return c.checkSecrets(r.Context(), p)
 	})
 	if err != nil {
 		return nil, err
@@ -155,20 +154,21 @@ func (d *desk) changeSecret(r *http.Request) (any, error) {
 	return response, nil
 }
 
-// loadsWith refuses secrets with which what is deployed does not load: nodes would go on with the old ones, and could not restart.
-func (d *desk) loadsWith(ctx context.Context, p *deployment.Project) error {
+// checkSecrets rejects secrets with which a deployed version fails to load, since nodes could not
+// restart with them.
+func (c *Controller) checkSecrets(ctx context.Context, p *deployment.Project) error {
 	for _, version := range []string{p.Deployed.Version, p.Deployed.Rest} {
 		if version == "" {
 			continue
 		}
-		b, err := d.registry.fetch(ctx, version)
+		b, err := c.registry.fetch(ctx, version)
 		if err != nil {
 			return err
 		}
-		r, err := d.registry.loadBundle(ctx, p, b)
+		r, err := c.registry.loadBundle(ctx, p, b)
 		if err != nil {
-			return refused(http.StatusUnprocessableEntity, "does_not_load",
-				"What is deployed would not load any more, so nothing has changed: %v", err)
+			return adminError(http.StatusUnprocessableEntity, "does_not_load",
+				"The deployed version would no longer load, so nothing has changed: %v", err)
 		}
 		r.script.Close()
 	}

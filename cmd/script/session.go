@@ -15,84 +15,85 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// A listener asks one node, and objects are on all. So the nodes send what they hear to an object, the
-// session, and the node that was asked reads it there. It keeps nothing on a disk: who loses a few entries can live
-// with it.
+// 'holdfast tail' polls one node, but objects run on all of them. A subscription is therefore
+// published in the cluster metadata, and every node sends matching log entries to one buffer
+// object, which the polled node reads. Delivery is best effort: nothing is written to disk.
 
 const (
-	// sessionClass is out of reach for clients and projects, as deployment.BundleClassName is.
-	sessionClass = "js/log-session"
-	// maxSession is how many entries a session has until they are read. The oldest go first.
-	maxSession = 10_000
-	// listenFor is how long a listener counts who does not ask any more.
-	listenFor = time.Minute
-	// sendEvery is how often a node sends what it has heard.
-	sendEvery = 200 * time.Millisecond
+	// tailBufferClass is unreachable for clients and projects, like bundleClassName.
+	tailBufferClass = "js/log-session"
+	// maxBufferedEntries limits a tailBuffer. The oldest entries are dropped first.
+	maxBufferedEntries = 10_000
+	// subscriptionTTL is how long a subscription outlives its last renewal.
+	subscriptionTTL = time.Minute
+	// TailInterval is how often nodes forward log entries.
+	TailInterval = 200 * time.Millisecond
 
-	listenerPrefix = "log/" // of documents
+	subscriptionPrefix = "log/" // in the cluster metadata
 )
 
-// session is an object. Entries have numbers from 0 on.
-type session struct {
-	entries []entry
-	gone    int // that were thrown away
+// tailBuffer is the object that collects the entries of one subscription. They are numbered from 0.
+type tailBuffer struct {
+	entries []LogEntry
+	dropped int
 }
 
-func newSessionClass() actor.Class {
+func newTailBufferClass() actor.Class {
 	return actor.ClassOf(
-		func(context.Context, *actor.State) (*session, error) { return new(session), nil },
-		actor.Method("add", (*session).Add), actor.Method("read", (*session).Read),
+		func(context.Context, *actor.State) (*tailBuffer, error) { return new(tailBuffer), nil },
+		actor.Method("add", (*tailBuffer).Add), actor.Method("read", (*tailBuffer).Read),
 	)
 }
 
-// Add takes what a node has heard.
-func (s *session) Add(_ context.Context, heard []entry) (struct{}, error) {
-	s.entries = append(s.entries, heard...)
-	if more := len(s.entries) - maxSession; more > 0 {
+// Add appends entries.
+func (s *tailBuffer) Add(_ context.Context, entries []LogEntry) (struct{}, error) {
+	s.entries = append(s.entries, entries...)
+	if more := len(s.entries) - maxBufferedEntries; more > 0 {
 		s.entries = slices.Delete(s.entries, 0, more)
-		s.gone += more
+		s.dropped += more
 	}
 	return struct{}{}, nil
 }
 
-// heard is what a listener gets, and the number from which it is to ask next.
-type heard struct {
-	Entries []entry `json:"entries"`
-	Next    int     `json:"next"`
+// LogPage is a page of log entries, with the number to read from next.
+type LogPage struct {
+	Entries []LogEntry `json:"entries"`
+	Next    int        `json:"next"`
 }
 
-// Read returns the entries from a number on. A listener that knows a number of an earlier life gets all.
-func (s *session) Read(_ context.Context, from int) (heard, error) {
-	first := from - s.gone
+// Read returns entries starting at from. A number out of range, as after a reactivation, reads from
+// the oldest entry.
+func (s *tailBuffer) Read(_ context.Context, from int) (LogPage, error) {
+	first := from - s.dropped
 	if first < 0 || first > len(s.entries) {
 		first = 0
 	}
-	const most = 1000 // at a time
+	const most = 1000
 	entries := s.entries[first:min(len(s.entries), first+most)]
-	return heard{Entries: append([]entry{}, entries...), Next: s.gone + first + len(entries)}, nil
+	return LogPage{Entries: append([]LogEntry{}, entries...), Next: s.dropped + first + len(entries)}, nil
 }
 
-// listeners returns those of the documents that still count.
-func listeners(documents map[string]holdfast.Metadata) map[string]listener {
-	all := make(map[string]listener)
-	for name, document := range documents {
-		var l listener
-		if id, ok := strings.CutPrefix(name, listenerPrefix); ok && json.Unmarshal(document.Body, &l) == nil && time.Now().Before(l.Until) {
+// activeSubscriptions returns the unexpired subscriptions by ID.
+func activeSubscriptions(metadata map[string]holdfast.Metadata) map[string]tailSubscription {
+	all := make(map[string]tailSubscription)
+	for name, item := range metadata {
+		var l tailSubscription
+		if id, ok := strings.CutPrefix(name, subscriptionPrefix); ok && json.Unmarshal(item.Body, &l) == nil && time.Now().Before(l.Until) {
 			all[id] = l
 		}
 	}
 	return all
 }
 
-// sessions is a node's part in 'holdfast tail': it feeds all sessions, and serves those who listen here.
-type sessions struct {
-	site *site
-	tap  *tap
+// tailService forwards this node's log entries and serves the tail endpoints.
+type tailService struct {
+	host    *ScriptHost
+	capture *logCapture
 }
 
-// send sends what the node hears to the sessions, until ctx ends.
-func (s sessions) send(ctx context.Context) {
-	tick := time.NewTicker(sendEvery)
+// forward sends captured entries to their buffers until ctx ends.
+func (s tailService) forward(ctx context.Context) {
+	tick := time.NewTicker(TailInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -101,14 +102,14 @@ func (s sessions) send(ctx context.Context) {
 		case <-tick.C:
 		}
 		var sending sync.WaitGroup
-		for id, entries := range s.tap.take() {
+		for id, entries := range s.capture.drain() {
 			for i := range entries {
-				entries[i].Node = s.site.node.Name()
+				entries[i].Node = s.host.node.Name()
 			}
 			sending.Go(func() {
-				for part := range slices.Chunk(entries, 50) { // an entry has 16 KiB at most
-					if _, err := actor.Invoke[struct{}](ctx, s.site.node.Object(sessionClass, id), "add", part); err != nil {
-						return // the next ones may arrive
+				for part := range slices.Chunk(entries, 50) { // an entry is at most 16 KiB
+					if _, err := actor.Invoke[struct{}](ctx, s.host.node.Object(tailBufferClass, id), "add", part); err != nil {
+						return // best effort
 					}
 				}
 			})
@@ -117,60 +118,59 @@ func (s sessions) send(ctx context.Context) {
 	}
 }
 
-// listen begins a session.
-func (s sessions) listen(r *http.Request) (any, error) {
+// subscribe creates a subscription and returns its ID.
+func (s tailService) subscribe(r *http.Request) (any, error) {
 	query := r.URL.Query()
-	l := listener{Project: r.PathValue("project"), Class: query.Get("class"), Object: query.Get("object")}
+	l := tailSubscription{Project: r.PathValue("project"), Class: query.Get("class"), Object: query.Get("object")}
 	if name := query.Get("name"); name != "" {
-		object := s.site.node.Object(nodeName(l.Project, l.Class), name)
+		object := s.host.node.Object(qualifiedClassName(l.Project, l.Class), name)
 		if err := object.Err(); err != nil {
-			return nil, refused(http.StatusNotFound, "no_object", "%v", err)
+			return nil, adminError(http.StatusNotFound, "no_object", "%v", err)
 		}
 		l.Object = object.ID().String()
 	}
-	documents, _ := s.site.node.Metadata()
-	now := listeners(documents)
-	for name, document := range documents { // those whose listeners have gone without a word
-		if id, ok := strings.CutPrefix(name, listenerPrefix); ok && now[id] == (listener{}) {
-			err := s.site.node.PutMetadata(r.Context(), name, document.Revision, nil)
+	metadata, _ := s.host.node.Metadata()
+	now := activeSubscriptions(metadata)
+	for name, item := range metadata { // remove expired subscriptions
+		if id, ok := strings.CutPrefix(name, subscriptionPrefix); ok && now[id] == (tailSubscription{}) {
+			err := s.host.node.PutMetadata(r.Context(), name, item.Revision, nil)
 			if err != nil && !errors.Is(err, holdfast.ErrMetadataConflict) {
 				return nil, err
 			}
 		}
 	}
 	id := strconv.FormatInt(time.Now().UnixNano(), 36)
-	return id, s.keepListening(r.Context(), id, l, 0)
+	return id, s.renew(r.Context(), id, l, 0)
 }
 
-func (s sessions) keepListening(ctx context.Context, id string, l listener, revision uint64) error {
-	l.Until = time.Now().Add(listenFor)
+func (s tailService) renew(ctx context.Context, id string, l tailSubscription, revision uint64) error {
+	l.Until = time.Now().Add(subscriptionTTL)
 	body, err := json.Marshal(l)
 	if err != nil {
 		return err
 	}
-	return s.site.node.PutMetadata(ctx, listenerPrefix+id, revision, body)
+	return s.host.node.PutMetadata(ctx, subscriptionPrefix+id, revision, body)
 }
 
-// hearMore returns what the session has from a number on.
-func (s sessions) hearMore(r *http.Request) (any, error) {
+// poll returns the next entries and renews the subscription.
+func (s tailService) poll(r *http.Request) (any, error) {
 	id := r.PathValue("session")
 	from, err := strconv.Atoi(r.URL.Query().Get("from"))
 	if err != nil {
-		return nil, refused(http.StatusBadRequest, "bad_number", "from is the number that the last answer has as next.")
+		return nil, adminError(http.StatusBadRequest, "bad_number", "'from' must be a number: the 'next' field of the previous response.")
 	}
-	documents, _ := s.site.node.Metadata()
-	if l, ok := listeners(documents)[id]; ok && time.Until(l.Until) < listenFor/2 {
-		err := s.keepListening(r.Context(), id, l, documents[listenerPrefix+id].Revision)
+	metadata, _ := s.host.node.Metadata()
+	if l, ok := activeSubscriptions(metadata)[id]; ok && time.Until(l.Until) < subscriptionTTL/2 {
+		err := s.renew(r.Context(), id, l, metadata[subscriptionPrefix+id].Revision)
 		if err != nil && !errors.Is(err, holdfast.ErrMetadataConflict) {
 			return nil, err
 		}
 	}
-	return actor.Invoke[heard](r.Context(), s.site.node.Object(sessionClass, id), "read", from)
+	return actor.Invoke[LogPage](r.Context(), s.host.node.Object(tailBufferClass, id), "read", from)
 }
 
-// hangUp ends a session.
-func (s sessions) hangUp(r *http.Request) (any, error) {
-	name := listenerPrefix + r.PathValue("session")
-	documents, _ := s.site.node.Metadata()
-	return struct{}{}, s.site.node.PutMetadata(r.Context(), name, documents[name].Revision, nil)
+func (s tailService) unsubscribe(r *http.Request) (any, error) {
+	name := subscriptionPrefix + r.PathValue("session")
+	metadata, _ := s.host.node.Metadata()
+	return struct{}{}, s.host.node.PutMetadata(r.Context(), name, metadata[name].Revision, nil)
 }

@@ -18,207 +18,206 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// Bounds of site.renewWithin.
+// Default and maximum of Options.ReloadTimeout.
 const (
-	defaultRenewWithin = 30 * time.Second
-	maxRenewWithin     = 5 * time.Minute
+	DefaultReloadTimeout = 30 * time.Second
+	MaxReloadTimeout     = 5 * time.Minute
 )
 
-// openWithin is how long requests wait for a node that has just started and loads its scripts.
-const openWithin = 10 * time.Second
+// readyTimeout is how long a request waits for a starting node to load its projects.
+const readyTimeout = 10 * time.Second
 
-// site runs scripts on a node: their Workers answer clients, and their classes are the
-// node's, besides those that are compiled in.
-type site struct {
-	runtime *js.Runtime
-	log     *slog.Logger
-	native  map[string]actor.Class // whose objects clients reach past the Workers
-	own     map[string]actor.Class // that the site has for itself
+// ScriptHost runs JavaScript projects on a node: it registers their classes and routes requests to
+// their Workers.
+type ScriptHost struct {
+	runtime       *js.Runtime
+	log           *slog.Logger
+	goClasses     map[string]actor.Class // clients reach these without passing a Worker
+	systemClasses map[string]actor.Class // used by the Controller
 
-	renewWithin time.Duration // for which busy objects may go on with the code that they have
+	reloadTimeout time.Duration
 
-	node *holdfast.Node // nil until attach; nothing runs before
+	node *holdfast.Node // nil until Attach
 
-	open     chan struct{} // closed when it is known what runs
-	opening  sync.Once
-	changing sync.Mutex // held while what runs changes
-	now      atomic.Pointer[[]running]
-	withheld atomic.Pointer[[]claim] // of projects that are deployed and do not load here
-	replaced chan struct{}           // closed when no object runs what ran before the last change; guarded by changing
-	retiring sync.WaitGroup          // what ran before
-	ctx      context.Context
-	cancel   context.CancelFunc
+	ready     chan struct{} // closed by the first activate
+	readyOnce sync.Once
+	mu        sync.Mutex // serializes activate
+	active    atomic.Pointer[[]rollout]
+	reserved  atomic.Pointer[[]routeReservation] // for deployed projects that failed to load
+	reloaded  chan struct{}                      // closed when no object runs code from before the last activate; guarded by mu
+	retiring  sync.WaitGroup                     // goroutines that reload objects and close old releases
+	ctx       context.Context
+	cancel    context.CancelFunc
 }
 
-// release is a bundle that is ready to run.
+// release is a loaded bundle.
 type release struct {
 	hash   string
 	bundle *bundle.Bundle
 	script *js.Script
 	routes routes
 
-	calls  sync.RWMutex // read-locked by each call of the Worker
-	closed bool         // guarded by calls
+	requests sync.RWMutex // read-locked by each Worker request
+	closed   bool         // guarded by requests
 }
 
-func newSite(runtime *js.Runtime, native map[string]actor.Class, log *slog.Logger) *site {
-	s := &site{runtime: runtime, log: log, native: maps.Clone(native), open: make(chan struct{}), replaced: make(chan struct{})}
-	close(s.replaced)
-	s.now.Store(new([]running))
-	s.withheld.Store(new([]claim))
+func newSite(runtime *js.Runtime, native map[string]actor.Class, log *slog.Logger) *ScriptHost {
+	s := &ScriptHost{runtime: runtime, log: log, goClasses: maps.Clone(native), ready: make(chan struct{}), reloaded: make(chan struct{})}
+	close(s.reloaded)
+	s.active.Store(new([]rollout))
+	s.reserved.Store(new([]routeReservation))
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
 
-// attach gives the site its node, which has just started.
-func (s *site) attach(node *holdfast.Node) {
-	s.node = node
-	s.runtime.LimitHeaps(node.HeapLimit(), node.AddHeapBytes)
+// Attach connects the host to its started node.
+func (h *ScriptHost) Attach(node *holdfast.Node) {
+	h.node = node
+	h.runtime.LimitHeaps(node.HeapLimit(), node.AddHeapBytes)
 }
 
-// opened lets clients in: it is known what runs, if only that nothing does.
-func (s *site) opened() { s.opening.Do(func() { close(s.open) }) }
+func (h *ScriptHost) markReady() { h.readyOnce.Do(func() { close(h.ready) }) }
 
-// load evaluates a bundle. The error has what it threw.
-func (s *site) load(ctx context.Context, b *bundle.Bundle, secrets map[string]string) (*release, error) {
+// load evaluates a bundle. The error includes the script's exception.
+func (h *ScriptHost) load(ctx context.Context, b *bundle.Bundle, secrets map[string]string) (*release, error) {
 	hash, err := b.Hash()
 	if err != nil {
 		return nil, err
 	}
-	script, err := s.runtime.Load(ctx, b, js.LoadOptions{Name: nodeName, IDNames: b.IDNames(), Secrets: secrets, Version: hash[:12]})
+	script, err := h.runtime.Load(ctx, b, js.LoadOptions{Name: qualifiedClassName, IDNames: b.IDNames(), Secrets: secrets, Version: hash[:12]})
 	if err != nil {
 		return nil, err
 	}
 	return &release{hash: hash, bundle: b, script: script, routes: newRoutes(b.Routes)}, nil
 }
 
-// run has the node run one bundle and nothing else. After an error all is as before.
-func (s *site) run(ctx context.Context, b *bundle.Bundle) error {
+// Run makes b the only project on the node. After an error nothing has changed.
+func (h *ScriptHost) Run(ctx context.Context, b *bundle.Bundle) error {
 	hash, err := b.Hash()
 	if err != nil {
 		return err
 	}
-	if now := *s.now.Load(); len(now) == 1 && now[0].release.hash == hash {
+	if now := *h.active.Load(); len(now) == 1 && now[0].release.hash == hash {
 		return nil
 	}
-	r, err := s.load(ctx, b, nil)
+	r, err := h.load(ctx, b, nil)
 	if err != nil {
 		return err
 	}
-	if err := s.show([]running{{release: r}}); err != nil {
+	if err := h.activate([]rollout{{release: r}}); err != nil {
 		r.script.Close()
 		return err
 	}
 	return nil
 }
 
-// show has the node run this in place of what ran before, which ends when nothing needs it
-// any more. After an error all is as before. Objects in memory get the new code when nothing of theirs is under way; their data,
-// alarms and hibernating sockets stay.
-func (s *site) show(next []running) error {
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	last := *s.now.Load()
+// activate replaces the running projects. After an error nothing has changed. Active objects are
+// reloaded in the background once they are idle, and keep their data, alarms and hibernating
+// sockets.
+func (h *ScriptHost) activate(next []rollout) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	last := *h.active.Load()
 	if slices.Equal(last, next) {
-		s.opened()
+		h.markReady()
 		return nil
 	}
-	classes := maps.Clone(s.own)
+	classes := maps.Clone(h.systemClasses)
 	if classes == nil {
 		classes = make(map[string]actor.Class)
 	}
 	for _, r := range next {
 		maps.Copy(classes, r.classes())
 	}
-	if err := s.node.SetClasses(classes); err != nil {
-		return fmt.Errorf("change the scripts of the node: %w", err)
+	if err := h.node.SetClasses(classes); err != nil {
+		return fmt.Errorf("register the projects' classes: %w", err)
 	}
-	s.now.Store(&next)
-	s.opened()
-	before, over := s.replaced, make(chan struct{})
-	s.replaced = over
-	s.retiring.Go(func() {
-		s.renew(last, next)
+	h.active.Store(&next)
+	h.markReady()
+	before, reloaded := h.reloaded, make(chan struct{})
+	h.reloaded = reloaded
+	h.retiring.Go(func() {
+		h.reloadObjects(last, next)
 		<-before
-		close(over) // a client that streams from an old Worker keeps only that one
-		s.retire(last, next)
+		close(reloaded) // before retire, so that a long response of an old Worker does not delay later deployments
+		h.retire(last, next)
 	})
 	for _, r := range next {
 		if !slices.Contains(last, r) {
-			s.log.Info("script runs", "script", r.release.bundle.Script, "version", r.release.hash[:12], "percent", cmp.Or(r.percent, 100),
+			h.log.Info("script activated", "script", r.release.bundle.Script, "version", r.release.hash[:12], "percent", cmp.Or(r.percent, 100),
 				"classes", strings.Join(r.release.bundle.Classes(), " "))
-			s.warnHidden(r.release)
+			h.warnShadowed(r.release)
 		}
 	}
 	return nil
 }
 
-// warnHidden names the classes of a script without a Worker that clients cannot reach.
-func (s *site) warnHidden(r *release) {
+// warnShadowed logs the classes that clients cannot reach because a Go class has the same name.
+func (h *ScriptHost) warnShadowed(r *release) {
 	for _, class := range r.bundle.Classes() {
-		if _, taken := s.native[class]; taken && !r.script.HasWorker() {
-			s.log.Warn("clients reach the class of this name that is compiled in: rename the script's, or give it a Worker",
+		if _, taken := h.goClasses[class]; taken && !r.script.HasWorker() {
+			h.log.Warn("a Go class shadows this JavaScript class; rename it or add a Worker",
 				"script", r.bundle.Script, "name", class)
 		}
 	}
 }
 
-// renew has the objects whose release is another one now go on with that.
-func (s *site) renew(last, next []running) {
-	ctx, cancel := context.WithTimeout(s.ctx, s.renewWithin)
+// reloadObjects restarts the active objects whose release has changed.
+func (h *ScriptHost) reloadObjects(last, next []rollout) {
+	ctx, cancel := context.WithTimeout(h.ctx, h.reloadTimeout)
 	defer cancel()
-	now := make(map[string]running)
+	now := make(map[string]rollout)
 	for _, r := range next {
 		for class := range r.release.script.Classes() {
 			now[class] = r
 		}
 	}
-	var renewing sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, was := range last {
 		for class := range was.release.script.Classes() {
 			is := now[class]
-			renewing.Go(func() {
-				// An error means that the node stops.
-				_ = s.node.Reload(ctx, class, func(id actor.ID) bool { return was.of(id[:]) != is.of(id[:]) })
+			wg.Go(func() {
+				// An error means that the node is stopping.
+				_ = h.node.Reload(ctx, class, func(id actor.ID) bool { return was.releaseFor(id[:]) != is.releaseFor(id[:]) })
 			})
 		}
 	}
-	renewing.Wait()
+	wg.Wait()
 }
 
-// retire closes the releases that ran and do not any more. No object runs them.
-func (s *site) retire(last, next []running) {
-	if s.ctx.Err() != nil {
+// retire closes the replaced releases. No object may be running them.
+func (h *ScriptHost) retire(last, next []rollout) {
+	if h.ctx.Err() != nil {
 		return // the runtime closes them
 	}
 	kept := make(map[*release]bool)
 	for _, r := range next {
-		kept[r.release], kept[r.rest] = true, true
+		kept[r.release], kept[r.stable] = true, true
 	}
 	for _, was := range last {
-		for _, r := range []*release{was.release, was.rest} {
+		for _, r := range []*release{was.release, was.stable} {
 			if r == nil || kept[r] {
 				continue
 			}
-			r.calls.Lock()
+			r.requests.Lock()
 			r.closed = true
 			r.script.Close()
-			r.calls.Unlock()
+			r.requests.Unlock()
 		}
 	}
 }
 
-// close ends all scripts. The node has stopped.
-func (s *site) close() {
-	s.opened()
-	s.cancel()
-	s.runtime.Close()
-	s.retiring.Wait()
+// Close releases all scripts. The node must have stopped.
+func (h *ScriptHost) Close() {
+	h.markReady()
+	h.cancel()
+	h.runtime.Close()
+	h.retiring.Wait()
 }
 
-// nodeName returns the name by which a node knows a class of a script. It has a slash, so
-// that clients reach the class through the Worker only.
-func nodeName(script, class string) string {
+// qualifiedClassName returns the name under which a script's class is registered. The slash keeps
+// clients from addressing the class directly.
+func qualifiedClassName(script, class string) string {
 	if script == bundle.NativeScript {
 		return class
 	}

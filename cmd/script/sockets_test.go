@@ -14,8 +14,8 @@ import (
 
 var deployedSockets = flag.Int("sockets", 60, "hibernating sockets that live through deployments")
 
-// rooms is a class whose objects count the messages of all their sockets, and say it to the sender.
-func rooms(word string) string {
+// roomSource returns a project whose objects reply to each message with their message count.
+func roomSource(word string) string {
 	return fmt.Sprintf(`
 export class Counter {
 	constructor(state) { this.state = state }
@@ -38,50 +38,50 @@ export default {
 }`, word)
 }
 
-// guest is a client with a socket, who counts what it says.
-type guest struct {
+// socketClient counts the messages that it sends.
+type socketClient struct {
 	room int
 	conn *websocket.Conn
-	said int
-	last string // the word of the version that answered last
+	sent int
+	last string // the version that replied last
 }
 
-// say sends a message and waits for the answer to it.
-func (g *guest) say() error {
-	g.said++
-	if err := g.conn.WriteMessage(websocket.TextMessage, []byte(fmt.Sprint(g.said))); err != nil {
+// roundTrip sends a message and waits for the reply.
+func (g *socketClient) roundTrip() error {
+	g.sent++
+	if err := g.conn.WriteMessage(websocket.TextMessage, []byte(fmt.Sprint(g.sent))); err != nil {
 		return err
 	}
 	if err := g.conn.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 		return err
 	}
-	_, answer, err := g.conn.ReadMessage()
+	_, response, err := g.conn.ReadMessage()
 	if err != nil {
-		return fmt.Errorf("message %d: %w", g.said, err)
+		return fmt.Errorf("message %d: %w", g.sent, err)
 	}
 	var number, total int
-	if _, err := fmt.Sscan(string(answer), &g.last, &number, &total); err != nil || number != g.said {
-		return fmt.Errorf("the answer to message %d is %q", g.said, answer)
+	if _, err := fmt.Sscan(string(response), &g.last, &number, &total); err != nil || number != g.sent {
+		return fmt.Errorf("the answer to message %d is %q", g.sent, response)
 	}
 	return nil
 }
 
-// Deployments close no socket that hibernates, and each message takes effect once: those of
-// clients who talk all the time, and those of clients who had long been silent.
+// Deployments close no hibernating socket, and every message takes effect exactly once, for both
+// busy and idle clients.
 func TestDeployKeepsSockets(t *testing.T) {
 	c := startCluster(t, 3)
 	dir := t.TempDir()
-	writeProject(t, dir, rooms("v0"))
+	writeProject(t, dir, roomSource("v0"))
 	c.must("deploy", dir)
-	for i := range 3 { // they follow within a moment
-		until(t, c.url(i)+"/?id=none", "rooms")
+	for i := range 3 { // objects reload in the background
+		awaitPrefix(t, c.url(i)+"/?id=none", "rooms")
 	}
 	const perRoom = 5
-	guests := make([]*guest, *deployedSockets)
-	each := func(what string, f func(g *guest) error) {
+	clients := make([]*socketClient, *deployedSockets)
+	each := func(what string, f func(g *socketClient) error) {
 		t.Helper()
 		var working sync.WaitGroup
-		for i, g := range guests {
+		for i, g := range clients {
 			working.Go(func() {
 				if err := f(g); err != nil {
 					t.Errorf("%s: socket %d: %v", what, i, err)
@@ -93,7 +93,7 @@ func TestDeployKeepsSockets(t *testing.T) {
 			t.FailNow()
 		}
 	}
-	for i := range guests {
+	for i := range clients {
 		room := i / perRoom
 		address := strings.Replace(c.url(i%3), "http", "ws", 1) + fmt.Sprint("/?id=", room)
 		conn, _, err := websocket.DefaultDialer.DialContext(t.Context(), address, nil)
@@ -101,18 +101,18 @@ func TestDeployKeepsSockets(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { conn.Close() })
-		guests[i] = &guest{room: room, conn: conn}
+		clients[i] = &socketClient{room: room, conn: conn}
 	}
-	each("at first", (*guest).say)
+	each("at first", (*socketClient).roundTrip)
 
 	const deployments = 3
 	talking, hush := context.WithCancel(t.Context())
 	defer hush()
 	var talk sync.WaitGroup
-	for i := 0; i < len(guests); i += 10 {
+	for i := 0; i < len(clients); i += 10 {
 		talk.Go(func() {
 			for talking.Err() == nil {
-				if err := guests[i].say(); err != nil {
+				if err := clients[i].roundTrip(); err != nil {
 					t.Errorf("socket %d, while others deploy: %v", i, err)
 					return
 				}
@@ -120,16 +120,16 @@ func TestDeployKeepsSockets(t *testing.T) {
 		})
 	}
 	for i := range deployments {
-		writeProject(t, dir, rooms(fmt.Sprint("v", i+1)))
+		writeProject(t, dir, roomSource(fmt.Sprint("v", i+1)))
 		c.must("deploy", dir)
 	}
 	hush()
 	talk.Wait()
 	newest := fmt.Sprint("v", deployments)
 	for began := time.Now(); ; {
-		each("after the deployments", (*guest).say)
+		each("after the deployments", (*socketClient).roundTrip)
 		old := 0
-		for _, g := range guests {
+		for _, g := range clients {
 			if g.last != newest {
 				old++
 			}
@@ -138,23 +138,23 @@ func TestDeployKeepsSockets(t *testing.T) {
 			break
 		}
 		if time.Since(began) > time.Minute {
-			t.Fatalf("%d of %d sockets are still answered by an earlier version", old, len(guests))
+			t.Fatalf("%d of %d sockets are still answered by an earlier version", old, len(clients))
 		}
 	}
 	said := make(map[int]int)
-	for _, g := range guests {
-		said[g.room] += g.said
+	for _, g := range clients {
+		said[g.room] += g.sent
 	}
-	// One more message of one guest in each room tells how many have taken effect.
-	for i := 0; i < len(guests); i += perRoom {
-		g := guests[i]
-		g.said++
-		if err := g.conn.WriteMessage(websocket.TextMessage, []byte(fmt.Sprint(g.said))); err != nil {
+	// One more message to each room returns its count.
+	for i := 0; i < len(clients); i += perRoom {
+		g := clients[i]
+		g.sent++
+		if err := g.conn.WriteMessage(websocket.TextMessage, []byte(fmt.Sprint(g.sent))); err != nil {
 			t.Fatal(err)
 		}
-		_, answer, err := g.conn.ReadMessage()
-		if want := fmt.Sprint(newest, " ", g.said, " ", said[g.room]+1); err != nil || string(answer) != want {
-			t.Errorf("room %d answers %q, %v, want %q", g.room, answer, err, want)
+		_, response, err := g.conn.ReadMessage()
+		if want := fmt.Sprint(newest, " ", g.sent, " ", said[g.room]+1); err != nil || string(response) != want {
+			t.Errorf("room %d responds %q, %v, want %q", g.room, response, err, want)
 		}
 	}
 }

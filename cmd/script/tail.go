@@ -21,21 +21,21 @@ import (
 func newTailCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "tail",
-		Short: "Show what the objects and Workers of a project say now",
+		Short: "Stream the console output of a project's objects and Workers",
 		Long: `Show what objects and Workers write to the console, on all nodes, as it happens, whatever
 level the nodes log. Ctrl-C ends it.`,
 		Example: "  holdfast tail\n  holdfast tail --class Room --object lobby",
 		Args:    command.NoArgs,
 	}
 	class := c.Flags().String("class", "", "only objects of this class")
-	object := c.Flags().String("object", "", "only the object of that name, or with that ID; a name needs --class")
+	object := c.Flags().String("object", "", "only the object with this name or ID; a name requires --class")
 	return projectCommand(s, c, func(ctx context.Context, p *projectClient, _ []string) error {
 		query := url.Values{"class": {*class}}
 		switch {
 		case objectID.MatchString(*object):
 			query.Set("object", *object)
 		case *object != "" && *class == "":
-			return command.Usage(errors.New("--object is a name: say by --class whose"))
+			return command.Usage(errors.New("--object with a name requires --class"))
 		default:
 			query.Set("name", *object)
 		}
@@ -49,34 +49,34 @@ level the nodes log. Ctrl-C ends it.`,
 
 var objectID = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// tail prints what is heard until ctx ends.
-func (u *projectClient) tail(ctx context.Context, s cmd.IOStreams, query url.Values) error {
+// tail prints log entries until ctx ends.
+func (pc *projectClient) tail(ctx context.Context, s cmd.IOStreams, query url.Values) error {
 	var id string
-	if err := u.call(ctx, http.MethodPost, "/log", query, &id); err != nil {
+	if err := pc.call(ctx, http.MethodPost, "/log", query, &id); err != nil {
 		return err
 	}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
-		_ = u.call(ctx, http.MethodDelete, "/log/"+id, nil, new(struct{})) // it ends by itself, too
+		_ = pc.call(ctx, http.MethodDelete, "/log/"+id, nil, new(struct{})) // otherwise it expires
 	}()
-	say(s.Stderr, "listening\n")
-	printer := newDevLog(s.Stdout).Handler()
+	printf(s.Stderr, "listening\n")
+	printer := NewConsoleLogger(s.Stdout).Handler()
 	for next := 0; ; {
-		var now heard
-		if err := u.call(ctx, http.MethodGet, "/log/"+id, url.Values{"from": {strconv.Itoa(next)}}, &now); err != nil {
+		var now LogPage
+		if err := pc.call(ctx, http.MethodGet, "/log/"+id, url.Values{"from": {strconv.Itoa(next)}}, &now); err != nil {
 			return err
 		}
 		next = now.Next
 		for _, e := range now.Entries {
-			if err := u.print(ctx, s, printer, e); err != nil {
+			if err := pc.printEntry(ctx, s, printer, e); err != nil {
 				return err
 			}
 		}
 		if len(now.Entries) > 0 {
 			continue
 		}
-		pause := time.NewTimer(sendEvery)
+		pause := time.NewTimer(TailInterval)
 		select {
 		case <-pause.C:
 		case <-ctx.Done():
@@ -86,9 +86,8 @@ func (u *projectClient) tail(ctx context.Context, s cmd.IOStreams, query url.Val
 	}
 }
 
-// print prints an entry: a line for people, or for programs.
-func (u *projectClient) print(ctx context.Context, s cmd.IOStreams, printer slog.Handler, e entry) error {
-	if u.node.JSON {
+func (pc *projectClient) printEntry(ctx context.Context, s cmd.IOStreams, printer slog.Handler, e LogEntry) error {
+	if pc.node.JSON {
 		line, err := json.Marshal(e)
 		if err != nil {
 			return err
@@ -98,7 +97,7 @@ func (u *projectClient) print(ctx context.Context, s cmd.IOStreams, printer slog
 	}
 	r := slog.NewRecord(e.Time, e.Level, e.Text, 0)
 	if e.Class == "" {
-		r.AddAttrs(slog.String("script", u.name))
+		r.AddAttrs(slog.String("script", pc.name))
 	} else {
 		r.AddAttrs(slog.String("class", e.Class), slog.String("object", e.Object))
 	}

@@ -10,104 +10,106 @@ import (
 	"time"
 )
 
-// entry is what an object or a Worker has said.
-type entry struct {
+// LogEntry is a log line of an object or a Worker.
+type LogEntry struct {
 	Time   time.Time  `json:"time"`
 	Node   string     `json:"node"`
 	Level  slog.Level `json:"level"`
-	Class  string     `json:"class,omitempty"`  // "": it was the Worker
-	Object string     `json:"object,omitempty"` // its ID
+	Class  string     `json:"class,omitempty"`  // empty for the Worker
+	Object string     `json:"object,omitempty"` // the object's ID
 	Text   string     `json:"text"`
 }
 
-// listener says what somebody wants to hear. It is a document of the cluster while that is so.
-type listener struct {
+// tailSubscription is the filter of one 'holdfast tail', stored in the cluster metadata.
+type tailSubscription struct {
 	Until   time.Time `json:"until"`
 	Project string    `json:"project"`
-	Class   string    `json:"class,omitempty"`  // "": all, and the Worker
-	Object  string    `json:"object,omitempty"` // "": all
+	Class   string    `json:"class,omitempty"`  // empty: all classes and the Worker
+	Object  string    `json:"object,omitempty"` // empty: all objects
 }
 
-func (l *listener) wants(project string, e *entry) bool {
+func (l *tailSubscription) matches(project string, e *LogEntry) bool {
 	return l.Project == project && (l.Class == "" || l.Class == e.Class) && (l.Object == "" || l.Object == e.Object)
 }
 
-// maxHeard is how many entries a node keeps until they are sent. Those beyond it are lost.
-const maxHeard = 1000
+// maxCapturedEntries limits the unsent entries of a subscription on one node. Further ones are
+// dropped.
+const maxCapturedEntries = 1000
 
-// tap listens to the log of a node. It costs next to nothing while nobody wants to hear it.
-type tap struct {
-	wanted atomic.Pointer[map[string]listener] // by session; empty: nobody
+// logCapture collects the log entries that match a subscription.
+type logCapture struct {
+	subscriptions atomic.Pointer[map[string]tailSubscription] // by ID
 
-	mu    sync.Mutex // guards the following field
-	heard map[string][]entry
+	mu      sync.Mutex // guards the following field
+	entries map[string][]LogEntry
 }
 
-// listen has the tap heed these listeners, and no others.
-func (t *tap) listen(wanted map[string]listener) { t.wanted.Store(&wanted) }
+func (t *logCapture) setSubscriptions(wanted map[string]tailSubscription) {
+	t.subscriptions.Store(&wanted)
+}
 
-func (t *tap) idle() bool {
-	wanted := t.wanted.Load()
+func (t *logCapture) idle() bool {
+	wanted := t.subscriptions.Load()
 	return wanted == nil || len(*wanted) == 0
 }
 
-// take returns what was heard since the last call, by session.
-func (t *tap) take() map[string][]entry {
+// drain returns and removes the captured entries, by subscription ID.
+func (t *logCapture) drain() map[string][]LogEntry {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	heard := t.heard
-	t.heard = nil
-	return heard
+	entries := t.entries
+	t.entries = nil
+	return entries
 }
 
-func (t *tap) hear(project string, e *entry) {
-	for session, l := range *t.wanted.Load() {
-		if !l.wants(project, e) {
+func (t *logCapture) add(project string, e *LogEntry) {
+	for session, l := range *t.subscriptions.Load() {
+		if !l.matches(project, e) {
 			continue
 		}
 		t.mu.Lock()
-		if t.heard == nil {
-			t.heard = make(map[string][]entry)
+		if t.entries == nil {
+			t.entries = make(map[string][]LogEntry)
 		}
-		if len(t.heard[session]) < maxHeard {
-			t.heard[session] = append(t.heard[session], *e)
+		if len(t.entries[session]) < maxCapturedEntries {
+			t.entries[session] = append(t.entries[session], *e)
 		}
 		t.mu.Unlock()
 	}
 }
 
-// on returns a logger that the tap listens to.
-func (t *tap) on(log *slog.Logger) *slog.Logger {
-	return slog.New(&tapped{Handler: log.Handler(), tap: t})
+// wrap returns a logger that also feeds the capture.
+func (t *logCapture) wrap(log *slog.Logger) *slog.Logger {
+	return slog.New(&captureHandler{Handler: log.Handler(), capture: t})
 }
 
-// tapped is a slog.Handler.
-type tapped struct {
+// captureHandler is the slog.Handler of logCapture.wrap.
+type captureHandler struct {
 	slog.Handler
 
-	tap   *tap
-	attrs []slog.Attr
+	capture *logCapture
+	attrs   []slog.Attr
 }
 
 // Enabled implements slog.Handler.
-func (h *tapped) Enabled(ctx context.Context, level slog.Level) bool {
-	return !h.tap.idle() || h.Handler.Enabled(ctx, level)
+func (h *captureHandler) Enabled(ctx context.Context, level slog.Level) bool {
+	return !h.capture.idle() || h.Handler.Enabled(ctx, level)
 }
 
 // WithAttrs implements slog.Handler.
-func (h *tapped) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return &tapped{Handler: h.Handler.WithAttrs(attrs), tap: h.tap, attrs: slices.Concat(h.attrs, attrs)}
+func (h *captureHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return &captureHandler{Handler: h.Handler.WithAttrs(attrs), capture: h.capture, attrs: slices.Concat(h.attrs, attrs)}
 }
 
 // WithGroup implements slog.Handler.
-func (h *tapped) WithGroup(name string) slog.Handler {
-	return &tapped{Handler: h.Handler.WithGroup(name), tap: h.tap, attrs: h.attrs}
+func (h *captureHandler) WithGroup(name string) slog.Handler {
+	return &captureHandler{Handler: h.Handler.WithGroup(name), capture: h.capture, attrs: h.attrs}
 }
 
 // Handle implements slog.Handler.
-func (h *tapped) Handle(ctx context.Context, r slog.Record) error {
-	if !h.tap.idle() {
-		h.hear(r)
+func (h *captureHandler) Handle(ctx context.Context, r slog.Record) error {
+	if !h.capture.idle() {
+		h.record(r)
 	}
 	if !h.Handler.Enabled(ctx, r.Level) {
 		return nil
@@ -115,10 +117,9 @@ func (h *tapped) Handle(ctx context.Context, r slog.Record) error {
 	return h.Handler.Handle(ctx, r)
 }
 
-// hear tells the tap of what a project has said, or was said of it. Other entries have neither a script nor the
-// class of one.
-func (h *tapped) hear(r slog.Record) {
-	e := entry{Time: r.Time, Level: r.Level, Text: r.Message}
+// record captures r if its script or class attribute names a project.
+func (h *captureHandler) record(r slog.Record) {
+	e := LogEntry{Time: r.Time, Level: r.Level, Text: r.Message}
 	project := ""
 	note := func(a slog.Attr) bool {
 		switch a.Key {
@@ -131,7 +132,7 @@ func (h *tapped) hear(r slog.Record) {
 		case "object":
 			e.Object = a.Value.String()
 		default:
-			if worthShowing(a, r.Level) {
+			if ShowAttr(a, r.Level) {
 				e.Text += "  " + a.String()
 			}
 		}
@@ -142,6 +143,6 @@ func (h *tapped) hear(r slog.Record) {
 	}
 	r.Attrs(note)
 	if project != "" {
-		h.tap.hear(project, &e)
+		h.capture.add(project, &e)
 	}
 }

@@ -19,11 +19,11 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/deployment"
 )
 
-// projectCommand completes a command about a project that was deployed.
+// projectCommand adds the --project flag and the admin flags to c, and sets its action.
 func projectCommand(
 	s cmd.IOStreams, c *cobra.Command, run func(ctx context.Context, p *projectClient, args []string) error,
 ) *cobra.Command {
-	name := c.Flags().String("project", "", "name of the project; may be left out while the cluster has only one")
+	name := c.Flags().String("project", "", "project name; optional if the cluster has only one project")
 	return cmd.AdminCommand(s, c, func(ctx context.Context, node *cmd.AdminClient, args []string) error {
 		p := &projectClient{node: node, name: *name, progress: s.Stderr}
 		if p.name == "" {
@@ -33,11 +33,11 @@ func projectCommand(
 			}
 			switch len(names) {
 			case 0:
-				return errors.New("nothing was deployed to this cluster yet: 'holdfast deploy' does")
+				return errors.New("this cluster has no projects; run 'holdfast deploy' first")
 			case 1:
 				p.name = names[0]
 			default:
-				return command.Usage(fmt.Errorf("which project? Say --project %s", strings.Join(names, ", or ")))
+				return command.Usage(fmt.Errorf("the cluster has several projects; add --project %s", strings.Join(names, ", or ")))
 			}
 		}
 		return run(ctx, p, args)
@@ -47,13 +47,13 @@ func projectCommand(
 func newVersionsCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "versions",
-		Short: "List the versions of a project that was deployed",
+		Short: "List the versions of a deployed project",
 		Long: `List the versions of a project that was deployed, the newest first. The cluster keeps
 the last 100.`,
 		Args: command.NoArgs,
 	}
 	return projectCommand(s, c, func(ctx context.Context, p *projectClient, _ []string) error {
-		known, err := p.read(ctx)
+		known, err := p.getProject(ctx)
 		if err != nil {
 			return err
 		}
@@ -79,33 +79,33 @@ func versionTable(p *deployment.Project) (t texttable.Table) {
 func newRollbackCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rollback [VERSION]",
-		Short: "Run an earlier version of a project",
+		Short: "Deploy an earlier version of a project",
 		Long: `Run another version of a project on all nodes: the one that ran before, or one that
 'holdfast versions' lists, by its first digits. It is checked and takes over as a new one
 does. What objects have stored stays as it is.`,
 		Example: "  holdfast rollback\n  holdfast rollback 3f0c5a",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return command.Usage(fmt.Errorf("rollback wants one VERSION, or none for the one before, and got %q", args))
+				return command.Usage(fmt.Errorf("want at most one VERSION, got %q", args))
 			}
 			return nil
 		},
 	}
 	return projectCommand(s, c, func(ctx context.Context, p *projectClient, args []string) error {
-		known, err := p.read(ctx)
+		known, err := p.getProject(ctx)
 		if err != nil {
 			return err
 		}
-		wanted := cmp.Or(known.Deployed.Rest, known.Before)
+		wanted := cmp.Or(known.Deployed.Rest, known.Previous)
 		if len(args) > 0 {
 			wanted = args[0]
 		} else if wanted == "" {
-			return fmt.Errorf("no other version of %s ran before: name one that 'holdfast versions' lists", p.name)
+			return fmt.Errorf("%s has no previous deployment; name a version from 'holdfast versions'", p.name)
 		}
 		v, err := known.Find(wanted)
 		if err != nil {
-			return fmt.Errorf("%w: 'holdfast versions' lists those that there are", err)
+			return fmt.Errorf("%w; see 'holdfast versions'", err)
 		}
-		return p.activate(ctx, v.ID, 100)
+		return p.deploy(ctx, v.ID, 100)
 	})
 }

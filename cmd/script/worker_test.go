@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast"
 )
 
-// What programs that are written for Cloudflare take for granted, seen by a client.
+// Covers static assets, the order of calls on one stub, and the client IP header.
 func TestWorkerAndObjects(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -48,7 +48,7 @@ export default {
 		}
 	}
 	address, output := startDev(t, dir)
-	expect(t, output, "clicks runs")
+	expectLine(t, output, "clicks runs")
 	for path, want := range map[string]string{
 		"/hello": "a page", "/hello.html": "a page", "/other": "a page",
 		"/order": "true 50", "/address": "127.0.0.1",
@@ -71,9 +71,9 @@ func TestStreamsThroughAWorker(t *testing.T) {
 }
 export default { fetch: (request, env) => env.COUNTER.getByName("x").fetch(request) }`)
 	address, output := startDev(t, dir)
-	expect(t, output, "clicks runs")
+	expectLine(t, output, "clicks runs")
 	for _, size := range []int{10, 100_000, 3_000_000} {
-		asks(t, "POST", address, strings.Repeat("x", size), strconv.Itoa(size))
+		expectResponse(t, "POST", address, strings.Repeat("x", size), strconv.Itoa(size))
 	}
 	resp, err := http.Get(address)
 	if err != nil {
@@ -83,7 +83,7 @@ export default { fetch: (request, env) => env.COUNTER.getByName("x").fetch(reque
 		t.Errorf("the stream begins with %q, %v", line, err)
 	}
 	resp.Body.Close()
-	until(t, address+"/state", "left")
+	awaitPrefix(t, address+"/state", "left")
 }
 
 func TestOwnAddresses(t *testing.T) {
@@ -95,8 +95,8 @@ func TestOwnAddresses(t *testing.T) {
 	}
 }
 
-// A call under an Idempotency-Key takes effect once, however the Worker passes its body on.
-func TestKeysThroughAWorker(t *testing.T) {
+// A request with an idempotency key takes effect once, however the Worker passes on its body.
+func TestIdempotencyKeyThroughWorker(t *testing.T) {
 	dir := t.TempDir()
 	writeProject(t, dir, `export class Counter { said = ""; async fetch(request) { return new Response(this.said += await request.text()) } }
 export default { async fetch(_, env) {
@@ -105,6 +105,6 @@ export default { async fetch(_, env) {
 	return env.COUNTER.getByName("x").fetch("http://a/", new Request("http://b/", init()))
 } }`)
 	address, output := startDev(t, dir)
-	expect(t, output, "clicks runs")
-	asks(t, "GET", address, "", "once")
+	expectLine(t, output, "clicks runs")
+	expectResponse(t, "GET", address, "", "once")
 }

@@ -12,47 +12,45 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// BundleClassName is the name by which nodes know the class of bundles. Neither a client nor
-// a project can name it: it has a slash, and is no identifier of JavaScript.
+// bundleClassName is unreachable for clients, because it has a slash, and for projects, because it
+// is not a JavaScript identifier.
 const BundleClassName = "js/stored-bundle"
 
-// PartBytes is how much of a packed bundle travels at a time.
+// PartBytes is the size of the parts in which a packed bundle is transferred.
 const PartBytes = 512 << 10
 
-// maxParts are those of the largest bundle.
 const maxParts = bundle.MaxPackedBytes / PartBytes
 
-// ErrNoBundle means that a bundle was not stored, or not to its end.
-var ErrNoBundle = errors.New("the bundle is not there")
+// errNoBundle means that a bundle is missing or incomplete.
+var ErrNoBundle = errors.New("bundle not found")
 
-// Part is one of the parts of a packed bundle.
 type Part struct {
 	Number int    `json:"number"` // from 0
-	Of     int    `json:"of"`     // how many there are
+	Of     int    `json:"of"`     // number of parts
 	Body   []byte `json:"body,omitempty"`
 }
 
-// Report is what a node says of a trial.
-type Report struct {
+// TrialReport is one node's result of a trial.
+type TrialReport struct {
 	Node       string `json:"node"`
 	Trial      int    `json:"trial"`
-	Error      string `json:"error,omitempty"` // why it cannot run the version; "": it can
-	Deployment int    `json:"deployment"`      // that it runs now; 0: none
+	Error      string `json:"error,omitempty"` // why the version does not load; empty on success
+	Deployment int    `json:"deployment"`      // the one that the node runs; 0 if none
 }
 
-// BundleClass returns the class of objects that keep one bundle each, by the version's ID, and
-// what nodes have said of it.
+// newBundleClass returns the class whose objects each store one bundle and its trial reports. An
+// object's name is the version ID.
 func BundleClass() actor.Class {
 	return actor.ClassOf(
-		func(_ context.Context, state *actor.State) (*stored, error) {
-			return &stored{state.Storage(), state.Name()}, nil
+		func(_ context.Context, state *actor.State) (*bundleObject, error) {
+			return &bundleObject{state.Storage(), state.Name()}, nil
 		},
-		actor.Method("put", (*stored).Put), actor.Method("get", (*stored).Get),
-		actor.Method("delete", (*stored).Delete), actor.Method("report", (*stored).Report), actor.Method("reports", (*stored).Reports),
+		actor.Method("put", (*bundleObject).Put), actor.Method("get", (*bundleObject).Get),
+		actor.Method("delete", (*bundleObject).Delete), actor.Method("report", (*bundleObject).Report), actor.Method("reports", (*bundleObject).Reports),
 	)
 }
 
-type stored struct {
+type bundleObject struct {
 	storage *actor.Storage
 	id      string
 }
@@ -61,13 +59,13 @@ const reportPrefix = "report/"
 
 func partKey(number int) string { return "part/" + strconv.Itoa(number) }
 
-// Put keeps a part. Another first one starts over: parts of two uploads are never mixed for long,
-// and the reader compares the hash.
-func (s *stored) Put(ctx context.Context, p Part) (struct{}, error) {
+// Put stores a part. A different first part restarts an incomplete upload. Readers detect mixed
+// uploads by the hash.
+func (s *bundleObject) Put(ctx context.Context, p Part) (struct{}, error) {
 	if p.Of < 1 || p.Of > maxParts || p.Number < 0 || p.Number >= p.Of || len(p.Body) > PartBytes {
 		return struct{}{}, &actor.Error{
 			Status: http.StatusBadRequest, Code: "bad_part",
-			Message: fmt.Sprintf("Want part 0 to %d, each of at most %d bytes.", maxParts-1, PartBytes),
+			Message: fmt.Sprintf("The part number must be 0 to %d, and a part at most %d bytes.", maxParts-1, PartBytes),
 		}
 	}
 	if _, err := assemble(s.id, func(number int) (Part, error) { return s.Get(ctx, number) }); err == nil {
@@ -77,12 +75,12 @@ func (s *stored) Put(ctx context.Context, p Part) (struct{}, error) {
 	if err != nil {
 		return struct{}{}, err
 	}
-	if p.Number == 0 && !bytes.Equal(had, p.Body) { // one that was sent again may come after the others
+	if p.Number == 0 && !bytes.Equal(had, p.Body) { // a retry of the first part may arrive after the others
 		if err := s.storage.DeleteAll(ctx); err != nil {
 			return struct{}{}, err
 		}
 	}
-	// What Get needs for the first part is written with the last one.
+	// The last part makes the bundle visible to Get.
 	if p.Number == p.Of-1 {
 		if err := s.storage.Put(ctx, "parts", []byte(strconv.Itoa(p.Of))); err != nil {
 			return struct{}{}, err
@@ -91,8 +89,8 @@ func (s *stored) Put(ctx context.Context, p Part) (struct{}, error) {
 	return struct{}{}, s.storage.Put(ctx, partKey(p.Number), p.Body)
 }
 
-// Get returns a part, once all are there.
-func (s *stored) Get(ctx context.Context, number int) (Part, error) {
+// Get returns a part of a completed upload.
+func (s *bundleObject) Get(ctx context.Context, number int) (Part, error) {
 	parts, ok, err := s.storage.Get(ctx, "parts")
 	if err != nil {
 		return Part{}, err
@@ -102,26 +100,26 @@ func (s *stored) Get(ctx context.Context, number int) (Part, error) {
 		return Part{}, err
 	}
 	if !ok || !found {
-		return Part{}, &actor.Error{Status: http.StatusNotFound, Code: "no_bundle", Message: "The bundle is not there."}
+		return Part{}, &actor.Error{Status: http.StatusNotFound, Code: "no_bundle", Message: "Bundle not found."}
 	}
 	of, err := strconv.Atoi(string(parts))
 	return Part{Number: number, Of: of, Body: body}, err
 }
 
-// Delete throws the bundle away.
-func (s *stored) Delete(ctx context.Context, _ struct{}) (struct{}, error) {
+// Delete removes the bundle and its reports.
+func (s *bundleObject) Delete(ctx context.Context, _ struct{}) (struct{}, error) {
 	return struct{}{}, s.storage.DeleteAll(ctx)
 }
 
-// Report keeps what a node says, in place of what it has said before.
-func (s *stored) Report(ctx context.Context, r Report) (struct{}, error) {
+// Report replaces a node's report.
+func (s *bundleObject) Report(ctx context.Context, r TrialReport) (struct{}, error) {
 	return struct{}{}, actor.Put(ctx, s.storage, reportPrefix+r.Node, r)
 }
 
-// Reports returns what nodes have said of a trial.
-func (s *stored) Reports(ctx context.Context, trial int) ([]Report, error) {
-	all, err := actor.List[Report](ctx, s.storage, actor.ListOptions{Prefix: reportPrefix})
-	reports := []Report{}
+// Reports returns the reports for a trial.
+func (s *bundleObject) Reports(ctx context.Context, trial int) ([]TrialReport, error) {
+	all, err := actor.List[TrialReport](ctx, s.storage, actor.ListOptions{Prefix: reportPrefix})
+	reports := []TrialReport{}
 	for _, r := range all {
 		if r.Value.Trial == trial {
 			reports = append(reports, r.Value)
@@ -130,7 +128,7 @@ func (s *stored) Reports(ctx context.Context, trial int) ([]Report, error) {
 	return reports, err
 }
 
-// Fetch reads a bundle from its object, and checks that it is the one.
+// fetchBundle reads a bundle from its object and verifies its hash.
 func Fetch(ctx context.Context, object actor.Caller, id string) (*bundle.Bundle, error) {
 	return assemble(id, func(number int) (Part, error) { return actor.Invoke[Part](ctx, object, "get", number) })
 }
@@ -139,7 +137,7 @@ func assemble(id string, get func(number int) (Part, error)) (*bundle.Bundle, er
 	var packed []byte
 	for number, of := 0, 1; number < of; number++ {
 		part, err := get(number)
-		if told, ok := errors.AsType[*actor.Error](err); ok && told.Code == "no_bundle" {
+		if methodErr, ok := errors.AsType[*actor.Error](err); ok && methodErr.Code == "no_bundle" {
 			return nil, fmt.Errorf("deployment: version %s: %w", id, ErrNoBundle)
 		}
 		if err != nil {
@@ -152,7 +150,7 @@ func assemble(id string, get func(number int) (Part, error)) (*bundle.Bundle, er
 		return nil, fmt.Errorf("deployment: read version %s: %w", id, err)
 	}
 	if hash, err := b.Hash(); err != nil || hash != id {
-		return nil, fmt.Errorf("deployment: version %s: what is stored is %s, %w", id, hash, errors.Join(err, ErrNoBundle))
+		return nil, fmt.Errorf("deployment: version %s: the stored bundle has hash %s: %w", id, hash, errors.Join(err, ErrNoBundle))
 	}
 	return b, nil
 }

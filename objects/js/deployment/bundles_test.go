@@ -15,14 +15,13 @@ import (
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
 
-// caller reaches an object of a node.
-type caller struct {
+type objectCaller struct {
 	node   *actortest.Node
 	target record.Target
 }
 
 // Do implements actor.Caller.
-func (c caller) Do(_ context.Context, r *http.Request) (*http.Response, error) {
+func (c objectCaller) Do(_ context.Context, r *http.Request) (*http.Response, error) {
 	resp, body, err := c.node.BeginRequest(c.target, r).Wait()
 	if err == nil {
 		resp.Body = io.NopCloser(strings.NewReader(body))
@@ -34,7 +33,7 @@ func (c caller) Do(_ context.Context, r *http.Request) (*http.Response, error) {
 func TestBundles(t *testing.T) {
 	body := make([]byte, 3*PartBytes/2)
 	for i := range body {
-		body[i] = byte(rand.Uint32()) // it must not shrink
+		body[i] = byte(rand.Uint32()) // incompressible
 	}
 	b := &bundle.Bundle{Script: "a", Main: "a.js", CompatibilityDate: "2026-12-01", Modules: []bundle.Module{
 		{Name: "a.js", Kind: bundle.ModuleJS}, {Name: "a.bin", Kind: bundle.ModuleData, Body: body},
@@ -48,7 +47,7 @@ func TestBundles(t *testing.T) {
 		t.Fatal(err)
 	}
 	node := actortest.New(t, actor.Config{Classes: map[string]actor.Class{"Bundle": BundleClass()}})
-	object := caller{node, node.Target("Bundle", id)}
+	object := objectCaller{node, node.Target("Bundle", id)}
 	put := func(number, of int) error {
 		part := packed[min(len(packed), number*PartBytes):min(len(packed), (number+1)*PartBytes)]
 		_, err := actor.Invoke[struct{}](t.Context(), object, "put", Part{Number: number, Of: of, Body: part})
@@ -63,7 +62,7 @@ func TestBundles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := put(0, parts); err != nil { // it was sent twice
+	if err := put(0, parts); err != nil { // a retry
 		t.Fatal(err)
 	}
 	got, err := Fetch(t.Context(), object, id)
@@ -78,7 +77,7 @@ func TestBundles(t *testing.T) {
 			t.Errorf("part %d of %d is taken", wrong[0], wrong[1])
 		}
 	}
-	for _, r := range []Report{{Node: "a", Trial: 1}, {Node: "b", Trial: 2}, {Node: "a", Trial: 2, Error: "no"}} {
+	for _, r := range []TrialReport{{Node: "a", Trial: 1}, {Node: "b", Trial: 2}, {Node: "a", Trial: 2, Error: "no"}} {
 		if _, err := actor.Invoke[struct{}](t.Context(), object, "report", r); err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +90,7 @@ func TestBundles(t *testing.T) {
 			t.Errorf("Fetch of a bundle that was deleted: %v, want ErrNoBundle", err)
 		}
 	}()
-	reports, err := actor.Invoke[[]Report](t.Context(), object, "reports", 2)
+	reports, err := actor.Invoke[[]TrialReport](t.Context(), object, "reports", 2)
 	if err != nil || len(reports) != 2 || reports[0].Error != "no" {
 		t.Errorf("reports = %v, %v", reports, err)
 	}

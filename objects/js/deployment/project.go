@@ -13,76 +13,71 @@ import (
 
 // Limits of a project.
 const (
-	MaxVersions     = 100 // beyond it the oldest is forgotten
+	MaxVersions     = 100 // the oldest unused version is removed first
 	MaxMessageBytes = 500
 )
 
-// projectForm is that of an encoded project.
-const projectForm = 1
+const projectFormat = 1
 
-// Mistakes of whoever deploys.
 var (
-	ErrNoVersion = errors.New("there is no such version")
-	ErrAmbiguous = errors.New("several versions begin like this")
-	// ErrOvertaken means that somebody else has deployed since the caller has looked.
-	ErrOvertaken = errors.New("another deployment came between")
-	ErrPercent   = errors.New("a version cannot have that part of the objects")
+	ErrNoVersion = errors.New("no such version")
+	ErrAmbiguous = errors.New("ambiguous version prefix")
+	ErrOvertaken = errors.New("the project was deployed concurrently; check 'holdfast versions' and try again")
+	ErrPercent   = errors.New("invalid rollout percentage")
 )
 
-// Project is what all nodes know of a project. The zero value is that of one of which
-// nobody has heard.
+// Project is the replicated state of a project. The zero value is a new project.
 type Project struct {
-	// Versions can be deployed. The one that was uploaded last comes last.
-	Versions []Version `json:"versions,omitempty"`
-	// Trial is the version that nodes load to see whether they can.
-	Trial Trial `json:"trial,omitzero"`
-	// Deployed is what runs.
+	// Versions are in order of upload.
+	Versions []Version  `json:"versions,omitempty"`
+	Trial    Trial      `json:"trial,omitzero"`
 	Deployed Deployment `json:"deployed,omitzero"`
-	// Before is the version that ran before that; "": none.
-	Before  string  `json:"before,omitempty"`
-	Secrets Secrets `json:"secrets,omitzero"`
+	// Previous is the version that was fully deployed before the current one, if any.
+	Previous string  `json:"before,omitempty"`
+	Secrets  Secrets `json:"secrets,omitzero"`
 }
 
-// Version is a bundle that was evaluated.
+// Version is an uploaded and validated bundle.
 type Version struct {
 	ID      string    `json:"id"` // the bundle's hash: 64 hexadecimal digits
 	Created time.Time `json:"created"`
-	Message string    `json:"message,omitempty"` // of whoever uploaded it
+	Message string    `json:"message,omitempty"`
 }
 
-// Trial asks all nodes to load a version.
+// Trial asks all nodes to load a version, without running it, and to report the result.
 type Trial struct {
-	Number  int    `json:"number"` // greater than that of all before
+	Number  int    `json:"number"` // increases with each trial
 	Version string `json:"version"`
 }
 
-// Deployment says what runs.
+// Deployment names the running versions of a project.
 type Deployment struct {
-	Number  int       `json:"number"` // greater by one than the one before
+	Number  int       `json:"number"` // increases by one with each deployment
 	Time    time.Time `json:"time"`
 	Version string    `json:"version"`
-	// Percent of the objects run Version, and the others Rest. 0: all run Version.
+	// During a gradual rollout, Percent of the objects run Version and the others run Rest.
+	// Otherwise both are zero.
 	Percent int    `json:"percent,omitempty"`
 	Rest    string `json:"rest,omitempty"`
 }
 
-// Full returns the version that all objects run, or would if the newer one was taken back.
+// stable returns the last version that was deployed to all objects.
 func (d Deployment) Full() string { return cmp.Or(d.Rest, d.Version) }
 
-// Record adds a version, or makes one that is there the last. It returns the ID of the one that
-// is forgotten for it; "": none.
-func (p *Project) Record(v Version) (forgotten string) {
+// addVersion appends a version, or moves an existing one to the end. It returns the ID of the
+// version that was removed to make room, if any.
+func (p *Project) Record(v Version) (removed string) {
 	p.Versions = slices.DeleteFunc(slices.Clone(p.Versions), func(old Version) bool { return old.ID == v.ID })
 	if len(p.Versions) >= MaxVersions {
-		oldest := slices.IndexFunc(p.Versions, func(old Version) bool { return !p.wanted(old) })
-		forgotten = p.Versions[oldest].ID
+		oldest := slices.IndexFunc(p.Versions, func(old Version) bool { return !p.inUse(old) })
+		removed = p.Versions[oldest].ID
 		p.Versions = slices.Delete(p.Versions, oldest, oldest+1)
 	}
 	p.Versions = append(p.Versions, v)
-	return forgotten
+	return removed
 }
 
-// Find returns the version whose ID begins like that.
+// Find returns the version with the given ID prefix.
 func (p *Project) Find(id string) (Version, error) {
 	var found []Version
 	for _, v := range p.Versions {
@@ -99,18 +94,17 @@ func (p *Project) Find(id string) (Version, error) {
 	return Version{}, fmt.Errorf("%w: %q", ErrAmbiguous, id)
 }
 
-// Try asks the nodes to load a version.
 func (p *Project) Try(v Version) { p.Trial = Trial{Number: p.Trial.Number + 1, Version: v.ID} }
 
-// Deploy has a version run from now on: for all objects, or for that percentage of them, and the others
-// go on with the one that they all had before. after is the number of the deployment that the caller has seen.
+// deploy assigns a version to percent of the objects; the others keep the stable version. after is
+// the deployment number that the caller last saw.
 func (p *Project) Deploy(v Version, percent, after int, now time.Time) error {
 	full := p.Deployed.Full()
 	switch {
 	case p.Deployed.Number != after:
 		return ErrOvertaken
 	case percent < 1 || percent > 100:
-		return fmt.Errorf("%w: %d%% of the objects: want 1 to 100", ErrPercent, percent)
+		return fmt.Errorf("%w %d: want 1 to 100", ErrPercent, percent)
 	case percent < 100 && (full == "" || full == v.ID):
 		return fmt.Errorf("%w: there is no other version for the rest of the objects", ErrPercent)
 	}
@@ -118,13 +112,14 @@ func (p *Project) Deploy(v Version, percent, after int, now time.Time) error {
 	if percent < 100 {
 		next.Percent, next.Rest = percent, full
 	} else if full != v.ID {
-		p.Before = full
+		p.Previous = full
 	}
 	p.Deployed = next
 	return nil
 }
 
-// PutSecret changes a secret, see Secrets.Put. What runs gets it as by a deployment.
+// putSecret calls Secrets.Put and counts the change as a deployment, so that clients can wait for
+// it.
 func (p *Project) PutSecret(keys Keys, name, value string, now time.Time) error {
 	if err := p.Secrets.Put(keys, name, value); err != nil {
 		return err
@@ -135,65 +130,61 @@ func (p *Project) PutSecret(keys Keys, name, value string, now time.Time) error 
 	return nil
 }
 
-// wanted reports whether a version may not be forgotten.
-func (p *Project) wanted(v Version) bool {
-	return v.ID == p.Deployed.Version || v.ID == p.Deployed.Rest || v.ID == p.Before
+func (p *Project) inUse(v Version) bool {
+	return v.ID == p.Deployed.Version || v.ID == p.Deployed.Rest || v.ID == p.Previous
 }
 
-// encoded is a project as a document of the cluster has it.
-type encoded struct {
+type storedProject struct {
 	Project
 
-	Form int `json:"form"`
+	Format int `json:"form"`
 }
 
-// Encode returns the project as the cluster keeps it.
 func (p *Project) Encode() ([]byte, error) {
-	if err := p.check(); err != nil {
+	if err := p.validate(); err != nil {
 		return nil, err
 	}
-	return json.Marshal(encoded{*p, projectForm})
+	return json.Marshal(storedProject{*p, projectFormat})
 }
 
-// Decode reads what Encode has made. Without data it is the zero value.
+// decodeProject reverses encode. Empty data is a new project.
 func Decode(data []byte) (*Project, error) {
-	p := new(encoded)
+	p := new(storedProject)
 	if len(data) == 0 {
 		return &p.Project, nil
 	}
 	if err := json.Unmarshal(data, p); err != nil {
 		return nil, fmt.Errorf("deployment: decode: %w", err)
 	}
-	if p.Form != projectForm {
-		return nil, fmt.Errorf("deployment: form %d, and this node reads form %d: upgrade the node", p.Form, projectForm)
+	if p.Format != projectFormat {
+		return nil, fmt.Errorf("deployment: the project has format %d, but this node reads format %d: upgrade the node", p.Format, projectFormat)
 	}
-	return &p.Project, p.check()
+	return &p.Project, p.validate()
 }
 
-func (p *Project) check() error {
+func (p *Project) validate() error {
 	if len(p.Versions) > MaxVersions {
-		return fmt.Errorf("deployment: %d versions, at most %d", len(p.Versions), MaxVersions)
+		return fmt.Errorf("deployment: %d versions exceed the limit of %d", len(p.Versions), MaxVersions)
 	}
 	known := map[string]bool{"": true}
 	for _, v := range p.Versions {
 		if !ValidID(v.ID) || known[v.ID] {
-			return fmt.Errorf("deployment: version %q is none, or there twice", v.ID)
+			return fmt.Errorf("deployment: invalid or duplicate version %q", v.ID)
 		}
 		if len(v.Message) > MaxMessageBytes {
-			return fmt.Errorf("deployment: a message of %d bytes, at most %d", len(v.Message), MaxMessageBytes)
+			return fmt.Errorf("deployment: a message of %d bytes exceeds the limit of %d", len(v.Message), MaxMessageBytes)
 		}
 		known[v.ID] = true
 	}
 	if !known[p.Deployed.Version] || !known[p.Deployed.Rest] {
-		return fmt.Errorf("deployment: %q and %q are deployed, and are no versions", p.Deployed.Version, p.Deployed.Rest)
+		return fmt.Errorf("deployment: deployed version %q or %q is unknown", p.Deployed.Version, p.Deployed.Rest)
 	}
 	if p.Deployed.Percent < 0 || p.Deployed.Percent > 99 || (p.Deployed.Percent > 0) != (p.Deployed.Rest != "") {
-		return fmt.Errorf("deployment: %d%% of the objects run one version, and the others %q", p.Deployed.Percent, p.Deployed.Rest)
+		return fmt.Errorf("deployment: invalid rollout of %d%% with stable version %q", p.Deployed.Percent, p.Deployed.Rest)
 	}
 	return nil
 }
 
-// ValidID reports whether an ID can be that of a version.
 func ValidID(id string) bool {
 	digest, err := hex.DecodeString(id)
 	return err == nil && len(digest) == 32 && strings.ToLower(id) == id

@@ -20,7 +20,7 @@ func TestProject(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := p.Deploy(version(1), 100, 0, now); !errors.Is(err, ErrOvertaken) {
-		t.Errorf("a deployment of who has not seen the last one: %v, want ErrOvertaken", err)
+		t.Errorf("a deployment based on a stale number: %v, want ErrOvertaken", err)
 	}
 	for n := range 2 * MaxVersions {
 		p.Record(version(n + 2))
@@ -44,8 +44,8 @@ func TestProject(t *testing.T) {
 			t.Errorf("the rest of the objects runs %s", p.Deployed.Rest)
 		}
 	}
-	if p.Before != version(1).ID || p.Deployed.Rest != "" {
-		t.Errorf("before the last version %s ran, and the rest runs %q", p.Before, p.Deployed.Rest)
+	if p.Previous != version(1).ID || p.Deployed.Rest != "" {
+		t.Errorf("before the last version %s ran, and the rest runs %q", p.Previous, p.Deployed.Rest)
 	}
 	data, err := p.Encode()
 	if err != nil {
@@ -56,16 +56,16 @@ func TestProject(t *testing.T) {
 		t.Errorf("Decode = %+v, %v", again, err)
 	}
 	if _, err := p.Find("00"); !errors.Is(err, ErrAmbiguous) {
-		t.Errorf("Find of what many begin with: %v", err)
+		t.Errorf("Find of an ambiguous prefix: %v", err)
 	}
 	if _, err := p.Find("x"); !errors.Is(err, ErrNoVersion) {
-		t.Errorf("Find of what none begins with: %v", err)
+		t.Errorf("Find of an unknown prefix: %v", err)
 	}
 	if v, err := p.Find(strings.ToUpper(version(150).ID)); err != nil || v != version(150) {
 		t.Errorf("Find = %v, %v", v, err)
 	}
 	if _, err := Decode([]byte(`{"form":2}`)); err == nil || !strings.Contains(err.Error(), "upgrade the node") {
-		t.Errorf("Decode of a later form: %v", err)
+		t.Errorf("Decode of a later format: %v", err)
 	}
 }
 
@@ -85,7 +85,7 @@ func FuzzDecode(f *testing.F) {
 			return
 		}
 		if _, err := p.Encode(); err != nil {
-			t.Errorf("what was decoded is not encoded: %v", err)
+			t.Errorf("a decoded project does not encode: %v", err)
 		}
 		for _, v := range p.Versions {
 			if !ValidID(v.ID) {

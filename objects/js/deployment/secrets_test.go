@@ -38,7 +38,7 @@ func TestSecrets(t *testing.T) {
 	if open, err := mixed.Open(keys(3)); fmt.Sprint(open) != "map[A:b TOKEN:hunter2]" {
 		t.Errorf("Open after the old key was restored = %v, %v", open, err)
 	}
-	// While the cluster's key is replaced there are two; the order differs from node to node.
+	// During a key rotation there are two keys, and their order differs between nodes.
 	for _, step := range []struct {
 		keys Keys
 		want bool
