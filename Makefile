@@ -105,7 +105,7 @@ vuln: ## check for known vulnerabilities
 
 .PHONY: npm-packages
 npm-packages: ## install the pinned npm packages that the JavaScript tests import
-	cd cmd/script/testdata/programs && npm ci --no-audit --no-fund
+	cd cmd/javascript/testdata/programs && npm ci --no-audit --no-fund
 
 .PHONY: gcc
 gcc:
@@ -185,7 +185,7 @@ maintenance: ## rolling restart, resize and key rotation under load, with no fai
 
 .PHONY: deploys
 deploys: ## deploy under load and check that none of SOCKETS WebSockets closes
-	$(GO) test -count=1 -timeout=20m -run=TestDeployKeepsSockets ./cmd/script -sockets=$(SOCKETS) -v
+	$(GO) test -count=1 -timeout=20m -run=TestDeployKeepsSockets ./cmd/javascript -sockets=$(SOCKETS) -v
 
 .PHONY: attacks
 attacks: ## run denial-of-service attacks against a cluster under load, each for ATTACK

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cmd"
-	"github.com/holdfast-dev/holdfast/cmd/script"
+	"github.com/holdfast-dev/holdfast/cmd/javascript"
 )
 
 func silent() cmd.IOStreams { return cmd.IOStreams{Stdout: io.Discard, Stderr: io.Discard} }
@@ -52,7 +52,7 @@ func TestCommandsInPages(t *testing.T) {
 		}
 		for _, match := range line.FindAllStringSubmatch(string(text), -1) {
 			seen++
-			root := cmd.NewRootCommand(silent(), cmd.Program{Name: "holdfast", Extend: script.Extend})
+			root := cmd.NewRootCommand(silent(), cmd.Program{Name: "holdfast", Extend: javascript.Extend})
 			own, _, _ := strings.Cut(match[1], " < ") // drop shell redirection
 			command, args, err := root.Find(strings.Fields(strings.ReplaceAll(own, "\\\n", "")))
 			if err == nil {

@@ -1,4 +1,4 @@
 package cmd
 
-// NewRootCommand is exported for external tests, which can import cmd/script without a cycle.
+// NewRootCommand is exported for external tests, which can import cmd/javascript without a cycle.
 var NewRootCommand = newRootCommand

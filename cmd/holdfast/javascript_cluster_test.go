@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 	"github.com/holdfast-dev/holdfast/cmd"
-	"github.com/holdfast-dev/holdfast/cmd/script"
+	"github.com/holdfast-dev/holdfast/cmd/javascript"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 	"github.com/holdfast-dev/holdfast/objects/suite"
@@ -54,7 +54,7 @@ func runJSCluster(t *testing.T, level int, heartbeat time.Duration, test func(c 
 			config.Log, config.Limits.IdleTimeout = slog.New(slog.DiscardHandler), time.Minute
 			config.Classes = map[string]actor.Class{}
 			config.FeatureLevel = c.level
-			attachment, err := script.Extend(cmd.Program{}, cmd.IOStreams{}).Configure(config)
+			attachment, err := javascript.Extend(cmd.Program{}, cmd.IOStreams{}).Configure(config)
 			c.check(err)
 			t.Cleanup(attachment.Close)
 			c.attached[node] = attachment

@@ -2,7 +2,7 @@ package main
 
 import (
 	"github.com/holdfast-dev/holdfast/cmd"
-	"github.com/holdfast-dev/holdfast/cmd/script"
+	"github.com/holdfast-dev/holdfast/cmd/javascript"
 	"github.com/holdfast-dev/holdfast/objects"
 )
 
@@ -10,5 +10,5 @@ import (
 var release string //nolint:gochecknoglobals // set only by the linker
 
 func main() {
-	cmd.Main(cmd.Program{Classes: objects.Classes(), Version: release, Extend: script.Extend})
+	cmd.Main(cmd.Program{Classes: objects.Classes(), Version: release, Extend: javascript.Extend})
 }

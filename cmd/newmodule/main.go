@@ -4,12 +4,12 @@ package main
 import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cmd"
-	"github.com/holdfast-dev/holdfast/cmd/script"
+	"github.com/holdfast-dev/holdfast/cmd/javascript"
 )
 
 func main() {
 	// Extend adds JavaScript support: dev, deploy and related commands. Omit it for a smaller binary.
-	cmd.Main(cmd.Program{Name: "newmodule", Classes: classes(), Extend: script.Extend})
+	cmd.Main(cmd.Program{Name: "newmodule", Classes: classes(), Extend: javascript.Extend})
 }
 
 // classes maps the class names used in URLs to their implementations.

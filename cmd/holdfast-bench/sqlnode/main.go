@@ -11,11 +11,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 	"github.com/holdfast-dev/holdfast/cmd"
-	"github.com/holdfast-dev/holdfast/cmd/script"
+	"github.com/holdfast-dev/holdfast/cmd/javascript"
 )
 
 func main() {
-	cmd.Main(cmd.Program{Name: "sqlnode", Classes: map[string]actor.Class{"GoRowStore": {New: newRowStore}}, Extend: script.Extend})
+	cmd.Main(cmd.Program{Name: "sqlnode", Classes: map[string]actor.Class{"GoRowStore": {New: newRowStore}}, Extend: javascript.Extend})
 }
 
 const numbers = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) `

@@ -4,9 +4,9 @@ package main
 import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/cmd"
-	"github.com/holdfast-dev/holdfast/cmd/script"
+	"github.com/holdfast-dev/holdfast/cmd/javascript"
 )
 
 func main() {
-	cmd.Main(cmd.Program{Name: "scriptnode", Classes: map[string]actor.Class{}, Extend: script.Extend})
+	cmd.Main(cmd.Program{Name: "scriptnode", Classes: map[string]actor.Class{}, Extend: javascript.Extend})
 }

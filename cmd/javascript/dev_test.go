@@ -1,0 +1,190 @@
+package javascript
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/cmd"
+	"github.com/holdfast-dev/holdfast/objects"
+	"github.com/holdfast-dev/holdfast/objects/js/project"
+)
+
+const wranglerFile = `name = "clicks"
+main = "index.js"
+compatibility_date = "2026-12-01"
+[[durable_objects.bindings]]
+name = "COUNTER"
+class_name = "Counter"
+`
+
+// counterSource returns a project whose responses begin with word, to tell versions apart.
+func counterSource(word string) string {
+	return fmt.Sprintf(`
+export class Counter {
+	constructor(state) { this.state = state }
+	async fetch() {
+		const n = (await this.state.storage.get("n") || 0) + 1
+		await this.state.storage.put("n", n)
+		return new Response(%q + n)
+	}
+}
+export default {
+	async fetch(request, env) {
+		const name = new URL(request.url).searchParams.get("id")
+		return env.COUNTER.get(env.COUNTER.idFromName(name)).fetch(request)
+	}
+}`, word)
+}
+
+func writeProject(tb testing.TB, dir, text string) {
+	tb.Helper()
+	for name, content := range map[string]string{"wrangler.toml": wranglerFile, "index.js": text} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644); err != nil {
+			tb.Fatal(err)
+		}
+	}
+}
+
+func get(t *testing.T, url string) string {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Close = true
+	resp, err := new(http.Client).Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(body)
+}
+
+// awaitPrefix polls url until the response begins with word, and returns the remainder.
+func awaitPrefix(t *testing.T, url, word string) string {
+	t.Helper()
+	for began := time.Now(); time.Since(began) < 20*time.Second; {
+		if response, ok := strings.CutPrefix(get(t, url), word); ok {
+			return response
+		}
+	}
+	t.Fatalf("no answer of %s begins with %q, the last one is %q", url, word, get(t, url))
+	return ""
+}
+
+// startDev runs 'holdfast dev' and returns its URL and its further output.
+func startDev(t *testing.T, dir string) (address string, output *bufio.Scanner) {
+	t.Helper()
+	read, write := io.Pipe()
+	ctx, cancel := context.WithCancel(t.Context())
+	d := &Server{
+		program: cmd.Program{Classes: objects.Classes()}, Stdout: write, Stderr: io.Discard, Dir: dir, HTTPAddr: "127.0.0.1:0", Nodes: 1,
+		Project: project.Options{Development: true},
+	}
+	over := make(chan error, 1)
+	go func() { over <- d.Run(ctx) }()
+	t.Cleanup(func() {
+		cancel()
+		go func() { _, _ = io.Copy(io.Discard, read) }() // unblock the remaining output
+		if err := <-over; err != nil {
+			t.Errorf("dev exits with %v", err)
+		}
+		write.Close()
+	})
+	output = bufio.NewScanner(read)
+	if !output.Scan() {
+		t.Fatal("dev printed nothing")
+	}
+	address, _, _ = strings.Cut(output.Text(), " ")
+	return address, output
+}
+
+func expectLine(t *testing.T, output *bufio.Scanner, text string) {
+	t.Helper()
+	for output.Scan() {
+		if strings.Contains(output.Text(), text) {
+			return
+		}
+	}
+	t.Fatalf("the output lacks %q", text)
+}
+
+// A change reaches active objects and keeps their data. A failed build changes nothing.
+func TestDevReloads(t *testing.T) {
+	dir := t.TempDir()
+	writeProject(t, dir, counterSource("first "))
+	address, output := startDev(t, dir)
+	expectLine(t, output, "clicks runs")
+	for want := range 3 {
+		if got := get(t, address+"/?id=a"); got != fmt.Sprint("first ", want+1) {
+			t.Fatalf("call %d is answered %q", want+1, got)
+		}
+	}
+	writeProject(t, dir, counterSource("second "))
+	expectLine(t, output, "clicks runs")
+	if n := awaitPrefix(t, address+"/?id=a", "second "); n < "4" {
+		t.Errorf("after the change the counter is at %s, want at least 4", n)
+	}
+	writeProject(t, dir, "export default {")
+	expectLine(t, output, "index.js:1:16")
+	expectLine(t, output, "waiting for a change")
+	if got := get(t, address+"/?id=b"); got != "second 1" {
+		t.Errorf("with a mistake in the sources the response is %q, want that of the last version", got)
+	}
+	writeProject(t, dir, counterSource("third "))
+	expectLine(t, output, "clicks runs")
+	awaitPrefix(t, address+"/?id=b", "third ")
+	// Go classes are served too.
+	if got := get(t, address+"/objects/Counter/x/get"); !strings.Contains(got, `"value":0`) {
+		t.Errorf("the compiled Counter responds %q", got)
+	}
+}
+
+func TestDevRejectsNonProject(t *testing.T) {
+	dir := t.TempDir()
+	d := &Server{Stdout: io.Discard, Stderr: io.Discard, Dir: dir, HTTPAddr: "127.0.0.1:0", Nodes: 1}
+	if err := d.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "is not a Wrangler project") {
+		t.Errorf("dev in an empty directory: %v", err)
+	}
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("dev has left %v in a directory that is no project", left)
+	}
+}
+
+func TestDevWatchesBuildInputs(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name, text string) {
+		if err := WriteFile(filepath.Join(dir, name), []byte(text)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.Mkdir(filepath.Join(dir, "src"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	write("wrangler.toml", wranglerFile+"[build]\ncommand = 'cp $(ls src/* | tail -1) index.js'\n")
+	write("src/1", counterSource("first "))
+	address, output := startDev(t, dir)
+	if got := get(t, address+"/?id=a"); got != "first 1" { // it waits for the first build
+		t.Errorf("as soon as dev has an address it responds %q", got)
+	}
+	expectLine(t, output, "clicks runs")
+	go func() { // until dev ends; it may build more than once
+		for output.Scan() {
+			continue
+		}
+	}()
+	write("src/2", counterSource("second "))
+	awaitPrefix(t, address+"/?id=a", "second ")
+}

@@ -1,0 +1,105 @@
+package javascript
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-dev/holdfast/cmd"
+	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+)
+
+func newTailCommand(s cmd.IOStreams) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "tail",
+		Short: "Stream the console output of a project's objects and Workers",
+		Long: `Show what objects and Workers write to the console, on all nodes, as it happens, whatever
+level the nodes log. Ctrl-C ends it.`,
+		Example: "  holdfast tail\n  holdfast tail --class Room --object lobby",
+		Args:    command.NoArgs,
+	}
+	class := c.Flags().String("class", "", "only objects of this class")
+	object := c.Flags().String("object", "", "only the object with this name or ID; a name requires --class")
+	return projectCommand(s, c, func(ctx context.Context, p *projectClient, _ []string) error {
+		query := url.Values{"class": {*class}}
+		switch {
+		case objectID.MatchString(*object):
+			query.Set("object", *object)
+		case *object != "" && *class == "":
+			return command.Usage(errors.New("--object with a name requires --class"))
+		default:
+			query.Set("name", *object)
+		}
+		err := p.tail(ctx, s, query)
+		if ctx.Err() != nil {
+			return nil //nolint:nilerr // it was told to end
+		}
+		return err
+	})
+}
+
+var objectID = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+// tail prints log entries until ctx ends.
+func (pc *projectClient) tail(ctx context.Context, s cmd.IOStreams, query url.Values) error {
+	var id string
+	if err := pc.call(ctx, http.MethodPost, "/log", query, &id); err != nil {
+		return err
+	}
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		defer cancel()
+		_ = pc.call(ctx, http.MethodDelete, "/log/"+id, nil, new(struct{})) // otherwise it expires
+	}()
+	printf(s.Stderr, "listening\n")
+	printer := NewConsoleLogger(s.Stdout).Handler()
+	for next := 0; ; {
+		var now LogPage
+		if err := pc.call(ctx, http.MethodGet, "/log/"+id, url.Values{"from": {strconv.Itoa(next)}}, &now); err != nil {
+			return err
+		}
+		next = now.Next
+		for _, e := range now.Entries {
+			if err := pc.printEntry(ctx, s, printer, e); err != nil {
+				return err
+			}
+		}
+		if len(now.Entries) > 0 {
+			continue
+		}
+		pause := time.NewTimer(TailInterval)
+		select {
+		case <-pause.C:
+		case <-ctx.Done():
+			pause.Stop()
+			return ctx.Err()
+		}
+	}
+}
+
+func (pc *projectClient) printEntry(ctx context.Context, s cmd.IOStreams, printer slog.Handler, e LogEntry) error {
+	if pc.node.JSON {
+		line, err := json.Marshal(e)
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintf(s.Stdout, "%s\n", line)
+		return err
+	}
+	r := slog.NewRecord(e.Time, e.Level, e.Text, 0)
+	if e.Class == "" {
+		r.AddAttrs(slog.String("script", pc.name))
+	} else {
+		r.AddAttrs(slog.String("class", e.Class), slog.String("object", e.Object))
+	}
+	return printer.Handle(ctx, r)
+}

@@ -1,0 +1,110 @@
+package javascript
+
+import (
+	"bufio"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-dev/holdfast"
+)
+
+// Covers static assets, the order of calls on one stub, and the client IP header.
+func TestWorkerAndObjects(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"wrangler.toml":     strings.Replace(wranglerFile, "[[durable", "assets = { directory = \"public\", binding = \"FILES\" }\n[[durable", 1),
+		"public/hello.html": "a page",
+		"index.js": `import { DurableObject } from "cloudflare:workers"
+export class Counter extends DurableObject {
+	log = []
+	record(n) { this.log.push(n) }
+	all() { return this.log }
+	get size() { return this.log.length }
+}
+export default {
+	async fetch(request, env) {
+		const stub = env.COUNTER.getByName("x")
+		switch (new URL(request.url).pathname) {
+		case "/order":
+			await Promise.all(Array.from({ length: 50 }, (_, n) => stub.record(n)))
+			return new Response((await stub.all()).every((n, i) => n === i) + " " + await stub.size)
+		case "/address":
+			return new Response(request.headers.get("CF-Connecting-IP"))
+		}
+		return env.FILES.fetch(new URL("/hello", request.url))
+	}
+}`,
+	} {
+		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	address, output := startDev(t, dir)
+	expectLine(t, output, "clicks runs")
+	for path, want := range map[string]string{
+		"/hello": "a page", "/hello.html": "a page", "/other": "a page",
+		"/order": "true 50", "/address": "127.0.0.1",
+	} {
+		if got := get(t, address+path); got != want {
+			t.Errorf("%s = %q, want %q", path, got, want)
+		}
+	}
+}
+
+// Bodies stream through a Worker to an object and back, and the object learns when the client leaves.
+func TestStreamsThroughAWorker(t *testing.T) {
+	dir := t.TempDir()
+	writeProject(t, dir, `export class Counter {
+	async fetch(request) {
+		if (request.method === "POST") return new Response(String((await request.bytes()).length), { headers: { "Content-Length": "1" } })
+		if (request.url.endsWith("/state")) return new Response(this.state)
+		return new Response(new ReadableStream({ start: (c) => c.enqueue(new TextEncoder().encode("first\n")), cancel: () => { this.state = "left" } }))
+	}
+}
+export default { fetch: (request, env) => env.COUNTER.getByName("x").fetch(request) }`)
+	address, output := startDev(t, dir)
+	expectLine(t, output, "clicks runs")
+	for _, size := range []int{10, 100_000, 3_000_000} {
+		expectResponse(t, "POST", address, strings.Repeat("x", size), strconv.Itoa(size))
+	}
+	resp, err := http.Get(address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if line, err := bufio.NewReader(resp.Body).ReadString('\n'); line != "first\n" {
+		t.Errorf("the stream begins with %q, %v", line, err)
+	}
+	resp.Body.Close()
+	awaitPrefix(t, address+"/state", "left")
+}
+
+func TestOwnAddresses(t *testing.T) {
+	own := ownAddresses(&holdfast.Config{AdminAddr: ":8081"}, []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")})
+	for address, want := range map[string]bool{"127.0.0.9:8081": true, "0.0.0.0:8081": true, "127.0.0.1:81": false, "8.8.8.8:8081": false} {
+		if got := own(netip.MustParseAddrPort(address)); got != want {
+			t.Errorf("own(%s) = %v, want %v", address, got, want)
+		}
+	}
+}
+
+// A request with an idempotency key takes effect once, however the Worker passes on its body.
+func TestIdempotencyKeyThroughWorker(t *testing.T) {
+	dir := t.TempDir()
+	writeProject(t, dir, `export class Counter { said = ""; async fetch(request) { return new Response(this.said += await request.text()) } }
+export default { async fetch(_, env) {
+	const init = () => ({ method: "POST", headers: { "Idempotency-Key": "k" }, body: new Response("once").body })
+	await env.COUNTER.getByName("x").fetch("http://a/", init())
+	return env.COUNTER.getByName("x").fetch("http://a/", new Request("http://b/", init()))
+} }`)
+	address, output := startDev(t, dir)
+	expectLine(t, output, "clicks runs")
+	expectResponse(t, "GET", address, "", "once")
+}
