@@ -74,14 +74,18 @@ func (d *outboundSocket) dispatch(ctx context.Context, message actor.Message, en
 func (d *outboundSocket) proxy(w http.ResponseWriter, r *http.Request, protocol string) error {
 	client := &socket{vm: d.owner.vm, owner: d.owner, upstream: d.live}
 	err := d.listen(func(ctx context.Context, message actor.Message, end error) {
-		// These fail only if the client has left, which causes a close event.
+		// The ignored errors mean that one side has left, which causes a close event.
 		switch code, reason, closed := actor.IsSocketClosed(end); {
 		case client.live == nil:
 		case closed:
 			_ = forwardClose(ctx, client.live.Close, code, reason)
 			delete(d.owner.sockets.connected, client.live.ID())
 		default:
-			_ = client.live.Send(ctx, message)
+			if errors.Is(client.live.Send(ctx, message), actor.ErrOverloaded) { // the client must not continue after a gap
+				const tryAgainLater = 1013
+				_ = client.live.Close(ctx, tryAgainLater, "memory budget exceeded")
+				_ = d.live.Close(ctx, tryAgainLater, "memory budget exceeded")
+			}
 		}
 	})
 	if err != nil {
