@@ -79,6 +79,9 @@ func TestSocketMemoryAccounting(t *testing.T) {
 }
 
 func TestMemoryLimitEvictsLargestConsumer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	for _, what := range []string{"messages", "frames"} {
 		t.Run(what, func(t *testing.T) {
 			l := membudget.New(4 << 20)

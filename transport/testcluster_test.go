@@ -661,7 +661,7 @@ func (c *chat) SocketMessage(ctx context.Context, socket *actor.Socket, m actor.
 		}
 		return err
 	case "slow":
-		if err := c.state.Outside(ctx, func(context.Context) error { time.Sleep(200 * time.Millisecond); return nil }); err != nil {
+		if err := c.state.Yield(ctx, func() { time.Sleep(200 * time.Millisecond) }); err != nil {
 			return err
 		}
 		fallthrough

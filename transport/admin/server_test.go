@@ -138,6 +138,9 @@ func TestAdmin(t *testing.T) {
 
 // Idle connections must neither block other clients nor exhaust file descriptors.
 func TestAdminConnectionLimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	var address string
 	s := newTestServer(t, func(tb testing.TB) (net.Listener, func(context.Context) (net.Conn, error)) {
 		tb.Helper()

@@ -369,6 +369,9 @@ func TestPartialWriteIsIgnored(t *testing.T) {
 
 // Other services with certificates from the same CA are not peers.
 func TestClientCertificateNameIsChecked(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	ca := newAuthority(t, "company")
 	certificate, key := ca.issue(t, 1, nil)
 	volume := newSecretVolume(t, certificate, key, ca.pem)
