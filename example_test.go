@@ -15,9 +15,9 @@ import (
 )
 
 // Quiz is an object that keeps the score of each player.
-type Quiz struct{ storage *actor.Storage }
+type Quiz struct{ storage actor.Storage }
 
-func NewQuiz(_ context.Context, state *actor.State) (*Quiz, error) {
+func NewQuiz(_ context.Context, state actor.State) (*Quiz, error) {
 	return &Quiz{state.Storage()}, nil
 }
 

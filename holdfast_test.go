@@ -33,7 +33,7 @@ func TestHostNodeName(t *testing.T) {
 
 // echo responds with a summary of the request. /abort aborts the response, and /stream writes more
 // than the buffers hold.
-func echo(_ context.Context, state *actor.State) (http.Handler, error) {
+func echo(_ context.Context, state actor.State) (http.Handler, error) {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Name", state.Name())
 		switch r.URL.Path {
@@ -145,7 +145,7 @@ func TestObjectDoAbortedResponse(t *testing.T) {
 // A canceled request has an unknown outcome.
 func TestObjectDoCanceled(t *testing.T) {
 	begun, done := make(chan struct{}), make(chan struct{})
-	wait := func(context.Context, *actor.State) (http.Handler, error) {
+	wait := func(context.Context, actor.State) (http.Handler, error) {
 		return http.HandlerFunc(func(http.ResponseWriter, *http.Request) { close(begun); <-done }), nil
 	}
 	node := startEcho(t, func(c *Config) { c.Classes["Wait"] = actor.Class{New: wait} })
@@ -233,7 +233,7 @@ func TestStartInvalidConfig(t *testing.T) {
 
 func TestObjectStartKeepsTheOrder(t *testing.T) {
 	var order []string // guarded by the object's gate
-	class := actor.Class{New: func(context.Context, *actor.State) (http.Handler, error) {
+	class := actor.Class{New: func(context.Context, actor.State) (http.Handler, error) {
 		return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { order = append(order, r.URL.Path) }), nil
 	}}
 	node := startEcho(t, func(c *Config) { c.Classes = map[string]actor.Class{"Echo": class} })
@@ -262,7 +262,7 @@ func TestObjectStartKeepsTheOrder(t *testing.T) {
 }
 
 // echoSocket accepts WebSockets and echoes their messages.
-type echoSocket struct{ state *actor.State }
+type echoSocket struct{ state actor.State }
 
 func (p *echoSocket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if _, err := p.state.AcceptSocket(w, r, actor.SocketOptions{}); err != nil {
@@ -270,7 +270,7 @@ func (p *echoSocket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (p *echoSocket) SocketMessage(ctx context.Context, socket *actor.Socket, m actor.Message) error {
+func (p *echoSocket) SocketMessage(ctx context.Context, socket actor.Socket, m actor.Message) error {
 	return socket.SendText(ctx, p.state.Name()+" heard "+string(m.Data))
 }
 
@@ -286,7 +286,7 @@ func TestMiddlewareForwardsWebSocket(t *testing.T) {
 		w.WriteHeader(resp.StatusCode)
 	})
 	node = startEcho(t, func(c *Config) {
-		c.Classes = map[string]actor.Class{"Parrot": {New: func(_ context.Context, s *actor.State) (http.Handler, error) {
+		c.Classes = map[string]actor.Class{"Parrot": {New: func(_ context.Context, s actor.State) (http.Handler, error) {
 			return &echoSocket{s}, nil
 		}}}
 		c.HTTP.Middleware = func(r *http.Request) http.Handler {

@@ -1,7 +1,6 @@
 package actor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +8,6 @@ import (
 	"net/url"
 	"strings"
 	"time"
-
-	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // Class is code: what the objects of one namespace run. Only New is needed; the
@@ -21,7 +18,7 @@ type Class struct {
 	// event of the activation, alone: this is the place to load state. ctx names
 	// the start as an event, so storage works in it. An error, or more than 30 s,
 	// fails the waiting events; the next event tries again.
-	New func(ctx context.Context, state *State) (http.Handler, error)
+	New func(ctx context.Context, state State) (http.Handler, error)
 
 	// Version is the version of the form in which the class stores its data: 0 for a
 	// new class, and greater by one or more with each change that needs a Migrate.
@@ -35,7 +32,7 @@ type Class struct {
 	// unless it changes them. An error, a panic or more than 30 s leaves the object as it
 	// was and fails the waiting events; the next event tries again, and an object that
 	// goes on failing is quarantined.
-	Migrate func(ctx context.Context, state *State, from int) error
+	Migrate func(ctx context.Context, state State, from int) error
 
 	// IDName is the name from which the IDs of the objects derive. "" is the name of the
 	// class. A class that is renamed keeps its objects if IDName is its first name.
@@ -100,8 +97,8 @@ type Example struct {
 // maxClassMailbox bounds the mailbox that a class may ask for.
 const maxClassMailbox = 1 << 20
 
-// check returns all mistakes of a class that is called name.
-func (c *Class) check(name string) error {
+// Validate returns all configuration errors of the class, if it were registered under name.
+func (c *Class) Validate(name string) error {
 	var all []error
 	say := func(wrong bool, format string, args ...any) {
 		if wrong {
@@ -111,12 +108,12 @@ func (c *Class) check(name string) error {
 	say(!stands(name), "want a name that stands in a path as it is")
 	say(c.IDName != "" && !stands(c.IDName), "IDName is %q, want the class's first name, which stands in a path as it is", c.IDName)
 	say(
-		len(name) > record.MaxNameBytes || len(c.IDName) > record.MaxNameBytes,
-		"want a name and an IDName of at most %d bytes", record.MaxNameBytes,
+		len(name) > MaxNameBytes || len(c.IDName) > MaxNameBytes,
+		"want a name and an IDName of at most %d bytes", MaxNameBytes,
 	)
 	say(c.New == nil, "it has no constructor: set New")
 	say(c.mistake != nil, "%w", c.mistake)
-	say(c.Version < 0 || c.Version > record.MaxClassVersion, "Version is %d, want 0 to %d", c.Version, record.MaxClassVersion)
+	say(c.Version < 0 || c.Version > MaxClassVersion, "Version is %d, want 0 to %d", c.Version, MaxClassVersion)
 	say(
 		c.Version > 0 && c.Migrate == nil,
 		"Version is %d, and without Migrate nothing brings older objects there; a new class begins with 0", c.Version,
@@ -145,27 +142,7 @@ func stands(name string) bool {
 	return true
 }
 
-// hostClass is a class as a host runs it: every field has its value.
-type hostClass struct {
-	Class
-
-	name string // by which it is reached
-	ids  record.IDSource
-	lru  lruEntry // root of the order of use of its activations; guarded by activations.mu
-}
-
-// fill replaces zero values by what they mean.
-func (c *hostClass) fill(cfg *Config) {
-	c.IDName = cmp.Or(c.IDName, c.name)
-	c.HandlerTimeout = cmp.Or(c.HandlerTimeout, DefaultHandlerTimeout)
-	c.AlarmTimeout = cmp.Or(c.AlarmTimeout, DefaultAlarmTimeout)
-	c.IdleTimeout = cmp.Or(c.IdleTimeout, cfg.IdleTimeout)
-	c.Mailbox = cmp.Or(c.Mailbox, DefaultMailbox)
-	c.Sockets = cmp.Or(c.Sockets, MaxSockets)
-	c.MemoryBytes = cmp.Or(c.MemoryBytes, DefaultObjectBytes)
-}
-
-// forClient reports whether a client may make that call.
-func (c *hostClass) forClient(r *http.Request) bool {
+// AllowsClient reports whether a client, as opposed to another object, may send r.
+func (c *Class) AllowsClient(r *http.Request) bool {
 	return !c.Internal && !(r.Method == http.MethodPost && c.private[strings.TrimPrefix(r.URL.EscapedPath(), "/")])
 }

@@ -1,38 +1,30 @@
-// Package actor runs durable objects: small stateful servers with a name, at
-// most one of each acting at any moment, one event at a time, with private
-// storage that is durable before anybody can see what depends on it.
+// Package actor is the API for writing durable objects in Go. A durable object is a small stateful
+// server with a name, private storage, WebSockets and an alarm. At most one instance of it is active
+// in the cluster, and it handles one event at a time.
 //
 // # Writing a class
 //
-// A class is a constructor that takes the object's [State]; an object is an
-// [http.Handler]. Further abilities are optional interfaces with one method
-// each: [Alarmer], [SocketMessenger], [SocketCloser] and [SocketErrorer].
+// A [Class] has a constructor that receives the object's [State] and returns an [http.Handler]. The
+// object may also implement [Alarmer], [SocketMessenger], [SocketCloser], [SocketErrorer] and
+// [Deactivator]. [ClassOf] builds a class with typed methods, which other objects call with [Invoke]
+// and clients with POST and JSON.
 //
-// A class may have typed methods instead, or besides: [ClassOf] makes one from a
-// constructor and functions with Go types, [Invoke] calls them from another object,
-// and clients call them by POST with JSON.
+// Methods of storage, sockets and stubs take the context of the running handler, which in ServeHTTP
+// is r.Context(). That context ends with the activation, not when the client disconnects.
 //
-// The guide, docs/classes.md, begins at the beginning and has examples of all of it.
+// The runtime implements the interfaces State, Storage, Socket and so on, and may add methods to
+// them. Package actortest runs a class in a test.
 //
-// Every method of storage, sockets and stubs takes the context of the event in
-// which it is called (in ServeHTTP that is r.Context()). It names the event; it
-// is not cancelled when the client leaves.
+// # Guarantees
 //
-// # What holds
-//
-//   - One event at a time. Code between two outside waits is atomic: nothing
-//     else runs in the object. Outside waits are calls to other objects,
-//     [State.Outside], [Storage.Sync], and reading a request body or writing a
-//     response when they must wait.
-//   - All writes between two outside waits form one batch: all or nothing.
-//   - Whatever could reveal a write leaves only when the write is durable: a
-//     response, a frame, a call. The object itself does not wait; the next event
-//     runs meanwhile.
-//   - An error status keeps the writes. A panic drops the writes since the last
-//     outside wait and ends the activation, never the node.
-//   - A commit whose outcome is not known is reported as unknown
-//     ([ErrOutcomeUnknown]), never as failed.
-//
-// The package knows no network and no Raft: it asks a [Committer] to make
-// batches durable and hands frames to gateways ([record.Gateway]).
+//   - Input gate: between two yield points no other code of the object runs. The yield points are
+//     waiting for another object, [State.Outside], [State.Yield], [Storage.Sync], flushing a
+//     response, and reading a body that has not arrived yet.
+//   - Atomic writes: the writes between two yield points commit together or not at all.
+//   - Output gate: responses, frames and calls are held until earlier writes have committed. The
+//     object handles further events meanwhile.
+//   - An error response keeps the writes. A panic discards the writes since the last yield point and
+//     ends the activation. As in net/http, a panic with [http.ErrAbortHandler] fails only the response.
+//   - A request whose outcome cannot be determined fails with [ErrOutcomeUnknown], never with a
+//     rejection.
 package actor

@@ -1,11 +1,10 @@
 package actor
 
 import (
+	"crypto/rand"
+	"encoding/hex"
 	"errors"
 	"fmt"
-
-	"github.com/holdfast-dev/holdfast/actor/idempotency"
-	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // Errors that a class meets.
@@ -34,11 +33,11 @@ var (
 	// ErrListOptions refuses contradictory options.
 	ErrListOptions = errors.New("actor: list takes Start or StartAfter, not both, and a Limit that is not negative")
 	// ErrEncoding means that a stored value was not written by the typed helpers.
-	ErrEncoding = errors.New("actor: the stored value is not JSON")
+	ErrEncoding = errors.New("actor: the stored value has another encoding")
 	// ErrNoAlarm refuses to set an alarm for a class that has no Alarm method.
 	ErrNoAlarm = errors.New("actor: the class has no Alarm method")
 	// ErrTooMuchPending is an ErrOverloaded: the object has as much pending work as it may have.
-	ErrTooMuchPending = fmt.Errorf("%w: more than %d pieces of pending work of one object", record.ErrOverloaded, MaxPending)
+	ErrTooMuchPending = fmt.Errorf("%w: more than %d pieces of pending work of one object", ErrOverloaded, MaxPending)
 	// ErrTooManyBlocks refuses one more section in others.
 	ErrTooManyBlocks = fmt.Errorf("actor: sections of Block are at most %d deep", MaxBlocks)
 	// ErrAlarmTime refuses a time at or before the Unix epoch.
@@ -75,16 +74,16 @@ var (
 var (
 	// ErrClassMissing is an ErrNotOwner: the node that owns the object cannot run its class
 	// yet, or not any more, because the nodes of the cluster run different programs.
-	ErrClassMissing = fmt.Errorf("%w: it owns it, and cannot run its class", record.ErrNotOwner)
+	ErrClassMissing = fmt.Errorf("%w: it owns it, and cannot run its class", ErrNotOwner)
 	// ErrInternalOnly refuses a client's call of what only other objects may call; nothing ran.
 	ErrInternalOnly = errors.New("actor: only other objects may call this")
 	// ErrMailboxFull is an ErrOverloaded: the object has too much to do.
-	ErrMailboxFull = fmt.Errorf("%w: the object's mailbox is full", record.ErrOverloaded)
+	ErrMailboxFull = fmt.Errorf("%w: the object's mailbox is full", ErrOverloaded)
 	// ErrStuck is an ErrOverloaded: a handler of the object ran into its time limit and has not returned since.
-	ErrStuck = fmt.Errorf("%w: a handler of the object does not end", record.ErrOverloaded)
+	ErrStuck = fmt.Errorf("%w: a handler of the object does not end", ErrOverloaded)
 	// ErrDamaged is an ErrOverloaded: a committed write of the object could not be applied, and the
 	// object does not run until an operator repairs it. Its acknowledged writes are intact.
-	ErrDamaged = fmt.Errorf("%w: the object is damaged and needs repair", record.ErrOverloaded)
+	ErrDamaged = fmt.Errorf("%w: the object is damaged and needs repair", ErrOverloaded)
 	// ErrClosing means that the node is stopping; nothing ran.
 	ErrClosing = errors.New("actor: the node is stopping")
 	// ErrBodyTimeout means that the request's body did not arrive in time; nothing ran.
@@ -92,9 +91,11 @@ var (
 	// ErrBody means that the request's body could not be read; nothing ran.
 	ErrBody = errors.New("actor: the request body could not be read")
 	// ErrSession refuses a session key; nothing ran.
-	ErrSession = fmt.Errorf("actor: a session key is %d to %d letters, digits, '-' or '_', given once", minSessionKey, maxSessionKey)
+	ErrSession = errors.New("actor: invalid or repeated session key")
+	// ErrIdempotencyKey rejects a malformed Idempotency-Key.
+	ErrIdempotencyKey = errors.New("actor: an Idempotency-Key is one string of 1 to 255 visible ASCII characters, optionally quoted")
 	// ErrKeyedBody refuses a body that is too long to be compared; nothing ran.
-	ErrKeyedBody = fmt.Errorf("actor: a call with an Idempotency-Key has a body of at most %d bytes", bodyBytes)
+	ErrKeyedBody = errors.New("actor: the body is too large for a request with an Idempotency-Key")
 	// ErrKeyReused refuses a call whose key belongs to another request; nothing ran.
 	ErrKeyReused = errors.New("actor: the Idempotency-Key was used for another request")
 	// ErrKeyInProgress refuses a call while the one with its key runs; nothing ran.
@@ -103,16 +104,10 @@ var (
 	// broke off: some of its writes may have taken effect. Nothing ran now.
 	ErrPartiallyApplied = errors.New("actor: a call with this Idempotency-Key broke off after it had begun")
 	// ErrTooManyIdempotencyKeys refuses a call because the object keeps as many answers as it may; nothing ran.
-	ErrTooManyIdempotencyKeys = fmt.Errorf(
-		"actor: the object keeps the answers of %d calls with an Idempotency-Key, or %d bytes of them", idempotency.MaxKeys,
-		idempotency.MaxBytes,
-	)
+	ErrTooManyIdempotencyKeys = errors.New("actor: the object has reached its limit of stored idempotency keys")
 	// ErrResponseTooLarge means that the answer to a call with a key cannot be kept.
 	// What the call had written since its last outside wait is dropped.
-	ErrResponseTooLarge = fmt.Errorf(
-		"actor: the answer to a call with an Idempotency-Key is larger than %d bytes, or its header larger than %d",
-		idempotency.MaxAnswerBytes, idempotency.MaxHeaderBytes,
-	)
+	ErrResponseTooLarge = errors.New("actor: the response is too large to be stored under its Idempotency-Key")
 	// ErrHandlerTimeout means that a handler held the gate for longer than its class
 	// allows. What it had written since its last outside wait is dropped.
 	ErrHandlerTimeout = errors.New("actor: the handler did not end in time")
@@ -130,12 +125,34 @@ type FaultError struct {
 // Error names the fault by its ID.
 func (e *FaultError) Error() string { return "actor: the object failed, fault " + e.ID }
 
-// isRefusal says that an error means: certainly not applied, certainly not run.
-func isRefusal(err error) bool {
-	for _, refusal := range []error{record.ErrRejected, record.ErrNotOwner, record.ErrOverloaded, record.ErrStorageFull, ErrClosing} {
-		if errors.Is(err, refusal) {
-			return true
-		}
-	}
-	return false
+// Outcomes of a commit. An error that is neither of the first three is unknown
+// too: without a proof that a batch was not applied, nothing may say so.
+var (
+	// ErrRejected means that the batch was certainly not applied and never will be.
+	ErrRejected = errors.New("actor: batch refused, certainly not applied")
+	// ErrNotOwner is a refusal because this node does not own the object's shard now.
+	ErrNotOwner = errors.New("actor: this node does not own the object's shard")
+	// ErrOverloaded is a refusal because a named bound was reached; nothing ran.
+	ErrOverloaded = errors.New("actor: overloaded")
+	// ErrStorageFull is a refusal because the node's disk has no room left for writes.
+	ErrStorageFull = errors.New("actor: the disk of the owner is full")
+	// ErrOutcomeUnknown means that it is not known yet whether the batch was or
+	// will be applied. It is not a failure and must not be shown as one.
+	ErrOutcomeUnknown = errors.New("actor: outcome unknown")
+	// ErrCallerLeft means that the caller does not wait for the answer any more. The event, if
+	// it has begun, goes on.
+	ErrCallerLeft = errors.New("actor: the caller left")
+)
+
+// Errors of names and IDs that a client gave.
+var (
+	ErrBadName = fmt.Errorf("actor: a name is 1 to %d bytes of valid UTF-8", MaxNameBytes)
+	ErrBadID   = errors.New("actor: not the ID of an object of this class: want the 64 hex digits that this cluster gave")
+)
+
+// NewFaultError returns a FaultError with a random ID.
+func NewFaultError() *FaultError {
+	var id [8]byte
+	rand.Read(id[:]) // cannot fail
+	return &FaultError{ID: hex.EncodeToString(id[:])}
 }

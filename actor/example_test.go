@@ -12,18 +12,18 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
-	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
 // Poll is an object: one question, votes, and sockets that watch. It closes a
 // day after its first vote.
 type Poll struct {
-	state *actor.State
+	state actor.State
 	votes map[string]int // what the storage has, read at the start
 }
 
 // NewPoll is the constructor of the class. It runs before any event.
-func NewPoll(ctx context.Context, state *actor.State) (http.Handler, error) {
+func NewPoll(ctx context.Context, state actor.State) (http.Handler, error) {
 	p := &Poll{state: state, votes: make(map[string]int)}
 	entries, err := actor.List[int](ctx, state.Storage(), actor.ListOptions{Prefix: "vote:"})
 	for _, e := range entries {
@@ -78,7 +78,7 @@ func (p *Poll) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 }
 
 func (p *Poll) tell(ctx context.Context, text string) error {
-	return p.state.Broadcast(ctx, actor.Message{Kind: record.Text, Data: []byte(text)}, actor.BroadcastOptions{})
+	return p.state.Broadcast(ctx, actor.Message{Kind: actor.Text, Data: []byte(text)}, actor.BroadcastOptions{})
 }
 
 // A class is a constructor and, if need be, a few settings.
@@ -86,7 +86,7 @@ func Example() {
 	classes := map[string]actor.Class{
 		"Poll": {New: NewPoll, HandlerTimeout: 5 * time.Second},
 	}
-	_ = classes // for actor.Config
+	_ = classes // for host.Config
 }
 
 // Choose is a method with types of its own.
@@ -99,18 +99,18 @@ func (p *Poll) Choose(ctx context.Context, choice string) (votes map[string]int,
 
 // A class with typed methods. Clients call this one by POST /vote with a JSON string.
 func ExampleClassOf() {
-	start := func(_ context.Context, state *actor.State) (*Poll, error) {
+	start := func(_ context.Context, state actor.State) (*Poll, error) {
 		return &Poll{state: state, votes: make(map[string]int)}, nil
 	}
 	classes := map[string]actor.Class{
 		"Poll": actor.ClassOf(start, actor.Method("vote", (*Poll).Choose)),
 	}
-	_ = classes // for actor.Config
+	_ = classes // for host.Config
 }
 
 // Another object calls the same method.
 func ExampleInvoke() {
-	_ = func(ctx context.Context, poll *actor.Stub) error {
+	_ = func(ctx context.Context, poll actor.Stub) error {
 		_, err := actor.Invoke[map[string]int](ctx, poll, "vote", "tea")
 		if refused, ok := errors.AsType[*actor.Error](err); ok {
 			return fmt.Errorf("the poll refused: %s", refused.Message)
@@ -122,7 +122,7 @@ func ExampleInvoke() {
 // A call to another service is an outside wait: other events of the object run
 // meanwhile, so what was read before may have changed.
 func ExampleState_Outside() {
-	_ = func(ctx context.Context, state *actor.State, url string) error {
+	_ = func(ctx context.Context, state actor.State, url string) error {
 		var status int
 		err := state.Outside(ctx, func(context.Context) error {
 			resp, err := http.Get(url) //nolint:gosec // an example
@@ -141,8 +141,8 @@ func ExampleState_Outside() {
 
 // A transaction is undone as a whole when its function returns an error.
 func ExampleStorage_Transaction() {
-	_ = func(ctx context.Context, state *actor.State, from, to string, amount int) error {
-		return state.Storage().Transaction(ctx, func(ctx context.Context, tx *actor.Transaction) error {
+	_ = func(ctx context.Context, state actor.State, from, to string, amount int) error {
+		return state.Storage().Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
 			has, _, err := actor.Get[int](ctx, tx, from)
 			if err != nil {
 				return err
@@ -162,20 +162,25 @@ func ExampleStorage_Transaction() {
 	}
 }
 
-func TestTheExampleWorks(t *testing.T) {
-	inBubble(t, actor.Class{New: NewPoll}, func(b *bubble) {
-		watcher := b.NewGateway().Dial(b.thing, "/watch")
+func TestPollExample(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		poll := actortest.Alone(t, actor.Class{New: NewPoll}, nil)
+		expect := func(method, path string, status int, body string) {
+			t.Helper()
+			if gotStatus, got, err := poll.Call(method, path, ""); gotStatus != status || got != body {
+				t.Errorf("%s = %d %q, %v, want %d %q", path, gotStatus, got, err, status, body)
+			}
+		}
+		watcher := poll.Dial("/watch")
 		for _, choice := range []string{"tea", "coffee", "tea"} {
-			b.wantBody(b.begin("/vote?for="+choice, ""), "a vote", "")
+			expect("POST", "/vote?for="+choice, http.StatusOK, "")
 		}
-		want(t, "the result", b.get("/"), `{"coffee":1,"tea":2}`+"\n")
-		pass(25 * time.Hour)
-		want(t, "the result after a day", b.get("/"), `{"coffee":1,"tea":2}`+"\n")
-		resp, body, err := b.begin("/vote?for=tea", "").Wait()
-		if err != nil || resp.StatusCode != http.StatusBadRequest || body != "the poll is closed\n" {
-			t.Errorf("a late vote = %d %q, %v, want 400", resp.StatusCode, body, err)
-		}
+		time.Sleep(25 * time.Hour)
+		expect("GET", "/", http.StatusOK, `{"coffee":1,"tea":2}`+"\n")
+		expect("POST", "/vote?for=tea", http.StatusBadRequest, "the poll is closed\n")
 		synctest.Wait()
-		wantReceived(t, watcher, "tea coffee tea closed")
+		if got := fmt.Sprint(watcher.Received()); got != "[tea coffee tea closed]" {
+			t.Errorf("the watcher received %s", got)
+		}
 	})
 }

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
 // Caller makes calls to one object: a [Stub] does from another object, and an Object of
@@ -29,7 +31,7 @@ func Invoke[Out any](ctx context.Context, object Caller, method string, in any) 
 	if err != nil {
 		return out, fmt.Errorf("actor: encode the argument of %s: %w", method, err)
 	}
-	r, err := http.NewRequestWithContext(WithRPC(ctx, method), http.MethodPost, "http://object/"+method, bytes.NewReader(body))
+	r, err := http.NewRequestWithContext(requestmeta.WithRPC(ctx, method), http.MethodPost, "http://object/"+method, bytes.NewReader(body))
 	if err != nil {
 		return out, fmt.Errorf("actor: call method %q: %w", method, err)
 	}

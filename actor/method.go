@@ -53,7 +53,7 @@ func Method[T, In, Out any](name string, method func(object T, ctx context.Conte
 // The objects need not be http.Handlers. Those that are get every request that is
 // not a POST to the path of a method; for the others that is a 404 that lists the
 // methods.
-func ClassOf[T any](start func(ctx context.Context, state *State) (T, error), methods ...MethodOf[T]) Class {
+func ClassOf[T any](start func(ctx context.Context, state State) (T, error), methods ...MethodOf[T]) Class {
 	table, private := make(map[string]MethodOf[T], len(methods)), make(map[string]bool)
 	var names []string
 	var mistakes []error
@@ -68,7 +68,7 @@ func ClassOf[T any](start func(ctx context.Context, state *State) (T, error), me
 		names = append(names, m.name)
 	}
 	slices.Sort(names)
-	return Class{private: private, mistake: errors.Join(mistakes...), New: func(ctx context.Context, state *State) (http.Handler, error) {
+	return Class{private: private, mistake: errors.Join(mistakes...), New: func(ctx context.Context, state State) (http.Handler, error) {
 		object, err := start(ctx, state)
 		if err != nil {
 			return nil, err
@@ -83,14 +83,14 @@ var methodName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,63}$`)
 // methodHandler is an object with typed methods as the runtime runs it.
 type methodHandler[T any] struct {
 	object  T
-	state   *State
+	state   State
 	methods map[string]MethodOf[T]
 	names   []string     // of methods, sorted
 	rest    http.Handler // the object, if it takes other requests; else nil
 }
 
-// made returns what the class made: its further abilities are that one's.
-func (h *methodHandler[T]) made() any { return h.object }
+// Unwrap returns the object, in which the runtime looks for the optional handler interfaces.
+func (h *methodHandler[T]) Unwrap() any { return h.object }
 
 // ServeHTTP implements http.Handler.
 func (h *methodHandler[T]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -140,8 +140,8 @@ func (h *methodHandler[T]) answer(w http.ResponseWriter, method string, reply an
 
 // fault logs an error that is not for callers, and returns what they learn.
 func (h *methodHandler[T]) fault(method string, err error) *Error {
-	id := newFaultID()
-	h.state.act.log().Error("a method failed", "method", method, "fault", id, "error", err)
+	id := NewFaultError().ID
+	h.state.Log().Error("a method failed", "method", method, "fault", id, "error", err)
 	return &Error{
 		Status: http.StatusInternalServerError, Code: "method_failed", ID: id,
 		Message: "The method failed. The node's log has the details under this id.",

@@ -16,6 +16,9 @@ import (
 // maxReplyBytes bounds the reply of a method.
 const maxReplyBytes = 8 << 20
 
+// maxArgumentBytes limits the argument of a method.
+const maxArgumentBytes = 1 << 20
+
 // encodeJSON encodes a value so that what a user wrote comes back as it was written.
 func encodeJSON(value any) ([]byte, error) {
 	var data bytes.Buffer
@@ -41,14 +44,14 @@ func methodBody(r *http.Request) ([]byte, error) {
 			}
 		}
 	}
-	body, err := io.ReadAll(io.LimitReader(r.Body, bodyBytes+1))
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxArgumentBytes+1))
 	switch {
 	case err != nil:
 		return nil, err
-	case len(body) > bodyBytes:
+	case len(body) > maxArgumentBytes:
 		return nil, &Error{
 			Status: http.StatusRequestEntityTooLarge, Code: "body_too_large",
-			Message: fmt.Sprintf("The argument of a method has at most %d bytes.", bodyBytes),
+			Message: fmt.Sprintf("The argument of a method has at most %d bytes.", maxArgumentBytes),
 		}
 	}
 	return body, nil

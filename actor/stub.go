@@ -2,117 +2,86 @@ package actor
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"io"
 	"net/http"
-
-	"github.com/holdfast-dev/holdfast/actor/callorder"
-	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Namespace holds the objects of one class, as another object reaches them.
-type Namespace struct {
-	act *activation
-	ids record.IDSource
+// Namespace creates stubs for the objects of one class. Creating a stub does not contact the object.
+type Namespace interface {
+	// Named returns a stub for the object with that name, or ErrBadName.
+	Named(name string) (Stub, error)
+	// ByID returns a stub for the object with that ID, given as 64 hexadecimal digits, or ErrBadID.
+	ByID(id string) (Stub, error)
+	// Unique returns a stub for a new object with a random ID.
+	Unique() Stub
 }
 
-// Namespace returns the namespace of a class. The error is ErrUnknownClass.
-func (s *State) Namespace(class string) (*Namespace, error) {
-	ids, ok := s.act.host.IDs(class)
-	if !ok {
-		return nil, fmt.Errorf("%w: %q", ErrUnknownClass, class)
+// Stub calls another object on any node. It is valid for the activation that created it. The calls
+// of one stub arrive in the order in which they were started; different stubs are not ordered.
+type Stub interface {
+	// ID returns the target's ID.
+	ID() ID
+	// Do is Start followed by Call.Response.
+	Do(ctx context.Context, r *http.Request) (*http.Response, error)
+	// Start starts a call. It is not a yield point: if the handler has written, the call is sent when
+	// the writes up to the next yield point have committed. The URL's host is ignored. A body of known
+	// length up to 1 MiB is read at once; any other is streamed by another goroutine.
+	Start(ctx context.Context, r *http.Request) (Call, error)
+	// Dial opens a WebSocket to the object. Unless the response has status 101, the socket is nil.
+	Dial(ctx context.Context, r *http.Request) (ClientSocket, *http.Response, error)
+	// StartDial is Dial without waiting. The socket is usable once the call has a response with
+	// status 101, and is closed after any other outcome.
+	StartDial(ctx context.Context, r *http.Request) (ClientSocket, Call, error)
+}
+
+// Call is an object call in progress.
+type Call interface {
+	// Response is a yield point that waits for the response headers. Reading a streamed body also
+	// yields, and the body must be closed. A rejection means that the call did not run.
+	// ErrOutcomeUnknown, which includes an expired ctx, means that it may have.
+	Response(ctx context.Context) (*http.Response, error)
+	// Notify replaces Response for callers that do not wait. It calls f on another goroutine, which
+	// may read the body. f may run after the activation has ended, but not after the node has stopped.
+	Notify(f func(*http.Response, error))
+	// Cancel abandons the call, which may still run. Any goroutine may call it.
+	Cancel()
+}
+
+// ClientSocket is the client end of a WebSocket between two objects. It closes with the activation
+// that opened it.
+type ClientSocket interface {
+	// Receive returns the next message, and is a yield point if it has to wait. After the last
+	// message it returns a *SocketClosedError.
+	Receive(ctx context.Context) (Message, error)
+	// Listen replaces Receive: receive runs as an event for each message, in order, and finally with
+	// the *SocketClosedError. Only the first call counts.
+	Listen(ctx context.Context, receive func(ctx context.Context, m Message, err error)) error
+	// Send queues a message and never waits; a fast sender calls Drain for backpressure. A socket
+	// whose queue exhausts the node's memory budget is closed with 1013.
+	Send(ctx context.Context, m Message) error
+	// Drain waits until the receiver has admitted all messages sent so far, or the socket is closed.
+	// It is a yield point if it has to wait.
+	Drain(ctx context.Context) error
+	// Close closes the socket after the queued messages.
+	Close(ctx context.Context, code int, reason string) error
+}
+
+// SocketClosedError is how Receive ends.
+type SocketClosedError struct {
+	Code   int
+	Reason string
+}
+
+// Error returns code and reason.
+func (e *SocketClosedError) Error() string {
+	return fmt.Sprintf("actor: the socket was closed: %d %s", e.Code, e.Reason)
+}
+
+// IsSocketClosed reports whether err is the end of a ClientSocket, and how it ended.
+func IsSocketClosed(err error) (code int, reason string, ok bool) {
+	if closed, ok := errors.AsType[*SocketClosedError](err); ok {
+		return closed.Code, closed.Reason, true
 	}
-	return &Namespace{act: s.act, ids: ids}, nil
-}
-
-// Named returns a stub of the object with that name. It reaches nothing yet.
-func (n *Namespace) Named(name string) (*Stub, error) {
-	id, err := n.ids.Named(name)
-	if err != nil {
-		return nil, err
-	}
-	return n.stub(record.Target{Class: n.ids.IDName(), ID: id, Name: name}), nil
-}
-
-// ByID returns a stub of the object with that ID, 64 hex digits. The error is ErrBadID.
-func (n *Namespace) ByID(id string) (*Stub, error) {
-	parsed, err := n.ids.Parse(id)
-	if err != nil {
-		return nil, err
-	}
-	return n.stub(record.Target{Class: n.ids.IDName(), ID: parsed}), nil
-}
-
-// Unique returns a stub of an object that never was.
-func (n *Namespace) Unique() *Stub {
-	return n.stub(record.Target{Class: n.ids.IDName(), ID: n.ids.Unique()})
-}
-
-func (n *Namespace) stub(target record.Target) *Stub {
-	return &Stub{act: n.act, target: target, sequence: n.act.host.turns.NewSequence()}
-}
-
-// Stub reaches another object, wherever it is. It belongs to the activation
-// that made it. Its calls are admitted in the order in which they were started;
-// there is no order between stubs.
-type Stub struct {
-	act      *activation
-	target   record.Target
-	sequence *callorder.Sequence
-}
-
-// ID returns the ID of the object.
-func (s *Stub) ID() record.ID { return s.target.ID }
-
-// Do starts a call and waits for its response: Start, then Call.Response.
-func (s *Stub) Do(ctx context.Context, r *http.Request) (*http.Response, error) {
-	call, err := s.Start(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	return call.Response(ctx)
-}
-
-// Start starts a call. It is not a yield point: if the handler has written, the call leaves
-// when the writes up to the next yield point have committed. The URL's host means nothing; path, query, header and body reach
-// the object. A body whose length is known, up to 1 MiB, is read now; another one
-// is read while the object reads it, on another goroutine.
-func (s *Stub) Start(ctx context.Context, r *http.Request) (*Call, error) {
-	return s.start(ctx, r, record.SocketID{})
-}
-
-func (s *Stub) start(ctx context.Context, r *http.Request, socket record.SocketID) (*Call, error) {
-	whole, pump, err := callBody(r)
-	if err != nil {
-		return nil, err
-	}
-	inner := r.Clone(context.Background())
-	inner.RequestURI, inner.GetBody = r.URL.RequestURI(), nil
-	CleanCallHeader(inner.Header, r.Context())
-	DropReservedHeaders(inner.Trailer)
-	if inner.Host == "" {
-		inner.Host = r.URL.Host
-	}
-	c := &Call{
-		act: s.act, target: s.target, sequence: s.sequence, socket: socket, request: inner, whole: whole, pump: pump,
-		answer: newAnswer(),
-	}
-	err = s.act.emit(ctx, true, c.send)
-	if err != nil {
-		c.close()
-		return nil, err
-	}
-	return c, nil
-}
-
-func callBody(r *http.Request) (whole []byte, pump *bodyPump, err error) {
-	switch {
-	case r.Body == nil || r.Body == http.NoBody:
-		return nil, nil, nil
-	case r.GetBody != nil && r.ContentLength >= 0 && r.ContentLength <= bodyBytes:
-		whole, err = io.ReadAll(r.Body)
-		return whole, nil, err
-	default:
-		return nil, startPump(r.Body, nil), nil
-	}
+	return 0, "", false
 }

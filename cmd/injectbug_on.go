@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-dev/holdfast"
-	"github.com/holdfast-dev/holdfast/actor"
 	actorfault "github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cluster"
 	clusterfault "github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/transport/relay"
@@ -36,7 +36,7 @@ func injectBug(cfg *holdfast.Config, s IOStreams) error {
 	}
 	hooks := &cfg.Platform.Hooks
 	if bug, ok := ofActor[name]; ok {
-		hooks.Host = func(c *actor.Config) { *c = c.WithFaults(bug) }
+		hooks.Host = func(c *host.Config) { *c = c.WithFaults(bug) }
 		hooks.Relay = func(c *relay.Config) { *c = c.WithFaults(bug) }
 		return nil
 	}

@@ -25,7 +25,7 @@ type sqlNode struct {
 
 func startSQLNode(t *testing.T) sqlNode {
 	t.Helper()
-	club := actor.ClassOf(func(_ context.Context, s *actor.State) (*sqlite.DB, error) { return sqlite.Open(s), nil },
+	club := actor.ClassOf(func(_ context.Context, s actor.State) (*sqlite.DB, error) { return sqlite.Open(s), nil },
 		actor.Method("exec", func(db *sqlite.DB, ctx context.Context, query string) (sqlite.Result, error) {
 			return db.Exec(ctx, query)
 		}))

@@ -35,8 +35,8 @@ const (
 //
 // Storage: "message/<sequence number, 16 digits>" holds one message. The numbers have no gaps.
 type chatRoom struct {
-	state   *actor.State
-	storage *actor.Storage
+	state   actor.State
+	storage actor.Storage
 	first   int64 // sequence number of the oldest message
 	next    int64 // sequence number of the next message
 }
@@ -50,7 +50,7 @@ type chatMessage struct {
 	Type      string  `json:"type"`
 }
 
-func newChatRoom(ctx context.Context, state *actor.State) (http.Handler, error) {
+func newChatRoom(ctx context.Context, state actor.State) (http.Handler, error) {
 	c := &chatRoom{state: state, storage: state.Storage(), first: 1, next: 1}
 	oldest, err := c.storage.List(ctx, actor.ListOptions{Prefix: "message/", Limit: 1})
 	if err != nil || len(oldest) == 0 {
@@ -207,11 +207,11 @@ func (c *chatRoom) broadcastUserCount(ctx context.Context) error {
 }
 
 // SocketMessage implements actor.SocketMessenger.
-func (c *chatRoom) SocketMessage(ctx context.Context, socket *actor.Socket, message actor.Message) error {
+func (c *chatRoom) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	return sendError(ctx, socket, c.handle(ctx, socket, message))
 }
 
-func (c *chatRoom) handle(ctx context.Context, socket *actor.Socket, message actor.Message) error {
+func (c *chatRoom) handle(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	in, err := readMessage(message)
 	if err != nil {
 		return err
@@ -236,7 +236,7 @@ func (c *chatRoom) handle(ctx context.Context, socket *actor.Socket, message act
 }
 
 // SocketClose implements actor.SocketCloser.
-func (c *chatRoom) SocketClose(ctx context.Context, _ *actor.Socket, _ actor.CloseInfo) error {
+func (c *chatRoom) SocketClose(ctx context.Context, _ actor.Socket, _ actor.CloseInfo) error {
 	return c.broadcastUserCount(ctx)
 }
 

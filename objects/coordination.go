@@ -33,7 +33,7 @@ const (
 // Storage: "lock/<key>" holds a lock, which also has an entry in the deadline index. "number" holds
 // the last sequence number. See queueItem for the keys of queues.
 type coordinationService struct {
-	storage   *actor.Storage
+	storage   actor.Storage
 	deadlines deadlineIndex
 	lastSeq   int64 // sequence number of the newest lock or item
 }
@@ -63,7 +63,7 @@ var (
 	errNotOwner    = &clientError{http.StatusForbidden, "Not lock owner"}
 )
 
-func newCoordinationService(ctx context.Context, state *actor.State) (http.Handler, error) {
+func newCoordinationService(ctx context.Context, state actor.State) (http.Handler, error) {
 	storage := state.Storage()
 	number, _, err := actor.Get[int64](ctx, storage, "number")
 	return &coordinationService{storage, deadlineIndex{storage}, number}, err

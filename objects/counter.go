@@ -13,11 +13,11 @@ import (
 //	any method  /get        {"value":n}
 //	any method  /reset      {"value":0}
 type counter struct {
-	storage *actor.Storage
+	storage actor.Storage
 	value   int64
 }
 
-func newCounter(ctx context.Context, state *actor.State) (http.Handler, error) {
+func newCounter(ctx context.Context, state actor.State) (http.Handler, error) {
 	value, _, err := actor.Get[int64](ctx, state.Storage(), "value")
 	if err != nil {
 		return nil, err

@@ -14,7 +14,7 @@ import (
 //
 //	due/<Unix milliseconds, 15 digits>/<name>
 type deadlineIndex struct {
-	storage *actor.Storage
+	storage actor.Storage
 }
 
 // maxDeadlinesPerRun limits the work of one alarm. If more deadlines are due, the alarm fires again

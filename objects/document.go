@@ -28,7 +28,7 @@ var errTooOld = &clientError{http.StatusBadRequest, "Operation is too old, reloa
 // Storage: "operation/<version, 16 digits>" holds the edit that produced a version. "text" holds
 // the last checkpoint in UTF-8, and "text/version" its version.
 type document struct {
-	storage *actor.Storage
+	storage actor.Storage
 	text    []uint16
 	version int
 
@@ -43,7 +43,7 @@ type revision struct {
 	Parts  []jsonSplice `json:"parts"`
 }
 
-func loadDocument(ctx context.Context, storage *actor.Storage) (*document, error) {
+func loadDocument(ctx context.Context, storage actor.Storage) (*document, error) {
 	d := &document{storage: storage}
 	text, _, err := storage.Get(ctx, "text")
 	if err != nil {

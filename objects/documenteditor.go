@@ -25,7 +25,7 @@ const (
 // cursor_update, pong, and an ack for each of its own operations that has an "id". Each
 // collaborator is stored in the attachment of its socket.
 type documentEditor struct {
-	state    *actor.State
+	state    actor.State
 	document *document
 }
 
@@ -42,7 +42,7 @@ type documentState struct {
 
 var errTooMany = &clientError{http.StatusServiceUnavailable, "Too many collaborators"}
 
-func newDocumentEditor(ctx context.Context, state *actor.State) (http.Handler, error) {
+func newDocumentEditor(ctx context.Context, state actor.State) (http.Handler, error) {
 	document, err := loadDocument(ctx, state.Storage())
 	return &documentEditor{state, document}, err
 }
@@ -124,11 +124,11 @@ func (d *documentEditor) broadcastCollaborators(ctx context.Context) error {
 }
 
 // SocketMessage implements actor.SocketMessenger.
-func (d *documentEditor) SocketMessage(ctx context.Context, socket *actor.Socket, message actor.Message) error {
+func (d *documentEditor) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	return sendError(ctx, socket, d.handle(ctx, socket, message))
 }
 
-func (d *documentEditor) handle(ctx context.Context, socket *actor.Socket, message actor.Message) error {
+func (d *documentEditor) handle(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	if len(message.Data) > maxBodyBytes { // the resulting broadcast must fit in a frame
 		return errFormat
 	}
@@ -148,7 +148,7 @@ func (d *documentEditor) handle(ctx context.Context, socket *actor.Socket, messa
 	return nil
 }
 
-func (d *documentEditor) handleOperation(ctx context.Context, socket *actor.Socket, in jsonObject) error {
+func (d *documentEditor) handleOperation(ctx context.Context, socket actor.Socket, in jsonObject) error {
 	operation, err := parseObject(in.get("operation"))
 	if err != nil {
 		return err
@@ -166,7 +166,7 @@ func (d *documentEditor) handleOperation(ctx context.Context, socket *actor.Sock
 }
 
 // edit applies an operation and broadcasts it to everyone but its author.
-func (d *documentEditor) edit(ctx context.Context, in jsonObject, author *actor.Socket) (jsonObject, error) {
+func (d *documentEditor) edit(ctx context.Context, in jsonObject, author actor.Socket) (jsonObject, error) {
 	op, err := parseOperation(in)
 	if err != nil {
 		return nil, err
@@ -183,7 +183,7 @@ func (d *documentEditor) edit(ctx context.Context, in jsonObject, author *actor.
 }
 
 // moveCursor updates a collaborator's cursor and selection.
-func (d *documentEditor) moveCursor(ctx context.Context, socket *actor.Socket, in jsonObject) error {
+func (d *documentEditor) moveCursor(ctx context.Context, socket actor.Socket, in jsonObject) error {
 	attachment, err := socket.Attachment(ctx)
 	if err != nil {
 		return err
@@ -209,6 +209,6 @@ func (d *documentEditor) moveCursor(ctx context.Context, socket *actor.Socket, i
 }
 
 // SocketClose implements actor.SocketCloser.
-func (d *documentEditor) SocketClose(ctx context.Context, _ *actor.Socket, _ actor.CloseInfo) error {
+func (d *documentEditor) SocketClose(ctx context.Context, _ actor.Socket, _ actor.CloseInfo) error {
 	return d.broadcastCollaborators(ctx)
 }

@@ -20,7 +20,7 @@ import (
 //
 // Storage: "event/<version, 16 digits>" holds one event. See projection for the other keys.
 type eventStore struct {
-	storage     *actor.Storage
+	storage     actor.Storage
 	projections []*projection
 	version     int64 // version of the newest event
 	updatedAt   int64 // time of the newest event, or of activation if there is none
@@ -46,7 +46,7 @@ var (
 	errNoProjection = &clientError{http.StatusNotFound, "Projection not found"}
 )
 
-func newEventStore(ctx context.Context, state *actor.State) (http.Handler, error) {
+func newEventStore(ctx context.Context, state actor.State) (http.Handler, error) {
 	s := &eventStore{storage: state.Storage(), updatedAt: now()}
 	newest, err := actor.List[event](ctx, s.storage, actor.ListOptions{Prefix: "event/", Reverse: true, Limit: 1})
 	if err != nil {

@@ -23,8 +23,8 @@ const maxPlayers = 2
 // Storage: "gameState" holds the game. Each socket has its player as attachment and its symbol as
 // tag.
 type gameSession struct {
-	state   *actor.State
-	storage *actor.Storage
+	state   actor.State
+	storage actor.Storage
 	game    game
 }
 
@@ -90,7 +90,7 @@ var (
 
 func newGame() game { return game{Status: waiting, CurrentPlayer: playerX, Moves: []move{}} }
 
-func newGameSession(ctx context.Context, state *actor.State) (http.Handler, error) {
+func newGameSession(ctx context.Context, state actor.State) (http.Handler, error) {
 	g := &gameSession{state: state, storage: state.Storage(), game: newGame()}
 	saved, ok, err := actor.Get[game](ctx, g.storage, "gameState")
 	if err != nil || !ok {
@@ -190,11 +190,11 @@ func (g *gameSession) reset(ctx context.Context) (any, error) {
 }
 
 // SocketMessage implements actor.SocketMessenger.
-func (g *gameSession) SocketMessage(ctx context.Context, socket *actor.Socket, message actor.Message) error {
+func (g *gameSession) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	return sendError(ctx, socket, g.handle(ctx, socket, message))
 }
 
-func (g *gameSession) handle(ctx context.Context, socket *actor.Socket, message actor.Message) error {
+func (g *gameSession) handle(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	in, err := readMessage(message)
 	if err != nil {
 		return err
@@ -221,7 +221,7 @@ func (g *gameSession) handle(ctx context.Context, socket *actor.Socket, message 
 	return nil
 }
 
-func playerOf(ctx context.Context, socket *actor.Socket) (p player, err error) {
+func playerOf(ctx context.Context, socket actor.Socket) (p player, err error) {
 	attachment, err := socket.Attachment(ctx)
 	if err != nil {
 		return p, err
@@ -288,7 +288,7 @@ func (g *game) won(s symbol) bool {
 }
 
 // SocketClose pauses the game.
-func (g *gameSession) SocketClose(ctx context.Context, socket *actor.Socket, _ actor.CloseInfo) error {
+func (g *gameSession) SocketClose(ctx context.Context, socket actor.Socket, _ actor.CloseInfo) error {
 	p, err := playerOf(ctx, socket)
 	if err != nil {
 		return err

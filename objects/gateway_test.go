@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/objects"
 )
@@ -50,7 +51,7 @@ type clientSocket struct {
 func newTestGateway(t *testing.T) *testGateway {
 	t.Helper()
 	d := &testGateway{
-		node:   actortest.New(t, actor.Config{Classes: objects.Classes()}),
+		node:   actortest.New(t, host.Config{Classes: objects.Classes()}),
 		dialed: make(chan net.Conn), closed: make(chan struct{}), sockets: make(map[actor.SocketID]*clientSocket),
 	}
 	d.open()
@@ -209,7 +210,7 @@ func (d *testGateway) read(conn *websocket.Conn, object actor.ID, s *clientSocke
 			}
 			return
 		}
-		message := actor.Message{Kind: record.MessageKind(kind), Data: data}
+		message := actor.Message{Kind: actor.MessageKind(kind), Data: data}
 		if err := d.node.Host.Message(context.Background(), object, s.id, number, message); err != nil {
 			s.end()
 		}

@@ -23,7 +23,7 @@ import (
 type projection struct {
 	// Immutable. The reducer returns the rows that an event changes, without changing them.
 	name    string
-	storage *actor.Storage
+	storage actor.Storage
 	reducer func(ctx context.Context, p *projection, f parsedEvent) (rowChanges, error)
 	render  func(all jsonObject) any // builds the response from the rows, sorted by name
 
@@ -46,7 +46,7 @@ const (
 	bytesPerSnapshot  = 1 << 20
 )
 
-func loadProjections(ctx context.Context, storage *actor.Storage) ([]*projection, error) {
+func loadProjections(ctx context.Context, storage actor.Storage) ([]*projection, error) {
 	projections := []*projection{
 		{name: "user_summary", reducer: userSummary, render: func(all jsonObject) any { return all }},
 		{name: "order_totals", reducer: orderTotals, render: renderTotals},

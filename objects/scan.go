@@ -13,7 +13,7 @@ const scanEntries = 16
 
 // scan iterates over the JSON values of a key range in key order. It reads in pages, because the
 // range may not fit in memory.
-func scan[T any](ctx context.Context, storage *actor.Storage, opt actor.ListOptions) iter.Seq2[actor.TypedEntry[T], error] {
+func scan[T any](ctx context.Context, storage actor.Storage, opt actor.ListOptions) iter.Seq2[actor.TypedEntry[T], error] {
 	return func(yield func(actor.TypedEntry[T], error) bool) {
 		opt.Limit = scanEntries
 		for {

@@ -17,7 +17,7 @@ func isUpgrade(r *http.Request) bool {
 }
 
 // accept upgrades the request to a WebSocket.
-func accept(state *actor.State, w http.ResponseWriter, r *http.Request, opt actor.SocketOptions) (*actor.Socket, error) {
+func accept(state actor.State, w http.ResponseWriter, r *http.Request, opt actor.SocketOptions) (actor.Socket, error) {
 	socket, err := state.AcceptSocket(w, r, opt)
 	switch {
 	case errors.Is(err, actor.ErrNotUpgrade):
@@ -36,12 +36,12 @@ func readMessage(message actor.Message) (jsonObject, error) {
 }
 
 // send sends a value as JSON.
-func send(ctx context.Context, socket *actor.Socket, value any) error {
+func send(ctx context.Context, socket actor.Socket, value any) error {
 	return limitAs(socket.Send(ctx, jsonMessage(value)), errFormat)
 }
 
 // broadcast sends a value as JSON to all sockets except the given ones.
-func broadcast(ctx context.Context, state *actor.State, value any, except ...*actor.Socket) error {
+func broadcast(ctx context.Context, state actor.State, value any, except ...actor.Socket) error {
 	return limitAs(state.Broadcast(ctx, jsonMessage(value), actor.BroadcastOptions{Except: except}), errFormat)
 }
 
@@ -62,7 +62,7 @@ type errorMessage struct {
 
 // sendError reports a clientError or bodyError to the sender of a message. Like respondError, it
 // panics on any other error.
-func sendError(ctx context.Context, socket *actor.Socket, err error) error {
+func sendError(ctx context.Context, socket actor.Socket, err error) error {
 	var rejection *clientError
 	var body *bodyError
 	switch {

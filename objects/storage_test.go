@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/objects"
 )
@@ -28,7 +28,7 @@ type writeRecorder struct {
 func newWriteRecorder(t *testing.T) *writeRecorder {
 	t.Helper()
 	l := &writeRecorder{
-		node:   actortest.New(t, actor.Config{Classes: objects.Classes()}),
+		node:   actortest.New(t, host.Config{Classes: objects.Classes()}),
 		random: regexp.MustCompile(`/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|/\d{15}\b`),
 	}
 	l.node.Committer.SetFate(func(c *actortest.Commit) actortest.Fate {

@@ -21,7 +21,7 @@ const sessionTTL = int64(24 * time.Hour / time.Millisecond)
 // Storage: "session/<id>" holds the session as created, and "active/<id>" its last activity. A read
 // writes only the latter. The session's entry in the deadline index is moved lazily, by the alarm.
 type userSession struct {
-	storage   *actor.Storage
+	storage   actor.Storage
 	deadlines deadlineIndex
 }
 
@@ -40,7 +40,7 @@ type sessionActivity struct {
 
 var errNoSession = &clientError{http.StatusNotFound, "Session not found"}
 
-func newUserSession(_ context.Context, state *actor.State) (http.Handler, error) {
+func newUserSession(_ context.Context, state actor.State) (http.Handler, error) {
 	return &userSession{state.Storage(), deadlineIndex{state.Storage()}}, nil
 }
 

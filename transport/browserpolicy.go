@@ -9,7 +9,7 @@ import (
 
 	"github.com/rs/cors"
 
-	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -77,8 +77,8 @@ func (p *browserPolicy) checkRequest(r *http.Request) error {
 	if !p.hosts.allows(r.Host, listener) {
 		return problem.ErrHost
 	}
-	actor.DropReservedHeaders(r.Header)
-	actor.DropReservedHeaders(r.Trailer)
+	requestmeta.DropReservedHeaders(r.Header)
+	requestmeta.DropReservedHeaders(r.Trailer)
 	return nil
 }
 

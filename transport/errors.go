@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -72,7 +73,7 @@ func setStatusHeaders(h http.Header, status int, err error) {
 
 // retryAfter returns the Retry-After seconds for status 503.
 func retryAfter(err error) int64 {
-	if q, ok := errors.AsType[*actor.QuarantineError](err); ok {
+	if q, ok := errors.AsType[*host.QuarantineError](err); ok {
 		return max(1, int64(math.Ceil(q.Wait.Seconds())))
 	}
 	return 1

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -23,7 +24,7 @@ func TestWriteError(t *testing.T) {
 		header http.Header // expected, besides the content type
 	}{
 		{actor.ErrNotOwner, http.Header{"Retry-After": {"1"}}},
-		{&actor.QuarantineError{Wait: 29100 * time.Millisecond}, http.Header{"Retry-After": {"30"}}},
+		{&host.QuarantineError{Wait: 29100 * time.Millisecond}, http.Header{"Retry-After": {"30"}}},
 		{actor.ErrOutcomeUnknown, http.Header{"Retry-After": nil}},
 		{actor.ErrStorageFull, http.Header{"Retry-After": nil}},
 		{actor.ErrTooManyIdempotencyKeys, http.Header{"Retry-After": {"60"}}},

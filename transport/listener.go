@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
@@ -98,7 +98,7 @@ type connKey struct{}
 // connContext adds the connection and the client IP to ctx.
 func connContext(ctx context.Context, c net.Conn) context.Context {
 	if client, ok := c.(*clientConn); ok && client.from.IsValid() {
-		ctx = actor.WithClientIP(ctx, client.from)
+		ctx = requestmeta.WithClientIP(ctx, client.from)
 	}
 	return context.WithValue(ctx, connKey{}, c)
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
 
@@ -86,7 +86,7 @@ func (p trustedProxies) withClientIP(r *http.Request) *http.Request {
 	if !ip.IsValid() {
 		return r
 	}
-	r = r.WithContext(actor.WithClientIP(r.Context(), connlimit.ClientAddress(ip)))
+	r = r.WithContext(requestmeta.WithClientIP(r.Context(), connlimit.ClientAddress(ip)))
 	r.RemoteAddr = netip.AddrPortFrom(ip, 0).String() // the port is unknown
 	return r
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
@@ -46,7 +47,7 @@ func TestClientIPBehindProxies(t *testing.T) {
 	} {
 		r := trusted.withClientIP((&http.Request{RemoteAddr: tc.remote, Header: tc.header}).WithContext(t.Context()))
 		got := ""
-		if client := actor.ClientIP(r.Context()); client.IsValid() {
+		if client := requestmeta.ClientIP(r.Context()); client.IsValid() {
 			got = client.String()
 		}
 		if got != tc.client || r.RemoteAddr != tc.seen {
@@ -76,7 +77,7 @@ func FuzzClientIPBehindProxies(f *testing.F) {
 
 func TestObjectSeesClientIP(t *testing.T) {
 	x := newTestServer(t, &fakeDispatcher{call: func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
-		_, err := fmt.Fprint(w, actor.ClientIP(r.Context()), r.RemoteAddr)
+		_, err := fmt.Fprint(w, requestmeta.ClientIP(r.Context()), r.RemoteAddr)
 		return err
 	}}, loopback, ServerConfig{TrustedProxies: []string{"127.0.0.1"}}, gateway.Config{}, Events{})
 	_, br := x.raw(t, "GET /objects/ChatRoom/x HTTP/1.1\r\nHost: n\r\nX-Forwarded-For: 203.0.113.9\r\nConnection: close\r\n\r\n")

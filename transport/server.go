@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 )
@@ -112,7 +112,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	headers := headersDone(r.Context())
 	defer func() { headers.requestDone(c.Upgraded) }()
 	r = s.proxies.withClientIP(r)
-	from := actor.ClientIP(r.Context())
+	from := requestmeta.ClientIP(r.Context())
 	if err := s.limiter.acquire(from, c.Body); err != nil {
 		p := c.fail(r, err)
 		s.cfg.Events.RequestDone("", p.Status, p.Code, 0)

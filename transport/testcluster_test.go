@@ -24,6 +24,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
@@ -73,7 +74,7 @@ const (
 
 // testHost wraps a node's runtime to inject bugs.
 type testHost struct {
-	*actor.Sockets
+	*host.Sockets
 	cluster *testCluster
 }
 
@@ -102,17 +103,17 @@ func (h *testHost) Take(ctx context.Context, a record.Arrival) error {
 type testNetwork struct{ *testNode }
 
 // Dispatch implements record.Router.
-func (n testNetwork) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket record.SocketID) error {
+func (n testNetwork) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 	return n.router.Dispatch(w, r, target, socket)
 }
 
 // Message implements record.Router.
-func (n testNetwork) Message(ctx context.Context, object record.ID, socket record.SocketID, number uint64, m record.Message) error {
+func (n testNetwork) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, m actor.Message) error {
 	return n.router.Message(ctx, object, socket, number, m)
 }
 
 // SocketClosed implements record.Router.
-func (n testNetwork) SocketClosed(object record.ID, socket record.SocketID, info record.CloseInfo, cause error) {
+func (n testNetwork) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
 	n.router.SocketClosed(object, socket, info, cause)
 }
 
@@ -127,7 +128,7 @@ type testNode struct {
 	cluster        *testCluster
 	name           string
 	start          uint64
-	host           *actor.Host
+	host           *host.Host
 	relay          *relay.Relay
 	router         *forward.Router
 	peers          *forward.Client
@@ -215,7 +216,7 @@ func (f *testCluster) newNode(name string, start uint64, cfg relay.Config, socke
 		}
 	}
 	var err error
-	n.host, err = actor.New(actor.Config{
+	n.host, err = host.New(host.Config{
 		Classes: map[string]actor.Class{"ChatRoom": {New: f.newChat}}, Secret: testSecret, Store: f.store,
 		Committer: &testCommitter{node: n}, ShardOf: testShard, Start: start, Log: log,
 		Network: testNetwork{n}, Ledger: membudget.New(limit),
@@ -492,7 +493,7 @@ type testCommitter struct {
 	node *testNode
 }
 
-// Ownership implements actor.Committer.
+// Ownership implements host.Committer.
 func (c *testCommitter) Ownership(object actor.ID) (uint64, error) {
 	f := c.node.cluster
 	f.mu.Lock()
@@ -504,7 +505,7 @@ func (c *testCommitter) Ownership(object actor.ID) (uint64, error) {
 	return f.numbers[shard], nil
 }
 
-// Prove implements actor.Committer.
+// Prove implements host.Committer.
 func (c *testCommitter) Prove(object actor.ID, ownership uint64, done func(error)) {
 	now, err := c.Ownership(object)
 	if err == nil && now != ownership {
@@ -513,7 +514,7 @@ func (c *testCommitter) Prove(object actor.ID, ownership uint64, done func(error
 	done(err)
 }
 
-// Commit implements actor.Committer.
+// Commit implements host.Committer.
 func (c *testCommitter) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
 	done(c.apply(object, ownership, batch))
 }
@@ -569,10 +570,10 @@ func (f *testCluster) saw(prefix string) []string {
 // chat is the test class. Its messages are commands; see SocketMessage.
 type chat struct {
 	cluster *testCluster
-	state   *actor.State
+	state   actor.State
 }
 
-func (f *testCluster) newChat(_ context.Context, s *actor.State) (http.Handler, error) {
+func (f *testCluster) newChat(_ context.Context, s actor.State) (http.Handler, error) {
 	if f.failStart.Load() {
 		f.record("failed start")
 		return nil, errors.New("on purpose")
@@ -647,7 +648,7 @@ func (c *chat) dial(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (c *chat) SocketMessage(ctx context.Context, socket *actor.Socket, m actor.Message) error {
+func (c *chat) SocketMessage(ctx context.Context, socket actor.Socket, m actor.Message) error {
 	word, text, _ := strings.Cut(string(m.Data), " ")
 	c.cluster.record("got %s", m.Data[:min(len(m.Data), 40)])
 	out := actor.Message{Kind: m.Kind, Data: []byte(text)}
@@ -680,7 +681,7 @@ func (c *chat) SocketMessage(ctx context.Context, socket *actor.Socket, m actor.
 	case "all":
 		return c.state.Broadcast(ctx, out, actor.BroadcastOptions{})
 	case "others":
-		return c.state.Broadcast(ctx, out, actor.BroadcastOptions{Except: []*actor.Socket{socket}})
+		return c.state.Broadcast(ctx, out, actor.BroadcastOptions{Except: []actor.Socket{socket}})
 	case "tag":
 		tag, rest, _ := strings.Cut(text, " ")
 		out.Data = []byte(rest)
@@ -693,7 +694,7 @@ func (c *chat) SocketMessage(ctx context.Context, socket *actor.Socket, m actor.
 	return nil
 }
 
-func (c *chat) SocketClose(_ context.Context, _ *actor.Socket, info actor.CloseInfo) error {
+func (c *chat) SocketClose(_ context.Context, _ actor.Socket, info actor.CloseInfo) error {
 	c.cluster.record("close %d %v", info.Code, info.Clean)
 	return nil
 }

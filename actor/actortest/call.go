@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -37,7 +38,7 @@ func (n *Node) BeginRequest(target record.Target, r *http.Request) *Call {
 				panic(p)
 			}
 		}()
-		c.err = n.Host.Dispatch(c.recorder, r, target, record.SocketID{})
+		c.err = n.Host.Dispatch(c.recorder, r, target, actor.SocketID{})
 	})
 	return c
 }

@@ -3,6 +3,7 @@ package actortest
 import (
 	"sync"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
@@ -22,7 +23,7 @@ const (
 
 // Commit is a batch on its way.
 type Commit struct {
-	Object record.ID
+	Object actor.ID
 	Batch  *record.Batch
 	data   []byte
 	own    uint64
@@ -33,14 +34,14 @@ type Commit struct {
 // is applied at once, on a goroutine that Close waits for.
 type Committer struct {
 	store *store.Store
-	shard func(record.ID) uint32
+	shard func(actor.ID) uint32
 
 	mu         sync.Mutex // guards the following fields
 	cond       sync.Cond
 	ownership  uint64
-	refused    error                // answer of Ownership, if not nil
-	foreign    func(record.ID) bool // objects that another node owns; nil: none
-	unproved   error                // answer of Prove, if not nil
+	refused    error               // answer of Ownership, if not nil
+	foreign    func(actor.ID) bool // objects that another node owns; nil: none
+	unproved   error               // answer of Prove, if not nil
 	proofsHeld bool
 	proofs     []func() // that are held
 	held       bool
@@ -54,25 +55,25 @@ type Committer struct {
 	wg         sync.WaitGroup
 }
 
-func newCommitter(shard func(record.ID) uint32) *Committer {
+func newCommitter(shard func(actor.ID) uint32) *Committer {
 	c := &Committer{shard: shard, ownership: 1, index: make(map[uint32]uint64)}
 	c.cond.L = &c.mu
 	c.wg.Go(c.run)
 	return c
 }
 
-// Ownership implements actor.Committer.
-func (c *Committer) Ownership(object record.ID) (uint64, error) {
+// Ownership implements host.Committer.
+func (c *Committer) Ownership(object actor.ID) (uint64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.foreign != nil && c.foreign(object) {
-		return 0, record.ErrNotOwner
+		return 0, actor.ErrNotOwner
 	}
 	return c.ownership, c.refused
 }
 
-// Prove implements actor.Committer.
-func (c *Committer) Prove(_ record.ID, ownership uint64, done func(error)) {
+// Prove implements host.Committer.
+func (c *Committer) Prove(_ actor.ID, ownership uint64, done func(error)) {
 	c.mu.Lock()
 	if c.proofsHeld {
 		c.proofs = append(c.proofs, func() { done(c.proof(ownership)) })
@@ -90,7 +91,7 @@ func (c *Committer) proof(ownership uint64) error {
 		return c.unproved
 	}
 	if ownership != c.ownership {
-		return record.ErrNotOwner
+		return actor.ErrNotOwner
 	}
 	return nil
 }
@@ -114,8 +115,8 @@ func (c *Committer) ReleaseProofs() {
 	c.StepProofs()
 }
 
-// Commit implements actor.Committer.
-func (c *Committer) Commit(object record.ID, ownership uint64, data []byte, done func(error)) {
+// Commit implements host.Committer.
+func (c *Committer) Commit(object actor.ID, ownership uint64, data []byte, done func(error)) {
 	batch, err := record.DecodeBatch(data)
 	if err != nil {
 		panic(err)
@@ -167,9 +168,9 @@ func (c *Committer) fateLocked(next *Commit) Fate {
 func (c *Committer) execute(next *Commit, fate Fate) error {
 	switch fate {
 	case Refuse:
-		return record.ErrRejected
+		return actor.ErrRejected
 	case LoseDropped:
-		return record.ErrOutcomeUnknown
+		return actor.ErrOutcomeUnknown
 	case AckUnapplied:
 		return nil
 	case Tear:
@@ -187,7 +188,7 @@ func (c *Committer) execute(next *Commit, fate Fate) error {
 		panic(err)
 	}
 	if fate != Apply {
-		return record.ErrOutcomeUnknown
+		return actor.ErrOutcomeUnknown
 	}
 	return nil
 }
@@ -211,8 +212,8 @@ func (c *Committer) SetOwnership(ownership uint64) { c.set(func() { c.ownership 
 func (c *Committer) Refuse(err error) { c.set(func() { c.refused = err }) }
 
 // Own says which objects this node owns; another node has the others.
-func (c *Committer) Own(owns func(record.ID) bool) {
-	c.set(func() { c.foreign = func(object record.ID) bool { return !owns(object) } })
+func (c *Committer) Own(owns func(actor.ID) bool) {
+	c.set(func() { c.foreign = func(object actor.ID) bool { return !owns(object) } })
 }
 
 // Unproved makes Prove fail; nil ends that.

@@ -21,14 +21,14 @@ type Gateway struct {
 
 	mu      sync.Mutex // guards the following fields
 	number  uint64
-	sockets map[record.SocketID]*Socket
+	sockets map[actor.SocketID]*Socket
 	frames  []record.Frame // all that were delivered
 }
 
 // NewGateway adds a gateway to the node, in its place of the node's gateway to
 // clients. It is gone after the node's next start.
 func (n *Node) NewGateway() *Gateway {
-	g := &Gateway{node: n, start: record.ClientGateway(n.cfg.Start), sockets: make(map[record.SocketID]*Socket)}
+	g := &Gateway{node: n, start: record.ClientGateway(n.cfg.Start), sockets: make(map[actor.SocketID]*Socket)}
 	n.Host.Sockets().AddGateway(g.start, g)
 	return g
 }
@@ -36,7 +36,7 @@ func (n *Node) NewGateway() *Gateway {
 // OtherGateway adds a gateway of another node, with a start number of the test's
 // choice. It is missing when it is removed from the Host.
 func (n *Node) OtherGateway(start uint64) *Gateway {
-	g := &Gateway{node: n, start: start, sockets: make(map[record.SocketID]*Socket)}
+	g := &Gateway{node: n, start: start, sockets: make(map[actor.SocketID]*Socket)}
 	n.Host.Sockets().AddGateway(start, g)
 	return g
 }
@@ -54,13 +54,13 @@ func (g *Gateway) Frames() []record.Frame {
 // Socket is a client's end.
 type Socket struct {
 	gateway *Gateway
-	object  record.ID
-	id      record.SocketID
+	object  actor.ID
+	id      actor.SocketID
 
 	// Guarded by gateway.mu.
 	open     bool
 	tags     []string
-	auto     *record.AutoReply
+	auto     *actor.AutoReply
 	sent     uint64
 	acked    []uint64
 	messages []actor.Message
@@ -102,11 +102,11 @@ func (g *Gateway) Dial(target record.Target, path string) *Socket {
 }
 
 // Deliver implements record.Gateway.
-func (g *Gateway) Deliver(object record.ID, f record.Frame) {
+func (g *Gateway) Deliver(object actor.ID, f record.Frame) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.frames = append(g.frames, f)
-	if f.Socket != (record.SocketID{}) {
+	if f.Socket != (actor.SocketID{}) {
 		if s := g.sockets[f.Socket]; s != nil && s.object == object {
 			s.take(f)
 		}
@@ -140,18 +140,18 @@ func (s *Socket) take(f record.Frame) {
 }
 
 // ID returns the socket's ID.
-func (s *Socket) ID() record.SocketID { return s.id }
+func (s *Socket) ID() actor.SocketID { return s.id }
 
 // Send sends a text message. The error is that of Host.Message.
 func (s *Socket) Send(text string) error {
-	return s.SendMessage(actor.Message{Kind: record.Text, Data: []byte(text)})
+	return s.SendMessage(actor.Message{Kind: actor.Text, Data: []byte(text)})
 }
 
 // SendMessage sends a message, or takes the automatic reply to it.
 func (s *Socket) SendMessage(m actor.Message) error {
 	s.gateway.mu.Lock()
-	if s.auto != nil && m.Kind == record.Text && string(m.Data) == s.auto.Request {
-		s.messages = append(s.messages, actor.Message{Kind: record.Text, Data: []byte(s.auto.Reply)})
+	if s.auto != nil && m.Kind == actor.Text && string(m.Data) == s.auto.Request {
+		s.messages = append(s.messages, actor.Message{Kind: actor.Text, Data: []byte(s.auto.Reply)})
 		s.gateway.mu.Unlock()
 		return nil
 	}
@@ -181,7 +181,7 @@ func (s *Socket) Received() []string {
 	var all []string
 	for _, m := range s.messages {
 		text := string(m.Data)
-		if m.Kind == record.Binary {
+		if m.Kind == actor.Binary {
 			text = fmt.Sprintf("%x", m.Data)
 		}
 		all = append(all, text)

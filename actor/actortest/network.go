@@ -6,10 +6,11 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Network is a cluster as a node in a test sees it, for the Network of its actor.Config. The
+// Network is a cluster as a node in a test sees it, for the Network of its host.Config. The
 // zero value has no other nodes.
 type Network struct {
 	// Others reaches the objects of all nodes. It is set before the first call; nil: the
@@ -18,7 +19,7 @@ type Network struct {
 	// Over reports whether a gateway that is not connected will never be again; nil: that is so of each.
 	Over func(start uint64) bool
 
-	host atomic.Pointer[actor.Host] // of the node, since its last start
+	host atomic.Pointer[host.Host] // of the node, since its last start
 }
 
 func (n *Network) router() record.Router {
@@ -29,17 +30,17 @@ func (n *Network) router() record.Router {
 }
 
 // Dispatch implements record.Router.
-func (n *Network) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket record.SocketID) error {
+func (n *Network) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 	return n.router().Dispatch(w, r, target, socket)
 }
 
 // Message implements record.Router.
-func (n *Network) Message(ctx context.Context, object record.ID, socket record.SocketID, number uint64, m record.Message) error {
+func (n *Network) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, m actor.Message) error {
 	return n.router().Message(ctx, object, socket, number, m)
 }
 
 // SocketClosed implements record.Router.
-func (n *Network) SocketClosed(object record.ID, socket record.SocketID, info record.CloseInfo, cause error) {
+func (n *Network) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
 	n.router().SocketClosed(object, socket, info, cause)
 }
 

@@ -13,18 +13,19 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
 // Node is a host with its store in memory. It owns everything.
 type Node struct {
-	Host      *actor.Host
+	Host      *host.Host
 	Committer *Committer
 	Log       *Log // what the host logged
 
 	tb      testing.TB
-	cfg     actor.Config
+	cfg     host.Config
 	fs      vfs.FS
 	store   *store.Store
 	running bool
@@ -33,11 +34,11 @@ type Node struct {
 
 const shards = 4
 
-func shardOf(id record.ID) uint32 { return uint32(binary.BigEndian.Uint64(id[:8]) % shards) }
+func shardOf(id actor.ID) uint32 { return uint32(binary.BigEndian.Uint64(id[:8]) % shards) }
 
 // New starts a node that runs the classes of cfg. Store, Committer, Secret and
 // Log of cfg are filled in. The test's end stops it.
-func New(tb testing.TB, cfg actor.Config) *Node {
+func New(tb testing.TB, cfg host.Config) *Node {
 	tb.Helper()
 	n := &Node{tb: tb, cfg: cfg, fs: vfs.NewMem(), Log: &Log{}}
 	n.cfg.Secret = bytes.Repeat([]byte{7}, record.IDSecretBytes)
@@ -50,10 +51,10 @@ func New(tb testing.TB, cfg actor.Config) *Node {
 func (n *Node) start() {
 	n.tb.Helper()
 	n.Committer = newCommitter(shardOf)
-	var host *actor.Host
+	var h *host.Host
 	store, err := store.Open(store.Config{
 		Dir: "state", FS: n.fs, ShardOf: shardOf, Log: slog.New(slog.DiscardHandler),
-		AlarmSet: func(shard uint32, due int64) { host.Shards().AlarmSet(shard, due) },
+		AlarmSet: func(shard uint32, due int64) { h.Shards().AlarmSet(shard, due) },
 	})
 	if err != nil {
 		n.tb.Fatal(err)
@@ -71,15 +72,15 @@ func (n *Node) start() {
 	n.cfg.Store = store
 	n.cfg.Committer = n.Committer
 	n.cfg.Log = slog.New(slog.NewTextHandler(n.Log, nil))
-	if host, err = actor.New(n.cfg); err != nil {
+	if h, err = host.New(n.cfg); err != nil {
 		n.tb.Fatal(err)
 	}
-	n.Host, n.running = host, true
+	n.Host, n.running = h, true
 	if network, ok := n.cfg.Network.(*Network); ok {
-		network.host.Store(host)
+		network.host.Store(h)
 	}
 	for shard := range uint32(shards) {
-		host.Shards().SetOwnership(shard, n.cfg.Start)
+		h.Shards().SetOwnership(shard, n.cfg.Start)
 	}
 }
 
@@ -174,7 +175,7 @@ func (n *Node) Records() int {
 	n.tb.Helper()
 	total := 0
 	for shard := range uint32(shards) {
-		err := n.store.Objects(shard, record.ID{}, func(record.ID, store.ObjectRecord) bool { total++; return true })
+		err := n.store.Objects(shard, actor.ID{}, func(actor.ID, store.ObjectRecord) bool { total++; return true })
 		if err != nil {
 			n.tb.Fatal(err)
 		}

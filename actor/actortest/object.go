@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
@@ -40,7 +41,7 @@ func Alone(tb testing.TB, class actor.Class, others map[string]actor.Class) *Obj
 	tb.Helper()
 	classes := map[string]actor.Class{objectClass: class}
 	maps.Copy(classes, others)
-	n := New(tb, actor.Config{Classes: classes})
+	n := New(tb, host.Config{Classes: classes})
 	return &Object{node: n, target: n.Target(objectClass, "a")}
 }
 
@@ -137,7 +138,7 @@ func (o *Object) Alarm() (at time.Time, ok bool) {
 func (n *Node) renew() {
 	n.Committer.SetFate(nil)
 	n.Committer.NextOwnership()
-	ownership, _ := n.Committer.Ownership(record.ID{}) // the committer's own word is no error
+	ownership, _ := n.Committer.Ownership(actor.ID{}) // the committer's own word is no error
 	for shard := range uint32(shards) {
 		n.Host.Shards().SetOwnership(shard, ownership)
 	}

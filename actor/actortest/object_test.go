@@ -11,13 +11,12 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
-	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // timer is a class that counts how often it rang.
-type timer struct{ state *actor.State }
+type timer struct{ state actor.State }
 
-func newTimer(_ context.Context, state *actor.State) (*timer, error) { return &timer{state}, nil }
+func newTimer(_ context.Context, state actor.State) (*timer, error) { return &timer{state}, nil }
 
 func (o *timer) wind(ctx context.Context, seconds int) (int, error) {
 	st := o.state.Storage()
@@ -43,7 +42,7 @@ func TestAnObjectAlone(t *testing.T) {
 		}
 		wind("1\n", nil)
 		o.LoseNext()
-		wind("", record.ErrOutcomeUnknown)
+		wind("", actor.ErrOutcomeUnknown)
 		wind("2\n", nil)
 		o.Evict()
 		wind("3\n", nil)
@@ -64,9 +63,9 @@ func TestAnObjectAlone(t *testing.T) {
 }
 
 // echo is a class that tells all sockets what one of them says.
-type echo struct{ state *actor.State }
+type echo struct{ state actor.State }
 
-func newEcho(_ context.Context, state *actor.State) (http.Handler, error) { return &echo{state}, nil }
+func newEcho(_ context.Context, state actor.State) (http.Handler, error) { return &echo{state}, nil }
 
 func (e *echo) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Upgrade") != "websocket" { // as a class tells sockets from other requests
@@ -78,7 +77,7 @@ func (e *echo) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (e *echo) SocketMessage(ctx context.Context, _ *actor.Socket, message actor.Message) error {
+func (e *echo) SocketMessage(ctx context.Context, _ actor.Socket, message actor.Message) error {
 	return e.state.Broadcast(ctx, message, actor.BroadcastOptions{})
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // Place is where a call stands among the calls of its stub. The node that runs the
@@ -58,7 +58,7 @@ func (s *Sequence) Next(ownership uint64) (number uint64, direct bool, err error
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.open) >= maxOpenCalls {
-		return 0, false, record.ErrOverloaded
+		return 0, false, actor.ErrOverloaded
 	}
 	direct = ownership != 0 && (len(s.open) == 0 || s.direct == ownership)
 	s.direct = 0

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 const (
@@ -21,8 +21,8 @@ const (
 )
 
 var (
-	errTurn   = fmt.Errorf("%w: a call of the same stub that goes before this one did not arrive in time", record.ErrNotOwner)
-	errPassed = fmt.Errorf("%w: a later call of the same stub was admitted before", record.ErrRejected)
+	errTurn   = fmt.Errorf("%w: a call of the same stub that goes before this one did not arrive in time", actor.ErrNotOwner)
+	errPassed = fmt.Errorf("%w: a later call of the same stub was admitted before", actor.ErrRejected)
 )
 
 // Table numbers the stubs of a node's objects, and admits the calls of each stub, whatever
@@ -89,7 +89,7 @@ func (t *Table) Take(ctx context.Context, p Place, ownership uint64) (*Turn, err
 		case <-patience.C:
 			return nil, errTurn
 		case <-ctx.Done():
-			return nil, record.ErrCallerLeft
+			return nil, actor.ErrCallerLeft
 		}
 	}
 }
@@ -99,7 +99,7 @@ func (t *Table) tryTake(p Place, ownership uint64) (of *stubTurns, wait <-chan s
 	defer t.mu.Unlock()
 	of = t.stubLocked(stubKey{p.Start, p.Stub})
 	if ownership < of.ownership {
-		return nil, nil, record.ErrNotOwner
+		return nil, nil, actor.ErrNotOwner
 	}
 	if ownership > of.ownership {
 		of.ownership = ownership

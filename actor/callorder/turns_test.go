@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 func place(number, base uint64) Place { return Place{Start: 1, Stub: 1, Number: number, Base: base} }
@@ -50,16 +50,16 @@ func TestTurnsOfALostCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := New(1)
 		began := time.Now()
-		if _, err := turns.Take(t.Context(), place(2, 1), 1); !errors.Is(err, record.ErrNotOwner) || time.Since(began) != turnWait {
+		if _, err := turns.Take(t.Context(), place(2, 1), 1); !errors.Is(err, actor.ErrNotOwner) || time.Since(began) != turnWait {
 			t.Errorf("take(2) without 1 = %v after %v, want ErrNotOwner after %v", err, time.Since(began), turnWait)
 		}
 		mustTake(t, turns, place(2, 2), 1).Pass(true) // the caller has given up 1
-		if _, err := turns.Take(t.Context(), place(1, 1), 1); !errors.Is(err, record.ErrRejected) {
+		if _, err := turns.Take(t.Context(), place(1, 1), 1); !errors.Is(err, actor.ErrRejected) {
 			t.Errorf("take(1) after 2 = %v, want ErrRefused", err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := turns.Take(ctx, place(4, 3), 1); !errors.Is(err, record.ErrCallerLeft) {
+		if _, err := turns.Take(ctx, place(4, 3), 1); !errors.Is(err, actor.ErrCallerLeft) {
 			t.Errorf("take of a caller that left = %v, want ErrCallerLeft", err)
 		}
 	})
@@ -90,7 +90,7 @@ func TestTurnsOfAnotherOwnership(t *testing.T) {
 			t.Errorf("take(2) of a new ownership = %v, want %v: 1 may come again", err, errTurn)
 		}
 		fresh := mustTake(t, turns, place(1, 1), 4)
-		if _, err := turns.Take(t.Context(), place(3, 1), 3); !errors.Is(err, record.ErrNotOwner) {
+		if _, err := turns.Take(t.Context(), place(3, 1), 3); !errors.Is(err, actor.ErrNotOwner) {
 			t.Errorf("take of an ownership that is over = %v, want ErrNotOwner", err)
 		}
 		old.Pass(true) // of an ownership that is over: nothing

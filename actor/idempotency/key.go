@@ -4,11 +4,11 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
-	"fmt"
 	"net/http"
 	"strings"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -21,9 +21,6 @@ const (
 	maxKey         = 255 // bytes of a key, without quotes
 )
 
-// ErrKey refuses an Idempotency-Key; nothing ran.
-var ErrKey = fmt.Errorf("actor: an Idempotency-Key is one string of 1 to %d visible ASCII characters, in quotes or without", maxKey)
-
 // Key is the key under which a call takes effect once, however often its
 // client sends it.
 type Key struct {
@@ -35,13 +32,13 @@ type Key struct {
 
 // HasKey reports whether the call has a key that counts. Calls that are
 // harmless to repeat, and those for a socket, have none.
-func HasKey(r *http.Request, socket record.SocketID) bool {
+func HasKey(r *http.Request, socket actor.SocketID) bool {
 	switch r.Method {
 	case http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete:
-		return len(r.Header[headerKey]) > 0 && socket == record.SocketID{}
+		return len(r.Header[headerKey]) > 0 && socket == actor.SocketID{}
 	default:
 		keys := r.Header[headerKey]
-		return len(keys) > 0 && strings.HasPrefix(keys[0], derivedPrefix) && socket == record.SocketID{}
+		return len(keys) > 0 && strings.HasPrefix(keys[0], derivedPrefix) && socket == actor.SocketID{}
 	}
 }
 
@@ -61,17 +58,17 @@ func (k *Key) Derive(call *http.Request, name string) {
 }
 
 // KeyOf returns the key of a call, nil if it has none.
-func KeyOf(r *http.Request, socket record.SocketID, body []byte) (*Key, error) {
+func KeyOf(r *http.Request, socket actor.SocketID, body []byte) (*Key, error) {
 	if !HasKey(r, socket) {
 		return nil, nil
 	}
 	values := r.Header[headerKey]
 	if len(values) != 1 {
-		return nil, ErrKey
+		return nil, actor.ErrIdempotencyKey
 	}
 	text, ok := parse(values[0])
 	if !ok {
-		return nil, ErrKey
+		return nil, actor.ErrIdempotencyKey
 	}
 	return &Key{Text: text, Fingerprint: fingerprintOf(r, body)}, nil
 }

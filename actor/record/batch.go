@@ -1,10 +1,14 @@
 package record
 
+import (
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
 // Batch is the write set of one object between two outside waits: all of it
 // takes effect, or nothing. The object's first batch carries its class; one that
 // has no class, name, version, frame, automatic reply or socket change makes no record.
 type Batch struct {
-	Object  ID
+	Object  actor.ID
 	Class   string // kept with the object's first write, so that an alarm finds its class
 	Name    string // kept likewise; "" where the object has none or it is not known yet
 	Version *int   // of the class, in the form of which everything is stored from now on; nil: as before
@@ -90,13 +94,13 @@ const (
 // SocketChange is one change to one socket.
 type SocketChange struct {
 	Op         SocketOp
-	Socket     SocketID
+	Socket     actor.SocketID
 	Tags       []string
 	Protocol   string
 	Attachment []byte
 	Number     uint64
 	Session    Session
-	Conn       SocketID
+	Conn       actor.SocketID
 }
 
 // Session names a socket by what its client knows: SHA-256 of the session key and
@@ -105,7 +109,7 @@ type Session [32]byte
 
 // AutoChange sets (Reply) or removes (nil) the object's automatic reply.
 type AutoChange struct {
-	Reply *AutoReply
+	Reply *actor.AutoReply
 }
 
 // OutboxChange adds the frames of a batch to the object's outbox and removes

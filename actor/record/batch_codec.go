@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // ErrBadBatch means that bytes are not a batch of a form that is known here.
@@ -291,7 +293,7 @@ func Forgets(data []byte) bool {
 	if r.Byte() == BatchVersion1 {
 		return r.Byte()&flagForget != 0
 	}
-	r.Fixed(len(ID{}))
+	r.Fixed(len(actor.ID{}))
 	for range r.Byte() {
 		if s, _ := nextSection(&r); s == sectionForget {
 			return true

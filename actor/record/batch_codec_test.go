@@ -9,13 +9,15 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // fullBatch uses every field of the format.
 func fullBatch() *Batch {
 	socket := NewSocketID(7, 9)
 	return &Batch{
-		Object: ID{0: 1, 31: 2},
+		Object: actor.ID{0: 1, 31: 2},
 		Class:  "ChatRoom",
 		Name:   "größe",
 		Wipe:   true,
@@ -36,7 +38,7 @@ func fullBatch() *Batch {
 			{Op: SocketSession, Socket: socket, Session: Session{0: 1, 31: 2}, Conn: NewSocketID(8, 10), Number: 300},
 			{Op: SocketClosed, Socket: socket},
 		},
-		Auto:  &AutoChange{Reply: &AutoReply{Request: "ping", Reply: "pong"}},
+		Auto:  &AutoChange{Reply: &actor.AutoReply{Request: "ping", Reply: "pong"}},
 		Frame: 300,
 	}
 }
@@ -44,11 +46,11 @@ func fullBatch() *Batch {
 func TestBatchRoundTrip(t *testing.T) {
 	full := fullBatch()
 	deletesAlarm := &Batch{Alarm: AlarmChange{Op: AlarmDelete, If: -1}, Auto: &AutoChange{}}
-	posts := &Batch{Object: ID{1}, Frame: 9, Outbox: OutboxChange{
+	posts := &Batch{Object: actor.ID{1}, Frame: 9, Outbox: OutboxChange{
 		Number: 8, Part: []byte{1, 2}, Delivered: []uint64{1, 300, math.MaxUint64}, Acknowledged: []Acknowledged{{7, 300}, {9, 1}},
 	}}
 	nobodyAhead := &Batch{Outbox: OutboxChange{Acknowledged: []Acknowledged{}}}
-	suspected := &Batch{Object: ID{2}, Poison: &Poison{
+	suspected := &Batch{Object: actor.ID{2}, Poison: &Poison{
 		Class: "Counter", Name: "größe", Marked: math.MaxUint64, Since: -1, Doubts: 5, Strikes: 3, Struck: math.MaxInt64,
 		Quarantines: 9, Until: math.MinInt64,
 	}}
@@ -58,7 +60,7 @@ func TestBatchRoundTrip(t *testing.T) {
 		{Poison: &Poison{}},
 		suspected, keyedBatch(),
 		{},
-		{Object: ID{1}, Class: "Counter", Writes: []Write{{Key: "count", Value: []byte("\x012")}}},
+		{Object: actor.ID{1}, Class: "Counter", Writes: []Write{{Key: "count", Value: []byte("\x012")}}},
 	} {
 		data := want.Append([]byte("before"))[len("before"):]
 		got, err := DecodeBatch(data)
@@ -253,7 +255,7 @@ func withoutSkipped(data []byte) []byte {
 	if data[0] == BatchVersion1 {
 		return data
 	}
-	const count = 1 + len(ID{})
+	const count = 1 + len(actor.ID{})
 	known := bytes.Clone(data[:count+1])
 	for r := (Reader{data: data[count+1:]}); len(r.data) > 0; {
 		before := r.data
@@ -292,12 +294,12 @@ func FuzzDecodeBatch(f *testing.F) {
 	})
 }
 
-func smallBatch(object ID) *Batch {
+func smallBatch(object actor.ID) *Batch {
 	return &Batch{Object: object, Class: "Counter", Name: "alpha", Writes: []Write{{Key: "count", Value: []byte("\x01123456")}}}
 }
 
 func BenchmarkBatchAppend(b *testing.B) {
-	batch := smallBatch(ID{1})
+	batch := smallBatch(actor.ID{1})
 	b.ReportAllocs()
 	for b.Loop() {
 		batch.Append(nil)
@@ -305,7 +307,7 @@ func BenchmarkBatchAppend(b *testing.B) {
 }
 
 func BenchmarkDecodeBatch(b *testing.B) {
-	data := smallBatch(ID{1}).Append(nil)
+	data := smallBatch(actor.ID{1}).Append(nil)
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := DecodeBatch(data); err != nil {

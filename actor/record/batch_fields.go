@@ -4,21 +4,22 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // Bounds of the fields, part of the format: far above the limits that the
 // runtime checks before a batch is proposed, so those may change and a replica
 // never meets a batch that only another one accepts.
 const (
-	MaxTextBytes    = 64 << 10 // a key, class, name, tag, subprotocol or half of an automatic reply
-	MaxBlobBytes    = 64 << 20 // a value or an attachment
-	MaxClassVersion = 1 << 30
+	MaxTextBytes = 64 << 10 // a key, class, name, tag, subprotocol or half of an automatic reply
+	MaxBlobBytes = 64 << 20 // a value or an attachment
 )
 
 // Least sizes of the elements, which bound what a count may make the decoder allocate.
 const (
 	minWriteBytes  = 2
-	minSocketBytes = 1 + len(SocketID{})
+	minSocketBytes = 1 + len(actor.SocketID{})
 	minTagBytes    = 1
 )
 
@@ -65,7 +66,7 @@ func SocketChangeBytes(c *SocketChange) int {
 }
 
 // SessionChangeBytes bounds the encoding of a change of a socket's session.
-const SessionChangeBytes = minSocketBytes + len(Session{}) + len(SocketID{}) + 4*5
+const SessionChangeBytes = minSocketBytes + len(Session{}) + len(actor.SocketID{}) + 4*5
 
 func appendWrites(dst []byte, writes []Write) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(writes)))
@@ -261,7 +262,7 @@ func ReadAcknowledged(r *Reader) []Acknowledged {
 
 // AppendClassVersion appends the version of a class to dst.
 func AppendClassVersion(dst []byte, version int) []byte {
-	if version < 0 || version > MaxClassVersion {
+	if version < 0 || version > actor.MaxClassVersion {
 		panic(fmt.Sprintf("actor: version %d of a class", version))
 	}
 	return binary.AppendUvarint(dst, uint64(version))
@@ -270,7 +271,7 @@ func AppendClassVersion(dst []byte, version int) []byte {
 // ReadClassVersion reads what AppendClassVersion has written.
 func ReadClassVersion(r *Reader) int {
 	version := r.Uvarint()
-	if version > MaxClassVersion {
+	if version > actor.MaxClassVersion {
 		r.Fail()
 		return 0
 	}

@@ -4,12 +4,14 @@ import (
 	"encoding/hex"
 	"math"
 	"testing"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // keyedBatch uses every form of a change of a request key.
 func keyedBatch() *Batch {
 	mark := Fingerprint{0: 1, 31: 2}
-	return &Batch{Object: ID{1}, Keyed: []KeyedChange{
+	return &Batch{Object: actor.ID{1}, Keyed: []KeyedChange{
 		{Op: KeyedStarted, Key: "a", Expires: 1, Fingerprint: mark},
 		{Op: KeyedAnswered, Key: "b", Expires: math.MaxInt64, Fingerprint: mark, Answer: []byte("yes")},
 		{Op: KeyedExpired, Key: "c", Expires: -1},

@@ -3,6 +3,8 @@ package record
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // BatchVersion1 is the form of batches in logs of feature level 1, and of those that
@@ -118,7 +120,7 @@ func (b *Batch) decodeVersion1(r *Reader) error {
 	b.decodeSockets(r)
 	switch {
 	case flags&flagAutoSet != 0:
-		b.Auto = &AutoChange{Reply: &AutoReply{Request: r.Text(MaxTextBytes), Reply: r.Text(MaxTextBytes)}}
+		b.Auto = &AutoChange{Reply: &actor.AutoReply{Request: r.Text(MaxTextBytes), Reply: r.Text(MaxTextBytes)}}
 	case flags&flagAutoClear != 0:
 		b.Auto = &AutoChange{}
 	}

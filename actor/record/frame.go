@@ -2,44 +2,24 @@ package record
 
 import (
 	"encoding/binary"
-	"encoding/hex"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// SocketID names a client's socket for as long as it is open. The first 8 bytes
-// are the start number of the gateway that holds the client's connection, the
-// last 8 the socket's number there, so an ID never comes twice and the life of
-// a socket is known to be over when its gateway's start is over.
-type SocketID [16]byte
-
 // NewSocketID joins a gateway's start number and the socket's number there.
-func NewSocketID(gateway, number uint64) SocketID {
-	var id SocketID
+func NewSocketID(gateway, number uint64) actor.SocketID {
+	var id actor.SocketID
 	binary.BigEndian.PutUint64(id[:8], gateway)
 	binary.BigEndian.PutUint64(id[8:], number)
 	return id
 }
 
-// Gateway returns the start number of the gateway that holds the socket.
-func (id SocketID) Gateway() uint64 { return binary.BigEndian.Uint64(id[:8]) }
-
 // Detached names a connection that no gateway holds any more, at gateway 0, which there
 // never is.
-func (id SocketID) Detached() SocketID {
+func Detached(id actor.SocketID) actor.SocketID {
 	clear(id[:8])
 	return id
 }
-
-// String returns 32 hexadecimal digits.
-func (id SocketID) String() string { return hex.EncodeToString(id[:]) }
-
-// MessageKind says how a WebSocket message is framed.
-type MessageKind uint8
-
-// The two kinds of data messages of RFC 6455; the numbers are its opcodes.
-const (
-	Text   MessageKind = 1
-	Binary MessageKind = 2
-)
 
 // FrameKind says what a gateway does with a frame.
 type FrameKind uint8
@@ -67,15 +47,15 @@ type Frame struct {
 	// socket cannot go on, and its object still has to be told of its end.
 	Number uint64
 
-	Socket  SocketID   // zero in a broadcast
-	Tag     string     // of a broadcast: only to sockets with this tag; "" = to all
-	Except  []SocketID // of a broadcast: not to these
-	Message MessageKind
+	Socket  actor.SocketID   // zero in a broadcast
+	Tag     string           // of a broadcast: only to sockets with this tag; "" = to all
+	Except  []actor.SocketID // of a broadcast: not to these
+	Message actor.MessageKind
 	Data    []byte // shared by all receivers: it must not be changed
 
 	Tags     []string // of FrameOpen
 	Protocol string   // of FrameOpen: the subprotocol that the object chose, or ""
-	Auto     *AutoReply
+	Auto     *actor.AutoReply
 
 	Code   int
 	Reason string
@@ -91,7 +71,7 @@ const (
 // SupersedeFrame returns the FrameClose for a connection whose client has resumed its session on
 // another one. An Attacher must respond by forwarding the connection's remaining messages and then
 // reporting it closed. The frame may be delivered repeatedly.
-func SupersedeFrame(conn SocketID) Frame {
+func SupersedeFrame(conn actor.SocketID) Frame {
 	return Frame{Kind: FrameClose, Socket: conn, Code: supersededCode, Reason: supersededReason}
 }
 
@@ -100,18 +80,11 @@ func (f *Frame) Supersedes() bool {
 	return f.Kind == FrameClose && f.Number == 0 && f.Code == supersededCode && f.Reason == supersededReason
 }
 
-// AutoReply is a pair of texts: a text message that equals Request is answered
-// with Reply by the gateway, without waking the object.
-type AutoReply struct {
-	Request string
-	Reply   string
-}
-
 // Gateway is the side of a socket that holds the client's connection.
 type Gateway interface { //nolint:iface // the runtime calls it, and the door has it
 	// Deliver takes the next frame of the object's stream. It must not block:
 	// a queue that is full is the gateway's business, by its stated policy.
-	Deliver(object ID, frame Frame)
+	Deliver(object actor.ID, frame Frame)
 }
 
 // Attacher is a Gateway that outlives owners. It has its sockets attached again
@@ -121,5 +94,5 @@ type Attacher interface { //nolint:iface // likewise
 	// OwnershipEnded tells that the ownership under which this node acted for the
 	// objects that of selects has ended; another may follow, here or elsewhere.
 	// Whatever those objects had not released is dropped. It must not block.
-	OwnershipEnded(of func(object ID) bool)
+	OwnershipEnded(of func(object actor.ID) bool)
 }

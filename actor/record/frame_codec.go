@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // ErrBadFrame means that bytes are not a frame of a form that is known here.
@@ -49,8 +51,8 @@ func DecodeFrame(data []byte) (Frame, error) {
 	case FrameMessage:
 		f.Tag = r.Text(MaxTextBytes)
 		f.Except = readSocketIDs(&r)
-		f.Message = MessageKind(r.Byte())
-		if f.Message != Text && f.Message != Binary {
+		f.Message = actor.MessageKind(r.Byte())
+		if f.Message != actor.Text && f.Message != actor.Binary {
 			r.Fail()
 		}
 		f.Data, r.data = r.data, nil
@@ -77,7 +79,7 @@ func DecodeFrame(data []byte) (Frame, error) {
 
 // FrameBytes is at least the size of a frame's encoding without its data.
 func FrameBytes(f *Frame) int {
-	n := 64 + len(f.Tag) + len(f.Protocol) + len(f.Reason) + len(f.Except)*len(SocketID{})
+	n := 64 + len(f.Tag) + len(f.Protocol) + len(f.Reason) + len(f.Except)*len(actor.SocketID{})
 	for _, tag := range f.Tags {
 		n += len(tag) + 5
 	}
@@ -87,7 +89,7 @@ func FrameBytes(f *Frame) int {
 	return n
 }
 
-func appendSocketIDs(dst []byte, sockets []SocketID) []byte {
+func appendSocketIDs(dst []byte, sockets []actor.SocketID) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(sockets)))
 	for i := range sockets {
 		dst = append(dst, sockets[i][:]...)
@@ -95,30 +97,30 @@ func appendSocketIDs(dst []byte, sockets []SocketID) []byte {
 	return dst
 }
 
-func readSocketIDs(r *Reader) []SocketID {
-	n := r.Count(len(SocketID{}))
+func readSocketIDs(r *Reader) []actor.SocketID {
+	n := r.Count(len(actor.SocketID{}))
 	if n == 0 {
 		return nil
 	}
-	sockets := make([]SocketID, n)
+	sockets := make([]actor.SocketID, n)
 	for i := range sockets {
-		copy(sockets[i][:], r.Fixed(len(SocketID{})))
+		copy(sockets[i][:], r.Fixed(len(actor.SocketID{})))
 	}
 	return sockets
 }
 
-func appendAutoReply(dst []byte, auto *AutoReply) []byte {
+func appendAutoReply(dst []byte, auto *actor.AutoReply) []byte {
 	if auto == nil {
 		return append(dst, 0)
 	}
 	return AppendText(AppendText(append(dst, 1), auto.Request), auto.Reply)
 }
 
-func readAutoReply(r *Reader) *AutoReply {
+func readAutoReply(r *Reader) *actor.AutoReply {
 	switch r.Byte() {
 	case 0:
 	case 1:
-		return &AutoReply{Request: r.Text(MaxTextBytes), Reply: r.Text(MaxTextBytes)}
+		return &actor.AutoReply{Request: r.Text(MaxTextBytes), Reply: r.Text(MaxTextBytes)}
 	default:
 		r.Fail()
 	}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"testing"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // allFrames are frames of every kind.
@@ -12,15 +14,15 @@ func allFrames() []Frame {
 	return []Frame{
 		{
 			Kind: FrameOpen, Number: 1, Socket: socket, Tags: []string{"a", "ü"}, Protocol: "chat",
-			Auto: &AutoReply{Request: "ping", Reply: "pong"},
+			Auto: &actor.AutoReply{Request: "ping", Reply: "pong"},
 		},
-		{Kind: FrameMessage, Number: 2, Socket: socket, Message: Binary, Data: []byte{0, 1}},
-		{Kind: FrameMessage, Number: 300, Tag: "t", Except: []SocketID{socket}, Message: Text, Data: []byte("x")},
+		{Kind: FrameMessage, Number: 2, Socket: socket, Message: actor.Binary, Data: []byte{0, 1}},
+		{Kind: FrameMessage, Number: 300, Tag: "t", Except: []actor.SocketID{socket}, Message: actor.Text, Data: []byte("x")},
 		{Kind: FrameClose, Number: 301, Socket: socket, Code: 4000, Reason: "bye"},
 		{Kind: FrameAutoReply, Number: 302},
 		{Kind: FrameAck, Number: 1 << 60, Socket: socket},
 		{Kind: FrameGone, Socket: socket},
-		{Kind: FrameAttached, Except: []SocketID{socket}},
+		{Kind: FrameAttached, Except: []actor.SocketID{socket}},
 	}
 }
 

@@ -5,31 +5,15 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
-	"fmt"
 	"hash"
 	"sync"
 	"unicode/utf8"
-)
 
-// MaxNameBytes bounds the name of an object.
-const MaxNameBytes = 1024
+	"github.com/holdfast-dev/holdfast/actor"
+)
 
 // IDSecretBytes is the length of the secret from which IDs are derived.
 const IDSecretBytes = 32
-
-// Errors of names and IDs that a client gave.
-var (
-	ErrBadName = fmt.Errorf("actor: a name is 1 to %d bytes of valid UTF-8", MaxNameBytes)
-	ErrBadID   = errors.New("actor: not the ID of an object of this class: want the 64 hex digits that this cluster gave")
-)
-
-// ID names one object of one class: 16 bytes that are derived from a name or
-// random, then 16 bytes that prove class and cluster. It is comparable.
-type ID [32]byte
-
-// String returns 64 hexadecimal digits.
-func (id ID) String() string { return hex.EncodeToString(id[:]) }
 
 // IDSource makes and checks the IDs of one class in one cluster. IDs of another
 // class, of another cluster and invented ones are refused, because the second
@@ -62,37 +46,37 @@ func (s IDSource) WithoutClients() IDSource {
 }
 
 // Named returns the ID of the object with that name: the same for ever.
-func (s IDSource) Named(name string) (ID, error) {
-	if name == "" || len(name) > MaxNameBytes || !utf8.ValidString(name) {
-		return ID{}, ErrBadName
+func (s IDSource) Named(name string) (actor.ID, error) {
+	if name == "" || len(name) > actor.MaxNameBytes || !utf8.ValidString(name) {
+		return actor.ID{}, actor.ErrBadName
 	}
 	return s.seal(s.sum("name\x00", []byte(name))), nil
 }
 
 // Unique returns an ID that never comes again.
-func (s IDSource) Unique() ID {
+func (s IDSource) Unique() actor.ID {
 	var first [16]byte
 	rand.Read(first[:])
 	return s.seal(first)
 }
 
 // Parse checks the text form of an ID.
-func (s IDSource) Parse(text string) (ID, error) {
-	var id ID
+func (s IDSource) Parse(text string) (actor.ID, error) {
+	var id actor.ID
 	if len(text) != hex.EncodedLen(len(id)) {
-		return ID{}, ErrBadID
+		return actor.ID{}, actor.ErrBadID
 	}
 	if _, err := hex.Decode(id[:], []byte(text)); err != nil {
-		return ID{}, ErrBadID
+		return actor.ID{}, actor.ErrBadID
 	}
 	if want := s.seal([16]byte(id[:16])); !hmac.Equal(want[:], id[:]) {
-		return ID{}, ErrBadID
+		return actor.ID{}, actor.ErrBadID
 	}
 	return id, nil
 }
 
-func (s IDSource) seal(first [16]byte) ID {
-	var id ID
+func (s IDSource) seal(first [16]byte) actor.ID {
+	var id actor.ID
 	copy(id[:16], first[:])
 	second := s.sum("check\x00", first[:])
 	copy(id[16:], second[:])

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // testSecret returns the bytes 0, 1, 2, ... with the first one replaced.
@@ -39,7 +41,7 @@ func TestParseReachesTheSameObject(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, id := range []ID{named, source.Unique()} {
+	for _, id := range []actor.ID{named, source.Unique()} {
 		for _, text := range []string{id.String(), strings.ToUpper(id.String())} {
 			if got, err := source.Parse(text); err != nil || got != id {
 				t.Errorf("Parse(%s) = %v, %v, want %v", text, got, err, id)
@@ -50,7 +52,7 @@ func TestParseReachesTheSameObject(t *testing.T) {
 
 func TestUniqueIsUnique(t *testing.T) {
 	source := NewIDSource(testSecret(0), "Counter")
-	seen := make(map[ID]bool)
+	seen := make(map[actor.ID]bool)
 	for range 1000 {
 		id := source.Unique()
 		if seen[id] {
@@ -80,7 +82,7 @@ func TestParseRefuses(t *testing.T) {
 		"of another secret": otherCluster.String(),
 		"invented":          hex.EncodeToString(bytes.Repeat([]byte{0xa5}, 32)),
 	} {
-		if got, err := source.Parse(text); !errors.Is(err, ErrBadID) {
+		if got, err := source.Parse(text); !errors.Is(err, actor.ErrBadID) {
 			t.Errorf("Parse(%q), an ID that is %s = %v, %v, want ErrBadID", text, what, got, err)
 		}
 	}
@@ -92,7 +94,7 @@ func TestParseRefusesEachAlteredBit(t *testing.T) {
 	for bit := range 8 * len(id) {
 		altered := id
 		altered[bit/8] ^= 1 << (bit % 8)
-		if _, err := source.Parse(altered.String()); !errors.Is(err, ErrBadID) {
+		if _, err := source.Parse(altered.String()); !errors.Is(err, actor.ErrBadID) {
 			t.Errorf("Parse of an ID with bit %d altered: %v, want ErrBadID", bit, err)
 		}
 	}
@@ -100,13 +102,13 @@ func TestParseRefusesEachAlteredBit(t *testing.T) {
 
 func TestNamedChecksNames(t *testing.T) {
 	source := NewIDSource(testSecret(0), "Counter")
-	for _, name := range []string{"", strings.Repeat("x", MaxNameBytes+1), "a\xff", "\xc3"} {
-		if got, err := source.Named(name); !errors.Is(err, ErrBadName) {
+	for _, name := range []string{"", strings.Repeat("x", actor.MaxNameBytes+1), "a\xff", "\xc3"} {
+		if got, err := source.Named(name); !errors.Is(err, actor.ErrBadName) {
 			t.Errorf("Named(%.20q) = %v, %v, want ErrBadName", name, got, err)
 		}
 	}
-	seen := make(map[ID]string)
-	for _, name := range []string{".", "..", "/", "a/b", "a%2Fb", "\x00", " ", "a", "A", strings.Repeat("x", MaxNameBytes)} {
+	seen := make(map[actor.ID]string)
+	for _, name := range []string{".", "..", "/", "a/b", "a%2Fb", "\x00", " ", "a", "A", strings.Repeat("x", actor.MaxNameBytes)} {
 		id, err := source.Named(name)
 		if err != nil {
 			t.Errorf("Named(%.20q): %v", name, err)
@@ -131,7 +133,7 @@ func FuzzParseID(f *testing.F) {
 		if err == nil && got.String() != strings.ToLower(text) {
 			t.Errorf("Parse(%q) = %v", text, got)
 		}
-		if err != nil && got != (ID{}) {
+		if err != nil && got != (actor.ID{}) {
 			t.Errorf("Parse(%q) = %v with an error", text, got)
 		}
 	})

@@ -1,25 +1,15 @@
 package record
 
-// Message is one WebSocket message. Data belongs to the receiver.
-type Message struct {
-	Kind MessageKind
-	Data []byte
-}
-
-// CloseInfo says how a socket ended. A client that was lost without a Close
-// frame has Code 1006 and Clean false.
-type CloseInfo struct {
-	Code   int
-	Reason string
-	Clean  bool
-}
+import (
+	"github.com/holdfast-dev/holdfast/actor"
+)
 
 // Arrival is a message of a socket whose gateway can send it again.
 type Arrival struct {
-	Object  ID
-	Socket  SocketID
+	Object  actor.ID
+	Socket  actor.SocketID
 	Number  uint64
-	Message Message
+	Message actor.Message
 	// Stale says, just before the message would take effect, that it must not:
 	// one before it was lost, and both come again. nil: never.
 	Stale func() bool
@@ -33,9 +23,9 @@ type Arrival struct {
 
 // Closing is the end of the client's side of a socket whose gateway can tell it again.
 type Closing struct {
-	Object ID
-	Socket SocketID
-	Info   CloseInfo
+	Object actor.ID
+	Socket actor.SocketID
+	Info   actor.CloseInfo
 	Cause  error // a protocol error, or nil
 	// Stale says, just before the object would hear of it, that it must not: a message
 	// before it was lost, and both come again. nil: never.

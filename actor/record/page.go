@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// PageChange changes one page of an object's pages (see actor.Pages). Most changes touch a
+// PageChange changes one page of an object's pages (see host.Pages). Most changes touch a
 // few bytes of a page, so a batch has only those, as a patch: the page's size and runs of
 // bytes, each after a number of bytes that stay as they are.
 type PageChange struct {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // changed returns a copy of a page with some runs of other bytes.
@@ -67,7 +69,7 @@ func TestAPageChangeRefusesAnotherPage(t *testing.T) {
 
 func TestPagesAreInTheBatch(t *testing.T) {
 	old, page := make([]byte, 512), bytes.Repeat([]byte{1}, 512)
-	b := &Batch{Object: ID{1}, Pages: []PageChange{ChangePage(1, old, page), {Number: 2}, ChangePage(300, nil, page)}}
+	b := &Batch{Object: actor.ID{1}, Pages: []PageChange{ChangePage(1, old, page), {Number: 2}, ChangePage(300, nil, page)}}
 	data := b.Append(nil)
 	got, err := DecodeBatch(data)
 	if err != nil || len(got.Pages) != 3 || !bytes.Equal(got.Append(nil), data) {

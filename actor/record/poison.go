@@ -1,6 +1,10 @@
 package record
 
-import "time"
+import (
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
 
 // A Go loop cannot be ended and a class's memory cannot be bounded, so an object
 // may take its node down, and the next one, and so on. What keeps that from
@@ -119,7 +123,7 @@ func (p Poison) Refuses(now time.Time) (wait time.Duration, refused bool) {
 // Quarantined is an object that is refused.
 type Quarantined struct {
 	Class   string
-	ID      ID
+	ID      actor.ID
 	Name    string
 	Strikes int
 	Until   time.Time

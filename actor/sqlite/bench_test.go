@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
@@ -20,22 +21,22 @@ import (
 func rowsClass() actor.Class {
 	text := strings.Repeat("0123456789", 10)
 	return handlers{
-		"/create": func(ctx context.Context, _ *actor.State, db *sqlite.DB) (string, error) {
+		"/create": func(ctx context.Context, _ actor.State, db *sqlite.DB) (string, error) {
 			_, err := db.Exec(ctx, `CREATE TABLE rows (id INTEGER PRIMARY KEY, text TEXT)`)
 			return "", err
 		},
-		"/insert": func(ctx context.Context, _ *actor.State, db *sqlite.DB) (string, error) {
+		"/insert": func(ctx context.Context, _ actor.State, db *sqlite.DB) (string, error) {
 			_, err := db.Exec(ctx, `INSERT INTO rows (text) VALUES (?)`, text)
 			return "", err
 		},
-		"/select": func(ctx context.Context, _ *actor.State, db *sqlite.DB) (string, error) {
+		"/select": func(ctx context.Context, _ actor.State, db *sqlite.DB) (string, error) {
 			_, _, err := sqlite.First[string](ctx, db, `SELECT text FROM rows WHERE id = ?`, 1)
 			return "", err
 		},
-		"/put": func(ctx context.Context, s *actor.State, _ *sqlite.DB) (string, error) {
+		"/put": func(ctx context.Context, s actor.State, _ *sqlite.DB) (string, error) {
 			return "", s.Storage().Put(ctx, "key", []byte(text))
 		},
-		"/get": func(ctx context.Context, s *actor.State, _ *sqlite.DB) (string, error) {
+		"/get": func(ctx context.Context, s actor.State, _ *sqlite.DB) (string, error) {
 			_, _, err := s.Storage().Get(ctx, "key")
 			return "", err
 		},
@@ -47,7 +48,7 @@ func rowsNode(tb testing.TB) (node *actortest.Node, object record.Target, logged
 	tb.Helper()
 	logged = new(atomic.Int64)
 	count := func(bytes int, _ time.Duration, _ error) { logged.Add(int64(bytes)) }
-	node = actortest.New(tb, actor.Config{
+	node = actortest.New(tb, host.Config{
 		Classes: map[string]actor.Class{"Rows": rowsClass()}, Events: events.Hooks{BatchDone: count},
 	})
 	object = node.Target("Rows", "a")
@@ -91,7 +92,7 @@ func BenchmarkStatements(b *testing.B) {
 		"insert": `INSERT INTO rows (text) VALUES ('0123456789')`, "select": `SELECT text FROM rows WHERE id = 1`,
 	} {
 		b.Run(name, func(b *testing.B) {
-			h := handlers{"/": func(ctx context.Context, _ *actor.State, db *sqlite.DB) (string, error) {
+			h := handlers{"/": func(ctx context.Context, _ actor.State, db *sqlite.DB) (string, error) {
 				if _, err := db.Exec(ctx, `CREATE TABLE rows (id INTEGER PRIMARY KEY, text TEXT); INSERT INTO rows (text) VALUES ('a')`); err != nil {
 					return "", err
 				}
@@ -103,7 +104,7 @@ func BenchmarkStatements(b *testing.B) {
 				}
 				return "", nil
 			}}
-			node := actortest.New(b, actor.Config{Classes: map[string]actor.Class{"Rows": h.class()}})
+			node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": h.class()}})
 			node.Must(node.Target("Rows", "a"), http.MethodPost, "/", "")
 		})
 	}
@@ -116,7 +117,7 @@ func BenchmarkColdReads(b *testing.B) {
 		"/row":    running(`SELECT text FROM rows WHERE rowid = (SELECT abs(random() % 100000) + 1)`),
 		"/scan":   running(`SELECT count(text) FROM rows`),
 	}
-	node := actortest.New(b, actor.Config{Classes: map[string]actor.Class{"Rows": h.class()}})
+	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": h.class()}})
 	object := node.Target("Rows", "a")
 	node.Must(object, http.MethodPost, "/create", "")
 	for _, path := range []string{"/row", "/scan"} {
@@ -130,7 +131,7 @@ func BenchmarkColdReads(b *testing.B) {
 
 // BenchmarkOpen calls two objects in turns on a node that has room for one connection.
 func BenchmarkOpen(b *testing.B) {
-	node := actortest.New(b, actor.Config{Classes: map[string]actor.Class{"Rows": rowsClass()}, Ledger: membudget.New(2 << 20)})
+	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": rowsClass()}, Ledger: membudget.New(2 << 20)})
 	objects := []record.Target{node.Target("Rows", "a"), node.Target("Rows", "b")}
 	for _, object := range objects {
 		node.Must(object, http.MethodPost, "/create", "")

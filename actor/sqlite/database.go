@@ -9,28 +9,29 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // DB is the database of an object, for as long as one activation lives. Its methods take the context
 // of the event that holds the gate, and return [actor.ErrNotInHandler] otherwise. A statement that fails has written
 // nothing, unless it says OR FAIL; those before it in the same call have.
 type DB struct {
-	pages   actor.Pages
-	storage *actor.Storage
+	pages   host.Pages
+	storage actor.Storage
 	restore atomic.Pointer[map[string]string] // the pragmas from before a transaction that was rolled back
 
 	mu       sync.Mutex  // guards the following fields; held while a statement runs
 	conn     *connection // nil: there is none now; the next call makes one
-	undone   uint32      // actor.Pages.Undone as conn knows it
+	undone   uint32      // host.Pages.Undone as conn knows it
 	over     bool        // the activation has ended
 	pool     *sql.DB     // see SQL
 	settings settings
 }
 
 // Open returns the database of the object, the same one throughout an activation. It reads nothing.
-func Open(state *actor.State) *DB {
-	pages := state.Pages()
-	return actor.ResidentOf(pages, &DB{pages: pages, storage: state.Storage()})
+func Open(state actor.State) *DB {
+	pages := host.StateOf(state).Pages()
+	return host.ResidentOf(pages, &DB{pages: pages, storage: state.Storage()})
 }
 
 // Result is what statements have done.
@@ -134,7 +135,7 @@ func (d *DB) disconnect() {
 	}
 }
 
-// Free implements actor.Resident.
+// Free implements host.Resident.
 func (d *DB) Free(wait bool) {
 	if wait {
 		d.mu.Lock()

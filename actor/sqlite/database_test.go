@@ -15,10 +15,10 @@ import (
 )
 
 // handlers are what an object does at its paths.
-type handlers map[string]func(ctx context.Context, s *actor.State, db *sqlite.DB) (string, error)
+type handlers map[string]func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error)
 
 func (h handlers) class() actor.Class {
-	return actor.Class{New: func(_ context.Context, s *actor.State) (http.Handler, error) {
+	return actor.Class{New: func(_ context.Context, s actor.State) (http.Handler, error) {
 		db := sqlite.Open(s)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			answer, err := h[r.URL.Path](r.Context(), s, db)
@@ -47,7 +47,7 @@ func call(t *testing.T, o *actortest.Object, path, want string) {
 
 // notes has a table, a key that is written with each row, and ways to go wrong.
 func notes() handlers {
-	insert := func(ctx context.Context, s *actor.State, db *sqlite.DB) (string, error) {
+	insert := func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
 		if _, err := db.Exec(ctx, `CREATE TABLE IF NOT EXISTS notes (id INTEGER PRIMARY KEY, text TEXT NOT NULL)`); err != nil {
 			return "", err
 		}
@@ -59,14 +59,14 @@ func notes() handlers {
 	}
 	return handlers{
 		"/insert": insert,
-		"/count": func(ctx context.Context, s *actor.State, db *sqlite.DB) (string, error) {
+		"/count": func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
 			n, _, err := sqlite.First[int](ctx, db, `SELECT count(*) FROM notes`)
 			last, _, kept := s.Storage().Get(ctx, "last")
 			return fmt.Sprintf("%d %s", n, last), errors.Join(err, kept)
 		},
-		"/undo": func(ctx context.Context, s *actor.State, db *sqlite.DB) (string, error) {
+		"/undo": func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
 			undone := errors.New("undone")
-			err := s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Transaction) error {
+			err := s.Storage().Transaction(ctx, func(ctx context.Context, _ actor.Transaction) error {
 				if _, err := insert(ctx, s, db); err != nil {
 					return err
 				}
@@ -80,15 +80,15 @@ func notes() handlers {
 			}
 			return "undone", nil
 		},
-		"/panic": func(ctx context.Context, s *actor.State, db *sqlite.DB) (string, error) {
+		"/panic": func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
 			_, _ = insert(ctx, s, db)
 			panic("on purpose")
 		},
-		"/check": func(ctx context.Context, _ *actor.State, db *sqlite.DB) (string, error) {
+		"/check": func(ctx context.Context, _ actor.State, db *sqlite.DB) (string, error) {
 			answer, _, err := sqlite.First[string](ctx, db, `PRAGMA integrity_check`)
 			return answer, err
 		},
-		"/delete": func(ctx context.Context, s *actor.State, db *sqlite.DB) (string, error) {
+		"/delete": func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
 			if err := s.Storage().DeleteAll(ctx); err != nil {
 				return "", err
 			}
@@ -138,7 +138,7 @@ func TestATransactionUndoesRowsAndKeys(t *testing.T) {
 
 // The same statements work again after what they made was taken back.
 func TestATableThatWasUndoneCanBeMadeAgain(t *testing.T) {
-	within(t, func(ctx context.Context, s *actor.State, db *sqlite.DB) {
+	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		create := func() {
 			exec(t, ctx, db, `CREATE TABLE t (a)`)
 			exec(t, ctx, db, `INSERT INTO t VALUES (1)`)
@@ -168,7 +168,7 @@ func TestATableThatWasUndoneCanBeMadeAgain(t *testing.T) {
 }
 
 func TestAColumnThatWasUndoneCanBeAddedAgain(t *testing.T) {
-	within(t, func(ctx context.Context, s *actor.State, db *sqlite.DB) {
+	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE t (a)`)
 		for range 2 {
 			tx, err := s.Storage().Begin(ctx)
@@ -183,7 +183,7 @@ func TestAColumnThatWasUndoneCanBeAddedAgain(t *testing.T) {
 
 // Migrate and New each open the database. A second one would keep the goroutine of its sql.DB for ever.
 func TestAnActivationHasOneDatabase(t *testing.T) {
-	within(t, func(_ context.Context, s *actor.State, db *sqlite.DB) {
+	within(t, func(_ context.Context, s actor.State, db *sqlite.DB) {
 		if sqlite.Open(s).SQL() != db.SQL() {
 			t.Error("Open returned another database")
 		}
@@ -191,8 +191,8 @@ func TestAnActivationHasOneDatabase(t *testing.T) {
 }
 
 // running returns a handler that answers with the rows of a query.
-func running(query string) func(context.Context, *actor.State, *sqlite.DB) (string, error) {
-	return func(ctx context.Context, _ *actor.State, db *sqlite.DB) (string, error) {
+func running(query string) func(context.Context, actor.State, *sqlite.DB) (string, error) {
+	return func(ctx context.Context, _ actor.State, db *sqlite.DB) (string, error) {
 		rows, _, err := db.Rows(ctx, query)
 		return fmt.Sprint(rows), err
 	}
@@ -206,7 +206,7 @@ func wantRows(t *testing.T, ctx context.Context, db *sqlite.DB, query, want stri
 }
 
 func TestChangesOutliveAConnection(t *testing.T) {
-	within(t, func(ctx context.Context, _ *actor.State, db *sqlite.DB) {
+	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		for _, c := range [][2]string{
 			{`CREATE TABLE t (a); INSERT INTO t VALUES (1), (2)`, "[[2 2]]"},
 			{`SELECT 1`, "[[2 2]]"},

@@ -18,7 +18,7 @@ const family = `CREATE TABLE parent (id INTEGER PRIMARY KEY);
 	CREATE TABLE eager (id REFERENCES parent ON DELETE CASCADE)`
 
 func TestDeferredKeysHoldAtTheEndOfATransaction(t *testing.T) {
-	within(t, func(ctx context.Context, s *actor.State, db *sqlite.DB) {
+	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, family)
 		const violated = sqlite3.CONSTRAINT_FOREIGNKEY
 		for _, c := range []struct {
@@ -32,7 +32,7 @@ func TestDeferredKeysHoldAtTheEndOfATransaction(t *testing.T) {
 			{`PRAGMA defer_foreign_keys=on; INSERT INTO eager VALUES (6)`, violated},
 			{`DELETE FROM parent`, violated},
 		} {
-			err := s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Transaction) error {
+			err := s.Storage().Transaction(ctx, func(ctx context.Context, _ actor.Transaction) error {
 				_, err := db.Exec(ctx, c.query)
 				return err
 			})
@@ -63,7 +63,7 @@ func TestDeferredKeysHoldAtTheEndOfABatch(t *testing.T) {
 
 // This is how tools for migrations change a table.
 func TestATableIsRebuiltWithoutForeignKeys(t *testing.T) {
-	within(t, func(ctx context.Context, _ *actor.State, db *sqlite.DB) {
+	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, family+`; INSERT INTO parent VALUES (1); INSERT INTO eager VALUES (1)`)
 		exec(t, ctx, db, `CREATE TABLE fresh (id INTEGER PRIMARY KEY, a, b); INSERT INTO fresh (id) SELECT id FROM parent;
 			PRAGMA foreign_keys=off; DROP TABLE parent; PRAGMA foreign_keys=on;
@@ -74,10 +74,10 @@ func TestATableIsRebuiltWithoutForeignKeys(t *testing.T) {
 
 // What a transaction has deferred ends with its rollback: the next one is checked at its own commit.
 func TestDeferralEndsWithARollback(t *testing.T) {
-	within(t, func(ctx context.Context, s *actor.State, db *sqlite.DB) {
+	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE p (id PRIMARY KEY); CREATE TABLE c (p REFERENCES p DEFERRABLE INITIALLY DEFERRED)`)
 		for _, result := range []error{context.Canceled, nil} {
-			err := s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Transaction) error {
+			err := s.Storage().Transaction(ctx, func(ctx context.Context, _ actor.Transaction) error {
 				exec(t, ctx, db, `INSERT INTO c VALUES (1)`)
 				return result
 			})
@@ -89,13 +89,13 @@ func TestDeferralEndsWithARollback(t *testing.T) {
 }
 
 func TestPragmasAreRolledBack(t *testing.T) {
-	within(t, func(ctx context.Context, s *actor.State, db *sqlite.DB) {
+	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		for _, c := range []struct {
 			result error
 			want   string
 		}{{context.Canceled, "[[1]]"}, {nil, "[[0]]"}} {
-			_ = s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Transaction) error {
-				return errors.Join(c.result, s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Transaction) error {
+			_ = s.Storage().Transaction(ctx, func(ctx context.Context, _ actor.Transaction) error {
+				return errors.Join(c.result, s.Storage().Transaction(ctx, func(ctx context.Context, _ actor.Transaction) error {
 					exec(t, ctx, db, `PRAGMA foreign_keys=off`)
 					return nil
 				}))
@@ -107,10 +107,10 @@ func TestPragmasAreRolledBack(t *testing.T) {
 
 // SQLite cannot check a table of which one foreign key is malformed. That must not excuse its other keys.
 func TestAMalformedKeyHidesNoOrphan(t *testing.T) {
-	within(t, func(ctx context.Context, s *actor.State, db *sqlite.DB) {
+	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, family+`; INSERT INTO parent VALUES (1); INSERT INTO patient VALUES (1);
 			CREATE TABLE other (a); ALTER TABLE patient ADD COLUMN a REFERENCES other (missing)`)
-		err := s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Transaction) error {
+		err := s.Storage().Transaction(ctx, func(ctx context.Context, _ actor.Transaction) error {
 			exec(t, ctx, db, `DELETE FROM parent`)
 			return nil
 		})

@@ -63,7 +63,7 @@ func (s session) BeginTx(ctx context.Context, opt driver.TxOptions) (driver.Tx, 
 	return transaction{tx}, nil
 }
 
-type transaction struct{ *actor.Transaction }
+type transaction struct{ actor.Transaction }
 
 // Rollback implements driver.Tx.
 func (t transaction) Rollback() error {

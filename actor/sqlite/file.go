@@ -13,6 +13,7 @@ import (
 	"github.com/ncruces/go-sqlite3/vfs"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // file is the database as SQLite sees it: a file system with one file, whose pages are those of the
@@ -29,10 +30,10 @@ type file struct {
 	committed bool              // the statement under way has taken effect
 }
 
-// pageStore is where a file has its pages: in an object ([actor.Pages]) or in a snapshot.
+// pageStore is where a file has its pages: in an object ([host.Pages]) or in a snapshot.
 type pageStore interface {
 	Read(ctx context.Context, number uint32) ([]byte, error)
-	Write(ctx context.Context, pages []actor.Page) error
+	Write(ctx context.Context, pages []host.Page) error
 }
 
 // Where the header of a database has its size in pages, and where the header ends.
@@ -111,9 +112,9 @@ func (f *file) commit() error {
 	if f.refuse != nil {
 		return f.fail(f.refuse, sqlite3.ABORT)
 	}
-	pages := make([]actor.Page, 0, len(f.written))
+	pages := make([]host.Page, 0, len(f.written))
 	for _, number := range slices.Sorted(maps.Keys(f.written)) {
-		pages = append(pages, actor.Page{Number: number, Data: f.written[number]})
+		pages = append(pages, host.Page{Number: number, Data: f.written[number]})
 	}
 	first := f.written[1]
 	f.written = nil

@@ -12,7 +12,7 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // importPages is the size of an import's batches: 4 MiB.
@@ -39,13 +39,13 @@ func incomplete(header []byte) bool { return bytes.HasPrefix(header, []byte(impo
 
 // ImportBatches reads a file of that size, as [Convert] writes it, and returns the batches that make it an object's
 // database.
-func ImportBatches(file io.Reader, size int64) iter.Seq2[[]actor.Page, error] {
-	return func(yield func([]actor.Page, error) bool) {
+func ImportBatches(file io.Reader, size int64) iter.Seq2[[]host.Page, error] {
+	return func(yield func([]host.Page, error) bool) {
 		first, err := readPage(file, 1)
 		if err == nil {
 			err = checkHeader(first.Data, size)
 		}
-		batch := []actor.Page{first}
+		batch := []host.Page{first}
 		for number := uint32(2); err == nil && int64(number) <= size/PageBytes; number++ {
 			if len(batch) == importPages {
 				if !yield(batch, nil) {
@@ -53,7 +53,7 @@ func ImportBatches(file io.Reader, size int64) iter.Seq2[[]actor.Page, error] {
 				}
 				batch = nil
 			}
-			var page actor.Page
+			var page host.Page
 			page, err = readPage(file, number)
 			batch = append(batch, page)
 		}
@@ -65,10 +65,10 @@ func ImportBatches(file io.Reader, size int64) iter.Seq2[[]actor.Page, error] {
 	}
 }
 
-func readPage(file io.Reader, number uint32) (actor.Page, error) {
-	page := actor.Page{Number: number, Data: make([]byte, PageBytes)}
+func readPage(file io.Reader, number uint32) (host.Page, error) {
+	page := host.Page{Number: number, Data: make([]byte, PageBytes)}
 	if _, err := io.ReadFull(file, page.Data); err != nil {
-		return actor.Page{}, fmt.Errorf("%w: read page %d: %w", ErrFile, number, err)
+		return host.Page{}, fmt.Errorf("%w: read page %d: %w", ErrFile, number, err)
 	}
 	return page, nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
@@ -107,8 +108,8 @@ func TestInterruptedImportKeepsDatabase(t *testing.T) {
 
 func TestAnImportOutlivesAStartThatFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		node := actortest.New(t, actor.Config{Classes: map[string]actor.Class{"Shell": {
-			New: func(context.Context, *actor.State) (http.Handler, error) {
+		node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Shell": {
+			New: func(context.Context, actor.State) (http.Handler, error) {
 				time.Sleep(time.Second)
 				return nil, errors.New("on purpose")
 			},

@@ -92,7 +92,7 @@ func parseLogic(script string) (records []logicRecord) {
 func runLogic(t *testing.T, records []logicRecord) (failures []error) {
 	t.Helper()
 	var now logicRecord
-	h := handlers{"/": func(ctx context.Context, _ *actor.State, db *sqlite.DB) (string, error) {
+	h := handlers{"/": func(ctx context.Context, _ actor.State, db *sqlite.DB) (string, error) {
 		if err := now.check(ctx, db); err != nil {
 			failures = append(failures, fmt.Errorf("%.200s: %w", now.sql, err))
 		}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/compute"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 const (
@@ -158,6 +158,6 @@ func (p *readOnlyPages) Read(_ context.Context, number uint32) ([]byte, error) {
 }
 
 // Write implements pageStore.
-func (p *readOnlyPages) Write(context.Context, []actor.Page) error {
+func (p *readOnlyPages) Write(context.Context, []host.Page) error {
 	return errors.New("sqlite: a snapshot is read-only")
 }

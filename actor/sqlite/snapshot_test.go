@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
@@ -22,7 +23,7 @@ type shell struct {
 
 func newShell(t *testing.T, private ...string) shell {
 	t.Helper()
-	class := actor.Class{PrivateTables: private, New: func(ctx context.Context, s *actor.State) (http.Handler, error) {
+	class := actor.Class{PrivateTables: private, New: func(ctx context.Context, s actor.State) (http.Handler, error) {
 		db := sqlite.Open(s)
 		_, err := db.Exec(ctx, `SELECT * FROM sqlite_schema`)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -34,7 +35,7 @@ func newShell(t *testing.T, private ...string) shell {
 			fmt.Fprint(w, rows)
 		}), err
 	}}
-	return shell{actortest.New(t, actor.Config{Classes: map[string]actor.Class{"Shell": class}}), t}
+	return shell{actortest.New(t, host.Config{Classes: map[string]actor.Class{"Shell": class}}), t}
 }
 
 func (s shell) run(name, query string) string {

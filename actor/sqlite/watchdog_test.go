@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
@@ -17,7 +18,7 @@ import (
 const numbers = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) `
 
 func TestAnEndlessStatementIsInterrupted(t *testing.T) {
-	within(t, func(ctx context.Context, _ *actor.State, db *sqlite.DB) {
+	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		slow := sqlite.WithYield(ctx, func() error { time.Sleep(time.Second); return nil })
 		for _, query := range []string{`SELECT count(*) FROM n`, `SELECT i FROM n`} {
 			if rows, _, err := db.Rows(slow, numbers+query); !errors.Is(err, sqlite.ErrTime) {
@@ -30,7 +31,7 @@ func TestAnEndlessStatementIsInterrupted(t *testing.T) {
 
 // Wherever the interrupt comes: before the first row, between two, or within SQLite.
 func TestAnInterruptedStatementChangesNothing(t *testing.T) {
-	within(t, func(ctx context.Context, _ *actor.State, db *sqlite.DB) {
+	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE t (a)`)
 		stop := errors.New("stop")
 		for polls := 0; ; polls++ {
@@ -52,7 +53,7 @@ func TestAnInterruptedStatementChangesNothing(t *testing.T) {
 
 // SQLite also polls after it has committed, at every thousandth instruction of a prepared statement.
 func TestACommittedStatementIsNotInterrupted(t *testing.T) {
-	within(t, func(ctx context.Context, _ *actor.State, db *sqlite.DB) {
+	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE t (a); INSERT INTO t VALUES (1)`)
 		inserted, polls := 1, 0
 		impatient := sqlite.WithYield(ctx, func() error {
@@ -73,11 +74,11 @@ func TestACommittedStatementIsNotInterrupted(t *testing.T) {
 
 func TestTheMemoryOfAStatementIsInTheLedger(t *testing.T) {
 	l, most := membudget.New(membudget.DefaultLimit), int64(0)
-	h := handlers{"/small": running(`SELECT 1`), "/sort": func(ctx context.Context, s *actor.State, db *sqlite.DB) (string, error) {
+	h := handlers{"/small": running(`SELECT 1`), "/sort": func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
 		ctx = sqlite.WithYield(ctx, func() error { most = max(most, l.Held(membudget.Databases)); return nil })
 		return running(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 120) SELECT i FROM n ORDER BY zeroblob(100000+i)`)(ctx, s, db)
 	}}
-	node := actortest.New(t, actor.Config{Classes: map[string]actor.Class{"C": h.class()}, Ledger: l})
+	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"C": h.class()}, Ledger: l})
 	for _, path := range []string{"/sort", "/small"} {
 		node.Must(node.Target("C", "a"), http.MethodPost, path, "")
 	}

@@ -1,6 +1,9 @@
 package store
 
-import "github.com/holdfast-dev/holdfast/actor/record"
+import (
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
 
 // alarmEdit is an object's alarm while batches are applied. Nothing of it is written before
 // flush. The zero value knows nothing yet: most batches do not need it.
@@ -14,7 +17,7 @@ type alarmEdit struct {
 	set       bool // a batch of this run set it
 }
 
-func (e *alarmEdit) load(a *applier, id record.ID) error {
+func (e *alarmEdit) load(a *applier, id actor.ID) error {
 	if e.loaded {
 		return nil
 	}
@@ -39,7 +42,7 @@ func (e *alarmEdit) drop() {
 	}
 }
 
-func (e *alarmEdit) change(a *applier, id record.ID, c record.AlarmChange) error {
+func (e *alarmEdit) change(a *applier, id actor.ID, c record.AlarmChange) error {
 	if c.Op == record.AlarmKeep {
 		return nil
 	}
@@ -64,7 +67,7 @@ func (e *alarmEdit) change(a *applier, id record.ID, c record.AlarmChange) error
 }
 
 // flush writes the alarm, and its place in the order of due times, if they changed.
-func (e *alarmEdit) flush(a *applier, id record.ID) error {
+func (e *alarmEdit) flush(a *applier, id actor.ID) error {
 	if !e.dirty {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -57,7 +58,7 @@ func (s *Store) applier(shard uint32) (*applier, error) {
 	if err != nil {
 		return nil, err
 	}
-	a = &applier{store: s, shard: shard, index: index, edits: make(map[record.ID]*objectEdit)}
+	a = &applier{store: s, shard: shard, index: index, edits: make(map[actor.ID]*objectEdit)}
 	s.mu.Lock()
 	s.appliers[shard] = a
 	s.mu.Unlock()
@@ -86,14 +87,14 @@ type applier struct {
 	// Owned by the goroutine that applies the shard.
 	index uint64 // last applied
 	out   *pebble.Batch
-	edits map[record.ID]*objectEdit // objects of this run
-	list  []*objectEdit             // the same in order of their first batch, then spare ones of earlier runs
-	batch record.Batch              // decoded into again and again
-	key   []byte                    // scratch
-	value []byte                    // scratch
+	edits map[actor.ID]*objectEdit // objects of this run
+	list  []*objectEdit            // the same in order of their first batch, then spare ones of earlier runs
+	batch record.Batch             // decoded into again and again
+	key   []byte                   // scratch
+	value []byte                   // scratch
 
-	damaged      map[record.ID]DamageMark // the shard's marks; nil until loaded
-	damagedCount atomic.Int64             // see Store.DamagedCount; read by any goroutine
+	damaged      map[actor.ID]DamageMark // the shard's marks; nil until loaded
+	damagedCount atomic.Int64            // see Store.DamagedCount; read by any goroutine
 }
 
 func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
@@ -131,7 +132,7 @@ func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
 // same run wrote, so only then the database's batch pays for an index.
 func (a *applier) begin(batches [][]byte) {
 	if len(a.edits) > maxKeptEdits {
-		a.edits, a.list = make(map[record.ID]*objectEdit), nil
+		a.edits, a.list = make(map[actor.ID]*objectEdit), nil
 	}
 	clear(a.edits)
 	if slices.ContainsFunc(batches, record.Forgets) {
@@ -224,7 +225,7 @@ func (a *applier) applyBatch(e *objectEdit, b *record.Batch, pages [][]byte) err
 }
 
 // changeOutbox stores the frames of a batch as they are, and removes what has arrived.
-func (a *applier) changeOutbox(id record.ID, c *record.OutboxChange) error {
+func (a *applier) changeOutbox(id actor.ID, c *record.OutboxChange) error {
 	if err := a.changeAcknowledged(id, c.Acknowledged); err != nil {
 		return err
 	}
@@ -241,7 +242,7 @@ func (a *applier) changeOutbox(id record.ID, c *record.OutboxChange) error {
 	return a.out.Set(a.key, c.Part, nil)
 }
 
-func (a *applier) changeAcknowledged(id record.ID, all []record.Acknowledged) error {
+func (a *applier) changeAcknowledged(id actor.ID, all []record.Acknowledged) error {
 	switch {
 	case all == nil:
 		return nil
@@ -253,7 +254,7 @@ func (a *applier) changeAcknowledged(id record.ID, all []record.Acknowledged) er
 }
 
 // edit returns the object's edit in this run.
-func (a *applier) edit(id record.ID) *objectEdit {
+func (a *applier) edit(id actor.ID) *objectEdit {
 	if e := a.edits[id]; e != nil {
 		e.again = true
 		return e
@@ -289,12 +290,12 @@ func (a *applier) write(e *objectEdit, writes []record.Write) error {
 }
 
 // objectKey makes a key in the scratch memory: valid until the next one.
-func (a *applier) objectKey(kind byte, id record.ID) []byte {
+func (a *applier) objectKey(kind byte, id actor.ID) []byte {
 	a.key = appendObjectKey(a.key[:0], a.shard, kind, id)
 	return a.key
 }
 
-func (a *applier) socketKey(id record.ID, socket record.SocketID, part byte) []byte {
+func (a *applier) socketKey(id actor.ID, socket actor.SocketID, part byte) []byte {
 	a.key = appendSocketKey(a.key[:0], a.shard, id, socket, part)
 	return a.key
 }

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 func openBenchStore(b *testing.B) *Store {
 	b.Helper()
-	store, err := Open(Config{Dir: b.TempDir(), ShardOf: func(record.ID) uint32 { return 0 }})
+	store, err := Open(Config{Dir: b.TempDir(), ShardOf: func(actor.ID) uint32 { return 0 }})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -22,8 +22,8 @@ func openBenchStore(b *testing.B) *Store {
 	return store
 }
 
-func benchObject(n int) record.ID {
-	var id record.ID
+func benchObject(n int) actor.ID {
+	var id actor.ID
 	binary.BigEndian.PutUint64(id[:], uint64(n)*0x9e3779b97f4a7c15)
 	return id
 }

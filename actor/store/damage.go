@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -37,13 +38,13 @@ func decodeDamageMark(data []byte) (DamageMark, error) {
 }
 
 // Damaged reports whether the object is marked as damaged.
-func (s *Store) Damaged(id record.ID) (bool, error) {
+func (s *Store) Damaged(id actor.ID) (bool, error) {
 	_, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindDamage, id))
 	return ok, err
 }
 
 // DamagedObjects visits the damaged objects of a shard in the order of their IDs.
-func (s *Store) DamagedObjects(shard uint32, visit func(record.ID, DamageMark)) error {
+func (s *Store) DamagedObjects(shard uint32, visit func(actor.ID, DamageMark)) error {
 	prefix := appendKindKey(nil, shard, kindDamage)
 	return s.scan(pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}, false, func(key, value []byte) (bool, error) {
 		if len(key) != objectKeyBytes {
@@ -51,7 +52,7 @@ func (s *Store) DamagedObjects(shard uint32, visit func(record.ID, DamageMark)) 
 		}
 		mark, err := decodeDamageMark(value)
 		if err == nil {
-			visit(record.ID(key[kindKeyBytes:]), mark)
+			visit(actor.ID(key[kindKeyBytes:]), mark)
 		}
 		return true, err
 	})
@@ -73,11 +74,11 @@ func (s *Store) DamagedCount() (n int) {
 type skipLog struct {
 	count atomic.Uint64
 
-	mu   sync.Mutex           // guards last
-	last map[record.ID]uint64 // count after the object's last skipped batch
+	mu   sync.Mutex          // guards last
+	last map[actor.ID]uint64 // count after the object's last skipped batch
 }
 
-func (l *skipLog) add(id record.ID) {
+func (l *skipLog) add(id actor.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.last[id] = l.count.Add(1)
@@ -88,7 +89,7 @@ func (s *Store) SkipCount() uint64 { return s.skips.count.Load() }
 
 // SkippedSince reports whether Apply has skipped a batch of the object since SkipCount returned
 // count.
-func (s *Store) SkippedSince(id record.ID, count uint64) bool {
+func (s *Store) SkippedSince(id actor.ID, count uint64) bool {
 	if s.SkipCount() == count {
 		return false
 	}
@@ -102,12 +103,12 @@ func (a *applier) loadDamaged() error {
 	if a.damaged != nil {
 		return nil
 	}
-	a.damaged = make(map[record.ID]DamageMark)
+	a.damaged = make(map[actor.ID]DamageMark)
 	a.damagedCount.Store(0)
 	return a.store.DamagedObjects(a.shard, a.cacheMark)
 }
 
-func (a *applier) cacheMark(id record.ID, mark DamageMark) {
+func (a *applier) cacheMark(id actor.ID, mark DamageMark) {
 	if a.damaged[id] = mark; mark.Class != "" {
 		a.damagedCount.Add(1)
 	}
@@ -142,7 +143,7 @@ func (a *applier) skipDamaged(e *objectEdit, b *record.Batch) error {
 }
 
 // clearDamage removes the object's mark, if it has one.
-func (a *applier) clearDamage(id record.ID) error {
+func (a *applier) clearDamage(id actor.ID) error {
 	mark, marked := a.damaged[id]
 	if !marked {
 		return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -46,7 +47,7 @@ func TestStoreOnARealDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	applyAll(t, store, [][]byte{counterBatch(record.ID{}).Append(nil)}, 1)
+	applyAll(t, store, [][]byte{counterBatch(actor.ID{}).Append(nil)}, 1)
 	if err := store.Sync(); err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +62,7 @@ func TestStoreOnARealDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	if value, ok, err := store.Get(record.ID{}, "count"); string(value) != "\x01123456" || !ok || err != nil {
+	if value, ok, err := store.Get(actor.ID{}, "count"); string(value) != "\x01123456" || !ok || err != nil {
 		t.Errorf("Get = %q, %v, %v", value, ok, err)
 	}
 }
@@ -88,7 +89,7 @@ func TestOpenStoreRefusesTwice(t *testing.T) {
 	if !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), dir) {
 		t.Errorf("OpenStore of an open directory = %v, %v, want ErrDirectoryInUse with the directory", second, err)
 	}
-	applyAll(t, store, [][]byte{counterBatch(record.ID{}).Append(nil)}, 1)
+	applyAll(t, store, [][]byte{counterBatch(actor.ID{}).Append(nil)}, 1)
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +145,7 @@ func TestOpenStoreTellsOfCorruption(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		applyAll(t, store, [][]byte{counterBatch(record.ID{}).Append(nil)}, 1)
+		applyAll(t, store, [][]byte{counterBatch(actor.ID{}).Append(nil)}, 1)
 		if err := store.db.Flush(); err != nil {
 			t.Fatal(err)
 		}

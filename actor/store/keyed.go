@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -23,7 +24,7 @@ type Keyed struct {
 
 // ExpiredKey names a record that may go.
 type ExpiredKey struct {
-	Object  record.ID
+	Object  actor.ID
 	Key     string
 	Expires int64
 }
@@ -64,7 +65,7 @@ func decodeKeyedTotals(data []byte) (record.KeyedTotals, error) {
 	return t, finishRecord(&r, "request key totals", data)
 }
 
-func appendExpiryKey(dst []byte, shard uint32, expires int64, id record.ID, key string) []byte {
+func appendExpiryKey(dst []byte, shard uint32, expires int64, id actor.ID, key string) []byte {
 	dst = appendKindKey(dst, shard, kindExpiry)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(expires)^1<<63)
 	return append(append(dst, id[:]...), key...)
@@ -174,7 +175,7 @@ func (e *objectEdit) flushKeyed(a *applier) error {
 }
 
 // Keyed returns what is kept under a request key of an object.
-func (s *Store) Keyed(id record.ID, key string) (Keyed, bool, error) {
+func (s *Store) Keyed(id actor.ID, key string) (Keyed, bool, error) {
 	data, ok, err := s.get(append(appendObjectKey(nil, s.shardOf(id), kindKeyed, id), key...))
 	if !ok || err != nil {
 		return Keyed{}, false, err
@@ -184,7 +185,7 @@ func (s *Store) Keyed(id record.ID, key string) (Keyed, bool, error) {
 }
 
 // KeyedTotals counts what an object keeps under request keys.
-func (s *Store) KeyedTotals(id record.ID) (record.KeyedTotals, error) {
+func (s *Store) KeyedTotals(id actor.ID) (record.KeyedTotals, error) {
 	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindKeyed, id))
 	if !ok || err != nil {
 		return record.KeyedTotals{}, err
@@ -216,7 +217,7 @@ func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []Exp
 }
 
 // AllKeys returns the changes that remove all that an object keeps under request keys.
-func (s *Store) AllKeys(id record.ID) (all []record.KeyedChange, err error) {
+func (s *Store) AllKeys(id actor.ID) (all []record.KeyedChange, err error) {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindKeyed, id)
 	span := pebble.IterOptions{LowerBound: append(slices.Clone(prefix), 0), UpperBound: keyAfter(prefix)} // behind the totals
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {

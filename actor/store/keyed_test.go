@@ -8,11 +8,12 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // checkKeyed compares what is kept under the request keys of an object with the model.
-func checkKeyed(s *Store, id record.ID, o *modelObject) error {
+func checkKeyed(s *Store, id actor.ID, o *modelObject) error {
 	want := record.KeyedTotals{}
 	for _, key := range []string{"a", "a\x00", "b", "\xff"} {
 		got, ok, err := s.Keyed(id, key)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -12,11 +13,11 @@ import (
 // it with their expiry.
 const clientKeyBytes = objectKeyBytes + len(record.ClientID{})
 
-func appendClientKey(dst []byte, shard uint32, id record.ID, client record.ClientID) []byte {
+func appendClientKey(dst []byte, shard uint32, id actor.ID, client record.ClientID) []byte {
 	return append(appendObjectKey(dst, shard, kindClient, id), client[:]...)
 }
 
-func appendClientExpiryKey(dst []byte, shard uint32, id record.ID, client record.ClientID, expires int64, key string) []byte {
+func appendClientExpiryKey(dst []byte, shard uint32, id actor.ID, client record.ClientID, expires int64, key string) []byte {
 	dst = binary.BigEndian.AppendUint64(appendClientKey(dst, shard, id, client), uint64(expires)^1<<63)
 	return append(dst, key...)
 }
@@ -67,7 +68,7 @@ func (e *objectEdit) flushClients(a *applier) error {
 }
 
 // KeyedTotalsOf counts what an object keeps for one client under request keys.
-func (s *Store) KeyedTotalsOf(id record.ID, client record.ClientID) (record.KeyedTotals, error) {
+func (s *Store) KeyedTotalsOf(id actor.ID, client record.ClientID) (record.KeyedTotals, error) {
 	data, ok, err := s.get(appendClientKey(nil, s.shardOf(id), id, client))
 	if !ok || err != nil {
 		return record.KeyedTotals{}, err
@@ -77,7 +78,7 @@ func (s *Store) KeyedTotalsOf(id record.ID, client record.ClientID) (record.Keye
 
 // OldestKeys returns the records of a client that expire first, and at until at the
 // latest, at most limit.
-func (s *Store) OldestKeys(id record.ID, client record.ClientID, until int64, limit int) (oldest []ExpiredKey, err error) {
+func (s *Store) OldestKeys(id actor.ID, client record.ClientID, until int64, limit int) (oldest []ExpiredKey, err error) {
 	prefix := appendClientKey(nil, s.shardOf(id), id, client)
 	span := pebble.IterOptions{LowerBound: append(prefix[:clientKeyBytes:clientKeyBytes], 0), UpperBound: keyAfter(prefix)}
 	err = s.scan(span, false, func(key, _ []byte) (bool, error) {

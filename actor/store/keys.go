@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // Keys of the state database. A shard is one range of keys, so that its state
@@ -56,9 +56,9 @@ const (
 
 const (
 	kindKeyBytes   = 3
-	objectKeyBytes = kindKeyBytes + len(record.ID{})
-	dueKeyBytes    = kindKeyBytes + 8 + len(record.ID{})
-	socketKeyBytes = objectKeyBytes + len(record.SocketID{}) + 1
+	objectKeyBytes = kindKeyBytes + len(actor.ID{})
+	dueKeyBytes    = kindKeyBytes + 8 + len(actor.ID{})
+	socketKeyBytes = objectKeyBytes + len(actor.SocketID{}) + 1
 	outboxKeyBytes = objectKeyBytes + 8
 	pageKeyBytes   = objectKeyBytes + 4
 )
@@ -71,35 +71,35 @@ func appendKindKey(dst []byte, shard uint32, kind byte) []byte {
 	return append(dst, kind)
 }
 
-func appendObjectKey(dst []byte, shard uint32, kind byte, id record.ID) []byte {
+func appendObjectKey(dst []byte, shard uint32, kind byte, id actor.ID) []byte {
 	return append(appendKindKey(dst, shard, kind), id[:]...)
 }
 
-func appendSocketKey(dst []byte, shard uint32, id record.ID, socket record.SocketID, part byte) []byte {
+func appendSocketKey(dst []byte, shard uint32, id actor.ID, socket actor.SocketID, part byte) []byte {
 	dst = appendObjectKey(dst, shard, kindSocket, id)
 	return append(append(dst, socket[:]...), part)
 }
 
-func appendOutboxKey(dst []byte, shard uint32, id record.ID, number uint64) []byte {
+func appendOutboxKey(dst []byte, shard uint32, id actor.ID, number uint64) []byte {
 	return binary.BigEndian.AppendUint64(appendObjectKey(dst, shard, kindOutbox, id), number)
 }
 
-func appendPageKey(dst []byte, shard uint32, kind byte, id record.ID, number uint32) []byte {
+func appendPageKey(dst []byte, shard uint32, kind byte, id actor.ID, number uint32) []byte {
 	return binary.BigEndian.AppendUint32(appendObjectKey(dst, shard, kind, id), number)
 }
 
-func appendDueKey(dst []byte, shard uint32, due int64, id record.ID) []byte {
+func appendDueKey(dst []byte, shard uint32, due int64, id actor.ID) []byte {
 	dst = appendKindKey(dst, shard, kindDue)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(due)^1<<63)
 	return append(dst, id[:]...)
 }
 
-func splitDueKey(key []byte) (due int64, id record.ID, ok bool) {
+func splitDueKey(key []byte) (due int64, id actor.ID, ok bool) {
 	if len(key) != dueKeyBytes {
-		return 0, record.ID{}, false
+		return 0, actor.ID{}, false
 	}
 	due = int64(binary.BigEndian.Uint64(key[kindKeyBytes:]) ^ 1<<63)
-	return due, record.ID(key[kindKeyBytes+8:]), true
+	return due, actor.ID(key[kindKeyBytes+8:]), true
 }
 
 // keyAfter returns the least key that is greater than every key that starts with

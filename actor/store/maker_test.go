@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -29,7 +30,7 @@ func (c *applyCall) encoded() [][]byte {
 
 const testShards = 3
 
-func testShardOf(id record.ID) uint32 { return uint32(binary.BigEndian.Uint64(id[:8]) % testShards) }
+func testShardOf(id actor.ID) uint32 { return uint32(binary.BigEndian.Uint64(id[:8]) % testShards) }
 
 // Keys with order traps: prefixes of each other, the least and the greatest bytes.
 var testKeys = []string{"", "\x00", "a", "a\x00", "a\xff", "ab", "b", "\xff", "\xff\xff", strings.Repeat("k", 300)}
@@ -38,7 +39,7 @@ var testKeys = []string{"", "\x00", "a", "a\x00", "a\xff", "ab", "b", "\xff", "\
 // they meet each other often.
 type batchMaker struct {
 	random     *rand.Rand
-	objects    []record.ID
+	objects    []actor.ID
 	valueBytes int // the longest value
 }
 
@@ -46,8 +47,8 @@ func newBatchMaker(random *rand.Rand) *batchMaker {
 	m := &batchMaker{random: random, valueBytes: 8}
 	for i := range byte(testShards) {
 		// Neighbours in the key space, and the greatest ID of the shard.
-		m.objects = append(m.objects, record.ID{7: i}, record.ID{7: i, 31: 1})
-		last := record.ID(bytes.Repeat([]byte{0xff}, len(record.ID{})))
+		m.objects = append(m.objects, actor.ID{7: i}, actor.ID{7: i, 31: 1})
+		last := actor.ID(bytes.Repeat([]byte{0xff}, len(actor.ID{})))
 		last[7] -= i
 		m.objects = append(m.objects, last)
 	}
@@ -110,7 +111,7 @@ func (m *batchMaker) batch() *record.Batch {
 		b.Sockets = append(b.Sockets, m.socket())
 	}
 	if m.chance(8) {
-		b.Auto = pick(m, []*record.AutoChange{{}, {}, {Reply: &record.AutoReply{Request: "ping", Reply: "pong"}}})
+		b.Auto = pick(m, []*record.AutoChange{{}, {}, {Reply: &actor.AutoReply{Request: "ping", Reply: "pong"}}})
 	}
 	if m.chance(20) {
 		b.Outbox.Number, b.Outbox.Part = m.random.Uint64N(5), append([]byte{1}, m.bytes(m.valueBytes)...)
@@ -172,7 +173,7 @@ func (m *batchMaker) socket() record.SocketChange {
 	case record.SocketSession:
 		c.Number = m.random.Uint64N(50)
 		c.Session = record.Session{0: byte(m.random.IntN(3))}
-		c.Conn = pick(m, []record.SocketID{c.Socket, record.NewSocketID(2, 3)})
+		c.Conn = pick(m, []actor.SocketID{c.Socket, record.NewSocketID(2, 3)})
 	case record.SocketClosed:
 	}
 	return c
@@ -203,6 +204,6 @@ func TestMadeBatchesHaveOneEncoding(t *testing.T) {
 	}
 }
 
-func counterBatch(object record.ID) *record.Batch {
+func counterBatch(object actor.ID) *record.Batch {
 	return &record.Batch{Object: object, Class: "Counter", Name: "alpha", Writes: []record.Write{{Key: "count", Value: []byte("\x01123456")}}}
 }

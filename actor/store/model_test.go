@@ -12,12 +12,13 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // storeModel is the state as maps: what Store must do, said in the plainest way.
 type storeModel struct {
-	objects   map[record.ID]*modelObject
+	objects   map[actor.ID]*modelObject
 	positions map[uint32]modelPosition
 }
 
@@ -39,7 +40,7 @@ type modelObject struct {
 }
 
 func newStoreModel() *storeModel {
-	return &storeModel{objects: make(map[record.ID]*modelObject), positions: make(map[uint32]modelPosition)}
+	return &storeModel{objects: make(map[actor.ID]*modelObject), positions: make(map[uint32]modelPosition)}
 }
 
 func (m *storeModel) apply(call *applyCall) {
@@ -49,7 +50,7 @@ func (m *storeModel) apply(call *applyCall) {
 	m.positions[call.shard] = modelPosition{index: call.index, header: string(call.header)}
 }
 
-func (m *storeModel) object(id record.ID) *modelObject {
+func (m *storeModel) object(id actor.ID) *modelObject {
 	o := m.objects[id]
 	if o == nil {
 		o = &modelObject{
@@ -247,7 +248,7 @@ func checkStore(s *Store, m *storeModel) error {
 	return err
 }
 
-func checkObject(s *Store, id record.ID, o *modelObject) error {
+func checkObject(s *Store, id actor.ID, o *modelObject) error {
 	record, ok, err := s.Object(id)
 	if err != nil {
 		return err
@@ -313,7 +314,7 @@ func checkObject(s *Store, id record.ID, o *modelObject) error {
 	return checkList(s, id, o, Range{})
 }
 
-func checkList(s *Store, id record.ID, o *modelObject, r Range) error {
+func checkList(s *Store, id actor.ID, o *modelObject, r Range) error {
 	var got, want []string
 	err := s.List(id, r, func(key string, value []byte) bool {
 		got = append(got, key+"="+string(value))
@@ -338,7 +339,7 @@ func checkList(s *Store, id record.ID, o *modelObject, r Range) error {
 
 func checkShard(s *Store, m *storeModel, shard uint32) error {
 	var want []DueAlarm
-	var ids []record.ID
+	var ids []actor.ID
 	for id, o := range m.objects {
 		if testShardOf(id) != shard {
 			continue
@@ -359,9 +360,9 @@ func checkShard(s *Store, m *storeModel, shard uint32) error {
 	if err := checkExpiries(s, m, shard); err != nil {
 		return err
 	}
-	slices.SortFunc(ids, func(a, b record.ID) int { return bytes.Compare(a[:], b[:]) })
-	var got []record.ID
-	if err := s.Objects(shard, record.ID{}, func(id record.ID, _ ObjectRecord) bool {
+	slices.SortFunc(ids, func(a, b actor.ID) int { return bytes.Compare(a[:], b[:]) })
+	var got []actor.ID
+	if err := s.Objects(shard, actor.ID{}, func(id actor.ID, _ ObjectRecord) bool {
 		got = append(got, id)
 		return true
 	}); err != nil {
@@ -401,7 +402,7 @@ func checkDue(s *Store, shard uint32, all []DueAlarm) error {
 const markOfGateways = math.MaxUint64
 
 // rawOutbox returns the parts of an object's outbox, not decoded.
-func rawOutbox(s *Store, id record.ID) (map[uint64]string, error) {
+func rawOutbox(s *Store, id actor.ID) (map[uint64]string, error) {
 	first := appendObjectKey(nil, s.shardOf(id), kindOutbox, id)
 	outbox := make(map[uint64]string)
 	err := s.scan(pebble.IterOptions{LowerBound: first, UpperBound: keyAfter(first)}, false, func(key, value []byte) (bool, error) {

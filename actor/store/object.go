@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -13,7 +14,7 @@ import (
 // at the end of the run. Nothing of it is written before flush but keys and the
 // rarely changing parts of sockets.
 type objectEdit struct {
-	id    record.ID
+	id    actor.ID
 	again bool // the run had a batch of this object before: the database does not show its keys
 
 	loaded bool // the fields up to dirty are known; most batches do not need them
@@ -24,7 +25,7 @@ type objectEdit struct {
 
 	alarm   alarmEdit
 	pages   pagesEdit
-	sockets map[record.SocketID]*socketEdit
+	sockets map[actor.SocketID]*socketEdit
 	keyed   keyedEdits
 }
 

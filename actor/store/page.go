@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -120,7 +121,7 @@ func (e *objectEdit) flushPages(a *applier) error {
 }
 
 // setPageKey stores a page or its checksum. A nil value deletes it.
-func (a *applier) setPageKey(kind byte, id record.ID, number uint32, value []byte) error {
+func (a *applier) setPageKey(kind byte, id actor.ID, number uint32, value []byte) error {
 	a.key = appendPageKey(a.key[:0], a.shard, kind, id, number)
 	if value == nil {
 		return a.out.Delete(a.key, nil)
@@ -130,7 +131,7 @@ func (a *applier) setPageKey(kind byte, id record.ID, number uint32, value []byt
 
 // Page returns a page of an object, nil if it has none of that number. It belongs to the caller.
 // The number includes the bank; see [record.PageBank].
-func (s *Store) Page(id record.ID, number uint32) ([]byte, error) {
+func (s *Store) Page(id actor.ID, number uint32) ([]byte, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
 	}
@@ -140,7 +141,7 @@ func (s *Store) Page(id record.ID, number uint32) ([]byte, error) {
 
 // Pages visits the pages of both banks in the order of their stored numbers, as they are at one moment,
 // until visit returns an error. A page is valid until visit returns.
-func (s *Store) Pages(id record.ID, visit func(number uint32, page []byte) error) error {
+func (s *Store) Pages(id actor.ID, visit func(number uint32, page []byte) error) error {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindPage, id)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
 	var stop error

@@ -10,12 +10,13 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // pageBatches makes batches that change pages where they are, as databases do, and returns what
 // they lead to.
-func pageBatches(random *rand.Rand, object record.ID, n int) (batches [][]byte, pages map[uint32][]byte) {
+func pageBatches(random *rand.Rand, object actor.ID, n int) (batches [][]byte, pages map[uint32][]byte) {
 	pages = make(map[uint32][]byte)
 	for range n {
 		b := &record.Batch{Object: object, Class: "C", Wipe: random.IntN(20) == 0, Forget: random.IntN(10) == 0}
@@ -44,7 +45,7 @@ func pageBatches(random *rand.Rand, object record.ID, n int) (batches [][]byte, 
 func TestPagesDoNotDependOnPortions(t *testing.T) {
 	for seed := range uint64(30) {
 		random := rand.New(rand.NewPCG(seed, 4))
-		batches, want := pageBatches(random, record.ID{}, 60)
+		batches, want := pageBatches(random, actor.ID{}, 60)
 		single, some := openTestStore(t, vfs.NewMem()), openTestStore(t, vfs.NewMem())
 		for i, b := range batches {
 			applyAll(t, single, [][]byte{b}, uint64(i+1))
@@ -56,7 +57,7 @@ func TestPagesDoNotDependOnPortions(t *testing.T) {
 		}
 		for _, s := range []*Store{single, some} {
 			got := make(map[uint32][]byte)
-			err := s.Pages(record.ID{}, func(number uint32, page []byte) error { got[number] = bytes.Clone(page); return nil })
+			err := s.Pages(actor.ID{}, func(number uint32, page []byte) error { got[number] = bytes.Clone(page); return nil })
 			if err != nil || !maps.EqualFunc(got, want, bytes.Equal) {
 				t.Fatalf("seed %d: pages %v, %v, want %v", seed, slices.Sorted(maps.Keys(got)), err, slices.Sorted(maps.Keys(want)))
 			}
@@ -139,7 +140,7 @@ func TestDamageIsDeterministic(t *testing.T) {
 }
 
 func TestLocalCorruptionStopsReplica(t *testing.T) {
-	key := appendPageKey(nil, 0, kindPage, record.ID{}, 1)
+	key := appendPageKey(nil, 0, kindPage, actor.ID{}, 1)
 	good, corrupt := filledPage(1), filledPage(2)
 	for name, c := range map[string]struct{ stored, ownerRead []byte }{
 		"corrupt follower": {corrupt, good},
@@ -175,7 +176,7 @@ func TestIdempotencyKeysOfDamagedObjectExpire(t *testing.T) {
 	} {
 		applyAll(t, s, [][]byte{b.Append(nil)}, uint64(i+1))
 	}
-	if _, kept, err := s.Keyed(record.ID{}, "k"); kept || err != nil || s.SkipCount() != 1 {
+	if _, kept, err := s.Keyed(actor.ID{}, "k"); kept || err != nil || s.SkipCount() != 1 {
 		t.Errorf("key kept = %t, %v with %d skipped batches, want false and 1", kept, err, s.SkipCount())
 	}
 }

@@ -6,13 +6,14 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // PageSnapshot is the pages of an object at one moment, between two of its batches.
 type PageSnapshot struct {
 	store *Store
-	id    record.ID
+	id    actor.ID
 	at    *pebble.Snapshot
 	bank  record.PageBank
 	whole bool // the shard was not being restored
@@ -20,7 +21,7 @@ type PageSnapshot struct {
 
 // SnapshotPages returns the pages that an object has now. A shard that is being restored has none.
 // Store.Close waits until the snapshot is closed.
-func (s *Store) SnapshotPages(id record.ID) (*PageSnapshot, error) {
+func (s *Store) SnapshotPages(id actor.ID) (*PageSnapshot, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
 	}
@@ -59,7 +60,7 @@ func (p *PageSnapshot) Close() error {
 	return p.at.Close()
 }
 
-func (s *Store) readPage(from pebble.Reader, id record.ID, number uint32) ([]byte, error) {
+func (s *Store) readPage(from pebble.Reader, id actor.ID, number uint32) ([]byte, error) {
 	page, _, err := getCopy(from, appendPageKey(make([]byte, 0, pageKeyBytes), s.shardOf(id), kindPage, id, number))
 	if err != nil {
 		return nil, s.fault(fmt.Sprintf("read page %d of object %s", number, id), err)

@@ -5,11 +5,12 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
 // changePoison replaces the object's record of poison, or removes it if the new one is zero.
-func (a *applier) changePoison(id record.ID, p *record.Poison) error {
+func (a *applier) changePoison(id actor.ID, p *record.Poison) error {
 	switch {
 	case p == nil:
 		return nil
@@ -21,7 +22,7 @@ func (a *applier) changePoison(id record.ID, p *record.Poison) error {
 }
 
 // Poison returns the object's record of poison: zero if it has none.
-func (s *Store) Poison(id record.ID) (record.Poison, error) {
+func (s *Store) Poison(id actor.ID) (record.Poison, error) {
 	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindPoison, id))
 	if !ok || err != nil {
 		return record.Poison{}, err
@@ -30,7 +31,7 @@ func (s *Store) Poison(id record.ID) (record.Poison, error) {
 }
 
 // Poisons visits the records of poison of a shard's objects until visit returns false.
-func (s *Store) Poisons(shard uint32, visit func(record.ID, record.Poison) bool) error {
+func (s *Store) Poisons(shard uint32, visit func(actor.ID, record.Poison) bool) error {
 	prefix := appendKindKey(nil, shard, kindPoison)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
 	return s.scan(span, false, func(key, value []byte) (bool, error) {
@@ -41,6 +42,6 @@ func (s *Store) Poisons(shard uint32, visit func(record.ID, record.Poison) bool)
 		if err != nil {
 			return false, err
 		}
-		return visit(record.ID(key[kindKeyBytes:]), p), nil
+		return visit(actor.ID(key[kindKeyBytes:]), p), nil
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -21,7 +22,7 @@ type Range struct {
 
 // Object returns the record of an object. No record means that it stores nothing
 // and never had a batch that kept a record.
-func (s *Store) Object(id record.ID) (ObjectRecord, bool, error) {
+func (s *Store) Object(id actor.ID) (ObjectRecord, bool, error) {
 	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindObject, id))
 	if !ok || err != nil {
 		return ObjectRecord{}, false, err
@@ -31,13 +32,13 @@ func (s *Store) Object(id record.ID) (ObjectRecord, bool, error) {
 }
 
 // Get returns the value of a key, tag byte first. The value belongs to the caller.
-func (s *Store) Get(id record.ID, key string) (value []byte, ok bool, err error) {
+func (s *Store) Get(id actor.ID, key string) (value []byte, ok bool, err error) {
 	k := make([]byte, 0, objectKeyBytes+len(key))
 	return s.get(append(appendObjectKey(k, s.shardOf(id), kindKey, id), key...))
 }
 
 // Alarm returns the alarm of an object.
-func (s *Store) Alarm(id record.ID) (record.Alarm, bool, error) {
+func (s *Store) Alarm(id actor.ID) (record.Alarm, bool, error) {
 	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindAlarm, id))
 	if !ok || err != nil {
 		return record.Alarm{}, false, err
@@ -73,7 +74,7 @@ func getCopy(from pebble.Reader, key []byte) (value []byte, ok bool, err error) 
 
 // List visits the keys of an object that are in the range until visit returns
 // false. It sees one moment of the state. Values belong to visit.
-func (s *Store) List(id record.ID, r Range, visit func(key string, value []byte) bool) error {
+func (s *Store) List(id actor.ID, r Range, visit func(key string, value []byte) bool) error {
 	if r.HasTo && r.To <= r.From {
 		return nil
 	}
@@ -120,7 +121,7 @@ func (s *Store) scan(span pebble.IterOptions, reverse bool, visit func(key, valu
 }
 
 // Empty reports whether an object has no key, no page, no alarm and no open socket.
-func (s *Store) Empty(id record.ID) (bool, error) {
+func (s *Store) Empty(id actor.ID) (bool, error) {
 	empty := true
 	found := func(_, _ []byte) (bool, error) { empty = false; return false, nil }
 	shard := s.shardOf(id)
@@ -135,7 +136,7 @@ func (s *Store) Empty(id record.ID) (bool, error) {
 }
 
 // Sockets returns the open sockets of an object, the oldest first.
-func (s *Store) Sockets(id record.ID) ([]Socket, error) {
+func (s *Store) Sockets(id actor.ID) ([]Socket, error) {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindSocket, id)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
 	var sockets []Socket
@@ -143,7 +144,7 @@ func (s *Store) Sockets(id record.ID) ([]Socket, error) {
 		if len(key) != socketKeyBytes {
 			return false, fmt.Errorf("%w: socket key %x", record.ErrCorrupt, key)
 		}
-		socket := record.SocketID(key[objectKeyBytes:])
+		socket := actor.SocketID(key[objectKeyBytes:])
 		if n := len(sockets); n == 0 || sockets[n-1].Socket != socket {
 			sockets = append(sockets, Socket{Socket: socket, Conn: socket})
 		}
@@ -164,7 +165,7 @@ func (s *Store) Sockets(id record.ID) ([]Socket, error) {
 // Outbox visits the parts of an object's outbox that may not have arrived, under the
 // numbers of their first frames and in their order, and returns which gateways have some
 // of them. A part belongs to visit, whose error ends the visit.
-func (s *Store) Outbox(id record.ID, visit func(first uint64, part []byte) error) (acknowledged []record.Acknowledged, err error) {
+func (s *Store) Outbox(id actor.ID, visit func(first uint64, part []byte) error) (acknowledged []record.Acknowledged, err error) {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindOutbox, id)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
@@ -225,7 +226,7 @@ func (s *Store) DueAlarms(shard uint32, until int64, limit int) (due []DueAlarm,
 
 // Objects visits the records of a shard's objects in order of their IDs, from
 // the first that is not less than from, until visit returns false.
-func (s *Store) Objects(shard uint32, from record.ID, visit func(record.ID, ObjectRecord) bool) error {
+func (s *Store) Objects(shard uint32, from actor.ID, visit func(actor.ID, ObjectRecord) bool) error {
 	span := pebble.IterOptions{
 		LowerBound: appendObjectKey(nil, shard, kindObject, from),
 		UpperBound: keyAfter(appendKindKey(nil, shard, kindObject)),
@@ -238,7 +239,7 @@ func (s *Store) Objects(shard uint32, from record.ID, visit func(record.ID, Obje
 		if err != nil {
 			return false, err
 		}
-		return visit(record.ID(key[kindKeyBytes:]), o.ObjectRecord), nil
+		return visit(actor.ID(key[kindKeyBytes:]), o.ObjectRecord), nil
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -13,28 +14,28 @@ type ObjectRecord struct {
 	Name    string // "" where the object has none or it is not known yet
 	Version int    // of the class, in the form of which everything is stored
 	Frame   uint64 // number of the last frame whose event wrote
-	Auto    *record.AutoReply
+	Auto    *actor.AutoReply
 	Bank    record.PageBank // the active one
 	Staged  bool            // the other bank has pages of an unfinished import
 }
 
 // Socket is what the state keeps of an open socket.
 type Socket struct {
-	Socket     record.SocketID
+	Socket     actor.SocketID
 	Tags       []string
 	Protocol   string
 	Attachment []byte // nil = none
 	Number     uint64 // of the last message that took effect
 	Sequence   uint64 // counts the sockets that the object accepted: greater = newer
 	Session    record.Session
-	Conn       record.SocketID // by which its client is reached: Socket, until the session is resumed
+	Conn       actor.SocketID // by which its client is reached: Socket, until the session is resumed
 }
 
 // DueAlarm is an alarm with the object that it wakes.
 type DueAlarm struct {
 	record.Alarm
 
-	Object record.ID
+	Object actor.ID
 }
 
 // recordVersion is the first byte of every record but the plain values of keys
@@ -115,7 +116,7 @@ func decodeObject(data []byte) (objectRecord, error) {
 	switch r.Byte() {
 	case 0:
 	case 1:
-		o.Auto = &record.AutoReply{Request: r.Text(record.MaxTextBytes), Reply: r.Text(record.MaxTextBytes)}
+		o.Auto = &actor.AutoReply{Request: r.Text(record.MaxTextBytes), Reply: r.Text(record.MaxTextBytes)}
 	default:
 		r.Fail()
 	}
@@ -155,7 +156,7 @@ func decodeSocket(s *Socket, data []byte) error {
 	return finishRecord(&r, "socket", data)
 }
 
-func appendSession(dst []byte, session record.Session, conn record.SocketID) []byte {
+func appendSession(dst []byte, session record.Session, conn actor.SocketID) []byte {
 	dst = append(dst, recordVersion)
 	dst = append(dst, session[:]...)
 	return append(dst, conn[:]...)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -60,7 +61,7 @@ func recordForms() map[string]func(data []byte) ([]byte, error) {
 // The bytes are in databases on disk: version 1 stays as it is for ever.
 func recordSamples() map[string][]string {
 	object := objectRecord{ObjectRecord: ObjectRecord{Class: "Counter", Name: "a", Frame: 300}, accepted: 3, open: 2}
-	withAuto := objectRecord{ObjectRecord: ObjectRecord{Auto: &record.AutoReply{Request: "p", Reply: "q"}}}
+	withAuto := objectRecord{ObjectRecord: ObjectRecord{Auto: &actor.AutoReply{Request: "p", Reply: "q"}}}
 	socket := Socket{Sequence: 5, Tags: []string{"x", ""}, Protocol: "chat"}
 	poison := record.Poison{Class: "Counter", Name: "a", Marked: 300, Since: 1, Strikes: 2, Struck: -1, Quarantines: 1, Until: 2}
 	started := Keyed{Expires: -1, Fingerprint: record.Fingerprint([]byte("0123456789abcdefghijklmnopqrstuv"))}
@@ -83,7 +84,7 @@ func recordSamples() map[string][]string {
 		), "\x01\x04\x01\x06"},
 		"socket": {string(appendSocket(nil, &socket)), "\x01\x05\x04chat\x02\x01x\x00"},
 		"session": {
-			string(appendSession(nil, record.Session([]byte("0123456789abcdefghijklmnopqrstuv")), record.SocketID([]byte("0123456789abcdef")))),
+			string(appendSession(nil, record.Session([]byte("0123456789abcdefghijklmnopqrstuv")), actor.SocketID([]byte("0123456789abcdef")))),
 			"\x010123456789abcdefghijklmnopqrstuv0123456789abcdef",
 		},
 		"number":   {string(appendNumber(nil, 300)), "\x01\xac\x02"},
@@ -144,7 +145,7 @@ func FuzzDecodeRecords(f *testing.F) {
 }
 
 func TestKeysOfTheStateDatabaseNeverChange(t *testing.T) {
-	id, socket := record.ID{0: 0xaa, 31: 0xbb}, record.SocketID{0: 0xcc, 15: 0xdd}
+	id, socket := actor.ID{0: 0xaa, 31: 0xbb}, actor.SocketID{0: 0xcc, 15: 0xdd}
 	const idHex, socketHex = "aa000000000000000000000000000000000000000000000000000000000000bb", "cc0000000000000000000000000000dd"
 	for want, got := range map[string][]byte{
 		"010070":                                     appendKindKey(nil, 256, kindPosition),

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor"
 )
 
 // restoreBatchBytes closes a batch of restored records.
@@ -60,7 +60,7 @@ func (s *Store) Clear(shard uint32) error {
 func (a *applier) forget() {
 	a.index, a.damaged = 0, nil
 	a.damagedCount.Store(0)
-	a.edits, a.list = make(map[record.ID]*objectEdit), nil
+	a.edits, a.list = make(map[actor.ID]*objectEdit), nil
 }
 
 // restorer writes the records of a stream.
@@ -148,7 +148,7 @@ func (r *restorer) record(key, value []byte) error {
 }
 
 // objectOfKey returns the object that a key of a shard belongs to.
-func objectOfKey(key []byte) (record.ID, error) {
+func objectOfKey(key []byte) (actor.ID, error) {
 	kind := key[shardKeyBytes]
 	wrong := true
 	switch kind {
@@ -174,7 +174,7 @@ func objectOfKey(key []byte) (record.ID, error) {
 		}
 	}
 	if wrong {
-		return record.ID{}, fmt.Errorf("%w: key %x", errStream, slices.Clone(key))
+		return actor.ID{}, fmt.Errorf("%w: key %x", errStream, slices.Clone(key))
 	}
-	return record.ID(key[kindKeyBytes:objectKeyBytes]), nil
+	return actor.ID(key[kindKeyBytes:objectKeyBytes]), nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -153,7 +154,7 @@ func TestRestoreTellsTheEarliestAlarm(t *testing.T) {
 	from := openTestStore(t, vfs.NewMem())
 	for i, due := range []int64{500, 200, 900} {
 		b := record.Batch{
-			Object: record.ID{7: 1, 31: byte(i)},
+			Object: actor.ID{7: 1, 31: byte(i)},
 			Alarm:  record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: due, Scheduled: due}},
 		}
 		if err := from.Apply(1, [][]byte{b.Append(nil)}, uint64(i+1), nil); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -65,7 +66,7 @@ func (e *objectEdit) changeSocket(a *applier, c *record.SocketChange) error {
 }
 
 // socket returns the socket's edit in this run.
-func (e *objectEdit) socket(a *applier, id record.SocketID) (*socketEdit, error) {
+func (e *objectEdit) socket(a *applier, id actor.SocketID) (*socketEdit, error) {
 	if s := e.sockets[id]; s != nil {
 		return s, nil
 	}
@@ -79,7 +80,7 @@ func (e *objectEdit) socket(a *applier, id record.SocketID) (*socketEdit, error)
 		err = nil
 	}
 	if e.sockets == nil {
-		e.sockets = make(map[record.SocketID]*socketEdit)
+		e.sockets = make(map[actor.SocketID]*socketEdit)
 	}
 	e.sockets[id] = s
 	return s, err

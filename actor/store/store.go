@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -33,9 +34,9 @@ const (
 
 // Config configures Open.
 type Config struct {
-	Dir     string                 // made if it is not there; nothing else may be in it
-	FS      vfs.FS                 // nil = the operating system's
-	ShardOf func(record.ID) uint32 // required; part of the disk format: it must never change for a directory
+	Dir     string                // made if it is not there; nothing else may be in it
+	FS      vfs.FS                // nil = the operating system's
+	ShardOf func(actor.ID) uint32 // required; part of the disk format: it must never change for a directory
 
 	// AlarmSet, if not nil, is called from Apply after the commit, once for each
 	// object whose alarm a batch set. It must not block.
@@ -58,7 +59,7 @@ type Store struct {
 	dir      string
 	db       *pebble.DB
 	lock     *pebble.Lock
-	shardOf  func(record.ID) uint32
+	shardOf  func(actor.ID) uint32
 	alarmSet func(shard uint32, due int64)
 	log      *slog.Logger
 
@@ -102,7 +103,7 @@ func Open(cfg Config) (*Store, error) {
 		shardOf:  cfg.ShardOf,
 		alarmSet: cfg.AlarmSet,
 		log:      cfg.Log,
-		skips:    skipLog{last: make(map[record.ID]uint64)},
+		skips:    skipLog{last: make(map[actor.ID]uint64)},
 		appliers: make(map[uint32]*applier),
 	}, nil
 }

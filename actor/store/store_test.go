@@ -13,6 +13,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -140,13 +141,13 @@ func applyAll(tb testing.TB, s *Store, batches [][]byte, index uint64) {
 
 func TestApplyRefusesAndChangesNothing(t *testing.T) {
 	store := openTestStore(t, vfs.NewMem())
-	good := counterBatch(record.ID{}).Append(nil)
+	good := counterBatch(actor.ID{}).Append(nil)
 	applyAll(t, store, [][]byte{good}, 5)
 	before, err := rawRecords(store, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	later := &record.Batch{Object: record.ID{31: 9}, Writes: []record.Write{{Key: "k", Value: []byte{1}}}}
+	later := &record.Batch{Object: actor.ID{31: 9}, Writes: []record.Write{{Key: "k", Value: []byte{1}}}}
 	for what, c := range map[string]struct {
 		shard   uint32
 		batches [][]byte
@@ -156,7 +157,7 @@ func TestApplyRefusesAndChangesNothing(t *testing.T) {
 		"an undecodable batch": {0, [][]byte{later.Append(nil), good[:9]}, 6, record.ErrBadBatch},
 		"a later version":      {0, [][]byte{append([]byte{good[0] + 1}, good[1:]...)}, 6, record.ErrBadBatch},
 		"an unknown section": {0, [][]byte{
-			later.Append(nil), []byte("\x02" + strings.Repeat("\x00", len(record.ID{})) + "\x01\x7e\x00\x00\x00\x03who"),
+			later.Append(nil), []byte("\x02" + strings.Repeat("\x00", len(actor.ID{})) + "\x01\x7e\x00\x00\x00\x03who"),
 		}, 6, record.ErrBadBatch},
 		"an object of another shard":   {1, [][]byte{good}, 6, nil},
 		"the same index":               {0, [][]byte{later.Append(nil)}, 5, nil},
@@ -212,12 +213,12 @@ func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 			Forget: true,
 		},
 		{Alarm: record.AlarmChange{Op: record.AlarmDelete}, Forget: true},
-		{Auto: &record.AutoChange{Reply: &record.AutoReply{}}, Forget: true},
+		{Auto: &record.AutoChange{Reply: &actor.AutoReply{}}, Forget: true},
 		{Sockets: []record.SocketChange{{Op: record.SocketClosed, Socket: socket}}, Forget: true},
 	}
 	for i, b := range steps {
 		applyAll(t, store, [][]byte{b.Append(nil)}, uint64(i+1))
-		if record, ok, err := store.Object(record.ID{}); !ok || err != nil || record.Name != "x" {
+		if record, ok, err := store.Object(actor.ID{}); !ok || err != nil || record.Name != "x" {
 			t.Errorf("after step %d: Object = %+v, %v, %v, want the record", i, record, ok, err)
 		}
 	}
@@ -232,8 +233,8 @@ func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 func TestWipe(t *testing.T) {
 	for _, keys := range []int{0, 1, maxWipePoints - 1, maxWipePoints, maxWipePoints + 1, 3 * maxWipePoints} {
 		store := openTestStore(t, vfs.NewMem())
-		neighbour := &record.Batch{Object: record.ID{31: 1}, Writes: []record.Write{{Key: "", Value: []byte{0}}}}
-		before := &record.Batch{Object: record.ID{}}
+		neighbour := &record.Batch{Object: actor.ID{31: 1}, Writes: []record.Write{{Key: "", Value: []byte{0}}}}
+		before := &record.Batch{Object: actor.ID{}}
 		for i := range keys {
 			before.Writes = append(before.Writes, record.Write{Key: fmt.Sprintf("%04d", i), Value: []byte{0}})
 		}
@@ -241,13 +242,13 @@ func TestWipe(t *testing.T) {
 		applyAll(t, store, [][]byte{neighbour.Append(nil), before.Append(nil)}, 1)
 		applyAll(t, store, [][]byte{wipe.Append(nil)}, 2)
 		var got []string
-		if err := store.List(record.ID{}, Range{}, func(key string, _ []byte) bool { got = append(got, key); return true }); err != nil {
+		if err := store.List(actor.ID{}, Range{}, func(key string, _ []byte) bool { got = append(got, key); return true }); err != nil {
 			t.Fatal(err)
 		}
 		if !slices.Equal(got, []string{"after"}) {
 			t.Errorf("after a wipe of %d keys: %q, want only the one written by the same batch", keys, got)
 		}
-		if empty, err := store.Empty(record.ID{31: 1}); err != nil || empty {
+		if empty, err := store.Empty(actor.ID{31: 1}); err != nil || empty {
 			t.Errorf("after a wipe of %d keys the neighbour's Empty = %v, %v", keys, empty, err)
 		}
 	}
@@ -264,13 +265,13 @@ func TestAlarmSetIsCalledAfterTheCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	set := func(object record.ID, due int64) []byte {
+	set := func(object actor.ID, due int64) []byte {
 		return (&record.Batch{Object: object, Alarm: record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: due}}}).Append(nil)
 	}
-	drop := (&record.Batch{Object: record.ID{31: 1}, Wipe: true}).Append(nil)
-	applyAll(t, store, [][]byte{set(record.ID{}, 30), set(record.ID{31: 1}, 20), set(record.ID{}, 40), drop}, 1)
-	applyAll(t, store, [][]byte{counterBatch(record.ID{}).Append(nil)}, 2)
-	if err := store.Apply(0, [][]byte{set(record.ID{}, 50), {9}}, 3, nil); err == nil {
+	drop := (&record.Batch{Object: actor.ID{31: 1}, Wipe: true}).Append(nil)
+	applyAll(t, store, [][]byte{set(actor.ID{}, 30), set(actor.ID{31: 1}, 20), set(actor.ID{}, 40), drop}, 1)
+	applyAll(t, store, [][]byte{counterBatch(actor.ID{}).Append(nil)}, 2)
+	if err := store.Apply(0, [][]byte{set(actor.ID{}, 50), {9}}, 3, nil); err == nil {
 		t.Error("Apply of a bad batch: no error")
 	}
 	if want := []string{"0 40 1 <nil>"}; !slices.Equal(calls, want) {
@@ -287,7 +288,7 @@ func TestListStopsAndSeesOneMoment(t *testing.T) {
 	applyAll(t, store, [][]byte{b.Append(nil)}, 1)
 	var got []string
 	var values [][]byte
-	err := store.List(record.ID{}, Range{Reverse: true}, func(key string, value []byte) bool {
+	err := store.List(actor.ID{}, Range{Reverse: true}, func(key string, value []byte) bool {
 		got = append(got, key)
 		values = append(values, value)
 		// A visitor may use the store.
@@ -307,14 +308,14 @@ func TestClosedStore(t *testing.T) {
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
 	}
-	_, _, getErr := store.Get(record.ID{}, "k")
+	_, _, getErr := store.Get(actor.ID{}, "k")
 	_, _, positionErr := store.Position(0)
 	_, metricsErr := store.Metrics()
 	for what, err := range map[string]error{
 		"Get":      getErr,
 		"Position": positionErr,
 		"Metrics":  metricsErr,
-		"List":     store.List(record.ID{}, Range{}, func(string, []byte) bool { return true }),
+		"List":     store.List(actor.ID{}, Range{}, func(string, []byte) bool { return true }),
 		"Apply":    store.Apply(0, nil, 1, nil),
 		"Sync":     store.Sync(),
 		"Close":    store.Close(),
@@ -332,7 +333,7 @@ func TestStoreFromManyGoroutines(t *testing.T) {
 	half := make(chan struct{}, testShards)
 	for shard := range uint32(testShards) {
 		all.Go(func() {
-			id := record.ID{7: byte(shard)}
+			id := actor.ID{7: byte(shard)}
 			for index := uint64(1); ; index++ {
 				err := store.Apply(shard, [][]byte{counterBatch(id).Append(nil)}, index, nil)
 				if index == 200 {
@@ -348,7 +349,7 @@ func TestStoreFromManyGoroutines(t *testing.T) {
 			}
 		})
 		all.Go(func() {
-			id := record.ID{7: byte(shard)}
+			id := actor.ID{7: byte(shard)}
 			for {
 				err := store.List(id, Range{}, func(key string, _ []byte) bool { return key == "count" })
 				if _, err2 := store.Metrics(); err == nil {
@@ -383,7 +384,7 @@ func TestStoreInTwoBubbles(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			fs := vfs.NewMem()
 			store := openTestStore(t, fs)
-			applyAll(t, store, [][]byte{counterBatch(record.ID{}).Append(nil)}, 1)
+			applyAll(t, store, [][]byte{counterBatch(actor.ID{}).Append(nil)}, 1)
 			time.Sleep(time.Hour)
 			if err := errors.Join(store.Sync(), store.Close()); err != nil {
 				t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -64,7 +65,7 @@ func TestVersion1GivesTheSameState(t *testing.T) {
 	if err := restored.Restore(1, bytes.NewReader(want)); err != nil {
 		t.Fatal(err)
 	}
-	object := record.ID{7: 1, 31: 9}
+	object := actor.ID{7: 1, 31: 9}
 	var kept []byte
 	acknowledged, err := restored.Outbox(object, func(_ uint64, part []byte) error { kept = append(kept, part...); return nil })
 	if err != nil || len(kept) < 2 || kept[0] != 1 || kept[1] != 2 || acknowledged != nil {

@@ -9,9 +9,9 @@ import (
 )
 
 // Score is an object that keeps one number.
-type Score struct{ storage *actor.Storage }
+type Score struct{ storage actor.Storage }
 
-func newScore(_ context.Context, state *actor.State) (*Score, error) {
+func newScore(_ context.Context, state actor.State) (*Score, error) {
 	return &Score{state.Storage()}, nil
 }
 

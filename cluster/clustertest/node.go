@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast"
-	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/placement"
@@ -46,7 +46,7 @@ func (n *Node) detach() *process {
 // Internals exposes a node's components to Holdfast's own tests. It is not a stable API.
 type Internals struct {
 	Cluster *cluster.Node
-	Host    *actor.Host
+	Host    *host.Host
 	Store   *store.Store
 }
 
@@ -102,7 +102,7 @@ func (n *Node) StartAsync() {
 	}
 	disk := n.Disk
 	disk.setOpening(true)
-	hooks.Opened = func(c *cluster.Node, h *actor.Host, s *store.Store) {
+	hooks.Opened = func(c *cluster.Node, h *host.Host, s *store.Store) {
 		*parts = Internals{c, h, s}
 		disk.setOpening(false)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
@@ -121,7 +122,7 @@ type crashRun struct {
 	every    int   // syncs between two crashes
 	writes   int64 // acknowledged before the load ends
 	skipSync bool  // injected bug
-	faults   func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
+	faults   func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
 }
 
 // run captures crash images under load, then restarts a node on each and checks it against the
@@ -132,7 +133,7 @@ func (r crashRun) run(t *testing.T) error {
 	disk := newCrashDisk()
 	m.cfg.Platform.FS = disk
 	if r.faults != nil {
-		m.cfg.Platform.Hooks.Host = func(c *actor.Config) { c.Committer = faultyCommitter{c.Committer, r.faults} }
+		m.cfg.Platform.Hooks.Host = func(c *host.Config) { c.Committer = faultyCommitter{c.Committer, r.faults} }
 	}
 	m.start()
 	h := &history.History{}
@@ -185,7 +186,7 @@ type lateCommitter struct {
 	waiting []func()
 }
 
-func (l *lateCommitter) commit(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
+func (l *lateCommitter) commit(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
 	done(nil)
 	const most = 8
 	l.mu.Lock()
@@ -209,7 +210,7 @@ func TestPowerLossCatchesBugs(t *testing.T) {
 		"acknowledged before the commit": {every: 1, writes: 300, faults: (&lateCommitter{}).commit},
 		"some batches dropped": {
 			every: 5, writes: 300,
-			faults: func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done done) {
+			faults: func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done done) {
 				if batch[len(batch)-1]%8 == 0 {
 					batch = (&record.Batch{Object: object}).Append(nil)
 				}
@@ -218,7 +219,7 @@ func TestPowerLossCatchesBugs(t *testing.T) {
 		},
 		"committed but reported as rejected": {
 			every: 5, writes: 300,
-			faults: func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done done) {
+			faults: func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done done) {
 				c.Commit(object, ownership, batch, func(err error) {
 					if err == nil {
 						err = actor.ErrRejected
@@ -267,7 +268,7 @@ func powerLossInSQL(t *testing.T, skipSync bool) error {
 	var state *store.Store
 	m.cfg.Shards, m.cfg.Classes = 1, map[string]actor.Class{"Table": newTable()}
 	m.cfg.Platform.FS = disk
-	m.cfg.Platform.Hooks.Opened = func(_ *cluster.Node, _ *actor.Host, s *store.Store) { state = s }
+	m.cfg.Platform.Hooks.Opened = func(_ *cluster.Node, _ *host.Host, s *store.Store) { state = s }
 	insert := func(ctx context.Context, call string) error {
 		_, err := tryHTTP(ctx, newClient(t, m.dial()), http.MethodPost, m.object("Table", "x")+"/?"+call, "")
 		return err

@@ -14,7 +14,7 @@ import (
 )
 
 // newSlowObject returns an object whose handler yields for a minute.
-func newSlowObject(_ context.Context, state *actor.State) (http.Handler, error) {
+func newSlowObject(_ context.Context, state actor.State) (http.Handler, error) {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if websocket.IsWebSocketUpgrade(r) {
 			if _, err := state.AcceptSocket(w, r, actor.SocketOptions{}); err != nil {

@@ -23,8 +23,8 @@ import (
 //	  WORD    broadcasts "N NAME WORD"
 //	GET /log  {"messages":["NAME WORD", …],"left":{NAME: times}}
 type roomObject struct {
-	state   *actor.State
-	storage *actor.Storage
+	state   actor.State
+	storage actor.Storage
 	last    int64
 }
 
@@ -34,7 +34,7 @@ type roomLog struct {
 	Left     map[string]int // close events by client name
 }
 
-func newRoom(ctx context.Context, state *actor.State) (http.Handler, error) {
+func newRoom(ctx context.Context, state actor.State) (http.Handler, error) {
 	r := &roomObject{state: state, storage: state.Storage()}
 	var err error
 	r.last, _, err = actor.Get[int64](ctx, r.storage, "last")
@@ -63,7 +63,7 @@ func (r *roomObject) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 }
 
 // SocketMessage implements actor.SocketMessenger.
-func (r *roomObject) SocketMessage(ctx context.Context, socket *actor.Socket, message actor.Message) error {
+func (r *roomObject) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	r.last++
 	line := socket.Tags()[0] + " " + string(message.Data)
 	return errors.Join(
@@ -72,7 +72,7 @@ func (r *roomObject) SocketMessage(ctx context.Context, socket *actor.Socket, me
 }
 
 // SocketClose implements actor.SocketCloser.
-func (r *roomObject) SocketClose(ctx context.Context, socket *actor.Socket, _ actor.CloseInfo) error {
+func (r *roomObject) SocketClose(ctx context.Context, socket actor.Socket, _ actor.CloseInfo) error {
 	key := "left/" + socket.Tags()[0]
 	times, _, err := actor.Get[int](ctx, r.storage, key)
 	return errors.Join(err, actor.Put(ctx, r.storage, key, times+1))

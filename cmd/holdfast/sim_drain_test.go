@@ -22,7 +22,7 @@ const callerDelay = 300 * time.Millisecond
 
 // newCaller returns an object whose /run/NAME handler writes, yields, calls another object that
 // calls back, and writes again.
-func newCaller(_ context.Context, s *actor.State) (http.Handler, error) {
+func newCaller(_ context.Context, s actor.State) (http.Handler, error) {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		verb, other, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 		var err error
@@ -42,7 +42,7 @@ func newCaller(_ context.Context, s *actor.State) (http.Handler, error) {
 	}), nil
 }
 
-func callObject(ctx context.Context, s *actor.State, name, path string) error {
+func callObject(ctx context.Context, s actor.State, name, path string) error {
 	ns, err := s.Namespace("Caller")
 	if err != nil {
 		return err

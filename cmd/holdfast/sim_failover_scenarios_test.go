@@ -299,14 +299,14 @@ func (p *simDriver) checkReplicasOpen(name string) error {
 //
 //	GET /              a socket, with ?as=NAME
 //	POST /note?text=T  sends T to all sockets, or with &to=NAME to one
-func newNotes(_ context.Context, state *actor.State) (http.Handler, error) {
+func newNotes(_ context.Context, state actor.State) (http.Handler, error) {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q, ctx := r.URL.Query(), r.Context()
 		var err error
 		if r.Method == http.MethodGet {
 			_, err = state.AcceptSocket(w, r, actor.SocketOptions{Tags: []string{q.Get("as")}})
 		} else {
-			var to []*actor.Socket
+			var to []actor.Socket
 			to, err = state.Sockets(ctx, q.Get("to"))
 			err = errors.Join(err, actor.Put(ctx, state.Storage(), "last", q.Get("text")))
 			for _, socket := range to {

@@ -126,14 +126,14 @@ func (l *simLoad) checkReplays(c *simClient, random *rand.Rand) error {
 //	POST /do  value  "done"
 //	GET /log         {"messages":["first VALUE", "second VALUE", …]}
 type twoStepObject struct {
-	state *actor.State
+	state actor.State
 	last  int64
 }
 
 // twoStepDelay separates the two writes.
 const twoStepDelay = 20 * time.Millisecond
 
-func newTwoStepObject(ctx context.Context, state *actor.State) (http.Handler, error) {
+func newTwoStepObject(ctx context.Context, state actor.State) (http.Handler, error) {
 	last, _, err := actor.Get[int64](ctx, state.Storage(), "last")
 	return &twoStepObject{state, last}, err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	actorfault "github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	clusterfault "github.com/holdfast-dev/holdfast/cluster/fault"
 	"github.com/holdfast-dev/holdfast/cmd/internal/texttable"
@@ -16,7 +17,7 @@ import (
 
 // ackBeforeCommit acknowledges a batch before committing it. Probes are exempt, because their
 // alarms would refire in a busy loop.
-func ackBeforeCommit(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
+func ackBeforeCommit(c host.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
 	if _, ok := markOf(data); ok {
 		c.Commit(object, ownership, data, done)
 		return
@@ -26,7 +27,7 @@ func ackBeforeCommit(c actor.Committer, object actor.ID, ownership uint64, data 
 }
 
 // dropRetainedFrames removes the retained frames from a batch.
-func dropRetainedFrames(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
+func dropRetainedFrames(c host.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
 	if b, err := record.DecodeBatch(data); err == nil && len(b.Outbox.Part) > 0 {
 		b.Outbox.Part = nil
 		data = b.Append(nil)
@@ -35,7 +36,7 @@ func dropRetainedFrames(c actor.Committer, object actor.ID, ownership uint64, da
 }
 
 // dropGatewayAcks removes the per-gateway acknowledgements from a batch.
-func dropGatewayAcks(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
+func dropGatewayAcks(c host.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
 	if b, err := record.DecodeBatch(data); err == nil && b.Outbox.Acknowledged != nil {
 		b.Outbox.Acknowledged = nil
 		data = b.Append(nil)
@@ -44,7 +45,7 @@ func dropGatewayAcks(c actor.Committer, object actor.ID, ownership uint64, data 
 }
 
 // tearBatch commits the first key of a batch separately, after the rest.
-func tearBatch(c actor.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
+func tearBatch(c host.Committer, object actor.ID, ownership uint64, data []byte, done func(error)) {
 	b, err := record.DecodeBatch(data)
 	if err != nil || len(b.Writes) < 2 {
 		c.Commit(object, ownership, data, done)

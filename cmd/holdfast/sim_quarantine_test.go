@@ -16,6 +16,7 @@ import (
 	actorfault "github.com/holdfast-dev/holdfast/actor/fault"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/placement"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -29,7 +30,7 @@ const (
 
 // newCrasher returns a class with a slow /tick handler, during which the test kills the node.
 func newCrasher() actor.Class {
-	return actor.Class{New: func(context.Context, *actor.State) (http.Handler, error) {
+	return actor.Class{New: func(context.Context, actor.State) (http.Handler, error) {
 		return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/tick" {
 				time.Sleep(crasherRunTime)
@@ -74,7 +75,7 @@ func checkQuarantine(t *testing.T, f injectedBugs, want error) {
 var errNotQuarantined = errors.New("an object that crashed two nodes is not quarantined")
 
 // loseMarks acknowledges batches with crash marks without committing them.
-func loseMarks(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
+func loseMarks(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
 	if b, err := record.DecodeBatch(batch); err == nil && b.Poison != nil {
 		go done(nil)
 		return

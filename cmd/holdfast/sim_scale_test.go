@@ -22,6 +22,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
@@ -71,7 +72,7 @@ func (l *largeCluster) configure(node string, c *holdfast.Config) {
 	c.Cluster.GracePeriod = scaleGrace
 	c.Platform.Hooks = internalnode.TestHooks{
 		Cluster: l.count,
-		Host:    func(c *actor.Config) { c.Committer = batchRecorder{c.Committer, &l.first} },
+		Host:    func(c *host.Config) { c.Committer = batchRecorder{c.Committer, &l.first} },
 	}
 }
 
@@ -91,7 +92,7 @@ func (l *largeCluster) count(c *cluster.Config) {
 
 // batchRecorder saves the last committed batch.
 type batchRecorder struct {
-	actor.Committer
+	host.Committer
 
 	newest *atomic.Pointer[[]byte]
 }
@@ -247,7 +248,7 @@ func (l *largeCluster) checkObjects(count int) error {
 	}
 	found := 0
 	for shard := range placement.ShardID(l.Shards) {
-		err := l.Node(l.OwnerOf(shard)).Internals().Store.Objects(uint32(shard), record.ID{}, func(record.ID, store.ObjectRecord) bool {
+		err := l.Node(l.OwnerOf(shard)).Internals().Store.Objects(uint32(shard), actor.ID{}, func(actor.ID, store.ObjectRecord) bool {
 			found++
 			return true
 		})

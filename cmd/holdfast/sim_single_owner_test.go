@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -29,7 +30,7 @@ const alarmAfter = 300 * time.Millisecond
 //	GET  /history            {"values":["…"]}: all written values, in order
 //	GET  /fired              {"due":ms,"pending":bool}: the last alarm that fired
 type probeObject struct {
-	storage *actor.Storage
+	storage actor.Storage
 	watch   *singleOwnerChecker
 	mark    string // identifies this activation
 	version int64
@@ -44,7 +45,7 @@ func newProbe(watch *singleOwnerChecker, node string) actor.Class {
 
 // newProbeWith makes probes that keep their version under that key.
 func newProbeWith(watch *singleOwnerChecker, node, key string) actor.Class {
-	return actor.Class{New: func(ctx context.Context, state *actor.State) (http.Handler, error) {
+	return actor.Class{New: func(ctx context.Context, state actor.State) (http.Handler, error) {
 		p := &probeObject{storage: state.Storage(), watch: watch, mark: watch.mark(node), values: make(map[string]string), key: key}
 		var err error
 		if p.version, _, err = actor.Get[int64](ctx, p.storage, key); err != nil {
@@ -196,14 +197,14 @@ func (a *singleOwnerChecker) check() error {
 
 // watchedCommitter reports commits to a singleOwnerChecker.
 type watchedCommitter struct {
-	actor.Committer
+	host.Committer
 
 	watch *singleOwnerChecker
 	node  string
 	shard func(actor.ID) uint32
 }
 
-// Commit implements actor.Committer.
+// Commit implements host.Committer.
 func (c watchedCommitter) Commit(object actor.ID, ownership uint64, data []byte, done func(error)) {
 	c.Committer.Commit(object, ownership, data, func(err error) {
 		if err == nil {

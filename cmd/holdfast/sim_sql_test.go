@@ -18,6 +18,7 @@ import (
 	"github.com/ncruces/go-sqlite3/vfs/memdb"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 	"github.com/holdfast-dev/holdfast/actor/store"
@@ -27,7 +28,7 @@ import (
 // newTable returns a class whose POST handler stores its query string both as a row and under a
 // key.
 func newTable() actor.Class {
-	return actor.Class{New: func(ctx context.Context, s *actor.State) (http.Handler, error) {
+	return actor.Class{New: func(ctx context.Context, s actor.State) (http.Handler, error) {
 		db := sqlite.Open(s)
 		_, err := db.Exec(ctx, `CREATE TABLE IF NOT EXISTS rows (id INTEGER PRIMARY KEY, call TEXT, noise BLOB);
 			CREATE INDEX IF NOT EXISTS calls ON rows (call)`)
@@ -60,7 +61,7 @@ func TestSQLFailover(t *testing.T) {
 func TestSQLFailoverCatchesLostPage(t *testing.T) {
 	t.Parallel()
 	var lost sync.Once
-	losePage := func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
+	losePage := func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
 		if b, err := record.DecodeBatch(batch); err == nil && len(b.Pages) > 1 && b.Pages[1].Op == record.PageChanged {
 			lost.Do(func() {
 				b.Pages = b.Pages[:1]
@@ -80,7 +81,7 @@ func TestSQLBadPatchDamagesOnlyItsObject(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var corrupt atomic.Bool
-		s := newSimulation(t, 1, injectedBugs{commit: func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
+		s := newSimulation(t, 1, injectedBugs{commit: func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
 			if b, err := record.DecodeBatch(batch); err == nil && len(b.Pages) > 0 && corrupt.Swap(false) {
 				b.Pages[0].Sum++
 				batch = b.Append(nil)

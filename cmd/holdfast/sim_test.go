@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
 	actorfault "github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 	clusterfault "github.com/holdfast-dev/holdfast/cluster/fault"
@@ -49,7 +50,7 @@ type simulation struct {
 type injectedBugs struct {
 	cluster []clusterfault.Fault
 	actor   []actorfault.Fault // of the host or of the relay
-	commit  func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
+	commit  func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
 }
 
 // requireBuildTag skips the test if its bugs are not compiled in. Call it outside the bubble, since
@@ -97,14 +98,14 @@ func (s *simulation) configure(node string, c *holdfast.Config) {
 			s.coverage.watch(node, &c.Events)
 		},
 		Relay: s.bugs.breakRelay,
-		Host: func(c *actor.Config) {
+		Host: func(c *host.Config) {
 			s.bugs.breakHost(c)
 			c.Committer = s.watched(node, c.Committer)
 		},
 	}
 }
 
-func (s *simulation) watched(node string, c actor.Committer) actor.Committer {
+func (s *simulation) watched(node string, c host.Committer) host.Committer {
 	watched := watchedCommitter{c, s.watch, node, shardOfObject}
 	if s.bugs.commit == nil {
 		return watched

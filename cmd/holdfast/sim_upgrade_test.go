@@ -11,13 +11,14 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // nextRelease simulates a new program version: it migrates Probe, renames Room and adds a class.
 func (s *simulation) nextRelease(node string, classes map[string]actor.Class) {
 	const key = "edition"
 	probe := newProbeWith(s.watch, node, key)
-	probe.Version, probe.Migrate = 1, func(ctx context.Context, state *actor.State, _ int) error {
+	probe.Version, probe.Migrate = 1, func(ctx context.Context, state actor.State, _ int) error {
 		version, _, err := actor.Get[int64](ctx, state.Storage(), "version")
 		if err != nil {
 			return err
@@ -102,7 +103,7 @@ func TestClusterUpgrade(t *testing.T) {
 		t.Skip("slow")
 	}
 	var versions [3]atomic.Int64 // batches by their first byte
-	count := func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
+	count := func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
 		versions[batch[0]].Add(1)
 		c.Commit(object, ownership, batch, done)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 	internalnode "github.com/holdfast-dev/holdfast/internal/node"
@@ -132,9 +133,9 @@ func (m *testNode) object(class, name string) string {
 
 // faultyCommitter injects a bug into a Committer.
 type faultyCommitter struct {
-	actor.Committer
+	host.Committer
 
-	commit func(c actor.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
+	commit func(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error))
 }
 
 func (c faultyCommitter) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {

@@ -45,7 +45,7 @@ func (r rollout) classes() map[string]actor.Class {
 		if older.Alias == "" { // the stable version relies on its Worker for access control
 			either.Alias = ""
 		}
-		either.New = func(ctx context.Context, state *actor.State) (http.Handler, error) {
+		either.New = func(ctx context.Context, state actor.State) (http.Handler, error) {
 			if id := state.ID(); r.releaseFor(id[:]) == r.stable {
 				return older.New(ctx, state)
 			}

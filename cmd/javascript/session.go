@@ -40,7 +40,7 @@ type tailBuffer struct {
 
 func newTailBufferClass() actor.Class {
 	return actor.ClassOf(
-		func(context.Context, *actor.State) (*tailBuffer, error) { return new(tailBuffer), nil },
+		func(context.Context, actor.State) (*tailBuffer, error) { return new(tailBuffer), nil },
 		actor.Method("add", (*tailBuffer).Add), actor.Method("read", (*tailBuffer).Read),
 	)
 }

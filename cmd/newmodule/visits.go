@@ -8,12 +8,12 @@ import (
 
 // Visits counts the visits to a page. Each page is a separate object.
 type Visits struct {
-	storage *actor.Storage
+	storage actor.Storage
 	count   int
 }
 
 // NewVisits activates an object and loads its count from storage.
-func NewVisits(ctx context.Context, state *actor.State) (*Visits, error) {
+func NewVisits(ctx context.Context, state actor.State) (*Visits, error) {
 	count, _, err := actor.Get[int](ctx, state.Storage(), "count")
 	return &Visits{storage: state.Storage(), count: count}, err
 }

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"net/http"
 
-	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/internal/health"
 	"github.com/holdfast-dev/holdfast/internal/objectclient"
@@ -23,7 +23,7 @@ type API struct {
 	// The admin listener starts before these components exist. They are set before Health.Opened
 	// is called, and handlers read them only afterwards.
 	Cluster *cluster.Node
-	Host    *actor.Host
+	Host    *host.Host
 	Objects *objectclient.Client
 	Owners  ObjectOwners
 	Classes *peers.Classes

@@ -52,8 +52,9 @@ var rules = []rule{
 
 	// Within a layer, the compiler's ban on import cycles enforces most of the order. These rules
 	// cover the rest.
-	{packages: "actor/record", only: nothing},
-	{packages: "actor/store actor/callorder actor/idempotency actor/internal/outbox", only: "actor/record"},
+	{packages: "actor$", only: "actor/requestmeta"},
+	{packages: "actor/record", only: "actor$ actor/requestmeta"},
+	{packages: "actor/store actor/callorder actor/idempotency actor/internal/outbox", only: "actor$ actor/requestmeta actor/record"},
 	{packages: "cluster/internal", except: "cluster/internal/control", never: "cluster/group"},
 	{packages: "transport/problem", only: "actor"},
 	{packages: "transport/admin transport/link", only: "actor placement transport/problem transport/internal"},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -143,10 +144,10 @@ func rejectReasons() []string {
 
 // rejectReason returns the label for a rejection. "other" usually means an invalid request.
 func rejectReason(err error) string {
-	if _, ok := errors.AsType[*actor.QuarantineError](err); ok {
+	if _, ok := errors.AsType[*host.QuarantineError](err); ok {
 		return "quarantined"
 	}
-	if _, ok := errors.AsType[*actor.VersionError](err); ok {
+	if _, ok := errors.AsType[*host.VersionError](err); ok {
 		return "class_outdated"
 	}
 	for _, r := range [...]struct {

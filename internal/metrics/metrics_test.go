@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/cluster/group"
 	"github.com/holdfast-dev/holdfast/internal/health"
@@ -80,7 +81,7 @@ func TestLabelsOfEvents(t *testing.T) {
 	}
 	for _, err := range []error{
 		actor.ErrMailboxFull, actor.ErrStuck, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRejected,
-		&actor.QuarantineError{}, &actor.VersionError{}, actor.ErrDamaged, actor.ErrClassMissing, actor.ErrOutcomeUnknown, errors.New("anything"),
+		&host.QuarantineError{}, &host.VersionError{}, actor.ErrDamaged, actor.ErrClassMissing, actor.ErrOutcomeUnknown, errors.New("anything"),
 	} {
 		in("refusal", rejectReasons(), rejectReason(err))
 		in("commit", commitOutcomes(), commitOutcome(err))
@@ -88,7 +89,7 @@ func TestLabelsOfEvents(t *testing.T) {
 	}
 	for _, err := range []error{
 		&actor.FaultError{}, actor.ErrHandlerTimeout, actor.ErrAborted, actor.ErrResponseTooLarge, actor.ErrOutcomeUnknown,
-		&actor.QuarantineError{}, &actor.VersionError{}, actor.ErrDamaged,
+		&host.QuarantineError{}, &host.VersionError{}, actor.ErrDamaged,
 		actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing, actor.ErrRejected, errors.New("anything"),
 	} {
 		in("end", endCauses(), endCause(err))

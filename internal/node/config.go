@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/transport"
@@ -105,10 +106,10 @@ func (p *Platform) fatal(err error) {
 type TestHooks struct {
 	// Cluster, Host and Relay modify the configuration of a component before it is created.
 	Cluster func(*cluster.Config)
-	Host    func(*actor.Config)
+	Host    func(*host.Config)
 	Relay   func(*relay.Config)
 	// Opened receives the components before the node starts serving.
-	Opened func(*cluster.Node, *actor.Host, *store.Store)
+	Opened func(*cluster.Node, *host.Host, *store.Store)
 }
 
 func applyHook[T any](c T, hook func(*T)) T {

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
@@ -43,7 +43,7 @@ type Node struct {
 	peers   *peerNetwork // nil on a standalone node
 	cluster *cluster.Node
 	store   *store.Store
-	host    *actor.Host
+	host    *host.Host
 	gateway *gateway.Gateway
 	relay   *relay.Relay
 	router  *forward.Router
@@ -91,7 +91,7 @@ func Start(ctx context.Context, cfg *Config) (*Node, error) {
 func (n *Node) Cluster() *cluster.Node { return n.cluster }
 
 // Host returns the node's actor runtime.
-func (n *Node) Host() *actor.Host { return n.host }
+func (n *Node) Host() *host.Host { return n.host }
 
 // Objects returns the in-process object client.
 func (n *Node) Objects() *objectclient.Client { return n.objects }

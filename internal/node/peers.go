@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-sockaddr"
 	"github.com/hashicorp/memberlist"
 
-	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/cluster"
 	"github.com/holdfast-dev/holdfast/transport/forward"
 	"github.com/holdfast-dev/holdfast/transport/link"
@@ -33,7 +33,7 @@ type peerNetwork struct {
 }
 
 // open starts accepting forwarded requests and socket links.
-func (p *peerNetwork) open(host *actor.Host, sockets *relay.Relay, owners ownerResolver, log *slog.Logger) {
+func (p *peerNetwork) open(host *host.Host, sockets *relay.Relay, owners ownerResolver, log *slog.Logger) {
 	p.link.Handle(link.ProtocolSockets, sockets.Accept)
 	p.forwardClient = forward.NewClient(p.dial(link.ProtocolHTTP))
 	p.forwardServer = forward.NewServer(host, owners, log)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/cluster"
@@ -171,7 +172,7 @@ func (n *builder) openHost() (err error) {
 	if n.peers != nil {
 		network = remoteRouter{n.Node}
 	}
-	n.host, err = actor.New(applyHook(actor.Config{
+	n.host, err = host.New(applyHook(host.Config{
 		Classes:        cfg.Classes,
 		Secret:         n.cluster.IDSecret(),
 		Store:          n.store,

@@ -19,9 +19,9 @@ import (
 )
 
 // jar is a counter whose class changes between the versions in classVersions.
-type jar struct{ storage *actor.Storage }
+type jar struct{ storage actor.Storage }
 
-func newJar(_ context.Context, state *actor.State) (*jar, error) { return &jar{state.Storage()}, nil }
+func newJar(_ context.Context, state actor.State) (*jar, error) { return &jar{state.Storage()}, nil }
 
 // add returns a method that increments the given storage key.
 func add(key string) func(j *jar, ctx context.Context, n int) (int, error) {
@@ -37,7 +37,7 @@ func classVersions() (before, after map[string]actor.Class) {
 	class := func(key string) actor.Class { return actor.ClassOf(newJar, actor.Method("add", add(key))) }
 	jars := class("sweets")
 	jars.IDName, jars.Version = "Jar", 1
-	jars.Migrate = func(ctx context.Context, state *actor.State, _ int) error {
+	jars.Migrate = func(ctx context.Context, state actor.State, _ int) error {
 		have, _, err := actor.Get[int](ctx, state.Storage(), "count")
 		_, gone := state.Storage().Delete(ctx, "count")
 		return errors.Join(err, gone, actor.Put(ctx, state.Storage(), "sweets", have))

@@ -6,13 +6,14 @@ import (
 	"sync"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/forward"
 )
 
 // Client creates object handles and tracks their requests in flight.
 type Client struct {
-	host   *actor.Host
+	host   *host.Host
 	router *forward.Router
 	ctx    context.Context // canceled when Close aborts the remaining requests
 	cancel context.CancelFunc
@@ -23,7 +24,7 @@ type Client struct {
 }
 
 // New returns a client that resolves IDs with host and sends requests through router.
-func New(host *actor.Host, router *forward.Router) *Client {
+func New(host *host.Host, router *forward.Router) *Client {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Client{host: host, router: router, ctx: ctx, cancel: cancel}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/compute"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/gateway"
 )
 
@@ -89,7 +90,7 @@ func toServerRequest(ctx context.Context, r *http.Request) *http.Request {
 	case inner.Body != http.NoBody && inner.ContentLength == 0:
 		inner.ContentLength = -1 // 0 means unknown in a client request, but empty in a server request
 	}
-	actor.CleanCallHeader(inner.Header, r.Context())
+	requestmeta.CleanCallHeader(inner.Header, r.Context())
 	return inner
 }
 

@@ -30,8 +30,8 @@ type exclusiveRegion struct {
 	id      int64
 	waiting []engine.Value // like exclusives.waiting, requested while this was the innermost
 
-	tx     *actor.Transaction // nil for a section
-	reject engine.Value       // rejects the promise of transaction(); undefined if there is none
+	tx     actor.Transaction // nil for a section
+	reject engine.Value      // rejects the promise of transaction(); undefined if there is none
 
 	end func(error) // ends a section
 }

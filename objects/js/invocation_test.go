@@ -15,7 +15,9 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
 // roomSource declares a class with helpers; %s is replaced by further members. The path of a request
@@ -67,7 +69,7 @@ func withRoom(t *testing.T, members string, test func(n *roomNode)) {
 		n.script = load(t, Config{Fetch: n}, fmt.Sprintf(roomSource, members), "Room")
 		class := n.script.Classes()["Room"]
 		class.IdleTimeout = time.Hour
-		n.Node = actortest.New(t, actor.Config{Classes: map[string]actor.Class{"Room": class}})
+		n.Node = actortest.New(t, host.Config{Classes: map[string]actor.Class{"Room": class}})
 		n.gateway = n.NewGateway()
 		test(n)
 	})
@@ -108,7 +110,7 @@ func (n *roomNode) deliver(socket *actortest.Socket, text string, wait time.Dura
 // failover ends all activations as a change of owner does.
 func (n *roomNode) failover() {
 	n.Committer.NextOwnership()
-	epoch, _ := n.Committer.Ownership(record.ID{})
+	epoch, _ := n.Committer.Ownership(actor.ID{})
 	for shard := range uint32(256) {
 		n.Host.Shards().SetOwnership(shard, epoch)
 	}
@@ -368,7 +370,7 @@ func (n *roomNode) Object(class, name, _ string) (Object, error) {
 func (s roomStub) ID() actor.ID { return s.target.ID }
 
 func (s roomStub) Start(_ context.Context, r *http.Request, done func(*http.Response, error)) error {
-	actor.CleanCallHeader(r.Header, r.Context())
+	requestmeta.CleanCallHeader(r.Header, r.Context())
 	go func() {
 		resp, body, err := s.node.BeginRequest(s.target, r).Wait()
 		if err == nil {

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // CPU time accumulates across awaits.
@@ -35,7 +35,7 @@ func TestConsoleLimit(t *testing.T) {
 	o := startObject(t, Config{Log: slog.New(slog.NewTextHandler(&said, nil))}, classWithFetch(`for (let i = 0; i < 300; i++) console.log("line"); return new Response("")`))
 	expectResponse(t, o, "/", "")
 	expectResponse(t, o, "/", "")
-	if lines, notes := strings.Count(said.String(), "msg=line"), strings.Count(said.String(), "too much"); lines != 2*maxLines || notes != 2 {
+	if lines, notes := strings.Count(said.String(), "msg=line"), strings.Count(said.String(), "console output limit"); lines != 2*maxLines || notes != 2 {
 		t.Errorf("two events have logged %d lines and %d notes, want %d and 2", lines, notes, 2*maxLines)
 	}
 }
@@ -72,7 +72,7 @@ func TestHeapBudget(t *testing.T) {
 		script := loadBundle(t, Config{}, b)
 		var held atomic.Int64
 		script.runtime.LimitHeaps(16<<20, func(bytes int64) { held.Add(bytes) })
-		n := actortest.New(t, actor.Config{Classes: script.Classes()})
+		n := actortest.New(t, host.Config{Classes: script.Classes()})
 		for _, step := range []struct {
 			object, path, want string
 			mib                int64 // that are held after it, besides the VMs themselves
@@ -93,7 +93,7 @@ func TestHeapBudget(t *testing.T) {
 // A VM that has run out of memory is replaced also for its other objects.
 func TestAnExhaustedVMIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := actortest.New(t, actor.Config{Classes: load(t, Config{}, leakingClass(), "Thing").Classes()})
+		n := actortest.New(t, host.Config{Classes: load(t, Config{}, leakingClass(), "Thing").Classes()})
 		n.Must(n.Target("Thing", "good"), "GET", "/0", "")
 		if err := n.Begin(n.Target("Thing", "bad"), "GET", "/200", "").Err(); !errors.Is(err, ErrMemory) {
 			t.Errorf("200 MiB end with %v, want ErrMemory", err)
@@ -183,7 +183,7 @@ func TestMisbehavingObjectIsContained(t *testing.T) {
 		return new Response("fine");`), "Thing")
 	b.CPUMillis = 200
 	classes := loadBundle(t, Config{MemoryBytes: 32 << 20}, b).Classes()
-	n := actortest.New(t, actor.Config{Classes: classes})
+	n := actortest.New(t, host.Config{Classes: classes})
 	call := func(object, path string) (int, string, error) {
 		resp, body, err := n.Begin(n.Target("Thing", object), "GET", path, "").Wait()
 		return resp.StatusCode, body, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
@@ -19,13 +20,13 @@ type object struct {
 	// Immutable once the object has started.
 	class *class
 	vm    *vm
-	state *actor.State
+	state *host.State
 	this  engine.Value
 
 	usage              usage
 	exclusives         exclusionStack
-	postponed          map[actor.Scope][]engine.Job // see postpone; changed in any turn of the VM
-	database           *sqlite.DB                   // nil until first use
+	postponed          map[host.Scope][]engine.Job // see postpone; changed in any turn of the VM
+	database           *sqlite.DB                  // nil until first use
 	sockets            socketTable
 	operations         operationSet
 	sends              sendBuffer
@@ -238,16 +239,16 @@ type class struct {
 func (c *class) actorClass(idName string) actor.Class {
 	return actor.Class{
 		IDName: idName, HandlerTimeout: c.script.cpu() + handlerGrace, MemoryBytes: objectBytes, PrivateTables: c.privateTables,
-		New: func(ctx context.Context, state *actor.State) (http.Handler, error) { return c.start(ctx, state) },
+		New: func(ctx context.Context, state actor.State) (http.Handler, error) { return c.start(ctx, state) },
 	}
 }
 
 // start runs the constructor. Critical sections that the constructor opens finish before the first
 // event.
-func (c *class) start(ctx context.Context, state *actor.State) (*object, error) {
-	o := &object{class: c, state: state, operations: newOperationSet()}
+func (c *class) start(ctx context.Context, state actor.State) (*object, error) {
+	o := &object{class: c, state: host.StateOf(state), operations: newOperationSet()}
 	if heaps := &c.script.runtime.heaps; heaps.full() {
-		if err := state.PauseTimeout(ctx, func() { heaps.awaitRoom(ctx) }); err != nil {
+		if err := o.state.PauseTimeout(ctx, func() { heaps.awaitRoom(ctx) }); err != nil {
 			return nil, err
 		}
 	}
@@ -338,7 +339,7 @@ func synchronize(o *object, _ arguments) (engine.Value, error) {
 	}
 	promise, resolve, reject := o.vm.js.Promise()
 	reject.Free()
-	err = o.state.Storage().OnSync(o.vm.turn.ctx, func(error) { // an error ends the activation
+	err = o.state.OnSync(o.vm.turn.ctx, func(error) { // an error ends the activation
 		work.Resume(func(ended error) {
 			if ended == nil {
 				done, _ := resolve.Call(engine.Undefined()) // cannot throw

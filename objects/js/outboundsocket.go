@@ -19,7 +19,7 @@ const (
 // returns it in a response. It closes with the activation and implements web.Socket.
 type outboundSocket struct {
 	owner    *object
-	live     *actor.ClientSocket
+	live     actor.ClientSocket
 	protocol string
 	state    int
 	taken    bool // accepted or proxied

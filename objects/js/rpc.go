@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
@@ -35,7 +37,7 @@ func (v *vm) rpcRequest(method string, args engine.Value) (*http.Request, error)
 			io.Closer
 		}{io.MultiReader(body, stream), stream}
 	}
-	return http.NewRequestWithContext(actor.WithRPC(context.Background(), method), http.MethodPost, "http://"+methodHost+"/", body)
+	return http.NewRequestWithContext(requestmeta.WithRPC(context.Background(), method), http.MethodPost, "http://"+methodHost+"/", body)
 }
 
 // serveRPC serves a request built by rpcRequest.
@@ -64,7 +66,7 @@ func (o *object) serveRPC(caller context.Context, w http.ResponseWriter, r *http
 // readArguments reads the payload of an RPC. The input gate stays closed meanwhile, so that the
 // stub's next call cannot overtake a large one.
 func (o *object) readArguments(r *http.Request) (*rpcPayload, error) {
-	whole, body, err := actor.BodyOf(r)
+	whole, body, err := host.BodyOf(r)
 	if err != nil {
 		return nil, err
 	}

@@ -111,14 +111,14 @@ func TestGoAndJavaScriptCallEachOther(t *testing.T) {
 	b.Objects = append(b.Objects, bundle.Binding{Name: "GO", Class: "Relay", Script: bundle.NativeScript})
 	classes := loadBundle(t, Config{}, b).Classes()
 	classes["Relay"] = actor.ClassOf(
-		func(_ context.Context, state *actor.State) (*actor.Stub, error) {
+		func(_ context.Context, state actor.State) (actor.Stub, error) {
 			callees, err := state.Namespace("Callee")
 			if err != nil {
 				return nil, err
 			}
 			return callees.Named("x")
 		},
-		actor.Method("relay", func(callee *actor.Stub, ctx context.Context, in map[string]int) (map[string]int, error) {
+		actor.Method("relay", func(callee actor.Stub, ctx context.Context, in map[string]int) (map[string]int, error) {
 			return actor.Invoke[map[string]int](ctx, callee, "double", in)
 		}))
 	expectResponse(t, actortest.Alone(t, classes["Thing"], classes), "/",

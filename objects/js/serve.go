@@ -12,6 +12,8 @@ import (
 	"strconv"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
@@ -20,14 +22,14 @@ import (
 func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	caller, leave := context.WithCancelCause(context.Background())
 	defer leave(web.ErrResponded)
-	actor.WhenCallerLeaves(w, func() { leave(actor.ErrCallerLeft) })
+	host.WhenCallerLeaves(w, func() { leave(actor.ErrCallerLeft) })
 	s := o.class.script
-	method := actor.RPCOf(r)
+	method := requestmeta.RPCOf(r)
 	scheme, fetches := fetchScheme(method)
 	if method == "" || fetches {
 		r = r.WithContext(r.Context())
 		r.Header = maps.Clone(r.Header)
-		delete(r.Header, actor.HeaderRPC)
+		delete(r.Header, requestmeta.HeaderRPC)
 	}
 	switch {
 	case method == "":
@@ -49,7 +51,7 @@ func (o *object) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // fetch serves a request with the fetch handler. caller is done when the caller has left.
 func (o *object) fetch(caller context.Context, w http.ResponseWriter, r *http.Request, scheme string) error {
-	whole, stream, err := actor.BodyOf(r)
+	whole, stream, err := host.BodyOf(r)
 	if err != nil {
 		return err
 	}

@@ -38,11 +38,11 @@ const noStatus = 1005
 // hibernation. It implements web.Socket.
 type socket struct {
 	vm         *vm
-	owner      *object             // nil until accepted
-	hibernates bool                // accepted by acceptWebSocket: handlers of the class get its events
-	value      engine.Value        // the JavaScript object: the same throughout an activation
-	live       *actor.Socket       // nil until the upgrade completes
-	upstream   *actor.ClientSocket // see outboundSocket.proxy; such a socket has no JavaScript object
+	owner      *object            // nil until accepted
+	hibernates bool               // accepted by acceptWebSocket: handlers of the class get its events
+	value      engine.Value       // the JavaScript object: the same throughout an activation
+	live       actor.Socket       // nil until the upgrade completes
+	upstream   actor.ClientSocket // see outboundSocket.proxy; such a socket has no JavaScript object
 
 	tags       []string
 	early      []func(ctx context.Context) error // operations buffered until the upgrade
@@ -151,7 +151,7 @@ func (s *socket) Close(code int, reason string) error {
 
 // queueCloseEvent queues a close event for a socket that the object has closed itself. workerd
 // delivers one when the client echoes the Close frame.
-func (o *object) queueCloseEvent(ctx context.Context, live *actor.Socket, code int, reason string) error {
+func (o *object) queueCloseEvent(ctx context.Context, live actor.Socket, code int, reason string) error {
 	pending, err := o.state.Pending(ctx)
 	if err != nil {
 		return err
@@ -293,7 +293,7 @@ func (t *socketTable) dropUnconnected() {
 }
 
 // upstream returns the socket to which a client's socket is proxied, or nil.
-func (t *socketTable) upstream(live *actor.Socket) *actor.ClientSocket {
+func (t *socketTable) upstream(live actor.Socket) actor.ClientSocket {
 	if s := t.connected[live.ID()]; s != nil {
 		return s.upstream
 	}
@@ -316,7 +316,7 @@ func (t *socketTable) free() {
 // frame per gateway. It is flushed before the turn's next output.
 type sendBuffer struct {
 	message actor.Message
-	to      []*actor.Socket
+	to      []actor.Socket
 	scope   *continuationScope // of the sender
 	round   int                // marks the sockets that are already in to
 }

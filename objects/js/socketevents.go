@@ -11,7 +11,7 @@ import (
 )
 
 // socketOf returns the JavaScript side of a socket, recreating it after hibernation.
-func (o *object) socketOf(ctx context.Context, live *actor.Socket) (*socket, error) {
+func (o *object) socketOf(ctx context.Context, live actor.Socket) (*socket, error) {
 	if s := o.sockets.connected[live.ID()]; s != nil {
 		return s, nil
 	}
@@ -69,7 +69,7 @@ func (o *object) connect(w http.ResponseWriter, r *http.Request, response *web.R
 }
 
 // SocketMessage implements actor.SocketMessenger.
-func (o *object) SocketMessage(ctx context.Context, live *actor.Socket, message actor.Message) error {
+func (o *object) SocketMessage(ctx context.Context, live actor.Socket, message actor.Message) error {
 	if upstream := o.sockets.upstream(live); upstream != nil {
 		if err := upstream.Send(ctx, message); err != nil {
 			return unlessClosed(err)
@@ -92,7 +92,7 @@ func (v *vm) dispatchMessage(socket engine.Value, message actor.Message) error {
 }
 
 // SocketClose implements actor.SocketCloser.
-func (o *object) SocketClose(ctx context.Context, live *actor.Socket, info actor.CloseInfo) error {
+func (o *object) SocketClose(ctx context.Context, live actor.Socket, info actor.CloseInfo) error {
 	if upstream := o.sockets.upstream(live); upstream != nil {
 		delete(o.sockets.connected, live.ID())
 		return forwardClose(ctx, upstream.Close, info.Code, info.Reason)
@@ -111,7 +111,7 @@ func (o *object) SocketClose(ctx context.Context, live *actor.Socket, info actor
 }
 
 // SocketError implements actor.SocketErrorer.
-func (o *object) SocketError(ctx context.Context, live *actor.Socket, cause error) error {
+func (o *object) SocketError(ctx context.Context, live actor.Socket, cause error) error {
 	if o.sockets.upstream(live) != nil {
 		return nil // the close follows
 	}
@@ -123,7 +123,7 @@ func (o *object) SocketError(ctx context.Context, live *actor.Socket, cause erro
 // socketEvent calls the class's handler for a hibernatable socket, and the event listeners for any
 // other.
 func (o *object) socketEvent(
-	ctx context.Context, live *actor.Socket, method string, args func() []engine.Value, dispatch func(socket engine.Value) error,
+	ctx context.Context, live actor.Socket, method string, args func() []engine.Value, dispatch func(socket engine.Value) error,
 ) error {
 	if s := o.sockets.connected[live.ID()]; s != nil && !s.hibernates {
 		return o.run(ctx, func() error {

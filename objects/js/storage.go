@@ -21,7 +21,7 @@ func storageFunctions() map[string]objectFunction {
 }
 
 func get(o *object, args arguments) (engine.Value, error) {
-	value, ok, err := actor.GetStructured(o.vm.turn.ctx, o.state.Storage(), args.at(0).Text())
+	value, ok, err := o.state.Storage().GetEncoded(o.vm.turn.ctx, actor.EncodingStructured, args.at(0).Text())
 	if err != nil || !ok {
 		return engine.Undefined(), err
 	}
@@ -37,7 +37,7 @@ func getMany(o *object, args arguments) (engine.Value, error) {
 	var entries []actor.Entry
 	size := 0
 	for _, key := range slices.Compact(keys) {
-		value, ok, err := actor.GetStructured(o.vm.turn.ctx, o.state.Storage(), key)
+		value, ok, err := o.state.Storage().GetEncoded(o.vm.turn.ctx, actor.EncodingStructured, key)
 		if err != nil {
 			return engine.Undefined(), err
 		}
@@ -75,7 +75,7 @@ func put(o *object, args arguments) (engine.Value, error) {
 	if err != nil {
 		return engine.Undefined(), err
 	}
-	return engine.Undefined(), actor.PutStructured(o.vm.turn.ctx, o.state.Storage(), args.at(0).Text(), value)
+	return engine.Undefined(), o.state.Storage().PutEncoded(o.vm.turn.ctx, actor.EncodingStructured, args.at(0).Text(), value)
 }
 
 // putMany stores all pairs or none.
@@ -95,7 +95,7 @@ func putMany(o *object, args arguments) (engine.Value, error) {
 		if err != nil {
 			return engine.Undefined(), err
 		}
-		if err := actor.PutStructured(o.vm.turn.ctx, tx, pairs[i].Text(), value); err != nil {
+		if err := tx.PutEncoded(o.vm.turn.ctx, actor.EncodingStructured, pairs[i].Text(), value); err != nil {
 			return engine.Undefined(), err
 		}
 	}
@@ -108,7 +108,7 @@ func deleteMany(o *object, args arguments) (engine.Value, error) {
 		return engine.Undefined(), err
 	}
 	existed := 0
-	err = o.state.Storage().Transaction(o.vm.turn.ctx, func(ctx context.Context, tx *actor.Transaction) error {
+	err = o.state.Storage().Transaction(o.vm.turn.ctx, func(ctx context.Context, tx actor.Transaction) error {
 		for chunk := range slices.Chunk(keys, actor.MaxKeysPerCall) {
 			n, err := tx.DeleteMany(ctx, chunk)
 			if existed += n; err != nil {
@@ -148,8 +148,8 @@ func list(o *object, args arguments) (engine.Value, error) {
 	if !args.at(2).IsUndefined() && text(2) == "" {
 		return o.vm.js.Array(), nil // no key sorts before the empty string
 	}
-	entries, err := actor.ListStructured(o.vm.turn.ctx, o.state.Storage(), actor.ListOptions{
-		Start: text(0), StartAfter: text(1), Deactivate: text(2), Prefix: text(3), Reverse: args.at(4).Truthy(), Limit: int(args.at(5).Int()),
+	entries, err := o.state.Storage().ListEncoded(o.vm.turn.ctx, actor.EncodingStructured, actor.ListOptions{
+		Start: text(0), StartAfter: text(1), End: text(2), Prefix: text(3), Reverse: args.at(4).Truthy(), Limit: int(args.at(5).Int()),
 	})
 	if err != nil {
 		return engine.Undefined(), err

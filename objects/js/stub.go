@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
@@ -169,7 +170,7 @@ func (v *vm) fetchRequest(input, init engine.Value) (*http.Request, error) {
 	if scheme, _, _ := strings.Cut(outgoing.URL, ":"); scheme != "http" {
 		method += ":" + scheme
 	}
-	r, err := http.NewRequestWithContext(actor.WithRPC(outgoing.Context, method), outgoing.Method, outgoing.URL, body)
+	r, err := http.NewRequestWithContext(requestmeta.WithRPC(outgoing.Context, method), outgoing.Method, outgoing.URL, body)
 	if err != nil {
 		return nil, engine.TypeError("Invalid request: %v", err)
 	}
@@ -190,7 +191,7 @@ func (o *object) call(ctx context.Context, target callee, r *http.Request, settl
 		work.Cancel()
 		return err
 	}
-	socket, call, err := startCall(ctx, target.(*actor.Stub), r) //nolint:errcheck // objects resolve to nothing else
+	socket, call, err := startCall(ctx, target.(actor.Stub), r) //nolint:errcheck // objects resolve to nothing else
 	if err != nil {
 		work.Cancel()
 		return err
@@ -209,7 +210,7 @@ func (o *object) call(ctx context.Context, target callee, r *http.Request, settl
 }
 
 // startCall starts a call. For a WebSocket upgrade it also returns the socket.
-func startCall(ctx context.Context, stub *actor.Stub, r *http.Request) (*actor.ClientSocket, *actor.Call, error) {
+func startCall(ctx context.Context, stub actor.Stub, r *http.Request) (actor.ClientSocket, actor.Call, error) {
 	if r.Method == http.MethodGet && strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {
 		return stub.StartDial(ctx, r)
 	}

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/web"
 )
@@ -42,7 +42,7 @@ type tenant interface {
 // await the same promise; each continuation must still run as the tenant that registered it.
 type continuationScope struct {
 	tenant     tenant
-	invocation actor.Scope // zero for a Worker request
+	invocation host.Scope // zero for a Worker request
 }
 
 // schedule implements engine.Config.Schedule. A continuation of the running tenant stays in this
@@ -94,7 +94,7 @@ func (o *object) postpone(s *continuationScope, job engine.Job) bool {
 		return true
 	}
 	if o.postponed == nil {
-		o.postponed = make(map[actor.Scope][]engine.Job)
+		o.postponed = make(map[host.Scope][]engine.Job)
 	}
 	o.postponed[s.invocation] = []engine.Job{job}
 	w := &asyncOperation{object: o}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/objects/js/internal/engine"
 )
 
@@ -51,7 +52,7 @@ type turn struct {
 	unhandled []engine.Value // reasons of unhandled rejections
 
 	failedWrites []failedWrite
-	completed    []actor.Scope // invocations whose handlers have finished
+	completed    []host.Scope // invocations whose handlers have finished
 }
 
 // failedWrite is a storage write whose promise was rejected.

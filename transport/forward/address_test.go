@@ -8,13 +8,14 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
 func TestForwardPreservesClientIP(t *testing.T) {
 	for remote, want := range map[string]string{"203.0.113.9:5": "203.0.113.9", "[2001:db8:2:3:4::5]:6": "2001:db8:2:3::", "": "invalid IP"} {
 		h := newHop(t)
 		h.there.dispatch = func(w http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
-			_, err := io.WriteString(w, actor.ClientIP(r.Context()).String())
+			_, err := io.WriteString(w, requestmeta.ClientIP(r.Context()).String())
 			return err
 		}
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody)

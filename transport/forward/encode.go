@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
 
@@ -85,7 +86,7 @@ func (out *requestEncoder) appendClientFields(buf []byte) ([]byte, error) {
 		if !isToken(key) || !allText(values) {
 			return buf, errInvalidRequest
 		}
-		if actor.IsReservedHeader(key) && key != actor.HeaderRPC {
+		if requestmeta.IsReservedHeader(key) && key != requestmeta.HeaderRPC {
 			continue
 		}
 		key = http.CanonicalHeaderKey(key)

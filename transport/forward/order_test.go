@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/link"
 )
@@ -91,13 +92,13 @@ func newMovingCluster(t *testing.T, seed uint64, broken bool) *movingCluster {
 	t.Helper()
 	m := &movingCluster{t: t, rand: rand.New(rand.NewPCG(seed, 1)), nodes: make(map[string]*movingNode), changed: make(chan struct{})}
 	classes := map[string]actor.Class{
-		"Asker":  {New: func(_ context.Context, s *actor.State) (http.Handler, error) { return m.caller(s), nil }},
-		"Callee": {New: func(context.Context, *actor.State) (http.Handler, error) { return m.callee(), nil }},
+		"Asker":  {New: func(_ context.Context, s actor.State) (http.Handler, error) { return m.caller(s), nil }},
+		"Callee": {New: func(context.Context, actor.State) (http.Handler, error) { return m.callee(), nil }},
 	}
 	for i, name := range []string{"a", "b", "c"} {
 		n := &movingNode{name: name}
 		network := new(actortest.Network)
-		n.Node = actortest.New(t, actor.Config{Classes: classes, Start: uint64(i * 100), Network: network})
+		n.Node = actortest.New(t, host.Config{Classes: classes, Start: uint64(i * 100), Network: network})
 		n.server = NewServer(n.Host, nil, slog.New(slog.DiscardHandler))
 		n.peers = NewClient(func(_ context.Context, node string) (net.Conn, error) {
 			mine, theirs := net.Pipe()
@@ -167,11 +168,11 @@ func (m *movingCluster) callee() http.Handler {
 }
 
 // caller sends groups of concurrent calls at random intervals.
-func (m *movingCluster) caller(s *actor.State) http.Handler {
+func (m *movingCluster) caller(s actor.State) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ns, _ := s.Namespace("Callee")
 		stub, _ := ns.Named("x")
-		var calls []*actor.Call
+		var calls []actor.Call
 		for n := range 60 {
 			inner, _ := http.NewRequest("POST", fmt.Sprintf("/?n=%d", n), nil)
 			call, err := stub.Start(r.Context(), inner)

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
 // replayBytes limits how much of a body is buffered for a retry.
@@ -34,7 +34,7 @@ func newReplayBody(r *http.Request, l *membudget.Ledger) *replayBody {
 		return nil
 	}
 	b := &replayBody{src: r.Body, reading: make(chan struct{}, 1)}
-	b.account = l.Open(membudget.Bodies, actor.ClientIP(r.Context()), b.drop)
+	b.account = l.Open(membudget.Bodies, requestmeta.ClientIP(r.Context()), b.drop)
 	return b
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
@@ -135,7 +136,7 @@ func (rt *Router) send(w http.ResponseWriter, r *http.Request, target record.Tar
 		r = r.WithContext(ctx)
 	}
 	if socket != (actor.SocketID{}) && rt.Relay != nil {
-		session, err := actor.HasSession(r)
+		session, err := host.HasSession(r)
 		if err == nil {
 			err = rt.Relay.Prepare(r.Context(), target.ID, socket, session, owner)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 	"github.com/holdfast-dev/holdfast/transport/link"
@@ -92,7 +93,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r = r.WithContext(callorder.WithPlace(r.Context(), func() callorder.Place { return place }))
 		r.Header.Del(headerPlace)
 	} else if from := connlimit.ParseAddress(r.RemoteAddr); from.IsValid() {
-		r = r.WithContext(actor.WithClientIP(r.Context(), connlimit.ClientAddress(from)))
+		r = r.WithContext(requestmeta.WithClientIP(r.Context(), connlimit.ClientAddress(from)))
 	}
 	err = s.local.Dispatch(a, r, target, socket)
 	if errors.Is(err, actor.ErrCallerLeft) {

@@ -15,7 +15,9 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/internal/httpio"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -35,11 +37,11 @@ func (g *Gateway) Serve(a *httpio.Response, r *http.Request, target record.Targe
 	if err := checkHandshake(r); err != nil {
 		return err
 	}
-	session, err := actor.HasSession(r)
+	session, err := host.HasSession(r)
 	if err != nil {
 		return err
 	}
-	s, err := g.register(target, class, session, actor.ClientIP(r.Context()))
+	s, err := g.register(target, class, session, requestmeta.ClientIP(r.Context()))
 	if err != nil {
 		return err
 	}
@@ -70,8 +72,8 @@ func (g *Gateway) upgrade(a *httpio.Response, r *http.Request, s *socket) (conne
 	switch {
 	case s.member.protocol != "":
 		header.Set("Sec-Websocket-Protocol", s.member.protocol)
-	case actor.OffersPlainProtocol(r):
-		header.Set("Sec-Websocket-Protocol", actor.PlainProtocol)
+	case host.OffersPlainProtocol(r):
+		header.Set("Sec-Websocket-Protocol", host.PlainProtocol)
 	}
 	w := &upgradedConn{socket: s}
 	rejected := false
@@ -232,7 +234,7 @@ func ClaimUpgrade(r *http.Request, target record.Target, class string) (actor.So
 	if !ok {
 		return actor.SocketID{}, nil
 	}
-	session, err := actor.HasSession(r)
+	session, err := host.HasSession(r)
 	if err != nil {
 		return actor.SocketID{}, err
 	}
@@ -241,7 +243,7 @@ func ClaimUpgrade(r *http.Request, target record.Target, class string) (actor.So
 	if t.closed {
 		return actor.SocketID{}, nil
 	}
-	s, err := t.gateway.register(target, class, session, actor.ClientIP(r.Context()))
+	s, err := t.gateway.register(target, class, session, requestmeta.ClientIP(r.Context()))
 	if err != nil {
 		return actor.SocketID{}, err
 	}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
-	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
 
@@ -66,7 +65,7 @@ func (r *reader) next() (actor.Message, error) {
 		s.account.Add(-int64(len(data)))
 		return actor.Message{}, problem.ErrNotText
 	}
-	return actor.Message{Kind: record.MessageKind(opcode), Data: data}, nil
+	return actor.Message{Kind: actor.MessageKind(opcode), Data: data}, nil
 }
 
 // dispatch passes a message to the object or sends the auto-reply. A closing socket drops the

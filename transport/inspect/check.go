@@ -9,6 +9,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 	"github.com/holdfast-dev/holdfast/actor/store"
@@ -43,10 +44,10 @@ func (s *Service) Check() admin.Stream {
 }
 
 func (s *Service) checkShard(ctx context.Context, shard uint32, lines *json.Encoder) error {
-	for from, more := (record.ID{}), true; more; {
+	for from, more := (actor.ID{}), true; more; {
 		var objects []record.Target
 		more = false
-		err := s.cfg.Store.Objects(shard, from, func(id record.ID, o store.ObjectRecord) bool {
+		err := s.cfg.Store.Objects(shard, from, func(id actor.ID, o store.ObjectRecord) bool {
 			if from, more = id, len(objects) == listBatchSize; !more {
 				objects = append(objects, record.Target{Class: o.Class, Name: o.Name, ID: id})
 			}
@@ -72,7 +73,7 @@ func (s *Service) checkShard(ctx context.Context, shard uint32, lines *json.Enco
 }
 
 // checkObject returns the size and the checksum of an object's database, or 0 if it has none.
-func (s *Service) checkObject(ctx context.Context, object record.ID) (size int64, sum string, err error) {
+func (s *Service) checkObject(ctx context.Context, object actor.ID) (size int64, sum string, err error) {
 	pages, err := s.cfg.Store.SnapshotPages(object)
 	if err != nil {
 		return 0, "", err

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -88,7 +89,7 @@ func (s *Service) importFile(w http.ResponseWriter, r *http.Request, target reco
 	batches := sqlite.ImportBatches(r.Body, r.ContentLength)
 	err := s.cfg.Host.Databases().Import(r.Context(), target, r.URL.Query().Get("replace") == "true", batches)
 	switch {
-	case errors.Is(err, actor.ErrHasPages):
+	case errors.Is(err, host.ErrHasPages):
 		return errorResponse(http.StatusConflict, "exists", "The object has a database. To replace it, add --replace.")
 	case errors.Is(err, sqlite.ErrFile):
 		return errorResponse(http.StatusBadRequest, "bad_file", "%v.", err)

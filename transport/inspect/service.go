@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/compute"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 	"github.com/holdfast-dev/holdfast/transport/admin"
@@ -27,7 +28,7 @@ const (
 
 // Config configures a Service.
 type Config struct {
-	Host   *actor.Host
+	Host   *host.Host
 	Store  *store.Store
 	Shards int
 	Owners link.Resolver
@@ -81,7 +82,7 @@ func (s *Service) Object(target record.Target, operation string) admin.Stream {
 }
 
 // owner waits up to link.OwnerWait for the object to have an owner.
-func (s *Service) owner(ctx context.Context, object record.ID) (link.Owner, error) {
+func (s *Service) owner(ctx context.Context, object actor.ID) (link.Owner, error) {
 	limit := time.NewTimer(link.OwnerWait)
 	defer limit.Stop()
 	for {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/transport/link"
 	"github.com/holdfast-dev/holdfast/transport/problem"
@@ -90,8 +91,8 @@ func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 		there.cleared[0] != target || len(there.freed) != 1 {
 		t.Errorf("ClearRequestKeys = %v, the owner cleared the keys of %v, want %v", err, there.cleared, target)
 	}
-	there.answer = &actor.QuarantineError{Wait: time.Minute}
-	var q *actor.QuarantineError
+	there.answer = &host.QuarantineError{Wait: time.Minute}
+	var q *host.QuarantineError
 	if err := local.ClearQuarantine(t.Context(), target); !errors.As(err, &q) || q.Wait != time.Minute {
 		t.Errorf("ClearQuarantine = %v, want what the owner says", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 func TestOf(t *testing.T) {
@@ -23,10 +24,10 @@ func TestOf(t *testing.T) {
 		{actor.ErrHandlerTimeout, 500, "handler_timeout"},
 		{actor.ErrAborted, 500, "aborted"},
 		{actor.ErrMailboxFull, 503, "mailbox_full"},
-		{&actor.QuarantineError{Wait: time.Minute}, 503, "quarantined"},
+		{&host.QuarantineError{Wait: time.Minute}, 503, "quarantined"},
 		{actor.ErrStuck, 503, "overloaded"},
 		{ErrBusy, 503, "overloaded"},
-		{&actor.VersionError{Stored: 2, Known: 1}, 503, "class_outdated"},
+		{&host.VersionError{Stored: 2, Known: 1}, 503, "class_outdated"},
 		{actor.ErrDamaged, 503, "object_damaged"},
 		{ErrClientQuota, 429, "too_many_requests"},
 		{actor.ErrOverloaded, 503, "overloaded"},

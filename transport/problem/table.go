@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // errorMapping is one row of the error table.
@@ -73,13 +74,13 @@ func rejections() []errorMapping {
 			message: "The object has too many queued requests. Nothing was done; try again.",
 		},
 		{
-			match: is[*actor.QuarantineError], status: later, code: "quarantined",
+			match: is[*host.QuarantineError], status: later, code: "quarantined",
 			wireCode: "quarantined:", details: quarantineDetails, parse: parseQuarantine,
 			message: "The object is quarantined because it repeatedly crashed or blocked its node. " +
 				"Nothing was done; try again after Retry-After.",
 		},
 		{
-			match: is[*actor.VersionError], status: later, code: "class_outdated",
+			match: is[*host.VersionError], status: later, code: "class_outdated",
 			wireCode: "newer_version:", details: versionDetails, parse: parseVersion,
 			message: "The object was written by a newer version of its class than its owner runs. " +
 				"Nothing was done. Upgrade all nodes to that version.",

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // Response headers that carry a runtime error between nodes.
@@ -93,22 +94,22 @@ func faultDetails(err error) string {
 func parseFault(id string) error { return &actor.FaultError{ID: id} }
 
 func quarantineDetails(err error) string {
-	q, _ := errors.AsType[*actor.QuarantineError](err)
+	q, _ := errors.AsType[*host.QuarantineError](err)
 	return strconv.FormatInt(q.Wait.Milliseconds(), 10)
 }
 
 func parseQuarantine(text string) error {
 	wait, _ := strconv.ParseInt(text, 10, 32) // the rejection holds even if this is malformed
-	return &actor.QuarantineError{Wait: time.Duration(wait) * time.Millisecond}
+	return &host.QuarantineError{Wait: time.Duration(wait) * time.Millisecond}
 }
 
 func versionDetails(err error) string {
-	v, _ := errors.AsType[*actor.VersionError](err)
+	v, _ := errors.AsType[*host.VersionError](err)
 	return fmt.Sprintf("%d %d", v.Stored, v.Known)
 }
 
 func parseVersion(text string) error {
-	newer := new(actor.VersionError)
+	newer := new(host.VersionError)
 	_, _ = fmt.Sscanf(text, "%d %d", &newer.Stored, &newer.Known) // the rejection holds even if this is malformed
 	return newer
 }

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -87,7 +88,7 @@ type unconfirmedFrame struct {
 // retainedBytes estimates the memory that the owner uses to retain a frame. A broadcast is retained
 // once for each gateway.
 func retainedBytes(f record.Frame) int {
-	if f.Socket == (record.SocketID{}) {
+	if f.Socket == (actor.SocketID{}) {
 		return len(f.Data) + 1024
 	}
 	return len(f.Data) + 256

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
@@ -17,7 +18,7 @@ func kept(first uint64, size int, gateways ...uint64) (frames []Kept) {
 	for i, gateway := range gateways {
 		frames = append(
 			frames,
-			Kept{Gateway: gateway, Frame: &record.Frame{Kind: record.FrameMessage, Number: first + uint64(i), Message: record.Text, Data: data}},
+			Kept{Gateway: gateway, Frame: &record.Frame{Kind: record.FrameMessage, Number: first + uint64(i), Message: actor.Text, Data: data}},
 		)
 	}
 	return frames
@@ -130,10 +131,10 @@ func TestOutboxPartRoundTrip(t *testing.T) {
 	for _, f := range []record.Frame{
 		{
 			Kind: record.FrameOpen, Number: 1, Socket: socket, Tags: []string{"a", "ü"}, Protocol: "chat",
-			Auto: &record.AutoReply{Request: "ping", Reply: "pong"},
+			Auto: &actor.AutoReply{Request: "ping", Reply: "pong"},
 		},
-		{Kind: record.FrameMessage, Number: 2, Socket: socket, Message: record.Binary, Data: []byte{0, 1}},
-		{Kind: record.FrameMessage, Number: 300, Tag: "t", Except: []record.SocketID{socket}, Message: record.Text, Data: []byte("x")},
+		{Kind: record.FrameMessage, Number: 2, Socket: socket, Message: actor.Binary, Data: []byte{0, 1}},
+		{Kind: record.FrameMessage, Number: 300, Tag: "t", Except: []actor.SocketID{socket}, Message: actor.Text, Data: []byte("x")},
 		{Kind: record.FrameClose, Number: 301, Socket: socket, Code: 4000, Reason: "bye"},
 		{Kind: record.FrameAutoReply, Number: 302},
 	} {

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
@@ -26,7 +27,7 @@ type Alarm struct {
 }
 
 // Load takes over what the Store has of the object, unless that is known.
-func (v *Alarm) Load(from *store.Store, object record.ID) error {
+func (v *Alarm) Load(from *store.Store, object actor.ID) error {
 	if v.loaded {
 		return nil
 	}

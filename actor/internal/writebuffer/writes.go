@@ -6,6 +6,7 @@ package writebuffer
 import (
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/internal/outbox"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
@@ -21,7 +22,7 @@ type Writes struct {
 	changes changes // what the current batch does besides writing keys
 	stored  storedObject
 	Alarm   Alarm
-	reply   *record.AutoReply // automatic
+	reply   *actor.AutoReply // automatic
 	Keyed   Calls
 	Frames  Frames
 }
@@ -76,7 +77,7 @@ func (w *Writes) Dependency() (batch uint64, own bool) {
 }
 
 // Auto returns the object's automatic reply, or nil.
-func (w *Writes) Auto() *record.AutoReply { return w.reply }
+func (w *Writes) Auto() *actor.AutoReply { return w.reply }
 
 // ChangeSocket adds a change of a socket to the current batch.
 func (w *Writes) ChangeSocket(change record.SocketChange) {
@@ -86,7 +87,7 @@ func (w *Writes) ChangeSocket(change record.SocketChange) {
 }
 
 // CloseSocket makes the current batch end a socket.
-func (w *Writes) CloseSocket(socket record.SocketID) {
+func (w *Writes) CloseSocket(socket actor.SocketID) {
 	w.stored.emptied = true
 	w.ChangeSocket(record.SocketChange{Op: record.SocketClosed, Socket: socket})
 }
@@ -102,7 +103,7 @@ func (w *Writes) ChangeAlarm(change record.AlarmChange) {
 }
 
 // ChangeAuto sets the object's automatic reply; nil removes it.
-func (w *Writes) ChangeAuto(reply *record.AutoReply) {
+func (w *Writes) ChangeAuto(reply *actor.AutoReply) {
 	w.modified = true
 	w.reply = reply
 	w.changes.auto = &record.AutoChange{Reply: reply}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 	"github.com/holdfast-dev/holdfast/actor/internal/outbox"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
@@ -19,7 +20,7 @@ func TestWritesMakeABatchOfAllThatTheyGathered(t *testing.T) {
 	w.Set("b", []byte("2"))
 	w.Set("a", []byte("1"))
 	w.ChangeAlarm(record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: 5}})
-	w.ChangeAuto(&record.AutoReply{Request: "ping"})
+	w.ChangeAuto(&actor.AutoReply{Request: "ping"})
 	w.CloseSocket(record.NewSocketID(1, 1))
 	w.Frames.Keep(7, &record.Frame{Kind: record.FrameMessage, Data: []byte("hello")})
 	if !w.Unsealed() || !w.ChangesObject() {

@@ -22,11 +22,11 @@ const numbers = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) `
 
 // rowStore stores 100-byte values in a table or under a key.
 type rowStore struct {
-	storage *actor.Storage
+	storage actor.Storage
 	db      *sqlite.DB
 }
 
-func newRowStore(_ context.Context, state *actor.State) (http.Handler, error) {
+func newRowStore(_ context.Context, state actor.State) (http.Handler, error) {
 	return &rowStore{state.Storage(), sqlite.Open(state)}, nil
 }
 

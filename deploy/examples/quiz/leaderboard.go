@@ -44,7 +44,7 @@ type Result struct {
 }
 
 // NewLeaderboard brings a leaderboard to life.
-func NewLeaderboard(ctx context.Context, state *actor.State) (*Leaderboard, error) {
+func NewLeaderboard(ctx context.Context, state actor.State) (*Leaderboard, error) {
 	l := &Leaderboard{sqlite.Open(state)}
 	_, err := l.db.Exec(ctx, schema)
 	return l, err

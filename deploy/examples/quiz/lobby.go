@@ -24,10 +24,10 @@ var page []byte
 //
 //	GET /             the page of the game
 //	GET /?player=ada  with a WebSocket: the address of a room, as /ids/Room/…?player=ada&…
-type Lobby struct{ state *actor.State }
+type Lobby struct{ state actor.State }
 
 // NewLobby brings a lobby to life.
-func NewLobby(_ context.Context, state *actor.State) (http.Handler, error) {
+func NewLobby(_ context.Context, state actor.State) (http.Handler, error) {
 	return &Lobby{state}, nil
 }
 

@@ -20,10 +20,10 @@ const (
 //
 // It keeps nothing in memory: every event reads the game, changes it and stores it. So it
 // does not matter at which node the next event runs.
-type Room struct{ state *actor.State }
+type Room struct{ state actor.State }
 
 // NewRoom brings a room to life.
-func NewRoom(_ context.Context, state *actor.State) (http.Handler, error) {
+func NewRoom(_ context.Context, state actor.State) (http.Handler, error) {
 	return &Room{state}, nil
 }
 
@@ -95,7 +95,7 @@ func (r *Room) enter(w http.ResponseWriter, req *http.Request) error {
 }
 
 // SocketMessage implements actor.SocketMessenger: an answer.
-func (r *Room) SocketMessage(ctx context.Context, socket *actor.Socket, in actor.Message) error {
+func (r *Room) SocketMessage(ctx context.Context, socket actor.Socket, in actor.Message) error {
 	game, err := r.load(ctx)
 	if err != nil {
 		return err

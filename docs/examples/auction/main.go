@@ -12,7 +12,7 @@ import (
 
 // Auction is an object. Its fields live as long as it is in memory.
 type Auction struct {
-	storage *actor.Storage
+	storage actor.Storage
 	best    Bid
 }
 
@@ -24,7 +24,7 @@ type Bid struct {
 
 // NewAuction runs each time the object comes into memory, before anything else. It
 // reads what the object needs at every call.
-func NewAuction(ctx context.Context, state *actor.State) (*Auction, error) {
+func NewAuction(ctx context.Context, state actor.State) (*Auction, error) {
 	best, _, err := actor.Get[Bid](ctx, state.Storage(), "best")
 	return &Auction{storage: state.Storage(), best: best}, err
 }

@@ -12,12 +12,12 @@ import (
 
 // Club keeps the games and the chat of its members.
 type Club struct {
-	state *actor.State
+	state actor.State
 	db    *sqlite.DB
 }
 
 // New makes the tables of a club that is new.
-func New(ctx context.Context, state *actor.State) (*Club, error) {
+func New(ctx context.Context, state actor.State) (*Club, error) {
 	club := &Club{state, sqlite.Open(state)}
 	_, err := club.db.Exec(ctx, `
 		CREATE TABLE IF NOT EXISTS games (id INTEGER PRIMARY KEY, player TEXT NOT NULL, points INTEGER NOT NULL, at TEXT NOT NULL);
@@ -98,7 +98,7 @@ type Transfer struct {
 
 // Give moves points from one member to another, and counts that under a key. All of it happens, or nothing.
 func (c *Club) Give(ctx context.Context, t Transfer) (struct{}, error) {
-	return struct{}{}, c.state.Storage().Transaction(ctx, func(ctx context.Context, tx *actor.Transaction) error {
+	return struct{}{}, c.state.Storage().Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
 		gifts, _, err := actor.Get[int](ctx, tx, "gifts")
 		if err != nil {
 			return err
@@ -125,7 +125,7 @@ func (c *Club) Members(ctx context.Context, _ struct{}) (n int, err error) {
 }
 
 // Migrate adds what version 1 of the class has besides.
-func Migrate(ctx context.Context, state *actor.State, _ int) error {
+func Migrate(ctx context.Context, state actor.State, _ int) error {
 	_, err := sqlite.Open(state).Exec(ctx, `ALTER TABLE games ADD COLUMN season INTEGER NOT NULL DEFAULT 1`)
 	return err
 }

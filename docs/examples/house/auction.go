@@ -15,7 +15,7 @@ import (
 
 // Auction sells one thing.
 type Auction struct {
-	state     *actor.State
+	state     actor.State
 	appraiser string // URL of a service that knows what things are worth
 	best      Bid
 	closed    bool
@@ -29,7 +29,7 @@ type Bid struct {
 
 // Classes returns the classes of the house. What they need of the world around they get here.
 func Classes(appraiser string) map[string]actor.Class {
-	start := func(ctx context.Context, state *actor.State) (*Auction, error) {
+	start := func(ctx context.Context, state actor.State) (*Auction, error) {
 		a := &Auction{state: state, appraiser: appraiser}
 		return a, a.load(ctx)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // Wallet has the money of one person.
-type Wallet struct{ storage *actor.Storage }
+type Wallet struct{ storage actor.Storage }
 
 // Bill is something to pay. ID tells it from all others.
 type Bill struct {
@@ -17,7 +17,7 @@ type Bill struct {
 }
 
 // NewWallet needs nothing in memory: each method reads what it wants.
-func NewWallet(_ context.Context, state *actor.State) (*Wallet, error) {
+func NewWallet(_ context.Context, state actor.State) (*Wallet, error) {
 	return &Wallet{state.Storage()}, nil
 }
 
@@ -33,7 +33,7 @@ func (w *Wallet) Fill(ctx context.Context, amount int) (int, error) {
 // Pay pays all bills or none, each once: a caller that does not know whether a call arrived
 // may repeat it.
 func (w *Wallet) Pay(ctx context.Context, bills []Bill) (balance int, err error) {
-	err = w.storage.Transaction(ctx, func(ctx context.Context, tx *actor.Transaction) error {
+	err = w.storage.Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
 		if balance, _, err = actor.Get[int](ctx, tx, "balance"); err != nil {
 			return err
 		}

@@ -31,7 +31,7 @@ func (a *Auction) tell(ctx context.Context, bid Bid) error {
 }
 
 // SocketMessage takes a number for a bid by the socket's client.
-func (a *Auction) SocketMessage(ctx context.Context, socket *actor.Socket, message actor.Message) error {
+func (a *Auction) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	name, err := socket.Attachment(ctx)
 	if err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 
 // Board is a leaderboard. Each player has two keys: one to find the score, and one that
 // sorts by it.
-type Board struct{ storage *actor.Storage }
+type Board struct{ storage actor.Storage }
 
 // Score is what a player has reached.
 type Score struct {
@@ -19,7 +19,7 @@ type Score struct {
 }
 
 // NewBoard needs nothing in memory.
-func NewBoard(_ context.Context, state *actor.State) (*Board, error) {
+func NewBoard(_ context.Context, state actor.State) (*Board, error) {
 	return &Board{state.Storage()}, nil
 }
 

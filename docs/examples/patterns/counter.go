@@ -13,12 +13,12 @@ import (
 // Part counts a part of the likes of a song. The parts of "hello" are "hello.0" to
 // "hello.15", and each client picks one at random.
 type Part struct {
-	state *actor.State
+	state actor.State
 	count int
 }
 
 // NewPart reads the count.
-func NewPart(ctx context.Context, state *actor.State) (*Part, error) {
+func NewPart(ctx context.Context, state actor.State) (*Part, error) {
 	count, _, err := actor.Get[int](ctx, state.Storage(), "count")
 	return &Part{state, count}, err
 }
@@ -59,7 +59,7 @@ func (p *Part) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 }
 
 // Song knows the likes of all its parts, a second late.
-type Song struct{ storage *actor.Storage }
+type Song struct{ storage actor.Storage }
 
 // Count is what a part has counted.
 type Count struct {
@@ -68,7 +68,7 @@ type Count struct {
 }
 
 // NewSong needs nothing in memory.
-func NewSong(_ context.Context, state *actor.State) (*Song, error) {
+func NewSong(_ context.Context, state actor.State) (*Song, error) {
 	return &Song{state.Storage()}, nil
 }
 

@@ -17,7 +17,7 @@ const (
 type Limiter struct{ full time.Time }
 
 // NewLimiter begins with all calls free.
-func NewLimiter(context.Context, *actor.State) (*Limiter, error) { return &Limiter{}, nil }
+func NewLimiter(context.Context, actor.State) (*Limiter, error) { return &Limiter{}, nil }
 
 // Allow reports whether the customer may make one more call now.
 func (l *Limiter) Allow(context.Context, struct{}) (bool, error) {

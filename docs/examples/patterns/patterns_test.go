@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // call calls a method, which has to succeed.
@@ -69,7 +70,7 @@ func TestQueue(t *testing.T) {
 
 func TestCounter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := actortest.New(t, actor.Config{Classes: map[string]actor.Class{
+		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{
 			"Part": actor.ClassOf(NewPart, actor.Method("like", (*Part).Like)),
 			"Song": actor.ClassOf(NewSong, actor.Method("tell", (*Song).Tell), actor.Method("likes", (*Song).Likes)),
 		}})
@@ -83,7 +84,7 @@ func TestCounter(t *testing.T) {
 
 func TestStadium(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := actortest.New(t, actor.Config{Classes: map[string]actor.Class{
+		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{
 			"Stage": actor.ClassOf(NewStage, actor.Method("say", (*Stage).Say)),
 			"Stand": actor.ClassOf(NewStand, actor.Method("say", (*Stand).Say)),
 		}})

@@ -11,7 +11,7 @@ import (
 // Queue has jobs for workers anywhere. A worker takes a job, does it, and says that it is
 // done. If it does not say so within a minute the next worker gets the job.
 type Queue struct {
-	storage *actor.Storage
+	storage actor.Storage
 	last    int // number of the newest job
 }
 
@@ -25,7 +25,7 @@ type Job struct {
 func key(number int) string { return fmt.Sprintf("job/%016d", number) }
 
 // NewQueue reads how far the numbers are.
-func NewQueue(ctx context.Context, state *actor.State) (*Queue, error) {
+func NewQueue(ctx context.Context, state actor.State) (*Queue, error) {
 	last, _, err := actor.Get[int](ctx, state.Storage(), "last")
 	return &Queue{state.Storage(), last}, err
 }

@@ -13,12 +13,12 @@ const stands = 16
 // Stage speaks to more people than one object may have sockets: they watch its stands,
 // "final.0" to "final.15" of the stage "final".
 type Stage struct {
-	state  *actor.State
-	stands []*actor.Stub
+	state  actor.State
+	stands []actor.Stub
 }
 
 // NewStage makes the stubs once: calls of one stub arrive in the order in which they were made.
-func NewStage(_ context.Context, state *actor.State) (*Stage, error) {
+func NewStage(_ context.Context, state actor.State) (*Stage, error) {
 	s := &Stage{state: state}
 	all, err := state.Namespace("Stand")
 	if err != nil {
@@ -50,10 +50,10 @@ func (s *Stage) Say(ctx context.Context, text string) (string, error) {
 }
 
 // Stand has up to 32,768 sockets.
-type Stand struct{ state *actor.State }
+type Stand struct{ state actor.State }
 
 // NewStand needs nothing in memory.
-func NewStand(_ context.Context, state *actor.State) (*Stand, error) { return &Stand{state}, nil }
+func NewStand(_ context.Context, state actor.State) (*Stand, error) { return &Stand{state}, nil }
 
 // Say is for the stage.
 func (s *Stand) Say(ctx context.Context, text string) (string, error) {

@@ -16,9 +16,9 @@ type Person struct {
 	Last  string `json:"last"`
 }
 
-type profile struct{ state *actor.State }
+type profile struct{ state actor.State }
 
-func start(_ context.Context, state *actor.State) (*profile, error) { return &profile{state}, nil }
+func start(_ context.Context, state actor.State) (*profile, error) { return &profile{state}, nil }
 
 func (p *profile) show(ctx context.Context, _ struct{}) (Person, error) {
 	person, _, err := actor.Get[Person](ctx, p.state.Storage(), "person")
@@ -37,7 +37,7 @@ func Class() actor.Class {
 }
 
 // migrate brings a profile to version 1. Version 0 had the name in one piece.
-func migrate(ctx context.Context, state *actor.State, _ int) error {
+func migrate(ctx context.Context, state actor.State, _ int) error {
 	storage := state.Storage()
 	name, ok, err := actor.Get[string](ctx, storage, "name")
 	if err != nil || !ok {

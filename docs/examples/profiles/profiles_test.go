@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
 // setName is what version 0 did.
@@ -26,7 +27,7 @@ func TestMigrate(t *testing.T) {
 }
 
 func TestMembersAreProfiles(t *testing.T) {
-	n := actortest.New(t, actor.Config{Classes: Classes()})
+	n := actortest.New(t, host.Config{Classes: Classes()})
 	if target := n.Target("Member", "ada"); target.Class != "Profile" {
 		t.Errorf("members have the IDs of class %s, want those of Profile", target.Class)
 	}

@@ -11,12 +11,12 @@ import (
 
 // Room is a chat room.
 type Room struct {
-	state *actor.State
+	state actor.State
 	count int
 }
 
 // NewRoom is the constructor.
-func NewRoom(ctx context.Context, state *actor.State) (*Room, error) {
+func NewRoom(ctx context.Context, state actor.State) (*Room, error) {
 	count, _, err := actor.Get[int](ctx, state.Storage(), "count")
 	return &Room{state, count}, err
 }
@@ -29,7 +29,7 @@ func (r *Room) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 }
 
 // SocketMessage is webSocketMessage.
-func (r *Room) SocketMessage(ctx context.Context, _ *actor.Socket, message actor.Message) error {
+func (r *Room) SocketMessage(ctx context.Context, _ actor.Socket, message actor.Message) error {
 	if err := actor.Put(ctx, r.state.Storage(), "count", r.count+1); err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ type TrialReport struct {
 // object's name is the version ID.
 func BundleClass() actor.Class {
 	return actor.ClassOf(
-		func(_ context.Context, state *actor.State) (*bundleObject, error) {
+		func(_ context.Context, state actor.State) (*bundleObject, error) {
 			return &bundleObject{state.Storage(), state.Name()}, nil
 		},
 		actor.Method("put", (*bundleObject).Put), actor.Method("get", (*bundleObject).Get),
@@ -51,7 +51,7 @@ func BundleClass() actor.Class {
 }
 
 type bundleObject struct {
-	storage *actor.Storage
+	storage actor.Storage
 	id      string
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 )
@@ -46,7 +47,7 @@ func TestBundles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node := actortest.New(t, actor.Config{Classes: map[string]actor.Class{"Bundle": BundleClass()}})
+	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Bundle": BundleClass()}})
 	object := objectCaller{node, node.Target("Bundle", id)}
 	put := func(number, of int) error {
 		part := packed[min(len(packed), number*PartBytes):min(len(packed), (number+1)*PartBytes)]

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/transport/internal/connlimit"
 	"github.com/holdfast-dev/holdfast/transport/problem"
 )
@@ -68,7 +68,7 @@ func (b *Body) Read(p []byte) (int, error) {
 	}
 	n, err := b.body.Read(p)
 	if errors.Is(err, io.EOF) {
-		actor.DropReservedHeaders(b.trailer)
+		requestmeta.DropReservedHeaders(b.trailer)
 	}
 	b.end(err)
 	if errors.Is(err, os.ErrDeadlineExceeded) {

@@ -72,7 +72,7 @@ func AppendMessage(dst []byte, socket actor.SocketID, number uint64, m actor.Mes
 func DecodeMessage(body []byte) (socket actor.SocketID, number uint64, m actor.Message, err error) {
 	r := decoder{rest: body}
 	socket, number = r.socket(), r.uvarint()
-	m.Kind = record.MessageKind(r.byte())
+	m.Kind = actor.MessageKind(r.byte())
 	m.Data, r.rest = r.rest, nil
 	if m.Kind != actor.Text && m.Kind != actor.Binary {
 		r.bad = true

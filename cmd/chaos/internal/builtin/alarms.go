@@ -134,9 +134,9 @@ func tooLate(recorded []workload.Op, set workload.Op, late time.Duration) bool {
 //
 // Storage: "due/<name>" holds a due time, "late/<name>" a lateness, and "armed" the time of the
 // object's alarm.
-type alarmClock struct{ storage *actor.Storage }
+type alarmClock struct{ storage actor.Storage }
 
-func newAlarmClock(_ context.Context, state *actor.State) (http.Handler, error) {
+func newAlarmClock(_ context.Context, state actor.State) (http.Handler, error) {
 	return &alarmClock{state.Storage()}, nil
 }
 

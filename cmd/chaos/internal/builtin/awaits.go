@@ -133,9 +133,9 @@ func (awaitWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 //	POST /increment?name=…  increments a counter
 //	GET  /socket            a WebSocket: each message names a counter to increment, and is echoed
 //	GET  /counts            {name: count}
-type delayedCounters struct{ state *actor.State }
+type delayedCounters struct{ state actor.State }
 
-func newDelayedCounters(_ context.Context, state *actor.State) (http.Handler, error) {
+func newDelayedCounters(_ context.Context, state actor.State) (http.Handler, error) {
 	return &delayedCounters{state}, nil
 }
 
@@ -157,7 +157,7 @@ func (d *delayedCounters) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // SocketMessage implements actor.SocketMessenger.
-func (d *delayedCounters) SocketMessage(ctx context.Context, socket *actor.Socket, message actor.Message) error {
+func (d *delayedCounters) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	err := d.after(ctx, awaitBeforeWrite, func(ctx context.Context) error {
 		if err := d.increment(ctx, string(message.Data)); err != nil {
 			return err

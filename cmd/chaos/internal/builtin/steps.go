@@ -90,9 +90,9 @@ func (stepWorkload) Check(recorded []workload.Op) (found []workload.Anomaly) {
 //	GET  /gone       {name:{"First":times,"Second":times}}
 //
 // Storage: "gone/<name>" holds the stepCounts of a request.
-type twoStepObject struct{ state *actor.State }
+type twoStepObject struct{ state actor.State }
 
-func newTwoStepObject(_ context.Context, state *actor.State) (http.Handler, error) {
+func newTwoStepObject(_ context.Context, state actor.State) (http.Handler, error) {
 	return &twoStepObject{state}, nil
 }
 

@@ -1,0 +1,185 @@
+package host
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+// activations are the objects of a host that are in memory, with the memory that they take
+// by the estimates of their classes, and a count of those that have left it with sockets
+// open. An object has one activation at most that has not ended. Each class has the order
+// in which its activations were used: idle ones leave memory in that order, see evict.go.
+type activations struct {
+	// Fixed.
+	shardOf func(actor.ID) uint32
+	// evict ends an activation if it is idle. It is called with mu held.
+	evict func(act *activation, now time.Time) eviction
+	most  int64         // bytes that may be taken
+	wake  chan struct{} // one slot: the sweeper has something to wait for
+	pulse chan struct{} // taken by the sweeper in each turn
+
+	mu      sync.Mutex // guards the following fields, and each lruEntry; taken before activation.mu
+	byID    map[actor.ID]*activation
+	classes map[*hostClass]struct{}    // with activations, or there were some lately
+	locks   map[actor.ID]chan struct{} // see objectLock; closed on release
+	asleep  hibernated
+	taken   int64 // bytes
+	closed  bool  // none may begin any more
+}
+
+func newActivations(shardOf func(actor.ID) uint32, most int64) *activations {
+	return &activations{
+		shardOf: shardOf, evict: (*activation).evict, most: most, wake: make(chan struct{}, 1), pulse: make(chan struct{}),
+		byID: make(map[actor.ID]*activation), classes: make(map[*hostClass]struct{}), locks: make(map[actor.ID]chan struct{}),
+	}
+}
+
+// get returns the object's activation, which may have ended; nil: there is none.
+func (a *activations) get(object actor.ID) *activation {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.byID[object]
+}
+
+// getOrBegin returns the object's activation that has not ended, of whatever ownership. If
+// there is none it takes in the one that begin makes, whose predecessor, if any, has ended and
+// may not be settled yet. The error is ErrStuck, ErrClosing or ErrOverloaded.
+func (a *activations) getOrBegin(
+	object actor.ID, class *hostClass, begin func(prev *activation) *activation,
+) (act *activation, began bool, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	prev := a.byID[object]
+	if prev != nil {
+		switch ended, stuck := prev.hasEnded(); {
+		case !ended:
+			return prev, false, nil
+		case stuck:
+			return nil, false, actor.ErrStuck
+		}
+	}
+	if a.closed {
+		return nil, false, actor.ErrClosing
+	}
+	if prev == nil && !a.makeRoomLocked(class) { // else it gets the room of prev
+		return nil, false, actor.ErrOverloaded
+	}
+	act = begin(prev)
+	if prev != nil {
+		a.unlistLocked(prev)
+	}
+	a.byID[object] = act
+	a.asleep.wake(a.shardOf(object), object)
+	if class.lru.empty() {
+		a.classes[class] = struct{}{}
+		select {
+		case a.wake <- struct{}{}:
+		default:
+		}
+	}
+	act.lru.used = time.Now()
+	class.lru.pushBack(&act.lru)
+	a.taken += class.MemoryBytes
+	return act, true, nil
+}
+
+// lock keeps later activations of the object from reading state, and returns the current one, if any.
+func (a *activations) lock(ctx context.Context, object actor.ID) (*activation, error) {
+	for {
+		a.mu.Lock()
+		released, act := a.locks[object], a.byID[object]
+		if released == nil {
+			a.locks[object] = make(chan struct{})
+			a.mu.Unlock()
+			return act, nil
+		}
+		a.mu.Unlock()
+		select {
+		case <-released:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+func (a *activations) unlock(object actor.ID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	close(a.locks[object])
+	delete(a.locks, object)
+}
+
+// unlistLocked takes an activation out of the order of use, and its memory out of the count, once.
+func (a *activations) unlistLocked(act *activation) {
+	if act.lru.unlink() {
+		a.taken -= act.class.MemoryBytes
+	}
+}
+
+// used notes the end of an event.
+func (a *activations) used(act *activation, now time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if act.lru.prev != nil {
+		act.lru.used = now
+		act.class.lru.pushBack(&act.lru)
+	}
+}
+
+// remove takes out a settled activation, unless the next one is there already.
+func (a *activations) remove(act *activation) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.unlistLocked(act)
+	a.removeLocked(act)
+}
+
+func (a *activations) removeLocked(act *activation) {
+	if a.byID[act.target.ID] == act {
+		delete(a.byID, act.target.ID)
+	}
+}
+
+// all returns all activations.
+func (a *activations) all() []*activation { return a.those(func(actor.ID) bool { return true }) }
+
+// ofShard returns the activations of a shard's objects.
+func (a *activations) ofShard(shard uint32) []*activation {
+	return a.those(func(object actor.ID) bool { return a.shardOf(object) == shard })
+}
+
+func (a *activations) those(of func(actor.ID) bool) (those []*activation) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for object, act := range a.byID {
+		if of(object) {
+			those = append(those, act)
+		}
+	}
+	return those
+}
+
+// forgetHibernated forgets the objects of a shard that have left memory with sockets open.
+func (a *activations) forgetHibernated(shard uint32) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.asleep.forget(shard)
+}
+
+// count returns how many objects are in memory, and how many have left it with sockets open.
+func (a *activations) count() (active, hibernated int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.byID), a.asleep.count()
+}
+
+// close refuses new activations, and returns those that there are.
+func (a *activations) close() []*activation {
+	a.mu.Lock()
+	a.closed = true
+	a.mu.Unlock()
+	return a.all()
+}

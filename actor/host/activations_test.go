@@ -1,0 +1,133 @@
+package host
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// someActivations is a table of its own, for classes of objects that take 60 of 100 bytes or
+// less, and all of whose activations are idle but for those in busy.
+func someActivations(busy *[]*activation, classes ...*hostClass) *activations {
+	for _, class := range classes {
+		class.lru.init()
+	}
+	a := newActivations(func(actor.ID) uint32 { return 0 }, 100)
+	a.evict = func(act *activation, _ time.Time) eviction {
+		if slices.Contains(*busy, act) {
+			return eviction{}
+		}
+		return eviction{done: true, sockets: act.name == "with sockets", settled: true}
+	}
+	return a
+}
+
+// idOf returns the ID of the object with that number.
+func idOf(object byte) actor.ID { return actor.ID{0: object, 15: object} }
+
+func sizedClass(name string, bytes int64) *hostClass {
+	return &hostClass{name: name, Class: actor.Class{MemoryBytes: bytes, IdleTimeout: time.Minute}}
+}
+
+// mustBegin begins an activation of the object with that number.
+func mustBegin(t *testing.T, a *activations, class *hostClass, object byte) *activation {
+	t.Helper()
+	act, began, err := a.getOrBegin(idOf(object), class, newBare(class, object))
+	if err != nil || !began {
+		t.Fatalf("object %d: began %v, %v, want a new activation", object, began, err)
+	}
+	return act
+}
+
+func newBare(class *hostClass, object byte) func(*activation) *activation {
+	return func(*activation) *activation {
+		act := &activation{class: class, target: record.Target{ID: idOf(object)}}
+		act.lru.act = act
+		return act
+	}
+}
+
+func TestActivationsOfAnObjectFollowEachOther(t *testing.T) {
+	class := sizedClass("A", 60)
+	a := someActivations(new([]*activation), class)
+	first := mustBegin(t, a, class, 1)
+	if again, began, err := a.getOrBegin(idOf(1), class, nil); again != first || began || err != nil {
+		t.Errorf("while the first runs: another one is %v, began %v, %v, want the first", again != first, began, err)
+	}
+	first.life.ended, first.gate.stuck = true, newEvent(events.Request, nil)
+	if _, _, err := a.getOrBegin(idOf(1), class, nil); !errors.Is(err, actor.ErrStuck) {
+		t.Errorf("while a handler of the first does not return: %v, want ErrStuck", err)
+	}
+	first.gate.stuck = nil
+	next := mustBegin(t, a, class, 1)
+	a.remove(first)
+	if a.get(idOf(1)) != next || a.taken != 60 {
+		t.Errorf("after the end of the first the next is there: %v, and %d bytes are taken, want true and 60", a.get(idOf(1)) == next, a.taken)
+	}
+	a.remove(next)
+	if active, _ := a.count(); active != 0 || a.taken != 0 {
+		t.Errorf("in the end %d activations take %d bytes, want none", active, a.taken)
+	}
+	if all := a.close(); len(all) != 0 {
+		t.Errorf("close returns %d activations, want none", len(all))
+	}
+	if _, _, err := a.getOrBegin(idOf(1), class, nil); !errors.Is(err, actor.ErrClosing) {
+		t.Errorf("after close: %v, want ErrClosing", err)
+	}
+}
+
+func TestActivationsMakeRoomForOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var busy []*activation
+		small, large := sizedClass("small", 20), sizedClass("large", 60)
+		huge := sizedClass("huge", 1000)
+		a := someActivations(&busy, small, large, huge)
+		mustBegin(t, a, huge, 0) // one that is alone always has room
+		var all []*activation
+		for object := range byte(5) {
+			time.Sleep(time.Second)
+			all = append(all, mustBegin(t, a, small, object+1))
+		}
+		busy = []*activation{all[0]}
+		a.used(all[1], time.Now().Add(time.Second))
+		all[2].name = "with sockets"
+		mustBegin(t, a, large, 9)
+		for i, want := range []bool{true, true, false, false, false} {
+			if got := a.get(idOf(byte(i)+1)) != nil; got != want {
+				t.Errorf("object %d is in memory: %v, want %v: those used longest ago leave, unless they are busy", i+1, got, want)
+			}
+		}
+		if _, hibernated := a.count(); hibernated != 1 {
+			t.Errorf("%d objects hibernate, want the one with sockets", hibernated)
+		}
+		busy = a.all()
+		if _, _, err := a.getOrBegin(idOf(10), large, nil); !errors.Is(err, actor.ErrOverloaded) {
+			t.Errorf("with nothing but busy ones: %v, want ErrOverloaded", err)
+		}
+	})
+}
+
+func TestSweepEvictsWhatIsIdle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var busy []*activation
+		class := sizedClass("A", 1)
+		a := someActivations(&busy, class)
+		closing, over := make(chan struct{}), make(chan struct{})
+		go func() { a.sweep(closing); close(over) }()
+		mustBegin(t, a, class, 1)
+		time.Sleep(30 * time.Second)
+		mustBegin(t, a, class, 2)
+		time.Sleep(31 * time.Second)
+		if a.get(idOf(1)) != nil || a.get(idOf(2)) == nil {
+			t.Error("after a minute the idle object is there, or the one used since is not")
+		}
+		close(closing)
+		<-over
+	})
+}

@@ -1,0 +1,131 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// Alarm implements actor.Storage.
+func (s *Storage) Alarm(ctx context.Context) (at time.Time, ok bool, err error) {
+	act := s.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if _, err := act.enterLocked(ctx); err != nil {
+		return time.Time{}, false, err
+	}
+	if err := act.writes.Alarm.Load(act.host.store, act.target.ID); err != nil {
+		return time.Time{}, false, err
+	}
+	at, ok = act.writes.Alarm.Next()
+	return at, ok, nil
+}
+
+// SetAlarm implements actor.Storage.
+func (s *Storage) SetAlarm(ctx context.Context, at time.Time) error {
+	due := at.UnixMilli()
+	if at.After(time.UnixMilli(due)) {
+		due++ // never early
+	}
+	if due <= 0 {
+		return actor.ErrAlarmTime
+	}
+	act := s.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if _, err := act.enterLocked(ctx); err != nil {
+		return err
+	}
+	if _, ok := made(act.object).(actor.Alarmer); !ok && act.object != nil {
+		return actor.ErrNoAlarm
+	}
+	act.writes.ChangeAlarm(record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: due, Scheduled: due}})
+	return nil
+}
+
+// DeleteAlarm implements actor.Storage.
+func (s *Storage) DeleteAlarm(ctx context.Context) error {
+	act := s.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if _, err := act.enterLocked(ctx); err != nil {
+		return err
+	}
+	act.writes.ChangeAlarm(record.AlarmChange{Op: record.AlarmDelete})
+	return nil
+}
+
+// storageFailed returns err, which is nil or a failure of the node rather than of the object. An
+// alarm handler that fails after such a failure uses no retry.
+func (act *activation) storageFailed(err error) error {
+	if err == nil {
+		return nil
+	}
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if run := act.writes.Alarm.Running(); run != nil {
+		run.Postpone()
+	}
+	return err
+}
+
+// runAlarm is the body of an alarm event. done is called when the outcome of
+// the run is committed, or the run was cancelled because the alarm is not due any more.
+func runAlarm(ctx context.Context, ev *event, done func(err error)) {
+	act := ev.act
+	act.mu.Lock()
+	if act.life.ended {
+		act.mu.Unlock()
+		return // the event was told
+	}
+	err := act.writes.Alarm.Load(act.host.store, act.target.ID)
+	run, due := act.writes.Alarm.Start(earlyBy(act.host.fault))
+	if err != nil || !due {
+		// Whatever moved the alarm may not be committed yet; before that the clock must not look again.
+		act.emitLocked(output{ev: ev, send: func(lost error) { done(errors.Join(err, lost)) }})
+		act.pumpAndUnlock()
+		return
+	}
+	object, ok := made(act.object).(actor.Alarmer)
+	act.mu.Unlock()
+	if ok {
+		limit := time.AfterFunc(act.class.AlarmTimeout, ev.expire)
+		defer limit.Stop()
+		err = object.Alarm(ctx, actor.AlarmInfo{Scheduled: time.UnixMilli(run.Record.Scheduled), RetryCount: int(run.Record.Retries)})
+	} else {
+		act.log().Error("dropped an alarm: the class has no Alarm method")
+	}
+	endAlarm(ev, run, err, done)
+}
+
+// endAlarm writes the end of a run into the event's last batch, so that the
+// alarm is gone exactly if the run's writes are there.
+func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err error)) {
+	act := ev.act
+	act.mu.Lock()
+	defer act.pumpAndUnlock()
+	act.writes.Alarm.End()
+	if act.life.ended {
+		return // the event was told
+	}
+	change, end := record.AlarmChange{Op: record.AlarmDelete}, events.AlarmDone
+	if err != nil {
+		change = run.Failure()
+		end = run.Failed(change)
+		change.If = 0 // the view knows the alarm; nobody else changes it
+		act.log().Warn(
+			"an alarm handler returned an error", "error", err, "retries", run.Record.Retries, "dropped",
+			change.Op == record.AlarmDelete,
+		)
+	}
+	if !run.Touched {
+		act.writes.ChangeAlarm(change)
+	}
+	act.host.events.AlarmRun(run.Late, run.Retry, end)
+	act.emitLocked(output{ev: ev, send: done})
+}

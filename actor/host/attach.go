@@ -1,0 +1,50 @@
+package host
+
+import (
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// attachment asks for the sockets that a gateway holds of an object.
+type attachment struct {
+	act     *activation
+	gateway uint64
+	sockets []actor.SocketID
+	last    uint64
+}
+
+// request has the gateway answered as soon as the object's sockets are loaded. It is false if the
+// activation has ended.
+func (a attachment) request() bool {
+	a.act.mu.Lock()
+	defer a.act.pumpAndUnlock()
+	if a.act.life.ended {
+		return false
+	}
+	if a.act.sockets.attach(a) {
+		a.answerLocked()
+	}
+	return true
+}
+
+// answerLocked puts the answer into the object's stream. When it leaves, all
+// frames before it have been sent, to the gateway of that moment, so that what
+// the gateway missed is known exactly.
+func (a attachment) answerLocked() {
+	act := a.act
+	act.emitLocked(output{ev: act.systemEvent(), send: func(err error) {
+		if err != nil {
+			return
+		}
+		act.mu.Lock()
+		act.writes.Frames.Acknowledge(a.gateway, a.last)
+		missed := act.sockets.withoutEnded(act.writes.Frames.After(a.gateway, a.last), act.writes.Committed())
+		gone := act.sockets.gone(a.sockets, missed, act.writes.Committed())
+		act.mu.Unlock()
+		deliver := func(f record.Frame) { act.host.gateways.deliver(a.gateway, act.target.ID, f) }
+		deliver(record.Frame{Kind: record.FrameAttached, Except: gone})
+		for _, f := range missed {
+			deliver(f)
+		}
+	}})
+}

@@ -1,0 +1,262 @@
+package host
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+)
+
+// A request body of up to bodyBytes is read before its event starts, so that
+// ordinary handlers never open the gate by reading. What is longer, or comes
+// slowly, is streamed by a pump that the caller's goroutine owns.
+
+// prepareBody reads the body as far as the rules go. The caller releases what is
+// returned if no event does. The pump, if not nil, must be stopped by the caller
+// before it returns from its own handler.
+func prepareBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
+	keyed := idempotency.HasKey(r, actor.SocketID{})
+	switch {
+	case r.Body == nil || r.Body == http.NoBody || r.ContentLength == 0:
+		return nil, nil, nil
+	case keyed && r.ContentLength > bodyBytes:
+		return nil, nil, actor.ErrKeyedBody
+	case keyed || r.ContentLength > 0 && r.ContentLength <= bodyBytes:
+		whole = newHeldBody(l, w, r)
+		return whole, nil, whole.read(r.Context(), r.Body, r.ContentLength)
+	}
+	pump = startClientPump(l, w, r)
+	data, done, err := pump.prefill(r.Context().Done())
+	if err != nil {
+		pump.stop()
+		return nil, nil, err
+	}
+	if !done {
+		return nil, pump, nil
+	}
+	pump.stop()
+	whole = newHeldBody(l, w, r)
+	whole.keep(data)
+	return whole, nil, nil
+}
+
+func newHeldBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) *heldBody {
+	return &heldBody{ledger: l, client: requestmeta.ClientIP(r.Context()), conn: http.NewResponseController(w)}
+}
+
+// prepareCallBody is prepareBody for the call of a stub: it is ready at once, or
+// streamed, since the next calls of the stub wait for this one to be admitted. Only one with a key is waited for, which needs it whole.
+func prepareCallBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
+	if r.Body != nil && r.Body != http.NoBody && (r.ContentLength < 0 || r.ContentLength > bodyBytes) &&
+		!idempotency.HasKey(r, actor.SocketID{}) {
+		return nil, startClientPump(l, w, r), nil
+	}
+	return prepareBody(l, w, r)
+}
+
+func bodyError(err error) error {
+	var tooLarge *http.MaxBytesError
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return actor.ErrBodyTimeout
+	case errors.As(err, &tooLarge):
+		return err
+	default:
+		return fmt.Errorf("%w: %w", actor.ErrBody, err)
+	}
+}
+
+// bodyPump reads a body into a bounded buffer on a goroutine of its own.
+type bodyPump struct {
+	// Fixed.
+	body io.ReadCloser
+	conn *http.ResponseController // of the client's connection; nil for a body that an object made
+	over chan struct{}            // closed when the goroutine has ended
+	// account has what a client's pump has read; nil for a body that an object made.
+	// When it has to give way the reading fails.
+	account *membudget.Account
+
+	mu     sync.Mutex // guards the following fields
+	data   []byte     // read and not taken
+	err    error      // after data; io.EOF at the end
+	closed bool       // nobody takes any more
+	change signal
+}
+
+func startPump(body io.ReadCloser, conn *http.ResponseController) *bodyPump {
+	p := &bodyPump{body: body, conn: conn, over: make(chan struct{})}
+	go p.run()
+	return p
+}
+
+// startClientPump reads the body of a call that came over a network.
+func startClientPump(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) *bodyPump {
+	p := &bodyPump{body: r.Body, conn: http.NewResponseController(w), over: make(chan struct{})}
+	p.account = l.Open(membudget.Bodies, requestmeta.ClientIP(r.Context()), func() { _ = p.conn.SetReadDeadline(time.Now()) })
+	go p.run()
+	return p
+}
+
+// countLocked counts what is in the buffer.
+func (p *bodyPump) countLocked(change int) {
+	if p.account != nil && !p.closed {
+		p.account.Add(int64(change))
+	}
+}
+
+func (p *bodyPump) run() {
+	defer close(p.over)
+	buf := make([]byte, firstBodyBytes)
+	for {
+		n, err := p.body.Read(buf)
+		p.mu.Lock()
+		p.data = append(p.data, buf[:n]...)
+		p.countLocked(n)
+		if n == firstBodyBytes {
+			buf = make([]byte, firstBodyBytes*bodyGrowth)
+		}
+		if err != nil {
+			p.err = err
+		}
+		p.change.broadcast()
+		for len(p.data) >= bodyBytes && !p.closed {
+			wait := p.change.waitLocked()
+			p.mu.Unlock()
+			<-wait
+			p.mu.Lock()
+		}
+		stop := p.closed || p.err != nil
+		p.mu.Unlock()
+		if stop {
+			return
+		}
+	}
+}
+
+// stop ends the pump and waits for it. A Read that waits for a client is ended
+// by a deadline: the connection cannot be used again then, which is right, since
+// the rest of the body would come first. A body that an object made is closed,
+// and its Read is the object's affair.
+func (p *bodyPump) stop() {
+	p.mu.Lock()
+	p.countLocked(-len(p.data))
+	p.closed, p.data = true, nil
+	p.change.broadcast()
+	ended := p.err != nil
+	p.mu.Unlock()
+	if ended {
+		return
+	}
+	if p.conn != nil && p.conn.SetReadDeadline(time.Now()) == nil {
+		<-p.over
+		return
+	}
+	_ = p.body.Close()
+}
+
+// prefill waits until the body has ended (done), is longer than bodyBytes, or
+// comes too slowly.
+func (p *bodyPump) prefill(left <-chan struct{}) (whole []byte, done bool, err error) {
+	silence := time.NewTimer(bodySilence)
+	defer silence.Stop()
+	patience := time.NewTimer(bodyTimeout)
+	defer patience.Stop()
+	for {
+		p.mu.Lock()
+		switch {
+		case errors.Is(p.err, io.EOF):
+			defer p.mu.Unlock()
+			return p.data, true, nil
+		case p.err != nil:
+			defer p.mu.Unlock()
+			return nil, false, bodyError(p.err)
+		case len(p.data) >= bodyBytes:
+			defer p.mu.Unlock()
+			return nil, false, nil
+		}
+		change := p.change.waitLocked()
+		p.mu.Unlock()
+		select {
+		case <-change:
+			silence.Reset(bodySilence)
+		case <-silence.C:
+			return nil, false, nil
+		case <-patience.C:
+			return nil, false, nil
+		case <-left:
+			return nil, false, actor.ErrCallerLeft
+		}
+	}
+}
+
+// take returns what was read, or a channel that is closed when there is more.
+func (p *bodyPump) take(buf []byte) (n int, more <-chan struct{}, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.closed:
+		return 0, nil, actor.ErrCallerLeft
+	case len(p.data) > 0:
+		n = copy(buf, p.data)
+		p.data = p.data[n:]
+		p.countLocked(-n)
+		p.change.broadcast()
+		return n, nil, nil
+	case p.err != nil:
+		return 0, nil, p.err
+	}
+	return 0, p.change.waitLocked(), nil
+}
+
+// streamedBody is a body that a handler reads while it arrives.
+type streamedBody struct {
+	act  *activation
+	ctx  context.Context
+	pump *bodyPump
+}
+
+// Read opens the gate while it waits for the client.
+func (b *streamedBody) Read(p []byte) (int, error) {
+	n, more, err := b.pump.take(p)
+	if more == nil {
+		return n, err
+	}
+	ev, err := b.act.leave(b.ctx)
+	if err != nil {
+		return 0, err
+	}
+	for more != nil {
+		select {
+		case <-more:
+		case <-b.act.life.done:
+			return 0, actor.ErrEnded
+		}
+		n, more, err = b.pump.take(p)
+	}
+	if back := ev.comeBack(); back != nil {
+		return 0, back
+	}
+	return n, err
+}
+
+// Close implements io.Closer. What was not read is dropped at the end of the call.
+func (b *streamedBody) Close() error { return nil }
+
+func wholeBody(whole []byte) io.ReadCloser {
+	if len(whole) == 0 {
+		return http.NoBody
+	}
+	return io.NopCloser(bytes.NewReader(whole))
+}

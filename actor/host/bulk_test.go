@@ -1,0 +1,126 @@
+package host_test
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
+)
+
+// Large events take turns while their batches are not committed; small ones go on.
+func TestLargeEventsTakeTurns(t *testing.T) {
+	large := strings.Repeat("x", 300<<10)
+	serve := routes{"/put": put}
+	inBubble(t, behavior{serve: serve.serve}.class(), func(b *bubble) {
+		objects := b.crowdOf(40)
+		b.Committer.Hold()
+		var calls []*actortest.Call
+		for _, object := range objects {
+			calls = append(calls, b.Begin(object, http.MethodPost, "/put?key=a", large))
+		}
+		synctest.Wait()
+		if n := b.Committer.Waiting(); n != 1 {
+			t.Errorf("%d large batches are under way, want 1", n)
+		}
+		calls = append(calls, b.begin("/put?key=a", "small"))
+		synctest.Wait()
+		if n := b.Committer.Waiting(); n != 2 {
+			t.Errorf("%d batches are under way, want the large and the small one", n)
+		}
+		time.Sleep(3500 * time.Millisecond)
+		if n := b.Committer.Waiting(); n < 3 || n > 6 {
+			t.Errorf("%d batches are under way after seconds without a commit, want a few more", n)
+		}
+		b.Committer.Release()
+		synctest.Wait()
+		for i, call := range calls {
+			if !call.Over() {
+				t.Fatalf("call %d is not over", i)
+			}
+			b.wantBody(call, "a call", "")
+		}
+	})
+}
+
+// A large event that waits outside holds up no other.
+func TestLargeEventOutsideHoldsUpNobody(t *testing.T) {
+	dr := newDoor()
+	var begun atomic.Int32
+	serve := routes{"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+		begun.Add(1)
+		return dr.outside(r.Context(), s)
+	}}
+	inBubble(t, behavior{serve: serve.serve}.class(), func(b *bubble) {
+		var calls []*actortest.Call
+		for _, object := range b.crowdOf(40) {
+			calls = append(calls, b.Begin(object, http.MethodPost, "/wait", strings.Repeat("x", 300<<10)))
+		}
+		synctest.Wait()
+		if n := begun.Load(); n != 40 {
+			t.Errorf("%d of 40 calls have begun, want all", n)
+		}
+		dr.open()
+		for _, call := range calls {
+			b.wantBody(call, "a call", "")
+		}
+	})
+}
+
+// slowCommitter commits as a slow disk does.
+type slowCommitter struct {
+	host.Committer
+	wait time.Duration
+}
+
+func (c *slowCommitter) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
+	c.Committer.Commit(object, ownership, batch, func(err error) { time.AfterFunc(c.wait, func() { done(err) }) })
+}
+
+// A large event gets its turn on a slow disk, too, where there is always something under
+// way: of small events that write much, which do not wait for anybody, or of large ones
+// that began long before.
+func TestNobodyStarvesLargeEvents(t *testing.T) {
+	for name, body := range map[string]string{"small": "", "large": strings.Repeat("x", 300<<10)} {
+		t.Run(name, func(t *testing.T) {
+			var over atomic.Bool
+			serve := routes{"/put": put, "/fill": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+				for !over.Load() {
+					err := s.Storage().Put(r.Context(), "a", make([]byte, 20<<10))
+					if err := errors.Join(err, s.Storage().Sync(r.Context())); err != nil {
+						return err
+					}
+				}
+				return nil
+			}}
+			inBubble(t, behavior{serve: serve.serve}.class(), func(b *bubble) {
+				b.Host.WrapCommitter(func(c host.Committer) host.Committer { return &slowCommitter{c, 200 * time.Millisecond} })
+				crowd := b.crowdOf(3)
+				var writers []*actortest.Call
+				for _, object := range crowd[1:] {
+					writers = append(writers, b.Begin(object, http.MethodPost, "/fill", body))
+					time.Sleep(70 * time.Millisecond)
+				}
+				time.Sleep(5 * time.Second)
+				began := time.Now()
+				for range 10 {
+					b.Must(crowd[0], http.MethodPost, "/put?key=a", strings.Repeat("x", 300<<10))
+				}
+				if took := time.Since(began); took > 25*time.Second {
+					t.Errorf("ten large calls took %v, want less than 25 s", took)
+				}
+				over.Store(true)
+				time.Sleep(time.Second)
+				for _, writer := range writers {
+					b.wantBody(writer, "a writer", "")
+				}
+			})
+		})
+	}
+}

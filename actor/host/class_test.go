@@ -1,0 +1,176 @@
+package host_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
+)
+
+// A host tells every mistake in its classes at once, and each says what to do.
+func TestAHostNamesEveryMistake(t *testing.T) {
+	right := dated(0, nil)
+	with := func(change func(c *actor.Class)) actor.Class {
+		c := right
+		change(&c)
+		return c
+	}
+	classes := map[string]actor.Class{
+		"a/b":     right,
+		"Empty":   {},
+		"Method":  actor.ClassOf(func(context.Context, actor.State) (int, error) { return 0, nil }, actor.MethodOf[int]{}),
+		"Old":     with(func(c *actor.Class) { c.Version = -1 }),
+		"Stays":   with(func(c *actor.Class) { c.Version = 1 }),
+		"Never":   with(func(c *actor.Class) { c.Migrate = rename(1) }),
+		"Late":    with(func(c *actor.Class) { c.IdleTimeout = -time.Second }),
+		"Full":    with(func(c *actor.Class) { c.Mailbox = -1 }),
+		"Crowded": with(func(c *actor.Class) { c.Sockets = actor.MaxSockets + 1 }),
+		"Light":   with(func(c *actor.Class) { c.MemoryBytes = -1 }),
+		"Twin":    with(func(c *actor.Class) { c.IDName = "Late" }),
+	}
+	_, err := host.New(host.Config{Secret: make([]byte, 3), Classes: classes})
+	if err == nil {
+		t.Fatal("NewHost = nil, want an error")
+	}
+	for _, part := range []string{
+		`class "a/b": want a name that stands in a path as one part`, `class "Empty": it has no constructor`, `class "Method": method ""`,
+		`class "Old": Version is -1`,
+		`class "Stays": Version is 1, and without Migrate`, `class "Never": Migrate never runs`, `class "Late": IdleTimeout is -1s`,
+		`class "Full": Mailbox is -1`, `class "Crowded": Sockets is 32769`, `class "Light": MemoryBytes is -1`,
+		`classes "Late" and "Twin" would have the same objects`, "secret has 3 bytes",
+	} {
+		if !strings.Contains(err.Error(), part) {
+			t.Errorf("the error does not say %q:\n%v", part, err)
+		}
+	}
+}
+
+func TestARenamedClassKeepsItsObjects(t *testing.T) {
+	inBubbleOf(t, dated(0, nil), host.Config{}, func(b *bubble) {
+		b.Must(b.thing, "POST", "/put?key=k", "v")
+		b.Must(b.thing, "GET", "/set?in=5m", "")
+		delete(b.classes, "Thing")
+		renamed := dated(0, nil)
+		renamed.IDName = "Thing"
+		b.classes["Affair"] = renamed
+		b.Restart()
+		target := b.Target("Affair", "a")
+		want(t, "the object of the renamed class", target, b.thing)
+		want(t, "what it has", b.Must(target, "GET", "/get?key=k", ""), "v")
+		other := b.Target("Affair", "b")
+		b.Must(other, "GET", "/set?in=5m", "")
+		pass(6 * time.Minute) // they have left memory: the alarms find the class by the records
+		want(t, "what its alarm did", b.stored("rang"), "yes")
+		want(t, "what that of a new object did", b.Must(other, "GET", "/get?key=rang", ""), "yes")
+		if _, ok := b.Host.IDs("Thing"); ok {
+			t.Error("the old name is known")
+		}
+	})
+}
+
+func TestWhatOnlyObjectsMayCall(t *testing.T) {
+	type quiz struct{}
+	start := func(context.Context, actor.State) (*quiz, error) { return &quiz{}, nil }
+	say := func(*quiz, context.Context, string) (string, error) { return "done", nil }
+	class := actor.ClassOf(start, actor.Method("ask", say), actor.Method("grade", say).Internal())
+	closed := class
+	closed.Internal = true
+	for name, test := range map[string]struct {
+		class actor.Class
+		path  string
+		open  bool
+	}{
+		"a method of an open class":    {class, "/ask", true},
+		"a private method":             {class, "/grade", false},
+		"a private method in disguise": {class, "/%67rade", false},
+		"a method of a closed class":   {closed, "/ask", false},
+	} {
+		o := actortest.Alone(t, test.class, nil)
+		status, _, err := o.Call("POST", test.path, `"x"`)
+		if refused := errors.Is(err, actor.ErrInternalOnly); refused == test.open && status != http.StatusNotFound {
+			t.Errorf("%s, called by a client: %d, %v, want it open: %t", name, status, err, test.open)
+		}
+		if strings.Contains(test.path, "%") {
+			continue
+		}
+		if status, _, err := o.CallAsObject("POST", test.path, `"x"`); status != http.StatusOK || err != nil {
+			t.Errorf("%s, called by an object: %d, %v, want 200", name, status, err)
+		}
+	}
+}
+
+func TestAClassHasItsOwnBounds(t *testing.T) {
+	hold := newDoor()
+	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/hold":
+			hold.wait()
+		case "/socket":
+			if err := accept(s, w, r); err != nil {
+				fail(w, err)
+			}
+		}
+	}}.class()
+	class.Mailbox, class.Sockets = 2, 1
+	inBubble(t, class, func(b *bubble) {
+		g := b.NewGateway()
+		g.Dial(b.thing, "/socket")
+		if _, call := g.Begin(b.thing, "/socket", nil); call.Err() != nil {
+			t.Error(call.Err())
+		} else if status, body := call.Seen(); status != http.StatusInternalServerError ||
+			!strings.Contains(body, actor.ErrTooManySockets.Error()) {
+			t.Errorf("the second socket: %d %s, want ErrTooManySockets", status, body)
+		}
+		b.begin("/hold", "")
+		b.begin("/", "")
+		b.begin("/", "")
+		b.wantErr(b.begin("/", ""), "the third call that waits", actor.ErrMailboxFull)
+		hold.open()
+	})
+}
+
+func TestAClassSaysHowLongItsObjectsStay(t *testing.T) {
+	quick, usual := dated(0, nil), dated(0, nil)
+	quick.IdleTimeout = 5 * time.Second
+	cfg := host.Config{Classes: map[string]actor.Class{"Thing": usual, "Quick": quick}, IdleTimeout: time.Minute}
+	inBubbleWith(t, cfg, func(b *bubble) {
+		b.get("/get?key=k")
+		pass(time.Second)
+		b.Must(b.Target("Quick", "a"), "GET", "/get?key=k", "")
+		var there []int
+		for _, wait := range []time.Duration{4 * time.Second, 2 * time.Second, 50 * time.Second, 4 * time.Second} {
+			pass(wait)
+			there = append(there, b.Host.Stats().Activations)
+		}
+		want(t, "objects in memory after 4, 6, 56 and 60 s", fmt.Sprint(there), "[2 1 1 0]")
+	})
+}
+
+// The objects in memory are counted by what their classes say that they take.
+func TestLargeObjectsTakeMoreRoom(t *testing.T) {
+	large, small := dated(0, nil), dated(0, nil)
+	large.MemoryBytes = 3 * actor.DefaultObjectBytes
+	cfg := host.Config{Classes: map[string]actor.Class{"Thing": small, "Large": large}, MaxActivations: 4}
+	inBubbleWith(t, cfg, func(b *bubble) {
+		there := func(class, name string) int {
+			b.Must(b.Target(class, name), "GET", "/get?key=k", "")
+			pass(1)
+			return b.Host.Stats().Activations
+		}
+		want(t, "objects in memory", fmt.Sprint(
+			there("Thing", "a"), there("Thing", "b"), there("Thing", "c"), // 3 of 4
+			there("Large", "a"), // a and b of Thing go
+			there("Thing", "d"), // c goes: it was used longest ago
+			there("Large", "b"), // all go but d
+		), "1 2 3 2 2 2")
+		b.Restart()
+		want(t, "one that alone is too large", there("Large", "a"), 1)
+	})
+}

@@ -1,0 +1,149 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/compute"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/store"
+)
+
+// ErrHasPages refuses an import over a database that was not meant to be replaced.
+var ErrHasPages = errors.New("actor: the object has a database")
+
+// Databases gives operators the [Pages] of the objects that a node owns. It needs no constructor to
+// succeed, so it also reaches an object whose database keeps it from starting.
+type Databases struct {
+	host *Host
+}
+
+// Databases returns the operators' access to the pages of objects.
+func (h *Host) Databases() Databases { return Databases{h} }
+
+// Pool is [Pages.Pool].
+func (d Databases) Pool() *compute.Pool { return d.host.residents.pool }
+
+// Snapshot returns the committed pages of an object, with every write that was acknowledged before the call,
+// and the private tables of its class. The object is neither started nor held up. The caller closes the snapshot.
+func (d Databases) Snapshot(ctx context.Context, target record.Target) (pages *store.PageSnapshot, private []string, err error) {
+	ownership, class, err := d.host.admit(target)
+	if err != nil {
+		return nil, nil, err
+	}
+	if pages, err = d.host.store.SnapshotPages(target.ID); err != nil {
+		return nil, nil, err
+	}
+	proved := make(chan error, 1)
+	d.host.committer.Prove(target.ID, ownership, func(err error) { proved <- err })
+	select {
+	case err = <-proved:
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, pages.Close())
+	}
+	return pages, class.PrivateTables, nil
+}
+
+// Import atomically replaces the object's pages, and repairs the object if it is damaged. The batches
+// are staged in the inactive page bank, which one final batch activates. After an error the object
+// has its old pages, or, if the outcome is unknown, possibly all of the new ones.
+//
+// The object handles no event meanwhile and starts again afterwards. Each batch must be in ascending
+// order and well below MaxBatchBytes, and the wait for it must be bounded. Without replace, an object
+// that has a first page is left alone, with ErrHasPages.
+func (d Databases) Import(ctx context.Context, target record.Target, replace bool, batches iter.Seq2[[]Page, error]) (err error) {
+	h := d.host
+	if !h.committer.hasAdmin() {
+		return errAdminLevel
+	}
+	_, class, err := h.admit(target)
+	if err != nil {
+		return err
+	}
+	// The first check keeps a rejected import from disturbing the object.
+	var startErr error
+	if _, err = d.checkImport(target.ID, class, replace); errors.Is(err, errNotMigrated) {
+		startErr = d.start(ctx, target) // the migration can succeed although the constructor fails
+	} else if err != nil {
+		return err
+	}
+	lock, err := h.lockObject(ctx, target.ID, true)
+	if err != nil {
+		return err
+	}
+	defer lock.release()
+	stored, err := d.checkImport(target.ID, class, replace)
+	if err != nil {
+		return errors.Join(err, startErr)
+	}
+	if stored.Staged {
+		if err := lock.commit(ctx, &record.Batch{Admin: record.AdminDiscard}); err != nil {
+			return err
+		}
+	}
+	defer func() {
+		if err != nil { // if this fails too, the next activation or import discards the pages
+			lock.propose(&record.Batch{Admin: record.AdminDiscard, Forget: true})
+		}
+	}()
+	for pages, err := range batches {
+		if err != nil {
+			return err
+		}
+		b := &record.Batch{Class: target.Class, Name: target.Name, Version: &class.Version, Admin: record.AdminStage}
+		for _, page := range pages {
+			b.Pages = append(b.Pages, record.ChangePage(stored.Bank.Other().Page(page.Number), nil, page.Data))
+		}
+		if err := lock.commit(ctx, b); err != nil {
+			return err
+		}
+	}
+	defer h.alarms.retry() // the alarm of a damaged object can run again
+	return lock.commit(ctx, &record.Batch{Class: target.Class, Admin: record.AdminSwap})
+}
+
+var errNotMigrated = errors.New("actor: the object must be migrated to the current version of its class before an import")
+
+// checkImport returns the object's record, or the reason why its pages must not be replaced.
+func (d Databases) checkImport(object actor.ID, class *hostClass, replace bool) (stored store.ObjectRecord, err error) {
+	from := d.host.store
+	if stored, _, err = from.Object(object); err != nil {
+		return stored, err
+	}
+	if !replace {
+		if first, err := from.Page(object, stored.Bank.Page(1)); first != nil || err != nil {
+			return stored, cmp.Or(err, ErrHasPages)
+		}
+	}
+	switch empty, err := from.Empty(object); {
+	case err != nil || empty || stored.Version == class.Version:
+		return stored, err
+	case stored.Version > class.Version:
+		return stored, &VersionError{Stored: stored.Version, Known: class.Version}
+	}
+	return stored, errNotMigrated
+}
+
+// start activates the object and waits until its constructor has run.
+func (d Databases) start(ctx context.Context, target record.Target) error {
+	outcome := make(chan error, 2) // the activation can fail while the body runs
+	ev := newEvent(events.Import, func(err error) { outcome <- err })
+	ev.name = target.Name
+	ev.body = func(context.Context, *event) { outcome <- nil }
+	if _, err := d.host.deliver(target, ev); err != nil {
+		return err
+	}
+	select {
+	case err := <-outcome:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

@@ -1,0 +1,161 @@
+package host
+
+import (
+	"time"
+)
+
+// eviction is what has come of the attempt to evict an activation.
+type eviction struct {
+	done    bool // it has ended; otherwise it is not idle, and nothing else is true
+	sockets bool // of the object are open: it hibernates
+	settled bool // no last batch of it is under way
+}
+
+// sweep lets idle objects leave memory, until closing is closed. It sleeps until the one that
+// was used longest ago may be idle for long enough, and costs no timer for each object.
+func (a *activations) sweep(closing <-chan struct{}) {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		wait, ok := a.evictIdle(time.Now())
+		if ok {
+			timer.Reset(wait)
+		} else {
+			timer.Stop()
+		}
+		select {
+		case <-closing:
+			return
+		case <-a.wake:
+		case <-a.pulse:
+		case <-timer.C:
+		}
+	}
+}
+
+// evictIdle evicts what was idle for as long as its class says, and says when to look again.
+func (a *activations) evictIdle(now time.Time) (wait time.Duration, ok bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for class := range a.classes {
+		next, more := a.evictIdleLocked(class, now)
+		if !more {
+			delete(a.classes, class)
+		} else if !ok || next < wait {
+			wait, ok = next, true
+		}
+	}
+	return wait, ok
+}
+
+func (a *activations) evictIdleLocked(class *hostClass, now time.Time) (wait time.Duration, ok bool) {
+	for !class.lru.empty() {
+		oldest := class.lru.next
+		if wait := class.IdleTimeout - now.Sub(oldest.since()); wait > 0 {
+			return wait, true
+		}
+		if !a.evictLocked(oldest.act, now) {
+			oldest.looked = now
+			class.lru.pushBack(oldest)
+		}
+	}
+	return 0, false
+}
+
+// makeRoomLocked evicts idle activations, the one used longest ago first, until one
+// more of that class has room. One that is alone always has.
+func (a *activations) makeRoomLocked(class *hostClass) bool {
+	for a.taken > 0 && a.taken+class.MemoryBytes > a.most {
+		if !a.evictOldestLocked() {
+			return false
+		}
+	}
+	return true
+}
+
+// evictOldestLocked evicts the idle activation that was used longest ago, whatever its class.
+func (a *activations) evictOldestLocked() bool {
+	now := time.Now()
+	next := make(map[*hostClass]*lruEntry, len(a.classes))
+	for class := range a.classes {
+		next[class] = class.lru.next
+	}
+	for {
+		var oldest *hostClass
+		for class, e := range next {
+			if e != &class.lru && (oldest == nil || e.since().Before(next[oldest].since())) {
+				oldest = class
+			}
+		}
+		if oldest == nil {
+			return false
+		}
+		e := next[oldest]
+		next[oldest] = e.next
+		if a.evictLocked(e.act, now) {
+			return true
+		}
+	}
+}
+
+// evictLocked evicts an activation if it is idle. One that has a last batch to commit stays
+// in the table until it is settled.
+func (a *activations) evictLocked(act *activation, now time.Time) bool {
+	evicted := a.evict(act, now)
+	if !evicted.done {
+		return false
+	}
+	a.unlistLocked(act)
+	if evicted.sockets {
+		a.asleep.add(a.shardOf(act.target.ID), act.target.ID)
+	}
+	if evicted.settled {
+		a.removeLocked(act)
+	}
+	return true
+}
+
+// hasEnded reports whether the activation has ended, and whether a handler of it still runs.
+func (act *activation) hasEnded() (ended, stuck bool) {
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	return act.life.ended, act.gate.stuck != nil
+}
+
+// evict ends the activation if it is idle: nothing runs, waits, is under way or leaves. What
+// its object has kept for nothing any more goes with a last batch. The caller holds activations.mu.
+func (act *activation) evict(now time.Time) eviction {
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	h, hasSockets := act.host, act.sockets.len() > 0
+	switch {
+	case act.life.ended || act.life.pending > 0 || act.object == nil || !act.gate.idle() || !act.outputs.idle(),
+		len(act.sockets.dialled) > 0 && now.Sub(act.lru.used) < taskTimeout,
+		act.class.KeepInMemory && hasSockets, act.sockets.anyBound(), act.sockets.draining():
+		return eviction{}
+	}
+	if _, dialled := act.closeLocked(); len(dialled) > 0 {
+		h.work.run(func() {
+			for _, client := range dialled {
+				client.lost()
+			}
+		})
+	}
+	act.sayEndLocked(nil)
+	h.events.Evicted(act.class.name, hasSockets)
+	last := act.writes.Last(hasSockets, h.committer.marksGateways())
+	if last == nil {
+		return eviction{done: true, sockets: hasSockets, settled: act.life.settle(true) && act.life.remove()}
+	}
+	act.life.hold()
+	h.work.run(func() {
+		if last.Forget {
+			if empty, err := h.store.Empty(act.target.ID); err != nil || !empty {
+				act.letGo()
+				return
+			}
+		}
+		act.commitBeside(last, func(error) {})
+	})
+	return eviction{done: true, sockets: hasSockets}
+}

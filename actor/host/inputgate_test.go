@@ -1,0 +1,269 @@
+package host
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// wantEnter checks whether an event holds the gate.
+func wantEnter(t *testing.T, when string, g *gate, ev *event, want error) {
+	t.Helper()
+	if err := g.enter(ev); !errors.Is(err, want) {
+		t.Errorf("%s: enter = %v, want %v", when, err, want)
+	}
+}
+
+// grantNext lets the next event have the gate, as an activation does.
+func grantNext(t *testing.T, g *gate, want *event, begins bool) {
+	t.Helper()
+	if next := g.next(); next != want {
+		t.Fatalf("the gate can be granted to %p, want %p", next, want)
+	}
+	if want != nil && g.grant(0, time.Hour) != begins {
+		t.Fatalf("the event begins: %v, want %v", !begins, begins)
+	}
+}
+
+func newTestGate(t *testing.T) *gate {
+	t.Helper()
+	g := &gate{}
+	g.watch.look = func() {}
+	t.Cleanup(g.watch.stop)
+	return g
+}
+
+func TestGateIsHeldByOneEventAtATime(t *testing.T) {
+	g := newTestGate(t)
+	first, second := newEvent(events.Request, nil), newEvent(events.Request, nil)
+	g.queue(first)
+	g.queue(second)
+	grantNext(t, g, first, true)
+	wantEnter(t, "the first", g, first, nil)
+	wantEnter(t, "the second", g, second, actor.ErrNotInHandler)
+	grantNext(t, g, nil, false)
+	if g.release(second) || !g.release(first) {
+		t.Error("the gate was not released by the event that held it")
+	}
+	g.over(first)
+	wantEnter(t, "an event that is over", g, first, actor.ErrNotInHandler)
+	grantNext(t, g, second, true)
+	if g.idle() {
+		t.Error("the gate is idle while an event runs")
+	}
+	g.release(second)
+	if g.over(second) || !g.idle() {
+		t.Error("the gate is not idle after its last event")
+	}
+}
+
+func TestGateAfterAnOutsideWait(t *testing.T) {
+	g := newTestGate(t)
+	waits, other, last := newEvent(events.Request, nil), newEvent(events.Request, nil), newEvent(events.Request, nil)
+	g.queue(waits)
+	g.queue(other)
+	grantNext(t, g, waits, true)
+	g.leave(waits)
+	wantEnter(t, "outside", g, waits, actor.ErrNotInHandler)
+	grantNext(t, g, other, true)
+	resume, err := g.comeBack(waits, 0)
+	if err != nil || resume == nil {
+		t.Fatalf("comeBack = %v, %v, want a channel", resume, err)
+	}
+	g.queue(last)
+	g.release(other)
+	g.over(other)
+	grantNext(t, g, waits, false) // before the one that came later
+	select {
+	case <-resume:
+	default:
+		t.Error("the event that has the gate again is not told so")
+	}
+	wantEnter(t, "back again", g, waits, nil)
+}
+
+func TestGateStaysClosedForAnEventThatBlocksOthers(t *testing.T) {
+	g := newTestGate(t)
+	start, other := newEvent(events.Start, nil), newEvent(events.Request, nil)
+	g.start(start, 0, time.Hour)
+	g.queue(other)
+	g.leave(start)
+	grantNext(t, g, nil, false)
+	if resume, err := g.comeBack(start, 0); resume != nil || err != nil {
+		t.Errorf("comeBack = %v, %v, want no wait", resume, err)
+	}
+	wantEnter(t, "back again", g, start, nil)
+}
+
+func TestGateThatIsClosedReturnsWhatDidNotBegin(t *testing.T) {
+	g := newTestGate(t)
+	runs, away, waits := newEvent(events.Request, nil), newEvent(events.Request, nil), newEvent(events.Request, nil)
+	for _, ev := range []*event{away, runs, waits} {
+		g.queue(ev)
+	}
+	grantNext(t, g, away, true)
+	g.leave(away)
+	grantNext(t, g, runs, true)
+	if _, err := g.comeBack(away, 0); err != nil {
+		t.Fatal(err)
+	}
+	if left := g.close(); !slices.Equal(left, []*event{waits}) {
+		t.Errorf("close returns %d events, want the one that did not begin", len(left))
+	}
+	wantEnter(t, "after the end", g, runs, actor.ErrEnded)
+	grantNext(t, g, nil, false)
+	if _, err := g.comeBack(away, 0); !errors.Is(err, actor.ErrEnded) {
+		t.Errorf("comeBack after the end = %v, want ErrEnded", err)
+	}
+}
+
+func TestGateTellsWhatIsToBeDoneAboutALongHandler(t *testing.T) {
+	g := newTestGate(t)
+	ev := newEvent(events.Request, nil)
+	g.queue(ev)
+	if next := g.next(); next == nil || !g.grant(0, time.Minute) {
+		t.Fatal("the event does not begin")
+	}
+	for _, tt := range []struct {
+		now  time.Duration
+		want lapse
+	}{
+		{markAfter - 1, lapseNone},
+		{markAfter, lapseMark},
+		{reportAfter, lapseReport},
+		{reportAfter + 1, lapseMark}, // its stack is logged once
+		{time.Minute, lapseExpire},
+	} {
+		if got, _, due := g.overrun(tt.now); got != ev || due != tt.want {
+			t.Errorf("after %v: %v of %p, want %v", tt.now, due, got, tt.want)
+		}
+	}
+	if expired, stuck := g.expire(ev); !expired || !stuck {
+		t.Errorf("expire = %v, %v, want an event that is stuck", expired, stuck)
+	}
+	g.close()
+	if expired, _ := g.expire(ev); expired {
+		t.Error("an event expires after the end of its activation")
+	}
+	if !g.over(ev) || g.stuck != nil {
+		t.Error("the event is stuck after its end")
+	}
+}
+
+func TestGateTellsTheCallersOfOpenEventsOnce(t *testing.T) {
+	g := newTestGate(t)
+	cause := errors.New("a fault")
+	told := make(map[string]error)
+	open := func(name string, kind events.Kind, batch uint64) *event {
+		ev := newEvent(kind, func(err error) { told[name] = err })
+		ev.firstBatch = batch
+		g.open.add(ev)
+		return ev
+	}
+	culprit := open("culprit", events.Request, 0)
+	open("wrote nothing", events.Request, 0)
+	open("wrote", events.Request, 1)
+	open("told before", events.Request, 0).caller.take()
+	blames := blame{culprits: culprit.attributionLocked()}
+	for _, tell := range g.failures(cause, blames, loss{}) {
+		tell()
+	}
+	if len(told) != 3 || !errors.Is(told["culprit"], cause) || !errors.Is(told["wrote nothing"], actor.ErrRejected) ||
+		!errors.Is(told["wrote"], actor.ErrOutcomeUnknown) {
+		t.Errorf("callers are told %v", told)
+	}
+	if again := g.failures(cause, blames, loss{}); len(again) > 0 {
+		t.Errorf("%d callers are told twice", len(again))
+	}
+}
+
+func TestMailboxBoundsWhatDidNotBegin(t *testing.T) {
+	var m mailbox
+	small, large := newEvent(events.Request, nil), newEvent(events.Request, nil)
+	small.size, large.size = 1, maxMailboxBytes
+	if m.full(maxMailboxBytes+1, 2) != nil {
+		t.Error("an event that is alone has no room")
+	}
+	m.add(small)
+	room := m.full(large.size, 2)
+	if room == nil {
+		t.Fatal("there is room for more bytes than a mailbox may have")
+	}
+	m.add(newEvent(events.Request, nil))
+	if m.full(0, 2) == nil {
+		t.Error("there is room for more events than a mailbox may have")
+	}
+	m.began(m.waiting.pop())
+	select {
+	case <-room:
+	default:
+		t.Error("the caller that waits for room was not woken")
+	}
+	if m.full(large.size, 2) != nil {
+		t.Error("there is no room although what has begun does not count")
+	}
+}
+
+func TestMailboxLetsMessagesOfASocketInOneByOne(t *testing.T) {
+	var m mailbox
+	socket := record.NewSocketID(1, 1)
+	first, second, other := newEvent(events.Message, nil), newEvent(events.Message, nil), newEvent(events.Request, nil)
+	first.source.conn, second.source.conn = socket, socket
+	for _, ev := range []*event{first, second, other} {
+		m.add(ev)
+	}
+	if got := m.waiting.all(); !slices.Equal(got, []*event{first, other}) {
+		t.Fatalf("%d events wait for the gate, want the first message and the other event", len(got))
+	}
+	m.waiting.pop()
+	m.began(first)
+	m.ended(first)
+	lost := newEvent(events.Request, nil)
+	m.precede([]*event{lost})
+	if got := m.takeAll(); !slices.Equal(got, []*event{lost, other, second}) {
+		t.Errorf("takeAll returns %d events, want the lost socket's, the other one and the second message", len(got))
+	}
+}
+
+func TestWatchLooksWhenSomethingIsToBeDone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		var mu sync.Mutex // as activation.mu
+		var looks []time.Duration
+		var w watch
+		w.look = func() {
+			mu.Lock()
+			defer mu.Unlock()
+			now := time.Since(began)
+			looks = append(looks, now)
+			if now < w.until {
+				w.next(now)
+			}
+		}
+		mu.Lock()
+		w.start(0, 30*time.Second)
+		mu.Unlock()
+		time.Sleep(time.Minute)
+		mu.Lock()
+		if want := []time.Duration{markAfter, reportAfter, 30 * time.Second}; !slices.Equal(looks, want) {
+			t.Errorf("looks at %v, want %v", looks, want)
+		}
+		looks = nil
+		w.start(time.Since(began), time.Second)
+		w.pause()
+		mu.Unlock()
+		time.Sleep(time.Minute)
+		mu.Lock()
+		defer mu.Unlock()
+		if len(looks) > 0 || w.on {
+			t.Errorf("looks at %v while the watch pauses", looks)
+		}
+	})
+}

@@ -1,0 +1,229 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// An invocation is a request, message, close or alarm with all its continuations. It owns the
+// state that must outlive a single event: the waiting caller, the message number or idempotency
+// key that prevents a second run, and the effects that decide the outcome after a failure.
+//
+// The first event of an invocation runs the handler; its continuations have the kind events.Task.
+// Fields other than trigger and key are guarded by activation.mu.
+type invocation struct {
+	trigger events.Kind      // the kind of the first event
+	key     *idempotency.Key // nil unless it is a request with an idempotency key
+
+	caller caller
+	source source
+
+	firstBatch uint64 // the first sealed batch that may hold its writes; 0 if there is none
+	escaped    bool   // an effect may have left the object, so no failure counts as a rejection
+	applied    bool   // it has written or made an outgoing call, so it must not run again
+	completed  bool   // the handler has returned, although continuations may remain
+}
+
+// newEvent returns the first event of a new invocation. fail, which may be nil, is called if the
+// invocation produces no result.
+func newEvent(kind events.Kind, fail func(error)) *event {
+	return &event{kind: kind, invocation: &invocation{trigger: kind, caller: caller{fail: fail}, completed: kind == events.Task}}
+}
+
+// continuation returns a further event of the invocation.
+func (inv *invocation) continuation(act *activation) *event {
+	return &event{kind: events.Task, invocation: inv, act: act}
+}
+
+// systemEvent returns an event for work of the runtime that no handler has started.
+func (act *activation) systemEvent() *event {
+	ev := newEvent(events.Task, nil)
+	ev.act = act
+	return ev
+}
+
+// outcome returns the error for the caller when cause keeps the result from being delivered. It is
+// a rejection only if the invocation certainly had no effect.
+func (inv *invocation) outcome(cause error, lost loss) error {
+	switch {
+	case inv.escaped:
+		return actor.ErrOutcomeUnknown
+	case inv.firstBatch == 0 && isRefusal(cause):
+		return cause
+	case inv.firstBatch == 0:
+		return actor.ErrRejected
+	case lost.batch != 0 && inv.firstBatch >= lost.batch:
+		return lost.cause // no batch after a lost one is applied
+	default:
+		return actor.ErrOutcomeUnknown
+	}
+}
+
+// addBatch notes that the batch may hold writes of the invocation.
+func (inv *invocation) addBatch(batch uint64) {
+	if inv.firstBatch == 0 {
+		inv.firstBatch = batch
+	}
+}
+
+// caller is the party that waits for the result of an invocation.
+type caller struct {
+	fail func(err error) // reports that there will be no result; may be nil
+	skip func() bool     // reports whether the caller has left; may be nil. Called without the lock
+	told bool            // fail was called, or is about to be
+}
+
+// take returns fail the first time it is called, and nil afterwards.
+func (c *caller) take() (fail func(err error)) {
+	if c.told {
+		return nil
+	}
+	c.told = true
+	return c.fail
+}
+
+// source is the socket from which a message or a close came. It is zero for other invocations.
+type source struct {
+	conn   actor.SocketID // zero if the event is not ordered with the socket's other events
+	number uint64         // the sequence number of a message within its connection
+	// socket is nil until the handler starts, unless the socket was lost before this activation.
+	socket *Socket
+	acked  bool // the acknowledgement is queued, or none is to be sent
+}
+
+// closes returns the connection whose end a close event reports.
+func (s *source) closes() actor.SocketID {
+	if s.socket != nil {
+		return s.socket.conn
+	}
+	return s.conn
+}
+
+// attribution names the invocations that are responsible for some running code: its writes count
+// as theirs, and so do its failures. The two entries are usually equal. The zero value names none.
+type attribution [2]*invocation
+
+func (a attribution) has(inv *invocation) bool { return a[0] == inv || a[1] == inv }
+
+// running returns the invocation whose code the event is executing.
+func (ev *event) running() *invocation {
+	if ev.entered != nil {
+		return ev.entered
+	}
+	return ev.invocation
+}
+
+// attributionLocked returns the invocations responsible for the code that runs now. Code left over
+// from a completed handler, such as a queue consumer, also acts for the invocation that woke it.
+func (ev *event) attributionLocked() attribution {
+	inv := ev.running()
+	if inv.completed {
+		return attribution{inv, ev.invocation}
+	}
+	return attribution{inv, inv}
+}
+
+// attributeWritesLocked assigns the writes since the previous call to the running code.
+func (ev *event) attributeWritesLocked() {
+	if ev.act.writes.TakeModified() {
+		for _, inv := range ev.attributionLocked() {
+			ev.addWriter(inv)
+		}
+	}
+}
+
+func (ev *event) addWriter(inv *invocation) {
+	if !inv.applied && !slices.Contains(ev.effects.writers, inv) {
+		ev.effects.writers = append(ev.effects.writers, inv)
+	}
+}
+
+// beginSideEffectLocked precedes the queueing of an outgoing call. It adds the message number to
+// the current batch, so that the output gate holds the call until the number is durable.
+func (ev *event) beginSideEffectLocked() {
+	for _, inv := range ev.attributionLocked() {
+		ev.addWriter(inv)
+		ev.act.markAppliedLocked(inv)
+	}
+}
+
+// markAppliedLocked makes the current batch record that the invocation has taken effect, after
+// which a redelivered message or close is ignored. Only the first call has an effect.
+func (act *activation) markAppliedLocked(inv *invocation) {
+	if inv.applied {
+		return
+	}
+	inv.applied = true
+	switch socket, number := inv.source.socket, inv.source.number; {
+	case socket == nil:
+	case inv.trigger == events.Close:
+		socket.recordCloseLocked()
+	case act.sockets.byConn[inv.source.conn] == socket && number > socket.recorded:
+		socket.storeLocked(record.SocketChange{Op: record.SocketMessage, Socket: socket.id, Number: number})
+	}
+}
+
+// A Scope identifies an invocation and the critical section it was in. It is for classes that run
+// continuations of several invocations in one event, as a JavaScript interpreter does. Scopes are
+// comparable.
+type Scope struct {
+	act     *activation
+	inv     *invocation
+	section *section
+}
+
+// Scope returns the scope of the running code. ctx must belong to the event that holds the gate.
+func (s *State) Scope(ctx context.Context) Scope {
+	return Scope{act: s.act, inv: eventOf(ctx).running(), section: sectionOf(ctx)}
+}
+
+// Enter attributes what the event of ctx does from now on to the scope's invocation: writes,
+// calls, pending work and failures. It does nothing unless that event holds the gate.
+func (s Scope) Enter(ctx context.Context) {
+	s.act.mu.Lock()
+	defer s.act.mu.Unlock()
+	if ev, err := s.act.enterLocked(ctx); err == nil {
+		ev.attributeWritesLocked()
+		ev.entered = s.inv
+	}
+}
+
+// Complete reports that the scope's handler has finished during the event of ctx. If that event
+// writes, a message counts as handled with the same batch: other code may have written for it.
+func (s Scope) Complete(ctx context.Context) {
+	s.act.mu.Lock()
+	defer s.act.mu.Unlock()
+	if ev, err := s.act.enterLocked(ctx); err == nil {
+		ev.attributeWritesLocked()
+		ev.addWriter(s.inv)
+		s.inv.completed = true
+	}
+}
+
+// Post queues f as a continuation in the scope, regardless of the mailbox limit. Any goroutine may
+// call it. f does not run if the activation ends first.
+func (s Scope) Post(f func(ctx context.Context)) {
+	p := Pending{ev: s.inv.continuation(s.act)}
+	s.act.mu.Lock()
+	if !s.act.life.ended {
+		s.act.gate.park(p.ev, s.section.live())
+	}
+	s.act.mu.Unlock()
+	p.Resume(f)
+}
+
+// isRefusal says that an error means: certainly not applied, certainly not run.
+func isRefusal(err error) bool {
+	for _, refusal := range []error{actor.ErrRejected, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing} {
+		if errors.Is(err, refusal) {
+			return true
+		}
+	}
+	return false
+}

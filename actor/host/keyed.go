@@ -1,0 +1,156 @@
+package host
+
+import (
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// claim reports whether the event's call is to run. A call whose key was used before
+// does not: it is answered by what is known of the key. That reveals state, so it
+// leaves through the output gate as every answer does.
+func (w *responseWriter) claim() (run bool) {
+	act, key := w.act, w.ev.key
+	if key == nil {
+		return true
+	}
+	before, verdict := keyLookup{act, key}.find()
+	act.mu.Lock()
+	defer act.pumpAndUnlock()
+	if act.life.ended { // the event was told
+		return false
+	}
+	act.host.events.Keyed(keyedVerdict(before != nil, verdict))
+	switch {
+	case before != nil && act.host.fault.Has(fault.EagerReplay):
+		w.answer.push(replay(before))
+		return false
+	case before != nil || verdict != nil:
+		act.emitLocked(output{ev: w.ev, send: func(err error) {
+			switch {
+			case err != nil:
+				w.answer.fail(err)
+			case verdict != nil:
+				w.answer.fail(verdict)
+			default:
+				w.answer.push(replay(before))
+			}
+		}})
+		return false
+	}
+	// From here on the event has something to commit, whatever it does: its first
+	// batch says that it has started, or what its answer is.
+	act.writes.StartCall(key)
+	return true
+}
+
+// replay returns the kept answer of a call as it is given again.
+func replay(a *idempotency.Answer) part {
+	return part{status: a.Status, header: a.ReplayHeader(), body: a.Body, end: true}
+}
+
+// keyedVerdict puts what a keyLookup has found into a word.
+func keyedVerdict(replayed bool, err error) events.KeyedVerdict {
+	switch {
+	case replayed:
+		return events.KeyedReplayed
+	case err == nil:
+		return events.KeyedRuns
+	case errors.Is(err, actor.ErrKeyInProgress):
+		return events.KeyedInProgress
+	case errors.Is(err, actor.ErrPartiallyApplied):
+		return events.KeyedPartial
+	case errors.Is(err, actor.ErrKeyReused):
+		return events.KeyedReused
+	case errors.Is(err, actor.ErrTooManyIdempotencyKeys):
+		return events.KeyedNoRoom
+	default:
+		return events.KeyedUnknown
+	}
+}
+
+// keyLookup finds out what is known of a call's key. The call's event holds the gate, so no
+// other call begins or ends meanwhile.
+type keyLookup struct {
+	act *activation
+	key *idempotency.Key
+}
+
+// find returns the answer that was given under the key, or why the call must not run, or
+// neither.
+func (l keyLookup) find() (*idempotency.Answer, error) {
+	act, key := l.act, l.key
+	act.mu.Lock()
+	call := act.writes.Keyed.Find(key.Text)
+	act.mu.Unlock()
+	key.Spent = nil
+	switch {
+	case call == nil:
+	case call.State == writebuffer.CallReleased:
+		return nil, nil
+	case call.State == writebuffer.CallAborted:
+		return l.compare(call.Key.Fingerprint, nil, actor.ErrPartiallyApplied)
+	default:
+		return l.compare(call.Key.Fingerprint, call.Answer, actor.ErrKeyInProgress)
+	}
+	record, ok, err := act.host.store.Keyed(act.target.ID, key.Text)
+	switch {
+	case err != nil:
+		return nil, act.fault("could not read the record of a request key", err.Error(), "")
+	case !ok:
+		return nil, l.room()
+	case record.Expires <= time.Now().UnixMilli():
+		return nil, nil
+	}
+	return l.compare(record.Fingerprint, record.Answer, actor.ErrPartiallyApplied)
+}
+
+// compare compares the call with the one that used its key before.
+func (l keyLookup) compare(fingerprint record.Fingerprint, answer []byte, unanswered error) (*idempotency.Answer, error) {
+	switch {
+	case l.key.Fingerprint != fingerprint && !l.act.host.fault.Has(fault.OneFingerprint):
+		return nil, actor.ErrKeyReused
+	case answer == nil && l.act.host.fault.Has(fault.Rerun):
+		return nil, nil
+	case answer == nil:
+		return nil, unanswered
+	}
+	before, err := idempotency.DecodeAnswer(answer)
+	if err != nil {
+		return nil, l.act.fault("could not read the answer under a request key", err.Error(), "")
+	}
+	return before, nil
+}
+
+// answerEarly is the mistake of fault.EarlyAnswer.
+func answerEarly(act *activation, b *record.Batch) {
+	if act.host.fault.Has(fault.EarlyAnswer) && len(b.Keyed) > 0 && b.Keyed[0].Op == record.KeyedAnswered {
+		early := &record.Batch{Object: b.Object, Keyed: b.Keyed}
+		act.host.committer.write(act.ownership, early, func(error) {})
+	}
+}
+
+// tooLarge ends the activation of a call with a key whose answer cannot be kept:
+// what it wrote since its last outside wait is dropped, as after a panic, since a
+// retry must not find the writes without the answer.
+func (w *responseWriter) tooLarge() error {
+	w.act.end(actor.ErrResponseTooLarge, w.ev)
+	return actor.ErrResponseTooLarge
+}
+
+func headerBytes(h http.Header) (n int) {
+	for name, values := range h {
+		n += len(name)
+		for _, value := range values {
+			n += len(value) + 2
+		}
+	}
+	return n
+}

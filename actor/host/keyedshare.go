@@ -1,0 +1,50 @@
+package host
+
+import (
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// keyedAtLeast is how long a record is there for a retry before it may go for a new one.
+const keyedAtLeast = 10 * time.Minute
+
+// room checks the bounds before one more key is used. At that of its client the
+// client's oldest records go with the call's first batch, if they have been there long
+// enough for a retry; answers that are younger are never dropped.
+func (l keyLookup) room() error {
+	act, host, key, object := l.act, l.act.host, l.key, l.act.target.ID
+	all, err := host.store.KeyedTotals(object)
+	if err != nil {
+		return act.fault("could not count an object's request keys", err.Error(), "")
+	}
+	own, err := host.store.KeyedTotalsOf(object, key.Client)
+	if err != nil {
+		return act.fault("could not count a client's request keys", err.Error(), "")
+	}
+	act.mu.Lock()
+	running, ownRunning := act.writes.Keyed.Count(key.Client)
+	act.mu.Unlock()
+	all.Keys += running // some may be counted twice for a moment
+	own.Keys += ownRunning
+	over := host.keys.limits.Over(all, own)
+	if key.Client == (record.ClientID{}) && !host.keys.limits.Full(all) {
+		over = 0 // objects, which are trusted
+	}
+	if over == 0 {
+		return nil
+	}
+	until := time.Now().Add(host.keys.limits.TTL - keyedAtLeast).UnixMilli()
+	oldest, err := host.store.OldestKeys(object, key.Client, until, over)
+	if err != nil {
+		return act.fault("could not read a client's request keys", err.Error(), "")
+	}
+	if len(oldest) == 0 {
+		return actor.ErrTooManyIdempotencyKeys
+	}
+	for _, k := range oldest {
+		key.Spent = append(key.Spent, record.KeyedChange{Op: record.KeyedExpired, Key: k.Key, Expires: k.Expires})
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/store"
+)
+
+// Feature levels from which on the nodes of a cluster can read more than at its
+// beginning. The cluster agrees on one (Config.FeatureLevel).
+const (
+	levelSections = 2 // batches of version 2
+	levelVersions = 3 // and versions of classes in them, which nodes before it would not heed
+	levelPages    = 4 // and pages of objects' databases
+	levelAdmin    = 6 // and page checksums and administrative operations
+)
+
+var errAdminLevel = errors.New("actor: this operation needs feature level 6; upgrade all nodes and remove --feature-level")
+
+// committer is the Committer of a host, with the forms of batches that may be written.
+type committer struct {
+	Committer
+
+	featureLevel func() int
+	store        *store.Store
+}
+
+// Commit is [Committer.Commit], but does not report success for a batch that the state store may
+// have skipped because the object is damaged.
+func (c *committer) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
+	skips := c.store.SkipCount()
+	c.Committer.Commit(object, ownership, batch, func(err error) {
+		if err == nil && c.store.SkippedSince(object, skips) {
+			err = fmt.Errorf("%w: the object is damaged", actor.ErrOutcomeUnknown)
+		}
+		done(err)
+	})
+}
+
+// write commits a batch under an ownership of its object.
+func (c *committer) write(ownership uint64, b *record.Batch, done func(error)) {
+	c.Commit(b.Object, ownership, c.encode(b), done)
+}
+
+// encode returns a batch in the newest form that every node of the cluster can read.
+func (c *committer) encode(b *record.Batch) []byte {
+	if c.featureLevel() < levelSections {
+		return b.AppendAs(nil, record.BatchVersion1)
+	}
+	b.Checksums = len(b.Pages) > 0 && c.hasAdmin()
+	return b.Append(nil)
+}
+
+// marksGateways reports whether batches can say how far single gateways are.
+func (c *committer) marksGateways() bool { return c.featureLevel() >= levelSections }
+
+// marksVersions reports whether batches can say which version of its class an object has.
+func (c *committer) marksVersions() bool { return c.featureLevel() >= levelVersions }
+
+// hasPages reports whether batches can have pages.
+func (c *committer) hasPages() bool { return c.featureLevel() >= levelPages }
+
+// hasAdmin reports whether batches can have checksums and administrative operations.
+func (c *committer) hasAdmin() bool { return c.featureLevel() >= levelAdmin }
+
+// levelSuperseded is the feature level at which superseded connections are stored.
+const levelSuperseded = 6
+
+// storesSuperseded reports whether every node can tell a superseded connection from a socket.
+func (c *committer) storesSuperseded() bool { return c.featureLevel() >= levelSuperseded }

@@ -1,0 +1,189 @@
+package host_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// quiz is a class with typed methods. It handles no other requests.
+type quiz struct {
+	state   actor.State
+	players []string
+}
+
+type joinRequest struct {
+	Player string
+	Seat   int
+}
+
+type joinReply struct{ Players []string }
+
+func newQuiz(ctx context.Context, state actor.State) (*quiz, error) {
+	players, _, err := actor.Get[[]string](ctx, state.Storage(), "players")
+	return &quiz{state: state, players: players}, err
+}
+
+func (q *quiz) join(ctx context.Context, in joinRequest) (joinReply, error) {
+	if len(q.players) == 2 {
+		return joinReply{}, &actor.Error{Status: http.StatusConflict, Code: "quiz_full", Message: "The quiz has 2 players."}
+	}
+	q.players = append(q.players, in.Player)
+	return joinReply{q.players}, actor.Put(ctx, q.state.Storage(), "players", q.players)
+}
+
+func (q *quiz) wake(ctx context.Context, after time.Duration) (struct{}, error) {
+	return struct{}{}, q.state.Storage().SetAlarm(ctx, time.Now().Add(after))
+}
+
+// invite has another quiz take a player.
+func (q *quiz) invite(ctx context.Context, in joinRequest) (joinReply, error) {
+	ns, err := q.state.Namespace("Quiz")
+	if err != nil {
+		return joinReply{}, err
+	}
+	other, err := ns.Named("other")
+	if err != nil {
+		return joinReply{}, err
+	}
+	return actor.Invoke[joinReply](ctx, other, "join", in)
+}
+
+func (q *quiz) broken(context.Context, struct{}) (struct{}, error) {
+	return struct{}{}, errors.New("secret: the password is x")
+}
+
+// Alarm shows that an object with methods has its other abilities.
+func (q *quiz) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
+	return actor.Put(ctx, q.state.Storage(), "players", []string{"the alarm"})
+}
+
+func quizMethods() []actor.MethodOf[*quiz] {
+	return []actor.MethodOf[*quiz]{
+		actor.Method("join", (*quiz).join), actor.Method("invite", (*quiz).invite),
+		actor.Method("wake", (*quiz).wake), actor.Method("broken", (*quiz).broken),
+	}
+}
+
+// quizBubble runs a test on a node with the class Quiz. call makes a call to the
+// object "a" and returns status and body.
+func quizBubble(t *testing.T, test func(n *actortest.Node, call func(method, path, body string) string)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Quiz": actor.ClassOf(newQuiz, quizMethods()...)}})
+		test(n, func(method, path, body string) string {
+			resp, answer, err := n.Begin(n.Target("Quiz", "a"), method, path, body).Wait()
+			if err != nil {
+				t.Fatal(err)
+			}
+			return fmt.Sprint(resp.StatusCode, " ", strings.TrimSpace(answer))
+		})
+	})
+}
+
+func TestMethodsOfAClass(t *testing.T) {
+	quizBubble(t, func(n *actortest.Node, call func(method, path, body string) string) {
+		for _, c := range []struct{ method, path, body, want string }{
+			{"POST", "/join", `{"Player":"ada","Seat":1}`, `200 {"Players":["ada"]}`},
+			{"POST", "/join", ``, `200 {"Players":["ada",""]}`},
+			{"POST", "/join", `{"Player":"grace"}`, `409 {"error":{"code":"quiz_full","message":"The quiz has 2 players.","id":""}}`},
+			{
+				"POST", "/join", `{"Player":1}`,
+				`400 {"error":{"code":"bad_argument","message":"The argument does not fit the method: field \"Player\" is a JSON number, want string.","id":""}}`,
+			},
+			{
+				"POST", "/join", `5`,
+				`400 {"error":{"code":"bad_argument","message":"The argument does not fit the method: it is a JSON number, want object.","id":""}}`,
+			},
+			{
+				"POST", "/join", `{"Plaer":"x"}`,
+				`400 {"error":{"code":"bad_argument","message":"The argument does not fit the method: unknown field \"Plaer\".","id":""}}`,
+			},
+			{
+				"POST", "/join", `{} {}`,
+				`400 {"error":{"code":"bad_argument","message":"The argument does not fit the method: there is more behind the value.","id":""}}`,
+			},
+			{
+				"POST", "/join", `{"Player":`,
+				`400 {"error":{"code":"bad_argument","message":"The argument does not fit the method: unexpected EOF.","id":""}}`,
+			},
+			{"GET", "/join", ``, `405 {"error":{"code":"method_not_allowed","message":"A method is called by POST.","id":""}}`},
+			{
+				"POST", "/leave", ``,
+				`404 {"error":{"code":"unknown_method","message":"The class has no method of that name. It has: [\"broken\" \"invite\" \"join\" \"wake\"].","id":""}}`,
+			},
+			{
+				"POST", "/join/", ``,
+				`404 {"error":{"code":"unknown_method","message":"The class has no method of that name. It has: [\"broken\" \"invite\" \"join\" \"wake\"].","id":""}}`,
+			},
+			{"POST", "/invite", `{"Player":"bob"}`, `200 {"Players":["bob"]}`},
+			{"POST", "/invite", `{"Player":"eve"}`, `200 {"Players":["bob","eve"]}`},
+			{
+				"POST", "/invite", `{"Player":"kim"}`,
+				`409 {"error":{"code":"quiz_full","message":"The quiz has 2 players.","id":""}}`,
+			}, // two objects away
+		} {
+			want(t, c.method+" "+c.path+" "+c.body, call(c.method, c.path, c.body), c.want)
+		}
+	})
+}
+
+// What a class did not mean for its callers stays in the log.
+func TestErrorsOfMethodsStayInside(t *testing.T) {
+	quizBubble(t, func(n *actortest.Node, call func(method, path, body string) string) {
+		answer := call("POST", "/broken", "")
+		if !strings.HasPrefix(answer, `500 {"error":{"code":"method_failed"`) || strings.Contains(answer, "password") {
+			t.Errorf("a method's own error is answered by %s", answer)
+		}
+		if log := n.Log.String(); !strings.Contains(log, "the password is x") {
+			t.Errorf("the log does not have the error:\n%s", log)
+		}
+	})
+}
+
+func TestAnObjectWithMethodsKeepsItsOtherAbilities(t *testing.T) {
+	quizBubble(t, func(n *actortest.Node, call func(method, path, body string) string) {
+		want(t, "wake", call("POST", "/wake", fmt.Sprint(int64(time.Minute))), "200 {}")
+		time.Sleep(2 * time.Minute)
+		synctest.Wait()
+		time.Sleep(2 * host.DefaultIdleTimeout) // until the object has left memory
+		want(t, "players after the alarm", call("POST", "/join", `{"Player":"ada"}`), `200 {"Players":["the alarm","ada"]}`)
+	})
+}
+
+// page has a method and takes other requests, too.
+type page struct{}
+
+func (page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	fmt.Fprint(w, r.Method, " ", r.URL.Path)
+}
+
+func (page) title(context.Context, struct{}) (string, error) { return "<b>", nil }
+
+func TestWhatIsNoMethodGoesToTheHandler(t *testing.T) {
+	start := func(context.Context, actor.State) (page, error) { return page{}, nil }
+	inBubble(t, actor.ClassOf(start, actor.Method("title", page.title)), func(b *bubble) {
+		want(t, "the method", b.Must(b.thing, "POST", "/title", ""), `"<b>"`+"\n")
+		want(t, "its path with GET", b.get("/title"), "GET /title")
+		want(t, "another path", b.Must(b.thing, "POST", "/other", ""), "POST /other")
+	})
+}
+
+func TestMistakesInMethodsAreFoundAtTheStart(t *testing.T) {
+	start := func(context.Context, actor.State) (page, error) { return page{}, nil }
+	class := actor.ClassOf(start, actor.Method("title", page.title), actor.Method("title", page.title), actor.Method("a/b", page.title))
+	_, err := host.New(host.Config{Classes: map[string]actor.Class{"Page": class}, Secret: make([]byte, record.IDSecretBytes)})
+	if err == nil || !strings.Contains(err.Error(), `"title" is there twice`) || !strings.Contains(err.Error(), `"a/b"`) {
+		t.Errorf("NewHost = %v, want both mistakes", err)
+	}
+}

@@ -1,0 +1,240 @@
+package host_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/host"
+)
+
+// dated is a class whose objects store and answer, with a version and a migration.
+func dated(version int, migrate func(ctx context.Context, s actor.State, from int) error) actor.Class {
+	class := behavior{
+		serve: routes{"/get": value, "/put": put, "/set": setAlarm, "/clear": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			return s.Storage().DeleteAll(r.Context())
+		}}.serve,
+		alarm: func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
+			return s.Storage().Put(ctx, "rang", []byte("yes"))
+		},
+	}.class()
+	class.Version, class.Migrate = version, migrate
+	return class
+}
+
+// rename moves the value of "old" to "new", which says the versions.
+func rename(to int) func(ctx context.Context, s actor.State, from int) error {
+	return func(ctx context.Context, s actor.State, from int) error {
+		old, _, err := s.Storage().Get(ctx, "old")
+		if err != nil {
+			return err
+		}
+		if _, err := s.Storage().Delete(ctx, "old"); err != nil {
+			return err
+		}
+		return s.Storage().Put(ctx, "new", fmt.Appendf(nil, "%s, %d to %d", old, from, to))
+	}
+}
+
+// upgrade starts the node again with other code of the class Thing.
+func (b *bubble) upgrade(class actor.Class) {
+	b.t.Helper()
+	b.classes["Thing"] = class
+	b.Restart()
+}
+
+func (b *bubble) version() int {
+	b.t.Helper()
+	record, _, err := b.Store().Object(b.thing.ID)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return record.Version
+}
+
+func TestAMigrationRunsOnceForEachObject(t *testing.T) {
+	var runs []string
+	cfg := host.Config{
+		Events: events.Hooks{Migrated: func(class string, _ time.Duration, err error) { runs = append(runs, fmt.Sprint(class, err)) }},
+	}
+	inBubbleOf(t, dated(0, nil), cfg, func(b *bubble) {
+		b.Must(b.thing, "POST", "/put?key=old", "v")
+		want(t, "the version before there was any", b.version(), 0)
+		batches := 0
+		b.upgrade(dated(2, rename(2)))
+		b.Committer.SetFate(func(c *actortest.Commit) actortest.Fate {
+			if batches++; c.Batch.Version == nil || *c.Batch.Version != 2 || len(c.Batch.Writes) != 2 {
+				t.Errorf("a migration's batch is %+v, want both writes and version 2", c.Batch)
+			}
+			return actortest.Apply
+		})
+		for range 2 {
+			want(t, "what was migrated", b.get("/get?key=new"), "v, 0 to 2")
+		}
+		b.Committer.SetFate(nil)
+		want(t, "batches", batches, 1)
+		b.Restart()
+		want(t, "what is there after a restart", b.get("/get?key=old"), "-")
+		b.upgrade(dated(3, func(context.Context, actor.State, int) error { return nil }))
+		want(t, "after a migration that had nothing to do", b.get("/get?key=new"), "v, 0 to 2")
+		want(t, "the version", b.version(), 3)
+		want(t, "migrations", fmt.Sprint(runs), "[Thing<nil> Thing<nil>]")
+	})
+}
+
+// Objects that store nothing are born with the version of their class, also when they
+// stored something once.
+func TestAnEmptyObjectIsNotMigrated(t *testing.T) {
+	never := func(context.Context, actor.State, int) error { return errors.New("there is nothing to migrate") }
+	inBubbleOf(t, dated(4, never), host.Config{}, func(b *bubble) {
+		b.Must(b.thing, "POST", "/put?key=k", "v")
+		want(t, "the version of a new object", b.version(), 4)
+		b.Must(b.thing, "POST", "/clear", "")
+		b.Crash(nil) // before its record went
+		want(t, "records", b.Records(), 1)
+		for _, version := range []int{5, 3} {
+			b.upgrade(dated(version, never))
+			b.Must(b.thing, "POST", "/put?key=k", "v")
+			want(t, "the version of one that was empty", b.version(), version)
+			b.Must(b.thing, "POST", "/clear", "")
+			b.Crash(nil)
+		}
+	})
+}
+
+// Whatever a migration does before it fails, the object is as it was, with its alarm,
+// and runs when the migration is mended.
+func TestAFailedMigrationLeavesTheObject(t *testing.T) {
+	slept := false
+	for name, fail := range map[string]func(ctx context.Context, s actor.State) error{
+		"an error":        func(context.Context, actor.State) error { return errors.New("no") },
+		"a panic":         func(context.Context, actor.State) error { panic("no") },
+		"an outside wait": func(ctx context.Context, s actor.State) error { return s.Storage().Sync(ctx) },
+		"a slow migration": func(ctx context.Context, _ actor.State) error {
+			if !slept {
+				slept = true
+				<-ctx.Done()
+				return nil
+			}
+			return errors.New("no")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			failed := 0
+			cfg := host.Config{Events: events.Hooks{Migrated: func(_ string, _ time.Duration, err error) {
+				if err != nil {
+					failed++
+				}
+			}}}
+			inBubbleOf(t, dated(0, nil), cfg, func(b *bubble) {
+				b.Must(b.thing, "POST", "/put?key=old", "v")
+				b.Must(b.thing, "GET", "/set?in=1h", "")
+				b.upgrade(dated(1, func(ctx context.Context, s actor.State, _ int) error {
+					if err := s.Storage().DeleteAll(ctx); err != nil {
+						return err
+					}
+					if err := s.Storage().Put(ctx, "new", nil); err != nil {
+						return err
+					}
+					return fail(ctx, s)
+				}))
+				if err := b.Begin(b.thing, "GET", "/get?key=old", "").Err(); err == nil {
+					t.Fatal("a call of an object whose migration fails = nil, want an error")
+				}
+				synctest.Wait()
+				want(t, "failed migrations", failed, 1)
+				want(t, "what is stored", fmt.Sprint(b.stored("old"), " ", b.stored("new"), " ", b.version()), "v - 0")
+				pass(2 * time.Hour) // the alarm is due, and due again
+				b.upgrade(dated(1, rename(1)))
+				pass(2 * time.Hour) // longer than a quarantine
+				want(t, "what the mended migration has made", fmt.Sprint(b.get("/get?key=new"), " ", b.get("/get?key=rang")), "v, 0 to 1 yes")
+			})
+		})
+	}
+}
+
+func TestAnObjectThatCannotBeMigratedIsQuarantined(t *testing.T) {
+	inBubbleOf(t, dated(0, nil), host.Config{}, func(b *bubble) {
+		b.Must(b.thing, "POST", "/put?key=old", "v")
+		b.upgrade(dated(1, func(context.Context, actor.State, int) error { return errors.New("no") }))
+		for range 10 {
+			var fault *actor.FaultError
+			if err := b.Begin(b.thing, "GET", "/get?key=old", "").Err(); !errors.As(err, &fault) {
+				t.Fatalf("a call = %v, want a fault", err)
+			}
+			pass(time.Second)
+		}
+		var quarantined *host.QuarantineError
+		if err := b.Begin(b.thing, "GET", "/get?key=old", "").Err(); !errors.As(err, &quarantined) {
+			t.Errorf("the call after ten failures = %v, want a quarantine", err)
+		}
+	})
+}
+
+// Until the migration's batch is applied the old storage is whole; then all of the new is.
+func TestAMigrationIsWholeInACrash(t *testing.T) {
+	for _, applied := range []bool{false, true} {
+		inBubbleOf(t, dated(0, nil), host.Config{}, func(b *bubble) {
+			b.Must(b.thing, "POST", "/put?key=old", "v")
+			b.upgrade(dated(1, rename(1)))
+			b.Committer.Hold()
+			call := b.begin("/get?key=new", "")
+			if applied {
+				b.Committer.Step(1)
+				synctest.Wait()
+			} else if call.Over() {
+				t.Error("what was migrated is seen before it is durable")
+			}
+			b.Crash(nil)
+			if was := fmt.Sprint(
+				b.stored("old"), " ", b.stored("new"), " ", b.version(),
+			); applied && was != "- v, 0 to 1 1" || !applied && was != "v - 0" {
+				t.Errorf("after a crash, applied %t: %s", applied, was)
+			}
+			want(t, "what is there in the end", b.get("/get?key=new"), "v, 0 to 1")
+		})
+	}
+}
+
+// An older program neither reads nor changes what a newer one has written.
+func TestANewerObjectIsRefused(t *testing.T) {
+	inBubbleOf(t, dated(2, rename(2)), host.Config{}, func(b *bubble) {
+		b.Must(b.thing, "POST", "/put?key=old", "v")
+		b.Must(b.thing, "GET", "/set?in=1m", "")
+		b.upgrade(dated(1, rename(1)))
+		newer := new(host.VersionError)
+		if err := b.Begin(b.thing, "POST", "/put?key=old", "w").Err(); !errors.As(err,
+			&newer) || *newer != (host.VersionError{Stored: 2, Known: 1}) {
+			t.Errorf("a call to an older program = %v, want a VersionError", err)
+		}
+		if err := b.Host.Sockets().Attach(b.thing.ID, 2, nil, 0); !errors.As(err, &newer) {
+			t.Errorf("Attach at an older program = %v, want a VersionError at once", err)
+		}
+		pass(time.Hour)
+		want(t, "what is stored", fmt.Sprint(b.stored("old"), " ", b.stored("rang"), " ", b.version()), "v - 2")
+		b.upgrade(dated(2, rename(2)))
+		pass(time.Second)
+		want(t, "what the newer program has", b.get("/get?key=old")+b.get("/get?key=rang"), "vyes")
+	})
+}
+
+// Nodes of before there were versions would run old code on what was migrated, so
+// nothing is while there may be any.
+func TestVersionsWaitForTheFeatureLevel(t *testing.T) {
+	level := 2
+	inBubbleOf(t, dated(0, nil), host.Config{FeatureLevel: func() int { return level }}, func(b *bubble) {
+		b.Must(b.thing, "POST", "/put?key=old", "v")
+		b.upgrade(dated(1, rename(1)))
+		b.wantErr(b.Begin(b.thing, "GET", "/get?key=new", ""), "a call before all nodes know versions", actor.ErrClassMissing)
+		want(t, "what is stored", b.stored("old"), "v")
+		level = 3
+		want(t, "what was migrated then", b.get("/get?key=new"), "v, 0 to 1")
+	})
+}

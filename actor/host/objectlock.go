@@ -1,0 +1,113 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// overloadedRetry is the pause before an administrative batch that found no room is proposed again.
+const overloadedRetry = 100 * time.Millisecond
+
+// errLocked ends an activation so that an operator can change its object. Queued events move to the
+// next activation.
+var errLocked = fmt.Errorf("%w: an operator is changing its storage", errRenewed)
+
+// objectLock serializes an administrative write with the activations of its object. An activation
+// caches stored state and encodes pages as patches against it, so nothing else may change that state
+// during its lifetime. The lock takes the place of an activation: all batches of the previous one
+// have an outcome before the lock is granted, and the next one reads nothing until it is released.
+// No code of the class runs, so the lock also works for objects that cannot start.
+type objectLock struct {
+	host      *Host
+	object    actor.ID
+	ownership uint64
+	refs      atomic.Int32 // the holder and its batches in flight
+}
+
+// lockObject ends the object's activation and returns the lock, which the caller must release. If
+// graceful is set, running handlers first get the time that [Host.Renew] gives them.
+func (h *Host) lockObject(ctx context.Context, object actor.ID, graceful bool) (_ *objectLock, err error) {
+	act, err := h.activations.lock(ctx, object)
+	if err != nil {
+		return nil, err
+	}
+	l := &objectLock{host: h, object: object}
+	l.refs.Store(1)
+	if act != nil {
+		err = act.endForOperator(ctx, graceful)
+	}
+	if err == nil {
+		l.ownership, err = h.committer.Ownership(object)
+	}
+	if err != nil {
+		l.release()
+		return nil, err
+	}
+	return l, nil
+}
+
+// endForOperator ends the activation and waits until none of its batches is in flight.
+func (act *activation) endForOperator(ctx context.Context, graceful bool) error {
+	act.mu.Lock()
+	started := act.object != nil
+	act.mu.Unlock()
+	if graceful && started {
+		act.state.Reload()
+	} else if err := act.host.work.background(func() { act.end(errLocked, nil) }); err != nil {
+		return err
+	}
+	select {
+	case <-act.life.settled:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// release unlocks the object as soon as all batches of the lock have an outcome.
+func (l *objectLock) release() {
+	if l.refs.Add(-1) == 0 {
+		l.host.activations.unlock(l.object)
+	}
+}
+
+// propose starts to commit a batch and returns a channel that receives its outcome.
+func (l *objectLock) propose(b *record.Batch) <-chan error {
+	b.Object = l.object
+	h, outcome := l.host, make(chan error, 1)
+	data := h.committer.encode(b)
+	l.refs.Add(1)
+	h.ledger.Add(membudget.Objects, int64(len(data)))
+	h.committer.Commit(l.object, l.ownership, data, func(err error) {
+		h.ledger.Add(membudget.Objects, -int64(len(data)))
+		l.release()
+		outcome <- err
+	})
+	return outcome
+}
+
+// commit makes a batch durable. It retries while the shard is overloaded.
+func (l *objectLock) commit(ctx context.Context, b *record.Batch) error {
+	for ctx.Err() == nil {
+		select {
+		case err := <-l.propose(b):
+			if !errors.Is(err, actor.ErrOverloaded) {
+				return err
+			}
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", actor.ErrOutcomeUnknown, context.Cause(ctx))
+		}
+		select {
+		case <-time.After(overloadedRetry):
+		case <-ctx.Done():
+		}
+	}
+	return context.Cause(ctx)
+}

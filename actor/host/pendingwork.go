@@ -1,0 +1,127 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+// Pending implements actor.Pending.
+type Pending struct {
+	ev   *event        // its end
+	done chan struct{} // closed by Resume; nil until somebody waits. Guarded by act.mu
+}
+
+// Pending implements actor.State.
+func (s *State) Pending(ctx context.Context) (actor.Pending, error) {
+	act := s.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	by, err := act.enterLocked(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if act.gate.parked >= actor.MaxPending {
+		return nil, actor.ErrTooMuchPending
+	}
+	ev := by.running().continuation(act)
+	act.gate.park(ev, sectionOf(ctx).live())
+	return &Pending{ev: ev}, nil
+}
+
+// Resume implements actor.Pending.
+func (p *Pending) Resume(f func(ctx context.Context)) {
+	act := p.ev.act
+	act.mu.Lock()
+	if !p.ev.progress.parked || p.ev.body != nil || act.life.ended {
+		act.mu.Unlock()
+		return
+	}
+	if p.done != nil {
+		close(p.done)
+	}
+	if f == nil {
+		act.gate.unpark(p.ev)
+		act.mu.Unlock()
+		return
+	}
+	p.ev.body = func(ctx context.Context, ev *event) {
+		if of := ev.progress.section; of != nil { // what follows from the work belongs there, too
+			ctx = context.WithValue(ctx, sectionKey{}, of)
+		}
+		f(ctx)
+	}
+	act.gate.mailbox.wait(p.ev)
+	act.grantOutsideAndUnlock()
+}
+
+// Await implements actor.Pending.
+func (p *Pending) Await(ctx context.Context) error {
+	act := p.ev.act
+	act.mu.Lock()
+	ev, err := act.enterLocked(ctx)
+	if err != nil {
+		act.mu.Unlock()
+		return err
+	}
+	if !p.ev.progress.parked || p.ev.body != nil {
+		act.mu.Unlock()
+		return nil
+	}
+	if p.done == nil {
+		p.done = make(chan struct{})
+	}
+	ev.progress.shares, act.gate.shared = true, true
+	act.mu.Unlock()
+	if _, err := act.leave(ctx); err != nil {
+		return err
+	}
+	select {
+	case <-p.done:
+		return ev.comeBack()
+	case <-act.life.done:
+		return actor.ErrEnded
+	}
+}
+
+// Done implements actor.Pending.
+func (p *Pending) Done() <-chan struct{} { return p.ev.act.life.done }
+
+// park adds an event that waits outside without a goroutine.
+func (g *gate) park(ev *event, of *section) {
+	g.parked++
+	now := time.Now()
+	ev.progress = progress{posted: now, began: now, outside: true, parked: true, section: of}
+	g.open.add(ev)
+}
+
+// unpark ends the event, or its time without a goroutine.
+func (g *gate) unpark(ev *event) {
+	g.parked--
+	ev.progress.parked = false
+	if ev.body == nil {
+		ev.progress.over = true
+		g.open.remove(ev)
+	}
+}
+
+// share notes for each event that waits for others what one of those does: it seals a batch, or does
+// something that no refusal can take back (0).
+func (g *gate) share(batch uint64) {
+	if !g.shared {
+		return
+	}
+	g.shared = false
+	for ev := range g.open.all() {
+		if !ev.progress.shares {
+			continue
+		}
+		g.shared = true
+		if batch == 0 {
+			ev.escaped = true
+		} else {
+			ev.addBatch(batch)
+		}
+	}
+}

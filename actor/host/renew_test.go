@@ -1,0 +1,237 @@
+package host_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+// versioned is a class whose objects say which code they run.
+func versioned(version string, gate *door) actor.Class {
+	return behavior{serve: routes{
+		"/": func(_ actor.State, w http.ResponseWriter, _ *http.Request) error {
+			_, err := fmt.Fprint(w, version)
+			return err
+		},
+		"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			return gate.outside(r.Context(), s)
+		},
+		"/socket": accept,
+		"/bound": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
+			_, err := s.AcceptSocket(w, r, actor.SocketOptions{NoHibernate: true})
+			return err
+		},
+	}.serve}.class()
+}
+
+func TestClassesComeAndGo(t *testing.T) {
+	inBubble(t, versioned("fixed", nil), func(b *bubble) {
+		set := func(classes map[string]actor.Class, want string) {
+			t.Helper()
+			err := b.Host.Classes().Set(classes)
+			if got := fmt.Sprint(err); got != want {
+				t.Errorf("Set = %v, want %s", got, want)
+			}
+		}
+		set(map[string]actor.Class{"shop/Cart": versioned("1", nil)}, "<nil>")
+		cart := b.Target("shop/Cart", "a")
+		want(t, "the new class", b.Must(cart, "GET", "/", ""), "1")
+		set(map[string]actor.Class{"shop/Cart": versioned("2", nil), "Thing": versioned("2", nil)},
+			`actor: class "Thing" is one that the node always has; give the other one another name`)
+		set(map[string]actor.Class{"shop/Cart": versioned("2", nil)}, "<nil>")
+		want(t, "an object in memory", b.Must(cart, "GET", "/", ""), "1")
+		pass(2 * time.Minute)
+		want(t, "after it has left memory", b.Must(cart, "GET", "/", ""), "2")
+		set(nil, "<nil>")
+		c := b.Begin(cart, "GET", "/", "")
+		b.wantErr(c, "a call of a class that is gone", actor.ErrClassMissing)
+		b.wantErr(c, "a call of a class that is gone", actor.ErrNotOwner) // tried again by those who may
+		want(t, "the fixed class", b.get("/"), "fixed")
+		pass(2 * time.Minute)
+		want(t, "activations in the end", b.Host.Stats().Activations, 0)
+	})
+}
+
+func TestRenew(t *testing.T) {
+	gate := newDoor()
+	inBubble(t, versioned("fixed", gate), func(b *bubble) {
+		g := b.NewGateway()
+		renew := func(within time.Duration) <-chan error {
+			over := make(chan error, 1)
+			go func() {
+				ctx, cancel := context.WithTimeout(b.t.Context(), within)
+				defer cancel()
+				over <- b.Host.Reload(ctx, "New", func(actor.ID) bool { return true })
+			}()
+			synctest.Wait()
+			return over
+		}
+		set := func(version string) {
+			wantErr(t, "Set", b.Host.Classes().Set(map[string]actor.Class{"New": versioned(version, gate)}), nil)
+		}
+		set("1")
+		idle, busy := b.Target("New", "idle"), b.Target("New", "busy")
+		b.Must(idle, "GET", "/", "")
+		hibernates, bound := g.Dial(idle, "/socket"), g.Dial(idle, "/bound")
+		waiting := b.Begin(busy, "GET", "/wait", "")
+		synctest.Wait()
+		set("2")
+		over := renew(30 * time.Second)
+		pass(time.Second)
+		want(t, "an idle object after a second", b.Must(idle, "GET", "/", ""), "2")
+		want(t, "a busy object after a second", b.Must(busy, "GET", "/", ""), "1")
+		_, closed := hibernates.Closed()
+		want(t, "the socket is closed", closed, false)
+		info, _ := bound.Closed()
+		want(t, "the bound socket's code", info.Code, 1012)
+
+		pass(30 * time.Second) // now new events wait
+		next := b.Begin(busy, "GET", "/", "")
+		pass(time.Second)
+		want(t, "a new call is over while the old one runs", next.Over(), false)
+		gate.open()
+		b.wantBody(waiting, "the call that ran on", "")
+		pass(time.Second)
+		b.wantBody(next, "the call that waited", "2")
+		wantErr(t, "Renew", <-over, nil)
+
+		gate = newDoor()
+		set("3")
+		b.Must(idle, "GET", "/", "")
+	})
+}
+
+func TestRenewEndsWhatDoesNotEnd(t *testing.T) {
+	gate := newDoor()
+	inBubble(t, versioned("1", gate), func(b *bubble) {
+		waiting := b.begin("/wait", "")
+		began := time.Now()
+		ctx, cancel := context.WithCancel(b.t.Context())
+		cancel()
+		wantErr(t, "Renew", b.Host.Reload(ctx, "Thing", func(actor.ID) bool { return true }), nil)
+		want(t, "what runs had 10 s", time.Since(began).Round(time.Second), 10*time.Second)
+		b.wantErr(waiting, "the call that did not end", actor.ErrOutcomeUnknown) // it waited for something outside
+		gate.open()
+		want(t, "the next activation", b.get("/"), "1")
+	})
+}
+
+func TestABoundSocketEndsWithItsActivation(t *testing.T) {
+	var d diary
+	class := chatty(&d, behavior{serve: routes{
+		"/socket": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
+			_, err := s.AcceptSocket(w, r, actor.SocketOptions{NoHibernate: true, Attachment: []byte("a")})
+			return err
+		},
+		"/put": put, "/value": value,
+	}.serve}).class()
+	inBubble(t, class, func(b *bubble) {
+		g := b.NewGateway()
+		s := g.Dial(b.thing, "/socket")
+		d.want(t, "start")
+		b.send(s, "hello")
+		pass(time.Hour)
+		want(t, "activations while the socket is open", b.Host.Stats().Activations, 1)
+		want(t, "acknowledged", fmt.Sprint(s.Acked()), "[1]")
+		b.state().Reset(errors.New("on purpose"))
+		synctest.Wait()
+		info, _ := s.Closed()
+		want(t, "the code at the end of the activation", info.Code, 1006)
+		b.Must(b.thing, "POST", "/put?key=k", "v")
+		d.want(t, "hello start")
+
+		s = g.Dial(b.thing, "/socket")
+		s.Close(actor.CloseInfo{Code: 1000, Clean: true}, nil)
+		d.want(t, "closed:1000::true")
+		s = g.Dial(b.thing, "/socket")
+		b.Host.Disown(b.thing.ID)
+		synctest.Wait()
+		info, _ = s.Closed()
+		want(t, "the code when the owner is lost", info.Code, 1006)
+		pass(2 * time.Minute)
+		want(t, "activations in the end", b.Host.Stats().Activations, 0)
+	})
+}
+
+func TestABroadcastToSomeCostsFewFrames(t *testing.T) {
+	var sockets []actor.Socket
+	only := 0
+	class := chatty(new(diary), behavior{serve: routes{
+		"/socket": accept,
+		"/send": func(s actor.State, _ http.ResponseWriter, r *http.Request) (err error) {
+			if sockets, err = s.Sockets(r.Context(), ""); err != nil {
+				return err
+			}
+			sockets = append(sockets[:only], sockets[:min(only, 1)]...) // one of them twice
+			return s.Broadcast(r.Context(), actor.Message{Kind: actor.Text, Data: []byte("hi")}, actor.BroadcastOptions{Only: sockets})
+		},
+	}.serve}).class()
+	inBubble(t, class, func(b *bubble) {
+		g := b.NewGateway()
+		var clients []interface{ Received() []string }
+		for range 10 {
+			clients = append(clients, g.Dial(b.thing, "/socket"))
+		}
+		for _, c := range []struct{ only, frames int }{{9, 1}, {10, 1}, {1, 1}, {0, 0}} {
+			before, received := len(g.Frames()), 0
+			for _, client := range clients {
+				received -= len(client.Received())
+			}
+			only = c.only
+			b.get("/send")
+			for _, client := range clients {
+				received += len(client.Received())
+			}
+			want(t, fmt.Sprintf("frames for %d of 10", c.only), len(g.Frames())-before, c.frames)
+			want(t, "sockets that got one", received, c.only)
+		}
+	})
+}
+
+func TestStructuredValues(t *testing.T) {
+	inEvent(t, func(ctx context.Context, s actor.State) {
+		st := s.Storage()
+		wantErr(t, "PutStructured", st.PutEncoded(ctx, actor.EncodingStructured, "a", []byte("v")), nil)
+		got, ok, err := st.GetEncoded(ctx, actor.EncodingStructured, "a")
+		want(t, "GetStructured", fmt.Sprint(string(got), ok, err), "vtrue <nil>")
+		_, ok, err = st.GetEncoded(ctx, actor.EncodingStructured, "b")
+		want(t, "GetStructured without a value", fmt.Sprint(ok, err), "false <nil>")
+		all, err := st.ListEncoded(ctx, actor.EncodingStructured, actor.ListOptions{})
+		want(t, "ListStructured", fmt.Sprint(all, err), "[{a [118]}] <nil>")
+		wantErr(t, "Put", st.Put(ctx, "b", []byte("v")), nil)
+		_, _, err = st.GetEncoded(ctx, actor.EncodingStructured, "b")
+		wantErr(t, "GetStructured of other bytes", err, actor.ErrEncoding)
+		_, err = st.ListEncoded(ctx, actor.EncodingStructured, actor.ListOptions{})
+		wantErr(t, "ListStructured of other bytes", err, actor.ErrEncoding)
+		_, _, err = actor.Get[string](ctx, st, "a")
+		wantErr(t, "Get of a structured value", err, actor.ErrEncoding)
+	})
+}
+
+// An alarm that was due while its class was missing fires as soon as that is there.
+func TestAlarmsWaitForTheirClass(t *testing.T) {
+	fired := 0
+	late := map[string]actor.Class{"Late": behavior{
+		serve: routes{"/": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			return s.Storage().SetAlarm(r.Context(), time.Now().Add(3*time.Minute))
+		}}.serve,
+		alarm: func(context.Context, actor.State, actor.AlarmInfo) error { fired++; return nil },
+	}.class()}
+	inBubble(t, versioned("fixed", nil), func(b *bubble) {
+		wantErr(t, "Set", b.Host.Classes().Set(late), nil)
+		b.Must(b.Target("Late", "a"), "POST", "/", "")
+		pass(2 * time.Minute)
+		wantErr(t, "Set", b.Host.Classes().Set(nil), nil)
+		pass(61 * time.Second)
+		want(t, "alarms without their class", fired, 0)
+		wantErr(t, "Set", b.Host.Classes().Set(late), nil)
+		pass(time.Second)
+		want(t, "alarms a second after their class came", fired, 1)
+	})
+}

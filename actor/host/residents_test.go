@@ -1,0 +1,45 @@
+package host
+
+import (
+	"testing"
+
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+)
+
+// lodger notes how it was freed.
+type lodger struct{ freed []bool }
+
+func (l *lodger) Free(wait bool) { l.freed = append(l.freed, wait) }
+
+func TestResidentsThatWereUsedLongestAgoAreFreed(t *testing.T) {
+	const limit, size = 100, 10
+	l := membudget.New(limit)
+	r := newResidents(l) // has room for two of that size
+	acts, lodgers := make([]*activation, 3), make([]*lodger, 3)
+	for i := range acts {
+		acts[i], lodgers[i] = new(activation), new(lodger)
+	}
+	for _, i := range []int{0, 1, 0, 2} {
+		r.admit(acts[i], lodgers[i])
+		r.use(acts[i], size)
+	}
+	for i, want := range []int{0, 1, 0} {
+		if got := len(lodgers[i].freed); got != want {
+			t.Errorf("resident %d was freed %d times, want %d", i, got, want)
+		}
+	}
+	if held := l.Held(membudget.Databases); held != 2*size {
+		t.Errorf("the ledger has %d bytes, want %d", held, 2*size)
+	}
+	if r.admit(acts[2], new(lodger)) != lodgers[2] {
+		t.Error("an activation got a second resident")
+	}
+	for i, act := range acts {
+		if r.leave(act) == nil || r.leave(act) != nil {
+			t.Errorf("activation %d does not have one resident at its end", i)
+		}
+	}
+	if held := l.Held(membudget.Databases); held != 0 {
+		t.Errorf("the ledger has %d bytes after all have left", held)
+	}
+}

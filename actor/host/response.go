@@ -1,0 +1,253 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+)
+
+// responseWriter is what a handler writes its answer to. What it writes is
+// gathered, and leaves through the output gate: at the end of the event, or in
+// pieces when the handler flushes or the buffer would run over.
+type responseWriter struct {
+	// Fixed.
+	act     *activation
+	ev      *event
+	ctx     context.Context
+	answer  *answer
+	upgrade actor.SocketID // of the connection that the request asks for a socket on; zero = none
+	session record.Session // of its client; zero = none
+	head    bool           // the request's method is HEAD
+
+	// Touched only by the event.
+	header   http.Header
+	status   int         // 0 = WriteHeader was not called
+	sent     http.Header // the header as it was when WriteHeader was called
+	buffer   []byte
+	headSent bool
+	accepted bool // AcceptSocket has answered
+}
+
+func (w *responseWriter) Header() http.Header { return w.header }
+
+// began reports whether the handler has begun to answer.
+func (w *responseWriter) began() bool { return w.status != 0 }
+
+// WriteHeader fixes status and header. Informational statuses are ignored.
+func (w *responseWriter) WriteHeader(status int) {
+	if w.status != 0 || w.accepted || (status >= 100 && status < 200) {
+		return
+	}
+	if status < 200 || status > 999 {
+		status = http.StatusInternalServerError
+	}
+	w.status, w.sent = status, w.header.Clone()
+	requestmeta.DropReservedHeaders(w.sent)
+}
+
+// Write gathers a piece of the body. When the buffer would run over, what it holds
+// is flushed, which is an outside wait if the caller is slow. An answer that is
+// written at once leaves at once, however large it is: an object that wants a piece to leave
+// before the next one calls Flush.
+func (w *responseWriter) Write(p []byte) (int, error) {
+	w.act.mu.Lock()
+	ev, err := w.act.enterLocked(w.ctx)
+	limit := answerBufferBytes
+	if w.act.writes.Unsealed() { // a flush would split the handler's writes into two batches
+		limit = actor.MaxBatchBytes
+	}
+	w.act.mu.Unlock()
+	switch {
+	case err != nil:
+		return 0, err
+	case w.accepted:
+		return 0, http.ErrHijacked
+	}
+	w.WriteHeader(http.StatusOK)
+	if !bodyAllowed(w.status) {
+		return 0, http.ErrBodyNotAllowed
+	}
+	if ev.key != nil && len(w.buffer)+len(p) > idempotency.MaxAnswerBytes {
+		return 0, w.tooLarge()
+	}
+	over := len(w.buffer) > 0 && len(w.buffer)+len(p) > limit
+	if over && ev.key == nil && !ev.effects.whole() { // a transaction keeps its batch open
+		if err := w.FlushError(); err != nil {
+			return 0, err
+		}
+	}
+	w.buffer = append(w.buffer, p...)
+	return len(p), nil
+}
+
+// Flush implements http.Flusher.
+func (w *responseWriter) Flush() { _ = w.FlushError() }
+
+// FlushError seals the event's writes and lets what was written so far leave.
+func (w *responseWriter) FlushError() error {
+	w.act.mu.Lock()
+	ev, err := w.act.enterLocked(w.ctx)
+	if err == nil && ev.effects.whole() {
+		err = actor.ErrInTransaction
+	}
+	w.act.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	w.WriteHeader(http.StatusOK)
+	if ev.key != nil {
+		return nil // it leaves with its end, or not at all
+	}
+	if err := w.room(len(w.buffer)); err != nil {
+		return err
+	}
+	w.emit(false)
+	w.act.seal(w.ev)
+	return nil
+}
+
+// room waits, with the gate open, until the caller has taken enough.
+func (w *responseWriter) room(n int) error {
+	full := w.answer.reserve(n)
+	if full == nil {
+		return nil
+	}
+	ev, err := w.act.leave(w.ctx)
+	if err != nil {
+		return err
+	}
+	for full != nil {
+		select {
+		case <-full:
+		case <-w.act.life.done:
+			return actor.ErrEnded
+		}
+		full = w.answer.reserve(n)
+	}
+	return ev.comeBack()
+}
+
+// finish emits what remains. The handler has returned.
+func (w *responseWriter) finish() {
+	if w.accepted {
+		return
+	}
+	w.WriteHeader(http.StatusOK)
+	framed := w.sent.Get("Content-Length") != "" || w.sent.Get("Transfer-Encoding") != ""
+	if !w.headSent && !w.head && bodyAllowed(w.status) && !framed && len(w.trailer()) == 0 {
+		w.sent.Set("Content-Length", strconv.Itoa(len(w.buffer)))
+	}
+	if w.ev.key != nil && headerBytes(w.header)+headerBytes(w.sent) > idempotency.MaxHeaderBytes {
+		_ = w.tooLarge() // tells the caller
+		return
+	}
+	w.emit(true)
+}
+
+func (w *responseWriter) emit(end bool) {
+	p := part{body: w.buffer, end: end}
+	if !w.headSent {
+		p.status, p.header = w.status, w.sent
+		w.headSent = true
+		if end {
+			maps.Copy(p.header, w.trailer())
+		}
+	} else if end {
+		p.header = w.trailer()
+	}
+	w.buffer = nil
+	w.act.mu.Lock()
+	defer w.act.pumpAndUnlock()
+	if w.act.life.ended {
+		return // the event was told
+	}
+	switch {
+	case !end || w.ev.key == nil:
+	case p.status == http.StatusServiceUnavailable && !w.ev.applied && !w.act.writes.ChangesObject():
+		w.act.writes.ReleaseCall(w.ev.key.Text) // 503 tells the client to retry
+	default:
+		kept := idempotency.Answer{Status: p.status, Header: p.header, Body: p.body}
+		w.act.writes.AnswerCall(w.ev.key.Text, kept.Append(nil))
+	}
+	w.act.emitLocked(output{ev: w.ev, send: func(err error) { w.release(p, err) }})
+}
+
+// abort fails the response of a handler that has panicked with http.ErrAbortHandler. Its writes
+// are committed and the activation continues. abort reports false if the panic has interrupted
+// something that must run to its end.
+func (w *responseWriter) abort() bool {
+	act, ev := w.act, w.ev
+	act.mu.Lock()
+	defer act.pumpAndUnlock()
+	if act.gate.enter(ev) != nil || ev.progress.block > 0 || w.accepted {
+		return false
+	}
+	if ev.key != nil {
+		act.writes.AbortCall(ev.key.Text)
+	}
+	failure := act.fault("handler aborted its response", http.ErrAbortHandler.Error(), "")
+	act.emitLocked(output{ev: ev, send: func(err error) { w.answer.fail(cmp.Or(err, failure)) }})
+	return true
+}
+
+func (w *responseWriter) release(p part, err error) {
+	if err != nil {
+		w.answer.fail(err)
+		return
+	}
+	w.answer.push(p)
+}
+
+// acceptLocked answers a request for a WebSocket: 101 leaves in its place among
+// the object's outputs. session is what became of the client's; "" = it has none.
+func (w *responseWriter) acceptLocked(protocol, session string) {
+	w.accepted, w.status = true, http.StatusSwitchingProtocols
+	header := w.header.Clone()
+	requestmeta.DropReservedHeaders(header)
+	if session != "" {
+		header.Set(actor.SessionHeader, session)
+	}
+	if protocol != "" {
+		header.Set("Sec-Websocket-Protocol", protocol)
+	}
+	p := part{status: w.status, header: header, end: true, upgrade: true}
+	w.act.emitLocked(output{ev: w.ev, send: func(err error) { w.release(p, err) }})
+}
+
+func (w *responseWriter) trailer() http.Header {
+	trailer := trailerOf(w.sent, w.header)
+	requestmeta.DropReservedHeaders(trailer)
+	return trailer
+}
+
+// trailerOf returns the fields of a header that were declared as trailers in the
+// header that was sent, or are marked with http.TrailerPrefix.
+func trailerOf(sent, header http.Header) http.Header {
+	trailer := make(http.Header)
+	for _, declared := range sent.Values("Trailer") {
+		for key := range strings.SplitSeq(declared, ",") {
+			key = http.CanonicalHeaderKey(strings.TrimSpace(key))
+			if values, ok := header[key]; ok {
+				trailer[key] = values
+			}
+		}
+	}
+	for key, values := range header {
+		if strings.HasPrefix(key, http.TrailerPrefix) {
+			trailer[key] = values
+		}
+	}
+	return trailer
+}
+
+func bodyAllowed(status int) bool {
+	return status >= 200 && status != http.StatusNoContent && status != http.StatusNotModified
+}

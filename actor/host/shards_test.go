@@ -1,0 +1,118 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// Leave waits for a call that runs, with the door of its shard shut, and for nothing else.
+func TestLeaveShutsTheDoorWhileCallsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		class := sizedClass("A", 1)
+		s := &Shards{of: func(object actor.ID) uint32 { return uint32(object[0]) }}
+		s.activations = someActivations(new([]*activation), class)
+		s.activations.shardOf = s.of
+		act := mustBegin(t, s.activations, class, 1)
+		act.gate.open.add(&event{invocation: new(invocation), kind: events.Request, progress: progress{began: time.Now()}})
+		closing := make(chan struct{})
+		entered := make(chan error)
+		go func() {
+			time.Sleep(10 * time.Millisecond)
+			entered <- s.enter(t.Context(), actor.ID{1}, true, closing)
+		}()
+		go func() {
+			time.Sleep(100 * time.Millisecond)
+			if s.bars(actor.ID{2}, true) != nil {
+				t.Error("a call to another shard has to wait")
+			}
+			act.mu.Lock()
+			act.gate.open = openEvents{}
+			act.mu.Unlock()
+		}()
+		began := time.Now()
+		s.Leave(t.Context(), 1)
+		if took := time.Since(began); took < 100*time.Millisecond || took > 100*time.Millisecond+2*shutLook {
+			t.Errorf("Leave took %v, want to the end of the call, 100ms", took)
+		}
+		select {
+		case err := <-entered:
+			t.Errorf("a new call was let in, %v, before Stay", err)
+		default:
+		}
+		s.Stay(1)
+		if err := <-entered; err != nil {
+			t.Errorf("after Stay the new call gets %v, want nil", err)
+		}
+	})
+}
+
+func TestDoors(t *testing.T) {
+	var d doors
+	if !d.allOpen() || d.bars(1, true) != nil {
+		t.Error("a door is shut from the beginning")
+	}
+	d.shut(1, true)
+	clients := d.bars(1, true)
+	if clients == nil || d.bars(1, false) != nil || d.bars(2, true) != nil {
+		t.Error("only clients' calls to the shard have to wait")
+	}
+	d.shut(1, true)
+	select {
+	case <-clients:
+		t.Error("there is news although nothing has changed")
+	default:
+	}
+	d.shut(1, false)
+	<-clients
+	all := d.bars(1, false)
+	if all == nil {
+		t.Error("objects' calls do not have to wait")
+	}
+	d.open(1)
+	<-all
+	if d.open(1); !d.allOpen() {
+		t.Error("a door is shut in the end")
+	}
+}
+
+func TestCallsAtADoorLeaveIt(t *testing.T) {
+	s := &Shards{of: func(actor.ID) uint32 { return 1 }}
+	s.doors.shut(1, false)
+	closing := make(chan struct{})
+	left, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := s.enter(left, actor.ID{}, true, closing); !errors.Is(err, actor.ErrCallerLeft) {
+		t.Errorf("a caller that has left gets %v, want ErrCallerLeft", err)
+	}
+	close(closing)
+	if err := s.enter(t.Context(), actor.ID{}, true, closing); !errors.Is(err, actor.ErrClosing) {
+		t.Errorf("a call to a node that stops gets %v, want ErrClosing", err)
+	}
+}
+
+func TestClosesWaitForTheirObject(t *testing.T) {
+	var u untoldCloses
+	yes, no := func() bool { return true }, func() bool { return false }
+	first, second := record.NewSocketID(1, 1), record.NewSocketID(1, 2)
+	u.add(actor.ID{1}, first, actor.CloseInfo{Code: 1000}, yes)
+	u.add(actor.ID{1}, second, actor.CloseInfo{Code: 1001}, yes)
+	u.add(actor.ID{2}, first, actor.CloseInfo{}, no)
+	u.add(actor.ID{3}, first, actor.CloseInfo{}, yes)
+	if got := u.count(); got != 3 {
+		t.Errorf("%d closes are to be told, want 3: another node owns object 2", got)
+	}
+	if got := u.take(actor.ID{1}); len(got) != 2 || got[second].Code != 1001 {
+		t.Errorf("object 1 is told %v, want both closes", got)
+	}
+	u.forget(func(object actor.ID) bool { return object == actor.ID{3} })
+	if got := u.count(); got != 0 {
+		t.Errorf("%d closes are left, want none", got)
+	}
+}

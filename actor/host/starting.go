@@ -1,0 +1,291 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/internal/outbox"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/store"
+)
+
+// starting is the way of an activation into memory: it waits until the last one is settled,
+// looks at what earlier owners left behind, reads what the Store has, and makes the object. The
+// start event holds the gate meanwhile, and all others wait behind it.
+type starting struct {
+	act      *activation
+	event    *event
+	prev     *activation     // the last one, which may not be settled; nil = there is none
+	clears   bool            // it is there only to clear the object's quarantine
+	unlocked <-chan struct{} // closed when the objectLock is released; nil = it is not held
+}
+
+// newStarting lets the start event hold the gate, and those events wait for which the
+// activation starts. The caller holds activations.mu.
+func newStarting(act, prev *activation, waiting []*event) *starting {
+	s := &starting{act: act, prev: prev, unlocked: act.host.activations.locks[act.target.ID]}
+	s.event = newEvent(events.Start, nil)
+	s.event.act, s.event.body = act, s.construct
+	s.clears = slices.ContainsFunc(waiting, func(ev *event) bool { return ev.kind == events.ClearQuarantine })
+	act.host.work.add(1)
+	act.host.work.begun(s.event, 1)
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if prev != nil {
+		act.life.hold() // if this activation ends early, the next one must still wait for prev
+	}
+	act.gate.start(s.event, act.host.runners.age(), blockTimeout)
+	for _, ev := range waiting {
+		act.queueLocked(ev)
+	}
+	return s
+}
+
+// run starts the object and goes on with the events that wait for it.
+func (s *starting) run() {
+	act := s.act
+	err := s.prepare()
+	if err == nil {
+		act.host.runners.run(s.event)
+		return
+	}
+	act.mu.Lock()
+	s.event.overLocked()
+	act.mu.Unlock()
+	act.host.eventDone(act, s.event)
+	if errors.Is(err, actor.ErrNotOwner) {
+		act.lose(actor.ErrNotOwner, 0)
+		return
+	}
+	act.end(err, nil)
+}
+
+// prepare does all that comes before code of the object may run.
+func (s *starting) prepare() error {
+	act := s.act
+	if err := s.awaitPredecessors(); err != nil {
+		return err
+	}
+	if now, err := act.host.committer.Ownership(act.target.ID); err != nil || now != act.ownership {
+		return actor.ErrNotOwner
+	}
+	if damaged, err := act.host.store.Damaged(act.target.ID); err != nil {
+		return act.fault("could not read an object's state", err.Error(), "")
+	} else if damaged {
+		return actor.ErrDamaged
+	}
+	if err := s.judge(); err != nil {
+		return err
+	}
+	err := s.load()
+	if newer, ok := errors.AsType[*VersionError](err); ok {
+		act.log().Warn("refused an object that a newer version of its class has written", "stored", newer.Stored, "known", newer.Known)
+		return err
+	}
+	if err != nil {
+		return act.fault("could not read an object's state", err.Error(), "")
+	}
+	return nil
+}
+
+// awaitPredecessors waits until neither an earlier activation nor an operator can change the
+// object's stored state.
+func (s *starting) awaitPredecessors() error {
+	act := s.act
+	if s.prev == nil && s.unlocked == nil {
+		return nil
+	}
+	act.mu.Lock()
+	act.gate.watch.pause()
+	act.mu.Unlock()
+	if s.prev != nil {
+		<-s.prev.life.settled
+		s.prev = nil
+		act.letGo()
+	}
+	if s.unlocked != nil {
+		select {
+		case <-s.unlocked:
+		case <-act.life.done:
+		}
+	}
+	return s.resumeClock()
+}
+
+// resumeClock times the start again, after a wait that is not the object's fault.
+func (s *starting) resumeClock() error {
+	s.act.mu.Lock()
+	defer s.act.mu.Unlock()
+	if s.act.life.ended {
+		return actor.ErrEnded
+	}
+	s.event.watchLocked()
+	return nil
+}
+
+// judge looks at what earlier owners left behind. A strike is durable before it returns. An
+// error means that the activation must not go on.
+func (s *starting) judge() error {
+	act := s.act
+	found, err := act.host.store.Poison(act.target.ID)
+	now, crowded := time.Now(), false
+	if err == nil && found.Left(act.ownership) {
+		crowded, err = act.host.quarantines.crowded(act.target.ID, now)
+	}
+	if err != nil {
+		return act.fault("could not read an object's state", err.Error(), "")
+	}
+	if found == (record.Poison{}) && !s.clears {
+		act.mu.Lock()
+		act.suspicion.judged = true
+		act.mu.Unlock()
+		return nil
+	}
+	want, struck := found.Judged(act.ownership, crowded, now)
+	if act.host.fault.Has(fault.Uncounted) {
+		want, struck = found.Unmarked(), false
+	}
+	act.suspect(func(known *suspicion) {
+		if struck {
+			reportStrikeLocked(act, want, "a handler was running when the last owner was lost", found.Since)
+		}
+		if s.clears {
+			want = record.Poison{}
+		}
+		known.judge(found, want)
+		act.gate.watch.pause()
+	})
+	if err := act.awaitSaved(); err != nil {
+		return err
+	}
+	if s.clears {
+		return errCleared
+	}
+	if wait, refused := want.Refuses(now); refused {
+		act.host.quarantines.add(act.target.ID, now.Add(wait))
+		return &QuarantineError{Wait: wait}
+	}
+	return s.resumeClock()
+}
+
+// load reads what the activation keeps in memory of the object.
+func (s *starting) load() error {
+	act, from := s.act, s.act.host.store
+	object, ok, err := from.Object(act.target.ID)
+	if err != nil {
+		return err
+	}
+	if !ok {
+		s.loaded(nil)
+		return nil
+	}
+	sockets, err := from.Sockets(act.target.ID)
+	if err != nil {
+		return err
+	}
+	var parts []*outbox.Part
+	var acknowledged []record.Acknowledged
+	if object.Frame > 0 {
+		acknowledged, err = from.Outbox(act.target.ID, func(first uint64, data []byte) error {
+			part, err := outbox.DecodePart(first, data)
+			parts = append(parts, part)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	// An activation before this one may have emptied the object and not got to forget it.
+	empty, err := from.Empty(act.target.ID)
+	if err != nil {
+		return err
+	}
+	if object.Version > act.class.Version && !empty {
+		return &VersionError{Stored: object.Version, Known: act.class.Version}
+	}
+	act.mu.Lock()
+	if act.name == "" {
+		act.name = object.Name
+	}
+	act.writes.Load(object, empty, parts, acknowledged)
+	abandoned := object.Staged && !act.life.ended // by an import whose owner failed
+	if abandoned {
+		act.life.hold()
+	}
+	act.mu.Unlock()
+	if abandoned {
+		act.commitBeside(&record.Batch{Admin: record.AdminDiscard}, func(error) {}) // else the next activation retries
+	}
+	s.loaded(sockets)
+	return nil
+}
+
+// loaded takes over the sockets that the Store knows, and answers the gateways that have
+// waited for them. Those whose close is not told yet, and those whose gateway is over, are lost: the
+// object learns so before its next event.
+func (s *starting) loaded(records []store.Socket) {
+	act := s.act
+	act.mu.Lock()
+	defer act.pumpAndUnlock()
+	var lost []*event
+	untold := act.host.sockets.untold.take(act.target.ID)
+	for _, r := range records {
+		if r.Protocol == supersededProtocol {
+			continue
+		}
+		socket := &Socket{
+			act: act, id: r.Socket, tags: r.Tags, protocol: r.Protocol,
+			conn: r.Conn, session: r.Session, attachment: r.Attachment, number: r.Number, recorded: r.Number,
+		}
+		info, gone := untold[r.Conn]
+		if !gone {
+			info, gone = act.host.gateways.gone(r.Conn, r.Session != record.Session{})
+		}
+		if !gone {
+			act.sockets.add(socket)
+			continue
+		}
+		ev := act.host.sockets.closeEvent(act.target.ID, socket.conn, info, nil)
+		ev.act = act
+		ev.source = source{socket: socket}
+		lost = append(lost, ev)
+	}
+	act.loadSupersededLocked(records)
+	act.host.work.add(int64(len(lost)))
+	act.gate.precede(lost)
+	for _, a := range act.sockets.load() {
+		if !act.life.ended { // else they get no answer, and ask again
+			a.answerLocked()
+		}
+	}
+}
+
+// construct is the body of the start event.
+func (s *starting) construct(ctx context.Context, ev *event) {
+	act := s.act
+	if !s.migrate(ctx) {
+		return
+	}
+	object, err := act.class.New(ctx, &act.state)
+	if err == nil && object == nil {
+		err = errors.New("the constructor gave no object")
+	}
+	if open := ev.unfinished(); err == nil && open != "" {
+		err = errors.New(open)
+	}
+	if errors.Is(err, actor.ErrEnded) && ctx.Err() != nil {
+		return // whoever ended the activation has said why
+	}
+	if err != nil {
+		act.end(act.fault("a constructor failed", err.Error(), ""), ev)
+		return
+	}
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	act.startedLocked(object)
+}

@@ -1,0 +1,173 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+// State implements actor.State.
+type State struct {
+	act *activation
+}
+
+// ID implements actor.State.
+func (s *State) ID() actor.ID { return s.act.target.ID }
+
+// Class implements actor.State.
+func (s *State) Class() string { return s.act.class.name }
+
+// Name implements actor.State.
+func (s *State) Name() string {
+	s.act.mu.Lock()
+	defer s.act.mu.Unlock()
+	return s.act.name
+}
+
+// Storage implements actor.State.
+func (s *State) Storage() actor.Storage { return &Storage{act: s.act} }
+
+// Log implements actor.State.
+func (s *State) Log() *slog.Logger { return s.act.log() }
+
+// Outside implements actor.State.
+func (s *State) Outside(ctx context.Context, f func(ctx context.Context) error) error {
+	return s.act.yieldUntilCommitted(ctx, true, func() error { return f(ctx) })
+}
+
+// Yield implements actor.State.
+func (s *State) Yield(ctx context.Context, wait func()) error {
+	ev, err := s.act.leave(ctx)
+	if err != nil {
+		return err
+	}
+	wait()
+	return ev.comeBack()
+}
+
+// BlockConcurrencyWhile implements actor.State.
+func (s *State) BlockConcurrencyWhile(ctx context.Context, f func(ctx context.Context) error) error {
+	act := s.act
+	act.mu.Lock()
+	ev, err := act.enterLocked(ctx)
+	if err != nil {
+		act.mu.Unlock()
+		return err
+	}
+	if ev.progress.block++; ev.progress.block == 1 {
+		ev.watchLocked()
+	}
+	act.mu.Unlock()
+	err = f(ctx)
+	if err != nil {
+		act.end(act.fault("BlockConcurrencyWhile failed", err.Error(), ""), ev)
+		return err
+	}
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if act.life.ended {
+		return actor.ErrEnded
+	}
+	if ev.progress.block--; ev.progress.block == 0 {
+		ev.watchLocked()
+	}
+	return nil
+}
+
+// WaitUntil implements actor.State.
+func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) error {
+	act := s.act
+	act.mu.Lock()
+	by, err := act.enterLocked(ctx)
+	if err == nil {
+		by.escaped = true
+	}
+	act.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	ev := by.running().continuation(act)
+	ev.body = func(ctx context.Context, _ *event) { f(ctx) }
+	if _, err = act.post(ev); errors.Is(err, errPostEnded) {
+		return actor.ErrEnded
+	}
+	return err
+}
+
+// PauseTimeout runs wait, which waits for something that is not the object's fault, such as a turn at an
+// interpreter that many objects share. The gate stays closed, and the clock stops that bounds how long a
+// handler may hold it. So wait must be sure to return. It returns ErrEnded if the
+// activation has ended meanwhile.
+func (s *State) PauseTimeout(ctx context.Context, wait func()) error {
+	act := s.act
+	act.mu.Lock()
+	ev, err := act.enterLocked(ctx)
+	if err != nil {
+		act.mu.Unlock()
+		return err
+	}
+	ev.restLocked()
+	left := act.gate.watch.until - act.host.runners.age()
+	act.gate.watch.pause()
+	act.mu.Unlock()
+	wait()
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if act.life.ended {
+		return actor.ErrEnded
+	}
+	act.gate.watch.start(act.host.runners.age(), left)
+	return nil
+}
+
+// Reset implements actor.State.
+func (s *State) Reset(reason error) {
+	var culprits attribution
+	s.act.mu.Lock()
+	if holder := s.act.gate.holder; holder != nil {
+		culprits = holder.attributionLocked()
+	}
+	s.act.mu.Unlock()
+	s.act.reset(reason, culprits)
+}
+
+// Interrupt ends the activation from any goroutine, for a reason that is not the object's fault.
+// It acts like a failover: requests are rejected or have an unknown outcome, messages that have
+// had no effect are redelivered, and an alarm runs again without using a retry.
+func (s *State) Interrupt(reason error) {
+	s.act.log().Warn("activation interrupted", "reason", reason)
+	s.act.end(errInterrupted, nil)
+}
+
+// Abort implements actor.State.
+func (s *State) Abort(ctx context.Context, opt actor.AbortOptions) {
+	act := s.act
+	ev := eventOf(ctx)
+	act.mu.Lock()
+	foreign := ev == nil || ev.act != act || ev.progress.over
+	act.mu.Unlock()
+	if foreign {
+		act.log().Error("Abort was called without the context of an event of the object")
+		runtime.Goexit()
+	}
+	act.log().Warn("an object aborted its activation", "reason", fmt.Sprint(opt.Reason))
+	act.mu.Lock()
+	if run := act.writes.Alarm.Running(); run != nil && opt.DropAlarm {
+		run.GiveUp()
+	}
+	deletesItself := act.gate.enter(ev) == nil && !ev.effects.whole() && act.writes.EndsEmpty()
+	act.mu.Unlock()
+	if deletesItself {
+		act.seal(ev)
+	}
+	act.end(aborted(opt.Reason), ev)
+	runtime.Goexit()
+}
+
+// StateOf returns the implementation behind the state that a constructor has received. It has the
+// further methods that interpreters and the SQL database need.
+func StateOf(state actor.State) *State { return state.(*State) } //nolint:errcheck // there is no other implementation

@@ -1,0 +1,21 @@
+package host
+
+import (
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor/events"
+)
+
+// Stats counts.
+func (h *Host) Stats() events.Stats {
+	s := events.Stats{
+		Running:     h.work.running.Load(),
+		Stuck:       h.runners.stuck.Load(),
+		Quarantined: h.quarantines.count(time.Now()),
+		Damaged:     h.store.DamagedCount(),
+	}
+	s.Waiting = max(0, h.work.pending.Load()-s.Running)
+	s.AlarmRuns, s.AlarmRests = h.alarms.count()
+	s.Activations, s.Hibernated = h.activations.count()
+	return s
+}

@@ -1,0 +1,286 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
+	"github.com/holdfast-dev/holdfast/actor/store"
+)
+
+// Storage implements actor.Storage.
+type Storage struct {
+	act *activation
+}
+
+// Get implements actor.Storage.
+func (s *Storage) Get(ctx context.Context, key string) ([]byte, bool, error) {
+	value, ok, err := s.getTagged(ctx, key)
+	return untag(value), ok, err
+}
+
+// GetMany implements actor.Storage.
+func (s *Storage) GetMany(ctx context.Context, keys []string) (map[string][]byte, error) {
+	if len(keys) > actor.MaxKeysPerCall {
+		return nil, actor.ErrTooManyKeys
+	}
+	values := make(map[string][]byte, len(keys))
+	for _, key := range keys {
+		value, ok, err := s.Get(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			values[key] = value
+		}
+	}
+	return values, nil
+}
+
+// Put implements actor.Storage.
+func (s *Storage) Put(ctx context.Context, key string, value []byte) error {
+	return s.PutEncoded(ctx, actor.EncodingRaw, key, value)
+}
+
+// PutMany implements actor.Storage.
+func (s *Storage) PutMany(ctx context.Context, values map[string][]byte) error {
+	if len(values) > actor.MaxKeysPerCall {
+		return actor.ErrTooManyKeys
+	}
+	for key, value := range values {
+		if err := checkWrite(key, value); err != nil {
+			return err
+		}
+	}
+	return s.write(ctx, func(w *writebuffer.Writes) error {
+		growth := 0
+		for key, value := range values {
+			growth += w.Growth(key, value) + 1 // the tag
+		}
+		if !s.act.roomLocked(growth) {
+			return actor.ErrBatchTooLarge
+		}
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			w.Set(key, tagged(actor.EncodingRaw, values[key]))
+		}
+		return nil
+	})
+}
+
+// Delete implements actor.Storage.
+func (s *Storage) Delete(ctx context.Context, key string) (bool, error) {
+	existed, err := s.DeleteMany(ctx, []string{key})
+	return existed == 1, err
+}
+
+// DeleteMany implements actor.Storage.
+func (s *Storage) DeleteMany(ctx context.Context, keys []string) (int, error) {
+	if len(keys) > actor.MaxKeysPerCall {
+		return 0, actor.ErrTooManyKeys
+	}
+	distinct := slices.Compact(slices.Sorted(slices.Values(keys)))
+	var there []string
+	for _, key := range distinct {
+		_, ok, err := s.getTagged(ctx, key)
+		if err != nil {
+			return 0, err
+		}
+		if ok {
+			there = append(there, key)
+		}
+	}
+	err := s.write(ctx, func(w *writebuffer.Writes) error {
+		growth := 0
+		for _, key := range there {
+			growth += w.Growth(key, nil)
+		}
+		if !s.act.roomLocked(growth) {
+			return actor.ErrBatchTooLarge
+		}
+		w.Remove(there)
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	return len(there), nil
+}
+
+// List implements actor.Storage.
+func (s *Storage) List(ctx context.Context, opt actor.ListOptions) ([]actor.Entry, error) {
+	entries, err := s.listTagged(ctx, opt)
+	for i := range entries {
+		entries[i].Value = untag(entries[i].Value)
+	}
+	return entries, err
+}
+
+// DeleteAll implements actor.Storage.
+func (s *Storage) DeleteAll(ctx context.Context) error {
+	act := s.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	ev, err := act.enterLocked(ctx)
+	if err != nil {
+		return err
+	}
+	if ev.effects.transaction != nil { // a migration is undone as a whole, so it may
+		return actor.ErrInTransaction
+	}
+	act.writes.RemoveAll()
+	return nil
+}
+
+// Sync implements actor.Storage.
+func (s *Storage) Sync(ctx context.Context) error {
+	return s.act.yieldUntilCommitted(ctx, false, func() error { return nil })
+}
+
+// OnSync is Storage.Sync with a callback, and is not a yield point. f must not block, and must have no
+// effect outside the object.
+func (s *State) OnSync(ctx context.Context, f func(err error)) error {
+	return s.act.emit(ctx, false, f)
+}
+
+// GetEncoded implements actor.Storage.
+func (s *Storage) GetEncoded(ctx context.Context, encoding actor.Encoding, key string) ([]byte, bool, error) {
+	stored, ok, err := s.getTagged(ctx, key)
+	if err != nil || !ok {
+		return nil, false, err
+	}
+	value, err := untagAs(encoding, key, stored)
+	return value, err == nil, err
+}
+
+// ListEncoded implements actor.Storage.
+func (s *Storage) ListEncoded(ctx context.Context, encoding actor.Encoding, opt actor.ListOptions) ([]actor.Entry, error) {
+	entries, err := s.listTagged(ctx, opt)
+	if err != nil {
+		return nil, err
+	}
+	for i, e := range entries {
+		if entries[i].Value, err = untagAs(encoding, e.Key, e.Value); err != nil {
+			return nil, err
+		}
+	}
+	return entries, nil
+}
+
+// untagAs strips the first byte of a stored value, which must be the given encoding.
+func untagAs(encoding actor.Encoding, key string, stored []byte) ([]byte, error) {
+	if len(stored) == 0 || actor.Encoding(stored[0]) != encoding {
+		return nil, fmt.Errorf("%w: key %q", actor.ErrEncoding, key)
+	}
+	return stored[1:], nil
+}
+
+// AfterCommit implements actor.Storage.
+func (s *Storage) AfterCommit(ctx context.Context, f func(err error)) error {
+	return s.act.emit(ctx, true, f)
+}
+
+func (s *Storage) getTagged(ctx context.Context, key string) ([]byte, bool, error) {
+	if err := checkKey(key); err != nil {
+		return nil, false, err
+	}
+	act := s.act
+	act.mu.Lock()
+	_, err := act.enterLocked(ctx)
+	if err != nil {
+		act.mu.Unlock()
+		return nil, false, err
+	}
+	value, known := act.writes.Get(key)
+	act.mu.Unlock()
+	if known {
+		return slices.Clone(value), value != nil, nil
+	}
+	// No batch under way writes the key, and none can begin while this event holds the gate.
+	value, found, err := act.host.store.Get(act.target.ID, key)
+	return value, found, act.storageFailed(err)
+}
+
+// PutEncoded implements actor.Storage.
+func (s *Storage) PutEncoded(ctx context.Context, tag actor.Encoding, key string, value []byte) error {
+	if err := checkWrite(key, value); err != nil {
+		return err
+	}
+	stored := tagged(tag, value)
+	return s.write(ctx, func(w *writebuffer.Writes) error {
+		if !s.act.roomLocked(w.Growth(key, stored)) {
+			return actor.ErrBatchTooLarge
+		}
+		w.Set(key, stored)
+		return nil
+	})
+}
+
+func (s *Storage) write(ctx context.Context, f func(w *writebuffer.Writes) error) error {
+	s.act.mu.Lock()
+	defer s.act.mu.Unlock()
+	if _, err := s.act.enterLocked(ctx); err != nil {
+		return err
+	}
+	return f(&s.act.writes)
+}
+
+func checkKey(key string) error {
+	if key == "" || len(key) > actor.MaxKeyBytes || !utf8.ValidString(key) {
+		return actor.ErrKey
+	}
+	return nil
+}
+
+func checkWrite(key string, value []byte) error {
+	if err := checkKey(key); err != nil {
+		return err
+	}
+	if len(value) > actor.MaxValueBytes {
+		return actor.ErrValueTooLarge
+	}
+	return nil
+}
+
+func tagged(tag actor.Encoding, value []byte) []byte {
+	stored := make([]byte, 1+len(value))
+	stored[0] = byte(tag)
+	copy(stored[1:], value)
+	return stored
+}
+
+func untag(stored []byte) []byte {
+	if len(stored) == 0 {
+		return nil
+	}
+	return stored[1:]
+}
+
+// keyRange turns the options into the range of keys that they select.
+func keyRange(o actor.ListOptions) (store.Range, error) {
+	if o.Start != "" && o.StartAfter != "" || o.Limit < 0 {
+		return store.Range{}, actor.ErrListOptions
+	}
+	r := store.Range{From: o.Start, To: o.End, HasTo: o.End != "", Reverse: o.Reverse}
+	if o.StartAfter != "" {
+		r.From = o.StartAfter + "\x00"
+	}
+	r.From = max(r.From, o.Prefix)
+	if end, ok := prefixEnd(o.Prefix); ok && (!r.HasTo || end < r.To) {
+		r.To, r.HasTo = end, true
+	}
+	return r, nil
+}
+
+// prefixEnd returns the first key after all those with the prefix.
+func prefixEnd(prefix string) (end string, ok bool) {
+	for last := len(prefix) - 1; last >= 0; last-- {
+		if next := prefix[last] + 1; next != 0 {
+			return prefix[:last] + string([]byte{next}), true
+		}
+	}
+	return "", false
+}

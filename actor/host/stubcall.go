@@ -1,0 +1,223 @@
+package host
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/callorder"
+	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// Call implements actor.Call.
+type Call struct {
+	// Fixed.
+	act      *activation
+	target   record.Target
+	sequence *callorder.Sequence // of its stub
+	socket   actor.SocketID      // that it asks for; zero = none
+	request  *http.Request
+	whole    []byte    // the body, if it was read before
+	pump     *bodyPump // the body, if it is read while it is sent; else nil
+	answer   *answer   // as the caller sees it
+
+	dials  *ClientSocket // that socket, for whoever takes the response
+	number uint64        // in its sequence, from the moment on when it is sent
+}
+
+// send runs in the output gate, so the calls of a stub are sent in the order in
+// which they were started. An object of this node gets the call at once; another
+// is reached by way of the network, whose goroutine it is then.
+func (c *Call) send(err error) {
+	if err == nil {
+		err = c.dispatch()
+	}
+	if err != nil {
+		c.answer.fail(err)
+		c.stopBody()
+	}
+}
+
+func (c *Call) dispatch() error {
+	h := c.act.host
+	ownership, _, err := h.admit(c.target)
+	alone := h.alone()
+	if err != nil && (alone || !errors.Is(err, actor.ErrNotOwner)) {
+		return err
+	}
+	if c.socket != (actor.SocketID{}) && !alone {
+		ownership = 0 // never direct: the network has to know a socket, to follow its object
+	}
+	number, direct, err := c.sequence.Next(ownership)
+	if err != nil {
+		return err
+	}
+	c.number = number
+	c.answer.onSettle(c, direct && !alone && c.pump == nil) // of a streamed body a part may be gone
+	switch {
+	case alone:
+		return c.post(0)
+	case direct:
+		err := c.post(ownership)
+		if !errors.Is(err, actor.ErrNotOwner) {
+			return err
+		}
+		c.sequence.Detour()
+		c.answer.onSettle(c, false)
+	}
+	return h.work.background(func() { c.route(c.answer) })
+}
+
+// post delivers the call to an object of this node, under that ownership; 0 is any.
+func (c *Call) post(ownership uint64) error {
+	h := c.act.host
+	p := posting{
+		request: c.request, target: c.target, socket: c.socket, under: ownership,
+		body: objectBody(h.ledger, c.whole), pump: c.pump, answer: c.answer,
+	}
+	return p.deliver(h)
+}
+
+// sendAgain sends a call that was posted here and has lost its owner by way of
+// the network.
+func (c *Call) sendAgain(next *answer) {
+	c.sequence.Detour()
+	next.onSettle(c, false)
+	if err := c.act.host.work.background(func() { c.route(next) }); err != nil {
+		next.fail(err)
+	}
+}
+
+// route makes the call by way of the network. It ends with the answer, with the
+// activation that made the call, or when no caller takes the answer any more.
+func (c *Call) route(a *answer) {
+	h := c.act.host
+	h.ledger.Add(membudget.Objects, int64(len(c.whole)))
+	defer h.ledger.Add(membudget.Objects, -int64(len(c.whole)))
+	ctx, cancel := context.WithCancel(&eventContext{done: c.act.life.done})
+	defer cancel()
+	a.onLeave(cancel)
+	if !h.fault.Has(fault.Unordered) {
+		ctx = callorder.WithPlace(ctx, func() callorder.Place { return c.sequence.Place(c.number) })
+	}
+	r := c.request.WithContext(ctx)
+	r.Body, r.ContentLength = wholeBody(c.whole), int64(len(c.whole))
+	if c.pump != nil {
+		defer c.pump.stop()
+		r.Body, r.ContentLength = &pumpReader{c.pump}, -1
+	}
+	w := &routedAnswer{answer: a, left: ctx.Done(), header: make(http.Header)}
+	w.finish(w.run(func() error { return h.network.Dispatch(w, r, c.target, c.socket) }))
+}
+
+// Response implements actor.Call.
+func (c *Call) Response(ctx context.Context) (*http.Response, error) {
+	var head part
+	var failure error
+	err := c.outside(ctx, func() { head, failure = c.answer.take(ctx.Done()) })
+	if err == nil {
+		err = failure
+	}
+	if errors.Is(err, actor.ErrCallerLeft) {
+		err = fmt.Errorf("%w: %w", actor.ErrOutcomeUnknown, context.Cause(ctx))
+	}
+	return c.response(head, err, ctx.Done(), func(f func()) error { return c.outside(ctx, f) })
+}
+
+// Notify implements actor.Call.
+func (c *Call) Notify(f func(*http.Response, error)) {
+	c.answer.whenReady(func() {
+		_ = c.act.host.work.background(func() {
+			head, err := c.answer.take(nil)
+			if errors.Is(err, actor.ErrCallerLeft) {
+				err = fmt.Errorf("%w: the call was cancelled", actor.ErrOutcomeUnknown)
+			}
+			//nolint:bodyclose // whoever is notified closes it
+			f(c.response(head, err, c.act.life.done, func(wait func()) error { wait(); return nil }))
+		})
+	})
+}
+
+// Cancel implements actor.Call.
+func (c *Call) Cancel() { c.close() }
+
+// response makes the response out of its head. wait runs what waits for more of the body, which left ends.
+func (c *Call) response(head part, err error, left <-chan struct{}, wait func(func()) error) (*http.Response, error) {
+	if c.dials != nil && (err != nil || head.status != http.StatusSwitchingProtocols) {
+		c.dials.lost()
+	}
+	if err != nil {
+		c.close()
+		return nil, err
+	}
+	resp := &http.Response{
+		Status: http.StatusText(head.status), StatusCode: head.status, Header: head.header,
+		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, ContentLength: -1, Trailer: make(http.Header),
+	}
+	if head.end {
+		c.close()
+		resp.ContentLength = int64(len(head.body))
+		resp.Body = io.NopCloser(bytes.NewReader(head.body))
+		return resp, nil
+	}
+	resp.Body = &callBodyReader{call: c, answerBody: answerBody{
+		answer: c.answer, left: left, current: head.body, trailer: resp.Trailer, wait: wait,
+	}}
+	return resp, nil
+}
+
+// outside runs f with the gate open.
+func (c *Call) outside(ctx context.Context, f func()) error {
+	ev, err := c.act.leave(ctx)
+	if err != nil {
+		return err
+	}
+	f()
+	return ev.comeBack()
+}
+
+func (c *Call) close() {
+	c.answer.leave()
+	c.stopBody()
+}
+
+func (c *Call) stopBody() {
+	if c.pump != nil {
+		c.pump.stop()
+	}
+}
+
+type callBodyReader struct {
+	answerBody
+	call *Call
+}
+
+func (b *callBodyReader) Close() error {
+	b.call.close()
+	return nil
+}
+
+// pumpReader is what a pump has read, for a reader that holds no gate.
+type pumpReader struct {
+	pump *bodyPump
+}
+
+// Read implements io.Reader.
+func (b *pumpReader) Read(p []byte) (int, error) {
+	for {
+		n, more, err := b.pump.take(p)
+		if more == nil {
+			return n, err
+		}
+		<-more
+	}
+}
+
+// Close implements io.Closer. The call stops the pump at its end.
+func (b *pumpReader) Close() error { return nil }

@@ -1,0 +1,233 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
+)
+
+// Transaction implements actor.Transaction.
+type Transaction struct {
+	*Storage
+
+	// Fixed.
+	ev     *event
+	outer  *Transaction // nil: there is none
+	begun  writebuffer.Savepoint
+	checks bool // Commit checks deferred constraints: it is the outermost, and none were deferred before it
+
+	// Guarded by act.mu.
+	over bool
+	undo func() // see Pages.OnRollback
+}
+
+// Begin implements actor.Storage.
+func (s *Storage) Begin(ctx context.Context) (actor.Transaction, error) {
+	act := s.act
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	ev, err := act.enterLocked(ctx)
+	if err != nil {
+		return nil, err
+	}
+	tx := &Transaction{Storage: s, ev: ev, outer: ev.effects.transaction, begun: act.writes.BeginTransaction()}
+	tx.checks = tx.outer == nil && ev.effects.deferred == nil
+	ev.effects.transaction = tx
+	return tx, nil
+}
+
+// Commit implements actor.Transaction.
+func (t *Transaction) Commit() error {
+	t.act.mu.Lock()
+	defer t.act.mu.Unlock()
+	switch {
+	case t.over:
+		return actor.ErrRolledBack
+	case t.act.life.ended:
+		return actor.ErrEnded
+	case t.ev.effects.transaction != t:
+		return actor.ErrInTransaction
+	}
+	var err error
+	if t.checks {
+		if err = t.ev.checkDeferredLocked(); t.over {
+			return actor.ErrRolledBack
+		}
+	}
+	t.endLocked(err == nil)
+	return err
+}
+
+// Rollback implements actor.Transaction.
+func (t *Transaction) Rollback() {
+	t.act.mu.Lock()
+	defer t.act.mu.Unlock()
+	if t.over {
+		return
+	}
+	for !t.over {
+		t.ev.effects.transaction.endLocked(false) // this one, or one that is open in it
+	}
+	if t.checks && !t.act.life.ended {
+		_ = t.ev.checkDeferredLocked() // what it deferred is undone; that must not count as deferred before the next transaction
+	}
+}
+
+// endLocked ends the innermost transaction of its event.
+func (t *Transaction) endLocked(keep bool) {
+	t.over = true
+	t.ev.effects.transaction = t.outer
+	t.act.writes.EndTransaction(t.begun, keep)
+	switch {
+	case t.undo == nil:
+	case !keep:
+		t.undo()
+	case t.outer != nil && t.outer.undo == nil:
+		t.outer.undo = t.undo
+	}
+}
+
+// Transaction implements actor.Storage.
+func (s *Storage) Transaction(ctx context.Context, f func(ctx context.Context, tx actor.Transaction) error) error {
+	tx, err := s.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	if err := f(ctx, tx); err != nil {
+		return err
+	}
+	if err := tx.Commit(); !errors.Is(err, actor.ErrRolledBack) {
+		return err
+	}
+	return nil // f has ended it
+}
+
+func (t *Transaction) usable() error {
+	t.act.mu.Lock()
+	defer t.act.mu.Unlock()
+	if t.over {
+		return actor.ErrRolledBack
+	}
+	return nil
+}
+
+// Get implements actor.Transaction.
+func (t *Transaction) Get(ctx context.Context, key string) ([]byte, bool, error) {
+	if err := t.usable(); err != nil {
+		return nil, false, err
+	}
+	return t.Storage.Get(ctx, key)
+}
+
+// GetMany implements actor.Transaction.
+func (t *Transaction) GetMany(ctx context.Context, keys []string) (map[string][]byte, error) {
+	if err := t.usable(); err != nil {
+		return nil, err
+	}
+	return t.Storage.GetMany(ctx, keys)
+}
+
+// Put implements actor.Transaction.
+func (t *Transaction) Put(ctx context.Context, key string, value []byte) error {
+	return t.PutEncoded(ctx, actor.EncodingRaw, key, value)
+}
+
+// PutMany implements actor.Transaction.
+func (t *Transaction) PutMany(ctx context.Context, values map[string][]byte) error {
+	if err := t.usable(); err != nil {
+		return err
+	}
+	return t.Storage.PutMany(ctx, values)
+}
+
+// Delete implements actor.Transaction.
+func (t *Transaction) Delete(ctx context.Context, key string) (bool, error) {
+	if err := t.usable(); err != nil {
+		return false, err
+	}
+	return t.Storage.Delete(ctx, key)
+}
+
+// DeleteMany implements actor.Transaction.
+func (t *Transaction) DeleteMany(ctx context.Context, keys []string) (int, error) {
+	if err := t.usable(); err != nil {
+		return 0, err
+	}
+	return t.Storage.DeleteMany(ctx, keys)
+}
+
+// List implements actor.Transaction.
+func (t *Transaction) List(ctx context.Context, opt actor.ListOptions) ([]actor.Entry, error) {
+	if err := t.usable(); err != nil {
+		return nil, err
+	}
+	return t.Storage.List(ctx, opt)
+}
+
+// Alarm implements actor.Transaction.
+func (t *Transaction) Alarm(ctx context.Context) (at time.Time, ok bool, err error) {
+	if err := t.usable(); err != nil {
+		return time.Time{}, false, err
+	}
+	return t.Storage.Alarm(ctx)
+}
+
+// SetAlarm implements actor.Transaction.
+func (t *Transaction) SetAlarm(ctx context.Context, at time.Time) error {
+	if err := t.usable(); err != nil {
+		return err
+	}
+	return t.Storage.SetAlarm(ctx, at)
+}
+
+// DeleteAlarm implements actor.Transaction.
+func (t *Transaction) DeleteAlarm(ctx context.Context) error {
+	if err := t.usable(); err != nil {
+		return err
+	}
+	return t.Storage.DeleteAlarm(ctx)
+}
+
+// Begin implements actor.Transaction.
+func (t *Transaction) Begin(ctx context.Context) (actor.Transaction, error) {
+	if err := t.usable(); err != nil {
+		return nil, err
+	}
+	return t.Storage.Begin(ctx)
+}
+
+// Transaction implements actor.Transaction.
+func (t *Transaction) Transaction(ctx context.Context, f func(ctx context.Context, tx actor.Transaction) error) error {
+	if err := t.usable(); err != nil {
+		return err
+	}
+	return t.Storage.Transaction(ctx, f)
+}
+
+// GetEncoded implements actor.Transaction.
+func (t *Transaction) GetEncoded(ctx context.Context, encoding actor.Encoding, key string) ([]byte, bool, error) {
+	if err := t.usable(); err != nil {
+		return nil, false, err
+	}
+	return t.Storage.GetEncoded(ctx, encoding, key)
+}
+
+// PutEncoded implements actor.Transaction.
+func (t *Transaction) PutEncoded(ctx context.Context, tag actor.Encoding, key string, value []byte) error {
+	if err := t.usable(); err != nil {
+		return err
+	}
+	return t.Storage.PutEncoded(ctx, tag, key, value)
+}
+
+// ListEncoded implements actor.Transaction.
+func (t *Transaction) ListEncoded(ctx context.Context, encoding actor.Encoding, opt actor.ListOptions) ([]actor.Entry, error) {
+	if err := t.usable(); err != nil {
+		return nil, err
+	}
+	return t.Storage.ListEncoded(ctx, encoding, opt)
+}

@@ -1,0 +1,64 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+)
+
+func TestWorkEndsInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWork()
+		call, task := newEvent(events.Request, nil), newEvent(events.Task, nil)
+		w.count(call, 1)
+		w.count(task, 1)
+		if !w.close() || w.close() || !w.isClosing() {
+			t.Error("only the first close begins the stop")
+		}
+		began := time.Now()
+		w.run(func() {
+			time.Sleep(time.Second)
+			w.count(call, -1)
+		})
+		w.awaitNone(t.Context())
+		if waited := time.Since(began); waited != time.Second {
+			t.Errorf("awaitNone returned after %v, want 1s: it waits for calls, not for tasks", waited)
+		}
+		if err := w.background(func() { time.Sleep(time.Hour) }); err != nil {
+			t.Errorf("a background call before the end: %v", err)
+		}
+		w.end()
+		if err := w.background(nil); !errors.Is(err, actor.ErrClosing) {
+			t.Errorf("a background call after the end: %v, want ErrClosing", err)
+		}
+		short, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := w.wait(short); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("wait while a goroutine runs: %v, want DeadlineExceeded", err)
+		}
+		if err := w.wait(t.Context()); err != nil {
+			t.Errorf("wait for all: %v", err)
+		}
+	})
+}
+
+func TestWorkDropsWhatDidNotBegin(t *testing.T) {
+	w := newWork()
+	var held int64
+	var told error
+	ev := newEvent(events.Message, func(err error) { told = err })
+	ev.size, ev.hold = 7, func(n int64) { held += n }
+	w.count(ev, 1)
+	if held != 7 || w.pending.Load() != 1 {
+		t.Errorf("a posted message counts as %d events with %d bytes, want 1 with 7", w.pending.Load(), held)
+	}
+	w.drop(ev, actor.ErrClosing)
+	if held != 0 || w.pending.Load() != 0 || !errors.Is(told, actor.ErrClosing) {
+		t.Errorf("a dropped message counts as %d events with %d bytes, and its caller was told %v", w.pending.Load(), held, told)
+	}
+}
