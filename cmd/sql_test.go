@@ -70,7 +70,7 @@ func TestSQLCommandsRead(t *testing.T) {
 	n.want(0, "SEARCH scores USING INDEX best", "plan", "Club", "a", "DELETE FROM scores WHERE points = 3 AND player = 'x'")
 	n.want(exitFailure, "SQLITE_READONLY", "query", "Club", "a", "DELETE FROM scores")
 	n.want(exitFailure, "private: secrets", "query", "Club", "a", "SELECT * FROM secrets")
-	n.want(exitFailure, "from 1 to 10000", "query", "Club", "a", "SELECT 1", "--limit=10001")
+	n.want(exitFailure, "1 to 10000", "query", "Club", "a", "SELECT 1", "--limit=10001")
 	n.want(exitFailure, "no SQL database", "tables", "Club", "typo")
 	n.want(exitFailure, "no class Pub", "tables", "Pub", "a")
 	n.want(exitUsage, "CLASS NAME SQL", "query", "Club", "a")

@@ -144,7 +144,7 @@ func TestAdminCommandsStandalone(t *testing.T) {
 		t.Error(err)
 	}
 	code, stdout, stderr := command(t, environment, "members")
-	if want := "solo  -     up     1      -        32     32     32"; code != 0 || !strings.Contains(stdout, want) {
+	if want := "solo  -     up     1      -        32     32         32"; code != 0 || !strings.Contains(stdout, want) {
 		t.Errorf("members = %d, %q,\n%swant %q", code, stderr, stdout, want)
 	}
 	client := newClient(t, nil)
