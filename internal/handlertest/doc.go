@@ -1,0 +1,30 @@
+// Package handlertest checks the guarantees of docs/guarantees.md against randomly generated
+// handlers. It contains only tests.
+//
+// # Programs
+//
+// A program is up to five overlapping handlers on one object. Each handler is triggered by a
+// request, a request with an idempotency key, a WebSocket message or an alarm, and is a list of
+// steps: writes, transactions, outputs, calls, waits and failures. Programs are data. One Go class
+// and one JavaScript class interpret them, the latter both directly and behind a Worker.
+//
+// Every execution of a handler has a unique run ID. Each write stores a tag that names its handler,
+// run and step. Each output (response, stream chunk, frame or call) carries its own tag and the
+// tags of all earlier writes of the activation. The checker therefore needs only what clients
+// received and what is stored at the end; it does not look inside the nodes.
+//
+// # Faults
+//
+// A batch of programs shares a three-node cluster in virtual time and one fault. All their objects
+// are on the node that the fault hits, and each program starts at its own offset before the fault.
+// A seed determines the programs and faults, but not goroutine scheduling.
+//
+// # Failures
+//
+// A failing program is shrunk by removing handlers and steps for as long as it violates the same
+// rule. The test prints the result with the flags that run it again.
+//
+//	go test ./internal/handlertest   a few hundred programs
+//	make handlers                    10,000 programs; PROGRAMS and SEED select others
+//	make handlers-workerd            the JavaScript programs without faults, compared with workerd
+package handlertest

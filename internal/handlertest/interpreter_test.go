@@ -1,0 +1,359 @@
+package handlertest
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/sqlite"
+)
+
+// A job is a handler as an interpreter receives it.
+type job struct {
+	ID      int    `json:"id"` // the handler's index in its program
+	Steps   []step `json:"steps"`
+	FailsAt int    `json:"failsAt"` // the index of the failing step, or -1
+	Peer    string `json:"peer"`    // the name of the object that records calls
+	RPC     bool   `json:"rpc"`
+}
+
+// A runID identifies one execution of a handler.
+type runID struct {
+	handler    int
+	started    int64 // Unix milliseconds
+	activation string
+	sequence   int  // within the activation
+	retry      bool // of an alarm
+}
+
+// A tag identifies one execution of a step. The index after the last step marks the response.
+type tag struct {
+	runID
+
+	step int
+}
+
+func (t tag) String() string {
+	return fmt.Sprintf("%d %d %s %d %t %d", t.handler, t.started, t.activation, t.sequence, t.retry, t.step)
+}
+
+func (t tag) MarshalText() ([]byte, error) { return []byte(t.String()), nil }
+
+func (t *tag) UnmarshalText(text []byte) error {
+	_, err := fmt.Sscan(string(text), &t.handler, &t.started, &t.activation, &t.sequence, &t.retry, &t.step)
+	return err
+}
+
+// An output is the content of a response, stream chunk, frame or call.
+type output struct {
+	Tag   tag   `json:"tag"`
+	Part  int   `json:"part,omitempty"`  // the index of a frame in a burst
+	After []tag `json:"after,omitempty"` // the activation's writes and successful calls so far
+}
+
+// storedState is the content of an object's storage.
+type storedState struct {
+	Writes  []tag    `json:"writes"`  // one for each key "write/TAG/PART" and each row
+	Calls   []output `json:"calls"`   // the values of the keys "call/RANDOM"
+	Counter int      `json:"counter"` // incremented by stepSection
+}
+
+var (
+	errThrown   = errors.New("thrown by the program")
+	errRollback = errors.New("rollback")
+)
+
+// interpreter is the Go class that runs jobs. testdata/interpreter.js has the same routes.
+//
+//	GET  /socket    a WebSocket; each message is a job
+//	POST /execute   runs a job
+//	POST /schedule  stores a job under "due/NAME" and sets the alarm, which runs and deletes it
+//	POST /record    stores the output in the body
+//	GET  /busy      the number of unfinished jobs and calls
+//	GET  /state     the storedState
+//
+// It does not handle errors of the runtime: they panic.
+type interpreter struct {
+	state      actor.State
+	storage    actor.Storage
+	db         *sqlite.DB
+	activation string
+
+	runs, busy  int
+	effects     []tag
+	sharedUntil time.Time
+}
+
+func newInterpreter(_ context.Context, state actor.State) (http.Handler, error) {
+	return &interpreter{state: state, storage: state.Storage(), db: sqlite.Open(state), activation: rand.Text()[:8]}, nil
+}
+
+func must[T any](value T, err error) T {
+	mustSucceed(err)
+	return value
+}
+
+func mustSucceed(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func decode[T any](data []byte) (value T) {
+	mustSucceed(json.Unmarshal(data, &value))
+	return value
+}
+
+func (in *interpreter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
+	switch r.URL.Path {
+	case "/socket":
+		must(in.state.AcceptSocket(w, r, actor.SocketOptions{}))
+	case "/execute":
+		if in.execute(ctx, decode[job](must(io.ReadAll(r.Body))), false, w) != nil {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	case "/schedule":
+		j := decode[job](must(io.ReadAll(r.Body)))
+		in.schedule(ctx, fmt.Sprint(j.ID), j)
+	case "/record":
+		mustSucceed(in.storage.Put(ctx, "call/"+rand.Text(), must(io.ReadAll(r.Body))))
+	case "/busy":
+		fmt.Fprint(w, in.busy+len(in.list(ctx, "due/")))
+	case "/state":
+		must(w.Write(marshal(in.stored(ctx))))
+	}
+}
+
+func (in *interpreter) SocketMessage(ctx context.Context, _ actor.Socket, message actor.Message) error {
+	return in.execute(ctx, decode[job](message.Data), false, nil)
+}
+
+func (in *interpreter) Alarm(ctx context.Context, info actor.AlarmInfo) error {
+	for _, due := range in.list(ctx, "due/") {
+		if err := in.execute(ctx, decode[job](due.Value), info.RetryCount > 0, nil); err != nil {
+			return err
+		}
+		must(in.storage.Delete(ctx, due.Key))
+	}
+	return nil
+}
+
+// execute runs a job. w is nil unless a request triggered it.
+func (in *interpreter) execute(ctx context.Context, j job, retry bool, w http.ResponseWriter) error {
+	run := runID{j.ID, time.Now().UnixMilli(), in.activation, in.runs, retry}
+	in.runs++
+	in.busy++
+	err := in.executeFrom(ctx, j, tag{run, 0}, w)
+	if errors.Is(err, actor.ErrEnded) {
+		return err // the input gate is no longer held
+	}
+	in.busy--
+	if err == nil && w != nil {
+		_, err = w.Write(in.output(tag{run, len(j.Steps)}))
+	}
+	return err
+}
+
+// executeFrom runs the steps from t on. The steps after a timer run as a continuation in an event
+// of their own, as in JavaScript, unless they write to the response.
+func (in *interpreter) executeFrom(ctx context.Context, j job, t tag, w http.ResponseWriter) error {
+	for ; t.step < len(j.Steps); t.step++ {
+		s := j.Steps[t.step]
+		if t.retry && t.step == j.FailsAt {
+			continue
+		}
+		if s.is(stepTick, stepTimer, stepShared) && !slices.Contains(j.Steps[t.step:], stepStream) {
+			timer, finished := must(in.state.Pending(ctx)), must(in.state.Pending(ctx))
+			var result error
+			time.AfterFunc(in.delay(s), func() {
+				timer.Resume(func(ctx context.Context) {
+					result = in.executeFrom(ctx, j, tag{t.runID, t.step + 1}, nil)
+					finished.Resume(nil)
+				})
+			})
+			if err := finished.Await(ctx); err != nil {
+				return err
+			}
+			return result
+		}
+		if err := in.step(ctx, j, t, w); err != nil {
+			return err
+		}
+		if s.writes() > 0 {
+			in.effects = append(in.effects, t)
+		}
+	}
+	return nil
+}
+
+func (in *interpreter) step(ctx context.Context, j job, t tag, w http.ResponseWriter) error {
+	switch s := j.Steps[t.step]; s {
+	case stepPut, stepAwaitPut, stepPutMany:
+		put(ctx, in.storage, t, s.writes(), 1)
+	case stepSQL:
+		in.insert(ctx, t, nil)
+	case stepTx, stepAwaitTx, stepAsyncTx, stepRollback:
+		in.transaction(ctx, t, s == stepRollback)
+	case stepAlarm:
+		put(ctx, in.storage, t, 1, 1)
+		in.schedule(ctx, t.String(), job{})
+	case stepSection:
+		return in.increment(ctx, t, 5*time.Millisecond)
+	case stepSend:
+		mustSucceed(in.state.Broadcast(ctx, actor.Message{Kind: actor.Text, Data: in.output(t)}, actor.BroadcastOptions{}))
+	case stepBurst:
+		for _, socket := range must(in.state.Sockets(ctx, "")) {
+			for part := range burstFrames {
+				mustSucceed(socket.SendText(ctx, string(marshal(output{Tag: t, Part: part}))))
+			}
+		}
+	case stepStream:
+		_, err := w.Write(in.output(t))
+		mustSucceed(errors.Join(err, http.NewResponseController(w).Flush()))
+	case stepCall, stepNotify:
+		return in.call(ctx, j.Peer, t, s == stepCall)
+	case stepTick, stepTimer, stepShared, stepGlobal:
+		return in.sleep(ctx, in.delay(s))
+	case stepSync:
+		return in.storage.Sync(ctx)
+	case stepThrow:
+		return errThrown
+	case stepAbort:
+		in.state.Abort(ctx, actor.AbortOptions{})
+	case stepForeignKey:
+		in.insert(ctx, t, "missing")
+	case stepLargeValue:
+		put(ctx, in.storage, t, 1, 5<<20)
+	case stepLargeBatch:
+		put(ctx, in.storage, t, 17, 1<<20)
+	case stepTimeout:
+		return in.increment(ctx, t, 31*time.Second)
+	}
+	return nil
+}
+
+func (in *interpreter) output(t tag) []byte { return marshal(output{Tag: t, After: in.effects}) }
+
+func put(ctx context.Context, kv actor.KV, t tag, keys, size int) {
+	value := make([]byte, size)
+	for part := range keys {
+		mustSucceed(kv.Put(ctx, fmt.Sprintf("write/%v/%d", t, part), value))
+	}
+}
+
+func (in *interpreter) insert(ctx context.Context, t tag, parent any) {
+	must(in.db.Exec(ctx, `CREATE TABLE IF NOT EXISTS writes (tag PRIMARY KEY, parent REFERENCES writes DEFERRABLE INITIALLY DEFERRED);
+		INSERT INTO writes VALUES (?, ?)`, t.String(), parent))
+}
+
+func (in *interpreter) transaction(ctx context.Context, t tag, rollback bool) {
+	err := in.storage.Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
+		put(ctx, tx, t, 1, 1)
+		in.insert(ctx, t, nil)
+		if rollback {
+			return errRollback
+		}
+		return nil
+	})
+	if !errors.Is(err, errRollback) {
+		mustSucceed(err)
+	}
+}
+
+func (in *interpreter) schedule(ctx context.Context, name string, j job) {
+	mustSucceed(in.storage.Put(ctx, "due/"+name, marshal(j)))
+	mustSucceed(in.storage.SetAlarm(ctx, time.Now().Add(10*time.Millisecond)))
+}
+
+func (in *interpreter) counter(ctx context.Context) int {
+	counter, _, err := actor.Get[int](ctx, in.storage, "counter")
+	return must(counter, err)
+}
+
+func (in *interpreter) increment(ctx context.Context, t tag, delay time.Duration) error {
+	return in.state.BlockConcurrencyWhile(ctx, func(ctx context.Context) error {
+		counter := in.counter(ctx)
+		if err := in.sleep(ctx, delay); err != nil {
+			return err
+		}
+		put(ctx, in.storage, t, 1, 1)
+		return actor.Put(ctx, in.storage, "counter", counter+1)
+	})
+}
+
+// delay returns how long a step waits. Handlers that wait for a shared timer wake up together.
+func (in *interpreter) delay(s step) time.Duration {
+	if d, ok := map[step]time.Duration{stepTick: time.Millisecond, stepTimer: 40 * time.Millisecond}[s]; ok {
+		return d
+	}
+	if time.Until(in.sharedUntil) <= 0 {
+		in.sharedUntil = time.Now().Add(20 * time.Millisecond)
+	}
+	return time.Until(in.sharedUntil)
+}
+
+// sleep is a yield point. Unlike State.Outside, it does not count as an external effect.
+func (in *interpreter) sleep(ctx context.Context, d time.Duration) error {
+	timer := must(in.state.Pending(ctx))
+	defer time.AfterFunc(d, func() { timer.Resume(nil) }).Stop()
+	return timer.Await(ctx)
+}
+
+// call has the peer record an output. The checker decides whether the call was allowed to fail.
+func (in *interpreter) call(ctx context.Context, peer string, t tag, wait bool) error {
+	stub := must(must(in.state.Namespace(in.state.Class())).Named(peer))
+	request := must(http.NewRequestWithContext(ctx, http.MethodPost, "http://peer/record", bytes.NewReader(in.output(t))))
+	call := must(stub.Start(ctx, request))
+	finish := func(response *http.Response, err error) {
+		in.busy--
+		if err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK {
+			in.effects = append(in.effects, t)
+		}
+	}
+	in.busy++
+	if !wait {
+		pending := must(in.state.Pending(ctx))
+		call.Notify(func(response *http.Response, err error) {
+			pending.Resume(func(context.Context) { finish(response, err) })
+		})
+		return nil
+	}
+	response, err := call.Response(ctx) //nolint:bodyclose // closed by finish
+	if errors.Is(err, actor.ErrEnded) {
+		return err
+	}
+	finish(response, err)
+	return nil
+}
+
+func (in *interpreter) list(ctx context.Context, prefix string) []actor.Entry {
+	return must(in.storage.List(ctx, actor.ListOptions{Prefix: prefix}))
+}
+
+func (in *interpreter) stored(ctx context.Context) storedState {
+	state := storedState{Counter: in.counter(ctx)}
+	addWrite := func(text string) { state.Writes = append(state.Writes, decode[tag](marshal(text))) }
+	for _, entry := range in.list(ctx, "write/") {
+		addWrite(strings.Split(entry.Key, "/")[1])
+	}
+	for _, err := range sqlite.Query[int](ctx, in.db, `SELECT 1 FROM sqlite_master WHERE name = 'writes'`) {
+		mustSucceed(err)
+		for text, err := range sqlite.Query[string](ctx, in.db, `SELECT tag FROM writes`) {
+			addWrite(must(text, err))
+		}
+	}
+	for _, entry := range in.list(ctx, "call/") {
+		state.Calls = append(state.Calls, decode[output](entry.Value))
+	}
+	return state
+}

@@ -1,0 +1,202 @@
+package handlertest
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"slices"
+)
+
+// A step is one statement of a handler. The comments describe the JavaScript interpreter; the Go
+// interpreter uses the nearest equivalent.
+type step string
+
+const (
+	stepPut      step = "put"       // put, not awaited
+	stepAwaitPut step = "await-put" // put, awaited
+	stepPutMany  step = "put-many"  // one put of manyKeys keys, not awaited
+	stepSQL      step = "sql"       // insert a row
+	stepTx       step = "tx"        // a key and a row in transactionSync
+	stepAwaitTx  step = "await-tx"  // the same in transaction
+	stepAsyncTx  step = "async-tx"  // the same in transactionSync, with an await between the two
+	stepRollback step = "rollback"  // a transaction that throws; the error is caught
+	stepAlarm    step = "alarm"     // put, and set the alarm
+	stepSection  step = "section"   // read, wait and increment in blockConcurrencyWhile
+
+	stepSend   step = "send"   // send a frame
+	stepBurst  step = "burst"  // send burstFrames frames
+	stepStream step = "stream" // write a chunk of the response
+	stepCall   step = "call"   // call another object, awaited
+	stepNotify step = "notify" // call another object, not awaited
+
+	stepTick   step = "tick"   // await a 1 ms timer
+	stepTimer  step = "timer"  // await a 40 ms timer
+	stepSync   step = "sync"   // await storage.sync
+	stepShared step = "shared" // await a promise shared by the handlers of the object
+	stepGlobal step = "global" // await a promise shared by the objects of the VM
+
+	stepThrow      step = "throw"       // throw; a streamed response calls error
+	stepAbort      step = "abort"       // reset the object
+	stepForeignKey step = "foreign-key" // violate a deferred foreign key
+	stepLargeValue step = "large-value" // exceed the value limit and ignore the error
+	stepLargeBatch step = "large-batch" // exceed the batch limit and ignore the error
+	stepTimeout    step = "timeout"     // exceed the time limit of blockConcurrencyWhile
+)
+
+// These must match testdata/interpreter.js.
+const (
+	manyKeys    = 200
+	burstFrames = 3500
+)
+
+func (s step) is(steps ...step) bool { return slices.Contains(steps, s) }
+
+// writes returns the number of keys and rows that the step leaves in storage.
+func (s step) writes() int {
+	switch {
+	case s.is(stepPut, stepAwaitPut, stepSQL, stepAlarm, stepSection):
+		return 1
+	case s.is(stepTx, stepAwaitTx, stepAsyncTx):
+		return 2
+	case s == stepPutMany:
+		return manyKeys
+	}
+	return 0
+}
+
+// frames returns the number of frames that the step sends.
+func (s step) frames() int { return map[step]int{stepSend: 1, stepBurst: burstFrames}[s] }
+
+func (s step) calls() bool { return s.is(stepCall, stepNotify) }
+
+// yields reports whether the step ends the current batch. Its own write belongs to the next one.
+func (s step) yields() bool {
+	return s.is(stepCall, stepTick, stepTimer, stepSync, stepShared, stepGlobal, stepSection, stepTimeout)
+}
+
+// resets reports whether the step discards its batch and may end the activation.
+func (s step) resets() bool {
+	return s.is(stepAbort, stepForeignKey, stepLargeValue, stepLargeBatch, stepTimeout)
+}
+
+func (s step) fails() bool { return s == stepThrow || s.resets() }
+
+// A trigger is what invokes a handler.
+type trigger string
+
+const (
+	onRequest trigger = "request"
+	onKeyed   trigger = "keyed" // a request with an idempotency key, sent several times
+	onMessage trigger = "message"
+	onAlarm   trigger = "alarm" // retries skip the failing step
+)
+
+// A target is an interpreter and the route to it.
+type target string
+
+const (
+	targetGo     target = "go"
+	targetJS     target = "js"
+	targetWorker target = "worker" // JavaScript behind a Worker
+)
+
+// A command is what an operator does to a program's object under faultOperator.
+type command string
+
+const (
+	commandQuery        command = "query"
+	commandExport       command = "export"
+	commandUnquarantine command = "unquarantine"
+	commandImport       command = "import" // replaces the database, but the upload is cut short
+)
+
+type handler struct {
+	On    trigger `json:"on"`
+	Delay int     `json:"delay,omitempty"` // milliseconds after the previous handler was triggered
+	Steps []step  `json:"steps"`           // at most one of them fails
+}
+
+func (h handler) fails() bool  { return slices.ContainsFunc(h.Steps, step.fails) }
+func (h handler) resets() bool { return slices.ContainsFunc(h.Steps, step.resets) }
+
+type program struct {
+	Target   target    `json:"target"`
+	RPC      bool      `json:"rpc,omitempty"`     // JavaScript calls methods instead of fetch
+	Local    bool      `json:"local,omitempty"`   // the client connects to the owner, if that stays up
+	FaultAt  int       `json:"faultAt,omitempty"` // milliseconds from the program's start to the fault
+	Command  command   `json:"command,omitempty"`
+	Handlers []handler `json:"handlers"`
+}
+
+const maxFaultAt = 120
+
+func (p program) resets() bool { return slices.ContainsFunc(p.Handlers, handler.resets) }
+
+func (p program) String() string { return string(marshal(p)) }
+
+func marshal(value any) []byte {
+	data, err := json.Marshal(value)
+	if err != nil {
+		panic(err)
+	}
+	return data
+}
+
+func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+// generate returns the program for a seed. Steps that cost much CPU time are rare.
+func generate(seed uint64) program {
+	r := rand.New(rand.NewPCG(seed, 0))
+	p := program{
+		Target:  pick(r, targetGo, targetJS, targetWorker),
+		RPC:     r.IntN(2) == 0,
+		Local:   r.IntN(2) == 0,
+		FaultAt: r.IntN(pick(r, maxFaultAt/4, maxFaultAt)),
+		Command: pick(r, commandQuery, commandExport, commandUnquarantine),
+	}
+	if r.IntN(20) == 0 {
+		p.Command = commandImport
+	}
+	for i := range 1 + r.IntN(5) {
+		h := generateHandler(r)
+		if i > 0 && r.IntN(4) == 0 {
+			h = p.Handlers[i-1] // copies reach the same wait at the same time
+		}
+		h.Delay = pick(r, 0, 0, r.IntN(30))
+		p.Handlers = append(p.Handlers, h)
+	}
+	return p
+}
+
+func generateHandler(r *rand.Rand) handler {
+	h := handler{On: pick(r, onRequest, onRequest, onKeyed, onMessage, onMessage, onAlarm)}
+	writes := []step{stepPut, stepPut, stepPut, stepAwaitPut, stepSQL, stepTx, stepAwaitTx, stepAsyncTx, stepRollback, stepSection}
+	outputs := []step{stepSend, stepSend, stepCall, stepNotify}
+	waits := []step{stepTick, stepTimer, stepTimer, stepSync, stepShared, stepShared, stepGlobal}
+	if h.On != onAlarm {
+		writes = append(writes, stepAlarm)
+	}
+	if h.On == onRequest {
+		outputs = append(outputs, stepStream, stepStream)
+	}
+	for range 1 + r.IntN(8) {
+		s := pick(r, pick(r, writes, writes, writes, outputs, outputs, waits, waits)...)
+		switch n := r.IntN(3000); {
+		case n == 0:
+			s = stepBurst
+		case n < 15:
+			s = stepPutMany
+		}
+		h.Steps = append(h.Steps, s)
+	}
+	switch n := r.IntN(400); {
+	case n < 50:
+		h.Steps = append(h.Steps, pick(r, stepThrow, stepAbort))
+	case n < 52:
+		h.Steps = append(h.Steps, stepTimeout)
+	case n < 62:
+		h.Steps = slices.Insert(h.Steps, r.IntN(len(h.Steps)+1), stepForeignKey)
+	case n < 66:
+		h.Steps = slices.Insert(h.Steps, r.IntN(len(h.Steps)+1), pick(r, stepLargeValue, stepLargeBatch))
+	}
+	return h
+}

@@ -1,0 +1,230 @@
+// Runs generated handlers on Holdfast and on workerd. program_test.go defines the steps, and
+// interpreter_test.go the routes and the storage layout.
+import { DurableObject } from "cloudflare:workers";
+
+const manyKeys = 200;
+const burstFrames = 3500;
+const rollback = new Error("rollback");
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+let globalTimer;
+
+export class Interpreter extends DurableObject {
+  storage = this.ctx.storage;
+  activation = crypto.randomUUID().slice(0, 8);
+  runs = 0;
+  busy = 0;
+  effects = [];
+
+  async fetch(request) {
+    switch (new URL(request.url).pathname) {
+      case "/socket": {
+        const [client, server] = Object.values(new WebSocketPair());
+        this.ctx.acceptWebSocket(server);
+        return new Response(null, { status: 101, webSocket: client });
+      }
+      case "/execute":
+        return this.respond(await request.json());
+      case "/schedule": {
+        const job = await request.json();
+        return new Response(this.schedule(job.id, job));
+      }
+      case "/record":
+        return new Response(this.record(await request.text()));
+      case "/busy":
+        return Response.json(this.busy + this.list("due/").length);
+      case "/state":
+        return Response.json(this.state());
+    }
+  }
+
+  async webSocketMessage(_, message) {
+    await this.execute(JSON.parse(message));
+  }
+
+  webSocketClose() {}
+
+  async alarm({ retryCount }) {
+    for (const [key, job] of this.list("due/")) {
+      await this.execute(job, { retry: retryCount > 0 });
+      this.storage.kv.delete(key);
+    }
+  }
+
+  async respond(job) {
+    if (!job.steps.includes("stream")) return new Response(await this.execute(job));
+    const start = (controller) => {
+      const write = (text) => controller.enqueue(new TextEncoder().encode(text));
+      this.execute(job, { write })
+        .then((last) => {
+          write(last);
+          controller.close();
+        })
+        .catch((error) => controller.error(error));
+    };
+    return new Response(new ReadableStream({ start }));
+  }
+
+  async execute(job, { retry = false, write } = {}) {
+    const run = `${job.id} ${Date.now()} ${this.activation} ${this.runs++} ${retry}`;
+    this.busy++;
+    try {
+      for (const [index, step] of job.steps.entries()) {
+        if (retry && index === job.failsAt) continue;
+        const promise = this.step(step, `${run} ${index}`, job, write);
+        if (promise) await promise;
+      }
+    } finally {
+      this.busy--;
+    }
+    return this.output(`${run} ${job.steps.length}`);
+  }
+
+  // Returns a promise only if the handler is to await it.
+  step(step, tag, job, write) {
+    const { storage, ctx } = this;
+    const key = (part = 0) => `write/${tag}/${part}`;
+    const done = () => void this.effects.push(tag);
+    switch (step) {
+      case "put":
+        storage.put(key(), 1);
+        return done();
+      case "await-put":
+        return storage.put(key(), 1).then(done);
+      case "put-many":
+        storage.put(Object.fromEntries(Array.from({ length: manyKeys }, (_, part) => [key(part), 1])));
+        return done();
+      case "sql":
+        this.insert(tag);
+        return done();
+      case "tx":
+        storage.transactionSync(() => {
+          storage.kv.put(key(), 1);
+          this.insert(tag);
+        });
+        return done();
+      case "await-tx":
+        return storage.transaction(async (tx) => {
+          await tx.put(key(), 1);
+          this.insert(tag);
+        }).then(done);
+      case "async-tx":
+        return storage.transactionSync(async () => {
+          storage.kv.put(key(), 1);
+          await null;
+          this.insert(tag);
+        }).then(done);
+      case "rollback":
+        try {
+          storage.transactionSync(() => {
+            storage.kv.put(key(), 1);
+            this.insert(tag);
+            throw rollback;
+          });
+        } catch (error) {
+          if (error !== rollback) throw error;
+        }
+        return;
+      case "alarm":
+        storage.put(key(), 1);
+        this.schedule(tag, { steps: [] });
+        return done();
+      case "section":
+        return ctx.blockConcurrencyWhile(async () => {
+          const counter = await storage.get("counter") ?? 0;
+          await sleep(5);
+          storage.put({ counter: counter + 1, [key()]: 1 });
+          done();
+        });
+
+      case "send":
+        for (const socket of ctx.getWebSockets()) socket.send(this.output(tag));
+        return;
+      case "burst":
+        for (const socket of ctx.getWebSockets()) {
+          for (let part = 0; part < burstFrames; part++) socket.send(`{"tag":"${tag}","part":${part}}`);
+        }
+        return;
+      case "stream":
+        return write(this.output(tag));
+      case "call":
+        return this.call(job, tag);
+      case "notify":
+        return void this.call(job, tag);
+
+      case "tick":
+        return sleep(1);
+      case "timer":
+        return sleep(40);
+      case "sync":
+        return storage.sync();
+      case "shared":
+        return this.sharedTimer ??= sleep(20).then(() => { this.sharedTimer = undefined; });
+      case "global":
+        // The shared timer never fires if the object that started it is reset.
+        if (!(globalTimer?.until > Date.now())) globalTimer = { until: Date.now() + 20, promise: sleep(20) };
+        return Promise.race([globalTimer.promise, sleep(50)]);
+
+      case "throw":
+        throw new Error("thrown by the program");
+      case "abort":
+        return ctx.abort("aborted by the program");
+      case "foreign-key":
+        return this.insert(tag, "missing");
+      case "large-value":
+        return void storage.put(key(), new ArrayBuffer(5 << 20));
+      case "large-batch":
+        for (let part = 0; part < 17; part++) storage.put(key(part), new ArrayBuffer(1 << 20));
+        return;
+      case "timeout":
+        return ctx.blockConcurrencyWhile(() => sleep(31_000));
+    }
+    throw new Error(`unknown step ${step}`);
+  }
+
+  output(tag) {
+    return JSON.stringify({ tag, after: this.effects });
+  }
+
+  insert(tag, parent = null) {
+    this.storage.sql.exec(`CREATE TABLE IF NOT EXISTS writes (tag PRIMARY KEY, parent REFERENCES writes DEFERRABLE INITIALLY DEFERRED);
+      INSERT INTO writes VALUES (?, ?)`, tag, parent);
+  }
+
+  schedule(name, job) {
+    this.storage.put(`due/${name}`, job);
+    this.storage.setAlarm(Date.now() + 10);
+  }
+
+  async call(job, tag) {
+    const peer = this.env.Interpreter.getByName(job.peer), body = this.output(tag);
+    this.busy++;
+    try {
+      if (job.rpc) await peer.record(body);
+      else if (!(await peer.fetch("http://peer/record", { method: "POST", body })).ok) return;
+      this.effects.push(tag);
+    } catch {
+      // The checker decides whether the call was allowed to fail.
+    } finally {
+      this.busy--;
+    }
+  }
+
+  record(output) {
+    this.storage.put(`call/${crypto.randomUUID()}`, output);
+  }
+
+  list(prefix) {
+    return [...this.storage.kv.list({ prefix })];
+  }
+
+  state() {
+    const { sql, kv } = this.storage;
+    const rows = sql.exec("SELECT 1 FROM sqlite_master WHERE name = 'writes'").toArray().length ? [...sql.exec("SELECT tag FROM writes")] : [];
+    return {
+      writes: [...this.list("write/").map(([key]) => key.split("/")[1]), ...rows.map((row) => row.tag)],
+      calls: this.list("call/").map(([, output]) => JSON.parse(output)),
+      counter: kv.get("counter") ?? 0,
+    };
+  }
+}

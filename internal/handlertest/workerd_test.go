@@ -1,0 +1,159 @@
+package handlertest
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gorilla/websocket"
+)
+
+// TestWorkerd runs the JavaScript programs without faults on Holdfast and on workerd, and compares
+// what each handler stored, sent, called and returned.
+func TestWorkerd(t *testing.T) {
+	if *workerdFlag == "" {
+		t.Skip("needs -workerd; run make handlers-workerd")
+	}
+	var programs []program
+	for _, p := range selectedPrograms() {
+		if p.Target != targetGo {
+			programs = append(programs, deterministicParts(p)...)
+		}
+	}
+	run := func(programs []program) (all [][]failure) {
+		for batch := range slices.Chunk(programs, batchSize) {
+			ours, theirs := runBatch(t, faultNone, batch), runOnWorkerd(t, batch)
+			for i, p := range batch {
+				var found []failure
+				if got, want := summarize(p, ours[i]), summarize(p, theirs[i]); got != want {
+					text := fmt.Sprintf("\nHoldfast: %s\nworkerd:  %s", got, want)
+					found = append(found, failure{violation{"same as workerd", text}, p, theirs[i]})
+				}
+				all = append(all, found)
+			}
+		}
+		return all
+	}
+	testPrograms(t, programs, run)
+}
+
+// deterministicParts splits a program into programs whose summaries do not depend on timing: a
+// handler that resets the object runs alone.
+func deterministicParts(p program) (parts []program) {
+	with := func(handlers ...handler) program { return program{Target: p.Target, RPC: p.RPC, Handlers: handlers} }
+	var rest []handler
+	for _, h := range p.Handlers {
+		h.Steps = withoutKnownDifferences(h)
+		if h.resets() {
+			parts = append(parts, with(h))
+		} else {
+			rest = append(rest, h)
+		}
+	}
+	if len(rest) > 0 {
+		parts = append(parts, with(rest...))
+	}
+	return parts
+}
+
+// withoutKnownDifferences returns the steps of a handler, adjusted for two intended differences.
+// workerd has higher size limits. It also commits at transaction and blockConcurrencyWhile, whereas
+// Holdfast commits at the end of the turn, so that a reset in the same turn discards more.
+func withoutKnownDifferences(h handler) []step {
+	steps := []step{}
+	for _, s := range h.Steps {
+		if !s.is(stepLargeValue, stepLargeBatch) {
+			steps = append(steps, s)
+		}
+		if h.resets() && s.is(stepAwaitTx, stepSection) {
+			steps = append(steps, stepSync)
+		}
+	}
+	return steps
+}
+
+// summarize describes a history without run IDs and interleaving.
+func summarize(p program, h history) string {
+	c := newChecker(p, faultNone, h)
+	var b strings.Builder
+	for id, handler := range p.Handlers {
+		succeeded := slices.ContainsFunc(h.Responses[id], func(r response) bool {
+			_, ok := finished(handler, r)
+			return ok
+		})
+		fmt.Fprintf(&b, "[%s succeeded=%t", handler.On, succeeded)
+		for i, s := range handler.Steps {
+			n := 0
+			for _, run := range c.runs[id] {
+				t := tag{run, i}
+				effects := c.writes[t]
+				if !handler.resets() { // a reset races with outputs that are still queued
+					effects += c.calls[t] + c.frames[t] + c.repeats[t]
+				}
+				if !handler.fails() {
+					effects += c.chunks[t]
+				}
+				if handler.On == onAlarm && handler.fails() {
+					n = max(n, effects) // setting the alarm again restarts its retries
+				} else {
+					n += effects
+				}
+			}
+			fmt.Fprintf(&b, " %s=%d", s, n)
+		}
+		b.WriteString("] ")
+	}
+	c.checkCounter()
+	c.checkOutputs()
+	for _, v := range slices.Concat(h.Errors, c.violations) {
+		if v.Rule != ruleSocket || !p.resets() { // workerd closes the sockets of an object that is reset
+			fmt.Fprint(&b, v)
+		}
+	}
+	return b.String()
+}
+
+// runOnWorkerd runs programs on a new workerd process, and returns their histories.
+func runOnWorkerd(t *testing.T, programs []program) []history {
+	t.Helper()
+	ctx := t.Context()
+	workerd := exec.CommandContext(ctx, *workerdFlag, "serve", "--control-fd=1", "--directory-path=disk="+t.TempDir(),
+		filepath.Join("testdata", "workerd.capnp"))
+	if *logFlag {
+		workerd.Args, workerd.Stderr = append(workerd.Args, "--verbose"), os.Stderr
+	}
+	control := must(workerd.StdoutPipe())
+	if err := workerd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		_ = workerd.Process.Kill()
+		_ = workerd.Wait()
+	}()
+	var listening struct{ Port int }
+	if err := json.NewDecoder(control).Decode(&listening); err != nil {
+		t.Fatalf("workerd did not report its port: %v; -log shows its output", err)
+	}
+	base := fmt.Sprintf("http://127.0.0.1:%d%s", listening.Port, targetWorker.path())
+	httpClient := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+
+	histories := make([]history, len(programs))
+	slots := make(chan struct{}, 32)
+	forEach(programs, func(i int, p program) {
+		slots <- struct{}{}
+		defer func() { <-slots }()
+		c := newClient(p, base, fmt.Sprint("p", i), httpClient, &websocket.Dialer{})
+		c.repeatKeyed = false
+		c.connect(ctx, base)
+		c.trigger(ctx)
+		c.settle(ctx)
+		histories[i] = c.finish(ctx)
+	})
+	return histories
+}
