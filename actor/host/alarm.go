@@ -107,8 +107,11 @@ func runAlarm(ctx context.Context, ev *event, done func(err error)) {
 // alarm is gone exactly if the run's writes are there.
 func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err error)) {
 	act := ev.act
+	// Both checks precede the end of the run, so that their failure uses a retry.
+	ev.enforceFinished()
 	act.mu.Lock()
 	defer act.pumpAndUnlock()
+	ev.enforceDeferredLocked()
 	act.writes.Alarm.End()
 	if act.life.ended {
 		return // the event was told

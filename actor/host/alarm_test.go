@@ -226,6 +226,10 @@ func TestAnAlarmThatFailsIsRetriedSixTimes(t *testing.T) {
 			s.Abort(ctx, actor.AbortOptions{})
 			return nil
 		},
+		"an open transaction": func(ctx context.Context, s actor.State) error {
+			_, err := s.Storage().Begin(ctx)
+			return err
+		},
 	}
 	for name, broken := range failures {
 		var times []time.Time

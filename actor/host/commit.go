@@ -39,10 +39,7 @@ func (act *activation) sealFor(ctx context.Context) (*event, error) {
 // handed over in the order of their numbers.
 func (act *activation) seal(ev *event) {
 	act.mu.Lock()
-	if err := ev.checkDeferredLocked(); err != nil && !act.life.ended {
-		act.endAndUnlock(act.fault("a deferred constraint does not hold", err.Error(), ""), blame{culprits: ev.effects.deferredBy})
-		return
-	}
+	ev.enforceDeferredLocked()
 	if act.life.ended {
 		act.mu.Unlock()
 		return

@@ -52,3 +52,13 @@ func (ev *event) checkDeferredLocked() (err error) {
 	}()
 	return check(&eventContext{ev: ev, done: ev.act.life.done})
 }
+
+// enforceDeferredLocked ends the activation if a deferred constraint is violated. It may release the
+// lock temporarily.
+func (ev *event) enforceDeferredLocked() {
+	act := ev.act
+	if err := ev.checkDeferredLocked(); err != nil && !act.life.ended {
+		act.endAndUnlock(act.fault("a deferred constraint does not hold", err.Error(), ""), blame{culprits: ev.effects.deferredBy})
+		act.mu.Lock()
+	}
+}

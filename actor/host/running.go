@@ -38,10 +38,15 @@ func (ev *event) run() (next *event) {
 		ev.body(&eventContext{ev: ev, done: act.life.done}, ev)
 	}
 	returned = true
-	if detail := ev.unfinished(); detail != "" {
-		act.end(act.fault("a handler returned too early", detail, ""), ev)
-	}
+	ev.enforceFinished()
 	return ev.finish()
+}
+
+// enforceFinished ends the activation if the handler returned with a wait or transaction open.
+func (ev *event) enforceFinished() {
+	if detail := ev.unfinished(); detail != "" {
+		ev.act.end(ev.act.fault("a handler returned too early", detail, ""), ev)
+	}
 }
 
 // unfinished says what the event's code has left open and had to end before it returned; "" is

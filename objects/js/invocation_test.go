@@ -321,6 +321,8 @@ func TestAlarmHandlers(t *testing.T) {
 	for name, tt := range map[string]struct{ member, stored string }{
 		"deletes its object": {`async alarm() { runs++; await this.storage.deleteAlarm(); await this.storage.deleteAll(); this.ctx.abort() }`, ""},
 		"class field":        {`alarm = () => { runs++ };`, "n=1"},
+		"a deferred constraint uses a retry": {`alarm({ retryCount }) { if (retryCount) return void runs++;
+			this.storage.sql.exec("CREATE TABLE t (id PRIMARY KEY, p REFERENCES t DEFERRABLE INITIALLY DEFERRED); INSERT INTO t VALUES (1, 2)") }`, "n=1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withRoom(t, tt.member+` set() { this.increment(); this.storage.setAlarm(Date.now() + 10) }`, func(n *roomNode) {
