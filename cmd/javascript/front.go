@@ -116,17 +116,17 @@ func (h *ScriptHost) serveWorker(w http.ResponseWriter, r *http.Request, key []b
 
 // serve passes a request to the Worker. It returns false if the release is closed.
 func (r *release) serve(w http.ResponseWriter, request *http.Request, objects js.Objects) bool {
-	r.requests.RLock()
-	defer r.requests.RUnlock()
-	if !r.closed {
-		if err := r.script.ServeWorker(w, request, objects); err != nil {
-			p := problem.Of(err)
-			w.Header().Set("Content-Type", "application/json")
-			w.WriteHeader(p.Status)
-			_, _ = w.Write(problem.Response{Error: problem.Detail{Code: p.Code, Message: p.Message}}.JSON())
-		}
+	if !r.beginRequest() {
+		return false
 	}
-	return !r.closed
+	defer r.requests.Done()
+	if err := r.script.ServeWorker(w, request, objects); err != nil {
+		p := problem.Of(err)
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(p.Status)
+		_, _ = w.Write(problem.Response{Error: problem.Detail{Code: p.Code, Message: p.Message}}.JSON())
+	}
+	return true
 }
 
 // objectClass returns the class in an object's URL path, or "" for any other path.

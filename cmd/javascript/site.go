@@ -57,8 +57,28 @@ type release struct {
 	script *js.Script
 	routes routes
 
-	requests sync.RWMutex // read-locked by each Worker request
-	closed   bool         // guarded by requests
+	mu       sync.Mutex
+	closed   bool
+	requests sync.WaitGroup // running Worker requests; added to under mu
+}
+
+// beginRequest counts a Worker request, unless the release is closed.
+func (r *release) beginRequest() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.closed {
+		r.requests.Add(1)
+	}
+	return !r.closed
+}
+
+// close rejects new Worker requests, waits for the running ones, and closes the script.
+func (r *release) close() {
+	r.mu.Lock()
+	r.closed = true
+	r.mu.Unlock()
+	r.requests.Wait()
+	r.script.Close()
 }
 
 func newSite(runtime *js.Runtime, native map[string]actor.Class, log *slog.Logger) *ScriptHost {
@@ -196,13 +216,9 @@ func (h *ScriptHost) retire(last, next []rollout) {
 	}
 	for _, was := range last {
 		for _, r := range []*release{was.release, was.stable} {
-			if r == nil || kept[r] {
-				continue
+			if r != nil && !kept[r] {
+				r.close()
 			}
-			r.requests.Lock()
-			r.closed = true
-			r.script.Close()
-			r.requests.Unlock()
 		}
 	}
 }
