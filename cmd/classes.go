@@ -24,7 +24,7 @@ func newClassesCommand(s IOStreams) *cobra.Command {
 		Long: `List the cluster's classes, the nodes that run them, and the number of objects with stored
 data. This scans one record per object.
 
-A class with no nodes was removed from the program but still has data; see docs/classes.md.`,
+A class with no nodes was removed from the program but still has data; see docs/guides/classes.md.`,
 		Args: command.NoArgs,
 	}
 	cmd.AddCommand(newDeleteClassCommand(s))

@@ -17,7 +17,7 @@ func silent() cmd.IOStreams { return cmd.IOStreams{Stdout: io.Discard, Stderr: i
 
 // The operations guide lists every command and shard state.
 func TestOperatingGuide(t *testing.T) {
-	text, err := os.ReadFile("../docs/operating.md")
+	text, err := os.ReadFile("../docs/operations/operating.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,14 +32,14 @@ func TestOperatingGuide(t *testing.T) {
 	}
 	for _, word := range words {
 		if !strings.Contains(string(text), word) {
-			t.Errorf("docs/operating.md does not have %q", word)
+			t.Errorf("docs/operations/operating.md does not have %q", word)
 		}
 	}
 }
 
 // Every command line in the documentation parses.
 func TestCommandsInPages(t *testing.T) {
-	pages, err := filepath.Glob("../docs/*.md")
+	pages, err := filepath.Glob("../docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}

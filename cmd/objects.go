@@ -22,10 +22,10 @@ func newUnquarantineCommand(s IOStreams) *cobra.Command {
 		Long: `Reset an object's strikes so that it can run again immediately. Any node accepts this command.
 
 An object is quarantined if its handlers were running when nodes crashed, or if they
-repeatedly panic or time out; see docs/operating.md. Fix its code first.
+repeatedly panic or time out; see docs/operations/operating.md. Fix its code first.
 
 A damaged object, one of whose writes could not be applied, resumes from its last applied
-write. Check its database first; see HoldfastDamagedObjects in docs/runbook.md.
+write. Check its database first; see HoldfastDamagedObjects in docs/operations/runbook.md.
 
 Without arguments, list the quarantined and damaged objects in the shards that the node owns.`,
 		Example: `  holdfast unquarantine

@@ -204,7 +204,7 @@ In the absence of writes, nodes that hold the same shards print the same checksu
 		if err := node.Print(found, found.table().Write); err != nil || found.Failed == 0 {
 			return err
 		}
-		return fmt.Errorf("%d of %d databases failed the check; see 'Damage' in docs/sql.md", found.Failed, found.Databases)
+		return fmt.Errorf("%d of %d databases failed the check; see 'Damage' in docs/guides/sql.md", found.Failed, found.Databases)
 	})
 }
 

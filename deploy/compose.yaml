@@ -30,7 +30,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   secrets: [cluster.key, admin.token]
   restart: unless-stopped
-  # More than a graceful stop may take: docs/operating.md, "Taking a node out for a while".
+  # More than a graceful stop may take: docs/operations/operating.md, "Taking a node out for a while".
   stop_grace_period: 45s
   healthcheck:
     test: [CMD, /holdfast, health]

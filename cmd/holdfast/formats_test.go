@@ -12,9 +12,9 @@ import (
 	"testing"
 )
 
-// docs/formats.md must list every format version constant with its value.
+// docs/reference/formats.md must list every format version constant with its value.
 func TestFormatsAreListed(t *testing.T) {
-	page, err := os.ReadFile("../../docs/formats.md")
+	page, err := os.ReadFile("../../docs/reference/formats.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,12 +28,12 @@ func TestFormatsAreListed(t *testing.T) {
 	}
 	for name, version := range found {
 		if listed[name] != version {
-			t.Errorf("docs/formats.md says %q of %s, whose version is %s", listed[name], name, version)
+			t.Errorf("docs/reference/formats.md says %q of %s, whose version is %s", listed[name], name, version)
 		}
 	}
 	for name := range listed {
 		if found[name] == "" {
-			t.Errorf("docs/formats.md lists %s, which the code does not have", name)
+			t.Errorf("docs/reference/formats.md lists %s, which the code does not have", name)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// documentedMetric is a row of docs/metrics.md.
+// documentedMetric is a row of docs/reference/metrics.md.
 type documentedMetric struct {
 	kind    string
 	labels  map[string][]string // the values that are listed, nil if they are not
@@ -93,14 +93,14 @@ func compareMetrics(s *metricsScrape, doc map[string]documentedMetric) error {
 
 func metricsDoc(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/metrics.md")
+	text, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	return string(text)
 }
 
-// docs/metrics.md must match the metrics of a running node.
+// docs/reference/metrics.md must match the metrics of a running node.
 func TestMetricsAreDocumented(t *testing.T) {
 	m := newTestNode(t)
 	m.start()
@@ -112,7 +112,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 		t.Error(err)
 	}
 	if len(doc) < 100 {
-		t.Errorf("docs/metrics.md has %d metrics: the rows cannot be read any more", len(doc))
+		t.Errorf("docs/reference/metrics.md has %d metrics: the rows cannot be read any more", len(doc))
 	}
 }
 

@@ -97,7 +97,7 @@ func TestRequestsPage(t *testing.T) {
 		doctest.Check(t, client, addresses,
 			fmt.Sprintf("$ curl -X POST http://127.0.0.1:8080/objects/Counter/clicks/increment\n{\"value\":%d}\n", before+1))
 	}
-	blocks := doctest.Blocks(t, "../../docs/requests.md", "console")
+	blocks := doctest.Blocks(t, "../../docs/guides/idempotency.md", "console")
 	for _, block := range blocks {
 		doctest.Check(t, client, addresses, block)
 	}

@@ -12,7 +12,7 @@ import (
 
 // The example in the JavaScript guide produces the documented output.
 func TestGuide(t *testing.T) {
-	const page = "../../docs/javascript.md"
+	const page = "../../docs/guides/javascript.md"
 	dir := t.TempDir()
 	for name, language := range map[string]string{"wrangler.toml": "toml", "index.js": "js"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(doctest.Blocks(t, page, language)[0]), 0o644); err != nil {

@@ -19,7 +19,7 @@ import (
 // pages returns the files of the documentation, from here.
 func pages(t *testing.T) []string {
 	t.Helper()
-	pages, err := filepath.Glob("../*.md")
+	pages, err := filepath.Glob("../*/*.md")
 	if err != nil || len(pages) < 5 {
 		t.Fatalf("the pages in docs are %v, %v", pages, err)
 	}
@@ -98,7 +98,7 @@ func hasHeading(t *testing.T, page, anchor string) bool {
 
 // The guide's table of limits has the values that hold.
 func TestLimitsInTheGuide(t *testing.T) {
-	text, err := os.ReadFile("../classes.md")
+	text, err := os.ReadFile("../guides/classes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ func TestNamesInPages(t *testing.T) {
 		declared(t, folder, known)
 	}
 	seen := 0
-	for _, page := range []string{"../classes.md", "../cloudflare.md"} {
+	for _, page := range []string{"../guides/classes.md", "../guides/cloudflare.md"} {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

@@ -15,14 +15,14 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-// catalogue is the metrics that expressions may use: those of docs/metrics.md, which a
+// catalogue is the metrics that expressions may use: those of docs/reference/metrics.md, which a
 // test in cmd/holdfast holds against a running node, and those that rules record.
 type catalogue struct {
 	metrics  map[string]metric
 	recorded map[string]bool
 }
 
-// metric is a row of docs/metrics.md.
+// metric is a row of docs/reference/metrics.md.
 type metric struct {
 	kind   string
 	labels map[string][]string // the values that are listed, nil if they are not
@@ -33,7 +33,7 @@ func targetLabels() []string { return []string{"namespace", "job", "instance", "
 
 func readCatalogue(t *testing.T) *catalogue {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/metrics.md")
+	text, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func readCatalogue(t *testing.T) *catalogue {
 		c.metrics[strings.Trim(cells[0], "`")] = m
 	}
 	if len(c.metrics) < 100 {
-		t.Fatalf("docs/metrics.md has %d metrics: its tables cannot be read any more", len(c.metrics))
+		t.Fatalf("docs/reference/metrics.md has %d metrics: its tables cannot be read any more", len(c.metrics))
 	}
 	return c
 }

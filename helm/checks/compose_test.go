@@ -191,7 +191,7 @@ func (b binary) refuses(t testing.TB, name string, s composeService, imageEnv ma
 // check before the node has said why.
 func (b binary) outlives(t testing.TB, name string, s composeService) (problems []string) {
 	t.Helper()
-	const handOver, rest, healthTimeout = 10 * time.Second, 10 * time.Second, 5 * time.Second // docs/operating.md, holdfast health
+	const handOver, rest, healthTimeout = 10 * time.Second, 10 * time.Second, 5 * time.Second // docs/operations/operating.md, holdfast health
 	stop := handOver + rest
 	for _, variable := range []string{"HOLDFAST_STOP_TIMEOUT", "HOLDFAST_CLOSE_SPREAD"} {
 		value, set := s.Environment[variable]

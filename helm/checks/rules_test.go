@@ -17,7 +17,7 @@ import (
 
 const (
 	rulesFile  = "../holdfast/files/rules.yaml"
-	runbookURL = "https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#"
+	runbookURL = "https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#"
 )
 
 // parseRules reads rules as Prometheus itself does.
@@ -80,13 +80,13 @@ func checkRules(groups *rulefmt.RuleGroups, c *catalogue, runbook string) error 
 				say("runbook_url is %q", url)
 			}
 			if !slices.Contains(sections, rule.Alert) {
-				say("docs/runbook.md has no section of it, or not all parts of one")
+				say("docs/operations/runbook.md has no section of it, or not all parts of one")
 			}
 		}
 	}
 	for _, section := range sections {
 		if !alerts[section] {
-			errs = append(errs, fmt.Errorf("docs/runbook.md has a section of %s, and there is no such alert", section))
+			errs = append(errs, fmt.Errorf("docs/operations/runbook.md has a section of %s, and there is no such alert", section))
 		}
 	}
 	return errors.Join(errs...)
@@ -106,7 +106,7 @@ func runbookSections(runbook string) (names []string) {
 
 func readRunbook(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/runbook.md")
+	text, err := os.ReadFile("../../docs/operations/runbook.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,13 +12,13 @@ import (
 )
 
 func TestEndpointsAreDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/operating.md")
+	text, err := os.ReadFile("../../docs/operations/operating.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for pattern := range new(API).Handlers(nil) {
 		if !strings.Contains(string(text), "`"+pattern+"`") {
-			t.Errorf("docs/operating.md does not have %q", pattern)
+			t.Errorf("docs/operations/operating.md does not have %q", pattern)
 		}
 	}
 }

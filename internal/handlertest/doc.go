@@ -1,4 +1,4 @@
-// Package handlertest checks the guarantees of docs/guarantees.md against randomly generated
+// Package handlertest checks the guarantees of docs/reference/guarantees.md against randomly generated
 // handlers. It contains only tests.
 //
 // # Programs

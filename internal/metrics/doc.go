@@ -1,4 +1,4 @@
-// Package metrics defines a node's Prometheus metrics. docs/metrics.md lists them, and a test keeps
+// Package metrics defines a node's Prometheus metrics. docs/reference/metrics.md lists them, and a test keeps
 // that page in sync.
 //
 // Label cardinality is limited: values are the classes compiled into the binary or come from fixed

@@ -62,7 +62,7 @@ func TestDefaultLimitsFitChartMemory(t *testing.T) {
 }
 
 func TestShutdownTimeIsDocumented(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/operating.md")
+	guide, err := os.ReadFile("../../docs/operations/operating.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func TestShutdownTimeIsDocumented(t *testing.T) {
 		fmt.Sprintf("%.0f s with the defaults", (node.DrainTimeout + limits.StopTimeout + limits.CloseSpread + node.CleanupTimeout).Seconds()),
 	} {
 		if !strings.Contains(string(guide), want) {
-			t.Errorf("docs/operating.md does not have %q", want)
+			t.Errorf("docs/operations/operating.md does not have %q", want)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // A graceful shutdown runs in phases. Each has its own timeout, so operators can compute a
-// termination grace period (see docs/operating.md):
+// termination grace period (see docs/operations/operating.md):
 //
 //	drainTimeout    shards are handed over
 //	StopTimeout     requests in flight finish

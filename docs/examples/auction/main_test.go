@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/doctest"
 )
 
-// What docs/classes.md says that this program answers is what it answers.
+// What docs/guides/classes.md says that this program answers is what it answers.
 func TestTranscript(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	output, stdout := io.Pipe()
@@ -35,7 +35,7 @@ func TestTranscript(t *testing.T) {
 	}
 	go func() { _, _ = io.Copy(io.Discard, output) }()
 
-	blocks := doctest.Blocks(t, "../../classes.md", "console")
+	blocks := doctest.Blocks(t, "../../guides/classes.md", "console")
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, block := range blocks {
 		if strings.HasPrefix(block, "$ curl") {

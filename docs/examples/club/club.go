@@ -1,4 +1,4 @@
-// Package club is the example of docs/sql.md: a club that keeps what its members do in tables.
+// Package club is the example of docs/guides/sql.md: a club that keeps what its members do in tables.
 package club
 
 import (

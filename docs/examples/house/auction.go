@@ -1,4 +1,4 @@
-// Package house is the example that docs/classes.md builds: auctions that people watch,
+// Package house is the example that docs/guides/classes.md builds: auctions that people watch,
 // that end by themselves, and whose winner pays.
 package house
 

@@ -1,4 +1,4 @@
-// Package patterns has the patterns of docs/classes.md: what one object is too slow for,
+// Package patterns has the patterns of docs/guides/classes.md: what one object is too slow for,
 // and what people build most often.
 package patterns
 

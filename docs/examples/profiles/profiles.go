@@ -1,4 +1,4 @@
-// Package profiles is the example of docs/classes.md: a class that has changed what it
+// Package profiles is the example of docs/guides/classes.md: a class that has changed what it
 // stores, and its name.
 package profiles
 

@@ -1,4 +1,4 @@
-// Package room is the example of docs/cloudflare.md: a chat room.
+// Package room is the example of docs/guides/cloudflare.md: a chat room.
 package room
 
 import (

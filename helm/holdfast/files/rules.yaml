@@ -1,4 +1,4 @@
-# Prometheus rules (a plain file, not a Helm template). docs/runbook.md has a section per alert.
+# Prometheus rules (a plain file, not a Helm template). docs/operations/runbook.md has a section per alert.
 #
 # critical: clients get errors or acknowledged writes are at risk. Page someone.
 # warning: the cluster works, but has less redundancy or headroom. Investigate the same day.
@@ -34,7 +34,7 @@ groups:
         annotations:
           summary: No Holdfast node is being scraped.
           description: Prometheus has had no Holdfast metrics for 5 minutes. Either all nodes are down or service discovery is broken.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastabsent
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastabsent
       - alert: HoldfastNodeDown
         expr: job:holdfast_nodes_down:max > 0
         for: 2m
@@ -43,7 +43,7 @@ groups:
         annotations:
           summary: '{{ $value }} nodes of {{ $labels.job }} are down.'
           description: Gossip has reported {{ $value }} nodes of {{ $labels.job }} as down for 2 minutes. Shards remain available while they have a quorum.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodedown
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastnodedown
       - alert: HoldfastNodeNotScraped
         expr: |
           count by (namespace, job) (holdfast_started)
@@ -54,7 +54,7 @@ groups:
         annotations:
           summary: Some nodes of {{ $labels.job }} are not being scraped.
           description: Prometheus scrapes only {{ $value }} nodes of {{ $labels.job }}. Problems on the other nodes will not trigger alerts.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodenotscraped
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastnodenotscraped
       - alert: HoldfastNodeNotReady
         expr: holdfast_ready == 0
         for: 10m
@@ -63,7 +63,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} is not ready.
           description: Node {{ $labels.instance }} has been unready for 10 minutes and receives no client traffic. Its /readyz endpoint gives the reason.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodenotready
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastnodenotready
       - alert: HoldfastNodeSelfDrained
         expr: holdfast_self_drained == 1
         for: 1m
@@ -72,7 +72,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} is unhealthy and drained itself.
           description: Node {{ $labels.instance }} ran low on memory or has too many stuck handlers. It owns no shards until it is restarted.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodeselfdrained
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastnodeselfdrained
       - alert: HoldfastStuckHandlers
         expr: holdfast_stuck_handlers > 0
         for: 5m
@@ -81,7 +81,7 @@ groups:
         annotations:
           summary: '{{ $value }} handlers on {{ $labels.instance }} are stuck.'
           description: '{{ $value }} handlers on {{ $labels.instance }} timed out and have not returned. Requests to their objects are rejected; at 8 stuck handlers the node drains itself.'
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfaststuckhandlers
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfaststuckhandlers
       - alert: HoldfastMemoryHigh
         expr: holdfast_memory_used_bytes / (holdfast_memory_limit_bytes > 0) > 0.8
         for: 10m
@@ -90,7 +90,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit.
           description: At 90% the node drains itself, which moves its objects and their memory usage to other nodes.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastmemoryhigh
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastmemoryhigh
       - alert: HoldfastCertificateExpires
         expr: |
           holdfast_peer_certificate_expiry_timestamp_seconds - time()
@@ -101,7 +101,7 @@ groups:
         annotations:
           summary: The peer certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
           description: Once it expires, {{ $labels.instance }} cannot communicate with other nodes.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastcertificateexpires
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastcertificateexpires
 
       - alert: HoldfastCertificateInvalid
         expr: holdfast_peer_certificate_invalid == 1
@@ -111,7 +111,7 @@ groups:
         annotations:
           summary: The renewed peer certificate of {{ $labels.instance }} is invalid.
           description: The node uses the previous certificate until it expires. A restart would fail.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastcertificateinvalid
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastcertificateinvalid
 
   - name: holdfast.shards
     rules:
@@ -130,7 +130,7 @@ groups:
         annotations:
           summary: '{{ $value }} shards of {{ $labels.job }} have no owner.'
           description: Requests to objects in {{ $value }} shards get 503. A normal failover takes only about a second.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardswithoutowner
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastshardswithoutowner
       - alert: HoldfastNoControlLeader
         expr: max by (namespace, job) (holdfast_control_has_leader) == 0
         for: 2m
@@ -139,7 +139,7 @@ groups:
         annotations:
           summary: The control group of {{ $labels.job }} has no leader.
           description: The control group has lost quorum. Shards with their own quorum remain available, but repair, rebalancing, joins and decommissions are blocked.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnocontrolleader
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastnocontrolleader
       - alert: HoldfastShardsLost
         expr: max by (namespace, job) (holdfast_shards_lost) > 0
         for: 1m
@@ -148,7 +148,7 @@ groups:
         annotations:
           summary: '{{ $value }} shards of {{ $labels.job }} lost the data of a majority of their replicas.'
           description: Acknowledged writes in {{ $value }} shards may be lost. Recovery requires an operator.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardslost
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastshardslost
       - alert: HoldfastShardsUnderReplicated
         expr: sum by (namespace, job) (holdfast_shards_under_replicated) > 0
         for: 15m
@@ -157,7 +157,7 @@ groups:
         annotations:
           summary: '{{ $value }} shards of {{ $labels.job }} are under-replicated.'
           description: '{{ $value }} shards have had an unreachable replica for 15 minutes. One more failure can lose quorum.'
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardsunderreplicated
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastshardsunderreplicated
       - alert: HoldfastReplicaStopped
         expr: holdfast_replicas_stopped > 0
         for: 2m
@@ -166,7 +166,7 @@ groups:
         annotations:
           summary: '{{ $value }} replicas on {{ $labels.instance }} have stopped.'
           description: The replicas could not be opened or could not apply a log entry, for example because of disk corruption. Their shards are under-replicated.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastreplicastopped
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastreplicastopped
       - alert: HoldfastReplicaStalled
         expr: holdfast_replicas_stalled > 0
         for: 2m
@@ -175,7 +175,7 @@ groups:
         annotations:
           summary: '{{ $value }} replicas on {{ $labels.instance }} are stalled.'
           description: The replicas are not applying committed entries. The usual cause is an unresponsive disk.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastreplicastalled
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastreplicastalled
       - alert: HoldfastReplicaLag
         expr: holdfast_replica_lag_entries > 10000
         for: 15m
@@ -184,7 +184,7 @@ groups:
         annotations:
           summary: A follower of a shard owned by {{ $labels.instance }} is {{ $value }} entries behind.
           description: The follower has lagged for 15 minutes. It cannot become leader, and it may delay a failover.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastreplicalag
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastreplicalag
       - alert: HoldfastRebalanceStalled
         expr: |
           (
@@ -202,7 +202,7 @@ groups:
         annotations:
           summary: Rebalancing of {{ $labels.job }} is stalled.
           description: A rebalance or decommission has made no progress for an hour, although all nodes are up.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastrebalancestalled
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastrebalancestalled
       - alert: HoldfastElectionStorm
         expr: |
           sum by (namespace, job) (increase(holdfast_elections_won_total[10m]))
@@ -213,7 +213,7 @@ groups:
         annotations:
           summary: Shards of {{ $labels.job }} have frequent leader elections.
           description: There were {{ $value | humanize }} elections in 10 minutes. Each makes its shard unavailable for about a second.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastelectionstorm
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastelectionstorm
       - alert: HoldfastSnapshotsFail
         expr: sum by (namespace, job, instance) (increase(holdfast_snapshots_taken_total{outcome="error"}[30m])) > 3
         for: 5m
@@ -222,7 +222,7 @@ groups:
         annotations:
           summary: Snapshots are failing on {{ $labels.instance }}.
           description: '{{ $value | humanize }} snapshots failed in 30 minutes, so the Raft log of some shards is not being truncated.'
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastsnapshotsfail
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastsnapshotsfail
 
   - name: holdfast.requests
     rules:
@@ -234,7 +234,7 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of requests to {{ $labels.job }} fail.'
           description: More than 1% of requests have returned 5xx for 10 minutes.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfasterrors
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfasterrors
       - alert: HoldfastManyErrors
         expr: job:holdfast_requests_5xx:ratio_rate5m > 0.1 and job:holdfast_requests:rate5m > 0.2
         for: 3m
@@ -243,7 +243,7 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of requests to {{ $labels.job }} fail.'
           description: More than 10% of requests have returned 5xx for 3 minutes.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastmanyerrors
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastmanyerrors
       - alert: HoldfastUnknownOutcomes
         expr: sum by (namespace, job) (rate(holdfast_request_errors_total{reason="outcome_unknown"}[5m])) > 0.05
         for: 10m
@@ -252,7 +252,7 @@ groups:
         annotations:
           summary: Requests to {{ $labels.job }} end with an unknown outcome.
           description: '{{ $value | humanize }} requests per second have returned outcome_unknown for 10 minutes. A single node failure causes only a brief spike.'
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastunknownoutcomes
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastunknownoutcomes
       - alert: HoldfastOverloaded
         expr: |
           (
@@ -267,7 +267,7 @@ groups:
         annotations:
           summary: '{{ $labels.job }} rejects {{ $value | humanizePercentage }} of requests because of overload.'
           description: A node or object limit has been reached. Clients get 503, and the rejected requests have no effect.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastoverloaded
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastoverloaded
       - alert: HoldfastQuarantinedObjects
         expr: holdfast_quarantined_objects > 0
         for: 1m
@@ -276,7 +276,7 @@ groups:
         annotations:
           summary: '{{ $value }} objects on {{ $labels.instance }} are quarantined.'
           description: The objects are suspected of crashing nodes, or repeatedly panicked or timed out. Requests to them get 503.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastquarantinedobjects
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastquarantinedobjects
       - alert: HoldfastDamagedObjects
         expr: holdfast_damaged_objects > 0
         for: 1m
@@ -285,7 +285,7 @@ groups:
         annotations:
           summary: '{{ $value }} objects in the replicas on {{ $labels.instance }} are damaged.'
           description: A committed write could not be applied. Requests to these objects get 503 until an operator repairs them.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastdamagedobjects
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastdamagedobjects
       - alert: HoldfastAlarmsLate
         expr: histogram_quantile(0.99, sum by (namespace, job, le) (rate(holdfast_alarm_delay_seconds_bucket[10m]))) > 60
         for: 10m
@@ -294,7 +294,7 @@ groups:
         annotations:
           summary: Alarms of {{ $labels.job }} run {{ $value | humanizeDuration }} late.
           description: The 99th percentile of alarm delay has exceeded one minute for 10 minutes.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastalarmslate
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastalarmslate
       - alert: HoldfastAlarmsDropped
         expr: sum by (namespace, job) (increase(holdfast_alarm_runs_total{outcome="dropped"}[1h])) > 0
         labels:
@@ -302,7 +302,7 @@ groups:
         annotations:
           summary: Alarms of {{ $labels.job }} were dropped.
           description: In the last hour, {{ $value | humanize }} alarms failed their final attempt and will not be retried.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastalarmsdropped
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastalarmsdropped
       - alert: HoldfastSocketsAwaitingOwner
         expr: sum by (namespace, job) (holdfast_sockets_awaiting_owner) > 0
         for: 1m
@@ -311,7 +311,7 @@ groups:
         annotations:
           summary: '{{ $value }} WebSockets of {{ $labels.job }} are waiting for a shard owner.'
           description: A normal failover ends the wait within about two seconds. After 30 s the sockets are closed with code 1013.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastsocketsawaitingowner
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastsocketsawaitingowner
       - alert: HoldfastSocketOwnerTimeouts
         expr: sum by (namespace, job) (increase(holdfast_socket_owner_timeouts_total[10m])) > 0
         labels:
@@ -319,7 +319,7 @@ groups:
         annotations:
           summary: WebSockets of {{ $labels.job }} were closed because no owner was found.
           description: In the last 10 minutes, {{ $value | humanize }} WebSockets were closed after their object had no owner for 30 s.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastsocketownertimeouts
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastsocketownertimeouts
 
   - name: holdfast.storage
     rules:
@@ -331,7 +331,7 @@ groups:
         annotations:
           summary: Commits on {{ $labels.instance }} take {{ $value | humanizeDuration }}.
           description: The 99th percentile of quorum commit latency has exceeded 500 ms for 10 minutes. Responses are held until their writes commit.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastslowcommits
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastslowcommits
       - alert: HoldfastSlowDisk
         expr: instance:holdfast_log_sync_duration_seconds:p99_rate5m > 0.1
         for: 10m
@@ -340,7 +340,7 @@ groups:
         annotations:
           summary: Raft log syncs on {{ $labels.instance }} take {{ $value | humanizeDuration }}.
           description: The 99th percentile of sync latency has exceeded 100 ms for 10 minutes. At 500 ms the shards of the node fail over.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastslowdisk
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastslowdisk
       - alert: HoldfastLogStalled
         expr: holdfast_log_stalled == 1
         for: 1m
@@ -349,7 +349,7 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} is unresponsive.
           description: A Raft log write has been blocked for a minute. The node has stopped taking part in Raft so that its shards fail over.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastlogstalled
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastlogstalled
       - alert: HoldfastDiskFilling
         expr: |
           predict_linear(holdfast_data_disk_free_bytes[6h], 24 * 3600) < holdfast_data_disk_reserve_bytes
@@ -361,7 +361,7 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} will be full within a day.
           description: At the rate of the last 6 hours, the node will start rejecting writes within 24 hours.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastdiskfilling
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastdiskfilling
       - alert: HoldfastDiskLow
         expr: |
           (holdfast_data_disk_free_bytes - holdfast_data_disk_reserve_bytes) / holdfast_data_disk_size_bytes < 0.1
@@ -371,7 +371,7 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} is nearly full.
           description: '{{ $value | humanizePercentage }} of the disk remains before the node rejects writes.'
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastdisklow
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfastdisklow
       - alert: HoldfastStorageFull
         expr: holdfast_storage_full == 1
         for: 30s
@@ -380,4 +380,4 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} rejects writes because its disk is full.
           description: Requests that write to objects in its shards get 507. Reads still work.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfaststoragefull
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/operations/runbook.md#holdfaststoragefull

@@ -26,7 +26,7 @@ func silentKeys() []string {
 
 // unsupportedKeys maps each key that needs an unsupported feature to advice for the user.
 func unsupportedKeys() map[string]string {
-	const store = "use a durable object and its storage: see docs/javascript.md"
+	const store = "use a durable object and its storage: see docs/guides/javascript.md"
 	return map[string]string{
 		"ai":                        "call a model with fetch",
 		"analytics_engine_datasets": "aggregate in a durable object, or write logs",
@@ -54,7 +54,7 @@ func unsupportedKeys() map[string]string {
 		"vpc_services":              "call the service with fetch, and add its address to --js-fetch-allow",
 		"wasm_modules":              "use a JavaScript version of the WebAssembly module",
 		"worker_loaders":            "deploy the code as a script instead of loading it at run time",
-		"workflows":                 "use a durable object with an alarm: see docs/javascript.md",
+		"workflows":                 "use a durable object with an alarm: see docs/guides/javascript.md",
 	}
 }
 
