@@ -83,8 +83,9 @@ func expectResult(t *testing.T, program, want string) {
 	expectResponse(t, o, "/", want)
 }
 
-// exampleObject starts an object of a class from the TypeScript example.
-func exampleObject(tb testing.TB, class string) *actortest.Object {
+// exampleBundle builds the TypeScript example. Call it outside a synctest bubble, whose clock is
+// earlier than the project's compatibility date.
+func exampleBundle(tb testing.TB) *bundle.Bundle {
 	tb.Helper()
 	p, err := project.Read("../../deploy/examples/typescript", project.Options{})
 	if err != nil {
@@ -94,11 +95,11 @@ func exampleObject(tb testing.TB, class string) *actortest.Object {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return actortest.Alone(tb, loadBundle(tb, Config{}, built.Bundle).Classes()[class], nil)
+	return built.Bundle
 }
 
 func TestCounter(t *testing.T) {
-	counter := exampleObject(t, "Counter")
+	counter := actortest.Alone(t, loadBundle(t, Config{}, exampleBundle(t)).Classes()["Counter"], nil)
 	expectResponse(t, counter, "/increment", `{"value":1}`)
 	expectResponse(t, counter, "/increment", `{"value":2}`)
 	counter.Crash()

@@ -71,8 +71,9 @@ func TestHibernation(t *testing.T) {
 
 // One client's edit is broadcast to the other.
 func TestDocumentEditor(t *testing.T) {
+	b := exampleBundle(t)
 	synctest.Test(t, func(t *testing.T) {
-		editor := exampleObject(t, "DocumentEditor")
+		editor := actortest.Alone(t, loadBundle(t, Config{}, b).Classes()["DocumentEditor"], nil)
 		ada, bob := editor.Dial("/"), editor.Dial("/")
 		synctest.Wait()
 		operation := `{"type":"operation","operation":{"type":"insert","position":0,"content":"hi","version":0}}`
