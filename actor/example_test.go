@@ -164,7 +164,7 @@ func ExampleStorage_Transaction() {
 
 func TestPollExample(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		poll := actortest.Alone(t, actor.Class{New: NewPoll}, nil)
+		poll := actortest.NewObject(t, actor.Class{New: NewPoll}, nil)
 		expect := func(method, path string, status int, body string) {
 			t.Helper()
 			if gotStatus, got, err := poll.Call(method, path, ""); gotStatus != status || got != body {

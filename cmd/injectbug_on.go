@@ -27,8 +27,8 @@ func injectBug(cfg *holdfast.Config, s IOStreams) error {
 		return nil
 	}
 	ofActor := map[string]actorfault.Fault{
-		"ungated": actorfault.Ungated, "unproved": actorfault.Unproved, "rerun": actorfault.Rerun, "early-answer": actorfault.EarlyAnswer,
-		"early-alarm": actorfault.EarlyAlarm, "no-replay": actorfault.NoReplay, "no-filter": actorfault.NoFilter,
+		"ungated": actorfault.NoOutputGate, "unproved": actorfault.NoOwnershipProof, "rerun": actorfault.Rerun, "early-answer": actorfault.EarlyResponse,
+		"early-alarm": actorfault.EarlyAlarm, "no-replay": actorfault.NoReplay, "no-filter": actorfault.NoDeduplication,
 	}
 	ofCluster := map[string]clusterfault.Fault{
 		"no-fence": clusterfault.NoFence, "own-before-open": clusterfault.OwnBeforeOpen, "vote-empty": clusterfault.VoteEmpty,

@@ -31,7 +31,7 @@ func newWriteRecorder(t *testing.T) *writeRecorder {
 		node:   actortest.New(t, host.Config{Classes: objects.Classes()}),
 		random: regexp.MustCompile(`/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|/\d{15}\b`),
 	}
-	l.node.Committer.SetFate(func(c *actortest.Commit) actortest.Fate {
+	l.node.Committer.SetOutcome(func(c *actortest.PendingCommit) actortest.CommitOutcome {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		for _, w := range c.Batch.Writes {
@@ -140,7 +140,7 @@ func TestAlarmClearedAfterExpiry(t *testing.T) {
 		}
 		for _, test := range tests {
 			target := l.node.Target(test.class, "ends")
-			l.node.Must(target, "POST", test.path, test.body)
+			l.node.MustCall(target, "POST", test.path, test.body)
 			record, ok, err := l.node.Store().Alarm(target.ID)
 			if want := time.Now().Add(test.life).UnixMilli(); err != nil || !ok || record.Due != want {
 				t.Errorf("%s: Alarm() = %+v, %v, %v, want one at %d", test.class, record, ok, err, want)
@@ -164,7 +164,7 @@ func TestManyExpireAtOnce(t *testing.T) {
 		target := l.node.Target("CoordinationService", "many")
 		const locks = 250
 		for i := range locks {
-			l.node.Must(target, "POST", "/lock", fmt.Sprintf(`{"key":"%d","ownerId":"o","ttl":1000}`, i))
+			l.node.MustCall(target, "POST", "/lock", fmt.Sprintf(`{"key":"%d","ownerId":"o","ttl":1000}`, i))
 		}
 		l.drain()
 		time.Sleep(2 * time.Second)
@@ -172,7 +172,7 @@ func TestManyExpireAtOnce(t *testing.T) {
 		if got := strings.Count(l.drain(), "-lock/"); got != locks {
 			t.Errorf("%d locks were deleted after they had expired, want %d", got, locks)
 		}
-		if got, want := l.node.Must(target, "GET", "/locks", ""), `{"locks":[]}`; got != want {
+		if got, want := l.node.MustCall(target, "GET", "/locks", ""), `{"locks":[]}`; got != want {
 			t.Errorf("GET /locks = %s, want %s", got, want)
 		}
 	})

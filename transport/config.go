@@ -57,7 +57,7 @@ type ServerConfig struct {
 	Events Events
 
 	// Budget is the node's memory budget. If nil, the server creates its own.
-	Budget *membudget.Ledger
+	Budget *membudget.Budget
 }
 
 // ClassFinder finds classes that this node does not have. peers.Classes implements it.

@@ -194,7 +194,7 @@ func TestFailoverDetectsInjectedBugs(t *testing.T) {
 		variant hostBug
 	}{
 		{name: "no message is sent again", relays: fault.NoResend},
-		{name: "duplicate frames are not filtered", relays: fault.NoFilter},
+		{name: "duplicate frames are not filtered", relays: fault.NoDeduplication},
 		{name: "frames of any owner count", relays: fault.AnySender},
 		{name: "no frame is sent again", variant: variantNoOutbox},
 		{name: "messages overtake one that was lost", variant: variantNoEpoch},

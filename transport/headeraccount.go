@@ -34,7 +34,7 @@ func (h *headerAccount) read(c *clientConn, n int) {
 		return
 	}
 	if h.account == nil {
-		h.account = c.listener.budget.Open(membudget.Heads, c.from, func() { _ = c.Conn.Close() })
+		h.account = c.listener.budget.Open(membudget.Headers, c.from, func() { _ = c.Conn.Close() })
 		n = int(h.bytes)
 	}
 	h.account.Add(int64(n))

@@ -34,7 +34,7 @@ type limitListener struct {
 	stall    time.Duration
 	events   Events
 	rejecter *connRejecter
-	budget   *membudget.Ledger
+	budget   *membudget.Budget
 }
 
 func newLimitListener(l net.Listener, cfg ServerConfig, trusted trustedProxies) *limitListener {
@@ -67,7 +67,7 @@ func (l *limitListener) Accept() (net.Conn, error) {
 			continue
 		}
 		limitSendBuffer(c)
-		l.budget.Add(membudget.Heads, ConnectionBytes)
+		l.budget.Add(membudget.Headers, ConnectionBytes)
 		l.events.ConnOpened()
 		return &clientConn{Conn: c, listener: l, from: from}, nil
 	}
@@ -152,7 +152,7 @@ func (c *clientConn) Close() error {
 	err := c.Conn.Close()
 	c.once.Do(func() {
 		c.headers.close()
-		c.listener.budget.Add(membudget.Heads, -ConnectionBytes)
+		c.listener.budget.Add(membudget.Headers, -ConnectionBytes)
 		c.listener.open.Release(c.from)
 		c.listener.events.ConnClosed()
 	})

@@ -15,7 +15,7 @@ const bodyQuotaDivisor = 4
 
 // requestLimiter limits and tracks the requests in flight.
 type requestLimiter struct {
-	budget   *membudget.Ledger
+	budget   *membudget.Budget
 	events   *Events
 	requests *connlimit.Quota
 	bodies   *connlimit.Quota // requests whose body is still arriving
@@ -25,7 +25,7 @@ type requestLimiter struct {
 	running sync.WaitGroup
 }
 
-func newRequestLimiter(requests int, l *membudget.Ledger, events *Events) *requestLimiter {
+func newRequestLimiter(requests int, l *membudget.Budget, events *Events) *requestLimiter {
 	return &requestLimiter{
 		budget: l, events: events,
 		requests: connlimit.NewQuota(requests), bodies: connlimit.NewQuota(max(requests/bodyQuotaDivisor, 1)),
@@ -56,14 +56,14 @@ func (a *requestLimiter) begin() error {
 		return problem.ErrClosed
 	}
 	a.running.Add(1)
-	a.budget.Add(membudget.Heads, RequestBytes)
+	a.budget.Add(membudget.Headers, RequestBytes)
 	a.events.Requests(1)
 	return nil
 }
 
 func (a *requestLimiter) release(from netip.Addr) {
 	a.requests.Release(from)
-	a.budget.Add(membudget.Heads, -RequestBytes)
+	a.budget.Add(membudget.Headers, -RequestBytes)
 	a.events.Requests(-1)
 	a.running.Done()
 }

@@ -177,7 +177,7 @@ func TestResumeDetectsInjectedBug(t *testing.T) {
 	needsFaults(t)
 	found := 0
 	for _, disconnect := range disconnects {
-		inCluster(t, withBug(relay.Config{}, fault.Unconfirmed), gateway.Config{}, "a b c", func(f *testCluster) {
+		inCluster(t, withBug(relay.Config{}, fault.AckUnconfirmed), gateway.Config{}, "a b c", func(f *testCluster) {
 			if resumeDuringChat(f, disconnect.do) != nil {
 				found++
 			}

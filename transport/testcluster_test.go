@@ -93,7 +93,7 @@ func (h *testHost) Attach(object actor.ID, gateway uint64, sockets []actor.Socke
 }
 
 // Take implements relay.Host.
-func (h *testHost) Take(ctx context.Context, a record.Arrival) error {
+func (h *testHost) Take(ctx context.Context, a record.InboundMessage) error {
 	if h.is(variantNoEpoch) {
 		a.Stale = nil
 	}
@@ -138,7 +138,7 @@ type testNode struct {
 	link           *link.Link
 	peerListener   *pipeListener
 	frames         frameCount
-	budget         *membudget.Ledger
+	budget         *membudget.Budget
 	wg             sync.WaitGroup
 
 	mu         sync.Mutex // guards the following fields

@@ -21,13 +21,13 @@ type Call struct {
 	err      error // after done
 }
 
-// Begin makes a call and does not wait for it.
-func (n *Node) Begin(target record.Target, method, path, body string) *Call {
-	return n.BeginRequest(target, httptest.NewRequestWithContext(context.Background(), method, path, strings.NewReader(body)))
+// StartCall makes a call and does not wait for it.
+func (n *Node) StartCall(target record.Target, method, path, body string) *Call {
+	return n.StartRequest(target, httptest.NewRequestWithContext(context.Background(), method, path, strings.NewReader(body)))
 }
 
-// BeginRequest is Begin with any request. Its context is the client's.
-func (n *Node) BeginRequest(target record.Target, r *http.Request) *Call {
+// StartRequest is Begin with any request. Its context is the client's.
+func (n *Node) StartRequest(target record.Target, r *http.Request) *Call {
 	c := &Call{recorder: httptest.NewRecorder(), done: make(chan struct{})}
 	n.calls.Go(func() {
 		defer close(c.done)
@@ -43,8 +43,8 @@ func (n *Node) BeginRequest(target record.Target, r *http.Request) *Call {
 	return c
 }
 
-// Over reports whether the call has ended.
-func (c *Call) Over() bool {
+// Done reports whether the call has ended.
+func (c *Call) Done() bool {
 	select {
 	case <-c.done:
 		return true
@@ -53,10 +53,10 @@ func (c *Call) Over() bool {
 	}
 }
 
-// Seen returns what has arrived so far: a status of 0 means not even the head. In
+// Received returns what has arrived so far: a status of 0 means not even the head. In
 // a synctest bubble it may be called after synctest.Wait, elsewhere after Wait.
-func (c *Call) Seen() (status int, body string) {
-	if !c.recorder.Flushed && !c.Over() {
+func (c *Call) Received() (status int, body string) {
+	if !c.recorder.Flushed && !c.Done() {
 		return 0, ""
 	}
 	return c.recorder.Code, c.recorder.Body.String()

@@ -8,21 +8,21 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Fate is what becomes of a batch.
-type Fate int
+// CommitOutcome is what becomes of a batch.
+type CommitOutcome int
 
 // What becomes of a batch.
 const (
-	Apply        Fate = iota // applied, and answered so
-	Refuse                   // certainly not applied
-	LoseApplied              // applied, but the answer is unknown
-	LoseDropped              // not applied, and the answer is unknown
-	AckUnapplied             // a fault: answered as applied, and dropped
-	Tear                     // a fault: half of its writes are applied, and the answer is unknown
+	Apply          CommitOutcome = iota // applied, and answered so
+	Reject                              // certainly not applied
+	UnknownApplied                      // applied, but the answer is unknown
+	UnknownDropped                      // not applied, and the answer is unknown
+	AckUnapplied                        // a fault: answered as applied, and dropped
+	TornWrite                           // a fault: half of its writes are applied, and the answer is unknown
 )
 
-// Commit is a batch on its way.
-type Commit struct {
+// PendingCommit is a batch on its way.
+type PendingCommit struct {
 	Object actor.ID
 	Batch  *record.Batch
 	data   []byte
@@ -45,9 +45,9 @@ type Committer struct {
 	proofsHeld bool
 	proofs     []func() // that are held
 	held       bool
-	fate       func(*Commit) Fate
+	fate       func(*PendingCommit) CommitOutcome
 	lost       uint64 // newest ownership of which a batch was not applied
-	queue      []*Commit
+	queue      []*PendingCommit
 	index      map[uint32]uint64
 	steps      int  // batches that may be applied although held
 	crashed    bool // nothing is applied any more
@@ -123,7 +123,7 @@ func (c *Committer) Commit(object actor.ID, ownership uint64, data []byte, done 
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.queue = append(c.queue, &Commit{Object: object, Batch: batch, data: data, own: ownership, done: done})
+	c.queue = append(c.queue, &PendingCommit{Object: object, Batch: batch, data: data, own: ownership, done: done})
 	c.cond.Broadcast()
 }
 
@@ -148,12 +148,12 @@ func (c *Committer) run() {
 	}
 }
 
-func (c *Committer) fateLocked(next *Commit) Fate {
+func (c *Committer) fateLocked(next *PendingCommit) CommitOutcome {
 	switch {
 	case c.crashed:
-		return LoseDropped
+		return UnknownDropped
 	case next.own != c.ownership || next.own <= c.lost:
-		return Refuse
+		return Reject
 	}
 	fate := Apply
 	if c.fate != nil {
@@ -165,19 +165,19 @@ func (c *Committer) fateLocked(next *Commit) Fate {
 	return fate
 }
 
-func (c *Committer) execute(next *Commit, fate Fate) error {
+func (c *Committer) execute(next *PendingCommit, fate CommitOutcome) error {
 	switch fate {
-	case Refuse:
+	case Reject:
 		return actor.ErrRejected
-	case LoseDropped:
+	case UnknownDropped:
 		return actor.ErrOutcomeUnknown
 	case AckUnapplied:
 		return nil
-	case Tear:
+	case TornWrite:
 		torn := *next.Batch
 		torn.Writes, torn.Alarm = torn.Writes[:len(torn.Writes)/2], record.AlarmChange{}
 		next.data = torn.Append(nil)
-	case Apply, LoseApplied:
+	case Apply, UnknownApplied:
 	}
 	shard := c.shard(next.Object)
 	c.mu.Lock()
@@ -202,22 +202,24 @@ func (c *Committer) Step(n int) { c.set(func() { c.steps += n }) }
 // Release ends Hold.
 func (c *Committer) Release() { c.set(func() { c.held, c.steps = false, 0 }) }
 
-// SetFate decides what becomes of each batch; nil applies all.
-func (c *Committer) SetFate(fate func(*Commit) Fate) { c.set(func() { c.fate = fate }) }
+// SetOutcome decides what becomes of each batch; nil applies all.
+func (c *Committer) SetOutcome(fate func(*PendingCommit) CommitOutcome) {
+	c.set(func() { c.fate = fate })
+}
 
 // SetOwnership changes the ownership number.
 func (c *Committer) SetOwnership(ownership uint64) { c.set(func() { c.ownership = ownership }) }
 
-// Refuse makes Ownership fail; nil ends that.
-func (c *Committer) Refuse(err error) { c.set(func() { c.refused = err }) }
+// FailOwnership makes Ownership fail; nil ends that.
+func (c *Committer) FailOwnership(err error) { c.set(func() { c.refused = err }) }
 
-// Own says which objects this node owns; another node has the others.
-func (c *Committer) Own(owns func(actor.ID) bool) {
+// SetOwned says which objects this node owns; another node has the others.
+func (c *Committer) SetOwned(owns func(actor.ID) bool) {
 	c.set(func() { c.foreign = func(object actor.ID) bool { return !owns(object) } })
 }
 
-// Unproved makes Prove fail; nil ends that.
-func (c *Committer) Unproved(err error) { c.set(func() { c.unproved = err }) }
+// FailProofs makes Prove fail; nil ends that.
+func (c *Committer) FailProofs(err error) { c.set(func() { c.unproved = err }) }
 
 func (c *Committer) set(f func()) {
 	c.mu.Lock()
@@ -226,8 +228,8 @@ func (c *Committer) set(f func()) {
 	c.cond.Broadcast()
 }
 
-// Waiting returns the number of batches that are not applied yet.
-func (c *Committer) Waiting() int {
+// Pending returns the number of batches that are not applied yet.
+func (c *Committer) Pending() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.queue)

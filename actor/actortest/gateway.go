@@ -33,16 +33,16 @@ func (n *Node) NewGateway() *Gateway {
 	return g
 }
 
-// OtherGateway adds a gateway of another node, with a start number of the test's
+// NewRemoteGateway adds a gateway of another node, with a start number of the test's
 // choice. It is missing when it is removed from the Host.
-func (n *Node) OtherGateway(start uint64) *Gateway {
+func (n *Node) NewRemoteGateway(start uint64) *Gateway {
 	g := &Gateway{node: n, start: start, sockets: make(map[actor.SocketID]*Socket)}
 	n.Host.Sockets().AddGateway(start, g)
 	return g
 }
 
-// Start returns the gateway's start number.
-func (g *Gateway) Start() uint64 { return g.start }
+// ID returns the gateway's start number.
+func (g *Gateway) ID() uint64 { return g.start }
 
 // Frames returns the frames that were delivered so far.
 func (g *Gateway) Frames() []record.Frame {
@@ -67,8 +67,8 @@ type Socket struct {
 	closed   *actor.CloseInfo // by the object
 }
 
-// Begin asks the object for a socket and does not wait for the answer.
-func (g *Gateway) Begin(target record.Target, path string, header http.Header) (*Socket, *Call) {
+// StartDial asks the object for a socket and does not wait for the answer.
+func (g *Gateway) StartDial(target record.Target, path string, header http.Header) (*Socket, *Call) {
 	g.mu.Lock()
 	g.number++
 	s := &Socket{gateway: g, object: target.ID, id: record.NewSocketID(g.start, g.number)}
@@ -94,7 +94,7 @@ func (g *Gateway) Begin(target record.Target, path string, header http.Header) (
 // Dial opens a socket; the object must accept it.
 func (g *Gateway) Dial(target record.Target, path string) *Socket {
 	g.node.tb.Helper()
-	s, call := g.Begin(target, path, nil)
+	s, call := g.StartDial(target, path, nil)
 	if err := call.Err(); err != nil || call.recorder.Code != http.StatusSwitchingProtocols {
 		g.node.tb.Fatalf("Dial %s = %d %q, %v, want 101", path, call.recorder.Code, call.recorder.Body, err)
 	}

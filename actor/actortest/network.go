@@ -13,18 +13,18 @@ import (
 // Network is a cluster as a node in a test sees it, for the Network of its host.Config. The
 // zero value has no other nodes.
 type Network struct {
-	// Others reaches the objects of all nodes. It is set before the first call; nil: the
+	// Router reaches the objects of all nodes. It is set before the first call; nil: the
 	// node has them all.
-	Others record.Router
-	// Over reports whether a gateway that is not connected will never be again; nil: that is so of each.
-	Over func(start uint64) bool
+	Router record.Router
+	// IsGone reports whether a gateway that is not connected will never be again; nil: that is so of each.
+	IsGone func(start uint64) bool
 
 	host atomic.Pointer[host.Host] // of the node, since its last start
 }
 
 func (n *Network) router() record.Router {
-	if n.Others != nil {
-		return n.Others
+	if n.Router != nil {
+		return n.Router
 	}
 	return n.host.Load()
 }
@@ -45,4 +45,4 @@ func (n *Network) SocketClosed(object actor.ID, socket actor.SocketID, info acto
 }
 
 // GatewayOver implements record.Network.
-func (n *Network) GatewayOver(start uint64) bool { return n.Over == nil || n.Over(start) }
+func (n *Network) GatewayOver(start uint64) bool { return n.IsGone == nil || n.IsGone(start) }

@@ -22,7 +22,7 @@ import (
 type Node struct {
 	Host      *host.Host
 	Committer *Committer
-	Log       *Log // what the host logged
+	Log       *LogBuffer // what the host logged
 
 	tb      testing.TB
 	cfg     host.Config
@@ -40,7 +40,7 @@ func shardOf(id actor.ID) uint32 { return uint32(binary.BigEndian.Uint64(id[:8])
 // Log of cfg are filled in. The test's end stops it.
 func New(tb testing.TB, cfg host.Config) *Node {
 	tb.Helper()
-	n := &Node{tb: tb, cfg: cfg, fs: vfs.NewMem(), Log: &Log{}}
+	n := &Node{tb: tb, cfg: cfg, fs: vfs.NewMem(), Log: &LogBuffer{}}
 	n.cfg.Secret = bytes.Repeat([]byte{7}, record.IDSecretBytes)
 	n.cfg.ShardOf = shardOf
 	n.start()
@@ -152,26 +152,26 @@ func (n *Node) Target(class, name string) record.Target {
 
 // Call makes a call and returns its answer; err is what Dispatch returned.
 func (n *Node) Call(target record.Target, method, path, body string) (resp *http.Response, err error) {
-	resp, _, err = n.Begin(target, method, path, body).Wait()
+	resp, _, err = n.StartCall(target, method, path, body).Wait()
 	return resp, err
 }
 
-// Must makes a call that must answer 200 and returns the body.
-func (n *Node) Must(target record.Target, method, path, body string) string {
+// MustCall makes a call that must answer 200 and returns the body.
+func (n *Node) MustCall(target record.Target, method, path, body string) string {
 	n.tb.Helper()
-	call := n.Begin(target, method, path, body)
+	call := n.StartCall(target, method, path, body)
 	if err := call.Err(); err != nil {
 		n.tb.Fatalf("%s %s: %v", method, path, err)
 	}
-	status, data := call.Seen()
+	status, data := call.Received()
 	if status != http.StatusOK {
 		n.tb.Fatalf("%s %s = %d %s, want 200", method, path, status, data)
 	}
 	return data
 }
 
-// Records returns the number of objects that the store has a record of.
-func (n *Node) Records() int {
+// ObjectCount returns the number of objects that the store has a record of.
+func (n *Node) ObjectCount() int {
 	n.tb.Helper()
 	total := 0
 	for shard := range uint32(shards) {

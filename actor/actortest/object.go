@@ -35,9 +35,9 @@ const objectClass = "Object"
 // callerStart is the start number of the node from which they seem to call.
 const callerStart = 1 << 40
 
-// Alone starts a node with one object of a class. The test's end stops it. Whatever
+// NewObject starts a node with one object of a class. The test's end stops it. Whatever
 // else the object talks to is in others; nil: there are none.
-func Alone(tb testing.TB, class actor.Class, others map[string]actor.Class) *Object {
+func NewObject(tb testing.TB, class actor.Class, others map[string]actor.Class) *Object {
 	tb.Helper()
 	classes := map[string]actor.Class{objectClass: class}
 	maps.Copy(classes, others)
@@ -55,7 +55,7 @@ func (o *Object) call(r *http.Request) (status int, answer string, err error) {
 	if o.lost.Swap(false) {
 		o.node.renew()
 	}
-	resp, answer, err := o.node.BeginRequest(o.target, r).Wait()
+	resp, answer, err := o.node.StartRequest(o.target, r).Wait()
 	if err != nil {
 		return 0, "", err
 	}
@@ -64,8 +64,8 @@ func (o *Object) call(r *http.Request) (status int, answer string, err error) {
 
 // CallAsObject is Call as another object makes it, which may call what is for objects only.
 func (o *Object) CallAsObject(method, path, body string) (status int, answer string, err error) {
-	place := callorder.Place{Start: callerStart, Stub: o.callers.Add(1), Number: 1, Base: 1}
-	ctx := callorder.WithPlace(context.Background(), func() callorder.Place { return place })
+	place := callorder.Position{Start: callerStart, Stub: o.callers.Add(1), Number: 1, Base: 1}
+	ctx := callorder.WithPosition(context.Background(), func() callorder.Position { return place })
 	return o.call(httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body)))
 }
 
@@ -99,14 +99,14 @@ func (o *Object) Upgrade(class actor.Class) {
 	o.node.Restart()
 }
 
-// LoseNext loses the next batch that the object writes, as a failing owner may:
+// LoseNextBatch loses the next batch that the object writes, as a failing owner may:
 // nothing of it takes effect, and its caller gets [actor.ErrOutcomeUnknown].
-func (o *Object) LoseNext() {
-	o.node.Committer.SetFate(func(*Commit) Fate {
+func (o *Object) LoseNextBatch() {
+	o.node.Committer.SetOutcome(func(*PendingCommit) CommitOutcome {
 		if o.lost.Swap(true) {
-			return Refuse // it was written on top of the lost one
+			return Reject // it was written on top of the lost one
 		}
-		return LoseDropped
+		return UnknownDropped
 	})
 }
 
@@ -136,7 +136,7 @@ func (o *Object) Alarm() (at time.Time, ok bool) {
 
 // renew gives the node new ownerships, as an owner gets after a batch was lost.
 func (n *Node) renew() {
-	n.Committer.SetFate(nil)
+	n.Committer.SetOutcome(nil)
 	n.Committer.NextOwnership()
 	ownership, _ := n.Committer.Ownership(actor.ID{}) // the committer's own word is no error
 	for shard := range uint32(shards) {

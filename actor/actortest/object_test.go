@@ -33,7 +33,7 @@ func (o *timer) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 
 func TestAnObjectAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := actortest.Alone(t, actor.ClassOf(newTimer, actor.Method("wind", (*timer).wind)), nil)
+		o := actortest.NewObject(t, actor.ClassOf(newTimer, actor.Method("wind", (*timer).wind)), nil)
 		wind := func(want string, wantErr error) {
 			t.Helper()
 			if _, answer, err := o.Call("POST", "/wind", "60"); answer != want || !errors.Is(err, wantErr) {
@@ -41,7 +41,7 @@ func TestAnObjectAlone(t *testing.T) {
 			}
 		}
 		wind("1\n", nil)
-		o.LoseNext()
+		o.LoseNextBatch()
 		wind("", actor.ErrOutcomeUnknown)
 		wind("2\n", nil)
 		o.Evict()
@@ -83,7 +83,7 @@ func (e *echo) SocketMessage(ctx context.Context, _ actor.Socket, message actor.
 
 func TestSeveralSocketsOfAnObjectAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := actortest.Alone(t, actor.Class{New: newEcho}, nil)
+		o := actortest.NewObject(t, actor.Class{New: newEcho}, nil)
 		for _, life := range []string{"first", "second"} {
 			sockets := []*actortest.Socket{o.Dial("/"), o.Dial("/"), o.Dial("/")}
 			for _, s := range sockets {

@@ -8,9 +8,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Place is where a call stands among the calls of its stub. The node that runs the
+// Position is where a call stands among the calls of its stub. The node that runs the
 // object admits them in the order of their numbers, whichever way they came.
-type Place struct {
+type Position struct {
 	Start  uint64 // of the caller's node: its start number
 	Stub   uint64 // number of the stub on that node since that start
 	Number uint64 // of the call in its stub, from 1 on
@@ -22,17 +22,17 @@ type Place struct {
 
 type placeKey struct{}
 
-// WithPlace returns a context for record.Router.Dispatch. place is asked each time the
+// WithPosition returns a context for record.Router.Dispatch. place is asked each time the
 // call is sent, since its base grows meanwhile.
-func WithPlace(ctx context.Context, place func() Place) context.Context {
+func WithPosition(ctx context.Context, place func() Position) context.Context {
 	return context.WithValue(ctx, placeKey{}, place)
 }
 
-// PlaceOf returns the place of the call that ctx belongs to, if it has one.
-func PlaceOf(ctx context.Context) (Place, bool) {
-	place, ok := ctx.Value(placeKey{}).(func() Place)
+// PositionOf returns the place of the call that ctx belongs to, if it has one.
+func PositionOf(ctx context.Context) (Position, bool) {
+	place, ok := ctx.Value(placeKey{}).(func() Position)
 	if !ok {
-		return Place{}, false
+		return Position{}, false
 	}
 	return place(), true
 }
@@ -70,8 +70,8 @@ func (s *Sequence) Next(ownership uint64) (number uint64, direct bool, err error
 	return s.last, direct, nil
 }
 
-// Detour notes that an open call has to go by way of the network after all.
-func (s *Sequence) Detour() {
+// MarkRouted notes that an open call has to go by way of the network after all.
+func (s *Sequence) MarkRouted() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.direct = 0
@@ -86,11 +86,11 @@ func (s *Sequence) Settle(number uint64) {
 	}
 }
 
-// Place returns the place of a call that is sent now.
-func (s *Sequence) Place(number uint64) Place {
+// Position returns the place of a call that is sent now.
+func (s *Sequence) Position(number uint64) Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := Place{Start: s.start, Stub: s.stub, Number: number, Base: number}
+	p := Position{Start: s.start, Stub: s.stub, Number: number, Base: number}
 	if len(s.open) > 0 {
 		p.Base = min(p.Base, s.open[0])
 	}

@@ -25,9 +25,9 @@ var (
 	errPassed = fmt.Errorf("%w: a later call of the same stub was admitted before", actor.ErrRejected)
 )
 
-// Table numbers the stubs of a node's objects, and admits the calls of each stub, whatever
+// Sequencer numbers the stubs of a node's objects, and admits the calls of each stub, whatever
 // node it is on, in their order under one ownership.
-type Table struct {
+type Sequencer struct {
 	start uint64        // of the node; fixed
 	stubs atomic.Uint64 // number of the last one
 
@@ -50,27 +50,27 @@ type stubTurns struct {
 }
 
 // New returns an empty table of a node that has that start.
-func New(start uint64) *Table {
-	t := &Table{start: start, byStub: make(map[stubKey]*stubTurns)}
+func New(start uint64) *Sequencer {
+	t := &Sequencer{start: start, byStub: make(map[stubKey]*stubTurns)}
 	t.used.before, t.used.after = &t.used, &t.used
 	return t
 }
 
 // NewSequence returns the order of the calls of a new stub.
-func (t *Table) NewSequence() *Sequence {
+func (t *Sequencer) NewSequence() *Sequence {
 	return &Sequence{start: t.start, stub: t.stubs.Add(1)}
 }
 
-// Turn is a call that is being admitted.
-type Turn struct {
-	Table     *Table
+// Permit is a call that is being admitted.
+type Permit struct {
+	sequencer *Sequencer
 	of        *stubTurns
 	ownership uint64
 	number    uint64
 }
 
-// Take waits for the call's turn. An ErrNotOwner says that it may come again.
-func (t *Table) Take(ctx context.Context, p Place, ownership uint64) (*Turn, error) {
+// Acquire waits for the call's turn. An ErrNotOwner says that it may come again.
+func (t *Sequencer) Acquire(ctx context.Context, p Position, ownership uint64) (*Permit, error) {
 	var patience *time.Timer
 	for {
 		of, wait, err := t.tryTake(p, ownership)
@@ -78,7 +78,7 @@ func (t *Table) Take(ctx context.Context, p Place, ownership uint64) (*Turn, err
 			return nil, err
 		}
 		if wait == nil {
-			return &Turn{Table: t, of: of, ownership: ownership, number: p.Number}, nil
+			return &Permit{sequencer: t, of: of, ownership: ownership, number: p.Number}, nil
 		}
 		if patience == nil {
 			patience = time.NewTimer(turnWait)
@@ -94,7 +94,7 @@ func (t *Table) Take(ctx context.Context, p Place, ownership uint64) (*Turn, err
 	}
 }
 
-func (t *Table) tryTake(p Place, ownership uint64) (of *stubTurns, wait <-chan struct{}, err error) {
+func (t *Sequencer) tryTake(p Position, ownership uint64) (of *stubTurns, wait <-chan struct{}, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	of = t.stubLocked(stubKey{p.Start, p.Stub})
@@ -120,7 +120,7 @@ func (t *Table) tryTake(p Place, ownership uint64) (of *stubTurns, wait <-chan s
 	return of, nil, nil
 }
 
-func (t *Table) stubLocked(key stubKey) *stubTurns {
+func (t *Sequencer) stubLocked(key stubKey) *stubTurns {
 	of := t.byStub[key]
 	switch {
 	case of != nil:
@@ -141,14 +141,14 @@ func (t *Table) stubLocked(key stubKey) *stubTurns {
 
 func (of *stubTurns) unlink() { of.before.after, of.after.before = of.after, of.before }
 
-// Pass lets the next call in. One that was refused because the ownership is over
+// Release lets the next call in. One that was refused because the ownership is over
 // keeps its place: it will come again. nil is a call without a place.
-func (tn *Turn) Pass(admitted bool) {
+func (tn *Permit) Release(admitted bool) {
 	if tn == nil {
 		return
 	}
-	tn.Table.mu.Lock()
-	defer tn.Table.mu.Unlock()
+	tn.sequencer.mu.Lock()
+	defer tn.sequencer.mu.Unlock()
 	if tn.of.ownership != tn.ownership {
 		return
 	}

@@ -10,11 +10,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-func place(number, base uint64) Place { return Place{Start: 1, Stub: 1, Number: number, Base: base} }
+func place(number, base uint64) Position {
+	return Position{Start: 1, Stub: 1, Number: number, Base: base}
+}
 
-func mustTake(t *testing.T, turns *Table, p Place, ownership uint64) *Turn {
+func mustTake(t *testing.T, turns *Sequencer, p Position, ownership uint64) *Permit {
 	t.Helper()
-	tn, err := turns.Take(t.Context(), p, ownership)
+	tn, err := turns.Acquire(t.Context(), p, ownership)
 	if err != nil {
 		t.Fatalf("take(%+v) = %v", p, err)
 	}
@@ -27,7 +29,7 @@ func TestTurns(t *testing.T) {
 		var got []uint64
 		done := make(chan struct{})
 		go func() {
-			mustTake(t, turns, place(6, 5), 1).Pass(true)
+			mustTake(t, turns, place(6, 5), 1).Release(true)
 			got = append(got, 6)
 			close(done)
 		}()
@@ -35,12 +37,12 @@ func TestTurns(t *testing.T) {
 		five := mustTake(t, turns, place(5, 5), 1) // the base makes it the first, though 1 to 4 never came here
 		synctest.Wait()
 		got = append(got, 5)
-		five.Pass(true)
+		five.Release(true)
 		<-done
 		if len(got) != 2 || got[0] != 5 {
 			t.Errorf("admitted %v, want 5 before 6", got)
 		}
-		if _, err := turns.Take(t.Context(), place(5, 5), 1); !errors.Is(err, errPassed) {
+		if _, err := turns.Acquire(t.Context(), place(5, 5), 1); !errors.Is(err, errPassed) {
 			t.Errorf("take(5) after 6 = %v, want %v", err, errPassed)
 		}
 	})
@@ -50,16 +52,16 @@ func TestTurnsOfALostCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := New(1)
 		began := time.Now()
-		if _, err := turns.Take(t.Context(), place(2, 1), 1); !errors.Is(err, actor.ErrNotOwner) || time.Since(began) != turnWait {
+		if _, err := turns.Acquire(t.Context(), place(2, 1), 1); !errors.Is(err, actor.ErrNotOwner) || time.Since(began) != turnWait {
 			t.Errorf("take(2) without 1 = %v after %v, want ErrNotOwner after %v", err, time.Since(began), turnWait)
 		}
-		mustTake(t, turns, place(2, 2), 1).Pass(true) // the caller has given up 1
-		if _, err := turns.Take(t.Context(), place(1, 1), 1); !errors.Is(err, actor.ErrRejected) {
+		mustTake(t, turns, place(2, 2), 1).Release(true) // the caller has given up 1
+		if _, err := turns.Acquire(t.Context(), place(1, 1), 1); !errors.Is(err, actor.ErrRejected) {
 			t.Errorf("take(1) after 2 = %v, want ErrRefused", err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := turns.Take(ctx, place(4, 3), 1); !errors.Is(err, actor.ErrCallerLeft) {
+		if _, err := turns.Acquire(ctx, place(4, 3), 1); !errors.Is(err, actor.ErrCallerLeft) {
 			t.Errorf("take of a caller that left = %v, want ErrCallerLeft", err)
 		}
 	})
@@ -71,11 +73,11 @@ func TestTurnsWaitForWhoIsBeingAdmitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := New(1)
 		slow := mustTake(t, turns, place(1, 1), 1)
-		if _, err := turns.Take(t.Context(), place(2, 2), 1); !errors.Is(err, errTurn) {
+		if _, err := turns.Acquire(t.Context(), place(2, 2), 1); !errors.Is(err, errTurn) {
 			t.Errorf("take(2) while 1 is being admitted = %v, want %v", err, errTurn)
 		}
-		slow.Pass(true)
-		mustTake(t, turns, place(2, 2), 1).Pass(true)
+		slow.Release(true)
+		mustTake(t, turns, place(2, 2), 1).Release(true)
 	})
 }
 
@@ -83,29 +85,29 @@ func TestTurnsOfAnotherOwnership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := New(1)
 		old := mustTake(t, turns, place(1, 1), 3)
-		old.Pass(false) // refused: it will come again
-		mustTake(t, turns, place(1, 1), 3).Pass(true)
+		old.Release(false) // refused: it will come again
+		mustTake(t, turns, place(1, 1), 3).Release(true)
 		mustTake(t, turns, place(2, 1), 3)
-		if _, err := turns.Take(t.Context(), place(2, 1), 4); !errors.Is(err, errTurn) {
+		if _, err := turns.Acquire(t.Context(), place(2, 1), 4); !errors.Is(err, errTurn) {
 			t.Errorf("take(2) of a new ownership = %v, want %v: 1 may come again", err, errTurn)
 		}
 		fresh := mustTake(t, turns, place(1, 1), 4)
-		if _, err := turns.Take(t.Context(), place(3, 1), 3); !errors.Is(err, actor.ErrNotOwner) {
+		if _, err := turns.Acquire(t.Context(), place(3, 1), 3); !errors.Is(err, actor.ErrNotOwner) {
 			t.Errorf("take of an ownership that is over = %v, want ErrNotOwner", err)
 		}
-		old.Pass(true) // of an ownership that is over: nothing
-		if _, err := turns.Take(t.Context(), place(2, 1), 4); !errors.Is(err, errTurn) {
+		old.Release(true) // of an ownership that is over: nothing
+		if _, err := turns.Acquire(t.Context(), place(2, 1), 4); !errors.Is(err, errTurn) {
 			t.Errorf("take(2) while 1 is being admitted = %v, want %v", err, errTurn)
 		}
-		fresh.Pass(true)
-		mustTake(t, turns, place(2, 1), 4).Pass(true)
+		fresh.Release(true)
+		mustTake(t, turns, place(2, 1), 4).Release(true)
 	})
 }
 
 func TestTurnsAreBounded(t *testing.T) {
 	turns := New(1)
 	for stub := range uint64(maxTurns + 10) {
-		mustTake(t, turns, Place{Start: 1, Stub: stub, Number: 1, Base: 1}, 1).Pass(true)
+		mustTake(t, turns, Position{Start: 1, Stub: stub, Number: 1, Base: 1}, 1).Release(true)
 	}
 	used := 0
 	for of := turns.used.after; of != &turns.used; of = of.after {
@@ -115,5 +117,5 @@ func TestTurnsAreBounded(t *testing.T) {
 		t.Errorf("%d stubs are remembered, and %d in the order of use, want %d", n, used, maxTurns)
 	}
 	// A stub that was forgotten goes on with its base.
-	mustTake(t, turns, Place{Start: 1, Stub: 0, Number: 2, Base: 2}, 1).Pass(true)
+	mustTake(t, turns, Position{Start: 1, Stub: 0, Number: 2, Base: 2}, 1).Release(true)
 }

@@ -23,12 +23,12 @@ var ErrMemory = errors.New("compute: other large statements use the node's memor
 // Pool is what the jobs of one node share.
 type Pool struct {
 	processors chan struct{} // one element for each long job that runs; waiters are served in order
-	ledger     *membudget.Ledger
+	ledger     *membudget.Budget
 	bytes      atomic.Int64
 }
 
 // NewPool returns a pool in which that many long jobs run at a time.
-func NewPool(processors int, l *membudget.Ledger) *Pool {
+func NewPool(processors int, l *membudget.Budget) *Pool {
 	return &Pool{processors: make(chan struct{}, processors), ledger: l}
 }
 

@@ -34,44 +34,44 @@ func Kinds() []Kind {
 	return []Kind{Start, Request, Message, Close, Alarm, Task, ClearQuarantine, Import}
 }
 
-// AlarmEnd says how a run of an alarm ended.
-type AlarmEnd uint8
+// AlarmOutcome says how a run of an alarm ended.
+type AlarmOutcome uint8
 
 // Ends of a run.
 const (
-	AlarmDone    AlarmEnd = iota
-	AlarmFailed           // it is tried again
-	AlarmDropped          // it failed for the last time
+	AlarmDone    AlarmOutcome = iota
+	AlarmFailed               // it is tried again
+	AlarmDropped              // it failed for the last time
 )
 
 // String returns the end's name as it stands in metrics.
-func (e AlarmEnd) String() string { return [...]string{"done", "failed", "dropped"}[e] }
+func (e AlarmOutcome) String() string { return [...]string{"done", "failed", "dropped"}[e] }
 
-// AlarmEnds returns all of them.
-func AlarmEnds() []AlarmEnd { return []AlarmEnd{AlarmDone, AlarmFailed, AlarmDropped} }
+// AlarmOutcomes returns all of them.
+func AlarmOutcomes() []AlarmOutcome { return []AlarmOutcome{AlarmDone, AlarmFailed, AlarmDropped} }
 
-// KeyedVerdict says what became of a call with an Idempotency-Key.
-type KeyedVerdict uint8
+// IdempotencyOutcome says what became of a call with an Idempotency-Key.
+type IdempotencyOutcome uint8
 
 // Verdicts on a call with a key.
 const (
-	KeyedRuns       KeyedVerdict = iota // the key was not used before
-	KeyedReplayed                       // it got the first answer
-	KeyedInProgress                     // the call with its key runs
-	KeyedPartial                        // the call with its key broke off after it had begun
-	KeyedReused                         // the key belongs to another request
-	KeyedNoRoom                         // the object keeps as many answers as it may
-	KeyedUnknown                        // the record of the key could not be read
+	IdempotencyRun        IdempotencyOutcome = iota // the key was not used before
+	IdempotencyReplayed                             // it got the first answer
+	IdempotencyInProgress                           // the call with its key runs
+	IdempotencyPartial                              // the call with its key broke off after it had begun
+	IdempotencyKeyReused                            // the key belongs to another request
+	IdempotencyNoRoom                               // the object keeps as many answers as it may
+	IdempotencyFailed                               // the record of the key could not be read
 )
 
 // String returns the verdict's name as it stands in metrics.
-func (v KeyedVerdict) String() string {
+func (v IdempotencyOutcome) String() string {
 	return [...]string{"run", "replayed", "in_progress", "partially_applied", "key_reused", "no_room", "failed"}[v]
 }
 
-// KeyedVerdicts returns all of them.
-func KeyedVerdicts() []KeyedVerdict {
-	return []KeyedVerdict{KeyedRuns, KeyedReplayed, KeyedInProgress, KeyedPartial, KeyedReused, KeyedNoRoom, KeyedUnknown}
+// IdempotencyOutcomes returns all of them.
+func IdempotencyOutcomes() []IdempotencyOutcome {
+	return []IdempotencyOutcome{IdempotencyRun, IdempotencyReplayed, IdempotencyInProgress, IdempotencyPartial, IdempotencyKeyReused, IdempotencyNoRoom, IdempotencyFailed}
 }
 
 // Hooks are functions that the runtime calls as things happen: the seam for metrics.
@@ -84,17 +84,17 @@ type Hooks struct {
 	BatchDone func(bytes int, took time.Duration, err error)
 	// AlarmRun tells of a run of an alarm that its object's code ended, or failed in.
 	// Runs that the platform broke are told by AlarmDeferred: they come again.
-	AlarmRun      func(late time.Duration, retry bool, end AlarmEnd)
+	AlarmRun      func(late time.Duration, retry bool, end AlarmOutcome)
 	AlarmDeferred func()
 	GateTimeout   func(class string)
 	Frames        func(kind record.FrameKind)          // a frame was handed to a gateway
 	Broadcast     func(class string)                   // an object sent a message to all or many of its sockets
 	OutboxOverrun func(class string, sockets int)      // a gateway was too far behind: its sockets of an object are closed
-	Keyed         func(verdict KeyedVerdict)           // a call with an Idempotency-Key
-	Refused       func(err error)                      // an event was refused at the door
-	Marked        func(class string)                   // a handler has run for long enough to be suspect
-	Reported      func(class string)                   // and for so long that its stack was logged
-	Struck        func(class string, quarantined bool) // an object got a strike
+	Idempotency   func(verdict IdempotencyOutcome)     // a call with an Idempotency-Key
+	Rejected      func(err error)                      // an event was refused at the door
+	SlowHandler   func(class string)                   // a handler has run for long enough to be suspect
+	StackLogged   func(class string)                   // and for so long that its stack was logged
+	Strike        func(class string, quarantined bool) // an object got a strike
 	Resumed       func(class string)                   // a client came back to its socket by another connection
 	PageRead      func()                               // a page of a database was read from the state database
 	PageSealed    func(patchBytes int)                 // a changed page went into a batch
@@ -102,26 +102,26 @@ type Hooks struct {
 	Migrated func(class string, took time.Duration, err error)
 }
 
-// Filled returns the hooks with functions that do nothing in place of those that are nil,
+// WithDefaults returns the hooks with functions that do nothing in place of those that are nil,
 // so that the runtime calls each without a look.
-func (h Hooks) Filled() Hooks {
+func (h Hooks) WithDefaults() Hooks {
 	none := reflect.ValueOf(Hooks{
 		Activated:     func(string) {},
 		Evicted:       func(string, bool) {},
 		Ended:         func(string, error) {},
 		EventDone:     func(Kind, time.Duration, time.Duration) {},
 		BatchDone:     func(int, time.Duration, error) {},
-		AlarmRun:      func(time.Duration, bool, AlarmEnd) {},
+		AlarmRun:      func(time.Duration, bool, AlarmOutcome) {},
 		AlarmDeferred: func() {},
 		GateTimeout:   func(string) {},
 		Frames:        func(record.FrameKind) {},
 		Broadcast:     func(string) {},
 		OutboxOverrun: func(string, int) {},
-		Keyed:         func(KeyedVerdict) {},
-		Refused:       func(error) {},
-		Marked:        func(string) {},
-		Reported:      func(string) {},
-		Struck:        func(string, bool) {},
+		Idempotency:   func(IdempotencyOutcome) {},
+		Rejected:      func(error) {},
+		SlowHandler:   func(string) {},
+		StackLogged:   func(string) {},
+		Strike:        func(string, bool) {},
 		Resumed:       func(string) {},
 		PageRead:      func() {},
 		PageSealed:    func(int) {},

@@ -7,7 +7,7 @@ import (
 
 func TestFilledLeavesNoHookNilAndNoneOut(t *testing.T) {
 	called := 0
-	hooks := Hooks{AlarmDeferred: func() { called++ }}.Filled()
+	hooks := Hooks{AlarmDeferred: func() { called++ }}.WithDefaults()
 	all := reflect.ValueOf(hooks)
 	for i := range all.NumField() {
 		if all.Field(i).IsNil() {

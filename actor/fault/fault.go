@@ -8,22 +8,22 @@ type Fault uint8
 
 // What a broken host does wrong.
 const (
-	// Ungated lets outputs wait for no write.
-	Ungated Fault = iota
-	// Unproved lets outputs wait for no proof of the ownership.
-	Unproved
-	// Reordered lets a proof send the first output last.
-	Reordered
-	// Unmarked keeps marks of suspect handlers in memory only.
-	Unmarked
-	// Uncounted takes marks that are found for no strikes.
-	Uncounted
+	// NoOutputGate lets outputs wait for no write.
+	NoOutputGate Fault = iota
+	// NoOwnershipProof lets outputs wait for no proof of the ownership.
+	NoOwnershipProof
+	// ReorderOutputs lets a proof send the first output last.
+	ReorderOutputs
+	// VolatileMarks keeps marks of suspect handlers in memory only.
+	VolatileMarks
+	// IgnoreMarks takes marks that are found for no strikes.
+	IgnoreMarks
 	// EarlyStrike takes one panic for a strike.
 	EarlyStrike
-	// Unordered gives calls of one stub no place among each other.
-	Unordered
-	// EarlyAnswer commits the answer under a request key before the writes.
-	EarlyAnswer
+	// NoCallOrder gives calls of one stub no place among each other.
+	NoCallOrder
+	// EarlyResponse commits the answer under a request key before the writes.
+	EarlyResponse
 	// Rerun runs a call again that has started.
 	Rerun
 	// OneFingerprint takes every request with the same key for the same request.
@@ -32,8 +32,8 @@ const (
 	EagerReplay
 	// NoReplay does not send again what a client missed that resumes its session.
 	NoReplay
-	// HastyLeave hands a shard over without waiting for its calls.
-	HastyLeave
+	// EarlyHandover hands a shard over without waiting for its calls.
+	EarlyHandover
 	// EarlyAlarm runs every alarm a second before it is due.
 	EarlyAlarm
 )
@@ -42,10 +42,10 @@ const (
 const (
 	// NoResend does not send messages again that were not acknowledged.
 	NoResend Fault = iota + 16
-	// NoFilter does not drop kept frames that have come before.
-	NoFilter
+	// NoDeduplication does not drop kept frames that have come before.
+	NoDeduplication
 	// AnySender lets frames count whichever node sends them.
 	AnySender
-	// Unconfirmed acknowledges what clients with a session may not have got.
-	Unconfirmed
+	// AckUnconfirmed acknowledges what clients with a session may not have got.
+	AckUnconfirmed
 )

@@ -43,7 +43,7 @@ type activation struct {
 	name      string
 	life      life
 	gate      gate
-	writes    writebuffer.Writes
+	writes    writebuffer.Buffer
 	outputs   outputGate
 	sockets   socketTable
 	suspicion suspicion
@@ -180,14 +180,14 @@ func (act *activation) overrun() {
 		ev.expire()
 		return
 	}
-	if due != lapseNone && act.suspicion.mark(ev, record.Poison{
+	if due != lapseNone && act.suspicion.mark(ev, record.QuarantineState{
 		Class: act.target.Class, Name: act.name, Marked: act.ownership,
 		Since: act.host.runners.began.Add(act.gate.watch.since).UnixMilli(),
 	}) {
-		if act.host.fault.Has(fault.Unmarked) {
+		if act.host.fault.Has(fault.VolatileMarks) {
 			act.suspicion.have = act.suspicion.want
 		}
-		act.host.events.Marked(act.class.name)
+		act.host.events.SlowHandler(act.class.name)
 	}
 	commit := act.saveLocked()
 	act.mu.Unlock()

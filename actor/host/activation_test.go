@@ -28,7 +28,7 @@ func TestALookThatComesTooLateStoresNothing(t *testing.T) {
 		committer: &committer{Committer: commits, featureLevel: func() int { return levelPages }},
 	}
 	act := newActivation(h, record.Target{}, &hostClass{}, 1)
-	act.suspicion.judge(record.Poison{}, record.Poison{Strikes: 1}) // there was no room for it yet
+	act.suspicion.judge(record.QuarantineState{}, record.QuarantineState{Strikes: 1}) // there was no room for it yet
 	act.closeLocked()
 	act.overrun()
 	if commits.taken != 0 || act.life.pending != 0 {

@@ -45,7 +45,7 @@ func TestDeleteObjectsStopsRunningObjects(t *testing.T) {
 	for _, running := range []time.Duration{0, 50 * time.Millisecond} {
 		inBubble(t, class, func(b *bubble) {
 			b.setClasses(map[string]actor.Class{"Gone": class})
-			b.Begin(b.Target("Gone", "a"), http.MethodPost, "/", "")
+			b.StartCall(b.Target("Gone", "a"), http.MethodPost, "/", "")
 			pass(running)
 			b.setClasses(nil)
 			b.Committer.Hold()
@@ -54,7 +54,7 @@ func TestDeleteObjectsStopsRunningObjects(t *testing.T) {
 				t.Error(err)
 			}
 			pass(2 * time.Second)
-			want(t, fmt.Sprint("records left of an object that ran for ", running), b.Records(), 0)
+			want(t, fmt.Sprint("records left of an object that ran for ", running), b.ObjectCount(), 0)
 		})
 	}
 }
@@ -65,7 +65,7 @@ func TestActivationWaitsForDeletionInFlight(t *testing.T) {
 	inBubble(t, classes["Gone"], func(b *bubble) {
 		b.setClasses(classes)
 		b.thing = b.Target("Gone", "a")
-		b.Must(b.thing, http.MethodPost, "/put?key=k", "v")
+		b.MustCall(b.thing, http.MethodPost, "/put?key=k", "v")
 		b.setClasses(nil)
 		b.Committer.Hold()
 		ctx, cancel := context.WithTimeout(b.t.Context(), time.Second)
@@ -131,7 +131,7 @@ func TestDamagedObjectIsRejectedUntilRepaired(t *testing.T) {
 		inBubble(t, class, func(b *bubble) {
 			b.Host.WrapCommitter(func(c host.Committer) host.Committer { return &patchCorrupter{Committer: c} })
 			b.get("/set?in=1m")
-			b.Must(b.thing, http.MethodPost, "/page?key=k", "acknowledged")
+			b.MustCall(b.thing, http.MethodPost, "/page?key=k", "acknowledged")
 			b.Committer.Hold()
 			bad, next := b.begin("/page?key=k", "bad"), b.begin("/put?key=k", "next")
 			b.Committer.Release()
@@ -151,7 +151,7 @@ func TestDamagedObjectIsRejectedUntilRepaired(t *testing.T) {
 			want(t, name+": alarm runs", alarms.Load(), 1)
 			want(t, name+": value", b.get("/get?key=k"), "acknowledged")
 			want(t, name+": damaged objects", b.Host.Stats().Damaged, 0)
-			b.Must(b.thing, http.MethodPost, "/page?key=k", "repaired")
+			b.MustCall(b.thing, http.MethodPost, "/page?key=k", "repaired")
 		})
 	}
 }
@@ -183,7 +183,7 @@ func TestUnavailableStorageUsesNoAlarmRetries(t *testing.T) {
 func TestImportMigratesFirst(t *testing.T) {
 	class := behavior{serve: routes{"/put": put, "/get": value}.serve}.class()
 	inBubble(t, class, func(b *bubble) {
-		b.Must(b.thing, http.MethodPost, "/put?key=k", "old")
+		b.MustCall(b.thing, http.MethodPost, "/put?key=k", "old")
 		var fixed atomic.Bool
 		class.Version = 1
 		class.Migrate = func(ctx context.Context, s actor.State, _ int) error {

@@ -118,8 +118,8 @@ func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err err
 	}
 	change, end := record.AlarmChange{Op: record.AlarmDelete}, events.AlarmDone
 	if err != nil {
-		change = run.Failure()
-		end = run.Failed(change)
+		change = run.FailureChange()
+		end = run.FailureOutcome(change)
 		change.If = 0 // the view knows the alarm; nobody else changes it
 		act.log().Warn(
 			"an alarm handler returned an error", "error", err, "retries", run.Record.Retries, "dropped",

@@ -391,7 +391,7 @@ func TestAlarmsFollowTheOwnership(t *testing.T) {
 	var d diary
 	inBubble(t, waking(&d, nil), func(b *bubble) {
 		own := func(n uint64, err error) {
-			b.Committer.Refuse(err)
+			b.Committer.FailOwnership(err)
 			b.Committer.SetOwnership(n)
 			for shard := range uint32(4) {
 				b.Host.Shards().SetOwnership(shard, n)
@@ -433,12 +433,12 @@ func TestALostEndOfARunIsNotCounted(t *testing.T) {
 	class := waking(&d, nil)
 	inBubble(t, class, func(b *bubble) {
 		b.get("/set?in=1s")
-		b.Committer.SetFate(func(*actortest.Commit) actortest.Fate { return actortest.Refuse })
+		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.Reject })
 		for range 20 {
 			pass(time.Second)
 			b.Committer.NextOwnership()
 		}
-		b.Committer.SetFate(nil)
+		b.Committer.SetOutcome(nil)
 		pass(10 * time.Second)
 		got := d.take()
 		if n := strings.Count(got, "#"); n < 10 || strings.Count(got, "#0") != n {
@@ -504,7 +504,7 @@ func TestManyAlarmsAtOnce(t *testing.T) {
 	}.class()
 	inBubble(t, class, func(b *bubble) {
 		for i := range objects {
-			b.Must(b.Target("Thing", fmt.Sprint(i)), "GET", "/set?in=10s", "")
+			b.MustCall(b.Target("Thing", fmt.Sprint(i)), "GET", "/set?in=10s", "")
 		}
 		pass(10*time.Second + time.Second*(objects/bound+1))
 		synctest.Wait()
@@ -530,12 +530,12 @@ func TestAlarmsThatCannotRunDoNotStarveOthers(t *testing.T) {
 	classes := map[string]actor.Class{"Thing": class, "Gone": class}
 	inBubbleWith(t, host.Config{Classes: classes}, func(b *bubble) {
 		for i := range gone {
-			b.Must(b.Target("Gone", fmt.Sprint(i)), "GET", "/set?in=1m", "")
+			b.MustCall(b.Target("Gone", fmt.Sprint(i)), "GET", "/set?in=1m", "")
 		}
 		delete(classes, "Gone") // the binary does not have it any more
 		b.Restart()
 		for i := range 8 {
-			b.Must(b.Target("Thing", fmt.Sprint(i)), "GET", "/set?in=2m", "")
+			b.MustCall(b.Target("Thing", fmt.Sprint(i)), "GET", "/set?in=2m", "")
 		}
 		pass(2 * time.Minute)
 		want(t, "alarms that ran", len(strings.Fields(d.take())), 8)

@@ -14,7 +14,7 @@ import (
 // client has them. Its methods are called with answer.mu held.
 type answerReader struct {
 	// Fixed.
-	ledger *membudget.Ledger
+	ledger *membudget.Budget
 	client netip.Addr
 	w      http.ResponseWriter
 	cut    func()
@@ -23,7 +23,7 @@ type answerReader struct {
 }
 
 // newClientAnswer returns the answer to a call that came over a network.
-func newClientAnswer(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) *answer {
+func newClientAnswer(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *answer {
 	a := newAnswer()
 	a.reader = &answerReader{ledger: l, client: requestmeta.ClientIP(r.Context()), w: w, cut: a.cut}
 	return a
@@ -35,7 +35,7 @@ func (r *answerReader) hold(n int) {
 		return
 	}
 	if r.account == nil {
-		r.account = r.ledger.Open(membudget.Answers, r.client, r.cut)
+		r.account = r.ledger.Open(membudget.Responses, r.client, r.cut)
 	}
 	r.account.Add(int64(n))
 }

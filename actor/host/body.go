@@ -24,7 +24,7 @@ import (
 // prepareBody reads the body as far as the rules go. The caller releases what is
 // returned if no event does. The pump, if not nil, must be stopped by the caller
 // before it returns from its own handler.
-func prepareBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
+func prepareBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
 	keyed := idempotency.HasKey(r, actor.SocketID{})
 	switch {
 	case r.Body == nil || r.Body == http.NoBody || r.ContentLength == 0:
@@ -50,13 +50,13 @@ func prepareBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) (w
 	return whole, nil, nil
 }
 
-func newHeldBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) *heldBody {
+func newHeldBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *heldBody {
 	return &heldBody{ledger: l, client: requestmeta.ClientIP(r.Context()), conn: http.NewResponseController(w)}
 }
 
 // prepareCallBody is prepareBody for the call of a stub: it is ready at once, or
 // streamed, since the next calls of the stub wait for this one to be admitted. Only one with a key is waited for, which needs it whole.
-func prepareCallBody(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
+func prepareCallBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
 	if r.Body != nil && r.Body != http.NoBody && (r.ContentLength < 0 || r.ContentLength > bodyBytes) &&
 		!idempotency.HasKey(r, actor.SocketID{}) {
 		return nil, startClientPump(l, w, r), nil
@@ -102,7 +102,7 @@ func startPump(body io.ReadCloser, conn *http.ResponseController) *bodyPump {
 }
 
 // startClientPump reads the body of a call that came over a network.
-func startClientPump(l *membudget.Ledger, w http.ResponseWriter, r *http.Request) *bodyPump {
+func startClientPump(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *bodyPump {
 	p := &bodyPump{body: r.Body, conn: http.NewResponseController(w), over: make(chan struct{})}
 	p.account = l.Open(membudget.Bodies, requestmeta.ClientIP(r.Context()), func() { _ = p.conn.SetReadDeadline(time.Now()) })
 	go p.run()

@@ -197,7 +197,7 @@ func TestALargeBodyIsStreamed(t *testing.T) {
 			body, feed := io.Pipe()
 			r := httptest.NewRequest(http.MethodPost, "/", body)
 			r.ContentLength = length
-			call := b.BeginRequest(b.thing, r)
+			call := b.StartRequest(b.thing, r)
 			data := bytes.Repeat([]byte("x"), mib-1)
 			_, _ = feed.Write(data)
 			synctest.Wait()
@@ -212,12 +212,12 @@ func TestALargeBodyIsStreamed(t *testing.T) {
 		}
 		// Within the limit it is read whole, to the last byte.
 		exact := bytes.Repeat([]byte("x"), mib)
-		b.wantBody(b.Begin(b.thing, "POST", "/", string(exact)), "1 MiB", fmt.Sprint(mib))
+		b.wantBody(b.StartCall(b.thing, "POST", "/", string(exact)), "1 MiB", fmt.Sprint(mib))
 		d.want(t, fmt.Sprintf("start %d:<nil>", mib))
 
 		body, feed := io.Pipe()
 		r := httptest.NewRequest(http.MethodPost, "/ignore", body)
-		call := b.BeginRequest(b.thing, r)
+		call := b.StartRequest(b.thing, r)
 		_, err := feed.Write(make([]byte, 4*mib))
 		b.wantBody(call, "a handler that does not read", "")
 		want(t, "the client's write fails then", err != nil, true)
@@ -236,7 +236,7 @@ func TestAClientThatLeaves(t *testing.T) {
 	}}.class()
 	inBubble(t, class, func(b *bubble) {
 		ctx, leave := context.WithCancel(context.Background())
-		running := b.BeginRequest(b.thing, httptest.NewRequest(http.MethodGet, "/wait", nil).WithContext(ctx))
+		running := b.StartRequest(b.thing, httptest.NewRequest(http.MethodGet, "/wait", nil).WithContext(ctx))
 		synctest.Wait()
 		block := b.begin("/wait", "") // waits outside too
 		d.want(t, "/wait /wait")
@@ -262,7 +262,7 @@ func TestACallThatNobodyWaitsForIsSkipped(t *testing.T) {
 	inBubble(t, class, func(b *bubble) {
 		b.begin("/block", "")
 		ctx, leave := context.WithCancel(context.Background())
-		queued := b.BeginRequest(b.thing, httptest.NewRequest(http.MethodGet, "/queued", nil).WithContext(ctx))
+		queued := b.StartRequest(b.thing, httptest.NewRequest(http.MethodGet, "/queued", nil).WithContext(ctx))
 		last := b.begin("/last", "")
 		leave()
 		b.wantErr(queued, "the call of a client that left", actor.ErrCallerLeft)
@@ -403,7 +403,7 @@ func TestAHoardersBodiesGiveWay(t *testing.T) {
 		send := func(from string, length int64, body io.Reader) *actortest.Call {
 			r := httptest.NewRequest(http.MethodPost, "/", body).WithContext(requestmeta.WithClientIP(context.Background(), netip.MustParseAddr(from)))
 			r.ContentLength = length
-			c := b.BeginRequest(b.thing, r)
+			c := b.StartRequest(b.thing, r)
 			pass(2 * time.Second) // the last ones have to wait for room
 			return c
 		}

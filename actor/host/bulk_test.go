@@ -23,25 +23,25 @@ func TestLargeEventsTakeTurns(t *testing.T) {
 		b.Committer.Hold()
 		var calls []*actortest.Call
 		for _, object := range objects {
-			calls = append(calls, b.Begin(object, http.MethodPost, "/put?key=a", large))
+			calls = append(calls, b.StartCall(object, http.MethodPost, "/put?key=a", large))
 		}
 		synctest.Wait()
-		if n := b.Committer.Waiting(); n != 1 {
+		if n := b.Committer.Pending(); n != 1 {
 			t.Errorf("%d large batches are under way, want 1", n)
 		}
 		calls = append(calls, b.begin("/put?key=a", "small"))
 		synctest.Wait()
-		if n := b.Committer.Waiting(); n != 2 {
+		if n := b.Committer.Pending(); n != 2 {
 			t.Errorf("%d batches are under way, want the large and the small one", n)
 		}
 		time.Sleep(3500 * time.Millisecond)
-		if n := b.Committer.Waiting(); n < 3 || n > 6 {
+		if n := b.Committer.Pending(); n < 3 || n > 6 {
 			t.Errorf("%d batches are under way after seconds without a commit, want a few more", n)
 		}
 		b.Committer.Release()
 		synctest.Wait()
 		for i, call := range calls {
-			if !call.Over() {
+			if !call.Done() {
 				t.Fatalf("call %d is not over", i)
 			}
 			b.wantBody(call, "a call", "")
@@ -60,7 +60,7 @@ func TestLargeEventOutsideHoldsUpNobody(t *testing.T) {
 	inBubble(t, behavior{serve: serve.serve}.class(), func(b *bubble) {
 		var calls []*actortest.Call
 		for _, object := range b.crowdOf(40) {
-			calls = append(calls, b.Begin(object, http.MethodPost, "/wait", strings.Repeat("x", 300<<10)))
+			calls = append(calls, b.StartCall(object, http.MethodPost, "/wait", strings.Repeat("x", 300<<10)))
 		}
 		synctest.Wait()
 		if n := begun.Load(); n != 40 {
@@ -104,13 +104,13 @@ func TestNobodyStarvesLargeEvents(t *testing.T) {
 				crowd := b.crowdOf(3)
 				var writers []*actortest.Call
 				for _, object := range crowd[1:] {
-					writers = append(writers, b.Begin(object, http.MethodPost, "/fill", body))
+					writers = append(writers, b.StartCall(object, http.MethodPost, "/fill", body))
 					time.Sleep(70 * time.Millisecond)
 				}
 				time.Sleep(5 * time.Second)
 				began := time.Now()
 				for range 10 {
-					b.Must(crowd[0], http.MethodPost, "/put?key=a", strings.Repeat("x", 300<<10))
+					b.MustCall(crowd[0], http.MethodPost, "/put?key=a", strings.Repeat("x", 300<<10))
 				}
 				if took := time.Since(began); took > 25*time.Second {
 					t.Errorf("ten large calls took %v, want less than 25 s", took)

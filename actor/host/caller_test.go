@@ -35,7 +35,7 @@ func TestBodyAndCallerOutsideOfTheEvent(t *testing.T) {
 			}), nil
 		}}}})
 		ctx, cancel := context.WithCancel(t.Context())
-		n.BeginRequest(n.Target("A", "a"), httptest.NewRequestWithContext(ctx, "POST", "/", bytes.NewReader(make([]byte, 3<<20))))
+		n.StartRequest(n.Target("A", "a"), httptest.NewRequestWithContext(ctx, "POST", "/", bytes.NewReader(make([]byte, 3<<20))))
 		synctest.Wait()
 		if read.Load() != 3<<20 || left.Err() != nil {
 			t.Errorf("%d bytes were read, and the caller has left: %v", read.Load(), left.Err())
@@ -51,7 +51,7 @@ func TestBodyAndCallerOutsideOfTheEvent(t *testing.T) {
 // The event that asks for a renewal is answered, and the next one meets a new activation.
 func TestAnObjectRenewsItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := actortest.Alone(t, actor.Class{New: func(_ context.Context, state actor.State) (http.Handler, error) {
+		o := actortest.NewObject(t, actor.Class{New: func(_ context.Context, state actor.State) (http.Handler, error) {
 			calls := 0
 			return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 				if calls++; calls == 2 {

@@ -54,8 +54,8 @@ func TestAHostNamesEveryMistake(t *testing.T) {
 
 func TestARenamedClassKeepsItsObjects(t *testing.T) {
 	inBubbleOf(t, dated(0, nil), host.Config{}, func(b *bubble) {
-		b.Must(b.thing, "POST", "/put?key=k", "v")
-		b.Must(b.thing, "GET", "/set?in=5m", "")
+		b.MustCall(b.thing, "POST", "/put?key=k", "v")
+		b.MustCall(b.thing, "GET", "/set?in=5m", "")
 		delete(b.classes, "Thing")
 		renamed := dated(0, nil)
 		renamed.IDName = "Thing"
@@ -63,12 +63,12 @@ func TestARenamedClassKeepsItsObjects(t *testing.T) {
 		b.Restart()
 		target := b.Target("Affair", "a")
 		want(t, "the object of the renamed class", target, b.thing)
-		want(t, "what it has", b.Must(target, "GET", "/get?key=k", ""), "v")
+		want(t, "what it has", b.MustCall(target, "GET", "/get?key=k", ""), "v")
 		other := b.Target("Affair", "b")
-		b.Must(other, "GET", "/set?in=5m", "")
+		b.MustCall(other, "GET", "/set?in=5m", "")
 		pass(6 * time.Minute) // they have left memory: the alarms find the class by the records
 		want(t, "what its alarm did", b.stored("rang"), "yes")
-		want(t, "what that of a new object did", b.Must(other, "GET", "/get?key=rang", ""), "yes")
+		want(t, "what that of a new object did", b.MustCall(other, "GET", "/get?key=rang", ""), "yes")
 		if _, ok := b.Host.IDs("Thing"); ok {
 			t.Error("the old name is known")
 		}
@@ -92,7 +92,7 @@ func TestWhatOnlyObjectsMayCall(t *testing.T) {
 		"a private method in disguise": {class, "/%67rade", false},
 		"a method of a closed class":   {closed, "/ask", false},
 	} {
-		o := actortest.Alone(t, test.class, nil)
+		o := actortest.NewObject(t, test.class, nil)
 		status, _, err := o.Call("POST", test.path, `"x"`)
 		if refused := errors.Is(err, actor.ErrInternalOnly); refused == test.open && status != http.StatusNotFound {
 			t.Errorf("%s, called by a client: %d, %v, want it open: %t", name, status, err, test.open)
@@ -122,9 +122,9 @@ func TestAClassHasItsOwnBounds(t *testing.T) {
 	inBubble(t, class, func(b *bubble) {
 		g := b.NewGateway()
 		g.Dial(b.thing, "/socket")
-		if _, call := g.Begin(b.thing, "/socket", nil); call.Err() != nil {
+		if _, call := g.StartDial(b.thing, "/socket", nil); call.Err() != nil {
 			t.Error(call.Err())
-		} else if status, body := call.Seen(); status != http.StatusInternalServerError ||
+		} else if status, body := call.Received(); status != http.StatusInternalServerError ||
 			!strings.Contains(body, actor.ErrTooManySockets.Error()) {
 			t.Errorf("the second socket: %d %s, want ErrTooManySockets", status, body)
 		}
@@ -143,7 +143,7 @@ func TestAClassSaysHowLongItsObjectsStay(t *testing.T) {
 	inBubbleWith(t, cfg, func(b *bubble) {
 		b.get("/get?key=k")
 		pass(time.Second)
-		b.Must(b.Target("Quick", "a"), "GET", "/get?key=k", "")
+		b.MustCall(b.Target("Quick", "a"), "GET", "/get?key=k", "")
 		var there []int
 		for _, wait := range []time.Duration{4 * time.Second, 2 * time.Second, 50 * time.Second, 4 * time.Second} {
 			pass(wait)
@@ -160,7 +160,7 @@ func TestLargeObjectsTakeMoreRoom(t *testing.T) {
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": small, "Large": large}, MaxActivations: 4}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		there := func(class, name string) int {
-			b.Must(b.Target(class, name), "GET", "/get?key=k", "")
+			b.MustCall(b.Target(class, name), "GET", "/get?key=k", "")
 			pass(1)
 			return b.Host.Stats().Activations
 		}

@@ -131,7 +131,7 @@ func (t *Classes) deleteObject(ctx context.Context, idName string, id actor.ID) 
 	if err != nil {
 		return true, err
 	}
-	b := &record.Batch{Wipe: true, Auto: &record.AutoChange{}, Poison: &record.Poison{}, Forget: true}
+	b := &record.Batch{Wipe: true, Auto: &record.AutoReplyChange{}, Quarantine: &record.QuarantineState{}, DeleteIfEmpty: true}
 	if t.committer.hasAdmin() {
 		b.Admin = record.AdminRepair
 	}

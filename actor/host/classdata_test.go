@@ -31,14 +31,14 @@ func TestTheDataOfARemovedClass(t *testing.T) {
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class, "Gone": class}}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		b.get("/?in=9h")
-		kept, err := b.Store().Keys()
+		kept, err := b.Store().KeyCount()
 		if err != nil {
 			t.Fatal(err)
 		}
 		g := b.NewGateway()
 		for i := range gone {
 			target := b.Target("Gone", fmt.Sprint(i))
-			b.Must(target, "GET", "/?in=9h", "")
+			b.MustCall(target, "GET", "/?in=9h", "")
 			if i%100 == 0 {
 				g.Dial(target, "/socket")
 			}
@@ -59,7 +59,7 @@ func TestTheDataOfARemovedClass(t *testing.T) {
 		if deleted != gone || err != nil || full.Load() {
 			t.Errorf("DeleteObjects() = %d, %v; want %d", deleted, err, gone)
 		}
-		left, err := b.Store().Keys()
+		left, err := b.Store().KeyCount()
 		if err != nil || left != kept {
 			t.Errorf("%d keys are left in the database, %v; want %d", left, err, kept)
 		}
@@ -83,7 +83,7 @@ func (c *crowdedCommitter) Commit(object actor.ID, ownership uint64, batch []byt
 // A deletion that is cut short is no failure, and one of which a batch is lost says so.
 func TestADeletionThatBreaksOff(t *testing.T) {
 	inBubbleOf(t, dated(0, nil), host.Config{}, func(b *bubble) {
-		b.Must(b.thing, "POST", "/put?key=k", "v")
+		b.MustCall(b.thing, "POST", "/put?key=k", "v")
 		delete(b.classes, "Thing")
 		b.Restart()
 		b.Committer.Hold()
@@ -92,7 +92,7 @@ func TestADeletionThatBreaksOff(t *testing.T) {
 		if deleted, err := b.Host.Classes().DeleteObjects(ctx, "Thing"); deleted != 0 || err != nil {
 			t.Errorf("DeleteObjects that is cut short = %d, %v; want 0", deleted, err)
 		}
-		b.Committer.SetFate(func(*actortest.Commit) actortest.Fate { return actortest.LoseDropped })
+		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.UnknownDropped })
 		b.Committer.Release()
 		if deleted, err := b.Host.Classes().DeleteObjects(b.t.Context(), "Thing"); deleted != 0 || err == nil {
 			t.Errorf("DeleteObjects whose batch is lost = %d, %v; want an error", deleted, err)

@@ -11,7 +11,7 @@ import (
 // Calls that are under way keep their keys. The error is ErrNotOwner if another node
 // owns the object.
 func (h *Host) ClearRequestKeys(ctx context.Context, target record.Target) error {
-	return h.keys.clear(ctx, target.ID, func(keys []record.KeyedChange) []record.KeyedChange {
+	return h.keys.clear(ctx, target.ID, func(keys []record.IdempotencyChange) []record.IdempotencyChange {
 		act := h.activations.get(target.ID)
 		if act == nil {
 			return keys
@@ -20,6 +20,6 @@ func (h *Host) ClearRequestKeys(ctx context.Context, target record.Target) error
 		// record of one that ends meanwhile has another expiry, so it stays, too.
 		act.mu.Lock()
 		defer act.mu.Unlock()
-		return act.writes.Keyed.Without(keys)
+		return act.writes.Requests.Without(keys)
 	})
 }

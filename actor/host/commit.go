@@ -58,8 +58,8 @@ func (act *activation) seal(ev *event) {
 	act.mu.Unlock()
 	answerEarly(act, b)
 	held := int64(len(data))
-	for i := range b.Keyed {
-		held += int64(len(b.Keyed[i].Answer)) // kept besides, for retries that come before the Store has it
+	for i := range b.Idempotency {
+		held += int64(len(b.Idempotency[i].Response)) // kept besides, for retries that come before the Store has it
 	}
 	for i := range b.Pages {
 		host.events.PageSealed(len(b.Pages[i].Patch))
@@ -77,8 +77,8 @@ func (act *activation) seal(ev *event) {
 		}
 		host.events.BatchDone(len(data), took, err)
 		if err == nil {
-			for i := range b.Keyed { // to be removed in time
-				host.keys.times.set(host.shards.of(act.target.ID), b.Keyed[i].Expires)
+			for i := range b.Idempotency { // to be removed in time
+				host.keys.times.set(host.shards.of(act.target.ID), b.Idempotency[i].Expires)
 			}
 		}
 		act.committed(number, err)

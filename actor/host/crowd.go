@@ -46,8 +46,8 @@ func (q *quarantines) crowded(object actor.ID, now time.Time) (bool, error) {
 		if len(marked) > crowdMarks {
 			break
 		}
-		err := q.store.Poisons(shard, func(id actor.ID, p record.Poison) bool {
-			if ownership, err := q.committer.Ownership(id); err == nil && p.Left(ownership) {
+		err := q.store.QuarantineStates(shard, func(id actor.ID, p record.QuarantineState) bool {
+			if ownership, err := q.committer.Ownership(id); err == nil && p.HasStaleMark(ownership) {
 				marked[id] = now
 			}
 			return len(marked) <= crowdMarks

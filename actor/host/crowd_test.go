@@ -17,7 +17,7 @@ import (
 func (b *bubble) slowTogether(dr *door, objects []record.Target) {
 	b.t.Helper()
 	for _, object := range objects {
-		b.Begin(object, http.MethodGet, "/slow", "")
+		b.StartCall(object, http.MethodGet, "/slow", "")
 	}
 	pass(300 * time.Millisecond)
 	b.Crash(dr.open)
@@ -43,7 +43,7 @@ func TestOverloadIsNoStrike(t *testing.T) {
 			dr := newDoor()
 			strikes := 0
 			cfg := host.Config{Classes: map[string]actor.Class{"Thing": slow(dr)}}
-			cfg.Events.Struck = func(string, bool) { strikes++ }
+			cfg.Events.Strike = func(string, bool) { strikes++ }
 			inBubbleWith(t, cfg, func(b *bubble) {
 				objects := b.crowdOf(tt.objects)
 				for crash := range 4 {
@@ -51,7 +51,7 @@ func TestOverloadIsNoStrike(t *testing.T) {
 					strikes = 0
 					refused := 0
 					for _, object := range objects {
-						if err := b.Begin(object, http.MethodGet, "/", "").Err(); quarantine(err) > 0 {
+						if err := b.StartCall(object, http.MethodGet, "/", "").Err(); quarantine(err) > 0 {
 							refused++
 						} else if err != nil {
 							t.Fatal(err)
@@ -84,7 +84,7 @@ func TestHarmfulObjectsAreRefusedInACrowd(t *testing.T) {
 		}
 		var calls []*actortest.Call
 		for _, object := range objects {
-			calls = append(calls, b.Begin(object, http.MethodGet, "/", ""))
+			calls = append(calls, b.StartCall(object, http.MethodGet, "/", ""))
 		}
 		for _, call := range calls {
 			if wait := quarantine(call.Err()); wait != 30*time.Second {

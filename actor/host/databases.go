@@ -90,7 +90,7 @@ func (d Databases) Import(ctx context.Context, target record.Target, replace boo
 	}
 	defer func() {
 		if err != nil { // if this fails too, the next activation or import discards the pages
-			lock.propose(&record.Batch{Admin: record.AdminDiscard, Forget: true})
+			lock.propose(&record.Batch{Admin: record.AdminDiscard, DeleteIfEmpty: true})
 		}
 	}()
 	for pages, err := range batches {

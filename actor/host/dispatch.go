@@ -26,7 +26,7 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 	if h.work.isClosing() {
 		return h.refused(actor.ErrClosing)
 	}
-	_, fromObject := callorder.PlaceOf(r.Context())
+	_, fromObject := callorder.PositionOf(r.Context())
 	if err := h.shards.enter(r.Context(), target.ID, !fromObject, h.work.closing); err != nil {
 		if errors.Is(err, actor.ErrCallerLeft) {
 			return err
@@ -52,7 +52,7 @@ func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Ta
 }
 
 func (h *Host) refused(err error) error {
-	h.events.Refused(err)
+	h.events.Rejected(err)
 	return err
 }
 
@@ -84,14 +84,14 @@ type posting struct {
 
 // arrive delivers a call that came over the network, in its turn if it has a place.
 func (c *posting) arrive(h *Host, w http.ResponseWriter, ownership uint64) (err error) {
-	place, ordered := callorder.PlaceOf(c.request.Context())
+	place, ordered := callorder.PositionOf(c.request.Context())
 	prepare := prepareBody
 	if ordered {
-		turn, refusal := h.turns.Take(c.request.Context(), place, ownership)
+		turn, refusal := h.turns.Acquire(c.request.Context(), place, ownership)
 		if refusal != nil {
 			return refusal
 		}
-		defer func() { turn.Pass(!errors.Is(err, actor.ErrNotOwner)) }()
+		defer func() { turn.Release(!errors.Is(err, actor.ErrNotOwner)) }()
 		c.under, prepare = ownership, prepareCallBody
 	}
 	if c.body, c.pump, err = prepare(h.ledger, w, c.request); err != nil {

@@ -33,7 +33,7 @@ func TestEventsAreReported(t *testing.T) {
 		EventDone: func(kind events.Kind, _, _ time.Duration) { d.add("%s", kind) },
 		BatchDone: func(bytes int, _ time.Duration, err error) { d.add("batch:%t:%v", bytes > 0, err) },
 		Frames:    func(kind record.FrameKind) { d.add("frame:%d", kind) },
-		Refused:   func(err error) { d.add("refused:%v", err) },
+		Rejected:  func(err error) { d.add("refused:%v", err) },
 	}}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		b.Committer.Hold() // the event ends before its batch is committed
@@ -41,7 +41,7 @@ func TestEventsAreReported(t *testing.T) {
 		b.Committer.Release()
 		d.want(t, "activated:Thing start request batch:true:<nil>")
 		b.Committer.Hold()
-		b.NewGateway().Begin(b.thing, "/socket", nil)
+		b.NewGateway().StartDial(b.thing, "/socket", nil)
 		synctest.Wait()
 		b.Committer.Release()
 		d.want(t, "request batch:true:<nil> frame:1")
@@ -49,7 +49,7 @@ func TestEventsAreReported(t *testing.T) {
 		d.want(t, "evicted:true")
 		b.begin("/panic", "")
 		d.want(t, "activated:Thing start ended:true request")
-		b.Committer.Refuse(actor.ErrNotOwner)
+		b.Committer.FailOwnership(actor.ErrNotOwner)
 		b.begin("/put?key=k", "v")
 		d.want(t, "refused:"+actor.ErrNotOwner.Error())
 	})
@@ -85,7 +85,7 @@ func TestEndsOfAlarmsAreReported(t *testing.T) {
 			alarm: func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error { return tc.alarm(ctx, s) },
 		}.class()
 		cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Events: events.Hooks{
-			AlarmRun:      func(_ time.Duration, retry bool, end events.AlarmEnd) { d.add("%s:%t", end, retry) },
+			AlarmRun:      func(_ time.Duration, retry bool, end events.AlarmOutcome) { d.add("%s:%t", end, retry) },
 			AlarmDeferred: func() { d.add("deferred") },
 		}}
 		inBubbleWith(t, cfg, func(b *bubble) {
@@ -102,20 +102,20 @@ func TestDeferredAlarmsAreReported(t *testing.T) {
 	var d diary
 	class := behavior{serve: routes{"/set": setAlarm}.serve}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Events: events.Hooks{
-		AlarmRun: func(late time.Duration, _ bool, end events.AlarmEnd) {
+		AlarmRun: func(late time.Duration, _ bool, end events.AlarmOutcome) {
 			d.add("%s after %v", end, late.Round(time.Second))
 		},
 		AlarmDeferred: func() { d.add("deferred") },
 	}}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		b.get("/set?in=1s")
-		b.Committer.Refuse(actor.ErrOverloaded)
+		b.Committer.FailOwnership(actor.ErrOverloaded)
 		pass(3500 * time.Millisecond)
-		want(t, "objects that rest", b.Host.Stats().AlarmRests, 1)
-		b.Committer.Refuse(nil)
+		want(t, "objects that rest", b.Host.Stats().AlarmsDeferred, 1)
+		b.Committer.FailOwnership(nil)
 		pass(time.Minute)
 		d.want(t, "deferred deferred deferred done after 3s")
-		want(t, "objects that rest in the end", b.Host.Stats().AlarmRests, 0)
+		want(t, "objects that rest in the end", b.Host.Stats().AlarmsDeferred, 0)
 	})
 }
 
@@ -125,7 +125,7 @@ func TestVerdictsOnKeysAreReported(t *testing.T) {
 	routes := keyedRoutes()
 	routes["/hold"] = func(actor.State, http.ResponseWriter, *http.Request) error { hold.wait(); return nil }
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": behavior{serve: routes.serve}.class()}, Events: events.Hooks{
-		Keyed: func(verdict events.KeyedVerdict) { d.add("%s", verdict) },
+		Idempotency: func(verdict events.IdempotencyOutcome) { d.add("%s", verdict) },
 	}}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		b.beginKeyed("k", http.MethodPost, "/add", "")
@@ -158,7 +158,7 @@ func TestBroadcastsAndOverrunsAreReported(t *testing.T) {
 		},
 	}.serve}.class()
 	cfg := host.Config{
-		Classes: map[string]actor.Class{"Thing": class}, Network: &actortest.Network{Over: func(uint64) bool { return false }},
+		Classes: map[string]actor.Class{"Thing": class}, Network: &actortest.Network{IsGone: func(uint64) bool { return false }},
 		Ledger: membudget.New(128 << 20), // the outbox holds 8 MiB
 		Events: events.Hooks{
 			Broadcast:     func(class string) { d.add("broadcast:%s", class) },
@@ -196,7 +196,7 @@ func TestHibernatedObjectsAreCounted(t *testing.T) {
 		g := b.NewGateway()
 		socket := g.Dial(b.thing, "/socket")
 		g.Dial(b.Target("Thing", "b"), "/socket")
-		b.Must(b.Target("Thing", "c"), http.MethodGet, "/", "")
+		b.MustCall(b.Target("Thing", "c"), http.MethodGet, "/", "")
 		wantCounts("at first", events.Stats{Activations: 3})
 		pass(10 * time.Minute)
 		wantCounts("after a while", events.Stats{Hibernated: 2})
@@ -220,7 +220,7 @@ func TestQuarantinedObjectsAreCounted(t *testing.T) {
 		serve: routes{"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") }}.serve,
 	}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Events: events.Hooks{
-		Struck: func(string, bool) { struck.Add(1) },
+		Strike: func(string, bool) { struck.Add(1) },
 	}}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		want(t, "quarantined objects at first", b.Host.Stats().Quarantined, 0)

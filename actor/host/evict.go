@@ -143,13 +143,13 @@ func (act *activation) evict(now time.Time) eviction {
 	}
 	act.sayEndLocked(nil)
 	h.events.Evicted(act.class.name, hasSockets)
-	last := act.writes.Last(hasSockets, h.committer.marksGateways())
+	last := act.writes.FinalBatch(hasSockets, h.committer.marksGateways())
 	if last == nil {
 		return eviction{done: true, sockets: hasSockets, settled: act.life.settle(true) && act.life.remove()}
 	}
 	act.life.hold()
 	h.work.run(func() {
-		if last.Forget {
+		if last.DeleteIfEmpty {
 			if empty, err := h.store.Empty(act.target.ID); err != nil || !empty {
 				act.letGo()
 				return

@@ -25,12 +25,12 @@ func TestALostBatchIsSeenByNobody(t *testing.T) {
 		lost := b.begin("/put?key=k", "lost")
 		reader := b.begin("/value?key=k", "")
 		after := b.begin("/put?key=k2", "lost too")
-		b.Committer.SetFate(func(*actortest.Commit) actortest.Fate { return actortest.Refuse })
+		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.Reject })
 		b.Committer.Release()
 		b.wantErr(lost, "the lost write", actor.ErrRejected)
 		b.wantErr(reader, "the read of it", actor.ErrRejected)
 		b.wantErr(after, "the write after it", actor.ErrRejected)
-		b.Committer.SetFate(nil)
+		b.Committer.SetOutcome(nil)
 		b.Committer.NextOwnership()
 		b.wantBody(b.begin("/value?key=k", ""), "the value", "before")
 		b.wantBody(b.begin("/value?key=k2", ""), "the second value", "-")
@@ -94,17 +94,17 @@ func TestWhatACallerLearnsOfALostBatch(t *testing.T) {
 		{"the batch after an outside function", "/outside", 1, unknown, unknown},
 		{"the batch after a call", "/call", 1, unknown, unknown},
 	} {
-		for fate, want := range map[actortest.Fate]error{
-			actortest.Refuse: c.refused, actortest.LoseDropped: c.unknown, actortest.LoseApplied: c.unknown,
+		for fate, want := range map[actortest.CommitOutcome]error{
+			actortest.Reject: c.refused, actortest.UnknownDropped: c.unknown, actortest.UnknownApplied: c.unknown,
 		} {
 			inBubble(t, class, func(b *bubble) {
 				b.Committer.Hold()
-				b.Committer.SetFate(loseBatch(c.lose, fate))
+				b.Committer.SetOutcome(loseBatch(c.lose, fate))
 				call := b.begin(c.path, "v")
 				reader := b.begin("/read?key=k", "")
 				b.Committer.Release()
 				synctest.Wait()
-				if status, _ := call.Seen(); status != 0 && c.path == "/flush" && c.lose == 2 {
+				if status, _ := call.Received(); status != 0 && c.path == "/flush" && c.lose == 2 {
 					want = nil // the head has left: the answer is broken off
 				}
 				synctest.Wait()
@@ -118,7 +118,7 @@ func TestWhatACallerLearnsOfALostBatch(t *testing.T) {
 					// It changed nothing, so trying it again is safe, whatever became of the write.
 					b.wantErr(reader, "the read on top of "+c.name, actor.ErrRejected)
 				}
-				b.Committer.SetFate(nil)
+				b.Committer.SetOutcome(nil)
 				b.Committer.NextOwnership()
 				b.wantBody(b.begin("/read?key=none", ""), "the next call", "-")
 			})
@@ -126,9 +126,9 @@ func TestWhatACallerLearnsOfALostBatch(t *testing.T) {
 	}
 }
 
-func loseBatch(number int, fate actortest.Fate) func(*actortest.Commit) actortest.Fate {
+func loseBatch(number int, fate actortest.CommitOutcome) func(*actortest.PendingCommit) actortest.CommitOutcome {
 	seen := 0
-	return func(*actortest.Commit) actortest.Fate {
+	return func(*actortest.PendingCommit) actortest.CommitOutcome {
 		if seen++; seen == number {
 			return fate
 		}
@@ -150,7 +150,7 @@ func TestAnAnswerBehindAnotherEventsLostBatchIsUnknownIfItWrote(t *testing.T) {
 		b.Committer.Hold()
 		syncing := b.begin("/sync", "")
 		other := b.begin("/put?key=k", "v") // its batch is sealed while the first one syncs
-		b.Committer.SetFate(loseBatch(2, actortest.Refuse))
+		b.Committer.SetOutcome(loseBatch(2, actortest.Reject))
 		b.Committer.Step(2)
 		b.wantErr(other, "the refused write", actor.ErrRejected)
 		// The synced write is committed, and the answer came after the other's batch.
@@ -188,7 +188,7 @@ func TestALostOwnership(t *testing.T) {
 		b.Committer.Hold()
 		write := b.begin("/put?key=k", "v")
 		read := b.begin("/value?key=k", "")
-		b.Committer.Refuse(actor.ErrNotOwner)
+		b.Committer.FailOwnership(actor.ErrNotOwner)
 		own(0)
 		// Its batch was handed over and has no answer yet: nobody can tell.
 		b.wantErr(write, "the write under way", actor.ErrOutcomeUnknown)
@@ -198,7 +198,7 @@ func TestALostOwnership(t *testing.T) {
 		b.Committer.Release()
 		gate.open()
 		synctest.Wait()
-		b.Committer.Refuse(nil)
+		b.Committer.FailOwnership(nil)
 		own(2)
 		b.wantBody(b.begin("/value?key=late", ""), "what the old activation wrote", "-")
 		b.wantBody(b.begin("/put?key=k", "new"), "a write of the new owner", "")

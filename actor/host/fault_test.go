@@ -197,22 +197,22 @@ func TestAConstructorThatFails(t *testing.T) {
 	inBubble(t, class, func(b *bubble) {
 		for _, name := range []string{"a", "b", "nothing"} {
 			target := b.Target("Thing", name)
-			calls := []*actortest.Call{b.Begin(target, "GET", "/", ""), b.Begin(target, "GET", "/", "")}
+			calls := []*actortest.Call{b.StartCall(target, "GET", "/", ""), b.StartCall(target, "GET", "/", "")}
 			for _, c := range calls {
 				b.wantFault(c, "a call of "+name)
 			}
 		}
 		slow := b.Target("Thing", "slow")
-		calls := []*actortest.Call{b.Begin(slow, "GET", "/", ""), b.Begin(slow, "GET", "/", "")}
+		calls := []*actortest.Call{b.StartCall(slow, "GET", "/", ""), b.StartCall(slow, "GET", "/", "")}
 		pass(30 * time.Second)
 		for _, c := range calls {
 			b.wantErr(c, "a call of slow", actor.ErrHandlerTimeout)
 		}
-		b.wantErr(b.Begin(slow, "GET", "/", ""), "a call while the constructor hangs", actor.ErrStuck)
+		b.wantErr(b.StartCall(slow, "GET", "/", ""), "a call while the constructor hangs", actor.ErrStuck)
 		pass(time.Minute)
 		broken = false
 		for _, name := range []string{"a", "b", "nothing", "slow"} {
-			if v := b.Must(b.Target("Thing", name), "GET", "/value?key=k", ""); v != "-" {
+			if v := b.MustCall(b.Target("Thing", name), "GET", "/value?key=k", ""); v != "-" {
 				t.Errorf("what the failed constructor of %s wrote is %q, want none", name, v)
 			}
 		}
@@ -229,7 +229,7 @@ func TestAPanicInAQueuedActivationDoesNotStopTheNode(t *testing.T) {
 	inBubble(t, class, func(b *bubble) {
 		var calls []*actortest.Call
 		for range 50 {
-			calls = append(calls, b.Begin(b.thing, "GET", "/", ""))
+			calls = append(calls, b.StartCall(b.thing, "GET", "/", ""))
 		}
 		quarantined := 0
 		for _, c := range calls {

@@ -27,8 +27,8 @@ func (ev *event) faultBatchLocked(cause error, unstarted []*event) *record.Batch
 		return nil // it ends with the activation
 	}
 	alarm := func(run *writebuffer.AlarmRun) *record.Batch {
-		change := run.Failure()
-		act.host.events.AlarmRun(run.Late, run.Retry, run.Failed(change))
+		change := run.FailureChange()
+		act.host.events.AlarmRun(run.Late, run.Retry, run.FailureOutcome(change))
 		return &record.Batch{Alarm: change}
 	}
 	switch {

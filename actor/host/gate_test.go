@@ -172,7 +172,7 @@ func TestNothingWorksWithoutTheGate(t *testing.T) {
 	}.serve}.class()
 	inBubble(t, class, func(b *bubble) {
 		b.NewGateway().Dial(b.thing, "/open")
-		b.Must(b.Target("Thing", "b"), "GET", "/keep", "")
+		b.MustCall(b.Target("Thing", "b"), "GET", "/keep", "")
 		b.get("/try")
 	})
 }
@@ -292,7 +292,7 @@ func TestBlockConcurrencyWhileThatFailsEndsTheActivation(t *testing.T) {
 			slow := b.begin(path, "")
 			pass(30*time.Second - 1)
 			synctest.Wait()
-			if slow.Over() {
+			if slow.Done() {
 				t.Fatalf("%s is over before 30 s", path)
 			}
 			pass(1)
@@ -379,7 +379,7 @@ func TestAHandlerThatHoldsTheGateTooLong(t *testing.T) {
 		queued := b.begin("/k?key=k", "")
 		pass(30*time.Second - 1)
 		synctest.Wait()
-		if hanging.Over() {
+		if hanging.Done() {
 			t.Fatal("the handler was ended before its time")
 		}
 		pass(1)
@@ -515,7 +515,7 @@ func TestAbortCannotBeCaught(t *testing.T) {
 		gate.open()
 		b.wantErr(aborting, "the aborted call", actor.ErrAborted)
 		synctest.Wait()
-		if !waiting.Over() {
+		if !waiting.Done() {
 			t.Error("another call of the aborted activation is not over")
 		}
 		d.want(t, "start")

@@ -57,7 +57,7 @@ func TestSocketsOfAMissingGateway(t *testing.T) {
 	l := new(lobby)
 	cfg := host.Config{
 		Classes: map[string]actor.Class{"Thing": l.class()},
-		Network: &actortest.Network{Over: func(uint64) bool { return over.Load() }},
+		Network: &actortest.Network{IsGone: func(uint64) bool { return over.Load() }},
 	}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		g := b.NewGateway()
@@ -94,7 +94,7 @@ func TestSocketsOfAMissingGateway(t *testing.T) {
 func TestCloseThatIsLostDuringALoad(t *testing.T) {
 	var asked func()
 	l := new(lobby)
-	cfg := host.Config{Classes: map[string]actor.Class{"Thing": l.class()}, Network: &actortest.Network{Over: func(uint64) bool {
+	cfg := host.Config{Classes: map[string]actor.Class{"Thing": l.class()}, Network: &actortest.Network{IsGone: func(uint64) bool {
 		asked()
 		return false
 	}}}
@@ -134,16 +134,16 @@ func TestAcceptForAMissingGateway(t *testing.T) {
 	l := new(lobby)
 	cfg := host.Config{
 		Classes: map[string]actor.Class{"Thing": l.class()},
-		Network: &actortest.Network{Over: func(uint64) bool { return false }},
+		Network: &actortest.Network{IsGone: func(uint64) bool { return false }},
 	}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		g := b.NewGateway()
 		b.Host.Sockets().RemoveGateway(g.Dial(b.thing, "/").ID().Gateway(), g)
-		_, call := g.Begin(b.thing, "/", nil)
+		_, call := g.StartDial(b.thing, "/", nil)
 		if err := call.Err(); err != nil {
 			t.Fatal(err)
 		}
-		if status, body := call.Seen(); status != http.StatusInternalServerError {
+		if status, body := call.Received(); status != http.StatusInternalServerError {
 			t.Errorf("the object answered %d %q, want the error of AcceptSocket", status, body)
 		}
 		if got := b.get("/count"); got != "1" {
@@ -185,7 +185,7 @@ func TestCloseIsAcknowledgedWhenItIsDurable(t *testing.T) {
 			}
 			return n
 		}
-		closing := record.Closing{
+		closing := record.InboundClose{
 			Object: b.thing.ID, Socket: socket.ID(), Info: actor.CloseInfo{Code: 1006}, Lost: func(err error) { t.Error(err) },
 		}
 		b.Committer.Hold()
@@ -209,7 +209,7 @@ func TestCloseIsAcknowledgedWhenItIsDurable(t *testing.T) {
 		if gone() != 2 || len(l.heard()) != 1 {
 			t.Errorf("told again: FrameGone came %d times, the object heard %q, want 2 and one close", gone(), l.heard())
 		}
-		b.Committer.Refuse(actor.ErrNotOwner)
+		b.Committer.FailOwnership(actor.ErrNotOwner)
 		if err := b.Host.Sockets().CloseSocket(closing); err == nil {
 			t.Error("CloseSocket without the ownership = nil, want an error")
 		}
@@ -244,14 +244,14 @@ func TestAttach(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		want("hibernated", attach(b.thing.ID), unknown)
 		want("an object without a record", attach(b.Target("Thing", "other").ID), socket.ID(), unknown)
-		b.Committer.Unproved(actor.ErrNotOwner)
+		b.Committer.FailProofs(actor.ErrNotOwner)
 		if got := attach(b.thing.ID); len(got) > 0 {
 			t.Errorf("without a proof Attach gave %+v, want nothing", got)
 		}
 		if got := attach(b.Target("Thing", "other").ID); len(got) > 0 {
 			t.Errorf("without a proof, and without a record, Attach gave %+v, want nothing", got)
 		}
-		b.Committer.Unproved(nil)
+		b.Committer.FailProofs(nil)
 	})
 }
 
@@ -266,12 +266,12 @@ func TestAttachOpensNoSocketThatHasEnded(t *testing.T) {
 	l := new(lobby)
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}, Network: new(actortest.Network)}, func(b *bubble) {
 		g := b.NewGateway()
-		b.Host.Sockets().AddGateway(g.Start(), attaching{g})
+		b.Host.Sockets().AddGateway(g.ID(), attaching{g})
 		socket := g.Dial(b.thing, "/")
 		attach := func() []record.FrameKind {
 			t.Helper()
 			before := len(g.Frames())
-			if err := b.Host.Sockets().Attach(b.thing.ID, g.Start(), []actor.SocketID{socket.ID()}, 0); err != nil {
+			if err := b.Host.Sockets().Attach(b.thing.ID, g.ID(), []actor.SocketID{socket.ID()}, 0); err != nil {
 				t.Fatal(err)
 			}
 			synctest.Wait()
@@ -284,7 +284,7 @@ func TestAttachOpensNoSocketThatHasEnded(t *testing.T) {
 		if got, want := attach(), []record.FrameKind{record.FrameAttached, record.FrameOpen}; !slices.Equal(got, want) {
 			t.Errorf("Attach with an open socket gave kinds %v, want %v", got, want)
 		}
-		closing := record.Closing{
+		closing := record.InboundClose{
 			Object: b.thing.ID, Socket: socket.ID(), Info: actor.CloseInfo{Code: 1006}, Lost: func(err error) { t.Error(err) },
 		}
 		if err := b.Host.Sockets().CloseSocket(closing); err != nil {
@@ -341,10 +341,10 @@ func TestAttachTellsNoUncommittedClose(t *testing.T) {
 		if !attached {
 			t.Error("not attached")
 		}
-		b.Committer.SetFate(func(*actortest.Commit) actortest.Fate { return actortest.LoseDropped })
+		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.UnknownDropped })
 		b.Committer.Release()
 		synctest.Wait()
-		b.Committer.SetFate(nil)
+		b.Committer.SetOutcome(nil)
 		b.Committer.NextOwnership()
 		if count := b.get("/count"); count != "1" {
 			t.Errorf("after the close was lost the object has %s sockets, want 1", count)
@@ -365,12 +365,12 @@ func TestUntoldClosesGoWithTheirObjects(t *testing.T) {
 			for i := range objects {
 				sockets = append(sockets, g.Dial(b.Target("Thing", fmt.Sprint(round, i)), "/"))
 			}
-			b.Committer.SetFate(func(*actortest.Commit) actortest.Fate { return actortest.LoseDropped })
+			b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.UnknownDropped })
 			for _, socket := range sockets {
 				socket.Close(actor.CloseInfo{Code: 1006}, nil)
 			}
 			synctest.Wait()
-			b.Committer.SetFate(nil)
+			b.Committer.SetOutcome(nil)
 			b.Committer.NextOwnership()
 			if got := b.Host.UntoldCloses(); got != objects {
 				t.Errorf("after %d lost closes %d are untold", objects, got)
@@ -384,17 +384,17 @@ func TestUntoldClosesGoWithTheirObjects(t *testing.T) {
 			t.Errorf("after the objects were loaded %d are untold, want none", got)
 		}
 		lose("b")
-		b.Committer.Refuse(actor.ErrNotOwner)
+		b.Committer.FailOwnership(actor.ErrNotOwner)
 		for i := range objects {
 			b.Host.Shards().SetOwnership(b.Host.Shard(b.Target("Thing", fmt.Sprint("b", i)).ID), 0)
 		}
 		if got := b.Host.UntoldCloses(); got != 0 {
 			t.Errorf("after another node got the objects %d are untold, want none", got)
 		}
-		b.Host.SocketClosed(b.thing.ID, record.NewSocketID(g.Start(), 1), actor.CloseInfo{Code: 1006}, nil)
+		b.Host.SocketClosed(b.thing.ID, record.NewSocketID(g.ID(), 1), actor.CloseInfo{Code: 1006}, nil)
 		if got := b.Host.UntoldCloses(); got != 0 {
 			t.Errorf("of an object of another node %d are untold, want none", got)
 		}
-		b.Committer.Refuse(nil)
+		b.Committer.FailOwnership(nil)
 	})
 }

@@ -147,7 +147,7 @@ func inBubbleWith(t *testing.T, cfg host.Config, test func(b *bubble)) {
 // get calls the object "a" and returns the body of its answer.
 func (b *bubble) get(path string) string {
 	b.t.Helper()
-	return b.Must(b.thing, http.MethodGet, path, "")
+	return b.MustCall(b.thing, http.MethodGet, path, "")
 }
 
 // state returns the state of the object "a", which is in memory.
@@ -156,7 +156,7 @@ func (b *bubble) state() actor.State { return b.Host.State(b.thing.ID) }
 // begin calls the object "a" and lets the call go as far as it can.
 func (b *bubble) begin(path, body string) *actortest.Call {
 	b.t.Helper()
-	c := b.Begin(b.thing, http.MethodPost, path, body)
+	c := b.StartCall(b.thing, http.MethodPost, path, body)
 	synctest.Wait()
 	return c
 }
@@ -165,7 +165,7 @@ func (b *bubble) begin(path, body string) *actortest.Call {
 func (b *bubble) wantErr(c *actortest.Call, what string, want error) {
 	b.t.Helper()
 	synctest.Wait()
-	if !c.Over() {
+	if !c.Done() {
 		b.t.Fatalf("%s is not over, want %v", what, want)
 	}
 	if err := c.Err(); !errors.Is(err, want) {
@@ -177,7 +177,7 @@ func (b *bubble) wantErr(c *actortest.Call, what string, want error) {
 func (b *bubble) wantBody(c *actortest.Call, what, want string) {
 	b.t.Helper()
 	synctest.Wait()
-	if !c.Over() {
+	if !c.Done() {
 		b.t.Fatalf("%s is not over, want %q", what, want)
 	}
 	if resp, body, err := c.Wait(); err != nil || body != want {
@@ -190,8 +190,8 @@ func (b *bubble) wantFault(c *actortest.Call, what string) {
 	b.t.Helper()
 	synctest.Wait()
 	var fault *actor.FaultError
-	if !c.Over() || !errors.As(c.Err(), &fault) {
-		b.t.Fatalf("%s: over %t, want a *FaultError", what, c.Over())
+	if !c.Done() || !errors.As(c.Err(), &fault) {
+		b.t.Fatalf("%s: over %t, want a *FaultError", what, c.Done())
 	}
 	if log := b.Log.String(); !strings.Contains(log, "fault="+fault.ID) {
 		b.t.Errorf("%s: the log does not name fault %s:\n%s", what, fault.ID, log)

@@ -49,7 +49,7 @@ func TestAnAlarmOfALostActivationSettles(t *testing.T) {
 		c := b.begin("/ok", "")
 		pass(10 * time.Second)
 		pass(10 * time.Minute)
-		if !c.Over() {
+		if !c.Done() {
 			t.Fatal("wedged")
 		}
 		if c.Err() != nil {
@@ -112,7 +112,7 @@ func TestADiallerIsEvictedInTheEnd(t *testing.T) {
 	inBubble(t, class, func(b *bubble) {
 		b.get("/dial")
 		pass(24 * time.Hour)
-		b.Must(b.Target("Thing", "callee"), "GET", "/count", "")
+		b.MustCall(b.Target("Thing", "callee"), "GET", "/count", "")
 		d.want(t, "closed 1006 sockets=0")
 	})
 }
@@ -160,7 +160,7 @@ func TestAnOutsideWaitThatOutlivesItsHandler(t *testing.T) {
 		synctest.Wait()
 		c := b.begin("/ok", "")
 		pass(time.Hour)
-		if !c.Over() {
+		if !c.Done() {
 			t.Error("wedged")
 		}
 	})
@@ -214,7 +214,7 @@ func TestASlowCommitIsNoHandlerTimeout(t *testing.T) {
 		b.begin("/panic", "")
 		c := b.begin("/ok", "")
 		pass(31 * time.Second)
-		if c.Over() {
+		if c.Done() {
 			t.Error("call that never began:", c.Err())
 		}
 		b.Committer.Release()

@@ -42,7 +42,7 @@ var errCutShort = fmt.Errorf(
 // waits for its turn the call is refused, later its answer is cut.
 type heldBody struct {
 	// Fixed.
-	ledger *membudget.Ledger
+	ledger *membudget.Budget
 	client netip.Addr
 	conn   *http.ResponseController // nil: an object made the call
 
@@ -56,7 +56,7 @@ type heldBody struct {
 }
 
 // objectBody is the body of a call that an object makes; nil if it is empty.
-func objectBody(l *membudget.Ledger, whole []byte) *heldBody {
+func objectBody(l *membudget.Budget, whole []byte) *heldBody {
 	if len(whole) == 0 {
 		return nil
 	}

@@ -38,7 +38,7 @@ type Config struct {
 	IdleTimeout    time.Duration     // idle objects leave memory after it; 0 = DefaultIdleTimeout
 	MaxActivations int               // beyond it the least recently used one leaves, else ErrOverloaded; 0 = DefaultMaxActivations
 	KeyTTL         time.Duration     // for which the answers to calls with a key are kept; 0 = DefaultTTL
-	Ledger         *membudget.Ledger // of the node; nil: one of the host's own
+	Ledger         *membudget.Budget // of the node; nil: one of the host's own
 	Events         events.Hooks
 	// Ailing is called once, when the node should be given nothing more and be
 	// restarted; it must not block. nil: nothing is called.
@@ -61,7 +61,7 @@ type Host struct {
 	store     *store.Store
 	committer *committer
 	log       *slog.Logger
-	ledger    *membudget.Ledger
+	ledger    *membudget.Budget
 	events    events.Hooks
 	network   record.Network
 	fault     fault.Set // empty, but for tests
@@ -75,7 +75,7 @@ type Host struct {
 	quarantines *quarantines
 	runners     *runners
 	residents   *residents
-	turns       *callorder.Table
+	turns       *callorder.Sequencer
 	bulk        *bulk
 	work        *work
 }
@@ -117,7 +117,7 @@ func New(cfg Config) (*Host, error) {
 		committer:   committer,
 		log:         cfg.Log,
 		ledger:      cfg.Ledger,
-		events:      cfg.Events.Filled(),
+		events:      cfg.Events.WithDefaults(),
 		fault:       cfg.fault,
 		activations: newActivations(cfg.ShardOf, int64(cfg.MaxActivations)*actor.DefaultObjectBytes),
 		quarantines: newQuarantines(cfg.Store, committer, alarms.owned),

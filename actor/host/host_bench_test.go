@@ -46,7 +46,7 @@ func benchDispatch(b *testing.B, method string, objects int) {
 	targets := make([]record.Target, objects)
 	for i := range targets {
 		targets[i] = node.Target("Thing", fmt.Sprint(i))
-		node.Must(targets[i], http.MethodPost, "/", "")
+		node.MustCall(targets[i], http.MethodPost, "/", "")
 	}
 	r, err := http.NewRequestWithContext(context.Background(), method, "/", http.NoBody)
 	if err != nil {
@@ -97,7 +97,7 @@ func BenchmarkCall(b *testing.B) {
 	target := node.Target("Asker", "a")
 	b.ReportAllocs()
 	for b.Loop() {
-		node.Must(target, http.MethodGet, "/", "")
+		node.MustCall(target, http.MethodGet, "/", "")
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/calls, "ns/call")
 }
@@ -111,10 +111,10 @@ func BenchmarkIdleActivation(b *testing.B) {
 				node := actortest.New(b, host.Config{
 					Classes: map[string]actor.Class{"Thing": benchClass()}, IdleTimeout: time.Hour,
 				})
-				node.Must(node.Target("Thing", "warm"), kind.method, "/", "")
+				node.MustCall(node.Target("Thing", "warm"), kind.method, "/", "")
 				before := heap()
 				for i := range objects {
-					node.Must(node.Target("Thing", fmt.Sprint(i)), kind.method, "/", "")
+					node.MustCall(node.Target("Thing", fmt.Sprint(i)), kind.method, "/", "")
 				}
 				b.ReportMetric((heap()-before)/objects, "B/object")
 				node.Stop()

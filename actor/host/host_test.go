@@ -58,7 +58,7 @@ func TestParallelIncrementsGiveEachNumberOnce(t *testing.T) {
 	var wg sync.WaitGroup
 	for range calls {
 		wg.Go(func() {
-			n, err := strconv.Atoi(node.Must(a, "POST", "/increment", ""))
+			n, err := strconv.Atoi(node.MustCall(a, "POST", "/increment", ""))
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -74,25 +74,25 @@ func TestParallelIncrementsGiveEachNumberOnce(t *testing.T) {
 		}
 	}
 	node.Restart()
-	if n := node.Must(a, "GET", "/", ""); n != "100" {
+	if n := node.MustCall(a, "GET", "/", ""); n != "100" {
 		t.Errorf("after a restart the counter is %s, want 100", n)
 	}
 }
 
 func TestARefusedBatchIsARefusalAndLeavesNothing(t *testing.T) {
 	node, a := counter(t)
-	node.Must(a, "POST", "/increment", "")
-	for fate, want := range map[actortest.Fate]error{
-		actortest.Refuse:      actor.ErrRejected,
-		actortest.LoseDropped: actor.ErrOutcomeUnknown,
+	node.MustCall(a, "POST", "/increment", "")
+	for fate, want := range map[actortest.CommitOutcome]error{
+		actortest.Reject:         actor.ErrRejected,
+		actortest.UnknownDropped: actor.ErrOutcomeUnknown,
 	} {
-		node.Committer.SetFate(func(*actortest.Commit) actortest.Fate { return fate })
+		node.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return fate })
 		if _, err := node.Call(a, "POST", "/increment", ""); !errors.Is(err, want) {
 			t.Errorf("Call with fate %d = %v, want %v", fate, err, want)
 		}
-		node.Committer.SetFate(nil)
+		node.Committer.SetOutcome(nil)
 		node.Committer.NextOwnership()
-		if n := node.Must(a, "GET", "/", ""); n != "1" {
+		if n := node.MustCall(a, "GET", "/", ""); n != "1" {
 			t.Errorf("after fate %d the counter is %s, want 1", fate, n)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // deliverMessage hands over a message as a gateway does that redelivers lost ones.
 func (b *bubble) deliverMessage(socket *actortest.Socket, number uint64) {
 	b.t.Helper()
-	arrival := record.Arrival{Object: b.thing.ID, Socket: socket.ID(), Number: number, Message: actor.Message{Kind: actor.Text}}
+	arrival := record.InboundMessage{Object: b.thing.ID, Socket: socket.ID(), Number: number, Message: actor.Message{Kind: actor.Text}}
 	if err := b.Host.Sockets().Take(b.t.Context(), arrival); err != nil {
 		b.t.Fatal(err)
 	}
@@ -119,7 +119,7 @@ func TestFramesAfterFirstEffectAreRetained(t *testing.T) {
 	})
 	inBubbleOf(t, class, host.Config{Network: new(actortest.Network)}, func(b *bubble) {
 		g := b.NewGateway()
-		b.Host.Sockets().AddGateway(g.Start(), attaching{g})
+		b.Host.Sockets().AddGateway(g.ID(), attaching{g})
 		b.deliverMessage(g.Dial(b.thing, "/socket"), 1)
 		retained := 0
 		for _, frame := range g.Frames() {

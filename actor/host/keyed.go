@@ -27,7 +27,7 @@ func (w *responseWriter) claim() (run bool) {
 	if act.life.ended { // the event was told
 		return false
 	}
-	act.host.events.Keyed(keyedVerdict(before != nil, verdict))
+	act.host.events.Idempotency(keyedVerdict(before != nil, verdict))
 	switch {
 	case before != nil && act.host.fault.Has(fault.EagerReplay):
 		w.answer.push(replay(before))
@@ -47,32 +47,32 @@ func (w *responseWriter) claim() (run bool) {
 	}
 	// From here on the event has something to commit, whatever it does: its first
 	// batch says that it has started, or what its answer is.
-	act.writes.StartCall(key)
+	act.writes.StartRequest(key)
 	return true
 }
 
 // replay returns the kept answer of a call as it is given again.
-func replay(a *idempotency.Answer) part {
+func replay(a *idempotency.Response) part {
 	return part{status: a.Status, header: a.ReplayHeader(), body: a.Body, end: true}
 }
 
 // keyedVerdict puts what a keyLookup has found into a word.
-func keyedVerdict(replayed bool, err error) events.KeyedVerdict {
+func keyedVerdict(replayed bool, err error) events.IdempotencyOutcome {
 	switch {
 	case replayed:
-		return events.KeyedReplayed
+		return events.IdempotencyReplayed
 	case err == nil:
-		return events.KeyedRuns
+		return events.IdempotencyRun
 	case errors.Is(err, actor.ErrKeyInProgress):
-		return events.KeyedInProgress
+		return events.IdempotencyInProgress
 	case errors.Is(err, actor.ErrPartiallyApplied):
-		return events.KeyedPartial
+		return events.IdempotencyPartial
 	case errors.Is(err, actor.ErrKeyReused):
-		return events.KeyedReused
+		return events.IdempotencyKeyReused
 	case errors.Is(err, actor.ErrTooManyIdempotencyKeys):
-		return events.KeyedNoRoom
+		return events.IdempotencyNoRoom
 	default:
-		return events.KeyedUnknown
+		return events.IdempotencyFailed
 	}
 }
 
@@ -85,22 +85,22 @@ type keyLookup struct {
 
 // find returns the answer that was given under the key, or why the call must not run, or
 // neither.
-func (l keyLookup) find() (*idempotency.Answer, error) {
+func (l keyLookup) find() (*idempotency.Response, error) {
 	act, key := l.act, l.key
 	act.mu.Lock()
-	call := act.writes.Keyed.Find(key.Text)
+	call := act.writes.Requests.Find(key.Text)
 	act.mu.Unlock()
-	key.Spent = nil
+	key.Evicted = nil
 	switch {
 	case call == nil:
-	case call.State == writebuffer.CallReleased:
+	case call.State == writebuffer.RequestReleased:
 		return nil, nil
-	case call.State == writebuffer.CallAborted:
+	case call.State == writebuffer.RequestAborted:
 		return l.compare(call.Key.Fingerprint, nil, actor.ErrPartiallyApplied)
 	default:
-		return l.compare(call.Key.Fingerprint, call.Answer, actor.ErrKeyInProgress)
+		return l.compare(call.Key.Fingerprint, call.Response, actor.ErrKeyInProgress)
 	}
-	record, ok, err := act.host.store.Keyed(act.target.ID, key.Text)
+	record, ok, err := act.host.store.IdempotencyRecord(act.target.ID, key.Text)
 	switch {
 	case err != nil:
 		return nil, act.fault("could not read the record of a request key", err.Error(), "")
@@ -109,11 +109,11 @@ func (l keyLookup) find() (*idempotency.Answer, error) {
 	case record.Expires <= time.Now().UnixMilli():
 		return nil, nil
 	}
-	return l.compare(record.Fingerprint, record.Answer, actor.ErrPartiallyApplied)
+	return l.compare(record.Fingerprint, record.Response, actor.ErrPartiallyApplied)
 }
 
 // compare compares the call with the one that used its key before.
-func (l keyLookup) compare(fingerprint record.Fingerprint, answer []byte, unanswered error) (*idempotency.Answer, error) {
+func (l keyLookup) compare(fingerprint record.Fingerprint, answer []byte, unanswered error) (*idempotency.Response, error) {
 	switch {
 	case l.key.Fingerprint != fingerprint && !l.act.host.fault.Has(fault.OneFingerprint):
 		return nil, actor.ErrKeyReused
@@ -122,7 +122,7 @@ func (l keyLookup) compare(fingerprint record.Fingerprint, answer []byte, unansw
 	case answer == nil:
 		return nil, unanswered
 	}
-	before, err := idempotency.DecodeAnswer(answer)
+	before, err := idempotency.DecodeResponse(answer)
 	if err != nil {
 		return nil, l.act.fault("could not read the answer under a request key", err.Error(), "")
 	}
@@ -131,8 +131,8 @@ func (l keyLookup) compare(fingerprint record.Fingerprint, answer []byte, unansw
 
 // answerEarly is the mistake of fault.EarlyAnswer.
 func answerEarly(act *activation, b *record.Batch) {
-	if act.host.fault.Has(fault.EarlyAnswer) && len(b.Keyed) > 0 && b.Keyed[0].Op == record.KeyedAnswered {
-		early := &record.Batch{Object: b.Object, Keyed: b.Keyed}
+	if act.host.fault.Has(fault.EarlyResponse) && len(b.Idempotency) > 0 && b.Idempotency[0].Op == record.IdempotencyCompleted {
+		early := &record.Batch{Object: b.Object, Idempotency: b.Idempotency}
 		act.host.committer.write(act.ownership, early, func(error) {})
 	}
 }

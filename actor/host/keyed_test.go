@@ -73,7 +73,7 @@ func (b *bubble) beginReader(key, method, path string, body io.Reader) *actortes
 	b.t.Helper()
 	r := httptest.NewRequestWithContext(context.Background(), method, path, body)
 	r.Header["Idempotency-Key"] = []string{key}
-	c := b.BeginRequest(b.thing, r)
+	c := b.StartRequest(b.thing, r)
 	synctest.Wait()
 	return c
 }
@@ -87,7 +87,7 @@ func (b *bubble) wantAnswer(key, path, wantBody string, wantReplayed bool) {
 func (b *bubble) wantAnswerOf(c *actortest.Call, what, wantBody string, wantReplayed bool) {
 	b.t.Helper()
 	synctest.Wait()
-	if !c.Over() {
+	if !c.Done() {
 		b.t.Fatalf("%s is not over, want %q", what, wantBody)
 	}
 	resp, body, err := c.Wait()
@@ -161,7 +161,7 @@ func TestCallsThatTakeNoKey(t *testing.T) {
 		}
 		r := httptest.NewRequestWithContext(context.Background(), http.MethodPost, "/add", http.NoBody)
 		r.Header["Idempotency-Key"] = []string{"k", "k"}
-		b.wantErr(b.BeginRequest(b.thing, r), "two keys", actor.ErrIdempotencyKey)
+		b.wantErr(b.StartRequest(b.thing, r), "two keys", actor.ErrIdempotencyKey)
 		for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete} {
 			key := method + strings.Repeat("k", 255-len(method))
 			for range 2 {
@@ -249,7 +249,7 @@ func TestARetryWaitsForItsProof(t *testing.T) {
 				first := b.beginKeyed("k", http.MethodPost, "/add", "")
 				again := b.beginKeyed("k", http.MethodPost, "/add", "")
 				var err error
-				if first.Over() || again.Over() {
+				if first.Done() || again.Done() {
 					err = fmt.Errorf("%w: an answer left before its batch", errVariant)
 				}
 				b.Committer.Release()
@@ -258,10 +258,10 @@ func TestARetryWaitsForItsProof(t *testing.T) {
 				b.Committer.HoldProofs()
 				late := b.beginKeyed("k", http.MethodPost, "/add", "")
 				reused := b.beginKeyed("k", http.MethodPost, "/two", "")
-				if late.Over() || reused.Over() {
+				if late.Done() || reused.Done() {
 					err = errors.Join(err, fmt.Errorf("%w: an answer left without a proof", errVariant))
 				}
-				b.Committer.Unproved(actor.ErrNotOwner)
+				b.Committer.FailProofs(actor.ErrNotOwner)
 				b.Committer.ReleaseProofs()
 				synctest.Wait()
 				if !errors.Is(late.Err(), actor.ErrNotOwner) || !errors.Is(reused.Err(), actor.ErrNotOwner) {
@@ -282,7 +282,7 @@ func TestACallWithAKeyTakesEffectOnce(t *testing.T) {
 		broken func(h *host.Host)
 	}{
 		{"sound", nil},
-		{"the answer is recorded first", func(h *host.Host) { h.Break(fault.EarlyAnswer) }},
+		{"the answer is recorded first", func(h *host.Host) { h.Break(fault.EarlyResponse) }},
 		{"a call that has started runs again", func(h *host.Host) { h.Break(fault.Rerun) }},
 	} {
 		t.Run(variant.name, func(t *testing.T) {
@@ -305,16 +305,16 @@ func TestACallWithAKeyTakesEffectOnce(t *testing.T) {
 // lossCase says which batch of a call is lost, and how.
 type lossCase struct {
 	path  string
-	batch int            // counted from 1; may be one that there is not
-	crash bool           // the node crashes before it is applied
-	fate  actortest.Fate // otherwise
+	batch int                     // counted from 1; may be one that there is not
+	crash bool                    // the node crashes before it is applied
+	fate  actortest.CommitOutcome // otherwise
 }
 
 func lossCases() (all []lossCase) {
 	for _, path := range []string{"/add", "/two"} {
 		for batch := 1; batch <= 4; batch++ {
 			all = append(all, lossCase{path: path, batch: batch, crash: true})
-			for _, fate := range []actortest.Fate{actortest.Refuse, actortest.LoseDropped, actortest.LoseApplied} {
+			for _, fate := range []actortest.CommitOutcome{actortest.Reject, actortest.UnknownDropped, actortest.UnknownApplied} {
 				all = append(all, lossCase{path: path, batch: batch, fate: fate})
 			}
 		}
@@ -341,10 +341,10 @@ func (c lossCase) check(b *bubble, breaks func(h *host.Host)) (err error) {
 			breaks(b.Host)
 		}
 	} else {
-		b.Committer.SetFate(loseBatch(c.batch, c.fate))
+		b.Committer.SetOutcome(loseBatch(c.batch, c.fate))
 		b.Committer.Release()
 		synctest.Wait()
-		b.Committer.SetFate(nil)
+		b.Committer.SetOutcome(nil)
 		b.Committer.NextOwnership()
 	}
 	outcomes := []error{call.Err()}
@@ -450,7 +450,7 @@ func TestACallWithAKeyThatFails(t *testing.T) {
 			b.wantFault(b.beginKeyed("k", http.MethodPost, "/panic", ""), "a panic before anything was committed")
 		}
 		want(t, "the count", b.stored("a"), "-")
-		n, err := b.Store().Keys()
+		n, err := b.Store().KeyCount()
 		want(t, "what is left", fmt.Sprint(n, err), "0 <nil>")
 		b.wantFault(b.beginKeyed("late", http.MethodPost, "/panic?late", ""), "a panic after the first batch")
 		b.wantErr(b.beginKeyed("late", http.MethodPost, "/panic?late", ""), "its retry", actor.ErrPartiallyApplied)
@@ -488,18 +488,18 @@ func TestAnAnswerThatIsTooLargeToKeep(t *testing.T) {
 		},
 	}.serve}.class()
 	inBubble(t, class, func(b *bubble) {
-		most := strings.Repeat("x", idempotency.MaxAnswerBytes)
-		b.wantAnswer("most", fmt.Sprint("/body?n=", idempotency.MaxAnswerBytes), most, false)
-		b.wantAnswer("most", fmt.Sprint("/body?n=", idempotency.MaxAnswerBytes), most, true)
+		most := strings.Repeat("x", idempotency.MaxResponseBytes)
+		b.wantAnswer("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), most, false)
+		b.wantAnswer("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), most, true)
 		for range 2 {
 			b.wantErr(
-				b.beginKeyed("more", http.MethodPost, fmt.Sprint("/body?n=", idempotency.MaxAnswerBytes+1), ""),
+				b.beginKeyed("more", http.MethodPost, fmt.Sprint("/body?n=", idempotency.MaxResponseBytes+1), ""),
 				"an answer with a byte more", actor.ErrResponseTooLarge,
 			)
 			b.wantErr(b.beginKeyed("header", http.MethodPost, "/header", ""), "an answer with a long header", actor.ErrResponseTooLarge)
 		}
 		want(t, "the count", b.stored("a"), "1")
-		late := fmt.Sprint("/body?late&n=", idempotency.MaxAnswerBytes+1)
+		late := fmt.Sprint("/body?late&n=", idempotency.MaxResponseBytes+1)
 		b.wantErr(b.beginKeyed("late", http.MethodPost, late, ""), "a long answer after a batch", actor.ErrResponseTooLarge)
 		b.wantErr(b.beginKeyed("late", http.MethodPost, late, ""), "its retry", actor.ErrPartiallyApplied)
 		want(t, "the count", b.stored("a"), "2")
@@ -517,11 +517,11 @@ func TestAFullBatchHasRoomForTheAnswer(t *testing.T) {
 		if !errors.Is(err, actor.ErrBatchTooLarge) {
 			t.Errorf("Put = %v, want ErrBatchTooLarge", err)
 		}
-		w.Write(make([]byte, idempotency.MaxAnswerBytes))
+		w.Write(make([]byte, idempotency.MaxResponseBytes))
 	}}.class()
 	inBubble(t, class, func(b *bubble) {
 		largest := 0
-		b.Committer.SetFate(func(c *actortest.Commit) actortest.Fate {
+		b.Committer.SetOutcome(func(c *actortest.PendingCommit) actortest.CommitOutcome {
 			largest = max(largest, len(c.Batch.Append(nil)))
 			return actortest.Apply
 		})
@@ -599,7 +599,7 @@ func TestRequestKeysExpire(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *bubble) {
 		keys := func() string {
-			n, err := b.Store().Keys()
+			n, err := b.Store().KeyCount()
 			return fmt.Sprint(n, err)
 		}
 		b.wantAnswer("nothing", "/value?key=a", "-", false)
@@ -629,12 +629,12 @@ func TestALateRemovalOfAKey(t *testing.T) {
 		b.wantAnswer("k", "/add", "1", false)
 		b.Committer.Hold()
 		pass(time.Hour + time.Second)
-		want(t, "batches that wait", b.Committer.Waiting(), 1)
+		want(t, "batches that wait", b.Committer.Pending(), 1)
 		anew := b.beginKeyed("k", http.MethodPost, "/add", "")
 		b.Committer.Release()
 		b.wantAnswerOf(anew, "the call after the expiry", "2", false)
 		b.wantAnswer("k", "/add", "2", true)
-		late := &record.Batch{Object: b.thing.ID, Keyed: []record.KeyedChange{{Op: record.KeyedExpired, Key: "k", Expires: 1}}}
+		late := &record.Batch{Object: b.thing.ID, Idempotency: []record.IdempotencyChange{{Op: record.IdempotencyExpired, Key: "k", Expires: 1}}}
 		b.Committer.Commit(b.thing.ID, 1, late.Append(nil), func(error) {})
 		synctest.Wait()
 		b.wantAnswer("k", "/add", "2", true)
@@ -646,20 +646,20 @@ func TestTheSweeperTriesAgain(t *testing.T) {
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *bubble) {
 		const objects = 600 // more than are swept at a time
 		for i := range objects {
-			c := b.Begin(b.Target("Thing", fmt.Sprint(i)), http.MethodPost, "/value?key=a", "")
+			c := b.StartCall(b.Target("Thing", fmt.Sprint(i)), http.MethodPost, "/value?key=a", "")
 			c.Wait()
 			r := httptest.NewRequestWithContext(context.Background(), http.MethodPost, "/value?key=a", http.NoBody)
 			r.Header.Set("Idempotency-Key", "k")
-			b.BeginRequest(b.Target("Thing", fmt.Sprint(i)), r).Wait()
+			b.StartRequest(b.Target("Thing", fmt.Sprint(i)), r).Wait()
 		}
-		n, err := b.Store().Keys()
+		n, err := b.Store().KeyCount()
 		want(t, "records", fmt.Sprint(n, err), fmt.Sprint(3*objects, err))
-		b.Committer.SetFate(loseBatch(1, actortest.Refuse))
+		b.Committer.SetOutcome(loseBatch(1, actortest.Reject))
 		pass(time.Hour + time.Second)
-		b.Committer.SetFate(nil)
+		b.Committer.SetOutcome(nil)
 		b.Committer.NextOwnership()
 		pass(10 * time.Second)
-		n, err = b.Store().Keys()
+		n, err = b.Store().KeyCount()
 		want(t, "records after their expiry", fmt.Sprint(n, err), "0 <nil>")
 	})
 }

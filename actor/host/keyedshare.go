@@ -15,20 +15,20 @@ const keyedAtLeast = 10 * time.Minute
 // enough for a retry; answers that are younger are never dropped.
 func (l keyLookup) room() error {
 	act, host, key, object := l.act, l.act.host, l.key, l.act.target.ID
-	all, err := host.store.KeyedTotals(object)
+	all, err := host.store.IdempotencyTotals(object)
 	if err != nil {
 		return act.fault("could not count an object's request keys", err.Error(), "")
 	}
-	own, err := host.store.KeyedTotalsOf(object, key.Client)
+	own, err := host.store.ClientIdempotencyTotals(object, key.Client)
 	if err != nil {
 		return act.fault("could not count a client's request keys", err.Error(), "")
 	}
 	act.mu.Lock()
-	running, ownRunning := act.writes.Keyed.Count(key.Client)
+	running, ownRunning := act.writes.Requests.Count(key.Client)
 	act.mu.Unlock()
 	all.Keys += running // some may be counted twice for a moment
 	own.Keys += ownRunning
-	over := host.keys.limits.Over(all, own)
+	over := host.keys.limits.Excess(all, own)
 	if key.Client == (record.ClientID{}) && !host.keys.limits.Full(all) {
 		over = 0 // objects, which are trusted
 	}
@@ -44,7 +44,7 @@ func (l keyLookup) room() error {
 		return actor.ErrTooManyIdempotencyKeys
 	}
 	for _, k := range oldest {
-		key.Spent = append(key.Spent, record.KeyedChange{Op: record.KeyedExpired, Key: k.Key, Expires: k.Expires})
+		key.Evicted = append(key.Evicted, record.IdempotencyChange{Op: record.IdempotencyExpired, Key: k.Key, Expires: k.Expires})
 	}
 	return nil
 }

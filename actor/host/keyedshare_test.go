@@ -27,7 +27,7 @@ func TestClearRequestKeys(t *testing.T) {
 		call := func(object record.Target, key string) error {
 			r := httptest.NewRequest(http.MethodPost, "/add", http.NoBody)
 			r.Header.Set("Idempotency-Key", key)
-			return b.BeginRequest(object, r).Err()
+			return b.StartRequest(object, r).Err()
 		}
 		other := b.Target("Thing", "other")
 		for i := range keys {
@@ -47,7 +47,7 @@ func TestClearRequestKeys(t *testing.T) {
 		}
 		b.Restart()
 		for object, want := range map[record.Target]uint64{b.thing: 0, other: 1} {
-			if totals, err := b.Store().KeyedTotals(object.ID); err != nil || totals.Keys != want {
+			if totals, err := b.Store().IdempotencyTotals(object.ID); err != nil || totals.Keys != want {
 				t.Errorf("%s has %d keys after a restart, %v, want %d", object.Name, totals.Keys, err, want)
 			}
 		}
@@ -57,7 +57,7 @@ func TestClearRequestKeys(t *testing.T) {
 		if after := b.stored("a"); after == before {
 			t.Errorf("the count is still %s, want the repeated call to have run", after)
 		}
-		b.Committer.Refuse(actor.ErrNotOwner)
+		b.Committer.FailOwnership(actor.ErrNotOwner)
 		if err := b.Host.ClearRequestKeys(context.Background(), b.thing); !errors.Is(err, actor.ErrNotOwner) {
 			t.Errorf("ClearRequestKeys at another node = %v, want ErrNotOwner", err)
 		}
@@ -75,7 +75,7 @@ func TestClientsShareRequestKeys(t *testing.T) {
 			from := netip.AddrFrom4([4]byte{10, 0, 0, byte(client)})
 			r := httptest.NewRequestWithContext(requestmeta.WithClientIP(context.Background(), from), http.MethodPost, "/add", http.NoBody)
 			r.Header.Set("Idempotency-Key", key)
-			return b.BeginRequest(b.thing, r).Err()
+			return b.StartRequest(b.thing, r).Err()
 		}
 		use := func(client int) (keys int) {
 			for ; keys < 2*most; keys++ {
@@ -99,11 +99,11 @@ func TestClientsShareRequestKeys(t *testing.T) {
 				t.Errorf("key %d after 11 minutes: %v, want that an old one goes", i, err)
 			}
 		}
-		totals, err := b.Store().KeyedTotals(b.thing.ID)
+		totals, err := b.Store().IdempotencyTotals(b.thing.ID)
 		if err != nil || totals.Keys > 76 {
 			t.Errorf("the object keeps %d keys, %v, want those of the first client to be replaced", totals.Keys, err)
 		}
-		if _, ok, err := b.Store().Keyed(b.thing.ID, "k"); !ok || err != nil {
+		if _, ok, err := b.Store().IdempotencyRecord(b.thing.ID, "k"); !ok || err != nil {
 			t.Errorf("the third client's key: %v, %v, want it kept", ok, err)
 		}
 	})

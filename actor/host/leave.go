@@ -32,7 +32,7 @@ const (
 // is not waited for, nor is an alarm that takes longer than half a second. Socket messages and
 // closes count as calls, because a handler that has had an effect is not run again.
 func (s *Shards) Leave(ctx context.Context, shard uint32) {
-	if s.fault.Has(fault.HastyLeave) {
+	if s.fault.Has(fault.EarlyHandover) {
 		return
 	}
 	patient, cancel := ctx, context.CancelFunc(func() {})

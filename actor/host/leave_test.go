@@ -77,7 +77,7 @@ func TestLeave(t *testing.T) {
 					t.Errorf("Leave took %v, want %v", took, tt.took)
 				}
 				synctest.Wait()
-				want(t, "the call is over", call.Over(), tt.path != "/outside?for=1h")
+				want(t, "the call is over", call.Done(), tt.path != "/outside?for=1h")
 			})
 		})
 	}
@@ -94,19 +94,19 @@ func TestCallsWaitForLeave(t *testing.T) {
 		}{
 			{"the shard stays", func() { b.Host.Shards().Stay(shard) }, nil},
 			{"it has a new ownership here", func() { b.Committer.NextOwnership(); b.Host.Shards().SetOwnership(shard, 2) }, nil},
-			{"it is given away", func() { b.Committer.Refuse(actor.ErrNotOwner); b.Host.Shards().SetOwnership(shard, 0) }, actor.ErrNotOwner},
+			{"it is given away", func() { b.Committer.FailOwnership(actor.ErrNotOwner); b.Host.Shards().SetOwnership(shard, 0) }, actor.ErrNotOwner},
 		} {
 			b.leave(b.t.Context())
 			ctx, leave := context.WithCancel(b.t.Context())
-			left := b.BeginRequest(b.thing, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
+			left := b.StartRequest(b.thing, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
 			waits := b.begin("/", "")
-			want(t, "a call is over before "+tt.end, waits.Over(), false)
+			want(t, "a call is over before "+tt.end, waits.Done(), false)
 			leave()
 			b.wantErr(left, "a call whose client leaves", actor.ErrCallerLeft)
 			tt.do()
 			b.wantErr(waits, "a call after "+tt.end, tt.want)
 		}
-		b.Committer.Refuse(nil)
+		b.Committer.FailOwnership(nil)
 		b.leave(b.t.Context())
 		waits := b.begin("/", "")
 		b.Stop()
@@ -157,7 +157,7 @@ func TestLeaveLooksAgain(t *testing.T) {
 		}, run/2 + run, false},
 		{"a call of an object of another shard", func(b *bubble) []*actortest.Call {
 			callee = b.sibling(true).Name
-			return []*actortest.Call{b.begin("/run", ""), b.Begin(b.sibling(false), http.MethodPost, "/ask", "")}
+			return []*actortest.Call{b.begin("/run", ""), b.StartCall(b.sibling(false), http.MethodPost, "/ask", "")}
 		}, run, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -166,7 +166,7 @@ func TestLeaveLooksAgain(t *testing.T) {
 				body, late := io.Pipe()
 				r := httptest.NewRequestWithContext(b.t.Context(), http.MethodPost, "/run", body)
 				r.ContentLength = 1
-				slow := b.BeginRequest(b.sibling(true), r)
+				slow := b.StartRequest(b.sibling(true), r)
 				synctest.Wait()
 				go func() {
 					sleep(run / 4)
@@ -178,7 +178,7 @@ func TestLeaveLooksAgain(t *testing.T) {
 				}
 				if tt.stays {
 					sleep(run)
-					want(t, "the call from another shard is over", calls[len(calls)-1].Over(), false)
+					want(t, "the call from another shard is over", calls[len(calls)-1].Done(), false)
 					b.Host.Shards().Stay(b.Host.Shard(b.thing.ID))
 					sleep(2 * run)
 				}
@@ -206,8 +206,8 @@ func TestOthersWorkWhileACallIsWaitedFor(t *testing.T) {
 		var waited, longest time.Duration
 		for len(left) == 0 {
 			began := time.Now()
-			call := b.Begin(b.sibling(true), http.MethodGet, "/", "")
-			for !call.Over() && len(left) == 0 {
+			call := b.StartCall(b.sibling(true), http.MethodGet, "/", "")
+			for !call.Done() && len(left) == 0 {
 				sleep(time.Millisecond)
 			}
 			took := time.Since(began)
@@ -237,13 +237,13 @@ func TestLeaveWaitsForOutputs(t *testing.T) {
 				left := make(chan time.Duration, 1)
 				go func() { left <- b.leave(b.t.Context()) }()
 				pass(100 * time.Millisecond)
-				want(t, "calls over before the release", read.Over(), false)
+				want(t, "calls over before the release", read.Done(), false)
 				release()
 				if took := <-left; took < 100*time.Millisecond || took > 102*time.Millisecond {
 					t.Errorf("Leave took %v, want until the answers could leave", took)
 				}
 				synctest.Wait()
-				want(t, "calls over when Leave is", wrote.Over() && read.Over(), true)
+				want(t, "calls over when Leave is", wrote.Done() && read.Done(), true)
 			})
 		})
 	}

@@ -135,7 +135,7 @@ func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 // keys counts what the Store holds of any object.
 func (b *bubble) keys() int {
 	b.t.Helper()
-	n, err := b.Store().Keys()
+	n, err := b.Store().KeyCount()
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -155,12 +155,12 @@ func TestAnObjectComesBackWhileItIsForgotten(t *testing.T) {
 		b.begin("/delete", "")
 		b.Committer.Hold()
 		pass(2 * time.Minute)
-		want(t, "batches that wait", b.Committer.Waiting(), 1)
+		want(t, "batches that wait", b.Committer.Pending(), 1)
 		write := b.begin("/put?key=k", "new")
 		b.Committer.Release()
 		b.wantBody(write, "the write", "")
 		b.wantBody(b.begin("/value?key=k", ""), "the value", "new")
-		want(t, "records", b.Records(), 1)
+		want(t, "records", b.ObjectCount(), 1)
 	})
 }
 
@@ -177,7 +177,7 @@ func TestTheNumberOfActivationsIsBounded(t *testing.T) {
 	}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, MaxActivations: 3}
 	inBubbleWith(t, cfg, func(b *bubble) {
-		call := func(name string) *actortest.Call { return b.Begin(b.Target("Thing", name), "GET", "/", "") }
+		call := func(name string) *actortest.Call { return b.StartCall(b.Target("Thing", name), "GET", "/", "") }
 		for _, name := range []string{"a", "b", "c", "a", "d", "a", "b"} {
 			b.wantBody(call(name), name, "")
 			pass(1)
@@ -188,7 +188,7 @@ func TestTheNumberOfActivationsIsBounded(t *testing.T) {
 		// d took the place of b, which was used longest ago; b that of c.
 		d.want(t, "a b c d b")
 		for _, name := range []string{"a", "b", "d"} {
-			b.Begin(b.Target("Thing", name), "GET", "/hold", "")
+			b.StartCall(b.Target("Thing", name), "GET", "/hold", "")
 		}
 		synctest.Wait()
 		b.wantErr(call("e"), "a call with all activations busy", actor.ErrOverloaded)
@@ -213,7 +213,7 @@ func TestTheMailboxIsBounded(t *testing.T) {
 			b.begin("/hold", "")
 			var calls []*actortest.Call
 			for range 1024 {
-				calls = append(calls, b.Begin(b.thing, "GET", "/", ""))
+				calls = append(calls, b.StartCall(b.thing, "GET", "/", ""))
 			}
 			synctest.Wait()
 			b.wantErr(b.begin("/", ""), "the call after 1024", actor.ErrMailboxFull)
@@ -234,7 +234,7 @@ func TestTheMailboxIsBounded(t *testing.T) {
 			b.begin("/hold", "")
 			body := strings.Repeat("x", 1<<20)
 			for range 16 {
-				b.Begin(b.thing, "POST", "/", body)
+				b.StartCall(b.thing, "POST", "/", body)
 			}
 			synctest.Wait()
 			b.wantErr(b.begin("/", "x"), "the call after 16 MiB", actor.ErrMailboxFull)
@@ -311,10 +311,10 @@ func TestTheBytesOfANodeAreBounded(t *testing.T) {
 			wantErr(t, "the third Send", sockets[0].Send(ctx, m), actor.ErrOverloaded)
 			wantErr(t, "Broadcast", s.Broadcast(ctx, m, actor.BroadcastOptions{}), actor.ErrOverloaded)
 		}
-		asking := b.Begin(b.Target("Asker", "a"), "GET", "/", "")
+		asking := b.StartCall(b.Target("Asker", "a"), "GET", "/", "")
 		synctest.Wait()
 		writing := b.begin("/", "")
-		b.wantErr(b.Begin(b.Target("Thing", "b"), "GET", "/", ""), "a call of another object", actor.ErrOverloaded)
+		b.wantErr(b.StartCall(b.Target("Thing", "b"), "GET", "/", ""), "a call of another object", actor.ErrOverloaded)
 		full.open()
 		b.wantBody(asking, "the call that calls another object", "")
 		b.Committer.Release()
@@ -322,7 +322,7 @@ func TestTheBytesOfANodeAreBounded(t *testing.T) {
 		want(t, "messages", len(s.Received()), 2)
 		want(t, "bytes", b.Host.Held(), int64(0))
 		f = nil
-		b.wantBody(b.Begin(b.Target("Thing", "b"), "GET", "/", ""), "a call afterwards", "")
+		b.wantBody(b.StartCall(b.Target("Thing", "b"), "GET", "/", ""), "a call afterwards", "")
 	})
 }
 
@@ -354,7 +354,7 @@ func TestCloseLetsWhatIsUnderWayEnd(t *testing.T) {
 		}()
 		synctest.Wait()
 		b.wantErr(b.begin("/help", ""), "a call of a node that stops", actor.ErrClosing)
-		b.wantErr(b.Begin(b.Target("Thing", "new"), "GET", "/", ""), "a call of a new object", actor.ErrClosing)
+		b.wantErr(b.StartCall(b.Target("Thing", "new"), "GET", "/", ""), "a call of a new object", actor.ErrClosing)
 		wantErr(t, "a message", s.Send("x"), actor.ErrClosing)
 		wantErr(t, "Close", <-closed, nil)
 		b.wantBody(slow, "the call that was under way", "helped 200")
@@ -397,7 +397,7 @@ func TestAHostNeedsAWholeConfig(t *testing.T) {
 				t.Errorf("NewHost with %s = nil, want an error", name)
 			}
 		}
-		wantErr(t, "a call of an unknown class", b.Begin(record.Target{Class: "None"}, "GET", "/", "").Err(), actor.ErrClassMissing)
+		wantErr(t, "a call of an unknown class", b.StartCall(record.Target{Class: "None"}, "GET", "/", "").Err(), actor.ErrClassMissing)
 		if _, ok := b.Host.IDs("None"); ok {
 			t.Error("IDs of an unknown class")
 		}

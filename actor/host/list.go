@@ -22,7 +22,7 @@ func (s *Storage) listTagged(ctx context.Context, opt actor.ListOptions) ([]acto
 		act.mu.Unlock()
 		return nil, err
 	}
-	writes, hidden := act.writes.Pick(r)
+	writes, hidden := act.writes.WritesIn(r)
 	act.mu.Unlock()
 	m := merge{writes: writes, reverse: opt.Reverse, limit: opt.Limit}
 	if !hidden && (!r.HasTo || r.From < r.To) {

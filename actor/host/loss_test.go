@@ -15,21 +15,21 @@ import (
 // answers come first each caller is told what became of its own batch.
 func TestALossAndTheAnswersOfItsBatches(t *testing.T) {
 	// The fate of the second of three batches, and what its caller is told if the answer comes first.
-	fates := map[actortest.Fate]error{
-		actortest.Apply: nil, actortest.Refuse: actor.ErrRejected,
-		actortest.LoseApplied: actor.ErrOutcomeUnknown, actortest.LoseDropped: actor.ErrOutcomeUnknown,
+	fates := map[actortest.CommitOutcome]error{
+		actortest.Apply: nil, actortest.Reject: actor.ErrRejected,
+		actortest.UnknownApplied: actor.ErrOutcomeUnknown, actortest.UnknownDropped: actor.ErrOutcomeUnknown,
 	}
 	for fate, told := range fates {
 		for _, answersFirst := range []bool{true, false} {
 			t.Run(fmt.Sprintf("fate %d, answers first %t", fate, answersFirst), func(t *testing.T) {
 				inBubble(t, behavior{serve: routes{"/put": put}.serve}.class(), func(b *bubble) {
 					b.Committer.Hold()
-					b.Committer.SetFate(loseBatch(2, fate))
+					b.Committer.SetOutcome(loseBatch(2, fate))
 					var calls []*actortest.Call
 					for i := range 3 {
 						calls = append(calls, b.begin(fmt.Sprintf("/put?key=%d", i), "v"))
 					}
-					b.Committer.Refuse(actor.ErrNotOwner) // from now on nobody is let in
+					b.Committer.FailOwnership(actor.ErrNotOwner) // from now on nobody is let in
 					end := func() {
 						for shard := range uint32(4) {
 							b.Host.Shards().SetOwnership(shard, 0)

@@ -82,7 +82,7 @@ func quizBubble(t *testing.T, test func(n *actortest.Node, call func(method, pat
 	synctest.Test(t, func(t *testing.T) {
 		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Quiz": actor.ClassOf(newQuiz, quizMethods()...)}})
 		test(n, func(method, path, body string) string {
-			resp, answer, err := n.Begin(n.Target("Quiz", "a"), method, path, body).Wait()
+			resp, answer, err := n.StartCall(n.Target("Quiz", "a"), method, path, body).Wait()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -173,9 +173,9 @@ func (page) title(context.Context, struct{}) (string, error) { return "<b>", nil
 func TestWhatIsNoMethodGoesToTheHandler(t *testing.T) {
 	start := func(context.Context, actor.State) (page, error) { return page{}, nil }
 	inBubble(t, actor.ClassOf(start, actor.Method("title", page.title)), func(b *bubble) {
-		want(t, "the method", b.Must(b.thing, "POST", "/title", ""), `"<b>"`+"\n")
+		want(t, "the method", b.MustCall(b.thing, "POST", "/title", ""), `"<b>"`+"\n")
 		want(t, "its path with GET", b.get("/title"), "GET /title")
-		want(t, "another path", b.Must(b.thing, "POST", "/other", ""), "POST /other")
+		want(t, "another path", b.MustCall(b.thing, "POST", "/other", ""), "POST /other")
 	})
 }
 

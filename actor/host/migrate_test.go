@@ -65,11 +65,11 @@ func TestAMigrationRunsOnceForEachObject(t *testing.T) {
 		Events: events.Hooks{Migrated: func(class string, _ time.Duration, err error) { runs = append(runs, fmt.Sprint(class, err)) }},
 	}
 	inBubbleOf(t, dated(0, nil), cfg, func(b *bubble) {
-		b.Must(b.thing, "POST", "/put?key=old", "v")
+		b.MustCall(b.thing, "POST", "/put?key=old", "v")
 		want(t, "the version before there was any", b.version(), 0)
 		batches := 0
 		b.upgrade(dated(2, rename(2)))
-		b.Committer.SetFate(func(c *actortest.Commit) actortest.Fate {
+		b.Committer.SetOutcome(func(c *actortest.PendingCommit) actortest.CommitOutcome {
 			if batches++; c.Batch.Version == nil || *c.Batch.Version != 2 || len(c.Batch.Writes) != 2 {
 				t.Errorf("a migration's batch is %+v, want both writes and version 2", c.Batch)
 			}
@@ -78,7 +78,7 @@ func TestAMigrationRunsOnceForEachObject(t *testing.T) {
 		for range 2 {
 			want(t, "what was migrated", b.get("/get?key=new"), "v, 0 to 2")
 		}
-		b.Committer.SetFate(nil)
+		b.Committer.SetOutcome(nil)
 		want(t, "batches", batches, 1)
 		b.Restart()
 		want(t, "what is there after a restart", b.get("/get?key=old"), "-")
@@ -94,16 +94,16 @@ func TestAMigrationRunsOnceForEachObject(t *testing.T) {
 func TestAnEmptyObjectIsNotMigrated(t *testing.T) {
 	never := func(context.Context, actor.State, int) error { return errors.New("there is nothing to migrate") }
 	inBubbleOf(t, dated(4, never), host.Config{}, func(b *bubble) {
-		b.Must(b.thing, "POST", "/put?key=k", "v")
+		b.MustCall(b.thing, "POST", "/put?key=k", "v")
 		want(t, "the version of a new object", b.version(), 4)
-		b.Must(b.thing, "POST", "/clear", "")
+		b.MustCall(b.thing, "POST", "/clear", "")
 		b.Crash(nil) // before its record went
-		want(t, "records", b.Records(), 1)
+		want(t, "records", b.ObjectCount(), 1)
 		for _, version := range []int{5, 3} {
 			b.upgrade(dated(version, never))
-			b.Must(b.thing, "POST", "/put?key=k", "v")
+			b.MustCall(b.thing, "POST", "/put?key=k", "v")
 			want(t, "the version of one that was empty", b.version(), version)
-			b.Must(b.thing, "POST", "/clear", "")
+			b.MustCall(b.thing, "POST", "/clear", "")
 			b.Crash(nil)
 		}
 	})
@@ -134,8 +134,8 @@ func TestAFailedMigrationLeavesTheObject(t *testing.T) {
 				}
 			}}}
 			inBubbleOf(t, dated(0, nil), cfg, func(b *bubble) {
-				b.Must(b.thing, "POST", "/put?key=old", "v")
-				b.Must(b.thing, "GET", "/set?in=1h", "")
+				b.MustCall(b.thing, "POST", "/put?key=old", "v")
+				b.MustCall(b.thing, "GET", "/set?in=1h", "")
 				b.upgrade(dated(1, func(ctx context.Context, s actor.State, _ int) error {
 					if err := s.Storage().DeleteAll(ctx); err != nil {
 						return err
@@ -145,7 +145,7 @@ func TestAFailedMigrationLeavesTheObject(t *testing.T) {
 					}
 					return fail(ctx, s)
 				}))
-				if err := b.Begin(b.thing, "GET", "/get?key=old", "").Err(); err == nil {
+				if err := b.StartCall(b.thing, "GET", "/get?key=old", "").Err(); err == nil {
 					t.Fatal("a call of an object whose migration fails = nil, want an error")
 				}
 				synctest.Wait()
@@ -162,17 +162,17 @@ func TestAFailedMigrationLeavesTheObject(t *testing.T) {
 
 func TestAnObjectThatCannotBeMigratedIsQuarantined(t *testing.T) {
 	inBubbleOf(t, dated(0, nil), host.Config{}, func(b *bubble) {
-		b.Must(b.thing, "POST", "/put?key=old", "v")
+		b.MustCall(b.thing, "POST", "/put?key=old", "v")
 		b.upgrade(dated(1, func(context.Context, actor.State, int) error { return errors.New("no") }))
 		for range 10 {
 			var fault *actor.FaultError
-			if err := b.Begin(b.thing, "GET", "/get?key=old", "").Err(); !errors.As(err, &fault) {
+			if err := b.StartCall(b.thing, "GET", "/get?key=old", "").Err(); !errors.As(err, &fault) {
 				t.Fatalf("a call = %v, want a fault", err)
 			}
 			pass(time.Second)
 		}
 		var quarantined *host.QuarantineError
-		if err := b.Begin(b.thing, "GET", "/get?key=old", "").Err(); !errors.As(err, &quarantined) {
+		if err := b.StartCall(b.thing, "GET", "/get?key=old", "").Err(); !errors.As(err, &quarantined) {
 			t.Errorf("the call after ten failures = %v, want a quarantine", err)
 		}
 	})
@@ -182,14 +182,14 @@ func TestAnObjectThatCannotBeMigratedIsQuarantined(t *testing.T) {
 func TestAMigrationIsWholeInACrash(t *testing.T) {
 	for _, applied := range []bool{false, true} {
 		inBubbleOf(t, dated(0, nil), host.Config{}, func(b *bubble) {
-			b.Must(b.thing, "POST", "/put?key=old", "v")
+			b.MustCall(b.thing, "POST", "/put?key=old", "v")
 			b.upgrade(dated(1, rename(1)))
 			b.Committer.Hold()
 			call := b.begin("/get?key=new", "")
 			if applied {
 				b.Committer.Step(1)
 				synctest.Wait()
-			} else if call.Over() {
+			} else if call.Done() {
 				t.Error("what was migrated is seen before it is durable")
 			}
 			b.Crash(nil)
@@ -206,11 +206,11 @@ func TestAMigrationIsWholeInACrash(t *testing.T) {
 // An older program neither reads nor changes what a newer one has written.
 func TestANewerObjectIsRefused(t *testing.T) {
 	inBubbleOf(t, dated(2, rename(2)), host.Config{}, func(b *bubble) {
-		b.Must(b.thing, "POST", "/put?key=old", "v")
-		b.Must(b.thing, "GET", "/set?in=1m", "")
+		b.MustCall(b.thing, "POST", "/put?key=old", "v")
+		b.MustCall(b.thing, "GET", "/set?in=1m", "")
 		b.upgrade(dated(1, rename(1)))
 		newer := new(host.VersionError)
-		if err := b.Begin(b.thing, "POST", "/put?key=old", "w").Err(); !errors.As(err,
+		if err := b.StartCall(b.thing, "POST", "/put?key=old", "w").Err(); !errors.As(err,
 			&newer) || *newer != (host.VersionError{Stored: 2, Known: 1}) {
 			t.Errorf("a call to an older program = %v, want a VersionError", err)
 		}
@@ -230,9 +230,9 @@ func TestANewerObjectIsRefused(t *testing.T) {
 func TestVersionsWaitForTheFeatureLevel(t *testing.T) {
 	level := 2
 	inBubbleOf(t, dated(0, nil), host.Config{FeatureLevel: func() int { return level }}, func(b *bubble) {
-		b.Must(b.thing, "POST", "/put?key=old", "v")
+		b.MustCall(b.thing, "POST", "/put?key=old", "v")
 		b.upgrade(dated(1, rename(1)))
-		b.wantErr(b.Begin(b.thing, "GET", "/get?key=new", ""), "a call before all nodes know versions", actor.ErrClassMissing)
+		b.wantErr(b.StartCall(b.thing, "GET", "/get?key=new", ""), "a call before all nodes know versions", actor.ErrClassMissing)
 		want(t, "what is stored", b.stored("old"), "v")
 		level = 3
 		want(t, "what was migrated then", b.get("/get?key=new"), "v, 0 to 1")

@@ -14,7 +14,7 @@ import (
 // writes it waits for what was sealed before. The activation has not ended.
 func (act *activation) emitLocked(o output) {
 	o.dep, o.proved = act.writes.Dependency()
-	o.proved = o.proved || act.host.fault.Has(fault.Unproved)
+	o.proved = o.proved || act.host.fault.Has(fault.NoOwnershipProof)
 	act.outputs.queue.push(o)
 }
 
@@ -74,7 +74,7 @@ func (act *activation) pumpAndUnlock() {
 // pumpLocked does what can be done for the first output, and reports whether that was anything.
 func (act *activation) pumpLocked() bool {
 	committed := act.writes.Committed()
-	if act.host.fault.Has(fault.Ungated) {
+	if act.host.fault.Has(fault.NoOutputGate) {
 		committed = math.MaxUint64
 	}
 	switch act.outputs.next(committed) {
@@ -93,7 +93,7 @@ func (act *activation) pumpLocked() bool {
 		if act.outputs.proved == nil { // once: an output must not cost an allocation
 			act.outputs.proved = act.proofAnswered
 		}
-		proved := act.outputs.prove(act.host.fault.Has(fault.Reordered))
+		proved := act.outputs.prove(act.host.fault.Has(fault.ReorderOutputs))
 		act.mu.Unlock()
 		act.host.committer.Prove(act.target.ID, act.ownership, proved)
 		act.mu.Lock()

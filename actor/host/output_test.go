@@ -83,29 +83,29 @@ func TestNothingLeavesBeforeTheWritesThatItFollows(t *testing.T) {
 	inBubble(t, class, func(b *bubble) {
 		b.Committer.Hold()
 		call := b.begin("/answer", "")
-		if call.Over() {
+		if call.Done() {
 			t.Error("the answer left before the write was committed")
 		}
 		b.Committer.Step(1)
 		b.wantBody(call, "the answer", "ok")
 
 		call = b.begin("/stream", "")
-		if status, body := call.Seen(); status != 0 {
+		if status, body := call.Received(); status != 0 {
 			t.Errorf("seen before the first write was committed: %d %q", status, body)
 		}
 		b.Committer.Step(1)
 		synctest.Wait()
-		if status, body := call.Seen(); status != 200 || body != "head" {
+		if status, body := call.Received(); status != 200 || body != "head" {
 			t.Errorf("seen after the first write was committed: %d %q, want 200 head", status, body)
 		}
 		b.Committer.Step(1)
 		b.wantBody(call, "the whole answer", "head-tail")
 
 		g := b.NewGateway()
-		socket, call := g.Begin(b.thing, "/socket", nil)
+		socket, call := g.StartDial(b.thing, "/socket", nil)
 		synctest.Wait()
-		if call.Over() || len(g.Frames()) != 0 {
-			t.Errorf("before the accept was committed: over %t, frames %v", call.Over(), g.Frames())
+		if call.Done() || len(g.Frames()) != 0 {
+			t.Errorf("before the accept was committed: over %t, frames %v", call.Done(), g.Frames())
 		}
 		b.Committer.Step(1)
 		synctest.Wait()
@@ -146,7 +146,7 @@ func TestNothingLeavesBeforeTheWritesThatItFollows(t *testing.T) {
 		// The run is over, its end is not durable: it is not there for the object,
 		// whatever reads that waits, and a crash would run it again.
 		call = b.begin("/has-alarm", "")
-		if call.Over() {
+		if call.Done() {
 			t.Error("an answer left that shows an end which is not durable")
 		}
 		b.Crash(nil)
@@ -201,7 +201,7 @@ func TestAnOutputWaitsForNoLaterWrite(t *testing.T) {
 		first, second := b.begin("/?v=1", ""), b.begin("/?v=2", "")
 		b.Committer.Step(1)
 		b.wantBody(first, "the answer that waits for the first write", "")
-		if second.Over() {
+		if second.Done() {
 			t.Error("the answer of the second write left with the first")
 		}
 		b.Committer.Step(1)
@@ -210,7 +210,7 @@ func TestAnOutputWaitsForNoLaterWrite(t *testing.T) {
 		call := b.begin("/stream", "")
 		b.Committer.Step(1)
 		synctest.Wait()
-		if status, body := call.Seen(); status != 200 || body != "a" {
+		if status, body := call.Received(); status != 200 || body != "a" {
 			t.Errorf("seen with a committed and b not: %d %q, want 200 a", status, body)
 		}
 		b.Committer.Step(1)
@@ -219,10 +219,10 @@ func TestAnOutputWaitsForNoLaterWrite(t *testing.T) {
 		// Starting a call is not a yield point, so a and b are one batch.
 		call = b.begin("/call", "")
 		synctest.Wait()
-		if n := b.Committer.Waiting(); n != 1 {
+		if n := b.Committer.Pending(); n != 1 {
 			t.Fatalf("%d batches wait, want 1", n)
 		}
-		if call.Over() {
+		if call.Done() {
 			t.Error("the answer left before b was committed")
 		}
 		b.Committer.Step(1)
@@ -236,7 +236,7 @@ func TestAReadThatSawAnUncommittedWriteWaitsForIt(t *testing.T) {
 		b.Committer.Hold()
 		write := b.begin("/put?key=k", "v")
 		read, other := b.begin("/value?key=k", ""), b.begin("/value?key=other", "")
-		if read.Over() || other.Over() {
+		if read.Done() || other.Done() {
 			t.Error("a read was answered before the write that it followed")
 		}
 		b.Committer.Release()
@@ -272,7 +272,7 @@ func TestSyncWaitsForEarlierWritesOnly(t *testing.T) {
 		d.want(t, "")
 		b.Committer.Step(1)
 		d.want(t, "synced:<nil>")
-		if later.Over() {
+		if later.Done() {
 			t.Error("the later write was answered before it was committed")
 		}
 		b.Committer.Release()
@@ -297,7 +297,7 @@ func TestWithoutProofOfOwnershipNothingLeaves(t *testing.T) {
 	inBubble(t, class, func(b *bubble) {
 		b.wantBody(b.begin("/put?key=k", "v"), "the write", "")
 		s := b.NewGateway().Dial(b.thing, "/socket")
-		b.Committer.Unproved(actor.ErrNotOwner)
+		b.Committer.FailProofs(actor.ErrNotOwner)
 		b.wantErr(b.begin("/value?key=k", ""), "a read without proof", actor.ErrNotOwner)
 		b.wantErr(b.begin("/value?key=none", ""), "a read of nothing without proof", actor.ErrNotOwner)
 		if err := s.Send("x"); err != nil {
@@ -308,7 +308,7 @@ func TestWithoutProofOfOwnershipNothingLeaves(t *testing.T) {
 			t.Errorf("received %q without proof", got)
 		}
 		b.wantBody(b.begin("/put?key=k", "w"), "a write, which is its own proof,", "")
-		b.Committer.Unproved(nil)
+		b.Committer.FailProofs(nil)
 		b.wantBody(b.begin("/value?key=k", ""), "the read with proof", "w")
 	})
 }
@@ -359,7 +359,7 @@ func TestALargeAnswerLeavesAtOnce(t *testing.T) {
 		b.Committer.HoldProofs() // the write is one, and a further part would need another
 		call := b.begin("/", "")
 		synctest.Wait()
-		want(t, "the call is over", call.Over(), true)
+		want(t, "the call is over", call.Done(), true)
 		b.Committer.ReleaseProofs()
 		resp, body, err := call.Wait()
 		if err != nil || len(body) != size || resp.Header.Get("Content-Length") != fmt.Sprint(size) {

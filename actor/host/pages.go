@@ -32,7 +32,7 @@ func (p Pages) Undone(ctx context.Context) (uint32, error) {
 	if _, err := p.act.enterLocked(ctx); err != nil {
 		return 0, err
 	}
-	return p.act.writes.Undone(), nil
+	return p.act.writes.PageRollbacks(), nil
 }
 
 // Read returns a page, nil if there is none. It must not be changed.

@@ -23,7 +23,7 @@ func TestALateProof(t *testing.T) {
 			}
 			inBubble(t, handler(func(actor.State, http.ResponseWriter, *http.Request) {}), func(b *bubble) {
 				if broken {
-					b.Host.Break(fault.Unproved)
+					b.Host.Break(fault.NoOwnershipProof)
 				}
 				wantVariant(t, checkLateProof(b), broken)
 			})
@@ -38,7 +38,7 @@ func checkLateProof(b *bubble) error {
 	over := func() (n int) {
 		synctest.Wait()
 		for _, c := range calls {
-			if c.Over() {
+			if c.Done() {
 				n++
 			}
 		}
@@ -78,7 +78,7 @@ func TestALateProofKeepsTheOrder(t *testing.T) {
 			}.class()
 			inBubble(t, class, func(b *bubble) {
 				if broken {
-					b.Host.Break(fault.Reordered)
+					b.Host.Break(fault.ReorderOutputs)
 				}
 				socket := b.NewGateway().Dial(b.thing, "/socket")
 				b.Committer.HoldProofs()
@@ -115,13 +115,13 @@ func TestALateRefusalOfAProof(t *testing.T) {
 		outside.open()
 		synctest.Wait()
 		wrote := b.begin("/write?key=k", "v") // its commit would prove it, but it keeps its place
-		want(t, "calls that are over before the proof", read.Over() || effect.Over() || wrote.Over(), false)
-		b.Committer.Unproved(actor.ErrNotOwner)
+		want(t, "calls that are over before the proof", read.Done() || effect.Done() || wrote.Done(), false)
+		b.Committer.FailProofs(actor.ErrNotOwner)
 		b.Committer.ReleaseProofs()
 		b.wantErr(read, "the read", actor.ErrNotOwner)
 		b.wantErr(effect, "the call that was outside", actor.ErrOutcomeUnknown)
 		b.wantErr(wrote, "the write that was committed behind it", actor.ErrOutcomeUnknown)
-		b.Committer.Unproved(nil)
+		b.Committer.FailProofs(nil)
 		b.get("/read")
 		want(t, "the write", b.stored("k"), "v")
 	})
@@ -148,11 +148,11 @@ func TestAProofAfterTheEnd(t *testing.T) {
 					b.wantErr(read, "a read of an ownership that is over", actor.ErrNotOwner)
 				} else {
 					b.wantFault(b.begin("/panic", ""), "the panicking call")
-					want(t, "the read is over", read.Over(), false)
+					want(t, "the read is over", read.Done(), false)
 				}
 				next := b.begin("/read", "")
 				pass(time.Second)
-				want(t, "the next read is over before its proof", next.Over(), false)
+				want(t, "the next read is over before its proof", next.Done(), false)
 				b.Committer.ReleaseProofs()
 				if !lost {
 					b.wantBody(read, "the read", "")

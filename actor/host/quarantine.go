@@ -149,11 +149,11 @@ func makeRoom[V any](m map[actor.ID]V, most int) {
 
 // stored returns the objects of this node's shards that are refused now, with the names
 // from which the IDs of their classes derive.
-func (q *quarantines) stored(now time.Time) (all []record.Quarantined, err error) {
+func (q *quarantines) stored(now time.Time) (all []record.QuarantinedObject, err error) {
 	for _, shard := range q.owned() {
-		err := q.store.Poisons(shard, func(object actor.ID, p record.Poison) bool {
-			if wait, refused := p.Refuses(now); refused {
-				all = append(all, record.Quarantined{
+		err := q.store.QuarantineStates(shard, func(object actor.ID, p record.QuarantineState) bool {
+			if wait, refused := p.Remaining(now); refused {
+				all = append(all, record.QuarantinedObject{
 					Class: p.Class, ID: object, Name: p.Name, Strikes: int(p.Strikes), Until: now.Add(wait),
 				})
 			}
@@ -162,7 +162,7 @@ func (q *quarantines) stored(now time.Time) (all []record.Quarantined, err error
 		if err == nil {
 			err = q.store.DamagedObjects(shard, func(object actor.ID, mark store.DamageMark) {
 				if mark.Class != "" {
-					all = append(all, record.Quarantined{Class: mark.Class, ID: object, Name: mark.Name, Damaged: true})
+					all = append(all, record.QuarantinedObject{Class: mark.Class, ID: object, Name: mark.Name, Damaged: true})
 				}
 			})
 		}
@@ -175,7 +175,7 @@ func (q *quarantines) stored(now time.Time) (all []record.Quarantined, err error
 
 // Quarantined returns the objects of this node's shards that are refused now, with the
 // names by which their classes are reached.
-func (h *Host) Quarantined() ([]record.Quarantined, error) {
+func (h *Host) Quarantined() ([]record.QuarantinedObject, error) {
 	all, err := h.quarantines.stored(time.Now())
 	for i := range all {
 		all[i].Class = h.classes.nameOf(all[i].Class)

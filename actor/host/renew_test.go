@@ -41,15 +41,15 @@ func TestClassesComeAndGo(t *testing.T) {
 		}
 		set(map[string]actor.Class{"shop/Cart": versioned("1", nil)}, "<nil>")
 		cart := b.Target("shop/Cart", "a")
-		want(t, "the new class", b.Must(cart, "GET", "/", ""), "1")
+		want(t, "the new class", b.MustCall(cart, "GET", "/", ""), "1")
 		set(map[string]actor.Class{"shop/Cart": versioned("2", nil), "Thing": versioned("2", nil)},
 			`actor: class "Thing" is one that the node always has; give the other one another name`)
 		set(map[string]actor.Class{"shop/Cart": versioned("2", nil)}, "<nil>")
-		want(t, "an object in memory", b.Must(cart, "GET", "/", ""), "1")
+		want(t, "an object in memory", b.MustCall(cart, "GET", "/", ""), "1")
 		pass(2 * time.Minute)
-		want(t, "after it has left memory", b.Must(cart, "GET", "/", ""), "2")
+		want(t, "after it has left memory", b.MustCall(cart, "GET", "/", ""), "2")
 		set(nil, "<nil>")
-		c := b.Begin(cart, "GET", "/", "")
+		c := b.StartCall(cart, "GET", "/", "")
 		b.wantErr(c, "a call of a class that is gone", actor.ErrClassMissing)
 		b.wantErr(c, "a call of a class that is gone", actor.ErrNotOwner) // tried again by those who may
 		want(t, "the fixed class", b.get("/"), "fixed")
@@ -77,24 +77,24 @@ func TestRenew(t *testing.T) {
 		}
 		set("1")
 		idle, busy := b.Target("New", "idle"), b.Target("New", "busy")
-		b.Must(idle, "GET", "/", "")
+		b.MustCall(idle, "GET", "/", "")
 		hibernates, bound := g.Dial(idle, "/socket"), g.Dial(idle, "/bound")
-		waiting := b.Begin(busy, "GET", "/wait", "")
+		waiting := b.StartCall(busy, "GET", "/wait", "")
 		synctest.Wait()
 		set("2")
 		over := renew(30 * time.Second)
 		pass(time.Second)
-		want(t, "an idle object after a second", b.Must(idle, "GET", "/", ""), "2")
-		want(t, "a busy object after a second", b.Must(busy, "GET", "/", ""), "1")
+		want(t, "an idle object after a second", b.MustCall(idle, "GET", "/", ""), "2")
+		want(t, "a busy object after a second", b.MustCall(busy, "GET", "/", ""), "1")
 		_, closed := hibernates.Closed()
 		want(t, "the socket is closed", closed, false)
 		info, _ := bound.Closed()
 		want(t, "the bound socket's code", info.Code, 1012)
 
 		pass(30 * time.Second) // now new events wait
-		next := b.Begin(busy, "GET", "/", "")
+		next := b.StartCall(busy, "GET", "/", "")
 		pass(time.Second)
-		want(t, "a new call is over while the old one runs", next.Over(), false)
+		want(t, "a new call is over while the old one runs", next.Done(), false)
 		gate.open()
 		b.wantBody(waiting, "the call that ran on", "")
 		pass(time.Second)
@@ -103,7 +103,7 @@ func TestRenew(t *testing.T) {
 
 		gate = newDoor()
 		set("3")
-		b.Must(idle, "GET", "/", "")
+		b.MustCall(idle, "GET", "/", "")
 	})
 }
 
@@ -143,7 +143,7 @@ func TestABoundSocketEndsWithItsActivation(t *testing.T) {
 		synctest.Wait()
 		info, _ := s.Closed()
 		want(t, "the code at the end of the activation", info.Code, 1006)
-		b.Must(b.thing, "POST", "/put?key=k", "v")
+		b.MustCall(b.thing, "POST", "/put?key=k", "v")
 		d.want(t, "hello start")
 
 		s = g.Dial(b.thing, "/socket")
@@ -225,7 +225,7 @@ func TestAlarmsWaitForTheirClass(t *testing.T) {
 	}.class()}
 	inBubble(t, versioned("fixed", nil), func(b *bubble) {
 		wantErr(t, "Set", b.Host.Classes().Set(late), nil)
-		b.Must(b.Target("Late", "a"), "POST", "/", "")
+		b.MustCall(b.Target("Late", "a"), "POST", "/", "")
 		pass(2 * time.Minute)
 		wantErr(t, "Set", b.Host.Classes().Set(nil), nil)
 		pass(61 * time.Second)

@@ -25,7 +25,7 @@ func TestAHandlerThatRunsForLongIsReported(t *testing.T) {
 	inBubble(t, class, func(b *bubble) {
 		b.begin("/guilty", "")
 		for i := range 20 {
-			b.Begin(b.Target("Thing", fmt.Sprint(i)), http.MethodGet, "/innocent", "")
+			b.StartCall(b.Target("Thing", fmt.Sprint(i)), http.MethodGet, "/innocent", "")
 		}
 		pass(4 * time.Second)
 		innocent.open()
@@ -35,7 +35,7 @@ func TestAHandlerThatRunsForLongIsReported(t *testing.T) {
 		}
 		innocent.shut()
 		for i := range 20 {
-			b.Begin(b.Target("Thing", fmt.Sprint(i)), http.MethodGet, "/innocent", "")
+			b.StartCall(b.Target("Thing", fmt.Sprint(i)), http.MethodGet, "/innocent", "")
 		}
 		pass(2 * time.Second)
 		log := b.Log.String()
@@ -63,7 +63,7 @@ func TestAilment(t *testing.T) {
 	inBubbleWith(t, cfg, func(b *bubble) {
 		start := func(first, last int) {
 			for i := first; i <= last; i++ {
-				b.Begin(b.Target("Thing", fmt.Sprint(i)), http.MethodGet, "/slow", "")
+				b.StartCall(b.Target("Thing", fmt.Sprint(i)), http.MethodGet, "/slow", "")
 			}
 			pass(31 * time.Second)
 		}

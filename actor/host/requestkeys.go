@@ -45,7 +45,7 @@ func (k *requestKeys) start() { k.times.start(k.sweep) }
 
 // clientOf returns as whom a caller shares the bounds of the keys with others.
 func (k *requestKeys) clientOf(r *http.Request) record.ClientID {
-	return idempotency.ClientOf(k.secret, requestmeta.ClientIP(r.Context()))
+	return idempotency.ClientID(k.secret, requestmeta.ClientIP(r.Context()))
 }
 
 // sweep proposes to remove what has expired and says how long to wait until the
@@ -99,7 +99,7 @@ func (k *requestKeys) sweepShard(shard uint32, ms int64) {
 			batches[key.Object] = &record.Batch{Object: key.Object}
 		}
 		b := batches[key.Object]
-		b.Keyed = append(b.Keyed, record.KeyedChange{Op: record.KeyedExpired, Key: key.Key, Expires: key.Expires})
+		b.Idempotency = append(b.Idempotency, record.IdempotencyChange{Op: record.IdempotencyExpired, Key: key.Key, Expires: key.Expires})
 	}
 	k.mu.Lock()
 	k.pending += len(batches)
@@ -138,18 +138,18 @@ func (k *requestKeys) swept(shard uint32, err error) {
 
 // clear forgets what an object of this node keeps, as far as forget selects it, and returns
 // when that is durable.
-func (k *requestKeys) clear(ctx context.Context, object actor.ID, forget func([]record.KeyedChange) []record.KeyedChange) error {
+func (k *requestKeys) clear(ctx context.Context, object actor.ID, forget func([]record.IdempotencyChange) []record.IdempotencyChange) error {
 	ownership, err := k.committer.Ownership(object)
 	if err != nil {
 		return err
 	}
-	keys, err := k.store.AllKeys(object)
+	keys, err := k.store.IdempotencyDeletions(object)
 	if err != nil {
 		return fmt.Errorf("actor: read the request keys of %s: %w", object, err)
 	}
 	for part := range slices.Chunk(forget(keys), sweepKeys) {
 		answer := make(chan error, 1)
-		k.committer.write(ownership, &record.Batch{Object: object, Keyed: part}, func(err error) { answer <- err })
+		k.committer.write(ownership, &record.Batch{Object: object, Idempotency: part}, func(err error) { answer <- err })
 		select {
 		case err = <-answer:
 		case <-ctx.Done():

@@ -25,7 +25,7 @@ const residentsPart = 4
 type residents struct {
 	// Fixed.
 	limit  int64
-	ledger *membudget.Ledger
+	ledger *membudget.Budget
 	pool   *compute.Pool // for residents at work
 
 	mu    sync.Mutex // guards the following fields; a leaf
@@ -40,7 +40,7 @@ type residence struct {
 	at       *list.Element // in order; nil: it takes nothing
 }
 
-func newResidents(l *membudget.Ledger) *residents {
+func newResidents(l *membudget.Budget) *residents {
 	pool := compute.NewPool(max(1, runtime.GOMAXPROCS(0)-1), l)
 	return &residents{limit: l.Limit() / residentsPart, ledger: l, pool: pool, of: make(map[*activation]*residence)}
 }

@@ -75,7 +75,7 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 	if !bodyAllowed(w.status) {
 		return 0, http.ErrBodyNotAllowed
 	}
-	if ev.key != nil && len(w.buffer)+len(p) > idempotency.MaxAnswerBytes {
+	if ev.key != nil && len(w.buffer)+len(p) > idempotency.MaxResponseBytes {
 		return 0, w.tooLarge()
 	}
 	over := len(w.buffer) > 0 && len(w.buffer)+len(p) > limit
@@ -172,10 +172,10 @@ func (w *responseWriter) emit(end bool) {
 	switch {
 	case !end || w.ev.key == nil:
 	case p.status == http.StatusServiceUnavailable && !w.ev.applied && !w.act.writes.ChangesObject():
-		w.act.writes.ReleaseCall(w.ev.key.Text) // 503 tells the client to retry
+		w.act.writes.ReleaseRequest(w.ev.key.Text) // 503 tells the client to retry
 	default:
-		kept := idempotency.Answer{Status: p.status, Header: p.header, Body: p.body}
-		w.act.writes.AnswerCall(w.ev.key.Text, kept.Append(nil))
+		kept := idempotency.Response{Status: p.status, Header: p.header, Body: p.body}
+		w.act.writes.CompleteRequest(w.ev.key.Text, kept.Append(nil))
 	}
 	w.act.emitLocked(output{ev: w.ev, send: func(err error) { w.release(p, err) }})
 }
@@ -191,7 +191,7 @@ func (w *responseWriter) abort() bool {
 		return false
 	}
 	if ev.key != nil {
-		act.writes.AbortCall(ev.key.Text)
+		act.writes.AbortRequest(ev.key.Text)
 	}
 	failure := act.fault("handler aborted its response", http.ErrAbortHandler.Error(), "")
 	act.emitLocked(output{ev: ev, send: func(err error) { w.answer.fail(cmp.Or(err, failure)) }})

@@ -65,7 +65,7 @@ func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 	s.supersedeLocked(w.upgrade)
 	act.frameLocked(
 		w.ev, s.conn.Gateway(),
-		record.Frame{Kind: record.FrameOpen, Socket: s.conn, Tags: s.tags, Protocol: s.protocol, Auto: act.writes.Auto()},
+		record.Frame{Kind: record.FrameOpen, Socket: s.conn, Tags: s.tags, Protocol: s.protocol, Auto: act.writes.AutoReply()},
 	)
 	for _, f := range missed {
 		act.frameLocked(w.ev, s.conn.Gateway(), record.Frame{Kind: record.FrameMessage, Socket: s.conn, Message: f.Message, Data: f.Data})
@@ -102,10 +102,10 @@ func reaches(f *record.Frame, s *Socket) bool {
 
 // resumeBytes returns what a batch takes at most that moves a socket to another connection.
 func resumeBytes(missed []*record.Frame) int {
-	const handshake = 2*record.SessionChangeBytes + 2*(maxResumeFrame+outbox.MinKeptBytes)
+	const handshake = 2*record.SessionChangeBytes + 2*(maxResumeFrame+outbox.MinRetainedBytes)
 	growth := handshake
 	for _, f := range missed {
-		growth += len(f.Data) + record.FrameBytes(f) + outbox.MinKeptBytes
+		growth += len(f.Data) + record.FrameBytes(f) + outbox.MinRetainedBytes
 	}
 	return growth
 }

@@ -105,9 +105,9 @@ func inHall(t *testing.T, test func(b *bubble, h *hall, first, second *actortest
 	cfg := host.Config{
 		Classes: map[string]actor.Class{"Thing": h.class()},
 		Ledger:  membudget.New(128 << 20), // the outbox holds 8 MiB
-		Network: &actortest.Network{Over: func(start uint64) bool { return start == 100 && over.Load() }},
+		Network: &actortest.Network{IsGone: func(start uint64) bool { return start == 100 && over.Load() }},
 	}
-	inBubbleWith(t, cfg, func(b *bubble) { test(b, h, b.OtherGateway(100), b.OtherGateway(200), over) })
+	inBubbleWith(t, cfg, func(b *bubble) { test(b, h, b.NewRemoteGateway(100), b.NewRemoteGateway(200), over) })
 }
 
 // resumed is what a client finds that comes back after its gateway died: nil, or
@@ -127,7 +127,7 @@ func resumed(t *testing.T, prepare func(*host.Host), restart bool) (err error) {
 		over.Store(true)
 		time.Sleep(20 * time.Second)
 		b.get("/say?three")
-		now, call := second.Begin(b.thing, sessionPath, nil)
+		now, call := second.StartDial(b.thing, sessionPath, nil)
 		if err = call.Err(); err != nil {
 			return
 		}
@@ -210,7 +210,7 @@ func missedByBoth(t *testing.T, prepare func(*host.Host)) (got []string) {
 		over.Store(true)
 		b.Host.Sockets().RemoveGateway(100, attaching{first})
 		b.Committer.NextOwnership()
-		now, call := second.Begin(b.thing, sessionPath, nil)
+		now, call := second.StartDial(b.thing, sessionPath, nil)
 		if err := call.Err(); err != nil || header(call).Get(actor.SessionHeader) != "resumed" {
 			t.Errorf("back: %v, %s %q, want resumed", err, actor.SessionHeader, header(call).Get(actor.SessionHeader))
 		}
@@ -287,7 +287,7 @@ func TestSessionsEndAfterALoad(t *testing.T) {
 		if _, ends, _ := h.told(); !slices.Equal(ends, []string{"1006"}) {
 			t.Errorf("the object heard %q, want 1006", ends)
 		}
-		_, call := second.Begin(b.thing, sessionPath, nil)
+		_, call := second.StartDial(b.thing, sessionPath, nil)
 		if err := call.Err(); err != nil || header(call).Get(actor.SessionHeader) != "new" {
 			t.Errorf("a session that is over: %v, %s %q, want a new one", err, actor.SessionHeader, header(call).Get(actor.SessionHeader))
 		}
@@ -328,7 +328,7 @@ func TestSessionsDiffer(t *testing.T) {
 			"short", sessionKey + "&" + actor.SessionParameter + "=" + sessionKey, strings.Repeat("a", 22),
 			strings.Repeat("0123456", 5), sessionKey + sessionKey + "x", sessionKey + "%20",
 		} {
-			_, call := first.Begin(b.thing, "/join?"+actor.SessionParameter+"="+bad, nil)
+			_, call := first.StartDial(b.thing, "/join?"+actor.SessionParameter+"="+bad, nil)
 			b.wantErr(call, bad, actor.ErrSession)
 		}
 	})
@@ -349,7 +349,7 @@ func TestResumeNeverAfterACut(t *testing.T) {
 				synctest.Wait()
 				var call *actortest.Call
 				if !next { // its event is before that of the close
-					_, call = second.Begin(b.thing, sessionPath, nil)
+					_, call = second.StartDial(b.thing, sessionPath, nil)
 					synctest.Wait()
 				}
 				close(h.hold)
@@ -358,7 +358,7 @@ func TestResumeNeverAfterACut(t *testing.T) {
 				}
 				if next {
 					b.Committer.NextOwnership()
-					_, call = second.Begin(b.thing, sessionPath, nil)
+					_, call = second.StartDial(b.thing, sessionPath, nil)
 				}
 				if err := call.Err(); err != nil || header(call).Get(actor.SessionHeader) != "new" {
 					t.Errorf("after a cut: %v, %s %q, want a new session", err, actor.SessionHeader, header(call).Get(actor.SessionHeader))
@@ -385,9 +385,9 @@ func TestSessionAsSubprotocol(t *testing.T) {
 		}
 	}}.class()
 	inBubble(t, class, func(b *bubble) {
-		gateway := b.OtherGateway(100)
+		gateway := b.NewRemoteGateway(100)
 		begin := func(path string, offers ...string) *actortest.Call {
-			_, call := gateway.Begin(b.thing, path, http.Header{"Sec-Websocket-Protocol": offers})
+			_, call := gateway.StartDial(b.thing, path, http.Header{"Sec-Websocket-Protocol": offers})
 			synctest.Wait()
 			return call
 		}

@@ -42,9 +42,9 @@ func inTwo(t *testing.T, class actor.Class, test func(near, far *bubble)) {
 		far := &bubble{Node: actortest.New(t, cfg), t: t}
 		near.thing = near.Target("Thing", "a")
 		far.thing = near.thing
-		nearNetwork.Others, farNetwork.Others = far.Host, near.Host
-		near.Committer.Own(func(id actor.ID) bool { return id == near.thing.ID })
-		far.Committer.Own(func(id actor.ID) bool { return id != near.thing.ID })
+		nearNetwork.Router, farNetwork.Router = far.Host, near.Host
+		near.Committer.SetOwned(func(id actor.ID) bool { return id == near.thing.ID })
+		far.Committer.SetOwned(func(id actor.ID) bool { return id != near.thing.ID })
 		test(near, far)
 	})
 }
@@ -144,12 +144,12 @@ func TestACallToAnotherNodeIsCancelled(t *testing.T) {
 		network := new(actortest.Network)
 		b := &bubble{Node: actortest.New(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, Network: network}), t: t}
 		b.thing = b.Target("Thing", "a")
-		network.Others = detour{b.Host, func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+		network.Router = detour{b.Host, func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 			<-r.Context().Done()
 			d.add("over")
 			return actor.ErrCallerLeft
 		}}
-		b.Committer.Own(func(id actor.ID) bool { return id == b.thing.ID })
+		b.Committer.SetOwned(func(id actor.ID) bool { return id == b.thing.ID })
 		late := b.begin("/deadline", "")
 		pass(time.Second)
 		b.wantBody(late, "the call", "")
@@ -207,9 +207,9 @@ func checkOrderOnTheWay(t *testing.T, broken bool) (err error) {
 	}.serve}.class()
 	inTwo(t, class, func(near, far *bubble) {
 		if broken {
-			near.Host.Break(fault.Unordered)
+			near.Host.Break(fault.NoCallOrder)
 		}
-		near.network.Others = detour{far.Host, func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
+		near.network.Router = detour{far.Host, func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 			sleep(time.Duration(len(r.URL.Query().Get("n"))*37%3+1) * time.Millisecond)
 			if n := r.URL.Query().Get("n"); n == "3" || n == "14" {
 				sleep(50 * time.Millisecond)
@@ -260,13 +260,13 @@ func TestCallsThatWaitAreSentAgain(t *testing.T) {
 	}.serve}.class()
 	inTwo(t, class, func(near, far *bubble) {
 		callee := near.Target("Thing", "callee")
-		near.Committer.Own(func(actor.ID) bool { return true })
-		far.Committer.Own(func(actor.ID) bool { return false })
-		hanging := near.Begin(callee, "GET", "/hang", "")
+		near.Committer.SetOwned(func(actor.ID) bool { return true })
+		far.Committer.SetOwned(func(actor.ID) bool { return false })
+		hanging := near.StartCall(callee, "GET", "/hang", "")
 		synctest.Wait()
 		call := near.begin("/many", "") // posted on this node, behind the one that hangs
-		near.Committer.Own(func(id actor.ID) bool { return id == near.thing.ID })
-		far.Committer.Own(func(id actor.ID) bool { return id != near.thing.ID })
+		near.Committer.SetOwned(func(id actor.ID) bool { return id == near.thing.ID })
+		far.Committer.SetOwned(func(id actor.ID) bool { return id != near.thing.ID })
 		near.Host.Disown(callee.ID)
 		near.wantErr(hanging, "the call that hangs", actor.ErrNotOwner)
 		hang.open()

@@ -191,7 +191,7 @@ func (ev *event) report(ran time.Duration, expired bool) {
 	stack := act.host.runners.stack(ev.runner.Load())
 	act.log().Warn("a handler runs for too long", "name", act.state.Name(), "kind", ev.kind.String(), "ran", ran.Round(time.Millisecond),
 		"ended", expired, "stack", stack)
-	act.host.events.Reported(act.class.name)
+	act.host.events.StackLogged(act.class.name)
 }
 
 // fate is invocation.outcome for a caller without the lock.

@@ -82,7 +82,7 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 	}
 	act.frameLocked(
 		ev, socket.id.Gateway(),
-		record.Frame{Kind: record.FrameOpen, Socket: socket.id, Tags: tags, Protocol: opt.Protocol, Auto: act.writes.Auto()},
+		record.Frame{Kind: record.FrameOpen, Socket: socket.id, Tags: tags, Protocol: opt.Protocol, Auto: act.writes.AutoReply()},
 	)
 	rw.acceptLocked(opt.Protocol, session)
 	return socket, nil
@@ -179,7 +179,7 @@ func (s *State) SetAutoReply(ctx context.Context, reply *actor.AutoReply) error 
 	if reply != nil {
 		reply = &actor.AutoReply{Request: reply.Request, Reply: reply.Reply}
 	}
-	act.writes.ChangeAuto(reply)
+	act.writes.SetAutoReply(reply)
 	for _, gateway := range act.sockets.gateways() {
 		act.frameLocked(ev, gateway, record.Frame{Kind: record.FrameAutoReply, Auto: reply})
 	}
@@ -193,7 +193,7 @@ func (s *State) AutoReply(ctx context.Context) (*actor.AutoReply, error) {
 	if _, err := s.act.enterLocked(ctx); err != nil {
 		return nil, err
 	}
-	stored := s.act.writes.Auto()
+	stored := s.act.writes.AutoReply()
 	if stored == nil {
 		return nil, nil //nolint:nilnil // no automatic reply is an answer, not a failure
 	}

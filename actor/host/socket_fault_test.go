@@ -30,12 +30,12 @@ func TestAFailureAfterAcceptIsSeenByTheClient(t *testing.T) {
 	}.serve}.class()
 	inBubble(t, class, func(b *bubble) {
 		g := b.NewGateway()
-		_, call := g.Begin(b.thing, "/panic", nil)
+		_, call := g.StartDial(b.thing, "/panic", nil)
 		b.wantFault(call, "the panicking request")
-		b.Committer.SetFate(func(*actortest.Commit) actortest.Fate { return actortest.Refuse })
-		_, call = g.Begin(b.thing, "/socket", nil)
+		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.Reject })
+		_, call = g.StartDial(b.thing, "/socket", nil)
 		b.wantErr(call, "a request whose accept is refused", actor.ErrRejected)
-		b.Committer.SetFate(nil)
+		b.Committer.SetOutcome(nil)
 		b.Committer.NextOwnership()
 		want(t, "frames", len(g.Frames()), 0)
 		want(t, "open sockets", b.get("/count"), "0")
@@ -120,7 +120,7 @@ func TestAFailingSocketHandlerDoesNotComeBack(t *testing.T) {
 }
 
 func TestAMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
-	for fate, code := range map[actortest.Fate]int{actortest.Refuse: 1013, actortest.LoseDropped: 1011, actortest.LoseApplied: 1011} {
+	for fate, code := range map[actortest.CommitOutcome]int{actortest.Reject: 1013, actortest.UnknownDropped: 1011, actortest.UnknownApplied: 1011} {
 		var d diary
 		class := chatty(&d, behavior{message: func(ctx context.Context, s actor.State, socket actor.Socket, text string) error {
 			if text == "write" {
@@ -134,7 +134,7 @@ func TestAMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
 			b.Committer.Hold()
 			b.send(writer, "write")
 			b.send(reader, "read") // it saw the lost write
-			b.Committer.SetFate(loseBatch(1, fate))
+			b.Committer.SetOutcome(loseBatch(1, fate))
 			b.Committer.Release()
 			synctest.Wait()
 			b.Committer.NextOwnership()
@@ -161,14 +161,14 @@ func TestAMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
 }
 
 func TestAFailingSocketHandlerWhoseAmendsAreLost(t *testing.T) {
-	for fate, code := range map[actortest.Fate]int{actortest.Refuse: 1013, actortest.LoseDropped: 1011} {
+	for fate, code := range map[actortest.CommitOutcome]int{actortest.Reject: 1013, actortest.UnknownDropped: 1011} {
 		var d diary
 		class := chatty(&d, behavior{message: func(context.Context, actor.State, actor.Socket, string) error {
 			panic("on purpose")
 		}}).class()
 		inBubble(t, class, func(b *bubble) {
 			s := b.NewGateway().Dial(b.thing, "/socket")
-			b.Committer.SetFate(loseBatch(1, fate))
+			b.Committer.SetOutcome(loseBatch(1, fate))
 			b.send(s, "bad")
 			b.Committer.NextOwnership()
 			info, ok := s.Closed()
@@ -183,11 +183,11 @@ func TestAFailingSocketHandlerWhoseAmendsAreLost(t *testing.T) {
 }
 
 func TestACloseWhoseBatchIsLost(t *testing.T) {
-	for _, fate := range []actortest.Fate{actortest.Refuse, actortest.LoseDropped} {
+	for _, fate := range []actortest.CommitOutcome{actortest.Reject, actortest.UnknownDropped} {
 		var d diary
 		inBubble(t, chatty(&d, behavior{}).class(), func(b *bubble) {
 			s := b.NewGateway().Dial(b.thing, "/socket")
-			b.Committer.SetFate(loseBatch(1, fate))
+			b.Committer.SetOutcome(loseBatch(1, fate))
 			s.Close(actor.CloseInfo{Code: 1001, Reason: "away", Clean: true}, nil)
 			synctest.Wait()
 			b.Committer.NextOwnership()

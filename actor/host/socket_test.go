@@ -110,7 +110,7 @@ func TestAcceptingASocket(t *testing.T) {
 	inBubble(t, class, func(b *bubble) {
 		g := b.NewGateway()
 		header := http.Header{"Sec-Websocket-Protocol": {"chat.v1, chat.v2", "chat.v3"}}
-		s, call := g.Begin(b.thing, "/socket", header)
+		s, call := g.StartDial(b.thing, "/socket", header)
 		resp, _, err := call.Wait()
 		if err != nil || resp.StatusCode != http.StatusSwitchingProtocols || resp.Header.Get("Sec-Websocket-Protocol") != "chat.v2" {
 			t.Errorf("the answer is %d %v, %v, want 101 with chat.v2", resp.StatusCode, resp.Header, err)
@@ -119,8 +119,8 @@ func TestAcceptingASocket(t *testing.T) {
 		if len(frames) != 1 || frames[0].Kind != record.FrameOpen || frames[0].Socket != s.ID() || frames[0].Protocol != "chat.v2" {
 			t.Errorf("frames %+v, want one FrameOpen", frames)
 		}
-		b.Must(b.Target("Thing", "plain"), "GET", "/plain", "")
-		_, call = g.Begin(b.Target("Thing", "late"), "/late", nil)
+		b.MustCall(b.Target("Thing", "plain"), "GET", "/plain", "")
+		_, call = g.StartDial(b.Target("Thing", "late"), "/late", nil)
 		if resp, _, err := call.Wait(); err != nil || resp.StatusCode != http.StatusTeapot {
 			t.Errorf("a request that was not accepted = %d, %v, want 418", resp.StatusCode, err)
 		}
@@ -507,7 +507,7 @@ func TestTheNumberOfSocketsIsBounded(t *testing.T) {
 		for range actor.MaxSockets {
 			g.Dial(b.thing, "/")
 		}
-		_, call := g.Begin(b.thing, "/", nil)
+		_, call := g.StartDial(b.thing, "/", nil)
 		_, body, err := call.Wait()
 		if err != nil || strings.TrimSpace(body) != actor.ErrTooManySockets.Error() {
 			t.Errorf("one socket more = %q, %v, want %v", body, err, actor.ErrTooManySockets)

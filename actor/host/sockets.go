@@ -83,7 +83,7 @@ func (s *Sockets) Acknowledge(object actor.ID, gateway, number uint64) {
 }
 
 // Take is Message for a gateway that sends again what was lost.
-func (s *Sockets) Take(ctx context.Context, a record.Arrival) error {
+func (s *Sockets) Take(ctx context.Context, a record.InboundMessage) error {
 	h := s.host
 	if h.work.isClosing() {
 		return actor.ErrClosing
@@ -123,7 +123,7 @@ func (s *Sockets) Take(ctx context.Context, a record.Arrival) error {
 
 // CloseSocket is SocketClosed for a gateway that tells again what was lost. An
 // error means that the close was not taken.
-func (s *Sockets) CloseSocket(c record.Closing) error {
+func (s *Sockets) CloseSocket(c record.InboundClose) error {
 	ev := s.closeEvent(c.Object, c.Socket, c.Info, c.Cause)
 	tell := ev.body
 	ev.body = func(ctx context.Context, ev *event) {
@@ -152,7 +152,7 @@ func (s *Sockets) CloseSocket(c record.Closing) error {
 // FrameAck. While the object has too much to do it waits; ctx ends that wait. An
 // error means that the message was not taken.
 func (h *Host) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, message actor.Message) error {
-	return h.sockets.Take(ctx, record.Arrival{
+	return h.sockets.Take(ctx, record.InboundMessage{
 		Object: object, Socket: socket, Number: number, Message: message,
 		Lost: func(err error) { h.sockets.breakOff(object, socket, err) },
 	})
@@ -162,7 +162,7 @@ func (h *Host) Message(ctx context.Context, object actor.ID, socket actor.Socket
 // the client's side is gone. cause is a protocol error, or nil. When the object
 // knows it durably the gateway gets FrameGone.
 func (h *Host) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
-	c := record.Closing{Object: object, Socket: socket, Info: info, Cause: cause}
+	c := record.InboundClose{Object: object, Socket: socket, Info: info, Cause: cause}
 	c.Lost = func(error) { h.sockets.notTold(object, socket, info) }
 	if err := h.sockets.CloseSocket(c); err != nil {
 		c.Lost(err)

@@ -132,22 +132,22 @@ func (s *starting) resumeClock() error {
 // error means that the activation must not go on.
 func (s *starting) judge() error {
 	act := s.act
-	found, err := act.host.store.Poison(act.target.ID)
+	found, err := act.host.store.QuarantineState(act.target.ID)
 	now, crowded := time.Now(), false
-	if err == nil && found.Left(act.ownership) {
+	if err == nil && found.HasStaleMark(act.ownership) {
 		crowded, err = act.host.quarantines.crowded(act.target.ID, now)
 	}
 	if err != nil {
 		return act.fault("could not read an object's state", err.Error(), "")
 	}
-	if found == (record.Poison{}) && !s.clears {
+	if found == (record.QuarantineState{}) && !s.clears {
 		act.mu.Lock()
 		act.suspicion.judged = true
 		act.mu.Unlock()
 		return nil
 	}
-	want, struck := found.Judged(act.ownership, crowded, now)
-	if act.host.fault.Has(fault.Uncounted) {
+	want, struck := found.AfterTakeover(act.ownership, crowded, now)
+	if act.host.fault.Has(fault.IgnoreMarks) {
 		want, struck = found.Unmarked(), false
 	}
 	act.suspect(func(known *suspicion) {
@@ -155,7 +155,7 @@ func (s *starting) judge() error {
 			reportStrikeLocked(act, want, "a handler was running when the last owner was lost", found.Since)
 		}
 		if s.clears {
-			want = record.Poison{}
+			want = record.QuarantineState{}
 		}
 		known.judge(found, want)
 		act.gate.watch.pause()
@@ -166,7 +166,7 @@ func (s *starting) judge() error {
 	if s.clears {
 		return errCleared
 	}
-	if wait, refused := want.Refuses(now); refused {
+	if wait, refused := want.Remaining(now); refused {
 		act.host.quarantines.add(act.target.ID, now.Add(wait))
 		return &QuarantineError{Wait: wait}
 	}
@@ -189,7 +189,7 @@ func (s *starting) load() error {
 		return err
 	}
 	var parts []*outbox.Part
-	var acknowledged []record.Acknowledged
+	var acknowledged []record.GatewayAck
 	if object.Frame > 0 {
 		acknowledged, err = from.Outbox(act.target.ID, func(first uint64, data []byte) error {
 			part, err := outbox.DecodePart(first, data)

@@ -15,7 +15,7 @@ func (h *Host) Stats() events.Stats {
 		Damaged:     h.store.DamagedCount(),
 	}
 	s.Waiting = max(0, h.work.pending.Load()-s.Running)
-	s.AlarmRuns, s.AlarmRests = h.alarms.count()
+	s.AlarmRuns, s.AlarmsDeferred = h.alarms.count()
 	s.Activations, s.Hibernated = h.activations.count()
 	return s
 }

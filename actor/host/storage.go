@@ -56,7 +56,7 @@ func (s *Storage) PutMany(ctx context.Context, values map[string][]byte) error {
 			return err
 		}
 	}
-	return s.write(ctx, func(w *writebuffer.Writes) error {
+	return s.write(ctx, func(w *writebuffer.Buffer) error {
 		growth := 0
 		for key, value := range values {
 			growth += w.Growth(key, value) + 1 // the tag
@@ -93,7 +93,7 @@ func (s *Storage) DeleteMany(ctx context.Context, keys []string) (int, error) {
 			there = append(there, key)
 		}
 	}
-	err := s.write(ctx, func(w *writebuffer.Writes) error {
+	err := s.write(ctx, func(w *writebuffer.Buffer) error {
 		growth := 0
 		for _, key := range there {
 			growth += w.Growth(key, nil)
@@ -210,7 +210,7 @@ func (s *Storage) PutEncoded(ctx context.Context, tag actor.Encoding, key string
 		return err
 	}
 	stored := tagged(tag, value)
-	return s.write(ctx, func(w *writebuffer.Writes) error {
+	return s.write(ctx, func(w *writebuffer.Buffer) error {
 		if !s.act.roomLocked(w.Growth(key, stored)) {
 			return actor.ErrBatchTooLarge
 		}
@@ -219,7 +219,7 @@ func (s *Storage) PutEncoded(ctx context.Context, tag actor.Encoding, key string
 	})
 }
 
-func (s *Storage) write(ctx context.Context, f func(w *writebuffer.Writes) error) error {
+func (s *Storage) write(ctx context.Context, f func(w *writebuffer.Buffer) error) error {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
 	if _, err := s.act.enterLocked(ctx); err != nil {

@@ -169,11 +169,11 @@ func TestStubsOfNamesAndIDs(t *testing.T) {
 	}
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class.class(), "Other": other, "Asker": scripted(&check)}}
 	inBubbleWith(t, cfg, func(b *bubble) {
-		b.Must(b.Target("Asker", "a"), "GET", "/", "")
+		b.MustCall(b.Target("Asker", "a"), "GET", "/", "")
 		x := b.Target("Thing", "x")
 		b.Restart() // the name of an object that has stored something is stored with it
 		x.Name = ""
-		want(t, "by its ID after a restart", b.Must(x, "GET", "/who", ""), `Thing "x" `+x.ID.String())
+		want(t, "by its ID after a restart", b.MustCall(x, "GET", "/who", ""), `Thing "x" `+x.ID.String())
 	})
 }
 
@@ -304,7 +304,7 @@ func TestErrorsOfCalls(t *testing.T) {
 	}.serve}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": thing, "Asker": scripted(&f)}}
 	inBubbleWith(t, cfg, func(b *bubble) {
-		ask := func() *actortest.Call { return b.Begin(b.Target("Asker", "a"), "GET", "/", "") }
+		ask := func() *actortest.Call { return b.StartCall(b.Target("Asker", "a"), "GET", "/", "") }
 		f = func(ctx context.Context, s actor.State) {
 			var fault *actor.FaultError
 			_, err := stub(t, s, "callee").Do(ctx, request("GET", "/panic", nil))
@@ -321,10 +321,10 @@ func TestErrorsOfCalls(t *testing.T) {
 		}
 		b.wantBody(ask(), "the asker", "")
 
-		b.Begin(b.Target("Thing", "busy"), "GET", "/hang", "")
+		b.StartCall(b.Target("Thing", "busy"), "GET", "/hang", "")
 		synctest.Wait()
 		for range 1024 {
-			b.Begin(b.Target("Thing", "busy"), "GET", "/ok", "")
+			b.StartCall(b.Target("Thing", "busy"), "GET", "/ok", "")
 		}
 		synctest.Wait()
 		f = func(ctx context.Context, s actor.State) {

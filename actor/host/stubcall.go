@@ -68,7 +68,7 @@ func (c *Call) dispatch() error {
 		if !errors.Is(err, actor.ErrNotOwner) {
 			return err
 		}
-		c.sequence.Detour()
+		c.sequence.MarkRouted()
 		c.answer.onSettle(c, false)
 	}
 	return h.work.background(func() { c.route(c.answer) })
@@ -87,7 +87,7 @@ func (c *Call) post(ownership uint64) error {
 // sendAgain sends a call that was posted here and has lost its owner by way of
 // the network.
 func (c *Call) sendAgain(next *answer) {
-	c.sequence.Detour()
+	c.sequence.MarkRouted()
 	next.onSettle(c, false)
 	if err := c.act.host.work.background(func() { c.route(next) }); err != nil {
 		next.fail(err)
@@ -103,8 +103,8 @@ func (c *Call) route(a *answer) {
 	ctx, cancel := context.WithCancel(&eventContext{done: c.act.life.done})
 	defer cancel()
 	a.onLeave(cancel)
-	if !h.fault.Has(fault.Unordered) {
-		ctx = callorder.WithPlace(ctx, func() callorder.Place { return c.sequence.Place(c.number) })
+	if !h.fault.Has(fault.NoCallOrder) {
+		ctx = callorder.WithPosition(ctx, func() callorder.Position { return c.sequence.Position(c.number) })
 	}
 	r := c.request.WithContext(ctx)
 	r.Body, r.ContentLength = wholeBody(c.whole), int64(len(c.whole))

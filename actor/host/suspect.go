@@ -29,7 +29,7 @@ func (act *activation) saveLocked() (commit func()) {
 	act.life.hold()
 	stored := act.suspicion.save()
 	return func() {
-		act.commitBeside(&record.Batch{Poison: &stored}, func(err error) {
+		act.commitBeside(&record.Batch{Quarantine: &stored}, func(err error) {
 			next := func() {}
 			act.mu.Lock()
 			if act.suspicion.answered(err) {
@@ -72,16 +72,16 @@ func (ev *event) countFailure() {
 			return
 		}
 		reportStrikeLocked(act, p, "it panicked or ran into its time limit again and again", now.UnixMilli())
-		if wait, refused := p.Refuses(now); refused {
+		if wait, refused := p.Remaining(now); refused {
 			act.host.quarantines.add(act.target.ID, now.Add(wait))
 		}
 	})
 }
 
 // reportStrikeLocked makes a strike known.
-func reportStrikeLocked(act *activation, p record.Poison, reason string, since int64) {
-	wait, refused := p.Refuses(time.Now())
+func reportStrikeLocked(act *activation, p record.QuarantineState, reason string, since int64) {
+	wait, refused := p.Remaining(time.Now())
 	act.log().Warn("the object may harm its node: a strike", "name", act.name, "reason", reason, "since", time.UnixMilli(since).UTC(),
 		"strikes", p.Strikes, "quarantined", refused, "quarantine", wait)
-	act.host.events.Struck(act.class.name, refused)
+	act.host.events.Strike(act.class.name, refused)
 }

@@ -43,10 +43,10 @@ func (d *door) shut() {
 }
 
 // poison returns what is stored of the object "a".
-func (b *bubble) poison() record.Poison {
+func (b *bubble) poison() record.QuarantineState {
 	b.t.Helper()
 	synctest.Wait()
-	p, err := b.Store().Poison(b.thing.ID)
+	p, err := b.Store().QuarantineState(b.thing.ID)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -65,8 +65,8 @@ func quarantine(err error) time.Duration {
 func TestPoison(t *testing.T) {
 	for name, broken := range map[string]func(h *host.Host){
 		"sound":                        nil,
-		"marks that are not durable":   func(h *host.Host) { h.Break(fault.Unmarked) },
-		"strikes that are not counted": func(h *host.Host) { h.Break(fault.Uncounted) },
+		"marks that are not durable":   func(h *host.Host) { h.Break(fault.VolatileMarks) },
+		"strikes that are not counted": func(h *host.Host) { h.Break(fault.IgnoreMarks) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			if broken != nil {
@@ -112,7 +112,7 @@ func TestShortRunsAreNoSuspects(t *testing.T) {
 	inBubble(t, slow(dr), func(b *bubble) {
 		var batches atomic.Int32
 		for range 5 {
-			b.Committer.SetFate(func(*actortest.Commit) actortest.Fate { batches.Add(1); return actortest.Apply })
+			b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { batches.Add(1); return actortest.Apply })
 			b.crashIn(dr, 240*time.Millisecond)
 			b.get("/")
 		}
@@ -143,16 +143,16 @@ func TestAMarkEndsWithItsRun(t *testing.T) {
 				t.Errorf("%s after 300 ms: %+v, want a mark of Thing a", path, p)
 			}
 			dr.open()
-			if p := b.poison(); p != (record.Poison{}) {
+			if p := b.poison(); p != (record.QuarantineState{}) {
 				t.Errorf("%s after its end: %+v, want nothing", path, p)
 			}
 			outside.open()
 			synctest.Wait()
-			if !c.Over() {
+			if !c.Done() {
 				t.Errorf("%s is not over", path)
 			}
 		}
-		if keys, err := b.Store().Keys(); err != nil || keys != 0 {
+		if keys, err := b.Store().KeyCount(); err != nil || keys != 0 {
 			t.Errorf("the store has %d keys, %v, want none", keys, err)
 		}
 	})
@@ -166,7 +166,7 @@ func TestAStrikeIsDurableBeforeTheObjectRuns(t *testing.T) {
 		b.Committer.Hold()
 		c := b.begin("/", "")
 		pass(time.Minute) // longer than a start may take
-		if c.Over() {
+		if c.Done() {
 			t.Fatalf("the object ran before its strike was durable: %v", c.Err())
 		}
 		b.Committer.Release()
@@ -292,7 +292,7 @@ func TestClearQuarantine(t *testing.T) {
 			t.Fatalf("ClearQuarantine() = %v", err)
 		}
 		d.want(t, "") // nothing of the object ran
-		if p := b.poison(); p != (record.Poison{}) {
+		if p := b.poison(); p != (record.QuarantineState{}) {
 			t.Errorf("after it was cleared: %+v, want nothing", p)
 		}
 		b.get("/")
@@ -300,10 +300,10 @@ func TestClearQuarantine(t *testing.T) {
 		// An object that runs with a strike is forgiven, too, as the next event.
 		b.crashIn(dr, time.Second)
 		b.get("/")
-		if err := b.Host.ClearQuarantine(b.t.Context(), b.thing); err != nil || b.poison() != (record.Poison{}) {
+		if err := b.Host.ClearQuarantine(b.t.Context(), b.thing); err != nil || b.poison() != (record.QuarantineState{}) {
 			t.Errorf("ClearQuarantine of an object that runs = %v, %+v is left, want nothing", err, b.poison())
 		}
-		b.Committer.Own(func(actor.ID) bool { return false })
+		b.Committer.SetOwned(func(actor.ID) bool { return false })
 		if err := b.Host.ClearQuarantine(b.t.Context(), b.thing); !errors.Is(err, actor.ErrNotOwner) {
 			t.Errorf("ClearQuarantine of another node's object = %v, want ErrNotOwner", err)
 		}
@@ -351,7 +351,7 @@ func TestAMarkFindsNoRoom(t *testing.T) {
 		}
 		full.full.Store(false)
 		b.get("/")
-		if p := b.poison(); p != (record.Poison{}) {
+		if p := b.poison(); p != (record.QuarantineState{}) {
 			t.Errorf("after the next event: %+v, want nothing", p)
 		}
 	})

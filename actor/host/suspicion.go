@@ -27,14 +27,14 @@ type suspicion struct {
 }
 
 type suspect struct {
-	want    record.Poison // what the Store shall have
-	have    record.Poison // what it has
-	asked   record.Poison // what the batch under way writes
-	saving  bool          // a batch is under way
-	failure error         // of the last batch; a batch that is not applied ends the ownership, one without room does not
-	over    bool          // nothing can be saved any more
-	saved   signal        // saving ended
-	running *event        // the event that want is marked for
+	want    record.QuarantineState // what the Store shall have
+	have    record.QuarantineState // what it has
+	asked   record.QuarantineState // what the batch under way writes
+	saving  bool                   // a batch is under way
+	failure error                  // of the last batch; a batch that is not applied ends the ownership, one without room does not
+	over    bool                   // nothing can be saved any more
+	saved   signal                 // saving ended
+	running *event                 // the event that want is marked for
 }
 
 func (s *suspicion) know() *suspect {
@@ -45,7 +45,7 @@ func (s *suspicion) know() *suspect {
 }
 
 // judge takes over what the Store has, and what is to be there instead.
-func (s *suspicion) judge(found, want record.Poison) {
+func (s *suspicion) judge(found, want record.QuarantineState) {
 	s.judged = true
 	known := s.know()
 	known.have = found
@@ -54,7 +54,7 @@ func (s *suspicion) judge(found, want record.Poison) {
 
 // mark marks the object for an event that has run for long, and reports whether that is
 // news. What is judged only later has nothing to be compared with, so it is not marked.
-func (s *suspicion) mark(ev *event, p record.Poison) bool {
+func (s *suspicion) mark(ev *event, p record.QuarantineState) bool {
 	if !s.judged || s.yielded || s.know().running != nil {
 		return false
 	}
@@ -83,9 +83,9 @@ func (s *suspicion) yield(stuck *event) {
 
 // strike counts a strike, and returns what the object has then. It is not counted as long as
 // nothing can be stored.
-func (s *suspicion) strike(class, name string, now time.Time) (p record.Poison, counted bool) {
+func (s *suspicion) strike(class, name string, now time.Time) (p record.QuarantineState, counted bool) {
 	if !s.judged || s.know().over {
-		return record.Poison{}, false
+		return record.QuarantineState{}, false
 	}
 	s.want.Class, s.want.Name = class, name
 	s.want = s.want.WithStrike(now)
@@ -93,7 +93,7 @@ func (s *suspicion) strike(class, name string, now time.Time) (p record.Poison, 
 }
 
 // clear forgets all.
-func (s *suspicion) clear() { s.know().want = record.Poison{} }
+func (s *suspicion) clear() { s.know().want = record.QuarantineState{} }
 
 // dirty reports whether something can and has to be stored.
 func (s *suspicion) dirty() bool {
@@ -102,7 +102,7 @@ func (s *suspicion) dirty() bool {
 
 // save returns what is to be stored now. It is called if that is due, and answered before the
 // next time.
-func (s *suspicion) save() record.Poison {
+func (s *suspicion) save() record.QuarantineState {
 	s.saving = true
 	s.asked = s.want
 	return s.want

@@ -11,7 +11,7 @@ import (
 )
 
 // store has the suspicion stored, with that outcome.
-func (s *suspicion) store(t *testing.T, outcome error) record.Poison {
+func (s *suspicion) store(t *testing.T, outcome error) record.QuarantineState {
 	t.Helper()
 	if !s.dirty() {
 		t.Fatal("there is nothing to store")
@@ -27,11 +27,11 @@ func (s *suspicion) store(t *testing.T, outcome error) record.Poison {
 func TestAnObjectIsMarkedWhileAHandlerRunsForLong(t *testing.T) {
 	var s suspicion
 	long, other := newEvent(events.Request, nil), newEvent(events.Request, nil)
-	mark := record.Poison{Class: "C", Marked: 3, Since: 5}
+	mark := record.QuarantineState{Class: "C", Marked: 3, Since: 5}
 	if s.mark(long, mark) || s.suspect != nil {
 		t.Error("an object is marked before it is judged")
 	}
-	s.judge(record.Poison{}, record.Poison{})
+	s.judge(record.QuarantineState{}, record.QuarantineState{})
 	if !s.mark(long, mark) || s.mark(other, mark) {
 		t.Error("an object is not marked exactly once")
 	}
@@ -55,8 +55,8 @@ func TestAShardThatIsGivenAwayLeavesNoMarks(t *testing.T) {
 	for _, stuck := range []bool{false, true} {
 		var s suspicion
 		long := newEvent(events.Request, nil)
-		s.judge(record.Poison{}, record.Poison{})
-		s.mark(long, record.Poison{Marked: 3})
+		s.judge(record.QuarantineState{}, record.QuarantineState{})
+		s.mark(long, record.QuarantineState{Marked: 3})
 		s.store(t, nil)
 		var keeps *event
 		if stuck {
@@ -65,7 +65,7 @@ func TestAShardThatIsGivenAwayLeavesNoMarks(t *testing.T) {
 		if s.yield(keeps); s.dirty() == stuck {
 			t.Errorf("a handler that is stuck (%v) keeps its mark: %v", stuck, !s.dirty())
 		}
-		if s.mark(newEvent(events.Request, nil), record.Poison{Marked: 3}) {
+		if s.mark(newEvent(events.Request, nil), record.QuarantineState{Marked: 3}) {
 			t.Error("another handler is marked")
 		}
 	}
@@ -76,7 +76,7 @@ func TestAStrikeIsStoredAgainWhenThereWasNoRoom(t *testing.T) {
 	if _, counted := s.strike("C", "n", time.Now()); counted {
 		t.Error("a strike is counted before the object is judged")
 	}
-	s.judge(record.Poison{}, record.Poison{})
+	s.judge(record.QuarantineState{}, record.QuarantineState{})
 	if p, counted := s.strike("C", "n", time.Now()); !counted || p.Strikes != 1 {
 		t.Errorf("strike = %+v, %v, want the first", p, counted)
 	}

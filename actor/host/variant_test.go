@@ -38,7 +38,7 @@ func TestOutputGate(t *testing.T) {
 			class := handler(count)
 			inBubble(t, class, func(b *bubble) {
 				if broken {
-					b.Host.Break(fault.Ungated)
+					b.Host.Break(fault.NoOutputGate)
 				}
 				wantVariant(t, checkOutputGate(b), broken)
 			})
@@ -57,7 +57,7 @@ func checkOutputGate(b *bubble) (err error) {
 		synctest.Wait()
 		durable, _ := strconv.Atoi(b.stored("n"))
 		for _, c := range calls {
-			if !c.Over() {
+			if !c.Done() {
 				continue
 			}
 			if _, body, _ := c.Wait(); err == nil && body > strconv.Itoa(durable) {
@@ -73,8 +73,8 @@ func checkOutputGate(b *bubble) (err error) {
 //
 // Conformance case 1
 func TestBatchIsAtomic(t *testing.T) {
-	for fate, broken := range map[actortest.Fate]bool{
-		actortest.LoseDropped: false, actortest.LoseApplied: false, actortest.Tear: true,
+	for fate, broken := range map[actortest.CommitOutcome]bool{
+		actortest.UnknownDropped: false, actortest.UnknownApplied: false, actortest.TornWrite: true,
 	} {
 		t.Run(fmt.Sprintf("fate %d", fate), func(t *testing.T) {
 			wantVariant(t, checkAtomic(t, fate), broken)
@@ -84,7 +84,7 @@ func TestBatchIsAtomic(t *testing.T) {
 
 // checkAtomic writes two keys and the alarm together, again and again, and lets
 // each batch in turn be the last one before a crash.
-func checkAtomic(t *testing.T, last actortest.Fate) (err error) {
+func checkAtomic(t *testing.T, last actortest.CommitOutcome) (err error) {
 	t.Helper()
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		n := []byte(r.URL.Query().Get("n"))
@@ -101,7 +101,7 @@ func checkAtomic(t *testing.T, last actortest.Fate) (err error) {
 	for crash := 1; crash <= 4; crash++ {
 		inBubble(t, class, func(b *bubble) {
 			start := time.Now()
-			b.Committer.SetFate(loseBatch(crash, last))
+			b.Committer.SetOutcome(loseBatch(crash, last))
 			for n := 1; n <= crash; n++ {
 				b.begin(fmt.Sprintf("/?n=%d", n), "")
 			}
@@ -121,8 +121,8 @@ func checkAtomic(t *testing.T, last actortest.Fate) (err error) {
 // TestNothingCommitsOnTopOfALostBatch: what is there is what was written first,
 // without a gap, and all that was acknowledged.
 func TestNothingCommitsOnTopOfALostBatch(t *testing.T) {
-	for fate, broken := range map[actortest.Fate]bool{
-		actortest.Refuse: false, actortest.LoseDropped: false, actortest.LoseApplied: false, actortest.AckUnapplied: true,
+	for fate, broken := range map[actortest.CommitOutcome]bool{
+		actortest.Reject: false, actortest.UnknownDropped: false, actortest.UnknownApplied: false, actortest.AckUnapplied: true,
 	} {
 		t.Run(fmt.Sprintf("fate %d", fate), func(t *testing.T) {
 			wantVariant(t, checkSuccessors(t, fate), broken)
@@ -130,7 +130,7 @@ func TestNothingCommitsOnTopOfALostBatch(t *testing.T) {
 	}
 }
 
-func checkSuccessors(t *testing.T, fate actortest.Fate) (err error) {
+func checkSuccessors(t *testing.T, fate actortest.CommitOutcome) (err error) {
 	t.Helper()
 	const writes = 10
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
@@ -140,7 +140,7 @@ func checkSuccessors(t *testing.T, fate actortest.Fate) (err error) {
 	}}.class()
 	inBubble(t, class, func(b *bubble) {
 		b.Committer.Hold()
-		b.Committer.SetFate(loseBatch(5, fate))
+		b.Committer.SetOutcome(loseBatch(5, fate))
 		var calls []*actortest.Call
 		for i := range writes {
 			calls = append(calls, b.begin(fmt.Sprintf("/%02d", i), ""))

@@ -10,25 +10,25 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Answer is an answer as it is kept under the key of its call.
-type Answer struct {
+// Response is an answer as it is kept under the key of its call.
+type Response struct {
 	Status int
 	Header http.Header
 	Body   []byte
 }
 
-// answerVersion is the first byte of an encoded answer:
+// responseVersion is the first byte of an encoded answer:
 //
 //	version 1: version, status, number of header fields, of each in ascending
 //	           order of names: name, number of values, the values; then the body
-const answerVersion = 1
+const responseVersion = 1
 
 // minFieldBytes is the least size of a header field.
 const minFieldBytes = 2
 
 // Append appends the encoding of the answer to dst.
-func (a *Answer) Append(dst []byte) []byte {
-	dst = append(dst, answerVersion)
+func (a *Response) Append(dst []byte) []byte {
+	dst = append(dst, responseVersion)
 	dst = binary.AppendUvarint(dst, uint64(a.Status))
 	dst = binary.AppendUvarint(dst, uint64(len(a.Header)))
 	for _, name := range slices.Sorted(maps.Keys(a.Header)) {
@@ -41,17 +41,17 @@ func (a *Answer) Append(dst []byte) []byte {
 	return append(dst, a.Body...)
 }
 
-// DecodeAnswer is the inverse of append. The body aliases data.
-func DecodeAnswer(data []byte) (*Answer, error) {
+// DecodeResponse is the inverse of append. The body aliases data.
+func DecodeResponse(data []byte) (*Response, error) {
 	r := record.NewReader(data)
-	if r.Byte() != answerVersion {
+	if r.Byte() != responseVersion {
 		r.Fail()
 	}
 	status := r.Uvarint()
 	if status < 200 || status > 999 {
 		r.Fail()
 	}
-	a := &Answer{Status: int(status), Header: make(http.Header)}
+	a := &Response{Status: int(status), Header: make(http.Header)}
 	last := ""
 	for i := range r.Count(minFieldBytes) {
 		name := r.Text(record.MaxTextBytes)
@@ -59,7 +59,7 @@ func DecodeAnswer(data []byte) (*Answer, error) {
 			r.Fail()
 		}
 		last = name
-		a.Header[name] = record.ReadTags(&r)
+		a.Header[name] = record.ReadTexts(&r)
 	}
 	a.Body = r.Rest(record.MaxBlobBytes)
 	if !r.Done() {
@@ -69,7 +69,7 @@ func DecodeAnswer(data []byte) (*Answer, error) {
 }
 
 // ReplayHeader returns the header with which the answer is given again.
-func (a *Answer) ReplayHeader() http.Header {
+func (a *Response) ReplayHeader() http.Header {
 	header := a.Header.Clone()
 	header.Set(headerReplayed, "true")
 	return header

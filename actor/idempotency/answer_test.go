@@ -12,12 +12,12 @@ import (
 
 // The bytes are in databases on disk: version 1 stays as it is for ever.
 func TestAnswerFormatNeverChanges(t *testing.T) {
-	answer := Answer{Status: 201, Header: http.Header{"B": {"2", ""}, "A": nil}, Body: []byte("body")}
+	answer := Response{Status: 201, Header: http.Header{"B": {"2", ""}, "A": nil}, Body: []byte("body")}
 	const head, body = "\x01\xc9\x01\x02\x01A\x00\x01B\x02\x012\x00", "body"
 	if got := string(answer.Append(nil)); got != head+body {
 		t.Errorf("append = %q, want %q", got, head+body)
 	}
-	again, err := DecodeAnswer([]byte(head + body))
+	again, err := DecodeResponse([]byte(head + body))
 	if err != nil || !reflect.DeepEqual(*again, answer) {
 		t.Errorf("the answer comes back as %+v, %v, want %+v", again, err, answer)
 	}
@@ -26,7 +26,7 @@ func TestAnswerFormatNeverChanges(t *testing.T) {
 		bad = append(bad, head[:n])
 	}
 	for _, data := range bad {
-		if got, err := DecodeAnswer([]byte(data)); !errors.Is(err, record.ErrCorrupt) {
+		if got, err := DecodeResponse([]byte(data)); !errors.Is(err, record.ErrCorrupt) {
 			t.Errorf("%q is read as %+v, %v, want ErrCorruptState", data, got, err)
 		}
 	}
@@ -35,7 +35,7 @@ func TestAnswerFormatNeverChanges(t *testing.T) {
 func FuzzDecodeAnswer(f *testing.F) {
 	f.Add([]byte("\x01\xc9\x01\x02\x01A\x00\x01B\x02\x012\x00body"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		answer, err := DecodeAnswer(data)
+		answer, err := DecodeResponse(data)
 		if err != nil {
 			if !errors.Is(err, record.ErrCorrupt) {
 				t.Errorf("decodeKeyedAnswer: %v, want ErrCorruptState", err)

@@ -27,7 +27,7 @@ type Key struct {
 	Text        string
 	Fingerprint record.Fingerprint
 	Client      record.ClientID
-	Spent       []record.KeyedChange // records that go for this one
+	Evicted     []record.IdempotencyChange // records that go for this one
 }
 
 // HasKey reports whether the call has a key that counts. Calls that are

@@ -12,11 +12,11 @@ import (
 // Bounds of what an object keeps for calls with a key. Answers are never dropped
 // before they expire, since a retry would run again: at a bound new keys are refused.
 const (
-	MaxKeys        = 10_000
-	MaxBytes       = 64 << 20  // of all records of an object; checked before a call, so its own may exceed it
-	MaxAnswerBytes = 64 << 10  // body of an answer that is kept
-	MaxHeaderBytes = 16 << 10  // and its header
-	MaxChangeBytes = 128 << 10 // at least what a change takes in a batch
+	MaxKeys          = 10_000
+	MaxBytes         = 64 << 20  // of all records of an object; checked before a call, so its own may exceed it
+	MaxResponseBytes = 64 << 10  // body of an answer that is kept
+	MaxHeaderBytes   = 16 << 10  // and its header
+	MaxChangeBytes   = 128 << 10 // at least what a change takes in a batch
 )
 
 // What an object keeps for calls with a key is shared by its clients. Each has a share
@@ -30,8 +30,8 @@ const (
 	requestShares = MaxKeys / shareKeys
 )
 
-// ClientOf stands for an address in the state, which has none in the clear.
-func ClientOf(secret []byte, address netip.Addr) (id record.ClientID) {
+// ClientID stands for an address in the state, which has none in the clear.
+func ClientID(secret []byte, address netip.Addr) (id record.ClientID) {
 	if address.IsValid() {
 		mac := hmac.New(sha256.New, secret)
 		mac.Write([]byte("client " + address.String()))
@@ -48,13 +48,13 @@ type Limits struct {
 }
 
 // Full reports whether an object has as much as it may.
-func (l Limits) Full(all record.KeyedTotals) bool {
+func (l Limits) Full(all record.IdempotencyTotals) bool {
 	return all.Keys >= uint64(l.Keys) || all.Bytes >= uint64(l.Bytes)
 }
 
-// Over returns how many records of a client have to go before it may have one
+// Excess returns how many records of a client have to go before it may have one
 // more, of all that the object has; 0 if there is room.
-func (l Limits) Over(all, own record.KeyedTotals) int {
+func (l Limits) Excess(all, own record.IdempotencyTotals) int {
 	room := func(most, all uint64) uint64 { return max(most/requestShares, most-min(all, most)) }
 	if all.Bytes >= uint64(l.Bytes) || own.Bytes >= room(uint64(l.Bytes), all.Bytes) {
 		return spentAtOnce

@@ -8,10 +8,10 @@ import (
 
 func TestClientsShareTheRoom(t *testing.T) {
 	limits := Limits{Keys: 100 * requestShares, Bytes: 1 << 20}
-	keys := func(n int) record.KeyedTotals { return record.KeyedTotals{Keys: uint64(n)} }
+	keys := func(n int) record.IdempotencyTotals { return record.IdempotencyTotals{Keys: uint64(n)} }
 	for _, test := range []struct {
 		what     string
-		all, own record.KeyedTotals
+		all, own record.IdempotencyTotals
 		want     int
 	}{
 		{"the first key", keys(0), keys(0), 0},
@@ -20,9 +20,9 @@ func TestClientsShareTheRoom(t *testing.T) {
 		{"a client beyond its share by more than may go at once", keys(90 * requestShares), keys(90 * requestShares), spentAtOnce},
 		{"another one, when little is free", keys(99 * requestShares), keys(99), 0},
 		{"any client, when nothing is free", keys(100 * requestShares), keys(0), 1},
-		{"any client, when no byte is free", record.KeyedTotals{Bytes: 1 << 20}, keys(0), spentAtOnce},
+		{"any client, when no byte is free", record.IdempotencyTotals{Bytes: 1 << 20}, keys(0), spentAtOnce},
 	} {
-		if got := limits.Over(test.all, test.own); got != test.want {
+		if got := limits.Excess(test.all, test.own); got != test.want {
 			t.Errorf("%s: %d records have to go, want %d", test.what, got, test.want)
 		}
 	}

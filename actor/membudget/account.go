@@ -20,7 +20,7 @@ const (
 // Its methods may be called by several goroutines, Close after all others.
 type Account struct {
 	// Fixed after Open.
-	ledger *Ledger
+	ledger *Budget
 	kind   Kind
 	from   netip.Addr
 	end    func()
@@ -41,7 +41,7 @@ type part struct{ weight, shared, booked int64 }
 // if there is none: holders without one count as one. end is called at most once,
 // on a goroutine of its own, when the holder has to give way. It must not block,
 // and its holder returns the memory soon after.
-func (l *Ledger) Open(k Kind, from netip.Addr, end func()) *Account {
+func (l *Budget) Open(k Kind, from netip.Addr, end func()) *Account {
 	return &Account{ledger: l, kind: k, from: from, end: end}
 }
 

@@ -20,11 +20,11 @@ type Kind uint8
 
 // The kinds. Each names what is counted, and until when.
 const (
-	Heads     Kind = iota // connections, and the heads of their requests until the answer is complete
+	Headers   Kind = iota // connections, and the heads of their requests until the answer is complete
 	Bodies                // bodies of requests, from their arrival to the end of the event
 	Messages              // messages of sockets, from their first byte until they are acknowledged
 	Frames                // frames that wait for their clients; one that many wait for counts once
-	Answers               // answers that wait for their clients
+	Responses             // answers that wait for their clients
 	Links                 // what waits for other nodes, or came from them and waits for an object
 	Objects               // calls, batches and frames of objects, until they have left or are committed
 	Databases             // connections to the SQL databases of objects, with their page caches
@@ -46,9 +46,9 @@ func Kinds() []Kind {
 	return all
 }
 
-// Ledger is the memory account of one node. Its methods may be called at any
+// Budget is the memory account of one node. Its methods may be called at any
 // time and by any goroutine.
-type Ledger struct {
+type Budget struct {
 	// Fixed after New.
 	limit int64
 
@@ -67,29 +67,29 @@ type Ledger struct {
 }
 
 // New returns an empty ledger. limit is in bytes and positive.
-func New(limit int64) *Ledger {
-	return &Ledger{limit: limit, listed: make(map[*Account]struct{})}
+func New(limit int64) *Budget {
+	return &Budget{limit: limit, listed: make(map[*Account]struct{})}
 }
 
 // Close waits until all who had to give way have been told. No bytes are added after it.
-func (l *Ledger) Close() { l.running.Wait() }
+func (l *Budget) Close() { l.running.Wait() }
 
 // Limit returns the bytes that may be held.
-func (l *Ledger) Limit() int64 { return l.limit }
+func (l *Budget) Limit() int64 { return l.limit }
 
 // Total returns the bytes that are held. It may be over the limit for a moment.
-func (l *Ledger) Total() int64 { return l.total.Load() }
+func (l *Budget) Total() int64 { return l.total.Load() }
 
-// Firm returns the bytes that no holder's end would free: those of objects, and
+// Unevictable returns the bytes that no holder's end would free: those of objects, and
 // those of holders that had to give way and have not given back yet.
-func (l *Ledger) Firm() int64 { return l.held[Objects].Load() + l.dying.Load() }
+func (l *Budget) Unevictable() int64 { return l.held[Objects].Load() + l.dying.Load() }
 
 // objectsPart is the part of the limit, in quarters, that objects may hold.
 const objectsPart = 3
 
 // ObjectsFull reports whether objects themselves hold so much that no client's end would
 // make room. What clients hold refuses nobody: the ledger ends those who hold most.
-func (l *Ledger) ObjectsFull() bool { return l.Firm() >= l.limit/4*objectsPart }
+func (l *Budget) ObjectsFull() bool { return l.Unevictable() >= l.limit/4*objectsPart }
 
 // Limits for frames on their way from an object to clients. They scale with the budget, so a burst
 // is limited by memory and not by a frame count. Each is at least twice the one before it: a slow
@@ -97,11 +97,11 @@ func (l *Ledger) ObjectsFull() bool { return l.Firm() >= l.limit/4*objectsPart }
 
 // UnconfirmedLimit returns the bytes of one object's retained frames that a client with a session
 // may leave unconfirmed.
-func (l *Ledger) UnconfirmedLimit() int { return max(2<<20, int(l.limit/32)) }
+func (l *Budget) UnconfirmedLimit() int { return max(2<<20, int(l.limit/32)) }
 
 // OutboxLimit returns the bytes of frames that one object may retain. It drops to its minimum while
 // objects hold more than half of the budget.
-func (l *Ledger) OutboxLimit() int {
+func (l *Budget) OutboxLimit() int {
 	const minimum = 8 << 20
 	if l.held[Objects].Load() > l.limit/2 {
 		return minimum
@@ -110,17 +110,17 @@ func (l *Ledger) OutboxLimit() int {
 }
 
 // LinkQueueLimit returns the bytes of frames that may be queued for one peer.
-func (l *Ledger) LinkQueueLimit() int { return max(16<<20, int(l.limit/8)) }
+func (l *Budget) LinkQueueLimit() int { return max(16<<20, int(l.limit/8)) }
 
 // Held returns the bytes that are held for one purpose.
-func (l *Ledger) Held(k Kind) int64 { return l.held[k].Load() }
+func (l *Budget) Held(k Kind) int64 { return l.held[k].Load() }
 
-// Ended returns how many holders have had to give way since the start.
-func (l *Ledger) Ended() int64 { return l.ended.Load() }
+// Evictions returns how many holders have had to give way since the start.
+func (l *Budget) Evictions() int64 { return l.ended.Load() }
 
 // Add counts n bytes more, or fewer, that belong to no [Account]. Nobody can be
 // ended for them.
-func (l *Ledger) Add(k Kind, n int64) {
+func (l *Budget) Add(k Kind, n int64) {
 	if n == 0 {
 		return
 	}
@@ -135,10 +135,10 @@ func (l *Ledger) Add(k Kind, n int64) {
 }
 
 // tight reports whether large holders should wait.
-func (l *Ledger) tight(total int64) bool { return total > l.limit*tightPercent/percent }
+func (l *Budget) tight(total int64) bool { return total > l.limit*tightPercent/percent }
 
 // whenEased returns a channel that is closed once the ledger is not tight any more.
-func (l *Ledger) whenEased() <-chan struct{} {
+func (l *Budget) whenEased() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.eased == nil {
@@ -148,7 +148,7 @@ func (l *Ledger) whenEased() <-chan struct{} {
 }
 
 // ease wakes those who wait, if there is room again.
-func (l *Ledger) ease(total int64) {
+func (l *Budget) ease(total int64) {
 	if l.waiting.Load() == 0 || l.tight(total) {
 		return
 	}

@@ -17,7 +17,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func address(n byte) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, n}) }
 
 // hold opens an account with bytes and counts its end.
-func hold(l *Ledger, from netip.Addr, bytes int64, ends *atomic.Int32) *Account {
+func hold(l *Budget, from netip.Addr, bytes int64, ends *atomic.Int32) *Account {
 	var a *Account
 	a = l.Open(Messages, from, func() { ends.Add(1); a.Close() })
 	a.Add(bytes)
@@ -217,7 +217,7 @@ func TestNothingIsLostOrLeftWhenAllComeAtOnce(t *testing.T) {
 func BenchmarkAdd(b *testing.B) {
 	l := New(1 << 30)
 	b.RunParallel(func(pb *testing.PB) {
-		a := l.Open(Heads, netip.Addr{}, func() {})
+		a := l.Open(Headers, netip.Addr{}, func() {})
 		for pb.Next() {
 			a.Add(200)
 			a.Add(-200)

@@ -12,7 +12,7 @@ const reliefPercent = 90
 
 // relieve ends holders until what remains fits. Those that had to give way before
 // and have not given back yet count as gone.
-func (l *Ledger) relieve() {
+func (l *Budget) relieve() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	remaining := l.total.Load() - l.dying.Load()
@@ -44,7 +44,7 @@ type client struct {
 // chooseLocked returns the holders whose end frees excess bytes, or all there are:
 // of the address that holds most the largest, then the same again, so that two
 // greedy addresses come down together.
-func (l *Ledger) chooseLocked(excess int64) (gone []*Account) {
+func (l *Budget) chooseLocked(excess int64) (gone []*Account) {
 	clients := make(map[netip.Addr]*client)
 	for a := range l.listed {
 		c := clients[a.from]

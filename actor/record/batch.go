@@ -19,14 +19,14 @@ type Batch struct {
 
 	Alarm   AlarmChange
 	Sockets []SocketChange // in the order in which the object made them
-	Auto    *AutoChange
+	Auto    *AutoReplyChange
 
-	Frame  uint64 // number of the last kept frame that the object has made so far; 0 = as in the batch before
-	Outbox OutboxChange
-	Forget bool // remove the object's record if it has no key, alarm, socket or automatic reply
+	Frame         uint64 // number of the last kept frame that the object has made so far; 0 = as in the batch before
+	Outbox        OutboxChange
+	DeleteIfEmpty bool // remove the object's record if it has no key, alarm, socket or automatic reply
 
-	Keyed  []KeyedChange // what is kept for calls with a key
-	Poison *Poison       // replaces the object's record of poison; zero removes it
+	Idempotency []IdempotencyChange // what is kept for calls with a key
+	Quarantine  *QuarantineState    // replaces the object's record of poison; zero removes it
 
 	Checksums bool // store a checksum with each page of Pages
 	Admin     AdminOp
@@ -107,8 +107,8 @@ type SocketChange struct {
 // the path of the request. The key itself is kept nowhere. The zero value is none.
 type Session [32]byte
 
-// AutoChange sets (Reply) or removes (nil) the object's automatic reply.
-type AutoChange struct {
+// AutoReplyChange sets (Reply) or removes (nil) the object's automatic reply.
+type AutoReplyChange struct {
 	Reply *actor.AutoReply
 }
 
@@ -120,12 +120,12 @@ type OutboxChange struct {
 	Delivered []uint64 // numbers of parts that are not needed any more, ascending
 	// Acknowledged replaces what the state knows of gateways that are ahead of others,
 	// in ascending order of their starts; nil keeps it, and empty removes it.
-	Acknowledged []Acknowledged
+	Acknowledged []GatewayAck
 }
 
-// Acknowledged says that a gateway has the object's kept frames up to that number,
+// GatewayAck says that a gateway has the object's kept frames up to that number,
 // although parts that have some of them are still needed for other gateways.
-type Acknowledged struct {
+type GatewayAck struct {
 	Gateway uint64
 	Frame   uint64
 }

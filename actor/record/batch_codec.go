@@ -117,11 +117,11 @@ func (b *Batch) has(s section) bool {
 	case sectionAcknowledged:
 		return b.Outbox.Acknowledged != nil
 	case sectionKeyed:
-		return len(b.Keyed) > 0
+		return len(b.Idempotency) > 0
 	case sectionPoison:
-		return b.Poison != nil
+		return b.Quarantine != nil
 	case sectionForget:
-		return b.Forget
+		return b.DeleteIfEmpty
 	case sectionVersion:
 		return b.Version != nil
 	case sectionPages:
@@ -158,11 +158,11 @@ func (b *Batch) appendSection(dst []byte, s section) []byte {
 	case sectionDelivered:
 		return appendDelivered(dst, b.Outbox.Delivered)
 	case sectionAcknowledged:
-		return AppendAcknowledged(dst, b.Outbox.Acknowledged)
+		return AppendGatewayAcks(dst, b.Outbox.Acknowledged)
 	case sectionKeyed:
-		return appendKeyed(dst, b.Keyed, true)
+		return appendKeyed(dst, b.Idempotency, true)
 	case sectionPoison:
-		return AppendPoison(dst, b.Poison)
+		return AppendQuarantine(dst, b.Quarantine)
 	case sectionVersion:
 		return AppendClassVersion(dst, *b.Version)
 	case sectionPages:
@@ -254,7 +254,7 @@ func (b *Batch) decodeSection(r *Reader, s section) {
 	case sectionSockets:
 		b.decodeSockets(r)
 	case sectionAuto:
-		b.Auto = &AutoChange{Reply: readAutoReply(r)}
+		b.Auto = &AutoReplyChange{Reply: readAutoReply(r)}
 	case sectionFrame:
 		b.Frame = r.Uvarint()
 	case sectionPart:
@@ -263,14 +263,14 @@ func (b *Batch) decodeSection(r *Reader, s section) {
 	case sectionDelivered:
 		b.decodeDelivered(r)
 	case sectionAcknowledged:
-		b.Outbox.Acknowledged = ReadAcknowledged(r)
+		b.Outbox.Acknowledged = ReadGatewayAcks(r)
 	case sectionKeyed:
 		b.decodeKeyed(r, true)
 	case sectionPoison:
-		poison := ReadPoison(r)
-		b.Poison = &poison
+		poison := ReadQuarantine(r)
+		b.Quarantine = &poison
 	case sectionForget:
-		b.Forget = true
+		b.DeleteIfEmpty = true
 	case sectionVersion:
 		version := ReadClassVersion(r)
 		b.Version = &version
@@ -287,8 +287,8 @@ func (b *Batch) decodeSection(r *Reader, s section) {
 	}
 }
 
-// Forgets reports, without decoding it, whether an encoded batch says Forget.
-func Forgets(data []byte) bool {
+// HasDeleteIfEmpty reports, without decoding it, whether an encoded batch says Forget.
+func HasDeleteIfEmpty(data []byte) bool {
 	r := Reader{data: data}
 	if r.Byte() == BatchVersion1 {
 		return r.Byte()&flagForget != 0

@@ -17,11 +17,11 @@ import (
 func fullBatch() *Batch {
 	socket := NewSocketID(7, 9)
 	return &Batch{
-		Object: actor.ID{0: 1, 31: 2},
-		Class:  "ChatRoom",
-		Name:   "größe",
-		Wipe:   true,
-		Forget: true,
+		Object:        actor.ID{0: 1, 31: 2},
+		Class:         "ChatRoom",
+		Name:          "größe",
+		Wipe:          true,
+		DeleteIfEmpty: true,
 		Writes: []Write{
 			{Key: "", Value: []byte{0}},
 			{Key: "a", Delete: true},
@@ -38,26 +38,26 @@ func fullBatch() *Batch {
 			{Op: SocketSession, Socket: socket, Session: Session{0: 1, 31: 2}, Conn: NewSocketID(8, 10), Number: 300},
 			{Op: SocketClosed, Socket: socket},
 		},
-		Auto:  &AutoChange{Reply: &actor.AutoReply{Request: "ping", Reply: "pong"}},
+		Auto:  &AutoReplyChange{Reply: &actor.AutoReply{Request: "ping", Reply: "pong"}},
 		Frame: 300,
 	}
 }
 
 func TestBatchRoundTrip(t *testing.T) {
 	full := fullBatch()
-	deletesAlarm := &Batch{Alarm: AlarmChange{Op: AlarmDelete, If: -1}, Auto: &AutoChange{}}
+	deletesAlarm := &Batch{Alarm: AlarmChange{Op: AlarmDelete, If: -1}, Auto: &AutoReplyChange{}}
 	posts := &Batch{Object: actor.ID{1}, Frame: 9, Outbox: OutboxChange{
-		Number: 8, Part: []byte{1, 2}, Delivered: []uint64{1, 300, math.MaxUint64}, Acknowledged: []Acknowledged{{7, 300}, {9, 1}},
+		Number: 8, Part: []byte{1, 2}, Delivered: []uint64{1, 300, math.MaxUint64}, Acknowledged: []GatewayAck{{7, 300}, {9, 1}},
 	}}
-	nobodyAhead := &Batch{Outbox: OutboxChange{Acknowledged: []Acknowledged{}}}
-	suspected := &Batch{Object: actor.ID{2}, Poison: &Poison{
-		Class: "Counter", Name: "größe", Marked: math.MaxUint64, Since: -1, Doubts: 5, Strikes: 3, Struck: math.MaxInt64,
+	nobodyAhead := &Batch{Outbox: OutboxChange{Acknowledged: []GatewayAck{}}}
+	suspected := &Batch{Object: actor.ID{2}, Quarantine: &QuarantineState{
+		Class: "Counter", Name: "größe", Marked: math.MaxUint64, Since: -1, Warnings: 5, Strikes: 3, LastStrike: math.MaxInt64,
 		Quarantines: 9, Until: math.MinInt64,
 	}}
 	for _, want := range []*Batch{
 		full, deletesAlarm, posts, nobodyAhead,
 		{Outbox: OutboxChange{Delivered: []uint64{7}}},
-		{Poison: &Poison{}},
+		{Quarantine: &QuarantineState{}},
 		suspected, keyedBatch(),
 		{},
 		{Object: actor.ID{1}, Class: "Counter", Writes: []Write{{Key: "count", Value: []byte("\x012")}}},
@@ -107,10 +107,10 @@ func TestBatchFormatNeverChanges(t *testing.T) {
 		"18" + "00000009" + "0143" + "00" + "03" + "09" + "00" + "00" + "00" + "00" +
 		"1a" + "00000000"
 	b := fullBatch()
-	b.Outbox = OutboxChange{Number: 300, Part: []byte{1, 2}, Delivered: []uint64{1, 8}, Acknowledged: []Acknowledged{{7, 300}}}
-	b.Keyed = keyedBatch().Keyed
-	b.Keyed[0].Client = ClientID{5}
-	b.Poison = &Poison{Class: "C", Marked: 3, Since: -5}
+	b.Outbox = OutboxChange{Number: 300, Part: []byte{1, 2}, Delivered: []uint64{1, 8}, Acknowledged: []GatewayAck{{7, 300}}}
+	b.Idempotency = keyedBatch().Idempotency
+	b.Idempotency[0].Client = ClientID{5}
+	b.Quarantine = &QuarantineState{Class: "C", Marked: 3, Since: -5}
 	if got := hex.EncodeToString(b.Append(nil)); got != want {
 		t.Errorf("Append = %s\nwant     %s", got, want)
 	}
@@ -201,11 +201,11 @@ func TestAppendPanicsOnWhatNobodyCouldDecode(t *testing.T) {
 		"long name":         {Name: long},
 		"long tag":          {Sockets: []SocketChange{{Op: SocketOpen, Tags: []string{long}}}},
 		"alarm op":          {Alarm: AlarmChange{Op: 3}},
-		"key op 0":          {Keyed: []KeyedChange{{Key: "k"}}},
-		"key op":            {Keyed: []KeyedChange{{Op: 4, Key: "k"}}},
-		"empty request key": {Keyed: []KeyedChange{{Op: KeyedStarted}}},
-		"long request key":  {Keyed: []KeyedChange{{Op: KeyedStarted, Key: long}}},
-		"no answer":         {Keyed: []KeyedChange{{Op: KeyedAnswered, Key: "k"}}},
+		"key op 0":          {Idempotency: []IdempotencyChange{{Key: "k"}}},
+		"key op":            {Idempotency: []IdempotencyChange{{Op: 4, Key: "k"}}},
+		"empty request key": {Idempotency: []IdempotencyChange{{Op: IdempotencyStarted}}},
+		"long request key":  {Idempotency: []IdempotencyChange{{Op: IdempotencyStarted, Key: long}}},
+		"no answer":         {Idempotency: []IdempotencyChange{{Op: IdempotencyCompleted, Key: "k"}}},
 		"socket op":         {Sockets: []SocketChange{{Op: 6}}},
 	} {
 		func() {
@@ -276,7 +276,7 @@ func FuzzDecodeBatch(f *testing.F) {
 	f.Add((&Batch{}).Append(nil))
 	f.Add(keyedBatch().Append(nil))
 	f.Add((&Batch{Pages: []PageChange{{Number: 1}, ChangePage(2, make([]byte, 64), []byte(strings.Repeat("page", 16)))}}).Append(nil))
-	f.Add((&Batch{Alarm: AlarmChange{Op: AlarmDelete, If: 3}, Auto: &AutoChange{}}).Append(nil))
+	f.Add((&Batch{Alarm: AlarmChange{Op: AlarmDelete, If: 3}, Auto: &AutoReplyChange{}}).Append(nil))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		b, err := DecodeBatch(data)
 		if err != nil {
@@ -285,8 +285,8 @@ func FuzzDecodeBatch(f *testing.F) {
 			}
 			return
 		}
-		if Forgets(data) != b.Forget {
-			t.Errorf("forgets = %v, want %v", Forgets(data), b.Forget)
+		if HasDeleteIfEmpty(data) != b.DeleteIfEmpty {
+			t.Errorf("forgets = %v, want %v", HasDeleteIfEmpty(data), b.DeleteIfEmpty)
 		}
 		if again, known := b.AppendAs(nil, data[0]), withoutSkipped(data); !bytes.Equal(again, known) {
 			t.Errorf("a batch with two encodings:\n%x\n%x", known, again)

@@ -37,8 +37,8 @@ func (b *Batch) encodedBytes() int {
 	for i := range b.Sockets {
 		n += SocketChangeBytes(&b.Sockets[i])
 	}
-	for i := range b.Keyed {
-		n += keyedChangeBytes(&b.Keyed[i])
+	for i := range b.Idempotency {
+		n += keyedChangeBytes(&b.Idempotency[i])
 	}
 	if b.Auto != nil && b.Auto.Reply != nil {
 		n += len(b.Auto.Reply.Request) + len(b.Auto.Reply.Reply)
@@ -151,8 +151,8 @@ func appendDelivered(dst []byte, numbers []uint64) []byte {
 // minAcknowledgedBytes is the least size of an Acknowledged.
 const minAcknowledgedBytes = 8 + 1
 
-// AppendAcknowledged is for gateways in ascending order.
-func AppendAcknowledged(dst []byte, all []Acknowledged) []byte {
+// AppendGatewayAcks is for gateways in ascending order.
+func AppendGatewayAcks(dst []byte, all []GatewayAck) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(all)))
 	for i, a := range all {
 		if i > 0 && a.Gateway <= all[i-1].Gateway {
@@ -214,7 +214,7 @@ func (b *Batch) decodeSockets(r *Reader) {
 		copy(c.Socket[:], r.Fixed(len(c.Socket)))
 		switch c.Op {
 		case SocketOpen:
-			c.Tags = ReadTags(r)
+			c.Tags = ReadTexts(r)
 			c.Protocol = r.Text(MaxTextBytes)
 		case SocketClosed:
 		case SocketAttach:
@@ -248,11 +248,11 @@ func (b *Batch) decodeDelivered(r *Reader) {
 	}
 }
 
-// ReadAcknowledged never returns nil for what is well-formed.
-func ReadAcknowledged(r *Reader) []Acknowledged {
-	all := make([]Acknowledged, r.Count(minAcknowledgedBytes))
+// ReadGatewayAcks never returns nil for what is well-formed.
+func ReadGatewayAcks(r *Reader) []GatewayAck {
+	all := make([]GatewayAck, r.Count(minAcknowledgedBytes))
 	for i := range all {
-		all[i] = Acknowledged{Gateway: r.uint64(), Frame: r.Uvarint()}
+		all[i] = GatewayAck{Gateway: r.uint64(), Frame: r.Uvarint()}
 		if i > 0 && all[i].Gateway <= all[i-1].Gateway {
 			r.Fail()
 		}
@@ -290,8 +290,8 @@ func ReadAlarm(r *Reader) Alarm {
 	return Alarm{Due: r.Varint(), Scheduled: r.Varint(), Retries: r.Byte()}
 }
 
-// ReadTags reads a number of texts and the texts; nil if there are none.
-func ReadTags(r *Reader) []string {
+// ReadTexts reads a number of texts and the texts; nil if there are none.
+func ReadTexts(r *Reader) []string {
 	n := r.Count(minTagBytes)
 	if n == 0 {
 		return nil

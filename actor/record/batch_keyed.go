@@ -5,15 +5,15 @@ import (
 	"fmt"
 )
 
-// KeyedOp says what a batch records under a request key. The numbers are part of
+// IdempotencyOp says what a batch records under a request key. The numbers are part of
 // the disk format.
-type KeyedOp uint8
+type IdempotencyOp uint8
 
 // What a batch records under a request key.
 const (
-	KeyedStarted  KeyedOp = 1 // the call has begun, and has no answer yet: Fingerprint
-	KeyedAnswered KeyedOp = 2 // its answer is Answer: Fingerprint
-	KeyedExpired  KeyedOp = 3 // the record goes, if it expires at Expires
+	IdempotencyStarted   IdempotencyOp = 1 // the call has begun, and has no answer yet: Fingerprint
+	IdempotencyCompleted IdempotencyOp = 2 // its answer is Answer: Fingerprint
+	IdempotencyExpired   IdempotencyOp = 3 // the record goes, if it expires at Expires
 )
 
 // ClientID stands for the client that uses a request key, where an object counts what each of
@@ -24,50 +24,50 @@ type ClientID [16]byte
 // method, its path with the query, and its body.
 type Fingerprint [32]byte
 
-// KeyedTotals counts the records of an object.
-type KeyedTotals struct {
+// IdempotencyTotals counts the records of an object.
+type IdempotencyTotals struct {
 	Keys  uint64
 	Bytes uint64 // of keys and records
 }
 
-// KeyedChange is a change of what an object keeps for a call with a key.
-type KeyedChange struct {
-	Op          KeyedOp
+// IdempotencyChange is a change of what an object keeps for a call with a key.
+type IdempotencyChange struct {
+	Op          IdempotencyOp
 	Key         string
 	Expires     int64 // milliseconds, by the owner's clock when it made the batch
 	Client      ClientID
 	Fingerprint Fingerprint
-	Answer      []byte
+	Response    []byte
 }
 
 // minKeyedBytes is the least size of a change.
 const minKeyedBytes = 1 + 2 + 1
 
-func keyedChangeBytes(c *KeyedChange) int {
-	return 1 + len(c.Key) + len(c.Client) + len(c.Fingerprint) + len(c.Answer) + 4*binary.MaxVarintLen64
+func keyedChangeBytes(c *IdempotencyChange) int {
+	return 1 + len(c.Key) + len(c.Client) + len(c.Fingerprint) + len(c.Response) + 4*binary.MaxVarintLen64
 }
 
 // appendKeyed leaves the clients out for version 1 of a batch.
-func appendKeyed(dst []byte, changes []KeyedChange, clients bool) []byte {
+func appendKeyed(dst []byte, changes []IdempotencyChange, clients bool) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(changes)))
 	for i := range changes {
 		c := &changes[i]
-		unknown := c.Op < KeyedStarted || c.Op > KeyedExpired
-		if c.Key == "" || unknown || (c.Op == KeyedAnswered && len(c.Answer) == 0) || len(c.Answer) > MaxBlobBytes {
-			panic(fmt.Sprintf("actor: batch with op %d on the request key %q, answer of %d bytes", c.Op, c.Key, len(c.Answer)))
+		unknown := c.Op < IdempotencyStarted || c.Op > IdempotencyExpired
+		if c.Key == "" || unknown || (c.Op == IdempotencyCompleted && len(c.Response) == 0) || len(c.Response) > MaxBlobBytes {
+			panic(fmt.Sprintf("actor: batch with op %d on the request key %q, answer of %d bytes", c.Op, c.Key, len(c.Response)))
 		}
 		dst = AppendText(append(dst, byte(c.Op)), bounded(c.Key))
 		dst = binary.AppendVarint(dst, c.Expires)
-		if c.Op == KeyedExpired {
+		if c.Op == IdempotencyExpired {
 			continue
 		}
 		if clients {
 			dst = append(dst, c.Client[:]...)
 		}
 		dst = append(dst, c.Fingerprint[:]...)
-		if c.Op == KeyedAnswered {
-			dst = binary.AppendUvarint(dst, uint64(len(c.Answer)))
-			dst = append(dst, c.Answer...)
+		if c.Op == IdempotencyCompleted {
+			dst = binary.AppendUvarint(dst, uint64(len(c.Response)))
+			dst = append(dst, c.Response...)
 		}
 	}
 	return dst
@@ -79,19 +79,19 @@ func (b *Batch) decodeKeyed(r *Reader, clients bool) {
 		r.Fail()
 	}
 	for range n {
-		c := KeyedChange{Op: KeyedOp(r.Byte()), Key: r.Text(MaxTextBytes), Expires: r.Varint()}
+		c := IdempotencyChange{Op: IdempotencyOp(r.Byte()), Key: r.Text(MaxTextBytes), Expires: r.Varint()}
 		switch c.Op {
-		case KeyedStarted, KeyedAnswered:
+		case IdempotencyStarted, IdempotencyCompleted:
 			if clients {
 				copy(c.Client[:], r.Fixed(len(c.Client)))
 			}
 			copy(c.Fingerprint[:], r.Fixed(len(c.Fingerprint)))
-		case KeyedExpired:
+		case IdempotencyExpired:
 		default:
 			r.Fail()
 		}
-		if c.Op == KeyedAnswered {
-			if c.Answer = r.Bytes(MaxBlobBytes); len(c.Answer) == 0 {
+		if c.Op == IdempotencyCompleted {
+			if c.Response = r.Bytes(MaxBlobBytes); len(c.Response) == 0 {
 				r.Fail()
 			}
 		}
@@ -101,6 +101,6 @@ func (b *Batch) decodeKeyed(r *Reader, clients bool) {
 		if r.bad {
 			return
 		}
-		b.Keyed = append(b.Keyed, c)
+		b.Idempotency = append(b.Idempotency, c)
 	}
 }

@@ -11,10 +11,10 @@ import (
 // keyedBatch uses every form of a change of a request key.
 func keyedBatch() *Batch {
 	mark := Fingerprint{0: 1, 31: 2}
-	return &Batch{Object: actor.ID{1}, Keyed: []KeyedChange{
-		{Op: KeyedStarted, Key: "a", Expires: 1, Fingerprint: mark},
-		{Op: KeyedAnswered, Key: "b", Expires: math.MaxInt64, Fingerprint: mark, Answer: []byte("yes")},
-		{Op: KeyedExpired, Key: "c", Expires: -1},
+	return &Batch{Object: actor.ID{1}, Idempotency: []IdempotencyChange{
+		{Op: IdempotencyStarted, Key: "a", Expires: 1, Fingerprint: mark},
+		{Op: IdempotencyCompleted, Key: "b", Expires: math.MaxInt64, Fingerprint: mark, Response: []byte("yes")},
+		{Op: IdempotencyExpired, Key: "c", Expires: -1},
 	}}
 }
 

@@ -61,11 +61,11 @@ func (b *Batch) appendVersion1(dst []byte) []byte {
 		}
 		dst = appendDelivered(dst, b.Outbox.Delivered)
 	}
-	if len(b.Keyed) > 0 {
-		dst = appendKeyed(dst, b.Keyed, false)
+	if len(b.Idempotency) > 0 {
+		dst = appendKeyed(dst, b.Idempotency, false)
 	}
-	if b.Poison != nil {
-		dst = AppendPoison(dst, b.Poison)
+	if b.Quarantine != nil {
+		dst = AppendQuarantine(dst, b.Quarantine)
 	}
 	return dst
 }
@@ -78,7 +78,7 @@ func (b *Batch) flags() byte {
 	if b.Wipe {
 		f |= flagWipe
 	}
-	if b.Forget {
+	if b.DeleteIfEmpty {
 		f |= flagForget
 	}
 	if b.Alarm.Op != AlarmKeep {
@@ -87,10 +87,10 @@ func (b *Batch) flags() byte {
 	if b.Outbox.flagged() {
 		f |= flagOutbox
 	}
-	if len(b.Keyed) > 0 {
+	if len(b.Idempotency) > 0 {
 		f |= flagKeyed
 	}
-	if b.Poison != nil {
+	if b.Quarantine != nil {
 		f |= flagPoison
 	}
 	switch {
@@ -108,7 +108,7 @@ func (b *Batch) decodeVersion1(r *Reader) error {
 	if flags&(flagAutoSet|flagAutoClear) == flagAutoSet|flagAutoClear {
 		return fmt.Errorf("%w: flags %#x", ErrBadBatch, flags)
 	}
-	b.Wipe, b.Forget = flags&flagWipe != 0, flags&flagForget != 0
+	b.Wipe, b.DeleteIfEmpty = flags&flagWipe != 0, flags&flagForget != 0
 	copy(b.Object[:], r.Fixed(len(b.Object)))
 	b.Class = r.Text(MaxTextBytes)
 	b.Name = r.Text(MaxTextBytes)
@@ -120,9 +120,9 @@ func (b *Batch) decodeVersion1(r *Reader) error {
 	b.decodeSockets(r)
 	switch {
 	case flags&flagAutoSet != 0:
-		b.Auto = &AutoChange{Reply: &actor.AutoReply{Request: r.Text(MaxTextBytes), Reply: r.Text(MaxTextBytes)}}
+		b.Auto = &AutoReplyChange{Reply: &actor.AutoReply{Request: r.Text(MaxTextBytes), Reply: r.Text(MaxTextBytes)}}
 	case flags&flagAutoClear != 0:
-		b.Auto = &AutoChange{}
+		b.Auto = &AutoReplyChange{}
 	}
 	if flags&flagOutbox != 0 {
 		if part := r.Optional(MaxBlobBytes); part != nil {
@@ -140,8 +140,8 @@ func (b *Batch) decodeVersion1(r *Reader) error {
 		b.decodeKeyed(r, false)
 	}
 	if flags&flagPoison != 0 {
-		poison := ReadPoison(r)
-		b.Poison = &poison
+		poison := ReadQuarantine(r)
+		b.Quarantine = &poison
 	}
 	return nil
 }

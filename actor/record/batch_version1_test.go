@@ -23,7 +23,7 @@ func TestBatchVersion1NeverChanges(t *testing.T) {
 		"02" + "00000000000000070000000000000009" +
 		"0470696e67" + "04706f6e67"
 	b := fullBatch()
-	b.Forget = false
+	b.DeleteIfEmpty = false
 	if got := hex.EncodeToString(b.AppendAs(nil, BatchVersion1)); got != want {
 		t.Errorf("Append = %s\nwant     %s", got, want)
 	}

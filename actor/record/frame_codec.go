@@ -45,7 +45,7 @@ func DecodeFrame(data []byte) (Frame, error) {
 	copy(f.Socket[:], r.Fixed(len(f.Socket)))
 	switch f.Kind {
 	case FrameOpen:
-		f.Tags = ReadTags(&r)
+		f.Tags = ReadTexts(&r)
 		f.Protocol = r.Text(MaxTextBytes)
 		f.Auto = readAutoReply(&r)
 	case FrameMessage:

@@ -4,8 +4,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Arrival is a message of a socket whose gateway can send it again.
-type Arrival struct {
+// InboundMessage is a message of a socket whose gateway can send it again.
+type InboundMessage struct {
 	Object  actor.ID
 	Socket  actor.SocketID
 	Number  uint64
@@ -21,8 +21,8 @@ type Arrival struct {
 	Hold func(bytes int64)
 }
 
-// Closing is the end of the client's side of a socket whose gateway can tell it again.
-type Closing struct {
+// InboundClose is the end of the client's side of a socket whose gateway can tell it again.
+type InboundClose struct {
 	Object actor.ID
 	Socket actor.SocketID
 	Info   actor.CloseInfo

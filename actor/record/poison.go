@@ -18,10 +18,10 @@ const (
 	strikeLapse       = 10 * time.Minute // after the last strike, or the quarantine that it brought
 )
 
-// Poison is what the state keeps of an object that may harm its node. The
+// QuarantineState is what the state keeps of an object that may harm its node. The
 // zero value, which is not stored, is that of nearly all objects. Times are
 // milliseconds of the Unix epoch by the clock of the owner that wrote them.
-type Poison struct {
+type QuarantineState struct {
 	Class string
 	Name  string
 
@@ -30,34 +30,34 @@ type Poison struct {
 	Marked uint64
 	Since  int64
 
-	Doubts      uint8 // marks that were one of many, up to quarantineDoubts
+	Warnings    uint8 // marks that were one of many, up to quarantineDoubts
 	Strikes     uint8
-	Struck      int64 // the last strike, or doubt
+	LastStrike  int64 // the last strike, or doubt
 	Quarantines uint8 // that followed each other
 	Until       int64 // the end of the last one; 0 = there was none
 }
 
 // trimmed is the zero value if there is nothing to remember.
-func (p Poison) trimmed() Poison {
-	if p.Marked == 0 && p.Strikes == 0 && p.Doubts == 0 {
-		return Poison{}
+func (p QuarantineState) trimmed() QuarantineState {
+	if p.Marked == 0 && p.Strikes == 0 && p.Warnings == 0 {
+		return QuarantineState{}
 	}
 	return p
 }
 
 // Unmarked is the record when no handler runs.
-func (p Poison) Unmarked() Poison {
+func (p QuarantineState) Unmarked() QuarantineState {
 	p.Marked, p.Since = 0, 0
 	return p.trimmed()
 }
 
 // lapsed is the record without strikes and doubts that were long enough ago.
-func (p Poison) lapsed(now time.Time) Poison {
-	last := time.UnixMilli(max(p.Struck, p.Until))
-	if p.Strikes+p.Doubts > 0 && now.Sub(last) >= strikeLapse {
-		p.Doubts = 0
+func (p QuarantineState) lapsed(now time.Time) QuarantineState {
+	last := time.UnixMilli(max(p.LastStrike, p.Until))
+	if p.Strikes+p.Warnings > 0 && now.Sub(last) >= strikeLapse {
+		p.Warnings = 0
 		p.Strikes = 0
-		p.Struck = 0
+		p.LastStrike = 0
 		p.Quarantines = 0
 		p.Until = 0
 	}
@@ -65,9 +65,9 @@ func (p Poison) lapsed(now time.Time) Poison {
 }
 
 // WithStrike is the record after one strike more.
-func (p Poison) WithStrike(now time.Time) Poison {
+func (p QuarantineState) WithStrike(now time.Time) QuarantineState {
 	p = p.lapsed(now)
-	p.Strikes, p.Struck = min(p.Strikes, quarantineStrikes)+1, now.UnixMilli()
+	p.Strikes, p.LastStrike = min(p.Strikes, quarantineStrikes)+1, now.UnixMilli()
 	if p.Strikes < quarantineStrikes {
 		return p
 	}
@@ -83,25 +83,27 @@ func (p Poison) WithStrike(now time.Time) Poison {
 // withDoubt is the record after a mark that was one of many. They are no strikes, as the
 // node was slow rather than each object harmful, but an object that is among them
 // again and again is refused all the same.
-func (p Poison) withDoubt(now time.Time) (doubted Poison, struck bool) {
+func (p QuarantineState) withDoubt(now time.Time) (doubted QuarantineState, struck bool) {
 	p = p.lapsed(now)
-	if p.Doubts++; p.Doubts < quarantineDoubts {
-		p.Struck = now.UnixMilli()
+	if p.Warnings++; p.Warnings < quarantineDoubts {
+		p.LastStrike = now.UnixMilli()
 		return p, false
 	}
-	p.Doubts, p.Strikes = quarantineDoubts, max(p.Strikes, quarantineStrikes-1)
+	p.Warnings, p.Strikes = quarantineDoubts, max(p.Strikes, quarantineStrikes-1)
 	return p.WithStrike(now), true
 }
 
-// Left reports whether an ownership that is over has left a mark behind.
-func (p Poison) Left(ownership uint64) bool { return p.Marked != 0 && p.Marked != ownership }
+// HasStaleMark reports whether an ownership that is over has left a mark behind.
+func (p QuarantineState) HasStaleMark(ownership uint64) bool {
+	return p.Marked != 0 && p.Marked != ownership
+}
 
-// Judged is the record as an owner takes it over: a mark that another ownership
+// AfterTakeover is the record as an owner takes it over: a mark that another ownership
 // left behind is a strike, because the handler's end was not seen, unless it was one of many.
-func (p Poison) Judged(ownership uint64, crowded bool, now time.Time) (judged Poison, struck bool) {
+func (p QuarantineState) AfterTakeover(ownership uint64, crowded bool, now time.Time) (judged QuarantineState, struck bool) {
 	judged = p.lapsed(now)
 	switch {
-	case !p.Left(ownership):
+	case !p.HasStaleMark(ownership):
 	case crowded:
 		judged, struck = judged.withDoubt(now)
 	default:
@@ -110,9 +112,9 @@ func (p Poison) Judged(ownership uint64, crowded bool, now time.Time) (judged Po
 	return judged.Unmarked(), struck
 }
 
-// Refuses says for how long the object is still refused. Another owner's clock
+// Remaining says for how long the object is still refused. Another owner's clock
 // may have been wrong, so it is never longer than the longest quarantine.
-func (p Poison) Refuses(now time.Time) (wait time.Duration, refused bool) {
+func (p QuarantineState) Remaining(now time.Time) (wait time.Duration, refused bool) {
 	if p.Strikes < quarantineStrikes {
 		return 0, false
 	}
@@ -120,8 +122,8 @@ func (p Poison) Refuses(now time.Time) (wait time.Duration, refused bool) {
 	return wait, wait > 0
 }
 
-// Quarantined is an object that is refused.
-type Quarantined struct {
+// QuarantinedObject is an object that is refused.
+type QuarantinedObject struct {
 	Class   string
 	ID      actor.ID
 	Name    string

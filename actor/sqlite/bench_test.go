@@ -53,7 +53,7 @@ func rowsNode(tb testing.TB) (node *actortest.Node, object record.Target, logged
 	})
 	object = node.Target("Rows", "a")
 	for _, path := range []string{"/create", "/insert", "/put"} {
-		node.Must(object, http.MethodPost, path, "")
+		node.MustCall(object, http.MethodPost, path, "")
 	}
 	logged.Store(0)
 	return node, object, logged
@@ -63,7 +63,7 @@ func TestAnInsertIsSmallInTheLog(t *testing.T) {
 	const rows, most = 1000, 400
 	node, object, logged := rowsNode(t)
 	for range rows {
-		node.Must(object, http.MethodPost, "/insert", "")
+		node.MustCall(object, http.MethodPost, "/insert", "")
 	}
 	perRow := logged.Load() / rows
 	t.Logf("%d bytes in the log for a row of 100 bytes", perRow)
@@ -79,7 +79,7 @@ func BenchmarkCalls(b *testing.B) {
 			node, object, logged := rowsNode(b)
 			b.ReportAllocs()
 			for b.Loop() {
-				node.Must(object, http.MethodPost, path, "")
+				node.MustCall(object, http.MethodPost, path, "")
 			}
 			b.ReportMetric(float64(logged.Load())/float64(b.N), "log-B/op")
 		})
@@ -105,7 +105,7 @@ func BenchmarkStatements(b *testing.B) {
 				return "", nil
 			}}
 			node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": h.class()}})
-			node.Must(node.Target("Rows", "a"), http.MethodPost, "/", "")
+			node.MustCall(node.Target("Rows", "a"), http.MethodPost, "/", "")
 		})
 	}
 }
@@ -119,11 +119,11 @@ func BenchmarkColdReads(b *testing.B) {
 	}
 	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": h.class()}})
 	object := node.Target("Rows", "a")
-	node.Must(object, http.MethodPost, "/create", "")
+	node.MustCall(object, http.MethodPost, "/create", "")
 	for _, path := range []string{"/row", "/scan"} {
 		b.Run(path[1:], func(b *testing.B) {
 			for b.Loop() {
-				node.Must(object, http.MethodPost, path, "")
+				node.MustCall(object, http.MethodPost, path, "")
 			}
 		})
 	}
@@ -134,10 +134,10 @@ func BenchmarkOpen(b *testing.B) {
 	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": rowsClass()}, Ledger: membudget.New(2 << 20)})
 	objects := []record.Target{node.Target("Rows", "a"), node.Target("Rows", "b")}
 	for _, object := range objects {
-		node.Must(object, http.MethodPost, "/create", "")
+		node.MustCall(object, http.MethodPost, "/create", "")
 	}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
-		node.Must(objects[i%2], http.MethodPost, "/select", "")
+		node.MustCall(objects[i%2], http.MethodPost, "/select", "")
 	}
 }

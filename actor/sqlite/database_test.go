@@ -34,7 +34,7 @@ func (h handlers) class() actor.Class {
 // inBubble runs a test on an object with these handlers.
 func inBubble(t *testing.T, h handlers, test func(t *testing.T, o *actortest.Object)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) { test(t, actortest.Alone(t, h.class(), nil)) })
+	synctest.Test(t, func(t *testing.T) { test(t, actortest.NewObject(t, h.class(), nil)) })
 }
 
 func call(t *testing.T, o *actortest.Object, path, want string) {
@@ -104,7 +104,7 @@ func TestRowsAndKeysAreOneBatch(t *testing.T) {
 		call(t, o, "/count", "2 2")
 		o.Evict()
 		call(t, o, "/count", "2 2")
-		o.LoseNext()
+		o.LoseNextBatch()
 		if _, _, err := o.Call(http.MethodPost, "/insert", ""); !errors.Is(err, actor.ErrOutcomeUnknown) {
 			t.Errorf("a call whose batch is lost = %v, want ErrOutcomeUnknown", err)
 		}

@@ -26,8 +26,8 @@ var (
 	ErrMemory = fmt.Errorf("sqlite: the statement needs more than %d bytes of memory", maxMemory)
 	// ErrNesting means that a statement has used up SQLite's stack.
 	ErrNesting = errors.New("sqlite: the statement nests too deeply: look at its JSON, and at chains of triggers and foreign keys")
-	// ErrTime means that a call took longer than MaxStatementTime.
-	ErrTime = fmt.Errorf("sqlite: the statement took longer than %v", MaxStatementTime)
+	// ErrTimeout means that a call took longer than MaxStatementTime.
+	ErrTimeout = fmt.Errorf("sqlite: the statement took longer than %v", MaxStatementTime)
 )
 
 const earlyParameters = "When executing multiple SQL statements in a single call, only the last statement can have parameters."

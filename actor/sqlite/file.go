@@ -65,7 +65,7 @@ func (f *file) page(number uint32) ([]byte, error) {
 		f.first, err = f.pages.Read(f.ctx, 1)
 	}
 	if incomplete(f.first) {
-		return nil, ErrIncomplete
+		return nil, ErrIncompleteImport
 	}
 	return f.first, err
 }

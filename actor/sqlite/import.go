@@ -28,11 +28,11 @@ const (
 )
 
 var (
-	// ErrFile refuses a file that cannot be an object's database.
-	ErrFile = errors.New("sqlite: the file cannot be imported")
-	// ErrIncomplete means that the object has a part of an imported database. Only imports before
+	// ErrInvalidFile refuses a file that cannot be an object's database.
+	ErrInvalidFile = errors.New("sqlite: the file cannot be imported")
+	// ErrIncompleteImport means that the object has a part of an imported database. Only imports before
 	// feature level 6, which were not atomic, can have caused it.
-	ErrIncomplete = errors.New("sqlite: an import of this database has not finished; if it broke off, import the file again")
+	ErrIncompleteImport = errors.New("sqlite: an import of this database has not finished; if it broke off, import the file again")
 )
 
 func incomplete(header []byte) bool { return bytes.HasPrefix(header, []byte(importingMagic)) }
@@ -68,7 +68,7 @@ func ImportBatches(file io.Reader, size int64) iter.Seq2[[]host.Page, error] {
 func readPage(file io.Reader, number uint32) (host.Page, error) {
 	page := host.Page{Number: number, Data: make([]byte, PageBytes)}
 	if _, err := io.ReadFull(file, page.Data); err != nil {
-		return host.Page{}, fmt.Errorf("%w: read page %d: %w", ErrFile, number, err)
+		return host.Page{}, fmt.Errorf("%w: read page %d: %w", ErrInvalidFile, number, err)
 	}
 	return page, nil
 }
@@ -76,14 +76,14 @@ func readPage(file io.Reader, number uint32) (host.Page, error) {
 func checkHeader(header []byte, size int64) error {
 	switch {
 	case !bytes.HasPrefix(header, []byte(magic)):
-		return fmt.Errorf("%w: it is no database of SQLite 3", ErrFile)
+		return fmt.Errorf("%w: it is no database of SQLite 3", ErrInvalidFile)
 	case binary.BigEndian.Uint16(header[pageSizeAt:]) != PageBytes, header[journalAt] != 1, header[journalAt+1] != 1,
 		binary.BigEndian.Uint32(header[autoVacuumAt:]) != 0:
-		return fmt.Errorf("%w: it needs pages of %d bytes, and neither WAL nor auto_vacuum", ErrFile, PageBytes)
+		return fmt.Errorf("%w: it needs pages of %d bytes, and neither WAL nor auto_vacuum", ErrInvalidFile, PageBytes)
 	case size != sizeIn(header) || size == 0:
-		return fmt.Errorf("%w: it has %d bytes, and its header says %d", ErrFile, size, sizeIn(header))
+		return fmt.Errorf("%w: it has %d bytes, and its header says %d", ErrInvalidFile, size, sizeIn(header))
 	case size > MaxDatabaseBytes:
-		return fmt.Errorf("%w: it has %d bytes, and a database at most %d", ErrFile, size, int64(MaxDatabaseBytes))
+		return fmt.Errorf("%w: it has %d bytes, and a database at most %d", ErrInvalidFile, size, int64(MaxDatabaseBytes))
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func checkHeader(header []byte, size int64) error {
 // Convert checks the SQLite file at from, and copies it to a new file in the form of an object's database.
 func Convert(ctx context.Context, from, to string) error {
 	if info, err := os.Stat(from); err == nil && info.Size() == 0 { // to SQLite that is a database; more likely a copy has failed
-		return fmt.Errorf("%w: %s is empty", ErrFile, from)
+		return fmt.Errorf("%w: %s is empty", ErrInvalidFile, from)
 	}
 	db, err := sqlite3.OpenFlags(from, sqlite3.OPEN_READONLY)
 	if err == nil {
@@ -99,7 +99,7 @@ func Convert(ctx context.Context, from, to string) error {
 		err = errors.Join(convert(db, to), db.Close())
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %s: %w", ErrFile, from, err)
+		return fmt.Errorf("%w: %s: %w", ErrInvalidFile, from, err)
 	}
 	return nil
 }

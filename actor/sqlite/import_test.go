@@ -47,7 +47,7 @@ func TestCallsWaitForAnImportAndSeeAllOfIt(t *testing.T) {
 			imported := make(chan error)
 			go func() { imported <- s.importFile(name, r, len(file)) }()
 			w.Write(file[:len(file)-1])
-			count := s.Begin(s.Target("Shell", name), http.MethodPost, "/", `SELECT count(*) FROM t`)
+			count := s.StartCall(s.Target("Shell", name), http.MethodPost, "/", `SELECT count(*) FROM t`)
 			time.Sleep(2 * actor.DefaultHandlerTimeout)
 			w.Write(file[len(file)-1:])
 			_, answer, err := count.Wait()
@@ -64,17 +64,17 @@ func TestInterruptedImportKeepsDatabase(t *testing.T) {
 		s.run("large", twoBatches)
 		s.run("small", `CREATE TABLE t AS SELECT 'new'`)
 		s.run("a", `CREATE TABLE t AS SELECT 'old'`)
-		large, small, records := s.export("large"), s.export("small"), s.Records()
+		large, small, records := s.export("large"), s.export("small"), s.ObjectCount()
 		check := func(after, want string) {
 			t.Helper()
 			got := s.run("a", `SELECT * FROM t`)
-			if synctest.Wait(); got != want || s.Records() != records {
-				t.Errorf("after %s: rows %s in %d records, want %s in %d", after, got, s.Records(), want, records)
+			if synctest.Wait(); got != want || s.ObjectCount() != records {
+				t.Errorf("after %s: rows %s in %d records, want %s in %d", after, got, s.ObjectCount(), want, records)
 			}
 		}
 		for _, name := range []string{"a", "unused"} {
 			for _, file := range [][]byte{small, large} {
-				if err := s.importFile(name, bytes.NewReader(file[:len(file)-1]), len(file)); !errors.Is(err, sqlite.ErrFile) {
+				if err := s.importFile(name, bytes.NewReader(file[:len(file)-1]), len(file)); !errors.Is(err, sqlite.ErrInvalidFile) {
 					t.Errorf("import of a truncated file = %v, want ErrFile", err)
 				}
 				check("a truncated upload", "[[old]]")
@@ -82,16 +82,16 @@ func TestInterruptedImportKeepsDatabase(t *testing.T) {
 		}
 
 		batches := 0
-		s.Committer.SetFate(func(*actortest.Commit) actortest.Fate {
+		s.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome {
 			if batches++; batches > 1 {
-				return actortest.LoseDropped
+				return actortest.UnknownDropped
 			}
 			return actortest.Apply
 		})
 		if err := s.importFile("a", bytes.NewReader(large), len(large)); err == nil {
 			t.Error("an import succeeded although its owner failed")
 		}
-		s.Committer.SetFate(nil)
+		s.Committer.SetOutcome(nil)
 		s.Committer.NextOwnership()
 		check("the owner failed", "[[old]]")
 
@@ -114,7 +114,7 @@ func TestAnImportOutlivesAStartThatFails(t *testing.T) {
 				return nil, errors.New("on purpose")
 			},
 		}}})
-		node.Begin(node.Target("Shell", "a"), http.MethodPost, "/", "")
+		node.StartCall(node.Target("Shell", "a"), http.MethodPost, "/", "")
 		synctest.Wait()
 		if err := (shell{node, t}).importFile("a", padded(header, 2), 2*sqlite.PageBytes); err != nil {
 			t.Errorf("an import behind a constructor that fails = %v", err)
@@ -138,7 +138,7 @@ func FuzzImportBatches(f *testing.F) {
 	f.Add("text", uint8(1), int64(-1))
 	f.Fuzz(func(t *testing.T, start string, pages uint8, size int64) {
 		for batch, err := range sqlite.ImportBatches(padded(start, int(pages)), size) {
-			if !errors.Is(err, sqlite.ErrFile) && (int64(len(batch))*sqlite.PageBytes != size || batch[0].Number != 1) {
+			if !errors.Is(err, sqlite.ErrInvalidFile) && (int64(len(batch))*sqlite.PageBytes != size || batch[0].Number != 1) {
 				t.Errorf("a file of %d bytes gives %d pages, %v", size, len(batch), err)
 			}
 		}
@@ -160,7 +160,7 @@ func TestConvertRefusesWhatAnObjectCouldNotUse(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := sqlite.Convert(t.Context(), file, file+".new"); !errors.Is(err, sqlite.ErrFile) || !strings.Contains(err.Error(), want) {
+		if err := sqlite.Convert(t.Context(), file, file+".new"); !errors.Is(err, sqlite.ErrInvalidFile) || !strings.Contains(err.Error(), want) {
 			t.Errorf("Convert after %s = %v, want %q", content, err, want)
 		}
 	}

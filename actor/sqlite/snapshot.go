@@ -41,7 +41,7 @@ func (s Snapshot) Size() (int64, error) {
 	header, err := s.Page(1)
 	switch size := sizeIn(header); {
 	case incomplete(header):
-		return 0, ErrIncomplete
+		return 0, ErrIncompleteImport
 	case header != nil && (size == 0 || size > MaxDatabaseBytes):
 		return 0, fmt.Errorf("sqlite: the first page is damaged: it gives the database %d bytes", size)
 	default:

@@ -40,7 +40,7 @@ func newShell(t *testing.T, private ...string) shell {
 
 func (s shell) run(name, query string) string {
 	s.t.Helper()
-	return s.Must(s.Target("Shell", name), http.MethodPost, "/", query)
+	return s.MustCall(s.Target("Shell", name), http.MethodPost, "/", query)
 }
 
 func (s shell) snapshot(name string) sqlite.Snapshot {

@@ -45,7 +45,7 @@ func (w *watchdog) Err() error {
 
 func (w *watchdog) check() error {
 	if time.Until(w.until) < 0 {
-		return ErrTime
+		return ErrTimeout
 	}
 	if err := cmp.Or(w.Context.Err(), w.job.Grow(w.conn.bytes()+w.rowBytes)); err != nil {
 		return err

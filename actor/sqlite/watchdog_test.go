@@ -21,7 +21,7 @@ func TestAnEndlessStatementIsInterrupted(t *testing.T) {
 	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		slow := sqlite.WithYield(ctx, func() error { time.Sleep(time.Second); return nil })
 		for _, query := range []string{`SELECT count(*) FROM n`, `SELECT i FROM n`} {
-			if rows, _, err := db.Rows(slow, numbers+query); !errors.Is(err, sqlite.ErrTime) {
+			if rows, _, err := db.Rows(slow, numbers+query); !errors.Is(err, sqlite.ErrTimeout) {
 				t.Errorf("%s = %d rows, %v, want ErrTime", query, len(rows), err)
 			}
 		}
@@ -80,7 +80,7 @@ func TestTheMemoryOfAStatementIsInTheLedger(t *testing.T) {
 	}}
 	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"C": h.class()}, Ledger: l})
 	for _, path := range []string{"/sort", "/small"} {
-		node.Must(node.Target("C", "a"), http.MethodPost, path, "")
+		node.MustCall(node.Target("C", "a"), http.MethodPost, path, "")
 	}
 	if after := l.Held(membudget.Databases); most < 12e6 || after < 100<<10 || after > 1<<20 {
 		t.Errorf("the ledger had %d bytes during a sort of 12 MB and %d after it, want that of a new connection", most, after)

@@ -135,7 +135,7 @@ func (a *applier) begin(batches [][]byte) {
 		a.edits, a.list = make(map[actor.ID]*objectEdit), nil
 	}
 	clear(a.edits)
-	if slices.ContainsFunc(batches, record.Forgets) {
+	if slices.ContainsFunc(batches, record.HasDeleteIfEmpty) {
 		a.out = a.store.db.NewIndexedBatch()
 	} else {
 		a.out = a.store.db.NewBatch()
@@ -212,13 +212,13 @@ func (a *applier) applyBatch(e *objectEdit, b *record.Batch, pages [][]byte) err
 	if err := a.changeOutbox(e.id, &b.Outbox); err != nil {
 		return err
 	}
-	if err := e.changeKeyed(a, b.Keyed); err != nil {
+	if err := e.changeKeyed(a, b.Idempotency); err != nil {
 		return err
 	}
-	if err := a.changePoison(e.id, b.Poison); err != nil {
+	if err := a.changePoison(e.id, b.Quarantine); err != nil {
 		return err
 	}
-	if b.Forget {
+	if b.DeleteIfEmpty {
 		return e.forget(a)
 	}
 	return nil
@@ -242,14 +242,14 @@ func (a *applier) changeOutbox(id actor.ID, c *record.OutboxChange) error {
 	return a.out.Set(a.key, c.Part, nil)
 }
 
-func (a *applier) changeAcknowledged(id actor.ID, all []record.Acknowledged) error {
+func (a *applier) changeAcknowledged(id actor.ID, all []record.GatewayAck) error {
 	switch {
 	case all == nil:
 		return nil
 	case len(all) == 0:
 		return a.out.Delete(a.objectKey(kindOutbox, id), nil)
 	}
-	a.value = record.AppendAcknowledged(append(a.value[:0], recordVersion), all)
+	a.value = record.AppendGatewayAcks(append(a.value[:0], recordVersion), all)
 	return a.out.Set(a.objectKey(kindOutbox, id), a.value, nil)
 }
 

@@ -133,9 +133,9 @@ func (a *applier) markDamaged(e *objectEdit, cause error) error {
 
 // skipDamaged skips a batch of a damaged object, unless the batch only expires idempotency keys.
 func (a *applier) skipDamaged(e *objectEdit, b *record.Batch) error {
-	if len(b.Keyed) > 0 && !slices.ContainsFunc(b.Keyed, func(c record.KeyedChange) bool { return c.Op != record.KeyedExpired }) {
-		if only := (record.Batch{Object: b.Object, Keyed: b.Keyed}); len(only.Append(nil)) == len(b.Append(nil)) {
-			return e.changeKeyed(a, b.Keyed)
+	if len(b.Idempotency) > 0 && !slices.ContainsFunc(b.Idempotency, func(c record.IdempotencyChange) bool { return c.Op != record.IdempotencyExpired }) {
+		if only := (record.Batch{Object: b.Object, Idempotency: b.Idempotency}); len(only.Append(nil)) == len(b.Append(nil)) {
+			return e.changeKeyed(a, b.Idempotency)
 		}
 	}
 	a.store.skips.add(e.id)

@@ -17,8 +17,8 @@ import (
 
 // Reasons why a directory is not opened. Each leaves the directory as it was.
 var (
-	// ErrForeign means that the directory holds something that is not a state database.
-	ErrForeign = errors.New("actor: not a Holdfast state directory")
+	// ErrNotStateDir means that the directory holds something that is not a state database.
+	ErrNotStateDir = errors.New("actor: not a Holdfast state directory")
 	// ErrInUse means that another process, or another Store here, has it open.
 	ErrInUse = errors.New("actor: state directory is in use by another process")
 	// ErrVersion means that another version of Holdfast wrote it.
@@ -73,7 +73,7 @@ func checkMarker(fs vfs.FS, dir string) (bool, error) {
 	if !slices.Contains(names, markerName) {
 		for _, name := range names {
 			if name != lockName && name != markerTemp {
-				return false, fmt.Errorf("%w: %s holds %s but no %s", ErrForeign, dir, name, markerName)
+				return false, fmt.Errorf("%w: %s holds %s but no %s", ErrNotStateDir, dir, name, markerName)
 			}
 		}
 		return false, nil

@@ -106,8 +106,8 @@ func TestOpenStoreRefusesAndTouchesNothing(t *testing.T) {
 		file, content string
 		want          error
 	}{
-		{"notes.txt", "mine", ErrForeign},
-		{"000002.log", "another database", ErrForeign},
+		{"notes.txt", "mine", ErrNotStateDir},
+		{"000002.log", "another database", ErrNotStateDir},
 		{markerName, markerPrefix + "2\n", ErrVersion},
 		{markerName, markerPrefix + "\n", ErrVersion},
 		{markerName, "", record.ErrCorrupt},

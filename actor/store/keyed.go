@@ -12,14 +12,14 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Keyed is what the state keeps for a call with a key. Records stand apart
+// IdempotencyRecord is what the state keeps for a call with a key. Records stand apart
 // from the object: they neither make its record nor keep it, and deleting all of
 // its keys leaves them, or a retry of the call that did so would run again.
-type Keyed struct {
+type IdempotencyRecord struct {
 	Expires     int64 // milliseconds
 	Client      record.ClientID
 	Fingerprint record.Fingerprint
-	Answer      []byte // encoded; nil: the call has started, and has no answer
+	Response    []byte // encoded; nil: the call has started, and has no answer
 }
 
 // ExpiredKey names a record that may go.
@@ -32,16 +32,16 @@ type ExpiredKey struct {
 // keyedRecordOfClient is the version of a record that names its client.
 const keyedRecordOfClient = 2
 
-func appendKeyedRecord(dst []byte, k *Keyed) []byte {
+func appendKeyedRecord(dst []byte, k *IdempotencyRecord) []byte {
 	if k.Client == (record.ClientID{}) {
 		dst = binary.AppendVarint(append(dst, recordVersion), k.Expires)
 	} else {
 		dst = append(binary.AppendVarint(append(dst, keyedRecordOfClient), k.Expires), k.Client[:]...)
 	}
-	return record.AppendOptional(append(dst, k.Fingerprint[:]...), k.Answer)
+	return record.AppendOptional(append(dst, k.Fingerprint[:]...), k.Response)
 }
 
-func decodeKeyedRecord(data []byte) (k Keyed, err error) {
+func decodeKeyedRecord(data []byte) (k IdempotencyRecord, err error) {
 	r := record.NewReader(data)
 	version := r.Byte()
 	k.Expires = r.Varint()
@@ -51,17 +51,17 @@ func decodeKeyedRecord(data []byte) (k Keyed, err error) {
 		r.Fail()
 	}
 	copy(k.Fingerprint[:], r.Fixed(len(k.Fingerprint)))
-	k.Answer = r.Optional(record.MaxBlobBytes)
+	k.Response = r.Optional(record.MaxBlobBytes)
 	return k, finishRecord(&r, "request key", data)
 }
 
-func appendKeyedTotals(dst []byte, t record.KeyedTotals) []byte {
+func appendKeyedTotals(dst []byte, t record.IdempotencyTotals) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(append(dst, recordVersion), t.Keys), t.Bytes)
 }
 
-func decodeKeyedTotals(data []byte) (record.KeyedTotals, error) {
+func decodeKeyedTotals(data []byte) (record.IdempotencyTotals, error) {
 	r := newRecordReader(data)
-	t := record.KeyedTotals{Keys: r.Uvarint(), Bytes: r.Uvarint()}
+	t := record.IdempotencyTotals{Keys: r.Uvarint(), Bytes: r.Uvarint()}
 	return t, finishRecord(&r, "request key totals", data)
 }
 
@@ -86,8 +86,8 @@ func splitExpiryKey(key []byte) (k ExpiredKey, ok bool) {
 type keyedEdits struct {
 	records map[string]keyedEdit
 	loaded  bool // totals is known
-	totals  record.KeyedTotals
-	clients map[record.ClientID]record.KeyedTotals // of those whose records have changed
+	totals  record.IdempotencyTotals
+	clients map[record.ClientID]record.IdempotencyTotals // of those whose records have changed
 }
 
 type keyedEdit struct {
@@ -97,7 +97,7 @@ type keyedEdit struct {
 	bytes   uint64
 }
 
-func (e *objectEdit) changeKeyed(a *applier, changes []record.KeyedChange) error {
+func (e *objectEdit) changeKeyed(a *applier, changes []record.IdempotencyChange) error {
 	for i := range changes {
 		if err := e.changeKey(a, &changes[i]); err != nil {
 			return err
@@ -106,9 +106,9 @@ func (e *objectEdit) changeKeyed(a *applier, changes []record.KeyedChange) error
 	return nil
 }
 
-func (e *objectEdit) changeKey(a *applier, c *record.KeyedChange) error {
+func (e *objectEdit) changeKey(a *applier, c *record.IdempotencyChange) error {
 	old, err := e.loadKeyed(a, c.Key)
-	if err != nil || c.Op == record.KeyedExpired && (!old.there || old.expires != c.Expires) {
+	if err != nil || c.Op == record.IdempotencyExpired && (!old.there || old.expires != c.Expires) {
 		return err
 	}
 	totals := &e.keyed.totals
@@ -119,11 +119,11 @@ func (e *objectEdit) changeKey(a *applier, c *record.KeyedChange) error {
 			return err
 		}
 	}
-	if c.Op == record.KeyedExpired {
+	if c.Op == record.IdempotencyExpired {
 		e.keyed.records[c.Key] = keyedEdit{}
 		return a.out.Delete(append(a.objectKey(kindKeyed, e.id), c.Key...), nil)
 	}
-	a.value = appendKeyedRecord(a.value[:0], &Keyed{Expires: c.Expires, Client: c.Client, Fingerprint: c.Fingerprint, Answer: c.Answer})
+	a.value = appendKeyedRecord(a.value[:0], &IdempotencyRecord{Expires: c.Expires, Client: c.Client, Fingerprint: c.Fingerprint, Response: c.Response})
 	bytes := uint64(len(c.Key) + len(a.value))
 	totals.Keys, totals.Bytes = totals.Keys+1, totals.Bytes+bytes
 	now := keyedEdit{there: true, expires: c.Expires, client: c.Client, bytes: bytes}
@@ -174,21 +174,21 @@ func (e *objectEdit) flushKeyed(a *applier) error {
 	return a.out.Set(a.objectKey(kindKeyed, e.id), a.value, nil)
 }
 
-// Keyed returns what is kept under a request key of an object.
-func (s *Store) Keyed(id actor.ID, key string) (Keyed, bool, error) {
+// IdempotencyRecord returns what is kept under a request key of an object.
+func (s *Store) IdempotencyRecord(id actor.ID, key string) (IdempotencyRecord, bool, error) {
 	data, ok, err := s.get(append(appendObjectKey(nil, s.shardOf(id), kindKeyed, id), key...))
 	if !ok || err != nil {
-		return Keyed{}, false, err
+		return IdempotencyRecord{}, false, err
 	}
 	record, err := decodeKeyedRecord(data)
 	return record, err == nil, err
 }
 
-// KeyedTotals counts what an object keeps under request keys.
-func (s *Store) KeyedTotals(id actor.ID) (record.KeyedTotals, error) {
+// IdempotencyTotals counts what an object keeps under request keys.
+func (s *Store) IdempotencyTotals(id actor.ID) (record.IdempotencyTotals, error) {
 	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindKeyed, id))
 	if !ok || err != nil {
-		return record.KeyedTotals{}, err
+		return record.IdempotencyTotals{}, err
 	}
 	return decodeKeyedTotals(data)
 }
@@ -216,13 +216,13 @@ func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []Exp
 	return expired, next, nil
 }
 
-// AllKeys returns the changes that remove all that an object keeps under request keys.
-func (s *Store) AllKeys(id actor.ID) (all []record.KeyedChange, err error) {
+// IdempotencyDeletions returns the changes that remove all that an object keeps under request keys.
+func (s *Store) IdempotencyDeletions(id actor.ID) (all []record.IdempotencyChange, err error) {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindKeyed, id)
 	span := pebble.IterOptions{LowerBound: append(slices.Clone(prefix), 0), UpperBound: keyAfter(prefix)} // behind the totals
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
 		stored, err := decodeKeyedRecord(value)
-		all = append(all, record.KeyedChange{Op: record.KeyedExpired, Key: string(key[len(prefix):]), Expires: stored.Expires})
+		all = append(all, record.IdempotencyChange{Op: record.IdempotencyExpired, Key: string(key[len(prefix):]), Expires: stored.Expires})
 		return true, err
 	})
 	return all, err

@@ -14,9 +14,9 @@ import (
 
 // checkKeyed compares what is kept under the request keys of an object with the model.
 func checkKeyed(s *Store, id actor.ID, o *modelObject) error {
-	want := record.KeyedTotals{}
+	want := record.IdempotencyTotals{}
 	for _, key := range []string{"a", "a\x00", "b", "\xff"} {
-		got, ok, err := s.Keyed(id, key)
+		got, ok, err := s.IdempotencyRecord(id, key)
 		if err != nil {
 			return err
 		}
@@ -29,7 +29,7 @@ func checkKeyed(s *Store, id actor.ID, o *modelObject) error {
 			want.Bytes += uint64(len(key) + len(appendKeyedRecord(nil, &record)))
 		}
 	}
-	if got, err := s.KeyedTotals(id); err != nil || got != want {
+	if got, err := s.IdempotencyTotals(id); err != nil || got != want {
 		return fmt.Errorf("KeyedTotals = %+v, %w, want %+v", got, err, want)
 	}
 	return nil

@@ -38,14 +38,14 @@ func (e *objectEdit) changeClient(a *applier, key string, k keyedEdit, there boo
 		}
 	}
 	if e.keyed.clients == nil {
-		e.keyed.clients = make(map[record.ClientID]record.KeyedTotals)
+		e.keyed.clients = make(map[record.ClientID]record.IdempotencyTotals)
 	}
 	a.key = appendClientExpiryKey(a.key[:0], a.shard, e.id, k.client, k.expires, key)
 	if there {
-		e.keyed.clients[k.client] = record.KeyedTotals{Keys: totals.Keys + 1, Bytes: totals.Bytes + k.bytes}
+		e.keyed.clients[k.client] = record.IdempotencyTotals{Keys: totals.Keys + 1, Bytes: totals.Bytes + k.bytes}
 		return a.out.Set(a.key, nil, nil)
 	}
-	e.keyed.clients[k.client] = record.KeyedTotals{Keys: totals.Keys - 1, Bytes: totals.Bytes - k.bytes}
+	e.keyed.clients[k.client] = record.IdempotencyTotals{Keys: totals.Keys - 1, Bytes: totals.Bytes - k.bytes}
 	return a.out.Delete(a.key, nil)
 }
 
@@ -67,11 +67,11 @@ func (e *objectEdit) flushClients(a *applier) error {
 	return nil
 }
 
-// KeyedTotalsOf counts what an object keeps for one client under request keys.
-func (s *Store) KeyedTotalsOf(id actor.ID, client record.ClientID) (record.KeyedTotals, error) {
+// ClientIdempotencyTotals counts what an object keeps for one client under request keys.
+func (s *Store) ClientIdempotencyTotals(id actor.ID, client record.ClientID) (record.IdempotencyTotals, error) {
 	data, ok, err := s.get(appendClientKey(nil, s.shardOf(id), id, client))
 	if !ok || err != nil {
-		return record.KeyedTotals{}, err
+		return record.IdempotencyTotals{}, err
 	}
 	return decodeKeyedTotals(data)
 }

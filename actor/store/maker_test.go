@@ -81,7 +81,7 @@ func (m *batchMaker) batch() *record.Batch {
 		b.Version = pick(m, []*int{new(0), new(1), new(300)})
 	}
 	b.Wipe = m.chance(8)
-	b.Forget = m.chance(15)
+	b.DeleteIfEmpty = m.chance(15)
 	if m.chance(15) {
 		b.Frame = m.random.Uint64N(100)
 	}
@@ -111,7 +111,7 @@ func (m *batchMaker) batch() *record.Batch {
 		b.Sockets = append(b.Sockets, m.socket())
 	}
 	if m.chance(8) {
-		b.Auto = pick(m, []*record.AutoChange{{}, {}, {Reply: &actor.AutoReply{Request: "ping", Reply: "pong"}}})
+		b.Auto = pick(m, []*record.AutoReplyChange{{}, {}, {Reply: &actor.AutoReply{Request: "ping", Reply: "pong"}}})
 	}
 	if m.chance(20) {
 		b.Outbox.Number, b.Outbox.Part = m.random.Uint64N(5), append([]byte{1}, m.bytes(m.valueBytes)...)
@@ -122,13 +122,13 @@ func (m *batchMaker) batch() *record.Batch {
 		}
 	}
 	if m.chance(15) {
-		b.Outbox.Acknowledged = pick(m, [][]record.Acknowledged{{}, {{Gateway: 7, Frame: 1}}, {{Gateway: 7, Frame: 2}, {Gateway: 9, Frame: 300}}})
+		b.Outbox.Acknowledged = pick(m, [][]record.GatewayAck{{}, {{Gateway: 7, Frame: 1}}, {{Gateway: 7, Frame: 2}, {Gateway: 9, Frame: 300}}})
 	}
 	for m.chance(25) {
-		b.Keyed = append(b.Keyed, m.keyed())
+		b.Idempotency = append(b.Idempotency, m.keyed())
 	}
 	if m.chance(10) {
-		b.Poison = pick(m, []*record.Poison{{}, {Class: "Counter", Marked: 7, Since: -1}, {Strikes: 2, Struck: 5, Quarantines: 1, Until: 9}})
+		b.Quarantine = pick(m, []*record.QuarantineState{{}, {Class: "Counter", Marked: 7, Since: -1}, {Strikes: 2, LastStrike: 5, Quarantines: 1, Until: 9}})
 	}
 	return b
 }
@@ -145,17 +145,17 @@ func (m *batchMaker) alarm() record.AlarmChange {
 	return c
 }
 
-func (m *batchMaker) keyed() record.KeyedChange {
-	c := record.KeyedChange{
-		Op: record.KeyedOp(1 + m.random.IntN(3)), Key: pick(m, []string{"a", "a\x00", "b", "\xff"}),
+func (m *batchMaker) keyed() record.IdempotencyChange {
+	c := record.IdempotencyChange{
+		Op: record.IdempotencyOp(1 + m.random.IntN(3)), Key: pick(m, []string{"a", "a\x00", "b", "\xff"}),
 		Expires: pick(m, []int64{-7, 0, 1, 10, 20}),
 	}
-	if c.Op != record.KeyedExpired {
+	if c.Op != record.IdempotencyExpired {
 		c.Fingerprint = record.Fingerprint{0: byte(m.random.IntN(3))}
 		c.Client = record.ClientID{0: byte(m.random.IntN(3))}
 	}
-	if c.Op == record.KeyedAnswered {
-		c.Answer = append([]byte{1}, m.bytes(m.valueBytes)...)
+	if c.Op == record.IdempotencyCompleted {
+		c.Response = append([]byte{1}, m.bytes(m.valueBytes)...)
 	}
 	return c
 }

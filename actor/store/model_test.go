@@ -35,8 +35,8 @@ type modelObject struct {
 	sockets  []Socket
 	accepted uint64
 	Outbox   map[uint64]string
-	poison   record.Poison
-	keyed    map[string]Keyed
+	poison   record.QuarantineState
+	keyed    map[string]IdempotencyRecord
 }
 
 func newStoreModel() *storeModel {
@@ -54,7 +54,7 @@ func (m *storeModel) object(id actor.ID) *modelObject {
 	o := m.objects[id]
 	if o == nil {
 		o = &modelObject{
-			keys: make(map[string]string), pages: make(map[uint32]string), Outbox: make(map[uint64]string), keyed: make(map[string]Keyed),
+			keys: make(map[string]string), pages: make(map[uint32]string), Outbox: make(map[uint64]string), keyed: make(map[string]IdempotencyRecord),
 		}
 		m.objects[id] = o
 	}
@@ -93,17 +93,17 @@ func (m *storeModel) batch(b *record.Batch) {
 		o.Outbox[b.Outbox.Number] = string(b.Outbox.Part)
 	}
 	if all := b.Outbox.Acknowledged; len(all) > 0 {
-		o.Outbox[markOfGateways] = string(record.AppendAcknowledged([]byte{recordVersion}, all))
+		o.Outbox[markOfGateways] = string(record.AppendGatewayAcks([]byte{recordVersion}, all))
 	} else if all != nil {
 		delete(o.Outbox, markOfGateways)
 	}
-	for _, c := range b.Keyed {
+	for _, c := range b.Idempotency {
 		o.changeKeyed(c)
 	}
-	if b.Poison != nil {
-		o.poison = *b.Poison
+	if b.Quarantine != nil {
+		o.poison = *b.Quarantine
 	}
-	if b.Forget && len(o.keys)+len(o.pages) == 0 && o.alarm == nil && len(o.sockets) == 0 && (o.record == nil || o.record.Auto == nil) {
+	if b.DeleteIfEmpty && len(o.keys)+len(o.pages) == 0 && o.alarm == nil && len(o.sockets) == 0 && (o.record == nil || o.record.Auto == nil) {
 		o.record = nil
 		clear(o.Outbox)
 	}
@@ -130,11 +130,11 @@ func (o *modelObject) speak(b *record.Batch) {
 	}
 }
 
-func (o *modelObject) changeKeyed(c record.KeyedChange) {
+func (o *modelObject) changeKeyed(c record.IdempotencyChange) {
 	switch c.Op {
-	case record.KeyedStarted, record.KeyedAnswered:
-		o.keyed[c.Key] = Keyed{Expires: c.Expires, Client: c.Client, Fingerprint: c.Fingerprint, Answer: c.Answer}
-	case record.KeyedExpired:
+	case record.IdempotencyStarted, record.IdempotencyCompleted:
+		o.keyed[c.Key] = IdempotencyRecord{Expires: c.Expires, Client: c.Client, Fingerprint: c.Fingerprint, Response: c.Response}
+	case record.IdempotencyExpired:
 		if o.keyed[c.Key].Expires == c.Expires {
 			delete(o.keyed, c.Key)
 		}
@@ -195,7 +195,7 @@ func (m *storeModel) records() int {
 		if o.alarm != nil {
 			n += 2
 		}
-		if o.poison != (record.Poison{}) {
+		if o.poison != (record.QuarantineState{}) {
 			n++
 		}
 		if len(o.keyed) > 0 {
@@ -287,7 +287,7 @@ func checkObject(s *Store, id actor.ID, o *modelObject) error {
 	if err := checkKeyed(s, id, o); err != nil {
 		return err
 	}
-	poison, err := s.Poison(id)
+	poison, err := s.QuarantineState(id)
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func (e *objectEdit) load(a *applier) error {
 // of a small write.
 func (e *objectEdit) merge(a *applier, b *record.Batch) error {
 	speaks := b.Class != "" || b.Name != "" || b.Version != nil || b.Frame != 0 || b.Auto != nil || len(b.Sockets) > 0
-	if !speaks && !b.Forget {
+	if !speaks && !b.DeleteIfEmpty {
 		return nil
 	}
 	if err := e.load(a); err != nil {

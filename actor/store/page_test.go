@@ -19,7 +19,7 @@ import (
 func pageBatches(random *rand.Rand, object actor.ID, n int) (batches [][]byte, pages map[uint32][]byte) {
 	pages = make(map[uint32][]byte)
 	for range n {
-		b := &record.Batch{Object: object, Class: "C", Wipe: random.IntN(20) == 0, Forget: random.IntN(10) == 0}
+		b := &record.Batch{Object: object, Class: "C", Wipe: random.IntN(20) == 0, DeleteIfEmpty: random.IntN(10) == 0}
 		if b.Wipe {
 			clear(pages)
 		}
@@ -111,7 +111,7 @@ func TestDamageIsDeterministic(t *testing.T) {
 		single, grouped := openTestStore(t, vfs.NewMem()), openTestStore(t, vfs.NewMem())
 		var group [][]byte
 		for index := uint64(1); index <= 100; index++ {
-			b := record.Batch{Class: "C", Checksums: true, Wipe: random.IntN(20) == 0, Forget: random.IntN(10) == 0}
+			b := record.Batch{Class: "C", Checksums: true, Wipe: random.IntN(20) == 0, DeleteIfEmpty: random.IntN(10) == 0}
 			if random.IntN(3) == 0 {
 				b.Admin = record.AdminOp(1 + random.IntN(4))
 			}
@@ -170,13 +170,13 @@ func TestLocalCorruptionStopsReplica(t *testing.T) {
 func TestIdempotencyKeysOfDamagedObjectExpire(t *testing.T) {
 	s := openTestStore(t, vfs.NewMem())
 	for i, b := range []record.Batch{
-		{Keyed: []record.KeyedChange{{Op: record.KeyedStarted, Key: "k", Expires: 1}}},
+		{Idempotency: []record.IdempotencyChange{{Op: record.IdempotencyStarted, Key: "k", Expires: 1}}},
 		{Pages: []record.PageChange{record.ChangePage(1, filledPage(1), filledPage(2))}},
-		{Keyed: []record.KeyedChange{{Op: record.KeyedExpired, Key: "k", Expires: 1}}},
+		{Idempotency: []record.IdempotencyChange{{Op: record.IdempotencyExpired, Key: "k", Expires: 1}}},
 	} {
 		applyAll(t, s, [][]byte{b.Append(nil)}, uint64(i+1))
 	}
-	if _, kept, err := s.Keyed(actor.ID{}, "k"); kept || err != nil || s.SkipCount() != 1 {
+	if _, kept, err := s.IdempotencyRecord(actor.ID{}, "k"); kept || err != nil || s.SkipCount() != 1 {
 		t.Errorf("key kept = %t, %v with %d skipped batches, want false and 1", kept, err, s.SkipCount())
 	}
 }

@@ -10,28 +10,28 @@ import (
 )
 
 // changePoison replaces the object's record of poison, or removes it if the new one is zero.
-func (a *applier) changePoison(id actor.ID, p *record.Poison) error {
+func (a *applier) changePoison(id actor.ID, p *record.QuarantineState) error {
 	switch {
 	case p == nil:
 		return nil
-	case *p == record.Poison{}:
+	case *p == record.QuarantineState{}:
 		return a.out.Delete(a.objectKey(kindPoison, id), nil)
 	}
-	a.value = record.AppendPoison(append(a.value[:0], recordVersion), p)
+	a.value = record.AppendQuarantine(append(a.value[:0], recordVersion), p)
 	return a.out.Set(a.objectKey(kindPoison, id), a.value, nil)
 }
 
-// Poison returns the object's record of poison: zero if it has none.
-func (s *Store) Poison(id actor.ID) (record.Poison, error) {
+// QuarantineState returns the object's record of poison: zero if it has none.
+func (s *Store) QuarantineState(id actor.ID) (record.QuarantineState, error) {
 	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindPoison, id))
 	if !ok || err != nil {
-		return record.Poison{}, err
+		return record.QuarantineState{}, err
 	}
 	return decodePoison(data)
 }
 
-// Poisons visits the records of poison of a shard's objects until visit returns false.
-func (s *Store) Poisons(shard uint32, visit func(actor.ID, record.Poison) bool) error {
+// QuarantineStates visits the records of poison of a shard's objects until visit returns false.
+func (s *Store) QuarantineStates(shard uint32, visit func(actor.ID, record.QuarantineState) bool) error {
 	prefix := appendKindKey(nil, shard, kindPoison)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
 	return s.scan(span, false, func(key, value []byte) (bool, error) {

@@ -165,7 +165,7 @@ func (s *Store) Sockets(id actor.ID) ([]Socket, error) {
 // Outbox visits the parts of an object's outbox that may not have arrived, under the
 // numbers of their first frames and in their order, and returns which gateways have some
 // of them. A part belongs to visit, whose error ends the visit.
-func (s *Store) Outbox(id actor.ID, visit func(first uint64, part []byte) error) (acknowledged []record.Acknowledged, err error) {
+func (s *Store) Outbox(id actor.ID, visit func(first uint64, part []byte) error) (acknowledged []record.GatewayAck, err error) {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindOutbox, id)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
@@ -253,9 +253,9 @@ func (s *Store) Position(shard uint32) (index uint64, header []byte, err error) 
 	return decodePosition(data)
 }
 
-// Keys counts all that the database holds but the shards' positions. It reads
+// KeyCount counts all that the database holds but the shards' positions. It reads
 // everything: tests see by it that an object has left no trace.
-func (s *Store) Keys() (n int, err error) {
+func (s *Store) KeyCount() (n int, err error) {
 	err = s.scan(pebble.IterOptions{}, false, func(key, _ []byte) (bool, error) {
 		if key[kindKeyBytes-1] != kindPosition {
 			n++

@@ -129,9 +129,9 @@ func decodeAlarm(data []byte) (record.Alarm, error) {
 	return a, finishRecord(&r, "alarm", data)
 }
 
-func decodePoison(data []byte) (record.Poison, error) {
+func decodePoison(data []byte) (record.QuarantineState, error) {
 	r := newRecordReader(data)
-	p := record.ReadPoison(&r)
+	p := record.ReadQuarantine(&r)
 	return p, finishRecord(&r, "poison", data)
 }
 
@@ -152,7 +152,7 @@ func decodeSocket(s *Socket, data []byte) error {
 	r := newRecordReader(data)
 	s.Sequence = r.Uvarint()
 	s.Protocol = r.Text(record.MaxTextBytes)
-	s.Tags = record.ReadTags(&r)
+	s.Tags = record.ReadTexts(&r)
 	return finishRecord(&r, "socket", data)
 }
 
@@ -179,9 +179,9 @@ func decodeNumber(data []byte) (uint64, error) {
 	return n, finishRecord(&r, "socket number", data)
 }
 
-func decodeAcknowledged(data []byte) ([]record.Acknowledged, error) {
+func decodeAcknowledged(data []byte) ([]record.GatewayAck, error) {
 	r := newRecordReader(data)
-	all := record.ReadAcknowledged(&r)
+	all := record.ReadGatewayAcks(&r)
 	return all, finishRecord(&r, "acknowledgement", data)
 }
 

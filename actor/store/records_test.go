@@ -37,7 +37,7 @@ func recordForms() map[string]func(data []byte) ([]byte, error) {
 		},
 		"poison": func(data []byte) ([]byte, error) {
 			p, err := decodePoison(data)
-			return record.AppendPoison([]byte{recordVersion}, &p), err
+			return record.AppendQuarantine([]byte{recordVersion}, &p), err
 		},
 		"damage": func(data []byte) ([]byte, error) {
 			mark, err := decodeDamageMark(data)
@@ -63,16 +63,16 @@ func recordSamples() map[string][]string {
 	object := objectRecord{ObjectRecord: ObjectRecord{Class: "Counter", Name: "a", Frame: 300}, accepted: 3, open: 2}
 	withAuto := objectRecord{ObjectRecord: ObjectRecord{Auto: &actor.AutoReply{Request: "p", Reply: "q"}}}
 	socket := Socket{Sequence: 5, Tags: []string{"x", ""}, Protocol: "chat"}
-	poison := record.Poison{Class: "Counter", Name: "a", Marked: 300, Since: 1, Strikes: 2, Struck: -1, Quarantines: 1, Until: 2}
-	started := Keyed{Expires: -1, Fingerprint: record.Fingerprint([]byte("0123456789abcdefghijklmnopqrstuv"))}
-	answered := Keyed{Expires: 300, Fingerprint: started.Fingerprint, Answer: []byte("a")}
+	poison := record.QuarantineState{Class: "Counter", Name: "a", Marked: 300, Since: 1, Strikes: 2, LastStrike: -1, Quarantines: 1, Until: 2}
+	started := IdempotencyRecord{Expires: -1, Fingerprint: record.Fingerprint([]byte("0123456789abcdefghijklmnopqrstuv"))}
+	answered := IdempotencyRecord{Expires: 300, Fingerprint: started.Fingerprint, Response: []byte("a")}
 	return map[string][]string{
 		"request key": {
 			string(appendKeyedRecord(nil, &started)), "\x01\x010123456789abcdefghijklmnopqrstuv\x00",
 			string(appendKeyedRecord(nil, &answered)), "\x01\xd8\x040123456789abcdefghijklmnopqrstuv\x02a",
 		},
-		"request key totals": {string(appendKeyedTotals(nil, record.KeyedTotals{Keys: 2, Bytes: 300})), "\x01\x02\xac\x02"},
-		"poison":             {string(record.AppendPoison([]byte{recordVersion}, &poison)), "\x01\x07Counter\x01a\xac\x02\x02\x02\x01\x01\x04"},
+		"request key totals": {string(appendKeyedTotals(nil, record.IdempotencyTotals{Keys: 2, Bytes: 300})), "\x01\x02\xac\x02"},
+		"poison":             {string(record.AppendQuarantine([]byte{recordVersion}, &poison)), "\x01\x07Counter\x01a\xac\x02\x02\x02\x01\x01\x04"},
 		"damage":             {string(appendDamageMark(nil, DamageMark{Class: "C", Name: "a"})), "\x01\x01C\x01a"},
 		"object": {
 			string(appendObject(nil, &object)), "\x01\x07Counter\x01a\xac\x02\x03\x02\x00",

@@ -17,14 +17,14 @@ import (
 // ErrClosed means that the Store was closed before the call.
 var ErrClosed = errors.New("actor: state database is closed")
 
-// DefaultBytes is about the memory that a Store takes, unless Config says otherwise.
-const DefaultBytes = 48 << 20
+// DefaultCacheBytes is about the memory that a Store takes, unless Config says otherwise.
+const DefaultCacheBytes = 48 << 20
 
 // Bounds of the state database. Pebble takes the memory of its memtables out of
 // the cache's, so one number bounds both; a cache that is not much larger than
 // two memtables holds no block at all.
 const (
-	defaultCacheBytes = DefaultBytes
+	defaultCacheBytes = DefaultCacheBytes
 	memTableBytes     = 8 << 20
 	memTables         = 4 // more make writers wait for the flush
 	defaultFiles      = 512
@@ -175,14 +175,14 @@ func (s *Store) Sync() error {
 
 // Metrics are figures of the state database.
 type Metrics struct {
-	DiskBytes       uint64 // all its files
-	MemTableBytes   uint64 // written and not flushed yet
-	CacheBytes      int64  // blocks read from disk
-	CacheHits       int64
-	CacheMisses     int64
-	Compactions     int64
-	CompactionDebt  uint64 // bytes that compactions are behind
-	ReadAmplication int    // sorted runs that a read may have to look at
+	DiskBytes         uint64 // all its files
+	MemTableBytes     uint64 // written and not flushed yet
+	CacheBytes        int64  // blocks read from disk
+	CacheHits         int64
+	CacheMisses       int64
+	Compactions       int64
+	CompactionDebt    uint64 // bytes that compactions are behind
+	ReadAmplification int    // sorted runs that a read may have to look at
 }
 
 // Metrics returns figures for an operator; it is not free, so poll it seldom.
@@ -193,14 +193,14 @@ func (s *Store) Metrics() (Metrics, error) {
 	defer s.calls.Done()
 	m := s.db.Metrics()
 	return Metrics{
-		DiskBytes:       m.DiskSpaceUsage(),
-		MemTableBytes:   m.MemTable.Size,
-		CacheBytes:      m.BlockCache.Size,
-		CacheHits:       m.BlockCache.Hits,
-		CacheMisses:     m.BlockCache.Misses,
-		Compactions:     m.Compact.Count,
-		CompactionDebt:  m.Compact.EstimatedDebt,
-		ReadAmplication: m.ReadAmp(),
+		DiskBytes:         m.DiskSpaceUsage(),
+		MemTableBytes:     m.MemTable.Size,
+		CacheBytes:        m.BlockCache.Size,
+		CacheHits:         m.BlockCache.Hits,
+		CacheMisses:       m.BlockCache.Misses,
+		Compactions:       m.Compact.Count,
+		CompactionDebt:    m.Compact.EstimatedDebt,
+		ReadAmplification: m.ReadAmp(),
 	}, nil
 }
 

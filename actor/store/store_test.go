@@ -83,7 +83,7 @@ func TestCheckStoreSeesALostBatch(t *testing.T) {
 		}
 		losses++
 		last := call.batches[len(call.batches)-1]
-		last.Forget = false
+		last.DeleteIfEmpty = false
 		last.Writes = []record.Write{{Key: "a", Value: fmt.Appendf(nil, "lost %d", seed)}}
 		if err := store.Apply(call.shard, call.encoded(), 1, call.header); err != nil {
 			t.Fatal(err)
@@ -164,7 +164,7 @@ func TestApplyRefusesAndChangesNothing(t *testing.T) {
 		"a lower index":                {0, nil, 4, nil},
 		"a shard that cannot be":       {1 << 16, nil, 6, nil},
 		"the shard beyond the last":    {maxShard + 1, nil, 6, nil},
-		"a forgetting batch and a bad": {0, [][]byte{(&record.Batch{Forget: true, Wipe: true}).Append(nil), {1}}, 6, record.ErrBadBatch},
+		"a forgetting batch and a bad": {0, [][]byte{(&record.Batch{DeleteIfEmpty: true, Wipe: true}).Append(nil), {1}}, 6, record.ErrBadBatch},
 	} {
 		err := store.Apply(c.shard, c.batches, c.index, nil)
 		if err == nil || (c.want != nil && !errors.Is(err, c.want)) {
@@ -203,18 +203,18 @@ func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 	socket := record.NewSocketID(1, 1)
 	steps := []*record.Batch{
 		{Class: "ChatRoom", Name: "x", Writes: []record.Write{{Key: "k", Value: []byte{0}}}, Frame: 4},
-		{Alarm: record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: 3}}, Forget: true},
-		{Writes: []record.Write{{Key: "k", Delete: true}}, Forget: true},
+		{Alarm: record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: 3}}, DeleteIfEmpty: true},
+		{Writes: []record.Write{{Key: "k", Delete: true}}, DeleteIfEmpty: true},
 		{
 			Sockets: []record.SocketChange{
 				{Op: record.SocketOpen, Socket: socket, Tags: []string{"t"}},
 				{Op: record.SocketAttach, Socket: socket, Attachment: []byte{1}},
 			},
-			Forget: true,
+			DeleteIfEmpty: true,
 		},
-		{Alarm: record.AlarmChange{Op: record.AlarmDelete}, Forget: true},
-		{Auto: &record.AutoChange{Reply: &actor.AutoReply{}}, Forget: true},
-		{Sockets: []record.SocketChange{{Op: record.SocketClosed, Socket: socket}}, Forget: true},
+		{Alarm: record.AlarmChange{Op: record.AlarmDelete}, DeleteIfEmpty: true},
+		{Auto: &record.AutoReplyChange{Reply: &actor.AutoReply{}}, DeleteIfEmpty: true},
+		{Sockets: []record.SocketChange{{Op: record.SocketClosed, Socket: socket}}, DeleteIfEmpty: true},
 	}
 	for i, b := range steps {
 		applyAll(t, store, [][]byte{b.Append(nil)}, uint64(i+1))
@@ -222,7 +222,7 @@ func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 			t.Errorf("after step %d: Object = %+v, %v, %v, want the record", i, record, ok, err)
 		}
 	}
-	applyAll(t, store, [][]byte{(&record.Batch{Auto: &record.AutoChange{}, Forget: true}).Append(nil)}, 100)
+	applyAll(t, store, [][]byte{(&record.Batch{Auto: &record.AutoReplyChange{}, DeleteIfEmpty: true}).Append(nil)}, 100)
 	records, err := rawRecords(store, nil, nil)
 	if err != nil || len(records) != 1 || !strings.HasPrefix(records[0], "000070=") {
 		t.Errorf("records = %v, %v, want only the position", records, err)

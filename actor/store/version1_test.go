@@ -74,7 +74,7 @@ func TestVersion1GivesTheSameState(t *testing.T) {
 	if sockets, err := restored.Sockets(object); err != nil || len(sockets) != 1 || sockets[0].Session == (record.Session{}) {
 		t.Errorf("sockets of the old program: %+v, %v, want one with a session", sockets, err)
 	}
-	if record, ok, err := restored.Keyed(object, "b"); err != nil || !ok || string(record.Answer) != "yes" {
+	if record, ok, err := restored.IdempotencyRecord(object, "b"); err != nil || !ok || string(record.Response) != "yes" {
 		t.Errorf("request key of the old program: %+v, %v, %v, want an answer", record, ok, err)
 	}
 }

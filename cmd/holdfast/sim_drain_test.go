@@ -71,7 +71,7 @@ func TestDrainWaitsForRequests(t *testing.T) { checkDrain(t, injectedBugs{}, nil
 
 // The test above must detect a drain that does not wait.
 func TestDrainCatchesAbortedRequests(t *testing.T) {
-	checkDrain(t, actorBug(actorfault.HastyLeave), errAborted)
+	checkDrain(t, actorBug(actorfault.EarlyHandover), errAborted)
 }
 
 func checkDrain(t *testing.T, f injectedBugs, want error) {

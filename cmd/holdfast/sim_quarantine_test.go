@@ -51,8 +51,8 @@ func TestQuarantineCatchesBugs(t *testing.T) {
 	t.Parallel()
 	for name, f := range map[string]injectedBugs{
 		"marks lost":        {commit: loseMarks},
-		"marks not durable": actorBug(actorfault.Unmarked),
-		"marks not counted": actorBug(actorfault.Uncounted),
+		"marks not durable": actorBug(actorfault.VolatileMarks),
+		"marks not counted": actorBug(actorfault.IgnoreMarks),
 	} {
 		t.Run(name, func(t *testing.T) { checkQuarantine(t, f, errNotQuarantined) })
 	}
@@ -76,7 +76,7 @@ var errNotQuarantined = errors.New("an object that crashed two nodes is not quar
 
 // loseMarks acknowledges batches with crash marks without committing them.
 func loseMarks(c host.Committer, object actor.ID, ownership uint64, batch []byte, done func(error)) {
-	if b, err := record.DecodeBatch(batch); err == nil && b.Poison != nil {
+	if b, err := record.DecodeBatch(batch); err == nil && b.Quarantine != nil {
 		go done(nil)
 		return
 	}
@@ -155,11 +155,11 @@ func (b *quarantineTest) handOver() error {
 	if _, err := b.call(next, "/"); err != nil {
 		return err
 	}
-	p, err := b.Node(next).Internals().Store.Poison(b.target.ID)
+	p, err := b.Node(next).Internals().Store.QuarantineState(b.target.ID)
 	if err != nil {
 		return err
 	}
-	if p != (record.Poison{}) {
+	if p != (record.QuarantineState{}) {
 		return fmt.Errorf("the next owner found %+v, want nothing", p)
 	}
 	if err := b.Node(owner).Shutdown(); err != nil {

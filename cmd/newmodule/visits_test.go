@@ -10,7 +10,7 @@ import (
 
 // The count survives a crash of a single node.
 func TestVisits(t *testing.T) {
-	page := actortest.Alone(t, classes()["Visits"], nil)
+	page := actortest.NewObject(t, classes()["Visits"], nil)
 	for _, want := range []string{"1\n", "2\n"} {
 		if status, got, err := page.Call("POST", "/visit", ""); status != 200 || got != want || err != nil {
 			t.Errorf("visit = %d %q, %v, want %q", status, got, err, want)

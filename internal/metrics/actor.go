@@ -49,7 +49,7 @@ func (m *Registry) addEvents(e *events.Hooks) {
 	ran := m.histograms("event_duration_seconds", "Duration of events, including time spent at yield points.", latencyBuckets(), "kind", kinds)
 	rejected := m.counters("events_rejected_total", "Events rejected before they ran, by reason.", "reason", rejectReasons())
 	keyed := m.counters("idempotent_requests_total", "Requests with an Idempotency-Key, by outcome.", "outcome",
-		labelValues(events.KeyedVerdicts()))
+		labelValues(events.IdempotencyOutcomes()))
 	batchBytes := m.histogram("batch_bytes", "Encoded size of write batches.", sizeBuckets())
 	commit := m.histograms("commit_duration_seconds", "Time from sealing a write batch to learning its outcome.", latencyBuckets(),
 		"outcome", commitOutcomes())
@@ -58,8 +58,8 @@ func (m *Registry) addEvents(e *events.Hooks) {
 		waited.of(kind.String()).Observe(inQueue.Seconds())
 		ran.of(kind.String()).Observe(running.Seconds())
 	}
-	e.Refused = func(err error) { rejected.of(rejectReason(err)).Inc() }
-	e.Keyed = func(result events.KeyedVerdict) { keyed.of(result.String()).Inc() }
+	e.Rejected = func(err error) { rejected.of(rejectReason(err)).Inc() }
+	e.Idempotency = func(result events.IdempotencyOutcome) { keyed.of(result.String()).Inc() }
 	e.BatchDone = func(bytes int, took time.Duration, err error) {
 		batchBytes.Observe(float64(bytes))
 		commit.of(commitOutcome(err)).Observe(took.Seconds())
@@ -68,11 +68,11 @@ func (m *Registry) addEvents(e *events.Hooks) {
 
 func (m *Registry) addAlarms(e *events.Hooks) {
 	runs := m.counters2("alarm_runs_total", "Alarm handler runs, by retry status and outcome.", "retry",
-		booleans(), "outcome", labelValues(events.AlarmEnds()))
+		booleans(), "outcome", labelValues(events.AlarmOutcomes()))
 	late := m.histogram("alarm_delay_seconds", "Delay between an alarm's due time and the start of its handler.", delayBuckets())
 	deferred := m.counter("alarms_deferred_total", "Alarm runs that the runtime rejected or interrupted and will retry.")
 
-	e.AlarmRun = func(after time.Duration, retry bool, end events.AlarmEnd) {
+	e.AlarmRun = func(after time.Duration, retry bool, end events.AlarmOutcome) {
 		runs.of(strconv.FormatBool(retry)).of(end.String()).Inc()
 		late.Observe(after.Seconds())
 	}
@@ -104,9 +104,9 @@ func (m *Registry) addHandlers(e *events.Hooks) {
 		"Strikes against objects, by whether the strike caused a quarantine.", "class", m.classes, "quarantined", booleans())
 
 	e.GateTimeout = func(class string) { timeouts.of(class).Inc() }
-	e.Marked = func(class string) { marked.of(class).Inc() }
-	e.Reported = func(class string) { reported.of(class).Inc() }
-	e.Struck = func(class string, quarantined bool) { struck.of(class).of(strconv.FormatBool(quarantined)).Inc() }
+	e.SlowHandler = func(class string) { marked.of(class).Inc() }
+	e.StackLogged = func(class string) { reported.of(class).Inc() }
+	e.Strike = func(class string, quarantined bool) { struck.of(class).of(strconv.FormatBool(quarantined)).Inc() }
 }
 
 func (m *Registry) addPages(e *events.Hooks) {

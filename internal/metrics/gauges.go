@@ -79,13 +79,13 @@ type sampledGauge struct {
 
 // nodeCollector computes all gauges of a scrape from a single Sample.
 type nodeCollector struct {
-	budget *membudget.Ledger
+	budget *membudget.Budget
 	sample func() *Sample
 	gauges []sampledGauge
 }
 
 // RegisterGauges adds the gauges that describe an open node. sample is called once per scrape.
-func (m *Registry) RegisterGauges(budget *membudget.Ledger, sample func() *Sample) {
+func (m *Registry) RegisterGauges(budget *membudget.Budget, sample func() *Sample) {
 	c := &nodeCollector{budget: budget, sample: sample}
 	c.addRuntime()
 	c.addMemory()
@@ -93,7 +93,7 @@ func (m *Registry) RegisterGauges(budget *membudget.Ledger, sample func() *Sampl
 		Name: "memory_budget_evictions_total",
 		Help: "WebSockets and requests dropped because their client was the largest consumer of an exhausted memory budget.",
 	}, func() float64 {
-		return float64(budget.Ended())
+		return float64(budget.Evictions())
 	})
 	c.addSockets()
 	c.addReplicas()
@@ -146,7 +146,7 @@ func (c *nodeCollector) addRuntime() {
 		func(p *Sample) float64 { return float64(p.Host.Running) })
 	c.gauge("alarms_running", "Alarm handlers running. The limit is 256.", func(p *Sample) float64 { return float64(p.Host.AlarmRuns) })
 	c.gauge("alarms_in_backoff", "Objects waiting to retry an alarm that the runtime rejected or interrupted.",
-		func(p *Sample) float64 { return float64(p.Host.AlarmRests) })
+		func(p *Sample) float64 { return float64(p.Host.AlarmsDeferred) })
 	c.gauge("connections_limit", "Maximum number of client connections.",
 		func(p *Sample) float64 { return float64(p.MaxConnections) })
 	c.gauge("requests_in_flight_limit", "Maximum number of client requests in flight.",

@@ -30,7 +30,7 @@ import (
 // Node is a running node.
 type Node struct {
 	log         *slog.Logger
-	budget      *membudget.Ledger
+	budget      *membudget.Budget
 	health      *health.Monitor
 	metrics     *metrics.Registry
 	api         *adminapi.API
@@ -103,7 +103,7 @@ func (n *Node) Admin() *adminapi.API { return n.api }
 func (n *Node) Health() *health.Monitor { return n.health }
 
 // Budget returns the memory budget.
-func (n *Node) Budget() *membudget.Ledger { return n.budget }
+func (n *Node) Budget() *membudget.Budget { return n.budget }
 
 // Handler returns the handler of the public listener.
 func (n *Node) Handler() http.Handler { return n.server }

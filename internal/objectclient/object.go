@@ -67,7 +67,7 @@ func (o *Object) start(ctx context.Context, r *http.Request, sequence *callorder
 			return err
 		}
 		w.settle = func() { sequence.Settle(number) }
-		ctx = callorder.WithPlace(ctx, func() callorder.Place { return sequence.Place(number) })
+		ctx = callorder.WithPosition(ctx, func() callorder.Position { return sequence.Position(number) })
 	}
 	inner := toServerRequest(ctx, r)
 	socket, err := o.socketFor(inner)

@@ -42,7 +42,7 @@ func TestCompatibilityFlags(t *testing.T) {
 			return Response.json([await this.storage.getAlarm() !== null, new WebSocketPair()[1].binaryType]);
 			} alarm() {`), "Thing")
 		b.Flags = flags
-		expectResponse(t, actortest.Alone(t, loadBundle(t, Config{}, b).Classes()["Thing"], nil), "/", want)
+		expectResponse(t, actortest.NewObject(t, loadBundle(t, Config{}, b).Classes()["Thing"], nil), "/", want)
 	}
 }
 

@@ -82,7 +82,7 @@ func (n *roomNode) RoundTrip(*http.Request) (*http.Response, error) {
 
 func (n *roomNode) start(object, path string) *actortest.Call {
 	defer synctest.Wait()
-	return n.Begin(n.Target("Room", object), "POST", path, "")
+	return n.StartCall(n.Target("Room", object), "POST", path, "")
 }
 
 func (n *roomNode) expect(object, path, want string) {
@@ -97,7 +97,7 @@ func (n *roomNode) dial() *actortest.Socket { return n.gateway.Dial(n.Target("Ro
 // deliver hands over a socket's first message and lets time pass. Calling it again is a redelivery.
 func (n *roomNode) deliver(socket *actortest.Socket, text string, wait time.Duration) {
 	n.t.Helper()
-	err := n.Host.Sockets().Take(n.t.Context(), record.Arrival{
+	err := n.Host.Sockets().Take(n.t.Context(), record.InboundMessage{
 		Object: n.Target("Room", "a").ID, Socket: socket.ID(), Number: 1, Message: actor.Message{Kind: actor.Text, Data: []byte(text)},
 	})
 	if err != nil {
@@ -169,7 +169,7 @@ func TestSharedTurnConsumesOnlyTheWriter(t *testing.T) {
 
 func TestInterruptedCloseIsRedelivered(t *testing.T) {
 	withRoom(t, `async webSocketClose() { await scheduler.wait(1500); this.increment() }`, func(n *roomNode) {
-		closing := record.Closing{Object: n.Target("Room", "a").ID, Socket: n.dial().ID()}
+		closing := record.InboundClose{Object: n.Target("Room", "a").ID, Socket: n.dial().ID()}
 		for _, wait := range []time.Duration{time.Second, 5 * time.Second, 5 * time.Second} {
 			if err := n.Host.Sockets().CloseSocket(closing); err != nil {
 				t.Error(err)
@@ -345,7 +345,7 @@ func TestOverloadedResponseIsNotReplayed(t *testing.T) {
 	withRoom(t, "", func(n *roomNode) {
 		n.expect("a", "/dump", "")
 		try := func(want int) {
-			resp, _, err := n.BeginRequest(n.Target("Room", "a"), keyedRequest("k", "/increment", "")).Wait()
+			resp, _, err := n.StartRequest(n.Target("Room", "a"), keyedRequest("k", "/increment", "")).Wait()
 			if err != nil || resp.StatusCode != want {
 				t.Errorf("response = %v, %v, want status %d", resp, err, want)
 			}
@@ -374,7 +374,7 @@ func (s roomStub) ID() actor.ID { return s.target.ID }
 func (s roomStub) Start(_ context.Context, r *http.Request, done func(*http.Response, error)) error {
 	requestmeta.CleanCallHeader(r.Header, r.Context())
 	go func() {
-		resp, body, err := s.node.BeginRequest(s.target, r).Wait()
+		resp, body, err := s.node.StartRequest(s.target, r).Wait()
 		if err == nil {
 			resp.Body = io.NopCloser(strings.NewReader(body))
 		}

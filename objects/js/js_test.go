@@ -54,7 +54,7 @@ func startObject(tb testing.TB, cfg Config, source string, others ...string) *ac
 	tb.Helper()
 	classes := load(tb, cfg, source, append(others, "Thing")...).Classes()
 	thing := classes["Thing"]
-	return actortest.Alone(tb, thing, classes)
+	return actortest.NewObject(tb, thing, classes)
 }
 
 // classWithFetch is the source of a class whose fetch is the body of an async function (path, request).
@@ -99,7 +99,7 @@ func exampleBundle(tb testing.TB) *bundle.Bundle {
 }
 
 func TestCounter(t *testing.T) {
-	counter := actortest.Alone(t, loadBundle(t, Config{}, exampleBundle(t)).Classes()["Counter"], nil)
+	counter := actortest.NewObject(t, loadBundle(t, Config{}, exampleBundle(t)).Classes()["Counter"], nil)
 	expectResponse(t, counter, "/increment", `{"value":1}`)
 	expectResponse(t, counter, "/increment", `{"value":2}`)
 	counter.Crash()

@@ -22,7 +22,7 @@ func TestCPULimit(t *testing.T) {
 	b := bundleOf(classWithFetch(loop)+`export default { async fetch() { `+loop+` } }`, "Thing")
 	b.CPUMillis = 20
 	script := loadBundle(t, Config{ShowErrors: true}, b)
-	if _, _, err := actortest.Alone(t, script.Classes()["Thing"], nil).Call("GET", "/", ""); !errors.Is(err, ErrCPU) {
+	if _, _, err := actortest.NewObject(t, script.Classes()["Thing"], nil).Call("GET", "/", ""); !errors.Is(err, ErrCPU) {
 		t.Errorf("the object ends with %v, want ErrCPU", err)
 	}
 	if got := workerResponse(t, script, "/"); !strings.Contains(got, "CPU time limit") {
@@ -31,7 +31,7 @@ func TestCPULimit(t *testing.T) {
 }
 
 func TestConsoleLimit(t *testing.T) {
-	var said actortest.Log
+	var said actortest.LogBuffer
 	o := startObject(t, Config{Log: slog.New(slog.NewTextHandler(&said, nil))}, classWithFetch(`for (let i = 0; i < 300; i++) console.log("line"); return new Response("")`))
 	expectResponse(t, o, "/", "")
 	expectResponse(t, o, "/", "")
@@ -77,7 +77,7 @@ func TestHeapBudget(t *testing.T) {
 			object, path, want string
 			mib                int64 // that are held after it, besides the VMs themselves
 		}{{"large", "/10", "[1,1]", 10}, {"small", "/6", "[1,1]", 6}, {"small", "/0", "[2,2]", 0}, {"large", "/0", "[1,2]", 0}} {
-			got := n.Must(n.Target("Thing", step.object), "GET", step.path, "")
+			got := n.MustCall(n.Target("Thing", step.object), "GET", step.path, "")
 			time.Sleep(time.Second)
 			if mib := held.Load() >> 20; got != step.want || mib < step.mib || mib > step.mib+2 {
 				t.Errorf("%+v: got %s and %d MiB", step, got, mib)
@@ -94,12 +94,12 @@ func TestHeapBudget(t *testing.T) {
 func TestAnExhaustedVMIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := actortest.New(t, host.Config{Classes: load(t, Config{}, leakingClass(), "Thing").Classes()})
-		n.Must(n.Target("Thing", "good"), "GET", "/0", "")
-		if err := n.Begin(n.Target("Thing", "bad"), "GET", "/200", "").Err(); !errors.Is(err, ErrMemory) {
+		n.MustCall(n.Target("Thing", "good"), "GET", "/0", "")
+		if err := n.StartCall(n.Target("Thing", "bad"), "GET", "/200", "").Err(); !errors.Is(err, ErrMemory) {
 			t.Errorf("200 MiB end with %v, want ErrMemory", err)
 		}
 		time.Sleep(time.Second)
-		if got := n.Must(n.Target("Thing", "good"), "GET", "/0", ""); got != "[1,2]" {
+		if got := n.MustCall(n.Target("Thing", "good"), "GET", "/0", ""); got != "[1,2]" {
 			t.Errorf("the other object answers %s, want a new VM and its data: [1,2]", got)
 		}
 	})
@@ -115,7 +115,7 @@ func TestBusyVM(t *testing.T) {
 			} webSocketMessage(socket, message) { socket.send(message)`), "Thing")
 		class := script.Classes()["Thing"]
 		class.IdleTimeout = time.Hour
-		o := actortest.Alone(t, class, nil)
+		o := actortest.NewObject(t, class, nil)
 		socket := o.Dial("/socket")
 		var turns sync.WaitGroup
 		defer turns.Wait()
@@ -185,7 +185,7 @@ func TestMisbehavingObjectIsContained(t *testing.T) {
 	classes := loadBundle(t, Config{MemoryBytes: 32 << 20}, b).Classes()
 	n := actortest.New(t, host.Config{Classes: classes})
 	call := func(object, path string) (int, string, error) {
-		resp, body, err := n.Begin(n.Target("Thing", object), "GET", path, "").Wait()
+		resp, body, err := n.StartCall(n.Target("Thing", object), "GET", path, "").Wait()
 		return resp.StatusCode, body, err
 	}
 	for _, path := range []string{"/loop", "/async-loop", "/memory", "/recursion", "/backtracks", "/pollute"} {

@@ -121,7 +121,7 @@ func TestGoAndJavaScriptCallEachOther(t *testing.T) {
 		actor.Method("relay", func(callee actor.Stub, ctx context.Context, in map[string]int) (map[string]int, error) {
 			return actor.Invoke[map[string]int](ctx, callee, "double", in)
 		}))
-	expectResponse(t, actortest.Alone(t, classes["Thing"], classes), "/",
+	expectResponse(t, actortest.NewObject(t, classes["Thing"], classes), "/",
 		`[{"n":42},["RangeError: negative",true],"bad_argument","unknown_method","TypeError","TypeError"]`)
 }
 

@@ -37,7 +37,7 @@ func TestStreamedBodiesPassTheOutputGate(t *testing.T) {
 			expectResponse(t, o, "/open", "")
 			synctest.Wait()
 			if lost {
-				o.LoseNext()
+				o.LoseNextBatch()
 			}
 			o.Call("POST", "/pay", "")
 			if got := <-server; got != want {

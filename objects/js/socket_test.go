@@ -73,7 +73,7 @@ func TestHibernation(t *testing.T) {
 func TestDocumentEditor(t *testing.T) {
 	b := exampleBundle(t)
 	synctest.Test(t, func(t *testing.T) {
-		editor := actortest.Alone(t, loadBundle(t, Config{}, b).Classes()["DocumentEditor"], nil)
+		editor := actortest.NewObject(t, loadBundle(t, Config{}, b).Classes()["DocumentEditor"], nil)
 		ada, bob := editor.Dial("/"), editor.Dial("/")
 		synctest.Wait()
 		operation := `{"type":"operation","operation":{"type":"insert","position":0,"content":"hi","version":0}}`

@@ -158,7 +158,7 @@ func TestSQLCountsAsCPUTime(t *testing.T) {
 	b := bundleOf(classWithFetch(`try { this.storage.sql.exec("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) SELECT count(*) FROM n") } catch {}
 		return new Response()`), "Thing")
 	b.CPUMillis = 200 // Config.CPU would bound the load, too
-	o := actortest.Alone(t, loadBundle(t, Config{}, b).Classes()["Thing"], nil)
+	o := actortest.NewObject(t, loadBundle(t, Config{}, b).Classes()["Thing"], nil)
 	if _, _, err := o.Call("POST", "/", ""); !errors.Is(err, ErrCPU) {
 		t.Errorf("an endless statement = %v, want ErrCPU", err)
 	}

@@ -113,7 +113,7 @@ func (out *requestEncoder) appendOwnFields(buf []byte) []byte {
 	buf = appendField(buf, link.HeaderClass, out.target.Class)
 	buf = appendField(buf, link.HeaderObject, out.target.ID.String())
 	buf = appendField(buf, headerClient, out.request.RemoteAddr)
-	if place, ok := callorder.PlaceOf(out.request.Context()); ok {
+	if place, ok := callorder.PositionOf(out.request.Context()); ok {
 		buf = appendField(buf, headerPlace, formatPlace(place))
 	}
 	if out.target.Name != "" {

@@ -22,23 +22,23 @@ const (
 
 var errHeader = fmt.Errorf("%w: transport: malformed header from peer", actor.ErrRejected)
 
-func formatPlace(p callorder.Place) string {
+func formatPlace(p callorder.Position) string {
 	return fmt.Sprintf("%d %d %d %d", p.Start, p.Stub, p.Number, p.Base)
 }
 
-func parsePlace(text string) (p callorder.Place, err error) {
+func parsePlace(text string) (p callorder.Position, err error) {
 	fields := strings.Split(text, " ")
 	into := []*uint64{&p.Start, &p.Stub, &p.Number, &p.Base}
 	if len(fields) != len(into) {
-		return callorder.Place{}, errHeader
+		return callorder.Position{}, errHeader
 	}
 	for i, field := range fields {
 		if *into[i], err = strconv.ParseUint(field, 10, 64); err != nil {
-			return callorder.Place{}, errHeader
+			return callorder.Position{}, errHeader
 		}
 	}
 	if p.Base == 0 || p.Base > p.Number {
-		return callorder.Place{}, errHeader
+		return callorder.Position{}, errHeader
 	}
 	return p, nil
 }

@@ -96,7 +96,7 @@ func TestNoOwnerReturns503(t *testing.T) {
 }
 
 func FuzzPeerHeaders(f *testing.F) {
-	f.Add(formatPlace(callorder.Place{Start: 1, Stub: 2, Number: 4, Base: 3}))
+	f.Add(formatPlace(callorder.Position{Start: 1, Stub: 2, Number: 4, Base: 3}))
 	f.Add(formatHint(link.Hint{Node: "node-1", Ownership: 9}))
 	f.Add("1 2 3 4 5")
 	f.Fuzz(func(t *testing.T, text string) {

@@ -107,11 +107,11 @@ func newMovingCluster(t *testing.T, seed uint64, broken bool) *movingCluster {
 		})
 		asker := n.Target("Asker", "a").ID
 		router := NewRouter(Config{Local: n.Host, Resolver: movingResolver{m, name, asker}, Client: n.peers})
-		network.Others = router
+		network.Router = router
 		if broken {
-			network.Others = unorderedRouter{router}
+			network.Router = unorderedRouter{router}
 		}
-		n.Committer.Own(func(id actor.ID) bool { return name == "a" && id == asker })
+		n.Committer.SetOwned(func(id actor.ID) bool { return name == "a" && id == asker })
 		m.nodes[name] = n
 		var wg sync.WaitGroup
 		wg.Go(func() { _ = n.server.Serve() })
@@ -133,7 +133,7 @@ func (m *movingCluster) delay() time.Duration {
 // move takes the called object from its owner and, after a while, gives it to the other.
 func (m *movingCluster) move(to string) {
 	if from := m.nodes[m.setOwner("")]; from != nil {
-		from.Committer.Own(func(actor.ID) bool { return false })
+		from.Committer.SetOwned(func(actor.ID) bool { return false })
 		for shard := range uint32(4) {
 			from.Host.Shards().SetOwnership(shard, 0)
 		}
@@ -142,7 +142,7 @@ func (m *movingCluster) move(to string) {
 	n := m.nodes[to]
 	callee := n.Target("Callee", "x").ID
 	n.Committer.SetOwnership(m.number + 2)
-	n.Committer.Own(func(id actor.ID) bool { return id == callee })
+	n.Committer.SetOwned(func(id actor.ID) bool { return id == callee })
 	m.setOwner(to)
 }
 
@@ -236,8 +236,8 @@ func TestStubsKeepTheirOrderWhileTheObjectMoves(t *testing.T) {
 					m := newMovingCluster(t, seed, broken)
 					m.move("b")
 					a := m.nodes["a"]
-					call := a.Begin(a.Target("Asker", "a"), "GET", "/", "")
-					for i := 0; !call.Over() && i < 20; i++ {
+					call := a.StartCall(a.Target("Asker", "a"), "GET", "/", "")
+					for i := 0; !call.Done() && i < 20; i++ {
 						time.Sleep(5 * m.delay())
 						m.move([]string{"c", "b"}[i%2])
 					}

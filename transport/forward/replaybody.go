@@ -29,7 +29,7 @@ type replayBody struct {
 	closed  bool // there will be no further attempt
 }
 
-func newReplayBody(r *http.Request, l *membudget.Ledger) *replayBody {
+func newReplayBody(r *http.Request, l *membudget.Budget) *replayBody {
 	if r.Body == nil || r.Body == http.NoBody {
 		return nil
 	}

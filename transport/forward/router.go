@@ -46,7 +46,7 @@ type Config struct {
 	Client   *Client           // nil on a single node
 	Hints    link.Hints        // optional
 	Relay    *relay.Relay      // if nil, WebSockets reach only local objects
-	Budget   *membudget.Ledger // counts buffered bodies; if nil, the router creates its own
+	Budget   *membudget.Budget // counts buffered bodies; if nil, the router creates its own
 	Events   Events
 }
 

@@ -90,7 +90,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			s.writeError(a, target.ID, err)
 			return
 		}
-		r = r.WithContext(callorder.WithPlace(r.Context(), func() callorder.Place { return place }))
+		r = r.WithContext(callorder.WithPosition(r.Context(), func() callorder.Position { return place }))
 		r.Header.Del(headerPlace)
 	} else if from := connlimit.ParseAddress(r.RemoteAddr); from.IsValid() {
 		r = r.WithContext(requestmeta.WithClientIP(r.Context(), connlimit.ClientAddress(from)))

@@ -161,13 +161,13 @@ type frame struct {
 
 // broadcast is a reference count that charges a shared frame to the memory budget once.
 type broadcast struct {
-	budget *membudget.Ledger
+	budget *membudget.Budget
 	bytes  int64
 	refs   atomic.Int32 // one per queue, plus one for the creator
 }
 
 // newBroadcast returns a shared frame. The caller must release it after queueing it.
-func newBroadcast(l *membudget.Ledger, bytes []byte) frame {
+func newBroadcast(l *membudget.Budget, bytes []byte) frame {
 	b := &broadcast{budget: l, bytes: int64(len(bytes))}
 	b.refs.Store(1)
 	l.Add(membudget.Frames, b.bytes)

@@ -41,7 +41,7 @@ type Config struct {
 	Events Events
 
 	// Budget is the node's memory budget. If nil, the gateway creates its own.
-	Budget *membudget.Ledger
+	Budget *membudget.Budget
 }
 
 // Validate fills in defaults and reports all invalid fields.

@@ -91,7 +91,7 @@ func (s *Service) importFile(w http.ResponseWriter, r *http.Request, target reco
 	switch {
 	case errors.Is(err, host.ErrHasPages):
 		return errorResponse(http.StatusConflict, "exists", "The object has a database. To replace it, add --replace.")
-	case errors.Is(err, sqlite.ErrFile):
+	case errors.Is(err, sqlite.ErrInvalidFile):
 		return errorResponse(http.StatusBadRequest, "bad_file", "%v.", err)
 	case errors.Is(err, actor.ErrOutcomeUnknown):
 		return errorResponse(http.StatusServiceUnavailable, "not_imported",

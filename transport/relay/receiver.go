@@ -128,7 +128,7 @@ func (in *receiver) attach(id wire.StreamID, a wire.Attach) {
 
 // submit passes a message to the runtime.
 func (in *receiver) submit(ctx context.Context, a inboundMessage) error {
-	return in.relay.host.Take(ctx, record.Arrival{
+	return in.relay.host.Take(ctx, record.InboundMessage{
 		Object: a.id.Object, Socket: a.socket, Number: a.number, Message: a.m,
 		Stale: func() bool { return in.stale(a) },
 		Lost:  func(err error) { in.lost(a, err) },
@@ -144,7 +144,7 @@ func (in *receiver) stale(a inboundMessage) bool {
 
 // submitClose passes a close to the runtime.
 func (in *receiver) submitClose(a inboundMessage) {
-	err := in.relay.host.CloseSocket(record.Closing{
+	err := in.relay.host.CloseSocket(record.InboundClose{
 		Object: a.id.Object, Socket: a.socket, Info: a.closed.Info, Cause: a.closed.Cause,
 		Stale: func() bool {
 			in.mu.Lock()
@@ -319,14 +319,14 @@ func (b *backlogs) count(a inboundMessage, bytes int) {
 // remoteAccounts counts the unhandled messages of a peer's sockets against the memory budget. Their
 // client IPs are unknown here, so they count as one client. A nil value counts nothing.
 type remoteAccounts struct {
-	budget *membudget.Ledger
+	budget *membudget.Budget
 	evict  func(id wire.StreamID, socket actor.SocketID) // must not block
 
 	mu       sync.Mutex                            // guards the following field
 	bySocket map[actor.SocketID]*membudget.Account // only non-empty accounts
 }
 
-func newRemoteAccounts(l *membudget.Ledger) *remoteAccounts {
+func newRemoteAccounts(l *membudget.Budget) *remoteAccounts {
 	return &remoteAccounts{budget: l, bySocket: make(map[actor.SocketID]*membudget.Account)}
 }
 

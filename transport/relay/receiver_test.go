@@ -20,14 +20,14 @@ type busyHost struct {
 	Host
 
 	refused bool
-	waiting []record.Arrival
+	waiting []record.InboundMessage
 }
 
 func (*busyHost) AddGateway(uint64, record.Gateway) {}
 
-func (*busyHost) CloseSocket(record.Closing) error { return nil }
+func (*busyHost) CloseSocket(record.InboundClose) error { return nil }
 
-func (h *busyHost) Take(_ context.Context, a record.Arrival) error {
+func (h *busyHost) Take(_ context.Context, a record.InboundMessage) error {
 	if !h.refused {
 		h.refused = true
 		return actor.ErrOverloaded
@@ -115,7 +115,7 @@ func TestRemoteMessageAccounting(t *testing.T) {
 		defer l.Close()
 		refused, free := false, make(chan struct{})
 		var held []func(int64) // by the runtime
-		c.host.take = func(a record.Arrival) error {
+		c.host.take = func(a record.InboundMessage) error {
 			if !refused {
 				refused = true
 				return actor.ErrMailboxFull
@@ -171,7 +171,7 @@ func TestEvictionKeepsResentMessages(t *testing.T) {
 		l := membudget.New(1 << 20)
 		defer l.Close()
 		refused, free, heard := false, make(chan struct{}), 0
-		c.host.take = func(a record.Arrival) error {
+		c.host.take = func(a record.InboundMessage) error {
 			if !refused {
 				refused = true
 				return actor.ErrMailboxFull
@@ -207,7 +207,7 @@ func TestEvictionKeepsResentMessages(t *testing.T) {
 // Messages between objects count against the memory budget until acknowledged.
 func TestObjectMessageAccounting(t *testing.T) {
 	withStream(t, func(c *streamFixture) { // not a ClientGateway
-		c.host.take = func(record.Arrival) error { return nil }
+		c.host.take = func(record.InboundMessage) error { return nil }
 		l := c.relay.cfg.Budget
 		c.relay.Message(c.id.Object, c.socket, 1, actor.Message{Kind: actor.Text, Data: make([]byte, 1000)})
 		if got := l.Total(); got != 1000 {

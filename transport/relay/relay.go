@@ -21,8 +21,8 @@ import (
 
 // Host is the socket interface of the local object runtime.
 type Host interface {
-	Take(ctx context.Context, a record.Arrival) error
-	CloseSocket(c record.Closing) error
+	Take(ctx context.Context, a record.InboundMessage) error
+	CloseSocket(c record.InboundClose) error
 	Attach(object actor.ID, gateway uint64, sockets []actor.SocketID, last uint64) error
 	Acknowledge(object actor.ID, gateway, number uint64)
 	AddGateway(start uint64, gateway record.Gateway)
@@ -61,7 +61,7 @@ type Config struct {
 	Events Events
 
 	// Budget is the node's memory budget. If nil, the relay creates its own.
-	Budget *membudget.Ledger
+	Budget *membudget.Budget
 
 	fault fault.Set // injected bugs
 }

@@ -62,7 +62,7 @@ func (st *stream) detachLocked(socket actor.SocketID, info actor.CloseInfo) bool
 
 // deliveredLocked returns the number up to which the owner may discard retained frames.
 func (st *stream) deliveredLocked() uint64 {
-	if st.relay.cfg.fault.Has(fault.Unconfirmed) {
+	if st.relay.cfg.fault.Has(fault.AckUnconfirmed) {
 		return st.frames.delivered(nil)
 	}
 	return st.frames.delivered(st.sockets)

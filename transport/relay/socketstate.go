@@ -78,7 +78,7 @@ func (s *socketState) dropAll() (arrived int) {
 }
 
 // openAccount starts counting unacked against the memory budget.
-func (s *socketState) openAccount(l *membudget.Ledger, evict func()) {
+func (s *socketState) openAccount(l *membudget.Budget, evict func()) {
 	if s.account == nil {
 		s.account = l.Open(membudget.Messages, netip.Addr{}, evict)
 		s.account.Add(int64(s.bytes))

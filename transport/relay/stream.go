@@ -169,7 +169,7 @@ func (st *stream) seenLocked(f record.Frame, v *frameAction) bool {
 		return false
 	}
 	if f.Number <= st.frames.last {
-		return !st.relay.cfg.fault.Has(fault.NoFilter)
+		return !st.relay.cfg.fault.Has(fault.NoDeduplication)
 	}
 	s := st.sockets[f.Socket]
 	missed := s != nil && s.advanceReplay(f.Number) // a replay does not count as lag

@@ -23,12 +23,12 @@ import (
 // scriptedHost is a Host controlled by the test.
 type scriptedHost struct {
 	gateway record.Gateway // the relay's
-	take    func(record.Arrival) error
+	take    func(record.InboundMessage) error
 }
 
-func (h *scriptedHost) Take(_ context.Context, a record.Arrival) error { return h.take(a) }
+func (h *scriptedHost) Take(_ context.Context, a record.InboundMessage) error { return h.take(a) }
 
-func (h *scriptedHost) CloseSocket(c record.Closing) error {
+func (h *scriptedHost) CloseSocket(c record.InboundClose) error {
 	h.gateway.Deliver(c.Object, record.Frame{Kind: record.FrameGone, Socket: c.Socket})
 	return nil
 }
@@ -108,7 +108,7 @@ func TestResendPreservesOrder(t *testing.T) {
 		var last uint64
 		var effect []uint64
 		lost := false
-		c.host.take = func(a record.Arrival) error {
+		c.host.take = func(a record.InboundMessage) error {
 			mu.Lock()
 			defer mu.Unlock()
 			if a.Number == 1 && !lost {
@@ -161,7 +161,7 @@ func TestFrameGoneClosesClient(t *testing.T) {
 // The stream and the gateway's window must release a message together.
 func TestAckReachesStreamAndGateway(t *testing.T) {
 	withStream(t, func(c *streamFixture) {
-		c.host.take = func(record.Arrival) error { return nil }
+		c.host.take = func(record.InboundMessage) error { return nil }
 		c.relay.Message(c.id.Object, c.socket, 1, actor.Message{Kind: actor.Text})
 		st := c.relay.streams.get(c.id)
 		// An acknowledgement arrives and the route is lost during a long broadcast.

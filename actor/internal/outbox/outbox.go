@@ -37,27 +37,27 @@ type Outbox struct {
 	Last      uint64            // number of the last frame that was posted
 	Released  uint64            // number of the last frame that was sent; all before it were, or were dropped
 
-	moved        bool                  // frames have left since acknowledged was made
-	acknowledged []record.Acknowledged // as the state has it, or will by a batch under way
+	moved        bool                // frames have left since acknowledged was made
+	acknowledged []record.GatewayAck // as the state has it, or will by a batch under way
 }
 
 // Part is the kept frames of one batch.
 type Part struct {
-	frames []Kept // in ascending order of their numbers
+	frames []RetainedFrame // in ascending order of their numbers
 	first  uint64
 	bytes  int
 	open   int // frames that have not left
 }
 
-// Kept is a frame to one gateway. Its number is set when its batch is sealed.
-type Kept struct {
+// RetainedFrame is a frame to one gateway. Its number is set when its batch is sealed.
+type RetainedFrame struct {
 	Gateway uint64
 	Frame   *record.Frame
 	left    bool
 }
 
 // Post gives the frames of a batch their numbers, which follow the last one, and adds them.
-func (o *Outbox) Post(frames []Kept, limit int) (cut []uint64) {
+func (o *Outbox) Post(frames []RetainedFrame, limit int) (cut []uint64) {
 	for _, k := range frames {
 		o.Last++
 		k.Frame.Number = o.Last
@@ -67,7 +67,7 @@ func (o *Outbox) Post(frames []Kept, limit int) (cut []uint64) {
 
 // Add takes in the frames of a batch and returns the gateways that are too far
 // behind: what they still had to get is dropped until the older parts fit into limit bytes.
-func (o *Outbox) Add(frames []Kept, limit int) (cut []uint64) {
+func (o *Outbox) Add(frames []RetainedFrame, limit int) (cut []uint64) {
 	part := newPart(frames)
 	for len(o.parts) > 0 && o.Bytes > limit {
 		behind := o.parts[0].behind()
@@ -78,7 +78,7 @@ func (o *Outbox) Add(frames []Kept, limit int) (cut []uint64) {
 	return cut
 }
 
-func newPart(frames []Kept) *Part {
+func newPart(frames []RetainedFrame) *Part {
 	p := &Part{frames: frames, first: frames[0].Frame.Number, open: len(frames)}
 	for i, k := range frames {
 		if p.bytes += Overhead(k.Frame); i == 0 || !SameData(frames[i-1].Frame.Data, k.Frame.Data) {
@@ -155,9 +155,9 @@ func (p *Part) frameAfter(number uint64) int {
 	return sort.Search(len(p.frames), func(i int) bool { return p.frames[i].Frame.Number > number })
 }
 
-// Settle returns what the next batch says of the frames that have left, once. Without
+// TakeChange returns what the next batch says of the frames that have left, once. Without
 // marks it says nothing of single gateways yet.
-func (o *Outbox) Settle(marks bool) record.OutboxChange {
+func (o *Outbox) TakeChange(marks bool) record.OutboxChange {
 	c := record.OutboxChange{Delivered: o.delivered}
 	o.delivered = nil
 	slices.Sort(c.Delivered)
@@ -172,14 +172,14 @@ func (o *Outbox) Settle(marks bool) record.OutboxChange {
 }
 
 // ahead returns the gateways that have frames which are kept for others, and how far they are.
-func (o *Outbox) ahead() []record.Acknowledged {
-	all := []record.Acknowledged{}
+func (o *Outbox) ahead() []record.GatewayAck {
+	all := []record.GatewayAck{}
 	for gateway, c := range o.cursors {
 		if c.retained > 0 {
-			all = append(all, record.Acknowledged{Gateway: gateway, Frame: o.lastRetained(gateway, c.last)})
+			all = append(all, record.GatewayAck{Gateway: gateway, Frame: o.lastRetained(gateway, c.last)})
 		}
 	}
-	slices.SortFunc(all, func(a, b record.Acknowledged) int { return cmp.Compare(a.Gateway, b.Gateway) })
+	slices.SortFunc(all, func(a, b record.GatewayAck) int { return cmp.Compare(a.Gateway, b.Gateway) })
 	return all
 }
 
@@ -196,7 +196,7 @@ func (o *Outbox) lastRetained(gateway, number uint64) uint64 {
 }
 
 // Load takes over what the state has.
-func (o *Outbox) Load(parts []*Part, acknowledged []record.Acknowledged) {
+func (o *Outbox) Load(parts []*Part, acknowledged []record.GatewayAck) {
 	for _, part := range parts {
 		o.put(part)
 	}
@@ -241,11 +241,11 @@ func SameData(a, b []byte) bool {
 //	           is that of the frame before, length of the frame, the frame
 const partVersion = 1
 
-// MinKeptBytes is the least size of a kept frame.
-const MinKeptBytes = 8 + 1 + 1
+// MinRetainedBytes is the least size of a kept frame.
+const MinRetainedBytes = 8 + 1 + 1
 
 // AppendPart appends the encoding of the frames of one batch to dst.
-func AppendPart(dst []byte, frames []Kept) []byte {
+func AppendPart(dst []byte, frames []RetainedFrame) []byte {
 	dst = append(dst, partVersion)
 	dst = binary.AppendUvarint(dst, uint64(len(frames)))
 	var encoded []byte
@@ -272,8 +272,8 @@ func DecodePart(first uint64, data []byte) (*Part, error) {
 	if r.Byte() != partVersion {
 		r.Fail()
 	}
-	n := r.Count(MinKeptBytes)
-	frames := make([]Kept, 0, n)
+	n := r.Count(MinRetainedBytes)
+	frames := make([]RetainedFrame, 0, n)
 	last := uint64(0)
 	for range n {
 		gateway := r.Fixed(8)
@@ -287,7 +287,7 @@ func DecodePart(first uint64, data []byte) (*Part, error) {
 		if same == 1 {
 			f.Data = frames[len(frames)-1].Frame.Data
 		}
-		frames = append(frames, Kept{Gateway: binary.BigEndian.Uint64(gateway), Frame: &f})
+		frames = append(frames, RetainedFrame{Gateway: binary.BigEndian.Uint64(gateway), Frame: &f})
 	}
 	if !r.Done() || len(frames) == 0 || frames[0].Frame.Number != first {
 		return nil, fmt.Errorf("%w: outbox of %d bytes", record.ErrCorrupt, len(data))

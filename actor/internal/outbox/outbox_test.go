@@ -13,12 +13,12 @@ import (
 const maxBytes = 8 << 20
 
 // kept makes a part's frames: to one gateway each, with data of so many bytes.
-func kept(first uint64, size int, gateways ...uint64) (frames []Kept) {
+func kept(first uint64, size int, gateways ...uint64) (frames []RetainedFrame) {
 	data := make([]byte, size)
 	for i, gateway := range gateways {
 		frames = append(
 			frames,
-			Kept{Gateway: gateway, Frame: &record.Frame{Kind: record.FrameMessage, Number: first + uint64(i), Message: actor.Text, Data: data}},
+			RetainedFrame{Gateway: gateway, Frame: &record.Frame{Kind: record.FrameMessage, Number: first + uint64(i), Message: actor.Text, Data: data}},
 		)
 	}
 	return frames
@@ -46,16 +46,16 @@ func TestOutboxKeepsUntilAllHaveAcknowledged(t *testing.T) {
 		}
 	}
 	o.Acknowledge(7, 3)
-	if got := o.Settle(true).Delivered; !slices.Equal(got, []uint64{3}) {
+	if got := o.TakeChange(true).Delivered; !slices.Equal(got, []uint64{3}) {
 		t.Errorf("after the acknowledgement of 7, parts %v are delivered, want 3", got)
 	}
 	o.Acknowledge(8, 2)
 	o.Acknowledge(8, 2)
-	if got := o.Settle(true).Delivered; !slices.Equal(got, []uint64{1}) {
+	if got := o.TakeChange(true).Delivered; !slices.Equal(got, []uint64{1}) {
 		t.Errorf("after the acknowledgement of 8, parts %v are delivered, want 1", got)
 	}
 	o.Acknowledge(8, 100)
-	if got := o.Settle(true).Delivered; !slices.Equal(got, []uint64{4}) || o.Bytes != 0 || len(o.parts) != 0 {
+	if got := o.TakeChange(true).Delivered; !slices.Equal(got, []uint64{4}) || o.Bytes != 0 || len(o.parts) != 0 {
 		t.Errorf("at the end parts %v are delivered, %d bytes and %d parts left, want 4, 0, 0", got, o.Bytes, len(o.parts))
 	}
 }
@@ -66,19 +66,19 @@ func TestOutboxTellsHowFarGatewaysAre(t *testing.T) {
 	o.Add(kept(1, 10, 7, 8), maxBytes)
 	o.Add(kept(3, 10, 7), maxBytes)
 	o.Add(kept(4, 10, 7, 8), maxBytes)
-	if got := o.Settle(true); got.Delivered != nil || got.Acknowledged != nil {
+	if got := o.TakeChange(true); got.Delivered != nil || got.Acknowledged != nil {
 		t.Errorf("before any acknowledgement the outbox tells %+v, want nothing", got)
 	}
 	o.Acknowledge(7, 3)
-	if got := o.Settle(false); !slices.Equal(got.Delivered, []uint64{3}) || got.Acknowledged != nil {
+	if got := o.TakeChange(false); !slices.Equal(got.Delivered, []uint64{3}) || got.Acknowledged != nil {
 		t.Errorf("while not all nodes can read it the outbox tells %+v, want the delivered part alone", got)
 	}
-	want := []record.Acknowledged{{Gateway: 7, Frame: 1}}
-	told := o.Settle(true)
+	want := []record.GatewayAck{{Gateway: 7, Frame: 1}}
+	told := o.TakeChange(true)
 	if told.Delivered != nil || !slices.Equal(told.Acknowledged, want) {
 		t.Errorf("the outbox tells %+v, want %v", told, want)
 	}
-	if again := o.Settle(true); again.Acknowledged != nil {
+	if again := o.TakeChange(true); again.Acknowledged != nil {
 		t.Errorf("the outbox tells %+v again, want it once", again)
 	}
 
@@ -87,11 +87,11 @@ func TestOutboxTellsHowFarGatewaysAre(t *testing.T) {
 	if got := numbers(next.After(7, 0)); !slices.Equal(got, []uint64{4}) {
 		t.Errorf("the next owner sends %v to the gateway that is ahead, want 4", got)
 	}
-	if got := next.Settle(true); got.Acknowledged != nil {
+	if got := next.TakeChange(true); got.Acknowledged != nil {
 		t.Errorf("the next owner tells %+v, which the state has", got)
 	}
 	next.Acknowledge(8, 2)
-	if got := next.Settle(true); got.Acknowledged == nil || len(got.Acknowledged) > 0 || !slices.Equal(got.Delivered, []uint64{1}) {
+	if got := next.TakeChange(true); got.Acknowledged == nil || len(got.Acknowledged) > 0 || !slices.Equal(got.Delivered, []uint64{1}) {
 		t.Errorf("with nobody ahead the outbox tells %+v, want that the record goes", got)
 	}
 }
@@ -126,7 +126,7 @@ func TestOutboxCutsWhoIsBehind(t *testing.T) {
 }
 
 func TestOutboxPartRoundTrip(t *testing.T) {
-	var part []Kept
+	var part []RetainedFrame
 	socket := record.NewSocketID(7, 9)
 	for _, f := range []record.Frame{
 		{
@@ -138,7 +138,7 @@ func TestOutboxPartRoundTrip(t *testing.T) {
 		{Kind: record.FrameClose, Number: 301, Socket: socket, Code: 4000, Reason: "bye"},
 		{Kind: record.FrameAutoReply, Number: 302},
 	} {
-		part = append(part, Kept{Gateway: 7, Frame: &f})
+		part = append(part, RetainedFrame{Gateway: 7, Frame: &f})
 	}
 	part = append(part, kept(400, 3, 7, 8, 9)...)
 	data := AppendPart(nil, part)

@@ -102,16 +102,16 @@ func (r *AlarmRun) GiveUp() { r.Record.Retries, r.blameless = maxAlarmRetries, f
 // without using a retry, after as long as it is overdue, within 2 s and 5 min.
 func (r *AlarmRun) Postpone() { r.blameless = true }
 
-// Failed returns what becomes of the alarm after the run has failed with that change.
-func (r *AlarmRun) Failed(change record.AlarmChange) events.AlarmEnd {
+// FailureOutcome returns what becomes of the alarm after the run has failed with that change.
+func (r *AlarmRun) FailureOutcome(change record.AlarmChange) events.AlarmOutcome {
 	if change.Op == record.AlarmDelete && !r.Touched {
 		return events.AlarmDropped
 	}
 	return events.AlarmFailed
 }
 
-// Failure returns the change that a failed run makes, if the alarm is still the one that fired.
-func (r *AlarmRun) Failure() record.AlarmChange {
+// FailureChange returns the change that a failed run makes, if the alarm is still the one that fired.
+func (r *AlarmRun) FailureChange() record.AlarmChange {
 	next, wait := r.Record, alarmBackoff<<r.Record.Retries
 	switch {
 	case r.blameless:

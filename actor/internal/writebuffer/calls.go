@@ -7,63 +7,63 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Calls are the calls with a request key that the Store does not show yet: they
+// IdempotentRequests are the calls with a request key that the Store does not show yet: they
 // run, or the batch with their answer is under way. It is guarded by the mutex of the activation.
-type Calls struct {
-	calls  map[string]*Call
-	sealed []*Call // in order of their batches
+type IdempotentRequests struct {
+	calls  map[string]*IdempotentRequest
+	sealed []*IdempotentRequest // in order of their batches
 }
 
-// Call is one of them.
-type Call struct {
-	Key    *idempotency.Key
-	Answer []byte // encoded; nil while the call runs
-	batch  uint64 // that records the answer, once it is sealed
-	State  CallState
+// IdempotentRequest is one of them.
+type IdempotentRequest struct {
+	Key      *idempotency.Key
+	Response []byte // encoded; nil while the call runs
+	batch    uint64 // that records the answer, once it is sealed
+	State    RequestState
 
 	expires int64 // of the stored record, in Unix milliseconds; 0 if no batch has recorded the call
 }
 
-// CallState is the progress of a Call.
-type CallState uint8
+// RequestState is the progress of a Call.
+type RequestState uint8
 
 // The states of a Call.
 const (
-	CallRunning  CallState = iota
-	CallAnswered           // retries get the stored response
-	CallAborted            // it ended without a response, and may have had effects
-	CallReleased           // it ended without effects, so a retry runs
+	RequestRunning   RequestState = iota
+	RequestCompleted              // retries get the stored response
+	RequestAborted                // it ended without a response, and may have had effects
+	RequestReleased               // it ended without effects, so a retry runs
 )
 
 // change returns what a batch says of the call.
-func (c *Call) change(op record.KeyedOp) *record.KeyedChange {
-	return &record.KeyedChange{Op: op, Key: c.Key.Text, Client: c.Key.Client, Fingerprint: c.Key.Fingerprint, Answer: c.Answer}
+func (c *IdempotentRequest) change(op record.IdempotencyOp) *record.IdempotencyChange {
+	return &record.IdempotencyChange{Op: op, Key: c.Key.Text, Client: c.Key.Client, Fingerprint: c.Key.Fingerprint, Response: c.Response}
 }
 
 // Find returns the call with that key, or nil.
-func (k *Calls) Find(key string) *Call { return k.calls[key] }
+func (k *IdempotentRequests) Find(key string) *IdempotentRequest { return k.calls[key] }
 
-func (k *Calls) start(key *idempotency.Key) *Call {
+func (k *IdempotentRequests) start(key *idempotency.Key) *IdempotentRequest {
 	if k.calls == nil {
-		k.calls = make(map[string]*Call)
+		k.calls = make(map[string]*IdempotentRequest)
 	}
-	call := &Call{Key: key}
+	call := &IdempotentRequest{Key: key}
 	k.calls[key.Text] = call
 	return call
 }
 
 // seal notes the batch that records an answer.
-func (k *Calls) seal(change *record.KeyedChange, batch uint64) {
+func (k *IdempotentRequests) seal(change *record.IdempotencyChange, batch uint64) {
 	call := k.calls[change.Key]
 	call.expires = change.Expires
-	if call.State != CallRunning {
+	if call.State != RequestRunning {
 		call.batch = batch
 		k.sealed = append(k.sealed, call)
 	}
 }
 
 // commit forgets the calls whose answer the Store has now.
-func (k *Calls) commit(number uint64) {
+func (k *IdempotentRequests) commit(number uint64) {
 	for len(k.sealed) > 0 && k.sealed[0].batch <= number {
 		if call := k.sealed[0]; k.calls[call.Key.Text] == call { // else a retry has taken over a released key
 			delete(k.calls, call.Key.Text)
@@ -76,7 +76,7 @@ func (k *Calls) commit(number uint64) {
 }
 
 // Count returns how many there are, and how many of one client.
-func (k *Calls) Count(client record.ClientID) (all, own uint64) {
+func (k *IdempotentRequests) Count(client record.ClientID) (all, own uint64) {
 	for _, call := range k.calls {
 		if call.Key.Client == client {
 			own++
@@ -86,6 +86,6 @@ func (k *Calls) Count(client record.ClientID) (all, own uint64) {
 }
 
 // Without leaves out the records of the calls.
-func (k *Calls) Without(records []record.KeyedChange) []record.KeyedChange {
-	return slices.DeleteFunc(records, func(c record.KeyedChange) bool { return k.calls[c.Key] != nil })
+func (k *IdempotentRequests) Without(records []record.IdempotencyChange) []record.IdempotencyChange {
+	return slices.DeleteFunc(records, func(c record.IdempotencyChange) bool { return k.calls[c.Key] != nil })
 }

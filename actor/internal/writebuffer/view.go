@@ -203,9 +203,9 @@ func (v *view) commit(number uint64) {
 	}
 }
 
-// Pick returns a copy of the view's writes in a range, ascending by key, and
+// WritesIn returns a copy of the view's writes in a range, ascending by key, and
 // whether the Store is hidden behind them.
-func (v *view) Pick(r store.Range) (writes []record.Write, hidden bool) {
+func (v *view) WritesIn(r store.Range) (writes []record.Write, hidden bool) {
 	for key, d := range v.dirty {
 		if key >= r.From && (!r.HasTo || key < r.To) && !isPage(key) {
 			writes = append(writes, record.Write{Key: key, Value: d.value, Delete: d.value == nil})

@@ -20,9 +20,9 @@ func TestWritesMakeABatchOfAllThatTheyGathered(t *testing.T) {
 	w.Set("b", []byte("2"))
 	w.Set("a", []byte("1"))
 	w.ChangeAlarm(record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: 5}})
-	w.ChangeAuto(&actor.AutoReply{Request: "ping"})
+	w.SetAutoReply(&actor.AutoReply{Request: "ping"})
 	w.CloseSocket(record.NewSocketID(1, 1))
-	w.Frames.Keep(7, &record.Frame{Kind: record.FrameMessage, Data: []byte("hello")})
+	w.Frames.Retain(7, &record.Frame{Kind: record.FrameMessage, Data: []byte("hello")})
 	if !w.Unsealed() || !w.ChangesObject() {
 		t.Error("there is nothing to seal")
 	}
@@ -96,36 +96,36 @@ func TestABatchKnowsItsSize(t *testing.T) {
 		t.Errorf("an empty batch has %d bytes, want %d", size, batchOverhead)
 	}
 	frame := &record.Frame{Kind: record.FrameMessage, Data: make([]byte, 1000)}
-	w.Frames.Keep(1, frame)
-	w.Frames.Keep(2, frame) // shares its data
-	if taken := w.Size() - batchOverhead; taken < 1000 || taken > 1000+2*(record.FrameBytes(frame)+outbox.MinKeptBytes) {
+	w.Frames.Retain(1, frame)
+	w.Frames.Retain(2, frame) // shares its data
+	if taken := w.Size() - batchOverhead; taken < 1000 || taken > 1000+2*(record.FrameBytes(frame)+outbox.MinRetainedBytes) {
 		t.Errorf("two frames with the same data take %d bytes", taken)
 	}
 }
 
 func TestARequestKeyIsKnownUntilTheStoreHasItsAnswer(t *testing.T) {
 	w := New(membudget.New(1))
-	key := &idempotency.Key{Text: "k", Spent: []record.KeyedChange{{Op: record.KeyedExpired, Key: "old"}}}
-	w.StartCall(key)
+	key := &idempotency.Key{Text: "k", Evicted: []record.IdempotencyChange{{Op: record.IdempotencyExpired, Key: "old"}}}
+	w.StartRequest(key)
 	if !w.Unsealed() || w.ChangesObject() {
 		t.Error("a call that has started is nothing to seal, or changes the object")
 	}
 	started := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
-	if len(started.Keyed) != 2 || started.Keyed[1].Op != record.KeyedStarted || started.Keyed[1].Expires == 0 {
-		t.Errorf("the first batch says %+v, want that one record goes for the start of the call", started.Keyed)
+	if len(started.Idempotency) != 2 || started.Idempotency[1].Op != record.IdempotencyStarted || started.Idempotency[1].Expires == 0 {
+		t.Errorf("the first batch says %+v, want that one record goes for the start of the call", started.Idempotency)
 	}
 	w.Confirm(1)
-	w.AnswerCall("k", []byte("answer"))
+	w.CompleteRequest("k", []byte("answer"))
 	answered := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
-	if len(answered.Keyed) != 1 || answered.Keyed[0].Op != record.KeyedAnswered || string(answered.Keyed[0].Answer) != "answer" {
-		t.Errorf("the last batch says %+v, want the answer", answered.Keyed)
+	if len(answered.Idempotency) != 1 || answered.Idempotency[0].Op != record.IdempotencyCompleted || string(answered.Idempotency[0].Response) != "answer" {
+		t.Errorf("the last batch says %+v, want the answer", answered.Idempotency)
 	}
-	records := func() []record.KeyedChange { return []record.KeyedChange{{Key: "k"}, {Key: "old"}} }
-	if all, own := w.Keyed.Count(record.ClientID{1}); all != 1 || own != 0 || len(w.Keyed.Without(records())) != 1 {
+	records := func() []record.IdempotencyChange { return []record.IdempotencyChange{{Key: "k"}, {Key: "old"}} }
+	if all, own := w.Requests.Count(record.ClientID{1}); all != 1 || own != 0 || len(w.Requests.Without(records())) != 1 {
 		t.Errorf("%d calls are known, %d of another client, want 1 and 0", all, own)
 	}
 	w.Confirm(2)
-	if all, _ := w.Keyed.Count(record.ClientID{}); all != 0 || len(w.Keyed.Without(records())) != 2 {
+	if all, _ := w.Requests.Count(record.ClientID{}); all != 0 || len(w.Requests.Without(records())) != 2 {
 		t.Errorf("%d calls are known after the commit, want none", all)
 	}
 }

@@ -58,7 +58,7 @@ func (s *rowStore) do(ctx context.Context, path string) (body []byte, err error)
 	case "/grow": // by 4 MiB: four rows fill a page
 		_, err = s.db.Exec(ctx, numbers+`INSERT INTO rows (text) SELECT hex(randomblob(500)) FROM n LIMIT 4096`)
 	case "/endless":
-		if _, err = s.db.Exec(ctx, numbers+`SELECT count(*) FROM n`); errors.Is(err, sqlite.ErrTime) {
+		if _, err = s.db.Exec(ctx, numbers+`SELECT count(*) FROM n`); errors.Is(err, sqlite.ErrTimeout) {
 			return nil, nil
 		}
 	default:

@@ -39,7 +39,7 @@ func seen(t *testing.T, player *actortest.Socket) (v View) {
 // In a bubble of synctest nobody waits: a whole quiz with its pauses takes milliseconds.
 func TestQuiz(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		room := actortest.Alone(t, classes()["Room"], classes())
+		room := actortest.NewObject(t, classes()["Room"], classes())
 		ada, bob := room.Dial("/?player=ada&seat=1"), room.Dial("/?player=bob&seat=2")
 		say := func(player *actortest.Socket, number, choice int) {
 			t.Helper()
@@ -82,7 +82,7 @@ func TestQuiz(t *testing.T) {
 
 func TestLobby(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lobby := actortest.Alone(t, classes()["Lobby"], classes())
+		lobby := actortest.NewObject(t, classes()["Lobby"], classes())
 		var players []*actortest.Socket
 		for i := range roomSize + 1 {
 			players = append(players, lobby.Dial(fmt.Sprintf("/?player=p%d", i)))
@@ -108,7 +108,7 @@ func TestLobby(t *testing.T) {
 
 func TestLeaderboard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		board := actortest.Alone(t, classes()["Leaderboard"], nil)
+		board := actortest.NewObject(t, classes()["Leaderboard"], nil)
 		const at = `"at":"2000-01-01T00:00:00Z"` // the time in a bubble
 		for _, c := range []struct{ path, body, want string }{
 			{"/record", `{"player":"ada","points":2,"room":"1"}`, `1`},

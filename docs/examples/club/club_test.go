@@ -10,7 +10,7 @@ import (
 
 func TestClub(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		club := actortest.Alone(t, Class(), nil)
+		club := actortest.NewObject(t, Class(), nil)
 		want := func(method, body, want string) {
 			t.Helper()
 			status, answer, err := club.Call("POST", "/"+method, body)

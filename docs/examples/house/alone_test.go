@@ -12,7 +12,7 @@ import (
 func TestAuctionEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		classes := Classes("")
-		auction := actortest.Alone(t, classes["Auction"], classes) // and the wallets that it calls
+		auction := actortest.NewObject(t, classes["Auction"], classes) // and the wallets that it calls
 		call := func(method, argument string) {
 			if status, answer, err := auction.Call("POST", "/"+method, argument); status != 200 || err != nil {
 				t.Errorf("%s = %d %s, %v", method, status, answer, err)

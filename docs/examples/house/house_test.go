@@ -12,7 +12,7 @@ import (
 
 func TestBidBySocket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		auction := actortest.Alone(t, Classes("")["Auction"], nil)
+		auction := actortest.NewObject(t, Classes("")["Auction"], nil)
 		ada, grace := auction.Dial("/watch?name=ada"), auction.Dial("/watch?name=grace")
 		for _, text := range []string{"much", "7", "7"} {
 			if err := ada.Send(text); err != nil {
@@ -34,7 +34,7 @@ func TestBidBySocket(t *testing.T) {
 }
 
 func TestWalletPaysAllOrNothing(t *testing.T) {
-	wallet := actortest.Alone(t, Classes("")["Wallet"], nil)
+	wallet := actortest.NewObject(t, Classes("")["Wallet"], nil)
 	if _, _, err := wallet.Call("POST", "/fill", "10"); err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestWalletPaysAllOrNothing(t *testing.T) {
 func TestAppraise(t *testing.T) {
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, 30) }))
 	defer service.Close()
-	auction := actortest.Alone(t, Classes(service.URL + "/")["Auction"], nil)
+	auction := actortest.NewObject(t, Classes(service.URL + "/")["Auction"], nil)
 	for range 2 {
 		if _, answer, err := auction.Call("POST", "/appraise", ""); answer != "30\n" || err != nil {
 			t.Errorf("appraise = %s, %v, want 30", answer, err)

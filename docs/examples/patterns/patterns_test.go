@@ -30,7 +30,7 @@ func want(t *testing.T, what, got, want string) {
 }
 
 func TestBoard(t *testing.T) {
-	board := actortest.Alone(t, actor.ClassOf(NewBoard, actor.Method("set", (*Board).Set), actor.Method("top", (*Board).Top)), nil)
+	board := actortest.NewObject(t, actor.ClassOf(NewBoard, actor.Method("set", (*Board).Set), actor.Method("top", (*Board).Top)), nil)
 	for _, score := range []string{`{"player":"ada","points":9}`, `{"player":"bob","points":10}`, `{"player":"ada","points":11}`} {
 		call(t, board, "set", score)
 	}
@@ -39,7 +39,7 @@ func TestBoard(t *testing.T) {
 
 func TestLimiter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limiter := actortest.Alone(t, actor.ClassOf(NewLimiter, actor.Method("allow", (*Limiter).Allow)), nil)
+		limiter := actortest.NewObject(t, actor.ClassOf(NewLimiter, actor.Method("allow", (*Limiter).Allow)), nil)
 		for range burst {
 			want(t, "allow", call(t, limiter, "allow", ""), "true")
 		}
@@ -52,7 +52,7 @@ func TestLimiter(t *testing.T) {
 
 func TestQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		queue := actortest.Alone(t,
+		queue := actortest.NewObject(t,
 			actor.ClassOf(NewQueue, actor.Method("push", (*Queue).Push), actor.Method("take", (*Queue).Take),
 				actor.Method("done", (*Queue).Done)), nil)
 		take := func() string { return strings.Split(call(t, queue, "take", ""), `,"free"`)[0] }
@@ -75,10 +75,10 @@ func TestCounter(t *testing.T) {
 			"Song": actor.ClassOf(NewSong, actor.Method("tell", (*Song).Tell), actor.Method("likes", (*Song).Likes)),
 		}})
 		for i := range 20 {
-			n.Must(n.Target("Part", fmt.Sprintf("hello.%d", i%3)), "POST", "/like", "")
+			n.MustCall(n.Target("Part", fmt.Sprintf("hello.%d", i%3)), "POST", "/like", "")
 		}
 		time.Sleep(2 * time.Second)
-		want(t, "likes", n.Must(n.Target("Song", "hello"), "POST", "/likes", ""), "20\n")
+		want(t, "likes", n.MustCall(n.Target("Song", "hello"), "POST", "/likes", ""), "20\n")
 	})
 }
 
@@ -91,7 +91,7 @@ func TestStadium(t *testing.T) {
 		gateway := n.NewGateway()
 		first, last := gateway.Dial(n.Target("Stand", "final.0"), "/"), gateway.Dial(n.Target("Stand", "final.15"), "/")
 		for _, text := range []string{`"on your marks"`, `"go"`} {
-			n.Must(n.Target("Stage", "final"), "POST", "/say", text)
+			n.MustCall(n.Target("Stage", "final"), "POST", "/say", text)
 		}
 		synctest.Wait()
 		for _, socket := range []*actortest.Socket{first, last} {

@@ -16,7 +16,7 @@ func (p *profile) setName(ctx context.Context, name string) (string, error) {
 
 func TestMigrate(t *testing.T) {
 	old := actor.ClassOf(start, actor.Method("name", (*profile).setName))
-	o := actortest.Alone(t, old, nil)
+	o := actortest.NewObject(t, old, nil)
 	if _, _, err := o.Call("POST", "/name", `"Ada Lovelace"`); err != nil {
 		t.Fatal(err)
 	}

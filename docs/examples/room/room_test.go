@@ -10,7 +10,7 @@ import (
 
 func TestRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		room := actortest.Alone(t, Class(), nil)
+		room := actortest.NewObject(t, Class(), nil)
 		ada, grace := room.Dial("/"), room.Dial("/")
 		for _, text := range []string{"hello", "bye"} {
 			if err := ada.Send(text); err != nil {

@@ -23,7 +23,7 @@ type objectCaller struct {
 
 // Do implements actor.Caller.
 func (c objectCaller) Do(_ context.Context, r *http.Request) (*http.Response, error) {
-	resp, body, err := c.node.BeginRequest(c.target, r).Wait()
+	resp, body, err := c.node.StartRequest(c.target, r).Wait()
 	if err == nil {
 		resp.Body = io.NopCloser(strings.NewReader(body))
 	}

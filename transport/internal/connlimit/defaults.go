@@ -19,7 +19,7 @@ func Default[T int | int64 | time.Duration](v *T, def T, name string) error {
 }
 
 // DefaultBudget creates a memory budget if *l is nil.
-func DefaultBudget(l **membudget.Ledger) {
+func DefaultBudget(l **membudget.Budget) {
 	if *l == nil {
 		*l = membudget.New(membudget.DefaultLimit)
 	}

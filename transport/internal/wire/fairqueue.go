@@ -31,7 +31,7 @@ type StreamID struct {
 // fairQueue schedules streams round-robin, one chunk at a time, to avoid head-of-line blocking.
 type fairQueue struct {
 	limit  int // in bytes; 0 means unlimited
-	budget *membudget.Ledger
+	budget *membudget.Budget
 	ready  chan struct{} // signals that the queue is not empty
 
 	mu      sync.Mutex // guards the following fields
@@ -48,7 +48,7 @@ type streamQueue struct {
 	sent     int // offset in the first message
 }
 
-func newFairQueue(limit int, l *membudget.Ledger) *fairQueue {
+func newFairQueue(limit int, l *membudget.Budget) *fairQueue {
 	return &fairQueue{limit: limit, budget: l, ready: make(chan struct{}, 1), streams: make(map[StreamID]*streamQueue)}
 }
 

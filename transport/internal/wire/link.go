@@ -42,7 +42,7 @@ type Link struct {
 const missedHeartbeats = 3
 
 // NewLink wraps conn. If more than queueBytes are queued, it resets streams and calls onReset.
-func NewLink(conn net.Conn, queueBytes int, heartbeat time.Duration, l *membudget.Ledger, onReset func(streams int)) *Link {
+func NewLink(conn net.Conn, queueBytes int, heartbeat time.Duration, l *membudget.Budget, onReset func(streams int)) *Link {
 	return &Link{
 		Conn: conn, Queue: newFairQueue(queueBytes, l), incoming: newReassembler(l),
 		heartbeat: heartbeat, onReset: onReset, done: make(chan struct{}),
@@ -137,12 +137,12 @@ func (c *Link) ReceiveLoop(handle func(id StreamID, message []byte) error) {
 
 // reassembler joins chunks into messages.
 type reassembler struct {
-	budget  *membudget.Ledger
+	budget  *membudget.Budget
 	partial map[StreamID][]byte
 	bytes   int
 }
 
-func newReassembler(l *membudget.Ledger) *reassembler {
+func newReassembler(l *membudget.Budget) *reassembler {
 	return &reassembler{budget: l, partial: make(map[StreamID][]byte)}
 }
 
