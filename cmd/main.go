@@ -31,7 +31,7 @@ type Program struct {
 	Name    string // shown in help texts; default "holdfast"
 	Classes map[string]actor.Class
 	Version string // default: the module version
-	// Extend, if set, adds commands and flags. Use script.Extend from package cmd/javascript for
+	// Extend, if set, adds commands and flags. Use javascript.Extend from package cmd/javascript for
 	// JavaScript support. It may be called more than once.
 	Extend func(Program, IOStreams) Extension
 }

@@ -1,6 +1,7 @@
 package javascript
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -11,21 +12,23 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/objects/js"
+	"github.com/holdfast-dev/holdfast/internal/deployments"
 	"github.com/holdfast-dev/holdfast/objects/js/bundle"
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
 
-const buildHelp = `Make a bundle of a Wrangler project, for nodes to run.
+const projectArgHelp = `DIR contains wrangler.jsonc, wrangler.json or wrangler.toml, and defaults to the current
+directory. FILE is the main module, if the configuration names none.`
 
-DIR has wrangler.jsonc, wrangler.json or wrangler.toml; default: this directory. FILE is a
-main module, for a project file that names none. The bundle is evaluated before it is written, so one that is there also runs:
+const buildHelp = `Build a Wrangler project into a bundle file, and check that it loads.
+
+` + projectArgHelp + `
 
   holdfast build chat --output chat.bundle
   holdfast --script chat.bundle
 
-A node follows the file. What is built into it again takes the place of what runs, without
-a restart: objects keep their data, alarms and hibernating sockets.`
+The node reloads the file when it changes, without a restart. Objects keep their data, alarms
+and hibernating sockets.`
 
 func newBuildCommand(s cmd.IOStreams) *cobra.Command {
 	var options project.Options
@@ -47,44 +50,40 @@ func newBuildCommand(s cmd.IOStreams) *cobra.Command {
 	return c
 }
 
-func build(ctx context.Context, out io.Writer, dir, output string, options project.Options) error {
+// buildProject bundles the project in dir, prints its warnings and returns the version ID.
+func buildProject(ctx context.Context, dir string, options project.Options, notes io.Writer) (*bundle.Bundle, string, error) {
 	p, err := project.Read(dir, options)
 	if err != nil {
-		return err
+		return nil, "", err
 	}
 	built, err := p.Build(ctx)
 	if err != nil {
-		return err
-	}
-	if err := Validate(ctx, built.Bundle); err != nil {
-		return err
-	}
-	data, err := built.Bundle.Pack()
-	if err != nil {
-		return err
-	}
-	if output == "" {
-		output = p.Name() + ".bundle"
-	}
-	if err := WriteFile(output, data); err != nil {
-		return err
+		return nil, "", err
 	}
 	for _, note := range append(p.Warnings(), built.Warnings...) {
-		printf(out, "note: %s\n", note)
+		printf(notes, "note: %s\n", note)
 	}
-	hash, err := built.Bundle.Hash()
+	version, err := built.Bundle.Hash()
+	return built.Bundle, version, err
+}
+
+func build(ctx context.Context, out io.Writer, dir, output string, options project.Options) error {
+	b, version, err := buildProject(ctx, dir, options, out)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(out, "%s: %d KiB, version %s\nrun it: holdfast --script %s\n", output, (len(data)+1023)>>10, hash[:12], output)
-	return err
-}
-
-// Validate evaluates the top-level code of a bundle in a temporary runtime, without a node.
-func Validate(ctx context.Context, b *bundle.Bundle) error {
-	runtime := js.New(js.Config{VMs: 1, Workers: 1})
-	defer runtime.Close()
-	_, err := runtime.Load(ctx, b, js.LoadOptions{Name: qualifiedClassName, IDNames: b.IDNames()})
+	if err := deployments.Validate(ctx, b); err != nil {
+		return err
+	}
+	data, err := b.Pack()
+	if err != nil {
+		return err
+	}
+	output = cmp.Or(output, b.Script+".bundle")
+	if err := deployments.WriteFile(output, data); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(out, "%s: %d KiB, version %s\nrun it: holdfast --script %s\n", output, (len(data)+1023)>>10, version[:12], output)
 	return err
 }
 
@@ -107,3 +106,6 @@ func projectPath(args []string) (dir, main string) {
 	}
 	return args[0], ""
 }
+
+// printf prints progress. A closed output does not stop the work.
+func printf(out io.Writer, format string, args ...any) { _, _ = fmt.Fprintf(out, format, args...) }

@@ -12,9 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-dev/holdfast/cmd"
-	"github.com/holdfast-dev/holdfast/objects"
-	"github.com/holdfast-dev/holdfast/objects/js/project"
+	"github.com/holdfast-dev/holdfast/internal/deployments"
+	"github.com/holdfast-dev/holdfast/internal/devserver"
 )
 
 const wranglerFile = `name = "clicks"
@@ -85,16 +84,14 @@ func awaitPrefix(t *testing.T, url, word string) string {
 }
 
 // startDev runs 'holdfast dev' and returns its URL and its further output.
-func startDev(t *testing.T, dir string) (address string, output *bufio.Scanner) {
+func startDev(t *testing.T, dir string, flags ...string) (address string, output *bufio.Scanner) {
 	t.Helper()
 	read, write := io.Pipe()
 	ctx, cancel := context.WithCancel(t.Context())
-	d := &Server{
-		program: cmd.Program{Classes: objects.Classes()}, Stdout: write, Stderr: io.Discard, Dir: dir, HTTPAddr: "127.0.0.1:0", Nodes: 1,
-		Project: project.Options{Development: true},
-	}
+	dev := newDevCommand(testProgram(), testStreams(write, io.Discard))
+	dev.SetArgs(append([]string{dir, "--http", "127.0.0.1:0"}, flags...))
 	over := make(chan error, 1)
-	go func() { over <- d.Run(ctx) }()
+	go func() { over <- dev.ExecuteContext(ctx) }()
 	t.Cleanup(func() {
 		cancel()
 		go func() { _, _ = io.Copy(io.Discard, read) }() // unblock the remaining output
@@ -154,7 +151,7 @@ func TestDevReloads(t *testing.T) {
 
 func TestDevRejectsNonProject(t *testing.T) {
 	dir := t.TempDir()
-	d := &Server{Stdout: io.Discard, Stderr: io.Discard, Dir: dir, HTTPAddr: "127.0.0.1:0", Nodes: 1}
+	d := &devserver.Server{Stdout: io.Discard, Stderr: io.Discard, Dir: dir, HTTPAddr: "127.0.0.1:0", Nodes: 1}
 	if err := d.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "is not a Wrangler project") {
 		t.Errorf("dev in an empty directory: %v", err)
 	}
@@ -166,7 +163,7 @@ func TestDevRejectsNonProject(t *testing.T) {
 func TestDevWatchesBuildInputs(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) {
-		if err := WriteFile(filepath.Join(dir, name), []byte(text)); err != nil {
+		if err := deployments.WriteFile(filepath.Join(dir, name), []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -187,4 +184,15 @@ func TestDevWatchesBuildInputs(t *testing.T) {
 	}()
 	write("src/2", counterSource("second "))
 	awaitPrefix(t, address+"/?id=a", "second ")
+}
+
+func TestDevServesAdminAPI(t *testing.T) {
+	dir := t.TempDir()
+	writeProject(t, dir, counterSource(""))
+	_, output := startDev(t, dir, "--admin", "127.0.0.1:0")
+	admin := strings.Fields(output.Text())[2]
+	expectLine(t, output, "clicks runs")
+	if got := get(t, "http://"+admin+"/classes"); !strings.Contains(got, "clicks/Counter") {
+		t.Errorf("GET /classes at the printed address %s = %s, want the project's class", admin, got)
+	}
 }

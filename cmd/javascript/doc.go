@@ -1,12 +1,8 @@
-// Package javascript lets a program run projects of JavaScript: classes and a Worker as they
-// were written for Cloudflare, on its nodes.
+// Package javascript adds Cloudflare-style JavaScript projects to a program built with package cmd:
 //
-//	func main() { cmd.Main(cmd.Program{Classes: classes, Extend: script.Extend}) }
+//	func main() { cmd.Main(cmd.Program{Classes: classes, Extend: javascript.Extend}) }
 //
-// The program gets the commands 'build' and 'dev', and its nodes the flag --script. All
-// that is JavaScript is below this package: a program without it does not carry the engine.
-//
-// A node runs the bundle that a file has, and follows the file: a new version is one that
-// is written there, by 'build', a ConfigMap or whatever brings files to machines. Nodes of
-// a cluster may change at different moments.
+// The program gets the commands build, dev, deploy, versions, rollback, secret and tail. Its nodes run
+// the projects that are deployed to the cluster, or the bundle file given with --script. A program that
+// does not import this package does not link the JavaScript engine.
 package javascript

@@ -1,7 +1,6 @@
 package javascript
 
 import (
-	"bytes"
 	"io"
 	"log/slog"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast"
 	"github.com/holdfast-dev/holdfast/cmd"
+	"github.com/holdfast-dev/holdfast/internal/deployments"
 	"github.com/holdfast-dev/holdfast/objects"
 	"github.com/holdfast-dev/holdfast/objects/js/project"
 )
@@ -82,19 +82,7 @@ func TestBuildRejectsUnloadableBundle(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "not today") {
 		t.Errorf("build = %v, want what the module threw", err)
 	}
-	if _, err := StatFile(file); err == nil {
+	if _, err := deployments.StatFile(file); err == nil {
 		t.Error("build has written a bundle that does not load")
-	}
-}
-
-func TestConsoleLogger(t *testing.T) {
-	var out bytes.Buffer
-	log := NewConsoleLogger(&out)
-	log.With("class", "chat/Room", "object", strings.Repeat("ab", 32)).Info("hello", "n", 1)
-	warningsOnly(log).Info("nobody wants to know")
-	warningsOnly(log).Warn("trouble")
-	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-	if len(lines) != 2 || !strings.HasSuffix(lines[0], "  chat/Room abababab  hello  n=1") || !strings.HasSuffix(lines[1], "WARN  trouble") {
-		t.Errorf("the log is %q", lines)
 	}
 }

@@ -6,23 +6,21 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
-	"github.com/holdfast-dev/holdfast/objects/js/deployment"
+	"github.com/holdfast-dev/holdfast/internal/deployments"
 )
 
 func newSecretCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "secret",
 		Short: "Manage the secrets of a deployed project",
-		Long: `Secrets are variables of env that are in no file of the project and in no bundle. The
-cluster keeps them encrypted by a key that is derived from its own.`,
+		Long: `Secrets are variables in env that are not part of the project or its bundle. The cluster
+stores them encrypted with a key derived from the cluster key.`,
 	}
 	c.AddCommand(newSecretPutCommand(s), newSecretListCommand(s), newSecretDeleteCommand(s))
 	return c
@@ -32,8 +30,8 @@ func newSecretPutCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "put NAME",
 		Short: "Set a secret from standard input",
-		Long: `Set a secret to what comes from standard input, without the line break at its end. Objects
-and Workers have it in env from then on; they are renewed as by a deployment.`,
+		Long: `Set a secret from standard input, without the trailing newline. Objects and Workers are
+reloaded with the new value, as in a deployment.`,
 		Example: "  holdfast secret put API_TOKEN < token.txt",
 		Args:    secretNameArg,
 	}
@@ -82,7 +80,7 @@ func readSecret(in io.Reader) ([]byte, error) {
 	if in == nil {
 		return nil, errors.New("there is no standard input to read the secret from")
 	}
-	value, err := io.ReadAll(io.LimitReader(in, deployment.MaxSecretsBytes+2))
+	value, err := io.ReadAll(io.LimitReader(in, deployments.MaxSecretsBytes+2))
 	if err != nil {
 		return nil, fmt.Errorf("read the secret from standard input: %w", err)
 	}
@@ -91,86 +89,4 @@ func readSecret(in io.Reader) ([]byte, error) {
 		return nil, errors.New("standard input is empty; to remove a secret, use 'holdfast secret delete'")
 	}
 	return []byte(text), nil
-}
-
-func (pc *projectClient) changeSecret(ctx context.Context, method, name string, value []byte, done string) error {
-	path := "/projects/" + url.PathEscape(pc.name) + "/secrets/" + url.PathEscape(name)
-	var now SecretResponse
-	if err := pc.node.Send(ctx, method, path, value, &now); err != nil {
-		return err
-	}
-	if now.Warning != "" {
-		printf(pc.progress, "warning: %s\n", now.Warning)
-	} else if err := pc.awaitRollout(ctx, now.Number); err != nil {
-		return err
-	}
-	return pc.node.Printf(now, "%s %s.\n", name, done)
-}
-
-func (c *Controller) listSecrets(r *http.Request) (any, error) {
-	p, err := c.registry.project(r.PathValue("project"))
-	if err != nil {
-		return nil, err
-	}
-	return append([]string{}, p.Secrets.Names()...), nil
-}
-
-// SecretResponse is the result of changing a secret.
-type SecretResponse struct {
-	deployment.Deployment
-
-	Warning string `json:"warning,omitempty"` // set if other secrets are still unreadable
-}
-
-// changeSecret sets a secret to the request body, or deletes it.
-func (c *Controller) changeSecret(r *http.Request) (any, error) {
-	value, err := io.ReadAll(io.LimitReader(r.Body, deployment.MaxSecretsBytes+1))
-	if err != nil {
-		return nil, err
-	}
-	if (r.Method == http.MethodPut) == (len(value) == 0) {
-		return nil, adminError(http.StatusBadRequest, "secret", "Set a secret with PUT and a value, or remove it with DELETE and no body.")
-	}
-	var response SecretResponse
-	keys, err := c.registry.keys()
-	if err != nil {
-		return nil, err
-	}
-	p, err := c.registry.update(r.Context(), r.PathValue("project"), func(p *deployment.Project) error {
-		if err := p.PutSecret(keys, r.PathValue("name"), string(value), time.Now().UTC()); err != nil {
-			return adminError(http.StatusConflict, "secret", "%v", err)
-		}
-		response.Warning = ""
-		if _, unreadable := p.Secrets.Open(keys); unreadable != nil {
-			response.Warning = unreadable.Error()
-			return nil //nolint:nilerr // unreadable secrets are replaced one at a time
-		}
-		return c.checkSecrets(r.Context(), p)
-	})
-	if err != nil {
-		return nil, err
-	}
-	response.Deployment = p.Deployed
-	return response, nil
-}
-
-// checkSecrets rejects secrets with which a deployed version fails to load, since nodes could not
-// restart with them.
-func (c *Controller) checkSecrets(ctx context.Context, p *deployment.Project) error {
-	for _, version := range []string{p.Deployed.Version, p.Deployed.Rest} {
-		if version == "" {
-			continue
-		}
-		b, err := c.registry.fetch(ctx, version)
-		if err != nil {
-			return err
-		}
-		r, err := c.registry.loadBundle(ctx, p, b)
-		if err != nil {
-			return adminError(http.StatusUnprocessableEntity, "does_not_load",
-				"The deployed version would no longer load, so nothing has changed: %v", err)
-		}
-		r.script.Close()
-	}
-	return nil
 }

@@ -16,14 +16,16 @@ import (
 
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/internal/command"
+	"github.com/holdfast-dev/holdfast/internal/deployments"
+	"github.com/holdfast-dev/holdfast/internal/devserver"
 )
 
 func newTailCommand(s cmd.IOStreams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "tail",
 		Short: "Stream the console output of a project's objects and Workers",
-		Long: `Show what objects and Workers write to the console, on all nodes, as it happens, whatever
-level the nodes log. Ctrl-C ends it.`,
+		Long: `Stream the console output of objects and Workers on all nodes, regardless of the nodes'
+log level. Press Ctrl-C to stop.`,
 		Example: "  holdfast tail\n  holdfast tail --class Room --object lobby",
 		Args:    command.NoArgs,
 	}
@@ -61,9 +63,9 @@ func (pc *projectClient) tail(ctx context.Context, s cmd.IOStreams, query url.Va
 		_ = pc.call(ctx, http.MethodDelete, "/log/"+id, nil, new(struct{})) // otherwise it expires
 	}()
 	printf(s.Stderr, "listening\n")
-	printer := NewConsoleLogger(s.Stdout).Handler()
+	printer := devserver.NewConsoleLogger(s.Stdout).Handler()
 	for next := 0; ; {
-		var now LogPage
+		var now deployments.LogPage
 		if err := pc.call(ctx, http.MethodGet, "/log/"+id, url.Values{"from": {strconv.Itoa(next)}}, &now); err != nil {
 			return err
 		}
@@ -76,17 +78,15 @@ func (pc *projectClient) tail(ctx context.Context, s cmd.IOStreams, query url.Va
 		if len(now.Entries) > 0 {
 			continue
 		}
-		pause := time.NewTimer(TailInterval)
 		select {
-		case <-pause.C:
+		case <-time.After(deployments.TailInterval):
 		case <-ctx.Done():
-			pause.Stop()
 			return ctx.Err()
 		}
 	}
 }
 
-func (pc *projectClient) printEntry(ctx context.Context, s cmd.IOStreams, printer slog.Handler, e LogEntry) error {
+func (pc *projectClient) printEntry(ctx context.Context, s cmd.IOStreams, printer slog.Handler, e deployments.LogEntry) error {
 	if pc.node.JSON {
 		line, err := json.Marshal(e)
 		if err != nil {

@@ -3,14 +3,11 @@ package javascript
 import (
 	"bufio"
 	"net/http"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/holdfast-dev/holdfast"
 )
 
 // Covers static assets, the order of calls on one stub, and the client IP header.
@@ -86,15 +83,6 @@ export default { fetch: (request, env) => env.COUNTER.getByName("x").fetch(reque
 	awaitPrefix(t, address+"/state", "left")
 }
 
-func TestOwnAddresses(t *testing.T) {
-	own := ownAddresses(&holdfast.Config{AdminAddr: ":8081"}, []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")})
-	for address, want := range map[string]bool{"127.0.0.9:8081": true, "0.0.0.0:8081": true, "127.0.0.1:81": false, "8.8.8.8:8081": false} {
-		if got := own(netip.MustParseAddrPort(address)); got != want {
-			t.Errorf("own(%s) = %v, want %v", address, got, want)
-		}
-	}
-}
-
 // A request with an idempotency key takes effect once, however the Worker passes on its body.
 func TestIdempotencyKeyThroughWorker(t *testing.T) {
 	dir := t.TempDir()
@@ -107,4 +95,19 @@ export default { async fetch(_, env) {
 	address, output := startDev(t, dir)
 	expectLine(t, output, "clicks runs")
 	expectResponse(t, "GET", address, "", "once")
+}
+
+func TestWorkersAreInUTC(t *testing.T) {
+	dir := t.TempDir()
+	writeProject(t, dir, `export class Counter {}
+export default { fetch() { return new Response(new Date(0).getHours() + " " + new Date(0).getTimezoneOffset()) } }`)
+	t.Setenv("TZ", "America/New_York")
+	address, output := startDev(t, dir)
+	expectLine(t, output, "clicks runs")
+	if got := get(t, address+"/"); got != "0 0" {
+		t.Errorf("midnight in UTC is %q, want hour 0 with an offset of 0", got)
+	}
+	if _, err := os.Stat(filepath.Join(dir, ".holdfast", ".gitignore")); err != nil {
+		t.Error(err)
+	}
 }

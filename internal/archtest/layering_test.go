@@ -63,7 +63,6 @@ var rules = []rule{
 	{packages: "objects/js/bundle objects/js/outbound objects/js/internal/engine objects/js/internal/webcrypto", only: nothing},
 	{packages: "objects/js/project objects/js/internal/assets", only: "objects/js/bundle"},
 	{packages: "objects/js/internal/web", only: "objects/js/internal"},
-	{packages: "objects/js/deployment", only: "actor objects/js/bundle"},
 }
 
 func matches(pkg, patterns string) bool {

@@ -1,0 +1,389 @@
+package deployments
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+	"github.com/holdfast-dev/holdfast/transport/admin"
+)
+
+// adminHandlers returns the deployment endpoints. Every node serves them.
+func (c *Controller) adminHandlers() map[string]admin.Operation {
+	return map[string]admin.Operation{
+		"PUT /bundles/{version}/{part}":    c.whenReady(c.putBundlePart),
+		"GET /projects":                    c.whenReady(func(*http.Request) (any, error) { return c.registry.names(), nil }),
+		"GET /projects/{project}":          c.whenReady(c.getProject),
+		"POST /projects/{project}/version": c.whenReady(c.createVersion),
+		"POST /projects/{project}/trial":   c.whenReady(c.startTrial),
+		"GET /projects/{project}/trial":    c.whenReady(c.getTrial),
+		"POST /projects/{project}/deploy":  c.whenReady(c.deploy),
+
+		"POST /projects/{project}/log":             c.whenReady(c.tail.subscribe),
+		"GET /projects/{project}/log/{session}":    c.whenReady(c.tail.poll),
+		"DELETE /projects/{project}/log/{session}": c.whenReady(c.tail.unsubscribe),
+
+		"GET /projects/{project}/secrets":           c.whenReady(c.listSecrets),
+		"PUT /projects/{project}/secrets/{name}":    c.whenReady(c.changeSecret),
+		"DELETE /projects/{project}/secrets/{name}": c.whenReady(c.changeSecret),
+	}
+}
+
+// whenReady rejects requests while the node is loading its projects, and translates errors.
+func (c *Controller) whenReady(operation admin.Operation) admin.Operation {
+	return func(r *http.Request) (any, error) {
+		select {
+		case <-c.host.ready:
+		default:
+			if !c.reconciler.loadFailed.Load() {
+				return nil, errStarting()
+			}
+		}
+		response, err := operation(r)
+		if known := toAdminError(err); known != nil {
+			return nil, known
+		}
+		return response, err
+	}
+}
+
+func errStarting() error {
+	return adminError(http.StatusServiceUnavailable, "starting", "The node has not loaded its projects yet. Retry, or use another node.")
+}
+
+func adminError(status int, code, format string, args ...any) *admin.Error {
+	return &admin.Error{Status: status, Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+// toAdminError returns the admin API error for err, or nil if err is nil or unexpected.
+func toAdminError(err error) error {
+	if known, ok := errors.AsType[*admin.Error](err); ok {
+		return known
+	}
+	for _, mapping := range []struct {
+		err    error
+		status int
+		code   string
+	}{
+		{errNoVersion, http.StatusNotFound, "no_version"},
+		{errAmbiguous, http.StatusConflict, "ambiguous"},
+		{errConcurrentDeploy, http.StatusConflict, "overtaken"},
+		{errPercent, http.StatusConflict, "percent"},
+		{ErrOrphanedObjects, http.StatusConflict, "lost_objects"},
+		{errNoBundle, http.StatusNotFound, "no_bundle"},
+		{holdfast.ErrMetadataRejected, http.StatusConflict, "refused"},
+		{actor.ErrNotOwner, http.StatusServiceUnavailable, "later"},
+		{actor.ErrOutcomeUnknown, http.StatusServiceUnavailable, "unknown"},
+		{context.DeadlineExceeded, http.StatusServiceUnavailable, "unknown"},
+	} {
+		if errors.Is(err, mapping.err) {
+			return &admin.Error{Status: mapping.status, Code: mapping.code, Message: err.Error(), Err: err}
+		}
+	}
+	return nil
+}
+
+// getProject returns a project without its secrets.
+func (c *Controller) getProject(r *http.Request) (any, error) {
+	p, err := c.registry.project(r.PathValue("project"))
+	if err != nil {
+		return nil, err
+	}
+	p.Secrets = Secrets{}
+	return p, nil
+}
+
+func (c *Controller) putBundlePart(r *http.Request) (any, error) {
+	version := r.PathValue("version")
+	number, err := strconv.Atoi(r.PathValue("part"))
+	of, err2 := strconv.Atoi(r.URL.Query().Get("of"))
+	if err := errors.Join(err, err2); err != nil || !validVersionID(version) {
+		return nil, adminError(http.StatusBadRequest, "bad_part", "Invalid bundle part. Use PUT /bundles/VERSION/PART?of=PARTS.")
+	}
+	body, err := io.ReadAll(io.LimitReader(r.Body, PartBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	_, err = actor.Invoke[struct{}](r.Context(), c.registry.bundle(version), "put", bundlePart{Number: number, Of: of, Body: body})
+	if known, ok := errors.AsType[*actor.Error](err); ok {
+		return nil, adminError(known.Status, known.Code, "%s", known.Message)
+	}
+	return struct{}{}, err
+}
+
+// createVersion validates an uploaded bundle and adds it to the project's versions.
+func (c *Controller) createVersion(r *http.Request) (any, error) {
+	project, version, message := r.PathValue("project"), r.URL.Query().Get("version"), r.URL.Query().Get("message")
+	if !validVersionID(version) || len(message) > MaxMessageBytes {
+		return nil, adminError(http.StatusBadRequest, "bad_version",
+			"The version must be 64 hexadecimal digits, and the message at most %d bytes.", MaxMessageBytes)
+	}
+	b, err := c.registry.fetch(r.Context(), version)
+	if err != nil {
+		return nil, err
+	}
+	if b.Script != project {
+		return nil, adminError(http.StatusConflict, "other_project", "The bundle belongs to project %q, not %q.", b.Script, project)
+	}
+	if err := c.checkBundle(r.Context(), b); err != nil {
+		c.registry.deleteUnused(r.Context(), project, version)
+		return nil, err
+	}
+	recorded := Version{ID: version, Created: time.Now().UTC(), Message: message}
+	forgotten := ""
+	_, err = c.registry.update(r.Context(), project, func(p *Project) error {
+		forgotten = p.addVersion(recorded)
+		return nil
+	})
+	if err == nil && forgotten != "" {
+		c.registry.deleteUnused(r.Context(), project, forgotten)
+	}
+	return recorded, err
+}
+
+// checkBundle rejects a bundle that does not load or conflicts with the deployed projects.
+func (c *Controller) checkBundle(ctx context.Context, b *bundle.Bundle) error {
+	p, err := c.registry.project(b.Script)
+	if err != nil {
+		return err
+	}
+	r, err := c.registry.loadBundle(ctx, p, b)
+	if err != nil {
+		return adminError(http.StatusUnprocessableEntity, "does_not_load", "%v", err)
+	}
+	defer r.script.Close()
+	for _, running := range *c.host.active.Load() {
+		other := running.release
+		if other.bundle.Script != b.Script && other.script.HasWorker() && r.script.HasWorker() && len(other.routes) == 0 && len(r.routes) == 0 {
+			return adminError(http.StatusConflict, "no_routes",
+				"Project %s already gets all requests. Add 'routes' to the Wrangler configuration of %s.",
+				other.bundle.Script, b.Script)
+		}
+	}
+	current, err := c.deployedBundle(ctx, p)
+	if current == nil {
+		return err
+	}
+	return CheckMigrations(current, b)
+}
+
+// deployedBundle returns the bundle of the project's stable version. It returns nil if there is none
+// or it is lost, which must not prevent the next deployment.
+func (c *Controller) deployedBundle(ctx context.Context, p *Project) (b *bundle.Bundle, err error) {
+	if p.Deployed.Version != "" {
+		b, err = c.registry.fetch(ctx, p.Deployed.stable())
+	}
+	if errors.Is(err, errNoBundle) {
+		err = nil
+	}
+	return b, err
+}
+
+func (c *Controller) startTrial(r *http.Request) (any, error) {
+	p, err := c.registry.update(r.Context(), r.PathValue("project"), func(p *Project) error {
+		v, err := p.Find(r.URL.Query().Get("version"))
+		if err == nil {
+			p.startTrial(v)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return p.Trial, nil
+}
+
+// TrialStatus is the progress of a trial across the nodes.
+type TrialStatus struct {
+	Trial
+
+	Reports []TrialReport `json:"reports"`
+	Silent  []string      `json:"silent"` // live nodes that have not reported
+}
+
+func (c *Controller) getTrial(r *http.Request) (any, error) {
+	p, err := c.registry.project(r.PathValue("project"))
+	if err != nil {
+		return nil, err
+	}
+	t := TrialStatus{Trial: p.Trial, Reports: []TrialReport{}, Silent: []string{}}
+	if t.Version == "" {
+		return t, nil
+	}
+	t.Reports, err = actor.Invoke[[]TrialReport](r.Context(), c.registry.bundle(t.Version), "reports", t.Number)
+	if err != nil {
+		return nil, err
+	}
+	for _, node := range c.host.node.Overview(r.Context()).Nodes {
+		name := string(node.Name)
+		if node.Alive && !slices.ContainsFunc(t.Reports, func(r TrialReport) bool { return r.Node == name }) {
+			t.Silent = append(t.Silent, name)
+		}
+	}
+	return t, nil
+}
+
+func (c *Controller) deploy(r *http.Request) (any, error) {
+	query := r.URL.Query()
+	after, err := strconv.Atoi(query.Get("after"))
+	percent, err2 := strconv.Atoi(cmp.Or(query.Get("percent"), "100"))
+	if err := errors.Join(err, err2); err != nil {
+		return nil, adminError(http.StatusBadRequest, "bad_number", "'after' must be the current deployment number, and 'percent' 1 to 100.")
+	}
+	p, err := c.registry.update(r.Context(), r.PathValue("project"), func(p *Project) error {
+		v, err := p.Find(query.Get("version"))
+		if err != nil || p.Deployed.Number == after+1 && p.Deployed.Version == v.ID {
+			return err // nil for the retry of a request that took effect
+		}
+		if err := c.checkTransition(r.Context(), p, v.ID, percent); err != nil {
+			return err
+		}
+		return p.deploy(v, percent, after, time.Now().UTC())
+	})
+	if err != nil {
+		return nil, err
+	}
+	return p.Deployed, nil
+}
+
+// checkTransition rejects a version whose classes conflict with the deployed version, which may have
+// changed since the upload. Undoing the last deployment is always possible.
+func (c *Controller) checkTransition(ctx context.Context, p *Project, version string, percent int) error {
+	if percent == 100 && (version == p.Previous || version == p.Deployed.stable()) {
+		return nil
+	}
+	current, err := c.deployedBundle(ctx, p)
+	if current == nil {
+		return err
+	}
+	next, err := c.registry.fetch(ctx, version)
+	if err != nil {
+		return err
+	}
+	if percent < 100 && !maps.Equal(next.IDNames(), current.IDNames()) {
+		return adminError(http.StatusConflict, "migrations",
+			"A gradual rollout cannot change classes. Deploy this version without --percent, or deploy its migrations separately first.")
+	}
+	return CheckRollback(current, next)
+}
+
+func (c *Controller) listSecrets(r *http.Request) (any, error) {
+	p, err := c.registry.project(r.PathValue("project"))
+	if err != nil {
+		return nil, err
+	}
+	return append([]string{}, p.Secrets.Names()...), nil
+}
+
+// SecretResponse is the result of changing a secret.
+type SecretResponse struct {
+	Deployment
+
+	Warning string `json:"warning,omitempty"` // set if other secrets are still unreadable
+}
+
+// changeSecret sets a secret to the request body, or deletes it.
+func (c *Controller) changeSecret(r *http.Request) (any, error) {
+	value, err := io.ReadAll(io.LimitReader(r.Body, MaxSecretsBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if (r.Method == http.MethodPut) == (len(value) == 0) {
+		return nil, adminError(http.StatusBadRequest, "secret", "Set a secret with PUT and a value, or remove it with DELETE and no body.")
+	}
+	var response SecretResponse
+	keys, err := c.registry.keys()
+	if err != nil {
+		return nil, err
+	}
+	p, err := c.registry.update(r.Context(), r.PathValue("project"), func(p *Project) error {
+		if err := p.putSecret(keys, r.PathValue("name"), string(value), time.Now().UTC()); err != nil {
+			return adminError(http.StatusConflict, "secret", "%v", err)
+		}
+		response.Warning = ""
+		if _, unreadable := p.Secrets.Open(keys); unreadable != nil {
+			response.Warning = unreadable.Error()
+			return nil //nolint:nilerr // unreadable secrets are replaced one at a time
+		}
+		return c.checkSecrets(r.Context(), p)
+	})
+	if err != nil {
+		return nil, err
+	}
+	response.Deployment = p.Deployed
+	return response, nil
+}
+
+// checkSecrets rejects secrets with which a deployed version fails to load, since nodes could not
+// restart with them.
+func (c *Controller) checkSecrets(ctx context.Context, p *Project) error {
+	for _, version := range []string{p.Deployed.Version, p.Deployed.Rest} {
+		if version == "" {
+			continue
+		}
+		b, err := c.registry.fetch(ctx, version)
+		if err != nil {
+			return err
+		}
+		r, err := c.registry.loadBundle(ctx, p, b)
+		if err != nil {
+			return adminError(http.StatusUnprocessableEntity, "does_not_load",
+				"The deployed version would no longer load, so nothing has changed: %v", err)
+		}
+		r.script.Close()
+	}
+	return nil
+}
+
+// inspectHandlers returns the admin handlers for a project's sources and recent errors. stored,
+// which may be nil, fetches a version that this node is not running.
+func (h *ScriptHost) inspectHandlers(
+	stored func(ctx context.Context, project, version string) (*bundle.Bundle, error),
+) map[string]admin.Operation {
+	sources := func(r *http.Request) (map[string]string, error) {
+		project, version := r.PathValue("project"), r.URL.Query().Get("version")
+		for _, now := range *h.active.Load() {
+			if now.release.bundle.Script == project && strings.HasPrefix(now.release.hash, version) {
+				return now.release.bundle.Sources(), nil
+			}
+		}
+		if version == "" || stored == nil {
+			return nil, adminError(http.StatusNotFound, "no_version", "This node does not run that version of project %q.", project)
+		}
+		b, err := stored(r.Context(), project, version)
+		if err != nil {
+			return nil, cmp.Or(toAdminError(err), err)
+		}
+		return b.Sources(), nil
+	}
+	return map[string]admin.Operation{
+		"GET /projects/{project}/errors": func(r *http.Request) (any, error) { return h.runtime.Failures(r.PathValue("project")), nil },
+		"GET /projects/{project}/sources": func(r *http.Request) (any, error) {
+			all, err := sources(r)
+			return slices.Sorted(maps.Keys(all)), err
+		},
+		"GET /projects/{project}/source": func(r *http.Request) (any, error) {
+			all, err := sources(r)
+			if err != nil {
+				return nil, err
+			}
+			file := r.URL.Query().Get("file")
+			text, ok := all[file]
+			if !ok {
+				return nil, adminError(http.StatusNotFound, "no_file", "The project has no file %q. GET its /sources for a list.", file)
+			}
+			return map[string]string{"file": file, "text": text}, nil
+		},
+	}
+}

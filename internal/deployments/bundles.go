@@ -1,0 +1,157 @@
+package deployments
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+)
+
+// bundleClassName is unreachable for clients, because it has a slash, and for projects, because it
+// is not a JavaScript identifier.
+const bundleClassName = "js/stored-bundle"
+
+// PartBytes is the size of the parts in which a packed bundle is transferred.
+const PartBytes = 512 << 10
+
+const maxParts = bundle.MaxPackedBytes / PartBytes
+
+// errNoBundle means that a bundle is missing or incomplete.
+var errNoBundle = errors.New("bundle not found")
+
+type bundlePart struct {
+	Number int    `json:"number"` // from 0
+	Of     int    `json:"of"`     // number of parts
+	Body   []byte `json:"body,omitempty"`
+}
+
+// TrialReport is one node's result of a trial.
+type TrialReport struct {
+	Node       string `json:"node"`
+	Trial      int    `json:"trial"`
+	Error      string `json:"error,omitempty"` // why the version does not load; empty on success
+	Deployment int    `json:"deployment"`      // the one that the node runs; 0 if none
+}
+
+// newBundleClass returns the class whose objects each store one bundle and its trial reports. An
+// object's name is the version ID.
+func newBundleClass() actor.Class {
+	return actor.ClassOf(
+		func(_ context.Context, state actor.State) (*bundleObject, error) {
+			return &bundleObject{state.Storage(), state.Name()}, nil
+		},
+		actor.Method("put", (*bundleObject).Put), actor.Method("get", (*bundleObject).Get),
+		actor.Method("delete", (*bundleObject).Delete),
+		actor.Method("report", (*bundleObject).Report), actor.Method("reports", (*bundleObject).Reports),
+	)
+}
+
+type bundleObject struct {
+	storage actor.Storage
+	id      string
+}
+
+const reportPrefix = "report/"
+
+func partKey(number int) string { return "part/" + strconv.Itoa(number) }
+
+// Put stores a part. A different first part restarts an incomplete upload. Readers detect mixed
+// uploads by the hash.
+func (s *bundleObject) Put(ctx context.Context, p bundlePart) (struct{}, error) {
+	if p.Of < 1 || p.Of > maxParts || p.Number < 0 || p.Number >= p.Of || len(p.Body) > PartBytes {
+		return struct{}{}, &actor.Error{
+			Status: http.StatusBadRequest, Code: "bad_part",
+			Message: fmt.Sprintf("The part number must be 0 to %d, and a part at most %d bytes.", maxParts-1, PartBytes),
+		}
+	}
+	if _, err := assemble(s.id, func(number int) (bundlePart, error) { return s.Get(ctx, number) }); err == nil {
+		return struct{}{}, nil // a complete bundle may be deployed, so a repeated upload must not touch it
+	}
+	had, _, err := s.storage.Get(ctx, partKey(p.Number))
+	if err != nil {
+		return struct{}{}, err
+	}
+	if p.Number == 0 && !bytes.Equal(had, p.Body) { // a retry of the first part may arrive after the others
+		if err := s.storage.DeleteAll(ctx); err != nil {
+			return struct{}{}, err
+		}
+	}
+	// The last part makes the bundle visible to Get.
+	if p.Number == p.Of-1 {
+		if err := s.storage.Put(ctx, "parts", []byte(strconv.Itoa(p.Of))); err != nil {
+			return struct{}{}, err
+		}
+	}
+	return struct{}{}, s.storage.Put(ctx, partKey(p.Number), p.Body)
+}
+
+// Get returns a part of a completed upload.
+func (s *bundleObject) Get(ctx context.Context, number int) (bundlePart, error) {
+	parts, ok, err := s.storage.Get(ctx, "parts")
+	if err != nil {
+		return bundlePart{}, err
+	}
+	body, found, err := s.storage.Get(ctx, partKey(number))
+	if err != nil {
+		return bundlePart{}, err
+	}
+	if !ok || !found {
+		return bundlePart{}, &actor.Error{Status: http.StatusNotFound, Code: "no_bundle", Message: "Bundle not found."}
+	}
+	of, err := strconv.Atoi(string(parts))
+	return bundlePart{Number: number, Of: of, Body: body}, err
+}
+
+// Delete removes the bundle and its reports.
+func (s *bundleObject) Delete(ctx context.Context, _ struct{}) (struct{}, error) {
+	return struct{}{}, s.storage.DeleteAll(ctx)
+}
+
+// Report replaces a node's report.
+func (s *bundleObject) Report(ctx context.Context, r TrialReport) (struct{}, error) {
+	return struct{}{}, actor.Put(ctx, s.storage, reportPrefix+r.Node, r)
+}
+
+// Reports returns the reports for a trial.
+func (s *bundleObject) Reports(ctx context.Context, trial int) ([]TrialReport, error) {
+	all, err := actor.List[TrialReport](ctx, s.storage, actor.ListOptions{Prefix: reportPrefix})
+	reports := []TrialReport{}
+	for _, r := range all {
+		if r.Value.Trial == trial {
+			reports = append(reports, r.Value)
+		}
+	}
+	return reports, err
+}
+
+// fetchBundle reads a bundle from its object and verifies its hash.
+func fetchBundle(ctx context.Context, object actor.Caller, id string) (*bundle.Bundle, error) {
+	return assemble(id, func(number int) (bundlePart, error) { return actor.Invoke[bundlePart](ctx, object, "get", number) })
+}
+
+func assemble(id string, get func(number int) (bundlePart, error)) (*bundle.Bundle, error) {
+	var packed []byte
+	for number, of := 0, 1; number < of; number++ {
+		part, err := get(number)
+		if methodErr, ok := errors.AsType[*actor.Error](err); ok && methodErr.Code == "no_bundle" {
+			return nil, fmt.Errorf("deployment: version %s: %w", id, errNoBundle)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("deployment: read version %s: %w", id, err)
+		}
+		packed, of = append(packed, part.Body...), min(part.Of, maxParts)
+	}
+	b, err := bundle.Open(packed)
+	if err != nil {
+		return nil, fmt.Errorf("deployment: read version %s: %w", id, err)
+	}
+	if hash, err := b.Hash(); err != nil || hash != id {
+		return nil, fmt.Errorf("deployment: version %s: the stored bundle has hash %s: %w", id, hash, errors.Join(err, errNoBundle))
+	}
+	return b, nil
+}

@@ -1,0 +1,98 @@
+package deployments
+
+import (
+	"context"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/actortest"
+	"github.com/holdfast-dev/holdfast/actor/host"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+)
+
+type objectCaller struct {
+	node   *actortest.Node
+	target record.Target
+}
+
+// Do implements actor.Caller.
+func (c objectCaller) Do(_ context.Context, r *http.Request) (*http.Response, error) {
+	resp, body, err := c.node.StartRequest(c.target, r).Wait()
+	if err == nil {
+		resp.Body = io.NopCloser(strings.NewReader(body))
+	}
+	return resp, err
+}
+
+// A bundle of several parts comes back whole, or not at all.
+func TestBundles(t *testing.T) {
+	body := make([]byte, 3*PartBytes/2)
+	for i := range body {
+		body[i] = byte(rand.Uint32()) // incompressible
+	}
+	b := &bundle.Bundle{Script: "a", Main: "a.js", CompatibilityDate: "2026-12-01", Modules: []bundle.Module{
+		{Name: "a.js", Kind: bundle.ModuleJS}, {Name: "a.bin", Kind: bundle.ModuleData, Body: body},
+	}}
+	id, err := b.Hash()
+	if err != nil {
+		t.Fatal(err)
+	}
+	packed, err := b.Pack()
+	if err != nil {
+		t.Fatal(err)
+	}
+	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Bundle": newBundleClass()}})
+	object := objectCaller{node, node.Target("Bundle", id)}
+	put := func(number, of int) error {
+		part := packed[min(len(packed), number*PartBytes):min(len(packed), (number+1)*PartBytes)]
+		_, err := actor.Invoke[struct{}](t.Context(), object, "put", bundlePart{Number: number, Of: of, Body: part})
+		return err
+	}
+	parts := (len(packed) + PartBytes - 1) / PartBytes
+	for i := range parts {
+		if _, err := fetchBundle(t.Context(), object, id); !errors.Is(err, errNoBundle) {
+			t.Errorf("Fetch with %d of %d parts: %v, want errNoBundle", i, parts, err)
+		}
+		if err := put(i, parts); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := put(0, parts); err != nil { // a retry
+		t.Fatal(err)
+	}
+	got, err := fetchBundle(t.Context(), object, id)
+	if err != nil || len(got.Modules) != 2 {
+		t.Errorf("Fetch = %v, %v", got, err)
+	}
+	if _, err := fetchBundle(t.Context(), object, version(1).ID); !errors.Is(err, errNoBundle) {
+		t.Errorf("Fetch of a bundle of another name: %v, want errNoBundle", err)
+	}
+	for _, wrong := range [][2]int{{0, 0}, {-1, 2}, {2, 2}, {0, maxParts + 1}} {
+		if err := put(max(wrong[0], 0), wrong[1]); wrong[0] >= 0 && err == nil {
+			t.Errorf("part %d of %d is taken", wrong[0], wrong[1])
+		}
+	}
+	for _, r := range []TrialReport{{Node: "a", Trial: 1}, {Node: "b", Trial: 2}, {Node: "a", Trial: 2, Error: "no"}} {
+		if _, err := actor.Invoke[struct{}](t.Context(), object, "report", r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	defer func() {
+		if _, err := actor.Invoke[struct{}](t.Context(), object, "delete", struct{}{}); err != nil {
+			t.Error(err)
+		}
+		if _, err := fetchBundle(t.Context(), object, id); !errors.Is(err, errNoBundle) {
+			t.Errorf("Fetch of a bundle that was deleted: %v, want errNoBundle", err)
+		}
+	}()
+	reports, err := actor.Invoke[[]TrialReport](t.Context(), object, "reports", 2)
+	if err != nil || len(reports) != 2 || reports[0].Error != "no" {
+		t.Errorf("reports = %v, %v", reports, err)
+	}
+}

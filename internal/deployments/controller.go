@@ -1,0 +1,94 @@
+package deployments
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+// Controller serves the deployment endpoints of the admin API and keeps its node running the
+// projects that are deployed to the cluster.
+type Controller struct {
+	host       *ScriptHost
+	registry   registry
+	reconciler *reconciler
+	tail       tailService
+
+	hasNode atomic.Bool        // Attach was called
+	stop    context.CancelFunc // cancels the goroutines that Attach started
+	wg      sync.WaitGroup
+}
+
+// NewController adds the controller's handlers and log capture to config. key encrypts secrets; if it
+// is nil, the node cannot use them. Call Attach once the node has started.
+func NewController(config *holdfast.Config, options Options, key *holdfast.Key) (*Controller, error) {
+	ring := &keyring{source: key}
+	if _, err := ring.keys(); err != nil { // remembers the initial keys
+		return nil, err
+	}
+	capture := new(logCapture)
+	config.Log = capture.wrap(cmp.Or(config.Log, slog.Default()))
+	host := NewScriptHost(config, options)
+	host.systemClasses = map[string]actor.Class{bundleClassName: newBundleClass(), tailBufferClass: newTailBufferClass()}
+	c := &Controller{host: host, registry: registry{host, ring.keys}, tail: tailService{host, capture}}
+	c.reconciler = &reconciler{
+		host: host, registry: c.registry, capture: capture,
+		loaded: make(map[releaseKey]*release), lastReport: make(map[string]TrialReport),
+	}
+	config.AdminHandlers = c.adminHandlers()
+	maps.Copy(config.AdminHandlers, host.inspectHandlers(c.registry.fetchByPrefix))
+	if key != nil {
+		key.OnRotation(c.reencrypt)
+	}
+	return c, nil
+}
+
+// reencryptTimeout limits one attempt, since the node's shutdown waits for it.
+const reencryptTimeout = 3 * time.Second
+
+func (c *Controller) reencrypt() error {
+	if !c.hasNode.Load() {
+		return errors.New("the node is starting")
+	}
+	ctx, cancel := context.WithTimeout(c.host.ctx, reencryptTimeout)
+	defer cancel()
+	return c.registry.reencrypt(ctx)
+}
+
+// Attach starts the controller and waits up to 10 s for the deployed projects to load.
+func (c *Controller) Attach(ctx context.Context, node *holdfast.Node) error {
+	c.host.Attach(node)
+	c.hasNode.Store(true)
+	// Other nodes may need the bundles that are stored in this node's shards.
+	if err := node.SetClasses(c.host.systemClasses); err != nil {
+		return err
+	}
+	working, stop := context.WithCancel(context.WithoutCancel(ctx))
+	c.stop = stop
+	c.wg.Go(func() { c.reconciler.run(working) })
+	c.wg.Go(func() { c.tail.forward(working) })
+	if !c.host.awaitReady(ctx) {
+		c.host.log.Warn("deployed projects are not loaded yet; their requests get 503 until they are")
+	}
+	if err := c.reencrypt(); err != nil { // the keys may have been changed while the node was down
+		c.host.log.Warn("key rotation step not finished: secrets are not re-encrypted yet; retrying", "error", err)
+	}
+	return ctx.Err()
+}
+
+// Close stops the controller. The node must have stopped.
+func (c *Controller) Close() {
+	if c.stop != nil {
+		c.stop()
+		c.wg.Wait()
+	}
+	c.host.Close()
+}

@@ -1,0 +1,143 @@
+package deployments
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+)
+
+// FileWatcher runs the bundle in a file, and reloads it when the file changes.
+type FileWatcher struct {
+	host  *ScriptHost
+	file  string
+	first *bundle.Bundle
+	stamp FileStamp // when the file was last read
+
+	stop context.CancelFunc
+	done chan struct{}
+}
+
+// NewFileWatcher reads the bundle in file and adds its handlers to config. It fails on an invalid file,
+// before the node joins a cluster.
+func NewFileWatcher(config *holdfast.Config, options Options, file string) (f *FileWatcher, err error) {
+	f = &FileWatcher{file: file}
+	if f.first, err = f.read(); err != nil {
+		return nil, err
+	}
+	f.host = NewScriptHost(config, options)
+	return f, nil
+}
+
+func (f *FileWatcher) read() (*bundle.Bundle, error) {
+	seen, err := StatFile(f.file)
+	if err != nil {
+		return nil, fmt.Errorf("--script: %w", err)
+	}
+	if seen.size > bundle.MaxPackedBytes {
+		return nil, fmt.Errorf("--script %s has %d bytes: %w", f.file, seen.size, bundle.ErrTooLarge)
+	}
+	f.stamp = seen
+	data, err := os.ReadFile(f.file)
+	if err != nil {
+		return nil, fmt.Errorf("--script: %w", err)
+	}
+	b, err := bundle.Open(data)
+	if err != nil {
+		return nil, fmt.Errorf("--script %s: create the file with 'holdfast build': %w", f.file, err)
+	}
+	return b, nil
+}
+
+// Attach runs the bundle on the node and starts to watch the file.
+func (f *FileWatcher) Attach(ctx context.Context, node *holdfast.Node) error {
+	f.host.Attach(node)
+	if err := f.host.Run(ctx, f.first); err != nil {
+		return err
+	}
+	ctx, f.stop = context.WithCancel(context.WithoutCancel(ctx))
+	f.done = make(chan struct{})
+	go func() {
+		defer close(f.done)
+		f.watch(ctx)
+	}()
+	return nil
+}
+
+const filePollInterval = 200 * time.Millisecond
+
+func (f *FileWatcher) watch(ctx context.Context) {
+	tick := time.NewTicker(filePollInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if now, err := StatFile(f.file); err != nil || now == f.stamp {
+			continue // a missing file is probably being replaced
+		}
+		b, err := f.read()
+		if err == nil {
+			err = CheckRollback((*f.host.active.Load())[0].release.bundle, b)
+		}
+		if err == nil {
+			err = f.host.Run(ctx, b)
+		}
+		if err != nil {
+			f.host.log.Error("could not load the changed bundle; the previous version keeps running", "file", f.file, "error", err)
+		}
+	}
+}
+
+// Close stops the watcher. The node must have stopped.
+func (f *FileWatcher) Close() {
+	if f.stop != nil {
+		f.stop()
+		<-f.done
+	}
+	f.host.Close()
+}
+
+// FileStamp changes when a file is modified. The zero value stands for a missing file.
+type FileStamp struct {
+	changed time.Time
+	size    int64
+}
+
+// StatFile returns the current stamp of a file.
+func StatFile(file string) (FileStamp, error) {
+	info, err := os.Stat(file)
+	if err != nil {
+		return FileStamp{}, err
+	}
+	return FileStamp{info.ModTime(), info.Size()}, nil
+}
+
+// WriteFile replaces a file atomically, so that a FileWatcher never reads a partial bundle.
+func WriteFile(name string, data []byte) error {
+	temporary, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-")
+	if err != nil {
+		return fmt.Errorf("write %s: %w", name, err)
+	}
+	defer func() { _ = os.Remove(temporary.Name()) }() // fails after a successful rename
+	_, err = temporary.Write(data)
+	if closed := temporary.Close(); err == nil {
+		err = closed
+	}
+	if err == nil {
+		err = os.Chmod(temporary.Name(), 0o644) // nodes may run as another user
+	}
+	if err == nil {
+		err = os.Rename(temporary.Name(), name)
+	}
+	if err != nil {
+		return fmt.Errorf("write %s: %w", name, err)
+	}
+	return nil
+}

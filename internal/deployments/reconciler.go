@@ -1,0 +1,223 @@
+package deployments
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+// reconciler makes a node run the versions that the cluster metadata lists as deployed.
+type reconciler struct {
+	host     *ScriptHost
+	registry registry
+	capture  *logCapture
+
+	loadFailed atomic.Bool // a deployed version does not load here, and only an operator can fix that
+
+	// Owned by run.
+	loaded     map[releaseKey]*release // running and trial versions
+	lastReport map[string]TrialReport  // by project
+}
+
+// releaseKey identifies a release: a version loaded with one revision of the secrets.
+type releaseKey struct {
+	version string
+	secrets int
+}
+
+const (
+	// Backoff after a failure, such as reading a bundle whose shard has no owner.
+	minRetryDelay = 500 * time.Millisecond
+	maxRetryDelay = 10 * time.Second
+	// resyncInterval is the time between passes while the metadata does not change.
+	resyncInterval = time.Minute
+)
+
+func (rc *reconciler) run(ctx context.Context) {
+	retry := minRetryDelay
+	for ctx.Err() == nil {
+		metadata, changed := rc.host.node.Metadata()
+		rc.capture.setSubscriptions(activeSubscriptions(metadata))
+		pause := resyncInterval
+		if err := rc.reconcile(ctx, metadata); err == nil {
+			retry = minRetryDelay
+		} else if ctx.Err() == nil {
+			rc.host.log.Error("could not apply the deployed projects; retrying", "error", err)
+			pause, retry = retry, min(2*retry, maxRetryDelay)
+		}
+		timer := time.NewTimer(pause)
+		select {
+		case <-changed:
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+		timer.Stop()
+	}
+}
+
+func (rc *reconciler) reconcile(ctx context.Context, metadata map[string]holdfast.Metadata) error {
+	projects := make(map[string]*Project)
+	var errs []error
+	for name, item := range metadata {
+		name, ok := strings.CutPrefix(name, projectPrefix)
+		if !ok {
+			continue
+		}
+		p, err := decodeProject(item.Body)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("project %s: %w", name, err))
+			continue
+		}
+		projects[name] = p
+	}
+	numbers, err := rc.applyDeployments(ctx, projects)
+	errs = append(errs, err, rc.registry.reencrypt(ctx))
+	for name, p := range projects {
+		errs = append(errs, rc.reportTrial(ctx, name, p, numbers[name]))
+	}
+	return errors.Join(errs...)
+}
+
+// applyDeployments activates the deployed versions and returns the deployment number of each
+// project that is up to date. A project whose version does not load keeps its previous one.
+func (rc *reconciler) applyDeployments(ctx context.Context, projects map[string]*Project) (map[string]int, error) {
+	last := make(map[string]rollout)
+	for _, r := range *rc.host.active.Load() {
+		last[r.release.bundle.Script] = r
+	}
+	numbers := make(map[string]int)
+	var next []rollout
+	var reserved []routeReservation
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(projects)) {
+		p := projects[name]
+		if p.Deployed.Version == "" {
+			continue
+		}
+		r, err := rc.loadRollout(ctx, p)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("project %s: %w", name, err))
+			r = last[name]
+			if failed, ok := errors.AsType[*loadError](err); ok {
+				rc.loadFailed.Store(true)
+				if r.release == nil {
+					reserved = append(reserved, failed.reservation)
+				}
+			} else if len(last) == 0 {
+				return nil, errors.Join(errs...) // its routes are unknown, and its requests must not reach another project
+			}
+		} else {
+			numbers[name] = p.Deployed.Number
+		}
+		if r.release != nil {
+			next = append(next, r)
+		}
+	}
+	if len(errs) > 0 && len(next) == 0 {
+		return nil, errors.Join(errs...) // the host stays unready
+	}
+	rc.host.reserved.Store(new(slices.Concat(reserved, *rc.host.reserved.Load()))) // keep the old reservations until their projects are active
+	defer rc.host.reserved.Store(&reserved)
+	if err := rc.host.activate(next); err != nil {
+		return nil, errors.Join(append(errs, err)...)
+	}
+	rc.prune(projects, last, next)
+	return numbers, errors.Join(errs...)
+}
+
+func (rc *reconciler) loadRollout(ctx context.Context, p *Project) (r rollout, err error) {
+	if r.release, err = rc.load(ctx, p, p.Deployed.Version); err != nil || p.Deployed.Rest == "" {
+		return r, err
+	}
+	r.percent = p.Deployed.Percent
+	r.stable, err = rc.load(ctx, p, p.Deployed.Rest)
+	return r, err
+}
+
+// prune drops the releases that are neither active nor on trial. The host closes those that were
+// active.
+func (rc *reconciler) prune(projects map[string]*Project, last map[string]rollout, next []rollout) {
+	wanted, active := make(map[releaseKey]bool), make(map[*release]bool)
+	for _, p := range projects {
+		wanted[releaseKey{p.Trial.Version, p.Secrets.Revision}] = true
+	}
+	for _, r := range next {
+		active[r.release], active[r.stable] = true, true
+	}
+	wasActive := make(map[*release]bool)
+	for _, r := range last {
+		wasActive[r.release], wasActive[r.stable] = true, true
+	}
+	for e, r := range rc.loaded {
+		switch {
+		case active[r]:
+		case wasActive[r]:
+			delete(rc.loaded, e)
+		case !wanted[e]:
+			delete(rc.loaded, e)
+			r.script.Close()
+		}
+	}
+}
+
+// reportTrial loads the trial version and reports the result, along with the running deployment.
+func (rc *reconciler) reportTrial(ctx context.Context, name string, p *Project, runs int) error {
+	if p.Trial.Version == "" {
+		return nil
+	}
+	last := rc.lastReport[name]
+	report := TrialReport{Node: rc.host.node.Name(), Trial: p.Trial.Number, Deployment: runs}
+	if report.Trial == last.Trial {
+		report.Error = last.Error
+	} else if _, err := rc.load(ctx, p, p.Trial.Version); err != nil {
+		failed, ok := errors.AsType[*loadError](err)
+		if !ok {
+			return err // transient, and not the version's fault
+		}
+		report.Error = failed.Error()
+	}
+	if report == last {
+		return nil
+	}
+	if _, err := actor.Invoke[struct{}](ctx, rc.registry.bundle(p.Trial.Version), "report", report); err != nil {
+		return fmt.Errorf("report the trial of version %s: %w", p.Trial.Version, err)
+	}
+	rc.lastReport[name] = report
+	return nil
+}
+
+// load returns the cached release of a version, or fetches and evaluates its bundle.
+func (rc *reconciler) load(ctx context.Context, p *Project, version string) (*release, error) {
+	e := releaseKey{version, p.Secrets.Revision}
+	if r := rc.loaded[e]; r != nil {
+		return r, nil
+	}
+	b, err := rc.registry.fetch(ctx, version)
+	if err != nil {
+		return nil, err
+	}
+	r, err := rc.registry.loadBundle(ctx, p, b)
+	if err != nil {
+		return nil, &loadError{err, routeReservation{newRoutes(b.Routes), b.Classes()}}
+	}
+	rc.loaded[e] = r
+	return r, nil
+}
+
+// loadError means that a bundle was fetched but cannot run on this node.
+type loadError struct {
+	error
+
+	reservation routeReservation
+}
+
+// Unwrap returns the cause.
+func (e *loadError) Unwrap() error { return e.error }

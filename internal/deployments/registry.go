@@ -1,0 +1,170 @@
+package deployments
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+)
+
+// registry reads and writes the stored state of projects: a metadata entry for each project, and an
+// object for each bundle.
+type registry struct {
+	host *ScriptHost
+	keys func() (Keys, error)
+}
+
+// projectPrefix precedes a project's name in the cluster metadata.
+const projectPrefix = "project/"
+
+func (r registry) project(name string) (*Project, error) {
+	metadata, _ := r.host.node.Metadata()
+	return decodeProject(metadata[projectPrefix+name].Body)
+}
+
+// names returns the sorted names of all projects.
+func (r registry) names() []string {
+	names := []string{}
+	metadata, _ := r.host.node.Metadata()
+	for name := range metadata {
+		if project, ok := strings.CutPrefix(name, projectPrefix); ok {
+			names = append(names, project)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// update applies change to a project with compare-and-swap, and calls it again after a conflict. If
+// change fails, nothing is written. Reads on this node see the update once it has returned.
+func (r registry) update(ctx context.Context, name string, change func(p *Project) error) (*Project, error) {
+	for {
+		metadata, _ := r.host.node.Metadata()
+		item := metadata[projectPrefix+name]
+		p, err := decodeProject(item.Body)
+		if err != nil {
+			return nil, err
+		}
+		if err := change(p); err != nil {
+			return nil, err
+		}
+		body, err := p.encode()
+		if err != nil {
+			return nil, err
+		}
+		if bytes.Equal(body, item.Body) {
+			return p, nil
+		}
+		err = r.host.node.PutMetadata(ctx, projectPrefix+name, item.Revision, body)
+		if err != nil && !errors.Is(err, holdfast.ErrMetadataConflict) {
+			return nil, err
+		}
+		if waitErr := r.awaitNewer(ctx, name, item.Revision); err == nil || waitErr != nil {
+			return p, waitErr
+		}
+	}
+}
+
+// reencrypt re-encrypts the secrets of all projects with the current keys, where necessary.
+func (r registry) reencrypt(ctx context.Context) error {
+	keys, err := r.keys()
+	if err != nil {
+		return err
+	}
+	for _, name := range r.names() {
+		p, failure := r.project(name)
+		if failure == nil && p.Secrets.Reencrypt(keys) {
+			_, failure = r.update(ctx, name, func(p *Project) error {
+				p.Secrets.Reencrypt(keys)
+				return nil
+			})
+		}
+		err = errors.Join(err, failure)
+	}
+	return err
+}
+
+const propagationTimeout = 10 * time.Second
+
+// awaitNewer waits until this node sees a later revision of the project.
+func (r registry) awaitNewer(ctx context.Context, name string, revision uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, propagationTimeout)
+	defer cancel()
+	for {
+		metadata, changed := r.host.node.Metadata()
+		if metadata[projectPrefix+name].Revision != revision {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return adminError(http.StatusServiceUnavailable, "behind",
+				"This node's view of the cluster is stale. Check the deployment on another node.")
+		}
+	}
+}
+
+// bundle returns the object that stores a version's bundle.
+func (r registry) bundle(version string) *holdfast.Object {
+	return r.host.node.Object(bundleClassName, version)
+}
+
+const fetchTimeout = 20 * time.Second
+
+func (r registry) fetch(ctx context.Context, version string) (*bundle.Bundle, error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	return fetchBundle(ctx, r.bundle(version), version)
+}
+
+// loadBundle evaluates a bundle with the secrets of its project.
+func (r registry) loadBundle(ctx context.Context, p *Project, b *bundle.Bundle) (*release, error) {
+	keys, err := r.keys()
+	if err != nil {
+		return nil, err
+	}
+	secrets, err := p.Secrets.Open(keys)
+	if err != nil {
+		return nil, err
+	}
+	return r.host.load(ctx, b, secrets)
+}
+
+// fetchByPrefix returns the bundle of the version with the given ID prefix.
+func (r registry) fetchByPrefix(ctx context.Context, project, version string) (*bundle.Bundle, error) {
+	select {
+	case <-r.host.ready:
+	default:
+		return nil, errStarting()
+	}
+	p, err := r.project(project)
+	if err != nil {
+		return nil, err
+	}
+	v, err := p.Find(version)
+	if err != nil {
+		return nil, err
+	}
+	return r.fetch(ctx, v.ID)
+}
+
+// deleteUnused deletes a bundle unless it is a version of the project. A failure only wastes disk
+// space.
+func (r registry) deleteUnused(ctx context.Context, project, version string) {
+	p, err := r.project(project)
+	if err == nil {
+		if _, err = p.Find(version); errors.Is(err, errNoVersion) {
+			_, err = actor.Invoke[struct{}](ctx, r.bundle(version), "delete", struct{}{})
+		}
+	}
+	if err != nil {
+		r.host.log.Warn("could not delete an unused bundle", "script", project, "version", version, "error", err)
+	}
+}

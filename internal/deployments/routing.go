@@ -1,0 +1,230 @@
+package deployments
+
+import (
+	"context"
+	"encoding/binary"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/objects/js"
+	"github.com/holdfast-dev/holdfast/transport/problem"
+)
+
+// route returns the handler for a request on the public listener. It returns nil, which leaves the
+// request to the node, if the request addresses a Go class or a class without a Worker, or matches
+// no Worker's routes.
+func (h *ScriptHost) route(r *http.Request) http.Handler {
+	class := objectClass(r.URL.EscapedPath())
+	if _, native := h.goClasses[class]; native {
+		return nil
+	}
+	if !h.awaitReady(r.Context()) {
+		return http.HandlerFunc(serveNotReady)
+	}
+	reserved := *h.reserved.Load() // load before match: a project becomes active before its reservation ends
+	now, length := h.match(r)
+	switch {
+	case class != "" && h.exposesClass(class):
+		return nil
+	case slices.ContainsFunc(reserved, func(c routeReservation) bool { return c.covers(r, length) }):
+		return http.HandlerFunc(serveNotReady) // another project must not see the request
+	case length < 0:
+		return nil
+	}
+	key := rolloutKey(r)
+	if files := now.releaseFor(key).script.Files(r); files != nil {
+		return files
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.serveWorker(w, r, key) })
+}
+
+// exposesClass reports whether a project without a Worker has the class.
+func (h *ScriptHost) exposesClass(class string) bool {
+	return slices.ContainsFunc(*h.active.Load(), func(r rollout) bool {
+		return !r.release.script.HasWorker() && slices.Contains(r.release.bundle.Classes(), class)
+	})
+}
+
+// awaitReady waits up to readyTimeout for the first projects to be activated.
+func (h *ScriptHost) awaitReady(ctx context.Context) bool {
+	select {
+	case <-h.ready:
+		return true
+	default:
+	}
+	timeout := time.NewTimer(readyTimeout)
+	defer timeout.Stop()
+	select {
+	case <-h.ready:
+		return true
+	case <-timeout.C:
+	case <-ctx.Done():
+	}
+	return false
+}
+
+func serveNotReady(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Retry-After", "1")
+	writeError(w, http.StatusServiceUnavailable, "starting", "This node has not loaded the script yet. The request did not run; retry it.")
+}
+
+func writeError(w http.ResponseWriter, status int, code, message string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_, _ = w.Write(problem.Response{Error: problem.Detail{Code: code, Message: message}}.JSON()) // the client may be gone
+}
+
+// match returns the project whose Worker has the longest matching route, and that length as defined
+// by routes.match.
+func (h *ScriptHost) match(r *http.Request) (best rollout, length int) {
+	length = -1
+	for _, candidate := range *h.active.Load() {
+		if n := candidate.release.routes.match(r); candidate.release.script.HasWorker() && n > length {
+			best, length = candidate, n
+		}
+	}
+	return best, length
+}
+
+// versionKeyHeader pins a client to one version during a gradual rollout.
+const versionKeyHeader = "Cloudflare-Workers-Version-Key"
+
+// rolloutKey returns the key that selects the version for a request.
+func rolloutKey(r *http.Request) []byte {
+	if key := r.Header.Get(versionKeyHeader); key != "" {
+		return []byte(key)
+	}
+	return binary.BigEndian.AppendUint64(nil, rand.Uint64())
+}
+
+func (h *ScriptHost) serveWorker(w http.ResponseWriter, r *http.Request, key []byte) {
+	for {
+		now, length := h.match(r)
+		if length < 0 { // a deployment has just removed the route
+			serveNotReady(w, r)
+			return
+		}
+		if now.releaseFor(key).serve(w, r, objectResolver{h.node}) {
+			return
+		}
+	}
+}
+
+// serve passes a request to the Worker. It returns false if the release is closed.
+func (r *release) serve(w http.ResponseWriter, request *http.Request, objects js.Objects) bool {
+	if !r.beginRequest() {
+		return false
+	}
+	defer r.requests.Done()
+	if err := r.script.ServeWorker(w, request, objects); err != nil {
+		p := problem.Of(err)
+		writeError(w, p.Status, p.Code, p.Message)
+	}
+	return true
+}
+
+// objectClass returns the class in an object's URL path, or "" for any other path.
+func objectClass(path string) string {
+	for _, prefix := range []string{"/objects/", "/ids/"} {
+		if rest, ok := strings.CutPrefix(path, prefix); ok {
+			class, _, _ := strings.Cut(rest, "/")
+			return class
+		}
+	}
+	return ""
+}
+
+// objectResolver gives Workers access to the cluster's objects.
+type objectResolver struct{ node *holdfast.Node }
+
+// Object implements js.Objects.
+func (o objectResolver) Object(class, name, id string) (js.Object, error) {
+	var object *holdfast.Object
+	switch {
+	case name != "":
+		object = o.node.Object(class, name)
+	case id != "":
+		object = o.node.ObjectByID(class, id)
+	default:
+		object = o.node.NewObject(class)
+	}
+	if err := object.Err(); err != nil {
+		return nil, err
+	}
+	return object, nil
+}
+
+// routes select the requests that a Worker gets. An empty list matches all requests.
+type routes []routePattern
+
+// routePattern is a Wrangler route, such as example.com/chat/* or *.example.com/*.
+type routePattern struct {
+	host, path string
+}
+
+func newRoutes(patterns []string) routes {
+	all := make(routes, len(patterns))
+	for i, p := range patterns {
+		host, path, found := strings.Cut(p, "/")
+		all[i] = routePattern{host: strings.ToLower(host), path: "/" + path}
+		if !found { // a custom domain
+			all[i].path = "/*"
+		}
+	}
+	return all
+}
+
+// match returns the length of the longest matching route, 0 if there are no routes, or -1 if none
+// matches.
+func (all routes) match(r *http.Request) int {
+	if len(all) == 0 {
+		return 0
+	}
+	host := strings.ToLower(r.Host)
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	longest := -1
+	for _, p := range all {
+		if p.matchHost(host) && p.matchPath(r.URL.EscapedPath()) {
+			longest = max(longest, len(p.host)+len(p.path))
+		}
+	}
+	return longest
+}
+
+// matchHost follows Cloudflare: *example.com matches the domain and its subdomains, *.example.com
+// only the subdomains.
+func (p routePattern) matchHost(host string) bool {
+	suffix, wild := strings.CutPrefix(p.host, "*")
+	if !wild {
+		return host == p.host
+	}
+	return strings.HasSuffix(host, suffix) && (suffix == "" || suffix[0] == '.' || host == suffix || strings.HasSuffix(host, "."+suffix))
+}
+
+func (p routePattern) matchPath(path string) bool {
+	if prefix, wild := strings.CutSuffix(p.path, "*"); wild {
+		return strings.HasPrefix(path, prefix)
+	}
+	return path == p.path
+}
+
+// routeReservation holds the routes and classes of a project that failed to load, so that no other
+// project gets its requests. Whether the project has a Worker is unknown.
+type routeReservation struct {
+	routes  routes
+	classes []string
+}
+
+// covers reports whether the request may belong to the project, given that another project matches
+// it with a route of that length.
+func (c routeReservation) covers(r *http.Request, length int) bool {
+	own := c.routes.match(r)
+	return own > length || own == length && own > 0 || slices.Contains(c.classes, objectClass(r.URL.EscapedPath()))
+}

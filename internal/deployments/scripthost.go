@@ -1,0 +1,304 @@
+package deployments
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/objects/js"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+	"github.com/holdfast-dev/holdfast/objects/js/outbound"
+)
+
+// Default and maximum of Options.ReloadTimeout.
+const (
+	DefaultReloadTimeout = 30 * time.Second
+	MaxReloadTimeout     = 5 * time.Minute
+)
+
+// readyTimeout is how long a request waits for a starting node to load its projects.
+const readyTimeout = 10 * time.Second
+
+// ScriptHost runs JavaScript projects on a node: it registers their classes and routes requests to
+// their Workers.
+type ScriptHost struct {
+	runtime       *js.Runtime
+	log           *slog.Logger
+	goClasses     map[string]actor.Class // clients reach these without passing a Worker
+	systemClasses map[string]actor.Class // used by the Controller
+
+	reloadTimeout time.Duration
+
+	node *holdfast.Node // nil until Attach
+
+	ready     chan struct{} // closed by the first activate
+	readyOnce sync.Once
+	mu        sync.Mutex // serializes activate
+	active    atomic.Pointer[[]rollout]
+	reserved  atomic.Pointer[[]routeReservation] // for deployed projects that failed to load
+	reloaded  chan struct{}                      // closed when no object runs code from before the last activate; guarded by mu
+	retiring  sync.WaitGroup                     // goroutines that reload objects and close old releases
+	ctx       context.Context
+	cancel    context.CancelFunc
+}
+
+// release is a loaded bundle.
+type release struct {
+	hash   string
+	bundle *bundle.Bundle
+	script *js.Script
+	routes routes
+
+	mu       sync.Mutex
+	closed   bool
+	requests sync.WaitGroup // running Worker requests; added to under mu
+}
+
+// beginRequest counts a Worker request, unless the release is closed.
+func (r *release) beginRequest() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.closed {
+		r.requests.Add(1)
+	}
+	return !r.closed
+}
+
+// close rejects new Worker requests, waits for the running ones, and closes the script.
+func (r *release) close() {
+	r.mu.Lock()
+	r.closed = true
+	r.mu.Unlock()
+	r.requests.Wait()
+	r.script.Close()
+}
+
+// Options configure how a node runs JavaScript.
+type Options struct {
+	// FetchAllow lists the private networks that fetch may reach.
+	FetchAllow []netip.Prefix
+	// ReloadTimeout is how long a busy object may keep running old code after a deployment.
+	ReloadTimeout time.Duration
+	// Development shows exceptions to clients, and lets fetch reach the node's own listeners.
+	Development bool
+}
+
+// NewScriptHost returns a host without projects, and sets the middleware and the admin handlers of
+// config. Call Attach once the node has started.
+func NewScriptHost(config *holdfast.Config, options Options) *ScriptHost {
+	// Workers run in UTC. The engine reads TZ once, for its first heap; Go must have read the
+	// original value by then, for log timestamps.
+	_, _ = time.Now().Zone()
+	_ = os.Setenv("TZ", "UTC0") // fails only for an invalid name
+	fetch := outbound.Config{Allow: options.FetchAllow}
+	if !options.Development {
+		fetch.IsSelf = ownAddresses(config, options.FetchAllow)
+	}
+	h := &ScriptHost{
+		runtime: js.New(js.Config{Log: config.Log, ShowErrors: options.Development, Fetch: outbound.New(fetch)}),
+		log:     config.Log, goClasses: maps.Clone(config.Classes), reloadTimeout: options.ReloadTimeout,
+		ready: make(chan struct{}), reloaded: make(chan struct{}),
+	}
+	close(h.reloaded)
+	h.active.Store(new([]rollout))
+	h.reserved.Store(new([]routeReservation))
+	h.ctx, h.cancel = context.WithCancel(context.Background())
+	config.HTTP.Middleware, config.AdminHandlers = h.route, h.inspectHandlers(nil)
+	return h
+}
+
+// Attach connects the host to its started node.
+func (h *ScriptHost) Attach(node *holdfast.Node) {
+	h.node = node
+	h.runtime.LimitHeaps(node.HeapLimit(), node.AddHeapBytes)
+}
+
+func (h *ScriptHost) markReady() { h.readyOnce.Do(func() { close(h.ready) }) }
+
+// load evaluates a bundle. The error includes the script's exception.
+func (h *ScriptHost) load(ctx context.Context, b *bundle.Bundle, secrets map[string]string) (*release, error) {
+	hash, err := b.Hash()
+	if err != nil {
+		return nil, err
+	}
+	script, err := h.runtime.Load(ctx, b, js.LoadOptions{Name: qualifiedClassName, IDNames: b.IDNames(), Secrets: secrets, Version: hash[:12]})
+	if err != nil {
+		return nil, err
+	}
+	return &release{hash: hash, bundle: b, script: script, routes: newRoutes(b.Routes)}, nil
+}
+
+// Run makes b the only project on the node. After an error nothing has changed.
+func (h *ScriptHost) Run(ctx context.Context, b *bundle.Bundle) error {
+	hash, err := b.Hash()
+	if err != nil {
+		return err
+	}
+	if now := *h.active.Load(); len(now) == 1 && now[0].release.hash == hash {
+		return nil
+	}
+	r, err := h.load(ctx, b, nil)
+	if err != nil {
+		return err
+	}
+	if err := h.activate([]rollout{{release: r}}); err != nil {
+		r.script.Close()
+		return err
+	}
+	return nil
+}
+
+// activate replaces the running projects. After an error nothing has changed. Active objects are
+// reloaded in the background once they are idle, and keep their data, alarms and hibernating
+// sockets.
+func (h *ScriptHost) activate(next []rollout) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	last := *h.active.Load()
+	if slices.Equal(last, next) {
+		h.markReady()
+		return nil
+	}
+	classes := maps.Clone(h.systemClasses)
+	if classes == nil {
+		classes = make(map[string]actor.Class)
+	}
+	for _, r := range next {
+		maps.Copy(classes, r.classes())
+	}
+	if err := h.node.SetClasses(classes); err != nil {
+		return fmt.Errorf("register the projects' classes: %w", err)
+	}
+	h.active.Store(&next)
+	h.markReady()
+	before, reloaded := h.reloaded, make(chan struct{})
+	h.reloaded = reloaded
+	h.retiring.Go(func() {
+		h.reloadObjects(last, next)
+		<-before
+		close(reloaded) // before retire, so that a long response of an old Worker does not delay later deployments
+		h.retire(last, next)
+	})
+	for _, r := range next {
+		if !slices.Contains(last, r) {
+			h.log.Info("script activated", "script", r.release.bundle.Script, "version", r.release.hash[:12], "percent", cmp.Or(r.percent, 100),
+				"classes", strings.Join(r.release.bundle.Classes(), " "))
+			h.warnShadowed(r.release)
+		}
+	}
+	return nil
+}
+
+// warnShadowed logs the classes that clients cannot reach because a Go class has the same name.
+func (h *ScriptHost) warnShadowed(r *release) {
+	for _, class := range r.bundle.Classes() {
+		if _, taken := h.goClasses[class]; taken && !r.script.HasWorker() {
+			h.log.Warn("a Go class shadows this JavaScript class; rename it or add a Worker",
+				"script", r.bundle.Script, "name", class)
+		}
+	}
+}
+
+// reloadObjects restarts the active objects whose release has changed.
+func (h *ScriptHost) reloadObjects(last, next []rollout) {
+	ctx, cancel := context.WithTimeout(h.ctx, h.reloadTimeout)
+	defer cancel()
+	now := make(map[string]rollout)
+	for _, r := range next {
+		for class := range r.release.script.Classes() {
+			now[class] = r
+		}
+	}
+	var wg sync.WaitGroup
+	for _, was := range last {
+		for class := range was.release.script.Classes() {
+			is := now[class]
+			wg.Go(func() {
+				// An error means that the node is stopping.
+				_ = h.node.Reload(ctx, class, func(id actor.ID) bool { return was.releaseFor(id[:]) != is.releaseFor(id[:]) })
+			})
+		}
+	}
+	wg.Wait()
+}
+
+// retire closes the replaced releases. No object may be running them.
+func (h *ScriptHost) retire(last, next []rollout) {
+	if h.ctx.Err() != nil {
+		return // the runtime closes them
+	}
+	kept := make(map[*release]bool)
+	for _, r := range next {
+		kept[r.release], kept[r.stable] = true, true
+	}
+	for _, was := range last {
+		for _, r := range []*release{was.release, was.stable} {
+			if r != nil && !kept[r] {
+				r.close()
+			}
+		}
+	}
+}
+
+// Close releases all scripts. The node must have stopped.
+func (h *ScriptHost) Close() {
+	h.markReady()
+	h.cancel()
+	h.runtime.Close()
+	h.retiring.Wait()
+}
+
+// qualifiedClassName returns the name under which a script's class is registered. The slash keeps
+// clients from addressing the class directly.
+func qualifiedClassName(script, class string) string {
+	if script == bundle.NativeScript {
+		return class
+	}
+	return script + "/" + class
+}
+
+// Validate evaluates the top-level code of a bundle in a temporary runtime, without a node.
+func Validate(ctx context.Context, b *bundle.Bundle) error {
+	runtime := js.New(js.Config{VMs: 1, Workers: 1})
+	defer runtime.Close()
+	_, err := runtime.Load(ctx, b, js.LoadOptions{Name: qualifiedClassName, IDNames: b.IDNames()})
+	return err
+}
+
+// ownAddresses returns a predicate for the addresses of this machine that fetch must not reach: the
+// node's listeners, and all ports of a non-loopback interface outside of allow, which may have a
+// public address.
+func ownAddresses(config *holdfast.Config, allow []netip.Prefix) func(netip.AddrPort) bool {
+	listeners := []string{config.HTTPAddr, config.AdminAddr}
+	if c := config.Cluster; c != nil {
+		listeners = append(listeners, c.PeerAddr, c.GossipAddr)
+	}
+	return func(target netip.AddrPort) bool {
+		port := ":" + strconv.Itoa(int(target.Port()))
+		own := slices.ContainsFunc(listeners, func(address string) bool { return strings.HasSuffix(address, port) })
+		allowed := slices.ContainsFunc(allow, func(network netip.Prefix) bool { return network.Contains(target.Addr()) })
+		return (own || !allowed && !target.Addr().IsLoopback()) && isLocal(target.Addr())
+	}
+}
+
+// isLocal reports whether ip belongs to this machine.
+func isLocal(ip netip.Addr) bool {
+	interfaces, _ := net.InterfaceAddrs() // on failure, private networks are still blocked
+	return ip.IsLoopback() || ip.IsUnspecified() || slices.ContainsFunc(interfaces, func(address net.Addr) bool {
+		network, ok := address.(*net.IPNet)
+		return ok && network.IP.Equal(ip.AsSlice())
+	})
+}

@@ -1,0 +1,194 @@
+package deployments
+
+import (
+	"bytes"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/holdfast-dev/holdfast"
+)
+
+// MaxSecretsBytes limits the total size of a project's secrets, including their names.
+const MaxSecretsBytes = 64 << 10
+
+const secretsKeyBytes = 32 // AES-256
+
+// ErrSecretsKey means that this node has no key that decrypts a secret.
+var ErrSecretsKey = errors.New("this node has no key that decrypts the secrets")
+
+// Keys are a node's key-encryption keys, 32 bytes each.
+type Keys struct {
+	Current [][]byte // two during a key rotation
+	Retired [][]byte // removed by a rotation since the node started
+}
+
+func (k Keys) all() [][]byte { return slices.Concat(k.Current, k.Retired) }
+
+// Secrets are the encrypted variables of a project. Values are encrypted with a random data key,
+// which is stored encrypted with each current key. The zero value is empty.
+type Secrets struct {
+	Revision int `json:"revision"` // increases with each change
+	// Keys are the encrypted data keys. There is more than one data key only while some values are
+	// unreadable: those keep theirs, in case the missing key is restored.
+	Keys   [][]byte          `json:"keys,omitempty"`
+	Values map[string][]byte `json:"values,omitempty"`
+}
+
+var secretName = regexp.MustCompile(`^[A-Za-z_$][A-Za-z0-9_$]{0,127}$`)
+
+// Put sets a secret, or deletes it if value is empty. The previous value need not be readable, and
+// other unreadable secrets are preserved.
+func (s *Secrets) Put(keys Keys, name, value string) error {
+	if !secretName.MatchString(name) {
+		return fmt.Errorf("invalid secret name %q: use a JavaScript identifier of at most 128 letters, digits, _ and $", name)
+	}
+	if value != "" && len(keys.Current) == 0 {
+		return errors.New("this node cannot encrypt secrets: start it with --cluster-key-file or --secrets-key-file")
+	}
+	plain, unreadable := s.decryptAll(keys.all())
+	delete(unreadable, name)
+	if plain[name] = value; value == "" {
+		delete(plain, name)
+	}
+	size := 0
+	for name, value := range plain {
+		size += len(name) + len(value)
+	}
+	if value != "" && size > MaxSecretsBytes {
+		return fmt.Errorf("the project's secrets would total %d bytes; the limit is %d", size, MaxSecretsBytes)
+	}
+	s.seal(keys.Current, plain, unreadable)
+	return nil
+}
+
+// Reencrypt ensures that each current key alone decrypts all readable secrets. It reports whether
+// that required a change.
+func (s *Secrets) Reencrypt(keys Keys) bool {
+	plain, unreadable := s.decryptAll(keys.all())
+	insufficient := 0
+	for _, key := range keys.Current {
+		if readable, _ := s.decryptAll([][]byte{key}); len(readable) < len(plain) {
+			insufficient++
+		}
+	}
+	switch insufficient {
+	case 0:
+		return false
+	case len(keys.Current): // the rotation skipped a step, so other nodes may have only a retired key
+		s.seal(keys.all(), plain, unreadable)
+	default:
+		s.seal(keys.Current, plain, unreadable)
+	}
+	return true
+}
+
+// seal replaces the secrets by plain, encrypted with a new data key, and the unreadable values.
+func (s *Secrets) seal(keys [][]byte, plain map[string]string, unreadable map[string][]byte) {
+	dataKey := make([]byte, secretsKeyBytes)
+	_, _ = rand.Read(dataKey) // never fails
+	next := Secrets{Revision: s.Revision + 1, Values: unreadable}
+	for _, key := range keys {
+		next.Keys = append(next.Keys, encrypt(key, dataKey, "key"))
+	}
+	for _, sealed := range s.Keys {
+		if _, own := decrypt(keys, sealed, "key"); !own && len(unreadable) > 0 {
+			next.Keys = append(next.Keys, sealed)
+		}
+	}
+	for name, value := range plain {
+		next.Values[name] = encrypt(dataKey, []byte(value), name)
+	}
+	*s = next
+}
+
+// Open decrypts all secrets. If one is unreadable, the error is an ErrSecretsKey that names it.
+func (s *Secrets) Open(keys Keys) (map[string]string, error) {
+	plain, unreadable := s.decryptAll(keys.all())
+	if len(unreadable) > 0 {
+		return nil, fmt.Errorf("%w %s: restore the previous key as the second line of the key file, "+
+			"or run 'holdfast secret put' or 'holdfast secret delete' for each", ErrSecretsKey,
+			strings.Join(slices.Sorted(maps.Keys(unreadable)), ", "))
+	}
+	return plain, nil
+}
+
+// Names returns the sorted names of the secrets.
+func (s *Secrets) Names() []string { return slices.Sorted(maps.Keys(s.Values)) }
+
+// decryptAll returns the values that keys decrypt, and the ciphertexts of the others.
+func (s *Secrets) decryptAll(keys [][]byte) (plain map[string]string, unreadable map[string][]byte) {
+	var dataKeys [][]byte
+	for _, sealed := range s.Keys {
+		if key, ok := decrypt(keys, sealed, "key"); ok && len(key) == secretsKeyBytes {
+			dataKeys = append(dataKeys, key)
+		}
+	}
+	plain, unreadable = make(map[string]string), make(map[string][]byte)
+	for name, sealed := range s.Values {
+		if value, ok := decrypt(dataKeys, sealed, name); ok {
+			plain[name] = string(value)
+		} else {
+			unreadable[name] = sealed
+		}
+	}
+	return plain, unreadable
+}
+
+// encrypt returns a random nonce followed by the AES-GCM ciphertext. The name is authenticated.
+func encrypt(key, value []byte, name string) []byte {
+	return newCipher(key).Seal(nil, nil, value, []byte(name))
+}
+
+func decrypt(keys [][]byte, sealed []byte, name string) ([]byte, bool) {
+	for _, key := range keys {
+		if value, err := newCipher(key).Open(nil, nil, sealed, []byte(name)); err == nil {
+			return value, true
+		}
+	}
+	return nil, false
+}
+
+func newCipher(key []byte) cipher.AEAD {
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		panic(err) // all keys have 32 bytes
+	}
+	aead, err := cipher.NewGCMWithRandomNonce(block)
+	if err != nil {
+		panic(err) // it is AES
+	}
+	return aead
+}
+
+// keyring derives the keys for secrets from a key that may be rotated. It remembers every key that
+// it has returned, so secrets can still be re-encrypted if the old key was removed too early.
+type keyring struct {
+	source *holdfast.Key // nil: the node cannot use secrets
+
+	mu   sync.Mutex // guards seen
+	seen [][]byte
+}
+
+func (k *keyring) keys() (keys Keys, err error) {
+	if k.source == nil {
+		return keys, nil
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if keys.Current, err = k.source.Derive("secrets"); err != nil {
+		return keys, err
+	}
+	keys.Retired = slices.DeleteFunc(k.seen, func(old []byte) bool {
+		return slices.ContainsFunc(keys.Current, func(key []byte) bool { return bytes.Equal(key, old) })
+	})
+	k.seen = slices.Concat(keys.Current, keys.Retired)
+	return keys, nil
+}

@@ -1,0 +1,173 @@
+package devserver
+
+import (
+	"bufio"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/holdfast-dev/holdfast/internal/deployments"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+)
+
+// MaxNodes limits Server.Nodes, and is the size of each range of ports.
+const MaxNodes = 9
+
+// localCluster runs nodes as child processes that watch one bundle file. Nodes are numbered from 1.
+type localCluster struct {
+	out        io.Writer
+	file       string
+	newCommand func(number int) *exec.Cmd
+
+	mu      sync.Mutex  // guards the following fields
+	running []*exec.Cmd // by node number
+	started bool
+	closing bool
+	wg      sync.WaitGroup
+}
+
+// newLocalCluster prepares the nodes. They start with the first bundle.
+func newLocalCluster(s *Server, data string, allow []netip.Prefix) (*localCluster, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("locate the executable: %w", err)
+	}
+	key := filepath.Join(data, "cluster.key")
+	if err := ensureClusterKey(key); err != nil {
+		return nil, err
+	}
+	if strings.HasSuffix(s.HTTPAddr, ":0") || strings.HasSuffix(s.AdminAddr, ":0") {
+		return nil, errors.New("with --nodes, --http and --admin need fixed ports, not port 0")
+	}
+	// The ranges of public, default admin, peer and gossip ports follow each other.
+	admin, peer, gossip := s.adminAddr(), addToPort(s.HTTPAddr, 2*MaxNodes), addToPort(s.HTTPAddr, 3*MaxNodes)
+	lc := &localCluster{out: s.Stdout, file: filepath.Join(data, "script.bundle"), running: make([]*exec.Cmd, s.Nodes+1)}
+	common := []string{
+		"serve", "--shards", "16", "--log-format", "json", "--cluster-key-file", key,
+		"--bootstrap-expect", strconv.Itoa(s.Nodes), "--script", lc.file,
+	}
+	for _, network := range allow {
+		common = append(common, "--js-fetch-allow", network.String())
+	}
+	for i := range s.Nodes {
+		common = append(common, "--join", addToPort(gossip, i))
+		printf(s.Stdout, "node %d  http://%s  admin %s\n", i+1, addToPort(s.HTTPAddr, i), addToPort(admin, i))
+	}
+	lc.newCommand = func(number int) *exec.Cmd {
+		name, i := strconv.Itoa(number), number-1
+		c := exec.Command(program, common...) //nolint:noctx // stopped by close
+		c.Args = append(c.Args, "--name", "node-"+name, "--data", filepath.Join(data, "cluster", name),
+			"--http", addToPort(s.HTTPAddr, i), "--admin", addToPort(admin, i),
+			"--peer-addr", addToPort(peer, i), "--gossip", addToPort(gossip, i))
+		c.Stderr, c.SysProcAttr = newChildLogWriter(s.Stderr, "node "+name), childProcAttr()
+		return c
+	}
+	printf(s.Stdout, "Enter a node's number to kill it, and again to restart it. Ctrl-C stops all nodes.\n")
+	return lc, nil
+}
+
+// ensureClusterKey creates the key file if it does not exist.
+func ensureClusterKey(file string) error {
+	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	secret := make([]byte, 32)
+	_, _ = rand.Read(secret) // never fails
+	return os.WriteFile(file, []byte(base64.StdEncoding.EncodeToString(secret)), 0o600)
+}
+
+// Run implements bundleRunner.
+func (lc *localCluster) Run(ctx context.Context, b *bundle.Bundle) error {
+	if err := deployments.Validate(ctx, b); err != nil {
+		return err
+	}
+	data, err := b.Pack()
+	if err != nil {
+		return err
+	}
+	if err := deployments.WriteFile(lc.file, data); err != nil {
+		return err
+	}
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	if lc.started {
+		return nil // the nodes reload the file
+	}
+	lc.started = true
+	for number := 1; number < len(lc.running); number++ {
+		if err := lc.startLocked(number); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (lc *localCluster) startLocked(number int) error {
+	c := lc.newCommand(number)
+	if err := c.Start(); err != nil {
+		return fmt.Errorf("start node %d: %w", number, err)
+	}
+	lc.running[number] = c
+	lc.wg.Go(func() {
+		err := c.Wait()
+		lc.mu.Lock()
+		defer lc.mu.Unlock()
+		lc.running[number] = nil
+		if !lc.closing {
+			printf(lc.out, "node %d exited: %v\n", number, err)
+		}
+	})
+	return nil
+}
+
+// toggle kills a running node, or starts a stopped one.
+func (lc *localCluster) toggle(number int) error {
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	switch c := lc.running[number]; {
+	case lc.closing || !lc.started:
+		return nil
+	case c != nil:
+		return c.Process.Kill()
+	}
+	printf(lc.out, "starting node %d\n", number)
+	return lc.startLocked(number)
+}
+
+// close kills all nodes. A graceful stop would find no node to hand shards over to, and
+// acknowledged writes are already on disk.
+func (lc *localCluster) close() {
+	lc.mu.Lock()
+	lc.closing = true
+	for _, c := range lc.running {
+		if c != nil {
+			_ = c.Process.Kill() // it may have exited
+		}
+	}
+	lc.mu.Unlock()
+	lc.wg.Wait()
+}
+
+// readCommands toggles the node whose number is on each input line.
+func (lc *localCluster) readCommands(in io.Reader) {
+	for lines := bufio.NewScanner(in); lines.Scan(); {
+		number, err := strconv.Atoi(strings.TrimSpace(lines.Text()))
+		if err != nil || number < 1 || number >= len(lc.running) {
+			printf(lc.out, "enter a node number from 1 to %d\n", len(lc.running)-1)
+			continue
+		}
+		if err := lc.toggle(number); err != nil {
+			printf(lc.out, "%v\n", err)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package devserver
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+)
+
+func TestConsoleLogger(t *testing.T) {
+	var out bytes.Buffer
+	log := NewConsoleLogger(&out)
+	log.With("class", "chat/Room", "object", strings.Repeat("ab", 32)).Info("hello", "n", 1)
+	warningsOnly(log).Info("nobody wants to know")
+	warningsOnly(log).Warn("trouble")
+	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
+	if len(lines) != 2 || !strings.HasSuffix(lines[0], "  chat/Room abababab  hello  n=1") || !strings.HasSuffix(lines[1], "WARN  trouble") {
+		t.Errorf("the log is %q", lines)
+	}
+}
+
+func TestChildLogWriter(t *testing.T) {
+	var out strings.Builder
+	l := newChildLogWriter(&out, "node 2")
+	for _, part := range []string{
+		`{"time":"2026-12-24T21:52:37Z","level":"INFO","msg":"node is up"}` + "\n" + `{"time":"2026-12-24T21:52:38.5Z","level":"INFO","msg":"hel`,
+		`lo","class":"chat/Room","object":"0123456789ab"}` + "\n",
+		`{"time":"2026-12-24T21:52:39Z","level":"WARN","msg":"peer does not answer","peer":"node-1","tries":3}` + "\npanic: oh\n",
+	} {
+		if _, err := l.Write([]byte(part)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var got []string
+	for line := range strings.Lines(out.String()) {
+		if _, said, ok := strings.Cut(line, "  "); ok {
+			line = said
+		}
+		got = append(got, line)
+	}
+	want := "node 2 chat/Room 01234567  hello\nnode 2  WARN  peer does not answer  peer=node-1  tries=3\npanic: oh\n"
+	if strings.Join(got, "") != want {
+		t.Errorf("the developer sees %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,9 @@
+package devserver
+
+import "syscall"
+
+// childProcAttr shields a child from the terminal's signals, and has the kernel kill it when this
+// process dies.
+func childProcAttr() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+}

@@ -1,0 +1,176 @@
+package devserver
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-dev/holdfast"
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/internal/deployments"
+	"github.com/holdfast-dev/holdfast/objects/js/bundle"
+	"github.com/holdfast-dev/holdfast/objects/js/project"
+)
+
+// Server runs a project for development. Set the exported fields and call Run.
+type Server struct {
+	Dir     string // of the project; data is kept in its .holdfast directory
+	Project project.Options
+	Classes map[string]actor.Class // Go classes of a single node
+	Nodes   int                    // 1 to MaxNodes
+	Fresh   bool                   // delete the data of earlier runs
+
+	// HTTPAddr and AdminAddr are the listeners of the first node; further nodes use the following
+	// ports. AdminAddr defaults to a loopback port MaxNodes above that of HTTPAddr.
+	HTTPAddr, AdminAddr string
+	FetchAllow          []netip.Prefix // private networks that fetch may reach, besides loopback
+
+	Stdin          io.Reader // node numbers to kill or restart; may be nil
+	Stdout, Stderr io.Writer
+
+	rebuilding bool // the next build is for files that changed during the build command
+}
+
+// bundleRunner is a single in-process node or a localCluster.
+type bundleRunner interface {
+	// Run replaces the running bundle. After an error the previous one keeps running.
+	Run(ctx context.Context, b *bundle.Bundle) error
+}
+
+// Run serves the project until ctx ends.
+func (s *Server) Run(ctx context.Context) error {
+	data, err := s.prepareDataDir()
+	if err != nil {
+		return err
+	}
+	allow := append([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}, s.FetchAllow...)
+	if s.Nodes == 1 {
+		return s.runSingleNode(ctx, data, allow)
+	}
+	cluster, err := newLocalCluster(s, data, allow)
+	if err != nil {
+		return err
+	}
+	defer cluster.close()
+	if s.Stdin != nil {
+		go cluster.readCommands(s.Stdin) // a terminal read cannot be canceled, so this ends with the process
+	}
+	s.watch(ctx, cluster)
+	return nil
+}
+
+// adminAddr applies the default of AdminAddr. The admin API has no token here, so it stays on loopback.
+func (s *Server) adminAddr() string {
+	host, port, _ := net.SplitHostPort(s.HTTPAddr) // an invalid address fails when the node listens
+	if !net.ParseIP(host).IsLoopback() {
+		host = "127.0.0.1"
+	}
+	return cmp.Or(s.AdminAddr, addToPort(net.JoinHostPort(host, port), MaxNodes))
+}
+
+// addToPort returns the address n ports higher. Port 0, which selects a free port, is kept.
+func addToPort(address string, n int) string {
+	host, text, _ := net.SplitHostPort(address)
+	port, err := strconv.Atoi(text)
+	if err != nil || port == 0 {
+		return address
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port+n))
+}
+
+func (s *Server) prepareDataDir() (string, error) {
+	data := filepath.Join(s.Dir, ".holdfast")
+	if _, err := project.Read(s.Dir, s.Project); err != nil {
+		return "", err // leave a directory that is not a project untouched
+	}
+	if s.Fresh {
+		if err := os.RemoveAll(data); err != nil {
+			return "", fmt.Errorf("remove the data of earlier runs: %w", err)
+		}
+	}
+	if err := os.MkdirAll(data, 0o700); err != nil {
+		return "", err
+	}
+	return data, os.WriteFile(filepath.Join(data, ".gitignore"), []byte("*\n"), 0o600)
+}
+
+// singleNodeShards is small so that the node starts quickly.
+const singleNodeShards = 4
+
+func (s *Server) runSingleNode(ctx context.Context, data string, allow []netip.Prefix) error {
+	config := holdfast.Config{
+		Dir: filepath.Join(data, "node"), Name: "dev", Classes: s.Classes, Shards: singleNodeShards,
+		HTTPAddr: s.HTTPAddr, AdminAddr: s.adminAddr(), Log: NewConsoleLogger(s.Stderr),
+	}
+	host := deployments.NewScriptHost(&config, deployments.Options{FetchAllow: allow, Development: true})
+	defer host.Close()
+	config.Log = warningsOnly(config.Log) // for the node; scripts keep the full log
+	node, err := holdfast.Start(ctx, config)
+	if err != nil {
+		return fmt.Errorf("start a node with --http %s --admin %s: %w", config.HTTPAddr, config.AdminAddr, err)
+	}
+	host.Attach(node)
+	printf(s.Stdout, "http://%s  admin %s  (Ctrl-C to stop)\n", node.HTTPAddr(), node.AdminAddr())
+	s.watch(ctx, host)
+	return node.Close()
+}
+
+// watch builds and runs the project, and again after every change, until ctx ends.
+func (s *Server) watch(ctx context.Context, t bundleRunner) {
+	for ctx.Err() == nil {
+		began := time.Now()
+		built, read, err := s.build(ctx)
+		if err == nil {
+			err = t.Run(ctx, built.Bundle)
+		}
+		switch {
+		case ctx.Err() != nil:
+		case err != nil:
+			printf(s.Stdout, "\n%v\n\nwaiting for a change\n", err)
+		default:
+			printf(s.Stdout, "%s runs, after %d ms\n", built.Bundle.Script, time.Since(began).Milliseconds())
+		}
+		read.awaitChange(ctx)
+	}
+}
+
+// build builds the project and returns the files to watch.
+func (s *Server) build(ctx context.Context) (*project.BuildResult, watchSet, error) {
+	before := newWatchSet(listFiles(s.Dir)) // after an error all files are watched: esbuild does not report its inputs then
+	p, err := project.Read(s.Dir, s.Project)
+	if err != nil {
+		return nil, before, err
+	}
+	watched := p.WatchDirs()
+	inputs := newWatchSet(listFiles(watched...))
+	built, err := p.Build(ctx)
+	// A file that changed during the build may be the command's own output, so it triggers only one
+	// rebuild.
+	if s.rebuilding = !s.rebuilding && !maps.Equal(inputs, newWatchSet(listFiles(watched...))); len(watched) > 0 && !s.rebuilding {
+		before = newWatchSet(listFiles(s.Dir))
+	}
+	if err != nil {
+		return nil, before, err
+	}
+	for _, note := range append(p.Warnings(), built.Warnings...) {
+		printf(s.Stdout, "note: %s\n", note)
+	}
+	read := newWatchSet(append(built.Files, listFiles(watched...)...))
+	for name := range read {
+		if state, ok := before[name]; ok { // the file may have been saved again during the build
+			read[name] = state
+		}
+	}
+	return built, read, nil
+}
+
+// printf prints progress. A closed output does not stop the work.
+func printf(out io.Writer, format string, args ...any) { _, _ = fmt.Fprintf(out, format, args...) }
