@@ -20,7 +20,7 @@ var (
 // What the pages name of our packages is there.
 func TestNamesInPages(t *testing.T) {
 	known := make(map[string]bool)
-	for _, folder := range []string{"../..", "../../actor", "../../cmd", "../../actor/actortest", "../../cluster/clustertest", "house"} {
+	for _, folder := range []string{"../..", "../../actor", "../../cmd", "../../actor/actortest", "../../cluster/clustertest", "auctionhouse"} {
 		declared(t, folder, known)
 	}
 	seen := 0

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd"
 	"github.com/holdfast-dev/holdfast/cmd/chaos"
 	"github.com/holdfast-dev/holdfast/cmd/chaos/workload"
-	"github.com/holdfast-dev/holdfast/docs/examples/house"
+	"github.com/holdfast-dev/holdfast/docs/examples/auctionhouse"
 )
 
 const auctions = 4
@@ -45,13 +45,13 @@ func (bids) Read(ctx context.Context, c *workload.Client) error {
 func (bids) Check(history []workload.Op) (found []workload.Anomaly) {
 	best := make(map[string]int)
 	for _, o := range history {
-		var kept []house.Bid
+		var kept []auctionhouse.Bid
 		if o.Final && json.Unmarshal([]byte(o.Response), &kept) == nil && len(kept) > 0 {
 			best[o.Object] = kept[0].Amount
 		}
 	}
 	for _, o := range history {
-		var taken house.Bid
+		var taken auctionhouse.Bid
 		if !o.Final && o.OK() && json.Unmarshal([]byte(o.Response), &taken) == nil && taken.Amount > best[o.Object] {
 			found = append(found, workload.Anomaly{Object: o.Object, Text: fmt.Sprintf("a bid of %d is lost", taken.Amount), Ops: []int{o.Number}})
 		}
@@ -61,7 +61,7 @@ func (bids) Check(history []workload.Op) (found []workload.Anomaly) {
 
 func main() {
 	chaos.Main(chaos.Program{
-		Program:   cmd.Program{Name: "auction-chaos", Classes: house.Classes("")},
+		Program:   cmd.Program{Name: "auction-chaos", Classes: auctionhouse.Classes("")},
 		Workloads: []workload.Workload{bids{}},
 	})
 }

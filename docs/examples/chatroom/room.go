@@ -1,5 +1,5 @@
-// Package room is the example of docs/guides/cloudflare.md: a chat room.
-package room
+// Package chatroom is the example of docs/guides/cloudflare.md: a chat room.
+package chatroom
 
 import (
 	"context"

@@ -1,5 +1,5 @@
-// Package club is the example of docs/guides/sql.md: a club that keeps what its members do in tables.
-package club
+// Package sqlstorage is the example of docs/guides/sql.md: a club that keeps what its members do in tables.
+package sqlstorage
 
 import (
 	"context"

@@ -1,6 +1,6 @@
-// Package profiles is the example of docs/guides/classes.md: a class that has changed what it
+// Package migration is the example of docs/guides/classes.md: a class that has changed what it
 // stores, and its name.
-package profiles
+package migration
 
 import (
 	"context"

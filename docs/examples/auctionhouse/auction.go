@@ -1,6 +1,6 @@
-// Package house is the example that docs/guides/classes.md builds: auctions that people watch,
+// Package auctionhouse is the example that docs/guides/classes.md builds: auctions that people watch,
 // that end by themselves, and whose winner pays.
-package house
+package auctionhouse
 
 import (
 	"context"
