@@ -10,91 +10,84 @@ import (
 	"time"
 )
 
-// Class is code: what the objects of one namespace run. Only New is needed; the
-// zero value of every other field is a default. [NewHost] refuses classes with
-// mistakes, and names them all.
+// Class defines a kind of durable object. Only New is required. A node does not start with an
+// invalid class; see [Class.Validate].
 type Class struct {
-	// New makes an object at the start of an activation. It runs before any
-	// event of the activation, alone: this is the place to load state. ctx names
-	// the start as an event, so storage works in it. An error, or more than 30 s,
-	// fails the waiting events; the next event tries again.
+	// New constructs the object at the start of each activation, before any other event. It may use
+	// storage with ctx. If it fails or takes more than 30 s, the queued events fail and the next
+	// event tries again.
 	New func(ctx context.Context, state State) (http.Handler, error)
 
-	// Version is the version of the form in which the class stores its data: 0 for a
-	// new class, and greater by one or more with each change that needs a Migrate.
+	// Version is the version of the class's storage schema. Start at 0, and increase it with each
+	// change that needs Migrate.
 	Version int
 
-	// Migrate brings what an object has stored from an older version to Version. It
-	// runs once for each object that stores anything, before New, at the first start of
-	// an activation by the newer code. All that it writes is committed together with the
-	// new version, or not at all, so it may write [MaxBatchBytes]; outside waits (calls,
-	// Outside, Sync) return ErrInTransaction. Sockets and the alarm stay as they are
-	// unless it changes them. An error, a panic or more than 30 s leaves the object as it
-	// was and fails the waiting events; the next event tries again, and an object that
-	// goes on failing is quarantined.
+	// Migrate upgrades an object's storage from an older version. It runs before New, once for each
+	// object that has stored data. Its writes, up to [MaxBatchBytes], commit atomically with the
+	// new version, so yield points and calls return ErrInTransaction.
+	//
+	// If it fails, panics or takes more than 30 s, storage is unchanged, the queued events fail and
+	// the next event tries again. Repeated failures quarantine the object.
 	Migrate func(ctx context.Context, state State, from int) error
 
-	// IDName is the name from which the IDs of the objects derive. "" is the name of the
-	// class. A class that is renamed keeps its objects if IDName is its first name.
+	// IDName is the name from which object IDs are derived. It defaults to the class name. To
+	// rename a class and keep its objects, set IDName to the original name.
 	IDName string
 
-	// Alias is a second name for a class whose own has a slash, so that clients can reach it. It has no effect while
-	// another class has that name, or that alias and a name that sorts first.
+	// Alias is a second name, which lets clients reach a class whose name contains a slash. It is
+	// ignored if another class has that name. If classes share an alias, the first by name gets it.
 	Alias string
 
-	// Internal refuses clients with ErrInternalOnly: only other objects may call.
-	// [MethodOf.Internal] does that for one method.
+	// Internal restricts the class to calls from other objects; clients get ErrInternalOnly.
+	// [MethodOf.Internal] restricts a single method.
 	Internal bool
 
-	// KeepInMemory keeps an activation in memory while a socket is open; without
-	// it an idle object hibernates: the sockets stay open, the memory goes.
+	// KeepInMemory disables hibernation: the object stays in memory while it has an open socket.
 	KeepInMemory bool
 
-	// HandlerTimeout bounds how long a handler may hold the gate without an
-	// outside wait. Zero means DefaultHandlerTimeout.
+	// HandlerTimeout limits how long a handler may run between two yield points. Zero means
+	// DefaultHandlerTimeout.
 	HandlerTimeout time.Duration
 
-	// AlarmTimeout bounds a run of Alarm. Zero means DefaultAlarmTimeout.
+	// AlarmTimeout limits the total duration of an alarm handler. Zero means DefaultAlarmTimeout.
 	AlarmTimeout time.Duration
 
-	// IdleTimeout is how long an object stays in memory after its last event. Zero
-	// means Config.IdleTimeout.
+	// IdleTimeout is how long an object stays in memory after its last event. Zero means the node's
+	// idle timeout.
 	IdleTimeout time.Duration
 
-	// Mailbox is how many events may wait for an object; calls beyond it are refused
-	// with ErrMailboxFull. Zero means DefaultMailbox.
+	// Mailbox limits the queued events per object. Further requests are rejected with
+	// ErrMailboxFull. Zero means DefaultMailbox.
 	Mailbox int
 
-	// Sockets is how many sockets an object may have; AcceptSocket returns
-	// ErrTooManySockets beyond it. Zero means MaxSockets, which is the most.
+	// Sockets limits the open sockets per object. Zero means MaxSockets, the highest allowed value.
 	Sockets int
 
-	// MemoryBytes is about what an object takes while it is in memory. Zero means
-	// DefaultObjectBytes. Where the objects in memory take more than
-	// Config.MaxActivations of that size, those used longest ago leave first.
+	// MemoryBytes estimates the memory of one active object. Zero means DefaultObjectBytes. When
+	// the estimates exceed the node's MaxActivations times DefaultObjectBytes, the least recently
+	// used idle objects are evicted.
 	MemoryBytes int64
 
-	// PrivateTables are tables of the objects' SQL databases whose rows operators cannot query.
-	// An export has to ask for them explicitly.
+	// PrivateTables lists SQL tables that operators cannot query. Exports include them only on
+	// request.
 	PrivateTables []string
 
-	// Example introduces the class at the node's home page. nil: only its name is there.
+	// Example, if not nil, is shown on the node's home page.
 	Example *Example
 
-	private map[string]bool // names of the methods that only objects may call
-	mistake error           // in the arguments of ClassOf; told by NewHost
+	private map[string]bool // by method name; see MethodOf.Internal
+	mistake error           // invalid arguments of ClassOf, reported by Validate
 }
 
-// Example introduces a class to people: what its objects are, and a first call to one that
-// works on an object which was never used.
+// Example describes a class, with a sample request that works on a new object.
 type Example struct {
-	Description string // a sentence
+	Description string // one sentence
 	Method      string
-	Path        string // of the object: its name and what follows
+	Path        string // starts with the object's name
 	Body        string
 }
 
-// maxClassMailbox bounds the mailbox that a class may ask for.
+// maxClassMailbox is the highest allowed Class.Mailbox.
 const maxClassMailbox = 1 << 20
 
 // Validate returns all configuration errors of the class, if it were registered under name.
@@ -105,8 +98,8 @@ func (c *Class) Validate(name string) error {
 			all = append(all, fmt.Errorf("actor: class %q: "+format, append([]any{name}, args...)...))
 		}
 	}
-	say(!stands(name), "want a name that stands in a path as it is")
-	say(c.IDName != "" && !stands(c.IDName), "IDName is %q, want the class's first name, which stands in a path as it is", c.IDName)
+	say(!stands(name), "the name must be usable in a URL path without escaping")
+	say(c.IDName != "" && !stands(c.IDName), "IDName %q must be usable in a URL path without escaping", c.IDName)
 	say(
 		len(name) > MaxNameBytes || len(c.IDName) > MaxNameBytes,
 		"want a name and an IDName of at most %d bytes", MaxNameBytes,
@@ -116,9 +109,9 @@ func (c *Class) Validate(name string) error {
 	say(c.Version < 0 || c.Version > MaxClassVersion, "Version is %d, want 0 to %d", c.Version, MaxClassVersion)
 	say(
 		c.Version > 0 && c.Migrate == nil,
-		"Version is %d, and without Migrate nothing brings older objects there; a new class begins with 0", c.Version,
+		"Version is %d but Migrate is nil: set Migrate, or use version 0 for a new class", c.Version,
 	)
-	say(c.Version == 0 && c.Migrate != nil, "Migrate never runs, since Version is 0: raise it by one")
+	say(c.Version == 0 && c.Migrate != nil, "Migrate never runs, since Version is 0: increase Version")
 	for _, d := range []struct {
 		field string
 		value time.Duration
@@ -131,8 +124,7 @@ func (c *Class) Validate(name string) error {
 	return errors.Join(all...)
 }
 
-// stands reports whether a name stands in a path as it is. One of several parts does, too; as a
-// path begins with the class and goes on with the object, clients cannot reach such a class by its name.
+// validClassName reports whether name consists of non-empty path segments that need no escaping.
 func stands(name string) bool {
 	for part := range strings.SplitSeq(name, "/") {
 		if part == "" || url.PathEscape(part) != part {

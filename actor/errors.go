@@ -7,147 +7,150 @@ import (
 	"fmt"
 )
 
-// Errors that a class meets.
+// Errors returned to the code of a class.
 var (
-	// ErrNotInHandler means that the context does not name an event that holds the
-	// object's gate: the event has ended, waits outside, or belongs to another object.
-	ErrNotInHandler = errors.New("actor: this event does not hold the object's gate; use the context of the running event, outside of Outside")
-	// ErrEnded means that the activation is over; nothing that its events still do has an effect.
+	// ErrNotInHandler means that the context's handler does not hold the input gate: it has
+	// returned, is at a yield point, or belongs to another object.
+	ErrNotInHandler = errors.New("actor: not in a running handler of this object; use the current handler's context, and not within Outside or Yield")
+	// ErrEnded means that the activation has ended. Its handlers can have no further effect.
 	ErrEnded = errors.New("actor: the activation has ended")
-	// ErrInTransaction refuses an outside wait in a transaction.
+	// ErrInTransaction rejects an operation, such as a yield point, during a transaction or
+	// migration.
 	ErrInTransaction = errors.New("actor: not possible in a transaction")
-	// ErrRolledBack is returned by a transaction that is over.
-	ErrRolledBack = errors.New("actor: the transaction is over")
-	// ErrKey refuses a key.
+	// ErrRolledBack means that the transaction was already committed or rolled back.
+	ErrRolledBack = errors.New("actor: the transaction has already ended")
+	// ErrKey rejects an invalid storage key.
 	ErrKey = fmt.Errorf("actor: a key is 1 to %d bytes of valid UTF-8", MaxKeyBytes)
-	// ErrValueTooLarge refuses a value.
+	// ErrValueTooLarge rejects a value above MaxValueBytes.
 	ErrValueTooLarge = fmt.Errorf("actor: value larger than %d bytes", MaxValueBytes)
-	// ErrBatchTooLarge refuses a write that would make the event's batch too large.
-	ErrBatchTooLarge = fmt.Errorf("actor: more than %d bytes written between two outside waits", MaxBatchBytes)
-	// ErrSQLFeatureLevel refuses to write a database as long as some node of the cluster could not read it.
-	ErrSQLFeatureLevel = errors.New("actor: no SQL before all nodes of the cluster run this version, and its feature level is 4")
-	// ErrTooManyKeys refuses a multi-key call.
+	// ErrBatchTooLarge rejects a write that would exceed MaxBatchBytes.
+	ErrBatchTooLarge = fmt.Errorf("actor: more than %d bytes written between two yield points", MaxBatchBytes)
+	// ErrSQLFeatureLevel rejects SQL writes while some node could not read them.
+	ErrSQLFeatureLevel = errors.New("actor: SQL needs feature level 4; upgrade all nodes and remove --feature-level")
+	// ErrTooManyKeys rejects an operation on more than MaxKeysPerCall keys.
 	ErrTooManyKeys = fmt.Errorf("actor: more than %d keys in one call", MaxKeysPerCall)
-	// ErrListTooLarge refuses a list whose result would not fit.
+	// ErrListTooLarge means that the result of List would exceed MaxListBytes.
 	ErrListTooLarge = fmt.Errorf("actor: list of more than %d bytes; use Limit", MaxListBytes)
-	// ErrListOptions refuses contradictory options.
+	// ErrListOptions rejects invalid ListOptions.
 	ErrListOptions = errors.New("actor: list takes Start or StartAfter, not both, and a Limit that is not negative")
-	// ErrEncoding means that a stored value was not written by the typed helpers.
+	// ErrEncoding means that a value was stored with a different Encoding than requested.
 	ErrEncoding = errors.New("actor: the stored value has another encoding")
-	// ErrNoAlarm refuses to set an alarm for a class that has no Alarm method.
+	// ErrNoAlarm rejects SetAlarm for an object that does not implement Alarmer.
 	ErrNoAlarm = errors.New("actor: the class has no Alarm method")
-	// ErrTooMuchPending is an ErrOverloaded: the object has as much pending work as it may have.
-	ErrTooMuchPending = fmt.Errorf("%w: more than %d pieces of pending work of one object", ErrOverloaded, MaxPending)
-	// ErrTooManyBlocks refuses one more section in others.
-	ErrTooManyBlocks = fmt.Errorf("actor: sections of Block are at most %d deep", MaxBlocks)
-	// ErrAlarmTime refuses a time at or before the Unix epoch.
+	// ErrTooMuchPending wraps ErrOverloaded. The object has MaxPending operations in progress.
+	ErrTooMuchPending = fmt.Errorf("%w: more than %d pending operations in one object", ErrOverloaded, MaxPending)
+	// ErrTooManyBlocks rejects a critical section nested deeper than MaxBlocks.
+	ErrTooManyBlocks = fmt.Errorf("actor: critical sections nested more than %d deep", MaxBlocks)
+	// ErrAlarmTime rejects an alarm at or before the Unix epoch.
 	ErrAlarmTime = errors.New("actor: an alarm needs a time after the Unix epoch")
-	// ErrNotUpgrade refuses AcceptSocket for a request that did not ask for a WebSocket.
-	ErrNotUpgrade = errors.New("actor: the request does not ask for a WebSocket")
-	// ErrTooManySockets refuses one more socket.
-	ErrTooManySockets = errors.New("actor: as many sockets as an object of the class may have")
-	// ErrTags refuses the tags of a socket.
+	// ErrNotUpgrade rejects AcceptSocket for a request that is not a WebSocket upgrade, or whose
+	// response has begun.
+	ErrNotUpgrade = errors.New("actor: the request is not a WebSocket upgrade")
+	// ErrTooManySockets means that the object has reached Class.Sockets.
+	ErrTooManySockets = errors.New("actor: the object has reached its socket limit")
+	// ErrTags rejects invalid socket tags.
 	ErrTags = fmt.Errorf("actor: a socket has at most %d tags of 1 to %d bytes", MaxTags, MaxTagBytes)
-	// ErrProtocol refuses a subprotocol.
-	ErrProtocol = fmt.Errorf("actor: a socket's subprotocol is one of those that the client offered, of at most %d bytes", MaxProtocolBytes)
-	// ErrAttachmentTooLarge refuses an attachment.
+	// ErrProtocol rejects a subprotocol that is too long or that the client did not offer.
+	ErrProtocol = fmt.Errorf("actor: the subprotocol must be offered by the client and have at most %d bytes", MaxProtocolBytes)
+	// ErrAttachmentTooLarge rejects an attachment above MaxAttachmentBytes.
 	ErrAttachmentTooLarge = fmt.Errorf("actor: attachment larger than %d bytes", MaxAttachmentBytes)
-	// ErrAutoReply refuses an automatic reply.
+	// ErrAutoReply rejects an AutoReply that is too long or not valid UTF-8.
 	ErrAutoReply = fmt.Errorf("actor: request and reply of an automatic reply have at most %d bytes each", MaxAutoReplyBytes)
 	// ErrSocketClosed means that the socket is closed.
 	ErrSocketClosed = errors.New("actor: the socket is closed")
-	// ErrCloseCode refuses a close code or reason that may not be sent.
+	// ErrCloseCode rejects an invalid close code or reason.
 	ErrCloseCode = fmt.Errorf(
-		"actor: a close code is 1000 or 3000 to 4999, or one of 1001 to 1014 that RFC 6455 lets be sent; "+
+		"actor: a close code must be 1000 to 1003, 1007 to 1014, or 3000 to 4999; "+
 			"a reason needs a code and has at most %d bytes of UTF-8",
 		MaxReasonBytes,
 	)
-	// ErrFrameTooLarge refuses a message to a socket.
+	// ErrFrameTooLarge rejects a message above MaxFrameBytes.
 	ErrFrameTooLarge = fmt.Errorf("actor: message larger than %d bytes", MaxFrameBytes)
-	// ErrNotText refuses a text message that is not valid UTF-8.
+	// ErrNotText rejects a text message that is not valid UTF-8.
 	ErrNotText = errors.New("actor: a text message must be valid UTF-8")
 	// ErrUnknownClass means that no class has that name.
 	ErrUnknownClass = errors.New("actor: unknown class")
 )
 
-// Errors that a caller of an object meets, besides those of committer.go.
+// Errors returned to the caller of an object. A rejected request has had no effect.
 var (
-	// ErrClassMissing is an ErrNotOwner: the node that owns the object cannot run its class
-	// yet, or not any more, because the nodes of the cluster run different programs.
-	ErrClassMissing = fmt.Errorf("%w: it owns it, and cannot run its class", ErrNotOwner)
-	// ErrInternalOnly refuses a client's call of what only other objects may call; nothing ran.
+	// ErrClassMissing wraps ErrNotOwner. The owner cannot run the object's class, for example
+	// during a rolling upgrade.
+	ErrClassMissing = fmt.Errorf("%w: the owner cannot run the object's class", ErrNotOwner)
+	// ErrInternalOnly rejects a client's request to an internal class or method.
 	ErrInternalOnly = errors.New("actor: only other objects may call this")
-	// ErrMailboxFull is an ErrOverloaded: the object has too much to do.
+	// ErrMailboxFull wraps ErrOverloaded. Too many events are queued for the object.
 	ErrMailboxFull = fmt.Errorf("%w: the object's mailbox is full", ErrOverloaded)
-	// ErrStuck is an ErrOverloaded: a handler of the object ran into its time limit and has not returned since.
-	ErrStuck = fmt.Errorf("%w: a handler of the object does not end", ErrOverloaded)
+	// ErrStuck wraps ErrOverloaded. A handler of the object has timed out and is still running.
+	ErrStuck = fmt.Errorf("%w: a handler of the object timed out and has not returned", ErrOverloaded)
 	// ErrDamaged is an ErrOverloaded: a committed write of the object could not be applied, and the
 	// object does not run until an operator repairs it. Its acknowledged writes are intact.
 	ErrDamaged = fmt.Errorf("%w: the object is damaged and needs repair", ErrOverloaded)
-	// ErrClosing means that the node is stopping; nothing ran.
+	// ErrClosing rejects a request because the node is stopping.
 	ErrClosing = errors.New("actor: the node is stopping")
-	// ErrBodyTimeout means that the request's body did not arrive in time; nothing ran.
+	// ErrBodyTimeout rejects a request whose body did not arrive in time.
 	ErrBodyTimeout = errors.New("actor: the request body did not arrive in time")
-	// ErrBody means that the request's body could not be read; nothing ran.
+	// ErrBody rejects a request whose body could not be read.
 	ErrBody = errors.New("actor: the request body could not be read")
-	// ErrSession refuses a session key; nothing ran.
+	// ErrSession rejects a request with an invalid session key, or with several.
 	ErrSession = errors.New("actor: invalid or repeated session key")
 	// ErrIdempotencyKey rejects a malformed Idempotency-Key.
 	ErrIdempotencyKey = errors.New("actor: an Idempotency-Key is one string of 1 to 255 visible ASCII characters, optionally quoted")
-	// ErrKeyedBody refuses a body that is too long to be compared; nothing ran.
+	// ErrKeyedBody rejects a request with an idempotency key whose body is too large to
+	// fingerprint.
 	ErrKeyedBody = errors.New("actor: the body is too large for a request with an Idempotency-Key")
-	// ErrKeyReused refuses a call whose key belongs to another request; nothing ran.
+	// ErrKeyReused rejects a request whose idempotency key was used for a different request.
 	ErrKeyReused = errors.New("actor: the Idempotency-Key was used for another request")
-	// ErrKeyInProgress refuses a call while the one with its key runs; nothing ran.
-	ErrKeyInProgress = errors.New("actor: a call with this Idempotency-Key is running")
-	// ErrPartiallyApplied refuses a call because the one with its key has begun and
-	// broke off: some of its writes may have taken effect. Nothing ran now.
-	ErrPartiallyApplied = errors.New("actor: a call with this Idempotency-Key broke off after it had begun")
-	// ErrTooManyIdempotencyKeys refuses a call because the object keeps as many answers as it may; nothing ran.
+	// ErrKeyInProgress rejects a retry while the original request is running.
+	ErrKeyInProgress = errors.New("actor: a request with this Idempotency-Key is in progress")
+	// ErrPartiallyApplied rejects a retry because the original request was interrupted, and some of
+	// its writes may have committed.
+	ErrPartiallyApplied = errors.New("actor: a request with this Idempotency-Key was interrupted and may be partially applied")
+	// ErrTooManyIdempotencyKeys rejects a request because the object cannot store another
+	// idempotency key.
 	ErrTooManyIdempotencyKeys = errors.New("actor: the object has reached its limit of stored idempotency keys")
-	// ErrResponseTooLarge means that the answer to a call with a key cannot be kept.
-	// What the call had written since its last outside wait is dropped.
+	// ErrResponseTooLarge means that the response cannot be stored under its idempotency key.
+	// Writes since the last yield point are discarded.
 	ErrResponseTooLarge = errors.New("actor: the response is too large to be stored under its Idempotency-Key")
-	// ErrHandlerTimeout means that a handler held the gate for longer than its class
-	// allows. What it had written since its last outside wait is dropped.
-	ErrHandlerTimeout = errors.New("actor: the handler did not end in time")
-	// ErrAborted means that the object ended its activation itself.
+	// ErrHandlerTimeout means that a handler exceeded its time limit. Writes since the last yield
+	// point are discarded.
+	ErrHandlerTimeout = errors.New("actor: the handler timed out")
+	// ErrAborted means that the object called State.Abort or State.Reset.
 	ErrAborted = errors.New("actor: the object aborted its activation")
 )
 
-// FaultError is a failure of the object's own code: a panic, or a constructor
-// that returned an error. ID stands in the node's log beside the details, which
-// are not for the caller.
+// FaultError reports a failure in the object's code, such as a panic or a constructor error. The
+// details are withheld from the caller and logged under ID.
 type FaultError struct {
 	ID string
 }
 
-// Error names the fault by its ID.
+// Error implements error.
 func (e *FaultError) Error() string { return "actor: the object failed, fault " + e.ID }
 
-// Outcomes of a commit. An error that is neither of the first three is unknown
-// too: without a proof that a batch was not applied, nothing may say so.
+// Outcomes of a commit. The first four are rejections. Treat any other commit error as an unknown
+// outcome.
 var (
 	// ErrRejected means that the batch was certainly not applied and never will be.
-	ErrRejected = errors.New("actor: batch refused, certainly not applied")
-	// ErrNotOwner is a refusal because this node does not own the object's shard now.
+	ErrRejected = errors.New("actor: write rejected, certainly not applied")
+	// ErrNotOwner is a rejection: this node does not own the object's shard.
 	ErrNotOwner = errors.New("actor: this node does not own the object's shard")
-	// ErrOverloaded is a refusal because a named bound was reached; nothing ran.
+	// ErrOverloaded is a rejection: a resource limit was reached.
 	ErrOverloaded = errors.New("actor: overloaded")
-	// ErrStorageFull is a refusal because the node's disk has no room left for writes.
+	// ErrStorageFull is a rejection: the owner's disk is full.
 	ErrStorageFull = errors.New("actor: the disk of the owner is full")
-	// ErrOutcomeUnknown means that it is not known yet whether the batch was or
-	// will be applied. It is not a failure and must not be shown as one.
+	// ErrOutcomeUnknown means that the write may or may not be applied, now or later. It must not
+	// be reported as a rejection.
 	ErrOutcomeUnknown = errors.New("actor: outcome unknown")
-	// ErrCallerLeft means that the caller does not wait for the answer any more. The event, if
-	// it has begun, goes on.
+	// ErrCallerLeft means that the caller stopped waiting for the response. A handler that has
+	// started continues.
 	ErrCallerLeft = errors.New("actor: the caller left")
 )
 
-// Errors of names and IDs that a client gave.
+// Errors for invalid object names and IDs.
 var (
 	ErrBadName = fmt.Errorf("actor: a name is 1 to %d bytes of valid UTF-8", MaxNameBytes)
-	ErrBadID   = errors.New("actor: not the ID of an object of this class: want the 64 hex digits that this cluster gave")
+	ErrBadID   = errors.New("actor: invalid object ID: want 64 hex digits issued by this cluster for this class")
 )
 
 // NewFaultError returns a FaultError with a random ID.

@@ -15,11 +15,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-// Poll is an object: one question, votes, and sockets that watch. It closes a
-// day after its first vote.
+// Poll counts votes and broadcasts them to WebSocket clients. It closes one day after the first
+// vote.
 type Poll struct {
 	state actor.State
-	votes map[string]int // what the storage has, read at the start
+	votes map[string]int // a cache of the stored counts
 }
 
 // NewPoll is the constructor of the class. It runs before any event.
@@ -32,8 +32,8 @@ func NewPoll(ctx context.Context, state actor.State) (http.Handler, error) {
 	return p, err
 }
 
-// ServeHTTP answers one call at a time, so it needs no lock. The answer leaves
-// when the vote is durable; the watchers hear of it then too, not before.
+// ServeHTTP handles one request at a time, so it needs no lock. The response and the broadcast are
+// held until the vote is durable.
 func (p *Poll) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch r.Method + " " + r.URL.Path {
@@ -61,7 +61,7 @@ func (p *Poll) vote(ctx context.Context, choice string) error {
 			return err
 		}
 	}
-	// All three are one step: nobody sees one without the others.
+	// The alarm, the vote and the broadcast commit atomically.
 	if err := actor.Put(ctx, st, "vote:"+choice, p.votes[choice]+1); err != nil {
 		return err
 	}
@@ -81,18 +81,18 @@ func (p *Poll) tell(ctx context.Context, text string) error {
 	return p.state.Broadcast(ctx, actor.Message{Kind: actor.Text, Data: []byte(text)}, actor.BroadcastOptions{})
 }
 
-// A class is a constructor and, if need be, a few settings.
+// A class consists of a constructor and optional settings.
 func Example() {
 	classes := map[string]actor.Class{
 		"Poll": {New: NewPoll, HandlerTimeout: 5 * time.Second},
 	}
-	_ = classes // for host.Config
+	_ = classes // for holdfast.Config
 }
 
-// Choose is a method with types of its own.
+// Choose is a typed method.
 func (p *Poll) Choose(ctx context.Context, choice string) (votes map[string]int, err error) {
 	if choice == "" {
-		return nil, &actor.Error{Status: http.StatusBadRequest, Code: "no_choice", Message: "Name what you vote for."}
+		return nil, &actor.Error{Status: http.StatusBadRequest, Code: "no_choice", Message: "A choice is required."}
 	}
 	return p.votes, p.vote(ctx, choice)
 }
@@ -105,7 +105,7 @@ func ExampleClassOf() {
 	classes := map[string]actor.Class{
 		"Poll": actor.ClassOf(start, actor.Method("vote", (*Poll).Choose)),
 	}
-	_ = classes // for host.Config
+	_ = classes // for holdfast.Config
 }
 
 // Another object calls the same method.
@@ -113,14 +113,14 @@ func ExampleInvoke() {
 	_ = func(ctx context.Context, poll actor.Stub) error {
 		_, err := actor.Invoke[map[string]int](ctx, poll, "vote", "tea")
 		if refused, ok := errors.AsType[*actor.Error](err); ok {
-			return fmt.Errorf("the poll refused: %s", refused.Message)
+			return fmt.Errorf("vote rejected: %s", refused.Message)
 		}
-		return err // of the call itself: refused, failed or unknown
+		return err // nil, or a runtime error such as ErrOutcomeUnknown
 	}
 }
 
-// A call to another service is an outside wait: other events of the object run
-// meanwhile, so what was read before may have changed.
+// A request to an external service is a yield point. Other events run meanwhile, so values read
+// earlier may be stale.
 func ExampleState_Outside() {
 	_ = func(ctx context.Context, state actor.State, url string) error {
 		var status int
@@ -139,7 +139,7 @@ func ExampleState_Outside() {
 	}
 }
 
-// A transaction is undone as a whole when its function returns an error.
+// A transaction is rolled back when its function returns an error.
 func ExampleStorage_Transaction() {
 	_ = func(ctx context.Context, state actor.State, from, to string, amount int) error {
 		return state.Storage().Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
@@ -155,7 +155,7 @@ func ExampleStorage_Transaction() {
 				return err
 			}
 			if has < amount {
-				return errors.New("not enough") // takes back the line above
+				return errors.New("insufficient funds") // rolls back the Put above
 			}
 			return actor.Put(ctx, tx, from, has-amount)
 		})

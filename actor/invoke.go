@@ -12,20 +12,18 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
-// Caller makes calls to one object: a [Stub] does from another object, and an Object of
-// package holdfast from the program that runs the node.
+// Caller sends requests to one object. [Stub] and holdfast.Object implement it.
 type Caller interface {
 	Do(ctx context.Context, r *http.Request) (*http.Response, error)
 }
 
-// Invoke calls a typed method of another object and waits for its reply:
+// Invoke calls a typed method of a Go or JavaScript object and waits for the result:
 //
 //	reply, err := actor.Invoke[JoinReply](ctx, stub, "join", JoinRequest{Player: name})
 //
-// It is Do in other words: the same order of calls, the same outside wait,
-// the same outcomes. The error is an [*Error] if the object answered with one; any
-// other says what is known of the call. Fields of the reply that Out does not have
-// are left out, so that the callee may learn new ones first. A method of a class in JavaScript is called in the same way.
+// It is a yield point, with the ordering and outcomes of [Stub.Do]. An error response from the
+// object is returned as an [*Error]. Unknown fields in the result are ignored, so the callee can be
+// upgraded first.
 func Invoke[Out any](ctx context.Context, object Caller, method string, in any) (out Out, err error) {
 	body, err := encodeJSON(in)
 	if err != nil {

@@ -2,8 +2,7 @@ package actor
 
 import "time"
 
-// Limits of what a class may store and send. Each is checked before anything is
-// written, and has an error of its own.
+// Limits on what an object can store and send. An operation that exceeds one fails without effect.
 const (
 	MaxNameBytes       = 1024
 	MaxClassVersion    = 1 << 30
@@ -11,27 +10,27 @@ const (
 	MaxBlocks          = 64     // nesting depth of State.Block
 	MaxKeyBytes        = 2048
 	MaxValueBytes      = 2 << 20
-	MaxBatchBytes      = 16 << 20 // of all that is written between two outside waits, encoded
-	MaxKeysPerCall     = 128      // of the multi-key forms
-	MaxListBytes       = 64 << 20 // of one List
-	MaxSockets         = 32768    // of one object
-	MaxTags            = 10       // of one socket
+	MaxBatchBytes      = 16 << 20 // encoded writes between two yield points
+	MaxKeysPerCall     = 128      // GetMany, PutMany and DeleteMany
+	MaxListBytes       = 64 << 20 // the result of one List
+	MaxSockets         = 32768    // per object
+	MaxTags            = 10       // per socket
 	MaxTagBytes        = 256
-	MaxProtocolBytes   = 256 // of a socket's subprotocol
+	MaxProtocolBytes   = 256 // a WebSocket subprotocol
 	MaxAttachmentBytes = 16 << 10
-	MaxAutoReplyBytes  = 2048 // of the request and of the reply
+	MaxAutoReplyBytes  = 2048 // each field of AutoReply
 	MaxFrameBytes      = 8 << 20
 	MaxReasonBytes     = 123 // RFC 6455: a control frame has at most 125 bytes, 2 are the code
 )
 
-// Limits of how long things may take.
+// Default timeouts of a [Class].
 const (
-	DefaultHandlerTimeout = 30 * time.Second // a handler holding the gate
-	DefaultAlarmTimeout   = 15 * time.Minute // a run of Alarm
+	DefaultHandlerTimeout = 30 * time.Second // between two yield points
+	DefaultAlarmTimeout   = 15 * time.Minute // for a whole alarm handler
 )
 
-// Defaults of a class.
+// Default sizes of a [Class].
 const (
-	DefaultMailbox     = 1024    // events that wait for one object
-	DefaultObjectBytes = 2 << 10 // that an idle object takes in memory
+	DefaultMailbox     = 1024    // queued events per object
+	DefaultObjectBytes = 2 << 10 // memory per idle object
 )

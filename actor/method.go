@@ -16,29 +16,24 @@ type MethodOf[T any] struct {
 	private bool
 }
 
-// Internal returns the method for calls of other objects: a client that tries gets
-// ErrInternalOnly, which is a 403.
+// Internal returns a copy of the method that only other objects may call. Clients get
+// ErrInternalOnly (status 403).
 func (m MethodOf[T]) Internal() MethodOf[T] {
 	m.private = true
 	return m
 }
 
-// Method names a method of a class, as in
-//
-//	actor.ClassOf(NewQuiz, actor.Method("join", (*Quiz).Join))
-//
-// for
+// Method declares a typed method:
 //
 //	func (q *Quiz) Join(ctx context.Context, in JoinRequest) (JoinReply, error)
 //
-// Another object calls it by [Invoke], a client by POST /{name} on the object.
-// In and Out travel as JSON, at most 1 MiB and 8 MiB long. A call is an event as
-// any other: it runs alone, its writes are one batch between two outside waits,
-// and its reply leaves when they are durable.
+//	actor.ClassOf(NewQuiz, actor.Method("join", (*Quiz).Join))
 //
-// An [Error] that the method returns reaches the caller as it is. Any other one
-// is the class's own affair: it is logged, and the caller learns its ID. Neither
-// drops what the method has written; a panic does.
+// Objects call it with [Invoke], and clients with POST /{name}. In and Out are encoded as JSON, and
+// limited to 1 MiB and 8 MiB. A method has the same guarantees as any other handler.
+//
+// A returned [Error] reaches the caller unchanged. Any other error is logged, and the caller gets
+// only its ID. Returning an error keeps the method's writes; a panic discards them.
 func Method[T, In, Out any](name string, method func(object T, ctx context.Context, in In) (Out, error)) MethodOf[T] {
 	return MethodOf[T]{name: name, call: func(object T, ctx context.Context, body []byte) (any, error) {
 		var in In
@@ -49,9 +44,8 @@ func Method[T, In, Out any](name string, method func(object T, ctx context.Conte
 	}}
 }
 
-// ClassOf returns the class of objects that start makes, with their typed methods.
-// The objects need not be http.Handlers. Those that are get every request that is
-// not a POST to the path of a method; for the others that is a 404 that lists the
+// ClassOf returns a class with the constructor start and the given typed methods. If T implements
+// http.Handler, it receives all other requests. Otherwise an unknown path gets a 404 that lists the
 // methods.
 func ClassOf[T any](start func(ctx context.Context, state State) (T, error), methods ...MethodOf[T]) Class {
 	table, private := make(map[string]MethodOf[T], len(methods)), make(map[string]bool)
@@ -62,7 +56,7 @@ func ClassOf[T any](start func(ctx context.Context, state State) (T, error), met
 			mistakes = append(mistakes, fmt.Errorf("method %q: a name is a letter and up to 63 letters, digits, '-' or '_' after it", m.name))
 		}
 		if _, twice := table[m.name]; twice {
-			mistakes = append(mistakes, fmt.Errorf("method %q is there twice", m.name))
+			mistakes = append(mistakes, fmt.Errorf("method %q is declared twice", m.name))
 		}
 		table[m.name], private[m.name] = m, m.private
 		names = append(names, m.name)
@@ -80,13 +74,13 @@ func ClassOf[T any](start func(ctx context.Context, state State) (T, error), met
 
 var methodName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,63}$`)
 
-// methodHandler is an object with typed methods as the runtime runs it.
+// methodHandler routes requests to the typed methods of an object.
 type methodHandler[T any] struct {
 	object  T
 	state   State
 	methods map[string]MethodOf[T]
-	names   []string     // of methods, sorted
-	rest    http.Handler // the object, if it takes other requests; else nil
+	names   []string     // sorted keys of methods
+	rest    http.Handler // nil unless the object is an http.Handler
 }
 
 // Unwrap returns the object, in which the runtime looks for the optional handler interfaces.
@@ -108,16 +102,16 @@ func (h *methodHandler[T]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.rest.ServeHTTP(w, r)
 	case known:
 		w.Header().Set("Allow", http.MethodPost)
-		h.answer(w, name, nil, &Error{Status: http.StatusMethodNotAllowed, Code: "method_not_allowed", Message: "A method is called by POST."})
+		h.answer(w, name, nil, &Error{Status: http.StatusMethodNotAllowed, Code: "method_not_allowed", Message: "Use POST to call a method."})
 	default:
 		h.answer(w, name, nil, &Error{
 			Status: http.StatusNotFound, Code: "unknown_method",
-			Message: fmt.Sprintf("The class has no method of that name. It has: %q.", h.names),
+			Message: fmt.Sprintf("Unknown method. Available methods: %q.", h.names),
 		})
 	}
 }
 
-// answer writes a reply or an error. A reply that cannot be sent is a mistake of the class.
+// respond writes a result or an error. A result that cannot be encoded is a failure of the method.
 func (h *methodHandler[T]) answer(w http.ResponseWriter, method string, reply any, err error) {
 	status, body := http.StatusOK, []byte(nil)
 	if err == nil {
@@ -135,13 +129,13 @@ func (h *methodHandler[T]) answer(w http.ResponseWriter, method string, reply an
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_, _ = w.Write(append(body, '\n')) // a caller that has gone does not want it
+	_, _ = w.Write(append(body, '\n')) // fails only if the response can no longer be delivered
 }
 
-// fault logs an error that is not for callers, and returns what they learn.
+// fault logs an internal error and returns an Error that reveals only its ID.
 func (h *methodHandler[T]) fault(method string, err error) *Error {
 	id := NewFaultError().ID
-	h.state.Log().Error("a method failed", "method", method, "fault", id, "error", err)
+	h.state.Log().Error("method failed", "method", method, "fault", id, "error", err)
 	return &Error{
 		Status: http.StatusInternalServerError, Code: "method_failed", ID: id,
 		Message: "The method failed. The node's log has the details under this id.",

@@ -13,13 +13,13 @@ import (
 	"strings"
 )
 
-// maxReplyBytes bounds the reply of a method.
+// maxReplyBytes limits the result of a method.
 const maxReplyBytes = 8 << 20
 
 // maxArgumentBytes limits the argument of a method.
 const maxArgumentBytes = 1 << 20
 
-// encodeJSON encodes a value so that what a user wrote comes back as it was written.
+// encodeJSON is json.Marshal without HTML escaping.
 func encodeJSON(value any) ([]byte, error) {
 	var data bytes.Buffer
 	encoder := json.NewEncoder(&data)
@@ -30,9 +30,8 @@ func encodeJSON(value any) ([]byte, error) {
 	return bytes.TrimSuffix(data.Bytes(), []byte("\n")), nil
 }
 
-// methodBody reads the argument of a call. Types that are not JSON are refused, so
-// that other encodings can be given a meaning later; a form's is what curl sends
-// unless it is told otherwise.
+// methodBody reads the argument of a call. It accepts the default content types of curl and fetch
+// as JSON, and rejects others to reserve them for future encodings.
 func methodBody(r *http.Request) ([]byte, error) {
 	if text := r.Header.Get("Content-Type"); text != "" {
 		switch kind, _, _ := mime.ParseMediaType(text); kind {
@@ -57,9 +56,8 @@ func methodBody(r *http.Request) ([]byte, error) {
 	return body, nil
 }
 
-// decodeArgument reads an argument strictly: what the method does not know is a
-// mistake of the caller, who would wait for an effect in vain. An empty body is
-// the type's zero value.
+// decodeArgument decodes a JSON argument. Unknown fields are errors, so that a misspelled field is
+// not silently ignored. An empty body is the zero value.
 func decodeArgument(body []byte, in any) error {
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil
@@ -69,7 +67,7 @@ func decodeArgument(body []byte, in any) error {
 	err := decoder.Decode(in)
 	if err == nil {
 		if _, more := decoder.Token(); !errors.Is(more, io.EOF) {
-			err = errors.New("there is more behind the value")
+			err = errors.New("unexpected data after the value")
 		}
 	}
 	if err == nil {
@@ -79,10 +77,10 @@ func decodeArgument(body []byte, in any) error {
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		reason = fmt.Sprintf("%s is a JSON %s, want %s", fieldName(wrong.Field), wrong.Value, inJSON(wrong.Type))
 	}
-	return &Error{Status: http.StatusBadRequest, Code: "bad_argument", Message: "The argument does not fit the method: " + reason + "."}
+	return &Error{Status: http.StatusBadRequest, Code: "bad_argument", Message: "Invalid argument: " + reason + "."}
 }
 
-// inJSON says what a client has to send for a Go type whose name it does not know.
+// jsonTypeName describes a Go type in terms that a JSON client understands.
 func inJSON(t reflect.Type) string {
 	switch kind := t.Kind(); {
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()), t == reflect.TypeFor[[]byte]():

@@ -6,19 +6,17 @@ import (
 	"net/http"
 )
 
-// Error is an error that an object means for the caller of one of its methods. It
-// comes to the caller as it was returned, wherever the two are: to an object as
-// this type, to a client as the status and
+// Error is an application error that a typed method returns to its caller. A calling object
+// receives it as an *Error, and a client as the HTTP status with a body like
 //
 //	{"error":{"code":"quiz_full","message":"The quiz has 8 players already.","id":""}}
 //
-// An outcome of the runtime ([ErrOutcomeUnknown], [ErrOverloaded] and the others)
-// is never an Error.
+// Runtime errors such as [ErrOutcomeUnknown] and [ErrOverloaded] are never of this type.
 type Error struct {
-	Status  int    // of HTTP, 400 to 599; anything else counts as 500
-	Code    string // for programs, as quiz_full
-	Message string // for people
-	ID      string // under which the node's log has more; "": nothing more is known
+	Status  int    // HTTP status from 400 to 599; other values become 500
+	Code    string // machine-readable, such as "quiz_full"
+	Message string // human-readable
+	ID      string // identifies an entry in the node's log; may be empty
 }
 
 // Error returns the code and the message.
@@ -29,7 +27,7 @@ func (e *Error) Error() string {
 	return e.Code + ": " + e.Message
 }
 
-// errorBody is an error as it travels: the form of the errors that the runtime makes.
+// errorBody is the JSON format of an Error. Runtime errors use the same format.
 type errorBody struct {
 	Error struct {
 		Code    string `json:"code"`
@@ -50,12 +48,11 @@ func (e *Error) answer() (status int, body []byte) {
 	return status, body
 }
 
-// errorOf reads what answer has written. Any other answer with such a status becomes
-// an error without a code of its own.
+// decodeError parses an error response. A body in another format gets the code "status_N".
 func errorOf(status int, body []byte) *Error {
 	var b errorBody
 	if json.Unmarshal(body, &b) != nil || b.Error.Code == "" {
-		return &Error{Status: status, Code: fmt.Sprintf("status_%d", status), Message: "The object answered " + http.StatusText(status) + "."}
+		return &Error{Status: status, Code: fmt.Sprintf("status_%d", status), Message: "The object responded with " + http.StatusText(status) + "."}
 	}
 	return &Error{Status: status, Code: b.Error.Code, Message: b.Error.Message, ID: b.Error.ID}
 }

@@ -67,18 +67,18 @@ type ClientSocket interface {
 	Close(ctx context.Context, code int, reason string) error
 }
 
-// SocketClosedError is how Receive ends.
+// SocketClosedError reports how a [ClientSocket] was closed.
 type SocketClosedError struct {
 	Code   int
 	Reason string
 }
 
-// Error returns code and reason.
+// Error implements error.
 func (e *SocketClosedError) Error() string {
 	return fmt.Sprintf("actor: the socket was closed: %d %s", e.Code, e.Reason)
 }
 
-// IsSocketClosed reports whether err is the end of a ClientSocket, and how it ended.
+// IsSocketClosed reports whether err wraps a [SocketClosedError], and returns its code and reason.
 func IsSocketClosed(err error) (code int, reason string, ok bool) {
 	if closed, ok := errors.AsType[*SocketClosedError](err); ok {
 		return closed.Code, closed.Reason, true

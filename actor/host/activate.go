@@ -28,8 +28,8 @@ func (h *Host) deliver(target record.Target, ev *event) (full <-chan struct{}, e
 	return full, err
 }
 
-// deliverStored delivers an event to an object that has a record, which tells
-// its class. Messages are bounded by the mailbox: full is closed when it has room.
+// deliverStored is deliver for an object whose class is read from its record. With ErrMailboxFull
+// it returns a channel that is closed when there may be room.
 func (h *Host) deliverStored(object actor.ID, ev *event) (full <-chan struct{}, err error) {
 	// Only the owner can tell that there is no record.
 	if _, err := h.committer.Ownership(object); err != nil {
@@ -42,9 +42,8 @@ func (h *Host) deliverStored(object actor.ID, ev *event) (full <-chan struct{}, 
 	return h.deliver(target, ev)
 }
 
-// target finds the class of an object that has a record. The error is a VersionError if
-// this node cannot run it: the gateway of its sockets should know at once, and not wait for
-// an activation that says nothing.
+// target looks up the class of a stored object. It reports a VersionError here, because an
+// activation that fails to start does not notify an attaching gateway.
 func (h *Host) target(object actor.ID) (record.Target, error) {
 	if act := h.activations.get(object); act != nil {
 		return act.target, nil
@@ -52,8 +51,8 @@ func (h *Host) target(object actor.ID) (record.Target, error) {
 	return h.classes.target(object)
 }
 
-// activation finds the object's activation or starts one, for the event first;
-// posted says that first is in the mailbox then. first may be nil.
+// activation returns the object's activation, starting one if needed. posted reports that first,
+// which may be nil, was queued in a new activation.
 func (h *Host) activation(target record.Target, first *event) (act *activation, posted bool, err error) {
 	for {
 		ownership, class, err := h.mayRun(target, first)
@@ -70,8 +69,8 @@ func (h *Host) activation(target record.Target, first *event) (act *activation, 
 	}
 }
 
-// mayRun returns the ownership under which an object may run here, and its class. The error
-// says why it may not, or not for the event first.
+// mayRun checks that the object may handle first on this node, and returns its ownership epoch and
+// class.
 func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, class *hostClass, err error) {
 	if ownership, err = h.committer.Ownership(target.ID); err != nil {
 		return 0, nil, err
@@ -84,16 +83,15 @@ func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, cla
 	case first.under != 0 && first.under != ownership:
 		return 0, nil, actor.ErrNotOwner
 	case first.kind == events.Request && h.shards.bars(target.ID, first.fromClient()) != nil:
-		return 0, nil, actor.ErrNotOwner // it comes again by the door: its body took its time, or an object of this node has sent it
+		return 0, nil, actor.ErrNotOwner // a handover began after admission; the retry waits at the barrier
 	case first.kind == events.ClearQuarantine:
 		return ownership, class, nil
 	}
 	return ownership, class, h.quarantines.check(target.ID)
 }
 
-// begin starts an activation after the last one, prev, if there is any. What it is started for
-// is in its mailbox from the first moment on, so that it shares the fate of a start that
-// fails. first may be nil.
+// startActivation starts act as the successor of prev. first is queued beforehand, so that it fails
+// if the start does. prev and first may be nil.
 func (h *Host) begin(act, prev *activation, first *event) *activation {
 	var waiting []*event
 	if prev != nil {
@@ -106,7 +104,7 @@ func (h *Host) begin(act, prev *activation, first *event) *activation {
 	return act
 }
 
-// eventDone counts an event that is over and notes the use of its activation.
+// eventDone updates the LRU order and the metrics after an event.
 func (h *Host) eventDone(act *activation, ev *event) {
 	now := time.Now()
 	h.activations.used(act, now)

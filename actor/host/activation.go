@@ -13,22 +13,18 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// activation is one life of an object in memory, under one ownership of its
-// shard. Its life is a line:
+// An activation is an in-memory instance of an object, valid for one ownership epoch:
 //
 //	starting ── constructor ──► running ──► ended ──► settled
 //
-// It ends softly (idle, panic, abort, time-out: what was sealed is still
-// committed and released) or is lost (a batch was not applied, or the shard has
-// another owner: nothing more leaves). It is settled when none of its batches is
-// in flight; only then may the next activation of the object read state.
+// It is settled once none of its batches is in flight. Only then may the next activation read
+// state.
 //
-// Its parts guard what must hold of their own data and know neither host nor activation.
-// What a part cannot do itself it returns, and the activation does it: run an event, commit a
-// batch, send an output.
+// Its components are state machines that do no I/O. They return the next action, such as an event
+// to run or an output to send, and the activation performs it.
 //
-// A node has hundreds of thousands. With 8 bytes more than 1144 each would take 128 more,
-// the next size of the allocator: BenchmarkIdleActivation shows it.
+// A node holds hundreds of thousands of activations. Check BenchmarkIdleActivation before adding a
+// field: the allocator's next size class costs 128 bytes more.
 type activation struct {
 	// Fixed after newActivation.
 	host      *Host
@@ -67,16 +63,14 @@ func (act *activation) log() *slog.Logger {
 // fault logs a failure of the object's code and returns the error for its caller.
 func (act *activation) fault(reason, detail, stack string) error {
 	fault := actor.NewFaultError()
-	act.log().Error("the object failed", "fault", fault.ID, "reason", reason, "detail", detail, "stack", stack)
+	act.log().Error("object failed", "fault", fault.ID, "reason", reason, "detail", detail, "stack", stack)
 	return fault
 }
 
 var errPostEnded = errors.New("actor: the activation has ended before the event was posted")
 
-// post puts an event into the mailbox. It returns errPostEnded if the activation
-// has ended, so that the caller looks for the next one. Calls, messages and tasks
-// are bounded, but one that is alone passes: where there is no room it returns
-// ErrMailboxFull and a channel that is closed when there may be room again.
+// post queues an event. After errPostEnded the caller must look up the next activation. With
+// ErrMailboxFull it returns a channel that is closed when there may be room.
 func (act *activation) post(ev *event) (full <-chan struct{}, err error) {
 	act.mu.Lock()
 	if act.life.ended {
@@ -94,7 +88,7 @@ func (act *activation) post(ev *event) (full <-chan struct{}, err error) {
 	return nil, nil
 }
 
-// queueLocked lets an event that did not begin wait for the gate.
+// queueLocked queues a new event regardless of the mailbox limits.
 func (act *activation) queueLocked(ev *event) {
 	ev.act = act
 	if act.name == "" {
@@ -103,8 +97,8 @@ func (act *activation) queueLocked(ev *event) {
 	act.gate.queue(ev)
 }
 
-// grantLocked lets the first event that waits have the gate if that is free, unless the event is
-// large and its turn has not come. If it is new it is returned and the caller runs it.
+// grantLocked gives a free input gate to the first queued event, unless that event is throttled. It
+// returns the event if the caller has to run it.
 func (act *activation) grantLocked() (start *event) {
 	next := act.gate.next()
 	if next == nil || !act.host.bulk.mayBegin(next) || !act.gate.grant(act.host.runners.age(), next.limit()) {
@@ -114,8 +108,7 @@ func (act *activation) grantLocked() (start *event) {
 	return next
 }
 
-// grantAndUnlock is grantLocked for a goroutine that runs no event, or has to wait: it
-// releases mu, and a new event runs on a goroutine of its own.
+// grantAndUnlock calls grantLocked, releases mu, and runs the granted event on a new goroutine.
 func (act *activation) grantAndUnlock() {
 	start := act.grantLocked()
 	act.mu.Unlock()
@@ -124,8 +117,8 @@ func (act *activation) grantAndUnlock() {
 	}
 }
 
-// grantOutsideAndUnlock is grantAndUnlock for a goroutine for which the host does not wait. An event
-// that does not run, because the host has stopped, learns it when the activation ends.
+// grantUntrackedAndUnlock is grantAndUnlock for a goroutine that Host.Close does not wait for. If
+// the host has stopped, the event fails when the activation ends.
 func (act *activation) grantOutsideAndUnlock() {
 	start := act.grantLocked()
 	act.mu.Unlock()
@@ -134,8 +127,7 @@ func (act *activation) grantOutsideAndUnlock() {
 	}
 }
 
-// enterLocked returns the event that ctx names if it holds the gate. Every method of
-// storage, sockets and stubs begins with it.
+// holderLocked returns the event of ctx, or an error if it does not hold the input gate.
 func (act *activation) enterLocked(ctx context.Context) (*event, error) {
 	ev := eventOf(ctx)
 	if ev == nil || ev.act != act {
@@ -147,8 +139,8 @@ func (act *activation) enterLocked(ctx context.Context) (*event, error) {
 	return ev, nil
 }
 
-// leave opens the gate for an outside wait: the batch is sealed, and others run
-// until event.comeBack. In BlockConcurrencyWhile the gate stays closed.
+// yield seals the batch and opens the input gate until event.reacquire. The gate stays closed
+// during BlockConcurrencyWhile.
 func (act *activation) leave(ctx context.Context) (*event, error) {
 	ev, err := act.sealFor(ctx)
 	if err != nil {
@@ -166,12 +158,11 @@ func (act *activation) leave(ctx context.Context) (*event, error) {
 	return ev, nil
 }
 
-// overrun marks and reports a handler that has run for long, and ends the
-// activation of one that held the gate for too long.
+// onWatchdog marks, logs or times out the running handler, depending on how long it has run.
 func (act *activation) overrun() {
 	act.mu.Lock()
 	ev, ran, due := act.gate.overrun(act.host.runners.age())
-	if ev == nil { // nothing may be stored after the end: the next activation may have read
+	if ev == nil { // an ended activation must not write: its successor may have read state
 		act.mu.Unlock()
 		return
 	}

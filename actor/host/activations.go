@@ -8,26 +8,24 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// activations are the objects of a host that are in memory, with the memory that they take
-// by the estimates of their classes, and a count of those that have left it with sockets
-// open. An object has one activation at most that has not ended. Each class has the order
-// in which its activations were used: idle ones leave memory in that order, see evict.go.
+// activationTable holds the objects that are in memory, and evicts idle ones in LRU order. An
+// object has at most one activation that has not ended.
 type activations struct {
 	// Fixed.
 	shardOf func(actor.ID) uint32
 	// evict ends an activation if it is idle. It is called with mu held.
 	evict func(act *activation, now time.Time) eviction
-	most  int64         // bytes that may be taken
-	wake  chan struct{} // one slot: the sweeper has something to wait for
-	pulse chan struct{} // taken by the sweeper in each turn
+	most  int64         // limit on usedBytes
+	wake  chan struct{} // capacity 1; wakes the sweeper
+	pulse chan struct{} // liveness probe, received by the sweeper
 
 	mu      sync.Mutex // guards the following fields, and each lruEntry; taken before activation.mu
 	byID    map[actor.ID]*activation
-	classes map[*hostClass]struct{}    // with activations, or there were some lately
+	classes map[*hostClass]struct{}    // classes that may have activations
 	locks   map[actor.ID]chan struct{} // see objectLock; closed on release
 	asleep  hibernated
-	taken   int64 // bytes
-	closed  bool  // none may begin any more
+	taken   int64 // sum of Class.MemoryBytes
+	closed  bool  // new activations are rejected
 }
 
 func newActivations(shardOf func(actor.ID) uint32, most int64) *activations {
@@ -37,16 +35,16 @@ func newActivations(shardOf func(actor.ID) uint32, most int64) *activations {
 	}
 }
 
-// get returns the object's activation, which may have ended; nil: there is none.
+// get returns the object's activation, which may have ended, or nil.
 func (a *activations) get(object actor.ID) *activation {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.byID[object]
 }
 
-// getOrBegin returns the object's activation that has not ended, of whatever ownership. If
-// there is none it takes in the one that begin makes, whose predecessor, if any, has ended and
-// may not be settled yet. The error is ErrStuck, ErrClosing or ErrOverloaded.
+// getOrStart returns the object's live activation, of any ownership epoch, or registers the one
+// that begin creates. prev is nil or has ended, but may not have settled. The error is ErrStuck,
+// ErrClosing or ErrOverloaded.
 func (a *activations) getOrBegin(
 	object actor.ID, class *hostClass, begin func(prev *activation) *activation,
 ) (act *activation, began bool, err error) {
@@ -64,7 +62,7 @@ func (a *activations) getOrBegin(
 	if a.closed {
 		return nil, false, actor.ErrClosing
 	}
-	if prev == nil && !a.makeRoomLocked(class) { // else it gets the room of prev
+	if prev == nil && !a.makeRoomLocked(class) { // a successor reuses the capacity of prev
 		return nil, false, actor.ErrOverloaded
 	}
 	act = begin(prev)
@@ -112,14 +110,14 @@ func (a *activations) unlock(object actor.ID) {
 	delete(a.locks, object)
 }
 
-// unlistLocked takes an activation out of the order of use, and its memory out of the count, once.
+// unlistLocked removes an activation from the LRU list and the memory total. It is idempotent.
 func (a *activations) unlistLocked(act *activation) {
 	if act.lru.unlink() {
 		a.taken -= act.class.MemoryBytes
 	}
 }
 
-// used notes the end of an event.
+// touch makes act the most recently used activation.
 func (a *activations) used(act *activation, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -129,7 +127,7 @@ func (a *activations) used(act *activation, now time.Time) {
 	}
 }
 
-// remove takes out a settled activation, unless the next one is there already.
+// remove deletes a settled activation, leaving any successor in place.
 func (a *activations) remove(act *activation) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -143,7 +141,6 @@ func (a *activations) removeLocked(act *activation) {
 	}
 }
 
-// all returns all activations.
 func (a *activations) all() []*activation { return a.those(func(actor.ID) bool { return true }) }
 
 // ofShard returns the activations of a shard's objects.
@@ -162,21 +159,20 @@ func (a *activations) those(of func(actor.ID) bool) (those []*activation) {
 	return those
 }
 
-// forgetHibernated forgets the objects of a shard that have left memory with sockets open.
+// forgetHibernated stops counting the hibernated objects of a shard.
 func (a *activations) forgetHibernated(shard uint32) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.asleep.forget(shard)
 }
 
-// count returns how many objects are in memory, and how many have left it with sockets open.
 func (a *activations) count() (active, hibernated int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return len(a.byID), a.asleep.count()
 }
 
-// close refuses new activations, and returns those that there are.
+// close rejects new activations and returns the existing ones.
 func (a *activations) close() []*activation {
 	a.mu.Lock()
 	a.closed = true

@@ -74,19 +74,19 @@ func (act *activation) storageFailed(err error) error {
 	return err
 }
 
-// runAlarm is the body of an alarm event. done is called when the outcome of
-// the run is committed, or the run was cancelled because the alarm is not due any more.
+// runAlarm is the body of an alarm event. It calls done once the result has committed, or the alarm
+// turns out not to be due.
 func runAlarm(ctx context.Context, ev *event, done func(err error)) {
 	act := ev.act
 	act.mu.Lock()
 	if act.life.ended {
 		act.mu.Unlock()
-		return // the event was told
+		return // ending the activation has already failed the event
 	}
 	err := act.writes.Alarm.Load(act.host.store, act.target.ID)
 	run, due := act.writes.Alarm.Start(earlyBy(act.host.fault))
 	if err != nil || !due {
-		// Whatever moved the alarm may not be committed yet; before that the clock must not look again.
+		// The write that changed the alarm must commit before the scheduler reads it again.
 		act.emitLocked(output{ev: ev, send: func(lost error) { done(errors.Join(err, lost)) }})
 		act.pumpAndUnlock()
 		return
@@ -103,8 +103,8 @@ func runAlarm(ctx context.Context, ev *event, done func(err error)) {
 	endAlarm(ev, run, err, done)
 }
 
-// endAlarm writes the end of a run into the event's last batch, so that the
-// alarm is gone exactly if the run's writes are there.
+// endAlarm deletes or reschedules the alarm in the handler's last batch, atomically with its
+// writes.
 func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err error)) {
 	act := ev.act
 	// Both checks precede the end of the run, so that their failure uses a retry.
@@ -114,15 +114,15 @@ func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err err
 	ev.enforceDeferredLocked()
 	act.writes.Alarm.End()
 	if act.life.ended {
-		return // the event was told
+		return // ending the activation has already failed the event
 	}
 	change, end := record.AlarmChange{Op: record.AlarmDelete}, events.AlarmDone
 	if err != nil {
 		change = run.FailureChange()
 		end = run.FailureOutcome(change)
-		change.If = 0 // the view knows the alarm; nobody else changes it
+		change.If = 0 // unconditional: only this activation changes the alarm
 		act.log().Warn(
-			"an alarm handler returned an error", "error", err, "retries", run.Record.Retries, "dropped",
+			"alarm handler failed", "error", err, "retries", run.Record.Retries, "dropped",
 			change.Op == record.AlarmDelete,
 		)
 	}

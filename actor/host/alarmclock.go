@@ -13,25 +13,25 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// alarmClock fires the alarms of the shards that this node owns.
+// alarmScheduler fires the alarms of the shards that this node owns.
 type alarmClock struct {
 	// Fixed.
 	store   *store.Store
 	shardOf func(actor.ID) uint32
 	log     *slog.Logger
-	times   *timetable // of alarms
+	times   *timetable
 	fault   fault.Set
 	deliver func(object actor.ID, ev *event) (full <-chan struct{}, err error)
-	// deferred is called for a run that the platform broke.
+	// deferred is called when a run fails for a reason outside the object's code.
 	deferred func()
 
 	mu      sync.Mutex             // guards the following fields
-	running map[actor.ID]struct{}  // runs under way, at most maxAlarmRuns
-	resting map[actor.ID]time.Time // objects that rest until then, after a run that the platform broke
-	starved map[uint32]struct{}    // shards with due alarms that found no room; the end of any run looks again
+	running map[actor.ID]struct{}  // at most maxAlarmRuns
+	resting map[actor.ID]time.Time // earliest next attempt after an error
+	starved map[uint32]struct{}    // shards with due alarms that wait for a free slot
 }
 
-// start begins to fire alarms, until times is closed.
+// start fires alarms in the background until the timer is closed.
 func (c *alarmClock) start() {
 	c.running = make(map[actor.ID]struct{})
 	c.resting = make(map[actor.ID]time.Time)
@@ -39,7 +39,7 @@ func (c *alarmClock) start() {
 	c.times.start(func(now time.Time) (time.Duration, bool) { return c.fireDue(now.Add(earlyBy(c.fault))) })
 }
 
-// earlyBy returns by how much a host that is broken on purpose is early.
+// earlyBy returns the clock error of the injected bug fault.EarlyAlarm.
 func earlyBy(broken fault.Set) time.Duration {
 	if broken.Has(fault.EarlyAlarm) {
 		return time.Second
@@ -47,7 +47,7 @@ func earlyBy(broken fault.Set) time.Duration {
 	return 0
 }
 
-// fireDue fires what is due and says how long to wait for the next.
+// fireDue starts the due alarms and returns the delay until the next one, if any.
 func (c *alarmClock) fireDue(now time.Time) (wait time.Duration, ok bool) {
 	ms := now.UnixMilli()
 	limit := c.wakeRested(now) + maxAlarmRuns
@@ -65,15 +65,14 @@ func (c *alarmClock) fireDue(now time.Time) (wait time.Duration, ok bool) {
 	return max(0, time.Until(time.UnixMilli(first))), first != 0
 }
 
-// count returns how many runs are under way, and how many objects rest.
 func (c *alarmClock) count() (running, resting int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.running), len(c.resting)
 }
 
-// wakeRested lets objects fire again whose run the platform broke, and says how many
-// run or rest.
+// expireBackoffs reschedules objects whose backoff has elapsed. It returns the number of objects
+// still running or backing off.
 func (c *alarmClock) wakeRested(now time.Time) (busy int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -106,8 +105,8 @@ func (c *alarmClock) fire(shard uint32, ms int64, limit int) {
 	}
 }
 
-// reserve notes a run that is about to start; not if the object's last one is
-// under way or it rests. Without room the shard has to wait for the end of a run.
+// reserve claims a slot for a run, unless the object is running or backing off. If there is no
+// room, the shard is scanned again when any run ends.
 func (c *alarmClock) reserve(shard uint32, object actor.ID) (start, room bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -134,7 +133,7 @@ func (c *alarmClock) run(object actor.ID) {
 	}
 }
 
-// retry lets all objects that rest fire again: the reason may be gone.
+// retry cancels all backoffs, because their cause may have been fixed.
 func (c *alarmClock) retry() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -145,7 +144,7 @@ func (c *alarmClock) retry() {
 	c.times.poke()
 }
 
-// restOf returns how long an object rests after an error that its code did not cause.
+// alarmBackoff returns the delay before a run that failed with err is attempted again.
 func restOf(err error) time.Duration {
 	if quarantined, ok := errors.AsType[*QuarantineError](err); ok {
 		return max(quarantined.Wait, alarmPlatformGap)
@@ -156,9 +155,8 @@ func restOf(err error) time.Duration {
 	return alarmPlatformGap
 }
 
-// finished makes the clock look at the shard again. After an error that the
-// object's code did not cause the alarm stands as it was; it rests for a moment.
-// The failures of the object's code are in the Store already, as a later time.
+// finished frees the run's slot and schedules another scan. After an error the stored alarm may
+// still be due, so the object backs off.
 func (c *alarmClock) finished(object actor.ID, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

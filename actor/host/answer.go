@@ -10,30 +10,30 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// answer is the pipe between an event and its caller. The event's side adds
-// parts as the output gate releases them and never blocks; the caller's side takes them.
+// responsePipe carries a response from a handler to its caller. The output gate pushes chunks
+// without blocking, and the caller receives them.
 type answer struct {
 	mu    sync.Mutex    // guards the following fields
-	ready chan struct{} // one slot: something changed for the caller
-	told  func()        // called once, when take would not wait; must not block. nil: nobody asks
-	space signal        // parts were taken, or the caller left
+	ready chan struct{} // capacity 1; wakes the caller
+	told  func()        // see whenReady; may be nil
+	space signal        // chunks were received, or the caller left
 	parts []part
-	bytes int     // flushed by the event and not taken yet
-	begun bool    // the caller has taken the first part
+	bytes int     // flushed but not yet received
+	begun bool    // the caller has received the first chunk
 	gone  bool    // the caller left
-	left  func()  // tells the event's side of it; may be nil
-	call  *Call   // of the stub that waits for it; nil when it is settled, and for other callers
-	again bool    // the call can be sent again if it lost its owner
-	next  *answer // has what comes, because the call was sent again
-	err   error   // no further part will come
+	left  func()  // see onLeave; may be nil
+	call  *Call   // the object call to settle, or nil
+	again bool    // the call may be resent after ErrNotOwner
+	next  *answer // replaces this pipe after a resend
+	err   error   // no more chunks will follow
 
-	reader *answerReader // nil: an object takes the answer. Fixed before the call is delivered
+	reader *answerReader // nil for local object calls; set before delivery
 }
 
-// part is a piece of an answer.
+// responseChunk is a piece of a response.
 type part struct {
-	status  int         // of the head, in the first part; 0 in later ones
-	header  http.Header // of the head, or the trailer in the last part
+	status  int         // only in the first chunk
+	header  http.Header // headers in the first chunk, trailers in the last
 	body    []byte
 	end     bool
 	upgrade bool
@@ -52,7 +52,7 @@ func (a *answer) poke() {
 	}
 }
 
-// whenReady has told, which must not block, called once when take would not wait.
+// whenReady calls notify once, as soon as receive would not block. notify must not block.
 func (a *answer) whenReady(told func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -70,7 +70,7 @@ func (a *answer) tellLocked(told func()) {
 	}
 }
 
-// push adds a part that the output gate has released.
+// push adds a chunk that has passed the output gate.
 func (a *answer) push(p part) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -82,8 +82,8 @@ func (a *answer) push(p part) {
 	}
 }
 
-// onSettle has the call settled when the answer begins or fails, or its caller
-// leaves. again says that the call is sent again if it loses its owner before that.
+// onSettle settles c in its stub's sequence when the response starts, fails or is abandoned. If
+// retryable is set, ErrNotOwner resends the call instead.
 func (a *answer) onSettle(c *Call, again bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -100,8 +100,7 @@ func (a *answer) settleLocked() {
 	}
 }
 
-// fail ends the answer without its end. The first failure stands. If nothing came
-// of the call and it can be sent again, another answer follows instead.
+// fail ends the response with an error, or resends a retryable call. The first error wins.
 func (a *answer) fail(err error) {
 	a.mu.Lock()
 	if a.err != nil || a.next != nil {
@@ -123,14 +122,14 @@ func (a *answer) fail(err error) {
 	a.poke()
 }
 
-// leave notes that no caller takes the answer any more.
+// abandon discards the response because the caller has left.
 func (a *answer) leave() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.gone = true
 	a.parts = nil
 	if a.err == nil {
-		a.err = actor.ErrCallerLeft // for whoever takes it all the same
+		a.err = actor.ErrCallerLeft // for a concurrent or later receive
 	}
 	a.reader.close()
 	a.space.broadcast()
@@ -144,7 +143,7 @@ func (a *answer) leave() {
 	}
 }
 
-// onLeave has f, which must not block, called when the caller leaves.
+// onLeave calls f when the caller leaves. f must not block.
 func (a *answer) onLeave(f func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -160,7 +159,7 @@ func (a *answer) abandoned() bool {
 	return a.gone
 }
 
-// settled reports whether take would not wait, not even for an error.
+// settled reports whether a chunk or an error is available.
 func (a *answer) settled() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -170,7 +169,6 @@ func (a *answer) settled() bool {
 	return len(a.parts) > 0 || a.err != nil
 }
 
-// there reports whether a part is there.
 func (a *answer) there() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -180,13 +178,13 @@ func (a *answer) there() bool {
 	return len(a.parts) > 0
 }
 
-// take waits for the next part. left ends the wait.
+// receive waits for the next chunk, or until left is closed.
 func (a *answer) take(left <-chan struct{}) (part, error) {
 	for {
 		a.mu.Lock()
 		if len(a.parts) > 0 {
 			p := a.parts[0]
-			a.parts[0] = part{} // its body is gone once it is written
+			a.parts[0] = part{} // let the body be garbage collected
 			a.parts = a.parts[1:]
 			a.begun = true
 			a.bytes -= len(p.body)
@@ -210,8 +208,8 @@ func (a *answer) take(left <-chan struct{}) (part, error) {
 	}
 }
 
-// reserve counts bytes that the event is about to flush. If there is no room
-// the channel is closed when there may be.
+// reserve counts n bytes that are about to be flushed. If the pipe is full, it instead returns a
+// channel that is closed when there may be room.
 func (a *answer) reserve(n int) (full <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -222,8 +220,8 @@ func (a *answer) reserve(n int) (full <-chan struct{}) {
 	return nil
 }
 
-// copyTo writes the answer to w as it comes. It returns an error only if
-// nothing was written; a failure after that aborts the connection.
+// copyTo streams the response to w. It returns an error only if nothing was written; a later
+// failure aborts the connection.
 func (a *answer) copyTo(w http.ResponseWriter, r *http.Request) error {
 	defer a.leave()
 	for first := true; ; first = false {
@@ -245,7 +243,7 @@ func (a *answer) copyTo(w http.ResponseWriter, r *http.Request) error {
 		}
 		if len(p.body) > 0 {
 			if _, err := w.Write(p.body); err != nil {
-				return nil // the client is gone; the event goes on without it
+				return nil // the client disconnected; the handler continues
 			}
 			a.written(len(p.body))
 		}
@@ -258,8 +256,8 @@ func (a *answer) copyTo(w http.ResponseWriter, r *http.Request) error {
 	}
 }
 
-// answerBody is the rest of an answer as the caller, an event of another
-// object, reads it. Waiting for more opens the caller's gate.
+// responseBody is the streamed response body of an object call. A Read that blocks is a yield
+// point.
 type answerBody struct {
 	answer  *answer
 	wait    func(f func()) error // runs f with the caller's gate open

@@ -9,9 +9,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
-// answerReader is the client who takes an answer, with what waits for it. Short
-// pieces are part of what every call costs; the others are in the ledger until the
-// client has them. Its methods are called with answer.mu held.
+// responseAccount charges the chunks queued for a client to the memory budget. Chunks of up to
+// firstBodyBytes are exempt. It is guarded by responsePipe.mu.
 type answerReader struct {
 	// Fixed.
 	ledger *membudget.Budget
@@ -19,17 +18,16 @@ type answerReader struct {
 	w      http.ResponseWriter
 	cut    func()
 
-	account *membudget.Account // nil: nothing long has come yet
+	account *membudget.Account // nil until the first large chunk
 }
 
-// newClientAnswer returns the answer to a call that came over a network.
+// newClientPipe returns the response pipe for a request from the network.
 func newClientAnswer(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *answer {
 	a := newAnswer()
 	a.reader = &answerReader{ledger: l, client: requestmeta.ClientIP(r.Context()), w: w, cut: a.cut}
 	return a
 }
 
-// hold counts a piece that is to be written.
 func (r *answerReader) hold(n int) {
 	if r == nil || n <= firstBodyBytes {
 		return
@@ -46,7 +44,7 @@ func (r *answerReader) close() {
 	}
 }
 
-// written notes that the client has a piece.
+// written releases the budget for n bytes that were sent to the client.
 func (a *answer) written(n int) {
 	if n <= firstBodyBytes {
 		return
@@ -56,12 +54,12 @@ func (a *answer) written(n int) {
 	a.reader.account.Add(-int64(n))
 }
 
-// cut ends an answer, because what the node holds for its client is needed. A client
-// that has a part of it sees its connection end, another one a 504.
+// evict drops the response to free memory. The client gets a 504, or loses its connection if the
+// response has begun.
 func (a *answer) cut() {
 	a.mu.Lock()
 	a.parts = nil
-	if a.begun && !a.gone { // else the connection may be another call's
+	if a.begun && !a.gone { // once the caller has left, the connection may serve another request
 		_ = http.NewResponseController(a.reader.w).SetWriteDeadline(time.Now())
 	}
 	a.mu.Unlock()

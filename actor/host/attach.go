@@ -5,7 +5,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// attachment asks for the sockets that a gateway holds of an object.
+// attachRequest asks to reconnect a gateway's sockets to an object. See Sockets.Attach.
 type attachment struct {
 	act     *activation
 	gateway uint64
@@ -13,8 +13,8 @@ type attachment struct {
 	last    uint64
 }
 
-// request has the gateway answered as soon as the object's sockets are loaded. It is false if the
-// activation has ended.
+// submit responds as soon as the object's sockets are loaded. It reports false if the activation
+// has ended.
 func (a attachment) request() bool {
 	a.act.mu.Lock()
 	defer a.act.pumpAndUnlock()
@@ -27,9 +27,8 @@ func (a attachment) request() bool {
 	return true
 }
 
-// answerLocked puts the answer into the object's stream. When it leaves, all
-// frames before it have been sent, to the gateway of that moment, so that what
-// the gateway missed is known exactly.
+// respondLocked queues the response at the output gate. All earlier frames are sent before it, so
+// the set of frames that the gateway missed is exact.
 func (a attachment) answerLocked() {
 	act := a.act
 	act.emitLocked(output{ev: act.systemEvent(), send: func(err error) {

@@ -17,13 +17,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
-// A request body of up to bodyBytes is read before its event starts, so that
-// ordinary handlers never open the gate by reading. What is longer, or comes
-// slowly, is streamed by a pump that the caller's goroutine owns.
-
-// prepareBody reads the body as far as the rules go. The caller releases what is
-// returned if no event does. The pump, if not nil, must be stopped by the caller
-// before it returns from its own handler.
+// prepareBody buffers a body of up to maxBufferedBody before the event starts, so that reading it
+// is not a yield point. A larger body, or a slow one of unknown length, is streamed by a pump.
+//
+// The caller must release whole unless it posts an event, and must stop pump before its own handler
+// returns.
 func prepareBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
 	keyed := idempotency.HasKey(r, actor.SocketID{})
 	switch {
@@ -54,8 +52,9 @@ func newHeldBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *h
 	return &heldBody{ledger: l, client: requestmeta.ClientIP(r.Context()), conn: http.NewResponseController(w)}
 }
 
-// prepareCallBody is prepareBody for the call of a stub: it is ready at once, or
-// streamed, since the next calls of the stub wait for this one to be admitted. Only one with a key is waited for, which needs it whole.
+// prepareCallBody is prepareBody for an object call. It streams a body of unknown length
+// immediately, because the stub's later calls wait for this one. A body with an idempotency key is
+// always buffered.
 func prepareCallBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
 	if r.Body != nil && r.Body != http.NoBody && (r.ContentLength < 0 || r.ContentLength > bodyBytes) &&
 		!idempotency.HasKey(r, actor.SocketID{}) {
@@ -84,14 +83,14 @@ type bodyPump struct {
 	body io.ReadCloser
 	conn *http.ResponseController // of the client's connection; nil for a body that an object made
 	over chan struct{}            // closed when the goroutine has ended
-	// account has what a client's pump has read; nil for a body that an object made.
-	// When it has to give way the reading fails.
+	// account is charged for the buffer; its eviction fails the read. It is nil for local object
+	// calls.
 	account *membudget.Account
 
 	mu     sync.Mutex // guards the following fields
-	data   []byte     // read and not taken
-	err    error      // after data; io.EOF at the end
-	closed bool       // nobody takes any more
+	data   []byte     // buffered bytes
+	err    error      // follows data; io.EOF at the end
+	closed bool       // stop was called
 	change signal
 }
 
@@ -101,7 +100,7 @@ func startPump(body io.ReadCloser, conn *http.ResponseController) *bodyPump {
 	return p
 }
 
-// startClientPump reads the body of a call that came over a network.
+// startClientPump starts to read the body of a request from the network.
 func startClientPump(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *bodyPump {
 	p := &bodyPump{body: r.Body, conn: http.NewResponseController(w), over: make(chan struct{})}
 	p.account = l.Open(membudget.Bodies, requestmeta.ClientIP(r.Context()), func() { _ = p.conn.SetReadDeadline(time.Now()) })
@@ -109,7 +108,7 @@ func startClientPump(l *membudget.Budget, w http.ResponseWriter, r *http.Request
 	return p
 }
 
-// countLocked counts what is in the buffer.
+// countLocked reports a change in the buffer's size to the memory budget.
 func (p *bodyPump) countLocked(change int) {
 	if p.account != nil && !p.closed {
 		p.account.Add(int64(change))
@@ -145,10 +144,8 @@ func (p *bodyPump) run() {
 	}
 }
 
-// stop ends the pump and waits for it. A Read that waits for a client is ended
-// by a deadline: the connection cannot be used again then, which is right, since
-// the rest of the body would come first. A body that an object made is closed,
-// and its Read is the object's affair.
+// stop ends the pump. It interrupts a read from a client with a deadline, which makes the
+// connection unusable, and waits for the goroutine. A body supplied by an object is only closed.
 func (p *bodyPump) stop() {
 	p.mu.Lock()
 	p.countLocked(-len(p.data))
@@ -166,8 +163,7 @@ func (p *bodyPump) stop() {
 	_ = p.body.Close()
 }
 
-// prefill waits until the body has ended (done), is longer than bodyBytes, or
-// comes too slowly.
+// prefill waits until the body is complete (done), fills the buffer, or stalls.
 func (p *bodyPump) prefill(left <-chan struct{}) (whole []byte, done bool, err error) {
 	silence := time.NewTimer(bodySilence)
 	defer silence.Stop()
@@ -201,7 +197,7 @@ func (p *bodyPump) prefill(left <-chan struct{}) (whole []byte, done bool, err e
 	}
 }
 
-// take returns what was read, or a channel that is closed when there is more.
+// tryRead reads buffered bytes. If there are none yet, it returns a channel to wait on.
 func (p *bodyPump) take(buf []byte) (n int, more <-chan struct{}, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -251,7 +247,7 @@ func (b *streamedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close implements io.Closer. What was not read is dropped at the end of the call.
+// Close implements io.Closer. Unread data is discarded when the request ends.
 func (b *streamedBody) Close() error { return nil }
 
 func wholeBody(whole []byte) io.ReadCloser {

@@ -8,10 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Sockets that are bound to their activation are not stored: the next one does not know them, and tells
-// so to gateways that ask.
-
-// storeLocked makes the current batch change what is stored of the socket.
+// storeLocked adds a change of the socket to the current batch, unless the socket is transient.
 func (s *Socket) storeLocked(change record.SocketChange) {
 	s.recorded = max(s.recorded, change.Number)
 	if !s.bound {
@@ -23,12 +20,13 @@ func (t *socketTable) anyBound() bool {
 	return slices.ContainsFunc(t.list, func(s *Socket) bool { return s.bound })
 }
 
-// cutBoundLocked closes the sockets that are bound to the activation, behind all frames that still
-// leave. If none does, cut closes them: nobody has these sockets any more, whoever owns the object.
+// closeTransientLocked queues a close for each transient socket behind the remaining outputs. If no
+// output can be sent any more, the returned function sends the closes. That needs no ownership
+// proof, because no other activation knows these sockets.
 func (act *activation) cutBoundLocked(cause error) (cut func()) {
 	frame := record.Frame{Kind: record.FrameClose, Code: closeLost}
 	if errors.Is(cause, errRenewed) {
-		frame.Code, frame.Reason = closeRestart, "the object starts again with new code"
+		frame.Code, frame.Reason = closeRestart, "the object is restarting with new code"
 	}
 	var conns []actor.SocketID
 	for _, s := range act.sockets.list {

@@ -6,47 +6,43 @@ import (
 )
 
 const (
-	// bulkBytes is the size from which on an event or a batch is large.
+	// largeBytes is the size at which an event or batch counts as large.
 	bulkBytes = 16 << 10
-	// mostBulk is how many bytes of large events and batches a host has under way at
-	// most before the next large event waits. One may be larger.
+	// maxThrottleLimit is the highest limit on large bytes in flight. A single event may exceed it.
 	mostBulk = 4 << 20
-	// firstBulk is what that bound is until commits have been seen to be quick.
+	// initialThrottleLimit applies until commit latency has been measured.
 	firstBulk = 256 << 10
-	// slowCommit is how long the commit of a large batch takes if too much is under way.
+	// slowCommit is the commit latency above which the limit is halved.
 	slowCommit = 100 * time.Millisecond
-	// bulkPatience is how long those that do not get on may hold up others.
+	// throttleStallTimeout is how long stalled work may delay other large events.
 	bulkPatience = time.Second
 )
 
-// bulk has large events take turns. What one makes its node and two others do, to
-// encode, log, replicate and apply it, costs milliseconds. Hundreds at once would keep
-// everybody waiting for as long as they take together: small events, and heartbeats,
-// without which shards lose their owners.
+// largeEventThrottle limits the bytes of large events in flight. Each takes milliseconds to encode,
+// replicate and apply, so a burst would delay small events and Raft heartbeats.
 //
-// A large event counts while it runs, and its batch until it is committed; outside
-// waits do not. How many bytes may be under way follows from how long commits take.
-// Objects take turns, an event each. Small events never wait, but for a large one of
-// their own object.
+// An event counts until its first yield point, and a batch until it commits. The limit adapts to
+// commit latency (additive increase, multiplicative decrease). Objects are served round-robin. A
+// small event waits only behind a large event of the same object.
 type bulk struct {
-	wake chan struct{} // one slot: somebody waits, or there is room
+	wake chan struct{} // capacity 1; wakes run
 
 	mu      sync.Mutex // guards the following fields
-	limit   int64      // of used; from 1, which is one event at a time, to mostBulk
+	limit   int64      // from 1 (one event at a time) to maxThrottleLimit
 	used    int64
-	moved   bool // a large event has begun since patience was last looked at
+	moved   bool // a large event has started since the last stall check
 	waiting queue[*activation]
 	waits   map[*activation]struct{}
-	turn    *activation // may go before those that wait
-	over    bool        // nobody waits any more
+	turn    *activation // may bypass the queue
+	over    bool        // throttling has ended
 }
 
 func newBulk() *bulk {
 	return &bulk{limit: firstBulk, wake: make(chan struct{}, 1), waits: make(map[*activation]struct{})}
 }
 
-// take reports whether an event of that size may begin now. If not, the activation is
-// asked to go on when it is its turn. The caller holds its mutex.
+// tryAcquire reports whether an event of that size may start. If not, it queues the activation. The
+// caller holds act.mu.
 func (b *bulk) take(act *activation, size int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -63,14 +59,14 @@ func (b *bulk) take(act *activation, size int64) bool {
 	return true
 }
 
-// add counts bytes that are under way besides.
+// add counts the bytes of a batch, regardless of the limit.
 func (b *bulk) add(size int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.used += size
 }
 
-// committed takes back the bytes of a batch, and learns from the time that it took.
+// committed releases the bytes of a batch and adapts the limit to its latency.
 func (b *bulk) committed(size int64, took time.Duration) {
 	b.mu.Lock()
 	if took > slowCommit {
@@ -82,7 +78,6 @@ func (b *bulk) committed(size int64, took time.Duration) {
 	b.give(size)
 }
 
-// give takes back what is not under way any more.
 func (b *bulk) give(size int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -99,7 +94,7 @@ func (b *bulk) wakeLocked() {
 	}
 }
 
-// run has those who wait go on as there is room, until closed; then all of them.
+// run admits queued activations as capacity frees up, and all of them at shutdown.
 func (b *bulk) run(closed <-chan struct{}) {
 	patience := time.NewTimer(bulkPatience)
 	defer patience.Stop()
@@ -127,7 +122,7 @@ func (b *bulk) run(closed <-chan struct{}) {
 	}
 }
 
-// admit has activations go on while there is room, and reports whether some still wait.
+// admit resumes activations while there is capacity, and reports whether any remain queued.
 func (b *bulk) admit() (waiting bool) {
 	for {
 		b.mu.Lock()
@@ -145,8 +140,8 @@ func (b *bulk) admit() (waiting bool) {
 	}
 }
 
-// losePatience forgets what is under way if no large event has begun for a while. It may be
-// stuck, or there is always something: small events that write much do not wait.
+// resetIfStalled clears the count if no large event has started since the last call. Otherwise a
+// stuck handler, or small events that write large batches, could starve the queue.
 func (b *bulk) losePatience() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -156,8 +151,7 @@ func (b *bulk) losePatience() {
 	b.moved = false
 }
 
-// mayBegin reports whether an event may have the gate now, as far as its size goes. The
-// caller holds the mutex of its activation.
+// mayBegin reports whether the throttle lets ev take the input gate. The caller holds ev.act.mu.
 func (b *bulk) mayBegin(ev *event) bool {
 	if ev.size < bulkBytes || !ev.progress.began.IsZero() {
 		return true
@@ -166,7 +160,7 @@ func (b *bulk) mayBegin(ev *event) bool {
 	return ev.progress.bulky
 }
 
-// rest notes that an event does not run any more, or not now.
+// releaseEvent returns the capacity of an event that has ended or yielded.
 func (b *bulk) rest(ev *event) {
 	if ev.progress.bulky {
 		ev.progress.bulky = false

@@ -5,9 +5,8 @@ import (
 	"net/http"
 )
 
-// BodyOf returns the body of a request that a handler has got, for reading outside of its event. A body that was complete
-// when the event began is returned whole. Any other is a stream that one goroutine of the object's choice may read
-// until the handler returns; waiting for it does not involve the gate.
+// BodyOf returns the body of a handler's request for use without the input gate. A buffered body is
+// returned whole. Otherwise any one goroutine may read the stream until the handler returns.
 func BodyOf(r *http.Request) (whole []byte, stream io.ReadCloser, err error) {
 	if streamed, ok := r.Body.(*streamedBody); ok {
 		return nil, &pumpReader{streamed.pump}, nil
@@ -19,9 +18,9 @@ func BodyOf(r *http.Request) (whole []byte, stream io.ReadCloser, err error) {
 	return whole, nil, err
 }
 
-// WhenCallerLeaves has f called when nobody takes any more of what a handler writes to w: the caller has gone, or has the whole
-// answer. A handler that streams without end needs it, since its event goes on without the caller. f must not block, and may be
-// called more than once. A second call replaces the first.
+// WhenCallerLeaves calls f when the caller has disconnected or received the whole response, so that
+// a handler can stop an endless stream. f must not block, and may be called more than once. It
+// replaces any earlier callback.
 func WhenCallerLeaves(w http.ResponseWriter, f func()) {
 	if w, ok := w.(*responseWriter); ok {
 		w.answer.onLeave(f)

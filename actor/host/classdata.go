@@ -12,9 +12,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// CountObjects returns how many objects of each class have something stored in the
-// shards that this node owns, by Class.IDName, and the number of those shards. It
-// reads the record of each object.
+// CountObjects scans the shards that this node owns. It returns the number of stored objects by
+// Class.IDName, and the number of shards.
 func (t *Classes) CountObjects(ctx context.Context) (objects map[string]int, shards int, err error) {
 	objects = make(map[string]int)
 	owned := t.owned()
@@ -33,17 +32,15 @@ func (t *Classes) CountObjects(ctx context.Context) (objects map[string]int, sha
 	return objects, len(owned), nil
 }
 
-// ErrClassServed refuses to delete the objects of a class that this node has.
+// ErrClassServed rejects DeleteObjects for a class that is still registered.
 var ErrClassServed = errors.New("actor: the class is in use")
 
 // deletePage is the number of objects that are deleted concurrently.
 const deletePage = 256
 
-// DeleteObjects deletes all that the objects of a class have in the shards that this node
-// owns: keys, alarms, sockets and records, by a batch for each object. The class is
-// named by its Class.IDName, and the node must not have it. It returns how many are
-// gone when all are, or ctx ends, or something fails; calling it again goes on. Answers
-// that are kept for calls with an Idempotency-Key go when they expire.
+// DeleteObjects deletes the objects of an unregistered class from the shards that this node owns,
+// one batch per object. It stops early on an error or when ctx ends, and can be called again to
+// continue. Idempotency records remain until they expire.
 func (t *Classes) DeleteObjects(ctx context.Context, idName string) (deleted int, err error) {
 	if _, ok := t.now.Load().byIDName[idName]; ok {
 		return 0, ErrClassServed
@@ -79,7 +76,7 @@ func (t *Classes) DeleteObjects(ctx context.Context, idName string) (deleted int
 	return deleted, nil
 }
 
-// objectsOf returns some objects of a class, from one on, and where to look for more.
+// objectsOf returns one page of a class's objects, and the start of the next page.
 func (t *Classes) objectsOf(shard uint32, idName string, from actor.ID) (page []actor.ID, next actor.ID, more bool, err error) {
 	err = t.store.Objects(shard, from, func(id actor.ID, record store.ObjectRecord) bool {
 		if more = len(page) == deletePage; more {

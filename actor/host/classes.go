@@ -15,42 +15,41 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Classes are those that a node has, and what is stored of any class in the shards that it owns.
+// Classes is the class registry of a node.
 type Classes struct {
 	// Fixed after newClasses.
-	cfg       *Config // its classes are always there
+	cfg       *Config // holds the static classes
 	store     *store.Store
 	committer *committer
-	owned     func() []uint32 // the shards
-	changed   func()          // called when there are other classes; must not block
+	owned     func() []uint32 // returns the owned shards
+	changed   func()          // called after Set; must not block
 	host      *Host
 
 	mu  sync.Mutex // held by Set
 	now atomic.Pointer[classSet]
 }
 
-// classSet is the classes of a node at a time. It is never changed.
+// classSet is an immutable snapshot of the registry.
 type classSet struct {
 	byName   map[string]*hostClass
 	byAlias  map[string]*hostClass
-	byIDName map[string]*hostClass // which is what targets and records have
+	byIDName map[string]*hostClass // targets and records use the ID name
 }
 
-// newClasses checks the classes of a host and fills in all defaults. The error has all mistakes.
+// newClasses validates and registers the static classes.
 func newClasses(cfg *Config, committer *committer, owned func() []uint32) (*Classes, error) {
 	t := &Classes{cfg: cfg, store: cfg.Store, committer: committer, owned: owned, changed: func() {}}
 	t.now.Store(&classSet{})
 	return t, t.Set(nil)
 }
 
-// Set replaces the classes that the node has besides those of [Config], all at once. Clients reach a class
-// by its name unless that has a slash, as in "shop/Cart"; objects and programs reach it all the same. The error names all
-// mistakes, and then nothing has changed. Objects that are in memory go on with the code that
-// they have, until they leave it or [Host.Renew] ends them; nobody reaches those whose class is
-// gone. What their class has stored stays.
+// Set atomically replaces the dynamic classes, which are those not in [Config]. If any is invalid,
+// it reports all errors and changes nothing. Clients cannot address a name that contains a slash,
+// such as "shop/Cart"; objects and the embedding program can.
 //
-// The nodes of a cluster need not change their classes at the same moment. A call of a class that
-// the owner of its object does not have yet is tried again for a while, since it certainly did not run.
+// Active objects keep their code until they are evicted or [Host.Reload] ends them. Objects of a
+// removed class become unreachable but keep their data. Nodes need not call Set simultaneously: a
+// request for a class that the owner lacks is rejected and retried.
 func (t *Classes) Set(classes map[string]actor.Class) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -62,14 +61,14 @@ func (t *Classes) Set(classes map[string]actor.Class) error {
 		if c == nil {
 			c = &hostClass{Class: t.cfg.Classes[name], name: name}
 			if strings.Contains(name, "/") {
-				mistakes = append(mistakes, fmt.Errorf("actor: class %q: want a name that stands in a path as one part", name))
+				mistakes = append(mistakes, fmt.Errorf("actor: class %q: the name must not contain a slash", name))
 			}
 		}
 		mistakes = append(mistakes, next.add(t.cfg, c))
 	}
 	for _, name := range slices.Sorted(maps.Keys(classes)) {
 		if _, fixed := t.cfg.Classes[name]; fixed {
-			mistakes = append(mistakes, fmt.Errorf("actor: class %q is one that the node always has; give the other one another name", name))
+			mistakes = append(mistakes, fmt.Errorf("actor: class %q is compiled into the node; choose another name", name))
 			continue
 		}
 		mistakes = append(mistakes, next.add(t.cfg, &hostClass{Class: classes[name], name: name}))
@@ -82,10 +81,10 @@ func (t *Classes) Set(classes map[string]actor.Class) error {
 	return nil
 }
 
-// add checks a class, fills in its defaults if it is new, and takes it in.
+// add registers a class. A new class is validated and gets its defaults.
 func (s *classSet) add(cfg *Config, c *hostClass) error {
 	var mistakes []error
-	if c.lru.next == nil { // it is new
+	if c.lru.next == nil { // not initialized yet
 		mistakes = append(mistakes, c.Validate(c.name))
 		c.fill(cfg)
 		c.ids = record.NewIDSource(cfg.Secret, c.IDName)
@@ -109,7 +108,7 @@ func (s *classSet) add(cfg *Config, c *hostClass) error {
 	return errors.Join(mistakes...)
 }
 
-// IDs returns what makes and checks the IDs of the class with that name.
+// IDs returns the ID source of the class with that name or alias.
 func (t *Classes) IDs(class string) (record.IDSource, bool) {
 	now := t.now.Load()
 	c := cmp.Or(now.byName[class], now.byAlias[class])
@@ -119,8 +118,7 @@ func (t *Classes) IDs(class string) (record.IDSource, bool) {
 	return c.ids, true
 }
 
-// IDsFrom returns what makes and checks the IDs that derive from a name, whether or
-// not this node has the class.
+// IDsFrom returns the ID source for an ID name, even if no such class is registered.
 func (t *Classes) IDsFrom(idName string) record.IDSource {
 	if c, ok := t.now.Load().byIDName[idName]; ok {
 		return c.ids
@@ -128,7 +126,7 @@ func (t *Classes) IDsFrom(idName string) record.IDSource {
 	return record.NewIDSource(t.cfg.Secret, idName)
 }
 
-// List returns the classes that this node has, by name.
+// List returns the registered classes, sorted by name.
 func (t *Classes) List() []record.ClassInfo {
 	byName := t.now.Load().byName
 	all := make([]record.ClassInfo, 0, len(byName))
@@ -139,7 +137,7 @@ func (t *Classes) List() []record.ClassInfo {
 	return all
 }
 
-// nameOf returns the name by which a class is reached, or idName if there is none.
+// nameOf returns the name of a class, or idName if it is not registered.
 func (t *Classes) nameOf(idName string) string {
 	if c, ok := t.now.Load().byIDName[idName]; ok {
 		return c.name
@@ -147,21 +145,20 @@ func (t *Classes) nameOf(idName string) string {
 	return idName
 }
 
-// runnable returns the class of an object that this node owns. The error says that the
-// object cannot run here as long as nodes differ.
+// runnable returns the target's class, or ErrClassMissing if this node cannot run it.
 func (t *Classes) runnable(target record.Target) (*hostClass, error) {
 	class, ok := t.now.Load().byIDName[target.Class]
 	if !ok {
 		return nil, actor.ErrClassMissing
 	}
 	if class.Version > 0 && !t.committer.marksVersions() {
-		return nil, fmt.Errorf("%w: it has a version, which only nodes heed that run this version of Holdfast", actor.ErrClassMissing)
+		return nil, fmt.Errorf("%w: class versions need feature level 3", actor.ErrClassMissing)
 	}
 	return class, nil
 }
 
-// target finds the class of an object that has a record. The error is a VersionError if a
-// newer version of the class has written the object, and something of that is left.
+// target looks up the class of a stored object. It returns a VersionError if the object holds data
+// from a newer version of the class.
 func (t *Classes) target(object actor.ID) (record.Target, error) {
 	stored, ok, err := t.store.Object(object)
 	if err != nil {
@@ -185,16 +182,15 @@ func (t *Classes) target(object actor.ID) (record.Target, error) {
 	return record.Target{Class: stored.Class, ID: object, Name: stored.Name}, nil
 }
 
-// hostClass is a class as a host runs it: every field has its value.
+// registeredClass is a class with its defaults applied.
 type hostClass struct {
 	actor.Class
 
-	name string // by which it is reached
+	name string
 	ids  record.IDSource
-	lru  lruEntry // root of the order of use of its activations; guarded by activations.mu
+	lru  lruEntry // sentinel of the class's LRU list; guarded by activationTable.mu
 }
 
-// fill replaces zero values by what they mean.
 func (c *hostClass) fill(cfg *Config) {
 	c.IDName = cmp.Or(c.IDName, c.name)
 	c.HandlerTimeout = cmp.Or(c.HandlerTimeout, actor.DefaultHandlerTimeout)

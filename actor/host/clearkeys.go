@@ -6,18 +6,17 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// ClearRequestKeys forgets what an object of this node keeps for calls with an
-// Idempotency-Key, and returns when that is durable. A retry of such a call runs again.
-// Calls that are under way keep their keys. The error is ErrNotOwner if another node
-// owns the object.
+// ClearIdempotencyKeys durably deletes an object's idempotency records, except those of running
+// requests. A retry with a deleted key runs again. It returns ErrNotOwner if another node owns the
+// object.
 func (h *Host) ClearRequestKeys(ctx context.Context, target record.Target) error {
 	return h.keys.clear(ctx, target.ID, func(keys []record.IdempotencyChange) []record.IdempotencyChange {
 		act := h.activations.get(target.ID)
 		if act == nil {
 			return keys
 		}
-		// Without their records calls that are under way would run again if they break off. The
-		// record of one that ends meanwhile has another expiry, so it stays, too.
+		// A running request needs its record in case it is interrupted. If it finishes meanwhile,
+		// the record gets a new expiry, which the conditional delete does not match.
 		act.mu.Lock()
 		defer act.mu.Unlock()
 		return act.writes.Requests.Without(keys)

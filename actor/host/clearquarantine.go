@@ -10,13 +10,12 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// errCleared ends an activation that was there only to clear its object's quarantine.
+// errCleared ends an activation that was started only to clear a quarantine.
 var errCleared = errors.New("actor: the quarantine is cleared")
 
-// ClearQuarantine forgets the strikes of an object of this node, so that it runs again at
-// once, and returns when that is durable. An object that is quarantined is not
-// started by it. The error is ErrNotOwner if another node owns the object, and
-// ErrStuck if a handler of it does not end: that cannot be cleared.
+// ClearQuarantine durably resets an object's strikes, without running the code of a quarantined
+// object. It returns ErrNotOwner if another node owns the object, and ErrStuck while a timed-out
+// handler is still running.
 //
 // It also removes the mark of a damaged object, which resumes from the last write that was applied.
 func (h *Host) ClearQuarantine(ctx context.Context, target record.Target) error {
@@ -45,7 +44,7 @@ func (h *Host) ClearQuarantine(ctx context.Context, target record.Target) error 
 		switch {
 		case errors.Is(err, errCleared):
 			return nil
-		case errors.As(err, &quarantined): // an activation that was starting has found it so
+		case errors.As(err, &quarantined): // raced with a starting activation; retry
 		case err != nil:
 			return err
 		default:

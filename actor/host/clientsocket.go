@@ -48,7 +48,7 @@ type ClientSocket struct {
 	closing     *actor.CloseInfo // reported to the receiver after the last unsent message
 	released    bool             // nothing more is sent or received
 
-	listener *listener // nil: the object receives
+	listener *listener // nil unless Listen was called
 }
 
 // Dial implements actor.Stub.
@@ -72,7 +72,7 @@ func (s *Stub) StartDial(ctx context.Context, r *http.Request) (actor.ClientSock
 	r.Header.Set("Upgrade", "websocket")
 	socket := s.act.host.sockets.loop.register(s.act, s.target.ID)
 	socket.keep()
-	call, err := s.start(ctx, r, socket.id) // it fails if the activation ended before keep
+	call, err := s.start(ctx, r, socket.id) // fails if the activation ended before track
 	if err != nil {
 		socket.lost()
 		return nil, nil, err
@@ -81,7 +81,7 @@ func (s *Stub) StartDial(ctx context.Context, r *http.Request) (actor.ClientSock
 	return socket, call, nil
 }
 
-// keep ties the socket to the life of the activation that dialled it.
+// track makes the socket close with the activation that dialled it.
 func (c *ClientSocket) keep() {
 	c.act.mu.Lock()
 	defer c.act.mu.Unlock()
@@ -356,14 +356,14 @@ func (c *ClientSocket) release(info actor.CloseInfo, report bool) {
 	}
 }
 
-// loopGateway is the gateway of the sockets that objects of this node dialled.
+// objectGateway is the gateway for sockets that objects on this node have dialled.
 type loopGateway struct {
 	host  *Host
 	start uint64
 
 	mu      sync.Mutex // guards the following fields
 	number  uint64
-	sockets map[actor.ID]map[actor.SocketID]*ClientSocket // by the object that they lead to
+	sockets map[actor.ID]map[actor.SocketID]*ClientSocket // by target object
 }
 
 func newLoopGateway(h *Host, start uint64) *loopGateway {
@@ -402,7 +402,7 @@ func (g *loopGateway) Deliver(object actor.ID, f record.Frame) {
 		c.take(f)
 	}
 	if f.Kind == record.FrameOpen && len(receivers) == 0 {
-		// The object that dialled gave up before the object accepted.
+		// The dialling object gave up before the target accepted.
 		g.host.network.SocketClosed(object, f.Socket, actor.CloseInfo{Code: closeLost, Reason: "the dialling object's activation has ended"}, nil)
 	}
 }

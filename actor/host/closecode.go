@@ -1,10 +1,10 @@
 package host
 
-// Close codes of RFC 6455 that the runtime uses by itself.
+// WebSocket close codes that the runtime uses.
 const (
-	closeNoStatus = 1005 // the Close frame had none
+	closeNoStatus = 1005 // the Close frame had no code
 	closeLost     = 1006 // there was no Close frame
 	closeInternal = 1011
-	closeRestart  = 1012 // the socket cannot go on, a new one can
+	closeRestart  = 1012 // the client should reconnect
 	closeTryLater = 1013
 )

@@ -11,15 +11,15 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// roomLocked reports whether the current batch may grow by so much, and still has room for
-// the answer of the event that holds the gate.
+// hasRoomLocked reports whether the batch can grow by that many bytes and still hold the pending
+// message numbers and the stored response.
 func (act *activation) roomLocked(growth int) bool {
 	ev := act.gate.holder
 	numbers := len(ev.effects.writers) * record.SocketChangeBytes(&record.SocketChange{})
 	return act.writes.Size()+growth+numbers+ev.answerRoom() <= actor.MaxBatchBytes
 }
 
-// sealFor seals what the event that ctx names has written until now.
+// sealFor seals the batch on behalf of the event of ctx, which must hold the input gate.
 func (act *activation) sealFor(ctx context.Context) (*event, error) {
 	act.mu.Lock()
 	ev, err := act.enterLocked(ctx)
@@ -34,9 +34,8 @@ func (act *activation) sealFor(ctx context.Context) (*event, error) {
 	return ev, nil
 }
 
-// seal closes the current batch, if there is anything in it, and hands it to
-// the committer. Only the event that holds the gate seals, so batches are
-// handed over in the order of their numbers.
+// seal closes the current batch, unless it is empty, and submits it. Only the holder of the input
+// gate seals, so batches are submitted in order.
 func (act *activation) seal(ev *event) {
 	act.mu.Lock()
 	ev.enforceDeferredLocked()
@@ -59,7 +58,7 @@ func (act *activation) seal(ev *event) {
 	answerEarly(act, b)
 	held := int64(len(data))
 	for i := range b.Idempotency {
-		held += int64(len(b.Idempotency[i].Response)) // kept besides, for retries that come before the Store has it
+		held += int64(len(b.Idempotency[i].Response)) // a second copy serves retries until the commit
 	}
 	for i := range b.Pages {
 		host.events.PageSealed(len(b.Pages[i].Patch))
@@ -77,7 +76,7 @@ func (act *activation) seal(ev *event) {
 		}
 		host.events.BatchDone(len(data), took, err)
 		if err == nil {
-			for i := range b.Idempotency { // to be removed in time
+			for i := range b.Idempotency { // schedule their expiry
 				host.keys.times.set(host.shards.of(act.target.ID), b.Idempotency[i].Expires)
 			}
 		}
@@ -85,8 +84,8 @@ func (act *activation) seal(ev *event) {
 	})
 }
 
-// takeLocked makes the batch. The first batch of a socket message carries the
-// message's number, so that the message takes effect once, and frees its window.
+// buildBatchLocked builds the batch. It includes the sequence number of each message that has its
+// first effect here, which makes that effect exactly-once.
 func (act *activation) takeLocked(ev *event) *record.Batch {
 	w := &act.writes
 	act.gate.share(w.Current())
@@ -98,10 +97,9 @@ func (act *activation) takeLocked(ev *event) *record.Batch {
 		ev.acknowledgeLocked(inv)
 	}
 	ev.effects.writers = nil
-	// Frames were dropped for the gateways that are too far behind, and no client may go on
-	// with a gap. The batch that drops them also parts their sockets from their connections and
-	// sessions, so that neither a client that comes back nor the next owner can go on with them
-	// before the object has heard that they are closed.
+	// A gateway that is too far behind loses retained frames, and its clients must not continue
+	// with a gap. The same batch detaches their sockets from their connections and sessions, so
+	// neither a resume nor a failover can revive them.
 	for _, gateway := range w.Frames.Post() {
 		var cut []actor.SocketID
 		for _, socket := range act.sockets.of(gateway) {
@@ -116,7 +114,7 @@ func (act *activation) takeLocked(ev *event) *record.Batch {
 	return w.Seal(object, act.class.Version, act.host.keys.limits.TTL, act.host.committer.marksGateways())
 }
 
-// committed takes the answer of a batch. The answers come in the order of the batches.
+// committed handles the outcome of a batch. Outcomes arrive in batch order.
 func (act *activation) committed(number uint64, err error) {
 	act.mu.Lock()
 	act.life.release()
@@ -134,8 +132,8 @@ func (act *activation) committed(number uint64, err error) {
 	act.lose(err, number)
 }
 
-// commitBeside commits a batch that is none of an event's writes. done gets the answer,
-// without the lock; the activation, which the caller has held for it, is not settled before.
+// commitUnbuffered commits a batch that bypasses the write buffer, and calls done without the lock.
+// The caller must have called lifecycle.hold; the hold is released after done.
 func (act *activation) commitBeside(b *record.Batch, done func(err error)) {
 	b.Object = act.target.ID
 	act.host.committer.write(act.ownership, b, func(err error) {
@@ -144,7 +142,7 @@ func (act *activation) commitBeside(b *record.Batch, done func(err error)) {
 	})
 }
 
-// letGo ends a hold of the activation, see life.hold.
+// releaseHold undoes one lifecycle.hold.
 func (act *activation) letGo() {
 	act.mu.Lock()
 	act.life.release()

@@ -5,11 +5,10 @@ import (
 	"fmt"
 )
 
-// Defer has check called once before the writes of the event become final, for constraints that may be
-// violated in between. It replaces a check that has not been called yet.
+// Defer registers a check of deferred constraints, replacing any pending check.
 //
-// If a transaction is open, that moment is the Commit of the outermost one, which an error of check rolls
-// back. Otherwise it is when the batch is sealed, where an error drops the batch and ends the activation.
+// In a transaction, check runs at the outermost Commit, and an error rolls back. Otherwise it runs
+// when the batch is sealed, and an error discards the batch and ends the activation.
 func (p Pages) Defer(ctx context.Context, check func(ctx context.Context) error) error {
 	p.act.mu.Lock()
 	defer p.act.mu.Unlock()
@@ -21,8 +20,9 @@ func (p Pages) Defer(ctx context.Context, check func(ctx context.Context) error)
 	return nil
 }
 
-// OnRollback has undo called if the open transaction, or one around it, is rolled back. It is for state that belongs to the
-// pages and is not in them. Only the first call in a transaction counts, and none outside. undo must not block or use the object.
+// OnRollback calls undo if the open transaction or an enclosing one is rolled back. Only the first
+// call in a transaction counts, and calls outside one are ignored. undo must not block or use the
+// object.
 func (p Pages) OnRollback(ctx context.Context, undo func()) error {
 	p.act.mu.Lock()
 	defer p.act.mu.Unlock()
@@ -36,7 +36,7 @@ func (p Pages) OnRollback(ctx context.Context, undo func()) error {
 	return nil
 }
 
-// checkDeferredLocked calls what was given to Pages.Defer, if anything. It releases the lock meanwhile.
+// checkDeferredLocked runs the pending check of Pages.Defer, if any, with the lock released.
 func (ev *event) checkDeferredLocked() (err error) {
 	check := ev.effects.deferred
 	if check == nil {
@@ -45,7 +45,7 @@ func (ev *event) checkDeferredLocked() (err error) {
 	ev.effects.deferred = nil
 	ev.act.mu.Unlock()
 	defer func() {
-		if p := recover(); p != nil { // the handler may have returned, and nothing else would keep it from ending the node
+		if p := recover(); p != nil { // the handler may have returned, so nothing else would recover
 			err = fmt.Errorf("actor: check deferred constraints: panic: %v", p)
 		}
 		ev.act.mu.Lock()
@@ -58,7 +58,7 @@ func (ev *event) checkDeferredLocked() (err error) {
 func (ev *event) enforceDeferredLocked() {
 	act := ev.act
 	if err := ev.checkDeferredLocked(); err != nil && !act.life.ended {
-		act.endAndUnlock(act.fault("a deferred constraint does not hold", err.Error(), ""), blame{culprits: ev.effects.deferredBy})
+		act.endAndUnlock(act.fault("deferred constraint violated", err.Error(), ""), blame{culprits: ev.effects.deferredBy})
 		act.mu.Lock()
 	}
 }

@@ -9,25 +9,23 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Where a node is slow all handlers are, and all are marked when it loses its shards.
-// So what marks prove depends on how many there are.
+// An overloaded node marks many handlers before it loses its shards, so many simultaneous marks
+// point to the node and not to the objects.
 
 const (
-	// crowdMarks is how many handlers may have been marked when owners were lost for
-	// each to be suspected alone. With more it is rather the node that was slow.
+	// maxIsolatedMarks is the most simultaneous marks that still count as strikes.
 	crowdMarks = 2
-	// crowdSpan is within which time marks that are found belong together.
+	// markWindow is the period within which marks count as simultaneous.
 	crowdSpan = 10 * time.Second
 )
 
-// crowd is the objects at which marks of lost owners were found lately.
+// recentMarks holds the objects on which a previous owner's mark was found within markWindow.
 type crowd struct {
 	mu    sync.Mutex // guards found
 	found map[actor.ID]time.Time
 }
 
-// add notes that a mark was found, and returns all objects of late. More than matter
-// are not kept.
+// add records a mark and returns a copy of the set, which is capped at maxIsolatedMarks+1.
 func (c *crowd) add(object actor.ID, now time.Time) map[actor.ID]time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -38,8 +36,8 @@ func (c *crowd) add(object actor.ID, now time.Time) map[actor.ID]time.Time {
 	return maps.Clone(c.found)
 }
 
-// crowded reports whether the mark of a lost owner, which was found at an object, is
-// one of many: of those found lately, and of those that wait in this node's shards.
+// ManyMarks records that a previous owner left a mark on object. It reports whether many objects
+// are marked, counting recent finds and the marks stored in the owned shards.
 func (q *quarantines) crowded(object actor.ID, now time.Time) (bool, error) {
 	marked := q.crowd.add(object, now)
 	for _, shard := range q.owned() {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// ErrHasPages refuses an import over a database that was not meant to be replaced.
+// ErrHasPages rejects an import that would overwrite a database without permission.
 var ErrHasPages = errors.New("actor: the object has a database")
 
 // Databases gives operators the [Pages] of the objects that a node owns. It needs no constructor to
@@ -22,14 +22,15 @@ type Databases struct {
 	host *Host
 }
 
-// Databases returns the operators' access to the pages of objects.
+// Databases returns administrative access to the objects' SQL databases.
 func (h *Host) Databases() Databases { return Databases{h} }
 
 // Pool is [Pages.Pool].
 func (d Databases) Pool() *compute.Pool { return d.host.residents.pool }
 
-// Snapshot returns the committed pages of an object, with every write that was acknowledged before the call,
-// and the private tables of its class. The object is neither started nor held up. The caller closes the snapshot.
+// Snapshot returns an object's committed pages, including every acknowledged write, and the private
+// tables of its class. It neither activates nor blocks the object. The caller must close the
+// snapshot.
 func (d Databases) Snapshot(ctx context.Context, target record.Target) (pages *store.PageSnapshot, private []string, err error) {
 	ownership, class, err := d.host.admit(target)
 	if err != nil {

@@ -12,16 +12,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Dispatch runs one HTTP-shaped call on an object and writes its answer to w, on
-// the caller's goroutine. An error means that nothing was written to w; it says
-// what is known of the call: certainly not run, failed, or unknown. A failure
-// after the head was written panics with http.ErrAbortHandler. If the client
-// leaves, Dispatch returns ErrCallerLeft and the event goes on.
+// Dispatch delivers a request to an object and writes the response to w on the calling goroutine.
+// After an error nothing has been written; a failure after the headers panics with
+// http.ErrAbortHandler. If the client disconnects, Dispatch returns ErrCallerLeft and the handler
+// continues. Object calls are admitted in the order of their stub.
 //
-// A call with a place among those of its stub (PlaceOf) waits for its turn.
-//
-// A socket that is not zero is the one that the request asks for. If the object
-// accepts it, Dispatch calls w.WriteHeader(101), after its gateway got FrameOpen.
+// A non-zero socket identifies the connection of a WebSocket upgrade. If the object accepts it, the
+// gateway gets FrameOpen before w gets status 101.
 func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 	if h.work.isClosing() {
 		return h.refused(actor.ErrClosing)
@@ -56,8 +53,7 @@ func (h *Host) refused(err error) error {
 	return err
 }
 
-// admit refuses a call before anything is done for it, and returns the ownership
-// under which it may run, and its class.
+// admit checks memory, ownership and class before any work is done for a request.
 func (h *Host) admit(target record.Target) (ownership uint64, class *hostClass, err error) {
 	if h.ledger.ObjectsFull() {
 		return 0, nil, actor.ErrOverloaded
@@ -71,18 +67,18 @@ func (h *Host) admit(target record.Target) (ownership uint64, class *hostClass, 
 	return ownership, class, nil
 }
 
-// posting is a call on its way into the mailbox of its object.
+// incomingRequest is a request that has not reached its object's mailbox yet.
 type posting struct {
 	request *http.Request
 	target  record.Target
-	socket  actor.SocketID // that it asks for; zero = none
-	under   uint64         // the ownership under which it must be posted; 0 = any
-	body    *heldBody      // nil = there is none, or pump reads it
+	socket  actor.SocketID // non-zero for a WebSocket upgrade
+	under   uint64         // required ownership epoch; 0 means any
+	body    *heldBody      // nil if the body is empty or streamed
 	pump    *bodyPump      // the caller stops it
 	answer  *answer
 }
 
-// arrive delivers a call that came over the network, in its turn if it has a place.
+// receive enforces call order, prepares the body, and delivers a request from the network.
 func (c *posting) arrive(h *Host, w http.ResponseWriter, ownership uint64) (err error) {
 	place, ordered := callorder.PositionOf(c.request.Context())
 	prepare := prepareBody
@@ -101,8 +97,7 @@ func (c *posting) arrive(h *Host, w http.ResponseWriter, ownership uint64) (err 
 	return c.deliver(h)
 }
 
-// deliver delivers the call as a request event. It is refused with ErrNotOwner if it cannot
-// be posted under its ownership. The body is released, at the latest when the event is over.
+// deliver posts the request as an event. The body is released on error, or when the event ends.
 func (c *posting) deliver(h *Host) (err error) {
 	defer func() {
 		if err != nil {
@@ -140,7 +135,7 @@ func (c *posting) deliver(h *Host) (err error) {
 	return err
 }
 
-// serve runs the call that the writer answers.
+// serve is the body of a request event.
 func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
 	whole, ok := w.ev.held.begin()
 	if !ok || !w.claim() {
@@ -150,7 +145,7 @@ func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
 	r.Body = wholeBody(whole)
 	if pump != nil {
 		if pump.conn == nil {
-			defer pump.stop() // nobody else waits for what another object still sends
+			defer pump.stop() // a local object call has no Dispatch to stop it
 		}
 		r.Body = &streamedBody{act: w.act, ctx: w.ctx, pump: pump}
 	}

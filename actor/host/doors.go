@@ -5,22 +5,22 @@ import (
 	"sync/atomic"
 )
 
-// doors are where new calls to a shard wait that the node is about to give away. As a rule
-// all are open. The zero value is ready.
+// handoverBarriers holds back new requests to shards that are about to move. The zero value has no
+// barriers.
 type doors struct {
-	count atomic.Int32 // of those that are shut
+	count atomic.Int32 // len(byShard), for a lock-free fast path
 
 	mu      sync.Mutex // guards the following field; a leaf
 	byShard map[uint32]*door
 }
 
-// door is that of one shard, shut.
+// shardBarrier is the closed barrier of one shard.
 type door struct {
-	objects bool          // only clients wait: somebody here may need what other objects are asked
-	news    chan struct{} // closed when it is opened, or objects changes
+	objects bool          // object calls may pass, because a running handler may depend on them
+	news    chan struct{} // closed when the barrier is opened or replaced
 }
 
-// shut shuts the door of a shard, for all calls or, if objects pass, for clients.
+// close blocks client requests to a shard, and object calls too unless allowObjects is set.
 func (d *doors) shut(shard uint32, objects bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -49,11 +49,10 @@ func (d *doors) open(shard uint32) {
 	}
 }
 
-// allOpen reports whether no call to any shard has to wait.
 func (d *doors) allOpen() bool { return d.count.Load() == 0 }
 
-// bars returns a channel that is closed when there is news, if a call has to wait;
-// otherwise nil.
+// blocked returns nil if a request may pass, or else a channel that is closed when the barrier
+// changes.
 func (d *doors) bars(shard uint32, client bool) (news <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -7,13 +7,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// sayEndLocked tells an Deactivator that the activation has ended, when no event runs any more.
+// scheduleDeactivateLocked arranges for a Deactivator to be called after the last open event.
 func (act *activation) sayEndLocked(cause error) {
 	if ender, ok := made(act.object).(actor.Deactivator); ok {
 		act.life.last = func() {
 			defer func() {
 				if p := recover(); p != nil {
-					_ = act.fault("panic in End", fmt.Sprint(p), string(debug.Stack()))
+					_ = act.fault("panic in Deactivate", fmt.Sprint(p), string(debug.Stack()))
 				}
 			}()
 			ender.Deactivate(cause)
@@ -22,8 +22,8 @@ func (act *activation) sayEndLocked(cause error) {
 	act.lastLocked()
 }
 
-// lastLocked is called at the end of each event, and of the activation. The goroutine that calls
-// it is one for which the host waits, or the activation is not settled yet.
+// maybeDeactivateLocked starts the scheduled Deactivate if no event is open. Host.Close must still
+// be waiting, either for the calling goroutine or for the activation to settle.
 func (act *activation) lastLocked() {
 	if last := act.life.last; last != nil && act.life.ended && act.gate.open.empty() {
 		act.life.last = nil

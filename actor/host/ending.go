@@ -10,13 +10,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// How an activation ends. It ends softly when the object's own code is at fault
-// or the node stops: what was sealed is still committed and its outputs leave. It
-// is lost when a batch was not applied or the ownership is over: nothing leaves.
-
-// end ends the activation. The culprit's caller gets the cause; the callers of
-// other open events get what is known of them; events that did not begin move to
-// the next activation, in order, or fail with the cause if the object did not start.
+// end ends the activation. Sealed batches still commit and their outputs are sent. The culprit's
+// caller gets cause, and other open invocations get their outcome. Queued events move to the next
+// activation in order, or fail with cause if the object never started.
 func (act *activation) end(cause error, culprit *event) {
 	act.mu.Lock()
 	switch {
@@ -45,7 +41,7 @@ func (act *activation) endAndUnlock(cause error, b blame) {
 		return
 	}
 	queued, dialled := act.closeLocked()
-	act.life.hold() // until all are told: the next activation reads state after that
+	act.life.hold() // the next activation must not read state until all callers are notified
 	didNotStart := act.object == nil && !errors.Is(cause, errInterrupted) &&
 		!errors.Is(cause, actor.ErrNotOwner) && !errors.Is(cause, actor.ErrClosing) && !errors.Is(cause, errCleared) &&
 		!errors.Is(cause, errLocked)
@@ -84,10 +80,10 @@ func (act *activation) endAndUnlock(cause error, b blame) {
 	act.letGo()
 }
 
-// faultsLocked returns what commits the fault batches of the open events that are to blame.
+// recordFailuresLocked returns a function that commits the failure batches of the blamed events.
 func (act *activation) faultsLocked(cause error, b blame, unstarted []*event) (commit func()) {
 	var blamed []*event
-	starts := act.object == nil && b != blame{} // and the constructor may have returned before
+	starts := act.object == nil && b != blame{} // a critical section can outlast the constructor
 	for ev := range act.gate.open.all() {
 		if ev.isFirst() && b.culprits.has(ev.invocation) {
 			blamed = append(blamed, ev)
@@ -125,14 +121,14 @@ func aborted(reason error) error {
 	switch {
 	case reason == nil:
 		return actor.ErrAborted
-	case isRefusal(reason) || errors.Is(reason, actor.ErrOutcomeUnknown): // it says nothing of these events
+	case isRefusal(reason) || errors.Is(reason, actor.ErrOutcomeUnknown): // not wrapped: it is not the outcome of these requests
 		return fmt.Errorf("%w: %s", actor.ErrAborted, reason.Error())
 	}
 	return fmt.Errorf("%w: %w", actor.ErrAborted, reason)
 }
 
-// closeLocked begins the end: nothing is let in any more. It returns the events that did not
-// begin, in order, and the sockets to other objects, which end with the activation.
+// closeLocked marks the activation as ended. It returns the queued events in order, and the client
+// sockets that the caller must close.
 func (act *activation) closeLocked() (queued []*event, dialled []*ClientSocket) {
 	act.writes.Frames.Close()
 	act.life.end()
@@ -140,14 +136,14 @@ func (act *activation) closeLocked() (queued []*event, dialled []*ClientSocket) 
 	return act.gate.close(), act.sockets.takeDialled()
 }
 
-// endsWith reports whether an event that did not begin ends with the activation. The others
-// move to the next one, which makes the close of a lost socket again.
+// endsWith reports whether a queued event is dropped instead of moving to the next activation. The
+// close event of a lost socket is dropped because the next activation recreates it.
 func (ev *event) endsWith(cause error) bool {
 	return ev.kind == events.Task || ev.source.socket != nil || ev.kind == events.ClearQuarantine && errors.Is(cause, errCleared)
 }
 
-// lose ends the activation because nothing that it still holds may leave. batch
-// is the one that was not applied, 0 if the cause is another.
+// fence ends the activation after a failed commit or a loss of ownership. It drops the outputs that
+// depend on batch or a later one; 0 drops all outputs.
 func (act *activation) lose(cause error, batch uint64) {
 	act.mu.Lock()
 	if !act.outputs.lose(cause, batch) {
@@ -165,22 +161,21 @@ func (act *activation) lose(cause error, batch uint64) {
 	act.letGo()
 }
 
-// drop tells the callers of outputs that will never leave.
+// dropOutputs fails outputs that will never be sent.
 func drop(outputs []output, cause error) {
 	for _, o := range outputs {
 		o.send(o.ev.fate(cause))
 	}
 }
 
-// handOver returns the events for the activation that follows this one, once.
+// takeSuccessors removes and returns the events for the next activation.
 func (act *activation) handOver() []*event {
 	act.mu.Lock()
 	defer act.mu.Unlock()
 	return act.life.handOver()
 }
 
-// succeed makes sure that the events which an ended activation leaves behind
-// have a next one, which takes them before any other.
+// startSuccessor starts a new activation if act has left queued events, or fails them if it cannot.
 func (h *Host) succeed(act *activation) {
 	act.mu.Lock()
 	successors := len(act.life.successors)

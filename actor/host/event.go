@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
 )
 
-// event is what a mailbox holds: one run of the object's code. Its goroutine
-// holds the object's gate, except in outside waits.
+// An event is a unit of work in a mailbox: a handler or a continuation. It holds the input gate
+// while it runs, except at yield points.
 type event struct {
 	*invocation
 
@@ -18,14 +18,14 @@ type event struct {
 	kind  events.Kind
 	body  func(ctx context.Context, ev *event)
 	size  int64       // bytes counted against the mailbox
-	hold  func(int64) // counts the bytes of a message; may be nil
-	held  *heldBody   // of a request; nil = it has none, or streams it
+	hold  func(int64) // charges a message to the memory budget; may be nil
+	held  *heldBody   // nil unless it is a request with a buffered body
 	name  string      // of the object, if the caller knows it
-	under uint64      // the ownership under which it must be posted; 0 = any
+	under uint64      // required ownership epoch; 0 means any
 
-	act    *activation            // where it was posted; another one if it moves on before it began
+	act    *activation            // changes if the event moves to the next activation
 	open   neighbours             // guarded by act.mu
-	runner atomic.Pointer[runner] // of the goroutine that runs it; nil before
+	runner atomic.Pointer[runner] // nil until the event runs
 
 	// Guarded by act.mu.
 	entered  *invocation // set by Scope.Enter; nil means the event's own
@@ -33,23 +33,23 @@ type event struct {
 	effects  effects
 }
 
-// progress is how far an event has come at the gate, which alone changes it.
+// eventProgress is the scheduling state of an event.
 type progress struct {
 	posted    time.Time
 	began     time.Time     // zero until the event first holds the gate
-	resume    chan struct{} // one slot: the gate was given back; nil before the first outside wait
-	section   *section      // of State.Block to which it belonged when it last waited; nil = none
-	block     int32         // nested BlockConcurrencyWhile: the gate stays closed in outside waits
-	outside   bool          // in an outside wait
-	parked    bool          // likewise, without a goroutine, see Pending
-	shares    bool          // likewise, and answers for what the others do, see Pending.Await
-	reported  bool          // its stack was logged because it runs for long
+	resume    chan struct{} // capacity 1; signals that the gate was reacquired
+	section   *section      // the critical section at the last yield point, or nil
+	block     int32         // nesting depth of BlockConcurrencyWhile
+	outside   bool          // at a yield point
+	parked    bool          // waiting without a goroutine; see Pending
+	shares    bool          // in Pending.Await; the effects of other events count as its own
+	reported  bool          // the watchdog has logged its stack
 	over      bool
 	postponed bool // it waits for a shard handover, and its handler has not started
-	bulky     bool // it counts as under way, see bulk
+	bulky     bool // counted by largeEventThrottle
 }
 
-// effects is the event's part in the current batch.
+// eventEffects is the event's part in the current batch.
 type effects struct {
 	writers     []*invocation // invocations whose first effect is in the batch
 	transaction *Transaction  // the innermost open transaction, or nil
@@ -62,14 +62,14 @@ type effects struct {
 // isFirst reports whether the event runs the handler of its invocation, and not a continuation.
 func (ev *event) isFirst() bool { return ev.kind != events.Task }
 
-// whole reports whether the event's batch must not be sealed now.
+// inTransaction reports whether a transaction or migration forbids sealing the batch.
 func (e *effects) whole() bool { return e.transaction != nil || e.migrates }
 
-// fromClient reports whether the event is a client's call: those of other objects are
-// posted under an ownership, unless the node is a cluster by itself.
+// fromClient reports whether the event is a client request. In a cluster, only object calls require
+// an ownership epoch.
 func (ev *event) fromClient() bool { return ev.kind == events.Request && ev.under == 0 }
 
-// answerRoom returns what a batch must leave free for the event's answer.
+// responseReserve returns the batch capacity reserved for storing an idempotent response.
 func (ev *event) answerRoom() int {
 	if ev.key == nil {
 		return 0
@@ -79,8 +79,7 @@ func (ev *event) answerRoom() int {
 
 type eventKey struct{}
 
-// eventContext names its event. It ends with the activation, not with the
-// client's request, and has no deadline.
+// eventContext is the context of a handler. It has no deadline, and ends with the activation.
 type eventContext struct {
 	ev   *event
 	done <-chan struct{}
@@ -115,8 +114,8 @@ func eventOf(ctx context.Context) *event {
 	return ev
 }
 
-// bounded reports whether events of the kind count against the mailbox. Closes are
-// bounded by the sockets, and there is at most one alarm and one start.
+// countsAgainstMailbox reports whether the mailbox limit applies to k. Closes are limited by the
+// number of sockets, and there is at most one alarm and one start.
 func bounded(k events.Kind) bool {
 	return k == events.Request || k == events.Message || k == events.Task
 }

@@ -4,15 +4,14 @@ import (
 	"time"
 )
 
-// eviction is what has come of the attempt to evict an activation.
+// evictionResult is the result of activation.evict. It is zero if the activation was busy.
 type eviction struct {
-	done    bool // it has ended; otherwise it is not idle, and nothing else is true
-	sockets bool // of the object are open: it hibernates
-	settled bool // no last batch of it is under way
+	done    bool // the activation has ended
+	sockets bool // the object hibernates with open sockets
+	settled bool // no final batch is in flight
 }
 
-// sweep lets idle objects leave memory, until closing is closed. It sleeps until the one that
-// was used longest ago may be idle for long enough, and costs no timer for each object.
+// sweep evicts idle objects until closing is closed. It uses one timer for all of them.
 func (a *activations) sweep(closing <-chan struct{}) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -33,7 +32,8 @@ func (a *activations) sweep(closing <-chan struct{}) {
 	}
 }
 
-// evictIdle evicts what was idle for as long as its class says, and says when to look again.
+// evictIdle evicts activations whose idle timeout has passed, and returns the delay until the next
+// one.
 func (a *activations) evictIdle(now time.Time) (wait time.Duration, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -62,8 +62,8 @@ func (a *activations) evictIdleLocked(class *hostClass, now time.Time) (wait tim
 	return 0, false
 }
 
-// makeRoomLocked evicts idle activations, the one used longest ago first, until one
-// more of that class has room. One that is alone always has.
+// makeRoomLocked evicts idle activations until one more of the class fits. An empty table always
+// has room.
 func (a *activations) makeRoomLocked(class *hostClass) bool {
 	for a.taken > 0 && a.taken+class.MemoryBytes > a.most {
 		if !a.evictOldestLocked() {
@@ -73,7 +73,7 @@ func (a *activations) makeRoomLocked(class *hostClass) bool {
 	return true
 }
 
-// evictOldestLocked evicts the idle activation that was used longest ago, whatever its class.
+// evictOldestLocked evicts the least recently used idle activation of any class.
 func (a *activations) evictOldestLocked() bool {
 	now := time.Now()
 	next := make(map[*hostClass]*lruEntry, len(a.classes))
@@ -122,8 +122,8 @@ func (act *activation) hasEnded() (ended, stuck bool) {
 	return act.life.ended, act.gate.stuck != nil
 }
 
-// evict ends the activation if it is idle: nothing runs, waits, is under way or leaves. What
-// its object has kept for nothing any more goes with a last batch. The caller holds activations.mu.
+// evict ends the activation if it is idle. A final batch deletes acknowledged frames, or the record
+// of an empty object. The caller holds activationTable.mu.
 func (act *activation) evict(now time.Time) eviction {
 	act.mu.Lock()
 	defer act.mu.Unlock()

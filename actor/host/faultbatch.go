@@ -10,21 +10,16 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// faultBatchLocked returns the batch that must be written although the activation has
-// ended by the fault of the event's own code: what keeps the event from coming
-// back as if it had never run. Without it an alarm would be retried for ever (also
-// by an object that does not even start), and
-// a message or a close that panics would end each new activation again. It is
-// written outside of the activation's view, which is gone; the next activation
-// reads state after it. unstarted are events that fail with this one. nil: there is nothing
-// to write, or ev is nil.
+// failureBatchLocked returns the batch that records the failure of a blamed event, or nil. It
+// reschedules an alarm or consumes a message or close, which would otherwise be redelivered and
+// crash every new activation. unstarted holds the queued events that fail with ev.
 func (ev *event) faultBatchLocked(cause error, unstarted []*event) *record.Batch {
 	if ev == nil || ev.source.acked || isRefusal(cause) || errors.Is(cause, actor.ErrOutcomeUnknown) || !ev.act.writes.HasRecord() {
 		return nil
 	}
 	act, socket := ev.act, ev.source.socket
 	if socket != nil && socket.bound {
-		return nil // it ends with the activation
+		return nil // the socket ends with the activation
 	}
 	alarm := func(run *writebuffer.AlarmRun) *record.Batch {
 		change := run.FailureChange()
@@ -32,7 +27,7 @@ func (ev *event) faultBatchLocked(cause error, unstarted []*event) *record.Batch
 		return &record.Batch{Alarm: change}
 	}
 	switch {
-	case ev.kind == events.Start && !ev.effects.migrates: // else the alarm is not to blame, and waits until the migration is mended
+	case ev.kind == events.Start && !ev.effects.migrates: // a failed migration leaves the alarm unchanged
 		if !slices.ContainsFunc(unstarted, func(ev *event) bool { return ev.kind == events.Alarm }) {
 			return nil
 		}
@@ -43,7 +38,7 @@ func (ev *event) faultBatchLocked(cause error, unstarted []*event) *record.Batch
 		}
 	case ev.kind == events.Alarm && act.writes.Alarm.Running() != nil:
 		return alarm(act.writes.Alarm.Running())
-	case ev.kind == events.Close && socket != nil: // else it had not come to the object's code
+	case ev.kind == events.Close && socket != nil: // a nil socket means that the handler did not start
 		return &record.Batch{Sockets: []record.SocketChange{{Op: record.SocketClosed, Socket: socket.id}}}
 	case ev.kind == events.Message && socket != nil: // likewise
 		return &record.Batch{Sockets: []record.SocketChange{{Op: record.SocketMessage, Socket: socket.id, Number: ev.source.number}}}
@@ -51,8 +46,7 @@ func (ev *event) faultBatchLocked(cause error, unstarted []*event) *record.Batch
 	return nil
 }
 
-// faultCommitted takes the answer of the event's fault batch. A message or a close is over
-// now: its gateway learns that, or that it was lost.
+// failureCommitted reports the outcome of a failure batch to the gateway of a message or close.
 func (ev *event) faultCommitted(err error) {
 	act, source := ev.act, &ev.source
 	switch {
@@ -67,6 +61,6 @@ func (ev *event) faultCommitted(err error) {
 	}
 }
 
-// tellsFault reports whether the event's caller must be told that its own fault ended the
-// activation. A message or a close that failed is over, not lost, unless its fault batch is.
+// reportsFailure reports whether the caller of a blamed event gets an error. Messages and closes
+// are acknowledged instead, by failureCommitted.
 func (ev *event) tellsFault() bool { return ev.kind != events.Message && ev.kind != events.Close }

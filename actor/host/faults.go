@@ -4,7 +4,7 @@ package host
 
 import "github.com/holdfast-dev/holdfast/actor/fault"
 
-// WithFaults returns the configuration of a host that makes those mistakes.
+// WithFaults returns a copy of the configuration with injected bugs.
 func (c Config) WithFaults(all ...fault.Fault) Config {
 	c.fault = fault.Of(all...)
 	return c

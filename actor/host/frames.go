@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// frameLocked adds a frame to the object's stream to one gateway. When it leaves
-// it goes to the gateway with that number then; see gateways for one that is missing.
+// sendFrameLocked queues a frame for a gateway at the output gate, and retains it if required.
 func (act *activation) frameLocked(ev *event, gateway uint64, frame record.Frame) {
 	if act.retainsFramesLocked() && act.host.gateways.keeps(gateway, len(act.sockets.bySession) > 0) {
 		act.writes.RetainFrame(gateway, &frame)
@@ -66,8 +65,8 @@ func (s *Socket) recordCloseLocked() {
 	}
 }
 
-// leftLocked notes that the socket is not at a connection any more. What is kept for a gateway
-// that is over, and has no other socket of the object, will not be asked for.
+// leftLocked is called when the socket leaves a connection. It releases the retained frames of a
+// dead gateway that has no other socket of the object.
 func (s *Socket) leftLocked(conn actor.SocketID) {
 	if gateway := conn.Gateway(); s.act.sockets.at[gateway] == 0 && s.act.host.gateways.isOver(gateway) {
 		s.act.writes.Frames.Acknowledge(gateway, math.MaxUint64)
@@ -92,8 +91,8 @@ func (ev *event) acknowledgeLocked(inv *invocation) {
 	}})
 }
 
-// concludeLocked makes known that a socket's event is over, when its writes are
-// durable. If they are lost, its gateway is told.
+// concludeLocked queues the acknowledgement of a finished message or close. If the writes are lost,
+// the gateway gets an error instead.
 func (ev *event) concludeLocked() {
 	act := ev.act
 	switch {

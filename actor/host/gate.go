@@ -8,25 +8,21 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
-// gate is the input gate of an activation: exactly one event holds it. Events that wait
-// for it, new ones and those that come back from an outside wait, stand in one queue in the
-// order in which they came. The gate runs nothing: it returns the event that is to be run, and
-// what is to be done about one that takes too long. It is guarded by activation.mu.
-//
-// Time limits are measured by a clock that only counts (now); see runners.age.
+// inputGate lets at most one event of an activation run. New events and events that return from a
+// yield point share one FIFO queue. It is guarded by activation.mu. The now parameters are readings
+// of runnerPool.now.
 type gate struct {
 	mailbox mailbox
 	holder  *event
 	open    openEvents
-	stuck   *event // ran into its time limit, and its code has not returned
+	stuck   *event // timed out but still running
 	watch   watch
 	closed  bool  // the activation has ended
-	shared  bool  // an event may answer for what the others do, see share
+	shared  bool  // some event may be in Pending.Await; see shareEffect
 	parked  int32 // open events without a goroutine
 }
 
-// enter returns nil if an event holds the gate. It is the first thing that every method of
-// storage, sockets and stubs asks.
+// checkHolder returns an error unless ev holds the gate.
 func (g *gate) enter(ev *event) error {
 	switch {
 	case ev.progress.over:
@@ -39,21 +35,20 @@ func (g *gate) enter(ev *event) error {
 	return nil
 }
 
-// start lets the event that makes the object hold the gate of a new activation. Nothing else
-// runs before it is over, whatever it waits for.
+// start gives the gate to the constructor's event, which keeps it even at yield points.
 func (g *gate) start(ev *event, now, limit time.Duration) {
 	ev.progress = progress{posted: time.Now(), block: 1}
 	g.holder = ev
 	g.begin(ev, now, limit)
 }
 
-// queue lets an event that did not begin wait for the gate.
+// queue adds a new event to the mailbox.
 func (g *gate) queue(ev *event) {
 	ev.progress = progress{posted: time.Now()}
 	g.mailbox.add(ev)
 }
 
-// precede lets events without bytes wait in front of all others.
+// pushFront queues events of size zero ahead of all others.
 func (g *gate) precede(first []*event) {
 	for _, ev := range first {
 		ev.progress = progress{posted: time.Now()}
@@ -61,8 +56,7 @@ func (g *gate) precede(first []*event) {
 	g.mailbox.precede(first)
 }
 
-// next returns the event to which the gate can be granted now; nil: it is not free, or
-// none waits.
+// next returns the first queued event if the gate is free, and otherwise nil.
 func (g *gate) next() *event {
 	if g.holder != nil || g.closed {
 		return nil
@@ -73,8 +67,8 @@ func (g *gate) next() *event {
 	return nil
 }
 
-// grant lets the event that next has returned hold the gate, and reports whether it is a new
-// one, which is to be run now. One that comes back is told to go on.
+// grant gives the gate to the event that next returned. It wakes the event's goroutine, or reports
+// true if the event has none and the caller must run it.
 func (g *gate) grant(now, limit time.Duration) (begins bool) {
 	ev := g.mailbox.waiting.pop()
 	g.holder = ev
@@ -99,7 +93,7 @@ func (g *gate) begin(ev *event, now, limit time.Duration) {
 	g.watch.start(now, limit)
 }
 
-// release takes the gate from an event, and reports whether that held it.
+// release frees the gate if ev holds it, and reports whether it did.
 func (g *gate) release(ev *event) bool {
 	if g.holder != ev {
 		return false
@@ -109,8 +103,7 @@ func (g *gate) release(ev *event) bool {
 	return true
 }
 
-// leave begins an outside wait of the event that holds the gate: others run until it comes
-// back, but not in BlockConcurrencyWhile.
+// yield puts the holder at a yield point, and frees the gate except in BlockConcurrencyWhile.
 func (g *gate) leave(ev *event) {
 	ev.progress.outside = true
 	if ev.progress.block == 0 {
@@ -118,8 +111,7 @@ func (g *gate) leave(ev *event) {
 	}
 }
 
-// comeBack ends an outside wait. If it returns a channel the event has to wait until that
-// has something: others have the gate.
+// reacquire ends a yield. If resume is not nil, the event must receive from it before continuing.
 func (g *gate) comeBack(ev *event, now time.Duration) (resume <-chan struct{}, err error) {
 	p := &ev.progress
 	switch {
@@ -139,19 +131,18 @@ func (g *gate) comeBack(ev *event, now time.Duration) (resume <-chan struct{}, e
 	return p.resume, nil
 }
 
-// lapse is what is to be done about a handler that has held the gate for long.
+// watchdogAction is the reaction to a long-running handler.
 type lapse int
 
 const (
 	lapseNone   lapse = iota
-	lapseMark         // the object is to be marked
-	lapseReport       // likewise, and the handler's stack logged
-	lapseExpire       // its time is up
+	lapseMark         // store a crash mark
+	lapseReport       // store a crash mark and log the stack
+	lapseExpire       // end the activation
 )
 
-// overrun returns the event that holds the gate, for how long, and what is to be done about
-// it. It is called when the watch looks, which may have been stopped, or started again for another
-// event, meanwhile. Without an event nothing is to be done at all.
+// checkWatchdog returns the holder, its running time and the action that is due. The timer may have
+// fired for an earlier event, so ev can be nil.
 func (g *gate) overrun(now time.Duration) (ev *event, ran time.Duration, due lapse) {
 	ev = g.holder
 	switch {
@@ -172,8 +163,8 @@ func (g *gate) overrun(now time.Duration) (ev *event, ran time.Duration, due lap
 	return ev, ran, lapseReport
 }
 
-// expire notes that an event's time is up, unless it is over or the activation has ended. If
-// it runs code of the object it is stuck until that returns: no goroutine can be ended.
+// expire times out an event that is still open. A goroutine cannot be killed, so an event that is
+// running the object's code is stuck until it returns.
 func (g *gate) expire(ev *event) (expired, stuck bool) {
 	if g.closed || ev.progress.over {
 		return false, false
@@ -184,8 +175,7 @@ func (g *gate) expire(ev *event) (expired, stuck bool) {
 	return true, stuck
 }
 
-// over notes the end of an event, which lets the next message of its socket wait for the
-// gate. It reports whether the event was stuck.
+// finish ends an event and admits the next message of its socket.
 func (g *gate) over(ev *event) (wasStuck bool) {
 	ev.progress.over = true
 	g.open.remove(ev)
@@ -198,8 +188,8 @@ func (g *gate) over(ev *event) (wasStuck bool) {
 	return wasStuck
 }
 
-// close lets no event in any more, and returns those that did not begin, in order. Those
-// without a goroutine are over.
+// close shuts the gate permanently, drops the parked events, and returns the unstarted ones in
+// order.
 func (g *gate) close() []*event {
 	g.closed = true
 	g.watch.stop()
@@ -211,14 +201,13 @@ func (g *gate) close() []*event {
 	return g.mailbox.takeAll()
 }
 
-// idle reports whether no event runs or waits, but for tasks that have run for too long to
-// keep their object in memory.
+// idle reports whether no event is open or queued. Tasks older than taskTimeout are ignored.
 func (g *gate) idle() bool {
 	keeps := func(ev *event) bool { return ev.kind != events.Task || time.Since(ev.progress.began) < taskTimeout }
 	return g.holder == nil && g.mailbox.waiting.len() == 0 && g.mailbox.sections == nil && !g.open.any(keeps)
 }
 
-// any reports whether began is true for an event that is open, or waits for one that waits.
+// any reports whether an open event satisfies began or a queued event satisfies waits.
 func (g *gate) any(began, waits func(ev *event) bool) bool {
 	return g.open.any(began) || slices.ContainsFunc(g.mailbox.waiting.all(), waits) ||
 		g.mailbox.sections != nil && slices.ContainsFunc(g.mailbox.sections.held.all(), waits)

@@ -11,34 +11,27 @@ import (
 )
 
 const (
-	// gatewayLook is the time between two looks at gateways that are missing.
+	// pollInterval is the time between checks of missing gateways.
 	gatewayLook = time.Second
-	// sessionPatience is how long a socket whose gateway is over waits for its
-	// client to resume its session, from when the gateway was first missed.
+	// sessionGrace is how long a session can be resumed after its gateway went missing.
 	sessionPatience = 30 * time.Second
 )
 
-// gateways are those whose clients' sockets can be reached now, and what is
-// known of the others.
-//
-// A gateway is connected, missing or over. The sockets of one that is missing
-// stay open: it may come back, or another owner be connected to it. Frames for
-// them go nowhere, because the node that holds the clients' ends has lost the way to this
-// node too: it comes back to attach them, and gets the kept ones then.
+// Registry tracks gateways by start number. It is safe for concurrent use.
 type gateways struct {
-	over  func(start uint64) bool // asked for gateways that are not connected
-	alone bool                    // the node is a cluster by itself
-	wake  chan struct{}           // one slot: a gateway is missing
+	over  func(start uint64) bool // consulted for gateways that are not connected
+	alone bool                    // there are no other nodes
+	wake  chan struct{}           // capacity 1; a gateway went missing
 
 	mu      sync.RWMutex // guards the following fields
 	byStart map[uint64]record.Gateway
-	missing map[uint64]*absence // objects here may have sockets of theirs
+	missing map[uint64]*absence
 }
 
-// absence is the time that a gateway is missing.
+// missingGateway is a disconnected gateway that may still hold sockets.
 type absence struct {
 	since time.Time
-	told  bool // it is over, and its sockets without a session are closed
+	told  bool // Watch has reported it as dead
 }
 
 func newGateways(over func(start uint64) bool, alone bool) *gateways {
@@ -55,7 +48,7 @@ func (g *gateways) add(start uint64, gateway record.Gateway) {
 	delete(g.missing, start)
 }
 
-// remove makes a gateway missing, unless another took its place.
+// Remove marks a gateway as missing, unless it has been replaced.
 func (g *gateways) remove(start uint64, gateway record.Gateway) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -84,16 +77,15 @@ func (g *gateways) get(start uint64) record.Gateway {
 	return g.byStart[start]
 }
 
-// deliver hands a frame to the gateway of that start, if it is connected.
+// Deliver sends a frame to a gateway, or drops it if the gateway is not connected.
 func (g *gateways) deliver(start uint64, object actor.ID, frame record.Frame) {
 	if gateway := g.get(start); gateway != nil {
 		gateway.Deliver(object, frame)
 	}
 }
 
-// keeps reports whether objects keep frames for a gateway, which may ask for them again. The
-// gateway of a node that is a cluster by itself asks, if it lives, nobody but that node; then only
-// who resumes a session needs what is kept.
+// NeedsRetention reports whether frames for a gateway must be retained for replay. A standalone
+// node has no failover, so it retains frames only for objects with sessions.
 func (g *gateways) keeps(start uint64, sessions bool) bool {
 	if g.alone && !sessions {
 		return false
@@ -103,7 +95,7 @@ func (g *gateways) keeps(start uint64, sessions bool) bool {
 	return attaches || gateway == nil
 }
 
-// tellEnded lets the gateways know that the ownership of some objects has ended.
+// OwnershipEnded notifies the gateways that the ownership epoch of the selected objects has ended.
 func (g *gateways) tellEnded(of func(actor.ID) bool) {
 	var told []record.Attacher
 	g.mu.RLock()
@@ -118,8 +110,8 @@ func (g *gateways) tellEnded(of func(actor.ID) bool) {
 	}
 }
 
-// gone reports whether a socket has gone with its gateway, and how it ended. One with
-// a session may be resumed for a while.
+// SocketLost reports whether a connection was lost with its gateway. One with a session survives
+// for a grace period.
 func (g *gateways) gone(conn actor.SocketID, session bool) (actor.CloseInfo, bool) {
 	start := conn.Gateway()
 	if g.get(start) != nil {
@@ -138,7 +130,7 @@ func (g *gateways) gone(conn actor.SocketID, session bool) (actor.CloseInfo, boo
 	return gatewayLost(), over && time.Since(a.since) >= sessionPatience
 }
 
-// isOver reports whether a gateway will never be connected again.
+// IsDead reports whether a gateway will never reconnect.
 func (g *gateways) isOver(start uint64) bool {
 	return start == 0 || g.get(start) == nil && g.over(start)
 }
@@ -147,14 +139,14 @@ func gatewayLost() actor.CloseInfo {
 	return actor.CloseInfo{Code: closeLost, Reason: "the node that held the connection is gone"}
 }
 
-// overGateway is one that is over; late says that its sessions' time is up, too.
+// Dead identifies a dead gateway. SessionsExpired is set once its sessions can no longer be
+// resumed.
 type overGateway struct {
 	start uint64
 	late  bool
 }
 
-// nowOver returns the missing gateways that are over: each once, and once more when
-// its sessions' time is up. waiting says that there may be others later.
+// collectDead returns the gateways to report, and whether any are still missing.
 func (g *gateways) nowOver() (over []overGateway, waiting bool) {
 	g.mu.RLock()
 	starts := slices.Collect(maps.Keys(g.missing))
@@ -165,7 +157,7 @@ func (g *gateways) nowOver() (over []overGateway, waiting bool) {
 	for _, start := range starts {
 		a := g.missing[start]
 		if a == nil {
-			continue // it has come back
+			continue // reconnected
 		}
 		late := time.Since(a.since) >= sessionPatience
 		if late {
@@ -179,8 +171,8 @@ func (g *gateways) nowOver() (over []overGateway, waiting bool) {
 	return over, len(g.missing) > 0
 }
 
-// watch calls lost for each gateway that is over, as nowOver returns them, until closing
-// is closed.
+// Watch calls lost when a gateway is found dead, and again when its sessions expire. It returns
+// when closing is closed.
 func (g *gateways) watch(closing <-chan struct{}, lost func(overGateway)) {
 	timer := time.NewTimer(gatewayLook)
 	defer timer.Stop()

@@ -15,47 +15,45 @@ import (
 )
 
 const (
-	// firstBodyBytes is the buffer for a body of which nothing has come yet. Up to it a
-	// body is part of what every call costs, and not in the ledger.
+	// firstBodyBytes is the initial buffer size. Bodies up to this size are not charged to the
+	// memory budget.
 	firstBodyBytes = 4 << 10
-	// bodyGrowth is how much larger each next buffer is.
+	// bodyGrowth is the buffer's growth factor.
 	bodyGrowth = 8
-	// A body that is read before its event starts may take bodyGrace, and besides a
-	// second for each bodyRate bytes that have come.
+	// The deadline for buffering a body is bodyGrace plus one second per bodyRate bytes received.
 	bodyGrace = 5 * time.Second
 	bodyRate  = 1 << 10
 )
 
-// errGaveWay refuses a call whose body the node needed room for.
+// errBodyEvicted rejects a request whose body was dropped to free memory.
 var errGaveWay = fmt.Errorf(
-	"%w: the body had to give way, because the node is short of memory and its client holds most", actor.ErrOverloaded,
+	"%w: request body dropped: the memory budget is exhausted and this client is the largest consumer", actor.ErrOverloaded,
 )
 
-// errCutShort ends an answer, likewise. The call has run, or runs.
+// errResponseEvicted fails a request whose handler has already started.
 var errCutShort = fmt.Errorf(
-	"%w: the answer had to give way, because the node is short of memory and its client holds most",
+	"%w: response dropped: the memory budget is exhausted and this client is the largest consumer",
 	actor.ErrOutcomeUnknown,
 )
 
-// heldBody is the body of a call while the node holds it: from its first byte until
-// the event is over. A client's large one may have to give way: while it arrives or
-// waits for its turn the call is refused, later its answer is cut.
+// bufferedBody holds a request body from its first byte until the event ends. If the memory budget
+// evicts it, the request is rejected, or loses its response if the handler has started.
 type heldBody struct {
 	// Fixed.
 	ledger *membudget.Budget
 	client netip.Addr
-	conn   *http.ResponseController // nil: an object made the call
+	conn   *http.ResponseController // nil for a local object call
 
 	mu      sync.Mutex // guards the following fields
 	data    []byte
-	account *membudget.Account // nil: the body is small, or over
+	account *membudget.Account // nil if the body is small or released
 	answer  *answer            // nil while the body arrives
 	runs    bool               // the event has begun
-	gone    bool               // it had to give way before that
-	own     int64              // bytes that are counted as the objects'
+	gone    bool               // evicted before the event began
+	own     int64              // bytes charged to membudget.Objects
 }
 
-// objectBody is the body of a call that an object makes; nil if it is empty.
+// objectBody wraps the body of a local object call. It returns nil for an empty body.
 func objectBody(l *membudget.Budget, whole []byte) *heldBody {
 	if len(whole) == 0 {
 		return nil
@@ -65,7 +63,7 @@ func objectBody(l *membudget.Budget, whole []byte) *heldBody {
 	return b
 }
 
-// end is called by the ledger.
+// evict is the memory budget's callback.
 func (b *heldBody) end() {
 	b.mu.Lock()
 	a, runs := b.answer, b.runs
@@ -76,7 +74,7 @@ func (b *heldBody) end() {
 	b.mu.Unlock()
 	switch {
 	case a == nil:
-		_ = b.conn.SetReadDeadline(time.Now()) // the reader puts it back
+		_ = b.conn.SetReadDeadline(time.Now()) // the reader releases the memory
 	case runs:
 		a.cut()
 	default:
@@ -84,7 +82,7 @@ func (b *heldBody) end() {
 	}
 }
 
-// keep takes a body that has been read already.
+// adopt takes over a body that has already been read.
 func (b *heldBody) keep(data []byte) {
 	b.data = data
 	if len(data) > firstBodyBytes {
@@ -93,7 +91,7 @@ func (b *heldBody) keep(data []byte) {
 	}
 }
 
-// release returns what the ledger counts.
+// release frees the body and its share of the memory budget.
 func (b *heldBody) release() {
 	if b == nil {
 		return
@@ -113,7 +111,6 @@ func (b *heldBody) releaseLocked() {
 	}
 }
 
-// bytes returns what has arrived.
 func (b *heldBody) bytes() []byte {
 	if b == nil {
 		return nil
@@ -123,7 +120,7 @@ func (b *heldBody) bytes() []byte {
 	return b.data
 }
 
-// wait notes that the call waits for its turn, and whom to tell if it has to go.
+// setResponse registers the pipe that fails if the body is evicted.
 func (b *heldBody) wait(a *answer) {
 	if b == nil {
 		return
@@ -137,8 +134,7 @@ func (b *heldBody) wait(a *answer) {
 	}
 }
 
-// begin hands the body to the event that begins; it is not ok if the caller has
-// been told that it does not.
+// begin hands the body to the handler. ok is false if an eviction has already rejected the request.
 func (b *heldBody) begin() (data []byte, ok bool) {
 	if b == nil {
 		return nil, true
@@ -149,9 +145,8 @@ func (b *heldBody) begin() (data []byte, ok bool) {
 	return b.data, b.runs
 }
 
-// read reads a body to its end into a buffer that grows with what comes, whatever
-// the client has announced. length is negative if it is unknown; then up to
-// bodyBytes are taken.
+// read buffers the whole body. The buffer grows with the bytes received, not with the announced
+// length. A negative length means unknown, up to maxBufferedBody.
 func (b *heldBody) read(ctx context.Context, src io.Reader, length int64) error {
 	size := length
 	if length < 0 {
@@ -159,7 +154,7 @@ func (b *heldBody) read(ctx context.Context, src io.Reader, length int64) error 
 	}
 	buf := make([]byte, 0, min(size, firstBodyBytes))
 	until := time.Now().Add(bodyGrace)
-	// A body in memory needs no deadline, and its writer has none.
+	// In-memory requests do not support deadlines, and need none.
 	timed := b.conn.SetReadDeadline(until) == nil
 	for {
 		n, err := src.Read(buf[len(buf):cap(buf)])
@@ -174,8 +169,8 @@ func (b *heldBody) read(ctx context.Context, src io.Reader, length int64) error 
 			b.data = buf
 			return nil
 		case err != nil:
-			// A deadline that struck stays, so that nobody waits for the rest of the body
-			// after the answer.
+			// Leave an expired deadline in place, so that the server does not wait for the rest of
+			// the body.
 			return b.failure(err)
 		case length < 0 && len(buf) > bodyBytes:
 			return actor.ErrKeyedBody
@@ -185,12 +180,12 @@ func (b *heldBody) read(ctx context.Context, src io.Reader, length int64) error 
 			began := time.Now()
 			larger := make([]byte, len(buf), b.grow(ctx, len(buf), int(size)))
 			buf = larger[:copy(larger, buf)]
-			until = until.Add(time.Since(began)) // it is not the client's fault
+			until = until.Add(time.Since(began)) // waiting for memory does not count against the client
 		}
 		if timed {
 			_ = b.conn.SetReadDeadline(until)
 		}
-		if b.gaveWay() { // its end has set a deadline, which may be the one before
+		if b.gaveWay() { // the line above may have overwritten the deadline set by evict
 			return errGaveWay
 		}
 	}
@@ -202,7 +197,7 @@ func (b *heldBody) gaveWay() bool {
 	return b.gone
 }
 
-// grow waits for room and counts the next buffer, whose size it returns.
+// grow waits for the memory budget, charges the next buffer and returns its size.
 func (b *heldBody) grow(ctx context.Context, from, size int) int {
 	to := min(from*bodyGrowth, size)
 	b.mu.Lock()

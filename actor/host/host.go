@@ -17,34 +17,34 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Config says what a host runs and how much of it.
+// Config configures a [Host].
 type Config struct {
 	Classes   map[string]actor.Class
 	Secret    []byte // the cluster's ID secret
 	Store     *store.Store
 	Committer Committer
 	ShardOf   func(actor.ID) uint32
-	// Start is the node's start number, greater at each start: see record.ClientGateway
-	// for those of its gateways.
+	// Start is the node's start number, which increases with each restart. Gateway numbers derive
+	// from it.
 	Start uint64
-	// Network reaches the objects of other nodes, from the first SetOwnership on. nil: the
-	// node is a cluster by itself.
+	// Network reaches objects on other nodes. It must be usable from the first SetOwnership. It is
+	// nil for a standalone node.
 	Network record.Network
-	// FeatureLevel returns the level of the forms that every node of the cluster can
-	// read; it never falls. Nothing newer is written. nil: the newest.
+	// FeatureLevel returns the highest data format level that all nodes can read. It must never
+	// decrease. nil means the latest level.
 	FeatureLevel func() int
 	Log          *slog.Logger
 
-	IdleTimeout    time.Duration     // idle objects leave memory after it; 0 = DefaultIdleTimeout
-	MaxActivations int               // beyond it the least recently used one leaves, else ErrOverloaded; 0 = DefaultMaxActivations
-	KeyTTL         time.Duration     // for which the answers to calls with a key are kept; 0 = DefaultTTL
-	Ledger         *membudget.Budget // of the node; nil: one of the host's own
+	IdleTimeout    time.Duration     // default for Class.IdleTimeout; 0 means DefaultIdleTimeout
+	MaxActivations int               // objects of default size in memory; 0 means DefaultMaxActivations
+	KeyTTL         time.Duration     // lifetime of idempotency records; 0 means idempotency.DefaultTTL
+	Ledger         *membudget.Budget // nil means a private budget of the default size
 	Events         events.Hooks
-	// Ailing is called once, when the node should be given nothing more and be
-	// restarted; it must not block. nil: nothing is called.
+	// OnUnhealthy, if not nil, is called once when the node should be drained and restarted. It
+	// must not block.
 	Ailing func(reason string)
 
-	// fault builds the broken variants that tests of the checkers demand.
+	// fault holds the injected bugs; see WithFaults.
 	fault fault.Set
 }
 
@@ -56,7 +56,7 @@ const (
 
 // Host runs the objects of the shards that its node owns.
 type Host struct {
-	// Fixed after NewHost.
+	// Immutable.
 	classes   *Classes
 	store     *store.Store
 	committer *committer
@@ -64,7 +64,7 @@ type Host struct {
 	ledger    *membudget.Budget
 	events    events.Hooks
 	network   record.Network
-	fault     fault.Set // empty, but for tests
+	fault     fault.Set // empty except in tests
 
 	activations *activations
 	shards      *Shards
@@ -80,7 +80,6 @@ type Host struct {
 	work        *work
 }
 
-// fill replaces zero values by what they mean.
 func (c *Config) fill() {
 	if c.IdleTimeout <= 0 {
 		c.IdleTimeout = DefaultIdleTimeout
@@ -99,7 +98,7 @@ func (c *Config) fill() {
 	}
 }
 
-// New starts a host. It owns no shard until Shards.SetOwnership says so.
+// New starts a host. It owns no shard until [Shards.SetOwnership] is called.
 func New(cfg Config) (*Host, error) {
 	cfg.fill()
 	alarms, expiries := newTimetable(), newTimetable()
@@ -156,29 +155,27 @@ func New(cfg Config) (*Host, error) {
 	return h, nil
 }
 
-// Classes returns the classes of the node, with what is stored of them.
+// Classes returns the class registry.
 func (h *Host) Classes() *Classes { return h.classes }
 
-// IDs returns what makes and checks the IDs of the class with that name.
+// IDs is [Classes.IDs].
 func (h *Host) IDs(class string) (record.IDSource, bool) { return h.classes.IDs(class) }
 
-// IDsFrom returns what makes and checks the IDs that derive from a name, whether or
-// not this node has the class.
+// IDsFrom is [Classes.IDsFrom].
 func (h *Host) IDsFrom(idName string) record.IDSource { return h.classes.IDsFrom(idName) }
 
-// NewSequence returns the order of the calls of a stub that belongs to no object: they reach objects by way of
-// the network, with places of it.
+// NewSequence returns a sequence that orders the calls of a caller that is not an object.
 func (h *Host) NewSequence() *callorder.Sequence { return h.turns.NewSequence() }
 
-// Shards returns what is to be told of the shards of the node.
+// Shards returns the interface through which the cluster reports ownership changes.
 func (h *Host) Shards() *Shards { return h.shards }
 
-// Sockets returns what gateways need.
+// Sockets returns the interface for gateways.
 func (h *Host) Sockets() *Sockets { return h.sockets }
 
-// Close stops the host: new calls and messages are refused with ErrClosing, those
-// under way, and what they call, may end until ctx does, then all activations end. What was sealed is still
-// committed. It returns an error if a handler is still running then.
+// Close rejects new requests and messages with ErrClosing, waits for accepted events until ctx
+// ends, and then ends all activations. Sealed batches still commit. It returns an error if a
+// handler is still running when ctx ends.
 func (h *Host) Close(ctx context.Context) error {
 	if !h.work.close() {
 		return nil

@@ -88,7 +88,8 @@ func (c *caller) take() (fail func(err error)) {
 	return c.fail
 }
 
-// source is the socket from which a message or a close came. It is zero for other invocations.
+// socketSource is the socket from which a message or a close came. It is zero for other
+// invocations.
 type source struct {
 	conn   actor.SocketID // zero if the event is not ordered with the socket's other events
 	number uint64         // the sequence number of a message within its connection
@@ -218,7 +219,7 @@ func (s Scope) Post(f func(ctx context.Context)) {
 	p.Resume(f)
 }
 
-// isRefusal says that an error means: certainly not applied, certainly not run.
+// isRejection reports whether err guarantees that the operation had no effect.
 func isRefusal(err error) bool {
 	for _, refusal := range []error{actor.ErrRejected, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing} {
 		if errors.Is(err, refusal) {

@@ -13,9 +13,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// claim reports whether the event's call is to run. A call whose key was used before
-// does not: it is answered by what is known of the key. That reveals state, so it
-// leaves through the output gate as every answer does.
+// claimKey reports whether the handler should run. If the idempotency key is already known, it
+// queues the stored response or an error instead. Both reveal state, so they pass the output gate.
 func (w *responseWriter) claim() (run bool) {
 	act, key := w.act, w.ev.key
 	if key == nil {
@@ -24,7 +23,7 @@ func (w *responseWriter) claim() (run bool) {
 	before, verdict := keyLookup{act, key}.find()
 	act.mu.Lock()
 	defer act.pumpAndUnlock()
-	if act.life.ended { // the event was told
+	if act.life.ended { // the event has already been failed
 		return false
 	}
 	act.host.events.Idempotency(keyedVerdict(before != nil, verdict))
@@ -45,18 +44,17 @@ func (w *responseWriter) claim() (run bool) {
 		}})
 		return false
 	}
-	// From here on the event has something to commit, whatever it does: its first
-	// batch says that it has started, or what its answer is.
+	// The event now commits a batch even if it writes nothing: a start record or the response.
 	act.writes.StartRequest(key)
 	return true
 }
 
-// replay returns the kept answer of a call as it is given again.
+// replay converts a stored response for a retry.
 func replay(a *idempotency.Response) part {
 	return part{status: a.Status, header: a.ReplayHeader(), body: a.Body, end: true}
 }
 
-// keyedVerdict puts what a keyLookup has found into a word.
+// keyedVerdict classifies the result of a lookup for metrics.
 func keyedVerdict(replayed bool, err error) events.IdempotencyOutcome {
 	switch {
 	case replayed:
@@ -76,15 +74,15 @@ func keyedVerdict(replayed bool, err error) events.IdempotencyOutcome {
 	}
 }
 
-// keyLookup finds out what is known of a call's key. The call's event holds the gate, so no
-// other call begins or ends meanwhile.
+// idempotencyLookup looks up the key of a request. That request holds the input gate, so no other
+// one starts or ends meanwhile.
 type keyLookup struct {
 	act *activation
 	key *idempotency.Key
 }
 
-// find returns the answer that was given under the key, or why the call must not run, or
-// neither.
+// find returns the stored response, or the reason to reject the request. If both are nil, the
+// request may run.
 func (l keyLookup) find() (*idempotency.Response, error) {
 	act, key := l.act, l.key
 	act.mu.Lock()
@@ -103,7 +101,7 @@ func (l keyLookup) find() (*idempotency.Response, error) {
 	record, ok, err := act.host.store.IdempotencyRecord(act.target.ID, key.Text)
 	switch {
 	case err != nil:
-		return nil, act.fault("could not read the record of a request key", err.Error(), "")
+		return nil, act.fault("could not read an idempotency record", err.Error(), "")
 	case !ok:
 		return nil, l.room()
 	case record.Expires <= time.Now().UnixMilli():
@@ -112,7 +110,7 @@ func (l keyLookup) find() (*idempotency.Response, error) {
 	return l.compare(record.Fingerprint, record.Response, actor.ErrPartiallyApplied)
 }
 
-// compare compares the call with the one that used its key before.
+// compare checks the request against an earlier one with the same key.
 func (l keyLookup) compare(fingerprint record.Fingerprint, answer []byte, unanswered error) (*idempotency.Response, error) {
 	switch {
 	case l.key.Fingerprint != fingerprint && !l.act.host.fault.Has(fault.OneFingerprint):
@@ -124,12 +122,13 @@ func (l keyLookup) compare(fingerprint record.Fingerprint, answer []byte, unansw
 	}
 	before, err := idempotency.DecodeResponse(answer)
 	if err != nil {
-		return nil, l.act.fault("could not read the answer under a request key", err.Error(), "")
+		return nil, l.act.fault("could not decode a stored response", err.Error(), "")
 	}
 	return before, nil
 }
 
-// answerEarly is the mistake of fault.EarlyAnswer.
+// injectEarlyResponse is an injected bug: it commits a stored response ahead of the handler's
+// writes.
 func answerEarly(act *activation, b *record.Batch) {
 	if act.host.fault.Has(fault.EarlyResponse) && len(b.Idempotency) > 0 && b.Idempotency[0].Op == record.IdempotencyCompleted {
 		early := &record.Batch{Object: b.Object, Idempotency: b.Idempotency}
@@ -137,9 +136,8 @@ func answerEarly(act *activation, b *record.Batch) {
 	}
 }
 
-// tooLarge ends the activation of a call with a key whose answer cannot be kept:
-// what it wrote since its last outside wait is dropped, as after a panic, since a
-// retry must not find the writes without the answer.
+// tooLarge ends the activation because the response cannot be stored. That discards the unsealed
+// writes, which must not commit without the response.
 func (w *responseWriter) tooLarge() error {
 	w.act.end(actor.ErrResponseTooLarge, w.ev)
 	return actor.ErrResponseTooLarge

@@ -7,21 +7,20 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// keyedAtLeast is how long a record is there for a retry before it may go for a new one.
+// minKeyRetention is the age below which an idempotency record is never evicted.
 const keyedAtLeast = 10 * time.Minute
 
-// room checks the bounds before one more key is used. At that of its client the
-// client's oldest records go with the call's first batch, if they have been there long
-// enough for a retry; answers that are younger are never dropped.
+// reserve checks the limits for a new key. If the client is over its share, its oldest records
+// beyond minKeyRetention are deleted in the request's first batch.
 func (l keyLookup) room() error {
 	act, host, key, object := l.act, l.act.host, l.key, l.act.target.ID
 	all, err := host.store.IdempotencyTotals(object)
 	if err != nil {
-		return act.fault("could not count an object's request keys", err.Error(), "")
+		return act.fault("could not count an object's idempotency keys", err.Error(), "")
 	}
 	own, err := host.store.ClientIdempotencyTotals(object, key.Client)
 	if err != nil {
-		return act.fault("could not count a client's request keys", err.Error(), "")
+		return act.fault("could not count a client's idempotency keys", err.Error(), "")
 	}
 	act.mu.Lock()
 	running, ownRunning := act.writes.Requests.Count(key.Client)
@@ -30,7 +29,7 @@ func (l keyLookup) room() error {
 	own.Keys += ownRunning
 	over := host.keys.limits.Excess(all, own)
 	if key.Client == (record.ClientID{}) && !host.keys.limits.Full(all) {
-		over = 0 // objects, which are trusted
+		over = 0 // object calls have no per-client limit
 	}
 	if over == 0 {
 		return nil
@@ -38,7 +37,7 @@ func (l keyLookup) room() error {
 	until := time.Now().Add(host.keys.limits.TTL - keyedAtLeast).UnixMilli()
 	oldest, err := host.store.OldestKeys(object, key.Client, until, over)
 	if err != nil {
-		return act.fault("could not read a client's request keys", err.Error(), "")
+		return act.fault("could not read a client's idempotency keys", err.Error(), "")
 	}
 	if len(oldest) == 0 {
 		return actor.ErrTooManyIdempotencyKeys

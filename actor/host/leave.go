@@ -10,33 +10,28 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/fault"
 )
 
-// Leaving a shard has to find a moment at which no call is under way in it, without
-// stopping the objects that have nothing to do with a call that takes long. So the
-// shard works on while such calls end. Only then its door is shut, which lets those
-// that are short end one after the other, and if one turns out to take long the door
-// is opened again.
+// A handover needs a moment with no request in progress. The shard keeps serving until its slow
+// requests finish, and then closes a barrier to drain the fast ones. If one of those turns out to
+// be slow, the barrier reopens.
 
 const (
-	// shutWait bounds how long the door of a shard is shut for a try, and so how long
-	// calls of other objects wait. A call that has run for as long takes long.
+	// barrierTimeout limits how long the barrier stays closed per attempt. A request that runs this
+	// long is slow.
 	shutWait = 500 * time.Millisecond
-	// shutLook is how often Leave looks while the door is shut, openLook while it is open.
+	// Polling intervals while the barrier is closed and open.
 	shutLook = 2 * time.Millisecond
 	openLook = 20 * time.Millisecond
 )
 
-// Leave is called before this node gives a shard to another by its own choice: what
-// runs by then would be cut off. It returns when no call is under way and the outputs
-// of all have left; new ones wait from then on until Stay, or the next SetOwnership,
-// and are refused if the shard is gone. A call that takes longer than until ctx ends
-// is not waited for, nor is an alarm that takes longer than half a second. Socket messages and
-// closes count as calls, because a handler that has had an effect is not run again.
+// Leave drains a shard before a planned handover. It returns when no request, message or close is
+// in progress and their outputs are sent, or when ctx ends. Alarms get half a second. New requests
+// then wait until Stay or SetOwnership, and are rejected if the shard has moved.
 func (s *Shards) Leave(ctx context.Context, shard uint32) {
 	if s.fault.Has(fault.EarlyHandover) {
 		return
 	}
 	patient, cancel := ctx, context.CancelFunc(func() {})
-	if end, ok := ctx.Deadline(); ok { // the last try has its time, too
+	if end, ok := ctx.Deadline(); ok { // reserve time for a last attempt
 		patient, cancel = context.WithDeadline(ctx, end.Add(-shutWait))
 	}
 	defer cancel()
@@ -50,7 +45,7 @@ func (s *Shards) Leave(ctx context.Context, shard uint32) {
 			return
 		}
 		s.doors.open(shard)
-		breath := time.NewTimer(shutWait) // for those who waited at the door
+		breath := time.NewTimer(shutWait) // serve the requests that waited at the barrier
 		select {
 		case <-breath.C:
 		case <-patient.Done():
@@ -59,9 +54,8 @@ func (s *Shards) Leave(ctx context.Context, shard uint32) {
 	}
 }
 
-// empty shuts the door and reports whether nothing is under way behind it any more.
-// Calls of other objects pass while an event of the shard waits outside: it may be
-// for what they are asked.
+// tryDrain closes the barrier and reports whether the shard became idle in time. Object calls pass
+// while a handler is at a yield point, because it may be waiting for them.
 func (s *Shards) empty(ctx context.Context, shard uint32) bool {
 	ctx, cancel := context.WithTimeout(ctx, shutWait)
 	defer cancel()
@@ -79,8 +73,8 @@ func (s *Shards) empty(ctx context.Context, shard uint32) bool {
 	})
 }
 
-// await returns true when left keeps none of the shard's activations. It looks at
-// those that it kept, and at all again when there are none of these.
+// await polls until filter keeps none of the shard's activations, and reports false if ctx ends
+// first. It rescans the whole shard only when the previous candidates are done.
 func (s *Shards) await(ctx context.Context, shard uint32, every time.Duration, left func([]*activation) []*activation) bool {
 	look := time.NewTicker(every)
 	defer look.Stop()
@@ -97,11 +91,10 @@ func (s *Shards) await(ctx context.Context, shard uint32, every time.Duration, l
 	return true
 }
 
-// Stay ends the wait of calls: the shard was given away, or is not any more.
+// Stay opens the barrier after a completed or cancelled handover.
 func (s *Shards) Stay(shard uint32) { s.doors.open(shard) }
 
-// bars returns a channel that is closed when there is news, if a call has to wait at
-// the door of its object's shard; otherwise nil.
+// blocked is handoverBarriers.blocked for the shard of an object.
 func (s *Shards) bars(object actor.ID, client bool) (news <-chan struct{}) {
 	if s.doors.allOpen() {
 		return nil
@@ -109,8 +102,7 @@ func (s *Shards) bars(object actor.ID, client bool) (news <-chan struct{}) {
 	return s.doors.bars(s.of(object), client)
 }
 
-// enter has a call wait while the door of its object's shard is shut. The error is
-// ErrClosing, or ErrCallerLeft.
+// awaitBarrier waits until a request may pass. The error is ErrClosing or ErrCallerLeft.
 func (s *Shards) enter(caller context.Context, object actor.ID, client bool, closing <-chan struct{}) error {
 	for {
 		news := s.bars(object, client)
@@ -182,9 +174,9 @@ func takesLong(act *activation, resume <-chan struct{}) bool {
 	return act.any(slow, func(ev *event) bool { return ev.kind == events.Request && time.Since(ev.progress.posted) >= shutWait })
 }
 
-// underWay reports whether something of an activation is under way that Leave waits for since the
-// door was shut: calls, because there are no new ones, and of the rest what ran by then and
-// not for long. outside means that an event of it is in an outside wait.
+// drainStatus reports whether the handover must wait for the activation, and whether an event that
+// it waits for is at a yield point. Events that can be rerun count only if they are recent and
+// began before the barrier closed.
 func underWay(act *activation, shut time.Time) (waits, outside bool) {
 	counts := func(ev *event) bool {
 		began := ev.progress.began
@@ -195,8 +187,7 @@ func underWay(act *activation, shut time.Time) (waits, outside bool) {
 	return waits, outside
 }
 
-// any reports whether began is true for an event that began, or of which an output waits, or
-// waits for one that waits for the gate.
+// any is inputGate.any, but also applies began to the events of queued outputs.
 func (act *activation) any(began, waits func(ev *event) bool) bool {
 	act.mu.Lock()
 	defer act.mu.Unlock()

@@ -9,18 +9,17 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Feature levels from which on the nodes of a cluster can read more than at its
-// beginning. The cluster agrees on one (Config.FeatureLevel).
+// The feature levels that introduced each format. See Config.FeatureLevel.
 const (
-	levelSections = 2 // batches of version 2
-	levelVersions = 3 // and versions of classes in them, which nodes before it would not heed
-	levelPages    = 4 // and pages of objects' databases
-	levelAdmin    = 6 // and page checksums and administrative operations
+	levelSections = 2 // batch format version 2
+	levelVersions = 3 // class versions
+	levelPages    = 4 // SQL pages
+	levelAdmin    = 6 // page checksums and administrative operations
 )
 
 var errAdminLevel = errors.New("actor: this operation needs feature level 6; upgrade all nodes and remove --feature-level")
 
-// committer is the Committer of a host, with the forms of batches that may be written.
+// batchCommitter wraps a Committer and encodes batches for the cluster's feature level.
 type committer struct {
 	Committer
 
@@ -40,12 +39,12 @@ func (c *committer) Commit(object actor.ID, ownership uint64, batch []byte, done
 	})
 }
 
-// write commits a batch under an ownership of its object.
+// write encodes and commits a batch.
 func (c *committer) write(ownership uint64, b *record.Batch, done func(error)) {
 	c.Commit(b.Object, ownership, c.encode(b), done)
 }
 
-// encode returns a batch in the newest form that every node of the cluster can read.
+// encode uses the newest format that all nodes can read.
 func (c *committer) encode(b *record.Batch) []byte {
 	if c.featureLevel() < levelSections {
 		return b.AppendAs(nil, record.BatchVersion1)
@@ -54,10 +53,10 @@ func (c *committer) encode(b *record.Batch) []byte {
 	return b.Append(nil)
 }
 
-// marksGateways reports whether batches can say how far single gateways are.
+// hasGatewayAcks reports whether batches can record acknowledgements per gateway.
 func (c *committer) marksGateways() bool { return c.featureLevel() >= levelSections }
 
-// marksVersions reports whether batches can say which version of its class an object has.
+// hasClassVersions reports whether batches can record the class version.
 func (c *committer) marksVersions() bool { return c.featureLevel() >= levelVersions }
 
 // hasPages reports whether batches can have pages.

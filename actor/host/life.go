@@ -1,38 +1,34 @@
 package host
 
-// life is how far an activation has come, and what it leaves behind:
-//
-//	running ──► ended ──► settled
-//
-// It is settled when nothing of it is under way any more; only then may the next activation
-// of the object read state. It is guarded by activation.mu, but for the channels, which are fixed.
+// lifecycle tracks an activation from running through ended to settled. The channels are immutable;
+// the other fields are guarded by activation.mu.
 type life struct {
 	done    chan struct{} // closed when the activation ends
 	settled chan struct{} // closed when it is settled
 
 	ended   bool
 	removed bool  // from the host's table
-	pending int32 // batches without an answer, and whatever else the next activation waits for
+	pending int32 // batches in flight and other holds
 
-	last       func()   // tells the object; nil: it was told, or does not want to know
-	successors []*event // did not begin before the end; the next activation takes them
+	last       func()   // the scheduled Deactivate, or nil
+	successors []*event // unstarted events for the next activation
 }
 
 func newLife() life { return life{done: make(chan struct{}), settled: make(chan struct{})} }
 
-// end ends the activation, once.
+// end must be called at most once.
 func (l *life) end() {
 	l.ended = true
 	close(l.done)
 }
 
-// hold keeps the activation from being settled until release is called as often.
+// hold keeps the activation from settling until the matching release.
 func (l *life) hold() { l.pending++ }
 
 func (l *life) release() { l.pending-- }
 
-// settle reports whether the activation is settled, and lets the next one begin then.
-// quiet says that no output waits or leaves.
+// settle marks an ended activation as settled if it has no holds and its output gate is quiet. It
+// reports whether the activation is settled.
 func (l *life) settle(quiet bool) bool {
 	if !l.ended || l.pending > 0 || !quiet {
 		return false
@@ -45,14 +41,13 @@ func (l *life) settle(quiet bool) bool {
 	return true
 }
 
-// remove reports, once, that the activation is to be taken out of the host's table.
+// remove reports true on its first call, whose caller removes the activation from the table.
 func (l *life) remove() bool {
 	first := !l.removed
 	l.removed = true
 	return first
 }
 
-// handOver returns the events for the next activation, once.
 func (l *life) handOver() []*event {
 	successors := l.successors
 	l.successors = nil

@@ -8,21 +8,21 @@ import (
 const (
 	blockTimeout = 30 * time.Second // BlockConcurrencyWhile, and the start of an object
 	taskTimeout  = 15 * time.Minute // how long WaitUntil keeps an object in memory
-	bodyTimeout  = 30 * time.Second // reading a body whose length is known
-	bodySilence  = time.Second      // after which a body of unknown length is streamed
+	bodyTimeout  = 30 * time.Second // before a slow body of unknown length is streamed
+	bodySilence  = time.Second      // before a stalled body of unknown length is streamed
 )
 
-// Limits of what waits.
+// Buffer and queue limits.
 const (
 	maxMailboxBytes   = 16 << 20
 	bodyBytes         = 1 << 20   // read before the event starts
-	answerBufferBytes = 64 << 10  // of an answer; what would run over is flushed
-	answerQueueBytes  = 256 << 10 // flushed and not yet taken by the client; then the handler waits
-	maxAlarmRuns      = 256       // alarm runs under way on one node
+	answerBufferBytes = 64 << 10  // a response is flushed at this size
+	answerQueueBytes  = 256 << 10 // flushed but unread; more causes backpressure
+	maxAlarmRuns      = 256       // concurrent alarms per node
 )
 
-// Pauses after runs of alarms that the object's code did not break.
+// Retry delays after failures that the object's code did not cause.
 const (
-	alarmPlatformGap = time.Second // before a run that the platform broke is tried again
-	classGap         = time.Minute // likewise, if the node's program cannot run the object
+	alarmPlatformGap = time.Second // transient failures
+	classGap         = time.Minute // the node cannot run the object
 )

@@ -8,8 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// listTagged merges the object's view with the Store. Both are in order; where
-// both have a key, the view's write is the newer one.
+// listTagged merges buffered writes with stored entries. A buffered write wins if both have a key.
 func (s *Storage) listTagged(ctx context.Context, opt actor.ListOptions) ([]actor.Entry, error) {
 	r, err := keyRange(opt)
 	if err != nil {
@@ -39,9 +38,9 @@ func (s *Storage) listTagged(ctx context.Context, opt actor.ListOptions) ([]acto
 	return m.entries, nil
 }
 
-// merge collects a list from writes and from stored entries that come in order.
+// listMerger merges two sorted sequences into the result of List.
 type merge struct {
-	writes  []record.Write // not taken yet, ascending by key
+	writes  []record.Write // remaining buffered writes, ascending by key
 	reverse bool
 	limit   int
 
@@ -50,7 +49,7 @@ type merge struct {
 	full    bool
 }
 
-// stored takes the next entry of the Store; false ends the iteration.
+// stored consumes the next stored entry, and reports whether to continue.
 func (m *merge) stored(key string, value []byte) bool {
 	for len(m.writes) > 0 && !m.full {
 		order := strings.Compare(m.next().Key, key)
@@ -78,7 +77,6 @@ func (m *merge) next() record.Write {
 	return m.writes[0]
 }
 
-// take adds the next write and removes it from those that wait.
 func (m *merge) take() {
 	w := m.next()
 	if m.reverse {

@@ -7,11 +7,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
-// listener gets what comes over a ClientSocket, in events of its object.
+// socketListener is the callback registered by ClientSocket.Listen.
 type listener struct {
 	hear    func(ctx context.Context, m actor.Message, err error)
-	section *section // in which it began to listen
-	posted  bool     // an event is on its way, or the last one has run. Guarded by ClientSocket.mu
+	section *section // in which Listen was called
+	posted  bool     // an event is pending, or the final one has run; guarded by ClientSocket.mu
 }
 
 // Listen implements actor.ClientSocket.
@@ -31,7 +31,8 @@ func (c *ClientSocket) Listen(ctx context.Context, hear func(ctx context.Context
 	return nil
 }
 
-// wakeListener posts an event if there is something to hear. One at a time keeps the order, and needs no bound of its own.
+// wakeListener posts an event for the next message or the close. At most one is pending, which
+// preserves order.
 func (c *ClientSocket) wakeListener() {
 	c.mu.Lock()
 	l := c.listener

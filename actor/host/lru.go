@@ -2,13 +2,12 @@ package host
 
 import "time"
 
-// lruEntry is an activation's place in the order of use. The list is circular
-// around the root that the class has: root.next was used longest ago.
+// lruEntry is a node of a circular LRU list. The sentinel's next is the least recently used.
 type lruEntry struct {
 	act        *activation
 	prev, next *lruEntry
 	used       time.Time // end of its last event
-	looked     time.Time // when the sweeper found it busy after that
+	looked     time.Time // when the sweeper last found it busy
 }
 
 func (e *lruEntry) since() time.Time {
@@ -33,7 +32,7 @@ func (e *lruEntry) unlink() bool {
 	return true
 }
 
-// pushBack makes used, in the list of the root e, the one that was used last.
+// pushBack moves used to the most recent end of the list whose sentinel is e.
 func (e *lruEntry) pushBack(used *lruEntry) {
 	used.unlink()
 	used.prev, used.next = e.prev, e

@@ -6,20 +6,18 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// mailbox is the events that wait for an activation's gate, in the order in which they
-// came: new ones, and those that come back from an outside wait. One message of each socket
-// waits or runs at a time; its lane keeps those behind it. Only events that did not begin
-// count against the bounds. It is guarded by activation.mu.
+// mailbox is the FIFO queue of events that wait for the input gate. Only unstarted events count
+// against its limits. It is guarded by activation.mu.
 type mailbox struct {
 	waiting  queue[*event]
-	sections *sections // nil: none is open, and nothing is held back
+	sections *sections // nil unless a critical section or a reload holds events back
 	lanes    lanes
-	events   int    // that did not begin
-	bytes    int64  // of these
-	space    signal // events began
+	events   int    // number of unstarted events
+	bytes    int64  // their total size
+	space    signal // capacity was freed
 }
 
-// wait lets an event wait for the gate, or for the end of the sections that keep it out.
+// wait queues an event for the gate, or holds it back while a critical section excludes it.
 func (m *mailbox) wait(ev *event) {
 	if m.sections.lets(ev) {
 		m.waiting.push(ev)
@@ -28,8 +26,8 @@ func (m *mailbox) wait(ev *event) {
 	}
 }
 
-// full returns nil if one more event may come, and otherwise a channel that is closed when
-// there may be room again. An event of any size may come if no other has bytes.
+// full returns nil if an event fits, or else a channel that is closed when there may be room. Any
+// size fits if no bytes are queued.
 func (m *mailbox) full(size int64, most int) <-chan struct{} {
 	if m.events >= most || m.bytes > 0 && m.bytes+size > maxMailboxBytes {
 		return m.space.waitLocked()
@@ -37,7 +35,7 @@ func (m *mailbox) full(size int64, most int) <-chan struct{} {
 	return nil
 }
 
-// add takes in an event that did not begin.
+// add queues an unstarted event.
 func (m *mailbox) add(ev *event) {
 	if l := m.lanes[ev.source.conn]; l == nil || !l.paused || !ev.isFirst() {
 		m.events++
@@ -87,7 +85,7 @@ func (m *mailbox) unpause(conn actor.SocketID) {
 	}
 }
 
-// precede puts events without bytes in front of all that wait.
+// pushFront queues events of size zero ahead of all others.
 func (m *mailbox) precede(first []*event) {
 	m.events += len(first)
 	for _, ev := range append(first, m.waiting.takeAll()...) {
@@ -102,7 +100,7 @@ func (m *mailbox) began(ev *event) {
 	m.space.broadcast()
 }
 
-// ended lets the event wait that was behind ev in its lane.
+// ended admits the next event in the lane of ev.
 func (m *mailbox) ended(ev *event) {
 	if follower := m.lanes.next(ev); follower != nil {
 		m.wait(follower)

@@ -9,27 +9,22 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// The version of its class stands in the record of each object that stores anything.
-// An object without that mark has version 0: it is from before there were versions, or
-// its class never had another one.
-
-// VersionError refuses an object whose storage was written by a newer version of its
-// class than this node has. It is an ErrOverloaded: nothing ran.
+// VersionError rejects a request because a newer version of the class wrote the object's storage.
 type VersionError struct {
-	Stored int // the version of what is stored
-	Known  int // that of the class on this node
+	Stored int // the version in the object's record
+	Known  int // the version of the class on this node
 }
 
-// Error says which versions do not fit.
+// Error implements error.
 func (e *VersionError) Error() string {
 	return fmt.Sprintf("actor: the object was written by version %d of its class, and this node has version %d", e.Stored, e.Known)
 }
 
-// Unwrap makes it a refusal.
+// Unwrap returns actor.ErrOverloaded, which makes the error a rejection.
 func (e *VersionError) Unwrap() error { return actor.ErrOverloaded }
 
-// migrate brings the object's storage to the version of its class. The migration is one
-// batch with the mark of the version. It reports whether the activation goes on.
+// migrate runs Class.Migrate if needed, and seals its writes in one batch with the new version. It
+// reports whether the activation continues.
 func (s *starting) migrate(ctx context.Context) bool {
 	act, ev := s.act, s.event
 	act.mu.Lock()
@@ -39,7 +34,7 @@ func (s *starting) migrate(ctx context.Context) bool {
 	if !due {
 		return true
 	}
-	began, err := time.Now(), errors.New("it did not return")
+	began, err := time.Now(), errors.New("the migration did not return")
 	defer func() { act.host.events.Migrated(act.class.name, time.Since(began), err) }()
 	err = act.class.Migrate(ctx, &act.state, from)
 	if open := ev.unfinished(); err == nil && open != "" {

@@ -8,9 +8,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// multicastLocked sends a message to the sockets that the options name. What gateways understand is a
-// broadcast with exceptions. So where most of a gateway's sockets are chosen it gets one frame that
-// names the others, and where few are it gets a frame for each.
+// multicastLocked sends a message to opt.Only. Each gateway gets either one broadcast with
+// exceptions or one frame per recipient, whichever is smaller.
 func (act *activation) multicastLocked(ev *event, message *record.Frame, opt actor.BroadcastOptions) error {
 	chosen := make(map[actor.Socket]struct{}, len(opt.Only))
 	for _, s := range opt.Only {
@@ -40,7 +39,7 @@ func (act *activation) multicastLocked(ev *event, message *record.Frame, opt act
 		frames = append(frames, frame)
 		growth += writebuffer.FrameGrowth(&frame, 1)
 		if len(frames) > 1 {
-			growth -= len(frame.Data) // a batch has them once
+			growth -= len(frame.Data) // a batch stores the payload once
 		}
 	}
 	var gateways []uint64

@@ -1,13 +1,13 @@
 package host
 
-// itself is the network of a node that is a cluster by itself: all objects are its own, and
-// a gateway that is not connected never will be.
+// localNetwork is the network of a standalone node. All objects are local, and a disconnected
+// gateway never reconnects.
 type itself struct{ *Host }
 
 // GatewayOver implements record.Network.
 func (itself) GatewayOver(uint64) bool { return true }
 
-// alone reports whether the node is a cluster by itself.
+// standalone reports whether the host runs without other nodes.
 func (h *Host) alone() bool {
 	_, alone := h.network.(itself)
 	return alone

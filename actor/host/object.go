@@ -4,8 +4,8 @@ import (
 	"net/http"
 )
 
-// made returns what a class made: an object with typed methods is wrapped, and its
-// further abilities are its own.
+// unwrapObject returns the value that may implement the optional handler interfaces. actor.ClassOf
+// wraps that value.
 func made(object http.Handler) any {
 	if wrapped, ok := object.(interface{ Unwrap() any }); ok {
 		return wrapped.Unwrap()

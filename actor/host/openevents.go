@@ -2,14 +2,13 @@ package host
 
 import "iter"
 
-// openEvents are the events of an activation that began and are not over, in the order in
-// which they began. There may be thousands, so an event knows its neighbours. The zero value
-// is empty. It is guarded by activation.mu.
+// openEvents is an intrusive circular list of the events that have started and not finished, in
+// start order. The zero value is empty. It is guarded by activation.mu.
 type openEvents struct {
-	first *event // its before is the last one
+	first *event
 }
 
-// neighbours are the events that began before and after an event, in a circle.
+// eventLinks links an event into openEvents.
 type neighbours struct {
 	before, after *event
 }
@@ -28,7 +27,7 @@ func (o *openEvents) add(ev *event) {
 	o.first.open.before = ev
 }
 
-// remove takes an event out, if it is there.
+// remove does nothing if ev is not in the list.
 func (o *openEvents) remove(ev *event) {
 	before, after := ev.open.before, ev.open.after
 	if after == nil {
@@ -46,7 +45,7 @@ func (o *openEvents) remove(ev *event) {
 	}
 }
 
-// all returns the events. The one that was returned last may be removed.
+// all iterates over the events. The loop body may remove the current one.
 func (o *openEvents) all() iter.Seq[*event] {
 	return func(yield func(*event) bool) {
 		for ev := o.first; ev != nil; {
@@ -62,7 +61,6 @@ func (o *openEvents) all() iter.Seq[*event] {
 	}
 }
 
-// any reports whether is is true for one of them.
 func (o *openEvents) any(is func(ev *event) bool) bool {
 	for ev := range o.all() {
 		if is(ev) {

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/fault"
 )
 
-// emitLocked adds an output of an event; it may leave as soon as pumpAndUnlock releases the
-// lock. The event's writes that are not sealed yet bind it to their batch; without such
-// writes it waits for what was sealed before. The activation has not ended.
+// emitLocked queues an output, which depends on the current batch if that has writes, and otherwise
+// on the last sealed one. The activation must not have ended, and the caller must unlock with
+// flushAndUnlock.
 func (act *activation) emitLocked(o output) {
 	o.dep, o.proved = act.writes.Dependency()
 	o.proved = o.proved || act.host.fault.Has(fault.NoOwnershipProof)
@@ -53,10 +53,9 @@ func (act *activation) yieldUntilCommitted(ctx context.Context, sideEffect bool,
 	return cmp.Or(ended, err)
 }
 
-// pumpAndUnlock releases the outputs that may leave, in order, then mu, and takes a settled
-// activation out of the host's table. It ends every section that may have made or freed an
-// output. Only one goroutine releases outputs at a time; the lock is not held while one is sent
-// or a proof is asked for.
+// flushAndUnlock sends the outputs that are ready, releases mu, and removes a settled activation
+// from the table. Code that may have queued or unblocked an output must unlock with it. One
+// goroutine sends at a time, and releases mu around each send or proof.
 func (act *activation) pumpAndUnlock() {
 	if !act.outputs.sending {
 		act.outputs.sending = true
@@ -71,7 +70,7 @@ func (act *activation) pumpAndUnlock() {
 	}
 }
 
-// pumpLocked does what can be done for the first output, and reports whether that was anything.
+// flushOneLocked advances the first output, and reports whether it made progress.
 func (act *activation) pumpLocked() bool {
 	committed := act.writes.Committed()
 	if act.host.fault.Has(fault.NoOutputGate) {
@@ -87,10 +86,9 @@ func (act *activation) pumpLocked() bool {
 		out.send(nil)
 		act.mu.Lock()
 	case stepProve:
-		// The commit of an event's own writes is a proof that this node still owned the object after
-		// an output was made. That of writes before it is none: they may have been committed, and
-		// the ownership lost, before the event began.
-		if act.outputs.proved == nil { // once: an output must not cost an allocation
+		// Only a batch sealed after the output was queued proves ownership. An earlier batch may
+		// have committed, and the shard moved, before the event began.
+		if act.outputs.proved == nil { // cached to avoid an allocation per output
 			act.outputs.proved = act.proofAnswered
 		}
 		proved := act.outputs.prove(act.host.fault.Has(fault.ReorderOutputs))
@@ -103,8 +101,7 @@ func (act *activation) pumpLocked() bool {
 	return true
 }
 
-// proofAnswered takes the answer to a proof: on the goroutine that asked, as a rule.
-// Without a proof nothing more leaves.
+// onProof handles the result of Committer.Prove. A failure fences the activation.
 func (act *activation) proofAnswered(err error) {
 	act.mu.Lock()
 	act.outputs.answered(err == nil)

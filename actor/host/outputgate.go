@@ -2,37 +2,35 @@ package host
 
 import "slices"
 
-// outputGate is the queue of all that could reveal a write, in the order in which the
-// object made it. An output leaves when its batch is committed and it is proved that this
-// node still owned the object after it was made; it waits for no later batch. The gate sends nothing
-// itself. It is guarded by activation.mu.
+// outputGate is the FIFO queue of everything that could reveal a write. An output is released once
+// its batch has committed and this node is known to have owned the object after the output was
+// queued. It is guarded by activation.mu.
 type outputGate struct {
 	queue   queue[output]
 	lost    loss
-	sending bool        // a goroutine releases outputs, and has let go of the lock for that
-	proving int32       // outputs that the proof under way will serve; 0 = there is none
-	proved  func(error) // takes the answer to a proof; nil until one is needed
+	sending bool        // a goroutine is in flushAndUnlock
+	proving int32       // outputs covered by the proof in flight; 0 if there is none
+	proved  func(error) // cached activation.onProof
 }
 
-// output is something that may leave when batch dep is committed.
+// gatedOutput is a response, frame or call that waits for batch dep to commit.
 type output struct {
 	dep    uint64
 	ev     *event
-	proved bool            // that dep commits proves the ownership, or a proof has come
-	acts   bool            // leaving, it does something that no refusal can take back
-	send   func(err error) // must not block; err says that the output is dropped, and why
+	proved bool            // ownership is proved, or the commit of dep will prove it
+	acts   bool            // once it is sent, the invocation can no longer be rejected
+	send   func(err error) // must not block; gets an error if the output is dropped
 }
 
-// step is what can be done for the first output of a gate.
+// outputAction is the next step for the first queued output.
 type step int
 
 const (
-	stepNone  step = iota // it waits for something that comes by itself, or there is none
-	stepProve             // it needs a proof
-	stepSend              // it may leave
+	stepNone  step = iota // the queue is empty or blocked
+	stepProve             // request an ownership proof
+	stepSend              // send the output
 )
 
-// next returns what can be done now.
 func (g *outputGate) next(committed uint64) step {
 	o := g.queue.peek()
 	switch {
@@ -47,18 +45,18 @@ func (g *outputGate) next(committed uint64) step {
 	}
 }
 
-// take returns the first output, which is to be sent now.
+// dequeue removes the first output, which the caller must send.
 func (g *outputGate) take() output {
 	o := g.queue.pop()
 	o.ev.escaped = o.ev.escaped || o.acts
 	return o
 }
 
-// idle reports whether nothing waits or leaves.
+// idle reports whether no output is queued or being sent.
 func (g *outputGate) idle() bool { return g.queue.len() == 0 && !g.sending }
 
-// prove notes that a proof is asked for now, which serves all outputs that were made before. It
-// returns what takes the answer. reorder is the mistake of fault.Reordered.
+// prove starts a proof that covers all queued outputs, and returns its callback. reorder injects
+// the bug fault.Reordered.
 func (g *outputGate) prove(reorder bool) (answer func(error)) {
 	g.proving = int32(g.queue.len())
 	if reorder {
@@ -67,8 +65,8 @@ func (g *outputGate) prove(reorder bool) (answer func(error)) {
 	return g.proved
 }
 
-// answered takes the answer to a proof. Since it was asked for, the queue has only grown at
-// its end, or was emptied for good.
+// proofDone applies the result of a proof. Since prove, the queue has only been appended to or
+// permanently emptied.
 func (g *outputGate) answered(good bool) {
 	served := g.queue.all()
 	served = served[:min(int(g.proving), len(served))]
@@ -80,8 +78,8 @@ func (g *outputGate) answered(good bool) {
 	}
 }
 
-// loosen frees outputs that were made while the event had writes which a transaction then
-// rolled back: their batch, the current one, will never be sealed for them.
+// detachFrom makes outputs depend on the previous batch, because a rollback has emptied the current
+// one and it will not be sealed.
 func (g *outputGate) loosen(current uint64) {
 	all := g.queue.all()
 	for i := range all {
@@ -91,8 +89,8 @@ func (g *outputGate) loosen(current uint64) {
 	}
 }
 
-// lose notes why nothing more may leave, and reports whether that is news. batch is the one
-// that was not applied, 0 if the cause is another.
+// fence blocks the outputs that depend on batch or a later one. It reports false if they were
+// already blocked.
 func (g *outputGate) lose(cause error, batch uint64) bool {
 	if g.lost.covers(batch) {
 		return false
@@ -101,8 +99,8 @@ func (g *outputGate) lose(cause error, batch uint64) bool {
 	return true
 }
 
-// drop takes out the outputs that will never leave: those of batches that are lost, and of
-// writes that were not sealed. The others leave, whatever comes.
+// drop removes and returns the outputs that depend on failed or unsealed batches. The others may
+// still be sent, so their side effects count as escaped.
 func (g *outputGate) drop(current uint64) (dropped []output) {
 	for _, o := range g.queue.takeAll() {
 		if g.lost.covers(o.dep) || o.dep >= current {
@@ -115,22 +113,21 @@ func (g *outputGate) drop(current uint64) (dropped []output) {
 	return dropped
 }
 
-// acts reports whether an output that waits does something that no refusal can take back.
+// hasSideEffects reports whether any queued output has a side effect.
 func (g *outputGate) acts() bool {
 	return slices.ContainsFunc(g.queue.all(), func(o output) bool { return o.acts })
 }
 
-// any reports whether of is true for the event of an output that waits.
+// any reports whether the event of a queued output satisfies match.
 func (g *outputGate) any(of func(ev *event) bool) bool {
 	return slices.ContainsFunc(g.queue.all(), func(o output) bool { return of(o.ev) })
 }
 
-// loss is why nothing of an activation may leave any more. The zero value is none.
+// commitFailure is the reason why an activation was fenced. The zero value means no failure.
 type loss struct {
 	cause error
-	batch uint64 // the first that was not applied; 0 = the cause is another
+	batch uint64 // the first failed batch; 0 if ownership was lost
 }
 
-// covers reports whether that batch can have no effect any more: the one that was lost
-// takes all later ones with it, and none before it.
+// covers reports whether batch is the failed batch or a later one.
 func (l loss) covers(batch uint64) bool { return l.cause != nil && batch >= l.batch }

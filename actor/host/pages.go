@@ -8,9 +8,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Pages are numbered pages that belong to an object's storage and that no key reaches. What
-// holds for keys holds for them: the same batch, the same transactions, DeleteAll. Package
-// [github.com/holdfast-dev/holdfast/actor/sqlite] keeps an object's database in them; classes use that.
+// Pages is the page storage in which package sqlite keeps an object's database. Pages share
+// batches, transactions and DeleteAll with the object's keys.
 type Pages struct {
 	act *activation
 }
@@ -24,8 +23,8 @@ type Page struct {
 // Pages returns the object's pages.
 func (s *State) Pages() Pages { return Pages{s.act} }
 
-// Undone returns a number that is another one whenever pages were taken back since the last call, by a
-// transaction that was undone or by DeleteAll. Whoever keeps copies of pages asks before it uses them.
+// Undone returns a counter that changes whenever a rollback or DeleteAll reverts pages. A page
+// cache must check it before use.
 func (p Pages) Undone(ctx context.Context) (uint32, error) {
 	p.act.mu.Lock()
 	defer p.act.mu.Unlock()
@@ -35,7 +34,7 @@ func (p Pages) Undone(ctx context.Context) (uint32, error) {
 	return p.act.writes.PageRollbacks(), nil
 }
 
-// Read returns a page, nil if there is none. It must not be changed.
+// Read returns a page, or nil if it does not exist. The caller must not modify it.
 func (p Pages) Read(ctx context.Context, number uint32) ([]byte, error) {
 	if number > record.MaxPageNumber {
 		return nil, fmt.Errorf("actor: page number %d exceeds the limit of %d", number, record.MaxPageNumber)
@@ -58,8 +57,8 @@ func (p Pages) Read(ctx context.Context, number uint32) ([]byte, error) {
 	return page, act.storageFailed(err)
 }
 
-// Write writes all of the pages or, with an error, none. It keeps their data, which must not
-// change any more. ErrBatchTooLarge means what it means for keys.
+// Write stores all the pages or, on error, none. It retains their data, which the caller must not
+// modify afterwards. It may return ErrBatchTooLarge.
 func (p Pages) Write(ctx context.Context, pages []Page) error {
 	act := p.act
 	if !act.host.committer.hasPages() {

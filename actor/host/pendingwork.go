@@ -9,8 +9,8 @@ import (
 
 // Pending implements actor.Pending.
 type Pending struct {
-	ev   *event        // its end
-	done chan struct{} // closed by Resume; nil until somebody waits. Guarded by act.mu
+	ev   *event        // the parked continuation
+	done chan struct{} // created by Await, closed by Resume; guarded by act.mu
 }
 
 // Pending implements actor.State.
@@ -47,7 +47,7 @@ func (p *Pending) Resume(f func(ctx context.Context)) {
 		return
 	}
 	p.ev.body = func(ctx context.Context, ev *event) {
-		if of := ev.progress.section; of != nil { // what follows from the work belongs there, too
+		if of := ev.progress.section; of != nil { // the continuation inherits the critical section
 			ctx = context.WithValue(ctx, sectionKey{}, of)
 		}
 		f(ctx)
@@ -88,7 +88,7 @@ func (p *Pending) Await(ctx context.Context) error {
 // Done implements actor.Pending.
 func (p *Pending) Done() <-chan struct{} { return p.ev.act.life.done }
 
-// park adds an event that waits outside without a goroutine.
+// park registers an open event that waits without a goroutine.
 func (g *gate) park(ev *event, of *section) {
 	g.parked++
 	now := time.Now()
@@ -96,7 +96,7 @@ func (g *gate) park(ev *event, of *section) {
 	g.open.add(ev)
 }
 
-// unpark ends the event, or its time without a goroutine.
+// unpark undoes park, and finishes the event if it has no body to run.
 func (g *gate) unpark(ev *event) {
 	g.parked--
 	ev.progress.parked = false
@@ -106,8 +106,8 @@ func (g *gate) unpark(ev *event) {
 	}
 }
 
-// share notes for each event that waits for others what one of those does: it seals a batch, or does
-// something that no refusal can take back (0).
+// shareEffect attributes an effect to every event in Pending.Await: a sealed batch or, if batch is
+// 0, a side effect.
 func (g *gate) share(batch uint64) {
 	if !g.shared {
 		return

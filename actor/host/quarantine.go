@@ -11,42 +11,42 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Panics and time-outs of an object that are a strike: so many within that time.
+// strikeFailures panics or timeouts within failureSpan count as one strike.
 const (
 	strikeFailures = 5
 	failureSpan    = time.Minute
 )
 
-// Bounds of what a host remembers of objects that fail. Whatever is dropped beyond
-// them is looked up again (quarantines) or starts from nothing (failures).
+// Limits on tracked objects. An evicted quarantine is read from the state store again, and an
+// evicted failure count restarts at zero.
 const (
 	maxQuarantines = 16 << 10
 	maxFailing     = 16 << 10
 )
 
-// QuarantineError refuses an object that may have ended the processes of earlier
-// owners, or fails again and again. It is an ErrOverloaded: nothing ran.
+// QuarantineError rejects a request to an object that fails repeatedly or is suspected of crashing
+// its previous owners.
 type QuarantineError struct {
-	Wait time.Duration // after which it is admitted again
+	Wait time.Duration // remaining time in quarantine
 }
 
-// Error says for how long.
+// Error implements error.
 func (e *QuarantineError) Error() string {
 	return fmt.Sprintf("actor: the object is quarantined for another %v", e.Wait.Round(time.Second))
 }
 
-// Unwrap makes it a refusal.
+// Unwrap returns actor.ErrOverloaded, which makes the error a rejection.
 func (e *QuarantineError) Unwrap() error { return actor.ErrOverloaded }
 
-// quarantines spares objects that are refused an activation, counts failures, and judges
-// what earlier owners left behind. What matters for long is in the Store.
+// Tracker caches the quarantines of a node and counts recent failures. It is safe for concurrent
+// use.
 type quarantines struct {
 	// Fixed.
 	store     *store.Store
 	committer *committer
 	owned     func() []uint32 // the shards of this node
 
-	some  atomic.Bool // until may have an entry; most nodes never look further
+	some  atomic.Bool // until may have entries; keeps the common case lock-free
 	crowd crowd
 
 	mu      sync.Mutex // guards the following fields
@@ -54,7 +54,7 @@ type quarantines struct {
 	failing map[actor.ID]*failures
 }
 
-// failures are the last panics and time-outs of an object, as a ring.
+// failureRing holds the times of an object's latest failures.
 type failures struct {
 	at   [strikeFailures]time.Time
 	next int
@@ -75,7 +75,7 @@ func (q *quarantines) add(object actor.ID, until time.Time) {
 	q.some.Store(true)
 }
 
-// check returns a QuarantineError if the object is known to be refused.
+// Remaining returns the time left in the object's cached quarantine, or 0.
 func (q *quarantines) check(object actor.ID) error {
 	if !q.some.Load() {
 		return nil
@@ -94,7 +94,7 @@ func (q *quarantines) check(object actor.ID) error {
 	return nil
 }
 
-// count returns how many objects are known to be refused.
+// Count returns the number of cached quarantines that have not expired.
 func (q *quarantines) count(now time.Time) (n int) {
 	if !q.some.Load() {
 		return 0
@@ -109,7 +109,7 @@ func (q *quarantines) count(now time.Time) (n int) {
 	return n
 }
 
-// forget drops all that is remembered of an object.
+// Forget drops the object's cached quarantine and its failure count.
 func (q *quarantines) forget(object actor.ID) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -117,7 +117,7 @@ func (q *quarantines) forget(object actor.ID) {
 	delete(q.failing, object)
 }
 
-// failed notes a failure and reports whether there were enough of them for a strike.
+// RecordFailure counts a panic or timeout, and reports whether it results in a strike.
 func (q *quarantines) failed(object actor.ID, now time.Time) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -136,7 +136,7 @@ func (q *quarantines) failed(object actor.ID, now time.Time) bool {
 	return true
 }
 
-// makeRoom drops any one entry of a map that is full.
+// makeRoom deletes an arbitrary entry if the map is full.
 func makeRoom[V any](m map[actor.ID]V, most int) {
 	if len(m) < most {
 		return
@@ -147,8 +147,7 @@ func makeRoom[V any](m map[actor.ID]V, most int) {
 	}
 }
 
-// stored returns the objects of this node's shards that are refused now, with the names
-// from which the IDs of their classes derive.
+// List reads the quarantined and damaged objects of the owned shards. Classes are given by ID name.
 func (q *quarantines) stored(now time.Time) (all []record.QuarantinedObject, err error) {
 	for _, shard := range q.owned() {
 		err := q.store.QuarantineStates(shard, func(object actor.ID, p record.QuarantineState) bool {
@@ -173,8 +172,7 @@ func (q *quarantines) stored(now time.Time) (all []record.QuarantinedObject, err
 	return all, nil
 }
 
-// Quarantined returns the objects of this node's shards that are refused now, with the
-// names by which their classes are reached.
+// Quarantined returns the quarantined and damaged objects of the owned shards.
 func (h *Host) Quarantined() ([]record.QuarantinedObject, error) {
 	all, err := h.quarantines.stored(time.Now())
 	for i := range all {

@@ -1,6 +1,6 @@
 package host
 
-// queue is a FIFO that costs nothing while it is empty.
+// queue is a FIFO queue that holds no memory while it is empty.
 type queue[T any] struct {
 	items []T
 	head  int
@@ -34,7 +34,7 @@ func (q *queue[T]) peek() *T {
 	return &q.items[q.head]
 }
 
-// all returns the items in order; they may be changed, but neither added to nor taken.
+// all returns the items in order. The slice is valid until the next push or pop.
 func (q *queue[T]) all() []T { return q.items[q.head:] }
 
 // takeAll empties the queue.
@@ -44,8 +44,8 @@ func (q *queue[T]) takeAll() []T {
 	return items
 }
 
-// signal wakes all who wait for a condition that a mutex guards. The zero value
-// is ready and costs nothing while there is no waiter.
+// condition is a condition variable that can be used in a select. Its owner's mutex guards it. The
+// zero value is ready to use.
 type signal struct {
 	c chan struct{}
 }

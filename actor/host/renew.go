@@ -10,23 +10,23 @@ import (
 )
 
 const (
-	// renewPause is between two looks at the activations that are to be renewed.
+	// reloadInterval is the time between rounds of a reload.
 	renewPause = 10 * time.Millisecond
-	// renewsAtOnce is how many are looked at then: 1,000 in a second.
+	// reloadsPerRound limits the rate to 1,000 activations per second.
 	renewsAtOnce = 10
-	// renewPatience is for what runs when the time of an activation is up.
+	// reloadGrace is how long running handlers may continue once a reload is forced.
 	renewPatience = 10 * time.Second
 )
 
-var errRenewed = errors.New("actor: the activation has ended to be renewed")
+var errRenewed = errors.New("actor: the activation ended for a reload")
 
-// Reload ends the activations of a class whose objects are in memory now and for whose IDs of returns
-// true, so that the next event of each starts one with the newest code. It does so when nothing of
-// the object is under way, but tells no object to wait for that before ctx ends. Then new events wait,
-// those that began and pending work have 10 s, and the rest breaks off: its callers are told what is
-// known, as if the owner was lost. Events that wait go to the next activation, in order. Sockets stay open,
-// but for those that are bound to the activation: they are closed with 1012. At most 1,000 activations
-// are renewed in a second. Renew returns when all are; the error is ErrClosing if the node stops first.
+// Reload ends the current activations of a class whose IDs match, so that their next events run the
+// latest code. It handles up to 1,000 per second, and returns when all have ended, or with
+// ErrClosing.
+//
+// Until ctx ends, it waits for each object to become idle. It then holds back new events, gives
+// open ones 10 s, and interrupts the rest as in a failover. Queued events move to the next
+// activation in order. NoHibernate sockets are closed with 1012; others stay open.
 func (h *Host) Reload(ctx context.Context, class string, of func(actor.ID) bool) error {
 	var waiting queue[*renewal]
 	for _, act := range h.activations.all() {
@@ -45,14 +45,14 @@ func (h *Host) Reload(ctx context.Context, class string, of func(actor.ID) bool)
 		select {
 		case <-pause.C:
 		case <-h.work.closing:
-			return fmt.Errorf("actor: renew objects of class %q: %w", class, actor.ErrClosing)
+			return fmt.Errorf("actor: reload objects of class %q: %w", class, actor.ErrClosing)
 		}
 	}
 	return nil
 }
 
-// Reload has the activation end as by [Host.Renew] when its time is up: new events wait for the next one, and those that began
-// have 10 s. Any goroutine may call it; it does not wait.
+// Reload forces a reload of this activation, as [Host.Reload] does when its context ends. Any
+// goroutine may call it, and it does not block.
 func (s *State) Reload() {
 	work := s.act.host.work
 	_ = work.background(func() { // it fails when the node stops, which ends the activation, too
@@ -68,14 +68,14 @@ func (s *State) Reload() {
 	})
 }
 
-// renewal is an activation that is to be renewed.
+// pendingReload is an activation that waits to be reloaded.
 type renewal struct {
 	act   *activation
-	since time.Time // from when on no event may begin; zero = they may
+	since time.Time // when the mailbox began to hold back new events, or zero
 }
 
-// done ends the activation if that is possible now, and reports whether it has ended. late says
-// that it may not go on as it likes any more.
+// tryEnd ends the activation if possible, and reports whether it has ended. force starts the grace
+// period.
 func (r *renewal) done(late bool) bool {
 	act := r.act
 	act.mu.Lock()
@@ -93,8 +93,7 @@ func (r *renewal) done(late bool) bool {
 	return true
 }
 
-// rests reports whether nothing that began is under way, and nothing may begin or is held back by
-// sections.
+// quiescent reports whether no event is open or ready to run, and no critical section is open.
 func (g *gate) rests() bool {
 	return g.holder == nil && g.open.empty() && g.mailbox.waiting.len() == 0 && (g.mailbox.sections == nil || g.mailbox.sections.inner == 0)
 }

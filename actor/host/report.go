@@ -15,33 +15,32 @@ import (
 const (
 	// runnerLabel is the profiler label that tells the goroutines of events apart.
 	runnerLabel = "holdfast_runner"
-	// reportGap is the least time between two looks at all goroutines of the process.
+	// reportGap is the minimum time between goroutine profiles.
 	reportGap      = time.Second
 	maxReportBytes = 16 << 10
-	// maxStuck is how many handlers that do not end a node bears. Their goroutines,
-	// and what those hold, stay until the process ends.
+	// maxStuck is the number of stuck handlers at which the node reports itself unhealthy. Only a
+	// restart frees their goroutines.
 	maxStuck = 8
 )
 
-// runner names a goroutine that runs events. They are used again and again, so
-// that an ordinary event pays for no name.
+// eventRunner is the profiler label of a goroutine that runs events. Runners are pooled to avoid
+// allocations.
 type runner struct {
 	number uint64
 	labels context.Context //nolint:containedctx // it is what the profiler takes labels from
 }
 
-// runners are the goroutines that run events. It gives them names, finds their stacks, has the
-// clock by which handlers are timed, and tells once when too many of them do not end.
+// runnerPool labels the goroutines that run events, finds their stacks, and counts the stuck ones.
 type runners struct {
-	began  time.Time           // of the clock
+	began  time.Time           // origin of the monotonic clock
 	ailing func(reason string) // may be nil
 
 	count atomic.Uint64
-	pool  sync.Pool // *runner
+	pool  sync.Pool // *eventRunner
 	stuck atomic.Int64
 	told  atomic.Bool
 
-	mu   sync.Mutex // guards the following field; held while the goroutines are looked at
+	mu   sync.Mutex // guards last; held while profiling
 	last time.Time
 }
 
@@ -55,42 +54,42 @@ func (rs *runners) take() *runner {
 
 func (rs *runners) put(r *runner) { rs.pool.Put(r) }
 
-// age is a clock that only counts: it returns how long the host has been there.
+// now returns the monotonic time since the host started.
 func (rs *runners) age() time.Duration { return time.Since(rs.began) }
 
 // abandon counts a handler that ran into its time limit and has not returned.
 func (rs *runners) abandon() {
 	if rs.stuck.Add(1) >= maxStuck && rs.told.CompareAndSwap(false, true) && rs.ailing != nil {
-		rs.ailing(fmt.Sprintf("%d handlers ran into their time limit and do not end", maxStuck))
+		rs.ailing(fmt.Sprintf("%d handlers timed out and have not returned", maxStuck))
 	}
 }
 
-// returned counts one of them that has returned after all.
+// returned undoes abandon when the handler finally returns.
 func (rs *runners) returned() { rs.stuck.Add(-1) }
 
-// stack returns what the runner's goroutine does now, or why it does not.
+// stack returns the stack of the runner's goroutine, or the reason why it is unavailable.
 func (rs *runners) stack(r *runner) string {
 	if r == nil {
-		return "not known: the event has not begun"
+		return "unavailable: the event has not started"
 	}
 	if !rs.mu.TryLock() {
-		return "left out: another report is being made"
+		return "omitted: another report is in progress"
 	}
 	defer rs.mu.Unlock()
 	now := time.Now()
 	if now.Sub(rs.last) < reportGap {
-		return "left out: too many reports"
+		return "omitted: too many reports"
 	}
 	rs.last = now
 	var all bytes.Buffer
 	if err := pprof.Lookup("goroutine").WriteTo(&all, 1); err != nil {
-		return "not known: " + err.Error()
+		return "unavailable: " + err.Error()
 	}
 	return cutStack(all.String(), r.number)
 }
 
-// cutStack finds the goroutine of a runner in a goroutine profile. Goroutines
-// that the object's code started have its labels too, but do not run events.
+// extractStack finds a runner's stack in a goroutine profile. It skips goroutines that the object
+// started, which inherit the label.
 func cutStack(profile string, runner uint64) string {
 	label := strconv.Quote(runnerLabel) + ":" + strconv.Quote(strconv.FormatUint(runner, 10))
 	for entry := range strings.SplitSeq(profile, "\n\n") {
@@ -108,5 +107,5 @@ func cutStack(profile string, runner uint64) string {
 		}
 		return stack.String()
 	}
-	return "not found: it has just ended"
+	return "not found: the handler has just returned"
 }

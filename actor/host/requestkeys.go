@@ -16,16 +16,14 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Bounds of the removal of expired request keys, on one node.
+// Rate limits for deleting expired idempotency keys.
 const (
-	sweepKeys = 256                    // of a shard at a time, and batches
-	sweepRest = 100 * time.Millisecond // from one time to the next
+	sweepKeys = 256                    // keys per shard and round; also limits batches in flight
+	sweepRest = 100 * time.Millisecond // between rounds
 )
 
-// requestKeys bounds what objects keep for calls with an Idempotency-Key, and removes what
-// has expired in owned shards. Nothing is decided when a batch is applied: the owner's clock
-// says what has expired, and the batch removes a record only if it still expires then, so
-// that it may be committed beside the object's own batches. It holds no key itself.
+// idempotencySweeper deletes expired idempotency records, by the owner's clock. Each delete is
+// conditional on the record's expiry, so it needs no ordering with the object's own batches.
 type requestKeys struct {
 	// Fixed.
 	limits    idempotency.Limits
@@ -33,23 +31,22 @@ type requestKeys struct {
 	store     *store.Store
 	committer *committer
 	log       *slog.Logger
-	times     *timetable // of expiries
+	times     *timetable
 
 	mu      sync.Mutex // guards the following fields
-	pending int        // batches without an answer; nothing else is removed meanwhile
-	rest    time.Time  // nothing is removed before
+	pending int        // batches in flight; the next round waits for them
+	rest    time.Time  // earliest start of the next round
 }
 
-// start begins to remove what expires, until times is closed.
+// start sweeps in the background until the timer is closed.
 func (k *requestKeys) start() { k.times.start(k.sweep) }
 
-// clientOf returns as whom a caller shares the bounds of the keys with others.
+// clientOf returns the client against whose share a request's key counts.
 func (k *requestKeys) clientOf(r *http.Request) record.ClientID {
 	return idempotency.ClientID(k.secret, requestmeta.ClientIP(r.Context()))
 }
 
-// sweep proposes to remove what has expired and says how long to wait until the
-// next time; not ok means until it is poked.
+// sweep runs one round and returns the delay until the next, if one is scheduled.
 func (k *requestKeys) sweep(now time.Time) (wait time.Duration, ok bool) {
 	if k.rested(now) {
 		for _, shard := range k.times.take(now.UnixMilli()) {
@@ -71,8 +68,7 @@ func (k *requestKeys) rested(now time.Time) bool {
 	return k.pending == 0 && !now.Before(k.rest)
 }
 
-// sweepShard removes keys of one shard if this time has room for more. The shard
-// is looked at again when the batches have their answers.
+// sweepShard deletes expired keys of a shard, or postpones the shard if the round is full.
 func (k *requestKeys) sweepShard(shard uint32, ms int64) {
 	k.mu.Lock()
 	full := k.pending >= sweepKeys
@@ -83,7 +79,7 @@ func (k *requestKeys) sweepShard(shard uint32, ms int64) {
 	}
 	expired, next, err := k.store.ExpiredKeys(shard, ms, sweepKeys)
 	if err != nil {
-		k.log.Error("could not read expired request keys", "shard", shard, "error", err)
+		k.log.Error("could not read expired idempotency keys", "shard", shard, "error", err)
 		k.times.set(shard, ms+time.Minute.Milliseconds())
 		return
 	}
@@ -119,8 +115,8 @@ func (k *requestKeys) commit(shard uint32, b *record.Batch) {
 	k.committer.write(ownership, b, func(err error) { k.swept(shard, err) })
 }
 
-// swept takes the answer of a batch. What could not be removed now is tried again,
-// here or by the next owner; no caller waits for it.
+// swept handles the outcome of a batch by scheduling another scan, which also retries failed
+// deletes.
 func (k *requestKeys) swept(shard uint32, err error) {
 	k.mu.Lock()
 	k.pending--
@@ -136,8 +132,7 @@ func (k *requestKeys) swept(shard uint32, err error) {
 	}
 }
 
-// clear forgets what an object of this node keeps, as far as forget selects it, and returns
-// when that is durable.
+// clear durably deletes the object's records that forget returns.
 func (k *requestKeys) clear(ctx context.Context, object actor.ID, forget func([]record.IdempotencyChange) []record.IdempotencyChange) error {
 	ownership, err := k.committer.Ownership(object)
 	if err != nil {
@@ -145,7 +140,7 @@ func (k *requestKeys) clear(ctx context.Context, object actor.ID, forget func([]
 	}
 	keys, err := k.store.IdempotencyDeletions(object)
 	if err != nil {
-		return fmt.Errorf("actor: read the request keys of %s: %w", object, err)
+		return fmt.Errorf("actor: read the idempotency keys of %s: %w", object, err)
 	}
 	for part := range slices.Chunk(forget(keys), sweepKeys) {
 		answer := make(chan error, 1)
@@ -156,7 +151,7 @@ func (k *requestKeys) clear(ctx context.Context, object actor.ID, forget func([]
 			err = fmt.Errorf("%w: %w", actor.ErrOutcomeUnknown, context.Cause(ctx))
 		}
 		if err != nil {
-			return fmt.Errorf("actor: clear the request keys of %s: %w", object, err)
+			return fmt.Errorf("actor: clear the idempotency keys of %s: %w", object, err)
 		}
 	}
 	return nil

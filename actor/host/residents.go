@@ -9,35 +9,34 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// Resident is what an activation keeps in memory that costs so much that only the objects
-// which were used last may: the connection to its database.
+// CachedConn is an activation's database connection. Connections are large, so only the most
+// recently used ones stay open.
 type Resident interface {
-	// Free gives the memory back. Without wait it returns at once if the resident is in use. It may be
-	// called at any time, and more than once.
+	// Free releases the connection's memory. Unless wait is set, it does nothing while the
+	// connection is in use. It may be called at any time, and repeatedly.
 	Free(wait bool)
 }
 
-// residentsPart is the part of the node's ledger that residents may take.
+// connCacheDivisor limits the cache to a quarter of the memory budget.
 const residentsPart = 4
 
-// residents has the residents of a node in the order of their use, at most one of each activation. Where
-// they take more than they may, those that were used longest ago are freed.
+// connCache is a node's LRU cache of database connections, at most one per activation.
 type residents struct {
 	// Fixed.
 	limit  int64
 	ledger *membudget.Budget
-	pool   *compute.Pool // for residents at work
+	pool   *compute.Pool // runs long queries
 
 	mu    sync.Mutex // guards the following fields; a leaf
 	of    map[*activation]*residence
-	order list.List // of those that take memory, the one that was used last in front
+	order list.List // entries that hold memory, most recently used first
 	bytes int64
 }
 
 type residence struct {
 	resident Resident
 	bytes    int64
-	at       *list.Element // in order; nil: it takes nothing
+	at       *list.Element // nil if the connection holds no memory
 }
 
 func newResidents(l *membudget.Budget) *residents {
@@ -45,7 +44,7 @@ func newResidents(l *membudget.Budget) *residents {
 	return &residents{limit: l.Limit() / residentsPart, ledger: l, pool: pool, of: make(map[*activation]*residence)}
 }
 
-// admit returns the resident of an activation, which is the newcomer if it has none yet.
+// getOrAdd returns the activation's connection, registering candidate if there is none.
 func (r *residents) admit(act *activation, newcomer Resident) Resident {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -55,11 +54,11 @@ func (r *residents) admit(act *activation, newcomer Resident) Resident {
 	return r.of[act].resident
 }
 
-// use notes that the activation's resident was used, and takes so many bytes now.
+// use records a use and the current size of a connection, and evicts others if the cache is full.
 func (r *residents) use(act *activation, bytes int64) {
 	r.mu.Lock()
 	home := r.of[act]
-	if home == nil { // the activation has ended, and its resident is about to be freed
+	if home == nil { // the activation has ended
 		r.mu.Unlock()
 		return
 	}
@@ -74,7 +73,7 @@ func (r *residents) use(act *activation, bytes int64) {
 	}
 	r.mu.Unlock()
 	for _, resident := range old {
-		resident.Free(false) // one that is in use comes back at the end of that
+		resident.Free(false) // a busy connection registers again after its query
 	}
 }
 
@@ -91,7 +90,7 @@ func (r *residents) emptyLocked(home *residence) {
 	}
 }
 
-// leave forgets an activation's resident and returns it; nil: it has none.
+// remove unregisters and returns the activation's connection, or nil.
 func (r *residents) leave(act *activation) Resident {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -104,8 +103,8 @@ func (r *residents) leave(act *activation) Resident {
 	return home.resident
 }
 
-// ResidentOf returns the resident of the object's activation, which is the newcomer if there is none yet. It is
-// freed when the node needs the room for others, and at the end of the activation.
+// ConnOf returns the activation's connection, registering candidate if there is none. The
+// connection is freed under memory pressure and when the activation ends.
 func ResidentOf[R Resident](p Pages, newcomer R) R {
 	p.act.mu.Lock()
 	if p.act.life.ended {
@@ -117,13 +116,13 @@ func ResidentOf[R Resident](p Pages, newcomer R) R {
 	return p.act.host.residents.admit(p.act, newcomer).(R) //nolint:errcheck // two kinds of databases cannot share the pages
 }
 
-// Keep notes that the resident of the object was used and takes so many bytes.
+// Keep records a use of the activation's connection and its current size.
 func (p Pages) Keep(bytes int64) { p.act.host.residents.use(p.act, bytes) }
 
-// Pool returns what long computations on the pages share with all others of the node.
+// Pool returns the node's pool for long computations.
 func (p Pages) Pool() *compute.Pool { return p.act.host.residents.pool }
 
-// freeResidentLocked begins to free what the activation, which ends, has in memory.
+// freeConnLocked frees the activation's connection in the background.
 func (act *activation) freeResidentLocked() {
 	if resident := act.host.residents.leave(act); resident != nil {
 		act.host.work.run(func() { resident.Free(true) })

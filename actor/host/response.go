@@ -14,17 +14,16 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
-// responseWriter is what a handler writes its answer to. What it writes is
-// gathered, and leaves through the output gate: at the end of the event, or in
-// pieces when the handler flushes or the buffer would run over.
+// responseWriter is the http.ResponseWriter of a handler. It buffers the response and passes it to
+// the output gate on Flush, when the buffer is full, or when the handler returns.
 type responseWriter struct {
 	// Fixed.
 	act     *activation
 	ev      *event
 	ctx     context.Context
 	answer  *answer
-	upgrade actor.SocketID // of the connection that the request asks for a socket on; zero = none
-	session record.Session // of its client; zero = none
+	upgrade actor.SocketID // non-zero for a WebSocket upgrade
+	session record.Session // zero if the client has no session
 	head    bool           // the request's method is HEAD
 
 	// Touched only by the event.
@@ -33,12 +32,11 @@ type responseWriter struct {
 	sent     http.Header // the header as it was when WriteHeader was called
 	buffer   []byte
 	headSent bool
-	accepted bool // AcceptSocket has answered
+	accepted bool // the upgrade was accepted
 }
 
 func (w *responseWriter) Header() http.Header { return w.header }
 
-// began reports whether the handler has begun to answer.
 func (w *responseWriter) began() bool { return w.status != 0 }
 
 // WriteHeader fixes status and header. Informational statuses are ignored.
@@ -53,10 +51,8 @@ func (w *responseWriter) WriteHeader(status int) {
 	requestmeta.DropReservedHeaders(w.sent)
 }
 
-// Write gathers a piece of the body. When the buffer would run over, what it holds
-// is flushed, which is an outside wait if the caller is slow. An answer that is
-// written at once leaves at once, however large it is: an object that wants a piece to leave
-// before the next one calls Flush.
+// Write buffers p, first flushing earlier data if the buffer would overflow. That flush yields if
+// the caller is slow. A single Write is never split.
 func (w *responseWriter) Write(p []byte) (int, error) {
 	w.act.mu.Lock()
 	ev, err := w.act.enterLocked(w.ctx)
@@ -91,7 +87,7 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 // Flush implements http.Flusher.
 func (w *responseWriter) Flush() { _ = w.FlushError() }
 
-// FlushError seals the event's writes and lets what was written so far leave.
+// FlushError seals the batch and passes the buffered response to the output gate.
 func (w *responseWriter) FlushError() error {
 	w.act.mu.Lock()
 	ev, err := w.act.enterLocked(w.ctx)
@@ -104,7 +100,7 @@ func (w *responseWriter) FlushError() error {
 	}
 	w.WriteHeader(http.StatusOK)
 	if ev.key != nil {
-		return nil // it leaves with its end, or not at all
+		return nil // an idempotent response is sent whole or not at all
 	}
 	if err := w.room(len(w.buffer)); err != nil {
 		return err
@@ -114,7 +110,7 @@ func (w *responseWriter) FlushError() error {
 	return nil
 }
 
-// room waits, with the gate open, until the caller has taken enough.
+// awaitRoom applies backpressure: it yields until the pipe accepts n more bytes.
 func (w *responseWriter) room(n int) error {
 	full := w.answer.reserve(n)
 	if full == nil {
@@ -135,7 +131,7 @@ func (w *responseWriter) room(n int) error {
 	return ev.comeBack()
 }
 
-// finish emits what remains. The handler has returned.
+// finish emits the rest of the response after the handler has returned.
 func (w *responseWriter) finish() {
 	if w.accepted {
 		return
@@ -146,7 +142,7 @@ func (w *responseWriter) finish() {
 		w.sent.Set("Content-Length", strconv.Itoa(len(w.buffer)))
 	}
 	if w.ev.key != nil && headerBytes(w.header)+headerBytes(w.sent) > idempotency.MaxHeaderBytes {
-		_ = w.tooLarge() // tells the caller
+		_ = w.tooLarge() // also fails the request
 		return
 	}
 	w.emit(true)
@@ -167,7 +163,7 @@ func (w *responseWriter) emit(end bool) {
 	w.act.mu.Lock()
 	defer w.act.pumpAndUnlock()
 	if w.act.life.ended {
-		return // the event was told
+		return // the request has already been failed
 	}
 	switch {
 	case !end || w.ev.key == nil:
@@ -206,8 +202,7 @@ func (w *responseWriter) release(p part, err error) {
 	w.answer.push(p)
 }
 
-// acceptLocked answers a request for a WebSocket: 101 leaves in its place among
-// the object's outputs. session is what became of the client's; "" = it has none.
+// acceptLocked queues the 101 response. session is "new", "resumed" or empty.
 func (w *responseWriter) acceptLocked(protocol, session string) {
 	w.accepted, w.status = true, http.StatusSwitchingProtocols
 	header := w.header.Clone()
@@ -228,8 +223,8 @@ func (w *responseWriter) trailer() http.Header {
 	return trailer
 }
 
-// trailerOf returns the fields of a header that were declared as trailers in the
-// header that was sent, or are marked with http.TrailerPrefix.
+// trailerOf returns the fields of header that sent declares as trailers or that have
+// http.TrailerPrefix.
 func trailerOf(sent, header http.Header) http.Header {
 	trailer := make(http.Header)
 	for _, declared := range sent.Values("Trailer") {

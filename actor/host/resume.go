@@ -76,10 +76,9 @@ func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 	return true, false
 }
 
-// missed returns those of the kept frames that its gateway has not acknowledged which are
-// messages for the socket: after its FrameOpen, if that is among them. What was
-// acknowledged is known only to the owner that was told, as far as a part was not
-// needed for other gateways: after another owner's death some of it is among them.
+// missed selects the socket's messages from unacknowledged frames, starting after its FrameOpen if
+// that is present. Recent acknowledgements are not durable, so after a failover the result may
+// include delivered messages.
 func (s *Socket) missed(kept []*record.Frame) (missed []*record.Frame) {
 	for _, f := range kept {
 		switch {
@@ -100,7 +99,7 @@ func reaches(f *record.Frame, s *Socket) bool {
 	return (f.Tag == "" || slices.Contains(s.tags, f.Tag)) && !slices.Contains(f.Except, s.conn)
 }
 
-// resumeBytes returns what a batch takes at most that moves a socket to another connection.
+// resumeBytes returns an upper bound on the batch size of a resume.
 func resumeBytes(missed []*record.Frame) int {
 	const handshake = 2*record.SessionChangeBytes + 2*(maxResumeFrame+outbox.MinRetainedBytes)
 	growth := handshake

@@ -8,12 +8,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// routedAnswer is the ResponseWriter of a call that went by way of the network:
-// what it is written becomes the parts of an answer, as if the object were here.
+// remoteResponseWriter feeds the response to a remote object call into a responsePipe.
 type routedAnswer struct {
 	// Fixed.
 	answer *answer
-	left   <-chan struct{} // no caller waits for the answer any more
+	left   <-chan struct{} // closed when the caller stops waiting
 
 	// Touched only by the goroutine of the call.
 	header   http.Header
@@ -33,7 +32,7 @@ func (w *routedAnswer) WriteHeader(status int) {
 	}
 }
 
-// Write implements http.ResponseWriter. It waits while the caller is behind.
+// Write implements http.ResponseWriter. It blocks while the pipe is full.
 func (w *routedAnswer) Write(p []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
 	w.buffer = append(w.buffer, p...)
@@ -46,7 +45,7 @@ func (w *routedAnswer) Write(p []byte) (int, error) {
 // Flush implements http.Flusher.
 func (w *routedAnswer) Flush() { _ = w.FlushError() }
 
-// FlushError passes on what was written so far.
+// FlushError pushes the buffered data into the pipe.
 func (w *routedAnswer) FlushError() error {
 	w.WriteHeader(http.StatusOK)
 	for full := w.answer.reserve(len(w.buffer)); full != nil; full = w.answer.reserve(len(w.buffer)) {
@@ -72,13 +71,13 @@ func (w *routedAnswer) push(p part) {
 	w.answer.push(p)
 }
 
-// run calls dispatch and turns the panic of an answer that broke off into an error.
+// run calls dispatch and converts a panic with http.ErrAbortHandler to an error.
 func (w *routedAnswer) run(dispatch func() error) (err error) {
 	defer func() {
 		switch p := recover(); p {
 		case nil:
 		case http.ErrAbortHandler:
-			err = fmt.Errorf("%w: the answer broke off", actor.ErrOutcomeUnknown)
+			err = fmt.Errorf("%w: the response was interrupted", actor.ErrOutcomeUnknown)
 		default:
 			panic(p)
 		}
@@ -86,7 +85,7 @@ func (w *routedAnswer) run(dispatch func() error) (err error) {
 	return dispatch()
 }
 
-// finish ends the answer with what the network's Dispatch returned.
+// finish ends the response with the result of run.
 func (w *routedAnswer) finish(err error) {
 	if err != nil {
 		w.answer.fail(err)

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
-// run runs an event on this goroutine, and then others of its object for as long as the gate
-// falls to a new one at the end of the last.
+// run runs ev and then the object's following events on this goroutine, which saves context
+// switches.
 func (rs *runners) run(ev *event) {
 	compute.GrowStack()
 	r := rs.take()
@@ -24,8 +24,7 @@ func (rs *runners) run(ev *event) {
 	}
 }
 
-// run runs the event, which holds the gate, and returns the one to which the gate falls, if
-// that is new.
+// run executes an event that holds the input gate, and returns the next event to run, if any.
 func (ev *event) run() (next *event) {
 	act, returned := ev.act, false
 	defer func() {
@@ -49,23 +48,22 @@ func (ev *event) enforceFinished() {
 	}
 }
 
-// unfinished says what the event's code has left open and had to end before it returned; "" is
-// nothing. finish would seal, and free the gate of, another event, or half of a transaction.
+// unfinished describes a yield or transaction that the handler left open, or returns "". Finishing
+// such an event would seal another event's writes or half a transaction.
 func (ev *event) unfinished() string {
 	ev.act.mu.Lock()
 	defer ev.act.mu.Unlock()
 	switch {
 	case ev.act.life.ended:
 	case ev.progress.outside:
-		return "an outside wait goes on, on another goroutine"
+		return "another goroutine is still at a yield point"
 	case ev.effects.transaction != nil:
 		return "a transaction was neither committed nor rolled back"
 	}
 	return ""
 }
 
-// abnormal ends an event that panicked (p) or left its goroutine (p is nil): by
-// Abort, which has ended the activation already, or on its own.
+// finishAbnormally ends an event after a panic or, if p is nil, after runtime.Goexit.
 func (ev *event) abnormal(p any) {
 	act := ev.act
 	act.mu.Lock()
@@ -73,13 +71,13 @@ func (ev *event) abnormal(p any) {
 	act.mu.Unlock()
 	switch {
 	case ended && p != nil:
-		// Its storage was taken from it, which is why it panicked, as a rule.
+		// The panic is usually a reaction to ErrEnded.
 		act.log().Debug("panic in a handler of an ended activation", "detail", fmt.Sprint(p))
 	case p != nil:
 		ev.countFailure()
 		act.end(act.fault("panic in a handler", fmt.Sprint(p), string(debug.Stack())), ev)
 	case !ended:
-		act.end(act.fault("a handler left its goroutine", "runtime.Goexit", ""), ev)
+		act.end(act.fault("a handler exited its goroutine", "runtime.Goexit", ""), ev)
 	}
 	act.mu.Lock()
 	ev.overLocked()
@@ -87,7 +85,7 @@ func (ev *event) abnormal(p any) {
 	act.host.eventDone(act, ev)
 }
 
-// finish ends the event: its batch is sealed and the gate goes on.
+// finish seals the event's batch and passes on the input gate.
 func (ev *event) finish() (next *event) {
 	act := ev.act
 	if ev.kind == events.Close {
@@ -120,7 +118,7 @@ func (ev *event) overLocked() {
 	ev.act.lastLocked()
 }
 
-// restLocked notes that the event does not run any more, or not now.
+// suspendLocked releases the throttle capacity and crash mark of an event that ends or yields.
 func (ev *event) restLocked() {
 	act := ev.act
 	act.host.bulk.rest(ev)
@@ -130,8 +128,8 @@ func (ev *event) restLocked() {
 	}
 }
 
-// comeBack takes the gate again after leave. ErrEnded means that the activation
-// has ended meanwhile.
+// reacquire waits for the input gate after a yield. It returns ErrEnded if the activation has
+// ended.
 func (ev *event) comeBack() error {
 	act := ev.act
 	act.mu.Lock()
@@ -149,8 +147,8 @@ func (ev *event) comeBack() error {
 	}
 }
 
-// limit returns how long the event may hold the gate. A run of Alarm is bounded as a
-// whole, too, by runAlarm.
+// limit returns how long the event may hold the input gate. runAlarm also limits an alarm's total
+// time.
 func (ev *event) limit() time.Duration {
 	switch {
 	case ev.progress.block > 0:
@@ -161,12 +159,11 @@ func (ev *event) limit() time.Duration {
 	return ev.act.class.HandlerTimeout
 }
 
-// watchLocked starts the clock of the event, which holds the gate, from the beginning.
+// startWatchdogLocked gives the event, which holds the input gate, its full time limit.
 func (ev *event) watchLocked() { ev.act.gate.watch.start(ev.act.host.runners.age(), ev.limit()) }
 
-// expire ends the activation because the event is not over in time. Its goroutine
-// cannot be ended; if it runs code of the object, the object is refused here
-// until it returns.
+// expire ends the activation because the event has timed out. If the handler is still running, this
+// node rejects the object until it returns.
 func (ev *event) expire() {
 	act := ev.act
 	act.mu.Lock()
@@ -185,16 +182,16 @@ func (ev *event) expire() {
 	}
 }
 
-// report logs that the event has run for long, and where it is.
+// report logs the stack of a slow handler.
 func (ev *event) report(ran time.Duration, expired bool) {
 	act := ev.act
 	stack := act.host.runners.stack(ev.runner.Load())
-	act.log().Warn("a handler runs for too long", "name", act.state.Name(), "kind", ev.kind.String(), "ran", ran.Round(time.Millisecond),
+	act.log().Warn("slow handler", "name", act.state.Name(), "kind", ev.kind.String(), "ran", ran.Round(time.Millisecond),
 		"ended", expired, "stack", stack)
 	act.host.events.StackLogged(act.class.name)
 }
 
-// fate is invocation.outcome for a caller without the lock.
+// outcomeOf is invocation.outcome for a caller without the lock.
 func (ev *event) fate(cause error) error {
 	ev.act.mu.Lock()
 	defer ev.act.mu.Unlock()

@@ -9,19 +9,18 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// section is a stretch of an object's life in which nothing has the gate but what belongs to
-// it. It may span many events. Sections that begin in one are its inner ones: while one of these
-// is open the outer one rests, like the object itself. It is guarded by activation.mu.
+// A criticalSection, opened by State.Block, reserves the input gate for its own events. An open
+// inner section also excludes the events of the outer one. It is guarded by activation.mu.
 type section struct {
-	outer    *section // nil: it began in none
-	inner    int      // open ones that began in it
+	outer    *section // nil at the top level
+	inner    int      // number of open child sections
 	over     bool
-	by       *event      // that began it
+	by       *event      // the event that opened it
 	culprits attribution // blamed if it fails
 	limit    *time.Timer // ends the activation
 }
 
-// live returns the innermost section that is open, of this one and those around it; nil: none.
+// live returns s or its nearest open ancestor, or nil if all have ended.
 func (s *section) live() *section {
 	for s != nil && s.over {
 		s = s.outer
@@ -37,16 +36,16 @@ func (s *section) depth() (depth int) {
 	return depth
 }
 
-// sections are those of an activation that has any, with the events that have to wait for
-// their ends.
+// sectionRoot is the root of an activation's tree of critical sections. It holds the excluded
+// events.
 type sections struct {
-	inner  int // open ones that began in none
+	inner  int // number of open top-level sections
 	held   queue[*event]
-	drains bool         // new events wait, whatever is open
-	made   http.Handler // the object, if its start is not over because of them
+	drains bool         // a reload holds back all new events
+	made   http.Handler // the constructed object, until the constructor's sections end
 }
 
-// lets reports whether an event may have the gate.
+// allows reports whether an event may take the input gate.
 func (s *sections) lets(ev *event) bool {
 	if s == nil {
 		return true
@@ -59,7 +58,7 @@ func (s *sections) lets(ev *event) bool {
 	}
 }
 
-// begin opens a section within another one, or in none.
+// beginSection opens a critical section within outer, which may be nil.
 func (m *mailbox) begin(by *event, outer *section) *section {
 	s := &section{outer: outer.live(), by: by}
 	if m.sections == nil {
@@ -74,8 +73,8 @@ func (m *mailbox) begin(by *event, outer *section) *section {
 	return s
 }
 
-// end ends a section, and those that began in it: what began there belongs to the outer one
-// from now on. It returns the object whose start is over with it.
+// endSection ends a critical section, whose children move to its parent. It returns the object if
+// that completes its start.
 func (m *mailbox) end(s *section) (started http.Handler) {
 	s.over = true
 	s.limit.Stop()
@@ -88,7 +87,7 @@ func (m *mailbox) end(s *section) (started http.Handler) {
 	return started
 }
 
-// drain lets no event begin any more.
+// drain permanently holds back unstarted events.
 func (m *mailbox) drain() {
 	if m.sections == nil {
 		m.sections = new(sections)
@@ -97,7 +96,7 @@ func (m *mailbox) drain() {
 	m.sort()
 }
 
-// sort decides anew which events may have the gate, in the order in which they came.
+// requeue reevaluates which events are held back, preserving their order.
 func (m *mailbox) sort() {
 	all := append(m.sections.held.takeAll(), m.waiting.takeAll()...)
 	if m.sections.inner == 0 && !m.sections.drains {
@@ -131,12 +130,13 @@ func (s *State) Block(ctx context.Context) (inside context.Context, end func(err
 	begun := act.gate.mailbox.begin(ev, outer)
 	begun.culprits = ev.attributionLocked()
 	begun.limit = time.AfterFunc(blockTimeout, func() {
-		act.endSection(begun, fmt.Errorf("a section that blocks the object took too long: %w", actor.ErrHandlerTimeout))
+		act.endSection(begun, fmt.Errorf("a critical section took too long: %w", actor.ErrHandlerTimeout))
 	})
 	return context.WithValue(ctx, sectionKey{}, begun), func(err error) { act.endSection(begun, err) }, nil
 }
 
-// endSection ends a section, once, or the activation if that has failed.
+// endSection ends a critical section, or resets the object if failure is not nil. Only the first
+// call counts.
 func (act *activation) endSection(s *section, failure error) {
 	act.mu.Lock()
 	if s.over || act.life.ended {
@@ -155,8 +155,8 @@ func (act *activation) endSection(s *section, failure error) {
 	act.grantOutsideAndUnlock()
 }
 
-// startedLocked takes the object that the constructor has made. While a section is open that
-// began there, its start is not over.
+// startedLocked installs the constructed object once the constructor's critical sections have
+// ended.
 func (act *activation) startedLocked(object http.Handler) {
 	switch open := act.gate.mailbox.sections; {
 	case act.life.ended:

@@ -12,34 +12,33 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Bounds of a session key: 128 random bits have 22 characters in base64, 32 in
-// hexadecimal, and a UUID has 36.
+// Limits on a session key. 128 random bits take 22 characters in base64, 32 in hexadecimal and 36
+// as a UUID.
 const (
 	minSessionKey        = 22
 	maxSessionKey        = 64
-	minSessionCharacters = 8 // different ones
+	minSessionCharacters = 8 // distinct characters
 )
 
-// Subprotocols that are for the runtime: the class does not see them, and cannot choose
-// them. A session key in a header stands in no log of addresses, as one in a query does.
+// Reserved subprotocols, which classes can neither see nor select. Sending the session key as a
+// subprotocol keeps it out of access logs.
 const (
-	sessionProtocol = "holdfast.session." // and the key
-	PlainProtocol   = "holdfast.v1"       // is chosen if the class chooses none: browsers want one if they offer any
+	sessionProtocol = "holdfast.session." // followed by the key
+	PlainProtocol   = "holdfast.v1"       // the fallback: a browser that offers subprotocols requires one
 	ownProtocols    = "holdfast."
 )
 
-// HasSession reports whether a request names a session, and refuses one that names
-// it wrongly with ErrSession.
+// HasSession reports whether a request has a session key. It returns ErrSession for an invalid one.
 func HasSession(r *http.Request) (bool, error) {
 	key, _, err := sessionKey(r)
 	return key != "", err
 }
 
-// OffersPlainProtocol reports whether a client offers the subprotocol that says nothing.
+// OffersPlainProtocol reports whether the client offers PlainProtocol.
 func OffersPlainProtocol(r *http.Request) bool { return slices.Contains(offers(r), PlainProtocol) }
 
-// sessionOf returns the session that a request for a socket names, and the request
-// as the object shall see it.
+// sessionOf returns the session of an upgrade request, and the request without the key and reserved
+// subprotocols.
 func sessionOf(r *http.Request, socket actor.SocketID) (record.Session, *http.Request, error) {
 	if socket == (actor.SocketID{}) {
 		return record.Session{}, r, nil
@@ -60,13 +59,12 @@ func sessionOf(r *http.Request, socket actor.SocketID) (record.Session, *http.Re
 	return nameSession(key, r.URL.EscapedPath()), without, nil
 }
 
-// nameSession makes the name out of all that a client has to show to get its socket
-// back. Whatever else is to tell clients apart has its place here.
+// hashSession derives the stored session ID from everything that a client must present to resume.
 func nameSession(key, path string) record.Session { return sha256.Sum256([]byte(key + " " + path)) }
 
-// sessionKey returns the key that a request has in its query or among the subprotocols
-// that it offers, and the query without it. A subprotocol must be offered beside it:
-// the key is never chosen, and browsers end a connection for which none was.
+// sessionKey extracts the key from the query or the subprotocols, and returns the remaining query.
+// The key must not be the only subprotocol: it is never selected, and browsers fail the handshake
+// if none is.
 func sessionKey(r *http.Request) (key, query string, err error) {
 	keys, query := splitSession(r.URL.RawQuery)
 	all := offers(r)
@@ -87,7 +85,7 @@ func sessionKey(r *http.Request) (key, query string, err error) {
 	return keys[0], query, nil
 }
 
-// splitSession takes session keys out of a query. Everything else keeps its escaping.
+// splitSession removes session keys from a query, preserving the escaping of the rest.
 func splitSession(query string) (keys []string, rest string) {
 	if !strings.Contains(query, actor.SessionParameter) {
 		return nil, query
@@ -116,7 +114,7 @@ func offers(r *http.Request) (all []string) {
 	return all
 }
 
-// withoutOwnOffers returns the request without subprotocols that are not for the class.
+// withoutReservedProtocols hides the runtime's subprotocols from the class.
 func withoutOwnOffers(r *http.Request) *http.Request {
 	all := offers(r)
 	isOwn := func(offer string) bool { return strings.HasPrefix(offer, ownProtocols) }
@@ -133,8 +131,7 @@ func withoutOwnOffers(r *http.Request) *http.Request {
 	return without
 }
 
-// validSession reports whether a key can be a random one. One with few different
-// characters was typed.
+// validSession checks a key's length and alphabet, and rejects obviously non-random keys.
 func validSession(key string) bool {
 	var different []rune
 	for _, c := range key {
@@ -148,8 +145,8 @@ func validSession(key string) bool {
 	return len(key) >= minSessionKey && len(key) <= maxSessionKey && len(different) >= minSessionCharacters
 }
 
-// beginSessionLocked makes a socket the one of its client's session, and the one
-// that has had it until now one without. The caller has looked whether there is room.
+// beginSessionLocked assigns a session to s, taking it from any previous socket. The caller has
+// checked the batch size.
 func (s *Socket) beginSessionLocked(session record.Session) {
 	act := s.act
 	if last := act.sockets.bySession[session]; last != nil {

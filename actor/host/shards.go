@@ -5,30 +5,29 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/fault"
 )
 
-// Shards is what a cluster tells a host of the shards of its node: which the node owns, and
-// which it is about to give away. A host owns none until SetOwnership says so.
+// Shards receives ownership changes and handover requests from the cluster.
 type Shards struct {
 	// Fixed.
 	of          func(actor.ID) uint32
 	activations *activations
 	alarms      *timetable
-	keys        *timetable // of the expiries of request keys
+	keys        *timetable // expiry of idempotency keys
 	gateways    *gateways
 	untold      *untoldCloses
-	fault       fault.Set // empty, but for tests
+	fault       fault.Set // empty except in tests
 
 	doors doors
 }
 
-// SetOwnership learns under which number this node owns a shard now; 0 = not
-// any more. Activations under an older number are lost.
+// SetOwnership sets the ownership epoch of a shard; 0 means not owned. Activations of other epochs
+// are fenced.
 func (s *Shards) SetOwnership(shard uint32, ownership uint64) {
 	for _, act := range s.activations.ofShard(shard) {
 		if act.ownership != ownership {
 			act.lose(actor.ErrNotOwner, 0)
 		}
 	}
-	s.activations.forgetHibernated(shard) // when none of the old ones can be evicted any more
+	s.activations.forgetHibernated(shard) // after fencing, so that no eviction adds to the set
 	s.doors.open(shard)
 	s.alarms.own(shard, ownership != 0)
 	s.keys.own(shard, ownership != 0)
@@ -39,13 +38,13 @@ func (s *Shards) SetOwnership(shard uint32, ownership uint64) {
 	s.gateways.tellEnded(of)
 }
 
-// AlarmSet learns that the Store has applied a batch that sets an alarm. It does not block.
+// AlarmSet reports that the state store has applied an alarm due at that Unix millisecond. It does
+// not block.
 func (s *Shards) AlarmSet(shard uint32, due int64) { s.alarms.set(shard, due) }
 
-// Yield is called before this node gives a shard to another by its own choice:
-// the handlers that run have done nothing wrong, so the next owner shall not find
-// their marks. Those that are stuck keep theirs. It does not wait: what it
-// proposes comes before the end of the ownership.
+// Yield removes the crash marks of running handlers just before a planned handover, so that the
+// next owner counts no strikes. Stuck handlers keep theirs. It does not wait for the commits, which
+// precede the handover in the log.
 func (s *Shards) Yield(shard uint32) {
 	for _, act := range s.activations.ofShard(shard) {
 		act.suspect(func(s *suspicion) { s.yield(act.gate.stuck) })

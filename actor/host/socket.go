@@ -19,14 +19,14 @@ type Socket struct {
 	id        actor.SocketID
 	tags      []string
 	protocol  string
-	bound     bool    // see SocketOptions; nothing is stored of it
+	bound     bool    // not stored; see SocketOptions.NoHibernate
 	resumedAs *Socket // non-nil if this is a superseded connection of that socket
 
 	// Guarded by act.mu.
-	conn       actor.SocketID // by which the client is reached: id, until the client resumes its session by another one
-	session    record.Session // zero: the client has none
+	conn       actor.SocketID // the current connection; equals id until the first resume
+	session    record.Session // zero if the client has no session
 	attachment []byte
-	number     uint64          // of the last message of conn that took effect
+	number     uint64          // sequence number of the last message of conn whose handler started
 	paused     <-chan struct{} // holds back new messages until closed; see Shards.Leave
 	recorded   uint64          // the highest number in a batch; a later message may still have to run again
 	closed     bool
@@ -58,8 +58,8 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 	case act.sockets.len() >= act.class.Sockets:
 		return nil, actor.ErrTooManySockets
 	case act.host.gateways.get(rw.upgrade.Gateway()) == nil:
-		// Its gateway has lost the way to this node since it asked, has told the
-		// client so, and would never hear that the socket is open.
+		// The gateway has disconnected and failed the handshake, so it would never learn of the
+		// socket.
 		return nil, actor.ErrSocketClosed
 	}
 	socket := &Socket{
@@ -88,7 +88,7 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 	return socket, nil
 }
 
-// offered reports whether the client offered the subprotocol; none needs no offer.
+// offered reports whether protocol is empty or was offered by the client.
 func offered(r *http.Request, protocol string) bool {
 	if protocol == "" {
 		return true

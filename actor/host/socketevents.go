@@ -14,8 +14,7 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 	act.mu.Lock()
 	socket := act.sockets.byConn[conn]
 	if socket == nil || socket.visible().closed {
-		// The object closed it at the same moment, and says so again; or its record
-		// has vanished, and then a client must not go on talking in vain.
+		// The object has closed the socket, or the record is gone. Tell the client to stop sending.
 		if !act.life.ended {
 			act.frameLocked(
 				ev, conn.Gateway(),
@@ -27,7 +26,7 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 	}
 	if ev.source.number <= socket.number {
 		act.mu.Unlock()
-		return // sent again after it took effect
+		return // a duplicate
 	}
 	socket.number = ev.source.number
 	ev.source.socket = socket
@@ -37,11 +36,11 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 		return
 	}
 	if err := messenger.SocketMessage(ctx, socket.visible(), message); err != nil && !errors.Is(err, actor.ErrEnded) {
-		act.log().Warn("a socket message handler returned an error", "socket", socket.id.String(), "error", err)
+		act.log().Warn("socket message handler failed", "socket", socket.id.String(), "error", err)
 	}
 }
 
-// handleClose is the body of the event that tells the end of a connection.
+// handleClose is the body of a close event.
 func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.CloseInfo, cause error) {
 	act := ev.act
 	act.mu.Lock()
@@ -51,7 +50,7 @@ func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.C
 	}
 	if socket == nil {
 		act.mu.Unlock()
-		return // the object closed it at the same moment, or its client is at another connection now
+		return // already closed by the object, or resumed on another connection
 	}
 	if socket.resumedAs != nil {
 		socket.finishDrainLocked()
@@ -64,12 +63,12 @@ func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.C
 	act.mu.Unlock()
 	if errorer, ok := object.(actor.SocketErrorer); ok && cause != nil {
 		if err := errorer.SocketError(ctx, socket, cause); err != nil {
-			act.log().Warn("a socket error handler returned an error", "socket", id.String(), "error", err)
+			act.log().Warn("socket error handler failed", "socket", id.String(), "error", err)
 		}
 	}
 	if closer, ok := object.(actor.SocketCloser); ok {
 		if err := closer.SocketClose(ctx, socket, info); err != nil {
-			act.log().Warn("a socket close handler returned an error", "socket", id.String(), "error", err)
+			act.log().Warn("socket close handler failed", "socket", id.String(), "error", err)
 		}
 	}
 }

@@ -4,9 +4,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// lanes lets the messages of one socket in one by one: the next is queued for
-// the gate only when the event of the one before has ended. A lane exists while
-// an event of its socket is queued or runs.
+// socketLanes serializes the events of each connection: one is queued for the input gate only after
+// the previous one has ended. A lane exists while it is paused or has an event queued or running.
 type lanes map[actor.SocketID]*lane
 
 type lane struct {
@@ -30,7 +29,7 @@ func (l *lanes) admit(ev *event) bool {
 	return true
 }
 
-// next returns the event that follows ev, which is over, in its lane.
+// next returns the successor of the finished event ev in its lane, or nil.
 func (l *lanes) next(ev *event) *event {
 	busy, ok := (*l)[ev.source.conn]
 	if !ok || !ev.isFirst() {
@@ -43,13 +42,13 @@ func (l *lanes) next(ev *event) *event {
 	return nil
 }
 
-// takeAll empties the lanes: those events of queued that did not begin, each
-// with the followers in its lane, then the followers of events that began.
+// takeAll empties the lanes. It returns their events and the unstarted events of queued, preserving
+// the order within each connection.
 func (l *lanes) takeAll(queued []*event) []*event {
 	var all []*event
 	for _, ev := range queued {
 		if !ev.progress.began.IsZero() {
-			continue // it comes back from an outside wait, and learns from life.done
+			continue // a yielded event is woken by lifecycle.done
 		}
 		all = append(all, ev)
 		if busy, ok := (*l)[ev.source.conn]; ok && ev.isFirst() {

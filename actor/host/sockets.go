@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Sockets is what those who hold the clients' ends of sockets tell a host, and ask of it:
-// the gateways of this node, and those of others on their behalf.
+// Sockets is the host's interface for local and remote gateways, which hold the client connections.
 type Sockets struct {
 	// Fixed.
 	host     *Host
@@ -20,27 +19,24 @@ type Sockets struct {
 	loop     *loopGateway
 }
 
-// AddGateway makes the sockets of a gateway reachable under its start number, in
-// place of the gateway that had that number. Sockets of a gateway that is not known and is
-// over are lost: their objects are told before their next event.
+// AddGateway registers a gateway under its start number, replacing any previous one.
 func (s *Sockets) AddGateway(start uint64, gateway record.Gateway) { s.gateways.add(start, gateway) }
 
-// RemoveGateway ends that, unless another gateway has that number by now. The
-// sockets stay open until the network says that the gateway is over.
+// RemoveGateway unregisters a gateway, unless it has been replaced. Its sockets stay open until the
+// network reports it dead.
 func (s *Sockets) RemoveGateway(start uint64, gateway record.Gateway) {
 	s.gateways.remove(start, gateway)
 }
 
-// Loop returns the gateway that holds the sockets which objects of this node have
-// dialled, for the part of a node that brings it frames from others.
+// ObjectGateway returns the gateway for sockets that objects on this node have dialled.
 func (s *Sockets) Loop() (start uint64, gateway record.Gateway) { return s.loop.start, s.loop }
 
-// Attach connects a gateway to an object of which it holds sockets: after the
-// object got a new owner, or the way to it broke. It does not block. Once it is
-// proven that this node owns the object the gateway gets FrameAttached, which
-// names those of the sockets that the object does not have, then the kept frames
-// after number last, and then whatever the object makes. Without a proof it gets
-// nothing. The error means that this node does not own the object.
+// Attach reconnects a gateway to an object after a failover or a broken link. It does not block,
+// and fails if this node cannot run the object.
+//
+// Once ownership is proved, the gateway gets FrameAttached, which lists the sockets that the object
+// does not have, then the retained frames after last, then new frames. If the proof fails, it gets
+// nothing.
 func (s *Sockets) Attach(object actor.ID, gateway uint64, sockets []actor.SocketID, last uint64) error {
 	h := s.host
 	ownership, err := h.committer.Ownership(object)
@@ -70,26 +66,26 @@ func (s *Sockets) Attach(object actor.ID, gateway uint64, sockets []actor.Socket
 	}
 }
 
-// Acknowledge tells that a gateway has put the object's kept frames up to that
-// number into its sockets' queues. It does not block.
+// Acknowledge reports that a gateway has queued the object's retained frames up to number. It does
+// not block.
 func (s *Sockets) Acknowledge(object actor.ID, gateway, number uint64) {
 	act := s.host.activations.get(object)
 	if act == nil {
-		return // it left memory; a later acknowledgement says the same
+		return // acknowledgements are cumulative, so a later one covers this one
 	}
 	act.mu.Lock()
 	defer act.mu.Unlock()
 	act.writes.Frames.Acknowledge(gateway, number)
 }
 
-// Take is Message for a gateway that sends again what was lost.
+// Take is [Host.Message] for a gateway that redelivers lost messages.
 func (s *Sockets) Take(ctx context.Context, a record.InboundMessage) error {
 	h := s.host
 	if h.work.isClosing() {
 		return actor.ErrClosing
 	}
 	hold := a.Hold
-	if hold == nil && a.Socket.Gateway() == s.loop.start { // the gateways of clients count theirs
+	if hold == nil && a.Socket.Gateway() == s.loop.start { // client gateways do their own accounting
 		hold = func(n int64) { h.ledger.Add(membudget.Objects, n) }
 	}
 	ev := newEvent(events.Message, a.Lost)
@@ -100,7 +96,7 @@ func (s *Sockets) Take(ctx context.Context, a record.InboundMessage) error {
 		}
 		if a.Stale != nil && a.Stale() {
 			ev.act.mu.Lock()
-			ev.source.acked = true // it is not acknowledged
+			ev.source.acked = true // suppress the acknowledgement
 			ev.act.mu.Unlock()
 			return
 		}
@@ -121,8 +117,8 @@ func (s *Sockets) Take(ctx context.Context, a record.InboundMessage) error {
 	}
 }
 
-// CloseSocket is SocketClosed for a gateway that tells again what was lost. An
-// error means that the close was not taken.
+// CloseSocket is [Host.SocketClosed] for a gateway that redelivers lost closes. After an error the
+// close was not queued.
 func (s *Sockets) CloseSocket(c record.InboundClose) error {
 	ev := s.closeEvent(c.Object, c.Socket, c.Info, c.Cause)
 	tell := ev.body
@@ -132,7 +128,7 @@ func (s *Sockets) CloseSocket(c record.InboundClose) error {
 		}
 		if c.Stale != nil && c.Stale() {
 			ev.act.mu.Lock()
-			ev.source.acked = true // it is not reported as ended
+			ev.source.acked = true // suppress FrameGone
 			ev.act.mu.Unlock()
 			return
 		}
@@ -147,10 +143,9 @@ func (s *Sockets) CloseSocket(c record.InboundClose) error {
 	return err
 }
 
-// Message hands over message number n of a socket: 1, 2, 3 ... without a gap.
-// It does not wait for the event; that the message took effect is told by a
-// FrameAck. While the object has too much to do it waits; ctx ends that wait. An
-// error means that the message was not taken.
+// Message queues a socket message. Sequence numbers start at 1 and have no gaps. It waits only
+// while the mailbox is full, until ctx ends. After an error the message was not queued; otherwise a
+// FrameAck confirms that it was handled.
 func (h *Host) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, message actor.Message) error {
 	return h.sockets.Take(ctx, record.InboundMessage{
 		Object: object, Socket: socket, Number: number, Message: message,
@@ -158,9 +153,8 @@ func (h *Host) Message(ctx context.Context, object actor.ID, socket actor.Socket
 	})
 }
 
-// SocketClosed tells the object, once and after the socket's last message, that
-// the client's side is gone. cause is a protocol error, or nil. When the object
-// knows it durably the gateway gets FrameGone.
+// SocketClosed reports that the client's end has closed. Call it once, after the last message.
+// cause is a protocol error or nil. The gateway gets FrameGone when the close is durable.
 func (h *Host) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
 	c := record.InboundClose{Object: object, Socket: socket, Info: info, Cause: cause}
 	c.Lost = func(error) { h.sockets.notTold(object, socket, info) }
@@ -169,21 +163,21 @@ func (h *Host) SocketClosed(object actor.ID, socket actor.SocketID, info actor.C
 	}
 }
 
-// breakOff closes the client's side of a socket whose message got lost with
-// its activation: a client must not go on in the belief that it was heard.
+// closeAfterLoss closes a socket whose message was lost, so that the client does not assume it was
+// handled.
 func (s *Sockets) breakOff(object actor.ID, socket actor.SocketID, cause error) {
-	info := actor.CloseInfo{Code: closeInternal, Reason: "the fate of a message is unknown"}
+	info := actor.CloseInfo{Code: closeInternal, Reason: "the outcome of a message is unknown"}
 	if isRefusal(cause) {
-		info = actor.CloseInfo{Code: closeTryLater, Reason: "a message could not be taken, try again"}
+		info = actor.CloseInfo{Code: closeTryLater, Reason: "a message was rejected, try again"}
 	}
-	// The next activation finds the socket gone, so that no later message of it takes
-	// effect; the lost one's activation is not settled before this.
+	// This happens before the activation settles, so the next one sees the socket as closed and
+	// handles none of its later messages.
 	s.notTold(object, socket, info)
 	s.gateways.deliver(socket.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: socket, Code: info.Code, Reason: info.Reason})
 	s.host.SocketClosed(object, socket, info, nil)
 }
 
-// cut closes both sides of connections whose gateway is too far behind.
+// closeLagging closes both ends of connections whose gateway is too far behind.
 func (s *Sockets) cut(object actor.ID, conns []actor.SocketID) {
 	info := actor.CloseInfo{Code: closeTryLater, Reason: "the gateway is too far behind"}
 	for _, id := range conns {
@@ -192,7 +186,7 @@ func (s *Sockets) cut(object actor.ID, conns []actor.SocketID) {
 	}
 }
 
-// notTold remembers a socket whose close could not be told to its object.
+// deferClose saves an undelivered close for the object's next activation.
 func (s *Sockets) notTold(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
 	s.untold.add(object, socket, info, func() bool {
 		_, err := s.host.committer.Ownership(object)
@@ -207,9 +201,8 @@ func (s *Sockets) closeEvent(object actor.ID, socket actor.SocketID, info actor.
 	return ev
 }
 
-// lose closes the sockets of a gateway that is over, as far as their objects are in
-// memory, and unless their clients may still resume their sessions. Those that are not in
-// memory learn it when they are loaded.
+// onGatewayDead closes the sockets that active objects have lost with a gateway. Other objects find
+// out when they are activated.
 func (s *Sockets) lose(gateway overGateway) {
 	for _, act := range s.host.activations.all() {
 		act.mu.Lock()

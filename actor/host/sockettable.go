@@ -9,22 +9,22 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// socketTable is the sockets of an activation: those that clients have opened, and those that
-// the object has dialled. It is guarded by activation.mu and costs nothing while it is empty.
+// socketTable holds the accepted and dialled sockets of an activation. It allocates nothing while
+// empty, and is guarded by activation.mu.
 type socketTable struct {
 	list      []*Socket // in the order in which they were accepted
 	byConn    map[actor.SocketID]*Socket
-	bySession map[record.Session]*Socket // of those that have one
-	at        map[uint64]int             // sockets at each gateway
-	departing []departure                // ended lately, in the order of their batches
+	bySession map[record.Session]*Socket
+	at        map[uint64]int // socket count per gateway
+	departing []departure    // closes that may not have committed yet
 
-	loaded    bool         // list is what the Store knew, and what has changed since
-	attaching []attachment // wait for that
+	loaded    bool         // the stored sockets have been loaded
+	attaching []attachment // requests that wait for loaded
 
-	dialled []*ClientSocket // to other objects, open
+	dialled []*ClientSocket // open sockets to other objects
 }
 
-// departure is a connection that a batch ends.
+// closingConn is a closed connection and the batch that records the close.
 type departure struct {
 	id    actor.SocketID
 	batch uint64
@@ -81,7 +81,7 @@ func (t *socketTable) remove(s *Socket) {
 	t.unlink(s)
 }
 
-// depart notes that a batch ends a connection, and forgets those whose batch is committed.
+// markClosing records that batch closes a connection, and prunes committed entries.
 func (t *socketTable) depart(id actor.SocketID, batch, committed uint64) {
 	done := 0
 	for done < len(t.departing) && t.departing[done].batch <= committed {
@@ -90,10 +90,10 @@ func (t *socketTable) depart(id actor.SocketID, batch, committed uint64) {
 	t.departing = append(t.departing[done:], departure{id, batch})
 }
 
-// unrecorded is the batch of a departure that no batch records yet.
+// unrecorded is the batch number of a close that is not in a batch yet.
 const unrecorded = math.MaxUint64
 
-// recordDeparture assigns a batch to the latest departure of a connection.
+// setClosingBatch assigns a batch to the latest close of a connection.
 func (t *socketTable) recordDeparture(id actor.SocketID, batch uint64) {
 	for i, d := range slices.Backward(t.departing) {
 		if d.id == id {
@@ -103,13 +103,12 @@ func (t *socketTable) recordDeparture(id actor.SocketID, batch uint64) {
 	}
 }
 
-// isDeparting reports whether a connection is ended by a batch that is not committed
-// yet: if that is lost the object still has it.
+// isClosing reports whether a connection has an uncommitted close, which may still be lost.
 func (t *socketTable) isDeparting(id actor.SocketID, committed uint64) bool {
 	return slices.ContainsFunc(t.departing, func(d departure) bool { return d.id == id && d.batch > committed })
 }
 
-// gateways returns the start numbers of those that hold sockets of the object.
+// gateways returns the start numbers of the gateways that hold the object's sockets.
 func (t *socketTable) gateways() []uint64 {
 	if len(t.at) == 0 {
 		return nil
@@ -140,8 +139,7 @@ func (t *socketTable) lostWith(gateway overGateway) (lost []actor.SocketID) {
 	return lost
 }
 
-// hold notes what session a socket has, by which connection its client is reached, and which
-// message of that has taken effect last. It returns what the batch has to say of it.
+// rebind sets a socket's session, connection and sequence number, and returns the change to store.
 func (t *socketTable) hold(s *Socket, session record.Session, conn actor.SocketID, number uint64) record.SocketChange {
 	t.unlink(s)
 	s.session = session
@@ -151,8 +149,8 @@ func (t *socketTable) hold(s *Socket, session record.Session, conn actor.SocketI
 	return record.SocketChange{Op: record.SocketSession, Socket: s.id, Session: session, Conn: conn, Number: s.recorded}
 }
 
-// gone returns those of some connections that the object does not have, but for those whose
-// close is among the frames that follow, or may still be lost.
+// gone returns the connections that the object does not have, except those whose close is
+// uncommitted or is among the frames in follow.
 func (t *socketTable) gone(conns []actor.SocketID, follow []record.Frame, committed uint64) (gone []actor.SocketID) {
 	for _, id := range conns {
 		closes := func(f record.Frame) bool { return f.Kind == record.FrameClose && f.Socket == id }
@@ -163,9 +161,8 @@ func (t *socketTable) gone(conns []actor.SocketID, follow []record.Frame, commit
 	return gone
 }
 
-// withoutEnded leaves out the openings of sockets whose gateway has ended
-// them. It has no use for them and would end them again, for which it has to
-// attach: both would be at it for ever.
+// withoutEnded removes the FrameOpen of sockets that the gateway has already closed. Replaying one
+// would make the gateway close it and attach again, in an endless loop.
 func (t *socketTable) withoutEnded(missed []record.Frame, committed uint64) []record.Frame {
 	var opened []actor.SocketID
 	for _, f := range missed {
@@ -177,7 +174,7 @@ func (t *socketTable) withoutEnded(missed []record.Frame, committed uint64) []re
 	return slices.DeleteFunc(missed, func(f record.Frame) bool { return f.Kind == record.FrameOpen && slices.Contains(ended, f.Socket) })
 }
 
-// attach keeps the request of a gateway for later, or reports that it can be answered now.
+// attach reports whether the sockets are loaded, and otherwise queues the request.
 func (t *socketTable) attach(a attachment) (now bool) {
 	if !t.loaded {
 		t.attaching = append(t.attaching, a)
@@ -185,19 +182,17 @@ func (t *socketTable) attach(a attachment) (now bool) {
 	return t.loaded
 }
 
-// load notes that the sockets of the Store are there, and returns the requests that waited.
+// load marks the sockets as loaded and returns the queued requests.
 func (t *socketTable) load() []attachment {
 	waiting := t.attaching
 	t.loaded, t.attaching = true, nil
 	return waiting
 }
 
-// hangUp forgets a socket to another object.
 func (t *socketTable) hangUp(c *ClientSocket) {
 	t.dialled = slices.DeleteFunc(t.dialled, func(other *ClientSocket) bool { return other == c })
 }
 
-// takeDialled returns the sockets to other objects, and forgets them.
 func (t *socketTable) takeDialled() []*ClientSocket {
 	all := t.dialled
 	t.dialled = nil

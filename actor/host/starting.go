@@ -14,19 +14,18 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// starting is the way of an activation into memory: it waits until the last one is settled,
-// looks at what earlier owners left behind, reads what the Store has, and makes the object. The
-// start event holds the gate meanwhile, and all others wait behind it.
+// activationStartup waits for the previous activation to settle, checks for a quarantine, loads
+// state and runs the constructor. Its event holds the input gate throughout.
 type starting struct {
 	act      *activation
 	event    *event
-	prev     *activation     // the last one, which may not be settled; nil = there is none
-	clears   bool            // it is there only to clear the object's quarantine
+	prev     *activation     // the previous activation, or nil
+	clears   bool            // started only to clear a quarantine
 	unlocked <-chan struct{} // closed when the objectLock is released; nil = it is not held
 }
 
-// newStarting lets the start event hold the gate, and those events wait for which the
-// activation starts. The caller holds activations.mu.
+// newStartup gives the input gate to the start event and queues the waiting events. The caller
+// holds activationTable.mu.
 func newStarting(act, prev *activation, waiting []*event) *starting {
 	s := &starting{act: act, prev: prev, unlocked: act.host.activations.locks[act.target.ID]}
 	s.event = newEvent(events.Start, nil)
@@ -46,7 +45,7 @@ func newStarting(act, prev *activation, waiting []*event) *starting {
 	return s
 }
 
-// run starts the object and goes on with the events that wait for it.
+// run starts the object and then runs its queued events.
 func (s *starting) run() {
 	act := s.act
 	err := s.prepare()
@@ -65,7 +64,7 @@ func (s *starting) run() {
 	act.end(err, nil)
 }
 
-// prepare does all that comes before code of the object may run.
+// prepare performs the steps that precede any code of the class.
 func (s *starting) prepare() error {
 	act := s.act
 	if err := s.awaitPredecessors(); err != nil {
@@ -84,7 +83,7 @@ func (s *starting) prepare() error {
 	}
 	err := s.load()
 	if newer, ok := errors.AsType[*VersionError](err); ok {
-		act.log().Warn("refused an object that a newer version of its class has written", "stored", newer.Stored, "known", newer.Known)
+		act.log().Warn("object rejected: it was written by a newer version of its class", "stored", newer.Stored, "known", newer.Known)
 		return err
 	}
 	if err != nil {
@@ -117,7 +116,7 @@ func (s *starting) awaitPredecessors() error {
 	return s.resumeClock()
 }
 
-// resumeClock times the start again, after a wait that is not the object's fault.
+// resumeClock restarts the watchdog after a wait that the object did not cause.
 func (s *starting) resumeClock() error {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
@@ -128,8 +127,8 @@ func (s *starting) resumeClock() error {
 	return nil
 }
 
-// judge looks at what earlier owners left behind. A strike is durable before it returns. An
-// error means that the activation must not go on.
+// checkCrashRecord turns a previous owner's crash mark into a strike, and waits until that is
+// durable. After an error the activation must end.
 func (s *starting) judge() error {
 	act := s.act
 	found, err := act.host.store.QuarantineState(act.target.ID)
@@ -173,7 +172,7 @@ func (s *starting) judge() error {
 	return s.resumeClock()
 }
 
-// load reads what the activation keeps in memory of the object.
+// load reads the object's record, sockets and outbox.
 func (s *starting) load() error {
 	act, from := s.act, s.act.host.store
 	object, ok, err := from.Object(act.target.ID)
@@ -200,7 +199,7 @@ func (s *starting) load() error {
 			return err
 		}
 	}
-	// An activation before this one may have emptied the object and not got to forget it.
+	// An earlier activation may have emptied the object without deleting its record.
 	empty, err := from.Empty(act.target.ID)
 	if err != nil {
 		return err
@@ -225,9 +224,8 @@ func (s *starting) load() error {
 	return nil
 }
 
-// loaded takes over the sockets that the Store knows, and answers the gateways that have
-// waited for them. Those whose close is not told yet, and those whose gateway is over, are lost: the
-// object learns so before its next event.
+// restoreSockets installs the stored sockets and responds to waiting gateways. A socket with an
+// undelivered close or a dead gateway gets a close event ahead of all other events.
 func (s *starting) loaded(records []store.Socket) {
 	act := s.act
 	act.mu.Lock()
@@ -259,7 +257,7 @@ func (s *starting) loaded(records []store.Socket) {
 	act.host.work.add(int64(len(lost)))
 	act.gate.precede(lost)
 	for _, a := range act.sockets.load() {
-		if !act.life.ended { // else they get no answer, and ask again
+		if !act.life.ended { // otherwise the gateway retries
 			a.answerLocked()
 		}
 	}
@@ -273,13 +271,13 @@ func (s *starting) construct(ctx context.Context, ev *event) {
 	}
 	object, err := act.class.New(ctx, &act.state)
 	if err == nil && object == nil {
-		err = errors.New("the constructor gave no object")
+		err = errors.New("the constructor returned a nil object")
 	}
 	if open := ev.unfinished(); err == nil && open != "" {
 		err = errors.New(open)
 	}
 	if errors.Is(err, actor.ErrEnded) && ctx.Err() != nil {
-		return // whoever ended the activation has said why
+		return // the cause has already been reported
 	}
 	if err != nil {
 		act.end(act.fault("a constructor failed", err.Error(), ""), ev)

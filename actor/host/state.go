@@ -98,10 +98,9 @@ func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) erro
 	return err
 }
 
-// PauseTimeout runs wait, which waits for something that is not the object's fault, such as a turn at an
-// interpreter that many objects share. The gate stays closed, and the clock stops that bounds how long a
-// handler may hold it. So wait must be sure to return. It returns ErrEnded if the
-// activation has ended meanwhile.
+// PauseTimeout runs wait with the input gate closed and the handler timeout paused. It is for
+// delays that the object does not cause, such as waiting for a shared interpreter. wait must be
+// certain to return. The error is ErrEnded if the activation has ended meanwhile.
 func (s *State) PauseTimeout(ctx context.Context, wait func()) error {
 	act := s.act
 	act.mu.Lock()
@@ -151,10 +150,10 @@ func (s *State) Abort(ctx context.Context, opt actor.AbortOptions) {
 	foreign := ev == nil || ev.act != act || ev.progress.over
 	act.mu.Unlock()
 	if foreign {
-		act.log().Error("Abort was called without the context of an event of the object")
+		act.log().Error("Abort called without the context of a running handler")
 		runtime.Goexit()
 	}
-	act.log().Warn("an object aborted its activation", "reason", fmt.Sprint(opt.Reason))
+	act.log().Warn("object aborted its activation", "reason", fmt.Sprint(opt.Reason))
 	act.mu.Lock()
 	if run := act.writes.Alarm.Running(); run != nil && opt.DropAlarm {
 		run.GiveUp()

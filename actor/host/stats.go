@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
-// Stats counts.
+// Stats returns the host's current gauges.
 func (h *Host) Stats() events.Stats {
 	s := events.Stats{
 		Running:     h.work.running.Load(),

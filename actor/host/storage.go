@@ -128,7 +128,7 @@ func (s *Storage) DeleteAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if ev.effects.transaction != nil { // a migration is undone as a whole, so it may
+	if ev.effects.transaction != nil { // allowed in a migration, which needs no savepoint
 		return actor.ErrInTransaction
 	}
 	act.writes.RemoveAll()
@@ -199,7 +199,7 @@ func (s *Storage) getTagged(ctx context.Context, key string) ([]byte, bool, erro
 	if known {
 		return slices.Clone(value), value != nil, nil
 	}
-	// No batch under way writes the key, and none can begin while this event holds the gate.
+	// No batch in flight writes the key, and none can start while this event holds the gate.
 	value, found, err := act.host.store.Get(act.target.ID, key)
 	return value, found, act.storageFailed(err)
 }

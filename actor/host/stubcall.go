@@ -21,19 +21,18 @@ type Call struct {
 	act      *activation
 	target   record.Target
 	sequence *callorder.Sequence // of its stub
-	socket   actor.SocketID      // that it asks for; zero = none
+	socket   actor.SocketID      // non-zero for a WebSocket upgrade
 	request  *http.Request
-	whole    []byte    // the body, if it was read before
-	pump     *bodyPump // the body, if it is read while it is sent; else nil
-	answer   *answer   // as the caller sees it
+	whole    []byte    // a buffered body
+	pump     *bodyPump // a streamed body, or nil
+	answer   *answer
 
-	dials  *ClientSocket // that socket, for whoever takes the response
-	number uint64        // in its sequence, from the moment on when it is sent
+	dials  *ClientSocket // the client end of socket, or nil
+	number uint64        // position in sequence, assigned when the call is sent
 }
 
-// send runs in the output gate, so the calls of a stub are sent in the order in
-// which they were started. An object of this node gets the call at once; another
-// is reached by way of the network, whose goroutine it is then.
+// send is called by the output gate, so a stub's calls are sent in start order. A local call is
+// posted directly, and a remote call gets a goroutine.
 func (c *Call) send(err error) {
 	if err == nil {
 		err = c.dispatch()
@@ -52,14 +51,14 @@ func (c *Call) dispatch() error {
 		return err
 	}
 	if c.socket != (actor.SocketID{}) && !alone {
-		ownership = 0 // never direct: the network has to know a socket, to follow its object
+		ownership = 0 // never direct: the network must track the socket to follow a failover
 	}
 	number, direct, err := c.sequence.Next(ownership)
 	if err != nil {
 		return err
 	}
 	c.number = number
-	c.answer.onSettle(c, direct && !alone && c.pump == nil) // of a streamed body a part may be gone
+	c.answer.onSettle(c, direct && !alone && c.pump == nil) // a streamed body cannot be resent
 	switch {
 	case alone:
 		return c.post(0)
@@ -74,7 +73,7 @@ func (c *Call) dispatch() error {
 	return h.work.background(func() { c.route(c.answer) })
 }
 
-// post delivers the call to an object of this node, under that ownership; 0 is any.
+// post delivers the call to a local object under an ownership epoch; 0 means any.
 func (c *Call) post(ownership uint64) error {
 	h := c.act.host
 	p := posting{
@@ -84,8 +83,7 @@ func (c *Call) post(ownership uint64) error {
 	return p.deliver(h)
 }
 
-// sendAgain sends a call that was posted here and has lost its owner by way of
-// the network.
+// resend routes a local call through the network after its target has moved.
 func (c *Call) sendAgain(next *answer) {
 	c.sequence.MarkRouted()
 	next.onSettle(c, false)
@@ -94,8 +92,8 @@ func (c *Call) sendAgain(next *answer) {
 	}
 }
 
-// route makes the call by way of the network. It ends with the answer, with the
-// activation that made the call, or when no caller takes the answer any more.
+// route sends the call through the network. It returns when the response ends or is abandoned, or
+// the calling activation ends.
 func (c *Call) route(a *answer) {
 	h := c.act.host
 	h.ledger.Add(membudget.Objects, int64(len(c.whole)))
@@ -147,7 +145,8 @@ func (c *Call) Notify(f func(*http.Response, error)) {
 // Cancel implements actor.Call.
 func (c *Call) Cancel() { c.close() }
 
-// response makes the response out of its head. wait runs what waits for more of the body, which left ends.
+// response builds the response from its first chunk. Body reads block inside wait, until left is
+// closed.
 func (c *Call) response(head part, err error, left <-chan struct{}, wait func(func()) error) (*http.Response, error) {
 	if c.dials != nil && (err != nil || head.status != http.StatusSwitchingProtocols) {
 		c.dials.lost()
@@ -203,7 +202,7 @@ func (b *callBodyReader) Close() error {
 	return nil
 }
 
-// pumpReader is what a pump has read, for a reader that holds no gate.
+// pumpReader reads from a bodyPump without using the input gate.
 type pumpReader struct {
 	pump *bodyPump
 }

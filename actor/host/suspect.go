@@ -9,8 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// suspect changes what is to be stored of the object as a danger to its node, and begins to
-// store it.
+// updateCrashRecord applies change and starts to commit the result.
 func (act *activation) suspect(change func(s *suspicion)) {
 	act.mu.Lock()
 	change(&act.suspicion)
@@ -19,9 +18,8 @@ func (act *activation) suspect(change func(s *suspicion)) {
 	commit()
 }
 
-// saveLocked begins to store the suspicion if it has changed; commit is called without the
-// lock. The activation is not settled before the answer, so the next one reads what this
-// one wrote.
+// saveCrashRecordLocked returns a function, to be called without the lock, that commits the crash
+// record if it has changed. The activation does not settle before the outcome is known.
 func (act *activation) saveLocked() (commit func()) {
 	if !act.suspicion.dirty() {
 		return func() {}
@@ -41,7 +39,7 @@ func (act *activation) saveLocked() (commit func()) {
 	}
 }
 
-// awaitSaved returns when the Store has what is suspected of the object, or why it has not.
+// awaitCrashRecord waits until the crash record is durable or its commit has failed.
 func (act *activation) awaitSaved() error {
 	for {
 		act.mu.Lock()
@@ -53,13 +51,13 @@ func (act *activation) awaitSaved() error {
 		select {
 		case <-saving:
 		case <-act.life.done:
-			return actor.ErrRejected // what ended the activation is known there, and was told
+			return actor.ErrRejected // the cause has already been reported
 		}
 	}
 }
 
-// countFailure counts a panic or a time-out of the event. Those of alarms do not count:
-// they are tried again by themselves, at a pace of their own.
+// countFailure counts a panic or timeout toward a strike. Alarms are exempt because they have their
+// own backoff.
 func (ev *event) countFailure() {
 	act, now := ev.act, time.Now()
 	strike := ev.trigger != events.Alarm && act.host.quarantines.failed(act.target.ID, now)
@@ -71,17 +69,16 @@ func (ev *event) countFailure() {
 		if !counted {
 			return
 		}
-		reportStrikeLocked(act, p, "it panicked or ran into its time limit again and again", now.UnixMilli())
+		reportStrikeLocked(act, p, "repeated panics or timeouts", now.UnixMilli())
 		if wait, refused := p.Remaining(now); refused {
 			act.host.quarantines.add(act.target.ID, now.Add(wait))
 		}
 	})
 }
 
-// reportStrikeLocked makes a strike known.
 func reportStrikeLocked(act *activation, p record.QuarantineState, reason string, since int64) {
 	wait, refused := p.Remaining(time.Now())
-	act.log().Warn("the object may harm its node: a strike", "name", act.name, "reason", reason, "since", time.UnixMilli(since).UTC(),
+	act.log().Warn("object received a quarantine strike", "name", act.name, "reason", reason, "since", time.UnixMilli(since).UTC(),
 		"strikes", p.Strikes, "quarantined", refused, "quarantine", wait)
 	act.host.events.Strike(act.class.name, refused)
 }

@@ -9,32 +9,32 @@ import (
 )
 
 const (
-	// markAfter is how long a handler may run before its object is marked. A handler
-	// that ends the process sooner is not recognised.
+	// markAfter is how long a handler runs before it gets a crash mark. An earlier crash is not
+	// attributed to the object.
 	markAfter = 250 * time.Millisecond
-	// reportAfter is how long it may run before its stack is logged.
+	// reportAfter is how long a handler runs before its stack is logged.
 	reportAfter = 5 * time.Second
 )
 
-// suspicion is what an activation knows of its object's record of poison, and wants to have
-// in the Store: marks while a handler runs for long, and strikes. It is stored by one change at a
-// time, in batches of their own that no output waits for. It is guarded by activation.mu.
+// crashTracker maintains an object's crash record: its strikes, and a mark while a slow handler
+// runs. Changes commit one at a time, in separate batches that no output waits for. It is guarded
+// by activation.mu.
 type suspicion struct {
-	*suspect // nil as long as there is nothing to know
+	*suspect // allocated on first use
 
-	judged  bool // what earlier owners left behind is known
-	yielded bool // no marks any more: the next owner shall find none
+	judged  bool // the stored record has been read
+	yielded bool // a handover has begun; set no more marks
 }
 
 type suspect struct {
-	want    record.QuarantineState // what the Store shall have
-	have    record.QuarantineState // what it has
-	asked   record.QuarantineState // what the batch under way writes
-	saving  bool                   // a batch is under way
-	failure error                  // of the last batch; a batch that is not applied ends the ownership, one without room does not
-	over    bool                   // nothing can be saved any more
+	want    record.QuarantineState // desired
+	have    record.QuarantineState // committed
+	asked   record.QuarantineState // in flight
+	saving  bool                   // a batch is in flight
+	failure error                  // outcome of the last batch
+	over    bool                   // a commit has failed permanently
 	saved   signal                 // saving ended
-	running *event                 // the event that want is marked for
+	running *event                 // the marked event
 }
 
 func (s *suspicion) know() *suspect {
@@ -44,7 +44,7 @@ func (s *suspicion) know() *suspect {
 	return s.suspect
 }
 
-// judge takes over what the Store has, and what is to be there instead.
+// load sets the stored and the desired record.
 func (s *suspicion) judge(found, want record.QuarantineState) {
 	s.judged = true
 	known := s.know()
@@ -52,8 +52,8 @@ func (s *suspicion) judge(found, want record.QuarantineState) {
 	known.want = want
 }
 
-// mark marks the object for an event that has run for long, and reports whether that is
-// news. What is judged only later has nothing to be compared with, so it is not marked.
+// mark sets the crash mark for ev and reports whether it did. It does nothing before load, after
+// yield, or if a mark is set.
 func (s *suspicion) mark(ev *event, p record.QuarantineState) bool {
 	if !s.judged || s.yielded || s.know().running != nil {
 		return false
@@ -64,7 +64,7 @@ func (s *suspicion) mark(ev *event, p record.QuarantineState) bool {
 	return true
 }
 
-// unmark ends the mark of an event that ended or waits outside.
+// unmark removes the mark of an event that has ended or yielded.
 func (s *suspicion) unmark(ev *event) {
 	if s.suspect != nil && s.running == ev {
 		s.running = nil
@@ -72,8 +72,7 @@ func (s *suspicion) unmark(ev *event) {
 	}
 }
 
-// yield ends the mark of the handler that runs, and lets none be marked any more. A handler
-// that is stuck keeps its mark.
+// yield prevents further marks and removes the current one, unless its handler is stuck.
 func (s *suspicion) yield(stuck *event) {
 	s.yielded = true
 	if s.suspect != nil && s.running != nil && s.running != stuck {
@@ -81,8 +80,7 @@ func (s *suspicion) yield(stuck *event) {
 	}
 }
 
-// strike counts a strike, and returns what the object has then. It is not counted as long as
-// nothing can be stored.
+// strike adds a strike and returns the new record, unless the record cannot be stored.
 func (s *suspicion) strike(class, name string, now time.Time) (p record.QuarantineState, counted bool) {
 	if !s.judged || s.know().over {
 		return record.QuarantineState{}, false
@@ -92,24 +90,22 @@ func (s *suspicion) strike(class, name string, now time.Time) (p record.Quaranti
 	return s.want, true
 }
 
-// clear forgets all.
 func (s *suspicion) clear() { s.know().want = record.QuarantineState{} }
 
-// dirty reports whether something can and has to be stored.
+// dirty reports whether save should be called.
 func (s *suspicion) dirty() bool {
 	return s.suspect != nil && !s.saving && !s.over && s.want != s.have
 }
 
-// save returns what is to be stored now. It is called if that is due, and answered before the
-// next time.
+// save returns the record to commit. saveDone must follow before the next save.
 func (s *suspicion) save() record.QuarantineState {
 	s.saving = true
 	s.asked = s.want
 	return s.want
 }
 
-// answered takes the answer of a batch, and reports whether the next may be tried at once.
-// One that had no room is tried again at the next opportunity: the end of the event, or of another one.
+// saveDone handles the outcome of a commit, and reports whether the next may start immediately.
+// After a capacity error, the retry waits for the end of an event.
 func (s *suspicion) answered(err error) (again bool) {
 	s.saving = false
 	s.failure = err
@@ -124,8 +120,8 @@ func (s *suspicion) answered(err error) (again bool) {
 	return !noRoom
 }
 
-// stored returns nil if the Store has all that it shall have, and otherwise why not. While a
-// batch is under way it returns a channel that is closed at its end.
+// stored returns a channel to wait on while a commit is in flight. Otherwise it returns an error
+// unless the desired record is durable.
 func (s *suspicion) stored() (wait <-chan struct{}, err error) {
 	switch {
 	case s.suspect == nil:
@@ -137,5 +133,5 @@ func (s *suspicion) stored() (wait <-chan struct{}, err error) {
 	case isRefusal(s.failure):
 		return nil, s.failure
 	}
-	return nil, actor.ErrRejected // nothing of what waits for it ran
+	return nil, actor.ErrRejected // none of the waiting events has run
 }

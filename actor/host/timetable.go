@@ -7,25 +7,23 @@ import (
 	"time"
 )
 
-// timetable knows for each shard that this node owns when the first of some kind
-// of thing is due in it, and does what is due on a goroutine of its own. It holds
-// none of the things: the Store keeps them in order of time.
+// Timer tracks the earliest due time of each owned shard. It is safe for concurrent use.
 type timetable struct {
-	wake  chan struct{} // one slot; never closed
+	wake  chan struct{} // capacity 1; never closed
 	stop  chan struct{}
-	pulse chan struct{} // taken in each turn: that shows that it turns
+	pulse chan struct{} // see Probe
 	wg    sync.WaitGroup
 
 	mu   sync.Mutex       // guards the following field
-	next map[uint32]int64 // first due time of each owned shard, milliseconds; 0 = none
+	next map[uint32]int64 // by shard; 0 if nothing is due
 }
 
 func newTimetable() *timetable {
 	return &timetable{wake: make(chan struct{}, 1), stop: make(chan struct{}), pulse: make(chan struct{}), next: make(map[uint32]int64)}
 }
 
-// start begins to call turn, which does what is due and says how long to wait for
-// the next; not ok means until the timetable is poked.
+// Start calls tick repeatedly on a new goroutine. tick handles the due work and returns the delay
+// until the next call. If ok is false, the timer sleeps until it is woken.
 func (t *timetable) start(turn func(now time.Time) (wait time.Duration, ok bool)) {
 	t.wg.Go(func() { t.loop(turn) })
 }
@@ -56,7 +54,7 @@ func (t *timetable) loop(turn func(now time.Time) (time.Duration, bool)) {
 	}
 }
 
-// poke has a turn come at once.
+// Wake requests an immediate tick.
 func (t *timetable) poke() {
 	select {
 	case t.wake <- struct{}{}:
@@ -64,7 +62,7 @@ func (t *timetable) poke() {
 	}
 }
 
-// own takes a shard in, or strikes it out.
+// SetOwned adds a shard, which is due immediately, or removes it.
 func (t *timetable) own(shard uint32, owned bool) {
 	t.mu.Lock()
 	if owned {
@@ -76,14 +74,14 @@ func (t *timetable) own(shard uint32, owned bool) {
 	t.poke()
 }
 
-// owned returns the shards that are in.
+// Owned returns the owned shards in ascending order.
 func (t *timetable) owned() []uint32 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Sorted(maps.Keys(t.next))
 }
 
-// set learns that something is due then. It does not block.
+// Schedule makes an owned shard due no later than due. It does not block.
 func (t *timetable) set(shard uint32, due int64) {
 	t.mu.Lock()
 	next, owned := t.next[shard]
@@ -97,11 +95,10 @@ func (t *timetable) set(shard uint32, due int64) {
 	}
 }
 
-// again has a shard looked at in the next turn.
+// ScheduleNow makes an owned shard due immediately.
 func (t *timetable) again(shard uint32) { t.set(shard, 1) }
 
-// take returns the shards in which something is due. They are not given again until
-// more is set.
+// TakeDue returns the shards that are due at ms, and clears their due times.
 func (t *timetable) take(ms int64) (shards []uint32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -114,7 +111,7 @@ func (t *timetable) take(ms int64) (shards []uint32) {
 	return shards
 }
 
-// first returns the first due time of all; 0 = none.
+// Earliest returns the earliest due time, or 0 if there is none.
 func (t *timetable) first() (first int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

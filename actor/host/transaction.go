@@ -15,7 +15,7 @@ type Transaction struct {
 
 	// Fixed.
 	ev     *event
-	outer  *Transaction // nil: there is none
+	outer  *Transaction // nil at the top level
 	begun  writebuffer.Savepoint
 	checks bool // Commit checks deferred constraints: it is the outermost, and none were deferred before it
 
@@ -69,10 +69,10 @@ func (t *Transaction) Rollback() {
 		return
 	}
 	for !t.over {
-		t.ev.effects.transaction.endLocked(false) // this one, or one that is open in it
+		t.ev.effects.transaction.endLocked(false) // innermost first
 	}
 	if t.checks && !t.act.life.ended {
-		_ = t.ev.checkDeferredLocked() // what it deferred is undone; that must not count as deferred before the next transaction
+		_ = t.ev.checkDeferredLocked() // consume the check, so that the next transaction does not inherit it
 	}
 }
 

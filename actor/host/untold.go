@@ -7,17 +7,15 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// untoldCloses are the closes of sockets that could not be told to their objects: the
-// gateway is gone, or the activation that was told has ended. An object learns of its own at
-// the start of its next activation here. Only the owner keeps them: if another node has
-// the object by then, the gateway tells that one. The zero value is ready.
+// undeliveredCloses holds socket closes until their object's next activation on this node. If the
+// shard moves, they are dropped and the gateway reports them to the new owner. The zero value is
+// empty.
 type untoldCloses struct {
 	mu       sync.Mutex // guards the following field; a leaf
 	byObject map[actor.ID]map[actor.SocketID]actor.CloseInfo
 }
 
-// add remembers a close, if the node still owns the object when that is done. owned is asked
-// afterwards: the end of an ownership forgets what is there by then, and add what comes later.
+// add saves a close. It checks owned afterwards, so that a race with forget cannot leak the entry.
 func (u *untoldCloses) add(object actor.ID, socket actor.SocketID, info actor.CloseInfo, owned func() bool) {
 	u.mu.Lock()
 	if u.byObject == nil {
@@ -33,8 +31,7 @@ func (u *untoldCloses) add(object actor.ID, socket actor.SocketID, info actor.Cl
 	}
 }
 
-// take returns the closes of an object that learns of them now, or has another
-// owner, and forgets them. What is lost after it waits for the next activation.
+// take removes and returns the closes of an object.
 func (u *untoldCloses) take(object actor.ID) map[actor.SocketID]actor.CloseInfo {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -43,14 +40,13 @@ func (u *untoldCloses) take(object actor.ID) map[actor.SocketID]actor.CloseInfo 
 	return closes
 }
 
-// forget forgets the closes of all objects that of selects.
+// forget drops the closes of the matching objects.
 func (u *untoldCloses) forget(of func(actor.ID) bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	maps.DeleteFunc(u.byObject, func(object actor.ID, _ map[actor.SocketID]actor.CloseInfo) bool { return of(object) })
 }
 
-// count returns how many there are.
 func (u *untoldCloses) count() (n int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

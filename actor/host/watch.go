@@ -2,31 +2,28 @@ package host
 
 import "time"
 
-// watch is the clock of the handler that holds an activation's gate. It has one timer for
-// all that may have to be done about the handler: to mark it, to report it, to end it. So a
-// handler that is quick pays for nothing but that. Times are ages of the host. It is guarded
-// by activation.mu.
+// watchdog times the holder of the input gate. One timer serves the crash mark, the stack report
+// and the timeout. Times are readings of runnerPool.now. It is guarded by activation.mu.
 type watch struct {
-	look  func()        // looks at the handler; called without the lock
+	look  func()        // timer callback; called without the lock
 	timer *time.Timer   // nil before the first handler
-	on    bool          // the timer means something
-	since time.Duration // when the handler got the gate, or came back to it
-	until time.Duration // when its time is up
+	on    bool          // false while paused
+	since time.Duration // when the handler last acquired the gate
+	until time.Duration // the handler's deadline
 }
 
-// start starts the clock of a handler that now holds the gate.
 func (w *watch) start(now, limit time.Duration) {
 	w.since, w.until = now, now+limit
 	w.next(now)
 }
 
-// restart forgets how long the handler has run, but not when its time is up.
+// restart resets the running time but keeps the deadline.
 func (w *watch) restart(now time.Duration) {
 	w.since = now
 	w.next(now)
 }
 
-// next sets the timer for the next of: mark, report, limit.
+// next sets the timer for the mark, report or deadline, whichever comes next.
 func (w *watch) next(now time.Duration) {
 	w.on = true
 	next := w.until
@@ -42,13 +39,13 @@ func (w *watch) next(now time.Duration) {
 	w.timer.Reset(next - now)
 }
 
-// pause stops the clock: what takes time is not the object's fault.
+// pause stops the timer and makes a concurrent callback do nothing.
 func (w *watch) pause() {
 	w.on = false
 	w.stop()
 }
 
-// stop ends the timer; a look may still be on its way.
+// stop stops the timer. A callback may already be running.
 func (w *watch) stop() {
 	if w.timer != nil {
 		w.timer.Stop()

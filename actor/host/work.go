@@ -10,25 +10,23 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
-// work is what a host has under way: events, and the goroutines on which they and all the
-// rest run. A host that stops refuses what is new, waits until no event is under way,
-// and then until no goroutine is left.
+// workTracker counts a host's events and goroutines, so that Close can wait for them.
 type work struct {
 	closing chan struct{} // closed when the host begins to stop
 
-	pending    atomic.Int64 // events that are posted and have not ended, tasks not counted
-	running    atomic.Int64 // those of them that have begun
+	pending    atomic.Int64 // queued and running events, excluding tasks
+	running    atomic.Int64 // the pending events that have started
 	goroutines sync.WaitGroup
 
 	mu      sync.Mutex // guards the following fields; a leaf
 	stopped bool       // closing is closed
-	over    bool       // no background call may begin any more
+	over    bool       // trySpawn fails
 	none    signal     // pending fell to 0
 }
 
 func newWork() *work { return &work{closing: make(chan struct{})} }
 
-// close begins the stop, and reports whether it is the first to do so.
+// close starts the shutdown, and reports whether this was the first call.
 func (w *work) close() (first bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -85,7 +83,7 @@ func (w *work) drop(ev *event, cause error) {
 	}
 }
 
-// awaitNone returns when no event is under way, or ctx ends.
+// awaitIdle waits until no event is pending or ctx ends.
 func (w *work) awaitNone(ctx context.Context) {
 	for {
 		w.mu.Lock()
@@ -103,12 +101,11 @@ func (w *work) awaitNone(ctx context.Context) {
 	}
 }
 
-// run runs f on a goroutine of its own. The caller is one that the host waits for, or
-// starts an activation, which no host does that has ended them.
+// spawn runs f on a tracked goroutine. The caller must know that wait cannot have returned, for
+// example because it is tracked itself.
 func (w *work) run(f func()) { w.goroutines.Go(f) }
 
-// background runs f, which reaches another object by way of the network, on a goroutine
-// of its own. The error is ErrClosing if the host does not wait for any more of them.
+// trySpawn is spawn for any goroutine. It returns ErrClosing after end.
 func (w *work) background(f func()) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -119,14 +116,14 @@ func (w *work) background(f func()) error {
 	return nil
 }
 
-// end refuses background calls from now on.
+// end makes trySpawn fail.
 func (w *work) end() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.over = true
 }
 
-// wait returns when no goroutine is left. The error says that ctx ended before.
+// wait waits for all tracked goroutines, and fails if ctx ends first.
 func (w *work) wait(ctx context.Context) error {
 	over := make(chan struct{})
 	go func() { w.goroutines.Wait(); close(over) }()
@@ -134,6 +131,6 @@ func (w *work) wait(ctx context.Context) error {
 	case <-over:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("actor: close: handlers still run: %w", context.Cause(ctx))
+		return fmt.Errorf("actor: close: handlers are still running: %w", context.Cause(ctx))
 	}
 }

@@ -7,16 +7,14 @@ import (
 
 type clientKey struct{}
 
-// WithClientIP notes for whom a call is made, see ClientOf. The door does so for
-// each call, and so does a node that runs calls for another one.
+// WithClientIP returns a context that carries the client's address. The public listener sets it,
+// and the peer listener restores it for forwarded requests.
 func WithClientIP(ctx context.Context, client netip.Addr) context.Context {
 	return context.WithValue(ctx, clientKey{}, client)
 }
 
-// ClientIP returns the address of the client that made a call: an IPv4 address, or
-// the first 64 bits of an IPv6 one, since a client that has one of those has them all. It
-// is what bounds for each client go by. It is the zero value if it is not known, and
-// for calls of objects.
+// ClientIP returns the address to which per-client limits apply: an IPv4 address, or the /64 prefix
+// of an IPv6 address. It is zero for object calls and unknown clients.
 func ClientIP(ctx context.Context) netip.Addr {
 	client, _ := ctx.Value(clientKey{}).(netip.Addr)
 	return client

@@ -5,18 +5,16 @@ import (
 	"strings"
 )
 
-// reservedPrefix begins the names of the header fields by which nodes vouch for
-// something, to each other and to clients.
+// reservedPrefix starts the names of headers that only nodes may set.
 const reservedPrefix = "Holdfast-"
 
-// IsReservedHeader reports whether only nodes may say a header field: neither clients
-// nor classes, in calls, answers and trailers.
+// IsReservedHeader reports whether clients and classes are forbidden to set a header or trailer.
 func IsReservedHeader(name string) bool {
 	name = strings.TrimPrefix(name, http.TrailerPrefix)
 	return len(name) >= len(reservedPrefix) && strings.EqualFold(name[:len(reservedPrefix)], reservedPrefix)
 }
 
-// DropReservedHeaders takes out of a header what only nodes may say.
+// DropReservedHeaders deletes all reserved headers from h.
 func DropReservedHeaders(h http.Header) {
 	for name := range h {
 		if IsReservedHeader(name) {

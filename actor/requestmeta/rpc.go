@@ -6,20 +6,18 @@ import (
 	"net/url"
 )
 
-// HeaderRPC has the method of a call by name, on its way to the object.
+// HeaderRPC carries the method name of an RPC.
 const HeaderRPC = "Holdfast-Rpc"
 
 type rpcKey struct{}
 
-// WithRPC returns a context whose requests call a method by its name. It is for hosts of classes
-// whose objects speak a language of their own: what the bodies have is between the two of them.
-// A Stub and an Object of package holdfast keep the name; no client can send one.
+// WithRPC marks requests with the returned context as RPCs of the named method. Caller and callee
+// agree on the body's encoding. Stubs and holdfast.Object transmit the name; clients cannot.
 func WithRPC(ctx context.Context, method string) context.Context {
 	return context.WithValue(ctx, rpcKey{}, method)
 }
 
-// RPCOf returns the method that a request calls by its name, as the object sees it; "" is an
-// ordinary request.
+// RPCOf returns the RPC method of a request, or "" for an ordinary request.
 func RPCOf(r *http.Request) string {
 	method, err := url.PathUnescape(r.Header.Get(HeaderRPC))
 	if err != nil {
@@ -28,8 +26,8 @@ func RPCOf(r *http.Request) string {
 	return method
 }
 
-// CleanCallHeader takes out of the header of a call what only nodes may say, but for the method
-// that WithRPC has given to the caller's context.
+// CleanCallHeader deletes the reserved headers of an outgoing call, and then sets HeaderRPC if the
+// caller's context names a method.
 func CleanCallHeader(h http.Header, caller context.Context) { //nolint:revive // the context is a value here
 	DropReservedHeaders(h)
 	if method, ok := caller.Value(rpcKey{}).(string); ok && method != "" {
