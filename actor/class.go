@@ -75,8 +75,8 @@ type Class struct {
 	// Example, if not nil, is shown on the node's home page.
 	Example *Example
 
-	private map[string]bool // by method name; see MethodOf.Internal
-	mistake error           // invalid arguments of ClassOf, reported by Validate
+	internalMethods map[string]bool // by method name; see MethodOf.Internal
+	methodsErr      error           // invalid arguments of ClassOf, reported by Validate
 }
 
 // Example describes a class, with a sample request that works on a new object.
@@ -93,39 +93,39 @@ const maxClassMailbox = 1 << 20
 // Validate returns all configuration errors of the class, if it were registered under name.
 func (c *Class) Validate(name string) error {
 	var all []error
-	say := func(wrong bool, format string, args ...any) {
-		if wrong {
+	check := func(invalid bool, format string, args ...any) {
+		if invalid {
 			all = append(all, fmt.Errorf("actor: class %q: "+format, append([]any{name}, args...)...))
 		}
 	}
-	say(!stands(name), "the name must be usable in a URL path without escaping")
-	say(c.IDName != "" && !stands(c.IDName), "IDName %q must be usable in a URL path without escaping", c.IDName)
-	say(
+	check(!validClassName(name), "the name must be usable in a URL path without escaping")
+	check(c.IDName != "" && !validClassName(c.IDName), "IDName %q must be usable in a URL path without escaping", c.IDName)
+	check(
 		len(name) > MaxNameBytes || len(c.IDName) > MaxNameBytes,
 		"want a name and an IDName of at most %d bytes", MaxNameBytes,
 	)
-	say(c.New == nil, "it has no constructor: set New")
-	say(c.mistake != nil, "%w", c.mistake)
-	say(c.Version < 0 || c.Version > MaxClassVersion, "Version is %d, want 0 to %d", c.Version, MaxClassVersion)
-	say(
+	check(c.New == nil, "it has no constructor: set New")
+	check(c.methodsErr != nil, "%w", c.methodsErr)
+	check(c.Version < 0 || c.Version > MaxClassVersion, "Version is %d, want 0 to %d", c.Version, MaxClassVersion)
+	check(
 		c.Version > 0 && c.Migrate == nil,
 		"Version is %d but Migrate is nil: set Migrate, or use version 0 for a new class", c.Version,
 	)
-	say(c.Version == 0 && c.Migrate != nil, "Migrate never runs, since Version is 0: increase Version")
+	check(c.Version == 0 && c.Migrate != nil, "Migrate never runs, since Version is 0: increase Version")
 	for _, d := range []struct {
 		field string
 		value time.Duration
 	}{{"HandlerTimeout", c.HandlerTimeout}, {"AlarmTimeout", c.AlarmTimeout}, {"IdleTimeout", c.IdleTimeout}} {
-		say(d.value < 0, "%s is %v, want 0 for the default, or more", d.field, d.value)
+		check(d.value < 0, "%s is %v, want 0 for the default, or more", d.field, d.value)
 	}
-	say(c.Mailbox < 0 || c.Mailbox > maxClassMailbox, "Mailbox is %d, want 0 for the default, or up to %d", c.Mailbox, maxClassMailbox)
-	say(c.Sockets < 0 || c.Sockets > MaxSockets, "Sockets is %d, want 0 for the default, or up to %d", c.Sockets, MaxSockets)
-	say(c.MemoryBytes < 0, "MemoryBytes is %d, want 0 for the default, or more", c.MemoryBytes)
+	check(c.Mailbox < 0 || c.Mailbox > maxClassMailbox, "Mailbox is %d, want 0 for the default, or up to %d", c.Mailbox, maxClassMailbox)
+	check(c.Sockets < 0 || c.Sockets > MaxSockets, "Sockets is %d, want 0 for the default, or up to %d", c.Sockets, MaxSockets)
+	check(c.MemoryBytes < 0, "MemoryBytes is %d, want 0 for the default, or more", c.MemoryBytes)
 	return errors.Join(all...)
 }
 
 // validClassName reports whether name consists of non-empty path segments that need no escaping.
-func stands(name string) bool {
+func validClassName(name string) bool {
 	for part := range strings.SplitSeq(name, "/") {
 		if part == "" || url.PathEscape(part) != part {
 			return false
@@ -136,5 +136,5 @@ func stands(name string) bool {
 
 // AllowsClient reports whether a client, as opposed to another object, may send r.
 func (c *Class) AllowsClient(r *http.Request) bool {
-	return !c.Internal && !(r.Method == http.MethodPost && c.private[strings.TrimPrefix(r.URL.EscapedPath(), "/")])
+	return !c.Internal && !(r.Method == http.MethodPost && c.internalMethods[strings.TrimPrefix(r.URL.EscapedPath(), "/")])
 }

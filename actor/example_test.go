@@ -66,7 +66,7 @@ func (p *Poll) vote(ctx context.Context, choice string) error {
 		return err
 	}
 	p.votes[choice]++
-	return p.tell(ctx, choice)
+	return p.broadcast(ctx, choice)
 }
 
 // Alarm closes the poll, even if the node was down at that time.
@@ -74,10 +74,10 @@ func (p *Poll) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	if err := actor.Put(ctx, p.state.Storage(), "closed", true); err != nil {
 		return err
 	}
-	return p.tell(ctx, "closed")
+	return p.broadcast(ctx, "closed")
 }
 
-func (p *Poll) tell(ctx context.Context, text string) error {
+func (p *Poll) broadcast(ctx context.Context, text string) error {
 	return p.state.Broadcast(ctx, actor.Message{Kind: actor.Text, Data: []byte(text)}, actor.BroadcastOptions{})
 }
 
@@ -112,8 +112,8 @@ func ExampleClassOf() {
 func ExampleInvoke() {
 	_ = func(ctx context.Context, poll actor.Stub) error {
 		_, err := actor.Invoke[map[string]int](ctx, poll, "vote", "tea")
-		if refused, ok := errors.AsType[*actor.Error](err); ok {
-			return fmt.Errorf("vote rejected: %s", refused.Message)
+		if rejected, ok := errors.AsType[*actor.Error](err); ok {
+			return fmt.Errorf("vote rejected: %s", rejected.Message)
 		}
 		return err // nil, or a runtime error such as ErrOutcomeUnknown
 	}

@@ -43,7 +43,7 @@ func Invoke[Out any](ctx context.Context, object Caller, method string, in any) 
 		return out, err
 	}
 	if resp.StatusCode != http.StatusOK {
-		return out, errorOf(resp.StatusCode, reply)
+		return out, decodeError(resp.StatusCode, reply)
 	}
 	if err := json.Unmarshal(reply, &out); err != nil {
 		return out, fmt.Errorf("actor: decode the reply of %s: %w", method, err)

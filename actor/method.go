@@ -11,15 +11,15 @@ import (
 
 // MethodOf is a typed method of objects of type T, made by [Method].
 type MethodOf[T any] struct {
-	name    string
-	call    func(object T, ctx context.Context, body []byte) (reply any, err error)
-	private bool
+	name     string
+	call     func(object T, ctx context.Context, body []byte) (reply any, err error)
+	internal bool
 }
 
 // Internal returns a copy of the method that only other objects may call. Clients get
 // ErrInternalOnly (status 403).
 func (m MethodOf[T]) Internal() MethodOf[T] {
-	m.private = true
+	m.internal = true
 	return m
 }
 
@@ -48,27 +48,27 @@ func Method[T, In, Out any](name string, method func(object T, ctx context.Conte
 // http.Handler, it receives all other requests. Otherwise an unknown path gets a 404 that lists the
 // methods.
 func ClassOf[T any](start func(ctx context.Context, state State) (T, error), methods ...MethodOf[T]) Class {
-	table, private := make(map[string]MethodOf[T], len(methods)), make(map[string]bool)
+	table, internal := make(map[string]MethodOf[T], len(methods)), make(map[string]bool)
 	var names []string
-	var mistakes []error
+	var errs []error
 	for _, m := range methods {
 		if !methodName.MatchString(m.name) {
-			mistakes = append(mistakes, fmt.Errorf("method %q: a name is a letter and up to 63 letters, digits, '-' or '_' after it", m.name))
+			errs = append(errs, fmt.Errorf("method %q: a name is a letter and up to 63 letters, digits, '-' or '_' after it", m.name))
 		}
-		if _, twice := table[m.name]; twice {
-			mistakes = append(mistakes, fmt.Errorf("method %q is declared twice", m.name))
+		if _, duplicate := table[m.name]; duplicate {
+			errs = append(errs, fmt.Errorf("method %q is declared twice", m.name))
 		}
-		table[m.name], private[m.name] = m, m.private
+		table[m.name], internal[m.name] = m, m.internal
 		names = append(names, m.name)
 	}
 	slices.Sort(names)
-	return Class{private: private, mistake: errors.Join(mistakes...), New: func(ctx context.Context, state State) (http.Handler, error) {
+	return Class{internalMethods: internal, methodsErr: errors.Join(errs...), New: func(ctx context.Context, state State) (http.Handler, error) {
 		object, err := start(ctx, state)
 		if err != nil {
 			return nil, err
 		}
 		handler, _ := any(object).(http.Handler)
-		return &methodHandler[T]{object: object, state: state, methods: table, names: names, rest: handler}, nil
+		return &methodHandler[T]{object: object, state: state, methods: table, names: names, fallback: handler}, nil
 	}}
 }
 
@@ -76,11 +76,11 @@ var methodName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,63}$`)
 
 // methodHandler routes requests to the typed methods of an object.
 type methodHandler[T any] struct {
-	object  T
-	state   State
-	methods map[string]MethodOf[T]
-	names   []string     // sorted keys of methods
-	rest    http.Handler // nil unless the object is an http.Handler
+	object   T
+	state    State
+	methods  map[string]MethodOf[T]
+	names    []string     // sorted keys of methods
+	fallback http.Handler // nil unless the object is an http.Handler
 }
 
 // Unwrap returns the object, in which the runtime looks for the optional handler interfaces.
@@ -97,14 +97,14 @@ func (h *methodHandler[T]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if err == nil {
 			reply, err = method.call(h.object, r.Context(), body)
 		}
-		h.answer(w, name, reply, err)
-	case h.rest != nil:
-		h.rest.ServeHTTP(w, r)
+		h.respond(w, name, reply, err)
+	case h.fallback != nil:
+		h.fallback.ServeHTTP(w, r)
 	case known:
 		w.Header().Set("Allow", http.MethodPost)
-		h.answer(w, name, nil, &Error{Status: http.StatusMethodNotAllowed, Code: "method_not_allowed", Message: "Use POST to call a method."})
+		h.respond(w, name, nil, &Error{Status: http.StatusMethodNotAllowed, Code: "method_not_allowed", Message: "Use POST to call a method."})
 	default:
-		h.answer(w, name, nil, &Error{
+		h.respond(w, name, nil, &Error{
 			Status: http.StatusNotFound, Code: "unknown_method",
 			Message: fmt.Sprintf("Unknown method. Available methods: %q.", h.names),
 		})
@@ -112,7 +112,7 @@ func (h *methodHandler[T]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // respond writes a result or an error. A result that cannot be encoded is a failure of the method.
-func (h *methodHandler[T]) answer(w http.ResponseWriter, method string, reply any, err error) {
+func (h *methodHandler[T]) respond(w http.ResponseWriter, method string, reply any, err error) {
 	status, body := http.StatusOK, []byte(nil)
 	if err == nil {
 		body, err = encodeJSON(reply)
@@ -121,11 +121,11 @@ func (h *methodHandler[T]) answer(w http.ResponseWriter, method string, reply an
 		err = fmt.Errorf("a reply of %d bytes, want at most %d", len(body), maxReplyBytes)
 	}
 	if err != nil {
-		told, ok := errors.AsType[*Error](err)
+		appErr, ok := errors.AsType[*Error](err)
 		if !ok {
-			told = h.fault(method, err)
+			appErr = h.fault(method, err)
 		}
-		status, body = told.answer()
+		status, body = appErr.encode()
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)

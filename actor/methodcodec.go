@@ -74,14 +74,14 @@ func decodeArgument(body []byte, in any) error {
 		return nil
 	}
 	reason := strings.TrimPrefix(err.Error(), "json: ")
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		reason = fmt.Sprintf("%s is a JSON %s, want %s", fieldName(wrong.Field), wrong.Value, inJSON(wrong.Type))
+	if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		reason = fmt.Sprintf("%s is a JSON %s, want %s", fieldName(typeErr.Field), typeErr.Value, jsonTypeName(typeErr.Type))
 	}
 	return &Error{Status: http.StatusBadRequest, Code: "bad_argument", Message: "Invalid argument: " + reason + "."}
 }
 
 // jsonTypeName describes a Go type in terms that a JSON client understands.
-func inJSON(t reflect.Type) string {
+func jsonTypeName(t reflect.Type) string {
 	switch kind := t.Kind(); {
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()), t == reflect.TypeFor[[]byte]():
 		return "string"

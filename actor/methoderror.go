@@ -36,7 +36,7 @@ type errorBody struct {
 	} `json:"error"`
 }
 
-func (e *Error) answer() (status int, body []byte) {
+func (e *Error) encode() (status int, body []byte) {
 	if status = e.Status; status < http.StatusBadRequest || status > 599 {
 		status = http.StatusInternalServerError
 	}
@@ -49,7 +49,7 @@ func (e *Error) answer() (status int, body []byte) {
 }
 
 // decodeError parses an error response. A body in another format gets the code "status_N".
-func errorOf(status int, body []byte) *Error {
+func decodeError(status int, body []byte) *Error {
 	var b errorBody
 	if json.Unmarshal(body, &b) != nil || b.Error.Code == "" {
 		return &Error{Status: status, Code: fmt.Sprintf("status_%d", status), Message: "The object responded with " + http.StatusText(status) + "."}

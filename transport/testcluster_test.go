@@ -219,13 +219,13 @@ func (f *testCluster) newNode(name string, start uint64, cfg relay.Config, socke
 	n.host, err = host.New(host.Config{
 		Classes: map[string]actor.Class{"ChatRoom": {New: f.newChat}}, Secret: testSecret, Store: f.store,
 		Committer: &testCommitter{node: n}, ShardOf: testShard, Start: start, Log: log,
-		Network: testNetwork{n}, Ledger: membudget.New(limit),
+		Network: testNetwork{n}, Budget: membudget.New(limit),
 		Events: events.Hooks{Frames: n.frames.add},
 	})
 	must(err)
 	g, err := gateway.New(start<<1, sockets, log)
 	must(err)
-	loop, dialled := n.host.Sockets().Loop()
+	loop, dialled := n.host.Sockets().ObjectGateway()
 	cfg.Gateways = map[uint64]record.Gateway{start << 1: g, loop: dialled}
 	n.relay, err = relay.New(cfg, &testHost{Sockets: n.host.Sockets(), cluster: f}, n, n.dialFor(link.ProtocolSockets), log)
 	must(err)

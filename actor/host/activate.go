@@ -59,19 +59,19 @@ func (h *Host) activation(target record.Target, first *event) (act *activation, 
 		if err != nil {
 			return nil, false, err
 		}
-		act, began, err := h.activations.getOrBegin(target.ID, class, func(prev *activation) *activation {
-			return h.begin(newActivation(h, target, class, ownership), prev, first)
+		act, began, err := h.activations.getOrStart(target.ID, class, func(prev *activation) *activation {
+			return h.startActivation(newActivation(h, target, class, ownership), prev, first)
 		})
 		if err != nil || began || act.ownership == ownership {
 			return act, began && first != nil, err
 		}
-		act.lose(actor.ErrNotOwner, 0)
+		act.fence(actor.ErrNotOwner, 0)
 	}
 }
 
 // mayRun checks that the object may handle first on this node, and returns its ownership epoch and
 // class.
-func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, class *hostClass, err error) {
+func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, class *registeredClass, err error) {
 	if ownership, err = h.committer.Ownership(target.ID); err != nil {
 		return 0, nil, err
 	}
@@ -80,9 +80,9 @@ func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, cla
 	}
 	switch {
 	case first == nil:
-	case first.under != 0 && first.under != ownership:
+	case first.epoch != 0 && first.epoch != ownership:
 		return 0, nil, actor.ErrNotOwner
-	case first.kind == events.Request && h.shards.bars(target.ID, first.fromClient()) != nil:
+	case first.kind == events.Request && h.shards.blocked(target.ID, first.fromClient()) != nil:
 		return 0, nil, actor.ErrNotOwner // a handover began after admission; the retry waits at the barrier
 	case first.kind == events.ClearQuarantine:
 		return ownership, class, nil
@@ -92,22 +92,22 @@ func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, cla
 
 // startActivation starts act as the successor of prev. first is queued beforehand, so that it fails
 // if the start does. prev and first may be nil.
-func (h *Host) begin(act, prev *activation, first *event) *activation {
+func (h *Host) startActivation(act, prev *activation, first *event) *activation {
 	var waiting []*event
 	if prev != nil {
-		waiting = prev.handOver()
+		waiting = prev.takeSuccessors()
 	}
 	if first != nil {
 		waiting = append(waiting, first)
 	}
-	h.work.run(newStarting(act, prev, waiting).run)
+	h.work.spawn(newStartup(act, prev, waiting).run)
 	return act
 }
 
 // eventDone updates the LRU order and the metrics after an event.
 func (h *Host) eventDone(act *activation, ev *event) {
 	now := time.Now()
-	h.activations.used(act, now)
+	h.activations.touch(act, now)
 	h.events.EventDone(ev.kind, ev.progress.began.Sub(ev.progress.posted), now.Sub(ev.progress.began))
 	h.work.count(ev, -1)
 }

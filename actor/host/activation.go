@@ -26,10 +26,10 @@ import (
 // A node holds hundreds of thousands of activations. Check BenchmarkIdleActivation before adding a
 // field: the allocator's next size class costs 128 bytes more.
 type activation struct {
-	// Fixed after newActivation.
+	// Immutable.
 	host      *Host
 	target    record.Target
-	class     *hostClass
+	class     *registeredClass
 	ownership uint64
 	state     State
 
@@ -37,22 +37,22 @@ type activation struct {
 
 	object    http.Handler // nil while starting
 	name      string
-	life      life
-	gate      gate
+	lifecycle lifecycle
+	gate      inputGate
 	writes    writebuffer.Buffer
 	outputs   outputGate
 	sockets   socketTable
-	suspicion suspicion
+	crashes   crashTracker
 
-	// Guarded by activations.mu.
+	// Guarded by activationTable.mu.
 	lru lruEntry
 }
 
-func newActivation(h *Host, t record.Target, class *hostClass, ownership uint64) *activation {
-	act := &activation{host: h, target: t, class: class, ownership: ownership, name: t.Name, life: newLife(), writes: writebuffer.New(h.ledger)}
+func newActivation(h *Host, t record.Target, class *registeredClass, ownership uint64) *activation {
+	act := &activation{host: h, target: t, class: class, ownership: ownership, name: t.Name, lifecycle: newLifecycle(), writes: writebuffer.New(h.budget)}
 	act.state.act = act
 	act.lru.act = act
-	act.gate.watch.look = act.overrun
+	act.gate.watchdog.fire = act.onWatchdog
 	return act
 }
 
@@ -73,11 +73,11 @@ var errPostEnded = errors.New("actor: the activation has ended before the event 
 // ErrMailboxFull it returns a channel that is closed when there may be room.
 func (act *activation) post(ev *event) (full <-chan struct{}, err error) {
 	act.mu.Lock()
-	if act.life.ended {
+	if act.lifecycle.ended {
 		act.mu.Unlock()
 		return nil, errPostEnded
 	}
-	if bounded(ev.kind) {
+	if countsAgainstMailbox(ev.kind) {
 		if full = act.gate.mailbox.full(ev.size, act.class.Mailbox); full != nil {
 			act.mu.Unlock()
 			return full, actor.ErrMailboxFull
@@ -101,7 +101,7 @@ func (act *activation) queueLocked(ev *event) {
 // returns the event if the caller has to run it.
 func (act *activation) grantLocked() (start *event) {
 	next := act.gate.next()
-	if next == nil || !act.host.bulk.mayBegin(next) || !act.gate.grant(act.host.runners.age(), next.limit()) {
+	if next == nil || !act.host.throttle.mayBegin(next) || !act.gate.grant(act.host.runners.now(), next.limit()) {
 		return nil
 	}
 	act.host.work.begun(next, 1)
@@ -113,27 +113,27 @@ func (act *activation) grantAndUnlock() {
 	start := act.grantLocked()
 	act.mu.Unlock()
 	if start != nil {
-		act.host.work.run(func() { act.host.runners.run(start) })
+		act.host.work.spawn(func() { act.host.runners.run(start) })
 	}
 }
 
 // grantUntrackedAndUnlock is grantAndUnlock for a goroutine that Host.Close does not wait for. If
 // the host has stopped, the event fails when the activation ends.
-func (act *activation) grantOutsideAndUnlock() {
+func (act *activation) grantUntrackedAndUnlock() {
 	start := act.grantLocked()
 	act.mu.Unlock()
 	if start != nil {
-		_ = act.host.work.background(func() { act.host.runners.run(start) })
+		_ = act.host.work.trySpawn(func() { act.host.runners.run(start) })
 	}
 }
 
 // holderLocked returns the event of ctx, or an error if it does not hold the input gate.
-func (act *activation) enterLocked(ctx context.Context) (*event, error) {
+func (act *activation) holderLocked(ctx context.Context) (*event, error) {
 	ev := eventOf(ctx)
 	if ev == nil || ev.act != act {
 		return nil, actor.ErrNotInHandler
 	}
-	if err := act.gate.enter(ev); err != nil {
+	if err := act.gate.checkHolder(ev); err != nil {
 		return nil, err
 	}
 	return ev, nil
@@ -141,49 +141,49 @@ func (act *activation) enterLocked(ctx context.Context) (*event, error) {
 
 // yield seals the batch and opens the input gate until event.reacquire. The gate stays closed
 // during BlockConcurrencyWhile.
-func (act *activation) leave(ctx context.Context) (*event, error) {
+func (act *activation) yield(ctx context.Context) (*event, error) {
 	ev, err := act.sealFor(ctx)
 	if err != nil {
 		return nil, err
 	}
 	act.mu.Lock()
-	if act.life.ended {
+	if act.lifecycle.ended {
 		act.mu.Unlock()
 		return nil, actor.ErrEnded
 	}
 	ev.progress.section = sectionOf(ctx).live()
-	ev.restLocked()
-	act.gate.leave(ev)
+	ev.suspendLocked()
+	act.gate.yield(ev)
 	act.grantAndUnlock()
 	return ev, nil
 }
 
 // onWatchdog marks, logs or times out the running handler, depending on how long it has run.
-func (act *activation) overrun() {
+func (act *activation) onWatchdog() {
 	act.mu.Lock()
-	ev, ran, due := act.gate.overrun(act.host.runners.age())
+	ev, ran, due := act.gate.checkWatchdog(act.host.runners.now())
 	if ev == nil { // an ended activation must not write: its successor may have read state
 		act.mu.Unlock()
 		return
 	}
-	if due == lapseExpire {
+	if due == watchdogExpire {
 		act.mu.Unlock()
 		ev.expire()
 		return
 	}
-	if due != lapseNone && act.suspicion.mark(ev, record.QuarantineState{
+	if due != watchdogNone && act.crashes.mark(ev, record.QuarantineState{
 		Class: act.target.Class, Name: act.name, Marked: act.ownership,
-		Since: act.host.runners.began.Add(act.gate.watch.since).UnixMilli(),
+		Since: act.host.runners.began.Add(act.gate.watchdog.since).UnixMilli(),
 	}) {
 		if act.host.fault.Has(fault.VolatileMarks) {
-			act.suspicion.have = act.suspicion.want
+			act.crashes.have = act.crashes.want
 		}
 		act.host.events.SlowHandler(act.class.name)
 	}
-	commit := act.saveLocked()
+	commit := act.saveQuarantineStateLocked()
 	act.mu.Unlock()
 	commit()
-	if due == lapseReport {
+	if due == watchdogReport {
 		ev.report(ran, false)
 	}
 }

@@ -23,15 +23,15 @@ func (c *countingCommitter) Commit(actor.ID, uint64, []byte, func(error)) { c.ta
 func TestALookThatComesTooLateStoresNothing(t *testing.T) {
 	commits := new(countingCommitter)
 	h := &Host{
-		runners:   &runners{began: time.Now()},
-		residents: newResidents(membudget.New(1)),
-		committer: &committer{Committer: commits, featureLevel: func() int { return levelPages }},
+		runners:   &runnerPool{began: time.Now()},
+		conns:     newConnCache(membudget.New(1)),
+		committer: &batchCommitter{Committer: commits, featureLevel: func() int { return levelPages }},
 	}
-	act := newActivation(h, record.Target{}, &hostClass{}, 1)
-	act.suspicion.judge(record.QuarantineState{}, record.QuarantineState{Strikes: 1}) // there was no room for it yet
+	act := newActivation(h, record.Target{}, &registeredClass{}, 1)
+	act.crashes.load(record.QuarantineState{}, record.QuarantineState{Strikes: 1}) // there was no room for it yet
 	act.closeLocked()
-	act.overrun()
-	if commits.taken != 0 || act.life.pending != 0 {
-		t.Errorf("%d batches are stored after the end, and %d hold the activation, want none", commits.taken, act.life.pending)
+	act.onWatchdog()
+	if commits.taken != 0 || act.lifecycle.holds != 0 {
+		t.Errorf("%d batches are stored after the end, and %d hold the activation, want none", commits.taken, act.lifecycle.holds)
 	}
 }

@@ -10,33 +10,33 @@ import (
 
 // activationTable holds the objects that are in memory, and evicts idle ones in LRU order. An
 // object has at most one activation that has not ended.
-type activations struct {
-	// Fixed.
+type activationTable struct {
+	// Immutable.
 	shardOf func(actor.ID) uint32
 	// evict ends an activation if it is idle. It is called with mu held.
-	evict func(act *activation, now time.Time) eviction
-	most  int64         // limit on usedBytes
-	wake  chan struct{} // capacity 1; wakes the sweeper
-	pulse chan struct{} // liveness probe, received by the sweeper
+	evict    func(act *activation, now time.Time) evictionResult
+	maxBytes int64         // limit on usedBytes
+	wake     chan struct{} // capacity 1; wakes the sweeper
+	probe    chan struct{} // liveness probe, received by the sweeper
 
-	mu      sync.Mutex // guards the following fields, and each lruEntry; taken before activation.mu
-	byID    map[actor.ID]*activation
-	classes map[*hostClass]struct{}    // classes that may have activations
-	locks   map[actor.ID]chan struct{} // see objectLock; closed on release
-	asleep  hibernated
-	taken   int64 // sum of Class.MemoryBytes
-	closed  bool  // new activations are rejected
+	mu         sync.Mutex // guards the following fields, and each lruEntry; taken before activation.mu
+	byID       map[actor.ID]*activation
+	classes    map[*registeredClass]struct{} // classes that may have activations
+	locks      map[actor.ID]chan struct{}    // see objectLock; closed on release
+	hibernated hibernatedSet
+	usedBytes  int64 // sum of Class.MemoryBytes
+	closed     bool  // new activations are rejected
 }
 
-func newActivations(shardOf func(actor.ID) uint32, most int64) *activations {
-	return &activations{
-		shardOf: shardOf, evict: (*activation).evict, most: most, wake: make(chan struct{}, 1), pulse: make(chan struct{}),
-		byID: make(map[actor.ID]*activation), classes: make(map[*hostClass]struct{}), locks: make(map[actor.ID]chan struct{}),
+func newActivationTable(shardOf func(actor.ID) uint32, limit int64) *activationTable {
+	return &activationTable{
+		shardOf: shardOf, evict: (*activation).evict, maxBytes: limit, wake: make(chan struct{}, 1), probe: make(chan struct{}),
+		byID: make(map[actor.ID]*activation), classes: make(map[*registeredClass]struct{}), locks: make(map[actor.ID]chan struct{}),
 	}
 }
 
 // get returns the object's activation, which may have ended, or nil.
-func (a *activations) get(object actor.ID) *activation {
+func (a *activationTable) get(object actor.ID) *activation {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.byID[object]
@@ -45,8 +45,8 @@ func (a *activations) get(object actor.ID) *activation {
 // getOrStart returns the object's live activation, of any ownership epoch, or registers the one
 // that begin creates. prev is nil or has ended, but may not have settled. The error is ErrStuck,
 // ErrClosing or ErrOverloaded.
-func (a *activations) getOrBegin(
-	object actor.ID, class *hostClass, begin func(prev *activation) *activation,
+func (a *activationTable) getOrStart(
+	object actor.ID, class *registeredClass, begin func(prev *activation) *activation,
 ) (act *activation, began bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -70,7 +70,7 @@ func (a *activations) getOrBegin(
 		a.unlistLocked(prev)
 	}
 	a.byID[object] = act
-	a.asleep.wake(a.shardOf(object), object)
+	a.hibernated.remove(a.shardOf(object), object)
 	if class.lru.empty() {
 		a.classes[class] = struct{}{}
 		select {
@@ -80,12 +80,12 @@ func (a *activations) getOrBegin(
 	}
 	act.lru.used = time.Now()
 	class.lru.pushBack(&act.lru)
-	a.taken += class.MemoryBytes
+	a.usedBytes += class.MemoryBytes
 	return act, true, nil
 }
 
 // lock keeps later activations of the object from reading state, and returns the current one, if any.
-func (a *activations) lock(ctx context.Context, object actor.ID) (*activation, error) {
+func (a *activationTable) lock(ctx context.Context, object actor.ID) (*activation, error) {
 	for {
 		a.mu.Lock()
 		released, act := a.locks[object], a.byID[object]
@@ -103,7 +103,7 @@ func (a *activations) lock(ctx context.Context, object actor.ID) (*activation, e
 	}
 }
 
-func (a *activations) unlock(object actor.ID) {
+func (a *activationTable) unlock(object actor.ID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	close(a.locks[object])
@@ -111,14 +111,14 @@ func (a *activations) unlock(object actor.ID) {
 }
 
 // unlistLocked removes an activation from the LRU list and the memory total. It is idempotent.
-func (a *activations) unlistLocked(act *activation) {
+func (a *activationTable) unlistLocked(act *activation) {
 	if act.lru.unlink() {
-		a.taken -= act.class.MemoryBytes
+		a.usedBytes -= act.class.MemoryBytes
 	}
 }
 
 // touch makes act the most recently used activation.
-func (a *activations) used(act *activation, now time.Time) {
+func (a *activationTable) touch(act *activation, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if act.lru.prev != nil {
@@ -128,52 +128,52 @@ func (a *activations) used(act *activation, now time.Time) {
 }
 
 // remove deletes a settled activation, leaving any successor in place.
-func (a *activations) remove(act *activation) {
+func (a *activationTable) remove(act *activation) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.unlistLocked(act)
 	a.removeLocked(act)
 }
 
-func (a *activations) removeLocked(act *activation) {
+func (a *activationTable) removeLocked(act *activation) {
 	if a.byID[act.target.ID] == act {
 		delete(a.byID, act.target.ID)
 	}
 }
 
-func (a *activations) all() []*activation { return a.those(func(actor.ID) bool { return true }) }
+func (a *activationTable) all() []*activation { return a.filter(func(actor.ID) bool { return true }) }
 
 // ofShard returns the activations of a shard's objects.
-func (a *activations) ofShard(shard uint32) []*activation {
-	return a.those(func(object actor.ID) bool { return a.shardOf(object) == shard })
+func (a *activationTable) ofShard(shard uint32) []*activation {
+	return a.filter(func(object actor.ID) bool { return a.shardOf(object) == shard })
 }
 
-func (a *activations) those(of func(actor.ID) bool) (those []*activation) {
+func (a *activationTable) filter(of func(actor.ID) bool) (matches []*activation) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for object, act := range a.byID {
 		if of(object) {
-			those = append(those, act)
+			matches = append(matches, act)
 		}
 	}
-	return those
+	return matches
 }
 
 // forgetHibernated stops counting the hibernated objects of a shard.
-func (a *activations) forgetHibernated(shard uint32) {
+func (a *activationTable) forgetHibernated(shard uint32) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.asleep.forget(shard)
+	a.hibernated.forget(shard)
 }
 
-func (a *activations) count() (active, hibernated int) {
+func (a *activationTable) count() (active, hibernated int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.byID), a.asleep.count()
+	return len(a.byID), a.hibernated.count()
 }
 
 // close rejects new activations and returns the existing ones.
-func (a *activations) close() []*activation {
+func (a *activationTable) close() []*activation {
 	a.mu.Lock()
 	a.closed = true
 	a.mu.Unlock()

@@ -14,16 +14,16 @@ import (
 
 // someActivations is a table of its own, for classes of objects that take 60 of 100 bytes or
 // less, and all of whose activations are idle but for those in busy.
-func someActivations(busy *[]*activation, classes ...*hostClass) *activations {
+func someActivations(busy *[]*activation, classes ...*registeredClass) *activationTable {
 	for _, class := range classes {
 		class.lru.init()
 	}
-	a := newActivations(func(actor.ID) uint32 { return 0 }, 100)
-	a.evict = func(act *activation, _ time.Time) eviction {
+	a := newActivationTable(func(actor.ID) uint32 { return 0 }, 100)
+	a.evict = func(act *activation, _ time.Time) evictionResult {
 		if slices.Contains(*busy, act) {
-			return eviction{}
+			return evictionResult{}
 		}
-		return eviction{done: true, sockets: act.name == "with sockets", settled: true}
+		return evictionResult{done: true, sockets: act.name == "with sockets", settled: true}
 	}
 	return a
 }
@@ -31,21 +31,21 @@ func someActivations(busy *[]*activation, classes ...*hostClass) *activations {
 // idOf returns the ID of the object with that number.
 func idOf(object byte) actor.ID { return actor.ID{0: object, 15: object} }
 
-func sizedClass(name string, bytes int64) *hostClass {
-	return &hostClass{name: name, Class: actor.Class{MemoryBytes: bytes, IdleTimeout: time.Minute}}
+func sizedClass(name string, bytes int64) *registeredClass {
+	return &registeredClass{name: name, Class: actor.Class{MemoryBytes: bytes, IdleTimeout: time.Minute}}
 }
 
 // mustBegin begins an activation of the object with that number.
-func mustBegin(t *testing.T, a *activations, class *hostClass, object byte) *activation {
+func mustBegin(t *testing.T, a *activationTable, class *registeredClass, object byte) *activation {
 	t.Helper()
-	act, began, err := a.getOrBegin(idOf(object), class, newBare(class, object))
+	act, began, err := a.getOrStart(idOf(object), class, newBare(class, object))
 	if err != nil || !began {
 		t.Fatalf("object %d: began %v, %v, want a new activation", object, began, err)
 	}
 	return act
 }
 
-func newBare(class *hostClass, object byte) func(*activation) *activation {
+func newBare(class *registeredClass, object byte) func(*activation) *activation {
 	return func(*activation) *activation {
 		act := &activation{class: class, target: record.Target{ID: idOf(object)}}
 		act.lru.act = act
@@ -57,27 +57,27 @@ func TestActivationsOfAnObjectFollowEachOther(t *testing.T) {
 	class := sizedClass("A", 60)
 	a := someActivations(new([]*activation), class)
 	first := mustBegin(t, a, class, 1)
-	if again, began, err := a.getOrBegin(idOf(1), class, nil); again != first || began || err != nil {
+	if again, began, err := a.getOrStart(idOf(1), class, nil); again != first || began || err != nil {
 		t.Errorf("while the first runs: another one is %v, began %v, %v, want the first", again != first, began, err)
 	}
-	first.life.ended, first.gate.stuck = true, newEvent(events.Request, nil)
-	if _, _, err := a.getOrBegin(idOf(1), class, nil); !errors.Is(err, actor.ErrStuck) {
+	first.lifecycle.ended, first.gate.stuck = true, newEvent(events.Request, nil)
+	if _, _, err := a.getOrStart(idOf(1), class, nil); !errors.Is(err, actor.ErrStuck) {
 		t.Errorf("while a handler of the first does not return: %v, want ErrStuck", err)
 	}
 	first.gate.stuck = nil
 	next := mustBegin(t, a, class, 1)
 	a.remove(first)
-	if a.get(idOf(1)) != next || a.taken != 60 {
-		t.Errorf("after the end of the first the next is there: %v, and %d bytes are taken, want true and 60", a.get(idOf(1)) == next, a.taken)
+	if a.get(idOf(1)) != next || a.usedBytes != 60 {
+		t.Errorf("after the end of the first the next is there: %v, and %d bytes are taken, want true and 60", a.get(idOf(1)) == next, a.usedBytes)
 	}
 	a.remove(next)
-	if active, _ := a.count(); active != 0 || a.taken != 0 {
-		t.Errorf("in the end %d activations take %d bytes, want none", active, a.taken)
+	if active, _ := a.count(); active != 0 || a.usedBytes != 0 {
+		t.Errorf("in the end %d activations take %d bytes, want none", active, a.usedBytes)
 	}
 	if all := a.close(); len(all) != 0 {
 		t.Errorf("close returns %d activations, want none", len(all))
 	}
-	if _, _, err := a.getOrBegin(idOf(1), class, nil); !errors.Is(err, actor.ErrClosing) {
+	if _, _, err := a.getOrStart(idOf(1), class, nil); !errors.Is(err, actor.ErrClosing) {
 		t.Errorf("after close: %v, want ErrClosing", err)
 	}
 }
@@ -95,7 +95,7 @@ func TestActivationsMakeRoomForOthers(t *testing.T) {
 			all = append(all, mustBegin(t, a, small, object+1))
 		}
 		busy = []*activation{all[0]}
-		a.used(all[1], time.Now().Add(time.Second))
+		a.touch(all[1], time.Now().Add(time.Second))
 		all[2].name = "with sockets"
 		mustBegin(t, a, large, 9)
 		for i, want := range []bool{true, true, false, false, false} {
@@ -107,7 +107,7 @@ func TestActivationsMakeRoomForOthers(t *testing.T) {
 			t.Errorf("%d objects hibernate, want the one with sockets", hibernated)
 		}
 		busy = a.all()
-		if _, _, err := a.getOrBegin(idOf(10), large, nil); !errors.Is(err, actor.ErrOverloaded) {
+		if _, _, err := a.getOrStart(idOf(10), large, nil); !errors.Is(err, actor.ErrOverloaded) {
 			t.Errorf("with nothing but busy ones: %v, want ErrOverloaded", err)
 		}
 	})

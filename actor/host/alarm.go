@@ -16,7 +16,7 @@ func (s *Storage) Alarm(ctx context.Context) (at time.Time, ok bool, err error) 
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if _, err := act.enterLocked(ctx); err != nil {
+	if _, err := act.holderLocked(ctx); err != nil {
 		return time.Time{}, false, err
 	}
 	if err := act.writes.Alarm.Load(act.host.store, act.target.ID); err != nil {
@@ -38,10 +38,10 @@ func (s *Storage) SetAlarm(ctx context.Context, at time.Time) error {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if _, err := act.enterLocked(ctx); err != nil {
+	if _, err := act.holderLocked(ctx); err != nil {
 		return err
 	}
-	if _, ok := made(act.object).(actor.Alarmer); !ok && act.object != nil {
+	if _, ok := unwrapObject(act.object).(actor.Alarmer); !ok && act.object != nil {
 		return actor.ErrNoAlarm
 	}
 	act.writes.ChangeAlarm(record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: due, Scheduled: due}})
@@ -53,7 +53,7 @@ func (s *Storage) DeleteAlarm(ctx context.Context) error {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if _, err := act.enterLocked(ctx); err != nil {
+	if _, err := act.holderLocked(ctx); err != nil {
 		return err
 	}
 	act.writes.ChangeAlarm(record.AlarmChange{Op: record.AlarmDelete})
@@ -79,7 +79,7 @@ func (act *activation) storageFailed(err error) error {
 func runAlarm(ctx context.Context, ev *event, done func(err error)) {
 	act := ev.act
 	act.mu.Lock()
-	if act.life.ended {
+	if act.lifecycle.ended {
 		act.mu.Unlock()
 		return // ending the activation has already failed the event
 	}
@@ -87,11 +87,11 @@ func runAlarm(ctx context.Context, ev *event, done func(err error)) {
 	run, due := act.writes.Alarm.Start(earlyBy(act.host.fault))
 	if err != nil || !due {
 		// The write that changed the alarm must commit before the scheduler reads it again.
-		act.emitLocked(output{ev: ev, send: func(lost error) { done(errors.Join(err, lost)) }})
-		act.pumpAndUnlock()
+		act.emitLocked(gatedOutput{ev: ev, send: func(lost error) { done(errors.Join(err, lost)) }})
+		act.flushAndUnlock()
 		return
 	}
-	object, ok := made(act.object).(actor.Alarmer)
+	object, ok := unwrapObject(act.object).(actor.Alarmer)
 	act.mu.Unlock()
 	if ok {
 		limit := time.AfterFunc(act.class.AlarmTimeout, ev.expire)
@@ -110,10 +110,10 @@ func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err err
 	// Both checks precede the end of the run, so that their failure uses a retry.
 	ev.enforceFinished()
 	act.mu.Lock()
-	defer act.pumpAndUnlock()
+	defer act.flushAndUnlock()
 	ev.enforceDeferredLocked()
 	act.writes.Alarm.End()
-	if act.life.ended {
+	if act.lifecycle.ended {
 		return // ending the activation has already failed the event
 	}
 	change, end := record.AlarmChange{Op: record.AlarmDelete}, events.AlarmDone
@@ -130,5 +130,5 @@ func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err err
 		act.writes.ChangeAlarm(change)
 	}
 	act.host.events.AlarmRun(run.Late, run.Retry, end)
-	act.emitLocked(output{ev: ev, send: done})
+	act.emitLocked(gatedOutput{ev: ev, send: done})
 }

@@ -144,7 +144,7 @@ func checkNeverEarly(t *testing.T, broken bool) (err error) {
 	}.class()
 	inBubble(t, class, func(b *bubble) {
 		if broken {
-			b.Host.Break(fault.EarlyAlarm)
+			b.Host.InjectBug(fault.EarlyAlarm)
 		}
 		b.get("/")
 		pass(time.Millisecond)
@@ -337,11 +337,11 @@ func TestAnAlarmOutlivesACrashOfItsNode(t *testing.T) {
 	var d diary
 	gate := newDoor()
 	var mu sync.Mutex
-	running, most := 0, 0
+	running, limit := 0, 0
 	class := waking(&d, func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
 		mu.Lock()
 		running++
-		most = max(most, running)
+		limit = max(limit, running)
 		mu.Unlock()
 		_ = s.Storage().Put(ctx, "k", []byte("v"))
 		gate.wait()
@@ -372,7 +372,7 @@ func TestAnAlarmOutlivesACrashOfItsNode(t *testing.T) {
 		pass(time.Hour)
 		d.want(t, "")
 	})
-	want(t, "most runs at a time", most, 1)
+	want(t, "most runs at a time", limit, 1)
 }
 
 func TestAlarmsThatCameDueWhileTheNodeWasDown(t *testing.T) {
@@ -483,7 +483,7 @@ func TestAlarmsOfAnObjectThatDoesNotStart(t *testing.T) {
 func TestManyAlarmsAtOnce(t *testing.T) {
 	const objects, bound = 700, 256
 	var mu sync.Mutex
-	running, most, done := 0, 0, map[string]int{}
+	running, limit, done := 0, 0, map[string]int{}
 	class := behavior{
 		serve: routes{"/set": setAlarm}.serve,
 		alarm: func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
@@ -491,7 +491,7 @@ func TestManyAlarmsAtOnce(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				running += n
-				most = max(most, running)
+				limit = max(limit, running)
 			}
 			count(1)
 			defer count(-1)
@@ -514,7 +514,7 @@ func TestManyAlarmsAtOnce(t *testing.T) {
 		for name, n := range done {
 			want(t, "runs of "+name, n, 1)
 		}
-		want(t, "most runs at once", most, bound)
+		want(t, "most runs at once", limit, bound)
 	})
 }
 

@@ -14,12 +14,12 @@ import (
 )
 
 // alarmScheduler fires the alarms of the shards that this node owns.
-type alarmClock struct {
-	// Fixed.
+type alarmScheduler struct {
+	// Immutable.
 	store   *store.Store
 	shardOf func(actor.ID) uint32
 	log     *slog.Logger
-	times   *timetable
+	timer   *Timer
 	fault   fault.Set
 	deliver func(object actor.ID, ev *event) (full <-chan struct{}, err error)
 	// deferred is called when a run fails for a reason outside the object's code.
@@ -27,16 +27,16 @@ type alarmClock struct {
 
 	mu      sync.Mutex             // guards the following fields
 	running map[actor.ID]struct{}  // at most maxAlarmRuns
-	resting map[actor.ID]time.Time // earliest next attempt after an error
+	backoff map[actor.ID]time.Time // earliest next attempt after an error
 	starved map[uint32]struct{}    // shards with due alarms that wait for a free slot
 }
 
 // start fires alarms in the background until the timer is closed.
-func (c *alarmClock) start() {
+func (c *alarmScheduler) start() {
 	c.running = make(map[actor.ID]struct{})
-	c.resting = make(map[actor.ID]time.Time)
+	c.backoff = make(map[actor.ID]time.Time)
 	c.starved = make(map[uint32]struct{})
-	c.times.start(func(now time.Time) (time.Duration, bool) { return c.fireDue(now.Add(earlyBy(c.fault))) })
+	c.timer.Start(func(now time.Time) (time.Duration, bool) { return c.fireDue(now.Add(earlyBy(c.fault))) })
 }
 
 // earlyBy returns the clock error of the injected bug fault.EarlyAlarm.
@@ -48,16 +48,16 @@ func earlyBy(broken fault.Set) time.Duration {
 }
 
 // fireDue starts the due alarms and returns the delay until the next one, if any.
-func (c *alarmClock) fireDue(now time.Time) (wait time.Duration, ok bool) {
+func (c *alarmScheduler) fireDue(now time.Time) (wait time.Duration, ok bool) {
 	ms := now.UnixMilli()
-	limit := c.wakeRested(now) + maxAlarmRuns
-	for _, shard := range c.times.take(ms) {
+	limit := c.expireBackoffs(now) + maxAlarmRuns
+	for _, shard := range c.timer.TakeDue(ms) {
 		c.fire(shard, ms, limit)
 	}
-	first := c.times.first()
+	first := c.timer.Earliest()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, until := range c.resting {
+	for _, until := range c.backoff {
 		if ms := until.UnixMilli(); first == 0 || ms < first {
 			first = ms
 		}
@@ -65,31 +65,31 @@ func (c *alarmClock) fireDue(now time.Time) (wait time.Duration, ok bool) {
 	return max(0, time.Until(time.UnixMilli(first))), first != 0
 }
 
-func (c *alarmClock) count() (running, resting int) {
+func (c *alarmScheduler) count() (running, backingOff int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.running), len(c.resting)
+	return len(c.running), len(c.backoff)
 }
 
 // expireBackoffs reschedules objects whose backoff has elapsed. It returns the number of objects
 // still running or backing off.
-func (c *alarmClock) wakeRested(now time.Time) (busy int) {
+func (c *alarmScheduler) expireBackoffs(now time.Time) (busy int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for object, until := range c.resting {
+	for object, until := range c.backoff {
 		if until.UnixMilli() <= now.UnixMilli() {
-			delete(c.resting, object)
-			c.times.again(c.shardOf(object))
+			delete(c.backoff, object)
+			c.timer.ScheduleNow(c.shardOf(object))
 		}
 	}
-	return len(c.running) + len(c.resting)
+	return len(c.running) + len(c.backoff)
 }
 
-func (c *alarmClock) fire(shard uint32, ms int64, limit int) {
+func (c *alarmScheduler) fire(shard uint32, ms int64, limit int) {
 	due, next, err := c.store.DueAlarms(shard, ms, limit)
 	if err != nil {
 		c.log.Error("could not read due alarms", "shard", shard, "error", err)
-		next = ms + alarmPlatformGap.Milliseconds()
+		next = ms + transientRetryDelay.Milliseconds()
 	}
 	for _, alarm := range due {
 		start, room := c.reserve(shard, alarm.Object)
@@ -101,19 +101,19 @@ func (c *alarmClock) fire(shard uint32, ms int64, limit int) {
 		}
 	}
 	if next != 0 {
-		c.times.set(shard, next)
+		c.timer.Schedule(shard, next)
 	}
 }
 
 // reserve claims a slot for a run, unless the object is running or backing off. If there is no
 // room, the shard is scanned again when any run ends.
-func (c *alarmClock) reserve(shard uint32, object actor.ID) (start, room bool) {
+func (c *alarmScheduler) reserve(shard uint32, object actor.ID) (start, room bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_, running := c.running[object]
-	_, resting := c.resting[object]
+	_, backingOff := c.backoff[object]
 	switch {
-	case running || resting:
+	case running || backingOff:
 		return false, true
 	case len(c.running) >= maxAlarmRuns:
 		c.starved[shard] = struct{}{}
@@ -123,7 +123,7 @@ func (c *alarmClock) reserve(shard uint32, object actor.ID) (start, room bool) {
 	return true, true
 }
 
-func (c *alarmClock) run(object actor.ID) {
+func (c *alarmScheduler) run(object actor.ID) {
 	var once sync.Once
 	done := func(err error) { once.Do(func() { c.finished(object, err) }) }
 	ev := newEvent(events.Alarm, done)
@@ -134,44 +134,44 @@ func (c *alarmClock) run(object actor.ID) {
 }
 
 // retry cancels all backoffs, because their cause may have been fixed.
-func (c *alarmClock) retry() {
+func (c *alarmScheduler) retry() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	for object := range c.resting {
-		c.resting[object] = now
+	for object := range c.backoff {
+		c.backoff[object] = now
 	}
-	c.times.poke()
+	c.timer.Wake()
 }
 
 // alarmBackoff returns the delay before a run that failed with err is attempted again.
-func restOf(err error) time.Duration {
+func alarmBackoff(err error) time.Duration {
 	if quarantined, ok := errors.AsType[*QuarantineError](err); ok {
-		return max(quarantined.Wait, alarmPlatformGap)
+		return max(quarantined.Wait, transientRetryDelay)
 	}
 	if _, newer := errors.AsType[*VersionError](err); newer || errors.Is(err, actor.ErrClassMissing) || errors.Is(err, actor.ErrDamaged) {
-		return classGap
+		return unrunnableRetryDelay
 	}
-	return alarmPlatformGap
+	return transientRetryDelay
 }
 
 // finished frees the run's slot and schedules another scan. After an error the stored alarm may
 // still be due, so the object backs off.
-func (c *alarmClock) finished(object actor.ID, err error) {
+func (c *alarmScheduler) finished(object actor.ID, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.running, object)
-	if isRefusal(err) || errors.Is(err, actor.ErrOutcomeUnknown) {
+	if isRejection(err) || errors.Is(err, actor.ErrOutcomeUnknown) {
 		c.deferred()
 	}
 	if err != nil {
-		c.resting[object] = time.Now().Add(restOf(err))
-		c.times.poke()
+		c.backoff[object] = time.Now().Add(alarmBackoff(err))
+		c.timer.Wake()
 	} else {
-		c.times.again(c.shardOf(object))
+		c.timer.ScheduleNow(c.shardOf(object))
 	}
 	for shard := range c.starved {
-		c.times.again(shard)
+		c.timer.ScheduleNow(shard)
 	}
 	clear(c.starved)
 }

@@ -12,26 +12,26 @@ import (
 
 // responsePipe carries a response from a handler to its caller. The output gate pushes chunks
 // without blocking, and the caller receives them.
-type answer struct {
-	mu    sync.Mutex    // guards the following fields
-	ready chan struct{} // capacity 1; wakes the caller
-	told  func()        // see whenReady; may be nil
-	space signal        // chunks were received, or the caller left
-	parts []part
-	bytes int     // flushed but not yet received
-	begun bool    // the caller has received the first chunk
-	gone  bool    // the caller left
-	left  func()  // see onLeave; may be nil
-	call  *Call   // the object call to settle, or nil
-	again bool    // the call may be resent after ErrNotOwner
-	next  *answer // replaces this pipe after a resend
-	err   error   // no more chunks will follow
+type responsePipe struct {
+	mu        sync.Mutex    // guards the following fields
+	ready     chan struct{} // capacity 1; wakes the caller
+	notify    func()        // see whenReady; may be nil
+	space     condition     // chunks were received, or the caller left
+	chunks    []responseChunk
+	bytes     int           // flushed but not yet received
+	begun     bool          // the caller has received the first chunk
+	gone      bool          // the caller left
+	left      func()        // see onLeave; may be nil
+	call      *Call         // the object call to settle, or nil
+	retryable bool          // the call may be resent after ErrNotOwner
+	next      *responsePipe // replaces this pipe after a resend
+	err       error         // no more chunks will follow
 
-	reader *answerReader // nil for local object calls; set before delivery
+	account *responseAccount // nil for local object calls; set before delivery
 }
 
 // responseChunk is a piece of a response.
-type part struct {
+type responseChunk struct {
 	status  int         // only in the first chunk
 	header  http.Header // headers in the first chunk, trailers in the last
 	body    []byte
@@ -39,193 +39,193 @@ type part struct {
 	upgrade bool
 }
 
-func newAnswer() *answer { return &answer{ready: make(chan struct{}, 1)} }
+func newResponsePipe() *responsePipe { return &responsePipe{ready: make(chan struct{}, 1)} }
 
-func (a *answer) poke() {
+func (rp *responsePipe) wakeLocked() {
 	select {
-	case a.ready <- struct{}{}:
+	case rp.ready <- struct{}{}:
 	default:
 	}
-	if told := a.told; told != nil {
-		a.told = nil
-		a.tellLocked(told)
+	if notify := rp.notify; notify != nil {
+		rp.notify = nil
+		rp.whenReadyLocked(notify)
 	}
 }
 
 // whenReady calls notify once, as soon as receive would not block. notify must not block.
-func (a *answer) whenReady(told func()) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.tellLocked(told)
+func (rp *responsePipe) whenReady(notify func()) {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	rp.whenReadyLocked(notify)
 }
 
-func (a *answer) tellLocked(told func()) {
+func (rp *responsePipe) whenReadyLocked(notify func()) {
 	switch {
-	case len(a.parts) > 0 || a.err != nil || a.gone:
-		told()
-	case a.next != nil:
-		a.next.whenReady(told)
+	case len(rp.chunks) > 0 || rp.err != nil || rp.gone:
+		notify()
+	case rp.next != nil:
+		rp.next.whenReady(notify)
 	default:
-		a.told = told
+		rp.notify = notify
 	}
 }
 
 // push adds a chunk that has passed the output gate.
-func (a *answer) push(p part) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.err == nil && !a.gone && a.next == nil {
-		a.settleLocked()
-		a.reader.hold(len(p.body))
-		a.parts = append(a.parts, p)
-		a.poke()
+func (rp *responsePipe) push(p responseChunk) {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	if rp.err == nil && !rp.gone && rp.next == nil {
+		rp.settleLocked()
+		rp.account.add(len(p.body))
+		rp.chunks = append(rp.chunks, p)
+		rp.wakeLocked()
 	}
 }
 
 // onSettle settles c in its stub's sequence when the response starts, fails or is abandoned. If
 // retryable is set, ErrNotOwner resends the call instead.
-func (a *answer) onSettle(c *Call, again bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.call, a.again = c, again
-	if a.gone {
-		a.settleLocked()
+func (rp *responsePipe) onSettle(c *Call, retryable bool) {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	rp.call, rp.retryable = c, retryable
+	if rp.gone {
+		rp.settleLocked()
 	}
 }
 
-func (a *answer) settleLocked() {
-	if a.call != nil {
-		a.call.sequence.Settle(a.call.number)
-		a.call = nil
+func (rp *responsePipe) settleLocked() {
+	if rp.call != nil {
+		rp.call.sequence.Settle(rp.call.number)
+		rp.call = nil
 	}
 }
 
 // fail ends the response with an error, or resends a retryable call. The first error wins.
-func (a *answer) fail(err error) {
-	a.mu.Lock()
-	if a.err != nil || a.next != nil {
-		a.mu.Unlock()
+func (rp *responsePipe) fail(err error) {
+	rp.mu.Lock()
+	if rp.err != nil || rp.next != nil {
+		rp.mu.Unlock()
 		return
 	}
-	if call := a.call; call != nil && a.again && !a.gone && errors.Is(err, actor.ErrNotOwner) {
-		next := newAnswer()
-		a.call, a.next = nil, next
-		a.poke()
-		a.mu.Unlock()
-		call.sendAgain(next)
+	if call := rp.call; call != nil && rp.retryable && !rp.gone && errors.Is(err, actor.ErrNotOwner) {
+		next := newResponsePipe()
+		rp.call, rp.next = nil, next
+		rp.wakeLocked()
+		rp.mu.Unlock()
+		call.resend(next)
 		return
 	}
-	defer a.mu.Unlock()
-	a.settleLocked()
-	a.err = err
-	a.space.broadcast()
-	a.poke()
+	defer rp.mu.Unlock()
+	rp.settleLocked()
+	rp.err = err
+	rp.space.broadcast()
+	rp.wakeLocked()
 }
 
 // abandon discards the response because the caller has left.
-func (a *answer) leave() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.gone = true
-	a.parts = nil
-	if a.err == nil {
-		a.err = actor.ErrCallerLeft // for a concurrent or later receive
+func (rp *responsePipe) abandon() {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	rp.gone = true
+	rp.chunks = nil
+	if rp.err == nil {
+		rp.err = actor.ErrCallerLeft // for a concurrent or later receive
 	}
-	a.reader.close()
-	a.space.broadcast()
-	a.poke()
-	a.settleLocked()
-	if a.left != nil {
-		a.left()
+	rp.account.close()
+	rp.space.broadcast()
+	rp.wakeLocked()
+	rp.settleLocked()
+	if rp.left != nil {
+		rp.left()
 	}
-	if a.next != nil {
-		a.next.leave()
+	if rp.next != nil {
+		rp.next.abandon()
 	}
 }
 
 // onLeave calls f when the caller leaves. f must not block.
-func (a *answer) onLeave(f func()) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.left = f
-	if a.gone {
+func (rp *responsePipe) onLeave(f func()) {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	rp.left = f
+	if rp.gone {
 		f()
 	}
 }
 
-func (a *answer) abandoned() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.gone
+func (rp *responsePipe) abandoned() bool {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	return rp.gone
 }
 
 // settled reports whether a chunk or an error is available.
-func (a *answer) settled() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.next != nil && len(a.parts) == 0 {
-		return a.next.settled()
+func (rp *responsePipe) settled() bool {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	if rp.next != nil && len(rp.chunks) == 0 {
+		return rp.next.settled()
 	}
-	return len(a.parts) > 0 || a.err != nil
+	return len(rp.chunks) > 0 || rp.err != nil
 }
 
-func (a *answer) there() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.next != nil {
-		return a.next.there()
+func (rp *responsePipe) hasChunk() bool {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	if rp.next != nil {
+		return rp.next.hasChunk()
 	}
-	return len(a.parts) > 0
+	return len(rp.chunks) > 0
 }
 
 // receive waits for the next chunk, or until left is closed.
-func (a *answer) take(left <-chan struct{}) (part, error) {
+func (rp *responsePipe) receive(left <-chan struct{}) (responseChunk, error) {
 	for {
-		a.mu.Lock()
-		if len(a.parts) > 0 {
-			p := a.parts[0]
-			a.parts[0] = part{} // let the body be garbage collected
-			a.parts = a.parts[1:]
-			a.begun = true
-			a.bytes -= len(p.body)
-			a.space.broadcast()
-			a.mu.Unlock()
+		rp.mu.Lock()
+		if len(rp.chunks) > 0 {
+			p := rp.chunks[0]
+			rp.chunks[0] = responseChunk{} // let the body be garbage collected
+			rp.chunks = rp.chunks[1:]
+			rp.begun = true
+			rp.bytes -= len(p.body)
+			rp.space.broadcast()
+			rp.mu.Unlock()
 			return p, nil
 		}
-		err, next := a.err, a.next
-		a.mu.Unlock()
+		err, next := rp.err, rp.next
+		rp.mu.Unlock()
 		switch {
 		case err != nil:
-			return part{}, err
+			return responseChunk{}, err
 		case next != nil:
-			return next.take(left)
+			return next.receive(left)
 		}
 		select {
-		case <-a.ready:
+		case <-rp.ready:
 		case <-left:
-			return part{}, actor.ErrCallerLeft
+			return responseChunk{}, actor.ErrCallerLeft
 		}
 	}
 }
 
 // reserve counts n bytes that are about to be flushed. If the pipe is full, it instead returns a
 // channel that is closed when there may be room.
-func (a *answer) reserve(n int) (full <-chan struct{}) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.bytes > answerQueueBytes && !a.gone && a.err == nil {
-		return a.space.waitLocked()
+func (rp *responsePipe) reserve(n int) (full <-chan struct{}) {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	if rp.bytes > responseQueueBytes && !rp.gone && rp.err == nil {
+		return rp.space.waitLocked()
 	}
-	a.bytes += n
+	rp.bytes += n
 	return nil
 }
 
 // copyTo streams the response to w. It returns an error only if nothing was written; a later
 // failure aborts the connection.
-func (a *answer) copyTo(w http.ResponseWriter, r *http.Request) error {
-	defer a.leave()
+func (rp *responsePipe) copyTo(w http.ResponseWriter, r *http.Request) error {
+	defer rp.abandon()
 	for first := true; ; first = false {
-		p, err := a.take(r.Context().Done())
+		p, err := rp.receive(r.Context().Done())
 		switch {
 		case err != nil && first:
 			return err
@@ -245,7 +245,7 @@ func (a *answer) copyTo(w http.ResponseWriter, r *http.Request) error {
 			if _, err := w.Write(p.body); err != nil {
 				return nil // the client disconnected; the handler continues
 			}
-			a.written(len(p.body))
+			rp.written(len(p.body))
 		}
 		if p.end {
 			return nil
@@ -258,8 +258,8 @@ func (a *answer) copyTo(w http.ResponseWriter, r *http.Request) error {
 
 // responseBody is the streamed response body of an object call. A Read that blocks is a yield
 // point.
-type answerBody struct {
-	answer  *answer
+type responseBody struct {
+	pipe    *responsePipe
 	wait    func(f func()) error // runs f with the caller's gate open
 	left    <-chan struct{}
 	current []byte
@@ -267,7 +267,7 @@ type answerBody struct {
 	trailer http.Header
 }
 
-func (b *answerBody) Read(p []byte) (int, error) {
+func (b *responseBody) Read(p []byte) (int, error) {
 	for len(b.current) == 0 {
 		if b.end {
 			return 0, io.EOF
@@ -281,11 +281,11 @@ func (b *answerBody) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func (b *answerBody) next() error {
-	there := b.answer.there()
-	var p part
+func (b *responseBody) next() error {
+	there := b.pipe.hasChunk()
+	var p responseChunk
 	var err error
-	take := func() { p, err = b.answer.take(b.left) }
+	take := func() { p, err = b.pipe.receive(b.left) }
 	if there {
 		take()
 	} else if back := b.wait(take); back != nil {
@@ -301,7 +301,7 @@ func (b *answerBody) next() error {
 	return nil
 }
 
-func (b *answerBody) Close() error {
-	b.answer.leave()
+func (b *responseBody) Close() error {
+	b.pipe.abandon()
 	return nil
 }

@@ -22,15 +22,15 @@ import (
 //
 // The caller must release whole unless it posts an event, and must stop pump before its own handler
 // returns.
-func prepareBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
+func prepareBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *bufferedBody, pump *bodyPump, err error) {
 	keyed := idempotency.HasKey(r, actor.SocketID{})
 	switch {
 	case r.Body == nil || r.Body == http.NoBody || r.ContentLength == 0:
 		return nil, nil, nil
-	case keyed && r.ContentLength > bodyBytes:
+	case keyed && r.ContentLength > maxBufferedBody:
 		return nil, nil, actor.ErrKeyedBody
-	case keyed || r.ContentLength > 0 && r.ContentLength <= bodyBytes:
-		whole = newHeldBody(l, w, r)
+	case keyed || r.ContentLength > 0 && r.ContentLength <= maxBufferedBody:
+		whole = newBufferedBody(l, w, r)
 		return whole, nil, whole.read(r.Context(), r.Body, r.ContentLength)
 	}
 	pump = startClientPump(l, w, r)
@@ -43,20 +43,20 @@ func prepareBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (w
 		return nil, pump, nil
 	}
 	pump.stop()
-	whole = newHeldBody(l, w, r)
-	whole.keep(data)
+	whole = newBufferedBody(l, w, r)
+	whole.adopt(data)
 	return whole, nil, nil
 }
 
-func newHeldBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *heldBody {
-	return &heldBody{ledger: l, client: requestmeta.ClientIP(r.Context()), conn: http.NewResponseController(w)}
+func newBufferedBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *bufferedBody {
+	return &bufferedBody{budget: l, client: requestmeta.ClientIP(r.Context()), conn: http.NewResponseController(w)}
 }
 
 // prepareCallBody is prepareBody for an object call. It streams a body of unknown length
 // immediately, because the stub's later calls wait for this one. A body with an idempotency key is
 // always buffered.
-func prepareCallBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *heldBody, pump *bodyPump, err error) {
-	if r.Body != nil && r.Body != http.NoBody && (r.ContentLength < 0 || r.ContentLength > bodyBytes) &&
+func prepareCallBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *bufferedBody, pump *bodyPump, err error) {
+	if r.Body != nil && r.Body != http.NoBody && (r.ContentLength < 0 || r.ContentLength > maxBufferedBody) &&
 		!idempotency.HasKey(r, actor.SocketID{}) {
 		return nil, startClientPump(l, w, r), nil
 	}
@@ -79,10 +79,10 @@ func bodyError(err error) error {
 
 // bodyPump reads a body into a bounded buffer on a goroutine of its own.
 type bodyPump struct {
-	// Fixed.
+	// Immutable.
 	body io.ReadCloser
 	conn *http.ResponseController // of the client's connection; nil for a body that an object made
-	over chan struct{}            // closed when the goroutine has ended
+	done chan struct{}            // closed when the goroutine has ended
 	// account is charged for the buffer; its eviction fails the read. It is nil for local object
 	// calls.
 	account *membudget.Account
@@ -91,18 +91,18 @@ type bodyPump struct {
 	data   []byte     // buffered bytes
 	err    error      // follows data; io.EOF at the end
 	closed bool       // stop was called
-	change signal
+	change condition
 }
 
 func startPump(body io.ReadCloser, conn *http.ResponseController) *bodyPump {
-	p := &bodyPump{body: body, conn: conn, over: make(chan struct{})}
+	p := &bodyPump{body: body, conn: conn, done: make(chan struct{})}
 	go p.run()
 	return p
 }
 
 // startClientPump starts to read the body of a request from the network.
 func startClientPump(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *bodyPump {
-	p := &bodyPump{body: r.Body, conn: http.NewResponseController(w), over: make(chan struct{})}
+	p := &bodyPump{body: r.Body, conn: http.NewResponseController(w), done: make(chan struct{})}
 	p.account = l.Open(membudget.Bodies, requestmeta.ClientIP(r.Context()), func() { _ = p.conn.SetReadDeadline(time.Now()) })
 	go p.run()
 	return p
@@ -116,7 +116,7 @@ func (p *bodyPump) countLocked(change int) {
 }
 
 func (p *bodyPump) run() {
-	defer close(p.over)
+	defer close(p.done)
 	buf := make([]byte, firstBodyBytes)
 	for {
 		n, err := p.body.Read(buf)
@@ -130,7 +130,7 @@ func (p *bodyPump) run() {
 			p.err = err
 		}
 		p.change.broadcast()
-		for len(p.data) >= bodyBytes && !p.closed {
+		for len(p.data) >= maxBufferedBody && !p.closed {
 			wait := p.change.waitLocked()
 			p.mu.Unlock()
 			<-wait
@@ -157,7 +157,7 @@ func (p *bodyPump) stop() {
 		return
 	}
 	if p.conn != nil && p.conn.SetReadDeadline(time.Now()) == nil {
-		<-p.over
+		<-p.done
 		return
 	}
 	_ = p.body.Close()
@@ -165,10 +165,10 @@ func (p *bodyPump) stop() {
 
 // prefill waits until the body is complete (done), fills the buffer, or stalls.
 func (p *bodyPump) prefill(left <-chan struct{}) (whole []byte, done bool, err error) {
-	silence := time.NewTimer(bodySilence)
+	silence := time.NewTimer(bodyStallTimeout)
 	defer silence.Stop()
-	patience := time.NewTimer(bodyTimeout)
-	defer patience.Stop()
+	timeout := time.NewTimer(bodyTimeout)
+	defer timeout.Stop()
 	for {
 		p.mu.Lock()
 		switch {
@@ -178,7 +178,7 @@ func (p *bodyPump) prefill(left <-chan struct{}) (whole []byte, done bool, err e
 		case p.err != nil:
 			defer p.mu.Unlock()
 			return nil, false, bodyError(p.err)
-		case len(p.data) >= bodyBytes:
+		case len(p.data) >= maxBufferedBody:
 			defer p.mu.Unlock()
 			return nil, false, nil
 		}
@@ -186,10 +186,10 @@ func (p *bodyPump) prefill(left <-chan struct{}) (whole []byte, done bool, err e
 		p.mu.Unlock()
 		select {
 		case <-change:
-			silence.Reset(bodySilence)
+			silence.Reset(bodyStallTimeout)
 		case <-silence.C:
 			return nil, false, nil
-		case <-patience.C:
+		case <-timeout.C:
 			return nil, false, nil
 		case <-left:
 			return nil, false, actor.ErrCallerLeft
@@ -198,7 +198,7 @@ func (p *bodyPump) prefill(left <-chan struct{}) (whole []byte, done bool, err e
 }
 
 // tryRead reads buffered bytes. If there are none yet, it returns a channel to wait on.
-func (p *bodyPump) take(buf []byte) (n int, more <-chan struct{}, err error) {
+func (p *bodyPump) tryRead(buf []byte) (n int, more <-chan struct{}, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
@@ -225,23 +225,23 @@ type streamedBody struct {
 
 // Read opens the gate while it waits for the client.
 func (b *streamedBody) Read(p []byte) (int, error) {
-	n, more, err := b.pump.take(p)
+	n, more, err := b.pump.tryRead(p)
 	if more == nil {
 		return n, err
 	}
-	ev, err := b.act.leave(b.ctx)
+	ev, err := b.act.yield(b.ctx)
 	if err != nil {
 		return 0, err
 	}
 	for more != nil {
 		select {
 		case <-more:
-		case <-b.act.life.done:
+		case <-b.act.lifecycle.done:
 			return 0, actor.ErrEnded
 		}
-		n, more, err = b.pump.take(p)
+		n, more, err = b.pump.tryRead(p)
 	}
-	if back := ev.comeBack(); back != nil {
+	if back := ev.reacquire(); back != nil {
 		return 0, back
 	}
 	return n, err

@@ -398,7 +398,7 @@ func TestAHoardersBodiesGiveWay(t *testing.T) {
 		}
 		ran++
 	}}.class()
-	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Ledger: membudget.New(2 << 20)}
+	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Budget: membudget.New(2 << 20)}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		send := func(from string, length int64, body io.Reader) *actortest.Call {
 			r := httptest.NewRequest(http.MethodPost, "/", body).WithContext(requestmeta.WithClientIP(context.Background(), netip.MustParseAddr(from)))
@@ -413,7 +413,7 @@ func TestAHoardersBodiesGiveWay(t *testing.T) {
 		for range 6 {
 			greedy = append(greedy, send("192.0.2.2", size, strings.NewReader(strings.Repeat("x", size))))
 		}
-		if held := b.Host.Held(); held > 2<<20 {
+		if held := b.Host.BudgetUsed(); held > 2<<20 {
 			t.Errorf("%d bytes are held, want at most %d", held, 2<<20)
 		}
 		hold.open()
@@ -430,7 +430,7 @@ func TestAHoardersBodiesGiveWay(t *testing.T) {
 		if gone == 0 || gone == len(greedy) || ran+gone != len(greedy)+1 {
 			t.Errorf("%d calls ran and %d of %d had to give way, want some and not all", ran, gone, len(greedy))
 		}
-		want(t, "bytes", b.Host.Held(), int64(0))
+		want(t, "bytes", b.Host.BudgetUsed(), int64(0))
 	})
 }
 
@@ -441,7 +441,7 @@ func TestAHoardersAnswersGiveWay(t *testing.T) {
 	class := behavior{serve: func(_ actor.State, w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write(make([]byte, size))
 	}}.class()
-	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Ledger: membudget.New(4 << 20)}
+	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Budget: membudget.New(4 << 20)}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		s := serve(b)
 		var conns []net.Conn
@@ -449,7 +449,7 @@ func TestAHoardersAnswersGiveWay(t *testing.T) {
 			conns = append(conns, s.connect("Content-Length: 0"))
 			synctest.Wait()
 		}
-		if held := b.Host.Held(); held > 4<<20 {
+		if held := b.Host.BudgetUsed(); held > 4<<20 {
 			t.Errorf("%d bytes are held, want at most %d", held, 4<<20)
 		}
 		whole := 0
@@ -467,6 +467,6 @@ func TestAHoardersAnswersGiveWay(t *testing.T) {
 			t.Errorf("%d of %d answers came whole, want some and at most 4", whole, len(conns))
 		}
 		synctest.Wait()
-		want(t, "bytes", b.Host.Held(), int64(0))
+		want(t, "bytes", b.Host.BudgetUsed(), int64(0))
 	})
 }

@@ -7,15 +7,15 @@ import (
 
 const (
 	// largeBytes is the size at which an event or batch counts as large.
-	bulkBytes = 16 << 10
+	largeBytes = 16 << 10
 	// maxThrottleLimit is the highest limit on large bytes in flight. A single event may exceed it.
-	mostBulk = 4 << 20
+	maxThrottleLimit = 4 << 20
 	// initialThrottleLimit applies until commit latency has been measured.
-	firstBulk = 256 << 10
+	initialThrottleLimit = 256 << 10
 	// slowCommit is the commit latency above which the limit is halved.
 	slowCommit = 100 * time.Millisecond
 	// throttleStallTimeout is how long stalled work may delay other large events.
-	bulkPatience = time.Second
+	throttleStallTimeout = time.Second
 )
 
 // largeEventThrottle limits the bytes of large events in flight. Each takes milliseconds to encode,
@@ -24,117 +24,117 @@ const (
 // An event counts until its first yield point, and a batch until it commits. The limit adapts to
 // commit latency (additive increase, multiplicative decrease). Objects are served round-robin. A
 // small event waits only behind a large event of the same object.
-type bulk struct {
+type largeEventThrottle struct {
 	wake chan struct{} // capacity 1; wakes run
 
-	mu      sync.Mutex // guards the following fields
-	limit   int64      // from 1 (one event at a time) to maxThrottleLimit
-	used    int64
-	moved   bool // a large event has started since the last stall check
-	waiting queue[*activation]
-	waits   map[*activation]struct{}
-	turn    *activation // may bypass the queue
-	over    bool        // throttling has ended
+	mu         sync.Mutex // guards the following fields
+	limit      int64      // from 1 (one event at a time) to maxThrottleLimit
+	used       int64
+	progressed bool // a large event has started since the last stall check
+	waiting    queue[*activation]
+	queued     map[*activation]struct{}
+	admitted   *activation // may bypass the queue
+	closed     bool        // throttling has ended
 }
 
-func newBulk() *bulk {
-	return &bulk{limit: firstBulk, wake: make(chan struct{}, 1), waits: make(map[*activation]struct{})}
+func newLargeEventThrottle() *largeEventThrottle {
+	return &largeEventThrottle{limit: initialThrottleLimit, wake: make(chan struct{}, 1), queued: make(map[*activation]struct{})}
 }
 
 // tryAcquire reports whether an event of that size may start. If not, it queues the activation. The
 // caller holds act.mu.
-func (b *bulk) take(act *activation, size int64) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if !b.over && (b.used >= b.limit || b.waiting.len() > 0 && b.turn != act) {
-		if _, waits := b.waits[act]; !waits {
-			b.waits[act] = struct{}{}
-			b.waiting.push(act)
-			b.wakeLocked()
+func (t *largeEventThrottle) tryAcquire(act *activation, size int64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.closed && (t.used >= t.limit || t.waiting.len() > 0 && t.admitted != act) {
+		if _, waits := t.queued[act]; !waits {
+			t.queued[act] = struct{}{}
+			t.waiting.push(act)
+			t.wakeLocked()
 		}
 		return false
 	}
-	b.used += size
-	b.moved = true
+	t.used += size
+	t.progressed = true
 	return true
 }
 
 // add counts the bytes of a batch, regardless of the limit.
-func (b *bulk) add(size int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.used += size
+func (t *largeEventThrottle) add(size int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.used += size
 }
 
 // committed releases the bytes of a batch and adapts the limit to its latency.
-func (b *bulk) committed(size int64, took time.Duration) {
-	b.mu.Lock()
+func (t *largeEventThrottle) committed(size int64, took time.Duration) {
+	t.mu.Lock()
 	if took > slowCommit {
-		b.limit = max(1, b.limit/2)
+		t.limit = max(1, t.limit/2)
 	} else {
-		b.limit = min(b.limit+size/4, mostBulk)
+		t.limit = min(t.limit+size/4, maxThrottleLimit)
 	}
-	b.mu.Unlock()
-	b.give(size)
+	t.mu.Unlock()
+	t.release(size)
 }
 
-func (b *bulk) give(size int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.used = max(0, b.used-size)
-	if b.waiting.len() > 0 && b.used < b.limit {
-		b.wakeLocked()
+func (t *largeEventThrottle) release(size int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.used = max(0, t.used-size)
+	if t.waiting.len() > 0 && t.used < t.limit {
+		t.wakeLocked()
 	}
 }
 
-func (b *bulk) wakeLocked() {
+func (t *largeEventThrottle) wakeLocked() {
 	select {
-	case b.wake <- struct{}{}:
+	case t.wake <- struct{}{}:
 	default:
 	}
 }
 
 // run admits queued activations as capacity frees up, and all of them at shutdown.
-func (b *bulk) run(closed <-chan struct{}) {
-	patience := time.NewTimer(bulkPatience)
-	defer patience.Stop()
+func (t *largeEventThrottle) run(closed <-chan struct{}) {
+	timeout := time.NewTimer(throttleStallTimeout)
+	defer timeout.Stop()
 	for {
-		waiting := b.admit()
-		var impatient <-chan time.Time
+		waiting := t.admit()
+		var stalled <-chan time.Time
 		if waiting {
-			impatient = patience.C
+			stalled = timeout.C
 		}
 		select {
-		case <-b.wake:
+		case <-t.wake:
 			if !waiting {
-				patience.Reset(bulkPatience)
+				timeout.Reset(throttleStallTimeout)
 			}
-		case <-impatient:
-			b.losePatience()
-			patience.Reset(bulkPatience)
+		case <-stalled:
+			t.resetIfStalled()
+			timeout.Reset(throttleStallTimeout)
 		case <-closed:
-			b.mu.Lock()
-			b.over = true
-			b.mu.Unlock()
-			b.admit()
+			t.mu.Lock()
+			t.closed = true
+			t.mu.Unlock()
+			t.admit()
 			return
 		}
 	}
 }
 
 // admit resumes activations while there is capacity, and reports whether any remain queued.
-func (b *bulk) admit() (waiting bool) {
+func (t *largeEventThrottle) admit() (waiting bool) {
 	for {
-		b.mu.Lock()
-		b.turn = nil
-		if waiting = b.waiting.len() > 0; !waiting || !b.over && b.used >= b.limit {
-			b.mu.Unlock()
+		t.mu.Lock()
+		t.admitted = nil
+		if waiting = t.waiting.len() > 0; !waiting || !t.closed && t.used >= t.limit {
+			t.mu.Unlock()
 			return waiting
 		}
-		act := b.waiting.pop()
-		delete(b.waits, act)
-		b.turn = act
-		b.mu.Unlock()
+		act := t.waiting.pop()
+		delete(t.queued, act)
+		t.admitted = act
+		t.mu.Unlock()
 		act.mu.Lock()
 		act.grantAndUnlock()
 	}
@@ -142,28 +142,28 @@ func (b *bulk) admit() (waiting bool) {
 
 // resetIfStalled clears the count if no large event has started since the last call. Otherwise a
 // stuck handler, or small events that write large batches, could starve the queue.
-func (b *bulk) losePatience() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if !b.moved {
-		b.used = 0
+func (t *largeEventThrottle) resetIfStalled() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.progressed {
+		t.used = 0
 	}
-	b.moved = false
+	t.progressed = false
 }
 
 // mayBegin reports whether the throttle lets ev take the input gate. The caller holds ev.act.mu.
-func (b *bulk) mayBegin(ev *event) bool {
-	if ev.size < bulkBytes || !ev.progress.began.IsZero() {
+func (t *largeEventThrottle) mayBegin(ev *event) bool {
+	if ev.size < largeBytes || !ev.progress.began.IsZero() {
 		return true
 	}
-	ev.progress.bulky = b.take(ev.act, ev.size)
-	return ev.progress.bulky
+	ev.progress.throttled = t.tryAcquire(ev.act, ev.size)
+	return ev.progress.throttled
 }
 
 // releaseEvent returns the capacity of an event that has ended or yielded.
-func (b *bulk) rest(ev *event) {
-	if ev.progress.bulky {
-		ev.progress.bulky = false
-		b.give(ev.size)
+func (t *largeEventThrottle) releaseEvent(ev *event) {
+	if ev.progress.throttled {
+		ev.progress.throttled = false
+		t.release(ev.size)
 	}
 }

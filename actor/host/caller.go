@@ -23,6 +23,6 @@ func BodyOf(r *http.Request) (whole []byte, stream io.ReadCloser, err error) {
 // replaces any earlier callback.
 func WhenCallerLeaves(w http.ResponseWriter, f func()) {
 	if w, ok := w.(*responseWriter); ok {
-		w.answer.onLeave(f)
+		w.pipe.onLeave(f)
 	}
 }

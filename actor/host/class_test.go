@@ -40,9 +40,9 @@ func TestAHostNamesEveryMistake(t *testing.T) {
 		t.Fatal("NewHost = nil, want an error")
 	}
 	for _, part := range []string{
-		`class "a/b": want a name that stands in a path as one part`, `class "Empty": it has no constructor`, `class "Method": method ""`,
+		`class "a/b": the name must not contain a slash`, `class "Empty": it has no constructor`, `class "Method": method ""`,
 		`class "Old": Version is -1`,
-		`class "Stays": Version is 1, and without Migrate`, `class "Never": Migrate never runs`, `class "Late": IdleTimeout is -1s`,
+		`class "Stays": Version is 1 but Migrate is nil`, `class "Never": Migrate never runs`, `class "Late": IdleTimeout is -1s`,
 		`class "Full": Mailbox is -1`, `class "Crowded": Sockets is 32769`, `class "Light": MemoryBytes is -1`,
 		`classes "Late" and "Twin" would have the same objects`, "secret has 3 bytes",
 	} {
@@ -94,7 +94,7 @@ func TestWhatOnlyObjectsMayCall(t *testing.T) {
 	} {
 		o := actortest.NewObject(t, test.class, nil)
 		status, _, err := o.Call("POST", test.path, `"x"`)
-		if refused := errors.Is(err, actor.ErrInternalOnly); refused == test.open && status != http.StatusNotFound {
+		if rejected := errors.Is(err, actor.ErrInternalOnly); rejected == test.open && status != http.StatusNotFound {
 			t.Errorf("%s, called by a client: %d, %v, want it open: %t", name, status, err, test.open)
 		}
 		if strings.Contains(test.path, "%") {

@@ -42,7 +42,7 @@ const deletePage = 256
 // one batch per object. It stops early on an error or when ctx ends, and can be called again to
 // continue. Idempotency records remain until they expire.
 func (t *Classes) DeleteObjects(ctx context.Context, idName string) (deleted int, err error) {
-	if _, ok := t.now.Load().byIDName[idName]; ok {
+	if _, ok := t.current.Load().byIDName[idName]; ok {
 		return 0, ErrClassServed
 	}
 	// Activations outlive their class, and may create a record after the scan has passed it.
@@ -118,7 +118,7 @@ func (t *Classes) deleteObject(ctx context.Context, idName string, id actor.ID) 
 		return false, err
 	}
 	defer lock.release()
-	if _, restored := t.now.Load().byIDName[idName]; restored { // by a deployment since the command began
+	if _, restored := t.current.Load().byIDName[idName]; restored { // by a deployment since the command began
 		return false, ErrClassServed
 	}
 	if _, existed, err = t.store.Object(id); !existed {

@@ -17,29 +17,29 @@ import (
 
 // Classes is the class registry of a node.
 type Classes struct {
-	// Fixed after newClasses.
+	// Immutable.
 	cfg       *Config // holds the static classes
 	store     *store.Store
-	committer *committer
+	committer *batchCommitter
 	owned     func() []uint32 // returns the owned shards
 	changed   func()          // called after Set; must not block
 	host      *Host
 
-	mu  sync.Mutex // held by Set
-	now atomic.Pointer[classSet]
+	mu      sync.Mutex // held by Set
+	current atomic.Pointer[classSet]
 }
 
 // classSet is an immutable snapshot of the registry.
 type classSet struct {
-	byName   map[string]*hostClass
-	byAlias  map[string]*hostClass
-	byIDName map[string]*hostClass // targets and records use the ID name
+	byName   map[string]*registeredClass
+	byAlias  map[string]*registeredClass
+	byIDName map[string]*registeredClass // targets and records use the ID name
 }
 
 // newClasses validates and registers the static classes.
-func newClasses(cfg *Config, committer *committer, owned func() []uint32) (*Classes, error) {
+func newClasses(cfg *Config, committer *batchCommitter, owned func() []uint32) (*Classes, error) {
 	t := &Classes{cfg: cfg, store: cfg.Store, committer: committer, owned: owned, changed: func() {}}
-	t.now.Store(&classSet{})
+	t.current.Store(&classSet{})
 	return t, t.Set(nil)
 }
 
@@ -53,40 +53,40 @@ func newClasses(cfg *Config, committer *committer, owned func() []uint32) (*Clas
 func (t *Classes) Set(classes map[string]actor.Class) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	last := t.now.Load()
-	next := &classSet{byName: map[string]*hostClass{}, byAlias: map[string]*hostClass{}, byIDName: map[string]*hostClass{}}
-	var mistakes []error
+	last := t.current.Load()
+	next := &classSet{byName: map[string]*registeredClass{}, byAlias: map[string]*registeredClass{}, byIDName: map[string]*registeredClass{}}
+	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(t.cfg.Classes)) {
 		c := last.byName[name]
 		if c == nil {
-			c = &hostClass{Class: t.cfg.Classes[name], name: name}
+			c = &registeredClass{Class: t.cfg.Classes[name], name: name}
 			if strings.Contains(name, "/") {
-				mistakes = append(mistakes, fmt.Errorf("actor: class %q: the name must not contain a slash", name))
+				errs = append(errs, fmt.Errorf("actor: class %q: the name must not contain a slash", name))
 			}
 		}
-		mistakes = append(mistakes, next.add(t.cfg, c))
+		errs = append(errs, next.add(t.cfg, c))
 	}
 	for _, name := range slices.Sorted(maps.Keys(classes)) {
 		if _, fixed := t.cfg.Classes[name]; fixed {
-			mistakes = append(mistakes, fmt.Errorf("actor: class %q is compiled into the node; choose another name", name))
+			errs = append(errs, fmt.Errorf("actor: class %q is compiled into the node; choose another name", name))
 			continue
 		}
-		mistakes = append(mistakes, next.add(t.cfg, &hostClass{Class: classes[name], name: name}))
+		errs = append(errs, next.add(t.cfg, &registeredClass{Class: classes[name], name: name}))
 	}
-	if err := errors.Join(mistakes...); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	t.now.Store(next)
+	t.current.Store(next)
 	t.changed()
 	return nil
 }
 
 // add registers a class. A new class is validated and gets its defaults.
-func (s *classSet) add(cfg *Config, c *hostClass) error {
-	var mistakes []error
+func (s *classSet) add(cfg *Config, c *registeredClass) error {
+	var errs []error
 	if c.lru.next == nil { // not initialized yet
-		mistakes = append(mistakes, c.Validate(c.name))
-		c.fill(cfg)
+		errs = append(errs, c.Validate(c.name))
+		c.setDefaults(cfg)
 		c.ids = record.NewIDSource(cfg.Secret, c.IDName)
 		if c.Internal {
 			c.ids = c.ids.WithoutClients()
@@ -94,8 +94,8 @@ func (s *classSet) add(cfg *Config, c *hostClass) error {
 		c.lru.init()
 	}
 	if other := s.byIDName[c.IDName]; other != nil {
-		mistakes = append(
-			mistakes,
+		errs = append(
+			errs,
 			fmt.Errorf("actor: classes %q and %q would have the same objects: the IDs of both derive from the name %q; "+
 				"set IDName of the newer one", other.name, c.name, c.IDName),
 		)
@@ -105,12 +105,12 @@ func (s *classSet) add(cfg *Config, c *hostClass) error {
 		s.byAlias[c.Alias] = c
 	}
 	s.byIDName[c.IDName] = c
-	return errors.Join(mistakes...)
+	return errors.Join(errs...)
 }
 
 // IDs returns the ID source of the class with that name or alias.
 func (t *Classes) IDs(class string) (record.IDSource, bool) {
-	now := t.now.Load()
+	now := t.current.Load()
 	c := cmp.Or(now.byName[class], now.byAlias[class])
 	if c == nil {
 		return record.IDSource{}, false
@@ -120,7 +120,7 @@ func (t *Classes) IDs(class string) (record.IDSource, bool) {
 
 // IDsFrom returns the ID source for an ID name, even if no such class is registered.
 func (t *Classes) IDsFrom(idName string) record.IDSource {
-	if c, ok := t.now.Load().byIDName[idName]; ok {
+	if c, ok := t.current.Load().byIDName[idName]; ok {
 		return c.ids
 	}
 	return record.NewIDSource(t.cfg.Secret, idName)
@@ -128,7 +128,7 @@ func (t *Classes) IDsFrom(idName string) record.IDSource {
 
 // List returns the registered classes, sorted by name.
 func (t *Classes) List() []record.ClassInfo {
-	byName := t.now.Load().byName
+	byName := t.current.Load().byName
 	all := make([]record.ClassInfo, 0, len(byName))
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		c := byName[name]
@@ -139,19 +139,19 @@ func (t *Classes) List() []record.ClassInfo {
 
 // nameOf returns the name of a class, or idName if it is not registered.
 func (t *Classes) nameOf(idName string) string {
-	if c, ok := t.now.Load().byIDName[idName]; ok {
+	if c, ok := t.current.Load().byIDName[idName]; ok {
 		return c.name
 	}
 	return idName
 }
 
 // runnable returns the target's class, or ErrClassMissing if this node cannot run it.
-func (t *Classes) runnable(target record.Target) (*hostClass, error) {
-	class, ok := t.now.Load().byIDName[target.Class]
+func (t *Classes) runnable(target record.Target) (*registeredClass, error) {
+	class, ok := t.current.Load().byIDName[target.Class]
 	if !ok {
 		return nil, actor.ErrClassMissing
 	}
-	if class.Version > 0 && !t.committer.marksVersions() {
+	if class.Version > 0 && !t.committer.hasClassVersions() {
 		return nil, fmt.Errorf("%w: class versions need feature level 3", actor.ErrClassMissing)
 	}
 	return class, nil
@@ -170,7 +170,7 @@ func (t *Classes) target(object actor.ID) (record.Target, error) {
 	if damaged, err := t.store.Damaged(object); err != nil || damaged {
 		return record.Target{}, cmp.Or(err, actor.ErrDamaged)
 	}
-	if class := t.now.Load().byIDName[stored.Class]; class != nil && stored.Version > class.Version {
+	if class := t.current.Load().byIDName[stored.Class]; class != nil && stored.Version > class.Version {
 		empty, err := t.store.Empty(object)
 		if err == nil && !empty {
 			err = &VersionError{Stored: stored.Version, Known: class.Version}
@@ -183,7 +183,7 @@ func (t *Classes) target(object actor.ID) (record.Target, error) {
 }
 
 // registeredClass is a class with its defaults applied.
-type hostClass struct {
+type registeredClass struct {
 	actor.Class
 
 	name string
@@ -191,7 +191,7 @@ type hostClass struct {
 	lru  lruEntry // sentinel of the class's LRU list; guarded by activationTable.mu
 }
 
-func (c *hostClass) fill(cfg *Config) {
+func (c *registeredClass) setDefaults(cfg *Config) {
 	c.IDName = cmp.Or(c.IDName, c.name)
 	c.HandlerTimeout = cmp.Or(c.HandlerTimeout, actor.DefaultHandlerTimeout)
 	c.AlarmTimeout = cmp.Or(c.AlarmTimeout, actor.DefaultAlarmTimeout)

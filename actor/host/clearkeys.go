@@ -9,7 +9,7 @@ import (
 // ClearIdempotencyKeys durably deletes an object's idempotency records, except those of running
 // requests. A retry with a deleted key runs again. It returns ErrNotOwner if another node owns the
 // object.
-func (h *Host) ClearRequestKeys(ctx context.Context, target record.Target) error {
+func (h *Host) ClearIdempotencyKeys(ctx context.Context, target record.Target) error {
 	return h.keys.clear(ctx, target.ID, func(keys []record.IdempotencyChange) []record.IdempotencyChange {
 		act := h.activations.get(target.ID)
 		if act == nil {

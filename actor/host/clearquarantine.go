@@ -23,12 +23,12 @@ func (h *Host) ClearQuarantine(ctx context.Context, target record.Target) error 
 		return err
 	}
 	for {
-		h.quarantines.forget(target.ID)
+		h.quarantines.Forget(target.ID)
 		outcome := make(chan error, 2) // the activation can fail while the body runs
 		ev := newEvent(events.ClearQuarantine, func(err error) { outcome <- err })
 		ev.name = target.Name
 		ev.body = func(_ context.Context, ev *event) {
-			ev.act.suspect((*suspicion).clear)
+			ev.act.updateQuarantineState((*crashTracker).clear)
 			outcome <- nil
 		}
 		if _, err := h.deliver(target, ev); err != nil {
@@ -48,7 +48,7 @@ func (h *Host) ClearQuarantine(ctx context.Context, target record.Target) error 
 		case err != nil:
 			return err
 		default:
-			return ev.act.awaitSaved()
+			return ev.act.awaitQuarantineState()
 		}
 	}
 }

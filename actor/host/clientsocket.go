@@ -25,7 +25,7 @@ const (
 // ClientSocket implements actor.ClientSocket.
 type ClientSocket struct {
 	act     *activation
-	loop    *loopGateway
+	gateway *objectGateway
 	object  actor.ID
 	id      actor.SocketID
 	account *membudget.Account // counts queue and unsent until the socket is released
@@ -36,7 +36,7 @@ type ClientSocket struct {
 	auto   *actor.AutoReply
 	queue  queue[actor.Message] // received
 	closed *actor.SocketClosedError
-	change signal
+	change condition
 
 	gated       int                  // messages that wait at the output gate
 	unsent      queue[actor.Message] // wait for room in the window
@@ -48,7 +48,7 @@ type ClientSocket struct {
 	closing     *actor.CloseInfo // reported to the receiver after the last unsent message
 	released    bool             // nothing more is sent or received
 
-	listener *listener // nil unless Listen was called
+	listener *socketListener // nil unless Listen was called
 }
 
 // Dial implements actor.Stub.
@@ -70,8 +70,8 @@ func (s *Stub) StartDial(ctx context.Context, r *http.Request) (actor.ClientSock
 	r.Method = http.MethodGet
 	r.Header.Set("Connection", "Upgrade")
 	r.Header.Set("Upgrade", "websocket")
-	socket := s.act.host.sockets.loop.register(s.act, s.target.ID)
-	socket.keep()
+	socket := s.act.host.sockets.objects.register(s.act, s.target.ID)
+	socket.track()
 	call, err := s.start(ctx, r, socket.id) // fails if the activation ended before track
 	if err != nil {
 		socket.lost()
@@ -82,7 +82,7 @@ func (s *Stub) StartDial(ctx context.Context, r *http.Request) (actor.ClientSock
 }
 
 // track makes the socket close with the activation that dialled it.
-func (c *ClientSocket) keep() {
+func (c *ClientSocket) track() {
 	c.act.mu.Lock()
 	defer c.act.mu.Unlock()
 	c.act.sockets.dialled = append(c.act.sockets.dialled, c)
@@ -91,7 +91,7 @@ func (c *ClientSocket) keep() {
 // Receive implements actor.ClientSocket.
 func (c *ClientSocket) Receive(ctx context.Context) (actor.Message, error) {
 	c.act.mu.Lock()
-	_, err := c.act.enterLocked(ctx)
+	_, err := c.act.holderLocked(ctx)
 	c.act.mu.Unlock()
 	if err != nil {
 		return actor.Message{}, err
@@ -100,19 +100,19 @@ func (c *ClientSocket) Receive(ctx context.Context) (actor.Message, error) {
 	if more == nil {
 		return m, err
 	}
-	ev, err := c.act.leave(ctx)
+	ev, err := c.act.yield(ctx)
 	if err != nil {
 		return actor.Message{}, err
 	}
 	for more != nil {
 		select {
 		case <-more:
-		case <-c.act.life.done:
+		case <-c.act.lifecycle.done:
 			return actor.Message{}, actor.ErrEnded
 		}
 		m, more, err = c.next()
 	}
-	if back := ev.comeBack(); back != nil {
+	if back := ev.reacquire(); back != nil {
 		return actor.Message{}, back
 	}
 	return m, err
@@ -147,18 +147,18 @@ func (c *ClientSocket) Drain(ctx context.Context) error {
 	if more == nil {
 		return nil
 	}
-	ev, err := c.act.leave(ctx)
+	ev, err := c.act.yield(ctx)
 	if err != nil {
 		return err
 	}
 	for ; more != nil; more = c.backlog() {
 		select {
 		case <-more:
-		case <-c.act.life.done:
+		case <-c.act.lifecycle.done:
 			return actor.ErrEnded
 		}
 	}
-	return ev.comeBack()
+	return ev.reacquire()
 }
 
 // backlog returns nil if Drain need not wait, and otherwise a channel that is closed on progress.
@@ -185,19 +185,19 @@ func (c *ClientSocket) Close(ctx context.Context, code int, reason string) error
 // emit runs send behind the output gate.
 func (c *ClientSocket) emit(ctx context.Context, send func()) error {
 	c.act.mu.Lock()
-	defer c.act.pumpAndUnlock()
+	defer c.act.flushAndUnlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed != nil {
 		return actor.ErrSocketClosed
 	}
-	ev, err := c.act.enterLocked(ctx)
+	ev, err := c.act.holderLocked(ctx)
 	if err != nil {
 		return err
 	}
 	c.gated++
 	ev.beginSideEffectLocked()
-	c.act.emitLocked(output{ev: ev, acts: true, send: func(err error) {
+	c.act.emitLocked(gatedOutput{ev: ev, sideEffect: true, send: func(err error) {
 		if err == nil {
 			send()
 		}
@@ -259,7 +259,7 @@ func (c *ClientSocket) flush(mayBlock bool) {
 }
 
 func (c *ClientSocket) flushInBackground() {
-	_ = c.act.host.work.background(func() { c.flush(true) }) // fails only if the host has stopped, which ends its sockets
+	_ = c.act.host.work.trySpawn(func() { c.flush(true) }) // fails only if the host has stopped, which ends its sockets
 }
 
 func (c *ClientSocket) canSendLocked() bool {
@@ -343,7 +343,7 @@ func (c *ClientSocket) evict() {
 
 // release ends the socket, once. If report is set, the other object gets a SocketClose.
 func (c *ClientSocket) release(info actor.CloseInfo, report bool) {
-	c.loop.forget(c)
+	c.gateway.forget(c)
 	c.shutdown(info)
 	c.mu.Lock()
 	report = report && c.open && !c.released
@@ -357,7 +357,7 @@ func (c *ClientSocket) release(info actor.CloseInfo, report bool) {
 }
 
 // objectGateway is the gateway for sockets that objects on this node have dialled.
-type loopGateway struct {
+type objectGateway struct {
 	host  *Host
 	start uint64
 
@@ -366,16 +366,16 @@ type loopGateway struct {
 	sockets map[actor.ID]map[actor.SocketID]*ClientSocket // by target object
 }
 
-func newLoopGateway(h *Host, start uint64) *loopGateway {
-	return &loopGateway{host: h, start: start, sockets: make(map[actor.ID]map[actor.SocketID]*ClientSocket)}
+func newObjectGateway(h *Host, start uint64) *objectGateway {
+	return &objectGateway{host: h, start: start, sockets: make(map[actor.ID]map[actor.SocketID]*ClientSocket)}
 }
 
-func (g *loopGateway) register(act *activation, object actor.ID) *ClientSocket {
+func (g *objectGateway) register(act *activation, object actor.ID) *ClientSocket {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.number++
-	c := &ClientSocket{act: act, loop: g, object: object, id: record.NewSocketID(g.start, g.number)}
-	c.account = g.host.ledger.Open(membudget.Messages, netip.Addr{}, c.evict)
+	c := &ClientSocket{act: act, gateway: g, object: object, id: record.NewSocketID(g.start, g.number)}
+	c.account = g.host.budget.Open(membudget.Messages, netip.Addr{}, c.evict)
 	if g.sockets[object] == nil {
 		g.sockets[object] = make(map[actor.SocketID]*ClientSocket)
 	}
@@ -383,7 +383,7 @@ func (g *loopGateway) register(act *activation, object actor.ID) *ClientSocket {
 	return c
 }
 
-func (g *loopGateway) forget(c *ClientSocket) {
+func (g *objectGateway) forget(c *ClientSocket) {
 	g.mu.Lock()
 	delete(g.sockets[c.object], c.id)
 	if len(g.sockets[c.object]) == 0 {
@@ -391,15 +391,15 @@ func (g *loopGateway) forget(c *ClientSocket) {
 	}
 	g.mu.Unlock()
 	c.act.mu.Lock()
-	c.act.sockets.hangUp(c)
+	c.act.sockets.removeDialled(c)
 	c.act.mu.Unlock()
 }
 
 // Deliver implements Gateway.
-func (g *loopGateway) Deliver(object actor.ID, f record.Frame) {
+func (g *objectGateway) Deliver(object actor.ID, f record.Frame) {
 	receivers := g.receivers(object, f)
 	for _, c := range receivers {
-		c.take(f)
+		c.handleFrame(f)
 	}
 	if f.Kind == record.FrameOpen && len(receivers) == 0 {
 		// The dialling object gave up before the target accepted.
@@ -407,7 +407,7 @@ func (g *loopGateway) Deliver(object actor.ID, f record.Frame) {
 	}
 }
 
-func (g *loopGateway) receivers(object actor.ID, f record.Frame) (all []*ClientSocket) {
+func (g *objectGateway) receivers(object actor.ID, f record.Frame) (all []*ClientSocket) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	sockets := g.sockets[object]
@@ -425,7 +425,7 @@ func (g *loopGateway) receivers(object actor.ID, f record.Frame) (all []*ClientS
 	return all
 }
 
-func (c *ClientSocket) take(f record.Frame) {
+func (c *ClientSocket) handleFrame(f record.Frame) {
 	switch f.Kind {
 	case record.FrameOpen:
 		c.mu.Lock()

@@ -13,17 +13,17 @@ import (
 
 // hasRoomLocked reports whether the batch can grow by that many bytes and still hold the pending
 // message numbers and the stored response.
-func (act *activation) roomLocked(growth int) bool {
+func (act *activation) hasRoomLocked(growth int) bool {
 	ev := act.gate.holder
 	numbers := len(ev.effects.writers) * record.SocketChangeBytes(&record.SocketChange{})
-	return act.writes.Size()+growth+numbers+ev.answerRoom() <= actor.MaxBatchBytes
+	return act.writes.Size()+growth+numbers+ev.responseReserve() <= actor.MaxBatchBytes
 }
 
 // sealFor seals the batch on behalf of the event of ctx, which must hold the input gate.
 func (act *activation) sealFor(ctx context.Context) (*event, error) {
 	act.mu.Lock()
-	ev, err := act.enterLocked(ctx)
-	if err == nil && ev.effects.whole() {
+	ev, err := act.holderLocked(ctx)
+	if err == nil && ev.effects.inTransaction() {
 		err = actor.ErrInTransaction
 	}
 	act.mu.Unlock()
@@ -39,23 +39,23 @@ func (act *activation) sealFor(ctx context.Context) (*event, error) {
 func (act *activation) seal(ev *event) {
 	act.mu.Lock()
 	ev.enforceDeferredLocked()
-	if act.life.ended {
+	if act.lifecycle.ended {
 		act.mu.Unlock()
 		return
 	}
 	if !act.writes.Unsealed() {
 		act.writes.Reset()
 		ev.effects.writers = nil
-		act.outputs.loosen(act.writes.Current())
-		act.pumpAndUnlock()
+		act.outputs.detachFrom(act.writes.Current())
+		act.flushAndUnlock()
 		return
 	}
 	host, number := act.host, act.writes.Current()
-	b := act.takeLocked(ev)
+	b := act.buildBatchLocked(ev)
 	data := host.committer.encode(b)
-	act.life.hold()
+	act.lifecycle.hold()
 	act.mu.Unlock()
-	answerEarly(act, b)
+	injectEarlyResponse(act, b)
 	held := int64(len(data))
 	for i := range b.Idempotency {
 		held += int64(len(b.Idempotency[i].Response)) // a second copy serves retries until the commit
@@ -63,21 +63,21 @@ func (act *activation) seal(ev *event) {
 	for i := range b.Pages {
 		host.events.PageSealed(len(b.Pages[i].Patch))
 	}
-	host.ledger.Add(membudget.Objects, held)
-	if len(data) >= bulkBytes {
-		host.bulk.add(int64(len(data)))
+	host.budget.Add(membudget.Objects, held)
+	if len(data) >= largeBytes {
+		host.throttle.add(int64(len(data)))
 	}
 	began := time.Now()
 	host.committer.Commit(act.target.ID, act.ownership, data, func(err error) {
-		host.ledger.Add(membudget.Objects, -held)
+		host.budget.Add(membudget.Objects, -held)
 		took := time.Since(began)
-		if len(data) >= bulkBytes {
-			host.bulk.committed(int64(len(data)), took)
+		if len(data) >= largeBytes {
+			host.throttle.committed(int64(len(data)), took)
 		}
 		host.events.BatchDone(len(data), took, err)
 		if err == nil {
 			for i := range b.Idempotency { // schedule their expiry
-				host.keys.times.set(host.shards.of(act.target.ID), b.Idempotency[i].Expires)
+				host.keys.timer.Schedule(host.shards.shardOf(act.target.ID), b.Idempotency[i].Expires)
 			}
 		}
 		act.committed(number, err)
@@ -86,9 +86,9 @@ func (act *activation) seal(ev *event) {
 
 // buildBatchLocked builds the batch. It includes the sequence number of each message that has its
 // first effect here, which makes that effect exactly-once.
-func (act *activation) takeLocked(ev *event) *record.Batch {
+func (act *activation) buildBatchLocked(ev *event) *record.Batch {
 	w := &act.writes
-	act.gate.share(w.Current())
+	act.gate.shareEffect(w.Current())
 	ev.addBatch(w.Current())
 	ev.attributeWritesLocked()
 	for _, inv := range ev.effects.writers {
@@ -102,49 +102,49 @@ func (act *activation) takeLocked(ev *event) *record.Batch {
 	// neither a resume nor a failover can revive them.
 	for _, gateway := range w.Frames.Post() {
 		var cut []actor.SocketID
-		for _, socket := range act.sockets.of(gateway) {
+		for _, socket := range act.sockets.atGateway(gateway) {
 			cut = append(cut, socket.conn)
-			act.sockets.depart(socket.conn, w.Current(), w.Committed())
-			socket.storeLocked(act.sockets.hold(socket, record.Session{}, record.Detached(socket.conn), socket.number))
+			act.sockets.markClosing(socket.conn, w.Current(), w.Committed())
+			socket.storeLocked(act.sockets.rebind(socket, record.Session{}, record.Detached(socket.conn), socket.number))
 		}
 		act.host.events.OutboxOverrun(act.class.name, len(cut))
-		act.host.work.run(func() { act.host.sockets.cut(act.target.ID, cut) }) // an event is running, so Close still waits
+		act.host.work.spawn(func() { act.host.sockets.closeLagging(act.target.ID, cut) }) // an event is running, so Close still waits
 	}
 	object := record.Target{Class: act.target.Class, ID: act.target.ID, Name: act.name}
-	return w.Seal(object, act.class.Version, act.host.keys.limits.TTL, act.host.committer.marksGateways())
+	return w.Seal(object, act.class.Version, act.host.keys.limits.TTL, act.host.committer.hasGatewayAcks())
 }
 
 // committed handles the outcome of a batch. Outcomes arrive in batch order.
 func (act *activation) committed(number uint64, err error) {
 	act.mu.Lock()
-	act.life.release()
+	act.lifecycle.release()
 	if err == nil {
 		if !act.outputs.lost.covers(number) {
 			act.writes.Confirm(number)
 		}
-		act.pumpAndUnlock()
+		act.flushAndUnlock()
 		return
 	}
 	act.mu.Unlock()
-	if !isRefusal(err) && !errors.Is(err, actor.ErrOutcomeUnknown) {
+	if !isRejection(err) && !errors.Is(err, actor.ErrOutcomeUnknown) {
 		err = fmt.Errorf("%w: %w", actor.ErrOutcomeUnknown, err)
 	}
-	act.lose(err, number)
+	act.fence(err, number)
 }
 
 // commitUnbuffered commits a batch that bypasses the write buffer, and calls done without the lock.
 // The caller must have called lifecycle.hold; the hold is released after done.
-func (act *activation) commitBeside(b *record.Batch, done func(err error)) {
+func (act *activation) commitUnbuffered(b *record.Batch, done func(err error)) {
 	b.Object = act.target.ID
 	act.host.committer.write(act.ownership, b, func(err error) {
 		done(err)
-		act.letGo()
+		act.releaseHold()
 	})
 }
 
 // releaseHold undoes one lifecycle.hold.
-func (act *activation) letGo() {
+func (act *activation) releaseHold() {
 	act.mu.Lock()
-	act.life.release()
-	act.pumpAndUnlock()
+	act.lifecycle.release()
+	act.flushAndUnlock()
 }

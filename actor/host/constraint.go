@@ -12,7 +12,7 @@ import (
 func (p Pages) Defer(ctx context.Context, check func(ctx context.Context) error) error {
 	p.act.mu.Lock()
 	defer p.act.mu.Unlock()
-	ev, err := p.act.enterLocked(ctx)
+	ev, err := p.act.holderLocked(ctx)
 	if err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func (p Pages) Defer(ctx context.Context, check func(ctx context.Context) error)
 func (p Pages) OnRollback(ctx context.Context, undo func()) error {
 	p.act.mu.Lock()
 	defer p.act.mu.Unlock()
-	ev, err := p.act.enterLocked(ctx)
+	ev, err := p.act.holderLocked(ctx)
 	if err != nil {
 		return err
 	}
@@ -50,14 +50,14 @@ func (ev *event) checkDeferredLocked() (err error) {
 		}
 		ev.act.mu.Lock()
 	}()
-	return check(&eventContext{ev: ev, done: ev.act.life.done})
+	return check(&eventContext{ev: ev, done: ev.act.lifecycle.done})
 }
 
 // enforceDeferredLocked ends the activation if a deferred constraint is violated. It may release the
 // lock temporarily.
 func (ev *event) enforceDeferredLocked() {
 	act := ev.act
-	if err := ev.checkDeferredLocked(); err != nil && !act.life.ended {
+	if err := ev.checkDeferredLocked(); err != nil && !act.lifecycle.ended {
 		act.endAndUnlock(act.fault("deferred constraint violated", err.Error(), ""), blame{culprits: ev.effects.deferredBy})
 		act.mu.Lock()
 	}

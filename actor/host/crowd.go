@@ -14,23 +14,23 @@ import (
 
 const (
 	// maxIsolatedMarks is the most simultaneous marks that still count as strikes.
-	crowdMarks = 2
+	maxIsolatedMarks = 2
 	// markWindow is the period within which marks count as simultaneous.
-	crowdSpan = 10 * time.Second
+	markWindow = 10 * time.Second
 )
 
 // recentMarks holds the objects on which a previous owner's mark was found within markWindow.
-type crowd struct {
+type recentMarks struct {
 	mu    sync.Mutex // guards found
 	found map[actor.ID]time.Time
 }
 
 // add records a mark and returns a copy of the set, which is capped at maxIsolatedMarks+1.
-func (c *crowd) add(object actor.ID, now time.Time) map[actor.ID]time.Time {
+func (c *recentMarks) add(object actor.ID, now time.Time) map[actor.ID]time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.found, func(_ actor.ID, at time.Time) bool { return now.Sub(at) >= crowdSpan })
-	if len(c.found) <= crowdMarks {
+	maps.DeleteFunc(c.found, func(_ actor.ID, at time.Time) bool { return now.Sub(at) >= markWindow })
+	if len(c.found) <= maxIsolatedMarks {
 		c.found[object] = now
 	}
 	return maps.Clone(c.found)
@@ -38,21 +38,21 @@ func (c *crowd) add(object actor.ID, now time.Time) map[actor.ID]time.Time {
 
 // ManyMarks records that a previous owner left a mark on object. It reports whether many objects
 // are marked, counting recent finds and the marks stored in the owned shards.
-func (q *quarantines) crowded(object actor.ID, now time.Time) (bool, error) {
-	marked := q.crowd.add(object, now)
-	for _, shard := range q.owned() {
-		if len(marked) > crowdMarks {
+func (t *Tracker) ManyMarks(object actor.ID, now time.Time) (bool, error) {
+	marked := t.marks.add(object, now)
+	for _, shard := range t.owned() {
+		if len(marked) > maxIsolatedMarks {
 			break
 		}
-		err := q.store.QuarantineStates(shard, func(id actor.ID, p record.QuarantineState) bool {
-			if ownership, err := q.committer.Ownership(id); err == nil && p.HasStaleMark(ownership) {
+		err := t.store.QuarantineStates(shard, func(id actor.ID, p record.QuarantineState) bool {
+			if ownership, err := t.committer.Ownership(id); err == nil && p.HasStaleMark(ownership) {
 				marked[id] = now
 			}
-			return len(marked) <= crowdMarks
+			return len(marked) <= maxIsolatedMarks
 		})
 		if err != nil {
 			return false, err
 		}
 	}
-	return len(marked) > crowdMarks, nil
+	return len(marked) > maxIsolatedMarks, nil
 }

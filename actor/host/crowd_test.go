@@ -49,19 +49,19 @@ func TestOverloadIsNoStrike(t *testing.T) {
 				for crash := range 4 {
 					b.slowTogether(dr, objects)
 					strikes = 0
-					refused := 0
+					rejected := 0
 					for _, object := range objects {
 						if err := b.StartCall(object, http.MethodGet, "/", "").Err(); quarantine(err) > 0 {
-							refused++
+							rejected++
 						} else if err != nil {
 							t.Fatal(err)
 						}
 					}
-					if crash == 0 && (strikes != tt.strikes || refused != 0) {
-						t.Errorf("after one loss: %d strikes, %d objects refused, want %d, 0", strikes, refused, tt.strikes)
+					if crash == 0 && (strikes != tt.strikes || rejected != 0) {
+						t.Errorf("after one loss: %d strikes, %d objects refused, want %d, 0", strikes, rejected, tt.strikes)
 					}
-					if crash == 1 && refused != tt.refused || crash > 1 && tt.refused == 0 && strikes+refused > 0 {
-						t.Errorf("after %d losses: %d strikes, %d objects refused, want %d refused", crash+1, strikes, refused, tt.refused)
+					if crash == 1 && rejected != tt.refused || crash > 1 && tt.refused == 0 && strikes+rejected > 0 {
+						t.Errorf("after %d losses: %d strikes, %d objects refused, want %d refused", crash+1, strikes, rejected, tt.refused)
 					}
 					synctest.Wait()
 					if tt.refused > 0 && crash == 1 {

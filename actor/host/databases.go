@@ -26,7 +26,7 @@ type Databases struct {
 func (h *Host) Databases() Databases { return Databases{h} }
 
 // Pool is [Pages.Pool].
-func (d Databases) Pool() *compute.Pool { return d.host.residents.pool }
+func (d Databases) Pool() *compute.Pool { return d.host.conns.pool }
 
 // Snapshot returns an object's committed pages, including every acknowledged write, and the private
 // tables of its class. It neither activates nor blocks the object. The caller must close the
@@ -113,7 +113,7 @@ func (d Databases) Import(ctx context.Context, target record.Target, replace boo
 var errNotMigrated = errors.New("actor: the object must be migrated to the current version of its class before an import")
 
 // checkImport returns the object's record, or the reason why its pages must not be replaced.
-func (d Databases) checkImport(object actor.ID, class *hostClass, replace bool) (stored store.ObjectRecord, err error) {
+func (d Databases) checkImport(object actor.ID, class *registeredClass, replace bool) (stored store.ObjectRecord, err error) {
 	from := d.host.store
 	if stored, _, err = from.Object(object); err != nil {
 		return stored, err

@@ -21,41 +21,41 @@ import (
 // gateway gets FrameOpen before w gets status 101.
 func (h *Host) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 	if h.work.isClosing() {
-		return h.refused(actor.ErrClosing)
+		return h.reject(actor.ErrClosing)
 	}
 	_, fromObject := callorder.PositionOf(r.Context())
-	if err := h.shards.enter(r.Context(), target.ID, !fromObject, h.work.closing); err != nil {
+	if err := h.shards.awaitBarrier(r.Context(), target.ID, !fromObject, h.work.closing); err != nil {
 		if errors.Is(err, actor.ErrCallerLeft) {
 			return err
 		}
-		return h.refused(err)
+		return h.reject(err)
 	}
 	ownership, class, err := h.admit(target)
 	if err == nil && !fromObject && !class.AllowsClient(r) {
 		err = actor.ErrInternalOnly
 	}
 	if err != nil {
-		return h.refused(err)
+		return h.reject(err)
 	}
-	c := &posting{request: r, target: target, socket: socket, answer: newClientAnswer(h.ledger, w, r)}
-	err = c.arrive(h, w, ownership)
+	c := &incomingRequest{request: r, target: target, socket: socket, pipe: newClientPipe(h.budget, w, r)}
+	err = c.receive(h, w, ownership)
 	if c.pump != nil {
 		defer c.pump.stop()
 	}
 	if err != nil {
-		return h.refused(err)
+		return h.reject(err)
 	}
-	return c.answer.copyTo(w, r)
+	return c.pipe.copyTo(w, r)
 }
 
-func (h *Host) refused(err error) error {
+func (h *Host) reject(err error) error {
 	h.events.Rejected(err)
 	return err
 }
 
 // admit checks memory, ownership and class before any work is done for a request.
-func (h *Host) admit(target record.Target) (ownership uint64, class *hostClass, err error) {
-	if h.ledger.ObjectsFull() {
+func (h *Host) admit(target record.Target) (ownership uint64, class *registeredClass, err error) {
+	if h.budget.ObjectsFull() {
 		return 0, nil, actor.ErrOverloaded
 	}
 	if ownership, err = h.committer.Ownership(target.ID); err != nil {
@@ -68,29 +68,29 @@ func (h *Host) admit(target record.Target) (ownership uint64, class *hostClass, 
 }
 
 // incomingRequest is a request that has not reached its object's mailbox yet.
-type posting struct {
+type incomingRequest struct {
 	request *http.Request
 	target  record.Target
 	socket  actor.SocketID // non-zero for a WebSocket upgrade
-	under   uint64         // required ownership epoch; 0 means any
-	body    *heldBody      // nil if the body is empty or streamed
+	epoch   uint64         // required ownership epoch; 0 means any
+	body    *bufferedBody  // nil if the body is empty or streamed
 	pump    *bodyPump      // the caller stops it
-	answer  *answer
+	pipe    *responsePipe
 }
 
 // receive enforces call order, prepares the body, and delivers a request from the network.
-func (c *posting) arrive(h *Host, w http.ResponseWriter, ownership uint64) (err error) {
+func (c *incomingRequest) receive(h *Host, w http.ResponseWriter, ownership uint64) (err error) {
 	place, ordered := callorder.PositionOf(c.request.Context())
 	prepare := prepareBody
 	if ordered {
-		turn, refusal := h.turns.Acquire(c.request.Context(), place, ownership)
-		if refusal != nil {
-			return refusal
+		turn, rejection := h.callOrder.Acquire(c.request.Context(), place, ownership)
+		if rejection != nil {
+			return rejection
 		}
 		defer func() { turn.Release(!errors.Is(err, actor.ErrNotOwner)) }()
-		c.under, prepare = ownership, prepareCallBody
+		c.epoch, prepare = ownership, prepareCallBody
 	}
-	if c.body, c.pump, err = prepare(h.ledger, w, c.request); err != nil {
+	if c.body, c.pump, err = prepare(h.budget, w, c.request); err != nil {
 		c.body.release()
 		return err
 	}
@@ -98,7 +98,7 @@ func (c *posting) arrive(h *Host, w http.ResponseWriter, ownership uint64) (err 
 }
 
 // deliver posts the request as an event. The body is released on error, or when the event ends.
-func (c *posting) deliver(h *Host) (err error) {
+func (c *incomingRequest) deliver(h *Host) (err error) {
 	defer func() {
 		if err != nil {
 			c.body.release()
@@ -119,26 +119,26 @@ func (c *posting) deliver(h *Host) (err error) {
 	if err != nil {
 		return err
 	}
-	a, socket, pump := c.answer, c.socket, c.pump
+	a, socket, pump := c.pipe, c.socket, c.pump
 	ev := newEvent(events.Request, a.fail)
-	ev.size, ev.held, ev.name, ev.under = int64(len(whole)), c.body, c.target.Name, c.under
+	ev.size, ev.requestBody, ev.name, ev.epoch = int64(len(whole)), c.body, c.target.Name, c.epoch
 	ev.key, ev.caller.skip = key, a.abandoned
 	ev.body = func(ctx context.Context, ev *event) {
 		w := &responseWriter{
-			act: ev.act, ev: ev, ctx: ctx, answer: a, upgrade: socket, session: session, head: r.Method == http.MethodHead,
+			act: ev.act, ev: ev, ctx: ctx, pipe: a, upgrade: socket, session: session, head: r.Method == http.MethodHead,
 			header: make(http.Header),
 		}
 		w.serve(r, pump)
 	}
-	c.body.wait(a)
+	c.body.setResponse(a)
 	_, err = h.deliver(c.target, ev)
 	return err
 }
 
 // serve is the body of a request event.
 func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
-	whole, ok := w.ev.held.begin()
-	if !ok || !w.claim() {
+	whole, ok := w.ev.requestBody.begin()
+	if !ok || !w.claimKey() {
 		return
 	}
 	r = r.WithContext(w.ctx)

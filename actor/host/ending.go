@@ -18,7 +18,7 @@ func (act *activation) end(cause error, culprit *event) {
 	switch {
 	case culprit == nil:
 		act.endAndUnlock(cause, blame{})
-	case culprit.progress.over:
+	case culprit.progress.finished:
 		act.mu.Unlock()
 	default:
 		act.endAndUnlock(cause, blame{culprits: culprit.attributionLocked()})
@@ -36,17 +36,17 @@ type blame struct {
 
 // endAndUnlock is end for a caller that holds the lock.
 func (act *activation) endAndUnlock(cause error, b blame) {
-	if act.life.ended {
+	if act.lifecycle.ended {
 		act.mu.Unlock()
 		return
 	}
 	queued, dialled := act.closeLocked()
-	act.life.hold() // the next activation must not read state until all callers are notified
+	act.lifecycle.hold() // the next activation must not read state until all callers are notified
 	didNotStart := act.object == nil && !errors.Is(cause, errInterrupted) &&
 		!errors.Is(cause, actor.ErrNotOwner) && !errors.Is(cause, actor.ErrClosing) && !errors.Is(cause, errCleared) &&
 		!errors.Is(cause, errLocked)
 	var failed []*event
-	act.life.successors = slices.DeleteFunc(queued, func(ev *event) bool {
+	act.lifecycle.successors = slices.DeleteFunc(queued, func(ev *event) bool {
 		fails := didNotStart || ev.endsWith(cause)
 		if fails {
 			failed = append(failed, ev)
@@ -54,13 +54,13 @@ func (act *activation) endAndUnlock(cause error, b blame) {
 		return fails
 	})
 	dropped := act.outputs.drop(act.writes.Current())
-	if act.outputs.acts() {
-		act.gate.share(0)
+	if act.outputs.hasSideEffects() {
+		act.gate.shareEffect(0)
 	}
 	tell := act.gate.failures(cause, b, act.outputs.lost)
-	commit := act.faultsLocked(cause, b, failed)
-	cut := act.cutBoundLocked(cause)
-	act.sayEndLocked(cause)
+	commit := act.recordFailuresLocked(cause, b, failed)
+	cut := act.closeTransientLocked(cause)
+	act.scheduleDeactivateLocked(cause)
 	act.mu.Unlock()
 
 	commit()
@@ -69,19 +69,19 @@ func (act *activation) endAndUnlock(cause error, b blame) {
 	for _, fail := range tell {
 		fail()
 	}
-	drop(dropped, cause)
+	dropOutputs(dropped, cause)
 	for _, client := range dialled {
 		client.lost()
 	}
 	for _, ev := range failed {
 		act.host.work.drop(ev, cause)
 	}
-	act.host.succeed(act)
-	act.letGo()
+	act.host.startSuccessor(act)
+	act.releaseHold()
 }
 
 // recordFailuresLocked returns a function that commits the failure batches of the blamed events.
-func (act *activation) faultsLocked(cause error, b blame, unstarted []*event) (commit func()) {
+func (act *activation) recordFailuresLocked(cause error, b blame, unstarted []*event) (commit func()) {
 	var blamed []*event
 	starts := act.object == nil && b != blame{} // a critical section can outlast the constructor
 	for ev := range act.gate.open.all() {
@@ -97,14 +97,14 @@ func (act *activation) faultsLocked(cause error, b blame, unstarted []*event) (c
 	}
 	batches := make(map[*event]*record.Batch)
 	for _, ev := range blamed {
-		if batch := ev.faultBatchLocked(cause, unstarted); batch != nil {
+		if batch := ev.failureBatchLocked(cause, unstarted); batch != nil {
 			batches[ev] = batch
-			act.life.hold()
+			act.lifecycle.hold()
 		}
 	}
 	return func() {
 		for ev, batch := range batches {
-			act.commitBeside(batch, ev.faultCommitted)
+			act.commitUnbuffered(batch, ev.failureCommitted)
 		}
 	}
 }
@@ -121,7 +121,7 @@ func aborted(reason error) error {
 	switch {
 	case reason == nil:
 		return actor.ErrAborted
-	case isRefusal(reason) || errors.Is(reason, actor.ErrOutcomeUnknown): // not wrapped: it is not the outcome of these requests
+	case isRejection(reason) || errors.Is(reason, actor.ErrOutcomeUnknown): // not wrapped: it is not the outcome of these requests
 		return fmt.Errorf("%w: %s", actor.ErrAborted, reason.Error())
 	}
 	return fmt.Errorf("%w: %w", actor.ErrAborted, reason)
@@ -131,8 +131,8 @@ func aborted(reason error) error {
 // sockets that the caller must close.
 func (act *activation) closeLocked() (queued []*event, dialled []*ClientSocket) {
 	act.writes.Frames.Close()
-	act.life.end()
-	act.freeResidentLocked()
+	act.lifecycle.end()
+	act.freeConnLocked()
 	return act.gate.close(), act.sockets.takeDialled()
 }
 
@@ -144,41 +144,41 @@ func (ev *event) endsWith(cause error) bool {
 
 // fence ends the activation after a failed commit or a loss of ownership. It drops the outputs that
 // depend on batch or a later one; 0 drops all outputs.
-func (act *activation) lose(cause error, batch uint64) {
+func (act *activation) fence(cause error, batch uint64) {
 	act.mu.Lock()
-	if !act.outputs.lose(cause, batch) {
-		act.pumpAndUnlock()
+	if !act.outputs.fence(cause, batch) {
+		act.flushAndUnlock()
 		return
 	}
-	act.life.hold() // as in end
-	var dropped []output
-	if act.life.ended {
+	act.lifecycle.hold() // as in end
+	var dropped []gatedOutput
+	if act.lifecycle.ended {
 		dropped = act.outputs.drop(act.writes.Current())
 	}
 	act.mu.Unlock()
 	act.end(cause, nil)
-	drop(dropped, cause)
-	act.letGo()
+	dropOutputs(dropped, cause)
+	act.releaseHold()
 }
 
 // dropOutputs fails outputs that will never be sent.
-func drop(outputs []output, cause error) {
+func dropOutputs(outputs []gatedOutput, cause error) {
 	for _, o := range outputs {
-		o.send(o.ev.fate(cause))
+		o.send(o.ev.outcomeOf(cause))
 	}
 }
 
 // takeSuccessors removes and returns the events for the next activation.
-func (act *activation) handOver() []*event {
+func (act *activation) takeSuccessors() []*event {
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	return act.life.handOver()
+	return act.lifecycle.takeSuccessors()
 }
 
 // startSuccessor starts a new activation if act has left queued events, or fails them if it cannot.
-func (h *Host) succeed(act *activation) {
+func (h *Host) startSuccessor(act *activation) {
 	act.mu.Lock()
-	successors := len(act.life.successors)
+	successors := len(act.lifecycle.successors)
 	act.mu.Unlock()
 	if successors == 0 {
 		return
@@ -187,7 +187,7 @@ func (h *Host) succeed(act *activation) {
 	if err == nil {
 		return
 	}
-	for _, ev := range act.handOver() {
+	for _, ev := range act.takeSuccessors() {
 		h.work.drop(ev, err)
 	}
 }

@@ -15,42 +15,42 @@ type event struct {
 	*invocation
 
 	// Fixed before the event is posted.
-	kind  events.Kind
-	body  func(ctx context.Context, ev *event)
-	size  int64       // bytes counted against the mailbox
-	hold  func(int64) // charges a message to the memory budget; may be nil
-	held  *heldBody   // nil unless it is a request with a buffered body
-	name  string      // of the object, if the caller knows it
-	under uint64      // required ownership epoch; 0 means any
+	kind        events.Kind
+	body        func(ctx context.Context, ev *event)
+	size        int64         // bytes counted against the mailbox
+	charge      func(int64)   // charges a message to the memory budget; may be nil
+	requestBody *bufferedBody // nil unless it is a request with a buffered body
+	name        string        // of the object, if the caller knows it
+	epoch       uint64        // required ownership epoch; 0 means any
 
-	act    *activation            // changes if the event moves to the next activation
-	open   neighbours             // guarded by act.mu
-	runner atomic.Pointer[runner] // nil until the event runs
+	act    *activation                 // changes if the event moves to the next activation
+	links  eventLinks                  // guarded by act.mu
+	runner atomic.Pointer[eventRunner] // nil until the event runs
 
 	// Guarded by act.mu.
 	entered  *invocation // set by Scope.Enter; nil means the event's own
-	progress progress
-	effects  effects
+	progress eventProgress
+	effects  eventEffects
 }
 
 // eventProgress is the scheduling state of an event.
-type progress struct {
-	posted    time.Time
-	began     time.Time     // zero until the event first holds the gate
-	resume    chan struct{} // capacity 1; signals that the gate was reacquired
-	section   *section      // the critical section at the last yield point, or nil
-	block     int32         // nesting depth of BlockConcurrencyWhile
-	outside   bool          // at a yield point
-	parked    bool          // waiting without a goroutine; see Pending
-	shares    bool          // in Pending.Await; the effects of other events count as its own
-	reported  bool          // the watchdog has logged its stack
-	over      bool
-	postponed bool // it waits for a shard handover, and its handler has not started
-	bulky     bool // counted by largeEventThrottle
+type eventProgress struct {
+	posted     time.Time
+	began      time.Time        // zero until the event first holds the gate
+	resume     chan struct{}    // capacity 1; signals that the gate was reacquired
+	section    *criticalSection // the critical section at the last yield point, or nil
+	blockDepth int32            // nesting depth of BlockConcurrencyWhile
+	yielded    bool             // at a yield point
+	parked     bool             // waiting without a goroutine; see Pending
+	awaiting   bool             // in Pending.Await; the effects of other events count as its own
+	reported   bool             // the watchdog has logged its stack
+	finished   bool
+	postponed  bool // it waits for a shard handover, and its handler has not started
+	throttled  bool // counted by largeEventThrottle
 }
 
 // eventEffects is the event's part in the current batch.
-type effects struct {
+type eventEffects struct {
 	writers     []*invocation // invocations whose first effect is in the batch
 	transaction *Transaction  // the innermost open transaction, or nil
 	migrates    bool          // the event runs Migrate, whose writes must form one batch
@@ -63,14 +63,14 @@ type effects struct {
 func (ev *event) isFirst() bool { return ev.kind != events.Task }
 
 // inTransaction reports whether a transaction or migration forbids sealing the batch.
-func (e *effects) whole() bool { return e.transaction != nil || e.migrates }
+func (e *eventEffects) inTransaction() bool { return e.transaction != nil || e.migrates }
 
 // fromClient reports whether the event is a client request. In a cluster, only object calls require
 // an ownership epoch.
-func (ev *event) fromClient() bool { return ev.kind == events.Request && ev.under == 0 }
+func (ev *event) fromClient() bool { return ev.kind == events.Request && ev.epoch == 0 }
 
 // responseReserve returns the batch capacity reserved for storing an idempotent response.
-func (ev *event) answerRoom() int {
+func (ev *event) responseReserve() int {
 	if ev.key == nil {
 		return 0
 	}
@@ -116,6 +116,6 @@ func eventOf(ctx context.Context) *event {
 
 // countsAgainstMailbox reports whether the mailbox limit applies to k. Closes are limited by the
 // number of sockets, and there is at most one alarm and one start.
-func bounded(k events.Kind) bool {
+func countsAgainstMailbox(k events.Kind) bool {
 	return k == events.Request || k == events.Message || k == events.Task
 }

@@ -10,19 +10,19 @@ import (
 // A caller is told of a refusal only if certainly nothing of its event took effect.
 func TestTheFateOfAnEvent(t *testing.T) {
 	fault := errors.New("a fault")
-	lostThird := loss{cause: actor.ErrRejected, batch: 3}
+	lostThird := commitFailure{cause: actor.ErrRejected, batch: 3}
 	for name, tt := range map[string]struct {
 		inv   invocation
 		cause error
-		lost  loss
+		lost  commitFailure
 		want  error
 	}{
-		"nothing was written":              {invocation{}, fault, loss{}, actor.ErrRejected},
-		"the cause says that nothing ran":  {invocation{}, actor.ErrNotOwner, loss{}, actor.ErrNotOwner},
-		"a batch is under way":             {invocation{firstBatch: 2}, fault, loss{}, actor.ErrOutcomeUnknown},
+		"nothing was written":              {invocation{}, fault, commitFailure{}, actor.ErrRejected},
+		"the cause says that nothing ran":  {invocation{}, actor.ErrNotOwner, commitFailure{}, actor.ErrNotOwner},
+		"a batch is under way":             {invocation{firstBatch: 2}, fault, commitFailure{}, actor.ErrOutcomeUnknown},
 		"all its batches are lost":         {invocation{firstBatch: 3}, fault, lostThird, actor.ErrRejected},
 		"a batch before the loss is there": {invocation{firstBatch: 2}, fault, lostThird, actor.ErrOutcomeUnknown},
-		"something left":                   {invocation{escaped: true}, actor.ErrNotOwner, loss{}, actor.ErrOutcomeUnknown},
+		"something left":                   {invocation{escaped: true}, actor.ErrNotOwner, commitFailure{}, actor.ErrOutcomeUnknown},
 	} {
 		if got := tt.inv.outcome(tt.cause, tt.lost); !errors.Is(got, tt.want) {
 			t.Errorf("%s: %v, want %v", name, got, tt.want)
@@ -31,7 +31,7 @@ func TestTheFateOfAnEvent(t *testing.T) {
 }
 
 func TestALifeIsSettledWhenNothingIsUnderWay(t *testing.T) {
-	l := newLife()
+	l := newLifecycle()
 	l.hold()
 	if l.settle(true) {
 		t.Error("a life is settled before its end")
@@ -55,7 +55,7 @@ func TestALifeIsSettledWhenNothingIsUnderWay(t *testing.T) {
 	if !l.remove() || l.remove() {
 		t.Error("an activation is not removed exactly once")
 	}
-	if len(l.handOver()) != 1 || len(l.handOver()) != 0 {
+	if len(l.takeSuccessors()) != 1 || len(l.takeSuccessors()) != 0 {
 		t.Error("events are not handed over exactly once")
 	}
 }

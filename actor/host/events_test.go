@@ -159,7 +159,7 @@ func TestBroadcastsAndOverrunsAreReported(t *testing.T) {
 	}.serve}.class()
 	cfg := host.Config{
 		Classes: map[string]actor.Class{"Thing": class}, Network: &actortest.Network{IsGone: func(uint64) bool { return false }},
-		Ledger: membudget.New(128 << 20), // the outbox holds 8 MiB
+		Budget: membudget.New(128 << 20), // the outbox holds 8 MiB
 		Events: events.Hooks{
 			Broadcast:     func(class string) { d.add("broadcast:%s", class) },
 			OutboxOverrun: func(class string, sockets int) { d.add("overrun:%s:%d", class, sockets) },

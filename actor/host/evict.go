@@ -5,14 +5,14 @@ import (
 )
 
 // evictionResult is the result of activation.evict. It is zero if the activation was busy.
-type eviction struct {
+type evictionResult struct {
 	done    bool // the activation has ended
 	sockets bool // the object hibernates with open sockets
 	settled bool // no final batch is in flight
 }
 
 // sweep evicts idle objects until closing is closed. It uses one timer for all of them.
-func (a *activations) sweep(closing <-chan struct{}) {
+func (a *activationTable) sweep(closing <-chan struct{}) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -26,7 +26,7 @@ func (a *activations) sweep(closing <-chan struct{}) {
 		case <-closing:
 			return
 		case <-a.wake:
-		case <-a.pulse:
+		case <-a.probe:
 		case <-timer.C:
 		}
 	}
@@ -34,7 +34,7 @@ func (a *activations) sweep(closing <-chan struct{}) {
 
 // evictIdle evicts activations whose idle timeout has passed, and returns the delay until the next
 // one.
-func (a *activations) evictIdle(now time.Time) (wait time.Duration, ok bool) {
+func (a *activationTable) evictIdle(now time.Time) (wait time.Duration, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for class := range a.classes {
@@ -48,14 +48,14 @@ func (a *activations) evictIdle(now time.Time) (wait time.Duration, ok bool) {
 	return wait, ok
 }
 
-func (a *activations) evictIdleLocked(class *hostClass, now time.Time) (wait time.Duration, ok bool) {
+func (a *activationTable) evictIdleLocked(class *registeredClass, now time.Time) (wait time.Duration, ok bool) {
 	for !class.lru.empty() {
 		oldest := class.lru.next
 		if wait := class.IdleTimeout - now.Sub(oldest.since()); wait > 0 {
 			return wait, true
 		}
 		if !a.evictLocked(oldest.act, now) {
-			oldest.looked = now
+			oldest.checked = now
 			class.lru.pushBack(oldest)
 		}
 	}
@@ -64,8 +64,8 @@ func (a *activations) evictIdleLocked(class *hostClass, now time.Time) (wait tim
 
 // makeRoomLocked evicts idle activations until one more of the class fits. An empty table always
 // has room.
-func (a *activations) makeRoomLocked(class *hostClass) bool {
-	for a.taken > 0 && a.taken+class.MemoryBytes > a.most {
+func (a *activationTable) makeRoomLocked(class *registeredClass) bool {
+	for a.usedBytes > 0 && a.usedBytes+class.MemoryBytes > a.maxBytes {
 		if !a.evictOldestLocked() {
 			return false
 		}
@@ -74,14 +74,14 @@ func (a *activations) makeRoomLocked(class *hostClass) bool {
 }
 
 // evictOldestLocked evicts the least recently used idle activation of any class.
-func (a *activations) evictOldestLocked() bool {
+func (a *activationTable) evictOldestLocked() bool {
 	now := time.Now()
-	next := make(map[*hostClass]*lruEntry, len(a.classes))
+	next := make(map[*registeredClass]*lruEntry, len(a.classes))
 	for class := range a.classes {
 		next[class] = class.lru.next
 	}
 	for {
-		var oldest *hostClass
+		var oldest *registeredClass
 		for class, e := range next {
 			if e != &class.lru && (oldest == nil || e.since().Before(next[oldest].since())) {
 				oldest = class
@@ -100,14 +100,14 @@ func (a *activations) evictOldestLocked() bool {
 
 // evictLocked evicts an activation if it is idle. One that has a last batch to commit stays
 // in the table until it is settled.
-func (a *activations) evictLocked(act *activation, now time.Time) bool {
+func (a *activationTable) evictLocked(act *activation, now time.Time) bool {
 	evicted := a.evict(act, now)
 	if !evicted.done {
 		return false
 	}
 	a.unlistLocked(act)
 	if evicted.sockets {
-		a.asleep.add(a.shardOf(act.target.ID), act.target.ID)
+		a.hibernated.add(a.shardOf(act.target.ID), act.target.ID)
 	}
 	if evicted.settled {
 		a.removeLocked(act)
@@ -119,43 +119,43 @@ func (a *activations) evictLocked(act *activation, now time.Time) bool {
 func (act *activation) hasEnded() (ended, stuck bool) {
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	return act.life.ended, act.gate.stuck != nil
+	return act.lifecycle.ended, act.gate.stuck != nil
 }
 
 // evict ends the activation if it is idle. A final batch deletes acknowledged frames, or the record
 // of an empty object. The caller holds activationTable.mu.
-func (act *activation) evict(now time.Time) eviction {
+func (act *activation) evict(now time.Time) evictionResult {
 	act.mu.Lock()
 	defer act.mu.Unlock()
 	h, hasSockets := act.host, act.sockets.len() > 0
 	switch {
-	case act.life.ended || act.life.pending > 0 || act.object == nil || !act.gate.idle() || !act.outputs.idle(),
+	case act.lifecycle.ended || act.lifecycle.holds > 0 || act.object == nil || !act.gate.idle() || !act.outputs.idle(),
 		len(act.sockets.dialled) > 0 && now.Sub(act.lru.used) < taskTimeout,
-		act.class.KeepInMemory && hasSockets, act.sockets.anyBound(), act.sockets.draining():
-		return eviction{}
+		act.class.KeepInMemory && hasSockets, act.sockets.anyTransient(), act.sockets.draining():
+		return evictionResult{}
 	}
 	if _, dialled := act.closeLocked(); len(dialled) > 0 {
-		h.work.run(func() {
+		h.work.spawn(func() {
 			for _, client := range dialled {
 				client.lost()
 			}
 		})
 	}
-	act.sayEndLocked(nil)
+	act.scheduleDeactivateLocked(nil)
 	h.events.Evicted(act.class.name, hasSockets)
-	last := act.writes.FinalBatch(hasSockets, h.committer.marksGateways())
+	last := act.writes.FinalBatch(hasSockets, h.committer.hasGatewayAcks())
 	if last == nil {
-		return eviction{done: true, sockets: hasSockets, settled: act.life.settle(true) && act.life.remove()}
+		return evictionResult{done: true, sockets: hasSockets, settled: act.lifecycle.settle(true) && act.lifecycle.remove()}
 	}
-	act.life.hold()
-	h.work.run(func() {
+	act.lifecycle.hold()
+	h.work.spawn(func() {
 		if last.DeleteIfEmpty {
 			if empty, err := h.store.Empty(act.target.ID); err != nil || !empty {
-				act.letGo()
+				act.releaseHold()
 				return
 			}
 		}
-		act.commitBeside(last, func(error) {})
+		act.commitUnbuffered(last, func(error) {})
 	})
-	return eviction{done: true, sockets: hasSockets}
+	return evictionResult{done: true, sockets: hasSockets}
 }

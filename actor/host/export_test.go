@@ -5,8 +5,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/fault"
 )
 
-// Break makes a broken variant of a host that is idle.
-func (h *Host) Break(f fault.Fault) {
+// InjectBug makes a broken variant of a host that is idle.
+func (h *Host) InjectBug(f fault.Fault) {
 	h.fault = fault.Of(f)
 	h.shards.fault = h.fault
 	h.alarms.fault = h.fault
@@ -21,20 +21,20 @@ func (h *Host) WrapCommitter(wrap func(Committer) Committer) {
 func (h *Host) State(object actor.ID) *State { return &h.activations.get(object).state }
 
 // Shard returns the shard of an object.
-func (h *Host) Shard(object actor.ID) uint32 { return h.shards.of(object) }
+func (h *Host) Shard(object actor.ID) uint32 { return h.shards.shardOf(object) }
 
 // Disown has the host lose one object, as SetOwnership does for those of a shard.
 func (h *Host) Disown(object actor.ID) {
-	h.activations.get(object).lose(actor.ErrNotOwner, 0)
+	h.activations.get(object).fence(actor.ErrNotOwner, 0)
 }
 
-// CloseNotTold is what becomes of a close that could not be told.
-func (h *Host) CloseNotTold(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
-	h.sockets.notTold(object, socket, info)
+// DeferClose is what becomes of a close that could not be told.
+func (h *Host) DeferClose(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
+	h.sockets.deferClose(object, socket, info)
 }
 
-// UntoldCloses counts the closes that the host has still to tell.
-func (h *Host) UntoldCloses() int { return h.sockets.untold.count() }
+// UndeliveredCloses counts the closes that the host has still to tell.
+func (h *Host) UndeliveredCloses() int { return h.sockets.undelivered.count() }
 
-// Held returns the bytes that the host's ledger counts.
-func (h *Host) Held() int64 { return h.ledger.Total() }
+// BudgetUsed returns the bytes that the host's ledger counts.
+func (h *Host) BudgetUsed() int64 { return h.budget.Total() }

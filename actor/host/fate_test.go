@@ -84,12 +84,12 @@ func TestWhatACallerLearnsOfALostBatch(t *testing.T) {
 			return s.Storage().Put(r.Context(), "b", nil)
 		},
 	}.serve}.class()
-	refused, unknown := actor.ErrRejected, actor.ErrOutcomeUnknown
+	rejected, unknown := actor.ErrRejected, actor.ErrOutcomeUnknown
 	for _, c := range []fateCase{
-		{"the only batch", "/put?key=k", 1, refused, unknown},
-		{"the first batch of two", "/flush", 1, refused, unknown},
+		{"the only batch", "/put?key=k", 1, rejected, unknown},
+		{"the first batch of two", "/flush", 1, rejected, unknown},
 		{"the second batch of two", "/flush", 2, unknown, unknown},
-		{"the batch before a sync", "/sync", 1, refused, unknown},
+		{"the batch before a sync", "/sync", 1, rejected, unknown},
 		{"the batch after a sync", "/sync", 2, unknown, unknown},
 		{"the batch after an outside function", "/outside", 1, unknown, unknown},
 		{"the batch after a call", "/call", 1, unknown, unknown},

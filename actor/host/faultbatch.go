@@ -13,12 +13,12 @@ import (
 // failureBatchLocked returns the batch that records the failure of a blamed event, or nil. It
 // reschedules an alarm or consumes a message or close, which would otherwise be redelivered and
 // crash every new activation. unstarted holds the queued events that fail with ev.
-func (ev *event) faultBatchLocked(cause error, unstarted []*event) *record.Batch {
-	if ev == nil || ev.source.acked || isRefusal(cause) || errors.Is(cause, actor.ErrOutcomeUnknown) || !ev.act.writes.HasRecord() {
+func (ev *event) failureBatchLocked(cause error, unstarted []*event) *record.Batch {
+	if ev == nil || ev.source.acked || isRejection(cause) || errors.Is(cause, actor.ErrOutcomeUnknown) || !ev.act.writes.HasRecord() {
 		return nil
 	}
 	act, socket := ev.act, ev.source.socket
-	if socket != nil && socket.bound {
+	if socket != nil && socket.transient {
 		return nil // the socket ends with the activation
 	}
 	alarm := func(run *writebuffer.AlarmRun) *record.Batch {
@@ -47,20 +47,20 @@ func (ev *event) faultBatchLocked(cause error, unstarted []*event) *record.Batch
 }
 
 // failureCommitted reports the outcome of a failure batch to the gateway of a message or close.
-func (ev *event) faultCommitted(err error) {
+func (ev *event) failureCommitted(err error) {
 	act, source := ev.act, &ev.source
 	switch {
 	case err != nil:
 		act.fail(ev.invocation, err)
 	case ev.kind == events.Message:
 		ack := record.Frame{Kind: record.FrameAck, Socket: source.conn, Number: source.number}
-		act.host.gateways.deliver(source.conn.Gateway(), act.target.ID, ack)
+		act.host.gateways.Deliver(source.conn.Gateway(), act.target.ID, ack)
 	case ev.kind == events.Close:
 		id := source.closes()
-		act.host.gateways.deliver(id.Gateway(), act.target.ID, record.Frame{Kind: record.FrameGone, Socket: id})
+		act.host.gateways.Deliver(id.Gateway(), act.target.ID, record.Frame{Kind: record.FrameGone, Socket: id})
 	}
 }
 
 // reportsFailure reports whether the caller of a blamed event gets an error. Messages and closes
 // are acknowledged instead, by failureCommitted.
-func (ev *event) tellsFault() bool { return ev.kind != events.Message && ev.kind != events.Close }
+func (ev *event) reportsFailure() bool { return ev.kind != events.Message && ev.kind != events.Close }

@@ -10,14 +10,14 @@ import (
 )
 
 // sendFrameLocked queues a frame for a gateway at the output gate, and retains it if required.
-func (act *activation) frameLocked(ev *event, gateway uint64, frame record.Frame) {
-	if act.retainsFramesLocked() && act.host.gateways.keeps(gateway, len(act.sockets.bySession) > 0) {
+func (act *activation) sendFrameLocked(ev *event, gateway uint64, frame record.Frame) {
+	if act.retainsFramesLocked() && act.host.gateways.NeedsRetention(gateway, len(act.sockets.bySession) > 0) {
 		act.writes.RetainFrame(gateway, &frame)
 	}
 	size := int64(len(frame.Data))
-	act.host.ledger.Add(membudget.Objects, size)
-	act.emitLocked(output{ev: ev, acts: true, send: func(err error) {
-		act.host.ledger.Add(membudget.Objects, -size)
+	act.host.budget.Add(membudget.Objects, size)
+	act.emitLocked(gatedOutput{ev: ev, sideEffect: true, send: func(err error) {
+		act.host.budget.Add(membudget.Objects, -size)
 		if err == nil {
 			act.host.events.Frames(frame.Kind)
 			if frame.Number > 0 {
@@ -25,7 +25,7 @@ func (act *activation) frameLocked(ev *event, gateway uint64, frame record.Frame
 				act.writes.Frames.Released(frame.Number)
 				act.mu.Unlock()
 			}
-			act.host.gateways.deliver(gateway, act.target.ID, frame)
+			act.host.gateways.Deliver(gateway, act.target.ID, frame)
 		}
 	}})
 }
@@ -52,15 +52,15 @@ func (s *Socket) removeLocked() {
 func (s *Socket) hideLocked() {
 	s.closed = true
 	s.act.sockets.remove(s)
-	s.act.sockets.depart(s.conn, unrecorded, s.act.writes.Committed())
+	s.act.sockets.markClosing(s.conn, unrecorded, s.act.writes.Committed())
 }
 
 // recordCloseLocked makes the current batch delete a hidden socket.
 func (s *Socket) recordCloseLocked() {
 	act := s.act
-	act.sockets.recordDeparture(s.conn, act.writes.Current())
+	act.sockets.setClosingBatch(s.conn, act.writes.Current())
 	s.leftLocked(s.conn)
-	if !s.bound {
+	if !s.transient {
 		act.writes.CloseSocket(s.id)
 	}
 }
@@ -68,7 +68,7 @@ func (s *Socket) recordCloseLocked() {
 // leftLocked is called when the socket leaves a connection. It releases the retained frames of a
 // dead gateway that has no other socket of the object.
 func (s *Socket) leftLocked(conn actor.SocketID) {
-	if gateway := conn.Gateway(); s.act.sockets.at[gateway] == 0 && s.act.host.gateways.isOver(gateway) {
+	if gateway := conn.Gateway(); s.act.sockets.perGateway[gateway] == 0 && s.act.host.gateways.IsDead(gateway) {
 		s.act.writes.Frames.Acknowledge(gateway, math.MaxUint64)
 	}
 }
@@ -81,13 +81,13 @@ func (ev *event) acknowledgeLocked(inv *invocation) {
 	}
 	inv.source.acked = true
 	act, conn, number := ev.act, inv.source.conn, inv.source.number
-	act.emitLocked(output{ev: ev, send: func(err error) {
+	act.emitLocked(gatedOutput{ev: ev, send: func(err error) {
 		if err != nil {
 			act.fail(inv, err)
 			return
 		}
 		act.host.events.Frames(record.FrameAck)
-		act.host.gateways.deliver(conn.Gateway(), act.target.ID, record.Frame{Kind: record.FrameAck, Socket: conn, Number: number})
+		act.host.gateways.Deliver(conn.Gateway(), act.target.ID, record.Frame{Kind: record.FrameAck, Socket: conn, Number: number})
 	}})
 }
 
@@ -96,17 +96,17 @@ func (ev *event) acknowledgeLocked(inv *invocation) {
 func (ev *event) concludeLocked() {
 	act := ev.act
 	switch {
-	case act.life.ended:
+	case act.lifecycle.ended:
 	case ev.kind == events.Message:
 		ev.acknowledgeLocked(ev.invocation)
 	case ev.kind == events.Close && !ev.source.acked:
 		id := ev.source.closes()
-		act.emitLocked(output{ev: ev, send: func(err error) {
+		act.emitLocked(gatedOutput{ev: ev, send: func(err error) {
 			if err != nil {
 				act.fail(ev.invocation, err)
 				return
 			}
-			act.host.gateways.deliver(id.Gateway(), act.target.ID, record.Frame{Kind: record.FrameGone, Socket: id})
+			act.host.gateways.Deliver(id.Gateway(), act.target.ID, record.Frame{Kind: record.FrameGone, Socket: id})
 		}})
 	}
 }

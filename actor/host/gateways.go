@@ -12,127 +12,127 @@ import (
 
 const (
 	// pollInterval is the time between checks of missing gateways.
-	gatewayLook = time.Second
+	pollInterval = time.Second
 	// sessionGrace is how long a session can be resumed after its gateway went missing.
-	sessionPatience = 30 * time.Second
+	sessionGrace = 30 * time.Second
 )
 
 // Registry tracks gateways by start number. It is safe for concurrent use.
-type gateways struct {
-	over  func(start uint64) bool // consulted for gateways that are not connected
-	alone bool                    // there are no other nodes
-	wake  chan struct{}           // capacity 1; a gateway went missing
+type Registry struct {
+	dead       func(start uint64) bool // consulted for gateways that are not connected
+	standalone bool                    // there are no other nodes
+	wake       chan struct{}           // capacity 1; a gateway went missing
 
 	mu      sync.RWMutex // guards the following fields
 	byStart map[uint64]record.Gateway
-	missing map[uint64]*absence
+	missing map[uint64]*missingGateway
 }
 
 // missingGateway is a disconnected gateway that may still hold sockets.
-type absence struct {
-	since time.Time
-	told  bool // Watch has reported it as dead
+type missingGateway struct {
+	since    time.Time
+	reported bool // Watch has reported it as dead
 }
 
-func newGateways(over func(start uint64) bool, alone bool) *gateways {
-	return &gateways{
-		over: over, alone: alone, wake: make(chan struct{}, 1),
-		byStart: make(map[uint64]record.Gateway), missing: make(map[uint64]*absence),
+func newGateways(over func(start uint64) bool, standalone bool) *Registry {
+	return &Registry{
+		dead: over, standalone: standalone, wake: make(chan struct{}, 1),
+		byStart: make(map[uint64]record.Gateway), missing: make(map[uint64]*missingGateway),
 	}
 }
 
-func (g *gateways) add(start uint64, gateway record.Gateway) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.byStart[start] = gateway
-	delete(g.missing, start)
+func (r *Registry) Add(start uint64, gateway record.Gateway) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.byStart[start] = gateway
+	delete(r.missing, start)
 }
 
 // Remove marks a gateway as missing, unless it has been replaced.
-func (g *gateways) remove(start uint64, gateway record.Gateway) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.byStart[start] == gateway {
-		delete(g.byStart, start)
-		g.missLocked(start)
+func (r *Registry) Remove(start uint64, gateway record.Gateway) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.byStart[start] == gateway {
+		delete(r.byStart, start)
+		r.missLocked(start)
 	}
 }
 
-func (g *gateways) missLocked(start uint64) *absence {
-	a := g.missing[start]
+func (r *Registry) missLocked(start uint64) *missingGateway {
+	a := r.missing[start]
 	if a == nil {
-		a = &absence{since: time.Now()}
-		g.missing[start] = a
+		a = &missingGateway{since: time.Now()}
+		r.missing[start] = a
 	}
 	select {
-	case g.wake <- struct{}{}:
+	case r.wake <- struct{}{}:
 	default:
 	}
 	return a
 }
 
-func (g *gateways) get(start uint64) record.Gateway {
-	g.mu.RLock()
-	defer g.mu.RUnlock()
-	return g.byStart[start]
+func (r *Registry) Get(start uint64) record.Gateway {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.byStart[start]
 }
 
 // Deliver sends a frame to a gateway, or drops it if the gateway is not connected.
-func (g *gateways) deliver(start uint64, object actor.ID, frame record.Frame) {
-	if gateway := g.get(start); gateway != nil {
+func (r *Registry) Deliver(start uint64, object actor.ID, frame record.Frame) {
+	if gateway := r.Get(start); gateway != nil {
 		gateway.Deliver(object, frame)
 	}
 }
 
 // NeedsRetention reports whether frames for a gateway must be retained for replay. A standalone
 // node has no failover, so it retains frames only for objects with sessions.
-func (g *gateways) keeps(start uint64, sessions bool) bool {
-	if g.alone && !sessions {
+func (r *Registry) NeedsRetention(start uint64, sessions bool) bool {
+	if r.standalone && !sessions {
 		return false
 	}
-	gateway := g.get(start)
+	gateway := r.Get(start)
 	_, attaches := gateway.(record.Attacher)
 	return attaches || gateway == nil
 }
 
 // OwnershipEnded notifies the gateways that the ownership epoch of the selected objects has ended.
-func (g *gateways) tellEnded(of func(actor.ID) bool) {
-	var told []record.Attacher
-	g.mu.RLock()
-	for _, gateway := range g.byStart {
+func (r *Registry) OwnershipEnded(of func(actor.ID) bool) {
+	var notify []record.Attacher
+	r.mu.RLock()
+	for _, gateway := range r.byStart {
 		if attacher, ok := gateway.(record.Attacher); ok {
-			told = append(told, attacher)
+			notify = append(notify, attacher)
 		}
 	}
-	g.mu.RUnlock()
-	for _, attacher := range told {
+	r.mu.RUnlock()
+	for _, attacher := range notify {
 		attacher.OwnershipEnded(of)
 	}
 }
 
 // SocketLost reports whether a connection was lost with its gateway. One with a session survives
 // for a grace period.
-func (g *gateways) gone(conn actor.SocketID, session bool) (actor.CloseInfo, bool) {
+func (r *Registry) SocketLost(conn actor.SocketID, session bool) (actor.CloseInfo, bool) {
 	start := conn.Gateway()
-	if g.get(start) != nil {
+	if r.Get(start) != nil {
 		return actor.CloseInfo{}, false
 	}
-	over := g.isOver(start)
+	over := r.IsDead(start)
 	if over && !session {
 		return gatewayLost(), true
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.byStart[start] != nil {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.byStart[start] != nil {
 		return actor.CloseInfo{}, false
 	}
-	a := g.missLocked(start)
-	return gatewayLost(), over && time.Since(a.since) >= sessionPatience
+	a := r.missLocked(start)
+	return gatewayLost(), over && time.Since(a.since) >= sessionGrace
 }
 
 // IsDead reports whether a gateway will never reconnect.
-func (g *gateways) isOver(start uint64) bool {
-	return start == 0 || g.get(start) == nil && g.over(start)
+func (r *Registry) IsDead(start uint64) bool {
+	return start == 0 || r.Get(start) == nil && r.dead(start)
 }
 
 func gatewayLost() actor.CloseInfo {
@@ -142,55 +142,55 @@ func gatewayLost() actor.CloseInfo {
 // Dead identifies a dead gateway. SessionsExpired is set once its sessions can no longer be
 // resumed.
 type overGateway struct {
-	start uint64
-	late  bool
+	Start           uint64
+	SessionsExpired bool
 }
 
 // collectDead returns the gateways to report, and whether any are still missing.
-func (g *gateways) nowOver() (over []overGateway, waiting bool) {
-	g.mu.RLock()
-	starts := slices.Collect(maps.Keys(g.missing))
-	g.mu.RUnlock()
-	starts = slices.DeleteFunc(starts, func(start uint64) bool { return !g.isOver(start) })
-	g.mu.Lock()
-	defer g.mu.Unlock()
+func (r *Registry) collectDead() (over []overGateway, waiting bool) {
+	r.mu.RLock()
+	starts := slices.Collect(maps.Keys(r.missing))
+	r.mu.RUnlock()
+	starts = slices.DeleteFunc(starts, func(start uint64) bool { return !r.IsDead(start) })
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	for _, start := range starts {
-		a := g.missing[start]
+		a := r.missing[start]
 		if a == nil {
 			continue // reconnected
 		}
-		late := time.Since(a.since) >= sessionPatience
+		late := time.Since(a.since) >= sessionGrace
 		if late {
-			delete(g.missing, start)
+			delete(r.missing, start)
 		}
-		if late || !a.told {
-			a.told = true
+		if late || !a.reported {
+			a.reported = true
 			over = append(over, overGateway{start, late})
 		}
 	}
-	return over, len(g.missing) > 0
+	return over, len(r.missing) > 0
 }
 
 // Watch calls lost when a gateway is found dead, and again when its sessions expire. It returns
 // when closing is closed.
-func (g *gateways) watch(closing <-chan struct{}, lost func(overGateway)) {
-	timer := time.NewTimer(gatewayLook)
+func (r *Registry) Watch(closing <-chan struct{}, lost func(overGateway)) {
+	timer := time.NewTimer(pollInterval)
 	defer timer.Stop()
 	for {
 		select {
-		case <-g.wake:
+		case <-r.wake:
 		case <-closing:
 			return
 		}
 		for waiting := true; waiting; {
-			timer.Reset(gatewayLook)
+			timer.Reset(pollInterval)
 			select {
 			case <-timer.C:
 			case <-closing:
 				return
 			}
 			var over []overGateway
-			over, waiting = g.nowOver()
+			over, waiting = r.collectDead()
 			for _, gateway := range over {
 				lost(gateway)
 			}

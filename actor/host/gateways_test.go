@@ -104,7 +104,7 @@ func TestCloseThatIsLostDuringALoad(t *testing.T) {
 		socket := g.Dial(b.thing, "/").ID()
 		time.Sleep(10 * time.Minute) // it leaves memory
 		b.Host.Sockets().RemoveGateway(socket.Gateway(), g)
-		asked = sync.OnceFunc(func() { b.Host.CloseNotTold(b.thing.ID, socket, actor.CloseInfo{Code: 4000}) })
+		asked = sync.OnceFunc(func() { b.Host.DeferClose(b.thing.ID, socket, actor.CloseInfo{Code: 4000}) })
 		b.get("/count")
 		time.Sleep(10 * time.Minute)
 		if got := b.get("/count"); got != "0" || !slices.Equal(l.heard(), []string{"4000"}) {
@@ -372,7 +372,7 @@ func TestUntoldClosesGoWithTheirObjects(t *testing.T) {
 			synctest.Wait()
 			b.Committer.SetOutcome(nil)
 			b.Committer.NextOwnership()
-			if got := b.Host.UntoldCloses(); got != objects {
+			if got := b.Host.UndeliveredCloses(); got != objects {
 				t.Errorf("after %d lost closes %d are untold", objects, got)
 			}
 		}
@@ -380,7 +380,7 @@ func TestUntoldClosesGoWithTheirObjects(t *testing.T) {
 		for i := range objects {
 			g.Dial(b.Target("Thing", fmt.Sprint("a", i)), "/")
 		}
-		if got := b.Host.UntoldCloses(); got != 0 {
+		if got := b.Host.UndeliveredCloses(); got != 0 {
 			t.Errorf("after the objects were loaded %d are untold, want none", got)
 		}
 		lose("b")
@@ -388,11 +388,11 @@ func TestUntoldClosesGoWithTheirObjects(t *testing.T) {
 		for i := range objects {
 			b.Host.Shards().SetOwnership(b.Host.Shard(b.Target("Thing", fmt.Sprint("b", i)).ID), 0)
 		}
-		if got := b.Host.UntoldCloses(); got != 0 {
+		if got := b.Host.UndeliveredCloses(); got != 0 {
 			t.Errorf("after another node got the objects %d are untold, want none", got)
 		}
 		b.Host.SocketClosed(b.thing.ID, record.NewSocketID(g.ID(), 1), actor.CloseInfo{Code: 1006}, nil)
-		if got := b.Host.UntoldCloses(); got != 0 {
+		if got := b.Host.UndeliveredCloses(); got != 0 {
 			t.Errorf("of an object of another node %d are untold, want none", got)
 		}
 		b.Committer.FailOwnership(nil)

@@ -26,48 +26,48 @@ const (
 )
 
 // errBodyEvicted rejects a request whose body was dropped to free memory.
-var errGaveWay = fmt.Errorf(
+var errBodyEvicted = fmt.Errorf(
 	"%w: request body dropped: the memory budget is exhausted and this client is the largest consumer", actor.ErrOverloaded,
 )
 
 // errResponseEvicted fails a request whose handler has already started.
-var errCutShort = fmt.Errorf(
+var errResponseEvicted = fmt.Errorf(
 	"%w: response dropped: the memory budget is exhausted and this client is the largest consumer",
 	actor.ErrOutcomeUnknown,
 )
 
 // bufferedBody holds a request body from its first byte until the event ends. If the memory budget
 // evicts it, the request is rejected, or loses its response if the handler has started.
-type heldBody struct {
-	// Fixed.
-	ledger *membudget.Budget
+type bufferedBody struct {
+	// Immutable.
+	budget *membudget.Budget
 	client netip.Addr
 	conn   *http.ResponseController // nil for a local object call
 
-	mu      sync.Mutex // guards the following fields
-	data    []byte
-	account *membudget.Account // nil if the body is small or released
-	answer  *answer            // nil while the body arrives
-	runs    bool               // the event has begun
-	gone    bool               // evicted before the event began
-	own     int64              // bytes charged to membudget.Objects
+	mu          sync.Mutex // guards the following fields
+	data        []byte
+	account     *membudget.Account // nil if the body is small or released
+	pipe        *responsePipe      // nil while the body arrives
+	started     bool               // the event has begun
+	evicted     bool               // evicted before the event began
+	objectBytes int64              // bytes charged to membudget.Objects
 }
 
 // objectBody wraps the body of a local object call. It returns nil for an empty body.
-func objectBody(l *membudget.Budget, whole []byte) *heldBody {
+func objectBody(l *membudget.Budget, whole []byte) *bufferedBody {
 	if len(whole) == 0 {
 		return nil
 	}
-	b := &heldBody{ledger: l, data: whole, own: int64(len(whole))}
-	l.Add(membudget.Objects, b.own)
+	b := &bufferedBody{budget: l, data: whole, objectBytes: int64(len(whole))}
+	l.Add(membudget.Objects, b.objectBytes)
 	return b
 }
 
 // evict is the memory budget's callback.
-func (b *heldBody) end() {
+func (b *bufferedBody) evict() {
 	b.mu.Lock()
-	a, runs := b.answer, b.runs
-	b.gone = b.gone || !runs
+	a, runs := b.pipe, b.started
+	b.evicted = b.evicted || !runs
 	if a != nil && !runs {
 		b.releaseLocked()
 	}
@@ -76,23 +76,23 @@ func (b *heldBody) end() {
 	case a == nil:
 		_ = b.conn.SetReadDeadline(time.Now()) // the reader releases the memory
 	case runs:
-		a.cut()
+		a.evict()
 	default:
-		a.fail(errGaveWay)
+		a.fail(errBodyEvicted)
 	}
 }
 
 // adopt takes over a body that has already been read.
-func (b *heldBody) keep(data []byte) {
+func (b *bufferedBody) adopt(data []byte) {
 	b.data = data
 	if len(data) > firstBodyBytes {
-		b.account = b.ledger.Open(membudget.Bodies, b.client, b.end)
+		b.account = b.budget.Open(membudget.Bodies, b.client, b.evict)
 		b.account.Add(int64(cap(data)))
 	}
 }
 
 // release frees the body and its share of the memory budget.
-func (b *heldBody) release() {
+func (b *bufferedBody) release() {
 	if b == nil {
 		return
 	}
@@ -101,17 +101,17 @@ func (b *heldBody) release() {
 	b.releaseLocked()
 }
 
-func (b *heldBody) releaseLocked() {
+func (b *bufferedBody) releaseLocked() {
 	b.data = nil
-	b.ledger.Add(membudget.Objects, -b.own)
-	b.own = 0
+	b.budget.Add(membudget.Objects, -b.objectBytes)
+	b.objectBytes = 0
 	if b.account != nil {
 		b.account.Close()
 		b.account = nil
 	}
 }
 
-func (b *heldBody) bytes() []byte {
+func (b *bufferedBody) bytes() []byte {
 	if b == nil {
 		return nil
 	}
@@ -121,36 +121,36 @@ func (b *heldBody) bytes() []byte {
 }
 
 // setResponse registers the pipe that fails if the body is evicted.
-func (b *heldBody) wait(a *answer) {
+func (b *bufferedBody) setResponse(a *responsePipe) {
 	if b == nil {
 		return
 	}
 	b.mu.Lock()
-	b.answer = a
-	gone := b.gone
+	b.pipe = a
+	gone := b.evicted
 	b.mu.Unlock()
 	if gone {
-		a.fail(errGaveWay)
+		a.fail(errBodyEvicted)
 	}
 }
 
 // begin hands the body to the handler. ok is false if an eviction has already rejected the request.
-func (b *heldBody) begin() (data []byte, ok bool) {
+func (b *bufferedBody) begin() (data []byte, ok bool) {
 	if b == nil {
 		return nil, true
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.runs = !b.gone
-	return b.data, b.runs
+	b.started = !b.evicted
+	return b.data, b.started
 }
 
 // read buffers the whole body. The buffer grows with the bytes received, not with the announced
 // length. A negative length means unknown, up to maxBufferedBody.
-func (b *heldBody) read(ctx context.Context, src io.Reader, length int64) error {
+func (b *bufferedBody) read(ctx context.Context, src io.Reader, length int64) error {
 	size := length
 	if length < 0 {
-		size = bodyBytes + 1
+		size = maxBufferedBody + 1
 	}
 	buf := make([]byte, 0, min(size, firstBodyBytes))
 	until := time.Now().Add(bodyGrace)
@@ -172,7 +172,7 @@ func (b *heldBody) read(ctx context.Context, src io.Reader, length int64) error 
 			// Leave an expired deadline in place, so that the server does not wait for the rest of
 			// the body.
 			return b.failure(err)
-		case length < 0 && len(buf) > bodyBytes:
+		case length < 0 && len(buf) > maxBufferedBody:
 			return actor.ErrKeyedBody
 		}
 		until = until.Add(time.Duration(n) * time.Second / bodyRate)
@@ -185,24 +185,24 @@ func (b *heldBody) read(ctx context.Context, src io.Reader, length int64) error 
 		if timed {
 			_ = b.conn.SetReadDeadline(until)
 		}
-		if b.gaveWay() { // the line above may have overwritten the deadline set by evict
-			return errGaveWay
+		if b.isEvicted() { // the line above may have overwritten the deadline set by evict
+			return errBodyEvicted
 		}
 	}
 }
 
-func (b *heldBody) gaveWay() bool {
+func (b *bufferedBody) isEvicted() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.gone
+	return b.evicted
 }
 
 // grow waits for the memory budget, charges the next buffer and returns its size.
-func (b *heldBody) grow(ctx context.Context, from, size int) int {
+func (b *bufferedBody) grow(ctx context.Context, from, size int) int {
 	to := min(from*bodyGrowth, size)
 	b.mu.Lock()
 	if b.account == nil {
-		b.account = b.ledger.Open(membudget.Bodies, b.client, b.end)
+		b.account = b.budget.Open(membudget.Bodies, b.client, b.evict)
 		from = 0
 	}
 	account := b.account
@@ -212,9 +212,9 @@ func (b *heldBody) grow(ctx context.Context, from, size int) int {
 	return to
 }
 
-func (b *heldBody) failure(err error) error {
-	if b.gaveWay() {
-		return errGaveWay
+func (b *bufferedBody) failure(err error) error {
+	if b.isEvicted() {
+		return errBodyEvicted
 	}
 	if errors.Is(err, io.EOF) {
 		err = io.ErrUnexpectedEOF

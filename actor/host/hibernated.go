@@ -9,11 +9,11 @@ import (
 // hibernatedSet counts, for metrics, the objects that were evicted with open sockets during the
 // current ownership epoch. It keys them by eight bytes of their ID to save memory. The zero value
 // is empty. It is guarded by activationTable.mu.
-type hibernated struct {
+type hibernatedSet struct {
 	shards map[uint32]map[uint64]struct{}
 }
 
-func (s *hibernated) add(shard uint32, object actor.ID) {
+func (s *hibernatedSet) add(shard uint32, object actor.ID) {
 	if s.shards == nil {
 		s.shards = make(map[uint32]map[uint64]struct{})
 	}
@@ -23,13 +23,13 @@ func (s *hibernated) add(shard uint32, object actor.ID) {
 	s.shards[shard][hibernatedKey(object)] = struct{}{}
 }
 
-func (s *hibernated) wake(shard uint32, object actor.ID) {
+func (s *hibernatedSet) remove(shard uint32, object actor.ID) {
 	delete(s.shards[shard], hibernatedKey(object))
 }
 
-func (s *hibernated) forget(shard uint32) { delete(s.shards, shard) }
+func (s *hibernatedSet) forget(shard uint32) { delete(s.shards, shard) }
 
-func (s *hibernated) count() (n int) {
+func (s *hibernatedSet) count() (n int) {
 	for _, objects := range s.shards {
 		n += len(objects)
 	}

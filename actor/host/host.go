@@ -38,11 +38,11 @@ type Config struct {
 	IdleTimeout    time.Duration     // default for Class.IdleTimeout; 0 means DefaultIdleTimeout
 	MaxActivations int               // objects of default size in memory; 0 means DefaultMaxActivations
 	KeyTTL         time.Duration     // lifetime of idempotency records; 0 means idempotency.DefaultTTL
-	Ledger         *membudget.Budget // nil means a private budget of the default size
+	Budget         *membudget.Budget // nil means a private budget of the default size
 	Events         events.Hooks
 	// OnUnhealthy, if not nil, is called once when the node should be drained and restarted. It
 	// must not block.
-	Ailing func(reason string)
+	OnUnhealthy func(reason string)
 
 	// fault holds the injected bugs; see WithFaults.
 	fault fault.Set
@@ -59,28 +59,28 @@ type Host struct {
 	// Immutable.
 	classes   *Classes
 	store     *store.Store
-	committer *committer
+	committer *batchCommitter
 	log       *slog.Logger
-	ledger    *membudget.Budget
+	budget    *membudget.Budget
 	events    events.Hooks
 	network   record.Network
 	fault     fault.Set // empty except in tests
 
-	activations *activations
+	activations *activationTable
 	shards      *Shards
-	gateways    *gateways
+	gateways    *Registry
 	sockets     *Sockets
-	alarms      *alarmClock
-	keys        *requestKeys
-	quarantines *quarantines
-	runners     *runners
-	residents   *residents
-	turns       *callorder.Sequencer
-	bulk        *bulk
-	work        *work
+	alarms      *alarmScheduler
+	keys        *idempotencySweeper
+	quarantines *Tracker
+	runners     *runnerPool
+	conns       *connCache
+	callOrder   *callorder.Sequencer
+	throttle    *largeEventThrottle
+	work        *workTracker
 }
 
-func (c *Config) fill() {
+func (c *Config) setDefaults() {
 	if c.IdleTimeout <= 0 {
 		c.IdleTimeout = DefaultIdleTimeout
 	}
@@ -93,17 +93,17 @@ func (c *Config) fill() {
 	if c.FeatureLevel == nil {
 		c.FeatureLevel = func() int { return levelAdmin }
 	}
-	if c.Ledger == nil {
-		c.Ledger = membudget.New(membudget.DefaultLimit)
+	if c.Budget == nil {
+		c.Budget = membudget.New(membudget.DefaultLimit)
 	}
 }
 
 // New starts a host. It owns no shard until [Shards.SetOwnership] is called.
 func New(cfg Config) (*Host, error) {
-	cfg.fill()
+	cfg.setDefaults()
 	alarms, expiries := newTimetable(), newTimetable()
-	committer := &committer{cfg.Committer, cfg.FeatureLevel, cfg.Store}
-	classes, err := newClasses(&cfg, committer, alarms.owned)
+	committer := &batchCommitter{cfg.Committer, cfg.FeatureLevel, cfg.Store}
+	classes, err := newClasses(&cfg, committer, alarms.Owned)
 	if len(cfg.Secret) != record.IDSecretBytes {
 		err = errors.Join(err, fmt.Errorf("actor: the ID secret has %d bytes, want %d", len(cfg.Secret), record.IDSecretBytes))
 	}
@@ -115,43 +115,43 @@ func New(cfg Config) (*Host, error) {
 		store:       cfg.Store,
 		committer:   committer,
 		log:         cfg.Log,
-		ledger:      cfg.Ledger,
+		budget:      cfg.Budget,
 		events:      cfg.Events.WithDefaults(),
 		fault:       cfg.fault,
-		activations: newActivations(cfg.ShardOf, int64(cfg.MaxActivations)*actor.DefaultObjectBytes),
-		quarantines: newQuarantines(cfg.Store, committer, alarms.owned),
-		runners:     &runners{began: time.Now(), ailing: cfg.Ailing},
-		residents:   newResidents(cfg.Ledger),
-		turns:       callorder.New(cfg.Start),
-		bulk:        newBulk(),
-		work:        newWork(),
+		activations: newActivationTable(cfg.ShardOf, int64(cfg.MaxActivations)*actor.DefaultObjectBytes),
+		quarantines: newQuarantines(cfg.Store, committer, alarms.Owned),
+		runners:     &runnerPool{began: time.Now(), onUnhealthy: cfg.OnUnhealthy},
+		conns:       newConnCache(cfg.Budget),
+		callOrder:   callorder.New(cfg.Start),
+		throttle:    newLargeEventThrottle(),
+		work:        newWorkTracker(),
 	}
 	if h.network = cfg.Network; h.network == nil {
-		h.network = itself{h}
+		h.network = localNetwork{h}
 	}
-	h.gateways = newGateways(h.network.GatewayOver, h.alone())
-	h.keys = &requestKeys{
+	h.gateways = newGateways(h.network.GatewayOver, h.standalone())
+	h.keys = &idempotencySweeper{
 		limits: idempotency.Limits{Keys: idempotency.MaxKeys, Bytes: idempotency.MaxBytes, TTL: cfg.KeyTTL},
-		secret: cfg.Secret, store: cfg.Store, committer: committer, log: cfg.Log, times: expiries,
+		secret: cfg.Secret, store: cfg.Store, committer: committer, log: cfg.Log, timer: expiries,
 	}
-	h.alarms = &alarmClock{
-		store: cfg.Store, shardOf: cfg.ShardOf, log: cfg.Log, times: alarms, fault: cfg.fault,
+	h.alarms = &alarmScheduler{
+		store: cfg.Store, shardOf: cfg.ShardOf, log: cfg.Log, timer: alarms, fault: cfg.fault,
 		deliver: h.deliverStored, deferred: h.events.AlarmDeferred,
 	}
 	h.sockets = &Sockets{
-		host: h, gateways: h.gateways, untold: new(untoldCloses), loop: newLoopGateway(h, record.ObjectGateway(cfg.Start)),
+		host: h, gateways: h.gateways, undelivered: new(undeliveredCloses), objects: newObjectGateway(h, record.ObjectGateway(cfg.Start)),
 	}
-	h.sockets.AddGateway(h.sockets.Loop())
+	h.sockets.AddGateway(h.sockets.ObjectGateway())
 	h.shards = &Shards{
-		of: cfg.ShardOf, activations: h.activations, alarms: alarms, keys: expiries, gateways: h.gateways, untold: h.sockets.untold,
+		shardOf: cfg.ShardOf, activations: h.activations, alarms: alarms, keys: expiries, gateways: h.gateways, undelivered: h.sockets.undelivered,
 		fault: cfg.fault,
 	}
 	h.alarms.start()
 	classes.changed, classes.host = h.alarms.retry, h
 	h.keys.start()
-	h.work.run(func() { h.bulk.run(h.work.closing) })
-	h.work.run(func() { h.activations.sweep(h.work.closing) })
-	h.work.run(func() { h.gateways.watch(h.work.closing, h.sockets.lose) })
+	h.work.spawn(func() { h.throttle.run(h.work.closing) })
+	h.work.spawn(func() { h.activations.sweep(h.work.closing) })
+	h.work.spawn(func() { h.gateways.Watch(h.work.closing, h.sockets.onGatewayDead) })
 	return h, nil
 }
 
@@ -165,7 +165,7 @@ func (h *Host) IDs(class string) (record.IDSource, bool) { return h.classes.IDs(
 func (h *Host) IDsFrom(idName string) record.IDSource { return h.classes.IDsFrom(idName) }
 
 // NewSequence returns a sequence that orders the calls of a caller that is not an object.
-func (h *Host) NewSequence() *callorder.Sequence { return h.turns.NewSequence() }
+func (h *Host) NewSequence() *callorder.Sequence { return h.callOrder.NewSequence() }
 
 // Shards returns the interface through which the cluster reports ownership changes.
 func (h *Host) Shards() *Shards { return h.shards }
@@ -180,14 +180,14 @@ func (h *Host) Close(ctx context.Context) error {
 	if !h.work.close() {
 		return nil
 	}
-	h.alarms.times.close()
-	h.keys.times.close()
-	h.work.awaitNone(ctx)
+	h.alarms.timer.Close()
+	h.keys.timer.Close()
+	h.work.awaitIdle(ctx)
 	h.work.end()
 	for _, act := range h.activations.close() {
 		act.end(actor.ErrClosing, nil)
 		select {
-		case <-act.life.settled:
+		case <-act.lifecycle.settled:
 		case <-ctx.Done():
 		}
 	}

@@ -14,15 +14,15 @@ import (
 )
 
 // wantEnter checks whether an event holds the gate.
-func wantEnter(t *testing.T, when string, g *gate, ev *event, want error) {
+func wantEnter(t *testing.T, when string, g *inputGate, ev *event, want error) {
 	t.Helper()
-	if err := g.enter(ev); !errors.Is(err, want) {
+	if err := g.checkHolder(ev); !errors.Is(err, want) {
 		t.Errorf("%s: enter = %v, want %v", when, err, want)
 	}
 }
 
 // grantNext lets the next event have the gate, as an activation does.
-func grantNext(t *testing.T, g *gate, want *event, begins bool) {
+func grantNext(t *testing.T, g *inputGate, want *event, begins bool) {
 	t.Helper()
 	if next := g.next(); next != want {
 		t.Fatalf("the gate can be granted to %p, want %p", next, want)
@@ -32,11 +32,11 @@ func grantNext(t *testing.T, g *gate, want *event, begins bool) {
 	}
 }
 
-func newTestGate(t *testing.T) *gate {
+func newTestGate(t *testing.T) *inputGate {
 	t.Helper()
-	g := &gate{}
-	g.watch.look = func() {}
-	t.Cleanup(g.watch.stop)
+	g := &inputGate{}
+	g.watchdog.fire = func() {}
+	t.Cleanup(g.watchdog.stop)
 	return g
 }
 
@@ -52,14 +52,14 @@ func TestGateIsHeldByOneEventAtATime(t *testing.T) {
 	if g.release(second) || !g.release(first) {
 		t.Error("the gate was not released by the event that held it")
 	}
-	g.over(first)
+	g.finish(first)
 	wantEnter(t, "an event that is over", g, first, actor.ErrNotInHandler)
 	grantNext(t, g, second, true)
 	if g.idle() {
 		t.Error("the gate is idle while an event runs")
 	}
 	g.release(second)
-	if g.over(second) || !g.idle() {
+	if g.finish(second) || !g.idle() {
 		t.Error("the gate is not idle after its last event")
 	}
 }
@@ -70,16 +70,16 @@ func TestGateAfterAnOutsideWait(t *testing.T) {
 	g.queue(waits)
 	g.queue(other)
 	grantNext(t, g, waits, true)
-	g.leave(waits)
+	g.yield(waits)
 	wantEnter(t, "outside", g, waits, actor.ErrNotInHandler)
 	grantNext(t, g, other, true)
-	resume, err := g.comeBack(waits, 0)
+	resume, err := g.reacquire(waits, 0)
 	if err != nil || resume == nil {
 		t.Fatalf("comeBack = %v, %v, want a channel", resume, err)
 	}
 	g.queue(last)
 	g.release(other)
-	g.over(other)
+	g.finish(other)
 	grantNext(t, g, waits, false) // before the one that came later
 	select {
 	case <-resume:
@@ -94,9 +94,9 @@ func TestGateStaysClosedForAnEventThatBlocksOthers(t *testing.T) {
 	start, other := newEvent(events.Start, nil), newEvent(events.Request, nil)
 	g.start(start, 0, time.Hour)
 	g.queue(other)
-	g.leave(start)
+	g.yield(start)
 	grantNext(t, g, nil, false)
-	if resume, err := g.comeBack(start, 0); resume != nil || err != nil {
+	if resume, err := g.reacquire(start, 0); resume != nil || err != nil {
 		t.Errorf("comeBack = %v, %v, want no wait", resume, err)
 	}
 	wantEnter(t, "back again", g, start, nil)
@@ -109,9 +109,9 @@ func TestGateThatIsClosedReturnsWhatDidNotBegin(t *testing.T) {
 		g.queue(ev)
 	}
 	grantNext(t, g, away, true)
-	g.leave(away)
+	g.yield(away)
 	grantNext(t, g, runs, true)
-	if _, err := g.comeBack(away, 0); err != nil {
+	if _, err := g.reacquire(away, 0); err != nil {
 		t.Fatal(err)
 	}
 	if left := g.close(); !slices.Equal(left, []*event{waits}) {
@@ -119,7 +119,7 @@ func TestGateThatIsClosedReturnsWhatDidNotBegin(t *testing.T) {
 	}
 	wantEnter(t, "after the end", g, runs, actor.ErrEnded)
 	grantNext(t, g, nil, false)
-	if _, err := g.comeBack(away, 0); !errors.Is(err, actor.ErrEnded) {
+	if _, err := g.reacquire(away, 0); !errors.Is(err, actor.ErrEnded) {
 		t.Errorf("comeBack after the end = %v, want ErrEnded", err)
 	}
 }
@@ -133,15 +133,15 @@ func TestGateTellsWhatIsToBeDoneAboutALongHandler(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		now  time.Duration
-		want lapse
+		want watchdogAction
 	}{
-		{markAfter - 1, lapseNone},
-		{markAfter, lapseMark},
-		{reportAfter, lapseReport},
-		{reportAfter + 1, lapseMark}, // its stack is logged once
-		{time.Minute, lapseExpire},
+		{markAfter - 1, watchdogNone},
+		{markAfter, watchdogMark},
+		{reportAfter, watchdogReport},
+		{reportAfter + 1, watchdogMark}, // its stack is logged once
+		{time.Minute, watchdogExpire},
 	} {
-		if got, _, due := g.overrun(tt.now); got != ev || due != tt.want {
+		if got, _, due := g.checkWatchdog(tt.now); got != ev || due != tt.want {
 			t.Errorf("after %v: %v of %p, want %v", tt.now, due, got, tt.want)
 		}
 	}
@@ -152,7 +152,7 @@ func TestGateTellsWhatIsToBeDoneAboutALongHandler(t *testing.T) {
 	if expired, _ := g.expire(ev); expired {
 		t.Error("an event expires after the end of its activation")
 	}
-	if !g.over(ev) || g.stuck != nil {
+	if !g.finish(ev) || g.stuck != nil {
 		t.Error("the event is stuck after its end")
 	}
 }
@@ -160,9 +160,9 @@ func TestGateTellsWhatIsToBeDoneAboutALongHandler(t *testing.T) {
 func TestGateTellsTheCallersOfOpenEventsOnce(t *testing.T) {
 	g := newTestGate(t)
 	cause := errors.New("a fault")
-	told := make(map[string]error)
+	notify := make(map[string]error)
 	open := func(name string, kind events.Kind, batch uint64) *event {
-		ev := newEvent(kind, func(err error) { told[name] = err })
+		ev := newEvent(kind, func(err error) { notify[name] = err })
 		ev.firstBatch = batch
 		g.open.add(ev)
 		return ev
@@ -172,14 +172,14 @@ func TestGateTellsTheCallersOfOpenEventsOnce(t *testing.T) {
 	open("wrote", events.Request, 1)
 	open("told before", events.Request, 0).caller.take()
 	blames := blame{culprits: culprit.attributionLocked()}
-	for _, tell := range g.failures(cause, blames, loss{}) {
+	for _, tell := range g.failures(cause, blames, commitFailure{}) {
 		tell()
 	}
-	if len(told) != 3 || !errors.Is(told["culprit"], cause) || !errors.Is(told["wrote nothing"], actor.ErrRejected) ||
-		!errors.Is(told["wrote"], actor.ErrOutcomeUnknown) {
-		t.Errorf("callers are told %v", told)
+	if len(notify) != 3 || !errors.Is(notify["culprit"], cause) || !errors.Is(notify["wrote nothing"], actor.ErrRejected) ||
+		!errors.Is(notify["wrote"], actor.ErrOutcomeUnknown) {
+		t.Errorf("callers are told %v", notify)
 	}
-	if again := g.failures(cause, blames, loss{}); len(again) > 0 {
+	if again := g.failures(cause, blames, commitFailure{}); len(again) > 0 {
 		t.Errorf("%d callers are told twice", len(again))
 	}
 }
@@ -226,7 +226,7 @@ func TestMailboxLetsMessagesOfASocketInOneByOne(t *testing.T) {
 	m.began(first)
 	m.ended(first)
 	lost := newEvent(events.Request, nil)
-	m.precede([]*event{lost})
+	m.pushFront([]*event{lost})
 	if got := m.takeAll(); !slices.Equal(got, []*event{lost, other, second}) {
 		t.Errorf("takeAll returns %d events, want the lost socket's, the other one and the second message", len(got))
 	}
@@ -237,13 +237,13 @@ func TestWatchLooksWhenSomethingIsToBeDone(t *testing.T) {
 		began := time.Now()
 		var mu sync.Mutex // as activation.mu
 		var looks []time.Duration
-		var w watch
-		w.look = func() {
+		var w watchdog
+		w.fire = func() {
 			mu.Lock()
 			defer mu.Unlock()
 			now := time.Since(began)
 			looks = append(looks, now)
-			if now < w.until {
+			if now < w.deadline {
 				w.next(now)
 			}
 		}

@@ -22,7 +22,7 @@ type invocation struct {
 	key     *idempotency.Key // nil unless it is a request with an idempotency key
 
 	caller caller
-	source source
+	source socketSource
 
 	firstBatch uint64 // the first sealed batch that may hold its writes; 0 if there is none
 	escaped    bool   // an effect may have left the object, so no failure counts as a rejection
@@ -50,11 +50,11 @@ func (act *activation) systemEvent() *event {
 
 // outcome returns the error for the caller when cause keeps the result from being delivered. It is
 // a rejection only if the invocation certainly had no effect.
-func (inv *invocation) outcome(cause error, lost loss) error {
+func (inv *invocation) outcome(cause error, lost commitFailure) error {
 	switch {
 	case inv.escaped:
 		return actor.ErrOutcomeUnknown
-	case inv.firstBatch == 0 && isRefusal(cause):
+	case inv.firstBatch == 0 && isRejection(cause):
 		return cause
 	case inv.firstBatch == 0:
 		return actor.ErrRejected
@@ -74,23 +74,23 @@ func (inv *invocation) addBatch(batch uint64) {
 
 // caller is the party that waits for the result of an invocation.
 type caller struct {
-	fail func(err error) // reports that there will be no result; may be nil
-	skip func() bool     // reports whether the caller has left; may be nil. Called without the lock
-	told bool            // fail was called, or is about to be
+	fail     func(err error) // reports that there will be no result; may be nil
+	skip     func() bool     // reports whether the caller has left; may be nil. Called without the lock
+	notified bool            // fail was called, or is about to be
 }
 
 // take returns fail the first time it is called, and nil afterwards.
 func (c *caller) take() (fail func(err error)) {
-	if c.told {
+	if c.notified {
 		return nil
 	}
-	c.told = true
+	c.notified = true
 	return c.fail
 }
 
 // socketSource is the socket from which a message or a close came. It is zero for other
 // invocations.
-type source struct {
+type socketSource struct {
 	conn   actor.SocketID // zero if the event is not ordered with the socket's other events
 	number uint64         // the sequence number of a message within its connection
 	// socket is nil until the handler starts, unless the socket was lost before this activation.
@@ -99,7 +99,7 @@ type source struct {
 }
 
 // closes returns the connection whose end a close event reports.
-func (s *source) closes() actor.SocketID {
+func (s *socketSource) closes() actor.SocketID {
 	if s.socket != nil {
 		return s.socket.conn
 	}
@@ -176,7 +176,7 @@ func (act *activation) markAppliedLocked(inv *invocation) {
 type Scope struct {
 	act     *activation
 	inv     *invocation
-	section *section
+	section *criticalSection
 }
 
 // Scope returns the scope of the running code. ctx must belong to the event that holds the gate.
@@ -189,7 +189,7 @@ func (s *State) Scope(ctx context.Context) Scope {
 func (s Scope) Enter(ctx context.Context) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
-	if ev, err := s.act.enterLocked(ctx); err == nil {
+	if ev, err := s.act.holderLocked(ctx); err == nil {
 		ev.attributeWritesLocked()
 		ev.entered = s.inv
 	}
@@ -200,7 +200,7 @@ func (s Scope) Enter(ctx context.Context) {
 func (s Scope) Complete(ctx context.Context) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
-	if ev, err := s.act.enterLocked(ctx); err == nil {
+	if ev, err := s.act.holderLocked(ctx); err == nil {
 		ev.attributeWritesLocked()
 		ev.addWriter(s.inv)
 		s.inv.completed = true
@@ -212,7 +212,7 @@ func (s Scope) Complete(ctx context.Context) {
 func (s Scope) Post(f func(ctx context.Context)) {
 	p := Pending{ev: s.inv.continuation(s.act)}
 	s.act.mu.Lock()
-	if !s.act.life.ended {
+	if !s.act.lifecycle.ended {
 		s.act.gate.park(p.ev, s.section.live())
 	}
 	s.act.mu.Unlock()
@@ -220,9 +220,9 @@ func (s Scope) Post(f func(ctx context.Context)) {
 }
 
 // isRejection reports whether err guarantees that the operation had no effect.
-func isRefusal(err error) bool {
-	for _, refusal := range []error{actor.ErrRejected, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing} {
-		if errors.Is(err, refusal) {
+func isRejection(err error) bool {
+	for _, rejection := range []error{actor.ErrRejected, actor.ErrNotOwner, actor.ErrOverloaded, actor.ErrStorageFull, actor.ErrClosing} {
+		if errors.Is(err, rejection) {
 			return true
 		}
 	}

@@ -15,31 +15,31 @@ import (
 
 // claimKey reports whether the handler should run. If the idempotency key is already known, it
 // queues the stored response or an error instead. Both reveal state, so they pass the output gate.
-func (w *responseWriter) claim() (run bool) {
+func (w *responseWriter) claimKey() (run bool) {
 	act, key := w.act, w.ev.key
 	if key == nil {
 		return true
 	}
-	before, verdict := keyLookup{act, key}.find()
+	before, verdict := idempotencyLookup{act, key}.find()
 	act.mu.Lock()
-	defer act.pumpAndUnlock()
-	if act.life.ended { // the event has already been failed
+	defer act.flushAndUnlock()
+	if act.lifecycle.ended { // the event has already been failed
 		return false
 	}
-	act.host.events.Idempotency(keyedVerdict(before != nil, verdict))
+	act.host.events.Idempotency(idempotencyOutcome(before != nil, verdict))
 	switch {
 	case before != nil && act.host.fault.Has(fault.EagerReplay):
-		w.answer.push(replay(before))
+		w.pipe.push(replay(before))
 		return false
 	case before != nil || verdict != nil:
-		act.emitLocked(output{ev: w.ev, send: func(err error) {
+		act.emitLocked(gatedOutput{ev: w.ev, send: func(err error) {
 			switch {
 			case err != nil:
-				w.answer.fail(err)
+				w.pipe.fail(err)
 			case verdict != nil:
-				w.answer.fail(verdict)
+				w.pipe.fail(verdict)
 			default:
-				w.answer.push(replay(before))
+				w.pipe.push(replay(before))
 			}
 		}})
 		return false
@@ -50,12 +50,12 @@ func (w *responseWriter) claim() (run bool) {
 }
 
 // replay converts a stored response for a retry.
-func replay(a *idempotency.Response) part {
-	return part{status: a.Status, header: a.ReplayHeader(), body: a.Body, end: true}
+func replay(a *idempotency.Response) responseChunk {
+	return responseChunk{status: a.Status, header: a.ReplayHeader(), body: a.Body, end: true}
 }
 
-// keyedVerdict classifies the result of a lookup for metrics.
-func keyedVerdict(replayed bool, err error) events.IdempotencyOutcome {
+// idempotencyOutcome classifies the result of a lookup for metrics.
+func idempotencyOutcome(replayed bool, err error) events.IdempotencyOutcome {
 	switch {
 	case replayed:
 		return events.IdempotencyReplayed
@@ -76,14 +76,14 @@ func keyedVerdict(replayed bool, err error) events.IdempotencyOutcome {
 
 // idempotencyLookup looks up the key of a request. That request holds the input gate, so no other
 // one starts or ends meanwhile.
-type keyLookup struct {
+type idempotencyLookup struct {
 	act *activation
 	key *idempotency.Key
 }
 
 // find returns the stored response, or the reason to reject the request. If both are nil, the
 // request may run.
-func (l keyLookup) find() (*idempotency.Response, error) {
+func (l idempotencyLookup) find() (*idempotency.Response, error) {
 	act, key := l.act, l.key
 	act.mu.Lock()
 	call := act.writes.Requests.Find(key.Text)
@@ -103,7 +103,7 @@ func (l keyLookup) find() (*idempotency.Response, error) {
 	case err != nil:
 		return nil, act.fault("could not read an idempotency record", err.Error(), "")
 	case !ok:
-		return nil, l.room()
+		return nil, l.reserve()
 	case record.Expires <= time.Now().UnixMilli():
 		return nil, nil
 	}
@@ -111,16 +111,16 @@ func (l keyLookup) find() (*idempotency.Response, error) {
 }
 
 // compare checks the request against an earlier one with the same key.
-func (l keyLookup) compare(fingerprint record.Fingerprint, answer []byte, unanswered error) (*idempotency.Response, error) {
+func (l idempotencyLookup) compare(fingerprint record.Fingerprint, response []byte, errNoResponse error) (*idempotency.Response, error) {
 	switch {
 	case l.key.Fingerprint != fingerprint && !l.act.host.fault.Has(fault.OneFingerprint):
 		return nil, actor.ErrKeyReused
-	case answer == nil && l.act.host.fault.Has(fault.Rerun):
+	case response == nil && l.act.host.fault.Has(fault.Rerun):
 		return nil, nil
-	case answer == nil:
-		return nil, unanswered
+	case response == nil:
+		return nil, errNoResponse
 	}
-	before, err := idempotency.DecodeResponse(answer)
+	before, err := idempotency.DecodeResponse(response)
 	if err != nil {
 		return nil, l.act.fault("could not decode a stored response", err.Error(), "")
 	}
@@ -129,7 +129,7 @@ func (l keyLookup) compare(fingerprint record.Fingerprint, answer []byte, unansw
 
 // injectEarlyResponse is an injected bug: it commits a stored response ahead of the handler's
 // writes.
-func answerEarly(act *activation, b *record.Batch) {
+func injectEarlyResponse(act *activation, b *record.Batch) {
 	if act.host.fault.Has(fault.EarlyResponse) && len(b.Idempotency) > 0 && b.Idempotency[0].Op == record.IdempotencyCompleted {
 		early := &record.Batch{Object: b.Object, Idempotency: b.Idempotency}
 		act.host.committer.write(act.ownership, early, func(error) {})

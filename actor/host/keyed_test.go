@@ -181,7 +181,7 @@ func TestAKeyBelongsToOneRequest(t *testing.T) {
 			}
 			inBubble(t, behavior{serve: keyedRoutes().serve}.class(), func(b *bubble) {
 				if broken {
-					b.Host.Break(fault.OneFingerprint)
+					b.Host.InjectBug(fault.OneFingerprint)
 				}
 				wantVariant(t, checkFingerprint(b), broken)
 			})
@@ -243,7 +243,7 @@ func TestARetryWaitsForItsProof(t *testing.T) {
 			}
 			inBubble(t, behavior{serve: keyedRoutes().serve}.class(), func(b *bubble) {
 				if broken {
-					b.Host.Break(fault.EagerReplay)
+					b.Host.InjectBug(fault.EagerReplay)
 				}
 				b.Committer.Hold()
 				first := b.beginKeyed("k", http.MethodPost, "/add", "")
@@ -282,8 +282,8 @@ func TestACallWithAKeyTakesEffectOnce(t *testing.T) {
 		broken func(h *host.Host)
 	}{
 		{"sound", nil},
-		{"the answer is recorded first", func(h *host.Host) { h.Break(fault.EarlyResponse) }},
-		{"a call that has started runs again", func(h *host.Host) { h.Break(fault.Rerun) }},
+		{"the answer is recorded first", func(h *host.Host) { h.InjectBug(fault.EarlyResponse) }},
+		{"a call that has started runs again", func(h *host.Host) { h.InjectBug(fault.Rerun) }},
 	} {
 		t.Run(variant.name, func(t *testing.T) {
 			if variant.broken != nil {
@@ -488,9 +488,9 @@ func TestAnAnswerThatIsTooLargeToKeep(t *testing.T) {
 		},
 	}.serve}.class()
 	inBubble(t, class, func(b *bubble) {
-		most := strings.Repeat("x", idempotency.MaxResponseBytes)
-		b.wantAnswer("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), most, false)
-		b.wantAnswer("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), most, true)
+		limit := strings.Repeat("x", idempotency.MaxResponseBytes)
+		b.wantAnswer("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), limit, false)
+		b.wantAnswer("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), limit, true)
 		for range 2 {
 			b.wantErr(
 				b.beginKeyed("more", http.MethodPost, fmt.Sprint("/body?n=", idempotency.MaxResponseBytes+1), ""),
@@ -548,15 +548,15 @@ func TestTheBodyOfACallWithAKey(t *testing.T) {
 		}
 		client.Close()
 		b.wantAnswerOf(call, "a slow body", "3 <nil>", false)
-		most := strings.Repeat("x", 1<<20)
-		b.wantAnswerOf(b.beginKeyed("most", http.MethodPost, "/", most), "the longest body", "1048576 <nil>", false)
+		limit := strings.Repeat("x", 1<<20)
+		b.wantAnswerOf(b.beginKeyed("most", http.MethodPost, "/", limit), "the longest body", "1048576 <nil>", false)
 		b.wantAnswerOf(
-			b.beginReader("most", http.MethodPost, "/", io.MultiReader(strings.NewReader(most))), "the same in pieces",
+			b.beginReader("most", http.MethodPost, "/", io.MultiReader(strings.NewReader(limit))), "the same in pieces",
 			"1048576 <nil>", true,
 		)
-		b.wantErr(b.beginKeyed("more", http.MethodPost, "/", most+"x"), "a longer body", actor.ErrKeyedBody)
+		b.wantErr(b.beginKeyed("more", http.MethodPost, "/", limit+"x"), "a longer body", actor.ErrKeyedBody)
 		b.wantErr(
-			b.beginReader("more", http.MethodPost, "/", io.MultiReader(strings.NewReader(most+"x"))), "the same in pieces",
+			b.beginReader("more", http.MethodPost, "/", io.MultiReader(strings.NewReader(limit+"x"))), "the same in pieces",
 			actor.ErrKeyedBody,
 		)
 	})
@@ -668,7 +668,7 @@ func TestTheSweeperTriesAgain(t *testing.T) {
 func TestTheBoundOfRequestKeys(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *bubble) {
-		b.Host.BoundRequestKeys(3, idempotency.MaxBytes)
+		b.Host.LimitIdempotencyKeys(3, idempotency.MaxBytes)
 		for i := range 3 {
 			b.wantAnswer(fmt.Sprint(i), "/add", fmt.Sprint(i+1), false)
 		}
@@ -679,7 +679,7 @@ func TestTheBoundOfRequestKeys(t *testing.T) {
 		}
 		pass(time.Hour + time.Second)
 		b.wantAnswer("more", "/add", "5", false)
-		b.Host.BoundRequestKeys(3, 10)
+		b.Host.LimitIdempotencyKeys(3, 10)
 		b.wantErr(b.beginKeyed("bytes", http.MethodPost, "/add", ""), "a key beyond the bound of bytes", actor.ErrTooManyIdempotencyKeys)
 		b.wantAnswer("more", "/add", "5", true)
 	})

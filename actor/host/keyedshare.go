@@ -8,11 +8,11 @@ import (
 )
 
 // minKeyRetention is the age below which an idempotency record is never evicted.
-const keyedAtLeast = 10 * time.Minute
+const minKeyRetention = 10 * time.Minute
 
 // reserve checks the limits for a new key. If the client is over its share, its oldest records
 // beyond minKeyRetention are deleted in the request's first batch.
-func (l keyLookup) room() error {
+func (l idempotencyLookup) reserve() error {
 	act, host, key, object := l.act, l.act.host, l.key, l.act.target.ID
 	all, err := host.store.IdempotencyTotals(object)
 	if err != nil {
@@ -34,7 +34,7 @@ func (l keyLookup) room() error {
 	if over == 0 {
 		return nil
 	}
-	until := time.Now().Add(host.keys.limits.TTL - keyedAtLeast).UnixMilli()
+	until := time.Now().Add(host.keys.limits.TTL - minKeyRetention).UnixMilli()
 	oldest, err := host.store.OldestKeys(object, key.Client, until, over)
 	if err != nil {
 		return act.fault("could not read a client's idempotency keys", err.Error(), "")

@@ -19,11 +19,11 @@ import (
 
 // An operator clears the keys of an object, for good: it takes new ones, and a call that is
 // repeated runs again. Those of other objects stay.
-func TestClearRequestKeys(t *testing.T) {
+func TestClearIdempotencyKeys(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}}, func(b *bubble) {
 		const keys = 300 // more than go in one batch
-		b.Host.BoundRequestKeys(keys, idempotency.MaxBytes)
+		b.Host.LimitIdempotencyKeys(keys, idempotency.MaxBytes)
 		call := func(object record.Target, key string) error {
 			r := httptest.NewRequest(http.MethodPost, "/add", http.NoBody)
 			r.Header.Set("Idempotency-Key", key)
@@ -42,7 +42,7 @@ func TestClearRequestKeys(t *testing.T) {
 			t.Fatalf("a new key: %v, want no room", err)
 		}
 		before := b.stored("a")
-		if err := b.Host.ClearRequestKeys(context.Background(), b.thing); err != nil {
+		if err := b.Host.ClearIdempotencyKeys(context.Background(), b.thing); err != nil {
 			t.Fatal(err)
 		}
 		b.Restart()
@@ -58,8 +58,8 @@ func TestClearRequestKeys(t *testing.T) {
 			t.Errorf("the count is still %s, want the repeated call to have run", after)
 		}
 		b.Committer.FailOwnership(actor.ErrNotOwner)
-		if err := b.Host.ClearRequestKeys(context.Background(), b.thing); !errors.Is(err, actor.ErrNotOwner) {
-			t.Errorf("ClearRequestKeys at another node = %v, want ErrNotOwner", err)
+		if err := b.Host.ClearIdempotencyKeys(context.Background(), b.thing); !errors.Is(err, actor.ErrNotOwner) {
+			t.Errorf("ClearIdempotencyKeys at another node = %v, want ErrNotOwner", err)
 		}
 	})
 }
@@ -69,8 +69,8 @@ func TestClearRequestKeys(t *testing.T) {
 func TestClientsShareRequestKeys(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
 	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}}, func(b *bubble) {
-		const most = 100
-		b.Host.BoundRequestKeys(most, idempotency.MaxBytes)
+		const limit = 100
+		b.Host.LimitIdempotencyKeys(limit, idempotency.MaxBytes)
 		call := func(client int, key string) error {
 			from := netip.AddrFrom4([4]byte{10, 0, 0, byte(client)})
 			r := httptest.NewRequestWithContext(requestmeta.WithClientIP(context.Background(), from), http.MethodPost, "/add", http.NoBody)
@@ -78,7 +78,7 @@ func TestClientsShareRequestKeys(t *testing.T) {
 			return b.StartRequest(b.thing, r).Err()
 		}
 		use := func(client int) (keys int) {
-			for ; keys < 2*most; keys++ {
+			for ; keys < 2*limit; keys++ {
 				if err := call(client, fmt.Sprint(client, "-", time.Now().Unix(), "-", keys)); errors.Is(err, actor.ErrTooManyIdempotencyKeys) {
 					return keys
 				} else if err != nil {
@@ -111,7 +111,7 @@ func TestClientsShareRequestKeys(t *testing.T) {
 
 // A call that is under way keeps its key when an operator clears those of its object:
 // if its node dies then, the call does not run twice.
-func TestClearRequestKeysLeavesCallsUnderWay(t *testing.T) {
+func TestClearIdempotencyKeysLeavesCallsUnderWay(t *testing.T) {
 	dr := newDoor()
 	r := keyedRoutes()
 	r["/slow"] = func(s actor.State, _ http.ResponseWriter, req *http.Request) error {
@@ -123,7 +123,7 @@ func TestClearRequestKeysLeavesCallsUnderWay(t *testing.T) {
 	inBubble(t, behavior{serve: r.serve}.class(), func(b *bubble) {
 		b.wantAnswer("old", "/add", "1", false)
 		b.beginKeyed("k", http.MethodPost, "/slow", "")
-		if err := b.Host.ClearRequestKeys(context.Background(), b.thing); err != nil {
+		if err := b.Host.ClearIdempotencyKeys(context.Background(), b.thing); err != nil {
 			t.Fatal(err)
 		}
 		b.Crash(nil)

@@ -17,10 +17,10 @@ import (
 const (
 	// barrierTimeout limits how long the barrier stays closed per attempt. A request that runs this
 	// long is slow.
-	shutWait = 500 * time.Millisecond
+	barrierTimeout = 500 * time.Millisecond
 	// Polling intervals while the barrier is closed and open.
-	shutLook = 2 * time.Millisecond
-	openLook = 20 * time.Millisecond
+	closedPollInterval = 2 * time.Millisecond
+	openPollInterval   = 20 * time.Millisecond
 )
 
 // Leave drains a shard before a planned handover. It returns when no request, message or close is
@@ -30,87 +30,87 @@ func (s *Shards) Leave(ctx context.Context, shard uint32) {
 	if s.fault.Has(fault.EarlyHandover) {
 		return
 	}
-	patient, cancel := ctx, context.CancelFunc(func() {})
+	attempts, cancel := ctx, context.CancelFunc(func() {})
 	if end, ok := ctx.Deadline(); ok { // reserve time for a last attempt
-		patient, cancel = context.WithDeadline(ctx, end.Add(-shutWait))
+		attempts, cancel = context.WithDeadline(ctx, end.Add(-barrierTimeout))
 	}
 	defer cancel()
 	returned := make(chan struct{})
 	defer close(returned)
 	for {
-		s.await(patient, shard, openLook, func(busy []*activation) []*activation {
-			return slices.DeleteFunc(busy, func(act *activation) bool { return !takesLong(act, returned) })
+		s.await(attempts, shard, openPollInterval, func(busy []*activation) []*activation {
+			return slices.DeleteFunc(busy, func(act *activation) bool { return !hasSlowHandler(act, returned) })
 		})
-		if s.empty(ctx, shard) || patient.Err() != nil {
+		if s.tryDrain(ctx, shard) || attempts.Err() != nil {
 			return
 		}
-		s.doors.open(shard)
-		breath := time.NewTimer(shutWait) // serve the requests that waited at the barrier
+		s.barriers.open(shard)
+		pause := time.NewTimer(barrierTimeout) // serve the requests that waited at the barrier
 		select {
-		case <-breath.C:
-		case <-patient.Done():
-			breath.Stop()
+		case <-pause.C:
+		case <-attempts.Done():
+			pause.Stop()
 		}
 	}
 }
 
 // tryDrain closes the barrier and reports whether the shard became idle in time. Object calls pass
 // while a handler is at a yield point, because it may be waiting for them.
-func (s *Shards) empty(ctx context.Context, shard uint32) bool {
-	ctx, cancel := context.WithTimeout(ctx, shutWait)
+func (s *Shards) tryDrain(ctx context.Context, shard uint32) bool {
+	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
 	began := time.Now()
-	s.doors.shut(shard, true)
-	return s.await(ctx, shard, shutLook, func(busy []*activation) []*activation {
+	s.barriers.close(shard, true)
+	return s.await(ctx, shard, closedPollInterval, func(busy []*activation) []*activation {
 		outside := false
 		busy = slices.DeleteFunc(busy, func(act *activation) bool {
-			waits, out := underWay(act, began)
+			waits, out := drainStatus(act, began)
 			outside = outside || out
 			return !waits
 		})
-		s.doors.shut(shard, outside)
+		s.barriers.close(shard, outside)
 		return busy
 	})
 }
 
 // await polls until filter keeps none of the shard's activations, and reports false if ctx ends
 // first. It rescans the whole shard only when the previous candidates are done.
-func (s *Shards) await(ctx context.Context, shard uint32, every time.Duration, left func([]*activation) []*activation) bool {
-	look := time.NewTicker(every)
-	defer look.Stop()
-	for busy := left(s.activations.ofShard(shard)); len(busy) > 0; {
+func (s *Shards) await(ctx context.Context, shard uint32, every time.Duration, filter func([]*activation) []*activation) bool {
+	poll := time.NewTicker(every)
+	defer poll.Stop()
+	for busy := filter(s.activations.ofShard(shard)); len(busy) > 0; {
 		select {
-		case <-look.C:
+		case <-poll.C:
 		case <-ctx.Done():
 			return false
 		}
-		if busy = left(busy); len(busy) == 0 {
-			busy = left(s.activations.ofShard(shard))
+		if busy = filter(busy); len(busy) == 0 {
+			busy = filter(s.activations.ofShard(shard))
 		}
 	}
 	return true
 }
 
 // Stay opens the barrier after a completed or cancelled handover.
-func (s *Shards) Stay(shard uint32) { s.doors.open(shard) }
+func (s *Shards) Stay(shard uint32) { s.barriers.open(shard) }
 
 // blocked is handoverBarriers.blocked for the shard of an object.
-func (s *Shards) bars(object actor.ID, client bool) (news <-chan struct{}) {
-	if s.doors.allOpen() {
+func (s *Shards) blocked(object actor.ID, client bool) (changed <-chan struct{}) {
+	if s.barriers.allOpen() {
 		return nil
 	}
-	return s.doors.bars(s.of(object), client)
+	return s.barriers.blocked(s.shardOf(object), client)
 }
 
 // awaitBarrier waits until a request may pass. The error is ErrClosing or ErrCallerLeft.
-func (s *Shards) enter(caller context.Context, object actor.ID, client bool, closing <-chan struct{}) error {
+func (s *Shards) awaitBarrier(caller context.Context, object actor.ID, client bool, closing <-chan struct{}) error {
 	for {
-		news := s.bars(object, client)
-		if news == nil {
+		changed := s.blocked(object, client)
+		if changed == nil {
 			return nil
 		}
 		select {
-		case <-news:
+		case <-changed:
 		case <-closing:
 			return actor.ErrClosing
 		case <-caller.Done():
@@ -130,7 +130,7 @@ func (s *Shards) awaitHandover(ctx context.Context, ev *event) error {
 			wait, socket.paused = socket.paused, nil
 		}
 		if wait == nil {
-			wait = s.bars(act.target.ID, true)
+			wait = s.blocked(act.target.ID, true)
 		}
 		postponed := wait != nil && !act.host.work.isClosing()
 		if ev.progress.postponed {
@@ -159,11 +159,11 @@ func (ev *event) blocksHandover() bool {
 	return ev.kind == events.Request || (ev.kind == events.Message || ev.kind == events.Close) && !ev.progress.postponed
 }
 
-// takesLong reports whether a handler of the activation has run, or a request has waited, for
-// shutWait. It pauses the sockets of such handlers until resume is closed: otherwise a client that
+// hasSlowHandler reports whether a handler of the activation has run, or a request has waited, for
+// barrierTimeout. It pauses the sockets of such handlers until resume is closed: otherwise a client that
 // keeps sending slow messages would never leave a moment for the handover.
-func takesLong(act *activation, resume <-chan struct{}) bool {
-	slow := func(ev *event) bool { return ev.blocksHandover() && time.Since(ev.progress.began) >= shutWait }
+func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
+	slow := func(ev *event) bool { return ev.blocksHandover() && time.Since(ev.progress.began) >= barrierTimeout }
 	act.mu.Lock()
 	for ev := range act.gate.open.all() {
 		if slow(ev) && ev.source.socket != nil {
@@ -171,19 +171,21 @@ func takesLong(act *activation, resume <-chan struct{}) bool {
 		}
 	}
 	act.mu.Unlock()
-	return act.any(slow, func(ev *event) bool { return ev.kind == events.Request && time.Since(ev.progress.posted) >= shutWait })
+	return act.any(slow, func(ev *event) bool {
+		return ev.kind == events.Request && time.Since(ev.progress.posted) >= barrierTimeout
+	})
 }
 
 // drainStatus reports whether the handover must wait for the activation, and whether an event that
 // it waits for is at a yield point. Events that can be rerun count only if they are recent and
 // began before the barrier closed.
-func underWay(act *activation, shut time.Time) (waits, outside bool) {
+func drainStatus(act *activation, shut time.Time) (waits, outside bool) {
 	counts := func(ev *event) bool {
 		began := ev.progress.began
-		return ev.blocksHandover() || ev.isFirst() && !ev.progress.postponed && began.Before(shut) && time.Since(began) < shutWait
+		return ev.blocksHandover() || ev.isFirst() && !ev.progress.postponed && began.Before(shut) && time.Since(began) < barrierTimeout
 	}
 	waits = act.any(counts, func(ev *event) bool { return ev.kind == events.Request })
-	outside = act.any(func(ev *event) bool { return ev.progress.outside && counts(ev) }, func(*event) bool { return false })
+	outside = act.any(func(ev *event) bool { return ev.progress.yielded && counts(ev) }, func(*event) bool { return false })
 	return waits, outside
 }
 

@@ -20,7 +20,7 @@ const (
 var errAdminLevel = errors.New("actor: this operation needs feature level 6; upgrade all nodes and remove --feature-level")
 
 // batchCommitter wraps a Committer and encodes batches for the cluster's feature level.
-type committer struct {
+type batchCommitter struct {
 	Committer
 
 	featureLevel func() int
@@ -29,7 +29,7 @@ type committer struct {
 
 // Commit is [Committer.Commit], but does not report success for a batch that the state store may
 // have skipped because the object is damaged.
-func (c *committer) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
+func (c *batchCommitter) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
 	skips := c.store.SkipCount()
 	c.Committer.Commit(object, ownership, batch, func(err error) {
 		if err == nil && c.store.SkippedSince(object, skips) {
@@ -40,12 +40,12 @@ func (c *committer) Commit(object actor.ID, ownership uint64, batch []byte, done
 }
 
 // write encodes and commits a batch.
-func (c *committer) write(ownership uint64, b *record.Batch, done func(error)) {
+func (c *batchCommitter) write(ownership uint64, b *record.Batch, done func(error)) {
 	c.Commit(b.Object, ownership, c.encode(b), done)
 }
 
 // encode uses the newest format that all nodes can read.
-func (c *committer) encode(b *record.Batch) []byte {
+func (c *batchCommitter) encode(b *record.Batch) []byte {
 	if c.featureLevel() < levelSections {
 		return b.AppendAs(nil, record.BatchVersion1)
 	}
@@ -54,19 +54,19 @@ func (c *committer) encode(b *record.Batch) []byte {
 }
 
 // hasGatewayAcks reports whether batches can record acknowledgements per gateway.
-func (c *committer) marksGateways() bool { return c.featureLevel() >= levelSections }
+func (c *batchCommitter) hasGatewayAcks() bool { return c.featureLevel() >= levelSections }
 
 // hasClassVersions reports whether batches can record the class version.
-func (c *committer) marksVersions() bool { return c.featureLevel() >= levelVersions }
+func (c *batchCommitter) hasClassVersions() bool { return c.featureLevel() >= levelVersions }
 
 // hasPages reports whether batches can have pages.
-func (c *committer) hasPages() bool { return c.featureLevel() >= levelPages }
+func (c *batchCommitter) hasPages() bool { return c.featureLevel() >= levelPages }
 
 // hasAdmin reports whether batches can have checksums and administrative operations.
-func (c *committer) hasAdmin() bool { return c.featureLevel() >= levelAdmin }
+func (c *batchCommitter) hasAdmin() bool { return c.featureLevel() >= levelAdmin }
 
 // levelSuperseded is the feature level at which superseded connections are stored.
 const levelSuperseded = 6
 
 // storesSuperseded reports whether every node can tell a superseded connection from a socket.
-func (c *committer) storesSuperseded() bool { return c.featureLevel() >= levelSuperseded }
+func (c *batchCommitter) storesSuperseded() bool { return c.featureLevel() >= levelSuperseded }

@@ -225,7 +225,7 @@ func TestTheMailboxIsBounded(t *testing.T) {
 			}
 			s = b.Host.Stats()
 			want(t, "events that wait and run", fmt.Sprint(s.Waiting, s.Running), "0 0")
-			want(t, "bytes", b.Host.Held(), int64(0))
+			want(t, "bytes", b.Host.BudgetUsed(), int64(0))
 		})
 	})
 	hold = newDoor()
@@ -238,7 +238,7 @@ func TestTheMailboxIsBounded(t *testing.T) {
 			}
 			synctest.Wait()
 			b.wantErr(b.begin("/", "x"), "the call after 16 MiB", actor.ErrMailboxFull)
-			want(t, "bytes", b.Host.Held(), 16<<20)
+			want(t, "bytes", b.Host.BudgetUsed(), 16<<20)
 			hold.open()
 		})
 	})
@@ -298,7 +298,7 @@ func TestTheBytesOfANodeAreBounded(t *testing.T) {
 		_, err := stub(t, s, "b").Do(r.Context(), request("GET", "/", nil))
 		wantErr(t, "Do", err, actor.ErrOverloaded)
 	}}.class()
-	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class, "Asker": asker}, Ledger: membudget.New(1 << 20)}
+	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class, "Asker": asker}, Budget: membudget.New(1 << 20)}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		s := b.NewGateway().Dial(b.thing, "/socket")
 		b.Committer.Hold()
@@ -320,7 +320,7 @@ func TestTheBytesOfANodeAreBounded(t *testing.T) {
 		b.Committer.Release()
 		b.wantBody(writing, "the call that sent", "")
 		want(t, "messages", len(s.Received()), 2)
-		want(t, "bytes", b.Host.Held(), int64(0))
+		want(t, "bytes", b.Host.BudgetUsed(), int64(0))
 		f = nil
 		b.wantBody(b.StartCall(b.Target("Thing", "b"), "GET", "/", ""), "a call afterwards", "")
 	})

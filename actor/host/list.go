@@ -16,21 +16,21 @@ func (s *Storage) listTagged(ctx context.Context, opt actor.ListOptions) ([]acto
 	}
 	act := s.act
 	act.mu.Lock()
-	_, err = act.enterLocked(ctx)
+	_, err = act.holderLocked(ctx)
 	if err != nil {
 		act.mu.Unlock()
 		return nil, err
 	}
 	writes, hidden := act.writes.WritesIn(r)
 	act.mu.Unlock()
-	m := merge{writes: writes, reverse: opt.Reverse, limit: opt.Limit}
+	m := listMerger{writes: writes, reverse: opt.Reverse, limit: opt.Limit}
 	if !hidden && (!r.HasTo || r.From < r.To) {
 		if err := act.host.store.List(act.target.ID, r, m.stored); err != nil {
 			return nil, act.storageFailed(err)
 		}
 	}
 	for !m.full && len(m.writes) > 0 {
-		m.take()
+		m.consumeWrite()
 	}
 	if m.bytes > actor.MaxListBytes {
 		return nil, actor.ErrListTooLarge
@@ -39,7 +39,7 @@ func (s *Storage) listTagged(ctx context.Context, opt actor.ListOptions) ([]acto
 }
 
 // listMerger merges two sorted sequences into the result of List.
-type merge struct {
+type listMerger struct {
 	writes  []record.Write // remaining buffered writes, ascending by key
 	reverse bool
 	limit   int
@@ -50,7 +50,7 @@ type merge struct {
 }
 
 // stored consumes the next stored entry, and reports whether to continue.
-func (m *merge) stored(key string, value []byte) bool {
+func (m *listMerger) stored(key string, value []byte) bool {
 	for len(m.writes) > 0 && !m.full {
 		order := strings.Compare(m.next().Key, key)
 		if m.reverse {
@@ -59,7 +59,7 @@ func (m *merge) stored(key string, value []byte) bool {
 		if order > 0 {
 			break
 		}
-		m.take()
+		m.consumeWrite()
 		if order == 0 {
 			return !m.full
 		}
@@ -70,14 +70,14 @@ func (m *merge) stored(key string, value []byte) bool {
 	return !m.full
 }
 
-func (m *merge) next() record.Write {
+func (m *listMerger) next() record.Write {
 	if m.reverse {
 		return m.writes[len(m.writes)-1]
 	}
 	return m.writes[0]
 }
 
-func (m *merge) take() {
+func (m *listMerger) consumeWrite() {
 	w := m.next()
 	if m.reverse {
 		m.writes = m.writes[:len(m.writes)-1]
@@ -89,7 +89,7 @@ func (m *merge) take() {
 	}
 }
 
-func (m *merge) add(key string, value []byte) {
+func (m *listMerger) add(key string, value []byte) {
 	m.entries = append(m.entries, actor.Entry{Key: key, Value: append([]byte(nil), value...)})
 	m.bytes += len(key) + len(value)
 	m.full = m.bytes > actor.MaxListBytes || (m.limit > 0 && len(m.entries) >= m.limit)

@@ -8,23 +8,23 @@ import (
 )
 
 // socketListener is the callback registered by ClientSocket.Listen.
-type listener struct {
-	hear    func(ctx context.Context, m actor.Message, err error)
-	section *section // in which Listen was called
-	posted  bool     // an event is pending, or the final one has run; guarded by ClientSocket.mu
+type socketListener struct {
+	receive func(ctx context.Context, m actor.Message, err error)
+	section *criticalSection // in which Listen was called
+	posted  bool             // an event is pending, or the final one has run; guarded by ClientSocket.mu
 }
 
 // Listen implements actor.ClientSocket.
-func (c *ClientSocket) Listen(ctx context.Context, hear func(ctx context.Context, m actor.Message, err error)) error {
+func (c *ClientSocket) Listen(ctx context.Context, receive func(ctx context.Context, m actor.Message, err error)) error {
 	c.act.mu.Lock()
-	_, err := c.act.enterLocked(ctx)
+	_, err := c.act.holderLocked(ctx)
 	c.act.mu.Unlock()
 	if err != nil {
 		return err
 	}
 	c.mu.Lock()
 	if c.listener == nil {
-		c.listener = &listener{hear: hear, section: sectionOf(ctx)}
+		c.listener = &socketListener{receive: receive, section: sectionOf(ctx)}
 	}
 	c.mu.Unlock()
 	c.wakeListener()
@@ -46,7 +46,7 @@ func (c *ClientSocket) wakeListener() {
 	scope := Scope{act: c.act, inv: &invocation{trigger: events.Task, completed: true}, section: l.section}
 	scope.Post(func(ctx context.Context) {
 		m, _, err := c.next()
-		l.hear(ctx, m, err)
+		l.receive(ctx, m, err)
 		c.mu.Lock()
 		l.posted = err != nil
 		c.mu.Unlock()

@@ -19,7 +19,7 @@ func TestALossAndTheAnswersOfItsBatches(t *testing.T) {
 		actortest.Apply: nil, actortest.Reject: actor.ErrRejected,
 		actortest.UnknownApplied: actor.ErrOutcomeUnknown, actortest.UnknownDropped: actor.ErrOutcomeUnknown,
 	}
-	for fate, told := range fates {
+	for fate, notify := range fates {
 		for _, answersFirst := range []bool{true, false} {
 			t.Run(fmt.Sprintf("fate %d, answers first %t", fate, answersFirst), func(t *testing.T) {
 				inBubble(t, behavior{serve: routes{"/put": put}.serve}.class(), func(b *bubble) {
@@ -41,8 +41,8 @@ func TestALossAndTheAnswersOfItsBatches(t *testing.T) {
 						answer()
 						end()
 						b.wantErr(calls[0], "the batch before", nil)
-						b.wantErr(calls[1], "the batch itself", told)
-						b.wantErr(calls[2], "the batch behind", told)
+						b.wantErr(calls[1], "the batch itself", notify)
+						b.wantErr(calls[2], "the batch behind", notify)
 					} else {
 						end()
 						answer()

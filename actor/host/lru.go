@@ -7,12 +7,12 @@ type lruEntry struct {
 	act        *activation
 	prev, next *lruEntry
 	used       time.Time // end of its last event
-	looked     time.Time // when the sweeper last found it busy
+	checked    time.Time // when the sweeper last found it busy
 }
 
 func (e *lruEntry) since() time.Time {
-	if e.looked.After(e.used) {
-		return e.looked
+	if e.checked.After(e.used) {
+		return e.checked
 	}
 	return e.used
 }

@@ -10,16 +10,16 @@ import (
 // against its limits. It is guarded by activation.mu.
 type mailbox struct {
 	waiting  queue[*event]
-	sections *sections // nil unless a critical section or a reload holds events back
-	lanes    lanes
-	events   int    // number of unstarted events
-	bytes    int64  // their total size
-	space    signal // capacity was freed
+	sections *sectionRoot // nil unless a critical section or a reload holds events back
+	lanes    socketLanes
+	events   int       // number of unstarted events
+	bytes    int64     // their total size
+	space    condition // capacity was freed
 }
 
 // wait queues an event for the gate, or holds it back while a critical section excludes it.
 func (m *mailbox) wait(ev *event) {
-	if m.sections.lets(ev) {
+	if m.sections.allows(ev) {
 		m.waiting.push(ev)
 	} else {
 		m.sections.held.push(ev)
@@ -28,8 +28,8 @@ func (m *mailbox) wait(ev *event) {
 
 // full returns nil if an event fits, or else a channel that is closed when there may be room. Any
 // size fits if no bytes are queued.
-func (m *mailbox) full(size int64, most int) <-chan struct{} {
-	if m.events >= most || m.bytes > 0 && m.bytes+size > maxMailboxBytes {
+func (m *mailbox) full(size int64, limit int) <-chan struct{} {
+	if m.events >= limit || m.bytes > 0 && m.bytes+size > maxMailboxBytes {
 		return m.space.waitLocked()
 	}
 	return nil
@@ -50,7 +50,7 @@ func (m *mailbox) add(ev *event) {
 // count against the limits, or they could keep out the messages that they wait for. The gateway's
 // window limits them.
 func (m *mailbox) pause(conn actor.SocketID) {
-	paused := &lane{paused: true}
+	paused := &socketLane{paused: true}
 	if old := m.lanes[conn]; old != nil {
 		queues := []*queue[*event]{&m.waiting, &old.waiting}
 		if m.sections != nil {
@@ -68,7 +68,7 @@ func (m *mailbox) pause(conn actor.SocketID) {
 		}
 	}
 	if m.lanes == nil {
-		m.lanes = make(lanes)
+		m.lanes = make(socketLanes)
 	}
 	m.lanes[conn] = paused
 }
@@ -86,7 +86,7 @@ func (m *mailbox) unpause(conn actor.SocketID) {
 }
 
 // pushFront queues events of size zero ahead of all others.
-func (m *mailbox) precede(first []*event) {
+func (m *mailbox) pushFront(first []*event) {
 	m.events += len(first)
 	for _, ev := range append(first, m.waiting.takeAll()...) {
 		m.waiting.push(ev)

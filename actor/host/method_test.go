@@ -99,32 +99,32 @@ func TestMethodsOfAClass(t *testing.T) {
 			{"POST", "/join", `{"Player":"grace"}`, `409 {"error":{"code":"quiz_full","message":"The quiz has 2 players.","id":""}}`},
 			{
 				"POST", "/join", `{"Player":1}`,
-				`400 {"error":{"code":"bad_argument","message":"The argument does not fit the method: field \"Player\" is a JSON number, want string.","id":""}}`,
+				`400 {"error":{"code":"bad_argument","message":"Invalid argument: field \"Player\" is a JSON number, want string.","id":""}}`,
 			},
 			{
 				"POST", "/join", `5`,
-				`400 {"error":{"code":"bad_argument","message":"The argument does not fit the method: it is a JSON number, want object.","id":""}}`,
+				`400 {"error":{"code":"bad_argument","message":"Invalid argument: it is a JSON number, want object.","id":""}}`,
 			},
 			{
 				"POST", "/join", `{"Plaer":"x"}`,
-				`400 {"error":{"code":"bad_argument","message":"The argument does not fit the method: unknown field \"Plaer\".","id":""}}`,
+				`400 {"error":{"code":"bad_argument","message":"Invalid argument: unknown field \"Plaer\".","id":""}}`,
 			},
 			{
 				"POST", "/join", `{} {}`,
-				`400 {"error":{"code":"bad_argument","message":"The argument does not fit the method: there is more behind the value.","id":""}}`,
+				`400 {"error":{"code":"bad_argument","message":"Invalid argument: unexpected data after the value.","id":""}}`,
 			},
 			{
 				"POST", "/join", `{"Player":`,
-				`400 {"error":{"code":"bad_argument","message":"The argument does not fit the method: unexpected EOF.","id":""}}`,
+				`400 {"error":{"code":"bad_argument","message":"Invalid argument: unexpected EOF.","id":""}}`,
 			},
-			{"GET", "/join", ``, `405 {"error":{"code":"method_not_allowed","message":"A method is called by POST.","id":""}}`},
+			{"GET", "/join", ``, `405 {"error":{"code":"method_not_allowed","message":"Use POST to call a method.","id":""}}`},
 			{
 				"POST", "/leave", ``,
-				`404 {"error":{"code":"unknown_method","message":"The class has no method of that name. It has: [\"broken\" \"invite\" \"join\" \"wake\"].","id":""}}`,
+				`404 {"error":{"code":"unknown_method","message":"Unknown method. Available methods: [\"broken\" \"invite\" \"join\" \"wake\"].","id":""}}`,
 			},
 			{
 				"POST", "/join/", ``,
-				`404 {"error":{"code":"unknown_method","message":"The class has no method of that name. It has: [\"broken\" \"invite\" \"join\" \"wake\"].","id":""}}`,
+				`404 {"error":{"code":"unknown_method","message":"Unknown method. Available methods: [\"broken\" \"invite\" \"join\" \"wake\"].","id":""}}`,
 			},
 			{"POST", "/invite", `{"Player":"bob"}`, `200 {"Players":["bob"]}`},
 			{"POST", "/invite", `{"Player":"eve"}`, `200 {"Players":["bob","eve"]}`},
@@ -183,7 +183,7 @@ func TestMistakesInMethodsAreFoundAtTheStart(t *testing.T) {
 	start := func(context.Context, actor.State) (page, error) { return page{}, nil }
 	class := actor.ClassOf(start, actor.Method("title", page.title), actor.Method("title", page.title), actor.Method("a/b", page.title))
 	_, err := host.New(host.Config{Classes: map[string]actor.Class{"Page": class}, Secret: make([]byte, record.IDSecretBytes)})
-	if err == nil || !strings.Contains(err.Error(), `"title" is there twice`) || !strings.Contains(err.Error(), `"a/b"`) {
+	if err == nil || !strings.Contains(err.Error(), `"title" is declared twice`) || !strings.Contains(err.Error(), `"a/b"`) {
 		t.Errorf("NewHost = %v, want both mistakes", err)
 	}
 }

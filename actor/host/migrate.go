@@ -25,7 +25,7 @@ func (e *VersionError) Unwrap() error { return actor.ErrOverloaded }
 
 // migrate runs Class.Migrate if needed, and seals its writes in one batch with the new version. It
 // reports whether the activation continues.
-func (s *starting) migrate(ctx context.Context) bool {
+func (s *activationStartup) migrate(ctx context.Context) bool {
 	act, ev := s.act, s.event
 	act.mu.Lock()
 	from, due := act.writes.NeedsMigration(act.class.Version)
@@ -52,7 +52,7 @@ func (s *starting) migrate(ctx context.Context) bool {
 	act.seal(ev)
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if act.life.ended {
+	if act.lifecycle.ended {
 		err = actor.ErrEnded
 	}
 	return err == nil

@@ -58,11 +58,11 @@ func (act *activation) multicastLocked(ev *event, message *record.Frame, opt act
 			gateways = append(gateways, gateway)
 		}
 	}
-	if act.retainsFramesLocked() && !act.roomLocked(growth) {
+	if act.retainsFramesLocked() && !act.hasRoomLocked(growth) {
 		return actor.ErrBatchTooLarge
 	}
 	for i, gateway := range gateways {
-		act.frameLocked(ev, gateway, frames[i])
+		act.sendFrameLocked(ev, gateway, frames[i])
 	}
 	act.host.events.Broadcast(act.class.name)
 	return nil

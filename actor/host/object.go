@@ -6,7 +6,7 @@ import (
 
 // unwrapObject returns the value that may implement the optional handler interfaces. actor.ClassOf
 // wraps that value.
-func made(object http.Handler) any {
+func unwrapObject(object http.Handler) any {
 	if wrapped, ok := object.(interface{ Unwrap() any }); ok {
 		return wrapped.Unwrap()
 	}

@@ -17,7 +17,7 @@ const overloadedRetry = 100 * time.Millisecond
 
 // errLocked ends an activation so that an operator can change its object. Queued events move to the
 // next activation.
-var errLocked = fmt.Errorf("%w: an operator is changing its storage", errRenewed)
+var errLocked = fmt.Errorf("%w: an operator is changing its storage", errReloaded)
 
 // objectLock serializes an administrative write with the activations of its object. An activation
 // caches stored state and encodes pages as patches against it, so nothing else may change that state
@@ -32,7 +32,7 @@ type objectLock struct {
 }
 
 // lockObject ends the object's activation and returns the lock, which the caller must release. If
-// graceful is set, running handlers first get the time that [Host.Renew] gives them.
+// graceful is set, running handlers first get the time that [Host.Reload] gives them.
 func (h *Host) lockObject(ctx context.Context, object actor.ID, graceful bool) (_ *objectLock, err error) {
 	act, err := h.activations.lock(ctx, object)
 	if err != nil {
@@ -60,11 +60,11 @@ func (act *activation) endForOperator(ctx context.Context, graceful bool) error 
 	act.mu.Unlock()
 	if graceful && started {
 		act.state.Reload()
-	} else if err := act.host.work.background(func() { act.end(errLocked, nil) }); err != nil {
+	} else if err := act.host.work.trySpawn(func() { act.end(errLocked, nil) }); err != nil {
 		return err
 	}
 	select {
-	case <-act.life.settled:
+	case <-act.lifecycle.settled:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -84,9 +84,9 @@ func (l *objectLock) propose(b *record.Batch) <-chan error {
 	h, outcome := l.host, make(chan error, 1)
 	data := h.committer.encode(b)
 	l.refs.Add(1)
-	h.ledger.Add(membudget.Objects, int64(len(data)))
+	h.budget.Add(membudget.Objects, int64(len(data)))
 	h.committer.Commit(l.object, l.ownership, data, func(err error) {
-		h.ledger.Add(membudget.Objects, -int64(len(data)))
+		h.budget.Add(membudget.Objects, -int64(len(data)))
 		l.release()
 		outcome <- err
 	})

@@ -9,8 +9,8 @@ type openEvents struct {
 }
 
 // eventLinks links an event into openEvents.
-type neighbours struct {
-	before, after *event
+type eventLinks struct {
+	prev, next *event
 }
 
 func (o *openEvents) empty() bool { return o.first == nil }
@@ -18,28 +18,28 @@ func (o *openEvents) empty() bool { return o.first == nil }
 func (o *openEvents) add(ev *event) {
 	if o.first == nil {
 		o.first = ev
-		ev.open = neighbours{ev, ev}
+		ev.links = eventLinks{ev, ev}
 		return
 	}
-	last := o.first.open.before
-	ev.open = neighbours{last, o.first}
-	last.open.after = ev
-	o.first.open.before = ev
+	last := o.first.links.prev
+	ev.links = eventLinks{last, o.first}
+	last.links.next = ev
+	o.first.links.prev = ev
 }
 
 // remove does nothing if ev is not in the list.
 func (o *openEvents) remove(ev *event) {
-	before, after := ev.open.before, ev.open.after
+	before, after := ev.links.prev, ev.links.next
 	if after == nil {
 		return
 	}
-	ev.open = neighbours{}
+	ev.links = eventLinks{}
 	if after == ev {
 		o.first = nil
 		return
 	}
-	before.open.after = after
-	after.open.before = before
+	before.links.next = after
+	after.links.prev = before
 	if o.first == ev {
 		o.first = after
 	}
@@ -49,7 +49,7 @@ func (o *openEvents) remove(ev *event) {
 func (o *openEvents) all() iter.Seq[*event] {
 	return func(yield func(*event) bool) {
 		for ev := o.first; ev != nil; {
-			next := ev.open.after
+			next := ev.links.next
 			if next == o.first {
 				next = nil
 			}
@@ -61,9 +61,9 @@ func (o *openEvents) all() iter.Seq[*event] {
 	}
 }
 
-func (o *openEvents) any(is func(ev *event) bool) bool {
+func (o *openEvents) any(match func(ev *event) bool) bool {
 	for ev := range o.all() {
-		if is(ev) {
+		if match(ev) {
 			return true
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // emitLocked queues an output, which depends on the current batch if that has writes, and otherwise
 // on the last sealed one. The activation must not have ended, and the caller must unlock with
 // flushAndUnlock.
-func (act *activation) emitLocked(o output) {
+func (act *activation) emitLocked(o gatedOutput) {
 	o.dep, o.proved = act.writes.Dependency()
 	o.proved = o.proved || act.host.fault.Has(fault.NoOwnershipProof)
 	act.outputs.queue.push(o)
@@ -23,18 +23,18 @@ func (act *activation) emitLocked(o output) {
 // it is an outgoing call.
 func (act *activation) emit(ctx context.Context, sideEffect bool, send func(err error)) error {
 	act.mu.Lock()
-	defer act.pumpAndUnlock()
-	ev, err := act.enterLocked(ctx)
+	defer act.flushAndUnlock()
+	ev, err := act.holderLocked(ctx)
 	if err != nil {
 		return err
 	}
-	if ev.effects.whole() {
+	if ev.effects.inTransaction() {
 		return actor.ErrInTransaction
 	}
 	if sideEffect {
 		ev.beginSideEffectLocked()
 	}
-	act.emitLocked(output{ev: ev, acts: sideEffect, send: send})
+	act.emitLocked(gatedOutput{ev: ev, sideEffect: sideEffect, send: send})
 	return nil
 }
 
@@ -56,14 +56,14 @@ func (act *activation) yieldUntilCommitted(ctx context.Context, sideEffect bool,
 // flushAndUnlock sends the outputs that are ready, releases mu, and removes a settled activation
 // from the table. Code that may have queued or unblocked an output must unlock with it. One
 // goroutine sends at a time, and releases mu around each send or proof.
-func (act *activation) pumpAndUnlock() {
+func (act *activation) flushAndUnlock() {
 	if !act.outputs.sending {
 		act.outputs.sending = true
-		for act.pumpLocked() {
+		for act.flushOneLocked() {
 		}
 		act.outputs.sending = false
 	}
-	removes := act.life.settle(act.outputs.idle()) && act.gate.stuck == nil && act.life.remove()
+	removes := act.lifecycle.settle(act.outputs.idle()) && act.gate.stuck == nil && act.lifecycle.remove()
 	act.mu.Unlock()
 	if removes {
 		act.host.activations.remove(act)
@@ -71,42 +71,42 @@ func (act *activation) pumpAndUnlock() {
 }
 
 // flushOneLocked advances the first output, and reports whether it made progress.
-func (act *activation) pumpLocked() bool {
+func (act *activation) flushOneLocked() bool {
 	committed := act.writes.Committed()
 	if act.host.fault.Has(fault.NoOutputGate) {
 		committed = math.MaxUint64
 	}
 	switch act.outputs.next(committed) {
-	case stepSend:
-		out := act.outputs.take()
-		if out.acts {
-			act.gate.share(0)
+	case outputSend:
+		out := act.outputs.dequeue()
+		if out.sideEffect {
+			act.gate.shareEffect(0)
 		}
 		act.mu.Unlock()
 		out.send(nil)
 		act.mu.Lock()
-	case stepProve:
+	case outputProve:
 		// Only a batch sealed after the output was queued proves ownership. An earlier batch may
 		// have committed, and the shard moved, before the event began.
 		if act.outputs.proved == nil { // cached to avoid an allocation per output
-			act.outputs.proved = act.proofAnswered
+			act.outputs.proved = act.onProof
 		}
 		proved := act.outputs.prove(act.host.fault.Has(fault.ReorderOutputs))
 		act.mu.Unlock()
 		act.host.committer.Prove(act.target.ID, act.ownership, proved)
 		act.mu.Lock()
-	case stepNone:
+	case outputWait:
 		return false
 	}
 	return true
 }
 
 // onProof handles the result of Committer.Prove. A failure fences the activation.
-func (act *activation) proofAnswered(err error) {
+func (act *activation) onProof(err error) {
 	act.mu.Lock()
-	act.outputs.answered(err == nil)
-	act.pumpAndUnlock()
+	act.outputs.proofDone(err == nil)
+	act.flushAndUnlock()
 	if err != nil {
-		act.lose(err, 0)
+		act.fence(err, 0)
 	}
 }

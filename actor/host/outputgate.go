@@ -6,49 +6,49 @@ import "slices"
 // its batch has committed and this node is known to have owned the object after the output was
 // queued. It is guarded by activation.mu.
 type outputGate struct {
-	queue   queue[output]
-	lost    loss
+	queue   queue[gatedOutput]
+	lost    commitFailure
 	sending bool        // a goroutine is in flushAndUnlock
 	proving int32       // outputs covered by the proof in flight; 0 if there is none
 	proved  func(error) // cached activation.onProof
 }
 
 // gatedOutput is a response, frame or call that waits for batch dep to commit.
-type output struct {
-	dep    uint64
-	ev     *event
-	proved bool            // ownership is proved, or the commit of dep will prove it
-	acts   bool            // once it is sent, the invocation can no longer be rejected
-	send   func(err error) // must not block; gets an error if the output is dropped
+type gatedOutput struct {
+	dep        uint64
+	ev         *event
+	proved     bool            // ownership is proved, or the commit of dep will prove it
+	sideEffect bool            // once it is sent, the invocation can no longer be rejected
+	send       func(err error) // must not block; gets an error if the output is dropped
 }
 
 // outputAction is the next step for the first queued output.
-type step int
+type outputAction int
 
 const (
-	stepNone  step = iota // the queue is empty or blocked
-	stepProve             // request an ownership proof
-	stepSend              // send the output
+	outputWait  outputAction = iota // the queue is empty or blocked
+	outputProve                     // request an ownership proof
+	outputSend                      // send the output
 )
 
-func (g *outputGate) next(committed uint64) step {
+func (g *outputGate) next(committed uint64) outputAction {
 	o := g.queue.peek()
 	switch {
 	case o == nil || o.dep > committed || g.lost.covers(o.dep):
-		return stepNone
+		return outputWait
 	case o.proved:
-		return stepSend
+		return outputSend
 	case g.proving > 0:
-		return stepNone
+		return outputWait
 	default:
-		return stepProve
+		return outputProve
 	}
 }
 
 // dequeue removes the first output, which the caller must send.
-func (g *outputGate) take() output {
+func (g *outputGate) dequeue() gatedOutput {
 	o := g.queue.pop()
-	o.ev.escaped = o.ev.escaped || o.acts
+	o.ev.escaped = o.ev.escaped || o.sideEffect
 	return o
 }
 
@@ -56,8 +56,8 @@ func (g *outputGate) take() output {
 func (g *outputGate) idle() bool { return g.queue.len() == 0 && !g.sending }
 
 // prove starts a proof that covers all queued outputs, and returns its callback. reorder injects
-// the bug fault.Reordered.
-func (g *outputGate) prove(reorder bool) (answer func(error)) {
+// the bug fault.ReorderOutputs.
+func (g *outputGate) prove(reorder bool) (done func(error)) {
 	g.proving = int32(g.queue.len())
 	if reorder {
 		g.queue.push(g.queue.pop())
@@ -67,7 +67,7 @@ func (g *outputGate) prove(reorder bool) (answer func(error)) {
 
 // proofDone applies the result of a proof. Since prove, the queue has only been appended to or
 // permanently emptied.
-func (g *outputGate) answered(good bool) {
+func (g *outputGate) proofDone(good bool) {
 	served := g.queue.all()
 	served = served[:min(int(g.proving), len(served))]
 	g.proving = 0
@@ -80,7 +80,7 @@ func (g *outputGate) answered(good bool) {
 
 // detachFrom makes outputs depend on the previous batch, because a rollback has emptied the current
 // one and it will not be sealed.
-func (g *outputGate) loosen(current uint64) {
+func (g *outputGate) detachFrom(current uint64) {
 	all := g.queue.all()
 	for i := range all {
 		if o := &all[i]; o.dep >= current {
@@ -91,22 +91,22 @@ func (g *outputGate) loosen(current uint64) {
 
 // fence blocks the outputs that depend on batch or a later one. It reports false if they were
 // already blocked.
-func (g *outputGate) lose(cause error, batch uint64) bool {
+func (g *outputGate) fence(cause error, batch uint64) bool {
 	if g.lost.covers(batch) {
 		return false
 	}
-	g.lost = loss{cause: cause, batch: batch}
+	g.lost = commitFailure{cause: cause, batch: batch}
 	return true
 }
 
 // drop removes and returns the outputs that depend on failed or unsealed batches. The others may
 // still be sent, so their side effects count as escaped.
-func (g *outputGate) drop(current uint64) (dropped []output) {
+func (g *outputGate) drop(current uint64) (dropped []gatedOutput) {
 	for _, o := range g.queue.takeAll() {
 		if g.lost.covers(o.dep) || o.dep >= current {
 			dropped = append(dropped, o)
 		} else {
-			o.ev.escaped = o.ev.escaped || o.acts
+			o.ev.escaped = o.ev.escaped || o.sideEffect
 			g.queue.push(o)
 		}
 	}
@@ -114,20 +114,20 @@ func (g *outputGate) drop(current uint64) (dropped []output) {
 }
 
 // hasSideEffects reports whether any queued output has a side effect.
-func (g *outputGate) acts() bool {
-	return slices.ContainsFunc(g.queue.all(), func(o output) bool { return o.acts })
+func (g *outputGate) hasSideEffects() bool {
+	return slices.ContainsFunc(g.queue.all(), func(o gatedOutput) bool { return o.sideEffect })
 }
 
 // any reports whether the event of a queued output satisfies match.
-func (g *outputGate) any(of func(ev *event) bool) bool {
-	return slices.ContainsFunc(g.queue.all(), func(o output) bool { return of(o.ev) })
+func (g *outputGate) any(match func(ev *event) bool) bool {
+	return slices.ContainsFunc(g.queue.all(), func(o gatedOutput) bool { return match(o.ev) })
 }
 
 // commitFailure is the reason why an activation was fenced. The zero value means no failure.
-type loss struct {
+type commitFailure struct {
 	cause error
 	batch uint64 // the first failed batch; 0 if ownership was lost
 }
 
 // covers reports whether batch is the failed batch or a later one.
-func (l loss) covers(batch uint64) bool { return l.cause != nil && batch >= l.batch }
+func (l commitFailure) covers(batch uint64) bool { return l.cause != nil && batch >= l.batch }

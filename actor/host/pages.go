@@ -28,7 +28,7 @@ func (s *State) Pages() Pages { return Pages{s.act} }
 func (p Pages) Undone(ctx context.Context) (uint32, error) {
 	p.act.mu.Lock()
 	defer p.act.mu.Unlock()
-	if _, err := p.act.enterLocked(ctx); err != nil {
+	if _, err := p.act.holderLocked(ctx); err != nil {
 		return 0, err
 	}
 	return p.act.writes.PageRollbacks(), nil
@@ -41,7 +41,7 @@ func (p Pages) Read(ctx context.Context, number uint32) ([]byte, error) {
 	}
 	act := p.act
 	act.mu.Lock()
-	_, err := act.enterLocked(ctx)
+	_, err := act.holderLocked(ctx)
 	if err != nil {
 		act.mu.Unlock()
 		return nil, err
@@ -76,14 +76,14 @@ func (p Pages) Write(ctx context.Context, pages []Page) error {
 	}
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if _, err := act.enterLocked(ctx); err != nil {
+	if _, err := act.holderLocked(ctx); err != nil {
 		return err
 	}
 	growth := 0
 	for _, page := range pages {
 		growth += act.writes.PageGrowth(act.writes.StoredPage(page.Number), page.Data)
 	}
-	if !act.roomLocked(growth) {
+	if !act.hasRoomLocked(growth) {
 		return actor.ErrBatchTooLarge
 	}
 	for i, page := range pages {

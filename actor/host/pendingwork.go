@@ -18,7 +18,7 @@ func (s *State) Pending(ctx context.Context) (actor.Pending, error) {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	by, err := act.enterLocked(ctx)
+	by, err := act.holderLocked(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func (s *State) Pending(ctx context.Context) (actor.Pending, error) {
 func (p *Pending) Resume(f func(ctx context.Context)) {
 	act := p.ev.act
 	act.mu.Lock()
-	if !p.ev.progress.parked || p.ev.body != nil || act.life.ended {
+	if !p.ev.progress.parked || p.ev.body != nil || act.lifecycle.ended {
 		act.mu.Unlock()
 		return
 	}
@@ -53,14 +53,14 @@ func (p *Pending) Resume(f func(ctx context.Context)) {
 		f(ctx)
 	}
 	act.gate.mailbox.wait(p.ev)
-	act.grantOutsideAndUnlock()
+	act.grantUntrackedAndUnlock()
 }
 
 // Await implements actor.Pending.
 func (p *Pending) Await(ctx context.Context) error {
 	act := p.ev.act
 	act.mu.Lock()
-	ev, err := act.enterLocked(ctx)
+	ev, err := act.holderLocked(ctx)
 	if err != nil {
 		act.mu.Unlock()
 		return err
@@ -72,52 +72,52 @@ func (p *Pending) Await(ctx context.Context) error {
 	if p.done == nil {
 		p.done = make(chan struct{})
 	}
-	ev.progress.shares, act.gate.shared = true, true
+	ev.progress.awaiting, act.gate.hasAwaiters = true, true
 	act.mu.Unlock()
-	if _, err := act.leave(ctx); err != nil {
+	if _, err := act.yield(ctx); err != nil {
 		return err
 	}
 	select {
 	case <-p.done:
-		return ev.comeBack()
-	case <-act.life.done:
+		return ev.reacquire()
+	case <-act.lifecycle.done:
 		return actor.ErrEnded
 	}
 }
 
 // Done implements actor.Pending.
-func (p *Pending) Done() <-chan struct{} { return p.ev.act.life.done }
+func (p *Pending) Done() <-chan struct{} { return p.ev.act.lifecycle.done }
 
 // park registers an open event that waits without a goroutine.
-func (g *gate) park(ev *event, of *section) {
+func (g *inputGate) park(ev *event, of *criticalSection) {
 	g.parked++
 	now := time.Now()
-	ev.progress = progress{posted: now, began: now, outside: true, parked: true, section: of}
+	ev.progress = eventProgress{posted: now, began: now, yielded: true, parked: true, section: of}
 	g.open.add(ev)
 }
 
 // unpark undoes park, and finishes the event if it has no body to run.
-func (g *gate) unpark(ev *event) {
+func (g *inputGate) unpark(ev *event) {
 	g.parked--
 	ev.progress.parked = false
 	if ev.body == nil {
-		ev.progress.over = true
+		ev.progress.finished = true
 		g.open.remove(ev)
 	}
 }
 
 // shareEffect attributes an effect to every event in Pending.Await: a sealed batch or, if batch is
 // 0, a side effect.
-func (g *gate) share(batch uint64) {
-	if !g.shared {
+func (g *inputGate) shareEffect(batch uint64) {
+	if !g.hasAwaiters {
 		return
 	}
-	g.shared = false
+	g.hasAwaiters = false
 	for ev := range g.open.all() {
-		if !ev.progress.shares {
+		if !ev.progress.awaiting {
 			continue
 		}
-		g.shared = true
+		g.hasAwaiters = true
 		if batch == 0 {
 			ev.escaped = true
 		} else {

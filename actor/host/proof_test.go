@@ -23,7 +23,7 @@ func TestALateProof(t *testing.T) {
 			}
 			inBubble(t, handler(func(actor.State, http.ResponseWriter, *http.Request) {}), func(b *bubble) {
 				if broken {
-					b.Host.Break(fault.NoOwnershipProof)
+					b.Host.InjectBug(fault.NoOwnershipProof)
 				}
 				wantVariant(t, checkLateProof(b), broken)
 			})
@@ -78,7 +78,7 @@ func TestALateProofKeepsTheOrder(t *testing.T) {
 			}.class()
 			inBubble(t, class, func(b *bubble) {
 				if broken {
-					b.Host.Break(fault.ReorderOutputs)
+					b.Host.InjectBug(fault.ReorderOutputs)
 				}
 				socket := b.NewGateway().Dial(b.thing, "/socket")
 				b.Committer.HoldProofs()

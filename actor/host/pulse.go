@@ -7,9 +7,9 @@ import (
 
 // CheckLiveness returns once the activation table's lock and the background loops have responded.
 // ctx does not interrupt the wait for the lock.
-func (h *Host) Pulse(ctx context.Context) error {
+func (h *Host) CheckLiveness(ctx context.Context) error {
 	h.activations.count()
-	for name, pulse := range map[string]chan<- struct{}{"alarm scheduler": h.alarms.times.pulse, "sweeper": h.activations.pulse} {
+	for name, pulse := range map[string]chan<- struct{}{"alarm scheduler": h.alarms.timer.probe, "sweeper": h.activations.probe} {
 		select {
 		case pulse <- struct{}{}:
 		case <-h.work.closing:

@@ -12,34 +12,34 @@ import (
 // TestPulse: a loop that does not turn is named.
 func TestPulse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &Host{activations: newActivations(nil, 0), work: newWork(), alarms: &alarmClock{times: newTimetable()}}
+		h := &Host{activations: newActivationTable(nil, 0), work: newWorkTracker(), alarms: &alarmScheduler{timer: newTimetable()}}
 		pulse := func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			return h.Pulse(ctx)
+			return h.CheckLiveness(ctx)
 		}
 		over := make(chan struct{})
 		go func() {
 			defer close(over)
 			for {
 				select {
-				case <-h.alarms.times.pulse:
+				case <-h.alarms.timer.probe:
 				case <-h.work.closing:
 					return
 				}
 			}
 		}()
 		if err := pulse(); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "sweeper") {
-			t.Errorf("Pulse with a sweeper that hangs = %v, want its name", err)
+			t.Errorf("CheckLiveness with a sweeper that hangs = %v, want its name", err)
 		}
-		go func() { <-h.activations.pulse }()
+		go func() { <-h.activations.probe }()
 		if err := pulse(); err != nil {
-			t.Errorf("Pulse = %v, want nil", err)
+			t.Errorf("CheckLiveness = %v, want nil", err)
 		}
 		h.work.close()
 		<-over
 		if err := pulse(); err != nil {
-			t.Errorf("Pulse of a host that stops = %v, want nil: it has no loops any more", err)
+			t.Errorf("CheckLiveness of a host that stops = %v, want nil: it has no loops any more", err)
 		}
 	})
 }

@@ -40,68 +40,68 @@ func (e *QuarantineError) Unwrap() error { return actor.ErrOverloaded }
 
 // Tracker caches the quarantines of a node and counts recent failures. It is safe for concurrent
 // use.
-type quarantines struct {
-	// Fixed.
+type Tracker struct {
+	// Immutable.
 	store     *store.Store
-	committer *committer
+	committer *batchCommitter
 	owned     func() []uint32 // the shards of this node
 
-	some  atomic.Bool // until may have entries; keeps the common case lock-free
-	crowd crowd
+	nonEmpty atomic.Bool // until may have entries; keeps the common case lock-free
+	marks    recentMarks
 
 	mu      sync.Mutex // guards the following fields
 	until   map[actor.ID]time.Time
-	failing map[actor.ID]*failures
+	failing map[actor.ID]*failureRing
 }
 
 // failureRing holds the times of an object's latest failures.
-type failures struct {
+type failureRing struct {
 	at   [strikeFailures]time.Time
 	next int
 }
 
-func newQuarantines(store *store.Store, committer *committer, owned func() []uint32) *quarantines {
-	return &quarantines{
-		store: store, committer: committer, owned: owned, crowd: crowd{found: make(map[actor.ID]time.Time)},
-		until: make(map[actor.ID]time.Time), failing: make(map[actor.ID]*failures),
+func newQuarantines(store *store.Store, committer *batchCommitter, owned func() []uint32) *Tracker {
+	return &Tracker{
+		store: store, committer: committer, owned: owned, marks: recentMarks{found: make(map[actor.ID]time.Time)},
+		until: make(map[actor.ID]time.Time), failing: make(map[actor.ID]*failureRing),
 	}
 }
 
-func (q *quarantines) add(object actor.ID, until time.Time) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	makeRoom(q.until, maxQuarantines)
-	q.until[object] = until
-	q.some.Store(true)
+func (t *Tracker) Add(object actor.ID, until time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	makeRoom(t.until, maxQuarantines)
+	t.until[object] = until
+	t.nonEmpty.Store(true)
 }
 
 // Remaining returns the time left in the object's cached quarantine, or 0.
-func (q *quarantines) check(object actor.ID) error {
-	if !q.some.Load() {
+func (t *Tracker) check(object actor.ID) error {
+	if !t.nonEmpty.Load() {
 		return nil
 	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	until, ok := q.until[object]
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	until, ok := t.until[object]
 	if !ok {
 		return nil
 	}
 	if wait := time.Until(until); wait > 0 {
 		return &QuarantineError{Wait: wait}
 	}
-	delete(q.until, object)
-	q.some.Store(len(q.until) > 0)
+	delete(t.until, object)
+	t.nonEmpty.Store(len(t.until) > 0)
 	return nil
 }
 
 // Count returns the number of cached quarantines that have not expired.
-func (q *quarantines) count(now time.Time) (n int) {
-	if !q.some.Load() {
+func (t *Tracker) Count(now time.Time) (n int) {
+	if !t.nonEmpty.Load() {
 		return 0
 	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for _, until := range q.until {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, until := range t.until {
 		if until.After(now) {
 			n++
 		}
@@ -110,35 +110,35 @@ func (q *quarantines) count(now time.Time) (n int) {
 }
 
 // Forget drops the object's cached quarantine and its failure count.
-func (q *quarantines) forget(object actor.ID) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	delete(q.until, object)
-	delete(q.failing, object)
+func (t *Tracker) Forget(object actor.ID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.until, object)
+	delete(t.failing, object)
 }
 
 // RecordFailure counts a panic or timeout, and reports whether it results in a strike.
-func (q *quarantines) failed(object actor.ID, now time.Time) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	f := q.failing[object]
+func (t *Tracker) RecordFailure(object actor.ID, now time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f := t.failing[object]
 	if f == nil {
-		makeRoom(q.failing, maxFailing)
-		f = new(failures)
-		q.failing[object] = f
+		makeRoom(t.failing, maxFailing)
+		f = new(failureRing)
+		t.failing[object] = f
 	}
 	f.at[f.next] = now
 	f.next = (f.next + 1) % strikeFailures
 	if oldest := f.at[f.next]; oldest.IsZero() || now.Sub(oldest) >= failureSpan {
 		return false
 	}
-	delete(q.failing, object)
+	delete(t.failing, object)
 	return true
 }
 
 // makeRoom deletes an arbitrary entry if the map is full.
-func makeRoom[V any](m map[actor.ID]V, most int) {
-	if len(m) < most {
+func makeRoom[V any](m map[actor.ID]V, limit int) {
+	if len(m) < limit {
 		return
 	}
 	for object := range m {
@@ -148,10 +148,10 @@ func makeRoom[V any](m map[actor.ID]V, most int) {
 }
 
 // List reads the quarantined and damaged objects of the owned shards. Classes are given by ID name.
-func (q *quarantines) stored(now time.Time) (all []record.QuarantinedObject, err error) {
-	for _, shard := range q.owned() {
-		err := q.store.QuarantineStates(shard, func(object actor.ID, p record.QuarantineState) bool {
-			if wait, refused := p.Remaining(now); refused {
+func (t *Tracker) List(now time.Time) (all []record.QuarantinedObject, err error) {
+	for _, shard := range t.owned() {
+		err := t.store.QuarantineStates(shard, func(object actor.ID, p record.QuarantineState) bool {
+			if wait, rejected := p.Remaining(now); rejected {
 				all = append(all, record.QuarantinedObject{
 					Class: p.Class, ID: object, Name: p.Name, Strikes: int(p.Strikes), Until: now.Add(wait),
 				})
@@ -159,7 +159,7 @@ func (q *quarantines) stored(now time.Time) (all []record.QuarantinedObject, err
 			return true
 		})
 		if err == nil {
-			err = q.store.DamagedObjects(shard, func(object actor.ID, mark store.DamageMark) {
+			err = t.store.DamagedObjects(shard, func(object actor.ID, mark store.DamageMark) {
 				if mark.Class != "" {
 					all = append(all, record.QuarantinedObject{Class: mark.Class, ID: object, Name: mark.Name, Damaged: true})
 				}
@@ -174,7 +174,7 @@ func (q *quarantines) stored(now time.Time) (all []record.QuarantinedObject, err
 
 // Quarantined returns the quarantined and damaged objects of the owned shards.
 func (h *Host) Quarantined() ([]record.QuarantinedObject, error) {
-	all, err := h.quarantines.stored(time.Now())
+	all, err := h.quarantines.List(time.Now())
 	for i := range all {
 		all[i].Class = h.classes.nameOf(all[i].Class)
 	}

@@ -46,19 +46,19 @@ func (q *queue[T]) takeAll() []T {
 
 // condition is a condition variable that can be used in a select. Its owner's mutex guards it. The
 // zero value is ready to use.
-type signal struct {
+type condition struct {
 	c chan struct{}
 }
 
 // waitLocked returns a channel that the next broadcast closes.
-func (s *signal) waitLocked() <-chan struct{} {
+func (s *condition) waitLocked() <-chan struct{} {
 	if s.c == nil {
 		s.c = make(chan struct{})
 	}
 	return s.c
 }
 
-func (s *signal) broadcast() {
+func (s *condition) broadcast() {
 	if s.c != nil {
 		close(s.c)
 		s.c = nil

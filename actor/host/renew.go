@@ -11,14 +11,14 @@ import (
 
 const (
 	// reloadInterval is the time between rounds of a reload.
-	renewPause = 10 * time.Millisecond
+	reloadInterval = 10 * time.Millisecond
 	// reloadsPerRound limits the rate to 1,000 activations per second.
-	renewsAtOnce = 10
+	reloadsPerRound = 10
 	// reloadGrace is how long running handlers may continue once a reload is forced.
-	renewPatience = 10 * time.Second
+	reloadGrace = 10 * time.Second
 )
 
-var errRenewed = errors.New("actor: the activation ended for a reload")
+var errReloaded = errors.New("actor: the activation ended for a reload")
 
 // Reload ends the current activations of a class whose IDs match, so that their next events run the
 // latest code. It handles up to 1,000 per second, and returns when all have ended, or with
@@ -27,18 +27,18 @@ var errRenewed = errors.New("actor: the activation ended for a reload")
 // Until ctx ends, it waits for each object to become idle. It then holds back new events, gives
 // open ones 10 s, and interrupts the rest as in a failover. Queued events move to the next
 // activation in order. NoHibernate sockets are closed with 1012; others stay open.
-func (h *Host) Reload(ctx context.Context, class string, of func(actor.ID) bool) error {
-	var waiting queue[*renewal]
+func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
+	var waiting queue[*pendingReload]
 	for _, act := range h.activations.all() {
-		if act.class.name == class && of(act.target.ID) {
-			waiting.push(&renewal{act: act})
+		if act.class.name == class && match(act.target.ID) {
+			waiting.push(&pendingReload{act: act})
 		}
 	}
-	pause := time.NewTicker(renewPause)
+	pause := time.NewTicker(reloadInterval)
 	defer pause.Stop()
 	for waiting.len() > 0 {
-		for range min(renewsAtOnce, waiting.len()) {
-			if r := waiting.pop(); !r.done(ctx.Err() != nil) {
+		for range min(reloadsPerRound, waiting.len()) {
+			if r := waiting.pop(); !r.tryEnd(ctx.Err() != nil) {
 				waiting.push(r)
 			}
 		}
@@ -55,10 +55,10 @@ func (h *Host) Reload(ctx context.Context, class string, of func(actor.ID) bool)
 // goroutine may call it, and it does not block.
 func (s *State) Reload() {
 	work := s.act.host.work
-	_ = work.background(func() { // it fails when the node stops, which ends the activation, too
-		pause := time.NewTicker(renewPause)
+	_ = work.trySpawn(func() { // it fails when the node stops, which ends the activation, too
+		pause := time.NewTicker(reloadInterval)
 		defer pause.Stop()
-		for r := (renewal{act: s.act}); !r.done(true); {
+		for r := (pendingReload{act: s.act}); !r.tryEnd(true); {
 			select {
 			case <-pause.C:
 			case <-work.closing:
@@ -69,31 +69,31 @@ func (s *State) Reload() {
 }
 
 // pendingReload is an activation that waits to be reloaded.
-type renewal struct {
+type pendingReload struct {
 	act   *activation
 	since time.Time // when the mailbox began to hold back new events, or zero
 }
 
 // tryEnd ends the activation if possible, and reports whether it has ended. force starts the grace
 // period.
-func (r *renewal) done(late bool) bool {
+func (r *pendingReload) tryEnd(force bool) bool {
 	act := r.act
 	act.mu.Lock()
-	ready := act.gate.rests() && act.object != nil
-	if !act.life.ended && (ready || late) && r.since.IsZero() {
+	ready := act.gate.quiescent() && act.object != nil
+	if !act.lifecycle.ended && (ready || force) && r.since.IsZero() {
 		r.since = time.Now()
 		act.gate.mailbox.drain()
 	}
-	ended := act.life.ended
+	ended := act.lifecycle.ended
 	act.mu.Unlock()
-	if ended || !ready && (r.since.IsZero() || time.Since(r.since) < renewPatience) {
+	if ended || !ready && (r.since.IsZero() || time.Since(r.since) < reloadGrace) {
 		return ended
 	}
-	act.end(errRenewed, nil)
+	act.end(errReloaded, nil)
 	return true
 }
 
 // quiescent reports whether no event is open or ready to run, and no critical section is open.
-func (g *gate) rests() bool {
+func (g *inputGate) quiescent() bool {
 	return g.holder == nil && g.open.empty() && g.mailbox.waiting.len() == 0 && (g.mailbox.sections == nil || g.mailbox.sections.inner == 0)
 }

@@ -43,7 +43,7 @@ func TestClassesComeAndGo(t *testing.T) {
 		cart := b.Target("shop/Cart", "a")
 		want(t, "the new class", b.MustCall(cart, "GET", "/", ""), "1")
 		set(map[string]actor.Class{"shop/Cart": versioned("2", nil), "Thing": versioned("2", nil)},
-			`actor: class "Thing" is one that the node always has; give the other one another name`)
+			`actor: class "Thing" is compiled into the node; choose another name`)
 		set(map[string]actor.Class{"shop/Cart": versioned("2", nil)}, "<nil>")
 		want(t, "an object in memory", b.MustCall(cart, "GET", "/", ""), "1")
 		pass(2 * time.Minute)

@@ -25,50 +25,50 @@ const (
 
 // eventRunner is the profiler label of a goroutine that runs events. Runners are pooled to avoid
 // allocations.
-type runner struct {
+type eventRunner struct {
 	number uint64
 	labels context.Context //nolint:containedctx // it is what the profiler takes labels from
 }
 
 // runnerPool labels the goroutines that run events, finds their stacks, and counts the stuck ones.
-type runners struct {
-	began  time.Time           // origin of the monotonic clock
-	ailing func(reason string) // may be nil
+type runnerPool struct {
+	began       time.Time           // origin of the monotonic clock
+	onUnhealthy func(reason string) // may be nil
 
-	count atomic.Uint64
-	pool  sync.Pool // *eventRunner
-	stuck atomic.Int64
-	told  atomic.Bool
+	count    atomic.Uint64
+	pool     sync.Pool // *eventRunner
+	stuck    atomic.Int64
+	reported atomic.Bool
 
 	mu   sync.Mutex // guards last; held while profiling
 	last time.Time
 }
 
-func (rs *runners) take() *runner {
-	if r, ok := rs.pool.Get().(*runner); ok {
+func (rs *runnerPool) get() *eventRunner {
+	if r, ok := rs.pool.Get().(*eventRunner); ok {
 		return r
 	}
 	n := rs.count.Add(1)
-	return &runner{number: n, labels: pprof.WithLabels(context.Background(), pprof.Labels(runnerLabel, strconv.FormatUint(n, 10)))}
+	return &eventRunner{number: n, labels: pprof.WithLabels(context.Background(), pprof.Labels(runnerLabel, strconv.FormatUint(n, 10)))}
 }
 
-func (rs *runners) put(r *runner) { rs.pool.Put(r) }
+func (rs *runnerPool) put(r *eventRunner) { rs.pool.Put(r) }
 
 // now returns the monotonic time since the host started.
-func (rs *runners) age() time.Duration { return time.Since(rs.began) }
+func (rs *runnerPool) now() time.Duration { return time.Since(rs.began) }
 
 // abandon counts a handler that ran into its time limit and has not returned.
-func (rs *runners) abandon() {
-	if rs.stuck.Add(1) >= maxStuck && rs.told.CompareAndSwap(false, true) && rs.ailing != nil {
-		rs.ailing(fmt.Sprintf("%d handlers timed out and have not returned", maxStuck))
+func (rs *runnerPool) abandon() {
+	if rs.stuck.Add(1) >= maxStuck && rs.reported.CompareAndSwap(false, true) && rs.onUnhealthy != nil {
+		rs.onUnhealthy(fmt.Sprintf("%d handlers timed out and have not returned", maxStuck))
 	}
 }
 
 // returned undoes abandon when the handler finally returns.
-func (rs *runners) returned() { rs.stuck.Add(-1) }
+func (rs *runnerPool) returned() { rs.stuck.Add(-1) }
 
 // stack returns the stack of the runner's goroutine, or the reason why it is unavailable.
-func (rs *runners) stack(r *runner) string {
+func (rs *runnerPool) stack(r *eventRunner) string {
 	if r == nil {
 		return "unavailable: the event has not started"
 	}
@@ -85,12 +85,12 @@ func (rs *runners) stack(r *runner) string {
 	if err := pprof.Lookup("goroutine").WriteTo(&all, 1); err != nil {
 		return "unavailable: " + err.Error()
 	}
-	return cutStack(all.String(), r.number)
+	return extractStack(all.String(), r.number)
 }
 
 // extractStack finds a runner's stack in a goroutine profile. It skips goroutines that the object
 // started, which inherit the label.
-func cutStack(profile string, runner uint64) string {
+func extractStack(profile string, runner uint64) string {
 	label := strconv.Quote(runnerLabel) + ":" + strconv.Quote(strconv.FormatUint(runner, 10))
 	for entry := range strings.SplitSeq(profile, "\n\n") {
 		if !strings.Contains(entry, label) || !strings.Contains(entry, "(*event).run+") {

@@ -58,8 +58,8 @@ func innocentHandler(d *door) { d.wait() }
 // TestAilment: eight handlers that do not end are too many, and that is told once.
 func TestAilment(t *testing.T) {
 	dr := newDoor()
-	told := 0
-	cfg := host.Config{Classes: map[string]actor.Class{"Thing": slow(dr)}, Ailing: func(string) { told++ }}
+	notify := 0
+	cfg := host.Config{Classes: map[string]actor.Class{"Thing": slow(dr)}, OnUnhealthy: func(string) { notify++ }}
 	inBubbleWith(t, cfg, func(b *bubble) {
 		start := func(first, last int) {
 			for i := first; i <= last; i++ {
@@ -72,12 +72,12 @@ func TestAilment(t *testing.T) {
 		synctest.Wait()
 		dr.shut()
 		start(8, 14) // those before have ended
-		if told != 0 {
-			t.Fatalf("with 7 handlers that do not end it was told %d times", told)
+		if notify != 0 {
+			t.Fatalf("with 7 handlers that do not end it was told %d times", notify)
 		}
 		start(15, 18)
-		if told != 1 {
-			t.Errorf("with 11 handlers that do not end it was told %d times, want 1", told)
+		if notify != 1 {
+			t.Errorf("with 11 handlers that do not end it was told %d times, want 1", notify)
 		}
 		dr.open()
 	})

@@ -18,74 +18,74 @@ import (
 
 // Rate limits for deleting expired idempotency keys.
 const (
-	sweepKeys = 256                    // keys per shard and round; also limits batches in flight
-	sweepRest = 100 * time.Millisecond // between rounds
+	sweepKeys     = 256                    // keys per shard and round; also limits batches in flight
+	sweepInterval = 100 * time.Millisecond // between rounds
 )
 
 // idempotencySweeper deletes expired idempotency records, by the owner's clock. Each delete is
 // conditional on the record's expiry, so it needs no ordering with the object's own batches.
-type requestKeys struct {
-	// Fixed.
+type idempotencySweeper struct {
+	// Immutable.
 	limits    idempotency.Limits
 	secret    []byte // the cluster's ID secret
 	store     *store.Store
-	committer *committer
+	committer *batchCommitter
 	log       *slog.Logger
-	times     *timetable
+	timer     *Timer
 
-	mu      sync.Mutex // guards the following fields
-	pending int        // batches in flight; the next round waits for them
-	rest    time.Time  // earliest start of the next round
+	mu        sync.Mutex // guards the following fields
+	pending   int        // batches in flight; the next round waits for them
+	notBefore time.Time  // earliest start of the next round
 }
 
 // start sweeps in the background until the timer is closed.
-func (k *requestKeys) start() { k.times.start(k.sweep) }
+func (k *idempotencySweeper) start() { k.timer.Start(k.sweep) }
 
 // clientOf returns the client against whose share a request's key counts.
-func (k *requestKeys) clientOf(r *http.Request) record.ClientID {
+func (k *idempotencySweeper) clientOf(r *http.Request) record.ClientID {
 	return idempotency.ClientID(k.secret, requestmeta.ClientIP(r.Context()))
 }
 
 // sweep runs one round and returns the delay until the next, if one is scheduled.
-func (k *requestKeys) sweep(now time.Time) (wait time.Duration, ok bool) {
-	if k.rested(now) {
-		for _, shard := range k.times.take(now.UnixMilli()) {
+func (k *idempotencySweeper) sweep(now time.Time) (wait time.Duration, ok bool) {
+	if k.ready(now) {
+		for _, shard := range k.timer.TakeDue(now.UnixMilli()) {
 			k.sweepShard(shard, now.UnixMilli())
 		}
 	}
-	first := k.times.first()
+	first := k.timer.Earliest()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if first == 0 || k.pending > 0 {
 		return 0, false
 	}
-	return max(0, time.Until(time.UnixMilli(first)), time.Until(k.rest)), true
+	return max(0, time.Until(time.UnixMilli(first)), time.Until(k.notBefore)), true
 }
 
-func (k *requestKeys) rested(now time.Time) bool {
+func (k *idempotencySweeper) ready(now time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.pending == 0 && !now.Before(k.rest)
+	return k.pending == 0 && !now.Before(k.notBefore)
 }
 
 // sweepShard deletes expired keys of a shard, or postpones the shard if the round is full.
-func (k *requestKeys) sweepShard(shard uint32, ms int64) {
+func (k *idempotencySweeper) sweepShard(shard uint32, ms int64) {
 	k.mu.Lock()
 	full := k.pending >= sweepKeys
 	k.mu.Unlock()
 	if full {
-		k.times.set(shard, ms)
+		k.timer.Schedule(shard, ms)
 		return
 	}
 	expired, next, err := k.store.ExpiredKeys(shard, ms, sweepKeys)
 	if err != nil {
 		k.log.Error("could not read expired idempotency keys", "shard", shard, "error", err)
-		k.times.set(shard, ms+time.Minute.Milliseconds())
+		k.timer.Schedule(shard, ms+time.Minute.Milliseconds())
 		return
 	}
 	if len(expired) == 0 {
 		if next != 0 {
-			k.times.set(shard, next)
+			k.timer.Schedule(shard, next)
 		}
 		return
 	}
@@ -99,14 +99,14 @@ func (k *requestKeys) sweepShard(shard uint32, ms int64) {
 	}
 	k.mu.Lock()
 	k.pending += len(batches)
-	k.rest = time.Now().Add(sweepRest)
+	k.notBefore = time.Now().Add(sweepInterval)
 	k.mu.Unlock()
 	for _, b := range batches {
 		k.commit(shard, b)
 	}
 }
 
-func (k *requestKeys) commit(shard uint32, b *record.Batch) {
+func (k *idempotencySweeper) commit(shard uint32, b *record.Batch) {
 	ownership, err := k.committer.Ownership(b.Object)
 	if err != nil {
 		k.swept(shard, err)
@@ -117,23 +117,23 @@ func (k *requestKeys) commit(shard uint32, b *record.Batch) {
 
 // swept handles the outcome of a batch by scheduling another scan, which also retries failed
 // deletes.
-func (k *requestKeys) swept(shard uint32, err error) {
+func (k *idempotencySweeper) swept(shard uint32, err error) {
 	k.mu.Lock()
 	k.pending--
 	over := k.pending == 0
 	k.mu.Unlock()
 	again := time.Now()
 	if err != nil {
-		again = again.Add(alarmPlatformGap)
+		again = again.Add(transientRetryDelay)
 	}
-	k.times.set(shard, again.UnixMilli())
+	k.timer.Schedule(shard, again.UnixMilli())
 	if over {
-		k.times.poke()
+		k.timer.Wake()
 	}
 }
 
 // clear durably deletes the object's records that forget returns.
-func (k *requestKeys) clear(ctx context.Context, object actor.ID, forget func([]record.IdempotencyChange) []record.IdempotencyChange) error {
+func (k *idempotencySweeper) clear(ctx context.Context, object actor.ID, forget func([]record.IdempotencyChange) []record.IdempotencyChange) error {
 	ownership, err := k.committer.Ownership(object)
 	if err != nil {
 		return err
@@ -143,10 +143,10 @@ func (k *requestKeys) clear(ctx context.Context, object actor.ID, forget func([]
 		return fmt.Errorf("actor: read the idempotency keys of %s: %w", object, err)
 	}
 	for part := range slices.Chunk(forget(keys), sweepKeys) {
-		answer := make(chan error, 1)
-		k.committer.write(ownership, &record.Batch{Object: object, Idempotency: part}, func(err error) { answer <- err })
+		outcome := make(chan error, 1)
+		k.committer.write(ownership, &record.Batch{Object: object, Idempotency: part}, func(err error) { outcome <- err })
 		select {
-		case err = <-answer:
+		case err = <-outcome:
 		case <-ctx.Done():
 			err = fmt.Errorf("%w: %w", actor.ErrOutcomeUnknown, context.Cause(ctx))
 		}

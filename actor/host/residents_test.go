@@ -14,13 +14,13 @@ func (l *lodger) Free(wait bool) { l.freed = append(l.freed, wait) }
 func TestResidentsThatWereUsedLongestAgoAreFreed(t *testing.T) {
 	const limit, size = 100, 10
 	l := membudget.New(limit)
-	r := newResidents(l) // has room for two of that size
+	r := newConnCache(l) // has room for two of that size
 	acts, lodgers := make([]*activation, 3), make([]*lodger, 3)
 	for i := range acts {
 		acts[i], lodgers[i] = new(activation), new(lodger)
 	}
 	for _, i := range []int{0, 1, 0, 2} {
-		r.admit(acts[i], lodgers[i])
+		r.getOrAdd(acts[i], lodgers[i])
 		r.use(acts[i], size)
 	}
 	for i, want := range []int{0, 1, 0} {
@@ -31,11 +31,11 @@ func TestResidentsThatWereUsedLongestAgoAreFreed(t *testing.T) {
 	if held := l.Held(membudget.Databases); held != 2*size {
 		t.Errorf("the ledger has %d bytes, want %d", held, 2*size)
 	}
-	if r.admit(acts[2], new(lodger)) != lodgers[2] {
+	if r.getOrAdd(acts[2], new(lodger)) != lodgers[2] {
 		t.Error("an activation got a second resident")
 	}
 	for i, act := range acts {
-		if r.leave(act) == nil || r.leave(act) != nil {
+		if r.remove(act) == nil || r.remove(act) != nil {
 			t.Errorf("activation %d does not have one resident at its end", i)
 		}
 	}

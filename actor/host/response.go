@@ -17,11 +17,11 @@ import (
 // responseWriter is the http.ResponseWriter of a handler. It buffers the response and passes it to
 // the output gate on Flush, when the buffer is full, or when the handler returns.
 type responseWriter struct {
-	// Fixed.
+	// Immutable.
 	act     *activation
 	ev      *event
 	ctx     context.Context
-	answer  *answer
+	pipe    *responsePipe
 	upgrade actor.SocketID // non-zero for a WebSocket upgrade
 	session record.Session // zero if the client has no session
 	head    bool           // the request's method is HEAD
@@ -55,8 +55,8 @@ func (w *responseWriter) WriteHeader(status int) {
 // the caller is slow. A single Write is never split.
 func (w *responseWriter) Write(p []byte) (int, error) {
 	w.act.mu.Lock()
-	ev, err := w.act.enterLocked(w.ctx)
-	limit := answerBufferBytes
+	ev, err := w.act.holderLocked(w.ctx)
+	limit := responseBufferBytes
 	if w.act.writes.Unsealed() { // a flush would split the handler's writes into two batches
 		limit = actor.MaxBatchBytes
 	}
@@ -75,7 +75,7 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 		return 0, w.tooLarge()
 	}
 	over := len(w.buffer) > 0 && len(w.buffer)+len(p) > limit
-	if over && ev.key == nil && !ev.effects.whole() { // a transaction keeps its batch open
+	if over && ev.key == nil && !ev.effects.inTransaction() { // a transaction keeps its batch open
 		if err := w.FlushError(); err != nil {
 			return 0, err
 		}
@@ -90,8 +90,8 @@ func (w *responseWriter) Flush() { _ = w.FlushError() }
 // FlushError seals the batch and passes the buffered response to the output gate.
 func (w *responseWriter) FlushError() error {
 	w.act.mu.Lock()
-	ev, err := w.act.enterLocked(w.ctx)
-	if err == nil && ev.effects.whole() {
+	ev, err := w.act.holderLocked(w.ctx)
+	if err == nil && ev.effects.inTransaction() {
 		err = actor.ErrInTransaction
 	}
 	w.act.mu.Unlock()
@@ -102,7 +102,7 @@ func (w *responseWriter) FlushError() error {
 	if ev.key != nil {
 		return nil // an idempotent response is sent whole or not at all
 	}
-	if err := w.room(len(w.buffer)); err != nil {
+	if err := w.awaitRoom(len(w.buffer)); err != nil {
 		return err
 	}
 	w.emit(false)
@@ -111,24 +111,24 @@ func (w *responseWriter) FlushError() error {
 }
 
 // awaitRoom applies backpressure: it yields until the pipe accepts n more bytes.
-func (w *responseWriter) room(n int) error {
-	full := w.answer.reserve(n)
+func (w *responseWriter) awaitRoom(n int) error {
+	full := w.pipe.reserve(n)
 	if full == nil {
 		return nil
 	}
-	ev, err := w.act.leave(w.ctx)
+	ev, err := w.act.yield(w.ctx)
 	if err != nil {
 		return err
 	}
 	for full != nil {
 		select {
 		case <-full:
-		case <-w.act.life.done:
+		case <-w.act.lifecycle.done:
 			return actor.ErrEnded
 		}
-		full = w.answer.reserve(n)
+		full = w.pipe.reserve(n)
 	}
-	return ev.comeBack()
+	return ev.reacquire()
 }
 
 // finish emits the rest of the response after the handler has returned.
@@ -149,7 +149,7 @@ func (w *responseWriter) finish() {
 }
 
 func (w *responseWriter) emit(end bool) {
-	p := part{body: w.buffer, end: end}
+	p := responseChunk{body: w.buffer, end: end}
 	if !w.headSent {
 		p.status, p.header = w.status, w.sent
 		w.headSent = true
@@ -161,8 +161,8 @@ func (w *responseWriter) emit(end bool) {
 	}
 	w.buffer = nil
 	w.act.mu.Lock()
-	defer w.act.pumpAndUnlock()
-	if w.act.life.ended {
+	defer w.act.flushAndUnlock()
+	if w.act.lifecycle.ended {
 		return // the request has already been failed
 	}
 	switch {
@@ -173,7 +173,7 @@ func (w *responseWriter) emit(end bool) {
 		kept := idempotency.Response{Status: p.status, Header: p.header, Body: p.body}
 		w.act.writes.CompleteRequest(w.ev.key.Text, kept.Append(nil))
 	}
-	w.act.emitLocked(output{ev: w.ev, send: func(err error) { w.release(p, err) }})
+	w.act.emitLocked(gatedOutput{ev: w.ev, send: func(err error) { w.release(p, err) }})
 }
 
 // abort fails the response of a handler that has panicked with http.ErrAbortHandler. Its writes
@@ -182,24 +182,24 @@ func (w *responseWriter) emit(end bool) {
 func (w *responseWriter) abort() bool {
 	act, ev := w.act, w.ev
 	act.mu.Lock()
-	defer act.pumpAndUnlock()
-	if act.gate.enter(ev) != nil || ev.progress.block > 0 || w.accepted {
+	defer act.flushAndUnlock()
+	if act.gate.checkHolder(ev) != nil || ev.progress.blockDepth > 0 || w.accepted {
 		return false
 	}
 	if ev.key != nil {
 		act.writes.AbortRequest(ev.key.Text)
 	}
 	failure := act.fault("handler aborted its response", http.ErrAbortHandler.Error(), "")
-	act.emitLocked(output{ev: ev, send: func(err error) { w.answer.fail(cmp.Or(err, failure)) }})
+	act.emitLocked(gatedOutput{ev: ev, send: func(err error) { w.pipe.fail(cmp.Or(err, failure)) }})
 	return true
 }
 
-func (w *responseWriter) release(p part, err error) {
+func (w *responseWriter) release(p responseChunk, err error) {
 	if err != nil {
-		w.answer.fail(err)
+		w.pipe.fail(err)
 		return
 	}
-	w.answer.push(p)
+	w.pipe.push(p)
 }
 
 // acceptLocked queues the 101 response. session is "new", "resumed" or empty.
@@ -213,8 +213,8 @@ func (w *responseWriter) acceptLocked(protocol, session string) {
 	if protocol != "" {
 		header.Set("Sec-Websocket-Protocol", protocol)
 	}
-	p := part{status: w.status, header: header, end: true, upgrade: true}
-	w.act.emitLocked(output{ev: w.ev, send: func(err error) { w.release(p, err) }})
+	p := responseChunk{status: w.status, header: header, end: true, upgrade: true}
+	w.act.emitLocked(gatedOutput{ev: w.ev, send: func(err error) { w.release(p, err) }})
 }
 
 func (w *responseWriter) trailer() http.Header {

@@ -31,10 +31,10 @@ func (w *responseWriter) resume(r *http.Request) bool {
 		if resumed, retry := w.tryResume(r); !retry || waited >= replayWait {
 			return resumed
 		}
-		ev, err := w.act.leave(w.ctx)
+		ev, err := w.act.yield(w.ctx)
 		if err == nil {
 			time.Sleep(replayPoll)
-			err = ev.comeBack()
+			err = ev.reacquire()
 		}
 		if err != nil {
 			return true // the activation has ended and has failed the request
@@ -46,9 +46,9 @@ func (w *responseWriter) resume(r *http.Request) bool {
 func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 	act := w.act
 	act.mu.Lock()
-	defer act.pumpAndUnlock()
+	defer act.flushAndUnlock()
 	s := act.sockets.bySession[w.session]
-	if s == nil || act.life.ended || act.host.gateways.get(w.upgrade.Gateway()) == nil || !offered(r, s.protocol) {
+	if s == nil || act.lifecycle.ended || act.host.gateways.Get(w.upgrade.Gateway()) == nil || !offered(r, s.protocol) {
 		return false, false
 	}
 	old := s.conn
@@ -56,19 +56,19 @@ func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
 	if act.host.fault.Has(fault.NoReplay) {
 		missed = nil
 	}
-	if s.superseded >= maxSuperseded || !act.roomLocked(resumeBytes(missed)) {
+	if s.superseded >= maxSuperseded || !act.hasRoomLocked(resumeBytes(missed)) {
 		return false, false
 	}
 	if !act.writes.Frames.HasRoom(missed) {
 		return false, true
 	}
 	s.supersedeLocked(w.upgrade)
-	act.frameLocked(
+	act.sendFrameLocked(
 		w.ev, s.conn.Gateway(),
 		record.Frame{Kind: record.FrameOpen, Socket: s.conn, Tags: s.tags, Protocol: s.protocol, Auto: act.writes.AutoReply()},
 	)
 	for _, f := range missed {
-		act.frameLocked(w.ev, s.conn.Gateway(), record.Frame{Kind: record.FrameMessage, Socket: s.conn, Message: f.Message, Data: f.Data})
+		act.sendFrameLocked(w.ev, s.conn.Gateway(), record.Frame{Kind: record.FrameMessage, Socket: s.conn, Message: f.Message, Data: f.Data})
 	}
 	s.leftLocked(old)
 	w.acceptLocked(s.protocol, "resumed")

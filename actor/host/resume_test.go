@@ -104,7 +104,7 @@ func inHall(t *testing.T, test func(b *bubble, h *hall, first, second *actortest
 	h, over := new(hall), new(atomic.Bool)
 	cfg := host.Config{
 		Classes: map[string]actor.Class{"Thing": h.class()},
-		Ledger:  membudget.New(128 << 20), // the outbox holds 8 MiB
+		Budget:  membudget.New(128 << 20), // the outbox holds 8 MiB
 		Network: &actortest.Network{IsGone: func(start uint64) bool { return start == 100 && over.Load() }},
 	}
 	inBubbleWith(t, cfg, func(b *bubble) { test(b, h, b.NewRemoteGateway(100), b.NewRemoteGateway(200), over) })
@@ -185,7 +185,7 @@ func TestResume(t *testing.T) {
 // A runtime that does not send what was missed is caught.
 func TestResumeCatches(t *testing.T) {
 	needsFaults(t)
-	if err := resumed(t, func(h *host.Host) { h.Break(fault.NoReplay) }, false); err == nil {
+	if err := resumed(t, func(h *host.Host) { h.InjectBug(fault.NoReplay) }, false); err == nil {
 		t.Error("with what was missed forgotten: nil, want an error")
 	}
 }

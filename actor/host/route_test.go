@@ -207,7 +207,7 @@ func checkOrderOnTheWay(t *testing.T, broken bool) (err error) {
 	}.serve}.class()
 	inTwo(t, class, func(near, far *bubble) {
 		if broken {
-			near.Host.Break(fault.NoCallOrder)
+			near.Host.InjectBug(fault.NoCallOrder)
 		}
 		near.network.Router = detour{far.Host, func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 			sleep(time.Duration(len(r.URL.Query().Get("n"))*37%3+1) * time.Millisecond)

@@ -9,10 +9,10 @@ import (
 )
 
 // remoteResponseWriter feeds the response to a remote object call into a responsePipe.
-type routedAnswer struct {
-	// Fixed.
-	answer *answer
-	left   <-chan struct{} // closed when the caller stops waiting
+type remoteResponseWriter struct {
+	// Immutable.
+	pipe *responsePipe
+	left <-chan struct{} // closed when the caller stops waiting
 
 	// Touched only by the goroutine of the call.
 	header   http.Header
@@ -23,43 +23,43 @@ type routedAnswer struct {
 }
 
 // Header implements http.ResponseWriter.
-func (w *routedAnswer) Header() http.Header { return w.header }
+func (w *remoteResponseWriter) Header() http.Header { return w.header }
 
 // WriteHeader implements http.ResponseWriter.
-func (w *routedAnswer) WriteHeader(status int) {
+func (w *remoteResponseWriter) WriteHeader(status int) {
 	if w.status == 0 && (status >= 200 || status == http.StatusSwitchingProtocols) {
 		w.status, w.sent = status, w.header.Clone()
 	}
 }
 
 // Write implements http.ResponseWriter. It blocks while the pipe is full.
-func (w *routedAnswer) Write(p []byte) (int, error) {
+func (w *remoteResponseWriter) Write(p []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
 	w.buffer = append(w.buffer, p...)
-	if len(w.buffer) >= answerBufferBytes {
+	if len(w.buffer) >= responseBufferBytes {
 		return len(p), w.FlushError()
 	}
 	return len(p), nil
 }
 
 // Flush implements http.Flusher.
-func (w *routedAnswer) Flush() { _ = w.FlushError() }
+func (w *remoteResponseWriter) Flush() { _ = w.FlushError() }
 
 // FlushError pushes the buffered data into the pipe.
-func (w *routedAnswer) FlushError() error {
+func (w *remoteResponseWriter) FlushError() error {
 	w.WriteHeader(http.StatusOK)
-	for full := w.answer.reserve(len(w.buffer)); full != nil; full = w.answer.reserve(len(w.buffer)) {
+	for full := w.pipe.reserve(len(w.buffer)); full != nil; full = w.pipe.reserve(len(w.buffer)) {
 		select {
 		case <-full:
 		case <-w.left:
 			return actor.ErrCallerLeft
 		}
 	}
-	w.push(part{body: w.buffer})
+	w.push(responseChunk{body: w.buffer})
 	return nil
 }
 
-func (w *routedAnswer) push(p part) {
+func (w *remoteResponseWriter) push(p responseChunk) {
 	if !w.headSent {
 		w.headSent = true
 		p.status = w.status
@@ -68,11 +68,11 @@ func (w *routedAnswer) push(p part) {
 		p.header = header
 	}
 	w.buffer = nil
-	w.answer.push(p)
+	w.pipe.push(p)
 }
 
 // run calls dispatch and converts a panic with http.ErrAbortHandler to an error.
-func (w *routedAnswer) run(dispatch func() error) (err error) {
+func (w *remoteResponseWriter) run(dispatch func() error) (err error) {
 	defer func() {
 		switch p := recover(); p {
 		case nil:
@@ -86,11 +86,11 @@ func (w *routedAnswer) run(dispatch func() error) (err error) {
 }
 
 // finish ends the response with the result of run.
-func (w *routedAnswer) finish(err error) {
+func (w *remoteResponseWriter) finish(err error) {
 	if err != nil {
-		w.answer.fail(err)
+		w.pipe.fail(err)
 		return
 	}
 	w.WriteHeader(http.StatusOK)
-	w.push(part{body: w.buffer, header: trailerOf(w.sent, w.header), end: true, upgrade: w.status == http.StatusSwitchingProtocols})
+	w.push(responseChunk{body: w.buffer, header: trailerOf(w.sent, w.header), end: true, upgrade: w.status == http.StatusSwitchingProtocols})
 }

@@ -13,9 +13,9 @@ import (
 
 // run runs ev and then the object's following events on this goroutine, which saves context
 // switches.
-func (rs *runners) run(ev *event) {
+func (rs *runnerPool) run(ev *event) {
 	compute.GrowStack()
-	r := rs.take()
+	r := rs.get()
 	defer rs.put(r)
 	pprof.SetGoroutineLabels(r.labels)
 	for ev != nil {
@@ -29,12 +29,12 @@ func (ev *event) run() (next *event) {
 	act, returned := ev.act, false
 	defer func() {
 		if !returned {
-			ev.abnormal(recover())
+			ev.finishAbnormally(recover())
 			next = nil
 		}
 	}()
 	if !ev.isFirst() || ev.caller.skip == nil || !ev.caller.skip() {
-		ev.body(&eventContext{ev: ev, done: act.life.done}, ev)
+		ev.body(&eventContext{ev: ev, done: act.lifecycle.done}, ev)
 	}
 	returned = true
 	ev.enforceFinished()
@@ -54,8 +54,8 @@ func (ev *event) unfinished() string {
 	ev.act.mu.Lock()
 	defer ev.act.mu.Unlock()
 	switch {
-	case ev.act.life.ended:
-	case ev.progress.outside:
+	case ev.act.lifecycle.ended:
+	case ev.progress.yielded:
 		return "another goroutine is still at a yield point"
 	case ev.effects.transaction != nil:
 		return "a transaction was neither committed nor rolled back"
@@ -64,10 +64,10 @@ func (ev *event) unfinished() string {
 }
 
 // finishAbnormally ends an event after a panic or, if p is nil, after runtime.Goexit.
-func (ev *event) abnormal(p any) {
+func (ev *event) finishAbnormally(p any) {
 	act := ev.act
 	act.mu.Lock()
-	ended := act.life.ended
+	ended := act.lifecycle.ended
 	act.mu.Unlock()
 	switch {
 	case ended && p != nil:
@@ -80,8 +80,8 @@ func (ev *event) abnormal(p any) {
 		act.end(act.fault("a handler exited its goroutine", "runtime.Goexit", ""), ev)
 	}
 	act.mu.Lock()
-	ev.overLocked()
-	act.pumpAndUnlock()
+	ev.finishLocked()
+	act.flushAndUnlock()
 	act.host.eventDone(act, ev)
 }
 
@@ -90,7 +90,7 @@ func (ev *event) finish() (next *event) {
 	act := ev.act
 	if ev.kind == events.Close {
 		act.mu.Lock()
-		if !act.life.ended {
+		if !act.lifecycle.ended {
 			act.markAppliedLocked(ev.invocation)
 		}
 		act.mu.Unlock()
@@ -98,42 +98,42 @@ func (ev *event) finish() (next *event) {
 	act.seal(ev)
 	act.mu.Lock()
 	ev.concludeLocked()
-	ev.overLocked()
+	ev.finishLocked()
 	if act.gate.release(ev) {
 		next = act.grantLocked()
 	}
-	act.pumpAndUnlock()
+	act.flushAndUnlock()
 	act.host.eventDone(act, ev)
 	return next
 }
 
-func (ev *event) overLocked() {
+func (ev *event) finishLocked() {
 	host := ev.act.host
 	ev.completed = ev.completed || ev.isFirst()
-	ev.restLocked()
+	ev.suspendLocked()
 	host.work.begun(ev, -1)
-	if ev.act.gate.over(ev) {
+	if ev.act.gate.finish(ev) {
 		host.runners.returned()
 	}
-	ev.act.lastLocked()
+	ev.act.maybeDeactivateLocked()
 }
 
 // suspendLocked releases the throttle capacity and crash mark of an event that ends or yields.
-func (ev *event) restLocked() {
+func (ev *event) suspendLocked() {
 	act := ev.act
-	act.host.bulk.rest(ev)
-	act.suspicion.unmark(ev)
-	if act.suspicion.dirty() {
-		act.host.work.run(act.saveLocked()) // an event is running, so Close still waits
+	act.host.throttle.releaseEvent(ev)
+	act.crashes.unmark(ev)
+	if act.crashes.dirty() {
+		act.host.work.spawn(act.saveQuarantineStateLocked()) // an event is running, so Close still waits
 	}
 }
 
 // reacquire waits for the input gate after a yield. It returns ErrEnded if the activation has
 // ended.
-func (ev *event) comeBack() error {
+func (ev *event) reacquire() error {
 	act := ev.act
 	act.mu.Lock()
-	resume, err := act.gate.comeBack(ev, act.host.runners.age())
+	resume, err := act.gate.reacquire(ev, act.host.runners.now())
 	if resume == nil {
 		act.mu.Unlock()
 		return err
@@ -142,7 +142,7 @@ func (ev *event) comeBack() error {
 	select {
 	case <-resume:
 		return nil
-	case <-act.life.done:
+	case <-act.lifecycle.done:
 		return actor.ErrEnded
 	}
 }
@@ -151,7 +151,7 @@ func (ev *event) comeBack() error {
 // time.
 func (ev *event) limit() time.Duration {
 	switch {
-	case ev.progress.block > 0:
+	case ev.progress.blockDepth > 0:
 		return blockTimeout
 	case ev.kind == events.Alarm:
 		return ev.act.class.AlarmTimeout
@@ -160,7 +160,9 @@ func (ev *event) limit() time.Duration {
 }
 
 // startWatchdogLocked gives the event, which holds the input gate, its full time limit.
-func (ev *event) watchLocked() { ev.act.gate.watch.start(ev.act.host.runners.age(), ev.limit()) }
+func (ev *event) startWatchdogLocked() {
+	ev.act.gate.watchdog.start(ev.act.host.runners.now(), ev.limit())
+}
 
 // expire ends the activation because the event has timed out. If the handler is still running, this
 // node rejects the object until it returns.
@@ -192,7 +194,7 @@ func (ev *event) report(ran time.Duration, expired bool) {
 }
 
 // outcomeOf is invocation.outcome for a caller without the lock.
-func (ev *event) fate(cause error) error {
+func (ev *event) outcomeOf(cause error) error {
 	ev.act.mu.Lock()
 	defer ev.act.mu.Unlock()
 	return ev.outcome(cause, ev.act.outputs.lost)

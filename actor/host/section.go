@@ -11,24 +11,24 @@ import (
 
 // A criticalSection, opened by State.Block, reserves the input gate for its own events. An open
 // inner section also excludes the events of the outer one. It is guarded by activation.mu.
-type section struct {
-	outer    *section // nil at the top level
-	inner    int      // number of open child sections
-	over     bool
+type criticalSection struct {
+	outer    *criticalSection // nil at the top level
+	inner    int              // number of open child sections
+	ended    bool
 	by       *event      // the event that opened it
 	culprits attribution // blamed if it fails
 	limit    *time.Timer // ends the activation
 }
 
 // live returns s or its nearest open ancestor, or nil if all have ended.
-func (s *section) live() *section {
-	for s != nil && s.over {
+func (s *criticalSection) live() *criticalSection {
+	for s != nil && s.ended {
 		s = s.outer
 	}
 	return s
 }
 
-func (s *section) depth() (depth int) {
+func (s *criticalSection) depth() (depth int) {
 	for ; s != nil; s = s.outer {
 		s.outer = s.outer.live()
 		depth++
@@ -38,15 +38,15 @@ func (s *section) depth() (depth int) {
 
 // sectionRoot is the root of an activation's tree of critical sections. It holds the excluded
 // events.
-type sections struct {
+type sectionRoot struct {
 	inner  int // number of open top-level sections
 	held   queue[*event]
 	drains bool         // a reload holds back all new events
-	made   http.Handler // the constructed object, until the constructor's sections end
+	object http.Handler // the constructed object, until the constructor's sections end
 }
 
 // allows reports whether an event may take the input gate.
-func (s *sections) lets(ev *event) bool {
+func (s *sectionRoot) allows(ev *event) bool {
 	if s == nil {
 		return true
 	}
@@ -59,45 +59,45 @@ func (s *sections) lets(ev *event) bool {
 }
 
 // beginSection opens a critical section within outer, which may be nil.
-func (m *mailbox) begin(by *event, outer *section) *section {
-	s := &section{outer: outer.live(), by: by}
+func (m *mailbox) beginSection(by *event, outer *criticalSection) *criticalSection {
+	s := &criticalSection{outer: outer.live(), by: by}
 	if m.sections == nil {
-		m.sections = new(sections)
+		m.sections = new(sectionRoot)
 	}
 	if s.outer != nil {
 		s.outer.inner++
 	} else {
 		m.sections.inner++
 	}
-	m.sort()
+	m.requeue()
 	return s
 }
 
 // endSection ends a critical section, whose children move to its parent. It returns the object if
 // that completes its start.
-func (m *mailbox) end(s *section) (started http.Handler) {
-	s.over = true
+func (m *mailbox) endSection(s *criticalSection) (started http.Handler) {
+	s.ended = true
 	s.limit.Stop()
 	if outer := s.outer.live(); outer != nil {
 		outer.inner += s.inner - 1
 	} else if m.sections.inner += s.inner - 1; m.sections.inner == 0 {
-		started, m.sections.made = m.sections.made, nil
+		started, m.sections.object = m.sections.object, nil
 	}
-	m.sort()
+	m.requeue()
 	return started
 }
 
 // drain permanently holds back unstarted events.
 func (m *mailbox) drain() {
 	if m.sections == nil {
-		m.sections = new(sections)
+		m.sections = new(sectionRoot)
 	}
 	m.sections.drains = true
-	m.sort()
+	m.requeue()
 }
 
 // requeue reevaluates which events are held back, preserving their order.
-func (m *mailbox) sort() {
+func (m *mailbox) requeue() {
 	all := append(m.sections.held.takeAll(), m.waiting.takeAll()...)
 	if m.sections.inner == 0 && !m.sections.drains {
 		m.sections = nil
@@ -109,8 +109,8 @@ func (m *mailbox) sort() {
 
 type sectionKey struct{}
 
-func sectionOf(ctx context.Context) *section {
-	s, _ := ctx.Value(sectionKey{}).(*section)
+func sectionOf(ctx context.Context) *criticalSection {
+	s, _ := ctx.Value(sectionKey{}).(*criticalSection)
 	return s
 }
 
@@ -119,7 +119,7 @@ func (s *State) Block(ctx context.Context) (inside context.Context, end func(err
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	ev, err := act.enterLocked(ctx)
+	ev, err := act.holderLocked(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -127,7 +127,7 @@ func (s *State) Block(ctx context.Context) (inside context.Context, end func(err
 	if outer.depth() >= actor.MaxBlocks {
 		return nil, nil, actor.ErrTooManyBlocks
 	}
-	begun := act.gate.mailbox.begin(ev, outer)
+	begun := act.gate.mailbox.beginSection(ev, outer)
 	begun.culprits = ev.attributionLocked()
 	begun.limit = time.AfterFunc(blockTimeout, func() {
 		act.endSection(begun, fmt.Errorf("a critical section took too long: %w", actor.ErrHandlerTimeout))
@@ -137,9 +137,9 @@ func (s *State) Block(ctx context.Context) (inside context.Context, end func(err
 
 // endSection ends a critical section, or resets the object if failure is not nil. Only the first
 // call counts.
-func (act *activation) endSection(s *section, failure error) {
+func (act *activation) endSection(s *criticalSection, failure error) {
 	act.mu.Lock()
-	if s.over || act.life.ended {
+	if s.ended || act.lifecycle.ended {
 		act.mu.Unlock()
 		return
 	}
@@ -149,19 +149,19 @@ func (act *activation) endSection(s *section, failure error) {
 		act.reset(failure, s.culprits)
 		return
 	}
-	if started := act.gate.mailbox.end(s); started != nil {
+	if started := act.gate.mailbox.endSection(s); started != nil {
 		act.startedLocked(started)
 	}
-	act.grantOutsideAndUnlock()
+	act.grantUntrackedAndUnlock()
 }
 
 // startedLocked installs the constructed object once the constructor's critical sections have
 // ended.
 func (act *activation) startedLocked(object http.Handler) {
 	switch open := act.gate.mailbox.sections; {
-	case act.life.ended:
+	case act.lifecycle.ended:
 	case open != nil && open.inner > 0:
-		open.made = object
+		open.object = object
 	default:
 		act.object = object
 		act.host.events.Activated(act.class.name)

@@ -23,9 +23,9 @@ const (
 // Reserved subprotocols, which classes can neither see nor select. Sending the session key as a
 // subprotocol keeps it out of access logs.
 const (
-	sessionProtocol = "holdfast.session." // followed by the key
-	PlainProtocol   = "holdfast.v1"       // the fallback: a browser that offers subprotocols requires one
-	ownProtocols    = "holdfast."
+	sessionProtocol        = "holdfast.session." // followed by the key
+	PlainProtocol          = "holdfast.v1"       // the fallback: a browser that offers subprotocols requires one
+	reservedProtocolPrefix = "holdfast."
 )
 
 // HasSession reports whether a request has a session key. It returns ErrSession for an invalid one.
@@ -47,7 +47,7 @@ func sessionOf(r *http.Request, socket actor.SocketID) (record.Session, *http.Re
 	if err != nil {
 		return record.Session{}, r, err
 	}
-	plain := withoutOwnOffers(r)
+	plain := withoutReservedProtocols(r)
 	if key == "" {
 		return record.Session{}, plain, nil
 	}
@@ -56,11 +56,11 @@ func sessionOf(r *http.Request, socket actor.SocketID) (record.Session, *http.Re
 	without := new(http.Request)
 	*without = *plain
 	without.URL = &u
-	return nameSession(key, r.URL.EscapedPath()), without, nil
+	return hashSession(key, r.URL.EscapedPath()), without, nil
 }
 
 // hashSession derives the stored session ID from everything that a client must present to resume.
-func nameSession(key, path string) record.Session { return sha256.Sum256([]byte(key + " " + path)) }
+func hashSession(key, path string) record.Session { return sha256.Sum256([]byte(key + " " + path)) }
 
 // sessionKey extracts the key from the query or the subprotocols, and returns the remaining query.
 // The key must not be the only subprotocol: it is never selected, and browsers fail the handshake
@@ -115,9 +115,9 @@ func offers(r *http.Request) (all []string) {
 }
 
 // withoutReservedProtocols hides the runtime's subprotocols from the class.
-func withoutOwnOffers(r *http.Request) *http.Request {
+func withoutReservedProtocols(r *http.Request) *http.Request {
 	all := offers(r)
-	isOwn := func(offer string) bool { return strings.HasPrefix(offer, ownProtocols) }
+	isOwn := func(offer string) bool { return strings.HasPrefix(offer, reservedProtocolPrefix) }
 	if !slices.ContainsFunc(all, isOwn) {
 		return r
 	}
@@ -150,7 +150,7 @@ func validSession(key string) bool {
 func (s *Socket) beginSessionLocked(session record.Session) {
 	act := s.act
 	if last := act.sockets.bySession[session]; last != nil {
-		act.writes.ChangeSocket(act.sockets.hold(last, record.Session{}, last.conn, last.number))
+		act.writes.ChangeSocket(act.sockets.rebind(last, record.Session{}, last.conn, last.number))
 	}
-	act.writes.ChangeSocket(act.sockets.hold(s, session, s.conn, s.number))
+	act.writes.ChangeSocket(act.sockets.rebind(s, session, s.conn, s.number))
 }

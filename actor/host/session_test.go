@@ -30,7 +30,7 @@ func FuzzSessionKey(f *testing.F) {
 			t.Errorf("the class sees a key: %q, %q", plain.URL.RawQuery, offers(plain))
 		}
 		for _, offer := range offers(plain) {
-			if strings.HasPrefix(offer, ownProtocols) {
+			if strings.HasPrefix(offer, reservedProtocolPrefix) {
 				t.Errorf("the class sees the offer %q", offer)
 			}
 		}

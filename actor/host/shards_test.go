@@ -16,20 +16,20 @@ import (
 func TestLeaveShutsTheDoorWhileCallsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		class := sizedClass("A", 1)
-		s := &Shards{of: func(object actor.ID) uint32 { return uint32(object[0]) }}
+		s := &Shards{shardOf: func(object actor.ID) uint32 { return uint32(object[0]) }}
 		s.activations = someActivations(new([]*activation), class)
-		s.activations.shardOf = s.of
+		s.activations.shardOf = s.shardOf
 		act := mustBegin(t, s.activations, class, 1)
-		act.gate.open.add(&event{invocation: new(invocation), kind: events.Request, progress: progress{began: time.Now()}})
+		act.gate.open.add(&event{invocation: new(invocation), kind: events.Request, progress: eventProgress{began: time.Now()}})
 		closing := make(chan struct{})
 		entered := make(chan error)
 		go func() {
 			time.Sleep(10 * time.Millisecond)
-			entered <- s.enter(t.Context(), actor.ID{1}, true, closing)
+			entered <- s.awaitBarrier(t.Context(), actor.ID{1}, true, closing)
 		}()
 		go func() {
 			time.Sleep(100 * time.Millisecond)
-			if s.bars(actor.ID{2}, true) != nil {
+			if s.blocked(actor.ID{2}, true) != nil {
 				t.Error("a call to another shard has to wait")
 			}
 			act.mu.Lock()
@@ -38,7 +38,7 @@ func TestLeaveShutsTheDoorWhileCallsEnd(t *testing.T) {
 		}()
 		began := time.Now()
 		s.Leave(t.Context(), 1)
-		if took := time.Since(began); took < 100*time.Millisecond || took > 100*time.Millisecond+2*shutLook {
+		if took := time.Since(began); took < 100*time.Millisecond || took > 100*time.Millisecond+2*closedPollInterval {
 			t.Errorf("Leave took %v, want to the end of the call, 100ms", took)
 		}
 		select {
@@ -54,24 +54,24 @@ func TestLeaveShutsTheDoorWhileCallsEnd(t *testing.T) {
 }
 
 func TestDoors(t *testing.T) {
-	var d doors
-	if !d.allOpen() || d.bars(1, true) != nil {
+	var d handoverBarriers
+	if !d.allOpen() || d.blocked(1, true) != nil {
 		t.Error("a door is shut from the beginning")
 	}
-	d.shut(1, true)
-	clients := d.bars(1, true)
-	if clients == nil || d.bars(1, false) != nil || d.bars(2, true) != nil {
+	d.close(1, true)
+	clients := d.blocked(1, true)
+	if clients == nil || d.blocked(1, false) != nil || d.blocked(2, true) != nil {
 		t.Error("only clients' calls to the shard have to wait")
 	}
-	d.shut(1, true)
+	d.close(1, true)
 	select {
 	case <-clients:
 		t.Error("there is news although nothing has changed")
 	default:
 	}
-	d.shut(1, false)
+	d.close(1, false)
 	<-clients
-	all := d.bars(1, false)
+	all := d.blocked(1, false)
 	if all == nil {
 		t.Error("objects' calls do not have to wait")
 	}
@@ -83,22 +83,22 @@ func TestDoors(t *testing.T) {
 }
 
 func TestCallsAtADoorLeaveIt(t *testing.T) {
-	s := &Shards{of: func(actor.ID) uint32 { return 1 }}
-	s.doors.shut(1, false)
+	s := &Shards{shardOf: func(actor.ID) uint32 { return 1 }}
+	s.barriers.close(1, false)
 	closing := make(chan struct{})
 	left, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := s.enter(left, actor.ID{}, true, closing); !errors.Is(err, actor.ErrCallerLeft) {
+	if err := s.awaitBarrier(left, actor.ID{}, true, closing); !errors.Is(err, actor.ErrCallerLeft) {
 		t.Errorf("a caller that has left gets %v, want ErrCallerLeft", err)
 	}
 	close(closing)
-	if err := s.enter(t.Context(), actor.ID{}, true, closing); !errors.Is(err, actor.ErrClosing) {
+	if err := s.awaitBarrier(t.Context(), actor.ID{}, true, closing); !errors.Is(err, actor.ErrClosing) {
 		t.Errorf("a call to a node that stops gets %v, want ErrClosing", err)
 	}
 }
 
 func TestClosesWaitForTheirObject(t *testing.T) {
-	var u untoldCloses
+	var u undeliveredCloses
 	yes, no := func() bool { return true }, func() bool { return false }
 	first, second := record.NewSocketID(1, 1), record.NewSocketID(1, 2)
 	u.add(actor.ID{1}, first, actor.CloseInfo{Code: 1000}, yes)

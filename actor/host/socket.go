@@ -14,12 +14,12 @@ import (
 
 // Socket implements actor.Socket.
 type Socket struct {
-	// Fixed after accept or load.
+	// Immutable.
 	act       *activation
 	id        actor.SocketID
 	tags      []string
 	protocol  string
-	bound     bool    // not stored; see SocketOptions.NoHibernate
+	transient bool    // not stored; see SocketOptions.NoHibernate
 	resumedAs *Socket // non-nil if this is a superseded connection of that socket
 
 	// Guarded by act.mu.
@@ -48,8 +48,8 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 	}
 	rw, ok := w.(*responseWriter)
 	act.mu.Lock()
-	defer act.pumpAndUnlock()
-	ev, err := act.enterLocked(r.Context())
+	defer act.flushAndUnlock()
+	ev, err := act.holderLocked(r.Context())
 	switch {
 	case err != nil:
 		return nil, err
@@ -57,17 +57,17 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 		return nil, actor.ErrNotUpgrade
 	case act.sockets.len() >= act.class.Sockets:
 		return nil, actor.ErrTooManySockets
-	case act.host.gateways.get(rw.upgrade.Gateway()) == nil:
+	case act.host.gateways.Get(rw.upgrade.Gateway()) == nil:
 		// The gateway has disconnected and failed the handshake, so it would never learn of the
 		// socket.
 		return nil, actor.ErrSocketClosed
 	}
 	socket := &Socket{
-		act: act, id: rw.upgrade, conn: rw.upgrade, tags: tags, protocol: opt.Protocol, bound: opt.NoHibernate, attachment: bytes.Clone(opt.Attachment),
+		act: act, id: rw.upgrade, conn: rw.upgrade, tags: tags, protocol: opt.Protocol, transient: opt.NoHibernate, attachment: bytes.Clone(opt.Attachment),
 	}
 	open := record.SocketChange{Op: record.SocketOpen, Socket: socket.id, Tags: tags, Protocol: opt.Protocol}
 	attach := record.SocketChange{Op: record.SocketAttach, Socket: socket.id, Attachment: socket.attachment}
-	if !act.roomLocked(record.SocketChangeBytes(&open) + record.SocketChangeBytes(&attach) + 2*record.SessionChangeBytes) {
+	if !act.hasRoomLocked(record.SocketChangeBytes(&open) + record.SocketChangeBytes(&attach) + 2*record.SessionChangeBytes) {
 		return nil, actor.ErrBatchTooLarge
 	}
 	act.sockets.add(socket)
@@ -80,7 +80,7 @@ func (s *State) AcceptSocket(w http.ResponseWriter, r *http.Request, opt actor.S
 	if opt.Attachment != nil {
 		socket.storeLocked(attach)
 	}
-	act.frameLocked(
+	act.sendFrameLocked(
 		ev, socket.id.Gateway(),
 		record.Frame{Kind: record.FrameOpen, Socket: socket.id, Tags: tags, Protocol: opt.Protocol, Auto: act.writes.AutoReply()},
 	)
@@ -116,7 +116,7 @@ func (s *State) Sockets(ctx context.Context, tag string) ([]actor.Socket, error)
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if _, err := act.enterLocked(ctx); err != nil {
+	if _, err := act.holderLocked(ctx); err != nil {
 		return nil, err
 	}
 	var found []actor.Socket
@@ -135,12 +135,12 @@ func (s *State) Broadcast(ctx context.Context, message actor.Message, opt actor.
 	}
 	act := s.act
 	act.mu.Lock()
-	defer act.pumpAndUnlock()
-	ev, err := act.enterLocked(ctx)
+	defer act.flushAndUnlock()
+	ev, err := act.holderLocked(ctx)
 	if err != nil {
 		return err
 	}
-	if act.host.ledger.ObjectsFull() {
+	if act.host.budget.ObjectsFull() {
 		return actor.ErrOverloaded
 	}
 	frame := record.Frame{Kind: record.FrameMessage, Tag: opt.Tag, Message: message.Kind, Data: bytes.Clone(message.Data)}
@@ -153,11 +153,11 @@ func (s *State) Broadcast(ctx context.Context, message actor.Message, opt actor.
 		}
 	}
 	gateways := act.sockets.gateways()
-	if act.retainsFramesLocked() && !act.roomLocked(writebuffer.FrameGrowth(&frame, len(gateways))) {
+	if act.retainsFramesLocked() && !act.hasRoomLocked(writebuffer.FrameGrowth(&frame, len(gateways))) {
 		return actor.ErrBatchTooLarge
 	}
 	for _, gateway := range gateways {
-		act.frameLocked(ev, gateway, frame)
+		act.sendFrameLocked(ev, gateway, frame)
 	}
 	act.host.events.Broadcast(act.class.name)
 	return nil
@@ -171,8 +171,8 @@ func (s *State) SetAutoReply(ctx context.Context, reply *actor.AutoReply) error 
 	}
 	act := s.act
 	act.mu.Lock()
-	defer act.pumpAndUnlock()
-	ev, err := act.enterLocked(ctx)
+	defer act.flushAndUnlock()
+	ev, err := act.holderLocked(ctx)
 	if err != nil {
 		return err
 	}
@@ -181,7 +181,7 @@ func (s *State) SetAutoReply(ctx context.Context, reply *actor.AutoReply) error 
 	}
 	act.writes.SetAutoReply(reply)
 	for _, gateway := range act.sockets.gateways() {
-		act.frameLocked(ev, gateway, record.Frame{Kind: record.FrameAutoReply, Auto: reply})
+		act.sendFrameLocked(ev, gateway, record.Frame{Kind: record.FrameAutoReply, Auto: reply})
 	}
 	return nil
 }
@@ -190,7 +190,7 @@ func (s *State) SetAutoReply(ctx context.Context, reply *actor.AutoReply) error 
 func (s *State) AutoReply(ctx context.Context) (*actor.AutoReply, error) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
-	if _, err := s.act.enterLocked(ctx); err != nil {
+	if _, err := s.act.holderLocked(ctx); err != nil {
 		return nil, err
 	}
 	stored := s.act.writes.AutoReply()
@@ -216,14 +216,14 @@ func (s *Socket) Send(ctx context.Context, message actor.Message) error {
 		return err
 	}
 	return s.use(ctx, func(ev *event) error {
-		if s.act.host.ledger.ObjectsFull() {
+		if s.act.host.budget.ObjectsFull() {
 			return actor.ErrOverloaded
 		}
 		frame := record.Frame{Kind: record.FrameMessage, Socket: s.conn, Message: message.Kind, Data: bytes.Clone(message.Data)}
-		if s.act.retainsFramesLocked() && !s.act.roomLocked(writebuffer.FrameGrowth(&frame, 1)) {
+		if s.act.retainsFramesLocked() && !s.act.hasRoomLocked(writebuffer.FrameGrowth(&frame, 1)) {
 			return actor.ErrBatchTooLarge
 		}
-		s.act.frameLocked(ev, s.conn.Gateway(), frame)
+		s.act.sendFrameLocked(ev, s.conn.Gateway(), frame)
 		return nil
 	})
 }
@@ -239,11 +239,11 @@ func (s *Socket) Close(ctx context.Context, code int, reason string) error {
 		return actor.ErrCloseCode
 	}
 	return s.use(ctx, func(ev *event) error {
-		if !s.act.roomLocked(record.SocketChangeBytes(&record.SocketChange{})) {
+		if !s.act.hasRoomLocked(record.SocketChangeBytes(&record.SocketChange{})) {
 			return actor.ErrBatchTooLarge
 		}
 		s.removeLocked()
-		s.act.frameLocked(ev, s.conn.Gateway(), record.Frame{Kind: record.FrameClose, Socket: s.conn, Code: code, Reason: reason})
+		s.act.sendFrameLocked(ev, s.conn.Gateway(), record.Frame{Kind: record.FrameClose, Socket: s.conn, Code: code, Reason: reason})
 		return nil
 	})
 }
@@ -252,7 +252,7 @@ func (s *Socket) Close(ctx context.Context, code int, reason string) error {
 func (s *Socket) Attachment(ctx context.Context) ([]byte, error) {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
-	if _, err := s.act.enterLocked(ctx); err != nil {
+	if _, err := s.act.holderLocked(ctx); err != nil {
 		return nil, err
 	}
 	return bytes.Clone(s.attachment), nil
@@ -265,7 +265,7 @@ func (s *Socket) SetAttachment(ctx context.Context, attachment []byte) error {
 	}
 	return s.use(ctx, func(*event) error {
 		change := record.SocketChange{Op: record.SocketAttach, Socket: s.id, Attachment: bytes.Clone(attachment)}
-		if !s.act.roomLocked(record.SocketChangeBytes(&change)) {
+		if !s.act.hasRoomLocked(record.SocketChangeBytes(&change)) {
 			return actor.ErrBatchTooLarge
 		}
 		s.attachment = change.Attachment
@@ -277,8 +277,8 @@ func (s *Socket) SetAttachment(ctx context.Context, attachment []byte) error {
 // use runs f with the lock held if the socket is open and ctx holds the gate.
 func (s *Socket) use(ctx context.Context, f func(ev *event) error) error {
 	s.act.mu.Lock()
-	defer s.act.pumpAndUnlock()
-	ev, err := s.act.enterLocked(ctx)
+	defer s.act.flushAndUnlock()
+	ev, err := s.act.holderLocked(ctx)
 	if err != nil {
 		return err
 	}

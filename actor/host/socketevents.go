@@ -15,13 +15,13 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 	socket := act.sockets.byConn[conn]
 	if socket == nil || socket.visible().closed {
 		// The object has closed the socket, or the record is gone. Tell the client to stop sending.
-		if !act.life.ended {
-			act.frameLocked(
+		if !act.lifecycle.ended {
+			act.sendFrameLocked(
 				ev, conn.Gateway(),
 				record.Frame{Kind: record.FrameClose, Socket: conn, Code: closeRestart, Reason: "the object does not know this socket"},
 			)
 		}
-		act.pumpAndUnlock()
+		act.flushAndUnlock()
 		return
 	}
 	if ev.source.number <= socket.number {
@@ -30,7 +30,7 @@ func handleMessage(ctx context.Context, ev *event, message actor.Message) {
 	}
 	socket.number = ev.source.number
 	ev.source.socket = socket
-	messenger, ok := made(act.object).(actor.SocketMessenger)
+	messenger, ok := unwrapObject(act.object).(actor.SocketMessenger)
 	act.mu.Unlock()
 	if !ok {
 		return
@@ -59,7 +59,7 @@ func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.C
 	}
 	ev.source.socket = socket
 	socket.hideLocked() // recorded with the first effect, so that an interrupted close is redelivered
-	object := made(act.object)
+	object := unwrapObject(act.object)
 	act.mu.Unlock()
 	if errorer, ok := object.(actor.SocketErrorer); ok && cause != nil {
 		if err := errorer.SocketError(ctx, socket, cause); err != nil {

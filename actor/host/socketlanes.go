@@ -6,15 +6,15 @@ import (
 
 // socketLanes serializes the events of each connection: one is queued for the input gate only after
 // the previous one has ended. A lane exists while it is paused or has an event queued or running.
-type lanes map[actor.SocketID]*lane
+type socketLanes map[actor.SocketID]*socketLane
 
-type lane struct {
+type socketLane struct {
 	waiting queue[*event]
 	paused  bool // see mailbox.pause
 }
 
 // admit reports whether ev may be queued for the gate now; otherwise its lane keeps it.
-func (l *lanes) admit(ev *event) bool {
+func (l *socketLanes) admit(ev *event) bool {
 	if !ev.isFirst() || ev.source.conn == (actor.SocketID{}) {
 		return true
 	}
@@ -23,14 +23,14 @@ func (l *lanes) admit(ev *event) bool {
 		return false
 	}
 	if *l == nil {
-		*l = make(lanes)
+		*l = make(socketLanes)
 	}
-	(*l)[ev.source.conn] = &lane{}
+	(*l)[ev.source.conn] = &socketLane{}
 	return true
 }
 
 // next returns the successor of the finished event ev in its lane, or nil.
-func (l *lanes) next(ev *event) *event {
+func (l *socketLanes) next(ev *event) *event {
 	busy, ok := (*l)[ev.source.conn]
 	if !ok || !ev.isFirst() {
 		return nil
@@ -44,7 +44,7 @@ func (l *lanes) next(ev *event) *event {
 
 // takeAll empties the lanes. It returns their events and the unstarted events of queued, preserving
 // the order within each connection.
-func (l *lanes) takeAll(queued []*event) []*event {
+func (l *socketLanes) takeAll(queued []*event) []*event {
 	var all []*event
 	for _, ev := range queued {
 		if !ev.progress.began.IsZero() {

@@ -12,24 +12,26 @@ import (
 
 // Sockets is the host's interface for local and remote gateways, which hold the client connections.
 type Sockets struct {
-	// Fixed.
-	host     *Host
-	gateways *gateways
-	untold   *untoldCloses
-	loop     *loopGateway
+	// Immutable.
+	host        *Host
+	gateways    *Registry
+	undelivered *undeliveredCloses
+	objects     *objectGateway
 }
 
 // AddGateway registers a gateway under its start number, replacing any previous one.
-func (s *Sockets) AddGateway(start uint64, gateway record.Gateway) { s.gateways.add(start, gateway) }
+func (s *Sockets) AddGateway(start uint64, gateway record.Gateway) { s.gateways.Add(start, gateway) }
 
 // RemoveGateway unregisters a gateway, unless it has been replaced. Its sockets stay open until the
 // network reports it dead.
 func (s *Sockets) RemoveGateway(start uint64, gateway record.Gateway) {
-	s.gateways.remove(start, gateway)
+	s.gateways.Remove(start, gateway)
 }
 
 // ObjectGateway returns the gateway for sockets that objects on this node have dialled.
-func (s *Sockets) Loop() (start uint64, gateway record.Gateway) { return s.loop.start, s.loop }
+func (s *Sockets) ObjectGateway() (start uint64, gateway record.Gateway) {
+	return s.objects.start, s.objects
+}
 
 // Attach reconnects a gateway to an object after a failover or a broken link. It does not block,
 // and fails if this node cannot run the object.
@@ -47,7 +49,7 @@ func (s *Sockets) Attach(object actor.ID, gateway uint64, sockets []actor.Socket
 	if errors.Is(err, actor.ErrUnknownClass) { // an object without a record has no socket
 		h.committer.Prove(object, ownership, func(err error) {
 			if err == nil {
-				s.gateways.deliver(gateway, object, record.Frame{Kind: record.FrameAttached, Except: sockets})
+				s.gateways.Deliver(gateway, object, record.Frame{Kind: record.FrameAttached, Except: sockets})
 			}
 		})
 		return nil
@@ -60,7 +62,7 @@ func (s *Sockets) Attach(object actor.ID, gateway uint64, sockets []actor.Socket
 		if err != nil {
 			return err
 		}
-		if (attachment{act: act, gateway: gateway, sockets: sockets, last: last}).request() {
+		if (attachRequest{act: act, gateway: gateway, sockets: sockets, last: last}).submit() {
 			return nil
 		}
 	}
@@ -85,11 +87,11 @@ func (s *Sockets) Take(ctx context.Context, a record.InboundMessage) error {
 		return actor.ErrClosing
 	}
 	hold := a.Hold
-	if hold == nil && a.Socket.Gateway() == s.loop.start { // client gateways do their own accounting
-		hold = func(n int64) { h.ledger.Add(membudget.Objects, n) }
+	if hold == nil && a.Socket.Gateway() == s.objects.start { // client gateways do their own accounting
+		hold = func(n int64) { h.budget.Add(membudget.Objects, n) }
 	}
 	ev := newEvent(events.Message, a.Lost)
-	ev.size, ev.hold, ev.source = int64(len(a.Message.Data)), hold, source{conn: a.Socket, number: a.Number}
+	ev.size, ev.charge, ev.source = int64(len(a.Message.Data)), hold, socketSource{conn: a.Socket, number: a.Number}
 	ev.body = func(ctx context.Context, ev *event) {
 		if h.shards.awaitHandover(ctx, ev) != nil {
 			return // the gateway redelivers the message
@@ -137,7 +139,7 @@ func (s *Sockets) CloseSocket(c record.InboundClose) error {
 	ev.caller.fail = c.Lost
 	_, err := s.host.deliverStored(c.Object, ev)
 	if errors.Is(err, actor.ErrUnknownClass) { // an object without a record has no socket
-		s.gateways.deliver(c.Socket.Gateway(), c.Object, record.Frame{Kind: record.FrameGone, Socket: c.Socket})
+		s.gateways.Deliver(c.Socket.Gateway(), c.Object, record.Frame{Kind: record.FrameGone, Socket: c.Socket})
 		return nil
 	}
 	return err
@@ -149,7 +151,7 @@ func (s *Sockets) CloseSocket(c record.InboundClose) error {
 func (h *Host) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, message actor.Message) error {
 	return h.sockets.Take(ctx, record.InboundMessage{
 		Object: object, Socket: socket, Number: number, Message: message,
-		Lost: func(err error) { h.sockets.breakOff(object, socket, err) },
+		Lost: func(err error) { h.sockets.closeAfterLoss(object, socket, err) },
 	})
 }
 
@@ -157,7 +159,7 @@ func (h *Host) Message(ctx context.Context, object actor.ID, socket actor.Socket
 // cause is a protocol error or nil. The gateway gets FrameGone when the close is durable.
 func (h *Host) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
 	c := record.InboundClose{Object: object, Socket: socket, Info: info, Cause: cause}
-	c.Lost = func(error) { h.sockets.notTold(object, socket, info) }
+	c.Lost = func(error) { h.sockets.deferClose(object, socket, info) }
 	if err := h.sockets.CloseSocket(c); err != nil {
 		c.Lost(err)
 	}
@@ -165,37 +167,37 @@ func (h *Host) SocketClosed(object actor.ID, socket actor.SocketID, info actor.C
 
 // closeAfterLoss closes a socket whose message was lost, so that the client does not assume it was
 // handled.
-func (s *Sockets) breakOff(object actor.ID, socket actor.SocketID, cause error) {
+func (s *Sockets) closeAfterLoss(object actor.ID, socket actor.SocketID, cause error) {
 	info := actor.CloseInfo{Code: closeInternal, Reason: "the outcome of a message is unknown"}
-	if isRefusal(cause) {
+	if isRejection(cause) {
 		info = actor.CloseInfo{Code: closeTryLater, Reason: "a message was rejected, try again"}
 	}
 	// This happens before the activation settles, so the next one sees the socket as closed and
 	// handles none of its later messages.
-	s.notTold(object, socket, info)
-	s.gateways.deliver(socket.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: socket, Code: info.Code, Reason: info.Reason})
+	s.deferClose(object, socket, info)
+	s.gateways.Deliver(socket.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: socket, Code: info.Code, Reason: info.Reason})
 	s.host.SocketClosed(object, socket, info, nil)
 }
 
 // closeLagging closes both ends of connections whose gateway is too far behind.
-func (s *Sockets) cut(object actor.ID, conns []actor.SocketID) {
+func (s *Sockets) closeLagging(object actor.ID, conns []actor.SocketID) {
 	info := actor.CloseInfo{Code: closeTryLater, Reason: "the gateway is too far behind"}
 	for _, id := range conns {
-		s.gateways.deliver(id.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: id, Code: info.Code, Reason: info.Reason})
+		s.gateways.Deliver(id.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: id, Code: info.Code, Reason: info.Reason})
 		s.host.SocketClosed(object, record.Detached(id), info, nil)
 	}
 }
 
 // deferClose saves an undelivered close for the object's next activation.
-func (s *Sockets) notTold(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
-	s.untold.add(object, socket, info, func() bool {
+func (s *Sockets) deferClose(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
+	s.undelivered.add(object, socket, info, func() bool {
 		_, err := s.host.committer.Ownership(object)
 		return err == nil
 	})
 }
 
 func (s *Sockets) closeEvent(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) *event {
-	ev := newEvent(events.Close, func(error) { s.notTold(object, socket, info) })
+	ev := newEvent(events.Close, func(error) { s.deferClose(object, socket, info) })
 	ev.source.conn = socket
 	ev.body = func(ctx context.Context, ev *event) { handleClose(ctx, ev, socket, info, cause) }
 	return ev
@@ -203,7 +205,7 @@ func (s *Sockets) closeEvent(object actor.ID, socket actor.SocketID, info actor.
 
 // onGatewayDead closes the sockets that active objects have lost with a gateway. Other objects find
 // out when they are activated.
-func (s *Sockets) lose(gateway overGateway) {
+func (s *Sockets) onGatewayDead(gateway overGateway) {
 	for _, act := range s.host.activations.all() {
 		act.mu.Lock()
 		lost := act.sockets.lostWith(gateway)

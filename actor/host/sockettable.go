@@ -12,20 +12,20 @@ import (
 // socketTable holds the accepted and dialled sockets of an activation. It allocates nothing while
 // empty, and is guarded by activation.mu.
 type socketTable struct {
-	list      []*Socket // in the order in which they were accepted
-	byConn    map[actor.SocketID]*Socket
-	bySession map[record.Session]*Socket
-	at        map[uint64]int // socket count per gateway
-	departing []departure    // closes that may not have committed yet
+	list       []*Socket // in the order in which they were accepted
+	byConn     map[actor.SocketID]*Socket
+	bySession  map[record.Session]*Socket
+	perGateway map[uint64]int // socket count per gateway
+	closing    []closingConn  // closes that may not have committed yet
 
-	loaded    bool         // the stored sockets have been loaded
-	attaching []attachment // requests that wait for loaded
+	loaded    bool            // the stored sockets have been loaded
+	attaching []attachRequest // requests that wait for loaded
 
 	dialled []*ClientSocket // open sockets to other objects
 }
 
 // closingConn is a closed connection and the batch that records the close.
-type departure struct {
+type closingConn struct {
 	id    actor.SocketID
 	batch uint64
 }
@@ -43,7 +43,7 @@ func (t *socketTable) add(s *Socket) {
 // index makes s the receiver of its connection's messages.
 func (t *socketTable) index(s *Socket) {
 	if t.byConn == nil {
-		t.byConn, t.at = make(map[actor.SocketID]*Socket), make(map[uint64]int)
+		t.byConn, t.perGateway = make(map[actor.SocketID]*Socket), make(map[uint64]int)
 	}
 	t.byConn[s.conn] = s
 }
@@ -51,7 +51,7 @@ func (t *socketTable) index(s *Socket) {
 // link indexes an open socket by connection, gateway and session.
 func (t *socketTable) link(s *Socket) {
 	t.index(s)
-	t.at[s.conn.Gateway()]++
+	t.perGateway[s.conn.Gateway()]++
 	if s.session == (record.Session{}) {
 		return
 	}
@@ -64,8 +64,8 @@ func (t *socketTable) link(s *Socket) {
 // unlink is the opposite of link.
 func (t *socketTable) unlink(s *Socket) {
 	delete(t.byConn, s.conn)
-	if t.at[s.conn.Gateway()]--; t.at[s.conn.Gateway()] == 0 {
-		delete(t.at, s.conn.Gateway())
+	if t.perGateway[s.conn.Gateway()]--; t.perGateway[s.conn.Gateway()] == 0 {
+		delete(t.perGateway, s.conn.Gateway())
 	}
 	if t.bySession[s.session] == s {
 		delete(t.bySession, s.session)
@@ -82,43 +82,43 @@ func (t *socketTable) remove(s *Socket) {
 }
 
 // markClosing records that batch closes a connection, and prunes committed entries.
-func (t *socketTable) depart(id actor.SocketID, batch, committed uint64) {
+func (t *socketTable) markClosing(id actor.SocketID, batch, committed uint64) {
 	done := 0
-	for done < len(t.departing) && t.departing[done].batch <= committed {
+	for done < len(t.closing) && t.closing[done].batch <= committed {
 		done++
 	}
-	t.departing = append(t.departing[done:], departure{id, batch})
+	t.closing = append(t.closing[done:], closingConn{id, batch})
 }
 
 // unrecorded is the batch number of a close that is not in a batch yet.
 const unrecorded = math.MaxUint64
 
 // setClosingBatch assigns a batch to the latest close of a connection.
-func (t *socketTable) recordDeparture(id actor.SocketID, batch uint64) {
-	for i, d := range slices.Backward(t.departing) {
+func (t *socketTable) setClosingBatch(id actor.SocketID, batch uint64) {
+	for i, d := range slices.Backward(t.closing) {
 		if d.id == id {
-			t.departing[i].batch = batch
+			t.closing[i].batch = batch
 			return
 		}
 	}
 }
 
 // isClosing reports whether a connection has an uncommitted close, which may still be lost.
-func (t *socketTable) isDeparting(id actor.SocketID, committed uint64) bool {
-	return slices.ContainsFunc(t.departing, func(d departure) bool { return d.id == id && d.batch > committed })
+func (t *socketTable) isClosing(id actor.SocketID, committed uint64) bool {
+	return slices.ContainsFunc(t.closing, func(d closingConn) bool { return d.id == id && d.batch > committed })
 }
 
 // gateways returns the start numbers of the gateways that hold the object's sockets.
 func (t *socketTable) gateways() []uint64 {
-	if len(t.at) == 0 {
+	if len(t.perGateway) == 0 {
 		return nil
 	}
-	return slices.Sorted(maps.Keys(t.at))
+	return slices.Sorted(maps.Keys(t.perGateway))
 }
 
-// of returns the sockets at a gateway.
-func (t *socketTable) of(gateway uint64) (all []*Socket) {
-	if t.at[gateway] == 0 {
+// atGateway returns the sockets at a gateway.
+func (t *socketTable) atGateway(gateway uint64) (all []*Socket) {
+	if t.perGateway[gateway] == 0 {
 		return nil
 	}
 	for _, s := range t.list {
@@ -131,8 +131,8 @@ func (t *socketTable) of(gateway uint64) (all []*Socket) {
 
 // lostWith returns the sockets that are lost with a gateway.
 func (t *socketTable) lostWith(gateway overGateway) (lost []actor.SocketID) {
-	for _, s := range t.of(gateway.start) {
-		if gateway.late || s.session == (record.Session{}) {
+	for _, s := range t.atGateway(gateway.Start) {
+		if gateway.SessionsExpired || s.session == (record.Session{}) {
 			lost = append(lost, s.conn)
 		}
 	}
@@ -140,7 +140,7 @@ func (t *socketTable) lostWith(gateway overGateway) (lost []actor.SocketID) {
 }
 
 // rebind sets a socket's session, connection and sequence number, and returns the change to store.
-func (t *socketTable) hold(s *Socket, session record.Session, conn actor.SocketID, number uint64) record.SocketChange {
+func (t *socketTable) rebind(s *Socket, session record.Session, conn actor.SocketID, number uint64) record.SocketChange {
 	t.unlink(s)
 	s.session = session
 	s.conn = conn
@@ -154,7 +154,7 @@ func (t *socketTable) hold(s *Socket, session record.Session, conn actor.SocketI
 func (t *socketTable) gone(conns []actor.SocketID, follow []record.Frame, committed uint64) (gone []actor.SocketID) {
 	for _, id := range conns {
 		closes := func(f record.Frame) bool { return f.Kind == record.FrameClose && f.Socket == id }
-		if t.byConn[id] == nil && !slices.ContainsFunc(follow, closes) && !t.isDeparting(id, committed) {
+		if t.byConn[id] == nil && !slices.ContainsFunc(follow, closes) && !t.isClosing(id, committed) {
 			gone = append(gone, id)
 		}
 	}
@@ -175,7 +175,7 @@ func (t *socketTable) withoutEnded(missed []record.Frame, committed uint64) []re
 }
 
 // attach reports whether the sockets are loaded, and otherwise queues the request.
-func (t *socketTable) attach(a attachment) (now bool) {
+func (t *socketTable) attach(a attachRequest) (now bool) {
 	if !t.loaded {
 		t.attaching = append(t.attaching, a)
 	}
@@ -183,13 +183,13 @@ func (t *socketTable) attach(a attachment) (now bool) {
 }
 
 // load marks the sockets as loaded and returns the queued requests.
-func (t *socketTable) load() []attachment {
+func (t *socketTable) load() []attachRequest {
 	waiting := t.attaching
 	t.loaded, t.attaching = true, nil
 	return waiting
 }
 
-func (t *socketTable) hangUp(c *ClientSocket) {
+func (t *socketTable) removeDialled(c *ClientSocket) {
 	t.dialled = slices.DeleteFunc(t.dialled, func(other *ClientSocket) bool { return other == c })
 }
 

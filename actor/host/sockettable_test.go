@@ -15,24 +15,24 @@ func TestASocketIsFoundByItsConnectionAndSession(t *testing.T) {
 	s := &Socket{id: id, conn: id}
 	table.add(s)
 	s.recorded = 4
-	change := table.hold(s, session, next, 4)
+	change := table.rebind(s, session, next, 4)
 	if change.Socket != id || change.Conn != next || change.Number != 4 || change.Session != session {
 		t.Errorf("the batch says %+v, want the new connection", change)
 	}
 	if table.byConn[id] != nil || table.byConn[next] != s || table.bySession[session] != s {
 		t.Error("the socket is not found by its new connection and its session alone")
 	}
-	if got := table.gateways(); !slices.Equal(got, []uint64{2}) || len(table.of(1)) != 0 || len(table.of(2)) != 1 {
+	if got := table.gateways(); !slices.Equal(got, []uint64{2}) || len(table.atGateway(1)) != 0 || len(table.atGateway(2)) != 1 {
 		t.Errorf("gateways = %v, want that of the new connection", got)
 	}
-	if lost := table.lostWith(overGateway{start: 2}); len(lost) != 0 {
+	if lost := table.lostWith(overGateway{Start: 2}); len(lost) != 0 {
 		t.Errorf("%v are lost with their gateway although their clients may come back", lost)
 	}
-	if lost := table.lostWith(overGateway{start: 2, late: true}); !slices.Equal(lost, []actor.SocketID{next}) {
+	if lost := table.lostWith(overGateway{Start: 2, SessionsExpired: true}); !slices.Equal(lost, []actor.SocketID{next}) {
 		t.Errorf("%v are lost with their gateway, want the socket", lost)
 	}
 	table.remove(s)
-	if table.len() != 0 || len(table.byConn) != 0 || len(table.bySession) != 0 || len(table.at) != 0 {
+	if table.len() != 0 || len(table.byConn) != 0 || len(table.bySession) != 0 || len(table.perGateway) != 0 {
 		t.Errorf("after the end of the socket the table has %+v", table)
 	}
 }
@@ -42,7 +42,7 @@ func TestGatewaysAreToldWhichSocketsAreGone(t *testing.T) {
 	var table socketTable
 	open, closes, departs, gone := record.NewSocketID(1, 1), record.NewSocketID(1, 2), record.NewSocketID(1, 3), record.NewSocketID(1, 4)
 	table.add(&Socket{id: open, conn: open})
-	table.depart(departs, 3, 2)
+	table.markClosing(departs, 3, 2)
 	follow := []record.Frame{
 		{Kind: record.FrameClose, Socket: closes}, {Kind: record.FrameOpen, Socket: gone}, {Kind: record.FrameOpen, Socket: open},
 	}
@@ -59,10 +59,10 @@ func TestGatewaysAreToldWhichSocketsAreGone(t *testing.T) {
 
 func TestGatewaysWaitUntilTheSocketsAreLoaded(t *testing.T) {
 	var table socketTable
-	if table.attach(attachment{gateway: 1}) {
+	if table.attach(attachRequest{gateway: 1}) {
 		t.Error("a gateway is answered before the sockets are known")
 	}
-	if waiting := table.load(); len(waiting) != 1 || !table.attach(attachment{gateway: 2}) || len(table.load()) != 0 {
+	if waiting := table.load(); len(waiting) != 1 || !table.attach(attachRequest{gateway: 2}) || len(table.load()) != 0 {
 		t.Errorf("%d gateways have waited, want 1 and no other afterwards", len(waiting))
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 // activationStartup waits for the previous activation to settle, checks for a quarantine, loads
 // state and runs the constructor. Its event holds the input gate throughout.
-type starting struct {
+type activationStartup struct {
 	act      *activation
 	event    *event
 	prev     *activation     // the previous activation, or nil
@@ -26,8 +26,8 @@ type starting struct {
 
 // newStartup gives the input gate to the start event and queues the waiting events. The caller
 // holds activationTable.mu.
-func newStarting(act, prev *activation, waiting []*event) *starting {
-	s := &starting{act: act, prev: prev, unlocked: act.host.activations.locks[act.target.ID]}
+func newStartup(act, prev *activation, waiting []*event) *activationStartup {
+	s := &activationStartup{act: act, prev: prev, unlocked: act.host.activations.locks[act.target.ID]}
 	s.event = newEvent(events.Start, nil)
 	s.event.act, s.event.body = act, s.construct
 	s.clears = slices.ContainsFunc(waiting, func(ev *event) bool { return ev.kind == events.ClearQuarantine })
@@ -36,9 +36,9 @@ func newStarting(act, prev *activation, waiting []*event) *starting {
 	act.mu.Lock()
 	defer act.mu.Unlock()
 	if prev != nil {
-		act.life.hold() // if this activation ends early, the next one must still wait for prev
+		act.lifecycle.hold() // if this activation ends early, the next one must still wait for prev
 	}
-	act.gate.start(s.event, act.host.runners.age(), blockTimeout)
+	act.gate.start(s.event, act.host.runners.now(), blockTimeout)
 	for _, ev := range waiting {
 		act.queueLocked(ev)
 	}
@@ -46,7 +46,7 @@ func newStarting(act, prev *activation, waiting []*event) *starting {
 }
 
 // run starts the object and then runs its queued events.
-func (s *starting) run() {
+func (s *activationStartup) run() {
 	act := s.act
 	err := s.prepare()
 	if err == nil {
@@ -54,18 +54,18 @@ func (s *starting) run() {
 		return
 	}
 	act.mu.Lock()
-	s.event.overLocked()
+	s.event.finishLocked()
 	act.mu.Unlock()
 	act.host.eventDone(act, s.event)
 	if errors.Is(err, actor.ErrNotOwner) {
-		act.lose(actor.ErrNotOwner, 0)
+		act.fence(actor.ErrNotOwner, 0)
 		return
 	}
 	act.end(err, nil)
 }
 
 // prepare performs the steps that precede any code of the class.
-func (s *starting) prepare() error {
+func (s *activationStartup) prepare() error {
 	act := s.act
 	if err := s.awaitPredecessors(); err != nil {
 		return err
@@ -78,7 +78,7 @@ func (s *starting) prepare() error {
 	} else if damaged {
 		return actor.ErrDamaged
 	}
-	if err := s.judge(); err != nil {
+	if err := s.checkQuarantineState(); err != nil {
 		return err
 	}
 	err := s.load()
@@ -94,93 +94,93 @@ func (s *starting) prepare() error {
 
 // awaitPredecessors waits until neither an earlier activation nor an operator can change the
 // object's stored state.
-func (s *starting) awaitPredecessors() error {
+func (s *activationStartup) awaitPredecessors() error {
 	act := s.act
 	if s.prev == nil && s.unlocked == nil {
 		return nil
 	}
 	act.mu.Lock()
-	act.gate.watch.pause()
+	act.gate.watchdog.pause()
 	act.mu.Unlock()
 	if s.prev != nil {
-		<-s.prev.life.settled
+		<-s.prev.lifecycle.settled
 		s.prev = nil
-		act.letGo()
+		act.releaseHold()
 	}
 	if s.unlocked != nil {
 		select {
 		case <-s.unlocked:
-		case <-act.life.done:
+		case <-act.lifecycle.done:
 		}
 	}
 	return s.resumeClock()
 }
 
 // resumeClock restarts the watchdog after a wait that the object did not cause.
-func (s *starting) resumeClock() error {
+func (s *activationStartup) resumeClock() error {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
-	if s.act.life.ended {
+	if s.act.lifecycle.ended {
 		return actor.ErrEnded
 	}
-	s.event.watchLocked()
+	s.event.startWatchdogLocked()
 	return nil
 }
 
-// checkCrashRecord turns a previous owner's crash mark into a strike, and waits until that is
+// checkQuarantineState turns a previous owner's crash mark into a strike, and waits until that is
 // durable. After an error the activation must end.
-func (s *starting) judge() error {
+func (s *activationStartup) checkQuarantineState() error {
 	act := s.act
 	found, err := act.host.store.QuarantineState(act.target.ID)
-	now, crowded := time.Now(), false
+	now, manyMarks := time.Now(), false
 	if err == nil && found.HasStaleMark(act.ownership) {
-		crowded, err = act.host.quarantines.crowded(act.target.ID, now)
+		manyMarks, err = act.host.quarantines.ManyMarks(act.target.ID, now)
 	}
 	if err != nil {
 		return act.fault("could not read an object's state", err.Error(), "")
 	}
 	if found == (record.QuarantineState{}) && !s.clears {
 		act.mu.Lock()
-		act.suspicion.judged = true
+		act.crashes.loaded = true
 		act.mu.Unlock()
 		return nil
 	}
-	want, struck := found.AfterTakeover(act.ownership, crowded, now)
+	want, struck := found.AfterTakeover(act.ownership, manyMarks, now)
 	if act.host.fault.Has(fault.IgnoreMarks) {
 		want, struck = found.Unmarked(), false
 	}
-	act.suspect(func(known *suspicion) {
+	act.updateQuarantineState(func(known *crashTracker) {
 		if struck {
 			reportStrikeLocked(act, want, "a handler was running when the last owner was lost", found.Since)
 		}
 		if s.clears {
 			want = record.QuarantineState{}
 		}
-		known.judge(found, want)
-		act.gate.watch.pause()
+		known.load(found, want)
+		act.gate.watchdog.pause()
 	})
-	if err := act.awaitSaved(); err != nil {
+	if err := act.awaitQuarantineState(); err != nil {
 		return err
 	}
 	if s.clears {
 		return errCleared
 	}
-	if wait, refused := want.Remaining(now); refused {
-		act.host.quarantines.add(act.target.ID, now.Add(wait))
+	if wait, rejected := want.Remaining(now); rejected {
+		act.host.quarantines.Add(act.target.ID, now.Add(wait))
 		return &QuarantineError{Wait: wait}
 	}
 	return s.resumeClock()
 }
 
 // load reads the object's record, sockets and outbox.
-func (s *starting) load() error {
+func (s *activationStartup) load() error {
 	act, from := s.act, s.act.host.store
 	object, ok, err := from.Object(act.target.ID)
 	if err != nil {
 		return err
 	}
 	if !ok {
-		s.loaded(nil)
+		s.restoreSockets(nil)
 		return nil
 	}
 	sockets, err := from.Sockets(act.target.ID)
@@ -212,26 +212,26 @@ func (s *starting) load() error {
 		act.name = object.Name
 	}
 	act.writes.Load(object, empty, parts, acknowledged)
-	abandoned := object.Staged && !act.life.ended // by an import whose owner failed
+	abandoned := object.Staged && !act.lifecycle.ended // by an import whose owner failed
 	if abandoned {
-		act.life.hold()
+		act.lifecycle.hold()
 	}
 	act.mu.Unlock()
 	if abandoned {
-		act.commitBeside(&record.Batch{Admin: record.AdminDiscard}, func(error) {}) // else the next activation retries
+		act.commitUnbuffered(&record.Batch{Admin: record.AdminDiscard}, func(error) {}) // else the next activation retries
 	}
-	s.loaded(sockets)
+	s.restoreSockets(sockets)
 	return nil
 }
 
 // restoreSockets installs the stored sockets and responds to waiting gateways. A socket with an
 // undelivered close or a dead gateway gets a close event ahead of all other events.
-func (s *starting) loaded(records []store.Socket) {
+func (s *activationStartup) restoreSockets(records []store.Socket) {
 	act := s.act
 	act.mu.Lock()
-	defer act.pumpAndUnlock()
+	defer act.flushAndUnlock()
 	var lost []*event
-	untold := act.host.sockets.untold.take(act.target.ID)
+	undelivered := act.host.sockets.undelivered.take(act.target.ID)
 	for _, r := range records {
 		if r.Protocol == supersededProtocol {
 			continue
@@ -240,9 +240,9 @@ func (s *starting) loaded(records []store.Socket) {
 			act: act, id: r.Socket, tags: r.Tags, protocol: r.Protocol,
 			conn: r.Conn, session: r.Session, attachment: r.Attachment, number: r.Number, recorded: r.Number,
 		}
-		info, gone := untold[r.Conn]
+		info, gone := undelivered[r.Conn]
 		if !gone {
-			info, gone = act.host.gateways.gone(r.Conn, r.Session != record.Session{})
+			info, gone = act.host.gateways.SocketLost(r.Conn, r.Session != record.Session{})
 		}
 		if !gone {
 			act.sockets.add(socket)
@@ -250,21 +250,21 @@ func (s *starting) loaded(records []store.Socket) {
 		}
 		ev := act.host.sockets.closeEvent(act.target.ID, socket.conn, info, nil)
 		ev.act = act
-		ev.source = source{socket: socket}
+		ev.source = socketSource{socket: socket}
 		lost = append(lost, ev)
 	}
 	act.loadSupersededLocked(records)
 	act.host.work.add(int64(len(lost)))
-	act.gate.precede(lost)
+	act.gate.pushFront(lost)
 	for _, a := range act.sockets.load() {
-		if !act.life.ended { // otherwise the gateway retries
-			a.answerLocked()
+		if !act.lifecycle.ended { // otherwise the gateway retries
+			a.respondLocked()
 		}
 	}
 }
 
 // construct is the body of the start event.
-func (s *starting) construct(ctx context.Context, ev *event) {
+func (s *activationStartup) construct(ctx context.Context, ev *event) {
 	act := s.act
 	if !s.migrate(ctx) {
 		return

@@ -41,25 +41,25 @@ func (s *State) Outside(ctx context.Context, f func(ctx context.Context) error) 
 
 // Yield implements actor.State.
 func (s *State) Yield(ctx context.Context, wait func()) error {
-	ev, err := s.act.leave(ctx)
+	ev, err := s.act.yield(ctx)
 	if err != nil {
 		return err
 	}
 	wait()
-	return ev.comeBack()
+	return ev.reacquire()
 }
 
 // BlockConcurrencyWhile implements actor.State.
 func (s *State) BlockConcurrencyWhile(ctx context.Context, f func(ctx context.Context) error) error {
 	act := s.act
 	act.mu.Lock()
-	ev, err := act.enterLocked(ctx)
+	ev, err := act.holderLocked(ctx)
 	if err != nil {
 		act.mu.Unlock()
 		return err
 	}
-	if ev.progress.block++; ev.progress.block == 1 {
-		ev.watchLocked()
+	if ev.progress.blockDepth++; ev.progress.blockDepth == 1 {
+		ev.startWatchdogLocked()
 	}
 	act.mu.Unlock()
 	err = f(ctx)
@@ -69,11 +69,11 @@ func (s *State) BlockConcurrencyWhile(ctx context.Context, f func(ctx context.Co
 	}
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if act.life.ended {
+	if act.lifecycle.ended {
 		return actor.ErrEnded
 	}
-	if ev.progress.block--; ev.progress.block == 0 {
-		ev.watchLocked()
+	if ev.progress.blockDepth--; ev.progress.blockDepth == 0 {
+		ev.startWatchdogLocked()
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func (s *State) BlockConcurrencyWhile(ctx context.Context, f func(ctx context.Co
 func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) error {
 	act := s.act
 	act.mu.Lock()
-	by, err := act.enterLocked(ctx)
+	by, err := act.holderLocked(ctx)
 	if err == nil {
 		by.escaped = true
 	}
@@ -104,22 +104,22 @@ func (s *State) WaitUntil(ctx context.Context, f func(ctx context.Context)) erro
 func (s *State) PauseTimeout(ctx context.Context, wait func()) error {
 	act := s.act
 	act.mu.Lock()
-	ev, err := act.enterLocked(ctx)
+	ev, err := act.holderLocked(ctx)
 	if err != nil {
 		act.mu.Unlock()
 		return err
 	}
-	ev.restLocked()
-	left := act.gate.watch.until - act.host.runners.age()
-	act.gate.watch.pause()
+	ev.suspendLocked()
+	left := act.gate.watchdog.deadline - act.host.runners.now()
+	act.gate.watchdog.pause()
 	act.mu.Unlock()
 	wait()
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	if act.life.ended {
+	if act.lifecycle.ended {
 		return actor.ErrEnded
 	}
-	act.gate.watch.start(act.host.runners.age(), left)
+	act.gate.watchdog.start(act.host.runners.now(), left)
 	return nil
 }
 
@@ -147,7 +147,7 @@ func (s *State) Abort(ctx context.Context, opt actor.AbortOptions) {
 	act := s.act
 	ev := eventOf(ctx)
 	act.mu.Lock()
-	foreign := ev == nil || ev.act != act || ev.progress.over
+	foreign := ev == nil || ev.act != act || ev.progress.finished
 	act.mu.Unlock()
 	if foreign {
 		act.log().Error("Abort called without the context of a running handler")
@@ -158,7 +158,7 @@ func (s *State) Abort(ctx context.Context, opt actor.AbortOptions) {
 	if run := act.writes.Alarm.Running(); run != nil && opt.DropAlarm {
 		run.GiveUp()
 	}
-	deletesItself := act.gate.enter(ev) == nil && !ev.effects.whole() && act.writes.EndsEmpty()
+	deletesItself := act.gate.checkHolder(ev) == nil && !ev.effects.inTransaction() && act.writes.EndsEmpty()
 	act.mu.Unlock()
 	if deletesItself {
 		act.seal(ev)

@@ -11,7 +11,7 @@ func (h *Host) Stats() events.Stats {
 	s := events.Stats{
 		Running:     h.work.running.Load(),
 		Stuck:       h.runners.stuck.Load(),
-		Quarantined: h.quarantines.count(time.Now()),
+		Quarantined: h.quarantines.Count(time.Now()),
 		Damaged:     h.store.DamagedCount(),
 	}
 	s.Waiting = max(0, h.work.pending.Load()-s.Running)

@@ -61,7 +61,7 @@ func (s *Storage) PutMany(ctx context.Context, values map[string][]byte) error {
 		for key, value := range values {
 			growth += w.Growth(key, value) + 1 // the tag
 		}
-		if !s.act.roomLocked(growth) {
+		if !s.act.hasRoomLocked(growth) {
 			return actor.ErrBatchTooLarge
 		}
 		for _, key := range slices.Sorted(maps.Keys(values)) {
@@ -98,7 +98,7 @@ func (s *Storage) DeleteMany(ctx context.Context, keys []string) (int, error) {
 		for _, key := range there {
 			growth += w.Growth(key, nil)
 		}
-		if !s.act.roomLocked(growth) {
+		if !s.act.hasRoomLocked(growth) {
 			return actor.ErrBatchTooLarge
 		}
 		w.Remove(there)
@@ -124,7 +124,7 @@ func (s *Storage) DeleteAll(ctx context.Context) error {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	ev, err := act.enterLocked(ctx)
+	ev, err := act.holderLocked(ctx)
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (s *Storage) getTagged(ctx context.Context, key string) ([]byte, bool, erro
 	}
 	act := s.act
 	act.mu.Lock()
-	_, err := act.enterLocked(ctx)
+	_, err := act.holderLocked(ctx)
 	if err != nil {
 		act.mu.Unlock()
 		return nil, false, err
@@ -211,7 +211,7 @@ func (s *Storage) PutEncoded(ctx context.Context, tag actor.Encoding, key string
 	}
 	stored := tagged(tag, value)
 	return s.write(ctx, func(w *writebuffer.Buffer) error {
-		if !s.act.roomLocked(w.Growth(key, stored)) {
+		if !s.act.hasRoomLocked(w.Growth(key, stored)) {
 			return actor.ErrBatchTooLarge
 		}
 		w.Set(key, stored)
@@ -222,7 +222,7 @@ func (s *Storage) PutEncoded(ctx context.Context, tag actor.Encoding, key string
 func (s *Storage) write(ctx context.Context, f func(w *writebuffer.Buffer) error) error {
 	s.act.mu.Lock()
 	defer s.act.mu.Unlock()
-	if _, err := s.act.enterLocked(ctx); err != nil {
+	if _, err := s.act.holderLocked(ctx); err != nil {
 		return err
 	}
 	return f(&s.act.writes)

@@ -51,7 +51,7 @@ func (n *Namespace) Unique() actor.Stub {
 }
 
 func (n *Namespace) stub(target record.Target) *Stub {
-	return &Stub{act: n.act, target: target, sequence: n.act.host.turns.NewSequence()}
+	return &Stub{act: n.act, target: target, sequence: n.act.host.callOrder.NewSequence()}
 }
 
 // Stub implements actor.Stub.
@@ -96,7 +96,7 @@ func (s *Stub) start(ctx context.Context, r *http.Request, socket actor.SocketID
 	}
 	c := &Call{
 		act: s.act, target: s.target, sequence: s.sequence, socket: socket, request: inner, whole: whole, pump: pump,
-		answer: newAnswer(),
+		pipe: newResponsePipe(),
 	}
 	err = s.act.emit(ctx, true, c.send)
 	if err != nil {
@@ -110,7 +110,7 @@ func callBody(r *http.Request) (whole []byte, pump *bodyPump, err error) {
 	switch {
 	case r.Body == nil || r.Body == http.NoBody:
 		return nil, nil, nil
-	case r.GetBody != nil && r.ContentLength >= 0 && r.ContentLength <= bodyBytes:
+	case r.GetBody != nil && r.ContentLength >= 0 && r.ContentLength <= maxBufferedBody:
 		whole, err = io.ReadAll(r.Body)
 		return whole, nil, err
 	default:

@@ -511,7 +511,7 @@ func TestADiallerThatDoesNotReceiveLosesItsSocket(t *testing.T) {
 			return nil
 		},
 	}).class()
-	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Ledger: membudget.New(2000*65 - 1)} // one byte too small
+	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Budget: membudget.New(2000*65 - 1)} // one byte too small
 	inBubbleWith(t, cfg, func(b *bubble) {
 		c := b.begin("/dial", "")
 		pass(2 * time.Second)

@@ -17,7 +17,7 @@ import (
 
 // Call implements actor.Call.
 type Call struct {
-	// Fixed.
+	// Immutable.
 	act      *activation
 	target   record.Target
 	sequence *callorder.Sequence // of its stub
@@ -25,7 +25,7 @@ type Call struct {
 	request  *http.Request
 	whole    []byte    // a buffered body
 	pump     *bodyPump // a streamed body, or nil
-	answer   *answer
+	pipe     *responsePipe
 
 	dials  *ClientSocket // the client end of socket, or nil
 	number uint64        // position in sequence, assigned when the call is sent
@@ -38,7 +38,7 @@ func (c *Call) send(err error) {
 		err = c.dispatch()
 	}
 	if err != nil {
-		c.answer.fail(err)
+		c.pipe.fail(err)
 		c.stopBody()
 	}
 }
@@ -46,11 +46,11 @@ func (c *Call) send(err error) {
 func (c *Call) dispatch() error {
 	h := c.act.host
 	ownership, _, err := h.admit(c.target)
-	alone := h.alone()
-	if err != nil && (alone || !errors.Is(err, actor.ErrNotOwner)) {
+	standalone := h.standalone()
+	if err != nil && (standalone || !errors.Is(err, actor.ErrNotOwner)) {
 		return err
 	}
-	if c.socket != (actor.SocketID{}) && !alone {
+	if c.socket != (actor.SocketID{}) && !standalone {
 		ownership = 0 // never direct: the network must track the socket to follow a failover
 	}
 	number, direct, err := c.sequence.Next(ownership)
@@ -58,9 +58,9 @@ func (c *Call) dispatch() error {
 		return err
 	}
 	c.number = number
-	c.answer.onSettle(c, direct && !alone && c.pump == nil) // a streamed body cannot be resent
+	c.pipe.onSettle(c, direct && !standalone && c.pump == nil) // a streamed body cannot be resent
 	switch {
-	case alone:
+	case standalone:
 		return c.post(0)
 	case direct:
 		err := c.post(ownership)
@@ -68,37 +68,37 @@ func (c *Call) dispatch() error {
 			return err
 		}
 		c.sequence.MarkRouted()
-		c.answer.onSettle(c, false)
+		c.pipe.onSettle(c, false)
 	}
-	return h.work.background(func() { c.route(c.answer) })
+	return h.work.trySpawn(func() { c.route(c.pipe) })
 }
 
 // post delivers the call to a local object under an ownership epoch; 0 means any.
 func (c *Call) post(ownership uint64) error {
 	h := c.act.host
-	p := posting{
-		request: c.request, target: c.target, socket: c.socket, under: ownership,
-		body: objectBody(h.ledger, c.whole), pump: c.pump, answer: c.answer,
+	p := incomingRequest{
+		request: c.request, target: c.target, socket: c.socket, epoch: ownership,
+		body: objectBody(h.budget, c.whole), pump: c.pump, pipe: c.pipe,
 	}
 	return p.deliver(h)
 }
 
 // resend routes a local call through the network after its target has moved.
-func (c *Call) sendAgain(next *answer) {
+func (c *Call) resend(next *responsePipe) {
 	c.sequence.MarkRouted()
 	next.onSettle(c, false)
-	if err := c.act.host.work.background(func() { c.route(next) }); err != nil {
+	if err := c.act.host.work.trySpawn(func() { c.route(next) }); err != nil {
 		next.fail(err)
 	}
 }
 
 // route sends the call through the network. It returns when the response ends or is abandoned, or
 // the calling activation ends.
-func (c *Call) route(a *answer) {
+func (c *Call) route(a *responsePipe) {
 	h := c.act.host
-	h.ledger.Add(membudget.Objects, int64(len(c.whole)))
-	defer h.ledger.Add(membudget.Objects, -int64(len(c.whole)))
-	ctx, cancel := context.WithCancel(&eventContext{done: c.act.life.done})
+	h.budget.Add(membudget.Objects, int64(len(c.whole)))
+	defer h.budget.Add(membudget.Objects, -int64(len(c.whole)))
+	ctx, cancel := context.WithCancel(&eventContext{done: c.act.lifecycle.done})
 	defer cancel()
 	a.onLeave(cancel)
 	if !h.fault.Has(fault.NoCallOrder) {
@@ -110,15 +110,15 @@ func (c *Call) route(a *answer) {
 		defer c.pump.stop()
 		r.Body, r.ContentLength = &pumpReader{c.pump}, -1
 	}
-	w := &routedAnswer{answer: a, left: ctx.Done(), header: make(http.Header)}
+	w := &remoteResponseWriter{pipe: a, left: ctx.Done(), header: make(http.Header)}
 	w.finish(w.run(func() error { return h.network.Dispatch(w, r, c.target, c.socket) }))
 }
 
 // Response implements actor.Call.
 func (c *Call) Response(ctx context.Context) (*http.Response, error) {
-	var head part
+	var head responseChunk
 	var failure error
-	err := c.outside(ctx, func() { head, failure = c.answer.take(ctx.Done()) })
+	err := c.outside(ctx, func() { head, failure = c.pipe.receive(ctx.Done()) })
 	if err == nil {
 		err = failure
 	}
@@ -130,14 +130,14 @@ func (c *Call) Response(ctx context.Context) (*http.Response, error) {
 
 // Notify implements actor.Call.
 func (c *Call) Notify(f func(*http.Response, error)) {
-	c.answer.whenReady(func() {
-		_ = c.act.host.work.background(func() {
-			head, err := c.answer.take(nil)
+	c.pipe.whenReady(func() {
+		_ = c.act.host.work.trySpawn(func() {
+			head, err := c.pipe.receive(nil)
 			if errors.Is(err, actor.ErrCallerLeft) {
 				err = fmt.Errorf("%w: the call was cancelled", actor.ErrOutcomeUnknown)
 			}
 			//nolint:bodyclose // whoever is notified closes it
-			f(c.response(head, err, c.act.life.done, func(wait func()) error { wait(); return nil }))
+			f(c.response(head, err, c.act.lifecycle.done, func(wait func()) error { wait(); return nil }))
 		})
 	})
 }
@@ -147,7 +147,7 @@ func (c *Call) Cancel() { c.close() }
 
 // response builds the response from its first chunk. Body reads block inside wait, until left is
 // closed.
-func (c *Call) response(head part, err error, left <-chan struct{}, wait func(func()) error) (*http.Response, error) {
+func (c *Call) response(head responseChunk, err error, left <-chan struct{}, wait func(func()) error) (*http.Response, error) {
 	if c.dials != nil && (err != nil || head.status != http.StatusSwitchingProtocols) {
 		c.dials.lost()
 	}
@@ -165,24 +165,24 @@ func (c *Call) response(head part, err error, left <-chan struct{}, wait func(fu
 		resp.Body = io.NopCloser(bytes.NewReader(head.body))
 		return resp, nil
 	}
-	resp.Body = &callBodyReader{call: c, answerBody: answerBody{
-		answer: c.answer, left: left, current: head.body, trailer: resp.Trailer, wait: wait,
+	resp.Body = &callBodyReader{call: c, responseBody: responseBody{
+		pipe: c.pipe, left: left, current: head.body, trailer: resp.Trailer, wait: wait,
 	}}
 	return resp, nil
 }
 
 // outside runs f with the gate open.
 func (c *Call) outside(ctx context.Context, f func()) error {
-	ev, err := c.act.leave(ctx)
+	ev, err := c.act.yield(ctx)
 	if err != nil {
 		return err
 	}
 	f()
-	return ev.comeBack()
+	return ev.reacquire()
 }
 
 func (c *Call) close() {
-	c.answer.leave()
+	c.pipe.abandon()
 	c.stopBody()
 }
 
@@ -193,7 +193,7 @@ func (c *Call) stopBody() {
 }
 
 type callBodyReader struct {
-	answerBody
+	responseBody
 	call *Call
 }
 
@@ -210,7 +210,7 @@ type pumpReader struct {
 // Read implements io.Reader.
 func (b *pumpReader) Read(p []byte) (int, error) {
 	for {
-		n, more, err := b.pump.take(p)
+		n, more, err := b.pump.tryRead(p)
 		if more == nil {
 			return n, err
 		}

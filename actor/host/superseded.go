@@ -19,7 +19,7 @@ import (
 
 const (
 	// supersededProtocol marks the stored record. Classes cannot select this subprotocol.
-	supersededProtocol = ownProtocols + "superseded"
+	supersededProtocol = reservedProtocolPrefix + "superseded"
 	// maxSuperseded limits the superseded connections of one socket.
 	maxSuperseded = 64
 	// supersedeRetry is the interval at which the old gateway is asked to close the connection.
@@ -34,14 +34,14 @@ func (s *Socket) supersedeLocked(next actor.SocketID) {
 	act := s.act
 	old := &Socket{
 		act: act, id: next, conn: s.conn, number: s.number, recorded: s.recorded,
-		resumedAs: s, bound: !act.host.committer.storesSuperseded(),
+		resumedAs: s, transient: !act.host.committer.storesSuperseded(),
 	}
 	for ev := range act.gate.open.all() {
 		if ev.source.socket == s { // a running message is numbered within the old connection
 			ev.source.socket = old
 		}
 	}
-	act.writes.ChangeSocket(act.sockets.hold(s, s.session, next, 0))
+	act.writes.ChangeSocket(act.sockets.rebind(s, s.session, next, 0))
 	old.storeLocked(record.SocketChange{Op: record.SocketOpen, Socket: old.id, Protocol: supersededProtocol})
 	old.storeLocked(record.SocketChange{Op: record.SocketSession, Socket: old.id, Conn: old.conn, Number: old.recorded})
 	old.startDrainLocked()
@@ -89,10 +89,10 @@ func (s *Socket) finishDrainLocked() {
 // disconnected.
 func (s *Socket) requestCloseLocked(unreachable time.Duration) {
 	act := s.act
-	if s.closed || act.life.ended {
+	if s.closed || act.lifecycle.ended {
 		return
 	}
-	act.emitLocked(output{ev: act.systemEvent(), send: func(err error) {
+	act.emitLocked(gatedOutput{ev: act.systemEvent(), send: func(err error) {
 		if err == nil {
 			s.requestClose(unreachable)
 		}
@@ -101,21 +101,21 @@ func (s *Socket) requestCloseLocked(unreachable time.Duration) {
 
 func (s *Socket) requestClose(unreachable time.Duration) {
 	act, host := s.act, s.act.host
-	gateway := host.gateways.get(s.conn.Gateway())
+	gateway := host.gateways.Get(s.conn.Gateway())
 	_, buffers := gateway.(record.Attacher) // other gateways put every message straight into the mailbox
 	if gateway != nil {
 		gateway.Deliver(act.target.ID, record.SupersedeFrame(s.conn))
 		unreachable = 0
 	}
 	switch {
-	case buffers, gateway == nil && unreachable < supersedeGrace && !host.gateways.isOver(s.conn.Gateway()):
+	case buffers, gateway == nil && unreachable < supersedeGrace && !host.gateways.IsDead(s.conn.Gateway()):
 		time.AfterFunc(supersedeRetry, func() {
 			act.mu.Lock()
-			defer act.pumpAndUnlock()
+			defer act.flushAndUnlock()
 			s.requestCloseLocked(unreachable + supersedeRetry)
 		})
 	case gateway == nil && host.work.isClosing(): // the gateway may be alive: leave it to the next owner
-		_ = host.work.background(func() { act.end(actor.ErrClosing, nil) }) // if this fails, the host ends the activation
+		_ = host.work.trySpawn(func() { act.end(actor.ErrClosing, nil) }) // if this fails, the host ends the activation
 	default:
 		host.SocketClosed(act.target.ID, s.conn, gatewayLost(), nil)
 	}

@@ -9,29 +9,29 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// updateCrashRecord applies change and starts to commit the result.
-func (act *activation) suspect(change func(s *suspicion)) {
+// updateQuarantineState applies change and starts to commit the result.
+func (act *activation) updateQuarantineState(change func(s *crashTracker)) {
 	act.mu.Lock()
-	change(&act.suspicion)
-	commit := act.saveLocked()
+	change(&act.crashes)
+	commit := act.saveQuarantineStateLocked()
 	act.mu.Unlock()
 	commit()
 }
 
-// saveCrashRecordLocked returns a function, to be called without the lock, that commits the crash
+// saveQuarantineStateLocked returns a function, to be called without the lock, that commits the crash
 // record if it has changed. The activation does not settle before the outcome is known.
-func (act *activation) saveLocked() (commit func()) {
-	if !act.suspicion.dirty() {
+func (act *activation) saveQuarantineStateLocked() (commit func()) {
+	if !act.crashes.dirty() {
 		return func() {}
 	}
-	act.life.hold()
-	stored := act.suspicion.save()
+	act.lifecycle.hold()
+	stored := act.crashes.save()
 	return func() {
-		act.commitBeside(&record.Batch{Quarantine: &stored}, func(err error) {
+		act.commitUnbuffered(&record.Batch{Quarantine: &stored}, func(err error) {
 			next := func() {}
 			act.mu.Lock()
-			if act.suspicion.answered(err) {
-				next = act.saveLocked()
+			if act.crashes.saveDone(err) {
+				next = act.saveQuarantineStateLocked()
 			}
 			act.mu.Unlock()
 			next()
@@ -39,18 +39,18 @@ func (act *activation) saveLocked() (commit func()) {
 	}
 }
 
-// awaitCrashRecord waits until the crash record is durable or its commit has failed.
-func (act *activation) awaitSaved() error {
+// awaitQuarantineState waits until the quarantine state is durable or its commit has failed.
+func (act *activation) awaitQuarantineState() error {
 	for {
 		act.mu.Lock()
-		saving, err := act.suspicion.stored()
+		saving, err := act.crashes.stored()
 		act.mu.Unlock()
 		if saving == nil {
 			return err
 		}
 		select {
 		case <-saving:
-		case <-act.life.done:
+		case <-act.lifecycle.done:
 			return actor.ErrRejected // the cause has already been reported
 		}
 	}
@@ -60,25 +60,25 @@ func (act *activation) awaitSaved() error {
 // own backoff.
 func (ev *event) countFailure() {
 	act, now := ev.act, time.Now()
-	strike := ev.trigger != events.Alarm && act.host.quarantines.failed(act.target.ID, now)
+	strike := ev.trigger != events.Alarm && act.host.quarantines.RecordFailure(act.target.ID, now)
 	if !strike && !act.host.fault.Has(fault.EarlyStrike) {
 		return
 	}
-	act.suspect(func(s *suspicion) {
+	act.updateQuarantineState(func(s *crashTracker) {
 		p, counted := s.strike(act.target.Class, act.name, now)
 		if !counted {
 			return
 		}
 		reportStrikeLocked(act, p, "repeated panics or timeouts", now.UnixMilli())
-		if wait, refused := p.Remaining(now); refused {
-			act.host.quarantines.add(act.target.ID, now.Add(wait))
+		if wait, rejected := p.Remaining(now); rejected {
+			act.host.quarantines.Add(act.target.ID, now.Add(wait))
 		}
 	})
 }
 
 func reportStrikeLocked(act *activation, p record.QuarantineState, reason string, since int64) {
-	wait, refused := p.Remaining(time.Now())
+	wait, rejected := p.Remaining(time.Now())
 	act.log().Warn("object received a quarantine strike", "name", act.name, "reason", reason, "since", time.UnixMilli(since).UTC(),
-		"strikes", p.Strikes, "quarantined", refused, "quarantine", wait)
-	act.host.events.Strike(act.class.name, refused)
+		"strikes", p.Strikes, "quarantined", rejected, "quarantine", wait)
+	act.host.events.Strike(act.class.name, rejected)
 }

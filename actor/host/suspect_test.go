@@ -65,8 +65,8 @@ func quarantine(err error) time.Duration {
 func TestPoison(t *testing.T) {
 	for name, broken := range map[string]func(h *host.Host){
 		"sound":                        nil,
-		"marks that are not durable":   func(h *host.Host) { h.Break(fault.VolatileMarks) },
-		"strikes that are not counted": func(h *host.Host) { h.Break(fault.IgnoreMarks) },
+		"marks that are not durable":   func(h *host.Host) { h.InjectBug(fault.VolatileMarks) },
+		"strikes that are not counted": func(h *host.Host) { h.InjectBug(fault.IgnoreMarks) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			if broken != nil {
@@ -195,7 +195,7 @@ func TestPanicsAndTimeouts(t *testing.T) {
 			}.class()
 			inBubble(t, class, func(b *bubble) {
 				if broken {
-					b.Host.Break(fault.EarlyStrike)
+					b.Host.InjectBug(fault.EarlyStrike)
 				}
 				wantVariant(t, checkFailures(b), broken)
 			})

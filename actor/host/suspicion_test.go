@@ -11,7 +11,7 @@ import (
 )
 
 // store has the suspicion stored, with that outcome.
-func (s *suspicion) store(t *testing.T, outcome error) record.QuarantineState {
+func (s *crashTracker) store(t *testing.T, outcome error) record.QuarantineState {
 	t.Helper()
 	if !s.dirty() {
 		t.Fatal("there is nothing to store")
@@ -20,18 +20,18 @@ func (s *suspicion) store(t *testing.T, outcome error) record.QuarantineState {
 	if wait, err := s.stored(); wait == nil || err != nil || s.dirty() {
 		t.Errorf("stored = %v, %v while a batch is under way, want a channel", wait, err)
 	}
-	s.answered(outcome)
+	s.saveDone(outcome)
 	return p
 }
 
 func TestAnObjectIsMarkedWhileAHandlerRunsForLong(t *testing.T) {
-	var s suspicion
+	var s crashTracker
 	long, other := newEvent(events.Request, nil), newEvent(events.Request, nil)
 	mark := record.QuarantineState{Class: "C", Marked: 3, Since: 5}
-	if s.mark(long, mark) || s.suspect != nil {
+	if s.mark(long, mark) || s.crashState != nil {
 		t.Error("an object is marked before it is judged")
 	}
-	s.judge(record.QuarantineState{}, record.QuarantineState{})
+	s.load(record.QuarantineState{}, record.QuarantineState{})
 	if !s.mark(long, mark) || s.mark(other, mark) {
 		t.Error("an object is not marked exactly once")
 	}
@@ -53,9 +53,9 @@ func TestAnObjectIsMarkedWhileAHandlerRunsForLong(t *testing.T) {
 
 func TestAShardThatIsGivenAwayLeavesNoMarks(t *testing.T) {
 	for _, stuck := range []bool{false, true} {
-		var s suspicion
+		var s crashTracker
 		long := newEvent(events.Request, nil)
-		s.judge(record.QuarantineState{}, record.QuarantineState{})
+		s.load(record.QuarantineState{}, record.QuarantineState{})
 		s.mark(long, record.QuarantineState{Marked: 3})
 		s.store(t, nil)
 		var keeps *event
@@ -72,11 +72,11 @@ func TestAShardThatIsGivenAwayLeavesNoMarks(t *testing.T) {
 }
 
 func TestAStrikeIsStoredAgainWhenThereWasNoRoom(t *testing.T) {
-	var s suspicion
+	var s crashTracker
 	if _, counted := s.strike("C", "n", time.Now()); counted {
 		t.Error("a strike is counted before the object is judged")
 	}
-	s.judge(record.QuarantineState{}, record.QuarantineState{})
+	s.load(record.QuarantineState{}, record.QuarantineState{})
 	if p, counted := s.strike("C", "n", time.Now()); !counted || p.Strikes != 1 {
 		t.Errorf("strike = %+v, %v, want the first", p, counted)
 	}

@@ -8,36 +8,36 @@ import (
 )
 
 // Timer tracks the earliest due time of each owned shard. It is safe for concurrent use.
-type timetable struct {
+type Timer struct {
 	wake  chan struct{} // capacity 1; never closed
 	stop  chan struct{}
-	pulse chan struct{} // see Probe
+	probe chan struct{} // see Probe
 	wg    sync.WaitGroup
 
 	mu   sync.Mutex       // guards the following field
 	next map[uint32]int64 // by shard; 0 if nothing is due
 }
 
-func newTimetable() *timetable {
-	return &timetable{wake: make(chan struct{}, 1), stop: make(chan struct{}), pulse: make(chan struct{}), next: make(map[uint32]int64)}
+func newTimetable() *Timer {
+	return &Timer{wake: make(chan struct{}, 1), stop: make(chan struct{}), probe: make(chan struct{}), next: make(map[uint32]int64)}
 }
 
 // Start calls tick repeatedly on a new goroutine. tick handles the due work and returns the delay
 // until the next call. If ok is false, the timer sleeps until it is woken.
-func (t *timetable) start(turn func(now time.Time) (wait time.Duration, ok bool)) {
-	t.wg.Go(func() { t.loop(turn) })
+func (t *Timer) Start(tick func(now time.Time) (wait time.Duration, ok bool)) {
+	t.wg.Go(func() { t.loop(tick) })
 }
 
-func (t *timetable) close() {
+func (t *Timer) Close() {
 	close(t.stop)
 	t.wg.Wait()
 }
 
-func (t *timetable) loop(turn func(now time.Time) (time.Duration, bool)) {
+func (t *Timer) loop(tick func(now time.Time) (time.Duration, bool)) {
 	for {
 		var due <-chan time.Time
 		var timer *time.Timer
-		if wait, ok := turn(time.Now()); ok {
+		if wait, ok := tick(time.Now()); ok {
 			timer = time.NewTimer(wait)
 			due = timer.C
 		}
@@ -45,7 +45,7 @@ func (t *timetable) loop(turn func(now time.Time) (time.Duration, bool)) {
 		case <-t.stop:
 			return
 		case <-t.wake:
-		case <-t.pulse:
+		case <-t.probe:
 		case <-due:
 		}
 		if timer != nil {
@@ -55,7 +55,7 @@ func (t *timetable) loop(turn func(now time.Time) (time.Duration, bool)) {
 }
 
 // Wake requests an immediate tick.
-func (t *timetable) poke() {
+func (t *Timer) Wake() {
 	select {
 	case t.wake <- struct{}{}:
 	default:
@@ -63,7 +63,7 @@ func (t *timetable) poke() {
 }
 
 // SetOwned adds a shard, which is due immediately, or removes it.
-func (t *timetable) own(shard uint32, owned bool) {
+func (t *Timer) SetOwned(shard uint32, owned bool) {
 	t.mu.Lock()
 	if owned {
 		t.next[shard] = 1
@@ -71,18 +71,18 @@ func (t *timetable) own(shard uint32, owned bool) {
 		delete(t.next, shard)
 	}
 	t.mu.Unlock()
-	t.poke()
+	t.Wake()
 }
 
 // Owned returns the owned shards in ascending order.
-func (t *timetable) owned() []uint32 {
+func (t *Timer) Owned() []uint32 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Sorted(maps.Keys(t.next))
 }
 
 // Schedule makes an owned shard due no later than due. It does not block.
-func (t *timetable) set(shard uint32, due int64) {
+func (t *Timer) Schedule(shard uint32, due int64) {
 	t.mu.Lock()
 	next, owned := t.next[shard]
 	sooner := owned && (next == 0 || due < next)
@@ -91,15 +91,15 @@ func (t *timetable) set(shard uint32, due int64) {
 	}
 	t.mu.Unlock()
 	if sooner {
-		t.poke()
+		t.Wake()
 	}
 }
 
 // ScheduleNow makes an owned shard due immediately.
-func (t *timetable) again(shard uint32) { t.set(shard, 1) }
+func (t *Timer) ScheduleNow(shard uint32) { t.Schedule(shard, 1) }
 
 // TakeDue returns the shards that are due at ms, and clears their due times.
-func (t *timetable) take(ms int64) (shards []uint32) {
+func (t *Timer) TakeDue(ms int64) (shards []uint32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for shard, next := range t.next {
@@ -112,7 +112,7 @@ func (t *timetable) take(ms int64) (shards []uint32) {
 }
 
 // Earliest returns the earliest due time, or 0 if there is none.
-func (t *timetable) first() (first int64) {
+func (t *Timer) Earliest() (first int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, next := range t.next {

@@ -13,15 +13,15 @@ import (
 type Transaction struct {
 	*Storage
 
-	// Fixed.
+	// Immutable.
 	ev     *event
 	outer  *Transaction // nil at the top level
 	begun  writebuffer.Savepoint
 	checks bool // Commit checks deferred constraints: it is the outermost, and none were deferred before it
 
 	// Guarded by act.mu.
-	over bool
-	undo func() // see Pages.OnRollback
+	ended bool
+	undo  func() // see Pages.OnRollback
 }
 
 // Begin implements actor.Storage.
@@ -29,7 +29,7 @@ func (s *Storage) Begin(ctx context.Context) (actor.Transaction, error) {
 	act := s.act
 	act.mu.Lock()
 	defer act.mu.Unlock()
-	ev, err := act.enterLocked(ctx)
+	ev, err := act.holderLocked(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -44,16 +44,16 @@ func (t *Transaction) Commit() error {
 	t.act.mu.Lock()
 	defer t.act.mu.Unlock()
 	switch {
-	case t.over:
+	case t.ended:
 		return actor.ErrRolledBack
-	case t.act.life.ended:
+	case t.act.lifecycle.ended:
 		return actor.ErrEnded
 	case t.ev.effects.transaction != t:
 		return actor.ErrInTransaction
 	}
 	var err error
 	if t.checks {
-		if err = t.ev.checkDeferredLocked(); t.over {
+		if err = t.ev.checkDeferredLocked(); t.ended {
 			return actor.ErrRolledBack
 		}
 	}
@@ -65,20 +65,20 @@ func (t *Transaction) Commit() error {
 func (t *Transaction) Rollback() {
 	t.act.mu.Lock()
 	defer t.act.mu.Unlock()
-	if t.over {
+	if t.ended {
 		return
 	}
-	for !t.over {
+	for !t.ended {
 		t.ev.effects.transaction.endLocked(false) // innermost first
 	}
-	if t.checks && !t.act.life.ended {
+	if t.checks && !t.act.lifecycle.ended {
 		_ = t.ev.checkDeferredLocked() // consume the check, so that the next transaction does not inherit it
 	}
 }
 
 // endLocked ends the innermost transaction of its event.
 func (t *Transaction) endLocked(keep bool) {
-	t.over = true
+	t.ended = true
 	t.ev.effects.transaction = t.outer
 	t.act.writes.EndTransaction(t.begun, keep)
 	switch {
@@ -109,7 +109,7 @@ func (s *Storage) Transaction(ctx context.Context, f func(ctx context.Context, t
 func (t *Transaction) usable() error {
 	t.act.mu.Lock()
 	defer t.act.mu.Unlock()
-	if t.over {
+	if t.ended {
 		return actor.ErrRolledBack
 	}
 	return nil

@@ -10,13 +10,13 @@ import (
 // undeliveredCloses holds socket closes until their object's next activation on this node. If the
 // shard moves, they are dropped and the gateway reports them to the new owner. The zero value is
 // empty.
-type untoldCloses struct {
-	mu       sync.Mutex // guards the following field; a leaf
+type undeliveredCloses struct {
+	mu       sync.Mutex // guards the following field; leaf lock
 	byObject map[actor.ID]map[actor.SocketID]actor.CloseInfo
 }
 
 // add saves a close. It checks owned afterwards, so that a race with forget cannot leak the entry.
-func (u *untoldCloses) add(object actor.ID, socket actor.SocketID, info actor.CloseInfo, owned func() bool) {
+func (u *undeliveredCloses) add(object actor.ID, socket actor.SocketID, info actor.CloseInfo, owned func() bool) {
 	u.mu.Lock()
 	if u.byObject == nil {
 		u.byObject = make(map[actor.ID]map[actor.SocketID]actor.CloseInfo)
@@ -32,7 +32,7 @@ func (u *untoldCloses) add(object actor.ID, socket actor.SocketID, info actor.Cl
 }
 
 // take removes and returns the closes of an object.
-func (u *untoldCloses) take(object actor.ID) map[actor.SocketID]actor.CloseInfo {
+func (u *undeliveredCloses) take(object actor.ID) map[actor.SocketID]actor.CloseInfo {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	closes := u.byObject[object]
@@ -41,13 +41,13 @@ func (u *untoldCloses) take(object actor.ID) map[actor.SocketID]actor.CloseInfo 
 }
 
 // forget drops the closes of the matching objects.
-func (u *untoldCloses) forget(of func(actor.ID) bool) {
+func (u *undeliveredCloses) forget(of func(actor.ID) bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	maps.DeleteFunc(u.byObject, func(object actor.ID, _ map[actor.SocketID]actor.CloseInfo) bool { return of(object) })
 }
 
-func (u *untoldCloses) count() (n int) {
+func (u *undeliveredCloses) count() (n int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, closes := range u.byObject {

@@ -38,7 +38,7 @@ func TestOutputGate(t *testing.T) {
 			class := handler(count)
 			inBubble(t, class, func(b *bubble) {
 				if broken {
-					b.Host.Break(fault.NoOutputGate)
+					b.Host.InjectBug(fault.NoOutputGate)
 				}
 				wantVariant(t, checkOutputGate(b), broken)
 			})

@@ -11,23 +11,23 @@ import (
 )
 
 // workTracker counts a host's events and goroutines, so that Close can wait for them.
-type work struct {
+type workTracker struct {
 	closing chan struct{} // closed when the host begins to stop
 
 	pending    atomic.Int64 // queued and running events, excluding tasks
 	running    atomic.Int64 // the pending events that have started
 	goroutines sync.WaitGroup
 
-	mu      sync.Mutex // guards the following fields; a leaf
+	mu      sync.Mutex // guards the following fields; leaf lock
 	stopped bool       // closing is closed
-	over    bool       // trySpawn fails
-	none    signal     // pending fell to 0
+	ended   bool       // trySpawn fails
+	idle    condition  // pending fell to 0
 }
 
-func newWork() *work { return &work{closing: make(chan struct{})} }
+func newWorkTracker() *workTracker { return &workTracker{closing: make(chan struct{})} }
 
 // close starts the shutdown, and reports whether this was the first call.
-func (w *work) close() (first bool) {
+func (w *workTracker) close() (first bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.stopped {
@@ -38,7 +38,7 @@ func (w *work) close() (first bool) {
 	return true
 }
 
-func (w *work) isClosing() bool {
+func (w *workTracker) isClosing() bool {
 	select {
 	case <-w.closing:
 		return true
@@ -48,20 +48,20 @@ func (w *work) isClosing() bool {
 }
 
 // add counts n events that are posted, or -n that have ended.
-func (w *work) add(n int64) {
+func (w *workTracker) add(n int64) {
 	if w.pending.Add(n) == 0 {
 		w.mu.Lock()
-		w.none.broadcast()
+		w.idle.broadcast()
 		w.mu.Unlock()
 	}
 }
 
 // count counts an event that is posted (1) or has ended (-1), with the bytes that it holds.
-func (w *work) count(ev *event, n int64) {
-	if ev.hold != nil {
-		ev.hold(n * ev.size)
+func (w *workTracker) count(ev *event, n int64) {
+	if ev.charge != nil {
+		ev.charge(n * ev.size)
 	} else if n < 0 {
-		ev.held.release()
+		ev.requestBody.release()
 	}
 	if ev.kind != events.Task {
 		w.add(n)
@@ -69,14 +69,14 @@ func (w *work) count(ev *event, n int64) {
 }
 
 // begun counts an event that begins (1), or is over (-1).
-func (w *work) begun(ev *event, n int64) {
+func (w *workTracker) begun(ev *event, n int64) {
 	if ev.kind != events.Task {
 		w.running.Add(n)
 	}
 }
 
 // drop ends an event that was posted and did not begin.
-func (w *work) drop(ev *event, cause error) {
+func (w *workTracker) drop(ev *event, cause error) {
 	w.count(ev, -1)
 	if ev.isFirst() && ev.caller.fail != nil {
 		ev.caller.fail(cause)
@@ -84,14 +84,14 @@ func (w *work) drop(ev *event, cause error) {
 }
 
 // awaitIdle waits until no event is pending or ctx ends.
-func (w *work) awaitNone(ctx context.Context) {
+func (w *workTracker) awaitIdle(ctx context.Context) {
 	for {
 		w.mu.Lock()
 		if w.pending.Load() == 0 {
 			w.mu.Unlock()
 			return
 		}
-		none := w.none.waitLocked()
+		none := w.idle.waitLocked()
 		w.mu.Unlock()
 		select {
 		case <-none:
@@ -103,13 +103,13 @@ func (w *work) awaitNone(ctx context.Context) {
 
 // spawn runs f on a tracked goroutine. The caller must know that wait cannot have returned, for
 // example because it is tracked itself.
-func (w *work) run(f func()) { w.goroutines.Go(f) }
+func (w *workTracker) spawn(f func()) { w.goroutines.Go(f) }
 
 // trySpawn is spawn for any goroutine. It returns ErrClosing after end.
-func (w *work) background(f func()) error {
+func (w *workTracker) trySpawn(f func()) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.over {
+	if w.ended {
 		return actor.ErrClosing
 	}
 	w.goroutines.Go(f)
@@ -117,14 +117,14 @@ func (w *work) background(f func()) error {
 }
 
 // end makes trySpawn fail.
-func (w *work) end() {
+func (w *workTracker) end() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.over = true
+	w.ended = true
 }
 
 // wait waits for all tracked goroutines, and fails if ctx ends first.
-func (w *work) wait(ctx context.Context) error {
+func (w *workTracker) wait(ctx context.Context) error {
 	over := make(chan struct{})
 	go func() { w.goroutines.Wait(); close(over) }()
 	select {

@@ -13,7 +13,7 @@ import (
 
 func TestWorkEndsInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWork()
+		w := newWorkTracker()
 		call, task := newEvent(events.Request, nil), newEvent(events.Task, nil)
 		w.count(call, 1)
 		w.count(task, 1)
@@ -21,19 +21,19 @@ func TestWorkEndsInOrder(t *testing.T) {
 			t.Error("only the first close begins the stop")
 		}
 		began := time.Now()
-		w.run(func() {
+		w.spawn(func() {
 			time.Sleep(time.Second)
 			w.count(call, -1)
 		})
-		w.awaitNone(t.Context())
+		w.awaitIdle(t.Context())
 		if waited := time.Since(began); waited != time.Second {
 			t.Errorf("awaitNone returned after %v, want 1s: it waits for calls, not for tasks", waited)
 		}
-		if err := w.background(func() { time.Sleep(time.Hour) }); err != nil {
+		if err := w.trySpawn(func() { time.Sleep(time.Hour) }); err != nil {
 			t.Errorf("a background call before the end: %v", err)
 		}
 		w.end()
-		if err := w.background(nil); !errors.Is(err, actor.ErrClosing) {
+		if err := w.trySpawn(nil); !errors.Is(err, actor.ErrClosing) {
 			t.Errorf("a background call after the end: %v, want ErrClosing", err)
 		}
 		short, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -48,17 +48,17 @@ func TestWorkEndsInOrder(t *testing.T) {
 }
 
 func TestWorkDropsWhatDidNotBegin(t *testing.T) {
-	w := newWork()
+	w := newWorkTracker()
 	var held int64
-	var told error
-	ev := newEvent(events.Message, func(err error) { told = err })
-	ev.size, ev.hold = 7, func(n int64) { held += n }
+	var notify error
+	ev := newEvent(events.Message, func(err error) { notify = err })
+	ev.size, ev.charge = 7, func(n int64) { held += n }
 	w.count(ev, 1)
 	if held != 7 || w.pending.Load() != 1 {
 		t.Errorf("a posted message counts as %d events with %d bytes, want 1 with 7", w.pending.Load(), held)
 	}
 	w.drop(ev, actor.ErrClosing)
-	if held != 0 || w.pending.Load() != 0 || !errors.Is(told, actor.ErrClosing) {
-		t.Errorf("a dropped message counts as %d events with %d bytes, and its caller was told %v", w.pending.Load(), held, told)
+	if held != 0 || w.pending.Load() != 0 || !errors.Is(notify, actor.ErrClosing) {
+		t.Errorf("a dropped message counts as %d events with %d bytes, and its caller was told %v", w.pending.Load(), held, notify)
 	}
 }

@@ -131,7 +131,7 @@ func BenchmarkColdReads(b *testing.B) {
 
 // BenchmarkOpen calls two objects in turns on a node that has room for one connection.
 func BenchmarkOpen(b *testing.B) {
-	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": rowsClass()}, Ledger: membudget.New(2 << 20)})
+	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": rowsClass()}, Budget: membudget.New(2 << 20)})
 	objects := []record.Target{node.Target("Rows", "a"), node.Target("Rows", "b")}
 	for _, object := range objects {
 		node.MustCall(object, http.MethodPost, "/create", "")

@@ -31,7 +31,7 @@ type DB struct {
 // Open returns the database of the object, the same one throughout an activation. It reads nothing.
 func Open(state actor.State) *DB {
 	pages := host.StateOf(state).Pages()
-	return host.ResidentOf(pages, &DB{pages: pages, storage: state.Storage()})
+	return host.ConnOf(pages, &DB{pages: pages, storage: state.Storage()})
 }
 
 // Result is what statements have done.

@@ -78,7 +78,7 @@ func TestTheMemoryOfAStatementIsInTheLedger(t *testing.T) {
 		ctx = sqlite.WithYield(ctx, func() error { most = max(most, l.Held(membudget.Databases)); return nil })
 		return running(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 120) SELECT i FROM n ORDER BY zeroblob(100000+i)`)(ctx, s, db)
 	}}
-	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"C": h.class()}, Ledger: l})
+	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"C": h.class()}, Budget: l})
 	for _, path := range []string{"/sort", "/small"} {
 		node.MustCall(node.Target("C", "a"), http.MethodPost, path, "")
 	}

@@ -16,7 +16,7 @@ import (
 // local host on a standalone node, and by peers.Objects in a cluster.
 type ObjectOwners interface {
 	ClearQuarantine(ctx context.Context, target record.Target) error
-	ClearRequestKeys(ctx context.Context, target record.Target) error
+	ClearIdempotencyKeys(ctx context.Context, target record.Target) error
 }
 
 // object returns the object that the request's path addresses.
@@ -77,7 +77,7 @@ func (a *API) ClearIdempotencyKeys(ctx context.Context, o *objectclient.Object) 
 	if o.Err != nil {
 		return admin.ObjectRef{}, invalidObject(o)
 	}
-	if err := a.Owners.ClearRequestKeys(ctx, o.Target); err != nil {
+	if err := a.Owners.ClearIdempotencyKeys(ctx, o.Target); err != nil {
 		return admin.ObjectRef{}, &admin.Error{
 			Status: http.StatusServiceUnavailable, Code: "not_cleared", Err: err,
 			Message: "The object's owner did not confirm that all keys were cleared. Retry to clear the rest.",

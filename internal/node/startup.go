@@ -60,7 +60,9 @@ func (n *builder) run(ctx context.Context) error {
 		return err
 	}
 	m.RegisterGauges(n.budget, func() *metrics.Sample { return n.sample(cfg) })
-	n.health.Opened(n.cluster, func(ctx context.Context) error { return errors.Join(n.host.Pulse(ctx), n.cluster.CheckLiveness(ctx)) })
+	n.health.Opened(n.cluster, func(ctx context.Context) error {
+		return errors.Join(n.host.CheckLiveness(ctx), n.cluster.CheckLiveness(ctx))
+	})
 	if opened := cfg.Platform.Hooks.Opened; opened != nil {
 		opened(n.cluster, n.host, n.store)
 	}
@@ -185,9 +187,9 @@ func (n *builder) openHost() (err error) {
 		IdleTimeout:    cfg.Limits.IdleTimeout,
 		KeyTTL:         cfg.Limits.IdempotencyTTL,
 		MaxActivations: cfg.Limits.Objects,
-		Ledger:         n.budget,
+		Budget:         n.budget,
 		Events:         n.metrics.ActorEvents(),
-		Ailing:         n.health.SelfDrain,
+		OnUnhealthy:    n.health.SelfDrain,
 	}, cfg.Platform.Hooks.Host))
 	return err
 }
@@ -205,7 +207,7 @@ func (n *builder) openServer() (err error) {
 	owners := newOwnerResolver(n.cluster)
 	gateways := map[uint64]record.Gateway{start: n.gateway}
 	if cfg.Cluster != nil {
-		loop, dialled := n.host.Sockets().Loop()
+		loop, dialled := n.host.Sockets().ObjectGateway()
 		gateways[loop] = dialled
 	}
 	relaying := applyHook(relay.Config{Gateways: gateways, Events: m.RelayEvents(), Budget: n.budget}, cfg.Platform.Hooks.Relay)

@@ -23,7 +23,7 @@ const (
 type LocalObjects interface {
 	IDsFrom(idName string) record.IDSource
 	ClearQuarantine(ctx context.Context, target record.Target) error
-	ClearRequestKeys(ctx context.Context, target record.Target) error
+	ClearIdempotencyKeys(ctx context.Context, target record.Target) error
 }
 
 // Objects runs admin operations on an object's owner. They are idempotent, so unknown outcomes are
@@ -38,7 +38,7 @@ type Objects struct {
 func NewObjects(rpc *RPC, local LocalObjects, resolver link.Resolver) *Objects {
 	o := &Objects{local: local, resolver: resolver, rpc: rpc}
 	rpc.mux.Handle(clearQuarantinePath, o.serveOwner(local.ClearQuarantine))
-	rpc.mux.Handle(clearKeysPath, o.serveOwner(local.ClearRequestKeys))
+	rpc.mux.Handle(clearKeysPath, o.serveOwner(local.ClearIdempotencyKeys))
 	return o
 }
 
@@ -47,9 +47,9 @@ func (o *Objects) ClearQuarantine(ctx context.Context, target record.Target) err
 	return o.atOwner(ctx, target, o.local.ClearQuarantine, clearQuarantinePath)
 }
 
-// ClearRequestKeys deletes an object's idempotency keys.
-func (o *Objects) ClearRequestKeys(ctx context.Context, target record.Target) error {
-	return o.atOwner(ctx, target, o.local.ClearRequestKeys, clearKeysPath)
+// ClearIdempotencyKeys deletes an object's idempotency keys.
+func (o *Objects) ClearIdempotencyKeys(ctx context.Context, target record.Target) error {
+	return o.atOwner(ctx, target, o.local.ClearIdempotencyKeys, clearKeysPath)
 }
 
 // atOwner runs do locally or calls path on the owner, retrying for up to link.OwnerWait.

@@ -39,7 +39,7 @@ func (n *fakeLocalObjects) ClearQuarantine(_ context.Context, target record.Targ
 	return n.answer
 }
 
-func (n *fakeLocalObjects) ClearRequestKeys(_ context.Context, target record.Target) error {
+func (n *fakeLocalObjects) ClearIdempotencyKeys(_ context.Context, target record.Target) error {
 	if !n.owns.Load() {
 		return actor.ErrNotOwner
 	}
@@ -87,9 +87,9 @@ func TestObjectsAreChangedAtTheirOwner(t *testing.T) {
 	if err := local.ClearQuarantine(t.Context(), target); err != nil || len(there.freed) != 1 || there.freed[0] != target || asked != 3 {
 		t.Errorf("ClearQuarantine = %v, the owner cleared %v after %d looks, want %v after 3", err, there.freed, asked, target)
 	}
-	if err := local.ClearRequestKeys(t.Context(), target); err != nil || len(there.cleared) != 1 ||
+	if err := local.ClearIdempotencyKeys(t.Context(), target); err != nil || len(there.cleared) != 1 ||
 		there.cleared[0] != target || len(there.freed) != 1 {
-		t.Errorf("ClearRequestKeys = %v, the owner cleared the keys of %v, want %v", err, there.cleared, target)
+		t.Errorf("ClearIdempotencyKeys = %v, the owner cleared the keys of %v, want %v", err, there.cleared, target)
 	}
 	there.answer = &host.QuarantineError{Wait: time.Minute}
 	var q *host.QuarantineError

@@ -47,7 +47,7 @@ func TestEverySentinelHasARow(t *testing.T) {
 		"actor.ErrCallerLeft":        "the client is gone",
 	}
 	for _, name := range append(sentinels(t, "errors.go", "problem", ""),
-		sentinels(t, "../../actor/errors.go", "actor", "Errors that a caller of an object meets")...) {
+		sentinels(t, "../../actor/errors.go", "actor", "Errors returned to the caller of an object")...) {
 		if _, none := without[name]; none == inTable[name] {
 			t.Errorf("%s has a row: %t; is said to need none: %t", name, inTable[name], none)
 		}
