@@ -87,7 +87,10 @@ func (h *Host) mayRun(target record.Target, first *event) (ownership uint64, cla
 	case first.kind == events.ClearQuarantine:
 		return ownership, class, nil
 	}
-	return ownership, class, h.quarantines.check(target.ID)
+	if wait := h.quarantines.Remaining(target.ID); wait > 0 {
+		return 0, nil, &QuarantineError{Wait: wait}
+	}
+	return ownership, class, nil
 }
 
 // startActivation starts act as the successor of prev. first is queued beforehand, so that it fails

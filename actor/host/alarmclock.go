@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/internal/schedule"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
@@ -19,7 +20,7 @@ type alarmScheduler struct {
 	store   *store.Store
 	shardOf func(actor.ID) uint32
 	log     *slog.Logger
-	timer   *Timer
+	timer   *schedule.Timer
 	fault   fault.Set
 	deliver func(object actor.ID, ev *event) (full <-chan struct{}, err error)
 	// deferred is called when a run fails for a reason outside the object's code.

@@ -159,16 +159,6 @@ func (rp *responsePipe) abandoned() bool {
 	return rp.gone
 }
 
-// settled reports whether a chunk or an error is available.
-func (rp *responsePipe) settled() bool {
-	rp.mu.Lock()
-	defer rp.mu.Unlock()
-	if rp.next != nil && len(rp.chunks) == 0 {
-		return rp.next.settled()
-	}
-	return len(rp.chunks) > 0 || rp.err != nil
-}
-
 func (rp *responsePipe) hasChunk() bool {
 	rp.mu.Lock()
 	defer rp.mu.Unlock()

@@ -12,6 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
+	"github.com/holdfast-dev/holdfast/actor/internal/quarantine"
+	"github.com/holdfast-dev/holdfast/actor/internal/schedule"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
@@ -68,11 +71,11 @@ type Host struct {
 
 	activations *activationTable
 	shards      *Shards
-	gateways    *Registry
+	gateways    *gateways.Registry
 	sockets     *Sockets
 	alarms      *alarmScheduler
 	keys        *idempotencySweeper
-	quarantines *Tracker
+	quarantines *quarantine.Tracker
 	runners     *runnerPool
 	conns       *connCache
 	callOrder   *callorder.Sequencer
@@ -101,7 +104,7 @@ func (c *Config) setDefaults() {
 // New starts a host. It owns no shard until [Shards.SetOwnership] is called.
 func New(cfg Config) (*Host, error) {
 	cfg.setDefaults()
-	alarms, expiries := newTimetable(), newTimetable()
+	alarms, expiries := schedule.NewTimer(), schedule.NewTimer()
 	committer := &batchCommitter{cfg.Committer, cfg.FeatureLevel, cfg.Store}
 	classes, err := newClasses(&cfg, committer, alarms.Owned)
 	if len(cfg.Secret) != record.IDSecretBytes {
@@ -119,7 +122,7 @@ func New(cfg Config) (*Host, error) {
 		events:      cfg.Events.WithDefaults(),
 		fault:       cfg.fault,
 		activations: newActivationTable(cfg.ShardOf, int64(cfg.MaxActivations)*actor.DefaultObjectBytes),
-		quarantines: newQuarantines(cfg.Store, committer, alarms.Owned),
+		quarantines: quarantine.NewTracker(cfg.Store, committer.Ownership, alarms.Owned),
 		runners:     &runnerPool{began: time.Now(), onUnhealthy: cfg.OnUnhealthy},
 		conns:       newConnCache(cfg.Budget),
 		callOrder:   callorder.New(cfg.Start),
@@ -129,7 +132,7 @@ func New(cfg Config) (*Host, error) {
 	if h.network = cfg.Network; h.network == nil {
 		h.network = localNetwork{h}
 	}
-	h.gateways = newGateways(h.network.GatewayOver, h.standalone())
+	h.gateways = gateways.NewRegistry(h.network.GatewayOver, h.standalone())
 	h.keys = &idempotencySweeper{
 		limits: idempotency.Limits{Keys: idempotency.MaxKeys, Bytes: idempotency.MaxBytes, TTL: cfg.KeyTTL},
 		secret: cfg.Secret, store: cfg.Store, committer: committer, log: cfg.Log, timer: expiries,

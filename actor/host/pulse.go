@@ -9,7 +9,7 @@ import (
 // ctx does not interrupt the wait for the lock.
 func (h *Host) CheckLiveness(ctx context.Context) error {
 	h.activations.count()
-	for name, pulse := range map[string]chan<- struct{}{"alarm scheduler": h.alarms.timer.probe, "sweeper": h.activations.probe} {
+	for name, pulse := range map[string]chan<- struct{}{"alarm scheduler": h.alarms.timer.Probe(), "sweeper": h.activations.probe} {
 		select {
 		case pulse <- struct{}{}:
 		case <-h.work.closing:

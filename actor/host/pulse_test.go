@@ -7,28 +7,20 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/actor/internal/schedule"
 )
 
 // TestPulse: a loop that does not turn is named.
 func TestPulse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &Host{activations: newActivationTable(nil, 0), work: newWorkTracker(), alarms: &alarmScheduler{timer: newTimetable()}}
+		h := &Host{activations: newActivationTable(nil, 0), work: newWorkTracker(), alarms: &alarmScheduler{timer: schedule.NewTimer()}}
 		pulse := func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			return h.CheckLiveness(ctx)
 		}
-		over := make(chan struct{})
-		go func() {
-			defer close(over)
-			for {
-				select {
-				case <-h.alarms.timer.probe:
-				case <-h.work.closing:
-					return
-				}
-			}
-		}()
+		h.alarms.timer.Start(func(time.Time) (time.Duration, bool) { return 0, false })
 		if err := pulse(); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "sweeper") {
 			t.Errorf("CheckLiveness with a sweeper that hangs = %v, want its name", err)
 		}
@@ -37,7 +29,7 @@ func TestPulse(t *testing.T) {
 			t.Errorf("CheckLiveness = %v, want nil", err)
 		}
 		h.work.close()
-		<-over
+		h.alarms.timer.Close()
 		if err := pulse(); err != nil {
 			t.Errorf("CheckLiveness of a host that stops = %v, want nil: it has no loops any more", err)
 		}

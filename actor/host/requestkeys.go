@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/internal/schedule"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 	"github.com/holdfast-dev/holdfast/actor/store"
@@ -31,7 +32,7 @@ type idempotencySweeper struct {
 	store     *store.Store
 	committer *batchCommitter
 	log       *slog.Logger
-	timer     *Timer
+	timer     *schedule.Timer
 
 	mu        sync.Mutex // guards the following fields
 	pending   int        // batches in flight; the next round waits for them

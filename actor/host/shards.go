@@ -3,6 +3,8 @@ package host
 import (
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
+	"github.com/holdfast-dev/holdfast/actor/internal/schedule"
 )
 
 // Shards receives ownership changes and handover requests from the cluster.
@@ -10,9 +12,9 @@ type Shards struct {
 	// Immutable.
 	shardOf     func(actor.ID) uint32
 	activations *activationTable
-	alarms      *Timer
-	keys        *Timer // expiry of idempotency keys
-	gateways    *Registry
+	alarms      *schedule.Timer
+	keys        *schedule.Timer // expiry of idempotency keys
+	gateways    *gateways.Registry
 	undelivered *undeliveredCloses
 	fault       fault.Set // empty except in tests
 

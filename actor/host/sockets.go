@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
@@ -14,7 +15,7 @@ import (
 type Sockets struct {
 	// Immutable.
 	host        *Host
-	gateways    *Registry
+	gateways    *gateways.Registry
 	undelivered *undeliveredCloses
 	objects     *objectGateway
 }
@@ -205,13 +206,13 @@ func (s *Sockets) closeEvent(object actor.ID, socket actor.SocketID, info actor.
 
 // onGatewayDead closes the sockets that active objects have lost with a gateway. Other objects find
 // out when they are activated.
-func (s *Sockets) onGatewayDead(gateway overGateway) {
+func (s *Sockets) onGatewayDead(gateway gateways.Dead) {
 	for _, act := range s.host.activations.all() {
 		act.mu.Lock()
 		lost := act.sockets.lostWith(gateway)
 		act.mu.Unlock()
 		for _, socket := range lost {
-			s.host.SocketClosed(act.target.ID, socket, gatewayLost(), nil)
+			s.host.SocketClosed(act.target.ID, socket, gateways.LostClose(), nil)
 		}
 	}
 }

@@ -118,14 +118,14 @@ func (c *Call) route(a *responsePipe) {
 func (c *Call) Response(ctx context.Context) (*http.Response, error) {
 	var head responseChunk
 	var failure error
-	err := c.outside(ctx, func() { head, failure = c.pipe.receive(ctx.Done()) })
+	err := c.act.state.Yield(ctx, func() { head, failure = c.pipe.receive(ctx.Done()) })
 	if err == nil {
 		err = failure
 	}
 	if errors.Is(err, actor.ErrCallerLeft) {
 		err = fmt.Errorf("%w: %w", actor.ErrOutcomeUnknown, context.Cause(ctx))
 	}
-	return c.response(head, err, ctx.Done(), func(f func()) error { return c.outside(ctx, f) })
+	return c.response(head, err, ctx.Done(), func(f func()) error { return c.act.state.Yield(ctx, f) })
 }
 
 // Notify implements actor.Call.
@@ -169,16 +169,6 @@ func (c *Call) response(head responseChunk, err error, left <-chan struct{}, wai
 		pipe: c.pipe, left: left, current: head.body, trailer: resp.Trailer, wait: wait,
 	}}
 	return resp, nil
-}
-
-// outside runs f with the gate open.
-func (c *Call) outside(ctx context.Context, f func()) error {
-	ev, err := c.act.yield(ctx)
-	if err != nil {
-		return err
-	}
-	f()
-	return ev.reacquire()
 }
 
 func (c *Call) close() {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
@@ -117,6 +118,6 @@ func (s *Socket) requestClose(unreachable time.Duration) {
 	case gateway == nil && host.work.isClosing(): // the gateway may be alive: leave it to the next owner
 		_ = host.work.trySpawn(func() { act.end(actor.ErrClosing, nil) }) // if this fails, the host ends the activation
 	default:
-		host.SocketClosed(act.target.ID, s.conn, gatewayLost(), nil)
+		host.SocketClosed(act.target.ID, s.conn, gateways.LostClose(), nil)
 	}
 }

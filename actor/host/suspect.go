@@ -1,6 +1,7 @@
 package host
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
@@ -81,4 +82,27 @@ func reportStrikeLocked(act *activation, p record.QuarantineState, reason string
 	act.log().Warn("object received a quarantine strike", "name", act.name, "reason", reason, "since", time.UnixMilli(since).UTC(),
 		"strikes", p.Strikes, "quarantined", rejected, "quarantine", wait)
 	act.host.events.Strike(act.class.name, rejected)
+}
+
+// QuarantineError rejects a request to an object that fails repeatedly or is suspected of crashing
+// its previous owners.
+type QuarantineError struct {
+	Wait time.Duration // remaining time in quarantine
+}
+
+// Error implements error.
+func (e *QuarantineError) Error() string {
+	return fmt.Sprintf("actor: the object is quarantined for another %v", e.Wait.Round(time.Second))
+}
+
+// Unwrap returns actor.ErrOverloaded, which makes the error a rejection.
+func (e *QuarantineError) Unwrap() error { return actor.ErrOverloaded }
+
+// Quarantined returns the quarantined and damaged objects of the owned shards.
+func (h *Host) Quarantined() ([]record.QuarantinedObject, error) {
+	all, err := h.quarantines.List(time.Now())
+	for i := range all {
+		all[i].Class = h.classes.nameOf(all[i].Class)
+	}
+	return all, err
 }

@@ -1,7 +1,7 @@
-package host
+package quarantine
 
 import (
-	"fmt"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,26 +24,12 @@ const (
 	maxFailing     = 16 << 10
 )
 
-// QuarantineError rejects a request to an object that fails repeatedly or is suspected of crashing
-// its previous owners.
-type QuarantineError struct {
-	Wait time.Duration // remaining time in quarantine
-}
-
-// Error implements error.
-func (e *QuarantineError) Error() string {
-	return fmt.Sprintf("actor: the object is quarantined for another %v", e.Wait.Round(time.Second))
-}
-
-// Unwrap returns actor.ErrOverloaded, which makes the error a rejection.
-func (e *QuarantineError) Unwrap() error { return actor.ErrOverloaded }
-
 // Tracker caches the quarantines of a node and counts recent failures. It is safe for concurrent
 // use.
 type Tracker struct {
 	// Immutable.
 	store     *store.Store
-	committer *batchCommitter
+	ownership func(actor.ID) (uint64, error)
 	owned     func() []uint32 // the shards of this node
 
 	nonEmpty atomic.Bool // until may have entries; keeps the common case lock-free
@@ -60,13 +46,16 @@ type failureRing struct {
 	next int
 }
 
-func newQuarantines(store *store.Store, committer *batchCommitter, owned func() []uint32) *Tracker {
+// NewTracker returns an empty tracker. ownership returns the ownership epoch of an object, and owned
+// the shards of this node.
+func NewTracker(store *store.Store, ownership func(actor.ID) (uint64, error), owned func() []uint32) *Tracker {
 	return &Tracker{
-		store: store, committer: committer, owned: owned, marks: recentMarks{found: make(map[actor.ID]time.Time)},
+		store: store, ownership: ownership, owned: owned, marks: recentMarks{found: make(map[actor.ID]time.Time)},
 		until: make(map[actor.ID]time.Time), failing: make(map[actor.ID]*failureRing),
 	}
 }
 
+// Add caches a quarantine that lasts until the given time.
 func (t *Tracker) Add(object actor.ID, until time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -76,22 +65,22 @@ func (t *Tracker) Add(object actor.ID, until time.Time) {
 }
 
 // Remaining returns the time left in the object's cached quarantine, or 0.
-func (t *Tracker) check(object actor.ID) error {
+func (t *Tracker) Remaining(object actor.ID) time.Duration {
 	if !t.nonEmpty.Load() {
-		return nil
+		return 0
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	until, ok := t.until[object]
 	if !ok {
-		return nil
+		return 0
 	}
 	if wait := time.Until(until); wait > 0 {
-		return &QuarantineError{Wait: wait}
+		return wait
 	}
 	delete(t.until, object)
 	t.nonEmpty.Store(len(t.until) > 0)
-	return nil
+	return 0
 }
 
 // Count returns the number of cached quarantines that have not expired.
@@ -172,11 +161,50 @@ func (t *Tracker) List(now time.Time) (all []record.QuarantinedObject, err error
 	return all, nil
 }
 
-// Quarantined returns the quarantined and damaged objects of the owned shards.
-func (h *Host) Quarantined() ([]record.QuarantinedObject, error) {
-	all, err := h.quarantines.List(time.Now())
-	for i := range all {
-		all[i].Class = h.classes.nameOf(all[i].Class)
+// An overloaded node marks many handlers before it loses its shards, so many simultaneous marks
+// point to the node and not to the objects.
+
+const (
+	// maxIsolatedMarks is the most simultaneous marks that still count as strikes.
+	maxIsolatedMarks = 2
+	// markWindow is the period within which marks count as simultaneous.
+	markWindow = 10 * time.Second
+)
+
+// recentMarks holds the objects on which a previous owner's mark was found within markWindow.
+type recentMarks struct {
+	mu    sync.Mutex // guards found
+	found map[actor.ID]time.Time
+}
+
+// add records a mark and returns a copy of the set, which is capped at maxIsolatedMarks+1.
+func (c *recentMarks) add(object actor.ID, now time.Time) map[actor.ID]time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.found, func(_ actor.ID, at time.Time) bool { return now.Sub(at) >= markWindow })
+	if len(c.found) <= maxIsolatedMarks {
+		c.found[object] = now
 	}
-	return all, err
+	return maps.Clone(c.found)
+}
+
+// ManyMarks records that a previous owner left a mark on object. It reports whether many objects
+// are marked, counting recent finds and the marks stored in the owned shards.
+func (t *Tracker) ManyMarks(object actor.ID, now time.Time) (bool, error) {
+	marked := t.marks.add(object, now)
+	for _, shard := range t.owned() {
+		if len(marked) > maxIsolatedMarks {
+			break
+		}
+		err := t.store.QuarantineStates(shard, func(id actor.ID, p record.QuarantineState) bool {
+			if ownership, err := t.ownership(id); err == nil && p.HasStaleMark(ownership) {
+				marked[id] = now
+			}
+			return len(marked) <= maxIsolatedMarks
+		})
+		if err != nil {
+			return false, err
+		}
+	}
+	return len(marked) > maxIsolatedMarks, nil
 }

@@ -1,4 +1,4 @@
-package host
+package gateways
 
 import (
 	"maps"
@@ -34,13 +34,16 @@ type missingGateway struct {
 	reported bool // Watch has reported it as dead
 }
 
-func newGateways(over func(start uint64) bool, standalone bool) *Registry {
+// NewRegistry returns an empty registry. dead reports whether a gateway will never reconnect, and
+// standalone that the cluster has no other nodes.
+func NewRegistry(dead func(start uint64) bool, standalone bool) *Registry {
 	return &Registry{
-		dead: over, standalone: standalone, wake: make(chan struct{}, 1),
+		dead: dead, standalone: standalone, wake: make(chan struct{}, 1),
 		byStart: make(map[uint64]record.Gateway), missing: make(map[uint64]*missingGateway),
 	}
 }
 
+// Add registers a connected gateway, replacing any with the same start number.
 func (r *Registry) Add(start uint64, gateway record.Gateway) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -71,6 +74,7 @@ func (r *Registry) missLocked(start uint64) *missingGateway {
 	return a
 }
 
+// Get returns a connected gateway, or nil.
 func (r *Registry) Get(start uint64) record.Gateway {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
@@ -117,9 +121,9 @@ func (r *Registry) SocketLost(conn actor.SocketID, session bool) (actor.CloseInf
 	if r.Get(start) != nil {
 		return actor.CloseInfo{}, false
 	}
-	over := r.IsDead(start)
-	if over && !session {
-		return gatewayLost(), true
+	dead := r.IsDead(start)
+	if dead && !session {
+		return LostClose(), true
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -127,7 +131,7 @@ func (r *Registry) SocketLost(conn actor.SocketID, session bool) (actor.CloseInf
 		return actor.CloseInfo{}, false
 	}
 	a := r.missLocked(start)
-	return gatewayLost(), over && time.Since(a.since) >= sessionGrace
+	return LostClose(), dead && time.Since(a.since) >= sessionGrace
 }
 
 // IsDead reports whether a gateway will never reconnect.
@@ -135,19 +139,20 @@ func (r *Registry) IsDead(start uint64) bool {
 	return start == 0 || r.Get(start) == nil && r.dead(start)
 }
 
-func gatewayLost() actor.CloseInfo {
-	return actor.CloseInfo{Code: closeLost, Reason: "the node that held the connection is gone"}
+// LostClose describes the end of a socket whose gateway is dead.
+func LostClose() actor.CloseInfo {
+	return actor.CloseInfo{Code: 1006, Reason: "the node that held the connection is gone"}
 }
 
 // Dead identifies a dead gateway. SessionsExpired is set once its sessions can no longer be
 // resumed.
-type overGateway struct {
+type Dead struct {
 	Start           uint64
 	SessionsExpired bool
 }
 
 // collectDead returns the gateways to report, and whether any are still missing.
-func (r *Registry) collectDead() (over []overGateway, waiting bool) {
+func (r *Registry) collectDead() (dead []Dead, waiting bool) {
 	r.mu.RLock()
 	starts := slices.Collect(maps.Keys(r.missing))
 	r.mu.RUnlock()
@@ -159,21 +164,21 @@ func (r *Registry) collectDead() (over []overGateway, waiting bool) {
 		if a == nil {
 			continue // reconnected
 		}
-		late := time.Since(a.since) >= sessionGrace
-		if late {
+		expired := time.Since(a.since) >= sessionGrace
+		if expired {
 			delete(r.missing, start)
 		}
-		if late || !a.reported {
+		if expired || !a.reported {
 			a.reported = true
-			over = append(over, overGateway{start, late})
+			dead = append(dead, Dead{start, expired})
 		}
 	}
-	return over, len(r.missing) > 0
+	return dead, len(r.missing) > 0
 }
 
 // Watch calls lost when a gateway is found dead, and again when its sessions expire. It returns
 // when closing is closed.
-func (r *Registry) Watch(closing <-chan struct{}, lost func(overGateway)) {
+func (r *Registry) Watch(closing <-chan struct{}, lost func(Dead)) {
 	timer := time.NewTimer(pollInterval)
 	defer timer.Stop()
 	for {
@@ -189,9 +194,9 @@ func (r *Registry) Watch(closing <-chan struct{}, lost func(overGateway)) {
 			case <-closing:
 				return
 			}
-			var over []overGateway
-			over, waiting = r.collectDead()
-			for _, gateway := range over {
+			var dead []Dead
+			dead, waiting = r.collectDead()
+			for _, gateway := range dead {
 				lost(gateway)
 			}
 		}

@@ -1,4 +1,4 @@
-package host
+package schedule
 
 import (
 	"maps"
@@ -18,7 +18,8 @@ type Timer struct {
 	next map[uint32]int64 // by shard; 0 if nothing is due
 }
 
-func newTimetable() *Timer {
+// NewTimer returns a timer that has no shards and is not started.
+func NewTimer() *Timer {
 	return &Timer{wake: make(chan struct{}, 1), stop: make(chan struct{}), probe: make(chan struct{}), next: make(map[uint32]int64)}
 }
 
@@ -28,6 +29,11 @@ func (t *Timer) Start(tick func(now time.Time) (wait time.Duration, ok bool)) {
 	t.wg.Go(func() { t.loop(tick) })
 }
 
+// Probe returns a channel from which the timer's goroutine receives between ticks. A completed send
+// shows that it is alive.
+func (t *Timer) Probe() chan<- struct{} { return t.probe }
+
+// Close stops the timer and waits for its goroutine.
 func (t *Timer) Close() {
 	close(t.stop)
 	t.wg.Wait()
