@@ -1,12 +1,21 @@
 package actor
 
 import (
+	"bytes"
 	"context"
+	"encoding"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"mime"
 	"net/http"
+	"reflect"
 	"regexp"
 	"slices"
+	"strings"
+
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
 // MethodOf is a typed method of objects of type T, made by [Method].
@@ -140,4 +149,182 @@ func (h *methodHandler[T]) fault(method string, err error) *Error {
 		Status: http.StatusInternalServerError, Code: "method_failed", ID: id,
 		Message: "The method failed. The node's log has the details under this id.",
 	}
+}
+
+// Caller sends requests to one object. [Stub] and holdfast.Object implement it.
+type Caller interface {
+	Do(ctx context.Context, r *http.Request) (*http.Response, error)
+}
+
+// Invoke calls a typed method of a Go or JavaScript object and waits for the result:
+//
+//	reply, err := actor.Invoke[JoinReply](ctx, stub, "join", JoinRequest{Player: name})
+//
+// It is a yield point, with the ordering and outcomes of [Stub.Do]. An error response from the
+// object is returned as an [*Error]. Unknown fields in the result are ignored, so the callee can be
+// upgraded first.
+func Invoke[Out any](ctx context.Context, object Caller, method string, in any) (out Out, err error) {
+	body, err := encodeJSON(in)
+	if err != nil {
+		return out, fmt.Errorf("actor: encode the argument of %s: %w", method, err)
+	}
+	r, err := http.NewRequestWithContext(requestmeta.WithRPC(ctx, method), http.MethodPost, "http://object/"+method, bytes.NewReader(body))
+	if err != nil {
+		return out, fmt.Errorf("actor: call method %q: %w", method, err)
+	}
+	r.Header.Set("Content-Type", "application/json")
+	resp, err := object.Do(ctx, r)
+	if err != nil {
+		return out, err
+	}
+	reply, err := io.ReadAll(io.LimitReader(resp.Body, maxReplyBytes))
+	if err = errors.Join(err, resp.Body.Close()); err != nil {
+		return out, err
+	}
+	if resp.StatusCode != http.StatusOK {
+		return out, decodeError(resp.StatusCode, reply)
+	}
+	if err := json.Unmarshal(reply, &out); err != nil {
+		return out, fmt.Errorf("actor: decode the reply of %s: %w", method, err)
+	}
+	return out, nil
+}
+
+// Error is an application error that a typed method returns to its caller. A calling object
+// receives it as an *Error, and a client as the HTTP status with a body like
+//
+//	{"error":{"code":"quiz_full","message":"The quiz has 8 players already.","id":""}}
+//
+// Runtime errors such as [ErrOutcomeUnknown] and [ErrOverloaded] are never of this type.
+type Error struct {
+	Status  int    // HTTP status from 400 to 599; other values become 500
+	Code    string // machine-readable, such as "quiz_full"
+	Message string // human-readable
+	ID      string // identifies an entry in the node's log; may be empty
+}
+
+// Error returns the code and the message.
+func (e *Error) Error() string {
+	if e.ID != "" {
+		return fmt.Sprintf("%s: %s (%s)", e.Code, e.Message, e.ID)
+	}
+	return e.Code + ": " + e.Message
+}
+
+// errorBody is the JSON format of an Error. Runtime errors use the same format.
+type errorBody struct {
+	Error struct {
+		Code    string `json:"code"`
+		Message string `json:"message"`
+		ID      string `json:"id"`
+	} `json:"error"`
+}
+
+func (e *Error) encode() (status int, body []byte) {
+	if status = e.Status; status < http.StatusBadRequest || status > 599 {
+		status = http.StatusInternalServerError
+	}
+	var b errorBody
+	b.Error.Code = e.Code
+	b.Error.Message = e.Message
+	b.Error.ID = e.ID
+	body, _ = encodeJSON(b) // strings always marshal
+	return status, body
+}
+
+// decodeError parses an error response. A body in another format gets the code "status_N".
+func decodeError(status int, body []byte) *Error {
+	var b errorBody
+	if json.Unmarshal(body, &b) != nil || b.Error.Code == "" {
+		return &Error{Status: status, Code: fmt.Sprintf("status_%d", status), Message: "The object responded with " + http.StatusText(status) + "."}
+	}
+	return &Error{Status: status, Code: b.Error.Code, Message: b.Error.Message, ID: b.Error.ID}
+}
+
+// maxReplyBytes limits the result of a method.
+const maxReplyBytes = 8 << 20
+
+// maxArgumentBytes limits the argument of a method.
+const maxArgumentBytes = 1 << 20
+
+// encodeJSON is json.Marshal without HTML escaping.
+func encodeJSON(value any) ([]byte, error) {
+	var data bytes.Buffer
+	encoder := json.NewEncoder(&data)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(value); err != nil {
+		return nil, err
+	}
+	return bytes.TrimSuffix(data.Bytes(), []byte("\n")), nil
+}
+
+// methodBody reads the argument of a call. It accepts the default content types of curl and fetch
+// as JSON, and rejects others to reserve them for future encodings.
+func methodBody(r *http.Request) ([]byte, error) {
+	if text := r.Header.Get("Content-Type"); text != "" {
+		switch kind, _, _ := mime.ParseMediaType(text); kind {
+		case "application/json", "application/x-www-form-urlencoded", "text/plain":
+		default:
+			return nil, &Error{
+				Status: http.StatusUnsupportedMediaType, Code: "unsupported_type",
+				Message: fmt.Sprintf("The argument of a method is JSON, not %q.", text),
+			}
+		}
+	}
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxArgumentBytes+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(body) > maxArgumentBytes:
+		return nil, &Error{
+			Status: http.StatusRequestEntityTooLarge, Code: "body_too_large",
+			Message: fmt.Sprintf("The argument of a method has at most %d bytes.", maxArgumentBytes),
+		}
+	}
+	return body, nil
+}
+
+// decodeArgument decodes a JSON argument. Unknown fields are errors, so that a misspelled field is
+// not silently ignored. An empty body is the zero value.
+func decodeArgument(body []byte, in any) error {
+	if len(bytes.TrimSpace(body)) == 0 {
+		return nil
+	}
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.DisallowUnknownFields()
+	err := decoder.Decode(in)
+	if err == nil {
+		if _, more := decoder.Token(); !errors.Is(more, io.EOF) {
+			err = errors.New("unexpected data after the value")
+		}
+	}
+	if err == nil {
+		return nil
+	}
+	reason := strings.TrimPrefix(err.Error(), "json: ")
+	if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		reason = fmt.Sprintf("%s is a JSON %s, want %s", fieldName(typeErr.Field), typeErr.Value, jsonTypeName(typeErr.Type))
+	}
+	return &Error{Status: http.StatusBadRequest, Code: "bad_argument", Message: "Invalid argument: " + reason + "."}
+}
+
+// jsonTypeName describes a Go type in terms that a JSON client understands.
+func jsonTypeName(t reflect.Type) string {
+	switch kind := t.Kind(); {
+	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()), t == reflect.TypeFor[[]byte]():
+		return "string"
+	case kind == reflect.Struct, kind == reflect.Map:
+		return "object"
+	case kind == reflect.Slice, kind == reflect.Array:
+		return "array"
+	default:
+		return kind.String()
+	}
+}
+
+func fieldName(field string) string {
+	if field == "" {
+		return "it"
+	}
+	return fmt.Sprintf("field %q", field)
 }

@@ -3,12 +3,17 @@ package host
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/internal/schedule"
 	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
 // Alarm implements actor.Storage.
@@ -131,4 +136,167 @@ func endAlarm(ev *event, run *writebuffer.AlarmRun, err error, done func(err err
 	}
 	act.host.events.AlarmRun(run.Late, run.Retry, end)
 	act.emitLocked(gatedOutput{ev: ev, send: done})
+}
+
+// alarmScheduler fires the alarms of the shards that this node owns.
+type alarmScheduler struct {
+	// Immutable.
+	store   *store.Store
+	shardOf func(actor.ID) uint32
+	log     *slog.Logger
+	timer   *schedule.Timer
+	fault   fault.Set
+	deliver func(object actor.ID, ev *event) (full <-chan struct{}, err error)
+	// deferred is called when a run fails for a reason outside the object's code.
+	deferred func()
+
+	mu      sync.Mutex             // guards the following fields
+	running map[actor.ID]struct{}  // at most maxAlarmRuns
+	backoff map[actor.ID]time.Time // earliest next attempt after an error
+	starved map[uint32]struct{}    // shards with due alarms that wait for a free slot
+}
+
+// start fires alarms in the background until the timer is closed.
+func (c *alarmScheduler) start() {
+	c.running = make(map[actor.ID]struct{})
+	c.backoff = make(map[actor.ID]time.Time)
+	c.starved = make(map[uint32]struct{})
+	c.timer.Start(func(now time.Time) (time.Duration, bool) { return c.fireDue(now.Add(earlyBy(c.fault))) })
+}
+
+// earlyBy returns the clock error of the injected bug fault.EarlyAlarm.
+func earlyBy(broken fault.Set) time.Duration {
+	if broken.Has(fault.EarlyAlarm) {
+		return time.Second
+	}
+	return 0
+}
+
+// fireDue starts the due alarms and returns the delay until the next one, if any.
+func (c *alarmScheduler) fireDue(now time.Time) (wait time.Duration, ok bool) {
+	ms := now.UnixMilli()
+	limit := c.expireBackoffs(now) + maxAlarmRuns
+	for _, shard := range c.timer.TakeDue(ms) {
+		c.fire(shard, ms, limit)
+	}
+	first := c.timer.Earliest()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, until := range c.backoff {
+		if ms := until.UnixMilli(); first == 0 || ms < first {
+			first = ms
+		}
+	}
+	return max(0, time.Until(time.UnixMilli(first))), first != 0
+}
+
+func (c *alarmScheduler) count() (running, backingOff int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.running), len(c.backoff)
+}
+
+// expireBackoffs reschedules objects whose backoff has elapsed. It returns the number of objects
+// still running or backing off.
+func (c *alarmScheduler) expireBackoffs(now time.Time) (busy int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for object, until := range c.backoff {
+		if until.UnixMilli() <= now.UnixMilli() {
+			delete(c.backoff, object)
+			c.timer.ScheduleNow(c.shardOf(object))
+		}
+	}
+	return len(c.running) + len(c.backoff)
+}
+
+func (c *alarmScheduler) fire(shard uint32, ms int64, limit int) {
+	due, next, err := c.store.DueAlarms(shard, ms, limit)
+	if err != nil {
+		c.log.Error("could not read due alarms", "shard", shard, "error", err)
+		next = ms + transientRetryDelay.Milliseconds()
+	}
+	for _, alarm := range due {
+		start, room := c.reserve(shard, alarm.Object)
+		if !room {
+			return
+		}
+		if start {
+			c.run(alarm.Object)
+		}
+	}
+	if next != 0 {
+		c.timer.Schedule(shard, next)
+	}
+}
+
+// reserve claims a slot for a run, unless the object is running or backing off. If there is no
+// room, the shard is scanned again when any run ends.
+func (c *alarmScheduler) reserve(shard uint32, object actor.ID) (start, room bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, running := c.running[object]
+	_, backingOff := c.backoff[object]
+	switch {
+	case running || backingOff:
+		return false, true
+	case len(c.running) >= maxAlarmRuns:
+		c.starved[shard] = struct{}{}
+		return false, false
+	}
+	c.running[object] = struct{}{}
+	return true, true
+}
+
+func (c *alarmScheduler) run(object actor.ID) {
+	var once sync.Once
+	done := func(err error) { once.Do(func() { c.finished(object, err) }) }
+	ev := newEvent(events.Alarm, done)
+	ev.body = func(ctx context.Context, ev *event) { runAlarm(ctx, ev, done) }
+	if _, err := c.deliver(object, ev); err != nil {
+		done(err)
+	}
+}
+
+// retry cancels all backoffs, because their cause may have been fixed.
+func (c *alarmScheduler) retry() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	for object := range c.backoff {
+		c.backoff[object] = now
+	}
+	c.timer.Wake()
+}
+
+// alarmBackoff returns the delay before a run that failed with err is attempted again.
+func alarmBackoff(err error) time.Duration {
+	if quarantined, ok := errors.AsType[*QuarantineError](err); ok {
+		return max(quarantined.Wait, transientRetryDelay)
+	}
+	if _, newer := errors.AsType[*VersionError](err); newer || errors.Is(err, actor.ErrClassMissing) || errors.Is(err, actor.ErrDamaged) {
+		return unrunnableRetryDelay
+	}
+	return transientRetryDelay
+}
+
+// finished frees the run's slot and schedules another scan. After an error the stored alarm may
+// still be due, so the object backs off.
+func (c *alarmScheduler) finished(object actor.ID, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.running, object)
+	if isRejection(err) || errors.Is(err, actor.ErrOutcomeUnknown) {
+		c.deferred()
+	}
+	if err != nil {
+		c.backoff[object] = time.Now().Add(alarmBackoff(err))
+		c.timer.Wake()
+	} else {
+		c.timer.ScheduleNow(c.shardOf(object))
+	}
+	for shard := range c.starved {
+		c.timer.ScheduleNow(shard)
+	}
+	clear(c.starved)
 }

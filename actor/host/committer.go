@@ -1,7 +1,12 @@
 package host
 
 import (
+	"errors"
+	"fmt"
+
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
 // Committer provides ownership and durability to a host. It must be safe for concurrent use.
@@ -29,3 +34,65 @@ type Committer interface {
 	// may block.
 	Prove(object actor.ID, ownership uint64, done func(error))
 }
+
+// The feature levels that introduced each format. See Config.FeatureLevel.
+const (
+	levelSections = 2 // batch format version 2
+	levelVersions = 3 // class versions
+	levelPages    = 4 // SQL pages
+	levelAdmin    = 6 // page checksums and administrative operations
+)
+
+var errAdminLevel = errors.New("actor: this operation needs feature level 6; upgrade all nodes and remove --feature-level")
+
+// batchCommitter wraps a Committer and encodes batches for the cluster's feature level.
+type batchCommitter struct {
+	Committer
+
+	featureLevel func() int
+	store        *store.Store
+}
+
+// Commit is [Committer.Commit], but does not report success for a batch that the state store may
+// have skipped because the object is damaged.
+func (c *batchCommitter) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
+	skips := c.store.SkipCount()
+	c.Committer.Commit(object, ownership, batch, func(err error) {
+		if err == nil && c.store.SkippedSince(object, skips) {
+			err = fmt.Errorf("%w: the object is damaged", actor.ErrOutcomeUnknown)
+		}
+		done(err)
+	})
+}
+
+// write encodes and commits a batch.
+func (c *batchCommitter) write(ownership uint64, b *record.Batch, done func(error)) {
+	c.Commit(b.Object, ownership, c.encode(b), done)
+}
+
+// encode uses the newest format that all nodes can read.
+func (c *batchCommitter) encode(b *record.Batch) []byte {
+	if c.featureLevel() < levelSections {
+		return b.AppendAs(nil, record.BatchVersion1)
+	}
+	b.Checksums = len(b.Pages) > 0 && c.hasAdmin()
+	return b.Append(nil)
+}
+
+// hasGatewayAcks reports whether batches can record acknowledgements per gateway.
+func (c *batchCommitter) hasGatewayAcks() bool { return c.featureLevel() >= levelSections }
+
+// hasClassVersions reports whether batches can record the class version.
+func (c *batchCommitter) hasClassVersions() bool { return c.featureLevel() >= levelVersions }
+
+// hasPages reports whether batches can have pages.
+func (c *batchCommitter) hasPages() bool { return c.featureLevel() >= levelPages }
+
+// hasAdmin reports whether batches can have checksums and administrative operations.
+func (c *batchCommitter) hasAdmin() bool { return c.featureLevel() >= levelAdmin }
+
+// levelSuperseded is the feature level at which superseded connections are stored.
+const levelSuperseded = 6
+
+// storesSuperseded reports whether every node can tell a superseded connection from a socket.
+func (c *batchCommitter) storesSuperseded() bool { return c.featureLevel() >= levelSuperseded }

@@ -38,3 +38,8 @@ func (h *Host) UndeliveredCloses() int { return h.sockets.undelivered.count() }
 
 // BudgetUsed returns the bytes that the host's ledger counts.
 func (h *Host) BudgetUsed() int64 { return h.budget.Total() }
+
+// LimitIdempotencyKeys sets the bounds of an idle host's objects.
+func (h *Host) LimitIdempotencyKeys(keys, bytes int) {
+	h.keys.limits.Keys, h.keys.limits.Bytes = keys, bytes
+}

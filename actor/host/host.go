@@ -196,3 +196,45 @@ func (h *Host) Close(ctx context.Context) error {
 	}
 	return h.work.wait(ctx)
 }
+
+// Stats returns the host's current gauges.
+func (h *Host) Stats() events.Stats {
+	s := events.Stats{
+		Running:     h.work.running.Load(),
+		Stuck:       h.runners.stuck.Load(),
+		Quarantined: h.quarantines.Count(time.Now()),
+		Damaged:     h.store.DamagedCount(),
+	}
+	s.Waiting = max(0, h.work.pending.Load()-s.Running)
+	s.AlarmRuns, s.AlarmsDeferred = h.alarms.count()
+	s.Activations, s.Hibernated = h.activations.count()
+	return s
+}
+
+// CheckLiveness returns once the activation table's lock and the background loops have responded.
+// ctx does not interrupt the wait for the lock.
+func (h *Host) CheckLiveness(ctx context.Context) error {
+	h.activations.count()
+	for name, pulse := range map[string]chan<- struct{}{"alarm scheduler": h.alarms.timer.Probe(), "sweeper": h.activations.probe} {
+		select {
+		case pulse <- struct{}{}:
+		case <-h.work.closing:
+		case <-ctx.Done():
+			return fmt.Errorf("actor: the %s is not responding: %w", name, context.Cause(ctx))
+		}
+	}
+	return nil
+}
+
+// localNetwork is the network of a standalone node. All objects are local, and a disconnected
+// gateway never reconnects.
+type localNetwork struct{ *Host }
+
+// GatewayOver implements record.Network.
+func (localNetwork) GatewayOver(uint64) bool { return true }
+
+// standalone reports whether the host runs without other nodes.
+func (h *Host) standalone() bool {
+	_, standalone := h.network.(localNetwork)
+	return standalone
+}

@@ -7,9 +7,14 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
+	"github.com/holdfast-dev/holdfast/actor/internal/outbox"
 	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
 // Limits on a session key. 128 random bits take 22 characters in base64, 32 in hexadecimal and 36
@@ -153,4 +158,217 @@ func (s *Socket) beginSessionLocked(session record.Session) {
 		act.writes.ChangeSocket(act.sockets.rebind(last, record.Session{}, last.conn, last.number))
 	}
 	act.writes.ChangeSocket(act.sockets.rebind(s, session, s.conn, s.number))
+}
+
+// When many clients resume at once, a replay waits up to replayWait for room in the outbox.
+const (
+	replayWait = 10 * time.Second
+	replayPoll = 100 * time.Millisecond
+)
+
+// resume handles a socket request that names an existing session. The socket continues on the new
+// connection with its ID, tags, attachment and subprotocol, and no code of the class runs. Retained
+// frames that the client may have missed are replayed in order.
+//
+// It reports false if the request must start a new session instead, for example because the replay
+// does not fit or the client no longer offers the subprotocol.
+func (w *responseWriter) resume(r *http.Request) bool {
+	if w.session == (record.Session{}) {
+		return false
+	}
+	for waited := time.Duration(0); ; waited += replayPoll {
+		if resumed, retry := w.tryResume(r); !retry || waited >= replayWait {
+			return resumed
+		}
+		ev, err := w.act.yield(w.ctx)
+		if err == nil {
+			time.Sleep(replayPoll)
+			err = ev.reacquire()
+		}
+		if err != nil {
+			return true // the activation has ended and has failed the request
+		}
+	}
+}
+
+// tryResume is one attempt of resume. retry reports that the outbox has no room for the replay yet.
+func (w *responseWriter) tryResume(r *http.Request) (resumed, retry bool) {
+	act := w.act
+	act.mu.Lock()
+	defer act.flushAndUnlock()
+	s := act.sockets.bySession[w.session]
+	if s == nil || act.lifecycle.ended || act.host.gateways.Get(w.upgrade.Gateway()) == nil || !offered(r, s.protocol) {
+		return false, false
+	}
+	old := s.conn
+	missed := s.missed(act.writes.Frames.Unacknowledged(s.conn.Gateway()))
+	if act.host.fault.Has(fault.NoReplay) {
+		missed = nil
+	}
+	if s.superseded >= maxSuperseded || !act.hasRoomLocked(resumeBytes(missed)) {
+		return false, false
+	}
+	if !act.writes.Frames.HasRoom(missed) {
+		return false, true
+	}
+	s.supersedeLocked(w.upgrade)
+	act.sendFrameLocked(
+		w.ev, s.conn.Gateway(),
+		record.Frame{Kind: record.FrameOpen, Socket: s.conn, Tags: s.tags, Protocol: s.protocol, Auto: act.writes.AutoReply()},
+	)
+	for _, f := range missed {
+		act.sendFrameLocked(w.ev, s.conn.Gateway(), record.Frame{Kind: record.FrameMessage, Socket: s.conn, Message: f.Message, Data: f.Data})
+	}
+	s.leftLocked(old)
+	w.acceptLocked(s.protocol, "resumed")
+	act.host.events.Resumed(act.class.name)
+	return true, false
+}
+
+// missed selects the socket's messages from unacknowledged frames, starting after its FrameOpen if
+// that is present. Recent acknowledgements are not durable, so after a failover the result may
+// include delivered messages.
+func (s *Socket) missed(kept []*record.Frame) (missed []*record.Frame) {
+	for _, f := range kept {
+		switch {
+		case f.Kind == record.FrameOpen && f.Socket == s.conn:
+			missed = nil
+		case f.Kind == record.FrameMessage && reaches(f, s):
+			missed = append(missed, f)
+		}
+	}
+	return missed
+}
+
+// reaches reports whether a message is for that socket.
+func reaches(f *record.Frame, s *Socket) bool {
+	if f.Socket != (actor.SocketID{}) {
+		return f.Socket == s.conn
+	}
+	return (f.Tag == "" || slices.Contains(s.tags, f.Tag)) && !slices.Contains(f.Except, s.conn)
+}
+
+// resumeBytes returns an upper bound on the batch size of a resume.
+func resumeBytes(missed []*record.Frame) int {
+	const handshake = 2*record.SessionChangeBytes + 2*(maxResumeFrame+outbox.MinRetainedBytes)
+	growth := handshake
+	for _, f := range missed {
+		growth += len(f.Data) + record.FrameBytes(f) + outbox.MinRetainedBytes
+	}
+	return growth
+}
+
+// maxResumeFrame limits the new connection's FrameOpen, and the old connection's record.
+const maxResumeFrame = actor.MaxTags*actor.MaxTagBytes + actor.MaxProtocolBytes + 2*actor.MaxAutoReplyBytes + actor.MaxReasonBytes + 256
+
+// When a client resumes its session, its old connection may still have unhandled messages in the
+// mailbox or at the old gateway. That connection is superseded: it receives no more frames, but
+// delivers messages until its gateway reports it closed. The lane of the next connection is paused
+// until then, which keeps the session's messages in order.
+//
+// A superseded connection needs a durable sequence number, like a socket, and is represented by a
+// Socket that the class never sees. Its ID is the connection that replaced it.
+
+const (
+	// supersededProtocol marks the stored record. Classes cannot select this subprotocol.
+	supersededProtocol = reservedProtocolPrefix + "superseded"
+	// maxSuperseded limits the superseded connections of one socket.
+	maxSuperseded = 64
+	// supersedeRetry is the interval at which the old gateway is asked to close the connection.
+	supersedeRetry = 250 * time.Millisecond
+	// supersedeGrace is how long the next connection waits for an unreachable old gateway, which
+	// may be reconnecting after a failover.
+	supersedeGrace = 2 * time.Second
+)
+
+// supersedeLocked moves the socket to the connection next and starts draining the old one.
+func (s *Socket) supersedeLocked(next actor.SocketID) {
+	act := s.act
+	old := &Socket{
+		act: act, id: next, conn: s.conn, number: s.number, recorded: s.recorded,
+		resumedAs: s, transient: !act.host.committer.storesSuperseded(),
+	}
+	for ev := range act.gate.open.all() {
+		if ev.source.socket == s { // a running message is numbered within the old connection
+			ev.source.socket = old
+		}
+	}
+	act.writes.ChangeSocket(act.sockets.rebind(s, s.session, next, 0))
+	old.storeLocked(record.SocketChange{Op: record.SocketOpen, Socket: old.id, Protocol: supersededProtocol})
+	old.storeLocked(record.SocketChange{Op: record.SocketSession, Socket: old.id, Conn: old.conn, Number: old.recorded})
+	old.startDrainLocked()
+}
+
+// loadSupersededLocked restores superseded connections. The open sockets are already loaded.
+func (act *activation) loadSupersededLocked(records []store.Socket) {
+	for _, r := range slices.Backward(records) { // each refers to a newer one, or to the socket
+		if r.Protocol != supersededProtocol {
+			continue
+		}
+		old := &Socket{act: act, id: r.Socket, conn: r.Conn, number: r.Number, resumedAs: &Socket{closed: true}}
+		if next := act.sockets.byConn[old.id]; next != nil {
+			old.resumedAs = next.visible()
+		}
+		old.startDrainLocked()
+	}
+}
+
+// visible returns the socket as the class knows it.
+func (s *Socket) visible() *Socket {
+	if s.resumedAs != nil {
+		return s.resumedAs
+	}
+	return s
+}
+
+func (s *Socket) startDrainLocked() {
+	s.resumedAs.superseded++
+	s.act.sockets.index(s)
+	s.act.gate.mailbox.pause(s.id)
+	s.requestCloseLocked(0)
+}
+
+// finishDrainLocked forgets a superseded connection and admits the messages of the next one.
+func (s *Socket) finishDrainLocked() {
+	s.resumedAs.superseded--
+	delete(s.act.sockets.byConn, s.conn)
+	s.act.gate.mailbox.unpause(s.id)
+	s.removeLocked()
+}
+
+// requestCloseLocked asks the gateway to close a superseded connection, once the resume is durable.
+// The request is not retained, so it is repeated. unreachable is how long the gateway has been
+// disconnected.
+func (s *Socket) requestCloseLocked(unreachable time.Duration) {
+	act := s.act
+	if s.closed || act.lifecycle.ended {
+		return
+	}
+	act.emitLocked(gatedOutput{ev: act.systemEvent(), send: func(err error) {
+		if err == nil {
+			s.requestClose(unreachable)
+		}
+	}})
+}
+
+func (s *Socket) requestClose(unreachable time.Duration) {
+	act, host := s.act, s.act.host
+	gateway := host.gateways.Get(s.conn.Gateway())
+	_, buffers := gateway.(record.Attacher) // other gateways put every message straight into the mailbox
+	if gateway != nil {
+		gateway.Deliver(act.target.ID, record.SupersedeFrame(s.conn))
+		unreachable = 0
+	}
+	switch {
+	case buffers, gateway == nil && unreachable < supersedeGrace && !host.gateways.IsDead(s.conn.Gateway()):
+		time.AfterFunc(supersedeRetry, func() {
+			act.mu.Lock()
+			defer act.flushAndUnlock()
+			s.requestCloseLocked(unreachable + supersedeRetry)
+		})
+	case gateway == nil && host.work.isClosing(): // the gateway may be alive: leave it to the next owner
+		_ = host.work.trySpawn(func() { act.end(actor.ErrClosing, nil) }) // if this fails, the host ends the activation
+	default:
+		host.SocketClosed(act.target.ID, s.conn, gateways.LostClose(), nil)
+	}
 }

@@ -1,7 +1,14 @@
 package host
 
 import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/fault"
 	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
 	"github.com/holdfast-dev/holdfast/actor/internal/schedule"
@@ -51,4 +58,247 @@ func (s *Shards) Yield(shard uint32) {
 	for _, act := range s.activations.ofShard(shard) {
 		act.updateQuarantineState(func(s *crashTracker) { s.yield(act.gate.stuck) })
 	}
+}
+
+// A handover needs a moment with no request in progress. The shard keeps serving until its slow
+// requests finish, and then closes a barrier to drain the fast ones. If one of those turns out to
+// be slow, the barrier reopens.
+
+const (
+	// barrierTimeout limits how long the barrier stays closed per attempt. A request that runs this
+	// long is slow.
+	barrierTimeout = 500 * time.Millisecond
+	// Polling intervals while the barrier is closed and open.
+	closedPollInterval = 2 * time.Millisecond
+	openPollInterval   = 20 * time.Millisecond
+)
+
+// Leave drains a shard before a planned handover. It returns when no request, message or close is
+// in progress and their outputs are sent, or when ctx ends. Alarms get half a second. New requests
+// then wait until Stay or SetOwnership, and are rejected if the shard has moved.
+func (s *Shards) Leave(ctx context.Context, shard uint32) {
+	if s.fault.Has(fault.EarlyHandover) {
+		return
+	}
+	attempts, cancel := ctx, context.CancelFunc(func() {})
+	if end, ok := ctx.Deadline(); ok { // reserve time for a last attempt
+		attempts, cancel = context.WithDeadline(ctx, end.Add(-barrierTimeout))
+	}
+	defer cancel()
+	returned := make(chan struct{})
+	defer close(returned)
+	for {
+		s.await(attempts, shard, openPollInterval, func(busy []*activation) []*activation {
+			return slices.DeleteFunc(busy, func(act *activation) bool { return !hasSlowHandler(act, returned) })
+		})
+		if s.tryDrain(ctx, shard) || attempts.Err() != nil {
+			return
+		}
+		s.barriers.open(shard)
+		pause := time.NewTimer(barrierTimeout) // serve the requests that waited at the barrier
+		select {
+		case <-pause.C:
+		case <-attempts.Done():
+			pause.Stop()
+		}
+	}
+}
+
+// tryDrain closes the barrier and reports whether the shard became idle in time. Object calls pass
+// while a handler is at a yield point, because it may be waiting for them.
+func (s *Shards) tryDrain(ctx context.Context, shard uint32) bool {
+	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
+	defer cancel()
+	began := time.Now()
+	s.barriers.close(shard, true)
+	return s.await(ctx, shard, closedPollInterval, func(busy []*activation) []*activation {
+		outside := false
+		busy = slices.DeleteFunc(busy, func(act *activation) bool {
+			waits, out := drainStatus(act, began)
+			outside = outside || out
+			return !waits
+		})
+		s.barriers.close(shard, outside)
+		return busy
+	})
+}
+
+// await polls until filter keeps none of the shard's activations, and reports false if ctx ends
+// first. It rescans the whole shard only when the previous candidates are done.
+func (s *Shards) await(ctx context.Context, shard uint32, every time.Duration, filter func([]*activation) []*activation) bool {
+	poll := time.NewTicker(every)
+	defer poll.Stop()
+	for busy := filter(s.activations.ofShard(shard)); len(busy) > 0; {
+		select {
+		case <-poll.C:
+		case <-ctx.Done():
+			return false
+		}
+		if busy = filter(busy); len(busy) == 0 {
+			busy = filter(s.activations.ofShard(shard))
+		}
+	}
+	return true
+}
+
+// Stay opens the barrier after a completed or cancelled handover.
+func (s *Shards) Stay(shard uint32) { s.barriers.open(shard) }
+
+// blocked is handoverBarriers.blocked for the shard of an object.
+func (s *Shards) blocked(object actor.ID, client bool) (changed <-chan struct{}) {
+	if s.barriers.allOpen() {
+		return nil
+	}
+	return s.barriers.blocked(s.shardOf(object), client)
+}
+
+// awaitBarrier waits until a request may pass. The error is ErrClosing or ErrCallerLeft.
+func (s *Shards) awaitBarrier(caller context.Context, object actor.ID, client bool, closing <-chan struct{}) error {
+	for {
+		changed := s.blocked(object, client)
+		if changed == nil {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-closing:
+			return actor.ErrClosing
+		case <-caller.Done():
+			return actor.ErrCallerLeft
+		}
+	}
+}
+
+// awaitHandover keeps the handler of a socket event from starting while its shard is about to
+// move. It returns ErrEnded if the shard has moved.
+func (s *Shards) awaitHandover(ctx context.Context, ev *event) error {
+	act := ev.act
+	for {
+		var wait <-chan struct{}
+		act.mu.Lock()
+		if socket := act.sockets.byConn[ev.source.conn]; socket != nil {
+			wait, socket.paused = socket.paused, nil
+		}
+		if wait == nil {
+			wait = s.blocked(act.target.ID, true)
+		}
+		postponed := wait != nil && !act.host.work.isClosing()
+		if ev.progress.postponed {
+			ev.progress.began = time.Now()
+		}
+		ev.progress.postponed = postponed
+		act.mu.Unlock()
+		if !postponed {
+			return nil
+		}
+		err := act.state.Yield(ctx, func() {
+			select {
+			case <-wait:
+			case <-ctx.Done():
+			case <-act.host.work.closing:
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// blocksHandover reports whether the next owner might not run the event's handler again.
+func (ev *event) blocksHandover() bool {
+	return ev.kind == events.Request || (ev.kind == events.Message || ev.kind == events.Close) && !ev.progress.postponed
+}
+
+// hasSlowHandler reports whether a handler of the activation has run, or a request has waited, for
+// barrierTimeout. It pauses the sockets of such handlers until resume is closed: otherwise a client that
+// keeps sending slow messages would never leave a moment for the handover.
+func hasSlowHandler(act *activation, resume <-chan struct{}) bool {
+	slow := func(ev *event) bool { return ev.blocksHandover() && time.Since(ev.progress.began) >= barrierTimeout }
+	act.mu.Lock()
+	for ev := range act.gate.open.all() {
+		if slow(ev) && ev.source.socket != nil {
+			ev.source.socket.paused = resume
+		}
+	}
+	act.mu.Unlock()
+	return act.any(slow, func(ev *event) bool {
+		return ev.kind == events.Request && time.Since(ev.progress.posted) >= barrierTimeout
+	})
+}
+
+// drainStatus reports whether the handover must wait for the activation, and whether an event that
+// it waits for is at a yield point. Events that can be rerun count only if they are recent and
+// began before the barrier closed.
+func drainStatus(act *activation, shut time.Time) (waits, outside bool) {
+	counts := func(ev *event) bool {
+		began := ev.progress.began
+		return ev.blocksHandover() || ev.isFirst() && !ev.progress.postponed && began.Before(shut) && time.Since(began) < barrierTimeout
+	}
+	waits = act.any(counts, func(ev *event) bool { return ev.kind == events.Request })
+	outside = act.any(func(ev *event) bool { return ev.progress.yielded && counts(ev) }, func(*event) bool { return false })
+	return waits, outside
+}
+
+// any is inputGate.any, but also applies began to the events of queued outputs.
+func (act *activation) any(began, waits func(ev *event) bool) bool {
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	return act.gate.any(began, waits) || act.outputs.any(began)
+}
+
+// handoverBarriers holds back new requests to shards that are about to move. The zero value has no
+// barriers.
+type handoverBarriers struct {
+	count atomic.Int32 // len(byShard), for a lock-free fast path
+
+	mu      sync.Mutex // guards the following field; leaf lock
+	byShard map[uint32]*shardBarrier
+}
+
+// shardBarrier is the closed barrier of one shard.
+type shardBarrier struct {
+	allowObjects bool          // object calls may pass, because a running handler may depend on them
+	changed      chan struct{} // closed when the barrier is opened or replaced
+}
+
+// close blocks client requests to a shard, and object calls too unless allowObjects is set.
+func (b *handoverBarriers) close(shard uint32, allowObjects bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	current := b.byShard[shard]
+	switch {
+	case current == nil:
+		b.count.Add(1)
+	case current.allowObjects == allowObjects:
+		return
+	default:
+		close(current.changed)
+	}
+	if b.byShard == nil {
+		b.byShard = make(map[uint32]*shardBarrier)
+	}
+	b.byShard[shard] = &shardBarrier{allowObjects: allowObjects, changed: make(chan struct{})}
+}
+
+func (b *handoverBarriers) open(shard uint32) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if current := b.byShard[shard]; current != nil {
+		close(current.changed)
+		delete(b.byShard, shard)
+		b.count.Add(-1)
+	}
+}
+
+func (b *handoverBarriers) allOpen() bool { return b.count.Load() == 0 }
+
+// blocked returns nil if a request may pass, or else a channel that is closed when the barrier
+// changes.
+func (b *handoverBarriers) blocked(shard uint32, client bool) (changed <-chan struct{}) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if current := b.byShard[shard]; current != nil && (client || !current.allowObjects) {
+		return current.changed
+	}
+	return nil
 }

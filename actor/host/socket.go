@@ -3,13 +3,26 @@ package host
 import (
 	"bytes"
 	"context"
+	"errors"
+	"math"
 	"net/http"
 	"slices"
 	"unicode/utf8"
 
 	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
 	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// WebSocket close codes that the runtime uses.
+const (
+	closeNoStatus = 1005 // the Close frame had no code
+	closeLost     = 1006 // there was no Close frame
+	closeInternal = 1011
+	closeRestart  = 1012 // the client should reconnect
+	closeTryLater = 1013
 )
 
 // Socket implements actor.Socket.
@@ -316,4 +329,165 @@ func validClose(code int, reason string) bool {
 		return code < 1004 || code > 1006
 	}
 	return false
+}
+
+// storeLocked adds a change of the socket to the current batch, unless the socket is transient.
+func (s *Socket) storeLocked(change record.SocketChange) {
+	s.recorded = max(s.recorded, change.Number)
+	if !s.transient {
+		s.act.writes.ChangeSocket(change)
+	}
+}
+
+// removeLocked closes the socket with the current batch.
+func (s *Socket) removeLocked() {
+	s.hideLocked()
+	s.recordCloseLocked()
+}
+
+// hideLocked removes the socket from the object's view. It stays stored, and gateways are not told
+// that it is gone, until recordCloseLocked.
+func (s *Socket) hideLocked() {
+	s.closed = true
+	s.act.sockets.remove(s)
+	s.act.sockets.markClosing(s.conn, unrecorded, s.act.writes.Committed())
+}
+
+// recordCloseLocked makes the current batch delete a hidden socket.
+func (s *Socket) recordCloseLocked() {
+	act := s.act
+	act.sockets.setClosingBatch(s.conn, act.writes.Current())
+	s.leftLocked(s.conn)
+	if !s.transient {
+		act.writes.CloseSocket(s.id)
+	}
+}
+
+// leftLocked is called when the socket leaves a connection. It releases the retained frames of a
+// dead gateway that has no other socket of the object.
+func (s *Socket) leftLocked(conn actor.SocketID) {
+	if gateway := conn.Gateway(); s.act.sockets.perGateway[gateway] == 0 && s.act.host.gateways.IsDead(gateway) {
+		s.act.writes.Frames.Acknowledge(gateway, math.MaxUint64)
+	}
+}
+
+// sendFrameLocked queues a frame for a gateway at the output gate, and retains it if required.
+func (act *activation) sendFrameLocked(ev *event, gateway uint64, frame record.Frame) {
+	if act.retainsFramesLocked() && act.host.gateways.NeedsRetention(gateway, len(act.sockets.bySession) > 0) {
+		act.writes.RetainFrame(gateway, &frame)
+	}
+	size := int64(len(frame.Data))
+	act.host.budget.Add(membudget.Objects, size)
+	act.emitLocked(gatedOutput{ev: ev, sideEffect: true, send: func(err error) {
+		act.host.budget.Add(membudget.Objects, -size)
+		if err == nil {
+			act.host.events.Frames(frame.Kind)
+			if frame.Number > 0 {
+				act.mu.Lock()
+				act.writes.Frames.Released(frame.Number)
+				act.mu.Unlock()
+			}
+			act.host.gateways.Deliver(gateway, act.target.ID, frame)
+		}
+	}})
+}
+
+// retainsFramesLocked reports whether a frame sent now goes into the batch, from which it can be
+// sent again. That holds from the first effect of an invocation until its handler returns, because
+// such an invocation is never repeated.
+func (act *activation) retainsFramesLocked() bool {
+	if act.writes.Unsealed() {
+		return true
+	}
+	inv := act.gate.holder.running()
+	return !inv.completed && (inv.applied || inv.trigger == events.Close)
+}
+
+// multicastLocked sends a message to opt.Only. Each gateway gets either one broadcast with
+// exceptions or one frame per recipient, whichever is smaller.
+func (act *activation) multicastLocked(ev *event, message *record.Frame, opt actor.BroadcastOptions) error {
+	chosen := make(map[actor.Socket]struct{}, len(opt.Only))
+	for _, s := range opt.Only {
+		if s, ok := s.(*Socket); ok && !s.closed && (opt.Tag == "" || slices.Contains(s.tags, opt.Tag)) {
+			chosen[s] = struct{}{}
+		}
+	}
+	for _, s := range opt.Except {
+		delete(chosen, s)
+	}
+	type audience struct{ in, out []actor.SocketID }
+	at := make(map[uint64]*audience)
+	for _, s := range act.sockets.list {
+		gateway := s.conn.Gateway()
+		if at[gateway] == nil {
+			at[gateway] = new(audience)
+		}
+		if _, in := chosen[s]; in {
+			at[gateway].in = append(at[gateway].in, s.conn)
+		} else {
+			at[gateway].out = append(at[gateway].out, s.conn)
+		}
+	}
+	var frames []record.Frame
+	growth := 0
+	add := func(frame record.Frame) {
+		frames = append(frames, frame)
+		growth += writebuffer.FrameGrowth(&frame, 1)
+		if len(frames) > 1 {
+			growth -= len(frame.Data) // a batch stores the payload once
+		}
+	}
+	var gateways []uint64
+	for _, gateway := range act.sockets.gateways() {
+		a, frame := at[gateway], *message
+		frame.Tag = ""
+		if single := len(frame.Data) + record.FrameBytes(&frame); len(a.in) > 1 && len(a.out)*len(actor.SocketID{}) <= (len(a.in)-1)*single {
+			frame.Except = a.out
+			add(frame)
+			gateways = append(gateways, gateway)
+			continue
+		}
+		for _, conn := range a.in {
+			frame.Socket = conn
+			add(frame)
+			gateways = append(gateways, gateway)
+		}
+	}
+	if act.retainsFramesLocked() && !act.hasRoomLocked(growth) {
+		return actor.ErrBatchTooLarge
+	}
+	for i, gateway := range gateways {
+		act.sendFrameLocked(ev, gateway, frames[i])
+	}
+	act.host.events.Broadcast(act.class.name)
+	return nil
+}
+
+// closeTransientLocked queues a close for each transient socket behind the remaining outputs. If no
+// output can be sent any more, the returned function sends the closes. That needs no ownership
+// proof, because no other activation knows these sockets.
+func (act *activation) closeTransientLocked(cause error) (cut func()) {
+	frame := record.Frame{Kind: record.FrameClose, Code: closeLost}
+	if errors.Is(cause, errReloaded) {
+		frame.Code, frame.Reason = closeRestart, "the object is restarting with new code"
+	}
+	var conns []actor.SocketID
+	for _, s := range act.sockets.list {
+		if s.transient {
+			conns = append(conns, s.conn)
+		}
+	}
+	all := func() {
+		for _, conn := range conns {
+			closes := frame
+			closes.Socket = conn
+			act.host.gateways.Deliver(conn.Gateway(), act.target.ID, closes)
+		}
+	}
+	last := act.writes.Current() - 1
+	if len(conns) == 0 || act.outputs.lost.covers(last) {
+		return all
+	}
+	act.outputs.queue.push(gatedOutput{dep: last, ev: act.systemEvent(), send: func(error) { all() }})
+	return func() {}
 }

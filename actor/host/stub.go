@@ -1,13 +1,17 @@
 package host
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 
 	"github.com/holdfast-dev/holdfast/actor"
 	"github.com/holdfast-dev/holdfast/actor/callorder"
+	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
 	"github.com/holdfast-dev/holdfast/actor/record"
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
@@ -116,4 +120,181 @@ func callBody(r *http.Request) (whole []byte, pump *bodyPump, err error) {
 	default:
 		return nil, startPump(r.Body, nil), nil
 	}
+}
+
+// Call implements actor.Call.
+type Call struct {
+	// Immutable.
+	act      *activation
+	target   record.Target
+	sequence *callorder.Sequence // of its stub
+	socket   actor.SocketID      // non-zero for a WebSocket upgrade
+	request  *http.Request
+	whole    []byte    // a buffered body
+	pump     *bodyPump // a streamed body, or nil
+	pipe     *responsePipe
+
+	dials  *ClientSocket // the client end of socket, or nil
+	number uint64        // position in sequence, assigned when the call is sent
+}
+
+// send is called by the output gate, so a stub's calls are sent in start order. A local call is
+// posted directly, and a remote call gets a goroutine.
+func (c *Call) send(err error) {
+	if err == nil {
+		err = c.dispatch()
+	}
+	if err != nil {
+		c.pipe.fail(err)
+		c.stopBody()
+	}
+}
+
+func (c *Call) dispatch() error {
+	h := c.act.host
+	ownership, _, err := h.admit(c.target)
+	standalone := h.standalone()
+	if err != nil && (standalone || !errors.Is(err, actor.ErrNotOwner)) {
+		return err
+	}
+	if c.socket != (actor.SocketID{}) && !standalone {
+		ownership = 0 // never direct: the network must track the socket to follow a failover
+	}
+	number, direct, err := c.sequence.Next(ownership)
+	if err != nil {
+		return err
+	}
+	c.number = number
+	c.pipe.onSettle(c, direct && !standalone && c.pump == nil) // a streamed body cannot be resent
+	switch {
+	case standalone:
+		return c.post(0)
+	case direct:
+		err := c.post(ownership)
+		if !errors.Is(err, actor.ErrNotOwner) {
+			return err
+		}
+		c.sequence.MarkRouted()
+		c.pipe.onSettle(c, false)
+	}
+	return h.work.trySpawn(func() { c.route(c.pipe) })
+}
+
+// post delivers the call to a local object under an ownership epoch; 0 means any.
+func (c *Call) post(ownership uint64) error {
+	h := c.act.host
+	p := incomingRequest{
+		request: c.request, target: c.target, socket: c.socket, epoch: ownership,
+		body: objectBody(h.budget, c.whole), pump: c.pump, pipe: c.pipe,
+	}
+	return p.deliver(h)
+}
+
+// resend routes a local call through the network after its target has moved.
+func (c *Call) resend(next *responsePipe) {
+	c.sequence.MarkRouted()
+	next.onSettle(c, false)
+	if err := c.act.host.work.trySpawn(func() { c.route(next) }); err != nil {
+		next.fail(err)
+	}
+}
+
+// route sends the call through the network. It returns when the response ends or is abandoned, or
+// the calling activation ends.
+func (c *Call) route(a *responsePipe) {
+	h := c.act.host
+	h.budget.Add(membudget.Objects, int64(len(c.whole)))
+	defer h.budget.Add(membudget.Objects, -int64(len(c.whole)))
+	ctx, cancel := context.WithCancel(&eventContext{done: c.act.lifecycle.done})
+	defer cancel()
+	a.onLeave(cancel)
+	if !h.fault.Has(fault.NoCallOrder) {
+		ctx = callorder.WithPosition(ctx, func() callorder.Position { return c.sequence.Position(c.number) })
+	}
+	r := c.request.WithContext(ctx)
+	r.Body, r.ContentLength = wholeBody(c.whole), int64(len(c.whole))
+	if c.pump != nil {
+		defer c.pump.stop()
+		r.Body, r.ContentLength = &pumpReader{c.pump}, -1
+	}
+	w := &remoteResponseWriter{pipe: a, left: ctx.Done(), header: make(http.Header)}
+	w.finish(w.run(func() error { return h.network.Dispatch(w, r, c.target, c.socket) }))
+}
+
+// Response implements actor.Call.
+func (c *Call) Response(ctx context.Context) (*http.Response, error) {
+	var head responseChunk
+	var failure error
+	err := c.act.state.Yield(ctx, func() { head, failure = c.pipe.receive(ctx.Done()) })
+	if err == nil {
+		err = failure
+	}
+	if errors.Is(err, actor.ErrCallerLeft) {
+		err = fmt.Errorf("%w: %w", actor.ErrOutcomeUnknown, context.Cause(ctx))
+	}
+	return c.response(head, err, ctx.Done(), func(f func()) error { return c.act.state.Yield(ctx, f) })
+}
+
+// Notify implements actor.Call.
+func (c *Call) Notify(f func(*http.Response, error)) {
+	c.pipe.whenReady(func() {
+		_ = c.act.host.work.trySpawn(func() {
+			head, err := c.pipe.receive(nil)
+			if errors.Is(err, actor.ErrCallerLeft) {
+				err = fmt.Errorf("%w: the call was cancelled", actor.ErrOutcomeUnknown)
+			}
+			//nolint:bodyclose // whoever is notified closes it
+			f(c.response(head, err, c.act.lifecycle.done, func(wait func()) error { wait(); return nil }))
+		})
+	})
+}
+
+// Cancel implements actor.Call.
+func (c *Call) Cancel() { c.close() }
+
+// response builds the response from its first chunk. Body reads block inside wait, until left is
+// closed.
+func (c *Call) response(head responseChunk, err error, left <-chan struct{}, wait func(func()) error) (*http.Response, error) {
+	if c.dials != nil && (err != nil || head.status != http.StatusSwitchingProtocols) {
+		c.dials.lost()
+	}
+	if err != nil {
+		c.close()
+		return nil, err
+	}
+	resp := &http.Response{
+		Status: http.StatusText(head.status), StatusCode: head.status, Header: head.header,
+		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, ContentLength: -1, Trailer: make(http.Header),
+	}
+	if head.end {
+		c.close()
+		resp.ContentLength = int64(len(head.body))
+		resp.Body = io.NopCloser(bytes.NewReader(head.body))
+		return resp, nil
+	}
+	resp.Body = &callBodyReader{call: c, responseBody: responseBody{
+		pipe: c.pipe, left: left, current: head.body, trailer: resp.Trailer, wait: wait,
+	}}
+	return resp, nil
+}
+
+func (c *Call) close() {
+	c.pipe.abandon()
+	c.stopBody()
+}
+
+func (c *Call) stopBody() {
+	if c.pump != nil {
+		c.pump.stop()
+	}
+}
+
+type callBodyReader struct {
+	responseBody
+	call *Call
+}
+
+func (b *callBodyReader) Close() error {
+	b.call.close()
+	return nil
 }

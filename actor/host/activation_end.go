@@ -1,0 +1,274 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/internal/writebuffer"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// end ends the activation. Sealed batches still commit and their outputs are sent. The culprit's
+// caller gets cause, and other open invocations get their outcome. Queued events move to the next
+// activation in order, or fail with cause if the object never started.
+func (act *activation) end(cause error, culprit *event) {
+	act.mu.Lock()
+	switch {
+	case culprit == nil:
+		act.endAndUnlock(cause, blame{})
+	case culprit.progress.finished:
+		act.mu.Unlock()
+	default:
+		act.endAndUnlock(cause, blame{culprits: culprit.attributionLocked()})
+	}
+}
+
+var errInterrupted = errors.New("actor: activation interrupted")
+
+// blame says who caused the end of an activation. A blamed invocation has failed and is not
+// redelivered. The zero value blames nobody.
+type blame struct {
+	culprits attribution
+	reset    bool // the object reset itself: all open requests get the cause
+}
+
+// endAndUnlock is end for a caller that holds the lock.
+func (act *activation) endAndUnlock(cause error, b blame) {
+	if act.lifecycle.ended {
+		act.mu.Unlock()
+		return
+	}
+	queued, dialled := act.closeLocked()
+	act.lifecycle.hold() // the next activation must not read state until all callers are notified
+	didNotStart := act.object == nil && !errors.Is(cause, errInterrupted) &&
+		!errors.Is(cause, actor.ErrNotOwner) && !errors.Is(cause, actor.ErrClosing) && !errors.Is(cause, errCleared) &&
+		!errors.Is(cause, errLocked)
+	var failed []*event
+	act.lifecycle.successors = slices.DeleteFunc(queued, func(ev *event) bool {
+		fails := didNotStart || ev.endsWith(cause)
+		if fails {
+			failed = append(failed, ev)
+		}
+		return fails
+	})
+	dropped := act.outputs.drop(act.writes.Current())
+	if act.outputs.hasSideEffects() {
+		act.gate.shareEffect(0)
+	}
+	tell := act.gate.failures(cause, b, act.outputs.lost)
+	commit := act.recordFailuresLocked(cause, b, failed)
+	cut := act.closeTransientLocked(cause)
+	act.scheduleDeactivateLocked(cause)
+	act.mu.Unlock()
+
+	commit()
+	cut()
+	act.host.events.Ended(act.class.name, cause)
+	for _, fail := range tell {
+		fail()
+	}
+	dropOutputs(dropped, cause)
+	for _, client := range dialled {
+		client.lost()
+	}
+	for _, ev := range failed {
+		act.host.work.drop(ev, cause)
+	}
+	act.host.startSuccessor(act)
+	act.releaseHold()
+}
+
+// recordFailuresLocked returns a function that commits the failure batches of the blamed events.
+func (act *activation) recordFailuresLocked(cause error, b blame, unstarted []*event) (commit func()) {
+	var blamed []*event
+	starts := act.object == nil && b != blame{} // a critical section can outlast the constructor
+	for ev := range act.gate.open.all() {
+		if ev.isFirst() && b.culprits.has(ev.invocation) {
+			blamed = append(blamed, ev)
+			starts = starts && ev.kind != events.Start
+		}
+	}
+	if starts {
+		start := newEvent(events.Start, nil)
+		start.act = act
+		blamed = append(blamed, start)
+	}
+	batches := make(map[*event]*record.Batch)
+	for _, ev := range blamed {
+		if batch := ev.failureBatchLocked(cause, unstarted); batch != nil {
+			batches[ev] = batch
+			act.lifecycle.hold()
+		}
+	}
+	return func() {
+		for ev, batch := range batches {
+			act.commitUnbuffered(batch, ev.failureCommitted)
+		}
+	}
+}
+
+// reset ends the activation at the object's own request.
+func (act *activation) reset(reason error, culprits attribution) {
+	act.log().Warn("object reset", "reason", reason)
+	act.mu.Lock()
+	act.endAndUnlock(aborted(reason), blame{culprits: culprits, reset: true})
+}
+
+// aborted returns ErrAborted with its reason, if there is one.
+func aborted(reason error) error {
+	switch {
+	case reason == nil:
+		return actor.ErrAborted
+	case isRejection(reason) || errors.Is(reason, actor.ErrOutcomeUnknown): // not wrapped: it is not the outcome of these requests
+		return fmt.Errorf("%w: %s", actor.ErrAborted, reason.Error())
+	}
+	return fmt.Errorf("%w: %w", actor.ErrAborted, reason)
+}
+
+// closeLocked marks the activation as ended. It returns the queued events in order, and the client
+// sockets that the caller must close.
+func (act *activation) closeLocked() (queued []*event, dialled []*ClientSocket) {
+	act.writes.Frames.Close()
+	act.lifecycle.end()
+	act.freeConnLocked()
+	return act.gate.close(), act.sockets.takeDialled()
+}
+
+// endsWith reports whether a queued event is dropped instead of moving to the next activation. The
+// close event of a lost socket is dropped because the next activation recreates it.
+func (ev *event) endsWith(cause error) bool {
+	return ev.kind == events.Task || ev.source.socket != nil || ev.kind == events.ClearQuarantine && errors.Is(cause, errCleared)
+}
+
+// fence ends the activation after a failed commit or a loss of ownership. It drops the outputs that
+// depend on batch or a later one; 0 drops all outputs.
+func (act *activation) fence(cause error, batch uint64) {
+	act.mu.Lock()
+	if !act.outputs.fence(cause, batch) {
+		act.flushAndUnlock()
+		return
+	}
+	act.lifecycle.hold() // as in end
+	var dropped []gatedOutput
+	if act.lifecycle.ended {
+		dropped = act.outputs.drop(act.writes.Current())
+	}
+	act.mu.Unlock()
+	act.end(cause, nil)
+	dropOutputs(dropped, cause)
+	act.releaseHold()
+}
+
+// dropOutputs fails outputs that will never be sent.
+func dropOutputs(outputs []gatedOutput, cause error) {
+	for _, o := range outputs {
+		o.send(o.ev.outcomeOf(cause))
+	}
+}
+
+// takeSuccessors removes and returns the events for the next activation.
+func (act *activation) takeSuccessors() []*event {
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	return act.lifecycle.takeSuccessors()
+}
+
+// startSuccessor starts a new activation if act has left queued events, or fails them if it cannot.
+func (h *Host) startSuccessor(act *activation) {
+	act.mu.Lock()
+	successors := len(act.lifecycle.successors)
+	act.mu.Unlock()
+	if successors == 0 {
+		return
+	}
+	_, _, err := h.activation(act.target, nil)
+	if err == nil {
+		return
+	}
+	for _, ev := range act.takeSuccessors() {
+		h.work.drop(ev, err)
+	}
+}
+
+// failureBatchLocked returns the batch that records the failure of a blamed event, or nil. It
+// reschedules an alarm or consumes a message or close, which would otherwise be redelivered and
+// crash every new activation. unstarted holds the queued events that fail with ev.
+func (ev *event) failureBatchLocked(cause error, unstarted []*event) *record.Batch {
+	if ev == nil || ev.source.acked || isRejection(cause) || errors.Is(cause, actor.ErrOutcomeUnknown) || !ev.act.writes.HasRecord() {
+		return nil
+	}
+	act, socket := ev.act, ev.source.socket
+	if socket != nil && socket.transient {
+		return nil // the socket ends with the activation
+	}
+	alarm := func(run *writebuffer.AlarmRun) *record.Batch {
+		change := run.FailureChange()
+		act.host.events.AlarmRun(run.Late, run.Retry, run.FailureOutcome(change))
+		return &record.Batch{Alarm: change}
+	}
+	switch {
+	case ev.kind == events.Start && !ev.effects.migrates: // a failed migration leaves the alarm unchanged
+		if !slices.ContainsFunc(unstarted, func(ev *event) bool { return ev.kind == events.Alarm }) {
+			return nil
+		}
+		if stored, ok, err := act.host.store.Alarm(act.target.ID); err == nil && ok {
+			run := writebuffer.NewAlarmRun(stored)
+			run.Postpone() // the handler has not run
+			return alarm(run)
+		}
+	case ev.kind == events.Alarm && act.writes.Alarm.Running() != nil:
+		return alarm(act.writes.Alarm.Running())
+	case ev.kind == events.Close && socket != nil: // a nil socket means that the handler did not start
+		return &record.Batch{Sockets: []record.SocketChange{{Op: record.SocketClosed, Socket: socket.id}}}
+	case ev.kind == events.Message && socket != nil: // likewise
+		return &record.Batch{Sockets: []record.SocketChange{{Op: record.SocketMessage, Socket: socket.id, Number: ev.source.number}}}
+	}
+	return nil
+}
+
+// failureCommitted reports the outcome of a failure batch to the gateway of a message or close.
+func (ev *event) failureCommitted(err error) {
+	act, source := ev.act, &ev.source
+	switch {
+	case err != nil:
+		act.fail(ev.invocation, err)
+	case ev.kind == events.Message:
+		ack := record.Frame{Kind: record.FrameAck, Socket: source.conn, Number: source.number}
+		act.host.gateways.Deliver(source.conn.Gateway(), act.target.ID, ack)
+	case ev.kind == events.Close:
+		id := source.closes()
+		act.host.gateways.Deliver(id.Gateway(), act.target.ID, record.Frame{Kind: record.FrameGone, Socket: id})
+	}
+}
+
+// reportsFailure reports whether the caller of a blamed event gets an error. Messages and closes
+// are acknowledged instead, by failureCommitted.
+func (ev *event) reportsFailure() bool { return ev.kind != events.Message && ev.kind != events.Close }
+
+// scheduleDeactivateLocked arranges for a Deactivator to be called after the last open event.
+func (act *activation) scheduleDeactivateLocked(cause error) {
+	if deactivator, ok := unwrapObject(act.object).(actor.Deactivator); ok {
+		act.lifecycle.deactivate = func() {
+			defer func() {
+				if p := recover(); p != nil {
+					_ = act.fault("panic in Deactivate", fmt.Sprint(p), string(debug.Stack()))
+				}
+			}()
+			deactivator.Deactivate(cause)
+		}
+	}
+	act.maybeDeactivateLocked()
+}
+
+// maybeDeactivateLocked starts the scheduled Deactivate if no event is open. Host.Close must still
+// be waiting, either for the calling goroutine or for the activation to settle.
+func (act *activation) maybeDeactivateLocked() {
+	if last := act.lifecycle.deactivate; last != nil && act.lifecycle.ended && act.gate.open.empty() {
+		act.lifecycle.deactivate = nil
+		act.host.work.spawn(last)
+	}
+}

@@ -1,0 +1,339 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/internal/outbox"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/store"
+)
+
+// activationStartup waits for the previous activation to settle, checks for a quarantine, loads
+// state and runs the constructor. Its event holds the input gate throughout.
+type activationStartup struct {
+	act      *activation
+	event    *event
+	prev     *activation     // the previous activation, or nil
+	clears   bool            // started only to clear a quarantine
+	unlocked <-chan struct{} // closed when the objectLock is released; nil = it is not held
+}
+
+// newStartup gives the input gate to the start event and queues the waiting events. The caller
+// holds activationTable.mu.
+func newStartup(act, prev *activation, waiting []*event) *activationStartup {
+	s := &activationStartup{act: act, prev: prev, unlocked: act.host.activations.locks[act.target.ID]}
+	s.event = newEvent(events.Start, nil)
+	s.event.act, s.event.body = act, s.construct
+	s.clears = slices.ContainsFunc(waiting, func(ev *event) bool { return ev.kind == events.ClearQuarantine })
+	act.host.work.add(1)
+	act.host.work.begun(s.event, 1)
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if prev != nil {
+		act.lifecycle.hold() // if this activation ends early, the next one must still wait for prev
+	}
+	act.gate.start(s.event, act.host.runners.now(), blockTimeout)
+	for _, ev := range waiting {
+		act.queueLocked(ev)
+	}
+	return s
+}
+
+// run starts the object and then runs its queued events.
+func (s *activationStartup) run() {
+	act := s.act
+	err := s.prepare()
+	if err == nil {
+		act.host.runners.run(s.event)
+		return
+	}
+	act.mu.Lock()
+	s.event.finishLocked()
+	act.mu.Unlock()
+	act.host.eventDone(act, s.event)
+	if errors.Is(err, actor.ErrNotOwner) {
+		act.fence(actor.ErrNotOwner, 0)
+		return
+	}
+	act.end(err, nil)
+}
+
+// prepare performs the steps that precede any code of the class.
+func (s *activationStartup) prepare() error {
+	act := s.act
+	if err := s.awaitPredecessors(); err != nil {
+		return err
+	}
+	if now, err := act.host.committer.Ownership(act.target.ID); err != nil || now != act.ownership {
+		return actor.ErrNotOwner
+	}
+	if damaged, err := act.host.store.Damaged(act.target.ID); err != nil {
+		return act.fault("could not read an object's state", err.Error(), "")
+	} else if damaged {
+		return actor.ErrDamaged
+	}
+	if err := s.checkQuarantineState(); err != nil {
+		return err
+	}
+	err := s.load()
+	if newer, ok := errors.AsType[*VersionError](err); ok {
+		act.log().Warn("object rejected: it was written by a newer version of its class", "stored", newer.Stored, "known", newer.Known)
+		return err
+	}
+	if err != nil {
+		return act.fault("could not read an object's state", err.Error(), "")
+	}
+	return nil
+}
+
+// awaitPredecessors waits until neither an earlier activation nor an operator can change the
+// object's stored state.
+func (s *activationStartup) awaitPredecessors() error {
+	act := s.act
+	if s.prev == nil && s.unlocked == nil {
+		return nil
+	}
+	act.mu.Lock()
+	act.gate.watchdog.pause()
+	act.mu.Unlock()
+	if s.prev != nil {
+		<-s.prev.lifecycle.settled
+		s.prev = nil
+		act.releaseHold()
+	}
+	if s.unlocked != nil {
+		select {
+		case <-s.unlocked:
+		case <-act.lifecycle.done:
+		}
+	}
+	return s.resumeClock()
+}
+
+// resumeClock restarts the watchdog after a wait that the object did not cause.
+func (s *activationStartup) resumeClock() error {
+	s.act.mu.Lock()
+	defer s.act.mu.Unlock()
+	if s.act.lifecycle.ended {
+		return actor.ErrEnded
+	}
+	s.event.startWatchdogLocked()
+	return nil
+}
+
+// checkQuarantineState turns a previous owner's crash mark into a strike, and waits until that is
+// durable. After an error the activation must end.
+func (s *activationStartup) checkQuarantineState() error {
+	act := s.act
+	found, err := act.host.store.QuarantineState(act.target.ID)
+	now, manyMarks := time.Now(), false
+	if err == nil && found.HasStaleMark(act.ownership) {
+		manyMarks, err = act.host.quarantines.ManyMarks(act.target.ID, now)
+	}
+	if err != nil {
+		return act.fault("could not read an object's state", err.Error(), "")
+	}
+	if found == (record.QuarantineState{}) && !s.clears {
+		act.mu.Lock()
+		act.crashes.loaded = true
+		act.mu.Unlock()
+		return nil
+	}
+	want, struck := found.AfterTakeover(act.ownership, manyMarks, now)
+	if act.host.fault.Has(fault.IgnoreMarks) {
+		want, struck = found.Unmarked(), false
+	}
+	act.updateQuarantineState(func(known *crashTracker) {
+		if struck {
+			reportStrikeLocked(act, want, "a handler was running when the last owner was lost", found.Since)
+		}
+		if s.clears {
+			want = record.QuarantineState{}
+		}
+		known.load(found, want)
+		act.gate.watchdog.pause()
+	})
+	if err := act.awaitQuarantineState(); err != nil {
+		return err
+	}
+	if s.clears {
+		return errCleared
+	}
+	if wait, rejected := want.Remaining(now); rejected {
+		act.host.quarantines.Add(act.target.ID, now.Add(wait))
+		return &QuarantineError{Wait: wait}
+	}
+	return s.resumeClock()
+}
+
+// load reads the object's record, sockets and outbox.
+func (s *activationStartup) load() error {
+	act, from := s.act, s.act.host.store
+	object, ok, err := from.Object(act.target.ID)
+	if err != nil {
+		return err
+	}
+	if !ok {
+		s.restoreSockets(nil)
+		return nil
+	}
+	sockets, err := from.Sockets(act.target.ID)
+	if err != nil {
+		return err
+	}
+	var parts []*outbox.Part
+	var acknowledged []record.GatewayAck
+	if object.Frame > 0 {
+		acknowledged, err = from.Outbox(act.target.ID, func(first uint64, data []byte) error {
+			part, err := outbox.DecodePart(first, data)
+			parts = append(parts, part)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	// An earlier activation may have emptied the object without deleting its record.
+	empty, err := from.Empty(act.target.ID)
+	if err != nil {
+		return err
+	}
+	if object.Version > act.class.Version && !empty {
+		return &VersionError{Stored: object.Version, Known: act.class.Version}
+	}
+	act.mu.Lock()
+	if act.name == "" {
+		act.name = object.Name
+	}
+	act.writes.Load(object, empty, parts, acknowledged)
+	abandoned := object.Staged && !act.lifecycle.ended // by an import whose owner failed
+	if abandoned {
+		act.lifecycle.hold()
+	}
+	act.mu.Unlock()
+	if abandoned {
+		act.commitUnbuffered(&record.Batch{Admin: record.AdminDiscard}, func(error) {}) // else the next activation retries
+	}
+	s.restoreSockets(sockets)
+	return nil
+}
+
+// restoreSockets installs the stored sockets and responds to waiting gateways. A socket with an
+// undelivered close or a dead gateway gets a close event ahead of all other events.
+func (s *activationStartup) restoreSockets(records []store.Socket) {
+	act := s.act
+	act.mu.Lock()
+	defer act.flushAndUnlock()
+	var lost []*event
+	undelivered := act.host.sockets.undelivered.take(act.target.ID)
+	for _, r := range records {
+		if r.Protocol == supersededProtocol {
+			continue
+		}
+		socket := &Socket{
+			act: act, id: r.Socket, tags: r.Tags, protocol: r.Protocol,
+			conn: r.Conn, session: r.Session, attachment: r.Attachment, number: r.Number, recorded: r.Number,
+		}
+		info, gone := undelivered[r.Conn]
+		if !gone {
+			info, gone = act.host.gateways.SocketLost(r.Conn, r.Session != record.Session{})
+		}
+		if !gone {
+			act.sockets.add(socket)
+			continue
+		}
+		ev := act.host.sockets.closeEvent(act.target.ID, socket.conn, info, nil)
+		ev.act = act
+		ev.source = socketSource{socket: socket}
+		lost = append(lost, ev)
+	}
+	act.loadSupersededLocked(records)
+	act.host.work.add(int64(len(lost)))
+	act.gate.pushFront(lost)
+	for _, a := range act.sockets.load() {
+		if !act.lifecycle.ended { // otherwise the gateway retries
+			a.respondLocked()
+		}
+	}
+}
+
+// construct is the body of the start event.
+func (s *activationStartup) construct(ctx context.Context, ev *event) {
+	act := s.act
+	if !s.migrate(ctx) {
+		return
+	}
+	object, err := act.class.New(ctx, &act.state)
+	if err == nil && object == nil {
+		err = errors.New("the constructor returned a nil object")
+	}
+	if open := ev.unfinished(); err == nil && open != "" {
+		err = errors.New(open)
+	}
+	if errors.Is(err, actor.ErrEnded) && ctx.Err() != nil {
+		return // the cause has already been reported
+	}
+	if err != nil {
+		act.end(act.fault("a constructor failed", err.Error(), ""), ev)
+		return
+	}
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	act.startedLocked(object)
+}
+
+// VersionError rejects a request because a newer version of the class wrote the object's storage.
+type VersionError struct {
+	Stored int // the version in the object's record
+	Known  int // the version of the class on this node
+}
+
+// Error implements error.
+func (e *VersionError) Error() string {
+	return fmt.Sprintf("actor: the object was written by version %d of its class, and this node has version %d", e.Stored, e.Known)
+}
+
+// Unwrap returns actor.ErrOverloaded, which makes the error a rejection.
+func (e *VersionError) Unwrap() error { return actor.ErrOverloaded }
+
+// migrate runs Class.Migrate if needed, and seals its writes in one batch with the new version. It
+// reports whether the activation continues.
+func (s *activationStartup) migrate(ctx context.Context) bool {
+	act, ev := s.act, s.event
+	act.mu.Lock()
+	from, due := act.writes.NeedsMigration(act.class.Version)
+	ev.effects.migrates = due
+	act.mu.Unlock()
+	if !due {
+		return true
+	}
+	began, err := time.Now(), errors.New("the migration did not return")
+	defer func() { act.host.events.Migrated(act.class.name, time.Since(began), err) }()
+	err = act.class.Migrate(ctx, &act.state, from)
+	if open := ev.unfinished(); err == nil && open != "" {
+		err = errors.New(open)
+	}
+	if err != nil {
+		ev.countFailure()
+		act.end(act.fault("a migration failed", err.Error(), ""), ev)
+		return false
+	}
+	act.mu.Lock()
+	ev.effects.migrates = false
+	act.writes.Migrated()
+	act.mu.Unlock()
+	act.seal(ev)
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if act.lifecycle.ended {
+		err = actor.ErrEnded
+	}
+	return err == nil
+}

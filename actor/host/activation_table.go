@@ -1,0 +1,407 @@
+package host
+
+import (
+	"context"
+	"encoding/binary"
+	"sync"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+// activationTable holds the objects that are in memory, and evicts idle ones in LRU order. An
+// object has at most one activation that has not ended.
+type activationTable struct {
+	// Immutable.
+	shardOf func(actor.ID) uint32
+	// evict ends an activation if it is idle. It is called with mu held.
+	evict    func(act *activation, now time.Time) evictionResult
+	maxBytes int64         // limit on usedBytes
+	wake     chan struct{} // capacity 1; wakes the sweeper
+	probe    chan struct{} // liveness probe, received by the sweeper
+
+	mu         sync.Mutex // guards the following fields, and each lruEntry; taken before activation.mu
+	byID       map[actor.ID]*activation
+	classes    map[*registeredClass]struct{} // classes that may have activations
+	locks      map[actor.ID]chan struct{}    // see objectLock; closed on release
+	hibernated hibernatedSet
+	usedBytes  int64 // sum of Class.MemoryBytes
+	closed     bool  // new activations are rejected
+}
+
+func newActivationTable(shardOf func(actor.ID) uint32, limit int64) *activationTable {
+	return &activationTable{
+		shardOf: shardOf, evict: (*activation).evict, maxBytes: limit, wake: make(chan struct{}, 1), probe: make(chan struct{}),
+		byID: make(map[actor.ID]*activation), classes: make(map[*registeredClass]struct{}), locks: make(map[actor.ID]chan struct{}),
+	}
+}
+
+// get returns the object's activation, which may have ended, or nil.
+func (a *activationTable) get(object actor.ID) *activation {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.byID[object]
+}
+
+// getOrStart returns the object's live activation, of any ownership epoch, or registers the one
+// that begin creates. prev is nil or has ended, but may not have settled. The error is ErrStuck,
+// ErrClosing or ErrOverloaded.
+func (a *activationTable) getOrStart(
+	object actor.ID, class *registeredClass, begin func(prev *activation) *activation,
+) (act *activation, began bool, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	prev := a.byID[object]
+	if prev != nil {
+		switch ended, stuck := prev.hasEnded(); {
+		case !ended:
+			return prev, false, nil
+		case stuck:
+			return nil, false, actor.ErrStuck
+		}
+	}
+	if a.closed {
+		return nil, false, actor.ErrClosing
+	}
+	if prev == nil && !a.makeRoomLocked(class) { // a successor reuses the capacity of prev
+		return nil, false, actor.ErrOverloaded
+	}
+	act = begin(prev)
+	if prev != nil {
+		a.unlistLocked(prev)
+	}
+	a.byID[object] = act
+	a.hibernated.remove(a.shardOf(object), object)
+	if class.lru.empty() {
+		a.classes[class] = struct{}{}
+		select {
+		case a.wake <- struct{}{}:
+		default:
+		}
+	}
+	act.lru.used = time.Now()
+	class.lru.pushBack(&act.lru)
+	a.usedBytes += class.MemoryBytes
+	return act, true, nil
+}
+
+// lock keeps later activations of the object from reading state, and returns the current one, if any.
+func (a *activationTable) lock(ctx context.Context, object actor.ID) (*activation, error) {
+	for {
+		a.mu.Lock()
+		released, act := a.locks[object], a.byID[object]
+		if released == nil {
+			a.locks[object] = make(chan struct{})
+			a.mu.Unlock()
+			return act, nil
+		}
+		a.mu.Unlock()
+		select {
+		case <-released:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+func (a *activationTable) unlock(object actor.ID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	close(a.locks[object])
+	delete(a.locks, object)
+}
+
+// unlistLocked removes an activation from the LRU list and the memory total. It is idempotent.
+func (a *activationTable) unlistLocked(act *activation) {
+	if act.lru.unlink() {
+		a.usedBytes -= act.class.MemoryBytes
+	}
+}
+
+// touch makes act the most recently used activation.
+func (a *activationTable) touch(act *activation, now time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if act.lru.prev != nil {
+		act.lru.used = now
+		act.class.lru.pushBack(&act.lru)
+	}
+}
+
+// remove deletes a settled activation, leaving any successor in place.
+func (a *activationTable) remove(act *activation) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.unlistLocked(act)
+	a.removeLocked(act)
+}
+
+func (a *activationTable) removeLocked(act *activation) {
+	if a.byID[act.target.ID] == act {
+		delete(a.byID, act.target.ID)
+	}
+}
+
+func (a *activationTable) all() []*activation { return a.filter(func(actor.ID) bool { return true }) }
+
+// ofShard returns the activations of a shard's objects.
+func (a *activationTable) ofShard(shard uint32) []*activation {
+	return a.filter(func(object actor.ID) bool { return a.shardOf(object) == shard })
+}
+
+func (a *activationTable) filter(of func(actor.ID) bool) (matches []*activation) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for object, act := range a.byID {
+		if of(object) {
+			matches = append(matches, act)
+		}
+	}
+	return matches
+}
+
+// forgetHibernated stops counting the hibernated objects of a shard.
+func (a *activationTable) forgetHibernated(shard uint32) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.hibernated.forget(shard)
+}
+
+func (a *activationTable) count() (active, hibernated int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.byID), a.hibernated.count()
+}
+
+// close rejects new activations and returns the existing ones.
+func (a *activationTable) close() []*activation {
+	a.mu.Lock()
+	a.closed = true
+	a.mu.Unlock()
+	return a.all()
+}
+
+// evictionResult is the result of activation.evict. It is zero if the activation was busy.
+type evictionResult struct {
+	done    bool // the activation has ended
+	sockets bool // the object hibernates with open sockets
+	settled bool // no final batch is in flight
+}
+
+// sweep evicts idle objects until closing is closed. It uses one timer for all of them.
+func (a *activationTable) sweep(closing <-chan struct{}) {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		wait, ok := a.evictIdle(time.Now())
+		if ok {
+			timer.Reset(wait)
+		} else {
+			timer.Stop()
+		}
+		select {
+		case <-closing:
+			return
+		case <-a.wake:
+		case <-a.probe:
+		case <-timer.C:
+		}
+	}
+}
+
+// evictIdle evicts activations whose idle timeout has passed, and returns the delay until the next
+// one.
+func (a *activationTable) evictIdle(now time.Time) (wait time.Duration, ok bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for class := range a.classes {
+		next, more := a.evictIdleLocked(class, now)
+		if !more {
+			delete(a.classes, class)
+		} else if !ok || next < wait {
+			wait, ok = next, true
+		}
+	}
+	return wait, ok
+}
+
+func (a *activationTable) evictIdleLocked(class *registeredClass, now time.Time) (wait time.Duration, ok bool) {
+	for !class.lru.empty() {
+		oldest := class.lru.next
+		if wait := class.IdleTimeout - now.Sub(oldest.since()); wait > 0 {
+			return wait, true
+		}
+		if !a.evictLocked(oldest.act, now) {
+			oldest.checked = now
+			class.lru.pushBack(oldest)
+		}
+	}
+	return 0, false
+}
+
+// makeRoomLocked evicts idle activations until one more of the class fits. An empty table always
+// has room.
+func (a *activationTable) makeRoomLocked(class *registeredClass) bool {
+	for a.usedBytes > 0 && a.usedBytes+class.MemoryBytes > a.maxBytes {
+		if !a.evictOldestLocked() {
+			return false
+		}
+	}
+	return true
+}
+
+// evictOldestLocked evicts the least recently used idle activation of any class.
+func (a *activationTable) evictOldestLocked() bool {
+	now := time.Now()
+	next := make(map[*registeredClass]*lruEntry, len(a.classes))
+	for class := range a.classes {
+		next[class] = class.lru.next
+	}
+	for {
+		var oldest *registeredClass
+		for class, e := range next {
+			if e != &class.lru && (oldest == nil || e.since().Before(next[oldest].since())) {
+				oldest = class
+			}
+		}
+		if oldest == nil {
+			return false
+		}
+		e := next[oldest]
+		next[oldest] = e.next
+		if a.evictLocked(e.act, now) {
+			return true
+		}
+	}
+}
+
+// evictLocked evicts an activation if it is idle. One that has a last batch to commit stays
+// in the table until it is settled.
+func (a *activationTable) evictLocked(act *activation, now time.Time) bool {
+	evicted := a.evict(act, now)
+	if !evicted.done {
+		return false
+	}
+	a.unlistLocked(act)
+	if evicted.sockets {
+		a.hibernated.add(a.shardOf(act.target.ID), act.target.ID)
+	}
+	if evicted.settled {
+		a.removeLocked(act)
+	}
+	return true
+}
+
+// hasEnded reports whether the activation has ended, and whether a handler of it still runs.
+func (act *activation) hasEnded() (ended, stuck bool) {
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	return act.lifecycle.ended, act.gate.stuck != nil
+}
+
+// evict ends the activation if it is idle. A final batch deletes acknowledged frames, or the record
+// of an empty object. The caller holds activationTable.mu.
+func (act *activation) evict(now time.Time) evictionResult {
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	h, hasSockets := act.host, act.sockets.len() > 0
+	switch {
+	case act.lifecycle.ended || act.lifecycle.holds > 0 || act.object == nil || !act.gate.idle() || !act.outputs.idle(),
+		len(act.sockets.dialled) > 0 && now.Sub(act.lru.used) < taskTimeout,
+		act.class.KeepInMemory && hasSockets, act.sockets.anyTransient(), act.sockets.draining():
+		return evictionResult{}
+	}
+	if _, dialled := act.closeLocked(); len(dialled) > 0 {
+		h.work.spawn(func() {
+			for _, client := range dialled {
+				client.lost()
+			}
+		})
+	}
+	act.scheduleDeactivateLocked(nil)
+	h.events.Evicted(act.class.name, hasSockets)
+	last := act.writes.FinalBatch(hasSockets, h.committer.hasGatewayAcks())
+	if last == nil {
+		return evictionResult{done: true, sockets: hasSockets, settled: act.lifecycle.settle(true) && act.lifecycle.remove()}
+	}
+	act.lifecycle.hold()
+	h.work.spawn(func() {
+		if last.DeleteIfEmpty {
+			if empty, err := h.store.Empty(act.target.ID); err != nil || !empty {
+				act.releaseHold()
+				return
+			}
+		}
+		act.commitUnbuffered(last, func(error) {})
+	})
+	return evictionResult{done: true, sockets: hasSockets}
+}
+
+// lruEntry is a node of a circular LRU list. The sentinel's next is the least recently used.
+type lruEntry struct {
+	act        *activation
+	prev, next *lruEntry
+	used       time.Time // end of its last event
+	checked    time.Time // when the sweeper last found it busy
+}
+
+func (e *lruEntry) since() time.Time {
+	if e.checked.After(e.used) {
+		return e.checked
+	}
+	return e.used
+}
+
+// init makes e the root of an empty list.
+func (e *lruEntry) init() { e.prev, e.next = e, e }
+
+func (e *lruEntry) empty() bool { return e.next == e }
+
+// unlink reports whether e was in a list.
+func (e *lruEntry) unlink() bool {
+	if e.prev == nil {
+		return false
+	}
+	e.prev.next, e.next.prev = e.next, e.prev
+	e.prev, e.next = nil, nil
+	return true
+}
+
+// pushBack moves used to the most recent end of the list whose sentinel is e.
+func (e *lruEntry) pushBack(used *lruEntry) {
+	used.unlink()
+	used.prev, used.next = e.prev, e
+	used.prev.next, e.prev = used, used
+}
+
+// hibernatedSet counts, for metrics, the objects that were evicted with open sockets during the
+// current ownership epoch. It keys them by eight bytes of their ID to save memory. The zero value
+// is empty. It is guarded by activationTable.mu.
+type hibernatedSet struct {
+	shards map[uint32]map[uint64]struct{}
+}
+
+func (s *hibernatedSet) add(shard uint32, object actor.ID) {
+	if s.shards == nil {
+		s.shards = make(map[uint32]map[uint64]struct{})
+	}
+	if s.shards[shard] == nil {
+		s.shards[shard] = make(map[uint64]struct{})
+	}
+	s.shards[shard][hibernatedKey(object)] = struct{}{}
+}
+
+func (s *hibernatedSet) remove(shard uint32, object actor.ID) {
+	delete(s.shards[shard], hibernatedKey(object))
+}
+
+func (s *hibernatedSet) forget(shard uint32) { delete(s.shards, shard) }
+
+func (s *hibernatedSet) count() (n int) {
+	for _, objects := range s.shards {
+		n += len(objects)
+	}
+	return n
+}
+
+func hibernatedKey(object actor.ID) uint64 { return binary.BigEndian.Uint64(object[8:]) }

@@ -1,0 +1,511 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+const (
+	// The send window of a ClientSocket: the messages that the receiver has not acknowledged. It
+	// keeps one sender from filling the receiver's mailbox. A single message may be larger.
+	clientWindowMessages = 128
+	clientWindowBytes    = 256 << 10
+	// queuedMessageBytes estimates the memory that a queued message uses besides its data.
+	queuedMessageBytes = 64
+)
+
+// ClientSocket implements actor.ClientSocket.
+type ClientSocket struct {
+	act     *activation
+	gateway *objectGateway
+	object  actor.ID
+	id      actor.SocketID
+	account *membudget.Account // counts queue and unsent until the socket is released
+
+	mu     sync.Mutex // guards the following fields; acquired after act.mu
+	open   bool       // accepted by the object
+	tags   []string
+	auto   *actor.AutoReply
+	queue  queue[actor.Message] // received
+	closed *actor.SocketClosedError
+	change condition
+
+	gated       int                  // messages that wait at the output gate
+	unsent      queue[actor.Message] // wait for room in the window
+	window      queue[int]           // sizes of the unacknowledged messages
+	windowBytes int
+	sent        uint64           // sequence number of the last message in the window
+	acked       uint64           // highest acknowledged sequence number
+	flushing    bool             // a goroutine is in flush
+	closing     *actor.CloseInfo // reported to the receiver after the last unsent message
+	released    bool             // nothing more is sent or received
+
+	listener *socketListener // nil unless Listen was called
+}
+
+// Dial implements actor.Stub.
+func (s *Stub) Dial(ctx context.Context, r *http.Request) (actor.ClientSocket, *http.Response, error) {
+	socket, call, err := s.StartDial(ctx, r)
+	if err != nil {
+		return nil, nil, err
+	}
+	resp, err := call.Response(ctx)
+	if err != nil || resp.StatusCode != http.StatusSwitchingProtocols {
+		return nil, resp, err
+	}
+	return socket, resp, nil
+}
+
+// StartDial implements actor.Stub.
+func (s *Stub) StartDial(ctx context.Context, r *http.Request) (actor.ClientSocket, actor.Call, error) {
+	r = r.Clone(r.Context())
+	r.Method = http.MethodGet
+	r.Header.Set("Connection", "Upgrade")
+	r.Header.Set("Upgrade", "websocket")
+	socket := s.act.host.sockets.objects.register(s.act, s.target.ID)
+	socket.track()
+	call, err := s.start(ctx, r, socket.id) // fails if the activation ended before track
+	if err != nil {
+		socket.lost()
+		return nil, nil, err
+	}
+	call.dials = socket
+	return socket, call, nil
+}
+
+// track makes the socket close with the activation that dialled it.
+func (c *ClientSocket) track() {
+	c.act.mu.Lock()
+	defer c.act.mu.Unlock()
+	c.act.sockets.dialled = append(c.act.sockets.dialled, c)
+}
+
+// Receive implements actor.ClientSocket.
+func (c *ClientSocket) Receive(ctx context.Context) (actor.Message, error) {
+	c.act.mu.Lock()
+	_, err := c.act.holderLocked(ctx)
+	c.act.mu.Unlock()
+	if err != nil {
+		return actor.Message{}, err
+	}
+	m, more, err := c.next()
+	if more == nil {
+		return m, err
+	}
+	ev, err := c.act.yield(ctx)
+	if err != nil {
+		return actor.Message{}, err
+	}
+	for more != nil {
+		select {
+		case <-more:
+		case <-c.act.lifecycle.done:
+			return actor.Message{}, actor.ErrEnded
+		}
+		m, more, err = c.next()
+	}
+	if back := ev.reacquire(); back != nil {
+		return actor.Message{}, back
+	}
+	return m, err
+}
+
+func (c *ClientSocket) next() (m actor.Message, more <-chan struct{}, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.queue.len() > 0 {
+		m = c.queue.pop()
+		c.countLocked(m, -1)
+		return m, nil, nil
+	}
+	if c.closed != nil {
+		return actor.Message{}, nil, c.closed
+	}
+	return actor.Message{}, c.change.waitLocked(), nil
+}
+
+// Send implements actor.ClientSocket.
+func (c *ClientSocket) Send(ctx context.Context, m actor.Message) error {
+	if err := checkMessage(m); err != nil {
+		return err
+	}
+	m.Data = slices.Clone(m.Data)
+	return c.emit(ctx, func() { c.enqueue(m) })
+}
+
+// Drain implements actor.ClientSocket.
+func (c *ClientSocket) Drain(ctx context.Context) error {
+	more := c.backlog()
+	if more == nil {
+		return nil
+	}
+	ev, err := c.act.yield(ctx)
+	if err != nil {
+		return err
+	}
+	for ; more != nil; more = c.backlog() {
+		select {
+		case <-more:
+		case <-c.act.lifecycle.done:
+			return actor.ErrEnded
+		}
+	}
+	return ev.reacquire()
+}
+
+// backlog returns nil if Drain need not wait, and otherwise a channel that is closed on progress.
+func (c *ClientSocket) backlog() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed != nil || c.gated+c.unsent.len() == 0 {
+		return nil
+	}
+	return c.change.waitLocked()
+}
+
+// Close implements actor.ClientSocket.
+func (c *ClientSocket) Close(ctx context.Context, code int, reason string) error {
+	if !validClose(code, reason) {
+		return actor.ErrCloseCode
+	}
+	if code == 0 {
+		code = closeNoStatus
+	}
+	return c.emit(ctx, func() { c.shutdown(actor.CloseInfo{Code: code, Reason: reason, Clean: true}) })
+}
+
+// emit runs send behind the output gate.
+func (c *ClientSocket) emit(ctx context.Context, send func()) error {
+	c.act.mu.Lock()
+	defer c.act.flushAndUnlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed != nil {
+		return actor.ErrSocketClosed
+	}
+	ev, err := c.act.holderLocked(ctx)
+	if err != nil {
+		return err
+	}
+	c.gated++
+	ev.beginSideEffectLocked()
+	c.act.emitLocked(gatedOutput{ev: ev, sideEffect: true, send: func(err error) {
+		if err == nil {
+			send()
+		}
+		c.mu.Lock()
+		c.gated--
+		c.change.broadcast()
+		c.mu.Unlock()
+		c.flush(false)
+	}})
+	return nil
+}
+
+// countLocked adds a queued message to the memory budget (sign 1) or removes it (-1).
+func (c *ClientSocket) countLocked(m actor.Message, sign int64) {
+	if !c.released {
+		c.account.Add(sign * int64(len(m.Data)+queuedMessageBytes))
+	}
+}
+
+// enqueue accepts a message that has passed the output gate.
+func (c *ClientSocket) enqueue(m actor.Message) {
+	c.mu.Lock()
+	if auto := c.auto; auto != nil && m.Kind == actor.Text && string(m.Data) == auto.Request {
+		c.mu.Unlock()
+		c.receive(actor.Message{Kind: actor.Text, Data: []byte(auto.Reply)})
+		return
+	}
+	defer c.mu.Unlock()
+	if !c.released && (c.closing == nil || !c.closing.Clean) {
+		c.unsent.push(m)
+		c.countLocked(m, 1)
+	}
+}
+
+// flush sends queued messages while the window has room, and reports a pending close after the
+// last one. If the receiver's mailbox is full and mayBlock is false, it continues in the background.
+func (c *ClientSocket) flush(mayBlock bool) {
+	c.mu.Lock()
+	if c.flushing {
+		c.mu.Unlock()
+		return
+	}
+	c.flushing = true
+	var err error
+	for err == nil && c.canSendLocked() {
+		err = c.sendNextLocked(mayBlock)
+	}
+	c.flushing = false
+	closing, done := c.closing, c.closing != nil && c.gated+c.unsent.len() == 0
+	c.mu.Unlock()
+	switch {
+	case errors.Is(err, actor.ErrMailboxFull):
+		c.flushInBackground()
+	case err != nil:
+		c.abort("the receiving object is unavailable")
+	case done:
+		c.release(*closing, true)
+	}
+}
+
+func (c *ClientSocket) flushInBackground() {
+	_ = c.act.host.work.trySpawn(func() { c.flush(true) }) // fails only if the host has stopped, which ends its sockets
+}
+
+func (c *ClientSocket) canSendLocked() bool {
+	next, inFlight := c.unsent.peek(), c.window.len()
+	return next != nil && (inFlight == 0 || inFlight < clientWindowMessages && c.windowBytes+len(next.Data) <= clientWindowBytes)
+}
+
+// sendNextLocked sends the first unsent message. It releases the lock meanwhile.
+func (c *ClientSocket) sendNextLocked(mayBlock bool) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	if !mayBlock {
+		cancel()
+	}
+	m, number := *c.unsent.peek(), c.sent+1
+	c.mu.Unlock()
+	err := c.act.host.network.Message(ctx, c.object, c.id, number, m)
+	c.mu.Lock()
+	if err != nil {
+		return err
+	}
+	c.countLocked(c.unsent.pop(), -1)
+	c.sent = number
+	c.window.push(len(m.Data))
+	c.windowBytes += len(m.Data)
+	c.acknowledgeLocked(c.acked) // the acknowledgement may have arrived already
+	c.change.broadcast()
+	return nil
+}
+
+// acknowledgeLocked removes the messages up to number from the window.
+func (c *ClientSocket) acknowledgeLocked(number uint64) {
+	c.acked = max(c.acked, number)
+	for c.window.len() > 0 && c.sent-uint64(c.window.len()) < c.acked {
+		c.windowBytes -= c.window.pop()
+	}
+}
+
+// receive queues a message from the other object.
+func (c *ClientSocket) receive(m actor.Message) {
+	c.mu.Lock()
+	if c.closed == nil {
+		c.queue.push(m)
+		c.countLocked(m, 1)
+		c.change.broadcast()
+	}
+	c.mu.Unlock()
+	c.wakeListener()
+}
+
+// lost closes the socket because its activation has ended.
+func (c *ClientSocket) lost() {
+	c.shutdown(actor.CloseInfo{Code: closeLost, Reason: "the dialling object's activation has ended"})
+	c.flush(false)
+}
+
+// shutdown closes this end. Messages sent before are still delivered.
+func (c *ClientSocket) shutdown(info actor.CloseInfo) {
+	c.mu.Lock()
+	if c.closed == nil {
+		c.closed, c.closing = &actor.SocketClosedError{info.Code, info.Reason}, &info
+		c.change.broadcast()
+	}
+	c.mu.Unlock()
+	c.wakeListener()
+}
+
+// abort closes both ends with 1013 and drops the unsent messages.
+func (c *ClientSocket) abort(reason string) {
+	c.release(actor.CloseInfo{Code: closeTryLater, Reason: reason}, true)
+}
+
+// evict closes the socket to free the memory of both queues.
+func (c *ClientSocket) evict() {
+	c.abort("memory budget exceeded")
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queue.takeAll()
+	c.closed = &actor.SocketClosedError{closeTryLater, "memory budget exceeded"}
+}
+
+// release ends the socket, once. If report is set, the other object gets a SocketClose.
+func (c *ClientSocket) release(info actor.CloseInfo, report bool) {
+	c.gateway.forget(c)
+	c.shutdown(info)
+	c.mu.Lock()
+	report = report && c.open && !c.released
+	c.released = true
+	c.unsent.takeAll()
+	c.account.Close()
+	c.mu.Unlock()
+	if report {
+		c.act.host.network.SocketClosed(c.object, c.id, info, nil)
+	}
+}
+
+// objectGateway is the gateway for sockets that objects on this node have dialled.
+type objectGateway struct {
+	host  *Host
+	start uint64
+
+	mu      sync.Mutex // guards the following fields
+	number  uint64
+	sockets map[actor.ID]map[actor.SocketID]*ClientSocket // by target object
+}
+
+func newObjectGateway(h *Host, start uint64) *objectGateway {
+	return &objectGateway{host: h, start: start, sockets: make(map[actor.ID]map[actor.SocketID]*ClientSocket)}
+}
+
+func (g *objectGateway) register(act *activation, object actor.ID) *ClientSocket {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.number++
+	c := &ClientSocket{act: act, gateway: g, object: object, id: record.NewSocketID(g.start, g.number)}
+	c.account = g.host.budget.Open(membudget.Messages, netip.Addr{}, c.evict)
+	if g.sockets[object] == nil {
+		g.sockets[object] = make(map[actor.SocketID]*ClientSocket)
+	}
+	g.sockets[object][c.id] = c
+	return c
+}
+
+func (g *objectGateway) forget(c *ClientSocket) {
+	g.mu.Lock()
+	delete(g.sockets[c.object], c.id)
+	if len(g.sockets[c.object]) == 0 {
+		delete(g.sockets, c.object)
+	}
+	g.mu.Unlock()
+	c.act.mu.Lock()
+	c.act.sockets.removeDialled(c)
+	c.act.mu.Unlock()
+}
+
+// Deliver implements Gateway.
+func (g *objectGateway) Deliver(object actor.ID, f record.Frame) {
+	receivers := g.receivers(object, f)
+	for _, c := range receivers {
+		c.handleFrame(f)
+	}
+	if f.Kind == record.FrameOpen && len(receivers) == 0 {
+		// The dialling object gave up before the target accepted.
+		g.host.network.SocketClosed(object, f.Socket, actor.CloseInfo{Code: closeLost, Reason: "the dialling object's activation has ended"}, nil)
+	}
+}
+
+func (g *objectGateway) receivers(object actor.ID, f record.Frame) (all []*ClientSocket) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	sockets := g.sockets[object]
+	if f.Socket != (actor.SocketID{}) {
+		if c := sockets[f.Socket]; c != nil {
+			all = append(all, c)
+		}
+		return all
+	}
+	for id, c := range sockets {
+		if !slices.Contains(f.Except, id) {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+func (c *ClientSocket) handleFrame(f record.Frame) {
+	switch f.Kind {
+	case record.FrameOpen:
+		c.mu.Lock()
+		c.open = true
+		c.tags = f.Tags
+		c.auto = f.Auto
+		c.mu.Unlock()
+	case record.FrameMessage:
+		c.mu.Lock()
+		wanted := c.open && (f.Tag == "" || slices.Contains(c.tags, f.Tag))
+		c.mu.Unlock()
+		if wanted {
+			c.receive(actor.Message{Kind: f.Message, Data: slices.Clone(f.Data)})
+		}
+	case record.FrameClose:
+		code := f.Code
+		if code == 0 {
+			code = closeNoStatus
+		}
+		c.release(actor.CloseInfo{Code: code, Reason: f.Reason}, false)
+	case record.FrameAutoReply:
+		c.mu.Lock()
+		c.auto = f.Auto
+		c.mu.Unlock()
+	case record.FrameAck:
+		c.mu.Lock()
+		c.acknowledgeLocked(f.Number)
+		more := !c.flushing && c.canSendLocked()
+		c.mu.Unlock()
+		if more {
+			c.flushInBackground() // Deliver must not call back into the network
+		}
+	case record.FrameGone, record.FrameAttached:
+	}
+}
+
+// socketListener is the callback registered by ClientSocket.Listen.
+type socketListener struct {
+	receive func(ctx context.Context, m actor.Message, err error)
+	section *criticalSection // in which Listen was called
+	posted  bool             // an event is pending, or the final one has run; guarded by ClientSocket.mu
+}
+
+// Listen implements actor.ClientSocket.
+func (c *ClientSocket) Listen(ctx context.Context, receive func(ctx context.Context, m actor.Message, err error)) error {
+	c.act.mu.Lock()
+	_, err := c.act.holderLocked(ctx)
+	c.act.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	if c.listener == nil {
+		c.listener = &socketListener{receive: receive, section: sectionOf(ctx)}
+	}
+	c.mu.Unlock()
+	c.wakeListener()
+	return nil
+}
+
+// wakeListener posts an event for the next message or the close. At most one is pending, which
+// preserves order.
+func (c *ClientSocket) wakeListener() {
+	c.mu.Lock()
+	l := c.listener
+	if l == nil || l.posted || c.queue.len() == 0 && c.closed == nil {
+		c.mu.Unlock()
+		return
+	}
+	l.posted = true
+	c.mu.Unlock()
+
+	scope := Scope{act: c.act, inv: &invocation{trigger: events.Task, completed: true}, section: l.section}
+	scope.Post(func(ctx context.Context) {
+		m, _, err := c.next()
+		l.receive(ctx, m, err)
+		c.mu.Lock()
+		l.posted = err != nil
+		c.mu.Unlock()
+		c.wakeListener()
+	})
+}

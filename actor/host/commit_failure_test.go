@@ -1,0 +1,290 @@
+package host_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"testing"
+	"testing/synctest"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/actortest"
+)
+
+func TestALostBatchIsSeenByNobody(t *testing.T) {
+	var d diary
+	class := behavior{
+		start: func(context.Context, actor.State) error { d.add("start"); return nil },
+		serve: routes{"/put": put, "/value": value}.serve,
+	}.class()
+	inBubble(t, class, func(b *bubble) {
+		b.wantBody(b.begin("/put?key=k", "before"), "the first write", "")
+		d.want(t, "start")
+		b.Committer.Hold()
+		lost := b.begin("/put?key=k", "lost")
+		reader := b.begin("/value?key=k", "")
+		after := b.begin("/put?key=k2", "lost too")
+		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.Reject })
+		b.Committer.Release()
+		b.wantErr(lost, "the lost write", actor.ErrRejected)
+		b.wantErr(reader, "the read of it", actor.ErrRejected)
+		b.wantErr(after, "the write after it", actor.ErrRejected)
+		b.Committer.SetOutcome(nil)
+		b.Committer.NextOwnership()
+		b.wantBody(b.begin("/value?key=k", ""), "the value", "before")
+		b.wantBody(b.begin("/value?key=k2", ""), "the second value", "-")
+		d.want(t, "start")
+	})
+}
+
+type fateCase struct {
+	name string
+	path string
+	// lose is the number of the batch that meets the fate, counted from 1.
+	lose    int
+	refused error // what the caller learns if that batch is refused
+	unknown error // and if its outcome is unknown
+}
+
+func TestWhatACallerLearnsOfALostBatch(t *testing.T) {
+	class := behavior{serve: routes{
+		"/put":  put,
+		"/read": value,
+		"/flush": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
+			if err := s.Storage().Put(r.Context(), "a", nil); err != nil {
+				return err
+			}
+			if err := http.NewResponseController(w).Flush(); err != nil {
+				return err
+			}
+			return s.Storage().Put(r.Context(), "b", nil)
+		},
+		"/sync": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			if err := s.Storage().Put(r.Context(), "a", nil); err != nil {
+				return err
+			}
+			if err := s.Storage().Sync(r.Context()); err != nil {
+				return err
+			}
+			return s.Storage().Put(r.Context(), "b", nil)
+		},
+		"/outside": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			if err := s.Outside(r.Context(), func(context.Context) error { return nil }); err != nil {
+				return err
+			}
+			return s.Storage().Put(r.Context(), "b", nil)
+		},
+		"/call": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			ns, _ := s.Namespace("Thing")
+			inner, _ := http.NewRequest(http.MethodGet, "/read?key=k", http.NoBody)
+			if _, err := ns.Unique().Do(r.Context(), inner); err != nil {
+				return err
+			}
+			return s.Storage().Put(r.Context(), "b", nil)
+		},
+	}.serve}.class()
+	rejected, unknown := actor.ErrRejected, actor.ErrOutcomeUnknown
+	for _, c := range []fateCase{
+		{"the only batch", "/put?key=k", 1, rejected, unknown},
+		{"the first batch of two", "/flush", 1, rejected, unknown},
+		{"the second batch of two", "/flush", 2, unknown, unknown},
+		{"the batch before a sync", "/sync", 1, rejected, unknown},
+		{"the batch after a sync", "/sync", 2, unknown, unknown},
+		{"the batch after an outside function", "/outside", 1, unknown, unknown},
+		{"the batch after a call", "/call", 1, unknown, unknown},
+	} {
+		for fate, want := range map[actortest.CommitOutcome]error{
+			actortest.Reject: c.refused, actortest.UnknownDropped: c.unknown, actortest.UnknownApplied: c.unknown,
+		} {
+			inBubble(t, class, func(b *bubble) {
+				b.Committer.Hold()
+				b.Committer.SetOutcome(loseBatch(c.lose, fate))
+				call := b.begin(c.path, "v")
+				reader := b.begin("/read?key=k", "")
+				b.Committer.Release()
+				synctest.Wait()
+				if status, _ := call.Received(); status != 0 && c.path == "/flush" && c.lose == 2 {
+					want = nil // the head has left: the answer is broken off
+				}
+				synctest.Wait()
+				switch {
+				case want == nil && call.Err() == nil:
+					t.Errorf("%s, fate %d: the answer that broke off ended well", c.name, fate)
+				case want != nil:
+					b.wantErr(call, fmt.Sprintf("%s, fate %d", c.name, fate), want)
+				}
+				if c.path == "/put?key=k" {
+					// It changed nothing, so trying it again is safe, whatever became of the write.
+					b.wantErr(reader, "the read on top of "+c.name, actor.ErrRejected)
+				}
+				b.Committer.SetOutcome(nil)
+				b.Committer.NextOwnership()
+				b.wantBody(b.begin("/read?key=none", ""), "the next call", "-")
+			})
+		}
+	}
+}
+
+func loseBatch(number int, fate actortest.CommitOutcome) func(*actortest.PendingCommit) actortest.CommitOutcome {
+	seen := 0
+	return func(*actortest.PendingCommit) actortest.CommitOutcome {
+		if seen++; seen == number {
+			return fate
+		}
+		return actortest.Apply
+	}
+}
+
+func TestAnAnswerBehindAnotherEventsLostBatchIsUnknownIfItWrote(t *testing.T) {
+	class := behavior{serve: routes{
+		"/put": put,
+		"/sync": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			if err := s.Storage().Put(r.Context(), "a", []byte("v")); err != nil {
+				return err
+			}
+			return s.Storage().Sync(r.Context())
+		},
+	}.serve}.class()
+	inBubble(t, class, func(b *bubble) {
+		b.Committer.Hold()
+		syncing := b.begin("/sync", "")
+		other := b.begin("/put?key=k", "v") // its batch is sealed while the first one syncs
+		b.Committer.SetOutcome(loseBatch(2, actortest.Reject))
+		b.Committer.Step(2)
+		b.wantErr(other, "the refused write", actor.ErrRejected)
+		// The synced write is committed, and the answer came after the other's batch.
+		b.wantErr(syncing, "the call with a committed write", actor.ErrOutcomeUnknown)
+		if v := b.stored("a"); v != "v" {
+			t.Errorf("the committed write is %q, want v", v)
+		}
+	})
+}
+
+func TestALostOwnership(t *testing.T) {
+	gate := newDoor()
+	class := behavior{serve: routes{
+		"/put": put, "/value": value,
+		"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
+			err := gate.outside(r.Context(), s)
+			if !errors.Is(err, actor.ErrEnded) {
+				t.Errorf("Outside over the end of an ownership = %v, want ErrEnded", err)
+			}
+			if err := s.Storage().Put(r.Context(), "late", nil); !errors.Is(err, actor.ErrEnded) {
+				t.Errorf("Put after the end of an ownership = %v, want ErrEnded", err)
+			}
+			return nil
+		},
+	}.serve}.class()
+	inBubble(t, class, func(b *bubble) {
+		own := func(n uint64) {
+			b.Committer.SetOwnership(n)
+			for shard := range uint32(4) {
+				b.Host.Shards().SetOwnership(shard, n)
+			}
+			synctest.Wait()
+		}
+		waiting := b.begin("/wait", "")
+		b.Committer.Hold()
+		write := b.begin("/put?key=k", "v")
+		read := b.begin("/value?key=k", "")
+		b.Committer.FailOwnership(actor.ErrNotOwner)
+		own(0)
+		// Its batch was handed over and has no answer yet: nobody can tell.
+		b.wantErr(write, "the write under way", actor.ErrOutcomeUnknown)
+		b.wantErr(read, "the read under way", actor.ErrNotOwner)
+		b.wantErr(waiting, "the call that waits outside", actor.ErrOutcomeUnknown)
+		b.wantErr(b.begin("/value?key=k", ""), "a call without an owner", actor.ErrNotOwner)
+		b.Committer.Release()
+		gate.open()
+		synctest.Wait()
+		b.Committer.FailOwnership(nil)
+		own(2)
+		b.wantBody(b.begin("/value?key=late", ""), "what the old activation wrote", "-")
+		b.wantBody(b.begin("/put?key=k", "new"), "a write of the new owner", "")
+	})
+}
+
+func TestCallsThatDidNotBeginOutliveAnOwnership(t *testing.T) {
+	gate := newDoor()
+	var d diary
+	class := behavior{
+		start: func(context.Context, actor.State) error { d.add("start"); return nil },
+		serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
+			d.add("%s", r.URL.Path)
+			if r.URL.Path == "/hold" {
+				_ = s.BlockConcurrencyWhile(r.Context(), func(ctx context.Context) error { return gate.outside(ctx, s) })
+			}
+		},
+	}.class()
+	inBubble(t, class, func(b *bubble) {
+		holding := b.begin("/hold", "")
+		var queued []*actortest.Call
+		for i := range 4 {
+			queued = append(queued, b.begin(fmt.Sprintf("/%d", i), ""))
+		}
+		b.Committer.NextOwnership()
+		b.Host.Shards().SetOwnership(0, 2)
+		b.Host.Shards().SetOwnership(1, 2)
+		b.Host.Shards().SetOwnership(2, 2)
+		b.Host.Shards().SetOwnership(3, 2)
+		for i, c := range queued {
+			b.wantBody(c, fmt.Sprintf("call %d", i), "")
+		}
+		b.wantErr(holding, "the call that ran", actor.ErrOutcomeUnknown)
+		gate.open()
+		d.want(t, "start /hold start /0 /1 /2 /3")
+	})
+}
+
+// The end of an ownership and the answers of its batches may come in any order.
+// Whoever is told that nothing happened can rely on it, and as long as the
+// answers come first each caller is told what became of its own batch.
+func TestALossAndTheAnswersOfItsBatches(t *testing.T) {
+	// The fate of the second of three batches, and what its caller is told if the answer comes first.
+	fates := map[actortest.CommitOutcome]error{
+		actortest.Apply: nil, actortest.Reject: actor.ErrRejected,
+		actortest.UnknownApplied: actor.ErrOutcomeUnknown, actortest.UnknownDropped: actor.ErrOutcomeUnknown,
+	}
+	for fate, notify := range fates {
+		for _, answersFirst := range []bool{true, false} {
+			t.Run(fmt.Sprintf("fate %d, answers first %t", fate, answersFirst), func(t *testing.T) {
+				inBubble(t, behavior{serve: routes{"/put": put}.serve}.class(), func(b *bubble) {
+					b.Committer.Hold()
+					b.Committer.SetOutcome(loseBatch(2, fate))
+					var calls []*actortest.Call
+					for i := range 3 {
+						calls = append(calls, b.begin(fmt.Sprintf("/put?key=%d", i), "v"))
+					}
+					b.Committer.FailOwnership(actor.ErrNotOwner) // from now on nobody is let in
+					end := func() {
+						for shard := range uint32(4) {
+							b.Host.Shards().SetOwnership(shard, 0)
+						}
+						synctest.Wait()
+					}
+					answer := func() { b.Committer.Release(); synctest.Wait() }
+					if answersFirst {
+						answer()
+						end()
+						b.wantErr(calls[0], "the batch before", nil)
+						b.wantErr(calls[1], "the batch itself", notify)
+						b.wantErr(calls[2], "the batch behind", notify)
+					} else {
+						end()
+						answer()
+					}
+					for i, c := range calls {
+						there := b.stored(fmt.Sprint(i)) != "-"
+						switch err := c.Err(); {
+						case err == nil && !there:
+							t.Errorf("write %d was acknowledged and is not there", i)
+						case err != nil && !errors.Is(err, actor.ErrOutcomeUnknown) && there:
+							t.Errorf("write %d = %v, and it is there", i, err)
+						}
+					}
+				})
+			})
+		}
+	}
+}

@@ -1,0 +1,415 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// Sockets is the host's interface for local and remote gateways, which hold the client connections.
+type Sockets struct {
+	// Immutable.
+	host        *Host
+	gateways    *gateways.Registry
+	undelivered *undeliveredCloses
+	objects     *objectGateway
+}
+
+// AddGateway registers a gateway under its start number, replacing any previous one.
+func (s *Sockets) AddGateway(start uint64, gateway record.Gateway) { s.gateways.Add(start, gateway) }
+
+// RemoveGateway unregisters a gateway, unless it has been replaced. Its sockets stay open until the
+// network reports it dead.
+func (s *Sockets) RemoveGateway(start uint64, gateway record.Gateway) {
+	s.gateways.Remove(start, gateway)
+}
+
+// ObjectGateway returns the gateway for sockets that objects on this node have dialled.
+func (s *Sockets) ObjectGateway() (start uint64, gateway record.Gateway) {
+	return s.objects.start, s.objects
+}
+
+// Attach reconnects a gateway to an object after a failover or a broken link. It does not block,
+// and fails if this node cannot run the object.
+//
+// Once ownership is proved, the gateway gets FrameAttached, which lists the sockets that the object
+// does not have, then the retained frames after last, then new frames. If the proof fails, it gets
+// nothing.
+func (s *Sockets) Attach(object actor.ID, gateway uint64, sockets []actor.SocketID, last uint64) error {
+	h := s.host
+	ownership, err := h.committer.Ownership(object)
+	if err != nil {
+		return err
+	}
+	target, err := h.target(object)
+	if errors.Is(err, actor.ErrUnknownClass) { // an object without a record has no socket
+		h.committer.Prove(object, ownership, func(err error) {
+			if err == nil {
+				s.gateways.Deliver(gateway, object, record.Frame{Kind: record.FrameAttached, Except: sockets})
+			}
+		})
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for {
+		act, _, err := h.activation(target, nil)
+		if err != nil {
+			return err
+		}
+		if (attachRequest{act: act, gateway: gateway, sockets: sockets, last: last}).submit() {
+			return nil
+		}
+	}
+}
+
+// Acknowledge reports that a gateway has queued the object's retained frames up to number. It does
+// not block.
+func (s *Sockets) Acknowledge(object actor.ID, gateway, number uint64) {
+	act := s.host.activations.get(object)
+	if act == nil {
+		return // acknowledgements are cumulative, so a later one covers this one
+	}
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	act.writes.Frames.Acknowledge(gateway, number)
+}
+
+// Take is [Host.Message] for a gateway that redelivers lost messages.
+func (s *Sockets) Take(ctx context.Context, a record.InboundMessage) error {
+	h := s.host
+	if h.work.isClosing() {
+		return actor.ErrClosing
+	}
+	hold := a.Hold
+	if hold == nil && a.Socket.Gateway() == s.objects.start { // client gateways do their own accounting
+		hold = func(n int64) { h.budget.Add(membudget.Objects, n) }
+	}
+	ev := newEvent(events.Message, a.Lost)
+	ev.size, ev.charge, ev.source = int64(len(a.Message.Data)), hold, socketSource{conn: a.Socket, number: a.Number}
+	ev.body = func(ctx context.Context, ev *event) {
+		if h.shards.awaitHandover(ctx, ev) != nil {
+			return // the gateway redelivers the message
+		}
+		if a.Stale != nil && a.Stale() {
+			ev.act.mu.Lock()
+			ev.source.acked = true // suppress the acknowledgement
+			ev.act.mu.Unlock()
+			return
+		}
+		handleMessage(ctx, ev, a.Message)
+	}
+	for {
+		full, err := h.deliverStored(a.Object, ev)
+		if !errors.Is(err, actor.ErrMailboxFull) {
+			return err
+		}
+		select {
+		case <-full:
+		case <-ctx.Done():
+			return err
+		case <-h.work.closing:
+			return actor.ErrClosing
+		}
+	}
+}
+
+// CloseSocket is [Host.SocketClosed] for a gateway that redelivers lost closes. After an error the
+// close was not queued.
+func (s *Sockets) CloseSocket(c record.InboundClose) error {
+	ev := s.closeEvent(c.Object, c.Socket, c.Info, c.Cause)
+	tell := ev.body
+	ev.body = func(ctx context.Context, ev *event) {
+		if s.host.shards.awaitHandover(ctx, ev) != nil {
+			return // the gateway redelivers the close
+		}
+		if c.Stale != nil && c.Stale() {
+			ev.act.mu.Lock()
+			ev.source.acked = true // suppress FrameGone
+			ev.act.mu.Unlock()
+			return
+		}
+		tell(ctx, ev)
+	}
+	ev.caller.fail = c.Lost
+	_, err := s.host.deliverStored(c.Object, ev)
+	if errors.Is(err, actor.ErrUnknownClass) { // an object without a record has no socket
+		s.gateways.Deliver(c.Socket.Gateway(), c.Object, record.Frame{Kind: record.FrameGone, Socket: c.Socket})
+		return nil
+	}
+	return err
+}
+
+// Message queues a socket message. Sequence numbers start at 1 and have no gaps. It waits only
+// while the mailbox is full, until ctx ends. After an error the message was not queued; otherwise a
+// FrameAck confirms that it was handled.
+func (h *Host) Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, message actor.Message) error {
+	return h.sockets.Take(ctx, record.InboundMessage{
+		Object: object, Socket: socket, Number: number, Message: message,
+		Lost: func(err error) { h.sockets.closeAfterLoss(object, socket, err) },
+	})
+}
+
+// SocketClosed reports that the client's end has closed. Call it once, after the last message.
+// cause is a protocol error or nil. The gateway gets FrameGone when the close is durable.
+func (h *Host) SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) {
+	c := record.InboundClose{Object: object, Socket: socket, Info: info, Cause: cause}
+	c.Lost = func(error) { h.sockets.deferClose(object, socket, info) }
+	if err := h.sockets.CloseSocket(c); err != nil {
+		c.Lost(err)
+	}
+}
+
+// closeAfterLoss closes a socket whose message was lost, so that the client does not assume it was
+// handled.
+func (s *Sockets) closeAfterLoss(object actor.ID, socket actor.SocketID, cause error) {
+	info := actor.CloseInfo{Code: closeInternal, Reason: "the outcome of a message is unknown"}
+	if isRejection(cause) {
+		info = actor.CloseInfo{Code: closeTryLater, Reason: "a message was rejected, try again"}
+	}
+	// This happens before the activation settles, so the next one sees the socket as closed and
+	// handles none of its later messages.
+	s.deferClose(object, socket, info)
+	s.gateways.Deliver(socket.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: socket, Code: info.Code, Reason: info.Reason})
+	s.host.SocketClosed(object, socket, info, nil)
+}
+
+// closeLagging closes both ends of connections whose gateway is too far behind.
+func (s *Sockets) closeLagging(object actor.ID, conns []actor.SocketID) {
+	info := actor.CloseInfo{Code: closeTryLater, Reason: "the gateway is too far behind"}
+	for _, id := range conns {
+		s.gateways.Deliver(id.Gateway(), object, record.Frame{Kind: record.FrameClose, Socket: id, Code: info.Code, Reason: info.Reason})
+		s.host.SocketClosed(object, record.Detached(id), info, nil)
+	}
+}
+
+// deferClose saves an undelivered close for the object's next activation.
+func (s *Sockets) deferClose(object actor.ID, socket actor.SocketID, info actor.CloseInfo) {
+	s.undelivered.add(object, socket, info, func() bool {
+		_, err := s.host.committer.Ownership(object)
+		return err == nil
+	})
+}
+
+func (s *Sockets) closeEvent(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error) *event {
+	ev := newEvent(events.Close, func(error) { s.deferClose(object, socket, info) })
+	ev.source.conn = socket
+	ev.body = func(ctx context.Context, ev *event) { handleClose(ctx, ev, socket, info, cause) }
+	return ev
+}
+
+// onGatewayDead closes the sockets that active objects have lost with a gateway. Other objects find
+// out when they are activated.
+func (s *Sockets) onGatewayDead(gateway gateways.Dead) {
+	for _, act := range s.host.activations.all() {
+		act.mu.Lock()
+		lost := act.sockets.lostWith(gateway)
+		act.mu.Unlock()
+		for _, socket := range lost {
+			s.host.SocketClosed(act.target.ID, socket, gateways.LostClose(), nil)
+		}
+	}
+}
+
+// attachRequest asks to reconnect a gateway's sockets to an object. See Sockets.Attach.
+type attachRequest struct {
+	act     *activation
+	gateway uint64
+	sockets []actor.SocketID
+	last    uint64
+}
+
+// submit responds as soon as the object's sockets are loaded. It reports false if the activation
+// has ended.
+func (a attachRequest) submit() bool {
+	a.act.mu.Lock()
+	defer a.act.flushAndUnlock()
+	if a.act.lifecycle.ended {
+		return false
+	}
+	if a.act.sockets.attach(a) {
+		a.respondLocked()
+	}
+	return true
+}
+
+// respondLocked queues the response at the output gate. All earlier frames are sent before it, so
+// the set of frames that the gateway missed is exact.
+func (a attachRequest) respondLocked() {
+	act := a.act
+	act.emitLocked(gatedOutput{ev: act.systemEvent(), send: func(err error) {
+		if err != nil {
+			return
+		}
+		act.mu.Lock()
+		act.writes.Frames.Acknowledge(a.gateway, a.last)
+		missed := act.sockets.withoutEnded(act.writes.Frames.After(a.gateway, a.last), act.writes.Committed())
+		gone := act.sockets.gone(a.sockets, missed, act.writes.Committed())
+		act.mu.Unlock()
+		deliver := func(f record.Frame) { act.host.gateways.Deliver(a.gateway, act.target.ID, f) }
+		deliver(record.Frame{Kind: record.FrameAttached, Except: gone})
+		for _, f := range missed {
+			deliver(f)
+		}
+	}})
+}
+
+// handleMessage is the body of a message's event.
+func handleMessage(ctx context.Context, ev *event, message actor.Message) {
+	act, conn := ev.act, ev.source.conn
+	act.mu.Lock()
+	socket := act.sockets.byConn[conn]
+	if socket == nil || socket.visible().closed {
+		// The object has closed the socket, or the record is gone. Tell the client to stop sending.
+		if !act.lifecycle.ended {
+			act.sendFrameLocked(
+				ev, conn.Gateway(),
+				record.Frame{Kind: record.FrameClose, Socket: conn, Code: closeRestart, Reason: "the object does not know this socket"},
+			)
+		}
+		act.flushAndUnlock()
+		return
+	}
+	if ev.source.number <= socket.number {
+		act.mu.Unlock()
+		return // a duplicate
+	}
+	socket.number = ev.source.number
+	ev.source.socket = socket
+	messenger, ok := unwrapObject(act.object).(actor.SocketMessenger)
+	act.mu.Unlock()
+	if !ok {
+		return
+	}
+	if err := messenger.SocketMessage(ctx, socket.visible(), message); err != nil && !errors.Is(err, actor.ErrEnded) {
+		act.log().Warn("socket message handler failed", "socket", socket.id.String(), "error", err)
+	}
+}
+
+// handleClose is the body of a close event.
+func handleClose(ctx context.Context, ev *event, id actor.SocketID, info actor.CloseInfo, cause error) {
+	act := ev.act
+	act.mu.Lock()
+	socket := act.sockets.byConn[id]
+	if socket == nil {
+		socket = ev.source.socket
+	}
+	if socket == nil {
+		act.mu.Unlock()
+		return // already closed by the object, or resumed on another connection
+	}
+	if socket.resumedAs != nil {
+		socket.finishDrainLocked()
+		act.mu.Unlock()
+		return
+	}
+	ev.source.socket = socket
+	socket.hideLocked() // recorded with the first effect, so that an interrupted close is redelivered
+	object := unwrapObject(act.object)
+	act.mu.Unlock()
+	if errorer, ok := object.(actor.SocketErrorer); ok && cause != nil {
+		if err := errorer.SocketError(ctx, socket, cause); err != nil {
+			act.log().Warn("socket error handler failed", "socket", id.String(), "error", err)
+		}
+	}
+	if closer, ok := object.(actor.SocketCloser); ok {
+		if err := closer.SocketClose(ctx, socket, info); err != nil {
+			act.log().Warn("socket close handler failed", "socket", id.String(), "error", err)
+		}
+	}
+}
+
+// acknowledgeLocked lets the gateway forget the message of inv: with its first effect, or when
+// its handler returns without one.
+func (ev *event) acknowledgeLocked(inv *invocation) {
+	if inv.trigger != events.Message || inv.source.acked {
+		return
+	}
+	inv.source.acked = true
+	act, conn, number := ev.act, inv.source.conn, inv.source.number
+	act.emitLocked(gatedOutput{ev: ev, send: func(err error) {
+		if err != nil {
+			act.fail(inv, err)
+			return
+		}
+		act.host.events.Frames(record.FrameAck)
+		act.host.gateways.Deliver(conn.Gateway(), act.target.ID, record.Frame{Kind: record.FrameAck, Socket: conn, Number: number})
+	}})
+}
+
+// concludeLocked queues the acknowledgement of a finished message or close. If the writes are lost,
+// the gateway gets an error instead.
+func (ev *event) concludeLocked() {
+	act := ev.act
+	switch {
+	case act.lifecycle.ended:
+	case ev.kind == events.Message:
+		ev.acknowledgeLocked(ev.invocation)
+	case ev.kind == events.Close && !ev.source.acked:
+		id := ev.source.closes()
+		act.emitLocked(gatedOutput{ev: ev, send: func(err error) {
+			if err != nil {
+				act.fail(ev.invocation, err)
+				return
+			}
+			act.host.gateways.Deliver(id.Gateway(), act.target.ID, record.Frame{Kind: record.FrameGone, Socket: id})
+		}})
+	}
+}
+
+// undeliveredCloses holds socket closes until their object's next activation on this node. If the
+// shard moves, they are dropped and the gateway reports them to the new owner. The zero value is
+// empty.
+type undeliveredCloses struct {
+	mu       sync.Mutex // guards the following field; leaf lock
+	byObject map[actor.ID]map[actor.SocketID]actor.CloseInfo
+}
+
+// add saves a close. It checks owned afterwards, so that a race with forget cannot leak the entry.
+func (u *undeliveredCloses) add(object actor.ID, socket actor.SocketID, info actor.CloseInfo, owned func() bool) {
+	u.mu.Lock()
+	if u.byObject == nil {
+		u.byObject = make(map[actor.ID]map[actor.SocketID]actor.CloseInfo)
+	}
+	if u.byObject[object] == nil {
+		u.byObject[object] = make(map[actor.SocketID]actor.CloseInfo)
+	}
+	u.byObject[object][socket] = info
+	u.mu.Unlock()
+	if !owned() {
+		u.take(object)
+	}
+}
+
+// take removes and returns the closes of an object.
+func (u *undeliveredCloses) take(object actor.ID) map[actor.SocketID]actor.CloseInfo {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	closes := u.byObject[object]
+	delete(u.byObject, object)
+	return closes
+}
+
+// forget drops the closes of the matching objects.
+func (u *undeliveredCloses) forget(of func(actor.ID) bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	maps.DeleteFunc(u.byObject, func(object actor.ID, _ map[actor.SocketID]actor.CloseInfo) bool { return of(object) })
+}
+
+func (u *undeliveredCloses) count() (n int) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, closes := range u.byObject {
+		n += len(closes)
+	}
+	return n
+}

@@ -1,0 +1,278 @@
+package host
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+)
+
+// inputGate lets at most one event of an activation run. New events and events that return from a
+// yield point share one FIFO queue. It is guarded by activation.mu. The now parameters are readings
+// of runnerPool.now.
+type inputGate struct {
+	mailbox     mailbox
+	holder      *event
+	open        openEvents
+	stuck       *event // timed out but still running
+	watchdog    watchdog
+	closed      bool  // the activation has ended
+	hasAwaiters bool  // some event may be in Pending.Await; see shareEffect
+	parked      int32 // open events without a goroutine
+}
+
+// checkHolder returns an error unless ev holds the gate.
+func (g *inputGate) checkHolder(ev *event) error {
+	switch {
+	case ev.progress.finished:
+		return actor.ErrNotInHandler
+	case g.closed:
+		return actor.ErrEnded
+	case g.holder != ev || ev.progress.yielded:
+		return actor.ErrNotInHandler
+	}
+	return nil
+}
+
+// start gives the gate to the constructor's event, which keeps it even at yield points.
+func (g *inputGate) start(ev *event, now, limit time.Duration) {
+	ev.progress = eventProgress{posted: time.Now(), blockDepth: 1}
+	g.holder = ev
+	g.begin(ev, now, limit)
+}
+
+// queue adds a new event to the mailbox.
+func (g *inputGate) queue(ev *event) {
+	ev.progress = eventProgress{posted: time.Now()}
+	g.mailbox.add(ev)
+}
+
+// pushFront queues events of size zero ahead of all others.
+func (g *inputGate) pushFront(first []*event) {
+	for _, ev := range first {
+		ev.progress = eventProgress{posted: time.Now()}
+	}
+	g.mailbox.pushFront(first)
+}
+
+// next returns the first queued event if the gate is free, and otherwise nil.
+func (g *inputGate) next() *event {
+	if g.holder != nil || g.closed {
+		return nil
+	}
+	if next := g.mailbox.waiting.peek(); next != nil {
+		return *next
+	}
+	return nil
+}
+
+// grant gives the gate to the event that next returned. It wakes the event's goroutine, or reports
+// true if the event has none and the caller must run it.
+func (g *inputGate) grant(now, limit time.Duration) (begins bool) {
+	ev := g.mailbox.waiting.pop()
+	g.holder = ev
+	if ev.progress.began.IsZero() {
+		g.mailbox.began(ev)
+		g.begin(ev, now, limit)
+		return true
+	}
+	ev.progress.yielded, ev.progress.awaiting = false, false
+	g.watchdog.start(now, limit)
+	if ev.progress.parked {
+		g.unpark(ev)
+		return true
+	}
+	ev.progress.resume <- struct{}{}
+	return false
+}
+
+func (g *inputGate) begin(ev *event, now, limit time.Duration) {
+	ev.progress.began = time.Now()
+	g.open.add(ev)
+	g.watchdog.start(now, limit)
+}
+
+// release frees the gate if ev holds it, and reports whether it did.
+func (g *inputGate) release(ev *event) bool {
+	if g.holder != ev {
+		return false
+	}
+	g.holder = nil
+	g.watchdog.pause()
+	return true
+}
+
+// yield puts the holder at a yield point, and frees the gate except in BlockConcurrencyWhile.
+func (g *inputGate) yield(ev *event) {
+	ev.progress.yielded = true
+	if ev.progress.blockDepth == 0 {
+		g.release(ev)
+	}
+}
+
+// reacquire ends a yield. If resume is not nil, the event must receive from it before continuing.
+func (g *inputGate) reacquire(ev *event, now time.Duration) (resume <-chan struct{}, err error) {
+	p := &ev.progress
+	switch {
+	case g.closed:
+		return nil, actor.ErrEnded
+	case p.blockDepth > 0:
+		p.yielded = false
+		g.watchdog.restart(now)
+		return nil, nil
+	case p.finished:
+		return nil, actor.ErrNotInHandler
+	}
+	if p.resume == nil {
+		p.resume = make(chan struct{}, 1)
+	}
+	g.mailbox.wait(ev)
+	return p.resume, nil
+}
+
+// watchdogAction is the reaction to a long-running handler.
+type watchdogAction int
+
+const (
+	watchdogNone   watchdogAction = iota
+	watchdogMark                  // store a crash mark
+	watchdogReport                // store a crash mark and log the stack
+	watchdogExpire                // end the activation
+)
+
+// checkWatchdog returns the holder, its running time and the action that is due. The timer may have
+// fired for an earlier event, so ev can be nil.
+func (g *inputGate) checkWatchdog(now time.Duration) (ev *event, ran time.Duration, due watchdogAction) {
+	ev = g.holder
+	switch {
+	case ev == nil || g.closed || !g.watchdog.on:
+		return nil, 0, watchdogNone
+	case now >= g.watchdog.deadline:
+		return ev, 0, watchdogExpire
+	}
+	ran = now - g.watchdog.since
+	g.watchdog.next(now)
+	switch {
+	case ran < markAfter || ev.progress.yielded:
+		return ev, ran, watchdogNone
+	case ran < reportAfter || ev.progress.reported:
+		return ev, ran, watchdogMark
+	}
+	ev.progress.reported = true
+	return ev, ran, watchdogReport
+}
+
+// expire times out an event that is still open. A goroutine cannot be killed, so an event that is
+// running the object's code is stuck until it returns.
+func (g *inputGate) expire(ev *event) (expired, stuck bool) {
+	if g.closed || ev.progress.finished {
+		return false, false
+	}
+	if stuck = g.holder == ev && !ev.progress.yielded; stuck {
+		g.stuck = ev
+	}
+	return true, stuck
+}
+
+// finish ends an event and admits the next message of its socket.
+func (g *inputGate) finish(ev *event) (wasStuck bool) {
+	ev.progress.finished = true
+	g.open.remove(ev)
+	if !g.closed {
+		g.mailbox.ended(ev)
+	}
+	if wasStuck = g.stuck == ev; wasStuck {
+		g.stuck = nil
+	}
+	return wasStuck
+}
+
+// close shuts the gate permanently, drops the parked events, and returns the unstarted ones in
+// order.
+func (g *inputGate) close() []*event {
+	g.closed = true
+	g.watchdog.stop()
+	for ev := range g.open.all() {
+		if ev.progress.parked {
+			g.open.remove(ev)
+		}
+	}
+	return g.mailbox.takeAll()
+}
+
+// idle reports whether no event is open or queued. Tasks older than taskTimeout are ignored.
+func (g *inputGate) idle() bool {
+	keeps := func(ev *event) bool { return ev.kind != events.Task || time.Since(ev.progress.began) < taskTimeout }
+	return g.holder == nil && g.mailbox.waiting.len() == 0 && g.mailbox.sections == nil && !g.open.any(keeps)
+}
+
+// any reports whether an open event satisfies began or a queued event satisfies waits.
+func (g *inputGate) any(began, waits func(ev *event) bool) bool {
+	return g.open.any(began) || slices.ContainsFunc(g.mailbox.waiting.all(), waits) ||
+		g.mailbox.sections != nil && slices.ContainsFunc(g.mailbox.sections.held.all(), waits)
+}
+
+// failures returns functions that tell the callers of open invocations that the activation has
+// ended. Blamed invocations get the cause, the others their outcome.
+func (g *inputGate) failures(cause error, b blame, lost commitFailure) (tell []func()) {
+	for ev := range g.open.all() {
+		blamed := b.culprits.has(ev.invocation)
+		if !ev.isFirst() || blamed && !ev.reportsFailure() {
+			continue
+		}
+		fail := ev.caller.take()
+		if fail == nil {
+			continue
+		}
+		err := cause
+		if !blamed && !(b.reset && ev.kind == events.Request) {
+			err = ev.outcome(cause, lost)
+		}
+		tell = append(tell, func() { fail(err) })
+	}
+	return tell
+}
+
+// park registers an open event that waits without a goroutine.
+func (g *inputGate) park(ev *event, of *criticalSection) {
+	g.parked++
+	now := time.Now()
+	ev.progress = eventProgress{posted: now, began: now, yielded: true, parked: true, section: of}
+	g.open.add(ev)
+}
+
+// unpark undoes park, and finishes the event if it has no body to run.
+func (g *inputGate) unpark(ev *event) {
+	g.parked--
+	ev.progress.parked = false
+	if ev.body == nil {
+		ev.progress.finished = true
+		g.open.remove(ev)
+	}
+}
+
+// shareEffect attributes an effect to every event in Pending.Await: a sealed batch or, if batch is
+// 0, a side effect.
+func (g *inputGate) shareEffect(batch uint64) {
+	if !g.hasAwaiters {
+		return
+	}
+	g.hasAwaiters = false
+	for ev := range g.open.all() {
+		if !ev.progress.awaiting {
+			continue
+		}
+		g.hasAwaiters = true
+		if batch == 0 {
+			ev.escaped = true
+		} else {
+			ev.addBatch(batch)
+		}
+	}
+}
+
+// quiescent reports whether no event is open or ready to run, and no critical section is open.
+func (g *inputGate) quiescent() bool {
+	return g.holder == nil && g.open.empty() && g.mailbox.waiting.len() == 0 && (g.mailbox.sections == nil || g.mailbox.sections.inner == 0)
+}

@@ -1,0 +1,243 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/fault"
+)
+
+// outputGate is the FIFO queue of everything that could reveal a write. An output is released once
+// its batch has committed and this node is known to have owned the object after the output was
+// queued. It is guarded by activation.mu.
+type outputGate struct {
+	queue   queue[gatedOutput]
+	lost    commitFailure
+	sending bool        // a goroutine is in flushAndUnlock
+	proving int32       // outputs covered by the proof in flight; 0 if there is none
+	proved  func(error) // cached activation.onProof
+}
+
+// gatedOutput is a response, frame or call that waits for batch dep to commit.
+type gatedOutput struct {
+	dep        uint64
+	ev         *event
+	proved     bool            // ownership is proved, or the commit of dep will prove it
+	sideEffect bool            // once it is sent, the invocation can no longer be rejected
+	send       func(err error) // must not block; gets an error if the output is dropped
+}
+
+// outputAction is the next step for the first queued output.
+type outputAction int
+
+const (
+	outputWait  outputAction = iota // the queue is empty or blocked
+	outputProve                     // request an ownership proof
+	outputSend                      // send the output
+)
+
+func (g *outputGate) next(committed uint64) outputAction {
+	o := g.queue.peek()
+	switch {
+	case o == nil || o.dep > committed || g.lost.covers(o.dep):
+		return outputWait
+	case o.proved:
+		return outputSend
+	case g.proving > 0:
+		return outputWait
+	default:
+		return outputProve
+	}
+}
+
+// dequeue removes the first output, which the caller must send.
+func (g *outputGate) dequeue() gatedOutput {
+	o := g.queue.pop()
+	o.ev.escaped = o.ev.escaped || o.sideEffect
+	return o
+}
+
+// idle reports whether no output is queued or being sent.
+func (g *outputGate) idle() bool { return g.queue.len() == 0 && !g.sending }
+
+// prove starts a proof that covers all queued outputs, and returns its callback. reorder injects
+// the bug fault.ReorderOutputs.
+func (g *outputGate) prove(reorder bool) (done func(error)) {
+	g.proving = int32(g.queue.len())
+	if reorder {
+		g.queue.push(g.queue.pop())
+	}
+	return g.proved
+}
+
+// proofDone applies the result of a proof. Since prove, the queue has only been appended to or
+// permanently emptied.
+func (g *outputGate) proofDone(good bool) {
+	served := g.queue.all()
+	served = served[:min(int(g.proving), len(served))]
+	g.proving = 0
+	if good {
+		for i := range served {
+			served[i].proved = true
+		}
+	}
+}
+
+// detachFrom makes outputs depend on the previous batch, because a rollback has emptied the current
+// one and it will not be sealed.
+func (g *outputGate) detachFrom(current uint64) {
+	all := g.queue.all()
+	for i := range all {
+		if o := &all[i]; o.dep >= current {
+			o.dep, o.proved = current-1, false
+		}
+	}
+}
+
+// fence blocks the outputs that depend on batch or a later one. It reports false if they were
+// already blocked.
+func (g *outputGate) fence(cause error, batch uint64) bool {
+	if g.lost.covers(batch) {
+		return false
+	}
+	g.lost = commitFailure{cause: cause, batch: batch}
+	return true
+}
+
+// drop removes and returns the outputs that depend on failed or unsealed batches. The others may
+// still be sent, so their side effects count as escaped.
+func (g *outputGate) drop(current uint64) (dropped []gatedOutput) {
+	for _, o := range g.queue.takeAll() {
+		if g.lost.covers(o.dep) || o.dep >= current {
+			dropped = append(dropped, o)
+		} else {
+			o.ev.escaped = o.ev.escaped || o.sideEffect
+			g.queue.push(o)
+		}
+	}
+	return dropped
+}
+
+// hasSideEffects reports whether any queued output has a side effect.
+func (g *outputGate) hasSideEffects() bool {
+	return slices.ContainsFunc(g.queue.all(), func(o gatedOutput) bool { return o.sideEffect })
+}
+
+// any reports whether the event of a queued output satisfies match.
+func (g *outputGate) any(match func(ev *event) bool) bool {
+	return slices.ContainsFunc(g.queue.all(), func(o gatedOutput) bool { return match(o.ev) })
+}
+
+// commitFailure is the reason why an activation was fenced. The zero value means no failure.
+type commitFailure struct {
+	cause error
+	batch uint64 // the first failed batch; 0 if ownership was lost
+}
+
+// covers reports whether batch is the failed batch or a later one.
+func (l commitFailure) covers(batch uint64) bool { return l.cause != nil && batch >= l.batch }
+
+// emitLocked queues an output, which depends on the current batch if that has writes, and otherwise
+// on the last sealed one. The activation must not have ended, and the caller must unlock with
+// flushAndUnlock.
+func (act *activation) emitLocked(o gatedOutput) {
+	o.dep, o.proved = act.writes.Dependency()
+	o.proved = o.proved || act.host.fault.Has(fault.NoOwnershipProof)
+	act.outputs.queue.push(o)
+}
+
+// emit queues an output behind the writes made so far. It does not seal the batch, so the output
+// also waits for the writes that follow before the next yield point. sideEffect says that sending
+// it is an outgoing call.
+func (act *activation) emit(ctx context.Context, sideEffect bool, send func(err error)) error {
+	act.mu.Lock()
+	defer act.flushAndUnlock()
+	ev, err := act.holderLocked(ctx)
+	if err != nil {
+		return err
+	}
+	if ev.effects.inTransaction() {
+		return actor.ErrInTransaction
+	}
+	if sideEffect {
+		ev.beginSideEffectLocked()
+	}
+	act.emitLocked(gatedOutput{ev: ev, sideEffect: sideEffect, send: send})
+	return nil
+}
+
+// yieldUntilCommitted opens the input gate, waits for the output gate, and then runs f.
+func (act *activation) yieldUntilCommitted(ctx context.Context, sideEffect bool, f func() error) error {
+	released := make(chan error, 1)
+	err := act.emit(ctx, sideEffect, func(err error) { released <- err })
+	if err != nil {
+		return err
+	}
+	ended := act.state.Yield(ctx, func() {
+		if err = <-released; err == nil {
+			err = f()
+		}
+	})
+	return cmp.Or(ended, err)
+}
+
+// flushAndUnlock sends the outputs that are ready, releases mu, and removes a settled activation
+// from the table. Code that may have queued or unblocked an output must unlock with it. One
+// goroutine sends at a time, and releases mu around each send or proof.
+func (act *activation) flushAndUnlock() {
+	if !act.outputs.sending {
+		act.outputs.sending = true
+		for act.flushOneLocked() {
+		}
+		act.outputs.sending = false
+	}
+	removes := act.lifecycle.settle(act.outputs.idle()) && act.gate.stuck == nil && act.lifecycle.remove()
+	act.mu.Unlock()
+	if removes {
+		act.host.activations.remove(act)
+	}
+}
+
+// flushOneLocked advances the first output, and reports whether it made progress.
+func (act *activation) flushOneLocked() bool {
+	committed := act.writes.Committed()
+	if act.host.fault.Has(fault.NoOutputGate) {
+		committed = math.MaxUint64
+	}
+	switch act.outputs.next(committed) {
+	case outputSend:
+		out := act.outputs.dequeue()
+		if out.sideEffect {
+			act.gate.shareEffect(0)
+		}
+		act.mu.Unlock()
+		out.send(nil)
+		act.mu.Lock()
+	case outputProve:
+		// Only a batch sealed after the output was queued proves ownership. An earlier batch may
+		// have committed, and the shard moved, before the event began.
+		if act.outputs.proved == nil { // cached to avoid an allocation per output
+			act.outputs.proved = act.onProof
+		}
+		proved := act.outputs.prove(act.host.fault.Has(fault.ReorderOutputs))
+		act.mu.Unlock()
+		act.host.committer.Prove(act.target.ID, act.ownership, proved)
+		act.mu.Lock()
+	case outputWait:
+		return false
+	}
+	return true
+}
+
+// onProof handles the result of Committer.Prove. A failure fences the activation.
+func (act *activation) onProof(err error) {
+	act.mu.Lock()
+	act.outputs.proofDone(err == nil)
+	act.flushAndUnlock()
+	if err != nil {
+		act.fence(err, 0)
+	}
+}

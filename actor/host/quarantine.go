@@ -1,0 +1,298 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/events"
+	"github.com/holdfast-dev/holdfast/actor/fault"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+const (
+	// markAfter is how long a handler runs before it gets a crash mark. An earlier crash is not
+	// attributed to the object.
+	markAfter = 250 * time.Millisecond
+	// reportAfter is how long a handler runs before its stack is logged.
+	reportAfter = 5 * time.Second
+)
+
+// crashTracker maintains an object's quarantine state: its strikes, and a mark while a slow handler
+// runs. Changes commit one at a time, in separate batches that no output waits for. It is guarded
+// by activation.mu.
+type crashTracker struct {
+	*crashState // allocated on first use
+
+	loaded  bool // the stored record has been read
+	yielded bool // a handover has begun; set no more marks
+}
+
+type crashState struct {
+	want     record.QuarantineState // desired
+	have     record.QuarantineState // committed
+	proposed record.QuarantineState // in flight
+	saving   bool                   // a batch is in flight
+	failure  error                  // outcome of the last batch
+	fenced   bool                   // a commit has failed permanently
+	saved    condition              // saving ended
+	running  *event                 // the marked event
+}
+
+func (s *crashTracker) state() *crashState {
+	if s.crashState == nil {
+		s.crashState = new(crashState)
+	}
+	return s.crashState
+}
+
+// load sets the stored and the desired record.
+func (s *crashTracker) load(found, want record.QuarantineState) {
+	s.loaded = true
+	known := s.state()
+	known.have = found
+	known.want = want
+}
+
+// mark sets the crash mark for ev and reports whether it did. It does nothing before load, after
+// yield, or if a mark is set.
+func (s *crashTracker) mark(ev *event, p record.QuarantineState) bool {
+	if !s.loaded || s.yielded || s.state().running != nil {
+		return false
+	}
+	s.running = ev
+	s.want.Class, s.want.Name = p.Class, p.Name
+	s.want.Marked, s.want.Since = p.Marked, p.Since
+	return true
+}
+
+// unmark removes the mark of an event that has ended or yielded.
+func (s *crashTracker) unmark(ev *event) {
+	if s.crashState != nil && s.running == ev {
+		s.running = nil
+		s.want = s.want.Unmarked()
+	}
+}
+
+// yield prevents further marks and removes the current one, unless its handler is stuck.
+func (s *crashTracker) yield(stuck *event) {
+	s.yielded = true
+	if s.crashState != nil && s.running != nil && s.running != stuck {
+		s.unmark(s.running)
+	}
+}
+
+// strike adds a strike and returns the new record, unless the record cannot be stored.
+func (s *crashTracker) strike(class, name string, now time.Time) (p record.QuarantineState, counted bool) {
+	if !s.loaded || s.state().fenced {
+		return record.QuarantineState{}, false
+	}
+	s.want.Class, s.want.Name = class, name
+	s.want = s.want.WithStrike(now)
+	return s.want, true
+}
+
+func (s *crashTracker) clear() { s.state().want = record.QuarantineState{} }
+
+// dirty reports whether save should be called.
+func (s *crashTracker) dirty() bool {
+	return s.crashState != nil && !s.saving && !s.fenced && s.want != s.have
+}
+
+// save returns the record to commit. saveDone must follow before the next save.
+func (s *crashTracker) save() record.QuarantineState {
+	s.saving = true
+	s.proposed = s.want
+	return s.want
+}
+
+// saveDone handles the outcome of a commit, and reports whether the next may start immediately.
+// After a capacity error, the retry waits for the end of an event.
+func (s *crashTracker) saveDone(err error) (again bool) {
+	s.saving = false
+	s.failure = err
+	noRoom := errors.Is(err, actor.ErrOverloaded) || errors.Is(err, actor.ErrStorageFull)
+	switch {
+	case err == nil:
+		s.have = s.proposed
+	case !noRoom:
+		s.fenced = true
+	}
+	s.saved.broadcast()
+	return !noRoom
+}
+
+// stored returns a channel to wait on while a commit is in flight. Otherwise it returns an error
+// unless the desired record is durable.
+func (s *crashTracker) stored() (wait <-chan struct{}, err error) {
+	switch {
+	case s.crashState == nil:
+		return nil, nil
+	case s.saving:
+		return s.saved.waitLocked(), nil
+	case s.want == s.have:
+		return nil, nil
+	case isRejection(s.failure):
+		return nil, s.failure
+	}
+	return nil, actor.ErrRejected // none of the waiting events has run
+}
+
+// updateQuarantineState applies change and starts to commit the result.
+func (act *activation) updateQuarantineState(change func(s *crashTracker)) {
+	act.mu.Lock()
+	change(&act.crashes)
+	commit := act.saveQuarantineStateLocked()
+	act.mu.Unlock()
+	commit()
+}
+
+// saveQuarantineStateLocked returns a function, to be called without the lock, that commits the crash
+// record if it has changed. The activation does not settle before the outcome is known.
+func (act *activation) saveQuarantineStateLocked() (commit func()) {
+	if !act.crashes.dirty() {
+		return func() {}
+	}
+	act.lifecycle.hold()
+	stored := act.crashes.save()
+	return func() {
+		act.commitUnbuffered(&record.Batch{Quarantine: &stored}, func(err error) {
+			next := func() {}
+			act.mu.Lock()
+			if act.crashes.saveDone(err) {
+				next = act.saveQuarantineStateLocked()
+			}
+			act.mu.Unlock()
+			next()
+		})
+	}
+}
+
+// awaitQuarantineState waits until the quarantine state is durable or its commit has failed.
+func (act *activation) awaitQuarantineState() error {
+	for {
+		act.mu.Lock()
+		saving, err := act.crashes.stored()
+		act.mu.Unlock()
+		if saving == nil {
+			return err
+		}
+		select {
+		case <-saving:
+		case <-act.lifecycle.done:
+			return actor.ErrRejected // the cause has already been reported
+		}
+	}
+}
+
+// countFailure counts a panic or timeout toward a strike. Alarms are exempt because they have their
+// own backoff.
+func (ev *event) countFailure() {
+	act, now := ev.act, time.Now()
+	strike := ev.trigger != events.Alarm && act.host.quarantines.RecordFailure(act.target.ID, now)
+	if !strike && !act.host.fault.Has(fault.EarlyStrike) {
+		return
+	}
+	act.updateQuarantineState(func(s *crashTracker) {
+		p, counted := s.strike(act.target.Class, act.name, now)
+		if !counted {
+			return
+		}
+		reportStrikeLocked(act, p, "repeated panics or timeouts", now.UnixMilli())
+		if wait, rejected := p.Remaining(now); rejected {
+			act.host.quarantines.Add(act.target.ID, now.Add(wait))
+		}
+	})
+}
+
+func reportStrikeLocked(act *activation, p record.QuarantineState, reason string, since int64) {
+	wait, rejected := p.Remaining(time.Now())
+	act.log().Warn("object received a quarantine strike", "name", act.name, "reason", reason, "since", time.UnixMilli(since).UTC(),
+		"strikes", p.Strikes, "quarantined", rejected, "quarantine", wait)
+	act.host.events.Strike(act.class.name, rejected)
+}
+
+// QuarantineError rejects a request to an object that fails repeatedly or is suspected of crashing
+// its previous owners.
+type QuarantineError struct {
+	Wait time.Duration // remaining time in quarantine
+}
+
+// Error implements error.
+func (e *QuarantineError) Error() string {
+	return fmt.Sprintf("actor: the object is quarantined for another %v", e.Wait.Round(time.Second))
+}
+
+// Unwrap returns actor.ErrOverloaded, which makes the error a rejection.
+func (e *QuarantineError) Unwrap() error { return actor.ErrOverloaded }
+
+// Quarantined returns the quarantined and damaged objects of the owned shards.
+func (h *Host) Quarantined() ([]record.QuarantinedObject, error) {
+	all, err := h.quarantines.List(time.Now())
+	for i := range all {
+		all[i].Class = h.classes.nameOf(all[i].Class)
+	}
+	return all, err
+}
+
+// errCleared ends an activation that was started only to clear a quarantine.
+var errCleared = errors.New("actor: the quarantine is cleared")
+
+// ClearQuarantine durably resets an object's strikes, without running the code of a quarantined
+// object. It returns ErrNotOwner if another node owns the object, and ErrStuck while a timed-out
+// handler is still running.
+//
+// It also removes the mark of a damaged object, which resumes from the last write that was applied.
+func (h *Host) ClearQuarantine(ctx context.Context, target record.Target) error {
+	if err := h.clearDamage(ctx, target.ID); err != nil {
+		return err
+	}
+	for {
+		h.quarantines.Forget(target.ID)
+		outcome := make(chan error, 2) // the activation can fail while the body runs
+		ev := newEvent(events.ClearQuarantine, func(err error) { outcome <- err })
+		ev.name = target.Name
+		ev.body = func(_ context.Context, ev *event) {
+			ev.act.updateQuarantineState((*crashTracker).clear)
+			outcome <- nil
+		}
+		if _, err := h.deliver(target, ev); err != nil {
+			return err
+		}
+		var err error
+		select {
+		case err = <-outcome:
+		case <-ctx.Done():
+			return fmt.Errorf("actor: clear the quarantine of %s: %w", target.ID, context.Cause(ctx))
+		}
+		var quarantined *QuarantineError
+		switch {
+		case errors.Is(err, errCleared):
+			return nil
+		case errors.As(err, &quarantined): // raced with a starting activation; retry
+		case err != nil:
+			return err
+		default:
+			return ev.act.awaitQuarantineState()
+		}
+	}
+}
+
+// clearDamage removes the object's damage mark, if it has one.
+func (h *Host) clearDamage(ctx context.Context, object actor.ID) error {
+	if damaged, err := h.store.Damaged(object); err != nil || !damaged {
+		return err
+	}
+	if !h.committer.hasAdmin() {
+		return errAdminLevel
+	}
+	lock, err := h.lockObject(ctx, object, false)
+	if err != nil {
+		return err
+	}
+	defer lock.release()
+	defer h.alarms.retry()
+	return lock.commit(ctx, &record.Batch{Admin: record.AdminRepair})
+}

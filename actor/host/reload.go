@@ -1,0 +1,94 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+)
+
+const (
+	// reloadInterval is the time between rounds of a reload.
+	reloadInterval = 10 * time.Millisecond
+	// reloadsPerRound limits the rate to 1,000 activations per second.
+	reloadsPerRound = 10
+	// reloadGrace is how long running handlers may continue once a reload is forced.
+	reloadGrace = 10 * time.Second
+)
+
+var errReloaded = errors.New("actor: the activation ended for a reload")
+
+// Reload ends the current activations of a class whose IDs match, so that their next events run the
+// latest code. It handles up to 1,000 per second, and returns when all have ended, or with
+// ErrClosing.
+//
+// Until ctx ends, it waits for each object to become idle. It then holds back new events, gives
+// open ones 10 s, and interrupts the rest as in a failover. Queued events move to the next
+// activation in order. NoHibernate sockets are closed with 1012; others stay open.
+func (h *Host) Reload(ctx context.Context, class string, match func(actor.ID) bool) error {
+	var waiting queue[*pendingReload]
+	for _, act := range h.activations.all() {
+		if act.class.name == class && match(act.target.ID) {
+			waiting.push(&pendingReload{act: act})
+		}
+	}
+	pause := time.NewTicker(reloadInterval)
+	defer pause.Stop()
+	for waiting.len() > 0 {
+		for range min(reloadsPerRound, waiting.len()) {
+			if r := waiting.pop(); !r.tryEnd(ctx.Err() != nil) {
+				waiting.push(r)
+			}
+		}
+		select {
+		case <-pause.C:
+		case <-h.work.closing:
+			return fmt.Errorf("actor: reload objects of class %q: %w", class, actor.ErrClosing)
+		}
+	}
+	return nil
+}
+
+// Reload forces a reload of this activation, as [Host.Reload] does when its context ends. Any
+// goroutine may call it, and it does not block.
+func (s *State) Reload() {
+	work := s.act.host.work
+	_ = work.trySpawn(func() { // it fails when the node stops, which ends the activation, too
+		pause := time.NewTicker(reloadInterval)
+		defer pause.Stop()
+		for r := (pendingReload{act: s.act}); !r.tryEnd(true); {
+			select {
+			case <-pause.C:
+			case <-work.closing:
+				return
+			}
+		}
+	})
+}
+
+// pendingReload is an activation that waits to be reloaded.
+type pendingReload struct {
+	act   *activation
+	since time.Time // when the mailbox began to hold back new events, or zero
+}
+
+// tryEnd ends the activation if possible, and reports whether it has ended. force starts the grace
+// period.
+func (r *pendingReload) tryEnd(force bool) bool {
+	act := r.act
+	act.mu.Lock()
+	ready := act.gate.quiescent() && act.object != nil
+	if !act.lifecycle.ended && (ready || force) && r.since.IsZero() {
+		r.since = time.Now()
+		act.gate.mailbox.drain()
+	}
+	ended := act.lifecycle.ended
+	act.mu.Unlock()
+	if ended || !ready && (r.since.IsZero() || time.Since(r.since) < reloadGrace) {
+		return ended
+	}
+	act.end(errReloaded, nil)
+	return true
+}

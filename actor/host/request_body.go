@@ -1,0 +1,499 @@
+package host
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/netip"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/membudget"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+)
+
+// prepareBody buffers a body of up to maxBufferedBody before the event starts, so that reading it
+// is not a yield point. A larger body, or a slow one of unknown length, is streamed by a pump.
+//
+// The caller must release whole unless it posts an event, and must stop pump before its own handler
+// returns.
+func prepareBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *bufferedBody, pump *bodyPump, err error) {
+	keyed := idempotency.HasKey(r, actor.SocketID{})
+	switch {
+	case r.Body == nil || r.Body == http.NoBody || r.ContentLength == 0:
+		return nil, nil, nil
+	case keyed && r.ContentLength > maxBufferedBody:
+		return nil, nil, actor.ErrKeyedBody
+	case keyed || r.ContentLength > 0 && r.ContentLength <= maxBufferedBody:
+		whole = newBufferedBody(l, w, r)
+		return whole, nil, whole.read(r.Context(), r.Body, r.ContentLength)
+	}
+	pump = startClientPump(l, w, r)
+	data, done, err := pump.prefill(r.Context().Done())
+	if err != nil {
+		pump.stop()
+		return nil, nil, err
+	}
+	if !done {
+		return nil, pump, nil
+	}
+	pump.stop()
+	whole = newBufferedBody(l, w, r)
+	whole.adopt(data)
+	return whole, nil, nil
+}
+
+func newBufferedBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *bufferedBody {
+	return &bufferedBody{budget: l, client: requestmeta.ClientIP(r.Context()), conn: http.NewResponseController(w)}
+}
+
+// prepareCallBody is prepareBody for an object call. It streams a body of unknown length
+// immediately, because the stub's later calls wait for this one. A body with an idempotency key is
+// always buffered.
+func prepareCallBody(l *membudget.Budget, w http.ResponseWriter, r *http.Request) (whole *bufferedBody, pump *bodyPump, err error) {
+	if r.Body != nil && r.Body != http.NoBody && (r.ContentLength < 0 || r.ContentLength > maxBufferedBody) &&
+		!idempotency.HasKey(r, actor.SocketID{}) {
+		return nil, startClientPump(l, w, r), nil
+	}
+	return prepareBody(l, w, r)
+}
+
+func bodyError(err error) error {
+	var tooLarge *http.MaxBytesError
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return actor.ErrBodyTimeout
+	case errors.As(err, &tooLarge):
+		return err
+	default:
+		return fmt.Errorf("%w: %w", actor.ErrBody, err)
+	}
+}
+
+// bodyPump reads a body into a bounded buffer on a goroutine of its own.
+type bodyPump struct {
+	// Immutable.
+	body io.ReadCloser
+	conn *http.ResponseController // of the client's connection; nil for a body that an object made
+	done chan struct{}            // closed when the goroutine has ended
+	// account is charged for the buffer; its eviction fails the read. It is nil for local object
+	// calls.
+	account *membudget.Account
+
+	mu     sync.Mutex // guards the following fields
+	data   []byte     // buffered bytes
+	err    error      // follows data; io.EOF at the end
+	closed bool       // stop was called
+	change condition
+}
+
+func startPump(body io.ReadCloser, conn *http.ResponseController) *bodyPump {
+	p := &bodyPump{body: body, conn: conn, done: make(chan struct{})}
+	go p.run()
+	return p
+}
+
+// startClientPump starts to read the body of a request from the network.
+func startClientPump(l *membudget.Budget, w http.ResponseWriter, r *http.Request) *bodyPump {
+	p := &bodyPump{body: r.Body, conn: http.NewResponseController(w), done: make(chan struct{})}
+	p.account = l.Open(membudget.Bodies, requestmeta.ClientIP(r.Context()), func() { _ = p.conn.SetReadDeadline(time.Now()) })
+	go p.run()
+	return p
+}
+
+// countLocked reports a change in the buffer's size to the memory budget.
+func (p *bodyPump) countLocked(change int) {
+	if p.account != nil && !p.closed {
+		p.account.Add(int64(change))
+	}
+}
+
+func (p *bodyPump) run() {
+	defer close(p.done)
+	buf := make([]byte, firstBodyBytes)
+	for {
+		n, err := p.body.Read(buf)
+		p.mu.Lock()
+		p.data = append(p.data, buf[:n]...)
+		p.countLocked(n)
+		if n == firstBodyBytes {
+			buf = make([]byte, firstBodyBytes*bodyGrowth)
+		}
+		if err != nil {
+			p.err = err
+		}
+		p.change.broadcast()
+		for len(p.data) >= maxBufferedBody && !p.closed {
+			wait := p.change.waitLocked()
+			p.mu.Unlock()
+			<-wait
+			p.mu.Lock()
+		}
+		stop := p.closed || p.err != nil
+		p.mu.Unlock()
+		if stop {
+			return
+		}
+	}
+}
+
+// stop ends the pump. It interrupts a read from a client with a deadline, which makes the
+// connection unusable, and waits for the goroutine. A body supplied by an object is only closed.
+func (p *bodyPump) stop() {
+	p.mu.Lock()
+	p.countLocked(-len(p.data))
+	p.closed, p.data = true, nil
+	p.change.broadcast()
+	ended := p.err != nil
+	p.mu.Unlock()
+	if ended {
+		return
+	}
+	if p.conn != nil && p.conn.SetReadDeadline(time.Now()) == nil {
+		<-p.done
+		return
+	}
+	_ = p.body.Close()
+}
+
+// prefill waits until the body is complete (done), fills the buffer, or stalls.
+func (p *bodyPump) prefill(left <-chan struct{}) (whole []byte, done bool, err error) {
+	silence := time.NewTimer(bodyStallTimeout)
+	defer silence.Stop()
+	timeout := time.NewTimer(bodyTimeout)
+	defer timeout.Stop()
+	for {
+		p.mu.Lock()
+		switch {
+		case errors.Is(p.err, io.EOF):
+			defer p.mu.Unlock()
+			return p.data, true, nil
+		case p.err != nil:
+			defer p.mu.Unlock()
+			return nil, false, bodyError(p.err)
+		case len(p.data) >= maxBufferedBody:
+			defer p.mu.Unlock()
+			return nil, false, nil
+		}
+		change := p.change.waitLocked()
+		p.mu.Unlock()
+		select {
+		case <-change:
+			silence.Reset(bodyStallTimeout)
+		case <-silence.C:
+			return nil, false, nil
+		case <-timeout.C:
+			return nil, false, nil
+		case <-left:
+			return nil, false, actor.ErrCallerLeft
+		}
+	}
+}
+
+// tryRead reads buffered bytes. If there are none yet, it returns a channel to wait on.
+func (p *bodyPump) tryRead(buf []byte) (n int, more <-chan struct{}, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.closed:
+		return 0, nil, actor.ErrCallerLeft
+	case len(p.data) > 0:
+		n = copy(buf, p.data)
+		p.data = p.data[n:]
+		p.countLocked(-n)
+		p.change.broadcast()
+		return n, nil, nil
+	case p.err != nil:
+		return 0, nil, p.err
+	}
+	return 0, p.change.waitLocked(), nil
+}
+
+// streamedBody is a body that a handler reads while it arrives.
+type streamedBody struct {
+	act  *activation
+	ctx  context.Context
+	pump *bodyPump
+}
+
+// Read opens the gate while it waits for the client.
+func (b *streamedBody) Read(p []byte) (int, error) {
+	n, more, err := b.pump.tryRead(p)
+	if more == nil {
+		return n, err
+	}
+	ev, err := b.act.yield(b.ctx)
+	if err != nil {
+		return 0, err
+	}
+	for more != nil {
+		select {
+		case <-more:
+		case <-b.act.lifecycle.done:
+			return 0, actor.ErrEnded
+		}
+		n, more, err = b.pump.tryRead(p)
+	}
+	if back := ev.reacquire(); back != nil {
+		return 0, back
+	}
+	return n, err
+}
+
+// Close implements io.Closer. Unread data is discarded when the request ends.
+func (b *streamedBody) Close() error { return nil }
+
+func wholeBody(whole []byte) io.ReadCloser {
+	if len(whole) == 0 {
+		return http.NoBody
+	}
+	return io.NopCloser(bytes.NewReader(whole))
+}
+
+// pumpReader reads from a bodyPump without using the input gate.
+type pumpReader struct {
+	pump *bodyPump
+}
+
+// Read implements io.Reader.
+func (b *pumpReader) Read(p []byte) (int, error) {
+	for {
+		n, more, err := b.pump.tryRead(p)
+		if more == nil {
+			return n, err
+		}
+		<-more
+	}
+}
+
+// Close implements io.Closer. The call stops the pump at its end.
+func (b *pumpReader) Close() error { return nil }
+
+// BodyOf returns the body of a handler's request for use without the input gate. A buffered body is
+// returned whole. Otherwise any one goroutine may read the stream until the handler returns.
+func BodyOf(r *http.Request) (whole []byte, stream io.ReadCloser, err error) {
+	if streamed, ok := r.Body.(*streamedBody); ok {
+		return nil, &pumpReader{streamed.pump}, nil
+	}
+	if r.Body == http.NoBody {
+		return nil, nil, nil
+	}
+	whole, err = io.ReadAll(r.Body)
+	return whole, nil, err
+}
+
+const (
+	// firstBodyBytes is the initial buffer size. Bodies up to this size are not charged to the
+	// memory budget.
+	firstBodyBytes = 4 << 10
+	// bodyGrowth is the buffer's growth factor.
+	bodyGrowth = 8
+	// The deadline for buffering a body is bodyGrace plus one second per bodyRate bytes received.
+	bodyGrace = 5 * time.Second
+	bodyRate  = 1 << 10
+)
+
+// errBodyEvicted rejects a request whose body was dropped to free memory.
+var errBodyEvicted = fmt.Errorf(
+	"%w: request body dropped: the memory budget is exhausted and this client is the largest consumer", actor.ErrOverloaded,
+)
+
+// errResponseEvicted fails a request whose handler has already started.
+var errResponseEvicted = fmt.Errorf(
+	"%w: response dropped: the memory budget is exhausted and this client is the largest consumer",
+	actor.ErrOutcomeUnknown,
+)
+
+// bufferedBody holds a request body from its first byte until the event ends. If the memory budget
+// evicts it, the request is rejected, or loses its response if the handler has started.
+type bufferedBody struct {
+	// Immutable.
+	budget *membudget.Budget
+	client netip.Addr
+	conn   *http.ResponseController // nil for a local object call
+
+	mu          sync.Mutex // guards the following fields
+	data        []byte
+	account     *membudget.Account // nil if the body is small or released
+	pipe        *responsePipe      // nil while the body arrives
+	started     bool               // the event has begun
+	evicted     bool               // evicted before the event began
+	objectBytes int64              // bytes charged to membudget.Objects
+}
+
+// objectBody wraps the body of a local object call. It returns nil for an empty body.
+func objectBody(l *membudget.Budget, whole []byte) *bufferedBody {
+	if len(whole) == 0 {
+		return nil
+	}
+	b := &bufferedBody{budget: l, data: whole, objectBytes: int64(len(whole))}
+	l.Add(membudget.Objects, b.objectBytes)
+	return b
+}
+
+// evict is the memory budget's callback.
+func (b *bufferedBody) evict() {
+	b.mu.Lock()
+	a, runs := b.pipe, b.started
+	b.evicted = b.evicted || !runs
+	if a != nil && !runs {
+		b.releaseLocked()
+	}
+	b.mu.Unlock()
+	switch {
+	case a == nil:
+		_ = b.conn.SetReadDeadline(time.Now()) // the reader releases the memory
+	case runs:
+		a.evict()
+	default:
+		a.fail(errBodyEvicted)
+	}
+}
+
+// adopt takes over a body that has already been read.
+func (b *bufferedBody) adopt(data []byte) {
+	b.data = data
+	if len(data) > firstBodyBytes {
+		b.account = b.budget.Open(membudget.Bodies, b.client, b.evict)
+		b.account.Add(int64(cap(data)))
+	}
+}
+
+// release frees the body and its share of the memory budget.
+func (b *bufferedBody) release() {
+	if b == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.releaseLocked()
+}
+
+func (b *bufferedBody) releaseLocked() {
+	b.data = nil
+	b.budget.Add(membudget.Objects, -b.objectBytes)
+	b.objectBytes = 0
+	if b.account != nil {
+		b.account.Close()
+		b.account = nil
+	}
+}
+
+func (b *bufferedBody) bytes() []byte {
+	if b == nil {
+		return nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.data
+}
+
+// setResponse registers the pipe that fails if the body is evicted.
+func (b *bufferedBody) setResponse(a *responsePipe) {
+	if b == nil {
+		return
+	}
+	b.mu.Lock()
+	b.pipe = a
+	gone := b.evicted
+	b.mu.Unlock()
+	if gone {
+		a.fail(errBodyEvicted)
+	}
+}
+
+// begin hands the body to the handler. ok is false if an eviction has already rejected the request.
+func (b *bufferedBody) begin() (data []byte, ok bool) {
+	if b == nil {
+		return nil, true
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.started = !b.evicted
+	return b.data, b.started
+}
+
+// read buffers the whole body. The buffer grows with the bytes received, not with the announced
+// length. A negative length means unknown, up to maxBufferedBody.
+func (b *bufferedBody) read(ctx context.Context, src io.Reader, length int64) error {
+	size := length
+	if length < 0 {
+		size = maxBufferedBody + 1
+	}
+	buf := make([]byte, 0, min(size, firstBodyBytes))
+	until := time.Now().Add(bodyGrace)
+	// In-memory requests do not support deadlines, and need none.
+	timed := b.conn.SetReadDeadline(until) == nil
+	for {
+		n, err := src.Read(buf[len(buf):cap(buf)])
+		buf = buf[:len(buf)+n]
+		switch {
+		case errors.Is(err, io.EOF) && (length < 0 || int64(len(buf)) == length), int64(len(buf)) == length:
+			if timed {
+				_ = b.conn.SetReadDeadline(time.Time{})
+			}
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			b.data = buf
+			return nil
+		case err != nil:
+			// Leave an expired deadline in place, so that the server does not wait for the rest of
+			// the body.
+			return b.failure(err)
+		case length < 0 && len(buf) > maxBufferedBody:
+			return actor.ErrKeyedBody
+		}
+		until = until.Add(time.Duration(n) * time.Second / bodyRate)
+		if len(buf) == cap(buf) {
+			began := time.Now()
+			larger := make([]byte, len(buf), b.grow(ctx, len(buf), int(size)))
+			buf = larger[:copy(larger, buf)]
+			until = until.Add(time.Since(began)) // waiting for memory does not count against the client
+		}
+		if timed {
+			_ = b.conn.SetReadDeadline(until)
+		}
+		if b.isEvicted() { // the line above may have overwritten the deadline set by evict
+			return errBodyEvicted
+		}
+	}
+}
+
+func (b *bufferedBody) isEvicted() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.evicted
+}
+
+// grow waits for the memory budget, charges the next buffer and returns its size.
+func (b *bufferedBody) grow(ctx context.Context, from, size int) int {
+	to := min(from*bodyGrowth, size)
+	b.mu.Lock()
+	if b.account == nil {
+		b.account = b.budget.Open(membudget.Bodies, b.client, b.evict)
+		from = 0
+	}
+	account := b.account
+	b.mu.Unlock()
+	account.Wait(ctx)
+	account.Add(int64(to - from))
+	return to
+}
+
+func (b *bufferedBody) failure(err error) error {
+	if b.isEvicted() {
+		return errBodyEvicted
+	}
+	if errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	return bodyError(err)
+}

@@ -1,0 +1,283 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/idempotency"
+	"github.com/holdfast-dev/holdfast/actor/record"
+	"github.com/holdfast-dev/holdfast/actor/requestmeta"
+)
+
+// responseWriter is the http.ResponseWriter of a handler. It buffers the response and passes it to
+// the output gate on Flush, when the buffer is full, or when the handler returns.
+type responseWriter struct {
+	// Immutable.
+	act     *activation
+	ev      *event
+	ctx     context.Context
+	pipe    *responsePipe
+	upgrade actor.SocketID // non-zero for a WebSocket upgrade
+	session record.Session // zero if the client has no session
+	head    bool           // the request's method is HEAD
+
+	// Touched only by the event.
+	header   http.Header
+	status   int         // 0 = WriteHeader was not called
+	sent     http.Header // the header as it was when WriteHeader was called
+	buffer   []byte
+	headSent bool
+	accepted bool // the upgrade was accepted
+}
+
+func (w *responseWriter) Header() http.Header { return w.header }
+
+func (w *responseWriter) began() bool { return w.status != 0 }
+
+// WriteHeader fixes status and header. Informational statuses are ignored.
+func (w *responseWriter) WriteHeader(status int) {
+	if w.status != 0 || w.accepted || (status >= 100 && status < 200) {
+		return
+	}
+	if status < 200 || status > 999 {
+		status = http.StatusInternalServerError
+	}
+	w.status, w.sent = status, w.header.Clone()
+	requestmeta.DropReservedHeaders(w.sent)
+}
+
+// Write buffers p, first flushing earlier data if the buffer would overflow. That flush yields if
+// the caller is slow. A single Write is never split.
+func (w *responseWriter) Write(p []byte) (int, error) {
+	w.act.mu.Lock()
+	ev, err := w.act.holderLocked(w.ctx)
+	limit := responseBufferBytes
+	if w.act.writes.Unsealed() { // a flush would split the handler's writes into two batches
+		limit = actor.MaxBatchBytes
+	}
+	w.act.mu.Unlock()
+	switch {
+	case err != nil:
+		return 0, err
+	case w.accepted:
+		return 0, http.ErrHijacked
+	}
+	w.WriteHeader(http.StatusOK)
+	if !bodyAllowed(w.status) {
+		return 0, http.ErrBodyNotAllowed
+	}
+	if ev.key != nil && len(w.buffer)+len(p) > idempotency.MaxResponseBytes {
+		return 0, w.tooLarge()
+	}
+	over := len(w.buffer) > 0 && len(w.buffer)+len(p) > limit
+	if over && ev.key == nil && !ev.effects.inTransaction() { // a transaction keeps its batch open
+		if err := w.FlushError(); err != nil {
+			return 0, err
+		}
+	}
+	w.buffer = append(w.buffer, p...)
+	return len(p), nil
+}
+
+// Flush implements http.Flusher.
+func (w *responseWriter) Flush() { _ = w.FlushError() }
+
+// FlushError seals the batch and passes the buffered response to the output gate.
+func (w *responseWriter) FlushError() error {
+	w.act.mu.Lock()
+	ev, err := w.act.holderLocked(w.ctx)
+	if err == nil && ev.effects.inTransaction() {
+		err = actor.ErrInTransaction
+	}
+	w.act.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	w.WriteHeader(http.StatusOK)
+	if ev.key != nil {
+		return nil // an idempotent response is sent whole or not at all
+	}
+	if err := w.awaitRoom(len(w.buffer)); err != nil {
+		return err
+	}
+	w.emit(false)
+	w.act.seal(w.ev)
+	return nil
+}
+
+// awaitRoom applies backpressure: it yields until the pipe accepts n more bytes.
+func (w *responseWriter) awaitRoom(n int) error {
+	full := w.pipe.reserve(n)
+	if full == nil {
+		return nil
+	}
+	ev, err := w.act.yield(w.ctx)
+	if err != nil {
+		return err
+	}
+	for full != nil {
+		select {
+		case <-full:
+		case <-w.act.lifecycle.done:
+			return actor.ErrEnded
+		}
+		full = w.pipe.reserve(n)
+	}
+	return ev.reacquire()
+}
+
+// finish emits the rest of the response after the handler has returned.
+func (w *responseWriter) finish() {
+	if w.accepted {
+		return
+	}
+	w.WriteHeader(http.StatusOK)
+	framed := w.sent.Get("Content-Length") != "" || w.sent.Get("Transfer-Encoding") != ""
+	if !w.headSent && !w.head && bodyAllowed(w.status) && !framed && len(w.trailer()) == 0 {
+		w.sent.Set("Content-Length", strconv.Itoa(len(w.buffer)))
+	}
+	if w.ev.key != nil && headerBytes(w.header)+headerBytes(w.sent) > idempotency.MaxHeaderBytes {
+		_ = w.tooLarge() // also fails the request
+		return
+	}
+	w.emit(true)
+}
+
+func (w *responseWriter) emit(end bool) {
+	p := responseChunk{body: w.buffer, end: end}
+	if !w.headSent {
+		p.status, p.header = w.status, w.sent
+		w.headSent = true
+		if end {
+			maps.Copy(p.header, w.trailer())
+		}
+	} else if end {
+		p.header = w.trailer()
+	}
+	w.buffer = nil
+	w.act.mu.Lock()
+	defer w.act.flushAndUnlock()
+	if w.act.lifecycle.ended {
+		return // the request has already been failed
+	}
+	switch {
+	case !end || w.ev.key == nil:
+	case p.status == http.StatusServiceUnavailable && !w.ev.applied && !w.act.writes.ChangesObject():
+		w.act.writes.ReleaseRequest(w.ev.key.Text) // 503 tells the client to retry
+	default:
+		kept := idempotency.Response{Status: p.status, Header: p.header, Body: p.body}
+		w.act.writes.CompleteRequest(w.ev.key.Text, kept.Append(nil))
+	}
+	w.act.emitLocked(gatedOutput{ev: w.ev, send: func(err error) { w.release(p, err) }})
+}
+
+// abort fails the response of a handler that has panicked with http.ErrAbortHandler. Its writes
+// are committed and the activation continues. abort reports false if the panic has interrupted
+// something that must run to its end.
+func (w *responseWriter) abort() bool {
+	act, ev := w.act, w.ev
+	act.mu.Lock()
+	defer act.flushAndUnlock()
+	if act.gate.checkHolder(ev) != nil || ev.progress.blockDepth > 0 || w.accepted {
+		return false
+	}
+	if ev.key != nil {
+		act.writes.AbortRequest(ev.key.Text)
+	}
+	failure := act.fault("handler aborted its response", http.ErrAbortHandler.Error(), "")
+	act.emitLocked(gatedOutput{ev: ev, send: func(err error) { w.pipe.fail(cmp.Or(err, failure)) }})
+	return true
+}
+
+func (w *responseWriter) release(p responseChunk, err error) {
+	if err != nil {
+		w.pipe.fail(err)
+		return
+	}
+	w.pipe.push(p)
+}
+
+// acceptLocked queues the 101 response. session is "new", "resumed" or empty.
+func (w *responseWriter) acceptLocked(protocol, session string) {
+	w.accepted, w.status = true, http.StatusSwitchingProtocols
+	header := w.header.Clone()
+	requestmeta.DropReservedHeaders(header)
+	if session != "" {
+		header.Set(actor.SessionHeader, session)
+	}
+	if protocol != "" {
+		header.Set("Sec-Websocket-Protocol", protocol)
+	}
+	p := responseChunk{status: w.status, header: header, end: true, upgrade: true}
+	w.act.emitLocked(gatedOutput{ev: w.ev, send: func(err error) { w.release(p, err) }})
+}
+
+func (w *responseWriter) trailer() http.Header {
+	trailer := trailerOf(w.sent, w.header)
+	requestmeta.DropReservedHeaders(trailer)
+	return trailer
+}
+
+// trailerOf returns the fields of header that sent declares as trailers or that have
+// http.TrailerPrefix.
+func trailerOf(sent, header http.Header) http.Header {
+	trailer := make(http.Header)
+	for _, declared := range sent.Values("Trailer") {
+		for key := range strings.SplitSeq(declared, ",") {
+			key = http.CanonicalHeaderKey(strings.TrimSpace(key))
+			if values, ok := header[key]; ok {
+				trailer[key] = values
+			}
+		}
+	}
+	for key, values := range header {
+		if strings.HasPrefix(key, http.TrailerPrefix) {
+			trailer[key] = values
+		}
+	}
+	return trailer
+}
+
+func bodyAllowed(status int) bool {
+	return status >= 200 && status != http.StatusNoContent && status != http.StatusNotModified
+}
+
+// serve is the body of a request event.
+func (w *responseWriter) serve(r *http.Request, pump *bodyPump) {
+	whole, ok := w.ev.requestBody.begin()
+	if !ok || !w.claimKey() {
+		return
+	}
+	r = r.WithContext(w.ctx)
+	r.Body = wholeBody(whole)
+	if pump != nil {
+		if pump.conn == nil {
+			defer pump.stop() // a local object call has no Dispatch to stop it
+		}
+		r.Body = &streamedBody{act: w.act, ctx: w.ctx, pump: pump}
+	}
+	if w.resume(r) {
+		return
+	}
+	defer func() {
+		if p := recover(); p != nil && (p != http.ErrAbortHandler || !w.abort()) { //nolint:errorlint // as net/http compares it
+			panic(p)
+		}
+	}()
+	w.act.object.ServeHTTP(w, r)
+	w.finish()
+}
+
+// WhenCallerLeaves calls f when the caller has disconnected or received the whole response, so that
+// a handler can stop an endless stream. f must not block, and may be called more than once. It
+// replaces any earlier callback.
+func WhenCallerLeaves(w http.ResponseWriter, f func()) {
+	if w, ok := w.(*responseWriter); ok {
+		w.pipe.onLeave(f)
+	}
+}

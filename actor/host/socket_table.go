@@ -1,0 +1,205 @@
+package host
+
+import (
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/internal/gateways"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// socketTable holds the accepted and dialled sockets of an activation. It allocates nothing while
+// empty, and is guarded by activation.mu.
+type socketTable struct {
+	list       []*Socket // in the order in which they were accepted
+	byConn     map[actor.SocketID]*Socket
+	bySession  map[record.Session]*Socket
+	perGateway map[uint64]int // socket count per gateway
+	closing    []closingConn  // closes that may not have committed yet
+
+	loaded    bool            // the stored sockets have been loaded
+	attaching []attachRequest // requests that wait for loaded
+
+	dialled []*ClientSocket // open sockets to other objects
+}
+
+// closingConn is a closed connection and the batch that records the close.
+type closingConn struct {
+	id    actor.SocketID
+	batch uint64
+}
+
+func (t *socketTable) len() int { return len(t.list) }
+
+// draining reports whether a superseded connection may still deliver messages.
+func (t *socketTable) draining() bool { return len(t.byConn) > len(t.list) }
+
+func (t *socketTable) add(s *Socket) {
+	t.list = append(t.list, s)
+	t.link(s)
+}
+
+// index makes s the receiver of its connection's messages.
+func (t *socketTable) index(s *Socket) {
+	if t.byConn == nil {
+		t.byConn, t.perGateway = make(map[actor.SocketID]*Socket), make(map[uint64]int)
+	}
+	t.byConn[s.conn] = s
+}
+
+// link indexes an open socket by connection, gateway and session.
+func (t *socketTable) link(s *Socket) {
+	t.index(s)
+	t.perGateway[s.conn.Gateway()]++
+	if s.session == (record.Session{}) {
+		return
+	}
+	if t.bySession == nil {
+		t.bySession = make(map[record.Session]*Socket)
+	}
+	t.bySession[s.session] = s
+}
+
+// unlink is the opposite of link.
+func (t *socketTable) unlink(s *Socket) {
+	delete(t.byConn, s.conn)
+	if t.perGateway[s.conn.Gateway()]--; t.perGateway[s.conn.Gateway()] == 0 {
+		delete(t.perGateway, s.conn.Gateway())
+	}
+	if t.bySession[s.session] == s {
+		delete(t.bySession, s.session)
+	}
+}
+
+func (t *socketTable) remove(s *Socket) {
+	i := slices.Index(t.list, s)
+	if i < 0 {
+		return
+	}
+	t.list = slices.Delete(t.list, i, i+1)
+	t.unlink(s)
+}
+
+// markClosing records that batch closes a connection, and prunes committed entries.
+func (t *socketTable) markClosing(id actor.SocketID, batch, committed uint64) {
+	done := 0
+	for done < len(t.closing) && t.closing[done].batch <= committed {
+		done++
+	}
+	t.closing = append(t.closing[done:], closingConn{id, batch})
+}
+
+// unrecorded is the batch number of a close that is not in a batch yet.
+const unrecorded = math.MaxUint64
+
+// setClosingBatch assigns a batch to the latest close of a connection.
+func (t *socketTable) setClosingBatch(id actor.SocketID, batch uint64) {
+	for i, d := range slices.Backward(t.closing) {
+		if d.id == id {
+			t.closing[i].batch = batch
+			return
+		}
+	}
+}
+
+// isClosing reports whether a connection has an uncommitted close, which may still be lost.
+func (t *socketTable) isClosing(id actor.SocketID, committed uint64) bool {
+	return slices.ContainsFunc(t.closing, func(d closingConn) bool { return d.id == id && d.batch > committed })
+}
+
+// gateways returns the start numbers of the gateways that hold the object's sockets.
+func (t *socketTable) gateways() []uint64 {
+	if len(t.perGateway) == 0 {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(t.perGateway))
+}
+
+// atGateway returns the sockets at a gateway.
+func (t *socketTable) atGateway(gateway uint64) (all []*Socket) {
+	if t.perGateway[gateway] == 0 {
+		return nil
+	}
+	for _, s := range t.list {
+		if s.conn.Gateway() == gateway {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// lostWith returns the sockets that are lost with a gateway.
+func (t *socketTable) lostWith(gateway gateways.Dead) (lost []actor.SocketID) {
+	for _, s := range t.atGateway(gateway.Start) {
+		if gateway.SessionsExpired || s.session == (record.Session{}) {
+			lost = append(lost, s.conn)
+		}
+	}
+	return lost
+}
+
+// rebind sets a socket's session, connection and sequence number, and returns the change to store.
+func (t *socketTable) rebind(s *Socket, session record.Session, conn actor.SocketID, number uint64) record.SocketChange {
+	t.unlink(s)
+	s.session = session
+	s.conn = conn
+	s.number, s.recorded = number, min(s.recorded, number)
+	t.link(s)
+	return record.SocketChange{Op: record.SocketSession, Socket: s.id, Session: session, Conn: conn, Number: s.recorded}
+}
+
+// gone returns the connections that the object does not have, except those whose close is
+// uncommitted or is among the frames in follow.
+func (t *socketTable) gone(conns []actor.SocketID, follow []record.Frame, committed uint64) (gone []actor.SocketID) {
+	for _, id := range conns {
+		closes := func(f record.Frame) bool { return f.Kind == record.FrameClose && f.Socket == id }
+		if t.byConn[id] == nil && !slices.ContainsFunc(follow, closes) && !t.isClosing(id, committed) {
+			gone = append(gone, id)
+		}
+	}
+	return gone
+}
+
+// withoutEnded removes the FrameOpen of sockets that the gateway has already closed. Replaying one
+// would make the gateway close it and attach again, in an endless loop.
+func (t *socketTable) withoutEnded(missed []record.Frame, committed uint64) []record.Frame {
+	var opened []actor.SocketID
+	for _, f := range missed {
+		if f.Kind == record.FrameOpen {
+			opened = append(opened, f.Socket)
+		}
+	}
+	ended := t.gone(opened, missed, committed)
+	return slices.DeleteFunc(missed, func(f record.Frame) bool { return f.Kind == record.FrameOpen && slices.Contains(ended, f.Socket) })
+}
+
+// attach reports whether the sockets are loaded, and otherwise queues the request.
+func (t *socketTable) attach(a attachRequest) (now bool) {
+	if !t.loaded {
+		t.attaching = append(t.attaching, a)
+	}
+	return t.loaded
+}
+
+// load marks the sockets as loaded and returns the queued requests.
+func (t *socketTable) load() []attachRequest {
+	waiting := t.attaching
+	t.loaded, t.attaching = true, nil
+	return waiting
+}
+
+func (t *socketTable) removeDialled(c *ClientSocket) {
+	t.dialled = slices.DeleteFunc(t.dialled, func(other *ClientSocket) bool { return other == c })
+}
+
+func (t *socketTable) takeDialled() []*ClientSocket {
+	all := t.dialled
+	t.dialled = nil
+	return all
+}
+
+func (t *socketTable) anyTransient() bool {
+	return slices.ContainsFunc(t.list, func(s *Socket) bool { return s.transient })
+}

@@ -1,0 +1,151 @@
+package host
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/holdfast-dev/holdfast/actor"
+	"github.com/holdfast-dev/holdfast/actor/record"
+)
+
+// Pages is the page storage in which package sqlite keeps an object's database. Pages share
+// batches, transactions and DeleteAll with the object's keys.
+type Pages struct {
+	act *activation
+}
+
+// Page is a page with its number.
+type Page struct {
+	Number uint32 // at most record.MaxPageNumber
+	Data   []byte // at most record.MaxPageBytes; nil removes the page
+}
+
+// Pages returns the object's pages.
+func (s *State) Pages() Pages { return Pages{s.act} }
+
+// Undone returns a counter that changes whenever a rollback or DeleteAll reverts pages. A page
+// cache must check it before use.
+func (p Pages) Undone(ctx context.Context) (uint32, error) {
+	p.act.mu.Lock()
+	defer p.act.mu.Unlock()
+	if _, err := p.act.holderLocked(ctx); err != nil {
+		return 0, err
+	}
+	return p.act.writes.PageRollbacks(), nil
+}
+
+// Read returns a page, or nil if it does not exist. The caller must not modify it.
+func (p Pages) Read(ctx context.Context, number uint32) ([]byte, error) {
+	if number > record.MaxPageNumber {
+		return nil, fmt.Errorf("actor: page number %d exceeds the limit of %d", number, record.MaxPageNumber)
+	}
+	act := p.act
+	act.mu.Lock()
+	_, err := act.holderLocked(ctx)
+	if err != nil {
+		act.mu.Unlock()
+		return nil, err
+	}
+	number = act.writes.StoredPage(number)
+	page, known := act.writes.Page(number)
+	act.mu.Unlock()
+	if known {
+		return page, nil
+	}
+	act.host.events.PageRead()
+	page, err = act.host.store.Page(act.target.ID, number) // as in getTagged
+	return page, act.storageFailed(err)
+}
+
+// Write stores all the pages or, on error, none. It retains their data, which the caller must not
+// modify afterwards. It may return ErrBatchTooLarge.
+func (p Pages) Write(ctx context.Context, pages []Page) error {
+	act := p.act
+	if !act.host.committer.hasPages() {
+		return act.storageFailed(actor.ErrSQLFeatureLevel)
+	}
+	before := make([][]byte, len(pages)) // read without the lock
+	for i, page := range pages {
+		var err error
+		if before[i], err = p.Read(ctx, page.Number); err != nil {
+			return err
+		}
+		if len(page.Data) > record.MaxPageBytes {
+			return actor.ErrValueTooLarge
+		}
+	}
+	act.mu.Lock()
+	defer act.mu.Unlock()
+	if _, err := act.holderLocked(ctx); err != nil {
+		return err
+	}
+	growth := 0
+	for _, page := range pages {
+		growth += act.writes.PageGrowth(act.writes.StoredPage(page.Number), page.Data)
+	}
+	if !act.hasRoomLocked(growth) {
+		return actor.ErrBatchTooLarge
+	}
+	for i, page := range pages {
+		act.writes.SetPage(act.writes.StoredPage(page.Number), page.Data, before[i])
+	}
+	return nil
+}
+
+// Defer registers a check of deferred constraints, replacing any pending check.
+//
+// In a transaction, check runs at the outermost Commit, and an error rolls back. Otherwise it runs
+// when the batch is sealed, and an error discards the batch and ends the activation.
+func (p Pages) Defer(ctx context.Context, check func(ctx context.Context) error) error {
+	p.act.mu.Lock()
+	defer p.act.mu.Unlock()
+	ev, err := p.act.holderLocked(ctx)
+	if err != nil {
+		return err
+	}
+	ev.effects.deferred, ev.effects.deferredBy = check, ev.attributionLocked()
+	return nil
+}
+
+// OnRollback calls undo if the open transaction or an enclosing one is rolled back. Only the first
+// call in a transaction counts, and calls outside one are ignored. undo must not block or use the
+// object.
+func (p Pages) OnRollback(ctx context.Context, undo func()) error {
+	p.act.mu.Lock()
+	defer p.act.mu.Unlock()
+	ev, err := p.act.holderLocked(ctx)
+	if err != nil {
+		return err
+	}
+	if tx := ev.effects.transaction; tx != nil && tx.undo == nil {
+		tx.undo = undo
+	}
+	return nil
+}
+
+// checkDeferredLocked runs the pending check of Pages.Defer, if any, with the lock released.
+func (ev *event) checkDeferredLocked() (err error) {
+	check := ev.effects.deferred
+	if check == nil {
+		return nil
+	}
+	ev.effects.deferred = nil
+	ev.act.mu.Unlock()
+	defer func() {
+		if p := recover(); p != nil { // the handler may have returned, so nothing else would recover
+			err = fmt.Errorf("actor: check deferred constraints: panic: %v", p)
+		}
+		ev.act.mu.Lock()
+	}()
+	return check(&eventContext{ev: ev, done: ev.act.lifecycle.done})
+}
+
+// enforceDeferredLocked ends the activation if a deferred constraint is violated. It may release the
+// lock temporarily.
+func (ev *event) enforceDeferredLocked() {
+	act := ev.act
+	if err := ev.checkDeferredLocked(); err != nil && !act.lifecycle.ended {
+		act.endAndUnlock(act.fault("deferred constraint violated", err.Error(), ""), blame{culprits: ev.effects.deferredBy})
+		act.mu.Lock()
+	}
+}

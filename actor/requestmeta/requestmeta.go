@@ -1,0 +1,71 @@
+package requestmeta
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
+)
+
+type clientKey struct{}
+
+// WithClientIP returns a context that carries the client's address. The public listener sets it,
+// and the peer listener restores it for forwarded requests.
+func WithClientIP(ctx context.Context, client netip.Addr) context.Context {
+	return context.WithValue(ctx, clientKey{}, client)
+}
+
+// ClientIP returns the address to which per-client limits apply: an IPv4 address, or the /64 prefix
+// of an IPv6 address. It is zero for object calls and unknown clients.
+func ClientIP(ctx context.Context) netip.Addr {
+	client, _ := ctx.Value(clientKey{}).(netip.Addr)
+	return client
+}
+
+// reservedPrefix starts the names of headers that only nodes may set.
+const reservedPrefix = "Holdfast-"
+
+// IsReservedHeader reports whether clients and classes are forbidden to set a header or trailer.
+func IsReservedHeader(name string) bool {
+	name = strings.TrimPrefix(name, http.TrailerPrefix)
+	return len(name) >= len(reservedPrefix) && strings.EqualFold(name[:len(reservedPrefix)], reservedPrefix)
+}
+
+// DropReservedHeaders deletes all reserved headers from h.
+func DropReservedHeaders(h http.Header) {
+	for name := range h {
+		if IsReservedHeader(name) {
+			delete(h, name)
+		}
+	}
+}
+
+// HeaderRPC carries the method name of an RPC.
+const HeaderRPC = "Holdfast-Rpc"
+
+type rpcKey struct{}
+
+// WithRPC marks requests with the returned context as RPCs of the named method. Caller and callee
+// agree on the body's encoding. Stubs and holdfast.Object transmit the name; clients cannot.
+func WithRPC(ctx context.Context, method string) context.Context {
+	return context.WithValue(ctx, rpcKey{}, method)
+}
+
+// RPCOf returns the RPC method of a request, or "" for an ordinary request.
+func RPCOf(r *http.Request) string {
+	method, err := url.PathUnescape(r.Header.Get(HeaderRPC))
+	if err != nil {
+		return ""
+	}
+	return method
+}
+
+// CleanCallHeader deletes the reserved headers of an outgoing call, and then sets HeaderRPC if the
+// caller's context names a method.
+func CleanCallHeader(h http.Header, caller context.Context) { //nolint:revive // the context is a value here
+	DropReservedHeaders(h)
+	if method, ok := caller.Value(rpcKey{}).(string); ok && method != "" {
+		h.Set(HeaderRPC, url.PathEscape(method))
+	}
+}
