@@ -10,6 +10,7 @@ FUZZTIME      ?= 20s
 KILLS         ?= 20
 SEEDS         ?= 2000
 SEED          ?= 1000
+PROGRAMS      ?= 10000
 NODES         ?= 30
 SHARDS        ?= 256
 OBJECTS       ?= 1000000
@@ -143,6 +144,17 @@ spec: ## model-check the ownership protocol in Go
 .PHONY: tla
 tla: ## model-check it with TLC (needs Java and TLA_JAR)
 	$(GO) test -count=1 -timeout=30m -run='TestTLA$$' ./cluster/internal/spec -tla='$(abspath $(TLA_JAR))' -v
+
+HANDLERS = $(GO) test -count=1 -timeout=120m -v ./internal/handlertest -programs=$(PROGRAMS) -seed=$(SEED)
+
+.PHONY: handlers
+handlers: ## check the guarantees on PROGRAMS generated programs from SEED, in Go and JavaScript, under faults
+	$(HANDLERS) -run=TestHandlers
+
+.PHONY: handlers-workerd
+handlers-workerd: ## compare the same JavaScript programs with workerd, without faults; needs npm
+	npm install --prefix bin/workerd --no-audit --no-fund --ignore-scripts workerd@1.20261211.1
+	$(HANDLERS) -run=TestWorkerd -workerd="$$(node -p 'require("./bin/workerd/node_modules/workerd").default')"
 
 ##@ Fault injection on real processes
 
