@@ -1,3 +1,3 @@
-// Package examples has the programs from which the pages in docs take their code. Its
-// test looks after that: code in a page that no program here has fails it.
+// Package examples contains the programs from which the documentation takes its Go code. Its tests
+// check the documentation's code blocks, identifiers, limits and links.
 package examples

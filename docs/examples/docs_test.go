@@ -2,7 +2,6 @@ package examples
 
 import (
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,7 +15,7 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/doctest"
 )
 
-// pages returns the files of the documentation, from here.
+// pages returns the paths of the user documentation.
 func pages(t *testing.T) []string {
 	t.Helper()
 	pages, err := filepath.Glob("../*/*.md")
@@ -26,26 +25,22 @@ func pages(t *testing.T) []string {
 	return append(pages, "../../README.md")
 }
 
-// Code in the pages is part of a program here, which is compiled and tested with all others.
+// Every Go block is an excerpt of a file that is compiled and tested.
 func TestCodeInPagesIsCompiled(t *testing.T) {
 	var programs []string
-	err := filepath.WalkDir("../..", func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".go" {
-			return err
-		}
+	for _, path := range repositoryFiles(t, ".go") {
 		source, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
 		programs = append(programs, string(source))
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 	blocks := 0
 	for _, page := range pages(t) {
 		for _, block := range doctest.Blocks(t, page, "go") {
 			blocks++
 			if !slices.ContainsFunc(programs, func(program string) bool { return strings.Contains(program, block) }) {
-				t.Errorf("this code in %s is in no program:\n%s", page, block)
+				t.Errorf("this code in %s is not in any Go file:\n%s", page, block)
 			}
 		}
 	}
@@ -54,77 +49,35 @@ func TestCodeInPagesIsCompiled(t *testing.T) {
 	}
 }
 
-var (
-	code       = regexp.MustCompile("(?ms)^```.*?^```$|`[^`\n]*`")
-	link       = regexp.MustCompile(`\]\(([^):#]*)(#[^)]*)?\)`)
-	heading    = regexp.MustCompile(`(?m)^#+ (.*)$`)
-	notInLinks = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
-)
-
-// Links between the pages lead to what is there.
-func TestLinksInPages(t *testing.T) {
-	for _, page := range pages(t) {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, l := range link.FindAllStringSubmatch(code.ReplaceAllString(string(text), ""), -1) {
-			target := page
-			if l[1] != "" {
-				target = filepath.Join(filepath.Dir(page), l[1])
-			}
-			if _, err := os.Stat(target); err != nil {
-				t.Errorf("%s links to %s: %v", page, l[1], err)
-			} else if l[2] != "" && !hasHeading(t, target, l[2][1:]) {
-				t.Errorf("%s links to %s%s: there is no such heading", page, l[1], l[2])
-			}
-		}
-	}
-}
-
-func hasHeading(t *testing.T, page, anchor string) bool {
-	t.Helper()
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, h := range heading.FindAllStringSubmatch(string(text), -1) {
-		if strings.ReplaceAll(notInLinks.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-") == anchor {
-			return true
-		}
-	}
-	return false
-}
-
-// The guide's table of limits has the values that hold.
+// The guide's table of limits matches the code.
 func TestLimitsInTheGuide(t *testing.T) {
 	text, err := os.ReadFile("../guides/classes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, limit := range []struct {
-		name  string // begins the row
+		name  string // prefix of the first column
 		value string
-		err   string // ends it
+		err   string // part of the last column
 	}{
 		{"key", "1 to " + number(actor.MaxKeyBytes) + " bytes of UTF-8", "ErrKey"},
 		{"value", mib(actor.MaxValueBytes), "ErrValueTooLarge"},
-		{"writes between two outside waits", mib(actor.MaxBatchBytes), "ErrBatchTooLarge"},
+		{"writes between two yield points", mib(actor.MaxBatchBytes), "ErrBatchTooLarge"},
 		{"keys in one ", number(actor.MaxKeysPerCall), "ErrTooManyKeys"},
 		{"result of one ", mib(actor.MaxListBytes), "ErrListTooLarge"},
-		{"an event without an outside wait", fmt.Sprint(actor.DefaultHandlerTimeout.Seconds(), " s "), "handler_timeout"},
-		{"sections of ", number(actor.MaxBlocks), "ErrTooManyBlocks"},
-		{"pending work of one object", number(actor.MaxPending), "ErrTooMuchPending"},
+		{"time between two yield points", fmt.Sprint(actor.DefaultHandlerTimeout.Seconds(), " s "), "handler_timeout"},
+		{"nesting of ", number(actor.MaxBlocks), "ErrTooManyBlocks"},
+		{"pending operations of one object", number(actor.MaxPending), "ErrTooMuchPending"},
 		{"a run of ", fmt.Sprint(actor.DefaultAlarmTimeout.Minutes(), " min "), "runs again"},
 		{"name of an object", "1 to " + number(actor.MaxNameBytes) + " bytes", "ErrBadName"},
-		{"events that wait", number(actor.DefaultMailbox), "mailbox_full"},
+		{"queued events", number(actor.DefaultMailbox), "mailbox_full"},
 		{"sockets of one object", number(actor.MaxSockets), "ErrTooManySockets"},
 		{"message from a client", mib(holdfast.Config{}.WithDefaults().Limits.MessageBytes), "1009"},
 		{"message to a client", mib(actor.MaxFrameBytes), "ErrFrameTooLarge"},
 		{"tags of a socket", fmt.Sprint(actor.MaxTags, ", of 1 to ", actor.MaxTagBytes, " bytes"), "ErrTags"},
 		{"attachment of a socket", fmt.Sprint(actor.MaxAttachmentBytes>>10, " KiB"), "ErrAttachmentTooLarge"},
-		{"text and answer of ", number(actor.MaxAutoReplyBytes), "ErrAutoReply"},
-		{"reason of a close", number(actor.MaxReasonBytes), "ErrCloseCode"},
+		{"request and reply of ", number(actor.MaxAutoReplyBytes), "ErrAutoReply"},
+		{"close reason", number(actor.MaxReasonBytes), "ErrCloseCode"},
 		{"objects in memory", number(holdfast.Config{}.WithDefaults().Limits.Objects), "overloaded"},
 	} {
 		row := regexp.MustCompile(`(?m)^\| ` + limit.name + `[^|]*\|([^|]*)\|([^|]*)\|$`).FindStringSubmatch(string(text))
@@ -136,7 +89,7 @@ func TestLimitsInTheGuide(t *testing.T) {
 
 func mib(bytes int) string { return fmt.Sprint(bytes>>20, " MiB") }
 
-// number returns a number as the pages write it: 32,768.
+// number formats n with thousands separators.
 func number(n int) string {
 	if n < 1000 {
 		return strconv.Itoa(n)

@@ -13,11 +13,11 @@ import (
 
 var (
 	inline = regexp.MustCompile("`[^`\n]+`")
-	// a member of a type, as State.Outside, or a name of one of the packages, as actor.Get or ErrKey
+	// name matches identifiers such as State.Outside, actor.Get and ErrKey.
 	name = regexp.MustCompile(`\b(?:actor|holdfast|cmd|actortest|clustertest)\.[A-Z]\w*|\b[A-Z]\w*\.[A-Z]\w*|\bErr[A-Z]\w*`)
 )
 
-// What the pages name of our packages is there.
+// The identifiers that the guides mention exist.
 func TestNamesInPages(t *testing.T) {
 	known := make(map[string]bool)
 	for _, folder := range []string{"../..", "../../actor", "../../cmd", "../../actor/actortest", "../../cluster/clustertest", "auctionhouse"} {
@@ -33,17 +33,17 @@ func TestNamesInPages(t *testing.T) {
 			for _, n := range name.FindAllString(code, -1) {
 				seen++
 				if !known[n] {
-					t.Errorf("%s names %s, which is not there", page, n)
+					t.Errorf("%s names %s, which does not exist", page, n)
 				}
 			}
 		}
 	}
 	if seen < 50 {
-		t.Errorf("%d names: they cannot be read any more", seen)
+		t.Errorf("found only %d names: the pattern no longer matches the pages", seen)
 	}
 }
 
-// declared notes what a package declares: package.Name and Name, and Type.Member.
+// declared adds a package's identifiers to known, as Name, package.Name and Type.Member.
 func declared(t *testing.T, folder string, known map[string]bool) {
 	t.Helper()
 	files, err := filepath.Glob(folder + "/*.go")
@@ -90,11 +90,16 @@ func namesOfSpec(spec ast.Spec) (names []string) {
 		}
 	case *ast.TypeSpec:
 		names = append(names, s.Name.Name)
-		if fields, ok := s.Type.(*ast.StructType); ok {
-			for _, field := range fields.Fields.List {
-				for _, n := range field.Names {
-					names = append(names, s.Name.Name+"."+n.Name)
-				}
+		var members []*ast.Field
+		switch t := s.Type.(type) {
+		case *ast.StructType:
+			members = t.Fields.List
+		case *ast.InterfaceType:
+			members = t.Methods.List
+		}
+		for _, member := range members {
+			for _, n := range member.Names {
+				names = append(names, s.Name.Name+"."+n.Name)
 			}
 		}
 	}

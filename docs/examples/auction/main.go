@@ -1,4 +1,4 @@
-// Command auction serves auctions: one object for each thing that is sold.
+// Command auction serves auctions, one object per item.
 package main
 
 import (
@@ -10,27 +10,26 @@ import (
 	"github.com/holdfast-dev/holdfast/cmd"
 )
 
-// Auction is an object. Its fields live as long as it is in memory.
+// Auction is a durable object. Its fields cache what is in storage.
 type Auction struct {
 	storage actor.Storage
 	best    Bid
 }
 
-// Bid is what somebody offers.
+// Bid is an offer for the item.
 type Bid struct {
 	Bidder string `json:"bidder"`
 	Amount int    `json:"amount"`
 }
 
-// NewAuction runs each time the object comes into memory, before anything else. It
-// reads what the object needs at every call.
+// NewAuction runs each time the object is loaded into memory, before any other event.
 func NewAuction(ctx context.Context, state actor.State) (*Auction, error) {
 	best, _, err := actor.Get[Bid](ctx, state.Storage(), "best")
 	return &Auction{storage: state.Storage(), best: best}, err
 }
 
-// Bid takes a bid that is higher than the best one. Nothing else runs in this object
-// meanwhile, so it needs no lock. The answer leaves when the bid is durable.
+// Bid accepts a bid that beats the best one. It needs no lock, because an object handles one event
+// at a time. The response is sent once the bid is durable.
 func (a *Auction) Bid(ctx context.Context, bid Bid) (Bid, error) {
 	if bid.Amount <= a.best.Amount {
 		return Bid{}, &actor.Error{Status: http.StatusConflict, Code: "too_low", Message: fmt.Sprintf("The best bid is %d.", a.best.Amount)}

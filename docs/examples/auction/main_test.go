@@ -12,20 +12,20 @@ import (
 	"github.com/holdfast-dev/holdfast/internal/doctest"
 )
 
-// What docs/guides/classes.md says that this program answers is what it answers.
+// The curl commands in the guide print the documented output.
 func TestTranscript(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	output, stdout := io.Pipe()
-	over := make(chan int)
+	exited := make(chan int)
 	go func() {
 		code := cmd.Run(ctx, cmd.Program{Name: "auction", Classes: classes()},
 			[]string{"--http", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", t.TempDir(), "--log-level", "error"},
 			cmd.IOStreams{
 				LookupEnv: func(string) (string, bool) { return "", false }, Stdout: stdout, Stderr: t.Output(),
-				Die: func() { panic("the node has lost its disk") },
+				Die: func() { panic("fatal disk error") },
 			})
 		_ = stdout.Close()
-		over <- code
+		exited <- code
 	}()
 	url := ""
 	for lines := bufio.NewScanner(output); url == "" && lines.Scan(); {
@@ -46,7 +46,7 @@ func TestTranscript(t *testing.T) {
 		t.Error("the page has no commands")
 	}
 	stop()
-	if code := <-over; code != 0 {
-		t.Errorf("the program ends with code %d", code)
+	if code := <-exited; code != 0 {
+		t.Errorf("exit code %d", code)
 	}
 }

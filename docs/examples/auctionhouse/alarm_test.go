@@ -8,14 +8,14 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-// This test sleeps for two hours, and takes no time.
+// The two hours pass in virtual time.
 func TestAuctionEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		classes := Classes("")
-		auction := actortest.NewObject(t, classes["Auction"], classes) // and the wallets that it calls
+		auction := actortest.NewObject(t, classes["Auction"], classes) // classes provides Wallet
 		call := func(method, argument string) {
-			if status, answer, err := auction.Call("POST", "/"+method, argument); status != 200 || err != nil {
-				t.Errorf("%s = %d %s, %v", method, status, answer, err)
+			if status, response, err := auction.Call("POST", "/"+method, argument); status != 200 || err != nil {
+				t.Errorf("%s = %d %s, %v", method, status, response, err)
 			}
 		}
 		call("open", time.Now().Add(time.Hour).Format(`"`+time.RFC3339+`"`))

@@ -1,5 +1,5 @@
-// Package auctionhouse is the example that docs/guides/classes.md builds: auctions that people watch,
-// that end by themselves, and whose winner pays.
+// Package auctionhouse is the main example of docs/guides/classes.md: auctions that broadcast their
+// bids, close by alarm and charge the winner.
 package auctionhouse
 
 import (
@@ -13,34 +13,34 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Auction sells one thing.
+// Auction sells one item.
 type Auction struct {
 	state     actor.State
-	appraiser string // URL of a service that knows what things are worth
+	appraiser string // URL of the pricing service
 	best      Bid
 	closed    bool
 }
 
-// Bid is what somebody offers.
+// Bid is an offer for the item.
 type Bid struct {
 	Bidder string `json:"bidder"`
 	Amount int    `json:"amount"`
 }
 
-// Classes returns the classes of the house. What they need of the world around they get here.
+// Classes returns the Auction and Wallet classes. appraiser is the URL of a pricing service.
 func Classes(appraiser string) map[string]actor.Class {
-	start := func(ctx context.Context, state actor.State) (*Auction, error) {
+	newAuction := func(ctx context.Context, state actor.State) (*Auction, error) {
 		a := &Auction{state: state, appraiser: appraiser}
 		return a, a.load(ctx)
 	}
 	return map[string]actor.Class{
-		"Auction": actor.ClassOf(start, actor.Method("open", (*Auction).Open), actor.Method("bid", (*Auction).Bid),
+		"Auction": actor.ClassOf(newAuction, actor.Method("open", (*Auction).Open), actor.Method("bid", (*Auction).Bid),
 			actor.Method("bids", (*Auction).Bids), actor.Method("appraise", (*Auction).Appraise)),
-		"Wallet": actor.ClassOf(NewWallet, actor.Method("fill", (*Wallet).Fill), actor.Method("pay", (*Wallet).Pay).Internal()),
+		"Wallet": actor.ClassOf(NewWallet, actor.Method("deposit", (*Wallet).Deposit), actor.Method("pay", (*Wallet).Pay).Internal()),
 	}
 }
 
-// load reads the best bid: the last one, in the order of the keys.
+// load restores the fields from storage. The best bid has the greatest key.
 func (a *Auction) load(ctx context.Context) error {
 	storage := a.state.Storage()
 	last, err := actor.List[Bid](ctx, storage, actor.ListOptions{Prefix: "bid/", Reverse: true, Limit: 1})
@@ -54,7 +54,7 @@ func (a *Auction) load(ctx context.Context) error {
 	return err
 }
 
-// Bid takes a bid that is higher than the best one, and tells all who watch.
+// Bid accepts a bid that beats the best one, and broadcasts it.
 func (a *Auction) Bid(ctx context.Context, bid Bid) (Bid, error) {
 	if a.closed || bid.Amount <= a.best.Amount {
 		return Bid{}, &actor.Error{
@@ -62,12 +62,12 @@ func (a *Auction) Bid(ctx context.Context, bid Bid) (Bid, error) {
 			Message: fmt.Sprintf("The best bid is %d.", a.best.Amount),
 		}
 	}
-	key := fmt.Sprintf("bid/%019d", bid.Amount) // with zeros in front, keys sort as numbers do
+	key := fmt.Sprintf("bid/%019d", bid.Amount) // zero-padded, so keys sort numerically
 	if err := actor.Put(ctx, a.state.Storage(), key, bid); err != nil {
 		return Bid{}, err
 	}
 	a.best = bid
-	return bid, a.tell(ctx, bid)
+	return bid, a.broadcast(ctx, bid)
 }
 
 // Bids returns the highest bids, the best first.
@@ -80,17 +80,17 @@ func (a *Auction) Bids(ctx context.Context, limit int) ([]Bid, error) {
 	return bids, err
 }
 
-// Open lets the auction end at a time.
+// Open schedules the end of the auction.
 func (a *Auction) Open(ctx context.Context, until time.Time) (time.Time, error) {
 	return until, a.state.Storage().SetAlarm(ctx, until)
 }
 
-// Alarm ends the auction, also if no node was up at that time. The winner pays.
+// Alarm closes the auction and charges the winner.
 func (a *Auction) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	if err := actor.Put(ctx, a.state.Storage(), "closed", true); err != nil {
 		return err
 	}
-	a.closed = true // before the call: bids that come in while it waits are too late
+	a.closed = true // set before the call, during which other bids may arrive
 	if a.best.Bidder == "" {
 		return nil
 	}
@@ -103,20 +103,20 @@ func (a *Auction) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 		return err
 	}
 	_, err = actor.Invoke[int](ctx, wallet, "pay", []Bill{{ID: a.state.Name(), Amount: a.best.Amount}})
-	if refused, ok := errors.AsType[*actor.Error](err); ok && refused.Code == "not_enough" {
+	if declined, ok := errors.AsType[*actor.Error](err); ok && declined.Code == "insufficient_funds" {
 		return actor.Put(ctx, a.state.Storage(), "unpaid", true)
 	}
 	if err != nil {
-		// It has not been paid, or nobody knows. Ask again, as often as it takes: a wallet pays a bill once.
+		// Rejected or unknown outcome. Retrying is safe, because Pay is idempotent.
 		return a.state.Storage().SetAlarm(ctx, time.Now().Add(time.Minute))
 	}
 	return actor.Put(ctx, a.state.Storage(), "paid", true)
 }
 
-// Appraise asks a service on the web what the thing is worth, and makes that the first bid.
+// Appraise gets a price from an external service and uses it as the opening bid.
 func (a *Auction) Appraise(ctx context.Context, _ struct{}) (int, error) {
-	var worth int
-	err := a.state.Outside(ctx, func(ctx context.Context) error { // bids go on meanwhile
+	var price int
+	err := a.state.Outside(ctx, func(ctx context.Context) error { // other events run meanwhile
 		r, err := http.NewRequestWithContext(ctx, http.MethodGet, a.appraiser+a.state.Name(), http.NoBody)
 		if err != nil {
 			return err
@@ -127,14 +127,14 @@ func (a *Auction) Appraise(ctx context.Context, _ struct{}) (int, error) {
 			return err
 		}
 		defer resp.Body.Close()
-		return json.NewDecoder(resp.Body).Decode(&worth)
+		return json.NewDecoder(resp.Body).Decode(&price)
 	})
 	if err != nil {
 		return 0, err
 	}
-	if a.best.Amount > 0 { // look again: there may be a bid that was not there before
-		return worth, nil
+	if a.best.Amount > 0 { // a bid may have arrived during the request
+		return price, nil
 	}
-	_, err = a.Bid(ctx, Bid{Bidder: "house", Amount: worth})
-	return worth, err
+	_, err = a.Bid(ctx, Bid{Bidder: "house", Amount: price})
+	return price, err
 }

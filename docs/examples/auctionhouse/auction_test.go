@@ -22,10 +22,10 @@ func TestBidBySocket(t *testing.T) {
 		synctest.Wait()
 		want := `["Send a number." "{\"bidder\":\"ada\",\"amount\":7}" "too_late_or_too_low: The best bid is 7."]`
 		if got := fmt.Sprintf("%q", ada.Received()); got != want {
-			t.Errorf("ada has got %s, want %s", got, want)
+			t.Errorf("ada received %s, want %s", got, want)
 		}
 		if got := fmt.Sprint(grace.Received()); got != `[{"bidder":"ada","amount":7}]` {
-			t.Errorf("grace, who watches, has got %s", got)
+			t.Errorf("grace received %s", got)
 		}
 		if _, bids, err := auction.Call("POST", "/bids", "10"); bids != `[{"bidder":"ada","amount":7}]`+"\n" || err != nil {
 			t.Errorf("bids = %s, %v", bids, err)
@@ -35,7 +35,7 @@ func TestBidBySocket(t *testing.T) {
 
 func TestWalletPaysAllOrNothing(t *testing.T) {
 	wallet := actortest.NewObject(t, Classes("")["Wallet"], nil)
-	if _, _, err := wallet.Call("POST", "/fill", "10"); err != nil {
+	if _, _, err := wallet.Call("POST", "/deposit", "10"); err != nil {
 		t.Fatal(err)
 	}
 	for _, call := range []struct {
@@ -43,11 +43,11 @@ func TestWalletPaysAllOrNothing(t *testing.T) {
 		want  int
 	}{
 		{`[{"id":"vase","amount":4}]`, http.StatusOK},
-		{`[{"id":"vase","amount":4}]`, http.StatusOK}, // again: it is paid
+		{`[{"id":"vase","amount":4}]`, http.StatusOK}, // already paid
 		{`[{"id":"lamp","amount":5},{"id":"sofa","amount":5}]`, http.StatusPaymentRequired},
 	} {
-		if status, answer, err := wallet.CallAsObject("POST", "/pay", call.bills); status != call.want || err != nil {
-			t.Errorf("pay %s = %d %s, %v, want %d", call.bills, status, answer, err, call.want)
+		if status, response, err := wallet.CallAsObject("POST", "/pay", call.bills); status != call.want || err != nil {
+			t.Errorf("pay %s = %d %s, %v, want %d", call.bills, status, response, err, call.want)
 		}
 	}
 	if stored := wallet.Stored(); stored["balance"] != "6" || stored["paid/lamp"] != "" {
@@ -60,8 +60,8 @@ func TestAppraise(t *testing.T) {
 	defer service.Close()
 	auction := actortest.NewObject(t, Classes(service.URL + "/")["Auction"], nil)
 	for range 2 {
-		if _, answer, err := auction.Call("POST", "/appraise", ""); answer != "30\n" || err != nil {
-			t.Errorf("appraise = %s, %v, want 30", answer, err)
+		if _, response, err := auction.Call("POST", "/appraise", ""); response != "30\n" || err != nil {
+			t.Errorf("appraise = %s, %v, want 30", response, err)
 		}
 	}
 	if stored := auction.Stored(); len(stored) != 1 {

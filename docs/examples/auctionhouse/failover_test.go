@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-dev/holdfast/cluster/clustertest"
 )
 
-// Three nodes, of which the one that has the auction dies. What it has confirmed is there.
-func TestAuctionSurvivesItsNode(t *testing.T) {
+// Acknowledged bids survive the crash of the auction's owner.
+func TestAuctionSurvivesFailover(t *testing.T) {
 	clustertest.Run(t, 3, Classes(""), func(t *testing.T, c *clustertest.Cluster) {
 		bid := func(amount int) {
 			_, err := actor.Invoke[Bid](t.Context(), c.Any().Object("Auction", "vase"), "bid", Bid{"ada", amount})

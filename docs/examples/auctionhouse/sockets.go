@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// ServeHTTP gets every request that is no call of a method.
+// ServeHTTP handles every request that does not match a typed method.
 func (a *Auction) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path != "/watch" {
 		http.NotFound(w, r)
@@ -21,8 +21,8 @@ func (a *Auction) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// tell sends a bid to all sockets.
-func (a *Auction) tell(ctx context.Context, bid Bid) error {
+// broadcast sends a bid to all sockets.
+func (a *Auction) broadcast(ctx context.Context, bid Bid) error {
 	text, err := json.Marshal(bid)
 	if err != nil {
 		return err
@@ -30,7 +30,7 @@ func (a *Auction) tell(ctx context.Context, bid Bid) error {
 	return a.state.Broadcast(ctx, actor.Message{Kind: actor.Text, Data: text}, actor.BroadcastOptions{})
 }
 
-// SocketMessage takes a number for a bid by the socket's client.
+// SocketMessage treats each message as the amount of a bid.
 func (a *Auction) SocketMessage(ctx context.Context, socket actor.Socket, message actor.Message) error {
 	name, err := socket.Attachment(ctx)
 	if err != nil {

@@ -7,22 +7,22 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Wallet has the money of one person.
+// Wallet holds one user's balance.
 type Wallet struct{ storage actor.Storage }
 
-// Bill is something to pay. ID tells it from all others.
+// Bill is a charge with a unique ID.
 type Bill struct {
 	ID     string `json:"id"`
 	Amount int    `json:"amount"`
 }
 
-// NewWallet needs nothing in memory: each method reads what it wants.
+// NewWallet activates a wallet.
 func NewWallet(_ context.Context, state actor.State) (*Wallet, error) {
 	return &Wallet{state.Storage()}, nil
 }
 
-// Fill adds money and returns how much there is.
-func (w *Wallet) Fill(ctx context.Context, amount int) (int, error) {
+// Deposit adds to the balance and returns the new balance.
+func (w *Wallet) Deposit(ctx context.Context, amount int) (int, error) {
 	balance, _, err := actor.Get[int](ctx, w.storage, "balance")
 	if err != nil {
 		return 0, err
@@ -30,8 +30,7 @@ func (w *Wallet) Fill(ctx context.Context, amount int) (int, error) {
 	return balance + amount, actor.Put(ctx, w.storage, "balance", balance+amount)
 }
 
-// Pay pays all bills or none, each once: a caller that does not know whether a call arrived
-// may repeat it.
+// Pay pays all bills or none. It skips bills that are already paid, so it is safe to retry.
 func (w *Wallet) Pay(ctx context.Context, bills []Bill) (balance int, err error) {
 	err = w.storage.Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
 		if balance, _, err = actor.Get[int](ctx, tx, "balance"); err != nil {
@@ -46,8 +45,8 @@ func (w *Wallet) Pay(ctx context.Context, bills []Bill) (balance int, err error)
 				continue
 			}
 			if balance -= bill.Amount; balance < 0 {
-				// An error takes back what was written for the bills before this one.
-				return &actor.Error{Status: http.StatusPaymentRequired, Code: "not_enough", Message: "There is not enough money."}
+				// The error rolls back the earlier bills.
+				return &actor.Error{Status: http.StatusPaymentRequired, Code: "insufficient_funds", Message: "The balance is too low."}
 			}
 			if err := actor.Put(ctx, tx, "paid/"+bill.ID, bill.Amount); err != nil {
 				return err

@@ -1,4 +1,4 @@
-// Package chatroom is the example of docs/guides/cloudflare.md: a chat room.
+// Package chatroom is the example of docs/guides/cloudflare.md.
 package chatroom
 
 import (
@@ -21,14 +21,14 @@ func NewRoom(ctx context.Context, state actor.State) (*Room, error) {
 	return &Room{state, count}, err
 }
 
-// ServeHTTP is fetch.
+// ServeHTTP corresponds to fetch.
 func (r *Room) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	if _, err := r.state.AcceptSocket(w, request, actor.SocketOptions{}); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	}
 }
 
-// SocketMessage is webSocketMessage.
+// SocketMessage corresponds to webSocketMessage.
 func (r *Room) SocketMessage(ctx context.Context, _ actor.Socket, message actor.Message) error {
 	if err := actor.Put(ctx, r.state.Storage(), "count", r.count+1); err != nil {
 		return err
@@ -38,8 +38,8 @@ func (r *Room) SocketMessage(ctx context.Context, _ actor.Socket, message actor.
 	return r.state.Broadcast(ctx, actor.Message{Kind: actor.Text, Data: []byte(text)}, actor.BroadcastOptions{})
 }
 
-// Count is a method for calls.
+// Count corresponds to an RPC method.
 func (r *Room) Count(context.Context, struct{}) (int, error) { return r.count, nil }
 
-// Class is what the program serves as "Room".
+// Class returns the Room class.
 func Class() actor.Class { return actor.ClassOf(NewRoom, actor.Method("count", (*Room).Count)) }

@@ -19,7 +19,7 @@ func TestRoom(t *testing.T) {
 		}
 		synctest.Wait()
 		if got := fmt.Sprint(grace.Received()); got != "[1: hello 2: bye]" {
-			t.Errorf("grace has got %s", got)
+			t.Errorf("grace received %s", got)
 		}
 		if _, count, err := room.Call("POST", "/count", ""); count != "2\n" || err != nil {
 			t.Errorf("count = %s, %v, want 2", count, err)

@@ -1,5 +1,5 @@
-// Package migration is the example of docs/guides/classes.md: a class that has changed what it
-// stores, and its name.
+// Package migration shows a class that has changed its data format and its name. See
+// docs/guides/classes.md.
 package migration
 
 import (
@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Person is what a profile stores under "person".
+// Person is the value of the key "person".
 type Person struct {
 	First string `json:"first"`
 	Last  string `json:"last"`
@@ -18,7 +18,7 @@ type Person struct {
 
 type profile struct{ state actor.State }
 
-func start(_ context.Context, state actor.State) (*profile, error) { return &profile{state}, nil }
+func newProfile(_ context.Context, state actor.State) (*profile, error) { return &profile{state}, nil }
 
 func (p *profile) show(ctx context.Context, _ struct{}) (Person, error) {
 	person, _, err := actor.Get[Person](ctx, p.state.Storage(), "person")
@@ -29,14 +29,14 @@ func (p *profile) rename(ctx context.Context, to Person) (Person, error) {
 	return to, actor.Put(ctx, p.state.Storage(), "person", to)
 }
 
-// Class returns the class of profiles.
+// Class returns version 1 of the Profile class.
 func Class() actor.Class {
-	class := actor.ClassOf(start, actor.Method("show", (*profile).show), actor.Method("rename", (*profile).rename))
+	class := actor.ClassOf(newProfile, actor.Method("show", (*profile).show), actor.Method("rename", (*profile).rename))
 	class.Version, class.Migrate = 1, migrate
 	return class
 }
 
-// migrate brings a profile to version 1. Version 0 had the name in one piece.
+// migrate upgrades from version 0, which stored the full name as one string.
 func migrate(ctx context.Context, state actor.State, _ int) error {
 	storage := state.Storage()
 	name, ok, err := actor.Get[string](ctx, storage, "name")
@@ -48,9 +48,9 @@ func migrate(ctx context.Context, state actor.State, _ int) error {
 	return errors.Join(err, actor.Put(ctx, storage, "person", Person{First: first, Last: last}))
 }
 
-// Classes returns the classes of a program in which profiles are called members now.
+// Classes registers the Profile class under its new name, Member.
 func Classes() map[string]actor.Class {
 	members := Class()
-	members.IDName = "Profile" // their first name: the objects stay the same
+	members.IDName = "Profile" // the original name, which keeps the object IDs
 	return map[string]actor.Class{"Member": members}
 }

@@ -9,20 +9,20 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// setName is what version 0 did.
+// setName writes the format of version 0.
 func (p *profile) setName(ctx context.Context, name string) (string, error) {
 	return name, actor.Put(ctx, p.state.Storage(), "name", name)
 }
 
 func TestMigrate(t *testing.T) {
-	old := actor.ClassOf(start, actor.Method("name", (*profile).setName))
+	old := actor.ClassOf(newProfile, actor.Method("name", (*profile).setName))
 	o := actortest.NewObject(t, old, nil)
 	if _, _, err := o.Call("POST", "/name", `"Ada Lovelace"`); err != nil {
 		t.Fatal(err)
 	}
 	o.Upgrade(Class())
-	if _, answer, err := o.Call("POST", "/show", "{}"); answer != `{"first":"Ada","last":"Lovelace"}`+"\n" {
-		t.Errorf("after the migration: %s, %v", answer, err)
+	if _, response, err := o.Call("POST", "/show", "{}"); response != `{"first":"Ada","last":"Lovelace"}`+"\n" {
+		t.Errorf("after the migration: %s, %v", response, err)
 	}
 }
 

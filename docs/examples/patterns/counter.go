@@ -1,5 +1,4 @@
-// Package patterns has the patterns of docs/guides/classes.md: what one object is too slow for,
-// and what people build most often.
+// Package patterns implements the design patterns of docs/guides/classes.md.
 package patterns
 
 import (
@@ -10,25 +9,25 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Part counts a part of the likes of a song. The parts of "hello" are "hello.0" to
+// Partition counts some of a song's likes. The song "hello" has the partitions "hello.0" to
 // "hello.15", and each client picks one at random.
-type Part struct {
+type Partition struct {
 	state actor.State
 	count int
 }
 
-// NewPart reads the count.
-func NewPart(ctx context.Context, state actor.State) (*Part, error) {
+// NewPartition reads the count.
+func NewPartition(ctx context.Context, state actor.State) (*Partition, error) {
 	count, _, err := actor.Get[int](ctx, state.Storage(), "count")
-	return &Part{state, count}, err
+	return &Partition{state, count}, err
 }
 
 // Like counts one like.
-func (p *Part) Like(ctx context.Context, _ struct{}) (int, error) {
+func (p *Partition) Like(ctx context.Context, _ struct{}) (int, error) {
 	storage := p.state.Storage()
-	if _, soon, err := storage.Alarm(ctx); err != nil {
+	if _, scheduled, err := storage.Alarm(ctx); err != nil {
 		return 0, err
-	} else if !soon {
+	} else if !scheduled {
 		if err := storage.SetAlarm(ctx, time.Now().Add(time.Second)); err != nil {
 			return 0, err
 		}
@@ -40,10 +39,9 @@ func (p *Part) Like(ctx context.Context, _ struct{}) (int, error) {
 	return p.count, nil
 }
 
-// Alarm tells the song, once a second at most. It tells the whole count and not what is
-// new, so it does no harm if that arrives twice.
-func (p *Part) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
-	name, part, _ := strings.Cut(p.state.Name(), ".")
+// Alarm reports to the song. It sends the total rather than a delta, so duplicates are harmless.
+func (p *Partition) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
+	name, partition, _ := strings.Cut(p.state.Name(), ".")
 	songs, err := p.state.Namespace("Song")
 	if err != nil {
 		return err
@@ -52,40 +50,40 @@ func (p *Part) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	if err != nil {
 		return err
 	}
-	if _, err := actor.Invoke[int](ctx, song, "tell", Count{part, p.count}); err != nil {
-		return p.state.Storage().SetAlarm(ctx, time.Now().Add(time.Second)) // again
+	if _, err := actor.Invoke[int](ctx, song, "report", Count{partition, p.count}); err != nil {
+		return p.state.Storage().SetAlarm(ctx, time.Now().Add(time.Second)) // retry
 	}
 	return nil
 }
 
-// Song knows the likes of all its parts, a second late.
+// Song sums the counts of its partitions, with a delay of about a second.
 type Song struct{ storage actor.Storage }
 
-// Count is what a part has counted.
+// Count is a partition's total.
 type Count struct {
-	Part  string `json:"part"`
-	Likes int    `json:"likes"`
+	Partition string `json:"partition"`
+	Likes     int    `json:"likes"`
 }
 
-// NewSong needs nothing in memory.
+// NewSong activates a song.
 func NewSong(_ context.Context, state actor.State) (*Song, error) {
 	return &Song{state.Storage()}, nil
 }
 
-// Tell is for the parts. What is old news changes nothing.
-func (s *Song) Tell(ctx context.Context, c Count) (int, error) {
-	known, _, err := actor.Get[int](ctx, s.storage, "part/"+c.Part)
+// Report stores a partition's total and ignores stale reports.
+func (s *Song) Report(ctx context.Context, c Count) (int, error) {
+	known, _, err := actor.Get[int](ctx, s.storage, "partition/"+c.Partition)
 	if err != nil || c.Likes <= known {
 		return known, err
 	}
-	return c.Likes, actor.Put(ctx, s.storage, "part/"+c.Part, c.Likes)
+	return c.Likes, actor.Put(ctx, s.storage, "partition/"+c.Partition, c.Likes)
 }
 
-// Likes adds the parts up.
+// Likes returns the sum of all partitions.
 func (s *Song) Likes(ctx context.Context, _ struct{}) (sum int, err error) {
-	parts, err := actor.List[int](ctx, s.storage, actor.ListOptions{Prefix: "part/"})
-	for _, part := range parts {
-		sum += part.Value
+	partitions, err := actor.List[int](ctx, s.storage, actor.ListOptions{Prefix: "partition/"})
+	for _, partition := range partitions {
+		sum += partition.Value
 	}
 	return sum, err
 }

@@ -15,11 +15,11 @@ import (
 // call calls a method, which has to succeed.
 func call(t *testing.T, o *actortest.Object, method, body string) string {
 	t.Helper()
-	status, answer, err := o.CallAsObject("POST", "/"+method, body)
+	status, response, err := o.CallAsObject("POST", "/"+method, body)
 	if status != 200 || err != nil {
-		t.Fatalf("%s %s = %d %s, %v", method, body, status, answer, err)
+		t.Fatalf("%s %s = %d %s, %v", method, body, status, response, err)
 	}
-	return strings.TrimSpace(answer)
+	return strings.TrimSpace(response)
 }
 
 func want(t *testing.T, what, got, want string) {
@@ -29,22 +29,22 @@ func want(t *testing.T, what, got, want string) {
 	}
 }
 
-func TestBoard(t *testing.T) {
-	board := actortest.NewObject(t, actor.ClassOf(NewBoard, actor.Method("set", (*Board).Set), actor.Method("top", (*Board).Top)), nil)
+func TestLeaderboard(t *testing.T) {
+	board := actortest.NewObject(t, actor.ClassOf(NewLeaderboard, actor.Method("set", (*Leaderboard).Set), actor.Method("top", (*Leaderboard).Top)), nil)
 	for _, score := range []string{`{"player":"ada","points":9}`, `{"player":"bob","points":10}`, `{"player":"ada","points":11}`} {
 		call(t, board, "set", score)
 	}
 	want(t, "top", call(t, board, "top", ""), `[{"player":"ada","points":11},{"player":"bob","points":10}]`)
 }
 
-func TestLimiter(t *testing.T) {
+func TestRateLimiter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limiter := actortest.NewObject(t, actor.ClassOf(NewLimiter, actor.Method("allow", (*Limiter).Allow)), nil)
+		limiter := actortest.NewObject(t, actor.ClassOf(NewRateLimiter, actor.Method("allow", (*RateLimiter).Allow)), nil)
 		for range burst {
 			want(t, "allow", call(t, limiter, "allow", ""), "true")
 		}
 		want(t, "one too many", call(t, limiter, "allow", ""), "false")
-		time.Sleep(pace)
+		time.Sleep(refillInterval)
 		want(t, "one more", call(t, limiter, "allow", ""), "true")
 		want(t, "and no more", call(t, limiter, "allow", ""), "false")
 	})
@@ -53,17 +53,17 @@ func TestLimiter(t *testing.T) {
 func TestQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queue := actortest.NewObject(t,
-			actor.ClassOf(NewQueue, actor.Method("push", (*Queue).Push), actor.Method("take", (*Queue).Take),
+			actor.ClassOf(NewQueue, actor.Method("push", (*Queue).Push), actor.Method("claim", (*Queue).Claim),
 				actor.Method("done", (*Queue).Done)), nil)
-		take := func() string { return strings.Split(call(t, queue, "take", ""), `,"free"`)[0] }
+		claim := func() string { return strings.Split(call(t, queue, "claim", ""), `,"availableAt"`)[0] }
 		call(t, queue, "push", `"wash"`)
 		call(t, queue, "push", `"dry"`)
-		want(t, "the first", take(), `{"number":1,"work":"wash"`)
-		want(t, "the second", take(), `{"number":2,"work":"dry"`)
-		want(t, "no third", take(), `{"number":0,"work":""`)
+		want(t, "the first", claim(), `{"number":1,"work":"wash"`)
+		want(t, "the second", claim(), `{"number":2,"work":"dry"`)
+		want(t, "no third", claim(), `{"number":0,"work":""`)
 		want(t, "done", call(t, queue, "done", "2"), "true")
 		time.Sleep(2 * time.Minute)
-		want(t, "the first again", take(), `{"number":1,"work":"wash"`)
+		want(t, "the first again", claim(), `{"number":1,"work":"wash"`)
 		want(t, "done again", call(t, queue, "done", "2"), "false")
 	})
 }
@@ -71,31 +71,31 @@ func TestQueue(t *testing.T) {
 func TestCounter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{
-			"Part": actor.ClassOf(NewPart, actor.Method("like", (*Part).Like)),
-			"Song": actor.ClassOf(NewSong, actor.Method("tell", (*Song).Tell), actor.Method("likes", (*Song).Likes)),
+			"Partition": actor.ClassOf(NewPartition, actor.Method("like", (*Partition).Like)),
+			"Song":      actor.ClassOf(NewSong, actor.Method("report", (*Song).Report), actor.Method("likes", (*Song).Likes)),
 		}})
 		for i := range 20 {
-			n.MustCall(n.Target("Part", fmt.Sprintf("hello.%d", i%3)), "POST", "/like", "")
+			n.MustCall(n.Target("Partition", fmt.Sprintf("hello.%d", i%3)), "POST", "/like", "")
 		}
 		time.Sleep(2 * time.Second)
 		want(t, "likes", n.MustCall(n.Target("Song", "hello"), "POST", "/likes", ""), "20\n")
 	})
 }
 
-func TestStadium(t *testing.T) {
+func TestFanOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := actortest.New(t, host.Config{Classes: map[string]actor.Class{
-			"Stage": actor.ClassOf(NewStage, actor.Method("say", (*Stage).Say)),
-			"Stand": actor.ClassOf(NewStand, actor.Method("say", (*Stand).Say)),
+			"Topic": actor.ClassOf(NewTopic, actor.Method("publish", (*Topic).Publish)),
+			"Relay": actor.ClassOf(NewRelay, actor.Method("publish", (*Relay).Publish)),
 		}})
 		gateway := n.NewGateway()
-		first, last := gateway.Dial(n.Target("Stand", "final.0"), "/"), gateway.Dial(n.Target("Stand", "final.15"), "/")
+		first, last := gateway.Dial(n.Target("Relay", "final.0"), "/"), gateway.Dial(n.Target("Relay", "final.15"), "/")
 		for _, text := range []string{`"on your marks"`, `"go"`} {
-			n.MustCall(n.Target("Stage", "final"), "POST", "/say", text)
+			n.MustCall(n.Target("Topic", "final"), "POST", "/publish", text)
 		}
 		synctest.Wait()
 		for _, socket := range []*actortest.Socket{first, last} {
-			want(t, "what a socket has got", strings.Join(socket.Received(), ", "), "on your marks, go")
+			want(t, "messages", strings.Join(socket.Received(), ", "), "on your marks, go")
 		}
 	})
 }

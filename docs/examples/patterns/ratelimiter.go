@@ -8,26 +8,26 @@ import (
 )
 
 const (
-	burst = 10                     // calls at once
-	pace  = 100 * time.Millisecond // for one more
+	burst          = 10                     // bucket size
+	refillInterval = 100 * time.Millisecond // per token
 )
 
-// Limiter limits the calls of one customer. It stores nothing, so it costs no write: an
-// object that has left memory begins again, and by then all calls would be free again.
-type Limiter struct{ full time.Time }
+// RateLimiter is a token bucket for one customer. It stores nothing: by the time an idle object is
+// evicted, its bucket is full anyway.
+type RateLimiter struct{ fullAt time.Time }
 
-// NewLimiter begins with all calls free.
-func NewLimiter(context.Context, actor.State) (*Limiter, error) { return &Limiter{}, nil }
+// NewRateLimiter starts with a full bucket.
+func NewRateLimiter(context.Context, actor.State) (*RateLimiter, error) { return &RateLimiter{}, nil }
 
-// Allow reports whether the customer may make one more call now.
-func (l *Limiter) Allow(context.Context, struct{}) (bool, error) {
+// Allow takes a token and reports whether one was available.
+func (l *RateLimiter) Allow(context.Context, struct{}) (bool, error) {
 	now := time.Now()
-	if l.full.Before(now) {
-		l.full = now // the time at which all calls are free again
+	if l.fullAt.Before(now) {
+		l.fullAt = now // the bucket is full
 	}
-	if l.full.Sub(now) > (burst-1)*pace {
+	if l.fullAt.Sub(now) > (burst-1)*refillInterval {
 		return false, nil
 	}
-	l.full = l.full.Add(pace)
+	l.fullAt = l.fullAt.Add(refillInterval)
 	return true, nil
 }

@@ -1,4 +1,5 @@
-// Package sqlstorage is the example of docs/guides/sql.md: a club that keeps what its members do in tables.
+// Package sqlstorage is the example of docs/guides/sql.md: a games club that stores its data in SQL
+// tables.
 package sqlstorage
 
 import (
@@ -10,13 +11,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
-// Club keeps the games and the chat of its members.
+// Club stores the games and chat messages of its members.
 type Club struct {
 	state actor.State
 	db    *sqlite.DB
 }
 
-// New makes the tables of a club that is new.
+// New creates the tables if they do not exist.
 func New(ctx context.Context, state actor.State) (*Club, error) {
 	club := &Club{state, sqlite.Open(state)}
 	_, err := club.db.Exec(ctx, `
@@ -27,16 +28,15 @@ func New(ctx context.Context, state actor.State) (*Club, error) {
 	return club, err
 }
 
-// Game is one that was played.
+// Game is the result of one game.
 type Game struct {
 	Player string `json:"player"`
 	Points int64  `json:"points"`
 }
 
-// Play records a game: an event in the log, and what it changes in the projection. Both are there, or
-// none.
+// Play appends a game to the event log and updates the scores, atomically.
 func (c *Club) Play(ctx context.Context, game Game) (int64, error) {
-	tx, err := c.state.Storage().Begin(ctx) // returning an error undoes nothing by itself
+	tx, err := c.state.Storage().Begin(ctx) // without it, an error would keep the first insert
 	if err != nil {
 		return 0, err
 	}
@@ -53,10 +53,10 @@ func (c *Club) Play(ctx context.Context, game Game) (int64, error) {
 	return played.LastInsertID, tx.Commit()
 }
 
-// Best returns the leaderboard. The index gives its order, however many players there are.
-func (c *Club) Best(ctx context.Context, most int) ([]Game, error) {
+// Best returns the top of the leaderboard. The index avoids a table scan.
+func (c *Club) Best(ctx context.Context, limit int) ([]Game, error) {
 	var best []Game
-	for game, err := range sqlite.Query[Game](ctx, c.db, `SELECT player, points FROM scores ORDER BY points DESC LIMIT ?`, most) {
+	for game, err := range sqlite.Query[Game](ctx, c.db, `SELECT player, points FROM scores ORDER BY points DESC LIMIT ?`, limit) {
 		if err != nil {
 			return nil, err
 		}
@@ -65,7 +65,7 @@ func (c *Club) Best(ctx context.Context, most int) ([]Game, error) {
 	return best, nil
 }
 
-// Line is one of the chat.
+// Line is a chat message.
 type Line struct {
 	Player string `json:"player"`
 	Text   string `json:"text"`
@@ -77,7 +77,7 @@ func (c *Club) Say(ctx context.Context, line Line) (struct{}, error) {
 	return struct{}{}, err
 }
 
-// Search finds lines of the chat by their words.
+// Search runs a full-text query on the chat.
 func (c *Club) Search(ctx context.Context, words string) ([]Line, error) {
 	var lines []Line
 	for line, err := range sqlite.Query[Line](ctx, c.db, `SELECT player, text FROM chat WHERE chat MATCH ? ORDER BY rank LIMIT 20`, words) {
@@ -89,14 +89,14 @@ func (c *Club) Search(ctx context.Context, words string) ([]Line, error) {
 	return lines, nil
 }
 
-// Transfer is of points between two members.
+// Transfer is the argument of Give.
 type Transfer struct {
 	From   string `json:"from"`
 	To     string `json:"to"`
 	Points int64  `json:"points"`
 }
 
-// Give moves points from one member to another, and counts that under a key. All of it happens, or nothing.
+// Give moves points between two members and counts the gift under a key, atomically.
 func (c *Club) Give(ctx context.Context, t Transfer) (struct{}, error) {
 	return struct{}{}, c.state.Storage().Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
 		gifts, _, err := actor.Get[int](ctx, tx, "gifts")
@@ -108,29 +108,29 @@ func (c *Club) Give(ctx context.Context, t Transfer) (struct{}, error) {
 		}
 		const change = `UPDATE scores SET points = points + ? WHERE player = ?`
 		for player, points := range map[string]int64{t.From: -t.Points, t.To: t.Points} {
-			if done, err := c.db.Exec(ctx, change, points, player); err != nil {
+			if result, err := c.db.Exec(ctx, change, points, player); err != nil {
 				return err
-			} else if done.Changes == 0 {
-				return fmt.Errorf("%q is no member", player) // undoes the rest
+			} else if result.Changes == 0 {
+				return fmt.Errorf("%q is not a member", player) // rolls back
 			}
 		}
 		return nil
 	})
 }
 
-// Members counts the members by way of database/sql, as generated code does.
+// Members counts the members through database/sql, as generated code would.
 func (c *Club) Members(ctx context.Context, _ struct{}) (n int, err error) {
 	err = c.db.SQL().QueryRowContext(ctx, `SELECT count(*) FROM scores`).Scan(&n)
 	return n, err
 }
 
-// Migrate adds what version 1 of the class has besides.
+// Migrate upgrades the schema to version 1.
 func Migrate(ctx context.Context, state actor.State, _ int) error {
 	_, err := sqlite.Open(state).Exec(ctx, `ALTER TABLE games ADD COLUMN season INTEGER NOT NULL DEFAULT 1`)
 	return err
 }
 
-// Class is the club as a node gets it.
+// Class returns the Club class.
 func Class() actor.Class {
 	return actor.ClassOf(New,
 		actor.Method("play", (*Club).Play), actor.Method("best", (*Club).Best), actor.Method("say", (*Club).Say),

@@ -13,9 +13,9 @@ func TestClub(t *testing.T) {
 		club := actortest.NewObject(t, Class(), nil)
 		want := func(method, body, want string) {
 			t.Helper()
-			status, answer, err := club.Call("POST", "/"+method, body)
-			if answer = strings.TrimSpace(answer); err != nil || (want != "" && answer != want) {
-				t.Errorf("%s %s = %d %s, %v, want %s", method, body, status, answer, err, want)
+			status, response, err := club.Call("POST", "/"+method, body)
+			if response = strings.TrimSpace(response); err != nil || (want != "" && response != want) {
+				t.Errorf("%s %s = %d %s, %v, want %s", method, body, status, response, err, want)
 			}
 		}
 		want("play", `{"player":"ada","points":3}`, "1")
