@@ -11,22 +11,22 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// errAborted is the error of a call whose answer broke off after its head.
-var errAborted = errors.New("actortest: the answer was aborted")
+// errAborted reports a response that was aborted after its headers were sent.
+var errAborted = errors.New("actortest: response aborted")
 
-// Call is a call under way.
+// Call is an asynchronous request to an object.
 type Call struct {
 	recorder *httptest.ResponseRecorder
 	done     chan struct{}
-	err      error // after done
+	err      error // valid once done is closed
 }
 
-// StartCall makes a call and does not wait for it.
+// StartCall sends a request without waiting for the response.
 func (n *Node) StartCall(target record.Target, method, path, body string) *Call {
 	return n.StartRequest(target, httptest.NewRequestWithContext(context.Background(), method, path, strings.NewReader(body)))
 }
 
-// StartRequest is Begin with any request. Its context is the client's.
+// StartRequest is like StartCall but sends r. Canceling r's context disconnects the client.
 func (n *Node) StartRequest(target record.Target, r *http.Request) *Call {
 	c := &Call{recorder: httptest.NewRecorder(), done: make(chan struct{})}
 	n.calls.Go(func() {
@@ -43,7 +43,7 @@ func (n *Node) StartRequest(target record.Target, r *http.Request) *Call {
 	return c
 }
 
-// Done reports whether the call has ended.
+// Done reports whether the request has finished.
 func (c *Call) Done() bool {
 	select {
 	case <-c.done:
@@ -53,8 +53,8 @@ func (c *Call) Done() bool {
 	}
 }
 
-// Received returns what has arrived so far: a status of 0 means not even the head. In
-// a synctest bubble it may be called after synctest.Wait, elsewhere after Wait.
+// Received returns the response so far. The status is 0 until the headers arrive. Call it only
+// after Wait or, in a synctest bubble, after synctest.Wait.
 func (c *Call) Received() (status int, body string) {
 	if !c.recorder.Flushed && !c.Done() {
 		return 0, ""
@@ -62,13 +62,14 @@ func (c *Call) Received() (status int, body string) {
 	return c.recorder.Code, c.recorder.Body.String()
 }
 
-// Wait returns the answer, whose body may be read once more; err is what Dispatch returned.
+// Wait waits for the request to finish and returns the response, a copy of its body, and the error
+// from [host.Host.Dispatch].
 func (c *Call) Wait() (resp *http.Response, body string, err error) {
 	<-c.done
 	return c.recorder.Result(), c.recorder.Body.String(), c.err
 }
 
-// Err waits for the end of the call and returns its error.
+// Err waits for the request to finish and returns its error.
 func (c *Call) Err() error {
 	<-c.done
 	return c.err

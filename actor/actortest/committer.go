@@ -8,20 +8,20 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// CommitOutcome is what becomes of a batch.
+// CommitOutcome selects how a [Committer] handles a batch.
 type CommitOutcome int
 
-// What becomes of a batch.
+// Commit outcomes. The last two violate the host.Committer contract; they exist to test checkers.
 const (
-	Apply          CommitOutcome = iota // applied, and answered so
-	Reject                              // certainly not applied
-	UnknownApplied                      // applied, but the answer is unknown
-	UnknownDropped                      // not applied, and the answer is unknown
-	AckUnapplied                        // a fault: answered as applied, and dropped
-	TornWrite                           // a fault: half of its writes are applied, and the answer is unknown
+	Apply          CommitOutcome = iota // applied and acknowledged
+	Reject                              // not applied; reports actor.ErrRejected
+	UnknownApplied                      // applied; reports actor.ErrOutcomeUnknown
+	UnknownDropped                      // not applied; reports actor.ErrOutcomeUnknown
+	AckUnapplied                        // acknowledged but not applied
+	TornWrite                           // half of the writes are applied; reports actor.ErrOutcomeUnknown
 )
 
-// PendingCommit is a batch on its way.
+// PendingCommit is a batch that has been submitted but not yet applied.
 type PendingCommit struct {
 	Object actor.ID
 	Batch  *record.Batch
@@ -30,8 +30,9 @@ type PendingCommit struct {
 	done   func(error)
 }
 
-// Committer makes batches durable in a Store of this process. By default each
-// is applied at once, on a goroutine that Close waits for.
+// Committer is a host.Committer that applies batches to a local store, in order, on its own
+// goroutine. Its methods delay or fail commits and ownership proofs, and are safe for concurrent
+// use.
 type Committer struct {
 	store *store.Store
 	shard func(actor.ID) uint32
@@ -39,18 +40,18 @@ type Committer struct {
 	mu         sync.Mutex // guards the following fields
 	cond       sync.Cond
 	ownership  uint64
-	refused    error               // answer of Ownership, if not nil
-	foreign    func(actor.ID) bool // objects that another node owns; nil: none
-	unproved   error               // answer of Prove, if not nil
+	refused    error
+	foreign    func(actor.ID) bool // selects objects owned by another node; may be nil
+	unproved   error
 	proofsHeld bool
-	proofs     []func() // that are held
+	proofs     []func() // held proofs
 	held       bool
 	fate       func(*PendingCommit) CommitOutcome
-	lost       uint64 // newest ownership of which a batch was not applied
+	lost       uint64 // latest ownership epoch in which a commit failed
 	queue      []*PendingCommit
 	index      map[uint32]uint64
-	steps      int  // batches that may be applied although held
-	crashed    bool // nothing is applied any more
+	steps      int // batches that may be applied while held
+	crashed    bool
 	closed     bool
 	wg         sync.WaitGroup
 }
@@ -96,10 +97,10 @@ func (c *Committer) proof(ownership uint64) error {
 	return nil
 }
 
-// HoldProofs lets proofs wait until ReleaseProofs.
+// HoldProofs delays ownership proofs until StepProofs or ReleaseProofs.
 func (c *Committer) HoldProofs() { c.set(func() { c.proofsHeld = true }) }
 
-// StepProofs answers the proofs that were asked for so far, and returns their number.
+// StepProofs completes the proofs that are currently held and returns their count.
 func (c *Committer) StepProofs() int {
 	var proofs []func()
 	c.set(func() { proofs, c.proofs = c.proofs, nil })
@@ -109,7 +110,7 @@ func (c *Committer) StepProofs() int {
 	return len(proofs)
 }
 
-// ReleaseProofs ends HoldProofs.
+// ReleaseProofs completes the held proofs and stops holding new ones.
 func (c *Committer) ReleaseProofs() {
 	c.set(func() { c.proofsHeld = false })
 	c.StepProofs()
@@ -193,32 +194,34 @@ func (c *Committer) execute(next *PendingCommit, fate CommitOutcome) error {
 	return nil
 }
 
-// Hold keeps all batches from being applied until Release.
+// Hold delays all batches until Step or Release.
 func (c *Committer) Hold() { c.set(func() { c.held = true }) }
 
-// Step lets the next n batches be applied although Hold was called.
+// Step lets the next n held batches through.
 func (c *Committer) Step(n int) { c.set(func() { c.steps += n }) }
 
-// Release ends Hold.
+// Release lets all held batches through and stops holding new ones.
 func (c *Committer) Release() { c.set(func() { c.held, c.steps = false, 0 }) }
 
-// SetOutcome decides what becomes of each batch; nil applies all.
+// SetOutcome installs a function that chooses each batch's outcome; nil applies every batch. Once a
+// commit fails, later batches of the same ownership epoch are rejected. The function must not call
+// the Committer.
 func (c *Committer) SetOutcome(fate func(*PendingCommit) CommitOutcome) {
 	c.set(func() { c.fate = fate })
 }
 
-// SetOwnership changes the ownership number.
+// SetOwnership sets the ownership epoch.
 func (c *Committer) SetOwnership(ownership uint64) { c.set(func() { c.ownership = ownership }) }
 
-// FailOwnership makes Ownership fail; nil ends that.
+// FailOwnership makes Ownership return err. A nil err restores normal operation.
 func (c *Committer) FailOwnership(err error) { c.set(func() { c.refused = err }) }
 
-// SetOwned says which objects this node owns; another node has the others.
+// SetOwned restricts the node to the objects for which owns returns true.
 func (c *Committer) SetOwned(owns func(actor.ID) bool) {
 	c.set(func() { c.foreign = func(object actor.ID) bool { return !owns(object) } })
 }
 
-// FailProofs makes Prove fail; nil ends that.
+// FailProofs makes Prove report err. A nil err restores normal operation.
 func (c *Committer) FailProofs(err error) { c.set(func() { c.unproved = err }) }
 
 func (c *Committer) set(f func()) {
@@ -228,7 +231,7 @@ func (c *Committer) set(f func()) {
 	c.cond.Broadcast()
 }
 
-// Pending returns the number of batches that are not applied yet.
+// Pending returns the number of queued batches.
 func (c *Committer) Pending() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -242,5 +245,5 @@ func (c *Committer) close() {
 	c.wg.Wait()
 }
 
-// NextOwnership begins a new ownership, as an owner does after a batch was lost.
+// NextOwnership increments the ownership epoch, as a cluster does after a failed commit.
 func (c *Committer) NextOwnership() { c.set(func() { c.ownership++ }) }

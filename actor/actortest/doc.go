@@ -1,7 +1,7 @@
-// Package actortest runs objects in memory for tests of classes: no network, no
-// files, and in a testing/synctest bubble no waiting either.
+// Package actortest runs durable objects in memory, for testing classes. It uses no network and no
+// files, so tests can run in virtual time with [testing/synctest].
 //
-// [Alone] has one object of a class, which a test calls, evicts, crashes and
-// looks into. [New] has a whole node, with a [Committer] whose answers the test can
-// delay, refuse or lose, and a [Gateway] of clients' sockets.
+// [NewObject] is enough for most tests: it starts a single object that the test can call, evict,
+// crash and inspect. [New] starts a whole node, with a [Committer] that can delay, reject or lose
+// writes and a [Gateway] for WebSocket clients.
 package actortest

@@ -13,8 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Gateway holds clients' sockets in memory, as transport does on the wire. It
-// satisfies record.Gateway.
+// Gateway is an in-memory record.Gateway that holds client sockets.
 type Gateway struct {
 	node  *Node
 	start uint64
@@ -22,26 +21,25 @@ type Gateway struct {
 	mu      sync.Mutex // guards the following fields
 	number  uint64
 	sockets map[actor.SocketID]*Socket
-	frames  []record.Frame // all that were delivered
+	frames  []record.Frame // every frame delivered so far
 }
 
-// NewGateway adds a gateway to the node, in its place of the node's gateway to
-// clients. It is gone after the node's next start.
+// NewGateway registers the node's client gateway. It is valid until the node restarts.
 func (n *Node) NewGateway() *Gateway {
 	g := &Gateway{node: n, start: record.ClientGateway(n.cfg.Start), sockets: make(map[actor.SocketID]*Socket)}
 	n.Host.Sockets().AddGateway(g.start, g)
 	return g
 }
 
-// NewRemoteGateway adds a gateway of another node, with a start number of the test's
-// choice. It is missing when it is removed from the Host.
+// NewRemoteGateway registers a gateway of another node under the given ID. Remove it from the Host
+// to simulate a disconnect.
 func (n *Node) NewRemoteGateway(start uint64) *Gateway {
 	g := &Gateway{node: n, start: start, sockets: make(map[actor.SocketID]*Socket)}
 	n.Host.Sockets().AddGateway(start, g)
 	return g
 }
 
-// ID returns the gateway's start number.
+// ID returns the gateway's ID.
 func (g *Gateway) ID() uint64 { return g.start }
 
 // Frames returns the frames that were delivered so far.
@@ -51,7 +49,7 @@ func (g *Gateway) Frames() []record.Frame {
 	return slices.Clone(g.frames)
 }
 
-// Socket is a client's end.
+// Socket is the client side of a WebSocket.
 type Socket struct {
 	gateway *Gateway
 	object  actor.ID
@@ -64,10 +62,10 @@ type Socket struct {
 	sent     uint64
 	acked    []uint64
 	messages []actor.Message
-	closed   *actor.CloseInfo // by the object
+	closed   *actor.CloseInfo // set when the object closes the socket
 }
 
-// StartDial asks the object for a socket and does not wait for the answer.
+// StartDial sends a WebSocket upgrade request without waiting for the response.
 func (g *Gateway) StartDial(target record.Target, path string, header http.Header) (*Socket, *Call) {
 	g.mu.Lock()
 	g.number++
@@ -91,7 +89,7 @@ func (g *Gateway) StartDial(target record.Target, path string, header http.Heade
 	return s, c
 }
 
-// Dial opens a socket; the object must accept it.
+// Dial opens a socket. It fails the test if the object does not accept.
 func (g *Gateway) Dial(target record.Target, path string) *Socket {
 	g.node.tb.Helper()
 	s, call := g.StartDial(target, path, nil)
@@ -135,19 +133,20 @@ func (s *Socket) take(f record.Frame) {
 		s.auto = f.Auto
 	case record.FrameAck:
 		s.acked = append(s.acked, f.Number)
-	case record.FrameGone, record.FrameAttached: // a client's end does not ask
+	case record.FrameGone, record.FrameAttached: // sent only to a record.Attacher
 	}
 }
 
 // ID returns the socket's ID.
 func (s *Socket) ID() actor.SocketID { return s.id }
 
-// Send sends a text message. The error is that of Host.Message.
+// Send sends a text message and returns the error from [host.Host.Message].
 func (s *Socket) Send(text string) error {
 	return s.SendMessage(actor.Message{Kind: actor.Text, Data: []byte(text)})
 }
 
-// SendMessage sends a message, or takes the automatic reply to it.
+// SendMessage sends m. If m matches the object's auto-reply, the gateway replies and the object
+// does not see it.
 func (s *Socket) SendMessage(m actor.Message) error {
 	s.gateway.mu.Lock()
 	if s.auto != nil && m.Kind == actor.Text && string(m.Data) == s.auto.Request {
@@ -161,12 +160,12 @@ func (s *Socket) SendMessage(m actor.Message) error {
 	return s.SendNumber(number, m)
 }
 
-// SendNumber sends a message under a number of the test's choice.
+// SendNumber sends m with an explicit sequence number.
 func (s *Socket) SendNumber(number uint64, m actor.Message) error {
 	return s.gateway.node.Host.Message(context.Background(), s.object, s.id, number, m)
 }
 
-// Close ends the client's side.
+// Close closes the socket from the client side. cause is a protocol error, or nil.
 func (s *Socket) Close(info actor.CloseInfo, cause error) {
 	s.gateway.mu.Lock()
 	delete(s.gateway.sockets, s.id)
@@ -174,7 +173,7 @@ func (s *Socket) Close(info actor.CloseInfo, cause error) {
 	s.gateway.node.Host.SocketClosed(s.object, s.id, info, cause)
 }
 
-// Received returns the messages that the client got so far, binary ones in hex.
+// Received returns the messages received so far. Binary messages are hex-encoded.
 func (s *Socket) Received() []string {
 	s.gateway.mu.Lock()
 	defer s.gateway.mu.Unlock()
@@ -189,7 +188,7 @@ func (s *Socket) Received() []string {
 	return all
 }
 
-// Acked returns the numbers of the messages that were acknowledged so far.
+// Acked returns the sequence numbers of the messages acknowledged so far.
 func (s *Socket) Acked() []uint64 {
 	s.gateway.mu.Lock()
 	defer s.gateway.mu.Unlock()
@@ -203,7 +202,7 @@ func (s *Socket) Tags() []string {
 	return slices.Clone(s.tags)
 }
 
-// Closed says how the object closed the socket; ok is false if it did not.
+// Closed returns the close status sent by the object, and whether it has closed the socket.
 func (s *Socket) Closed() (info actor.CloseInfo, ok bool) {
 	s.gateway.mu.Lock()
 	defer s.gateway.mu.Unlock()

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// LogBuffer keeps what was logged.
+// LogBuffer collects log output. It is safe for concurrent use.
 type LogBuffer struct {
 	mu   sync.Mutex // guards text
 	text bytes.Buffer
@@ -18,7 +18,7 @@ func (l *LogBuffer) Write(p []byte) (int, error) {
 	return l.text.Write(p)
 }
 
-// String returns all that was logged so far.
+// String returns the output so far.
 func (l *LogBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -10,16 +10,15 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Network is a cluster as a node in a test sees it, for the Network of its host.Config. The
-// zero value has no other nodes.
+// Network is a simulated cluster for host.Config.Network. The zero value has a single node.
 type Network struct {
-	// Router reaches the objects of all nodes. It is set before the first call; nil: the
-	// node has them all.
+	// Router routes to objects on all nodes. Set it before the first request. If it is nil, all
+	// objects are local.
 	Router record.Router
-	// IsGone reports whether a gateway that is not connected will never be again; nil: that is so of each.
+	// IsGone reports whether a disconnected gateway is permanently gone. If it is nil, all are.
 	IsGone func(start uint64) bool
 
-	host atomic.Pointer[host.Host] // of the node, since its last start
+	host atomic.Pointer[host.Host] // replaced on every restart
 }
 
 func (n *Network) router() record.Router {

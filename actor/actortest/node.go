@@ -18,26 +18,26 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Node is a host with its store in memory. It owns everything.
+// Node is a host with an in-memory state store. Initially it owns all shards.
 type Node struct {
 	Host      *host.Host
 	Committer *Committer
-	Log       *LogBuffer // what the host logged
+	Log       *LogBuffer // the host's log output
 
 	tb      testing.TB
 	cfg     host.Config
 	fs      vfs.FS
 	store   *store.Store
 	running bool
-	calls   sync.WaitGroup // those that Begin started
+	calls   sync.WaitGroup // requests in flight
 }
 
 const shards = 4
 
 func shardOf(id actor.ID) uint32 { return uint32(binary.BigEndian.Uint64(id[:8]) % shards) }
 
-// New starts a node that runs the classes of cfg. Store, Committer, Secret and
-// Log of cfg are filled in. The test's end stops it.
+// New starts a node that runs the classes in cfg and stops when the test ends. It overwrites the
+// Store, Committer, Secret, ShardOf and Log fields.
 func New(tb testing.TB, cfg host.Config) *Node {
 	tb.Helper()
 	n := &Node{tb: tb, cfg: cfg, fs: vfs.NewMem(), Log: &LogBuffer{}}
@@ -68,7 +68,7 @@ func (n *Node) start() {
 	}
 	n.Committer.store, n.store = store, store
 	n.cfg.Start++
-	n.Committer.ownership = n.cfg.Start // each start gets an ownership of its own
+	n.Committer.ownership = n.cfg.Start // every restart begins a new epoch
 	n.cfg.Store = store
 	n.cfg.Committer = n.Committer
 	n.cfg.Log = slog.New(slog.NewTextHandler(n.Log, nil))
@@ -84,7 +84,7 @@ func (n *Node) start() {
 	}
 }
 
-// Stop stops the node.
+// Stop shuts the node down gracefully. It does nothing if the node is already stopped.
 func (n *Node) Stop() {
 	if !n.running {
 		return
@@ -110,15 +110,14 @@ func (n *Node) close() {
 	}
 }
 
-// Crash starts the node again on what was applied so far: batches under way are
-// lost, and nothing that runs has an effect any more. Handlers that still run
-// must end by themselves; release, if not nil, makes them.
+// Crash simulates a crash and restart. Queued batches are lost, and running handlers have no
+// further effect. Those handlers must still return: release, if not nil, is called to unblock them.
 func (n *Node) Crash(release func()) {
 	n.tb.Helper()
 	n.Committer.crash()
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = n.Host.Close(ctx) // handlers may still run
+	_ = n.Host.Close(ctx) // fails if handlers are still running
 	if release != nil {
 		release()
 	}
@@ -136,12 +135,12 @@ func (n *Node) Restart() {
 // Store returns the node's store.
 func (n *Node) Store() *store.Store { return n.store }
 
-// Target names an object.
+// Target returns the address of the named object. It fails the test if class or name is invalid.
 func (n *Node) Target(class, name string) record.Target {
 	n.tb.Helper()
 	ids, ok := n.Host.IDs(class)
 	if !ok {
-		n.tb.Fatalf("no class %s", class)
+		n.tb.Fatalf("class %s is not registered", class)
 	}
 	id, err := ids.Named(name)
 	if err != nil {
@@ -150,13 +149,14 @@ func (n *Node) Target(class, name string) record.Target {
 	return record.Target{Class: ids.IDName(), ID: id, Name: name}
 }
 
-// Call makes a call and returns its answer; err is what Dispatch returned.
+// Call sends a request and returns the response and the error from [host.Host.Dispatch].
 func (n *Node) Call(target record.Target, method, path, body string) (resp *http.Response, err error) {
 	resp, _, err = n.StartCall(target, method, path, body).Wait()
 	return resp, err
 }
 
-// MustCall makes a call that must answer 200 and returns the body.
+// MustCall sends a request and returns the response body. It fails the test unless the status is
+// 200.
 func (n *Node) MustCall(target record.Target, method, path, body string) string {
 	n.tb.Helper()
 	call := n.StartCall(target, method, path, body)
@@ -170,7 +170,7 @@ func (n *Node) MustCall(target record.Target, method, path, body string) string 
 	return data
 }
 
-// ObjectCount returns the number of objects that the store has a record of.
+// ObjectCount returns the number of objects in the state store.
 func (n *Node) ObjectCount() int {
 	n.tb.Helper()
 	total := 0

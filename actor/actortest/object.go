@@ -17,26 +17,25 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Object is one object in a test of its class: on a node that has no other and no
-// network. In a testing/synctest bubble time flies, so that alarms ring when the test
-// sleeps.
+// Object is a durable object under test, running on its own in-memory node. In a [testing/synctest]
+// bubble, sleep to advance virtual time and fire its alarm.
 type Object struct {
 	node   *Node
 	target record.Target
-	door   *Gateway    // of the sockets since the node's last start; nil: there was none
-	lost   atomic.Bool // a batch was lost: the next call needs a new owner
+	door   *Gateway    // created by the first Dial after each restart
+	lost   atomic.Bool // a batch was lost; the next request needs a new ownership epoch
 
-	callers atomic.Uint64 // objects that have called, as CallAsObject pretends
+	callers atomic.Uint64 // last stub ID used by CallAsObject
 }
 
-// objectClass is the name of the class of an object that is alone.
+// objectClass is the name under which NewObject registers the class.
 const objectClass = "Object"
 
-// callerStart is the start number of the node from which they seem to call.
+// callerStart is the start number of the fictitious node that CallAsObject calls from.
 const callerStart = 1 << 40
 
-// NewObject starts a node with one object of a class. The test's end stops it. Whatever
-// else the object talks to is in others; nil: there are none.
+// NewObject starts a node with one object of class. The node stops when the test ends. others holds
+// any further classes that the object calls, and may be nil.
 func NewObject(tb testing.TB, class actor.Class, others map[string]actor.Class) *Object {
 	tb.Helper()
 	classes := map[string]actor.Class{objectClass: class}
@@ -45,8 +44,8 @@ func NewObject(tb testing.TB, class actor.Class, others map[string]actor.Class) 
 	return &Object{node: n, target: n.Target(objectClass, "a")}
 }
 
-// Call makes a request and returns status and body of the answer. The error says
-// what is known of a call without one.
+// Call sends a request and returns the status and body of the response. If there is no response,
+// the error tells whether the request was rejected or its outcome is unknown.
 func (o *Object) Call(method, path, body string) (status int, answer string, err error) {
 	return o.call(httptest.NewRequestWithContext(context.Background(), method, path, strings.NewReader(body)))
 }
@@ -62,14 +61,16 @@ func (o *Object) call(r *http.Request) (status int, answer string, err error) {
 	return resp.StatusCode, answer, nil
 }
 
-// CallAsObject is Call as another object makes it, which may call what is for objects only.
+// CallAsObject is like Call, but the request appears to come from another object and so may reach
+// internal classes and methods.
 func (o *Object) CallAsObject(method, path, body string) (status int, answer string, err error) {
 	place := callorder.Position{Start: callerStart, Stub: o.callers.Add(1), Number: 1, Base: 1}
 	ctx := callorder.WithPosition(context.Background(), func() callorder.Position { return place })
 	return o.call(httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body)))
 }
 
-// Dial opens a socket; the object must accept it. It ends with Evict and Crash.
+// Dial opens a socket. It fails the test if the object does not accept. The socket does not survive
+// Evict, Crash or Upgrade.
 func (o *Object) Dial(path string) *Socket {
 	o.node.tb.Helper()
 	if o.door == nil || o.door.start != record.ClientGateway(o.node.cfg.Start) {
@@ -78,44 +79,44 @@ func (o *Object) Dial(path string) *Socket {
 	return o.door.Dial(o.target, path)
 }
 
-// Evict ends the object's life in memory, as idleness and the stop of a node do. The
-// next event begins another one.
+// Evict deactivates the object, as an idle timeout or a shutdown would. The next event activates it
+// again.
 func (o *Object) Evict() {
 	o.node.tb.Helper()
 	o.node.Restart()
 }
 
-// Crash ends the object's node. What was not durable is lost.
+// Crash crashes and restarts the object's node. Uncommitted writes are lost.
 func (o *Object) Crash() {
 	o.node.tb.Helper()
 	o.node.Crash(nil)
 }
 
-// Upgrade ends the object's life in memory and goes on with other code on the same
-// storage, as a new program does: that is how a class's Migrate is tested.
+// Upgrade replaces the object's class and restarts it on the same storage. Use it to test
+// migrations.
 func (o *Object) Upgrade(class actor.Class) {
 	o.node.tb.Helper()
 	o.node.cfg.Classes[objectClass] = class
 	o.node.Restart()
 }
 
-// LoseNextBatch loses the next batch that the object writes, as a failing owner may:
-// nothing of it takes effect, and its caller gets [actor.ErrOutcomeUnknown].
+// LoseNextBatch drops the object's next batch of writes, as a failover might. The request that made
+// the writes fails with [actor.ErrOutcomeUnknown].
 func (o *Object) LoseNextBatch() {
 	o.node.Committer.SetOutcome(func(*PendingCommit) CommitOutcome {
 		if o.lost.Swap(true) {
-			return Reject // it was written on top of the lost one
+			return Reject // it depends on the lost batch
 		}
 		return UnknownDropped
 	})
 }
 
-// Stored returns what is durable, by key: JSON as text, other values as they are.
+// Stored returns the object's committed keys and values. JSON values are returned as JSON text.
 func (o *Object) Stored() map[string]string {
 	o.node.tb.Helper()
 	all := make(map[string]string)
 	err := o.node.store.List(o.target.ID, store.Range{}, func(key string, value []byte) bool {
-		all[key] = string(value[1:]) // behind the mark of its encoding
+		all[key] = string(value[1:]) // skip the encoding tag
 		return true
 	})
 	if err != nil {
@@ -124,7 +125,7 @@ func (o *Object) Stored() map[string]string {
 	return all
 }
 
-// Alarm returns when the object is to be woken; ok is false if it has no alarm.
+// Alarm returns the time of the object's committed alarm, and whether one is set.
 func (o *Object) Alarm() (at time.Time, ok bool) {
 	o.node.tb.Helper()
 	record, ok, err := o.node.store.Alarm(o.target.ID)
@@ -134,11 +135,11 @@ func (o *Object) Alarm() (at time.Time, ok bool) {
 	return time.UnixMilli(record.Due), ok
 }
 
-// renew gives the node new ownerships, as an owner gets after a batch was lost.
+// advanceEpoch starts a new ownership epoch on all shards.
 func (n *Node) renew() {
 	n.Committer.SetOutcome(nil)
 	n.Committer.NextOwnership()
-	ownership, _ := n.Committer.Ownership(actor.ID{}) // the committer's own word is no error
+	ownership, _ := n.Committer.Ownership(actor.ID{}) // an Object never injects ownership errors
 	for shard := range uint32(shards) {
 		n.Host.Shards().SetOwnership(shard, ownership)
 	}

@@ -1,4 +1,6 @@
-// Package callorder keeps the calls of one object to another in order. The caller's side numbers
-// them ([Sequence]), the number travels with the call ([Place]), and the callee's side admits
-// them in that order ([Table]), whichever way they came.
+// Package callorder delivers object-to-object calls in the order in which they were made. It is not
+// a stable API.
+//
+// The caller numbers the calls of each stub with a [Sequence]. Each call carries its [Position],
+// and the receiving node's [Sequencer] admits calls in order, whatever route they took.
 package callorder

@@ -8,27 +8,25 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Position is where a call stands among the calls of its stub. The node that runs the
-// object admits them in the order of their numbers, whichever way they came.
+// Position identifies a call within the sequence of its stub.
 type Position struct {
-	Start  uint64 // of the caller's node: its start number
-	Stub   uint64 // number of the stub on that node since that start
-	Number uint64 // of the call in its stub, from 1 on
-	// Base is the lowest number that may still be sent: those below it were
-	// admitted or given up. So the first of several calls need not wait for
-	// anything, and a node that begins to own the object knows where to begin.
+	Start  uint64 // start number of the caller's node
+	Stub   uint64 // stub ID, unique for Start
+	Number uint64 // sequence number, starting at 1
+	// Base is the lowest sequence number that may still be sent; earlier calls were admitted or
+	// abandoned. It tells a new owner which call to expect first.
 	Base uint64
 }
 
 type placeKey struct{}
 
-// WithPosition returns a context for record.Router.Dispatch. place is asked each time the
-// call is sent, since its base grows meanwhile.
+// WithPosition attaches a call's position to a context for record.Router.Dispatch. The function is
+// evaluated on every attempt, because Base may advance between attempts.
 func WithPosition(ctx context.Context, place func() Position) context.Context {
 	return context.WithValue(ctx, placeKey{}, place)
 }
 
-// PositionOf returns the place of the call that ctx belongs to, if it has one.
+// PositionOf returns the position attached to ctx, if any.
 func PositionOf(ctx context.Context) (Position, bool) {
 	place, ok := ctx.Value(placeKey{}).(func() Position)
 	if !ok {
@@ -37,23 +35,23 @@ func PositionOf(ctx context.Context) (Position, bool) {
 	return place(), true
 }
 
-// maxOpenCalls bounds the calls of one stub that are not settled.
+// maxOpenCalls limits the unsettled calls of one stub.
 const maxOpenCalls = 1024
 
-// Sequence numbers the calls of a stub. A call is open until its answer begins,
-// or it has failed, or its caller has left: it is not sent again then.
+// Sequence numbers the calls of one stub. A call is open, and may be resent, until its response
+// starts, it fails, or it is canceled.
 type Sequence struct {
-	start, stub uint64 // fixed
+	start, stub uint64 // immutable
 
 	mu     sync.Mutex // guards the following fields
 	last   uint64
 	open   []uint64 // ascending
-	direct uint64   // the ownership under which all open calls were posted on this node; 0 = they were not
+	direct uint64   // epoch in which all open calls were enqueued locally; 0 if any was not
 }
 
-// Next numbers a call. ownership is that of this node for the object, 0 if it
-// has none. direct says that the call may be posted under it: nothing that was
-// called before can come later.
+// Next opens a call and returns its sequence number. ownership is this node's epoch for the callee,
+// or 0 if it is not the owner. direct reports that the call can be enqueued locally without
+// overtaking an earlier one.
 func (s *Sequence) Next(ownership uint64) (number uint64, direct bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,14 +68,14 @@ func (s *Sequence) Next(ownership uint64) (number uint64, direct bool, err error
 	return s.last, direct, nil
 }
 
-// MarkRouted notes that an open call has to go by way of the network after all.
+// MarkRouted records that a direct call had to go through the router instead.
 func (s *Sequence) MarkRouted() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.direct = 0
 }
 
-// Settle notes that a call is not sent again.
+// Settle records that a call will not be resent.
 func (s *Sequence) Settle(number uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,7 +84,7 @@ func (s *Sequence) Settle(number uint64) {
 	}
 }
 
-// Position returns the place of a call that is sent now.
+// Position returns the current position of the call with the given sequence number.
 func (s *Sequence) Position(number uint64) Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()

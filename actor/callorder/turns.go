@@ -11,57 +11,56 @@ import (
 )
 
 const (
-	// turnWait bounds how long a call waits here for those before it. Then it is
-	// refused, and comes again with the base of that moment.
+	// orderTimeout limits how long a call waits for its predecessors. It is then rejected, and the
+	// caller retries with an updated Base.
 	turnWait = 250 * time.Millisecond
-	// maxTurns bounds the stubs that are remembered. One that is forgotten begins
-	// again with the base of its next call, which is never too high: its calls may
-	// wait in vain, but they do not pass each other.
+	// maxStubs limits the stubs that a Sequencer tracks. An evicted stub restarts from the Base of
+	// its next call. Base is never too high, so eviction can delay calls but not reorder them.
 	maxTurns = 1 << 16
 )
 
 var (
-	errTurn   = fmt.Errorf("%w: a call of the same stub that goes before this one did not arrive in time", actor.ErrNotOwner)
-	errPassed = fmt.Errorf("%w: a later call of the same stub was admitted before", actor.ErrRejected)
+	errTurn   = fmt.Errorf("%w: timed out waiting for an earlier call on the same stub", actor.ErrNotOwner)
+	errPassed = fmt.Errorf("%w: a later call on the same stub was already admitted", actor.ErrRejected)
 )
 
-// Sequencer numbers the stubs of a node's objects, and admits the calls of each stub, whatever
-// node it is on, in their order under one ownership.
+// Sequencer admits each stub's calls in order within an ownership epoch. It also assigns IDs to the
+// stubs created on its node.
 type Sequencer struct {
-	start uint64        // of the node; fixed
-	stubs atomic.Uint64 // number of the last one
+	start uint64        // the node's start number; immutable
+	stubs atomic.Uint64 // last stub ID assigned
 
 	mu     sync.Mutex // guards the following fields
 	byStub map[stubKey]*stubTurns
-	used   stubTurns // root of the order of use; used.after was used longest ago
+	used   stubTurns // sentinel of the circular LRU list; lru.after is the oldest entry
 }
 
 type stubKey struct{ start, stub uint64 }
 
-// stubTurns is what is remembered of a stub. Guarded by turns.mu.
+// stubState tracks the incoming calls of one stub. It is guarded by Sequencer.mu.
 type stubTurns struct {
 	key       stubKey
 	ownership uint64
-	next      uint64 // number that is to be admitted next
-	taken     bool   // it is being admitted
+	next      uint64 // sequence number to admit next
+	taken     bool   // a Permit is outstanding
 	change    news
 
-	before, after *stubTurns // in the order of use, which is circular around turns.used
+	before, after *stubTurns // LRU list
 }
 
-// New returns an empty table of a node that has that start.
+// New returns a Sequencer for the node with the given start number.
 func New(start uint64) *Sequencer {
 	t := &Sequencer{start: start, byStub: make(map[stubKey]*stubTurns)}
 	t.used.before, t.used.after = &t.used, &t.used
 	return t
 }
 
-// NewSequence returns the order of the calls of a new stub.
+// NewSequence returns the Sequence for a new stub.
 func (t *Sequencer) NewSequence() *Sequence {
 	return &Sequence{start: t.start, stub: t.stubs.Add(1)}
 }
 
-// Permit is a call that is being admitted.
+// Permit is the exclusive right to enqueue a stub's next call.
 type Permit struct {
 	sequencer *Sequencer
 	of        *stubTurns
@@ -69,7 +68,8 @@ type Permit struct {
 	number    uint64
 }
 
-// Acquire waits for the call's turn. An ErrNotOwner says that it may come again.
+// Acquire waits until all earlier calls have been admitted. After actor.ErrNotOwner the call may be
+// retried.
 func (t *Sequencer) Acquire(ctx context.Context, p Position, ownership uint64) (*Permit, error) {
 	var patience *time.Timer
 	for {
@@ -141,8 +141,8 @@ func (t *Sequencer) stubLocked(key stubKey) *stubTurns {
 
 func (of *stubTurns) unlink() { of.before.after, of.after.before = of.after, of.before }
 
-// Release lets the next call in. One that was refused because the ownership is over
-// keeps its place: it will come again. nil is a call without a place.
+// Release gives up the permit. If admitted is false, the call keeps its position for a retry.
+// Release on a nil Permit does nothing.
 func (tn *Permit) Release(admitted bool) {
 	if tn == nil {
 		return
@@ -159,7 +159,7 @@ func (tn *Permit) Release(admitted bool) {
 	tn.of.change.broadcast()
 }
 
-// news wakes all that wait for a change which a mutex guards. The zero value is ready.
+// signal is a condition variable that can be used in a select. The zero value is ready to use.
 type news struct {
 	c chan struct{}
 }

@@ -1,5 +1,7 @@
-// Package compute shares a node's processors and memory among long computations, such as SQL
-// statements. A short, small job pays nothing. Long jobs take turns on a bounded number of
-// processors, so that heartbeats and other objects keep running however many there are, and large
-// jobs share a bounded part of the node's ledger.
+// Package compute shares a node's CPUs and memory among long computations such as SQL statements.
+// It is not a stable API.
+//
+// Long jobs are time-sliced on a limited number of processors, so they cannot starve heartbeats or
+// other objects. Large jobs share a fraction of the memory budget. Short, small jobs bypass both
+// limits.
 package compute

@@ -11,39 +11,40 @@ import (
 )
 
 const (
-	slice      = 5 * time.Millisecond   // a job runs for this long before it lets others run
-	overdue    = 200 * time.Millisecond // a job that has not yielded for this long is in a step that cannot be interrupted
-	smallBytes = 2 << 20                // a job may use this much without being counted
-	ledgerPart = 4                      // all jobs together may use a quarter of the ledger
+	slice      = 5 * time.Millisecond   // a job yields after this long
+	overdue    = 200 * time.Millisecond // a job that does not yield for this long loses its slot
+	smallBytes = 2 << 20                // smaller jobs are not charged to the budget
+	ledgerPart = 4                      // jobs share a quarter of the budget
 )
 
 // ErrMemory means that other jobs hold the memory that this one needs.
-var ErrMemory = errors.New("compute: other large statements use the node's memory for SQL; try again later")
+var ErrMemory = errors.New("compute: the node's SQL memory is in use by other statements; try again later")
 
-// Pool is what the jobs of one node share.
+// Pool holds the processor slots and memory shared by a node's jobs.
 type Pool struct {
-	processors chan struct{} // one element for each long job that runs; waiters are served in order
+	processors chan struct{} // semaphore; waiters are served in FIFO order
 	ledger     *membudget.Budget
 	bytes      atomic.Int64
 }
 
-// NewPool returns a pool in which that many long jobs run at a time.
+// NewPool returns a pool that runs up to processors long jobs at a time.
 func NewPool(processors int, l *membudget.Budget) *Pool {
 	return &Pool{processors: make(chan struct{}, processors), ledger: l}
 }
 
-// Job is one computation. It belongs to one goroutine.
+// Job is one computation. It is not safe for concurrent use.
 type Job struct {
 	pool  *Pool
 	since time.Time   // start of the current slice
-	turn  *time.Timer // while it has one of the pool's processors: takes that back when it is overdue, so that others go on
-	bytes int64       // counted in the pool
+	turn  *time.Timer // frees the job's processor slot on timeout; nil without a slot
+	bytes int64       // charged to the pool
 }
 
-// Begin begins a job, which must be ended by [Job.End].
+// Begin starts a job. The caller must call [Job.End].
 func (p *Pool) Begin() Job { return Job{pool: p, since: time.Now()} }
 
-// Yield lets other long jobs run if this one has used up its slice. It fails if ctx ends meanwhile.
+// Yield lets other jobs run if this one has used its time slice. It fails if ctx ends while
+// waiting.
 func (j *Job) Yield(ctx context.Context) error {
 	if time.Since(j.since) < slice {
 		return nil
@@ -59,8 +60,8 @@ func (j *Job) Yield(ctx context.Context) error {
 	}
 }
 
-// Grow notes that the job now uses that much memory. After ErrMemory the job has to end. The only
-// large job of a node is never refused, so that a small node can run every statement.
+// Grow reports the job's total memory use. After ErrMemory the job must end. A node's only large
+// job is never rejected, so that even a small node can run any statement.
 func (j *Job) Grow(bytes int64) error {
 	if bytes <= max(j.bytes, smallBytes) {
 		return nil
@@ -71,7 +72,7 @@ func (j *Job) Grow(bytes int64) error {
 	return nil
 }
 
-// End gives back what the job holds.
+// End releases the job's processor slot and memory.
 func (j *Job) End() {
 	j.leave()
 	if j.bytes > 0 {
@@ -88,7 +89,7 @@ func (j *Job) leave() {
 
 func (p *Pool) free() { <-p.processors }
 
-// count sets the memory of the job and returns that of all jobs.
+// charge sets the job's memory use and returns the pool's total.
 func (j *Job) count(bytes int64) int64 {
 	more := bytes - j.bytes
 	j.bytes = bytes

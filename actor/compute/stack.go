@@ -2,9 +2,9 @@ package compute
 
 import "runtime"
 
-// GrowStack gives a goroutine that has just begun a stack of 16 KiB. Go would get there by doubling, deep in an interpreter
-// or in SQLite, and adjust every frame each time: a tenth of the time of a short request. The collector takes back what
-// stays unused.
+// GrowStack grows a new goroutine's stack to 16 KiB in one step. Otherwise the runtime would double
+// it repeatedly, deep inside the interpreter or SQLite, which costs a tenth of a short request. The
+// garbage collector shrinks unused stacks.
 //
 //go:noinline
 func GrowStack() {

@@ -1,5 +1,3 @@
-// Package events has what a host tells of as it happens: the kinds of events that objects
-// handle, how alarms and calls with a key end, and the hooks that metrics are made of.
 package events
 
 import (
@@ -9,7 +7,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Kind says what an event is.
+// Kind is the type of an event.
 type Kind uint8
 
 // Kinds of events.
@@ -24,86 +22,84 @@ const (
 	Import          // starts an object so that it is migrated before an import
 )
 
-// String returns the kind's name as it stands in metrics.
+// String returns the metric label value.
 func (k Kind) String() string {
 	return [...]string{"start", "request", "message", "close", "alarm", "task", "pardon", "import"}[k]
 }
 
-// Kinds returns all of them.
+// Kinds returns all event kinds.
 func Kinds() []Kind {
 	return []Kind{Start, Request, Message, Close, Alarm, Task, ClearQuarantine, Import}
 }
 
-// AlarmOutcome says how a run of an alarm ended.
+// AlarmOutcome is the result of running an alarm handler.
 type AlarmOutcome uint8
 
-// Ends of a run.
+// Alarm outcomes.
 const (
 	AlarmDone    AlarmOutcome = iota
-	AlarmFailed               // it is tried again
-	AlarmDropped              // it failed for the last time
+	AlarmFailed               // will be retried
+	AlarmDropped              // failed with no retries left
 )
 
-// String returns the end's name as it stands in metrics.
+// String returns the metric label value.
 func (e AlarmOutcome) String() string { return [...]string{"done", "failed", "dropped"}[e] }
 
-// AlarmOutcomes returns all of them.
+// AlarmOutcomes returns all alarm outcomes.
 func AlarmOutcomes() []AlarmOutcome { return []AlarmOutcome{AlarmDone, AlarmFailed, AlarmDropped} }
 
-// IdempotencyOutcome says what became of a call with an Idempotency-Key.
+// IdempotencyOutcome is the result of looking up a request's idempotency key.
 type IdempotencyOutcome uint8
 
-// Verdicts on a call with a key.
+// Idempotency outcomes.
 const (
-	IdempotencyRun        IdempotencyOutcome = iota // the key was not used before
-	IdempotencyReplayed                             // it got the first answer
-	IdempotencyInProgress                           // the call with its key runs
-	IdempotencyPartial                              // the call with its key broke off after it had begun
-	IdempotencyKeyReused                            // the key belongs to another request
-	IdempotencyNoRoom                               // the object keeps as many answers as it may
-	IdempotencyFailed                               // the record of the key could not be read
+	IdempotencyRun        IdempotencyOutcome = iota // the key is new, so the request runs
+	IdempotencyReplayed                             // the stored response was returned
+	IdempotencyInProgress                           // the original request is still running
+	IdempotencyPartial                              // the original request started but stored no response
+	IdempotencyKeyReused                            // the key was used for a different request
+	IdempotencyNoRoom                               // the limit on stored responses was reached
+	IdempotencyFailed                               // the key's record could not be read
 )
 
-// String returns the verdict's name as it stands in metrics.
+// String returns the metric label value.
 func (v IdempotencyOutcome) String() string {
 	return [...]string{"run", "replayed", "in_progress", "partially_applied", "key_reused", "no_room", "failed"}[v]
 }
 
-// IdempotencyOutcomes returns all of them.
+// IdempotencyOutcomes returns all idempotency outcomes.
 func IdempotencyOutcomes() []IdempotencyOutcome {
 	return []IdempotencyOutcome{IdempotencyRun, IdempotencyReplayed, IdempotencyInProgress, IdempotencyPartial, IdempotencyKeyReused, IdempotencyNoRoom, IdempotencyFailed}
 }
 
-// Hooks are functions that the runtime calls as things happen: the seam for metrics.
-// Each is optional and must not block.
+// Hooks are the runtime's instrumentation callbacks. Each is optional and must not block.
 type Hooks struct {
 	Activated func(class string)                         // an activation has started
-	Evicted   func(class string, hibernated bool)        // idle, left memory; hibernated: with sockets open
+	Evicted   func(class string, hibernated bool)        // an idle object was deactivated; hibernated if it has sockets
 	Ended     func(class string, cause error)            // an activation ended before it was idle
-	EventDone func(kind Kind, waited, ran time.Duration) // waited for the gate, ran until its end
+	EventDone func(kind Kind, waited, ran time.Duration) // waited is the time spent at the input gate
 	BatchDone func(bytes int, took time.Duration, err error)
-	// AlarmRun tells of a run of an alarm that its object's code ended, or failed in.
-	// Runs that the platform broke are told by AlarmDeferred: they come again.
+	// AlarmRun reports an alarm handler that returned or failed. AlarmDeferred reports a run that
+	// the runtime could not complete and will retry.
 	AlarmRun      func(late time.Duration, retry bool, end AlarmOutcome)
 	AlarmDeferred func()
 	GateTimeout   func(class string)
 	Frames        func(kind record.FrameKind)          // a frame was handed to a gateway
-	Broadcast     func(class string)                   // an object sent a message to all or many of its sockets
-	OutboxOverrun func(class string, sockets int)      // a gateway was too far behind: its sockets of an object are closed
-	Idempotency   func(verdict IdempotencyOutcome)     // a call with an Idempotency-Key
-	Rejected      func(err error)                      // an event was refused at the door
-	SlowHandler   func(class string)                   // a handler has run for long enough to be suspect
-	StackLogged   func(class string)                   // and for so long that its stack was logged
-	Strike        func(class string, quarantined bool) // an object got a strike
-	Resumed       func(class string)                   // a client came back to its socket by another connection
-	PageRead      func()                               // a page of a database was read from the state database
-	PageSealed    func(patchBytes int)                 // a changed page went into a batch
-	// Migrated tells of a run of Migrate; err is why it failed.
+	Broadcast     func(class string)                   // an object broadcast a message
+	OutboxOverrun func(class string, sockets int)      // sockets were closed because their gateway fell behind
+	Idempotency   func(verdict IdempotencyOutcome)     // a request had an idempotency key
+	Rejected      func(err error)                      // an event was not admitted
+	SlowHandler   func(class string)                   // a long-running handler was marked
+	StackLogged   func(class string)                   // a long-running handler's stack was logged
+	Strike        func(class string, quarantined bool) // an object received a quarantine strike
+	Resumed       func(class string)                   // a client resumed its session
+	PageRead      func()                               // an SQL page was read from the state store
+	PageSealed    func(patchBytes int)                 // a changed page was added to a batch
+	// Migrated reports the result of a class migration.
 	Migrated func(class string, took time.Duration, err error)
 }
 
-// WithDefaults returns the hooks with functions that do nothing in place of those that are nil,
-// so that the runtime calls each without a look.
+// WithDefaults returns a copy of h in which nil hooks are replaced by no-ops.
 func (h Hooks) WithDefaults() Hooks {
 	none := reflect.ValueOf(Hooks{
 		Activated:     func(string) {},

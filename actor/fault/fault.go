@@ -1,51 +1,48 @@
-// Package fault names deliberate mistakes of the runtime and of the sockets' relay. Tests of checkers build them in, to show that
-// the mistake would be noticed; nothing else does. They exist only in programs
-// that are built with the tag "faults".
 package fault
 
-// Fault is a deliberate mistake.
+// Fault identifies an injected bug.
 type Fault uint8
 
-// What a broken host does wrong.
+// Bugs injected into the host.
 const (
-	// NoOutputGate lets outputs wait for no write.
+	// NoOutputGate releases outputs before earlier writes have committed.
 	NoOutputGate Fault = iota
-	// NoOwnershipProof lets outputs wait for no proof of the ownership.
+	// NoOwnershipProof releases outputs without confirming ownership.
 	NoOwnershipProof
-	// ReorderOutputs lets a proof send the first output last.
+	// ReorderOutputs sends the first output last after an ownership proof.
 	ReorderOutputs
-	// VolatileMarks keeps marks of suspect handlers in memory only.
+	// VolatileMarks does not persist the marks of long-running handlers.
 	VolatileMarks
-	// IgnoreMarks takes marks that are found for no strikes.
+	// IgnoreMarks does not count a previous owner's marks as strikes.
 	IgnoreMarks
-	// EarlyStrike takes one panic for a strike.
+	// EarlyStrike counts a single panic as a strike.
 	EarlyStrike
-	// NoCallOrder gives calls of one stub no place among each other.
+	// NoCallOrder does not order the calls of a stub.
 	NoCallOrder
-	// EarlyResponse commits the answer under a request key before the writes.
+	// EarlyResponse commits an idempotent request's response before its writes.
 	EarlyResponse
-	// Rerun runs a call again that has started.
+	// Rerun runs an idempotent request again although it has already started.
 	Rerun
-	// OneFingerprint takes every request with the same key for the same request.
+	// OneFingerprint treats all requests with the same idempotency key as identical.
 	OneFingerprint
-	// EagerReplay returns an answer again without a proof.
+	// EagerReplay replays a stored response without confirming ownership.
 	EagerReplay
-	// NoReplay does not send again what a client missed that resumes its session.
+	// NoReplay does not resend missed messages when a client resumes.
 	NoReplay
-	// EarlyHandover hands a shard over without waiting for its calls.
+	// EarlyHandover hands a shard over without waiting for requests in flight.
 	EarlyHandover
 	// EarlyAlarm runs every alarm a second before it is due.
 	EarlyAlarm
 )
 
-// What a broken relay does wrong.
+// Bugs injected into the socket relay.
 const (
-	// NoResend does not send messages again that were not acknowledged.
+	// NoResend does not resend unacknowledged messages.
 	NoResend Fault = iota + 16
-	// NoDeduplication does not drop kept frames that have come before.
+	// NoDeduplication delivers duplicates of retained frames.
 	NoDeduplication
-	// AnySender lets frames count whichever node sends them.
+	// AnySender accepts frames from any node.
 	AnySender
-	// AckUnconfirmed acknowledges what clients with a session may not have got.
+	// AckUnconfirmed acknowledges frames that a client with a session has not confirmed.
 	AckUnconfirmed
 )

@@ -2,11 +2,10 @@
 
 package fault
 
-// Enabled reports whether this program can be broken on purpose.
+// Enabled reports whether this build supports injected bugs.
 const Enabled = false
 
-// Set is empty: without the build tag "faults" nobody does anything wrong, and the
-// compiler leaves out what would.
+// Set is always empty without the "faults" build tag, so the compiler removes the injected bugs.
 type Set struct{}
 
 // Of returns the empty set.

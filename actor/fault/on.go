@@ -2,13 +2,13 @@
 
 package fault
 
-// Enabled reports whether this program can be broken on purpose.
+// Enabled reports whether this build supports injected bugs.
 const Enabled = true
 
-// Set is what somebody does wrong.
+// Set is a set of injected bugs.
 type Set struct{ bits uint32 }
 
-// Of returns the set of some mistakes.
+// Of returns the set of the given bugs.
 func Of(all ...Fault) (s Set) {
 	for _, f := range all {
 		s.bits |= 1 << f
@@ -16,5 +16,5 @@ func Of(all ...Fault) (s Set) {
 	return s
 }
 
-// Has reports whether the mistake is to be made.
+// Has reports whether s contains f.
 func (s Set) Has(f Fault) bool { return s.bits&(1<<f) != 0 }

@@ -10,23 +10,21 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Response is an answer as it is kept under the key of its call.
+// Response is the HTTP response stored under an idempotency key.
 type Response struct {
 	Status int
 	Header http.Header
 	Body   []byte
 }
 
-// responseVersion is the first byte of an encoded answer:
-//
-//	version 1: version, status, number of header fields, of each in ascending
-//	           order of names: name, number of values, the values; then the body
+// responseVersion is the first byte of an encoded response. It is followed by the status, the
+// header count, the headers sorted by name (name, value count, values), and the body.
 const responseVersion = 1
 
-// minFieldBytes is the least size of a header field.
+// minFieldBytes is the minimum encoded size of a header.
 const minFieldBytes = 2
 
-// Append appends the encoding of the answer to dst.
+// Append appends the encoded response to dst.
 func (a *Response) Append(dst []byte) []byte {
 	dst = append(dst, responseVersion)
 	dst = binary.AppendUvarint(dst, uint64(a.Status))
@@ -41,7 +39,7 @@ func (a *Response) Append(dst []byte) []byte {
 	return append(dst, a.Body...)
 }
 
-// DecodeResponse is the inverse of append. The body aliases data.
+// DecodeResponse is the inverse of Append. The body aliases data.
 func DecodeResponse(data []byte) (*Response, error) {
 	r := record.NewReader(data)
 	if r.Byte() != responseVersion {
@@ -63,12 +61,12 @@ func DecodeResponse(data []byte) (*Response, error) {
 	}
 	a.Body = r.Rest(record.MaxBlobBytes)
 	if !r.Done() {
-		return nil, fmt.Errorf("%w: kept answer %x", record.ErrCorrupt, data[:min(len(data), 64)])
+		return nil, fmt.Errorf("%w: stored response %x", record.ErrCorrupt, data[:min(len(data), 64)])
 	}
 	return a, nil
 }
 
-// ReplayHeader returns the header with which the answer is given again.
+// ReplayHeader returns a copy of the headers with Idempotency-Replayed set.
 func (a *Response) ReplayHeader() http.Header {
 	header := a.Header.Clone()
 	header.Set(headerReplayed, "true")

@@ -1,4 +1,3 @@
-// Package idempotency has the rules for calls with an Idempotency-Key: what a key is, which
-// requests are the same, how an answer is kept, and how the clients of an object share the
-// room for answers. It runs nothing and stores nothing.
+// Package idempotency parses idempotency keys, fingerprints requests, encodes stored responses and
+// computes per-client quotas. It has no state of its own. It is not a stable API.
 package idempotency

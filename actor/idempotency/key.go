@@ -12,26 +12,25 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// DefaultTTL is how long the answer to a call with a key is kept.
+// DefaultTTL is the default retention time of a stored response.
 const DefaultTTL = 24 * time.Hour
 
 const (
 	headerKey      = "Idempotency-Key"
 	headerReplayed = "Idempotency-Replayed"
-	maxKey         = 255 // bytes of a key, without quotes
+	maxKey         = 255 // excluding quotes
 )
 
-// Key is the key under which a call takes effect once, however often its
-// client sends it.
+// Key is a request's idempotency key. Retries with the same key take effect at most once.
 type Key struct {
 	Text        string
 	Fingerprint record.Fingerprint
 	Client      record.ClientID
-	Evicted     []record.IdempotencyChange // records that go for this one
+	Evicted     []record.IdempotencyChange // records deleted to make room for this one
 }
 
-// HasKey reports whether the call has a key that counts. Calls that are
-// harmless to repeat, and those for a socket, have none.
+// HasKey reports whether r has an idempotency key that applies. Keys are ignored on WebSocket
+// upgrades and, unless they come from Derive, on safe methods such as GET.
 func HasKey(r *http.Request, socket actor.SocketID) bool {
 	switch r.Method {
 	case http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete:
@@ -42,13 +41,13 @@ func HasKey(r *http.Request, socket actor.SocketID) bool {
 	}
 }
 
-// derivedPrefix starts the keys that Derive makes. They count with every HTTP method, because
-// programs often change an object with GET.
+// derivedPrefix marks keys made by Derive. They apply to every HTTP method, because programs often
+// modify an object with GET.
 const derivedPrefix = "derived:"
 
-// Derive gives call, which is made on behalf of a request with key k, a key of its own. name must
-// identify the call within that request, and be the same when the request is retried. A call for
-// which the program has chosen another key keeps it.
+// Derive sets the idempotency key of a call made on behalf of the request with key k. name must
+// identify the call within that request and be stable across retries. A call that already has a
+// different key is left unchanged.
 func (k *Key) Derive(call *http.Request, name string) {
 	if own, ok := parse(call.Header.Get(headerKey)); ok && own != k.Text {
 		return
@@ -57,7 +56,8 @@ func (k *Key) Derive(call *http.Request, name string) {
 	call.Header.Set(headerKey, derivedPrefix+base64.RawURLEncoding.EncodeToString(sum[:]))
 }
 
-// KeyOf returns the key of a call, nil if it has none.
+// KeyOf returns the key of r, or nil if it has none. It returns actor.ErrIdempotencyKey if the
+// header is malformed or repeated.
 func KeyOf(r *http.Request, socket actor.SocketID, body []byte) (*Key, error) {
 	if !HasKey(r, socket) {
 		return nil, nil
@@ -73,8 +73,8 @@ func KeyOf(r *http.Request, socket actor.SocketID, body []byte) (*Key, error) {
 	return &Key{Text: text, Fingerprint: fingerprintOf(r, body)}, nil
 }
 
-// parse reads a key: a string of RFC 8941, in quotes, or visible ASCII
-// without quotes, backslashes and commas. Both forms of the same text are the same key.
+// parse accepts an RFC 8941 quoted string, or visible ASCII without quotes, backslashes or commas.
+// The quoted and bare spellings denote the same key.
 func parse(value string) (text string, ok bool) {
 	inner, quoted := strings.CutPrefix(value, `"`)
 	if quoted {
@@ -87,7 +87,7 @@ func parse(value string) (text string, ok bool) {
 
 func notBare(c rune) bool { return c <= ' ' || c > '~' || strings.ContainsRune(`"\,`, c) }
 
-// unquote reads the rest of a string after its first quote.
+// unquote parses a quoted string whose opening quote has been removed.
 func unquote(inner string) (string, bool) {
 	var text strings.Builder
 	for i := 0; i < len(inner); i++ {

@@ -9,28 +9,26 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Bounds of what an object keeps for calls with a key. Answers are never dropped
-// before they expire, since a retry would run again: at a bound new keys are refused.
+// Per-object limits. At a limit new keys are rejected, because dropping a response that a client
+// still needs would let its retry run again.
 const (
 	MaxKeys          = 10_000
-	MaxBytes         = 64 << 20  // of all records of an object; checked before a call, so its own may exceed it
-	MaxResponseBytes = 64 << 10  // body of an answer that is kept
-	MaxHeaderBytes   = 16 << 10  // and its header
-	MaxChangeBytes   = 128 << 10 // at least what a change takes in a batch
+	MaxBytes         = 64 << 20  // all records; checked before a request, whose response may exceed it
+	MaxResponseBytes = 64 << 10  // body of a stored response
+	MaxHeaderBytes   = 16 << 10  // headers of a stored response
+	MaxChangeBytes   = 128 << 10 // upper bound on an encoded change
 )
 
-// What an object keeps for calls with a key is shared by its clients. Each has a share
-// of its own, and beyond that may have as much as is free for all: one alone gets half
-// of the whole, ten at once a tenth each with a tenth left, so the next client always
-// finds room. Many players behind one address are one client, and hence do not have to
-// do with the share while no other client needs the rest.
+// A client's quota is the larger of a fixed share and the object's remaining free space. A single
+// client can thus use half of the limit, and n busy clients 1/(n+1) each, which leaves room for a
+// newcomer. The quota exceeds the fixed share because many users may be behind one IP address.
 const (
-	shareKeys     = 256 // of MaxKeys
-	spentAtOnce   = 16  // records that may go for a new one, when answers differ in size
+	shareKeys     = 256 // fixed share of MaxKeys
+	spentAtOnce   = 16  // most records evicted for one new key
 	requestShares = MaxKeys / shareKeys
 )
 
-// ClientID stands for an address in the state, which has none in the clear.
+// ClientID returns a keyed hash of address, so that IP addresses are not stored in clear text.
 func ClientID(secret []byte, address netip.Addr) (id record.ClientID) {
 	if address.IsValid() {
 		mac := hmac.New(sha256.New, secret)
@@ -40,20 +38,20 @@ func ClientID(secret []byte, address netip.Addr) (id record.ClientID) {
 	return id
 }
 
-// Limits bound what an object keeps for calls with a key.
+// Limits restricts the idempotency records of one object.
 type Limits struct {
-	Keys  int           // records
-	Bytes int           // of all records
-	TTL   time.Duration // for which a record is kept
+	Keys  int           // record count
+	Bytes int           // total size
+	TTL   time.Duration // retention time
 }
 
-// Full reports whether an object has as much as it may.
+// Full reports whether an object has reached either limit.
 func (l Limits) Full(all record.IdempotencyTotals) bool {
 	return all.Keys >= uint64(l.Keys) || all.Bytes >= uint64(l.Bytes)
 }
 
-// Excess returns how many records of a client have to go before it may have one
-// more, of all that the object has; 0 if there is room.
+// Excess returns how many of a client's records must be evicted before it can add one. all and own
+// are the totals of the object and of the client.
 func (l Limits) Excess(all, own record.IdempotencyTotals) int {
 	room := func(most, all uint64) uint64 { return max(most/requestShares, most-min(all, most)) }
 	if all.Bytes >= uint64(l.Bytes) || own.Bytes >= room(uint64(l.Bytes), all.Bytes) {

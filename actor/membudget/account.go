@@ -8,47 +8,46 @@ import (
 )
 
 const (
-	// smallBytes is what a holder may have without ever waiting or giving way. A
-	// connection's fixed costs are of that order, so it is no use to take it back.
+	// smallBytes is the usage up to which an account is exempt from backpressure and eviction. It
+	// is comparable to the fixed cost of a connection.
 	smallBytes = 16 << 10
-	// patience bounds one wait. A node that stays tight goes on more slowly; it
-	// does not stand still until those go who hold most.
+	// maxWait limits one Wait, so that sustained memory pressure slows a node but does not stall
+	// it.
 	patience = time.Second
 )
 
-// Account is what one holder has: a socket, a request. It may have to give way.
-// Its methods may be called by several goroutines, Close after all others.
+// Account tracks the memory of one evictable consumer, such as a socket or a request. It is safe
+// for concurrent use, except that Close must be the last call.
 type Account struct {
-	// Fixed after Open.
+	// Immutable.
 	ledger *Budget
 	kind   Kind
 	from   netip.Addr
 	end    func()
 
-	mu     sync.Mutex    // guards the following fields
-	weight int64         // bytes for which the holder answers
-	shared int64         // those of them that others have too: its end alone does not free them
-	booked int64         // those of them that Add has counted
-	listed bool          // in ledger.listed
-	over   bool          // has to give way
-	wake   chan struct{} // not nil: Wait is under way; closed when the holder has to give way
+	mu     sync.Mutex // guards the following fields
+	weight int64      // total bytes attributed to the account
+	shared int64      // part of weight added by Share; eviction does not free it
+	booked int64      // part of weight added by Add
+	listed bool       // in Budget.candidates
+	over   bool
+	wake   chan struct{} // closed on eviction to interrupt Wait; may be nil
 }
 
-// part is a change of what an account holds.
+// usageDelta is a change to an account's counters.
 type part struct{ weight, shared, booked int64 }
 
-// Open returns an empty account. from is the client's address, or the zero value
-// if there is none: holders without one count as one. end is called at most once,
-// on a goroutine of its own, when the holder has to give way. It must not block,
-// and its holder returns the memory soon after.
+// Open returns an empty account for the client at from. All accounts with the zero address count as
+// one client. If the account is evicted, onEvict is called once, on a new goroutine. It must not
+// block, and must cause the memory to be released soon.
 func (l *Budget) Open(k Kind, from netip.Addr, end func()) *Account {
 	return &Account{ledger: l, kind: k, from: from, end: end}
 }
 
-// Add counts n bytes more, or fewer, that the holder has.
+// Add charges n bytes to the account. A negative n releases memory.
 func (a *Account) Add(n int64) {
-	// What an ended holder gives back leaves the total before it leaves dying: the
-	// other way round it would count as held for a moment, and end somebody else.
+	// Decrease Budget.total before Budget.evicting. In the opposite order, an evicted account's
+	// memory would briefly count as live and could evict another account.
 	if n < 0 {
 		a.ledger.Add(a.kind, n)
 	}
@@ -58,8 +57,7 @@ func (a *Account) Add(n int64) {
 	}
 }
 
-// AddOther is Add for what is of another kind than the rest. Close does not give it
-// back: the holder does.
+// AddOther is like Add for a different kind. The caller must release these bytes; Close does not.
 func (a *Account) AddOther(k Kind, n int64) {
 	if n < 0 {
 		a.ledger.Add(k, n)
@@ -70,8 +68,8 @@ func (a *Account) AddOther(k Kind, n int64) {
 	}
 }
 
-// Share weighs n bytes more, or fewer, that the holder has together with others,
-// and that somebody counts with [Ledger.Add], once.
+// Share attributes n bytes of shared memory to the account when choosing what to evict. The memory
+// itself must be charged once with [Budget.Add].
 func (a *Account) Share(n int64) { a.weigh(part{weight: n, shared: n}) }
 
 func (a *Account) weigh(p part) {
@@ -89,13 +87,13 @@ func (a *Account) weigh(p part) {
 	}
 }
 
-// wantsListLocked reports whether the ledger should know the account. One that is
-// listed stays so until it is empty: messages come and go.
+// evictableLocked reports whether the account should be an eviction candidate. A candidate remains
+// one until it is empty, which avoids updating the set for every message.
 func (a *Account) wantsListLocked() bool {
 	return !a.over && (a.weight > smallBytes || a.listed && a.weight > 0)
 }
 
-// relist looks again under both locks, since others may have come in between.
+// updateCandidates rechecks under both locks, because the account may have changed meanwhile.
 func (a *Account) relist() {
 	a.ledger.mu.Lock()
 	defer a.ledger.mu.Unlock()
@@ -108,17 +106,17 @@ func (a *Account) relist() {
 	}
 }
 
-// Held returns the bytes for which the holder answers.
+// Held returns the bytes attributed to the account.
 func (a *Account) Held() int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.weight
 }
 
-// Wait is called before the holder reads on. It returns at once as long as the
-// holder has little or the node has room. Otherwise it returns when there is room
-// again, after a second, or when ctx ends or the holder has to give way. Only one
-// goroutine of a holder waits at a time.
+// Wait applies backpressure; call it before reading more data. It blocks only if the account is
+// large and the budget is under pressure. It then returns when the pressure ends, the account is
+// evicted, ctx is done, or one second has passed. Only one goroutine may wait on an account at a
+// time.
 func (a *Account) Wait(ctx context.Context) {
 	l := a.ledger
 	if !l.tight(l.total.Load()) || a.Held() <= smallBytes {
@@ -128,7 +126,7 @@ func (a *Account) Wait(ctx context.Context) {
 	defer l.waiting.Add(-1)
 	eased, over := l.whenEased(), a.whenOver()
 	if !l.tight(l.total.Load()) {
-		return // it was eased before anybody could see the wait
+		return // the pressure ended before this waiter was registered
 	}
 	timer := time.NewTimer(patience)
 	defer timer.Stop()
@@ -140,7 +138,7 @@ func (a *Account) Wait(ctx context.Context) {
 	}
 }
 
-// whenOver returns a channel that is closed once the holder has to give way.
+// whenEvicted returns a channel that is closed when the account is evicted.
 func (a *Account) whenOver() <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -151,7 +149,6 @@ func (a *Account) whenOver() <-chan struct{} {
 	return a.wake
 }
 
-// endLocked notes that the holder has to give way.
 func (a *Account) endLocked() {
 	a.listed, a.over = false, true
 	a.ledger.dying.Add(a.weight - a.shared)
@@ -160,7 +157,7 @@ func (a *Account) endLocked() {
 	}
 }
 
-// Close gives back whatever the account still counts.
+// Close releases the bytes charged with Add and empties the account.
 func (a *Account) Close() {
 	a.mu.Lock()
 	rest := part{-a.weight, -a.shared, -a.booked}

@@ -5,34 +5,33 @@ import (
 	"sync/atomic"
 )
 
-// tightPercent is the part of the limit from which on large holders wait.
+// pressurePercent is the usage above which backpressure applies.
 const (
 	tightPercent = 80
 	percent      = 100
 )
 
-// DefaultLimit is the limit of a ledger that a part makes for itself if it gets none,
-// because it was given none.
+// DefaultLimit is the limit, in bytes, for components that are not given a Budget.
 const DefaultLimit = 1 << 30
 
-// Kind is what a part of the memory is held for.
+// Kind is a category of memory use.
 type Kind uint8
 
-// The kinds. Each names what is counted, and until when.
+// Categories of memory use.
 const (
-	Headers   Kind = iota // connections, and the heads of their requests until the answer is complete
-	Bodies                // bodies of requests, from their arrival to the end of the event
-	Messages              // messages of sockets, from their first byte until they are acknowledged
-	Frames                // frames that wait for their clients; one that many wait for counts once
-	Responses             // answers that wait for their clients
-	Links                 // what waits for other nodes, or came from them and waits for an object
-	Objects               // calls, batches and frames of objects, until they have left or are committed
-	Databases             // connections to the SQL databases of objects, with their page caches
-	Heaps                 // of interpreters, which are outside of Go's
+	Headers   Kind = iota // connections and request headers, until the response is complete
+	Bodies                // request bodies, until the event ends
+	Messages              // incoming socket messages, until acknowledged
+	Frames                // frames queued for clients; a shared frame counts once
+	Responses             // responses queued for clients
+	Links                 // data queued to or from peers
+	Objects               // objects' calls, batches and frames, until sent or committed
+	Databases             // SQL connections and their page caches
+	Heaps                 // interpreter heaps, which are outside the Go heap
 	kinds
 )
 
-// String returns the kind's name in metrics.
+// String returns the metric label value.
 func (k Kind) String() string {
 	return [kinds]string{"heads", "bodies", "messages", "frames", "answers", "links", "objects", "databases", "heaps"}[k]
 }
@@ -46,49 +45,46 @@ func Kinds() []Kind {
 	return all
 }
 
-// Budget is the memory account of one node. Its methods may be called at any
-// time and by any goroutine.
+// Budget tracks the memory use of one node. It is safe for concurrent use.
 type Budget struct {
-	// Fixed after New.
 	limit int64
 
 	held  [kinds]atomic.Int64
-	total atomic.Int64 // of held
-	ended atomic.Int64 // holders that had to give way
-	dying atomic.Int64 // bytes of those, as long as they have not given them back
+	total atomic.Int64 // sum of held
+	ended atomic.Int64
+	dying atomic.Int64 // bytes that evicted accounts have yet to release
 
 	waiting atomic.Int32 // callers of Wait
 
-	running sync.WaitGroup // calls of Account.end
+	running sync.WaitGroup // eviction callbacks
 
 	mu     sync.Mutex            // guards the following fields; taken before Account.mu
-	listed map[*Account]struct{} // those that may have to give way
-	eased  chan struct{}         // closed when the ledger is not tight any more; nil: nobody waits
+	listed map[*Account]struct{} // accounts that can be evicted
+	eased  chan struct{}         // closed when the pressure ends; nil without waiters
 }
 
-// New returns an empty ledger. limit is in bytes and positive.
+// New returns an empty budget of limit bytes. limit must be positive.
 func New(limit int64) *Budget {
 	return &Budget{limit: limit, listed: make(map[*Account]struct{})}
 }
 
-// Close waits until all who had to give way have been told. No bytes are added after it.
+// Close waits for eviction callbacks to return. No memory may be charged afterwards.
 func (l *Budget) Close() { l.running.Wait() }
 
-// Limit returns the bytes that may be held.
+// Limit returns the size of the budget in bytes.
 func (l *Budget) Limit() int64 { return l.limit }
 
-// Total returns the bytes that are held. It may be over the limit for a moment.
+// Total returns the bytes in use. It may briefly exceed the limit.
 func (l *Budget) Total() int64 { return l.total.Load() }
 
-// Unevictable returns the bytes that no holder's end would free: those of objects, and
-// those of holders that had to give way and have not given back yet.
+// Unevictable returns the bytes held by objects and by accounts that are already evicted.
 func (l *Budget) Unevictable() int64 { return l.held[Objects].Load() + l.dying.Load() }
 
-// objectsPart is the part of the limit, in quarters, that objects may hold.
+// objectQuarters is the share of the limit that objects may use.
 const objectsPart = 3
 
-// ObjectsFull reports whether objects themselves hold so much that no client's end would
-// make room. What clients hold refuses nobody: the ledger ends those who hold most.
+// ObjectsFull reports whether unevictable memory has reached three quarters of the limit. Client
+// memory does not count, because eviction can reclaim it.
 func (l *Budget) ObjectsFull() bool { return l.Unevictable() >= l.limit/4*objectsPart }
 
 // Limits for frames on their way from an object to clients. They scale with the budget, so a burst
@@ -112,14 +108,13 @@ func (l *Budget) OutboxLimit() int {
 // LinkQueueLimit returns the bytes of frames that may be queued for one peer.
 func (l *Budget) LinkQueueLimit() int { return max(16<<20, int(l.limit/8)) }
 
-// Held returns the bytes that are held for one purpose.
+// Held returns the bytes in use for kind k.
 func (l *Budget) Held(k Kind) int64 { return l.held[k].Load() }
 
-// Evictions returns how many holders have had to give way since the start.
+// Evictions returns the number of accounts evicted so far.
 func (l *Budget) Evictions() int64 { return l.ended.Load() }
 
-// Add counts n bytes more, or fewer, that belong to no [Account]. Nobody can be
-// ended for them.
+// Add charges n bytes that belong to no [Account] and so cannot be evicted. n may be negative.
 func (l *Budget) Add(k Kind, n int64) {
 	if n == 0 {
 		return
@@ -134,10 +129,9 @@ func (l *Budget) Add(k Kind, n int64) {
 	}
 }
 
-// tight reports whether large holders should wait.
 func (l *Budget) tight(total int64) bool { return total > l.limit*tightPercent/percent }
 
-// whenEased returns a channel that is closed once the ledger is not tight any more.
+// whenRelieved returns a channel that is closed when the pressure ends.
 func (l *Budget) whenEased() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -147,7 +141,7 @@ func (l *Budget) whenEased() <-chan struct{} {
 	return l.eased
 }
 
-// ease wakes those who wait, if there is room again.
+// wakeWaiters unblocks Account.Wait if the pressure has ended.
 func (l *Budget) ease(total int64) {
 	if l.waiting.Load() == 0 || l.tight(total) {
 		return

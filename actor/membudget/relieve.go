@@ -6,18 +6,17 @@ import (
 	"slices"
 )
 
-// reliefPercent is the part of the limit to which the ledger is brought down once
-// the limit is passed, so that not every byte after it ends somebody.
+// evictionTargetPercent is below 100 so that the next allocation does not trigger another eviction.
 const reliefPercent = 90
 
-// relieve ends holders until what remains fits. Those that had to give way before
-// and have not given back yet count as gone.
+// evict evicts accounts until usage reaches the target. Memory of accounts that are already evicted
+// counts as free.
 func (l *Budget) relieve() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	remaining := l.total.Load() - l.dying.Load()
 	if remaining <= l.limit {
-		return // somebody else was here first
+		return // another goroutine has made room
 	}
 	for _, a := range l.chooseLocked(remaining - l.limit*reliefPercent/percent) {
 		delete(l.listed, a)
@@ -29,21 +28,20 @@ func (l *Budget) relieve() {
 	}
 }
 
-// holder is an account at the moment of a choice.
+// accountUsage is a snapshot of one account's usage.
 type holder struct {
 	account *Account
 	weight  int64
 }
 
-// client is all that one address holds.
+// clientUsage is the usage of one IP address.
 type client struct {
 	weight  int64
-	holders []holder // the largest last
+	holders []holder // sorted by increasing weight
 }
 
-// chooseLocked returns the holders whose end frees excess bytes, or all there are:
-// of the address that holds most the largest, then the same again, so that two
-// greedy addresses come down together.
+// selectVictimsLocked picks accounts until they add up to excess bytes or none is left. Each step
+// takes the largest account of the currently largest client, so heavy clients shrink evenly.
 func (l *Budget) chooseLocked(excess int64) (gone []*Account) {
 	clients := make(map[netip.Addr]*client)
 	for a := range l.listed {

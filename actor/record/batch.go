@@ -4,29 +4,29 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Batch is the write set of one object between two outside waits: all of it
-// takes effect, or nothing. The object's first batch carries its class; one that
-// has no class, name, version, frame, automatic reply or socket change makes no record.
+// Batch is an atomic set of changes to one object. The object's first batch carries its class. A
+// batch creates an object record only if it has a class, name, version, frame, auto-reply or socket
+// change.
 type Batch struct {
 	Object  actor.ID
-	Class   string // kept with the object's first write, so that an alarm finds its class
-	Name    string // kept likewise; "" where the object has none or it is not known yet
-	Version *int   // of the class, in the form of which everything is stored from now on; nil: as before
+	Class   string // stored so that an alarm can activate the object
+	Name    string // empty if the object is unnamed or its name is unknown
+	Version *int   // new class version of the stored data; nil if unchanged
 
-	Wipe   bool         // delete all keys, all pages and the alarm before the rest takes effect
-	Writes []Write      // ascending by key (bytewise), each key once
-	Pages  []PageChange // ascending by number, each page once
+	Wipe   bool         // first delete all keys, all pages and the alarm
+	Writes []Write      // sorted bytewise by key, without duplicates
+	Pages  []PageChange // sorted by number, without duplicates
 
 	Alarm   AlarmChange
-	Sockets []SocketChange // in the order in which the object made them
+	Sockets []SocketChange // in program order
 	Auto    *AutoReplyChange
 
-	Frame         uint64 // number of the last kept frame that the object has made so far; 0 = as in the batch before
+	Frame         uint64 // sequence number of the object's last retained frame; 0 if unchanged
 	Outbox        OutboxChange
-	DeleteIfEmpty bool // remove the object's record if it has no key, alarm, socket or automatic reply
+	DeleteIfEmpty bool // delete the object's record if it has no key, page, alarm, socket or auto-reply
 
-	Idempotency []IdempotencyChange // what is kept for calls with a key
-	Quarantine  *QuarantineState    // replaces the object's record of poison; zero removes it
+	Idempotency []IdempotencyChange
+	Quarantine  *QuarantineState // replaces the stored state; the zero state deletes it
 
 	Checksums bool // store a checksum with each page of Pages
 	Admin     AdminOp
@@ -48,17 +48,17 @@ const (
 // Write puts or deletes one key.
 type Write struct {
 	Key    string
-	Value  []byte // tag byte and bytes; unused with Delete
+	Value  []byte // starts with the encoding tag; ignored if Delete is set
 	Delete bool
 }
 
-// AlarmOp says what a batch does to the object's alarm.
+// AlarmOp is an operation on an object's alarm.
 type AlarmOp uint8
 
-// What a batch does to the object's alarm.
+// The values are part of the disk format.
 const (
 	AlarmKeep   AlarmOp = 0
-	AlarmSet    AlarmOp = 1 // Record replaces what is there
+	AlarmSet    AlarmOp = 1 // store Record
 	AlarmDelete AlarmOp = 2
 )
 
@@ -66,29 +66,28 @@ const (
 type AlarmChange struct {
 	Op     AlarmOp
 	Record Alarm
-	// If, unless zero, makes the change take effect only if an alarm is stored
-	// whose Due is If (milliseconds): the end of a run must not touch an alarm
-	// that was set meanwhile.
+	// If, when nonzero, applies the change only if the stored alarm's Due equals If. This keeps a
+	// finishing run from overwriting a newer alarm.
 	If int64
 }
 
-// Alarm is an alarm as it is stored. Times are milliseconds of the Unix epoch.
+// Alarm is a stored alarm. Times are in Unix milliseconds.
 type Alarm struct {
 	Due       int64 // when it fires next
-	Scheduled int64 // what the object asked for; differs from Due while it is retried
+	Scheduled int64 // the requested time; differs from Due during retries
 	Retries   uint8 // failed runs so far
 }
 
-// SocketOp says what happened to a socket.
+// SocketOp is an operation on a socket's record.
 type SocketOp uint8
 
-// What happened to a socket. The numbers are part of the disk format.
+// The values are part of the disk format.
 const (
-	SocketOpen    SocketOp = 1 // accepted: Tags, Protocol
-	SocketClosed  SocketOp = 2 // gone, or closed by the object
-	SocketAttach  SocketOp = 3 // Attachment replaces the one before; nil removes it
-	SocketMessage SocketOp = 4 // message number Number has taken effect
-	SocketSession SocketOp = 5 // belongs to Session, its client is at Conn, whose last message that took effect was Number
+	SocketOpen    SocketOp = 1 // accepted with Tags and Protocol
+	SocketClosed  SocketOp = 2 // closed by either side
+	SocketAttach  SocketOp = 3 // store Attachment; nil deletes it
+	SocketMessage SocketOp = 4 // messages up to Number have been applied
+	SocketSession SocketOp = 5 // bind to Session and to connection Conn, whose last applied message is Number
 )
 
 // SocketChange is one change to one socket.
@@ -103,28 +102,27 @@ type SocketChange struct {
 	Conn       actor.SocketID
 }
 
-// Session names a socket by what its client knows: SHA-256 of the session key and
-// the path of the request. The key itself is kept nowhere. The zero value is none.
+// Session identifies a resumable socket. It is the SHA-256 of the client's session key and the
+// request path; the key itself is never stored. The zero value means no session.
 type Session [32]byte
 
-// AutoReplyChange sets (Reply) or removes (nil) the object's automatic reply.
+// AutoReplyChange sets the object's auto-reply, or removes it if Reply is nil.
 type AutoReplyChange struct {
 	Reply *actor.AutoReply
 }
 
-// OutboxChange adds the frames of a batch to the object's outbox and removes
-// those that have arrived.
+// OutboxChange adds a batch's retained frames to the outbox and deletes acknowledged ones.
 type OutboxChange struct {
-	Number    uint64   // of the first frame of Part
-	Part      []byte   // the batch's kept frames, encoded; empty = none
-	Delivered []uint64 // numbers of parts that are not needed any more, ascending
-	// Acknowledged replaces what the state knows of gateways that are ahead of others,
-	// in ascending order of their starts; nil keeps it, and empty removes it.
+	Number    uint64   // sequence number of the first frame in Part
+	Part      []byte   // encoded retained frames; may be empty
+	Delivered []uint64 // parts to delete, ascending
+	// Acknowledged replaces the stored gateway positions and is sorted by gateway. A nil slice
+	// leaves them unchanged; an empty one deletes them.
 	Acknowledged []GatewayAck
 }
 
-// GatewayAck says that a gateway has the object's kept frames up to that number,
-// although parts that have some of them are still needed for other gateways.
+// GatewayAck records that a gateway has received the retained frames up to Frame. It is needed
+// while some of those frames share an outbox part with another gateway's frames.
 type GatewayAck struct {
 	Gateway uint64
 	Frame   uint64

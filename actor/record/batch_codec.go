@@ -10,71 +10,67 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// ErrBadBatch means that bytes are not a batch of a form that is known here.
-var ErrBadBatch = errors.New("actor: not a batch")
+// ErrBadBatch reports a malformed batch or an unsupported batch format.
+var ErrBadBatch = errors.New("actor: invalid batch")
 
-// batchVersion is the newest form of a batch, and its first byte:
+// batchVersion is the current batch format:
 //
-//	version, object (32 bytes), number of sections (1 byte), sections in ascending
-//	order of their numbers, of each: number, length (4 bytes, big endian), content
+//	batch:   version, object ID (32 bytes), section count (1 byte), sections in ascending order
+//	section: number, length (4 bytes, big endian), content
 //
-// A section is there if and only if it says something. A reader that does not know
-// the number of a section skips it if it is odd, and refuses the batch if it is even,
-// which stops the shard on that node. What changes the state has an even number:
-// replicas that skipped it would differ from those that do not.
+// Empty sections are omitted. A reader skips an unknown odd section. It rejects an unknown even
+// section, which stops the shard on that node. A section that changes state must be even, or
+// replicas that skipped it would diverge.
 //
-// Numbers are unsigned varints in their shortest form, times are zigzag varints,
-// texts are a length and bytes. Every batch has exactly one encoding in each version.
+// Integers are minimal unsigned varints, times are zigzag varints, and strings and lists are
+// prefixed with their length. A batch has exactly one encoding per version.
 const batchVersion = 2
 
-// section is the number of a section. Those that are taken stay what they are.
+// section identifies a section of an encoded batch. Assigned values must never change.
 type section uint64
 
 const (
 	sectionRecord       section = 2  // class, name
-	sectionWipe         section = 4  // nothing
-	sectionWrites       section = 6  // number of writes, of each: key, 0 (delete) or length+1 and value
-	sectionAlarm        section = 8  // op, if, and of a set: due, scheduled, retries (1 byte)
-	sectionSockets      section = 10 // number of changes, of each: op, socket (16 bytes), and what the op needs
+	sectionWipe         section = 4  // no content
+	sectionWrites       section = 6  // list of: key, then 0 (delete) or length+1 and value
+	sectionAlarm        section = 8  // op, if; for AlarmSet also due, scheduled, retries (1 byte)
+	sectionSockets      section = 10 // list of: op, socket (16 bytes), operands
 	sectionAuto         section = 12 // 0, or 1 with request and reply
-	sectionFrame        section = 14 // number
-	sectionPart         section = 16 // number of its first frame, the part
-	sectionDelivered    section = 18 // number of parts, of each: its number less that of the one before
-	sectionAcknowledged section = 20 // number of gateways in ascending order, of each: start (8 bytes), frame
-	// number of changes, of each: op, key, expires, and but for KeyedExpired client (16 bytes),
-	// fingerprint (32), and of KeyedAnswered the answer
+	sectionFrame        section = 14 // sequence number
+	sectionPart         section = 16 // first sequence number, outbox part
+	sectionDelivered    section = 18 // list of delta-encoded part numbers
+	sectionAcknowledged section = 20 // list of: gateway (8 bytes), frame
+	// List of: op, key, expires; unless expired, client (16 bytes) and fingerprint (32 bytes); if
+	// completed, the response.
 	sectionKeyed   section = 22
-	sectionPoison  section = 24 // class, name, marked, since, strikes, struck, quarantines, until
-	sectionForget  section = 26 // nothing
-	sectionVersion section = 28 // version of the class; from feature level 3 on
-	// number of pages, of each: number, op (1 byte), and but for PageRemoved checksum (4 bytes) and
-	// patch: its length, size of the page, and of each run the bytes before it, its length and content;
-	// from feature level 4 on
+	sectionPoison  section = 24 // see AppendQuarantine
+	sectionForget  section = 26 // no content
+	sectionVersion section = 28 // class version; since feature level 3
+	// List of: number, op (1 byte); unless removed, checksum (4 bytes) and length-prefixed patch.
+	// Since feature level 4.
 	sectionPages     section = 30
-	sectionChecksums section = 32 // nothing; from feature level 6 on
-	sectionAdmin     section = 34 // op (1 byte); from feature level 6 on
+	sectionChecksums section = 32 // no content; since feature level 6
+	sectionAdmin     section = 34 // op (1 byte); since feature level 6
 
 	sectionLast = sectionAdmin
-	// sectionSkipped is set in the numbers of sections that a reader may skip.
+	// sectionOptional is the bit that marks a section as skippable.
 	sectionSkipped section = 1
 )
 
-// sectionLengthBytes is the size of a section's length. It has always the same, so
-// that a section is written in one go.
+// sectionLengthBytes is fixed so that a length can be filled in after the content is written.
 const sectionLengthBytes = 4
 
-// Append appends the encoding of b in the newest form to dst. It panics on a batch
-// that DecodeBatch would refuse (keys out of order, a field beyond the format's
-// bounds, an unknown op): proposed, such a batch would stop its shard on every replica
-// for good.
+// Append appends b to dst in the current format. It panics if DecodeBatch would reject the result
+// (unsorted keys, an oversized field, an unknown op), because committing such a batch would
+// permanently stop the shard on every replica.
 func (b *Batch) Append(dst []byte) []byte { return b.AppendAs(dst, batchVersion) }
 
-// AppendAs is Append for readers that know that version and none after it.
+// AppendAs is like Append but uses the given format version.
 func (b *Batch) AppendAs(dst []byte, version byte) []byte {
 	dst = append(slices.Grow(dst, b.encodedBytes()), version)
 	if version == BatchVersion1 {
 		if len(b.Pages) > 0 {
-			panic("actor: batch with pages in version 1, which has none")
+			panic("actor: batch version 1 cannot encode pages")
 		}
 		return b.appendVersion1(dst)
 	}
@@ -93,7 +89,7 @@ func (b *Batch) AppendAs(dst []byte, version byte) []byte {
 	return dst
 }
 
-// has reports whether the batch has something to say in a section.
+// has reports whether b needs section s.
 func (b *Batch) has(s section) bool {
 	switch s {
 	case sectionRecord:
@@ -169,14 +165,13 @@ func (b *Batch) appendSection(dst []byte, s section) []byte {
 		return appendPages(dst, b.Pages)
 	case sectionAdmin:
 		return append(dst, byte(b.Admin))
-	default: // sectionWipe, sectionForget, sectionChecksums
+	default: // sections without content
 		return dst
 	}
 }
 
-// DecodeBatch is the inverse of Append, and reads all older forms too: fields that the
-// ops of a batch do not use come back zero. Values and attachments alias data. It
-// refuses, with an error that Is ErrBadBatch, whatever no version makes.
+// DecodeBatch decodes a batch of any supported version. Fields that an op does not use are zero.
+// Values and attachments alias data. Errors wrap ErrBadBatch.
 func DecodeBatch(data []byte) (*Batch, error) {
 	b := new(Batch)
 	if err := b.Decode(data); err != nil {
@@ -185,7 +180,7 @@ func DecodeBatch(data []byte) (*Batch, error) {
 	return b, nil
 }
 
-// Decode overwrites b and uses its slices again.
+// Decode is like DecodeBatch but overwrites b, reusing its slices.
 func (b *Batch) Decode(data []byte) error {
 	*b = Batch{Writes: b.Writes[:0], Pages: b.Pages[:0], Sockets: b.Sockets[:0]}
 	r := Reader{data: data}
@@ -198,10 +193,10 @@ func (b *Batch) Decode(data []byte) error {
 	case version == batchVersion:
 		err = b.decodeSections(&r)
 	default:
-		return fmt.Errorf("%w: version %d, this program knows %d", ErrBadBatch, version, batchVersion)
+		return fmt.Errorf("%w: version %d, but this binary supports up to %d", ErrBadBatch, version, batchVersion)
 	}
 	if err == nil && !r.Done() {
-		err = fmt.Errorf("%w: malformed after a good version byte, %d bytes", ErrBadBatch, len(data))
+		err = fmt.Errorf("%w: malformed content (%d bytes)", ErrBadBatch, len(data))
 	}
 	return err
 }
@@ -220,7 +215,7 @@ func (b *Batch) decodeSections(r *Reader) error {
 		case s&sectionSkipped != 0:
 			continue
 		case s > sectionLast:
-			return fmt.Errorf("%w: section %d, this program knows up to %d: a later version has made it", ErrBadBatch, s, sectionLast)
+			return fmt.Errorf("%w: section %d is from a newer release; this binary supports up to %d", ErrBadBatch, s, sectionLast)
 		}
 		in := Reader{data: content}
 		b.decodeSection(&in, s)
@@ -287,7 +282,7 @@ func (b *Batch) decodeSection(r *Reader, s section) {
 	}
 }
 
-// HasDeleteIfEmpty reports, without decoding it, whether an encoded batch says Forget.
+// HasDeleteIfEmpty reports whether an encoded batch sets DeleteIfEmpty, without fully decoding it.
 func HasDeleteIfEmpty(data []byte) bool {
 	r := Reader{data: data}
 	if r.Byte() == BatchVersion1 {

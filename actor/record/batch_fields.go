@@ -8,23 +8,21 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Bounds of the fields, part of the format: far above the limits that the
-// runtime checks before a batch is proposed, so those may change and a replica
-// never meets a batch that only another one accepts.
+// Field size limits are part of the format. They are far above the limits that the runtime
+// enforces, so those can change without replicas disagreeing on whether a batch is valid.
 const (
-	MaxTextBytes = 64 << 10 // a key, class, name, tag, subprotocol or half of an automatic reply
+	MaxTextBytes = 64 << 10 // a key, class, name, tag, subprotocol or auto-reply string
 	MaxBlobBytes = 64 << 20 // a value or an attachment
 )
 
-// Least sizes of the elements, which bound what a count may make the decoder allocate.
+// Minimum encoded sizes, for Reader.Count.
 const (
 	minWriteBytes  = 2
 	minSocketBytes = 1 + len(actor.SocketID{})
 	minTagBytes    = 1
 )
 
-// encodedBytes is at least the size of the encoding in all but freak cases,
-// near enough that Append allocates once.
+// sizeHint estimates the encoded size, so that Append usually allocates once.
 func (b *Batch) encodedBytes() int {
 	const number = 5
 	n := 1 + len(b.Object) + len(b.Class) + len(b.Name) + 12*number
@@ -49,10 +47,10 @@ func (b *Batch) encodedBytes() int {
 // writeOverhead is the most that the encoding adds to a key and a value.
 const writeOverhead = 10
 
-// WriteBytes returns what a write takes at most in a batch.
+// WriteBytes returns an upper bound on the encoded size of a write.
 func WriteBytes(key string, value []byte) int { return len(key) + len(value) + writeOverhead }
 
-// SocketChangeBytes returns what a change of a socket takes at most in a batch.
+// SocketChangeBytes returns an upper bound on the encoded size of c.
 func SocketChangeBytes(c *SocketChange) int {
 	const number = 5
 	n := minSocketBytes + len(c.Protocol) + len(c.Attachment) + 3*number
@@ -65,7 +63,7 @@ func SocketChangeBytes(c *SocketChange) int {
 	return n
 }
 
-// SessionChangeBytes bounds the encoding of a change of a socket's session.
+// SessionChangeBytes is an upper bound on the encoded size of a SocketSession change.
 const SessionChangeBytes = minSocketBytes + len(Session{}) + len(actor.SocketID{}) + 4*5
 
 func appendWrites(dst []byte, writes []Write) []byte {
@@ -134,7 +132,7 @@ func appendSocketChange(dst []byte, c *SocketChange) []byte {
 	}
 }
 
-// appendDelivered is for numbers in ascending order.
+// appendDelivered delta-encodes ascending part numbers.
 func appendDelivered(dst []byte, numbers []uint64) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(numbers)))
 	last := uint64(0)
@@ -148,15 +146,14 @@ func appendDelivered(dst []byte, numbers []uint64) []byte {
 	return dst
 }
 
-// minAcknowledgedBytes is the least size of an Acknowledged.
 const minAcknowledgedBytes = 8 + 1
 
-// AppendGatewayAcks is for gateways in ascending order.
+// AppendGatewayAcks appends a list of gateway positions, which must be sorted by gateway.
 func AppendGatewayAcks(dst []byte, all []GatewayAck) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(all)))
 	for i, a := range all {
 		if i > 0 && a.Gateway <= all[i-1].Gateway {
-			panic(fmt.Sprintf("actor: acknowledgement of gateway %d after that of %d", a.Gateway, all[i-1].Gateway))
+			panic(fmt.Sprintf("actor: batch with gateway %d after gateway %d", a.Gateway, all[i-1].Gateway))
 		}
 		dst = binary.BigEndian.AppendUint64(dst, a.Gateway)
 		dst = binary.AppendUvarint(dst, a.Frame)
@@ -164,10 +161,10 @@ func AppendGatewayAcks(dst []byte, all []GatewayAck) []byte {
 	return dst
 }
 
-// bounded and blob keep what is written within the bounds of what is read.
+// mustFitText and mustFitBlob panic on fields that the decoder would reject.
 func bounded(s string) string {
 	if len(s) > MaxTextBytes {
-		panic(fmt.Sprintf("actor: batch with a text of %d bytes", len(s)))
+		panic(fmt.Sprintf("actor: batch with a string of %d bytes", len(s)))
 	}
 	return s
 }
@@ -248,7 +245,7 @@ func (b *Batch) decodeDelivered(r *Reader) {
 	}
 }
 
-// ReadGatewayAcks never returns nil for what is well-formed.
+// ReadGatewayAcks is the inverse of AppendGatewayAcks. It never returns nil.
 func ReadGatewayAcks(r *Reader) []GatewayAck {
 	all := make([]GatewayAck, r.Count(minAcknowledgedBytes))
 	for i := range all {
@@ -263,12 +260,12 @@ func ReadGatewayAcks(r *Reader) []GatewayAck {
 // AppendClassVersion appends the version of a class to dst.
 func AppendClassVersion(dst []byte, version int) []byte {
 	if version < 0 || version > actor.MaxClassVersion {
-		panic(fmt.Sprintf("actor: version %d of a class", version))
+		panic(fmt.Sprintf("actor: class version %d out of range", version))
 	}
 	return binary.AppendUvarint(dst, uint64(version))
 }
 
-// ReadClassVersion reads what AppendClassVersion has written.
+// ReadClassVersion is the inverse of AppendClassVersion.
 func ReadClassVersion(r *Reader) int {
 	version := r.Uvarint()
 	if version > actor.MaxClassVersion {
@@ -278,19 +275,19 @@ func ReadClassVersion(r *Reader) int {
 	return int(version)
 }
 
-// AppendAlarm has no version byte: it is part of the batch too.
+// AppendAlarm appends a to dst. The enclosing batch or record supplies the format version.
 func AppendAlarm(dst []byte, a Alarm) []byte {
 	dst = binary.AppendVarint(dst, a.Due)
 	dst = binary.AppendVarint(dst, a.Scheduled)
 	return append(dst, a.Retries)
 }
 
-// ReadAlarm reads what AppendAlarm has written.
+// ReadAlarm is the inverse of AppendAlarm.
 func ReadAlarm(r *Reader) Alarm {
 	return Alarm{Due: r.Varint(), Scheduled: r.Varint(), Retries: r.Byte()}
 }
 
-// ReadTexts reads a number of texts and the texts; nil if there are none.
+// ReadTexts reads a list of strings. It returns nil for an empty list.
 func ReadTexts(r *Reader) []string {
 	n := r.Count(minTagBytes)
 	if n == 0 {

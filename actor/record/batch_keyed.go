@@ -5,56 +5,53 @@ import (
 	"fmt"
 )
 
-// IdempotencyOp says what a batch records under a request key. The numbers are part of
-// the disk format.
+// IdempotencyOp is an operation on an idempotency record.
 type IdempotencyOp uint8
 
-// What a batch records under a request key.
+// The values are part of the disk format.
 const (
-	IdempotencyStarted   IdempotencyOp = 1 // the call has begun, and has no answer yet: Fingerprint
-	IdempotencyCompleted IdempotencyOp = 2 // its answer is Answer: Fingerprint
-	IdempotencyExpired   IdempotencyOp = 3 // the record goes, if it expires at Expires
+	IdempotencyStarted   IdempotencyOp = 1 // the request has started but has no response yet
+	IdempotencyCompleted IdempotencyOp = 2 // store Response
+	IdempotencyExpired   IdempotencyOp = 3 // delete the record if its expiry equals Expires
 )
 
-// ClientID stands for the client that uses a request key, where an object counts what each of
-// its clients has. The zero value is no client in particular.
+// ClientID identifies a client for idempotency quotas. The zero value is an unknown client.
 type ClientID [16]byte
 
-// Fingerprint tells a request from another one with the same key: SHA-256 of its
-// method, its path with the query, and its body.
+// Fingerprint detects reuse of an idempotency key for a different request. It is the SHA-256 of the
+// method, path, query and body.
 type Fingerprint [32]byte
 
-// IdempotencyTotals counts the records of an object.
+// IdempotencyTotals is the count and size of a set of idempotency records.
 type IdempotencyTotals struct {
 	Keys  uint64
-	Bytes uint64 // of keys and records
+	Bytes uint64 // including the keys
 }
 
-// IdempotencyChange is a change of what an object keeps for a call with a key.
+// IdempotencyChange updates or deletes one idempotency record.
 type IdempotencyChange struct {
 	Op          IdempotencyOp
 	Key         string
-	Expires     int64 // milliseconds, by the owner's clock when it made the batch
+	Expires     int64 // Unix milliseconds, by the owner's clock
 	Client      ClientID
 	Fingerprint Fingerprint
 	Response    []byte
 }
 
-// minKeyedBytes is the least size of a change.
 const minKeyedBytes = 1 + 2 + 1
 
 func keyedChangeBytes(c *IdempotencyChange) int {
 	return 1 + len(c.Key) + len(c.Client) + len(c.Fingerprint) + len(c.Response) + 4*binary.MaxVarintLen64
 }
 
-// appendKeyed leaves the clients out for version 1 of a batch.
+// appendIdempotency encodes changes. clients is false for batch version 1, which has no client IDs.
 func appendKeyed(dst []byte, changes []IdempotencyChange, clients bool) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(changes)))
 	for i := range changes {
 		c := &changes[i]
 		unknown := c.Op < IdempotencyStarted || c.Op > IdempotencyExpired
 		if c.Key == "" || unknown || (c.Op == IdempotencyCompleted && len(c.Response) == 0) || len(c.Response) > MaxBlobBytes {
-			panic(fmt.Sprintf("actor: batch with op %d on the request key %q, answer of %d bytes", c.Op, c.Key, len(c.Response)))
+			panic(fmt.Sprintf("actor: batch with op %d on idempotency key %q, response of %d bytes", c.Op, c.Key, len(c.Response)))
 		}
 		dst = AppendText(append(dst, byte(c.Op)), bounded(c.Key))
 		dst = binary.AppendVarint(dst, c.Expires)

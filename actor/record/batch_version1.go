@@ -7,25 +7,21 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// BatchVersion1 is the form of batches in logs of feature level 1, and of those that
-// are written as long as a node of the cluster reads nothing newer. After the version:
+// BatchVersion1 is the batch format of feature level 1. The version byte is followed by:
 //
-//	flags, object (32 bytes), class, name, frame,
-//	number of writes, of each: key, 0 (delete) or length+1 and value,
-//	with flagAlarm: op, if, and of a set: due, scheduled, retries (1 byte),
-//	number of socket changes, of each: op, socket (16 bytes), and what the op needs,
-//	with flagAutoSet: request, reply,
-//	with flagOutbox: length of the part + 1, the part and its number, or 0;
-//	number of delivered parts, of each: its number less that of the one before,
-//	with flagKeyed: number of changes, of each: op, key, expires, and but for
-//	KeyedExpired the fingerprint (32 bytes), and of KeyedAnswered the answer,
-//	with flagPoison: class, name, marked, since, strikes, struck, quarantines, until
+//	flags, object ID (32 bytes), class, name, frame
+//	writes, as in sectionWrites
+//	flagAlarm:       as in sectionAlarm
+//	socket changes, as in sectionSockets
+//	flagAutoSet:     request, reply
+//	flagOutbox:      0, or length+1, part and its number; then as in sectionDelivered
+//	flagIdempotency: as in sectionIdempotency, without client IDs
+//	flagQuarantine:  as in sectionQuarantine
 //
-// All flags are used. What it has no room for (OutboxChange.Acknowledged,
-// KeyedChange.Client and Version) is left out.
+// The format omits OutboxChange.Acknowledged, IdempotencyChange.Client and Version.
 const BatchVersion1 = 1
 
-// Flags of a batch of version 1.
+// Version 1 flags.
 const (
 	flagWipe      = 1 << 0
 	flagForget    = 1 << 1
@@ -70,7 +66,7 @@ func (b *Batch) appendVersion1(dst []byte) []byte {
 	return dst
 }
 
-// flagged reports whether version 1 has something to say of the outbox.
+// inVersion1 reports whether c has content that version 1 can encode.
 func (c *OutboxChange) flagged() bool { return len(c.Part) > 0 || len(c.Delivered) > 0 }
 
 func (b *Batch) flags() byte {

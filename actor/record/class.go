@@ -1,9 +1,9 @@
 package record
 
-// ClassInfo is what a node says of a class that it has.
+// ClassInfo describes a class that a node can run.
 type ClassInfo struct {
-	Name        string `json:"name"`
-	IDName      string `json:"id_name"`
-	Version     int    `json:"version"`
+	Name     string `json:"name"`
+	IDName   string `json:"id_name"`
+	Version  int    `json:"version"`
 	Internal bool   `json:"objects_only"`
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// NewSocketID joins a gateway's start number and the socket's number there.
+// NewSocketID combines a gateway ID with a socket number that is unique on that gateway.
 func NewSocketID(gateway, number uint64) actor.SocketID {
 	var id actor.SocketID
 	binary.BigEndian.PutUint64(id[:8], gateway)
@@ -14,47 +14,45 @@ func NewSocketID(gateway, number uint64) actor.SocketID {
 	return id
 }
 
-// Detached names a connection that no gateway holds any more, at gateway 0, which there
-// never is.
+// Detached returns the ID of a connection that has lost its gateway. It uses the reserved gateway
+// ID 0.
 func Detached(id actor.SocketID) actor.SocketID {
 	clear(id[:8])
 	return id
 }
 
-// FrameKind says what a gateway does with a frame.
+// FrameKind is the type of a Frame. It determines which fields are used.
 type FrameKind uint8
 
-// Kinds of frames. The numbers are part of the formats on wire and disk.
+// The values are part of the wire and disk formats.
 const (
 	FrameOpen      FrameKind = 1 // the object accepted the socket: Socket, Tags, Protocol, Auto
 	FrameMessage   FrameKind = 2 // a message: Message, Data, and either Socket or Tag with Except
 	FrameClose     FrameKind = 3 // the object closes the socket: Socket, Code (0 = no status), Reason
-	FrameAutoReply FrameKind = 4 // the object's automatic reply changed: Auto (nil = none)
-	FrameAck       FrameKind = 5 // the message number Number of Socket took effect; frees window
-	FrameGone      FrameKind = 6 // the object knows, durably, that Socket is closed: what SocketClosed told has arrived
-	FrameAttached  FrameKind = 7 // the owner answers Attach: frames follow from here on; Except are sockets that the object does not have
+	FrameAutoReply FrameKind = 4 // the auto-reply changed: Auto (nil = none)
+	FrameAck       FrameKind = 5 // message Number of Socket was applied; frees flow-control window
+	FrameGone      FrameKind = 6 // the close of Socket is committed
+	FrameAttached  FrameKind = 7 // response to Attach; Except lists sockets unknown to the object
 )
 
-// Frame is one step of the ordered stream from an object to one gateway. Direct
-// messages, broadcasts, closes and acknowledgements share the stream, so their
-// order at every socket is the order in which the object made them.
+// Frame is an element of the ordered stream from an object to one gateway. Messages, broadcasts,
+// closes and acknowledgements share the stream, so every socket sees them in program order.
 type Frame struct {
 	Kind FrameKind
-	// Number is that of a kept frame within its object, for FrameAck the message's. A
-	// frame is kept, until its gateway has acknowledged it, if its event wrote before
-	// it was made; others have no number, and may be lost when the owner changes.
-	// A FrameClose without a number is the runtime's and not the object's: the
-	// socket cannot go on, and its object still has to be told of its end.
+	// Number is the per-object sequence number of a retained frame or, for FrameAck, that of the
+	// acknowledged message. A frame sent after a write is retained until its gateway acknowledges
+	// it. Other frames have Number 0 and may be lost in a failover. A FrameClose with Number 0
+	// comes from the runtime, and the gateway must still report the close to the object.
 	Number uint64
 
 	Socket  actor.SocketID   // zero in a broadcast
-	Tag     string           // of a broadcast: only to sockets with this tag; "" = to all
-	Except  []actor.SocketID // of a broadcast: not to these
+	Tag     string           // restricts a broadcast to sockets with this tag
+	Except  []actor.SocketID // sockets excluded from a broadcast
 	Message actor.MessageKind
-	Data    []byte // shared by all receivers: it must not be changed
+	Data    []byte // shared by all receivers; read-only
 
-	Tags     []string // of FrameOpen
-	Protocol string   // of FrameOpen: the subprotocol that the object chose, or ""
+	Tags     []string
+	Protocol string // negotiated subprotocol, if any
 	Auto     *actor.AutoReply
 
 	Code   int
@@ -80,19 +78,16 @@ func (f *Frame) Supersedes() bool {
 	return f.Kind == FrameClose && f.Number == 0 && f.Code == supersededCode && f.Reason == supersededReason
 }
 
-// Gateway is the side of a socket that holds the client's connection.
+// Gateway holds client connections and delivers frames to them.
 type Gateway interface { //nolint:iface // the runtime calls it, and the door has it
-	// Deliver takes the next frame of the object's stream. It must not block:
-	// a queue that is full is the gateway's business, by its stated policy.
+	// Deliver enqueues the object's next frame. It must not block, even if its queue is full.
 	Deliver(object actor.ID, frame Frame)
 }
 
-// Attacher is a Gateway that outlives owners. It has its sockets attached again
-// after it lost the way to their object (Sockets.Attach), acknowledges kept frames
-// (Host.Acknowledge), and sends again the messages that were not acknowledged.
+// Attacher is a Gateway whose sockets survive ownership changes. It reattaches them to the new
+// owner, acknowledges retained frames, and resends unacknowledged messages.
 type Attacher interface { //nolint:iface // likewise
-	// OwnershipEnded tells that the ownership under which this node acted for the
-	// objects that of selects has ended; another may follow, here or elsewhere.
-	// Whatever those objects had not released is dropped. It must not block.
+	// OwnershipEnded reports that this node's ownership epoch has ended for the selected objects.
+	// Frames still held by their output gates are dropped. It must not block.
 	OwnershipEnded(of func(object actor.ID) bool)
 }

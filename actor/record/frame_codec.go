@@ -8,11 +8,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// ErrBadFrame means that bytes are not a frame of a form that is known here.
-var ErrBadFrame = errors.New("actor: not a frame")
+// ErrBadFrame reports a malformed frame or an unknown frame kind.
+var ErrBadFrame = errors.New("actor: invalid frame")
 
-// Append appends the encoding of f to dst: kind, number, socket, and what the
-// kind needs; data comes last and has no length.
+// Append appends the encoded frame to dst: kind, number, socket and the kind's fields. Data comes
+// last, without a length prefix.
 func (f *Frame) Append(dst []byte) []byte {
 	dst = append(dst, byte(f.Kind))
 	dst = binary.AppendUvarint(dst, f.Number)
@@ -77,7 +77,7 @@ func DecodeFrame(data []byte) (Frame, error) {
 	return f, nil
 }
 
-// FrameBytes is at least the size of a frame's encoding without its data.
+// FrameBytes returns an upper bound on the encoded size of f, excluding Data.
 func FrameBytes(f *Frame) int {
 	n := 64 + len(f.Tag) + len(f.Protocol) + len(f.Reason) + len(f.Except)*len(actor.SocketID{})
 	for _, tag := range f.Tags {

@@ -1,13 +1,12 @@
 package record
 
-// Each start of a node has a number that no other start has, and two gateways whose numbers
-// derive from it: that of clients' sockets, and that of sockets between objects.
+// Every node start has a cluster-wide unique start number, from which its two gateway IDs derive.
 
-// ClientGateway returns the number of the gateway that holds the sockets of clients.
+// ClientGateway returns the ID of the gateway for client sockets.
 func ClientGateway(start uint64) uint64 { return start << 1 }
 
-// ObjectGateway returns the number of the gateway that holds the sockets which objects dialled.
+// ObjectGateway returns the ID of the gateway for sockets dialed by objects.
 func ObjectGateway(start uint64) uint64 { return start<<1 | 1 }
 
-// StartOf returns the number of the start to which a gateway belongs.
+// StartOf returns the start number in a gateway ID.
 func StartOf(gateway uint64) uint64 { return gateway >> 1 }

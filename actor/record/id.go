@@ -15,13 +15,12 @@ import (
 // IDSecretBytes is the length of the secret from which IDs are derived.
 const IDSecretBytes = 32
 
-// IDSource makes and checks the IDs of one class in one cluster. IDs of another
-// class, of another cluster and invented ones are refused, because the second
-// half is a MAC of the first under a key that only the cluster has.
+// IDSource creates and validates the object IDs of one class. The second half of an ID is a MAC of
+// the first, so forged IDs and IDs from another class or cluster are rejected.
 type IDSource struct {
 	idName string
 	closed bool
-	macs   *sync.Pool // of hash.Hash under the class's key: a new one costs as much as four sums
+	macs   *sync.Pool // keyed hash.Hash values; creating one costs as much as four sums
 }
 
 // NewIDSource derives the class's key from the cluster's ID secret and Class.IDName.
@@ -32,20 +31,19 @@ func NewIDSource(secret []byte, idName string) IDSource {
 	return IDSource{idName: idName, macs: &sync.Pool{New: func() any { return hmac.New(sha256.New, key) }}}
 }
 
-// IDName returns the name from which the IDs derive, which is Target.Class of the
-// objects: Class.IDName, or else the name of the class.
+// IDName returns the name from which IDs are derived: Class.IDName, or else the class name.
 func (s IDSource) IDName() string { return s.idName }
 
-// Internal reports whether the class refuses clients.
+// Internal reports whether the class is reachable only from other objects.
 func (s IDSource) Internal() bool { return s.closed }
 
-// WithoutClients returns the source for a class that refuses clients.
+// WithoutClients returns a copy of s that is marked internal.
 func (s IDSource) WithoutClients() IDSource {
 	s.closed = true
 	return s
 }
 
-// Named returns the ID of the object with that name: the same for ever.
+// Named returns the ID for name. The mapping never changes.
 func (s IDSource) Named(name string) (actor.ID, error) {
 	if name == "" || len(name) > actor.MaxNameBytes || !utf8.ValidString(name) {
 		return actor.ID{}, actor.ErrBadName
@@ -53,14 +51,14 @@ func (s IDSource) Named(name string) (actor.ID, error) {
 	return s.seal(s.sum("name\x00", []byte(name))), nil
 }
 
-// Unique returns an ID that never comes again.
+// Unique returns a random ID.
 func (s IDSource) Unique() actor.ID {
 	var first [16]byte
 	rand.Read(first[:])
 	return s.seal(first)
 }
 
-// Parse checks the text form of an ID.
+// Parse decodes and validates a hexadecimal ID.
 func (s IDSource) Parse(text string) (actor.ID, error) {
 	var id actor.ID
 	if len(text) != hex.EncodedLen(len(id)) {

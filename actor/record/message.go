@@ -4,32 +4,31 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// InboundMessage is a message of a socket whose gateway can send it again.
+// InboundMessage is a socket message from a gateway that can resend it.
 type InboundMessage struct {
 	Object  actor.ID
 	Socket  actor.SocketID
 	Number  uint64
 	Message actor.Message
-	// Stale says, just before the message would take effect, that it must not:
-	// one before it was lost, and both come again. nil: never.
+	// Stale, if not nil, is called just before delivery. It returns true to drop the message
+	// because an earlier one was lost and both will be resent.
 	Stale func() bool
-	// Lost is called, at most once, if the message may have had no effect: its
-	// activation ended, or is not to be. It comes before any later activation runs.
+	// Lost is called at most once if the message may not have been applied because its activation
+	// ended or failed to start. It is called before any later activation runs.
 	Lost func(err error)
-	// Hold is told how many bytes of the message the host holds more, or fewer. nil: the
-	// host's ledger has what objects of this node say, and gateways what clients do.
+	// Hold receives changes in the number of message bytes that the host holds. If it is nil, the
+	// host accounts for messages from local objects and the gateway for those from clients.
 	Hold func(bytes int64)
 }
 
-// InboundClose is the end of the client's side of a socket whose gateway can tell it again.
+// InboundClose is a client-side socket close from a gateway that can resend it.
 type InboundClose struct {
 	Object actor.ID
 	Socket actor.SocketID
 	Info   actor.CloseInfo
 	Cause  error // a protocol error, or nil
-	// Stale says, just before the object would hear of it, that it must not: a message
-	// before it was lost, and both come again. nil: never.
+	// Stale is as in InboundMessage.
 	Stale func() bool
-	// Lost is called, at most once, if the object may not have heard of it.
+	// Lost is called at most once if the object may not have seen the close.
 	Lost func(err error)
 }

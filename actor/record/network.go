@@ -7,26 +7,24 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Router reaches objects wherever they are. The runtime of a node is one for the objects
-// that the node owns.
+// Router delivers requests and socket events to objects. A host is a Router for the objects it
+// owns.
 type Router interface {
-	// Dispatch runs one call as host.Host.Dispatch does.
+	// Dispatch serves one request; see host.Host.Dispatch.
 	Dispatch(w http.ResponseWriter, r *http.Request, target Target, socket actor.SocketID) error
 
-	// Message hands over a message of a socket as host.Host.Message does. It does not
-	// block if ctx has ended.
+	// Message delivers a socket message; see host.Host.Message. It does not block once ctx is done.
 	Message(ctx context.Context, object actor.ID, socket actor.SocketID, number uint64, m actor.Message) error
 
-	// SocketClosed tells of the end of a socket as host.Host.SocketClosed does. It does not block.
+	// SocketClosed reports a closed socket; see host.Host.SocketClosed. It does not block.
 	SocketClosed(object actor.ID, socket actor.SocketID, info actor.CloseInfo, cause error)
 }
 
-// Network is a cluster as the runtime of one of its nodes sees it. It comes back to that
-// runtime for the objects that the node owns.
+// Network is a host's view of the cluster. It routes to all objects, including local ones.
 type Network interface { //nolint:iface // runtimes and networks meet by it
 	Router
 
-	// GatewayOver reports whether a gateway that is not connected will never be again,
-	// so that its sockets are lost.
+	// GatewayOver reports whether a disconnected gateway, and with it its sockets, is permanently
+	// gone.
 	GatewayOver(start uint64) bool
 }

@@ -7,9 +7,8 @@ import (
 	"slices"
 )
 
-// PageChange changes one page of an object's pages (see host.Pages). Most changes touch a
-// few bytes of a page, so a batch has only those, as a patch: the page's size and runs of
-// bytes, each after a number of bytes that stay as they are.
+// PageChange modifies one SQL database page. Most changes touch few bytes, so they are sent as a
+// patch: the page size, followed by runs of (bytes to skip, length, new bytes).
 type PageChange struct {
 	Number uint32
 	Op     PageOp
@@ -17,10 +16,10 @@ type PageChange struct {
 	Patch  []byte
 }
 
-// PageOp says to what a patch is applied.
+// PageOp is an operation on a page.
 type PageOp uint8
 
-// What becomes of a page. The numbers are part of the disk format.
+// The values are part of the disk format.
 const (
 	PageRemoved PageOp = 0
 	PageNew     PageOp = 1 // the patch is applied to zeros
@@ -44,25 +43,23 @@ func (b PageBank) Page(number uint32) uint32 { return uint32(b)<<31 | number }
 // Other returns the other bank.
 func (b PageBank) Other() PageBank { return b ^ 1 }
 
-// MaxPageBytes bounds a page, as part of the format.
+// MaxPageBytes is the largest page that the format allows.
 const MaxPageBytes = 64 << 10
 
-// PageBytes returns what the change that makes a page takes at most in a batch.
+// PageBytes returns an upper bound on the encoded size of a change that produces page.
 func PageBytes(page []byte) int { return len(page) + pageOverhead }
 
-// pageOverhead is the most that the encoding adds to a page: the heads of further runs take
-// less than the bytes between them.
+// pageOverhead covers only the first run header, because later headers fit in the gaps they skip.
 const pageOverhead = 24
 
 const (
 	minPageBytes = 2
-	// minKept is how many bytes must stay as they are between two runs. Fewer cost less than
-	// the head of another run.
+	// minRunGap is the smallest gap between runs. A shorter gap is cheaper to copy than to skip.
 	minKept = 4
 )
 
-// ChangePage returns the change that makes a page out of old, in whichever form is
-// smaller. A nil old is a page that is not stored, and a nil page is removed.
+// ChangePage returns a compact change from old to page. old is nil for a new page, and page is nil
+// for a deletion.
 func ChangePage(number uint32, old, page []byte) PageChange {
 	if page == nil {
 		return PageChange{Number: number}
@@ -80,14 +77,14 @@ func ChangePage(number uint32, old, page []byte) PageChange {
 	return c
 }
 
-// Apply returns the page after the change; old is the page that is stored and stays as it is. An
-// error is an ErrCorrupt: old is not the page out of which the owner made the new one.
+// Apply returns the patched page without modifying old. It returns ErrCorrupt if the patch does not
+// fit old.
 func (c *PageChange) Apply(old []byte) ([]byte, error) {
 	r := Reader{data: c.Patch}
 	page := make([]byte, r.Uvarint())
 	if c.Op == PageChanged {
 		if len(old) != len(page) {
-			return nil, fmt.Errorf("%w: page %d has %d bytes, and its owner's %d", ErrCorrupt, c.Number, len(old), len(page))
+			return nil, fmt.Errorf("%w: page %d has %d bytes, but the patch expects %d", ErrCorrupt, c.Number, len(old), len(page))
 		}
 		copy(page, old)
 	}
@@ -96,7 +93,7 @@ func (c *PageChange) Apply(old []byte) ([]byte, error) {
 		at += copy(page[at:], r.Bytes(len(page)))
 	}
 	if sum := PageChecksum(page); sum != c.Sum {
-		return nil, fmt.Errorf("%w: page %d is not what its owner has: checksum %08x, want %08x", ErrCorrupt, c.Number, sum, c.Sum)
+		return nil, fmt.Errorf("%w: patched page %d has checksum %08x, want %08x", ErrCorrupt, c.Number, sum, c.Sum)
 	}
 	return page, nil
 }
@@ -104,7 +101,7 @@ func (c *PageChange) Apply(old []byte) ([]byte, error) {
 // PageChecksum returns the CRC-32C of a page.
 func PageChecksum(page []byte) uint32 { return crc32.Checksum(page, crc32.MakeTable(crc32.Castagnoli)) }
 
-// appendPatch appends what makes page out of old, which is as long.
+// appendPatch appends the patch from old to page, which must have equal lengths.
 func appendPatch(dst, old, page []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(page)))
 	last := 0
@@ -123,7 +120,7 @@ func appendPatch(dst, old, page []byte) []byte {
 	return dst
 }
 
-// differs returns where a and b, which have the same length, differ next, or their length.
+// nextDifference returns the first index >= at where a and b differ, or their common length.
 func differs(a, b []byte, at int) int {
 	for ; len(a)-at >= 8; at += 8 {
 		if binary.LittleEndian.Uint64(a[at:]) != binary.LittleEndian.Uint64(b[at:]) {
@@ -136,7 +133,7 @@ func differs(a, b []byte, at int) int {
 	return at
 }
 
-// goodPatch reports whether a patch stays within its page.
+// validPatch reports whether patch is well-formed and stays within its page.
 func goodPatch(patch []byte) bool {
 	r := Reader{data: patch}
 	size := r.Uvarint()
@@ -176,7 +173,7 @@ func appendPages(dst []byte, pages []PageChange) []byte {
 	return dst
 }
 
-// maxPatchBytes bounds a patch: runs are parted by minKept bytes, so their heads take less than those.
+// maxPatchBytes leaves room for a whole page plus run headers.
 const maxPatchBytes = 2 * MaxPageBytes
 
 func (b *Batch) decodePages(r *Reader) {

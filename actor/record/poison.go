@@ -6,38 +6,37 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// A Go loop cannot be ended and a class's memory cannot be bounded, so an object
-// may take its node down, and the next one, and so on. What keeps that from
-// going on for ever is that its record of poison is durable and moves with it.
+// Quarantine policy. Go code cannot be killed or limited in memory, so one object could crash each
+// of its owners in turn. Replicating its QuarantineState stops that cascade.
 
 const (
 	quarantineStrikes = 2
-	firstQuarantine   = 30 * time.Second // doubles with each strike that follows
+	firstQuarantine   = 30 * time.Second // doubles with each further strike
 	lastQuarantine    = time.Hour
-	quarantineDoubts  = 5                // each for a mark that was one of many
-	strikeLapse       = 10 * time.Minute // after the last strike, or the quarantine that it brought
+	quarantineDoubts  = 5
+	strikeLapse       = 10 * time.Minute // counted from the last strike or the end of its quarantine
 )
 
-// QuarantineState is what the state keeps of an object that may harm its node. The
-// zero value, which is not stored, is that of nearly all objects. Times are
-// milliseconds of the Unix epoch by the clock of the owner that wrote them.
+// QuarantineState is the failure history of an object. The owner stores a mark while a handler runs
+// for unusually long. A mark that outlives its owner becomes a strike, and repeated strikes
+// quarantine the object. The zero value is not stored. Times are in Unix milliseconds, by the
+// writer's clock.
 type QuarantineState struct {
 	Class string
 	Name  string
 
-	// Marked is the ownership under which a handler runs that has run for long, 0
-	// if none does; Since is when it began.
+	// Marked is the ownership epoch of a long-running handler, or 0. Since is its start time.
 	Marked uint64
 	Since  int64
 
-	Warnings    uint8 // marks that were one of many, up to quarantineDoubts
+	Warnings    uint8 // see withWarning
 	Strikes     uint8
-	LastStrike  int64 // the last strike, or doubt
-	Quarantines uint8 // that followed each other
-	Until       int64 // the end of the last one; 0 = there was none
+	LastStrike  int64 // time of the last strike or warning
+	Quarantines uint8 // consecutive quarantines
+	Until       int64 // end of the last quarantine, or 0
 }
 
-// trimmed is the zero value if there is nothing to remember.
+// normalized returns the zero value if there is no mark, strike or warning.
 func (p QuarantineState) trimmed() QuarantineState {
 	if p.Marked == 0 && p.Strikes == 0 && p.Warnings == 0 {
 		return QuarantineState{}
@@ -45,13 +44,13 @@ func (p QuarantineState) trimmed() QuarantineState {
 	return p
 }
 
-// Unmarked is the record when no handler runs.
+// Unmarked returns the state without its mark.
 func (p QuarantineState) Unmarked() QuarantineState {
 	p.Marked, p.Since = 0, 0
 	return p.trimmed()
 }
 
-// lapsed is the record without strikes and doubts that were long enough ago.
+// withoutExpired returns the state without expired strikes and warnings.
 func (p QuarantineState) lapsed(now time.Time) QuarantineState {
 	last := time.UnixMilli(max(p.LastStrike, p.Until))
 	if p.Strikes+p.Warnings > 0 && now.Sub(last) >= strikeLapse {
@@ -64,7 +63,7 @@ func (p QuarantineState) lapsed(now time.Time) QuarantineState {
 	return p.trimmed()
 }
 
-// WithStrike is the record after one strike more.
+// WithStrike adds a strike, and starts a quarantine if the threshold is reached.
 func (p QuarantineState) WithStrike(now time.Time) QuarantineState {
 	p = p.lapsed(now)
 	p.Strikes, p.LastStrike = min(p.Strikes, quarantineStrikes)+1, now.UnixMilli()
@@ -72,7 +71,7 @@ func (p QuarantineState) WithStrike(now time.Time) QuarantineState {
 		return p
 	}
 	term := lastQuarantine
-	if p.Quarantines < 8 { // 30 s, 1 min ... 64 min are all that matter
+	if p.Quarantines < 8 { // further doubling would exceed maxQuarantine
 		term = min(firstQuarantine<<p.Quarantines, lastQuarantine)
 		p.Quarantines++
 	}
@@ -80,9 +79,8 @@ func (p QuarantineState) WithStrike(now time.Time) QuarantineState {
 	return p
 }
 
-// withDoubt is the record after a mark that was one of many. They are no strikes, as the
-// node was slow rather than each object harmful, but an object that is among them
-// again and again is refused all the same.
+// withWarning records a stale mark that many objects had at once. That suggests a slow node rather
+// than a harmful object, so only repeated warnings lead to quarantine.
 func (p QuarantineState) withDoubt(now time.Time) (doubted QuarantineState, struck bool) {
 	p = p.lapsed(now)
 	if p.Warnings++; p.Warnings < quarantineDoubts {
@@ -93,13 +91,13 @@ func (p QuarantineState) withDoubt(now time.Time) (doubted QuarantineState, stru
 	return p.WithStrike(now), true
 }
 
-// HasStaleMark reports whether an ownership that is over has left a mark behind.
+// HasStaleMark reports whether there is a mark from a different ownership epoch.
 func (p QuarantineState) HasStaleMark(ownership uint64) bool {
 	return p.Marked != 0 && p.Marked != ownership
 }
 
-// AfterTakeover is the record as an owner takes it over: a mark that another ownership
-// left behind is a strike, because the handler's end was not seen, unless it was one of many.
+// AfterTakeover returns the state for a new owner. A stale mark becomes a strike, or a warning if
+// manyMarked is set.
 func (p QuarantineState) AfterTakeover(ownership uint64, crowded bool, now time.Time) (judged QuarantineState, struck bool) {
 	judged = p.lapsed(now)
 	switch {
@@ -112,8 +110,8 @@ func (p QuarantineState) AfterTakeover(ownership uint64, crowded bool, now time.
 	return judged.Unmarked(), struck
 }
 
-// Remaining says for how long the object is still refused. Another owner's clock
-// may have been wrong, so it is never longer than the longest quarantine.
+// Remaining returns the time left in quarantine. It is capped at the longest quarantine, in case a
+// previous owner's clock was wrong.
 func (p QuarantineState) Remaining(now time.Time) (wait time.Duration, refused bool) {
 	if p.Strikes < quarantineStrikes {
 		return 0, false
@@ -122,7 +120,7 @@ func (p QuarantineState) Remaining(now time.Time) (wait time.Duration, refused b
 	return wait, wait > 0
 }
 
-// QuarantinedObject is an object that is refused.
+// QuarantinedObject describes an object whose requests are being rejected.
 type QuarantinedObject struct {
 	Class   string
 	ID      actor.ID

@@ -2,20 +2,19 @@ package record
 
 import "encoding/binary"
 
-// AppendQuarantine has no version byte: it is part of the batch too. The zero record
-// has a form there, which removes what is stored.
+// AppendQuarantine appends p to dst. The enclosing batch or record supplies the format version.
 func AppendQuarantine(dst []byte, p *QuarantineState) []byte {
 	dst = AppendText(dst, bounded(p.Class))
 	dst = AppendText(dst, bounded(p.Name))
 	dst = binary.AppendUvarint(dst, p.Marked)
 	dst = binary.AppendVarint(dst, p.Since)
-	dst = append(dst, p.Warnings<<4|p.Strikes&0xf) // neither gets to 16
+	dst = append(dst, p.Warnings<<4|p.Strikes&0xf) // both are below 16
 	dst = binary.AppendVarint(dst, p.LastStrike)
 	dst = append(dst, p.Quarantines)
 	return binary.AppendVarint(dst, p.Until)
 }
 
-// ReadQuarantine reads what AppendPoison has written.
+// ReadQuarantine is the inverse of AppendQuarantine.
 func ReadQuarantine(r *Reader) QuarantineState {
 	p := QuarantineState{
 		Class: r.Text(MaxTextBytes), Name: r.Text(MaxTextBytes),

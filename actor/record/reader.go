@@ -5,13 +5,12 @@ import (
 	"errors"
 )
 
-// ErrCorrupt means that the state database holds something that no version
-// known here has written.
+// ErrCorrupt reports stored data that is invalid in every supported format.
 var ErrCorrupt = errors.New("actor: corrupt state")
 
-// Reader takes fields off the front of an encoded value. After the first
-// field that is not there or is not canonical everything is zero and done
-// reports false, so a decoder checks once, at its end. What it returns aliases data.
+// Reader decodes fields from a byte slice. Errors are sticky: after a missing or non-canonical
+// field all reads return zero values, so a decoder checks Done once at the end. Returned slices
+// alias the input.
 type Reader struct {
 	data []byte
 	bad  bool
@@ -20,16 +19,16 @@ type Reader struct {
 // NewReader returns a reader of data.
 func NewReader(data []byte) Reader { return Reader{data: data} }
 
-// Done reports whether every field was good and nothing is left over.
+// Done reports whether all input was consumed without error.
 func (r *Reader) Done() bool { return !r.bad && len(r.data) == 0 }
 
-// Fail makes the value malformed, whatever follows.
+// Fail marks the input as malformed.
 func (r *Reader) Fail() {
 	r.bad = true
 	r.data = nil
 }
 
-// Byte takes one byte.
+// Byte reads one byte.
 func (r *Reader) Byte() byte {
 	if len(r.data) == 0 {
 		r.Fail()
@@ -40,7 +39,7 @@ func (r *Reader) Byte() byte {
 	return b
 }
 
-// Fixed returns the next n bytes, nil if there are fewer.
+// Fixed reads n bytes. It returns nil on failure.
 func (r *Reader) Fixed(n int) []byte {
 	if n > len(r.data) {
 		r.Fail()
@@ -51,7 +50,7 @@ func (r *Reader) Fixed(n int) []byte {
 	return b
 }
 
-// uint64 takes 8 bytes, big endian.
+// uint64 reads 8 bytes, big endian.
 func (r *Reader) uint64() uint64 {
 	if b := r.Fixed(8); b != nil {
 		return binary.BigEndian.Uint64(b)
@@ -59,8 +58,7 @@ func (r *Reader) uint64() uint64 {
 	return 0
 }
 
-// Uvarint refuses the longer spellings of a number: a value has one encoding,
-// so replicas and checks may compare bytes.
+// Uvarint reads an unsigned varint and rejects non-minimal encodings.
 func (r *Reader) Uvarint() uint64 {
 	v, n := binary.Uvarint(r.data)
 	if n <= 0 || (n > 1 && r.data[n-1] == 0) {
@@ -71,14 +69,13 @@ func (r *Reader) Uvarint() uint64 {
 	return v
 }
 
-// Varint takes a number that may be negative, in zigzag form.
+// Varint reads a zigzag varint.
 func (r *Reader) Varint() int64 {
 	u := r.Uvarint()
 	return int64(u>>1) ^ -int64(u&1)
 }
 
-// Bytes returns a length and that many bytes. A length beyond limit or beyond the
-// rest of the data fails before anything is allocated for it.
+// Bytes reads a length-prefixed slice of at most limit bytes.
 func (r *Reader) Bytes(limit int) []byte {
 	n := r.Uvarint()
 	if n > uint64(limit) {
@@ -88,7 +85,7 @@ func (r *Reader) Bytes(limit int) []byte {
 	return r.Fixed(int(n))
 }
 
-// Rest returns what is left, at most limit.
+// Rest reads the remaining input, and fails if it exceeds limit bytes.
 func (r *Reader) Rest(limit int) []byte {
 	if len(r.data) > limit {
 		r.Fail()
@@ -97,10 +94,10 @@ func (r *Reader) Rest(limit int) []byte {
 	return r.Fixed(len(r.data))
 }
 
-// Text is bytes as a string of its own.
+// Text is like Bytes but returns a string.
 func (r *Reader) Text(limit int) string { return string(r.Bytes(limit)) }
 
-// Optional returns nil for 0, and otherwise a length plus one and that many bytes.
+// Optional is the inverse of AppendOptional, for at most limit bytes.
 func (r *Reader) Optional(limit int) []byte {
 	n := r.Uvarint()
 	if n == 0 {
@@ -113,8 +110,8 @@ func (r *Reader) Optional(limit int) []byte {
 	return r.Fixed(int(n - 1))
 }
 
-// Count returns a number of elements of at least size bytes each, so that no
-// number in the data makes a decoder allocate much more than the data has.
+// Count reads the length of a list whose elements take at least size bytes each. It fails if they
+// cannot fit in the input, which limits what a decoder allocates.
 func (r *Reader) Count(size int) int {
 	n := r.Uvarint()
 	if n > uint64(len(r.data)/size) {
@@ -124,13 +121,13 @@ func (r *Reader) Count(size int) int {
 	return int(n)
 }
 
-// AppendText appends the length of a text and the text to dst.
+// AppendText appends a length-prefixed string to dst.
 func AppendText(dst []byte, s string) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(s)))
 	return append(dst, s...)
 }
 
-// AppendOptional is what Reader.optional reads.
+// AppendOptional appends 0 if b is nil, and otherwise len(b)+1 followed by b.
 func AppendOptional(dst, b []byte) []byte {
 	if b == nil {
 		return append(dst, 0)

@@ -4,9 +4,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Target says which object an event is for.
+// Target is the address of an object.
 type Target struct {
-	Class string // IDSource.IDName of the class, which outlasts the name that people call it by
+	Class string // the class's IDName, which survives renaming the class
 	ID    actor.ID
-	Name  string // "" when the object was reached by its ID
+	Name  string // empty if the object was addressed by ID
 }

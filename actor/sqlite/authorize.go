@@ -7,15 +7,14 @@ import (
 	"github.com/ncruces/go-sqlite3/util/sql3util"
 )
 
-// reservedPrefix begins the names of tables that no statement of a class may touch.
+// reservedPrefix starts the table names that classes may not use.
 const reservedPrefix = "_cf_"
 
-// authorizer says what statements may do: all that stays within the object's own database, and leaves
-// transactions to the object's storage.
+// authorizer confines statements to the object's database and denies transaction control.
 type authorizer struct {
-	settings *settings // gets what pragmas set
-	off      bool      // everything is allowed
-	reason   error     // why the last statement was refused, if there is more to say than that
+	settings *settings // records pragma assignments
+	off      bool      // allow everything
+	reason   error     // specific error for the last denial, if any
 }
 
 func (a *authorizer) allow(action sqlite3.AuthorizerActionCode, first, second, schema, _ string) sqlite3.AuthorizerReturnCode {
@@ -26,14 +25,14 @@ func (a *authorizer) allow(action sqlite3.AuthorizerActionCode, first, second, s
 	case sqlite3.AUTH_TRANSACTION, sqlite3.AUTH_SAVEPOINT:
 		a.reason = ErrTransaction
 		return sqlite3.AUTH_DENY
-	case sqlite3.AUTH_ATTACH, sqlite3.AUTH_DETACH, // VACUUM is an ATTACH, too
+	case sqlite3.AUTH_ATTACH, sqlite3.AUTH_DETACH, // VACUUM uses ATTACH
 		sqlite3.AUTH_CREATE_TEMP_INDEX, sqlite3.AUTH_CREATE_TEMP_TABLE, sqlite3.AUTH_CREATE_TEMP_TRIGGER, sqlite3.AUTH_CREATE_TEMP_VIEW:
 		return sqlite3.AUTH_DENY
 	case sqlite3.AUTH_PRAGMA:
 		return a.pragma(strings.ToLower(first), second)
 	case sqlite3.AUTH_FUNCTION:
 		return sqlite3.AUTH_OK
-	case sqlite3.AUTH_READ, sqlite3.AUTH_UPDATE: // ALTER TABLE does both to the schema of temporary tables; second is a column
+	case sqlite3.AUTH_READ, sqlite3.AUTH_UPDATE: // ALTER TABLE needs both on the temp schema; second is a column
 		return allowIf(!reserved(first))
 	default:
 		return allowIf(!reserved(first) && !reserved(second) && schema != "temp")
@@ -51,7 +50,7 @@ func reserved(name string) bool {
 	return len(name) >= len(reservedPrefix) && strings.EqualFold(name[:len(reservedPrefix)], reservedPrefix)
 }
 
-// pragma allows what tells something, and what sets how this object's statements work.
+// pragma allows introspection and settings that affect only this object's statements.
 func (a *authorizer) pragma(name, value string) sqlite3.AuthorizerReturnCode {
 	switch name {
 	case "table_list", "table_info", "table_xinfo", "index_list", "index_info", "index_xinfo", "foreign_key_list",
@@ -68,12 +67,12 @@ func (a *authorizer) pragma(name, value string) sqlite3.AuthorizerReturnCode {
 		return sqlite3.AUTH_OK
 	case "defer_foreign_keys":
 		if value != "" {
-			a.settings.deferral.all, _ = sql3util.ParseBool(value) // as for SQLite, what is no boolean is false
+			a.settings.deferral.all, _ = sql3util.ParseBool(value) // like SQLite, treat invalid values as false
 		}
 		return sqlite3.AUTH_OK
 	case "page_size":
 		return allowIf(value == "")
-	case "data_version": // FTS5 asks for it
+	case "data_version": // used by FTS5
 		return sqlite3.AUTH_OK
 	default:
 		return sqlite3.AUTH_DENY

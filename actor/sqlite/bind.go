@@ -9,9 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// bind gives a statement its arguments: by position, or those of [sql.Named] by name. Whatever
-// database/sql takes is good: numbers, texts, bytes, booleans (0 and 1), times (RFC 3339, UTC), nil,
-// pointers to these and a driver.Valuer.
+// bind binds args by position or, for [sql.Named], by name. See [DB] for the supported types.
 func bind(s *sqlite3.Stmt, args []any) error {
 	if s.BindCount() != len(args) {
 		return ErrParameters
@@ -20,7 +18,7 @@ func bind(s *sqlite3.Stmt, args []any) error {
 		at := i + 1
 		if named, ok := arg.(sql.NamedArg); ok {
 			if at = parameter(s, named.Name); at == 0 {
-				return fmt.Errorf("%w There is none with the name %q.", ErrParameters, named.Name) //nolint:revive,staticcheck // as the text before
+				return fmt.Errorf("%w No parameter is named %q.", ErrParameters, named.Name) //nolint:revive,staticcheck // as the text before
 			}
 			arg = named.Value
 		}

@@ -6,13 +6,13 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// call is one run of a query, which may have several statements. They run to their end, so that no cursor is
-// left behind: other events may write during an outside wait, and a transaction may be undone.
+// execution is one run of a query, which may contain several statements. It leaves no cursor open,
+// because other events may write at a yield point and transactions may roll back.
 type call struct {
 	query   string
-	args    []any // of the last statement
-	discard bool  // its rows are not wanted
-	maxRows int   // it stops after so many; 0: it does not
+	args    []any // for the last statement
+	discard bool  // do not collect rows
+	maxRows int   // 0 means unlimited
 
 	conn   *connection
 	watch  watchdog
@@ -20,7 +20,7 @@ type call struct {
 	result Result
 }
 
-// run runs the call on a connection, within the bounds of the watchdog.
+// run executes the query within the watchdog's limits.
 func (c *call) run(conn *connection, watch watchdog) error {
 	c.conn, c.watch = conn, watch
 	c.watch.conn = conn
@@ -38,7 +38,8 @@ func (c *call) run(conn *connection, watch watchdog) error {
 	})
 }
 
-// each runs one statement after the other. With an error it returns the query from the one on that failed.
+// runStatements runs the statements in order. On error, failed is the query text starting at the
+// failed statement.
 func (c *call) each() (failed string, err error) {
 	if s := c.conn.statements.find(c.query); s != nil {
 		return c.query, c.last(s)
@@ -71,7 +72,7 @@ func (c *call) each() (failed string, err error) {
 	}
 }
 
-// last runs the statement that takes the arguments and gives the rows.
+// runLast runs the final statement, which takes the arguments and produces the result.
 func (c *call) last(s *sqlite3.Stmt) error {
 	if err := bind(s, c.args); err != nil {
 		return err
@@ -92,7 +93,7 @@ func (c *call) last(s *sqlite3.Stmt) error {
 	return nil
 }
 
-// step runs a statement to its end, and keeps its rows if they are wanted.
+// step runs a statement to completion, collecting its rows if keep is set.
 func (c *call) step(s *sqlite3.Stmt, keep bool) (err error) {
 	c.rows, c.watch.rowBytes = nil, 0
 	c.conn.file.committed = false
@@ -104,7 +105,7 @@ func (c *call) step(s *sqlite3.Stmt, keep bool) (err error) {
 	}
 	c.conn.wrote = c.conn.wrote || !s.ReadOnly()
 	c.result.Read += max(int64(given), int64(scanned(s)), c.conn.db.TotalChanges()-before)
-	// SQLite knows nothing of an error between two rows, an interrupt included, and Reset would commit.
+	// SQLite does not see errors or interrupts that occur between rows, so Reset would commit.
 	c.conn.file.refuse = cmp.Or(err, c.watch.cause)
 	return cmp.Or(c.conn.file.refuse, s.Reset())
 }
@@ -121,17 +122,16 @@ func (c *call) keepRow(s *sqlite3.Stmt) error {
 	return nil
 }
 
-// scanned returns how many rows the last run of a statement has met in scans of whole tables, which are the
-// only ones that SQLite counts.
+// scannedRows returns the rows visited by full table scans, the only reads that SQLite counts.
 func scanned(s *sqlite3.Stmt) int {
 	steps := s.Status(sqlite3.STMTSTATUS_FULLSCAN_STEP, true)
 	if steps > 0 {
-		steps++ // it counts the steps from one row to the next
+		steps++ // SQLite counts the steps between rows
 	}
 	return steps
 }
 
-// rowBytes returns about what a row takes.
+// rowBytes estimates the memory used by row.
 func rowBytes(row []any) int64 {
 	const value = 24
 	n := value * len(row)

@@ -6,11 +6,11 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// changes are what the functions changes() and total_changes() return. SQLite counts them for a connection, and an
-// object may get another one between an UPDATE and the question whether that has changed a row.
+// changeCounts holds the results of changes() and total_changes(). SQLite tracks them per
+// connection, but an object's connection can be replaced between any two queries.
 type changes struct{ last, total int64 }
 
-// changes returns those of this connection and of the ones before it.
+// changes returns the counts across this connection and its predecessors.
 func (c *connection) changes() changes {
 	all := c.authorizer.settings.changes
 	if c.wrote {
@@ -19,7 +19,7 @@ func (c *connection) changes() changes {
 	return all
 }
 
-// carryChanges replaces SQLite's two functions, since its counters cannot be set.
+// overrideChangeFunctions replaces both SQL functions, because SQLite's counters cannot be set.
 func (c *connection) carryChanges() error {
 	last := func(result sqlite3.Context, _ ...sqlite3.Value) { result.ResultInt64(c.changes().last) }
 	total := func(result sqlite3.Context, _ ...sqlite3.Value) { result.ResultInt64(c.changes().total) }

@@ -13,12 +13,12 @@ import (
 	"github.com/ncruces/go-sqlite3/vfs"
 )
 
-// connection is SQLite with its cache of pages and its prepared statements. It holds nothing that
-// is not in the object's pages or in its settings, so it can be closed between any two calls.
+// connection is an SQLite instance with its page and statement caches. All lasting state is in the
+// object's pages or in sessionState, so it can be closed between any two queries.
 type connection struct {
 	db         *sqlite3.Conn
 	file       *file
-	name       string // of the file system, unique in the process
+	name       string // VFS name, unique in the process
 	authorizer *authorizer
 	statements statementCache
 	heap       reflect.Value // see heapOf
@@ -26,11 +26,11 @@ type connection struct {
 	broken     bool          // it must be closed
 }
 
-// settings are what statements have set for those that follow. They outlive a connection.
+// sessionState is the per-connection SQLite state that is carried over to the next connection.
 type settings struct {
 	pragmas  map[string]string
 	inserted int64   // last_insert_rowid()
-	changes  changes // of the connections that were closed
+	changes  changes // totals of closed connections
 	deferral deferral
 }
 
@@ -72,8 +72,9 @@ func (c *connection) configure(s *settings) error {
 	return c.db.SetAuthorizer(c.authorizer.allow)
 }
 
-// setDialect gives a connection the SQL and the limits that objects have. As in Cloudflare's runtime, strings may be in
-// double quotes, and views and triggers may call every function: none reaches beyond the database.
+// setDialect applies the SQL dialect and limits. As in Cloudflare's runtime, strings may be
+// double-quoted, and views and triggers may call any function. No function has effects outside the
+// database.
 func setDialect(db *sqlite3.Conn) error {
 	limit(db)
 	for _, option := range []sqlite3.DBConfig{
@@ -86,8 +87,8 @@ func setDialect(db *sqlite3.Conn) error {
 	return fts5.Register(db)
 }
 
-// guard runs f, which uses SQLite, and notes whether the connection can be used afterwards. The library
-// panics when a connection's memory or its stack is full; guard returns ErrMemory or ErrNesting instead.
+// guard runs f and records whether the connection is still usable. The library panics when it runs
+// out of heap or stack; guard returns ErrMemory or ErrNesting instead.
 func (c *connection) guard(f func() error) (err error) {
 	defer func() {
 		if p := recover(); outOfMemory(p) {
@@ -104,33 +105,33 @@ func (c *connection) guard(f func() error) (err error) {
 	return err
 }
 
-// privileged runs statements of this package that a class may not run.
+// privileged runs query with the authorizer disabled.
 func (c *connection) privileged(query string) error {
 	c.authorizer.off = true
 	defer func() { c.authorizer.off = false }()
 	return c.db.Exec(query)
 }
 
-// heapOf returns the slice that is all of SQLite's memory for a connection. It grows and never shrinks, so only
-// its length tells what the connection costs, and the library does not export that. Every test of this
-// package fails if a new version moves it.
+// heapOf returns the slice that backs a connection's SQLite heap. The heap never shrinks, so its
+// length is the connection's real cost. The library does not export it; if an upgrade moves the
+// field, this package's tests fail.
 func heapOf(db *sqlite3.Conn) reflect.Value {
 	return reflect.ValueOf(db).Elem().FieldByName("wrp").Elem().FieldByName("Buf")
 }
 
-// bytes returns the memory of the connection.
+// bytes returns the connection's memory use.
 func (c *connection) bytes() int64 { return connectionBytes + int64(c.heap.Len()) }
 
 func (c *connection) close() {
-	for _, s := range slices.Collect(c.db.Stmts()) { // also one that a panic has left
+	for _, s := range slices.Collect(c.db.Stmts()) { // including any leaked by a panic
 		finalize(s)
 	}
-	_ = c.db.Close() // only a statement that is open would keep it from closing
+	_ = c.db.Close() // fails only if a statement is open
 	vfs.Unregister(c.name)
 }
 
-// finalize ends a statement. That repeats the error of its last run, which is known, and panics again
-// if that run had no memory.
+// finalize closes a statement. Close repeats the error or out-of-memory panic of the last run,
+// which has already been reported.
 func finalize(s *sqlite3.Stmt) {
 	defer func() { _ = recover() }()
 	_ = s.Close()

@@ -12,42 +12,50 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// DB is the database of an object, for as long as one activation lives. Its methods take the context
-// of the event that holds the gate, and return [actor.ErrNotInHandler] otherwise. A statement that fails has written
-// nothing, unless it says OR FAIL; those before it in the same call have.
+// DB is an object's SQL database. It is valid for one activation. Its methods need the context of
+// the running handler and return [actor.ErrNotInHandler] otherwise.
+//
+// A failed statement writes nothing unless it uses OR FAIL. Earlier statements in the same query
+// keep their effects.
+//
+// Arguments are bound by position or with [sql.Named]. They may be numbers, strings, byte slices,
+// booleans (stored as 0 or 1), times (stored as RFC 3339 in UTC), nil, pointers to these, or a
+// driver.Valuer.
 type DB struct {
 	pages   host.Pages
 	storage actor.Storage
-	restore atomic.Pointer[map[string]string] // the pragmas from before a transaction that was rolled back
+	restore atomic.Pointer[map[string]string] // pragmas to restore after a rollback
 
 	mu       sync.Mutex  // guards the following fields; held while a statement runs
-	conn     *connection // nil: there is none now; the next call makes one
-	undone   uint32      // host.Pages.Undone as conn knows it
+	conn     *connection // opened on demand
+	undone   uint32      // page rollback count for which conn is valid
 	over     bool        // the activation has ended
 	pool     *sql.DB     // see SQL
 	settings settings
 }
 
-// Open returns the database of the object, the same one throughout an activation. It reads nothing.
+// Open returns the object's database. It performs no I/O, and returns the same DB throughout an
+// activation.
 func Open(state actor.State) *DB {
 	pages := host.StateOf(state).Pages()
 	return host.ConnOf(pages, &DB{pages: pages, storage: state.Storage()})
 }
 
-// Result is what statements have done.
+// Result summarizes an executed query.
 type Result struct {
-	Changes      int64 // rows that the last statement has inserted, updated or deleted, without those of triggers
-	LastInsertID int64 // rowid of the last row that was inserted in this activation
+	Changes      int64 // rows inserted, updated or deleted by the last statement, excluding triggers
+	LastInsertID int64 // rowid of the most recent insert in this activation
 	Columns      []string
 
-	// Rows that all statements of the call have read and written. Read is an estimate: it has the rows of tables that
-	// were read as a whole, or else those that were returned or changed. Written has those of triggers, and none of indexes.
+	// Read and Written count rows across all statements. Read is an estimate: per statement, the
+	// largest of the rows scanned in full table scans, returned, and changed. Written includes
+	// triggers but not indexes.
 	Read, Written int64
 
-	types []string // declared, of the columns
+	types []string // declared column types
 }
 
-// Exec runs one or more statements and drops their rows. Only the last one may have parameters.
+// Exec runs one or more statements and discards their rows. Only the last may have parameters.
 func (d *DB) Exec(ctx context.Context, query string, args ...any) (Result, error) {
 	c := &call{query: query, args: args, discard: true}
 	if err := d.run(ctx, c); err != nil {
@@ -56,8 +64,8 @@ func (d *DB) Exec(ctx context.Context, query string, args ...any) (Result, error
 	return c.result, nil
 }
 
-// Rows runs one or more statements and returns the rows of the last one, at most [MaxResultBytes] of them. A
-// value is nil, an int64, a float64, a string or a []byte.
+// Rows runs one or more statements and returns the rows of the last. Each value is nil, int64,
+// float64, string or []byte. It returns [ErrResultTooLarge] if the rows exceed [MaxResultBytes].
 func (d *DB) Rows(ctx context.Context, query string, args ...any) (rows [][]any, result Result, err error) {
 	c := &call{query: query, args: args}
 	if err := d.run(ctx, c); err != nil {
@@ -96,8 +104,8 @@ func (d *DB) run(ctx context.Context, c *call) error {
 	return err
 }
 
-// connect makes sure that there is a connection. One that has seen pages which were taken back is replaced:
-// they are in its cache, and perhaps in its schema and its prepared statements.
+// connect opens a connection if necessary. It replaces the connection after a rollback, which
+// invalidates cached pages, the schema and prepared statements.
 func (d *DB) connect(ctx context.Context, undone uint32) (err error) {
 	if d.over {
 		return actor.ErrEnded
@@ -116,8 +124,8 @@ func (d *DB) connect(ctx context.Context, undone uint32) (err error) {
 	return err
 }
 
-// account tells the node what the connection takes after a call, or closes it: nothing else gives back
-// the memory of a large statement.
+// reportMemory reports the connection's size to the host. It closes a broken or oversized
+// connection, since closing is the only way to shrink its heap.
 func (d *DB) account() {
 	if d.conn == nil || d.conn.broken || d.conn.bytes() > maxIdleBytes {
 		d.disconnect()
@@ -135,7 +143,7 @@ func (d *DB) disconnect() {
 	}
 }
 
-// Free implements host.Resident.
+// Free releases the connection. It is called by the runtime, not by classes.
 func (d *DB) Free(wait bool) {
 	if wait {
 		d.mu.Lock()
@@ -147,6 +155,6 @@ func (d *DB) Free(wait bool) {
 	pool := d.pool
 	d.mu.Unlock()
 	if wait && pool != nil {
-		_ = pool.Close() // its connections are those of driver.go, which have nothing to close
+		_ = pool.Close() // driverConn.Close cannot fail
 	}
 }

@@ -8,19 +8,19 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// deferral is the state of deferred foreign keys. SQLite would check them when it commits, which is after each
-// statement. They have to hold only when the object's transaction or batch ends, so a statement that violates
-// one is committed anyway, and the tables are checked at that end.
+// deferredKeys tracks deferred foreign keys. SQLite commits after every statement, but these
+// constraints need to hold only when the object's transaction or batch ends. A violating statement
+// is therefore committed, and the tables are checked at the end.
 type deferral struct {
 	all      bool // PRAGMA defer_foreign_keys is on
-	violated bool // by some statement; a later one may have made up for it
+	violated bool // a later statement may have resolved the violation
 }
 
-// commit runs a statement as one transaction of SQLite.
+// commit runs a statement in its own SQLite transaction.
 func (c *call) commit(s *sqlite3.Stmt, keep bool) error {
 	d := &c.conn.authorizer.settings.deferral
 	if !d.all || s.ReadOnly() {
-		// Only a second run tells whether the violated key is a deferred one. Other statements do not pay for that.
+		// Fast path. After a violation, a second run determines whether the constraint is deferred.
 		if err := c.step(s, keep); err == nil || !errors.Is(err, sqlite3.CONSTRAINT_FOREIGNKEY) {
 			return err
 		}
@@ -29,7 +29,7 @@ func (c *call) commit(s *sqlite3.Stmt, keep bool) error {
 		return err
 	}
 	if err := c.step(s, keep); err != nil {
-		_ = c.conn.privileged("ROLLBACK") // a connection that stays in the transaction is closed
+		_ = c.conn.privileged("ROLLBACK") // on failure, guard marks the connection broken
 		return err
 	}
 	violations, _, err := c.conn.db.Status(sqlite3.DBSTATUS_DEFERRED_FKS, false)
@@ -37,10 +37,10 @@ func (c *call) commit(s *sqlite3.Stmt, keep bool) error {
 		return err
 	}
 	d.violated = d.violated || violations > 0
-	return c.conn.privileged("PRAGMA defer_foreign_keys=false; COMMIT") // the pragma makes SQLite forget the violations
+	return c.conn.privileged("PRAGMA defer_foreign_keys=false; COMMIT") // the pragma resets SQLite's violation count
 }
 
-// checkDeferred ends the deferral, and fails if a row still lacks its parent.
+// checkDeferred ends the deferral and fails if a foreign key is still violated.
 func (d *DB) checkDeferred(ctx context.Context) error {
 	d.mu.Lock()
 	violated := d.settings.deferral.violated

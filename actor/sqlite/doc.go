@@ -1,14 +1,16 @@
-// Package sqlite gives every object a private SQL database, which is committed, replicated and
-// failed over exactly as its keys are.
+// Package sqlite gives each durable object a private SQL database with the same replication and
+// durability guarantees as its key-value storage.
 //
 //	db := sqlite.Open(state)
 //	_, err := db.Exec(ctx, `INSERT INTO moves (player, square) VALUES (?, ?)`, player, square)
 //	for move, err := range sqlite.Query[Move](ctx, db, `SELECT * FROM moves ORDER BY id`) {
+//		...
+//	}
 //
-// Every call takes the context of the event, as storage does. What a statement writes joins the event's
-// batch: keys and tables take effect together or not at all, and an answer leaves when both are durable.
-// [actor.Storage.Transaction] undoes both.
+// Pass the handler's context to every call. SQL and key-value writes commit atomically in the same
+// batch, and responses are held until that batch is durable. [actor.Storage.Transaction] covers
+// both.
 //
-// The database is that of SQLite 3 with FTS5, JSON and the mathematical functions; its pages are in the
-// object's storage (DESIGN.md). [Snapshot], [Convert] and [ImportBatches] serve the operators' commands.
+// The engine is SQLite 3 with FTS5, JSON and math functions. [Snapshot], [Convert] and
+// [ImportBatches] support the admin commands. DESIGN.md describes the implementation.
 package sqlite

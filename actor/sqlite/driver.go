@@ -12,12 +12,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// errNoContext refuses the forms of database/sql that name no event.
-var errNoContext = errors.New("sqlite: use the method with a context, and that of the event")
+var errNoContext = errors.New("sqlite: use the Context variant of this method and pass the handler's context")
 
-// SQL returns the database for code that wants a [sql.DB], as that of sqlc, goose and query builders. It is
-// good as long as the activation lives, and nobody has to close it. The methods need the event's context; a
-// transaction is one of the object's storage, which covers keys, too.
+// SQL returns a [sql.DB] for tools such as sqlc, goose and query builders. It is closed
+// automatically when the activation ends. Use only its Context methods, with the handler's context.
+// Its transactions are storage transactions, so they also cover key-value writes.
 func (d *DB) SQL() *sql.DB {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -30,7 +29,7 @@ func (d *DB) SQL() *sql.DB {
 	return d.pool
 }
 
-// connector makes as many connections as database/sql wants: all are the one of the object.
+// connector creates driver connections that all share one DB.
 type connector struct{ db *DB }
 
 // Connect implements driver.Connector.
@@ -42,7 +41,7 @@ func (c connector) Driver() driver.Driver { return c }
 // Open implements driver.Driver.
 func (c connector) Open(string) (driver.Conn, error) { return session(c), nil }
 
-// session is a connection as database/sql sees it. It has no state.
+// driverConn is a stateless driver.Conn.
 type session struct{ db *DB }
 
 // Close implements driver.Conn.
@@ -86,7 +85,7 @@ func (s session) QueryContext(ctx context.Context, query string, args []driver.N
 	return &rows{result: result, left: all}, nil
 }
 
-// Prepare implements driver.Conn. Statements are prepared when they run, and kept.
+// Prepare implements driver.Conn. The statement is compiled and cached on first use.
 func (s session) Prepare(query string) (driver.Stmt, error) { return preparation{s, query}, nil }
 
 func arguments(named []driver.NamedValue) []any {
@@ -100,13 +99,12 @@ func arguments(named []driver.NamedValue) []any {
 	return args
 }
 
-// preparation is a statement of database/sql.
 type preparation struct {
 	session
 	query string
 }
 
-// NumInput implements driver.Stmt: the number is checked later.
+// NumInput implements driver.Stmt. The argument count is checked on execution.
 func (p preparation) NumInput() int { return -1 }
 
 // Exec implements driver.Stmt.
@@ -133,7 +131,7 @@ func (o outcome) LastInsertId() (int64, error) { return o.LastInsertID, nil }
 // RowsAffected implements driver.Result.
 func (o outcome) RowsAffected() (int64, error) { return o.Changes, nil }
 
-// rows are rows that were read already.
+// driverRows iterates over a buffered result.
 type rows struct {
 	result Result
 	left   [][]any
@@ -145,8 +143,8 @@ func (r *rows) Columns() []string { return r.result.Columns }
 // Close implements driver.Rows.
 func (r *rows) Close() error { return nil }
 
-// Next implements driver.Rows. Texts in columns that were declared for times are times, since
-// database/sql does not read them.
+// Next implements driver.Rows. It converts text in date and timestamp columns to time.Time, which
+// database/sql does not do.
 func (r *rows) Next(into []driver.Value) error {
 	if len(r.left) == 0 {
 		return io.EOF

@@ -9,40 +9,40 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// Errors of a call. Nothing of a statement that fails takes effect. The texts of the first three are those
-// that programs in JavaScript know.
+// Query errors. The first three messages match Cloudflare's, because JavaScript programs see them.
 var (
-	// ErrNoStatement means that there is nothing to run.
+	// ErrNoStatement means that the query is empty.
 	ErrNoStatement = errors.New("SQL code did not contain a statement.") //nolint:revive,staticcheck // as above
-	// ErrParameters means that there are more or fewer arguments than parameters.
+	// ErrParameters means that the arguments do not match the statement's parameters.
 	ErrParameters = errors.New("Wrong number of parameter bindings for SQL query.") //nolint:revive,staticcheck // as above
 	// ErrEarlyParameters means that a statement before the last one has parameters.
 	ErrEarlyParameters = errors.New(earlyParameters) //nolint:staticcheck // as above
-	// ErrTransaction refuses BEGIN, COMMIT, ROLLBACK and SAVEPOINT.
-	ErrTransaction = errors.New("sqlite: transactions are those of the object's storage, which cover keys, too: use Storage.Transaction")
-	// ErrResultTooLarge means that the rows of a call would take more than MaxResultBytes.
-	ErrResultTooLarge = fmt.Errorf("sqlite: the rows take more than %d bytes; use LIMIT", MaxResultBytes)
-	// ErrMemory means that a statement needed more memory than a connection may have.
+	// ErrTransaction is returned for BEGIN, COMMIT, ROLLBACK and SAVEPOINT.
+	ErrTransaction = errors.New("sqlite: transaction statements are not allowed; use Storage.Transaction")
+	// ErrResultTooLarge means that the result exceeds MaxResultBytes.
+	ErrResultTooLarge = fmt.Errorf("sqlite: the result exceeds %d bytes; use LIMIT", MaxResultBytes)
+	// ErrMemory means that a statement exceeded the connection's 64 MiB memory limit.
 	ErrMemory = fmt.Errorf("sqlite: the statement needs more than %d bytes of memory", maxMemory)
-	// ErrNesting means that a statement has used up SQLite's stack.
-	ErrNesting = errors.New("sqlite: the statement nests too deeply: look at its JSON, and at chains of triggers and foreign keys")
-	// ErrTimeout means that a call took longer than MaxStatementTime.
+	// ErrNesting means that a statement overflowed SQLite's stack.
+	ErrNesting = errors.New("sqlite: the statement nests too deeply; check for nested JSON and chains of triggers or foreign keys")
+	// ErrTimeout means that a query ran longer than MaxStatementTime.
 	ErrTimeout = fmt.Errorf("sqlite: the statement took longer than %v", MaxStatementTime)
 )
 
 const earlyParameters = "When executing multiple SQL statements in a single call, only the last statement can have parameters."
 
-// Error is an error of SQLite.
+// Error is an error reported by SQLite.
 type Error struct {
-	Text string // what SQLite says
-	Code string // as SQLITE_CONSTRAINT
-	// Extended says more than Code, as SQLITE_CONSTRAINT_UNIQUE; "": there is nothing more to say.
+	Text string // SQLite's message
+	Code string // primary result code, such as SQLITE_CONSTRAINT
+	// Extended is the extended code of a constraint error, such as SQLITE_CONSTRAINT_UNIQUE, or
+	// empty.
 	Extended string
 
 	err error
 }
 
-// Error returns text and codes.
+// Error returns the message and the result codes.
 func (e *Error) Error() string {
 	if e.Extended != "" {
 		return fmt.Sprintf("%s: %s (extended: %s)", e.Text, e.Code, e.Extended)
@@ -50,11 +50,10 @@ func (e *Error) Error() string {
 	return e.Text + ": " + e.Code
 }
 
-// Unwrap returns the error of the library, which Is a sqlite3.ErrorCode, and that of the object's
-// storage, if that was the cause.
+// Unwrap returns an error that matches the sqlite3.ErrorCode and any underlying storage error.
 func (e *Error) Unwrap() error { return e.err }
 
-// explain makes an error of a query out of SQLite's.
+// translateError converts a library error to an *Error or to its root cause.
 func (c *call) explain(query string, err error) error {
 	var code sqlite3.ExtendedErrorCode
 	if _, done := errors.AsType[*Error](err); done || !errors.As(err, &code) {
@@ -80,18 +79,19 @@ func (c *call) explain(query string, err error) error {
 	case e.Text == "authorization denied":
 		e.Text = "not authorized"
 	case primary != sqlite3.FULL && c.conn.file.failed != nil:
-		e.Text = c.conn.file.failed.Error() // SQLite knows only that its file failed
+		e.Text = c.conn.file.failed.Error() // more specific than SQLite's I/O error
 	}
 	return e
 }
 
-// outOfMemory reports whether that is why the library has panicked.
+// outOfMemory reports whether p is the library's out-of-memory panic.
 func outOfMemory(p any) bool {
 	err, ok := p.(error)
 	return ok && strings.Contains(err.Error(), "out of memory")
 }
 
-// outOfStack reports whether that is why the library has panicked: its stack grows downwards out of the slice that is its memory.
+// outOfStack reports whether p is a stack overflow in SQLite, which appears as an out-of-range
+// index into its memory.
 func outOfStack(p any) bool {
 	err, ok := p.(runtime.Error)
 	return ok && strings.Contains(err.Error(), "out of range")

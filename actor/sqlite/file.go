@@ -16,36 +16,35 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// file is the database as SQLite sees it: a file system with one file, whose pages are those of the
-// object. SQLite believes that it is in memory, and keeps its journal there, too: what a transaction writes
-// stays here until it is committed, and goes to the object in one step then. A transaction that is
-// rolled back leaves nothing.
+// pageFile is a single-file SQLite VFS backed by an object's pages. It presents itself as
+// in-memory, so SQLite keeps its journal in memory too. Writes are buffered and passed to the
+// object atomically on commit.
 type file struct {
 	pages     pageStore
-	first     []byte            // page 1 as the object has it, which each statement reads several times; nil: not known
-	ctx       context.Context   // of the event that uses the connection now
-	written   map[uint32][]byte // by the transaction under way
-	refuse    error             // why the transaction must not be committed
-	failed    error             // the first error of the object's storage since begin
-	committed bool              // the statement under way has taken effect
+	first     []byte            // cached page 1, which every statement reads repeatedly
+	ctx       context.Context   // context of the current query
+	written   map[uint32][]byte // pages written by the current transaction
+	refuse    error             // if set, commit fails
+	failed    error             // first storage error since begin
+	committed bool              // the current statement has committed
 }
 
-// pageStore is where a file has its pages: in an object ([host.Pages]) or in a snapshot.
+// pageStore is the storage behind a pageFile: a live object or a snapshot.
 type pageStore interface {
 	Read(ctx context.Context, number uint32) ([]byte, error)
 	Write(ctx context.Context, pages []host.Page) error
 }
 
-// Where the header of a database has its size in pages, and where the header ends.
+// Offset of the page count in the database header, and the header's size.
 const (
 	sizeAt      = 28
 	headerBytes = 100
 )
 
-// begin lets an event use the file.
+// begin resets the file for a new query.
 func (f *file) begin(ctx context.Context) { *f = file{pages: f.pages, first: f.first, ctx: ctx} }
 
-// fail keeps an error for whoever runs the statement; SQLite has only codes.
+// fail saves err for the caller, because only a result code passes through SQLite.
 func (f *file) fail(err error, code sqlite3.ErrorCode) error {
 	if f.failed == nil {
 		f.failed = err
@@ -70,7 +69,7 @@ func (f *file) page(number uint32) ([]byte, error) {
 	return f.first, err
 }
 
-// ReadAt implements vfs.File. SQLite reads whole pages, or some of the header.
+// ReadAt implements vfs.File. SQLite reads whole pages or part of the header.
 func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 	page, err := f.page(uint32(offset/PageBytes) + 1)
 	if err != nil {
@@ -92,10 +91,10 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 // WriteAt implements vfs.File. SQLite writes whole pages.
 func (f *file) WriteAt(p []byte, offset int64) (int, error) {
 	if len(p) != PageBytes || offset%PageBytes != 0 {
-		return 0, f.fail(errors.New("sqlite: write of a part of a page"), sqlite3.IOERR)
+		return 0, f.fail(errors.New("sqlite: partial page write"), sqlite3.IOERR)
 	}
 	if offset >= MaxDatabaseBytes {
-		return 0, f.fail(fmt.Errorf("sqlite: a database has at most %d bytes", int64(MaxDatabaseBytes)), sqlite3.FULL)
+		return 0, f.fail(fmt.Errorf("sqlite: the database exceeds the limit of %d bytes", int64(MaxDatabaseBytes)), sqlite3.FULL)
 	}
 	if f.written == nil {
 		f.written = make(map[uint32][]byte)
@@ -107,7 +106,7 @@ func (f *file) WriteAt(p []byte, offset int64) (int, error) {
 	return len(p), nil
 }
 
-// commit gives the object what the transaction has written.
+// commit passes the buffered pages to the object.
 func (f *file) commit() error {
 	if f.refuse != nil {
 		return f.fail(f.refuse, sqlite3.ABORT)
@@ -125,7 +124,7 @@ func (f *file) commit() error {
 		return nil
 	case errors.Is(err, actor.ErrBatchTooLarge):
 		return f.fail(err, sqlite3.FULL)
-	default: // no IOERR: SQLite would try again with a journal
+	default: // not IOERR, which makes SQLite retry with a journal
 		return f.fail(err, sqlite3.ABORT)
 	}
 }
@@ -136,11 +135,11 @@ func (f *file) BeginAtomicWrite() error { return nil }
 // CommitAtomicWrite implements vfs.FileBatchAtomicWrite.
 func (f *file) CommitAtomicWrite() error { return f.commit() }
 
-// RollbackAtomicWrite implements vfs.FileBatchAtomicWrite. Unlock drops what was written.
+// RollbackAtomicWrite implements vfs.FileBatchAtomicWrite. Unlock discards the buffered pages.
 func (f *file) RollbackAtomicWrite() error { return nil }
 
-// CommitPhaseTwo implements vfs.FileCommitPhaseTwo. A transaction that has outgrown SQLite's cache does without
-// the atomic write, and ends here.
+// CommitPhaseTwo implements vfs.FileCommitPhaseTwo. A transaction that spilled from SQLite's cache
+// skips the atomic write and commits here.
 func (f *file) CommitPhaseTwo() error {
 	if len(f.written) > 0 {
 		return f.commit()
@@ -157,7 +156,7 @@ func (f *file) Size() (int64, error) {
 	return sizeIn(header), nil
 }
 
-// sizeIn returns the size of the database with that first page, 0 if there is none.
+// databaseSize returns the size in bytes recorded in a database header, or 0 without a header.
 func sizeIn(header []byte) int64 {
 	if len(header) < headerBytes {
 		return 0
@@ -165,17 +164,17 @@ func sizeIn(header []byte) int64 {
 	return int64(binary.BigEndian.Uint32(header[sizeAt:])) * PageBytes
 }
 
-// Truncate implements vfs.File. A database never becomes smaller: VACUUM is refused, and pages that are free
-// are used again. What a rollback cuts off was never given to the object.
+// Truncate implements vfs.File. VACUUM is denied, so SQLite truncates only on rollback, and those
+// pages never reached the object.
 func (f *file) Truncate(int64) error { return nil }
 
-// Sync implements vfs.File. Batches are durable when their outputs leave.
+// Sync implements vfs.File. Durability comes from replicating the batch.
 func (f *file) Sync(vfs.SyncFlag) error { return nil }
 
-// Lock implements vfs.File. The object's gate is the lock.
+// Lock implements vfs.File. The input gate already provides mutual exclusion.
 func (f *file) Lock(vfs.LockLevel) error { return nil }
 
-// Unlock implements vfs.File. It ends a transaction; what is still here then was rolled back.
+// Unlock implements vfs.File. Pages still buffered at the end of a transaction were rolled back.
 func (f *file) Unlock(level vfs.LockLevel) error {
 	if level < vfs.LOCK_RESERVED {
 		f.written = nil

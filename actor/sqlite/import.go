@@ -15,30 +15,30 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// importPages is the size of an import's batches: 4 MiB.
+// importPages is the number of pages per import batch.
 const importPages = 4 << 20 / PageBytes
 
 // Fields of a database's header: https://sqlite.org/fileformat.html#the_database_header.
 const (
 	magic          = "SQLite format 3\x00"
-	importingMagic = "Holdfast import\x00" // left in its place by an interrupted import before feature level 6
+	importingMagic = "Holdfast import\x00" // left by an interrupted import before feature level 6
 	pageSizeAt     = 16
-	journalAt      = 18 // two bytes, which are 1 unless it has a WAL
+	journalAt      = 18 // two bytes, both 1 unless in WAL mode
 	autoVacuumAt   = 52
 )
 
 var (
-	// ErrInvalidFile refuses a file that cannot be an object's database.
+	// ErrInvalidFile means that a file cannot be used as an object's database.
 	ErrInvalidFile = errors.New("sqlite: the file cannot be imported")
-	// ErrIncompleteImport means that the object has a part of an imported database. Only imports before
-	// feature level 6, which were not atomic, can have caused it.
-	ErrIncompleteImport = errors.New("sqlite: an import of this database has not finished; if it broke off, import the file again")
+	// ErrIncompleteImport means that the database was only partly imported. This can result only
+	// from an import before feature level 6, when imports were not atomic.
+	ErrIncompleteImport = errors.New("sqlite: an import of this database has not finished; if it was interrupted, import the file again")
 )
 
 func incomplete(header []byte) bool { return bytes.HasPrefix(header, []byte(importingMagic)) }
 
-// ImportBatches reads a file of that size, as [Convert] writes it, and returns the batches that make it an object's
-// database.
+// ImportBatches splits a file of size bytes, written by [Convert], into batches of up to 4 MiB.
+// Errors wrap [ErrInvalidFile].
 func ImportBatches(file io.Reader, size int64) iter.Seq2[[]host.Page, error] {
 	return func(yield func([]host.Page, error) bool) {
 		first, err := readPage(file, 1)
@@ -76,21 +76,22 @@ func readPage(file io.Reader, number uint32) (host.Page, error) {
 func checkHeader(header []byte, size int64) error {
 	switch {
 	case !bytes.HasPrefix(header, []byte(magic)):
-		return fmt.Errorf("%w: it is no database of SQLite 3", ErrInvalidFile)
+		return fmt.Errorf("%w: not an SQLite 3 database", ErrInvalidFile)
 	case binary.BigEndian.Uint16(header[pageSizeAt:]) != PageBytes, header[journalAt] != 1, header[journalAt+1] != 1,
 		binary.BigEndian.Uint32(header[autoVacuumAt:]) != 0:
-		return fmt.Errorf("%w: it needs pages of %d bytes, and neither WAL nor auto_vacuum", ErrInvalidFile, PageBytes)
+		return fmt.Errorf("%w: the page size must be %d, with WAL and auto_vacuum off", ErrInvalidFile, PageBytes)
 	case size != sizeIn(header) || size == 0:
-		return fmt.Errorf("%w: it has %d bytes, and its header says %d", ErrInvalidFile, size, sizeIn(header))
+		return fmt.Errorf("%w: the size is %d bytes, but the header declares %d", ErrInvalidFile, size, sizeIn(header))
 	case size > MaxDatabaseBytes:
-		return fmt.Errorf("%w: it has %d bytes, and a database at most %d", ErrInvalidFile, size, int64(MaxDatabaseBytes))
+		return fmt.Errorf("%w: the size is %d bytes, but the limit is %d", ErrInvalidFile, size, int64(MaxDatabaseBytes))
 	}
 	return nil
 }
 
-// Convert checks the SQLite file at from, and copies it to a new file in the form of an object's database.
+// Convert validates the SQLite file at from and writes a copy suitable for [ImportBatches] to the
+// new file to. Errors wrap [ErrInvalidFile].
 func Convert(ctx context.Context, from, to string) error {
-	if info, err := os.Stat(from); err == nil && info.Size() == 0 { // to SQLite that is a database; more likely a copy has failed
+	if info, err := os.Stat(from); err == nil && info.Size() == 0 { // valid to SQLite, but probably a failed copy
 		return fmt.Errorf("%w: %s is empty", ErrInvalidFile, from)
 	}
 	db, err := sqlite3.OpenFlags(from, sqlite3.OPEN_READONLY)
@@ -105,10 +106,10 @@ func Convert(ctx context.Context, from, to string) error {
 }
 
 func convert(db *sqlite3.Conn, to string) error {
-	if err := setDialect(db); err != nil { // an object could not even read a schema beyond its limits
+	if err := setDialect(db); err != nil { // the schema must be within an object's limits
 		return err
 	}
-	db.Limit(sqlite3.LIMIT_ATTACHED, 1) // the copy
+	db.Limit(sqlite3.LIMIT_ATTACHED, 1) // for VACUUM INTO
 	if err := checkTables(db); err != nil {
 		return err
 	}
@@ -125,7 +126,7 @@ func convert(db *sqlite3.Conn, to string) error {
 	return db.Exec(fmt.Sprintf(`PRAGMA page_size=%d; PRAGMA auto_vacuum=none; VACUUM INTO %s`, PageBytes, sqlite3.Quote(to)))
 }
 
-// checkTables refuses tables that an object could neither read nor drop.
+// checkTables rejects tables that an object could neither read nor drop.
 func checkTables(db *sqlite3.Conn) error {
 	tables, _, err := db.Prepare(`SELECT name FROM sqlite_schema WHERE type = 'table'`)
 	if err != nil {
@@ -134,9 +135,9 @@ func checkTables(db *sqlite3.Conn) error {
 	for err == nil && tables.Step() {
 		name := tables.ColumnText(0)
 		if reserved(name) {
-			err = errors.New("such names are reserved, and an import has neither keys nor an alarm")
+			err = errors.New("the name is reserved; key-value data and alarms cannot be imported")
 		} else {
-			err = db.Exec(`SELECT 1 FROM ` + sqlite3.QuoteIdentifier(name) + ` LIMIT 0`) // it may need a module that objects do not have
+			err = db.Exec(`SELECT 1 FROM ` + sqlite3.QuoteIdentifier(name) + ` LIMIT 0`) // fails if its module is unavailable
 		}
 		if err != nil {
 			err = fmt.Errorf("drop the table %s from it first: %w", name, err)

@@ -6,27 +6,27 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// Limits of a database. They hold for classes in every language.
+// Database limits, for both Go and JavaScript classes.
 const (
 	PageBytes         = 4096
 	MaxDatabaseBytes  = 10 << 30
 	MaxStatementBytes = 100_000
-	MaxColumns        = 100 // of a table, an index or a result
-	MaxParameters     = 100 // of a statement
-	MaxPatternBytes   = 50  // of LIKE and GLOB
-	MaxDepth          = 100 // of an expression
+	MaxColumns        = 100 // per table, index or result
+	MaxParameters     = 100 // per statement
+	MaxPatternBytes   = 50  // LIKE and GLOB patterns
+	MaxDepth          = 100 // expression nesting
 	MaxRowBytes       = 4 << 20
-	MaxResultBytes    = 32 << 20         // of the rows of one call
-	MaxStatementTime  = 10 * time.Second // of one call
+	MaxResultBytes    = 32 << 20         // per query
+	MaxStatementTime  = 10 * time.Second // per query, across all its statements
 )
 
-// Bounds of a connection.
+// Connection limits.
 const (
-	maxMemory       = 64 << 20 // that statements may take, with what they sort
-	cacheBytes      = 1 << 20  // of pages
-	connectionBytes = 32 << 10 // that a connection takes of the Go heap
-	maxIdleBytes    = 8 << 20  // a connection that has grown beyond it is closed after the call
-	maxStatements   = 32       // that are kept prepared
+	maxMemory       = 64 << 20 // SQLite heap, including sorts
+	cacheBytes      = 1 << 20  // page cache
+	connectionBytes = 32 << 10 // fixed overhead on the Go heap
+	maxIdleBytes    = 8 << 20  // a larger connection is closed after the query
+	maxStatements   = 32       // prepared statement cache
 )
 
 func limit(c *sqlite3.Conn) {

@@ -13,9 +13,9 @@ func (s Snapshot) private(table string) bool {
 	return slices.ContainsFunc(s.Private, func(name string) bool { return strings.EqualFold(name, table) })
 }
 
-// privateRoots returns the root pages of all that holds private rows, with the names of their tables: the tables
-// themselves, their indexes, the shadow tables of full-text search, and the samples of ANALYZE. No statement
-// gets at a row without reading its root, whatever names, views or pragmas it uses.
+// privateRoots maps the root page of every B-tree with private data to its table name. That covers
+// private tables, their indexes and FTS shadow tables, and ANALYZE samples. Any access to a row
+// reads its root page, so views and pragmas cannot bypass the check.
 func (s Snapshot) privateRoots(ctx context.Context, conn *connection) (map[uint32]string, error) {
 	trees := &call{query: `SELECT rootpage, tbl_name, tbl_name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
 		FROM sqlite_schema WHERE rootpage > 0`}
@@ -33,6 +33,6 @@ func (s Snapshot) privateRoots(ctx context.Context, conn *connection) (map[uint3
 			roots[uint32(root)] = table
 		}
 	}
-	_, err := conn.db.FileControl("main", sqlite3.FCNTL_RESET_CACHE) // some of them were read with the schema
+	_, err := conn.db.FileControl("main", sqlite3.FCNTL_RESET_CACHE) // reading the schema cached some of the roots
 	return roots, err
 }

@@ -7,12 +7,14 @@ import (
 	"reflect"
 )
 
-// Query runs one or more statements and gives the rows of the last one. T is a struct whose exported fields
-// have the names of the columns, in any case and with or without underscores, or a tag as `sql:"name"`; or
-// the type of the only column. NULL needs a pointer or a type as [sql.Null]; without it is the zero value.
+// Query runs one or more statements and iterates over the rows of the last.
 //
-// All rows are read before the first is given, so the loop may write, wait outside and leave at any time.
-// They take at most [MaxResultBytes]. After an error, which comes with the zero value, the loop ends.
+// If T is a struct, columns are matched to exported fields by an `sql:"name"` tag or by name,
+// ignoring case and underscores. Otherwise the result must have one column. NULL becomes the zero
+// value; use a pointer or [sql.Null] to detect it.
+//
+// The whole result, up to [MaxResultBytes], is read before iteration starts, so the loop body may
+// write, yield or break. An error is yielded once, with the zero T.
 func Query[T any](ctx context.Context, db *DB, query string, args ...any) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		values, err := all[T](ctx, db, query, args)
@@ -27,7 +29,7 @@ func Query[T any](ctx context.Context, db *DB, query string, args ...any) iter.S
 	}
 }
 
-// First returns the first row of a query, and whether there is one.
+// First is like [Query] but returns only the first row. ok is false if there are no rows.
 func First[T any](ctx context.Context, db *DB, query string, args ...any) (value T, ok bool, err error) {
 	values, err := all[T](ctx, db, query, args)
 	if err != nil || len(values) == 0 {

@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// fields returns the field of t for each column; the whole of t for the only column of a type that is no struct.
+// fieldIndexes returns the field index path in t for each column. A nil path means t itself.
 func fields(t reflect.Type, columns []string) ([][]int, error) {
 	if !isRecord(t) {
 		if len(columns) != 1 {
-			return nil, fmt.Errorf("sqlite: the query gives %d columns, and %v takes one", len(columns), t)
+			return nil, fmt.Errorf("sqlite: the query returns %d columns, but %v takes one", len(columns), t)
 		}
 		return [][]int{nil}, nil
 	}
@@ -35,21 +35,21 @@ func fields(t reflect.Type, columns []string) ([][]int, error) {
 			index, ok = named[plain(column)]
 		}
 		if !ok {
-			return nil, fmt.Errorf("sqlite: %v has no field for column %q; name it, or give a field the tag `sql:%q`", t, column, column)
+			return nil, fmt.Errorf("sqlite: %v has no field for column %q; rename the column or tag a field with `sql:%q`", t, column, column)
 		}
 		into[i] = index
 	}
 	return into, nil
 }
 
-// isRecord reports whether columns go to the fields of a type.
+// isRowStruct reports whether t is scanned field by field.
 func isRecord(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && t != reflect.TypeFor[time.Time]() && !reflect.PointerTo(t).Implements(reflect.TypeFor[sql.Scanner]())
 }
 
 func plain(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
 
-// assign stores a value of SQLite. Whatever would lose something is an error.
+// assign converts an SQLite value and stores it. Integer overflow and truncation are errors.
 func assign(to reflect.Value, value any) error {
 	if scanner, ok := reflect.TypeAssert[sql.Scanner](to.Addr()); ok {
 		return scanner.Scan(value)
@@ -130,7 +130,7 @@ func assignText(to reflect.Value, from string) bool {
 	return true
 }
 
-// assignTime takes what bind makes of times, what SQLite's own functions give, and seconds of the Unix epoch.
+// assignTime accepts RFC 3339, SQLite's date and datetime formats, and Unix seconds.
 func assignTime(to *time.Time, value any) error {
 	switch from := value.(type) {
 	case int64:
@@ -144,5 +144,5 @@ func assignTime(to *time.Time, value any) error {
 			}
 		}
 	}
-	return fmt.Errorf("%v is no time", value)
+	return fmt.Errorf("%v is not a valid time", value)
 }

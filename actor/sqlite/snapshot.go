@@ -13,14 +13,15 @@ import (
 )
 
 const (
-	maxCheckTime = time.Hour       // of Check
-	maxCountTime = 5 * time.Second // of counting the rows of all tables
+	maxCheckTime = time.Hour       // timeout of Check
+	maxCountTime = 5 * time.Second // total time that Tables spends counting rows
 )
 
-// ErrPrivate refuses an operator the rows of a table in [actor.Class.PrivateTables].
+// ErrPrivate is returned when a snapshot query reads a table in [actor.Class.PrivateTables].
 var ErrPrivate = errors.New("sqlite: the class keeps this table private")
 
-// Snapshot reads a database as it was at one moment, outside of its object. It is for operators.
+// Snapshot is a read-only, point-in-time view of a database for admin commands. It does not
+// activate the object.
 type Snapshot struct {
 	Page    func(number uint32) ([]byte, error) // returns nil for a page that was never written
 	Pool    *compute.Pool
@@ -33,7 +34,7 @@ type Table struct {
 	Type    string `json:"type"`
 	SQL     string `json:"sql"`
 	Private bool   `json:"private"`
-	Rows    *int64 `json:"rows"` // nil: it is no table, is private, or could not be counted in time
+	Rows    *int64 `json:"rows"` // nil for non-tables, private tables, and counts that timed out
 }
 
 // Size returns the size of the database in bytes, 0 if there is none.
@@ -43,13 +44,13 @@ func (s Snapshot) Size() (int64, error) {
 	case incomplete(header):
 		return 0, ErrIncompleteImport
 	case header != nil && (size == 0 || size > MaxDatabaseBytes):
-		return 0, fmt.Errorf("sqlite: the first page is damaged: it gives the database %d bytes", size)
+		return 0, fmt.Errorf("sqlite: the first page is damaged: it declares a database of %d bytes", size)
 	default:
 		return size, err
 	}
 }
 
-// Export writes the database as an ordinary SQLite file, with its private tables.
+// Export writes the database, including private tables, as a standard SQLite file.
 func (s Snapshot) Export(ctx context.Context, w io.Writer) error {
 	size, err := s.Size()
 	if err != nil {
@@ -60,7 +61,7 @@ func (s Snapshot) Export(ctx context.Context, w io.Writer) error {
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		if page == nil { // SQLite does not write every free page, nor the one that it keeps for locks
+		if page == nil { // SQLite skips the lock-byte page and some free pages
 			page = make([]byte, PageBytes)
 		}
 		if _, err := w.Write(page); err != nil {
@@ -70,7 +71,8 @@ func (s Snapshot) Export(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// Query runs read-only statements within the limits of [DB.Rows], and returns up to maxRows rows of the last.
+// Query runs read-only statements within the limits of [DB.Rows] and returns up to maxRows rows of
+// the last. A maxRows of 0 means no row limit.
 func (s Snapshot) Query(ctx context.Context, query string, maxRows int) (columns []string, rows [][]any, err error) {
 	conn, err := s.open(ctx)
 	if err != nil {
@@ -112,7 +114,7 @@ func (s Snapshot) Tables(ctx context.Context) ([]Table, error) {
 	return tables, nil
 }
 
-// Check runs PRAGMA integrity_check, also on private tables, and returns the first problem.
+// Check runs PRAGMA integrity_check on all tables and returns the first problem.
 func (s Snapshot) Check(ctx context.Context) error {
 	s.Private = nil
 	conn, err := s.open(ctx)
@@ -143,7 +145,7 @@ func (s Snapshot) open(ctx context.Context) (*connection, error) {
 	return conn, nil
 }
 
-// readOnlyPages are the pages of a snapshot.
+// readOnlyPages is the pageStore of a Snapshot.
 type readOnlyPages struct {
 	page   func(number uint32) ([]byte, error)
 	hidden map[uint32]string // see privateRoots

@@ -7,7 +7,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// statementCache has at most maxStatements prepared statements, the most recently used first.
+// statementCache is an LRU cache of prepared statements, most recently used first.
 type statementCache []cachedStatement
 
 type cachedStatement struct {
@@ -15,7 +15,7 @@ type cachedStatement struct {
 	statement *sqlite3.Stmt
 }
 
-// find returns the statement of a query, or nil.
+// find returns the cached statement for query, or nil.
 func (c *statementCache) find(query string) *sqlite3.Stmt {
 	all := *c
 	for i, cached := range all {
@@ -28,7 +28,7 @@ func (c *statementCache) find(query string) *sqlite3.Stmt {
 	return nil
 }
 
-// add takes over the only statement of a query.
+// add caches a single-statement query and takes ownership of s.
 func (c *statementCache) add(query string, s *sqlite3.Stmt) {
 	if len(*c) == maxStatements {
 		finalize((*c)[maxStatements-1].statement)
@@ -37,8 +37,8 @@ func (c *statementCache) add(query string, s *sqlite3.Stmt) {
 	*c = slices.Insert(*c, 0, cachedStatement{query, s})
 }
 
-// blank reports whether the rest of a query has only space and comments. SQLite cannot be asked: it carries out
-// a PRAGMA while it parses it, which would be before the preceding statement has run.
+// isBlank reports whether rest contains only whitespace and comments. Preparing it to find out
+// would execute a PRAGMA before the preceding statement has run.
 func blank(rest string) bool {
 	for {
 		rest = strings.TrimLeft(rest, " \t\n\f\r")

@@ -8,18 +8,18 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/compute"
 )
 
-// watchdog keeps a call within its time and the node's memory, and makes it share the processors. It is a
-// context because that is the library's only progress handler: it calls Err before each row and every
-// thousand instructions.
+// watchdog enforces a query's time and memory limits and time-slices it. It is a context because
+// the library has no other progress hook: Err is called before each row and every 1,000
+// instructions.
 type watchdog struct {
 	context.Context
 
 	until    time.Time
 	job      compute.Job
-	yield    func() error // see WithYield; nil: the job's
+	yield    func() error // overrides job.Yield; see WithYield
 	conn     *connection
-	rowBytes int64 // that the call has gathered
-	cause    error // why the call was interrupted
+	rowBytes int64 // size of the rows collected so far
+	cause    error // why the query was interrupted
 }
 
 func newWatchdog(ctx context.Context, pool *compute.Pool, limit time.Duration) watchdog {
@@ -29,15 +29,15 @@ func newWatchdog(ctx context.Context, pool *compute.Pool, limit time.Duration) w
 
 type yieldKey struct{}
 
-// WithYield returns a context whose statements call yield many times a millisecond, and end with its error. It is
-// for interpreters that schedule their own turns on the processors; other statements take turns by themselves.
+// WithYield returns a context that replaces the default time slicing, for interpreters with their
+// own scheduler. Statements call yield many times per millisecond and abort if it returns an error.
 func WithYield(ctx context.Context, yield func() error) context.Context {
 	return context.WithValue(ctx, yieldKey{}, yield)
 }
 
-// Err implements context.Context. It may wait for the call's next turn.
+// Err implements context.Context. It may block until the next time slice.
 func (w *watchdog) Err() error {
-	if w.cause == nil && !w.conn.file.committed { // SQLite would report a statement as failed that has taken effect
+	if w.cause == nil && !w.conn.file.committed { // never fail a statement that has committed
 		w.cause = w.check()
 	}
 	return w.cause

@@ -5,16 +5,15 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// alarmEdit is an object's alarm while batches are applied. Nothing of it is written before
-// flush. The zero value knows nothing yet: most batches do not need it.
+// alarmEdit buffers changes to an object's alarm until flush. It is loaded on demand.
 type alarmEdit struct {
 	loaded    bool
-	stored    bool  // the database has an alarm
-	storedDue int64 // and it is due then
-	exists    bool  // there will be an alarm
+	stored    bool // an alarm existed before this Apply
+	storedDue int64
+	exists    bool // an alarm exists now
 	now       record.Alarm
-	dirty     bool // it differs from the database's
-	set       bool // a batch of this run set it
+	dirty     bool
+	set       bool // a batch in this Apply set the alarm
 }
 
 func (e *alarmEdit) load(a *applier, id actor.ID) error {
@@ -33,7 +32,7 @@ func (e *alarmEdit) load(a *applier, id actor.ID) error {
 	return err
 }
 
-// drop removes the alarm, which is loaded.
+// drop deletes the alarm, which must be loaded.
 func (e *alarmEdit) drop() {
 	if e.exists {
 		e.exists = false
@@ -57,8 +56,7 @@ func (e *alarmEdit) change(a *applier, id actor.ID, c record.AlarmChange) error 
 		return nil
 	}
 	e.now = c.Record
-	// 0 means "none" to DueAlarms and to AlarmChange.If, and every time up to
-	// 1970 means "at once".
+	// DueAlarms and AlarmChange.If reserve 0 for "none". Any past time fires immediately.
 	e.now.Due = max(e.now.Due, 1)
 	e.exists = true
 	e.dirty = true
@@ -66,7 +64,7 @@ func (e *alarmEdit) change(a *applier, id actor.ID, c record.AlarmChange) error 
 	return nil
 }
 
-// flush writes the alarm, and its place in the order of due times, if they changed.
+// flush writes the alarm and its due-time index entry if they changed.
 func (e *alarmEdit) flush(a *applier, id actor.ID) error {
 	if !e.dirty {
 		return nil

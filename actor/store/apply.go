@@ -12,13 +12,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Apply executes the batches in order and stores index and header with them, in
-// one step that survives a crash as a whole or not at all. It is durable only
-// after Sync, or when the database has flushed it by itself: the replication's
-// log is what makes a write durable. The result depends on nothing but the state
-// and the batches, in whatever portions a replica gets them. After an error
-// nothing is changed, and the caller stops the shard. A batch that no replica can apply is not
-// an error: it is skipped and its object is marked as damaged (see [Store.SkippedSince]).
+// Apply executes batches in order and stores index and header with them, atomically. It does not
+// sync; until Sync, durability comes from the Raft log. The result is deterministic, however the
+// batches are grouped into calls.
+//
+// On error nothing has changed, and the caller must stop the shard. A batch whose page patch fits
+// on no replica is not an error: it is skipped and its object is marked as damaged (see
+// [Store.SkippedSince]).
 func (s *Store) Apply(shard uint32, batches [][]byte, index uint64, header []byte) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -43,7 +43,7 @@ func (s *Store) Apply(shard uint32, batches [][]byte, index uint64, header []byt
 	return nil
 }
 
-// applier returns the shard's applier and makes it at the first call.
+// applier returns the shard's applier, creating it on first use.
 func (s *Store) applier(shard uint32) (*applier, error) {
 	s.mu.RLock()
 	a := s.appliers[shard]
@@ -65,31 +65,30 @@ func (s *Store) applier(shard uint32) (*applier, error) {
 	return a, nil
 }
 
-// Bounds of an applier: of the scratch memory that it keeps between two runs (a
-// node has one for each shard), and of the keys that a wipe deletes one by one.
+// Limits on the scratch memory that each shard's applier reuses, and on the point deletes in a
+// wipe.
 const (
 	maxKeptEdits   = 64
-	maxKeptSockets = 64 // of an edit
-	maxKeptChanges = 64 // of the decoded batch
+	maxKeptSockets = 64 // per objectEdit
+	maxKeptChanges = 64 // per slice of the decoded batch
 	maxKeptBytes   = 64 << 10
 	maxWipePoints  = 64
 )
 
-// applier executes batches for one shard. Writes of keys go straight to the
-// database's batch; records, alarms and message numbers are edited in memory
-// first, so that the batches of one run see each other without an index over
-// the database's batch, and a record that changes often is written once.
+// applier executes the batches of one shard. Key writes go directly to a Pebble batch. Records,
+// pages, alarms and sequence numbers are edited in memory and written once per Apply, which lets
+// batches see each other's changes without an indexed Pebble batch.
 type applier struct {
-	// Fixed.
+	// Immutable.
 	store *Store
 	shard uint32
 
 	// Owned by the goroutine that applies the shard.
 	index uint64 // last applied
 	out   *pebble.Batch
-	edits map[actor.ID]*objectEdit // objects of this run
-	list  []*objectEdit            // the same in order of their first batch, then spare ones of earlier runs
-	batch record.Batch             // decoded into again and again
+	edits map[actor.ID]*objectEdit // objects touched by this Apply
+	list  []*objectEdit            // the values of edits in insertion order, then spares for reuse
+	batch record.Batch             // scratch
 	key   []byte                   // scratch
 	value []byte                   // scratch
 
@@ -99,7 +98,7 @@ type applier struct {
 
 func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
 	if index <= a.index {
-		return fmt.Errorf("the state has entry %d already", a.index)
+		return fmt.Errorf("entry %d is already applied", a.index)
 	}
 	if err := a.loadDamaged(); err != nil {
 		return err
@@ -128,8 +127,8 @@ func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
 	return nil
 }
 
-// begin drops the edits of the run before. Only a Forget looks for keys that the
-// same run wrote, so only then the database's batch pays for an index.
+// begin discards the previous edits. Only DeleteIfEmpty reads keys written in the same Apply, so
+// only it needs an indexed batch.
 func (a *applier) begin(batches [][]byte) {
 	if len(a.edits) > maxKeptEdits {
 		a.edits, a.list = make(map[actor.ID]*objectEdit), nil
@@ -142,7 +141,7 @@ func (a *applier) begin(batches [][]byte) {
 	}
 }
 
-// end lets go of the caller's data. The edits stay for Apply to look at.
+// end drops references to the caller's data. It keeps the edits, which Apply still reads.
 func (a *applier) end() {
 	a.out.Close() //nolint:errcheck // it returns memory, and has no error to tell
 	a.out = nil
@@ -158,10 +157,10 @@ func (a *applier) end() {
 	}
 }
 
-// used returns the edits of this run.
+// used returns the edits of this Apply.
 func (a *applier) used() []*objectEdit { return a.list[:len(a.edits)] }
 
-// execute decodes one batch and adds what it does.
+// execute decodes and applies one batch.
 func (a *applier) execute(data []byte) error {
 	b := &a.batch
 	if err := b.Decode(data); err != nil {
@@ -184,7 +183,7 @@ func (a *applier) execute(data []byte) error {
 	return a.applyBatch(e, b, pages)
 }
 
-// applyBatch adds the effects of a batch whose patches resulted in pages.
+// applyBatch applies b. pages is the result of patchPages.
 func (a *applier) applyBatch(e *objectEdit, b *record.Batch, pages [][]byte) error {
 	if err := e.merge(a, b); err != nil {
 		return err
@@ -224,7 +223,7 @@ func (a *applier) applyBatch(e *objectEdit, b *record.Batch, pages [][]byte) err
 	return nil
 }
 
-// changeOutbox stores the frames of a batch as they are, and removes what has arrived.
+// changeOutbox stores a new outbox part and deletes delivered ones.
 func (a *applier) changeOutbox(id actor.ID, c *record.OutboxChange) error {
 	if err := a.changeAcknowledged(id, c.Acknowledged); err != nil {
 		return err
@@ -253,7 +252,7 @@ func (a *applier) changeAcknowledged(id actor.ID, all []record.GatewayAck) error
 	return a.out.Set(a.objectKey(kindOutbox, id), a.value, nil)
 }
 
-// edit returns the object's edit in this run.
+// edit returns the object's edit, creating it if necessary.
 func (a *applier) edit(id actor.ID) *objectEdit {
 	if e := a.edits[id]; e != nil {
 		e.again = true
@@ -289,7 +288,7 @@ func (a *applier) write(e *objectEdit, writes []record.Write) error {
 	return nil
 }
 
-// objectKey makes a key in the scratch memory: valid until the next one.
+// objectKey builds a key in a.key. It is valid until the next key is built.
 func (a *applier) objectKey(kind byte, id actor.ID) []byte {
 	a.key = appendObjectKey(a.key[:0], a.shard, kind, id)
 	return a.key

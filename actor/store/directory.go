@@ -15,36 +15,34 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Reasons why a directory is not opened. Each leaves the directory as it was.
+// Errors from Open. The directory is left unchanged.
 var (
-	// ErrNotStateDir means that the directory holds something that is not a state database.
+	// ErrNotStateDir means that the directory contains unrelated files.
 	ErrNotStateDir = errors.New("actor: not a Holdfast state directory")
-	// ErrInUse means that another process, or another Store here, has it open.
+	// ErrInUse means that another process or Store has the directory open.
 	ErrInUse = errors.New("actor: state directory is in use by another process")
-	// ErrVersion means that another version of Holdfast wrote it.
+	// ErrVersion means that the data has an unsupported format version.
 	ErrVersion = errors.New("actor: state directory has an unknown format version")
 )
 
-// The marker is written before the first byte of the database, so a directory
-// without one was not made here. It carries the format version of the database
-// as a whole: layout of keys and kinds of records.
+// The marker file identifies a state directory and the version of its key layout. It is written
+// before any database file.
 const (
 	markerName    = "HOLDFAST-STATE"
 	markerTemp    = markerName + ".tmp"
 	markerPrefix  = "holdfast state "
 	markerVersion = "1"
-	lockName      = "LOCK" // Pebble's
+	lockName      = "LOCK" // created by Pebble
 )
 
-// claimDirectory locks dir for this process and makes sure that it holds a state
-// database of this version or nothing at all.
+// claimDirectory locks dir and checks that it is empty or holds a state store of this version.
 func claimDirectory(fs vfs.FS, dir string) (*pebble.Lock, error) {
-	// Looked at before the lock: even a lock file would touch a foreign directory.
+	// Check first, so that no lock file is created in an unrelated directory.
 	if _, err := checkMarker(fs, dir); err != nil {
 		return nil, err
 	}
 	if err := makeDirectory(fs, dir); err != nil {
-		return nil, fmt.Errorf("actor: make state directory %s: %w", dir, err)
+		return nil, fmt.Errorf("actor: create state directory %s: %w", dir, err)
 	}
 	lock, err := pebble.LockDirectory(dir, fs)
 	if err != nil {
@@ -60,8 +58,8 @@ func claimDirectory(fs vfs.FS, dir string) (*pebble.Lock, error) {
 	return lock, nil
 }
 
-// checkMarker reports whether dir is marked as ours. A directory that is not there,
-// or that has only what a crash before the marker leaves, is not marked and no error.
+// checkMarker reports whether dir has a valid marker. A missing directory, or one left by a crash
+// before the marker was written, is not an error.
 func checkMarker(fs vfs.FS, dir string) (bool, error) {
 	names, err := fs.List(dir)
 	if errors.Is(err, os.ErrNotExist) {
@@ -102,7 +100,7 @@ func readMarker(fs vfs.FS, path string) (string, error) {
 	return string(data), errors.Join(err, file.Close())
 }
 
-// makeDirectory makes dir durable in its parent too.
+// makeDirectory creates dir and syncs its parent.
 func makeDirectory(fs vfs.FS, dir string) error {
 	if err := fs.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -110,7 +108,7 @@ func makeDirectory(fs vfs.FS, dir string) error {
 	return syncDirectory(fs, fs.PathDir(dir))
 }
 
-// writeMarker leaves no marker or a whole one, whenever it is interrupted.
+// writeMarker writes the marker atomically.
 func writeMarker(fs vfs.FS, dir string) error {
 	temp := fs.PathJoin(dir, markerTemp)
 	file, err := fs.Create(temp, vfs.WriteCategoryUnspecified)
@@ -141,7 +139,7 @@ func syncDirectory(fs vfs.FS, dir string) error {
 	return errors.Join(file.Sync(), file.Close())
 }
 
-// lockError tells a directory that is locked from one that cannot be locked.
+// lockError distinguishes a lock that is already held from other failures.
 func lockError(dir string, err error) error {
 	// Pebble has no error value for a lock that this process holds itself.
 	if errors.Is(err, syscall.EAGAIN) || strings.Contains(err.Error(), "held by current process") {

@@ -1,9 +1,8 @@
-// Package store is the state database of a node: the objects of all its shards, with the
-// index of the last log entry that each shard's state contains. It executes the batches that
-// the replication has committed ([Store.Apply]), answers the runtime's reads, and moves whole
-// shards as streams ([Store.Snapshot], [Store.Restore]).
+// Package store implements a node's state store: a Pebble database with the objects of all local
+// shards and each shard's last applied log index. It is not a stable API.
 //
-// The result of a batch depends on nothing but the state and the batch, so replicas that
-// apply the same log have the same bytes. Apply does not sync: the log is the durability, and
-// it is cut only behind what [Store.Sync] has made durable.
+// [Store.Apply] executes committed batches deterministically, so replicas that apply the same log
+// hold the same bytes. It does not sync, so the Raft log may be truncated only up to the last
+// [Store.Sync]. [Store.Snapshot] and [Store.Restore] transfer whole shards. The key layout is
+// documented in keys.go.
 package store

@@ -12,24 +12,23 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// IdempotencyRecord is what the state keeps for a call with a key. Records stand apart
-// from the object: they neither make its record nor keep it, and deleting all of
-// its keys leaves them, or a retry of the call that did so would run again.
+// IdempotencyRecord is the stored state of an idempotency key. It is independent of the object's
+// record and survives DeleteAll; otherwise a retry of the deleting request would run again.
 type IdempotencyRecord struct {
-	Expires     int64 // milliseconds
+	Expires     int64 // Unix milliseconds
 	Client      record.ClientID
 	Fingerprint record.Fingerprint
-	Response    []byte // encoded; nil: the call has started, and has no answer
+	Response    []byte // encoded; nil if the request has only started
 }
 
-// ExpiredKey names a record that may go.
+// ExpiredKey identifies an idempotency record that can be deleted.
 type ExpiredKey struct {
 	Object  actor.ID
 	Key     string
 	Expires int64
 }
 
-// keyedRecordOfClient is the version of a record that names its client.
+// idempotencyRecordWithClient is the first byte of a record that includes a client ID.
 const keyedRecordOfClient = 2
 
 func appendKeyedRecord(dst []byte, k *IdempotencyRecord) []byte {
@@ -52,7 +51,7 @@ func decodeKeyedRecord(data []byte) (k IdempotencyRecord, err error) {
 	}
 	copy(k.Fingerprint[:], r.Fixed(len(k.Fingerprint)))
 	k.Response = r.Optional(record.MaxBlobBytes)
-	return k, finishRecord(&r, "request key", data)
+	return k, finishRecord(&r, "idempotency key", data)
 }
 
 func appendKeyedTotals(dst []byte, t record.IdempotencyTotals) []byte {
@@ -62,7 +61,7 @@ func appendKeyedTotals(dst []byte, t record.IdempotencyTotals) []byte {
 func decodeKeyedTotals(data []byte) (record.IdempotencyTotals, error) {
 	r := newRecordReader(data)
 	t := record.IdempotencyTotals{Keys: r.Uvarint(), Bytes: r.Uvarint()}
-	return t, finishRecord(&r, "request key totals", data)
+	return t, finishRecord(&r, "idempotency totals", data)
 }
 
 func appendExpiryKey(dst []byte, shard uint32, expires int64, id actor.ID, key string) []byte {
@@ -80,14 +79,13 @@ func splitExpiryKey(key []byte) (k ExpiredKey, ok bool) {
 	return k, ok
 }
 
-// keyedEdits are the records of an object while batches are applied: each change
-// goes straight to the database's batch, which cannot be read, so what must be
-// known of the records of this run is noted.
+// idempotencyEdits tracks the records changed in this Apply, because an unindexed Pebble batch
+// cannot be read back.
 type keyedEdits struct {
 	records map[string]keyedEdit
-	loaded  bool // totals is known
+	loaded  bool // totals is valid
 	totals  record.IdempotencyTotals
-	clients map[record.ClientID]record.IdempotencyTotals // of those whose records have changed
+	clients map[record.ClientID]record.IdempotencyTotals // only clients whose records changed
 }
 
 type keyedEdit struct {
@@ -135,7 +133,7 @@ func (e *objectEdit) changeKey(a *applier, c *record.IdempotencyChange) error {
 	return errors.Join(a.out.Set(a.key, nil, nil), e.changeClient(a, c.Key, now, true))
 }
 
-// loadKeyed returns what is known of a record, and reads the totals too.
+// loadIdempotency returns the current state of a record. It loads the totals on first use.
 func (e *objectEdit) loadKeyed(a *applier, key string) (keyedEdit, error) {
 	k := &e.keyed
 	if !k.loaded {
@@ -159,7 +157,7 @@ func (e *objectEdit) loadKeyed(a *applier, key string) (keyedEdit, error) {
 	return keyedEdit{there: true, expires: record.Expires, client: record.Client, bytes: uint64(len(key) + len(data))}, err
 }
 
-// flushKeyed writes the totals.
+// flushIdempotency writes the object's and clients' totals.
 func (e *objectEdit) flushKeyed(a *applier) error {
 	if err := e.flushClients(a); err != nil {
 		return err
@@ -174,7 +172,7 @@ func (e *objectEdit) flushKeyed(a *applier) error {
 	return a.out.Set(a.objectKey(kindKeyed, e.id), a.value, nil)
 }
 
-// IdempotencyRecord returns what is kept under a request key of an object.
+// IdempotencyRecord returns the object's record for an idempotency key, if any.
 func (s *Store) IdempotencyRecord(id actor.ID, key string) (IdempotencyRecord, bool, error) {
 	data, ok, err := s.get(append(appendObjectKey(nil, s.shardOf(id), kindKeyed, id), key...))
 	if !ok || err != nil {
@@ -184,7 +182,7 @@ func (s *Store) IdempotencyRecord(id actor.ID, key string) (IdempotencyRecord, b
 	return record, err == nil, err
 }
 
-// IdempotencyTotals counts what an object keeps under request keys.
+// IdempotencyTotals returns the count and size of an object's idempotency records.
 func (s *Store) IdempotencyTotals(id actor.ID) (record.IdempotencyTotals, error) {
 	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindKeyed, id))
 	if !ok || err != nil {
@@ -193,8 +191,8 @@ func (s *Store) IdempotencyTotals(id actor.ID) (record.IdempotencyTotals, error)
 	return decodeKeyedTotals(data)
 }
 
-// ExpiredKeys returns the records of a shard that have expired at until, at most
-// limit, the oldest first, and when the first of the others expires, 0 if there is none.
+// ExpiredKeys returns up to limit of the shard's records that expire by until, oldest first. next
+// is the expiry of the first remaining record, or 0.
 func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []ExpiredKey, next int64, err error) {
 	prefix := appendKindKey(nil, shard, kindExpiry)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
@@ -216,10 +214,10 @@ func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []Exp
 	return expired, next, nil
 }
 
-// IdempotencyDeletions returns the changes that remove all that an object keeps under request keys.
+// IdempotencyDeletions returns the changes that delete all of an object's idempotency records.
 func (s *Store) IdempotencyDeletions(id actor.ID) (all []record.IdempotencyChange, err error) {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindKeyed, id)
-	span := pebble.IterOptions{LowerBound: append(slices.Clone(prefix), 0), UpperBound: keyAfter(prefix)} // behind the totals
+	span := pebble.IterOptions{LowerBound: append(slices.Clone(prefix), 0), UpperBound: keyAfter(prefix)} // skip the totals
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
 		stored, err := decodeKeyedRecord(value)
 		all = append(all, record.IdempotencyChange{Op: record.IdempotencyExpired, Key: string(key[len(prefix):]), Expires: stored.Expires})

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// clientKeyBytes is the size of the key of a client's totals. Those of its records follow
-// it with their expiry.
+// clientKeyBytes is the key length of a client's totals. That key prefixes the client's expiry
+// index.
 const clientKeyBytes = objectKeyBytes + len(record.ClientID{})
 
 func appendClientKey(dst []byte, shard uint32, id actor.ID, client record.ClientID) []byte {
@@ -22,7 +22,7 @@ func appendClientExpiryKey(dst []byte, shard uint32, id actor.ID, client record.
 	return append(dst, key...)
 }
 
-// changeClient counts a record for its client, or not any more.
+// changeClient adds a record to its client's totals and expiry index, or removes it.
 func (e *objectEdit) changeClient(a *applier, key string, k keyedEdit, there bool) error {
 	if k.client == (record.ClientID{}) {
 		return nil
@@ -49,7 +49,7 @@ func (e *objectEdit) changeClient(a *applier, key string, k keyedEdit, there boo
 	return a.out.Delete(a.key, nil)
 }
 
-// flushClients writes the totals of clients. They come in any order: their keys differ.
+// flushClients writes the per-client totals. The keys are distinct, so map order does not matter.
 func (e *objectEdit) flushClients(a *applier) error {
 	for client, totals := range e.keyed.clients {
 		a.key = appendClientKey(a.key[:0], a.shard, e.id, client)
@@ -67,7 +67,7 @@ func (e *objectEdit) flushClients(a *applier) error {
 	return nil
 }
 
-// ClientIdempotencyTotals counts what an object keeps for one client under request keys.
+// ClientIdempotencyTotals is like IdempotencyTotals for one client.
 func (s *Store) ClientIdempotencyTotals(id actor.ID, client record.ClientID) (record.IdempotencyTotals, error) {
 	data, ok, err := s.get(appendClientKey(nil, s.shardOf(id), id, client))
 	if !ok || err != nil {
@@ -76,8 +76,7 @@ func (s *Store) ClientIdempotencyTotals(id actor.ID, client record.ClientID) (re
 	return decodeKeyedTotals(data)
 }
 
-// OldestKeys returns the records of a client that expire first, and at until at the
-// latest, at most limit.
+// OldestKeys returns up to limit of a client's records that expire by until, oldest first.
 func (s *Store) OldestKeys(id actor.ID, client record.ClientID, until int64, limit int) (oldest []ExpiredKey, err error) {
 	prefix := appendClientKey(nil, s.shardOf(id), id, client)
 	span := pebble.IterOptions{LowerBound: append(prefix[:clientKeyBytes:clientKeyBytes], 0), UpperBound: keyAfter(prefix)}

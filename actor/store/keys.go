@@ -7,27 +7,27 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// Keys of the state database. A shard is one range of keys, so that its state
-// can be streamed and replaced as a whole; all numbers are big endian, so that
-// bytewise order is their order:
+// Key layout. Every key starts with the shard (2 bytes), so a shard can be streamed or replaced as
+// one range. Integers are big endian and times have their sign bit flipped, so keys sort
+// numerically. After the shard:
 //
-//	shard (2) 'b' object (32) number (4)           page
-//	shard (2) 'h' object (32) number (4)           checksum of the page
-//	shard (2) 'p'                                  position
-//	shard (2) 'o' object (32)                      object record
-//	shard (2) 'k' object (32) key                  value of a key
-//	shard (2) 'a' object (32)                      alarm
-//	shard (2) 'c' object (32) client (16)          totals of a client's request keys
-//	shard (2) 'c' object (32) client (16) expires (8, sign flipped) key   the same keys, in order of expiry
-//	shard (2) 'd' due (8, sign flipped) object     alarm again, in order of due time
-//	shard (2) 'i' object (32)                      totals of the request keys
-//	shard (2) 'i' object (32) key                  record of a request key
-//	shard (2) 'e' expires (8, sign flipped) object key   the same key, in order of expiry
-//	shard (2) 'q' object (32)                      what gateways have acknowledged of the outbox
-//	shard (2) 'q' object (32) number (8)           part of the outbox
-//	shard (2) 's' object (32) socket (16) part (1) socket
-//	shard (2) 'x' object (32)                      record of poison
-//	shard (2) 'z' object (32)                      damage mark
+//	'a' object (32)                               alarm
+//	'b' object (32) number (4)                    page
+//	'c' object (32) client (16)                   a client's idempotency totals
+//	'c' object (32) client (16) expires (8) key   a client's idempotency keys by expiry
+//	'd' due (8) object (32)                       alarms by due time
+//	'e' expires (8) object (32) key               idempotency keys by expiry
+//	'h' object (32) number (4)                    page checksum
+//	'i' object (32)                               idempotency totals
+//	'i' object (32) key                           idempotency record
+//	'k' object (32) key                           value
+//	'o' object (32)                               object record
+//	'p'                                           log position
+//	'q' object (32)                               gateway positions in the outbox
+//	'q' object (32) number (8)                    outbox part
+//	's' object (32) socket (16) part (1)          socket
+//	'x' object (32)                               quarantine state
+//	'z' object (32)                               damage mark
 const (
 	kindAlarm    byte = 'a'
 	kindClient   byte = 'c'
@@ -45,7 +45,8 @@ const (
 	kindDamage   byte = 'z'
 )
 
-// Parts of a socket. The number is there as long as the socket is open.
+// A socket is split across keys, because a message changes only the sequence number, attachments
+// are large, and sessions are rare. partNumber exists exactly while the socket is open.
 const (
 	partRecord     byte = 0
 	partNumber     byte = 1
@@ -63,7 +64,7 @@ const (
 	pageKeyBytes   = objectKeyBytes + 4
 )
 
-// maxShard keeps 0xffff free for what does not belong to a shard.
+// maxShard reserves the prefix 0xffff for data outside any shard.
 const maxShard = math.MaxUint16 - 1
 
 func appendKindKey(dst []byte, shard uint32, kind byte) []byte {
@@ -102,8 +103,8 @@ func splitDueKey(key []byte) (due int64, id actor.ID, ok bool) {
 	return due, actor.ID(key[kindKeyBytes+8:]), true
 }
 
-// keyAfter returns the least key that is greater than every key that starts with
-// prefix. The prefix holds a kind, so not all of its bytes are 0xff.
+// prefixEnd returns the smallest key above all keys that start with prefix. One exists, because the
+// kind byte is never 0xff.
 func keyAfter(prefix []byte) []byte {
 	after := append([]byte(nil), prefix...)
 	for i := len(after) - 1; i >= 0; i-- {

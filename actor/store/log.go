@@ -7,32 +7,30 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// databaseLog is Pebble's logger. What Pebble tells of its daily work is debugging
-// for us; a fatal error (a write or sync that failed) ends the process, because
-// it is not known any more what the disk has.
+// pebbleLogger adapts slog for Pebble. A failed write or sync is fatal, because the contents of the
+// disk are then unknown.
 type databaseLog struct {
 	log   *slog.Logger
 	fatal func(msg string)
 }
 
 func (l databaseLog) Infof(format string, args ...any) {
-	l.log.Debug("state database", "event", fmt.Sprintf(format, args...))
+	l.log.Debug("state store event", "event", fmt.Sprintf(format, args...))
 }
 
 func (l databaseLog) Errorf(format string, args ...any) {
-	l.log.Error("state database", "error", fmt.Sprintf(format, args...))
+	l.log.Error("state store error", "error", fmt.Sprintf(format, args...))
 }
 
-// Fatalf does not return: Pebble would go on with a write that did not happen.
+// Fatalf must not return, or Pebble would continue as if the write had succeeded.
 func (l databaseLog) Fatalf(format string, args ...any) {
-	msg := fmt.Sprintf("actor: state database: "+format, args...)
+	msg := fmt.Sprintf("actor: state store: "+format, args...)
 	l.fatal(msg)
 	panic(msg)
 }
 
-// corrupted logs corruption where no caller may see it, in a compaction. A read
-// that meets it returns an error, which stops its shard; without this hook
-// Pebble would end the process even where Open can say what is wrong.
+// corrupted logs corruption, which no caller sees if a compaction finds it. Pebble's default would
+// exit the process, even where Open or a read can return an error.
 func (l databaseLog) corrupted(info pebble.DataCorruptionInfo) {
-	l.log.Error("state database is corrupt", "path", info.Path, "error", info.Details)
+	l.log.Error("state store is corrupt", "path", info.Path, "error", info.Details)
 }

@@ -10,18 +10,17 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// objectEdit is one object while batches are applied: what its records will be
-// at the end of the run. Nothing of it is written before flush but keys and the
-// rarely changing parts of sockets.
+// objectEdit accumulates the changes to one object during an Apply. Keys, outbox parts and rarely
+// changed records bypass it and go directly to the Pebble batch.
 type objectEdit struct {
 	id    actor.ID
-	again bool // the run had a batch of this object before: the database does not show its keys
+	again bool // an earlier batch in this Apply may have written keys that are not yet readable
 
-	loaded bool // the fields up to dirty are known; most batches do not need them
+	loaded bool // this group of fields is valid; loaded on demand
 	record objectRecord
-	stored bool // the database has a record
-	exists bool // there will be a record
-	dirty  bool // the record differs from the database's
+	stored bool // a record existed before this Apply
+	exists bool // a record exists now
+	dirty  bool
 
 	alarm   alarmEdit
 	pages   pagesEdit
@@ -46,9 +45,8 @@ func (e *objectEdit) load(a *applier) error {
 	return errors.Join(err, closer.Close())
 }
 
-// merge takes what the batch says of the object itself. A batch that says
-// nothing of it, as most do, does not read the record, which is half of the cost
-// of a small write.
+// merge applies the batch's metadata to the object record. Most batches have none and skip reading
+// the record, which halves the cost of a small write.
 func (e *objectEdit) merge(a *applier, b *record.Batch) error {
 	speaks := b.Class != "" || b.Name != "" || b.Version != nil || b.Frame != 0 || b.Auto != nil || len(b.Sockets) > 0
 	if !speaks && !b.DeleteIfEmpty {
@@ -113,8 +111,8 @@ func (e *objectEdit) wipe(a *applier) error {
 	return errors.Join(e.wipeKind(a, kindKey), e.wipeKind(a, kindPage), e.wipeKind(a, kindChecksum))
 }
 
-// wipeKind deletes what the object has of a kind. A few keys are deleted one by one:
-// every range deletion makes the next reads of the database dearer.
+// wipeKind deletes the object's keys of one kind. It prefers point deletes, because range
+// tombstones slow down later reads.
 func (e *objectEdit) wipeKind(a *applier, kind byte) error {
 	first := appendObjectKey(nil, a.shard, kind, e.id)
 	end := keyAfter(first)
@@ -137,7 +135,7 @@ func (e *objectEdit) wipeKind(a *applier, kind byte) error {
 	return errors.Join(err, it.Error(), it.Close())
 }
 
-// forget removes the record of an object that stores nothing.
+// deleteIfEmpty removes the record of an object that stores nothing.
 func (e *objectEdit) forget(a *applier) error {
 	if err := e.alarm.load(a, e.id); err != nil {
 		return err
@@ -165,7 +163,7 @@ func (e *objectEdit) forget(a *applier) error {
 	return e.clearOutbox(a)
 }
 
-// clearOutbox removes the last frames of an object that holds nothing any more.
+// clearOutbox deletes the object's remaining retained frames.
 func (e *objectEdit) clearOutbox(a *applier) error {
 	first := appendObjectKey(nil, a.shard, kindOutbox, e.id)
 	it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: keyAfter(first)})
@@ -178,7 +176,7 @@ func (e *objectEdit) clearOutbox(a *applier) error {
 	return errors.Join(err, it.Error(), it.Close())
 }
 
-// flush writes what differs from the database.
+// flush writes the accumulated changes to the Pebble batch.
 func (e *objectEdit) flush(a *applier) error {
 	if err := e.flushPages(a); err != nil {
 		return err

@@ -13,11 +13,10 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// pagesEdit is what a run makes of an object's pages. A page that changes often in one run is
-// written once, and changes that build on each other need no index over the database's batch.
+// pagesEdit buffers an object's changed pages during an Apply, so that each is written once.
 type pagesEdit struct {
-	wiped [2]bool             // by bank: the stored pages are deleted
-	now   map[uint32]pageEdit // pages that the run has changed
+	wiped [2]bool // by bank: the stored pages are deleted
+	now   map[uint32]pageEdit
 }
 
 type pageEdit struct {
@@ -53,7 +52,7 @@ func (e *objectEdit) patchPages(a *applier, b *record.Batch) (pages [][]byte, er
 	return pages, nil
 }
 
-// page returns a page as the run has left it so far. verified is false for a page that was stored
+// page returns a page, including earlier changes in this Apply. verified is false for a page stored
 // without a checksum, before feature level 6.
 //
 // The checksum is compared for every patch, not only for those that fail: an owner that has read a
@@ -77,7 +76,7 @@ func (e *objectEdit) page(a *applier, number uint32) (page []byte, verified bool
 	return page, true, nil
 }
 
-// setPages takes over the result of patchPages.
+// setPages buffers the result of patchPages.
 func (e *objectEdit) setPages(b *record.Batch, pages [][]byte) {
 	if len(pages) > 0 && e.pages.now == nil {
 		e.pages.now = make(map[uint32]pageEdit, len(pages))
@@ -129,8 +128,8 @@ func (a *applier) setPageKey(kind byte, id actor.ID, number uint32, value []byte
 	return a.out.Set(a.key, value, nil)
 }
 
-// Page returns a page of an object, nil if it has none of that number. It belongs to the caller.
-// The number includes the bank; see [record.PageBank].
+// Page returns a copy of a page, or nil if it does not exist. number includes the
+// [record.PageBank].
 func (s *Store) Page(id actor.ID, number uint32) ([]byte, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
@@ -139,8 +138,8 @@ func (s *Store) Page(id actor.ID, number uint32) ([]byte, error) {
 	return s.readPage(s.db, id, number)
 }
 
-// Pages visits the pages of both banks in the order of their stored numbers, as they are at one moment,
-// until visit returns an error. A page is valid until visit returns.
+// Pages visits a consistent snapshot of both banks in page order, until visit returns an error. A
+// page is valid only until visit returns.
 func (s *Store) Pages(id actor.ID, visit func(number uint32, page []byte) error) error {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindPage, id)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// PageSnapshot is the pages of an object at one moment, between two of its batches.
+// PageSnapshot is a point-in-time view of an object's pages.
 type PageSnapshot struct {
 	store *Store
 	id    actor.ID
@@ -19,7 +19,7 @@ type PageSnapshot struct {
 	whole bool // the shard was not being restored
 }
 
-// SnapshotPages returns the pages that an object has now. A shard that is being restored has none.
+// SnapshotPages takes a snapshot of an object's pages. It is empty if the shard is being restored.
 // Store.Close waits until the snapshot is closed.
 func (s *Store) SnapshotPages(id actor.ID) (*PageSnapshot, error) {
 	if err := s.enter(); err != nil {
@@ -46,7 +46,7 @@ func (p *PageSnapshot) load() (err error) {
 	return err
 }
 
-// Page returns a page, nil if there is none of that number. It belongs to the caller.
+// Page returns a copy of a page in the active bank, or nil if it does not exist.
 func (p *PageSnapshot) Page(number uint32) ([]byte, error) {
 	if !p.whole {
 		return nil, nil

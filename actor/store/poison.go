@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// changePoison replaces the object's record of poison, or removes it if the new one is zero.
+// changeQuarantine stores p, or deletes the stored state if p is zero.
 func (a *applier) changePoison(id actor.ID, p *record.QuarantineState) error {
 	switch {
 	case p == nil:
@@ -21,7 +21,7 @@ func (a *applier) changePoison(id actor.ID, p *record.QuarantineState) error {
 	return a.out.Set(a.objectKey(kindPoison, id), a.value, nil)
 }
 
-// QuarantineState returns the object's record of poison: zero if it has none.
+// QuarantineState returns the object's quarantine state, or the zero value.
 func (s *Store) QuarantineState(id actor.ID) (record.QuarantineState, error) {
 	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindPoison, id))
 	if !ok || err != nil {
@@ -30,13 +30,13 @@ func (s *Store) QuarantineState(id actor.ID) (record.QuarantineState, error) {
 	return decodePoison(data)
 }
 
-// QuarantineStates visits the records of poison of a shard's objects until visit returns false.
+// QuarantineStates visits the shard's stored quarantine states until visit returns false.
 func (s *Store) QuarantineStates(shard uint32, visit func(actor.ID, record.QuarantineState) bool) error {
 	prefix := appendKindKey(nil, shard, kindPoison)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
 	return s.scan(span, false, func(key, value []byte) (bool, error) {
 		if len(key) != objectKeyBytes {
-			return false, fmt.Errorf("%w: poison key %x", record.ErrCorrupt, key)
+			return false, fmt.Errorf("%w: quarantine key %x", record.ErrCorrupt, key)
 		}
 		p, err := decodePoison(value)
 		if err != nil {

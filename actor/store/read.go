@@ -14,14 +14,13 @@ import (
 
 // Range is a range of keys in bytewise order.
 type Range struct {
-	From    string // the first key that may be in it
-	To      string // with HasTo, the first key beyond it
+	From    string // inclusive
+	To      string // exclusive; ignored unless HasTo is set
 	HasTo   bool
-	Reverse bool // greatest key first
+	Reverse bool // descending order
 }
 
-// Object returns the record of an object. No record means that it stores nothing
-// and never had a batch that kept a record.
+// Object returns an object's record and whether it exists.
 func (s *Store) Object(id actor.ID) (ObjectRecord, bool, error) {
 	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindObject, id))
 	if !ok || err != nil {
@@ -31,7 +30,7 @@ func (s *Store) Object(id actor.ID) (ObjectRecord, bool, error) {
 	return o.ObjectRecord, err == nil, err
 }
 
-// Get returns the value of a key, tag byte first. The value belongs to the caller.
+// Get returns a copy of a key's value, including its encoding tag.
 func (s *Store) Get(id actor.ID, key string) (value []byte, ok bool, err error) {
 	k := make([]byte, 0, objectKeyBytes+len(key))
 	return s.get(append(appendObjectKey(k, s.shardOf(id), kindKey, id), key...))
@@ -59,7 +58,7 @@ func (s *Store) get(key []byte) (value []byte, ok bool, err error) {
 	return value, ok, nil
 }
 
-// getCopy returns a value that does not belong to the database.
+// getCopy returns a copy of the value of key.
 func getCopy(from pebble.Reader, key []byte) (value []byte, ok bool, err error) {
 	data, closer, err := from.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -72,8 +71,8 @@ func getCopy(from pebble.Reader, key []byte) (value []byte, ok bool, err error) 
 	return value, true, closer.Close()
 }
 
-// List visits the keys of an object that are in the range until visit returns
-// false. It sees one moment of the state. Values belong to visit.
+// List visits a consistent snapshot of the object's keys in r until visit returns false. visit may
+// retain the values.
 func (s *Store) List(id actor.ID, r Range, visit func(key string, value []byte) bool) error {
 	if r.HasTo && r.To <= r.From {
 		return nil
@@ -90,7 +89,7 @@ func (s *Store) List(id actor.ID, r Range, visit func(key string, value []byte) 
 	})
 }
 
-// scan visits what is in the span. What visit gets is valid until it returns.
+// scan visits the keys in span. The slices are valid only until visit returns.
 func (s *Store) scan(span pebble.IterOptions, reverse bool, visit func(key, value []byte) (bool, error)) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -162,9 +161,8 @@ func (s *Store) Sockets(id actor.ID) ([]Socket, error) {
 	return sockets, nil
 }
 
-// Outbox visits the parts of an object's outbox that may not have arrived, under the
-// numbers of their first frames and in their order, and returns which gateways have some
-// of them. A part belongs to visit, whose error ends the visit.
+// Outbox visits an object's outbox parts in order and returns the stored gateway positions. visit
+// may retain a part, and stops the scan by returning an error.
 func (s *Store) Outbox(id actor.ID, visit func(first uint64, part []byte) error) (acknowledged []record.GatewayAck, err error) {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindOutbox, id)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
@@ -200,8 +198,8 @@ func (r *Socket) readPart(part byte, value []byte) (err error) {
 	}
 }
 
-// DueAlarms returns the alarms of a shard that are due at until, at most limit, in
-// order of due time, and the due time of the first alarm after those, 0 if there is none.
+// DueAlarms returns up to limit of the shard's alarms that are due by until, earliest first. next
+// is the due time of the first remaining alarm, or 0.
 func (s *Store) DueAlarms(shard uint32, until int64, limit int) (due []DueAlarm, next int64, err error) {
 	prefix := appendKindKey(nil, shard, kindDue)
 	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
@@ -224,8 +222,7 @@ func (s *Store) DueAlarms(shard uint32, until int64, limit int) (due []DueAlarm,
 	return due, next, nil
 }
 
-// Objects visits the records of a shard's objects in order of their IDs, from
-// the first that is not less than from, until visit returns false.
+// Objects visits the shard's object records with IDs >= from, in order, until visit returns false.
 func (s *Store) Objects(shard uint32, from actor.ID, visit func(actor.ID, ObjectRecord) bool) error {
 	span := pebble.IterOptions{
 		LowerBound: appendObjectKey(nil, shard, kindObject, from),
@@ -243,8 +240,8 @@ func (s *Store) Objects(shard uint32, from actor.ID, visit func(actor.ID, Object
 	})
 }
 
-// Position returns the index of the last log entry of the shard that the state
-// contains, and the header that was stored with it: 0 and nil for a new shard.
+// Position returns the shard's last applied log index and the header stored with it, or 0 and nil
+// for a new shard.
 func (s *Store) Position(shard uint32) (index uint64, header []byte, err error) {
 	data, ok, err := s.get(appendKindKey(nil, shard, kindPosition))
 	if !ok || err != nil {
@@ -253,8 +250,8 @@ func (s *Store) Position(shard uint32) (index uint64, header []byte, err error) 
 	return decodePosition(data)
 }
 
-// KeyCount counts all that the database holds but the shards' positions. It reads
-// everything: tests see by it that an object has left no trace.
+// KeyCount counts all keys except log positions. It scans the whole store and is meant for leak
+// checks in tests.
 func (s *Store) KeyCount() (n int, err error) {
 	err = s.scan(pebble.IterOptions{}, false, func(key, _ []byte) (bool, error) {
 		if key[kindKeyBytes-1] != kindPosition {

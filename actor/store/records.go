@@ -8,27 +8,27 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// ObjectRecord is what the state keeps of an object besides its keys, alarm and sockets.
+// ObjectRecord is an object's stored metadata.
 type ObjectRecord struct {
 	Class   string // Class.IDName
-	Name    string // "" where the object has none or it is not known yet
-	Version int    // of the class, in the form of which everything is stored
-	Frame   uint64 // number of the last frame whose event wrote
+	Name    string // empty if the object is unnamed or its name is unknown
+	Version int    // class version of the stored data
+	Frame   uint64 // sequence number of the last retained frame
 	Auto    *actor.AutoReply
-	Bank    record.PageBank // the active one
+	Bank    record.PageBank // active bank
 	Staged  bool            // the other bank has pages of an unfinished import
 }
 
-// Socket is what the state keeps of an open socket.
+// Socket is the stored state of an open socket.
 type Socket struct {
 	Socket     actor.SocketID
 	Tags       []string
 	Protocol   string
 	Attachment []byte // nil = none
-	Number     uint64 // of the last message that took effect
-	Sequence   uint64 // counts the sockets that the object accepted: greater = newer
+	Number     uint64 // sequence number of the last applied message
+	Sequence   uint64 // order of acceptance within the object
 	Session    record.Session
-	Conn       actor.SocketID // by which its client is reached: Socket, until the session is resumed
+	Conn       actor.SocketID // current connection; equals Socket until the session is resumed
 }
 
 // DueAlarm is an alarm with the object that it wakes.
@@ -38,16 +38,14 @@ type DueAlarm struct {
 	Object actor.ID
 }
 
-// recordVersion is the first byte of every record but the plain values of keys
-// (their first byte is the value's tag).
+// recordVersion is the first byte of a record. User values start with their encoding tag instead.
 const recordVersion = 1
 
-// recordVersion2 is the first byte of the record of an object whose class has a
-// version other than 0, which follows.
+// recordVersion2 starts an object record with a nonzero class version, which follows it.
 const recordVersion2 = 2
 
-// recordVersion3 is the first byte of the record of an object that uses its second page bank. The
-// class version and a byte of flags follow.
+// recordVersion3 starts the record of an object that uses its second page bank. The class version
+// and a flags byte follow.
 const recordVersion3 = 3
 
 const (
@@ -55,11 +53,11 @@ const (
 	flagStaged
 )
 
-// objectRecord is an ObjectRecord as it is stored, with what only Apply needs.
+// objectRecord extends ObjectRecord with stored counters that only Apply needs.
 type objectRecord struct {
 	ObjectRecord
 
-	accepted uint64 // sockets accepted since the record came to be: gives Sequence
+	accepted uint64 // sockets accepted so far; the source of Socket.Sequence
 	open     uint64 // sockets open now
 }
 
@@ -135,8 +133,6 @@ func decodePoison(data []byte) (record.QuarantineState, error) {
 	return p, finishRecord(&r, "poison", data)
 }
 
-// A socket's record has parts under keys of their own, because a message changes
-// only the number, the attachment may have 16 KiB, and most have no session.
 func appendSocket(dst []byte, s *Socket) []byte {
 	dst = append(dst, recordVersion)
 	dst = binary.AppendUvarint(dst, s.Sequence)
@@ -185,8 +181,7 @@ func decodeAcknowledged(data []byte) ([]record.GatewayAck, error) {
 	return all, finishRecord(&r, "acknowledgement", data)
 }
 
-// A position is the index of the last applied log entry of a shard with the
-// header that the replication keeps there.
+// appendPosition encodes a shard's last applied index and the replication layer's opaque header.
 func appendPosition(dst []byte, index uint64, header []byte) []byte {
 	dst = append(dst, recordVersion)
 	dst = binary.AppendUvarint(dst, index)

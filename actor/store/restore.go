@@ -10,14 +10,14 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// restoreBatchBytes closes a batch of restored records.
+// restoreBatchBytes is the size at which Restore commits a Pebble batch.
 const restoreBatchBytes = 1 << 20
 
-// Restore replaces a shard's state by what a Snapshot wrote, and returns
-// when that is durable. It is not one step: after a crash or an error the shard
-// has no position and some part of the records, and must be restored again or
-// cleared. So the caller notes durably, before it calls, that it has to. It
-// is called from the goroutine that applies the shard.
+// Restore durably replaces a shard's state with a snapshot stream. It must be called from the
+// goroutine that applies the shard.
+//
+// Restore is not atomic. A crash or error can leave partial data without a position, and the shard
+// must then be restored again or cleared. The caller must durably record its intent first.
 func (s *Store) Restore(shard uint32, content io.Reader) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -38,7 +38,7 @@ func (s *Store) Restore(shard uint32, content io.Reader) error {
 	return s.fault(fmt.Sprintf("restore shard %d", shard), err)
 }
 
-// Clear removes all that the state has of a shard and returns when that is durable.
+// Clear durably deletes all data of a shard.
 func (s *Store) Clear(shard uint32) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -56,7 +56,7 @@ func (s *Store) Clear(shard uint32) error {
 	return nil
 }
 
-// forget drops what the applier knows of the shard, which is about to change.
+// reset discards the applier's cached state.
 func (a *applier) forget() {
 	a.index, a.damaged = 0, nil
 	a.damagedCount.Store(0)
@@ -70,9 +70,9 @@ type restorer struct {
 
 	out      *pebble.Batch
 	key      []byte
-	position []byte // held back: written last, so that a part is never taken for the whole
+	position []byte // written last, so that a partial restore has no position
 	index    uint64
-	alarm    int64 // the earliest
+	alarm    int64 // earliest due time
 	hasAlarm bool
 }
 
@@ -109,17 +109,17 @@ func (r *restorer) run(content io.Reader) error {
 	}
 }
 
-// finish writes the position, and syncs it with everything before.
+// finish writes the position and syncs.
 func (r *restorer) finish(index uint64) error {
 	if r.position == nil {
-		return fmt.Errorf("%w: it has no position", errStream)
+		return fmt.Errorf("%w: missing position", errStream)
 	}
 	at, _, err := decodePosition(r.position)
 	if err != nil {
 		return err
 	}
 	if at != index {
-		return fmt.Errorf("%w: position %d in a stream up to %d", errStream, at, index)
+		return fmt.Errorf("%w: position %d does not match final index %d", errStream, at, index)
 	}
 	r.index = index
 	if err := r.out.Set(appendKindKey(nil, r.shard, kindPosition), r.position, nil); err != nil {
@@ -147,7 +147,7 @@ func (r *restorer) record(key, value []byte) error {
 	return r.out.Set(r.key, value, nil)
 }
 
-// objectOfKey returns the object that a key of a shard belongs to.
+// objectOfKey validates a key's kind and length and returns its object ID.
 func objectOfKey(key []byte) (actor.ID, error) {
 	kind := key[shardKeyBytes]
 	wrong := true

@@ -8,17 +8,15 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Snapshot is the state of a shard at one moment. WriteTo writes it as a
-// stream that Restore takes; it may be called more than once and writes the same
-// each time. The database keeps what the picture needs until Close.
+// Snapshot is a point-in-time view of a shard. WriteTo writes a stream for Restore and may be
+// called repeatedly. The snapshot pins its data until Close.
 type Snapshot = interface {
 	io.WriterTo
 	io.Closer
 }
 
-// Snapshot takes a picture of a shard as the last Apply left it. It is quick;
-// reading is done by WriteTo, while the shard goes on. Store.Close waits until
-// every picture is closed.
+// Snapshot captures a shard as of the last Apply. It is cheap and does not block later writes.
+// Store.Close waits until all snapshots are closed.
 func (s *Store) Snapshot(shard uint32) (Snapshot, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
@@ -84,10 +82,10 @@ func (p *snapshot) Close() error {
 	return p.at.Close()
 }
 
-// shardKeyBytes of each key name the shard.
+// shardKeyBytes is the length of a key's shard prefix.
 const shardKeyBytes = kindKeyBytes - 1
 
-// shardSpan is all that belongs to a shard.
+// shardSpan returns the key range of a shard.
 func shardSpan(shard uint32) pebble.IterOptions {
 	return pebble.IterOptions{
 		LowerBound: appendKindKey(nil, shard, 0)[:shardKeyBytes],

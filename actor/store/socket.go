@@ -10,15 +10,14 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// socketEdit is the message number of a socket while batches are applied.
+// socketEdit buffers a socket's sequence number during an Apply.
 type socketEdit struct {
 	open   bool
 	number uint64
-	dirty  bool // open, and the number differs from the database's
+	dirty  bool
 }
 
-// changeSocket takes one change. Whatever comes for a socket that is not open,
-// because its close was faster, changes nothing.
+// changeSocket applies c. Changes that arrive after the socket has closed are ignored.
 func (e *objectEdit) changeSocket(a *applier, c *record.SocketChange) error {
 	s, err := e.socket(a, c.Socket)
 	if err != nil {
@@ -56,7 +55,7 @@ func (e *objectEdit) changeSocket(a *applier, c *record.SocketChange) error {
 		s.number, s.dirty = c.Number, true
 		key := a.socketKey(e.id, c.Socket, partSession)
 		if c.Session == (record.Session{}) && c.Conn == c.Socket {
-			return a.out.Delete(key, nil) // as if it had never had one
+			return a.out.Delete(key, nil) // the default state is not stored
 		}
 		a.value = appendSession(a.value[:0], c.Session, c.Conn)
 		return a.out.Set(key, a.value, nil)
@@ -65,7 +64,7 @@ func (e *objectEdit) changeSocket(a *applier, c *record.SocketChange) error {
 	}
 }
 
-// socket returns the socket's edit in this run.
+// socket returns the socket's edit, loading it if necessary.
 func (e *objectEdit) socket(a *applier, id actor.SocketID) (*socketEdit, error) {
 	if s := e.sockets[id]; s != nil {
 		return s, nil
@@ -86,7 +85,7 @@ func (e *objectEdit) socket(a *applier, id actor.SocketID) (*socketEdit, error) 
 	return s, err
 }
 
-// openSocket starts a socket from the beginning, also where one with the same ID is open.
+// openSocket creates a socket's record, replacing any with the same ID.
 func (e *objectEdit) openSocket(a *applier, s *socketEdit, c *record.SocketChange) error {
 	if !s.open {
 		e.record.open++
@@ -107,8 +106,8 @@ func (e *objectEdit) openSocket(a *applier, s *socketEdit, c *record.SocketChang
 	return nil
 }
 
-// flushSockets writes the numbers that messages changed. They come in any order:
-// their keys differ, so the state is the same.
+// flushSockets writes changed sequence numbers. The keys are distinct, so map order does not
+// matter.
 func (e *objectEdit) flushSockets(a *applier) error {
 	for id, s := range e.sockets {
 		if !s.open || !s.dirty {

@@ -15,47 +15,44 @@ import (
 )
 
 // ErrClosed means that the Store was closed before the call.
-var ErrClosed = errors.New("actor: state database is closed")
+var ErrClosed = errors.New("actor: state store is closed")
 
-// DefaultCacheBytes is about the memory that a Store takes, unless Config says otherwise.
+// DefaultCacheBytes is the default for Config.CacheBytes.
 const DefaultCacheBytes = 48 << 20
 
-// Bounds of the state database. Pebble takes the memory of its memtables out of
-// the cache's, so one number bounds both; a cache that is not much larger than
-// two memtables holds no block at all.
+// Pebble tuning. Memtables are charged to the block cache, so the cache must be much larger than
+// two memtables to hold any blocks.
 const (
 	defaultCacheBytes = DefaultCacheBytes
 	memTableBytes     = 8 << 20
-	memTables         = 4 // more make writers wait for the flush
+	memTables         = 4 // writes stall beyond this count
 	defaultFiles      = 512
-	bloomBits         = 10 // per key; 1 % of the looks for an absent key read a block in vain
+	bloomBits         = 10 // per key; 1% false positives
 	maxCompactions    = 2
 )
 
 // Config configures Open.
 type Config struct {
-	Dir     string                // made if it is not there; nothing else may be in it
-	FS      vfs.FS                // nil = the operating system's
+	Dir     string                // created if missing; must hold no other files
+	FS      vfs.FS                // defaults to the OS file system
 	ShardOf func(actor.ID) uint32 // required; part of the disk format: it must never change for a directory
 
 	// AlarmSet, if not nil, is called from Apply after the commit, once for each
 	// object whose alarm a batch set. It must not block.
 	AlarmSet func(shard uint32, due int64)
 
-	// Fatal is called when a write or sync fails and must not return. nil panics.
+	// Fatal is called when a write or sync fails. It must not return. The default panics.
 	Fatal func(msg string)
 
-	Log        *slog.Logger // nil = none
-	Files      int          // that may be open, more or less; 0 = 512
-	CacheBytes int64        // memory for blocks read from disk and for memtables; 0 = 48 MiB
+	Log        *slog.Logger // nil disables logging
+	Files      int          // soft limit on open files; defaults to 512
+	CacheBytes int64        // block cache and memtables; defaults to DefaultCacheBytes
 }
 
-// Store is the state database of a node: the objects of all its shards, with the
-// index of the last log entry that each shard's state contains. It satisfies
-// cluster.StateMachine by shape. Methods may be called from any goroutine,
-// except that Apply is called for one shard from one goroutine.
+// Store is a node's state store. It implements cluster.StateMachine. It is safe for concurrent use,
+// except that Apply, Restore and Clear must be serialized per shard.
 type Store struct {
-	// Fixed after Open.
+	// Immutable.
 	dir      string
 	db       *pebble.DB
 	lock     *pebble.Lock
@@ -65,16 +62,16 @@ type Store struct {
 
 	skips skipLog
 
-	mu       sync.RWMutex // guards the following fields; never held over a call of the database
+	mu       sync.RWMutex // guards the following fields; never held while calling Pebble
 	closed   bool
 	appliers map[uint32]*applier // by shard; each is owned by the goroutine that applies the shard
-	calls    sync.WaitGroup      // calls of the database that Close waits for
+	calls    sync.WaitGroup      // operations and snapshots that Close waits for
 }
 
-// Open opens the state database in cfg.Dir or makes a new one.
+// Open opens or creates the state store in cfg.Dir.
 func Open(cfg Config) (*Store, error) {
 	if cfg.Dir == "" || cfg.ShardOf == nil {
-		return nil, errors.New("actor: open state database: Dir and ShardOf are required")
+		return nil, errors.New("actor: open state store: Dir and ShardOf are required")
 	}
 	if cfg.FS == nil {
 		cfg.FS = vfs.Default
@@ -94,7 +91,7 @@ func Open(cfg Config) (*Store, error) {
 		if pebble.IsCorruptionError(err) {
 			err = fmt.Errorf("%w: %w", record.ErrCorrupt, err)
 		}
-		return nil, errors.Join(fmt.Errorf("actor: open state database %s: %w", cfg.Dir, err), lock.Close())
+		return nil, errors.Join(fmt.Errorf("actor: open state store %s: %w", cfg.Dir, err), lock.Close())
 	}
 	return &Store{
 		dir:      cfg.Dir,
@@ -117,8 +114,8 @@ func databaseOptions(cfg Config, lock *pebble.Lock) *pebble.Options {
 		EventListener: &pebble.EventListener{
 			DataCorruption: log.corrupted,
 		},
-		// The default would raise the version step by step through a global that
-		// a second synctest bubble in the process cannot use.
+		// The default upgrades the format in steps, using a global that synctest bubbles cannot
+		// share.
 		FormatMajorVersion:          pebble.FormatNewest,
 		CacheSize:                   defaultCacheBytes,
 		MemTableSize:                memTableBytes,
@@ -133,8 +130,7 @@ func databaseOptions(cfg Config, lock *pebble.Lock) *pebble.Options {
 		opts.CacheSize = cfg.CacheBytes
 	}
 	if cfg.FS != vfs.Default {
-		// The usual scheduler ticks ten times a second: a week of virtual time would
-		// be six million ticks.
+		// The default scheduler ticks ten times a second, which slows tests in virtual time.
 		opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	}
 	for i := range opts.Levels {
@@ -143,8 +139,7 @@ func databaseOptions(cfg Config, lock *pebble.Lock) *pebble.Options {
 	return opts
 }
 
-// Close waits for the calls under way and closes the database. What Apply did
-// since the last Sync is usually durable then, but only Sync promises it.
+// Close waits for operations in progress and closes the store. Only Sync guarantees durability.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	closed := s.closed
@@ -155,12 +150,12 @@ func (s *Store) Close() error {
 	}
 	s.calls.Wait()
 	if err := errors.Join(s.db.Close(), s.lock.Close()); err != nil {
-		return fmt.Errorf("actor: close state database %s: %w", s.dir, err)
+		return fmt.Errorf("actor: close state store %s: %w", s.dir, err)
 	}
 	return nil
 }
 
-// Sync returns when everything that Apply has executed before is durable.
+// Sync makes all earlier Apply calls durable.
 func (s *Store) Sync() error {
 	if err := s.enter(); err != nil {
 		return err
@@ -173,19 +168,19 @@ func (s *Store) Sync() error {
 	return nil
 }
 
-// Metrics are figures of the state database.
+// Metrics holds storage engine statistics.
 type Metrics struct {
-	DiskBytes         uint64 // all its files
-	MemTableBytes     uint64 // written and not flushed yet
-	CacheBytes        int64  // blocks read from disk
+	DiskBytes         uint64
+	MemTableBytes     uint64
+	CacheBytes        int64
 	CacheHits         int64
 	CacheMisses       int64
 	Compactions       int64
-	CompactionDebt    uint64 // bytes that compactions are behind
-	ReadAmplification int    // sorted runs that a read may have to look at
+	CompactionDebt    uint64 // estimated bytes waiting for compaction
+	ReadAmplification int    // sorted runs that a read may consult
 }
 
-// Metrics returns figures for an operator; it is not free, so poll it seldom.
+// Metrics returns current statistics. It is too expensive for hot paths.
 func (s *Store) Metrics() (Metrics, error) {
 	if err := s.enter(); err != nil {
 		return Metrics{}, err
@@ -204,7 +199,7 @@ func (s *Store) Metrics() (Metrics, error) {
 	}, nil
 }
 
-// enter keeps the database open until the caller calls calls.Done.
+// acquire keeps the store open until the caller calls s.refs.Done.
 func (s *Store) enter() error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -215,10 +210,10 @@ func (s *Store) enter() error {
 	return nil
 }
 
-// fault adds to an error of the database what was tried and where.
+// wrapError adds the operation and directory to err, and maps Pebble corruption to ErrCorrupt.
 func (s *Store) fault(tried string, err error) error {
 	if pebble.IsCorruptionError(err) {
 		err = fmt.Errorf("%w: %w", record.ErrCorrupt, err)
 	}
-	return fmt.Errorf("actor: %s in state database %s: %w", tried, s.dir, err)
+	return fmt.Errorf("actor: %s in state store %s: %w", tried, s.dir, err)
 }

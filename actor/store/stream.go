@@ -12,38 +12,34 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// The stream of a shard's state: the magic with the version, then frames, each
-// with the length of its payload (4 bytes), a checksum (4) and the payload. The
-// checksum is CRC-32C over the payloads of this frame and of all before it, so
-// that none can be missing or out of place. A payload begins with its kind:
+// A snapshot stream is the magic, the version, and a sequence of frames. A frame is the payload
+// length (4 bytes), a checksum (4 bytes) and the payload. The checksum is a running CRC-32C over
+// all payloads so far, which detects missing and reordered frames. A payload starts with its kind:
 //
-//	1  records in ascending order of their keys: length of the key, the key
-//	   without its shard, length of the value, the value
-//	2  the end: number of records, index of the last log entry in the state
+//	1  records in key order: length-prefixed key (without the shard) and value
+//	2  trailer: record count, last applied log index
 //
-// Numbers in payloads are unsigned varints, the others big endian.
+// Integers are unsigned varints in payloads and big endian elsewhere.
 const (
-	streamMagic = "HFS"
-	// streamVersion is the newest form. A reader that meets another one refuses it.
+	streamMagic   = "HFS"
 	streamVersion = 1
 
 	frameRecords byte = 1
 	frameEnd     byte = 2
 
 	frameHeadBytes = 8
-	// streamFrameBytes closes a frame of records.
+	// streamFrameBytes is the size at which a frame is flushed.
 	streamFrameBytes = 64 << 10
-	// maxStreamFrame bounds a frame that is read: one full but for a byte and the
-	// longest record.
+	// maxStreamFrame must fit an almost full frame plus the largest record.
 	maxStreamFrame = 64 << 20
 )
 
-// streamWriter writes a stream. After the last record end is called.
+// streamWriter writes a snapshot stream. Call end after the last record.
 type streamWriter struct {
 	out     io.Writer
 	written int64
 	crc     uint32
-	frame   []byte // frameHeadBytes of room, then the payload so far
+	frame   []byte // space for the header, then the payload so far
 	records uint64
 }
 
@@ -63,7 +59,7 @@ func (w *streamWriter) write(data []byte) error {
 	return err
 }
 
-// record adds a record. key comes without its shard.
+// record adds a record. key excludes the shard prefix.
 func (w *streamWriter) record(key, value []byte) error {
 	w.frame = binary.AppendUvarint(w.frame, uint64(len(key)))
 	w.frame = append(w.frame, key...)
@@ -104,17 +100,17 @@ func (w *streamWriter) end(index uint64) error {
 	return w.flush()
 }
 
-// streamReader reads a stream and believes nothing: after any error nothing of
-// it may be used.
+// streamReader reads and validates a snapshot stream. After an error, all its records must be
+// discarded.
 type streamReader struct {
 	in      *bufio.Reader
 	crc     uint32
 	payload bytes.Buffer
 	records uint64
-	last    []byte // key of the record before
+	last    []byte // previous key
 }
 
-var errStream = fmt.Errorf("%w: stream of a shard", record.ErrCorrupt)
+var errStream = fmt.Errorf("%w: invalid snapshot stream", record.ErrCorrupt)
 
 func newStreamReader(in io.Reader) (*streamReader, error) {
 	r := &streamReader{in: bufio.NewReader(in)}
@@ -123,16 +119,16 @@ func newStreamReader(in io.Reader) (*streamReader, error) {
 		return nil, brokenOff(err)
 	}
 	if string(head[:len(streamMagic)]) != streamMagic {
-		return nil, fmt.Errorf("%w: it is something else", errStream)
+		return nil, fmt.Errorf("%w: wrong magic", errStream)
 	}
 	if version := head[len(streamMagic)]; version != streamVersion {
-		return nil, fmt.Errorf("%w: stream of version %d, this program knows %d", ErrVersion, version, streamVersion)
+		return nil, fmt.Errorf("%w: snapshot stream version %d, but this binary supports %d", ErrVersion, version, streamVersion)
 	}
 	return r, nil
 }
 
-// next reads a frame and returns its records to visit, which must not keep them.
-// done is set at the end of the stream, with the index that it names.
+// next reads one frame and passes its records to visit, which must not retain them. At the trailer
+// it returns the log index and sets done.
 func (r *streamReader) next(visit func(key, value []byte) error) (index uint64, done bool, err error) {
 	payload, err := r.frame()
 	if err != nil {
@@ -158,7 +154,7 @@ func (r *streamReader) frame() ([]byte, error) {
 	if length == 0 || length > maxStreamFrame {
 		return nil, fmt.Errorf("%w: frame of %d bytes", errStream, length)
 	}
-	// The buffer grows with what is there, not with what was announced.
+	// Grow the buffer as data arrives instead of trusting the declared length.
 	r.payload.Reset()
 	if n, err := io.CopyN(&r.payload, r.in, int64(length)); err != nil {
 		return nil, fmt.Errorf("after %d of %d bytes of a frame: %w", n, length, brokenOff(err))
@@ -199,15 +195,15 @@ func (r *streamReader) end(payload []byte) (uint64, error) {
 	}
 	index, m := binary.Uvarint(payload[n:])
 	if m <= 0 || n+m != len(payload) || records != r.records || index == 0 {
-		return 0, fmt.Errorf("%w: end after %d records", errStream, r.records)
+		return 0, fmt.Errorf("%w: bad trailer after %d records", errStream, r.records)
 	}
 	if _, err := r.in.ReadByte(); !errors.Is(err, io.EOF) {
-		return 0, fmt.Errorf("%w: more after its end", errStream)
+		return 0, fmt.Errorf("%w: data after the trailer", errStream)
 	}
 	return index, nil
 }
 
-// cutBytes takes a length and that many bytes off the front.
+// cutBytes splits a length-prefixed value from the front of data.
 func cutBytes(data []byte) (value, rest []byte, ok bool) {
 	length, n := binary.Uvarint(data)
 	if n <= 0 || length > uint64(len(data)-n) {
@@ -217,10 +213,10 @@ func cutBytes(data []byte) (value, rest []byte, ok bool) {
 	return data[:length:length], data[length:], true
 }
 
-// brokenOff says that a stream ended too early; other errors are the source's own.
+// wrapEOF reports EOF as a truncated stream and passes other errors through.
 func brokenOff(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: it breaks off", errStream)
+		return fmt.Errorf("%w: truncated", errStream)
 	}
 	return err
 }

@@ -16,47 +16,46 @@ func Overhead(f *record.Frame) int { return 192 + record.FrameBytes(f) }
 // cursor is a gateway's position in the outbox. It keeps acknowledgements cheap while the outbox
 // is large because another gateway is behind.
 type cursor struct {
-	last     uint64 // number of the last frame that it acknowledged
+	last     uint64 // sequence number of the last acknowledged frame
 	retained int    // acknowledged frames whose parts are still needed
 }
 
-// Outbox holds the kept frames of an object: those that were made while their
-// event had unsealed writes. They are in the batch of those writes, so that they
-// are sent if and only if it takes effect, whichever node owns the object then. A frame
-// leaves the outbox when its gateway has acknowledged it, or a later one.
+// Outbox holds an object's retained frames: those sent while it had unsealed writes. They are
+// stored in the same batch as the writes, so they are delivered if and only if the batch commits,
+// even across a failover. Acknowledgements are cumulative per gateway.
 //
-// The frames of one batch are one part, which the state keeps under the number of
-// its first frame until all of them have left. A part may go while an older one is
-// still needed for another gateway. So the batch that removes it also says how far
-// each gateway is: the next owner sends what follows that, without a gap.
+// The frames of one batch form a Part, which is stored under its first sequence number until all
+// its frames are acknowledged. Parts can be deleted out of order when one gateway lags. The
+// deleting batch therefore also records each gateway's position, from which the next owner resumes
+// without a gap.
 type Outbox struct {
 	parts     []*Part           // in ascending order
 	cursors   map[uint64]cursor // by gateway
-	Bytes     int               // of parts
-	delivered []uint64          // numbers of parts to be removed with the next batch, ascending
-	Last      uint64            // number of the last frame that was posted
-	Released  uint64            // number of the last frame that was sent; all before it were, or were dropped
+	Bytes     int               // memory used by parts
+	delivered []uint64          // parts that the next batch deletes
+	Last      uint64            // last sequence number assigned
+	Released  uint64            // all frames up to this one were sent or dropped
 
-	moved        bool                // frames have left since acknowledged was made
-	acknowledged []record.GatewayAck // as the state has it, or will by a batch under way
+	moved        bool                // acknowledged may be out of date
+	acknowledged []record.GatewayAck // gateway positions as of the last sealed batch
 }
 
-// Part is the kept frames of one batch.
+// Part holds the retained frames of one batch.
 type Part struct {
-	frames []RetainedFrame // in ascending order of their numbers
+	frames []RetainedFrame // sorted by sequence number
 	first  uint64
 	bytes  int
-	open   int // frames that have not left
+	open   int
 }
 
-// RetainedFrame is a frame to one gateway. Its number is set when its batch is sealed.
+// RetainedFrame is a frame addressed to one gateway. It is numbered when its batch is sealed.
 type RetainedFrame struct {
 	Gateway uint64
 	Frame   *record.Frame
 	left    bool
 }
 
-// Post gives the frames of a batch their numbers, which follow the last one, and adds them.
+// Post assigns sequence numbers to a batch's frames and calls Add.
 func (o *Outbox) Post(frames []RetainedFrame, limit int) (cut []uint64) {
 	for _, k := range frames {
 		o.Last++
@@ -65,8 +64,8 @@ func (o *Outbox) Post(frames []RetainedFrame, limit int) (cut []uint64) {
 	return o.Add(frames, limit)
 }
 
-// Add takes in the frames of a batch and returns the gateways that are too far
-// behind: what they still had to get is dropped until the older parts fit into limit bytes.
+// Add appends a batch's frames. While the older parts exceed limit bytes, it drops the frames of
+// the slowest gateway. It returns the gateways that lost frames.
 func (o *Outbox) Add(frames []RetainedFrame, limit int) (cut []uint64) {
 	part := newPart(frames)
 	for len(o.parts) > 0 && o.Bytes > limit {
@@ -98,7 +97,7 @@ func (o *Outbox) put(p *Part) {
 
 func (p *Part) last() uint64 { return p.frames[len(p.frames)-1].Frame.Number }
 
-// behind returns the gateway of the first frame that has not left.
+// slowestGateway returns the gateway of the first unacknowledged frame.
 func (p *Part) behind() uint64 {
 	for _, k := range p.frames {
 		if !k.left {
@@ -108,7 +107,7 @@ func (p *Part) behind() uint64 {
 	return 0
 }
 
-// Acknowledge lets go what the gateway has got: everything up to that number.
+// Acknowledge releases the gateway's frames up to and including number.
 func (o *Outbox) Acknowledge(gateway, number uint64) {
 	from := o.cursors[gateway].last
 	start := o.partAfter(from)
@@ -155,8 +154,8 @@ func (p *Part) frameAfter(number uint64) int {
 	return sort.Search(len(p.frames), func(i int) bool { return p.frames[i].Frame.Number > number })
 }
 
-// TakeChange returns what the next batch says of the frames that have left, once. Without
-// marks it says nothing of single gateways yet.
+// TakeChange returns and clears the outbox changes for the next batch. Gateway positions are
+// included only if withAcks is set.
 func (o *Outbox) TakeChange(marks bool) record.OutboxChange {
 	c := record.OutboxChange{Delivered: o.delivered}
 	o.delivered = nil
@@ -171,7 +170,7 @@ func (o *Outbox) TakeChange(marks bool) record.OutboxChange {
 	return c
 }
 
-// ahead returns the gateways that have frames which are kept for others, and how far they are.
+// gatewayAcks returns the positions of gateways that have acknowledged frames in a remaining part.
 func (o *Outbox) ahead() []record.GatewayAck {
 	all := []record.GatewayAck{}
 	for gateway, c := range o.cursors {
@@ -195,7 +194,7 @@ func (o *Outbox) lastRetained(gateway, number uint64) uint64 {
 	return 0
 }
 
-// Load takes over what the state has.
+// Load initializes the outbox from stored state.
 func (o *Outbox) Load(parts []*Part, acknowledged []record.GatewayAck) {
 	for _, part := range parts {
 		o.put(part)
@@ -206,7 +205,7 @@ func (o *Outbox) Load(parts []*Part, acknowledged []record.GatewayAck) {
 	o.acknowledged = acknowledged
 }
 
-// After returns the frames that were sent to a gateway which has those up to last.
+// After returns the gateway's sent but unacknowledged frames with sequence numbers above last.
 func (o *Outbox) After(gateway, last uint64) (frames []record.Frame) {
 	for _, p := range o.parts {
 		for _, k := range p.frames {
@@ -218,7 +217,7 @@ func (o *Outbox) After(gateway, last uint64) (frames []record.Frame) {
 	return frames
 }
 
-// Unacknowledged returns the frames that a gateway may not have got, in order.
+// Unacknowledged returns the gateway's unacknowledged frames, in order.
 func (o *Outbox) Unacknowledged(gateway uint64) (frames []*record.Frame) {
 	for _, p := range o.parts {
 		for i := range p.frames {
@@ -230,18 +229,17 @@ func (o *Outbox) Unacknowledged(gateway uint64) (frames []*record.Frame) {
 	return frames
 }
 
-// SameData reports whether two frames share their data.
+// SameData reports whether a and b are the same non-empty memory.
 func SameData(a, b []byte) bool {
 	return len(a) > 0 && len(a) == len(b) && &a[0] == &b[0]
 }
 
-// partVersion is the first byte of an encoded part:
-//
-//	version 1: version, number of frames, of each: gateway (8 bytes), 1 if its data
-//	           is that of the frame before, length of the frame, the frame
+// partVersion is the first byte of an encoded part. It is followed by the frame count and, per
+// frame, the gateway (8 bytes), a flag that is 1 if the frame shares the previous frame's data, and
+// the length-prefixed frame.
 const partVersion = 1
 
-// MinRetainedBytes is the least size of a kept frame.
+// MinRetainedBytes is the minimum encoded size of a RetainedFrame.
 const MinRetainedBytes = 8 + 1 + 1
 
 // AppendPart appends the encoding of the frames of one batch to dst.
@@ -265,8 +263,8 @@ func AppendPart(dst []byte, frames []RetainedFrame) []byte {
 	return dst
 }
 
-// DecodePart is the inverse of AppendPart, for the part whose first frame
-// has that number. The frames alias data.
+// DecodePart is the inverse of AppendPart. first is the expected sequence number of the first
+// frame. The frames alias data.
 func DecodePart(first uint64, data []byte) (*Part, error) {
 	r := record.NewReader(data)
 	if r.Byte() != partVersion {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Retrying of a failed alarm.
+// Alarm retry policy.
 const (
 	maxAlarmRetries = 6
 	alarmBackoff    = 2 * time.Second // before the first retry; doubles
@@ -18,15 +18,15 @@ const (
 	maxPostponement = 5 * time.Minute
 )
 
-// Alarm is the alarm as the object sees it: with the writes that are not
-// committed yet. It is changed only by the event that holds the gate.
+// Alarm is an object's alarm, including uncommitted changes. Only the event that holds the input
+// gate modifies it.
 type Alarm struct {
 	loaded bool
-	record record.Alarm // Due 0 = no alarm
-	run    *AlarmRun    // while Alarm runs
+	record record.Alarm // Due is 0 if no alarm is set
+	run    *AlarmRun    // nil unless the handler is running
 }
 
-// Load takes over what the Store has of the object, unless that is known.
+// Load reads the stored alarm unless the current value is already known.
 func (v *Alarm) Load(from *store.Store, object actor.ID) error {
 	if v.loaded {
 		return nil
@@ -42,8 +42,7 @@ func (v *Alarm) Load(from *store.Store, object actor.ID) error {
 	return nil
 }
 
-// change is what the object, or the end of a run, does to the alarm. It stands whatever
-// becomes of the run under way.
+// change sets or deletes the alarm. This takes precedence over the outcome of a run in progress.
 func (v *Alarm) change(change record.AlarmChange) {
 	v.loaded = true
 	v.record = change.Record
@@ -55,7 +54,7 @@ func (v *Alarm) change(change record.AlarmChange) {
 	}
 }
 
-// Start starts a run of Alarm if the alarm is due, or will be within early, which is 0 in a sound host.
+// Start begins a run if the alarm is due within early, which is 0 except for an injected bug.
 func (v *Alarm) Start(early time.Duration) (run *AlarmRun, due bool) {
 	run = NewAlarmRun(v.record)
 	if run.Record.Due == 0 || run.Late+early < 0 {
@@ -65,13 +64,13 @@ func (v *Alarm) Start(early time.Duration) (run *AlarmRun, due bool) {
 	return run, true
 }
 
-// End ends the run under way.
+// End ends the current run.
 func (v *Alarm) End() { v.run = nil }
 
-// Running returns the run under way, or nil.
+// Running returns the current run, or nil.
 func (v *Alarm) Running() *AlarmRun { return v.run }
 
-// Next returns when the alarm fires; the one that is running does not any more.
+// Next returns the time at which the alarm fires. A running alarm counts as unset.
 func (v *Alarm) Next() (at time.Time, ok bool) {
 	running := v.run != nil && !v.run.Touched
 	if v.record.Due == 0 || running {
@@ -80,29 +79,30 @@ func (v *Alarm) Next() (at time.Time, ok bool) {
 	return time.UnixMilli(v.record.Due), true
 }
 
-// AlarmRun is a run of Alarm under way.
+// AlarmRun is one execution of the alarm handler.
 type AlarmRun struct {
 	Record  record.Alarm
 	Retry   bool
-	Late    time.Duration // after its due time it began
-	Touched bool          // the alarm was set or deleted since the run began: that stands, whatever the run's end
+	Late    time.Duration // delay between the due time and the start
+	Touched bool          // the alarm was set or deleted during the run
 
-	blameless bool // a failure uses no retry
+	blameless bool // a failure does not consume a retry
 }
 
-// NewAlarmRun returns the run of an alarm that begins now.
+// NewAlarmRun returns a run that starts now.
 func NewAlarmRun(alarm record.Alarm) *AlarmRun {
 	return &AlarmRun{Record: alarm, Retry: alarm.Retries > 0, Late: time.Since(time.UnixMilli(alarm.Due))}
 }
 
-// GiveUp lets there be no retry if the run fails.
+// GiveUp disables further retries.
 func (r *AlarmRun) GiveUp() { r.Record.Retries, r.blameless = maxAlarmRetries, false }
 
-// Postpone declares that a failure of the run is not the handler's. The alarm is then tried again
-// without using a retry, after as long as it is overdue, within 2 s and 5 min.
+// Postpone declares that the handler is not at fault if the run fails. The alarm is then
+// rescheduled without consuming a retry. The delay equals the time overdue, clamped between 2 s and
+// 5 min.
 func (r *AlarmRun) Postpone() { r.blameless = true }
 
-// FailureOutcome returns what becomes of the alarm after the run has failed with that change.
+// FailureOutcome classifies a failed run, given its FailureChange.
 func (r *AlarmRun) FailureOutcome(change record.AlarmChange) events.AlarmOutcome {
 	if change.Op == record.AlarmDelete && !r.Touched {
 		return events.AlarmDropped
@@ -110,7 +110,8 @@ func (r *AlarmRun) FailureOutcome(change record.AlarmChange) events.AlarmOutcome
 	return events.AlarmFailed
 }
 
-// FailureChange returns the change that a failed run makes, if the alarm is still the one that fired.
+// FailureChange returns the change that reschedules or drops a failed alarm. It applies only if the
+// stored alarm is still the one that fired.
 func (r *AlarmRun) FailureChange() record.AlarmChange {
 	next, wait := r.Record, alarmBackoff<<r.Record.Retries
 	switch {

@@ -7,27 +7,27 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// IdempotentRequests are the calls with a request key that the Store does not show yet: they
-// run, or the batch with their answer is under way. It is guarded by the mutex of the activation.
+// IdempotentRequests tracks requests with an idempotency key until their result is committed. It is
+// guarded by the activation's mutex.
 type IdempotentRequests struct {
 	calls  map[string]*IdempotentRequest
-	sealed []*IdempotentRequest // in order of their batches
+	sealed []*IdempotentRequest // in batch order
 }
 
-// IdempotentRequest is one of them.
+// IdempotentRequest is a request with an idempotency key whose result is not yet committed.
 type IdempotentRequest struct {
 	Key      *idempotency.Key
-	Response []byte // encoded; nil while the call runs
-	batch    uint64 // that records the answer, once it is sealed
+	Response []byte // encoded; nil until completed
+	batch    uint64 // the sealed batch that records the result
 	State    RequestState
 
-	expires int64 // of the stored record, in Unix milliseconds; 0 if no batch has recorded the call
+	expires int64 // expiry of the record in Unix milliseconds; 0 until a batch has recorded it
 }
 
-// RequestState is the progress of a Call.
+// RequestState is the progress of an IdempotentRequest.
 type RequestState uint8
 
-// The states of a Call.
+// Request states.
 const (
 	RequestRunning   RequestState = iota
 	RequestCompleted              // retries get the stored response
@@ -35,12 +35,11 @@ const (
 	RequestReleased               // it ended without effects, so a retry runs
 )
 
-// change returns what a batch says of the call.
 func (c *IdempotentRequest) change(op record.IdempotencyOp) *record.IdempotencyChange {
 	return &record.IdempotencyChange{Op: op, Key: c.Key.Text, Client: c.Key.Client, Fingerprint: c.Key.Fingerprint, Response: c.Response}
 }
 
-// Find returns the call with that key, or nil.
+// Find returns the request with the given key, or nil.
 func (k *IdempotentRequests) Find(key string) *IdempotentRequest { return k.calls[key] }
 
 func (k *IdempotentRequests) start(key *idempotency.Key) *IdempotentRequest {
@@ -52,7 +51,7 @@ func (k *IdempotentRequests) start(key *idempotency.Key) *IdempotentRequest {
 	return call
 }
 
-// seal notes the batch that records an answer.
+// seal records that batch contains change.
 func (k *IdempotentRequests) seal(change *record.IdempotencyChange, batch uint64) {
 	call := k.calls[change.Key]
 	call.expires = change.Expires
@@ -62,7 +61,7 @@ func (k *IdempotentRequests) seal(change *record.IdempotencyChange, batch uint64
 	}
 }
 
-// commit forgets the calls whose answer the Store has now.
+// commit drops the requests whose results are in batches up to number.
 func (k *IdempotentRequests) commit(number uint64) {
 	for len(k.sealed) > 0 && k.sealed[0].batch <= number {
 		if call := k.sealed[0]; k.calls[call.Key.Text] == call { // else a retry has taken over a released key
@@ -75,7 +74,7 @@ func (k *IdempotentRequests) commit(number uint64) {
 	}
 }
 
-// Count returns how many there are, and how many of one client.
+// Count returns the number of requests in total and for client.
 func (k *IdempotentRequests) Count(client record.ClientID) (all, own uint64) {
 	for _, call := range k.calls {
 		if call.Key.Client == client {
@@ -85,7 +84,7 @@ func (k *IdempotentRequests) Count(client record.ClientID) (all, own uint64) {
 	return uint64(len(k.calls)), own
 }
 
-// Without leaves out the records of the calls.
+// Without removes the records of tracked requests from records, in place.
 func (k *IdempotentRequests) Without(records []record.IdempotencyChange) []record.IdempotencyChange {
 	return slices.DeleteFunc(records, func(c record.IdempotencyChange) bool { return k.calls[c.Key] != nil })
 }

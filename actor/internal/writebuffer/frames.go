@@ -6,21 +6,22 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// RetainedFrames are the frames that go into the object's batches, so that their gateways can ask
-// for them again. It is guarded by the mutex of the activation.
+// RetainedFrames holds the frames that are stored with an object's batches so that they can be
+// resent. It is guarded by the activation's mutex.
 type RetainedFrames struct {
-	current []outbox.RetainedFrame // of the batch that is gathered now
-	bytes   int                    // that they take at most when they are encoded
-	outbox  outbox.Outbox          // of sealed batches
+	current []outbox.RetainedFrame // frames of the open batch
+	bytes   int                    // upper bound on the encoded size of current
+	outbox  outbox.Outbox          // frames of sealed batches
 	ledger  *membudget.Budget
 }
 
-// FrameGrowth returns by how much a frame to some gateways makes a batch grow at most.
+// FrameGrowth returns an upper bound on the bytes that frame adds to a batch when it is sent to the
+// given number of gateways.
 func FrameGrowth(frame *record.Frame, gateways int) int {
 	return len(frame.Data) + gateways*(record.FrameBytes(frame)+outbox.MinRetainedBytes)
 }
 
-// Retain puts a frame into the current batch.
+// Retain adds a frame to the open batch.
 func (k *RetainedFrames) Retain(gateway uint64, frame *record.Frame) {
 	k.bytes += record.FrameBytes(frame) + outbox.MinRetainedBytes
 	if n := len(k.current); n == 0 || !outbox.SameData(k.current[n-1].Frame.Data, frame.Data) {
@@ -29,8 +30,8 @@ func (k *RetainedFrames) Retain(gateway uint64, frame *record.Frame) {
 	k.current = append(k.current, outbox.RetainedFrame{Gateway: gateway, Frame: frame})
 }
 
-// Post gives the frames of the current batch their numbers and puts them into the outbox. It
-// returns the gateways that are too far behind: frames for them were dropped.
+// Post numbers the open batch's frames and adds them to the outbox. It returns the gateways whose
+// frames were dropped to stay within the limit.
 func (k *RetainedFrames) Post() (behind []uint64) {
 	if len(k.current) > 0 {
 		k.count(func() { behind = k.outbox.Post(k.current, k.ledger.OutboxLimit()) })
@@ -47,8 +48,7 @@ func (k *RetainedFrames) HasRoom(frames []*record.Frame) bool {
 	return len(frames) == 0 || size <= k.ledger.OutboxLimit()/4*3
 }
 
-// seal returns what the current batch says of the frames that were posted: the number of the
-// last one, and the change of the stored outbox. marks says that it may name single gateways.
+// seal returns the open batch's last sequence number and its outbox change.
 func (k *RetainedFrames) seal(marks bool) (last uint64, change record.OutboxChange) {
 	change = k.outbox.TakeChange(marks)
 	if len(k.current) > 0 {
@@ -59,39 +59,38 @@ func (k *RetainedFrames) seal(marks bool) (last uint64, change record.OutboxChan
 	return last, change
 }
 
-// Acknowledge drops the frames up to that number that are kept for a gateway: it has them, or
-// will not ask for them.
+// Acknowledge releases the gateway's frames up to and including number.
 func (k *RetainedFrames) Acknowledge(gateway, number uint64) {
 	k.count(func() { k.outbox.Acknowledge(gateway, number) })
 }
 
-// Released notes that the frame with that number leaves now, and all before it have.
+// Released records that all frames up to number have passed the output gate.
 func (k *RetainedFrames) Released(number uint64) { k.outbox.Released = number }
 
-// After returns the frames that were sent to a gateway which has those up to last.
+// After returns the gateway's sent but unacknowledged frames with sequence numbers above last.
 func (k *RetainedFrames) After(gateway, last uint64) []record.Frame {
 	return k.outbox.After(gateway, last)
 }
 
-// Unacknowledged returns the frames that a gateway may not have got, in order.
+// Unacknowledged returns the gateway's unacknowledged frames, in order.
 func (k *RetainedFrames) Unacknowledged(gateway uint64) []*record.Frame {
 	return k.outbox.Unacknowledged(gateway)
 }
 
-// load takes over what the Store has. last is the number of the last frame.
+// load initializes the outbox from stored state. last is the last sequence number assigned.
 func (k *RetainedFrames) load(last uint64, parts []*outbox.Part, acknowledged []record.GatewayAck) {
 	k.outbox.Last = last
 	k.outbox.Released = last
 	k.count(func() { k.outbox.Load(parts, acknowledged) })
 }
 
-// Close ends the count of what the outbox holds.
+// Close returns the outbox's memory to the budget.
 func (k *RetainedFrames) Close() {
 	k.ledger.Add(membudget.Objects, -int64(k.outbox.Bytes))
 	k.ledger = nil
 }
 
-// count counts by how much f makes the outbox grow or shrink, until close.
+// charge runs f and charges the change in outbox size to the budget, unless Close was called.
 func (k *RetainedFrames) count(f func()) {
 	before := k.outbox.Bytes
 	f()

@@ -2,8 +2,8 @@ package writebuffer
 
 import "encoding/binary"
 
-// Pages are in the view under keys that no class can write, since they are not valid UTF-8. They
-// have a kind of their own in batches and in the Store.
+// pagePrefix starts the overlay keys of SQL pages. It is invalid UTF-8, so it cannot collide with a
+// user's key.
 const pageMark = 0xff
 
 func pageKey(number uint32) string {
@@ -16,17 +16,17 @@ func isPage(key string) bool { return len(key) > 0 && key[0] == pageMark }
 
 func pageNumber(key string) uint32 { return binary.BigEndian.Uint32([]byte(key[1:])) }
 
-// StoredPage returns the number that a page has in the view, in batches and in the state store.
+// StoredPage maps a page number into the active bank.
 func (w *Buffer) StoredPage(number uint32) uint32 { return w.stored.bank.Page(number) }
 
-// Page answers from the view, as Get does. Nobody changes the page.
+// Page is like Get for a page. The caller must not modify the result.
 func (v *view) Page(number uint32) (page []byte, known bool) { return v.Get(pageKey(number)) }
 
-// PageGrowth returns what SetPage adds to the size of the current batch.
+// PageGrowth returns the bytes that SetPage would add to the open batch.
 func (v *view) PageGrowth(number uint32, page []byte) int { return v.Growth(pageKey(number), page) }
 
-// SetPage writes a page, which nobody changes any more; nil removes it. base is what the object
-// has seen there until now, so that the batch has no more than the difference.
+// SetPage writes a page, or deletes it if page is nil. base is the previous content, from which the
+// patch is computed. The caller must not modify either slice afterwards.
 func (w *Buffer) SetPage(number uint32, page, base []byte) {
 	w.set(pageKey(number), page, base)
 	if page == nil {
@@ -34,5 +34,6 @@ func (w *Buffer) SetPage(number uint32, page, base []byte) {
 	}
 }
 
-// PageRollbacks returns a number that changes whenever pages are not any more what they were written as.
+// PageRollbacks returns a counter that changes when page writes are rolled back or all data is
+// deleted. Page caches are then stale.
 func (v *view) PageRollbacks() uint32 { return v.undone }

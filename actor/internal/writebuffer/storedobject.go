@@ -2,17 +2,16 @@ package writebuffer
 
 import "github.com/holdfast-dev/holdfast/actor/record"
 
-// storedObject is what the Store has of an object besides its keys, or will have by a batch
-// under way. It is guarded by the mutex of the activation.
+// storedObject mirrors the object's record as of the last sealed batch.
 type storedObject struct {
-	there   bool            // there is a record
-	emptied bool            // something was deleted: the object may have become empty
-	bank    record.PageBank // the active one
-	name    string          // of the object, in the record
-	version int             // of the class, likewise
+	there   bool
+	emptied bool            // something was deleted
+	bank    record.PageBank // active bank
+	name    string
+	version int // class version
 }
 
-// complete adds to a batch that changes the object what its record does not have yet.
+// addMetadata adds the class, name and version to b where the record is missing or out of date.
 func (s *storedObject) complete(b *record.Batch, class, name string, version int) {
 	if s.version != version {
 		s.version = version
@@ -24,7 +23,7 @@ func (s *storedObject) complete(b *record.Batch, class, name string, version int
 	}
 }
 
-// migrates reports whether the object stores something of an older version.
+// needsMigration reports whether the object has data from an older class version.
 func (s *storedObject) migrates(version int) bool {
 	return s.there && !s.emptied && s.version < version
 }

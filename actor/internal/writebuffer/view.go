@@ -8,35 +8,34 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// view is what an object sees beyond the committed state: its writes that are
-// gathered in the current batch, and those of sealed batches that are not
-// committed yet. It is guarded by the mutex of the activation.
+// overlay holds the key and page writes of the open batch and of sealed, uncommitted batches. Reads
+// consult it before the state store.
 type view struct {
-	batch     uint64 // number of the batch that is gathered now; sealed ones have lower numbers
-	confirmed uint64 // all batches up to this one are in the Store
+	batch     uint64 // number of the open batch
+	confirmed uint64 // number of the last committed batch
 
-	dirty map[string]dirtyValue // newest write of each key that the Store may not have yet
-	wiped uint64                // newest batch that deleted everything; hides the Store until it is committed
+	dirty map[string]dirtyValue // latest uncommitted write of each key
+	wiped uint64                // latest batch that deleted everything; hides the store until it commits
 
-	// Of the current batch.
-	keys     []string // keys that it writes; may name one twice, or one that was rolled back
-	bytes    int      // that its writes take at most when they are encoded
+	// State of the open batch.
+	keys     []string // may contain duplicates and rolled-back keys
+	bytes    int      // upper bound on the encoded size of the writes
 	wipe     bool
-	modified bool // see Writes.TakeModified
+	modified bool // see Buffer.TakeModified
 
-	undone uint32 // times that pages were taken back: what somebody has kept of them is no more true
+	undone uint32
 
-	txs    int32       // transactions under way
-	mark   int32       // of undo, where the innermost of them began
-	undo   []undoWrite // of these
+	txs    int32       // transaction nesting depth
+	mark   int32       // length of undo when the innermost transaction began
+	undo   []undoWrite // undo log
 	sealed []sealedBatch
 }
 
 type dirtyValue struct {
-	value []byte // tag byte and bytes, or a page; nil = deleted
-	batch uint64 // that wrote it
-	base  []byte // of a page: what it was before that batch; nil = not there
-	saved int32  // number of its last entry in undo, 0 = none
+	value []byte // tagged value or page; nil if deleted
+	batch uint64 // batch that wrote the value
+	base  []byte // page content before that batch; nil if absent
+	saved int32  // 1-based index of the key's last undo entry; 0 if none
 }
 
 type sealedBatch struct {
@@ -52,13 +51,13 @@ type undoWrite struct {
 
 func newView() view { return view{batch: 1} }
 
-// Current returns the number of the batch that is gathered now.
+// Current returns the number of the open batch.
 func (v *view) Current() uint64 { return v.batch }
 
-// Committed returns the number of the last batch that the Store has.
+// Committed returns the number of the last committed batch.
 func (v *view) Committed() uint64 { return v.confirmed }
 
-// Get answers from the view. known is false when the Store must be asked.
+// Get returns the uncommitted value of key. If known is false, the caller must read the store.
 func (v *view) Get(key string) (value []byte, known bool) {
 	if d, ok := v.dirty[key]; ok {
 		return d.value, true
@@ -66,7 +65,7 @@ func (v *view) Get(key string) (value []byte, known bool) {
 	return nil, v.wiped > v.confirmed
 }
 
-// Growth returns what a write adds to the size of the current batch.
+// Growth returns the bytes that a write would add to the open batch.
 func (v *view) Growth(key string, value []byte) int {
 	n := writeBytes(key, value)
 	if d, ok := v.dirty[key]; ok && d.batch == v.batch {
@@ -85,7 +84,7 @@ func writeBytes(key string, value []byte) int {
 // Set writes a key; a nil value deletes it.
 func (v *view) Set(key string, value []byte) { v.set(key, value, nil) }
 
-// set is Set with what a page was before, which counts if the current batch has not written it yet.
+// set implements Set and SetPage. base is used only for the batch's first write of the key.
 func (v *view) set(key string, value, base []byte) {
 	v.modified = true
 	v.bytes += v.Growth(key, value)
@@ -94,7 +93,7 @@ func (v *view) set(key string, value, base []byte) {
 	if had && old.batch == v.batch {
 		now.base = old.base
 	}
-	if v.txs > 0 && old.saved <= v.mark { // else the transaction has saved what was there before it
+	if v.txs > 0 && old.saved <= v.mark { // first write in this transaction
 		v.undo = append(v.undo, undoWrite{key, old, had})
 		now.saved = int32(len(v.undo))
 	}
@@ -115,15 +114,15 @@ func (v *view) deleteAll() {
 	v.undone++
 }
 
-// begin starts a transaction and returns the mark of the one around it, for end.
+// begin starts a transaction. The result must be passed to end.
 func (v *view) begin() (around int32) {
 	around, v.mark = v.mark, int32(len(v.undo))
 	v.txs++
 	return around
 }
 
-// end ends the innermost transaction. The writes of one that is kept still belong to the
-// transactions around it.
+// end commits or rolls back the innermost transaction. An enclosing transaction can still roll back
+// the writes of a committed one.
 func (v *view) end(around int32, keep bool) {
 	if !keep {
 		for i := len(v.undo) - 1; i >= int(v.mark); i-- {
@@ -149,7 +148,7 @@ func (v *view) revert(u undoWrite) {
 		v.undone++
 	}
 	v.bytes -= writeBytes(u.key, v.dirty[u.key].value)
-	if !u.had || u.old.batch <= v.confirmed { // the Store has what was there before
+	if !u.had || u.old.batch <= v.confirmed { // the store has the previous value
 		delete(v.dirty, u.key)
 		return
 	}
@@ -159,7 +158,8 @@ func (v *view) revert(u undoWrite) {
 	}
 }
 
-// take seals the writes of the current batch into b, in ascending order of keys and of pages.
+// seal copies the open batch's writes to b, sorted by key and page number, and opens the next
+// batch.
 func (v *view) take(b *record.Batch) {
 	slices.Sort(v.keys)
 	v.keys = slices.Compact(v.keys)
@@ -169,7 +169,7 @@ func (v *view) take(b *record.Batch) {
 		case !ok || d.batch != v.batch:
 		case isPage(key):
 			b.Pages = append(b.Pages, record.ChangePage(pageNumber(key), d.base, d.value))
-			d.base = nil // from now on the next batch's base is the value
+			d.base = nil // later patches are based on d.value
 			v.dirty[key] = d
 		default:
 			b.Writes = append(b.Writes, record.Write{Key: key, Value: d.value, Delete: d.value == nil})
@@ -183,7 +183,7 @@ func (v *view) take(b *record.Batch) {
 	v.wipe = false
 }
 
-// commit forgets the writes of batches up to number: the Store has them now.
+// commit drops the writes of batches up to number, which are now in the store.
 func (v *view) commit(number uint64) {
 	for len(v.sealed) > 0 && v.sealed[0].number <= number {
 		b := v.sealed[0]
@@ -203,8 +203,8 @@ func (v *view) commit(number uint64) {
 	}
 }
 
-// WritesIn returns a copy of the view's writes in a range, ascending by key, and
-// whether the Store is hidden behind them.
+// WritesIn returns the uncommitted writes in r, sorted by key. hidden reports that an uncommitted
+// DeleteAll hides all stored keys.
 func (v *view) WritesIn(r store.Range) (writes []record.Write, hidden bool) {
 	for key, d := range v.dirty {
 		if key >= r.From && (!r.HasTo || key < r.To) && !isPage(key) {

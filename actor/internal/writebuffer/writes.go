@@ -1,6 +1,3 @@
-// Package writebuffer has what an object has written and the state database may not have yet:
-// the batch that is gathered now, and what is to be known of those under way. The object sees it
-// over what is stored.
 package writebuffer
 
 import (
@@ -14,61 +11,61 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/store"
 )
 
-// Buffer is what an object has written and the Store may not have yet. It is changed only by the
-// event that holds the object's gate, and guarded by the mutex of its activation.
+// Buffer holds an object's uncommitted writes. It is guarded by the activation's mutex, and only
+// the event that holds the input gate adds to it.
 type Buffer struct {
-	view // of the keys
+	view
 
-	changes  changes // what the current batch does besides writing keys
+	changes  changes
 	stored   storedObject
 	Alarm    Alarm
-	reply    *actor.AutoReply // automatic
+	reply    *actor.AutoReply
 	Requests IdempotentRequests
 	Frames   RetainedFrames
 }
 
-// changes is what the current batch does besides writing keys.
+// metadataChanges holds the parts of the open batch other than keys, pages and frames.
 type changes struct {
 	alarm    record.AlarmChange
 	sockets  []record.SocketChange
-	bytes    int // that sockets take at most when they are encoded
+	bytes    int // upper bound on the encoded size of sockets
 	auto     *record.AutoReplyChange
-	migrated bool                       // the storage has come to the version of the class
-	key      *record.IdempotencyChange  // of the event's request key; nil = none, or it is recorded already
-	spent    []record.IdempotencyChange // records that go for it
+	migrated bool                       // the data was migrated to the current class version
+	key      *record.IdempotencyChange  // nil if there is none or it is already sealed
+	spent    []record.IdempotencyChange // records deleted to make room for key
 }
 
-// batchOverhead is at least what a batch takes besides keys, values and socket
-// changes: object, class, name, alarm and automatic reply.
+// batchOverhead is an upper bound on a batch's object ID, class, name, alarm and auto-reply.
 const batchOverhead = 16 << 10
 
-// New returns the writes of an object of which nothing is loaded. What its frames take counts in the ledger.
+// New returns an empty Buffer that charges retained frames to budget.
 func New(l *membudget.Budget) Buffer {
 	return Buffer{view: newView(), Frames: RetainedFrames{ledger: l}}
 }
 
-// Load takes over what the Store has of the object; empty says that it holds nothing besides.
+// Load initializes the buffer from stored state. empty means that the object has a record but no
+// data.
 func (w *Buffer) Load(object store.ObjectRecord, empty bool, kept []*outbox.Part, acknowledged []record.GatewayAck) {
 	w.stored = storedObject{there: true, name: object.Name, version: object.Version, emptied: empty, bank: object.Bank}
 	w.reply = object.Auto
 	w.Frames.load(object.Frame, kept, acknowledged)
 }
 
-// Size returns how many bytes the current batch takes at most when it is encoded.
+// Size returns an upper bound on the encoded size of the open batch.
 func (w *Buffer) Size() int { return batchOverhead + w.bytes + w.changes.bytes + w.Frames.bytes }
 
-// Unsealed reports whether the current batch has anything in it.
+// Unsealed reports whether the open batch is non-empty.
 func (w *Buffer) Unsealed() bool { return w.changes.key != nil || w.ChangesObject() }
 
-// ChangesObject reports whether the current batch changes the object itself.
+// ChangesObject reports whether the open batch contains more than idempotency records.
 func (w *Buffer) ChangesObject() bool {
 	c := &w.changes
 	return w.bytes > 0 || w.wipe || c.alarm.Op != record.AlarmKeep || len(c.sockets) > 0 || c.auto != nil || c.migrated ||
 		len(w.Frames.current) > 0
 }
 
-// Dependency returns the batch on which an output depends that is made now: the current one if
-// that has anything in it, and then own is true, otherwise the one before.
+// Dependency returns the batch that a new output must wait for: the open batch (own is true) or, if
+// that is empty, the last sealed one.
 func (w *Buffer) Dependency() (batch uint64, own bool) {
 	if w.Unsealed() {
 		return w.batch, true
@@ -76,17 +73,17 @@ func (w *Buffer) Dependency() (batch uint64, own bool) {
 	return w.batch - 1, false
 }
 
-// AutoReply returns the object's automatic reply, or nil.
+// AutoReply returns the object's auto-reply, or nil.
 func (w *Buffer) AutoReply() *actor.AutoReply { return w.reply }
 
-// ChangeSocket adds a change of a socket to the current batch.
+// ChangeSocket adds a socket change to the open batch.
 func (w *Buffer) ChangeSocket(change record.SocketChange) {
 	w.modified = true
 	w.changes.sockets = append(w.changes.sockets, change)
 	w.changes.bytes += record.SocketChangeBytes(&change)
 }
 
-// CloseSocket makes the current batch end a socket.
+// CloseSocket records in the open batch that a socket has closed.
 func (w *Buffer) CloseSocket(socket actor.SocketID) {
 	w.stored.emptied = true
 	w.ChangeSocket(record.SocketChange{Op: record.SocketClosed, Socket: socket})
@@ -102,7 +99,7 @@ func (w *Buffer) ChangeAlarm(change record.AlarmChange) {
 	}
 }
 
-// SetAutoReply sets the object's automatic reply; nil removes it.
+// SetAutoReply sets the object's auto-reply; nil removes it.
 func (w *Buffer) SetAutoReply(reply *actor.AutoReply) {
 	w.modified = true
 	w.reply = reply
@@ -112,7 +109,7 @@ func (w *Buffer) SetAutoReply(reply *actor.AutoReply) {
 	}
 }
 
-// Remove deletes keys that are there.
+// Remove deletes existing keys.
 func (w *Buffer) Remove(keys []string) {
 	for _, key := range keys {
 		w.Set(key, nil)
@@ -120,14 +117,14 @@ func (w *Buffer) Remove(keys []string) {
 	}
 }
 
-// RemoveAll deletes all keys and the alarm.
+// RemoveAll deletes all keys, all pages and the alarm.
 func (w *Buffer) RemoveAll() {
 	w.deleteAll()
 	w.ChangeAlarm(record.AlarmChange{Op: record.AlarmDelete})
 	w.changes.alarm = record.AlarmChange{} // the wipe deletes it
 }
 
-// Savepoint is to what a transaction can be rolled back.
+// Savepoint is the state that a rollback restores.
 type Savepoint struct {
 	keys    int32
 	alarm   Alarm
@@ -135,14 +132,14 @@ type Savepoint struct {
 	touched bool
 }
 
-// BeginTransaction begins a transaction of keys and the alarm.
+// BeginTransaction starts a transaction that covers keys, pages and the alarm.
 func (w *Buffer) BeginTransaction() Savepoint {
 	return Savepoint{
 		keys: w.begin(), alarm: w.Alarm, change: w.changes.alarm, touched: w.Alarm.run != nil && w.Alarm.run.Touched,
 	}
 }
 
-// EndTransaction keeps what a transaction wrote, or undoes it.
+// EndTransaction commits the transaction if keep is set, and rolls it back otherwise.
 func (w *Buffer) EndTransaction(s Savepoint, keep bool) {
 	w.end(s.keys, keep)
 	if keep {
@@ -155,35 +152,35 @@ func (w *Buffer) EndTransaction(s Savepoint, keep bool) {
 	}
 }
 
-// StartRequest makes the current batch say that a call with a request key has started.
+// StartRequest records in the open batch that the request with key has started.
 func (w *Buffer) StartRequest(key *idempotency.Key) {
 	call := w.Requests.start(key)
 	w.changes.spent = key.Evicted
 	w.changes.key = call.change(record.IdempotencyStarted)
 }
 
-// CompleteRequest puts the answer of a call with a request key into the current batch.
+// CompleteRequest stores a request's encoded response in the open batch.
 func (w *Buffer) CompleteRequest(key string, answer []byte) {
 	call := w.Requests.Find(key)
 	call.Response, call.State = answer, RequestCompleted
 	w.changes.key = call.change(record.IdempotencyCompleted)
 }
 
-// AbortRequest ends a call without a response. Its record continues to say that it has started.
+// AbortRequest ends a request without a response. Its record stays in the started state.
 func (w *Buffer) AbortRequest(key string) {
 	call := w.Requests.Find(key)
 	call.State = RequestAborted
 	w.changes.key = call.change(record.IdempotencyStarted)
 }
 
-// ReleaseRequest ends a call that had no effect, and deletes its record.
+// ReleaseRequest ends a request that had no effect, and deletes its record.
 func (w *Buffer) ReleaseRequest(key string) {
 	call := w.Requests.Find(key)
 	call.State = RequestReleased
 	w.changes.key = &record.IdempotencyChange{Op: record.IdempotencyExpired, Key: key, Expires: call.expires}
 }
 
-// RetainFrame adds a frame to the current batch.
+// RetainFrame adds a frame to the open batch.
 func (w *Buffer) RetainFrame(gateway uint64, frame *record.Frame) {
 	w.modified = true
 	w.Frames.Retain(gateway, frame)
@@ -196,24 +193,23 @@ func (w *Buffer) TakeModified() bool {
 	return modified
 }
 
-// EndsEmpty reports whether the current batch deletes all keys and pages, and writes none after that.
+// EndsEmpty reports whether the open batch deletes all keys and pages and writes none afterwards.
 func (w *Buffer) EndsEmpty() bool { return w.wipe && w.bytes == 0 }
 
-// NeedsMigration returns the version of the class that has written the object, and whether that
-// is older than the one given and something of it is left.
+// NeedsMigration returns the stored class version and whether there is data older than version.
 func (w *Buffer) NeedsMigration(version int) (from int, needs bool) {
 	return w.stored.version, w.stored.migrates(version)
 }
 
-// Migrated notes that the storage has come to the version of the class.
+// Migrated records that the data now matches the current class version.
 func (w *Buffer) Migrated() { w.changes.migrated = true }
 
-// HasRecord reports whether the Store has a record of the object, or will by a batch under way.
+// HasRecord reports whether the object has a record in the store or in a sealed batch.
 func (w *Buffer) HasRecord() bool { return w.stored.there }
 
-// Seal closes the current batch of the object and begins the next one. version is that of its
-// class. Frames.Post comes before. Records of request keys expire after keyTTL; marks says that the
-// batch may name single gateways.
+// Seal returns the open batch and starts a new one. Call Frames.Post first. version is the class
+// version, keyTTL is the retention time of idempotency records, and withAcks allows the batch to
+// include gateway positions.
 func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration, marks bool) *record.Batch {
 	c := &w.changes
 	b := &record.Batch{Object: object.ID, Alarm: c.alarm, Sockets: c.sockets, Auto: c.auto}
@@ -225,7 +221,7 @@ func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration, m
 		b.Idempotency = append(c.spent, *c.key)
 		w.Requests.seal(c.key, w.batch)
 	}
-	if w.ChangesObject() { // what is kept under a request key alone needs no record of the object
+	if w.ChangesObject() { // idempotency records alone do not create an object record
 		w.stored.complete(b, object.Class, object.Name, version)
 	}
 	w.take(b)
@@ -233,23 +229,22 @@ func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration, m
 	return b
 }
 
-// Reset forgets what the current batch has besides keys. What is left of a batch whose writes
-// were all rolled back is no reason to seal it.
+// Reset discards everything in the open batch except key and page writes, so that a batch whose
+// writes were all rolled back need not be sealed.
 func (w *Buffer) Reset() {
 	w.changes, w.modified = changes{}, false
 	w.Frames.current = nil
 	w.Frames.bytes = 0
 }
 
-// Confirm forgets what the Store has now: the batches up to that number.
+// Confirm drops the contents of batches up to number, which have committed.
 func (w *Buffer) Confirm(number uint64) {
 	w.commit(number)
 	w.Requests.commit(number)
 }
 
-// FinalBatch returns the batch that an object leaves behind which goes out of memory; nil: there is
-// none. The record of an object that may hold nothing any more is forgotten, if the Store finds that it is
-// empty; otherwise the batch removes the frames that need not be kept.
+// FinalBatch returns the cleanup batch to commit on deactivation, or nil. If the object may be
+// empty, the batch asks the store to delete its record. Otherwise it deletes acknowledged frames.
 func (w *Buffer) FinalBatch(hasSockets, marks bool) *record.Batch {
 	if w.stored.there && w.stored.emptied && w.reply == nil && !hasSockets {
 		return &record.Batch{DeleteIfEmpty: true}
