@@ -32,7 +32,7 @@ func (n *Node) StartRequest(target record.Target, r *http.Request) *Call {
 	n.calls.Go(func() {
 		defer close(c.done)
 		defer func() {
-			if p := recover(); p == http.ErrAbortHandler { //nolint:errorlint // the very value is the protocol of net/http
+			if p := recover(); p == http.ErrAbortHandler { //nolint:errorlint // net/http compares by identity
 				c.err = errAborted
 			} else if p != nil {
 				panic(p)

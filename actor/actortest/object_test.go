@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-// timer is a class that counts how often it rang.
+// timer is a class that counts its alarms.
 type timer struct{ state actor.State }
 
 func newTimer(_ context.Context, state actor.State) (*timer, error) { return &timer{state}, nil }
@@ -62,13 +62,13 @@ func TestAnObjectAlone(t *testing.T) {
 	})
 }
 
-// echo is a class that tells all sockets what one of them says.
+// echo is a class that broadcasts every message.
 type echo struct{ state actor.State }
 
 func newEcho(_ context.Context, state actor.State) (http.Handler, error) { return &echo{state}, nil }
 
 func (e *echo) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("Upgrade") != "websocket" { // as a class tells sockets from other requests
+	if r.Header.Get("Upgrade") != "websocket" {
 		http.NotFound(w, r)
 		return
 	}
@@ -94,7 +94,7 @@ func TestSeveralSocketsOfAnObjectAlone(t *testing.T) {
 			synctest.Wait()
 			for i, s := range sockets {
 				if got, want := s.Received(), []string{life, life, life}; !slices.Equal(got, want) {
-					t.Errorf("socket %d of the %s life received %q, want %q", i, life, got, want)
+					t.Errorf("socket %d of the %s activation received %q, want %q", i, life, got, want)
 				}
 			}
 			o.Evict()

@@ -18,7 +18,7 @@ func mustTake(t *testing.T, turns *Sequencer, p Position, ownership uint64) *Per
 	t.Helper()
 	tn, err := turns.Acquire(t.Context(), p, ownership)
 	if err != nil {
-		t.Fatalf("take(%+v) = %v", p, err)
+		t.Fatalf("Acquire(%+v) = %v", p, err)
 	}
 	return tn
 }
@@ -34,7 +34,7 @@ func TestTurns(t *testing.T) {
 			close(done)
 		}()
 		synctest.Wait()
-		five := mustTake(t, turns, place(5, 5), 1) // the base makes it the first, though 1 to 4 never came here
+		five := mustTake(t, turns, place(5, 5), 1) // Base 5 means that calls 1 to 4 are not expected
 		synctest.Wait()
 		got = append(got, 5)
 		five.Release(true)
@@ -43,7 +43,7 @@ func TestTurns(t *testing.T) {
 			t.Errorf("admitted %v, want 5 before 6", got)
 		}
 		if _, err := turns.Acquire(t.Context(), place(5, 5), 1); !errors.Is(err, errPassed) {
-			t.Errorf("take(5) after 6 = %v, want %v", err, errPassed)
+			t.Errorf("Acquire(5) after 6 = %v, want %v", err, errPassed)
 		}
 	})
 }
@@ -53,28 +53,27 @@ func TestTurnsOfALostCall(t *testing.T) {
 		turns := New(1)
 		began := time.Now()
 		if _, err := turns.Acquire(t.Context(), place(2, 1), 1); !errors.Is(err, actor.ErrNotOwner) || time.Since(began) != turnWait {
-			t.Errorf("take(2) without 1 = %v after %v, want ErrNotOwner after %v", err, time.Since(began), turnWait)
+			t.Errorf("Acquire(2) without 1 = %v after %v, want ErrNotOwner after %v", err, time.Since(began), turnWait)
 		}
-		mustTake(t, turns, place(2, 2), 1).Release(true) // the caller has given up 1
+		mustTake(t, turns, place(2, 2), 1).Release(true) // the caller abandoned call 1
 		if _, err := turns.Acquire(t.Context(), place(1, 1), 1); !errors.Is(err, actor.ErrRejected) {
-			t.Errorf("take(1) after 2 = %v, want ErrRefused", err)
+			t.Errorf("Acquire(1) after 2 = %v, want ErrRejected", err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if _, err := turns.Acquire(ctx, place(4, 3), 1); !errors.Is(err, actor.ErrCallerLeft) {
-			t.Errorf("take of a caller that left = %v, want ErrCallerLeft", err)
+			t.Errorf("Acquire of a caller that left = %v, want ErrCallerLeft", err)
 		}
 	})
 }
 
-// A base that grows past the call that is being admitted does not let the next
-// one overtake it.
+// A call must not overtake the permit holder, even if its Base is higher.
 func TestTurnsWaitForWhoIsBeingAdmitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := New(1)
 		slow := mustTake(t, turns, place(1, 1), 1)
 		if _, err := turns.Acquire(t.Context(), place(2, 2), 1); !errors.Is(err, errTurn) {
-			t.Errorf("take(2) while 1 is being admitted = %v, want %v", err, errTurn)
+			t.Errorf("Acquire(2) while 1 is being admitted = %v, want %v", err, errTurn)
 		}
 		slow.Release(true)
 		mustTake(t, turns, place(2, 2), 1).Release(true)
@@ -85,19 +84,19 @@ func TestTurnsOfAnotherOwnership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := New(1)
 		old := mustTake(t, turns, place(1, 1), 3)
-		old.Release(false) // refused: it will come again
+		old.Release(false) // rejected, and will be retried
 		mustTake(t, turns, place(1, 1), 3).Release(true)
 		mustTake(t, turns, place(2, 1), 3)
 		if _, err := turns.Acquire(t.Context(), place(2, 1), 4); !errors.Is(err, errTurn) {
-			t.Errorf("take(2) of a new ownership = %v, want %v: 1 may come again", err, errTurn)
+			t.Errorf("Acquire(2) in a new epoch = %v, want %v because 1 may be retried", err, errTurn)
 		}
 		fresh := mustTake(t, turns, place(1, 1), 4)
 		if _, err := turns.Acquire(t.Context(), place(3, 1), 3); !errors.Is(err, actor.ErrNotOwner) {
-			t.Errorf("take of an ownership that is over = %v, want ErrNotOwner", err)
+			t.Errorf("Acquire in an old epoch = %v, want ErrNotOwner", err)
 		}
-		old.Release(true) // of an ownership that is over: nothing
+		old.Release(true) // no effect in an old epoch
 		if _, err := turns.Acquire(t.Context(), place(2, 1), 4); !errors.Is(err, errTurn) {
-			t.Errorf("take(2) while 1 is being admitted = %v, want %v", err, errTurn)
+			t.Errorf("Acquire(2) while 1 is being admitted = %v, want %v", err, errTurn)
 		}
 		fresh.Release(true)
 		mustTake(t, turns, place(2, 1), 4).Release(true)
@@ -114,8 +113,8 @@ func TestTurnsAreBounded(t *testing.T) {
 		used++
 	}
 	if n := len(turns.byStub); n != maxTurns || used != n {
-		t.Errorf("%d stubs are remembered, and %d in the order of use, want %d", n, used, maxTurns)
+		t.Errorf("%d stubs in the map and %d in the LRU list, want %d", n, used, maxTurns)
 	}
-	// A stub that was forgotten goes on with its base.
+	// An evicted stub restarts from its Base.
 	mustTake(t, turns, Position{Start: 1, Stub: 0, Number: 2, Base: 2}, 1).Release(true)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// work computes for so many slices, or until ctx ends, and returns how many slices that took.
+// work runs a job for the given number of time slices and returns the elapsed time in slices.
 func work(ctx context.Context, p *Pool, slices int) int {
 	began, job := time.Now(), p.Begin()
 	defer job.End()
@@ -51,7 +51,7 @@ func TestLargeJobsShareAPartOfTheLedger(t *testing.T) {
 	p := NewPool(1, l)
 	first, second := p.Begin(), p.Begin()
 	if err := first.Grow(share + 1); err != nil || l.Total() != share+1 {
-		t.Errorf("Grow of the only job = %v with %d bytes in the ledger, want %d", err, l.Total(), share+1)
+		t.Errorf("Grow of the only job = %v with %d bytes in the budget, want %d", err, l.Total(), share+1)
 	}
 	if err := second.Grow(smallBytes); err != nil {
 		t.Errorf("Grow of a small job = %v", err)
@@ -62,11 +62,11 @@ func TestLargeJobsShareAPartOfTheLedger(t *testing.T) {
 	first.End()
 	second.End()
 	if l.Total() != 0 {
-		t.Errorf("the ledger has %d bytes after all jobs have ended", l.Total())
+		t.Errorf("the budget has %d bytes after all jobs have ended", l.Total())
 	}
 }
 
-// A job that does not come back from one step keeps no other from running.
+// A job stuck in an uninterruptible step must not block other jobs.
 func TestOverdueJobLosesItsProcessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pool := NewPool(1, nil)

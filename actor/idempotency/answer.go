@@ -31,10 +31,7 @@ func (a *Response) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(a.Header)))
 	for _, name := range slices.Sorted(maps.Keys(a.Header)) {
 		dst = record.AppendText(dst, name)
-		dst = binary.AppendUvarint(dst, uint64(len(a.Header[name])))
-		for _, value := range a.Header[name] {
-			dst = record.AppendText(dst, value)
-		}
+		dst = record.AppendTexts(dst, a.Header[name])
 	}
 	return append(dst, a.Body...)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// The bytes are in databases on disk: version 1 stays as it is for ever.
+// Existing state stores contain this encoding, so it must never change.
 func TestAnswerFormatNeverChanges(t *testing.T) {
 	answer := Response{Status: 201, Header: http.Header{"B": {"2", ""}, "A": nil}, Body: []byte("body")}
 	const head, body = "\x01\xc9\x01\x02\x01A\x00\x01B\x02\x012\x00", "body"
@@ -19,15 +19,15 @@ func TestAnswerFormatNeverChanges(t *testing.T) {
 	}
 	again, err := DecodeResponse([]byte(head + body))
 	if err != nil || !reflect.DeepEqual(*again, answer) {
-		t.Errorf("the answer comes back as %+v, %v, want %+v", again, err, answer)
+		t.Errorf("the response round-trips as %+v, %v, want %+v", again, err, answer)
 	}
 	bad := []string{"\x00" + head[1:], "\x02" + head[1:]}
-	for n := range head { // the body has no length: it is the rest
+	for n := range head { // the body has no length prefix
 		bad = append(bad, head[:n])
 	}
 	for _, data := range bad {
 		if got, err := DecodeResponse([]byte(data)); !errors.Is(err, record.ErrCorrupt) {
-			t.Errorf("%q is read as %+v, %v, want ErrCorruptState", data, got, err)
+			t.Errorf("%q is read as %+v, %v, want ErrCorrupt", data, got, err)
 		}
 	}
 }
@@ -38,7 +38,7 @@ func FuzzDecodeAnswer(f *testing.F) {
 		answer, err := DecodeResponse(data)
 		if err != nil {
 			if !errors.Is(err, record.ErrCorrupt) {
-				t.Errorf("decodeKeyedAnswer: %v, want ErrCorruptState", err)
+				t.Errorf("DecodeResponse: %v, want ErrCorrupt", err)
 			}
 			return
 		}

@@ -12,7 +12,7 @@ func FuzzParseRequestKey(f *testing.F) {
 			return
 		}
 		if text == "" || len(text) > maxKey {
-			t.Errorf("parseRequestKey(%q) has %d bytes", value, len(text))
+			t.Errorf("parse(%q) has %d bytes", value, len(text))
 		}
 		quoted := []byte{'"'}
 		for _, c := range []byte(text) {
@@ -22,7 +22,7 @@ func FuzzParseRequestKey(f *testing.F) {
 			quoted = append(quoted, c)
 		}
 		if again, ok := parse(string(append(quoted, '"'))); !ok || again != text {
-			t.Errorf("parseRequestKey(%q) = %q, its quoted form gives %q, %v", value, text, again, ok)
+			t.Errorf("parse(%q) = %q, its quoted form gives %q, %v", value, text, again, ok)
 		}
 	})
 }

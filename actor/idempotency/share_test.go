@@ -17,13 +17,13 @@ func TestClientsShareTheRoom(t *testing.T) {
 		{"the first key", keys(0), keys(0), 0},
 		{"a client alone, below half", keys(50*requestShares - 1), keys(50*requestShares - 1), 0},
 		{"a client alone, at half", keys(50 * requestShares), keys(50 * requestShares), 1},
-		{"a client beyond its share by more than may go at once", keys(90 * requestShares), keys(90 * requestShares), spentAtOnce},
+		{"excess above maxEvictions", keys(90 * requestShares), keys(90 * requestShares), spentAtOnce},
 		{"another one, when little is free", keys(99 * requestShares), keys(99), 0},
 		{"any client, when nothing is free", keys(100 * requestShares), keys(0), 1},
 		{"any client, when no byte is free", record.IdempotencyTotals{Bytes: 1 << 20}, keys(0), spentAtOnce},
 	} {
 		if got := limits.Excess(test.all, test.own); got != test.want {
-			t.Errorf("%s: %d records have to go, want %d", test.what, got, test.want)
+			t.Errorf("%s: Excess = %d, want %d", test.what, got, test.want)
 		}
 	}
 }

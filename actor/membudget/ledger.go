@@ -6,10 +6,7 @@ import (
 )
 
 // pressurePercent is the usage above which backpressure applies.
-const (
-	tightPercent = 80
-	percent      = 100
-)
+const tightPercent = 80
 
 // DefaultLimit is the limit, in bytes, for components that are not given a Budget.
 const DefaultLimit = 1 << 30
@@ -129,7 +126,7 @@ func (l *Budget) Add(k Kind, n int64) {
 	}
 }
 
-func (l *Budget) tight(total int64) bool { return total > l.limit*tightPercent/percent }
+func (l *Budget) tight(total int64) bool { return total > l.limit*tightPercent/100 }
 
 // whenRelieved returns a channel that is closed when the pressure ends.
 func (l *Budget) whenEased() <-chan struct{} {

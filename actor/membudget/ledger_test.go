@@ -16,7 +16,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func address(n byte) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, n}) }
 
-// hold opens an account with bytes and counts its end.
+// hold opens an account of the given size and counts its evictions.
 func hold(l *Budget, from netip.Addr, bytes int64, ends *atomic.Int32) *Account {
 	var a *Account
 	a = l.Open(Messages, from, func() { ends.Add(1); a.Close() })
@@ -28,24 +28,24 @@ func TestTheDearestOfTheGreediestAddressGoesFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(10 << 20)
 		var honest, attacker, later atomic.Int32
-		hold(l, address(1), 4<<20, &honest) // the largest holder of all
+		hold(l, address(1), 4<<20, &honest) // the largest single account
 		for range 6 {
 			hold(l, address(2), 1<<20, &attacker)
 		}
 		synctest.Wait()
 		if honest.Load()+attacker.Load() != 0 {
-			t.Fatalf("at the limit %d and %d holders were ended, want none", honest.Load(), attacker.Load())
+			t.Fatalf("at the limit, %d and %d accounts were evicted, want none", honest.Load(), attacker.Load())
 		}
 		hold(l, address(3), 1<<20, &later)
 		synctest.Wait()
 		if honest.Load() != 0 || later.Load() != 0 || attacker.Load() != 2 {
-			t.Errorf("ended: %d large honest, %d new, %d of the greedy address; want 0, 0, 2", honest.Load(), later.Load(), attacker.Load())
+			t.Errorf("evicted %d of the large account, %d new, %d of the largest client; want 0, 0, 2", honest.Load(), later.Load(), attacker.Load())
 		}
 		if got, want := l.Total(), int64(9<<20); got != want {
-			t.Errorf("Total() = %d after the relief, want %d", got, want)
+			t.Errorf("Total() = %d after eviction, want %d", got, want)
 		}
 		if l.dying.Load() != 0 {
-			t.Errorf("%d bytes are counted as dying after all have gone", l.dying.Load())
+			t.Errorf("evicting = %d after all accounts closed, want 0", l.dying.Load())
 		}
 	})
 }
@@ -54,18 +54,18 @@ func TestWhoIsEndedIsNotCountedTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(10 << 20)
 		var ends, other atomic.Int32
-		slow := l.Open(Messages, address(1), func() { ends.Add(1) }) // gives back later
+		slow := l.Open(Messages, address(1), func() { ends.Add(1) }) // releases its memory later
 		slow.Add(9 << 20)
 		hold(l, address(2), 2<<20, &other)
 		synctest.Wait()
 		hold(l, address(2), 2<<20, &other)
 		synctest.Wait()
 		if ends.Load() != 1 || other.Load() != 0 {
-			t.Errorf("ended %d greedy and %d others, want 1 and 0", ends.Load(), other.Load())
+			t.Errorf("evicted %d of the largest client and %d others, want 1 and 0", ends.Load(), other.Load())
 		}
 		slow.Close()
 		if got, want := l.Total(), int64(4<<20); got != want || l.dying.Load() != 0 {
-			t.Errorf("Total() = %d with %d dying, want %d and 0", got, l.dying.Load(), want)
+			t.Errorf("Total() = %d with %d evicting, want %d and 0", got, l.dying.Load(), want)
 		}
 	})
 }
@@ -82,7 +82,7 @@ func TestSmallHoldersNeverWaitAndNeverGo(t *testing.T) {
 		small.Wait(t.Context())
 		synctest.Wait()
 		if waited := time.Since(began); ends.Load() != 0 || waited != 0 {
-			t.Errorf("%d small holders ended, a wait of %v; want none", ends.Load(), waited)
+			t.Errorf("evicted %d small accounts and waited %v, want neither", ends.Load(), waited)
 		}
 	})
 }
@@ -90,7 +90,7 @@ func TestSmallHoldersNeverWaitAndNeverGo(t *testing.T) {
 func TestLargeHoldersWaitWhileTheNodeIsTight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(10 << 20)
-		large := l.Open(Bodies, address(1), func() { t.Error("ended below the limit") })
+		large := l.Open(Bodies, address(1), func() { t.Error("evicted below the limit") })
 		large.Add(1 << 20)
 		wait := func() time.Duration {
 			began := time.Now()
@@ -120,7 +120,6 @@ func TestLargeHoldersWaitWhileTheNodeIsTight(t *testing.T) {
 	})
 }
 
-// A holder that is ended while it waits gives its memory back at once.
 func TestWaitEndsWithItsHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(10 << 20)
@@ -142,8 +141,7 @@ func TestWaitEndsWithItsHolder(t *testing.T) {
 	})
 }
 
-// The end of one who shares a thing with others frees nothing, and must not count
-// as if it did.
+// Evicting one of several accounts that share memory frees nothing.
 func TestSharedBytesDoNotCountAsDying(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(10 << 20)
@@ -156,7 +154,7 @@ func TestSharedBytesDoNotCountAsDying(t *testing.T) {
 		own.AddOther(Frames, 3<<20)
 		synctest.Wait()
 		if ends.Load() == 0 || l.dying.Load() != 0 {
-			t.Errorf("%d ended, %d bytes dying; want some and 0", ends.Load(), l.dying.Load())
+			t.Errorf("evictions = %d, evicting = %d; want some and 0", ends.Load(), l.dying.Load())
 		}
 		own.AddOther(Frames, -3<<20)
 		if l.Held(Frames) != 8<<20 || own.Held() != 0 {
@@ -205,7 +203,7 @@ func TestNothingIsLostOrLeftWhenAllComeAtOnce(t *testing.T) {
 	running.Wait()
 	l.Close()
 	if l.Total() != 0 || l.dying.Load() != 0 || len(l.listed) != 0 {
-		t.Errorf("total %d, dying %d, %d listed at the end, want 0", l.Total(), l.dying.Load(), len(l.listed))
+		t.Errorf("total %d, evicting %d, %d listed at the end, want 0", l.Total(), l.dying.Load(), len(l.listed))
 	}
 	for _, k := range Kinds() {
 		if l.Held(k) != 0 {

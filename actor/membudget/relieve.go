@@ -18,7 +18,7 @@ func (l *Budget) relieve() {
 	if remaining <= l.limit {
 		return // another goroutine has made room
 	}
-	for _, a := range l.chooseLocked(remaining - l.limit*reliefPercent/percent) {
+	for _, a := range l.chooseLocked(remaining - l.limit*reliefPercent/100) {
 		delete(l.listed, a)
 		a.mu.Lock()
 		a.endLocked()

@@ -146,7 +146,7 @@ func (b *Batch) appendSection(dst []byte, s section) []byte {
 			bounded(reply.Request)
 			bounded(reply.Reply)
 		}
-		return appendAutoReply(dst, b.Auto.Reply)
+		return AppendAutoReply(dst, b.Auto.Reply)
 	case sectionFrame:
 		return binary.AppendUvarint(dst, b.Frame)
 	case sectionPart:
@@ -249,7 +249,7 @@ func (b *Batch) decodeSection(r *Reader, s section) {
 	case sectionSockets:
 		b.decodeSockets(r)
 	case sectionAuto:
-		b.Auto = &AutoReplyChange{Reply: readAutoReply(r)}
+		b.Auto = &AutoReplyChange{Reply: ReadAutoReply(r)}
 	case sectionFrame:
 		b.Frame = r.Uvarint()
 	case sectionPart:

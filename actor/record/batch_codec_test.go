@@ -79,7 +79,7 @@ func TestBatchRoundTrip(t *testing.T) {
 	}
 }
 
-// The bytes are in logs on disk: version 2 stays as it is for ever.
+// Existing Raft logs contain this encoding, so it must never change.
 func TestBatchFormatNeverChanges(t *testing.T) {
 	socket, fingerprint := "00000000000000070000000000000009", "01"+strings.Repeat("00", 30)+"02"
 	want := "02" + "0100000000000000000000000000000000000000000000000000000000000002" + "0d" +
@@ -116,7 +116,7 @@ func TestBatchFormatNeverChanges(t *testing.T) {
 	}
 }
 
-// sectionsOf makes a batch of version 2 from numbers and contents of sections.
+// sectionsOf builds a version 2 batch from section numbers and contents.
 func sectionsOf(sections ...string) string {
 	data := "\x02" + strings.Repeat("\x00", 32) + string(rune(len(sections)/2))
 	for i := 0; i < len(sections); i += 2 {
@@ -129,41 +129,41 @@ func TestDecodeBatchRefuses(t *testing.T) {
 	object := strings.Repeat("\x00", 32)
 	one := "\x02" + object + "\x01"
 	for what, data := range map[string]string{
-		"empty":                     "",
-		"version only":              "\x02",
-		"version 0":                 "\x00" + object,
-		"version 3":                 "\x03" + object,
-		"an unknown section":        sectionsOf("\x20", "x"),
-		"section 0":                 sectionsOf("\x00", ""),
-		"a section twice":           sectionsOf("\x04", "", "\x04", ""),
-		"sections out of order":     sectionsOf("\x1a", "", "\x04", ""),
-		"a skipped one, likewise":   sectionsOf("\x05", "", "\x03", ""),
-		"a section that is longer":  one + "\x06\x00\x00\x00\x05\x01\x01a\x00",
-		"a section with a rest":     sectionsOf("\x06", "\x01\x01a\x00\x00"),
-		"a section without a word":  sectionsOf("\x06", "\x00"),
-		"a wipe that says more":     sectionsOf("\x04", "\x00"),
-		"a record of nobody":        sectionsOf("\x02", "\x00\x00"),
-		"frame 0":                   sectionsOf("\x0e", "\x00"),
-		"long form of a number":     sectionsOf("\x0e", "\x80\x00"),
-		"more sections than said":   sectionsOf("\x04", "") + "\x1a\x00\x00\x00\x00",
-		"fewer sections than said":  one,
-		"an endless section":        one + "\x06\xff\xff\xff\xff\x01\x01a\x00",
-		"an empty outbox part":      sectionsOf("\x10", "\x01"),
-		"an outbox part twice":      sectionsOf("\x12", "\x02\x01\x00"),
-		"gateways out of order":     sectionsOf("\x14", "\x02"+object[:7]+"\x02\x01"+object[:7]+"\x01\x01"),
-		"more gateways than bytes":  sectionsOf("\x14", "\x7f"+object[:9]),
-		"an unknown key op":         sectionsOf("\x16", "\x01\x04\x01k\x00"),
-		"a start without its print": sectionsOf("\x16", "\x01\x01\x01k\x00"+object),
-		"an unknown alarm op":       sectionsOf("\x08", "\x03\x00\x00"),
-		"alarm op keep":             sectionsOf("\x08", "\x00\x00"),
-		"an unknown socket op":      sectionsOf("\x0a", "\x01\x06"+object[:16]),
-		"poison cut short":          sectionsOf("\x18", "\x00\x00\x00\x01"),
-		"no page":                   sectionsOf("\x1e", "\x00"),
-		"an unknown page op":        sectionsOf("\x1e", "\x01\x01\x03"+object[:4]+"\x01\x01"),
-		"pages out of order":        sectionsOf("\x1e", "\x02\x02\x00\x01\x00"),
-		"a patch of no page":        sectionsOf("\x1e", "\x01\x01\x01"+object[:4]+"\x01\x00"),
-		"a patch beyond its page":   sectionsOf("\x1e", "\x01\x01\x01"+object[:4]+"\x04\x02\x02\x01x"),
-		"an empty run":              sectionsOf("\x1e", "\x01\x01\x01"+object[:4]+"\x03\x02\x00\x00"),
+		"empty":                      "",
+		"version only":               "\x02",
+		"version 0":                  "\x00" + object,
+		"version 3":                  "\x03" + object,
+		"an unknown section":         sectionsOf("\x20", "x"),
+		"section 0":                  sectionsOf("\x00", ""),
+		"a section twice":            sectionsOf("\x04", "", "\x04", ""),
+		"sections out of order":      sectionsOf("\x1a", "", "\x04", ""),
+		"optional section misplaced": sectionsOf("\x05", "", "\x03", ""),
+		"truncated section":          one + "\x06\x00\x00\x00\x05\x01\x01a\x00",
+		"trailing bytes in section":  sectionsOf("\x06", "\x01\x01a\x00\x00"),
+		"empty section":              sectionsOf("\x06", "\x00"),
+		"wipe with content":          sectionsOf("\x04", "\x00"),
+		"empty class and name":       sectionsOf("\x02", "\x00\x00"),
+		"frame 0":                    sectionsOf("\x0e", "\x00"),
+		"non-minimal varint":         sectionsOf("\x0e", "\x80\x00"),
+		"section count too low":      sectionsOf("\x04", "") + "\x1a\x00\x00\x00\x00",
+		"section count too high":     one,
+		"huge section length":        one + "\x06\xff\xff\xff\xff\x01\x01a\x00",
+		"an empty outbox part":       sectionsOf("\x10", "\x01"),
+		"an outbox part twice":       sectionsOf("\x12", "\x02\x01\x00"),
+		"gateways out of order":      sectionsOf("\x14", "\x02"+object[:7]+"\x02\x01"+object[:7]+"\x01\x01"),
+		"more gateways than bytes":   sectionsOf("\x14", "\x7f"+object[:9]),
+		"an unknown key op":          sectionsOf("\x16", "\x01\x04\x01k\x00"),
+		"missing fingerprint":        sectionsOf("\x16", "\x01\x01\x01k\x00"+object),
+		"an unknown alarm op":        sectionsOf("\x08", "\x03\x00\x00"),
+		"alarm op keep":              sectionsOf("\x08", "\x00\x00"),
+		"an unknown socket op":       sectionsOf("\x0a", "\x01\x06"+object[:16]),
+		"truncated quarantine state": sectionsOf("\x18", "\x00\x00\x00\x01"),
+		"no page":                    sectionsOf("\x1e", "\x00"),
+		"an unknown page op":         sectionsOf("\x1e", "\x01\x01\x03"+object[:4]+"\x01\x01"),
+		"pages out of order":         sectionsOf("\x1e", "\x02\x02\x00\x01\x00"),
+		"a patch of no page":         sectionsOf("\x1e", "\x01\x01\x01"+object[:4]+"\x01\x00"),
+		"a patch beyond its page":    sectionsOf("\x1e", "\x01\x01\x01"+object[:4]+"\x04\x02\x02\x01x"),
+		"an empty run":               sectionsOf("\x1e", "\x01\x01\x01"+object[:4]+"\x03\x02\x00\x00"),
 	} {
 		if b, err := DecodeBatch([]byte(data)); !errors.Is(err, ErrBadBatch) {
 			t.Errorf("DecodeBatch of %s = %+v, %v, want ErrBadBatch", what, b, err)
@@ -171,15 +171,14 @@ func TestDecodeBatchRefuses(t *testing.T) {
 	}
 }
 
-// What a later version adds is skipped if it says so, and else the batch is refused.
 func TestDecodeBatchSkipsOnlyWhatMayBe(t *testing.T) {
 	b, err := DecodeBatch([]byte(sectionsOf("\x03", "trace", "\x04", "", "\x7f", "who")))
 	if err != nil || !b.Wipe {
-		t.Errorf("with sections that may be skipped: %+v, %v, want a wipe", b, err)
+		t.Errorf("unknown optional sections: %+v, %v, want a wipe", b, err)
 	}
 	_, err = DecodeBatch([]byte(sectionsOf("\x04", "", "\x7e", "who")))
 	if err == nil || !strings.Contains(err.Error(), "section 126") {
-		t.Errorf("with one that may not: %v, want an error that names section 126", err)
+		t.Errorf("unknown required section: %v, want an error that names section 126", err)
 	}
 }
 
@@ -195,18 +194,18 @@ func TestDecodeBatchRefusesEveryPrefix(t *testing.T) {
 func TestAppendPanicsOnWhatNobodyCouldDecode(t *testing.T) {
 	long := strings.Repeat("x", MaxTextBytes+1)
 	for what, b := range map[string]*Batch{
-		"keys out of order": {Writes: []Write{{Key: "b"}, {Key: "a"}}},
-		"a key twice":       {Writes: []Write{{Key: "a"}, {Key: "a", Delete: true}}},
-		"long key":          {Writes: []Write{{Key: long}}},
-		"long name":         {Name: long},
-		"long tag":          {Sockets: []SocketChange{{Op: SocketOpen, Tags: []string{long}}}},
-		"alarm op":          {Alarm: AlarmChange{Op: 3}},
-		"key op 0":          {Idempotency: []IdempotencyChange{{Key: "k"}}},
-		"key op":            {Idempotency: []IdempotencyChange{{Op: 4, Key: "k"}}},
-		"empty request key": {Idempotency: []IdempotencyChange{{Op: IdempotencyStarted}}},
-		"long request key":  {Idempotency: []IdempotencyChange{{Op: IdempotencyStarted, Key: long}}},
-		"no answer":         {Idempotency: []IdempotencyChange{{Op: IdempotencyCompleted, Key: "k"}}},
-		"socket op":         {Sockets: []SocketChange{{Op: 6}}},
+		"keys out of order":     {Writes: []Write{{Key: "b"}, {Key: "a"}}},
+		"a key twice":           {Writes: []Write{{Key: "a"}, {Key: "a", Delete: true}}},
+		"long key":              {Writes: []Write{{Key: long}}},
+		"long name":             {Name: long},
+		"long tag":              {Sockets: []SocketChange{{Op: SocketOpen, Tags: []string{long}}}},
+		"alarm op":              {Alarm: AlarmChange{Op: 3}},
+		"key op 0":              {Idempotency: []IdempotencyChange{{Key: "k"}}},
+		"key op":                {Idempotency: []IdempotencyChange{{Op: 4, Key: "k"}}},
+		"empty idempotency key": {Idempotency: []IdempotencyChange{{Op: IdempotencyStarted}}},
+		"long idempotency key":  {Idempotency: []IdempotencyChange{{Op: IdempotencyStarted, Key: long}}},
+		"no response":           {Idempotency: []IdempotencyChange{{Op: IdempotencyCompleted, Key: "k"}}},
+		"socket op":             {Sockets: []SocketChange{{Op: 6}}},
 	} {
 		func() {
 			defer func() {
@@ -219,7 +218,7 @@ func TestAppendPanicsOnWhatNobodyCouldDecode(t *testing.T) {
 	}
 }
 
-// A count in the data must not make the decoder allocate far more than the data has.
+// A forged count must not cause allocations much larger than the input.
 func TestDecodeBatchAllocatesInProportion(t *testing.T) {
 	head := "\x01\x00" + strings.Repeat("\x00", 32) + "\x00\x00\x00"
 	rest := strings.Repeat("\xff", 1<<16)
@@ -250,7 +249,7 @@ func TestDecodeBatchAllocatesInProportion(t *testing.T) {
 	}
 }
 
-// withoutSkipped takes out the sections of a good batch that a reader may skip.
+// withoutSkipped removes the optional sections from a valid batch.
 func withoutSkipped(data []byte) []byte {
 	if data[0] == BatchVersion1 {
 		return data
@@ -286,7 +285,7 @@ func FuzzDecodeBatch(f *testing.F) {
 			return
 		}
 		if HasDeleteIfEmpty(data) != b.DeleteIfEmpty {
-			t.Errorf("forgets = %v, want %v", HasDeleteIfEmpty(data), b.DeleteIfEmpty)
+			t.Errorf("HasDeleteIfEmpty = %v, want %v", HasDeleteIfEmpty(data), b.DeleteIfEmpty)
 		}
 		if again, known := b.AppendAs(nil, data[0]), withoutSkipped(data); !bytes.Equal(again, known) {
 			t.Errorf("a batch with two encodings:\n%x\n%x", known, again)

@@ -287,6 +287,15 @@ func ReadAlarm(r *Reader) Alarm {
 	return Alarm{Due: r.Varint(), Scheduled: r.Varint(), Retries: r.Byte()}
 }
 
+// AppendTexts appends a list of strings to dst.
+func AppendTexts(dst []byte, texts []string) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(texts)))
+	for _, text := range texts {
+		dst = AppendText(dst, text)
+	}
+	return dst
+}
+
 // ReadTexts reads a list of strings. It returns nil for an empty list.
 func ReadTexts(r *Reader) []string {
 	n := r.Count(minTagBytes)

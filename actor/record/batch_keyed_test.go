@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// keyedBatch uses every form of a change of a request key.
+// idempotencyBatch uses every IdempotencyOp.
 func keyedBatch() *Batch {
 	mark := Fingerprint{0: 1, 31: 2}
 	return &Batch{Object: actor.ID{1}, Idempotency: []IdempotencyChange{
@@ -18,7 +18,7 @@ func keyedBatch() *Batch {
 	}}
 }
 
-// The bytes are in logs on disk.
+// Existing Raft logs contain this encoding, so it must never change.
 func TestKeyedBatchFormatNeverChanges(t *testing.T) {
 	mark := "01" + "000000000000000000000000000000000000000000000000000000000000" + "02"
 	want := "0140" + "01" + "00000000000000000000000000000000000000000000000000000000000000" + "00" + "00" + "00" + "00" + "00" +

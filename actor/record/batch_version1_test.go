@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The bytes are in logs on disk.
+// Existing Raft logs contain this encoding, so it must never change.
 func TestBatchVersion1NeverChanges(t *testing.T) {
 	want := "010d" + "0100000000000000000000000000000000000000000000000000000000000002" +
 		"0843686174526f6f6d" + "076772c3b6c39f65" + "ac02" +
@@ -35,25 +35,25 @@ func TestDecodeBatchVersion1Refuses(t *testing.T) {
 	for what, data := range map[string]string{
 		"version only":               "\x01",
 		"version 0":                  "\x00" + head[1:] + "\x00\x00",
-		"no request keys":            "\x01\x40" + head[2:] + "\x00\x00\x00",
+		"no idempotency keys":        "\x01\x40" + head[2:] + "\x00\x00\x00",
 		"an unknown key op":          "\x01\x40" + head[2:] + "\x00\x00\x01\x04\x01k\x00",
-		"an empty request key":       "\x01\x40" + head[2:] + "\x00\x00\x01\x03\x00\x00\x00",
-		"a start without its print":  "\x01\x40" + head[2:] + "\x00\x00\x01\x01\x01k\x00" + object[:31],
-		"an empty answer":            "\x01\x40" + head[2:] + "\x00\x00\x01\x02\x01k\x00" + object + "\x00",
-		"an outbox with nothing":     "\x01\x20" + head[2:] + "\x00\x00\x00\x00",
+		"an empty idempotency key":   "\x01\x40" + head[2:] + "\x00\x00\x01\x03\x00\x00\x00",
+		"missing fingerprint":        "\x01\x40" + head[2:] + "\x00\x00\x01\x01\x01k\x00" + object[:31],
+		"an empty response":          "\x01\x40" + head[2:] + "\x00\x00\x01\x02\x01k\x00" + object + "\x00",
+		"empty outbox change":        "\x01\x20" + head[2:] + "\x00\x00\x00\x00",
 		"an empty outbox part":       "\x01\x20" + head[2:] + "\x00\x00\x01\x01\x01\x01",
 		"an outbox part twice":       "\x01\x20" + head[2:] + "\x00\x00\x00\x02\x01\x00",
-		"poison cut short":           "\x01\x80" + head[2:] + "\x00\x00\x00\x00\x01",
+		"truncated quarantine state": "\x01\x80" + head[2:] + "\x00\x00\x00\x00\x01",
 		"both automatic replies":     "\x01\x18" + head[2:] + "\x00\x00\x00\x00",
 		"trailing byte":              head + "\x00\x00\x00",
-		"long form of a number":      head + "\x80\x00\x00",
+		"non-minimal varint":         head + "\x80\x00\x00",
 		"number beyond 64 bits":      head[:len(head)-1] + "\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02\x00\x00",
 		"more writes than bytes":     head + "\xff\xff\xff\xff\x0f\x00",
 		"keys out of order":          head + "\x02\x01b\x00\x01a\x00\x00",
 		"a key twice":                head + "\x02\x01a\x00\x01a\x00\x00",
 		"key longer than the data":   head + "\x01\x05a\x00\x00",
 		"value longer than the data": head + "\x01\x01a\x09v\x00",
-		"key beyond the bound":       head + "\x01\x81\x80\x04" + strings.Repeat("k", MaxTextBytes+1) + "\x00\x00",
+		"oversized key":              head + "\x01\x81\x80\x04" + strings.Repeat("k", MaxTextBytes+1) + "\x00\x00",
 		"unknown alarm op":           "\x01\x04" + head[2:] + "\x00\x03\x00\x00",
 		"alarm op keep":              "\x01\x04" + head[2:] + "\x00\x00\x00\x00",
 		"unknown socket op":          head + "\x00\x01\x05" + object[:16],
@@ -66,6 +66,6 @@ func TestDecodeBatchVersion1Refuses(t *testing.T) {
 		}
 	}
 	if _, err := DecodeBatch([]byte(head + "\x00\x00")); err != nil {
-		t.Errorf("DecodeBatch of the least batch: %v", err)
+		t.Errorf("DecodeBatch of a minimal batch: %v", err)
 	}
 }

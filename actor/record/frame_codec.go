@@ -19,18 +19,15 @@ func (f *Frame) Append(dst []byte) []byte {
 	dst = append(dst, f.Socket[:]...)
 	switch f.Kind {
 	case FrameOpen:
-		dst = binary.AppendUvarint(dst, uint64(len(f.Tags)))
-		for _, tag := range f.Tags {
-			dst = AppendText(dst, tag)
-		}
-		return appendAutoReply(AppendText(dst, f.Protocol), f.Auto)
+		dst = AppendTexts(dst, f.Tags)
+		return AppendAutoReply(AppendText(dst, f.Protocol), f.Auto)
 	case FrameMessage:
 		dst = appendSocketIDs(AppendText(dst, f.Tag), f.Except)
 		return append(append(dst, byte(f.Message)), f.Data...)
 	case FrameClose:
 		return AppendText(binary.AppendUvarint(dst, uint64(f.Code)), f.Reason)
 	case FrameAutoReply:
-		return appendAutoReply(dst, f.Auto)
+		return AppendAutoReply(dst, f.Auto)
 	case FrameAttached:
 		return appendSocketIDs(dst, f.Except)
 	case FrameAck, FrameGone:
@@ -47,7 +44,7 @@ func DecodeFrame(data []byte) (Frame, error) {
 	case FrameOpen:
 		f.Tags = ReadTexts(&r)
 		f.Protocol = r.Text(MaxTextBytes)
-		f.Auto = readAutoReply(&r)
+		f.Auto = ReadAutoReply(&r)
 	case FrameMessage:
 		f.Tag = r.Text(MaxTextBytes)
 		f.Except = readSocketIDs(&r)
@@ -64,7 +61,7 @@ func DecodeFrame(data []byte) (Frame, error) {
 		f.Code = int(code)
 		f.Reason = r.Text(MaxTextBytes)
 	case FrameAutoReply:
-		f.Auto = readAutoReply(&r)
+		f.Auto = ReadAutoReply(&r)
 	case FrameAttached:
 		f.Except = readSocketIDs(&r)
 	case FrameAck, FrameGone:
@@ -109,14 +106,16 @@ func readSocketIDs(r *Reader) []actor.SocketID {
 	return sockets
 }
 
-func appendAutoReply(dst []byte, auto *actor.AutoReply) []byte {
+// AppendAutoReply appends 0 if auto is nil, and otherwise 1, the request and the reply.
+func AppendAutoReply(dst []byte, auto *actor.AutoReply) []byte {
 	if auto == nil {
 		return append(dst, 0)
 	}
 	return AppendText(AppendText(append(dst, 1), auto.Request), auto.Reply)
 }
 
-func readAutoReply(r *Reader) *actor.AutoReply {
+// ReadAutoReply is the inverse of AppendAutoReply.
+func ReadAutoReply(r *Reader) *actor.AutoReply {
 	switch r.Byte() {
 	case 0:
 	case 1:

@@ -20,8 +20,8 @@ func testSecret(first byte) []byte {
 	return secret
 }
 
-// The expected IDs were computed with another program. If this test fails,
-// every object of every cluster has moved away from its name.
+// The expected IDs were computed independently. If they change, existing objects become unreachable
+// by name.
 func TestNamedNeverChanges(t *testing.T) {
 	for _, c := range []struct{ class, name, want string }{
 		{"Counter", "alpha", "d04606814f147961383aad85a3adee02ed792fff8e855d49ad8718eda7e6d2e0"},

@@ -21,7 +21,7 @@ type Router interface {
 }
 
 // Network is a host's view of the cluster. It routes to all objects, including local ones.
-type Network interface { //nolint:iface // runtimes and networks meet by it
+type Network interface { //nolint:iface // shared by host and transport
 	Router
 
 	// GatewayOver reports whether a disconnected gateway, and with it its sockets, is permanently

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// changed returns a copy of a page with some runs of other bytes.
+// mutatePage returns a copy of page with random runs overwritten.
 func changed(random *rand.Rand, page []byte) []byte {
 	page = bytes.Clone(page)
 	for range random.IntN(6) {
@@ -33,7 +33,7 @@ func TestAPageChangeMakesThePage(t *testing.T) {
 				t.Fatalf("Apply of %+v = %x, %v, want %x", c, got, err, next)
 			}
 			if !goodPatch(c.Patch) || len(c.Patch) > PageBytes(next) {
-				t.Fatalf("the patch %x is refused, or larger than a page of %d bytes", c.Patch, len(next))
+				t.Fatalf("the patch %x is rejected, or larger than a page of %d bytes", c.Patch, len(next))
 			}
 		}
 		page = next
@@ -53,7 +53,6 @@ func TestAPageChangeIsSmall(t *testing.T) {
 	}
 }
 
-// A replica whose page is another one than the owner's must not go on.
 func TestAPageChangeRefusesAnotherPage(t *testing.T) {
 	old := make([]byte, 4096)
 	page := bytes.Clone(old)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestStrikes: two strikes refuse the object, each later one for twice as long, up to an hour.
+// The second strike starts a quarantine. Each further strike doubles it, up to an hour.
 func TestStrikes(t *testing.T) {
 	now := time.UnixMilli(1_000_000_000)
 	var p QuarantineState
@@ -16,14 +16,14 @@ func TestStrikes(t *testing.T) {
 	for i, want := range want {
 		p = p.WithStrike(now)
 		if got, refused := p.Remaining(now); refused != (want > 0) || refused && got != want {
-			t.Fatalf("after strike %d: refuses = %v, %v, want %v", i+1, got, refused, want)
+			t.Fatalf("after strike %d: Remaining = %v, %v, want %v", i+1, got, refused, want)
 		}
 		now = now.Add(want)
 		if got, refused := p.Remaining(now); refused {
-			t.Fatalf("after strike %d and its quarantine: refuses = %v", i+1, got)
+			t.Fatalf("after strike %d and its quarantine: Remaining = %v", i+1, got)
 		}
 	}
-	// The last one counts from its end: else an hour would be longer than the memory of it.
+	// Expiry counts from the end of the quarantine, which can be longer than strikeTTL.
 	if q := p.lapsed(now.Add(strikeLapse - time.Millisecond)); q != p {
 		t.Errorf("before ten minutes have passed: %+v, want %+v", q, p)
 	}
@@ -31,26 +31,25 @@ func TestStrikes(t *testing.T) {
 		t.Errorf("ten minutes later: %+v, want nothing", q)
 	}
 	if got, refused := p.Remaining(now.Add(-24 * time.Hour)); !refused || got != lastQuarantine {
-		t.Errorf("by a clock that is a day behind: refuses = %v, %v, want %v", got, refused, lastQuarantine)
+		t.Errorf("with a clock one day behind: Remaining = %v, %v, want %v", got, refused, lastQuarantine)
 	}
 }
 
-// TestMarksAreJudgedByTheNextOwner: only a mark of another ownership is a strike.
 func TestMarksAreJudgedByTheNextOwner(t *testing.T) {
 	now := time.UnixMilli(1_000_000_000)
 	marked := QuarantineState{Class: "C", Name: "n", Marked: 3, Since: 5}
 	if got, struck := marked.AfterTakeover(3, false, now); struck || got != (QuarantineState{}) {
-		t.Errorf("judged by the same ownership = %+v, %v, want nothing", got, struck)
+		t.Errorf("AfterTakeover in the same epoch = %+v, %v, want zero", got, struck)
 	}
 	got, struck := marked.AfterTakeover(4, false, now)
 	if want := (QuarantineState{Class: "C", Name: "n", Strikes: 1, LastStrike: now.UnixMilli()}); !struck || got != want {
-		t.Errorf("judged by the next ownership = %+v, %v, want %+v", got, struck, want)
+		t.Errorf("AfterTakeover in the next epoch = %+v, %v, want %+v", got, struck, want)
 	}
 	if got, struck := got.AfterTakeover(5, false, now.Add(time.Minute)); struck || got.Strikes != 1 {
-		t.Errorf("judged without a mark = %+v, %v, want it unchanged", got, struck)
+		t.Errorf("AfterTakeover without a mark = %+v, %v, want it unchanged", got, struck)
 	}
 	if got, _ := got.AfterTakeover(5, false, now.Add(strikeLapse)); got != (QuarantineState{}) {
-		t.Errorf("judged ten minutes later = %+v, want nothing", got)
+		t.Errorf("AfterTakeover ten minutes later = %+v, want zero", got)
 	}
 	marked.Strikes, marked.LastStrike = 1, now.UnixMilli()
 	if got, _ := marked.AfterTakeover(4, false, now.Add(strikeLapse)); got.Strikes != 1 {

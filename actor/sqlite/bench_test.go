@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
-// rowsClass inserts, or puts, a text of 100 bytes with each call.
+// rowsClass writes 100 bytes per request, as a row or as a key.
 func rowsClass() actor.Class {
 	text := strings.Repeat("0123456789", 10)
 	return handlers{
@@ -43,7 +43,7 @@ func rowsClass() actor.Class {
 	}.class()
 }
 
-// rowsNode is a node with the class, and counts what goes into the log.
+// rowsNode starts a node with rowsClass and counts the bytes committed.
 func rowsNode(tb testing.TB) (node *actortest.Node, object record.Target, logged *atomic.Int64) {
 	tb.Helper()
 	logged = new(atomic.Int64)
@@ -72,7 +72,7 @@ func TestAnInsertIsSmallInTheLog(t *testing.T) {
 	}
 }
 
-// The committer of these benchmarks is memory, as in package actor.
+// These benchmarks commit to memory, without replication.
 func BenchmarkCalls(b *testing.B) {
 	for _, path := range []string{"/put", "/insert", "/get", "/select"} {
 		b.Run(path[1:], func(b *testing.B) {
@@ -129,7 +129,7 @@ func BenchmarkColdReads(b *testing.B) {
 	}
 }
 
-// BenchmarkOpen calls two objects in turns on a node that has room for one connection.
+// BenchmarkOpen alternates between two objects on a node with room for one connection.
 func BenchmarkOpen(b *testing.B) {
 	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": rowsClass()}, Budget: membudget.New(2 << 20)})
 	objects := []record.Target{node.Target("Rows", "a"), node.Target("Rows", "b")}

@@ -18,7 +18,7 @@ func bind(s *sqlite3.Stmt, args []any) error {
 		at := i + 1
 		if named, ok := arg.(sql.NamedArg); ok {
 			if at = parameter(s, named.Name); at == 0 {
-				return fmt.Errorf("%w No parameter is named %q.", ErrParameters, named.Name) //nolint:revive,staticcheck // as the text before
+				return fmt.Errorf("%w No parameter is named %q.", ErrParameters, named.Name) //nolint:revive,staticcheck // matches ErrParameters
 			}
 			arg = named.Value
 		}

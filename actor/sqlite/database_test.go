@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
-// handlers are what an object does at its paths.
+// handlers maps request paths to handlers.
 type handlers map[string]func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error)
 
 func (h handlers) class() actor.Class {
@@ -45,7 +45,7 @@ func call(t *testing.T, o *actortest.Object, path, want string) {
 	}
 }
 
-// notes has a table, a key that is written with each row, and ways to go wrong.
+// notes returns handlers that write a row and a key together, and that fail in various ways.
 func notes() handlers {
 	insert := func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
 		if _, err := db.Exec(ctx, `CREATE TABLE IF NOT EXISTS notes (id INTEGER PRIMARY KEY, text TEXT NOT NULL)`); err != nil {
@@ -111,7 +111,7 @@ func TestRowsAndKeysAreOneBatch(t *testing.T) {
 		call(t, o, "/count", "2 2")
 		call(t, o, "/insert", "3")
 		if _, _, err := o.Call(http.MethodPost, "/panic", ""); err == nil {
-			t.Error("a call that panics has an answer")
+			t.Error("a call that panics has a response")
 		}
 		call(t, o, "/count", "3 3")
 		o.Crash()
@@ -123,7 +123,7 @@ func TestRowsAndKeysAreOneBatch(t *testing.T) {
 func TestATransactionUndoesRowsAndKeys(t *testing.T) {
 	inBubble(t, notes(), func(t *testing.T, o *actortest.Object) {
 		call(t, o, "/insert", "1")
-		for range 3 { // the schema that is undone must not be remembered
+		for range 3 { // a rolled-back schema must not stay cached
 			call(t, o, "/undo", "undone")
 			call(t, o, "/count", "1 1")
 		}
@@ -136,7 +136,6 @@ func TestATransactionUndoesRowsAndKeys(t *testing.T) {
 	})
 }
 
-// The same statements work again after what they made was taken back.
 func TestATableThatWasUndoneCanBeMadeAgain(t *testing.T) {
 	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		create := func() {
@@ -181,7 +180,7 @@ func TestAColumnThatWasUndoneCanBeAddedAgain(t *testing.T) {
 	})
 }
 
-// Migrate and New each open the database. A second one would keep the goroutine of its sql.DB for ever.
+// Migrate and New both call Open. A second DB would leak the goroutine of its sql.DB.
 func TestAnActivationHasOneDatabase(t *testing.T) {
 	within(t, func(_ context.Context, s actor.State, db *sqlite.DB) {
 		if sqlite.Open(s).SQL() != db.SQL() {
@@ -190,7 +189,7 @@ func TestAnActivationHasOneDatabase(t *testing.T) {
 	})
 }
 
-// running returns a handler that answers with the rows of a query.
+// queryHandler returns a handler that responds with the rows of query.
 func running(query string) func(context.Context, actor.State, *sqlite.DB) (string, error) {
 	return func(ctx context.Context, _ actor.State, db *sqlite.DB) (string, error) {
 		rows, _, err := db.Rows(ctx, query)

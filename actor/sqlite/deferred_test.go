@@ -61,7 +61,7 @@ func TestDeferredKeysHoldAtTheEndOfABatch(t *testing.T) {
 	})
 }
 
-// This is how tools for migrations change a table.
+// Migration tools alter tables this way.
 func TestATableIsRebuiltWithoutForeignKeys(t *testing.T) {
 	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, family+`; INSERT INTO parent VALUES (1); INSERT INTO eager VALUES (1)`)
@@ -72,7 +72,7 @@ func TestATableIsRebuiltWithoutForeignKeys(t *testing.T) {
 	})
 }
 
-// What a transaction has deferred ends with its rollback: the next one is checked at its own commit.
+// After a rollback, the next transaction must be checked at its own commit.
 func TestDeferralEndsWithARollback(t *testing.T) {
 	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE p (id PRIMARY KEY); CREATE TABLE c (p REFERENCES p DEFERRABLE INITIALLY DEFERRED)`)
@@ -105,7 +105,8 @@ func TestPragmasAreRolledBack(t *testing.T) {
 	})
 }
 
-// SQLite cannot check a table of which one foreign key is malformed. That must not excuse its other keys.
+// SQLite cannot check a table that has a malformed foreign key. Violations of its other keys must
+// still fail.
 func TestAMalformedKeyHidesNoOrphan(t *testing.T) {
 	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, family+`; INSERT INTO parent VALUES (1); INSERT INTO patient VALUES (1);

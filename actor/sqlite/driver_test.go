@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
-// What database/sql does with an object's database is what its callers know of others.
 func TestDatabaseSQL(t *testing.T) {
 	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		pool := db.SQL()

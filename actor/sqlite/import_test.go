@@ -75,7 +75,7 @@ func TestInterruptedImportKeepsDatabase(t *testing.T) {
 		for _, name := range []string{"a", "unused"} {
 			for _, file := range [][]byte{small, large} {
 				if err := s.importFile(name, bytes.NewReader(file[:len(file)-1]), len(file)); !errors.Is(err, sqlite.ErrInvalidFile) {
-					t.Errorf("import of a truncated file = %v, want ErrFile", err)
+					t.Errorf("import of a truncated file = %v, want ErrInvalidFile", err)
 				}
 				check("a truncated upload", "[[old]]")
 			}
@@ -131,7 +131,7 @@ func padded(start string, pages int) io.Reader {
 	return bytes.NewReader(file)
 }
 
-// A file is refused, or all of its pages come.
+// An import either fails or yields every page.
 func FuzzImportBatches(f *testing.F) {
 	f.Add(header, uint8(2), int64(2*sqlite.PageBytes))
 	f.Add(header, uint8(1), int64(2*sqlite.PageBytes))

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
-// within runs a test in an event of an object.
+// inHandler runs test inside an object's request handler.
 func within(t *testing.T, test func(ctx context.Context, s actor.State, db *sqlite.DB)) {
 	t.Helper()
 	h := handlers{"/": func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {

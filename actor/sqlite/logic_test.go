@@ -87,8 +87,8 @@ func parseLogic(script string) (records []logicRecord) {
 	return records
 }
 
-// runLogic runs each record as an event of one object. Its node restarts before the first query, so that
-// queries read the pages as a replica has put them together.
+// runLogic runs each record as one request. The node restarts before the first query, so that
+// queries read pages rebuilt from patches.
 func runLogic(t *testing.T, records []logicRecord) (failures []error) {
 	t.Helper()
 	var now logicRecord
@@ -156,7 +156,7 @@ func (r logicRecord) summary(rows [][]string) string {
 	return text
 }
 
-// logicText returns a value as scripts have it. SQLite converts one that is of another type.
+// logicText formats a value for sqllogictest, using SQLite for type conversions.
 func logicText(ctx context.Context, db *sqlite.DB, value any, kind byte) (text string, err error) {
 	switch {
 	case value == nil:

@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/sqlite"
 )
 
-// shell is a node whose objects run the body of a request, and start only if they can read their database.
+// sqlNode is a node whose objects execute the request body as SQL. Their constructor reads the
+// database.
 type shell struct {
 	*actortest.Node
 

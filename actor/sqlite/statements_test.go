@@ -6,7 +6,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// What blank skips is no statement to SQLite.
+// Text that isBlank accepts must contain no statement according to SQLite.
 func FuzzBlank(f *testing.F) {
 	for _, seed := range []string{"", " -- a\n", "/* a */ SELECT 1", "/*/ SELECT 1", "/*", "--\nx"} {
 		f.Add(seed)
@@ -22,7 +22,7 @@ func FuzzBlank(f *testing.F) {
 		}
 		if s, _, _ := db.Prepare(rest); s != nil {
 			finalize(s)
-			t.Errorf("blank(%q) = true, but it has a statement", rest)
+			t.Errorf("isBlank(%q) = true, but it has a statement", rest)
 		}
 	})
 }

@@ -22,14 +22,14 @@ func TestAnEndlessStatementIsInterrupted(t *testing.T) {
 		slow := sqlite.WithYield(ctx, func() error { time.Sleep(time.Second); return nil })
 		for _, query := range []string{`SELECT count(*) FROM n`, `SELECT i FROM n`} {
 			if rows, _, err := db.Rows(slow, numbers+query); !errors.Is(err, sqlite.ErrTimeout) {
-				t.Errorf("%s = %d rows, %v, want ErrTime", query, len(rows), err)
+				t.Errorf("%s = %d rows, %v, want ErrTimeout", query, len(rows), err)
 			}
 		}
 		wantRows(t, ctx, db, `SELECT 1`, "[[1]]")
 	})
 }
 
-// Wherever the interrupt comes: before the first row, between two, or within SQLite.
+// The interrupt may arrive before the first row, between rows, or inside SQLite.
 func TestAnInterruptedStatementChangesNothing(t *testing.T) {
 	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE t (a)`)
@@ -83,6 +83,6 @@ func TestTheMemoryOfAStatementIsInTheLedger(t *testing.T) {
 		node.MustCall(node.Target("C", "a"), http.MethodPost, path, "")
 	}
 	if after := l.Held(membudget.Databases); most < 12e6 || after < 100<<10 || after > 1<<20 {
-		t.Errorf("the ledger had %d bytes during a sort of 12 MB and %d after it, want that of a new connection", most, after)
+		t.Errorf("the budget had %d bytes during a sort of 12 MB and %d after it, want that of a new connection", most, after)
 	}
 }

@@ -143,7 +143,7 @@ func (a *applier) begin(batches [][]byte) {
 
 // end drops references to the caller's data. It keeps the edits, which Apply still reads.
 func (a *applier) end() {
-	a.out.Close() //nolint:errcheck // it returns memory, and has no error to tell
+	a.out.Close() //nolint:errcheck // only releases memory
 	a.out = nil
 	a.batch = record.Batch{Writes: a.batch.Writes, Pages: a.batch.Pages, Sockets: a.batch.Sockets}
 	if max(cap(a.batch.Writes), cap(a.batch.Pages), cap(a.batch.Sockets)) > maxKeptChanges {

@@ -28,8 +28,7 @@ func benchObject(n int) actor.ID {
 	return id
 }
 
-// BenchmarkApply applies counter increments: of one object or of many, one or
-// several to a call.
+// BenchmarkApply applies counter increments, varying the object count and the batches per call.
 func BenchmarkApply(b *testing.B) {
 	for _, objects := range []int{1, 1000} {
 		for _, perCall := range []int{1, 32} {
@@ -59,8 +58,7 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// BenchmarkGet reads keys of 10,000 objects: those that are there, from memory
-// and from flushed files, and those that are not.
+// BenchmarkGet reads keys of 10,000 objects: memtable hits, SSTable hits and misses.
 func BenchmarkGet(b *testing.B) {
 	const objects = 10000
 	store := openBenchStore(b)

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// storeVariant is a way to use a Store. Broken ones show that the checker is not blind.
+// storeVariant wraps Apply and Sync, so that tests can inject bugs for the checker to find.
 type storeVariant struct {
 	apply func(*Store, *applyCall) error
 	sync  func(*Store) error
@@ -25,15 +25,14 @@ func rightVariant() storeVariant {
 	}
 }
 
-// crashPoint is a disk as a power loss left it.
+// crashPoint is a disk image after a simulated power loss.
 type crashPoint struct {
 	disk    *vfs.MemFS
-	durable int // calls of Apply that a Sync had covered before
-	begun   int // calls of Apply that had begun after
+	durable int // Apply calls synced before the crash
+	begun   int // Apply calls started
 }
 
-// crashRecorder takes the disk at random moments just before it is written or
-// synced, from whatever goroutine of the database does that.
+// crashRecorder captures disk images just before random writes and syncs.
 type crashRecorder struct {
 	disk    *vfs.MemFS
 	durable atomic.Int64
@@ -62,7 +61,6 @@ func (r *crashRecorder) maybeCrash(op errorfs.Op) error {
 	return nil
 }
 
-// take is called with mu held.
 func (r *crashRecorder) take() {
 	p := crashPoint{durable: int(r.durable.Load())}
 	p.disk = r.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: r.percent, RNG: r.random})
@@ -70,11 +68,10 @@ func (r *crashRecorder) take() {
 	r.points = append(r.points, p)
 }
 
-// crashStride keeps room between the indexes of calls for a variant that cuts a call in two.
+// crashStride leaves gaps between log indexes for the variant that splits an Apply.
 const crashStride = 10
 
-// recordCrashes applies random calls, with a Sync now and then, and returns the
-// calls and the disks of the crashes.
+// recordCrashes runs random Apply and Sync calls, and returns the calls and the captured images.
 func recordCrashes(tb testing.TB, seed uint64, percent int, v storeVariant) ([]*applyCall, []crashPoint) {
 	tb.Helper()
 	random := rand.New(rand.NewPCG(seed, 4))
@@ -100,7 +97,7 @@ func recordCrashes(tb testing.TB, seed uint64, percent int, v storeVariant) ([]*
 	r.mu.Lock()
 	r.take()
 	points := r.points
-	r.points = slices.Grow(points, maxCrashPoints) // no more of them
+	r.points = slices.Grow(points, maxCrashPoints) // stop capturing
 	r.mu.Unlock()
 	if err := store.Close(); err != nil {
 		tb.Fatal(err)
@@ -108,8 +105,7 @@ func recordCrashes(tb testing.TB, seed uint64, percent int, v storeVariant) ([]*
 	return calls, points
 }
 
-// checkCrash opens what the crash left: it must be exactly what some of the
-// calls lead to, from the first on without a gap, and all the durable ones.
+// checkCrash verifies that an image holds a prefix of calls that includes all synced ones.
 func checkCrash(calls []*applyCall, p crashPoint) error {
 	store, err := Open(Config{Dir: "state", FS: p.disk, ShardOf: testShardOf})
 	if err != nil {

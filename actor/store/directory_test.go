@@ -71,7 +71,7 @@ func TestOpenStoreWantsItsParts(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	for _, cfg := range []Config{{Dir: dir}, {ShardOf: testShardOf}} {
 		if s, err := Open(cfg); err == nil {
-			t.Errorf("OpenStore(%+v) = %v, want an error", cfg, s)
+			t.Errorf("Open(%+v) = %v, want an error", cfg, s)
 		}
 	}
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
@@ -87,14 +87,14 @@ func TestOpenStoreRefusesTwice(t *testing.T) {
 	}
 	second, err := storeAt(dir)
 	if !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), dir) {
-		t.Errorf("OpenStore of an open directory = %v, %v, want ErrDirectoryInUse with the directory", second, err)
+		t.Errorf("Open of an open directory = %v, %v, want ErrInUse with the directory", second, err)
 	}
 	applyAll(t, store, [][]byte{counterBatch(actor.ID{}).Append(nil)}, 1)
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if store, err = storeAt(dir); err != nil {
-		t.Fatalf("OpenStore after Close: %v", err)
+		t.Fatalf("Open after Close: %v", err)
 	}
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
@@ -119,10 +119,10 @@ func TestOpenStoreRefusesAndTouchesNothing(t *testing.T) {
 		}
 		before := filesUnder(t, dir)
 		if s, err := storeAt(dir); !errors.Is(err, c.want) || !strings.Contains(err.Error(), dir) {
-			t.Errorf("OpenStore with %s %.20q = %v, %v, want %v with the directory", c.file, c.content, s, err, c.want)
+			t.Errorf("Open with %s %.20q = %v, %v, want %v with the directory", c.file, c.content, s, err, c.want)
 		}
 		if after := filesUnder(t, dir); !slices.Equal(after, before) {
-			t.Errorf("OpenStore with %s %.20q left %q, want %q", c.file, c.content, after, before)
+			t.Errorf("Open with %s %.20q left %q, want %q", c.file, c.content, after, before)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func TestOpenStoreOfAFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s, err := storeAt(path); err == nil || !strings.Contains(err.Error(), path) {
-		t.Errorf("OpenStore of a file = %v, %v, want an error with the path", s, err)
+		t.Errorf("Open of a file = %v, %v, want an error with the path", s, err)
 	}
 }
 
@@ -167,10 +167,10 @@ func TestOpenStoreTellsOfCorruption(t *testing.T) {
 			}
 		}
 		if err == nil || !strings.Contains(err.Error(), dir) {
-			t.Errorf("with a spoilt %s: %v, want an error with the directory", kind, err)
+			t.Errorf("with a corrupt %s: %v, want an error with the directory", kind, err)
 		}
 		if kind != "OPTIONS-*" && !errors.Is(err, record.ErrCorrupt) {
-			t.Errorf("with a spoilt %s: %v, want ErrCorruptState", kind, err)
+			t.Errorf("with a corrupt %s: %v, want ErrCorrupt", kind, err)
 		}
 	}
 }
@@ -189,9 +189,7 @@ func spoil(tb testing.TB, path string) {
 	}
 }
 
-// A write that fails ends the process: Fatal is called, and the call that wrote
-// does not come back as if nothing had happened. The test runs itself again,
-// because a database in that state cannot even be closed.
+// The failing store runs in a subprocess, because it cannot be closed after a fatal error.
 func TestAFailedWriteIsFatal(t *testing.T) {
 	const variable = "HOLDFAST_TEST_FAILED_WRITE"
 	switch os.Getenv(variable) {
@@ -199,11 +197,11 @@ func TestAFailedWriteIsFatal(t *testing.T) {
 		syncOnFullDisk(t, nil)
 		return
 	case "own":
-		syncOnFullDisk(t, func(msg string) { panic("Fatal was told: " + msg) })
+		syncOnFullDisk(t, func(msg string) { panic("Fatal called: " + msg) })
 		return
 	}
 	for mode, want := range map[string]string{
-		"default": "panic: actor: state database", "own": "panic: Fatal was told: actor: state database",
+		"default": "panic: actor: state store", "own": "panic: Fatal called: actor: state store",
 	} {
 		self := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestAFailedWriteIsFatal$")
 		self.Env = append(os.Environ(), variable+"="+mode)
@@ -230,5 +228,5 @@ func syncOnFullDisk(t *testing.T, fatal func(msg string)) {
 		t.Fatal(err)
 	}
 	full.Store(true)
-	t.Errorf("Sync on a full disk came back: %v", store.Sync())
+	t.Errorf("Sync on a full disk returned: %v", store.Sync())
 }

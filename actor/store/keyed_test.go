@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// checkKeyed compares what is kept under the request keys of an object with the model.
+// checkIdempotency compares an object's idempotency records with the model.
 func checkKeyed(s *Store, id actor.ID, o *modelObject) error {
 	want := record.IdempotencyTotals{}
 	for _, key := range []string{"a", "a\x00", "b", "\xff"} {
@@ -22,7 +22,7 @@ func checkKeyed(s *Store, id actor.ID, o *modelObject) error {
 		}
 		record, there := o.keyed[key]
 		if ok != there || !reflect.DeepEqual(got, record) {
-			return fmt.Errorf("Keyed(%q) = %+v, %v, want %+v, %v", key, got, ok, record, there)
+			return fmt.Errorf("IdempotencyRecord(%q) = %+v, %v, want %+v, %v", key, got, ok, record, there)
 		}
 		if there {
 			want.Keys++
@@ -30,13 +30,12 @@ func checkKeyed(s *Store, id actor.ID, o *modelObject) error {
 		}
 	}
 	if got, err := s.IdempotencyTotals(id); err != nil || got != want {
-		return fmt.Errorf("KeyedTotals = %+v, %w, want %+v", got, err, want)
+		return fmt.Errorf("IdempotencyTotals = %+v, %w, want %+v", got, err, want)
 	}
 	return nil
 }
 
-// checkExpiries asks for each possible split of a shard's request keys into
-// expired and not.
+// checkExpiries checks ExpiredKeys at every relevant cutoff time.
 func checkExpiries(s *Store, m *storeModel, shard uint32) error {
 	var all []ExpiredKey
 	for id, o := range m.objects {

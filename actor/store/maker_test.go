@@ -32,11 +32,11 @@ const testShards = 3
 
 func testShardOf(id actor.ID) uint32 { return uint32(binary.BigEndian.Uint64(id[:8]) % testShards) }
 
-// Keys with order traps: prefixes of each other, the least and the greatest bytes.
+// Edge cases for key order: shared prefixes and extreme byte values.
 var testKeys = []string{"", "\x00", "a", "a\x00", "a\xff", "ab", "b", "\xff", "\xff\xff", strings.Repeat("k", 300)}
 
-// batchMaker makes random batches over few objects, keys and sockets, so that
-// they meet each other often.
+// batchGenerator produces random batches over few objects, keys and sockets, so that they often
+// collide.
 type batchMaker struct {
 	random     *rand.Rand
 	objects    []actor.ID
@@ -96,7 +96,7 @@ func (m *batchMaker) batch() *record.Batch {
 		}
 		b.Writes = append(b.Writes, w)
 	}
-	for number := range uint32(3) { // changes of what is there have a test of their own
+	for number := range uint32(3) { // page_test.go covers patches to existing pages
 		switch {
 		case m.chance(10):
 			b.Pages = append(b.Pages, record.ChangePage(number, nil, append([]byte{1}, m.bytes(m.valueBytes)...)))
@@ -189,7 +189,6 @@ func (m *batchMaker) bytes(most int) []byte {
 
 func pick[T any](m *batchMaker, from []T) T { return from[m.random.IntN(len(from))] }
 
-// The batches of the maker reach what the codec's own tests do not think of.
 func TestMadeBatchesHaveOneEncoding(t *testing.T) {
 	maker := newBatchMaker(rand.New(rand.NewPCG(1, 2)))
 	for range 200 {

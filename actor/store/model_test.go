@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// storeModel is the state as maps: what Store must do, said in the plainest way.
+// storeModel is a map-based reference implementation of Store.
 type storeModel struct {
 	objects   map[actor.ID]*modelObject
 	positions map[uint32]modelPosition
@@ -109,8 +109,7 @@ func (m *storeModel) batch(b *record.Batch) {
 	}
 }
 
-// speak takes what a batch says of the object itself; one that says nothing
-// makes no record.
+// mergeMetadata applies a batch's object metadata. A batch without any creates no record.
 func (o *modelObject) speak(b *record.Batch) {
 	if o.record == nil {
 		if b.Class == "" && b.Name == "" && b.Version == nil && b.Frame == 0 && b.Auto == nil && len(b.Sockets) == 0 {
@@ -222,7 +221,7 @@ func (m *storeModel) records() int {
 	return n
 }
 
-// checkStore compares all that the store can tell with the model.
+// checkStore compares the store's observable state with the model.
 func checkStore(s *Store, m *storeModel) error {
 	for shard := range uint32(testShards) {
 		index, header, err := s.Position(shard)
@@ -292,7 +291,7 @@ func checkObject(s *Store, id actor.ID, o *modelObject) error {
 		return err
 	}
 	if poison != o.poison {
-		return fmt.Errorf("Poison = %+v, want %+v", poison, o.poison)
+		return fmt.Errorf("QuarantineState = %+v, want %+v", poison, o.poison)
 	}
 	wantEmpty := len(o.keys)+len(o.pages) == 0 && o.alarm == nil && len(o.sockets) == 0
 	empty, err := s.Empty(id)
@@ -374,7 +373,7 @@ func checkShard(s *Store, m *storeModel, shard uint32) error {
 	return nil
 }
 
-// checkDue asks for each possible split of the alarms into due and not due.
+// checkDue checks DueAlarms at every relevant cutoff time.
 func checkDue(s *Store, shard uint32, all []DueAlarm) error {
 	for limit := 0; limit <= len(all)+1; limit++ {
 		for _, until := range []int64{-1, 0, 1, 10, 11, 20, 1 << 50} {
@@ -398,7 +397,7 @@ func checkDue(s *Store, shard uint32, all []DueAlarm) error {
 	return nil
 }
 
-// markOfGateways stands, in a map of the outbox, for what gateways have acknowledged.
+// gatewayAcksKey is the map key of the gateway positions in a modeled outbox.
 const markOfGateways = math.MaxUint64
 
 // rawOutbox returns the parts of an object's outbox, not decoded.
@@ -416,7 +415,7 @@ func rawOutbox(s *Store, id actor.ID) (map[uint64]string, error) {
 	return outbox, err
 }
 
-// rawRecords returns what the database itself has, as "key=value".
+// rawRecords returns the contents of the Pebble database as "key=value".
 func rawRecords(s *Store, from, to []byte) ([]string, error) {
 	var records []string
 	err := s.scan(pebble.IterOptions{LowerBound: from, UpperBound: to}, false, func(key, value []byte) (bool, error) {

@@ -14,8 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// pageBatches makes batches that change pages where they are, as databases do, and returns what
-// they lead to.
+// pageBatches returns n batches that patch pages in place, and the resulting pages.
 func pageBatches(random *rand.Rand, object actor.ID, n int) (batches [][]byte, pages map[uint32][]byte) {
 	pages = make(map[uint32][]byte)
 	for range n {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -152,12 +153,7 @@ func (s *Store) Sockets(id actor.ID) ([]Socket, error) {
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(sockets, func(a, b Socket) int {
-		if a.Sequence < b.Sequence {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(sockets, func(a, b Socket) int { return cmp.Compare(a.Sequence, b.Sequence) })
 	return sockets, nil
 }
 

@@ -79,12 +79,7 @@ func appendObject(dst []byte, o *objectRecord) []byte {
 	dst = binary.AppendUvarint(dst, o.Frame)
 	dst = binary.AppendUvarint(dst, o.accepted)
 	dst = binary.AppendUvarint(dst, o.open)
-	if o.Auto == nil {
-		return append(dst, 0)
-	}
-	dst = append(dst, 1)
-	dst = record.AppendText(dst, o.Auto.Request)
-	return record.AppendText(dst, o.Auto.Reply)
+	return record.AppendAutoReply(dst, o.Auto)
 }
 
 func decodeObject(data []byte) (objectRecord, error) {
@@ -111,13 +106,7 @@ func decodeObject(data []byte) (objectRecord, error) {
 	o.Frame = r.Uvarint()
 	o.accepted = r.Uvarint()
 	o.open = r.Uvarint()
-	switch r.Byte() {
-	case 0:
-	case 1:
-		o.Auto = &actor.AutoReply{Request: r.Text(record.MaxTextBytes), Reply: r.Text(record.MaxTextBytes)}
-	default:
-		r.Fail()
-	}
+	o.Auto = record.ReadAutoReply(&r)
 	return o, finishRecord(&r, "object", data)
 }
 
@@ -137,11 +126,7 @@ func appendSocket(dst []byte, s *Socket) []byte {
 	dst = append(dst, recordVersion)
 	dst = binary.AppendUvarint(dst, s.Sequence)
 	dst = record.AppendText(dst, s.Protocol)
-	dst = binary.AppendUvarint(dst, uint64(len(s.Tags)))
-	for _, tag := range s.Tags {
-		dst = record.AppendText(dst, tag)
-	}
-	return dst
+	return record.AppendTexts(dst, s.Tags)
 }
 
 func decodeSocket(s *Socket, data []byte) error {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// recordForms returns, for each kind of record, one decoder that also encodes again.
+// recordCodecs returns a decode-and-encode function for each record kind.
 func recordForms() map[string]func(data []byte) ([]byte, error) {
 	return map[string]func(data []byte) ([]byte, error){
 		"object": func(data []byte) ([]byte, error) {
@@ -47,18 +47,18 @@ func recordForms() map[string]func(data []byte) ([]byte, error) {
 			index, header, err := decodePosition(data)
 			return appendPosition(nil, index, header), err
 		},
-		"request key": func(data []byte) ([]byte, error) {
+		"idempotency key": func(data []byte) ([]byte, error) {
 			k, err := decodeKeyedRecord(data)
 			return appendKeyedRecord(nil, &k), err
 		},
-		"request key totals": func(data []byte) ([]byte, error) {
+		"idempotency key totals": func(data []byte) ([]byte, error) {
 			t, err := decodeKeyedTotals(data)
 			return appendKeyedTotals(nil, t), err
 		},
 	}
 }
 
-// The bytes are in databases on disk: version 1 stays as it is for ever.
+// Existing state stores contain these encodings, so they must never change.
 func recordSamples() map[string][]string {
 	object := objectRecord{ObjectRecord: ObjectRecord{Class: "Counter", Name: "a", Frame: 300}, accepted: 3, open: 2}
 	withAuto := objectRecord{ObjectRecord: ObjectRecord{Auto: &actor.AutoReply{Request: "p", Reply: "q"}}}
@@ -67,13 +67,13 @@ func recordSamples() map[string][]string {
 	started := IdempotencyRecord{Expires: -1, Fingerprint: record.Fingerprint([]byte("0123456789abcdefghijklmnopqrstuv"))}
 	answered := IdempotencyRecord{Expires: 300, Fingerprint: started.Fingerprint, Response: []byte("a")}
 	return map[string][]string{
-		"request key": {
+		"idempotency key": {
 			string(appendKeyedRecord(nil, &started)), "\x01\x010123456789abcdefghijklmnopqrstuv\x00",
 			string(appendKeyedRecord(nil, &answered)), "\x01\xd8\x040123456789abcdefghijklmnopqrstuv\x02a",
 		},
-		"request key totals": {string(appendKeyedTotals(nil, record.IdempotencyTotals{Keys: 2, Bytes: 300})), "\x01\x02\xac\x02"},
-		"poison":             {string(record.AppendQuarantine([]byte{recordVersion}, &poison)), "\x01\x07Counter\x01a\xac\x02\x02\x02\x01\x01\x04"},
-		"damage":             {string(appendDamageMark(nil, DamageMark{Class: "C", Name: "a"})), "\x01\x01C\x01a"},
+		"idempotency key totals": {string(appendKeyedTotals(nil, record.IdempotencyTotals{Keys: 2, Bytes: 300})), "\x01\x02\xac\x02"},
+		"poison":                 {string(record.AppendQuarantine([]byte{recordVersion}, &poison)), "\x01\x07Counter\x01a\xac\x02\x02\x02\x01\x01\x04"},
+		"damage":                 {string(appendDamageMark(nil, DamageMark{Class: "C", Name: "a"})), "\x01\x01C\x01a"},
 		"object": {
 			string(appendObject(nil, &object)), "\x01\x07Counter\x01a\xac\x02\x03\x02\x00",
 			string(appendObject(nil, &objectRecord{ObjectRecord: ObjectRecord{Bank: 1, Staged: true}})), "\x03\x00\x03\x00\x00\x00\x00\x00\x00",
@@ -102,7 +102,7 @@ func TestRecordFormatsNeverChange(t *testing.T) {
 			}
 			again, err := forms[kind]([]byte(want))
 			if err != nil || string(again) != want {
-				t.Errorf("%s record %q comes back as %q, %v", kind, want, again, err)
+				t.Errorf("%s record %q round-trips as %q, %v", kind, want, again, err)
 			}
 		}
 	}
@@ -118,7 +118,7 @@ func TestRecordsRefuseWhatIsNotTheirs(t *testing.T) {
 		}
 		for _, data := range bad {
 			if got, err := forms[kind]([]byte(data)); !errors.Is(err, record.ErrCorrupt) {
-				t.Errorf("%s record %q is read as %q, %v, want ErrCorruptState", kind, data, got, err)
+				t.Errorf("%s record %q is read as %q, %v, want ErrCorrupt", kind, data, got, err)
 			}
 		}
 	}
@@ -135,7 +135,7 @@ func FuzzDecodeRecords(f *testing.F) {
 		for kind, form := range forms {
 			again, err := form(data)
 			if err != nil && !errors.Is(err, record.ErrCorrupt) {
-				t.Errorf("%s: %v, want ErrCorruptState", kind, err)
+				t.Errorf("%s: %v, want ErrCorrupt", kind, err)
 			}
 			if err == nil && !bytes.Equal(again, data) {
 				t.Errorf("%s: two encodings, %x and %x", kind, data, again)
@@ -175,11 +175,11 @@ func TestKeysOfTheStateDatabaseNeverChange(t *testing.T) {
 		t.Errorf("splitExpiryKey = %+v, %v, want %+v", got, ok, expired)
 	}
 	if _, ok := splitExpiryKey(appendExpiryKey(nil, 2, -1, id, "")); ok {
-		t.Error("splitExpiryKey of a key without a request key: ok")
+		t.Error("splitExpiryKey of a key without an idempotency key: ok")
 	}
 	for prefix, want := range map[string]string{"a": "b", "a\xff": "b", "a\xff\xfe": "a\xff\xff", "\xff": ""} {
 		if got := keyAfter([]byte(prefix)); string(got) != want {
-			t.Errorf("keyAfter(%q) = %q, want %q", prefix, got, want)
+			t.Errorf("prefixEnd(%q) = %q, want %q", prefix, got, want)
 		}
 	}
 }

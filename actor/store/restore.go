@@ -87,7 +87,7 @@ func (r *restorer) run(content io.Reader) error {
 		return err
 	}
 	r.out = db.NewBatch()
-	defer func() { r.out.Close() }() //nolint:errcheck // it returns memory, and has no error to tell
+	defer func() { r.out.Close() }() //nolint:errcheck // only releases memory
 	for {
 		index, done, err := in.next(r.record)
 		if err != nil {

@@ -55,7 +55,7 @@ func TestRestoreGivesTheSameState(t *testing.T) {
 	for seed := range uint64(4) {
 		from := openTestStore(t, vfs.NewMem())
 		model := fillStore(t, from, seed, 200, 4<<10)
-		// What was there before must go, whatever it was.
+		// Restore must replace any existing data.
 		fs := vfs.NewMem()
 		to := openTestStore(t, fs)
 		fillStore(t, to, seed+100, 60, 4<<10)
@@ -71,7 +71,7 @@ func TestRestoreGivesTheSameState(t *testing.T) {
 		if err := checkStore(to, model); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
-		// It goes on from there, and is still there after the next start.
+		// The restored shard accepts new entries and survives a restart.
 		maker := newBatchMaker(rand.New(rand.NewPCG(seed, 9)))
 		for i := range 40 {
 			call := maker.call(uint64(1000 + i))
@@ -109,7 +109,7 @@ func TestSnapshotShowsOneMoment(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got.Bytes(), want) {
-		t.Error("the picture changed with the shard")
+		t.Error("a later write changed the snapshot")
 	}
 	if err := errors.Join(p.Close(), p.Close()); err != nil {
 		t.Error(err)
@@ -179,8 +179,7 @@ func TestRestoreTellsTheEarliestAlarm(t *testing.T) {
 	}
 }
 
-// resum makes the checksums of a stream right again, so that what is behind them
-// is tested, too.
+// fixChecksums recomputes a stream's checksums, so that corrupted input reaches the parser.
 func resum(stream []byte) []byte {
 	stream = bytes.Clone(stream)
 	crc := uint32(0)
@@ -217,23 +216,22 @@ func TestRestoreRefusesDamage(t *testing.T) {
 		refused("a flipped bit", damaged)
 		refused("its end missing", stream[:random.IntN(len(stream))])
 	}
-	refused("more behind it", append(bytes.Clone(stream), 0))
+	refused("trailing data", append(bytes.Clone(stream), 0))
 	if err := to.Restore(0, bytes.NewReader(stream)); !errors.Is(err, record.ErrCorrupt) {
-		t.Errorf("Restore of another shard's stream = %v, want ErrCorruptState", err)
+		t.Errorf("Restore of another shard's stream = %v, want ErrCorrupt", err)
 	}
 	later := bytes.Clone(stream)
 	later[len(streamMagic)]++
 	if err := to.Restore(1, bytes.NewReader(later)); !errors.Is(err, ErrVersion) {
-		t.Errorf("Restore of a later version = %v, want ErrStoreVersion", err)
+		t.Errorf("Restore of a later version = %v, want ErrVersion", err)
 	}
 	if err := to.Restore(1, bytes.NewReader(stream)); err != nil {
 		t.Errorf("Restore after the failed ones = %v", err)
 	}
 }
 
-// TestRestoreSurvivesACrash: at every moment of a Restore a power loss leaves the
-// old state, or a shard without a position, or the whole new one; and the whole new
-// one once Restore has returned.
+// A power loss during Restore leaves the old state, a shard without a position, or the complete new
+// state. After Restore returns, only the last is allowed.
 func TestRestoreSurvivesACrash(t *testing.T) {
 	from := openTestStore(t, vfs.NewMem())
 	fillStore(t, from, 11, 400, 4<<10)
@@ -269,7 +267,7 @@ func TestRestoreSurvivesACrash(t *testing.T) {
 			case err != nil:
 				t.Errorf("seed %d, crash %d: %v", seed, i, err)
 			case index == position && !bytes.Equal(streamOf(t, s, 1), stream):
-				t.Errorf("seed %d, crash %d: a part of the stream has its position", seed, i)
+				t.Errorf("seed %d, crash %d: a partial restore has a position", seed, i)
 			case i == last && index != position, index > old && index != position:
 				t.Errorf("seed %d, crash %d: position %d", seed, i, index)
 			}

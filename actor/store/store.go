@@ -23,12 +23,11 @@ const DefaultCacheBytes = 48 << 20
 // Pebble tuning. Memtables are charged to the block cache, so the cache must be much larger than
 // two memtables to hold any blocks.
 const (
-	defaultCacheBytes = DefaultCacheBytes
-	memTableBytes     = 8 << 20
-	memTables         = 4 // writes stall beyond this count
-	defaultFiles      = 512
-	bloomBits         = 10 // per key; 1% false positives
-	maxCompactions    = 2
+	memTableBytes  = 8 << 20
+	memTables      = 4 // writes stall beyond this count
+	defaultFiles   = 512
+	bloomBits      = 10 // per key; 1% false positives
+	maxCompactions = 2
 )
 
 // Config configures Open.
@@ -117,7 +116,7 @@ func databaseOptions(cfg Config, lock *pebble.Lock) *pebble.Options {
 		// The default upgrades the format in steps, using a global that synctest bubbles cannot
 		// share.
 		FormatMajorVersion:          pebble.FormatNewest,
-		CacheSize:                   defaultCacheBytes,
+		CacheSize:                   DefaultCacheBytes,
 		MemTableSize:                memTableBytes,
 		MemTableStopWritesThreshold: memTables,
 		MaxOpenFiles:                defaultFiles,

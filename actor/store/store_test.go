@@ -70,7 +70,6 @@ func checkRandomList(maker *batchMaker, store *Store, model *storeModel) error {
 	return checkList(store, id, model.object(id), r)
 }
 
-// The test above is worth nothing if its checker is blind.
 func TestCheckStoreSeesALostBatch(t *testing.T) {
 	losses := 0
 	for seed := range uint64(20) {
@@ -91,7 +90,7 @@ func TestCheckStoreSeesALostBatch(t *testing.T) {
 		call.batches = call.batches[:len(call.batches)-1]
 		model.apply(call)
 		if err := checkStore(store, model); err == nil {
-			t.Errorf("seed %d: checkStore did not miss a batch", seed)
+			t.Errorf("seed %d: checkStore did not detect the lost batch", seed)
 		}
 	}
 	if losses == 0 {
@@ -99,7 +98,7 @@ func TestCheckStoreSeesALostBatch(t *testing.T) {
 	}
 }
 
-// Replicas get the same batches in different portions and must come to the same bytes.
+// Replicas group the same batches differently and must end up with identical bytes.
 func TestApplyDoesNotDependOnPortions(t *testing.T) {
 	for seed := range uint64(30) {
 		maker := newBatchMaker(rand.New(rand.NewPCG(seed, 3)))
@@ -159,12 +158,12 @@ func TestApplyRefusesAndChangesNothing(t *testing.T) {
 		"an unknown section": {0, [][]byte{
 			later.Append(nil), []byte("\x02" + strings.Repeat("\x00", len(actor.ID{})) + "\x01\x7e\x00\x00\x00\x03who"),
 		}, 6, record.ErrBadBatch},
-		"an object of another shard":   {1, [][]byte{good}, 6, nil},
-		"the same index":               {0, [][]byte{later.Append(nil)}, 5, nil},
-		"a lower index":                {0, nil, 4, nil},
-		"a shard that cannot be":       {1 << 16, nil, 6, nil},
-		"the shard beyond the last":    {maxShard + 1, nil, 6, nil},
-		"a forgetting batch and a bad": {0, [][]byte{(&record.Batch{DeleteIfEmpty: true, Wipe: true}).Append(nil), {1}}, 6, record.ErrBadBatch},
+		"an object of another shard":    {1, [][]byte{good}, 6, nil},
+		"the same index":                {0, [][]byte{later.Append(nil)}, 5, nil},
+		"a lower index":                 {0, nil, 4, nil},
+		"an invalid shard":              {1 << 16, nil, 6, nil},
+		"the shard beyond the last":     {maxShard + 1, nil, 6, nil},
+		"DeleteIfEmpty and a bad batch": {0, [][]byte{(&record.Batch{DeleteIfEmpty: true, Wipe: true}).Append(nil), {1}}, 6, record.ErrBadBatch},
 	} {
 		err := store.Apply(c.shard, c.batches, c.index, nil)
 		if err == nil || (c.want != nil && !errors.Is(err, c.want)) {
@@ -194,7 +193,7 @@ func TestPositionOutlivesTheStore(t *testing.T) {
 		t.Errorf("Position = %d, %v, %v, want %d and an empty header", index, header, err, 1<<40)
 	}
 	if err := store.Apply(2, nil, 1<<40, nil); err == nil {
-		t.Error("Apply of an index that the state has had before it was opened: no error")
+		t.Error("Apply accepted an index from before the restart")
 	}
 }
 
@@ -229,7 +228,7 @@ func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 	}
 }
 
-// A wipe of many keys takes another way than one of a few.
+// Small wipes use point deletes and large ones a range delete.
 func TestWipe(t *testing.T) {
 	for _, keys := range []int{0, 1, maxWipePoints - 1, maxWipePoints, maxWipePoints + 1, 3 * maxWipePoints} {
 		store := openTestStore(t, vfs.NewMem())
@@ -321,12 +320,12 @@ func TestClosedStore(t *testing.T) {
 		"Close":    store.Close(),
 	} {
 		if !errors.Is(err, ErrClosed) {
-			t.Errorf("%s after Close: %v, want ErrStoreClosed", what, err)
+			t.Errorf("%s after Close: %v, want ErrClosed", what, err)
 		}
 	}
 }
 
-// Shards are applied and read at the same time, and Close comes in between.
+// Close races with concurrent applies and reads.
 func TestStoreFromManyGoroutines(t *testing.T) {
 	store := openTestStore(t, vfs.NewMem())
 	var all sync.WaitGroup
@@ -377,8 +376,8 @@ func TestStoreFromManyGoroutines(t *testing.T) {
 	all.Wait()
 }
 
-// Whole nodes run in bubbles, several in one process: nothing of the database may
-// outlive a bubble or wait for something outside of it.
+// Simulations run many synctest bubbles in one process, so Pebble must share no goroutine or
+// channel between them.
 func TestStoreInTwoBubbles(t *testing.T) {
 	for range 2 {
 		synctest.Test(t, func(t *testing.T) {

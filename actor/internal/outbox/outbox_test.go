@@ -12,7 +12,7 @@ import (
 
 const maxBytes = 8 << 20
 
-// kept makes a part's frames: to one gateway each, with data of so many bytes.
+// makeFrames returns one frame of size bytes per gateway.
 func kept(first uint64, size int, gateways ...uint64) (frames []RetainedFrame) {
 	data := make([]byte, size)
 	for i, gateway := range gateways {
@@ -60,26 +60,26 @@ func TestOutboxKeepsUntilAllHaveAcknowledged(t *testing.T) {
 	}
 }
 
-// The next owner knows how far each gateway is that has frames which are kept for others.
+// A new owner must not resend frames that are retained only for other gateways.
 func TestOutboxTellsHowFarGatewaysAre(t *testing.T) {
 	var o Outbox
 	o.Add(kept(1, 10, 7, 8), maxBytes)
 	o.Add(kept(3, 10, 7), maxBytes)
 	o.Add(kept(4, 10, 7, 8), maxBytes)
 	if got := o.TakeChange(true); got.Delivered != nil || got.Acknowledged != nil {
-		t.Errorf("before any acknowledgement the outbox tells %+v, want nothing", got)
+		t.Errorf("change before any acknowledgement = %+v, want none", got)
 	}
 	o.Acknowledge(7, 3)
 	if got := o.TakeChange(false); !slices.Equal(got.Delivered, []uint64{3}) || got.Acknowledged != nil {
-		t.Errorf("while not all nodes can read it the outbox tells %+v, want the delivered part alone", got)
+		t.Errorf("change without acks = %+v, want only the delivered part", got)
 	}
 	want := []record.GatewayAck{{Gateway: 7, Frame: 1}}
 	told := o.TakeChange(true)
 	if told.Delivered != nil || !slices.Equal(told.Acknowledged, want) {
-		t.Errorf("the outbox tells %+v, want %v", told, want)
+		t.Errorf("change = %+v, want %v", told, want)
 	}
 	if again := o.TakeChange(true); again.Acknowledged != nil {
-		t.Errorf("the outbox tells %+v again, want it once", again)
+		t.Errorf("second change = %+v, want none", again)
 	}
 
 	next := Outbox{Released: 5}
@@ -88,15 +88,15 @@ func TestOutboxTellsHowFarGatewaysAre(t *testing.T) {
 		t.Errorf("the next owner sends %v to the gateway that is ahead, want 4", got)
 	}
 	if got := next.TakeChange(true); got.Acknowledged != nil {
-		t.Errorf("the next owner tells %+v, which the state has", got)
+		t.Errorf("change after Load = %+v, want none", got)
 	}
 	next.Acknowledge(8, 2)
 	if got := next.TakeChange(true); got.Acknowledged == nil || len(got.Acknowledged) > 0 || !slices.Equal(got.Delivered, []uint64{1}) {
-		t.Errorf("with nobody ahead the outbox tells %+v, want that the record goes", got)
+		t.Errorf("change with no gateway ahead = %+v, want the positions deleted", got)
 	}
 }
 
-// Whoever is behind is cut, and nobody else; what is newest always fits.
+// Only the lagging gateway is dropped, and the newest part is always accepted.
 func TestOutboxCutsWhoIsBehind(t *testing.T) {
 	var o Outbox
 	number := uint64(1)
@@ -106,22 +106,22 @@ func TestOutboxCutsWhoIsBehind(t *testing.T) {
 		o.Acknowledge(8, number)
 		if len(cut) > 0 {
 			if !slices.Equal(cut, []uint64{7}) {
-				t.Errorf("cut %v, want 7", cut)
+				t.Errorf("dropped %v, want 7", cut)
 			}
 			break
 		}
 		if number > 40 {
-			t.Fatal("nobody is cut")
+			t.Fatal("no gateway was dropped")
 		}
 	}
 	if got := len(o.parts); got != 1 {
 		t.Errorf("%d parts are left, want the newest", got)
 	}
 	if cut := o.Add(kept(number, 4*maxBytes, 8), maxBytes); len(cut) > 0 || len(o.parts) != 2 {
-		t.Errorf("a large part cuts %v and %d parts are left, want none and 2", cut, len(o.parts))
+		t.Errorf("a large part dropped %v and left %d parts, want none and 2", cut, len(o.parts))
 	}
 	if cut := o.Add(kept(number+1, 1, 8), maxBytes); !slices.Equal(cut, []uint64{7}) && !slices.Equal(cut, []uint64{7, 8}) {
-		t.Errorf("the part after a large one cuts %v, want whoever has not acknowledged that", cut)
+		t.Errorf("the part after a large one dropped %v, want the lagging gateway", cut)
 	}
 }
 
@@ -148,7 +148,7 @@ func TestOutboxPartRoundTrip(t *testing.T) {
 	}
 	for i, k := range part {
 		if got.frames[i].Gateway != k.Gateway || !reflect.DeepEqual(*got.frames[i].Frame, *k.Frame) {
-			t.Errorf("frame %d comes back as %+v, want %+v", i, got.frames[i].Frame, k.Frame)
+			t.Errorf("frame %d round-trips as %+v, want %+v", i, got.frames[i].Frame, k.Frame)
 		}
 	}
 	once, twice := len(AppendPart(nil, kept(1, 1000, 7))), len(AppendPart(nil, kept(1, 1000, 7, 8)))
@@ -164,13 +164,13 @@ func FuzzOutboxPart(f *testing.F) {
 		part, err := DecodePart(first, data)
 		if err != nil {
 			if !errors.Is(err, record.ErrCorrupt) {
-				t.Errorf("decodeOutboxPart: %v, want ErrCorruptState", err)
+				t.Errorf("DecodePart: %v, want ErrCorrupt", err)
 			}
 			return
 		}
 		again, err := DecodePart(first, AppendPart(nil, part.frames))
 		if err != nil || len(again.frames) != len(part.frames) || again.first != part.first || again.bytes != part.bytes {
-			t.Errorf("a part comes back as another: %+v, %v, want %+v", again, err, part)
+			t.Errorf("a part round-trips as another: %+v, %v, want %+v", again, err, part)
 		}
 	})
 }

@@ -44,7 +44,7 @@ func TestWritesMakeABatchOfAllThatTheyGathered(t *testing.T) {
 	}
 	w.Confirm(1)
 	if _, known := w.Get("a"); known {
-		t.Error("the view still answers for the Store, which has the batch")
+		t.Error("the overlay still has a committed write")
 	}
 	if gone := w.Frames.outbox.Unacknowledged(7); len(gone) != 1 || gone[0].Number != 1 {
 		t.Errorf("the outbox has %d frames, want the one", len(gone))
@@ -108,17 +108,17 @@ func TestARequestKeyIsKnownUntilTheStoreHasItsAnswer(t *testing.T) {
 	key := &idempotency.Key{Text: "k", Evicted: []record.IdempotencyChange{{Op: record.IdempotencyExpired, Key: "old"}}}
 	w.StartRequest(key)
 	if !w.Unsealed() || w.ChangesObject() {
-		t.Error("a call that has started is nothing to seal, or changes the object")
+		t.Error("after StartRequest, want Unsealed and not ChangesObject")
 	}
 	started := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
 	if len(started.Idempotency) != 2 || started.Idempotency[1].Op != record.IdempotencyStarted || started.Idempotency[1].Expires == 0 {
-		t.Errorf("the first batch says %+v, want that one record goes for the start of the call", started.Idempotency)
+		t.Errorf("first batch = %+v, want one eviction and the started record", started.Idempotency)
 	}
 	w.Confirm(1)
 	w.CompleteRequest("k", []byte("answer"))
 	answered := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
 	if len(answered.Idempotency) != 1 || answered.Idempotency[0].Op != record.IdempotencyCompleted || string(answered.Idempotency[0].Response) != "answer" {
-		t.Errorf("the last batch says %+v, want the answer", answered.Idempotency)
+		t.Errorf("last batch = %+v, want the response", answered.Idempotency)
 	}
 	records := func() []record.IdempotencyChange { return []record.IdempotencyChange{{Key: "k"}, {Key: "old"}} }
 	if all, own := w.Requests.Count(record.ClientID{1}); all != 1 || own != 0 || len(w.Requests.Without(records())) != 1 {
@@ -135,12 +135,12 @@ func TestARecordIsWrittenWhenItLacksSomething(t *testing.T) {
 	var b record.Batch
 	s.complete(&b, "C", "n", 2)
 	if b.Class != "C" || b.Name != "n" || b.Version == nil || *b.Version != 2 {
-		t.Errorf("the first batch says %+v, want class, name and version", b)
+		t.Errorf("first batch = %+v, want class, name and version", b)
 	}
 	b = record.Batch{}
 	s.complete(&b, "C", "n", 2)
 	if b.Class != "" || b.Name != "" || b.Version != nil {
-		t.Errorf("the next batch says %+v, want nothing of what the record has", b)
+		t.Errorf("second batch = %+v, want no metadata", b)
 	}
 	if s.migrates(2) || !s.migrates(3) {
 		t.Errorf("migrates to version 2: %v, to 3: %v, want false and true", s.migrates(2), s.migrates(3))
