@@ -26,7 +26,7 @@ type PendingCommit struct {
 	Object actor.ID
 	Batch  *record.Batch
 	data   []byte
-	own    uint64
+	epoch  uint64
 	done   func(error)
 }
 
@@ -37,23 +37,23 @@ type Committer struct {
 	store *store.Store
 	shard func(actor.ID) uint32
 
-	mu         sync.Mutex // guards the following fields
-	cond       sync.Cond
-	ownership  uint64
-	refused    error
-	foreign    func(actor.ID) bool // selects objects owned by another node; may be nil
-	unproved   error
-	proofsHeld bool
-	proofs     []func() // held proofs
-	held       bool
-	fate       func(*PendingCommit) CommitOutcome
-	lost       uint64 // latest ownership epoch in which a commit failed
-	queue      []*PendingCommit
-	index      map[uint32]uint64
-	steps      int // batches that may be applied while held
-	crashed    bool
-	closed     bool
-	wg         sync.WaitGroup
+	mu           sync.Mutex // guards the following fields
+	cond         sync.Cond
+	ownership    uint64
+	ownershipErr error
+	foreign      func(actor.ID) bool // selects objects owned by another node; may be nil
+	proofErr     error
+	proofsHeld   bool
+	proofs       []func() // held proofs
+	held         bool
+	outcome      func(*PendingCommit) CommitOutcome
+	failedEpoch  uint64 // latest ownership epoch in which a commit failed
+	queue        []*PendingCommit
+	index        map[uint32]uint64
+	steps        int // batches that may be applied while held
+	crashed      bool
+	closed       bool
+	wg           sync.WaitGroup
 }
 
 func newCommitter(shard func(actor.ID) uint32) *Committer {
@@ -70,7 +70,7 @@ func (c *Committer) Ownership(object actor.ID) (uint64, error) {
 	if c.foreign != nil && c.foreign(object) {
 		return 0, actor.ErrNotOwner
 	}
-	return c.ownership, c.refused
+	return c.ownership, c.ownershipErr
 }
 
 // Prove implements host.Committer.
@@ -88,8 +88,8 @@ func (c *Committer) Prove(_ actor.ID, ownership uint64, done func(error)) {
 func (c *Committer) proof(ownership uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.unproved != nil {
-		return c.unproved
+	if c.proofErr != nil {
+		return c.proofErr
 	}
 	if ownership != c.ownership {
 		return actor.ErrNotOwner
@@ -104,8 +104,8 @@ func (c *Committer) HoldProofs() { c.set(func() { c.proofsHeld = true }) }
 func (c *Committer) StepProofs() int {
 	var proofs []func()
 	c.set(func() { proofs, c.proofs = c.proofs, nil })
-	for _, answer := range proofs {
-		answer()
+	for _, complete := range proofs {
+		complete()
 	}
 	return len(proofs)
 }
@@ -124,7 +124,7 @@ func (c *Committer) Commit(object actor.ID, ownership uint64, data []byte, done 
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.queue = append(c.queue, &PendingCommit{Object: object, Batch: batch, data: data, own: ownership, done: done})
+	c.queue = append(c.queue, &PendingCommit{Object: object, Batch: batch, data: data, epoch: ownership, done: done})
 	c.cond.Broadcast()
 }
 
@@ -143,31 +143,31 @@ func (c *Committer) run() {
 		if c.held {
 			c.steps--
 		}
-		fate := c.fateLocked(next)
+		outcome := c.outcomeLocked(next)
 		c.mu.Unlock()
-		next.done(c.execute(next, fate))
+		next.done(c.execute(next, outcome))
 	}
 }
 
-func (c *Committer) fateLocked(next *PendingCommit) CommitOutcome {
+func (c *Committer) outcomeLocked(next *PendingCommit) CommitOutcome {
 	switch {
 	case c.crashed:
 		return UnknownDropped
-	case next.own != c.ownership || next.own <= c.lost:
+	case next.epoch != c.ownership || next.epoch <= c.failedEpoch:
 		return Reject
 	}
-	fate := Apply
-	if c.fate != nil {
-		fate = c.fate(next)
+	outcome := Apply
+	if c.outcome != nil {
+		outcome = c.outcome(next)
 	}
-	if fate != Apply && fate != AckUnapplied {
-		c.lost = next.own
+	if outcome != Apply && outcome != AckUnapplied {
+		c.failedEpoch = next.epoch
 	}
-	return fate
+	return outcome
 }
 
-func (c *Committer) execute(next *PendingCommit, fate CommitOutcome) error {
-	switch fate {
+func (c *Committer) execute(next *PendingCommit, outcome CommitOutcome) error {
+	switch outcome {
 	case Reject:
 		return actor.ErrRejected
 	case UnknownDropped:
@@ -188,7 +188,7 @@ func (c *Committer) execute(next *PendingCommit, fate CommitOutcome) error {
 	if err := c.store.Apply(shard, [][]byte{next.data}, index, nil); err != nil {
 		panic(err)
 	}
-	if fate != Apply {
+	if outcome != Apply {
 		return actor.ErrOutcomeUnknown
 	}
 	return nil
@@ -206,15 +206,15 @@ func (c *Committer) Release() { c.set(func() { c.held, c.steps = false, 0 }) }
 // SetOutcome installs a function that chooses each batch's outcome; nil applies every batch. Once a
 // commit fails, later batches of the same ownership epoch are rejected. The function must not call
 // the Committer.
-func (c *Committer) SetOutcome(fate func(*PendingCommit) CommitOutcome) {
-	c.set(func() { c.fate = fate })
+func (c *Committer) SetOutcome(outcome func(*PendingCommit) CommitOutcome) {
+	c.set(func() { c.outcome = outcome })
 }
 
 // SetOwnership sets the ownership epoch.
 func (c *Committer) SetOwnership(ownership uint64) { c.set(func() { c.ownership = ownership }) }
 
 // FailOwnership makes Ownership return err. A nil err restores normal operation.
-func (c *Committer) FailOwnership(err error) { c.set(func() { c.refused = err }) }
+func (c *Committer) FailOwnership(err error) { c.set(func() { c.ownershipErr = err }) }
 
 // SetOwned restricts the node to the objects for which owns returns true.
 func (c *Committer) SetOwned(owns func(actor.ID) bool) {
@@ -222,7 +222,7 @@ func (c *Committer) SetOwned(owns func(actor.ID) bool) {
 }
 
 // FailProofs makes Prove report err. A nil err restores normal operation.
-func (c *Committer) FailProofs(err error) { c.set(func() { c.unproved = err }) }
+func (c *Committer) FailProofs(err error) { c.set(func() { c.proofErr = err }) }
 
 func (c *Committer) set(f func()) {
 	c.mu.Lock()

@@ -15,8 +15,8 @@ import (
 
 // Gateway is an in-memory record.Gateway that holds client sockets.
 type Gateway struct {
-	node  *Node
-	start uint64
+	node *Node
+	id   uint64
 
 	mu      sync.Mutex // guards the following fields
 	number  uint64
@@ -26,21 +26,21 @@ type Gateway struct {
 
 // NewGateway registers the node's client gateway. It is valid until the node restarts.
 func (n *Node) NewGateway() *Gateway {
-	g := &Gateway{node: n, start: record.ClientGateway(n.cfg.Start), sockets: make(map[actor.SocketID]*Socket)}
-	n.Host.Sockets().AddGateway(g.start, g)
+	g := &Gateway{node: n, id: record.ClientGateway(n.cfg.Start), sockets: make(map[actor.SocketID]*Socket)}
+	n.Host.Sockets().AddGateway(g.id, g)
 	return g
 }
 
 // NewRemoteGateway registers a gateway of another node under the given ID. Remove it from the Host
 // to simulate a disconnect.
-func (n *Node) NewRemoteGateway(start uint64) *Gateway {
-	g := &Gateway{node: n, start: start, sockets: make(map[actor.SocketID]*Socket)}
-	n.Host.Sockets().AddGateway(start, g)
+func (n *Node) NewRemoteGateway(id uint64) *Gateway {
+	g := &Gateway{node: n, id: id, sockets: make(map[actor.SocketID]*Socket)}
+	n.Host.Sockets().AddGateway(id, g)
 	return g
 }
 
 // ID returns the gateway's ID.
-func (g *Gateway) ID() uint64 { return g.start }
+func (g *Gateway) ID() uint64 { return g.id }
 
 // Frames returns the frames that were delivered so far.
 func (g *Gateway) Frames() []record.Frame {
@@ -69,7 +69,7 @@ type Socket struct {
 func (g *Gateway) StartDial(target record.Target, path string, header http.Header) (*Socket, *Call) {
 	g.mu.Lock()
 	g.number++
-	s := &Socket{gateway: g, object: target.ID, id: record.NewSocketID(g.start, g.number)}
+	s := &Socket{gateway: g, object: target.ID, id: record.NewSocketID(g.id, g.number)}
 	g.sockets[s.id] = s
 	g.mu.Unlock()
 	r := httptest.NewRequestWithContext(context.Background(), http.MethodGet, path, http.NoBody)
@@ -106,19 +106,19 @@ func (g *Gateway) Deliver(object actor.ID, f record.Frame) {
 	g.frames = append(g.frames, f)
 	if f.Socket != (actor.SocketID{}) {
 		if s := g.sockets[f.Socket]; s != nil && s.object == object {
-			s.take(f)
+			s.receive(f)
 		}
 		return
 	}
 	for id, s := range g.sockets {
 		wanted := f.Tag == "" || slices.Contains(s.tags, f.Tag)
 		if s.object == object && s.open && wanted && !slices.Contains(f.Except, id) {
-			s.take(f)
+			s.receive(f)
 		}
 	}
 }
 
-func (s *Socket) take(f record.Frame) {
+func (s *Socket) receive(f record.Frame) {
 	switch f.Kind {
 	case record.FrameOpen:
 		s.open = true

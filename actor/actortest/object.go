@@ -20,10 +20,10 @@ import (
 // Object is a durable object under test, running on its own in-memory node. In a [testing/synctest]
 // bubble, sleep to advance virtual time and fire its alarm.
 type Object struct {
-	node   *Node
-	target record.Target
-	door   *Gateway    // created by the first Dial after each restart
-	lost   atomic.Bool // a batch was lost; the next request needs a new ownership epoch
+	node    *Node
+	target  record.Target
+	gateway *Gateway    // created by the first Dial after each restart
+	lost    atomic.Bool // a batch was lost; the next request needs a new ownership epoch
 
 	callers atomic.Uint64 // last stub ID used by CallAsObject
 }
@@ -46,26 +46,26 @@ func NewObject(tb testing.TB, class actor.Class, others map[string]actor.Class) 
 
 // Call sends a request and returns the status and body of the response. If there is no response,
 // the error tells whether the request was rejected or its outcome is unknown.
-func (o *Object) Call(method, path, body string) (status int, answer string, err error) {
+func (o *Object) Call(method, path, body string) (status int, response string, err error) {
 	return o.call(httptest.NewRequestWithContext(context.Background(), method, path, strings.NewReader(body)))
 }
 
-func (o *Object) call(r *http.Request) (status int, answer string, err error) {
+func (o *Object) call(r *http.Request) (status int, response string, err error) {
 	if o.lost.Swap(false) {
-		o.node.renew()
+		o.node.advanceEpoch()
 	}
-	resp, answer, err := o.node.StartRequest(o.target, r).Wait()
+	resp, response, err := o.node.StartRequest(o.target, r).Wait()
 	if err != nil {
 		return 0, "", err
 	}
-	return resp.StatusCode, answer, nil
+	return resp.StatusCode, response, nil
 }
 
 // CallAsObject is like Call, but the request appears to come from another object and so may reach
 // internal classes and methods.
-func (o *Object) CallAsObject(method, path, body string) (status int, answer string, err error) {
-	place := callorder.Position{Start: callerStart, Stub: o.callers.Add(1), Number: 1, Base: 1}
-	ctx := callorder.WithPosition(context.Background(), func() callorder.Position { return place })
+func (o *Object) CallAsObject(method, path, body string) (status int, response string, err error) {
+	position := callorder.Position{Start: callerStart, Stub: o.callers.Add(1), Number: 1, Base: 1}
+	ctx := callorder.WithPosition(context.Background(), func() callorder.Position { return position })
 	return o.call(httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body)))
 }
 
@@ -73,10 +73,10 @@ func (o *Object) CallAsObject(method, path, body string) (status int, answer str
 // Evict, Crash or Upgrade.
 func (o *Object) Dial(path string) *Socket {
 	o.node.tb.Helper()
-	if o.door == nil || o.door.start != record.ClientGateway(o.node.cfg.Start) {
-		o.door = o.node.NewGateway()
+	if o.gateway == nil || o.gateway.id != record.ClientGateway(o.node.cfg.Start) {
+		o.gateway = o.node.NewGateway()
 	}
-	return o.door.Dial(o.target, path)
+	return o.gateway.Dial(o.target, path)
 }
 
 // Evict deactivates the object, as an idle timeout or a shutdown would. The next event activates it
@@ -136,7 +136,7 @@ func (o *Object) Alarm() (at time.Time, ok bool) {
 }
 
 // advanceEpoch starts a new ownership epoch on all shards.
-func (n *Node) renew() {
+func (n *Node) advanceEpoch() {
 	n.Committer.SetOutcome(nil)
 	n.Committer.NextOwnership()
 	ownership, _ := n.Committer.Ownership(actor.ID{}) // an Object never injects ownership errors

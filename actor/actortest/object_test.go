@@ -18,7 +18,7 @@ type timer struct{ state actor.State }
 
 func newTimer(_ context.Context, state actor.State) (*timer, error) { return &timer{state}, nil }
 
-func (o *timer) wind(ctx context.Context, seconds int) (int, error) {
+func (o *timer) schedule(ctx context.Context, seconds int) (int, error) {
 	st := o.state.Storage()
 	if err := st.SetAlarm(ctx, time.Now().Add(time.Duration(seconds)*time.Second)); err != nil {
 		return 0, err
@@ -31,9 +31,9 @@ func (o *timer) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	return actor.Put(ctx, o.state.Storage(), "rang", true)
 }
 
-func TestAnObjectAlone(t *testing.T) {
+func TestObjectLifecycle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := actortest.NewObject(t, actor.ClassOf(newTimer, actor.Method("wind", (*timer).wind)), nil)
+		o := actortest.NewObject(t, actor.ClassOf(newTimer, actor.Method("wind", (*timer).schedule)), nil)
 		wind := func(want string, wantErr error) {
 			t.Helper()
 			if _, answer, err := o.Call("POST", "/wind", "60"); answer != want || !errors.Is(err, wantErr) {
@@ -81,7 +81,7 @@ func (e *echo) SocketMessage(ctx context.Context, _ actor.Socket, message actor.
 	return e.state.Broadcast(ctx, message, actor.BroadcastOptions{})
 }
 
-func TestSeveralSocketsOfAnObjectAlone(t *testing.T) {
+func TestObjectWithSeveralSockets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := actortest.NewObject(t, actor.Class{New: newEcho}, nil)
 		for _, life := range []string{"first", "second"} {

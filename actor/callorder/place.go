@@ -18,21 +18,21 @@ type Position struct {
 	Base uint64
 }
 
-type placeKey struct{}
+type positionKey struct{}
 
 // WithPosition attaches a call's position to a context for record.Router.Dispatch. The function is
 // evaluated on every attempt, because Base may advance between attempts.
-func WithPosition(ctx context.Context, place func() Position) context.Context {
-	return context.WithValue(ctx, placeKey{}, place)
+func WithPosition(ctx context.Context, position func() Position) context.Context {
+	return context.WithValue(ctx, positionKey{}, position)
 }
 
 // PositionOf returns the position attached to ctx, if any.
 func PositionOf(ctx context.Context) (Position, bool) {
-	place, ok := ctx.Value(placeKey{}).(func() Position)
+	position, ok := ctx.Value(positionKey{}).(func() Position)
 	if !ok {
 		return Position{}, false
 	}
-	return place(), true
+	return position(), true
 }
 
 // maxOpenCalls limits the unsettled calls of one stub.

@@ -13,15 +13,15 @@ import (
 const (
 	// orderTimeout limits how long a call waits for its predecessors. It is then rejected, and the
 	// caller retries with an updated Base.
-	turnWait = 250 * time.Millisecond
+	orderTimeout = 250 * time.Millisecond
 	// maxStubs limits the stubs that a Sequencer tracks. An evicted stub restarts from the Base of
 	// its next call. Base is never too high, so eviction can delay calls but not reorder them.
-	maxTurns = 1 << 16
+	maxStubs = 1 << 16
 )
 
 var (
-	errTurn   = fmt.Errorf("%w: timed out waiting for an earlier call on the same stub", actor.ErrNotOwner)
-	errPassed = fmt.Errorf("%w: a later call on the same stub was already admitted", actor.ErrRejected)
+	errOrderTimeout = fmt.Errorf("%w: timed out waiting for an earlier call on the same stub", actor.ErrNotOwner)
+	errOvertaken    = fmt.Errorf("%w: a later call on the same stub was already admitted", actor.ErrRejected)
 )
 
 // Sequencer admits each stub's calls in order within an ownership epoch. It also assigns IDs to the
@@ -31,150 +31,150 @@ type Sequencer struct {
 	stubs atomic.Uint64 // last stub ID assigned
 
 	mu     sync.Mutex // guards the following fields
-	byStub map[stubKey]*stubTurns
-	used   stubTurns // sentinel of the circular LRU list; lru.after is the oldest entry
+	byStub map[stubKey]*stubState
+	lru    stubState // sentinel of the circular LRU list; lru.after is the oldest entry
 }
 
 type stubKey struct{ start, stub uint64 }
 
 // stubState tracks the incoming calls of one stub. It is guarded by Sequencer.mu.
-type stubTurns struct {
+type stubState struct {
 	key       stubKey
 	ownership uint64
 	next      uint64 // sequence number to admit next
-	taken     bool   // a Permit is outstanding
-	change    news
+	acquired  bool   // a Permit is outstanding
+	change    signal
 
-	before, after *stubTurns // LRU list
+	before, after *stubState // LRU list
 }
 
 // New returns a Sequencer for the node with the given start number.
 func New(start uint64) *Sequencer {
-	t := &Sequencer{start: start, byStub: make(map[stubKey]*stubTurns)}
-	t.used.before, t.used.after = &t.used, &t.used
-	return t
+	s := &Sequencer{start: start, byStub: make(map[stubKey]*stubState)}
+	s.lru.before, s.lru.after = &s.lru, &s.lru
+	return s
 }
 
 // NewSequence returns the Sequence for a new stub.
-func (t *Sequencer) NewSequence() *Sequence {
-	return &Sequence{start: t.start, stub: t.stubs.Add(1)}
+func (s *Sequencer) NewSequence() *Sequence {
+	return &Sequence{start: s.start, stub: s.stubs.Add(1)}
 }
 
 // Permit is the exclusive right to enqueue a stub's next call.
 type Permit struct {
 	sequencer *Sequencer
-	of        *stubTurns
+	stub      *stubState
 	ownership uint64
 	number    uint64
 }
 
 // Acquire waits until all earlier calls have been admitted. After actor.ErrNotOwner the call may be
 // retried.
-func (t *Sequencer) Acquire(ctx context.Context, p Position, ownership uint64) (*Permit, error) {
-	var patience *time.Timer
+func (s *Sequencer) Acquire(ctx context.Context, p Position, ownership uint64) (*Permit, error) {
+	var timeout *time.Timer
 	for {
-		of, wait, err := t.tryTake(p, ownership)
+		stub, wait, err := s.tryAcquire(p, ownership)
 		if err != nil {
 			return nil, err
 		}
 		if wait == nil {
-			return &Permit{sequencer: t, of: of, ownership: ownership, number: p.Number}, nil
+			return &Permit{sequencer: s, stub: stub, ownership: ownership, number: p.Number}, nil
 		}
-		if patience == nil {
-			patience = time.NewTimer(turnWait)
-			defer patience.Stop()
+		if timeout == nil {
+			timeout = time.NewTimer(orderTimeout)
+			defer timeout.Stop()
 		}
 		select {
 		case <-wait:
-		case <-patience.C:
-			return nil, errTurn
+		case <-timeout.C:
+			return nil, errOrderTimeout
 		case <-ctx.Done():
 			return nil, actor.ErrCallerLeft
 		}
 	}
 }
 
-func (t *Sequencer) tryTake(p Position, ownership uint64) (of *stubTurns, wait <-chan struct{}, err error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	of = t.stubLocked(stubKey{p.Start, p.Stub})
-	if ownership < of.ownership {
+func (s *Sequencer) tryAcquire(p Position, ownership uint64) (stub *stubState, wait <-chan struct{}, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	stub = s.stubLocked(stubKey{p.Start, p.Stub})
+	if ownership < stub.ownership {
 		return nil, nil, actor.ErrNotOwner
 	}
-	if ownership > of.ownership {
-		of.ownership = ownership
-		of.next = 0
-		of.taken = false
+	if ownership > stub.ownership {
+		stub.ownership = ownership
+		stub.next = 0
+		stub.acquired = false
 	}
-	if p.Base > of.next {
-		of.next = p.Base
-		of.change.broadcast()
+	if p.Base > stub.next {
+		stub.next = p.Base
+		stub.change.broadcast()
 	}
 	switch {
-	case p.Number < of.next:
-		return nil, nil, errPassed
-	case p.Number > of.next || of.taken:
-		return nil, of.change.waitLocked(), nil
+	case p.Number < stub.next:
+		return nil, nil, errOvertaken
+	case p.Number > stub.next || stub.acquired:
+		return nil, stub.change.waitLocked(), nil
 	}
-	of.taken = true
-	return of, nil, nil
+	stub.acquired = true
+	return stub, nil, nil
 }
 
-func (t *Sequencer) stubLocked(key stubKey) *stubTurns {
-	of := t.byStub[key]
+func (s *Sequencer) stubLocked(key stubKey) *stubState {
+	stub := s.byStub[key]
 	switch {
-	case of != nil:
-		of.unlink()
-	case len(t.byStub) >= maxTurns:
-		oldest := t.used.after
+	case stub != nil:
+		stub.unlink()
+	case len(s.byStub) >= maxStubs:
+		oldest := s.lru.after
 		oldest.unlink()
-		delete(t.byStub, oldest.key)
+		delete(s.byStub, oldest.key)
 		fallthrough
 	default:
-		of = &stubTurns{key: key}
-		t.byStub[key] = of
+		stub = &stubState{key: key}
+		s.byStub[key] = stub
 	}
-	of.before, of.after = t.used.before, &t.used
-	of.before.after, t.used.before = of, of
-	return of
+	stub.before, stub.after = s.lru.before, &s.lru
+	stub.before.after, s.lru.before = stub, stub
+	return stub
 }
 
-func (of *stubTurns) unlink() { of.before.after, of.after.before = of.after, of.before }
+func (stub *stubState) unlink() { stub.before.after, stub.after.before = stub.after, stub.before }
 
 // Release gives up the permit. If admitted is false, the call keeps its position for a retry.
 // Release on a nil Permit does nothing.
-func (tn *Permit) Release(admitted bool) {
-	if tn == nil {
+func (p *Permit) Release(admitted bool) {
+	if p == nil {
 		return
 	}
-	tn.sequencer.mu.Lock()
-	defer tn.sequencer.mu.Unlock()
-	if tn.of.ownership != tn.ownership {
+	p.sequencer.mu.Lock()
+	defer p.sequencer.mu.Unlock()
+	if p.stub.ownership != p.ownership {
 		return
 	}
-	tn.of.taken = false
+	p.stub.acquired = false
 	if admitted {
-		tn.of.next = max(tn.of.next, tn.number+1)
+		p.stub.next = max(p.stub.next, p.number+1)
 	}
-	tn.of.change.broadcast()
+	p.stub.change.broadcast()
 }
 
 // signal is a condition variable that can be used in a select. The zero value is ready to use.
-type news struct {
+type signal struct {
 	c chan struct{}
 }
 
 // waitLocked returns a channel that the next broadcast closes.
-func (n *news) waitLocked() <-chan struct{} {
-	if n.c == nil {
-		n.c = make(chan struct{})
+func (s *signal) waitLocked() <-chan struct{} {
+	if s.c == nil {
+		s.c = make(chan struct{})
 	}
-	return n.c
+	return s.c
 }
 
-func (n *news) broadcast() {
-	if n.c != nil {
-		close(n.c)
-		n.c = nil
+func (s *signal) broadcast() {
+	if s.c != nil {
+		close(s.c)
+		s.c = nil
 	}
 }

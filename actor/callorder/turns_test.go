@@ -10,31 +10,31 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-func place(number, base uint64) Position {
+func position(number, base uint64) Position {
 	return Position{Start: 1, Stub: 1, Number: number, Base: base}
 }
 
-func mustTake(t *testing.T, turns *Sequencer, p Position, ownership uint64) *Permit {
+func mustAcquire(t *testing.T, sequencer *Sequencer, p Position, ownership uint64) *Permit {
 	t.Helper()
-	tn, err := turns.Acquire(t.Context(), p, ownership)
+	tn, err := sequencer.Acquire(t.Context(), p, ownership)
 	if err != nil {
 		t.Fatalf("Acquire(%+v) = %v", p, err)
 	}
 	return tn
 }
 
-func TestTurns(t *testing.T) {
+func TestCallsAreAdmittedInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns := New(1)
+		sequencer := New(1)
 		var got []uint64
 		done := make(chan struct{})
 		go func() {
-			mustTake(t, turns, place(6, 5), 1).Release(true)
+			mustAcquire(t, sequencer, position(6, 5), 1).Release(true)
 			got = append(got, 6)
 			close(done)
 		}()
 		synctest.Wait()
-		five := mustTake(t, turns, place(5, 5), 1) // Base 5 means that calls 1 to 4 are not expected
+		five := mustAcquire(t, sequencer, position(5, 5), 1) // Base 5 means that calls 1 to 4 are not expected
 		synctest.Wait()
 		got = append(got, 5)
 		five.Release(true)
@@ -42,79 +42,79 @@ func TestTurns(t *testing.T) {
 		if len(got) != 2 || got[0] != 5 {
 			t.Errorf("admitted %v, want 5 before 6", got)
 		}
-		if _, err := turns.Acquire(t.Context(), place(5, 5), 1); !errors.Is(err, errPassed) {
-			t.Errorf("Acquire(5) after 6 = %v, want %v", err, errPassed)
+		if _, err := sequencer.Acquire(t.Context(), position(5, 5), 1); !errors.Is(err, errOvertaken) {
+			t.Errorf("Acquire(5) after 6 = %v, want %v", err, errOvertaken)
 		}
 	})
 }
 
-func TestTurnsOfALostCall(t *testing.T) {
+func TestMissingPredecessorTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns := New(1)
+		sequencer := New(1)
 		began := time.Now()
-		if _, err := turns.Acquire(t.Context(), place(2, 1), 1); !errors.Is(err, actor.ErrNotOwner) || time.Since(began) != turnWait {
-			t.Errorf("Acquire(2) without 1 = %v after %v, want ErrNotOwner after %v", err, time.Since(began), turnWait)
+		if _, err := sequencer.Acquire(t.Context(), position(2, 1), 1); !errors.Is(err, actor.ErrNotOwner) || time.Since(began) != orderTimeout {
+			t.Errorf("Acquire(2) without 1 = %v after %v, want ErrNotOwner after %v", err, time.Since(began), orderTimeout)
 		}
-		mustTake(t, turns, place(2, 2), 1).Release(true) // the caller abandoned call 1
-		if _, err := turns.Acquire(t.Context(), place(1, 1), 1); !errors.Is(err, actor.ErrRejected) {
+		mustAcquire(t, sequencer, position(2, 2), 1).Release(true) // the caller abandoned call 1
+		if _, err := sequencer.Acquire(t.Context(), position(1, 1), 1); !errors.Is(err, actor.ErrRejected) {
 			t.Errorf("Acquire(1) after 2 = %v, want ErrRejected", err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := turns.Acquire(ctx, place(4, 3), 1); !errors.Is(err, actor.ErrCallerLeft) {
+		if _, err := sequencer.Acquire(ctx, position(4, 3), 1); !errors.Is(err, actor.ErrCallerLeft) {
 			t.Errorf("Acquire of a caller that left = %v, want ErrCallerLeft", err)
 		}
 	})
 }
 
 // A call must not overtake the permit holder, even if its Base is higher.
-func TestTurnsWaitForWhoIsBeingAdmitted(t *testing.T) {
+func TestPermitIsExclusive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns := New(1)
-		slow := mustTake(t, turns, place(1, 1), 1)
-		if _, err := turns.Acquire(t.Context(), place(2, 2), 1); !errors.Is(err, errTurn) {
-			t.Errorf("Acquire(2) while 1 is being admitted = %v, want %v", err, errTurn)
+		sequencer := New(1)
+		slow := mustAcquire(t, sequencer, position(1, 1), 1)
+		if _, err := sequencer.Acquire(t.Context(), position(2, 2), 1); !errors.Is(err, errOrderTimeout) {
+			t.Errorf("Acquire(2) while 1 is being admitted = %v, want %v", err, errOrderTimeout)
 		}
 		slow.Release(true)
-		mustTake(t, turns, place(2, 2), 1).Release(true)
+		mustAcquire(t, sequencer, position(2, 2), 1).Release(true)
 	})
 }
 
-func TestTurnsOfAnotherOwnership(t *testing.T) {
+func TestNewEpochResetsOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns := New(1)
-		old := mustTake(t, turns, place(1, 1), 3)
+		sequencer := New(1)
+		old := mustAcquire(t, sequencer, position(1, 1), 3)
 		old.Release(false) // rejected, and will be retried
-		mustTake(t, turns, place(1, 1), 3).Release(true)
-		mustTake(t, turns, place(2, 1), 3)
-		if _, err := turns.Acquire(t.Context(), place(2, 1), 4); !errors.Is(err, errTurn) {
-			t.Errorf("Acquire(2) in a new epoch = %v, want %v because 1 may be retried", err, errTurn)
+		mustAcquire(t, sequencer, position(1, 1), 3).Release(true)
+		mustAcquire(t, sequencer, position(2, 1), 3)
+		if _, err := sequencer.Acquire(t.Context(), position(2, 1), 4); !errors.Is(err, errOrderTimeout) {
+			t.Errorf("Acquire(2) in a new epoch = %v, want %v because 1 may be retried", err, errOrderTimeout)
 		}
-		fresh := mustTake(t, turns, place(1, 1), 4)
-		if _, err := turns.Acquire(t.Context(), place(3, 1), 3); !errors.Is(err, actor.ErrNotOwner) {
+		fresh := mustAcquire(t, sequencer, position(1, 1), 4)
+		if _, err := sequencer.Acquire(t.Context(), position(3, 1), 3); !errors.Is(err, actor.ErrNotOwner) {
 			t.Errorf("Acquire in an old epoch = %v, want ErrNotOwner", err)
 		}
 		old.Release(true) // no effect in an old epoch
-		if _, err := turns.Acquire(t.Context(), place(2, 1), 4); !errors.Is(err, errTurn) {
-			t.Errorf("Acquire(2) while 1 is being admitted = %v, want %v", err, errTurn)
+		if _, err := sequencer.Acquire(t.Context(), position(2, 1), 4); !errors.Is(err, errOrderTimeout) {
+			t.Errorf("Acquire(2) while 1 is being admitted = %v, want %v", err, errOrderTimeout)
 		}
 		fresh.Release(true)
-		mustTake(t, turns, place(2, 1), 4).Release(true)
+		mustAcquire(t, sequencer, position(2, 1), 4).Release(true)
 	})
 }
 
-func TestTurnsAreBounded(t *testing.T) {
-	turns := New(1)
-	for stub := range uint64(maxTurns + 10) {
-		mustTake(t, turns, Position{Start: 1, Stub: stub, Number: 1, Base: 1}, 1).Release(true)
+func TestStubLimit(t *testing.T) {
+	sequencer := New(1)
+	for stub := range uint64(maxStubs + 10) {
+		mustAcquire(t, sequencer, Position{Start: 1, Stub: stub, Number: 1, Base: 1}, 1).Release(true)
 	}
 	used := 0
-	for of := turns.used.after; of != &turns.used; of = of.after {
+	for stub := sequencer.lru.after; stub != &sequencer.lru; stub = stub.after {
 		used++
 	}
-	if n := len(turns.byStub); n != maxTurns || used != n {
-		t.Errorf("%d stubs in the map and %d in the LRU list, want %d", n, used, maxTurns)
+	if n := len(sequencer.byStub); n != maxStubs || used != n {
+		t.Errorf("%d stubs in the map and %d in the LRU list, want %d", n, used, maxStubs)
 	}
 	// An evicted stub restarts from its Base.
-	mustTake(t, turns, Position{Start: 1, Stub: 0, Number: 2, Base: 2}, 1).Release(true)
+	mustAcquire(t, sequencer, Position{Start: 1, Stub: 0, Number: 2, Base: 2}, 1).Release(true)
 }

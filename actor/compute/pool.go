@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	slice      = 5 * time.Millisecond   // a job yields after this long
-	overdue    = 200 * time.Millisecond // a job that does not yield for this long loses its slot
-	smallBytes = 2 << 20                // smaller jobs are not charged to the budget
-	ledgerPart = 4                      // jobs share a quarter of the budget
+	timeSlice     = 5 * time.Millisecond   // a job yields after this long
+	slotTimeout   = 200 * time.Millisecond // a job that does not yield for this long loses its slot
+	smallBytes    = 2 << 20                // smaller jobs are not charged to the budget
+	budgetDivisor = 4                      // jobs share a quarter of the budget
 )
 
 // ErrMemory means that other jobs hold the memory that this one needs.
@@ -23,20 +23,20 @@ var ErrMemory = errors.New("compute: the node's SQL memory is in use by other st
 // Pool holds the processor slots and memory shared by a node's jobs.
 type Pool struct {
 	processors chan struct{} // semaphore; waiters are served in FIFO order
-	ledger     *membudget.Budget
+	budget     *membudget.Budget
 	bytes      atomic.Int64
 }
 
 // NewPool returns a pool that runs up to processors long jobs at a time.
-func NewPool(processors int, l *membudget.Budget) *Pool {
-	return &Pool{processors: make(chan struct{}, processors), ledger: l}
+func NewPool(processors int, budget *membudget.Budget) *Pool {
+	return &Pool{processors: make(chan struct{}, processors), budget: budget}
 }
 
 // Job is one computation. It is not safe for concurrent use.
 type Job struct {
 	pool  *Pool
 	since time.Time   // start of the current slice
-	turn  *time.Timer // frees the job's processor slot on timeout; nil without a slot
+	slot  *time.Timer // frees the job's processor slot on timeout; nil without a slot
 	bytes int64       // charged to the pool
 }
 
@@ -46,14 +46,14 @@ func (p *Pool) Begin() Job { return Job{pool: p, since: time.Now()} }
 // Yield lets other jobs run if this one has used its time slice. It fails if ctx ends while
 // waiting.
 func (j *Job) Yield(ctx context.Context) error {
-	if time.Since(j.since) < slice {
+	if time.Since(j.since) < timeSlice {
 		return nil
 	}
-	j.leave()
+	j.releaseSlot()
 	runtime.Gosched()
 	select {
 	case j.pool.processors <- struct{}{}:
-		j.turn, j.since = time.AfterFunc(overdue, j.pool.free), time.Now()
+		j.slot, j.since = time.AfterFunc(slotTimeout, j.pool.free), time.Now()
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -66,7 +66,7 @@ func (j *Job) Grow(bytes int64) error {
 	if bytes <= max(j.bytes, smallBytes) {
 		return nil
 	}
-	if total := j.count(bytes); total > bytes && total > j.pool.ledger.Limit()/ledgerPart {
+	if total := j.charge(bytes); total > bytes && total > j.pool.budget.Limit()/budgetDivisor {
 		return ErrMemory
 	}
 	return nil
@@ -74,25 +74,25 @@ func (j *Job) Grow(bytes int64) error {
 
 // End releases the job's processor slot and memory.
 func (j *Job) End() {
-	j.leave()
+	j.releaseSlot()
 	if j.bytes > 0 {
-		j.count(0)
+		j.charge(0)
 	}
 }
 
-func (j *Job) leave() {
-	if j.turn != nil && j.turn.Stop() {
+func (j *Job) releaseSlot() {
+	if j.slot != nil && j.slot.Stop() {
 		j.pool.free()
 	}
-	j.turn = nil
+	j.slot = nil
 }
 
 func (p *Pool) free() { <-p.processors }
 
 // charge sets the job's memory use and returns the pool's total.
-func (j *Job) count(bytes int64) int64 {
+func (j *Job) charge(bytes int64) int64 {
 	more := bytes - j.bytes
 	j.bytes = bytes
-	j.pool.ledger.Add(membudget.Databases, more)
+	j.pool.budget.Add(membudget.Databases, more)
 	return j.pool.bytes.Add(more)
 }

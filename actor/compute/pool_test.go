@@ -16,12 +16,12 @@ func work(ctx context.Context, p *Pool, slices int) int {
 	began, job := time.Now(), p.Begin()
 	defer job.End()
 	for ; slices > 0 && ctx.Err() == nil && job.Yield(ctx) == nil; slices-- {
-		time.Sleep(slice)
+		time.Sleep(timeSlice)
 	}
-	return int(time.Since(began) / slice)
+	return int(time.Since(began) / timeSlice)
 }
 
-func TestLongJobsTakeTurns(t *testing.T) {
+func TestLongJobsAreTimeSliced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const hogs = 3
 		p := NewPool(1, membudget.New(membudget.DefaultLimit))
@@ -30,7 +30,7 @@ func TestLongJobsTakeTurns(t *testing.T) {
 		for range hogs {
 			running.Go(func() { work(ctx, p, 1000) })
 		}
-		time.Sleep(10*slice + slice/2)
+		time.Sleep(10*timeSlice + timeSlice/2)
 		if took := work(ctx, p, 1); took != 1 {
 			t.Errorf("a job of one slice took %d, want no wait", took)
 		}
@@ -45,9 +45,9 @@ func TestLongJobsTakeTurns(t *testing.T) {
 	})
 }
 
-func TestLargeJobsShareAPartOfTheLedger(t *testing.T) {
+func TestLargeJobsShareMemoryLimit(t *testing.T) {
 	const share = 4 * smallBytes
-	l := membudget.New(ledgerPart * share)
+	l := membudget.New(budgetDivisor * share)
 	p := NewPool(1, l)
 	first, second := p.Begin(), p.Begin()
 	if err := first.Grow(share + 1); err != nil || l.Total() != share+1 {
@@ -71,7 +71,7 @@ func TestOverdueJobLosesItsProcessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pool := NewPool(1, nil)
 		stuck, other := pool.Begin(), pool.Begin()
-		time.Sleep(slice)
+		time.Sleep(timeSlice)
 		for _, job := range []*Job{&stuck, &other} {
 			if err := job.Yield(t.Context()); err != nil {
 				t.Fatal(err)

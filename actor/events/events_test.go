@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestFilledLeavesNoHookNilAndNoneOut(t *testing.T) {
+func TestHooksWithDefaults(t *testing.T) {
 	called := 0
 	hooks := Hooks{AlarmDeferred: func() { called++ }}.WithDefaults()
 	all := reflect.ValueOf(hooks)
@@ -20,7 +20,7 @@ func TestFilledLeavesNoHookNilAndNoneOut(t *testing.T) {
 	}
 }
 
-func TestEveryWordHasAName(t *testing.T) {
+func TestLabelValues(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, kind := range Kinds() {
 		seen[kind.String()] = true

@@ -25,15 +25,15 @@ const responseVersion = 1
 const minFieldBytes = 2
 
 // Append appends the encoded response to dst.
-func (a *Response) Append(dst []byte) []byte {
+func (r *Response) Append(dst []byte) []byte {
 	dst = append(dst, responseVersion)
-	dst = binary.AppendUvarint(dst, uint64(a.Status))
-	dst = binary.AppendUvarint(dst, uint64(len(a.Header)))
-	for _, name := range slices.Sorted(maps.Keys(a.Header)) {
+	dst = binary.AppendUvarint(dst, uint64(r.Status))
+	dst = binary.AppendUvarint(dst, uint64(len(r.Header)))
+	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
 		dst = record.AppendText(dst, name)
-		dst = record.AppendTexts(dst, a.Header[name])
+		dst = record.AppendTexts(dst, r.Header[name])
 	}
-	return append(dst, a.Body...)
+	return append(dst, r.Body...)
 }
 
 // DecodeResponse is the inverse of Append. The body aliases data.
@@ -46,7 +46,7 @@ func DecodeResponse(data []byte) (*Response, error) {
 	if status < 200 || status > 999 {
 		r.Fail()
 	}
-	a := &Response{Status: int(status), Header: make(http.Header)}
+	resp := &Response{Status: int(status), Header: make(http.Header)}
 	last := ""
 	for i := range r.Count(minFieldBytes) {
 		name := r.Text(record.MaxTextBytes)
@@ -54,18 +54,18 @@ func DecodeResponse(data []byte) (*Response, error) {
 			r.Fail()
 		}
 		last = name
-		a.Header[name] = record.ReadTexts(&r)
+		resp.Header[name] = record.ReadTexts(&r)
 	}
-	a.Body = r.Rest(record.MaxBlobBytes)
+	resp.Body = r.Rest(record.MaxBlobBytes)
 	if !r.Done() {
 		return nil, fmt.Errorf("%w: stored response %x", record.ErrCorrupt, data[:min(len(data), 64)])
 	}
-	return a, nil
+	return resp, nil
 }
 
 // ReplayHeader returns a copy of the headers with Idempotency-Replayed set.
-func (a *Response) ReplayHeader() http.Header {
-	header := a.Header.Clone()
+func (r *Response) ReplayHeader() http.Header {
+	header := r.Header.Clone()
 	header.Set(headerReplayed, "true")
 	return header
 }

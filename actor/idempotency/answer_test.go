@@ -11,7 +11,7 @@ import (
 )
 
 // Existing state stores contain this encoding, so it must never change.
-func TestAnswerFormatNeverChanges(t *testing.T) {
+func TestResponseFormatIsStable(t *testing.T) {
 	answer := Response{Status: 201, Header: http.Header{"B": {"2", ""}, "A": nil}, Body: []byte("body")}
 	const head, body = "\x01\xc9\x01\x02\x01A\x00\x01B\x02\x012\x00", "body"
 	if got := string(answer.Append(nil)); got != head+body {
@@ -32,7 +32,7 @@ func TestAnswerFormatNeverChanges(t *testing.T) {
 	}
 }
 
-func FuzzDecodeAnswer(f *testing.F) {
+func FuzzDecodeResponse(f *testing.F) {
 	f.Add([]byte("\x01\xc9\x01\x02\x01A\x00\x01B\x02\x012\x00body"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		answer, err := DecodeResponse(data)

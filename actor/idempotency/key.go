@@ -18,7 +18,7 @@ const DefaultTTL = 24 * time.Hour
 const (
 	headerKey      = "Idempotency-Key"
 	headerReplayed = "Idempotency-Replayed"
-	maxKey         = 255 // excluding quotes
+	maxKeyBytes    = 255 // excluding quotes
 )
 
 // Key is a request's idempotency key. Retries with the same key take effect at most once.
@@ -82,7 +82,7 @@ func parse(value string) (text string, ok bool) {
 	} else {
 		text, ok = value, !strings.ContainsFunc(value, notBare)
 	}
-	return text, ok && text != "" && len(text) <= maxKey
+	return text, ok && text != "" && len(text) <= maxKeyBytes
 }
 
 func notBare(c rune) bool { return c <= ' ' || c > '~' || strings.ContainsRune(`"\,`, c) }

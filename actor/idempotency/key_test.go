@@ -2,7 +2,7 @@ package idempotency
 
 import "testing"
 
-func FuzzParseRequestKey(f *testing.F) {
+func FuzzParseKey(f *testing.F) {
 	for _, value := range []string{``, `""`, `abc`, `"abc"`, `"a\"b\\c"`, `"a`, `a"b`, `"a\n"`, `a b`, `"a b"`, `a,b`, "\"\x7f\"", `"a";p=1`} {
 		f.Add(value)
 	}
@@ -11,7 +11,7 @@ func FuzzParseRequestKey(f *testing.F) {
 		if !ok {
 			return
 		}
-		if text == "" || len(text) > maxKey {
+		if text == "" || len(text) > maxKeyBytes {
 			t.Errorf("parse(%q) has %d bytes", value, len(text))
 		}
 		quoted := []byte{'"'}

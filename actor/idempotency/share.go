@@ -24,7 +24,7 @@ const (
 // newcomer. The quota exceeds the fixed share because many users may be behind one IP address.
 const (
 	shareKeys     = 256 // fixed share of MaxKeys
-	spentAtOnce   = 16  // most records evicted for one new key
+	maxEvictions  = 16  // most records evicted for one new key
 	requestShares = MaxKeys / shareKeys
 )
 
@@ -53,15 +53,15 @@ func (l Limits) Full(all record.IdempotencyTotals) bool {
 // Excess returns how many of a client's records must be evicted before it can add one. all and own
 // are the totals of the object and of the client.
 func (l Limits) Excess(all, own record.IdempotencyTotals) int {
-	room := func(most, all uint64) uint64 { return max(most/requestShares, most-min(all, most)) }
-	if all.Bytes >= uint64(l.Bytes) || own.Bytes >= room(uint64(l.Bytes), all.Bytes) {
-		return spentAtOnce
+	quota := func(limit, all uint64) uint64 { return max(limit/requestShares, limit-min(all, limit)) }
+	if all.Bytes >= uint64(l.Bytes) || own.Bytes >= quota(uint64(l.Bytes), all.Bytes) {
+		return maxEvictions
 	}
 	over := uint64(0)
-	if mine := room(uint64(l.Keys), all.Keys); own.Keys >= mine {
+	if mine := quota(uint64(l.Keys), all.Keys); own.Keys >= mine {
 		over = own.Keys - mine + 1
 	} else if all.Keys >= uint64(l.Keys) {
 		over = 1
 	}
-	return int(min(over, spentAtOnce))
+	return int(min(over, maxEvictions))
 }

@@ -17,14 +17,14 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func address(n byte) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, n}) }
 
 // hold opens an account of the given size and counts its evictions.
-func hold(l *Budget, from netip.Addr, bytes int64, ends *atomic.Int32) *Account {
+func hold(l *Budget, from netip.Addr, bytes int64, evictions *atomic.Int32) *Account {
 	var a *Account
-	a = l.Open(Messages, from, func() { ends.Add(1); a.Close() })
+	a = l.Open(Messages, from, func() { evictions.Add(1); a.Close() })
 	a.Add(bytes)
 	return a
 }
 
-func TestTheDearestOfTheGreediestAddressGoesFirst(t *testing.T) {
+func TestMemoryLimitEvictsLargestConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(10 << 20)
 		var honest, attacker, later atomic.Int32
@@ -44,50 +44,50 @@ func TestTheDearestOfTheGreediestAddressGoesFirst(t *testing.T) {
 		if got, want := l.Total(), int64(9<<20); got != want {
 			t.Errorf("Total() = %d after eviction, want %d", got, want)
 		}
-		if l.dying.Load() != 0 {
-			t.Errorf("evicting = %d after all accounts closed, want 0", l.dying.Load())
+		if l.evicting.Load() != 0 {
+			t.Errorf("evicting = %d after all accounts closed, want 0", l.evicting.Load())
 		}
 	})
 }
 
-func TestWhoIsEndedIsNotCountedTwice(t *testing.T) {
+func TestEvictedMemoryCountsAsFree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(10 << 20)
-		var ends, other atomic.Int32
-		slow := l.Open(Messages, address(1), func() { ends.Add(1) }) // releases its memory later
+		var evictions, other atomic.Int32
+		slow := l.Open(Messages, address(1), func() { evictions.Add(1) }) // releases its memory later
 		slow.Add(9 << 20)
 		hold(l, address(2), 2<<20, &other)
 		synctest.Wait()
 		hold(l, address(2), 2<<20, &other)
 		synctest.Wait()
-		if ends.Load() != 1 || other.Load() != 0 {
-			t.Errorf("evicted %d of the largest client and %d others, want 1 and 0", ends.Load(), other.Load())
+		if evictions.Load() != 1 || other.Load() != 0 {
+			t.Errorf("evicted %d of the largest client and %d others, want 1 and 0", evictions.Load(), other.Load())
 		}
 		slow.Close()
-		if got, want := l.Total(), int64(4<<20); got != want || l.dying.Load() != 0 {
-			t.Errorf("Total() = %d with %d evicting, want %d and 0", got, l.dying.Load(), want)
+		if got, want := l.Total(), int64(4<<20); got != want || l.evicting.Load() != 0 {
+			t.Errorf("Total() = %d with %d evicting, want %d and 0", got, l.evicting.Load(), want)
 		}
 	})
 }
 
-func TestSmallHoldersNeverWaitAndNeverGo(t *testing.T) {
+func TestSmallAccountsAreExempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(1 << 20)
-		var ends atomic.Int32
+		var evictions atomic.Int32
 		for range 200 {
-			hold(l, address(1), smallBytes, &ends)
+			hold(l, address(1), smallBytes, &evictions)
 		}
-		small := hold(l, address(1), 1, &ends)
+		small := hold(l, address(1), 1, &evictions)
 		began := time.Now()
 		small.Wait(t.Context())
 		synctest.Wait()
-		if waited := time.Since(began); ends.Load() != 0 || waited != 0 {
-			t.Errorf("evicted %d small accounts and waited %v, want neither", ends.Load(), waited)
+		if waited := time.Since(began); evictions.Load() != 0 || waited != 0 {
+			t.Errorf("evicted %d small accounts and waited %v, want neither", evictions.Load(), waited)
 		}
 	})
 }
 
-func TestLargeHoldersWaitWhileTheNodeIsTight(t *testing.T) {
+func TestBackpressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(10 << 20)
 		large := l.Open(Bodies, address(1), func() { t.Error("evicted below the limit") })
@@ -101,26 +101,26 @@ func TestLargeHoldersWaitWhileTheNodeIsTight(t *testing.T) {
 			t.Errorf("waited %v with room", d)
 		}
 		l.Add(Objects, 8<<20)
-		if d := wait(); d != patience {
-			t.Errorf("waited %v without room, want %v", d, patience)
+		if d := wait(); d != maxWait {
+			t.Errorf("waited %v without room, want %v", d, maxWait)
 		}
-		time.AfterFunc(patience/4, func() { l.Add(Objects, -(4 << 20)) })
-		if d := wait(); d != patience/4 {
-			t.Errorf("waited %v until there was room, want %v", d, patience/4)
+		time.AfterFunc(maxWait/4, func() { l.Add(Objects, -(4 << 20)) })
+		if d := wait(); d != maxWait/4 {
+			t.Errorf("waited %v until there was room, want %v", d, maxWait/4)
 		}
 		l.Add(Objects, 4<<20)
-		ctx, cancel := context.WithTimeout(t.Context(), patience/8)
+		ctx, cancel := context.WithTimeout(t.Context(), maxWait/8)
 		defer cancel()
 		began := time.Now()
 		large.Wait(ctx)
-		if d := time.Since(began); d != patience/8 {
-			t.Errorf("waited %v for a context that ended after %v", d, patience/8)
+		if d := time.Since(began); d != maxWait/8 {
+			t.Errorf("waited %v for a context that ended after %v", d, maxWait/8)
 		}
 		large.Close()
 	})
 }
 
-func TestWaitEndsWithItsHolder(t *testing.T) {
+func TestEvictionInterruptsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(10 << 20)
 		large := l.Open(Bodies, address(1), func() {})
@@ -132,29 +132,29 @@ func TestWaitEndsWithItsHolder(t *testing.T) {
 			waited = time.Since(began)
 			large.Close()
 		}()
-		time.Sleep(patience / 2)
+		time.Sleep(maxWait / 2)
 		l.Add(Objects, 2<<20)
 		synctest.Wait()
-		if waited != patience/2 || l.Total() != 2<<20 {
-			t.Errorf("waited %v, %d bytes are held, want %v and %d", waited, l.Total(), patience/2, 2<<20)
+		if waited != maxWait/2 || l.Total() != 2<<20 {
+			t.Errorf("waited %v, %d bytes are held, want %v and %d", waited, l.Total(), maxWait/2, 2<<20)
 		}
 	})
 }
 
 // Evicting one of several accounts that share memory frees nothing.
-func TestSharedBytesDoNotCountAsDying(t *testing.T) {
+func TestEvictionDoesNotFreeSharedBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(10 << 20)
-		var ends atomic.Int32
+		var evictions atomic.Int32
 		l.Add(Frames, 8<<20)
 		for range 5 {
-			l.Open(Messages, address(1), func() { ends.Add(1) }).Share(8 << 20)
+			l.Open(Messages, address(1), func() { evictions.Add(1) }).Share(8 << 20)
 		}
-		own := l.Open(Messages, address(2), func() { ends.Add(1) })
+		own := l.Open(Messages, address(2), func() { evictions.Add(1) })
 		own.AddOther(Frames, 3<<20)
 		synctest.Wait()
-		if ends.Load() == 0 || l.dying.Load() != 0 {
-			t.Errorf("evictions = %d, evicting = %d; want some and 0", ends.Load(), l.dying.Load())
+		if evictions.Load() == 0 || l.evicting.Load() != 0 {
+			t.Errorf("evictions = %d, evicting = %d; want some and 0", evictions.Load(), l.evicting.Load())
 		}
 		own.AddOther(Frames, -3<<20)
 		if l.Held(Frames) != 8<<20 || own.Held() != 0 {
@@ -163,7 +163,7 @@ func TestSharedBytesDoNotCountAsDying(t *testing.T) {
 	})
 }
 
-func TestSharedBytesWeighAndCountOnce(t *testing.T) {
+func TestSharedBytesAreChargedOnce(t *testing.T) {
 	l := New(10 << 20)
 	l.Add(Frames, 1<<20)
 	accounts := make([]*Account, 5)
@@ -181,18 +181,18 @@ func TestSharedBytesWeighAndCountOnce(t *testing.T) {
 		a.Close()
 	}
 	l.Add(Frames, -(1 << 20))
-	if l.Total() != 0 || len(l.listed) != 0 {
-		t.Errorf("Total() = %d and %d accounts listed at the end, want 0", l.Total(), len(l.listed))
+	if l.Total() != 0 || len(l.candidates) != 0 {
+		t.Errorf("Total() = %d and %d accounts listed at the end, want 0", l.Total(), len(l.candidates))
 	}
 }
 
-func TestNothingIsLostOrLeftWhenAllComeAtOnce(t *testing.T) {
+func TestConcurrentAccounting(t *testing.T) {
 	l := New(1 << 20)
 	var running sync.WaitGroup
 	for i := range 16 {
 		running.Go(func() {
 			for round := range 500 {
-				a := l.Open(Kinds()[round%int(kinds)], address(byte(i%3)), func() {})
+				a := l.Open(Kinds()[round%int(numKinds)], address(byte(i%3)), func() {})
 				a.Add(int64(round) * 100)
 				a.Share(int64(round) * 50)
 				a.Add(int64(-round) * 40)
@@ -202,8 +202,8 @@ func TestNothingIsLostOrLeftWhenAllComeAtOnce(t *testing.T) {
 	}
 	running.Wait()
 	l.Close()
-	if l.Total() != 0 || l.dying.Load() != 0 || len(l.listed) != 0 {
-		t.Errorf("total %d, evicting %d, %d listed at the end, want 0", l.Total(), l.dying.Load(), len(l.listed))
+	if l.Total() != 0 || l.evicting.Load() != 0 || len(l.candidates) != 0 {
+		t.Errorf("total %d, evicting %d, %d listed at the end, want 0", l.Total(), l.evicting.Load(), len(l.candidates))
 	}
 	for _, k := range Kinds() {
 		if l.Held(k) != 0 {

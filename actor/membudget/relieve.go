@@ -7,71 +7,71 @@ import (
 )
 
 // evictionTargetPercent is below 100 so that the next allocation does not trigger another eviction.
-const reliefPercent = 90
+const evictionTargetPercent = 90
 
 // evict evicts accounts until usage reaches the target. Memory of accounts that are already evicted
 // counts as free.
-func (l *Budget) relieve() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	remaining := l.total.Load() - l.dying.Load()
-	if remaining <= l.limit {
+func (b *Budget) evict() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	remaining := b.total.Load() - b.evicting.Load()
+	if remaining <= b.limit {
 		return // another goroutine has made room
 	}
-	for _, a := range l.chooseLocked(remaining - l.limit*reliefPercent/100) {
-		delete(l.listed, a)
+	for _, a := range b.selectVictimsLocked(remaining - b.limit*evictionTargetPercent/100) {
+		delete(b.candidates, a)
 		a.mu.Lock()
-		a.endLocked()
+		a.markEvictedLocked()
 		a.mu.Unlock()
-		l.ended.Add(1)
-		l.running.Go(a.end)
+		b.evictions.Add(1)
+		b.running.Go(a.onEvict)
 	}
 }
 
 // accountUsage is a snapshot of one account's usage.
-type holder struct {
+type accountUsage struct {
 	account *Account
 	weight  int64
 }
 
 // clientUsage is the usage of one IP address.
-type client struct {
-	weight  int64
-	holders []holder // sorted by increasing weight
+type clientUsage struct {
+	weight   int64
+	accounts []accountUsage // sorted by increasing weight
 }
 
 // selectVictimsLocked picks accounts until they add up to excess bytes or none is left. Each step
 // takes the largest account of the currently largest client, so heavy clients shrink evenly.
-func (l *Budget) chooseLocked(excess int64) (gone []*Account) {
-	clients := make(map[netip.Addr]*client)
-	for a := range l.listed {
+func (b *Budget) selectVictimsLocked(excess int64) (victims []*Account) {
+	clients := make(map[netip.Addr]*clientUsage)
+	for a := range b.candidates {
 		c := clients[a.from]
 		if c == nil {
-			c = &client{}
+			c = &clientUsage{}
 			clients[a.from] = c
 		}
-		h := holder{a, a.Held()}
+		h := accountUsage{a, a.Held()}
 		c.weight += h.weight
-		c.holders = append(c.holders, h)
+		c.accounts = append(c.accounts, h)
 	}
 	for _, c := range clients {
-		slices.SortFunc(c.holders, func(a, b holder) int { return cmp.Compare(a.weight, b.weight) })
+		slices.SortFunc(c.accounts, func(a, b accountUsage) int { return cmp.Compare(a.weight, b.weight) })
 	}
 	for excess > 0 && len(clients) > 0 {
-		from := greediest(clients)
+		from := largestClient(clients)
 		c := clients[from]
-		last := c.holders[len(c.holders)-1]
-		if c.holders = c.holders[:len(c.holders)-1]; len(c.holders) == 0 {
+		last := c.accounts[len(c.accounts)-1]
+		if c.accounts = c.accounts[:len(c.accounts)-1]; len(c.accounts) == 0 {
 			delete(clients, from)
 		}
 		c.weight -= last.weight
 		excess -= last.weight
-		gone = append(gone, last.account)
+		victims = append(victims, last.account)
 	}
-	return gone
+	return victims
 }
 
-func greediest(clients map[netip.Addr]*client) (from netip.Addr) {
+func largestClient(clients map[netip.Addr]*clientUsage) (from netip.Addr) {
 	most := int64(-1)
 	for addr, c := range clients {
 		if c.weight > most {

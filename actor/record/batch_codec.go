@@ -42,10 +42,10 @@ const (
 	sectionAcknowledged section = 20 // list of: gateway (8 bytes), frame
 	// List of: op, key, expires; unless expired, client (16 bytes) and fingerprint (32 bytes); if
 	// completed, the response.
-	sectionKeyed   section = 22
-	sectionPoison  section = 24 // see AppendQuarantine
-	sectionForget  section = 26 // no content
-	sectionVersion section = 28 // class version; since feature level 3
+	sectionIdempotency   section = 22
+	sectionQuarantine    section = 24 // see AppendQuarantine
+	sectionDeleteIfEmpty section = 26 // no content
+	sectionVersion       section = 28 // class version; since feature level 3
 	// List of: number, op (1 byte); unless removed, checksum (4 bytes) and length-prefixed patch.
 	// Since feature level 4.
 	sectionPages     section = 30
@@ -54,7 +54,7 @@ const (
 
 	sectionLast = sectionAdmin
 	// sectionOptional is the bit that marks a section as skippable.
-	sectionSkipped section = 1
+	sectionOptional section = 1
 )
 
 // sectionLengthBytes is fixed so that a length can be filled in after the content is written.
@@ -67,7 +67,7 @@ func (b *Batch) Append(dst []byte) []byte { return b.AppendAs(dst, batchVersion)
 
 // AppendAs is like Append but uses the given format version.
 func (b *Batch) AppendAs(dst []byte, version byte) []byte {
-	dst = append(slices.Grow(dst, b.encodedBytes()), version)
+	dst = append(slices.Grow(dst, b.sizeHint()), version)
 	if version == BatchVersion1 {
 		if len(b.Pages) > 0 {
 			panic("actor: batch version 1 cannot encode pages")
@@ -112,11 +112,11 @@ func (b *Batch) has(s section) bool {
 		return len(b.Outbox.Delivered) > 0
 	case sectionAcknowledged:
 		return b.Outbox.Acknowledged != nil
-	case sectionKeyed:
+	case sectionIdempotency:
 		return len(b.Idempotency) > 0
-	case sectionPoison:
+	case sectionQuarantine:
 		return b.Quarantine != nil
-	case sectionForget:
+	case sectionDeleteIfEmpty:
 		return b.DeleteIfEmpty
 	case sectionVersion:
 		return b.Version != nil
@@ -134,7 +134,7 @@ func (b *Batch) has(s section) bool {
 func (b *Batch) appendSection(dst []byte, s section) []byte {
 	switch s {
 	case sectionRecord:
-		return AppendText(AppendText(dst, bounded(b.Class)), bounded(b.Name))
+		return AppendText(AppendText(dst, mustFitText(b.Class)), mustFitText(b.Name))
 	case sectionWrites:
 		return appendWrites(dst, b.Writes)
 	case sectionAlarm:
@@ -143,21 +143,21 @@ func (b *Batch) appendSection(dst []byte, s section) []byte {
 		return appendSocketChanges(dst, b.Sockets)
 	case sectionAuto:
 		if reply := b.Auto.Reply; reply != nil {
-			bounded(reply.Request)
-			bounded(reply.Reply)
+			mustFitText(reply.Request)
+			mustFitText(reply.Reply)
 		}
 		return AppendAutoReply(dst, b.Auto.Reply)
 	case sectionFrame:
 		return binary.AppendUvarint(dst, b.Frame)
 	case sectionPart:
-		return append(binary.AppendUvarint(dst, b.Outbox.Number), blob(b.Outbox.Part)...)
+		return append(binary.AppendUvarint(dst, b.Outbox.Number), mustFitBlob(b.Outbox.Part)...)
 	case sectionDelivered:
 		return appendDelivered(dst, b.Outbox.Delivered)
 	case sectionAcknowledged:
 		return AppendGatewayAcks(dst, b.Outbox.Acknowledged)
-	case sectionKeyed:
-		return appendKeyed(dst, b.Idempotency, true)
-	case sectionPoison:
+	case sectionIdempotency:
+		return appendIdempotency(dst, b.Idempotency, true)
+	case sectionQuarantine:
 		return AppendQuarantine(dst, b.Quarantine)
 	case sectionVersion:
 		return AppendClassVersion(dst, *b.Version)
@@ -212,7 +212,7 @@ func (b *Batch) decodeSections(r *Reader) error {
 		}
 		last = s
 		switch {
-		case s&sectionSkipped != 0:
+		case s&sectionOptional != 0:
 			continue
 		case s > sectionLast:
 			return fmt.Errorf("%w: section %d is from a newer release; this binary supports up to %d", ErrBadBatch, s, sectionLast)
@@ -259,12 +259,12 @@ func (b *Batch) decodeSection(r *Reader, s section) {
 		b.decodeDelivered(r)
 	case sectionAcknowledged:
 		b.Outbox.Acknowledged = ReadGatewayAcks(r)
-	case sectionKeyed:
-		b.decodeKeyed(r, true)
-	case sectionPoison:
-		poison := ReadQuarantine(r)
-		b.Quarantine = &poison
-	case sectionForget:
+	case sectionIdempotency:
+		b.decodeIdempotency(r, true)
+	case sectionQuarantine:
+		state := ReadQuarantine(r)
+		b.Quarantine = &state
+	case sectionDeleteIfEmpty:
 		b.DeleteIfEmpty = true
 	case sectionVersion:
 		version := ReadClassVersion(r)
@@ -286,11 +286,11 @@ func (b *Batch) decodeSection(r *Reader, s section) {
 func HasDeleteIfEmpty(data []byte) bool {
 	r := Reader{data: data}
 	if r.Byte() == BatchVersion1 {
-		return r.Byte()&flagForget != 0
+		return r.Byte()&flagDeleteIfEmpty != 0
 	}
 	r.Fixed(len(actor.ID{}))
 	for range r.Byte() {
-		if s, _ := nextSection(&r); s == sectionForget {
+		if s, _ := nextSection(&r); s == sectionDeleteIfEmpty {
 			return true
 		}
 	}

@@ -58,7 +58,7 @@ func TestBatchRoundTrip(t *testing.T) {
 		full, deletesAlarm, posts, nobodyAhead,
 		{Outbox: OutboxChange{Delivered: []uint64{7}}},
 		{Quarantine: &QuarantineState{}},
-		suspected, keyedBatch(),
+		suspected, idempotencyBatch(),
 		{},
 		{Object: actor.ID{1}, Class: "Counter", Writes: []Write{{Key: "count", Value: []byte("\x012")}}},
 	} {
@@ -108,7 +108,7 @@ func TestBatchFormatNeverChanges(t *testing.T) {
 		"1a" + "00000000"
 	b := fullBatch()
 	b.Outbox = OutboxChange{Number: 300, Part: []byte{1, 2}, Delivered: []uint64{1, 8}, Acknowledged: []GatewayAck{{7, 300}}}
-	b.Idempotency = keyedBatch().Idempotency
+	b.Idempotency = idempotencyBatch().Idempotency
 	b.Idempotency[0].Client = ClientID{5}
 	b.Quarantine = &QuarantineState{Class: "C", Marked: 3, Since: -5}
 	if got := hex.EncodeToString(b.Append(nil)); got != want {
@@ -125,7 +125,7 @@ func sectionsOf(sections ...string) string {
 	return data
 }
 
-func TestDecodeBatchRefuses(t *testing.T) {
+func TestDecodeBatchRejectsMalformed(t *testing.T) {
 	object := strings.Repeat("\x00", 32)
 	one := "\x02" + object + "\x01"
 	for what, data := range map[string]string{
@@ -171,7 +171,7 @@ func TestDecodeBatchRefuses(t *testing.T) {
 	}
 }
 
-func TestDecodeBatchSkipsOnlyWhatMayBe(t *testing.T) {
+func TestDecodeBatchSkipsOnlyOptionalSections(t *testing.T) {
 	b, err := DecodeBatch([]byte(sectionsOf("\x03", "trace", "\x04", "", "\x7f", "who")))
 	if err != nil || !b.Wipe {
 		t.Errorf("unknown optional sections: %+v, %v, want a wipe", b, err)
@@ -182,7 +182,7 @@ func TestDecodeBatchSkipsOnlyWhatMayBe(t *testing.T) {
 	}
 }
 
-func TestDecodeBatchRefusesEveryPrefix(t *testing.T) {
+func TestDecodeBatchRejectsTruncated(t *testing.T) {
 	data := fullBatch().Append(nil)
 	for n := range data {
 		if b, err := DecodeBatch(data[:n]); !errors.Is(err, ErrBadBatch) {
@@ -191,7 +191,7 @@ func TestDecodeBatchRefusesEveryPrefix(t *testing.T) {
 	}
 }
 
-func TestAppendPanicsOnWhatNobodyCouldDecode(t *testing.T) {
+func TestAppendPanicsOnInvalidBatch(t *testing.T) {
 	long := strings.Repeat("x", MaxTextBytes+1)
 	for what, b := range map[string]*Batch{
 		"keys out of order":     {Writes: []Write{{Key: "b"}, {Key: "a"}}},
@@ -258,7 +258,7 @@ func withoutSkipped(data []byte) []byte {
 	known := bytes.Clone(data[:count+1])
 	for r := (Reader{data: data[count+1:]}); len(r.data) > 0; {
 		before := r.data
-		if s, _ := nextSection(&r); s&sectionSkipped != 0 {
+		if s, _ := nextSection(&r); s&sectionOptional != 0 {
 			known[count]--
 		} else {
 			known = append(known, before[:len(before)-len(r.data)]...)
@@ -270,10 +270,10 @@ func withoutSkipped(data []byte) []byte {
 func FuzzDecodeBatch(f *testing.F) {
 	f.Add(fullBatch().Append(nil))
 	f.Add(fullBatch().AppendAs(nil, BatchVersion1))
-	f.Add(keyedBatch().AppendAs(nil, BatchVersion1))
+	f.Add(idempotencyBatch().AppendAs(nil, BatchVersion1))
 	f.Add([]byte(sectionsOf("\x03", "trace", "\x04", "", "\x14", "\x01\x00\x00\x00\x00\x00\x00\x00\x07\x01")))
 	f.Add((&Batch{}).Append(nil))
-	f.Add(keyedBatch().Append(nil))
+	f.Add(idempotencyBatch().Append(nil))
 	f.Add((&Batch{Pages: []PageChange{{Number: 1}, ChangePage(2, make([]byte, 64), []byte(strings.Repeat("page", 16)))}}).Append(nil))
 	f.Add((&Batch{Alarm: AlarmChange{Op: AlarmDelete, If: 3}, Auto: &AutoReplyChange{}}).Append(nil))
 	f.Fuzz(func(t *testing.T, data []byte) {

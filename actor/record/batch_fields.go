@@ -23,7 +23,7 @@ const (
 )
 
 // sizeHint estimates the encoded size, so that Append usually allocates once.
-func (b *Batch) encodedBytes() int {
+func (b *Batch) sizeHint() int {
 	const number = 5
 	n := 1 + len(b.Object) + len(b.Class) + len(b.Name) + 12*number
 	for i := range b.Writes {
@@ -36,7 +36,7 @@ func (b *Batch) encodedBytes() int {
 		n += SocketChangeBytes(&b.Sockets[i])
 	}
 	for i := range b.Idempotency {
-		n += keyedChangeBytes(&b.Idempotency[i])
+		n += idempotencyChangeBytes(&b.Idempotency[i])
 	}
 	if b.Auto != nil && b.Auto.Reply != nil {
 		n += len(b.Auto.Reply.Request) + len(b.Auto.Reply.Reply)
@@ -73,13 +73,13 @@ func appendWrites(dst []byte, writes []Write) []byte {
 		if i > 0 && writes[i-1].Key >= w.Key {
 			panic(fmt.Sprintf("actor: batch with key %q after %q", w.Key, writes[i-1].Key))
 		}
-		dst = AppendText(dst, bounded(w.Key))
+		dst = AppendText(dst, mustFitText(w.Key))
 		switch {
 		case w.Delete:
 			dst = append(dst, 0)
 		default:
 			dst = binary.AppendUvarint(dst, uint64(len(w.Value))+1)
-			dst = append(dst, blob(w.Value)...)
+			dst = append(dst, mustFitBlob(w.Value)...)
 		}
 	}
 	return dst
@@ -114,13 +114,13 @@ func appendSocketChange(dst []byte, c *SocketChange) []byte {
 	case SocketOpen:
 		dst = binary.AppendUvarint(dst, uint64(len(c.Tags)))
 		for _, tag := range c.Tags {
-			dst = AppendText(dst, bounded(tag))
+			dst = AppendText(dst, mustFitText(tag))
 		}
-		return AppendText(dst, bounded(c.Protocol))
+		return AppendText(dst, mustFitText(c.Protocol))
 	case SocketClosed:
 		return dst
 	case SocketAttach:
-		return AppendOptional(dst, blob(c.Attachment))
+		return AppendOptional(dst, mustFitBlob(c.Attachment))
 	case SocketMessage:
 		return binary.AppendUvarint(dst, c.Number)
 	case SocketSession:
@@ -146,7 +146,7 @@ func appendDelivered(dst []byte, numbers []uint64) []byte {
 	return dst
 }
 
-const minAcknowledgedBytes = 8 + 1
+const minGatewayAckBytes = 8 + 1
 
 // AppendGatewayAcks appends a list of gateway positions, which must be sorted by gateway.
 func AppendGatewayAcks(dst []byte, all []GatewayAck) []byte {
@@ -162,14 +162,14 @@ func AppendGatewayAcks(dst []byte, all []GatewayAck) []byte {
 }
 
 // mustFitText and mustFitBlob panic on fields that the decoder would reject.
-func bounded(s string) string {
+func mustFitText(s string) string {
 	if len(s) > MaxTextBytes {
 		panic(fmt.Sprintf("actor: batch with a string of %d bytes", len(s)))
 	}
 	return s
 }
 
-func blob(b []byte) []byte {
+func mustFitBlob(b []byte) []byte {
 	if len(b) > MaxBlobBytes {
 		panic(fmt.Sprintf("actor: batch with a field of %d bytes", len(b)))
 	}
@@ -247,7 +247,7 @@ func (b *Batch) decodeDelivered(r *Reader) {
 
 // ReadGatewayAcks is the inverse of AppendGatewayAcks. It never returns nil.
 func ReadGatewayAcks(r *Reader) []GatewayAck {
-	all := make([]GatewayAck, r.Count(minAcknowledgedBytes))
+	all := make([]GatewayAck, r.Count(minGatewayAckBytes))
 	for i := range all {
 		all[i] = GatewayAck{Gateway: r.uint64(), Frame: r.Uvarint()}
 		if i > 0 && all[i].Gateway <= all[i-1].Gateway {
@@ -302,9 +302,9 @@ func ReadTexts(r *Reader) []string {
 	if n == 0 {
 		return nil
 	}
-	tags := make([]string, n)
-	for i := range tags {
-		tags[i] = r.Text(MaxTextBytes)
+	texts := make([]string, n)
+	for i := range texts {
+		texts[i] = r.Text(MaxTextBytes)
 	}
-	return tags
+	return texts
 }

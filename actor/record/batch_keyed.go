@@ -38,14 +38,14 @@ type IdempotencyChange struct {
 	Response    []byte
 }
 
-const minKeyedBytes = 1 + 2 + 1
+const minIdempotencyBytes = 1 + 2 + 1
 
-func keyedChangeBytes(c *IdempotencyChange) int {
+func idempotencyChangeBytes(c *IdempotencyChange) int {
 	return 1 + len(c.Key) + len(c.Client) + len(c.Fingerprint) + len(c.Response) + 4*binary.MaxVarintLen64
 }
 
 // appendIdempotency encodes changes. clients is false for batch version 1, which has no client IDs.
-func appendKeyed(dst []byte, changes []IdempotencyChange, clients bool) []byte {
+func appendIdempotency(dst []byte, changes []IdempotencyChange, clients bool) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(changes)))
 	for i := range changes {
 		c := &changes[i]
@@ -53,7 +53,7 @@ func appendKeyed(dst []byte, changes []IdempotencyChange, clients bool) []byte {
 		if c.Key == "" || unknown || (c.Op == IdempotencyCompleted && len(c.Response) == 0) || len(c.Response) > MaxBlobBytes {
 			panic(fmt.Sprintf("actor: batch with op %d on idempotency key %q, response of %d bytes", c.Op, c.Key, len(c.Response)))
 		}
-		dst = AppendText(append(dst, byte(c.Op)), bounded(c.Key))
+		dst = AppendText(append(dst, byte(c.Op)), mustFitText(c.Key))
 		dst = binary.AppendVarint(dst, c.Expires)
 		if c.Op == IdempotencyExpired {
 			continue
@@ -70,8 +70,8 @@ func appendKeyed(dst []byte, changes []IdempotencyChange, clients bool) []byte {
 	return dst
 }
 
-func (b *Batch) decodeKeyed(r *Reader, clients bool) {
-	n := r.Count(minKeyedBytes)
+func (b *Batch) decodeIdempotency(r *Reader, clients bool) {
+	n := r.Count(minIdempotencyBytes)
 	if n == 0 {
 		r.Fail()
 	}

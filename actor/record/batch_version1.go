@@ -23,21 +23,21 @@ const BatchVersion1 = 1
 
 // Version 1 flags.
 const (
-	flagWipe      = 1 << 0
-	flagForget    = 1 << 1
-	flagAlarm     = 1 << 2
-	flagAutoSet   = 1 << 3
-	flagAutoClear = 1 << 4
-	flagOutbox    = 1 << 5
-	flagKeyed     = 1 << 6
-	flagPoison    = 1 << 7
+	flagWipe          = 1 << 0
+	flagDeleteIfEmpty = 1 << 1
+	flagAlarm         = 1 << 2
+	flagAutoSet       = 1 << 3
+	flagAutoClear     = 1 << 4
+	flagOutbox        = 1 << 5
+	flagIdempotency   = 1 << 6
+	flagQuarantine    = 1 << 7
 )
 
 func (b *Batch) appendVersion1(dst []byte) []byte {
 	dst = append(dst, b.flags())
 	dst = append(dst, b.Object[:]...)
-	dst = AppendText(dst, bounded(b.Class))
-	dst = AppendText(dst, bounded(b.Name))
+	dst = AppendText(dst, mustFitText(b.Class))
+	dst = AppendText(dst, mustFitText(b.Name))
 	dst = binary.AppendUvarint(dst, b.Frame)
 	dst = appendWrites(dst, b.Writes)
 	if b.Alarm.Op != AlarmKeep {
@@ -45,20 +45,20 @@ func (b *Batch) appendVersion1(dst []byte) []byte {
 	}
 	dst = appendSocketChanges(dst, b.Sockets)
 	if b.Auto != nil && b.Auto.Reply != nil {
-		dst = AppendText(dst, bounded(b.Auto.Reply.Request))
-		dst = AppendText(dst, bounded(b.Auto.Reply.Reply))
+		dst = AppendText(dst, mustFitText(b.Auto.Reply.Request))
+		dst = AppendText(dst, mustFitText(b.Auto.Reply.Reply))
 	}
-	if b.Outbox.flagged() {
+	if b.Outbox.inVersion1() {
 		if len(b.Outbox.Part) == 0 {
 			dst = append(dst, 0)
 		} else {
-			dst = AppendOptional(dst, blob(b.Outbox.Part))
+			dst = AppendOptional(dst, mustFitBlob(b.Outbox.Part))
 			dst = binary.AppendUvarint(dst, b.Outbox.Number)
 		}
 		dst = appendDelivered(dst, b.Outbox.Delivered)
 	}
 	if len(b.Idempotency) > 0 {
-		dst = appendKeyed(dst, b.Idempotency, false)
+		dst = appendIdempotency(dst, b.Idempotency, false)
 	}
 	if b.Quarantine != nil {
 		dst = AppendQuarantine(dst, b.Quarantine)
@@ -67,7 +67,7 @@ func (b *Batch) appendVersion1(dst []byte) []byte {
 }
 
 // inVersion1 reports whether c has content that version 1 can encode.
-func (c *OutboxChange) flagged() bool { return len(c.Part) > 0 || len(c.Delivered) > 0 }
+func (c *OutboxChange) inVersion1() bool { return len(c.Part) > 0 || len(c.Delivered) > 0 }
 
 func (b *Batch) flags() byte {
 	var f byte
@@ -75,19 +75,19 @@ func (b *Batch) flags() byte {
 		f |= flagWipe
 	}
 	if b.DeleteIfEmpty {
-		f |= flagForget
+		f |= flagDeleteIfEmpty
 	}
 	if b.Alarm.Op != AlarmKeep {
 		f |= flagAlarm
 	}
-	if b.Outbox.flagged() {
+	if b.Outbox.inVersion1() {
 		f |= flagOutbox
 	}
 	if len(b.Idempotency) > 0 {
-		f |= flagKeyed
+		f |= flagIdempotency
 	}
 	if b.Quarantine != nil {
-		f |= flagPoison
+		f |= flagQuarantine
 	}
 	switch {
 	case b.Auto == nil:
@@ -104,7 +104,7 @@ func (b *Batch) decodeVersion1(r *Reader) error {
 	if flags&(flagAutoSet|flagAutoClear) == flagAutoSet|flagAutoClear {
 		return fmt.Errorf("%w: flags %#x", ErrBadBatch, flags)
 	}
-	b.Wipe, b.DeleteIfEmpty = flags&flagWipe != 0, flags&flagForget != 0
+	b.Wipe, b.DeleteIfEmpty = flags&flagWipe != 0, flags&flagDeleteIfEmpty != 0
 	copy(b.Object[:], r.Fixed(len(b.Object)))
 	b.Class = r.Text(MaxTextBytes)
 	b.Name = r.Text(MaxTextBytes)
@@ -128,16 +128,16 @@ func (b *Batch) decodeVersion1(r *Reader) error {
 			}
 		}
 		b.decodeDelivered(r)
-		if !b.Outbox.flagged() {
+		if !b.Outbox.inVersion1() {
 			r.Fail()
 		}
 	}
-	if flags&flagKeyed != 0 {
-		b.decodeKeyed(r, false)
+	if flags&flagIdempotency != 0 {
+		b.decodeIdempotency(r, false)
 	}
-	if flags&flagPoison != 0 {
-		poison := ReadQuarantine(r)
-		b.Quarantine = &poison
+	if flags&flagQuarantine != 0 {
+		state := ReadQuarantine(r)
+		b.Quarantine = &state
 	}
 	return nil
 }

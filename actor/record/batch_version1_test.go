@@ -29,7 +29,7 @@ func TestBatchVersion1NeverChanges(t *testing.T) {
 	}
 }
 
-func TestDecodeBatchVersion1Refuses(t *testing.T) {
+func TestDecodeBatchVersion1RejectsMalformed(t *testing.T) {
 	object := strings.Repeat("\x00", 32)
 	head := "\x01\x00" + object + "\x00\x00\x00" // up to the frame
 	for what, data := range map[string]string{

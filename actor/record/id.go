@@ -18,9 +18,9 @@ const IDSecretBytes = 32
 // IDSource creates and validates the object IDs of one class. The second half of an ID is a MAC of
 // the first, so forged IDs and IDs from another class or cluster are rejected.
 type IDSource struct {
-	idName string
-	closed bool
-	macs   *sync.Pool // keyed hash.Hash values; creating one costs as much as four sums
+	idName   string
+	internal bool
+	macs     *sync.Pool // keyed hash.Hash values; creating one costs as much as four sums
 }
 
 // NewIDSource derives the class's key from the cluster's ID secret and Class.IDName.
@@ -35,11 +35,11 @@ func NewIDSource(secret []byte, idName string) IDSource {
 func (s IDSource) IDName() string { return s.idName }
 
 // Internal reports whether the class is reachable only from other objects.
-func (s IDSource) Internal() bool { return s.closed }
+func (s IDSource) Internal() bool { return s.internal }
 
 // WithoutClients returns a copy of s that is marked internal.
 func (s IDSource) WithoutClients() IDSource {
-	s.closed = true
+	s.internal = true
 	return s
 }
 
@@ -48,14 +48,14 @@ func (s IDSource) Named(name string) (actor.ID, error) {
 	if name == "" || len(name) > actor.MaxNameBytes || !utf8.ValidString(name) {
 		return actor.ID{}, actor.ErrBadName
 	}
-	return s.seal(s.sum("name\x00", []byte(name))), nil
+	return s.sign(s.sum("name\x00", []byte(name))), nil
 }
 
 // Unique returns a random ID.
 func (s IDSource) Unique() actor.ID {
 	var first [16]byte
 	rand.Read(first[:])
-	return s.seal(first)
+	return s.sign(first)
 }
 
 // Parse decodes and validates a hexadecimal ID.
@@ -67,13 +67,13 @@ func (s IDSource) Parse(text string) (actor.ID, error) {
 	if _, err := hex.Decode(id[:], []byte(text)); err != nil {
 		return actor.ID{}, actor.ErrBadID
 	}
-	if want := s.seal([16]byte(id[:16])); !hmac.Equal(want[:], id[:]) {
+	if want := s.sign([16]byte(id[:16])); !hmac.Equal(want[:], id[:]) {
 		return actor.ID{}, actor.ErrBadID
 	}
 	return id, nil
 }
 
-func (s IDSource) seal(first [16]byte) actor.ID {
+func (s IDSource) sign(first [16]byte) actor.ID {
 	var id actor.ID
 	copy(id[:16], first[:])
 	second := s.sum("check\x00", first[:])

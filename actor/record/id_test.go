@@ -35,7 +35,7 @@ func TestNamedNeverChanges(t *testing.T) {
 	}
 }
 
-func TestParseReachesTheSameObject(t *testing.T) {
+func TestParseRoundTrip(t *testing.T) {
 	source := NewIDSource(testSecret(0), "Counter")
 	named, err := source.Named("alpha")
 	if err != nil {
@@ -62,7 +62,7 @@ func TestUniqueIsUnique(t *testing.T) {
 	}
 }
 
-func TestParseRefuses(t *testing.T) {
+func TestParseRejectsInvalidIDs(t *testing.T) {
 	source := NewIDSource(testSecret(0), "Counter")
 	id, err := source.Named("alpha")
 	if err != nil {
@@ -88,7 +88,7 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
-func TestParseRefusesEachAlteredBit(t *testing.T) {
+func TestParseRejectsBitFlips(t *testing.T) {
 	source := NewIDSource(testSecret(0), "Counter")
 	id := source.Unique()
 	for bit := range 8 * len(id) {

@@ -55,7 +55,7 @@ const pageOverhead = 24
 const (
 	minPageBytes = 2
 	// minRunGap is the smallest gap between runs. A shorter gap is cheaper to copy than to skip.
-	minKept = 4
+	minRunGap = 4
 )
 
 // ChangePage returns a compact change from old to page. old is nil for a new page, and page is nil
@@ -105,12 +105,12 @@ func PageChecksum(page []byte) uint32 { return crc32.Checksum(page, crc32.MakeTa
 func appendPatch(dst, old, page []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(page)))
 	last := 0
-	for from := differs(old, page, 0); from < len(page); {
+	for from := nextDifference(old, page, 0); from < len(page); {
 		to := from + 1
-		next := differs(old, page, to)
-		for next < len(page) && next-to < minKept {
+		next := nextDifference(old, page, to)
+		for next < len(page) && next-to < minRunGap {
 			to = next + 1
-			next = differs(old, page, to)
+			next = nextDifference(old, page, to)
 		}
 		dst = binary.AppendUvarint(dst, uint64(from-last))
 		dst = binary.AppendUvarint(dst, uint64(to-from))
@@ -121,7 +121,7 @@ func appendPatch(dst, old, page []byte) []byte {
 }
 
 // nextDifference returns the first index >= at where a and b differ, or their common length.
-func differs(a, b []byte, at int) int {
+func nextDifference(a, b []byte, at int) int {
 	for ; len(a)-at >= 8; at += 8 {
 		if binary.LittleEndian.Uint64(a[at:]) != binary.LittleEndian.Uint64(b[at:]) {
 			break
@@ -134,7 +134,7 @@ func differs(a, b []byte, at int) int {
 }
 
 // validPatch reports whether patch is well-formed and stays within its page.
-func goodPatch(patch []byte) bool {
+func validPatch(patch []byte) bool {
 	r := Reader{data: patch}
 	size := r.Uvarint()
 	if size == 0 || size > MaxPageBytes {
@@ -164,7 +164,7 @@ func appendPages(dst []byte, pages []PageChange) []byte {
 		switch {
 		case c.Op == PageRemoved:
 			continue
-		case c.Op > PageChanged || !goodPatch(c.Patch):
+		case c.Op > PageChanged || !validPatch(c.Patch):
 			panic(fmt.Sprintf("actor: batch with a bad change of page %d, op %d", c.Number, c.Op))
 		}
 		dst = binary.BigEndian.AppendUint32(dst, c.Sum)
@@ -188,7 +188,7 @@ func (b *Batch) decodePages(r *Reader) {
 				c.Sum = binary.BigEndian.Uint32(sum)
 			}
 			c.Patch = r.Bytes(maxPatchBytes)
-			good = goodPatch(c.Patch)
+			good = validPatch(c.Patch)
 		}
 		if r.bad || !good {
 			r.Fail()

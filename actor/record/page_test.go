@@ -10,7 +10,7 @@ import (
 )
 
 // mutatePage returns a copy of page with random runs overwritten.
-func changed(random *rand.Rand, page []byte) []byte {
+func mutatePage(random *rand.Rand, page []byte) []byte {
 	page = bytes.Clone(page)
 	for range random.IntN(6) {
 		at := random.IntN(len(page))
@@ -21,18 +21,18 @@ func changed(random *rand.Rand, page []byte) []byte {
 	return page
 }
 
-func TestAPageChangeMakesThePage(t *testing.T) {
+func TestPageChangeRoundTrip(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	page := make([]byte, 1024)
 	for range 2000 {
-		next := changed(random, page)
+		next := mutatePage(random, page)
 		for _, old := range [][]byte{page, nil, page[:512]} {
 			c := ChangePage(7, old, next)
 			got, err := c.Apply(old)
 			if err != nil || !bytes.Equal(got, next) {
 				t.Fatalf("Apply of %+v = %x, %v, want %x", c, got, err, next)
 			}
-			if !goodPatch(c.Patch) || len(c.Patch) > PageBytes(next) {
+			if !validPatch(c.Patch) || len(c.Patch) > PageBytes(next) {
 				t.Fatalf("the patch %x is rejected, or larger than a page of %d bytes", c.Patch, len(next))
 			}
 		}
@@ -40,7 +40,7 @@ func TestAPageChangeMakesThePage(t *testing.T) {
 	}
 }
 
-func TestAPageChangeIsSmall(t *testing.T) {
+func TestPagePatchSize(t *testing.T) {
 	old := bytes.Repeat([]byte{3}, 4096)
 	page := bytes.Clone(old)
 	copy(page[100:], "0123456789")
@@ -53,7 +53,7 @@ func TestAPageChangeIsSmall(t *testing.T) {
 	}
 }
 
-func TestAPageChangeRefusesAnotherPage(t *testing.T) {
+func TestPageChangeRejectsWrongBase(t *testing.T) {
 	old := make([]byte, 4096)
 	page := bytes.Clone(old)
 	page[9] = 1
@@ -66,7 +66,7 @@ func TestAPageChangeRefusesAnotherPage(t *testing.T) {
 	}
 }
 
-func TestPagesAreInTheBatch(t *testing.T) {
+func TestBatchEncodesPages(t *testing.T) {
 	old, page := make([]byte, 512), bytes.Repeat([]byte{1}, 512)
 	b := &Batch{Object: actor.ID{1}, Pages: []PageChange{ChangePage(1, old, page), {Number: 2}, ChangePage(300, nil, page)}}
 	data := b.Append(nil)

@@ -10,11 +10,11 @@ import (
 // of its owners in turn. Replicating its QuarantineState stops that cascade.
 
 const (
-	quarantineStrikes = 2
-	firstQuarantine   = 30 * time.Second // doubles with each further strike
-	lastQuarantine    = time.Hour
-	quarantineDoubts  = 5
-	strikeLapse       = 10 * time.Minute // counted from the last strike or the end of its quarantine
+	quarantineStrikes  = 2
+	minQuarantine      = 30 * time.Second // doubles with each further strike
+	maxQuarantine      = time.Hour
+	quarantineWarnings = 5
+	strikeTTL          = 10 * time.Minute // counted from the last strike or the end of its quarantine
 )
 
 // QuarantineState is the failure history of an object. The owner stores a mark while a handler runs
@@ -37,7 +37,7 @@ type QuarantineState struct {
 }
 
 // normalized returns the zero value if there is no mark, strike or warning.
-func (p QuarantineState) trimmed() QuarantineState {
+func (p QuarantineState) normalized() QuarantineState {
 	if p.Marked == 0 && p.Strikes == 0 && p.Warnings == 0 {
 		return QuarantineState{}
 	}
@@ -47,32 +47,32 @@ func (p QuarantineState) trimmed() QuarantineState {
 // Unmarked returns the state without its mark.
 func (p QuarantineState) Unmarked() QuarantineState {
 	p.Marked, p.Since = 0, 0
-	return p.trimmed()
+	return p.normalized()
 }
 
 // withoutExpired returns the state without expired strikes and warnings.
-func (p QuarantineState) lapsed(now time.Time) QuarantineState {
+func (p QuarantineState) withoutExpired(now time.Time) QuarantineState {
 	last := time.UnixMilli(max(p.LastStrike, p.Until))
-	if p.Strikes+p.Warnings > 0 && now.Sub(last) >= strikeLapse {
+	if p.Strikes+p.Warnings > 0 && now.Sub(last) >= strikeTTL {
 		p.Warnings = 0
 		p.Strikes = 0
 		p.LastStrike = 0
 		p.Quarantines = 0
 		p.Until = 0
 	}
-	return p.trimmed()
+	return p.normalized()
 }
 
 // WithStrike adds a strike, and starts a quarantine if the threshold is reached.
 func (p QuarantineState) WithStrike(now time.Time) QuarantineState {
-	p = p.lapsed(now)
+	p = p.withoutExpired(now)
 	p.Strikes, p.LastStrike = min(p.Strikes, quarantineStrikes)+1, now.UnixMilli()
 	if p.Strikes < quarantineStrikes {
 		return p
 	}
-	term := lastQuarantine
+	term := maxQuarantine
 	if p.Quarantines < 8 { // further doubling would exceed maxQuarantine
-		term = min(firstQuarantine<<p.Quarantines, lastQuarantine)
+		term = min(minQuarantine<<p.Quarantines, maxQuarantine)
 		p.Quarantines++
 	}
 	p.Until = now.Add(term).UnixMilli()
@@ -81,13 +81,13 @@ func (p QuarantineState) WithStrike(now time.Time) QuarantineState {
 
 // withWarning records a stale mark that many objects had at once. That suggests a slow node rather
 // than a harmful object, so only repeated warnings lead to quarantine.
-func (p QuarantineState) withDoubt(now time.Time) (doubted QuarantineState, struck bool) {
-	p = p.lapsed(now)
-	if p.Warnings++; p.Warnings < quarantineDoubts {
+func (p QuarantineState) withWarning(now time.Time) (next QuarantineState, struck bool) {
+	p = p.withoutExpired(now)
+	if p.Warnings++; p.Warnings < quarantineWarnings {
 		p.LastStrike = now.UnixMilli()
 		return p, false
 	}
-	p.Warnings, p.Strikes = quarantineDoubts, max(p.Strikes, quarantineStrikes-1)
+	p.Warnings, p.Strikes = quarantineWarnings, max(p.Strikes, quarantineStrikes-1)
 	return p.WithStrike(now), true
 }
 
@@ -98,25 +98,25 @@ func (p QuarantineState) HasStaleMark(ownership uint64) bool {
 
 // AfterTakeover returns the state for a new owner. A stale mark becomes a strike, or a warning if
 // manyMarked is set.
-func (p QuarantineState) AfterTakeover(ownership uint64, crowded bool, now time.Time) (judged QuarantineState, struck bool) {
-	judged = p.lapsed(now)
+func (p QuarantineState) AfterTakeover(ownership uint64, manyMarked bool, now time.Time) (next QuarantineState, struck bool) {
+	next = p.withoutExpired(now)
 	switch {
 	case !p.HasStaleMark(ownership):
-	case crowded:
-		judged, struck = judged.withDoubt(now)
+	case manyMarked:
+		next, struck = next.withWarning(now)
 	default:
-		judged, struck = judged.WithStrike(now), true
+		next, struck = next.WithStrike(now), true
 	}
-	return judged.Unmarked(), struck
+	return next.Unmarked(), struck
 }
 
 // Remaining returns the time left in quarantine. It is capped at the longest quarantine, in case a
 // previous owner's clock was wrong.
-func (p QuarantineState) Remaining(now time.Time) (wait time.Duration, refused bool) {
+func (p QuarantineState) Remaining(now time.Time) (wait time.Duration, quarantined bool) {
 	if p.Strikes < quarantineStrikes {
 		return 0, false
 	}
-	wait = min(time.UnixMilli(p.Until).Sub(now), lastQuarantine)
+	wait = min(time.UnixMilli(p.Until).Sub(now), maxQuarantine)
 	return wait, wait > 0
 }
 

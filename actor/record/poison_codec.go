@@ -4,8 +4,8 @@ import "encoding/binary"
 
 // AppendQuarantine appends p to dst. The enclosing batch or record supplies the format version.
 func AppendQuarantine(dst []byte, p *QuarantineState) []byte {
-	dst = AppendText(dst, bounded(p.Class))
-	dst = AppendText(dst, bounded(p.Name))
+	dst = AppendText(dst, mustFitText(p.Class))
+	dst = AppendText(dst, mustFitText(p.Name))
 	dst = binary.AppendUvarint(dst, p.Marked)
 	dst = binary.AppendVarint(dst, p.Since)
 	dst = append(dst, p.Warnings<<4|p.Strikes&0xf) // both are below 16

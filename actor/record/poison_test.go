@@ -15,27 +15,27 @@ func TestStrikes(t *testing.T) {
 	}
 	for i, want := range want {
 		p = p.WithStrike(now)
-		if got, refused := p.Remaining(now); refused != (want > 0) || refused && got != want {
-			t.Fatalf("after strike %d: Remaining = %v, %v, want %v", i+1, got, refused, want)
+		if got, quarantined := p.Remaining(now); quarantined != (want > 0) || quarantined && got != want {
+			t.Fatalf("after strike %d: Remaining = %v, %v, want %v", i+1, got, quarantined, want)
 		}
 		now = now.Add(want)
-		if got, refused := p.Remaining(now); refused {
+		if got, quarantined := p.Remaining(now); quarantined {
 			t.Fatalf("after strike %d and its quarantine: Remaining = %v", i+1, got)
 		}
 	}
 	// Expiry counts from the end of the quarantine, which can be longer than strikeTTL.
-	if q := p.lapsed(now.Add(strikeLapse - time.Millisecond)); q != p {
+	if q := p.withoutExpired(now.Add(strikeTTL - time.Millisecond)); q != p {
 		t.Errorf("before ten minutes have passed: %+v, want %+v", q, p)
 	}
-	if q := p.lapsed(now.Add(strikeLapse)); q != (QuarantineState{}) {
+	if q := p.withoutExpired(now.Add(strikeTTL)); q != (QuarantineState{}) {
 		t.Errorf("ten minutes later: %+v, want nothing", q)
 	}
-	if got, refused := p.Remaining(now.Add(-24 * time.Hour)); !refused || got != lastQuarantine {
-		t.Errorf("with a clock one day behind: Remaining = %v, %v, want %v", got, refused, lastQuarantine)
+	if got, quarantined := p.Remaining(now.Add(-24 * time.Hour)); !quarantined || got != maxQuarantine {
+		t.Errorf("with a clock one day behind: Remaining = %v, %v, want %v", got, quarantined, maxQuarantine)
 	}
 }
 
-func TestMarksAreJudgedByTheNextOwner(t *testing.T) {
+func TestStaleMarkBecomesStrike(t *testing.T) {
 	now := time.UnixMilli(1_000_000_000)
 	marked := QuarantineState{Class: "C", Name: "n", Marked: 3, Since: 5}
 	if got, struck := marked.AfterTakeover(3, false, now); struck || got != (QuarantineState{}) {
@@ -48,11 +48,11 @@ func TestMarksAreJudgedByTheNextOwner(t *testing.T) {
 	if got, struck := got.AfterTakeover(5, false, now.Add(time.Minute)); struck || got.Strikes != 1 {
 		t.Errorf("AfterTakeover without a mark = %+v, %v, want it unchanged", got, struck)
 	}
-	if got, _ := got.AfterTakeover(5, false, now.Add(strikeLapse)); got != (QuarantineState{}) {
+	if got, _ := got.AfterTakeover(5, false, now.Add(strikeTTL)); got != (QuarantineState{}) {
 		t.Errorf("AfterTakeover ten minutes later = %+v, want zero", got)
 	}
 	marked.Strikes, marked.LastStrike = 1, now.UnixMilli()
-	if got, _ := marked.AfterTakeover(4, false, now.Add(strikeLapse)); got.Strikes != 1 {
+	if got, _ := marked.AfterTakeover(4, false, now.Add(strikeTTL)); got.Strikes != 1 {
 		t.Errorf("a strike after one that lapsed: %d strikes, want 1", got.Strikes)
 	}
 }

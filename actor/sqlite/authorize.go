@@ -12,9 +12,9 @@ const reservedPrefix = "_cf_"
 
 // authorizer confines statements to the object's database and denies transaction control.
 type authorizer struct {
-	settings *settings // records pragma assignments
-	off      bool      // allow everything
-	reason   error     // specific error for the last denial, if any
+	session *sessionState // records pragma assignments
+	off     bool          // allow everything
+	reason  error         // specific error for the last denial, if any
 }
 
 func (a *authorizer) allow(action sqlite3.AuthorizerActionCode, first, second, schema, _ string) sqlite3.AuthorizerReturnCode {
@@ -59,15 +59,15 @@ func (a *authorizer) pragma(name, value string) sqlite3.AuthorizerReturnCode {
 	case "foreign_keys", "case_sensitive_like", "ignore_check_constraints", "legacy_alter_table", "recursive_triggers",
 		"reverse_unordered_selects":
 		if value != "" {
-			if a.settings.pragmas == nil {
-				a.settings.pragmas = make(map[string]string)
+			if a.session.pragmas == nil {
+				a.session.pragmas = make(map[string]string)
 			}
-			a.settings.pragmas[name] = value
+			a.session.pragmas[name] = value
 		}
 		return sqlite3.AUTH_OK
 	case "defer_foreign_keys":
 		if value != "" {
-			a.settings.deferral.all, _ = sql3util.ParseBool(value) // like SQLite, treat invalid values as false
+			a.session.deferral.all, _ = sql3util.ParseBool(value) // like SQLite, treat invalid values as false
 		}
 		return sqlite3.AUTH_OK
 	case "page_size":

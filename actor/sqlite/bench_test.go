@@ -59,7 +59,7 @@ func rowsNode(tb testing.TB) (node *actortest.Node, object record.Target, logged
 	return node, object, logged
 }
 
-func TestAnInsertIsSmallInTheLog(t *testing.T) {
+func TestInsertLogSize(t *testing.T) {
 	const rows, most = 1000, 400
 	node, object, logged := rowsNode(t)
 	for range rows {
@@ -113,9 +113,9 @@ func BenchmarkStatements(b *testing.B) {
 // BenchmarkColdReads reads a table of 10 MB, which a connection cannot cache.
 func BenchmarkColdReads(b *testing.B) {
 	h := handlers{
-		"/create": running(`CREATE TABLE rows (text); ` + numbers + `INSERT INTO rows SELECT hex(randomblob(50)) FROM n LIMIT 100000`),
-		"/row":    running(`SELECT text FROM rows WHERE rowid = (SELECT abs(random() % 100000) + 1)`),
-		"/scan":   running(`SELECT count(text) FROM rows`),
+		"/create": queryHandler(`CREATE TABLE rows (text); ` + numbers + `INSERT INTO rows SELECT hex(randomblob(50)) FROM n LIMIT 100000`),
+		"/row":    queryHandler(`SELECT text FROM rows WHERE rowid = (SELECT abs(random() % 100000) + 1)`),
+		"/scan":   queryHandler(`SELECT count(text) FROM rows`),
 	}
 	node := actortest.New(b, host.Config{Classes: map[string]actor.Class{"Rows": h.class()}})
 	object := node.Target("Rows", "a")

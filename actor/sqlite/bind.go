@@ -17,7 +17,7 @@ func bind(s *sqlite3.Stmt, args []any) error {
 	for i, arg := range args {
 		at := i + 1
 		if named, ok := arg.(sql.NamedArg); ok {
-			if at = parameter(s, named.Name); at == 0 {
+			if at = parameterIndex(s, named.Name); at == 0 {
 				return fmt.Errorf("%w No parameter is named %q.", ErrParameters, named.Name) //nolint:revive,staticcheck // matches ErrParameters
 			}
 			arg = named.Value
@@ -33,7 +33,7 @@ func bind(s *sqlite3.Stmt, args []any) error {
 	return nil
 }
 
-func parameter(s *sqlite3.Stmt, name string) int {
+func parameterIndex(s *sqlite3.Stmt, name string) int {
 	for _, mark := range []string{":", "@", "$"} {
 		if at := s.BindIndex(mark + name); at != 0 {
 			return at

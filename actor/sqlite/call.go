@@ -8,7 +8,7 @@ import (
 
 // execution is one run of a query, which may contain several statements. It leaves no cursor open,
 // because other events may write at a yield point and transactions may roll back.
-type call struct {
+type execution struct {
 	query   string
 	args    []any // for the last statement
 	discard bool  // do not collect rows
@@ -21,7 +21,7 @@ type call struct {
 }
 
 // run executes the query within the watchdog's limits.
-func (c *call) run(conn *connection, watch watchdog) error {
+func (c *execution) run(conn *connection, watch watchdog) error {
 	c.conn, c.watch = conn, watch
 	c.watch.conn = conn
 	defer c.watch.job.End()
@@ -30,8 +30,8 @@ func (c *call) run(conn *connection, watch watchdog) error {
 	defer conn.db.SetInterrupt(conn.db.SetInterrupt(&c.watch))
 	return conn.guard(func() error {
 		before := conn.db.TotalChanges()
-		if failed, err := c.each(); err != nil {
-			return c.explain(failed, err)
+		if failed, err := c.runStatements(); err != nil {
+			return c.translateError(failed, err)
 		}
 		c.result.Written = conn.db.TotalChanges() - before
 		return nil
@@ -40,9 +40,9 @@ func (c *call) run(conn *connection, watch watchdog) error {
 
 // runStatements runs the statements in order. On error, failed is the query text starting at the
 // failed statement.
-func (c *call) each() (failed string, err error) {
+func (c *execution) runStatements() (failed string, err error) {
 	if s := c.conn.statements.find(c.query); s != nil {
-		return c.query, c.last(s)
+		return c.query, c.runLast(s)
 	}
 	if len(c.query) > MaxStatementBytes {
 		return c.query, &Error{Text: "statement too long", Code: codeName(sqlite3.TOOBIG), err: sqlite3.TOOBIG}
@@ -52,13 +52,13 @@ func (c *call) each() (failed string, err error) {
 		if s == nil {
 			return rest, cmp.Or(err, ErrNoStatement)
 		}
-		last := blank(tail)
+		last := isBlank(tail)
 		switch {
 		case last && len(rest) == len(c.query):
 			c.conn.statements.add(c.query, s)
-			return rest, c.last(s)
+			return rest, c.runLast(s)
 		case last:
-			err = c.last(s)
+			err = c.runLast(s)
 		case s.BindCount() > 0:
 			err = ErrEarlyParameters
 		default:
@@ -73,7 +73,7 @@ func (c *call) each() (failed string, err error) {
 }
 
 // runLast runs the final statement, which takes the arguments and produces the result.
-func (c *call) last(s *sqlite3.Stmt) error {
+func (c *execution) runLast(s *sqlite3.Stmt) error {
 	if err := bind(s, c.args); err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (c *call) last(s *sqlite3.Stmt) error {
 }
 
 // step runs a statement to completion, collecting its rows if keep is set.
-func (c *call) step(s *sqlite3.Stmt, keep bool) (err error) {
+func (c *execution) step(s *sqlite3.Stmt, keep bool) (err error) {
 	c.rows, c.watch.rowBytes = nil, 0
 	c.conn.file.committed = false
 	given, before := 0, c.conn.db.TotalChanges()
@@ -104,13 +104,13 @@ func (c *call) step(s *sqlite3.Stmt, keep bool) (err error) {
 		}
 	}
 	c.conn.wrote = c.conn.wrote || !s.ReadOnly()
-	c.result.Read += max(int64(given), int64(scanned(s)), c.conn.db.TotalChanges()-before)
+	c.result.Read += max(int64(given), int64(scannedRows(s)), c.conn.db.TotalChanges()-before)
 	// SQLite does not see errors or interrupts that occur between rows, so Reset would commit.
-	c.conn.file.refuse = cmp.Or(err, c.watch.cause)
-	return cmp.Or(c.conn.file.refuse, s.Reset())
+	c.conn.file.abortErr = cmp.Or(err, c.watch.cause)
+	return cmp.Or(c.conn.file.abortErr, s.Reset())
 }
 
-func (c *call) keepRow(s *sqlite3.Stmt) error {
+func (c *execution) keepRow(s *sqlite3.Stmt) error {
 	row := make([]any, s.DataCount())
 	if err := s.Columns(row...); err != nil {
 		return err
@@ -123,7 +123,7 @@ func (c *call) keepRow(s *sqlite3.Stmt) error {
 }
 
 // scannedRows returns the rows visited by full table scans, the only reads that SQLite counts.
-func scanned(s *sqlite3.Stmt) int {
+func scannedRows(s *sqlite3.Stmt) int {
 	steps := s.Status(sqlite3.STMTSTATUS_FULLSCAN_STEP, true)
 	if steps > 0 {
 		steps++ // SQLite counts the steps between rows

@@ -17,7 +17,7 @@ import (
 // object's pages or in sessionState, so it can be closed between any two queries.
 type connection struct {
 	db         *sqlite3.Conn
-	file       *file
+	file       *pageFile
 	name       string // VFS name, unique in the process
 	authorizer *authorizer
 	statements statementCache
@@ -27,32 +27,32 @@ type connection struct {
 }
 
 // sessionState is the per-connection SQLite state that is carried over to the next connection.
-type settings struct {
-	pragmas  map[string]string
-	inserted int64   // last_insert_rowid()
-	changes  changes // totals of closed connections
-	deferral deferral
+type sessionState struct {
+	pragmas      map[string]string
+	lastInsertID int64        // last_insert_rowid()
+	changes      changeCounts // totals of closed connections
+	deferral     deferredKeys
 }
 
-func openConnection(ctx context.Context, pages pageStore, s *settings) (*connection, error) {
-	f := &file{pages: pages}
+func openConnection(ctx context.Context, pages pageStore, s *sessionState) (*connection, error) {
+	f := &pageFile{pages: pages}
 	f.begin(ctx)
-	c := &connection{file: f, name: fmt.Sprintf("holdfast-%p", f), authorizer: &authorizer{settings: s}}
+	c := &connection{file: f, name: fmt.Sprintf("holdfast-%p", f), authorizer: &authorizer{session: s}}
 	vfs.Register(c.name, f)
 	db, err := sqlite3.OpenContext(sqlite3.WithMaxMemory(ctx, maxMemory), "file:object?vfs="+c.name)
 	if err != nil {
 		vfs.Unregister(c.name)
-		return nil, fmt.Errorf("sqlite: open the object's database: %w", errors.Join(err, f.failed))
+		return nil, fmt.Errorf("sqlite: open the object's database: %w", errors.Join(err, f.storageErr))
 	}
 	c.db, c.heap = db, heapOf(db)
 	if err := c.guard(func() error { return c.configure(s) }); err != nil {
 		c.close()
-		return nil, fmt.Errorf("sqlite: open the object's database: %w", errors.Join(err, f.failed))
+		return nil, fmt.Errorf("sqlite: open the object's database: %w", errors.Join(err, f.storageErr))
 	}
 	return c, nil
 }
 
-func (c *connection) configure(s *settings) error {
+func (c *connection) configure(s *sessionState) error {
 	if err := setDialect(c.db); err != nil {
 		return err
 	}
@@ -63,9 +63,9 @@ func (c *connection) configure(s *settings) error {
 	if err := c.db.Exec(strings.Join(setup, ";")); err != nil {
 		return err
 	}
-	c.db.SetLastInsertRowID(s.inserted)
+	c.db.SetLastInsertRowID(s.lastInsertID)
 	if s.changes.total > 0 {
-		if err := c.carryChanges(); err != nil {
+		if err := c.overrideChangeFunctions(); err != nil {
 			return err
 		}
 	}
@@ -76,7 +76,7 @@ func (c *connection) configure(s *settings) error {
 // double-quoted, and views and triggers may call any function. No function has effects outside the
 // database.
 func setDialect(db *sqlite3.Conn) error {
-	limit(db)
+	setLimits(db)
 	for _, option := range []sqlite3.DBConfig{
 		sqlite3.DBCONFIG_DEFENSIVE, sqlite3.DBCONFIG_DQS_DDL, sqlite3.DBCONFIG_DQS_DML, sqlite3.DBCONFIG_TRUSTED_SCHEMA,
 	} {
@@ -101,7 +101,7 @@ func (c *connection) guard(f func() error) (err error) {
 	}()
 	c.broken = true
 	err = f()
-	c.broken = err != nil && (c.file.failed != nil || !c.db.GetAutocommit())
+	c.broken = err != nil && (c.file.storageErr != nil || !c.db.GetAutocommit())
 	return err
 }
 

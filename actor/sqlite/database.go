@@ -26,12 +26,12 @@ type DB struct {
 	storage actor.Storage
 	restore atomic.Pointer[map[string]string] // pragmas to restore after a rollback
 
-	mu       sync.Mutex  // guards the following fields; held while a statement runs
-	conn     *connection // opened on demand
-	undone   uint32      // page rollback count for which conn is valid
-	over     bool        // the activation has ended
-	pool     *sql.DB     // see SQL
-	settings settings
+	mu        sync.Mutex  // guards the following fields; held while a statement runs
+	conn      *connection // opened on demand
+	rollbacks uint32      // page rollback count for which conn is valid
+	closed    bool        // the activation has ended
+	pool      *sql.DB     // see SQL
+	session   sessionState
 }
 
 // Open returns the object's database. It performs no I/O, and returns the same DB throughout an
@@ -57,7 +57,7 @@ type Result struct {
 
 // Exec runs one or more statements and discards their rows. Only the last may have parameters.
 func (d *DB) Exec(ctx context.Context, query string, args ...any) (Result, error) {
-	c := &call{query: query, args: args, discard: true}
+	c := &execution{query: query, args: args, discard: true}
 	if err := d.run(ctx, c); err != nil {
 		return Result{}, err
 	}
@@ -67,7 +67,7 @@ func (d *DB) Exec(ctx context.Context, query string, args ...any) (Result, error
 // Rows runs one or more statements and returns the rows of the last. Each value is nil, int64,
 // float64, string or []byte. It returns [ErrResultTooLarge] if the rows exceed [MaxResultBytes].
 func (d *DB) Rows(ctx context.Context, query string, args ...any) (rows [][]any, result Result, err error) {
-	c := &call{query: query, args: args}
+	c := &execution{query: query, args: args}
 	if err := d.run(ctx, c); err != nil {
 		return nil, Result{}, err
 	}
@@ -77,28 +77,28 @@ func (d *DB) Rows(ctx context.Context, query string, args ...any) (rows [][]any,
 // Size returns the size of the database in bytes.
 func (d *DB) Size(ctx context.Context) (int64, error) {
 	header, err := d.pages.Read(ctx, 1)
-	return sizeIn(header), err
+	return databaseSize(header), err
 }
 
-func (d *DB) run(ctx context.Context, c *call) error {
-	undone, err := d.pages.Undone(ctx)
+func (d *DB) run(ctx context.Context, c *execution) error {
+	rollbacks, err := d.pages.Undone(ctx)
 	if err != nil {
 		return err
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	defer d.account()
-	if err := d.connect(ctx, undone); err != nil {
+	defer d.reportMemory()
+	if err := d.connect(ctx, rollbacks); err != nil {
 		return err
 	}
-	pragmas := maps.Clone(d.settings.pragmas)
+	pragmas := maps.Clone(d.session.pragmas)
 	if err = c.run(d.conn, newWatchdog(ctx, d.pages.Pool(), MaxStatementTime)); err == nil {
-		d.settings.inserted = c.result.LastInsertID
+		d.session.lastInsertID = c.result.LastInsertID
 	}
-	if !maps.Equal(pragmas, d.settings.pragmas) { // a migration that fails must not leave foreign keys off
+	if !maps.Equal(pragmas, d.session.pragmas) { // a migration that fails must not leave foreign keys off
 		err = cmp.Or(err, d.pages.OnRollback(ctx, func() { d.restore.Store(new(pragmas)) }))
 	}
-	if d.settings.deferral != (deferral{}) {
+	if d.session.deferral != (deferredKeys{}) {
 		return cmp.Or(err, d.pages.Defer(ctx, d.checkDeferred))
 	}
 	return err
@@ -106,27 +106,27 @@ func (d *DB) run(ctx context.Context, c *call) error {
 
 // connect opens a connection if necessary. It replaces the connection after a rollback, which
 // invalidates cached pages, the schema and prepared statements.
-func (d *DB) connect(ctx context.Context, undone uint32) (err error) {
-	if d.over {
+func (d *DB) connect(ctx context.Context, rollbacks uint32) (err error) {
+	if d.closed {
 		return actor.ErrEnded
 	}
 	if pragmas := d.restore.Swap(nil); pragmas != nil {
-		d.settings.pragmas = *pragmas
+		d.session.pragmas = *pragmas
 		d.disconnect()
 	}
-	if d.undone != undone {
-		d.undone = undone
+	if d.rollbacks != rollbacks {
+		d.rollbacks = rollbacks
 		d.disconnect()
 	}
 	if d.conn == nil {
-		d.conn, err = openConnection(ctx, d.pages, &d.settings)
+		d.conn, err = openConnection(ctx, d.pages, &d.session)
 	}
 	return err
 }
 
 // reportMemory reports the connection's size to the host. It closes a broken or oversized
 // connection, since closing is the only way to shrink its heap.
-func (d *DB) account() {
+func (d *DB) reportMemory() {
 	if d.conn == nil || d.conn.broken || d.conn.bytes() > maxIdleBytes {
 		d.disconnect()
 		d.pages.Keep(0)
@@ -137,7 +137,7 @@ func (d *DB) account() {
 
 func (d *DB) disconnect() {
 	if d.conn != nil {
-		d.settings.changes = d.conn.changes()
+		d.session.changes = d.conn.changes()
 		d.conn.close()
 		d.conn = nil
 	}
@@ -147,7 +147,7 @@ func (d *DB) disconnect() {
 func (d *DB) Free(wait bool) {
 	if wait {
 		d.mu.Lock()
-		d.over = true
+		d.closed = true
 	} else if !d.mu.TryLock() {
 		return
 	}

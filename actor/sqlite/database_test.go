@@ -65,7 +65,7 @@ func notes() handlers {
 			return fmt.Sprintf("%d %s", n, last), errors.Join(err, kept)
 		},
 		"/undo": func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
-			undone := errors.New("undone")
+			rollbacks := errors.New("undone")
 			err := s.Storage().Transaction(ctx, func(ctx context.Context, _ actor.Transaction) error {
 				if _, err := insert(ctx, s, db); err != nil {
 					return err
@@ -73,9 +73,9 @@ func notes() handlers {
 				if _, err := db.Exec(ctx, `CREATE TABLE more (a); INSERT INTO more VALUES (1)`); err != nil {
 					return err
 				}
-				return undone
+				return rollbacks
 			})
-			if !errors.Is(err, undone) {
+			if !errors.Is(err, rollbacks) {
 				return "", err
 			}
 			return "undone", nil
@@ -120,7 +120,7 @@ func TestRowsAndKeysAreOneBatch(t *testing.T) {
 	})
 }
 
-func TestATransactionUndoesRowsAndKeys(t *testing.T) {
+func TestRollbackCoversRowsAndKeys(t *testing.T) {
 	inBubble(t, notes(), func(t *testing.T, o *actortest.Object) {
 		call(t, o, "/insert", "1")
 		for range 3 { // a rolled-back schema must not stay cached
@@ -136,8 +136,8 @@ func TestATransactionUndoesRowsAndKeys(t *testing.T) {
 	})
 }
 
-func TestATableThatWasUndoneCanBeMadeAgain(t *testing.T) {
-	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
+func TestCreateTableAfterRollback(t *testing.T) {
+	inHandler(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		create := func() {
 			exec(t, ctx, db, `CREATE TABLE t (a)`)
 			exec(t, ctx, db, `INSERT INTO t VALUES (1)`)
@@ -166,8 +166,8 @@ func TestATableThatWasUndoneCanBeMadeAgain(t *testing.T) {
 	})
 }
 
-func TestAColumnThatWasUndoneCanBeAddedAgain(t *testing.T) {
-	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
+func TestAddColumnAfterRollback(t *testing.T) {
+	inHandler(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE t (a)`)
 		for range 2 {
 			tx, err := s.Storage().Begin(ctx)
@@ -181,8 +181,8 @@ func TestAColumnThatWasUndoneCanBeAddedAgain(t *testing.T) {
 }
 
 // Migrate and New both call Open. A second DB would leak the goroutine of its sql.DB.
-func TestAnActivationHasOneDatabase(t *testing.T) {
-	within(t, func(_ context.Context, s actor.State, db *sqlite.DB) {
+func TestOpenReturnsSameDB(t *testing.T) {
+	inHandler(t, func(_ context.Context, s actor.State, db *sqlite.DB) {
 		if sqlite.Open(s).SQL() != db.SQL() {
 			t.Error("Open returned another database")
 		}
@@ -190,7 +190,7 @@ func TestAnActivationHasOneDatabase(t *testing.T) {
 }
 
 // queryHandler returns a handler that responds with the rows of query.
-func running(query string) func(context.Context, actor.State, *sqlite.DB) (string, error) {
+func queryHandler(query string) func(context.Context, actor.State, *sqlite.DB) (string, error) {
 	return func(ctx context.Context, _ actor.State, db *sqlite.DB) (string, error) {
 		rows, _, err := db.Rows(ctx, query)
 		return fmt.Sprint(rows), err
@@ -199,13 +199,13 @@ func running(query string) func(context.Context, actor.State, *sqlite.DB) (strin
 
 func wantRows(t *testing.T, ctx context.Context, db *sqlite.DB, query, want string) { //nolint:revive // t is first in tests
 	t.Helper()
-	if got, err := running(query)(ctx, nil, db); got != want || err != nil {
+	if got, err := queryHandler(query)(ctx, nil, db); got != want || err != nil {
 		t.Errorf("%s = %s, %v, want %s", query, got, err, want)
 	}
 }
 
-func TestChangesOutliveAConnection(t *testing.T) {
-	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
+func TestChangeCountsSurviveReconnect(t *testing.T) {
+	inHandler(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		for _, c := range [][2]string{
 			{`CREATE TABLE t (a); INSERT INTO t VALUES (1), (2)`, "[[2 2]]"},
 			{`SELECT 1`, "[[2 2]]"},

@@ -11,14 +11,14 @@ import (
 // deferredKeys tracks deferred foreign keys. SQLite commits after every statement, but these
 // constraints need to hold only when the object's transaction or batch ends. A violating statement
 // is therefore committed, and the tables are checked at the end.
-type deferral struct {
+type deferredKeys struct {
 	all      bool // PRAGMA defer_foreign_keys is on
 	violated bool // a later statement may have resolved the violation
 }
 
 // commit runs a statement in its own SQLite transaction.
-func (c *call) commit(s *sqlite3.Stmt, keep bool) error {
-	d := &c.conn.authorizer.settings.deferral
+func (c *execution) commit(s *sqlite3.Stmt, keep bool) error {
+	d := &c.conn.authorizer.session.deferral
 	if !d.all || s.ReadOnly() {
 		// Fast path. After a violation, a second run determines whether the constraint is deferred.
 		if err := c.step(s, keep); err == nil || !errors.Is(err, sqlite3.CONSTRAINT_FOREIGNKEY) {
@@ -43,8 +43,8 @@ func (c *call) commit(s *sqlite3.Stmt, keep bool) error {
 // checkDeferred ends the deferral and fails if a foreign key is still violated.
 func (d *DB) checkDeferred(ctx context.Context) error {
 	d.mu.Lock()
-	violated := d.settings.deferral.violated
-	d.settings.deferral = deferral{}
+	violated := d.session.deferral.violated
+	d.session.deferral = deferredKeys{}
 	d.mu.Unlock()
 	if !violated {
 		return nil

@@ -17,8 +17,8 @@ const family = `CREATE TABLE parent (id INTEGER PRIMARY KEY);
 	CREATE TABLE patient (id REFERENCES parent DEFERRABLE INITIALLY DEFERRED);
 	CREATE TABLE eager (id REFERENCES parent ON DELETE CASCADE)`
 
-func TestDeferredKeysHoldAtTheEndOfATransaction(t *testing.T) {
-	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
+func TestDeferredKeysCheckedAtCommit(t *testing.T) {
+	inHandler(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, family)
 		const violated = sqlite3.CONSTRAINT_FOREIGNKEY
 		for _, c := range []struct {
@@ -44,12 +44,12 @@ func TestDeferredKeysHoldAtTheEndOfATransaction(t *testing.T) {
 	})
 }
 
-func TestDeferredKeysHoldAtTheEndOfABatch(t *testing.T) {
+func TestDeferredKeysCheckedAtBatchEnd(t *testing.T) {
 	h := handlers{
-		"/create": running(family),
-		"/good":   running(`INSERT INTO patient VALUES (1); INSERT INTO parent VALUES (1)`),
-		"/bad":    running(`INSERT INTO patient VALUES (2)`),
-		"/rows":   running(`SELECT * FROM patient`),
+		"/create": queryHandler(family),
+		"/good":   queryHandler(`INSERT INTO patient VALUES (1); INSERT INTO parent VALUES (1)`),
+		"/bad":    queryHandler(`INSERT INTO patient VALUES (2)`),
+		"/rows":   queryHandler(`SELECT * FROM patient`),
 	}
 	inBubble(t, h, func(t *testing.T, o *actortest.Object) {
 		call(t, o, "/create", "[]")
@@ -62,8 +62,8 @@ func TestDeferredKeysHoldAtTheEndOfABatch(t *testing.T) {
 }
 
 // Migration tools alter tables this way.
-func TestATableIsRebuiltWithoutForeignKeys(t *testing.T) {
-	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
+func TestRebuildTableWithForeignKeysOff(t *testing.T) {
+	inHandler(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, family+`; INSERT INTO parent VALUES (1); INSERT INTO eager VALUES (1)`)
 		exec(t, ctx, db, `CREATE TABLE fresh (id INTEGER PRIMARY KEY, a, b); INSERT INTO fresh (id) SELECT id FROM parent;
 			PRAGMA foreign_keys=off; DROP TABLE parent; PRAGMA foreign_keys=on;
@@ -74,7 +74,7 @@ func TestATableIsRebuiltWithoutForeignKeys(t *testing.T) {
 
 // After a rollback, the next transaction must be checked at its own commit.
 func TestDeferralEndsWithARollback(t *testing.T) {
-	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
+	inHandler(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE p (id PRIMARY KEY); CREATE TABLE c (p REFERENCES p DEFERRABLE INITIALLY DEFERRED)`)
 		for _, result := range []error{context.Canceled, nil} {
 			err := s.Storage().Transaction(ctx, func(ctx context.Context, _ actor.Transaction) error {
@@ -89,7 +89,7 @@ func TestDeferralEndsWithARollback(t *testing.T) {
 }
 
 func TestPragmasAreRolledBack(t *testing.T) {
-	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
+	inHandler(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		for _, c := range []struct {
 			result error
 			want   string
@@ -107,8 +107,8 @@ func TestPragmasAreRolledBack(t *testing.T) {
 
 // SQLite cannot check a table that has a malformed foreign key. Violations of its other keys must
 // still fail.
-func TestAMalformedKeyHidesNoOrphan(t *testing.T) {
-	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
+func TestMalformedForeignKeyDoesNotHideViolation(t *testing.T) {
+	inHandler(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, family+`; INSERT INTO parent VALUES (1); INSERT INTO patient VALUES (1);
 			CREATE TABLE other (a); ALTER TABLE patient ADD COLUMN a REFERENCES other (missing)`)
 		err := s.Storage().Transaction(ctx, func(ctx context.Context, _ actor.Transaction) error {

@@ -22,7 +22,7 @@ func (d *DB) SQL() *sql.DB {
 	defer d.mu.Unlock()
 	if d.pool == nil {
 		d.pool = sql.OpenDB(connector{d})
-		if d.over {
+		if d.closed {
 			_ = d.pool.Close() // as in Free
 		}
 	}
@@ -33,25 +33,25 @@ func (d *DB) SQL() *sql.DB {
 type connector struct{ db *DB }
 
 // Connect implements driver.Connector.
-func (c connector) Connect(context.Context) (driver.Conn, error) { return session(c), nil }
+func (c connector) Connect(context.Context) (driver.Conn, error) { return driverConn(c), nil }
 
 // Driver implements driver.Connector.
 func (c connector) Driver() driver.Driver { return c }
 
 // Open implements driver.Driver.
-func (c connector) Open(string) (driver.Conn, error) { return session(c), nil }
+func (c connector) Open(string) (driver.Conn, error) { return driverConn(c), nil }
 
 // driverConn is a stateless driver.Conn.
-type session struct{ db *DB }
+type driverConn struct{ db *DB }
 
 // Close implements driver.Conn.
-func (s session) Close() error { return nil }
+func (s driverConn) Close() error { return nil }
 
 // Begin implements driver.Conn.
-func (s session) Begin() (driver.Tx, error) { return nil, errNoContext }
+func (s driverConn) Begin() (driver.Tx, error) { return nil, errNoContext }
 
 // BeginTx implements driver.ConnBeginTx.
-func (s session) BeginTx(ctx context.Context, opt driver.TxOptions) (driver.Tx, error) {
+func (s driverConn) BeginTx(ctx context.Context, opt driver.TxOptions) (driver.Tx, error) {
 	if opt.ReadOnly {
 		return nil, errors.New("sqlite: a transaction cannot be read-only")
 	}
@@ -59,34 +59,34 @@ func (s session) BeginTx(ctx context.Context, opt driver.TxOptions) (driver.Tx, 
 	if err != nil {
 		return nil, err
 	}
-	return transaction{tx}, nil
+	return driverTx{tx}, nil
 }
 
-type transaction struct{ actor.Transaction }
+type driverTx struct{ actor.Transaction }
 
 // Rollback implements driver.Tx.
-func (t transaction) Rollback() error {
+func (t driverTx) Rollback() error {
 	t.Transaction.Rollback()
 	return nil
 }
 
 // ExecContext implements driver.ExecerContext.
-func (s session) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+func (s driverConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	result, err := s.db.Exec(ctx, query, arguments(args)...)
-	return outcome(result), err
+	return driverResult(result), err
 }
 
 // QueryContext implements driver.QueryerContext.
-func (s session) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+func (s driverConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	all, result, err := s.db.Rows(ctx, query, arguments(args)...)
 	if err != nil {
 		return nil, err
 	}
-	return &rows{result: result, left: all}, nil
+	return &driverRows{result: result, left: all}, nil
 }
 
 // Prepare implements driver.Conn. The statement is compiled and cached on first use.
-func (s session) Prepare(query string) (driver.Stmt, error) { return preparation{s, query}, nil }
+func (s driverConn) Prepare(query string) (driver.Stmt, error) { return driverStmt{s, query}, nil }
 
 func arguments(named []driver.NamedValue) []any {
 	args := make([]any, len(named))
@@ -99,53 +99,53 @@ func arguments(named []driver.NamedValue) []any {
 	return args
 }
 
-type preparation struct {
-	session
+type driverStmt struct {
+	driverConn
 	query string
 }
 
 // NumInput implements driver.Stmt. The argument count is checked on execution.
-func (p preparation) NumInput() int { return -1 }
+func (p driverStmt) NumInput() int { return -1 }
 
 // Exec implements driver.Stmt.
-func (p preparation) Exec([]driver.Value) (driver.Result, error) { return nil, errNoContext }
+func (p driverStmt) Exec([]driver.Value) (driver.Result, error) { return nil, errNoContext }
 
 // Query implements driver.Stmt.
-func (p preparation) Query([]driver.Value) (driver.Rows, error) { return nil, errNoContext }
+func (p driverStmt) Query([]driver.Value) (driver.Rows, error) { return nil, errNoContext }
 
 // ExecContext implements driver.StmtExecContext.
-func (p preparation) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
-	return p.session.ExecContext(ctx, p.query, args)
+func (p driverStmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
+	return p.driverConn.ExecContext(ctx, p.query, args)
 }
 
 // QueryContext implements driver.StmtQueryContext.
-func (p preparation) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
-	return p.session.QueryContext(ctx, p.query, args)
+func (p driverStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
+	return p.driverConn.QueryContext(ctx, p.query, args)
 }
 
-type outcome Result
+type driverResult Result
 
 // LastInsertId implements driver.Result.
-func (o outcome) LastInsertId() (int64, error) { return o.LastInsertID, nil }
+func (o driverResult) LastInsertId() (int64, error) { return o.LastInsertID, nil }
 
 // RowsAffected implements driver.Result.
-func (o outcome) RowsAffected() (int64, error) { return o.Changes, nil }
+func (o driverResult) RowsAffected() (int64, error) { return o.Changes, nil }
 
 // driverRows iterates over a buffered result.
-type rows struct {
+type driverRows struct {
 	result Result
 	left   [][]any
 }
 
 // Columns implements driver.Rows.
-func (r *rows) Columns() []string { return r.result.Columns }
+func (r *driverRows) Columns() []string { return r.result.Columns }
 
 // Close implements driver.Rows.
-func (r *rows) Close() error { return nil }
+func (r *driverRows) Close() error { return nil }
 
 // Next implements driver.Rows. It converts text in date and timestamp columns to time.Time, which
 // database/sql does not do.
-func (r *rows) Next(into []driver.Value) error {
+func (r *driverRows) Next(into []driver.Value) error {
 	if len(r.left) == 0 {
 		return io.EOF
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 func TestDatabaseSQL(t *testing.T) {
-	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
+	inHandler(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		pool := db.SQL()
 		if _, err := pool.ExecContext(ctx, `CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT, at TIMESTAMP DEFAULT CURRENT_TIMESTAMP, done BOOLEAN)`); err != nil {
 			t.Fatal(err)

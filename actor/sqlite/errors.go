@@ -54,7 +54,7 @@ func (e *Error) Error() string {
 func (e *Error) Unwrap() error { return e.err }
 
 // translateError converts a library error to an *Error or to its root cause.
-func (c *call) explain(query string, err error) error {
+func (c *execution) translateError(query string, err error) error {
 	var code sqlite3.ExtendedErrorCode
 	if _, done := errors.AsType[*Error](err); done || !errors.As(err, &code) {
 		return err
@@ -63,12 +63,12 @@ func (c *call) explain(query string, err error) error {
 	switch {
 	case c.watch.cause != nil:
 		return c.watch.cause
-	case errors.Is(c.conn.file.failed, ErrPrivate):
-		return c.conn.file.failed
+	case errors.Is(c.conn.file.storageErr, ErrPrivate):
+		return c.conn.file.storageErr
 	case primary == sqlite3.AUTH && c.conn.authorizer.reason != nil:
 		return c.conn.authorizer.reason
 	}
-	e := &Error{Text: strings.TrimPrefix(err.Error(), code.Error()+": "), Code: codeName(primary), err: errors.Join(err, c.conn.file.failed)}
+	e := &Error{Text: strings.TrimPrefix(err.Error(), code.Error()+": "), Code: codeName(primary), err: errors.Join(err, c.conn.file.storageErr)}
 	if detail, ok := errors.AsType[*sqlite3.Error](err); ok && detail.SQL() != "" {
 		e.Text += fmt.Sprintf(" at offset %d", len(query)-len(detail.SQL()))
 	}
@@ -78,8 +78,8 @@ func (c *call) explain(query string, err error) error {
 		e.Extended = constraintName(code)
 	case e.Text == "authorization denied":
 		e.Text = "not authorized"
-	case primary != sqlite3.FULL && c.conn.file.failed != nil:
-		e.Text = c.conn.file.failed.Error() // more specific than SQLite's I/O error
+	case primary != sqlite3.FULL && c.conn.file.storageErr != nil:
+		e.Text = c.conn.file.storageErr.Error() // more specific than SQLite's I/O error
 	}
 	return e
 }

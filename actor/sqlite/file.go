@@ -19,14 +19,14 @@ import (
 // pageFile is a single-file SQLite VFS backed by an object's pages. It presents itself as
 // in-memory, so SQLite keeps its journal in memory too. Writes are buffered and passed to the
 // object atomically on commit.
-type file struct {
-	pages     pageStore
-	first     []byte            // cached page 1, which every statement reads repeatedly
-	ctx       context.Context   // context of the current query
-	written   map[uint32][]byte // pages written by the current transaction
-	refuse    error             // if set, commit fails
-	failed    error             // first storage error since begin
-	committed bool              // the current statement has committed
+type pageFile struct {
+	pages      pageStore
+	first      []byte            // cached page 1, which every statement reads repeatedly
+	ctx        context.Context   // context of the current query
+	written    map[uint32][]byte // pages written by the current transaction
+	abortErr   error             // if set, commit fails
+	storageErr error             // first storage error since begin
+	committed  bool              // the current statement has committed
 }
 
 // pageStore is the storage behind a pageFile: a live object or a snapshot.
@@ -37,22 +37,24 @@ type pageStore interface {
 
 // Offset of the page count in the database header, and the header's size.
 const (
-	sizeAt      = 28
-	headerBytes = 100
+	pageCountOffset = 28
+	headerBytes     = 100
 )
 
 // begin resets the file for a new query.
-func (f *file) begin(ctx context.Context) { *f = file{pages: f.pages, first: f.first, ctx: ctx} }
+func (f *pageFile) begin(ctx context.Context) {
+	*f = pageFile{pages: f.pages, first: f.first, ctx: ctx}
+}
 
 // fail saves err for the caller, because only a result code passes through SQLite.
-func (f *file) fail(err error, code sqlite3.ErrorCode) error {
-	if f.failed == nil {
-		f.failed = err
+func (f *pageFile) fail(err error, code sqlite3.ErrorCode) error {
+	if f.storageErr == nil {
+		f.storageErr = err
 	}
 	return code
 }
 
-func (f *file) page(number uint32) ([]byte, error) {
+func (f *pageFile) page(number uint32) ([]byte, error) {
 	if page, ok := f.written[number]; ok {
 		return page, nil
 	}
@@ -70,7 +72,7 @@ func (f *file) page(number uint32) ([]byte, error) {
 }
 
 // ReadAt implements vfs.File. SQLite reads whole pages or part of the header.
-func (f *file) ReadAt(p []byte, offset int64) (int, error) {
+func (f *pageFile) ReadAt(p []byte, offset int64) (int, error) {
 	page, err := f.page(uint32(offset/PageBytes) + 1)
 	if err != nil {
 		return 0, f.fail(err, sqlite3.IOERR)
@@ -89,7 +91,7 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 // WriteAt implements vfs.File. SQLite writes whole pages.
-func (f *file) WriteAt(p []byte, offset int64) (int, error) {
+func (f *pageFile) WriteAt(p []byte, offset int64) (int, error) {
 	if len(p) != PageBytes || offset%PageBytes != 0 {
 		return 0, f.fail(errors.New("sqlite: partial page write"), sqlite3.IOERR)
 	}
@@ -107,9 +109,9 @@ func (f *file) WriteAt(p []byte, offset int64) (int, error) {
 }
 
 // commit passes the buffered pages to the object.
-func (f *file) commit() error {
-	if f.refuse != nil {
-		return f.fail(f.refuse, sqlite3.ABORT)
+func (f *pageFile) commit() error {
+	if f.abortErr != nil {
+		return f.fail(f.abortErr, sqlite3.ABORT)
 	}
 	pages := make([]host.Page, 0, len(f.written))
 	for _, number := range slices.Sorted(maps.Keys(f.written)) {
@@ -130,17 +132,17 @@ func (f *file) commit() error {
 }
 
 // BeginAtomicWrite implements vfs.FileBatchAtomicWrite.
-func (f *file) BeginAtomicWrite() error { return nil }
+func (f *pageFile) BeginAtomicWrite() error { return nil }
 
 // CommitAtomicWrite implements vfs.FileBatchAtomicWrite.
-func (f *file) CommitAtomicWrite() error { return f.commit() }
+func (f *pageFile) CommitAtomicWrite() error { return f.commit() }
 
 // RollbackAtomicWrite implements vfs.FileBatchAtomicWrite. Unlock discards the buffered pages.
-func (f *file) RollbackAtomicWrite() error { return nil }
+func (f *pageFile) RollbackAtomicWrite() error { return nil }
 
 // CommitPhaseTwo implements vfs.FileCommitPhaseTwo. A transaction that spilled from SQLite's cache
 // skips the atomic write and commits here.
-func (f *file) CommitPhaseTwo() error {
+func (f *pageFile) CommitPhaseTwo() error {
 	if len(f.written) > 0 {
 		return f.commit()
 	}
@@ -148,34 +150,34 @@ func (f *file) CommitPhaseTwo() error {
 }
 
 // Size implements vfs.File.
-func (f *file) Size() (int64, error) {
+func (f *pageFile) Size() (int64, error) {
 	header, err := f.page(1)
 	if err != nil {
 		return 0, f.fail(err, sqlite3.IOERR)
 	}
-	return sizeIn(header), nil
+	return databaseSize(header), nil
 }
 
 // databaseSize returns the size in bytes recorded in a database header, or 0 without a header.
-func sizeIn(header []byte) int64 {
+func databaseSize(header []byte) int64 {
 	if len(header) < headerBytes {
 		return 0
 	}
-	return int64(binary.BigEndian.Uint32(header[sizeAt:])) * PageBytes
+	return int64(binary.BigEndian.Uint32(header[pageCountOffset:])) * PageBytes
 }
 
 // Truncate implements vfs.File. VACUUM is denied, so SQLite truncates only on rollback, and those
 // pages never reached the object.
-func (f *file) Truncate(int64) error { return nil }
+func (f *pageFile) Truncate(int64) error { return nil }
 
 // Sync implements vfs.File. Durability comes from replicating the batch.
-func (f *file) Sync(vfs.SyncFlag) error { return nil }
+func (f *pageFile) Sync(vfs.SyncFlag) error { return nil }
 
 // Lock implements vfs.File. The input gate already provides mutual exclusion.
-func (f *file) Lock(vfs.LockLevel) error { return nil }
+func (f *pageFile) Lock(vfs.LockLevel) error { return nil }
 
 // Unlock implements vfs.File. Pages still buffered at the end of a transaction were rolled back.
-func (f *file) Unlock(level vfs.LockLevel) error {
+func (f *pageFile) Unlock(level vfs.LockLevel) error {
 	if level < vfs.LOCK_RESERVED {
 		f.written = nil
 	}
@@ -183,21 +185,21 @@ func (f *file) Unlock(level vfs.LockLevel) error {
 }
 
 // CheckReservedLock implements vfs.File.
-func (f *file) CheckReservedLock() (bool, error) { return false, nil }
+func (f *pageFile) CheckReservedLock() (bool, error) { return false, nil }
 
 // SectorSize implements vfs.File.
-func (f *file) SectorSize() int { return PageBytes }
+func (f *pageFile) SectorSize() int { return PageBytes }
 
 // DeviceCharacteristics implements vfs.File.
-func (f *file) DeviceCharacteristics() vfs.DeviceCharacteristic {
+func (f *pageFile) DeviceCharacteristics() vfs.DeviceCharacteristic {
 	return vfs.IOCAP_BATCH_ATOMIC | vfs.IOCAP_POWERSAFE_OVERWRITE | vfs.IOCAP_SAFE_APPEND | vfs.IOCAP_SEQUENTIAL
 }
 
 // Close implements vfs.File.
-func (f *file) Close() error { return nil }
+func (f *pageFile) Close() error { return nil }
 
 // Open implements vfs.VFS.
-func (f *file) Open(_ string, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error) {
+func (f *pageFile) Open(_ string, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error) {
 	if flags&vfs.OPEN_MAIN_DB == 0 {
 		return nil, flags, sqlite3.CANTOPEN // temporary tables and journals are in memory
 	}
@@ -205,10 +207,10 @@ func (f *file) Open(_ string, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error
 }
 
 // Delete implements vfs.VFS.
-func (f *file) Delete(string, bool) error { return sqlite3.IOERR_DELETE_NOENT }
+func (f *pageFile) Delete(string, bool) error { return sqlite3.IOERR_DELETE_NOENT }
 
 // Access implements vfs.VFS.
-func (f *file) Access(string, vfs.AccessFlag) (bool, error) { return false, nil }
+func (f *pageFile) Access(string, vfs.AccessFlag) (bool, error) { return false, nil }
 
 // FullPathname implements vfs.VFS.
-func (f *file) FullPathname(name string) (string, error) { return name, nil }
+func (f *pageFile) FullPathname(name string) (string, error) { return name, nil }

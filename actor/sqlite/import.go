@@ -20,11 +20,11 @@ const importPages = 4 << 20 / PageBytes
 
 // Fields of a database's header: https://sqlite.org/fileformat.html#the_database_header.
 const (
-	magic          = "SQLite format 3\x00"
-	importingMagic = "Holdfast import\x00" // left by an interrupted import before feature level 6
-	pageSizeAt     = 16
-	journalAt      = 18 // two bytes, both 1 unless in WAL mode
-	autoVacuumAt   = 52
+	magic            = "SQLite format 3\x00"
+	importingMagic   = "Holdfast import\x00" // left by an interrupted import before feature level 6
+	pageSizeOffset   = 16
+	journalOffset    = 18 // two bytes, both 1 unless in WAL mode
+	autoVacuumOffset = 52
 )
 
 var (
@@ -77,11 +77,11 @@ func checkHeader(header []byte, size int64) error {
 	switch {
 	case !bytes.HasPrefix(header, []byte(magic)):
 		return fmt.Errorf("%w: not an SQLite 3 database", ErrInvalidFile)
-	case binary.BigEndian.Uint16(header[pageSizeAt:]) != PageBytes, header[journalAt] != 1, header[journalAt+1] != 1,
-		binary.BigEndian.Uint32(header[autoVacuumAt:]) != 0:
+	case binary.BigEndian.Uint16(header[pageSizeOffset:]) != PageBytes, header[journalOffset] != 1, header[journalOffset+1] != 1,
+		binary.BigEndian.Uint32(header[autoVacuumOffset:]) != 0:
 		return fmt.Errorf("%w: the page size must be %d, with WAL and auto_vacuum off", ErrInvalidFile, PageBytes)
-	case size != sizeIn(header) || size == 0:
-		return fmt.Errorf("%w: the size is %d bytes, but the header declares %d", ErrInvalidFile, size, sizeIn(header))
+	case size != databaseSize(header) || size == 0:
+		return fmt.Errorf("%w: the size is %d bytes, but the header declares %d", ErrInvalidFile, size, databaseSize(header))
 	case size > MaxDatabaseBytes:
 		return fmt.Errorf("%w: the size is %d bytes, but the limit is %d", ErrInvalidFile, size, int64(MaxDatabaseBytes))
 	}

@@ -23,7 +23,7 @@ import (
 // twoBatches makes a database that is too large to be imported in one step.
 const twoBatches = `CREATE TABLE t (a); INSERT INTO t VALUES (zeroblob(2200000)), (zeroblob(2200000))`
 
-func (s shell) export(name string) []byte {
+func (s sqlNode) export(name string) []byte {
 	s.t.Helper()
 	var file bytes.Buffer
 	if err := s.snapshot(name).Export(s.t.Context(), &file); err != nil {
@@ -32,13 +32,13 @@ func (s shell) export(name string) []byte {
 	return file.Bytes()
 }
 
-func (s shell) importFile(name string, file io.Reader, size int) error {
+func (s sqlNode) importFile(name string, file io.Reader, size int) error {
 	return s.Host.Databases().Import(s.t.Context(), s.Target("Shell", name), true, sqlite.ImportBatches(file, int64(size)))
 }
 
-func TestCallsWaitForAnImportAndSeeAllOfIt(t *testing.T) {
+func TestRequestsWaitForImport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newShell(t)
+		s := newSQLNode(t)
 		s.run("from", twoBatches)
 		s.run("running", `CREATE TABLE t (a)`)
 		file := s.export("from")
@@ -60,7 +60,7 @@ func TestCallsWaitForAnImportAndSeeAllOfIt(t *testing.T) {
 
 func TestInterruptedImportKeepsDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newShell(t)
+		s := newSQLNode(t)
 		s.run("large", twoBatches)
 		s.run("small", `CREATE TABLE t AS SELECT 'new'`)
 		s.run("a", `CREATE TABLE t AS SELECT 'old'`)
@@ -106,7 +106,7 @@ func TestInterruptedImportKeepsDatabase(t *testing.T) {
 	})
 }
 
-func TestAnImportOutlivesAStartThatFails(t *testing.T) {
+func TestImportSurvivesConstructorFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"Shell": {
 			New: func(context.Context, actor.State) (http.Handler, error) {
@@ -116,7 +116,7 @@ func TestAnImportOutlivesAStartThatFails(t *testing.T) {
 		}}})
 		node.StartCall(node.Target("Shell", "a"), http.MethodPost, "/", "")
 		synctest.Wait()
-		if err := (shell{node, t}).importFile("a", padded(header, 2), 2*sqlite.PageBytes); err != nil {
+		if err := (sqlNode{node, t}).importFile("a", padded(header, 2), 2*sqlite.PageBytes); err != nil {
 			t.Errorf("an import behind a constructor that fails = %v", err)
 		}
 	})
@@ -145,7 +145,7 @@ func FuzzImportBatches(f *testing.F) {
 	})
 }
 
-func TestConvertRefusesWhatAnObjectCouldNotUse(t *testing.T) {
+func TestConvertRejectsUnusableFiles(t *testing.T) {
 	for content, want := range map[string]string{
 		`SELECT 1`:                "is empty",
 		`CREATE TABLE _cf_KV (a)`: "drop the table _cf_KV",

@@ -29,7 +29,7 @@ const (
 	maxStatements   = 32       // prepared statement cache
 )
 
-func limit(c *sqlite3.Conn) {
+func setLimits(c *sqlite3.Conn) {
 	c.Limit(sqlite3.LIMIT_SQL_LENGTH, MaxStatementBytes)
 	c.Limit(sqlite3.LIMIT_COLUMN, MaxColumns)
 	c.Limit(sqlite3.LIMIT_VARIABLE_NUMBER, MaxParameters)

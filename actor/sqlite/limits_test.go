@@ -15,7 +15,7 @@ import (
 )
 
 // inHandler runs test inside an object's request handler.
-func within(t *testing.T, test func(ctx context.Context, s actor.State, db *sqlite.DB)) {
+func inHandler(t *testing.T, test func(ctx context.Context, s actor.State, db *sqlite.DB)) {
 	t.Helper()
 	h := handlers{"/": func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
 		test(ctx, s, db)
@@ -31,8 +31,8 @@ func exec(t *testing.T, ctx context.Context, db *sqlite.DB, query string, args .
 	}
 }
 
-func TestErrorsSayWhatSQLiteSays(t *testing.T) {
-	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
+func TestErrorMessages(t *testing.T) {
+	inHandler(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE q (a UNIQUE); INSERT INTO q VALUES (1)`)
 		columns := strings.TrimSuffix(strings.Repeat("c,", 101), ",")
 		for i := range 101 {
@@ -69,8 +69,8 @@ func TestErrorsSayWhatSQLiteSays(t *testing.T) {
 	})
 }
 
-func TestAStatementThatIsTooLargeChangesNothing(t *testing.T) {
-	within(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
+func TestOversizedStatementChangesNothing(t *testing.T) {
+	inHandler(t, func(ctx context.Context, s actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE t (a)`)
 		const series = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < 10) INSERT INTO t SELECT zeroblob(2000000) FROM n`
 		_, err := db.Exec(ctx, series)
@@ -99,7 +99,7 @@ func TestAStatementThatIsTooLargeChangesNothing(t *testing.T) {
 }
 
 func TestExtensions(t *testing.T) {
-	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
+	inHandler(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE VIRTUAL TABLE chat USING fts5(text); INSERT INTO chat VALUES ('hold fast'), ('let go')`)
 		for query, want := range map[string]string{
 			`SELECT text FROM chat WHERE chat MATCH 'fast'`: "hold fast",

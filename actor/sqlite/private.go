@@ -17,7 +17,7 @@ func (s Snapshot) private(table string) bool {
 // private tables, their indexes and FTS shadow tables, and ANALYZE samples. Any access to a row
 // reads its root page, so views and pragmas cannot bypass the check.
 func (s Snapshot) privateRoots(ctx context.Context, conn *connection) (map[uint32]string, error) {
-	trees := &call{query: `SELECT rootpage, tbl_name, tbl_name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
+	trees := &execution{query: `SELECT rootpage, tbl_name, tbl_name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
 		FROM sqlite_schema WHERE rootpage > 0`}
 	if err := trees.run(conn, newWatchdog(ctx, s.Pool, MaxStatementTime)); err != nil {
 		return nil, err

@@ -17,7 +17,7 @@ import (
 // write, yield or break. An error is yielded once, with the zero T.
 func Query[T any](ctx context.Context, db *DB, query string, args ...any) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
-		values, err := all[T](ctx, db, query, args)
+		values, err := scanAll[T](ctx, db, query, args)
 		for _, value := range values {
 			if !yield(value, nil) {
 				return
@@ -31,19 +31,19 @@ func Query[T any](ctx context.Context, db *DB, query string, args ...any) iter.S
 
 // First is like [Query] but returns only the first row. ok is false if there are no rows.
 func First[T any](ctx context.Context, db *DB, query string, args ...any) (value T, ok bool, err error) {
-	values, err := all[T](ctx, db, query, args)
+	values, err := scanAll[T](ctx, db, query, args)
 	if err != nil || len(values) == 0 {
 		return value, false, err
 	}
 	return values[0], true, nil
 }
 
-func all[T any](ctx context.Context, db *DB, query string, args []any) ([]T, error) {
+func scanAll[T any](ctx context.Context, db *DB, query string, args []any) ([]T, error) {
 	rows, result, err := db.Rows(ctx, query, args...)
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
-	into, err := fields(reflect.TypeFor[T](), result.Columns)
+	into, err := fieldIndexes(reflect.TypeFor[T](), result.Columns)
 	if err != nil {
 		return nil, err
 	}

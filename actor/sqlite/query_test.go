@@ -22,8 +22,8 @@ type move struct {
 	Note   sql.Null[string]
 }
 
-func TestRowsBecomeStructs(t *testing.T) {
-	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
+func TestQueryScansStructs(t *testing.T) {
+	inHandler(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE moves (id INTEGER PRIMARY KEY, player TEXT, taken TEXT, at TEXT, points REAL, won INTEGER, data BLOB, note TEXT)`)
 		at := time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC)
 		rook := "rook"

@@ -10,8 +10,8 @@ import (
 )
 
 // fieldIndexes returns the field index path in t for each column. A nil path means t itself.
-func fields(t reflect.Type, columns []string) ([][]int, error) {
-	if !isRecord(t) {
+func fieldIndexes(t reflect.Type, columns []string) ([][]int, error) {
+	if !isRowStruct(t) {
 		if len(columns) != 1 {
 			return nil, fmt.Errorf("sqlite: the query returns %d columns, but %v takes one", len(columns), t)
 		}
@@ -19,12 +19,12 @@ func fields(t reflect.Type, columns []string) ([][]int, error) {
 	}
 	named := make(map[string][]int)
 	for _, field := range reflect.VisibleFields(t) {
-		if !field.IsExported() || field.Anonymous && isRecord(field.Type) {
+		if !field.IsExported() || field.Anonymous && isRowStruct(field.Type) {
 			continue
 		}
 		name := field.Tag.Get("sql")
 		if name == "" {
-			name = plain(field.Name)
+			name = normalizeName(field.Name)
 		}
 		named[name] = field.Index
 	}
@@ -32,7 +32,7 @@ func fields(t reflect.Type, columns []string) ([][]int, error) {
 	for i, column := range columns {
 		index, ok := named[column]
 		if !ok {
-			index, ok = named[plain(column)]
+			index, ok = named[normalizeName(column)]
 		}
 		if !ok {
 			return nil, fmt.Errorf("sqlite: %v has no field for column %q; rename the column or tag a field with `sql:%q`", t, column, column)
@@ -43,11 +43,11 @@ func fields(t reflect.Type, columns []string) ([][]int, error) {
 }
 
 // isRowStruct reports whether t is scanned field by field.
-func isRecord(t reflect.Type) bool {
+func isRowStruct(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && t != reflect.TypeFor[time.Time]() && !reflect.PointerTo(t).Implements(reflect.TypeFor[sql.Scanner]())
 }
 
-func plain(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
+func normalizeName(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
 
 // assign converts an SQLite value and stores it. Integer overflow and truncation are errors.
 func assign(to reflect.Value, value any) error {

@@ -40,7 +40,7 @@ type Table struct {
 // Size returns the size of the database in bytes, 0 if there is none.
 func (s Snapshot) Size() (int64, error) {
 	header, err := s.Page(1)
-	switch size := sizeIn(header); {
+	switch size := databaseSize(header); {
 	case incomplete(header):
 		return 0, ErrIncompleteImport
 	case header != nil && (size == 0 || size > MaxDatabaseBytes):
@@ -79,7 +79,7 @@ func (s Snapshot) Query(ctx context.Context, query string, maxRows int) (columns
 		return nil, nil, err
 	}
 	defer conn.close()
-	c := &call{query: query, maxRows: maxRows}
+	c := &execution{query: query, maxRows: maxRows}
 	if err := c.run(conn, newWatchdog(ctx, s.Pool, MaxStatementTime)); err != nil {
 		return nil, nil, err
 	}
@@ -93,7 +93,7 @@ func (s Snapshot) Tables(ctx context.Context) ([]Table, error) {
 		return nil, err
 	}
 	defer conn.close()
-	schema := &call{query: `SELECT name, type, sql FROM sqlite_schema WHERE sql NOT NULL AND name NOT GLOB 'sqlite_*'
+	schema := &execution{query: `SELECT name, type, sql FROM sqlite_schema WHERE sql NOT NULL AND name NOT GLOB 'sqlite_*'
 		AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow') ORDER BY tbl_name, name != tbl_name, name`}
 	if err := schema.run(conn, newWatchdog(ctx, s.Pool, MaxStatementTime)); err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func (s Snapshot) Tables(ctx context.Context) ([]Table, error) {
 		t := Table{Name: fmt.Sprint(row[0]), Type: fmt.Sprint(row[1]), SQL: fmt.Sprint(row[2])}
 		if t.Private = s.private(t.Name); t.Type == "table" && !t.Private && !conn.broken {
 			// Unlike count(*), this can be interrupted.
-			count := &call{query: `SELECT count(1) FROM "` + strings.ReplaceAll(t.Name, `"`, `""`) + `"`}
+			count := &execution{query: `SELECT count(1) FROM "` + strings.ReplaceAll(t.Name, `"`, `""`) + `"`}
 			if count.run(conn, newWatchdog(ctx, s.Pool, time.Until(until))) == nil {
 				rows, _ := count.rows[0][0].(int64)
 				t.Rows = &rows
@@ -122,7 +122,7 @@ func (s Snapshot) Check(ctx context.Context) error {
 		return err
 	}
 	defer conn.close()
-	c := &call{query: `PRAGMA integrity_check(1)`}
+	c := &execution{query: `PRAGMA integrity_check(1)`}
 	if err := c.run(conn, newWatchdog(ctx, s.Pool, maxCheckTime)); err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (s Snapshot) Check(ctx context.Context) error {
 
 func (s Snapshot) open(ctx context.Context) (*connection, error) {
 	pages := &readOnlyPages{page: s.Page}
-	conn, err := openConnection(ctx, pages, &settings{pragmas: map[string]string{"query_only": "on"}})
+	conn, err := openConnection(ctx, pages, &sessionState{pragmas: map[string]string{"query_only": "on"}})
 	if err != nil || len(s.Private) == 0 {
 		return conn, err
 	}

@@ -16,13 +16,13 @@ import (
 
 // sqlNode is a node whose objects execute the request body as SQL. Their constructor reads the
 // database.
-type shell struct {
+type sqlNode struct {
 	*actortest.Node
 
 	t *testing.T
 }
 
-func newShell(t *testing.T, private ...string) shell {
+func newSQLNode(t *testing.T, private ...string) sqlNode {
 	t.Helper()
 	class := actor.Class{PrivateTables: private, New: func(ctx context.Context, s actor.State) (http.Handler, error) {
 		db := sqlite.Open(s)
@@ -36,15 +36,15 @@ func newShell(t *testing.T, private ...string) shell {
 			fmt.Fprint(w, rows)
 		}), err
 	}}
-	return shell{actortest.New(t, host.Config{Classes: map[string]actor.Class{"Shell": class}}), t}
+	return sqlNode{actortest.New(t, host.Config{Classes: map[string]actor.Class{"Shell": class}}), t}
 }
 
-func (s shell) run(name, query string) string {
+func (s sqlNode) run(name, query string) string {
 	s.t.Helper()
 	return s.MustCall(s.Target("Shell", name), http.MethodPost, "/", query)
 }
 
-func (s shell) snapshot(name string) sqlite.Snapshot {
+func (s sqlNode) snapshot(name string) sqlite.Snapshot {
 	s.t.Helper()
 	pages, private, err := s.Host.Databases().Snapshot(s.t.Context(), s.Target("Shell", name))
 	if err != nil {
@@ -54,8 +54,8 @@ func (s shell) snapshot(name string) sqlite.Snapshot {
 	return sqlite.Snapshot{Page: pages.Page, Pool: s.Host.Databases().Pool(), Private: private}
 }
 
-func TestASnapshotIsOfOneMoment(t *testing.T) {
-	s := newShell(t)
+func TestSnapshotIsolation(t *testing.T) {
+	s := newSQLNode(t)
 	s.run("a", `CREATE TABLE t (a); INSERT INTO t VALUES (1)`)
 	before := s.snapshot("a")
 	s.run("a", `UPDATE t SET a = 2`)
@@ -65,7 +65,7 @@ func TestASnapshotIsOfOneMoment(t *testing.T) {
 }
 
 func TestNoQueryReadsAPrivateTable(t *testing.T) {
-	s := newShell(t, "Secrets", "my_diary")
+	s := newSQLNode(t, "Secrets", "my_diary")
 	s.run("a", `CREATE TABLE secrets (word UNIQUE); CREATE TABLE secrets_told (word); CREATE VIEW v AS SELECT * FROM secrets;
 		CREATE VIRTUAL TABLE my_diary USING fts5 (word); INSERT INTO secrets VALUES ('x'); INSERT INTO my_diary VALUES ('x'); ANALYZE`)
 	db := s.snapshot("a")
@@ -87,7 +87,7 @@ func TestNoQueryReadsAPrivateTable(t *testing.T) {
 }
 
 func TestCheckFindsEachDamagedPage(t *testing.T) {
-	s := newShell(t)
+	s := newSQLNode(t)
 	s.run("a", `CREATE TABLE t (a UNIQUE); INSERT INTO t VALUES ('hello')`)
 	sound := s.snapshot("a")
 	for damaged := uint32(1); damaged <= 3; damaged++ {
@@ -105,8 +105,8 @@ func TestCheckFindsEachDamagedPage(t *testing.T) {
 	}
 }
 
-func TestAShadowTableMayBePrivate(t *testing.T) {
-	s := newShell(t, "f_content")
+func TestPrivateShadowTable(t *testing.T) {
+	s := newSQLNode(t, "f_content")
 	s.run("a", `CREATE VIRTUAL TABLE f USING fts5 (word)`)
 	if _, rows, err := s.snapshot("a").Query(t.Context(), `SELECT * FROM f_content`, 1); !errors.Is(err, sqlite.ErrPrivate) {
 		t.Errorf("its rows = %v, %v, want ErrPrivate", rows, err)

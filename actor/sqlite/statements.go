@@ -39,7 +39,7 @@ func (c *statementCache) add(query string, s *sqlite3.Stmt) {
 
 // isBlank reports whether rest contains only whitespace and comments. Preparing it to find out
 // would execute a PRAGMA before the preceding statement has run.
-func blank(rest string) bool {
+func isBlank(rest string) bool {
 	for {
 		rest = strings.TrimLeft(rest, " \t\n\f\r")
 		switch {

@@ -17,7 +17,7 @@ func FuzzBlank(f *testing.F) {
 	}
 	defer db.Close()
 	f.Fuzz(func(t *testing.T, rest string) {
-		if !blank(rest) {
+		if !isBlank(rest) {
 			return
 		}
 		if s, _, _ := db.Prepare(rest); s != nil {

@@ -14,7 +14,7 @@ import (
 type watchdog struct {
 	context.Context
 
-	until    time.Time
+	deadline time.Time
 	job      compute.Job
 	yield    func() error // overrides job.Yield; see WithYield
 	conn     *connection
@@ -24,7 +24,7 @@ type watchdog struct {
 
 func newWatchdog(ctx context.Context, pool *compute.Pool, limit time.Duration) watchdog {
 	yield, _ := ctx.Value(yieldKey{}).(func() error)
-	return watchdog{Context: ctx, until: time.Now().Add(limit), job: pool.Begin(), yield: yield}
+	return watchdog{Context: ctx, deadline: time.Now().Add(limit), job: pool.Begin(), yield: yield}
 }
 
 type yieldKey struct{}
@@ -44,7 +44,7 @@ func (w *watchdog) Err() error {
 }
 
 func (w *watchdog) check() error {
-	if time.Until(w.until) < 0 {
+	if time.Until(w.deadline) < 0 {
 		return ErrTimeout
 	}
 	if err := cmp.Or(w.Context.Err(), w.job.Grow(w.conn.bytes()+w.rowBytes)); err != nil {

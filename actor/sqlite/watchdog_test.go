@@ -17,8 +17,8 @@ import (
 
 const numbers = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) `
 
-func TestAnEndlessStatementIsInterrupted(t *testing.T) {
-	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
+func TestStatementTimeout(t *testing.T) {
+	inHandler(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		slow := sqlite.WithYield(ctx, func() error { time.Sleep(time.Second); return nil })
 		for _, query := range []string{`SELECT count(*) FROM n`, `SELECT i FROM n`} {
 			if rows, _, err := db.Rows(slow, numbers+query); !errors.Is(err, sqlite.ErrTimeout) {
@@ -31,7 +31,7 @@ func TestAnEndlessStatementIsInterrupted(t *testing.T) {
 
 // The interrupt may arrive before the first row, between rows, or inside SQLite.
 func TestAnInterruptedStatementChangesNothing(t *testing.T) {
-	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
+	inHandler(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE t (a)`)
 		stop := errors.New("stop")
 		for polls := 0; ; polls++ {
@@ -53,7 +53,7 @@ func TestAnInterruptedStatementChangesNothing(t *testing.T) {
 
 // SQLite also polls after it has committed, at every thousandth instruction of a prepared statement.
 func TestACommittedStatementIsNotInterrupted(t *testing.T) {
-	within(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
+	inHandler(t, func(ctx context.Context, _ actor.State, db *sqlite.DB) {
 		exec(t, ctx, db, `CREATE TABLE t (a); INSERT INTO t VALUES (1)`)
 		inserted, polls := 1, 0
 		impatient := sqlite.WithYield(ctx, func() error {
@@ -72,11 +72,11 @@ func TestACommittedStatementIsNotInterrupted(t *testing.T) {
 	})
 }
 
-func TestTheMemoryOfAStatementIsInTheLedger(t *testing.T) {
+func TestStatementMemoryIsCharged(t *testing.T) {
 	l, most := membudget.New(membudget.DefaultLimit), int64(0)
-	h := handlers{"/small": running(`SELECT 1`), "/sort": func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
+	h := handlers{"/small": queryHandler(`SELECT 1`), "/sort": func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
 		ctx = sqlite.WithYield(ctx, func() error { most = max(most, l.Held(membudget.Databases)); return nil })
-		return running(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 120) SELECT i FROM n ORDER BY zeroblob(100000+i)`)(ctx, s, db)
+		return queryHandler(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 120) SELECT i FROM n ORDER BY zeroblob(100000+i)`)(ctx, s, db)
 	}}
 	node := actortest.New(t, host.Config{Classes: map[string]actor.Class{"C": h.class()}, Budget: l})
 	for _, path := range []string{"/sort", "/small"} {

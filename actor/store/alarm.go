@@ -11,7 +11,7 @@ type alarmEdit struct {
 	stored    bool // an alarm existed before this Apply
 	storedDue int64
 	exists    bool // an alarm exists now
-	now       record.Alarm
+	current   record.Alarm
 	dirty     bool
 	set       bool // a batch in this Apply set the alarm
 }
@@ -25,10 +25,10 @@ func (e *alarmEdit) load(a *applier, id actor.ID) error {
 	if !ok || err != nil {
 		return err
 	}
-	e.now, err = decodeAlarm(data)
+	e.current, err = decodeAlarm(data)
 	e.stored = true
 	e.exists = true
-	e.storedDue = e.now.Due
+	e.storedDue = e.current.Due
 	return err
 }
 
@@ -36,7 +36,7 @@ func (e *alarmEdit) load(a *applier, id actor.ID) error {
 func (e *alarmEdit) drop() {
 	if e.exists {
 		e.exists = false
-		e.now = record.Alarm{}
+		e.current = record.Alarm{}
 		e.dirty = true
 	}
 }
@@ -48,16 +48,16 @@ func (e *alarmEdit) change(a *applier, id actor.ID, c record.AlarmChange) error 
 	if err := e.load(a, id); err != nil {
 		return err
 	}
-	if c.If != 0 && (!e.exists || e.now.Due != c.If) {
+	if c.If != 0 && (!e.exists || e.current.Due != c.If) {
 		return nil
 	}
 	if c.Op == record.AlarmDelete {
 		e.drop()
 		return nil
 	}
-	e.now = c.Record
+	e.current = c.Record
 	// DueAlarms and AlarmChange.If reserve 0 for "none". Any past time fires immediately.
-	e.now.Due = max(e.now.Due, 1)
+	e.current.Due = max(e.current.Due, 1)
 	e.exists = true
 	e.dirty = true
 	e.set = true
@@ -78,10 +78,10 @@ func (e *alarmEdit) flush(a *applier, id actor.ID) error {
 	if !e.exists {
 		return a.out.Delete(a.objectKey(kindAlarm, id), nil)
 	}
-	a.value = record.AppendAlarm(append(a.value[:0], recordVersion), e.now)
+	a.value = record.AppendAlarm(append(a.value[:0], recordVersion), e.current)
 	if err := a.out.Set(a.objectKey(kindAlarm, id), a.value, nil); err != nil {
 		return err
 	}
-	a.key = appendDueKey(a.key[:0], a.shard, e.now.Due, id)
+	a.key = appendDueKey(a.key[:0], a.shard, e.current.Due, id)
 	return a.out.Set(a.key, a.value, nil)
 }

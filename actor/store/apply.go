@@ -20,10 +20,10 @@ import (
 // on no replica is not an error: it is skipped and its object is marked as damaged (see
 // [Store.SkippedSince]).
 func (s *Store) Apply(shard uint32, batches [][]byte, index uint64, header []byte) error {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return err
 	}
-	defer s.calls.Done()
+	defer s.refs.Done()
 	a, err := s.applier(shard)
 	if err == nil {
 		if err = a.run(batches, index, header); err != nil {
@@ -31,12 +31,12 @@ func (s *Store) Apply(shard uint32, batches [][]byte, index uint64, header []byt
 		}
 	}
 	if err != nil {
-		return s.fault(fmt.Sprintf("apply entry %d of shard %d", index, shard), err)
+		return s.wrapError(fmt.Sprintf("apply entry %d of shard %d", index, shard), err)
 	}
 	if s.alarmSet != nil {
 		for _, e := range a.used() {
 			if e.alarm.set && e.alarm.exists {
-				s.alarmSet(shard, e.alarm.now.Due)
+				s.alarmSet(shard, e.alarm.current.Due)
 			}
 		}
 	}
@@ -68,11 +68,11 @@ func (s *Store) applier(shard uint32) (*applier, error) {
 // Limits on the scratch memory that each shard's applier reuses, and on the point deletes in a
 // wipe.
 const (
-	maxKeptEdits   = 64
-	maxKeptSockets = 64 // per objectEdit
-	maxKeptChanges = 64 // per slice of the decoded batch
-	maxKeptBytes   = 64 << 10
-	maxWipePoints  = 64
+	maxReusedEdits   = 64
+	maxReusedSockets = 64 // per objectEdit
+	maxReusedChanges = 64 // per slice of the decoded batch
+	maxReusedBytes   = 64 << 10
+	maxPointDeletes  = 64
 )
 
 // applier executes the batches of one shard. Key writes go directly to a Pebble batch. Records,
@@ -130,7 +130,7 @@ func (a *applier) run(batches [][]byte, index uint64, header []byte) error {
 // begin discards the previous edits. Only DeleteIfEmpty reads keys written in the same Apply, so
 // only it needs an indexed batch.
 func (a *applier) begin(batches [][]byte) {
-	if len(a.edits) > maxKeptEdits {
+	if len(a.edits) > maxReusedEdits {
 		a.edits, a.list = make(map[actor.ID]*objectEdit), nil
 	}
 	clear(a.edits)
@@ -146,13 +146,13 @@ func (a *applier) end() {
 	a.out.Close() //nolint:errcheck // only releases memory
 	a.out = nil
 	a.batch = record.Batch{Writes: a.batch.Writes, Pages: a.batch.Pages, Sockets: a.batch.Sockets}
-	if max(cap(a.batch.Writes), cap(a.batch.Pages), cap(a.batch.Sockets)) > maxKeptChanges {
+	if max(cap(a.batch.Writes), cap(a.batch.Pages), cap(a.batch.Sockets)) > maxReusedChanges {
 		a.batch = record.Batch{}
 	}
 	clear(a.batch.Writes[:cap(a.batch.Writes)])
 	clear(a.batch.Pages[:cap(a.batch.Pages)])
 	clear(a.batch.Sockets[:cap(a.batch.Sockets)])
-	if cap(a.value) > maxKeptBytes {
+	if cap(a.value) > maxReusedBytes {
 		a.value = nil
 	}
 }
@@ -211,14 +211,14 @@ func (a *applier) applyBatch(e *objectEdit, b *record.Batch, pages [][]byte) err
 	if err := a.changeOutbox(e.id, &b.Outbox); err != nil {
 		return err
 	}
-	if err := e.changeKeyed(a, b.Idempotency); err != nil {
+	if err := e.changeIdempotency(a, b.Idempotency); err != nil {
 		return err
 	}
-	if err := a.changePoison(e.id, b.Quarantine); err != nil {
+	if err := a.changeQuarantine(e.id, b.Quarantine); err != nil {
 		return err
 	}
 	if b.DeleteIfEmpty {
-		return e.forget(a)
+		return e.deleteIfEmpty(a)
 	}
 	return nil
 }
@@ -255,14 +255,14 @@ func (a *applier) changeAcknowledged(id actor.ID, all []record.GatewayAck) error
 // edit returns the object's edit, creating it if necessary.
 func (a *applier) edit(id actor.ID) *objectEdit {
 	if e := a.edits[id]; e != nil {
-		e.again = true
+		e.revisited = true
 		return e
 	}
 	if len(a.edits) == len(a.list) {
 		a.list = append(a.list, new(objectEdit))
 	}
 	e := a.list[len(a.edits)]
-	if len(e.sockets) > maxKeptSockets {
+	if len(e.sockets) > maxReusedSockets {
 		e.sockets = nil
 	}
 	clear(e.sockets)

@@ -18,7 +18,7 @@ type storeVariant struct {
 	sync  func(*Store) error
 }
 
-func rightVariant() storeVariant {
+func correctVariant() storeVariant {
 	return storeVariant{
 		apply: func(s *Store, c *applyCall) error { return s.Apply(c.shard, c.encoded(), c.index, c.header) },
 		sync:  (*Store).Sync,
@@ -56,12 +56,12 @@ func (r *crashRecorder) maybeCrash(op errorfs.Op) error {
 	default:
 	}
 	if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && len(r.points) < maxCrashPoints && r.random.IntN(100) < chance {
-		r.take()
+		r.captureLocked()
 	}
 	return nil
 }
 
-func (r *crashRecorder) take() {
+func (r *crashRecorder) captureLocked() {
 	p := crashPoint{durable: int(r.durable.Load())}
 	p.disk = r.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: r.percent, RNG: r.random})
 	p.begun = int(r.begun.Load())
@@ -77,17 +77,17 @@ func recordCrashes(tb testing.TB, seed uint64, percent int, v storeVariant) ([]*
 	random := rand.New(rand.NewPCG(seed, 4))
 	r := &crashRecorder{disk: vfs.NewCrashableMem(), random: rand.New(rand.NewPCG(seed, 5)), percent: percent}
 	store := openTestStore(tb, errorfs.Wrap(r.disk, errorfs.InjectorFunc(r.maybeCrash)))
-	maker := newBatchMaker(random)
-	maker.valueBytes = 6 << 10 // so that memtables fill and are flushed
+	gen := newBatchGenerator(random)
+	gen.valueBytes = 6 << 10 // so that memtables fill and are flushed
 	var calls []*applyCall
 	for i := range 150 {
-		call := maker.call(uint64(i+1) * crashStride)
+		call := gen.call(uint64(i+1) * crashStride)
 		calls = append(calls, call)
 		r.begun.Add(1)
 		if err := v.apply(store, call); err != nil {
 			tb.Fatal(err)
 		}
-		if maker.chance(5) {
+		if gen.chance(5) {
 			if err := v.sync(store); err != nil {
 				tb.Fatal(err)
 			}
@@ -95,7 +95,7 @@ func recordCrashes(tb testing.TB, seed uint64, percent int, v storeVariant) ([]*
 		}
 	}
 	r.mu.Lock()
-	r.take()
+	r.captureLocked()
 	points := r.points
 	r.points = slices.Grow(points, maxCrashPoints) // stop capturing
 	r.mu.Unlock()
@@ -134,7 +134,7 @@ func checkCrash(calls []*applyCall, p crashPoint) error {
 	return nil
 }
 
-func TestACrashLeavesAPrefix(t *testing.T) {
+func TestCrashPreservesSyncedPrefix(t *testing.T) {
 	seeds := uint64(4)
 	if testing.Short() {
 		seeds = 2
@@ -142,7 +142,7 @@ func TestACrashLeavesAPrefix(t *testing.T) {
 	for _, percent := range []int{0, 50, 100} {
 		lost := 0
 		for seed := range seeds {
-			calls, points := recordCrashes(t, seed, percent, rightVariant())
+			calls, points := recordCrashes(t, seed, percent, correctVariant())
 			for i, p := range points {
 				if err := checkCrash(calls, p); err != nil {
 					t.Errorf("seed %d, %d %% of unsynced data kept, crash %d: %v", seed, percent, i, err)
@@ -159,9 +159,9 @@ func TestACrashLeavesAPrefix(t *testing.T) {
 }
 
 func TestCheckCrashCatchesBrokenVariants(t *testing.T) {
-	noSync := rightVariant()
+	noSync := correctVariant()
 	noSync.sync = func(*Store) error { return nil }
-	torn := rightVariant()
+	torn := correctVariant()
 	torn.apply = func(s *Store, c *applyCall) error {
 		batches := c.encoded()
 		half := len(batches) / 2

@@ -46,7 +46,7 @@ func (s *Store) Damaged(id actor.ID) (bool, error) {
 // DamagedObjects visits the damaged objects of a shard in the order of their IDs.
 func (s *Store) DamagedObjects(shard uint32, visit func(actor.ID, DamageMark)) error {
 	prefix := appendKindKey(nil, shard, kindDamage)
-	return s.scan(pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}, false, func(key, value []byte) (bool, error) {
+	return s.scan(pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}, false, func(key, value []byte) (bool, error) {
 		if len(key) != objectKeyBytes {
 			return false, fmt.Errorf("%w: damage key %x", record.ErrCorrupt, key)
 		}
@@ -135,7 +135,7 @@ func (a *applier) markDamaged(e *objectEdit, cause error) error {
 func (a *applier) skipDamaged(e *objectEdit, b *record.Batch) error {
 	if len(b.Idempotency) > 0 && !slices.ContainsFunc(b.Idempotency, func(c record.IdempotencyChange) bool { return c.Op != record.IdempotencyExpired }) {
 		if only := (record.Batch{Object: b.Object, Idempotency: b.Idempotency}); len(only.Append(nil)) == len(b.Append(nil)) {
-			return e.changeKeyed(a, b.Idempotency)
+			return e.changeIdempotency(a, b.Idempotency)
 		}
 	}
 	a.store.skips.add(e.id)

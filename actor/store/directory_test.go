@@ -67,7 +67,7 @@ func TestStoreOnARealDisk(t *testing.T) {
 	}
 }
 
-func TestOpenStoreWantsItsParts(t *testing.T) {
+func TestOpenValidatesConfig(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	for _, cfg := range []Config{{Dir: dir}, {ShardOf: testShardOf}} {
 		if s, err := Open(cfg); err == nil {
@@ -79,7 +79,7 @@ func TestOpenStoreWantsItsParts(t *testing.T) {
 	}
 }
 
-func TestOpenStoreRefusesTwice(t *testing.T) {
+func TestOpenRejectsLockedDirectory(t *testing.T) {
 	dir := t.TempDir()
 	store, err := storeAt(dir)
 	if err != nil {
@@ -101,7 +101,7 @@ func TestOpenStoreRefusesTwice(t *testing.T) {
 	}
 }
 
-func TestOpenStoreRefusesAndTouchesNothing(t *testing.T) {
+func TestOpenLeavesRejectedDirectoryUnchanged(t *testing.T) {
 	for _, c := range []struct {
 		file, content string
 		want          error
@@ -127,7 +127,7 @@ func TestOpenStoreRefusesAndTouchesNothing(t *testing.T) {
 	}
 }
 
-func TestOpenStoreOfAFile(t *testing.T) {
+func TestOpenRejectsRegularFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state")
 	if err := os.WriteFile(path, []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
@@ -138,7 +138,7 @@ func TestOpenStoreOfAFile(t *testing.T) {
 }
 
 // Each damaged file must be noticed when the database is opened or read.
-func TestOpenStoreTellsOfCorruption(t *testing.T) {
+func TestOpenReportsCorruption(t *testing.T) {
 	for _, kind := range []string{"MANIFEST-*", "*.sst", "OPTIONS-*"} {
 		dir := t.TempDir()
 		store, err := storeAt(dir)
@@ -157,7 +157,7 @@ func TestOpenStoreTellsOfCorruption(t *testing.T) {
 			t.Fatalf("files %s: %v, %v", kind, paths, err)
 		}
 		for _, path := range paths {
-			spoil(t, path)
+			corruptFile(t, path)
 		}
 		store, err = storeAt(dir)
 		if err == nil {
@@ -175,7 +175,7 @@ func TestOpenStoreTellsOfCorruption(t *testing.T) {
 	}
 }
 
-func spoil(tb testing.TB, path string) {
+func corruptFile(tb testing.TB, path string) {
 	tb.Helper()
 	data, err := os.ReadFile(path)
 	if err != nil {

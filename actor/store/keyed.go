@@ -29,22 +29,22 @@ type ExpiredKey struct {
 }
 
 // idempotencyRecordWithClient is the first byte of a record that includes a client ID.
-const keyedRecordOfClient = 2
+const idempotencyRecordWithClient = 2
 
-func appendKeyedRecord(dst []byte, k *IdempotencyRecord) []byte {
+func appendIdempotencyRecord(dst []byte, k *IdempotencyRecord) []byte {
 	if k.Client == (record.ClientID{}) {
 		dst = binary.AppendVarint(append(dst, recordVersion), k.Expires)
 	} else {
-		dst = append(binary.AppendVarint(append(dst, keyedRecordOfClient), k.Expires), k.Client[:]...)
+		dst = append(binary.AppendVarint(append(dst, idempotencyRecordWithClient), k.Expires), k.Client[:]...)
 	}
 	return record.AppendOptional(append(dst, k.Fingerprint[:]...), k.Response)
 }
 
-func decodeKeyedRecord(data []byte) (k IdempotencyRecord, err error) {
+func decodeIdempotencyRecord(data []byte) (k IdempotencyRecord, err error) {
 	r := record.NewReader(data)
 	version := r.Byte()
 	k.Expires = r.Varint()
-	if version == keyedRecordOfClient {
+	if version == idempotencyRecordWithClient {
 		copy(k.Client[:], r.Fixed(len(k.Client)))
 	} else if version != recordVersion {
 		r.Fail()
@@ -54,11 +54,11 @@ func decodeKeyedRecord(data []byte) (k IdempotencyRecord, err error) {
 	return k, finishRecord(&r, "idempotency key", data)
 }
 
-func appendKeyedTotals(dst []byte, t record.IdempotencyTotals) []byte {
+func appendTotals(dst []byte, t record.IdempotencyTotals) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(append(dst, recordVersion), t.Keys), t.Bytes)
 }
 
-func decodeKeyedTotals(data []byte) (record.IdempotencyTotals, error) {
+func decodeTotals(data []byte) (record.IdempotencyTotals, error) {
 	r := newRecordReader(data)
 	t := record.IdempotencyTotals{Keys: r.Uvarint(), Bytes: r.Uvarint()}
 	return t, finishRecord(&r, "idempotency totals", data)
@@ -81,36 +81,36 @@ func splitExpiryKey(key []byte) (k ExpiredKey, ok bool) {
 
 // idempotencyEdits tracks the records changed in this Apply, because an unindexed Pebble batch
 // cannot be read back.
-type keyedEdits struct {
-	records map[string]keyedEdit
+type idempotencyEdits struct {
+	records map[string]idempotencyEdit
 	loaded  bool // totals is valid
 	totals  record.IdempotencyTotals
 	clients map[record.ClientID]record.IdempotencyTotals // only clients whose records changed
 }
 
-type keyedEdit struct {
-	there   bool
+type idempotencyEdit struct {
+	exists  bool
 	expires int64
 	client  record.ClientID
 	bytes   uint64
 }
 
-func (e *objectEdit) changeKeyed(a *applier, changes []record.IdempotencyChange) error {
+func (e *objectEdit) changeIdempotency(a *applier, changes []record.IdempotencyChange) error {
 	for i := range changes {
-		if err := e.changeKey(a, &changes[i]); err != nil {
+		if err := e.changeIdempotencyKey(a, &changes[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (e *objectEdit) changeKey(a *applier, c *record.IdempotencyChange) error {
-	old, err := e.loadKeyed(a, c.Key)
-	if err != nil || c.Op == record.IdempotencyExpired && (!old.there || old.expires != c.Expires) {
+func (e *objectEdit) changeIdempotencyKey(a *applier, c *record.IdempotencyChange) error {
+	old, err := e.loadIdempotency(a, c.Key)
+	if err != nil || c.Op == record.IdempotencyExpired && (!old.exists || old.expires != c.Expires) {
 		return err
 	}
-	totals := &e.keyed.totals
-	if old.there {
+	totals := &e.idempotency.totals
+	if old.exists {
 		totals.Keys, totals.Bytes = totals.Keys-1, totals.Bytes-old.bytes
 		a.key = appendExpiryKey(a.key[:0], a.shard, old.expires, e.id, c.Key)
 		if err := errors.Join(a.out.Delete(a.key, nil), e.changeClient(a, c.Key, old, false)); err != nil {
@@ -118,15 +118,15 @@ func (e *objectEdit) changeKey(a *applier, c *record.IdempotencyChange) error {
 		}
 	}
 	if c.Op == record.IdempotencyExpired {
-		e.keyed.records[c.Key] = keyedEdit{}
-		return a.out.Delete(append(a.objectKey(kindKeyed, e.id), c.Key...), nil)
+		e.idempotency.records[c.Key] = idempotencyEdit{}
+		return a.out.Delete(append(a.objectKey(kindIdempotency, e.id), c.Key...), nil)
 	}
-	a.value = appendKeyedRecord(a.value[:0], &IdempotencyRecord{Expires: c.Expires, Client: c.Client, Fingerprint: c.Fingerprint, Response: c.Response})
+	a.value = appendIdempotencyRecord(a.value[:0], &IdempotencyRecord{Expires: c.Expires, Client: c.Client, Fingerprint: c.Fingerprint, Response: c.Response})
 	bytes := uint64(len(c.Key) + len(a.value))
 	totals.Keys, totals.Bytes = totals.Keys+1, totals.Bytes+bytes
-	now := keyedEdit{there: true, expires: c.Expires, client: c.Client, bytes: bytes}
-	e.keyed.records[c.Key] = now
-	if err := a.out.Set(append(a.objectKey(kindKeyed, e.id), c.Key...), a.value, nil); err != nil {
+	now := idempotencyEdit{exists: true, expires: c.Expires, client: c.Client, bytes: bytes}
+	e.idempotency.records[c.Key] = now
+	if err := a.out.Set(append(a.objectKey(kindIdempotency, e.id), c.Key...), a.value, nil); err != nil {
 		return err
 	}
 	a.key = appendExpiryKey(a.key[:0], a.shard, c.Expires, e.id, c.Key)
@@ -134,68 +134,68 @@ func (e *objectEdit) changeKey(a *applier, c *record.IdempotencyChange) error {
 }
 
 // loadIdempotency returns the current state of a record. It loads the totals on first use.
-func (e *objectEdit) loadKeyed(a *applier, key string) (keyedEdit, error) {
-	k := &e.keyed
+func (e *objectEdit) loadIdempotency(a *applier, key string) (idempotencyEdit, error) {
+	k := &e.idempotency
 	if !k.loaded {
-		data, ok, err := getCopy(a.store.db, a.objectKey(kindKeyed, e.id))
+		data, ok, err := getCopy(a.store.db, a.objectKey(kindIdempotency, e.id))
 		if err == nil && ok {
-			k.totals, err = decodeKeyedTotals(data)
+			k.totals, err = decodeTotals(data)
 		}
 		if err != nil {
-			return keyedEdit{}, err
+			return idempotencyEdit{}, err
 		}
-		k.loaded, k.records = true, make(map[string]keyedEdit)
+		k.loaded, k.records = true, make(map[string]idempotencyEdit)
 	}
 	if edit, ok := k.records[key]; ok {
 		return edit, nil
 	}
-	data, ok, err := getCopy(a.store.db, append(a.objectKey(kindKeyed, e.id), key...))
+	data, ok, err := getCopy(a.store.db, append(a.objectKey(kindIdempotency, e.id), key...))
 	if !ok || err != nil {
-		return keyedEdit{}, err
+		return idempotencyEdit{}, err
 	}
-	record, err := decodeKeyedRecord(data)
-	return keyedEdit{there: true, expires: record.Expires, client: record.Client, bytes: uint64(len(key) + len(data))}, err
+	record, err := decodeIdempotencyRecord(data)
+	return idempotencyEdit{exists: true, expires: record.Expires, client: record.Client, bytes: uint64(len(key) + len(data))}, err
 }
 
 // flushIdempotency writes the object's and clients' totals.
-func (e *objectEdit) flushKeyed(a *applier) error {
+func (e *objectEdit) flushIdempotency(a *applier) error {
 	if err := e.flushClients(a); err != nil {
 		return err
 	}
 	switch {
-	case !e.keyed.loaded:
+	case !e.idempotency.loaded:
 		return nil
-	case e.keyed.totals.Keys == 0:
-		return a.out.Delete(a.objectKey(kindKeyed, e.id), nil)
+	case e.idempotency.totals.Keys == 0:
+		return a.out.Delete(a.objectKey(kindIdempotency, e.id), nil)
 	}
-	a.value = appendKeyedTotals(a.value[:0], e.keyed.totals)
-	return a.out.Set(a.objectKey(kindKeyed, e.id), a.value, nil)
+	a.value = appendTotals(a.value[:0], e.idempotency.totals)
+	return a.out.Set(a.objectKey(kindIdempotency, e.id), a.value, nil)
 }
 
 // IdempotencyRecord returns the object's record for an idempotency key, if any.
 func (s *Store) IdempotencyRecord(id actor.ID, key string) (IdempotencyRecord, bool, error) {
-	data, ok, err := s.get(append(appendObjectKey(nil, s.shardOf(id), kindKeyed, id), key...))
+	data, ok, err := s.get(append(appendObjectKey(nil, s.shardOf(id), kindIdempotency, id), key...))
 	if !ok || err != nil {
 		return IdempotencyRecord{}, false, err
 	}
-	record, err := decodeKeyedRecord(data)
+	record, err := decodeIdempotencyRecord(data)
 	return record, err == nil, err
 }
 
 // IdempotencyTotals returns the count and size of an object's idempotency records.
 func (s *Store) IdempotencyTotals(id actor.ID) (record.IdempotencyTotals, error) {
-	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindKeyed, id))
+	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindIdempotency, id))
 	if !ok || err != nil {
 		return record.IdempotencyTotals{}, err
 	}
-	return decodeKeyedTotals(data)
+	return decodeTotals(data)
 }
 
 // ExpiredKeys returns up to limit of the shard's records that expire by until, oldest first. next
 // is the expiry of the first remaining record, or 0.
 func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []ExpiredKey, next int64, err error) {
 	prefix := appendKindKey(nil, shard, kindExpiry)
-	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
+	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 	err = s.scan(span, false, func(key, _ []byte) (bool, error) {
 		k, ok := splitExpiryKey(key)
 		if !ok {
@@ -216,10 +216,10 @@ func (s *Store) ExpiredKeys(shard uint32, until int64, limit int) (expired []Exp
 
 // IdempotencyDeletions returns the changes that delete all of an object's idempotency records.
 func (s *Store) IdempotencyDeletions(id actor.ID) (all []record.IdempotencyChange, err error) {
-	prefix := appendObjectKey(nil, s.shardOf(id), kindKeyed, id)
-	span := pebble.IterOptions{LowerBound: append(slices.Clone(prefix), 0), UpperBound: keyAfter(prefix)} // skip the totals
+	prefix := appendObjectKey(nil, s.shardOf(id), kindIdempotency, id)
+	span := pebble.IterOptions{LowerBound: append(slices.Clone(prefix), 0), UpperBound: prefixEnd(prefix)} // skip the totals
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
-		stored, err := decodeKeyedRecord(value)
+		stored, err := decodeIdempotencyRecord(value)
 		all = append(all, record.IdempotencyChange{Op: record.IdempotencyExpired, Key: string(key[len(prefix):]), Expires: stored.Expires})
 		return true, err
 	})

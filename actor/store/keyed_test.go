@@ -13,20 +13,20 @@ import (
 )
 
 // checkIdempotency compares an object's idempotency records with the model.
-func checkKeyed(s *Store, id actor.ID, o *modelObject) error {
+func checkIdempotency(s *Store, id actor.ID, o *modelObject) error {
 	want := record.IdempotencyTotals{}
 	for _, key := range []string{"a", "a\x00", "b", "\xff"} {
 		got, ok, err := s.IdempotencyRecord(id, key)
 		if err != nil {
 			return err
 		}
-		record, there := o.keyed[key]
-		if ok != there || !reflect.DeepEqual(got, record) {
-			return fmt.Errorf("IdempotencyRecord(%q) = %+v, %v, want %+v, %v", key, got, ok, record, there)
+		record, exists := o.idempotency[key]
+		if ok != exists || !reflect.DeepEqual(got, record) {
+			return fmt.Errorf("IdempotencyRecord(%q) = %+v, %v, want %+v, %v", key, got, ok, record, exists)
 		}
-		if there {
+		if exists {
 			want.Keys++
-			want.Bytes += uint64(len(key) + len(appendKeyedRecord(nil, &record)))
+			want.Bytes += uint64(len(key) + len(appendIdempotencyRecord(nil, &record)))
 		}
 	}
 	if got, err := s.IdempotencyTotals(id); err != nil || got != want {
@@ -40,8 +40,8 @@ func checkExpiries(s *Store, m *storeModel, shard uint32) error {
 	var all []ExpiredKey
 	for id, o := range m.objects {
 		if testShardOf(id) == shard {
-			for _, key := range slices.Collect(maps.Keys(o.keyed)) {
-				all = append(all, ExpiredKey{Object: id, Key: key, Expires: o.keyed[key].Expires})
+			for _, key := range slices.Collect(maps.Keys(o.idempotency)) {
+				all = append(all, ExpiredKey{Object: id, Key: key, Expires: o.idempotency[key].Expires})
 			}
 		}
 	}

@@ -29,20 +29,20 @@ import (
 //	'x' object (32)                               quarantine state
 //	'z' object (32)                               damage mark
 const (
-	kindAlarm    byte = 'a'
-	kindClient   byte = 'c'
-	kindDue      byte = 'd'
-	kindExpiry   byte = 'e'
-	kindKeyed    byte = 'i'
-	kindKey      byte = 'k'
-	kindObject   byte = 'o'
-	kindPosition byte = 'p'
-	kindOutbox   byte = 'q'
-	kindPage     byte = 'b'
-	kindSocket   byte = 's'
-	kindPoison   byte = 'x'
-	kindChecksum byte = 'h'
-	kindDamage   byte = 'z'
+	kindAlarm       byte = 'a'
+	kindClient      byte = 'c'
+	kindDue         byte = 'd'
+	kindExpiry      byte = 'e'
+	kindIdempotency byte = 'i'
+	kindKey         byte = 'k'
+	kindObject      byte = 'o'
+	kindPosition    byte = 'p'
+	kindOutbox      byte = 'q'
+	kindPage        byte = 'b'
+	kindSocket      byte = 's'
+	kindQuarantine  byte = 'x'
+	kindChecksum    byte = 'h'
+	kindDamage      byte = 'z'
 )
 
 // A socket is split across keys, because a message changes only the sequence number, attachments
@@ -105,7 +105,7 @@ func splitDueKey(key []byte) (due int64, id actor.ID, ok bool) {
 
 // prefixEnd returns the smallest key above all keys that start with prefix. One exists, because the
 // kind byte is never 0xff.
-func keyAfter(prefix []byte) []byte {
+func prefixEnd(prefix []byte) []byte {
 	after := append([]byte(nil), prefix...)
 	for i := len(after) - 1; i >= 0; i-- {
 		after[i]++

@@ -37,14 +37,14 @@ var testKeys = []string{"", "\x00", "a", "a\x00", "a\xff", "ab", "b", "\xff", "\
 
 // batchGenerator produces random batches over few objects, keys and sockets, so that they often
 // collide.
-type batchMaker struct {
+type batchGenerator struct {
 	random     *rand.Rand
 	objects    []actor.ID
 	valueBytes int // the longest value
 }
 
-func newBatchMaker(random *rand.Rand) *batchMaker {
-	m := &batchMaker{random: random, valueBytes: 8}
+func newBatchGenerator(random *rand.Rand) *batchGenerator {
+	m := &batchGenerator{random: random, valueBytes: 8}
 	for i := range byte(testShards) {
 		// Neighbours in the key space, and the greatest ID of the shard.
 		m.objects = append(m.objects, actor.ID{7: i}, actor.ID{7: i, 31: 1})
@@ -55,9 +55,9 @@ func newBatchMaker(random *rand.Rand) *batchMaker {
 	return m
 }
 
-func (m *batchMaker) chance(percent int) bool { return m.random.IntN(100) < percent }
+func (m *batchGenerator) chance(percent int) bool { return m.random.IntN(100) < percent }
 
-func (m *batchMaker) call(index uint64) *applyCall {
+func (m *batchGenerator) call(index uint64) *applyCall {
 	c := &applyCall{shard: uint32(m.random.IntN(testShards)), index: index}
 	for range m.random.IntN(5) {
 		b := m.batch()
@@ -72,7 +72,7 @@ func (m *batchMaker) call(index uint64) *applyCall {
 	return c
 }
 
-func (m *batchMaker) batch() *record.Batch {
+func (m *batchGenerator) batch() *record.Batch {
 	b := &record.Batch{Object: pick(m, m.objects)}
 	if m.chance(70) {
 		b.Class, b.Name = "Counter", pick(m, []string{"", "alpha"})
@@ -125,7 +125,7 @@ func (m *batchMaker) batch() *record.Batch {
 		b.Outbox.Acknowledged = pick(m, [][]record.GatewayAck{{}, {{Gateway: 7, Frame: 1}}, {{Gateway: 7, Frame: 2}, {Gateway: 9, Frame: 300}}})
 	}
 	for m.chance(25) {
-		b.Idempotency = append(b.Idempotency, m.keyed())
+		b.Idempotency = append(b.Idempotency, m.idempotency())
 	}
 	if m.chance(10) {
 		b.Quarantine = pick(m, []*record.QuarantineState{{}, {Class: "Counter", Marked: 7, Since: -1}, {Strikes: 2, LastStrike: 5, Quarantines: 1, Until: 9}})
@@ -133,7 +133,7 @@ func (m *batchMaker) batch() *record.Batch {
 	return b
 }
 
-func (m *batchMaker) alarm() record.AlarmChange {
+func (m *batchGenerator) alarm() record.AlarmChange {
 	times := []int64{-7, 0, 1, 10, 11, 20}
 	c := record.AlarmChange{Op: pick(m, []record.AlarmOp{record.AlarmSet, record.AlarmSet, record.AlarmDelete})}
 	if m.chance(40) {
@@ -145,7 +145,7 @@ func (m *batchMaker) alarm() record.AlarmChange {
 	return c
 }
 
-func (m *batchMaker) keyed() record.IdempotencyChange {
+func (m *batchGenerator) idempotency() record.IdempotencyChange {
 	c := record.IdempotencyChange{
 		Op: record.IdempotencyOp(1 + m.random.IntN(3)), Key: pick(m, []string{"a", "a\x00", "b", "\xff"}),
 		Expires: pick(m, []int64{-7, 0, 1, 10, 20}),
@@ -160,7 +160,7 @@ func (m *batchMaker) keyed() record.IdempotencyChange {
 	return c
 }
 
-func (m *batchMaker) socket() record.SocketChange {
+func (m *batchGenerator) socket() record.SocketChange {
 	c := record.SocketChange{Op: record.SocketOp(1 + m.random.IntN(5)), Socket: record.NewSocketID(m.random.Uint64N(2), m.random.Uint64N(2))}
 	switch c.Op {
 	case record.SocketOpen:
@@ -179,7 +179,7 @@ func (m *batchMaker) socket() record.SocketChange {
 	return c
 }
 
-func (m *batchMaker) bytes(most int) []byte {
+func (m *batchGenerator) bytes(most int) []byte {
 	b := make([]byte, m.random.IntN(most+1))
 	for i := range b {
 		b[i] = byte(m.random.Uint32())
@@ -187,12 +187,12 @@ func (m *batchMaker) bytes(most int) []byte {
 	return b
 }
 
-func pick[T any](m *batchMaker, from []T) T { return from[m.random.IntN(len(from))] }
+func pick[T any](m *batchGenerator, from []T) T { return from[m.random.IntN(len(from))] }
 
-func TestMadeBatchesHaveOneEncoding(t *testing.T) {
-	maker := newBatchMaker(rand.New(rand.NewPCG(1, 2)))
+func TestGeneratedBatchesAreCanonical(t *testing.T) {
+	gen := newBatchGenerator(rand.New(rand.NewPCG(1, 2)))
 	for range 200 {
-		data := maker.batch().Append(nil)
+		data := gen.batch().Append(nil)
 		b, err := record.DecodeBatch(data)
 		if err != nil {
 			t.Fatalf("DecodeBatch(%x): %v", data, err)

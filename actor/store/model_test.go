@@ -28,15 +28,15 @@ type modelPosition struct {
 }
 
 type modelObject struct {
-	record   *ObjectRecord
-	keys     map[string]string
-	pages    map[uint32]string
-	alarm    *record.Alarm
-	sockets  []Socket
-	accepted uint64
-	Outbox   map[uint64]string
-	poison   record.QuarantineState
-	keyed    map[string]IdempotencyRecord
+	record      *ObjectRecord
+	keys        map[string]string
+	pages       map[uint32]string
+	alarm       *record.Alarm
+	sockets     []Socket
+	accepted    uint64
+	Outbox      map[uint64]string
+	quarantine  record.QuarantineState
+	idempotency map[string]IdempotencyRecord
 }
 
 func newStoreModel() *storeModel {
@@ -54,7 +54,7 @@ func (m *storeModel) object(id actor.ID) *modelObject {
 	o := m.objects[id]
 	if o == nil {
 		o = &modelObject{
-			keys: make(map[string]string), pages: make(map[uint32]string), Outbox: make(map[uint64]string), keyed: make(map[string]IdempotencyRecord),
+			keys: make(map[string]string), pages: make(map[uint32]string), Outbox: make(map[uint64]string), idempotency: make(map[string]IdempotencyRecord),
 		}
 		m.objects[id] = o
 	}
@@ -63,7 +63,7 @@ func (m *storeModel) object(id actor.ID) *modelObject {
 
 func (m *storeModel) batch(b *record.Batch) {
 	o := m.object(b.Object)
-	o.speak(b)
+	o.mergeMetadata(b)
 	if b.Wipe {
 		clear(o.keys)
 		clear(o.pages)
@@ -93,15 +93,15 @@ func (m *storeModel) batch(b *record.Batch) {
 		o.Outbox[b.Outbox.Number] = string(b.Outbox.Part)
 	}
 	if all := b.Outbox.Acknowledged; len(all) > 0 {
-		o.Outbox[markOfGateways] = string(record.AppendGatewayAcks([]byte{recordVersion}, all))
+		o.Outbox[gatewayAcksKey] = string(record.AppendGatewayAcks([]byte{recordVersion}, all))
 	} else if all != nil {
-		delete(o.Outbox, markOfGateways)
+		delete(o.Outbox, gatewayAcksKey)
 	}
 	for _, c := range b.Idempotency {
-		o.changeKeyed(c)
+		o.changeIdempotency(c)
 	}
 	if b.Quarantine != nil {
-		o.poison = *b.Quarantine
+		o.quarantine = *b.Quarantine
 	}
 	if b.DeleteIfEmpty && len(o.keys)+len(o.pages) == 0 && o.alarm == nil && len(o.sockets) == 0 && (o.record == nil || o.record.Auto == nil) {
 		o.record = nil
@@ -110,7 +110,7 @@ func (m *storeModel) batch(b *record.Batch) {
 }
 
 // mergeMetadata applies a batch's object metadata. A batch without any creates no record.
-func (o *modelObject) speak(b *record.Batch) {
+func (o *modelObject) mergeMetadata(b *record.Batch) {
 	if o.record == nil {
 		if b.Class == "" && b.Name == "" && b.Version == nil && b.Frame == 0 && b.Auto == nil && len(b.Sockets) == 0 {
 			return
@@ -129,13 +129,13 @@ func (o *modelObject) speak(b *record.Batch) {
 	}
 }
 
-func (o *modelObject) changeKeyed(c record.IdempotencyChange) {
+func (o *modelObject) changeIdempotency(c record.IdempotencyChange) {
 	switch c.Op {
 	case record.IdempotencyStarted, record.IdempotencyCompleted:
-		o.keyed[c.Key] = IdempotencyRecord{Expires: c.Expires, Client: c.Client, Fingerprint: c.Fingerprint, Response: c.Response}
+		o.idempotency[c.Key] = IdempotencyRecord{Expires: c.Expires, Client: c.Client, Fingerprint: c.Fingerprint, Response: c.Response}
 	case record.IdempotencyExpired:
-		if o.keyed[c.Key].Expires == c.Expires {
-			delete(o.keyed, c.Key)
+		if o.idempotency[c.Key].Expires == c.Expires {
+			delete(o.idempotency, c.Key)
 		}
 	}
 }
@@ -194,13 +194,13 @@ func (m *storeModel) records() int {
 		if o.alarm != nil {
 			n += 2
 		}
-		if o.poison != (record.QuarantineState{}) {
+		if o.quarantine != (record.QuarantineState{}) {
 			n++
 		}
-		if len(o.keyed) > 0 {
-			n += 2*len(o.keyed) + 1
+		if len(o.idempotency) > 0 {
+			n += 2*len(o.idempotency) + 1
 			clients := make(map[record.ClientID]bool)
-			for _, stored := range o.keyed {
+			for _, stored := range o.idempotency {
 				if stored.Client != (record.ClientID{}) {
 					clients[stored.Client] = true
 					n++
@@ -283,15 +283,15 @@ func checkObject(s *Store, id actor.ID, o *modelObject) error {
 	if !maps.Equal(outbox, o.Outbox) {
 		return fmt.Errorf("outbox = %v, want %v", outbox, o.Outbox)
 	}
-	if err := checkKeyed(s, id, o); err != nil {
+	if err := checkIdempotency(s, id, o); err != nil {
 		return err
 	}
 	poison, err := s.QuarantineState(id)
 	if err != nil {
 		return err
 	}
-	if poison != o.poison {
-		return fmt.Errorf("QuarantineState = %+v, want %+v", poison, o.poison)
+	if poison != o.quarantine {
+		return fmt.Errorf("QuarantineState = %+v, want %+v", poison, o.quarantine)
 	}
 	wantEmpty := len(o.keys)+len(o.pages) == 0 && o.alarm == nil && len(o.sockets) == 0
 	empty, err := s.Empty(id)
@@ -398,14 +398,14 @@ func checkDue(s *Store, shard uint32, all []DueAlarm) error {
 }
 
 // gatewayAcksKey is the map key of the gateway positions in a modeled outbox.
-const markOfGateways = math.MaxUint64
+const gatewayAcksKey = math.MaxUint64
 
 // rawOutbox returns the parts of an object's outbox, not decoded.
 func rawOutbox(s *Store, id actor.ID) (map[uint64]string, error) {
 	first := appendObjectKey(nil, s.shardOf(id), kindOutbox, id)
 	outbox := make(map[uint64]string)
-	err := s.scan(pebble.IterOptions{LowerBound: first, UpperBound: keyAfter(first)}, false, func(key, value []byte) (bool, error) {
-		number := uint64(markOfGateways)
+	err := s.scan(pebble.IterOptions{LowerBound: first, UpperBound: prefixEnd(first)}, false, func(key, value []byte) (bool, error) {
+		number := uint64(gatewayAcksKey)
 		if len(key) > objectKeyBytes {
 			number = binary.BigEndian.Uint64(key[objectKeyBytes:])
 		}

@@ -13,8 +13,8 @@ import (
 // objectEdit accumulates the changes to one object during an Apply. Keys, outbox parts and rarely
 // changed records bypass it and go directly to the Pebble batch.
 type objectEdit struct {
-	id    actor.ID
-	again bool // an earlier batch in this Apply may have written keys that are not yet readable
+	id        actor.ID
+	revisited bool // an earlier batch in this Apply may have written keys that are not yet readable
 
 	loaded bool // this group of fields is valid; loaded on demand
 	record objectRecord
@@ -22,10 +22,10 @@ type objectEdit struct {
 	exists bool // a record exists now
 	dirty  bool
 
-	alarm   alarmEdit
-	pages   pagesEdit
-	sockets map[actor.SocketID]*socketEdit
-	keyed   keyedEdits
+	alarm       alarmEdit
+	pages       pagesEdit
+	sockets     map[actor.SocketID]*socketEdit
+	idempotency idempotencyEdits
 }
 
 func (e *objectEdit) load(a *applier) error {
@@ -48,15 +48,15 @@ func (e *objectEdit) load(a *applier) error {
 // merge applies the batch's metadata to the object record. Most batches have none and skip reading
 // the record, which halves the cost of a small write.
 func (e *objectEdit) merge(a *applier, b *record.Batch) error {
-	speaks := b.Class != "" || b.Name != "" || b.Version != nil || b.Frame != 0 || b.Auto != nil || len(b.Sockets) > 0
-	if !speaks && !b.DeleteIfEmpty {
+	hasMetadata := b.Class != "" || b.Name != "" || b.Version != nil || b.Frame != 0 || b.Auto != nil || len(b.Sockets) > 0
+	if !hasMetadata && !b.DeleteIfEmpty {
 		return nil
 	}
 	if err := e.load(a); err != nil {
 		return err
 	}
 	r := &e.record
-	if speaks && !e.exists {
+	if hasMetadata && !e.exists {
 		e.exists, e.dirty = true, true
 	}
 	if r.Class == "" && b.Class != "" {
@@ -115,8 +115,8 @@ func (e *objectEdit) wipe(a *applier) error {
 // tombstones slow down later reads.
 func (e *objectEdit) wipeKind(a *applier, kind byte) error {
 	first := appendObjectKey(nil, a.shard, kind, e.id)
-	end := keyAfter(first)
-	if e.again {
+	end := prefixEnd(first)
+	if e.revisited {
 		return a.out.DeleteRange(first, end, nil)
 	}
 	it, err := a.store.db.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: end})
@@ -125,7 +125,7 @@ func (e *objectEdit) wipeKind(a *applier, kind byte) error {
 	}
 	n := 0
 	ok := it.First()
-	for ; ok && n < maxWipePoints && err == nil; ok = it.Next() {
+	for ; ok && n < maxPointDeletes && err == nil; ok = it.Next() {
 		err = a.out.Delete(it.Key(), nil)
 		n++
 	}
@@ -136,7 +136,7 @@ func (e *objectEdit) wipeKind(a *applier, kind byte) error {
 }
 
 // deleteIfEmpty removes the record of an object that stores nothing.
-func (e *objectEdit) forget(a *applier) error {
+func (e *objectEdit) deleteIfEmpty(a *applier) error {
 	if err := e.alarm.load(a, e.id); err != nil {
 		return err
 	}
@@ -148,12 +148,12 @@ func (e *objectEdit) forget(a *applier) error {
 	}
 	for _, kind := range []byte{kindKey, kindPage} {
 		first := appendObjectKey(nil, a.shard, kind, e.id)
-		it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: keyAfter(first)})
+		it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: prefixEnd(first)})
 		if err != nil {
 			return err
 		}
-		there := it.First()
-		if err := errors.Join(it.Error(), it.Close()); err != nil || there {
+		exists := it.First()
+		if err := errors.Join(it.Error(), it.Close()); err != nil || exists {
 			return err
 		}
 	}
@@ -166,7 +166,7 @@ func (e *objectEdit) forget(a *applier) error {
 // clearOutbox deletes the object's remaining retained frames.
 func (e *objectEdit) clearOutbox(a *applier) error {
 	first := appendObjectKey(nil, a.shard, kindOutbox, e.id)
-	it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: keyAfter(first)})
+	it, err := a.out.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: prefixEnd(first)})
 	if err != nil {
 		return err
 	}
@@ -185,7 +185,7 @@ func (e *objectEdit) flush(a *applier) error {
 	if err := e.flushSockets(a); err != nil {
 		return err
 	}
-	if err := e.flushKeyed(a); err != nil {
+	if err := e.flushIdempotency(a); err != nil {
 		return err
 	}
 	if err := e.alarm.flush(a, e.id); err != nil {

@@ -15,8 +15,8 @@ import (
 
 // pagesEdit buffers an object's changed pages during an Apply, so that each is written once.
 type pagesEdit struct {
-	wiped [2]bool // by bank: the stored pages are deleted
-	now   map[uint32]pageEdit
+	wiped   [2]bool // by bank: the stored pages are deleted
+	changed map[uint32]pageEdit
 }
 
 type pageEdit struct {
@@ -58,7 +58,7 @@ func (e *objectEdit) patchPages(a *applier, b *record.Batch) (pages [][]byte, er
 // The checksum is compared for every patch, not only for those that fail: an owner that has read a
 // corrupt page makes a patch that fits its own copy and no other.
 func (e *objectEdit) page(a *applier, number uint32) (page []byte, verified bool, err error) {
-	if edit, known := e.pages.now[number]; known || e.pages.wiped[record.BankOf(number)] {
+	if edit, known := e.pages.changed[number]; known || e.pages.wiped[record.BankOf(number)] {
 		return edit.data, edit.hasSum || edit.data == nil, nil
 	}
 	if page, err = a.store.readPage(a.store.db, e.id, number); err != nil {
@@ -78,35 +78,35 @@ func (e *objectEdit) page(a *applier, number uint32) (page []byte, verified bool
 
 // setPages buffers the result of patchPages.
 func (e *objectEdit) setPages(b *record.Batch, pages [][]byte) {
-	if len(pages) > 0 && e.pages.now == nil {
-		e.pages.now = make(map[uint32]pageEdit, len(pages))
+	if len(pages) > 0 && e.pages.changed == nil {
+		e.pages.changed = make(map[uint32]pageEdit, len(pages))
 	}
 	for i, page := range pages {
-		e.pages.now[b.Pages[i].Number] = pageEdit{data: page, sum: b.Pages[i].Sum, hasSum: b.Checksums && page != nil}
+		e.pages.changed[b.Pages[i].Number] = pageEdit{data: page, sum: b.Pages[i].Sum, hasSum: b.Checksums && page != nil}
 	}
 }
 
 // deleteBank deletes all pages of a bank.
 func (e *objectEdit) deleteBank(a *applier, bank record.PageBank) (err error) {
 	e.pages.wiped[bank] = true
-	maps.DeleteFunc(e.pages.now, func(number uint32, _ pageEdit) bool { return record.BankOf(number) == bank })
+	maps.DeleteFunc(e.pages.changed, func(number uint32, _ pageEdit) bool { return record.BankOf(number) == bank })
 	for _, kind := range []byte{kindPage, kindChecksum} {
 		first := appendPageKey(nil, a.shard, kind, e.id, bank.Page(0))
 		last := appendPageKey(nil, a.shard, kind, e.id, bank.Page(record.MaxPageNumber))
-		err = errors.Join(err, a.out.DeleteRange(first, keyAfter(last), nil))
+		err = errors.Join(err, a.out.DeleteRange(first, prefixEnd(last), nil))
 	}
 	return err
 }
 
 // flushPages writes the pages in the order of their numbers.
 func (e *objectEdit) flushPages(a *applier) error {
-	numbers := make([]uint32, 0, len(e.pages.now))
-	for number := range e.pages.now {
+	numbers := make([]uint32, 0, len(e.pages.changed))
+	for number := range e.pages.changed {
 		numbers = append(numbers, number)
 	}
 	slices.Sort(numbers)
 	for _, number := range numbers {
-		page := e.pages.now[number]
+		page := e.pages.changed[number]
 		var sum []byte
 		if page.hasSum {
 			a.value = binary.BigEndian.AppendUint32(a.value[:0], page.sum)
@@ -131,10 +131,10 @@ func (a *applier) setPageKey(kind byte, id actor.ID, number uint32, value []byte
 // Page returns a copy of a page, or nil if it does not exist. number includes the
 // [record.PageBank].
 func (s *Store) Page(id actor.ID, number uint32) ([]byte, error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return nil, err
 	}
-	defer s.calls.Done()
+	defer s.refs.Done()
 	return s.readPage(s.db, id, number)
 }
 
@@ -142,7 +142,7 @@ func (s *Store) Page(id actor.ID, number uint32) ([]byte, error) {
 // page is valid only until visit returns.
 func (s *Store) Pages(id actor.ID, visit func(number uint32, page []byte) error) error {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindPage, id)
-	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
+	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 	var stop error
 	err := s.scan(span, false, func(key, value []byte) (bool, error) {
 		if len(key) != pageKeyBytes {

@@ -41,7 +41,7 @@ func pageBatches(random *rand.Rand, object actor.ID, n int) (batches [][]byte, p
 	return batches, pages
 }
 
-func TestPagesDoNotDependOnPortions(t *testing.T) {
+func TestPagesAreIndependentOfGrouping(t *testing.T) {
 	for seed := range uint64(30) {
 		random := rand.New(rand.NewPCG(seed, 4))
 		batches, want := pageBatches(random, actor.ID{}, 60)
@@ -65,7 +65,7 @@ func TestPagesDoNotDependOnPortions(t *testing.T) {
 }
 
 // Without a stored checksum a replica cannot tell a bad patch from a corrupt page, and must stop.
-func TestAMissingPageIsNoticed(t *testing.T) {
+func TestUnverifiedPageMismatchStopsReplica(t *testing.T) {
 	store := openTestStore(t, vfs.NewMem())
 	first := make([]byte, 256)
 	second := bytes.Clone(first)

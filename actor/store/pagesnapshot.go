@@ -12,29 +12,29 @@ import (
 
 // PageSnapshot is a point-in-time view of an object's pages.
 type PageSnapshot struct {
-	store *Store
-	id    actor.ID
-	at    *pebble.Snapshot
-	bank  record.PageBank
-	whole bool // the shard was not being restored
+	store    *Store
+	id       actor.ID
+	at       *pebble.Snapshot
+	bank     record.PageBank
+	complete bool // the shard was not being restored
 }
 
 // SnapshotPages takes a snapshot of an object's pages. It is empty if the shard is being restored.
 // Store.Close waits until the snapshot is closed.
 func (s *Store) SnapshotPages(id actor.ID) (*PageSnapshot, error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return nil, err
 	}
 	p := &PageSnapshot{store: s, id: id, at: s.db.NewSnapshot()}
 	if err := p.load(); err != nil {
-		return nil, errors.Join(s.fault("read", err), p.Close())
+		return nil, errors.Join(s.wrapError("read", err), p.Close())
 	}
 	return p, nil
 }
 
 func (p *PageSnapshot) load() (err error) {
 	shard := p.store.shardOf(p.id)
-	if _, p.whole, err = getCopy(p.at, appendKindKey(nil, shard, kindPosition)); err != nil {
+	if _, p.complete, err = getCopy(p.at, appendKindKey(nil, shard, kindPosition)); err != nil {
 		return err
 	}
 	data, ok, err := getCopy(p.at, appendObjectKey(nil, shard, kindObject, p.id))
@@ -48,7 +48,7 @@ func (p *PageSnapshot) load() (err error) {
 
 // Page returns a copy of a page in the active bank, or nil if it does not exist.
 func (p *PageSnapshot) Page(number uint32) ([]byte, error) {
-	if !p.whole {
+	if !p.complete {
 		return nil, nil
 	}
 	return p.store.readPage(p.at, p.id, p.bank.Page(number))
@@ -56,14 +56,14 @@ func (p *PageSnapshot) Page(number uint32) ([]byte, error) {
 
 // Close releases the snapshot. It must be called once.
 func (p *PageSnapshot) Close() error {
-	defer p.store.calls.Done()
+	defer p.store.refs.Done()
 	return p.at.Close()
 }
 
 func (s *Store) readPage(from pebble.Reader, id actor.ID, number uint32) ([]byte, error) {
 	page, _, err := getCopy(from, appendPageKey(make([]byte, 0, pageKeyBytes), s.shardOf(id), kindPage, id, number))
 	if err != nil {
-		return nil, s.fault(fmt.Sprintf("read page %d of object %s", number, id), err)
+		return nil, s.wrapError(fmt.Sprintf("read page %d of object %s", number, id), err)
 	}
 	return page, nil
 }

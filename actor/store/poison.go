@@ -10,35 +10,35 @@ import (
 )
 
 // changeQuarantine stores p, or deletes the stored state if p is zero.
-func (a *applier) changePoison(id actor.ID, p *record.QuarantineState) error {
+func (a *applier) changeQuarantine(id actor.ID, p *record.QuarantineState) error {
 	switch {
 	case p == nil:
 		return nil
 	case *p == record.QuarantineState{}:
-		return a.out.Delete(a.objectKey(kindPoison, id), nil)
+		return a.out.Delete(a.objectKey(kindQuarantine, id), nil)
 	}
 	a.value = record.AppendQuarantine(append(a.value[:0], recordVersion), p)
-	return a.out.Set(a.objectKey(kindPoison, id), a.value, nil)
+	return a.out.Set(a.objectKey(kindQuarantine, id), a.value, nil)
 }
 
 // QuarantineState returns the object's quarantine state, or the zero value.
 func (s *Store) QuarantineState(id actor.ID) (record.QuarantineState, error) {
-	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindPoison, id))
+	data, ok, err := s.get(appendObjectKey(nil, s.shardOf(id), kindQuarantine, id))
 	if !ok || err != nil {
 		return record.QuarantineState{}, err
 	}
-	return decodePoison(data)
+	return decodeQuarantine(data)
 }
 
 // QuarantineStates visits the shard's stored quarantine states until visit returns false.
 func (s *Store) QuarantineStates(shard uint32, visit func(actor.ID, record.QuarantineState) bool) error {
-	prefix := appendKindKey(nil, shard, kindPoison)
-	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
+	prefix := appendKindKey(nil, shard, kindQuarantine)
+	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 	return s.scan(span, false, func(key, value []byte) (bool, error) {
 		if len(key) != objectKeyBytes {
 			return false, fmt.Errorf("%w: quarantine key %x", record.ErrCorrupt, key)
 		}
-		p, err := decodePoison(value)
+		p, err := decodeQuarantine(value)
 		if err != nil {
 			return false, err
 		}

@@ -48,13 +48,13 @@ func (s *Store) Alarm(id actor.ID) (record.Alarm, bool, error) {
 }
 
 func (s *Store) get(key []byte) (value []byte, ok bool, err error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return nil, false, err
 	}
-	defer s.calls.Done()
+	defer s.refs.Done()
 	value, ok, err = getCopy(s.db, key)
 	if err != nil {
-		return nil, false, s.fault("read", err)
+		return nil, false, s.wrapError("read", err)
 	}
 	return value, ok, nil
 }
@@ -83,7 +83,7 @@ func (s *Store) List(id actor.ID, r Range, visit func(key string, value []byte) 
 	if r.HasTo {
 		span.UpperBound = append(slices.Clone(prefix), r.To...)
 	} else {
-		span.UpperBound = keyAfter(prefix)
+		span.UpperBound = prefixEnd(prefix)
 	}
 	return s.scan(span, r.Reverse, func(key, value []byte) (bool, error) {
 		return visit(string(key[len(prefix):]), slices.Clone(value)), nil
@@ -92,13 +92,13 @@ func (s *Store) List(id actor.ID, r Range, visit func(key string, value []byte) 
 
 // scan visits the keys in span. The slices are valid only until visit returns.
 func (s *Store) scan(span pebble.IterOptions, reverse bool, visit func(key, value []byte) (bool, error)) error {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return err
 	}
-	defer s.calls.Done()
+	defer s.refs.Done()
 	it, err := s.db.NewIter(&span)
 	if err != nil {
-		return s.fault("scan", err)
+		return s.wrapError("scan", err)
 	}
 	first, next := it.First, it.Next
 	if reverse {
@@ -115,7 +115,7 @@ func (s *Store) scan(span pebble.IterOptions, reverse bool, visit func(key, valu
 		}
 	}
 	if err := errors.Join(err, it.Error(), it.Close()); err != nil {
-		return s.fault("scan", err)
+		return s.wrapError("scan", err)
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func (s *Store) Empty(id actor.ID) (bool, error) {
 	shard := s.shardOf(id)
 	for _, kind := range []byte{kindKey, kindPage, kindAlarm, kindSocket} {
 		prefix := appendObjectKey(nil, shard, kind, id)
-		span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
+		span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 		if err := s.scan(span, false, found); err != nil || !empty {
 			return false, err
 		}
@@ -138,7 +138,7 @@ func (s *Store) Empty(id actor.ID) (bool, error) {
 // Sockets returns the open sockets of an object, the oldest first.
 func (s *Store) Sockets(id actor.ID) ([]Socket, error) {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindSocket, id)
-	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
+	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 	var sockets []Socket
 	err := s.scan(span, false, func(key, value []byte) (bool, error) {
 		if len(key) != socketKeyBytes {
@@ -161,12 +161,12 @@ func (s *Store) Sockets(id actor.ID) ([]Socket, error) {
 // may retain a part, and stops the scan by returning an error.
 func (s *Store) Outbox(id actor.ID, visit func(first uint64, part []byte) error) (acknowledged []record.GatewayAck, err error) {
 	prefix := appendObjectKey(nil, s.shardOf(id), kindOutbox, id)
-	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
+	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
 		switch len(key) {
 		case objectKeyBytes:
 			var err error
-			acknowledged, err = decodeAcknowledged(value)
+			acknowledged, err = decodeGatewayAcks(value)
 			return true, err
 		case outboxKeyBytes:
 			return true, visit(binary.BigEndian.Uint64(key[objectKeyBytes:]), slices.Clone(value))
@@ -198,7 +198,7 @@ func (r *Socket) readPart(part byte, value []byte) (err error) {
 // is the due time of the first remaining alarm, or 0.
 func (s *Store) DueAlarms(shard uint32, until int64, limit int) (due []DueAlarm, next int64, err error) {
 	prefix := appendKindKey(nil, shard, kindDue)
-	span := pebble.IterOptions{LowerBound: prefix, UpperBound: keyAfter(prefix)}
+	span := pebble.IterOptions{LowerBound: prefix, UpperBound: prefixEnd(prefix)}
 	err = s.scan(span, false, func(key, value []byte) (bool, error) {
 		at, id, ok := splitDueKey(key)
 		if !ok {
@@ -222,7 +222,7 @@ func (s *Store) DueAlarms(shard uint32, until int64, limit int) (due []DueAlarm,
 func (s *Store) Objects(shard uint32, from actor.ID, visit func(actor.ID, ObjectRecord) bool) error {
 	span := pebble.IterOptions{
 		LowerBound: appendObjectKey(nil, shard, kindObject, from),
-		UpperBound: keyAfter(appendKindKey(nil, shard, kindObject)),
+		UpperBound: prefixEnd(appendKindKey(nil, shard, kindObject)),
 	}
 	return s.scan(span, false, func(key, value []byte) (bool, error) {
 		if len(key) != objectKeyBytes {

@@ -116,7 +116,7 @@ func decodeAlarm(data []byte) (record.Alarm, error) {
 	return a, finishRecord(&r, "alarm", data)
 }
 
-func decodePoison(data []byte) (record.QuarantineState, error) {
+func decodeQuarantine(data []byte) (record.QuarantineState, error) {
 	r := newRecordReader(data)
 	p := record.ReadQuarantine(&r)
 	return p, finishRecord(&r, "poison", data)
@@ -160,7 +160,7 @@ func decodeNumber(data []byte) (uint64, error) {
 	return n, finishRecord(&r, "socket number", data)
 }
 
-func decodeAcknowledged(data []byte) ([]record.GatewayAck, error) {
+func decodeGatewayAcks(data []byte) ([]record.GatewayAck, error) {
 	r := newRecordReader(data)
 	all := record.ReadGatewayAcks(&r)
 	return all, finishRecord(&r, "acknowledgement", data)

@@ -11,7 +11,7 @@ import (
 )
 
 // recordCodecs returns a decode-and-encode function for each record kind.
-func recordForms() map[string]func(data []byte) ([]byte, error) {
+func recordCodecs() map[string]func(data []byte) ([]byte, error) {
 	return map[string]func(data []byte) ([]byte, error){
 		"object": func(data []byte) ([]byte, error) {
 			o, err := decodeObject(data)
@@ -36,7 +36,7 @@ func recordForms() map[string]func(data []byte) ([]byte, error) {
 			return appendNumber(nil, n), err
 		},
 		"poison": func(data []byte) ([]byte, error) {
-			p, err := decodePoison(data)
+			p, err := decodeQuarantine(data)
 			return record.AppendQuarantine([]byte{recordVersion}, &p), err
 		},
 		"damage": func(data []byte) ([]byte, error) {
@@ -48,12 +48,12 @@ func recordForms() map[string]func(data []byte) ([]byte, error) {
 			return appendPosition(nil, index, header), err
 		},
 		"idempotency key": func(data []byte) ([]byte, error) {
-			k, err := decodeKeyedRecord(data)
-			return appendKeyedRecord(nil, &k), err
+			k, err := decodeIdempotencyRecord(data)
+			return appendIdempotencyRecord(nil, &k), err
 		},
 		"idempotency key totals": func(data []byte) ([]byte, error) {
-			t, err := decodeKeyedTotals(data)
-			return appendKeyedTotals(nil, t), err
+			t, err := decodeTotals(data)
+			return appendTotals(nil, t), err
 		},
 	}
 }
@@ -68,10 +68,10 @@ func recordSamples() map[string][]string {
 	answered := IdempotencyRecord{Expires: 300, Fingerprint: started.Fingerprint, Response: []byte("a")}
 	return map[string][]string{
 		"idempotency key": {
-			string(appendKeyedRecord(nil, &started)), "\x01\x010123456789abcdefghijklmnopqrstuv\x00",
-			string(appendKeyedRecord(nil, &answered)), "\x01\xd8\x040123456789abcdefghijklmnopqrstuv\x02a",
+			string(appendIdempotencyRecord(nil, &started)), "\x01\x010123456789abcdefghijklmnopqrstuv\x00",
+			string(appendIdempotencyRecord(nil, &answered)), "\x01\xd8\x040123456789abcdefghijklmnopqrstuv\x02a",
 		},
-		"idempotency key totals": {string(appendKeyedTotals(nil, record.IdempotencyTotals{Keys: 2, Bytes: 300})), "\x01\x02\xac\x02"},
+		"idempotency key totals": {string(appendTotals(nil, record.IdempotencyTotals{Keys: 2, Bytes: 300})), "\x01\x02\xac\x02"},
 		"poison":                 {string(record.AppendQuarantine([]byte{recordVersion}, &poison)), "\x01\x07Counter\x01a\xac\x02\x02\x02\x01\x01\x04"},
 		"damage":                 {string(appendDamageMark(nil, DamageMark{Class: "C", Name: "a"})), "\x01\x01C\x01a"},
 		"object": {
@@ -93,7 +93,7 @@ func recordSamples() map[string][]string {
 }
 
 func TestRecordFormatsNeverChange(t *testing.T) {
-	forms := recordForms()
+	forms := recordCodecs()
 	for kind, samples := range recordSamples() {
 		for i := 0; i < len(samples); i += 2 {
 			got, want := samples[i], samples[i+1]
@@ -108,8 +108,8 @@ func TestRecordFormatsNeverChange(t *testing.T) {
 	}
 }
 
-func TestRecordsRefuseWhatIsNotTheirs(t *testing.T) {
-	forms := recordForms()
+func TestDecodeRejectsMalformedRecords(t *testing.T) {
+	forms := recordCodecs()
 	for kind, samples := range recordSamples() {
 		good := samples[1]
 		bad := []string{"", "\x00" + good[1:], "\x02" + good[1:], good + "\x00"}
@@ -130,7 +130,7 @@ func FuzzDecodeRecords(f *testing.F) {
 			f.Add([]byte(s))
 		}
 	}
-	forms := recordForms()
+	forms := recordCodecs()
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for kind, form := range forms {
 			again, err := form(data)
@@ -144,7 +144,7 @@ func FuzzDecodeRecords(f *testing.F) {
 	})
 }
 
-func TestKeysOfTheStateDatabaseNeverChange(t *testing.T) {
+func TestKeyLayoutNeverChanges(t *testing.T) {
 	id, socket := actor.ID{0: 0xaa, 31: 0xbb}, actor.SocketID{0: 0xcc, 15: 0xdd}
 	const idHex, socketHex = "aa000000000000000000000000000000000000000000000000000000000000bb", "cc0000000000000000000000000000dd"
 	for want, got := range map[string][]byte{
@@ -152,10 +152,10 @@ func TestKeysOfTheStateDatabaseNeverChange(t *testing.T) {
 		"00026f" + idHex:                             appendObjectKey(nil, 2, kindObject, id),
 		"00026b" + idHex + "61":                      append(appendObjectKey(nil, 2, kindKey, id), 'a'),
 		"000261" + idHex:                             appendObjectKey(nil, 2, kindAlarm, id),
-		"000278" + idHex:                             appendObjectKey(nil, 2, kindPoison, id),
+		"000278" + idHex:                             appendObjectKey(nil, 2, kindQuarantine, id),
 		"000264" + "8000000000000001" + idHex:        appendDueKey(nil, 2, 1, id),
 		"000264" + "7fffffffffffffff" + idHex:        appendDueKey(nil, 2, -1, id),
-		"000269" + idHex:                             appendObjectKey(nil, 2, kindKeyed, id),
+		"000269" + idHex:                             appendObjectKey(nil, 2, kindIdempotency, id),
 		"000265" + "8000000000000001" + idHex + "61": appendExpiryKey(nil, 2, 1, id, "a"),
 		"000273" + idHex + socketHex + "02":          appendSocketKey(nil, 2, id, socket, partAttachment),
 	} {
@@ -178,7 +178,7 @@ func TestKeysOfTheStateDatabaseNeverChange(t *testing.T) {
 		t.Error("splitExpiryKey of a key without an idempotency key: ok")
 	}
 	for prefix, want := range map[string]string{"a": "b", "a\xff": "b", "a\xff\xfe": "a\xff\xff", "\xff": ""} {
-		if got := keyAfter([]byte(prefix)); string(got) != want {
+		if got := prefixEnd([]byte(prefix)); string(got) != want {
 			t.Errorf("prefixEnd(%q) = %q, want %q", prefix, got, want)
 		}
 	}

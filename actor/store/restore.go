@@ -19,14 +19,14 @@ const restoreBatchBytes = 1 << 20
 // Restore is not atomic. A crash or error can leave partial data without a position, and the shard
 // must then be restored again or cleared. The caller must durably record its intent first.
 func (s *Store) Restore(shard uint32, content io.Reader) error {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return err
 	}
-	defer s.calls.Done()
+	defer s.refs.Done()
 	a, err := s.applier(shard)
 	if err == nil {
 		r := restorer{store: s, shard: shard}
-		a.forget()
+		a.reset()
 		if err = r.run(content); err == nil {
 			a.index = r.index
 			if r.hasAlarm && s.alarmSet != nil {
@@ -35,29 +35,29 @@ func (s *Store) Restore(shard uint32, content io.Reader) error {
 			return nil
 		}
 	}
-	return s.fault(fmt.Sprintf("restore shard %d", shard), err)
+	return s.wrapError(fmt.Sprintf("restore shard %d", shard), err)
 }
 
 // Clear durably deletes all data of a shard.
 func (s *Store) Clear(shard uint32) error {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return err
 	}
-	defer s.calls.Done()
+	defer s.refs.Done()
 	a, err := s.applier(shard)
 	if err == nil {
-		a.forget()
+		a.reset()
 		span := shardSpan(shard)
 		err = s.db.DeleteRange(span.LowerBound, span.UpperBound, pebble.Sync)
 	}
 	if err != nil {
-		return s.fault(fmt.Sprintf("clear shard %d", shard), err)
+		return s.wrapError(fmt.Sprintf("clear shard %d", shard), err)
 	}
 	return nil
 }
 
 // reset discards the applier's cached state.
-func (a *applier) forget() {
+func (a *applier) reset() {
 	a.index, a.damaged = 0, nil
 	a.damagedCount.Store(0)
 	a.edits, a.list = make(map[actor.ID]*objectEdit), nil
@@ -152,9 +152,9 @@ func objectOfKey(key []byte) (actor.ID, error) {
 	kind := key[shardKeyBytes]
 	wrong := true
 	switch kind {
-	case kindObject, kindAlarm, kindPoison, kindDamage:
+	case kindObject, kindAlarm, kindQuarantine, kindDamage:
 		wrong = len(key) != objectKeyBytes
-	case kindKey, kindKeyed:
+	case kindKey, kindIdempotency:
 		wrong = len(key) < objectKeyBytes
 	case kindOutbox:
 		wrong = len(key) != outboxKeyBytes && len(key) != objectKeyBytes

@@ -18,7 +18,7 @@ type Snapshot = interface {
 // Snapshot captures a shard as of the last Apply. It is cheap and does not block later writes.
 // Store.Close waits until all snapshots are closed.
 func (s *Store) Snapshot(shard uint32) (Snapshot, error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return nil, err
 	}
 	return &snapshot{store: s, shard: shard, at: s.db.NewSnapshot()}, nil
@@ -38,7 +38,7 @@ func (p *snapshot) WriteTo(out io.Writer) (int64, error) {
 		err = p.write(w)
 	}
 	if err != nil {
-		return w.written, p.store.fault(fmt.Sprintf("stream shard %d", p.shard), err)
+		return w.written, p.store.wrapError(fmt.Sprintf("stream shard %d", p.shard), err)
 	}
 	return w.written, nil
 }
@@ -78,7 +78,7 @@ func (p *snapshot) Close() error {
 		return nil
 	}
 	p.closed = true
-	defer p.store.calls.Done()
+	defer p.store.refs.Done()
 	return p.at.Close()
 }
 

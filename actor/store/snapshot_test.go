@@ -19,11 +19,11 @@ import (
 // fillStore applies random calls to a store and to a model.
 func fillStore(tb testing.TB, s *Store, seed uint64, calls, valueBytes int) *storeModel {
 	tb.Helper()
-	maker := newBatchMaker(rand.New(rand.NewPCG(seed, 1)))
-	maker.valueBytes = valueBytes
+	gen := newBatchGenerator(rand.New(rand.NewPCG(seed, 1)))
+	gen.valueBytes = valueBytes
 	model := newStoreModel()
 	for i := range calls {
-		call := maker.call(uint64(i + 1))
+		call := gen.call(uint64(i + 1))
 		model.apply(call)
 		if err := s.Apply(call.shard, call.encoded(), call.index, call.header); err != nil {
 			tb.Fatal(err)
@@ -72,9 +72,9 @@ func TestRestoreGivesTheSameState(t *testing.T) {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 		// The restored shard accepts new entries and survives a restart.
-		maker := newBatchMaker(rand.New(rand.NewPCG(seed, 9)))
+		gen := newBatchGenerator(rand.New(rand.NewPCG(seed, 9)))
 		for i := range 40 {
-			call := maker.call(uint64(1000 + i))
+			call := gen.call(uint64(1000 + i))
 			model.apply(call)
 			if err := to.Apply(call.shard, call.encoded(), call.index, call.header); err != nil {
 				t.Fatal(err)
@@ -89,7 +89,7 @@ func TestRestoreGivesTheSameState(t *testing.T) {
 	}
 }
 
-func TestSnapshotShowsOneMoment(t *testing.T) {
+func TestSnapshotIsolation(t *testing.T) {
 	s := openTestStore(t, vfs.NewMem())
 	fillStore(t, s, 1, 100, 4<<10)
 	p, err := s.Snapshot(1)
@@ -97,9 +97,9 @@ func TestSnapshotShowsOneMoment(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := streamOf(t, s, 1)
-	maker := newBatchMaker(rand.New(rand.NewPCG(3, 3)))
+	gen := newBatchGenerator(rand.New(rand.NewPCG(3, 3)))
 	for i := range 100 {
-		call := maker.call(uint64(1000 + i))
+		call := gen.call(uint64(1000 + i))
 		if err := s.Apply(call.shard, call.encoded(), call.index, call.header); err != nil {
 			t.Fatal(err)
 		}
@@ -150,7 +150,7 @@ func TestClearRemovesOnlyItsShard(t *testing.T) {
 	}
 }
 
-func TestRestoreTellsTheEarliestAlarm(t *testing.T) {
+func TestRestoreReportsEarliestAlarm(t *testing.T) {
 	from := openTestStore(t, vfs.NewMem())
 	for i, due := range []int64{500, 200, 900} {
 		b := record.Batch{
@@ -180,22 +180,22 @@ func TestRestoreTellsTheEarliestAlarm(t *testing.T) {
 }
 
 // fixChecksums recomputes a stream's checksums, so that corrupted input reaches the parser.
-func resum(stream []byte) []byte {
+func fixChecksums(stream []byte) []byte {
 	stream = bytes.Clone(stream)
 	crc := uint32(0)
-	for rest := stream[min(len(stream), 4):]; len(rest) >= frameHeadBytes; {
+	for rest := stream[min(len(stream), 4):]; len(rest) >= frameHeaderBytes; {
 		n := int(binary.BigEndian.Uint32(rest))
-		if n > len(rest)-frameHeadBytes {
+		if n > len(rest)-frameHeaderBytes {
 			break
 		}
-		crc = crc32.Update(crc, castagnoli(), rest[frameHeadBytes:][:n])
+		crc = crc32.Update(crc, castagnoli(), rest[frameHeaderBytes:][:n])
 		binary.BigEndian.PutUint32(rest[4:], crc)
-		rest = rest[frameHeadBytes+n:]
+		rest = rest[frameHeaderBytes+n:]
 	}
 	return stream
 }
 
-func TestRestoreRefusesDamage(t *testing.T) {
+func TestRestoreRejectsCorruptStream(t *testing.T) {
 	from := openTestStore(t, vfs.NewMem())
 	fillStore(t, from, 7, 60, 4<<10)
 	stream := streamOf(t, from, 1)
@@ -253,7 +253,7 @@ func TestRestoreSurvivesACrash(t *testing.T) {
 		}
 		r.mu.Lock()
 		last := len(r.points)
-		r.take()
+		r.captureLocked()
 		points := append([]crashPoint{}, r.points...)
 		r.mu.Unlock()
 		for i, p := range points {
@@ -286,7 +286,7 @@ func FuzzStreamReader(f *testing.F) {
 	}
 	f.Add([]byte("HFS\x01"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		data = resum(data)
+		data = fixChecksums(data)
 		r, err := newStreamReader(bytes.NewReader(data))
 		if err != nil {
 			return

@@ -64,7 +64,7 @@ type Store struct {
 	mu       sync.RWMutex // guards the following fields; never held while calling Pebble
 	closed   bool
 	appliers map[uint32]*applier // by shard; each is owned by the goroutine that applies the shard
-	calls    sync.WaitGroup      // operations and snapshots that Close waits for
+	refs     sync.WaitGroup      // operations and snapshots that Close waits for
 }
 
 // Open opens or creates the state store in cfg.Dir.
@@ -105,7 +105,7 @@ func Open(cfg Config) (*Store, error) {
 }
 
 func databaseOptions(cfg Config, lock *pebble.Lock) *pebble.Options {
-	log := databaseLog{log: cfg.Log, fatal: cfg.Fatal}
+	log := pebbleLogger{log: cfg.Log, fatal: cfg.Fatal}
 	opts := &pebble.Options{
 		FS:     cfg.FS,
 		Lock:   lock,
@@ -147,7 +147,7 @@ func (s *Store) Close() error {
 	if closed {
 		return ErrClosed
 	}
-	s.calls.Wait()
+	s.refs.Wait()
 	if err := errors.Join(s.db.Close(), s.lock.Close()); err != nil {
 		return fmt.Errorf("actor: close state store %s: %w", s.dir, err)
 	}
@@ -156,13 +156,13 @@ func (s *Store) Close() error {
 
 // Sync makes all earlier Apply calls durable.
 func (s *Store) Sync() error {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return err
 	}
-	defer s.calls.Done()
+	defer s.refs.Done()
 	// A synced record in the write-ahead log makes all records before it durable.
 	if err := s.db.LogData(nil, pebble.Sync); err != nil {
-		return s.fault("sync", err)
+		return s.wrapError("sync", err)
 	}
 	return nil
 }
@@ -181,10 +181,10 @@ type Metrics struct {
 
 // Metrics returns current statistics. It is too expensive for hot paths.
 func (s *Store) Metrics() (Metrics, error) {
-	if err := s.enter(); err != nil {
+	if err := s.acquire(); err != nil {
 		return Metrics{}, err
 	}
-	defer s.calls.Done()
+	defer s.refs.Done()
 	m := s.db.Metrics()
 	return Metrics{
 		DiskBytes:         m.DiskSpaceUsage(),
@@ -199,20 +199,20 @@ func (s *Store) Metrics() (Metrics, error) {
 }
 
 // acquire keeps the store open until the caller calls s.refs.Done.
-func (s *Store) enter() error {
+func (s *Store) acquire() error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.closed {
 		return ErrClosed
 	}
-	s.calls.Add(1)
+	s.refs.Add(1)
 	return nil
 }
 
 // wrapError adds the operation and directory to err, and maps Pebble corruption to ErrCorrupt.
-func (s *Store) fault(tried string, err error) error {
+func (s *Store) wrapError(op string, err error) error {
 	if pebble.IsCorruptionError(err) {
 		err = fmt.Errorf("%w: %w", record.ErrCorrupt, err)
 	}
-	return fmt.Errorf("actor: %s in state store %s: %w", tried, s.dir, err)
+	return fmt.Errorf("actor: %s in state store %s: %w", op, s.dir, err)
 }

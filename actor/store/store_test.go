@@ -38,11 +38,11 @@ func TestStoreAgainstModel(t *testing.T) {
 	}
 	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 1))
-		maker := newBatchMaker(random)
+		gen := newBatchGenerator(random)
 		model := newStoreModel()
 		store := openTestStore(t, vfs.NewMem())
 		for index := uint64(1); index <= 60; index++ {
-			call := maker.call(index)
+			call := gen.call(index)
 			if err := store.Apply(call.shard, call.encoded(), call.index, call.header); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
@@ -50,7 +50,7 @@ func TestStoreAgainstModel(t *testing.T) {
 			if err := checkStore(store, model); err != nil {
 				t.Fatalf("seed %d, after entry %d: %v", seed, index, err)
 			}
-			if err := checkRandomList(maker, store, model); err != nil {
+			if err := checkRandomList(gen, store, model); err != nil {
 				t.Fatalf("seed %d, after entry %d: %v", seed, index, err)
 			}
 		}
@@ -60,23 +60,23 @@ func TestStoreAgainstModel(t *testing.T) {
 	}
 }
 
-func checkRandomList(maker *batchMaker, store *Store, model *storeModel) error {
-	id := pick(maker, maker.objects)
+func checkRandomList(gen *batchGenerator, store *Store, model *storeModel) error {
+	id := pick(gen, gen.objects)
 	bounds := append([]string{"c", "a\x01", "\xff\xff\xff"}, testKeys...)
-	r := Range{From: pick(maker, bounds), Reverse: maker.chance(50)}
-	if maker.chance(60) {
-		r.To, r.HasTo = pick(maker, bounds), true
+	r := Range{From: pick(gen, bounds), Reverse: gen.chance(50)}
+	if gen.chance(60) {
+		r.To, r.HasTo = pick(gen, bounds), true
 	}
 	return checkList(store, id, model.object(id), r)
 }
 
-func TestCheckStoreSeesALostBatch(t *testing.T) {
+func TestCheckStoreDetectsLostBatch(t *testing.T) {
 	losses := 0
 	for seed := range uint64(20) {
-		maker := newBatchMaker(rand.New(rand.NewPCG(seed, 2)))
+		gen := newBatchGenerator(rand.New(rand.NewPCG(seed, 2)))
 		model := newStoreModel()
 		store := openTestStore(t, vfs.NewMem())
-		call := maker.call(1)
+		call := gen.call(1)
 		if len(call.batches) == 0 {
 			continue
 		}
@@ -99,12 +99,12 @@ func TestCheckStoreSeesALostBatch(t *testing.T) {
 }
 
 // Replicas group the same batches differently and must end up with identical bytes.
-func TestApplyDoesNotDependOnPortions(t *testing.T) {
+func TestApplyIsIndependentOfGrouping(t *testing.T) {
 	for seed := range uint64(30) {
-		maker := newBatchMaker(rand.New(rand.NewPCG(seed, 3)))
+		gen := newBatchGenerator(rand.New(rand.NewPCG(seed, 3)))
 		var batches [][]byte
 		for len(batches) < 50 {
-			b := maker.batch()
+			b := gen.batch()
 			if testShardOf(b.Object) == 0 {
 				batches = append(batches, b.Append(nil))
 			}
@@ -115,7 +115,7 @@ func TestApplyDoesNotDependOnPortions(t *testing.T) {
 		}
 		applyAll(t, whole, batches, uint64(len(batches)))
 		for at := 0; at < len(batches); {
-			end := min(len(batches), at+1+maker.random.IntN(9))
+			end := min(len(batches), at+1+gen.random.IntN(9))
 			applyAll(t, some, batches[at:end], uint64(end))
 			at = end
 		}
@@ -138,7 +138,7 @@ func applyAll(tb testing.TB, s *Store, batches [][]byte, index uint64) {
 	}
 }
 
-func TestApplyRefusesAndChangesNothing(t *testing.T) {
+func TestFailedApplyChangesNothing(t *testing.T) {
 	store := openTestStore(t, vfs.NewMem())
 	good := counterBatch(actor.ID{}).Append(nil)
 	applyAll(t, store, [][]byte{good}, 5)
@@ -176,7 +176,7 @@ func TestApplyRefusesAndChangesNothing(t *testing.T) {
 	applyAll(t, store, [][]byte{later.Append(nil)}, 6)
 }
 
-func TestPositionOutlivesTheStore(t *testing.T) {
+func TestPositionSurvivesReopen(t *testing.T) {
 	fs := vfs.NewMem()
 	store := openTestStore(t, fs)
 	if index, header, err := store.Position(2); index != 0 || header != nil || err != nil {
@@ -197,7 +197,7 @@ func TestPositionOutlivesTheStore(t *testing.T) {
 	}
 }
 
-func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
+func TestEmptyObjectIsDeleted(t *testing.T) {
 	store := openTestStore(t, vfs.NewMem())
 	socket := record.NewSocketID(1, 1)
 	steps := []*record.Batch{
@@ -230,7 +230,7 @@ func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 
 // Small wipes use point deletes and large ones a range delete.
 func TestWipe(t *testing.T) {
-	for _, keys := range []int{0, 1, maxWipePoints - 1, maxWipePoints, maxWipePoints + 1, 3 * maxWipePoints} {
+	for _, keys := range []int{0, 1, maxPointDeletes - 1, maxPointDeletes, maxPointDeletes + 1, 3 * maxPointDeletes} {
 		store := openTestStore(t, vfs.NewMem())
 		neighbour := &record.Batch{Object: actor.ID{31: 1}, Writes: []record.Write{{Key: "", Value: []byte{0}}}}
 		before := &record.Batch{Object: actor.ID{}}
@@ -278,7 +278,7 @@ func TestAlarmSetIsCalledAfterTheCommit(t *testing.T) {
 	}
 }
 
-func TestListStopsAndSeesOneMoment(t *testing.T) {
+func TestListIsolationAndEarlyStop(t *testing.T) {
 	store := openTestStore(t, vfs.NewMem())
 	b := &record.Batch{}
 	for _, key := range []string{"a", "b", "c"} {

@@ -27,7 +27,7 @@ const (
 	frameRecords byte = 1
 	frameEnd     byte = 2
 
-	frameHeadBytes = 8
+	frameHeaderBytes = 8
 	// streamFrameBytes is the size at which a frame is flushed.
 	streamFrameBytes = 64 << 10
 	// maxStreamFrame must fit an almost full frame plus the largest record.
@@ -50,7 +50,7 @@ func newStreamWriter(out io.Writer) (*streamWriter, error) {
 }
 
 func (w *streamWriter) begin(kind byte) {
-	w.frame = append(append(w.frame[:0], make([]byte, frameHeadBytes)...), kind)
+	w.frame = append(append(w.frame[:0], make([]byte, frameHeaderBytes)...), kind)
 }
 
 func (w *streamWriter) write(data []byte) error {
@@ -80,7 +80,7 @@ func (w *streamWriter) record(key, value []byte) error {
 }
 
 func (w *streamWriter) flush() error {
-	payload := w.frame[frameHeadBytes:]
+	payload := w.frame[frameHeaderBytes:]
 	if len(payload) > maxStreamFrame {
 		return fmt.Errorf("a record of %d bytes is too long for a stream", len(payload))
 	}
@@ -116,7 +116,7 @@ func newStreamReader(in io.Reader) (*streamReader, error) {
 	r := &streamReader{in: bufio.NewReader(in)}
 	head := make([]byte, len(streamMagic)+1)
 	if _, err := io.ReadFull(r.in, head); err != nil {
-		return nil, brokenOff(err)
+		return nil, wrapEOF(err)
 	}
 	if string(head[:len(streamMagic)]) != streamMagic {
 		return nil, fmt.Errorf("%w: wrong magic", errStream)
@@ -146,9 +146,9 @@ func (r *streamReader) next(visit func(key, value []byte) error) (index uint64, 
 }
 
 func (r *streamReader) frame() ([]byte, error) {
-	var head [frameHeadBytes]byte
+	var head [frameHeaderBytes]byte
 	if _, err := io.ReadFull(r.in, head[:]); err != nil {
-		return nil, brokenOff(err)
+		return nil, wrapEOF(err)
 	}
 	length := binary.BigEndian.Uint32(head[:])
 	if length == 0 || length > maxStreamFrame {
@@ -157,7 +157,7 @@ func (r *streamReader) frame() ([]byte, error) {
 	// Grow the buffer as data arrives instead of trusting the declared length.
 	r.payload.Reset()
 	if n, err := io.CopyN(&r.payload, r.in, int64(length)); err != nil {
-		return nil, fmt.Errorf("after %d of %d bytes of a frame: %w", n, length, brokenOff(err))
+		return nil, fmt.Errorf("after %d of %d bytes of a frame: %w", n, length, wrapEOF(err))
 	}
 	r.crc = crc32.Update(r.crc, castagnoli(), r.payload.Bytes())
 	if binary.BigEndian.Uint32(head[4:]) != r.crc {
@@ -214,7 +214,7 @@ func cutBytes(data []byte) (value, rest []byte, ok bool) {
 }
 
 // wrapEOF reports EOF as a truncated stream and passes other errors through.
-func brokenOff(err error) error {
+func wrapEOF(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: truncated", errStream)
 	}

@@ -36,27 +36,27 @@ type Outbox struct {
 	Last      uint64            // last sequence number assigned
 	Released  uint64            // all frames up to this one were sent or dropped
 
-	moved        bool                // acknowledged may be out of date
+	acksChanged  bool                // acknowledged may be out of date
 	acknowledged []record.GatewayAck // gateway positions as of the last sealed batch
 }
 
 // Part holds the retained frames of one batch.
 type Part struct {
-	frames []RetainedFrame // sorted by sequence number
-	first  uint64
-	bytes  int
-	open   int
+	frames  []RetainedFrame // sorted by sequence number
+	first   uint64
+	bytes   int
+	unacked int
 }
 
 // RetainedFrame is a frame addressed to one gateway. It is numbered when its batch is sealed.
 type RetainedFrame struct {
 	Gateway uint64
 	Frame   *record.Frame
-	left    bool
+	acked   bool
 }
 
 // Post assigns sequence numbers to a batch's frames and calls Add.
-func (o *Outbox) Post(frames []RetainedFrame, limit int) (cut []uint64) {
+func (o *Outbox) Post(frames []RetainedFrame, limit int) (dropped []uint64) {
 	for _, k := range frames {
 		o.Last++
 		k.Frame.Number = o.Last
@@ -66,19 +66,19 @@ func (o *Outbox) Post(frames []RetainedFrame, limit int) (cut []uint64) {
 
 // Add appends a batch's frames. While the older parts exceed limit bytes, it drops the frames of
 // the slowest gateway. It returns the gateways that lost frames.
-func (o *Outbox) Add(frames []RetainedFrame, limit int) (cut []uint64) {
+func (o *Outbox) Add(frames []RetainedFrame, limit int) (dropped []uint64) {
 	part := newPart(frames)
 	for len(o.parts) > 0 && o.Bytes > limit {
-		behind := o.parts[0].behind()
-		cut = append(cut, behind)
+		behind := o.parts[0].slowestGateway()
+		dropped = append(dropped, behind)
 		o.Acknowledge(behind, o.parts[len(o.parts)-1].last())
 	}
 	o.put(part)
-	return cut
+	return dropped
 }
 
 func newPart(frames []RetainedFrame) *Part {
-	p := &Part{frames: frames, first: frames[0].Frame.Number, open: len(frames)}
+	p := &Part{frames: frames, first: frames[0].Frame.Number, unacked: len(frames)}
 	for i, k := range frames {
 		if p.bytes += Overhead(k.Frame); i == 0 || !SameData(frames[i-1].Frame.Data, k.Frame.Data) {
 			p.bytes += len(k.Frame.Data)
@@ -98,9 +98,9 @@ func (o *Outbox) put(p *Part) {
 func (p *Part) last() uint64 { return p.frames[len(p.frames)-1].Frame.Number }
 
 // slowestGateway returns the gateway of the first unacknowledged frame.
-func (p *Part) behind() uint64 {
+func (p *Part) slowestGateway() uint64 {
 	for _, k := range p.frames {
-		if !k.left {
+		if !k.acked {
 			return k.Gateway
 		}
 	}
@@ -116,12 +116,12 @@ func (o *Outbox) Acknowledge(gateway, number uint64) {
 		p := o.parts[end]
 		for i := p.frameAfter(from); i < len(p.frames) && p.frames[i].Frame.Number <= number; i++ {
 			if k := &p.frames[i]; k.Gateway == gateway {
-				k.left, o.moved = true, true
-				p.open--
+				k.acked, o.acksChanged = true, true
+				p.unacked--
 				o.cursors[gateway] = cursor{last: k.Frame.Number, retained: o.cursors[gateway].retained + 1}
 			}
 		}
-		if p.open == 0 {
+		if p.unacked == 0 {
 			o.release(p)
 			continue
 		}
@@ -156,22 +156,22 @@ func (p *Part) frameAfter(number uint64) int {
 
 // TakeChange returns and clears the outbox changes for the next batch. Gateway positions are
 // included only if withAcks is set.
-func (o *Outbox) TakeChange(marks bool) record.OutboxChange {
+func (o *Outbox) TakeChange(withAcks bool) record.OutboxChange {
 	c := record.OutboxChange{Delivered: o.delivered}
 	o.delivered = nil
 	slices.Sort(c.Delivered)
-	if !o.moved || !marks {
+	if !o.acksChanged || !withAcks {
 		return c
 	}
-	o.moved = false
-	if now := o.ahead(); !slices.Equal(now, o.acknowledged) {
+	o.acksChanged = false
+	if now := o.gatewayAcks(); !slices.Equal(now, o.acknowledged) {
 		o.acknowledged, c.Acknowledged = now, now
 	}
 	return c
 }
 
 // gatewayAcks returns the positions of gateways that have acknowledged frames in a remaining part.
-func (o *Outbox) ahead() []record.GatewayAck {
+func (o *Outbox) gatewayAcks() []record.GatewayAck {
 	all := []record.GatewayAck{}
 	for gateway, c := range o.cursors {
 		if c.retained > 0 {
@@ -209,7 +209,7 @@ func (o *Outbox) Load(parts []*Part, acknowledged []record.GatewayAck) {
 func (o *Outbox) After(gateway, last uint64) (frames []record.Frame) {
 	for _, p := range o.parts {
 		for _, k := range p.frames {
-			if k.Gateway == gateway && !k.left && k.Frame.Number > last && k.Frame.Number <= o.Released {
+			if k.Gateway == gateway && !k.acked && k.Frame.Number > last && k.Frame.Number <= o.Released {
 				frames = append(frames, *k.Frame)
 			}
 		}
@@ -221,7 +221,7 @@ func (o *Outbox) After(gateway, last uint64) (frames []record.Frame) {
 func (o *Outbox) Unacknowledged(gateway uint64) (frames []*record.Frame) {
 	for _, p := range o.parts {
 		for i := range p.frames {
-			if k := &p.frames[i]; k.Gateway == gateway && !k.left {
+			if k := &p.frames[i]; k.Gateway == gateway && !k.acked {
 				frames = append(frames, k.Frame)
 			}
 		}

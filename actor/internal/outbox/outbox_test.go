@@ -13,7 +13,7 @@ import (
 const maxBytes = 8 << 20
 
 // makeFrames returns one frame of size bytes per gateway.
-func kept(first uint64, size int, gateways ...uint64) (frames []RetainedFrame) {
+func makeFrames(first uint64, size int, gateways ...uint64) (frames []RetainedFrame) {
 	data := make([]byte, size)
 	for i, gateway := range gateways {
 		frames = append(
@@ -31,11 +31,11 @@ func numbers(frames []record.Frame) (all []uint64) {
 	return all
 }
 
-func TestOutboxKeepsUntilAllHaveAcknowledged(t *testing.T) {
+func TestOutboxRetainsUntilAcknowledged(t *testing.T) {
 	var o Outbox
-	o.Add(kept(1, 10, 7, 8), maxBytes)
-	o.Add(kept(3, 10, 7), maxBytes)
-	o.Add(kept(4, 10, 8), maxBytes)
+	o.Add(makeFrames(1, 10, 7, 8), maxBytes)
+	o.Add(makeFrames(3, 10, 7), maxBytes)
+	o.Add(makeFrames(4, 10, 8), maxBytes)
 	o.Released = 3
 	for _, test := range []struct {
 		gateway, last uint64
@@ -61,11 +61,11 @@ func TestOutboxKeepsUntilAllHaveAcknowledged(t *testing.T) {
 }
 
 // A new owner must not resend frames that are retained only for other gateways.
-func TestOutboxTellsHowFarGatewaysAre(t *testing.T) {
+func TestOutboxRecordsGatewayPositions(t *testing.T) {
 	var o Outbox
-	o.Add(kept(1, 10, 7, 8), maxBytes)
-	o.Add(kept(3, 10, 7), maxBytes)
-	o.Add(kept(4, 10, 7, 8), maxBytes)
+	o.Add(makeFrames(1, 10, 7, 8), maxBytes)
+	o.Add(makeFrames(3, 10, 7), maxBytes)
+	o.Add(makeFrames(4, 10, 7, 8), maxBytes)
 	if got := o.TakeChange(true); got.Delivered != nil || got.Acknowledged != nil {
 		t.Errorf("change before any acknowledgement = %+v, want none", got)
 	}
@@ -83,7 +83,7 @@ func TestOutboxTellsHowFarGatewaysAre(t *testing.T) {
 	}
 
 	next := Outbox{Released: 5}
-	next.Load([]*Part{newPart(kept(1, 10, 7, 8)), newPart(kept(4, 10, 7, 8))}, told.Acknowledged)
+	next.Load([]*Part{newPart(makeFrames(1, 10, 7, 8)), newPart(makeFrames(4, 10, 7, 8))}, told.Acknowledged)
 	if got := numbers(next.After(7, 0)); !slices.Equal(got, []uint64{4}) {
 		t.Errorf("the next owner sends %v to the gateway that is ahead, want 4", got)
 	}
@@ -97,16 +97,16 @@ func TestOutboxTellsHowFarGatewaysAre(t *testing.T) {
 }
 
 // Only the lagging gateway is dropped, and the newest part is always accepted.
-func TestOutboxCutsWhoIsBehind(t *testing.T) {
+func TestOutboxDropsSlowestGateway(t *testing.T) {
 	var o Outbox
 	number := uint64(1)
 	for {
-		cut := o.Add(kept(number, maxBytes/8, 7, 8), maxBytes)
+		dropped := o.Add(makeFrames(number, maxBytes/8, 7, 8), maxBytes)
 		number += 2
 		o.Acknowledge(8, number)
-		if len(cut) > 0 {
-			if !slices.Equal(cut, []uint64{7}) {
-				t.Errorf("dropped %v, want 7", cut)
+		if len(dropped) > 0 {
+			if !slices.Equal(dropped, []uint64{7}) {
+				t.Errorf("dropped %v, want 7", dropped)
 			}
 			break
 		}
@@ -117,11 +117,11 @@ func TestOutboxCutsWhoIsBehind(t *testing.T) {
 	if got := len(o.parts); got != 1 {
 		t.Errorf("%d parts are left, want the newest", got)
 	}
-	if cut := o.Add(kept(number, 4*maxBytes, 8), maxBytes); len(cut) > 0 || len(o.parts) != 2 {
-		t.Errorf("a large part dropped %v and left %d parts, want none and 2", cut, len(o.parts))
+	if dropped := o.Add(makeFrames(number, 4*maxBytes, 8), maxBytes); len(dropped) > 0 || len(o.parts) != 2 {
+		t.Errorf("a large part dropped %v and left %d parts, want none and 2", dropped, len(o.parts))
 	}
-	if cut := o.Add(kept(number+1, 1, 8), maxBytes); !slices.Equal(cut, []uint64{7}) && !slices.Equal(cut, []uint64{7, 8}) {
-		t.Errorf("the part after a large one dropped %v, want the lagging gateway", cut)
+	if dropped := o.Add(makeFrames(number+1, 1, 8), maxBytes); !slices.Equal(dropped, []uint64{7}) && !slices.Equal(dropped, []uint64{7, 8}) {
+		t.Errorf("the part after a large one dropped %v, want the lagging gateway", dropped)
 	}
 }
 
@@ -140,7 +140,7 @@ func TestOutboxPartRoundTrip(t *testing.T) {
 	} {
 		part = append(part, RetainedFrame{Gateway: 7, Frame: &f})
 	}
-	part = append(part, kept(400, 3, 7, 8, 9)...)
+	part = append(part, makeFrames(400, 3, 7, 8, 9)...)
 	data := AppendPart(nil, part)
 	got, err := DecodePart(1, data)
 	if err != nil {
@@ -151,15 +151,15 @@ func TestOutboxPartRoundTrip(t *testing.T) {
 			t.Errorf("frame %d round-trips as %+v, want %+v", i, got.frames[i].Frame, k.Frame)
 		}
 	}
-	once, twice := len(AppendPart(nil, kept(1, 1000, 7))), len(AppendPart(nil, kept(1, 1000, 7, 8)))
+	once, twice := len(AppendPart(nil, makeFrames(1, 1000, 7))), len(AppendPart(nil, makeFrames(1, 1000, 7, 8)))
 	if twice-once >= 1000 {
 		t.Errorf("a broadcast to one more gateway costs %d bytes, although they share its data", twice-once)
 	}
 }
 
 func FuzzOutboxPart(f *testing.F) {
-	f.Add(uint64(1), AppendPart(nil, kept(1, 3, 7, 8)))
-	f.Add(uint64(2), AppendPart(nil, kept(1, 3, 7, 8)))
+	f.Add(uint64(1), AppendPart(nil, makeFrames(1, 3, 7, 8)))
+	f.Add(uint64(2), AppendPart(nil, makeFrames(1, 3, 7, 8)))
 	f.Fuzz(func(t *testing.T, first uint64, data []byte) {
 		part, err := DecodePart(first, data)
 		if err != nil {

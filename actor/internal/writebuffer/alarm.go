@@ -27,56 +27,56 @@ type Alarm struct {
 }
 
 // Load reads the stored alarm unless the current value is already known.
-func (v *Alarm) Load(from *store.Store, object actor.ID) error {
-	if v.loaded {
+func (a *Alarm) Load(from *store.Store, object actor.ID) error {
+	if a.loaded {
 		return nil
 	}
 	stored, ok, err := from.Alarm(object)
 	if err != nil {
 		return err
 	}
-	v.loaded = true
+	a.loaded = true
 	if ok {
-		v.record = stored
+		a.record = stored
 	}
 	return nil
 }
 
 // change sets or deletes the alarm. This takes precedence over the outcome of a run in progress.
-func (v *Alarm) change(change record.AlarmChange) {
-	v.loaded = true
-	v.record = change.Record
+func (a *Alarm) change(change record.AlarmChange) {
+	a.loaded = true
+	a.record = change.Record
 	if change.Op == record.AlarmDelete {
-		v.record = record.Alarm{}
+		a.record = record.Alarm{}
 	}
-	if v.run != nil {
-		v.run.Touched = true
+	if a.run != nil {
+		a.run.Touched = true
 	}
 }
 
 // Start begins a run if the alarm is due within early, which is 0 except for an injected bug.
-func (v *Alarm) Start(early time.Duration) (run *AlarmRun, due bool) {
-	run = NewAlarmRun(v.record)
+func (a *Alarm) Start(early time.Duration) (run *AlarmRun, due bool) {
+	run = NewAlarmRun(a.record)
 	if run.Record.Due == 0 || run.Late+early < 0 {
 		return nil, false
 	}
-	v.run = run
+	a.run = run
 	return run, true
 }
 
 // End ends the current run.
-func (v *Alarm) End() { v.run = nil }
+func (a *Alarm) End() { a.run = nil }
 
 // Running returns the current run, or nil.
-func (v *Alarm) Running() *AlarmRun { return v.run }
+func (a *Alarm) Running() *AlarmRun { return a.run }
 
 // Next returns the time at which the alarm fires. A running alarm counts as unset.
-func (v *Alarm) Next() (at time.Time, ok bool) {
-	running := v.run != nil && !v.run.Touched
-	if v.record.Due == 0 || running {
+func (a *Alarm) Next() (at time.Time, ok bool) {
+	running := a.run != nil && !a.run.Touched
+	if a.record.Due == 0 || running {
 		return time.Time{}, false
 	}
-	return time.UnixMilli(v.record.Due), true
+	return time.UnixMilli(a.record.Due), true
 }
 
 // AlarmRun is one execution of the alarm handler.
@@ -86,7 +86,7 @@ type AlarmRun struct {
 	Late    time.Duration // delay between the due time and the start
 	Touched bool          // the alarm was set or deleted during the run
 
-	blameless bool // a failure does not consume a retry
+	postponed bool // a failure does not consume a retry
 }
 
 // NewAlarmRun returns a run that starts now.
@@ -95,12 +95,12 @@ func NewAlarmRun(alarm record.Alarm) *AlarmRun {
 }
 
 // GiveUp disables further retries.
-func (r *AlarmRun) GiveUp() { r.Record.Retries, r.blameless = maxAlarmRetries, false }
+func (r *AlarmRun) GiveUp() { r.Record.Retries, r.postponed = maxAlarmRetries, false }
 
 // Postpone declares that the handler is not at fault if the run fails. The alarm is then
 // rescheduled without consuming a retry. The delay equals the time overdue, clamped between 2 s and
 // 5 min.
-func (r *AlarmRun) Postpone() { r.blameless = true }
+func (r *AlarmRun) Postpone() { r.postponed = true }
 
 // FailureOutcome classifies a failed run, given its FailureChange.
 func (r *AlarmRun) FailureOutcome(change record.AlarmChange) events.AlarmOutcome {
@@ -115,7 +115,7 @@ func (r *AlarmRun) FailureOutcome(change record.AlarmChange) events.AlarmOutcome
 func (r *AlarmRun) FailureChange() record.AlarmChange {
 	next, wait := r.Record, alarmBackoff<<r.Record.Retries
 	switch {
-	case r.blameless:
+	case r.postponed:
 		wait = min(max(time.Since(time.UnixMilli(next.Scheduled)), alarmBackoff), maxPostponement)
 	case next.Retries >= maxAlarmRetries:
 		return record.AlarmChange{Op: record.AlarmDelete, If: r.Record.Due}

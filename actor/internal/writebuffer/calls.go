@@ -10,7 +10,7 @@ import (
 // IdempotentRequests tracks requests with an idempotency key until their result is committed. It is
 // guarded by the activation's mutex.
 type IdempotentRequests struct {
-	calls  map[string]*IdempotentRequest
+	byKey  map[string]*IdempotentRequest
 	sealed []*IdempotentRequest // in batch order
 }
 
@@ -40,51 +40,51 @@ func (c *IdempotentRequest) change(op record.IdempotencyOp) *record.IdempotencyC
 }
 
 // Find returns the request with the given key, or nil.
-func (k *IdempotentRequests) Find(key string) *IdempotentRequest { return k.calls[key] }
+func (r *IdempotentRequests) Find(key string) *IdempotentRequest { return r.byKey[key] }
 
-func (k *IdempotentRequests) start(key *idempotency.Key) *IdempotentRequest {
-	if k.calls == nil {
-		k.calls = make(map[string]*IdempotentRequest)
+func (r *IdempotentRequests) start(key *idempotency.Key) *IdempotentRequest {
+	if r.byKey == nil {
+		r.byKey = make(map[string]*IdempotentRequest)
 	}
-	call := &IdempotentRequest{Key: key}
-	k.calls[key.Text] = call
-	return call
+	req := &IdempotentRequest{Key: key}
+	r.byKey[key.Text] = req
+	return req
 }
 
 // seal records that batch contains change.
-func (k *IdempotentRequests) seal(change *record.IdempotencyChange, batch uint64) {
-	call := k.calls[change.Key]
-	call.expires = change.Expires
-	if call.State != RequestRunning {
-		call.batch = batch
-		k.sealed = append(k.sealed, call)
+func (r *IdempotentRequests) seal(change *record.IdempotencyChange, batch uint64) {
+	req := r.byKey[change.Key]
+	req.expires = change.Expires
+	if req.State != RequestRunning {
+		req.batch = batch
+		r.sealed = append(r.sealed, req)
 	}
 }
 
 // commit drops the requests whose results are in batches up to number.
-func (k *IdempotentRequests) commit(number uint64) {
-	for len(k.sealed) > 0 && k.sealed[0].batch <= number {
-		if call := k.sealed[0]; k.calls[call.Key.Text] == call { // else a retry has taken over a released key
-			delete(k.calls, call.Key.Text)
+func (r *IdempotentRequests) commit(number uint64) {
+	for len(r.sealed) > 0 && r.sealed[0].batch <= number {
+		if req := r.sealed[0]; r.byKey[req.Key.Text] == req { // else a retry has taken over a released key
+			delete(r.byKey, req.Key.Text)
 		}
-		k.sealed = k.sealed[1:]
+		r.sealed = r.sealed[1:]
 	}
-	if len(k.sealed) == 0 {
-		k.sealed = nil
+	if len(r.sealed) == 0 {
+		r.sealed = nil
 	}
 }
 
 // Count returns the number of requests in total and for client.
-func (k *IdempotentRequests) Count(client record.ClientID) (all, own uint64) {
-	for _, call := range k.calls {
-		if call.Key.Client == client {
+func (r *IdempotentRequests) Count(client record.ClientID) (all, own uint64) {
+	for _, req := range r.byKey {
+		if req.Key.Client == client {
 			own++
 		}
 	}
-	return uint64(len(k.calls)), own
+	return uint64(len(r.byKey)), own
 }
 
 // Without removes the records of tracked requests from records, in place.
-func (k *IdempotentRequests) Without(records []record.IdempotencyChange) []record.IdempotencyChange {
-	return slices.DeleteFunc(records, func(c record.IdempotencyChange) bool { return k.calls[c.Key] != nil })
+func (r *IdempotentRequests) Without(records []record.IdempotencyChange) []record.IdempotencyChange {
+	return slices.DeleteFunc(records, func(c record.IdempotencyChange) bool { return r.byKey[c.Key] != nil })
 }

@@ -12,7 +12,7 @@ type RetainedFrames struct {
 	current []outbox.RetainedFrame // frames of the open batch
 	bytes   int                    // upper bound on the encoded size of current
 	outbox  outbox.Outbox          // frames of sealed batches
-	ledger  *membudget.Budget
+	budget  *membudget.Budget
 }
 
 // FrameGrowth returns an upper bound on the bytes that frame adds to a batch when it is sent to the
@@ -22,79 +22,79 @@ func FrameGrowth(frame *record.Frame, gateways int) int {
 }
 
 // Retain adds a frame to the open batch.
-func (k *RetainedFrames) Retain(gateway uint64, frame *record.Frame) {
-	k.bytes += record.FrameBytes(frame) + outbox.MinRetainedBytes
-	if n := len(k.current); n == 0 || !outbox.SameData(k.current[n-1].Frame.Data, frame.Data) {
-		k.bytes += len(frame.Data)
+func (r *RetainedFrames) Retain(gateway uint64, frame *record.Frame) {
+	r.bytes += record.FrameBytes(frame) + outbox.MinRetainedBytes
+	if n := len(r.current); n == 0 || !outbox.SameData(r.current[n-1].Frame.Data, frame.Data) {
+		r.bytes += len(frame.Data)
 	}
-	k.current = append(k.current, outbox.RetainedFrame{Gateway: gateway, Frame: frame})
+	r.current = append(r.current, outbox.RetainedFrame{Gateway: gateway, Frame: frame})
 }
 
 // Post numbers the open batch's frames and adds them to the outbox. It returns the gateways whose
 // frames were dropped to stay within the limit.
-func (k *RetainedFrames) Post() (behind []uint64) {
-	if len(k.current) > 0 {
-		k.count(func() { behind = k.outbox.Post(k.current, k.ledger.OutboxLimit()) })
+func (r *RetainedFrames) Post() (behind []uint64) {
+	if len(r.current) > 0 {
+		r.charge(func() { behind = r.outbox.Post(r.current, r.budget.OutboxLimit()) })
 	}
 	return behind
 }
 
 // HasRoom reports whether frames can be retained and still leave a quarter of the outbox free.
-func (k *RetainedFrames) HasRoom(frames []*record.Frame) bool {
-	size := k.outbox.Bytes
+func (r *RetainedFrames) HasRoom(frames []*record.Frame) bool {
+	size := r.outbox.Bytes
 	for _, f := range frames {
 		size += outbox.Overhead(f) + len(f.Data)
 	}
-	return len(frames) == 0 || size <= k.ledger.OutboxLimit()/4*3
+	return len(frames) == 0 || size <= r.budget.OutboxLimit()/4*3
 }
 
 // seal returns the open batch's last sequence number and its outbox change.
-func (k *RetainedFrames) seal(marks bool) (last uint64, change record.OutboxChange) {
-	change = k.outbox.TakeChange(marks)
-	if len(k.current) > 0 {
-		last = k.outbox.Last
-		change.Number = k.current[0].Frame.Number
-		change.Part = outbox.AppendPart(nil, k.current)
+func (r *RetainedFrames) seal(withAcks bool) (last uint64, change record.OutboxChange) {
+	change = r.outbox.TakeChange(withAcks)
+	if len(r.current) > 0 {
+		last = r.outbox.Last
+		change.Number = r.current[0].Frame.Number
+		change.Part = outbox.AppendPart(nil, r.current)
 	}
 	return last, change
 }
 
 // Acknowledge releases the gateway's frames up to and including number.
-func (k *RetainedFrames) Acknowledge(gateway, number uint64) {
-	k.count(func() { k.outbox.Acknowledge(gateway, number) })
+func (r *RetainedFrames) Acknowledge(gateway, number uint64) {
+	r.charge(func() { r.outbox.Acknowledge(gateway, number) })
 }
 
 // Released records that all frames up to number have passed the output gate.
-func (k *RetainedFrames) Released(number uint64) { k.outbox.Released = number }
+func (r *RetainedFrames) Released(number uint64) { r.outbox.Released = number }
 
 // After returns the gateway's sent but unacknowledged frames with sequence numbers above last.
-func (k *RetainedFrames) After(gateway, last uint64) []record.Frame {
-	return k.outbox.After(gateway, last)
+func (r *RetainedFrames) After(gateway, last uint64) []record.Frame {
+	return r.outbox.After(gateway, last)
 }
 
 // Unacknowledged returns the gateway's unacknowledged frames, in order.
-func (k *RetainedFrames) Unacknowledged(gateway uint64) []*record.Frame {
-	return k.outbox.Unacknowledged(gateway)
+func (r *RetainedFrames) Unacknowledged(gateway uint64) []*record.Frame {
+	return r.outbox.Unacknowledged(gateway)
 }
 
 // load initializes the outbox from stored state. last is the last sequence number assigned.
-func (k *RetainedFrames) load(last uint64, parts []*outbox.Part, acknowledged []record.GatewayAck) {
-	k.outbox.Last = last
-	k.outbox.Released = last
-	k.count(func() { k.outbox.Load(parts, acknowledged) })
+func (r *RetainedFrames) load(last uint64, parts []*outbox.Part, acknowledged []record.GatewayAck) {
+	r.outbox.Last = last
+	r.outbox.Released = last
+	r.charge(func() { r.outbox.Load(parts, acknowledged) })
 }
 
 // Close returns the outbox's memory to the budget.
-func (k *RetainedFrames) Close() {
-	k.ledger.Add(membudget.Objects, -int64(k.outbox.Bytes))
-	k.ledger = nil
+func (r *RetainedFrames) Close() {
+	r.budget.Add(membudget.Objects, -int64(r.outbox.Bytes))
+	r.budget = nil
 }
 
 // charge runs f and charges the change in outbox size to the budget, unless Close was called.
-func (k *RetainedFrames) count(f func()) {
-	before := k.outbox.Bytes
+func (r *RetainedFrames) charge(f func()) {
+	before := r.outbox.Bytes
 	f()
-	if k.ledger != nil {
-		k.ledger.Add(membudget.Objects, int64(k.outbox.Bytes-before))
+	if r.budget != nil {
+		r.budget.Add(membudget.Objects, int64(r.outbox.Bytes-before))
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // overlay holds the key and page writes of the open batch and of sealed, uncommitted batches. Reads
 // consult it before the state store.
-type view struct {
+type overlay struct {
 	batch     uint64 // number of the open batch
 	confirmed uint64 // number of the last committed batch
 
@@ -23,9 +23,9 @@ type view struct {
 	wipe     bool
 	modified bool // see Buffer.TakeModified
 
-	undone uint32
+	pageRollbacks uint32
 
-	txs    int32       // transaction nesting depth
+	depth  int32       // transaction nesting depth
 	mark   int32       // length of undo when the innermost transaction began
 	undo   []undoWrite // undo log
 	sealed []sealedBatch
@@ -49,26 +49,26 @@ type undoWrite struct {
 	had bool
 }
 
-func newView() view { return view{batch: 1} }
+func newOverlay() overlay { return overlay{batch: 1} }
 
 // Current returns the number of the open batch.
-func (v *view) Current() uint64 { return v.batch }
+func (o *overlay) Current() uint64 { return o.batch }
 
 // Committed returns the number of the last committed batch.
-func (v *view) Committed() uint64 { return v.confirmed }
+func (o *overlay) Committed() uint64 { return o.confirmed }
 
 // Get returns the uncommitted value of key. If known is false, the caller must read the store.
-func (v *view) Get(key string) (value []byte, known bool) {
-	if d, ok := v.dirty[key]; ok {
+func (o *overlay) Get(key string) (value []byte, known bool) {
+	if d, ok := o.dirty[key]; ok {
 		return d.value, true
 	}
-	return nil, v.wiped > v.confirmed
+	return nil, o.wiped > o.confirmed
 }
 
 // Growth returns the bytes that a write would add to the open batch.
-func (v *view) Growth(key string, value []byte) int {
+func (o *overlay) Growth(key string, value []byte) int {
 	n := writeBytes(key, value)
-	if d, ok := v.dirty[key]; ok && d.batch == v.batch {
+	if d, ok := o.dirty[key]; ok && d.batch == o.batch {
 		n -= writeBytes(key, d.value)
 	}
 	return n
@@ -82,135 +82,135 @@ func writeBytes(key string, value []byte) int {
 }
 
 // Set writes a key; a nil value deletes it.
-func (v *view) Set(key string, value []byte) { v.set(key, value, nil) }
+func (o *overlay) Set(key string, value []byte) { o.set(key, value, nil) }
 
 // set implements Set and SetPage. base is used only for the batch's first write of the key.
-func (v *view) set(key string, value, base []byte) {
-	v.modified = true
-	v.bytes += v.Growth(key, value)
-	old, had := v.dirty[key]
-	now := dirtyValue{value: value, batch: v.batch, base: base, saved: old.saved}
-	if had && old.batch == v.batch {
+func (o *overlay) set(key string, value, base []byte) {
+	o.modified = true
+	o.bytes += o.Growth(key, value)
+	old, had := o.dirty[key]
+	now := dirtyValue{value: value, batch: o.batch, base: base, saved: old.saved}
+	if had && old.batch == o.batch {
 		now.base = old.base
 	}
-	if v.txs > 0 && old.saved <= v.mark { // first write in this transaction
-		v.undo = append(v.undo, undoWrite{key, old, had})
-		now.saved = int32(len(v.undo))
+	if o.depth > 0 && old.saved <= o.mark { // first write in this transaction
+		o.undo = append(o.undo, undoWrite{key, old, had})
+		now.saved = int32(len(o.undo))
 	}
-	if v.dirty == nil {
-		v.dirty = make(map[string]dirtyValue)
+	if o.dirty == nil {
+		o.dirty = make(map[string]dirtyValue)
 	}
-	v.dirty[key] = now
-	if !had || old.batch != v.batch {
-		v.keys = append(v.keys, key)
+	o.dirty[key] = now
+	if !had || old.batch != o.batch {
+		o.keys = append(o.keys, key)
 	}
 }
 
 // deleteAll hides everything written before.
-func (v *view) deleteAll() {
-	clear(v.dirty)
-	v.keys, v.bytes = nil, 0
-	v.wipe, v.wiped = true, v.batch
-	v.undone++
+func (o *overlay) deleteAll() {
+	clear(o.dirty)
+	o.keys, o.bytes = nil, 0
+	o.wipe, o.wiped = true, o.batch
+	o.pageRollbacks++
 }
 
 // begin starts a transaction. The result must be passed to end.
-func (v *view) begin() (around int32) {
-	around, v.mark = v.mark, int32(len(v.undo))
-	v.txs++
-	return around
+func (o *overlay) begin() (outer int32) {
+	outer, o.mark = o.mark, int32(len(o.undo))
+	o.depth++
+	return outer
 }
 
 // end commits or rolls back the innermost transaction. An enclosing transaction can still roll back
 // the writes of a committed one.
-func (v *view) end(around int32, keep bool) {
+func (o *overlay) end(outer int32, keep bool) {
 	if !keep {
-		for i := len(v.undo) - 1; i >= int(v.mark); i-- {
-			v.revert(v.undo[i])
+		for i := len(o.undo) - 1; i >= int(o.mark); i-- {
+			o.revert(o.undo[i])
 		}
-		v.undo = v.undo[:v.mark]
+		o.undo = o.undo[:o.mark]
 	}
-	v.mark = around
-	if v.txs--; v.txs > 0 {
+	o.mark = outer
+	if o.depth--; o.depth > 0 {
 		return
 	}
-	for _, u := range v.undo {
-		if d, ok := v.dirty[u.key]; ok {
+	for _, u := range o.undo {
+		if d, ok := o.dirty[u.key]; ok {
 			d.saved = 0
-			v.dirty[u.key] = d
+			o.dirty[u.key] = d
 		}
 	}
-	v.undo = nil
+	o.undo = nil
 }
 
-func (v *view) revert(u undoWrite) {
+func (o *overlay) revert(u undoWrite) {
 	if isPage(u.key) {
-		v.undone++
+		o.pageRollbacks++
 	}
-	v.bytes -= writeBytes(u.key, v.dirty[u.key].value)
-	if !u.had || u.old.batch <= v.confirmed { // the store has the previous value
-		delete(v.dirty, u.key)
+	o.bytes -= writeBytes(u.key, o.dirty[u.key].value)
+	if !u.had || u.old.batch <= o.confirmed { // the store has the previous value
+		delete(o.dirty, u.key)
 		return
 	}
-	v.dirty[u.key] = u.old
-	if u.old.batch == v.batch {
-		v.bytes += writeBytes(u.key, u.old.value)
+	o.dirty[u.key] = u.old
+	if u.old.batch == o.batch {
+		o.bytes += writeBytes(u.key, u.old.value)
 	}
 }
 
 // seal copies the open batch's writes to b, sorted by key and page number, and opens the next
 // batch.
-func (v *view) take(b *record.Batch) {
-	slices.Sort(v.keys)
-	v.keys = slices.Compact(v.keys)
-	for _, key := range v.keys {
-		d, ok := v.dirty[key]
+func (o *overlay) seal(b *record.Batch) {
+	slices.Sort(o.keys)
+	o.keys = slices.Compact(o.keys)
+	for _, key := range o.keys {
+		d, ok := o.dirty[key]
 		switch {
-		case !ok || d.batch != v.batch:
+		case !ok || d.batch != o.batch:
 		case isPage(key):
 			b.Pages = append(b.Pages, record.ChangePage(pageNumber(key), d.base, d.value))
 			d.base = nil // later patches are based on d.value
-			v.dirty[key] = d
+			o.dirty[key] = d
 		default:
 			b.Writes = append(b.Writes, record.Write{Key: key, Value: d.value, Delete: d.value == nil})
 		}
 	}
-	b.Wipe = v.wipe
-	v.sealed = append(v.sealed, sealedBatch{v.batch, v.keys})
-	v.batch++
-	v.keys = nil
-	v.bytes = 0
-	v.wipe = false
+	b.Wipe = o.wipe
+	o.sealed = append(o.sealed, sealedBatch{o.batch, o.keys})
+	o.batch++
+	o.keys = nil
+	o.bytes = 0
+	o.wipe = false
 }
 
 // commit drops the writes of batches up to number, which are now in the store.
-func (v *view) commit(number uint64) {
-	for len(v.sealed) > 0 && v.sealed[0].number <= number {
-		b := v.sealed[0]
+func (o *overlay) commit(number uint64) {
+	for len(o.sealed) > 0 && o.sealed[0].number <= number {
+		b := o.sealed[0]
 		for _, key := range b.keys {
-			if d, ok := v.dirty[key]; ok && d.batch == b.number {
-				delete(v.dirty, key)
+			if d, ok := o.dirty[key]; ok && d.batch == b.number {
+				delete(o.dirty, key)
 			}
 		}
-		v.sealed = v.sealed[1:]
+		o.sealed = o.sealed[1:]
 	}
-	if len(v.sealed) == 0 {
-		v.sealed = nil
+	if len(o.sealed) == 0 {
+		o.sealed = nil
 	}
-	v.confirmed = number
-	if len(v.dirty) == 0 {
-		v.dirty = nil
+	o.confirmed = number
+	if len(o.dirty) == 0 {
+		o.dirty = nil
 	}
 }
 
 // WritesIn returns the uncommitted writes in r, sorted by key. hidden reports that an uncommitted
 // DeleteAll hides all stored keys.
-func (v *view) WritesIn(r store.Range) (writes []record.Write, hidden bool) {
-	for key, d := range v.dirty {
+func (o *overlay) WritesIn(r store.Range) (writes []record.Write, hidden bool) {
+	for key, d := range o.dirty {
 		if key >= r.From && (!r.HasTo || key < r.To) && !isPage(key) {
 			writes = append(writes, record.Write{Key: key, Value: d.value, Delete: d.value == nil})
 		}
 	}
 	slices.SortFunc(writes, func(a, b record.Write) int { return strings.Compare(a.Key, b.Key) })
-	return writes, v.wiped > v.confirmed
+	return writes, o.wiped > o.confirmed
 }

@@ -14,9 +14,9 @@ import (
 // Buffer holds an object's uncommitted writes. It is guarded by the activation's mutex, and only
 // the event that holds the input gate adds to it.
 type Buffer struct {
-	view
+	overlay
 
-	changes  changes
+	changes  metadataChanges
 	stored   storedObject
 	Alarm    Alarm
 	reply    *actor.AutoReply
@@ -25,30 +25,30 @@ type Buffer struct {
 }
 
 // metadataChanges holds the parts of the open batch other than keys, pages and frames.
-type changes struct {
+type metadataChanges struct {
 	alarm    record.AlarmChange
 	sockets  []record.SocketChange
 	bytes    int // upper bound on the encoded size of sockets
 	auto     *record.AutoReplyChange
 	migrated bool                       // the data was migrated to the current class version
 	key      *record.IdempotencyChange  // nil if there is none or it is already sealed
-	spent    []record.IdempotencyChange // records deleted to make room for key
+	evicted  []record.IdempotencyChange // records deleted to make room for key
 }
 
 // batchOverhead is an upper bound on a batch's object ID, class, name, alarm and auto-reply.
 const batchOverhead = 16 << 10
 
 // New returns an empty Buffer that charges retained frames to budget.
-func New(l *membudget.Budget) Buffer {
-	return Buffer{view: newView(), Frames: RetainedFrames{ledger: l}}
+func New(budget *membudget.Budget) Buffer {
+	return Buffer{overlay: newOverlay(), Frames: RetainedFrames{budget: budget}}
 }
 
 // Load initializes the buffer from stored state. empty means that the object has a record but no
 // data.
-func (w *Buffer) Load(object store.ObjectRecord, empty bool, kept []*outbox.Part, acknowledged []record.GatewayAck) {
-	w.stored = storedObject{there: true, name: object.Name, version: object.Version, emptied: empty, bank: object.Bank}
+func (w *Buffer) Load(object store.ObjectRecord, empty bool, parts []*outbox.Part, acknowledged []record.GatewayAck) {
+	w.stored = storedObject{exists: true, name: object.Name, version: object.Version, maybeEmpty: empty, bank: object.Bank}
 	w.reply = object.Auto
-	w.Frames.load(object.Frame, kept, acknowledged)
+	w.Frames.load(object.Frame, parts, acknowledged)
 }
 
 // Size returns an upper bound on the encoded size of the open batch.
@@ -85,7 +85,7 @@ func (w *Buffer) ChangeSocket(change record.SocketChange) {
 
 // CloseSocket records in the open batch that a socket has closed.
 func (w *Buffer) CloseSocket(socket actor.SocketID) {
-	w.stored.emptied = true
+	w.stored.maybeEmpty = true
 	w.ChangeSocket(record.SocketChange{Op: record.SocketClosed, Socket: socket})
 }
 
@@ -95,7 +95,7 @@ func (w *Buffer) ChangeAlarm(change record.AlarmChange) {
 	w.changes.alarm = change
 	w.Alarm.change(change)
 	if change.Op == record.AlarmDelete {
-		w.stored.emptied = true
+		w.stored.maybeEmpty = true
 	}
 }
 
@@ -105,7 +105,7 @@ func (w *Buffer) SetAutoReply(reply *actor.AutoReply) {
 	w.reply = reply
 	w.changes.auto = &record.AutoReplyChange{Reply: reply}
 	if reply == nil {
-		w.stored.emptied = true
+		w.stored.maybeEmpty = true
 	}
 }
 
@@ -113,7 +113,7 @@ func (w *Buffer) SetAutoReply(reply *actor.AutoReply) {
 func (w *Buffer) Remove(keys []string) {
 	for _, key := range keys {
 		w.Set(key, nil)
-		w.stored.emptied = true
+		w.stored.maybeEmpty = true
 	}
 }
 
@@ -154,30 +154,30 @@ func (w *Buffer) EndTransaction(s Savepoint, keep bool) {
 
 // StartRequest records in the open batch that the request with key has started.
 func (w *Buffer) StartRequest(key *idempotency.Key) {
-	call := w.Requests.start(key)
-	w.changes.spent = key.Evicted
-	w.changes.key = call.change(record.IdempotencyStarted)
+	req := w.Requests.start(key)
+	w.changes.evicted = key.Evicted
+	w.changes.key = req.change(record.IdempotencyStarted)
 }
 
 // CompleteRequest stores a request's encoded response in the open batch.
-func (w *Buffer) CompleteRequest(key string, answer []byte) {
-	call := w.Requests.Find(key)
-	call.Response, call.State = answer, RequestCompleted
-	w.changes.key = call.change(record.IdempotencyCompleted)
+func (w *Buffer) CompleteRequest(key string, response []byte) {
+	req := w.Requests.Find(key)
+	req.Response, req.State = response, RequestCompleted
+	w.changes.key = req.change(record.IdempotencyCompleted)
 }
 
 // AbortRequest ends a request without a response. Its record stays in the started state.
 func (w *Buffer) AbortRequest(key string) {
-	call := w.Requests.Find(key)
-	call.State = RequestAborted
-	w.changes.key = call.change(record.IdempotencyStarted)
+	req := w.Requests.Find(key)
+	req.State = RequestAborted
+	w.changes.key = req.change(record.IdempotencyStarted)
 }
 
 // ReleaseRequest ends a request that had no effect, and deletes its record.
 func (w *Buffer) ReleaseRequest(key string) {
-	call := w.Requests.Find(key)
-	call.State = RequestReleased
-	w.changes.key = &record.IdempotencyChange{Op: record.IdempotencyExpired, Key: key, Expires: call.expires}
+	req := w.Requests.Find(key)
+	req.State = RequestReleased
+	w.changes.key = &record.IdempotencyChange{Op: record.IdempotencyExpired, Key: key, Expires: req.expires}
 }
 
 // RetainFrame adds a frame to the open batch.
@@ -198,33 +198,33 @@ func (w *Buffer) EndsEmpty() bool { return w.wipe && w.bytes == 0 }
 
 // NeedsMigration returns the stored class version and whether there is data older than version.
 func (w *Buffer) NeedsMigration(version int) (from int, needs bool) {
-	return w.stored.version, w.stored.migrates(version)
+	return w.stored.version, w.stored.needsMigration(version)
 }
 
 // Migrated records that the data now matches the current class version.
 func (w *Buffer) Migrated() { w.changes.migrated = true }
 
 // HasRecord reports whether the object has a record in the store or in a sealed batch.
-func (w *Buffer) HasRecord() bool { return w.stored.there }
+func (w *Buffer) HasRecord() bool { return w.stored.exists }
 
 // Seal returns the open batch and starts a new one. Call Frames.Post first. version is the class
 // version, keyTTL is the retention time of idempotency records, and withAcks allows the batch to
 // include gateway positions.
-func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration, marks bool) *record.Batch {
+func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration, withAcks bool) *record.Batch {
 	c := &w.changes
 	b := &record.Batch{Object: object.ID, Alarm: c.alarm, Sockets: c.sockets, Auto: c.auto}
-	b.Frame, b.Outbox = w.Frames.seal(marks)
+	b.Frame, b.Outbox = w.Frames.seal(withAcks)
 	if c.key != nil {
 		if c.key.Op != record.IdempotencyExpired {
 			c.key.Expires = time.Now().Add(keyTTL).UnixMilli()
 		}
-		b.Idempotency = append(c.spent, *c.key)
+		b.Idempotency = append(c.evicted, *c.key)
 		w.Requests.seal(c.key, w.batch)
 	}
 	if w.ChangesObject() { // idempotency records alone do not create an object record
-		w.stored.complete(b, object.Class, object.Name, version)
+		w.stored.addMetadata(b, object.Class, object.Name, version)
 	}
-	w.take(b)
+	w.seal(b)
 	w.Reset()
 	return b
 }
@@ -232,7 +232,7 @@ func (w *Buffer) Seal(object record.Target, version int, keyTTL time.Duration, m
 // Reset discards everything in the open batch except key and page writes, so that a batch whose
 // writes were all rolled back need not be sealed.
 func (w *Buffer) Reset() {
-	w.changes, w.modified = changes{}, false
+	w.changes, w.modified = metadataChanges{}, false
 	w.Frames.current = nil
 	w.Frames.bytes = 0
 }
@@ -245,11 +245,11 @@ func (w *Buffer) Confirm(number uint64) {
 
 // FinalBatch returns the cleanup batch to commit on deactivation, or nil. If the object may be
 // empty, the batch asks the store to delete its record. Otherwise it deletes acknowledged frames.
-func (w *Buffer) FinalBatch(hasSockets, marks bool) *record.Batch {
-	if w.stored.there && w.stored.emptied && w.reply == nil && !hasSockets {
+func (w *Buffer) FinalBatch(hasSockets, withAcks bool) *record.Batch {
+	if w.stored.exists && w.stored.maybeEmpty && w.reply == nil && !hasSockets {
 		return &record.Batch{DeleteIfEmpty: true}
 	}
-	settled := w.Frames.outbox.TakeChange(marks)
+	settled := w.Frames.outbox.TakeChange(withAcks)
 	if settled.Delivered == nil && settled.Acknowledged == nil {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-func TestWritesMakeABatchOfAllThatTheyGathered(t *testing.T) {
+func TestSealIncludesAllChanges(t *testing.T) {
 	w := New(membudget.New(1))
 	if w.Unsealed() {
 		t.Error("there is something to seal before the first write")
@@ -51,7 +51,7 @@ func TestWritesMakeABatchOfAllThatTheyGathered(t *testing.T) {
 	}
 }
 
-func TestATransactionIsUndoneWithItsAlarm(t *testing.T) {
+func TestRollbackRestoresAlarm(t *testing.T) {
 	w := New(membudget.New(1))
 	w.Set("k", []byte("before"))
 	w.ChangeAlarm(record.AlarmChange{Op: record.AlarmSet, Record: record.Alarm{Due: 5}})
@@ -90,7 +90,7 @@ func TestRetainedFrameSurvivesRollback(t *testing.T) {
 	}
 }
 
-func TestABatchKnowsItsSize(t *testing.T) {
+func TestBatchSize(t *testing.T) {
 	w := New(membudget.New(1))
 	if size := w.Size(); size != batchOverhead {
 		t.Errorf("an empty batch has %d bytes, want %d", size, batchOverhead)
@@ -103,7 +103,7 @@ func TestABatchKnowsItsSize(t *testing.T) {
 	}
 }
 
-func TestARequestKeyIsKnownUntilTheStoreHasItsAnswer(t *testing.T) {
+func TestRequestIsTrackedUntilCommitted(t *testing.T) {
 	w := New(membudget.New(1))
 	key := &idempotency.Key{Text: "k", Evicted: []record.IdempotencyChange{{Op: record.IdempotencyExpired, Key: "old"}}}
 	w.StartRequest(key)
@@ -130,22 +130,22 @@ func TestARequestKeyIsKnownUntilTheStoreHasItsAnswer(t *testing.T) {
 	}
 }
 
-func TestARecordIsWrittenWhenItLacksSomething(t *testing.T) {
+func TestMetadataIsWrittenOnlyWhenChanged(t *testing.T) {
 	var s storedObject
 	var b record.Batch
-	s.complete(&b, "C", "n", 2)
+	s.addMetadata(&b, "C", "n", 2)
 	if b.Class != "C" || b.Name != "n" || b.Version == nil || *b.Version != 2 {
 		t.Errorf("first batch = %+v, want class, name and version", b)
 	}
 	b = record.Batch{}
-	s.complete(&b, "C", "n", 2)
+	s.addMetadata(&b, "C", "n", 2)
 	if b.Class != "" || b.Name != "" || b.Version != nil {
 		t.Errorf("second batch = %+v, want no metadata", b)
 	}
-	if s.migrates(2) || !s.migrates(3) {
-		t.Errorf("migrates to version 2: %v, to 3: %v, want false and true", s.migrates(2), s.migrates(3))
+	if s.needsMigration(2) || !s.needsMigration(3) {
+		t.Errorf("migrates to version 2: %v, to 3: %v, want false and true", s.needsMigration(2), s.needsMigration(3))
 	}
-	if s.emptied = true; s.migrates(3) {
+	if s.maybeEmpty = true; s.needsMigration(3) {
 		t.Error("an object that stores nothing is migrated")
 	}
 }
