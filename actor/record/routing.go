@@ -28,3 +28,58 @@ type Network interface { //nolint:iface // shared by host and transport
 	// gone.
 	GatewayOver(start uint64) bool
 }
+
+// Target is the address of an object.
+type Target struct {
+	Class string // the class's IDName, which survives renaming the class
+	ID    actor.ID
+	Name  string // empty if the object was addressed by ID
+}
+
+// ClassInfo describes a class that a node can run.
+type ClassInfo struct {
+	Name     string `json:"name"`
+	IDName   string `json:"id_name"`
+	Version  int    `json:"version"`
+	Internal bool   `json:"objects_only"`
+}
+
+// Every node start has a cluster-wide unique start number, from which its two gateway IDs derive.
+
+// ClientGateway returns the ID of the gateway for client sockets.
+func ClientGateway(start uint64) uint64 { return start << 1 }
+
+// ObjectGateway returns the ID of the gateway for sockets dialed by objects.
+func ObjectGateway(start uint64) uint64 { return start<<1 | 1 }
+
+// StartOf returns the start number in a gateway ID.
+func StartOf(gateway uint64) uint64 { return gateway >> 1 }
+
+// InboundMessage is a socket message from a gateway that can resend it.
+type InboundMessage struct {
+	Object  actor.ID
+	Socket  actor.SocketID
+	Number  uint64
+	Message actor.Message
+	// Stale, if not nil, is called just before delivery. It returns true to drop the message
+	// because an earlier one was lost and both will be resent.
+	Stale func() bool
+	// Lost is called at most once if the message may not have been applied because its activation
+	// ended or failed to start. It is called before any later activation runs.
+	Lost func(err error)
+	// Hold receives changes in the number of message bytes that the host holds. If it is nil, the
+	// host accounts for messages from local objects and the gateway for those from clients.
+	Hold func(bytes int64)
+}
+
+// InboundClose is a client-side socket close from a gateway that can resend it.
+type InboundClose struct {
+	Object actor.ID
+	Socket actor.SocketID
+	Info   actor.CloseInfo
+	Cause  error // a protocol error, or nil
+	// Stale is as in InboundMessage.
+	Stale func() bool
+	// Lost is called at most once if the object may not have seen the close.
+	Lost func(err error)
+}

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/ncruces/go-sqlite3"
 
 	"github.com/holdfast-dev/holdfast/actor/compute"
 	"github.com/holdfast-dev/holdfast/actor/host"
@@ -162,4 +165,32 @@ func (p *readOnlyPages) Read(_ context.Context, number uint32) ([]byte, error) {
 // Write implements pageStore.
 func (p *readOnlyPages) Write(context.Context, []host.Page) error {
 	return errors.New("sqlite: a snapshot is read-only")
+}
+
+func (s Snapshot) private(table string) bool {
+	return slices.ContainsFunc(s.Private, func(name string) bool { return strings.EqualFold(name, table) })
+}
+
+// privateRoots maps the root page of every B-tree with private data to its table name. That covers
+// private tables, their indexes and FTS shadow tables, and ANALYZE samples. Any access to a row
+// reads its root page, so views and pragmas cannot bypass the check.
+func (s Snapshot) privateRoots(ctx context.Context, conn *connection) (map[uint32]string, error) {
+	trees := &execution{query: `SELECT rootpage, tbl_name, tbl_name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
+		FROM sqlite_schema WHERE rootpage > 0`}
+	if err := trees.run(conn, newWatchdog(ctx, s.Pool, MaxStatementTime)); err != nil {
+		return nil, err
+	}
+	roots := make(map[uint32]string)
+	for _, tree := range trees.rows {
+		root, _ := tree[0].(int64)
+		table := fmt.Sprint(tree[1])
+		if suffix := strings.LastIndexByte(table, '_'); tree[2] == int64(1) && suffix > 0 && !s.private(table) {
+			table = table[:suffix]
+		}
+		if s.private(table) || table == "sqlite_stat4" {
+			roots[uint32(root)] = table
+		}
+	}
+	_, err := conn.db.FileControl("main", sqlite3.FCNTL_RESET_CACHE) // reading the schema cached some of the roots
+	return roots, err
 }
