@@ -33,21 +33,21 @@ func (o *timer) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 
 func TestObjectLifecycle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := actortest.NewObject(t, actor.ClassOf(newTimer, actor.Method("wind", (*timer).schedule)), nil)
-		wind := func(want string, wantErr error) {
+		o := actortest.NewObject(t, actor.ClassOf(newTimer, actor.Method("schedule", (*timer).schedule)), nil)
+		schedule := func(want string, wantErr error) {
 			t.Helper()
-			if _, answer, err := o.Call("POST", "/wind", "60"); answer != want || !errors.Is(err, wantErr) {
-				t.Errorf("wind = %q, %v; want %q, %v", answer, err, want, wantErr)
+			if _, response, err := o.Call("POST", "/schedule", "60"); response != want || !errors.Is(err, wantErr) {
+				t.Errorf("schedule = %q, %v; want %q, %v", response, err, want, wantErr)
 			}
 		}
-		wind("1\n", nil)
+		schedule("1\n", nil)
 		o.LoseNextBatch()
-		wind("", actor.ErrOutcomeUnknown)
-		wind("2\n", nil)
+		schedule("", actor.ErrOutcomeUnknown)
+		schedule("2\n", nil)
 		o.Evict()
-		wind("3\n", nil)
+		schedule("3\n", nil)
 		o.Crash()
-		wind("4\n", nil)
+		schedule("4\n", nil)
 		if at, ok := o.Alarm(); !ok || time.Until(at) > time.Minute {
 			t.Errorf("Alarm() = %v, %t; want one within a minute", at, ok)
 		}

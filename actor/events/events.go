@@ -24,7 +24,7 @@ const (
 
 // String returns the metric label value.
 func (k Kind) String() string {
-	return [...]string{"start", "request", "message", "close", "alarm", "task", "pardon", "import"}[k]
+	return [...]string{"start", "request", "message", "close", "alarm", "task", "clear_quarantine", "import"}[k]
 }
 
 // Kinds returns all event kinds.
@@ -69,7 +69,10 @@ func (v IdempotencyOutcome) String() string {
 
 // IdempotencyOutcomes returns all idempotency outcomes.
 func IdempotencyOutcomes() []IdempotencyOutcome {
-	return []IdempotencyOutcome{IdempotencyRun, IdempotencyReplayed, IdempotencyInProgress, IdempotencyPartial, IdempotencyKeyReused, IdempotencyNoRoom, IdempotencyFailed}
+	return []IdempotencyOutcome{
+		IdempotencyRun, IdempotencyReplayed, IdempotencyInProgress, IdempotencyPartial,
+		IdempotencyKeyReused, IdempotencyNoRoom, IdempotencyFailed,
+	}
 }
 
 // Hooks are the runtime's instrumentation callbacks. Each is optional and must not block.

@@ -12,14 +12,14 @@ import (
 
 // Existing state stores contain this encoding, so it must never change.
 func TestResponseFormatIsStable(t *testing.T) {
-	answer := Response{Status: 201, Header: http.Header{"B": {"2", ""}, "A": nil}, Body: []byte("body")}
+	response := Response{Status: 201, Header: http.Header{"B": {"2", ""}, "A": nil}, Body: []byte("body")}
 	const head, body = "\x01\xc9\x01\x02\x01A\x00\x01B\x02\x012\x00", "body"
-	if got := string(answer.Append(nil)); got != head+body {
+	if got := string(response.Append(nil)); got != head+body {
 		t.Errorf("append = %q, want %q", got, head+body)
 	}
 	again, err := DecodeResponse([]byte(head + body))
-	if err != nil || !reflect.DeepEqual(*again, answer) {
-		t.Errorf("the response round-trips as %+v, %v, want %+v", again, err, answer)
+	if err != nil || !reflect.DeepEqual(*again, response) {
+		t.Errorf("the response round-trips as %+v, %v, want %+v", again, err, response)
 	}
 	bad := []string{"\x00" + head[1:], "\x02" + head[1:]}
 	for n := range head { // the body has no length prefix
@@ -35,14 +35,14 @@ func TestResponseFormatIsStable(t *testing.T) {
 func FuzzDecodeResponse(f *testing.F) {
 	f.Add([]byte("\x01\xc9\x01\x02\x01A\x00\x01B\x02\x012\x00body"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		answer, err := DecodeResponse(data)
+		response, err := DecodeResponse(data)
 		if err != nil {
 			if !errors.Is(err, record.ErrCorrupt) {
 				t.Errorf("DecodeResponse: %v, want ErrCorrupt", err)
 			}
 			return
 		}
-		if again := answer.Append(nil); !bytes.Equal(again, data) {
+		if again := response.Append(nil); !bytes.Equal(again, data) {
 			t.Errorf("two encodings, %x and %x", data, again)
 		}
 	})

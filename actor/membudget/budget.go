@@ -33,7 +33,7 @@ const (
 
 // String returns the metric label value.
 func (k Kind) String() string {
-	return [numKinds]string{"heads", "bodies", "messages", "frames", "answers", "links", "objects", "databases", "heaps"}[k]
+	return [numKinds]string{"headers", "bodies", "messages", "frames", "responses", "links", "objects", "databases", "heaps"}[k]
 }
 
 // Kinds returns all kinds.

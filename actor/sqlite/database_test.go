@@ -21,12 +21,12 @@ func (h handlers) class() actor.Class {
 	return actor.Class{New: func(_ context.Context, s actor.State) (http.Handler, error) {
 		db := sqlite.Open(s)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			answer, err := h[r.URL.Path](r.Context(), s, db)
+			response, err := h[r.URL.Path](r.Context(), s, db)
 			if err != nil {
 				http.Error(w, err.Error(), http.StatusInternalServerError)
 				return
 			}
-			fmt.Fprint(w, answer)
+			fmt.Fprint(w, response)
 		}), nil
 	}}
 }
@@ -39,9 +39,9 @@ func inBubble(t *testing.T, h handlers, test func(t *testing.T, o *actortest.Obj
 
 func call(t *testing.T, o *actortest.Object, path, want string) {
 	t.Helper()
-	status, answer, err := o.Call(http.MethodPost, path, "")
-	if answer = strings.TrimSpace(answer); err != nil || answer != want {
-		t.Errorf("%s = %d %q, %v, want %q", path, status, answer, err, want)
+	status, response, err := o.Call(http.MethodPost, path, "")
+	if response = strings.TrimSpace(response); err != nil || response != want {
+		t.Errorf("%s = %d %q, %v, want %q", path, status, response, err, want)
 	}
 }
 
@@ -85,8 +85,8 @@ func notes() handlers {
 			panic("on purpose")
 		},
 		"/check": func(ctx context.Context, _ actor.State, db *sqlite.DB) (string, error) {
-			answer, _, err := sqlite.First[string](ctx, db, `PRAGMA integrity_check`)
-			return answer, err
+			response, _, err := sqlite.First[string](ctx, db, `PRAGMA integrity_check`)
+			return response, err
 		},
 		"/delete": func(ctx context.Context, s actor.State, db *sqlite.DB) (string, error) {
 			if err := s.Storage().DeleteAll(ctx); err != nil {

@@ -68,7 +68,9 @@ func (c *execution) translateError(query string, err error) error {
 	case primary == sqlite3.AUTH && c.conn.authorizer.reason != nil:
 		return c.conn.authorizer.reason
 	}
-	e := &Error{Text: strings.TrimPrefix(err.Error(), code.Error()+": "), Code: codeName(primary), err: errors.Join(err, c.conn.file.storageErr)}
+	e := &Error{
+		Text: strings.TrimPrefix(err.Error(), code.Error()+": "), Code: codeName(primary), err: errors.Join(err, c.conn.file.storageErr),
+	}
 	if detail, ok := errors.AsType[*sqlite3.Error](err); ok && detail.SQL() != "" {
 		e.Text += fmt.Sprintf(" at offset %d", len(query)-len(detail.SQL()))
 	}

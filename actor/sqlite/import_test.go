@@ -50,9 +50,9 @@ func TestRequestsWaitForImport(t *testing.T) {
 			count := s.StartCall(s.Target("Shell", name), http.MethodPost, "/", `SELECT count(*) FROM t`)
 			time.Sleep(2 * actor.DefaultHandlerTimeout)
 			w.Write(file[len(file)-1:])
-			_, answer, err := count.Wait()
-			if err := errors.Join(err, <-imported); err != nil || answer != "[[2]]" || !bytes.Equal(s.export(name), file) {
-				t.Errorf("%s: a call during the import = %q, %v, want the two rows of the file, and its pages", name, answer, err)
+			_, response, err := count.Wait()
+			if err := errors.Join(err, <-imported); err != nil || response != "[[2]]" || !bytes.Equal(s.export(name), file) {
+				t.Errorf("%s: a call during the import = %q, %v, want the two rows of the file, and its pages", name, response, err)
 			}
 		}
 	})

@@ -92,8 +92,8 @@ func TestOversizedStatementChangesNothing(t *testing.T) {
 		if !errors.Is(err, sqlite.ErrMemory) {
 			t.Errorf("a sort of 90 MB = %v, want ErrMemory", err)
 		}
-		if answer, _, err := sqlite.First[string](ctx, db, `PRAGMA integrity_check`); answer != "ok" || err != nil {
-			t.Errorf("integrity_check = %q, %v", answer, err)
+		if response, _, err := sqlite.First[string](ctx, db, `PRAGMA integrity_check`); response != "ok" || err != nil {
+			t.Errorf("integrity_check = %q, %v", response, err)
 		}
 	})
 }

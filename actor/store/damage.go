@@ -133,7 +133,8 @@ func (a *applier) markDamaged(e *objectEdit, cause error) error {
 
 // skipDamaged skips a batch of a damaged object, unless the batch only expires idempotency keys.
 func (a *applier) skipDamaged(e *objectEdit, b *record.Batch) error {
-	if len(b.Idempotency) > 0 && !slices.ContainsFunc(b.Idempotency, func(c record.IdempotencyChange) bool { return c.Op != record.IdempotencyExpired }) {
+	isWrite := func(c record.IdempotencyChange) bool { return c.Op != record.IdempotencyExpired }
+	if len(b.Idempotency) > 0 && !slices.ContainsFunc(b.Idempotency, isWrite) {
 		if only := (record.Batch{Object: b.Object, Idempotency: b.Idempotency}); len(only.Append(nil)) == len(b.Append(nil)) {
 			return e.changeIdempotency(a, b.Idempotency)
 		}

@@ -128,7 +128,9 @@ func (m *batchGenerator) batch() *record.Batch {
 		b.Idempotency = append(b.Idempotency, m.idempotency())
 	}
 	if m.chance(10) {
-		b.Quarantine = pick(m, []*record.QuarantineState{{}, {Class: "Counter", Marked: 7, Since: -1}, {Strikes: 2, LastStrike: 5, Quarantines: 1, Until: 9}})
+		b.Quarantine = pick(m, []*record.QuarantineState{
+			{}, {Class: "Counter", Marked: 7, Since: -1}, {Strikes: 2, LastStrike: 5, Quarantines: 1, Until: 9},
+		})
 	}
 	return b
 }

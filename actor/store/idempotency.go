@@ -121,7 +121,9 @@ func (e *objectEdit) changeIdempotencyKey(a *applier, c *record.IdempotencyChang
 		e.idempotency.records[c.Key] = idempotencyEdit{}
 		return a.out.Delete(append(a.objectKey(kindIdempotency, e.id), c.Key...), nil)
 	}
-	a.value = appendIdempotencyRecord(a.value[:0], &IdempotencyRecord{Expires: c.Expires, Client: c.Client, Fingerprint: c.Fingerprint, Response: c.Response})
+	a.value = appendIdempotencyRecord(a.value[:0], &IdempotencyRecord{
+		Expires: c.Expires, Client: c.Client, Fingerprint: c.Fingerprint, Response: c.Response,
+	})
 	bytes := uint64(len(c.Key) + len(a.value))
 	totals.Keys, totals.Bytes = totals.Keys+1, totals.Bytes+bytes
 	now := idempotencyEdit{exists: true, expires: c.Expires, client: c.Client, bytes: bytes}

@@ -54,7 +54,8 @@ func (m *storeModel) object(id actor.ID) *modelObject {
 	o := m.objects[id]
 	if o == nil {
 		o = &modelObject{
-			keys: make(map[string]string), pages: make(map[uint32]string), Outbox: make(map[uint64]string), idempotency: make(map[string]IdempotencyRecord),
+			keys: make(map[string]string), pages: make(map[uint32]string), Outbox: make(map[uint64]string),
+			idempotency: make(map[string]IdempotencyRecord),
 		}
 		m.objects[id] = o
 	}
@@ -286,12 +287,12 @@ func checkObject(s *Store, id actor.ID, o *modelObject) error {
 	if err := checkIdempotency(s, id, o); err != nil {
 		return err
 	}
-	poison, err := s.QuarantineState(id)
+	quarantine, err := s.QuarantineState(id)
 	if err != nil {
 		return err
 	}
-	if poison != o.quarantine {
-		return fmt.Errorf("QuarantineState = %+v, want %+v", poison, o.quarantine)
+	if quarantine != o.quarantine {
+		return fmt.Errorf("QuarantineState = %+v, want %+v", quarantine, o.quarantine)
 	}
 	wantEmpty := len(o.keys)+len(o.pages) == 0 && o.alarm == nil && len(o.sockets) == 0
 	empty, err := s.Empty(id)

@@ -119,7 +119,7 @@ func decodeAlarm(data []byte) (record.Alarm, error) {
 func decodeQuarantine(data []byte) (record.QuarantineState, error) {
 	r := newRecordReader(data)
 	p := record.ReadQuarantine(&r)
-	return p, finishRecord(&r, "poison", data)
+	return p, finishRecord(&r, "quarantine", data)
 }
 
 func appendSocket(dst []byte, s *Socket) []byte {

@@ -35,7 +35,7 @@ func recordCodecs() map[string]func(data []byte) ([]byte, error) {
 			n, err := decodeNumber(data)
 			return appendNumber(nil, n), err
 		},
-		"poison": func(data []byte) ([]byte, error) {
+		"quarantine": func(data []byte) ([]byte, error) {
 			p, err := decodeQuarantine(data)
 			return record.AppendQuarantine([]byte{recordVersion}, &p), err
 		},
@@ -63,17 +63,21 @@ func recordSamples() map[string][]string {
 	object := objectRecord{ObjectRecord: ObjectRecord{Class: "Counter", Name: "a", Frame: 300}, accepted: 3, open: 2}
 	withAuto := objectRecord{ObjectRecord: ObjectRecord{Auto: &actor.AutoReply{Request: "p", Reply: "q"}}}
 	socket := Socket{Sequence: 5, Tags: []string{"x", ""}, Protocol: "chat"}
-	poison := record.QuarantineState{Class: "Counter", Name: "a", Marked: 300, Since: 1, Strikes: 2, LastStrike: -1, Quarantines: 1, Until: 2}
+	quarantine := record.QuarantineState{
+		Class: "Counter", Name: "a", Marked: 300, Since: 1, Strikes: 2, LastStrike: -1, Quarantines: 1, Until: 2,
+	}
 	started := IdempotencyRecord{Expires: -1, Fingerprint: record.Fingerprint([]byte("0123456789abcdefghijklmnopqrstuv"))}
-	answered := IdempotencyRecord{Expires: 300, Fingerprint: started.Fingerprint, Response: []byte("a")}
+	completed := IdempotencyRecord{Expires: 300, Fingerprint: started.Fingerprint, Response: []byte("a")}
 	return map[string][]string{
 		"idempotency key": {
 			string(appendIdempotencyRecord(nil, &started)), "\x01\x010123456789abcdefghijklmnopqrstuv\x00",
-			string(appendIdempotencyRecord(nil, &answered)), "\x01\xd8\x040123456789abcdefghijklmnopqrstuv\x02a",
+			string(appendIdempotencyRecord(nil, &completed)), "\x01\xd8\x040123456789abcdefghijklmnopqrstuv\x02a",
 		},
 		"idempotency key totals": {string(appendTotals(nil, record.IdempotencyTotals{Keys: 2, Bytes: 300})), "\x01\x02\xac\x02"},
-		"poison":                 {string(record.AppendQuarantine([]byte{recordVersion}, &poison)), "\x01\x07Counter\x01a\xac\x02\x02\x02\x01\x01\x04"},
-		"damage":                 {string(appendDamageMark(nil, DamageMark{Class: "C", Name: "a"})), "\x01\x01C\x01a"},
+		"quarantine": {
+			string(record.AppendQuarantine([]byte{recordVersion}, &quarantine)), "\x01\x07Counter\x01a\xac\x02\x02\x02\x01\x01\x04",
+		},
+		"damage": {string(appendDamageMark(nil, DamageMark{Class: "C", Name: "a"})), "\x01\x01C\x01a"},
 		"object": {
 			string(appendObject(nil, &object)), "\x01\x07Counter\x01a\xac\x02\x03\x02\x00",
 			string(appendObject(nil, &objectRecord{ObjectRecord: ObjectRecord{Bank: 1, Staged: true}})), "\x03\x00\x03\x00\x00\x00\x00\x00\x00",

@@ -200,7 +200,7 @@ func TestRestoreRejectsCorruptStream(t *testing.T) {
 	fillStore(t, from, 7, 60, 4<<10)
 	stream := streamOf(t, from, 1)
 	to := openTestStore(t, vfs.NewMem())
-	refused := func(what string, damaged []byte) {
+	wantRejected := func(what string, damaged []byte) {
 		t.Helper()
 		if err := to.Restore(1, bytes.NewReader(damaged)); err == nil {
 			t.Errorf("Restore of a stream with %s = nil, want an error", what)
@@ -213,10 +213,10 @@ func TestRestoreRejectsCorruptStream(t *testing.T) {
 	for range 200 {
 		damaged := bytes.Clone(stream)
 		damaged[random.IntN(len(damaged))] ^= 1 << random.IntN(8)
-		refused("a flipped bit", damaged)
-		refused("its end missing", stream[:random.IntN(len(stream))])
+		wantRejected("a flipped bit", damaged)
+		wantRejected("its end missing", stream[:random.IntN(len(stream))])
 	}
-	refused("trailing data", append(bytes.Clone(stream), 0))
+	wantRejected("trailing data", append(bytes.Clone(stream), 0))
 	if err := to.Restore(0, bytes.NewReader(stream)); !errors.Is(err, record.ErrCorrupt) {
 		t.Errorf("Restore of another shard's stream = %v, want ErrCorrupt", err)
 	}

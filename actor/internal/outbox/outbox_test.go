@@ -18,7 +18,9 @@ func makeFrames(first uint64, size int, gateways ...uint64) (frames []RetainedFr
 	for i, gateway := range gateways {
 		frames = append(
 			frames,
-			RetainedFrame{Gateway: gateway, Frame: &record.Frame{Kind: record.FrameMessage, Number: first + uint64(i), Message: actor.Text, Data: data}},
+			RetainedFrame{
+				Gateway: gateway, Frame: &record.Frame{Kind: record.FrameMessage, Number: first + uint64(i), Message: actor.Text, Data: data},
+			},
 		)
 	}
 	return frames

@@ -115,10 +115,11 @@ func TestRequestIsTrackedUntilCommitted(t *testing.T) {
 		t.Errorf("first batch = %+v, want one eviction and the started record", started.Idempotency)
 	}
 	w.Confirm(1)
-	w.CompleteRequest("k", []byte("answer"))
-	answered := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
-	if len(answered.Idempotency) != 1 || answered.Idempotency[0].Op != record.IdempotencyCompleted || string(answered.Idempotency[0].Response) != "answer" {
-		t.Errorf("last batch = %+v, want the response", answered.Idempotency)
+	w.CompleteRequest("k", []byte("response"))
+	completed := w.Seal(record.Target{Class: "C"}, 0, time.Hour, true)
+	if len(completed.Idempotency) != 1 || completed.Idempotency[0].Op != record.IdempotencyCompleted ||
+		string(completed.Idempotency[0].Response) != "response" {
+		t.Errorf("last batch = %+v, want the response", completed.Idempotency)
 	}
 	records := func() []record.IdempotencyChange { return []record.IdempotencyChange{{Key: "k"}, {Key: "old"}} }
 	if all, own := w.Requests.Count(record.ClientID{1}); all != 1 || own != 0 || len(w.Requests.Without(records())) != 1 {
