@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// countingCommitter takes batches and never answers.
+// countingCommitter counts batches and never completes them.
 type countingCommitter struct {
 	Committer
 
@@ -21,9 +21,9 @@ type countingCommitter struct {
 
 func (c *countingCommitter) Commit(actor.ID, uint64, []byte, func(error)) { c.taken++ }
 
-// A look of the watch may still be on its way when the activation ends. What it stored then
-// could replace what the next activation has stored.
-func TestALookThatComesTooLateStoresNothing(t *testing.T) {
+// The watchdog can fire after its activation has ended. A write at that point could overwrite the
+// next activation's state.
+func TestLateWatchdogStoresNothing(t *testing.T) {
 	commits := new(countingCommitter)
 	h := &Host{
 		runners:   &runnerPool{began: time.Now()},
@@ -31,7 +31,7 @@ func TestALookThatComesTooLateStoresNothing(t *testing.T) {
 		committer: &batchCommitter{Committer: commits, featureLevel: func() int { return levelPages }},
 	}
 	act := newActivation(h, record.Target{}, &registeredClass{}, 1)
-	act.crashes.load(record.QuarantineState{}, record.QuarantineState{Strikes: 1}) // there was no room for it yet
+	act.crashes.load(record.QuarantineState{}, record.QuarantineState{Strikes: 1}) // not saved yet
 	act.closeLocked()
 	act.onWatchdog()
 	if commits.taken != 0 || act.lifecycle.holds != 0 {
@@ -39,8 +39,8 @@ func TestALookThatComesTooLateStoresNothing(t *testing.T) {
 	}
 }
 
-// A caller is told of a refusal only if certainly nothing of its event took effect.
-func TestTheFateOfAnEvent(t *testing.T) {
+// An invocation is rejected only if it certainly had no effect.
+func TestInvocationOutcome(t *testing.T) {
 	fault := errors.New("a fault")
 	lostThird := commitFailure{cause: actor.ErrRejected, batch: 3}
 	for name, tt := range map[string]struct {
@@ -62,7 +62,7 @@ func TestTheFateOfAnEvent(t *testing.T) {
 	}
 }
 
-func TestALifeIsSettledWhenNothingIsUnderWay(t *testing.T) {
+func TestLifecycleSettlesWithoutHolds(t *testing.T) {
 	l := newLifecycle()
 	l.hold()
 	if l.settle(true) {
@@ -92,7 +92,7 @@ func TestALifeIsSettledWhenNothingIsUnderWay(t *testing.T) {
 	}
 }
 
-// Open events are compared with a slice, also while those that are returned are removed.
+// The list is compared with a slice, including removal during iteration.
 func TestOpenEventsBehaveLikeASlice(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	var open openEvents
@@ -107,7 +107,7 @@ func TestOpenEventsBehaveLikeASlice(t *testing.T) {
 			if len(model) > 0 {
 				i := rng.IntN(len(model))
 				open.remove(model[i])
-				open.remove(model[i]) // nothing
+				open.remove(model[i]) // a no-op
 				model = slices.Delete(model, i, i+1)
 			}
 		case 4:

@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// someActivations is a table of its own, for classes of objects that take 60 of 100 bytes or
-// less, and all of whose activations are idle but for those in busy.
-func someActivations(busy *[]*activation, classes ...*registeredClass) *activationTable {
+// newTestTable returns a table with a limit of 100 bytes, whose activations are idle unless they
+// are in busy.
+func newTestTable(busy *[]*activation, classes ...*registeredClass) *activationTable {
 	for _, class := range classes {
 		class.lru.init()
 	}
@@ -53,9 +53,9 @@ func newBare(class *registeredClass, object byte) func(*activation) *activation 
 	}
 }
 
-func TestActivationsOfAnObjectFollowEachOther(t *testing.T) {
+func TestOneLiveActivationPerObject(t *testing.T) {
 	class := sizedClass("A", 60)
-	a := someActivations(new([]*activation), class)
+	a := newTestTable(new([]*activation), class)
 	first := mustBegin(t, a, class, 1)
 	if again, began, err := a.getOrStart(idOf(1), class, nil); again != first || began || err != nil {
 		t.Errorf("while the first runs: another one is %v, began %v, %v, want the first", again != first, began, err)
@@ -82,13 +82,13 @@ func TestActivationsOfAnObjectFollowEachOther(t *testing.T) {
 	}
 }
 
-func TestActivationsMakeRoomForOthers(t *testing.T) {
+func TestFullTableEvictsIdleActivations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var busy []*activation
 		small, large := sizedClass("small", 20), sizedClass("large", 60)
 		huge := sizedClass("huge", 1000)
-		a := someActivations(&busy, small, large, huge)
-		mustBegin(t, a, huge, 0) // one that is alone always has room
+		a := newTestTable(&busy, small, large, huge)
+		mustBegin(t, a, huge, 0) // an empty table always has room
 		var all []*activation
 		for object := range byte(5) {
 			time.Sleep(time.Second)
@@ -113,11 +113,11 @@ func TestActivationsMakeRoomForOthers(t *testing.T) {
 	})
 }
 
-func TestSweepEvictsWhatIsIdle(t *testing.T) {
+func TestSweepEvictsIdleActivations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var busy []*activation
 		class := sizedClass("A", 1)
-		a := someActivations(&busy, class)
+		a := newTestTable(&busy, class)
 		closing, over := make(chan struct{}), make(chan struct{})
 		go func() { a.sweep(closing); close(over) }()
 		mustBegin(t, a, class, 1)

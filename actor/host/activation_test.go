@@ -17,19 +17,19 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-func TestAnIdleObjectLeavesMemory(t *testing.T) {
-	var d diary
+func TestIdleObjectIsEvicted(t *testing.T) {
+	var d traceLog
 	class := behavior{
 		start: func(context.Context, actor.State) error { d.add("start"); return nil },
 		serve: routes{"/put": put, "/value": value}.serve,
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.begin("/put?key=k", "v")
-		pass(30 * time.Second)
-		b.get("/value?key=k") // a new use, a new time
-		pass(59 * time.Second)
+		advance(30 * time.Second)
+		b.get("/value?key=k") // restarts the idle timeout
+		advance(59 * time.Second)
 		want(t, "activations", b.Host.Stats().Activations, 1)
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		want(t, "activations", b.Host.Stats().Activations, 0)
 		d.want(t, "start")
 		want(t, "the value", b.get("/value?key=k"), "v")
@@ -37,32 +37,32 @@ func TestAnIdleObjectLeavesMemory(t *testing.T) {
 	})
 }
 
-func TestWhatIsUnderWayKeepsAnObjectInMemory(t *testing.T) {
-	gate := newDoor()
+func TestBusyObjectIsNotEvicted(t *testing.T) {
+	gate := newLatch()
 	class := behavior{serve: routes{
 		"/put": put,
 		"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			return gate.outside(r.Context(), s)
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		waiting := b.begin("/wait", "")
-		pass(time.Hour)
+		advance(time.Hour)
 		want(t, "activations while a call waits outside", b.Host.Stats().Activations, 1)
 		gate.open()
 		b.wantBody(waiting, "the call", "")
 		b.Committer.Hold()
 		b.begin("/put?key=k", "v")
-		pass(time.Hour)
+		advance(time.Hour)
 		want(t, "activations while a batch is under way", b.Host.Stats().Activations, 1)
 		b.Committer.Release()
-		pass(3 * time.Minute)
+		advance(3 * time.Minute)
 		want(t, "activations in the end", b.Host.Stats().Activations, 0)
 	})
 }
 
 // Conformance case 33
-func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
+func TestObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 	g := (*actortest.Gateway)(nil)
 	class := behavior{serve: routes{
 		"/nothing": func(actor.State, http.ResponseWriter, *http.Request) error { return nil },
@@ -97,7 +97,7 @@ func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 		},
 		"/socket": accept,
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		empty := b.keys()
 		g = b.NewGateway()
 		for _, life := range []string{
@@ -113,9 +113,9 @@ func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 				if i > 0 {
 					continue
 				}
-				pass(2 * time.Minute) // also over more than one activation
+				advance(2 * time.Minute) // also over more than one activation
 			}
-			pass(2 * time.Minute)
+			advance(2 * time.Minute)
 			if got := b.keys(); got != empty {
 				t.Errorf("after %s the Store has %d keys, want %d as before", life, got, empty)
 			}
@@ -125,15 +125,15 @@ func TestAnObjectThatStoresNothingLeavesNoTrace(t *testing.T) {
 		b.begin("/delete", "")
 		b.Restart()
 		b.get("/nothing")
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		if got := b.keys(); got != empty {
 			t.Errorf("after a restart the Store has %d keys, want %d as before", got, empty)
 		}
 	})
 }
 
-// keys counts what the Store holds of any object.
-func (b *bubble) keys() int {
+// keys counts all entries in the state store.
+func (b *testNode) keys() int {
 	b.t.Helper()
 	n, err := b.Store().KeyCount()
 	if err != nil {
@@ -142,19 +142,19 @@ func (b *bubble) keys() int {
 	return n
 }
 
-// An object that is used again while its record is being forgotten is a new one.
-func TestAnObjectComesBackWhileItIsForgotten(t *testing.T) {
+// An object that is used while its record is being deleted starts empty.
+func TestActivationDuringRecordDeletion(t *testing.T) {
 	class := behavior{serve: routes{"/put": put, "/value": value, "/delete": func(
 		s actor.State, _ http.ResponseWriter, r *http.Request,
 	) error {
 		_, err := s.Storage().Delete(r.Context(), "k")
 		return err
 	}}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.begin("/put?key=k", "v")
 		b.begin("/delete", "")
 		b.Committer.Hold()
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		want(t, "batches that wait", b.Committer.Pending(), 1)
 		write := b.begin("/put?key=k", "new")
 		b.Committer.Release()
@@ -164,9 +164,9 @@ func TestAnObjectComesBackWhileItIsForgotten(t *testing.T) {
 	})
 }
 
-func TestTheNumberOfActivationsIsBounded(t *testing.T) {
-	var d diary
-	hold := newDoor()
+func TestNumberOfActivationsIsLimited(t *testing.T) {
+	var d traceLog
+	hold := newLatch()
 	class := behavior{
 		start: func(_ context.Context, s actor.State) error { d.add("%s", s.Name()); return nil },
 		serve: func(_ actor.State, _ http.ResponseWriter, r *http.Request) {
@@ -176,11 +176,11 @@ func TestTheNumberOfActivationsIsBounded(t *testing.T) {
 		},
 	}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, MaxActivations: 3}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		call := func(name string) *actortest.Call { return b.StartCall(b.Target("Thing", name), "GET", "/", "") }
 		for _, name := range []string{"a", "b", "c", "a", "d", "a", "b"} {
 			b.wantBody(call(name), name, "")
-			pass(1)
+			advance(1)
 			if n := b.Host.Stats().Activations; n > 3 {
 				t.Errorf("%d activations, want at most 3", n)
 			}
@@ -198,8 +198,8 @@ func TestTheNumberOfActivationsIsBounded(t *testing.T) {
 	})
 }
 
-func TestTheMailboxIsBounded(t *testing.T) {
-	hold := newDoor()
+func TestMailboxIsLimited(t *testing.T) {
+	hold := newLatch()
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/hold":
@@ -209,7 +209,7 @@ func TestTheMailboxIsBounded(t *testing.T) {
 		}
 	}}.class()
 	t.Run("calls", func(t *testing.T) {
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			b.begin("/hold", "")
 			var calls []*actortest.Call
 			for range 1024 {
@@ -228,9 +228,9 @@ func TestTheMailboxIsBounded(t *testing.T) {
 			want(t, "bytes", b.Host.BudgetUsed(), int64(0))
 		})
 	})
-	hold = newDoor()
+	hold = newLatch()
 	t.Run("bytes", func(t *testing.T) {
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			b.begin("/hold", "")
 			body := strings.Repeat("x", 1<<20)
 			for range 16 {
@@ -242,9 +242,9 @@ func TestTheMailboxIsBounded(t *testing.T) {
 			hold.open()
 		})
 	})
-	hold = newDoor()
+	hold = newLatch()
 	t.Run("messages of one socket", func(t *testing.T) {
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			s := b.NewGateway().Dial(b.thing, "/socket")
 			b.begin("/hold", "")
 			for range 1024 {
@@ -264,9 +264,9 @@ func TestTheMailboxIsBounded(t *testing.T) {
 	})
 }
 
-func TestTasksAreBounded(t *testing.T) {
+func TestTasksAreLimited(t *testing.T) {
 	var f func(ctx context.Context, s actor.State)
-	inBubble(t, scripted(&f), func(b *bubble) {
+	inBubble(t, scripted(&f), func(b *testNode) {
 		ran := 0
 		f = func(ctx context.Context, s actor.State) {
 			n, err := 0, error(nil)
@@ -281,7 +281,7 @@ func TestTasksAreBounded(t *testing.T) {
 	})
 }
 
-func TestTheBytesOfANodeAreBounded(t *testing.T) {
+func TestNodeMemoryLimit(t *testing.T) {
 	var f func(ctx context.Context, s actor.State)
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/socket" {
@@ -290,7 +290,7 @@ func TestTheBytesOfANodeAreBounded(t *testing.T) {
 			f(r.Context(), s)
 		}
 	}}.class()
-	full := newDoor()
+	full := newLatch()
 	asker := behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 		if err := full.outside(r.Context(), s); err != nil {
 			t.Error(err)
@@ -299,7 +299,7 @@ func TestTheBytesOfANodeAreBounded(t *testing.T) {
 		wantErr(t, "Do", err, actor.ErrOverloaded)
 	}}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class, "Asker": asker}, Budget: membudget.New(1 << 20)}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		s := b.NewGateway().Dial(b.thing, "/socket")
 		b.Committer.Hold()
 		f = func(ctx context.Context, s actor.State) {
@@ -326,8 +326,8 @@ func TestTheBytesOfANodeAreBounded(t *testing.T) {
 	})
 }
 
-func TestCloseLetsWhatIsUnderWayEnd(t *testing.T) {
-	var d diary
+func TestCloseWaitsForRunningEvents(t *testing.T) {
+	var d traceLog
 	class := behavior{serve: routes{
 		"/slow": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			if err := s.Outside(r.Context(), func(context.Context) error { sleep(5 * time.Second); return nil }); err != nil {
@@ -343,7 +343,7 @@ func TestCloseLetsWhatIsUnderWayEnd(t *testing.T) {
 		"/help":   func(actor.State, http.ResponseWriter, *http.Request) error { d.add("help"); return nil },
 		"/socket": accept,
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		s := b.NewGateway().Dial(b.thing, "/socket")
 		slow := b.begin("/slow", "")
 		closed := make(chan error, 1)
@@ -366,14 +366,14 @@ func TestCloseLetsWhatIsUnderWayEnd(t *testing.T) {
 }
 
 func TestCloseDoesNotWaitForEver(t *testing.T) {
-	gate := newDoor()
+	gate := newLatch()
 	class := behavior{serve: routes{
 		"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			return gate.outside(r.Context(), s)
 		},
 		"/block": func(actor.State, http.ResponseWriter, *http.Request) error { gate.wait(); return nil },
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		waiting, blocking := b.begin("/wait", ""), b.begin("/block", "")
 		queued := b.begin("/wait", "")
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -386,8 +386,8 @@ func TestCloseDoesNotWaitForEver(t *testing.T) {
 	})
 }
 
-func TestAHostNeedsAWholeConfig(t *testing.T) {
-	inBubble(t, handler(count), func(b *bubble) {
+func TestNewValidatesConfig(t *testing.T) {
+	inBubble(t, handler(count), func(b *testNode) {
 		for name, cfg := range map[string]host.Config{
 			"no secret":      {},
 			"a short secret": {Secret: make([]byte, 31)},

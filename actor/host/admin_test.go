@@ -25,7 +25,7 @@ func incrementPage(ctx context.Context, s actor.State) error {
 	return errors.Join(err, host.StateOf(s).Pages().Write(ctx, []host.Page{{Number: 1, Data: page}}))
 }
 
-func (b *bubble) setClasses(classes map[string]actor.Class) {
+func (b *testNode) setClasses(classes map[string]actor.Class) {
 	b.t.Helper()
 	if err := b.Host.Classes().Set(classes); err != nil {
 		b.t.Fatal(err)
@@ -43,17 +43,17 @@ func TestDeleteObjectsStopsRunningObjects(t *testing.T) {
 		}
 	}}.class()
 	for _, running := range []time.Duration{0, 50 * time.Millisecond} {
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			b.setClasses(map[string]actor.Class{"Gone": class})
 			b.StartCall(b.Target("Gone", "a"), http.MethodPost, "/", "")
-			pass(running)
+			advance(running)
 			b.setClasses(nil)
 			b.Committer.Hold()
 			time.AfterFunc(100*time.Millisecond, b.Committer.Release)
 			if _, err := b.Host.Classes().DeleteObjects(b.t.Context(), "Gone"); err != nil {
 				t.Error(err)
 			}
-			pass(2 * time.Second)
+			advance(2 * time.Second)
 			want(t, fmt.Sprint("records left of an object that ran for ", running), b.ObjectCount(), 0)
 		})
 	}
@@ -62,7 +62,7 @@ func TestDeleteObjectsStopsRunningObjects(t *testing.T) {
 // A rollback can restore a class while its objects are being deleted.
 func TestActivationWaitsForDeletionInFlight(t *testing.T) {
 	classes := map[string]actor.Class{"Gone": behavior{serve: routes{"/put": put, "/get": value}.serve}.class()}
-	inBubble(t, classes["Gone"], func(b *bubble) {
+	inBubble(t, classes["Gone"], func(b *testNode) {
 		b.setClasses(classes)
 		b.thing = b.Target("Gone", "a")
 		b.MustCall(b.thing, http.MethodPost, "/put?key=k", "v")
@@ -82,7 +82,7 @@ func TestActivationWaitsForDeletionInFlight(t *testing.T) {
 
 // An activation that ends while it waits for its predecessor must not let its successor overtake.
 func TestActivationWaitsForAllPredecessors(t *testing.T) {
-	inBubble(t, behavior{serve: routes{"/put": put, "/get": value}.serve}.class(), func(b *bubble) {
+	inBubble(t, behavior{serve: routes{"/put": put, "/get": value}.serve}.class(), func(b *testNode) {
 		b.Committer.Hold()
 		b.begin("/put?key=k", "v")
 		b.state().Reset(nil)
@@ -110,9 +110,9 @@ func (c *patchCorrupter) Commit(object actor.ID, ownership uint64, data []byte, 
 }
 
 func TestDamagedObjectIsRejectedUntilRepaired(t *testing.T) {
-	for name, repair := range map[string]func(b *bubble) error{
-		"unquarantine": func(b *bubble) error { return b.Host.ClearQuarantine(b.t.Context(), b.thing) },
-		"import":       (*bubble).importPage,
+	for name, repair := range map[string]func(b *testNode) error{
+		"unquarantine": func(b *testNode) error { return b.Host.ClearQuarantine(b.t.Context(), b.thing) },
+		"import":       (*testNode).importPage,
 	} {
 		var alarms atomic.Int32
 		class := behavior{
@@ -128,7 +128,7 @@ func TestDamagedObjectIsRejectedUntilRepaired(t *testing.T) {
 				return nil
 			},
 		}.class()
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			b.Host.WrapCommitter(func(c host.Committer) host.Committer { return &patchCorrupter{Committer: c} })
 			b.get("/set?in=1m")
 			b.MustCall(b.thing, http.MethodPost, "/page?key=k", "acknowledged")
@@ -139,7 +139,7 @@ func TestDamagedObjectIsRejectedUntilRepaired(t *testing.T) {
 			b.wantErr(next, "the write behind it", actor.ErrOutcomeUnknown)
 			want(t, "damaged objects", b.Host.Stats().Damaged, 1)
 			b.Restart()
-			pass(time.Hour)
+			advance(time.Hour)
 			b.wantErr(b.begin("/get?key=k", ""), "a request", actor.ErrDamaged)
 			if all, err := b.Host.Quarantined(); err != nil || len(all) != 1 || !all[0].Damaged || all[0].Name != "a" {
 				t.Errorf("Quarantined() = %+v, %v, want the damaged object", all, err)
@@ -147,7 +147,7 @@ func TestDamagedObjectIsRejectedUntilRepaired(t *testing.T) {
 			if err := repair(b); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
-			pass(time.Second)
+			advance(time.Second)
 			want(t, name+": alarm runs", alarms.Load(), 1)
 			want(t, name+": value", b.get("/get?key=k"), "acknowledged")
 			want(t, name+": damaged objects", b.Host.Stats().Damaged, 0)
@@ -170,11 +170,11 @@ func TestUnavailableStorageUsesNoAlarmRetries(t *testing.T) {
 			return nil
 		},
 	}.class()
-	inBubbleOf(t, class, host.Config{FeatureLevel: func() int { return int(level.Load()) }}, func(b *bubble) {
+	inBubbleOf(t, class, host.Config{FeatureLevel: func() int { return int(level.Load()) }}, func(b *testNode) {
 		b.get("/set?in=1m")
-		pass(time.Hour)
+		advance(time.Hour)
 		level.Store(4)
-		pass(time.Hour)
+		advance(time.Hour)
 		want(t, "successful runs", succeeded.Load(), 1)
 	})
 }
@@ -182,7 +182,7 @@ func TestUnavailableStorageUsesNoAlarmRetries(t *testing.T) {
 // An import sets the stored class version, so the object's keys have to be migrated first.
 func TestImportMigratesFirst(t *testing.T) {
 	class := behavior{serve: routes{"/put": put, "/get": value}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.MustCall(b.thing, http.MethodPost, "/put?key=k", "old")
 		var fixed atomic.Bool
 		class.Version = 1
@@ -200,7 +200,7 @@ func TestImportMigratesFirst(t *testing.T) {
 	})
 }
 
-func (b *bubble) importPage() error {
+func (b *testNode) importPage() error {
 	return b.Host.Databases().Import(b.t.Context(), b.thing, true, func(yield func([]host.Page, error) bool) {
 		yield([]host.Page{{Number: 1, Data: make([]byte, 256)}}, nil)
 	})

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// setAlarm is the route that sets the alarm to so long from now.
+// setAlarm is a route that sets the alarm to a duration from now.
 func setAlarm(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 	d, err := time.ParseDuration(r.URL.Query().Get("in"))
 	if err != nil {
@@ -27,7 +27,7 @@ func setAlarm(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 	return s.Storage().SetAlarm(r.Context(), time.Now().Add(d))
 }
 
-// getAlarm is the route that says in how many milliseconds the alarm fires.
+// getAlarm is a route that returns the milliseconds until the alarm.
 func getAlarm(s actor.State, w http.ResponseWriter, r *http.Request) error {
 	at, ok, err := s.Storage().Alarm(r.Context())
 	if ok {
@@ -38,8 +38,8 @@ func getAlarm(s actor.State, w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// waking is a class whose alarm runs f and writes into the diary when.
-func waking(d *diary, f func(ctx context.Context, s actor.State, info actor.AlarmInfo) error) actor.Class {
+// alarmClass returns a class whose alarm records its time and runs f.
+func alarmClass(d *traceLog, f func(ctx context.Context, s actor.State, info actor.AlarmInfo) error) actor.Class {
 	var start time.Time
 	return behavior{
 		serve: routes{
@@ -65,16 +65,16 @@ func waking(d *diary, f func(ctx context.Context, s actor.State, info actor.Alar
 
 // Conformance case 19
 func TestSettingTheAlarm(t *testing.T) {
-	var d diary
-	inBubble(t, waking(&d, nil), func(b *bubble) {
+	var d traceLog
+	inBubble(t, alarmClass(&d, nil), func(b *testNode) {
 		b.get("/set?in=1h")
 		want(t, "the alarm in ms", b.get("/get"), "3600000")
 		b.get("/set?in=2s") // the last one wins
-		pass(2*time.Second - time.Millisecond)
+		advance(2*time.Second - time.Millisecond)
 		d.want(t, "")
-		pass(time.Millisecond)
+		advance(time.Millisecond)
 		d.want(t, "2s#0")
-		pass(2 * time.Hour)
+		advance(2 * time.Hour)
 		d.want(t, "")
 		want(t, "the alarm after its run", b.get("/get"), "none")
 
@@ -84,15 +84,15 @@ func TestSettingTheAlarm(t *testing.T) {
 		b.get("/set?in=1m")
 		b.get("/delete")
 		want(t, "the deleted alarm", b.get("/get"), "none")
-		pass(time.Hour)
+		advance(time.Hour)
 		d.want(t, "")
 	})
 }
 
 // Conformance case 19
-func TestAlarmsThatAreRefused(t *testing.T) {
+func TestInvalidAlarms(t *testing.T) {
 	var f func(ctx context.Context, s actor.State)
-	inBubble(t, scripted(&f), func(b *bubble) {
+	inBubble(t, scripted(&f), func(b *testNode) {
 		f = func(ctx context.Context, s actor.State) {
 			for _, at := range []time.Time{{}, time.Unix(0, 0), time.Unix(-1, 0)} {
 				wantErr(t, fmt.Sprintf("SetAlarm(%v)", at), s.Storage().SetAlarm(ctx, at), actor.ErrAlarmTime)
@@ -104,14 +104,14 @@ func TestAlarmsThatAreRefused(t *testing.T) {
 	sleeper := handler(func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		wantErr(t, "SetAlarm without an Alarm method", s.Storage().SetAlarm(r.Context(), time.Now()), actor.ErrNoAlarm)
 	})
-	inBubble(t, sleeper, func(b *bubble) { b.get("/") })
+	inBubble(t, sleeper, func(b *testNode) { b.get("/") })
 	hopeful := actor.Class{New: func(ctx context.Context, s actor.State) (http.Handler, error) {
 		// In the constructor nobody knows yet what the object can do.
 		return http.NotFoundHandler(), s.Storage().SetAlarm(ctx, time.Now().Add(time.Second))
 	}}
-	inBubble(t, hopeful, func(b *bubble) {
+	inBubble(t, hopeful, func(b *testNode) {
 		b.begin("/", "")
-		pass(time.Minute)
+		advance(time.Minute)
 		if _, ok, _ := b.Store().Alarm(b.thing.ID); ok {
 			t.Error("an alarm without an Alarm method was not dropped")
 		}
@@ -121,8 +121,8 @@ func TestAlarmsThatAreRefused(t *testing.T) {
 	})
 }
 
-// An alarm is kept in milliseconds, and may not fire before its time for that.
-func TestAnAlarmIsNeverEarly(t *testing.T) {
+// Rounding to milliseconds must not make an alarm fire early.
+func TestAlarmIsNeverEarly(t *testing.T) {
 	for name, broken := range map[string]bool{"sound": false, "a clock that is early": true} {
 		t.Run(name, func(t *testing.T) {
 			if broken {
@@ -135,35 +135,35 @@ func TestAnAlarmIsNeverEarly(t *testing.T) {
 
 func checkNeverEarly(t *testing.T, broken bool) (err error) {
 	t.Helper()
-	var d diary
+	var d traceLog
 	class := behavior{
 		serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 			_ = s.Storage().SetAlarm(r.Context(), time.Now().Add(time.Millisecond+1))
 		},
 		alarm: func(context.Context, actor.State, actor.AlarmInfo) error { d.add("alarm"); return nil },
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		if broken {
 			b.Host.InjectBug(fault.EarlyAlarm)
 		}
 		b.get("/")
-		pass(time.Millisecond)
+		advance(time.Millisecond)
 		synctest.Wait()
 		if d.take() != "" {
 			err = fmt.Errorf("%w: the alarm fires before its time", errVariant)
 			return
 		}
-		pass(time.Millisecond)
+		advance(time.Millisecond)
 		d.want(t, "alarm")
 	})
 	return err
 }
 
 // Conformance case 20
-func TestTheAlarmWithinItsRun(t *testing.T) {
-	var d diary
+func TestAlarmStateDuringHandler(t *testing.T) {
+	var d traceLog
 	runs := 0
-	class := waking(&d, func(ctx context.Context, s actor.State, info actor.AlarmInfo) error {
+	class := alarmClass(&d, func(ctx context.Context, s actor.State, info actor.AlarmInfo) error {
 		st := s.Storage()
 		if runs++; runs > 1 {
 			return nil
@@ -176,49 +176,49 @@ func TestTheAlarmWithinItsRun(t *testing.T) {
 		want(t, "the new alarm", fmt.Sprint(got.Sub(at), ok), "0s true")
 		return errors.New("fails after all")
 	})
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/set?in=1s")
-		pass(time.Hour)
+		advance(time.Hour)
 		d.want(t, "1s#0 31s#0")
 	})
 }
 
-func TestAnAlarmThatIsDeletedInItsRunIsNotRetried(t *testing.T) {
+func TestAlarmThatIsDeletedInItsRunIsNotRetried(t *testing.T) {
 	for name, remove := range map[string]func(ctx context.Context, st actor.Storage) error{
 		"DeleteAlarm": func(ctx context.Context, st actor.Storage) error { return st.DeleteAlarm(ctx) },
 		"DeleteAll":   func(ctx context.Context, st actor.Storage) error { return st.DeleteAll(ctx) },
 	} {
-		var d diary
-		class := waking(&d, func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
+		var d traceLog
+		class := alarmClass(&d, func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
 			wantErr(t, name, remove(ctx, s.Storage()), nil)
 			return errors.New("fails after all")
 		})
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			b.get("/set?in=1s")
-			pass(time.Hour)
+			advance(time.Hour)
 			d.want(t, "1s#0")
 		})
 	}
 }
 
-func TestAnAlarmThatATransactionTookBackIsOver(t *testing.T) {
-	var d diary
-	class := waking(&d, func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
+func TestAlarmChangeRolledBack(t *testing.T) {
+	var d traceLog
+	class := alarmClass(&d, func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
 		return s.Storage().Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
 			defer tx.Rollback()
 			return tx.SetAlarm(ctx, time.Now().Add(time.Hour))
 		})
 	})
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/set?in=1s")
-		pass(3 * time.Hour)
+		advance(3 * time.Hour)
 		d.want(t, "1s#0")
 		want(t, "the alarm", b.get("/get"), "none")
 	})
 }
 
 // Conformance case 21
-func TestAnAlarmThatFailsIsRetriedSixTimes(t *testing.T) {
+func TestAlarmThatFailsIsRetriedSixTimes(t *testing.T) {
 	failures := map[string]func(ctx context.Context, s actor.State) error{
 		"an error": func(context.Context, actor.State) error { return errors.New("no") },
 		"a panic":  func(context.Context, actor.State) error { panic("no") },
@@ -242,13 +242,13 @@ func TestAnAlarmThatFailsIsRetriedSixTimes(t *testing.T) {
 				return broken(ctx, s)
 			},
 		}.class()
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			b.get("/set?in=1s")
 			scheduled := time.Now().Add(time.Second)
-			pass(2 * time.Second)
+			advance(2 * time.Second)
 			left := b.get("/get") // a retry is pending: the time is set
 			want(t, name+": an alarm is set while a retry is pending", left != "none", true)
-			pass(time.Hour)
+			advance(time.Hour)
 			if len(times) != 7 {
 				t.Fatalf("%s: %d runs, want 7", name, len(times))
 			}
@@ -266,17 +266,17 @@ func TestAnAlarmThatFailsIsRetriedSixTimes(t *testing.T) {
 	}
 }
 
-func TestARunThatSucceedsEndsTheRetries(t *testing.T) {
-	var d diary
-	class := waking(&d, func(_ context.Context, _ actor.State, info actor.AlarmInfo) error {
+func TestAlarmSuccessEndsRetries(t *testing.T) {
+	var d traceLog
+	class := alarmClass(&d, func(_ context.Context, _ actor.State, info actor.AlarmInfo) error {
 		if info.RetryCount < 2 {
 			return errors.New("no")
 		}
 		return nil
 	})
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/set?in=0s")
-		pass(time.Hour)
+		advance(time.Hour)
 		if got := d.take(); !strings.HasSuffix(got, "#2") || strings.Count(got, "#") != 3 {
 			t.Errorf("runs: %s, want three", got)
 		}
@@ -288,42 +288,42 @@ func TestARunThatSucceedsEndsTheRetries(t *testing.T) {
 }
 
 // Conformance case 32
-func TestAnAbortedAlarmMayBeDropped(t *testing.T) {
-	var d diary
-	class := waking(&d, func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
+func TestAbortedAlarmMayBeDropped(t *testing.T) {
+	var d traceLog
+	class := alarmClass(&d, func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
 		s.Abort(ctx, actor.AbortOptions{DropAlarm: true})
 		return nil
 	})
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/set?in=1s")
-		pass(time.Hour)
+		advance(time.Hour)
 		d.want(t, "1s#0")
 		want(t, "the alarm", b.get("/get"), "none")
 	})
 }
 
-func TestARunOfAlarmHasALimit(t *testing.T) {
+func TestAlarmTimeout(t *testing.T) {
 	for name, wait := range map[string]func(ctx context.Context, s actor.State) error{
 		"holding the gate": func(context.Context, actor.State) error { sleep(16 * time.Minute); return nil },
 		"waiting outside": func(ctx context.Context, s actor.State) error {
 			return s.Outside(ctx, func(ctx context.Context) error { sleep(16 * time.Minute); return nil })
 		},
 	} {
-		var d diary
-		class := waking(&d, func(ctx context.Context, s actor.State, info actor.AlarmInfo) error {
+		var d traceLog
+		class := alarmClass(&d, func(ctx context.Context, s actor.State, info actor.AlarmInfo) error {
 			if info.RetryCount == 0 {
 				return wait(ctx, s)
 			}
 			return nil
 		})
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			b.get("/set?in=0s")
-			pass(15*time.Minute - time.Second)
+			advance(15*time.Minute - time.Second)
 			synctest.Wait()
 			if log := b.Log.String(); strings.Contains(log, "ended=true") {
 				t.Errorf("%s: the log before the limit:\n%s", name, log)
 			}
-			pass(time.Hour)
+			advance(time.Hour)
 			got := d.take()
 			if !strings.HasPrefix(got, "0s#0 ") || !strings.HasSuffix(got, "#1") || strings.Count(got, "#") != 2 {
 				t.Errorf("%s: runs %s, want a second one after the limit", name, got)
@@ -333,12 +333,12 @@ func TestARunOfAlarmHasALimit(t *testing.T) {
 }
 
 // Conformance case 22
-func TestAnAlarmOutlivesACrashOfItsNode(t *testing.T) {
-	var d diary
-	gate := newDoor()
+func TestAlarmOutlivesACrashOfItsNode(t *testing.T) {
+	var d traceLog
+	gate := newLatch()
 	var mu sync.Mutex
 	running, limit := 0, 0
-	class := waking(&d, func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
+	class := alarmClass(&d, func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error {
 		mu.Lock()
 		running++
 		limit = max(limit, running)
@@ -350,37 +350,37 @@ func TestAnAlarmOutlivesACrashOfItsNode(t *testing.T) {
 		mu.Unlock()
 		return nil
 	})
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/set?in=1s")
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		d.want(t, "1s#0")
 		b.Crash(gate.open) // during the run
 		synctest.Wait()
 		d.want(t, "2s#0")
 		want(t, "stored by the run", b.get("/value?key=k"), "v")
-		pass(time.Hour)
+		advance(time.Hour)
 		d.want(t, "")
 
 		b.get("/set?in=1s")
 		b.Committer.Hold()
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		d.want(t, "1s#0")
 		b.Crash(nil) // after the run, before its end was committed
 		synctest.Wait()
 		d.want(t, "2s#0")
 		b.Crash(nil) // after its end was committed
-		pass(time.Hour)
+		advance(time.Hour)
 		d.want(t, "")
 	})
 	want(t, "most runs at a time", limit, 1)
 }
 
 func TestAlarmsThatCameDueWhileTheNodeWasDown(t *testing.T) {
-	var d diary
-	inBubble(t, waking(&d, nil), func(b *bubble) {
+	var d traceLog
+	inBubble(t, alarmClass(&d, nil), func(b *testNode) {
 		b.get("/set?in=1m")
 		b.Stop()
-		pass(time.Hour)
+		advance(time.Hour)
 		d.want(t, "")
 		b.Restart()
 		d.want(t, "1h0m0s#0")
@@ -388,8 +388,8 @@ func TestAlarmsThatCameDueWhileTheNodeWasDown(t *testing.T) {
 }
 
 func TestAlarmsFollowTheOwnership(t *testing.T) {
-	var d diary
-	inBubble(t, waking(&d, nil), func(b *bubble) {
+	var d traceLog
+	inBubble(t, alarmClass(&d, nil), func(b *testNode) {
 		own := func(n uint64, err error) {
 			b.Committer.FailOwnership(err)
 			b.Committer.SetOwnership(n)
@@ -399,52 +399,50 @@ func TestAlarmsFollowTheOwnership(t *testing.T) {
 		}
 		b.get("/set?in=1m")
 		own(0, actor.ErrNotOwner)
-		pass(time.Hour)
+		advance(time.Hour)
 		d.want(t, "")
 		own(2, nil)
 		d.want(t, "1h0m0s#0")
 		b.get("/set?in=1m")
-		pass(time.Minute)
+		advance(time.Minute)
 		d.want(t, "1m0s#0")
 	})
 }
 
-// An alarm that was moved, with the move not committed yet, neither runs nor
-// makes the clock spin.
-func TestAnAlarmIsMovedWhileItComesDue(t *testing.T) {
-	var d diary
-	inBubble(t, waking(&d, nil), func(b *bubble) {
+// An alarm with an uncommitted change neither runs nor makes the scheduler spin.
+func TestAlarmIsMovedWhileItComesDue(t *testing.T) {
+	var d traceLog
+	inBubble(t, alarmClass(&d, nil), func(b *testNode) {
 		b.get("/set?in=10s")
 		b.Committer.Hold()
 		moving := b.begin("/set?in=1h", "")
-		pass(time.Minute)
+		advance(time.Minute)
 		d.want(t, "")
 		b.Committer.Release()
 		b.wantBody(moving, "the call that moves the alarm", "")
-		pass(time.Hour)
+		advance(time.Hour)
 		d.want(t, "1h0m0s#0")
 	})
 }
 
-// A batch that is lost at the end of a run is not the object's fault: the alarm
-// runs again and no failure is counted.
-func TestALostEndOfARunIsNotCounted(t *testing.T) {
-	var d diary
-	class := waking(&d, nil)
-	inBubble(t, class, func(b *bubble) {
+// If the last batch of an alarm handler is lost, the alarm runs again without using a retry.
+func TestLostAlarmCommitUsesNoRetry(t *testing.T) {
+	var d traceLog
+	class := alarmClass(&d, nil)
+	inBubble(t, class, func(b *testNode) {
 		b.get("/set?in=1s")
 		b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { return actortest.Reject })
 		for range 20 {
-			pass(time.Second)
+			advance(time.Second)
 			b.Committer.NextOwnership()
 		}
 		b.Committer.SetOutcome(nil)
-		pass(10 * time.Second)
+		advance(10 * time.Second)
 		got := d.take()
 		if n := strings.Count(got, "#"); n < 10 || strings.Count(got, "#0") != n {
 			t.Errorf("runs: %s, want 10 or more with no failure counted", got)
 		}
-		pass(time.Hour)
+		advance(time.Hour)
 		d.want(t, "")
 	})
 }
@@ -462,11 +460,11 @@ func TestAlarmsOfAnObjectThatDoesNotStart(t *testing.T) {
 		},
 		serve: routes{"/set": setAlarm, "/get": getAlarm}.serve,
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/set?in=5m")
 		broken.Store(true)
 		starts.Store(0)
-		pass(time.Hour)
+		advance(time.Hour)
 		if n := starts.Load(); n < 8 || n > 20 {
 			t.Errorf("%d starts in an hour, want continued attempts with backoff", n)
 		}
@@ -474,12 +472,12 @@ func TestAlarmsOfAnObjectThatDoesNotStart(t *testing.T) {
 			t.Errorf("stored alarm = %+v, %t, %v, want one with no retries used", alarm, ok, err)
 		}
 		broken.Store(false)
-		pass(7 * time.Minute)
+		advance(7 * time.Minute)
 		want(t, "the alarm", b.get("/get"), "none")
 	})
 }
 
-// More alarms than may run at once are all run, and no more at once than may.
+// All alarms run, within the concurrency limit.
 func TestManyAlarmsAtOnce(t *testing.T) {
 	const objects, bound = 700, 256
 	var mu sync.Mutex
@@ -502,11 +500,11 @@ func TestManyAlarmsAtOnce(t *testing.T) {
 			return err
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		for i := range objects {
 			b.MustCall(b.Target("Thing", fmt.Sprint(i)), "GET", "/set?in=10s", "")
 		}
-		pass(10*time.Second + time.Second*(objects/bound+1))
+		advance(10*time.Second + time.Second*(objects/bound+1))
 		synctest.Wait()
 		if len(done) != objects {
 			t.Errorf("%d alarms ran, want %d", len(done), objects)
@@ -518,17 +516,15 @@ func TestManyAlarmsAtOnce(t *testing.T) {
 	})
 }
 
-// Alarms that cannot run, however many and however long due, do not keep others
-// from running; they run when they can.
 func TestAlarmsThatCannotRunDoNotStarveOthers(t *testing.T) {
-	const gone = 1100 // in each shard more than may run at once
-	var d diary
+	const gone = 1100 // above the concurrency limit in each shard
+	var d traceLog
 	class := behavior{
 		serve: routes{"/set": setAlarm}.serve,
 		alarm: func(_ context.Context, s actor.State, _ actor.AlarmInfo) error { d.add("%s", s.Name()); return nil },
 	}.class()
 	classes := map[string]actor.Class{"Thing": class, "Gone": class}
-	inBubbleWith(t, host.Config{Classes: classes}, func(b *bubble) {
+	inBubbleWith(t, host.Config{Classes: classes}, func(b *testNode) {
 		for i := range gone {
 			b.MustCall(b.Target("Gone", fmt.Sprint(i)), "GET", "/set?in=1m", "")
 		}
@@ -537,11 +533,11 @@ func TestAlarmsThatCannotRunDoNotStarveOthers(t *testing.T) {
 		for i := range 8 {
 			b.MustCall(b.Target("Thing", fmt.Sprint(i)), "GET", "/set?in=2m", "")
 		}
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		want(t, "alarms that ran", len(strings.Fields(d.take())), 8)
 		classes["Gone"] = class
 		b.Restart()
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		want(t, "alarms that ran after all", len(strings.Fields(d.take())), gone)
 	})
 }

@@ -16,9 +16,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// A host tells every mistake in its classes at once, and each says what to do.
-func TestAHostNamesEveryMistake(t *testing.T) {
-	right := dated(0, nil)
+func TestNewReportsAllClassErrors(t *testing.T) {
+	right := migratingClass(0, nil)
 	with := func(change func(c *actor.Class)) actor.Class {
 		c := right
 		change(&c)
@@ -54,12 +53,12 @@ func TestAHostNamesEveryMistake(t *testing.T) {
 	}
 }
 
-func TestARenamedClassKeepsItsObjects(t *testing.T) {
-	inBubbleOf(t, dated(0, nil), host.Config{}, func(b *bubble) {
+func TestRenamedClassKeepsItsObjects(t *testing.T) {
+	inBubbleOf(t, migratingClass(0, nil), host.Config{}, func(b *testNode) {
 		b.MustCall(b.thing, "POST", "/put?key=k", "v")
 		b.MustCall(b.thing, "GET", "/set?in=5m", "")
 		delete(b.classes, "Thing")
-		renamed := dated(0, nil)
+		renamed := migratingClass(0, nil)
 		renamed.IDName = "Thing"
 		b.classes["Affair"] = renamed
 		b.Restart()
@@ -68,7 +67,7 @@ func TestARenamedClassKeepsItsObjects(t *testing.T) {
 		want(t, "what it has", b.MustCall(target, "GET", "/get?key=k", ""), "v")
 		other := b.Target("Affair", "b")
 		b.MustCall(other, "GET", "/set?in=5m", "")
-		pass(6 * time.Minute) // they have left memory: the alarms find the class by the records
+		advance(6 * time.Minute) // after eviction, alarms look up the class in the object's record
 		want(t, "what its alarm did", b.stored("rang"), "yes")
 		want(t, "what that of a new object did", b.MustCall(other, "GET", "/get?key=rang", ""), "yes")
 		if _, ok := b.Host.IDs("Thing"); ok {
@@ -77,7 +76,7 @@ func TestARenamedClassKeepsItsObjects(t *testing.T) {
 	})
 }
 
-func TestWhatOnlyObjectsMayCall(t *testing.T) {
+func TestInternalClassesAndMethods(t *testing.T) {
 	type quiz struct{}
 	start := func(context.Context, actor.State) (*quiz, error) { return &quiz{}, nil }
 	say := func(*quiz, context.Context, string) (string, error) { return "done", nil }
@@ -108,8 +107,8 @@ func TestWhatOnlyObjectsMayCall(t *testing.T) {
 	}
 }
 
-func TestAClassHasItsOwnBounds(t *testing.T) {
-	hold := newDoor()
+func TestPerClassLimits(t *testing.T) {
+	hold := newLatch()
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/hold":
@@ -121,7 +120,7 @@ func TestAClassHasItsOwnBounds(t *testing.T) {
 		}
 	}}.class()
 	class.Mailbox, class.Sockets = 2, 1
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		g.Dial(b.thing, "/socket")
 		if _, call := g.StartDial(b.thing, "/socket", nil); call.Err() != nil {
@@ -138,48 +137,47 @@ func TestAClassHasItsOwnBounds(t *testing.T) {
 	})
 }
 
-func TestAClassSaysHowLongItsObjectsStay(t *testing.T) {
-	quick, usual := dated(0, nil), dated(0, nil)
+func TestPerClassIdleTimeout(t *testing.T) {
+	quick, usual := migratingClass(0, nil), migratingClass(0, nil)
 	quick.IdleTimeout = 5 * time.Second
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": usual, "Quick": quick}, IdleTimeout: time.Minute}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		b.get("/get?key=k")
-		pass(time.Second)
+		advance(time.Second)
 		b.MustCall(b.Target("Quick", "a"), "GET", "/get?key=k", "")
 		var there []int
 		for _, wait := range []time.Duration{4 * time.Second, 2 * time.Second, 50 * time.Second, 4 * time.Second} {
-			pass(wait)
+			advance(wait)
 			there = append(there, b.Host.Stats().Activations)
 		}
 		want(t, "objects in memory after 4, 6, 56 and 60 s", fmt.Sprint(there), "[2 1 1 0]")
 	})
 }
 
-// The objects in memory are counted by what their classes say that they take.
-func TestLargeObjectsTakeMoreRoom(t *testing.T) {
-	large, small := dated(0, nil), dated(0, nil)
+func TestEvictionUsesMemoryEstimates(t *testing.T) {
+	large, small := migratingClass(0, nil), migratingClass(0, nil)
 	large.MemoryBytes = 3 * actor.DefaultObjectBytes
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": small, "Large": large}, MaxActivations: 4}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		there := func(class, name string) int {
 			b.MustCall(b.Target(class, name), "GET", "/get?key=k", "")
-			pass(1)
+			advance(1)
 			return b.Host.Stats().Activations
 		}
 		want(t, "objects in memory", fmt.Sprint(
 			there("Thing", "a"), there("Thing", "b"), there("Thing", "c"), // 3 of 4
-			there("Large", "a"), // a and b of Thing go
-			there("Thing", "d"), // c goes: it was used longest ago
-			there("Large", "b"), // all go but d
+			there("Large", "a"), // evicts Thing a and b
+			there("Thing", "d"), // evicts c, the least recently used
+			there("Large", "b"), // evicts all but d
 		), "1 2 3 2 2 2")
 		b.Restart()
 		want(t, "one that alone is too large", there("Large", "a"), 1)
 	})
 }
 
-// The data of a class that is gone stays, is counted, and can be deleted without a trace.
-func TestTheDataOfARemovedClass(t *testing.T) {
-	const gone = 1100 // in each shard more than are deleted at a time
+// The data of a removed class is kept and counted until it is deleted.
+func TestDataOfARemovedClass(t *testing.T) {
+	const gone = 1100 // more than one page in each shard
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		err := s.SetAutoReply(r.Context(), &actor.AutoReply{Request: "ping", Reply: "pong"})
 		if err == nil && r.URL.Path == "/socket" {
@@ -192,7 +190,7 @@ func TestTheDataOfARemovedClass(t *testing.T) {
 		}
 	}}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class, "Gone": class}}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		b.get("/?in=9h")
 		kept, err := b.Store().KeyCount()
 		if err != nil {
@@ -217,7 +215,7 @@ func TestTheDataOfARemovedClass(t *testing.T) {
 		}
 		var full atomic.Bool
 		full.Store(true) // for one batch
-		b.Host.WrapCommitter(func(c host.Committer) host.Committer { return &crowdedCommitter{c, &full} })
+		b.Host.WrapCommitter(func(c host.Committer) host.Committer { return &overloadedCommitter{c, &full} })
 		deleted, err := b.Host.Classes().DeleteObjects(b.t.Context(), "Gone")
 		if deleted != gone || err != nil || full.Load() {
 			t.Errorf("DeleteObjects() = %d, %v; want %d", deleted, err, gone)
@@ -229,13 +227,13 @@ func TestTheDataOfARemovedClass(t *testing.T) {
 	})
 }
 
-// crowdedCommitter has no room for the first batch.
-type crowdedCommitter struct {
+// overloadedCommitter rejects the first batch as overloaded.
+type overloadedCommitter struct {
 	host.Committer
 	full *atomic.Bool
 }
 
-func (c *crowdedCommitter) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
+func (c *overloadedCommitter) Commit(object actor.ID, ownership uint64, batch []byte, done func(error)) {
 	if c.full.Swap(false) {
 		done(actor.ErrOverloaded)
 		return
@@ -243,9 +241,9 @@ func (c *crowdedCommitter) Commit(object actor.ID, ownership uint64, batch []byt
 	c.Committer.Commit(object, ownership, batch, done)
 }
 
-// A deletion that is cut short is no failure, and one of which a batch is lost says so.
-func TestADeletionThatBreaksOff(t *testing.T) {
-	inBubbleOf(t, dated(0, nil), host.Config{}, func(b *bubble) {
+// A cancelled deletion returns no error, but a lost batch does.
+func TestInterruptedDeletion(t *testing.T) {
+	inBubbleOf(t, migratingClass(0, nil), host.Config{}, func(b *testNode) {
 		b.MustCall(b.thing, "POST", "/put?key=k", "v")
 		delete(b.classes, "Thing")
 		b.Restart()

@@ -12,13 +12,14 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-func TestALostBatchIsSeenByNobody(t *testing.T) {
-	var d diary
+// Conformance case 4
+func TestLostBatchIsInvisible(t *testing.T) {
+	var d traceLog
 	class := behavior{
 		start: func(context.Context, actor.State) error { d.add("start"); return nil },
 		serve: routes{"/put": put, "/value": value}.serve,
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.wantBody(b.begin("/put?key=k", "before"), "the first write", "")
 		d.want(t, "start")
 		b.Committer.Hold()
@@ -38,16 +39,16 @@ func TestALostBatchIsSeenByNobody(t *testing.T) {
 	})
 }
 
-type fateCase struct {
+type outcomeCase struct {
 	name string
 	path string
 	// lose is the number of the batch that meets the fate, counted from 1.
 	lose    int
-	refused error // what the caller learns if that batch is refused
+	refused error // the caller's error if the batch is rejected
 	unknown error // and if its outcome is unknown
 }
 
-func TestWhatACallerLearnsOfALostBatch(t *testing.T) {
+func TestOutcomeOfLostBatch(t *testing.T) {
 	class := behavior{serve: routes{
 		"/put":  put,
 		"/read": value,
@@ -85,7 +86,7 @@ func TestWhatACallerLearnsOfALostBatch(t *testing.T) {
 		},
 	}.serve}.class()
 	rejected, unknown := actor.ErrRejected, actor.ErrOutcomeUnknown
-	for _, c := range []fateCase{
+	for _, c := range []outcomeCase{
 		{"the only batch", "/put?key=k", 1, rejected, unknown},
 		{"the first batch of two", "/flush", 1, rejected, unknown},
 		{"the second batch of two", "/flush", 2, unknown, unknown},
@@ -97,7 +98,7 @@ func TestWhatACallerLearnsOfALostBatch(t *testing.T) {
 		for fate, want := range map[actortest.CommitOutcome]error{
 			actortest.Reject: c.refused, actortest.UnknownDropped: c.unknown, actortest.UnknownApplied: c.unknown,
 		} {
-			inBubble(t, class, func(b *bubble) {
+			inBubble(t, class, func(b *testNode) {
 				b.Committer.Hold()
 				b.Committer.SetOutcome(loseBatch(c.lose, fate))
 				call := b.begin(c.path, "v")
@@ -105,7 +106,7 @@ func TestWhatACallerLearnsOfALostBatch(t *testing.T) {
 				b.Committer.Release()
 				synctest.Wait()
 				if status, _ := call.Received(); status != 0 && c.path == "/flush" && c.lose == 2 {
-					want = nil // the head has left: the answer is broken off
+					want = nil // the headers were sent, so the response is aborted
 				}
 				synctest.Wait()
 				switch {
@@ -136,7 +137,7 @@ func loseBatch(number int, fate actortest.CommitOutcome) func(*actortest.Pending
 	}
 }
 
-func TestAnAnswerBehindAnotherEventsLostBatchIsUnknownIfItWrote(t *testing.T) {
+func TestWriterBehindLostBatchGetsUnknown(t *testing.T) {
 	class := behavior{serve: routes{
 		"/put": put,
 		"/sync": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
@@ -146,7 +147,7 @@ func TestAnAnswerBehindAnotherEventsLostBatchIsUnknownIfItWrote(t *testing.T) {
 			return s.Storage().Sync(r.Context())
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
 		syncing := b.begin("/sync", "")
 		other := b.begin("/put?key=k", "v") // its batch is sealed while the first one syncs
@@ -161,8 +162,8 @@ func TestAnAnswerBehindAnotherEventsLostBatchIsUnknownIfItWrote(t *testing.T) {
 	})
 }
 
-func TestALostOwnership(t *testing.T) {
-	gate := newDoor()
+func TestLostOwnership(t *testing.T) {
+	gate := newLatch()
 	class := behavior{serve: routes{
 		"/put": put, "/value": value,
 		"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
@@ -176,7 +177,7 @@ func TestALostOwnership(t *testing.T) {
 			return nil
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		own := func(n uint64) {
 			b.Committer.SetOwnership(n)
 			for shard := range uint32(4) {
@@ -205,9 +206,9 @@ func TestALostOwnership(t *testing.T) {
 	})
 }
 
-func TestCallsThatDidNotBeginOutliveAnOwnership(t *testing.T) {
-	gate := newDoor()
-	var d diary
+func TestQueuedRequestsSurviveEpochChange(t *testing.T) {
+	gate := newLatch()
+	var d traceLog
 	class := behavior{
 		start: func(context.Context, actor.State) error { d.add("start"); return nil },
 		serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
@@ -217,7 +218,7 @@ func TestCallsThatDidNotBeginOutliveAnOwnership(t *testing.T) {
 			}
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		holding := b.begin("/hold", "")
 		var queued []*actortest.Call
 		for i := range 4 {
@@ -237,10 +238,9 @@ func TestCallsThatDidNotBeginOutliveAnOwnership(t *testing.T) {
 	})
 }
 
-// The end of an ownership and the answers of its batches may come in any order.
-// Whoever is told that nothing happened can rely on it, and as long as the
-// answers come first each caller is told what became of its own batch.
-func TestALossAndTheAnswersOfItsBatches(t *testing.T) {
+// The loss of ownership and the outcomes of batches can arrive in any order. A rejection is always
+// accurate, and if the outcomes arrive first, each caller gets that of its own batch.
+func TestOwnershipLossRacesWithCommits(t *testing.T) {
 	// The fate of the second of three batches, and what its caller is told if the answer comes first.
 	fates := map[actortest.CommitOutcome]error{
 		actortest.Apply: nil, actortest.Reject: actor.ErrRejected,
@@ -249,14 +249,14 @@ func TestALossAndTheAnswersOfItsBatches(t *testing.T) {
 	for fate, notify := range fates {
 		for _, answersFirst := range []bool{true, false} {
 			t.Run(fmt.Sprintf("fate %d, answers first %t", fate, answersFirst), func(t *testing.T) {
-				inBubble(t, behavior{serve: routes{"/put": put}.serve}.class(), func(b *bubble) {
+				inBubble(t, behavior{serve: routes{"/put": put}.serve}.class(), func(b *testNode) {
 					b.Committer.Hold()
 					b.Committer.SetOutcome(loseBatch(2, fate))
 					var calls []*actortest.Call
 					for i := range 3 {
 						calls = append(calls, b.begin(fmt.Sprintf("/put?key=%d", i), "v"))
 					}
-					b.Committer.FailOwnership(actor.ErrNotOwner) // from now on nobody is let in
+					b.Committer.FailOwnership(actor.ErrNotOwner) // rejects all new requests
 					end := func() {
 						for shard := range uint32(4) {
 							b.Host.Shards().SetOwnership(shard, 0)

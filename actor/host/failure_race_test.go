@@ -13,11 +13,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// An alarm that finds its activation lost must leave nothing behind that keeps the next one waiting.
-func TestAnAlarmOfALostActivationSettles(t *testing.T) {
-	dr := newDoor()
+// An alarm in a fenced activation must not block the next activation.
+func TestAlarmOfALostActivationSettles(t *testing.T) {
+	dr := newLatch()
 	armed := false
-	var bb *bubble
+	var bb *testNode
 	class := behavior{serve: routes{
 		"/set": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			return s.Storage().SetAlarm(r.Context(), time.Now().Add(time.Second))
@@ -38,17 +38,17 @@ func TestAnAlarmOfALostActivationSettles(t *testing.T) {
 			}
 		}
 	}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		bb = b
 		b.get("/set")
 		b.begin("/move", "")
-		pass(2 * time.Second) // the alarm waits in the mailbox
+		advance(2 * time.Second) // the alarm waits in the mailbox
 		dr.open()
 		synctest.Wait()
 		b.Committer.NextOwnership()
 		c := b.begin("/ok", "")
-		pass(10 * time.Second)
-		pass(10 * time.Minute)
+		advance(10 * time.Second)
+		advance(10 * time.Minute)
 		if !c.Done() {
 			t.Fatal("wedged")
 		}
@@ -58,9 +58,9 @@ func TestAnAlarmOfALostActivationSettles(t *testing.T) {
 	})
 }
 
-// Closes of lost sockets that did not begin before a panic come once, not once more from the Store.
-func TestALostSocketIsClosedOnce(t *testing.T) {
-	var d diary
+// The queued close of a lost socket is delivered once, even across a panic.
+func TestLostSocketIsClosedOnce(t *testing.T) {
+	var d traceLog
 	first := true
 	class := behavior{serve: routes{
 		"/accept": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
@@ -76,21 +76,21 @@ func TestALostSocketIsClosedOnce(t *testing.T) {
 		}
 		return nil
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		g.Dial(b.thing, "/accept?n=1")
 		g.Dial(b.thing, "/accept?n=2")
 		g.Dial(b.thing, "/accept?n=3")
 		b.Restart()
 		b.get("/ok")
-		pass(time.Minute)
+		advance(time.Minute)
 		d.want(t, "1 2 3")
 	})
 }
 
-// An open socket to another object keeps its dialler in memory for a while, not for ever.
-func TestADiallerIsEvictedInTheEnd(t *testing.T) {
-	var d diary
+// A client socket delays eviction, but not indefinitely.
+func TestDiallerIsEvictedInTheEnd(t *testing.T) {
+	var d traceLog
 	class := behavior{serve: routes{
 		"/accept": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			_, err := s.AcceptSocket(w, r, actor.SocketOptions{})
@@ -109,17 +109,16 @@ func TestADiallerIsEvictedInTheEnd(t *testing.T) {
 		d.add("closed %d", info.Code)
 		return nil
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/dial")
-		pass(24 * time.Hour)
+		advance(24 * time.Hour)
 		b.MustCall(b.Target("Thing", "callee"), "GET", "/count", "")
 		d.want(t, "closed 1006 sockets=0")
 	})
 }
 
-// The acceptor learns that the dialler has left memory.
-func TestAnEvictedDiallerClosesItsSocket(t *testing.T) {
-	var d diary
+func TestEvictedDiallerClosesItsSocket(t *testing.T) {
+	var d traceLog
 	class := behavior{serve: routes{
 		"/accept": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			_, err := s.AcceptSocket(w, r, actor.SocketOptions{})
@@ -133,16 +132,16 @@ func TestAnEvictedDiallerClosesItsSocket(t *testing.T) {
 		d.add("closed %d", info.Code)
 		return nil
 	}}.class()
-	inBubbleWith(t, host.Config{IdleTimeout: 20 * time.Minute, Classes: map[string]actor.Class{"Thing": class}}, func(b *bubble) {
+	inBubbleWith(t, host.Config{IdleTimeout: 20 * time.Minute, Classes: map[string]actor.Class{"Thing": class}}, func(b *testNode) {
 		b.get("/dial")
-		pass(24 * time.Hour)
+		advance(24 * time.Hour)
 		d.want(t, "closed 1006")
 	})
 }
 
-// An outside wait on another goroutine must not take the gate for an event that is over.
-func TestAnOutsideWaitThatOutlivesItsHandler(t *testing.T) {
-	dr := newDoor()
+// A yield on another goroutine must not reacquire the gate for a finished event.
+func TestYieldThatOutlivesItsHandler(t *testing.T) {
+	dr := newLatch()
 	class := behavior{serve: routes{
 		"/go": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			started := make(chan struct{})
@@ -154,12 +153,12 @@ func TestAnOutsideWaitThatOutlivesItsHandler(t *testing.T) {
 		},
 		"/ok": func(s actor.State, w http.ResponseWriter, r *http.Request) error { return nil },
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/go")
 		dr.open()
 		synctest.Wait()
 		c := b.begin("/ok", "")
-		pass(time.Hour)
+		advance(time.Hour)
 		if !c.Done() {
 			t.Error("wedged")
 		}
@@ -168,8 +167,8 @@ func TestAnOutsideWaitThatOutlivesItsHandler(t *testing.T) {
 
 // Messages of a socket take effect in order, without a gap.
 func TestNoMessageTakesEffectAfterALostOne(t *testing.T) {
-	var d diary
-	dr := newDoor()
+	var d traceLog
+	dr := newLatch()
 	class := behavior{serve: routes{
 		"/accept": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			_, err := s.AcceptSocket(w, r, actor.SocketOptions{})
@@ -186,7 +185,7 @@ func TestNoMessageTakesEffectAfterALostOne(t *testing.T) {
 		}
 		return err
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		s := g.Dial(b.thing, "/accept")
 		_ = s.Send("1")
@@ -202,18 +201,18 @@ func TestNoMessageTakesEffectAfterALostOne(t *testing.T) {
 }
 
 // The next activation waits for a commit as long as it takes.
-func TestASlowCommitIsNoHandlerTimeout(t *testing.T) {
+func TestSlowCommitIsNoHandlerTimeout(t *testing.T) {
 	class := behavior{serve: routes{
 		"/put":   put,
 		"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") },
 		"/ok":    func(actor.State, http.ResponseWriter, *http.Request) error { return nil },
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
 		b.begin("/put?key=k", "v")
 		b.begin("/panic", "")
 		c := b.begin("/ok", "")
-		pass(31 * time.Second)
+		advance(31 * time.Second)
 		if c.Done() {
 			t.Error("call that never began:", c.Err())
 		}
@@ -222,9 +221,9 @@ func TestASlowCommitIsNoHandlerTimeout(t *testing.T) {
 	})
 }
 
-// A call whose frame a client has seen was not refused.
-func TestAFrameThatLeftIsAnEffect(t *testing.T) {
-	dr := newDoor()
+// A request cannot be rejected after a client has seen its frame.
+func TestSentFrameIsAnEffect(t *testing.T) {
+	dr := newLatch()
 	class := behavior{serve: routes{
 		"/accept": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			_, err := s.AcceptSocket(w, r, actor.SocketOptions{})
@@ -239,7 +238,7 @@ func TestAFrameThatLeftIsAnEffect(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		s := g.Dial(b.thing, "/accept")
 		c := b.begin("/send", "")
@@ -255,9 +254,9 @@ func TestAFrameThatLeftIsAnEffect(t *testing.T) {
 	})
 }
 
-// A call that leaves later was not refused, although its event was cut short.
-func TestACallThatWillLeaveIsAnEffect(t *testing.T) {
-	var d diary
+// An interrupted request cannot be rejected if its outgoing call will still be sent.
+func TestQueuedCallIsAnEffect(t *testing.T) {
+	var d traceLog
 	class := behavior{serve: routes{
 		"/put": put,
 		"/call": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
@@ -277,7 +276,7 @@ func TestACallThatWillLeaveIsAnEffect(t *testing.T) {
 		},
 		"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") },
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
 		b.begin("/put?key=k", "v")
 		c := b.begin("/call", "")
@@ -292,8 +291,8 @@ func TestACallThatWillLeaveIsAnEffect(t *testing.T) {
 	})
 }
 
-// What WaitUntil starts runs, whatever becomes of the event.
-func TestATaskIsAnEffect(t *testing.T) {
+// A WaitUntil task runs regardless of the outcome of its request.
+func TestTaskIsAnEffect(t *testing.T) {
 	class := behavior{serve: routes{
 		"/body": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			_ = s.WaitUntil(r.Context(), func(ctx context.Context) { _ = s.Storage().Put(ctx, "k", []byte("v")) })
@@ -302,7 +301,7 @@ func TestATaskIsAnEffect(t *testing.T) {
 		"/put":   put,
 		"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") },
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
 		b.begin("/put?key=x", "v")
 		c := b.begin("/body", "") // waits for the batch before it; the task runs meanwhile
@@ -316,7 +315,7 @@ func TestATaskIsAnEffect(t *testing.T) {
 	})
 }
 
-// fullDisk refuses at once while it is full, as a shard does for want of room.
+// fullDisk rejects batches synchronously while it is full.
 type fullDisk struct {
 	host.Committer
 	full bool
@@ -330,9 +329,9 @@ func (f *fullDisk) Commit(object actor.ID, ownership uint64, batch []byte, done 
 	f.Committer.Commit(object, ownership, batch, done)
 }
 
-// A refusal for want of room takes no batch with it that is under way.
-func TestARefusalLeavesEarlierWritesAlone(t *testing.T) {
-	inBubble(t, behavior{serve: routes{"/put": put}.serve}.class(), func(b *bubble) {
+// A capacity rejection does not affect batches in flight.
+func TestRejectionLeavesEarlierWritesAlone(t *testing.T) {
+	inBubble(t, behavior{serve: routes{"/put": put}.serve}.class(), func(b *testNode) {
 		disk := &fullDisk{}
 		b.Host.WrapCommitter(func(c host.Committer) host.Committer {
 			disk.Committer = c

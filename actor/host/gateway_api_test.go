@@ -17,13 +17,13 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// lobby is a class that accepts sockets and notes how they end.
-type lobby struct {
+// closeRecorder is a class that accepts sockets and records their closes.
+type closeRecorder struct {
 	mu   sync.Mutex
 	ends []string
 }
 
-func (l *lobby) class() actor.Class {
+func (l *closeRecorder) class() actor.Class {
 	return behavior{
 		serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/count" {
@@ -44,22 +44,22 @@ func (l *lobby) class() actor.Class {
 	}.class()
 }
 
-func (l *lobby) heard() []string {
+func (l *closeRecorder) heard() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.ends)
 }
 
-// The sockets of a gateway that is not connected stay open until it is over, in
-// memory or not; then the object hears of each of them once.
+// The sockets of a missing gateway stay open until it is dead. The object then gets one close for
+// each, even if it was hibernating.
 func TestSocketsOfAMissingGateway(t *testing.T) {
 	var over atomic.Bool
-	l := new(lobby)
+	l := new(closeRecorder)
 	cfg := host.Config{
 		Classes: map[string]actor.Class{"Thing": l.class()},
 		Network: &actortest.Network{IsGone: func(uint64) bool { return over.Load() }},
 	}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		g := b.NewGateway()
 		first, second := g.Dial(b.thing, "/"), g.Dial(b.thing, "/")
 		start := first.ID().Gateway()
@@ -90,15 +90,15 @@ func TestSocketsOfAMissingGateway(t *testing.T) {
 	})
 }
 
-// A close that is lost while its object is being loaded is told by the next activation.
+// A close that is lost while the object loads is delivered to the next activation.
 func TestCloseThatIsLostDuringALoad(t *testing.T) {
 	var asked func()
-	l := new(lobby)
+	l := new(closeRecorder)
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": l.class()}, Network: &actortest.Network{IsGone: func(uint64) bool {
 		asked()
 		return false
 	}}}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		asked = func() {}
 		g := b.NewGateway()
 		socket := g.Dial(b.thing, "/").ID()
@@ -113,13 +113,13 @@ func TestCloseThatIsLostDuringALoad(t *testing.T) {
 	})
 }
 
-// A gateway that took another's place is not removed with it.
+// Removing a replaced gateway leaves its replacement registered.
 func TestGatewayThatWasReplacedIsRemoved(t *testing.T) {
-	l := new(lobby)
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *bubble) {
+	l := new(closeRecorder)
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *testNode) {
 		old := b.NewGateway()
 		socket := old.Dial(b.thing, "/")
-		now := b.NewGateway() // of the same start
+		now := b.NewGateway() // with the same start number
 		b.Host.Sockets().RemoveGateway(socket.ID().Gateway(), old)
 		now.Dial(b.thing, "/")
 		time.Sleep(10 * time.Second)
@@ -129,14 +129,14 @@ func TestGatewayThatWasReplacedIsRemoved(t *testing.T) {
 	})
 }
 
-// Nobody could reach a socket whose gateway has gone, so it is not accepted.
+// A socket is not accepted if its gateway has disconnected.
 func TestAcceptForAMissingGateway(t *testing.T) {
-	l := new(lobby)
+	l := new(closeRecorder)
 	cfg := host.Config{
 		Classes: map[string]actor.Class{"Thing": l.class()},
 		Network: &actortest.Network{IsGone: func(uint64) bool { return false }},
 	}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		g := b.NewGateway()
 		b.Host.Sockets().RemoveGateway(g.Dial(b.thing, "/").ID().Gateway(), g)
 		_, call := g.StartDial(b.thing, "/", nil)
@@ -152,11 +152,10 @@ func TestAcceptForAMissingGateway(t *testing.T) {
 	})
 }
 
-// A message of a socket that the object does not know closes it: nobody may talk
-// to an object that does not listen.
+// A message from an unknown socket closes that socket.
 func TestMessageOfAnUnknownSocket(t *testing.T) {
-	l := new(lobby)
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *bubble) {
+	l := new(closeRecorder)
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *testNode) {
 		g := b.NewGateway()
 		socket := g.Dial(b.thing, "/")
 		b.Host.SocketClosed(b.thing.ID, socket.ID(), actor.CloseInfo{Code: 1006}, nil)
@@ -173,8 +172,8 @@ func TestMessageOfAnUnknownSocket(t *testing.T) {
 
 // FrameGone comes when the close is durable, not before.
 func TestCloseIsAcknowledgedWhenItIsDurable(t *testing.T) {
-	l := new(lobby)
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *bubble) {
+	l := new(closeRecorder)
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *testNode) {
 		g := b.NewGateway()
 		socket := g.Dial(b.thing, "/")
 		gone := func() (n int) {
@@ -216,11 +215,11 @@ func TestCloseIsAcknowledgedWhenItIsDurable(t *testing.T) {
 	})
 }
 
-// Attach answers in the object's stream, with the sockets that it does not have,
-// and only if the ownership is proven.
+// Attach responds in frame order, after an ownership proof, with the sockets that the object does
+// not have.
 func TestAttach(t *testing.T) {
-	l := new(lobby)
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *bubble) {
+	l := new(closeRecorder)
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *testNode) {
 		g := b.NewGateway()
 		socket := g.Dial(b.thing, "/")
 		start := socket.ID().Gateway()
@@ -255,18 +254,17 @@ func TestAttach(t *testing.T) {
 	})
 }
 
-// attaching is a gateway that may ask for frames again.
-type attaching struct{ *actortest.Gateway }
+// attachingGateway implements record.Attacher.
+type attachingGateway struct{ *actortest.Gateway }
 
-func (attaching) OwnershipEnded(func(actor.ID) bool) {}
+func (attachingGateway) OwnershipEnded(func(actor.ID) bool) {}
 
-// The opening of a socket that has ended is not sent again, whether the gateway
-// acknowledged it or not: it would ask to end that socket, and attach for that.
+// Replaying the FrameOpen of a closed socket would make the gateway close it and attach again.
 func TestAttachOpensNoSocketThatHasEnded(t *testing.T) {
-	l := new(lobby)
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}, Network: new(actortest.Network)}, func(b *bubble) {
+	l := new(closeRecorder)
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}, Network: new(actortest.Network)}, func(b *testNode) {
 		g := b.NewGateway()
-		b.Host.Sockets().AddGateway(g.ID(), attaching{g})
+		b.Host.Sockets().AddGateway(g.ID(), attachingGateway{g})
 		socket := g.Dial(b.thing, "/")
 		attach := func() []record.FrameKind {
 			t.Helper()
@@ -297,9 +295,8 @@ func TestAttachOpensNoSocketThatHasEnded(t *testing.T) {
 	})
 }
 
-// What an attachment tells is committed: a socket whose close may still be lost is
-// not gone.
-func TestAttachTellsNoUncommittedClose(t *testing.T) {
+// A socket is not reported as gone until its close has committed.
+func TestAttachHidesUncommittedClose(t *testing.T) {
 	class := behavior{
 		serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 			sockets, err := s.Sockets(r.Context(), "")
@@ -318,7 +315,7 @@ func TestAttachTellsNoUncommittedClose(t *testing.T) {
 			}
 		},
 	}.class()
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}}, func(b *bubble) {
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}}, func(b *testNode) {
 		g := b.NewGateway()
 		socket := g.Dial(b.thing, "/")
 		b.Committer.Hold()
@@ -352,11 +349,10 @@ func TestAttachTellsNoUncommittedClose(t *testing.T) {
 	})
 }
 
-// A close that could not be told is kept for the next activation here, and no longer
-// than this node has the object.
-func TestUntoldClosesGoWithTheirObjects(t *testing.T) {
-	l := new(lobby)
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *bubble) {
+// An undelivered close is kept only while this node owns the object.
+func TestUndeliveredClosesEndWithOwnership(t *testing.T) {
+	l := new(closeRecorder)
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": l.class()}}, func(b *testNode) {
 		const objects = 20
 		g := b.NewGateway()
 		lose := func(round string) {

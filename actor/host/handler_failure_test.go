@@ -16,10 +16,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// Conformance case 11. In Go the exception of a handler is a panic; what keeps
-// the object alive is an error, which a handler turns into a status.
-func TestAnErrorStatusKeepsTheWritesAndTheObject(t *testing.T) {
-	var d diary
+// Conformance case 11. A Go handler reports an ordinary failure with a status, not with a panic.
+func TestErrorStatusKeepsTheWritesAndTheObject(t *testing.T) {
+	var d traceLog
 	class := behavior{
 		start: func(context.Context, actor.State) error { d.add("start"); return nil },
 		serve: routes{
@@ -32,7 +31,7 @@ func TestAnErrorStatusKeepsTheWritesAndTheObject(t *testing.T) {
 			"/value": value,
 		}.serve,
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		resp, body, err := b.begin("/fail", "").Wait()
 		if err != nil || resp.StatusCode != http.StatusInternalServerError || body != "sorry\n" {
 			t.Errorf("the failing call = %d %q, %v, want 500 sorry", resp.StatusCode, body, err)
@@ -42,9 +41,9 @@ func TestAnErrorStatusKeepsTheWritesAndTheObject(t *testing.T) {
 	})
 }
 
-func TestAPanicDropsTheWritesSinceTheLastOutsideWait(t *testing.T) {
-	var d diary
-	gate := newDoor()
+func TestPanicDropsTheWritesSinceTheLastYield(t *testing.T) {
+	var d traceLog
+	gate := newLatch()
 	class := behavior{
 		start: func(context.Context, actor.State) error { d.add("start"); return nil },
 		serve: routes{
@@ -72,7 +71,7 @@ func TestAPanicDropsTheWritesSinceTheLastOutsideWait(t *testing.T) {
 			},
 		}.serve,
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		panicking := b.begin("/panic", "")
 		earlier := b.begin("/put?key=earlier", "v")
 		b.Committer.Hold()
@@ -99,9 +98,9 @@ func TestAPanicDropsTheWritesSinceTheLastOutsideWait(t *testing.T) {
 	})
 }
 
-func TestEventsThatDidNotBeginOutliveAPanicInOrder(t *testing.T) {
-	var d diary
-	gate := newDoor()
+func TestQueuedEventsSurvivePanicInOrder(t *testing.T) {
+	var d traceLog
+	gate := newLatch()
 	class := behavior{
 		start: func(context.Context, actor.State) error { d.add("start"); return nil },
 		serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
@@ -112,7 +111,7 @@ func TestEventsThatDidNotBeginOutliveAPanicInOrder(t *testing.T) {
 			}
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		panicking := b.begin("/panic", "")
 		var calls []*actortest.Call
 		want := "start /panic start"
@@ -129,7 +128,7 @@ func TestEventsThatDidNotBeginOutliveAPanicInOrder(t *testing.T) {
 	})
 }
 
-func TestAHandlerThatLeavesItsGoroutine(t *testing.T) {
+func TestGoexitInHandler(t *testing.T) {
 	class := behavior{serve: routes{
 		"/exit": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			_ = s.Storage().Put(r.Context(), "k", []byte("v"))
@@ -142,7 +141,7 @@ func TestAHandlerThatLeavesItsGoroutine(t *testing.T) {
 		},
 		"/value": value,
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.wantFault(b.begin("/exit", ""), "the call that exits")
 		b.wantFault(b.begin("/abort", ""), "the call that aborts wrongly")
 		b.wantBody(b.begin("/value?key=k", ""), "the value", "-")
@@ -150,7 +149,7 @@ func TestAHandlerThatLeavesItsGoroutine(t *testing.T) {
 }
 
 func TestOtherOpenEventsOfABrokenActivation(t *testing.T) {
-	gate := newDoor()
+	gate := newLatch()
 	class := behavior{serve: routes{
 		"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") },
 		"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
@@ -161,7 +160,7 @@ func TestOtherOpenEventsOfABrokenActivation(t *testing.T) {
 		},
 		"/put": put,
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		waiting := b.begin("/wait", "")
 		b.Committer.Hold()
 		b.begin("/put?key=k", "v")
@@ -173,7 +172,7 @@ func TestOtherOpenEventsOfABrokenActivation(t *testing.T) {
 	})
 }
 
-func TestAConstructorThatFails(t *testing.T) {
+func TestConstructorThatFails(t *testing.T) {
 	broken := true
 	class := behavior{start: func(ctx context.Context, s actor.State) error {
 		if !broken {
@@ -194,7 +193,7 @@ func TestAConstructorThatFails(t *testing.T) {
 		}
 		return nil
 	}, serve: routes{"/value": value}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		for _, name := range []string{"a", "b", "nothing"} {
 			target := b.Target("Thing", name)
 			calls := []*actortest.Call{b.StartCall(target, "GET", "/", ""), b.StartCall(target, "GET", "/", "")}
@@ -204,12 +203,12 @@ func TestAConstructorThatFails(t *testing.T) {
 		}
 		slow := b.Target("Thing", "slow")
 		calls := []*actortest.Call{b.StartCall(slow, "GET", "/", ""), b.StartCall(slow, "GET", "/", "")}
-		pass(30 * time.Second)
+		advance(30 * time.Second)
 		for _, c := range calls {
 			b.wantErr(c, "a call of slow", actor.ErrHandlerTimeout)
 		}
 		b.wantErr(b.StartCall(slow, "GET", "/", ""), "a call while the constructor hangs", actor.ErrStuck)
-		pass(time.Minute)
+		advance(time.Minute)
 		broken = false
 		for _, name := range []string{"a", "b", "nothing", "slow"} {
 			if v := b.MustCall(b.Target("Thing", name), "GET", "/value?key=k", ""); v != "-" {
@@ -219,14 +218,14 @@ func TestAConstructorThatFails(t *testing.T) {
 	})
 }
 
-func TestAClassWithoutAnObject(t *testing.T) {
+func TestConstructorReturnsNil(t *testing.T) {
 	class := actor.Class{New: func(context.Context, actor.State) (http.Handler, error) { return nil, nil }} //nolint:nilnil // the case
-	inBubble(t, class, func(b *bubble) { b.wantFault(b.begin("/", ""), "the call") })
+	inBubble(t, class, func(b *testNode) { b.wantFault(b.begin("/", ""), "the call") })
 }
 
-func TestAPanicInAQueuedActivationDoesNotStopTheNode(t *testing.T) {
+func TestPanicInAQueuedActivationDoesNotStopTheNode(t *testing.T) {
 	class := behavior{serve: func(actor.State, http.ResponseWriter, *http.Request) { panic("always") }}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		var calls []*actortest.Call
 		for range 50 {
 			calls = append(calls, b.StartCall(b.thing, "GET", "/", ""))

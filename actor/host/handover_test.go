@@ -16,15 +16,15 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// leave has the host leave the shards of all objects, and returns how long that took.
-func (b *bubble) leave(ctx context.Context) time.Duration {
+// leave drains the shards of all objects and returns the time taken.
+func (b *testNode) leave(ctx context.Context) time.Duration {
 	b.t.Helper()
 	began := time.Now()
 	b.Host.Shards().Leave(ctx, b.Host.Shard(b.thing.ID))
 	return time.Since(began)
 }
 
-// Leave waits for calls, whose answers leave, and for nothing else that takes long.
+// Leave waits for requests and their responses, but not for other slow work.
 func TestLeave(t *testing.T) {
 	const (
 		look  = 25 * time.Millisecond
@@ -45,7 +45,7 @@ func TestLeave(t *testing.T) {
 		{"a task that takes long", "/task?for=1h", 100 * time.Millisecond, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			over := newDoor()
+			over := newLatch()
 			stay := func(r *http.Request) {
 				d, _ := time.ParseDuration(r.URL.Query().Get("for"))
 				if d == time.Hour {
@@ -66,11 +66,11 @@ func TestLeave(t *testing.T) {
 					})
 				},
 			}.serve}.class()
-			inBubble(t, class, func(b *bubble) {
+			inBubble(t, class, func(b *testNode) {
 				defer over.open()
 				b.get("/")
 				call := b.begin(tt.path, "")
-				pass(tt.ran)
+				advance(tt.ran)
 				ctx, cancel := context.WithTimeout(b.t.Context(), bound)
 				defer cancel()
 				if took := b.leave(ctx); took < tt.took || took > tt.took+look {
@@ -83,9 +83,9 @@ func TestLeave(t *testing.T) {
 	}
 }
 
-// Calls of clients wait while their shard is left, and share its fate.
-func TestCallsWaitForLeave(t *testing.T) {
-	inBubble(t, handler(func(actor.State, http.ResponseWriter, *http.Request) {}), func(b *bubble) {
+// Client requests wait during a handover, and are rejected if the shard moves.
+func TestRequestsWaitForHandover(t *testing.T) {
+	inBubble(t, handler(func(actor.State, http.ResponseWriter, *http.Request) {}), func(b *testNode) {
 		shard := b.Host.Shard(b.thing.ID)
 		for _, tt := range []struct {
 			end  string
@@ -114,8 +114,8 @@ func TestCallsWaitForLeave(t *testing.T) {
 	})
 }
 
-// sibling returns an object whose shard is that of "a", or is not.
-func (b *bubble) sibling(same bool) record.Target {
+// sibling returns an object in the same shard as "a", or in a different one.
+func (b *testNode) sibling(same bool) record.Target {
 	b.t.Helper()
 	for i := range 1000 {
 		target := b.Target("Thing", fmt.Sprint("sibling", i))
@@ -127,11 +127,9 @@ func (b *bubble) sibling(same bool) record.Target {
 	return record.Target{}
 }
 
-// What begins while Leave waits is waited for, too, if somebody in the shard waits for
-// it: a call that was queued, and one of an object of the shard to another. Who calls
-// from another shard waits himself, and is not cut off. A client whose body comes late
-// is refused.
-func TestLeaveLooksAgain(t *testing.T) {
+// Leave also waits for queued requests and for calls within the shard. Calls from other shards wait
+// at the barrier. A client whose body arrives late is rejected.
+func TestLeaveWaitsForDependentCalls(t *testing.T) {
 	const run = 200 * time.Millisecond
 	var callee string
 	class := behavior{serve: routes{
@@ -144,24 +142,24 @@ func TestLeaveLooksAgain(t *testing.T) {
 	}.serve}.class()
 	for _, tt := range []struct {
 		name  string
-		begin func(b *bubble) []*actortest.Call
+		begin func(b *testNode) []*actortest.Call
 		took  time.Duration
-		stays bool // the last call waits until the shard stays
+		stays bool // the last call waits until Stay
 	}{
-		{"a queued call", func(b *bubble) []*actortest.Call {
+		{"a queued call", func(b *testNode) []*actortest.Call {
 			return []*actortest.Call{b.begin("/run", ""), b.begin("/run", "")}
 		}, 2 * run, false},
-		{"a call within the shard", func(b *bubble) []*actortest.Call {
+		{"a call within the shard", func(b *testNode) []*actortest.Call {
 			callee = b.sibling(true).Name
 			return []*actortest.Call{b.begin("/ask", "")}
 		}, run/2 + run, false},
-		{"a call of an object of another shard", func(b *bubble) []*actortest.Call {
+		{"a call of an object of another shard", func(b *testNode) []*actortest.Call {
 			callee = b.sibling(true).Name
 			return []*actortest.Call{b.begin("/run", ""), b.StartCall(b.sibling(false), http.MethodPost, "/ask", "")}
 		}, run, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			inBubbleOf(t, class, host.Config{Network: new(actortest.Network)}, func(b *bubble) {
+			inBubbleOf(t, class, host.Config{Network: new(actortest.Network)}, func(b *testNode) {
 				calls := tt.begin(b)
 				body, late := io.Pipe()
 				r := httptest.NewRequestWithContext(b.t.Context(), http.MethodPost, "/run", body)
@@ -191,13 +189,12 @@ func TestLeaveLooksAgain(t *testing.T) {
 	}
 }
 
-// The other objects of a shard work on while Leave waits for a call that takes long.
-func TestOthersWorkWhileACallIsWaitedFor(t *testing.T) {
+func TestShardServesWhileLeaveWaits(t *testing.T) {
 	class := behavior{serve: routes{
 		"/":     func(actor.State, http.ResponseWriter, *http.Request) error { return nil },
 		"/long": func(actor.State, http.ResponseWriter, *http.Request) error { sleep(5 * time.Second); return nil },
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		long := b.begin("/long", "")
 		ctx, cancel := context.WithTimeout(b.t.Context(), 10*time.Second)
 		defer cancel()
@@ -222,21 +219,20 @@ func TestOthersWorkWhileACallIsWaitedFor(t *testing.T) {
 	})
 }
 
-// Leave waits until the answers of calls that are over may leave: what they wrote is
-// on its way, or their ownership is not proved yet.
+// Leave waits for responses that are held for a commit or an ownership proof.
 func TestLeaveWaitsForOutputs(t *testing.T) {
 	for name, hold := range map[string]func(c *actortest.Committer) (release func()){
 		"a write": func(c *actortest.Committer) func() { c.Hold(); return c.Release },
 		"a proof": func(c *actortest.Committer) func() { c.HoldProofs(); return c.ReleaseProofs },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, behavior{serve: routes{"/put": put, "/value": value}.serve}.class(), func(b *bubble) {
+			inBubble(t, behavior{serve: routes{"/put": put, "/value": value}.serve}.class(), func(b *testNode) {
 				b.begin("/put?key=k", "1")
 				release := hold(b.Committer)
 				wrote, read := b.begin("/put?key=k", "2"), b.begin("/value?key=k", "")
 				left := make(chan time.Duration, 1)
 				go func() { left <- b.leave(b.t.Context()) }()
-				pass(100 * time.Millisecond)
+				advance(100 * time.Millisecond)
 				want(t, "calls over before the release", read.Done(), false)
 				release()
 				if took := <-left; took < 100*time.Millisecond || took > 102*time.Millisecond {
@@ -249,10 +245,9 @@ func TestLeaveWaitsForOutputs(t *testing.T) {
 	}
 }
 
-// Who gives up leaving has Leave return.
 func TestLeaveEndsWithItsContext(t *testing.T) {
-	over := newDoor()
-	inBubble(t, slow(over), func(b *bubble) {
+	over := newLatch()
+	inBubble(t, slow(over), func(b *testNode) {
 		defer over.open()
 		b.begin("/slow", "")
 		ctx, cancel := context.WithTimeout(b.t.Context(), 50*time.Millisecond)

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// behavior makes a class out of functions; those that are nil do nothing.
+// behavior builds a class from optional callbacks.
 type behavior struct {
 	start   func(ctx context.Context, s actor.State) error
 	serve   func(s actor.State, w http.ResponseWriter, r *http.Request)
@@ -35,51 +35,50 @@ func (b behavior) class() actor.Class {
 				return nil, err
 			}
 		}
-		return &behaving{behavior: b, state: s}, nil
+		return &behaviorObject{behavior: b, state: s}, nil
 	}}
 }
 
-type behaving struct {
+type behaviorObject struct {
 	behavior
 	state actor.State
 }
 
-func (b *behaving) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (b *behaviorObject) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if b.serve != nil {
 		b.serve(b.state, w, r)
 	}
 }
 
-func (b *behaving) Alarm(ctx context.Context, info actor.AlarmInfo) error {
+func (b *behaviorObject) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 	if b.alarm == nil {
 		return nil
 	}
 	return b.alarm(ctx, b.state, info)
 }
 
-func (b *behaving) SocketMessage(ctx context.Context, socket actor.Socket, m actor.Message) error {
+func (b *behaviorObject) SocketMessage(ctx context.Context, socket actor.Socket, m actor.Message) error {
 	if b.message == nil {
 		return nil
 	}
 	return b.message(ctx, b.state, socket, string(m.Data))
 }
 
-func (b *behaving) SocketClose(ctx context.Context, socket actor.Socket, info actor.CloseInfo) error {
+func (b *behaviorObject) SocketClose(ctx context.Context, socket actor.Socket, info actor.CloseInfo) error {
 	if b.closed == nil {
 		return nil
 	}
 	return b.closed(ctx, b.state, socket, info)
 }
 
-func (b *behaving) SocketError(ctx context.Context, socket actor.Socket, err error) error {
+func (b *behaviorObject) SocketError(ctx context.Context, socket actor.Socket, err error) error {
 	if b.failed == nil {
 		return nil
 	}
 	return b.failed(ctx, b.state, socket, err)
 }
 
-// routes makes a handler out of one function for each path. A function that
-// returns an error answers 500 with it.
+// routes maps paths to handlers. A returned error becomes a 500.
 type routes map[string]func(s actor.State, w http.ResponseWriter, r *http.Request) error
 
 func (m routes) serve(s actor.State, w http.ResponseWriter, r *http.Request) {
@@ -93,7 +92,7 @@ func (m routes) serve(s actor.State, w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// value is the route that answers with the value of the key in the query.
+// value is a route that returns the value of the key in the query.
 func value(s actor.State, w http.ResponseWriter, r *http.Request) error {
 	v, ok, err := s.Storage().Get(r.Context(), r.URL.Query().Get("key"))
 	if err == nil && !ok {
@@ -112,57 +111,57 @@ func put(s actor.State, w http.ResponseWriter, r *http.Request) error {
 	return s.Storage().Put(r.Context(), r.URL.Query().Get("key"), data)
 }
 
-// bubble is a node in a synctest bubble with one class, Thing.
-type bubble struct {
+// testNode is a node in a synctest bubble with one class, Thing.
+type testNode struct {
 	*actortest.Node
 	t     *testing.T
 	thing record.Target // the object "a"
 
-	classes map[string]actor.Class // of the node's next start
-	network *actortest.Network     // of a node that has others
+	classes map[string]actor.Class // used at the next restart
+	network *actortest.Network     // nil for a standalone node
 }
 
 // inBubble runs a test on a node whose class Thing is the given one.
-func inBubble(t *testing.T, class actor.Class, test func(b *bubble)) {
+func inBubble(t *testing.T, class actor.Class, test func(b *testNode)) {
 	t.Helper()
 	inBubbleOf(t, class, host.Config{}, test)
 }
 
-// inBubbleOf is inBubble with more of a configuration.
-func inBubbleOf(t *testing.T, class actor.Class, cfg host.Config, test func(b *bubble)) {
+// inBubbleOf is inBubble with a host configuration.
+func inBubbleOf(t *testing.T, class actor.Class, cfg host.Config, test func(b *testNode)) {
 	t.Helper()
 	cfg.Classes = map[string]actor.Class{"Thing": class}
 	inBubbleWith(t, cfg, test)
 }
 
-func inBubbleWith(t *testing.T, cfg host.Config, test func(b *bubble)) {
+func inBubbleWith(t *testing.T, cfg host.Config, test func(b *testNode)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		b := &bubble{Node: actortest.New(t, cfg), t: t, classes: cfg.Classes}
+		b := &testNode{Node: actortest.New(t, cfg), t: t, classes: cfg.Classes}
 		b.thing = b.Target("Thing", "a")
 		test(b)
 	})
 }
 
-// get calls the object "a" and returns the body of its answer.
-func (b *bubble) get(path string) string {
+// get sends a request to the object "a" and returns the response body.
+func (b *testNode) get(path string) string {
 	b.t.Helper()
 	return b.MustCall(b.thing, http.MethodGet, path, "")
 }
 
 // state returns the state of the object "a", which is in memory.
-func (b *bubble) state() actor.State { return b.Host.State(b.thing.ID) }
+func (b *testNode) state() actor.State { return b.Host.State(b.thing.ID) }
 
-// begin calls the object "a" and lets the call go as far as it can.
-func (b *bubble) begin(path, body string) *actortest.Call {
+// begin starts a request to the object "a" and waits until it finishes or blocks.
+func (b *testNode) begin(path, body string) *actortest.Call {
 	b.t.Helper()
 	c := b.StartCall(b.thing, http.MethodPost, path, body)
 	synctest.Wait()
 	return c
 }
 
-// wantErr checks the error of a call that must have ended.
-func (b *bubble) wantErr(c *actortest.Call, what string, want error) {
+// wantErr checks that a request has failed with want.
+func (b *testNode) wantErr(c *actortest.Call, what string, want error) {
 	b.t.Helper()
 	synctest.Wait()
 	if !c.Done() {
@@ -173,8 +172,8 @@ func (b *bubble) wantErr(c *actortest.Call, what string, want error) {
 	}
 }
 
-// wantBody checks the answer of a call that must have ended well.
-func (b *bubble) wantBody(c *actortest.Call, what, want string) {
+// wantBody checks that a request has succeeded with the body want.
+func (b *testNode) wantBody(c *actortest.Call, what, want string) {
 	b.t.Helper()
 	synctest.Wait()
 	if !c.Done() {
@@ -185,8 +184,8 @@ func (b *bubble) wantBody(c *actortest.Call, what, want string) {
 	}
 }
 
-// wantFault checks that a call ended with a FaultError whose ID the log has.
-func (b *bubble) wantFault(c *actortest.Call, what string) {
+// wantFault checks that a request has failed with a FaultError whose ID was logged.
+func (b *testNode) wantFault(c *actortest.Call, what string) {
 	b.t.Helper()
 	synctest.Wait()
 	var fault *actor.FaultError
@@ -198,8 +197,8 @@ func (b *bubble) wantFault(c *actortest.Call, what string) {
 	}
 }
 
-// stored returns the value of a key as it is in the Store now.
-func (b *bubble) stored(key string) string {
+// stored returns the committed value of a key, or "-".
+func (b *testNode) stored(key string) string {
 	b.t.Helper()
 	v, ok, err := b.Store().Get(b.thing.ID, key)
 	if err != nil {
@@ -211,20 +210,20 @@ func (b *bubble) stored(key string) string {
 	return string(v[1:])
 }
 
-// diary records what happened in which order.
-type diary struct {
+// traceLog records events in order.
+type traceLog struct {
 	mu    sync.Mutex
 	lines []string
 }
 
-func (d *diary) add(format string, args ...any) {
+func (d *traceLog) add(format string, args ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.lines = append(d.lines, fmt.Sprintf(format, args...))
 }
 
-// take returns what was written since the last take.
-func (d *diary) take() string {
+// take returns and clears the recorded events.
+func (d *traceLog) take() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	all := strings.Join(d.lines, " ")
@@ -232,7 +231,7 @@ func (d *diary) take() string {
 	return all
 }
 
-func (d *diary) want(t *testing.T, want string) {
+func (d *traceLog) want(t *testing.T, want string) {
 	t.Helper()
 	synctest.Wait()
 	if got := d.take(); got != want {
@@ -240,22 +239,22 @@ func (d *diary) want(t *testing.T, want string) {
 	}
 }
 
-// door is a place where goroutines wait until a test opens it. Unlike a channel
-// it may be made outside of the bubble.
-type door struct {
+// latch blocks goroutines until a test opens it. Unlike a channel, it may be created outside the
+// bubble.
+type latch struct {
 	mu     sync.Mutex
 	cond   sync.Cond
 	pass   bool
-	opened int // times
+	opened int // number of calls to open
 }
 
-func newDoor() *door {
-	d := new(door)
+func newLatch() *latch {
+	d := new(latch)
 	d.cond.L = &d.mu
 	return d
 }
 
-func (d *door) wait() {
+func (d *latch) wait() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for before := d.opened; !d.pass && d.opened == before; {
@@ -263,8 +262,8 @@ func (d *door) wait() {
 	}
 }
 
-// open lets those pass who wait, even if the door is shut before they look again.
-func (d *door) open() {
+// open releases the current waiters, even if the latch is closed again before they wake.
+func (d *latch) open() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.pass = true
@@ -272,16 +271,16 @@ func (d *door) open() {
 	d.cond.Broadcast()
 }
 
-// outside waits at the door with the gate open.
-func (d *door) outside(ctx context.Context, s actor.State) error {
+// outside waits for the latch in State.Outside.
+func (d *latch) outside(ctx context.Context, s actor.State) error {
 	return s.Outside(ctx, func(context.Context) error { d.wait(); return nil })
 }
 
 // sleep is for handlers, in bubbles only.
 func sleep(d time.Duration) { time.Sleep(d) }
 
-// pass lets time pass for a test, and lets all that happens meanwhile end.
-func pass(d time.Duration) {
+// advance moves virtual time forward and waits until all goroutines are blocked.
+func advance(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }

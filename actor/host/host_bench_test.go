@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// The committer of these benchmarks is memory: what they show is the runtime's own cost.
+// These benchmarks use an in-memory committer, so they measure only the runtime's overhead.
 
 func benchClass() actor.Class {
 	return handler(func(s actor.State, w http.ResponseWriter, r *http.Request) {
@@ -33,12 +33,12 @@ func benchClass() actor.Class {
 	})
 }
 
-// sink is a ResponseWriter that costs nothing.
-type sink struct{ header http.Header }
+// discardWriter is a ResponseWriter that discards its input.
+type discardWriter struct{ header http.Header }
 
-func (s *sink) Header() http.Header         { return s.header }
-func (s *sink) WriteHeader(int)             {}
-func (s *sink) Write(p []byte) (int, error) { return len(p), nil }
+func (s *discardWriter) Header() http.Header         { return s.header }
+func (s *discardWriter) WriteHeader(int)             {}
+func (s *discardWriter) Write(p []byte) (int, error) { return len(p), nil }
 
 func benchDispatch(b *testing.B, method string, objects int) {
 	b.Helper()
@@ -52,7 +52,7 @@ func benchDispatch(b *testing.B, method string, objects int) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	w := &sink{header: make(http.Header)}
+	w := &discardWriter{header: make(http.Header)}
 	b.ReportAllocs()
 	i := 0
 	for b.Loop() {
@@ -68,8 +68,7 @@ func BenchmarkRead(b *testing.B)            { benchDispatch(b, http.MethodGet, 1
 func BenchmarkWrite(b *testing.B)           { benchDispatch(b, http.MethodPost, 1) }
 func BenchmarkReadManyObjects(b *testing.B) { benchDispatch(b, http.MethodGet, 1000) }
 
-// BenchmarkCall reports what one call from object to object costs, of a hundred
-// in one event, so that the event itself hardly counts.
+// BenchmarkCall measures an object call. It makes 100 per event to amortize the event's cost.
 func BenchmarkCall(b *testing.B) {
 	const calls = 100
 	asker := handler(func(s actor.State, w http.ResponseWriter, r *http.Request) {
@@ -102,7 +101,7 @@ func BenchmarkCall(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/calls, "ns/call")
 }
 
-// BenchmarkIdleActivation reports what an object holds in memory between its calls.
+// BenchmarkIdleActivation measures the memory of an idle object.
 func BenchmarkIdleActivation(b *testing.B) {
 	const objects = 20_000
 	for _, kind := range []struct{ name, method string }{{"read", http.MethodGet}, {"written", http.MethodPost}} {

@@ -26,7 +26,7 @@ func fail(w http.ResponseWriter, err error) {
 	http.Error(w, err.Error(), http.StatusInternalServerError)
 }
 
-// count is the smallest class that keeps something.
+// count is a handler that increments a stored counter.
 func count(state actor.State, w http.ResponseWriter, r *http.Request) {
 	n, _, err := actor.Get[int](r.Context(), state.Storage(), "n")
 	if err != nil {
@@ -79,7 +79,7 @@ func TestParallelIncrementsGiveEachNumberOnce(t *testing.T) {
 	}
 }
 
-func TestARefusedBatchIsARefusalAndLeavesNothing(t *testing.T) {
+func TestRejectedBatchHasNoEffect(t *testing.T) {
 	node, a := counter(t)
 	node.MustCall(a, "POST", "/increment", "")
 	for fate, want := range map[actortest.CommitOutcome]error{

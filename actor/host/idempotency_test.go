@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
-// add counts under a key and answers with the number.
+// add increments a stored counter.
 func add(ctx context.Context, s actor.State, key string) (int, error) {
 	n, _, err := actor.Get[int](ctx, s.Storage(), key)
 	if err != nil {
@@ -33,7 +33,7 @@ func add(ctx context.Context, s actor.State, key string) (int, error) {
 	return n + 1, actor.Put(ctx, s.Storage(), key, n+1)
 }
 
-// keyedRoutes are calls that must not take effect twice.
+// keyedRoutes returns handlers that must not run twice.
 func keyedRoutes() routes {
 	return routes{
 		"/add": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
@@ -65,13 +65,13 @@ func keyedRoutes() routes {
 	}
 }
 
-// beginKeyed makes a call with a key and lets it go as far as it can.
-func (b *bubble) beginKeyed(key, method, path, body string) *actortest.Call {
+// beginKeyed is begin with an idempotency key.
+func (b *testNode) beginKeyed(key, method, path, body string) *actortest.Call {
 	b.t.Helper()
 	return b.beginReader(key, method, path, strings.NewReader(body))
 }
 
-func (b *bubble) beginReader(key, method, path string, body io.Reader) *actortest.Call {
+func (b *testNode) beginReader(key, method, path string, body io.Reader) *actortest.Call {
 	b.t.Helper()
 	r := httptest.NewRequestWithContext(context.Background(), method, path, body)
 	r.Header["Idempotency-Key"] = []string{key}
@@ -80,13 +80,13 @@ func (b *bubble) beginReader(key, method, path string, body io.Reader) *actortes
 	return c
 }
 
-// wantAnswer checks the answer of a keyed POST.
-func (b *bubble) wantAnswer(key, path, wantBody string, wantReplayed bool) {
+// wantResponse checks the response to a POST with an idempotency key.
+func (b *testNode) wantResponse(key, path, wantBody string, wantReplayed bool) {
 	b.t.Helper()
 	b.wantAnswerOf(b.beginKeyed(key, http.MethodPost, path, ""), key+" "+path, wantBody, wantReplayed)
 }
 
-func (b *bubble) wantAnswerOf(c *actortest.Call, what, wantBody string, wantReplayed bool) {
+func (b *testNode) wantAnswerOf(c *actortest.Call, what, wantBody string, wantReplayed bool) {
 	b.t.Helper()
 	synctest.Wait()
 	if !c.Done() {
@@ -98,19 +98,19 @@ func (b *bubble) wantAnswerOf(c *actortest.Call, what, wantBody string, wantRepl
 	}
 }
 
-func TestARetryGetsTheAnswer(t *testing.T) {
+func TestRetryGetsTheResponse(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, IdleTimeout: time.Second}, func(b *bubble) {
-		b.wantAnswer("k", "/add", "1", false)
-		b.wantAnswer("k", "/add", "1", true)
-		b.wantAnswer(`"k"`, "/add", "1", true) // the same key in the form of RFC 8941
-		b.wantAnswer("k2", "/add", "2", false)
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, IdleTimeout: time.Second}, func(b *testNode) {
+		b.wantResponse("k", "/add", "1", false)
+		b.wantResponse("k", "/add", "1", true)
+		b.wantResponse(`"k"`, "/add", "1", true) // the same key in the form of RFC 8941
+		b.wantResponse("k2", "/add", "2", false)
 		resp, _, _ := b.beginKeyed("k", http.MethodPost, "/add", "").Wait()
 		want(t, "the status of the answer again", resp.StatusCode, http.StatusCreated)
 		want(t, "its header", resp.Header.Get("X-Count"), "1")
 		for what, life := range map[string]func(){
 			"another owner": func() { b.Committer.NextOwnership() },
-			"eviction":      func() { pass(time.Minute) },
+			"eviction":      func() { advance(time.Minute) },
 			"a restart":     b.Restart,
 			"a crash":       func() { b.Crash(nil) },
 		} {
@@ -121,32 +121,31 @@ func TestARetryGetsTheAnswer(t *testing.T) {
 	})
 }
 
-// An answer of the object is kept whatever its status, and so are the answers of
-// calls that wrote nothing or deleted everything.
-func TestEveryAnswerOfTheObjectIsKept(t *testing.T) {
-	var d diary
+// Error responses are stored too, as are those of requests that write nothing or delete everything.
+func TestResponsesAreStored(t *testing.T) {
+	var d traceLog
 	r := keyedRoutes()
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, req *http.Request) {
 		d.add("%s", req.URL.Path)
 		r.serve(s, w, req)
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
-		b.wantAnswer("m", "/missing", "404 page not found\n", false)
-		b.wantAnswer("m", "/missing", "404 page not found\n", true)
-		b.wantAnswer("v", "/value?key=a", "-", false)
-		b.wantAnswer("a", "/add", "1", false)
-		b.wantAnswer("v", "/value?key=a", "-", true)
-		b.wantAnswer("f", "/forget", "", false)
-		b.wantAnswer("f", "/forget", "", true)
-		b.wantAnswer("a", "/add", "1", true)
+	inBubble(t, class, func(b *testNode) {
+		b.wantResponse("m", "/missing", "404 page not found\n", false)
+		b.wantResponse("m", "/missing", "404 page not found\n", true)
+		b.wantResponse("v", "/value?key=a", "-", false)
+		b.wantResponse("a", "/add", "1", false)
+		b.wantResponse("v", "/value?key=a", "-", true)
+		b.wantResponse("f", "/forget", "", false)
+		b.wantResponse("f", "/forget", "", true)
+		b.wantResponse("a", "/add", "1", true)
 		want(t, "the count after all was deleted", b.stored("a"), "-")
 		d.want(t, "/missing /value /add /forget")
 	})
 }
 
-func TestCallsThatTakeNoKey(t *testing.T) {
+func TestRequestsThatTakeNoKey(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodOptions} {
 			for range 2 {
 				if err := b.beginKeyed("k,", method, "/add", "").Err(); err != nil {
@@ -175,13 +174,13 @@ func TestCallsThatTakeNoKey(t *testing.T) {
 	})
 }
 
-func TestAKeyBelongsToOneRequest(t *testing.T) {
+func TestKeyBelongsToOneRequest(t *testing.T) {
 	for name, broken := range map[string]bool{"sound": false, "the request is not looked at": true} {
 		t.Run(name, func(t *testing.T) {
 			if broken {
 				needsFaults(t)
 			}
-			inBubble(t, behavior{serve: keyedRoutes().serve}.class(), func(b *bubble) {
+			inBubble(t, behavior{serve: keyedRoutes().serve}.class(), func(b *testNode) {
 				if broken {
 					b.Host.InjectBug(fault.OneFingerprint)
 				}
@@ -191,8 +190,8 @@ func TestAKeyBelongsToOneRequest(t *testing.T) {
 	}
 }
 
-func checkFingerprint(b *bubble) (err error) {
-	for _, settled := range []bool{false, true} { // the answer is under way, or in the Store
+func checkFingerprint(b *testNode) (err error) {
+	for _, settled := range []bool{false, true} { // the response is in flight, or committed
 		key := fmt.Sprint(settled)
 		if !settled {
 			b.Committer.Hold()
@@ -217,33 +216,32 @@ func checkFingerprint(b *bubble) (err error) {
 	return err
 }
 
-func TestARetryWhileTheCallRuns(t *testing.T) {
-	gate := newDoor()
+func TestRetryWhileTheCallRuns(t *testing.T) {
+	gate := newLatch()
 	r := keyedRoutes()
 	r["/wait"] = func(s actor.State, w http.ResponseWriter, req *http.Request) error {
 		err := gate.outside(req.Context(), s)
 		fmt.Fprint(w, "done")
 		return err
 	}
-	inBubble(t, behavior{serve: r.serve}.class(), func(b *bubble) {
+	inBubble(t, behavior{serve: r.serve}.class(), func(b *testNode) {
 		call := b.beginKeyed("k", http.MethodPost, "/wait", "")
 		b.wantErr(b.beginKeyed("k", http.MethodPost, "/wait", ""), "the retry", actor.ErrKeyInProgress)
 		b.wantErr(b.beginKeyed("k", http.MethodPost, "/add", ""), "another request with the key", actor.ErrKeyReused)
 		gate.open()
 		b.wantAnswerOf(call, "the call", "done", false)
-		b.wantAnswer("k", "/wait", "done", true)
+		b.wantResponse("k", "/wait", "done", true)
 	})
 }
 
-// The answer under a key is given again only by who is proven to own the object,
-// and not before it is durable.
-func TestARetryWaitsForItsProof(t *testing.T) {
+// A stored response is replayed only after its commit and an ownership proof.
+func TestRetryWaitsForItsProof(t *testing.T) {
 	for name, broken := range map[string]bool{"sound": false, "an answer that waits for nothing": true} {
 		t.Run(name, func(t *testing.T) {
 			if broken {
 				needsFaults(t)
 			}
-			inBubble(t, behavior{serve: keyedRoutes().serve}.class(), func(b *bubble) {
+			inBubble(t, behavior{serve: keyedRoutes().serve}.class(), func(b *testNode) {
 				if broken {
 					b.Host.InjectBug(fault.EagerReplay)
 				}
@@ -275,10 +273,9 @@ func TestARetryWaitsForItsProof(t *testing.T) {
 	}
 }
 
-// Whatever becomes of each batch, and whether the node crashes then or goes on: no
-// write takes effect twice, an answer is given only when all of the call's writes
-// are there, and a call that broke off never runs again.
-func TestACallWithAKeyTakesEffectOnce(t *testing.T) {
+// For every batch outcome, with and without a crash: no write is applied twice, a response implies
+// that all writes are applied, and an interrupted request never runs again.
+func TestIdempotentRequestTakesEffectOnce(t *testing.T) {
 	for _, variant := range []struct {
 		name   string
 		broken func(h *host.Host)
@@ -293,7 +290,7 @@ func TestACallWithAKeyTakesEffectOnce(t *testing.T) {
 			}
 			var err error
 			for _, c := range lossCases() {
-				inBubble(t, behavior{serve: keyedRoutes().serve}.class(), func(b *bubble) {
+				inBubble(t, behavior{serve: keyedRoutes().serve}.class(), func(b *testNode) {
 					if e := c.check(b, variant.broken); e != nil {
 						err = errors.Join(err, fmt.Errorf("%+v: %w", c, e))
 					}
@@ -307,7 +304,7 @@ func TestACallWithAKeyTakesEffectOnce(t *testing.T) {
 // lossCase says which batch of a call is lost, and how.
 type lossCase struct {
 	path  string
-	batch int                     // counted from 1; may be one that there is not
+	batch int                     // 1-based; may exceed the number of batches
 	crash bool                    // the node crashes before it is applied
 	fate  actortest.CommitOutcome // otherwise
 }
@@ -324,7 +321,7 @@ func lossCases() (all []lossCase) {
 	return all
 }
 
-func (c lossCase) check(b *bubble, breaks func(h *host.Host)) (err error) {
+func (c lossCase) check(b *testNode, breaks func(h *host.Host)) (err error) {
 	broken := func(format string, args ...any) {
 		err = errors.Join(err, fmt.Errorf("%w: %s", errVariant, fmt.Sprintf(format, args...)))
 	}
@@ -372,9 +369,9 @@ func (c lossCase) check(b *bubble, breaks func(h *host.Host)) (err error) {
 	return err
 }
 
-// What a call does outside leaves after it is durable that the call has started.
-func TestEffectsOutsideWaitForTheStart(t *testing.T) {
-	var d diary
+// Side effects wait until the request's start record is durable.
+func TestSideEffectsWaitForStartRecord(t *testing.T) {
+	var d traceLog
 	class := behavior{serve: routes{
 		"/call": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			ns, _ := s.Namespace("Thing")
@@ -394,7 +391,7 @@ func TestEffectsOutsideWaitForTheStart(t *testing.T) {
 		},
 	}.serve}.class()
 	for path, effect := range map[string]string{"/call": "inner", "/outside": "outside"} {
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			b.Committer.Hold()
 			b.beginKeyed("k", http.MethodPost, path, "")
 			d.want(t, "")
@@ -413,16 +410,16 @@ func TestEffectsOutsideWaitForTheStart(t *testing.T) {
 	}
 }
 
-// A frame of a call with a key belongs to the call's batch even if it wrote nothing
-// else: a retry makes it again only if it was not sent.
-func TestFramesOfACallWithAKeyAreSentOnce(t *testing.T) {
+// The frames of an idempotent request are in its batch even if it writes nothing, so a retry cannot
+// duplicate them.
+func TestFramesOfIdempotentRequestAreSentOnce(t *testing.T) {
 	class := behavior{serve: routes{
 		"/socket": accept,
 		"/shout": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			return s.Broadcast(r.Context(), actor.Message{Kind: actor.Text, Data: []byte("hey")}, actor.BroadcastOptions{})
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		socket := b.NewGateway().Dial(b.thing, "/socket")
 		b.Committer.Hold()
 		b.beginKeyed("k", http.MethodPost, "/shout", "")
@@ -434,7 +431,7 @@ func TestFramesOfACallWithAKeyAreSentOnce(t *testing.T) {
 	})
 }
 
-func TestACallWithAKeyThatFails(t *testing.T) {
+func TestIdempotentRequestThatFails(t *testing.T) {
 	r := keyedRoutes()
 	r["/panic"] = func(s actor.State, _ http.ResponseWriter, req *http.Request) error {
 		if _, err := add(req.Context(), s, "a"); err != nil {
@@ -447,7 +444,7 @@ func TestACallWithAKeyThatFails(t *testing.T) {
 		}
 		panic("on purpose")
 	}
-	inBubble(t, behavior{serve: r.serve}.class(), func(b *bubble) {
+	inBubble(t, behavior{serve: r.serve}.class(), func(b *testNode) {
 		for range 2 {
 			b.wantFault(b.beginKeyed("k", http.MethodPost, "/panic", ""), "a panic before anything was committed")
 		}
@@ -460,7 +457,7 @@ func TestACallWithAKeyThatFails(t *testing.T) {
 	})
 }
 
-func TestAnAnswerThatIsTooLargeToKeep(t *testing.T) {
+func TestResponseTooLargeToStore(t *testing.T) {
 	class := behavior{serve: routes{
 		"/body": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			if _, err := add(r.Context(), s, "a"); err != nil {
@@ -479,7 +476,7 @@ func TestAnAnswerThatIsTooLargeToKeep(t *testing.T) {
 				if _, err := w.Write(bytes.Repeat([]byte("x"), min(size, 1<<10))); err != nil {
 					return err
 				}
-				http.NewResponseController(w).Flush() // buffered all the same
+				http.NewResponseController(w).Flush() // has no effect
 			}
 			return nil
 		},
@@ -489,10 +486,10 @@ func TestAnAnswerThatIsTooLargeToKeep(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		limit := strings.Repeat("x", idempotency.MaxResponseBytes)
-		b.wantAnswer("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), limit, false)
-		b.wantAnswer("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), limit, true)
+		b.wantResponse("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), limit, false)
+		b.wantResponse("most", fmt.Sprint("/body?n=", idempotency.MaxResponseBytes), limit, true)
 		for range 2 {
 			b.wantErr(
 				b.beginKeyed("more", http.MethodPost, fmt.Sprint("/body?n=", idempotency.MaxResponseBytes+1), ""),
@@ -508,8 +505,7 @@ func TestAnAnswerThatIsTooLargeToKeep(t *testing.T) {
 	})
 }
 
-// The answer finds room in a batch that the object has filled.
-func TestAFullBatchHasRoomForTheAnswer(t *testing.T) {
+func TestFullBatchHasRoomForTheResponse(t *testing.T) {
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		value := make([]byte, 1<<10)
 		var err error
@@ -521,7 +517,7 @@ func TestAFullBatchHasRoomForTheAnswer(t *testing.T) {
 		}
 		w.Write(make([]byte, idempotency.MaxResponseBytes))
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		largest := 0
 		b.Committer.SetOutcome(func(c *actortest.PendingCommit) actortest.CommitOutcome {
 			largest = max(largest, len(c.Batch.Append(nil)))
@@ -536,17 +532,17 @@ func TestAFullBatchHasRoomForTheAnswer(t *testing.T) {
 	})
 }
 
-func TestTheBodyOfACallWithAKey(t *testing.T) {
+func TestBodyOfIdempotentRequest(t *testing.T) {
 	class := behavior{serve: func(_ actor.State, w http.ResponseWriter, r *http.Request) {
 		n, err := io.Copy(io.Discard, r.Body)
 		fmt.Fprint(w, n, err)
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		slow, client := io.Pipe()
 		call := b.beginReader("slow", http.MethodPost, "/", slow)
 		for range 3 {
 			client.Write([]byte("x"))
-			pass(5 * time.Second) // it would be streamed without a key
+			advance(5 * time.Second) // it would be streamed without a key
 		}
 		client.Close()
 		b.wantAnswerOf(call, "a slow body", "3 <nil>", false)
@@ -564,8 +560,7 @@ func TestTheBodyOfACallWithAKey(t *testing.T) {
 	})
 }
 
-// Keys reach an object by way of a stub too.
-func TestAStubsCallWithAKey(t *testing.T) {
+func TestIdempotentObjectCall(t *testing.T) {
 	r := keyedRoutes()
 	r["/via"] = func(s actor.State, w http.ResponseWriter, req *http.Request) error {
 		ns, _ := s.Namespace("Thing")
@@ -587,7 +582,7 @@ func TestAStubsCallWithAKey(t *testing.T) {
 		fmt.Fprint(w, resp.StatusCode, " ", string(answer), " ", resp.Header.Get("Idempotency-Replayed"))
 		return err
 	}
-	inBubble(t, behavior{serve: r.serve}.class(), func(b *bubble) {
+	inBubble(t, behavior{serve: r.serve}.class(), func(b *testNode) {
 		want(t, "the call", b.get("/via"), "201 1 ")
 		want(t, "the call again", b.get("/via"), "201 1 true")
 		_, body, err := b.begin("/via?stream", "").Wait()
@@ -595,57 +590,56 @@ func TestAStubsCallWithAKey(t *testing.T) {
 	})
 }
 
-// Records go when they expire, by a batch of the owner, and an object that has
-// nothing else leaves no trace.
-func TestRequestKeysExpire(t *testing.T) {
+// The owner deletes expired records, which leaves nothing of an otherwise empty object.
+func TestIdempotencyKeysExpire(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *bubble) {
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *testNode) {
 		keys := func() string {
 			n, err := b.Store().KeyCount()
 			return fmt.Sprint(n, err)
 		}
-		b.wantAnswer("nothing", "/value?key=a", "-", false)
+		b.wantResponse("nothing", "/value?key=a", "-", false)
 		want(t, "records of a call that stored nothing", keys(), "3 <nil>") // record, expiry, totals
-		pass(time.Hour - time.Second)
-		b.wantAnswer("nothing", "/value?key=a", "-", true)
-		pass(2 * time.Second)
+		advance(time.Hour - time.Second)
+		b.wantResponse("nothing", "/value?key=a", "-", true)
+		advance(2 * time.Second)
 		want(t, "records after its expiry", keys(), "0 <nil>")
 
-		b.wantAnswer("one", "/add", "1", false)
-		pass(time.Hour / 2)
-		b.wantAnswer("two", "/add", "2", false)
-		pass(time.Hour/2 + time.Second)
-		b.wantAnswer("two", "/add", "2", true)
-		b.wantAnswer("one", "/add", "3", false)
+		b.wantResponse("one", "/add", "1", false)
+		advance(time.Hour / 2)
+		b.wantResponse("two", "/add", "2", false)
+		advance(time.Hour/2 + time.Second)
+		b.wantResponse("two", "/add", "2", true)
+		b.wantResponse("one", "/add", "3", false)
 		b.Crash(nil)
-		pass(time.Hour + time.Second)
+		advance(time.Hour + time.Second)
 		want(t, "records after the last expiry, on the next owner", keys(), "2 <nil>") // the object, and its key
 	})
 }
 
-// An expired key whose batch of removal does not come through runs again, and a
-// removal that comes late leaves the new record alone.
-func TestALateRemovalOfAKey(t *testing.T) {
+// An expired key can be reused before its delete commits, and the late delete spares the new
+// record.
+func TestLateRemovalOfAKey(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *bubble) {
-		b.wantAnswer("k", "/add", "1", false)
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *testNode) {
+		b.wantResponse("k", "/add", "1", false)
 		b.Committer.Hold()
-		pass(time.Hour + time.Second)
+		advance(time.Hour + time.Second)
 		want(t, "batches that wait", b.Committer.Pending(), 1)
 		anew := b.beginKeyed("k", http.MethodPost, "/add", "")
 		b.Committer.Release()
 		b.wantAnswerOf(anew, "the call after the expiry", "2", false)
-		b.wantAnswer("k", "/add", "2", true)
+		b.wantResponse("k", "/add", "2", true)
 		late := &record.Batch{Object: b.thing.ID, Idempotency: []record.IdempotencyChange{{Op: record.IdempotencyExpired, Key: "k", Expires: 1}}}
 		b.Committer.Commit(b.thing.ID, 1, late.Append(nil), func(error) {})
 		synctest.Wait()
-		b.wantAnswer("k", "/add", "2", true)
+		b.wantResponse("k", "/add", "2", true)
 	})
 }
 
-func TestTheSweeperTriesAgain(t *testing.T) {
+func TestSweeperTriesAgain(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *bubble) {
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *testNode) {
 		const objects = 600 // more than are swept at a time
 		for i := range objects {
 			c := b.StartCall(b.Target("Thing", fmt.Sprint(i)), http.MethodPost, "/value?key=a", "")
@@ -657,57 +651,56 @@ func TestTheSweeperTriesAgain(t *testing.T) {
 		n, err := b.Store().KeyCount()
 		want(t, "records", fmt.Sprint(n, err), fmt.Sprint(3*objects, err))
 		b.Committer.SetOutcome(loseBatch(1, actortest.Reject))
-		pass(time.Hour + time.Second)
+		advance(time.Hour + time.Second)
 		b.Committer.SetOutcome(nil)
 		b.Committer.NextOwnership()
-		pass(10 * time.Second)
+		advance(10 * time.Second)
 		n, err = b.Store().KeyCount()
 		want(t, "records after their expiry", fmt.Sprint(n, err), "0 <nil>")
 	})
 }
 
-// At the bound new keys are refused; nothing that was promised is dropped.
-func TestTheBoundOfRequestKeys(t *testing.T) {
+// At the limit, new keys are rejected and stored ones are kept.
+func TestIdempotencyKeyLimit(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *bubble) {
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, KeyTTL: time.Hour}, func(b *testNode) {
 		b.Host.LimitIdempotencyKeys(3, idempotency.MaxBytes)
 		for i := range 3 {
-			b.wantAnswer(fmt.Sprint(i), "/add", fmt.Sprint(i+1), false)
+			b.wantResponse(fmt.Sprint(i), "/add", fmt.Sprint(i+1), false)
 		}
 		b.wantErr(b.beginKeyed("more", http.MethodPost, "/add", ""), "one key more", actor.ErrTooManyIdempotencyKeys)
 		b.wantBody(b.begin("/add", ""), "a call without a key", "4")
 		for i := range 3 {
-			b.wantAnswer(fmt.Sprint(i), "/add", fmt.Sprint(i+1), true)
+			b.wantResponse(fmt.Sprint(i), "/add", fmt.Sprint(i+1), true)
 		}
-		pass(time.Hour + time.Second)
-		b.wantAnswer("more", "/add", "5", false)
+		advance(time.Hour + time.Second)
+		b.wantResponse("more", "/add", "5", false)
 		b.Host.LimitIdempotencyKeys(3, 10)
 		b.wantErr(b.beginKeyed("bytes", http.MethodPost, "/add", ""), "a key beyond the bound of bytes", actor.ErrTooManyIdempotencyKeys)
-		b.wantAnswer("more", "/add", "5", true)
+		b.wantResponse("more", "/add", "5", true)
 	})
 }
 
-// A transaction that is undone takes neither key nor answer with it.
-func TestATransactionLeavesTheKeyAlone(t *testing.T) {
+func TestRollbackKeepsIdempotencyRecord(t *testing.T) {
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		err := s.Storage().Transaction(r.Context(), func(ctx context.Context, tx actor.Transaction) error {
 			return errors.Join(tx.Put(ctx, "a", nil), errors.New("undo it"))
 		})
 		fmt.Fprint(w, err)
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
-		b.wantAnswer("k", "/", "undo it", false)
-		b.wantAnswer("k", "/", "undo it", true)
+	inBubble(t, class, func(b *testNode) {
+		b.wantResponse("k", "/", "undo it", false)
+		b.wantResponse("k", "/", "undo it", true)
 		want(t, "the key", b.stored("a"), "-")
 	})
 }
 
-// An operator clears the keys of an object, for good: it takes new ones, and a call that is
-// repeated runs again. Those of other objects stay.
+// After an object's keys are cleared, it accepts new ones and a retry runs again. Other objects
+// keep their keys.
 func TestClearIdempotencyKeys(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}}, func(b *bubble) {
-		const keys = 300 // more than go in one batch
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}}, func(b *testNode) {
+		const keys = 300 // more than one batch
 		b.Host.LimitIdempotencyKeys(keys, idempotency.MaxBytes)
 		call := func(object record.Target, key string) error {
 			r := httptest.NewRequest(http.MethodPost, "/add", http.NoBody)
@@ -749,11 +742,10 @@ func TestClearIdempotencyKeys(t *testing.T) {
 	})
 }
 
-// One client cannot use up what an object keeps for calls with a key, and has nearly
-// half of it while nobody else comes.
-func TestClientsShareRequestKeys(t *testing.T) {
+// A single client can use only about half of an object's idempotency keys.
+func TestClientsShareIdempotencyKeys(t *testing.T) {
 	class := behavior{serve: keyedRoutes().serve}.class()
-	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}}, func(b *bubble) {
+	inBubbleWith(t, host.Config{Classes: map[string]actor.Class{"Thing": class}}, func(b *testNode) {
 		const limit = 100
 		b.Host.LimitIdempotencyKeys(limit, idempotency.MaxBytes)
 		call := func(client int, key string) error {
@@ -778,7 +770,7 @@ func TestClientsShareRequestKeys(t *testing.T) {
 			t.Errorf("a third client: %v, want room", err)
 		}
 		// Later the client's own oldest go, and nobody else's.
-		pass(11 * time.Minute)
+		advance(11 * time.Minute)
 		for i := range 60 {
 			if err := call(1, fmt.Sprint("later-", i)); err != nil && i < 20 {
 				t.Errorf("key %d after 11 minutes: %v, want that an old one goes", i, err)
@@ -794,10 +786,9 @@ func TestClientsShareRequestKeys(t *testing.T) {
 	})
 }
 
-// A call that is under way keeps its key when an operator clears those of its object:
-// if its node dies then, the call does not run twice.
-func TestClearIdempotencyKeysLeavesCallsUnderWay(t *testing.T) {
-	dr := newDoor()
+// A running request keeps its key, so it does not run twice if the node then crashes.
+func TestClearIdempotencyKeysSparesRunningRequests(t *testing.T) {
+	dr := newLatch()
 	r := keyedRoutes()
 	r["/slow"] = func(s actor.State, _ http.ResponseWriter, req *http.Request) error {
 		if _, err := add(req.Context(), s, "a"); err != nil {
@@ -805,8 +796,8 @@ func TestClearIdempotencyKeysLeavesCallsUnderWay(t *testing.T) {
 		}
 		return dr.outside(req.Context(), s)
 	}
-	inBubble(t, behavior{serve: r.serve}.class(), func(b *bubble) {
-		b.wantAnswer("old", "/add", "1", false)
+	inBubble(t, behavior{serve: r.serve}.class(), func(b *testNode) {
+		b.wantResponse("old", "/add", "1", false)
 		b.beginKeyed("k", http.MethodPost, "/slow", "")
 		if err := b.Host.ClearIdempotencyKeys(context.Background(), b.thing); err != nil {
 			t.Fatal(err)
@@ -815,6 +806,6 @@ func TestClearIdempotencyKeysLeavesCallsUnderWay(t *testing.T) {
 		dr.open()
 		b.wantErr(b.beginKeyed("k", http.MethodPost, "/slow", ""), "the call again", actor.ErrPartiallyApplied)
 		want(t, "the count", b.stored("a"), "2")
-		b.wantAnswer("old", "/add", "3", false)
+		b.wantResponse("old", "/add", "3", false)
 	})
 }

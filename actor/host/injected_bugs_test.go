@@ -14,13 +14,12 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/fault"
 )
 
-// The promises that matter most have checkers that return an error, and each
-// checker is shown to catch a variant of the runtime that breaks the promise.
+// Each central guarantee has a checker, which must detect an injected bug that violates it.
 
-// errVariant says what a checker found.
+// errVariant marks a violation found by a checker.
 var errVariant = errors.New("promise broken")
 
-// needsFaults skips the test of a broken variant in a program that has none.
+// needsFaults skips the test unless it was built with the faults tag.
 func needsFaults(t *testing.T) {
 	t.Helper()
 	if !fault.Enabled {
@@ -28,7 +27,7 @@ func needsFaults(t *testing.T) {
 	}
 }
 
-// TestOutputGate: what a client sees is in the Store when it sees it.
+// A client sees only committed writes.
 func TestOutputGate(t *testing.T) {
 	for name, broken := range map[string]bool{"sound": false, "an output gate that does not wait": true} {
 		t.Run(name, func(t *testing.T) {
@@ -36,7 +35,7 @@ func TestOutputGate(t *testing.T) {
 				needsFaults(t)
 			}
 			class := handler(count)
-			inBubble(t, class, func(b *bubble) {
+			inBubble(t, class, func(b *testNode) {
 				if broken {
 					b.Host.InjectBug(fault.NoOutputGate)
 				}
@@ -46,7 +45,7 @@ func TestOutputGate(t *testing.T) {
 	}
 }
 
-func checkOutputGate(b *bubble) (err error) {
+func checkOutputGate(b *testNode) (err error) {
 	b.Committer.Hold()
 	defer b.Committer.Release()
 	var calls []*actortest.Call
@@ -69,9 +68,7 @@ func checkOutputGate(b *bubble) (err error) {
 	return err
 }
 
-// TestBatchIsAtomic: whatever the moment of a crash, all of a batch is there or nothing.
-//
-// Conformance case 1
+// Conformance case 1: after a crash, a batch is applied entirely or not at all.
 func TestBatchIsAtomic(t *testing.T) {
 	for fate, broken := range map[actortest.CommitOutcome]bool{
 		actortest.UnknownDropped: false, actortest.UnknownApplied: false, actortest.TornWrite: true,
@@ -82,8 +79,8 @@ func TestBatchIsAtomic(t *testing.T) {
 	}
 }
 
-// checkAtomic writes two keys and the alarm together, again and again, and lets
-// each batch in turn be the last one before a crash.
+// checkAtomic repeatedly writes two keys and the alarm together, and crashes after each batch in
+// turn.
 func checkAtomic(t *testing.T, last actortest.CommitOutcome) (err error) {
 	t.Helper()
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
@@ -99,7 +96,7 @@ func checkAtomic(t *testing.T, last actortest.CommitOutcome) (err error) {
 		}
 	}}.class()
 	for crash := 1; crash <= 4; crash++ {
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			start := time.Now()
 			b.Committer.SetOutcome(loseBatch(crash, last))
 			for n := 1; n <= crash; n++ {
@@ -118,8 +115,7 @@ func checkAtomic(t *testing.T, last actortest.CommitOutcome) (err error) {
 	return err
 }
 
-// TestNothingCommitsOnTopOfALostBatch: what is there is what was written first,
-// without a gap, and all that was acknowledged.
+// The committed batches form a prefix that includes every acknowledged write.
 func TestNothingCommitsOnTopOfALostBatch(t *testing.T) {
 	for fate, broken := range map[actortest.CommitOutcome]bool{
 		actortest.Reject: false, actortest.UnknownDropped: false, actortest.UnknownApplied: false, actortest.AckUnapplied: true,
@@ -138,7 +134,7 @@ func checkSuccessors(t *testing.T, fate actortest.CommitOutcome) (err error) {
 			fail(w, err)
 		}
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
 		b.Committer.SetOutcome(loseBatch(5, fate))
 		var calls []*actortest.Call
@@ -172,9 +168,9 @@ func wantVariant(t *testing.T, err error, broken bool) {
 	}
 }
 
-// TestAnObjectCountsOnEvenIfItsNodeCrashes: restarts at any batch lose no acknowledged increment.
-func TestAnObjectCountsOnEvenIfItsNodeCrashes(t *testing.T) {
-	inBubble(t, handler(count), func(b *bubble) {
+// A restart at any batch loses no acknowledged increment.
+func TestCounterSurvivesCrashes(t *testing.T) {
+	inBubble(t, handler(count), func(b *testNode) {
 		acked := 0
 		for round := range 12 {
 			b.Committer.Hold()

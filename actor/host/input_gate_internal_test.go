@@ -64,7 +64,7 @@ func TestGateIsHeldByOneEventAtATime(t *testing.T) {
 	}
 }
 
-func TestGateAfterAnOutsideWait(t *testing.T) {
+func TestGateAfterAYield(t *testing.T) {
 	g := newTestGate(t)
 	waits, other, last := newEvent(events.Request, nil), newEvent(events.Request, nil), newEvent(events.Request, nil)
 	g.queue(waits)
@@ -102,7 +102,7 @@ func TestGateStaysClosedForAnEventThatBlocksOthers(t *testing.T) {
 	wantEnter(t, "back again", g, start, nil)
 }
 
-func TestGateThatIsClosedReturnsWhatDidNotBegin(t *testing.T) {
+func TestGateCloseReturnsUnstartedEvents(t *testing.T) {
 	g := newTestGate(t)
 	runs, away, waits := newEvent(events.Request, nil), newEvent(events.Request, nil), newEvent(events.Request, nil)
 	for _, ev := range []*event{away, runs, waits} {
@@ -124,7 +124,7 @@ func TestGateThatIsClosedReturnsWhatDidNotBegin(t *testing.T) {
 	}
 }
 
-func TestGateTellsWhatIsToBeDoneAboutALongHandler(t *testing.T) {
+func TestWatchdogActions(t *testing.T) {
 	g := newTestGate(t)
 	ev := newEvent(events.Request, nil)
 	g.queue(ev)
@@ -157,7 +157,7 @@ func TestGateTellsWhatIsToBeDoneAboutALongHandler(t *testing.T) {
 	}
 }
 
-func TestGateTellsTheCallersOfOpenEventsOnce(t *testing.T) {
+func TestGateFailsOpenEventsOnce(t *testing.T) {
 	g := newTestGate(t)
 	cause := errors.New("a fault")
 	notify := make(map[string]error)
@@ -184,7 +184,7 @@ func TestGateTellsTheCallersOfOpenEventsOnce(t *testing.T) {
 	}
 }
 
-func TestMailboxBoundsWhatDidNotBegin(t *testing.T) {
+func TestMailboxLimitsUnstartedEvents(t *testing.T) {
 	var m mailbox
 	small, large := newEvent(events.Request, nil), newEvent(events.Request, nil)
 	small.size, large.size = 1, maxMailboxBytes
@@ -211,7 +211,7 @@ func TestMailboxBoundsWhatDidNotBegin(t *testing.T) {
 	}
 }
 
-func TestMailboxLetsMessagesOfASocketInOneByOne(t *testing.T) {
+func TestMailboxSerializesSocketMessages(t *testing.T) {
 	var m mailbox
 	socket := record.NewSocketID(1, 1)
 	first, second, other := newEvent(events.Message, nil), newEvent(events.Message, nil), newEvent(events.Request, nil)
@@ -232,7 +232,7 @@ func TestMailboxLetsMessagesOfASocketInOneByOne(t *testing.T) {
 	}
 }
 
-func TestWatchLooksWhenSomethingIsToBeDone(t *testing.T) {
+func TestWatchdogTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		var mu sync.Mutex // as activation.mu

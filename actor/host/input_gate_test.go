@@ -16,8 +16,8 @@ import (
 )
 
 // Conformance case 7
-func TestOthersRunWhileAnEventWaitsOutside(t *testing.T) {
-	gate := newDoor()
+func TestYieldOpensInputGate(t *testing.T) {
+	gate := newLatch()
 	class := behavior{serve: routes{
 		"/add": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			n, _, err := actor.Get[int](r.Context(), s.Storage(), "n")
@@ -31,7 +31,7 @@ func TestOthersRunWhileAnEventWaitsOutside(t *testing.T) {
 		},
 		"/n": value,
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		first, second := b.begin("/add", ""), b.begin("/add", "")
 		if n := b.get("/n?key=n"); n != "-" {
 			t.Errorf("between the two halves n = %s, want none", n)
@@ -46,7 +46,7 @@ func TestOthersRunWhileAnEventWaitsOutside(t *testing.T) {
 }
 
 // Conformance case 7
-func TestCallsThatComeBackDoNotDeadlock(t *testing.T) {
+func TestReentrantCallsDoNotDeadlock(t *testing.T) {
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		left := strings.TrimPrefix(r.URL.Path, "/")
 		if left == "" {
@@ -72,7 +72,7 @@ func TestCallsThatComeBackDoNotDeadlock(t *testing.T) {
 		body, _ := io.ReadAll(resp.Body)
 		fmt.Fprintf(w, "%s(%s)", s.Name(), body)
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		for path, want := range map[string]string{"/ba": "a(b(a))", "/a": "a(a)", "/bcabcab": "a(b(c(a(b(c(a(b)))))))"} {
 			if got := b.get(path); got != want {
 				t.Errorf("%s = %s, want %s", path, got, want)
@@ -81,7 +81,7 @@ func TestCallsThatComeBackDoNotDeadlock(t *testing.T) {
 	})
 }
 
-// gated calls everything that needs the gate.
+// gated calls every method that requires the input gate.
 func gated(ctx context.Context, s actor.State, socket actor.Socket) map[string]error {
 	errs := make(map[string]error)
 	st := s.Storage()
@@ -131,7 +131,7 @@ func wantAll(t *testing.T, where string, errs map[string]error, want error) {
 	}
 }
 
-func TestNothingWorksWithoutTheGate(t *testing.T) {
+func TestMethodsRequireInputGate(t *testing.T) {
 	var old context.Context
 	var other actor.State
 	var socket actor.Socket
@@ -170,14 +170,14 @@ func TestNothingWorksWithoutTheGate(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.NewGateway().Dial(b.thing, "/open")
 		b.MustCall(b.Target("Thing", "b"), "GET", "/keep", "")
 		b.get("/try")
 	})
 }
 
-func TestATransactionRefusesOutsideWaits(t *testing.T) {
+func TestTransactionRejectsYields(t *testing.T) {
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		ns, _ := s.Namespace("Thing")
 		inner, _ := http.NewRequest(http.MethodGet, "/", http.NoBody)
@@ -201,7 +201,7 @@ func TestATransactionRefusesOutsideWaits(t *testing.T) {
 			t.Error(err)
 		}
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		if n := len(b.get("/")); n != 200<<10 {
 			t.Errorf("the answer has %d bytes, want %d", n, 200<<10)
 		}
@@ -213,8 +213,8 @@ func TestATransactionRefusesOutsideWaits(t *testing.T) {
 
 // Conformance case 9
 func TestBlockConcurrencyWhileHoldsEventsBackInOrder(t *testing.T) {
-	var d diary
-	gate := newDoor()
+	var d traceLog
+	gate := newLatch()
 	class := behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 		d.add("%s", r.URL.Path)
 		if r.URL.Path != "/block" {
@@ -230,7 +230,7 @@ func TestBlockConcurrencyWhileHoldsEventsBackInOrder(t *testing.T) {
 		})
 		d.add("unblocked:%v", err)
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.begin("/block", "")
 		for i := range 5 {
 			b.begin(fmt.Sprintf("/%d", i), "")
@@ -246,8 +246,8 @@ func TestBlockConcurrencyWhileHoldsEventsBackInOrder(t *testing.T) {
 
 // Conformance case 9
 func TestBlockConcurrencyWhileThatFailsEndsTheActivation(t *testing.T) {
-	var d diary
-	gate := newDoor()
+	var d traceLog
+	gate := newLatch()
 	class := behavior{
 		start: func(context.Context, actor.State) error { d.add("start"); return nil },
 		serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
@@ -275,7 +275,7 @@ func TestBlockConcurrencyWhileThatFailsEndsTheActivation(t *testing.T) {
 			}
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		failing := b.begin("/error", "")
 		next := b.begin("/next", "")
 		gate.open()
@@ -290,14 +290,14 @@ func TestBlockConcurrencyWhileThatFailsEndsTheActivation(t *testing.T) {
 		d.want(t, "/panic")
 		for _, path := range []string{"/slow", "/slow-outside"} {
 			slow := b.begin(path, "")
-			pass(30*time.Second - 1)
+			advance(30*time.Second - 1)
 			synctest.Wait()
 			if slow.Done() {
 				t.Fatalf("%s is over before 30 s", path)
 			}
-			pass(1)
+			advance(1)
 			b.wantErr(slow, path, actor.ErrHandlerTimeout)
-			pass(time.Minute)
+			advance(time.Minute)
 			d.want(t, "start "+path)
 		}
 	})
@@ -305,7 +305,7 @@ func TestBlockConcurrencyWhileThatFailsEndsTheActivation(t *testing.T) {
 
 // Conformance case 10
 func TestHandlersStartAfterTheConstructor(t *testing.T) {
-	var d diary
+	var d traceLog
 	class := behavior{
 		start: func(ctx context.Context, s actor.State) error {
 			d.add("start")
@@ -329,31 +329,31 @@ func TestHandlersStartAfterTheConstructor(t *testing.T) {
 		},
 		closed: func(context.Context, actor.State, actor.Socket, actor.CloseInfo) error { d.add("close"); return nil },
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		b.get("/")
 		d.want(t, "start started serve")
-		pass(2 * time.Hour) // evicted long ago when the alarm comes
+		advance(2 * time.Hour) // evicted long ago when the alarm comes
 		d.want(t, "start started alarm")
 		s := g.Dial(b.thing, "/socket")
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		d.take()
 		for _, text := range []string{"1", "2"} {
 			if err := s.Send(text); err != nil {
 				t.Error(err)
 			}
 		}
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		d.want(t, "start started message-1 message-2")
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		s.Close(actor.CloseInfo{Code: 1000, Clean: true}, nil)
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		d.want(t, "start started close")
 	})
 }
 
-func TestAHandlerThatHoldsTheGateTooLong(t *testing.T) {
-	hang := newDoor()
+func TestHandlerTimeout(t *testing.T) {
+	hang := newLatch()
 	class := behavior{serve: routes{
 		"/hang": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			err := s.Storage().Put(r.Context(), "k", []byte("v"))
@@ -361,7 +361,7 @@ func TestAHandlerThatHoldsTheGateTooLong(t *testing.T) {
 			return err
 		},
 		"/wait": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
-			for range 3 { // each outside wait gives the handler its time again
+			for range 3 { // each yield point restarts the timeout
 				sleep(20 * time.Second)
 				if err := s.Outside(r.Context(), func(context.Context) error { sleep(time.Hour); return nil }); err != nil {
 					return err
@@ -372,17 +372,17 @@ func TestAHandlerThatHoldsTheGateTooLong(t *testing.T) {
 		},
 		"/k": value,
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.wantBody(func() *actortest.Call { c := b.begin("/wait", ""); sleep(4 * time.Hour); return c }(), "a handler that waits outside", "ok")
 
 		hanging := b.begin("/hang", "")
 		queued := b.begin("/k?key=k", "")
-		pass(30*time.Second - 1)
+		advance(30*time.Second - 1)
 		synctest.Wait()
 		if hanging.Done() {
 			t.Fatal("the handler was ended before its time")
 		}
-		pass(1)
+		advance(1)
 		b.wantErr(hanging, "the call of the hanging handler", actor.ErrHandlerTimeout)
 		b.wantErr(queued, "a call in the queue", actor.ErrStuck)
 		b.wantErr(b.begin("/k?key=k", ""), "a call while the goroutine hangs", actor.ErrStuck)
@@ -395,11 +395,11 @@ func TestAHandlerThatHoldsTheGateTooLong(t *testing.T) {
 	})
 }
 
-func TestAClassMayAllowLess(t *testing.T) {
+func TestPerClassHandlerTimeout(t *testing.T) {
 	class := behavior{
 		start: func(context.Context, actor.State) error { sleep(10 * time.Second); return nil },
 		serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/block" { // has a limit of its own, and so has the start
+			if r.URL.Path == "/block" { // critical sections and constructors have their own timeout
 				_ = s.BlockConcurrencyWhile(r.Context(), func(context.Context) error { sleep(10 * time.Second); return nil })
 				return
 			}
@@ -407,20 +407,20 @@ func TestAClassMayAllowLess(t *testing.T) {
 		},
 	}.class()
 	class.HandlerTimeout = time.Second
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		c := b.begin("/block", "")
-		pass(20 * time.Second)
+		advance(20 * time.Second)
 		b.wantBody(c, "the call that blocks", "")
 		c = b.begin("/", "")
-		pass(time.Second)
+		advance(time.Second)
 		b.wantErr(c, "the call", actor.ErrHandlerTimeout)
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 	})
 }
 
 // Conformance case 31
-func TestWaitUntilDoesNotDelayTheAnswer(t *testing.T) {
-	var d diary
+func TestWaitUntilDoesNotDelayTheResponse(t *testing.T) {
+	var d traceLog
 	long, tooLong := 5*time.Minute, time.Hour
 	class := behavior{
 		start: func(context.Context, actor.State) error { d.add("start"); return nil },
@@ -451,36 +451,36 @@ func TestWaitUntilDoesNotDelayTheAnswer(t *testing.T) {
 			fmt.Fprint(w, "answer")
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.wantBody(b.begin("/", ""), "the call", "answer")
 		d.want(t, "start job")
-		pass(long - time.Second)
+		advance(long - time.Second)
 		d.want(t, "")
 		if n := b.Host.Stats().Activations; n != 1 {
 			t.Errorf("%d activations while the job runs, want 1", n)
 		}
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		d.want(t, "<nil>")
 		if v := b.stored("done"); v != "yes" {
 			t.Errorf("the job's write is %q, want yes", v)
 		}
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		if n := b.Host.Stats().Activations; n != 0 {
 			t.Errorf("%d activations after the job, want 0", n)
 		}
 
 		b.wantBody(b.begin("/too-long", ""), "the call", "answer")
-		pass(14 * time.Minute)
+		advance(14 * time.Minute)
 		d.want(t, "start job")
-		pass(3 * time.Minute) // more than 15 min: it keeps nobody in memory any more
+		advance(3 * time.Minute) // after 15 min the task no longer prevents eviction
 		d.want(t, actor.ErrEnded.Error())
 	})
 }
 
 // Conformance case 32
 func TestAbortCannotBeCaught(t *testing.T) {
-	var d diary
-	gate := newDoor()
+	var d traceLog
+	gate := newLatch()
 	class := behavior{
 		start: func(context.Context, actor.State) error { d.add("start"); return nil },
 		serve: routes{
@@ -509,7 +509,7 @@ func TestAbortCannotBeCaught(t *testing.T) {
 			"/value": value,
 		}.serve,
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		aborting := b.begin("/abort", "")
 		waiting := b.begin("/waits", "")
 		gate.open()

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// deliverMessage hands over a message as a gateway does that redelivers lost ones.
-func (b *bubble) deliverMessage(socket *actortest.Socket, number uint64) {
+// deliverMessage queues a message like a gateway that redelivers lost ones.
+func (b *testNode) deliverMessage(socket *actortest.Socket, number uint64) {
 	b.t.Helper()
 	arrival := record.InboundMessage{Object: b.thing.ID, Socket: socket.ID(), Number: number, Message: actor.Message{Kind: actor.Text}}
 	if err := b.Host.Sockets().Take(b.t.Context(), arrival); err != nil {
@@ -27,7 +27,7 @@ func (b *bubble) deliverMessage(socket *actortest.Socket, number uint64) {
 
 // onMessage returns a class that accepts sockets at /socket.
 func onMessage(handle func(ctx context.Context, s actor.State, socket actor.Socket) error) actor.Class {
-	return chatty(new(diary), behavior{message: func(ctx context.Context, s actor.State, socket actor.Socket, _ string) error {
+	return socketClass(new(traceLog), behavior{message: func(ctx context.Context, s actor.State, socket actor.Socket, _ string) error {
 		return handle(ctx, s, socket)
 	}}).class()
 }
@@ -57,11 +57,11 @@ func TestMessageWithEffectIsNotRunAgain(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var runs diary
+			var runs traceLog
 			inBubble(t, onMessage(func(ctx context.Context, s actor.State, _ actor.Socket) error {
 				runs.add("run")
 				return effect(ctx, s)
-			}), func(b *bubble) {
+			}), func(b *testNode) {
 				socket := b.NewGateway().Dial(b.thing, "/socket")
 				b.deliverMessage(socket, 1)
 				b.Committer.NextOwnership()
@@ -89,7 +89,7 @@ func TestOutputsDoNotSplitBatch(t *testing.T) {
 				output(r.Context(), s, w)
 				s.Abort(r.Context(), actor.AbortOptions{})
 				return nil
-			}}.serve}.class(), func(b *bubble) {
+			}}.serve}.class(), func(b *testNode) {
 				b.begin("/transfer", "")
 				want(b.t, "debit", b.stored("debit"), b.stored("credit"))
 			})
@@ -98,11 +98,11 @@ func TestOutputsDoNotSplitBatch(t *testing.T) {
 }
 
 func TestExternalCallWaitsForCommit(t *testing.T) {
-	var calls diary
+	var calls traceLog
 	inBubble(t, behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 		add(r.Context(), s, "n")
 		s.Outside(r.Context(), func(context.Context) error { calls.add("call"); return nil })
-	}}.class(), func(b *bubble) {
+	}}.class(), func(b *testNode) {
 		b.Committer.Hold()
 		b.begin("/", "")
 		calls.want(b.t, "")
@@ -117,9 +117,9 @@ func TestFramesAfterFirstEffectAreRetained(t *testing.T) {
 		_, err := add(ctx, s, "n")
 		return errors.Join(err, notifyOther(ctx, s), socket.Send(ctx, frame), s.Storage().Sync(ctx), socket.Send(ctx, frame))
 	})
-	inBubbleOf(t, class, host.Config{Network: new(actortest.Network)}, func(b *bubble) {
+	inBubbleOf(t, class, host.Config{Network: new(actortest.Network)}, func(b *testNode) {
 		g := b.NewGateway()
-		b.Host.Sockets().AddGateway(g.ID(), attaching{g})
+		b.Host.Sockets().AddGateway(g.ID(), attachingGateway{g})
 		b.deliverMessage(g.Dial(b.thing, "/socket"), 1)
 		retained := 0
 		for _, frame := range g.Frames() {
@@ -138,7 +138,7 @@ func TestHandoverWaitsForMessageHandlers(t *testing.T) {
 			s.Outside(ctx, func(context.Context) error { sleep(duration); return nil })
 			_, err := add(ctx, s, "finished")
 			return err
-		}), func(b *bubble) {
+		}), func(b *testNode) {
 			socket := b.NewGateway().Dial(b.thing, "/socket")
 			for number := range uint64(20) {
 				b.deliverMessage(socket, number+1)
@@ -149,18 +149,18 @@ func TestHandoverWaitsForMessageHandlers(t *testing.T) {
 			synctest.Wait()
 			want(b.t, "started/finished at the handover", b.stored("started")+"/"+b.stored("finished"), "1/1")
 			b.Host.Shards().Stay(b.Host.Shard(b.thing.ID))
-			pass(time.Minute)
+			advance(time.Minute)
 			want(b.t, "finished after the handover was canceled", b.stored("finished"), "20")
 		})
 	}
 }
 
 func TestAbortedResponseKeepsActivation(t *testing.T) {
-	var log diary
-	inBubble(t, chatty(&log, behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
+	var log traceLog
+	inBubble(t, socketClass(&log, behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 		add(r.Context(), s, "n")
 		panic(http.ErrAbortHandler)
-	}}).class(), func(b *bubble) {
+	}}).class(), func(b *testNode) {
 		b.wantFault(b.beginKeyed("k", http.MethodPost, "/", ""), "aborted request")
 		b.wantErr(b.beginKeyed("k", http.MethodPost, "/", ""), "retry", actor.ErrPartiallyApplied)
 		want(b.t, "n", b.stored("n"), "1")
@@ -170,7 +170,7 @@ func TestAbortedResponseKeepsActivation(t *testing.T) {
 
 func TestUnavailableReleasesKeyOnlyWithoutEffects(t *testing.T) {
 	for path, wantRuns := range map[string]string{"/": "run run", "/yield": "run run", "/write": "run"} {
-		var runs diary
+		var runs traceLog
 		inBubble(t, behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 			runs.add("run")
 			if path == "/write" {
@@ -180,7 +180,7 @@ func TestUnavailableReleasesKeyOnlyWithoutEffects(t *testing.T) {
 				s.Storage().Sync(r.Context())
 			}
 			w.WriteHeader(http.StatusServiceUnavailable)
-		}}.class(), func(b *bubble) {
+		}}.class(), func(b *testNode) {
 			b.beginKeyed("k", http.MethodPost, path, "")
 			b.beginKeyed("k", http.MethodPost, path, "")
 			runs.want(b.t, wantRuns)

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/internal/schedule"
 )
 
-// TestPulse: a loop that does not turn is named.
-func TestPulse(t *testing.T) {
+// The error names the loop that does not respond.
+func TestCheckLiveness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &Host{activations: newActivationTable(nil, 0), work: newWorkTracker(), alarms: &alarmScheduler{timer: schedule.NewTimer()}}
 		pulse := func() error {

@@ -46,7 +46,7 @@ func (q *quiz) wake(ctx context.Context, after time.Duration) (struct{}, error) 
 	return struct{}{}, q.state.Storage().SetAlarm(ctx, time.Now().Add(after))
 }
 
-// invite has another quiz take a player.
+// invite adds a player to another quiz.
 func (q *quiz) invite(ctx context.Context, in joinRequest) (joinReply, error) {
 	ns, err := q.state.Namespace("Quiz")
 	if err != nil {
@@ -63,7 +63,7 @@ func (q *quiz) broken(context.Context, struct{}) (struct{}, error) {
 	return struct{}{}, errors.New("secret: the password is x")
 }
 
-// Alarm shows that an object with methods has its other abilities.
+// Alarm implements actor.Alarmer.
 func (q *quiz) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	return actor.Put(ctx, q.state.Storage(), "players", []string{"the alarm"})
 }
@@ -138,8 +138,8 @@ func TestMethodsOfAClass(t *testing.T) {
 	})
 }
 
-// What a class did not mean for its callers stays in the log.
-func TestErrorsOfMethodsStayInside(t *testing.T) {
+// Internal errors are logged and withheld from the caller.
+func TestMethodErrorsAreNotLeaked(t *testing.T) {
 	quizBubble(t, func(n *actortest.Node, call func(method, path, body string) string) {
 		answer := call("POST", "/broken", "")
 		if !strings.HasPrefix(answer, `500 {"error":{"code":"method_failed"`) || strings.Contains(answer, "password") {
@@ -151,7 +151,7 @@ func TestErrorsOfMethodsStayInside(t *testing.T) {
 	})
 }
 
-func TestAnObjectWithMethodsKeepsItsOtherAbilities(t *testing.T) {
+func TestClassOfKeepsOptionalHandlers(t *testing.T) {
 	quizBubble(t, func(n *actortest.Node, call func(method, path, body string) string) {
 		want(t, "wake", call("POST", "/wake", fmt.Sprint(int64(time.Minute))), "200 {}")
 		time.Sleep(2 * time.Minute)
@@ -161,7 +161,7 @@ func TestAnObjectWithMethodsKeepsItsOtherAbilities(t *testing.T) {
 	})
 }
 
-// page has a method and takes other requests, too.
+// page has a typed method and is also an http.Handler.
 type page struct{}
 
 func (page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -170,16 +170,16 @@ func (page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (page) title(context.Context, struct{}) (string, error) { return "<b>", nil }
 
-func TestWhatIsNoMethodGoesToTheHandler(t *testing.T) {
+func TestClassOfFallsBackToServeHTTP(t *testing.T) {
 	start := func(context.Context, actor.State) (page, error) { return page{}, nil }
-	inBubble(t, actor.ClassOf(start, actor.Method("title", page.title)), func(b *bubble) {
+	inBubble(t, actor.ClassOf(start, actor.Method("title", page.title)), func(b *testNode) {
 		want(t, "the method", b.MustCall(b.thing, "POST", "/title", ""), `"<b>"`+"\n")
 		want(t, "its path with GET", b.get("/title"), "GET /title")
 		want(t, "another path", b.MustCall(b.thing, "POST", "/other", ""), "POST /other")
 	})
 }
 
-func TestMistakesInMethodsAreFoundAtTheStart(t *testing.T) {
+func TestInvalidMethodsFailStartup(t *testing.T) {
 	start := func(context.Context, actor.State) (page, error) { return page{}, nil }
 	class := actor.ClassOf(start, actor.Method("title", page.title), actor.Method("title", page.title), actor.Method("a/b", page.title))
 	_, err := host.New(host.Config{Classes: map[string]actor.Class{"Page": class}, Secret: make([]byte, record.IDSecretBytes)})

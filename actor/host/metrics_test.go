@@ -20,7 +20,7 @@ import (
 )
 
 func TestEventsAreReported(t *testing.T) {
-	var d diary
+	var d traceLog
 	class := behavior{serve: routes{"/put": put, "/socket": accept, "/panic": func(actor.State, http.ResponseWriter, *http.Request) error {
 		panic("on purpose")
 	}}.serve}.class()
@@ -35,7 +35,7 @@ func TestEventsAreReported(t *testing.T) {
 		Frames:    func(kind record.FrameKind) { d.add("frame:%d", kind) },
 		Rejected:  func(err error) { d.add("refused:%v", err) },
 	}}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		b.Committer.Hold() // the event ends before its batch is committed
 		b.begin("/put?key=k", "v")
 		b.Committer.Release()
@@ -45,7 +45,7 @@ func TestEventsAreReported(t *testing.T) {
 		synctest.Wait()
 		b.Committer.Release()
 		d.want(t, "request batch:true:<nil> frame:1")
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		d.want(t, "evicted:true")
 		b.begin("/panic", "")
 		d.want(t, "activated:Thing start ended:true request")
@@ -55,9 +55,8 @@ func TestEventsAreReported(t *testing.T) {
 	})
 }
 
-// Runs of alarms are told however they end, and those that the platform breaks apart
-// from those that fail.
-func TestEndsOfAlarmsAreReported(t *testing.T) {
+// Every alarm outcome is reported, and runtime failures separately from handler failures.
+func TestAlarmOutcomesAreReported(t *testing.T) {
 	for name, tc := range map[string]struct {
 		alarm func(ctx context.Context, s actor.State) error
 		want  string
@@ -79,7 +78,7 @@ func TestEndsOfAlarmsAreReported(t *testing.T) {
 			return s.Outside(ctx, func(context.Context) error { sleep(16 * time.Minute); return nil })
 		}, "failed:false" + strings.Repeat(" failed:true", 5) + " dropped:true"},
 	} {
-		var d diary
+		var d traceLog
 		class := behavior{
 			serve: routes{"/set": setAlarm}.serve,
 			alarm: func(ctx context.Context, s actor.State, _ actor.AlarmInfo) error { return tc.alarm(ctx, s) },
@@ -88,9 +87,9 @@ func TestEndsOfAlarmsAreReported(t *testing.T) {
 			AlarmRun:      func(_ time.Duration, retry bool, end events.AlarmOutcome) { d.add("%s:%t", end, retry) },
 			AlarmDeferred: func() { d.add("deferred") },
 		}}
-		inBubbleWith(t, cfg, func(b *bubble) {
+		inBubbleWith(t, cfg, func(b *testNode) {
 			b.get("/set?in=1s")
-			pass(24 * time.Hour)
+			advance(24 * time.Hour)
 			if got := d.take(); got != tc.want {
 				t.Errorf("%s: reported %q, want %q", name, got, tc.want)
 			}
@@ -99,7 +98,7 @@ func TestEndsOfAlarmsAreReported(t *testing.T) {
 }
 
 func TestDeferredAlarmsAreReported(t *testing.T) {
-	var d diary
+	var d traceLog
 	class := behavior{serve: routes{"/set": setAlarm}.serve}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Events: events.Hooks{
 		AlarmRun: func(late time.Duration, _ bool, end events.AlarmOutcome) {
@@ -107,32 +106,32 @@ func TestDeferredAlarmsAreReported(t *testing.T) {
 		},
 		AlarmDeferred: func() { d.add("deferred") },
 	}}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		b.get("/set?in=1s")
 		b.Committer.FailOwnership(actor.ErrOverloaded)
-		pass(3500 * time.Millisecond)
+		advance(3500 * time.Millisecond)
 		want(t, "objects that rest", b.Host.Stats().AlarmsDeferred, 1)
 		b.Committer.FailOwnership(nil)
-		pass(time.Minute)
+		advance(time.Minute)
 		d.want(t, "deferred deferred deferred done after 3s")
 		want(t, "objects that rest in the end", b.Host.Stats().AlarmsDeferred, 0)
 	})
 }
 
-func TestVerdictsOnKeysAreReported(t *testing.T) {
-	var d diary
-	hold := newDoor()
+func TestIdempotencyOutcomesAreReported(t *testing.T) {
+	var d traceLog
+	hold := newLatch()
 	routes := keyedRoutes()
 	routes["/hold"] = func(actor.State, http.ResponseWriter, *http.Request) error { hold.wait(); return nil }
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": behavior{serve: routes.serve}.class()}, Events: events.Hooks{
 		Idempotency: func(verdict events.IdempotencyOutcome) { d.add("%s", verdict) },
 	}}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		b.beginKeyed("k", http.MethodPost, "/add", "")
 		b.beginKeyed("k", http.MethodPost, "/add", "")
 		b.beginKeyed("k", http.MethodPost, "/two", "")
 		d.want(t, "run replayed key_reused")
-		b.Committer.Hold() // its answer is not committed yet
+		b.Committer.Hold() // the response has not committed yet
 		b.beginKeyed("l", http.MethodPost, "/two", "")
 		b.beginKeyed("l", http.MethodPost, "/two", "")
 		b.Committer.Release()
@@ -144,7 +143,7 @@ func TestVerdictsOnKeysAreReported(t *testing.T) {
 }
 
 func TestBroadcastsAndOverrunsAreReported(t *testing.T) {
-	var d diary
+	var d traceLog
 	class := behavior{serve: routes{
 		"/socket": accept,
 		"/shout": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
@@ -165,7 +164,7 @@ func TestBroadcastsAndOverrunsAreReported(t *testing.T) {
 			OutboxOverrun: func(class string, sockets int) { d.add("overrun:%s:%d", class, sockets) },
 		},
 	}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		g := b.NewGateway()
 		first := g.Dial(b.thing, "/socket")
 		g.Dial(b.thing, "/socket")
@@ -186,7 +185,7 @@ func TestHibernatedObjectsAreCounted(t *testing.T) {
 	class := behavior{
 		serve: routes{"/socket": accept, "/": func(actor.State, http.ResponseWriter, *http.Request) error { return nil }}.serve,
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		wantCounts := func(when string, want events.Stats) {
 			t.Helper()
 			if got := b.Host.Stats(); got.Activations != want.Activations || got.Hibernated != want.Hibernated {
@@ -198,12 +197,12 @@ func TestHibernatedObjectsAreCounted(t *testing.T) {
 		g.Dial(b.Target("Thing", "b"), "/socket")
 		b.MustCall(b.Target("Thing", "c"), http.MethodGet, "/", "")
 		wantCounts("at first", events.Stats{Activations: 3})
-		pass(10 * time.Minute)
+		advance(10 * time.Minute)
 		wantCounts("after a while", events.Stats{Hibernated: 2})
 		b.get("/")
 		wantCounts("after a call", events.Stats{Activations: 1, Hibernated: 1})
 		socket.Close(actor.CloseInfo{Code: 1000, Clean: true}, nil)
-		pass(10 * time.Minute)
+		advance(10 * time.Minute)
 		wantCounts("after a close", events.Stats{Hibernated: 1})
 		b.Committer.NextOwnership()
 		for shard := range uint32(256) {
@@ -213,7 +212,6 @@ func TestHibernatedObjectsAreCounted(t *testing.T) {
 	})
 }
 
-// A node counts the objects that it refuses until their quarantine is over.
 func TestQuarantinedObjectsAreCounted(t *testing.T) {
 	var struck atomic.Int64
 	class := behavior{
@@ -222,14 +220,14 @@ func TestQuarantinedObjectsAreCounted(t *testing.T) {
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Events: events.Hooks{
 		Strike: func(string, bool) { struck.Add(1) },
 	}}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		want(t, "quarantined objects at first", b.Host.Stats().Quarantined, 0)
 		for range 10 {
 			b.begin("/panic", "")
 		}
 		want(t, "strikes", fmt.Sprint(struck.Load()), "2")
 		want(t, "quarantined objects", b.Host.Stats().Quarantined, 1)
-		pass(time.Minute)
+		advance(time.Minute)
 		want(t, "quarantined objects after a minute", b.Host.Stats().Quarantined, 0)
 	})
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// dated is a class whose objects store and answer, with a version and a migration.
-func dated(version int, migrate func(ctx context.Context, s actor.State, from int) error) actor.Class {
+// migratingClass returns a key-value class with a version and a migration.
+func migratingClass(version int, migrate func(ctx context.Context, s actor.State, from int) error) actor.Class {
 	class := behavior{
 		serve: routes{"/get": value, "/put": put, "/set": setAlarm, "/clear": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			return s.Storage().DeleteAll(r.Context())
@@ -29,7 +29,7 @@ func dated(version int, migrate func(ctx context.Context, s actor.State, from in
 	return class
 }
 
-// rename moves the value of "old" to "new", which says the versions.
+// rename returns a migration that moves the key "old" to "new" and adds the versions to its value.
 func rename(to int) func(ctx context.Context, s actor.State, from int) error {
 	return func(ctx context.Context, s actor.State, from int) error {
 		old, _, err := s.Storage().Get(ctx, "old")
@@ -43,14 +43,14 @@ func rename(to int) func(ctx context.Context, s actor.State, from int) error {
 	}
 }
 
-// upgrade starts the node again with other code of the class Thing.
-func (b *bubble) upgrade(class actor.Class) {
+// upgrade restarts the node with new code for the class Thing.
+func (b *testNode) upgrade(class actor.Class) {
 	b.t.Helper()
 	b.classes["Thing"] = class
 	b.Restart()
 }
 
-func (b *bubble) version() int {
+func (b *testNode) version() int {
 	b.t.Helper()
 	record, _, err := b.Store().Object(b.thing.ID)
 	if err != nil {
@@ -59,16 +59,16 @@ func (b *bubble) version() int {
 	return record.Version
 }
 
-func TestAMigrationRunsOnceForEachObject(t *testing.T) {
+func TestMigrationRunsOnceForEachObject(t *testing.T) {
 	var runs []string
 	cfg := host.Config{
 		Events: events.Hooks{Migrated: func(class string, _ time.Duration, err error) { runs = append(runs, fmt.Sprint(class, err)) }},
 	}
-	inBubbleOf(t, dated(0, nil), cfg, func(b *bubble) {
+	inBubbleOf(t, migratingClass(0, nil), cfg, func(b *testNode) {
 		b.MustCall(b.thing, "POST", "/put?key=old", "v")
 		want(t, "the version before there was any", b.version(), 0)
 		batches := 0
-		b.upgrade(dated(2, rename(2)))
+		b.upgrade(migratingClass(2, rename(2)))
 		b.Committer.SetOutcome(func(c *actortest.PendingCommit) actortest.CommitOutcome {
 			if batches++; c.Batch.Version == nil || *c.Batch.Version != 2 || len(c.Batch.Writes) != 2 {
 				t.Errorf("a migration's batch is %+v, want both writes and version 2", c.Batch)
@@ -82,25 +82,24 @@ func TestAMigrationRunsOnceForEachObject(t *testing.T) {
 		want(t, "batches", batches, 1)
 		b.Restart()
 		want(t, "what is there after a restart", b.get("/get?key=old"), "-")
-		b.upgrade(dated(3, func(context.Context, actor.State, int) error { return nil }))
+		b.upgrade(migratingClass(3, func(context.Context, actor.State, int) error { return nil }))
 		want(t, "after a migration that had nothing to do", b.get("/get?key=new"), "v, 0 to 2")
 		want(t, "the version", b.version(), 3)
 		want(t, "migrations", fmt.Sprint(runs), "[Thing<nil> Thing<nil>]")
 	})
 }
 
-// Objects that store nothing are born with the version of their class, also when they
-// stored something once.
-func TestAnEmptyObjectIsNotMigrated(t *testing.T) {
+// An empty object gets the current version without a migration, even if it once held data.
+func TestEmptyObjectIsNotMigrated(t *testing.T) {
 	never := func(context.Context, actor.State, int) error { return errors.New("there is nothing to migrate") }
-	inBubbleOf(t, dated(4, never), host.Config{}, func(b *bubble) {
+	inBubbleOf(t, migratingClass(4, never), host.Config{}, func(b *testNode) {
 		b.MustCall(b.thing, "POST", "/put?key=k", "v")
 		want(t, "the version of a new object", b.version(), 4)
 		b.MustCall(b.thing, "POST", "/clear", "")
-		b.Crash(nil) // before its record went
+		b.Crash(nil) // before its record is deleted
 		want(t, "records", b.ObjectCount(), 1)
 		for _, version := range []int{5, 3} {
-			b.upgrade(dated(version, never))
+			b.upgrade(migratingClass(version, never))
 			b.MustCall(b.thing, "POST", "/put?key=k", "v")
 			want(t, "the version of one that was empty", b.version(), version)
 			b.MustCall(b.thing, "POST", "/clear", "")
@@ -109,9 +108,9 @@ func TestAnEmptyObjectIsNotMigrated(t *testing.T) {
 	})
 }
 
-// Whatever a migration does before it fails, the object is as it was, with its alarm,
-// and runs when the migration is mended.
-func TestAFailedMigrationLeavesTheObject(t *testing.T) {
+// A failed migration leaves storage and alarm unchanged. The object runs once the migration is
+// fixed.
+func TestFailedMigrationChangesNothing(t *testing.T) {
 	slept := false
 	for name, fail := range map[string]func(ctx context.Context, s actor.State) error{
 		"an error":        func(context.Context, actor.State) error { return errors.New("no") },
@@ -133,10 +132,10 @@ func TestAFailedMigrationLeavesTheObject(t *testing.T) {
 					failed++
 				}
 			}}}
-			inBubbleOf(t, dated(0, nil), cfg, func(b *bubble) {
+			inBubbleOf(t, migratingClass(0, nil), cfg, func(b *testNode) {
 				b.MustCall(b.thing, "POST", "/put?key=old", "v")
 				b.MustCall(b.thing, "GET", "/set?in=1h", "")
-				b.upgrade(dated(1, func(ctx context.Context, s actor.State, _ int) error {
+				b.upgrade(migratingClass(1, func(ctx context.Context, s actor.State, _ int) error {
 					if err := s.Storage().DeleteAll(ctx); err != nil {
 						return err
 					}
@@ -151,25 +150,25 @@ func TestAFailedMigrationLeavesTheObject(t *testing.T) {
 				synctest.Wait()
 				want(t, "failed migrations", failed, 1)
 				want(t, "what is stored", fmt.Sprint(b.stored("old"), " ", b.stored("new"), " ", b.version()), "v - 0")
-				pass(2 * time.Hour) // the alarm is due, and due again
-				b.upgrade(dated(1, rename(1)))
-				pass(2 * time.Hour) // longer than a quarantine
+				advance(2 * time.Hour) // the alarm is due, and due again
+				b.upgrade(migratingClass(1, rename(1)))
+				advance(2 * time.Hour) // longer than a quarantine
 				want(t, "what the mended migration has made", fmt.Sprint(b.get("/get?key=new"), " ", b.get("/get?key=rang")), "v, 0 to 1 yes")
 			})
 		})
 	}
 }
 
-func TestAnObjectThatCannotBeMigratedIsQuarantined(t *testing.T) {
-	inBubbleOf(t, dated(0, nil), host.Config{}, func(b *bubble) {
+func TestObjectThatCannotBeMigratedIsQuarantined(t *testing.T) {
+	inBubbleOf(t, migratingClass(0, nil), host.Config{}, func(b *testNode) {
 		b.MustCall(b.thing, "POST", "/put?key=old", "v")
-		b.upgrade(dated(1, func(context.Context, actor.State, int) error { return errors.New("no") }))
+		b.upgrade(migratingClass(1, func(context.Context, actor.State, int) error { return errors.New("no") }))
 		for range 10 {
 			var fault *actor.FaultError
 			if err := b.StartCall(b.thing, "GET", "/get?key=old", "").Err(); !errors.As(err, &fault) {
 				t.Fatalf("a call = %v, want a fault", err)
 			}
-			pass(time.Second)
+			advance(time.Second)
 		}
 		var quarantined *host.QuarantineError
 		if err := b.StartCall(b.thing, "GET", "/get?key=old", "").Err(); !errors.As(err, &quarantined) {
@@ -178,12 +177,11 @@ func TestAnObjectThatCannotBeMigratedIsQuarantined(t *testing.T) {
 	})
 }
 
-// Until the migration's batch is applied the old storage is whole; then all of the new is.
-func TestAMigrationIsWholeInACrash(t *testing.T) {
+func TestMigrationIsAtomic(t *testing.T) {
 	for _, applied := range []bool{false, true} {
-		inBubbleOf(t, dated(0, nil), host.Config{}, func(b *bubble) {
+		inBubbleOf(t, migratingClass(0, nil), host.Config{}, func(b *testNode) {
 			b.MustCall(b.thing, "POST", "/put?key=old", "v")
-			b.upgrade(dated(1, rename(1)))
+			b.upgrade(migratingClass(1, rename(1)))
 			b.Committer.Hold()
 			call := b.begin("/get?key=new", "")
 			if applied {
@@ -204,11 +202,11 @@ func TestAMigrationIsWholeInACrash(t *testing.T) {
 }
 
 // An older program neither reads nor changes what a newer one has written.
-func TestANewerObjectIsRefused(t *testing.T) {
-	inBubbleOf(t, dated(2, rename(2)), host.Config{}, func(b *bubble) {
+func TestNewerObjectIsRejected(t *testing.T) {
+	inBubbleOf(t, migratingClass(2, rename(2)), host.Config{}, func(b *testNode) {
 		b.MustCall(b.thing, "POST", "/put?key=old", "v")
 		b.MustCall(b.thing, "GET", "/set?in=1m", "")
-		b.upgrade(dated(1, rename(1)))
+		b.upgrade(migratingClass(1, rename(1)))
 		newer := new(host.VersionError)
 		if err := b.StartCall(b.thing, "POST", "/put?key=old", "w").Err(); !errors.As(err,
 			&newer) || *newer != (host.VersionError{Stored: 2, Known: 1}) {
@@ -217,21 +215,20 @@ func TestANewerObjectIsRefused(t *testing.T) {
 		if err := b.Host.Sockets().Attach(b.thing.ID, 2, nil, 0); !errors.As(err, &newer) {
 			t.Errorf("Attach at an older program = %v, want a VersionError at once", err)
 		}
-		pass(time.Hour)
+		advance(time.Hour)
 		want(t, "what is stored", fmt.Sprint(b.stored("old"), " ", b.stored("rang"), " ", b.version()), "v - 2")
-		b.upgrade(dated(2, rename(2)))
-		pass(time.Second)
+		b.upgrade(migratingClass(2, rename(2)))
+		advance(time.Second)
 		want(t, "what the newer program has", b.get("/get?key=old")+b.get("/get?key=rang"), "vyes")
 	})
 }
 
-// Nodes of before there were versions would run old code on what was migrated, so
-// nothing is while there may be any.
+// Nodes below feature level 3 ignore versions, and would run old code on migrated data.
 func TestVersionsWaitForTheFeatureLevel(t *testing.T) {
 	level := 2
-	inBubbleOf(t, dated(0, nil), host.Config{FeatureLevel: func() int { return level }}, func(b *bubble) {
+	inBubbleOf(t, migratingClass(0, nil), host.Config{FeatureLevel: func() int { return level }}, func(b *testNode) {
 		b.MustCall(b.thing, "POST", "/put?key=old", "v")
-		b.upgrade(dated(1, rename(1)))
+		b.upgrade(migratingClass(1, rename(1)))
 		b.wantErr(b.StartCall(b.thing, "GET", "/get?key=new", ""), "a call before all nodes know versions", actor.ErrClassMissing)
 		want(t, "what is stored", b.stored("old"), "v")
 		level = 3

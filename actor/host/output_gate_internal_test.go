@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
-func TestOutputsLeaveInOrderWhenTheirBatchIsCommitted(t *testing.T) {
+func TestOutputsAreReleasedInOrder(t *testing.T) {
 	var g outputGate
 	ev := newEvent(events.Request, nil)
 	wantStep := func(when string, committed uint64, l commitFailure, want outputAction) {

@@ -16,8 +16,8 @@ import (
 
 // Conformance case 2
 
-func TestNothingLeavesBeforeTheWritesThatItFollows(t *testing.T) {
-	var d diary
+func TestOutputsWaitForEarlierWrites(t *testing.T) {
+	var d traceLog
 	class := behavior{
 		serve: routes{
 			"/called": func(actor.State, http.ResponseWriter, *http.Request) error { d.add("called"); return nil },
@@ -82,7 +82,7 @@ func TestNothingLeavesBeforeTheWritesThatItFollows(t *testing.T) {
 			return socket.SendText(ctx, text)
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
 		call := b.begin("/answer", "")
 		if call.Done() {
@@ -143,7 +143,7 @@ func TestNothingLeavesBeforeTheWritesThatItFollows(t *testing.T) {
 		call = b.begin("/alarm", "")
 		b.Committer.Step(1)
 		b.wantBody(call, "setting the alarm", "")
-		pass(10 * time.Second)
+		advance(10 * time.Second)
 		d.want(t, "alarm-0")
 		// The run is over, its end is not durable: it is not there for the object,
 		// whatever reads that waits, and a crash would run it again.
@@ -159,7 +159,7 @@ func TestNothingLeavesBeforeTheWritesThatItFollows(t *testing.T) {
 
 // Conformance case 3
 
-func TestAnOutputWaitsForNoLaterWrite(t *testing.T) {
+func TestOutputWaitsForNoLaterWrite(t *testing.T) {
 	class := behavior{serve: routes{
 		"/": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			return s.Storage().Put(r.Context(), "k", []byte(r.URL.Query().Get("v")))
@@ -198,7 +198,7 @@ func TestAnOutputWaitsForNoLaterWrite(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
 		first, second := b.begin("/?v=1", ""), b.begin("/?v=2", "")
 		b.Committer.Step(1)
@@ -232,9 +232,9 @@ func TestAnOutputWaitsForNoLaterWrite(t *testing.T) {
 	})
 }
 
-func TestAReadThatSawAnUncommittedWriteWaitsForIt(t *testing.T) {
+func TestReadThatSawAnUncommittedWriteWaitsForIt(t *testing.T) {
 	class := behavior{serve: routes{"/put": put, "/value": value}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
 		write := b.begin("/put?key=k", "v")
 		read, other := b.begin("/value?key=k", ""), b.begin("/value?key=other", "")
@@ -251,7 +251,7 @@ func TestAReadThatSawAnUncommittedWriteWaitsForIt(t *testing.T) {
 // Conformance case 34
 
 func TestSyncWaitsForEarlierWritesOnly(t *testing.T) {
-	var d diary
+	var d traceLog
 	class := behavior{serve: routes{
 		"/sync": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			if err := s.Storage().Put(r.Context(), "a", nil); err != nil {
@@ -266,7 +266,7 @@ func TestSyncWaitsForEarlierWritesOnly(t *testing.T) {
 			return s.Storage().Sync(r.Context())
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/read") // with nothing to wait for
 		b.Committer.Hold()
 		syncing := b.begin("/sync", "")
@@ -283,7 +283,7 @@ func TestSyncWaitsForEarlierWritesOnly(t *testing.T) {
 	})
 }
 
-func TestWithoutProofOfOwnershipNothingLeaves(t *testing.T) {
+func TestOutputsRequireOwnershipProof(t *testing.T) {
 	class := behavior{
 		serve: routes{
 			"/put": put, "/value": value,
@@ -296,7 +296,7 @@ func TestWithoutProofOfOwnershipNothingLeaves(t *testing.T) {
 			return socket.SendText(ctx, text)
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.wantBody(b.begin("/put?key=k", "v"), "the write", "")
 		s := b.NewGateway().Dial(b.thing, "/socket")
 		b.Committer.FailProofs(actor.ErrNotOwner)
@@ -315,17 +315,9 @@ func TestWithoutProofOfOwnershipNothingLeaves(t *testing.T) {
 	})
 }
 
-// Conformance case 4
+// An output queued after writes that were rolled back must not wait for their batch.
 
-// fateCase is a call whose caller must learn neither too much nor too little.
-
-// loseBatch gives one batch its fate, counted from 1, and applies the others.
-
-// An output that was bound to writes which a transaction took back does not wait
-
-// for a batch that never comes.
-
-func TestAnOutputOfATransactionThatWasUndone(t *testing.T) {
+func TestOutputAfterRollback(t *testing.T) {
 	class := behavior{serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/socket" {
 			_ = accept(s, w, r)
@@ -339,16 +331,16 @@ func TestAnOutputOfATransactionThatWasUndone(t *testing.T) {
 			return s.Broadcast(ctx, actor.Message{Kind: actor.Text, Data: []byte("anyway")}, actor.BroadcastOptions{})
 		})
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		socket := b.NewGateway().Dial(b.thing, "/socket")
 		b.wantBody(b.begin("/", ""), "the call", "")
 		wantReceived(t, socket, "anyway")
 	})
 }
 
-// An answer that is written at once leaves at once, with its length, however large
-// it is: in parts, the last of them could lose the ownership after the first has left.
-func TestALargeAnswerLeavesAtOnce(t *testing.T) {
+// A single large Write is sent whole, with its length. If it were split, ownership could be lost
+// between the chunks.
+func TestLargeWriteIsNotSplit(t *testing.T) {
 	const size = 1 << 20
 	class := behavior{serve: routes{"/": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 		if err := s.Storage().Put(r.Context(), "k", nil); err != nil {
@@ -357,8 +349,8 @@ func TestALargeAnswerLeavesAtOnce(t *testing.T) {
 		_, err := w.Write(make([]byte, size))
 		return err
 	}}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
-		b.Committer.HoldProofs() // the write is one, and a further part would need another
+	inBubble(t, class, func(b *testNode) {
+		b.Committer.HoldProofs() // the commit is a proof; a second chunk would need another
 		call := b.begin("/", "")
 		synctest.Wait()
 		want(t, "the call is over", call.Done(), true)
@@ -370,15 +362,14 @@ func TestALargeAnswerLeavesAtOnce(t *testing.T) {
 	})
 }
 
-// A proof of the ownership may take its time. Until it has come nothing leaves
-// that only reads, and it serves only what was made before it was asked for.
-func TestALateProof(t *testing.T) {
+// Reads wait for a slow ownership proof, which covers only the outputs queued before it began.
+func TestLateProof(t *testing.T) {
 	for name, broken := range map[string]bool{"sound": false, "released before the proof": true} {
 		t.Run(name, func(t *testing.T) {
 			if broken {
 				needsFaults(t)
 			}
-			inBubble(t, handler(func(actor.State, http.ResponseWriter, *http.Request) {}), func(b *bubble) {
+			inBubble(t, handler(func(actor.State, http.ResponseWriter, *http.Request) {}), func(b *testNode) {
 				if broken {
 					b.Host.InjectBug(fault.NoOwnershipProof)
 				}
@@ -388,7 +379,7 @@ func TestALateProof(t *testing.T) {
 	}
 }
 
-func checkLateProof(b *bubble) error {
+func checkLateProof(b *testNode) error {
 	b.Committer.HoldProofs()
 	defer b.Committer.ReleaseProofs()
 	var calls []*actortest.Call
@@ -406,7 +397,7 @@ func checkLateProof(b *bubble) error {
 	}
 	for step, wanted := range []struct{ proofs, over int }{{1, 1}, {1, 3}, {1, 4}, {0, 4}} {
 		if step == 1 {
-			calls = append(calls, b.begin("/", "")) // the second proof is on its way already
+			calls = append(calls, b.begin("/", "")) // the second proof is already in flight
 		}
 		if n, proofs := over(), b.Committer.StepProofs(); proofs != wanted.proofs || over() != wanted.over {
 			return fmt.Errorf("%w: step %d: %d proofs, and %d calls over after %d, want %v", errVariant, step, proofs, over(), n, wanted)
@@ -415,8 +406,7 @@ func checkLateProof(b *bubble) error {
 	return nil
 }
 
-// What an object sends while proofs are on their way arrives in its order.
-func TestALateProofKeepsTheOrder(t *testing.T) {
+func TestLateProofKeepsTheOrder(t *testing.T) {
 	for name, broken := range map[string]bool{"sound": false, "the first one goes last": true} {
 		t.Run(name, func(t *testing.T) {
 			if broken {
@@ -433,7 +423,7 @@ func TestALateProofKeepsTheOrder(t *testing.T) {
 					return nil
 				},
 			}.class()
-			inBubble(t, class, func(b *bubble) {
+			inBubble(t, class, func(b *testNode) {
 				if broken {
 					b.Host.InjectBug(fault.ReorderOutputs)
 				}
@@ -454,10 +444,10 @@ func TestALateProofKeepsTheOrder(t *testing.T) {
 	}
 }
 
-// A proof that is refused late ends the activation: callers are refused, whoever
-// had an effect gets unknown, and the next activation serves what did not begin.
-func TestALateRefusalOfAProof(t *testing.T) {
-	outside := newDoor()
+// A failed proof ends the activation. Requests with effects have an unknown outcome, other open
+// ones are rejected, and queued ones move to the next activation.
+func TestLateRejectionOfAProof(t *testing.T) {
+	outside := newLatch()
 	class := behavior{serve: routes{
 		"/read": func(actor.State, http.ResponseWriter, *http.Request) error { return nil },
 		"/effect": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
@@ -465,13 +455,13 @@ func TestALateRefusalOfAProof(t *testing.T) {
 		},
 		"/write": put,
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		effect := b.begin("/effect", "")
 		b.Committer.HoldProofs()
 		read := b.begin("/read", "")
 		outside.open()
 		synctest.Wait()
-		wrote := b.begin("/write?key=k", "v") // its commit would prove it, but it keeps its place
+		wrote := b.begin("/write?key=k", "v") // proved by its commit, but queued behind the read
 		want(t, "calls that are over before the proof", read.Done() || effect.Done() || wrote.Done(), false)
 		b.Committer.FailProofs(actor.ErrNotOwner)
 		b.Committer.ReleaseProofs()
@@ -484,16 +474,15 @@ func TestALateRefusalOfAProof(t *testing.T) {
 	})
 }
 
-// A proof that comes after its activation has ended softly still lets its outputs
-// go; one that comes after its activation was lost changes nothing.
-func TestAProofAfterTheEnd(t *testing.T) {
+// A late proof releases the outputs of an ended activation, but not those of a fenced one.
+func TestProofAfterTheEnd(t *testing.T) {
 	class := behavior{serve: routes{
 		"/read":  func(actor.State, http.ResponseWriter, *http.Request) error { return nil },
 		"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") },
 	}.serve}.class()
 	for _, lost := range []bool{false, true} {
 		t.Run(fmt.Sprintf("lost %t", lost), func(t *testing.T) {
-			inBubble(t, class, func(b *bubble) {
+			inBubble(t, class, func(b *testNode) {
 				b.get("/read")
 				b.Committer.HoldProofs()
 				read := b.begin("/read", "")
@@ -508,7 +497,7 @@ func TestAProofAfterTheEnd(t *testing.T) {
 					want(t, "the read is over", read.Done(), false)
 				}
 				next := b.begin("/read", "")
-				pass(time.Second)
+				advance(time.Second)
 				want(t, "the next read is over before its proof", next.Done(), false)
 				b.Committer.ReleaseProofs()
 				if !lost {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// store has the suspicion stored, with that outcome.
+// store simulates a commit with the given outcome.
 func (s *crashTracker) store(t *testing.T, outcome error) record.QuarantineState {
 	t.Helper()
 	if !s.dirty() {
@@ -24,7 +24,7 @@ func (s *crashTracker) store(t *testing.T, outcome error) record.QuarantineState
 	return p
 }
 
-func TestAnObjectIsMarkedWhileAHandlerRunsForLong(t *testing.T) {
+func TestObjectIsMarkedWhileAHandlerRunsForLong(t *testing.T) {
 	var s crashTracker
 	long, other := newEvent(events.Request, nil), newEvent(events.Request, nil)
 	mark := record.QuarantineState{Class: "C", Marked: 3, Since: 5}
@@ -51,7 +51,7 @@ func TestAnObjectIsMarkedWhileAHandlerRunsForLong(t *testing.T) {
 	}
 }
 
-func TestAShardThatIsGivenAwayLeavesNoMarks(t *testing.T) {
+func TestHandoverRemovesMarks(t *testing.T) {
 	for _, stuck := range []bool{false, true} {
 		var s crashTracker
 		long := newEvent(events.Request, nil)
@@ -71,7 +71,7 @@ func TestAShardThatIsGivenAwayLeavesNoMarks(t *testing.T) {
 	}
 }
 
-func TestAStrikeIsStoredAgainWhenThereWasNoRoom(t *testing.T) {
+func TestStrikeIsStoredAgainWhenThereWasNoRoom(t *testing.T) {
 	var s crashTracker
 	if _, counted := s.strike("C", "n", time.Now()); counted {
 		t.Error("a strike is counted before the object is judged")

@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// slow is a class whose handler for /slow stays until the door opens.
-func slow(dr *door) actor.Class {
+// slow returns a class whose /slow handler waits for the latch.
+func slow(dr *latch) actor.Class {
 	return behavior{serve: func(_ actor.State, _ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {
 			dr.wait()
@@ -26,24 +26,24 @@ func slow(dr *door) actor.Class {
 	}}.class()
 }
 
-// crashIn lets the node crash when a handler has run for that long.
-func (b *bubble) crashIn(dr *door, ran time.Duration) *actortest.Call {
+// crashIn crashes the node after a handler has run for the given time.
+func (b *testNode) crashIn(dr *latch, ran time.Duration) *actortest.Call {
 	b.t.Helper()
 	c := b.begin("/slow", "")
-	pass(ran)
+	advance(ran)
 	b.Crash(dr.open)
 	dr.shut()
 	return c
 }
 
-func (d *door) shut() {
+func (d *latch) shut() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.pass = false
 }
 
-// poison returns what is stored of the object "a".
-func (b *bubble) poison() record.QuarantineState {
+// quarantineState returns the stored quarantine state of the object "a".
+func (b *testNode) quarantineState() record.QuarantineState {
 	b.t.Helper()
 	synctest.Wait()
 	p, err := b.Store().QuarantineState(b.thing.ID)
@@ -61,8 +61,8 @@ func quarantine(err error) time.Duration {
 	return q.Wait
 }
 
-// TestPoison: an object during whose run two nodes in a row crash is refused.
-func TestPoison(t *testing.T) {
+// An object is quarantined if two successive owners crash while it runs.
+func TestCrashesQuarantineObject(t *testing.T) {
 	for name, broken := range map[string]func(h *host.Host){
 		"sound":                        nil,
 		"marks that are not durable":   func(h *host.Host) { h.InjectBug(fault.VolatileMarks) },
@@ -72,13 +72,13 @@ func TestPoison(t *testing.T) {
 			if broken != nil {
 				needsFaults(t)
 			}
-			dr := newDoor()
-			inBubble(t, slow(dr), func(b *bubble) { wantVariant(t, checkPoison(b, dr, broken), broken != nil) })
+			dr := newLatch()
+			inBubble(t, slow(dr), func(b *testNode) { wantVariant(t, checkQuarantine(b, dr, broken), broken != nil) })
 		})
 	}
 }
 
-func checkPoison(b *bubble, dr *door, breaks func(h *host.Host)) error {
+func checkQuarantine(b *testNode, dr *latch, breaks func(h *host.Host)) error {
 	for crash, want := range []time.Duration{0, 0, 30 * time.Second, time.Minute, 2 * time.Minute} {
 		if breaks != nil {
 			breaks(b.Host)
@@ -87,15 +87,15 @@ func checkPoison(b *bubble, dr *door, breaks func(h *host.Host)) error {
 			if got := quarantine(b.begin("/", "").Err()); got != want {
 				return fmt.Errorf("%w: after %d crashes the object is refused for %v, want %v", errVariant, crash, got, want)
 			}
-			pass(want)
+			advance(want)
 		}
 		if err := b.begin("/", "").Err(); err != nil {
 			return fmt.Errorf("after %d crashes and %v: %w", crash, want, err)
 		}
 		b.crashIn(dr, 300*time.Millisecond)
 	}
-	pass(4*time.Minute + 10*time.Minute)
-	if p := b.poison(); p.Strikes == 0 {
+	advance(4*time.Minute + 10*time.Minute)
+	if p := b.quarantineState(); p.Strikes == 0 {
 		return fmt.Errorf("%w: nothing is known of the object that crashed its node", errVariant)
 	}
 	// The last crash is found only now, and is the first strike again.
@@ -105,11 +105,10 @@ func checkPoison(b *bubble, dr *door, breaks func(h *host.Host)) error {
 	return nil
 }
 
-// TestShortRunsAreNoSuspects: who crashes the node while other objects run for a
-// moment does not harm them, and they pay nothing.
-func TestShortRunsAreNoSuspects(t *testing.T) {
-	dr := newDoor()
-	inBubble(t, slow(dr), func(b *bubble) {
+// Fast handlers write no marks, so a crash does not count against them.
+func TestFastHandlersAreNotMarked(t *testing.T) {
+	dr := newLatch()
+	inBubble(t, slow(dr), func(b *testNode) {
 		var batches atomic.Int32
 		for range 5 {
 			b.Committer.SetOutcome(func(*actortest.PendingCommit) actortest.CommitOutcome { batches.Add(1); return actortest.Apply })
@@ -122,10 +121,9 @@ func TestShortRunsAreNoSuspects(t *testing.T) {
 	})
 }
 
-// TestAMarkEndsWithItsRun: at the end of the handler, of its panic, and while it
-// waits outside, where others may run for as long.
-func TestAMarkEndsWithItsRun(t *testing.T) {
-	dr, outside := newDoor(), newDoor()
+// A mark is removed when the handler returns, panics or yields.
+func TestMarkEndsWithItsRun(t *testing.T) {
+	dr, outside := newLatch(), newLatch()
 	class := behavior{serve: routes{
 		"/slow":  func(actor.State, http.ResponseWriter, *http.Request) error { dr.wait(); return nil },
 		"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { dr.wait(); panic("on purpose") },
@@ -134,16 +132,16 @@ func TestAMarkEndsWithItsRun(t *testing.T) {
 			return outside.outside(r.Context(), s)
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		for _, path := range []string{"/slow", "/panic", "/outside"} {
 			dr.shut()
 			c := b.begin(path, "")
-			pass(300 * time.Millisecond)
-			if p := b.poison(); p.Marked == 0 || p.Class != "Thing" || p.Name != "a" {
+			advance(300 * time.Millisecond)
+			if p := b.quarantineState(); p.Marked == 0 || p.Class != "Thing" || p.Name != "a" {
 				t.Errorf("%s after 300 ms: %+v, want a mark of Thing a", path, p)
 			}
 			dr.open()
-			if p := b.poison(); p != (record.QuarantineState{}) {
+			if p := b.quarantineState(); p != (record.QuarantineState{}) {
 				t.Errorf("%s after its end: %+v, want nothing", path, p)
 			}
 			outside.open()
@@ -158,26 +156,26 @@ func TestAMarkEndsWithItsRun(t *testing.T) {
 	})
 }
 
-// TestAStrikeIsDurableBeforeTheObjectRuns: else a crash soon after would count as none.
-func TestAStrikeIsDurableBeforeTheObjectRuns(t *testing.T) {
-	dr := newDoor()
-	inBubble(t, slow(dr), func(b *bubble) {
+// Otherwise an immediate crash would lose the strike.
+func TestStrikeIsDurableBeforeTheObjectRuns(t *testing.T) {
+	dr := newLatch()
+	inBubble(t, slow(dr), func(b *testNode) {
 		b.crashIn(dr, time.Second)
 		b.Committer.Hold()
 		c := b.begin("/", "")
-		pass(time.Minute) // longer than a start may take
+		advance(time.Minute) // longer than a start may take
 		if c.Done() {
 			t.Fatalf("the object ran before its strike was durable: %v", c.Err())
 		}
 		b.Committer.Release()
 		b.wantBody(c, "the call", "")
-		if p := b.poison(); p.Strikes != 1 {
+		if p := b.quarantineState(); p.Strikes != 1 {
 			t.Errorf("%d strikes are stored, want 1", p.Strikes)
 		}
 	})
 }
 
-// TestPanicsAndTimeouts: five within a minute are one strike, and those of alarms are none.
+// Five failures within a minute are one strike. Alarm failures do not count.
 func TestPanicsAndTimeouts(t *testing.T) {
 	for name, broken := range map[string]bool{"sound": false, "a strike for each panic": true} {
 		t.Run(name, func(t *testing.T) {
@@ -193,7 +191,7 @@ func TestPanicsAndTimeouts(t *testing.T) {
 				}.serve,
 				alarm: func(context.Context, actor.State, actor.AlarmInfo) error { panic("on purpose") },
 			}.class()
-			inBubble(t, class, func(b *bubble) {
+			inBubble(t, class, func(b *testNode) {
 				if broken {
 					b.Host.InjectBug(fault.EarlyStrike)
 				}
@@ -203,13 +201,13 @@ func TestPanicsAndTimeouts(t *testing.T) {
 	}
 }
 
-func checkFailures(b *bubble) error {
+func checkFailures(b *testNode) error {
 	panics := func(n int, gap time.Duration) error {
 		for range n {
 			if err := b.begin("/panic", "").Err(); quarantine(err) != 0 {
 				return fmt.Errorf("%w: a panic too few for a quarantine: %w", errVariant, err)
 			}
-			pass(gap)
+			advance(gap)
 		}
 		return nil
 	}
@@ -217,31 +215,31 @@ func checkFailures(b *bubble) error {
 	if err := errors.Join(panics(20, 16*time.Second), panics(1, time.Minute), panics(4, 0)); err != nil {
 		return err
 	}
-	pass(time.Minute)
+	advance(time.Minute)
 	if err := panics(4, 0); err != nil {
 		return err
 	}
-	if p := b.poison(); p.Strikes != 0 {
+	if p := b.quarantineState(); p.Strikes != 0 {
 		return fmt.Errorf("%w: %d strikes for panics that are far between", errVariant, p.Strikes)
 	}
 	b.get("/alarm")
-	pass(5 * time.Minute) // all of its runs fail
-	if p := b.poison(); p.Strikes != 0 {
+	advance(5 * time.Minute) // all of its runs fail
+	if p := b.quarantineState(); p.Strikes != 0 {
 		return fmt.Errorf("%w: %d strikes for alarms", errVariant, p.Strikes)
 	}
 	if err := panics(10, 0); err != nil {
 		return err
 	}
-	if p, wait := b.poison(), quarantine(b.begin("/", "").Err()); p.Strikes != 2 || wait != 30*time.Second {
+	if p, wait := b.quarantineState(), quarantine(b.begin("/", "").Err()); p.Strikes != 2 || wait != 30*time.Second {
 		return fmt.Errorf("%w: 10 panics: %d strikes, refused for %v, want 2 and 30 s", errVariant, p.Strikes, wait)
 	}
 	return nil
 }
 
-// TestAQuarantinedObjectsAlarmWaits: and runs at the end of the quarantine.
-func TestAQuarantinedObjectsAlarmWaits(t *testing.T) {
-	dr := newDoor()
-	var d diary
+// The alarm runs when the quarantine ends.
+func TestQuarantinedObjectsAlarmWaits(t *testing.T) {
+	dr := newLatch()
+	var d traceLog
 	class := behavior{
 		serve: routes{
 			"/slow": func(actor.State, http.ResponseWriter, *http.Request) error { dr.wait(); return nil },
@@ -252,7 +250,7 @@ func TestAQuarantinedObjectsAlarmWaits(t *testing.T) {
 		start: func(context.Context, actor.State) error { d.add("start"); return nil },
 		alarm: func(context.Context, actor.State, actor.AlarmInfo) error { d.add("alarm"); return nil },
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/alarm")
 		b.crashIn(dr, time.Second)
 		b.crashIn(dr, time.Second)
@@ -260,23 +258,23 @@ func TestAQuarantinedObjectsAlarmWaits(t *testing.T) {
 		if wait := quarantine(b.begin("/slow", "").Err()); wait != 30*time.Second {
 			t.Fatalf("refused for %v, want 30 s", wait)
 		}
-		pass(29 * time.Second)
+		advance(29 * time.Second)
 		d.want(t, "")
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		d.want(t, "start alarm")
 	})
 }
 
 func TestClearQuarantine(t *testing.T) {
-	dr := newDoor()
-	var d diary
+	dr := newLatch()
+	var d traceLog
 	class := slow(dr)
 	construct := class.New
 	class.New = func(ctx context.Context, s actor.State) (http.Handler, error) {
 		d.add("start")
 		return construct(ctx, s)
 	}
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.crashIn(dr, time.Second)
 		b.crashIn(dr, time.Second)
 		if wait := quarantine(b.begin("/", "").Err()); wait != 30*time.Second {
@@ -292,7 +290,7 @@ func TestClearQuarantine(t *testing.T) {
 			t.Fatalf("ClearQuarantine() = %v", err)
 		}
 		d.want(t, "") // nothing of the object ran
-		if p := b.poison(); p != (record.QuarantineState{}) {
+		if p := b.quarantineState(); p != (record.QuarantineState{}) {
 			t.Errorf("after it was cleared: %+v, want nothing", p)
 		}
 		b.get("/")
@@ -300,8 +298,8 @@ func TestClearQuarantine(t *testing.T) {
 		// An object that runs with a strike is forgiven, too, as the next event.
 		b.crashIn(dr, time.Second)
 		b.get("/")
-		if err := b.Host.ClearQuarantine(b.t.Context(), b.thing); err != nil || b.poison() != (record.QuarantineState{}) {
-			t.Errorf("ClearQuarantine of an object that runs = %v, %+v is left, want nothing", err, b.poison())
+		if err := b.Host.ClearQuarantine(b.t.Context(), b.thing); err != nil || b.quarantineState() != (record.QuarantineState{}) {
+			t.Errorf("ClearQuarantine of an object that runs = %v, %+v is left, want nothing", err, b.quarantineState())
 		}
 		b.Committer.SetOwned(func(actor.ID) bool { return false })
 		if err := b.Host.ClearQuarantine(b.t.Context(), b.thing); !errors.Is(err, actor.ErrNotOwner) {
@@ -310,54 +308,52 @@ func TestClearQuarantine(t *testing.T) {
 	})
 }
 
-// TestYield: an owner that gives its shard away leaves no marks, except those of
-// handlers that do not end.
+// A planned handover removes all marks except those of stuck handlers.
 func TestYield(t *testing.T) {
 	for _, stuck := range []bool{false, true} {
-		dr := newDoor()
-		inBubble(t, slow(dr), func(b *bubble) {
+		dr := newLatch()
+		inBubble(t, slow(dr), func(b *testNode) {
 			ran, strikes := time.Second, uint8(0)
 			if stuck {
 				ran, strikes = time.Minute, 1
 			}
 			b.begin("/slow", "")
-			pass(ran)
+			advance(ran)
 			for shard := range uint32(64) {
 				b.Host.Shards().Yield(shard)
 			}
 			synctest.Wait()
 			b.Crash(dr.open)
 			b.get("/")
-			if p := b.poison(); p.Strikes != strikes {
+			if p := b.quarantineState(); p.Strikes != strikes {
 				t.Errorf("stuck %v: %d strikes, want %d", stuck, p.Strikes, strikes)
 			}
 		})
 	}
 }
 
-// TestAMarkFindsNoRoom: what could not be written because of an overload is
-// written with the next event.
-func TestAMarkFindsNoRoom(t *testing.T) {
-	dr := newDoor()
-	inBubble(t, slow(dr), func(b *bubble) {
+// A change that was rejected as overloaded is retried after the next event.
+func TestMarkIsRetriedAfterOverload(t *testing.T) {
+	dr := newLatch()
+	inBubble(t, slow(dr), func(b *testNode) {
 		full := &fullCommitter{}
 		b.Host.WrapCommitter(func(c host.Committer) host.Committer { full.Committer = c; return full })
 		b.begin("/slow", "")
-		pass(time.Second)
+		advance(time.Second)
 		full.full.Store(true)
 		dr.open()
-		if p := b.poison(); p.Marked == 0 {
+		if p := b.quarantineState(); p.Marked == 0 {
 			t.Fatal("the mark is gone although the committer took nothing")
 		}
 		full.full.Store(false)
 		b.get("/")
-		if p := b.poison(); p != (record.QuarantineState{}) {
+		if p := b.quarantineState(); p != (record.QuarantineState{}) {
 			t.Errorf("after the next event: %+v, want nothing", p)
 		}
 	})
 }
 
-// fullCommitter refuses batches for want of room.
+// fullCommitter rejects batches for lack of capacity.
 type fullCommitter struct {
 	host.Committer
 
@@ -372,39 +368,36 @@ func (c *fullCommitter) Commit(object actor.ID, ownership uint64, batch []byte, 
 	c.Committer.Commit(object, ownership, batch, done)
 }
 
-// slowTogether has a handler of each object run for long when the owner is lost.
-func (b *bubble) slowTogether(dr *door, objects []record.Target) {
+// slowTogether makes the owner fail while each object runs a slow handler.
+func (b *testNode) slowTogether(dr *latch, objects []record.Target) {
 	b.t.Helper()
 	for _, object := range objects {
 		b.StartCall(object, http.MethodGet, "/slow", "")
 	}
-	pass(300 * time.Millisecond)
+	advance(300 * time.Millisecond)
 	b.Crash(dr.open)
 	dr.shut()
 }
 
-// crowdOf returns some objects.
-func (b *bubble) crowdOf(n int) (objects []record.Target) {
+func (b *testNode) manyTargets(n int) (objects []record.Target) {
 	for i := range n {
 		objects = append(objects, b.Target("Thing", fmt.Sprint("one of many ", i)))
 	}
 	return objects
 }
 
-// TestOverloadIsNoStrike: a node that is slow has many handlers run for long when it
-// loses its shards, again and again. That is no object's fault. One that is alone in it
-// is suspected at once, and so are two.
+// Many simultaneous marks indicate an overloaded node and are not strikes. One or two are.
 func TestOverloadIsNoStrike(t *testing.T) {
 	for _, tt := range []struct{ objects, strikes, refused int }{
 		{1, 1, 1}, {2, 2, 2}, {3, 0, 0}, {20, 0, 0},
 	} {
 		t.Run(fmt.Sprint(tt.objects), func(t *testing.T) {
-			dr := newDoor()
+			dr := newLatch()
 			strikes := 0
 			cfg := host.Config{Classes: map[string]actor.Class{"Thing": slow(dr)}}
 			cfg.Events.Strike = func(string, bool) { strikes++ }
-			inBubbleWith(t, cfg, func(b *bubble) {
-				objects := b.crowdOf(tt.objects)
+			inBubbleWith(t, cfg, func(b *testNode) {
+				objects := b.manyTargets(tt.objects)
 				for crash := range 4 {
 					b.slowTogether(dr, objects)
 					strikes = 0
@@ -432,12 +425,12 @@ func TestOverloadIsNoStrike(t *testing.T) {
 	}
 }
 
-// TestHarmfulObjectsAreRefusedInACrowd: a class whose objects all end their nodes is
-// refused in the end, though they are always many.
-func TestHarmfulObjectsAreRefusedInACrowd(t *testing.T) {
-	dr := newDoor()
-	inBubble(t, slow(dr), func(b *bubble) {
-		objects := b.crowdOf(10)
+// Objects that keep crashing their nodes are eventually quarantined, even if many are marked each
+// time.
+func TestRepeatedMassCrashesQuarantine(t *testing.T) {
+	dr := newLatch()
+	inBubble(t, slow(dr), func(b *testNode) {
+		objects := b.manyTargets(10)
 		for range 5 {
 			b.slowTogether(dr, objects)
 		}

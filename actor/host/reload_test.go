@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor"
 )
 
-// versioned is a class whose objects say which code they run.
-func versioned(version string, gate *door) actor.Class {
+// versioned returns a class that responds with its version.
+func versioned(version string, gate *latch) actor.Class {
 	return behavior{serve: routes{
 		"/": func(_ actor.State, w http.ResponseWriter, _ *http.Request) error {
 			_, err := fmt.Fprint(w, version)
@@ -30,8 +30,8 @@ func versioned(version string, gate *door) actor.Class {
 	}.serve}.class()
 }
 
-func TestClassesComeAndGo(t *testing.T) {
-	inBubble(t, versioned("fixed", nil), func(b *bubble) {
+func TestDynamicClasses(t *testing.T) {
+	inBubble(t, versioned("fixed", nil), func(b *testNode) {
 		set := func(classes map[string]actor.Class, want string) {
 			t.Helper()
 			err := b.Host.Classes().Set(classes)
@@ -46,21 +46,21 @@ func TestClassesComeAndGo(t *testing.T) {
 			`actor: class "Thing" is compiled into the node; choose another name`)
 		set(map[string]actor.Class{"shop/Cart": versioned("2", nil)}, "<nil>")
 		want(t, "an object in memory", b.MustCall(cart, "GET", "/", ""), "1")
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		want(t, "after it has left memory", b.MustCall(cart, "GET", "/", ""), "2")
 		set(nil, "<nil>")
 		c := b.StartCall(cart, "GET", "/", "")
 		b.wantErr(c, "a call of a class that is gone", actor.ErrClassMissing)
-		b.wantErr(c, "a call of a class that is gone", actor.ErrNotOwner) // tried again by those who may
+		b.wantErr(c, "a call of a class that is gone", actor.ErrNotOwner) // a retryable error
 		want(t, "the fixed class", b.get("/"), "fixed")
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		want(t, "activations in the end", b.Host.Stats().Activations, 0)
 	})
 }
 
-func TestRenew(t *testing.T) {
-	gate := newDoor()
-	inBubble(t, versioned("fixed", gate), func(b *bubble) {
+func TestReload(t *testing.T) {
+	gate := newLatch()
+	inBubble(t, versioned("fixed", gate), func(b *testNode) {
 		g := b.NewGateway()
 		renew := func(within time.Duration) <-chan error {
 			over := make(chan error, 1)
@@ -83,7 +83,7 @@ func TestRenew(t *testing.T) {
 		synctest.Wait()
 		set("2")
 		over := renew(30 * time.Second)
-		pass(time.Second)
+		advance(time.Second)
 		want(t, "an idle object after a second", b.MustCall(idle, "GET", "/", ""), "2")
 		want(t, "a busy object after a second", b.MustCall(busy, "GET", "/", ""), "1")
 		_, closed := hibernates.Closed()
@@ -91,52 +91,52 @@ func TestRenew(t *testing.T) {
 		info, _ := bound.Closed()
 		want(t, "the bound socket's code", info.Code, 1012)
 
-		pass(30 * time.Second) // now new events wait
+		advance(30 * time.Second) // now new events wait
 		next := b.StartCall(busy, "GET", "/", "")
-		pass(time.Second)
+		advance(time.Second)
 		want(t, "a new call is over while the old one runs", next.Done(), false)
 		gate.open()
 		b.wantBody(waiting, "the call that ran on", "")
-		pass(time.Second)
+		advance(time.Second)
 		b.wantBody(next, "the call that waited", "2")
 		wantErr(t, "Renew", <-over, nil)
 
-		gate = newDoor()
+		gate = newLatch()
 		set("3")
 		b.MustCall(idle, "GET", "/", "")
 	})
 }
 
-func TestRenewEndsWhatDoesNotEnd(t *testing.T) {
-	gate := newDoor()
-	inBubble(t, versioned("1", gate), func(b *bubble) {
+func TestReloadInterruptsSlowHandlers(t *testing.T) {
+	gate := newLatch()
+	inBubble(t, versioned("1", gate), func(b *testNode) {
 		waiting := b.begin("/wait", "")
 		began := time.Now()
 		ctx, cancel := context.WithCancel(b.t.Context())
 		cancel()
 		wantErr(t, "Renew", b.Host.Reload(ctx, "Thing", func(actor.ID) bool { return true }), nil)
 		want(t, "what runs had 10 s", time.Since(began).Round(time.Second), 10*time.Second)
-		b.wantErr(waiting, "the call that did not end", actor.ErrOutcomeUnknown) // it waited for something outside
+		b.wantErr(waiting, "the call that did not end", actor.ErrOutcomeUnknown) // it had a side effect
 		gate.open()
 		want(t, "the next activation", b.get("/"), "1")
 	})
 }
 
-func TestABoundSocketEndsWithItsActivation(t *testing.T) {
-	var d diary
-	class := chatty(&d, behavior{serve: routes{
+func TestNoHibernateSocketEndsWithActivation(t *testing.T) {
+	var d traceLog
+	class := socketClass(&d, behavior{serve: routes{
 		"/socket": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			_, err := s.AcceptSocket(w, r, actor.SocketOptions{NoHibernate: true, Attachment: []byte("a")})
 			return err
 		},
 		"/put": put, "/value": value,
 	}.serve}).class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		s := g.Dial(b.thing, "/socket")
 		d.want(t, "start")
 		b.send(s, "hello")
-		pass(time.Hour)
+		advance(time.Hour)
 		want(t, "activations while the socket is open", b.Host.Stats().Activations, 1)
 		want(t, "acknowledged", fmt.Sprint(s.Acked()), "[1]")
 		b.state().Reset(errors.New("on purpose"))
@@ -154,15 +154,15 @@ func TestABoundSocketEndsWithItsActivation(t *testing.T) {
 		synctest.Wait()
 		info, _ = s.Closed()
 		want(t, "the code when the owner is lost", info.Code, 1006)
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		want(t, "activations in the end", b.Host.Stats().Activations, 0)
 	})
 }
 
-func TestABroadcastToSomeCostsFewFrames(t *testing.T) {
+func TestMulticastMinimizesFrames(t *testing.T) {
 	var sockets []actor.Socket
 	only := 0
-	class := chatty(new(diary), behavior{serve: routes{
+	class := socketClass(new(traceLog), behavior{serve: routes{
 		"/socket": accept,
 		"/send": func(s actor.State, _ http.ResponseWriter, r *http.Request) (err error) {
 			if sockets, err = s.Sockets(r.Context(), ""); err != nil {
@@ -172,7 +172,7 @@ func TestABroadcastToSomeCostsFewFrames(t *testing.T) {
 			return s.Broadcast(r.Context(), actor.Message{Kind: actor.Text, Data: []byte("hi")}, actor.BroadcastOptions{Only: sockets})
 		},
 	}.serve}).class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		var clients []interface{ Received() []string }
 		for range 10 {
@@ -214,7 +214,7 @@ func TestStructuredValues(t *testing.T) {
 	})
 }
 
-// An alarm that was due while its class was missing fires as soon as that is there.
+// An alarm that came due while its class was missing fires when the class is registered.
 func TestAlarmsWaitForTheirClass(t *testing.T) {
 	fired := 0
 	late := map[string]actor.Class{"Late": behavior{
@@ -223,15 +223,15 @@ func TestAlarmsWaitForTheirClass(t *testing.T) {
 		}}.serve,
 		alarm: func(context.Context, actor.State, actor.AlarmInfo) error { fired++; return nil },
 	}.class()}
-	inBubble(t, versioned("fixed", nil), func(b *bubble) {
+	inBubble(t, versioned("fixed", nil), func(b *testNode) {
 		wantErr(t, "Set", b.Host.Classes().Set(late), nil)
 		b.MustCall(b.Target("Late", "a"), "POST", "/", "")
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		wantErr(t, "Set", b.Host.Classes().Set(nil), nil)
-		pass(61 * time.Second)
+		advance(61 * time.Second)
 		want(t, "alarms without their class", fired, 0)
 		wantErr(t, "Set", b.Host.Classes().Set(late), nil)
-		pass(time.Second)
+		advance(time.Second)
 		want(t, "alarms a second after their class came", fired, 1)
 	})
 }

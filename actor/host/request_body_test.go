@@ -42,15 +42,15 @@ func (l *pipeListener) Accept() (net.Conn, error) {
 func (l *pipeListener) Close() error   { close(l.closed); return nil }
 func (l *pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 
-// server is a real HTTP server in front of a bubble's object "a". An error of
-// Dispatch is written into the diary and answered with 500.
+// server is an HTTP server for the object "a". It records errors of Dispatch and responds to them
+// with 500.
 type server struct {
-	b    *bubble
+	b    *testNode
 	l    *pipeListener
-	errs diary
+	errs traceLog
 }
 
-func serve(b *bubble) *server {
+func serve(b *testNode) *server {
 	s := &server{b: b, l: &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}}
 	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := b.Host.Dispatch(w, r, b.thing, actor.SocketID{}); err != nil {
@@ -65,7 +65,7 @@ func serve(b *bubble) *server {
 	return s
 }
 
-// connect opens a connection and writes the head of a request.
+// connect opens a connection and writes the request headers.
 func (s *server) connect(head string) net.Conn {
 	client, end := net.Pipe()
 	s.l.conns <- end
@@ -84,8 +84,8 @@ func (s *server) write(c net.Conn, text string) {
 
 func chunk(data string) string { return fmt.Sprintf("%x\r\n%s\r\n", len(data), data) }
 
-// reading is a class that tells when its handler starts and what it reads.
-func reading(d *diary) actor.Class {
+// bodyReadingClass returns a class that records when its handler starts and what it reads.
+func bodyReadingClass(d *traceLog) actor.Class {
 	return behavior{serve: func(_ actor.State, w http.ResponseWriter, r *http.Request) {
 		d.add("start")
 		if r.URL.Path == "/ignore" {
@@ -97,13 +97,13 @@ func reading(d *diary) actor.Class {
 	}}.class()
 }
 
-func TestABodyOfKnownLengthIsReadBeforeTheEventStarts(t *testing.T) {
-	var d diary
-	inBubble(t, reading(&d), func(b *bubble) {
+func TestBodyOfKnownLengthIsReadBeforeTheEventStarts(t *testing.T) {
+	var d traceLog
+	inBubble(t, bodyReadingClass(&d), func(b *testNode) {
 		s := serve(b)
 		c := s.connect("Content-Length: 10")
 		s.write(c, "01234")
-		pass(4 * time.Second)
+		advance(4 * time.Second)
 		d.want(t, "")
 		want(t, "another call is not held up", b.get("/ignore"), "")
 		d.want(t, "start")
@@ -116,15 +116,15 @@ func TestABodyOfKnownLengthIsReadBeforeTheEventStarts(t *testing.T) {
 	})
 }
 
-func TestABodyThatDoesNotComeTimesOut(t *testing.T) {
-	var d diary
-	inBubble(t, reading(&d), func(b *bubble) {
+func TestBodyTimeout(t *testing.T) {
+	var d traceLog
+	inBubble(t, bodyReadingClass(&d), func(b *testNode) {
 		s := serve(b)
 		c := s.connect("Content-Length: 10")
 		s.write(c, "01234")
-		pass(5*time.Second + 5*time.Second/1024 - 1) // 5 s, and 1 s for each KiB that came
+		advance(5*time.Second + 5*time.Second/1024 - 1) // 5 s, and 1 s for each KiB that came
 		s.errs.want(t, "")
-		pass(1)
+		advance(1)
 		s.errs.want(t, actor.ErrBodyTimeout.Error())
 		resp, err := http.ReadResponse(bufio.NewReader(c), nil)
 		if err != nil || resp.StatusCode != http.StatusInternalServerError || !resp.Close {
@@ -146,33 +146,33 @@ func TestABodyThatDoesNotComeTimesOut(t *testing.T) {
 	})
 }
 
-func TestAChunkedBody(t *testing.T) {
-	var d diary
-	inBubble(t, reading(&d), func(b *bubble) {
+func TestChunkedBody(t *testing.T) {
+	var d traceLog
+	inBubble(t, bodyReadingClass(&d), func(b *testNode) {
 		s := serve(b)
 		c := s.connect("Transfer-Encoding: chunked")
 		s.write(c, chunk("01234"))
-		pass(999 * time.Millisecond)
+		advance(999 * time.Millisecond)
 		s.write(c, chunk("56789"))
-		pass(999 * time.Millisecond)
+		advance(999 * time.Millisecond)
 		d.want(t, "")
 		s.write(c, chunk("")) // the end
 		d.want(t, "start 10:<nil>")
 
 		c = s.connect("Transfer-Encoding: chunked")
 		s.write(c, chunk("01234"))
-		pass(time.Second) // a silence: it is streamed
+		advance(time.Second) // a stalled body is streamed
 		d.want(t, "start")
 		b.get("/ignore") // the gate is open while the handler waits for more
 		d.want(t, "start")
-		pass(time.Hour)
+		advance(time.Hour)
 		s.write(c, chunk("56789")+chunk(""))
 		d.want(t, "10:<nil>")
 
 		c = s.connect("Transfer-Encoding: chunked")
-		for range 61 { // it never stops for a second, and does not get to hold the call up for ever
+		for range 61 { // a trickling body must not delay the handler indefinitely
 			s.write(c, chunk("x"))
-			pass(time.Second / 2)
+			advance(time.Second / 2)
 		}
 		d.want(t, "start")
 		s.write(c, chunk(""))
@@ -180,7 +180,7 @@ func TestAChunkedBody(t *testing.T) {
 
 		c = s.connect("Transfer-Encoding: chunked")
 		s.write(c, chunk("x"))
-		pass(time.Second)
+		advance(time.Second)
 		d.want(t, "start")
 		_ = c.Close()
 		synctest.Wait()
@@ -190,10 +190,10 @@ func TestAChunkedBody(t *testing.T) {
 	})
 }
 
-func TestALargeBodyIsStreamed(t *testing.T) {
+func TestLargeBodyIsStreamed(t *testing.T) {
 	const mib = 1 << 20
-	var d diary
-	inBubble(t, reading(&d), func(b *bubble) {
+	var d traceLog
+	inBubble(t, bodyReadingClass(&d), func(b *testNode) {
 		for name, length := range map[string]int64{"known": 3 * mib, "unknown": -1} {
 			body, feed := io.Pipe()
 			r := httptest.NewRequest(http.MethodPost, "/", body)
@@ -225,9 +225,9 @@ func TestALargeBodyIsStreamed(t *testing.T) {
 	})
 }
 
-func TestAClientThatLeaves(t *testing.T) {
-	var d diary
-	gate := newDoor()
+func TestClientDisconnect(t *testing.T) {
+	var d traceLog
+	gate := newLatch()
 	class := behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 		d.add("%s", r.URL.Path)
 		if r.URL.Path == "/wait" {
@@ -235,11 +235,11 @@ func TestAClientThatLeaves(t *testing.T) {
 			d.add("%v:%v", err, r.Context().Err())
 		}
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		ctx, leave := context.WithCancel(context.Background())
 		running := b.StartRequest(b.thing, httptest.NewRequest(http.MethodGet, "/wait", nil).WithContext(ctx))
 		synctest.Wait()
-		block := b.begin("/wait", "") // waits outside too
+		block := b.begin("/wait", "") // also yields
 		d.want(t, "/wait /wait")
 		leave()
 		b.wantErr(running, "the call of a client that left", actor.ErrCallerLeft)
@@ -250,17 +250,16 @@ func TestAClientThatLeaves(t *testing.T) {
 	})
 }
 
-// A call whose client left before its event began is not worth a run.
-func TestACallThatNobodyWaitsForIsSkipped(t *testing.T) {
-	var d diary
-	gate := newDoor()
+func TestAbandonedRequestIsSkipped(t *testing.T) {
+	var d traceLog
+	gate := newLatch()
 	class := behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 		d.add("%s", r.URL.Path)
 		if r.URL.Path == "/block" {
 			_ = s.BlockConcurrencyWhile(r.Context(), func(ctx context.Context) error { return gate.outside(ctx, s) })
 		}
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.begin("/block", "")
 		ctx, leave := context.WithCancel(context.Background())
 		queued := b.StartRequest(b.thing, httptest.NewRequest(http.MethodGet, "/queued", nil).WithContext(ctx))
@@ -273,8 +272,8 @@ func TestACallThatNobodyWaitsForIsSkipped(t *testing.T) {
 	})
 }
 
-func TestASlowReaderOpensTheGate(t *testing.T) {
-	var d diary
+func TestSlowReaderOpensTheGate(t *testing.T) {
+	var d traceLog
 	class := behavior{serve: func(_ actor.State, w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/big" {
 			return
@@ -287,8 +286,8 @@ func TestASlowReaderOpensTheGate(t *testing.T) {
 		}
 		d.add("%d:%v", n, err)
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
-		w := &slowWriter{take: newDoor()}
+	inBubble(t, class, func(b *testNode) {
+		w := &slowWriter{take: newLatch()}
 		done := make(chan error, 1)
 		go func() {
 			done <- b.Host.Dispatch(w, httptest.NewRequest(http.MethodGet, "/big", nil), b.thing, actor.SocketID{})
@@ -302,20 +301,20 @@ func TestASlowReaderOpensTheGate(t *testing.T) {
 			t.Errorf("Dispatch = %v with %d bytes, want all", err, w.n)
 		}
 
-		w = &slowWriter{take: newDoor(), fail: true}
+		w = &slowWriter{take: newLatch(), fail: true}
 		go func() {
 			done <- b.Host.Dispatch(w, httptest.NewRequest(http.MethodGet, "/big", nil), b.thing, actor.SocketID{})
 		}()
 		synctest.Wait()
-		w.take.open() // the client has gone: the handler is not held up any more
+		w.take.open() // the disconnect unblocks the handler
 		d.want(t, fmt.Sprintf("%d:<nil>", 64*32<<10))
 		wantErr(t, "Dispatch to a client that has gone", <-done, nil)
 	})
 }
 
-// slowWriter is a client that takes nothing until the door opens.
+// slowWriter is a client that reads nothing until its latch opens.
 type slowWriter struct {
-	take *door
+	take *latch
 	fail bool
 	n    int
 	h    http.Header
@@ -337,7 +336,7 @@ func (w *slowWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestHeadAndTrailers(t *testing.T) {
+func TestHeadersAndTrailers(t *testing.T) {
 	class := behavior{serve: routes{
 		"/plain": func(_ actor.State, w http.ResponseWriter, _ *http.Request) error {
 			w.Header().Set("X-A", "1")
@@ -362,7 +361,7 @@ func TestHeadAndTrailers(t *testing.T) {
 			return nil
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		resp, body, _ := b.begin("/plain", "").Wait()
 		want(
 			t, "plain",
@@ -386,11 +385,10 @@ func TestHeadAndTrailers(t *testing.T) {
 	})
 }
 
-// TestAHoardersBodiesGiveWay: while they arrive and while they wait for their turn;
-// what others hold stays.
-func TestAHoardersBodiesGiveWay(t *testing.T) {
+// Both arriving and queued bodies are evicted. Other clients are unaffected.
+func TestBudgetEvictsBodiesOfLargestConsumer(t *testing.T) {
 	const size = 512 << 10
-	hold := newDoor()
+	hold := newLatch()
 	ran := 0
 	class := behavior{serve: func(_ actor.State, _ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/hold" {
@@ -400,12 +398,12 @@ func TestAHoardersBodiesGiveWay(t *testing.T) {
 		ran++
 	}}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Budget: membudget.New(2 << 20)}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		send := func(from string, length int64, body io.Reader) *actortest.Call {
 			r := httptest.NewRequest(http.MethodPost, "/", body).WithContext(requestmeta.WithClientIP(context.Background(), netip.MustParseAddr(from)))
 			r.ContentLength = length
 			c := b.StartRequest(b.thing, r)
-			pass(2 * time.Second) // the last ones have to wait for room
+			advance(2 * time.Second) // the last ones have to wait for room
 			return c
 		}
 		b.begin("/hold", "")
@@ -435,15 +433,14 @@ func TestAHoardersBodiesGiveWay(t *testing.T) {
 	})
 }
 
-// TestAHoardersAnswersGiveWay: an answer that nobody takes is cut, a broken one, and
-// what runs goes on.
-func TestAHoardersAnswersGiveWay(t *testing.T) {
+// An unread response is aborted, and its handler continues.
+func TestBudgetEvictsResponsesOfLargestConsumer(t *testing.T) {
 	const size = 1 << 20
 	class := behavior{serve: func(_ actor.State, w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write(make([]byte, size))
 	}}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Budget: membudget.New(4 << 20)}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		s := serve(b)
 		var conns []net.Conn
 		for range 8 {
@@ -503,8 +500,8 @@ func TestBodyAndCallerOutsideOfTheEvent(t *testing.T) {
 	})
 }
 
-// The event that asks for a renewal is answered, and the next one meets a new activation.
-func TestAnObjectRenewsItself(t *testing.T) {
+// The request that calls Reload completes, and the next one starts a new activation.
+func TestStateReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := actortest.NewObject(t, actor.Class{New: func(_ context.Context, state actor.State) (http.Handler, error) {
 			calls := 0

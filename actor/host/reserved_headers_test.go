@@ -12,8 +12,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/requestmeta"
 )
 
-// What only nodes may say reaches neither another object nor a client, whatever a
-// class writes.
+// Reserved headers set by a class reach neither objects nor clients.
 func TestReservedHeaders(t *testing.T) {
 	forged := http.Header{
 		"Holdfast-Identity": {"root"}, "holdfast-place": {"1"}, "X-Mine": {"1"},
@@ -41,7 +40,7 @@ func TestReservedHeaders(t *testing.T) {
 			return nil
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		if got := b.get("/call"); strings.Contains(strings.ToLower(got), "holdfast") || !strings.Contains(got, "X-Mine") {
 			t.Errorf("the callee sees the headers %s, want X-Mine, and none of the nodes' own", got)
 		}
@@ -65,7 +64,7 @@ func TestReservedHeaders(t *testing.T) {
 	})
 }
 
-// The name of a method comes from who made the call's context, and from nobody else.
+// The RPC method comes only from the caller's context.
 func TestRPCNamesCannotBeForged(t *testing.T) {
 	class := behavior{serve: routes{
 		"/call": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
@@ -89,7 +88,7 @@ func TestRPCNamesCannotBeForged(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.wantBody(b.begin("/call", ""), "names of methods", `"","größe\n","a/b",`)
 	})
 }

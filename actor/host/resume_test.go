@@ -26,23 +26,23 @@ const (
 	sessionPath = "/join?user=ada&" + actor.SessionParameter + "=" + sessionKey
 )
 
-// hall is a class whose sockets have tags and attachments, and which tells all of
-// them what it is told, after it wrote it down.
-type hall struct {
+// chatRoom is a class that stores each message and broadcasts it. Its sockets have tags and
+// attachments.
+type chatRoom struct {
 	hold chan struct{} // /say?held waits for it
 
 	mu      sync.Mutex
-	queries []string // of the requests for sockets that it has seen
-	ends    []string // close codes that it has heard
+	queries []string // of upgrade requests
+	ends    []string // close codes received
 	texts   []string // messages, with the ID of their socket
 }
 
-func (h *hall) class() actor.Class {
+func (h *chatRoom) class() actor.Class {
 	return behavior{
 		serve: func(s actor.State, w http.ResponseWriter, r *http.Request) {
 			var err error
 			switch r.URL.Path {
-			case "/flood": // more than is kept for a gateway, in one batch
+			case "/flood": // exceeds the retained frame limit in one batch
 				for range 90 {
 					err = errors.Join(
 						err, s.Storage().Put(r.Context(), "last", nil),
@@ -92,29 +92,28 @@ func (h *hall) class() actor.Class {
 	}.class()
 }
 
-func (h *hall) told() (queries, ends, texts []string) {
+func (h *chatRoom) told() (queries, ends, texts []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.queries), slices.Clone(h.ends), slices.Clone(h.texts)
 }
 
-// inHall runs a test with two gateways of other nodes, of which those in over are over.
-func inHall(t *testing.T, test func(b *bubble, h *hall, first, second *actortest.Gateway, over *atomic.Bool)) {
+// inChatRoom runs a test with two remote gateways. The test decides which are dead.
+func inChatRoom(t *testing.T, test func(b *testNode, h *chatRoom, first, second *actortest.Gateway, over *atomic.Bool)) {
 	t.Helper()
-	h, over := new(hall), new(atomic.Bool)
+	h, over := new(chatRoom), new(atomic.Bool)
 	cfg := host.Config{
 		Classes: map[string]actor.Class{"Thing": h.class()},
 		Budget:  membudget.New(128 << 20), // the outbox holds 8 MiB
 		Network: &actortest.Network{IsGone: func(start uint64) bool { return start == 100 && over.Load() }},
 	}
-	inBubbleWith(t, cfg, func(b *bubble) { test(b, h, b.NewRemoteGateway(100), b.NewRemoteGateway(200), over) })
+	inBubbleWith(t, cfg, func(b *testNode) { test(b, h, b.NewRemoteGateway(100), b.NewRemoteGateway(200), over) })
 }
 
-// resumed is what a client finds that comes back after its gateway died: nil, or
-// what is wrong.
-func resumed(t *testing.T, prepare func(*host.Host), restart bool) (err error) {
+// checkResume checks the session of a client that reconnects after its gateway died.
+func checkResume(t *testing.T, prepare func(*host.Host), restart bool) (err error) {
 	t.Helper()
-	inHall(t, func(b *bubble, h *hall, first, second *actortest.Gateway, over *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, h *chatRoom, first, second *actortest.Gateway, over *atomic.Bool) {
 		prepare(b.Host)
 		old := first.Dial(b.thing, sessionPath)
 		list := b.get("/list")
@@ -176,39 +175,38 @@ func header(c *actortest.Call) http.Header {
 
 func TestResume(t *testing.T) {
 	for _, restart := range []bool{false, true} {
-		if err := resumed(t, func(*host.Host) {}, restart); err != nil {
+		if err := checkResume(t, func(*host.Host) {}, restart); err != nil {
 			t.Errorf("restart %v: %v", restart, err)
 		}
 	}
 }
 
-// A runtime that does not send what was missed is caught.
-func TestResumeCatches(t *testing.T) {
+func TestResumeCheckerDetectsMissingReplay(t *testing.T) {
 	needsFaults(t)
-	if err := resumed(t, func(h *host.Host) { h.InjectBug(fault.NoReplay) }, false); err == nil {
+	if err := checkResume(t, func(h *host.Host) { h.InjectBug(fault.NoReplay) }, false); err == nil {
 		t.Error("with what was missed forgotten: nil, want an error")
 	}
 }
 
-// missedByBoth is what a client gets that comes back after its gateway and the owner of
-// its object were lost, while another gateway was behind: of the words one to four it
-// had confirmed two.
-func missedByBoth(t *testing.T, prepare func(*host.Host)) (got []string) {
+// replayAfterDoubleFailure returns the messages replayed to a client after its gateway and the
+// owner both failed, while another gateway lagged. The client had acknowledged two of four
+// messages.
+func replayAfterDoubleFailure(t *testing.T, prepare func(*host.Host)) (got []string) {
 	t.Helper()
-	inHall(t, func(b *bubble, _ *hall, first, second *actortest.Gateway, over *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, _ *chatRoom, first, second *actortest.Gateway, over *atomic.Bool) {
 		prepare(b.Host)
-		b.Host.Sockets().AddGateway(100, attaching{first})
-		b.Host.Sockets().AddGateway(200, attaching{second})
+		b.Host.Sockets().AddGateway(100, attachingGateway{first})
+		b.Host.Sockets().AddGateway(200, attachingGateway{second})
 		second.Dial(b.thing, "/join")
 		first.Dial(b.thing, sessionPath)
-		b.get("/say?one")  // is kept for as long as the second gateway does not confirm it
-		b.get("/tell?two") // is for the first alone
+		b.get("/say?one")  // retained until the second gateway acknowledges it
+		b.get("/tell?two") // only for the first gateway
 		frames := first.Frames()
 		b.Host.Sockets().Acknowledge(b.thing.ID, 100, frames[len(frames)-1].Number)
 		b.get("/say?three")
 		b.get("/say?four")
 		over.Store(true)
-		b.Host.Sockets().RemoveGateway(100, attaching{first})
+		b.Host.Sockets().RemoveGateway(100, attachingGateway{first})
 		b.Committer.NextOwnership()
 		now, call := second.StartDial(b.thing, sessionPath, nil)
 		if err := call.Err(); err != nil || header(call).Get(actor.SessionHeader) != "resumed" {
@@ -221,22 +219,22 @@ func missedByBoth(t *testing.T, prepare func(*host.Host)) (got []string) {
 }
 
 func TestResumeHasNoGapAfterBothWereLost(t *testing.T) {
-	if got, want := missedByBoth(t, func(*host.Host) {}), []string{"three", "four"}; !slices.Equal(got, want) {
+	if got, want := replayAfterDoubleFailure(t, func(*host.Host) {}), []string{"three", "four"}; !slices.Equal(got, want) {
 		t.Errorf("the client that came back got %q, want %q", got, want)
 	}
 	// Batches that do not say how far single gateways are leave a gap.
-	unmarked := func(c host.Committer) host.Committer { return unmarkedCommitter{c} }
-	if got, want := missedByBoth(
+	unmarked := func(c host.Committer) host.Committer { return ackDroppingCommitter{c} }
+	if got, want := replayAfterDoubleFailure(
 		t, func(h *host.Host) { h.WrapCommitter(unmarked) },
 	), []string{"one", "three", "four"}; !slices.Equal(got, want) {
 		t.Errorf("without marks the client that came back got %q, want %q: the test sees nothing", got, want)
 	}
 }
 
-// unmarkedCommitter takes out of batches how far single gateways are.
-type unmarkedCommitter struct{ host.Committer }
+// ackDroppingCommitter removes per-gateway acknowledgements from batches.
+type ackDroppingCommitter struct{ host.Committer }
 
-func (c unmarkedCommitter) Commit(object actor.ID, ownership uint64, data []byte, done func(error)) {
+func (c ackDroppingCommitter) Commit(object actor.ID, ownership uint64, data []byte, done func(error)) {
 	b, err := record.DecodeBatch(data)
 	if err != nil {
 		panic(err)
@@ -245,10 +243,10 @@ func (c unmarkedCommitter) Commit(object actor.ID, ownership uint64, data []byte
 	c.Committer.Commit(object, ownership, b.Append(nil), done)
 }
 
-// Without a resume the object hears of the end: at once if there is no session,
-// else after 30 s, once.
+// Without a resume the object gets one close: immediately, or after 30 s if the socket has a
+// session.
 func TestSessionsEnd(t *testing.T) {
-	inHall(t, func(b *bubble, h *hall, first, _ *actortest.Gateway, over *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, h *chatRoom, first, _ *actortest.Gateway, over *atomic.Bool) {
 		first.Dial(b.thing, sessionPath)
 		first.Dial(b.thing, "/join")
 		over.Store(true)
@@ -271,10 +269,9 @@ func TestSessionsEnd(t *testing.T) {
 	})
 }
 
-// An object that is not in memory hears of the end 30 s after it was loaded again;
-// until then the session can be resumed.
+// For a hibernating object, the 30 s grace period starts with its next activation.
 func TestSessionsEndAfterALoad(t *testing.T) {
-	inHall(t, func(b *bubble, h *hall, first, second *actortest.Gateway, over *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, h *chatRoom, first, second *actortest.Gateway, over *atomic.Bool) {
 		first.Dial(b.thing, sessionPath)
 		time.Sleep(10 * time.Minute) // it has left memory
 		over.Store(true)
@@ -294,16 +291,16 @@ func TestSessionsEndAfterALoad(t *testing.T) {
 	})
 }
 
-// Who comes back while the old connection is still there takes its place.
+// A resume supersedes a connection that is still open.
 func TestResumeTakesOver(t *testing.T) {
-	inHall(t, func(b *bubble, h *hall, first, second *actortest.Gateway, _ *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, h *chatRoom, first, second *actortest.Gateway, _ *atomic.Bool) {
 		old := first.Dial(b.thing, sessionPath)
 		now := second.Dial(b.thing, sessionPath)
 		synctest.Wait()
 		if info, ok := old.Closed(); !ok || info.Code != 1008 {
 			t.Errorf("the old connection: closed %v, %v, want 1008", info, ok)
 		}
-		old.Close(actor.CloseInfo{Code: 1006}, nil) // it may tell its end as well
+		old.Close(actor.CloseInfo{Code: 1006}, nil) // the old connection may also report its close
 		b.get("/say?hello")
 		synctest.Wait()
 		if got := now.Received(); !slices.Equal(got, []string{"hello"}) {
@@ -315,9 +312,9 @@ func TestResumeTakesOver(t *testing.T) {
 	})
 }
 
-// Another path, and another key, are another session.
+// A session is identified by both path and key.
 func TestSessionsDiffer(t *testing.T) {
-	inHall(t, func(b *bubble, h *hall, first, _ *actortest.Gateway, _ *atomic.Bool) {
+	inChatRoom(t, func(b *testNode, h *chatRoom, first, _ *actortest.Gateway, _ *atomic.Bool) {
 		first.Dial(b.thing, sessionPath)
 		first.Dial(b.thing, strings.Replace(sessionPath, "/join", "/other", 1))
 		first.Dial(b.thing, sessionPath+"x")
@@ -334,13 +331,12 @@ func TestSessionsDiffer(t *testing.T) {
 	})
 }
 
-// Frames that were dropped because a gateway was too far behind end the session with
-// the very batch that drops them: a client that comes back before the object has
-// heard of the end, or to the next owner, does not go on with a gap.
-func TestResumeNeverAfterACut(t *testing.T) {
+// The batch that drops a lagging gateway's frames also ends its sessions, so no client can resume
+// with a gap, even on the next owner.
+func TestNoResumeAfterOutboxOverrun(t *testing.T) {
 	for _, next := range []bool{false, true} {
 		t.Run(fmt.Sprint("next owner: ", next), func(t *testing.T) {
-			inHall(t, func(b *bubble, h *hall, first, second *actortest.Gateway, _ *atomic.Bool) {
+			inChatRoom(t, func(b *testNode, h *chatRoom, first, second *actortest.Gateway, _ *atomic.Bool) {
 				h.hold = make(chan struct{})
 				first.Dial(b.thing, sessionPath)
 				b.Host.Sockets().RemoveGateway(100, first)
@@ -348,7 +344,7 @@ func TestResumeNeverAfterACut(t *testing.T) {
 				cut := b.begin("/say?held", "")
 				synctest.Wait()
 				var call *actortest.Call
-				if !next { // its event is before that of the close
+				if !next { // the resume is queued ahead of the close
 					_, call = second.StartDial(b.thing, sessionPath, nil)
 					synctest.Wait()
 				}
@@ -384,7 +380,7 @@ func TestSessionAsSubprotocol(t *testing.T) {
 			fail(w, err)
 		}
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		gateway := b.NewRemoteGateway(100)
 		begin := func(path string, offers ...string) *actortest.Call {
 			_, call := gateway.StartDial(b.thing, path, http.Header{"Sec-Websocket-Protocol": offers})

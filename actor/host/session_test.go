@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// FuzzSessionKey takes keys out of any query and any list of subprotocols: what the
-// class sees has none, and else what the client sent.
+// FuzzSessionKey checks that the class sees the client's query and subprotocols, minus the session
+// key.
 func FuzzSessionKey(f *testing.F) {
 	const key = "0123456789abcdef0123456789abcdef"
 	f.Add("a=1&"+actor.SessionParameter+"="+key+"&b=%20", "")

@@ -12,12 +12,11 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// Leave waits for a call that runs, with the door of its shard shut, and for nothing else.
-func TestLeaveShutsTheDoorWhileCallsEnd(t *testing.T) {
+func TestLeaveClosesBarrierWhileDraining(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		class := sizedClass("A", 1)
 		s := &Shards{shardOf: func(object actor.ID) uint32 { return uint32(object[0]) }}
-		s.activations = someActivations(new([]*activation), class)
+		s.activations = newTestTable(new([]*activation), class)
 		s.activations.shardOf = s.shardOf
 		act := mustBegin(t, s.activations, class, 1)
 		act.gate.open.add(&event{invocation: new(invocation), kind: events.Request, progress: eventProgress{began: time.Now()}})
@@ -53,7 +52,7 @@ func TestLeaveShutsTheDoorWhileCallsEnd(t *testing.T) {
 	})
 }
 
-func TestDoors(t *testing.T) {
+func TestHandoverBarriers(t *testing.T) {
 	var d handoverBarriers
 	if !d.allOpen() || d.blocked(1, true) != nil {
 		t.Error("a door is shut from the beginning")
@@ -82,7 +81,7 @@ func TestDoors(t *testing.T) {
 	}
 }
 
-func TestCallsAtADoorLeaveIt(t *testing.T) {
+func TestBarrierWaitEnds(t *testing.T) {
 	s := &Shards{shardOf: func(actor.ID) uint32 { return 1 }}
 	s.barriers.close(1, false)
 	closing := make(chan struct{})

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/actortest"
 )
 
-func TestAFailureAfterAcceptIsSeenByTheClient(t *testing.T) {
+func TestFailureAfterAcceptIsSeenByTheClient(t *testing.T) {
 	class := behavior{serve: routes{
 		"/panic": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			if err := accept(s, w, r); err != nil {
@@ -28,7 +28,7 @@ func TestAFailureAfterAcceptIsSeenByTheClient(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		_, call := g.StartDial(b.thing, "/panic", nil)
 		b.wantFault(call, "the panicking request")
@@ -43,8 +43,8 @@ func TestAFailureAfterAcceptIsSeenByTheClient(t *testing.T) {
 }
 
 func TestSocketsEndWithTheirGateway(t *testing.T) {
-	var d diary
-	class := chatty(&d, behavior{
+	var d traceLog
+	class := socketClass(&d, behavior{
 		serve: routes{"/socket": accept, "/": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			sockets, err := s.Sockets(r.Context(), "")
 			d.add("sockets=%d", len(sockets))
@@ -56,7 +56,7 @@ func TestSocketsEndWithTheirGateway(t *testing.T) {
 			return nil
 		},
 	}).class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		for i := range 3 {
 			g.Dial(b.thing, fmt.Sprintf("/socket?attachment=%d", i))
@@ -66,21 +66,21 @@ func TestSocketsEndWithTheirGateway(t *testing.T) {
 		d.take()
 		b.get("/")
 		d.want(t, "start closed-0:1006:false closed-1:1006:false closed-2:1006:false sockets=0")
-		pass(time.Hour)
+		advance(time.Hour)
 		b.get("/")
 		d.want(t, "start sockets=0")
 	})
 }
 
-func TestAFailingSocketHandlerDoesNotComeBack(t *testing.T) {
-	var d diary
+func TestFailedSocketEventIsNotRedelivered(t *testing.T) {
+	var d traceLog
 	failures := map[string]func(ctx context.Context, s actor.State){
 		"panic": func(context.Context, actor.State) { panic("on purpose") },
 		"abort": func(ctx context.Context, s actor.State) { s.Abort(ctx, actor.AbortOptions{}) },
 		"hang":  func(context.Context, actor.State) { sleep(time.Minute) },
 	}
 	for name, broken := range failures {
-		class := chatty(&d, behavior{
+		class := socketClass(&d, behavior{
 			message: func(ctx context.Context, s actor.State, socket actor.Socket, text string) error {
 				d.add("%s", text)
 				if text == "bad" {
@@ -96,10 +96,10 @@ func TestAFailingSocketHandlerDoesNotComeBack(t *testing.T) {
 				return nil
 			},
 		}).class()
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			s := b.NewGateway().Dial(b.thing, "/socket")
 			b.send(s, "bad")
-			pass(2 * time.Minute)
+			advance(2 * time.Minute)
 			b.send(s, "good")
 			d.want(t, "start bad start good")
 			wantReceived(t, s, "re:good")
@@ -109,7 +109,7 @@ func TestAFailingSocketHandlerDoesNotComeBack(t *testing.T) {
 			want(t, name+": the socket was closed", closed, false)
 
 			s.Close(actor.CloseInfo{Code: 1000}, nil)
-			pass(2 * time.Minute)
+			advance(2 * time.Minute)
 			b.get("/")
 			d.want(t, "closed start")
 			if sockets, _ := b.Store().Sockets(b.thing.ID); len(sockets) != 0 {
@@ -119,16 +119,16 @@ func TestAFailingSocketHandlerDoesNotComeBack(t *testing.T) {
 	}
 }
 
-func TestAMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
+func TestMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
 	for fate, code := range map[actortest.CommitOutcome]int{actortest.Reject: 1013, actortest.UnknownDropped: 1011, actortest.UnknownApplied: 1011} {
-		var d diary
-		class := chatty(&d, behavior{message: func(ctx context.Context, s actor.State, socket actor.Socket, text string) error {
+		var d traceLog
+		class := socketClass(&d, behavior{message: func(ctx context.Context, s actor.State, socket actor.Socket, text string) error {
 			if text == "write" {
 				_ = s.Storage().Put(ctx, "k", nil)
 			}
 			return socket.SendText(ctx, "never")
 		}}).class()
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			g := b.NewGateway()
 			writer, reader, idle := g.Dial(b.thing, "/socket"), g.Dial(b.thing, "/socket"), g.Dial(b.thing, "/socket")
 			b.Committer.Hold()
@@ -160,13 +160,13 @@ func TestAMessageWhoseBatchIsLostEndsItsSocket(t *testing.T) {
 	}
 }
 
-func TestAFailingSocketHandlerWhoseAmendsAreLost(t *testing.T) {
+func TestLostFailureBatch(t *testing.T) {
 	for fate, code := range map[actortest.CommitOutcome]int{actortest.Reject: 1013, actortest.UnknownDropped: 1011} {
-		var d diary
-		class := chatty(&d, behavior{message: func(context.Context, actor.State, actor.Socket, string) error {
+		var d traceLog
+		class := socketClass(&d, behavior{message: func(context.Context, actor.State, actor.Socket, string) error {
 			panic("on purpose")
 		}}).class()
-		inBubble(t, class, func(b *bubble) {
+		inBubble(t, class, func(b *testNode) {
 			s := b.NewGateway().Dial(b.thing, "/socket")
 			b.Committer.SetOutcome(loseBatch(1, fate))
 			b.send(s, "bad")
@@ -182,10 +182,10 @@ func TestAFailingSocketHandlerWhoseAmendsAreLost(t *testing.T) {
 	}
 }
 
-func TestACloseWhoseBatchIsLost(t *testing.T) {
+func TestCloseWhoseBatchIsLost(t *testing.T) {
 	for _, fate := range []actortest.CommitOutcome{actortest.Reject, actortest.UnknownDropped} {
-		var d diary
-		inBubble(t, chatty(&d, behavior{}).class(), func(b *bubble) {
+		var d traceLog
+		inBubble(t, socketClass(&d, behavior{}).class(), func(b *testNode) {
 			s := b.NewGateway().Dial(b.thing, "/socket")
 			b.Committer.SetOutcome(loseBatch(1, fate))
 			s.Close(actor.CloseInfo{Code: 1001, Reason: "away", Clean: true}, nil)
@@ -201,8 +201,8 @@ func TestACloseWhoseBatchIsLost(t *testing.T) {
 }
 
 func TestMessagesKeepTheirOrderOverAPanic(t *testing.T) {
-	var d diary
-	class := chatty(&d, behavior{message: func(ctx context.Context, s actor.State, _ actor.Socket, text string) error {
+	var d traceLog
+	class := socketClass(&d, behavior{message: func(ctx context.Context, s actor.State, _ actor.Socket, text string) error {
 		d.add("%s", text)
 		if text == "bad" {
 			_ = s.Outside(ctx, func(context.Context) error { sleep(time.Second); return nil })
@@ -210,7 +210,7 @@ func TestMessagesKeepTheirOrderOverAPanic(t *testing.T) {
 		}
 		return s.Storage().Put(ctx, "k", []byte(text))
 	}}).class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		one, two := g.Dial(b.thing, "/socket"), g.Dial(b.thing, "/socket")
 		b.send(one, "bad")
@@ -220,7 +220,7 @@ func TestMessagesKeepTheirOrderOverAPanic(t *testing.T) {
 			b.send(one, fmt.Sprint(i))
 			wanted += fmt.Sprint(" ", i)
 		}
-		pass(time.Minute)
+		advance(time.Minute)
 		d.want(t, wanted)
 		want(t, "messages acknowledged", len(one.Acked()), 51)
 	})

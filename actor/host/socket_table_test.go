@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-func TestASocketIsFoundByItsConnectionAndSession(t *testing.T) {
+func TestSocketIsFoundByItsConnectionAndSession(t *testing.T) {
 	var table socketTable
 	id, next := record.NewSocketID(1, 1), record.NewSocketID(2, 1)
 	session := record.Session{1}
@@ -38,7 +38,7 @@ func TestASocketIsFoundByItsConnectionAndSession(t *testing.T) {
 	}
 }
 
-// A gateway is told that a socket is gone unless its close comes by itself, or may be lost.
+// A socket is reported as gone unless its close will be replayed or is uncommitted.
 func TestGatewaysAreToldWhichSocketsAreGone(t *testing.T) {
 	var table socketTable
 	open, closes, departs, gone := record.NewSocketID(1, 1), record.NewSocketID(1, 2), record.NewSocketID(1, 3), record.NewSocketID(1, 4)

@@ -28,9 +28,9 @@ func accept(s actor.State, w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// chatty is a class with sockets that writes what it sees into the diary.
+// socketClass returns a class that records its socket events.
 
-func chatty(d *diary, more behavior) behavior {
+func socketClass(d *traceLog, more behavior) behavior {
 	if more.start == nil {
 		more.start = func(context.Context, actor.State) error { d.add("start"); return nil }
 	}
@@ -52,7 +52,7 @@ func chatty(d *diary, more behavior) behavior {
 	return more
 }
 
-func (b *bubble) send(s *actortest.Socket, text string) {
+func (b *testNode) send(s *actortest.Socket, text string) {
 	b.t.Helper()
 	if err := s.Send(text); err != nil {
 		b.t.Errorf("Send(%q) = %v", text, err)
@@ -107,7 +107,7 @@ func TestAcceptingASocket(t *testing.T) {
 		wantErr(t, "Write after AcceptSocket", err, http.ErrHijacked)
 		want(t, "the ID has a text form", len(socket.ID().String()), 32)
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		header := http.Header{"Sec-Websocket-Protocol": {"chat.v1, chat.v2", "chat.v3"}}
 		s, call := g.StartDial(b.thing, "/socket", header)
@@ -164,7 +164,7 @@ func TestCloseCodes(t *testing.T) {
 			return nil
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		s := b.NewGateway().Dial(b.thing, "/socket")
 		b.send(s, "close")
 		info, ok := s.Closed()
@@ -177,8 +177,8 @@ func TestCloseCodes(t *testing.T) {
 // Conformance case 27
 
 func TestHowASocketEnds(t *testing.T) {
-	var d diary
-	class := chatty(&d, behavior{
+	var d traceLog
+	class := socketClass(&d, behavior{
 		closed: func(ctx context.Context, s actor.State, socket actor.Socket, info actor.CloseInfo) error {
 			d.add("closed:%d:%s:%t", info.Code, info.Reason, info.Clean)
 			sockets, _ := s.Sockets(ctx, "")
@@ -194,7 +194,7 @@ func TestHowASocketEnds(t *testing.T) {
 			return nil
 		},
 	}).class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		for _, end := range []struct {
 			info  actor.CloseInfo
@@ -210,7 +210,7 @@ func TestHowASocketEnds(t *testing.T) {
 			d.take()
 			s.Close(end.info, end.cause)
 			d.want(t, end.want)
-			s.Close(end.info, end.cause) // told twice
+			s.Close(end.info, end.cause) // a duplicate
 			d.want(t, "")
 		}
 		if sockets, _ := b.Store().Sockets(b.thing.ID); len(sockets) != 0 {
@@ -222,9 +222,9 @@ func TestHowASocketEnds(t *testing.T) {
 // Conformance case 28
 
 func TestSocketsOutliveHibernation(t *testing.T) {
-	var d diary
+	var d traceLog
 	note := bytes.Repeat([]byte("n"), 16_384)
-	class := chatty(&d, behavior{
+	class := socketClass(&d, behavior{
 		message: func(ctx context.Context, s actor.State, socket actor.Socket, text string) error {
 			d.add("%s", text)
 			if text == "attach" {
@@ -253,7 +253,7 @@ func TestSocketsOutliveHibernation(t *testing.T) {
 			return socket.SendText(ctx, "re:"+text)
 		},
 	}).class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		s := g.Dial(b.thing, "/socket?tag=red&tag=blue")
 		g.Dial(b.thing, "/socket?tag=red")
@@ -261,7 +261,7 @@ func TestSocketsOutliveHibernation(t *testing.T) {
 		b.send(s, "attach")
 		d.want(t, "start attach")
 		for _, text := range []string{"one", "two"} {
-			pass(10 * time.Minute)
+			advance(10 * time.Minute)
 			if n := b.Host.Stats().Activations; n != 0 {
 				t.Errorf("%d activations of an object that should hibernate", n)
 			}
@@ -275,7 +275,7 @@ func TestSocketsOutliveHibernation(t *testing.T) {
 	})
 }
 
-func TestTheAutomaticReply(t *testing.T) {
+func TestAutomaticReply(t *testing.T) {
 	long := strings.Repeat("x", actor.MaxAutoReplyBytes)
 	var f func(ctx context.Context, s actor.State)
 	class := behavior{
@@ -287,7 +287,7 @@ func TestTheAutomaticReply(t *testing.T) {
 			}
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		s := b.NewGateway().Dial(b.thing, "/socket")
 		f = func(ctx context.Context, s actor.State) {
 			for _, bad := range []actor.AutoReply{{Request: long + "x"}, {Reply: long + "x"}, {Request: "\xff"}, {Reply: "\xff"}} {
@@ -316,9 +316,9 @@ func TestTheAutomaticReply(t *testing.T) {
 // Conformance case 29
 
 func TestMessagesOfOneSocketComeOneByOne(t *testing.T) {
-	var d diary
-	gate := newDoor()
-	class := chatty(&d, behavior{
+	var d traceLog
+	gate := newLatch()
+	class := socketClass(&d, behavior{
 		message: func(ctx context.Context, s actor.State, socket actor.Socket, text string) error {
 			d.add("%s", text)
 			if text == "slow" {
@@ -329,7 +329,7 @@ func TestMessagesOfOneSocketComeOneByOne(t *testing.T) {
 			return nil
 		},
 	}).class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		one, two := g.Dial(b.thing, "/socket"), g.Dial(b.thing, "/socket")
 		b.send(one, "slow")
@@ -346,13 +346,13 @@ func TestMessagesOfOneSocketComeOneByOne(t *testing.T) {
 	})
 }
 
-func TestWhatComesTwiceTakesEffectOnce(t *testing.T) {
-	var d diary
-	class := chatty(&d, behavior{message: func(ctx context.Context, s actor.State, _ actor.Socket, text string) error {
+func TestDuplicateMessageIsIgnored(t *testing.T) {
+	var d traceLog
+	class := socketClass(&d, behavior{message: func(ctx context.Context, s actor.State, _ actor.Socket, text string) error {
 		d.add("%s", text)
 		return s.Storage().Put(ctx, "k", []byte(text))
 	}}).class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		s := b.NewGateway().Dial(b.thing, "/socket")
 		say := func(number uint64, text string) {
 			if err := s.SendNumber(number, actor.Message{Kind: actor.Text, Data: []byte(text)}); err != nil {
@@ -364,7 +364,7 @@ func TestWhatComesTwiceTakesEffectOnce(t *testing.T) {
 		say(1, "one again")
 		say(2, "two")
 		d.want(t, "start one two")
-		pass(10 * time.Minute) // the number is stored: also a new activation knows it
+		advance(10 * time.Minute) // the stored sequence number survives eviction
 		say(1, "one again")
 		say(2, "two again")
 		say(3, "three")
@@ -373,8 +373,8 @@ func TestWhatComesTwiceTakesEffectOnce(t *testing.T) {
 	})
 }
 
-func TestAMessageIsAcknowledgedWhenItTookEffect(t *testing.T) {
-	gate := newDoor()
+func TestMessageIsAcknowledgedWhenItTookEffect(t *testing.T) {
+	gate := newLatch()
 	class := behavior{
 		serve: routes{"/socket": accept}.serve,
 		message: func(ctx context.Context, s actor.State, _ actor.Socket, text string) error {
@@ -393,7 +393,7 @@ func TestAMessageIsAcknowledgedWhenItTookEffect(t *testing.T) {
 			return nil
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		s := b.NewGateway().Dial(b.thing, "/socket")
 		b.send(s, "read")
 		want(t, "acknowledged", fmt.Sprint(s.Acked()), "[1]")
@@ -421,7 +421,7 @@ func TestBroadcasts(t *testing.T) {
 			f(r.Context(), s)
 		}
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		var sockets []*actortest.Socket
 		for i := range 20 {
@@ -464,36 +464,22 @@ func TestBroadcasts(t *testing.T) {
 	})
 }
 
-// A restarted node has lost its clients: each socket's end is told once, before
-
-// the object's next event.
-
-func TestAClassMayStayInMemoryForItsSockets(t *testing.T) {
-	var d diary
-	class := chatty(&d, behavior{}).class()
+func TestClassMayStayInMemoryForItsSockets(t *testing.T) {
+	var d traceLog
+	class := socketClass(&d, behavior{}).class()
 	class.KeepInMemory = true
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		s := b.NewGateway().Dial(b.thing, "/socket")
-		pass(time.Hour)
+		advance(time.Hour)
 		b.send(s, "x")
 		d.want(t, "start x")
 		s.Close(actor.CloseInfo{Code: 1000}, nil)
-		pass(time.Hour)
+		advance(time.Hour)
 		want(t, "activations", b.Host.Stats().Activations, 0)
 	})
 }
 
-// A client may not go on in the belief that it was heard when its message was lost.
-
-// What a failing handler leaves to be written may be lost too: then the message
-
-// was not taken, and nobody may believe that it was.
-
-// A close whose batch is lost is told again.
-
-// The messages of a socket keep their order when their activation breaks under them.
-
-func TestTheNumberOfSocketsIsBounded(t *testing.T) {
+func TestNumberOfSocketsIsLimited(t *testing.T) {
 	if testing.Short() {
 		t.Skip("opens 32,768 sockets")
 	}
@@ -502,7 +488,7 @@ func TestTheNumberOfSocketsIsBounded(t *testing.T) {
 			fail(w, err)
 		}
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		g := b.NewGateway()
 		for range actor.MaxSockets {
 			g.Dial(b.thing, "/")

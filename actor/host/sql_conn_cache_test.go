@@ -6,18 +6,18 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/membudget"
 )
 
-// lodger notes how it was freed.
-type lodger struct{ freed []bool }
+// fakeConn records calls to Free.
+type fakeConn struct{ freed []bool }
 
-func (l *lodger) Free(wait bool) { l.freed = append(l.freed, wait) }
+func (l *fakeConn) Free(wait bool) { l.freed = append(l.freed, wait) }
 
-func TestResidentsThatWereUsedLongestAgoAreFreed(t *testing.T) {
+func TestConnCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	const limit, size = 100, 10
 	l := membudget.New(limit)
 	r := newConnCache(l) // has room for two of that size
-	acts, lodgers := make([]*activation, 3), make([]*lodger, 3)
+	acts, lodgers := make([]*activation, 3), make([]*fakeConn, 3)
 	for i := range acts {
-		acts[i], lodgers[i] = new(activation), new(lodger)
+		acts[i], lodgers[i] = new(activation), new(fakeConn)
 	}
 	for _, i := range []int{0, 1, 0, 2} {
 		r.getOrAdd(acts[i], lodgers[i])
@@ -31,7 +31,7 @@ func TestResidentsThatWereUsedLongestAgoAreFreed(t *testing.T) {
 	if held := l.Held(membudget.Databases); held != 2*size {
 		t.Errorf("the ledger has %d bytes, want %d", held, 2*size)
 	}
-	if r.getOrAdd(acts[2], new(lodger)) != lodgers[2] {
+	if r.getOrAdd(acts[2], new(fakeConn)) != lodgers[2] {
 		t.Error("an activation got a second resident")
 	}
 	for i, act := range acts {

@@ -14,12 +14,12 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// slot keeps what an event has made for the test, or for later events.
-type slot[T any] struct{ v T }
+// sharedValue passes a value from an event to the test or to later events.
+type sharedValue[T any] struct{ v T }
 
 func TestPendingWorkEndsInAnEventOfItsOwn(t *testing.T) {
-	var d diary
-	var work slot[actor.Pending]
+	var d traceLog
+	var work sharedValue[actor.Pending]
 	class := behavior{serve: routes{
 		"/begin": func(s actor.State, _ http.ResponseWriter, r *http.Request) (err error) {
 			work.v, err = s.Pending(r.Context())
@@ -33,9 +33,9 @@ func TestPendingWorkEndsInAnEventOfItsOwn(t *testing.T) {
 		"/value": value,
 	}.serve}.class()
 	class.Mailbox = 1
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/begin")
-		pass(5 * time.Minute)
+		advance(5 * time.Minute)
 		want(t, "activations while work is pending", b.Host.Stats().Activations, 1)
 		b.begin("/hold", "")
 		b.begin("/hold", "") // the mailbox is full
@@ -44,10 +44,10 @@ func TestPendingWorkEndsInAnEventOfItsOwn(t *testing.T) {
 			wantErr(t, "Put", b.state().Storage().Put(ctx, "k", []byte("v")), nil)
 		})
 		work.v.Resume(func(context.Context) { t.Error("work has ended twice") })
-		pass(3 * time.Second)
+		advance(3 * time.Second)
 		d.want(t, "held held resumed")
 		want(t, "what the end wrote", b.get("/value?key=k"), "v")
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		want(t, "activations when it is over", b.Host.Stats().Activations, 0)
 
 		b.get("/begin")
@@ -56,18 +56,18 @@ func TestPendingWorkEndsInAnEventOfItsOwn(t *testing.T) {
 		work.v.Resume(func(context.Context) { t.Error("the work of an activation that has ended goes on") })
 
 		b.get("/begin")
-		pass(15*time.Minute + time.Second)
-		pass(2 * time.Minute)
+		advance(15*time.Minute + time.Second)
+		advance(2 * time.Minute)
 		want(t, "activations after 15 min", b.Host.Stats().Activations, 0)
 
 		b.get("/begin")
 		work.v.Resume(nil)
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		want(t, "activations after work that was given up", b.Host.Stats().Activations, 0)
 	})
 }
 
-func TestPendingWorkIsBounded(t *testing.T) {
+func TestPendingWorkIsLimited(t *testing.T) {
 	inEvent(t, func(ctx context.Context, s actor.State) {
 		var first actor.Pending
 		for i := range actor.MaxPending {
@@ -87,12 +87,11 @@ func TestPendingWorkIsBounded(t *testing.T) {
 	})
 }
 
-// A handler whose answer other events bring about must not be called refused once these have
-// written something.
-func TestAHandlerAnswersForWhatItAwaits(t *testing.T) {
+// A handler in Await cannot be rejected once other events have written.
+func TestAwaitSharesEffects(t *testing.T) {
 	for _, writes := range []bool{false, true} {
 		t.Run(fmt.Sprint(writes), func(t *testing.T) {
-			var answer, work slot[actor.Pending]
+			var answer, work sharedValue[actor.Pending]
 			class := behavior{serve: routes{"/await": func(s actor.State, w http.ResponseWriter, r *http.Request) (err error) {
 				if answer.v, err = s.Pending(r.Context()); err != nil {
 					return err
@@ -105,7 +104,7 @@ func TestAHandlerAnswersForWhatItAwaits(t *testing.T) {
 				}
 				return err
 			}}.serve}.class()
-			inBubble(t, class, func(b *bubble) {
+			inBubble(t, class, func(b *testNode) {
 				c := b.begin("/await", "")
 				work.v.Resume(func(context.Context) { answer.v.Resume(nil) })
 				b.wantBody(c, "the handler", "answer")
@@ -116,7 +115,7 @@ func TestAHandlerAnswersForWhatItAwaits(t *testing.T) {
 						wantErr(t, "Put", b.state().Storage().Put(ctx, "k", []byte("v")), nil)
 					}
 				})
-				pass(0)
+				advance(0)
 				b.Host.Disown(b.thing.ID)
 				outcome := actor.ErrNotOwner
 				if writes {
@@ -128,10 +127,10 @@ func TestAHandlerAnswersForWhatItAwaits(t *testing.T) {
 	}
 }
 
-func TestASectionSpansEvents(t *testing.T) {
-	var d diary
-	var in, out slot[actor.Pending]
-	var end slot[func(error)]
+func TestSectionSpansEvents(t *testing.T) {
+	var d traceLog
+	var in, out sharedValue[actor.Pending]
+	var end sharedValue[func(error)]
 	class := behavior{serve: routes{
 		"/block": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			inside, finish, err := s.Block(r.Context())
@@ -146,11 +145,11 @@ func TestASectionSpansEvents(t *testing.T) {
 		},
 		"/other": func(actor.State, http.ResponseWriter, *http.Request) error { d.add("other"); return nil },
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.begin("/block", "")
 		other := b.begin("/other", "")
 		out.v.Resume(func(context.Context) { d.add("outside") })
-		pass(time.Second)
+		advance(time.Second)
 		d.want(t, "block")
 		in.v.Resume(func(ctx context.Context) {
 			d.add("inside")
@@ -170,15 +169,15 @@ func TestASectionSpansEvents(t *testing.T) {
 
 		b.begin("/block", "")
 		other = b.begin("/other", "")
-		pass(29 * time.Second)
+		advance(29 * time.Second)
 		want(t, "a call is over while the section is open", other.Done(), false)
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		b.wantBody(other, "a call that waited for a section that took too long", "")
 	})
 }
 
 func TestNestedSections(t *testing.T) {
-	var d diary
+	var d traceLog
 	inEvent(t, func(ctx context.Context, s actor.State) {
 		resumes := func(ctx context.Context, name string) {
 			work, err := s.Pending(ctx)
@@ -215,12 +214,12 @@ func TestNestedSections(t *testing.T) {
 	want(t, "what happened", d.take(), "inner | outer | none")
 }
 
-// The object is not usable before a section of its constructor is over, and a section that fails
-// fails the start: its events must not start the object again and again.
-func TestAConstructorMayLeaveASectionOpen(t *testing.T) {
-	var d diary
-	var work slot[actor.Pending]
-	var end slot[func(error)]
+// The object starts when its constructor's critical section ends. If that fails, queued events fail
+// instead of restarting the object.
+func TestConstructorMayLeaveASectionOpen(t *testing.T) {
+	var d traceLog
+	var work sharedValue[actor.Pending]
+	var end sharedValue[func(error)]
 	class := behavior{
 		start: func(ctx context.Context, s actor.State) error {
 			d.add("start")
@@ -232,9 +231,9 @@ func TestAConstructorMayLeaveASectionOpen(t *testing.T) {
 		},
 		serve: func(actor.State, http.ResponseWriter, *http.Request) { d.add("serve") },
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		c := b.begin("/", "")
-		pass(time.Second)
+		advance(time.Second)
 		d.want(t, "start")
 		work.v.Resume(func(context.Context) { d.add("load"); end.v(nil) })
 		b.wantBody(c, "the call that started the object", "")
@@ -249,7 +248,7 @@ func TestAConstructorMayLeaveASectionOpen(t *testing.T) {
 }
 
 // An alarm backs off if the constructor fails after it has returned.
-func TestAnAlarmFailsWithASectionOfTheConstructor(t *testing.T) {
+func TestAlarmFailsWithASectionOfTheConstructor(t *testing.T) {
 	var starts atomic.Int64
 	class := behavior{
 		start: func(ctx context.Context, s actor.State) error {
@@ -266,22 +265,22 @@ func TestAnAlarmFailsWithASectionOfTheConstructor(t *testing.T) {
 			wantErr(t, "SetAlarm", s.Storage().SetAlarm(r.Context(), time.Now().Add(time.Hour)), nil)
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/")
-		pass(2 * time.Hour)
+		advance(2 * time.Hour)
 		if n := starts.Load(); n < 9 || n > 21 {
 			t.Errorf("%d starts within an hour of the alarm, want continued attempts with backoff", n)
 		}
 	})
 }
 
-func TestEmitWaitsForWhatWasWritten(t *testing.T) {
-	var d diary
+func TestAfterCommitWaitsForWrites(t *testing.T) {
+	var d traceLog
 	class := behavior{serve: func(s actor.State, _ http.ResponseWriter, r *http.Request) {
 		wantErr(t, "Put", s.Storage().Put(r.Context(), "k", []byte("v")), nil)
 		wantErr(t, "Emit", s.Storage().AfterCommit(r.Context(), func(err error) { d.add("refused:%t", errors.Is(err, actor.ErrRejected)) }), nil)
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.Committer.Hold()
 		b.begin("/", "")
 		d.want(t, "")
@@ -301,9 +300,9 @@ type ending struct {
 
 func (e *ending) Deactivate(cause error) { e.end(cause) }
 
-func TestEndIsToldWhenNothingRunsAnyMore(t *testing.T) {
-	var d diary
-	gate := newDoor()
+func TestDeactivateWaitsForHandlers(t *testing.T) {
+	var d traceLog
+	gate := newLatch()
 	class := actor.Class{New: func(_ context.Context, s actor.State) (http.Handler, error) {
 		serve := routes{
 			"/": func(actor.State, http.ResponseWriter, *http.Request) error { return nil },
@@ -317,15 +316,15 @@ func TestEndIsToldWhenNothingRunsAnyMore(t *testing.T) {
 		handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve.serve(s, w, r) })
 		return &ending{handler, func(cause error) { d.add("end:%v", cause); panic("in End") }}, nil
 	}}
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/")
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		d.want(t, "end:<nil>")
 		c := b.begin("/wait", "")
 		b.wantFault(b.begin("/panic", ""), "the call that panics")
 		d.want(t, "")
 		gate.open()
-		pass(0)
+		advance(0)
 		want(t, "the call that waited failed", c.Err() != nil, true)
 		got := d.take()
 		want(t, "what happened begins with", got[:len("returned end:actor: the object failed")], "returned end:actor: the object failed")
@@ -335,16 +334,16 @@ func TestEndIsToldWhenNothingRunsAnyMore(t *testing.T) {
 	})
 }
 
-func TestBreakEndsTheActivationFromAnyGoroutine(t *testing.T) {
+func TestResetFromAnyGoroutine(t *testing.T) {
 	reason := errors.New("the interpreter is broken")
-	gate := newDoor()
+	gate := newLatch()
 	class := behavior{serve: routes{
 		"/put": put, "/value": value,
 		"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			return gate.outside(r.Context(), s)
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/value?key=k")
 		b.Committer.Hold()
 		sealed, waits := b.begin("/put?key=k", "v"), b.begin("/wait", "")
@@ -362,7 +361,7 @@ func TestBreakEndsTheActivationFromAnyGoroutine(t *testing.T) {
 	})
 }
 
-func TestSuspendStopsTheClock(t *testing.T) {
+func TestPauseTimeout(t *testing.T) {
 	class := behavior{serve: routes{
 		"/": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			sleep(20 * time.Second)
@@ -375,12 +374,12 @@ func TestSuspendStopsTheClock(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		c := b.begin("/", "")
-		pass(2 * time.Hour)
+		advance(2 * time.Hour)
 		b.wantBody(c, "a handler that was suspended for an hour", "")
 		c = b.begin("/late", "")
-		pass(2 * time.Hour)
+		advance(2 * time.Hour)
 		b.wantErr(c, "a handler that ran for 31 s besides", actor.ErrHandlerTimeout)
 	})
 }

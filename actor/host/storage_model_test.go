@@ -129,12 +129,13 @@ func (r *modelRun) list(ctx context.Context, kv actor.KV, o actor.ListOptions) {
 	}
 }
 
+// Conformance case 15
 func TestStorageBehavesLikeAMap(t *testing.T) {
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := &modelRun{t: t, rng: rand.New(rand.NewPCG(seed, 0)), keys: universe(), m: model{}}
 			var f func(ctx context.Context, s actor.State)
-			inBubble(t, scripted(&f), func(b *bubble) {
+			inBubble(t, scripted(&f), func(b *testNode) {
 				for range 40 {
 					// A part of the batches stays in the view, the rest gets to the Store.
 					switch r.rng.IntN(4) {

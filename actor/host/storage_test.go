@@ -17,7 +17,7 @@ import (
 
 func inEvent(t *testing.T, f func(ctx context.Context, s actor.State)) {
 	t.Helper()
-	inBubble(t, scripted(&f), func(b *bubble) { b.get("/") })
+	inBubble(t, scripted(&f), func(b *testNode) { b.get("/") })
 }
 
 // scripted is a class whose calls run *f, which a test may change between calls.
@@ -93,10 +93,10 @@ func TestLimitsOfStorage(t *testing.T) {
 	})
 }
 
-func TestABatchHasABound(t *testing.T) {
+func TestBatchSizeLimit(t *testing.T) {
 	const mib = 1 << 20
 	var f func(ctx context.Context, s actor.State)
-	inBubble(t, scripted(&f), func(b *bubble) {
+	inBubble(t, scripted(&f), func(b *testNode) {
 		f = func(ctx context.Context, s actor.State) {
 			st := s.Storage()
 			for i := range 15 {
@@ -160,7 +160,7 @@ func TestKeysAreOrderedByTheirBytes(t *testing.T) {
 			}
 		}
 	}
-	inBubble(t, scripted(&f), func(b *bubble) {
+	inBubble(t, scripted(&f), func(b *testNode) {
 		b.Committer.Hold()
 		f = func(ctx context.Context, s actor.State) {
 			for _, i := range []int{2, 0, 3, 1} {
@@ -179,19 +179,9 @@ func TestKeysAreOrderedByTheirBytes(t *testing.T) {
 	})
 }
 
-// model is what an object's storage must look like: a plain map.
-
-// universe returns the few keys that the property tests use, so that they meet often.
-
-// kv is what the property tests drive: Storage or Transaction.
-
-// step does one random thing to the storage and to the model, and compares what is seen.
-
 // Conformance case 15
 
-// Conformance case 15
-
-func TestListRefusesContradictions(t *testing.T) {
+func TestListRejectsContradictions(t *testing.T) {
 	inEvent(t, func(ctx context.Context, s actor.State) {
 		for _, o := range []actor.ListOptions{{Start: "a", StartAfter: "a"}, {Limit: -1}} {
 			_, err := s.Storage().List(ctx, o)
@@ -202,19 +192,19 @@ func TestListRefusesContradictions(t *testing.T) {
 	})
 }
 
-func TestAListHasABound(t *testing.T) {
+func TestListSizeLimit(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes long")
 	}
 	var f func(ctx context.Context, s actor.State)
-	inBubble(t, scripted(&f), func(b *bubble) {
+	inBubble(t, scripted(&f), func(b *testNode) {
 		f = func(ctx context.Context, s actor.State) {
 			for i := range 6 {
 				_ = s.Storage().Put(ctx, fmt.Sprintf("%d-%s", time.Now().UnixNano(), fmt.Sprint(i)), make([]byte, actor.MaxValueBytes))
 			}
 		}
 		for range 6 {
-			pass(1)
+			advance(1)
 			b.get("/")
 		}
 		f = func(ctx context.Context, s actor.State) {
@@ -228,13 +218,12 @@ func TestAListHasABound(t *testing.T) {
 	})
 }
 
-// Conformance case 23. In Go DeleteAll deletes the alarm too, as the original
+// Conformance case 23. DeleteAll also deletes the alarm, as on Cloudflare since 2026-02-24, and
+// fails in a transaction.
 
-// does from 2026-02-24 on, and is refused in a transaction.
-
-func TestDeleteAllTakesTheAlarm(t *testing.T) {
+func TestDeleteAllDeletesAlarm(t *testing.T) {
 	var f func(ctx context.Context, s actor.State)
-	inBubble(t, scripted(&f), func(b *bubble) {
+	inBubble(t, scripted(&f), func(b *testNode) {
 		f = func(ctx context.Context, s actor.State) {
 			st := s.Storage()
 			wantErr(t, "Put", st.Put(ctx, "k", nil), nil)
@@ -278,7 +267,7 @@ func TestDeleteAllTakesTheAlarm(t *testing.T) {
 func TestValuesAreCopies(t *testing.T) {
 	type item struct{ Tags []string }
 	var f func(ctx context.Context, s actor.State)
-	inBubble(t, scripted(&f), func(b *bubble) {
+	inBubble(t, scripted(&f), func(b *testNode) {
 		check := func(ctx context.Context, s actor.State) {
 			st := s.Storage()
 			raw, _, err := st.Get(ctx, "raw")

@@ -19,27 +19,27 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/record"
 )
 
-// detour is a Router whose objects all live on another node.
-type detour struct {
+// remoteRouter routes every request to another node.
+type remoteRouter struct {
 	record.Router
 	dispatch func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error
 }
 
-func (d detour) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
+func (d remoteRouter) Dispatch(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 	return d.dispatch(w, r, target, socket)
 }
 
-// inTwo runs a test on two nodes: near, which runs the object "a", and far,
+// onTwoNodes runs a test on two nodes: near, which runs the object "a", and far,
 // which runs all others.
-func inTwo(t *testing.T, class actor.Class, test func(near, far *bubble)) {
+func onTwoNodes(t *testing.T, class actor.Class, test func(near, far *testNode)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}}
 		nearNetwork, farNetwork := new(actortest.Network), new(actortest.Network)
 		cfg.Network = nearNetwork
-		near := &bubble{Node: actortest.New(t, cfg), t: t, network: nearNetwork}
+		near := &testNode{Node: actortest.New(t, cfg), t: t, network: nearNetwork}
 		cfg.Start, cfg.Network = 100, farNetwork
-		far := &bubble{Node: actortest.New(t, cfg), t: t}
+		far := &testNode{Node: actortest.New(t, cfg), t: t}
 		near.thing = near.Target("Thing", "a")
 		far.thing = near.thing
 		nearNetwork.Router, farNetwork.Router = far.Host, near.Host
@@ -114,17 +114,17 @@ func TestStubsReachObjectsOfOtherNodes(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
-	inTwo(t, class, func(near, _ *bubble) {
+	onTwoNodes(t, class, func(near, _ *testNode) {
 		near.get("/stream")
 		want(t, "a call that comes back", near.get("/back"), "418 OK fine")
 		near.get("/fault")
 	})
 }
 
-// A call to another node ends with the activation that made it, with its
-// deadline, and when nobody reads its answer to the end.
-func TestACallToAnotherNodeIsCancelled(t *testing.T) {
-	var d diary
+// A remote call is cancelled when its activation ends, its deadline passes, or its response is
+// abandoned.
+func TestCallToAnotherNodeIsCancelled(t *testing.T) {
+	var d traceLog
 	class := behavior{serve: routes{
 		"/ask": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			_, err := stub(t, s, "callee").Do(r.Context(), request("GET", "/", nil))
@@ -142,16 +142,16 @@ func TestACallToAnotherNodeIsCancelled(t *testing.T) {
 	}.serve}.class()
 	synctest.Test(t, func(t *testing.T) {
 		network := new(actortest.Network)
-		b := &bubble{Node: actortest.New(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, Network: network}), t: t}
+		b := &testNode{Node: actortest.New(t, host.Config{Classes: map[string]actor.Class{"Thing": class}, Network: network}), t: t}
 		b.thing = b.Target("Thing", "a")
-		network.Router = detour{b.Host, func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
+		network.Router = remoteRouter{b.Host, func(_ http.ResponseWriter, r *http.Request, _ record.Target, _ actor.SocketID) error {
 			<-r.Context().Done()
 			d.add("over")
 			return actor.ErrCallerLeft
 		}}
 		b.Committer.SetOwned(func(id actor.ID) bool { return id == b.thing.ID })
 		late := b.begin("/deadline", "")
-		pass(time.Second)
+		advance(time.Second)
 		b.wantBody(late, "the call", "")
 		d.want(t, "over")
 		asking := b.begin("/ask", "")
@@ -162,18 +162,18 @@ func TestACallToAnotherNodeIsCancelled(t *testing.T) {
 }
 
 // Conformance case 25
-func TestCallsOfOneStubKeepTheirOrderOnTheirWay(t *testing.T) {
+func TestRemoteCallsKeepOrder(t *testing.T) {
 	for name, broken := range map[string]bool{"sound": false, "without numbers": true} {
 		if !broken || fault.Enabled {
-			t.Run(name, func(t *testing.T) { wantVariant(t, checkOrderOnTheWay(t, broken), broken) })
+			t.Run(name, func(t *testing.T) { wantVariant(t, checkRemoteOrder(t, broken), broken) })
 		}
 	}
 }
 
-// checkOrderOnTheWay calls an object of another node, and the calls overtake each other.
-func checkOrderOnTheWay(t *testing.T, broken bool) (err error) {
+// checkRemoteOrder checks call order over a network that reorders requests.
+func checkRemoteOrder(t *testing.T, broken bool) (err error) {
 	t.Helper()
-	var d diary
+	var d traceLog
 	const calls = 30
 	class := behavior{serve: routes{
 		"/many": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
@@ -205,11 +205,11 @@ func checkOrderOnTheWay(t *testing.T, broken bool) (err error) {
 			return nil
 		},
 	}.serve}.class()
-	inTwo(t, class, func(near, far *bubble) {
+	onTwoNodes(t, class, func(near, far *testNode) {
 		if broken {
 			near.Host.InjectBug(fault.NoCallOrder)
 		}
-		near.network.Router = detour{far.Host, func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
+		near.network.Router = remoteRouter{far.Host, func(w http.ResponseWriter, r *http.Request, target record.Target, socket actor.SocketID) error {
 			sleep(time.Duration(len(r.URL.Query().Get("n"))*37%3+1) * time.Millisecond)
 			if n := r.URL.Query().Get("n"); n == "3" || n == "14" {
 				sleep(50 * time.Millisecond)
@@ -217,7 +217,7 @@ func checkOrderOnTheWay(t *testing.T, broken bool) (err error) {
 			return far.Host.Dispatch(w, r, target, socket)
 		}}
 		call := near.begin("/many", "")
-		pass(time.Minute)
+		advance(time.Minute)
 		near.wantBody(call, "the call", "")
 		var wanted []string
 		for i := range calls {
@@ -230,11 +230,10 @@ func checkOrderOnTheWay(t *testing.T, broken bool) (err error) {
 	return err
 }
 
-// An object whose node loses it while calls of one stub wait for it gets them
-// again, in their order, where it lives now.
-func TestCallsThatWaitAreSentAgain(t *testing.T) {
-	var d diary
-	hang := newDoor()
+// Calls that are queued when their target moves are resent in order to the new owner.
+func TestQueuedCallsAreResent(t *testing.T) {
+	var d traceLog
+	hang := newLatch()
 	class := behavior{serve: routes{
 		"/many": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			st := stub(t, s, "callee")
@@ -258,7 +257,7 @@ func TestCallsThatWaitAreSentAgain(t *testing.T) {
 		},
 		"/hang": func(actor.State, http.ResponseWriter, *http.Request) error { hang.wait(); return nil },
 	}.serve}.class()
-	inTwo(t, class, func(near, far *bubble) {
+	onTwoNodes(t, class, func(near, far *testNode) {
 		callee := near.Target("Thing", "callee")
 		near.Committer.SetOwned(func(actor.ID) bool { return true })
 		far.Committer.SetOwned(func(actor.ID) bool { return false })

@@ -44,7 +44,7 @@ func request(method, path string, body io.Reader) *http.Request {
 
 // Conformance case 25
 func TestCallsOfOneStubKeepTheirOrder(t *testing.T) {
-	var d diary
+	var d traceLog
 	class := behavior{serve: routes{
 		"/many": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			st := stub(t, s, "callee")
@@ -75,7 +75,7 @@ func TestCallsOfOneStubKeepTheirOrder(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		var wanted []string
 		for i := range 30 {
 			wanted = append(wanted, fmt.Sprint(i))
@@ -86,7 +86,7 @@ func TestCallsOfOneStubKeepTheirOrder(t *testing.T) {
 }
 
 // Conformance case 25
-func TestAStubOfABrokenActivationFails(t *testing.T) {
+func TestStubOfABrokenActivationFails(t *testing.T) {
 	var kept actor.Stub
 	class := behavior{serve: routes{
 		"/keep": func(s actor.State, _ http.ResponseWriter, _ *http.Request) error {
@@ -102,7 +102,7 @@ func TestAStubOfABrokenActivationFails(t *testing.T) {
 		},
 		"/ok": func(actor.State, http.ResponseWriter, *http.Request) error { return nil },
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/keep")
 		b.wantFault(b.begin("/panic", ""), "the panicking call")
 		b.get("/use")
@@ -168,7 +168,7 @@ func TestStubsOfNamesAndIDs(t *testing.T) {
 		want(t, "an object that stored nothing, by its ID", who(byID), `Thing "" `+stranger.ID().String())
 	}
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class.class(), "Other": other, "Asker": scripted(&check)}}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		b.MustCall(b.Target("Asker", "a"), "GET", "/", "")
 		x := b.Target("Thing", "x")
 		b.Restart() // the name of an object that has stored something is stored with it
@@ -177,7 +177,7 @@ func TestStubsOfNamesAndIDs(t *testing.T) {
 	})
 }
 
-func TestACallCarriesTheWholeRequest(t *testing.T) {
+func TestCallCarriesTheWholeRequest(t *testing.T) {
 	class := behavior{serve: routes{
 		"/ask": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
 			inner := request("PATCH", "http://host/a%2Fb/c?q=1", strings.NewReader("body"))
@@ -199,13 +199,13 @@ func TestACallCarriesTheWholeRequest(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		want(t, "the answer", b.get("/ask"), "418 no PATCH /a%2Fb/c?q=1 host yes body")
 	})
 }
 
-func TestACallStreamsBothWays(t *testing.T) {
-	var d diary
+func TestCallStreamsBothWays(t *testing.T) {
+	var d traceLog
 	big := bytes.Repeat([]byte("0123456789abcdef"), 3<<16) // 3 MiB
 	class := behavior{serve: routes{
 		"/ask": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
@@ -237,14 +237,14 @@ func TestACallStreamsBothWays(t *testing.T) {
 			return err
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/ask")
 		d.want(t, "head echoed")
 	})
 }
 
-func TestACallThatNobodyReadsToItsEnd(t *testing.T) {
-	var d diary
+func TestAbandonedResponseBody(t *testing.T) {
+	var d traceLog
 	class := behavior{serve: routes{
 		"/give-up": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			body, feed := io.Pipe()
@@ -281,7 +281,7 @@ func TestACallThatNobodyReadsToItsEnd(t *testing.T) {
 			return nil
 		},
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/give-up")
 		d.want(t, "ended:true")
 		b.get("/forget")
@@ -290,7 +290,7 @@ func TestACallThatNobodyReadsToItsEnd(t *testing.T) {
 }
 
 func TestErrorsOfCalls(t *testing.T) {
-	hang := newDoor()
+	hang := newLatch()
 	var f func(ctx context.Context, s actor.State)
 	thing := behavior{serve: routes{
 		"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") },
@@ -303,7 +303,7 @@ func TestErrorsOfCalls(t *testing.T) {
 		"/ok": func(actor.State, http.ResponseWriter, *http.Request) error { return nil },
 	}.serve}.class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": thing, "Asker": scripted(&f)}}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		ask := func() *actortest.Call { return b.StartCall(b.Target("Asker", "a"), "GET", "/", "") }
 		f = func(ctx context.Context, s actor.State) {
 			var fault *actor.FaultError
@@ -342,8 +342,8 @@ type badReader struct{}
 
 func (badReader) Read([]byte) (int, error) { return 0, errors.New("broken") }
 
-// The callee's time outside is the caller's outside wait: neither times out.
-func TestALongCallIsNoTimeout(t *testing.T) {
+// Neither side times out while the callee is at a yield point.
+func TestLongCallIsNoTimeout(t *testing.T) {
 	class := behavior{serve: routes{
 		"/ask": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			_, err := stub(t, s, "callee").Do(r.Context(), request("GET", "/slow", nil))
@@ -354,17 +354,17 @@ func TestALongCallIsNoTimeout(t *testing.T) {
 		},
 		"/ok": func(actor.State, http.ResponseWriter, *http.Request) error { return nil },
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		c := b.begin("/ask", "")
 		b.get("/ok")
-		pass(time.Hour)
+		advance(time.Hour)
 		b.wantBody(c, "the long call", "")
 	})
 }
 
-// dialer is a class whose route /dial opens a socket to the object "server" and
-// says what it was told to say.
-func dialer(t *testing.T, d *diary) routes {
+// dialer returns a class whose route /dial opens a socket to the object "server" and sends the
+// requested messages.
+func dialer(t *testing.T, d *traceLog) routes {
 	t.Helper()
 	return routes{
 		"/dial": func(s actor.State, w http.ResponseWriter, r *http.Request) error {
@@ -410,8 +410,8 @@ func dialer(t *testing.T, d *diary) routes {
 }
 
 func TestSocketsBetweenObjects(t *testing.T) {
-	var d, server diary // each side has its own order
-	class := chatty(&server, behavior{
+	var d, server traceLog // each side has its own order
+	class := socketClass(&server, behavior{
 		start: func(context.Context, actor.State) error { return nil },
 		serve: dialer(t, &d).serve,
 		message: func(ctx context.Context, s actor.State, socket actor.Socket, text string) error {
@@ -425,7 +425,7 @@ func TestSocketsBetweenObjects(t *testing.T) {
 			return s.Broadcast(ctx, actor.Message{Kind: actor.Text, Data: []byte("re:" + text)}, actor.BroadcastOptions{})
 		},
 	}).class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.wantBody(b.begin("/dial?say=one&say=two&say=bye", ""), "the call", "")
 		server.want(t, "one two bye")
 		d.want(t, "got:re:one got:re:two end:4000:bye")
@@ -448,9 +448,9 @@ func TestSocketsBetweenObjects(t *testing.T) {
 }
 
 // A dialler that ends before its socket is accepted leaves none behind.
-func TestADiallerThatEndsBeforeTheAccept(t *testing.T) {
-	var d diary
-	gate := newDoor()
+func TestDiallerThatEndsBeforeTheAccept(t *testing.T) {
+	var d traceLog
+	gate := newLatch()
 	r := dialer(t, &d)
 	r["/panic"] = func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") }
 	r["/socket"] = func(s actor.State, w http.ResponseWriter, r *http.Request) error {
@@ -459,8 +459,8 @@ func TestADiallerThatEndsBeforeTheAccept(t *testing.T) {
 		}
 		return accept(s, w, r)
 	}
-	class := chatty(&d, behavior{serve: r.serve, start: func(context.Context, actor.State) error { return nil }}).class()
-	inBubble(t, class, func(b *bubble) {
+	class := socketClass(&d, behavior{serve: r.serve, start: func(context.Context, actor.State) error { return nil }}).class()
+	inBubble(t, class, func(b *testNode) {
 		dialling := b.begin("/dial", "")
 		b.wantFault(b.begin("/panic", ""), "the panicking call")
 		b.wantErr(dialling, "the dialling call", actor.ErrOutcomeUnknown)
@@ -474,9 +474,9 @@ func TestADiallerThatEndsBeforeTheAccept(t *testing.T) {
 	})
 }
 
-func TestADiallerThatDoesNotReceiveLosesItsSocket(t *testing.T) {
-	var d diary
-	class := chatty(&d, behavior{
+func TestDiallerThatDoesNotReceiveLosesItsSocket(t *testing.T) {
+	var d traceLog
+	class := socketClass(&d, behavior{
 		start: func(context.Context, actor.State) error { return nil },
 		serve: routes{
 			"/dial": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
@@ -512,9 +512,9 @@ func TestADiallerThatDoesNotReceiveLosesItsSocket(t *testing.T) {
 		},
 	}).class()
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": class}, Budget: membudget.New(2000*65 - 1)} // one byte too small
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		c := b.begin("/dial", "")
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		b.wantBody(c, "the call", "")
 		d.want(t, "closed:1013:memory budget exceeded:false received:0 end:1013")
 	})
@@ -543,17 +543,17 @@ func TestClientSocketBackpressure(t *testing.T) {
 		},
 	}.class()
 	class.Mailbox = mailbox
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		c := b.begin("/dial", "")
-		pass(time.Second)
+		advance(time.Second)
 		b.wantBody(c, "the call", "")
 		want(t, "handled messages", handled.Load(), messages)
 	})
 }
 
-func TestNotifyBringsAnAnswerWithoutAWait(t *testing.T) {
-	var d diary
-	gate := newDoor()
+func TestNotifyDeliversResponse(t *testing.T) {
+	var d traceLog
+	gate := newLatch()
 	class := behavior{serve: routes{
 		"/ask": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			call, err := stub(t, s, "callee").Start(r.Context(), request("GET", "/"+r.URL.Query().Get("what"), nil))
@@ -598,11 +598,11 @@ func TestNotifyBringsAnAnswerWithoutAWait(t *testing.T) {
 		},
 		"/panic": func(actor.State, http.ResponseWriter, *http.Request) error { panic("on purpose") },
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/ask?what=short")
 		d.want(t, "asked 200:5:false:<nil>")
 		b.get("/ask?what=long")
-		pass(5 * time.Second)
+		advance(5 * time.Second)
 		d.want(t, "asked 200:15000:true:<nil>")
 		b.get("/ask?what=wait&cancel")
 		synctest.Wait()
@@ -618,8 +618,8 @@ func TestNotifyBringsAnAnswerWithoutAWait(t *testing.T) {
 	})
 }
 
-func TestListenHearsAfterItsEventHasEnded(t *testing.T) {
-	var d, server diary
+func TestListenOutlivesItsEvent(t *testing.T) {
+	var d, server traceLog
 	dial := func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 		socket, _, err := stub(t, s, "callee").Dial(r.Context(), request("GET", "/accept", nil))
 		if err != nil {
@@ -633,7 +633,7 @@ func TestListenHearsAfterItsEventHasEnded(t *testing.T) {
 			d.add("%s:%d:%v", m.Data, code, s.Storage().Put(ctx, "heard", m.Data))
 		}))
 	}
-	class := chatty(&server, behavior{
+	class := socketClass(&server, behavior{
 		serve: routes{"/dial": dial, "/accept": accept}.serve,
 		message: func(ctx context.Context, _ actor.State, socket actor.Socket, text string) error {
 			if text == "bye" {
@@ -642,7 +642,7 @@ func TestListenHearsAfterItsEventHasEnded(t *testing.T) {
 			return socket.Send(ctx, actor.Message{Kind: actor.Text, Data: []byte(text)})
 		},
 	}).class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.wantBody(b.begin("/dial", ""), "the call", "")
 		d.want(t, "one:0:<nil> two:0:<nil> :4000:<nil>")
 	})

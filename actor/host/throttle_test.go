@@ -14,12 +14,12 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// Large events take turns while their batches are not committed; small ones go on.
-func TestLargeEventsTakeTurns(t *testing.T) {
+// Large events wait for earlier large batches to commit. Small events do not.
+func TestLargeEventsAreThrottled(t *testing.T) {
 	large := strings.Repeat("x", 300<<10)
 	serve := routes{"/put": put}
-	inBubble(t, behavior{serve: serve.serve}.class(), func(b *bubble) {
-		objects := b.crowdOf(40)
+	inBubble(t, behavior{serve: serve.serve}.class(), func(b *testNode) {
+		objects := b.manyTargets(40)
 		b.Committer.Hold()
 		var calls []*actortest.Call
 		for _, object := range objects {
@@ -49,17 +49,16 @@ func TestLargeEventsTakeTurns(t *testing.T) {
 	})
 }
 
-// A large event that waits outside holds up no other.
-func TestLargeEventOutsideHoldsUpNobody(t *testing.T) {
-	dr := newDoor()
+func TestYieldReleasesThrottle(t *testing.T) {
+	dr := newLatch()
 	var begun atomic.Int32
 	serve := routes{"/wait": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 		begun.Add(1)
 		return dr.outside(r.Context(), s)
 	}}
-	inBubble(t, behavior{serve: serve.serve}.class(), func(b *bubble) {
+	inBubble(t, behavior{serve: serve.serve}.class(), func(b *testNode) {
 		var calls []*actortest.Call
-		for _, object := range b.crowdOf(40) {
+		for _, object := range b.manyTargets(40) {
 			calls = append(calls, b.StartCall(object, http.MethodPost, "/wait", strings.Repeat("x", 300<<10)))
 		}
 		synctest.Wait()
@@ -73,7 +72,7 @@ func TestLargeEventOutsideHoldsUpNobody(t *testing.T) {
 	})
 }
 
-// slowCommitter commits as a slow disk does.
+// slowCommitter simulates a slow disk.
 type slowCommitter struct {
 	host.Committer
 	wait time.Duration
@@ -83,10 +82,8 @@ func (c *slowCommitter) Commit(object actor.ID, ownership uint64, batch []byte, 
 	c.Committer.Commit(object, ownership, batch, func(err error) { time.AfterFunc(c.wait, func() { done(err) }) })
 }
 
-// A large event gets its turn on a slow disk, too, where there is always something under
-// way: of small events that write much, which do not wait for anybody, or of large ones
-// that began long before.
-func TestNobodyStarvesLargeEvents(t *testing.T) {
+// A large event eventually runs even if other large batches are always in flight.
+func TestLargeEventsDoNotStarve(t *testing.T) {
 	for name, body := range map[string]string{"small": "", "large": strings.Repeat("x", 300<<10)} {
 		t.Run(name, func(t *testing.T) {
 			var over atomic.Bool
@@ -99,9 +96,9 @@ func TestNobodyStarvesLargeEvents(t *testing.T) {
 				}
 				return nil
 			}}
-			inBubble(t, behavior{serve: serve.serve}.class(), func(b *bubble) {
+			inBubble(t, behavior{serve: serve.serve}.class(), func(b *testNode) {
 				b.Host.WrapCommitter(func(c host.Committer) host.Committer { return &slowCommitter{c, 200 * time.Millisecond} })
-				crowd := b.crowdOf(3)
+				crowd := b.manyTargets(3)
 				var writers []*actortest.Call
 				for _, object := range crowd[1:] {
 					writers = append(writers, b.StartCall(object, http.MethodPost, "/fill", body))

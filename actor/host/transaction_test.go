@@ -14,7 +14,7 @@ import (
 )
 
 // Conformance case 12
-func TestATransactionThatFailsUndoesItsOwnWritesOnly(t *testing.T) {
+func TestTransactionThatFailsUndoesItsOwnWritesOnly(t *testing.T) {
 	broken := errors.New("broken")
 	starts := 0
 	class := behavior{
@@ -59,7 +59,7 @@ func TestATransactionThatFailsUndoesItsOwnWritesOnly(t *testing.T) {
 			wantErr(t, "a transaction that is kept", err, nil)
 		},
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.get("/")
 		for key, want := range map[string]string{"before": "v", "outer": "v", "inner": "-", "storage": "-"} {
 			if got := b.stored(key); got != want {
@@ -73,7 +73,7 @@ func TestATransactionThatFailsUndoesItsOwnWritesOnly(t *testing.T) {
 	})
 }
 
-func TestATransactionThatPanicsEndsTheActivation(t *testing.T) {
+func TestTransactionThatPanicsEndsTheActivation(t *testing.T) {
 	class := behavior{serve: routes{
 		"/panic": func(s actor.State, _ http.ResponseWriter, r *http.Request) error {
 			return s.Storage().Transaction(r.Context(), func(ctx context.Context, tx actor.Transaction) error {
@@ -93,7 +93,7 @@ func TestATransactionThatPanicsEndsTheActivation(t *testing.T) {
 		},
 		"/value": value,
 	}.serve}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.wantFault(b.begin("/panic", ""), "the panicking call")
 		b.wantBody(b.begin("/recover", ""), "a call that recovers", "")
 		b.wantBody(b.begin("/value?key=k", ""), "the transaction's write", "-")
@@ -153,7 +153,7 @@ func TestTransactionsBehaveLikeCopiesOfAMap(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := &modelRun{t: t, rng: rand.New(rand.NewPCG(seed, 1)), keys: universe(), m: model{}}
 			var f func(ctx context.Context, s actor.State)
-			inBubble(t, scripted(&f), func(b *bubble) {
+			inBubble(t, scripted(&f), func(b *testNode) {
 				for range 30 {
 					b.Committer.Hold()
 					f = func(ctx context.Context, s actor.State) {
@@ -175,7 +175,7 @@ func TestTransactionsBehaveLikeCopiesOfAMap(t *testing.T) {
 	}
 }
 
-func (r *modelRun) transaction(ctx context.Context, s actor.State, b *bubble, depth int) {
+func (r *modelRun) transaction(ctx context.Context, s actor.State, b *testNode, depth int) {
 	before := maps.Clone(r.m)
 	undo := r.rng.IntN(3)
 	err := s.Storage().Transaction(ctx, func(ctx context.Context, tx actor.Transaction) error {
@@ -238,8 +238,8 @@ func TestBeginAndCommit(t *testing.T) {
 	})
 }
 
-// What an event wrote in a transaction that it forgot must not become durable by half.
-func TestAnEventThatLeavesATransactionOpenFails(t *testing.T) {
+// The writes of a transaction that was left open must not commit.
+func TestEventThatLeavesATransactionOpenFails(t *testing.T) {
 	constructs := false
 	class := behavior{
 		start: func(ctx context.Context, s actor.State) error {
@@ -260,7 +260,7 @@ func TestAnEventThatLeavesATransactionOpenFails(t *testing.T) {
 			"/value": value,
 		}.serve,
 	}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.wantFault(b.begin("/forget", ""), "the call that forgot its transaction")
 		b.wantBody(b.begin("/value?key=k", ""), "what it wrote", "-")
 		b.Restart()

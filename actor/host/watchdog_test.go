@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/host"
 )
 
-// TestAHandlerThatRunsForLongIsReported: with its own stack and not another's.
-func TestAHandlerThatRunsForLongIsReported(t *testing.T) {
-	guilty, innocent := newDoor(), newDoor()
+// The report contains the stack of the slow handler and no other.
+func TestSlowHandlerIsReported(t *testing.T) {
+	guilty, innocent := newLatch(), newLatch()
 	class := behavior{serve: func(_ actor.State, _ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/guilty" {
 			guiltyHandler(guilty)
@@ -22,12 +22,12 @@ func TestAHandlerThatRunsForLongIsReported(t *testing.T) {
 			innocentHandler(innocent)
 		}
 	}}.class()
-	inBubble(t, class, func(b *bubble) {
+	inBubble(t, class, func(b *testNode) {
 		b.begin("/guilty", "")
 		for i := range 20 {
 			b.StartCall(b.Target("Thing", fmt.Sprint(i)), http.MethodGet, "/innocent", "")
 		}
-		pass(4 * time.Second)
+		advance(4 * time.Second)
 		innocent.open()
 		synctest.Wait()
 		if log := b.Log.String(); log != "" {
@@ -37,14 +37,14 @@ func TestAHandlerThatRunsForLongIsReported(t *testing.T) {
 		for i := range 20 {
 			b.StartCall(b.Target("Thing", fmt.Sprint(i)), http.MethodGet, "/innocent", "")
 		}
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		log := b.Log.String()
 		if !strings.Contains(log, "guiltyHandler") || strings.Contains(log, "innocentHandler") || strings.Count(log, "\n") != 1 ||
 			!strings.Contains(log, "name=a kind=request ran=5s ended=false") {
 			t.Errorf("the log after 6 s, want one report of guiltyHandler:\n%s", log)
 		}
 		innocent.open()
-		pass(30 * time.Second)
+		advance(30 * time.Second)
 		if log = b.Log.String()[len(log):]; !strings.Contains(log, "guiltyHandler") || !strings.Contains(log, "ran=30s ended=true") {
 			t.Errorf("the log after the time limit, want a report of guiltyHandler:\n%s", log)
 		}
@@ -52,26 +52,26 @@ func TestAHandlerThatRunsForLongIsReported(t *testing.T) {
 	})
 }
 
-func guiltyHandler(d *door)   { d.wait() }
-func innocentHandler(d *door) { d.wait() }
+func guiltyHandler(d *latch)   { d.wait() }
+func innocentHandler(d *latch) { d.wait() }
 
-// TestAilment: eight handlers that do not end are too many, and that is told once.
-func TestAilment(t *testing.T) {
-	dr := newDoor()
+// Eight stuck handlers trigger OnUnhealthy once.
+func TestStuckHandlersMakeNodeUnhealthy(t *testing.T) {
+	dr := newLatch()
 	notify := 0
 	cfg := host.Config{Classes: map[string]actor.Class{"Thing": slow(dr)}, OnUnhealthy: func(string) { notify++ }}
-	inBubbleWith(t, cfg, func(b *bubble) {
+	inBubbleWith(t, cfg, func(b *testNode) {
 		start := func(first, last int) {
 			for i := first; i <= last; i++ {
 				b.StartCall(b.Target("Thing", fmt.Sprint(i)), http.MethodGet, "/slow", "")
 			}
-			pass(31 * time.Second)
+			advance(31 * time.Second)
 		}
 		start(1, 7)
 		dr.open()
 		synctest.Wait()
 		dr.shut()
-		start(8, 14) // those before have ended
+		start(8, 14) // the earlier ones have returned
 		if notify != 0 {
 			t.Fatalf("with 7 handlers that do not end it was told %d times", notify)
 		}

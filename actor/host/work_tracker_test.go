@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/actor/events"
 )
 
-func TestWorkEndsInOrder(t *testing.T) {
+func TestWorkTrackerShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorkTracker()
 		call, task := newEvent(events.Request, nil), newEvent(events.Task, nil)
@@ -47,7 +47,7 @@ func TestWorkEndsInOrder(t *testing.T) {
 	})
 }
 
-func TestWorkDropsWhatDidNotBegin(t *testing.T) {
+func TestWorkTrackerDropsUnstartedEvents(t *testing.T) {
 	w := newWorkTracker()
 	var held int64
 	var notify error
